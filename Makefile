@@ -92,8 +92,9 @@ provisioning: build
 	@cd contrib/check && go test -count=1 -timeout 45m ./...
 	@cd e2e && go test -count=1 ./suite/browser
 
+# The timeout applies to the whole run, because each suite waits for slots from the start.
 endtoend: build etcd units
-	@$(SLACK) cd e2e && go run ./cmd/report -log $(CURDIR)/bin/e2e.json -slowest 10 suite/run.sh 12 -json -shuffle=on -timeout 45m
+	@$(SLACK) cd e2e && go run ./cmd/report -log $(CURDIR)/bin/e2e.json -slowest 10 suite/run.sh 12 -json -shuffle=on -timeout 90m
 
 # The packages that start goroutines. For the others the race detector has nothing to do.
 CONCURRENT := ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./internal/... ./preflight

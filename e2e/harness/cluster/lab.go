@@ -91,6 +91,10 @@ func (l *Lab) dump(processes []*Process) {
 	}
 }
 
+// RaiseCPUShare starts each later process of the Lab in its own session. With autogroups (sched(7)), such a process
+// can get as much processor time as those of all other Labs together.
+func (l *Lab) RaiseCPUShare() { l.launcher.ownSessions = true }
+
 // Dir returns the directory of the Lab. It is deleted after the test.
 func (l *Lab) Dir() string { return l.dir }
 

@@ -9,7 +9,8 @@ import (
 // launcher starts processes that die with this one. The kernel sends the parent-death signal when the thread that
 // forked the child exits, so a single goroutine forks all children, and stays locked to its thread.
 type launcher struct {
-	starts chan launch
+	starts      chan launch
+	ownSessions bool // see Lab.RaiseCPUShare
 }
 
 type launch struct {
@@ -37,7 +38,7 @@ func newLauncher() *launcher {
 // start runs the command in its own process group, so that a Ctrl-C at the terminal reaches only this process, which
 // then stops its children in order.
 func (l *launcher) start(cmd *exec.Cmd) error {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: l.ownSessions, Setpgid: !l.ownSessions, Pdeathsig: syscall.SIGKILL}
 	s := launch{cmd: cmd, err: make(chan error, 1)}
 	l.starts <- s
 	return <-s.err

@@ -44,13 +44,14 @@ type Machine struct {
 	Name string
 	Addr string
 
-	site   *Site
-	number int
-	disk   string
-	cgroup string
-	boots  int
-	outer  *exec.Cmd // unshare; nil while the machine is off
-	pid    int       // the process ID of its PID 1, as seen from outside
+	site     *Site
+	number   int
+	disk     string
+	cgroup   string
+	cpuGroup string // see limitCPUShare
+	boots    int
+	outer    *exec.Cmd // unshare; nil while the machine is off
+	pid      int       // the process ID of its PID 1, as seen from outside
 }
 
 // New creates a site whose machines boot a root directory ("/" is this machine's). The
@@ -231,13 +232,13 @@ func (m *Machine) start() error {
 	if err != nil {
 		return err
 	}
-	m.cgroup = group
+	m.cgroup, m.cpuGroup = group, limitCPUShare(group)
 	_ = os.Remove(filepath.Join(m.disk, "booted"))
 	// The shell joins the cgroup before it unshares the cgroup namespace, so that systemd sees that group as the root.
 	script := `echo 0 >"$1/cgroup.procs"; shift; exec unshare --cgroup -- "$@"`
-	argv := append([]string{"--pid", "--fork", "--kill-child", "--mount", "--uts", "--ipc", "--net", "--",
+	argv := append([]string{"unshare", "--pid", "--fork", "--kill-child", "--mount", "--uts", "--ipc", "--net", "--",
 		"sh", "-ec", script, "sh", group, "bash", filepath.Join(m.site.dir, "boot.sh"), m.site.lower, m.disk}, m.site.binds...)
-	m.outer = exec.Command("unshare", argv...)
+	m.outer = m.inCPUGroup().command(argv...)
 	console, err := os.Create(filepath.Join(m.disk, "console.log"))
 	if err != nil {
 		return err
@@ -278,6 +279,9 @@ func (m *Machine) PowerOff() {
 	m.outer = nil
 	m.site.t.Logf("%s: processor time: %s", m.Name, usage(m.cgroup))
 	removeCgroup(m.cgroup)
+	if m.cpuGroup != "" {
+		removeCgroup(m.cpuGroup)
+	}
 }
 
 // WaitOff waits until the machine has turned itself off.
@@ -301,7 +305,7 @@ func (m *Machine) Reboot() {
 
 // Try runs a command on the machine.
 func (m *Machine) Try(argv ...string) (string, error) {
-	out, err := m.command(argv...).CombinedOutput()
+	out, err := m.inCPUGroup().command(m.command(argv...).Args...).CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%s: %s: %w: %s", m.Name, strings.Join(argv, " "), err, out)
 	}

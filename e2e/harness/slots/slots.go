@@ -5,7 +5,7 @@
 // one of that many file locks. The kernel releases the locks of a process that crashes.
 //
 // A free slot goes to a random waiting test. This mixes tests that mostly wait, such as those on booted
-// hosts, with tests that keep the processors busy.
+// hosts, with tests that keep the processors busy. While the processors are saturated, some slots stay unused.
 package slots
 
 import (
@@ -79,7 +79,7 @@ func Exclusive(name string, f func() error) error {
 
 func acquire(count int) (*os.File, error) {
 	for {
-		for i := range count {
+		for i := range openSlots(count, cpuPressure()) {
 			file, err := lock(fmt.Sprint("slot-", i), syscall.LOCK_EX|syscall.LOCK_NB)
 			if !errors.Is(err, syscall.EWOULDBLOCK) {
 				return file, err

@@ -29,6 +29,18 @@ func TestParallel(t *testing.T) {
 	})
 }
 
+func TestOpenSlots(t *testing.T) {
+	for _, c := range []struct {
+		count    int
+		pressure float64
+		want     int
+	}{{12, 0, 12}, {12, 94, 8}, {12, 100, 5}, {1, 100, 1}} {
+		if got := openSlots(c.count, c.pressure); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}
+
 func wantTaken(t *testing.T, want bool) {
 	t.Helper()
 	file, err := lock("slot-0", syscall.LOCK_EX|syscall.LOCK_NB)

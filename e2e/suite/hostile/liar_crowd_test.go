@@ -12,8 +12,8 @@ import (
 // TestLiarCrowds runs a liar that answers as a different cluster on each of its ports, and names hundreds of other
 // addresses. A new host must still join the real members, and query them in each observation.
 //
-// The test does not run in parallel with others. Querying hundreds of addresses needs a large share of a CPU. With
-// less, the answers of the real members would be read only after their timeout.
+// Querying hundreds of addresses needs a large share of a CPU. With less, the answers of the real members would be read
+// only after their timeout.
 func TestLiarCrowds(t *testing.T) {
 	slots.Parallel(t)
 	for name, secure := range security {
@@ -24,6 +24,7 @@ func TestLiarCrowds(t *testing.T) {
 			for _, s := range of.more {
 				register(st, s.Members[0].Name, s.Members[0].PeerURLs[0])
 			}
+			st.Lab.RaiseCPUShare()
 			fresh := st.Lab.Host("3.6")
 			joins(st, fresh, of, "-cluster-size=5", "-timeout=90s")
 			st.Lab.WaitHealthy(4, append(st.Hosts, fresh)...)

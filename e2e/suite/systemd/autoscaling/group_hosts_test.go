@@ -268,7 +268,7 @@ var routineLine = regexp.MustCompile(` etcd\[|Starting elastic-etcd-maintain|Fin
 
 // logJournalsOnFailure logs what elastic-etcd, cloud-init and the units of etcd have said on each host.
 func (g *group) logJournalsOnFailure() {
-	if !g.Failed() && !g.Skipped() {
+	if !g.Failed() {
 		return
 	}
 	for _, m := range g.launched {

@@ -70,6 +70,16 @@ func doctorNamesClosedFirewall(f *systemd.Fleet, m *machine.Machine) {
 	m.Shell(forBoth + `ls "$program.out"*; mv $program.real $program; done`)
 }
 
+// remedyIn returns the command that an output suggests for a purpose.
+func remedyIn(f *systemd.Fleet, purpose, out string) string {
+	f.Helper()
+	match := regexp.MustCompile(purpose + `, run: (.*)`).FindStringSubmatch(out)
+	if match == nil {
+		f.Fatalf("no command follows %q", purpose)
+	}
+	return match[1]
+}
+
 // TestSystemdSetupOnRHEL joins a host that is behind a real firewall, and on which the unit that runs promote cannot
 // start.
 func TestSystemdSetupOnRHEL(t *testing.T) {
@@ -78,9 +88,6 @@ func TestSystemdSetupOnRHEL(t *testing.T) {
 	f.Shell(first, "elastic-etcd setup --dead-after 1s --secret-file etcd.secret --new --hosts "+first.Addr, "0", "etcd serves")
 	f.Shell(first, "elastic-etcd resize 2", "0")
 	connect := fmt.Sprintf("timeout 2 bash -c ': </dev/tcp/%s/2379 && : </dev/tcp/%[1]s/2380' || false", m.Addr)
-	remedyIn := func(out string) string {
-		return regexp.MustCompile(`To open the firewall, run: (.*)`).FindStringSubmatch(out)[1]
-	}
 
 	m.Shell("systemctl start firewalld && systemctl mask " + systemd.PromotionUnit)
 	f.Shell(m, setup+" --dry-run", "0", "firewalld has closed TCP ports 2379 and 2380", "--permanent --zone=public")
@@ -92,7 +99,7 @@ func TestSystemdSetupOnRHEL(t *testing.T) {
 	doctorNamesClosedFirewall(f, m)
 	f.Shell(m, "systemctl start elastic-etcd-maintain.service && elastic-etcd status", "3", "2 of 2 voters healthy")
 
-	f.Shell(m, remedyIn(f.Shell(m, setup, "0", "etcd serves, but firewalld has closed")), "0")
+	f.Shell(m, remedyIn(f, "To open the firewall", f.Shell(m, setup, "0", "etcd serves, but firewalld has closed")), "0")
 	f.Shell(first, connect, "0")
 	m.Shell("firewall-cmd --permanent --remove-port=2380/tcp")
 	f.Shell(m, "elastic-etcd check-config", "0", "keeps TCP port 2380 open only until")
@@ -101,7 +108,7 @@ func TestSystemdSetupOnRHEL(t *testing.T) {
 
 	m.Shell("systemctl stop firewalld && ufw --force enable")
 	f.Shell(first, connect, "1")
-	f.Shell(m, remedyIn(f.Shell(m, "elastic-etcd check-config", "0", "ufw has closed")), "0")
+	f.Shell(m, remedyIn(f, "To open the firewall", f.Shell(m, "elastic-etcd check-config", "0", "ufw has closed")), "0")
 	f.Shell(first, connect, "0")
 	if out := f.Shell(m, setup, "0", "etcd serves clients."); strings.Contains(out, "firewall") {
 		t.Error("setup warns of a firewall that is open")
@@ -125,7 +132,7 @@ func TestSystemdSetupHealthPort(t *testing.T) {
 	m.Shell("systemctl start firewalld")
 	out := f.Shell(m, setup+" --group --open-firewall", "0", warning+"firewalld has closed TCP port 2381")
 	f.Shell(checker, check, "1")
-	f.Shell(m, regexp.MustCompile(`To admit everyone, run: (.*)`).FindStringSubmatch(out)[1], "0")
+	f.Shell(m, remedyIn(f, "To admit everyone", out), "0")
 	f.Shell(checker, check, "0")
 
 	m.Shell("systemctl stop firewalld && ufw --force enable")
