@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -151,12 +152,16 @@ func portOf(t *testing.T, raw string) int {
 	return port
 }
 
+// busyTimeout is the probe timeout of tests in which one server must answer in time, even on a busy machine, and another
+// never answers. Such a test takes that long.
+const busyTimeout = 15 * time.Second
+
 // TestProgressBesideLeader: the leader's advertised client URL may lead to no server, to a different server for each
 // client, or to another member. The raft progress is then still read from the guessed client port on the host of the
 // leader's peer URL.
 func TestProgressBesideLeader(t *testing.T) {
 	if testing.Short() {
-		t.Skip("NOT TESTED with -short: waits for half a second")
+		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
 	t.Parallel()
 	const following = `{"raft.status":{"id":"3","lead":"1","progress":{}}}`
@@ -186,7 +191,7 @@ func TestProgressBesideLeader(t *testing.T) {
 					{ID: 3, Name: "three", PeerURLs: []string{"http://127.9.9.3:3"}, ClientURLs: []string{three.url}},
 				}
 			}
-			a := newTestAPI(t, 3*time.Second, two.url, three.url) // a busy machine answers late
+			a := newTestAPI(t, busyTimeout, two.url, three.url)
 			a.addrs.clientPort = portOf(t, leader.url)
 			c, _ := lookAt(t, a)
 			if c.ProgressUnknown != "" || !c.Members[1].Health.Following || c.Members[2].Health.Following {
@@ -201,11 +206,13 @@ func TestProgressBesideLeader(t *testing.T) {
 // is not reported as a failure.
 func TestGuessPeer(t *testing.T) {
 	if testing.Short() {
-		t.Skip("NOT TESTED with -short: waits for half a second")
+		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
 	t.Parallel()
 	silent := httptest.NewServer(neverAnswers(t))
 	t.Cleanup(silent.Close)
+	var cases sync.WaitGroup // unlike parallel subtests, all wait at once
+	defer cases.Wait()
 	for name, c := range map[string]struct {
 		thorough bool
 		peer     string // of the member, PEER for the guessed address
@@ -220,17 +227,16 @@ func TestGuessPeer(t *testing.T) {
 		"another etcd, that has nothing to do here": {true, "http://10.0.0.1:2380", "http://10.0.0.1:2379", false},
 		"not a thorough Look":                       {false, "PEER", silent.URL, false},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		cases.Go(func() {
 			var list string
 			peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { say("c1", list)(w, r) }))
 			defer peer.Close()
 			list = fmt.Sprintf(`[{"id":1,"name":"one","peerURLs":[%q],"clientURLs":[%q]}]`, strings.Replace(c.peer, "PEER", peer.URL, 1), c.client)
-			a := newTestAPI(t, 500*time.Millisecond, silent.URL)
+			a := newTestAPI(t, busyTimeout, silent.URL)
 			a.thorough, a.addrs.peerPort = c.thorough, portOf(t, peer.URL)
 			s := a.Look(t.Context(), Where{})
 			if seen := len(s.Views) == 1 && s.Views[0].From == peer.URL; seen != c.seen || len(s.Clusters) != 0 {
-				t.Errorf("views %+v, clusters %+v", s.Views, s.Clusters)
+				t.Errorf("%s: views %+v, clusters %+v", name, s.Views, s.Clusters)
 			}
 		})
 	}
