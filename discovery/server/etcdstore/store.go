@@ -98,6 +98,8 @@ func Open(c Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open discovery store in etcd: %w", err)
 	}
+	// gRPC connects on first use. With a user, that would be in explainTimeoutCause, which has no time to wait for it.
+	anonymous.ActiveConnection().Connect()
 	conf.Username, conf.Password = c.User, c.Password
 	return start(anonymous, conf, c), nil
 }
