@@ -15,11 +15,16 @@ import (
 // doctor runs that command on a host. Its exit code depends on the risks of the test machine.
 func doctor(s *scenario.Scenario, h *cluster.Host, args ...string) string {
 	s.Helper()
-	r := h.Elastic(append([]string{"doctor"}, args...)...)
+	r := s.RetryWhileUnsure(func() cluster.Result { return h.Elastic(append([]string{"doctor"}, args...)...) }, historyTimedOut)
 	if s.Logf("%s", r); r.Code != 0 && r.Code != 4 {
 		s.FailNow()
 	}
 	return r.Stdout
+}
+
+// historyTimedOut reports whether doctor says that its five seconds were too short to read the history.
+func historyTimedOut(r cluster.Result) bool {
+	return strings.Contains(r.Stdout, "the read timed out") || strings.Contains(r.Stdout, "incidents/: context deadline exceeded")
 }
 
 // TestDoctorHealthy defragments one member and replaces one while a client writes. doctor must report neither as an

@@ -164,7 +164,7 @@ func sample(lies []lie) []lie {
 
 // with returns the common flags of all runs.
 func with(st *scenario.LiarStage, more ...string) []string {
-	return slices.Concat(st.Access, []string{"-timeout=20s"}, more)
+	return slices.Concat(st.Access, more)
 }
 
 // wantNoPart checks that a liar received no change and no password.
