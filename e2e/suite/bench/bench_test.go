@@ -41,8 +41,19 @@ func compare(b *testing.B, what, beside string, tool, bare func() time.Duration)
 
 func (r rounds) report(b *testing.B, what, beside string) {
 	b.Helper()
-	row(b, what, short(median(r.tool)), fmt.Sprintf("%.2f × %s", median(r.ratios()), beside))
+	row(b, what, short(median(r.tool)), withSpread(r.ratios(), beside))
 	b.ReportMetric(0, "ns/op")
+}
+
+// withSpread formats the median of the rounds' ratios, and their range without the lowest and the highest tenth. A single
+// round has no range.
+func withSpread(ratios []float64, beside string) string {
+	text := fmt.Sprintf("%.2f × %s", median(ratios), beside)
+	if len(ratios) == 1 {
+		return text
+	}
+	sorted, outliers := slices.Sorted(slices.Values(ratios)), len(ratios)/10
+	return fmt.Sprintf("%s (%.2f–%.2f)", text, sorted[outliers], sorted[len(sorted)-1-outliers])
 }
 
 func (r rounds) ratios() []float64 {

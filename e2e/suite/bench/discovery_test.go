@@ -159,21 +159,23 @@ func reportEach(b *testing.B, servers []*registryServer, took map[string]time.Du
 func BenchmarkDiscoveryRegister(b *testing.B) {
 	const tokens, members, workers = 200, 3, 32
 	servers := discoveryServers(b)
-	took := map[string]time.Duration{}
+	took, perRound := map[string]time.Duration{}, map[string][]time.Duration{}
 	for b.Loop() {
 		for _, s := range servers {
 			urls := make([]string, tokens)
-			took[s.name] += each(b, workers, tokens, func(i int) (err error) {
+			round := each(b, workers, tokens, func(i int) (err error) {
 				urls[i], err = s.create(members)
 				return err
 			})
-			took[s.name] += each(b, workers, tokens*members, func(i int) error { return s.register(urls[i/members], i%members) })
+			round += each(b, workers, tokens*members, func(i int) error { return s.register(urls[i/members], i%members) })
+			took[s.name] += round
+			perRound[s.name] = append(perRound[s.name], round)
 		}
 	}
 	reportEach(b, servers, took, b.N*tokens*(1+members))
 	for _, s := range servers[:2] {
 		each := took[s.name] / time.Duration(b.N*tokens*(1+members))
-		row(b, "register with the discovery service"+s.with, short(each), fmt.Sprintf("%.2f × %s", float64(took[s.name])/float64(took["v2"]), v2Keys))
+		row(b, "register with the discovery service"+s.with, short(each), withSpread(rounds{perRound[s.name], perRound["v2"]}.ratios(), v2Keys))
 	}
 }
 
