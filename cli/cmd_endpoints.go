@@ -5,6 +5,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
@@ -124,7 +125,7 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 	switch {
 	case findErr != nil:
 	case cmd.file.Path == "":
-		warnOfOmitted(h, list)
+		warnOfOmitted(h.Reporter.Log, list)
 		return cmd.term.show("the endpoints", cmd.file.Format.Render(list))
 	default:
 		changed, err := cmd.file.Write(list, &last)
@@ -132,7 +133,7 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 			return err
 		}
 		if changed {
-			warnOfOmitted(h, list)
+			warnOfOmitted(h.Reporter.Log, list)
 			h.Reporter.Log.Infof("wrote %s to %s", strings.Join(list.URLs, ","), cmd.file.Path)
 		}
 	}
@@ -140,8 +141,8 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 	return cmp.Or(err, findErr)
 }
 
-func warnOfOmitted(h *host.Host, list endpoints.List) {
+func warnOfOmitted(log logrus.FieldLogger, list endpoints.List) {
 	for _, why := range list.Omitted {
-		h.Reporter.Log.Warn("omitted from the list: " + why)
+		log.Warn("omitted from the list: " + why)
 	}
 }

@@ -163,7 +163,7 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context, mayArchive bool) (h
 func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command, connect func() (*host.Host, error)) (r restore.Restore, err error) {
 	source, err := cmd.resolver.snapshotSource(ctx, c, func(q *catalog.Query) {
 		if h, err := connect(); err == nil { // otherwise the restore fails with that error
-			q.Own = restore.OwnTimeline(h)
+			q.Own = restore.OwnTimeline(h.Settings.Policy, h.ReadDisk)
 		}
 	})
 	if err != nil {

@@ -18,7 +18,7 @@ func (r *Recovery) warnOfAuth() {
 	if err != nil {
 		return // etcd 2 has no database, and a damaged database makes the plan fail anyway
 	}
-	for _, text := range admin.NewAdvice(r.Host, "its data", own.On).Warnings(own, nil) {
+	for _, text := range admin.NewAdvice(r.Host.Settings, r.Host.Last, "its data", own.On).Warnings(own, nil) {
 		r.warnOnce("this member may be behind the lost ones: " + text)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -16,8 +16,8 @@ import (
 
 // ExplainRestore replaces the result of status if no member answers because the group waits for a restore, or is in the
 // middle of one.
-func ExplainRestore(ctx context.Context, h *host.Host, o joiner.Observation, result error) error {
-	mailbox, err := OpenMailbox(h.Settings)
+func ExplainRestore(ctx context.Context, s settings.Settings, o joiner.Observation, result error) error {
+	mailbox, err := OpenMailbox(s)
 	noMemberAnswers := len(o.Clusters)+len(o.Views) == 0 && exit.Code(result) == joiner.ExitNotNow
 	if err != nil || !noMemberAnswers {
 		return result
@@ -28,7 +28,7 @@ func ExplainRestore(ctx context.Context, h *host.Host, o joiner.Observation, res
 	}
 	hint := fmt.Sprintf("on the machine that has the private key of the snapshots, run: "+
 		"elastic-etcd restore --remote --identity etcd-backup.key --secret-file %s --discovery %s",
-		format.ShellWord(h.Settings.SecretFile), format.ShellWord(h.Settings.Sources.Bootstrap.Bucket.Location().String()))
+		format.ShellWord(s.SecretFile), format.ShellWord(s.Sources.Bootstrap.Bucket.Location().String()))
 	return exit.NotNow(errors.New(logging.WithHint(text, hint)))
 }
 

@@ -105,8 +105,8 @@ func (m *Mailbox) Offers(ctx context.Context, maxAge time.Duration) (offers []re
 
 // answeringMember returns the address of a member of the token's cluster that answers, with or without a quorum, or "".
 // It only spares the operator a request that would fail, because Restore has stricter checks.
-func answeringMember(ctx context.Context, h *host.Host) (string, error) {
-	o, err := h.Observe(ctx)
+func answeringMember(ctx context.Context, observe host.ObserveFunc) (string, error) {
+	o, err := observe(ctx)
 	at := ""
 	for _, c := range o.Clusters {
 		if o.Discovery.LeadsTo(c.ID) {

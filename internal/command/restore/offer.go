@@ -87,7 +87,7 @@ func (o *Offering) step(ctx context.Context) (step remoterestore.HostStep, isAct
 		return step, true, nil
 	}
 	if step == remoterestore.HostOffer || step == remoterestore.HostRestore { // only these are worth a search for members
-		if v.Life.Answers, err = answeringMember(ctx, o.Host); err != nil {
+		if v.Life.Answers, err = answeringMember(ctx, o.Host.Observe); err != nil {
 			return remoterestore.HostWait, false, err
 		}
 		step, reason = remoterestore.DecideHost(v)

@@ -174,7 +174,7 @@ func (c Remote) observe(ctx context.Context, first *remoterestore.CommandView) (
 		v.First, v.BeatsAgain = first.First, v.Life.Heartbeat.Counter > first.Life.Heartbeat.Counter
 	}
 	if mayRequest := !r.IsOpen() && r.Digest == v.First; mayRequest {
-		if v.Life.Answers, err = answeringMember(ctx, c.Host); err != nil {
+		if v.Life.Answers, err = answeringMember(ctx, c.Host.Observe); err != nil {
 			return v, r, err
 		}
 		_, v.Serves = clusterIn(c.Host.Last, r.Cluster)

@@ -96,7 +96,7 @@ func (r Restore) prepare(h *host.Host) (prep preparation, err error) {
 	if err := datadir.Room(p.DataDir, p.WALDir, snap.Size); err != nil {
 		return prep, err
 	}
-	prep.old, prep.former = oldData(*p, old), formerClusters(h, snap)
+	prep.old, prep.former = oldData(*p, old), formerClusters(*p, old, snap)
 	if r.Replaces != 0 && !slices.Contains(prep.former, r.Replaces) {
 		prep.former = append(prep.former, r.Replaces)
 	}
@@ -105,11 +105,11 @@ func (r Restore) prepare(h *host.Host) (prep preparation, err error) {
 	if snap.IsRewound() {
 		h.Reporter.Log.Info(describeRewind(snap))
 	}
-	warnOfLostV2(h, snap)
+	warnOfLostV2(h.Reporter.Log, old, snap)
 	if text := h.Settings.Next.Quota().Warning("the snapshot", snap.Size); text != "" {
 		h.Reporter.Log.Warn(text)
 	}
-	r.warnOfAuth(h)
+	r.warnOfAuth(h.Reporter.Log, h.Settings, h.Last)
 	if text := twoSecretsWarning(h.Settings); text != "" {
 		h.Reporter.Log.Warn(text)
 	}
@@ -120,8 +120,8 @@ func (r Restore) prepare(h *host.Host) (prep preparation, err error) {
 // install builds the data of the new cluster beside the data directory, and renames it into place.
 func (r Restore) install(ctx context.Context, h *host.Host, plan joiner.Plan, prep preparation) (datadir.Finished, error) {
 	h.Reporter.Log.Info(plan.Text)
-	warnOfNewerEtcd(h, r.Snapshot)
-	warnOfLongRevision(h, r.Snapshot.Revision, prep.bump)
+	warnOfNewerEtcd(h.Reporter.Log, h.Last.EtcdVersion, r.Snapshot)
+	warnOfLongRevision(h.Reporter.Log, r.Snapshot.Revision, prep.bump)
 
 	key, mark := joiner.RestoredFrom(prep.former, r.Snapshot.MemberIDs(), time.Now()) // a checked snapshot has members
 	facts := catalog.Restore{Cluster: plan.Cluster, OldData: prep.old}
@@ -151,7 +151,7 @@ func (r Restore) confirm(h *host.Host, plan joiner.Plan, prep preparation, done 
 	if r.OnAlarms != nil {
 		r.OnAlarms(blockingAlarms(done.Alarms, h.Settings.Next.Quota(), r.Snapshot.Size))
 	}
-	warnOfRestoredAlarms(h, done, prep.bump, r.Snapshot.Revision)
+	warnOfRestoredAlarms(h.Reporter.Log, h.Settings, h.Last, done, prep.bump, r.Snapshot.Revision)
 	if restoring := h.Settings.Policy.Restore; restoring.OnNewHost {
 		restoring.SetupFlags += r.keepBackups(h.Settings, h.Root, h.Reporter.Log)
 	}
@@ -187,12 +187,11 @@ func restorePolicy(snap snapfile.Snapshot) *joiner.Restoring {
 
 // formerClusters returns the clusters that this restore leaves behind. If the data directory is empty, it reads the
 // latest archive instead, because an earlier, failed restore may have archived the data already.
-func formerClusters(h *host.Host, snap snapfile.Snapshot) []joiner.ID {
-	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
+func formerClusters(p joiner.Policy, d joiner.Disk, snap snapfile.Snapshot) []joiner.ID {
 	if d.State == joiner.DiskFresh {
-		d = datadir.LastArchive(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, takenAt(snap))
+		d = datadir.LastArchive(p.DataDir, p.WALDir, takenAt(snap))
 	}
-	return h.Settings.Policy.Restore.LeavesBehind(d)
+	return p.Restore.LeavesBehind(d)
 }
 
 // takenAt returns the time of a snapshot, or the zero time if it is unknown. Older archives and snapshots have nothing to

@@ -9,7 +9,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -19,12 +18,12 @@ import (
 
 // OwnTimeline returns the timeline by which this host recognizes the snapshots of its cluster. It is zero if the host has no
 // data, or copies another cluster.
-func OwnTimeline(h *host.Host) catalog.Timeline {
-	if len(h.Settings.Policy.Unrelated) > 0 {
+func OwnTimeline(p joiner.Policy, readDisk func() (joiner.Disk, error)) catalog.Timeline {
+	if len(p.Unrelated) > 0 {
 		return catalog.Timeline{}
 	}
-	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
-	return oldData(h.Settings.Policy, d).Timeline
+	d, _ := readDisk() // the decision reads it again, and reports any error
+	return oldData(p, d).Timeline
 }
 
 // oldData describes the data that a restore replaces. A restore that failed may have archived it already.

@@ -4,25 +4,26 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // warnOfAuth logs how the restore changes auth and the users. It runs before the decision, so that a run without --yes
 // shows the warnings too.
-func (r Restore) warnOfAuth(h *host.Host) {
+func (r Restore) warnOfAuth(log logrus.FieldLogger, s settings.Settings, o joiner.Observation) {
 	older, err := datadir.SnapshotAuth(r.File)
 	if err != nil {
-		h.Reporter.Log.Warnf("the auth setting and the users will come from the snapshot, but cannot be read from it: %v", err)
+		log.Warnf("the auth setting and the users will come from the snapshot, but cannot be read from it: %v", err)
 		return
 	}
-	for _, text := range admin.NewAdvice(h, "the snapshot", older.On).Warnings(older, r.newestAuth(h.Settings.Policy.DataDir)) {
-		h.Reporter.Log.Warn(text)
+	for _, text := range admin.NewAdvice(s, o, "the snapshot", older.On).Warnings(older, r.newestAuth(s.Policy.DataDir)) {
+		log.Warn(text)
 	}
 }
 
@@ -46,42 +47,41 @@ func (r Restore) newestAuth(dataDir string) *datadir.Auth {
 // warnOfRestoredAlarms logs what to do about each alarm that was active in the restored snapshot. The parameter
 // revision is the snapshot's revision, and bump is how far the restore raised it. The advice for NOSPACE names a
 // revision to compact to, unless that revision is zero.
-func warnOfRestoredAlarms(h *host.Host, done datadir.Finished, bump, revision int64) {
+func warnOfRestoredAlarms(log logrus.FieldLogger, s settings.Settings, o joiner.Observation, done datadir.Finished, bump, revision int64) {
 	if bump > 0 { // a bump has already compacted the history
 		revision = 0
 	} else {
 		revision++ // the snapshot may already be compacted up to its own revision, so use the next one, which holds the recovery marker
 	}
-	access := admin.EtcdctlAccess(h.Settings, h.Settings.Policy.ClientURLHere(h.Last), done.Auth)
+	access := admin.EtcdctlAccess(s, s.Policy.ClientURLHere(o), done.Auth)
 	for _, kind := range done.Alarms {
-		h.Reporter.Log.Warn(access.Alarm(kind, revision))
+		log.Warn(access.Alarm(kind, revision))
 	}
 }
 
 // warnOfLostV2 warns that a restore does not bring back v2 data. If this host still has its old data directory, that
 // directory shows whether the cluster had v2 keys.
-func warnOfLostV2(h *host.Host, snap snapfile.Snapshot) {
-	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
+func warnOfLostV2(log logrus.FieldLogger, d joiner.Disk, snap snapfile.Snapshot) {
 	if text := d.V2.NotInSnapshot(); text != "" {
-		h.Reporter.Log.Warn(text)
+		log.Warn(text)
 	} else if d.State != joiner.DiskData && snap.Etcd.HasV2() {
-		h.Reporter.Log.Info("if the cluster had keys in the v2 API, they are not restored, because snapshots do not include them")
+		log.Info("if the cluster had keys in the v2 API, they are not restored, because snapshots do not include them")
 	}
 }
 
 // warnOfNewerEtcd warns that the restore also upgrades the cluster. An operator who restores in order to
 // undo an upgrade would not expect that.
-func warnOfNewerEtcd(h *host.Host, snap snapfile.Snapshot) {
-	if etcd := h.Last.EtcdVersion; etcd.Known() && etcd.Minor > snap.Etcd.Minor {
-		h.Reporter.Log.Warnf("the snapshot is from etcd %s, and this host will start it with etcd %s, "+
+func warnOfNewerEtcd(log logrus.FieldLogger, etcd joiner.Version, snap snapfile.Snapshot) {
+	if etcd.Known() && etcd.Minor > snap.Etcd.Minor {
+		log.Warnf("the snapshot is from etcd %s, and this host will start it with etcd %s, "+
 			"which upgrades the cluster; to stay with %[1]s, install that etcd and restore again", snap.Etcd, etcd)
 	}
 }
 
 // warnOfLongRevision warns if a bump gives the revision more digits than some clients can handle.
-func warnOfLongRevision(h *host.Host, revision, bump int64) {
+func warnOfLongRevision(log logrus.FieldLogger, revision, bump int64) {
 	if revision < revbump.LongRevision && bump >= revbump.LongRevision-revision {
-		h.Reporter.Log.Warnf("the revision is raised by %d, and will have more than 14 digits, which clients that use lua-cjson, such as APISIX, round; "+
+		log.Warnf("the revision is raised by %d, and will have more than 14 digits, which clients that use lua-cjson, such as APISIX, round; "+
 			"what to do: if you have such clients, check this host's clock, restore again with --bump-revision=1000000000, and then restart all clients", bump)
 	}
 }

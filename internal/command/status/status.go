@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -40,7 +41,7 @@ type Command struct {
 	IsConfigured bool
 	SecretFile   string
 	// Explain may replace the result with an error that says better why no member answers.
-	Explain func(context.Context, *host.Host, joiner.Observation, error) error
+	Explain func(context.Context, settings.Settings, joiner.Observation, error) error
 }
 
 // printer prints a status in one of the formats of -o.
@@ -89,7 +90,7 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	}
 	result := host.StatusExit(h.Settings.Policy, o, s, c.exitFor)
 	result = tokenstate.ExplainAbsence(ctx, h.BucketToken(), h.Settings.Policy, o, result)
-	return h.Reporter.WithHintsInFile(c.Explain(ctx, h, o, result))
+	return h.Reporter.WithHintsInFile(c.Explain(ctx, h.Settings, o, result))
 }
 
 // warnOfRisks logs the risks that status checks for, and returns the findings that are part of its output.

@@ -10,10 +10,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdctl"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Advice explains what happens to auth and to the users when a cluster continues from older data.
@@ -25,9 +25,8 @@ type Advice struct {
 }
 
 // NewAdvice returns the Advice for the cluster of a host.
-func NewAdvice(h *host.Host, source string, authOn bool) Advice {
-	s := h.Settings
-	return Advice{source, s.CAs != nil, s.DeclinesAuth, EtcdctlAccess(s, s.Policy.ClientURLHere(h.Last), authOn)}
+func NewAdvice(s settings.Settings, o joiner.Observation, source string, authOn bool) Advice {
+	return Advice{source, s.CAs != nil, s.DeclinesAuth, EtcdctlAccess(s, s.Policy.ClientURLHere(o), authOn)}
 }
 
 // Warnings compares the auth state in the older data with the newest known state, which is nil if there is none.

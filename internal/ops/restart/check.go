@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -73,7 +74,7 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 	}
 	defer next.Close()
 	refusal, rejecting, err := next.DryRunRestart(ctx) // before faultsOf, which needs the etcd package that this call chooses
-	faults := faultsOf(ctx, next, t.Unit.Execution)
+	faults := faultsOf(ctx, next.Settings, &next.Etcd, t.Unit.Execution)
 	switch {
 	case ctx.Err() != nil:
 		return exit.NotNow(ctx.Err())
@@ -92,17 +93,16 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 }
 
 // faultsOf returns the settings and files that would make etcd exit, or make the other members reject it.
-func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (faults []string) {
-	s := next.Settings
-	release, err := next.Etcd.Release(ctx) // if the release is unknown, only the rules common to all versions apply
-	if missingPackage := next.Etcd.Lack(release.Version); missingPackage != nil {
+func faultsOf(ctx context.Context, s settings.Settings, etcd *etcdbin.Program, unit generator.Execution) (faults []string) {
+	release, err := etcd.Release(ctx) // if the release is unknown, only the rules common to all versions apply
+	if missingPackage := etcd.Lack(release.Version); missingPackage != nil {
 		return []string{missingPackage.Text + ": " + missingPackage.Hint}
 	}
 	unitMayProvideProgram := unit.OwnRoot || len(unit.Before) > 0 // in its own root directory, or by an ExecStartPre= command
-	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !unitMayProvideProgram {
+	if program := etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !unitMayProvideProgram {
 		faults = append(faults, "the program "+program+" does not exist")
 	}
-	program := startcheck.Program{Path: next.Etcd.EtcdPath(), PackagedBinary: next.Etcd.Chosen.Etcd, Version: release.Version, Release: release}
+	program := startcheck.Program{Path: etcd.EtcdPath(), PackagedBinary: etcd.Chosen.Etcd, Version: release.Version, Release: release}
 	for _, p := range s.Next.Check(ctx, program) {
 		if !p.Uncertain && !p.Advisory {
 			faults = append(faults, strings.TrimPrefix(p.Place+": "+p.Text, ": "))

@@ -48,7 +48,7 @@ func (l *Last) Interim(ctx context.Context, h *host.Host) error {
 	if _, err := h.Observe(ctx); err != nil {
 		return err
 	}
-	c, err := runningCopy(h, prepareMember(ctx, h))
+	c, err := runningCopy(h.Client, h.Settings.OwnClientURLs, prepareMember(ctx, h.Settings.Policy, h.Last, h.Store))
 	if err != nil || wasNeverUsed(c) {
 		return err
 	}
@@ -91,7 +91,7 @@ func (l *Last) saveFileOnce(ctx context.Context, dataDir string, c backup.Copy) 
 // has every write that this member has acknowledged, and those of the members that left before it. Another voter that
 // stays may have acknowledged later writes. It uploads its own copy, and a restore takes the one with the highest revision.
 func (l *Last) Final(ctx context.Context, h *host.Host, stopEtcd func(context.Context) error) error {
-	member := prepareMember(ctx, h)
+	member := prepareMember(ctx, h.Settings.Policy, h.Last, h.Store)
 	timeout := stopTimeout
 	stopErr := stopEtcd(ctx)
 	if stopErr != nil { // etcd may have exited by itself
@@ -102,7 +102,7 @@ func (l *Last) Final(ctx context.Context, h *host.Host, stopEtcd func(context.Co
 		return err
 	}
 	l.Job.Log.Warnf("etcd was not stopped, so the snapshot will lack any writes during its upload: %v", cmp.Or(stopErr, err))
-	c, err := runningCopy(h, member)
+	c, err := runningCopy(h.Client, h.Settings.OwnClientURLs, member)
 	if err != nil {
 		return exit.NotNow(err)
 	}
@@ -220,26 +220,26 @@ func (l *Last) saver(dir, dataDir string) backup.Saver {
 func wasNeverUsed(c backup.Copy) bool { return c.Manifest.Revision <= 1 && !c.Manifest.Quorum }
 
 // prepareMember describes this host's member as it was last observed, and starts a timeline if the cluster has none.
-func prepareMember(ctx context.Context, h *host.Host) backup.Member {
-	p, disk := h.Settings.Policy, h.Last.Disk
-	s, _ := joiner.StatusOf(p, h.Last)
+func prepareMember(ctx context.Context, p joiner.Policy, o joiner.Observation, store func(joiner.ID) etcdapi.Store) backup.Member {
+	disk := o.Disk
+	s, _ := joiner.StatusOf(p, o)
 	if s.Cluster.ID != disk.ClusterID || !disk.Running {
 		s = joiner.Status{Cluster: joiner.Cluster{ID: disk.ClusterID}}
 	}
-	s.Cluster.Version = cmp.Or(s.Cluster.Version, disk.ClusterVersion, h.Last.EtcdVersion)
-	m := backup.Member{DataDir: p.DataDir, ID: disk.MemberID, Status: s, Origin: OriginOf(h.Last, disk.ClusterID)}
+	s.Cluster.Version = cmp.Or(s.Cluster.Version, disk.ClusterVersion, o.EtcdVersion)
+	m := backup.Member{DataDir: p.DataDir, ID: disk.MemberID, Status: s, Origin: OriginOf(o, disk.ClusterID)}
 	if s.Quorum && len(s.Alarms()) == 0 {
 		ctx, cancel := context.WithTimeout(ctx, timelineTimeout)
 		defer cancel()
-		m.Timeline, _ = backup.EnsureTimeline(ctx, h.Store(disk.ClusterID), disk.ClusterID, "") // the snapshot matters more
+		m.Timeline, _ = backup.EnsureTimeline(ctx, store(disk.ClusterID), disk.ClusterID, "") // the snapshot matters more
 	}
 	return m
 }
 
-func runningCopy(h *host.Host, m backup.Member) (backup.Copy, error) {
-	urls := slices.Concat(h.Settings.OwnClientURLs, m.Status.Own().ClientURLs)
+func runningCopy(client *etcdapi.API, ownURLs []string, m backup.Member) (backup.Copy, error) {
+	urls := slices.Concat(ownURLs, m.Status.Own().ClientURLs)
 	return m.Running(func(ctx context.Context) (*etcdapi.Stream, error) {
-		return h.Client.SnapshotWithoutQuorum(ctx, m.Status.Cluster.ID, m.ID, urls)
+		return client.SnapshotWithoutQuorum(ctx, m.Status.Cluster.ID, m.ID, urls)
 	})
 }
 
