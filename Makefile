@@ -35,7 +35,7 @@ GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on th
 .DEFAULT_GOAL := help
 .PHONY: help build etcd rootfs demo packages quick test test-all suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group scale-to-zero chaos-doctor recover patroni verdicts defects fuzz tour store ceph opentofu clean
 
-# Lists the targets marked "###" first, then those marked "##". docs/verification.md describes the other long runs.
+# Lists the targets marked "###" first, then those marked "##". docs/internals/verification.md describes the other long runs.
 help:
 	@echo "To begin:"
 	@awk -F ':.*### ' '/^[a-z-]+:.*### / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -122,7 +122,7 @@ ROWS = awk 'BEGIN { print "| what | it takes | beside it | |\n|---|---|---|---|"
 	/_test.go:|FAIL|NOT TESTED/ { print > "/dev/stderr" } /FAIL/ { bad = 1 } END { exit bad }'
 BENCH = go test -run '^$$' -timeout 20m
 
-bench: build etcd ## print the table of docs/performance.md, on an idle machine (25 minutes, 10 GB of disk)
+bench: build etcd ## print the table of docs/internals/performance.md, on an idle machine (25 minutes, 10 GB of disk)
 	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e/suite/bench; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
 		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkBootstrap|Generator|Reload|BenchmarkIdle' -benchtime 30x .; \

@@ -105,9 +105,9 @@ func TestRecoverPlan(t *testing.T) {
 	}
 }
 
-// TestRecoverAsOnPage: docs/recovery.md shows what collect and plan print.
+// TestRecoverAsOnPage: docs/reference/recovery-details.md shows what collect and plan print.
 func TestRecoverAsOnPage(t *testing.T) {
-	collect, plan := page.Pasted(t, "docs/recovery.md", "recover collect"), page.Pasted(t, "docs/recovery.md", "recover plan --lost")
+	collect, plan := page.Pasted(t, "docs/reference/recovery-details.md", "recover collect"), page.Pasted(t, "docs/reference/recovery-details.md", "recover plan --lost")
 	dir := realData(t)
 	root := configuredHost(t, map[string]string{"proc/cmdline": "ro", confFile: "ELASTIC_ETCD_NAME=n3\nELASTIC_ETCD_ETCD_VERSION=3.6.16\nETCD_DATA_DIR=" + dir + "\n"})
 	t.Chdir(t.TempDir())

@@ -23,6 +23,8 @@ func docPages(t *testing.T) map[string]string {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no pages in docs: %v", err)
 	}
+	inFolders, _ := filepath.Glob("../docs/*/*.md")
+	files = slices.Concat(files, inFolders, []string{"../CHANGELOG.md"})
 	pages := map[string]string{}
 	for _, file := range append(files, "../README.md", "../CONTRIBUTING.md", "../SECURITY.md", "../contrib/README.md", "../contrib/ansible/README.md", "../contrib/opentofu/aws/README.md") {
 		text, err := os.ReadFile(file)

@@ -44,7 +44,7 @@ var printsNoJSON = []string{
 	"recover", "collect", "verify", // plan has -o json, collect always prints JSON, and verify needs only its exit code
 }
 
-// TestJSONEverywhere checks that every command that prints something has -o json, which docs/json.md describes.
+// TestJSONEverywhere checks that every command that prints something has -o json, which docs/reference/json.md describes.
 func TestJSONEverywhere(t *testing.T) {
 	page := jsonPage(t)
 	var check func(name string, c *cli.Command)
@@ -54,7 +54,7 @@ func TestJSONEverywhere(t *testing.T) {
 			t.Errorf("%s: -o is there: %v", name, formats)
 		}
 		if formats && !describesCommand(page, name) {
-			t.Errorf("docs/json.md does not describe %s", name)
+			t.Errorf("docs/reference/json.md does not describe %s", name)
 		}
 		for _, sub := range c.Commands {
 			check(name+" "+sub.Name, sub)
@@ -69,7 +69,7 @@ func describesCommand(page, name string) bool {
 	return strings.Contains(page, "`"+name+"`") || regexp.MustCompile("(?m)^[^|\n]*"+short).MatchString(page)
 }
 
-// TestJSONKeys: docs/json.md has every key of the objects that it describes.
+// TestJSONKeys: docs/reference/json.md has every key of the objects that it describes.
 func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
 	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, upgrade.Result{}, render.Resize{}, snapfile.Snapshot{}, snapfile.Member{}, restorekeys.Report{}, restorekeys.Change{}, snapshotread.Key{}, snapshotread.Change{}, snapshotread.Gap{}, snapshotlist.Report{}, snapshotlist.Pruning{}, snapshotlist.Snapshot{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, conffile.ReportJSON{}, conffile.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, secretrotate.Result{}, secretrotate.Stage{}, secretrotate.Question{}, maintain.Action{}, endpoints.List{}, etcdauth.IssuedJSON{}, etcdauth.Client{}, etcdauth.Right{}, etcdauth.Listing{}, etcdauth.Removal{}} {
@@ -81,7 +81,7 @@ func TestJSONKeys(t *testing.T) {
 				key = field.Name // as encoding/json does
 			}
 			if key != "" && key != "-" && !strings.Contains(page, "`"+key+"`") {
-				t.Errorf("docs/json.md has no key %s of %s", key, of)
+				t.Errorf("docs/reference/json.md has no key %s of %s", key, of)
 			}
 		}
 	}
@@ -89,7 +89,7 @@ func TestJSONKeys(t *testing.T) {
 
 func jsonPage(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/json.md")
+	page, err := os.ReadFile("../docs/reference/json.md")
 	if err != nil {
 		t.Fatal(err)
 	}

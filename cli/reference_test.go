@@ -15,12 +15,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 )
 
-var update = flag.Bool("update", false, "write docs/reference.md")
+var update = flag.Bool("update", false, "write docs/reference/commands.md")
 
-// TestReference: docs/reference.md lists the commands, flags and variables of the
+// TestReference: docs/reference/commands.md lists the commands, flags and variables of the
 // command line. -update writes its tables.
 func TestReference(t *testing.T) {
-	const file = "../docs/reference.md"
+	const file = "../docs/reference/commands.md"
 	page, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

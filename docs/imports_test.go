@@ -27,7 +27,7 @@ func enterModule(t *testing.T) {
 }
 
 // notImported lists, for each package, the prefixes of the import paths that it must not import directly, with the
-// reason. See docs/architecture.md.
+// reason. See docs/internals/architecture.md.
 var notImported = map[string]map[string]string{
 	"datadir": {"go.etcd.io/bbolt": "it trusts the pages that it reads"},
 	"cli":     {"go.etcd.io/": protocols, "google.golang.org/grpc": protocols},
@@ -72,7 +72,7 @@ func TestImports(t *testing.T) {
 	check(t, notReached, func(pkg string) []string { return packages[pkg].Deps })
 }
 
-// layers are the folders below internal/, the lowest first, as docs/architecture.md shows them.
+// layers are the folders below internal/, the lowest first, as docs/internals/architecture.md shows them.
 var layers = []string{"util", "sys", "secret", "rules", "state", "etcd", "ui", "config", "ops", "command", "tools", "testenv"}
 
 // forPublic lists everything below internal/ that a public package other than cli may import.

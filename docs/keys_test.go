@@ -20,11 +20,11 @@ func TestKeys(t *testing.T) {
 			written = append(written, firstGroups(keyInCode, read(t, filepath.Join(p.Dir, file)))...)
 		}
 	}
-	documented := firstGroups(keyInManual, read(t, "docs/configuration.md"))
+	documented := firstGroups(keyInManual, read(t, "docs/reference/configuration.md"))
 	slices.Sort(written)
 	slices.Sort(documented)
 	if written = slices.Compact(written); len(written) == 0 || !slices.Equal(written, documented) {
-		t.Errorf("the code has the keys %q, and docs/configuration.md lists %q", written, documented)
+		t.Errorf("the code has the keys %q, and docs/reference/configuration.md lists %q", written, documented)
 	}
 }
 

@@ -13,12 +13,18 @@ import (
 func pages(t *testing.T) []string {
 	t.Helper()
 	enterModule(t)
-	list, err := filepath.Glob("docs/*.md")
+	var list []string
+	err := filepath.WalkDir("docs", func(name string, d os.DirEntry, err error) error {
+		if err == nil && d.Type().IsRegular() && filepath.Ext(name) == ".md" { // the symbolic links are former paths
+			list = append(list, name)
+		}
+		return err
+	})
 	if err != nil || len(list) == 0 {
 		t.Fatalf("no pages in docs: %v", err)
 	}
 	return append(list, "README.md", "CONTRIBUTING.md", "SECURITY.md", "contrib/README.md", "contrib/ansible/README.md", "contrib/opentofu/aws/README.md",
-		"packaging/README.md", "joiner/testdata/README.md", "recovery/testdata/README.md")
+		"CHANGELOG.md", "packaging/README.md", "joiner/testdata/README.md", "recovery/testdata/README.md")
 }
 
 var (

@@ -8,10 +8,12 @@ import (
 	"testing"
 )
 
-// printedPages and printedHeadings are what the messages of released programs refer to. Never remove one.
+// printedPages and printedHeadings are what released programs print, or their packages install. Never remove one.
 var (
-	printedPages = strings.Fields(`adopt backup decision-table disaster discovery endpoints exit-codes group install metrics operations
-		provisioning removal restart setup snapshots status systemd tls-and-auth troubleshooting`)
+	printedPages = strings.Fields(`adopt applications architecture backup certificates clients configuration decision-table defects dependencies
+		disaster discovery doctor endpoints exit-codes glossary group hosts install json limits maintenance members
+		metrics operations packages performance provisioning recovery reference removal restart rolling setup
+		snapshots space status strategies systemd tls-and-auth troubleshooting trust upgrading verification`)
 	printedHeadings = map[string]string{
 		"Adopt a running cluster":              "adopt",
 		"Back up":                              "backup",
@@ -36,7 +38,7 @@ func TestPrintedLinks(t *testing.T) {
 	}
 }
 
-var pageInCode = regexp.MustCompile(`\b(docs/[a-z-]+\.md)`)
+var pageInCode = regexp.MustCompile(`\b(docs/[a-z/-]+\.md)`)
 
 // TestPagesInCode: each page that a message or a comment names exists.
 func TestPagesInCode(t *testing.T) {

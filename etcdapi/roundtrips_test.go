@@ -36,7 +36,7 @@ type part struct {
 	do   func() error
 }
 
-// checkTrips executes the parts, checks their round trips, and logs them as a row for docs/performance.md.
+// checkTrips executes the parts, checks their round trips, and logs them as a row for docs/internals/performance.md.
 func checkTrips(t *testing.T, what string, parts ...part) {
 	t.Helper()
 	total := 0

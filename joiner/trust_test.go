@@ -58,7 +58,7 @@ func onlyHost(n int) []Member { return []Member{member(n, "healthy")} }
 // pairOf is a list of two hosts.
 func pairOf(a, b int) []Member { return []Member{member(a, "healthy"), member(b, "healthy")} }
 
-// The rules of docs/strategies.md: which of the answers about one cluster a host accepts, if it knows the token of
+// The rules of docs/internals/strategies.md: which of the answers about one cluster a host accepts, if it knows the token of
 // the initial members.
 func TestBelieve(t *testing.T) {
 	real := knownMembers(3)

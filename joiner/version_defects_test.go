@@ -65,14 +65,14 @@ func oneRuns(n int, release string) func(*Cluster) {
 	return func(c *Cluster) { c.Members[n-1].Details.Version = release }
 }
 
-// TestDefectsPage: the table in docs/defects.md matches the one in the code.
+// TestDefectsPage: the table in docs/reference/defects.md matches the one in the code.
 func TestDefectsPage(t *testing.T) {
-	page, err := os.ReadFile("../docs/defects.md")
+	page, err := os.ReadFile("../docs/reference/defects.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if want := "<!-- table -->\n" + defectsTable() + "<!-- end -->\n"; !strings.Contains(string(page), want) {
-		t.Errorf("docs/defects.md does not have this:\n%s", want)
+		t.Errorf("docs/reference/defects.md does not have this:\n%s", want)
 	}
 }
 

@@ -27,6 +27,15 @@ for file in README.md \
 done
 install -D -m 0644 -t "$share/doc/elastic-etcd" README.md SECURITY.md CHANGELOG.md CONTRIBUTING.md LICENSE
 install -D -m 0644 -t "$share/doc/elastic-etcd/docs" docs/*.md docs/*.svg # README.md links to them
+for part in reference internals; do
+    install -D -m 0644 -t "$share/doc/elastic-etcd/docs/$part" "docs/$part"/*.md
+done
+# The short paths that messages print are installed as copies, whose relative links have to start one directory higher.
+for page in docs/*.md; do
+    [ -L "$page" ] || continue
+    part=$(dirname "$(readlink "$page")")
+    sed -E -e "s|\]\(([a-z-]+\.md)|]($part/\1|g" -e 's|\]\(\.\./|](|g' "$page" >"$share/doc/elastic-etcd/$page"
+done
 
 install -d "$share/bash-completion/completions" "$share/zsh/vendor-completions" "$share/fish/vendor_completions.d"
 "$run" completion bash >"$share/bash-completion/completions/elastic-etcd"

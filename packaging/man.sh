@@ -13,7 +13,7 @@ GOBIN=$tools go install github.com/cpuguy83/go-md2man/v2@v2.0.7
 body() { # the page without its title and without links to other pages
     # The text of a link may span lines, so the first sed reads the whole page at once.
     sed -E -e ':all' -e '$!{N; b all' -e '}' -e 's/\[([^][]*)\]\([^):]*\)/\1/g' | sed -E -e '1d; /^<!--/d; /^Next: /d' \
-        -e 's/reference\.md/**elastic-etcd**(8)/; s/strategies\.md/**elastic-etcd**(7)/; s/configuration\.md/**elastic-etcd.conf**(5)/' | awk '
+        -e 's/commands\.md/**elastic-etcd**(8)/; s/strategies\.md/**elastic-etcd**(7)/; s/configuration\.md/**elastic-etcd.conf**(5)/' | awk '
         /^- / && last ~ /^[^- ]/ { print "" }
         { last = $0 }
         /^```/ { code = !code }
@@ -43,9 +43,9 @@ page() { # NAME SECTION ABOUT, from standard input
 }
 
 # The reference of a command with its subcommands, and that of the program without them.
-verb() { awk -v name="$1" '/^## |^<!-- end/ { on = $0 ~ "^## `elastic-etcd " name "[` ]" } on' docs/reference.md; }
+verb() { awk -v name="$1" '/^## |^<!-- end/ { on = $0 ~ "^## `elastic-etcd " name "[` ]" } on' docs/reference/commands.md; }
 program() {
-    awk '/^## |^<!-- end/ { off = /^## `elastic-etcd / } !off' docs/reference.md |
+    awk '/^## |^<!-- end/ { off = /^## `elastic-etcd / } !off' docs/reference/commands.md |
         sed 's/^This page lists .*/Each command has its own page, such as **elastic-etcd-status**(8)./'
 }
 
@@ -53,5 +53,5 @@ program | page elastic-etcd 8 'set up, operate and recover etcd clusters'
 program | sed -n '/^| command/,/^$/s/^| `\(.*\)` | \(.*\) |$/\1 \2/p' | while read -r name about; do
     verb "$name" | page "elastic-etcd-$name" 8 "$about"
 done
-page elastic-etcd 7 'what may change in a cluster of etcd, and what never does' <docs/strategies.md
-page elastic-etcd.conf 5 'configuration of a host with etcd' <docs/configuration.md
+page elastic-etcd 7 'what may change in a cluster of etcd, and what never does' <docs/internals/strategies.md
+page elastic-etcd.conf 5 'configuration of a host with etcd' <docs/reference/configuration.md

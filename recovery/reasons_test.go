@@ -9,15 +9,15 @@ import (
 	"testing"
 )
 
-// TestReasons: docs/recovery.md lists each reason.
+// TestReasons: docs/reference/recovery-details.md lists each reason.
 func TestReasons(t *testing.T) {
-	page, declared := readFile(t, "../docs/recovery.md"), regexp.MustCompile(`(?m)^\t[A-Za-z]+ +Reason = "([a-z-]+)"`).FindAllStringSubmatch(sources(t), -1)
+	page, declared := readFile(t, "../docs/reference/recovery-details.md"), regexp.MustCompile(`(?m)^\t[A-Za-z]+ +Reason = "([a-z-]+)"`).FindAllStringSubmatch(sources(t), -1)
 	if len(declared) == 0 {
 		t.Fatal("no reason found")
 	}
 	for _, m := range declared {
 		if !strings.Contains(page, "`"+m[1]+"`") {
-			t.Errorf("docs/recovery.md does not list %s", m[1])
+			t.Errorf("docs/reference/recovery-details.md does not list %s", m[1])
 		}
 	}
 }

@@ -58,7 +58,7 @@ func TestGolden(t *testing.T) {
 	golden(t, "resuming.alone", alone)
 }
 
-// TestPage: docs/systemd.md and the README show the real formats.
+// TestPage: docs/reference/systemd.md and the README show the real formats.
 func TestPage(t *testing.T) {
 	urls := func(n string) []string { return []string{"http://10.0.0." + n + ":2380"} }
 	n4 := joiner.EtcdConfig{
@@ -66,9 +66,9 @@ func TestPage(t *testing.T) {
 		InitialCluster: []joiner.Peer{{Name: "n1", URLs: urls("1")}, {Name: "n2", URLs: urls("2")}, {Name: "n4", URLs: urls("4")}},
 	}
 	for f, b := range map[Format]page.Block{
-		Flags:  page.Pasted(t, "docs/systemd.md", "-initial-cluster-state="),
-		DropIn: page.Pasted(t, "docs/systemd.md", "UnsetEnvironment="),
-		JSON:   page.Pasted(t, "docs/systemd.md", "{"),
+		Flags:  page.Pasted(t, "docs/reference/systemd.md", "-initial-cluster-state="),
+		DropIn: page.Pasted(t, "docs/reference/systemd.md", "UnsetEnvironment="),
+		JSON:   page.Pasted(t, "docs/reference/systemd.md", "{"),
 	} {
 		if got, err := Render(f, n4, Options{Requires: true}); err != nil || string(got) != b.Output {
 			t.Errorf("%s does not show this (%v):\n%s", b.Place, err, got)

@@ -18,7 +18,7 @@ func TestManPages(t *testing.T) {
 		t.Fatalf("man.sh: %d\n%s%s", code, stdout, stderr)
 	}
 	pages, err := filepath.Glob(dir + "/man[578]/elastic-etcd*.[578]")
-	commands := regexp.MustCompile("(?m)^## `elastic-etcd [a-z-]+`$").FindAllString(read(t, "../docs/reference.md"), -1)
+	commands := regexp.MustCompile("(?m)^## `elastic-etcd [a-z-]+`$").FindAllString(read(t, "../docs/reference/commands.md"), -1)
 	if err != nil || len(commands) < 15 || len(pages) != 3+len(commands) {
 		t.Fatalf("want three pages and one for each of %q, got %q (%v)", commands, pages, err)
 	}

@@ -13,7 +13,7 @@ import (
 
 const example = "https://packages.example.org"
 
-// gpgKey makes a key without a password, as docs/packages.md says, in a directory.
+// gpgKey makes a key without a password, as docs/reference/packages.md says, in a directory.
 func gpgKey(t *testing.T, home string) {
 	t.Helper()
 	if err := os.MkdirAll(home, 0o700); err != nil {
@@ -21,7 +21,7 @@ func gpgKey(t *testing.T, home string) {
 	}
 	t.Setenv("GNUPGHOME", home)
 	t.Cleanup(func() { _ = exec.Command("gpgconf", "--homedir", home, "--kill", "all").Run() })
-	shell(t, documented(t, "docs/packages.md", "gpg --quick-generate-key", "gpg", "gpg --quiet --batch --passphrase ''"))
+	shell(t, documented(t, "docs/reference/packages.md", "gpg --quick-generate-key", "gpg", "gpg --quiet --batch --passphrase ''"))
 }
 
 func shell(t *testing.T, command string, args ...string) string {
@@ -97,7 +97,7 @@ func repositories(t *testing.T) (url string, forge func()) {
 	}
 }
 
-// TestAptRepository installs the package on Debian as docs/packages.md says.
+// TestAptRepository installs the package on Debian as docs/reference/packages.md says.
 func TestAptRepository(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("SKIPPED: packages are installed with chroot, which takes root")
@@ -115,7 +115,7 @@ func TestAptRepository(t *testing.T) {
 	write(t, host+"/etc/apt/sources.list", 0o644, "") // not Debian's mirrors
 	write(t, host+"/etc/apt/apt.conf.d/yes", 0o644, `APT::Get::Assume-Yes "true";`)
 	write(t, host+"/etc/apt/sources.list.d/empty.list", 0o644, "")
-	shell(t, documented(t, "docs/packages.md", "curl -fsSLo /etc/apt", "/etc", host+"/etc", example, url))
+	shell(t, documented(t, "docs/reference/packages.md", "curl -fsSLo /etc/apt", "/etc", host+"/etc", example, url))
 	install := func() (string, string, int) {
 		// The container's disk is a tmpfs, so it disappears with the mount namespace.
 		return run(t, exec.Command("unshare", "--mount", "sh", "-ec", `
@@ -130,7 +130,7 @@ func TestAptRepository(t *testing.T) {
 			code=0
 			chroot "$disk/root" sh -c "$2 && elastic-etcd version" || code=$?
 			umount -l "$disk"
-			exit $code`, debian, host, documented(t, "docs/packages.md", "apt update")+" "+etcdPackage+" && "+etcdDir+"/etcd --version"))
+			exit $code`, debian, host, documented(t, "docs/reference/packages.md", "apt update")+" "+etcdPackage+" && "+etcdDir+"/etcd --version"))
 	}
 	if stdout, stderr, code := install(); code != 0 || !strings.Contains(stdout, "\nelastic-etcd "+version+" ") || !strings.Contains(stdout, "etcd Version: "+etcdMinor) {
 		t.Errorf("apt: %d %s%s", code, stdout, stderr)
@@ -141,16 +141,16 @@ func TestAptRepository(t *testing.T) {
 	}
 }
 
-// TestDNFRepository installs the package with dnf as docs/packages.md says.
+// TestDNFRepository installs the package with dnf as docs/reference/packages.md says.
 func TestDNFRepository(t *testing.T) {
 	need(t, "dnf", "dnf")
 	url, forge := repositories(t)
 	install := func() (string, string, string, int) {
 		root := newRoot(t)
 		write(t, root+"/etc/yum.repos.d/empty.repo", 0o644, "")
-		shell(t, documented(t, "docs/packages.md", "curl -fsSLo /etc/yum", "/etc", root+"/etc", example, url))
+		shell(t, documented(t, "docs/reference/packages.md", "curl -fsSLo /etc/yum", "/etc", root+"/etc", example, url))
 		shell(t, `rpm --root="$0" --install "$1"`, root, shellRPM(t))
-		command := documented(t, "docs/packages.md", "dnf install elastic-etcd", "dnf", `dnf -y --installroot="$0" --releasever=1`)
+		command := documented(t, "docs/reference/packages.md", "dnf install elastic-etcd", "dnf", `dnf -y --installroot="$0" --releasever=1`)
 		stdout, stderr, code := run(t, exec.Command("sh", "-c", command+" "+etcdPackage, root))
 		return root, stdout, stderr, code
 	}

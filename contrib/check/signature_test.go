@@ -52,13 +52,13 @@ func signed(t *testing.T, dir string) []string {
 	return []string{"MINISIGN_KEY=" + secret, "MINISIGN_PUB=" + public}
 }
 
-// TestVerify checks that the command in docs/packages.md accepts a genuine release, and rejects anything else.
+// TestVerify checks that the command in docs/reference/packages.md accepts a genuine release, and rejects anything else.
 func TestVerify(t *testing.T) {
 	need(t, "minisign", "minisign")
 	from := released(t)
 	binary := "elastic-etcd-" + version + "-linux-amd64"
-	command := documented(t, "docs/packages.md", "minisign -V")
-	shown := strings.NewReplacer("v1.0.0", version, "elastic-etcd_1.0.0_amd64.deb", binary).Replace(pasted(t, "docs/packages.md", "minisign -V"))
+	command := documented(t, "docs/reference/packages.md", "minisign -V")
+	shown := strings.NewReplacer("v1.0.0", version, "elastic-etcd_1.0.0_amd64.deb", binary).Replace(pasted(t, "docs/reference/packages.md", "minisign -V"))
 	for name, tt := range map[string]struct {
 		change string // a shell command, which runs in the directory with the downloads
 		want   string

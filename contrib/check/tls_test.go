@@ -8,13 +8,13 @@ import (
 )
 
 // TestTLSAndAuth: elastic-etcd accepts the configuration that Ignition writes with TLS and auth,
-// and certificates as docs/tls-and-auth.md makes them. TestSecured in e2e starts such hosts.
+// and certificates as docs/reference/tls-and-auth.md makes them. TestSecured in e2e starts such hosts.
 func TestTLSAndAuth(t *testing.T) {
 	need(t, "openssl", "openssl")
 	r := serveRelease(t)
 	dir := r.work
 	for _, start := range []string{"openssl req -x509 -newkey", "mkdir n1", "openssl req -x509 -CA"} {
-		shell(t, `cd "$0" && `+documented(t, "docs/tls-and-auth.md", start), dir)
+		shell(t, `cd "$0" && `+documented(t, "docs/reference/tls-and-auth.md", start), dir)
 	}
 	shell(t, `cd "$0" && openssl verify -x509_strict -CAfile ca.pem n1/host.pem`, dir) // as Python 3.13 does
 	write(t, dir+"/password", 0o600, "secret")

@@ -150,7 +150,7 @@ func (c *Cluster) secondNewest() *server {
 
 // ruin destroys the disks of s and of all servers after it, regardless of the quorum, and no operator helps. The
 // cluster may then be lost. Its hosts boot, and must not bootstrap it again. This needs a token, because a static list
-// cannot prevent a second bootstrap (docs/discovery.md).
+// cannot prevent a second bootstrap (docs/reference/discovery.md).
 func (h *history) ruin(s *server) {
 	if !h.token || h.recovering {
 		return

@@ -11,7 +11,7 @@ import (
 )
 
 // heal waits until the cluster is fully healthy again, and checks that it has all acknowledged writes. Two cases need
-// an operator for that: a host whose data lists too few of the current members (docs/strategies.md), and a cluster with
+// an operator for that: a host whose data lists too few of the current members (docs/internals/strategies.md), and a cluster with
 // a free slot whose quorum depends on a dead member.
 func (h *history) heal() {
 	c := h.c

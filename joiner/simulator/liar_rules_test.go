@@ -133,7 +133,7 @@ func (r ruling) mayDiffer() bool {
 }
 
 // stronger reports whether the members have better evidence than the liar
-// (docs/strategies.md).
+// (docs/internals/strategies.md).
 func (r ruling) stronger() bool {
 	word := observer{r.w.c, r.host()}.witnesses()
 	members, several := 0, len(word) > 1

@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestReadme runs "A boot script" exactly as it is printed in docs/systemd.md. Then it runs the examples of other pages
+// TestReadme runs "A boot script" exactly as it is printed in docs/reference/systemd.md. Then it runs the examples of other pages
 // on this cluster, and compares their output with the manual.
 func TestReadme(t *testing.T) {
 	slots.Parallel(t)
@@ -52,18 +52,18 @@ func newExample(t *testing.T) *example {
 }
 
 func (e *example) makeToken() {
-	readme := page.Pasted(e, "docs/discovery.md", "discovery serve")
+	readme := page.Pasted(e, "docs/reference/discovery.md", "discovery serve")
 	e.service = e.server.Shell("exec " + e.local(e.server, strings.TrimSuffix(readme.Commands[0], "&")))
 	readme.Commands = readme.Commands[1:]
 	token := e.shows(e.server, readme)
 
-	deleted := page.Pasted(e, "docs/discovery.md", "discovery delete")
+	deleted := page.Pasted(e, "docs/reference/discovery.md", "discovery delete")
 	e.token = e.run(e.server, deleted.Commands[0])
 	deleted.Check(e, e.token+e.run(e.server, deleted.Commands[1]))
 	e.token = token
 }
 
-// bootstrap registers the initial members in the order that docs/discovery.md shows.
+// bootstrap registers the initial members in the order that docs/reference/discovery.md shows.
 func (e *example) bootstrap() {
 	for _, h := range []*cluster.Host{e.n[2], e.n[3]} {
 		e.lab.WaitFor(h.Name+" to register", scenario.Logged(e.boot(h), "reason=founders-missing "))
@@ -91,12 +91,12 @@ func (e *example) replace() {
 	e.lead(e.n[2], e.n[1], e.n[3]) // avoids an election
 	e.n[3].Kill()
 	e.shows(e.n[1], page.Pasted(e, "docs/operations.md", "# elastic-etcd status\n").Plain(), "ELASTIC_ETCD_ENDPOINTS=http://10.0.0.1:2379")
-	e.shows(e.n[4], page.Pasted(e, "docs/maintenance.md", "plan --dead-after").Plain(), append(e.named(e.n[4]), source)...)
-	e.showsOnce(e.n[4], page.Pasted(e, "docs/systemd.md", "-o env"), source)
-	e.n[4].BootScript(e.local(e.n[4], "export "+source+"\n"+page.After(e, "docs/systemd.md", "Export them").Script()))
+	e.shows(e.n[4], page.Pasted(e, "docs/reference/maintenance.md", "plan --dead-after").Plain(), append(e.named(e.n[4]), source)...)
+	e.showsOnce(e.n[4], page.Pasted(e, "docs/reference/systemd.md", "-o env"), source)
+	e.n[4].BootScript(e.local(e.n[4], "export "+source+"\n"+page.After(e, "docs/reference/systemd.md", "Export them").Script()))
 	e.lab.WaitHealthy(3, e.n[1], e.n[2], e.n[4])
 	e.wantReason(e.n[4], "elastic-etcd promote", "promote-done", append(e.named(e.n[4]), source))
-	e.shows(e.server, page.Pasted(e, "docs/discovery.md", "discovery show"))
+	e.shows(e.server, page.Pasted(e, "docs/reference/discovery.md", "discovery show"))
 	if r := e.boot(e.n[5]).Wait(); r.Code != 75 {
 		e.Errorf("the script must exit before etcd starts: %s", r)
 	}
@@ -132,7 +132,7 @@ func (e *example) lead(h *cluster.Host, others ...*cluster.Host) {
 // boot starts the boot script with the name and the address of a host.
 func (e *example) boot(h *cluster.Host) *cluster.Running {
 	e.Helper()
-	script := page.After(e, "docs/systemd.md", "Run this script on every machine").Text
+	script := page.After(e, "docs/reference/systemd.md", "Run this script on every machine").Text
 	return h.BootScript(e.local(h, strings.NewReplacer("=n1", "="+h.Name, "10.0.0.1", h.Addr).Replace(script)))
 }
 

@@ -45,7 +45,7 @@ func (m *node) step() {
 
 // next runs elastic-etcd to start etcd again. If the log has advised a repair ten times in a row, it runs the repair
 // instead, as an operator would. That can be necessary because elastic-etcd does not archive data on the evidence of
-// members of which the data lists too few (docs/strategies.md).
+// members of which the data lists too few (docs/internals/strategies.md).
 func (m *node) next() *cluster.Running {
 	m.s.Helper()
 	if m.repairs = m.repairHints >= 10; m.repairs {

@@ -108,7 +108,7 @@ func TestLiarAtPowerCut(t *testing.T) {
 // this host leads only to the liar. The liar claims an etcd version that is too old or too new, or that the cluster was
 // recovered. The host's data disproves a version that is too old.
 //
-// Without TLS, a host that is told that a recovery left it behind stays down (docs/strategies.md), but keeps its data.
+// Without TLS, a host that is told that a recovery left it behind stays down (docs/internals/strategies.md), but keeps its data.
 // Little is lost by that, because the cluster has no quorum without the other member anyway.
 func TestLiarBesideOne(t *testing.T) {
 	onStages(t, 2, "3.6", func(st *scenario.LiarStage) {

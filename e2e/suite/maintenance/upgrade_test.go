@@ -60,7 +60,7 @@ func TestRollingDowngrade(t *testing.T) {
 }
 
 // roll replaces the etcd of one host after the other, with the commands of
-// docs/maintenance.md.
+// docs/reference/maintenance.md.
 func roll(s *scenario.Scenario, minor string, hosts ...*cluster.Host) {
 	s.Helper()
 	for _, h := range hosts {
@@ -72,10 +72,10 @@ func roll(s *scenario.Scenario, minor string, hosts ...*cluster.Host) {
 	}
 }
 
-// upgradeAsOnPage waits until upgrade-check prints what docs/maintenance.md shows.
+// upgradeAsOnPage waits until upgrade-check prints what docs/reference/maintenance.md shows.
 func upgradeAsOnPage(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
-	b := page.Pasted(s, "docs/maintenance.md", "upgrade-check")
+	b := page.Pasted(s, "docs/reference/maintenance.md", "upgrade-check")
 	args := strings.Fields(b.Commands[0])
 	s.Lab.WaitFor("the output of "+b.Place, func(context.Context) error {
 		return b.Compare(s.Command(args[1], h, args[2:]...).Wait().Stdout)

@@ -68,7 +68,7 @@ func startHAProxy(t *testing.T, at *cluster.Host, hosts []*cluster.Host) {
 	for i, h := range hosts {
 		addresses = append(addresses, fmt.Sprintf("10.0.0.%d:", i+1), h.Addr+":")
 	}
-	config := strings.NewReplacer(addresses...).Replace(page.After(t, "docs/endpoints.md", "## A load balancer").Text)
+	config := strings.NewReplacer(addresses...).Replace(page.After(t, "docs/reference/endpoints.md", "## A load balancer").Text)
 	if strings.Contains(config, " 10.") {
 		t.Fatalf("the manual has an address that is not one of this test:\n%s", config)
 	}

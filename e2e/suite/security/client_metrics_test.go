@@ -48,7 +48,7 @@ func wantWarnedOfFullDatabase(s *scenario.SecretCluster, scraper scenario.Applic
 	}
 }
 
-// TestScrape follows docs/metrics.md with a real Prometheus, which gets the printed lines as they are.
+// TestScrape follows docs/reference/metrics.md with a real Prometheus, which gets the printed lines as they are.
 func TestScrape(t *testing.T) {
 	s := scenario.NewSecretCluster(t, 1, scenario.VersionWithAuth(t))
 	h := s.Hosts[0]

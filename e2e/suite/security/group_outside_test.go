@@ -75,7 +75,7 @@ func waitHealth(s *scenario.SecretCluster, h *cluster.Host, path, failure string
 	})
 }
 
-// useFromOutside follows "From another machine" in docs/endpoints.md.
+// useFromOutside follows "From another machine" in docs/reference/endpoints.md.
 func useFromOutside(s *scenario.SecretCluster, flags []string, token string, voters ...*cluster.Host) {
 	history := filepath.Join(s.Lab.Dir(), "outside-history")
 	run := func(args ...string) cluster.Result {

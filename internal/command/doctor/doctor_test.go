@@ -140,8 +140,8 @@ func TestNeedsAction(t *testing.T) {
 func TestManual(t *testing.T) {
 	r := badNight()
 	page.Pasted(t, "docs/operations.md", "# elastic-etcd doctor\n").Check(t, printed(t, WriteText, r))
-	page.Pasted(t, "docs/doctor.md", "# elastic-etcd doctor\n").Check(t, printed(t, WriteText, r))
-	manual, err := os.ReadFile("../../../docs/json.md")
+	page.Pasted(t, "docs/reference/doctor.md", "# elastic-etcd doctor\n").Check(t, printed(t, WriteText, r))
+	manual, err := os.ReadFile("../../../docs/reference/json.md")
 	if err != nil {
 		t.Fatal(err)
 	}

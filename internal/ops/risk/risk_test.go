@@ -296,20 +296,20 @@ func TestCodesAreDocumented(t *testing.T) {
 	for _, file := range files {
 		codes = append(codes, matches(`\bCode = "([a-z-]+)"`, read(file))...)
 	}
-	_, section, _ := strings.Cut(read("../../../docs/doctor.md"), "\n## Risks\n")
+	_, section, _ := strings.Cut(read("../../../docs/reference/doctor.md"), "\n## Risks\n")
 	own, rest, _ := strings.Cut(section, "\n## ")
 	for _, code := range codes { // those about Patroni have their own section
 		if !strings.Contains(own+rest, "`"+code+"`") {
-			t.Errorf("docs/doctor.md lacks %s", code)
+			t.Errorf("docs/reference/doctor.md lacks %s", code)
 		}
 	}
 	rows := matches("(?m)^\\| `([a-z-]+)` \\|", own)
 	for _, row := range rows {
 		if !slices.Contains(codes, row) {
-			t.Errorf("docs/doctor.md has %s, which is no code", row)
+			t.Errorf("docs/reference/doctor.md has %s, which is no code", row)
 		}
 	}
 	if len(rows) == 0 {
-		t.Error("docs/doctor.md has no table of risks")
+		t.Error("docs/reference/doctor.md has no table of risks")
 	}
 }

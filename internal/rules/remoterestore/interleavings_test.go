@@ -206,7 +206,7 @@ func (w *world) step(actor int, random *rand.Rand) {
 
 // fault makes something go wrong, if it can, and says what.
 func (w *world) fault(random *rand.Rand) string {
-	// The limit that docs/trust.md states: from a host's last check to its first heartbeat, only the request protects it.
+	// The limit that docs/internals/trust.md states: from a host's last check to its first heartbeat, only the request protects it.
 	isExposed := slices.ContainsFunc(w.hosts[:], func(h hostState) bool {
 		return h.at == checksHeartbeat || h.at == renames || (h.data != 0 && !h.beats)
 	})

@@ -48,7 +48,7 @@ func TestManualListsTheFiles(t *testing.T) {
 			written = append(written, strings.TrimPrefix(path, root))
 		}
 	}
-	page, err := os.ReadFile("../../../docs/configuration.md")
+	page, err := os.ReadFile("../../../docs/reference/configuration.md")
 	must(t, err)
 	for _, row := range listedPath.FindAllStringSubmatch(string(page), -1) {
 		listed = append(listed, row[1])
@@ -56,7 +56,7 @@ func TestManualListsTheFiles(t *testing.T) {
 	slices.Sort(written)
 	slices.Sort(listed)
 	if !slices.Equal(written, listed) {
-		t.Errorf("a host has\n%s\nand docs/configuration.md lists\n%s", strings.Join(written, "\n"), strings.Join(listed, "\n"))
+		t.Errorf("a host has\n%s\nand docs/reference/configuration.md lists\n%s", strings.Join(written, "\n"), strings.Join(listed, "\n"))
 	}
 }
 

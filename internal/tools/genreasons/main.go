@@ -53,8 +53,8 @@ func generate() (map[string]string, error) {
 	}
 	files := map[string]string{"joiner/reasons.go": source}
 	for name, part := range map[string]string{
-		"docs/decision-table.md":  decisionTable(c),
-		"docs/troubleshooting.md": troubleshooting(c, seen),
+		"docs/reference/decision-table.md":  decisionTable(c),
+		"docs/reference/troubleshooting.md": troubleshooting(c, seen),
 	} {
 		if files[name], err = withPart(name, part); err != nil {
 			return nil, err

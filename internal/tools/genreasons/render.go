@@ -32,7 +32,7 @@ func decisionTable(c *catalogue) string {
 	for _, s := range c.situations {
 		s.write(&b)
 		if len(s.cases) > 0 {
-			fmt.Fprintf(&b, "\nCases: %s.\n", links(s.cases, "[%[1]s](../joiner/testdata/%[1]s.txt)"))
+			fmt.Fprintf(&b, "\nCases: %s.\n", links(s.cases, "[%[1]s](../../joiner/testdata/%[1]s.txt)"))
 		}
 		b.WriteString("\n| reason | when | what happens |\n|---|---|---|\n")
 		for _, r := range s.rules {

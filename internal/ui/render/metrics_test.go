@@ -88,7 +88,7 @@ func metricNames(text string) []string {
 // them.
 func TestMetricsUsed(t *testing.T) {
 	there := metricNames(allMetrics(t))
-	for _, file := range []string{"../../../contrib/prometheus/elastic-etcd.rules.yaml", "../../../contrib/prometheus/elastic-etcd.dashboard.json", "../../../docs/metrics.md"} {
+	for _, file := range []string{"../../../contrib/prometheus/elastic-etcd.rules.yaml", "../../../contrib/prometheus/elastic-etcd.dashboard.json", "../../../docs/reference/metrics.md"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -94,7 +94,7 @@ func TestStatusLines(t *testing.T) {
 		{"an upgrade", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Version = joiner.Version{Major: 3, Minor: 5}
 			c.Members[1].Version = c.Version
-		}, "\n" + page.Pasted(t, "docs/maintenance.md", "upgrade to 3.6:").Output},
+		}, "\n" + page.Pasted(t, "docs/reference/maintenance.md", "upgrade to 3.6:").Output},
 		{"a downgrade that goes on", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Members[1].Version, c.Downgrading = joiner.Version{Major: 3, Minor: 7}, true
 		}, "\ndowngrade to 3.6: 1 of 3 members run it\n"},
@@ -196,7 +196,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// TestStatusJSON: the example that docs/json.md links to is the real output.
+// TestStatusJSON: the example that docs/reference/json.md links to is the real output.
 func TestStatusJSON(t *testing.T) {
 	s := statusOf(func(c *joiner.Cluster, o *joiner.Observation) {
 		c.Intent = &joiner.Intent{Name: "n4", PeerURLs: []string{"http://10.0.0.4:2380"}, Purpose: joiner.ToJoin, Replaces: 2, Since: noon, Left: 90 * second, Lease: 5}

@@ -36,7 +36,7 @@ func TestWatchPlain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if want := strings.Repeat(page.Pasted(t, "docs/maintenance.md", "status --watch").Output+"\n", 2); b.String() != want {
+	if want := strings.Repeat(page.Pasted(t, "docs/reference/maintenance.md", "status --watch").Output+"\n", 2); b.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", b.String(), want)
 	}
 }

@@ -74,7 +74,7 @@ func setsFlags(f *systemd.Fleet, m *machine.Machine) {
 func givesUp(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	m.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
-	f.FollowManual(m, "docs/removal.md", "2. Delete the configuration")
+	f.FollowManual(m, "docs/reference/removal.md", "2. Delete the configuration")
 	f.WantCommand(m, "/root/preremove remove", "0", "")
 	m.Shell("rm /usr/bin/elastic-etcd /etc/systemd/system-generators/elastic-etcd-generator")
 	m.Reboot()

@@ -29,6 +29,6 @@ printf '#!/bin/sh\nexec systemctl start app.service\n' >/etc/start-app && chmod 
 printf '[Service]\nType=oneshot\nEnvironmentFile=/etc/app.env\nExecStart=/bin/sh -c "printenv ETCDCTL_ENDPOINTS >/run/app"\n' >/etc/systemd/system/app.service`)
 	systemd.PutFile(client, "/etc/elastic-etcd/endpoints.conf", "OPTIONS=--write=/etc/app.env -o env --run=/etc/start-app\nELASTIC_ETCD_ENDPOINTS="+member.Addr+":2379\n")
 	client.Shell("systemctl daemon-reload")
-	f.FollowManual(client, "docs/endpoints.md", "Then run it once")
+	f.FollowManual(client, "docs/reference/endpoints.md", "Then run it once")
 	f.WantCommand(client, "cat /run/app && stat -c '%u %a' /etc/app.env", "0", url+"\n65533 640")
 }

@@ -72,7 +72,7 @@ func freesSpace(f *systemd.Fleet, m *machine.Machine) {
 
 func setsRecoveryMarker(f *systemd.Fleet, m *machine.Machine) {
 	bootstrapsAlone(f, m)
-	f.FollowManual(m, "docs/recovery.md", "the marker yourself", withoutSecret...)
+	f.FollowManual(m, "docs/reference/recovery-details.md", "the marker yourself", withoutSecret...)
 	f.WantCommand(m, "etcdctl get "+joiner.RecoveredKey, "0", "by-hand")
 }
 
@@ -80,8 +80,8 @@ func switchesAuthOn(f *systemd.Fleet, m *machine.Machine) {
 	m.Write("/etc/elastic-etcd/password", "secret\n", 0o600)
 	bootstrapsAlone(f, m, "ELASTIC_ETCD_USER=root", "ELASTIC_ETCD_PASSWORD_FILE=/etc/elastic-etcd/password")
 	for _, b := range []page.Block{
-		page.After(f, "docs/tls-and-auth.md", "2. Make a user for each client"),
-		page.After(f, "docs/tls-and-auth.md", "3. Switch auth on"),
+		page.After(f, "docs/reference/tls-and-auth.md", "2. Make a user for each client"),
+		page.After(f, "docs/reference/tls-and-auth.md", "3. Switch auth on"),
 	} {
 		m.Run("sh", "-c", `yes secret | sh -ec "$0"`, b.Script())
 	}
@@ -96,6 +96,6 @@ func preparesDowngrade(f *systemd.Fleet, m *machine.Machine) {
 	systemd.RetryScript(m, version+`'"etcdcluster":"3.6'`)
 	// The manual downgrades from 3.7. This host runs 3.6, and has no package of an older etcd.
 	onlyPrepare := []string{"elastic-etcd upgrade --to=3.6", "true", " 3.6", " 3.5"}
-	f.FollowManual(m, "docs/maintenance.md", "### Downgrade etcd", append(onlyPrepare, withoutSecret...)...)
+	f.FollowManual(m, "docs/reference/maintenance.md", "### Downgrade etcd", append(onlyPrepare, withoutSecret...)...)
 	systemd.RetryScript(m, version+`'"etcdcluster":"3.5'`)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// leaveAsDocumented is the first command that docs/systemd.md tells the admin to run.
+// leaveAsDocumented is the first command that docs/reference/systemd.md tells the admin to run.
 const leaveAsDocumented = "elastic-etcd leave"
 
 // TestSystemdLeave removes hosts permanently, first the leader and then another one. Their etcd exits by itself, and

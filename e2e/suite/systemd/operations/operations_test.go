@@ -80,10 +80,10 @@ func addSettings(m *machine.Machine, lines string) {
 
 func (o *operated) look() {
 	m := o.hosts[0]
-	o.WantContains(o.FollowManual(m, "docs/configuration.md", "## Change a setting"), "resume-running")
+	o.WantContains(o.FollowManual(m, "docs/reference/configuration.md", "## Change a setting"), "resume-running")
 	o.WantContains(o.FollowManual(m, "docs/operations.md", "On a configured host:"), "resume-running")
-	o.WantContains(o.FollowManual(m, "docs/json.md", "## The steps of a command"), "promote-done\n")
-	said := o.FollowManual(m, "docs/json.md", "## `elastic-etcd plan`")
+	o.WantContains(o.FollowManual(m, "docs/reference/json.md", "## The steps of a command"), "promote-done\n")
+	said := o.FollowManual(m, "docs/reference/json.md", "## `elastic-etcd plan`")
 	if !strings.Contains(said, "resume-running\n") || strings.Contains(said, "null") {
 		o.Errorf("jq prints %q", said)
 	}
@@ -96,7 +96,7 @@ func (o *operated) measure() {
 	m.Shell("systemctl enable --now elastic-etcd-metrics.timer")
 	o.fire(m, "elastic-etcd-metrics.timer")
 	m.Run("grep", "elastic_etcd", "/var/lib/prometheus/node-exporter/elastic-etcd-status.prom")
-	o.WantContains(o.FollowManual(m, "docs/metrics.md", "without a file"), "# TYPE elastic_etcd")
+	o.WantContains(o.FollowManual(m, "docs/reference/metrics.md", "without a file"), "# TYPE elastic_etcd")
 }
 
 // fire starts the service of an enabled timer without waiting for the timer.
@@ -109,8 +109,8 @@ func (o *operated) restart() {
 	m := o.hosts[0]
 	for _, b := range []page.Block{
 		page.After(o, "docs/restart.md", "## Restart etcd"),
-		page.After(o, "docs/tls-and-auth.md", "## Switch on TLS in a running cluster"),
-		page.After(o, "docs/provisioning.md", "### Update them"),
+		page.After(o, "docs/reference/tls-and-auth.md", "## Switch on TLS in a running cluster"),
+		page.After(o, "docs/reference/provisioning.md", "### Update them"),
 	} {
 		systemd.RetryScript(m, "elastic-etcd status --can-stop")
 		before := systemd.EtcdProperty(m, "InvocationID")
@@ -125,7 +125,7 @@ func (o *operated) reboot() {
 	for i, script := range []string{
 		page.After(o, "docs/restart.md", "## Reboot a host").Script(),
 		page.After(o, "docs/restart.md", "### Automatic reboots").Script(),
-		page.After(o, "docs/provisioning.md", "To decide yourself").Script(),
+		page.After(o, "docs/reference/provisioning.md", "To decide yourself").Script(),
 		"touch /run/reboot-required; PATH=/usr/bin:/bin; " + cron,
 	} {
 		m := o.hosts[i%len(o.hosts)]
@@ -163,7 +163,7 @@ func (o *operated) evict() {
 // uninstall removes one of two hosts from the cluster. The other one is not allowed to leave, and must keep its
 // configuration.
 func (o *operated) uninstall() {
-	script := page.After(o, "docs/removal.md", "### Take the host out of the cluster").Script()
+	script := page.After(o, "docs/reference/removal.md", "### Take the host out of the cluster").Script()
 	o.WantCommand(o.hosts[1], script, "0", "")
 	o.WantCommand(o.hosts[1], "test -e "+systemd.ConfigFile, "1", "")
 	o.WantCommand(o.hosts[0], script, "78", "")
@@ -179,14 +179,14 @@ func (o *operated) save() {
 	addSettings(m, page.After(o, "docs/backup.md", "To keep ten").Text)
 	o.fire(m, "elastic-etcd-snapshot.timer")
 	m.Run("elastic-etcd", "snapshot", "check", "/var/backups/copy.db")
-	m.Shell(`test -f "$(` + page.After(o, "docs/json.md", "## `elastic-etcd snapshot save`").Script() + `)"`)
+	m.Shell(`test -f "$(` + page.After(o, "docs/reference/json.md", "## `elastic-etcd snapshot save`").Script() + `)"`)
 }
 
 // tryRestore makes a snapshot of a copy of the database, and tests it beside the running member.
 func (o *operated) tryRestore() {
 	m := o.hosts[2]
 	m.Shell("systemctl stop etcd && cp /var/lib/etcd/default/member/snap/db /root")
-	o.WantContains(o.FollowManual(m, "docs/systemd.md", "add the hash"), "is complete")
+	o.WantContains(o.FollowManual(m, "docs/reference/systemd.md", "add the hash"), "is complete")
 	m.Shell("systemctl start etcd")
 	o.WantContains(o.FollowManual(m, "docs/backup.md", "### Test a restore", "/var/backups/etcd", "/root/backup.db"), "served by etcd")
 }
@@ -198,7 +198,7 @@ func (o *operated) restore() {
 	}
 	o.WantContains(o.FollowManual(first, "docs/disaster.md", "2. On the host with the file"), "restore-done")
 	for _, m := range others {
-		addSettings(m, strings.ReplaceAll(page.After(o, "docs/recovery.md", "1. Add the settings that").Text, "https://10.0.0.1", "http://"+first.Addr))
+		addSettings(m, strings.ReplaceAll(page.After(o, "docs/reference/recovery-details.md", "1. Add the settings that").Text, "https://10.0.0.1", "http://"+first.Addr))
 		m.Shell("systemctl daemon-reload && systemctl start etcd")
 	}
 }
@@ -208,15 +208,15 @@ func (o *operated) recoverFirst() {
 	first, planned, behind := o.hosts[0], o.hosts[1], o.hosts[2]
 	o.FollowManual(behind, "docs/disaster.md", "every host that you leave behind")
 	for _, m := range []*machine.Machine{planned, first} {
-		o.FollowManual(m, "docs/recovery.md", "**1. Stop etcd on all hosts")
+		o.FollowManual(m, "docs/reference/recovery-details.md", "**1. Stop etcd on all hosts")
 	}
-	o.FollowManual(first, "docs/recovery.md", "**2. Collect.")
-	plan := o.FollowManual(first, "docs/recovery.md", "**3. ", "n2", planned.Name, "n3", behind.Name)
+	o.FollowManual(first, "docs/reference/recovery-details.md", "**2. Collect.")
+	plan := o.FollowManual(first, "docs/reference/recovery-details.md", "**3. ", "n2", planned.Name, "n3", behind.Name)
 	id := strings.TrimPrefix(regexp.MustCompile(`--confirm \w+`).FindString(plan), "--confirm ")
-	o.FollowManual(first, "docs/recovery.md", "**4. ", "10128f7e", id)
+	o.FollowManual(first, "docs/reference/recovery-details.md", "**4. ", "10128f7e", id)
 	file := "/root/recovery-" + id + ".json"
 	systemd.PutFile(planned, file, first.Run("cat", file))
-	o.FollowManual(planned, "docs/recovery.md", "**5. Let the other hosts join", "10128f7e", id)
+	o.FollowManual(planned, "docs/reference/recovery-details.md", "**5. Let the other hosts join", "10128f7e", id)
 	o.WantHealthy(o.hosts[:2])
 	o.WantCommand(behind, "systemctl start etcd", "1", "")
 	o.WaitStatusText(behind, "recovered-without-us")
@@ -230,8 +230,8 @@ func TestOperationsAlone(t *testing.T) {
 	m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/elastic-etcd-discovery.service"), "/etc/systemd/system/elastic-etcd-discovery.service")
 	m.Boot()
 	m.Run("mkdir", "-p", "/etc/elastic-etcd") // as the package does
-	f.FollowManual(m, "docs/discovery.md", "### Without a bucket", "10.0.0.100", m.Addr)
-	f.WantContains(f.FollowManual(f.Discovery, "docs/discovery.md", "Then ask it for a token", "discovery.example.org", m.Addr), m.Addr+":8087/")
+	f.FollowManual(m, "docs/reference/discovery.md", "### Without a bucket", "10.0.0.100", m.Addr)
+	f.WantContains(f.FollowManual(f.Discovery, "docs/reference/discovery.md", "Then ask it for a token", "discovery.example.org", m.Addr), m.Addr+":8087/")
 }
 
 // TestOperationsApt upgrades an etcd package that is pinned with apt-mark hold. The package must stay pinned.
@@ -247,7 +247,7 @@ func TestOperationsApt(t *testing.T) {
 	m := hosts[0]
 	m.Shell(newerEtcd + "apt-mark hold etcd-server")
 	before := systemd.EtcdProperty(m, "InvocationID")
-	f.FollowManual(m, "docs/packages.md", "**An upgrade of the package restarts etcd**")
+	f.FollowManual(m, "docs/reference/packages.md", "**An upgrade of the package restarts etcd**")
 	f.WantCommand(m, `dpkg-query -W -f '${Status} ${Version}\n' etcd-server`, "0", "hold ok installed 9\n")
 	if systemd.EtcdProperty(m, "InvocationID") == before {
 		t.Error("the package does not restart etcd")

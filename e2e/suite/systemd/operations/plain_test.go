@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdPlainCommands runs the commands of docs/systemd.md without any flag, on a host with a configuration file.
+// TestSystemdPlainCommands runs the commands of docs/reference/systemd.md without any flag, on a host with a configuration file.
 func TestSystemdPlainCommands(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	m := f.NewHost(f.NewToken(1))
@@ -40,13 +40,13 @@ func TestSystemdPlainCommands(t *testing.T) {
 	packageIsRemoved(f, m)
 }
 
-// startsAlone starts etcd with the commands of docs/removal.md while elastic-etcd is broken.
+// startsAlone starts etcd with the commands of docs/reference/removal.md while elastic-etcd is broken.
 func startsAlone(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	f.WriteKey(m)
 	m.Shell("systemctl stop etcd && mv /usr/bin/elastic-etcd /root")
 	f.WantCommand(m, "systemctl start etcd; systemctl is-active etcd", "3", "")
-	f.FollowManual(m, "docs/removal.md", "## Start etcd without elastic-etcd")
+	f.FollowManual(m, "docs/reference/removal.md", "## Start etcd without elastic-etcd")
 	f.WantKey(m)
 	m.Shell("mv /root/elastic-etcd /usr/bin && rm /run/systemd/system/etcd.service.d/zz-alone.conf && systemctl daemon-reload && systemctl restart etcd")
 	systemd.WaitActive(m)
@@ -110,7 +110,7 @@ func packageIsRemoved(f *systemd.Fleet, m *machine.Machine) {
 	m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/elastic-etcd-discovery.service"), "/etc/systemd/system/elastic-etcd-discovery.service")
 	m.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
 	f.WantCommand(m, "/root/preremove remove", "1", "/run/systemd/generator/etcd.service.d/10-elastic-etcd.conf")
-	f.FollowManual(m, "docs/removal.md", "### Keep the member")
+	f.FollowManual(m, "docs/reference/removal.md", "### Keep the member")
 	f.WantCommand(m, "/root/preremove remove", "0", "")
 	m.Shell("rm /usr/bin/elastic-etcd /etc/systemd/system-generators/elastic-etcd-generator")
 	m.Reboot()

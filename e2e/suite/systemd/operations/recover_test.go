@@ -58,5 +58,5 @@ func TestSystemdRecover(t *testing.T) {
 	t.Logf("%s from recover to three healthy voters", time.Since(start).Round(time.Second))
 	f.WantKey(members[2])
 	f.Shell(survivor, command, "0", "already recovered", "accepts writes")
-	page.Pasted(t, "docs/recovery.md", "# elastic-etcd recover verify").Check(t, survivor.Shell("elastic-etcd recover verify /var/lib/etcd/default/recovery-*.json"))
+	page.Pasted(t, "docs/reference/recovery-details.md", "# elastic-etcd recover verify").Check(t, survivor.Shell("elastic-etcd recover verify /var/lib/etcd/default/recovery-*.json"))
 }

@@ -137,7 +137,7 @@ func secure(f *systemd.Fleet) *secured {
 	if err != nil {
 		f.Fatal(err)
 	}
-	s.sh("printf secret >password; ln -s " + contrib + " .\n" + page.After(s, "docs/tls-and-auth.md", "make one with OpenSSL").Script())
+	s.sh("printf secret >password; ln -s " + contrib + " .\n" + page.After(s, "docs/reference/tls-and-auth.md", "make one with OpenSSL").Script())
 	return s
 }
 
@@ -151,7 +151,7 @@ func (s *secured) sh(script string) {
 // put into the directory named disk.
 func (s *secured) disk(m *machine.Machine, script string) {
 	s.Helper()
-	script = page.After(s, "docs/tls-and-auth.md", "certificate for each host").Script() + "\nmkdir -p disk/root\n" + script
+	script = page.After(s, "docs/reference/tls-and-auth.md", "certificate for each host").Script() + "\nmkdir -p disk/root\n" + script
 	s.sh(strings.ReplaceAll(regexp.MustCompile(`\bn1\b`).ReplaceAllString(script, m.Name), "10.0.0.1", m.Addr))
 	m.CopyTree(s.dir + "/disk")
 	s.sh("rm -r disk")
@@ -242,7 +242,7 @@ func (s *secured) followed(name, file string) string {
 	return script
 }
 
-// enableAuth has the same effect as the etcdctl commands in docs/tls-and-auth.md.
+// enableAuth has the same effect as the etcdctl commands in docs/reference/tls-and-auth.md.
 func enableAuth(m *machine.Machine, certs string) {
 	for _, request := range []string{`user/add {"name": "root", "password": "secret"}`, `role/add {"name": "root"}`, `user/grant {"user": "root", "role": "root"}`, `enable {}`} {
 		path, body, _ := strings.Cut(request, " ")

@@ -76,9 +76,9 @@ func (s *webSite) tamper(end string, do func()) {
 	do()
 }
 
-// byApt installs elastic-etcd before etcd, as docs/systemd.md says for Debian.
+// byApt installs elastic-etcd before etcd, as docs/reference/systemd.md says for Debian.
 func byApt(f *systemd.Fleet, m *machine.Machine, token string) string {
-	return commands(f.T, "docs/packages.md", "On Debian 12") + configured(f, m, token) + "apt install --yes etcd-server\n"
+	return commands(f.T, "docs/reference/packages.md", "On Debian 12") + configured(f, m, token) + "apt install --yes etcd-server\n"
 }
 
 // fedoraUnit is Fedora's etcd.service, and fedoraConf has the effective lines of its etcd.conf.
@@ -122,15 +122,15 @@ func asFedora(f *systemd.Fleet, m *machine.Machine) {
 
 func byDNF(f *systemd.Fleet, m *machine.Machine, token string) string {
 	return ownShell + "id etcd || useradd --system etcd; install -d -o etcd /var/lib/etcd\n" + // as the package of Fedora does
-		commands(f.T, "docs/packages.md", "On Fedora and RHEL") + configured(f, m, token) +
-		commands(f.T, "docs/systemd.md", "3. Check it, and start etcd")
+		commands(f.T, "docs/reference/packages.md", "On Fedora and RHEL") + configured(f, m, token) +
+		commands(f.T, "docs/reference/systemd.md", "3. Check it, and start etcd")
 }
 
 // bySysupdate returns a script that continues after a failure, because the image of etcd itself must keep etcd from
 // starting.
 func bySysupdate(f *systemd.Fleet, m *machine.Machine, token string) string {
-	return "set +e\n" + commands(f.T, "docs/provisioning.md", "1. On every host") + configured(f, m, token) +
-		commands(f.T, "docs/provisioning.md", "3. Install the images")
+	return "set +e\n" + commands(f.T, "docs/reference/provisioning.md", "1. On every host") + configured(f, m, token) +
+		commands(f.T, "docs/reference/provisioning.md", "3. Install the images")
 }
 
 // asPodman prepares a machine with podman, and with the files for the image of etcd, which would normally come from
@@ -148,8 +148,8 @@ func asPodman(f *systemd.Fleet, m *machine.Machine) {
 // byQuadlet returns a script that continues after a failure, because the quadlet itself must keep etcd from starting.
 func byQuadlet(f *systemd.Fleet, m *machine.Machine, token string) string {
 	return "set +e; tar -C /srv/etcd -c . | podman import - quay.io/coreos/etcd:v3.6.16\n" +
-		commands(f.T, "docs/packages.md", "On Debian 12") + configured(f, m, token) + "cd /usr/share/elastic-etcd\n" +
-		commands(f.T, "docs/provisioning.md", "To run etcd in a container")
+		commands(f.T, "docs/reference/packages.md", "On Debian 12") + configured(f, m, token) + "cd /usr/share/elastic-etcd\n" +
+		commands(f.T, "docs/reference/provisioning.md", "To run etcd in a container")
 }
 
 // tokenOfContainer makes a token at a discovery service that runs in a container.
@@ -162,13 +162,13 @@ func tokenOfContainer(f *systemd.Fleet, site *webSite) string {
 	}
 	m := guest(f, podman)
 	load := "cd /root\n" + download("oci-amd64.tar") +
-		strings.ReplaceAll(commands(f.T, "docs/provisioning.md", "load it into podman"), "v1.0.0", systemd.PackageVersion)
+		strings.ReplaceAll(commands(f.T, "docs/reference/provisioning.md", "load it into podman"), "v1.0.0", systemd.PackageVersion)
 	site.tamper(".tar", func() {
 		if said := login(m, load); !strings.Contains(said, "invalid checksum") {
 			f.Errorf("podman loads an image that was tampered with:\n%s", said)
 		}
 	})
-	serve := strings.ReplaceAll(commands(f.T, "docs/provisioning.md", "To run the discovery service"), "discovery.example.org", m.Addr)
+	serve := strings.ReplaceAll(commands(f.T, "docs/reference/provisioning.md", "To run the discovery service"), "discovery.example.org", m.Addr)
 	archive := download("linux-amd64.tar.gz") + "tar -xzf elastic-etcd*.tar.gz; cd elastic-etcd*/\n" // has contrib
 	said := login(m, load+archive+serve)
 	if refused := login(m, `podman run --rm -v /srv/bin:/srv/bin:ro --entrypoint /srv/bin/intruder localhost/elastic-etcd:latest discovery serve --listen=127.0.0.1:0 --data=/data/other`); !strings.Contains(refused, " bind connect") {
@@ -202,11 +202,11 @@ func commands(t *testing.T, file, after string) string {
 	return strings.ReplaceAll(strings.Join(page.After(t, file, after).Commands, "\n"), "https://", "http://") + "\n"
 }
 
-// configured returns a script that writes the configuration file shown in docs/systemd.md.
+// configured returns a script that writes the configuration file shown in docs/reference/systemd.md.
 func configured(f *systemd.Fleet, m *machine.Machine, token string) string {
 	f.Helper()
 	conf := strings.NewReplacer("=n1\n", "="+m.Name+"\n", "10.0.0.1", m.Addr, "http://discovery.example.org:8087/94335f89031375125337a4cfa662e4e5", token).
-		Replace(page.After(f.T, "docs/systemd.md", "2. Write `/etc/elastic-etcd/elastic-etcd.conf`").Text)
+		Replace(page.After(f.T, "docs/reference/systemd.md", "2. Write `/etc/elastic-etcd/elastic-etcd.conf`").Text)
 	return "mkdir -p /etc/elastic-etcd; cat >/etc/elastic-etcd/elastic-etcd.conf <<'EOF'\n" + conf +
 		"ELASTIC_ETCD_DEAD_AFTER=3s\nEOF\n" // the default is too long for a test
 }

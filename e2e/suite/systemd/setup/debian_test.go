@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdDebianPackage installs Debian's etcd-server on three hosts, in each order that docs/systemd.md describes.
+// TestSystemdDebianPackage installs Debian's etcd-server on three hosts, in each order that docs/reference/systemd.md describes.
 // All three must end up in one cluster.
 func TestSystemdDebianPackage(t *testing.T) {
 	f := systemd.NewFleet(t, machine.Root(t, "trixie"))
@@ -45,7 +45,7 @@ func TestSystemdDebianPackage(t *testing.T) {
 func TestSystemdFirstHost(t *testing.T) {
 	f := systemd.NewFleet(t, machine.Root(t, "trixie"))
 	install := func(m *machine.Machine) {
-		f.FollowManual(m, "docs/systemd.md", "### etcd from Debian", "apt install etcd-server etcd-client", systemd.InstallEtcd)
+		f.FollowManual(m, "docs/reference/systemd.md", "### etcd from Debian", "apt install etcd-server etcd-client", systemd.InstallEtcd)
 	}
 	configure := func(m *machine.Machine) { f.Configure(m, f.NewToken(1)) }
 	for _, steps := range [][]func(*machine.Machine){{install, configure}, {configure, install}} {
@@ -53,7 +53,7 @@ func TestSystemdFirstHost(t *testing.T) {
 		for _, step := range steps {
 			step(m)
 		}
-		f.FollowManual(m, "docs/systemd.md", "3. Check it, and start etcd")
+		f.FollowManual(m, "docs/reference/systemd.md", "3. Check it, and start etcd")
 		f.WantMembers(m, m)
 	}
 }

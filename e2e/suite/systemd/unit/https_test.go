@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// The settings of docs/tls-and-auth.md.
+// The settings of docs/reference/tls-and-auth.md.
 const (
 	etcdsTLS = `ETCD_TRUSTED_CA_FILE=/etc/etcd/ca.pem
 ETCD_CERT_FILE=/etc/etcd/host.pem
@@ -29,7 +29,7 @@ ELASTIC_ETCD_KEY=/etc/etcd/host-key.pem
 `
 )
 
-// TestSystemdHTTPS switches TLS on in a running cluster, as docs/tls-and-auth.md says,
+// TestSystemdHTTPS switches TLS on in a running cluster, as docs/reference/tls-and-auth.md says,
 // while a client writes by http.
 func TestSystemdHTTPS(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
