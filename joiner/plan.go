@@ -2,9 +2,10 @@ package joiner
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Step is the next action.
@@ -228,8 +229,10 @@ func (c EtcdConfig) Settings() []Setting {
 
 func initialCluster(peers []Peer) string { return strings.Join(mapped(peers, Peer.String), ",") }
 
-// plainName matches names that never need quoting.
-var plainName = regexp.MustCompile(`^[A-Za-z0-9._:@-]+$`)
+// isPlainName reports whether a name never needs quoting.
+func isPlainName(name string) bool {
+	return format.ShellWord(name) == name && !strings.ContainsAny(name, "/,=+")
+}
 
 // memberList returns the initial cluster of a joining host. It contains every member,
 // even dead or unstarted ones and learners. Otherwise etcd fails with "member count is
@@ -251,7 +254,7 @@ func memberList(name string, self ID, members []Member) []Peer {
 }
 
 func listName(m Member, taken map[string]bool) string {
-	if plainName.MatchString(m.Name) && !taken[m.Name] {
+	if isPlainName(m.Name) && !taken[m.Name] {
 		return m.Name
 	}
 	byID := "member-" + m.ID.String()

@@ -483,7 +483,10 @@ func (p Policy) settingToFindHost(o Observation) string {
 	if url := p.ClientURLHere(o); url != "" {
 		return "ELASTIC_ETCD_ENDPOINTS=" + url
 	}
-	name := cmp.Or(plainName.FindString(p.Name), "restored") // only the URL of a hint counts
+	name := "restored" // only the URL of a hint counts
+	if isPlainName(p.Name) {
+		name = p.Name
+	}
 	return "ELASTIC_ETCD_INITIAL_CLUSTER=" + name + "=" + p.PeerURLs[0]
 }
 
