@@ -44,6 +44,9 @@ var (
 	// prompt precedes what the user types in a console block.
 	prompt = regexp.MustCompile(`(?m)^ *[$#] `)
 
+	// substitution matches a command substitution that is one argument, and does not call elastic-etcd.
+	substitution = regexp.MustCompile(`"\$\(\w+ [^)]*\)"`)
+
 	// called matches a call of the command in a line of shell.
 	called = regexp.MustCompile(`(?:^|[\s(;])elastic-etcd( [^;&|)>#\n]*|$)`)
 )
@@ -83,7 +86,7 @@ func callsIn(text string) [][]string {
 	}
 	var calls [][]string
 	for _, line := range lines {
-		for _, m := range called.FindAllStringSubmatch(line, -1) {
+		for _, m := range called.FindAllStringSubmatch(substitution.ReplaceAllString(line, "1"), -1) {
 			if args := words(m[1]); !slices.Contains(args, "COMMAND") {
 				calls = append(calls, args)
 			}

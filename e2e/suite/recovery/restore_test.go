@@ -297,10 +297,17 @@ func savedDespiteDamage(s *scenario.Scenario, h *cluster.Host) {
 			d.Overwrite(d.Files(scenario.DatabaseFile), int64(at), []byte{0xff, 0xff}) // the number of the page
 		}
 	}
-	r := s.Lab.Elastic(s.SnapshotArgs(h, filepath.Join(s.Lab.Dir(), "more"))...)
-	if r.Code != 0 || !strings.Contains(r.Stderr, "another page number: trying another member") {
-		s.Fatalf("save from a damaged disk: %s", r)
-	}
+	// If the damaged member answers late, the command starts with another one.
+	s.Lab.WaitFor("a save that starts with the damaged member", func(context.Context) error {
+		r := s.Lab.Elastic(s.SnapshotArgs(h, filepath.Join(s.Lab.Dir(), "more"))...)
+		if r.Code != 0 {
+			s.Fatalf("save from a damaged disk: %s", r)
+		}
+		if !strings.Contains(r.Stderr, "another page number: trying another member") {
+			return errors.New(r.String())
+		}
+		return nil
+	})
 }
 
 // noRoomForSnapshot checks that saving a snapshot to a disk that is too small fails, and leaves no file behind.

@@ -263,7 +263,7 @@ func (h *testHost) Disable(_ context.Context, units ...string) error {
 
 func (h *testHost) Restart(_ context.Context, unit string) error {
 	h.call("restart", unit)
-	active := map[string]string{etcdUnit: "activating", timer: "active", snapshotTimer: "active"}[unit]
+	active := map[string]string{etcdUnit: "activating", timer: "active", snapshotTimer: "active", metricsTimer: "active"}[unit]
 	h.change(unit, func(s *generator.State) { s.Active = active })
 	return nil
 }
