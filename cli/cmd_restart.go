@@ -102,6 +102,6 @@ func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit
 	if err != nil {
 		return err
 	}
-	failed := rolloutexec.RestartAll(ctx, s, h, t, cmd.restart)
+	failed := rolloutexec.RestartAll(ctx, s, h.Reporter.Log, h.Serving(), t, cmd.restart)
 	return cmp.Or(failed, exit.Printing("the report", s.End(ctx, failed).Write(cmd.term.stdout, asJSON)))
 }

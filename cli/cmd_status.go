@@ -95,7 +95,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) erro
 	if _, onTerminal := render.TerminalSize(cmd.term.stderr); onTerminal && cmd.term.logOptions.Dir == "" {
 		h.Reporter.Log.SetOutput(io.Discard) // log lines would garble the screen
 	}
-	return run.Watch(ctx, h, render.NewScreen(cmd.term.stdout, cmd.in.env))
+	return run.Watch(ctx, h.Settings.Policy, h.Observe, render.NewScreen(cmd.term.stdout, cmd.in.env))
 }
 
 // restartReasons returns the reasons why this host's etcd needs a restart. It reads etcd's unit again,

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -69,7 +71,7 @@ func (o Output) Print(ctx context.Context, h *host.Host, deliver func([]byte) er
 	if err != nil {
 		return exit.Refused(err)
 	}
-	artefact = append(artefact, o.noProxyLines(ctx, h, *plan.Config)...)
+	artefact = append(artefact, o.noProxyLines(ctx, h.Settings.ProxyFacts(h.Last, *plan.Config), h.Reporter.Log)...)
 	if err := deliver(artefact); err != nil {
 		return err
 	}
@@ -105,8 +107,8 @@ func (o Output) Check(s settings.Settings) error {
 
 // noProxyLines returns the lines to add to the output so that etcd bypasses the proxy that is set in
 // this process's environment. If the output format cannot set a variable, it logs a warning instead.
-func (o Output) noProxyLines(ctx context.Context, h *host.Host, c joiner.EtcdConfig) []byte {
-	f := o.withOwnProxy(ctx, h.Settings.ProxyFacts(h.Last, c))
+func (o Output) noProxyLines(ctx context.Context, facts proxyenv.Facts, log *logrus.Logger) []byte {
+	f := o.withOwnProxy(ctx, facts)
 	value := f.NoProxy()
 	if value == "" {
 		return nil
@@ -117,7 +119,7 @@ func (o Output) noProxyLines(ctx context.Context, h *host.Host, c joiner.EtcdCon
 		if proxied := f.Vars.Proxied(slices.Concat(f.Gateway, f.Peers)); len(proxied) > 0 {
 			effect = fmt.Sprintf("would connect to %s through %s", proxied[0], f.Vars.Describe(proxied[0]))
 		}
-		h.Reporter.Log.Warnf("etcd %s, and %v. Unless the proxy is meant for etcd (--peer-proxy=yes), run this before etcd: "+
+		log.Warnf("etcd %s, and %v. Unless the proxy is meant for etcd (--peer-proxy=yes), run this before etcd: "+
 			"export NO_PROXY=%s", effect, err, format.ShellWord(value))
 	}
 	return lines

@@ -15,6 +15,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
@@ -31,23 +32,23 @@ import (
 
 // Add creates a client. It fills in the field Auth of the addition.
 func Add(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, a etcdauth.Addition) (etcdauth.Issued, error) {
-	warnOfPatronisPrefix(h, a.Client)
+	warnOfPatronisPrefix(h.Reporter.Log, h.Root, a.Client)
 	a.Auth = admin.Of(h).Request(etcdauth.NewClient)
 	return cluster.Add(ctx, a)
 }
 
 // warnOfPatronisPrefix warns if a client for Patroni has no access to the keys of this host's Patroni.
 // That is a common mistake on Debian, whose configurations do not use Patroni's default namespace.
-func warnOfPatronisPrefix(h *host.Host, client etcdauth.Client) {
+func warnOfPatronisPrefix(log *logrus.Logger, root string, client etcdauth.Client) {
 	if !strings.Contains(client.Name, "patroni") || client.MetricsOnly {
 		return
 	}
-	dirs := patroni.LocalDirs(h.Root)
+	dirs := patroni.LocalDirs(root)
 	isCovered := func(dir string) bool {
 		return slices.ContainsFunc(client.Rights, func(r etcdauth.Right) bool { return r.Prefix && strings.HasPrefix(dir, r.Key) })
 	}
 	if len(dirs) > 0 && !slices.ContainsFunc(dirs, isCovered) {
-		h.Reporter.Log.Warnf("Patroni on this host stores its keys under %q, which %s cannot access; what to do: "+
+		log.Warnf("Patroni on this host stores its keys under %q, which %s cannot access; what to do: "+
 			"if the client is meant for this Patroni, run client add again with that --prefix and with --replace", dirs[0], client.Name)
 	}
 }
@@ -64,7 +65,8 @@ func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issu
 	}
 	behindBalancer := issued.Balancer != ""
 	if !behindBalancer {
-		behindBalancer = cluster.UseBalancer(issued, balancerNames(ctx, h, cluster.Status.Cluster))
+		c := cluster.Status.Cluster
+		behindBalancer = cluster.UseBalancer(issued, balancerNames(ctx, h.Settings.BalancerName, h.Store(c.ID), c))
 	}
 	listsGroupMembers := h.Settings.Policy.Group && !behindBalancer && !issued.Client.MetricsOnly
 	if listsGroupMembers {
@@ -80,9 +82,9 @@ func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issu
 
 // balancerNames returns the names that a group's load balancer may have: the one in this command's own settings, and
 // then those that the members' hosts have published.
-func balancerNames(ctx context.Context, h *host.Host, c joiner.Cluster) []string {
-	names := []string{h.Settings.BalancerName}
-	infos, _ := hostinfo.ReadAll(ctx, h.Store(c.ID)) // on an error, the settings list the members
+func balancerNames(ctx context.Context, own string, store etcdapi.Store, c joiner.Cluster) []string {
+	names := []string{own}
+	infos, _ := hostinfo.ReadAll(ctx, store) // on an error, the settings list the members
 	for _, m := range c.Members {
 		names = append(names, infos[m.ID].BalancerName)
 	}

@@ -124,13 +124,12 @@ func (c Command) print(s joiner.Status, show printer) error {
 }
 
 // Watch refreshes the status until a signal interrupts it.
-func (c Command) Watch(ctx context.Context, h *host.Host, scr *render.Screen) error {
-	p := &h.Settings.Policy
-	return host.Watch(ctx, *p, h.Observe, c.exitFor, func(s joiner.Status, result error) error {
+func (c Command) Watch(ctx context.Context, p joiner.Policy, observe host.ObserveFunc, scr *render.Screen) error {
+	return host.Watch(ctx, p, observe, c.exitFor, func(s joiner.Status, result error) error {
 		if c.AsJSON {
 			return c.print(s, render.StatusJSON)
 		}
-		return scr.Draw(render.FrameOf(*p, s, result, time.Now()))
+		return scr.Draw(render.FrameOf(p, s, result, time.Now()))
 	})
 }
 

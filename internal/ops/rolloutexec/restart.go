@@ -3,18 +3,21 @@ package rolloutexec
 import (
 	"context"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 )
 
 // RestartAll runs the task of restart --all in a session that this host coordinates.
-func RestartAll(ctx context.Context, s *Session, h *host.Host, t *etcdunit.Target, o restart.Options) error {
-	restart.WarnOfAllDependents(ctx, h.Reporter.Log, s.store, t, s.Status())
+func RestartAll(ctx context.Context, s *Session, log *logrus.Logger, guard serving.Guard, t *etcdunit.Target, o restart.Options) error {
+	restart.WarnOfAllDependents(ctx, log, s.store, t, s.Status())
 	// restart.Run also forgets the lost endpoints, but is not called if this host needs no restart.
 	if o.IgnoreLostEndpoints && !o.DryRun {
-		if err := h.Serving().AcceptLosses(ctx); err != nil {
+		if err := guard.AcceptLosses(ctx); err != nil {
 			return err
 		}
 	}
