@@ -102,10 +102,23 @@ func (h History) windowsOf(all Checkpoints) (windows []Window) {
 			continue
 		}
 		typed := Checkpoint{roundUp(c.Time, time.Second), c.Revision}
-		if continues := c.Revision == previous.Revision || c.Time.Sub(previous.Time).Abs() <= maxCheckpointAge; !continues {
+		isClose := c.Revision == previous.Revision || c.Time.Sub(previous.Time).Abs() <= maxCheckpointAge
+		if !isClose || !h.hasAllBetween(previous.Revision, c.Revision) {
 			windows = append(windows, Window{From: typed})
 		}
 		windows[len(windows)-1].Until, previous = typed, c
 	}
 	return windows
+}
+
+// hasAllBetween is false if etcd has compacted a revision between two others before a snapshot had it.
+func (h History) hasAllBetween(from, until int64) bool {
+	for from < until {
+		e, found := h.Containing(from + 1)
+		if !found {
+			return false
+		}
+		from = e.Revision
+	}
+	return true
 }

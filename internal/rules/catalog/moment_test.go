@@ -91,3 +91,12 @@ func TestInvalidCheckpoints(t *testing.T) {
 		}
 	}
 }
+
+func TestCompactionBetweenTwoSnapshotsIsAGap(t *testing.T) {
+	for oldest, want := range map[int64]int{11: 1, 12: 2} {
+		entries := []Entry{frequent("a", first, 1, 10, 0, 10), frequent("b", first, oldest, 20, 1, 20)}
+		if windows := HistoryOf(entries, first).Windows(); len(windows) != want {
+			t.Errorf("compacted at %d: got the windows %v", oldest, windows)
+		}
+	}
+}
