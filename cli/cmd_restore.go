@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/urfave/cli/v3"
@@ -36,7 +37,8 @@ hosts can join.
 
 If FILE is a directory, the latest snapshot in it is restored. If FILE is -, the snapshot is
 read from standard input. For a snapshot that is encrypted with age, pass --identity. FILE
-can also be an s3:// URL, as for snapshot check.
+can also be an s3:// URL, as for snapshot check. If this host's frequent snapshots go to a
+bucket, its own directory stands for those too.
 
 With --at, the keys are restored as they were at a revision or a time. That needs room for a copy
 of the snapshot in TMPDIR or /var/tmp. Users and permissions stay as in the snapshot.
@@ -78,7 +80,7 @@ func restoreCommand(a *app) *cli.Command {
 		Usage: "get keys back, or bootstrap a new cluster from a snapshot",
 		UsageText: "elastic-etcd restore --keys PREFIX [--at MOMENT] [--delete] [--dry-run] [--yes] [FILE]\n" +
 			"elastic-etcd restore [--yes] [--at MOMENT] [--identity FILE] [--unit UNIT] " + help.GlobalOptions + " FILE\n" +
-			"elastic-etcd restore --remote --identity FILE --secret-file FILE --discovery URL [--yes] [NAME|URL]",
+			"elastic-etcd restore --remote --identity FILE --secret-file FILE --discovery URL [NAME|URL]",
 		Description: restoreDescription,
 		Flags:       append(restoreKeysFlags(), cmd.ownFlags()...),
 		Action:      a.loader.withWholeConfig(cmd.run),
@@ -144,7 +146,15 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return cmd.term.reportResult(h, plan)
+	if err := cmd.term.reportResult(h, plan); err != nil {
+		return err
+	}
+	// The log has them too, but there they run into the fields at the end of a long line.
+	flags := h.Settings.Policy.Restore.SetupFlags
+	if isAdvised := flags != "" && strings.Contains(plan.Text, flags); isAdvised && cmd.term.format == "text" {
+		return cmd.term.show("the flags", []byte("Flags for the setup of the other hosts:\n "+flags+"\n"))
+	}
+	return nil
 }
 
 // connectToRestore opens this host with the settings of etcd's next start.
@@ -161,11 +171,16 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context, mayArchive bool) (h
 
 // prepare checks the arguments, etcdutl and the snapshot.
 func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command, connect func() (*host.Host, error)) (r restore.Restore, err error) {
-	source, err := cmd.resolver.snapshotSource(ctx, c, func(q *catalog.Query) {
+	own := func(q *catalog.Query) {
 		if h, err := connect(); err == nil { // otherwise the restore fails with that error
 			q.Own = restore.OwnTimeline(h.Settings.Policy, h.ReadDisk)
 		}
-	})
+	}
+	at, err := cmd.resolver.placeToRestore(ctx, c, own)
+	if err != nil {
+		return r, err
+	}
+	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
 	if err != nil {
 		return r, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/command/restore"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -84,7 +85,11 @@ func (l *configLoader) withConfigUnlessPathAt(index int, action cli.ActionFunc) 
 func (r resolver) configuredSnapshots() string {
 	to := backup.ConfiguredDestination(r.in.env)
 	to.Token, to.Encrypted = r.in.options.Sources.DiscoveryURL, true // an operator's machine has no recipient
-	return cmp.Or(to.URL(), r.in.env.Get(environ.OfFlag("snapshot-dir")), backup.DefaultDir)
+	return cmp.Or(to.URL(), r.snapshotDir())
+}
+
+func (r resolver) snapshotDir() string {
+	return cmp.Or(r.in.env.Get(environ.OfFlag("snapshot-dir")), backup.DefaultDir)
 }
 
 // isListedName reports whether an argument is a name from snapshot list, and not a file in the working directory.
@@ -145,13 +150,41 @@ func (r resolver) snapshotCatalog(ctx context.Context, c *cli.Command, at string
 // has to be chosen.
 type ownTimeline func(*catalog.Query)
 
-// snapshotSource returns the snapshot that the argument names. own may be nil.
-func (r resolver) snapshotSource(ctx context.Context, c *cli.Command, own ownTimeline) (none snapfile.Source, err error) {
-	at, err := argument(c, "file, directory or s3:// URL")
-	if err != nil {
-		return none, err
+// placeToRestore returns the argument of restore, unless that is the directory of a host whose bucket has newer data. Such a
+// directory has only the daily snapshots, so a restore from it would lose up to a day of writes.
+func (r resolver) placeToRestore(ctx context.Context, c *cli.Command, own ownTimeline) (string, error) {
+	at, err := argument(c, "file, directory or s3:// URL, or else --keys=PREFIX to get keys back while the cluster runs")
+	url := backup.ConfiguredDestination(r.in.env).URL()
+	ring, _ := backup.ParseRingSettings(r.in.env.Get(environ.OfFlag("snapshot-every")), "") // the timer reports a bad value
+	lacksFrequent := ring.IsOn && url != "" && isSameFile(at, r.snapshotDir())
+	if err != nil || !lacksFrequent {
+		return at, err
 	}
-	return r.snapshotSourceAt(ctx, c, at, own)
+	log, logErr := r.term.logger()
+	q, err := snapshotQuery(c)
+	if err := cmp.Or(logErr, err); err != nil {
+		return "", err
+	}
+	own(&q)
+	var isNewer bool
+	uploaded, _, err := r.snapshotCatalog(ctx, c, url)
+	if err == nil {
+		isNewer, err = restore.BucketIsNewer(ctx, backup.Catalog{Stores: []backup.Store{backup.Directory(at)}}, uploaded, q)
+	}
+	switch {
+	case err != nil:
+		log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %v", at, err)
+	case isNewer:
+		log.Infof("using this host's bucket, which has newer data than %s; to restore a file from that directory, pass its path", at)
+		return url, nil
+	}
+	return at, nil
+}
+
+func isSameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 // snapshotSourceAt returns the snapshot at a path or a URL that --at and --timeline select, with the keys of --identity.

@@ -214,6 +214,10 @@ func (s *bucketBackup) restoreAfterRotation(h *cluster.Host) {
 	restore := []string{"restore", "--identity=backup.key", "--etcdutl=" + util, "--etcd-version=" + h.Version, s.url}
 	s.Want(s.run(h, restore...), 78, "cannot be verified", "--former-secret-file")
 	s.Want(s.run(h, append(restore, "--former-secret-file="+former)...), 0)
+	s.startAndWaitForLastWrite(h)
+}
+
+func (s *bucketBackup) startAndWaitForLastWrite(h *cluster.Host) {
 	s.StartEtcd(h, s.Want(s.run(h, "-o=flags", "--etcd-version="+h.Version), 0).Stdout)
 	admin := s.Admin(h)
 	s.Lab.WaitFor("the last write", func(ctx context.Context) error {

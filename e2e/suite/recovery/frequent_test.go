@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
 const (
@@ -155,4 +156,28 @@ func TestFrequentSnapshotYieldsToDefragmentation(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.waitForTick(h, "auto", tickSaved)
+}
+
+// TestOwnDirectoryIncludesTheBucket: a restore from the host's directory must not lose the writes since the daily snapshot,
+// and must not depend on the bucket either.
+func TestOwnDirectoryIncludesTheBucket(t *testing.T) {
+	s := newBucketBackup(t, 1, "3.6")
+	s.env = append(s.env, "ELASTIC_ETCD_SNAPSHOT_BUCKET="+s.url, "ELASTIC_ETCD_SNAPSHOT_EVERY=auto")
+	s.Bootstrap()
+	h := s.Hosts[0]
+	s.Want(s.run(h, "snapshot", "save"), 0)
+	_, putErr := s.Admin(h).Put(t.Context(), "/app/last", "write")
+	util, err := etcds.EtcdutlFor(h.Version)
+	if err := errors.Join(putErr, err); err != nil {
+		t.Fatal(err)
+	}
+	s.waitForTick(h, "auto", tickSaved)
+	h.Kill()
+
+	restore := []string{"restore", "--identity=backup.key", "--etcdutl=" + util, "--etcd-version=" + h.Version, "snapshots/"}
+	s.server.SetFault(fakes3.Status(http.StatusForbidden, "AccessDenied"))
+	s.Want(s.run(h, restore...), 78, "may be a day behind", "restore-unasked")
+	s.server.SetFault(nil)
+	s.Want(s.run(h, append(restore, "--yes")...), 0, "using this host's bucket")
+	s.startAndWaitForLastWrite(h)
 }
