@@ -216,8 +216,8 @@ func (w *tracer) readHistory(host int, h *cluster.Host) error {
 	files, _ := filepath.Glob(h.Dir() + "/history/*/*.json")
 	var decisions []decision
 	for _, file := range files {
-		// maintain keeps its own history in these directories, which hold no decisions.
-		if dir := filepath.Base(filepath.Dir(file)); dir == "hashes" || dir == "vitals" {
+		// maintain keeps its own records in these directories, which hold no decisions.
+		if dir := filepath.Base(filepath.Dir(file)); slices.Contains([]string{"hashes", "starts", "vitals"}, dir) {
 			continue
 		}
 		text, err := os.ReadFile(file)

@@ -24,7 +24,7 @@ func TestDoctorNamesWhatItCannotReach(t *testing.T) {
 	want := func(r cluster.Result, code int, texts ...string) {
 		t.Helper()
 		out := r.Stdout + r.Stderr
-		if harmful := regexp.MustCompile(`Start etcd|start (the|its other) members|evict|recover|no-quorum|member-down|No risk`).FindString(out); harmful != "" || r.Code != code {
+		if harmful := regexp.MustCompile(`Start etcd|\bstart (the|its other) members|evict|recover|no-quorum|member-down|No risk`).FindString(out); harmful != "" || r.Code != code {
 			t.Errorf("want status %d, and not %q: %s", code, harmful, r)
 		}
 		for _, text := range texts {

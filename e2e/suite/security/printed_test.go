@@ -82,7 +82,7 @@ func TestLostDataWithStaleList(t *testing.T) {
 	history := "--history-dir=" + t.TempDir()
 	join := func(h *cluster.Host) {
 		t.Helper()
-		s.StartEtcd(h, s.Want(s.RunElastic(h, "-o=flags", "--cluster-size=2", history), 0).Stdout)
+		s.StartEtcd(h, s.Want(s.RunElastic(h, "-o=flags", "--cluster-size=2", "--etcd-version="+h.Version, history), 0).Stdout)
 		s.Want(s.RunElastic(h, "promote", "--cluster-size=2"), 0)
 	}
 	join(second)
