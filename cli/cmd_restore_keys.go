@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/promote"
 	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -114,6 +115,7 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 func (cmd *restoreCmd) snapshotsOfKeys(ctx context.Context, c *cli.Command) (restorekeys.Snapshots, error) {
 	at := cmp.Or(c.Args().First(), cmd.snapshotBucket, cmd.resolver.configuredSnapshots())
 	s := restorekeys.Snapshots{Location: at, IsNamed: c.Args().Present()}
+	s.LacksIdentity = backup.ConfiguredDestination(cmd.in.env).Encrypted && !c.IsSet("identity")
 	s.Choose = func(ctx context.Context, q catalog.Query) (snapfile.Source, error) {
 		source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, func(typed *catalog.Query) { *typed = q })
 		source.Revision = cmp.Or(q.At.Revision, source.Revision) // --undo has no --at

@@ -83,7 +83,7 @@ func (r restoring) checkFormerStopped() *Plan {
 	for _, c := range r.o.Clusters {
 		if former(c.ID, c.Named) {
 			return refuse(RestoreRunning, fmt.Sprintf("cluster %s has a quorum (%s): a restored cluster would be a second one", c.ID, c.Word),
-				advise("start etcd on the hosts that are down%s; restore only if the data of that cluster is wrong, "+
+				advise("start etcd on the hosts that are down%s; to get keys back without an outage, add --keys=PREFIX; restore only if the data of that cluster is wrong, "+
 					"and stop etcd on all hosts first%s", r.p.systemctlHint("start"), r.unrelatedClusterHint(c.ID)))
 		}
 	}

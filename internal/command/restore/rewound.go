@@ -32,6 +32,6 @@ func (b *beforeRewind) read(db *io.SectionReader, found snapfile.Snapshot) {
 }
 
 func describeRewind(s snapfile.Snapshot) string {
-	return fmt.Sprintf("the keys are rewound from revision %d to %d. Users and permissions stay as in the snapshot, "+
+	return fmt.Sprintf("a restore rewinds the keys from revision %d to %d. Users and permissions stay as in the snapshot, "+
 		"and a key whose lease has ended in between expires after %d seconds", s.LastRevision, s.Revision, keyspace.RevivedLeaseTTL)
 }

@@ -23,6 +23,8 @@ import (
 type Snapshots struct {
 	Location string // a path or a URL
 	IsNamed  bool   // by the operator, so they may be those of any cluster
+	// LacksIdentity means that this host encrypts them, and that no private key was given.
+	LacksIdentity bool
 	// Store is nil if the location is a single snapshot.
 	Store *backup.Catalog
 	// Choose returns the snapshot for a query.

@@ -99,6 +99,9 @@ func (r *Restore) Run(ctx context.Context) (*Report, error) {
 	}
 	report.Undo, report.Continue = r.commands(p, id)
 	fmt.Fprintf(r.Stderr, "To undo this, run:\n  %s\n", report.Undo)
+	if replacesValues := slices.ContainsFunc(todo, func(c *Change) bool { return c.Action != create }); replacesValues && r.Snapshots.LacksIdentity {
+		fmt.Fprintln(r.Stderr, "Once etcd has compacted the replaced values, the undo reads an encrypted snapshot, and also needs --identity.")
+	}
 	if report.Transactions > 1 {
 		fmt.Fprintf(r.Stderr, "To continue after an interruption, run:\n  %s\n", report.Continue)
 	}

@@ -49,6 +49,9 @@ func (p Pruning) Text() string {
 	if p.Unverified > 0 {
 		fmt.Fprintf(&b, "Unverified snapshots (%d) are never deleted. To verify them, pass --secret-file or --former-secret-file.\n", p.Unverified)
 	}
+	if p.DryRun {
+		b.WriteString("Nothing was changed.\n")
+	}
 	return b.String()
 }
 

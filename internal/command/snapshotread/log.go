@@ -77,11 +77,16 @@ func (l *Log) OfCatalog(ctx context.Context, snapshots backup.Catalog, q catalog
 		return exit.Refused(fmt.Errorf("%w of this cluster: to read those of another, add --timeline=ID, as shown by snapshot list", backup.ErrNoSnapshot))
 	}
 	l.begin(lineage.Times())
+	var timeline catalog.TimelineID
 	for l.next <= l.last {
 		e, until, found := lineage.Next(l.next)
 		if !found {
 			break
 		}
+		if hasForked := timeline != "" && timeline != e.Timeline.ID; hasForked && e.Timeline.Base.Revision != 0 {
+			l.Logger.Infof("the cluster was restored from revision %d at this point, which has undone any later change above", e.Timeline.Base.Revision)
+		}
+		timeline = e.Timeline.ID
 		stored := listing.SnapshotOf(e)
 		source := stored.Source()
 		source.SHA256, source.Revision = stored.SHA256, max(e.Revision, e.Oldest) // it must have what its name says, or this loop would not end
@@ -143,7 +148,7 @@ func (l *Log) end() error {
 		l.Logger.Infof("found no change to a key that begins with %q", l.Prefix)
 	}
 	if l.next <= l.last {
-		l.Logger.Infof("revision %d and later ones need a newer snapshot: to take one, run elastic-etcd snapshot save", l.next)
+		l.Logger.Infof("revision %d and later ones need a newer snapshot: to take one, run on a member's host: elastic-etcd snapshot save", l.next)
 	}
 	return nil
 }

@@ -113,7 +113,11 @@ func (c Catalog) Choose(ctx context.Context, name string, q catalog.Query) (Choi
 	if err != nil {
 		return Choice{}, err
 	}
-	return l.find(lineage, q.At)
+	choice, err := l.find(lineage, q.At)
+	if refusal, is := errors.AsType[*exit.Error](err); is {
+		refusal.Err = fmt.Errorf("in %s, %w", c.Stores[0].Location(""), refusal.Err)
+	}
+	return choice, err
 }
 
 func (c Catalog) latest(ctx context.Context, q catalog.Query) (Choice, error) {

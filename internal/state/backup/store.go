@@ -64,6 +64,9 @@ type Directory string
 // List ignores all but regular files.
 func (d Directory) List(context.Context) ([]File, error) {
 	files, err := d.filesBelow("")
+	if errors.Is(err, fs.ErrNotExist) && d == DefaultDir {
+		err = fmt.Errorf("%w: this host has saved no snapshot yet; to read other snapshots, pass their directory or s3:// URL", err)
+	}
 	if err != nil {
 		return nil, err
 	}

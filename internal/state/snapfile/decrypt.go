@@ -24,7 +24,7 @@ const (
 
 // The reasons why an encrypted file cannot be opened. Each text continues a sentence that begins with the file's name.
 var (
-	errNoIdentity    = errors.New("is encrypted: give the file with its secret key as --identity=FILE")
+	errNoIdentity    = errors.New("is encrypted: give the file with its private key as --identity=FILE")
 	errWrongIdentity = errors.New("is encrypted for another key: --identity is the wrong identity")
 	errPassphrase    = errors.New("is encrypted with a passphrase: decrypt it with age --decrypt")
 	errTruncated     = errors.New("is truncated: its end is missing")

@@ -85,7 +85,7 @@ func page(name string, c *cli.Command, global []cli.Flag) string {
 }
 
 func writeIntroduction(b *strings.Builder, name string, c *cli.Command) {
-	fmt.Fprintf(b, "%s - %s\n\nUSAGE:\n   %s\n", name, c.Usage, cmp.Or(c.UsageText, name))
+	fmt.Fprintf(b, "%s - %s\n\nUSAGE:\n   %s\n", name, c.Usage, strings.ReplaceAll(cmp.Or(c.UsageText, name), "\n", "\n   "))
 	if c.Description != "" {
 		fmt.Fprintf(b, "\n%s\n", c.Description)
 	}
