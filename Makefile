@@ -72,7 +72,7 @@ test: ### run the unit tests, and the main paths on real etcd servers and, as ro
 	@cd e2e && go run ./cmd/buildetcd -etcdutl 3.6 3.7
 	@$(SLACK) cd e2e && go run ./cmd/report -log $(CURDIR)/bin/test.json -require suite/mainpaths.txt suite/mainpaths.sh -json -vet=off
 
-test-all: build etcd ### run all tests, on five minor versions of etcd (half an hour)
+test-all: build etcd ### run all tests, on five minor versions of etcd (up to an hour)
 	@$(MAKE) -s -j2 -O provisioning endtoend
 	@cd e2e && go test -count=1 $(E2E_REST)
 
@@ -120,9 +120,9 @@ race:
 ROWS = awk 'BEGIN { print "| what | it takes | beside it | |\n|---|---|---|---|" } \
 	/_test.go:[0-9]+: \|/ { sub(/^[^|]*/, ""); print; fflush(); next } \
 	/_test.go:|FAIL|NOT TESTED/ { print > "/dev/stderr" } /FAIL/ { bad = 1 } END { exit bad }'
-BENCH = go test -run '^$$' -timeout 20m
+BENCH = go test -run '^$$' -timeout 30m
 
-bench: build etcd ## print the table of docs/internals/performance.md, on an idle machine (25 minutes, 10 GB of disk)
+bench: build etcd ## print the table of docs/internals/performance.md, on an idle machine (45 minutes, 10 GB of disk)
 	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e/suite/bench; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
 		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkBootstrap|Generator|Reload|BenchmarkIdle' -benchtime 30x .; \

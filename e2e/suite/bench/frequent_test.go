@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -34,6 +35,7 @@ func BenchmarkFrequent(b *testing.B) {
 			used := f.processorTimeWithEtcd(snapshot) + time.Duration(checkpoints)*f.processorTimeWithEtcd(checkpoint)
 			row(b, what+"share of a core, with etcd's", fmt.Sprintf("%.2f %%", 100*used.Seconds()/interval.Seconds()), "")
 
+			syscall.Sync() // MinIO shares the disk, and its dirty pages would slow down the writes that serve as the baseline
 			alone := f.latenciesDuring(func() { time.Sleep(15 * time.Second) })
 			all := slices.Concat(f.latenciesDuring(snapshot), slices.Repeat(f.latenciesDuring(checkpoint), checkpoints))
 			for i := 0; len(all) < int(interval/writePause); i++ {
