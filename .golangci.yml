@@ -7,7 +7,10 @@ linters:
     staticcheck:
       checks: [all, -QF*] # quick fixes are offers for an editor
     errcheck:
-      exclude-functions: ["(*go.etcd.io/bbolt.Tx).Rollback"]
+      exclude-functions:
+        - (*go.etcd.io/bbolt.Tx).Rollback
+        - (*bufio.Writer).Write # Flush returns the error
+        - (*bufio.Writer).WriteString
   exclusions:
     presets: [std-error-handling]
     rules:

@@ -180,8 +180,8 @@ func (a answer) isSameEtcd(client endpoint) bool {
 
 // foundPortClosed reports whether the connection attempt was rejected or dropped. A DNS failure is
 // excluded, because it says nothing about the port.
-func (ans answer) foundPortClosed() bool {
-	return errors.As(ans.err, new(connectError)) && !errors.As(ans.err, new(*net.DNSError))
+func (a answer) foundPortClosed() bool {
+	return errors.As(a.err, new(connectError)) && !errors.As(a.err, new(*net.DNSError))
 }
 
 // detailsOf returns the status of an etcd 3 server. Before 3.4 some fields are zero.

@@ -109,7 +109,7 @@ func temporaryIfExpired(dir membercerts.Dir, now time.Time, why error) error {
 	if cert == nil || !now.After(cert.NotAfter) {
 		return why
 	}
-	return exit.NotNow(fmt.Errorf("%s %v, and cannot be renewed: %v", dir.Path(membercerts.MemberFile), certfile.InDate(cert, now), why))
+	return exit.NotNow(fmt.Errorf("%s %w, and cannot be renewed: %s", dir.Path(membercerts.MemberFile), certfile.InDate(cert, now), why.Error()))
 }
 
 // withClientFiles takes the TLS files for the client ports from etcd's settings, unless flags name them. An etcd that is

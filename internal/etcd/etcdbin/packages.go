@@ -3,6 +3,7 @@ package etcdbin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
@@ -40,7 +41,7 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 	chosen, err := p.choose(ctx, f)
 	s.Given, s.Version, s.Binary, s.Unit = false, joiner.Release{}, chosen.Etcd, ""
 	s.Chosen, s.Lacks = chosen, nil
-	if missing, is := err.(*MissingError); is {
+	if missing, is := errors.AsType[*MissingError](err); is {
 		s.Given, s.Lacks = true, &joiner.Lack{Text: missing.Error(), Hint: missing.Hint()}
 	} else if chosen.Etcd == "" {
 		s.Given, s.Version, s.Binary, s.Unit = p.Own.Given, p.Own.Version, p.Own.Binary, p.Own.Unit

@@ -18,7 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Prefix, followed by a member's ID, is the key of that member's record.
+// Prefix and a member's ID form the key of that member's record.
 const Prefix = "_elastic-etcd/served/"
 
 // record lists the endpoints that a member served before its restart. Its host writes the record before it stops

@@ -327,7 +327,7 @@ func (r *run) undo(ctx context.Context, stopped bool, failure error) error {
 	}
 	switch {
 	case err != nil:
-		return exit.With(exit.Code(failure), fmt.Errorf("%w; the rollback has failed, too: %v", failure, err))
+		return exit.With(exit.Code(failure), fmt.Errorf("%w; the rollback has failed, too: %s", failure, err.Error()))
 	case restarts:
 		return exit.With(exit.Code(failure), fmt.Errorf("%w; etcd runs again as it did before", failure))
 	}

@@ -107,8 +107,8 @@ func fillLog(ctx context.Context, timeout time.Duration, to joiner.Version, need
 			sleep.For(ctx, time.Second)
 		}
 		if ctx.Err() != nil {
-			return exit.NotNow(fmt.Errorf("%s, and it has made no snapshot yet (%v); what to do: run this command again, or %s",
-				oldEntriesText(to), cmp.Or(failures[0], ctx.Err()), manualSnapshotHint(to)))
+			return exit.NotNow(fmt.Errorf("%s, and it has made no snapshot yet (%s); what to do: run this command again, or %s",
+				oldEntriesText(to), cmp.Or(failures[0], ctx.Err()).Error(), manualSnapshotHint(to)))
 		}
 	}
 	return nil

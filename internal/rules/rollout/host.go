@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -71,7 +72,7 @@ func (h Host) Next(keys Keys, stored []byte) Decision {
 	}
 	o, err := VerifyOrder(keys, stored)
 	decision := Decision{Action: Wait, Order: o, Task: h.taskOf(o)}
-	_, badSignature := err.(*SignatureError)
+	_, badSignature := errors.AsType[*SignatureError](err)
 	claimsThisCluster, justBegun := badSignature && o.Cluster == h.Cluster, h.UnchangedFor <= OrderTTL && h.RunningFor <= OrderTTL
 	switch {
 	case claimsThisCluster && o.Serial == "" && justBegun:

@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ReadinessPrefix, followed by a member's ID, is the key of that member's Statement.
+// ReadinessPrefix and a member's ID form the key of that member's Statement.
 const ReadinessPrefix = "_elastic-etcd/readiness/"
 
 // KindReadiness is the kind of a signed Statement.

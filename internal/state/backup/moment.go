@@ -58,7 +58,7 @@ func (l Listing) find(lineage catalog.Lineage, m catalog.Moment) (Choice, error)
 		err = fmt.Errorf("%w; another timeline, which may be of another cluster, covers it: --timeline=%s", err, other)
 	}
 	if i := slices.IndexFunc(l.Snapshots, func(s Stored) bool { return isOfOtherSecret(s.Unverified) }); i >= 0 {
-		err = fmt.Errorf("%w; some snapshots were ignored, because %v", err, l.Snapshots[i].Unverified)
+		err = fmt.Errorf("%w; some snapshots were ignored, because %s", err, l.Snapshots[i].Unverified.Error())
 	}
 	return Choice{}, exit.Refused(err)
 }

@@ -201,7 +201,7 @@ func whileTicking(ctx context.Context, interval time.Duration, work func(context
 		}
 		if err := renewClaim(); errors.Is(err, bucket.ErrConflict) {
 			cancel()
-			<-done
+			<-done //nolint:errcheck // the work was cancelled
 			return err
 		}
 	}

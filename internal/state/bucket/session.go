@@ -68,7 +68,7 @@ func (s *session) login(ctx context.Context) (*s3.Client, error) {
 	case err == nil:
 		return client, nil
 	case ctx.Err() != nil: // the SDK goes on, and keeps the keys for the next request
-		return nil, fmt.Errorf("%v yet: %w", errNoKeys, context.Cause(ctx))
+		return nil, fmt.Errorf("%s yet: %w", errNoKeys.Error(), context.Cause(ctx))
 	}
 	s.logout()
 	explained := s.config.explainNoKeys(provider, err)

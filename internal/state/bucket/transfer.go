@@ -74,7 +74,7 @@ func (s *Store) Download(ctx context.Context, name string) (*Download, error) {
 func (d *Download) Read(b []byte) (int, error) {
 	d.dog.reset()
 	n, err := d.body.Read(b)
-	if err != io.EOF {
+	if err != io.EOF { //nolint:errorlint // a wrapped EOF is a broken connection
 		err = d.describe(err)
 	}
 	return n, err

@@ -129,7 +129,7 @@ func (b *boundedReader) Read(p []byte) (n int, err error) {
 	switch {
 	case b.count > b.in.limit:
 		b.err = b.in.fail(errTooLong)
-	case b.err != nil && b.err != io.EOF:
+	case b.err != nil && b.err != io.EOF: //nolint:errorlint // a wrapped EOF is a truncated layer
 		b.err = b.in.fail(b.explain(b.err))
 	}
 	return n, b.err
