@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -14,6 +15,9 @@ import (
 var needed = regexp.MustCompile(`^(/|/etc|/etc/initrd-release|/proc/.*|/sys/.*|/out.*|/(etc|run|usr/lib)/elastic-etcd.*|/(etc|run|usr/lib|usr/local/lib|lib)/systemd/system.*|/run/systemd/transient.*)$`)
 
 var firstPath = regexp.MustCompile(`^[^"]*"([^"]*)"`)
+
+// notACall matches what strace prints for a thread that is killed at the exit, and the second half of an interrupted line.
+var notACall = regexp.MustCompile(`^(\[pid +\d+\] )?(\?\?\?\(|<\.\.\. \S+ resumed>)`)
 
 // TestSystemCalls checks which files and sockets the command accesses. systemd runs it before the network,
 // D-Bus and most mounts are available.
@@ -52,5 +56,5 @@ func trace(t *testing.T, root string, argv ...string) []string {
 		t.Fatalf("%v: %s%s", err, log, out)
 	}
 	_, calls, _ := strings.Cut(string(out), `execve("`+argv[0]+`"`)
-	return strings.Split(strings.TrimSpace(calls), "\n")[1:]
+	return slices.DeleteFunc(strings.Split(strings.TrimSpace(calls), "\n")[1:], notACall.MatchString)
 }
