@@ -7,12 +7,12 @@ import (
 
 const (
 	// minOpen is how many slots are open under any load.
-	minOpen = 5
+	minOpen = 4
 	// pressurePerSlot is the fall in pressure, in percent, that opens another slot.
-	pressurePerSlot = 2
+	pressurePerSlot = 4
 )
 
-// openSlots returns how many of count slots a new test may take at this pressure. Once the processors are saturated, more
+// openSlots returns how many of count slots may be in use at this pressure. Once the processors are saturated, more
 // tests do not finish sooner. They only delay etcd's answers beyond the two seconds that elastic-etcd waits for them.
 func openSlots(count int, pressure float64) int {
 	return min(count, minOpen+int((100-pressure)/pressurePerSlot))

@@ -73,25 +73,49 @@ func Exclusive(name string, f func() error) error {
 	if err != nil {
 		return err
 	}
-	defer file.Close()
+	defer unlock(file)
 	return f()
 }
 
 func acquire(count int) (*os.File, error) {
 	for {
-		for i := range openSlots(count, cpuPressure()) {
-			file, err := lock(fmt.Sprint("slot-", i), syscall.LOCK_EX|syscall.LOCK_NB)
-			if !errors.Is(err, syscall.EWOULDBLOCK) {
-				return file, err
-			}
+		var slot *os.File
+		err := Exclusive("admission", func() (err error) {
+			slot, err = tryAcquire(count, openSlots(count, cpuPressure()))
+			return err
+		})
+		if slot != nil || err != nil {
+			return slot, err
 		}
 		time.Sleep(rand.N(maxPause))
 	}
 }
 
+// tryAcquire returns a free slot, or nil if at least open of the count slots are taken. It examines all slots, because
+// long tests that started at a low pressure may hold any of them.
+func tryAcquire(count, open int) (*os.File, error) {
+	var free []string
+	for i := range count {
+		name := fmt.Sprint("slot-", i)
+		file, err := lock(name, syscall.LOCK_EX|syscall.LOCK_NB)
+		if errors.Is(err, syscall.EWOULDBLOCK) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		unlock(file)
+		free = append(free, name)
+	}
+	if count-len(free) >= open {
+		return nil, nil
+	}
+	return lock(free[0], syscall.LOCK_EX)
+}
+
 func release(test string) {
 	if slot, ok := held.LoadAndDelete(test); ok {
-		slot.(*os.File).Close()
+		unlock(slot.(*os.File))
 	}
 }
 
@@ -101,7 +125,7 @@ var lockDir = sync.OnceValues(func() (string, error) {
 	return dir, os.MkdirAll(dir, 0o755)
 })
 
-// lock opens and locks a file in lockDir. Closing the file releases the lock.
+// lock opens and locks a file in lockDir.
 func lock(name string, how int) (*os.File, error) {
 	dir, err := lockDir()
 	if err != nil {
@@ -116,4 +140,10 @@ func lock(name string, how int) (*os.File, error) {
 		return nil, fmt.Errorf("lock %s: %w", file.Name(), err)
 	}
 	return file, nil
+}
+
+// unlock does not rely on closing the file, because a child process shares the lock between its fork and its exec.
+func unlock(file *os.File) {
+	_ = syscall.Flock(int(file.Fd()), syscall.LOCK_UN)
+	file.Close()
 }
