@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 )
@@ -8,24 +9,33 @@ import (
 // Without a cgroup of the controller cpu, Linux divides the processors equally among sessions (see autogroups in sched(7)).
 // Each service of a machine is a session, whereas all tests without systemd share one, so a few booting machines would leave
 // them almost nothing. Each machine therefore gets a third of the weight of a session, for all its services and commands.
-const (
-	cpuShares = "341" // cgroups of version 1, where the default is 1024
-	cpuWeight = "33"  // version 2, where it is 100
-)
+const usualCPUWeight = 33 // a session has 100
 
-// limitCPUShare lowers the weight of a machine's group in the unified hierarchy. If the controller has its own hierarchy, it
-// creates a group there, and returns that. The weight is optional, because a container may have no such controller.
-func limitCPUShare(unifiedGroup string) (cpuGroup string) {
-	_ = os.WriteFile(filepath.Join(unifiedGroup, "cpu.weight"), []byte(cpuWeight), 0)
-	cpuGroup = filepath.Join("/sys/fs/cgroup/cpu", filepath.Base(unifiedGroup))
-	if err := os.Mkdir(cpuGroup, 0o755); err != nil {
+// raisedCPUWeight outweighs all other tests together.
+const raisedCPUWeight = 1000
+
+// RaiseCPUShare prefers this machine to all others until it is powered off. It is for a machine that must run expensive
+// programs within a time limit of elastic-etcd.
+func (m *Machine) RaiseCPUShare() { m.setCPUWeight(raisedCPUWeight) }
+
+// newCPUGroup creates and returns a group if the controller cpu has its own hierarchy (cgroups of version 1).
+func newCPUGroup(unifiedGroup string) string {
+	group := filepath.Join("/sys/fs/cgroup/cpu", filepath.Base(unifiedGroup))
+	if err := os.Mkdir(group, 0o755); err != nil {
 		return ""
 	}
-	_ = os.WriteFile(filepath.Join(cpuGroup, "cpu.shares"), []byte(cpuShares), 0)
-	return cpuGroup
+	return group
 }
 
-// inCPUGroup returns a command prefix that joins the group of limitCPUShare, if there is one.
+// setCPUWeight ignores errors, because a container may have no controller cpu.
+func (m *Machine) setCPUWeight(weight int) {
+	_ = os.WriteFile(filepath.Join(m.cgroup, "cpu.weight"), fmt.Append(nil, weight), 0)
+	if m.cpuGroup != "" {
+		_ = os.WriteFile(filepath.Join(m.cpuGroup, "cpu.shares"), fmt.Append(nil, weight*1024/100), 0)
+	}
+}
+
+// inCPUGroup returns a command prefix that joins the group of newCPUGroup, if there is one.
 func (m *Machine) inCPUGroup() inside {
 	if m.cpuGroup == "" {
 		return nil

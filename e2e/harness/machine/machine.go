@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -48,7 +49,7 @@ type Machine struct {
 	number   int
 	disk     string
 	cgroup   string
-	cpuGroup string // see limitCPUShare
+	cpuGroup string // see newCPUGroup
 	boots    int
 	outer    *exec.Cmd // unshare; nil while the machine is off
 	pid      int       // the process ID of its PID 1, as seen from outside
@@ -232,7 +233,8 @@ func (m *Machine) start() error {
 	if err != nil {
 		return err
 	}
-	m.cgroup, m.cpuGroup = group, limitCPUShare(group)
+	m.cgroup, m.cpuGroup = group, newCPUGroup(group)
+	m.setCPUWeight(usualCPUWeight)
 	_ = os.Remove(filepath.Join(m.disk, "booted"))
 	// The shell joins the cgroup before it unshares the cgroup namespace, so that systemd sees that group as the root.
 	script := `echo 0 >"$1/cgroup.procs"; shift; exec unshare --cgroup -- "$@"`
@@ -312,10 +314,17 @@ func (m *Machine) Try(argv ...string) (string, error) {
 	return string(out), err
 }
 
+// failedJob matches the message of systemctl that leaves the cause to the journal.
+var failedJob = regexp.MustCompile(`Job for (\S+) failed`)
+
 // Run runs a command on the machine. The test fails if the command does.
 func (m *Machine) Run(argv ...string) string {
 	m.site.t.Helper()
 	out, err := m.Try(argv...)
+	if job := failedJob.FindStringSubmatch(out); err != nil && job != nil {
+		journal, _ := m.Try("journalctl", "--no-pager", "--output=cat", "--lines=60", "--unit="+job[1])
+		err = fmt.Errorf("%w%s", err, journal)
+	}
 	m.site.must(err)
 	return out
 }

@@ -75,7 +75,7 @@ func (f *Fleet) Shell(m *machine.Machine, line, code string, parts ...string) st
 	f.Logf("%s# %s\n%s", m.Name, line, out)
 	out, ended := strings.CutSuffix(strings.TrimSpace(out), "exit "+code)
 	if !ended {
-		f.Fatalf("want exit code %s", code)
+		f.Fatalf("want exit code %s, but the output ends with %q", code, out[max(0, len(out)-300):])
 	}
 	for _, part := range parts {
 		f.WantContains(out, part)

@@ -38,6 +38,7 @@ func withFirewalls(t *testing.T) (f *systemd.Fleet, open, guarded *machine.Machi
 	}
 	f = &systemd.Fleet{T: t, Site: machine.New(t, "/"), Elastic: cluster.New(t).Binary()}
 	open, guarded = f.BootWithPackage(), f.BootWithPackage()
+	guarded.RaiseCPUShare() // firewall-cmd and ufw are Python programs, and setup gives each 20 seconds
 	secret := open.Run("elastic-etcd", "secret", "new")
 	for _, m := range []*machine.Machine{open, guarded} {
 		m.Copy(etcd, systemd.PackagesDir+"/3.6/etcd")
