@@ -3,6 +3,7 @@ package recovery
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -283,20 +284,35 @@ func savedUnderLoad(s *scenario.Scenario, hosts []*cluster.Host) (dir string, wr
 	return dir, written
 }
 
-// savedDespiteDamage breaks the page with the first keys in the database of a running etcd, which does not read it
-// again. The snapshot must then be taken from another member.
-func savedDespiteDamage(s *scenario.Scenario, h *cluster.Host) {
+// damageUnusedPage breaks a page in the database of a running etcd. etcd would crash if it read that page, and would
+// replace the page if it wrote to it, so the page is in the middle of keys that nothing uses.
+func damageUnusedPage(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
+	for i := range 21 {
+		h.Put(fmt.Sprintf("unused/%02d", i), strings.Repeat("x", 1000))
+	}
+	// A defragmentation commits the keys, and leaves no outdated copies of their pages.
+	if _, err := h.Client().Defragment(s.Context(), h.ClientURL()); err != nil {
+		s.Fatal(err)
+	}
 	d := &scenario.DataDamager{T: s.T, Lab: s.Lab, Host: h}
 	db, err := os.ReadFile(d.Files(scenario.DatabaseFile)[0])
 	if err != nil {
 		s.Fatal(err)
 	}
-	for at := 0; at < len(db); at += 4096 {
-		if bytes.Contains(db[at:at+4096], []byte("load/000001")) {
-			d.Overwrite(d.Files(scenario.DatabaseFile), int64(at), []byte{0xff, 0xff}) // the number of the page
-		}
+	// A page begins with its number, unless it is the overflow of the page before it.
+	size := os.Getpagesize()
+	page := bytes.Index(db, []byte("unused/10")) / size
+	for binary.NativeEndian.Uint64(db[page*size:]) != uint64(page) {
+		page--
 	}
+	d.Overwrite(d.Files(scenario.DatabaseFile), int64(page*size), []byte{0xff, 0xff})
+}
+
+// savedDespiteDamage checks that the snapshot is taken from another member if this host's database is damaged.
+func savedDespiteDamage(s *scenario.Scenario, h *cluster.Host) {
+	s.Helper()
+	damageUnusedPage(s, h)
 	// If the damaged member answers late, the command starts with another one.
 	s.Lab.WaitFor("a save that starts with the damaged member", func(context.Context) error {
 		r := s.Lab.Elastic(s.SnapshotArgs(h, filepath.Join(s.Lab.Dir(), "more"))...)
