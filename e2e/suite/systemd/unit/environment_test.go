@@ -24,7 +24,7 @@ func discoveryProxy(f *systemd.Fleet) (url string, forwarded *atomic.Int64) {
 	}}
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Host != f.Discovery.Addr+":8087" {
-			w.WriteHeader(http.StatusForbidden)
+			w.WriteHeader(http.StatusBadGateway) // etcd takes 403 to mean that its member was removed, and exits
 			return
 		}
 		forwarded.Add(1)
