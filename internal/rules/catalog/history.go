@@ -44,6 +44,16 @@ func inOrder(all Checkpoints) Checkpoints {
 	return slices.Compact(all)
 }
 
+// start returns the time of the first checkpoint, or zero if there is none.
+func (h History) start() (t time.Time) {
+	for _, all := range []Checkpoints{h.frequent, h.daily} {
+		if len(all) > 0 && (t.IsZero() || all[0].Time.Before(t)) {
+			t = all[0].Time
+		}
+	}
+	return t
+}
+
 // Containing returns the earliest snapshot that has a revision, because its users and leases are closest to it. Compaction
 // only advances, so no later snapshot can have a revision that this one has lost.
 func (h History) Containing(revision int64) (e Entry, found bool) {

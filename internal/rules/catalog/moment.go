@@ -58,7 +58,7 @@ func lineageFrom(entries []Entry, t Timeline) (all Lineage) {
 // Find returns the snapshot that contains a moment, and the revision to which it must be rewound. The checkpoint has a
 // time only if the moment has one.
 func (l Lineage) Find(m Moment) (e Entry, at Checkpoint, found bool) {
-	for _, h := range l {
+	for _, h := range l.inUseAt(m.Time) {
 		if len(h.Entries) == 0 {
 			continue
 		}
@@ -71,6 +71,21 @@ func (l Lineage) Find(m Moment) (e Entry, at Checkpoint, found bool) {
 		}
 	}
 	return Entry{}, Checkpoint{}, false
+}
+
+// inUseAt drops the timelines that another one had succeeded by the time t, unless t is zero. Their data is not that of the
+// cluster, even if they have a checkpoint just before t, or have kept running. Snapshots without a timeline may be of any.
+func (l Lineage) inUseAt(t time.Time) Lineage {
+	hasBegun := func(h History) bool { return h.Timeline.ID != "" && !h.start().IsZero() && !h.start().After(t) }
+	begun := filter(l, hasBegun)
+	if len(begun) == 0 {
+		return l
+	}
+	inUse := l[0] // it is the last one, whatever the clocks say
+	if !hasBegun(inUse) {
+		inUse = slices.MaxFunc(begun, func(a, b History) int { return a.start().Compare(b.start()) })
+	}
+	return filter(l, func(h History) bool { return h.Timeline.ID == inUse.Timeline.ID || !hasBegun(h) })
 }
 
 // Nearest returns the closest moments before and after m that Find accepts. Each is zero if there is none.

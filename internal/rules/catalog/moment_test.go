@@ -73,6 +73,22 @@ func TestAfterRestoreOfAMoment(t *testing.T) {
 	}
 }
 
+func TestTimeBelongsToTheTimelineThatWasInUse(t *testing.T) {
+	second := Restore{ID: "2222222222222222", Cluster: 22, Snapshot: Data{first, 10}, OldData: Data{first, 20}}.Timeline()
+	third := Restore{ID: "3333333333333333", Cluster: 33, Snapshot: Data{first, 20}, OldData: Data{second, 1002}}.Timeline()
+	lineage, _ := LineageOf(Listing{Entries: []Entry{
+		frequent("first", first, 1, 20, 0, 10, 1, 20),
+		frequent("first, behind a partition", first, 21, 40, 10, 30, 40, 40),
+		frequent("second", second, 1000, 1002, 2, 1001, 3, 1002),
+		frequent("third", third, 2000, 2002, 20, 2001, 60, 2002),
+	}}, Query{Own: third, OwnIsRunning: true})
+	for m, want := range map[float64]string{1.5: "first", 3: "second", 10: "", 20: "third", 40: ""} {
+		if e, _, _ := lineage.Find(Moment{Time: minute(m)}); e.Location != want {
+			t.Errorf("minute %v: got %q, want %q", m, e.Location, want)
+		}
+	}
+}
+
 func TestTimelineIncludesLaterSnapshotsOfOlderReleases(t *testing.T) {
 	l := Listing{Entries: []Entry{entry("new", first, 10, 1), entry("old", unknown1, 20, 2), entry("other", neighbour, 30, 3)}}
 	if got := names(Choose(l, Query{Timeline: first.ID}).Candidates); got != "old" {
