@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
@@ -74,33 +75,14 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 		h.warnOnce(hint.Source, hintWarning(hint))
 	}
 	selfCheck := h.startPreflight(ctx, o)
-	targets := Where(o.Discovery, o.Hints, h.observationCount)
-	targets.Peers = append(targets.Peers, h.lastPeers...)
+	targets := h.targets(o)
 	h.observationCount++
-	targets.Data, targets.Self, targets.Known, targets.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.decidesStart
-	targets.Restore, targets.Running, targets.Plain = o.Disk.Restore, o.Disk.Running, secrets.MigratesFromHTTP(h.Settings, o.Disk.Members)
-	if o.Disk.Unread != "" { // the data is unreadable, so ask the running etcd for the members
-		targets.OwnClients = h.Settings.OwnClientURLs
-	}
-	// The data lists all current members. The discovery token also lists initial members whose hosts are gone. Skip
-	// those during a power-off, because each observation would wait for them while the cloud's grace period runs out.
-	if h.Settings.Policy.PowersOff && o.Disk.State == joiner.DiskData {
-		targets.Registered = nil
-	}
-	if o.Disk.NeverStarted && h.decidesStart { // the hosts of the former members may have restored a snapshot too
-		targets.Known = slices.Concat(targets.Known, datadir.ReadReceipt(h.Settings.Policy.DataDir).Members)
-		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
-	}
-	if r := h.Settings.Policy.Restore; r != nil { // this host's data may come from an earlier restore
-		targets.Data, targets.Self = cmp.Or(r.Cluster, targets.Data), cmp.Or(r.Member, targets.Self)
-		targets.Known, targets.Restores = h.Settings.Policy.FormerMembers(o.Disk), true
+	if targets.Restores {
 		o.Sightings = withoutClaims(ctx, h.Survey(ctx, targets.Known, o))
 		o.Disk.Short = "" // datadir.Room has checked the space, and counts the leftovers of a killed restore as free
-		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}
-	observesFromOutside := h.Settings.FindsSuccessor && o.Disk.MemberID == 0
-	if h.Settings.Policy.FollowsSuccessor(o.Discovery) || observesFromOutside {
-		targets.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
+	if targets.Restores || h.startsRestoredData(o.Disk) {
+		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}
 	probed := h.Probes.Look(ctx, targets)
 	o.Discovery.Checked, o.Discovery.Successors = probed.Checked, probed.Successors
@@ -121,6 +103,38 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	h.Last = o
 	return o, nil
 }
+
+// targets returns where to look for the cluster, given the data and the answers of the sources in o.
+func (h *Host) targets(o joiner.Observation) etcdapi.Where {
+	p, d := h.Settings.Policy, o.Disk
+	w := Where(o.Discovery, o.Hints, h.observationCount)
+	w.Peers = append(w.Peers, h.lastPeers...)
+	w.Data, w.Self, w.Known, w.Resumes = d.ClusterID, d.MemberID, d.Members, h.decidesStart
+	w.Restore, w.Running, w.Plain = d.Restore, d.Running, secrets.MigratesFromHTTP(h.Settings, d.Members)
+	if d.Unread != "" { // the data is unreadable, so ask the running etcd for the members
+		w.OwnClients = h.Settings.OwnClientURLs
+	}
+	// The data lists all current members. The discovery token also lists initial members whose hosts are gone. Skip
+	// those during a power-off, because each observation would wait for them while the cloud's grace period runs out.
+	if p.PowersOff && d.State == joiner.DiskData {
+		w.Registered = nil
+	}
+	if h.startsRestoredData(d) { // the hosts of the former members may have restored a snapshot too
+		w.Known = slices.Concat(w.Known, datadir.ReadReceipt(p.DataDir).Members)
+	}
+	if r := p.Restore; r != nil { // this host's data may come from an earlier restore
+		w.Data, w.Self = cmp.Or(r.Cluster, w.Data), cmp.Or(r.Member, w.Self)
+		w.Known, w.Restores = p.FormerMembers(d), true
+	}
+	observesFromOutside := h.Settings.FindsSuccessor && d.MemberID == 0
+	if p.FollowsSuccessor(o.Discovery) || observesFromOutside {
+		w.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
+	}
+	return w
+}
+
+// startsRestoredData reports whether this command decides the first start after a restore.
+func (h *Host) startsRestoredData(d joiner.Disk) bool { return d.NeverStarted && h.decidesStart }
 
 // addStartFacts adds what decides whether this host's etcd could start in the observed clusters.
 func (h *Host) addStartFacts(ctx context.Context, o *joiner.Observation) {
