@@ -107,6 +107,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error
 	run := &cmd.setup
 	run.Flags, run.New, run.SecretFile = givenFlags(c), cmd.in.options.Fleet.New, cmd.in.options.Fleet.SecretFile
 	run.AsJSON, run.Env, run.Stdout, run.Stderr = asJSON, cmd.in.env, cmd.term.stdout, cmd.term.stderr
-	run.NoBlock = run.NoBlock || c.Bool("standby")
+	run.Standby = c.Bool("standby")
+	run.NoBlock = run.NoBlock || run.Standby
 	return run.Run(ctx, checker)
 }

@@ -28,6 +28,7 @@ type Command struct {
 	Request
 	SecretFile      string // "-" for standard input
 	NoBlock, AsJSON bool
+	Standby         bool // requires NoBlock
 	Env             environ.Vars
 	Stdout, Stderr  io.Writer
 
@@ -66,6 +67,9 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	var writeErr error
 	if !c.AsJSON {
 		writeErr = report.WriteText(c.Stdout)
+	}
+	if starts && c.Standby && !c.AsJSON {
+		fmt.Fprintln(c.Stdout, "As a spare, this host joins once the cluster has room. To see its state, run: systemctl status", format.ShellWord(report.Unit))
 	}
 	if starts && !c.NoBlock {
 		err = c.awaitService(ctx, &report, s)

@@ -100,6 +100,14 @@ func (r *run) obsoleteVariables(earlier string) (names []string) {
 	return names
 }
 
+// changesOnlySnapshots reports whether the old and the new file differ, but only in settings that etcd does not read.
+func (r *run) changesOnlySnapshots() bool {
+	otherLines := func(text string) []string {
+		return slices.DeleteFunc(slices.Sorted(strings.Lines(text)), func(line string) bool { return strings.HasPrefix(line, environ.OfFlag("snapshot-")) })
+	}
+	return r.file.Earlier != r.report.Text && slices.Equal(otherLines(r.file.Earlier), otherLines(r.report.Text))
+}
+
 // draft returns the configuration that the host would have once the file and the given secret were installed.
 func (r *run) draft(given *secret.Source) (*conffile.Config, error) {
 	text, err := r.file.Text()

@@ -224,6 +224,16 @@ func TestMemberIsLeftRunning(t *testing.T) {
 	}
 }
 
+func TestSnapshotSettingsNeedNoRestart(t *testing.T) {
+	h := newHost(t)
+	h.setUpInitialMember()
+	h.runsOn(memberData, "active")
+	report := h.setUp(h.request().with("snapshot-every", "10s"), Write, ForbidBootstrap)
+	if slices.ContainsFunc(report.Warnings, func(w string) bool { return strings.Contains(w, "restart") }) {
+		t.Errorf("the warnings are %q", report.Warnings)
+	}
+}
+
 // TestCorrection: if the cluster never formed, setup replaces the list of hosts and the secret. The old data and the
 // old secret are archived.
 func TestCorrection(t *testing.T) {
