@@ -198,6 +198,11 @@ func TestAgain(t *testing.T) {
 	h.runsOn(unformedData, "activating")
 	h.setUp(h.request())
 	h.wantCalls()
+
+	withoutNew := h.request()
+	withoutNew.New = false
+	h.setUp(withoutNew, ForbidBootstrap)
+	h.wantCalls()
 }
 
 // TestMemberIsLeftRunning: on a member, setup writes the new settings and keeps the lines that the operator has added.

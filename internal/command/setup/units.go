@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
@@ -71,8 +72,9 @@ func (r *run) withAnyUnit(ctx context.Context) error {
 // start enables etcd and the timers, and asks systemd to start them. It never restarts the etcd of a serving member.
 // With NoStart, any other etcd is left stopped.
 func (r *run) start(ctx context.Context, d data) error {
-	// Changes to the firewall and the snapshot timer are no reason to restart etcd, so they are not counted.
-	changed := len(r.report.Changes) > 0
+	// Changes to the firewall and the snapshot timer are no reason to restart etcd, so they are not counted. Neither is
+	// the removal of a permit that the member's data has used up.
+	changed := slices.ContainsFunc(r.report.Changes, func(c Change) bool { return c.Action != ForbidBootstrap || !d.isMember })
 	if err := r.checkFirewall(ctx); err != nil {
 		return err
 	}
