@@ -11,6 +11,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/encoding/proto"
+	"google.golang.org/grpc/mem"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -80,7 +83,7 @@ func (c *conns) snapshotFrom(ctx context.Context, ans answer, serializable bool)
 	}
 	s := &Stream{From: ans.url, Member: ans.member}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
-	if s.stream, err = server.snapshots.Snapshot(s.ctx, &pb.SnapshotRequest{}); err == nil {
+	if s.stream, err = server.snapshots.Snapshot(s.ctx, &pb.SnapshotRequest{}, grpc.ForceCodecV2(newChunkCodec())); err == nil {
 		err = s.begin()
 	}
 	if err != nil {
@@ -89,6 +92,24 @@ func (c *conns) snapshotFrom(ctx context.Context, ans answer, serializable bool)
 		return nil, err
 	}
 	return s, nil
+}
+
+// chunkCodec decodes the chunks of one snapshot in a buffer of its own. They are a few bytes larger than 32 KiB, so gRPC
+// would take a buffer of 1 MiB from its pool for each, and clear all of it.
+type chunkCodec struct {
+	encoding.CodecV2
+	buffer mem.SliceBuffer
+}
+
+func newChunkCodec() *chunkCodec { return &chunkCodec{CodecV2: encoding.GetCodecV2(proto.Name)} }
+
+// Name is empty, so that the request has the same content type as all others.
+func (*chunkCodec) Name() string { return "" }
+
+func (c *chunkCodec) Unmarshal(data mem.BufferSlice, message any) error {
+	c.buffer = slices.Grow(c.buffer[:0], data.Len())[:data.Len()]
+	data.CopyTo(c.buffer)
+	return c.CodecV2.Unmarshal(mem.BufferSlice{c.buffer}, message)
 }
 
 // awaitRead checks the cluster of a member. Unless the read is serializable, it returns only after the member has applied
