@@ -23,8 +23,10 @@ func (f *Fleet) AwaitFindings(m *machine.Machine, parts ...string) {
 	})
 }
 
-// WaitHeld waits until elastic-etcd-hold.service delays the shutdown of a machine to protect the quorum.
-func WaitHeld(m *machine.Machine) {
+// BeginHeldShutdown shuts a machine down, and waits until elastic-etcd-hold.service delays that to protect the quorum.
+func BeginHeldShutdown(m *machine.Machine) {
+	RetryScript(m, "systemctl is-active elastic-etcd-hold.service") // it starts only after etcd
+	m.Run("systemctl", "poweroff", "--no-block")
 	m.WaitFor("a shutdown that waits", "elastic-etcd-hold.service", func() error {
 		log, err := m.Try("journalctl", "--no-pager", "-u", "elastic-etcd-hold.service")
 		if err == nil && !strings.Contains(log, "reason=quorum-at-risk") {

@@ -28,8 +28,7 @@ func TestSystemdHold(t *testing.T) {
 	}
 	f.WantHealthy(hosts)
 	hosts[2].PowerOff()
-	hosts[0].Run("systemctl", "poweroff", "--no-block")
-	systemd.WaitHeld(hosts[0])
+	systemd.BeginHeldShutdown(hosts[0])
 	hosts[0].Run("systemctl", "is-active", "etcd.service")
 	hosts[2].Boot()
 	hosts[0].WaitOff()

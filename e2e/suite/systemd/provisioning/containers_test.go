@@ -49,8 +49,7 @@ func TestSystemdContainers(t *testing.T) {
 
 	plain.PowerOff()
 	for _, m := range hosts[1:] {
-		m.Run("systemctl", "poweroff", "--no-block")
-		systemd.WaitHeld(m)
+		systemd.BeginHeldShutdown(m)
 		m.WaitFor("all to stop that does not wait", "elastic-etcd-hold.service", func() error {
 			jobs, err := m.Try("systemctl", "list-jobs", "--no-legend")
 			if err == nil && strings.Count(jobs, "running") != 1 {
