@@ -21,7 +21,7 @@ const restoreKeysHelp = `With --keys or --all-keys, the cluster keeps running, a
 the keys that differ from --at, or from the latest snapshot, asks, and writes them as a client
 would. It prints the commands that undo and continue this. Without FILE, it reads etcd's own
 history, or else this host's snapshots. It skips keys with a lease, and the state of elastic-etcd
-and Patroni. If a client writes a key in the meantime, that key is skipped, and the status is 78.
+and Patroni. If a client writes a key after it was listed, it is skipped, and the status is 78.
 
 `
 

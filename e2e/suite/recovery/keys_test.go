@@ -290,6 +290,7 @@ func TestRestoreKeysInterrupted(t *testing.T) {
 	want, good := fill("old")
 	s.put("/app/newer", "new")
 	broken, _ := fill("new")
+	s.deletePrefix("/app/01") // only the journal shows that it has existed since
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	report, err := s.restoreInProcess(ctx, good, func() {}, func() error { interrupt(); return nil })
@@ -300,8 +301,13 @@ func TestRestoreKeysInterrupted(t *testing.T) {
 		s.put(key, "later")
 		want[key], broken[key] = "later", "later"
 	}
-	s.Want(s.Hosts[0].Shell(report.Continue).Wait(), 0, "Restored 15 keys")
+	for _, key := range []string{"/app/01", "/app/18"} {
+		s.deletePrefix(key)
+		delete(want, key)
+		delete(broken, key)
+	}
+	s.Want(s.Hosts[0].Shell(report.Continue).Wait(), 0, "Restored 14 keys")
 	s.wantState(want)
-	s.Want(s.Hosts[0].Shell(report.Undo).Wait(), 0, "Restored 19 keys")
+	s.Want(s.Hosts[0].Shell(report.Undo).Wait(), 0, "Restored 17 keys")
 	s.wantState(broken)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -129,7 +130,7 @@ func (r *Restore) compare(ctx context.Context) (p past, changes []*Change, id in
 	}
 	id = cmp.Or(r.Resume, revision)
 	c := comparison{past: p.keys, now: now, isSelected: r.isSelected, deletes: r.Delete}
-	c.isTouched = func(key string) bool { return now[key].GetModRevision() > id }
+	c.isTouched = func(string) bool { return false }
 	switch {
 	case id > revision:
 		return p, nil, 0, exit.Refused(fmt.Errorf("--resume=%d is not a restore of cluster %s, which is at revision %d", id, r.Cluster.ID, revision))
@@ -140,18 +141,50 @@ func (r *Restore) compare(ctx context.Context) (p past, changes []*Change, id in
 	case !r.Delete && !slices.ContainsFunc(slices.Collect(maps.Keys(p.keys)), r.isSelected):
 		return p, nil, 0, exit.Refused(fmt.Errorf("there was no key with the prefix %s at revision %d: "+
 			"pass --at with a moment before the deletion, which elastic-etcd snapshot log shows", format.Join(r.Prefixes, " or ", strconv.Quote), p.revision))
+	case r.Resume != 0:
+		if c.isTouched, err = r.touchedSinceStart(ctx, now); err != nil {
+			return p, nil, 0, err
+		}
 	}
 	return p, c.plan(), id, nil
 }
 
+// touchedSinceStart returns comparison.isTouched for a restore that is continued. A deletion leaves no revision, so it shows
+// only in that the restore has written the key, or that the key existed at the start, unless etcd has compacted that state.
+func (r *Restore) touchedSinceStart(ctx context.Context, now keys) (func(key string) bool, error) {
+	written, err := r.readJournal(ctx, r.Resume)
+	if err != nil {
+		return nil, err
+	}
+	atStart, _, err := r.readKeys(ctx, r.Resume, now)
+	if err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
+		return nil, err
+	}
+	return func(key string) bool {
+		if now[key] != nil {
+			return now[key].ModRevision > r.Resume
+		}
+		return written[key].Key != nil || atStart[key] != nil
+	}, nil
+}
+
+// readJournal returns the writes of a restore to the selected keys.
+func (r *Restore) readJournal(ctx context.Context, id int64) (map[string]entry, error) {
+	records, _, err := r.etcd.read(ctx, 0, nil, span{journalOf(id), true})
+	if err != nil {
+		return nil, errReading(err)
+	}
+	written, err := parseJournal(records, r.isSelected)
+	if err != nil {
+		return nil, exit.Refused(err)
+	}
+	return written, nil
+}
+
 // readUndo returns the writes of an earlier restore, and the state before it.
 func (r *Restore) readUndo(ctx context.Context) (p past, written map[string]entry, err error) {
-	records, _, err := r.etcd.read(ctx, 0, nil, span{journalOf(r.Undo), true})
-	if err != nil {
-		return p, nil, errReading(err)
-	}
-	if written, err = parseJournal(records, r.isSelected); err != nil {
-		return p, nil, exit.Refused(err)
+	if written, err = r.readJournal(ctx, r.Undo); err != nil {
+		return p, nil, err
 	}
 	if len(written) == 0 {
 		return p, nil, exit.Refused(fmt.Errorf("there is nothing to undo: no restore with the ID %d has written any of these keys in the last week", r.Undo))
