@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -239,6 +240,15 @@ func (r resolver) chooseSnapshot(ctx context.Context, c *cli.Command, at string,
 		own(&q)
 	}
 	s, err := snapshots.Source(ctx, name, q, log)
+	lacksMoment := !q.At.IsLatest() && (errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot))
+	if isOwnBucket := q.OwnIsRunning && bucket.IsURL(at) && at == r.configuredSnapshots(); isOwnBucket && lacksMoment {
+		// The host has saved its frequent snapshots in its directory until it got the bucket.
+		dir := backup.Catalog{Stores: []backup.Store{backup.Directory(r.snapshotDir())}}
+		if local, err := dir.Source(ctx, "", q, log); err == nil {
+			log.Infof("reading %s, because the bucket lacks that moment", local.Path)
+			return local, nil
+		}
+	}
 	if filepath.Clean(at) == s.Path { // a file keeps the path that the operator has typed
 		s.Path = at
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -65,9 +67,7 @@ func TestFrequentSnapshotsFollowChanges(t *testing.T) {
 			tick(tickSaved)
 			tick(tickUnchanged)
 			s.WantTexts(run("maintain"), 0)
-			if h.Revision() != idle {
-				t.Errorf("the revision of an idle cluster has risen from %d to %d", idle, h.Revision())
-			}
+			wantNoWriteAfter(t, h, idle)
 			s.WantInOrder(run("status"), 3, "backup: the newest snapshot in the directory")
 
 			h.EnableAuth()
@@ -87,6 +87,20 @@ func TestFrequentSnapshotsFollowChanges(t *testing.T) {
 			h.Kill()
 			tick("no etcd is running")
 		})
+	}
+}
+
+// wantNoWriteAfter allows only health samples, which maintain publishes whenever the machine of the tests was slow.
+func wantNoWriteAfter(t *testing.T, h *cluster.Host, revision int64) {
+	t.Helper()
+	written, err := h.Client().Get(t.Context(), "", clientv3.WithPrefix(), clientv3.WithMinModRev(revision+1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, kv := range written.Kvs {
+		if !strings.HasPrefix(string(kv.Key), healthlog.Prefix) {
+			t.Errorf("an idle cluster got the write %s = %s", kv.Key, kv.Value)
+		}
 	}
 }
 
@@ -180,4 +194,29 @@ func TestOwnDirectoryIncludesTheBucket(t *testing.T) {
 	s.server.SetFault(nil)
 	s.Want(s.run(h, append(restore, "--yes")...), 0, "using this host's bucket")
 	s.startAndWaitForLastWrite(h)
+}
+
+// TestMomentFromBeforeTheBucket: the frequent snapshots in the host's directory stay usable once it has a bucket.
+func TestMomentFromBeforeTheBucket(t *testing.T) {
+	s := newBucketBackup(t, 1, "3.6")
+	s.env = append(s.env, "ELASTIC_ETCD_SNAPSHOT_EVERY=auto")
+	s.Bootstrap()
+	h := s.Hosts[0]
+	putAndSave := func(city string) (revision int64) {
+		put, err := s.Admin(h).Put(t.Context(), "/app/city", city)
+		if err == nil {
+			_, err = s.Admin(h).Compact(t.Context(), put.Header.Revision, clientv3.WithCompactPhysical())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		waitForTick(s.Lab, tickSaved, func() cluster.Result { return s.run(h, "snapshot", "save", "--frequent") })
+		return put.Header.Revision
+	}
+	at := fmt.Sprint("--at=", putAndSave("Berlin"))
+	s.env = append(s.env, "ELASTIC_ETCD_SNAPSHOT_BUCKET="+s.url)
+	putAndSave("Bonn")
+	s.Want(s.run(h, "snapshot", "get", "--identity=backup.key", at, "/app/"), 0, "Berlin", "the bucket lacks")
+	s.Want(s.run(h, "restore", "--identity=backup.key", at, "--keys=/app/", "--yes"), 0, "Restored 1 key")
+	s.Want(s.run(h, "snapshot", "get", "--identity=backup.key", at, "/app/", s.url), 78, "no snapshot covers")
 }
