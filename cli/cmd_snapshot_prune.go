@@ -89,6 +89,9 @@ func (cmd *snapshotPruneCmd) plan(ctx context.Context, c *cli.Command) (p snapsh
 	}
 	snapshots.ListsAll = true
 	listing, err := snapshots.List(ctx)
+	if err == nil && len(listing.Snapshots) == 0 {
+		cmd.term.printMessage(snapshots.ErrEmpty().Error())
+	}
 	p = snapshotlist.PlanPruning(listing, cmd.keep, query)
 	p.DryRun = cmd.dryRun
 	return p, err

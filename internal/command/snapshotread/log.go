@@ -148,7 +148,7 @@ func (l *Log) end() error {
 		l.Logger.Infof("found no change to a key that begins with %q", l.Prefix)
 	}
 	if l.next <= l.last {
-		l.Logger.Infof("revision %d and later ones need a newer snapshot: to take one, run on a member's host: elastic-etcd snapshot save", l.next)
+		l.Logger.Infof("changes from revision %d on, if there are any, need a newer snapshot: to take one, run on a member's host: elastic-etcd snapshot save", l.next)
 	}
 	return nil
 }

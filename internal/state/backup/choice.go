@@ -246,5 +246,5 @@ func (c Catalog) ErrEmpty() error {
 	if slices.ContainsFunc(c.Stores, func(s Store) bool { return tokenOf(s.SignedAs()) != "" }) {
 		return err
 	}
-	return fmt.Errorf("%w: if the token is in this bucket, as for a group, pass the token's whole URL, which discovery new has printed", err)
+	return fmt.Errorf("%w: check the path in the URL; if the token is in this bucket, as for a group, pass the token's whole URL, which discovery new has printed", err)
 }
