@@ -150,9 +150,11 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 	}
 	s = c.withoutPlaceholders(ctx, s)
 	report.Serves = true
-	if warning := DroppedSecretWarning(s); warning != "" && !slices.Contains(report.Warnings, warning) {
-		report.Warnings = append(report.Warnings, warning)
-		logging.PrintMessage(c.Stderr, "warning: "+warning)
+	for _, warning := range []string{DroppedSecretWarning(s), lostBackupWarning(readBackupHistory(ctx, s), s.SnapshotsTo)} {
+		if warning != "" && !slices.Contains(report.Warnings, warning) {
+			report.Warnings = append(report.Warnings, warning)
+			logging.PrintMessage(c.Stderr, "warning: "+warning)
+		}
 	}
 	switch cause := WhyUnreachable(ctx, s); {
 	case c.AsJSON && cause != "" && !slices.Contains(report.Warnings, cause):

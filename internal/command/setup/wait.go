@@ -267,10 +267,7 @@ func IsVoter(ctx context.Context, s settings.Settings) bool {
 
 // observe asks the sources and the members once. It returns the zero value if that fails.
 func observe(ctx context.Context, s settings.Settings) joiner.Observation {
-	discard := logrus.New()
-	discard.SetOutput(io.Discard)
-	s.Etcd = etcdbin.Source{Given: true} // the version of etcd does not matter here
-	h, err := host.New(s, logging.NewReporter(discard))
+	h, err := openQuietly(s)
 	if err != nil {
 		return joiner.Observation{}
 	}
@@ -280,6 +277,13 @@ func observe(ctx context.Context, s settings.Settings) joiner.Observation {
 		return joiner.Observation{}
 	}
 	return o
+}
+
+func openQuietly(s settings.Settings) (*host.Host, error) {
+	discard := logrus.New()
+	discard.SetOutput(io.Discard)
+	s.Etcd = etcdbin.Source{Given: true} // the version of etcd does not matter here
+	return host.New(s, logging.NewReporter(discard))
 }
 
 func listsVoter(members []joiner.Member, id joiner.ID) bool {

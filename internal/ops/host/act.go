@@ -210,6 +210,9 @@ func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Stor
 	if s.Cluster.ID != cluster {
 		return errors.New("no quorum of the cluster answers")
 	}
+	if history, _ := backup.ReadHistory(ctx, keys); history.Encrypted && len(to.Recipients) == 0 {
+		return backup.ErrLacksRecipient
+	}
 	saved, err := to.Save(ctx, api, s, log)
 	if err == nil {
 		log.Infof("saved %s (%s)", saved.File, format.Bytes(saved.Size))

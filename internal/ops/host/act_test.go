@@ -269,6 +269,7 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 		{"recent", snapshot.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, false, "no new snapshot: ", nil},
 		{"from before a recovery", snapshot.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, true, "refused",
 			fixedKeys{catalog.TimelineKey: `{"id":"5f0c2a9e71b3d846","cluster":"c1"}`, joiner.RecoveredKey: "{}"}},
+		{"on a new host without the recipient", snapshot.Name{At: now, Cluster: 0xc2}, false, "snapshots are encrypted", fixedKeys{backup.HistoryKey: `{"encrypted":true}`}},
 	} {
 		h, sent, log := actor(t)
 		m := &mute{calls: sent}

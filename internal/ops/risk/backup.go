@@ -6,6 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -70,7 +71,8 @@ func lostUpload(f Facts) []Risk {
 		urgency = Soon
 	}
 	if history.Upload == backupage.Bucket {
-		variables = "ELASTIC_ETCD_SNAPSHOT_RECIPIENT and, unless the token is in a bucket, ELASTIC_ETCD_SNAPSHOT_BUCKET"
+		variables = "ELASTIC_ETCD_SNAPSHOT_RECIPIENT and, unless the token is in a bucket, ELASTIC_ETCD_SNAPSHOT_BUCKET. " +
+			"Without an instance role, it also needs " + bucket.DefaultCredentialsFile
 	}
 	return aboutMembers(members, BackupSettingLost, urgency,
 		fmt.Sprintf("the cluster has had a %s for uploading its snapshots, but none is configured on %s", history.Upload, joinNames(members)),

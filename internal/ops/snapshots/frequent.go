@@ -12,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
-	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -137,7 +136,7 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 func (t Tick) checkPlainIsMeant(ctx context.Context, store etcdapi.Store, cluster joiner.ID) error {
 	history, err := backup.ReadHistory(ctx, store)
 	if last, _ := snapshot.Latest(t.Job.Dir, cluster); last.Encrypted || history.Encrypted {
-		return fmt.Errorf("no snapshot was saved, because the cluster's snapshots are encrypted, and %s is not set", environ.OfFlag("snapshot-recipient"))
+		return fmt.Errorf("no snapshot was saved, because %w", backup.ErrLacksRecipient)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -19,6 +20,9 @@ func ReadHistory(ctx context.Context, store etcdapi.Store) (backupage.History, e
 	key, err := store.Get(ctx, HistoryKey)
 	return parseHistory(key.Value), err
 }
+
+// ErrLacksRecipient means that a snapshot would be plain, unlike those of the other hosts.
+var ErrLacksRecipient = fmt.Errorf("the cluster's snapshots are encrypted, and %s is not set", environ.OfFlag("snapshot-recipient"))
 
 func parseHistory(value []byte) (h backupage.History) {
 	if json.Unmarshal(value, &h) != nil {

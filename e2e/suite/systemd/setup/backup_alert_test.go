@@ -60,6 +60,9 @@ func (h monitoredHost) loseSnapshots() {
 	h.wantAlert("an upload", silent, 0)
 	systemd.RetryScript(h.m, "elastic-etcd status | grep 'backup: the newest snapshot in the bucket'")
 	systemd.RetryScript(h.m, `elastic-etcd status -o json | grep '"direct": true'`)
+	if out := h.Shell(h.m, "elastic-etcd setup", "0"); strings.Contains(out, "this host lacks") {
+		h.Error("setup misses settings that the host has")
+	}
 
 	h.uploadTo("etcd")
 	h.wantAlert("a new destination", fires, 0)
@@ -103,6 +106,7 @@ func (h monitoredHost) stopUploads() {
 	h.configure()
 	h.wantAlert("a host without the settings", fires, h.passDays())
 	h.Shell(h.m, "elastic-etcd status", "3", "has had a bucket", "saved unencrypted", "delete the key _elastic-etcd/backup")
+	systemd.RetryScript(h.m, "elastic-etcd setup 2>&1 | grep 'run setup again with --snapshot-recipient and --snapshot-bucket'")
 	h.etcdctl("del _elastic-etcd/backup")
 }
 

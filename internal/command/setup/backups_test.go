@@ -1,0 +1,29 @@
+package setup
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+)
+
+func TestLostBackupWarning(t *testing.T) {
+	uploads := backupage.History{Upload: backupage.Bucket, Encrypted: true}
+	for to, want := range map[backup.Destination]string{
+		{}:                              "--snapshot-recipient --snapshot-bucket",
+		{Encrypted: true}:               "--snapshot-bucket",
+		{Token: "s3://tokens/etcd"}:     "--snapshot-recipient",
+		{Encrypted: true, Bucket: "no"}: "",
+		{Encrypted: true, Bucket: "s3://backups/etcd"}: "",
+	} {
+		warning := lostBackupWarning(uploads, to)
+		if got := regexp.MustCompile(`--[a-z-]+`).FindAllString(warning, -1); strings.Join(got, " ") != want {
+			t.Errorf("%+v: got %q, want the flags %q", to, warning, want)
+		}
+		if warning := lostBackupWarning(backupage.History{}, to); warning != "" {
+			t.Errorf("%+v in a new cluster: got %q", to, warning)
+		}
+	}
+}
