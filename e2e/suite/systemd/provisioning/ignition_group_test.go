@@ -54,6 +54,7 @@ func (g group) wantBehaviour(unit string, last, other *machine.Machine) {
 	if restarts := systemd.UnitProperty(other, unit, "RestartForceExitStatus"); restarts != "0" {
 		g.Errorf("%s has RestartForceExitStatus=%s, so an evicted member stays down", unit, restarts)
 	}
+	systemd.RetryScript(other, "systemctl is-active elastic-etcd-leave.service") // it starts only after etcd
 	other.Run("systemctl", "poweroff", "--no-block")
 	other.WaitOff()
 	wantVoters(last, 1)
