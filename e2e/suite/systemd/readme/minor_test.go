@@ -39,7 +39,8 @@ func TestSystemdChosenMinor(t *testing.T) {
 	setup := "elastic-etcd setup --secret-file etcd.secret --dead-after 1s --cluster-size 2 --hosts " + founder.Addr
 	const admin = `eval "$(elastic-etcd client env)"; `
 
-	f.Shell(founder, setup+" --new --etcd-version 3.6", "0", "etcd serves")
+	// A daily snapshot, which maintain starts, could lock the directory just when the test saves its own.
+	f.Shell(founder, setup+" --new --etcd-version 3.6 --daily-snapshot=no", "0", "etcd serves")
 	f.WantEtcdProgram(founder, etcdOfPackage("3.6"))
 
 	debian.Shell(systemd.InstallEtcd)
