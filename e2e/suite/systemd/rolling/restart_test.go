@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 )
 
 // TestOperationsRestart uses the command restart on the members of a cluster with a secret.
@@ -92,9 +93,10 @@ func (r *restarted) showsWhatWaits() {
 	r.Shell(first, asAdmin+"etcdctl get --prefix _elastic-etcd/hosts/", "0", `"heartbeat_ms":100,"election_ms":1000`, `"snapshots":`)
 	r.Shell(first, "elastic-etcd status -o json", "0", `"settings have changed: auto-compaction-mode, auto-compaction-retention"`)
 	r.Shell(first, asAdmin+"etcdctl get --prefix --keys-only _elastic-etcd/hosts/ | grep -c hosts", "0", "3\n")
-	revision := asAdmin + `etcdctl get key -w fields | grep '"Revision"'`
-	before := first.Shell(revision)
-	if after := first.Shell(runMaintain + "; " + revision); after != before {
+	// maintain publishes health samples whenever a member was slow, so they are left out.
+	revisions := asAdmin + `etcdctl get --prefix '' -w fields | grep -E '^"(Key|ModRevision)"' | paste - - | grep -vF ` + healthlog.Prefix
+	before := first.Shell(revisions)
+	if after := first.Shell(runMaintain + "; " + revisions); after != before {
 		r.Errorf("an idle maintain has written: %s, then %s", before, after)
 	}
 	r.ShellWithoutChange(first, ifChanged+" --dry-run", "0", "would restart etcd.service")
