@@ -23,7 +23,7 @@ func TestOperationsBackTo34(t *testing.T) {
 		m.Shell("systemctl mask etcd.service; " + systemd.InstallEtcd + "; systemctl unmask etcd.service")
 		s.UseEtcd34(m)
 	}
-	s.Shell(first, setup+" --new", "0", "etcd serves")
+	s.Shell(first, setup+" --new --daily-snapshot=no", "0", "etcd serves") // so that only upgrade saves a snapshot
 	s.Shell(second, setup, "0")
 	s.WantVoters(hosts...)
 	upgrade := func() {
