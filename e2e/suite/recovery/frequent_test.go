@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"filippo.io/age"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
@@ -22,6 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -90,7 +93,8 @@ func TestFrequentSnapshotsFollowChanges(t *testing.T) {
 	}
 }
 
-// wantNoWriteAfter allows only health samples, which maintain publishes whenever the machine of the tests was slow.
+// wantNoWriteAfter allows only the writes that other tests can cause. maintain publishes a health sample if the machine was
+// slow, and updates the host info if a PostgreSQL has started or stopped on it.
 func wantNoWriteAfter(t *testing.T, h *cluster.Host, revision int64) {
 	t.Helper()
 	written, err := h.Client().Get(t.Context(), "", clientv3.WithPrefix(), clientv3.WithMinModRev(revision+1))
@@ -98,10 +102,25 @@ func wantNoWriteAfter(t *testing.T, h *cluster.Host, revision int64) {
 		t.Fatal(err)
 	}
 	for _, kv := range written.Kvs {
-		if !strings.HasPrefix(string(kv.Key), healthlog.Prefix) {
+		if !strings.HasPrefix(string(kv.Key), healthlog.Prefix) && !changesOnlySharesDisk(t, h, kv) {
 			t.Errorf("an idle cluster got the write %s = %s", kv.Key, kv.Value)
 		}
 	}
+}
+
+// changesOnlySharesDisk reports whether a write has changed the field SharesDisk of a host info, and nothing else.
+func changesOnlySharesDisk(t *testing.T, h *cluster.Host, kv *mvccpb.KeyValue) bool {
+	t.Helper()
+	before, err := h.Client().Get(t.Context(), string(kv.Key), clientv3.WithRev(kv.ModRevision-1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(before.Kvs) == 0 {
+		return false
+	}
+	info, valid := hostinfo.Parse(before.Kvs[0].Value)
+	info.SharesDisk = !info.SharesDisk
+	return valid && bytes.Equal(info.Value(), kv.Value)
 }
 
 func (s *bucketBackup) waitForTick(h *cluster.Host, every, says string) {
