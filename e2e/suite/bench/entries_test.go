@@ -28,7 +28,7 @@ func TestJoinEntries(t *testing.T) {
 			leader.Remove(leader.Add(s.Lab.Host(c.version).PeerURL())) // etcd admits no member while its connections are new
 			s.Lab.WaitSame(hosts...)
 			index := func() uint64 {
-				status, err := hosts[0].Client().Status(t.Context(), hosts[0].ClientURL())
+				status, err := leader.Client().Status(t.Context(), leader.ClientURL()) // a follower may lag
 				if err != nil {
 					t.Fatal(err)
 				}
