@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -59,7 +60,7 @@ func (s Saver) Save(ctx context.Context, api snapshotSender, status joiner.Statu
 	if status.Cluster.API == "v2" {
 		return none, exit.Refused(errors.New("etcd 2.3 cannot send snapshots: use etcdctl backup"))
 	}
-	run, err := s.begin(ctx, status)
+	run, err := s.beginOnceFree(ctx, status)
 	if err != nil {
 		return none, err
 	}
@@ -83,6 +84,20 @@ func (s Saver) SaveCopy(ctx context.Context, c Copy) (none Saved, err error) {
 	}
 	defer plain.close()
 	return run.write(ctx, plain)
+}
+
+// busyTimeout lets a command wait for the snapshot that a timer has just begun.
+const busyTimeout = 30 * time.Second
+
+// beginOnceFree is like begin, but waits if another process is writing to the directory.
+func (s Saver) beginOnceFree(ctx context.Context, status joiner.Status) (*saving, error) {
+	for start := time.Now(); ; sleep.For(ctx, 200*time.Millisecond) {
+		run, err := s.begin(ctx, status)
+		mayWait := ctx.Err() == nil && time.Since(start) < busyTimeout
+		if !errors.Is(err, snapshot.ErrBusy) || !mayWait {
+			return run, err
+		}
+	}
 }
 
 // begin opens the directory, which the caller must close.

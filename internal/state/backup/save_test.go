@@ -1,11 +1,16 @@
 package backup
 
 import (
+	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"filippo.io/age"
+
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 func TestRoomForEtcd(t *testing.T) {
@@ -14,6 +19,22 @@ func TestRoomForEtcd(t *testing.T) {
 			t.Errorf("with the data dir %q, %d bytes stay free, want %d", dataDir, got, want)
 		}
 	}
+}
+
+func TestSaveWaitsForAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := Saver{Dir: t.TempDir()}
+		other := must(snapshot.Open(s.Dir))
+		if _, err := s.beginOnceFree(t.Context(), joiner.Status{}); !errors.Is(err, snapshot.ErrBusy) {
+			t.Fatalf("beside a save that hangs: got %v", err)
+		}
+		time.AfterFunc(busyTimeout/2, func() { other.Close() })
+		run, err := s.beginOnceFree(t.Context(), joiner.Status{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		run.dir.Close()
+	})
 }
 
 // TestTimeoutWriter: the request is cancelled while the write still hangs.
