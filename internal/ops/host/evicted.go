@@ -18,6 +18,8 @@ const (
 
 	// optionalKeyTimeout limits a request without which the run can continue.
 	optionalKeyTimeout = 2 * time.Second
+	// recordTimeout is longer, because no later run writes the record of an eviction.
+	recordTimeout = 10 * time.Second
 )
 
 // recordEviction records the removal of a member that may only be paused: see joiner.ShouldRejoin. The record matters
@@ -28,10 +30,10 @@ func (h *Host) recordEviction(ctx context.Context, plan joiner.Plan) {
 	if !mayBePaused || p.Unit == "" || p.Group {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, optionalKeyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
 	defer cancel()
 	if err := appendEvicted(ctx, h.Store(plan.Cluster), m.ID); err != nil {
-		h.Reporter.Log.Debugf("record that member %s was removed as dead: %v", m.ID, err)
+		h.Reporter.Log.Warnf("if the host of member %s comes back, you may have to start its etcd, because the removal as dead was not recorded: %v", m.ID, err)
 	}
 }
 
