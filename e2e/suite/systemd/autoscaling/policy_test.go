@@ -41,7 +41,7 @@ func TestBucketPolicy(t *testing.T) {
 	first.Run("systemctl", "start", "--no-block", "elastic-etcd-maintain.service")
 	waitForObject("token.json")
 	systemd.RetryScript(first, "AWS_EC2_METADATA_DISABLED=true elastic-etcd snapshot save --frequent | grep unchanged")
-	const etcdctl = `eval "$(elastic-etcd client env)"; etcdctl `
+	const etcdctl = `eval "$(elastic-etcd client env)"; etcdctl --dial-timeout=30s --command-timeout=30s `
 	first.Shell(`for i in $(seq 20); do head -c 1000000 /dev/urandom | (` + etcdctl + `put big/$i); done`)
 	g.terminate(first)
 	if parts := proxy.parts.Load(); parts < 2 {
