@@ -45,6 +45,13 @@ func rollBack(s *scenario.Scenario, h *cluster.Host, hosts ...*cluster.Host) {
 	copyData(d, h.DataDir, before)
 	h.Start(h.IdentityFlags()...)
 	s.Lab.WaitHealthy(len(hosts), hosts...)
+	// etcd 2.3 may win an election right after its start. A later leader would not know what this host has acknowledged.
+	for s.Lab.WaitLeader(hosts...) == h {
+		h.Stop()
+		s.Lab.WaitLeader(scenario.Without(hosts, h)...)
+		h.Resume()
+		s.Lab.WaitHealthy(len(hosts), hosts...)
+	}
 	hosts[0].Put("key", "value")
 	h.Get("key") // waits until the host has the entry
 	h.Stop()
