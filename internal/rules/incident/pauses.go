@@ -95,10 +95,13 @@ func (e *episode) fitsPause(id joiner.ID, silent map[joiner.ID]time.Duration) bo
 // pauseEvidence returns the indirect evidence that a silent member was paused, or "" if there is none.
 func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
 	own, reported := e.views[id]
-	lostSome := len(own.Lost) > 0 && !own.lostAllPeers()
-	wasRunning := own.hasUnackedPackets() || lostSome || e.ranWithoutLeader(id, silent/2)
 	kernelAnswered := len(e.membersWhere(id, Span.hasUnackedPackets)) == 0
-	stayedConnected := len(e.membersWhere(id, func(s Span) bool { return s.lostConnectionTo(id) })) == 0
+	lostBy := len(e.membersWhere(id, func(s Span) bool { return s.lostConnectionTo(id) }))
+	stayedConnected := lostBy == 0
+	// When etcd 3.4 wakes up, a peer may reconnect before the old connection has been counted as lost.
+	timedOutEverywhere := lostBy > 1 && lostBy == len(own.Peers) && kernelAnswered
+	lostSome := len(own.Lost) > 0 && !own.lostAllPeers() && !timedOutEverywhere
+	wasRunning := own.hasUnackedPackets() || lostSome || e.ranWithoutLeader(id, silent/2)
 	reportedOrFollower := func() bool { return reported || e.views[e.witnesses(id)[0]].Leader != id }
 	switch {
 	case wasRunning:
