@@ -133,6 +133,9 @@ func (r *rolling) settingsOf(h *cluster.Host) (env []string) {
 
 func (r *rolling) command(h *cluster.Host, args ...string) *cluster.Running {
 	own := []string{"--address=" + h.Addr, "--data-dir=" + h.DataDir, r.VersionFlag(h), "-dead-after=3s", "-timeout=90s"}
+	if r.inFile { // the file's name is a loopback address, which would be replaced by the host name that all hosts share
+		own = append(own, "--name="+h.Addr)
+	}
 	return r.Lab.ElasticStart(cluster.Command{Args: slices.Concat(args, r.flags, own), Env: r.settingsOf(h), Dir: h.Dir()})
 }
 
@@ -421,7 +424,6 @@ func moveFromHTTP(t *testing.T, version string, inFile bool) {
 	derived, listens := r.etcd, (*cluster.Host).ClientURL
 	explicit := func(h *cluster.Host) map[string]string {
 		return map[string]string{
-			"name":                        h.Addr, // otherwise all would use this machine's name, and an initial member that starts late would be refused
 			"initial-advertise-peer-urls": h.PeerURL(), "listen-peer-urls": h.PeerURL(),
 			"advertise-client-urls": h.ClientURL(), "listen-client-urls": listens(h),
 		}
