@@ -261,7 +261,7 @@ func (b flagBuilder) unitWithUsage(usage string) cli.Flag {
 	return tracked(&b.in.unitGiven, b.string(&b.in.unit, "unit", "", usage))
 }
 
-// format selects output for people or for programs. docs/json.md documents the JSON.
+// format selects output for people or for programs. docs/reference/json.md documents the JSON.
 func (b flagBuilder) format() cli.Flag {
 	return &cli.StringFlag{Name: "o", Destination: &b.term.format, Value: "text", Usage: "`text|json`: output format"}
 }

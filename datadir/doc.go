@@ -4,7 +4,7 @@
 // on it. Package joiner bases its decision on that result. The package also keeps the bootstrap record, a
 // file which proves that etcd has never run on this host (exported names say "founder" for it). It archives
 // the data of removed members, and it rewrites the data for a recovery or a restore. The subpackages bolt and
-// raftlog parse etcd's database and its write-ahead log (WAL). The chapter docs/strategies.md describes
+// raftlog parse etcd's database and its write-ahead log (WAL). The chapter docs/internals/strategies.md describes
 // symlinks, bootstrap records and archives for operators.
 //
 // # Verdicts

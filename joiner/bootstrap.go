@@ -225,7 +225,7 @@ func (f bootstrapping) decideWithFullList() *Plan {
 }
 
 // checkRegisteredSchemes refuses if all registered URLs use http and this host uses https. Such a host never contacts
-// http addresses (docs/strategies.md), so it would wait forever.
+// http addresses (docs/internals/strategies.md), so it would wait forever.
 func (f bootstrapping) checkRegisteredSchemes() *Plan {
 	_, https := findURL(f.p.PeerURLs, func(u *url.URL) bool { return u.Scheme == "https" })
 	if !https || f.p.Endpoints || len(f.o.Views) > 0 {

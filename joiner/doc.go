@@ -41,7 +41,7 @@
 //
 // # Names
 //
-// Some exported names differ from the terms of the manual (docs/glossary.md):
+// Some exported names differ from the terms of the manual (docs/reference/glossary.md):
 //   - Founder, Found: an initial member, and to bootstrap.
 //   - [Intent]: the membership lock. Hold is the restart lock, and [Turn] the state of the defragmentation lock.
 //   - [Record]: the bootstrap record. [Recovered], or a "mark", is the recovery marker.
@@ -62,7 +62,7 @@
 // # Files
 //
 // Start with decide.go, which selects one of three situations: this host has data (data.go), it has none and a
-// cluster has a quorum (join.go), or it has none and no quorum answers (bootstrap.go). docs/decision-table.md lists
+// cluster has a quorum (join.go), or it has none and no quorum answers (bootstrap.go). docs/reference/decision-table.md lists
 // every rule, and testdata has examples of each. The name of a file begins with its subject:
 //
 //	bootstrap    creating a cluster from a token or from a static list

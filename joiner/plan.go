@@ -44,7 +44,7 @@ func (s Step) Changes() bool {
 	return false
 }
 
-// Exit codes of a plan. docs/exit-codes.md lists all exit codes.
+// Exit codes of a plan. docs/reference/exit-codes.md lists all exit codes.
 const (
 	ExitDone          = 0  // EX_OK
 	ExitNotConfigured = 6  // LSB: program is not configured
@@ -52,7 +52,7 @@ const (
 	ExitNeedsHuman    = 78 // EX_CONFIG: trying again does not help
 )
 
-// Reason identifies the rule behind a plan (docs/decision-table.md). The codes are
+// Reason identifies the rule behind a plan (docs/reference/decision-table.md). The codes are
 // stable.
 type Reason string
 

@@ -21,7 +21,7 @@ const (
 const SilenceTime = 24 * time.Hour
 
 // Silence is a down-since record: it states that a member was unreachable and behind the leader's log. It is a
-// stored format, which docs/trust.md specifies.
+// stored format, which docs/internals/trust.md specifies.
 type Silence struct {
 	Cluster ID     `json:"cluster"`
 	Member  ID     `json:"member"`

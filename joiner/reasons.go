@@ -2,7 +2,7 @@
 
 package joiner
 
-// Reasons of the family "Fix this host's disk" in docs/troubleshooting.md.
+// Reasons of the family "Fix this host's disk" in docs/reference/troubleshooting.md.
 const (
 	// The data directory is corrupt, truncated, incomplete or rolled back, and etcd would crash on it.
 	DataDamaged Reason = "data-damaged"
@@ -30,7 +30,7 @@ const (
 	StepFailed Reason = "step-failed"
 )
 
-// Reasons of the family "Fix a name or address" in docs/troubleshooting.md.
+// Reasons of the family "Fix a name or address" in docs/reference/troubleshooting.md.
 const (
 	// This host would advertise an address that other hosts cannot reach.
 	AdvertiseLoopback Reason = "advertise-loopback"
@@ -54,7 +54,7 @@ const (
 	MemberUnlistable Reason = "member-unlistable"
 )
 
-// Reasons of the family "Fix access" in docs/troubleshooting.md.
+// Reasons of the family "Fix access" in docs/reference/troubleshooting.md.
 const (
 	// The cluster has authentication enabled, and no user is configured.
 	AuthRequired Reason = "auth-required"
@@ -66,7 +66,7 @@ const (
 	PeerCertificate Reason = "peer-certificate"
 )
 
-// Reasons of the family "Find or bootstrap the cluster" in docs/troubleshooting.md.
+// Reasons of the family "Find or bootstrap the cluster" in docs/reference/troubleshooting.md.
 const (
 	// This host has no data, and no source of members is given.
 	NotConfigured Reason = "not-configured"
@@ -90,7 +90,7 @@ const (
 	FounderLostDisk Reason = "founder-lost-disk"
 )
 
-// Reasons of the family "No safe or permitted change yet" in docs/troubleshooting.md.
+// Reasons of the family "No safe or permitted change yet" in docs/reference/troubleshooting.md.
 const (
 	// The cluster has as many members as it may have, and none of them can be removed.
 	ClusterFull Reason = "full"
@@ -118,7 +118,7 @@ const (
 	AlarmCorrupt Reason = "alarm-corrupt"
 )
 
-// Reasons of the family "Versions" in docs/troubleshooting.md.
+// Reasons of the family "Versions" in docs/reference/troubleshooting.md.
 const (
 	// The etcd of this host is too new or too old for the cluster.
 	VersionSkew Reason = "version-skew"
@@ -134,7 +134,7 @@ const (
 	NoLearners Reason = "no-learners"
 )
 
-// Reasons of the family "After a recovery" in docs/troubleshooting.md.
+// Reasons of the family "After a recovery" in docs/reference/troubleshooting.md.
 const (
 	// The cluster was recovered from another member's data, and this host still has the old data.
 	RecoveredWithoutUs Reason = "recovered-without-us"
@@ -148,7 +148,7 @@ const (
 	RecoveryUnfinished Reason = "recovery-unfinished"
 )
 
-// Reasons of the family "A command declined" in docs/troubleshooting.md.
+// Reasons of the family "A command declined" in docs/reference/troubleshooting.md.
 const (
 	// No etcd has started on the data directory yet, or it does not answer at its new address yet.
 	PromoteNotStarted Reason = "promote-not-started"
@@ -182,7 +182,7 @@ const (
 	RestoreUnasked Reason = "restore-unasked"
 )
 
-// Reasons of the family "Progress, nothing to do" in docs/troubleshooting.md.
+// Reasons of the family "Progress, nothing to do" in docs/reference/troubleshooting.md.
 const (
 	// The cluster lists this host's member, so etcd starts on its data.
 	ResumeMember Reason = "resume-member"
@@ -268,7 +268,7 @@ const (
 	RestoreDone Reason = "restore-done"
 )
 
-// Reasons of the family "Other sources of members" in docs/troubleshooting.md.
+// Reasons of the family "Other sources of members" in docs/reference/troubleshooting.md.
 const (
 	// The discovery service, the bucket of the token, or the HTTP proxy that the message names, does not answer.
 	DiscoveryDown Reason = "discovery-unreachable"

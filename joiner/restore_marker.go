@@ -221,7 +221,7 @@ func (d Discovery) IsTakenBeforeRestore() bool {
 func (p Policy) FollowsSuccessor(d Discovery) bool { return p.Group || d.IsTakenBeforeRestore() }
 
 // Succession records that a restored cluster is the successor of a token's cluster. It is part of the marker of the
-// restore, and docs/trust.md specifies it.
+// restore, and docs/internals/trust.md specifies it.
 type Succession struct {
 	// Cluster is the restored cluster. Snapshots of that cluster contain this record too. But a cluster that is
 	// restored from such a snapshot has another ID, so the copied record is not valid in it.

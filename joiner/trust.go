@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// This file decides which member lists are accepted. docs/strategies.md has the rules.
+// This file decides which member lists are accepted. docs/internals/strategies.md has the rules.
 //
 // What counts is where an answer comes from, and not what it claims. Many hosts know a discovery token, an address
 // may be reused after its host is gone, and anyone can compute the ID of a cluster from the registrations of its

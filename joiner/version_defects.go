@@ -8,7 +8,7 @@ import (
 )
 
 // Defect is a known bug of some etcd releases that affects membership changes, upgrades, maintenance or the
-// permissions of clients. docs/defects.md shows the table.
+// permissions of clients. docs/reference/defects.md shows the table.
 type Defect struct {
 	Name       string
 	During     []Operation

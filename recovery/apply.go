@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The reasons why a plan is not applied on a host, or fails verification. docs/recovery.md explains each.
+// The reasons why a plan is not applied on a host, or fails verification. docs/reference/recovery-details.md explains each.
 const (
 	// WrongHost: the data on this host belongs to a different cluster than the plan, or to a member that the plan does
 	// not list.

@@ -1,6 +1,6 @@
 package recovery
 
-// The reasons why no plan can be made. docs/recovery.md explains each.
+// The reasons why no plan can be made. docs/reference/recovery-details.md explains each.
 const (
 	// NoSurvivors: no file was given.
 	NoSurvivors Reason = "no-survivors"

@@ -25,7 +25,7 @@ func Versions() []string {
 	return []string{"3.6.16", "3.7.3", "3.5.35", "2.3.8", "3.4.34"}
 }
 
-// WithDefects returns old patch releases with defects (docs/defects.md). They are built
+// WithDefects returns old patch releases with defects (docs/reference/defects.md). They are built
 // by default, but only the tests of these defects use them.
 func WithDefects() []string { return []string{"3.5.16"} }
 

@@ -99,7 +99,7 @@ func (h *host) do(plan joiner.Plan) error {
 }
 
 // writeBootstrapRecord writes the bootstrap record of this host. With a static list, an initial member that has lost
-// its disk and reaches no member would bootstrap again. That is a known limit (docs/discovery.md), so the simulated
+// its disk and reaches no member would bootstrap again. That is a known limit (docs/reference/discovery.md), so the simulated
 // operator withdraws the list just in time.
 func (h *host) writeBootstrapRecord(plan joiner.Plan) error {
 	url := h.policy.PeerURLs[0]

@@ -267,7 +267,7 @@ func (s *server) canSplitFrom(list []joiner.Member) bool {
 }
 
 // trustsURL reports whether this host can trust a peer URL: because of TLS, because the URL is configured, or because
-// the data of its own server lists it. A single host at any other address may be a stranger (docs/strategies.md).
+// the data of its own server lists it. A single host at any other address may be a stranger (docs/internals/strategies.md).
 func (h *host) trustsURL(url string, own *server) bool {
 	return h.c.tls || h.isConfigured(url) || slices.ContainsFunc(own.memberList(), func(m joiner.Member) bool { return slices.Contains(m.PeerURLs, url) })
 }

@@ -83,7 +83,7 @@ func (r *registry) discovery() joiner.Discovery {
 
 // discover returns the answer that this host gets from the discovery source. With DNS, the first host sees only its
 // own address for a while. If it has no size, its only protection is that the answer must be stable, so in that case
-// the wrong answer ends within --dead-after (docs/discovery.md).
+// the wrong answer ends within --dead-after (docs/reference/discovery.md).
 func (h *host) discover() joiner.Discovery {
 	r := h.c.registry
 	d := r.discovery()
@@ -138,7 +138,7 @@ func (r *registry) register(e joiner.Entry) error {
 
 // wouldHitWindow reports whether an entry would take the last free slot after a restore of the service, before a member
 // has run maintain. New hosts that see no sign of the cluster then bootstrap a second one. That is a known limit
-// (docs/discovery.md), so the simulated service fails just in time.
+// (docs/reference/discovery.md), so the simulated service fails just in time.
 func (r *registry) wouldHitWindow(e joiner.Entry) bool {
 	_, isPlaceholder := e.PlaceholderOf()
 	return r.awaitsMaintain && len(r.entries) == r.size-1 && !isPlaceholder

@@ -11,7 +11,7 @@ import (
 )
 
 // Revocation is a statement, signed with a secret, that this secret has been dropped. Only a holder of the secret can
-// create it, and anybody can verify it. It is a stored format, which docs/trust.md specifies.
+// create it, and anybody can verify it. It is a stored format, which docs/internals/trust.md specifies.
 type Revocation struct {
 	ID string `json:"id"`
 	// Key and Signature are empty if a host knows that a secret is dropped, but no longer has that

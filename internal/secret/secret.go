@@ -2,7 +2,7 @@
 // derived from it. Every host derives the same CA and signs its own certificates, so no signing service is needed.
 // Package membercerts stores and renews those certificates.
 //
-// The text form of a secret and the derivation are stable formats, specified in docs/trust.md.
+// The text form of a secret and the derivation are stable formats, specified in docs/internals/trust.md.
 package secret
 
 import (

@@ -21,7 +21,7 @@ const BenchmarkVersion = "3.6"
 // VersionWithAuth returns the version of etcd, 3.4 or newer, that the name of the test selects.
 func VersionWithAuth(t *testing.T) string { return etcds.Some(t.Name(), etcds.Since("3.4")...)[0] }
 
-// DebianEtcd is the etcd of Debian trixie, which has most of the defects in docs/defects.md. FixedEtcd is a
+// DebianEtcd is the etcd of Debian trixie, which has most of the defects in docs/reference/defects.md. FixedEtcd is a
 // release of the same minor version without them.
 const DebianEtcd, FixedEtcd = "3.5.16", "3.5.35"
 

@@ -48,7 +48,7 @@ func (f *Fleet) BootWithoutEtcd() *machine.Machine {
 	return m
 }
 
-// Configure installs elastic-etcd and writes its configuration file, as docs/systemd.md describes.
+// Configure installs elastic-etcd and writes its configuration file, as docs/reference/systemd.md describes.
 func (f *Fleet) Configure(m *machine.Machine, token string) {
 	f.Helper()
 	m.Shell("cp /root/elastic-etcd /usr/bin && mkdir -p /usr/lib/systemd/system-generators && ln -s /usr/bin/elastic-etcd /usr/lib/systemd/system-generators/elastic-etcd-generator")

@@ -20,7 +20,7 @@ const (
 	Unchanged State = "unchanged" // an earlier run has written it
 )
 
-// Report is the output of adopt. docs/json.md explains the keys.
+// Report is the output of adopt. docs/reference/json.md explains the keys.
 type Report struct {
 	State     State      `json:"state"`
 	Unit      string     `json:"unit"`

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Scripts rely on these keys, so they must not change. docs/json.md describes them.
+// Scripts rely on these keys, so they must not change. docs/reference/json.md describes them.
 type (
 	reportJSON struct {
 		Since     time.Time      `json:"since"`

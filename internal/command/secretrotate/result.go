@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Result is the value of "rotation" in the output of secret rotate -o json. docs/json.md documents it.
+// Result is the value of "rotation" in the output of secret rotate -o json. docs/reference/json.md documents it.
 type Result struct {
 	New       string          `json:"new"`
 	Old       string          `json:"old"`

@@ -74,7 +74,7 @@ type Change struct {
 	What   string `json:"what"`
 }
 
-// Report is the output of setup. docs/json.md explains the keys.
+// Report is the output of setup. docs/reference/json.md explains the keys.
 type Report struct {
 	Changed  bool     `json:"changed"`
 	DryRun   bool     `json:"dry_run"`

@@ -21,7 +21,7 @@ import (
 const DefaultPeerURL = "http://localhost:2380"
 
 // Options are the global flags as they were given, before validation. They describe this host and
-// its cluster. docs/reference.md explains each flag.
+// its cluster. docs/reference/commands.md explains each flag.
 type Options struct {
 	Name, PeerURLs          string
 	DataDir, WALDir         string

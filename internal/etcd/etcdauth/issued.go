@@ -130,7 +130,7 @@ func (i Issued) etcdctl() string {
 	return a.Command("endpoint health")
 }
 
-// IssuedJSON is the output of client add -o json, which docs/json.md documents.
+// IssuedJSON is the output of client add -o json, which docs/reference/json.md documents.
 type IssuedJSON struct {
 	Client
 	Auth         bool      `json:"auth"`

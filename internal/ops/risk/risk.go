@@ -26,7 +26,7 @@ const (
 // Code identifies a kind of risk. Its values appear in JSON and in metrics.
 type Code string
 
-// The codes. docs/doctor.md describes them.
+// The codes. docs/reference/doctor.md describes them.
 const (
 	NoQuorum          Code = "no-quorum"
 	MemberDown        Code = "member-down"

@@ -19,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Result is the output of a command that runs rolling operations. docs/json.md documents it.
+// Result is the output of a command that runs rolling operations. docs/reference/json.md documents it.
 type Result struct {
 	Command  string    `json:"command"`
 	DryRun   bool      `json:"dry_run"`

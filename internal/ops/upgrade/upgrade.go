@@ -34,7 +34,7 @@ type Run struct {
 	result Result
 }
 
-// Result is the output of the command, which docs/json.md documents.
+// Result is the output of the command, which docs/reference/json.md documents.
 type Result struct {
 	rolloutexec.Result
 	From     []string `json:"from"`  // the releases of the members

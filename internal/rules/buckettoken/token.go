@@ -1,5 +1,5 @@
 // Package buckettoken has the rules of a discovery token that is kept in a bucket. They are pure functions, so that the
-// simulation runs them too. Package tokenstore does the reading and writing, and docs/trust.md specifies the formats.
+// simulation runs them too. Package tokenstore does the reading and writing, and docs/internals/trust.md specifies the formats.
 //
 // The token lists the registrations, and changes only by compare-and-swap. The marker shows that a cluster has formed, and
 // is also the heartbeat of its members.

@@ -46,7 +46,7 @@ const (
 	format                   = 1
 )
 
-// Header begins both stored formats, which docs/trust.md specifies.
+// Header begins both stored formats, which docs/internals/trust.md specifies.
 type Header struct {
 	Format int `json:"format"`
 	// Token is its URL without the query. It keeps groups that share a secret apart.

@@ -39,7 +39,7 @@ var (
 	errNoSecret  = errors.New("it cannot be verified without the cluster's secret")
 )
 
-// envelope is the stored format, which docs/trust.md specifies.
+// envelope is the stored format, which docs/internals/trust.md specifies.
 type envelope struct {
 	Payload    string            `json:"payload"`
 	Signatures map[string]string `json:"signatures"`

@@ -17,7 +17,7 @@ const (
 	maxRecorded = 50
 )
 
-// record is the payload of DroppedKey, which docs/trust.md specifies.
+// record is the payload of DroppedKey, which docs/internals/trust.md specifies.
 type record struct {
 	Dropped secret.Dropped `json:"dropped"`
 	// Retiring is the entry of the secret that members have stopped signing with. It takes effect once most members do

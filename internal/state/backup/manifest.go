@@ -26,7 +26,7 @@ const (
 // the encryption does not, because anyone can encrypt a database to a public key. In a directory, that of a daily snapshot
 // is hidden, optional and not signed, and has no digests.
 //
-// It is a stored format, which docs/trust.md specifies.
+// It is a stored format, which docs/internals/trust.md specifies.
 type Manifest struct {
 	Format int `json:"format"`
 	// Directory is the URL without its query. It keeps clusters that share a secret from accepting each other's snapshots.

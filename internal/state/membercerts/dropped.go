@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 )
 
-// droppedFile is the stored format of statedir.DroppedFile, which docs/trust.md specifies.
+// droppedFile is the stored format of statedir.DroppedFile, which docs/internals/trust.md specifies.
 type droppedFile struct {
 	Dropped secret.Dropped `json:"dropped"`
 	// Prepared are the revocations of the two secrets of a rotation. They are signed in advance, because a secret is no

@@ -12,7 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// The limits for a compressed snapshot, which docs/configuration.md states.
+// The limits for a compressed snapshot, which docs/reference/configuration.md states.
 const (
 	// maxUnpacked is twice the largest database that etcd recommends.
 	maxUnpacked = 16 << 30

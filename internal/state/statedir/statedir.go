@@ -1,5 +1,5 @@
 // Package statedir defines the names and permissions of the files in /var/lib/elastic-etcd, in which a host keeps its
-// state between runs. docs/configuration.md lists these files for operators, and a test checks that list.
+// state between runs. docs/reference/configuration.md lists these files for operators, and a test checks that list.
 //
 //	UNIT.new                 BootstrapPermit: permission to bootstrap a cluster
 //	UNIT.etcd                EtcdRecord: package etcdbin writes it

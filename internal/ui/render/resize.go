@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Resize is the report of the resize command, which docs/json.md documents. A size of nil means that each host uses
+// Resize is the report of the resize command, which docs/reference/json.md documents. A size of nil means that each host uses
 // the size from its own configuration.
 type Resize struct {
 	Cluster  joiner.ID     `json:"cluster"`

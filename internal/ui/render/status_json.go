@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// statusJSONDoc is the output of status -o json, which docs/json.md documents. Keys may be added,
+// statusJSONDoc is the output of status -o json, which docs/reference/json.md documents. Keys may be added,
 // but never renamed. null means unknown.
 type statusJSONDoc struct {
 	Cluster    joiner.ID         `json:"cluster"`

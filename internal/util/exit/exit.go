@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The exit codes besides those of a joiner.Plan. docs/exit-codes.md lists them all.
+// The exit codes besides those of a joiner.Plan. docs/reference/exit-codes.md lists them all.
 const (
 	// CodeUnexpected is for an error for which there is no advice.
 	CodeUnexpected = 1

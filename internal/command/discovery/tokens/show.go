@@ -58,7 +58,7 @@ func stateText(t Token, e registration) string {
 	return map[string]string{"invalid": "invalid registration", "unknown": "unknown", "gone": "not a member"}[t.state(e)]
 }
 
-// tokenDocument is the output of -o json. docs/discovery.md documents it. Keys may
+// tokenDocument is the output of -o json. docs/reference/discovery.md documents it. Keys may
 // be added, never renamed. null means unknown.
 type tokenDocument struct {
 	Token        string          `json:"token"`
@@ -81,7 +81,7 @@ type entryDocument struct {
 	Member   *joiner.ID `json:"member"`
 }
 
-// WriteJSON prints the token as the JSON document that docs/discovery.md describes.
+// WriteJSON prints the token as the JSON document that docs/reference/discovery.md describes.
 func WriteJSON(w io.Writer, t Token) error {
 	doc := tokenDocument{
 		Token:        t.discovery.Token,
