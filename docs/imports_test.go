@@ -38,7 +38,7 @@ var notReached = map[string]map[string]string{
 	"joiner":             {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library", "net/http": "the decision asks no server"},
 	"recovery":           {"github.com/": "only the joiner's words and the standard library", "go.etcd.io/": "only the standard library", "net/http": "a plan asks no server"},
 	"unitfile":           {"go.etcd.io/": "rendering needs no etcd", "net/http": "rendering is pure", "github.com/godbus": "rendering needs no bus"},
-	"datadir":            {"go.etcd.io/etcd/server": "etcd's own WAL reader costs 10 MB", "go.etcd.io/etcd/client": "a disk is not on the network", "net/http": "a disk is not on the network", module + "etcdapi": adapters, module + "discovery": adapters},
+	"datadir":            {"go.etcd.io/etcd/server": "etcd's own WAL reader knows one version, and panics on damage", "go.etcd.io/etcd/client": "a disk is not on the network", "net/http": "a disk is not on the network", module + "etcdapi": adapters, module + "discovery": adapters},
 	"etcdapi":            {module + "discovery": adapters, module + "datadir": adapters, module + "preflight": adapters},
 	"preflight":          {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library", "net/http": "it asks the resolver alone"},
 	"discovery":          {module + "etcdapi": adapters, module + "datadir": adapters, "go.etcd.io/bbolt": "only the service needs a store"},

@@ -23,8 +23,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Program is etcd's tool for offline data. It is run as a program, because linking its code would
-// double the size of this binary.
+// Program is etcd's tool for offline data. It is run as a program, because linked code would know
+// only one version of etcd, and --etcdutl lets the user choose the program that matches the host's etcd.
 type Program struct {
 	Owner   *datadir.Owner // of the restored data
 	path    string
