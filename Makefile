@@ -1,8 +1,8 @@
 # elastic-etcd. "make help" lists the targets.
 
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION ?= $(shell [ -e .git ] && git describe --tags --match 'v[0-9]*' --always --dirty 2>/dev/null || echo dev)
 # Aligning functions on amd64 as on arm64 saves 0.4 MB.
-LDFLAGS := -s -w -funcalign=16 -X github.com/sttts/elastic-etcd/cli.stamped=$(VERSION)
+LDFLAGS := -s -w -funcalign=16 -X github.com/sttts/elastic-etcd/cli.stamped=$(VERSION) -X github.com/sttts/elastic-etcd/cli.projectURL=$(PROJECT_URL)
 CACHE   ?= $(CURDIR)/.cache
 BINARY  := $(CURDIR)/bin/elastic-etcd
 
@@ -57,8 +57,8 @@ demo: ### bootstrap a secure cluster, get deleted keys back, replace a lost host
 	@$(DOTS) $(MAKE) -s build && cd e2e && go run ./cmd/buildetcd 3.6.16 && go build -o ../bin/demo ./cmd/demo
 	@echo; bin/demo $(if $(V),-v)
 
-packages: ### build the packages of elastic-etcd and etcd 3.7 in dist/, as deb and rpm (MINORS=3.6 and ARCH=arm64 choose others)
-	@VERSION='$(VERSION)' packaging/packages.sh '$(DIST)'
+packages: ### build the packages of elastic-etcd and etcd 3.7 in dist/, as deb and rpm, and bin/elastic-etcd (MINORS=3.6 and ARCH=arm64 choose others)
+	@VERSION='$(VERSION)' BINARY='$(BINARY)' packaging/packages.sh '$(DIST)'
 
 quick: ### before each commit: gofmt, vet and the tests that need no etcd (under two minutes when warm)
 	@$(GOFMT)

@@ -153,11 +153,24 @@ func (a *app) root() *cli.Command {
 	return root
 }
 
-const description = `Create a secret, and run setup on each host. From then on, elastic-etcd runs before every start
+// projectURL is the address of the project's repository. The linker sets it from PROJECT_URL, which only a
+// published release has: see packaging/README.md.
+var projectURL string
+
+// manualPlaces says where the manual is.
+func manualPlaces() string {
+	const installed = "in /usr/share/doc/elastic-etcd/docs"
+	if projectURL == "" {
+		return installed
+	}
+	return installed + " and at " + projectURL
+}
+
+var description = `Create a secret, and run setup on each host. From then on, elastic-etcd runs before every start
 of etcd, and decides whether this host should bootstrap a cluster, join one, resume as a member,
 wait, or refuse to start.
 
-The manual is in /usr/share/doc/elastic-etcd/docs and at https://github.com/sttts/elastic-etcd.
+The manual is ` + manualPlaces() + `.
 See also man elastic-etcd.
 
 EXAMPLE:
