@@ -2,7 +2,7 @@
 
 DIST ?= dist
 
-.PHONY: release repository examples install
+.PHONY: release repository examples release-url install
 
 release: ## build a release in dist/: binaries, tar.gz, deb, rpm, container images, SBOM, packages of etcd, Ignition files, SHA256SUMS (MINISIGN_KEY=FILE signs it; PACK=amd64 and MINORS=3.6 build less)
 	@packaging/changelog.sh '$(VERSION)' >/dev/null
@@ -11,7 +11,10 @@ release: ## build a release in dist/: binaries, tar.gz, deb, rpm, container imag
 repository: ## add the packages in dist/ to a signed repository for apt and dnf (URL=... GPG_KEY=...)
 	@GPG_KEY='$(GPG_KEY)' packaging/repository.sh '$(URL)' '$(DIST)/repository' '$(DIST)'
 
-examples: release ## fill version and checksums into dist/contrib (DISCOVERY_URL=...; RELEASE_URL=... if you serve dist/ yourself)
+release-url:
+	@[ -n '$(RELEASE_URL)$(PROJECT_URL)' ] || { echo "the examples download a release: set RELEASE_URL to the URL at which you will serve $(DIST)" >&2; exit 1; }
+
+examples: release-url release ## fill URLs, version and checksums into dist/contrib (RELEASE_URL=... where you will serve dist/; DISCOVERY_URL=...)
 	@for f in cloud-config/coreos-etcd2.yaml cloud-config/cloud-init.yaml cloud-config/service-and-rclone.yaml ignition/flatcar.bu ignition/fcos.bu ignition/flatcar-merge.bu ignition/fcos-merge.bu; do \
 		mkdir -p "$(DIST)/contrib/$${f%/*}" && \
 		packaging/fill.sh '$(VERSION)' '$(DIST)/SHA256SUMS' '$(DISCOVERY_URL)' <"contrib/$$f" >"$(DIST)/contrib/$$f" || exit 1; \

@@ -1,15 +1,9 @@
 # What release.sh and packages.sh share. They source it in the root of the repository, with $out set to the
 # absolute path of the directory for the results.
-#
-# $VERSION and $SOURCE_DATE_EPOCH default to those of the commit.
 umask 022
-version=${VERSION:-$(git describe --tags --always --dirty)}
-epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || stat -c %Y go.mod)} # git archive dates files by the commit
-
-# The version for packages has digits first and no dash. v1.2.0-rc.1 sorts before
-# 1.2.0, v1.2.0-5-gabc after it.
-plain=$(printf '%s' "$version" | sed 's/^v//; s/-\(alpha\|beta\|rc\)/~\1/; s/-/+/; s/-/./g')
-case $plain in [0-9]*.*) ;; *) plain="0~$plain" ;; esac
+. packaging/commit.sh
+. packaging/address.sh
+package_version=$(packaging/package-version.sh "$version")
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -21,9 +15,10 @@ remove_earlier_build() {
 }
 
 build() { # arch file package
+    cli=github.com/sttts/elastic-etcd/cli
     CGO_ENABLED=0 GOOS=linux GOARCH=$1 GOAMD64=v1 GOARM64=v8.0 GOFLAGS=-mod=readonly go build \
         -trimpath -tags grpcnotrace -buildvcs=false \
-        -ldflags "-s -w -funcalign=16 -buildid= -X github.com/sttts/elastic-etcd/cli.stamped=$version" -o "$2" "$3"
+        -ldflags "-s -w -funcalign=16 -buildid= -X $cli.stamped=$version -X $cli.projectURL=$project_url" -o "$2" "$3"
 }
 
 # Outside of a module, nfpm gets its own dependencies.
@@ -46,7 +41,8 @@ package() { # arch binary generator examples
     DESTDIR=$stage RUN=$run SOURCE_DATE_EPOCH=$epoch packaging/install.sh "$2" "$3" "$4"
     rpm_docs "$stage" | cat packaging/nfpm.yaml - >"$work/nfpm-$1.yaml"
     for format in deb rpm; do
-        (cd "$work" && VERSION=$plain ARCH=$1 STAGE=$stage SOURCE_DATE_EPOCH=$epoch \
+        (cd "$work" && VERSION=$package_version HOMEPAGE=${project_url:-file:///usr/share/doc/elastic-etcd/README.md} \
+            ARCH=$1 STAGE=$stage SOURCE_DATE_EPOCH=$epoch \
             ./nfpm package --config "nfpm-$1.yaml" --packager $format --target "$out" >"nfpm-$1.log" 2>&1) ||
             { cat "$work/nfpm-$1.log" >&2; exit 1; }
     done

@@ -1,6 +1,7 @@
 #!/bin/sh
 # ignition.sh VERSION DIRECTORY: adds the configurations for ignition.config.merge to a release whose
-# binaries are in DIRECTORY. They have what is the same for all clusters. See fill.sh for $RELEASE_URL.
+# binaries are in DIRECTORY. They have what is the same for all clusters. They download the binaries, so
+# they need $RELEASE_URL or $PROJECT_URL: see address.sh.
 set -eu
 version=$1 out=$(cd "$2" && pwd)
 cd "$(dirname "$0")/.."

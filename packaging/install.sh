@@ -5,13 +5,17 @@
 # filled in.
 set -eu
 cd "$(dirname "$0")/.."
+. packaging/address.sh
 binary=$1 generator=$2 examples=${3:-contrib} run=${RUN:-$1}
 to=${DESTDIR:-}
 share=$to/usr/share
 
 install -D -m 0755 "$binary" "$to/usr/bin/elastic-etcd"
 install -D -m 0755 "$generator" "$to/usr/lib/systemd/system-generators/elastic-etcd-generator"
-install -D -m 0644 -t "$to/usr/lib/systemd/system" contrib/systemd/usr/lib/systemd/system/*.service contrib/systemd/usr/lib/systemd/system/*.socket contrib/systemd/usr/lib/systemd/system/*.timer
+for unit in contrib/systemd/usr/lib/systemd/system/elastic-etcd*; do
+    install -D -m 0644 -t "$to/usr/lib/systemd/system" "$unit"
+    add_project_url -i "$to/usr/lib/systemd/system/${unit##*/}"
+done
 install -D -m 0644 -t "$to/usr/lib/systemd/system/libpod-.scope.d" contrib/systemd/usr/lib/systemd/system/libpod-.scope.d/*
 install -D -m 0644 -t "$to/etc/needrestart/conf.d" contrib/needrestart/elastic-etcd.conf
 

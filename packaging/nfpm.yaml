@@ -5,13 +5,13 @@ arch: ${ARCH}
 version: ${VERSION}
 version_schema: none
 section: admin
-maintainer: elastic-etcd <https://github.com/sttts/elastic-etcd>
+maintainer: elastic-etcd
 description: |
   set up, operate and recover etcd clusters
   When a host boots, it decides whether etcd bootstraps, joins or resumes its cluster, and
   configures etcd with a systemd drop-in. It does nothing before
   /etc/elastic-etcd/elastic-etcd.conf exists.
-homepage: https://github.com/sttts/elastic-etcd
+homepage: ${HOMEPAGE}
 license: Apache-2.0
 recommends:
   - systemd

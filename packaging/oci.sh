@@ -8,9 +8,10 @@ set -eu
 umask 022
 cd "$(dirname "$0")/.."
 dist=$(cd "${DIST:-dist}" && pwd)
-version=${VERSION:-$(git describe --tags --always --dirty)}
-epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || stat -c %Y go.mod)} # git archive dates files by the commit
+. packaging/commit.sh
+. packaging/address.sh
 created=$(date -u -d "@$epoch" +%Y-%m-%dT%H:%M:%SZ)
+source_label=${project_url:+\"org.opencontainers.image.source\":\"$project_url\",}
 user=65532 # as "nonroot" in other images without a distribution
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -31,7 +32,7 @@ blob() { # media type, and the rest of the descriptor: stores standard input, pr
 
 config() { # arch, checksum of the layer
     cat <<EOF
-{"created":"$created","architecture":"$1","os":"linux","config":{"User":"$user:$user","ExposedPorts":{"8087/tcp":{}},"Env":["PATH=/usr/bin","ELASTIC_ETCD_DISCOVERY_LISTEN=:8087","ELASTIC_ETCD_DISCOVERY_DATA=/data/discovery.db","ELASTIC_ETCD_LANDLOCK=yes"],"Entrypoint":["/usr/bin/elastic-etcd"],"Cmd":["--help"],"Volumes":{"/data":{}},"WorkingDir":"/","Labels":{"org.opencontainers.image.title":"elastic-etcd","org.opencontainers.image.description":"lets etcd hosts come and go","org.opencontainers.image.version":"$version","org.opencontainers.image.created":"$created","org.opencontainers.image.source":"https://github.com/sttts/elastic-etcd","org.opencontainers.image.licenses":"Apache-2.0"}},"rootfs":{"type":"layers","diff_ids":["sha256:$2"]},"history":[{"created":"$created","created_by":"packaging/oci.sh"}]}
+{"created":"$created","architecture":"$1","os":"linux","config":{"User":"$user:$user","ExposedPorts":{"8087/tcp":{}},"Env":["PATH=/usr/bin","ELASTIC_ETCD_DISCOVERY_LISTEN=:8087","ELASTIC_ETCD_DISCOVERY_DATA=/data/discovery.db","ELASTIC_ETCD_LANDLOCK=yes"],"Entrypoint":["/usr/bin/elastic-etcd"],"Cmd":["--help"],"Volumes":{"/data":{}},"WorkingDir":"/","Labels":{"org.opencontainers.image.title":"elastic-etcd","org.opencontainers.image.description":"lets etcd hosts come and go","org.opencontainers.image.version":"$version","org.opencontainers.image.created":"$created",$source_label"org.opencontainers.image.licenses":"Apache-2.0"}},"rootfs":{"type":"layers","diff_ids":["sha256:$2"]},"history":[{"created":"$created","created_by":"packaging/oci.sh"}]}
 EOF
 }
 

@@ -1,7 +1,7 @@
 #!/bin/sh
 # packages.sh [DIRECTORY]: builds only what a host needs in DIRECTORY (default: dist): the packages of elastic-etcd
 # and of etcd, as deb and rpm. $MINORS names the minor versions of etcd, if not 3.7, and $ARCH the architecture,
-# if not that of this machine.
+# if not that of this machine. If $BINARY names a file, it gets the elastic-etcd that runs on this machine.
 #
 # The examples in the package keep their placeholders, because there is no release that they could download.
 set -eu
@@ -40,6 +40,7 @@ compile() {
     build "$here" "$work/elastic-etcd-$here" .
     [ "$arch" = "$here" ] || build "$arch" "$work/elastic-etcd-$arch" .
     build "$arch" "$work/generator" ./generator/command
+    [ -z "${BINARY:-}" ] || install -D -m 0755 "$work/elastic-etcd-$here" "$BINARY"
 }
 
 pack() {
@@ -57,7 +58,8 @@ rename_packages
 
 echo
 for file in "$out"/elastic-etcd*.deb "$out"/elastic-etcd*.rpm; do printf '  %s/%s\n' "$shown" "${file##*/}"; done
-cat <<'END'
+program=${BINARY:-elastic-etcd}
+cat <<END
 
 Copy the .deb or the .rpm files to each host, and install them there as root:
 
@@ -66,6 +68,6 @@ Copy the .deb or the .rpm files to each host, and install them there as root:
 
 Then make one secret, copy it to each host, and run setup there with your addresses (see docs/setup.md):
 
-  elastic-etcd secret new >etcd.secret
+  ${program#"$PWD"/} secret new >etcd.secret
   elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --new
 END

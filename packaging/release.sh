@@ -2,7 +2,8 @@
 # release.sh [DIRECTORY]: builds a release in DIRECTORY (default: dist): a binary, a
 # tar.gz, a deb, an rpm and a container image for linux on amd64 and arm64, an SBOM, the
 # packages of etcd, the configurations for Ignition, and SHA256SUMS. If $MINISIGN_KEY names a secret
-# key, it signs SHA256SUMS. $RELEASE_URL is where hosts will download the files, if not from GitHub.
+# key, it signs SHA256SUMS. The configurations for Ignition download the other files, so they are left out
+# unless $RELEASE_URL or $PROJECT_URL says where those will be.
 #
 # The same sources, version and Go always give the same bytes. $PACK names the architectures to
 # pack, if not both, and $MINORS the minor versions of etcd, if not all: see etcd.sh.
@@ -22,7 +23,12 @@ for arch in amd64 arm64; do
     build $arch "$work/generator-$arch" ./generator/command
 done
 run=$out/elastic-etcd-$version-linux-$(go env GOHOSTARCH) # makes the completions
-packaging/ignition.sh "$version" "$out"
+downloads=$(release_url "$version")
+if [ -n "$downloads" ]; then
+    packaging/ignition.sh "$version" "$out"
+else
+    echo "leaving out the configurations for Ignition, because RELEASE_URL does not say where you will serve this release" >&2
+fi
 (cd "$out" && sha256sum elastic-etcd-*) >"$work/sums"
 
 # The modules in the binary, which are those of each architecture. Without the checksums
@@ -35,10 +41,9 @@ sed '/^        "hashes": \[$/,/^        \],$/d' "$work/sbom" >"$out/elastic-etcd
 # The examples of a release verify what they download from it.
 for file in $(cd contrib && find . -type f ! -path './check/*' | sort); do
     mkdir -p "$work/contrib/$(dirname "$file")"
-    case $file in
-    *.yaml | *.bu) packaging/fill.sh "$version" "$work/sums" <"contrib/$file" >"$work/contrib/$file" ;;
-    *) cp "contrib/$file" "$work/contrib/$file" ;;
-    esac
+    cp "contrib/$file" "$work/contrib/$file"
+    case $file in *-merge.bu) [ -n "$downloads" ] || continue ;; esac # it merges what was left out
+    case $file in *.yaml | *.bu) packaging/fill.sh "$version" "$work/sums" <"contrib/$file" >"$work/contrib/$file" ;; esac
 done
 
 build_nfpm

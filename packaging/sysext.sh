@@ -16,8 +16,8 @@ url=${1:-}
 cd "$(dirname "$0")/.."
 dist=${DIST:-dist}
 out=$dist/extensions
-version=${VERSION:-$(git describe --tags --always --dirty)}
-epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || stat -c %Y go.mod)} # git archive dates files by the commit
+. packaging/commit.sh
+. packaging/address.sh
 etcd_version=$(awk '$2 == "go.etcd.io/etcd/server/v3" { print $3 }' e2e/etcds/3.6/go.mod)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -28,6 +28,9 @@ mkdir "$out"
 pack() { # name version arch: packs the directory $work/name
     case $3 in amd64) machine=x86-64 ;; *) machine=$3 ;; esac # as systemd names it
     cp -r "packaging/sysext/$1/." "$work/$1"
+    for unit in "$work/$1"/usr/lib/systemd/system/*; do
+        [ -d "$unit" ] || add_project_url -i "$unit"
+    done
     mkdir "$work/$1/usr/lib/extension-release.d"
     printf 'ID=_any\nARCHITECTURE=%s\nEXTENSION_RELOAD_MANAGER=1\n' "$machine" >"$work/$1/usr/lib/extension-release.d/extension-release.$1"
     chmod -R u+rwX,go=rX "$work/$1"

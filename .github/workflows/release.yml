@@ -17,6 +17,8 @@ jobs:
       contents: write # the draft
       id-token: write # the attestation
       attestations: write
+    env:
+      PROJECT_URL: ${{ github.server_url }}/${{ github.repository }}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6

@@ -31,6 +31,17 @@ func etcdRelease(t *testing.T) string {
 	return regexp.MustCompile(`go\.etcd\.io/etcd/server/v3 v(\S+)`).FindStringSubmatch(read(t, "../e2e/etcds/"+etcdMinor+"/go.mod"))[1]
 }
 
+// etcdPackageVersion is etcdRelease with the revision of our package.
+func etcdPackageVersion(t *testing.T) string {
+	t.Helper()
+	return etcdRelease(t) + "-" + regexp.MustCompile(`(?m)^release: "(\d+)"`).FindStringSubmatch(read(t, "../packaging/etcd/nfpm.yaml"))[1]
+}
+
+func etcdDeb(t *testing.T) string {
+	t.Helper()
+	return etcdPackage + "_" + etcdPackageVersion(t) + "_" + runtime.GOARCH + ".deb"
+}
+
 // wantEtcd checks a root with the package of etcd installed.
 func wantEtcd(t *testing.T, root string) {
 	t.Helper()
@@ -56,13 +67,13 @@ func wantEtcd(t *testing.T, root string) {
 	}
 }
 
-// earlierDeb returns an older package of the same minor version, in which etcd is a regular file in etcdDir, not a
+// earlierDeb returns the first package of the same release of etcd, in which etcd is a regular file in etcdDir, not a
 // link.
 func earlierDeb(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	write(t, dir+"/tree"+etcdDir+"/etcd", 0o755, "#!/bin/sh\n")
-	write(t, dir+"/tree/DEBIAN/control", 0o644, "Package: "+etcdPackage+"\nVersion: 3.6.0\nArchitecture: all\nMaintainer: test\nDescription: etcd\n")
+	write(t, dir+"/tree/DEBIAN/control", 0o644, "Package: "+etcdPackage+"\nVersion: "+etcdRelease(t)+"\nArchitecture: all\nMaintainer: test\nDescription: etcd\n")
 	shell(t, `chmod -R go=rX "$0" && dpkg-deb --build "$0/tree" "$0/earlier.deb"`, dir)
 	return dir + "/earlier.deb"
 }
@@ -70,7 +81,7 @@ func earlierDeb(t *testing.T) string {
 // earlierRPM is earlierDeb for rpm.
 func earlierRPM(t *testing.T) string {
 	t.Helper()
-	return buildRPM(t, "Name: "+etcdPackage+"\nVersion: 3.6.0\n", "%install\ninstall -D /dev/null %{buildroot}"+etcdDir+"/etcd\n%files\n"+etcdDir+"\n")
+	return buildRPM(t, "Name: "+etcdPackage+"\nVersion: "+etcdRelease(t)+"\n", "%install\ninstall -D /dev/null %{buildroot}"+etcdDir+"/etcd\n%files\n"+etcdDir+"\n")
 }
 
 // TestEtcdPackageStaysInItsDirectories checks that the package installs files only in its own directories, so that it
@@ -78,7 +89,7 @@ func earlierRPM(t *testing.T) string {
 // SELinux labels them as executables, and it has no script that could start anything.
 func TestEtcdPackageStaysInItsDirectories(t *testing.T) {
 	need(t, "dpkg-deb", "dpkg")
-	deb := filepath.Join(released(t), etcdPackage+"_"+etcdRelease(t)+"_"+runtime.GOARCH+".deb")
+	deb := filepath.Join(released(t), etcdDeb(t))
 	files := shell(t, `dpkg-deb --contents "$0" | awk '!/^d/ { print substr($1, 1, 1), $2, $6 $7 $8 }'`, deb)
 	var links, programs string
 	for _, program := range []string{"/etcd", "/etcdctl", "/etcdutl"} {

@@ -21,6 +21,8 @@ const (
 	sumAMD64 = "a948904f2f0f479b8f8197694b30184b0d2ed1c1cd2a1ec0fb85d299a192a447"
 	sumARM64 = "5891b5b522d5df086d0ff0b110fbd9d21bb4fc7163af34d08286a2e846f6be03"
 	token    = "http://10.0.0.100:8087/94335f89031375125337a4cfa662e4e5"
+
+	projectURL = "https://git.example.org/ops/elastic-etcd"
 )
 
 const (
@@ -109,6 +111,7 @@ func filled(t *testing.T, file string) string {
 	sums := write(t, filepath.Join(t.TempDir(), "SHA256SUMS"), 0o644,
 		sumAMD64+"  elastic-etcd-"+version+"-linux-amd64\n"+sumARM64+"  elastic-etcd-"+version+"-linux-arm64\n")
 	cmd := exec.Command("../../packaging/fill.sh", version, sums, token)
+	cmd.Env = append(os.Environ(), "PROJECT_URL="+projectURL)
 	cmd.Stdin = strings.NewReader(read(t, file))
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -116,7 +119,7 @@ func filled(t *testing.T, file string) string {
 	if err != nil {
 		t.Fatalf("fill.sh: %v: %s", err, &stderr)
 	}
-	if regexp.MustCompile(`@(VERSION|SHA256|DISCOVERY|UNITS)`).Match(out) {
+	if regexp.MustCompile(`@(RELEASE|VERSION|SHA256|DISCOVERY|UNITS)`).Match(out) {
 		t.Errorf("%s has a placeholder left:\n%s", file, out)
 	}
 	return string(out)

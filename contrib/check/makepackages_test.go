@@ -11,16 +11,21 @@ import (
 )
 
 // TestMakePackages: "make packages" builds the two packages and nothing else, and the pattern in the command that it
-// prints matches only them. They contain the same programs as those of a release.
+// prints matches only them. They contain the same programs as those of a release. It also leaves the program for this
+// machine, with which the user creates the secret.
 func TestMakePackages(t *testing.T) {
 	need(t, "dpkg", "dpkg")
 	dir := t.TempDir()
 	write(t, dir+"/elastic-etcd_0.9.0_"+runtime.GOARCH+".deb", 0o644, "of an earlier build")
-	cmd := exec.Command("make", "-s", "-C", "../..", "packages", "VERSION="+version, "DIST="+dir)
+	binary := t.TempDir() + "/bin/elastic-etcd" // other tests are running the repository's
+	cmd := exec.Command("make", "-s", "-C", "../..", "packages", "VERSION="+version, "PROJECT_URL="+projectURL, "DIST="+dir, "BINARY="+binary)
 	cmd.Env = slices.Concat(os.Environ(), cheapEtcd(t))
 	stdout, stderr, code := run(t, cmd)
 	if code != 0 {
 		t.Fatalf("make packages: %d\n%s%s", code, stdout, stderr)
+	}
+	if got := shell(t, `"$0" version`, binary); !strings.Contains(got, version) || !strings.Contains(stdout, binary+" secret new") {
+		t.Errorf("the program is %s, and the output must name it:\n%s", got, stdout)
 	}
 	built := sums(t, dir)
 	if len(built) != 4 {

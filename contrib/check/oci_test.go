@@ -38,7 +38,7 @@ func imageOf(t *testing.T, binary, umask, zone string) string {
 		t.Fatal(err)
 	}
 	cmd := exec.Command("sh", "-c", `umask "$0" && exec ../../packaging/oci.sh`, umask)
-	cmd.Env = append(os.Environ(), "DIST="+dist, "VERSION="+version, "SOURCE_DATE_EPOCH=1700000000", "ARCHES="+runtime.GOARCH, "TZ="+zone)
+	cmd.Env = append(os.Environ(), "DIST="+dist, "VERSION="+version, "SOURCE_DATE_EPOCH=1700000000", "ARCHES="+runtime.GOARCH, "TZ="+zone, "PROJECT_URL="+projectURL)
 	if stdout, stderr, code := run(t, cmd); code != 0 {
 		t.Fatalf("oci.sh: %d\n%s%s", code, stdout, stderr)
 	}
@@ -63,6 +63,9 @@ func checkRuntime(t *testing.T, file string) {
 	}
 	if v := config.Annotations["org.opencontainers.image.version"]; v != version {
 		t.Errorf("the label of the version is %q", v)
+	}
+	if source := config.Annotations["org.opencontainers.image.source"]; source != projectURL {
+		t.Errorf("the label of the source is %q", source)
 	}
 }
 

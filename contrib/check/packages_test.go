@@ -20,7 +20,7 @@ import (
 func release(t *testing.T, repo, out, umask string, env ...string) {
 	t.Helper()
 	cmd := exec.Command("sh", "-c", `umask "$2"; exec "$0" "$1"`, filepath.Join(repo, "packaging/release.sh"), out, umask)
-	cmd.Env = slices.Concat(os.Environ(), env, cheapEtcd(t), []string{"VERSION=" + version, "SOURCE_DATE_EPOCH=1700000000"})
+	cmd.Env = slices.Concat(os.Environ(), env, cheapEtcd(t), []string{"VERSION=" + version, "PROJECT_URL=" + projectURL, "SOURCE_DATE_EPOCH=1700000000"})
 	if stdout, stderr, code := run(t, cmd); code != 0 {
 		t.Fatalf("release.sh: %d\n%s%s", code, stdout, stderr)
 	}
@@ -318,12 +318,12 @@ func TestDeb(t *testing.T) {
 	before := tree(t, root)
 	dpkg := func(args ...string) {
 		t.Helper()
-		if stdout, stderr, code := run(t, exec.Command("dpkg", append([]string{"--root=" + root}, args...)...)); code != 0 {
+		if stdout, stderr, code := run(t, exec.Command("dpkg", append([]string{"--root=" + root, "--refuse-downgrade"}, args...)...)); code != 0 {
 			t.Fatalf("dpkg %q: %d\n%s%s", args, code, stdout, stderr)
 		}
 	}
 	dpkg("--install", earlierDeb(t))
-	dpkg("--install", filepath.Join(released(t), etcdPackage+"_"+etcdRelease(t)+"_"+runtime.GOARCH+".deb"))
+	dpkg("--install", filepath.Join(released(t), etcdDeb(t)))
 	wantEtcd(t, root)
 	file := filepath.Join(released(t), "elastic-etcd_1.2.3.rc.1_"+runtime.GOARCH+".deb")
 	dpkg("--install", file)
@@ -384,7 +384,7 @@ func TestRPM(t *testing.T) {
 	}
 	arch := map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH]
 	file := filepath.Join(released(t), "elastic-etcd-1.2.3.rc.1-1."+arch+".rpm")
-	etcd := filepath.Join(released(t), etcdPackage+"-"+etcdRelease(t)+"-1."+arch+".rpm")
+	etcd := filepath.Join(released(t), etcdPackage+"-"+etcdPackageVersion(t)+"."+arch+".rpm")
 	wantMarks(t, file, "/usr/share/doc/elastic-etcd/LICENSE", "/usr/share/doc/elastic-etcd/docs/install.md", "/usr/share/man/man8/elastic-etcd.8")
 	wantMarks(t, etcd, etcdDir+"/LICENSE")
 	rpm("--install", shellRPM(t), earlierRPM(t))
@@ -395,40 +395,4 @@ func TestRPM(t *testing.T) {
 	installed(t, root, before)
 	rpm("--erase", "elastic-etcd", etcdPackage)
 	gone(t, root, before)
-}
-
-// TestPackageVersion: packages sort like versions, and a build without a tag sorts
-// first.
-func TestPackageVersion(t *testing.T) {
-	need(t, "dpkg", "dpkg")
-	text, err := os.ReadFile("../../packaging/common.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, rest, ok := strings.Cut(string(text), "\nplain=")
-	lines, _, ok2 := strings.Cut(rest, "esac\n")
-	if !ok || !ok2 {
-		t.Fatal("common.sh does not say what packages call a version")
-	}
-	last := ""
-	for _, v := range []struct{ git, want string }{
-		{"c8adf67-dirty", "0~c8adf67+dirty"},
-		{"v1.2.0-beta.1", "1.2.0~beta.1"},
-		{"v1.2.0-rc.1", "1.2.0~rc.1"},
-		{"v1.2.0", "1.2.0"},
-		{"v1.2.0-5-gc8adf67", "1.2.0+5.gc8adf67"},
-		{"v1.2.1", "1.2.1"},
-	} {
-		cmd := exec.Command("sh", "-euc", "plain="+lines+"esac\necho $plain")
-		cmd.Env = append(os.Environ(), "version="+v.git)
-		stdout, stderr, code := run(t, cmd)
-		got := strings.TrimSpace(stdout)
-		if code != 0 || got != v.want {
-			t.Errorf("%s: %q, not %q: %s", v.git, got, v.want, stderr)
-		}
-		if _, _, code := run(t, exec.Command("dpkg", "--compare-versions", got, "gt", last)); last != "" && code != 0 {
-			t.Errorf("%s is not after %s", got, last)
-		}
-		last = got
-	}
 }

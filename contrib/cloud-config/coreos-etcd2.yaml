@@ -18,8 +18,12 @@ write_files:
       file=/opt/bin/elastic-etcd
       right() { echo "@SHA256_LINUX_AMD64@  $1" | sha256sum --check --status 2>/dev/null; }
       if right "$file"; then exit 0; fi
-      until curl --fail --silent --show-error --location --output "$file.new" \
-          https://github.com/sttts/elastic-etcd/releases/download/@VERSION@/elastic-etcd-@VERSION@-linux-amd64
+      url='@RELEASE_URL@/elastic-etcd-@VERSION@-linux-amd64'
+      case $url in @*)
+          echo "elastic-etcd-fetch: $url has a placeholder. Fill it in with: make examples RELEASE_URL=URL" >&2
+          exit 78 ;;
+      esac
+      until curl --fail --silent --show-error --location --output "$file.new" "$url"
       do sleep 5; done
       if ! right "$file.new"; then
           echo "elastic-etcd-fetch: the download has a wrong checksum" >&2

@@ -3,8 +3,10 @@ name: elastic-etcd-etcd-@MINOR@
 arch: "@ARCH@"
 version: "@VERSION@"
 version_schema: none
+# Raise this whenever the package changes while etcd's version stays, or apt and dnf keep the installed one.
+release: "2"
 section: database
-maintainer: elastic-etcd <https://github.com/sttts/elastic-etcd>
+maintainer: elastic-etcd
 description: |
   etcd @MINOR@ with etcdctl and etcdutl, for elastic-etcd
   The programs are in /usr/lib/elastic-etcd/etcd/@MINOR@, beside those of other minor

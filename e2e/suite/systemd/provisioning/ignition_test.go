@@ -113,8 +113,12 @@ func filled(f *systemd.Fleet, file, token string) string {
 		f.RunLocal("env", "RELEASE_URL="+url, repo.Path("packaging/ignition.sh"), "v1", dir)
 	}
 	pipe(f, os.DevNull, dir, "sh", "-c", "sha256sum elastic-etcd-* >SHA256SUMS")
-	return pipe(f, repo.Path("contrib/")+file, ".", "env", "RELEASE_URL="+url, repo.Path("packaging/fill.sh"), "v1", dir+"/SHA256SUMS", token)
+	text := pipe(f, repo.Path("contrib/")+file, ".", "env", "RELEASE_URL="+url, repo.Path("packaging/fill.sh"), "v1", dir+"/SHA256SUMS", token)
+	return strings.ReplaceAll(text, earlierReleaseURL, url)
 }
+
+// earlierReleaseURL is what the examples of earlier releases have in place of @RELEASE_URL@. No test may download from it.
+const earlierReleaseURL = "https://github.com/sttts/elastic-etcd/releases/download/v1"
 
 // pipe runs a command in a directory, with a file as standard input.
 func pipe(f *systemd.Fleet, input, dir string, argv ...string) string {
