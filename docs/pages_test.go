@@ -15,7 +15,7 @@ func pages(t *testing.T) []string {
 	enterModule(t)
 	var list []string
 	err := filepath.WalkDir("docs", func(name string, d os.DirEntry, err error) error {
-		if err == nil && d.Type().IsRegular() && filepath.Ext(name) == ".md" { // the symbolic links are former paths
+		if err == nil && d.Type().IsRegular() && filepath.Ext(name) == ".md" { // troubleshooting.md is a symbolic link
 			list = append(list, name)
 		}
 		return err
@@ -41,13 +41,17 @@ var (
 func TestLinks(t *testing.T) {
 	anchors := map[string][]string{}
 	for _, page := range pages(t) {
-		text := coded.ReplaceAllString(fenced.ReplaceAllString(read(t, page), ""), "")
-		for _, m := range link.FindAllStringSubmatch(text, -1) {
-			if !strings.Contains(m[1], "://") {
-				checkLink(t, page, m[1], anchors)
-			}
+		for _, target := range relativeLinks(t, page) {
+			checkLink(t, page, target, anchors)
 		}
 	}
+}
+
+// relativeLinks returns the targets of a page's links, except URLs.
+func relativeLinks(t *testing.T, page string) []string {
+	t.Helper()
+	text := coded.ReplaceAllString(fenced.ReplaceAllString(read(t, page), ""), "")
+	return slices.DeleteFunc(firstGroups(link, text), func(target string) bool { return strings.Contains(target, "://") })
 }
 
 // checkLink checks one link. It caches the anchors of the pages that it reads in anchors.

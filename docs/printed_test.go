@@ -2,8 +2,10 @@ package docs
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -23,32 +25,81 @@ var (
 	}
 )
 
-// TestPrintedLinks: the pages and sections to which a released program refers still exist.
-func TestPrintedLinks(t *testing.T) {
+// installManual installs the manual as the packages do, and returns the directory that contains docs.
+func installManual(t *testing.T) string {
+	t.Helper()
 	enterModule(t)
+	if runtime.GOOS != "linux" {
+		t.Skip("SKIPPED: packaging/manual.sh needs the tools of Linux")
+	}
+	dir := t.TempDir()
+	if out, err := exec.Command("packaging/manual.sh", dir).CombinedOutput(); err != nil {
+		t.Fatalf("manual.sh: %v: %s", err, out)
+	}
+	return dir
+}
+
+// TestPrintedLinks: the installed manual has the pages and sections to which a released program refers, and their links
+// to other pages work.
+func TestPrintedLinks(t *testing.T) {
+	docs := filepath.Join(installManual(t), "docs")
+	anchors := map[string][]string{}
 	for _, name := range printedPages {
-		if _, err := os.Stat("docs/" + name + ".md"); err != nil {
-			t.Error(err)
+		page := filepath.Join(docs, name+".md")
+		for _, target := range relativeLinks(t, page) {
+			if !leadsToCode.MatchString(target) {
+				checkLink(t, page, target, anchors)
+			}
 		}
 	}
 	for title, name := range printedHeadings {
-		if !regexp.MustCompile(`(?m)^#+ (Guide \d+: )?` + title + `$`).MatchString(read(t, "docs/"+name+".md")) {
+		if !regexp.MustCompile(`(?m)^#+ (Guide \d+: )?` + title + `$`).MatchString(read(t, filepath.Join(docs, name+".md"))) {
 			t.Errorf("docs/%s.md has no heading %q", name, title)
 		}
 	}
 }
 
-var pageInCode = regexp.MustCompile(`\b(docs/[a-z/-]+\.md)`)
+var (
+	// leadsToCode matches a link from docs/ into another directory of the repository, which is not part of the manual.
+	leadsToCode = regexp.MustCompile(`^\.\./[a-z0-9]+/`)
 
-// TestPagesInCode: each page that a message or a comment names exists.
+	pageInCode = regexp.MustCompile(`\b(docs/[a-z/-]+\.md)`)
+)
+
+// TestPagesInCode: the installed manual has each page that a message, a comment, a unit or an example names.
 func TestPagesInCode(t *testing.T) {
+	manual := installManual(t)
+	files := filesForHosts(t)
 	for _, p := range listed(t) {
 		for _, file := range p.GoFiles {
-			for _, page := range firstGroups(pageInCode, read(t, filepath.Join(p.Dir, file))) {
-				if _, err := os.Stat(page); err != nil {
-					t.Errorf("%s/%s names %v", p.ImportPath, file, err)
-				}
+			files = append(files, filepath.Join(p.Dir, file))
+		}
+	}
+	for _, file := range files {
+		for _, page := range firstGroups(pageInCode, read(t, file)) {
+			if _, err := os.Stat(filepath.Join(manual, page)); err != nil {
+				t.Errorf("%s names %s, which the installed manual lacks", file, page)
 			}
 		}
 	}
+}
+
+// filesForHosts returns the files of contrib and packaging, without their tests.
+func filesForHosts(t *testing.T) (files []string) {
+	t.Helper()
+	for _, dir := range []string{"contrib", "packaging"} {
+		err := filepath.WalkDir(dir, func(name string, d os.DirEntry, err error) error {
+			if name == "contrib/check" {
+				return filepath.SkipDir
+			}
+			if err == nil && d.Type().IsRegular() {
+				files = append(files, name)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return files
 }

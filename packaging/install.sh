@@ -29,17 +29,7 @@ for file in README.md \
     prometheus/elastic-etcd.rules.yaml prometheus/elastic-etcd.dashboard.json; do
     install -D -m 0644 "$examples/$file" "$share/elastic-etcd/contrib/$file"
 done
-install -D -m 0644 -t "$share/doc/elastic-etcd" README.md SECURITY.md CHANGELOG.md CONTRIBUTING.md LICENSE
-install -D -m 0644 -t "$share/doc/elastic-etcd/docs" docs/*.md docs/*.svg # README.md links to them
-for part in reference internals; do
-    install -D -m 0644 -t "$share/doc/elastic-etcd/docs/$part" "docs/$part"/*.md
-done
-# The short paths that messages print are installed as copies, whose relative links have to start one directory higher.
-for page in docs/*.md; do
-    [ -L "$page" ] || continue
-    part=$(dirname "$(readlink "$page")")
-    sed -E -e "s|\]\(([a-z-]+\.md)|]($part/\1|g" -e 's|\]\(\.\./|](|g' "$page" >"$share/doc/elastic-etcd/$page"
-done
+packaging/manual.sh "$share/doc/elastic-etcd"
 
 install -d "$share/bash-completion/completions" "$share/zsh/vendor-completions" "$share/fish/vendor_completions.d"
 "$run" completion bash >"$share/bash-completion/completions/elastic-etcd"

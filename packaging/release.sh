@@ -52,7 +52,8 @@ pack() { # arch
     name=elastic-etcd-$version-linux-$1
     mkdir "$work/$name"
     cp "$out/$name" "$work/$name/elastic-etcd"
-    cp -r LICENSE README.md SECURITY.md CHANGELOG.md CONTRIBUTING.md docs "$work/contrib" "$work/$name"
+    cp -r "$work/contrib" "$work/$name"
+    packaging/manual.sh "$work/$name"
     tar -C "$work" --sort=name --format=ustar --owner=0 --group=0 --numeric-owner --mode=u+rwX,go=rX --mtime="@$epoch" -cf - "$name" |
         gzip -n >"$out/$name.tar.gz"
     package "$1" "$out/$name" "$work/generator-$1" "$work/contrib"

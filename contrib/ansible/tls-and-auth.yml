@@ -1,7 +1,7 @@
 ---
 # For sites that do not allow a CA key on their hosts. This is etcd.yml with your own certificates
 # instead of elastic_etcd_secret, and with the password that elastic-etcd needs once authentication
-# is enabled. docs/tls-and-auth.md explains how to create the certificates, and how to enable
+# is enabled. docs/reference/tls-and-auth.md explains how to create the certificates, and how to enable
 # authentication afterwards. Create them in this directory, for the host names of the inventory.
 - name: Run etcd with TLS, ready for authentication
   hosts: all

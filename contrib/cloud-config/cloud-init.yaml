@@ -8,17 +8,17 @@
 # SNAPSHOT_RECIPIENT  the public key that "age-keygen" prints (docs/backup.md)
 #
 # The hosts upload their snapshots to the same bucket, which they access with their instance's role. If they
-# have none, add /etc/elastic-etcd/bucket-credentials to write_files (docs/provisioning.md).
+# have none, add /etc/elastic-etcd/bucket-credentials to write_files (docs/reference/provisioning.md).
 #
 # There is no public package repository yet. Build one with "make packages" and "make repository",
-# and serve it yourself (docs/packages.md).
+# and serve it yourself (docs/reference/packages.md).
 #
 # Then insert the file etcd.secret, which has the output of "elastic-etcd secret new":
 #
 #   umask 077
 #   awk '$1 != "@SECRET@" { print; next } { while ((getline <"etcd.secret") > 0) print "      " $0 }' cloud-init.yaml >user-data
 #
-# Anyone who can read the user data then controls the cluster. docs/provisioning.md shows how hosts
+# Anyone who can read the user data then controls the cluster. docs/reference/provisioning.md shows how hosts
 # can fetch the secret from a secret store instead, and has the lines for dnf.
 
 write_files:

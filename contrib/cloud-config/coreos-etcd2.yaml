@@ -5,7 +5,7 @@
 # with the URL that "elastic-etcd discovery new" prints.
 #
 # No release is published yet, so build one with "make examples RELEASE_URL=URL", and serve the files
-# dist/elastic-etcd-* at that URL (docs/provisioning.md). Use the copy of this file in dist/contrib, in
+# dist/elastic-etcd-* at that URL (docs/reference/provisioning.md). Use the copy of this file in dist/contrib, in
 # which the URL and the checksum of the download are filled in.
 write_files:
   - path: /opt/bin/elastic-etcd-fetch

@@ -9,14 +9,14 @@
 # SNAPSHOT_REMOTE     where rclone uploads, such as :s3,provider=AWS,env_auth,no_check_bucket,region=REGION:BUCKET/etcd
 #
 # There is no public package repository yet. Build one with "make packages" and "make repository",
-# and serve it yourself (docs/packages.md).
+# and serve it yourself (docs/reference/packages.md).
 #
 # Then insert the file etcd.secret, which has the output of "elastic-etcd secret new":
 #
 #   umask 077
 #   awk '$1 != "@SECRET@" { print; next } { while ((getline <"etcd.secret") > 0) print "      " $0 }' service-and-rclone.yaml >user-data
 #
-# Anyone who can read the user data then controls the cluster. docs/provisioning.md shows how hosts
+# Anyone who can read the user data then controls the cluster. docs/reference/provisioning.md shows how hosts
 # can fetch the secret from a secret store instead, and has the lines for dnf.
 
 write_files:

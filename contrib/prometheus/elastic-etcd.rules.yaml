@@ -1,5 +1,5 @@
 # Alerts on the metrics that elastic-etcd writes for node_exporter. Copy this file to the
-# rule_files of Prometheus. docs/metrics.md explains the metrics.
+# rule_files of Prometheus. docs/reference/metrics.md explains the metrics.
 groups:
   - name: elastic-etcd
     rules:

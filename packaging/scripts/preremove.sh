@@ -12,7 +12,7 @@ remove | 0)
             cat >&2 <<EOF
 elastic-etcd is not removed: etcd needs it to stay in its cluster. These files call it:
 $callers
-what to do: read "Remove the package" in /usr/share/doc/elastic-etcd/docs/removal.md
+what to do: read "Remove the package" in /usr/share/doc/elastic-etcd/docs/reference/removal.md
 EOF
             exit 1
         fi

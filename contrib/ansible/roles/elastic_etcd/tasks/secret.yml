@@ -8,7 +8,7 @@
       {% if elastic_etcd_before.secret_hashes %}
       That variable has a typo, or its secret is from another cluster. For a rotation, give both secrets, each on a line.
       {% else %}
-      First move the cluster onto the secret, as docs/tls-and-auth.md says.
+      First move the cluster onto the secret, as docs/reference/tls-and-auth.md says.
       Where etcd has run only because its package has started it, stop it and move its data away.
       {% endif %}
   when:
