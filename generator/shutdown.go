@@ -2,10 +2,12 @@ package generator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	"github.com/coreos/go-systemd/v22/unit"
@@ -74,6 +76,41 @@ func (j generatorRun) writeLeaveDropIns() error {
 		j.unit:                          {wants, unit.NewUnitOption("Unit", "Before", LeaveUnit), restart},
 		"elastic-etcd-maintain.service": {wants},
 	})
+}
+
+// shutdownUnitsTimeout limits how long StartShutdownUnits delays the start of etcd.
+const shutdownUnitsTimeout = 5 * time.Second
+
+// StartShutdownUnits starts HoldUnit and LeaveUnit now, if systemd has queued their start.
+//
+// Both are ordered after etcd, so that they stop before it. But systemd applies the same order to the start, and runs
+// ExecStop= only for a unit that has started. If they waited for their turn, a shutdown during etcd's start would
+// cancel their jobs, and stop a member that already votes without the restart lock, the removal or the last snapshot.
+// A unit file cannot order only the stop, so this lets the queued jobs ignore the order.
+func (m *Manager) StartShutdownUnits(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, shutdownUnitsTimeout)
+	defer cancel()
+	jobs, err := m.conn.ListJobsContext(ctx)
+	if err != nil {
+		return fmt.Errorf("ask systemd for its jobs: %w", err)
+	}
+	var errs []error
+	for _, j := range jobs {
+		isShutdownUnit := j.Unit == HoldUnit || j.Unit == LeaveUnit
+		if isShutdownUnit && j.JobType == "start" {
+			errs = append(errs, m.startNow(ctx, j.Unit))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// startNow is like Start, but ignores the order of units.
+func (m *Manager) startNow(ctx context.Context, unit string) error {
+	done := make(chan string, 1)
+	if _, err := m.conn.StartUnitContext(ctx, unit, "ignore-dependencies", done); err != nil {
+		return fmt.Errorf("start %s: %w", unit, err)
+	}
+	return awaitJob(ctx, done, "start "+unit)
 }
 
 // PowersOff reports whether systemd is shutting the host down to power it off or to halt it.

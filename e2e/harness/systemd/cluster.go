@@ -25,7 +25,6 @@ func (f *Fleet) AwaitFindings(m *machine.Machine, parts ...string) {
 
 // BeginHeldShutdown shuts a machine down, and waits until elastic-etcd-hold.service delays that to protect the quorum.
 func BeginHeldShutdown(m *machine.Machine) {
-	RetryScript(m, "systemctl is-active elastic-etcd-hold.service") // it starts only after etcd
 	m.Run("systemctl", "poweroff", "--no-block")
 	m.WaitFor("a shutdown that waits", "elastic-etcd-hold.service", func() error {
 		log, err := m.Try("journalctl", "--no-pager", "-u", "elastic-etcd-hold.service")

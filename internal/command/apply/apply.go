@@ -148,6 +148,7 @@ func configure(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Pl
 			h.RecordEtcd()
 		}
 		recordStart(h, t)
+		startShutdownUnits(ctx, h, t)
 		h.Settle(ctx, plan)
 	}
 	return plan, h.Finish(plan)
@@ -165,6 +166,17 @@ func recordStart(h *host.Host, t *etcdunit.Target) {
 	s.Etcd = h.Etcd.Source
 	if err := restart.RecordStart(s, t); err != nil {
 		h.Reporter.Log.Warnf("status will not be able to show whether this etcd needs a restart: %v", err)
+	}
+}
+
+// startShutdownUnits starts the units that act at a shutdown before etcd runs. A failure does not keep etcd down, and
+// systemd then starts them after etcd.
+func startShutdownUnits(ctx context.Context, h *host.Host, t *etcdunit.Target) {
+	if t.Manager == nil {
+		return
+	}
+	if err := t.Manager.StartShutdownUnits(ctx); err != nil {
+		h.Reporter.Log.Warnf("if this host shuts down before etcd has started, it may neither take the restart lock nor leave the cluster: %v", err)
 	}
 }
 

@@ -17,6 +17,7 @@ type Manager interface {
 	Reload(ctx context.Context) error
 	Start(ctx context.Context, unit string) error
 	StartBeside(ctx context.Context, b generator.Beside) error
+	StartShutdownUnits(ctx context.Context) error
 	Restart(ctx context.Context, unit string) error
 	Stop(ctx context.Context, unit string) error
 	StopAndWait(ctx context.Context, unit string) error
