@@ -54,14 +54,13 @@ func (g group) wantBehaviour(unit string, last, other *machine.Machine) {
 	if restarts := systemd.UnitProperty(other, unit, "RestartForceExitStatus"); restarts != "0" {
 		g.Errorf("%s has RestartForceExitStatus=%s, so an evicted member stays down", unit, restarts)
 	}
-	systemd.RetryScript(other, "systemctl is-active elastic-etcd-leave.service") // it starts only after etcd
 	other.Run("systemctl", "poweroff", "--no-block")
 	other.WaitOff()
 	wantVoters(last, 1)
 
 	// With the timers stopped, only the power-off can upload another snapshot.
 	last.Shell("systemctl disable --now elastic-etcd-maintain.timer elastic-etcd-snapshot.timer\n" +
-		"systemctl stop elastic-etcd-maintain.service\n" +
+		"systemctl stop elastic-etcd-maintain.service elastic-etcd-frequent.timer elastic-etcd-frequent.service\n" +
 		"systemctl start elastic-etcd-snapshot.service || ! journalctl -u elastic-etcd-snapshot.service")
 	before := g.bucket.Snapshots()
 	last.Run("systemctl", "poweroff", "--no-block")

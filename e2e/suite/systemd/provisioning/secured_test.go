@@ -100,7 +100,7 @@ func flatcarWithDocker(f *systemd.Fleet, disk string) *machine.Machine {
 	return m
 }
 
-// wantContained checks the etcd in a container: it serves a certificate that the timer renews, and
+// wantContained checks the etcd in a container: it serves a certificate that maintain renews, and
 // can read neither the secret nor the admin's key.
 func wantContained(f *systemd.Fleet, m *machine.Machine, engine, container, tlsDir string) {
 	f.Helper()
@@ -115,6 +115,8 @@ func wantContained(f *systemd.Fleet, m *machine.Machine, engine, container, tlsD
 	if strings.Contains(read(tlsDir+"/admin-key.pem"), "PRIVATE KEY") || strings.Contains(read("/etc/elastic-etcd/secret"), "elastic-etcd-1-") {
 		f.Error("etcd can read the admin's key or the secret")
 	}
+	// systemctl start would only wait for a run that the timer has begun, which may have checked the certificate already.
+	m.Run("systemctl", "stop", "elastic-etcd-maintain.timer", "elastic-etcd-maintain.service")
 	before := read(tlsDir + "/member.pem")
 	m.Shell("rm " + tlsDir + "/member.pem && systemctl start elastic-etcd-maintain.service")
 	served := m.Shell("curl -sS -o /dev/null -w '%{certs}' --cacert " + tlsDir + "/ca.pem --cert " + tlsDir + "/admin.pem --key " + tlsDir + "/admin-key.pem https://" + m.Addr + ":2379/version")
