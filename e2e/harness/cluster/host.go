@@ -13,6 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
+// hostPrefix begins the name of each host, and of its directory. The last number of its address follows.
+const hostPrefix = "host"
+
 // Host simulates a machine: an address with the standard ports, a disk, and an etcd of
 // some version.
 type Host struct {
@@ -45,7 +48,7 @@ func (l *Lab) Host(version string) *Host {
 		l.t.Fatalf("create a host: %v", err)
 	}
 	addr := l.Addr()
-	name := "host" + addr[strings.LastIndex(addr, ".")+1:]
+	name := hostPrefix + addr[strings.LastIndex(addr, ".")+1:]
 	dir := filepath.Join(l.dir, name)
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		l.t.Fatalf("create a host: %v", err)

@@ -22,14 +22,13 @@ type launch struct {
 func newLauncher() *launcher {
 	l := &launcher{starts: make(chan launch)}
 	go func() {
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
+		runtime.LockOSThread() // never unlocked, because the thread changes its namespaces
 		for s := range l.starts {
 			if s.do != nil {
 				s.err <- s.do()
 				continue
 			}
-			s.err <- s.cmd.Start()
+			s.err <- startIsolated(s.cmd)
 		}
 	}()
 	return l

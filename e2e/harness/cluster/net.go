@@ -96,12 +96,12 @@ func (n *Net) start(s launch) error {
 	if err != nil {
 		return err
 	}
-	return port.Do(s.cmd.Start)
+	return port.Do(func() error { return startIsolated(s.cmd) })
 }
 
 // port returns the port of a host, and connects the host on first use.
 func (n *Net) port(name string) (*netns.Port, error) {
-	number, isHost := strings.CutPrefix(name, "host")
+	number, isHost := strings.CutPrefix(name, hostPrefix)
 	if !isHost {
 		return n.Observer, nil
 	}
