@@ -110,6 +110,24 @@ func NewDebianFleet(t *testing.T) *Fleet {
 // BootWithPackage boots a machine that has the files of elastic-etcd's package and etcdctl, and no etcd yet.
 func (f *Fleet) BootWithPackage() *machine.Machine {
 	f.Helper()
+	m := f.installPackage()
+	m.Boot()
+	return m
+}
+
+// BootWithIdleTimer is like BootWithPackage, but the timer of maintain does not elapse during the test, although setup
+// starts it. A run of maintain would change the host at a moment that depends on the speed of the test.
+func (f *Fleet) BootWithIdleTimer() *machine.Machine {
+	f.Helper()
+	m := f.installPackage()
+	// The empty value resets all triggers. The name sorts before the drop-ins with which a test sets a period later.
+	m.Write("/usr/lib/systemd/system/elastic-etcd-maintain.timer.d/00-idle.conf", "[Timer]\nOnActiveSec=\nOnActiveSec=1d\n", 0o644)
+	m.Boot()
+	return m
+}
+
+func (f *Fleet) installPackage() *machine.Machine {
+	f.Helper()
 	m := f.Machine()
 	m.Copy(f.Elastic, "/usr/bin/elastic-etcd")
 	m.Link("/usr/bin/elastic-etcd", "/usr/lib/systemd/system-generators/elastic-etcd-generator")
@@ -119,7 +137,6 @@ func (f *Fleet) BootWithPackage() *machine.Machine {
 	}
 	etcdctl, _ := exec.LookPath("etcdctl")
 	m.Copy(etcdctl, "/usr/bin/etcdctl")
-	m.Boot()
 	return m
 }
 

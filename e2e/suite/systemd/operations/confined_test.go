@@ -56,14 +56,14 @@ func TestSystemdConfined(t *testing.T) {
 // sandboxes let them reach the paths in those settings.
 func TestSystemdTimersAsShell(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
-	m := f.BootWithPackage()
+	m := f.BootWithIdleTimer()
 	const metrics = "/usr/lib/systemd/system/elastic-etcd-metrics.service"
 	m.Copy(repo.Path("contrib/systemd")+metrics, metrics)
 	m.Shell(systemd.InstallEtcd)
 	m.Shell(`printf '#!/bin/sh\ncp /root/token /etc/elastic-etcd/rclone.conf\n' >/usr/local/bin/upload; chmod 755 /usr/local/bin/upload`)
 	f.Shell(m, `systemctl daemon-reload; umask 077; elastic-etcd secret new | tee token >secret
 		elastic-etcd setup --secret-file secret --hosts `+m.Addr+` --new --dead-after=2s --tls-dir=/etc/etcd-tls`, "0")
-	f.Shell(m, `systemctl stop elastic-etcd-maintain.timer; cd /etc/elastic-etcd; mkdir elastic-etcd.conf.d
+	f.Shell(m, `cd /etc/elastic-etcd; mkdir elastic-etcd.conf.d
 		echo ELASTIC_ETCD_SNAPSHOT_DIR=/var/backups/main >>elastic-etcd.conf
 		printf 'ELASTIC_ETCD_%s\n' SECRET_FILE=/root/secret 'SNAPSHOT_DIR=/back ups' SNAPSHOT_RUN=/usr/local/bin/upload \
 			ENDPOINTS_FILE=/home/app/endpoints METRICS_DIR=/tmp/metrics >elastic-etcd.conf.d/site.conf

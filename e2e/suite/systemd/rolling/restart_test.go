@@ -176,7 +176,7 @@ func threeBySetup(f *systemd.Fleet) (hosts []*machine.Machine) {
 	f.Helper()
 	var addrs []string
 	for range 3 {
-		m := f.BootWithPackage()
+		m := f.BootWithIdleTimer()
 		m.Shell("systemctl mask etcd.service; " + systemd.InstallEtcd)
 		hosts, addrs = append(hosts, m), append(addrs, m.Addr)
 	}

@@ -20,14 +20,13 @@ func rolloutHosts(f *systemd.Fleet, n int) (hosts []*machine.Machine) {
 	f.Helper()
 	var list []string
 	for range n {
-		m := f.BootWithPackage()
+		m := f.BootWithIdleTimer()
 		hosts, list = append(hosts, m), append(list, m.Addr)
 	}
 	line := secret.New().Reveal()
 	for _, m := range hosts {
 		m.Shell("systemctl mask etcd.service; " + systemd.InstallEtcd)
 		systemd.PutFile(m, "/root/etcd.secret", line)
-		timerEvery(m, "1h")
 		f.Shell(m, "elastic-etcd setup --secret-file etcd.secret --new --no-block --dead-after 2s --hosts "+strings.Join(list, ","), "0")
 	}
 	for _, m := range hosts {

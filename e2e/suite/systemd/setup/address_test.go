@@ -12,7 +12,7 @@ import (
 // it. The member then serves on its second interface. Once the address is back, maintain moves the member back to it.
 func TestSystemdAddressComesBack(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
-	m := f.BootWithPackage()
+	m := f.BootWithIdleTimer()
 	m.Shell(systemd.InstallEtcd)
 	f.Shell(m, "elastic-etcd secret new | elastic-etcd setup --secret-file=- --new --dead-after 2s --hosts "+m.Addr, "0", "etcd serves")
 	servesAt := func(address string) {
@@ -25,7 +25,7 @@ func TestSystemdAddressComesBack(t *testing.T) {
 			return nil
 		})
 	}
-	m.Shell("systemctl stop elastic-etcd-maintain.timer etcd")
+	m.Shell("systemctl stop etcd")
 	m.LoseLease()
 	m.Shell("systemctl start etcd")
 	servesAt("192.168.99.")

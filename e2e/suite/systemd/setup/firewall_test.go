@@ -37,7 +37,7 @@ func withFirewalls(t *testing.T) (f *systemd.Fleet, open, guarded *machine.Machi
 		t.Fatal(err)
 	}
 	f = &systemd.Fleet{T: t, Site: machine.New(t, "/"), Elastic: cluster.New(t).Binary()}
-	open, guarded = f.BootWithPackage(), f.BootWithPackage()
+	open, guarded = f.BootWithIdleTimer(), f.BootWithIdleTimer()
 	guarded.RaiseCPUShare() // firewall-cmd and ufw are Python programs, and setup gives each 20 seconds
 	secret := open.Run("elastic-etcd", "secret", "new")
 	for _, m := range []*machine.Machine{open, guarded} {
@@ -92,7 +92,7 @@ func TestSystemdSetupOnRHEL(t *testing.T) {
 
 	m.Shell("systemctl start firewalld && systemctl mask " + systemd.PromotionUnit)
 	f.Shell(m, setup+" --dry-run", "0", "firewalld has closed TCP ports 2379 and 2380", "--permanent --zone=public")
-	f.Shell(m, setup+" --no-block && systemctl mask --now elastic-etcd-maintain.timer", "0", "firewalld has closed")
+	f.Shell(m, setup+" --no-block", "0", "firewalld has closed")
 	systemd.WaitActive(m)
 	f.Shell(first, connect, "1")
 	f.Shell(m, systemd.InterruptedAt("not a voter yet", setup), "75", "is not a voter yet")

@@ -14,7 +14,7 @@ import (
 func withEtcd(f *systemd.Fleet, n int) (hosts []*machine.Machine) {
 	f.Helper()
 	for range n {
-		hosts = append(hosts, f.BootWithPackage())
+		hosts = append(hosts, f.BootWithIdleTimer())
 	}
 	secret := hosts[0].Run("elastic-etcd", "secret", "new")
 	for _, m := range hosts {

@@ -11,7 +11,7 @@ import (
 // installation of Debian's etcd, and the removal of elastic-etcd.
 func TestSystemdSetupOwnUnit(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
-	m := f.BootWithPackage()
+	m := f.BootWithIdleTimer()
 	f.AddEtcdPackages(m, "3.6")
 	const program, unit = systemd.PackagesDir + "/3.6/etcd", "/etc/systemd/system/etcd.service"
 	setup := "elastic-etcd setup --secret-file etcd.secret --hosts " + m.Addr + " --new --dead-after 1s"

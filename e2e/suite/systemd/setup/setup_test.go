@@ -35,7 +35,7 @@ func wantOOMScoreAdjust(f *systemd.Fleet, m *machine.Machine, want string) {
 // TestSystemdSetup runs setup on one Debian host, in each state in which it may find a host.
 func TestSystemdSetup(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
-	m := f.BootWithPackage()
+	m := f.BootWithIdleTimer()
 	f.Shell(m, "elastic-etcd secret new >etcd.secret; elastic-etcd secret new >other.secret; chmod 644 etcd.secret", "0")
 	setup := "elastic-etcd setup --secret-file etcd.secret --hosts " + m.Addr + " --new --dead-after 2s"
 	f.ShellWithoutChange(m, setup, "78", "there is no unit etcd.service", "apt install etcd-server")
@@ -116,7 +116,7 @@ func uploadToBucket(f *systemd.Fleet, m *machine.Machine) {
 // pre-vote.
 func TestSystemdSetupAnyOrder(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
-	first, second := f.BootWithPackage(), f.BootWithPackage()
+	first, second := f.BootWithIdleTimer(), f.BootWithIdleTimer()
 	secret := first.Run("elastic-etcd", "secret", "new")
 	for m, settings := range map[*machine.Machine]string{first: fedoraSettings, second: "ETCD_CONFIG_FILE=/etc/etcd.yml\n"} {
 		m.Shell("systemctl mask etcd.service; " + systemd.InstallEtcd)
