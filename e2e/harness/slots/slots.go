@@ -4,8 +4,8 @@
 // Makefile therefore starts all suites together, and sets CountEnv. A test then runs only while it holds
 // one of that many file locks. The kernel releases the locks of a process that crashes.
 //
-// A free slot goes to a random waiting test. This mixes tests that mostly wait, such as those on booted
-// hosts, with tests that keep the processors busy. While the processors are saturated, some slots stay unused.
+// A free slot goes to a random waiting suite. This mixes tests that mostly wait, such as those on booted
+// hosts, with tests that keep the processors busy.
 package slots
 
 import (
@@ -31,9 +31,11 @@ const CountEnv = "ELASTIC_ETCD_TEST_SLOTS"
 // the test's duration, and cmd/report subtracts it.
 const WaitedFormat = "waited %f seconds for a slot"
 
-// maxPause is the longest pause between two attempts of one test. Hundreds of tests are waiting most of
-// the time, so a free slot is still taken within milliseconds.
-const maxPause = 8 * time.Second
+// maxPause is the longest pause between two attempts of one process.
+const maxPause = 500 * time.Millisecond
+
+// polling is held by the one test of this process that looks for a free slot. Hundreds of others may be waiting.
+var polling sync.Mutex
 
 // held maps the name of each test that has a slot to the locked *os.File.
 var held sync.Map
@@ -78,39 +80,26 @@ func Exclusive(name string, f func() error) error {
 }
 
 func acquire(count int) (*os.File, error) {
+	polling.Lock()
+	defer polling.Unlock()
 	for {
-		var slot *os.File
-		err := Exclusive("admission", func() (err error) {
-			slot, err = tryAcquire(count, openSlots(count, cpuPressure()))
-			return err
-		})
+		time.Sleep(rand.N(maxPause)) // comes first, or a suite would keep each slot that one of its tests releases
+		slot, err := tryAcquire(count)
 		if slot != nil || err != nil {
 			return slot, err
 		}
-		time.Sleep(rand.N(maxPause))
 	}
 }
 
-// tryAcquire returns a free slot, or nil if at least open of the count slots are taken. It examines all slots, because
-// long tests that started at a low pressure may hold any of them.
-func tryAcquire(count, open int) (*os.File, error) {
-	var free []string
+// tryAcquire returns a free slot, or nil if all count slots are taken.
+func tryAcquire(count int) (*os.File, error) {
 	for i := range count {
-		name := fmt.Sprint("slot-", i)
-		file, err := lock(name, syscall.LOCK_EX|syscall.LOCK_NB)
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			continue
+		slot, err := lock(fmt.Sprint("slot-", i), syscall.LOCK_EX|syscall.LOCK_NB)
+		if !errors.Is(err, syscall.EWOULDBLOCK) {
+			return slot, err
 		}
-		if err != nil {
-			return nil, err
-		}
-		unlock(file)
-		free = append(free, name)
 	}
-	if count-len(free) >= open {
-		return nil, nil
-	}
-	return lock(free[0], syscall.LOCK_EX)
+	return nil, nil
 }
 
 func release(test string) {

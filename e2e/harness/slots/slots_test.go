@@ -29,34 +29,20 @@ func TestParallel(t *testing.T) {
 	})
 }
 
-func TestEveryTakenSlotCounts(t *testing.T) {
+func TestCountIsTheLimit(t *testing.T) {
 	dir, usual := t.TempDir(), lockDir
 	lockDir = func() (string, error) { return dir, nil }
 	defer func() { lockDir = usual }()
-	last, err := lock("slot-2", syscall.LOCK_EX)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer unlock(last)
-	if slot, err := tryAcquire(3, 1); slot != nil || err != nil {
-		t.Fatalf("with one slot open and one taken: got %v, %v", slot, err)
-	}
-	slot, err := tryAcquire(3, 2)
-	if slot == nil {
-		t.Fatalf("with two slots open and one taken: got none, %v", err)
-	}
-	unlock(slot)
-}
-
-func TestOpenSlots(t *testing.T) {
-	for _, c := range []struct {
-		count    int
-		pressure float64
-		want     int
-	}{{12, 0, 12}, {12, 84, 8}, {12, 100, 4}, {1, 100, 1}} {
-		if got := openSlots(c.count, c.pressure); got != c.want {
-			t.Errorf("%+v: got %d", c, got)
+	const count = 2
+	for taken := range count {
+		slot, err := tryAcquire(count)
+		if slot == nil {
+			t.Fatalf("with %d of %d slots taken: got none, %v", taken, count, err)
 		}
+		defer unlock(slot)
+	}
+	if slot, err := tryAcquire(count); slot != nil || err != nil {
+		t.Errorf("with all slots taken: got %v, %v", slot, err)
 	}
 }
 
