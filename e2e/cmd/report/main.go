@@ -1,7 +1,7 @@
 // Report runs a command that prints the output of go test -json, and shows its progress. At the end, it
 // lists the skipped tests with their reasons, and the last messages of each failed test.
 //
-//	report -log FILE [-require LIST] [-slowest N] COMMAND [ARG...]
+//	report -log FILE [-require LIST] [-no-skips [-may-skip LIST]] [-totals FILE] [-slowest N] COMMAND [ARG...]
 package main
 
 import (
@@ -19,14 +19,19 @@ import (
 const maxSilence = 20 * time.Second
 
 type options struct {
-	log, require string
-	slowest      int
+	log, totals      string
+	require, maySkip string
+	noSkips          bool
+	slowest          int
 }
 
 func main() {
 	var o options
 	flag.StringVar(&o.log, "log", os.DevNull, "`file` for the complete output")
 	flag.StringVar(&o.require, "require", "", "`file` that lists tests which must be part of the run")
+	flag.BoolVar(&o.noSkips, "no-skips", false, "fail if a test is skipped")
+	flag.StringVar(&o.maySkip, "may-skip", "", "`file` that lists the exceptions to -no-skips, with * as a wildcard")
+	flag.StringVar(&o.totals, "totals", os.DevNull, "`file` to which the line with the totals is appended")
 	flag.IntVar(&o.slowest, "slowest", 0, "list the `n` slowest tests")
 	flag.Parse()
 	if err := report(os.Stdout, flag.Args(), o); err != nil {
@@ -43,6 +48,15 @@ func report(out io.Writer, command []string, o options) error {
 	if err != nil {
 		return err
 	}
+	maySkip, err := readList(o.maySkip)
+	if err != nil {
+		return err
+	}
+	totals, err := os.OpenFile(o.totals, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return err
+	}
+	defer totals.Close()
 	log, err := os.Create(o.log)
 	if err != nil {
 		return err
@@ -65,12 +79,15 @@ func report(out io.Writer, command []string, o options) error {
 	r.writeSlowest(out, o.slowest)
 	r.writeSkips(out)
 	r.writeFailures(out)
-	r.writeTotals(out)
+	r.writeTotals(io.MultiWriter(out, totals))
 	if exitErr != nil {
 		return fmt.Errorf("the tests failed, and %s has their complete output", o.log)
 	}
 	if absent := r.absent(required); len(absent) > 0 {
 		return fmt.Errorf("%s lists tests that do not exist: %q", o.require, absent)
+	}
+	if unexpected := r.skippedExcept(maySkip); o.noSkips && len(unexpected) > 0 {
+		return fmt.Errorf("this run must not skip tests, but has skipped %s", someNames(unexpected))
 	}
 	return nil
 }

@@ -76,13 +76,47 @@ func TestExitStatus(t *testing.T) {
 		{"a TestJoin/3.7", "0", "a TestJoin/3.7"},
 		{"b TestJoin", "0", "b TestJoin"},
 	} {
-		list := filepath.Join(t.TempDir(), "list")
-		if err := os.WriteFile(list, []byte(c.list), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		err := report(io.Discard, []string{"sh", "-c", `printf %s "$0"; exit $1`, skipping, c.exit}, options{log: os.DevNull, require: list})
-		if (err == nil) != (c.wantErr == "") || (err != nil && !strings.Contains(err.Error(), c.wantErr)) {
+		err := reportSkipping(c.exit, options{require: listFile(t, c.list)})
+		if !isError(err, c.wantErr) {
 			t.Errorf("list %q, exit status %s: got %v, want %q", c.list, c.exit, err, c.wantErr)
 		}
 	}
+}
+
+func TestNoSkips(t *testing.T) {
+	for maySkip, wantErr := range map[string]string{
+		"":                           "has skipped TestBoot, TestJoin/3.5",
+		"a TestBoot":                 "has skipped TestJoin/3.5",
+		"a TestBoot\nb TestJoin/3.5": "has skipped TestJoin/3.5",
+		"a TestBoot\na TestJoin/*":   "",
+	} {
+		err := reportSkipping("0", options{noSkips: true, maySkip: listFile(t, maySkip)})
+		if !isError(err, wantErr) {
+			t.Errorf("exceptions %q: got %v, want %q", maySkip, err, wantErr)
+		}
+	}
+}
+
+// reportSkipping reports on a command that prints the events of skipping, and exits with a status.
+func reportSkipping(exit string, o options) error {
+	o.log = os.DevNull
+	o.totals = os.DevNull
+	return report(io.Discard, []string{"sh", "-c", `printf %s "$0"; exit $1`, skipping, exit}, o)
+}
+
+// isError reports whether the message of err contains a text. An empty text stands for no error.
+func isError(err error, text string) bool {
+	if err == nil {
+		return text == ""
+	}
+	return text != "" && strings.Contains(err.Error(), text)
+}
+
+func listFile(t *testing.T, text string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "list")
+	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return file
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"path"
 	"slices"
 	"strings"
 )
@@ -28,6 +29,16 @@ func (r *results) absent(required []*test) []*test {
 		return slices.ContainsFunc(r.tests, func(t *test) bool {
 			isSkippedParent := t.name != "" && t.state == skipped && t.contains(want)
 			return want.contains(t) || isSkippedParent
+		})
+	})
+}
+
+// skippedExcept returns the skipped tests that match none of the patterns, which have the syntax of path.Match.
+func (r *results) skippedExcept(patterns []*test) []*test {
+	return slices.DeleteFunc(r.ended(skipped), func(t *test) bool {
+		return slices.ContainsFunc(patterns, func(pattern *test) bool {
+			matches, _ := path.Match(pattern.name, t.name) // a malformed pattern matches nothing
+			return matches && pattern.pkg == t.pkg
 		})
 	})
 }

@@ -1,4 +1,5 @@
-// Package need skips a test, with the reason, if this machine lacks something for it.
+// Package need skips a test, with the reason, if this machine lacks something for it. In .ci/run, cmd/report
+// turns a skip into a failure.
 package need
 
 import (
@@ -8,12 +9,12 @@ import (
 	"testing"
 )
 
-// Programs skips a test if one of the programs is missing. CI must have them all.
+// Programs skips a test if one of the programs is missing.
 func Programs(t testing.TB, what string, programs ...string) {
 	t.Helper()
 	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {
-			missing(t, what+" needs "+program)
+			t.Skipf("NOT TESTED: %s needs %s", what, program)
 		}
 	}
 }
@@ -26,16 +27,8 @@ func Namespaces(t testing.TB, what string) {
 	}
 	Programs(t, what, "unshare", "mount")
 	if err := unshares(); err != nil {
-		missing(t, what+" needs namespaces, and unshare ends with "+err.Error())
+		t.Skipf("NOT TESTED: %s needs namespaces, and unshare fails: %v", what, err)
 	}
 }
 
 var unshares = sync.OnceValue(func() error { return exec.Command("unshare", "--mount", "--net", "true").Run() })
-
-func missing(t testing.TB, why string) {
-	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatal(why)
-	}
-	t.Skip("NOT TESTED: " + why)
-}
