@@ -20,8 +20,20 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
-# The packages of e2e that neither suite/run.sh nor "make provisioning" runs.
-E2E_REST = ./cmd/... ./etcds/... ./harness/... ./suite/compat ./suite/startcheck ./suite/stores
+# The end-to-end suites that share slots (see e2e/harness/slots), and those that have no TestMain and run one after another.
+SLOT_SUITES  = $(sort $(patsubst e2e/suite/%/main_test.go,%,$(shell find e2e/suite -name main_test.go)))
+OTHER_SUITES = $(filter-out $(SLOT_SUITES),$(sort $(patsubst e2e/suite/%/,%,$(dir $(shell find e2e/suite -name '*_test.go')))))
+SUITES      ?= $(SLOT_SUITES)
+
+# How many end-to-end tests run at a time. More would not finish sooner, but delay etcd's answers beyond the two seconds that
+# elastic-etcd waits for them.
+SLOTS ?= $(shell n=$$(nproc); echo $$((n < 8 ? 3 * n : 24)))
+
+# Go's limit for a run of end-to-end suites. It includes the wait for slots.
+TIMEOUT ?= 4h
+
+# Runs a command in e2e that prints the output of "go test -json". .ci/run sets REPORT_FLAGS, so that a skip fails.
+REPORT = mkdir -p bin && cd e2e && go run ./cmd/report $(REPORT_FLAGS) -log $(CURDIR)/bin/$@.json
 
 # The runtime of each Go program sleeps for microseconds at a time. With a timer slack of a
 # millisecond, the kernel wakes the many servers of the tests less often.
@@ -33,7 +45,7 @@ DOTS = while sleep 2; do printf .; done & trap "kill $$!" EXIT;
 GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo packages quick test test-all suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group scale-to-zero chaos-doctor recover patroni verdicts defects fuzz tour store ceph opentofu clean
+.PHONY: help build etcd rootfs demo packages quick test guards test-all suite units provisioning othersuites tools endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group scale-to-zero chaos-doctor recover patroni verdicts defects fuzz tour store ceph opentofu clean
 
 # Lists the targets marked "###" first, then those marked "##". docs/internals/verification.md describes the other long runs.
 help:
@@ -70,31 +82,46 @@ test: ### run the unit tests, and the main paths on real etcd servers and, as ro
 	@echo "building elastic-etcd"
 	@$(DOTS) $(MAKE) -s build; status=$$?; echo; exit $$status
 	@cd e2e && go run ./cmd/buildetcd -etcdutl 3.6 3.7
-	@$(SLACK) cd e2e && go run ./cmd/report -log $(CURDIR)/bin/test.json -require suite/mainpaths.txt suite/mainpaths.sh -json -vet=off
+	@$(SLACK) $(REPORT) -require suite/mainpaths.txt suite/mainpaths.sh $(SLOTS)
 
-test-all: build etcd ### run all tests, on five minor versions of etcd (up to an hour)
-	@$(MAKE) -s -j2 -O provisioning endtoend
-	@cd e2e && go test -count=1 $(E2E_REST)
+guards: build ## run the end-to-end tests that guard data and the quorum (e2e/suite/guards.txt)
+	@cd e2e && go run ./cmd/buildetcd -etcdutl 3.6 3.7
+	@$(SLACK) $(REPORT) -require suite/guards.txt suite/listed.sh $(SLOTS) guards.txt
+
+# One after another, because compilers would take the processors away from the clusters.
+test-all: ### run all tests except the tour, on five minor versions of etcd (over an hour)
+	@$(MAKE) -s -j1 units provisioning othersuites endtoend
 
 suite: build etcd ### run one directory of e2e/suite: SUITE=membership or SUITE=systemd/setup, optionally RUN=regexp
 	@[ -n "$(SUITE)" ] && [ -d "e2e/suite/$(SUITE)" ] || { echo "make suite: set SUITE to one of:" $$(cd e2e/suite && find * -name '*_test.go' -exec dirname {} + | sort -u); exit 1; }
-	@$(SLACK) cd e2e && ELASTIC_ETCD_TEST_SLOTS=12 go test -count=1 -p 16 -parallel 12 -timeout 45m $(if $(RUN),-v -run '$(value RUN)') ./suite/$(SUITE)/...
+	@$(SLACK) cd e2e && ELASTIC_ETCD_TEST_SLOTS=$(SLOTS) go test -count=1 -p 16 -parallel $(SLOTS) -timeout $(TIMEOUT) $(if $(RUN),-v -run '$(value RUN)') ./suite/$(SUITE)/...
 
-# Each of these targets mostly uses one processor, so "make test-all" runs two in parallel.
+# The unit tests with their larger enumerations, the branches of the decision, and the raft simulation.
+RAFTSIM = go -C raftsim test -json -count=1
 units:
-	@ELASTIC_ETCD_ENUMERATE=usual go test ./...
+	@export ELASTIC_ETCD_ENUMERATE=usual; $(REPORT) go -C .. test -json ./...
 	@$(MAKE) -s branches RUNS=cases
-	@cd e2e/raftsim && go test -count=1 ./...
-	@cd e2e/raftsim && go test -count=1 $(ETCD_3.5) -run 'TestHistories|TestVerdicts' . && go test -count=1 $(ETCD_3.7) -run 'TestHistories|TestVerdicts' .
+	@$(REPORT) $(RAFTSIM) ./...
+	@$(REPORT) $(RAFTSIM) $(ETCD_3.5) -run 'TestHistories|TestVerdicts' .
+	@$(REPORT) $(RAFTSIM) $(ETCD_3.7) -run 'TestHistories|TestVerdicts' .
 
-# These tests take four minutes alone, but get little processor time once the end-to-end suites run beside them.
+# The packages, and the files in contrib.
 provisioning: build
-	@cd contrib/check && go test -count=1 -timeout 45m ./...
-	@cd e2e && go test -count=1 ./suite/browser
+	@$(REPORT) go -C ../contrib/check test -json -count=1 -timeout 45m ./...
 
-# The timeout applies to the whole run, because each suite waits for slots from the start.
-endtoend: build etcd units
-	@$(SLACK) cd e2e && go run ./cmd/report -log $(CURDIR)/bin/e2e.json -slowest 10 suite/run.sh 12 -json -shuffle=on -timeout 90m
+# The tests of the harness choose their versions themselves. With -p 1, nothing compiles while a suite runs.
+othersuites: build etcd
+	@unset ELASTIC_ETCD_ALL_VERSIONS; $(REPORT) go test -json -count=1 ./cmd/... ./etcds/... ./harness/...
+	@$(REPORT) go test -json -count=1 -p 1 -timeout $(TIMEOUT) $(OTHER_SUITES:%=./suite/%)
+
+# Builds what tests in SUITES would otherwise compile while clusters run. For most programs, that only fills Go's cache.
+tools endtoend tour: export ELASTIC_ETCD_CLOCK_BINARY := $(CURDIR)/bin/clock/elastic-etcd
+tools:
+	@cd e2e && go run ./cmd/buildclock $(ELASTIC_ETCD_CLOCK_BINARY)
+	@$(if $(filter systemd/provisioning,$(SUITES)),go test -c -o /dev/null ./cli && go -C contrib/check build -o /dev/null github.com/coreos/butane/internal)
+
+endtoend: build etcd tools
+	@$(SLACK) $(REPORT) -slowest 10 suite/run.sh $(SLOTS) '$(SUITES)' -test.shuffle=on -test.timeout=$(TIMEOUT)
 
 # The packages that start goroutines. For the others the race detector has nothing to do.
 CONCURRENT := ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./internal/... ./preflight
@@ -176,16 +203,17 @@ breaks:
 liars: build etcd
 	@cd e2e && ELASTIC_ETCD_LIES=all go test -count=1 -v -parallel 6 -timeout 2h -run '^Test(Liar|Forged)' ./suite/hostile
 
-versions: build etcd ## run every end-to-end test on every version of etcd and systemd; "make test-all" picks one for most tests (long)
-	@$(SLACK) cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 suite/run.sh 8 -tags=grpcnotrace,tour -timeout 4h
-	@cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -count=1 -parallel 8 -timeout 4h $(E2E_REST) ./suite/browser
+versions: ## run every end-to-end test on every version of etcd and systemd; "make test-all" picks one for most tests (long)
+	@ELASTIC_ETCD_ALL_VERSIONS=1 $(MAKE) -s -j1 TIMEOUT=12h othersuites endtoend tour
 
-# The tour consists of all tests with the build tag tour, except those that have their own target, and of one
-# test that ELASTIC_ETCD_RESTARTS extends.
+# The tour consists of all tests with the build tag tour, and of one test that ELASTIC_ETCD_RESTARTS extends. Its two
+# tests with random faults get a fixed seed. Its tests boot many hosts, so they get a third of the slots.
 TOUR     = $(shell grep -rlx '//go:build tour' e2e/suite | xargs sed -n 's/^func \(Test[[:alnum:]_]*\).*/\1/p' | tr '\n' '|')TestSystemdRolloutsUnderPatroni
-NOT_TOUR = TestChaosGroup|TestDoctorChaos|TestNoRowLostInAnyStory
-tour: build etcd ## install hosts in every way that the manual describes, and run its other commands (root, long)
-	@cd e2e && ELASTIC_ETCD_RESTARTS=5 suite/run.sh 2 -tags=grpcnotrace,tour -v -timeout 3h -run '^($(TOUR))$$' -skip '^($(NOT_TOUR))$$'
+TOUR_ENV = ELASTIC_ETCD_RESTARTS=5 ELASTIC_ETCD_CHAOS_SEED=1 ELASTIC_ETCD_CHAOS_EVENTS=30 ELASTIC_ETCD_CHAOS_ROUNDS=10
+tour: build etcd tools ## install hosts in every way that the manual describes, and run its other commands (root, long)
+	@$(if $(filter bootstrap,$(SUITES)),GOARCH=arm64 go build -o /dev/null .)
+	@$(if $(filter systemd/operations,$(SUITES)),go -C e2e/etcds/3.6 build -o /dev/null go.etcd.io/etcd/etcdctl/v3)
+	@export $(TOUR_ENV) TAGS=tour; $(REPORT) -slowest 10 suite/run.sh $$((($(SLOTS) + 2) / 3)) '$(SUITES)' -test.run='^($(TOUR))$$' -test.timeout=$(TIMEOUT)
 
 store: ## test whether your S3 store can hold tokens and snapshots: BUCKET='s3://BUCKET/PREFIX?endpoint=URL' (without it, MinIO)
 	@cd e2e && go test -count=1 -v -timeout 1h ./suite/stores -bucket="$$BUCKET"

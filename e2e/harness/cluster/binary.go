@@ -52,28 +52,42 @@ func (l *Lab) Binary() string {
 	return path
 }
 
-// clockBinary builds elastic-etcd with a shifted clock once for all labs, on first use.
-var clockBinary = sync.OnceValues(func() (string, error) {
+// ClockBinaryEnv names a binary from BuildClockBinary. If it is not set, the first test that needs one builds it.
+const ClockBinaryEnv = "ELASTIC_ETCD_CLOCK_BINARY"
+
+// BuildClockBinary builds the elastic-etcd of binaryWithClock.
+func BuildClockBinary(ctx context.Context, binary string) error {
 	root, err := etcds.RepositoryRoot()
 	if err != nil {
-		return "", err
+		return err
 	}
-	work, err := os.MkdirTemp("", "clock-") // TestMain removes it
+	work, err := os.MkdirTemp("", "overlay-")
 	if err != nil {
-		return "", err
+		return err
 	}
-	overlay, err := etcds.ClockOverlay(context.Background(), root, work, os.Stderr)
+	defer os.RemoveAll(work)
+	overlay, err := etcds.ClockOverlay(ctx, root, work, os.Stderr)
 	if err != nil {
-		return "", err
+		return err
 	}
 	if err := addUnitless(root, overlay); err != nil {
+		return err
+	}
+	// With -trimpath, Go reuses the packages that it has already compiled for the etcd servers.
+	return BuildBinary(ctx, binary, "-trimpath", "-overlay", overlay)
+}
+
+// clockBinary provides one binary with a shifted clock for all labs.
+var clockBinary = sync.OnceValues(func() (string, error) {
+	if path := os.Getenv(ClockBinaryEnv); path != "" {
+		return filepath.Abs(path)
+	}
+	dir, err := os.MkdirTemp("", "clock-") // TestMain removes it
+	if err != nil {
 		return "", err
 	}
-	binary := filepath.Join(work, "elastic-etcd")
-	// With -trimpath, Go reuses the packages that it has already compiled for the etcd servers.
-	return binary, slots.Exclusive("clock", func() error {
-		return BuildBinary(context.Background(), binary, "-trimpath", "-overlay", overlay)
-	})
+	binary := filepath.Join(dir, "elastic-etcd")
+	return binary, slots.Exclusive("clock", func() error { return BuildClockBinary(context.Background(), binary) })
 })
 
 // binaryWithClock returns a build of elastic-etcd whose clock is shifted by etcds.ClockEnv. This build can
