@@ -9,10 +9,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/flock"
 )
 
 // These are the modes that etcd itself uses (client/pkg/fileutil).
@@ -45,7 +45,7 @@ func withLock(dataDir, doing string, change func(*os.Root) error) error {
 		return wrap(doing, err)
 	}
 	defer dir.Close()
-	if err := lockDir(dir); err != nil {
+	if err := flock.Lock(dir, lockTimeout); err != nil {
 		return fmt.Errorf("%s: lock %q: %w", doing, dataDir, err)
 	}
 	return wrap(fmt.Sprintf("%s in %q", doing, dataDir), change(root))
@@ -54,16 +54,6 @@ func withLock(dataDir, doing string, change func(*os.Root) error) error {
 // lockTimeout is how long to wait for another elastic-etcd process, which normally holds the lock for
 // milliseconds.
 const lockTimeout = 5 * time.Second
-
-// lockDir locks a directory. It returns EWOULDBLOCK if another process keeps the lock.
-func lockDir(dir *os.File) error {
-	for end := time.Now().Add(lockTimeout); ; time.Sleep(20 * time.Millisecond) {
-		err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if !errors.Is(err, syscall.EWOULDBLOCK) || time.Now().After(end) {
-			return err
-		}
-	}
-}
 
 func readFile(root *os.Root, name string) ([]byte, error) {
 	f, info, err := openFile(root, name)

@@ -6,12 +6,14 @@ import (
 	"io/fs"
 	"math"
 	"os"
+
+	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 )
 
 // spaceAt works only on Linux. Elsewhere it reports unlimited space.
 func spaceAt(string) (device, free uint64, err error) { return 0, math.MaxUint64, nil }
 
-func freeAt(string) (free uint64, err error) { return math.MaxUint64, nil }
+func diskOf(string) (diskspace.Space, error) { return diskspace.Space{Free: math.MaxInt64}, nil }
 
 func spaceShortage(string) string { return "" }
 

@@ -25,11 +25,11 @@ func TestReadRunningOFD(t *testing.T) {
 func TestReadRunningFlock(t *testing.T) {
 	data := tree(t, map[string]string{seg0: wal(1, 2, 0)})
 	f := keepOpen(t, filepath.Join(data, seg0))
-	flock(t, f)
+	holdFlock(t, f)
 	wantRunning(t, data, f)
 }
 
-func flock(t *testing.T, f *os.File) {
+func holdFlock(t *testing.T, f *os.File) {
 	t.Helper()
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX); err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestLockOn(t *testing.T) {
 func TestArchiveRunning(t *testing.T) {
 	dir := tree(t, map[string]string{seg0: wal(1, 2, 0)})
 	f := keepOpen(t, filepath.Join(dir, seg0))
-	flock(t, f)
+	holdFlock(t, f)
 	if made, err := Archive(dir, "", noon); err == nil || !strings.Contains(err.Error(), "a running etcd uses it") || made != nil {
 		t.Errorf("got %q, %v", made, err)
 	}

@@ -24,11 +24,7 @@ type Receipt struct {
 }
 
 func (r Receipt) write(root *os.Root, member string) error {
-	b, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
-	return writeFile(root, filepath.Join(member, receiptFile), append(b, '\n'))
+	return writeJSON(root, filepath.Join(member, receiptFile), r)
 }
 
 // ReadReceipt returns the receipt of the restore that created the data, or the zero value if none can be read.

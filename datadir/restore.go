@@ -39,7 +39,8 @@ func Room(dataDir, walDir string, size int64) error {
 }
 
 func checkSpaceAt(dir string, left []string, needed uint64) error {
-	free, err := freeAt(dir)
+	disk, err := diskOf(dir)
+	free := uint64(disk.Free)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package discovery
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/headbuffer"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -83,7 +83,7 @@ func (c *Command) run(ctx context.Context) (output, stderr string, err error) {
 	defer cancel(nil)
 	timer := time.AfterFunc(commandTimeout, func() { cancel(fmt.Errorf("it did not exit within %s", commandTimeout)) })
 	defer timer.Stop()
-	out := &headBuffer{limit: maxOutput, onOverflow: func() { cancel(fmt.Errorf("its output has more than %d bytes", maxOutput)) }}
+	out := &headbuffer.Buffer{Limit: maxOutput, OnOverflow: func() { cancel(fmt.Errorf("its output has more than %d bytes", maxOutput)) }}
 	errs := &tailBuffer{limit: maxStderr}
 	cmd := exec.CommandContext(ctx, c.words[0], c.words[1:]...)
 	cmd.Stdout, cmd.Stderr, cmd.Env = out, errs, commandEnv(os.Environ())
@@ -103,7 +103,7 @@ func (c *Command) run(ctx context.Context) (output, stderr string, err error) {
 	if err != nil {
 		err = fmt.Errorf("%s: %s%s", quote(c.words[0]), sanitize(err), errs.lastLines())
 	}
-	return out.kept.String(), errs.lastLines(), err
+	return string(out.Kept), errs.lastLines(), err
 }
 
 // inheritedVariables are the environment variables that the command inherits, in addition to LC_*.
@@ -123,22 +123,6 @@ func commandEnv(environ []string) []string {
 		}
 	}
 	return kept
-}
-
-// headBuffer is a writer that keeps the first limit bytes, and calls onOverflow if there are more.
-type headBuffer struct {
-	kept       bytes.Buffer
-	limit      int
-	onOverflow func()
-}
-
-func (l *headBuffer) Write(p []byte) (int, error) {
-	room := l.limit - l.kept.Len()
-	if len(p) > room {
-		l.onOverflow()
-	}
-	l.kept.Write(p[:min(len(p), room)])
-	return len(p), nil
 }
 
 // tailBuffer is a writer that keeps the last limit bytes, because most programs print the reason

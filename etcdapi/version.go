@@ -1,7 +1,6 @@
 package etcdapi
 
 import (
-	"bytes"
 	"context"
 	"debug/buildinfo"
 	"errors"
@@ -19,7 +18,9 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/headbuffer"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -98,10 +99,11 @@ func Passing(err error) bool {
 }
 
 func askVersion(ctx context.Context, binary string) (joiner.Release, error) {
-	out := &limitedBuffer{}
+	out := &headbuffer.Buffer{Limit: maxVersionOutput}
 	cmd := exec.CommandContext(ctx, binary, "--version")
 	cmd.Stdout = out
-	cmd.Env = withoutEtcdVariables(os.Environ())
+	// etcd exits on an invalid variable even with --version, and those of elastic-etcd may include a password.
+	cmd.Env = environ.Vars(os.Environ()).WithoutEtcdSettings()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: boundedfile.AsNobody(binary)}
 	cmd.WaitDelay = time.Second // child processes may keep the pipe open
 	if err := cmd.Run(); err != nil {
@@ -111,7 +113,7 @@ func askVersion(ctx context.Context, binary string) (joiner.Release, error) {
 		}
 		return joiner.Release{}, fmt.Errorf("%s --version: %w", binary, err)
 	}
-	v, err := versionLine(out.kept.Bytes())
+	v, err := versionLine(out.Kept)
 	if err != nil {
 		return joiner.Release{}, fmt.Errorf("%s --version: %w", binary, err)
 	}
@@ -124,27 +126,6 @@ func versionLine(out []byte) (joiner.Release, error) {
 		return joiner.Release{}, fmt.Errorf("no line %q in its output: is it an etcd?", "etcd Version: ")
 	}
 	return ParseRelease(string(m[1]))
-}
-
-// withoutEtcdVariables removes the variables that etcd reads, because etcd exits on an invalid value even with
-// --version. It also removes elastic-etcd's variables, which may include a password.
-func withoutEtcdVariables(env []string) []string {
-	kept := []string{} // if cmd.Env is nil, the program inherits all variables
-	for _, kv := range env {
-		if !strings.HasPrefix(kv, "ETCD_") && !strings.HasPrefix(kv, "ELASTIC_ETCD_") {
-			kept = append(kept, kv)
-		}
-	}
-	return kept
-}
-
-// limitedBuffer keeps the first maxVersionOutput bytes and discards the rest.
-type limitedBuffer struct{ kept bytes.Buffer } // not embedded: io.Copy would call its ReadFrom, and not Write
-
-func (h *limitedBuffer) Write(p []byte) (int, error) {
-	room := max(0, maxVersionOutput-h.kept.Len())
-	h.kept.Write(p[:min(len(p), room)])
-	return len(p), nil
 }
 
 // maxVersion is longer than any version of etcd.

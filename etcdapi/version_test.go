@@ -2,7 +2,6 @@ package etcdapi
 
 import (
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -133,14 +132,6 @@ func TestLocalVersionSlow(t *testing.T) {
 		if err == nil || Passing(err) != c.passing {
 			t.Errorf("one that %s: %v, want transient %t", name, err, c.passing)
 		}
-	}
-}
-
-// TestVersionOutputIsBounded fills the buffer with io.Copy, as os/exec does.
-func TestVersionOutputIsBounded(t *testing.T) {
-	out, long := &limitedBuffer{}, strings.NewReader(strings.Repeat("x", 2*maxVersionOutput))
-	if _, err := io.Copy(out, struct{ io.Reader }{long}); err != nil || out.kept.Len() != maxVersionOutput {
-		t.Errorf("kept %d bytes: %v", out.kept.Len(), err)
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/diskspace"
+	"github.com/sttts/elastic-etcd/internal/util/flock"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -53,9 +55,9 @@ func Open(path string) (*Dir, error) {
 	}
 	d := &Dir{path: path, root: root}
 	if d.lock, err = root.Open("."); err == nil {
-		err = syscall.Flock(int(d.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		err = flock.Lock(d.lock, flock.NoWait)
 	}
-	if errors.Is(err, syscall.EWOULDBLOCK) {
+	if errors.Is(err, flock.ErrBusy) {
 		err = fmt.Errorf("%s: %w", path, ErrBusy)
 	}
 	if err != nil {
@@ -100,13 +102,13 @@ func (d *Dir) Create(size, beside int64) (*File, error) {
 	if err := d.root.Remove(temporaryName); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	var s syscall.Statfs_t
-	if err := syscall.Fstatfs(int(d.lock.Fd()), &s); err != nil {
+	disk, err := diskspace.Of(d.lock)
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", d.path, err)
 	}
-	if free := uint64(s.Bavail) * uint64(s.Bsize); free < uint64(size+beside) {
+	if uint64(disk.Free) < uint64(size+beside) {
 		return nil, fmt.Errorf("%s has %d MB free, and the snapshot needs %d MB, including %d MB that must stay free: %w",
-			d.path, free>>20, (size+beside)>>20, beside>>20, syscall.ENOSPC)
+			d.path, disk.Free>>20, (size+beside)>>20, beside>>20, syscall.ENOSPC)
 	}
 	f, err := d.root.OpenFile(temporaryName, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

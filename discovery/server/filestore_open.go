@@ -11,6 +11,8 @@ import (
 
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
 // lockTimeout is how long Open waits for another process to release the file. That is long enough
@@ -94,7 +96,7 @@ func prepare(db *bbolt.DB, c *committer, path string) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
+	return atomicfile.SyncDir(filepath.Dir(path))
 }
 
 func checkIsDiscoveryStore(tx *bbolt.Tx) error {
@@ -136,13 +138,4 @@ func syncMeta(file *os.File, pageSize int) error {
 		return err
 	}
 	return file.Sync()
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
 }

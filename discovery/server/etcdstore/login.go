@@ -32,13 +32,11 @@ type login struct {
 // open retries the login until it succeeds or the context ends.
 func (l *login) open(ctx context.Context, conf clientv3.Config) {
 	conf.Context = ctx
-	for {
+	_ = sleep.Until(ctx, loginPause, func() bool {
 		client, err := clientv3.New(conf)
 		l.set(client, loginError(conf.Username, err))
-		if err == nil || !sleep.For(ctx, loginPause) {
-			return
-		}
-	}
+		return err == nil
+	})
 }
 
 // loginError returns the error for a login that etcd has rejected. It returns nil if the login

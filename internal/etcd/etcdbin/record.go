@@ -1,14 +1,12 @@
 package etcdbin
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -59,11 +57,11 @@ func (h Host) Installed() []Package { return Installed(h.Dir) }
 // Read returns the record, and whether it exists. If the file exists but cannot be read, Read assumes only that
 // the packages are in use. The data and the cluster then determine which package is chosen.
 func (h Host) Read() (r Record, exists bool) {
-	text, err := boundedfile.Read(h.File)
+	r, err := atomicfile.ReadJSON[Record](h.File)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Record{}, false
 	}
-	if err != nil || json.Unmarshal(text, &r) != nil {
+	if err != nil {
 		_, err := os.Lstat(h.File) // this user may be unable to look into the directory
 		return Record{InUse: err == nil}, err == nil
 	}
@@ -94,10 +92,7 @@ func (h Host) Allow(bootstrapWith joiner.Version) error {
 
 // Forget removes the record, so that the unit runs its own program.
 func (h Host) Forget() error {
-	if err := os.Remove(h.File); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return atomicfile.Remove(h.File)
 }
 
 // BeginUpgrade records both minor versions, so that the next start uses the package for version to. The parameter
@@ -174,9 +169,5 @@ func (h Host) RecordStart(p Package, dataDir string) error {
 }
 
 func (h Host) write(r Record) error {
-	text, err := json.Marshal(r)
-	if err == nil {
-		_, err = atomicfile.Write(h.File, append(text, '\n'), 0o644)
-	}
-	return err
+	return atomicfile.WriteJSON(h.File, r, 0o644)
 }

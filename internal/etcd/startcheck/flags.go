@@ -14,6 +14,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/util/headbuffer"
 	"github.com/sttts/elastic-etcd/internal/util/literal"
 )
 
@@ -78,20 +79,12 @@ func (c *check) runWithFlags(ctx context.Context, program string, flags []string
 	for _, flag := range flags {
 		args = append(args, "--"+flag+"="+c.text(flag))
 	}
-	var stderr firstBytes
+	stderr := headbuffer.Buffer{Limit: 1 << 20}
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env, cmd.Stderr, cmd.WaitDelay = []string{}, &stderr, time.Second
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: boundedfile.AsNobody(program)}
 	_ = cmd.Run() // any other failure says nothing about the flags
-	return string(stderr)
-}
-
-// firstBytes keeps the first MiB that is written to it.
-type firstBytes []byte
-
-func (f *firstBytes) Write(p []byte) (int, error) {
-	*f = append(*f, p[:min(len(p), 1<<20-len(*f))]...)
-	return len(p), nil
+	return string(stderr.Kept)
 }
 
 // handleParseError records the flag error that etcd has printed. It returns the name of the flag, or "" if there

@@ -9,12 +9,13 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/diskspace"
+	"github.com/sttts/elastic-etcd/internal/util/flock"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
@@ -71,14 +72,11 @@ func (d Directory) putVersioned(ctx context.Context, name string, content []byte
 	if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(d.Location(""))), os.MkdirAll(d.Location(ringDir), 0o700)); err != nil {
 		return none, err
 	}
-	lock, err := os.OpenFile(filepath.Join(d.Location(ringDir), ".lock"), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
+	lock, err := flock.Open(filepath.Join(d.Location(ringDir), ".lock"), os.O_RDWR|os.O_CREATE, flock.Forever)
 	if err != nil {
 		return none, err
 	}
 	defer lock.Close()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		return none, err
-	}
 	switch current, err := d.getVersioned(ctx, name); {
 	case err != nil:
 		return none, err
@@ -126,9 +124,9 @@ func (d Directory) emptySlot(ctx context.Context, name string) error {
 
 // spaceForRing is a quarter of the space that would be free without the ring, so the ring shrinks as the disk fills.
 func (d Directory) spaceForRing(used int64) int64 {
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(d.Location(ringDir), &disk); err != nil {
+	disk, err := diskspace.At(d.Location(ringDir))
+	if err != nil {
 		return math.MaxInt64
 	}
-	return (used + int64(disk.Bavail)*int64(disk.Bsize)) / 4
+	return (used + disk.Free) / 4
 }

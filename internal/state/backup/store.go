@@ -109,10 +109,7 @@ func (d Directory) Put(_ context.Context, name string, content []byte) error {
 
 // Delete implements Store.
 func (d Directory) Delete(_ context.Context, name string) error {
-	if err := os.Remove(d.Location(name)); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return atomicfile.Remove(d.Location(name))
 }
 
 // Location implements Store.

@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/flock"
 )
 
 // Dir is the directory in which a host stores its health history. If it is empty, there is no local history, and
@@ -52,13 +52,9 @@ func (m Dir) file(name string) string { return filepath.Join(string(m), name) }
 
 // state reads the saved state. It returns the zero value if the file is missing or damaged.
 func (m Dir) state() (state, error) {
-	var s state
-	content, err := boundedfile.Read(m.file(stateFile))
+	s, err := atomicfile.ReadJSON[state](m.file(stateFile))
 	if errors.Is(err, fs.ErrPermission) {
 		return s, err
-	}
-	if json.Unmarshal(content, &s) != nil {
-		return state{}, nil
 	}
 	return s, nil
 }
@@ -79,32 +75,18 @@ func (m Dir) update(change func(*state) error) error {
 		return err
 	}
 	changeErr := change(&s)
-	content, err := json.Marshal(s)
-	if err == nil {
-		_, err = atomicfile.Write(m.file(stateFile), append(content, '\n'), 0o644)
-	}
-	return errors.Join(changeErr, err)
+	return errors.Join(changeErr, atomicfile.WriteJSON(m.file(stateFile), s, 0o644))
 }
 
 // lockTimeout limits the wait for another run. A restart must not be blocked by a run that hangs on its disk.
 const lockTimeout = 3 * time.Second
 
-func (m Dir) lock() (io.Closer, error) {
-	// Only the owner may open the file, because otherwise any user could hold the lock.
-	f, err := os.OpenFile(m.file(lockFile), os.O_RDONLY|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
-	if err != nil {
-		return nil, err
+func (m Dir) lock() (*os.File, error) {
+	f, err := flock.Open(m.file(lockFile), os.O_RDONLY|os.O_CREATE, lockTimeout)
+	if errors.Is(err, flock.ErrBusy) {
+		err = &fs.PathError{Op: "lock", Path: m.file(lockFile), Err: err}
 	}
-	for end := time.Now().Add(lockTimeout); ; time.Sleep(20 * time.Millisecond) {
-		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if err == nil {
-			return f, nil
-		}
-		if !errors.Is(err, syscall.EWOULDBLOCK) || time.Now().After(end) {
-			f.Close()
-			return nil, &fs.PathError{Op: "lock", Path: f.Name(), Err: err}
-		}
-	}
+	return f, err
 }
 
 // appendSpan appends a span to the current file. If that file is full, it first rotates it, which drops the older half

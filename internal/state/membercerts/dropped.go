@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
 // droppedFile is the stored format of statedir.DroppedFile, which docs/internals/trust.md specifies.
@@ -23,10 +23,7 @@ func (d Dir) readDropped() (f droppedFile) {
 	if d == "" {
 		return f
 	}
-	text, err := boundedfile.Read(d.Path(statedir.DroppedFile))
-	if err != nil || json.Unmarshal(text, &f) != nil {
-		return droppedFile{}
-	}
+	f, _ = atomicfile.ReadJSON[droppedFile](d.Path(statedir.DroppedFile))
 	// The secret that the member signs with never counts as dropped, so that a wrong record cannot lock the member out.
 	signer := d.signerID()
 	f.Dropped = slices.DeleteFunc(f.Dropped, func(r secret.Revocation) bool { return !secret.IsID(r.ID) || r.ID == signer })

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/flock"
 )
 
 // Certificate returns the first certificate in a file, nil if there is none.
@@ -83,7 +84,7 @@ func (d Dir) open() (openDir, error) {
 	}
 	dir := openDir{root, lock}
 	if err = dir.check(); err == nil {
-		err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX) // the timer may run during a start
+		err = flock.Lock(lock, flock.Forever) // the timer may run during a start
 	}
 	if err != nil {
 		dir.close()

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
 // Trusted returns the IDs of the secrets that will be in the CA file after a renewal.
@@ -83,11 +83,8 @@ func (h Host) formerSecretID() string {
 // LegacySettings returns the settings of etcd's last start that remain from the time before the cluster had a secret, keyed by
 // flag. The result started is false if etcd has never started with the secret.
 func (d Dir) LegacySettings() (settings map[string]string, started bool) {
-	text, err := boundedfile.Read(d.Path(statedir.BeforeFile))
-	if err != nil || json.Unmarshal(text, &settings) != nil {
-		return nil, false
-	}
-	return settings, true
+	settings, err := atomicfile.ReadJSON[map[string]string](d.Path(statedir.BeforeFile))
+	return settings, err == nil
 }
 
 // RecordStart records that etcd starts with h.Before.

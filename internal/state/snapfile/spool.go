@@ -6,10 +6,10 @@ import (
 	"io"
 	"math"
 	"os"
-	"syscall"
 
 	"filippo.io/age"
 
+	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -81,12 +81,11 @@ func writeEncrypted(f *os.File, r io.Reader) (*io.SectionReader, error) {
 
 // roomIn returns how many bytes a copy in dir is allowed to use. Some file systems, such as ramfs, report no size.
 func roomIn(dir string) int64 {
-	var s syscall.Statfs_t
-	if syscall.Statfs(dir, &s) != nil || s.Blocks == 0 {
+	disk, err := diskspace.At(dir)
+	if err != nil || !disk.HasSize {
 		return math.MaxInt64
 	}
-	free := int64(min(s.Bavail*uint64(s.Bsize), math.MaxInt64))
-	return free - min(free/10, maxReserve)
+	return disk.Free - min(disk.Free/10, maxReserve)
 }
 
 // unlinkedTempFile creates a file that disappears when the process exits, even if it is killed. The file is unlinked while it

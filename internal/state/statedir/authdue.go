@@ -43,4 +43,4 @@ func (f AuthDue) Cluster() string {
 }
 
 // Remove removes the file.
-func (f AuthDue) Remove() error { return removeIfExists(string(f)) }
+func (f AuthDue) Remove() error { return atomicfile.Remove(string(f)) }

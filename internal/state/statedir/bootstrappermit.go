@@ -40,7 +40,7 @@ func (m BootstrapPermit) Allows(founders string) bool {
 }
 
 // Remove removes the permit, if there is one.
-func (m BootstrapPermit) Remove() error { return removeIfExists(string(m)) }
+func (m BootstrapPermit) Remove() error { return atomicfile.Remove(string(m)) }
 
 // SpendsBootstrapPermit reports whether the permit is used up, because the member on this disk has taken part in a cluster.
 func SpendsBootstrapPermit(d joiner.Disk) bool { return d.State != joiner.DiskFresh && !d.Unused }

@@ -2,14 +2,12 @@ package statedir
 
 import (
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -43,8 +41,8 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 		file: filepath.Join(dir, startsDir, startKey(unit, p.PeerURLs)+".json"),
 		now:  startRecord{DataDir: absolute(p.DataDir), WALDir: absolute(p.WALDir)},
 	}
-	var last startRecord
-	if b, err := boundedfile.Read(m.file); err != nil || json.Unmarshal(b, &last) != nil || last.DataDir == "" {
+	last, _ := atomicfile.ReadJSON[startRecord](m.file)
+	if last.DataDir == "" {
 		return m
 	}
 	// Without a unit, the same URLs may serve one short-lived cluster after another.
@@ -62,11 +60,7 @@ func (m LastStart) Save(hasData bool) error {
 		return nil
 	}
 	m.now.HadData = hasData
-	b, err := json.Marshal(m.now)
-	if err == nil {
-		_, err = atomicfile.Write(m.file, append(b, '\n'), publicMode)
-	}
-	return err
+	return atomicfile.WriteJSON(m.file, m.now, publicMode)
 }
 
 func startKey(unit string, peerURLs []string) string {

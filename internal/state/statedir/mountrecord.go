@@ -2,7 +2,6 @@ package statedir
 
 import (
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"io/fs"
 	"os"
@@ -10,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/sys/mounts"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -121,21 +119,14 @@ func (r MountRecord) save(table mounts.Table, written func(d etcdDir, last mount
 	case len(next) == 0 && len(stored) == 0:
 		return nil
 	case len(next) == 0:
-		return removeIfExists(r.file)
+		return atomicfile.Remove(r.file)
 	}
-	b, err := json.Marshal(mountsFormat{next})
-	if err == nil {
-		_, err = atomicfile.Write(r.file, append(b, '\n'), publicMode)
-	}
-	return err
+	return atomicfile.WriteJSON(r.file, mountsFormat{next}, publicMode)
 }
 
 // read returns nil for a record that is missing or cannot be read.
 func (r MountRecord) read() map[string]mountedDir {
-	var stored mountsFormat
-	if b, err := boundedfile.Read(r.file); err != nil || json.Unmarshal(b, &stored) != nil {
-		return nil
-	}
+	stored, _ := atomicfile.ReadJSON[mountsFormat](r.file)
 	return stored.Dirs
 }
 

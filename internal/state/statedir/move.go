@@ -2,12 +2,10 @@ package statedir
 
 import (
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"net/netip"
 	"path/filepath"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
@@ -32,10 +30,8 @@ func MoveFileOf(dir, dataDir string) MoveFile {
 }
 
 // Read returns the zero value for a record that is missing or cannot be read.
-func (f MoveFile) Read() (m Move) {
-	if b, err := boundedfile.Read(string(f)); err != nil || json.Unmarshal(b, &m) != nil {
-		return Move{}
-	}
+func (f MoveFile) Read() Move {
+	m, _ := atomicfile.ReadJSON[Move](string(f))
 	return m
 }
 
@@ -45,11 +41,7 @@ func (f MoveFile) Save(m Move) error {
 		return nil
 	}
 	if m == (Move{}) {
-		return removeIfExists(string(f))
+		return atomicfile.Remove(string(f))
 	}
-	b, err := json.Marshal(m)
-	if err == nil {
-		_, err = atomicfile.Write(string(f), append(b, '\n'), publicMode)
-	}
-	return err
+	return atomicfile.WriteJSON(string(f), m, publicMode)
 }

@@ -2,12 +2,10 @@ package statedir
 
 import (
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
@@ -32,11 +30,7 @@ func PeersFileOf(setting, dataDir string) PeersFile {
 
 // Read returns nil if the record was saved for another list, because a new list may mean another cluster.
 func (f PeersFile) Read(listed []string) []string {
-	var p peers
-	b, err := boundedfile.Read(string(f))
-	if err == nil {
-		err = json.Unmarshal(b, &p)
-	}
+	p, err := atomicfile.ReadJSON[peers](string(f))
 	if err != nil || !slices.Equal(p.Listed, listed) {
 		return nil
 	}
@@ -49,11 +43,7 @@ func (f PeersFile) Save(listed, unlisted []string) error {
 		return nil
 	}
 	if len(unlisted) == 0 {
-		return removeIfExists(string(f))
+		return atomicfile.Remove(string(f))
 	}
-	b, err := json.Marshal(peers{listed, unlisted})
-	if err == nil {
-		_, err = atomicfile.Write(string(f), append(b, '\n'), publicMode)
-	}
-	return err
+	return atomicfile.WriteJSON(string(f), peers{listed, unlisted}, publicMode)
 }

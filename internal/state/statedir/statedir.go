@@ -15,12 +15,7 @@
 // Flags can move the history and the certificates elsewhere, so most functions take the directory as an argument.
 package statedir
 
-import (
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
-)
+import "path/filepath"
 
 // Dir is the directory of the state.
 const Dir = "/var/lib/elastic-etcd"
@@ -30,14 +25,6 @@ const (
 	publicMode  = 0o644
 	privateMode = 0o600
 )
-
-// removeIfExists removes a file. It is no error if there is none.
-func removeIfExists(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
 
 // EtcdRecord returns the path of the file that says which etcd a unit runs, below a root directory.
 func EtcdRecord(root, unit string) string { return filepath.Join("/", root, Dir, unit+".etcd") }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/user"
 	"runtime"
 	"slices"
@@ -15,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/internal/sys/program"
 )
 
 // Account is a user with its groups. The zero value is root.
@@ -100,14 +101,12 @@ func getent(database, key string) []string {
 }
 
 // output returns what a program prints, "" if it fails.
-func output(program string, args ...string) string {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
-	out, err := exec.CommandContext(ctx, program, args...).Output()
+func output(tool string, args ...string) string {
+	out, err := program.Output(context.Background(), 5*time.Second, nil, tool, args...)
 	if err != nil {
 		return ""
 	}
-	return strings.TrimSpace(string(out))
+	return strings.TrimSpace(out)
 }
 
 // Do runs f with the account's file permissions, so that the kernel checks modes, ACLs and links. f must not hand its work

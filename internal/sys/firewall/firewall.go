@@ -5,7 +5,6 @@
 package firewall
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -17,6 +16,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/sys/program"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -147,32 +148,26 @@ const commandTimeout = 20 * time.Second
 
 // Exec is the Runner of this host.
 func Exec(ctx context.Context, command ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, find(command[0]), command[1:]...)
-	cmd.Env, cmd.WaitDelay = append(os.Environ(), "LC_ALL=C", "LANGUAGE=C"), time.Second
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
+	out, err := program.Output(ctx, commandTimeout, environ.Vars{"LC_ALL=C", "LANGUAGE=C"}, find(command[0]), command[1:]...)
 	if err != nil {
-		return "", fmt.Errorf("%s: %.200s", strings.Join(command, " "), cmp.Or(strings.TrimSpace(stderr.String()), err.Error()))
+		return "", fmt.Errorf("%s: %.200s", strings.Join(command, " "), cmp.Or(program.Stderr(err), err.Error()))
 	}
-	return string(out), nil
+	return out, nil
 }
 
 // find looks in /usr/sbin too, which the PATH of cron and su lacks.
-func find(program string) string {
-	if path, err := exec.LookPath(program); err == nil {
+func find(tool string) string {
+	if path, err := exec.LookPath(tool); err == nil {
 		return path
 	}
-	return "/usr/sbin/" + program
+	return "/usr/sbin/" + tool
 }
 
 // IsReadable reports whether this host has one of the two firewalls, and this process is allowed to query it. For a user
 // other than root, firewall-cmd might prompt for a password.
 func IsReadable() bool {
-	return os.Geteuid() == 0 && slices.ContainsFunc([]string{firewallCmd, ufw}, func(program string) bool {
-		_, err := exec.LookPath(find(program))
+	return os.Geteuid() == 0 && slices.ContainsFunc([]string{firewallCmd, ufw}, func(tool string) bool {
+		_, err := exec.LookPath(find(tool))
 		return err == nil
 	})
 }

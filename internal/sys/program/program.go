@@ -1,4 +1,4 @@
-// Package program runs the programs that an operator has configured, such as hooks.
+// Package program runs other programs: those that an operator has configured, such as hooks, and the tools of the system.
 package program
 
 import (
@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -52,9 +51,7 @@ func Run(ctx context.Context, program, argument string, env environ.Vars, log io
 	defer stop()
 	cmd := exec.CommandContext(ctx, program, argument)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.Env = slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
-		return strings.HasPrefix(kv, environ.Prefix) || strings.HasPrefix(kv, "ETCD_")
-	})
+	cmd.Env = env.WithoutEtcdSettings()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // kills its children, too
 	cmd.WaitDelay = time.Second
@@ -63,4 +60,24 @@ func Run(ctx context.Context, program, argument string, env environ.Vars, log io
 		return context.Cause(ctx)
 	}
 	return err
+}
+
+// Output runs a tool of the system, and returns its standard output, even if it fails.
+// The tool gets the environment of this process, and the variables in extraEnv.
+func Output(ctx context.Context, timeout time.Duration, extraEnv environ.Vars, tool string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, tool, args...)
+	cmd.Env = append(os.Environ(), extraEnv...)
+	cmd.WaitDelay = time.Second // its children may keep the pipes open
+	out, err := cmd.Output()
+	return string(out), err
+}
+
+// Stderr returns what the tool has written to its standard error, for an error of Output.
+func Stderr(err error) string {
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
+		return strings.TrimSpace(string(failed.Stderr))
+	}
+	return ""
 }

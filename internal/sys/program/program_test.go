@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
@@ -24,5 +25,15 @@ func TestRun(t *testing.T) {
 	}
 	if strings.Contains(out.String(), "ETCD") || !strings.Contains(out.String(), "KEY=kept") {
 		t.Errorf("the environment is %s", out.String())
+	}
+}
+
+func TestOutput(t *testing.T) {
+	out, err := Output(t.Context(), time.Hour, environ.Vars{"WORD=out"}, "/bin/sh", "-c", "echo $WORD; echo why >&2; exit 1")
+	if out != "out\n" || Stderr(err) != "why" {
+		t.Errorf("printed %q and %q: %v", out, Stderr(err), err)
+	}
+	if _, err := Output(t.Context(), time.Millisecond, nil, "/bin/sleep", "3600"); err == nil {
+		t.Error("a tool that hangs has succeeded")
 	}
 }

@@ -3,11 +3,13 @@
 package sandbox
 
 import (
+	"context"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/background"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
@@ -37,17 +39,10 @@ const reachTimeout = time.Second
 // path, and would hang on a dead network file system, such as one for snapshots, although the
 // command may never use it.
 func (r Rights) Reachable() bool {
-	answered := make(chan struct{})
-	go func() {
-		existingPaths(slices.Concat(r.Reads, r.Writes))
-		close(answered)
-	}()
-	select {
-	case <-answered:
-		return true
-	case <-time.After(reachTimeout):
-		return false
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), reachTimeout)
+	defer cancel()
+	_, finished := background.Start(func() []string { return existingPaths(slices.Concat(r.Reads, r.Writes)) }).Await(ctx)
+	return finished
 }
 
 // SystemFiles returns what Go's library reads to resolve names, to verify servers and to show

@@ -4,6 +4,7 @@ package atomicfile
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,6 +20,36 @@ import (
 // directories.
 func Write(path string, content []byte, mode fs.FileMode) (changed bool, err error) {
 	return write(path, content, func(f *os.File) error { return f.Chmod(mode) })
+}
+
+// WriteJSON is like Write, for a record that is stored as one line of JSON.
+func WriteJSON[T any](path string, record T, mode fs.FileMode) error {
+	line, err := json.Marshal(record)
+	if err == nil {
+		_, err = Write(path, append(line, '\n'), mode)
+	}
+	return err
+}
+
+// ReadJSON reads such a record. With an error it returns the zero value, and never a part of a damaged record.
+func ReadJSON[T any](path string) (none T, err error) {
+	text, err := boundedfile.Read(path)
+	if err != nil {
+		return none, err
+	}
+	var record T
+	if err := json.Unmarshal(text, &record); err != nil {
+		return none, err
+	}
+	return record, nil
+}
+
+// Remove removes a file. It is no error if there is none.
+func Remove(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // Update is like Write, but an existing file keeps its owner, group and mode. mode applies only to a new file. Update
@@ -112,10 +143,11 @@ func replace(path string, content []byte, setRights func(*os.File) error) error 
 	if err := os.Rename(f.Name(), path); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
+	return SyncDir(filepath.Dir(path))
 }
 
-func syncDir(dir string) error {
+// SyncDir makes the names in a directory durable.
+func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
 		return err

@@ -62,3 +62,9 @@ func IsBucketKey(name string) bool {
 
 // OfFlag returns the variable that sets a flag: ELASTIC_ETCD_DATA_DIR for data-dir.
 func OfFlag(flag string) string { return Prefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) }
+
+// WithoutEtcdSettings returns the variables that neither etcd nor elastic-etcd reads. The result is never nil, because
+// os/exec would then pass on the whole environment.
+func (v Vars) WithoutEtcdSettings() Vars {
+	return slices.DeleteFunc(append(Vars{}, v...), func(kv string) bool { return strings.HasPrefix(kv, Prefix) || strings.HasPrefix(kv, "ETCD_") })
+}
