@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -225,4 +226,17 @@ func Transaction(dataDir string) uint64 {
 		return 0
 	}
 	return db.Tx()
+}
+
+// EachDatabase calls read for the database of each archive that was made since the given time, oldest first, and then for
+// that of the member. It skips those that do not exist, and continues after an error.
+func EachDatabase(dataDir string, since time.Time, read func(db io.ReaderAt, size int64) error) (failed error) {
+	member := filepath.Join(dataDir, "member")
+	for _, dir := range append(archivesSince(member, since), member) {
+		_, err := fromDatabase(dir, func(f *os.File, size int64) (struct{}, error) { return struct{}{}, read(f, size) })
+		if !errors.Is(err, fs.ErrNotExist) {
+			failed = errors.Join(failed, err)
+		}
+	}
+	return failed
 }

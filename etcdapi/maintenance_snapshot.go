@@ -193,3 +193,47 @@ func (s *Stream) WriteTo(w io.Writer) (n int64, err error) {
 
 // Close cancels the request.
 func (s *Stream) Close() { s.cancel(nil) }
+
+// OwnMember is a connection to this host's etcd 3. It needs no Look, and contacts no other member.
+type OwnMember struct {
+	Store Store
+	// Status is the member's answer when the connection was made.
+	Status *pb.StatusResponse
+
+	conns  *conns
+	at     answer
+	client v3Client
+}
+
+// ConnectOwn connects to the member where.Self, at where.OwnClients or at its client URLs in where.Known.
+func (a *API) ConnectOwn(ctx context.Context, where Where) (*OwnMember, error) {
+	a.password.recordOwn(where)
+	if where.Plain {
+		a.addrs.allowPlainHTTP.Store(true)
+	}
+	self, _ := memberOf(where.Known, where.Self)
+	ports := parseEndpoints(clientPort, slices.Concat(self.ClientURLs, where.OwnClients))
+	err := errors.New("none of its client URLs is known")
+	for _, port := range slices.Concat(slices.Compact(slices.DeleteFunc(ports, a.addrs.refusesPlain)), a.addrs.endpoints) {
+		m := &OwnMember{conns: a.conns, at: answer{endpoint: port, api: "v3", cluster: where.Data, member: where.Self}}
+		if m.client, m.Status, err = a.router.connectAt(ctx, port.url, where.Data, where.Self); err == nil {
+			keys := &store{conns: a.conns, router: a.router, cluster: where.Data}
+			keys.fallback.Store(&m.at)
+			m.Store = keys
+			return m, nil
+		}
+	}
+	return nil, err
+}
+
+// Revision returns the latest revision of the cluster. It fails without a quorum.
+func (m *OwnMember) Revision(ctx context.Context) (int64, error) {
+	ctx, cancel := withTimeout(ctx, changeTimeout)
+	defer cancel()
+	return m.client.revision(ctx)
+}
+
+// Snapshot is like API.Snapshot.
+func (m *OwnMember) Snapshot(ctx context.Context) (*Stream, error) {
+	return m.conns.snapshotFrom(ctx, m.at, false)
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/coreos/go-systemd/v22/unit"
 	godbus "github.com/godbus/dbus/v5"
 
+	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 )
 
@@ -257,4 +259,30 @@ func (m *Manager) EditSecret(ctx context.Context, instance string) error {
 	state, _ := m.State(ctx, unit)
 	_ = m.conn.ResetFailedUnitContext(ctx, unit) // the caller reports the failure, and nothing else would clear the failed state
 	return errors.New(cmp.Or(state.Status, unit+" has failed, and its journal says why"))
+}
+
+// OwnUnit returns the service that this process belongs to, "" if there is none, as in
+// a login session.
+func OwnUnit() string {
+	text, err := boundedfile.Read(sysroot.Path("/proc/self/cgroup"))
+	if err != nil {
+		return ""
+	}
+	return serviceIn(string(text))
+}
+
+// serviceIn finds a service in the text of /proc/PID/cgroup.
+func serviceIn(cgroups string) string {
+	for part := range strings.FieldsFuncSeq(cgroups, func(r rune) bool { return r == '/' || r == '\n' }) {
+		if strings.HasSuffix(part, ".service") && !strings.HasPrefix(part, "user@") {
+			return part
+		}
+	}
+	return ""
+}
+
+// Booted reports whether systemd runs this host (sd_booted(3)).
+func Booted() bool {
+	_, err := os.Stat(sysroot.Path(filepath.Dir(RuntimeDir)))
+	return !errors.Is(err, fs.ErrNotExist)
 }

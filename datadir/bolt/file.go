@@ -1,6 +1,7 @@
 package bolt
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -180,4 +181,15 @@ func (f *File) readMetas() error {
 	}
 	f.root, f.freelist, f.limit, f.tx = best.root(), best.freelist(), best.limit(), best.tx()
 	return nil
+}
+
+// UsedByHead returns File.Used for a database of which only the first pages are available.
+func UsedByHead(head []byte) (int64, error) {
+	f, err := open(bytes.NewReader(head), int64(len(head)))
+	if err != nil {
+		return 0, err
+	}
+	const most = 1 << 60 // a forged number must not overflow
+	f.limit = min(f.limit, most/f.pageSize)
+	return f.Used(), nil
 }

@@ -3,11 +3,18 @@
 package forge
 
 import (
+	"archive/tar"
+	"compress/gzip"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -139,4 +146,50 @@ func Number(field, value uint64) []byte {
 // Bytes returns a bytes field of a protobuf message.
 func Bytes(field uint64, b []byte) []byte {
 	return append(binary.AppendUvarint(binary.AppendUvarint(nil, field<<3|2), uint64(len(b))), b...)
+}
+
+// Real returns the sample data of real etcd servers. The result maps each version to the contents of its
+// files, by their path in the data directory. dir is the path of datadir/testdata.
+func Real(t testing.TB, dir string) map[string]map[string]string {
+	t.Helper()
+	archives, err := filepath.Glob(filepath.Join(dir, "*.tar.gz"))
+	if err != nil || len(archives) == 0 {
+		t.Fatalf("no data in %s: %v", dir, err)
+	}
+	all := map[string]map[string]string{}
+	for _, path := range archives {
+		files, err := unpack(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all[strings.TrimSuffix(filepath.Base(path), ".tar.gz")] = files
+	}
+	return all
+}
+
+func unpack(path string) (map[string]string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	z, err := gzip.NewReader(f)
+	if err != nil {
+		return nil, err
+	}
+	files := map[string]string{}
+	for archive := tar.NewReader(z); ; {
+		head, err := archive.Next()
+		if errors.Is(err, io.EOF) {
+			return files, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		b, err := io.ReadAll(archive)
+		if err != nil {
+			return nil, err
+		}
+		files[head.Name] = string(b)
+	}
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // tokenRecord is the value of a token's key. It never changes.
@@ -52,3 +54,60 @@ func cutNonce(s string) (nonce, value string, err error) {
 	}
 	return nonce, value, nil
 }
+
+// owner is the value of PREFIX/owners/TOKEN. It is separate from the token's key so that it can
+// change without changing the token's index. A token that an older version created has no owner.
+type owner struct {
+	by     string    // the address that created the token, "" = unknown
+	charge int64     // counted against the quota of that address
+	secret []byte    // hash of the admin secret, nil = none
+	used   time.Time // day of the last use, zero = unknown
+}
+
+// emptyField is stored in place of an empty field.
+const emptyField = "-"
+
+func (o owner) String() string {
+	used := ""
+	if !o.used.IsZero() {
+		used = o.used.Format(time.DateOnly)
+	}
+	return fmt.Sprintf("%s %d %s %s", encodeField(o.by), o.charge, encodeField(hex.EncodeToString(o.secret)), encodeField(used))
+}
+
+func encodeField(s string) string {
+	if s == "" {
+		return emptyField
+	}
+	return s
+}
+
+func decodeField(s string) string {
+	if s == emptyField {
+		return ""
+	}
+	return s
+}
+
+// parseOwner parses the result of String. It ignores additional fields, which a later version may
+// write.
+func parseOwner(s string) (o owner, err error) {
+	fields := strings.Split(s, " ")
+	if len(fields) < 4 {
+		return o, fmt.Errorf("damaged owner record of a token: only %d fields", len(fields))
+	}
+	o.by = decodeField(fields[0])
+	o.charge, err = strconv.ParseInt(fields[1], 10, 64)
+	if err == nil {
+		o.secret, err = hex.DecodeString(decodeField(fields[2]))
+	}
+	if used := decodeField(fields[3]); err == nil && used != "" {
+		o.used, err = time.Parse(time.DateOnly, used)
+	}
+	return o, wrap("damaged owner record of a token", err)
+}
+
+func ownerKey(token string) string { return root + "owners/" + token }
+
+// put returns the operation that writes the owner of a token.
+func (o owner) put(token string) clientv3.Op { return clientv3.OpPut(ownerKey(token), o.String()) }

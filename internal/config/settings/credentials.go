@@ -2,12 +2,15 @@ package settings
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -84,4 +87,22 @@ func (t *TLS) IgnoreDropped(dropped secret.Dropped) (warning string) {
 		t.CAs = t.CAs.Except(dropped)
 	}
 	return warning
+}
+
+// ManifestKeys returns the keys for the manifests of snapshots. A secret that cannot be used is an error, because it
+// would otherwise turn the verification off.
+func (s Settings) ManifestKeys(formerSecretFile string) (rollout.Keys, error) {
+	if s.Secret && s.CAs == nil {
+		return nil, exit.Refused(errors.New("snapshots in a bucket are signed with the secret, which cannot be used: " +
+			"to see why, run elastic-etcd check-config as root"))
+	}
+	keys := s.CAs.RolloutKeys()
+	if formerSecretFile != "" {
+		former, err := secret.ReadFile(formerSecretFile)
+		if err != nil {
+			return nil, exit.Usagef("--former-secret-file: %w", err)
+		}
+		maps.Copy(keys, former.RolloutKeys())
+	}
+	return keys, nil
 }

@@ -1,10 +1,12 @@
 package etcdauth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -12,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 const (
@@ -142,4 +145,90 @@ func (c *Cluster) checkMembers(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// Trigger is the kind of command that asks whether auth should be enabled.
+type Trigger int
+
+// The triggers.
+const (
+	Routine   Trigger = iota // promote, maintain and status
+	NewClient                // client add
+	Request                  // auth enable
+)
+
+// Facts holds the inputs of Decide.
+type Facts struct {
+	Trigger      Trigger
+	Declined     bool // --auth=no
+	Bootstrapped bool // this host bootstrapped this cluster with a secret
+	On           bool
+	Settled      bool // the cluster has settledKey, which records that the decision has been made
+	Unused       bool // the cluster has no application keys, and no user but root
+}
+
+// Step is what to do about auth.
+type Step int
+
+// The steps.
+const (
+	Leave  Step = iota // do nothing
+	Enable             // enable auth, and then record the decision
+	Settle             // only record the decision; from then on, auth is up to the operator
+)
+
+// Decide enables auth automatically once in the life of a cluster that was bootstrapped with a secret. In any other
+// cluster, enabling auth would lock applications out, so it needs an explicit request. The exception is the first
+// client of an unused cluster, which also enables auth: no application can be locked out there, and client add may
+// run on a host that does not know how the cluster was bootstrapped.
+//
+// The decision is recorded after auth is enabled. So if a run is interrupted between the two, auth stays on, and the
+// next run writes the record.
+func Decide(f Facts) Step {
+	firstClient := f.Trigger == NewClient && f.Unused
+	due := f.Bootstrapped || firstClient
+	switch {
+	case f.Trigger == Request && !f.On:
+		return Enable
+	case f.Settled:
+		return Leave
+	case f.On, f.Declined && f.Bootstrapped:
+		return Settle
+	case due && !f.Declined:
+		return Enable
+	}
+	return Leave
+}
+
+// AuthIsOff is the warning that explains what a cluster without auth means for its clients.
+const AuthIsOff = "auth is off, so every certificate from the secret may read and write all keys, and change the membership. " +
+	"Once each application has its login, run: elastic-etcd auth enable"
+
+// Warnings returns the reasons why a client of this cluster could access keys outside its prefix.
+func (c *Cluster) Warnings(auth Auth) (all []string) {
+	if !auth.On {
+		all = append(all, AuthIsOff)
+	}
+	for _, e := range accessDefects(c.Status.Cluster) {
+		d, m := e.Defect, e.Members[0]
+		fixedIn := cmp.Or(strings.Join(d.Fixed(), ", "), d.FixedMinor.String())
+		all = append(all, fmt.Sprintf("etcd %s of member %q has a defect (%s, %s): %s. It is fixed in %s",
+			m.Details.Version, m.Name, d.Name, d.Numbers(), d.Effect, fixedIn))
+	}
+	return all
+}
+
+// accessDefects returns the etcd defects that give a client of this cluster more access than its rights allow. Unlike
+// Status.Exposures, it includes defects that are fixed only in a later minor version.
+func accessDefects(c joiner.Cluster) (all []joiner.Exposure) {
+	for _, d := range joiner.Defects() {
+		affected := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
+			release, _ := joiner.ParseRelease(m.Details.Version) // an unknown release has no defect
+			return !d.Affects(release)
+		})
+		if len(affected) > 0 && slices.Contains(d.During, joiner.DuringAccess) {
+			all = append(all, joiner.Exposure{Defect: d, Members: affected})
+		}
+	}
+	return all
 }

@@ -66,7 +66,7 @@ func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 func (c *Cluster) Close() { c.client.Close() }
 
 // voterURL returns a client URL of a voter that answers. It prefers a voter with etcd 3.4, because during an upgrade
-// only such a member can set a password safely (see upgrade.go). Its second preference is the leader.
+// only such a member can set a password safely (see checkPasswordIsSafe). Its second preference is the leader.
 func voterURL(c joiner.Cluster) (url string) {
 	best := -1
 	for _, m := range c.Members {

@@ -10,11 +10,13 @@ package etcdconf
 import (
 	"cmp"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
@@ -187,4 +189,98 @@ func parseFlags(words []string) []argument {
 		all = append(all, a)
 	}
 	return all
+}
+
+// IsFullyAnalyzed reports whether every step from the unit to etcd could be analyzed, so that these are the settings that
+// etcd really receives.
+func (c Config) IsFullyAnalyzed() bool { return !c.start.Opaque && c.start.Uncertainty == "" }
+
+// IsComplete reports whether the settings are complete, which means that etcd receives no setting other than those that
+// Flags lists.
+func (c Config) IsComplete() bool {
+	if c.File != "" {
+		return true
+	}
+	for flag := range c.settingsOf(c.start) {
+		if _, known := c.values[flag]; !known {
+			return false
+		}
+	}
+	unitStartsEtcd := c.Launch == Direct || c.Launch == Shell
+	return c.IsFullyAnalyzed() && unitStartsEtcd
+}
+
+// OnHost is like Path, but only for a file that is known to be on the host. It returns "" for a file that exists
+// only in a container.
+func (c Config) OnHost(flag string) string {
+	if path, known := c.onHost(c.start, c.Get(flag)); known {
+		return path
+	}
+	return ""
+}
+
+// Dir returns the working directory of etcd, "" if it is unknown.
+func (c Config) Dir() string {
+	if !launch.Known(c.start.Dir) {
+		return ""
+	}
+	return c.start.Dir
+}
+
+// Overrides reports whether the value that etcd receives differs from the value of the unit's variable. The cause
+// can be a flag, a configuration file, or a script that reads the same environment file with the rules of a shell.
+func (c Config) Overrides(variable string) bool {
+	flag, _ := flagOf(variable)
+	v, set := c.values[flag]
+	return set && v.From != Derived && v.Text != c.process.Environ[variable]
+}
+
+// OfEnviron returns the settings of an etcd that inherits these variables, as NAME=value.
+func OfEnviron(environ []string) Config {
+	u := generator.Unit{Environment: map[string]string{}}
+	for _, kv := range environ {
+		name, value, _ := strings.Cut(kv, "=")
+		u.Environment[name] = value
+	}
+	return OfUnit(u, "")
+}
+
+// stockValues are the values that distribution packages and sample files contain, and that no operator has chosen.
+var stockValues = map[string]string{
+	"name":                        "default",
+	"initial-advertise-peer-urls": "http://localhost:2380", "listen-peer-urls": "http://localhost:2380",
+	"advertise-client-urls": "http://localhost:2379", "listen-client-urls": "http://localhost:2379",
+}
+
+// ExplicitValue returns the value that the operator has chosen for a setting, "" for none.
+func (c Config) ExplicitValue(flag string) string {
+	v := c.values[flag]
+	host, _ := os.Hostname()
+	isHostName := v.Text == host || v.Text == "localhost"
+	switch {
+	case v.From == Flag:
+	case v.From == Derived, v.Text == stockValues[flag], c.files != nil && v.Place == c.files.decisionFile:
+		return ""
+	case flag == "name" && strings.HasPrefix(v.Place, "Environment=") && isHostName: // ETCD_NAME=%H in the unit of a package
+		return ""
+	case v.From == YAML && strings.HasSuffix(flag, "client-cert-auth") && v.Text == "false": // etcd's sample file
+		return ""
+	case v.From == YAML && flag == allowedCN && v.Text == secret.MemberName: // this release of etcd may need a different spelling
+		return ""
+	}
+	return v.Text
+}
+
+// With returns the settings with the derived ones added. A derived setting is skipped if the operator has chosen a
+// value for it, and the second result lists those that were added.
+func (c Config) With(derived []joiner.Setting) (_ Config, used []joiner.Setting) {
+	values := map[string]Value{}
+	maps.Copy(values, c.values)
+	for _, s := range derived {
+		if c.ExplicitValue(s.Flag) == "" {
+			values[s.Flag], used = Value{Text: s.Value, From: Derived}, append(used, s)
+		}
+	}
+	c.values = values
+	return c, used
 }

@@ -13,9 +13,11 @@ import (
 	"encoding/json"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -212,4 +214,68 @@ func parseNode(name string, value []byte) (Node, bool) {
 	}
 	version, ok := parseVersion(fields.Version)
 	return Node{Name: name, Version: version, Paused: fields.Pause}, ok
+}
+
+// searchTime limits the duration of a search through many leases or clusters.
+const searchTime = 20 * time.Second
+
+// Attempts is how many times a caller should try Check. A read fails if the member that serves it has just lost
+// the leadership.
+const Attempts = 3
+
+// Check reads the clusters from etcd, and returns the verdict of Judge. It reads only what Judge needs, because
+// asking whether authentication is enabled adds an entry to the raft log. The caller need not set ch.Auth, because
+// Check asks etcd. This host's files are below the directory root. The result partial is true if the search may have
+// missed a cluster.
+func Check(ctx context.Context, store Store, etcd joiner.ID, root string, ch Change) (v Verdict, partial bool, err error) {
+	if !ch.affectsOldPatroni() {
+		return Verdict{}, false, nil
+	}
+	limited, cancel := context.WithTimeout(ctx, searchTime)
+	defer cancel()
+	found, err := Read(limited, store, etcd)
+	outOfTime := limited.Err() != nil && ctx.Err() == nil
+	if err != nil && !outOfTime {
+		return Verdict{}, true, err
+	}
+	old := slices.DeleteFunc(found.Clusters, func(c Cluster) bool { return c.hasFix(LoginFix) })
+	if len(old) == 0 {
+		return Verdict{}, found.Partial, nil
+	}
+	ch.Auth, err = store.AuthIsOn(ctx, etcd)
+	return Judge(Locate(root, old), ch), found.Partial, err
+}
+
+// HasKeys reports whether Patroni has used this etcd. Unlike Read, it accepts the names of keys as evidence, whatever
+// their values are.
+func HasKeys(ctx context.Context, store Store, etcd joiner.ID) bool {
+	names, _, _ := findKeys(ctx, store, etcd) // the etcd user may lack permission to list keys
+	isPersistent := func(name string) bool {
+		dir, isConfig := strings.CutSuffix(name, "/config")
+		return isConfig && slices.Contains(names, dir+"/initialize")
+	}
+	isUsual := func(name string) bool {
+		_, key, _ := strings.Cut(strings.TrimPrefix(name, defaultNamespace), "/")
+		return strings.HasPrefix(name, defaultNamespace) && slices.Contains([]string{"config", "initialize", "leader"}, key)
+	}
+	if slices.ContainsFunc(names, isPersistent) || slices.ContainsFunc(names, isUsual) {
+		return true
+	}
+	found, _ := Read(ctx, store, etcd)
+	return len(found.Clusters) > 0
+}
+
+// usualNamespace matches Patroni's default namespace, Debian's, and those of the common installers.
+var usualNamespace = regexp.MustCompile(`^/(service|db|pg)$|postgres|patroni`)
+
+// UsesV2 reports whether a top-level directory in the v2 store appears to belong to Patroni. The parameter local is
+// the result of LocalDirs. If the v3 store has a running cluster in the same directory, the v2 keys are assumed to be
+// left over from a migration.
+func UsesV2(v2, local []string, v3 []Cluster) bool {
+	return slices.ContainsFunc(v2, func(top string) bool {
+		isBelow := func(dir string) bool { return strings.HasPrefix(dir, top+"/") }
+		migrated := slices.ContainsFunc(v3, func(c Cluster) bool { return c.HasNodes() && isBelow(c.Dir) })
+		looksLikePatroni := usualNamespace.MatchString(top) || slices.ContainsFunc(local, isBelow)
+		return looksLikePatroni && !migrated
+	})
 }

@@ -1,6 +1,7 @@
 package startcheck
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/sttts/elastic-etcd/internal/util/literal"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // values checks settings that etcd parses and then rejects.
@@ -64,4 +66,22 @@ func (c *check) number(flag string, byDefault uint64) (n uint64, known bool) {
 	}
 	n, err := strconv.ParseUint(c.text(flag), 0, 32)
 	return n, err == nil
+}
+
+// Quota returns the database size at which this etcd would raise the NOSPACE alarm.
+func (e Etcd) Quota() joiner.Quota {
+	const flag, byDefault = "quota-backend-bytes", 2 << 30
+	c := check{Etcd: e}
+	if e.settings == nil { // no etcd is about to start
+		return joiner.Quota{}
+	}
+	if !c.isSet(flag) {
+		return joiner.Quota{Bytes: byDefault, Assumed: e.mayBeIncomplete || e.hasUnknownWrapper}
+	}
+	bytes, err := strconv.ParseInt(c.text(flag), 0, 64)
+	if err != nil || bytes < 0 {
+		return joiner.Quota{}
+	}
+	bytes = cmp.Or(bytes, byDefault)
+	return joiner.Quota{Bytes: bytes, Assumed: e.hasUnknownWrapper}
 }

@@ -7,6 +7,7 @@ package hosttest
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -134,4 +136,17 @@ func (w *World) change(e Event, apply func()) error {
 	w.mu.Unlock()
 	apply()
 	return nil
+}
+
+// Probe returns the event of a client's request to an API.
+func Probe(api serving.API) Event { return Event("probe-" + api) }
+
+// Probe implements serving.Prober. A member serves each API at the URLs that it advertises.
+func (w *World) Probe(_ context.Context, api serving.API, url string) error {
+	for _, m := range w.Cluster.Members {
+		if slices.Contains(m.ClientURLs, url) && m.Health.Reached != "" {
+			return w.read(Probe(api))
+		}
+	}
+	return errors.New("connection refused")
 }

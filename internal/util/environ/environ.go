@@ -3,6 +3,7 @@
 package environ
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -67,4 +68,18 @@ func OfFlag(flag string) string { return Prefix + strings.ToUpper(strings.Replac
 // os/exec would then pass on the whole environment.
 func (v Vars) WithoutEtcdSettings() Vars {
 	return slices.DeleteFunc(append(Vars{}, v...), func(kv string) bool { return strings.HasPrefix(kv, Prefix) || strings.HasPrefix(kv, "ETCD_") })
+}
+
+// InFile appends to a hint the names that its flags have in the host's configuration file.
+func InFile(hint string, flags []string) string {
+	var names []string
+	for _, flag := range flags {
+		if name := OfFlag(flag); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return hint
+	}
+	return fmt.Sprintf("%s (in /etc/elastic-etcd/elastic-etcd.conf: %s)", hint, strings.Join(names, ", "))
 }
