@@ -44,9 +44,9 @@ func TestExamplesWithoutAddress(t *testing.T) {
 		return withoutAddress(t, `../../packaging/fill.sh "$0" "$1" "$2" <"../$3"`, version, sums, token, file)
 	}
 	for _, file := range []string{flatcarFile, fcosFile} {
-		text := fill(file)
-		if _, _, err := butane.TranslateBytes([]byte(text), besideSecret(t)); err == nil || !strings.Contains(text, "source: @RELEASE_URL@/") {
-			t.Errorf("%s must keep a placeholder that Butane rejects:\n%s", file, text)
+		_, report, err := butane.TranslateBytes([]byte(fill(file)), besideSecret(t))
+		if err == nil || !strings.Contains(report.String(), "invalid url scheme") {
+			t.Errorf("%s must keep a placeholder that Butane rejects: %v %s", file, err, report.String())
 		}
 	}
 

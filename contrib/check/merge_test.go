@@ -94,7 +94,7 @@ func TestMerge(t *testing.T) {
 		t.Run(host.system+" on arm64, outside a group", func(t *testing.T) {
 			disk := r.disk(t, strings.NewReplacer(
 				"-amd64.ign", "-arm64.ign", r.sum(t, host.system+"-amd64.ign"), r.sum(t, host.system+"-arm64.ign"),
-			).Replace(regexp.MustCompile(`.*-group\.ign\n.*\n`).ReplaceAllString(short, "")))
+			).Replace(regexp.MustCompile(`.*-group\.ign"\n.*\n`).ReplaceAllString(short, "")))
 			if binary := bytesOf(t, disk+host.binary); binary != "the binary for arm64" {
 				t.Errorf("the host has %s", binary)
 			}

@@ -4,7 +4,8 @@
 # installs your own certificates, and the password that elastic-etcd needs once authentication is
 # enabled. docs/reference/tls-and-auth.md explains how to create the certificates, and how to enable
 # authentication afterwards. Replace REPOSITORY_URL and DISCOVERY_URL as in cloud-init.yaml. There is
-# no public package repository yet, so you have to serve your own (docs/reference/packages.md). Then, for each host:
+# no public package repository yet, so you have to serve your own (docs/reference/packages.md).
+# Then, for each host:
 #
 #   host=n1 address=10.0.0.1
 #   umask 077
