@@ -140,6 +140,7 @@ func TestIgnitionUnits(t *testing.T) {
 		files := ignitionFiles(t, translate(t, text))
 		for _, unit := range []string{maintainFile, maintainTimer, saveFile, dailyFile, frequentFile, frequentTimer, secretUnit, metricsFile, timerFile, leaveFile} {
 			want := strings.ReplaceAll(comments.ReplaceAllString(read(t, unit), ""), "/usr/bin/elastic-etcd", binary)
+			want = strings.Replace(want, "(8)\n", "(8) "+projectURL+"\n", 1) // these hosts have no manual pages
 			if got := files["/etc/systemd/system/"+filepath.Base(unit)]; got != want {
 				t.Errorf("%s has %s as\n%s\nwant\n%s", file, unit, got, want)
 			}
