@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"filippo.io/age"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -31,15 +30,31 @@ import (
 const (
 	tickSaved     = "saved a frequent snapshot"
 	tickUnchanged = "the data is unchanged"
+	tickStandby   = "another member saves"
+	tickNoQuorum  = "this host's member has no quorum"
 )
 
-// waitForTick repeats a tick until it says something, because a member on a busy machine may briefly lack a leader.
-func waitForTick(lab *cluster.Lab, says string, tick func() cluster.Result) {
-	lab.WaitForWithin(2*time.Minute, "a tick that says: "+says, func(context.Context) error {
-		if r := tick(); r.Code != 0 || !strings.Contains(r.Stdout, says) {
-			return errors.New(r.String())
+// waitForTick runs a tick, which must succeed and say something. It runs another one only if the tick was skipped for
+// lack of a quorum, because that is what a tick does during an election.
+func waitForTick(t *testing.T, lab *cluster.Lab, says string, tick func() cluster.Result) {
+	t.Helper()
+	tickUntil(t, lab, says, []string{tickNoQuorum}, tick)
+}
+
+// tickUntil repeats a tick while it says one of the texts in meanwhile. Any result other than these and the wanted one
+// fails the test.
+func tickUntil(t *testing.T, lab *cluster.Lab, want string, meanwhile []string, tick func() cluster.Result) {
+	t.Helper()
+	lab.WaitFor("a tick that says: "+want, func(context.Context) error {
+		r := tick()
+		says := func(text string) bool { return r.Code == 0 && strings.Contains(r.Stdout, text) }
+		if says(want) {
+			return nil
 		}
-		return nil
+		if !slices.ContainsFunc(meanwhile, says) {
+			t.Fatalf("want a tick that says %q: %s", want, r)
+		}
+		return errors.New(r.String())
 	})
 }
 
@@ -58,7 +73,7 @@ func TestFrequentSnapshotsFollowChanges(t *testing.T) {
 				return s.Lab.ElasticRun(cluster.Command{Args: slices.Concat(args, flags), Env: env})
 			}
 			tick := func(says string, more ...string) {
-				waitForTick(s.Lab, says, func() cluster.Result {
+				waitForTick(t, s.Lab, says, func() cluster.Result {
 					return run(append([]string{"snapshot", "save", "--frequent", "--run=/bin/false"}, more...)...)
 				})
 			}
@@ -123,10 +138,13 @@ func changesOnlySharesDisk(t *testing.T, h *cluster.Host, kv *mvccpb.KeyValue) b
 	return valid && bytes.Equal(info.Value(), kv.Value)
 }
 
+func (s *bucketBackup) tick(h *cluster.Host, every string) cluster.Result {
+	return s.run(h, "snapshot", "save", "--frequent", "--bucket="+s.url, "--snapshot-every="+every)
+}
+
 func (s *bucketBackup) waitForTick(h *cluster.Host, every, says string) {
-	waitForTick(s.Lab, says, func() cluster.Result {
-		return s.run(h, "snapshot", "save", "--frequent", "--bucket="+s.url, "--snapshot-every="+every)
-	})
+	s.Helper()
+	waitForTick(s.T, s.Lab, says, func() cluster.Result { return s.tick(h, every) })
 }
 
 // TestFrequentSnapshotsTakeover kills the member that writes to the bucket.
@@ -140,12 +158,13 @@ func TestFrequentSnapshotsTakeover(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.waitForTick(b, "auto", "another member saves")
+	s.waitForTick(b, "auto", tickStandby)
 	a.Kill()
-	s.waitForTick(b, "10s", tickSaved)
-	s.waitForTick(c, "auto", "another member saves")
+	// The others may have to elect a leader, and b stands by until the claim of a has expired.
+	tickUntil(s.T, s.Lab, tickSaved, []string{tickNoQuorum, tickStandby}, func() cluster.Result { return s.tick(b, "10s") })
+	s.waitForTick(c, "auto", tickStandby)
 	c.Kill()
-	s.waitForTick(b, "10s", "has no quorum")
+	s.waitForTick(b, "10s", tickNoQuorum)
 	if m := s.latest(); m.Revision != put.Header.Revision || len(m.Members) != 3 || !strings.HasPrefix(b.Version, m.Etcd.String()) {
 		t.Errorf("want revision %d of etcd %s, got %+v", put.Header.Revision, b.Version, m)
 	}
@@ -229,7 +248,7 @@ func TestMomentFromBeforeTheBucket(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		waitForTick(s.Lab, tickSaved, func() cluster.Result { return s.run(h, "snapshot", "save", "--frequent") })
+		waitForTick(s.T, s.Lab, tickSaved, func() cluster.Result { return s.run(h, "snapshot", "save", "--frequent") })
 		return put.Header.Revision
 	}
 	at := fmt.Sprint("--at=", putAndSave("Berlin"))

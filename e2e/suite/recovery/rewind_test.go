@@ -2,9 +2,7 @@ package recovery
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -22,21 +20,18 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
 
-// saveFrequent returns the new file. It tries again, because a tick does nothing during an election.
+// saveFrequent returns the new file.
 func (d sharedDisk) saveFrequent(h *cluster.Host, more ...string) (file string) {
 	d.Helper()
 	revision := h.Revision()
-	d.Lab.WaitFor("a frequent snapshot", func(context.Context) error {
-		tick := d.Lab.Elastic(d.SnapshotArgs(h, d.dir, append([]string{"--frequent"}, more...)...)...)
-		var latest snapfile.Snapshot
-		err := json.Unmarshal([]byte(d.Lab.Elastic("snapshot", "check", "-o=json", d.dir).Stdout), &latest)
-		if err != nil || latest.Revision < revision {
-			return errors.New(tick.String())
-		}
-		file = latest.File
-		return nil
-	})
-	return file
+	args := d.SnapshotArgs(h, d.dir, append([]string{"--frequent"}, more...)...)
+	waitForTick(d.T, d.Lab, tickSaved, func() cluster.Result { return d.Lab.Elastic(args...) })
+	var latest snapfile.Snapshot
+	d.failOn(json.Unmarshal([]byte(d.run(0, "snapshot", "check", "-o=json", d.dir).Stdout), &latest))
+	if latest.Revision < revision {
+		d.Fatalf("the latest snapshot %s has revision %d, want at least %d", latest.File, latest.Revision, revision)
+	}
+	return latest.File
 }
 
 func (d sharedDisk) restoreOn(h *cluster.Host, args ...string) cluster.Result {
