@@ -119,7 +119,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 	}
 	defer disconnect()
 	if h.Settings.Secret && h.Settings.Certs == nil {
-		h.Reporter.Log.Warn("this machine has no etcd member to maintain; what to do: run maintain on a member, with its --data-dir if it has no unit")
+		h.Reporter.Warn("this machine has no etcd member to maintain", "run maintain on a member, with its --data-dir if it has no unit")
 	}
 	if !cmd.dryRun { // promote also revokes the permit, but may have run before etcd had data
 		cmd.hosts.revokeBootstrapPermit(h.Settings)

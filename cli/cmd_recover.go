@@ -160,7 +160,7 @@ func (cmd *recoverCmd) collect(ctx context.Context, _ *cli.Command) error {
 	}
 	log.Infof("%q contains the data of member %s (%q) of cluster %s: its log ends at term %d, entry %d",
 		s.DataDir, s.Member, s.Name, s.Cluster, s.LastTerm, s.LastIndex)
-	log.Info("what to do: copy the files from all hosts to one host, and run there: elastic-etcd recover plan FILE...")
+	log.Info(format.HintLabel + "copy the files from all hosts to one host, and run there: elastic-etcd recover plan FILE...")
 	return nil
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type resizeCmd struct {
@@ -102,11 +101,8 @@ func (cmd *resizeCmd) size(c *cli.Command) (int, error) {
 
 func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (render.Resize, error) {
 	p := h.Settings.Policy
-	s, o, err := host.AwaitStatus(ctx, p, h.Observe)
+	s, err := host.AwaitQuorum(ctx, p, h.Observe)
 	if err != nil {
-		return render.Resize{}, exit.Refused(err)
-	}
-	if err := host.StatusExit(p, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return render.Resize{}, err
 	}
 	hostInfos, err := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID))

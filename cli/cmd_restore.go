@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/urfave/cli/v3"
@@ -150,8 +149,7 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	// The log has them too, but there they run into the fields at the end of a long line.
-	flags := h.Settings.Policy.Restore.SetupFlags
-	if isAdvised := flags != "" && strings.Contains(plan.Text, flags); isAdvised && cmd.term.format == "text" {
+	if flags := plan.SetupFlags(); flags != "" && cmd.term.format == "text" {
 		return cmd.term.show("the flags", []byte("Flags for the setup of the other hosts:\n "+flags+"\n"))
 	}
 	return nil
@@ -164,7 +162,7 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context, mayArchive bool) (h
 		s.Policy.ClientURLs = confload.OwnClientURLs(*s, cmd.in.options.Given.ClientPort)
 	}))
 	if usage, is := errors.AsType[*exit.Error](err); is && slices.Contains(usage.Flags, "name") {
-		usage.Err = fmt.Errorf("%w; on a new host, first run the cluster's elastic-etcd setup with --no-start, and without --new", usage.Err)
+		usage.Hint = "on a new host, first run the cluster's elastic-etcd setup with --no-start, and without --new"
 	}
 	return h, disconnect, err
 }

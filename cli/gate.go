@@ -53,18 +53,21 @@ func (a *app) reportFailure(f *exit.Error) {
 	for _, line := range f.Details {
 		fmt.Fprintln(a.term.stderr, format.Printable(line))
 	}
-	a.term.printMessage(strings.TrimSuffix(f.Error(), "\n"))
+	a.term.printMessage(strings.TrimSuffix(f.Message(), "\n"))
+	if f.Hint != "" {
+		a.term.printMessage(format.HintLabel + f.Hint)
+	}
 }
 
 // refusalPlan turns an error into a joiner.Plan, which is the form in which results are written to the
 // journal. In the gate (see isGate), an error that did not come from a decision is a mistake in the
 // configuration, and the hint says so.
 func (a *app) refusalPlan(f *exit.Error) joiner.Plan {
-	plan := joiner.Plan{Step: joiner.StepRefuse, Text: strings.TrimSpace(f.Error()), Exit: f.Code}
+	plan := joiner.Plan{Step: joiner.StepRefuse, Text: strings.TrimSpace(f.Message()), Hint: f.Hint, Exit: f.Code}
 	switch {
 	case f.Code == exit.CodeGate:
 		plan.Exit = joiner.ExitNotNow
-	case a.in.isGate():
+	case a.in.isGate() && f.Hint == "":
 		plan.Hint = "correct the configuration (elastic-etcd check-config lists the errors), " +
 			"then run systemctl daemon-reload && systemctl start " + cmp.Or(generator.OwnUnit(), "etcd")
 	}

@@ -64,6 +64,31 @@ type statusError struct {
 
 func (e statusError) Error() string { return e.status }
 
+// requestError is the error of an HTTP request.
+type requestError struct {
+	url string
+	err error
+}
+
+func (e requestError) Error() string { return "GET " + e.url + ": " + e.err.Error() }
+func (e requestError) Unwrap() error { return e.err }
+
+// failedRequest classifies the HTTP request that has caused an error. It returns the zero value if there is none.
+func failedRequest(err error, dates *certfile.Dates) joiner.FailedRequest {
+	request, found := errors.AsType[requestError](err)
+	if !found {
+		return joiner.FailedRequest{}
+	}
+	cause := withValidityHint(request.err, dates)
+	return joiner.FailedRequest{
+		Cause:      request.url + ": " + cause.Error(),
+		TLS:        errors.As(cause, new(tlsError)),
+		Dated:      certfile.OutOfDate(cause),
+		Unresolved: errors.As(cause, new(*net.DNSError)),
+		Refused:    errors.Is(cause, syscall.ECONNREFUSED),
+	}
+}
+
 // hangUpPause is how long to wait before retrying a server that closed the connection. If it has crashed,
 // its port refuses connections by then.
 const hangUpPause = 200 * time.Millisecond
@@ -79,7 +104,7 @@ func get(ctx context.Context, c *http.Client, url string) (reply, error) {
 		}
 	}
 	if err != nil {
-		return reply{}, fmt.Errorf("GET %s: %w", url, err)
+		return reply{}, requestError{url, err}
 	}
 	return r, nil
 }

@@ -144,6 +144,7 @@ func (rb *resultBuilder) failures(clusters []joiner.Cluster) []joiner.Failure {
 			f := joiner.Failure{
 				URL: ans.url, Error: err.Error(), Denied: rb.reportedDenial(ans, err),
 				Of: rb.clustersListing(ans.endpoint), For: rb.targets.guessOrigin(ans.endpoint),
+				Request: failedRequest(ans.err, rb.conns.dates[ans.port]),
 			}
 			noConnection := errors.As(ans.err, new(connectError))
 			f.Hangs, f.Unreached = ans.timedOut && !noConnection, noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
@@ -151,7 +152,9 @@ func (rb *resultBuilder) failures(clusters []joiner.Cluster) []joiner.Failure {
 				f.AutoTLS = string(ans.port)
 			}
 			if f.Secret = foreignSecret(err); f.Secret != "" {
-				f.Error += fmt.Sprintf(": it has the secret %s, which this host does not have", f.Secret)
+				remark := fmt.Sprintf(": it has the secret %s, which this host does not have", f.Secret)
+				f.Error += remark
+				f.Request.Cause += remark
 			}
 			f.Dated = f.Denied == joiner.TLSFailed && f.AutoTLS == "" && certfile.OutOfDate(err)
 			f.Rotates = f.Denied == joiner.AuthFailed && rb.authorizer.passwordIsRotating(err)

@@ -61,7 +61,7 @@ func (p *prober) askPeer(ctx context.Context, c endpoint) answer {
 	}
 	cluster, list, err := parsePeerMembers(r)
 	if err != nil {
-		ans.err = fmt.Errorf("GET %s: %w", where, err)
+		ans.err = requestError{where, err}
 		return ans
 	}
 	ans.cluster, ans.list, ans.certificateExpiry, ans.autoTLS = cluster, list, r.expiry, r.autoTLS
@@ -140,7 +140,7 @@ func (p *prober) versionOf(ctx context.Context, c endpoint) (versions, time.Time
 	}
 	v, err := parseVersions(r.body)
 	if err != nil {
-		return versions{}, time.Time{}, fmt.Errorf("GET %s: %w", where, err)
+		return versions{}, time.Time{}, requestError{where, err}
 	}
 	return v, r.expiry, nil
 }
@@ -293,7 +293,7 @@ func (p *prober) v2Self(ctx context.Context, base string) (member, leader joiner
 		LeaderInfo struct{ Leader string }
 	}
 	if err := json.Unmarshal(r.body, &raw); err != nil {
-		return 0, 0, fmt.Errorf("GET %s: %w", where, err)
+		return 0, 0, requestError{where, err}
 	}
 	leader, _ = joiner.ParseID(raw.LeaderInfo.Leader) // "" if there is no leader
 	return raw.ID, leader, nil
@@ -329,7 +329,7 @@ func (p *prober) v2Members(ctx context.Context, base string) (joiner.ID, []joine
 	}
 	cluster, list, err := parseV2Members(r)
 	if err != nil {
-		return 0, nil, fmt.Errorf("GET %s: %w", where, err)
+		return 0, nil, requestError{where, err}
 	}
 	return cluster, list, nil
 }

@@ -56,6 +56,19 @@ type advice struct {
 	text string
 	// flags are separated by spaces. A slice would keep Plan from being comparable.
 	flags string
+	// toStart is set if the hint advises starting members.
+	toStart startAdvice
+}
+
+// startAdvice has the two parts of a hint that advises starting members: that advice, and what applies otherwise.
+// WhyNoStatus replaces either part if it knows better.
+type startAdvice struct{ start, otherwise string }
+
+// adviseStart returns a hint that begins with the advice to start members.
+func adviseStart[H hintText](start string, otherwise H) advice {
+	a := advise("%s; %v", start, otherwise)
+	a.toStart = startAdvice{start, fmt.Sprint(otherwise)}
+	return a
 }
 
 func (a advice) String() string { return a.text }
@@ -74,22 +87,29 @@ func advise(format string, args ...any) advice {
 			names = append(names, arg.flagNames()...)
 		}
 	}
-	return advice{fmt.Sprintf(format, args...), strings.Join(names, " ")}
+	return advice{text: fmt.Sprintf(format, args...), flags: strings.Join(names, " ")}
 }
 
 // hintText is the set of types that a rule can pass as the hint of a plan.
 type hintText interface{ string | advice }
 
-func adviceOf[H hintText](hint H) advice { return advise("%v", hint) }
+func adviceOf[H hintText](hint H) advice {
+	if a, isAdvice := any(hint).(advice); isAdvice {
+		return a
+	}
+	return advice{text: fmt.Sprint(hint)}
+}
 
 // withHint returns a copy of the plan with another hint.
 func (p Plan) withHint(hint advice) *Plan {
-	p.Hint, p.hintFlags = hint.text, hint.flags
+	p.Hint = hint.text
+	p.hintFlags = hint.flags
+	p.hintToStart = hint.toStart
 	return &p
 }
 
 // advice returns the hint of the plan, to be quoted in a longer one.
-func (p Plan) advice() advice { return advice{p.Hint, p.hintFlags} }
+func (p Plan) advice() advice { return advice{text: p.Hint, flags: p.hintFlags} }
 
 // HintFlags returns the flags of elastic-etcd that Hint names, in the order of the text and without
 // their dashes, such as "cluster-size". A plan that was read from JSON has none.

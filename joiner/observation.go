@@ -409,6 +409,19 @@ type Failure struct {
 	// connection was neither accepted nor refused.
 	Hangs     bool `json:"hangs,omitempty"`
 	Unreached bool `json:"unreached,omitempty"`
+	// Request is set if an HTTP request has failed. It serves only for hints, so it is not saved with a decision.
+	Request FailedRequest `json:"-"`
+}
+
+// FailedRequest says why an HTTP request has failed.
+type FailedRequest struct {
+	// Cause has the URL of the request, and its error.
+	Cause string
+	// TLS and Dated correspond to Failure.Denied and Failure.Dated. Unlike those, they are also set for this host's own
+	// client port, whose address is only a guess.
+	TLS, Dated bool
+	// Unresolved reports that the name of the host could not be resolved, and Refused that the port refused the connection.
+	Unresolved, Refused bool
 }
 
 // Duration is a time.Duration with a text form such as "1m30s" in JSON.

@@ -69,6 +69,10 @@ type Plan struct {
 	Hint string `json:"hint,omitempty"`
 	// hintFlags lists the flags that Hint mentions. See HintFlags.
 	hintFlags string
+	// hintToStart has the parts of Hint, if that advises starting members.
+	hintToStart startAdvice
+	// setupFlags is described at SetupFlags.
+	setupFlags string
 	// Exit is the exit status if this is the last plan. For a wait, it applies when the timeout expires.
 	Exit int `json:"exit"`
 	// expectedWait determines how often a waiting run observes again.

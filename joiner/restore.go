@@ -410,13 +410,16 @@ func (p Policy) isUnrelated(cluster ID) bool {
 // Restored returns the last plan of a restore. Its text says how the other hosts join.
 func Restored(p Policy, o Observation, restored Plan) Plan {
 	text := fmt.Sprintf("the snapshot %q is restored as cluster %s", p.Restore.File, restored.Cluster)
-	steps := fmt.Sprintf("start etcd here%s; then on each other host, %s", p.systemctlHint("start"), restoring{p, o}.stepsOnOtherHosts(restored))
+	onOthers, setupFlags := restoring{p, o}.stepsOnOtherHosts(restored)
+	steps := fmt.Sprintf("start etcd here%s; then on each other host, %s", p.systemctlHint("start"), onOthers)
 	switch _, succeeds := SuccessionOf(p, o, restored.Cluster); {
 	case !p.Group:
 	case succeeds:
-		text, steps = text+", which is the successor of the cluster of "+o.Discovery.Name(), stepsInGroup(p)
+		text += ", which is the successor of the cluster of " + o.Discovery.Name()
+		fallthrough
 	case o.Discovery.Founded(restored.Cluster):
 		steps = stepsInGroup(p)
+		setupFlags = ""
 	case o.Discovery.hasRegistrations():
 		text += ", which the hosts of the group will not join through their token, because " +
 			cmp.Or(p.whyNoSuccession(), "the discovery service does not know its initial members")
@@ -424,11 +427,14 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 	default:
 		steps = p.suspendFirstHint() + steps + "; finally resume the group's replacements"
 	}
-	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text + "; " + steps}
+	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text + "; " + steps, setupFlags: setupFlags}
 }
 
-// stepsOnOtherHosts returns what makes another host join the restored cluster.
-func (r restoring) stepsOnOtherHosts(restored Plan) string {
+// SetupFlags returns the further flags that the result of Restored advises for the setup of the other hosts, if any.
+func (p Plan) SetupFlags() string { return p.setupFlags }
+
+// stepsOnOtherHosts returns what makes another host join the restored cluster, and the flags that it adds to setup.
+func (r restoring) stepsOnOtherHosts(restored Plan) (steps, setupFlags string) {
 	moveAway := fmt.Sprintf("move the old data away (with the same data directory as here: %s), ", r.p.MoveAway("old"))
 	if r.p.Restore.OnNewHost {
 		moveAway = ""
@@ -438,18 +444,18 @@ func (r restoring) stepsOnOtherHosts(restored Plan) string {
 	here := hostOf(r.p.PeerURLs[0])
 	switch {
 	case !isFromSetup:
-		return moveAway + r.howOthersJoin(restored) + ", and start etcd"
+		return moveAway + r.howOthersJoin(restored) + ", and start etcd", ""
 	case !r.p.Restore.OnNewHost:
-		return fmt.Sprintf("%sand start etcd; if its --hosts lacks %s, run elastic-etcd setup --hosts there instead, with all current hosts", moveAway, here)
+		return fmt.Sprintf("%sand start etcd; if its --hosts lacks %s, run elastic-etcd setup --hosts there instead, with all current hosts", moveAway, here), ""
 	}
-	steps := "run elastic-etcd setup as on this host, without --no-start"
+	steps = "run elastic-etcd setup as on this host, without --no-start"
 	if !r.isAmongHosts() {
 		steps += ", with " + here + " in --hosts"
 	}
 	if r.p.Restore.SetupFlags != "" {
 		steps += ", and with" + r.p.Restore.SetupFlags
 	}
-	return steps
+	return steps, r.p.Restore.SetupFlags
 }
 
 // howOthersJoin returns the settings with which the other hosts join the restored cluster. They include a size,

@@ -280,7 +280,7 @@ func (o Observation) sourceErrors() []string {
 func refusalOf(doing string, err error) Plan {
 	hint := advice{}
 	if r := (*Refusal)(nil); errors.As(err, &r) {
-		hint = advice{r.Hint, r.HintFlags}
+		hint = advice{text: r.Hint, flags: r.HintFlags}
 	}
 	plan := refuse(StepFailed, fmt.Sprintf("%s: %v", doing, err), hint)
 	plan.hasUnconfirmedStep = true

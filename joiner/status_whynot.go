@@ -77,14 +77,14 @@ func waitForQuorum(o Observation) *Plan {
 	if !lives {
 		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s",
 			countText(o.Contacts, "address", "addresses"), o.otherClusterRemark(), o.failureRemark(), o.failedSourcesRemark()),
-			o.withStaleHostsHint("start the members, or check the addresses; a running member without a quorum may answer at its peer URLs only"))
+			adviseStart("start the members, or check the addresses", o.withStaleHostsHint("a running member without a quorum may answer at its peer URLs only")))
 	}
 	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.Claims }); i >= 0 {
 		return waitForConfirmedQuorum(o, o.Views[i])
 	}
 	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s",
 		v.ClusterID, v.From, o.failureRemark()),
-		"start its other members; if most of them are lost for good, recover it on a host that has its data: elastic-etcd recover --help")
+		adviseStart("start its other members", "if most of them are lost for good, recover it on a host that has its data: elastic-etcd recover --help"))
 }
 
 // waitForConfirmedQuorum handles a member that claims to have a quorum, which too few other members confirm.
@@ -203,8 +203,8 @@ func (s searching) explainUnformed(plan *Plan) *Plan {
 	}
 	text := unformedText(s.o.Views[i])
 	if s.o.Disk.State == DiskData {
-		return wait(ClusterUnreachable, text, "start the other initial members with the same list (if they have never run, with --new), "+
-			"and open their peer ports; if this list is wrong, run elastic-etcd setup again with the right one")
+		return wait(ClusterUnreachable, text, adviseStart("start the other initial members with the same list (if they have never run, with --new), "+
+			"and open their peer ports", "if this list is wrong, run elastic-etcd setup again with the right one"))
 	}
 	return wait(ClusterUnreachable, text+"; this host is one of them, but was started without --new",
 		"if the cluster has run before, start its other members; if it is new, each initial member needs --new")

@@ -79,8 +79,8 @@ func (s searching) handleForeignCluster() *Plan {
 	}
 	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its initial members did not bootstrap: "+
 		"this host does not join it", s.o.Discovery.Name(), c.ID, c.From),
-		advise("start the initial members; or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), "+
-			"pass its members with %s, and %s", flagEndpoints, s.o.Discovery.howToDisableBootstrap("with a list also ")))
+		adviseStart("start the initial members", advise("or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), "+
+			"pass its members with %s, and %s", flagEndpoints, s.o.Discovery.howToDisableBootstrap("with a list also "))))
 }
 
 // checkOwnURLsFree refuses if an etcd outside the cluster to join already uses a peer URL of this

@@ -23,7 +23,16 @@ type Options struct {
 // survivor's log contains every entry that any survivor knows to be committed. The commit index is no substitute,
 // because followers learn it late, and neither is etcd's revision.
 func Choose(survivors []Survivor, o Options) (Plan, error) {
-	g := input{newestFirst(survivors), o}
+	return input{survivors: newestFirst(survivors), Options: o}.choose()
+}
+
+// ChooseSole is Choose for a recovery that runs on the only survivor, and seals its description. Its refusals do not
+// refer to survivor files, because the operator has collected none.
+func ChooseSole(s Survivor, o Options) (Plan, error) {
+	return input{survivors: []Survivor{s.Sealed()}, Options: o, isSole: true}.choose()
+}
+
+func (g input) choose() (Plan, error) {
 	for _, rule := range rules {
 		if refused := rule(g); refused != nil {
 			return Plan{}, refused
@@ -39,6 +48,7 @@ func Choose(survivors []Survivor, o Options) (Plan, error) {
 type input struct {
 	survivors []Survivor
 	Options
+	isSole bool // see ChooseSole
 }
 
 // newestFirst sorts the survivors by their data. Among survivors with equally new data, it prefers a member that has

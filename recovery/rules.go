@@ -152,6 +152,8 @@ func needKnownNames(g input) *Refusal {
 		case len(found) > 1:
 			ids := joinWithAnd(mapToStrings(found, func(m Member) string { return m.ID.String() }))
 			return refusef(UnknownMember, "use one of the IDs "+ids, "--lost names %q, and several members have that name", name)
+		case g.hasFile(found[0].ID) && g.isSole:
+			return refusef(NotLost, "name only the other members", "--lost names %q, which is the member of this host", g.survivors[0].Name)
 		case g.hasFile(found[0].ID):
 			return refusef(NotLost, fmt.Sprintf("leave out --lost=%s; or leave out its file, if its data must not be used", g.valueForLostFlag(found[0])),
 				"--lost names %s, but a survivor file was given for it", found[0].displayName())
@@ -186,9 +188,13 @@ func needEveryMember(g input) *Refusal {
 	if len(missing) == 0 {
 		return nil
 	}
+	lack := "there is no file from"
+	if g.isSole {
+		lack = "--lost does not name"
+	}
 	return refusef(MemberMissing, fmt.Sprintf("if a disk can be read, run there: elastic-etcd recover collect. If all are permanently lost, add --lost=%s",
 		strings.Join(slices.Concat(g.Lost, mapToStrings(missing, g.valueForLostFlag)), ",")),
-		"there is no file from %s, which may have the newest data", joinWithAnd(mapToStrings(missing, Member.nameWithAddress)))
+		"%s %s, which may have the newest data", lack, joinWithAnd(mapToStrings(missing, Member.nameWithAddress)))
 }
 
 // nameWithAddress returns the name of a member, followed by its first peer URL if that is printable.

@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,12 +107,12 @@ func (a *adoption) queryCluster(ctx context.Context, o settings.Options) (joiner
 	}
 	status, seen, err := host.AwaitStatus(ctx, s.Policy, h.Observe)
 	if err != nil {
-		return status, exit.Refused(err)
+		return status, err
 	}
 	if denial, denied := joiner.NotRoot(s.Policy, seen, "change its membership"); denied {
 		return status, deniedError(denial)
 	}
-	return status, host.StatusExit(s.Policy, seen, status, requireMember)
+	return status, cmp.Or(host.RequireQuorum(s.Policy, seen, status), requireMember(status))
 }
 
 // checkData verifies that the running etcd uses this data directory. If the directory were wrong, the next start would
@@ -141,9 +142,9 @@ func deniedError(denial joiner.Plan) error {
 		denial.Hint = "pass a user with the role root: --user=NAME --password-file=FILE, or a certificate with that common name: --cert=FILE --key=FILE"
 	case joiner.AuthFailed:
 	default:
-		return host.DeniedExit(denial)
+		return exit.OfPlanWithReason(denial)
 	}
-	return exit.With(denial.Exit, fmt.Errorf("%w: %w", errLogin, host.DeniedExit(denial)))
+	return exit.Errorf("%w: %w", errLogin, exit.OfPlanWithReason(denial))
 }
 
 // observer is the part of host.Host that an adoption uses. It cannot change anything.

@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -197,10 +196,10 @@ func (a *adoption) dryRun(ctx context.Context, c joiner.Cluster) error {
 		return exit.Refused(err)
 	}
 	if plan := joiner.Decide(s.Policy, seen); plan.Step != joiner.StepEmit {
-		return exit.Refused(fmt.Errorf("the next start of etcd would be refused: %s", logging.WithHint(plan.Text, plan.Hint)))
+		return exit.Refused(exit.Errorf("the next start of etcd would be refused: %w", exit.OfPlan(plan)))
 	}
 	if plan, blocked := joiner.BlocksRejoin(s.Policy, seen, c); blocked && len(c.Members) > 1 {
-		a.warnf("after the loss of its disk this host could not join again: %s", logging.WithHint(plan.Text, environ.InFile(plan.Hint, plan.HintFlags())))
+		a.warnf("after the loss of its disk this host could not join again: %s", format.WithHint(plan.Text, environ.InFile(plan.Hint, plan.HintFlags())))
 	}
 	if file := a.flags["password-file"]; readableByAll(file) {
 		a.warnf("every user can read the password: run chmod o-r %s", format.ShellWord(file))

@@ -64,9 +64,8 @@ func (c *Command) Run(ctx context.Context) error {
 	if interrupted && runsInUnit && generator.Stopping() {
 		return nil
 	}
-	var f *exit.Error
-	if c.IsGate && exit.Retryable(err) && errors.As(err, &f) {
-		return exit.With(exit.CodeGate, f.Err)
+	if failed, classified := errors.AsType[*exit.Error](err); classified && c.IsGate && exit.Retryable(failed) {
+		return exit.With(exit.CodeGate, failed.Err).WithHint(failed.Hint, failed.HintFlags...)
 	}
 	return err
 }

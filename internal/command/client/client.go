@@ -25,6 +25,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -32,14 +33,14 @@ import (
 
 // Add creates a client. It fills in the field Auth of the addition.
 func Add(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, a etcdauth.Addition) (etcdauth.Issued, error) {
-	warnOfPatronisPrefix(h.Reporter.Log, h.Root, a.Client)
+	warnOfPatronisPrefix(h.Reporter, h.Root, a.Client)
 	a.Auth = admin.Of(h).Request(etcdauth.NewClient)
 	return cluster.Add(ctx, a)
 }
 
 // warnOfPatronisPrefix warns if a client for Patroni has no access to the keys of this host's Patroni.
 // That is a common mistake on Debian, whose configurations do not use Patroni's default namespace.
-func warnOfPatronisPrefix(log *logrus.Logger, root string, client etcdauth.Client) {
+func warnOfPatronisPrefix(r *logging.Reporter, root string, client etcdauth.Client) {
 	if !strings.Contains(client.Name, "patroni") || client.MetricsOnly {
 		return
 	}
@@ -48,16 +49,19 @@ func warnOfPatronisPrefix(log *logrus.Logger, root string, client etcdauth.Clien
 		return slices.ContainsFunc(client.Rights, func(r etcdauth.Right) bool { return r.Prefix && strings.HasPrefix(dir, r.Key) })
 	}
 	if len(dirs) > 0 && !slices.ContainsFunc(dirs, isCovered) {
-		log.Warnf("Patroni on this host stores its keys under %q, which %s cannot access; what to do: "+
-			"if the client is meant for this Patroni, run client add again with that --prefix and with --replace", dirs[0], client.Name)
+		r.Warn(fmt.Sprintf("Patroni on this host stores its keys under %q, which %s cannot access", dirs[0], client.Name),
+			"if the client is meant for this Patroni, run client add again with that --prefix and with --replace")
 	}
 }
 
 // Complete logs the warnings about a client that was added or renewed, and chooses the URLs for its settings.
 func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issued *etcdauth.Issued) {
 	admin.Of(h).ReportAuth(cluster, issued.Auth)
-	for _, warning := range append(cluster.Warnings(issued.Auth), issued.Warnings()...) {
+	for _, warning := range cluster.Warnings(issued.Auth) {
 		h.Reporter.Log.Warn(warning)
+	}
+	for _, warning := range issued.Warnings() {
+		warning.Log(h.Reporter.Log.Warn)
 	}
 	size := cmp.Or(cluster.Status.Cluster.Size, h.Settings.Policy.Size)
 	if h.Settings.Policy.Group { // a group's cluster size is only an upper limit
@@ -70,9 +74,9 @@ func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issu
 	}
 	listsGroupMembers := h.Settings.Policy.Group && !behindBalancer && !issued.Client.MetricsOnly
 	if listsGroupMembers {
-		h.Reporter.Log.Warn("the printed settings list the members' addresses, which stop working when the group's hosts are replaced; what to do: " +
-			"if the hosts have a load balancer in --cert-names, run this command again with its name as --load-balancer. " +
-			"Otherwise keep the application's list up to date with elastic-etcd endpoints")
+		h.Reporter.Warn("the printed settings list the members' addresses, which stop working when the group's hosts are replaced",
+			"if the hosts have a load balancer in --cert-names, run this command again with its name as --load-balancer. "+
+				"Otherwise keep the application's list up to date with elastic-etcd endpoints")
 	}
 	if voters := cluster.Status.Voters; voters < size && !behindBalancer {
 		h.Reporter.Log.Warnf("the cluster has %d of its %d voters, so the printed settings list only these members. "+

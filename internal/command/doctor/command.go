@@ -34,7 +34,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 	if ctx.Err() != nil { // after an interruption, the members would wrongly appear to be down
 		return exit.NotNow(context.Cause(ctx))
 	}
-	statusErr := h.Reporter.WithHintsInFile(host.StatusExit(h.Settings.Policy, o, facts.Present.Status, func(joiner.Status) error { return nil }))
+	statusErr := h.Reporter.WithHintsInFile(host.RequireQuorum(h.Settings.Policy, o, facts.Present.Status))
 	knowsCluster := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0
 	refused := statusErr != nil && exit.Code(statusErr) != joiner.ExitNotNow
 	if refused || !knowsCluster {

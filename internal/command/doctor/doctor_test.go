@@ -313,7 +313,7 @@ func TestUntrustedTextIsEscaped(t *testing.T) {
 	f.Present.Status.Cluster.Members[1].Name, f.Past.Spans[0].Journal[0].Text, f.Past.ListErr = hostile, hostile, errors.New(hostile)
 	f.Present.Status.Cluster.Members[2].Name = hostile
 	r := New(f)
-	r.Incidents[0].Patroni, r.Risks = []string{"of Patroni " + hostile}, []risk.Risk{{Text: hostile, Remedy: hostile}}
+	r.Incidents[0].Patroni, r.Risks = []string{"of Patroni " + hostile}, []risk.Risk{{Text: hostile, Remedy: risk.Remedy{hostile}}}
 	r.Outages = []Outage{{incident.Outage{Summary: hostile, Remedies: []string{hostile}, Causes: []incident.Incident{r.Incidents[0].Incident}}, []string{"of Patroni " + hostile}}}
 	r.Failovers = []Failover{{Promotion: patroni.Promotion{Node: hostile}, Cluster: hostile}}
 	text, html := printed(t, WriteText, r), printed(t, WriteHTML, r)

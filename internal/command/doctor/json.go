@@ -95,7 +95,7 @@ func WriteJSON(w io.Writer, r Report) error {
 		out.Failovers = append(out.Failovers, failoverJSON{utcSecond(f.Time), f.Cluster, f.Node, f.IsExplained()})
 	}
 	for _, found := range r.Risks {
-		out.Risks = append(out.Risks, riskJSON{found.Code, found.Urgency, names(found.Members), found.Text, found.Remedy})
+		out.Risks = append(out.Risks, riskJSON{found.Code, found.Urgency, names(found.Members), found.Text, found.Remedy.String()})
 	}
 	return format.WriteJSON(w, out)
 }

@@ -24,12 +24,12 @@ type MetricsFunc func(o joiner.Observation, cluster joiner.ID) []prometheus.Coll
 func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, more MetricsFunc) ([]prometheus.Collector, error) {
 	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
-		return nil, exit.Refused(err)
+		return nil, err
 	}
 	if denial, denied := joiner.ShutOut(h.Settings.Policy, o); denied {
-		h.Reporter.Log.Warnf("the cluster's metrics are omitted: %v", host.DeniedExit(denial))
+		h.Reporter.Log.Warnf("the cluster's metrics are omitted: %v", exit.OfPlanWithReason(denial))
 	}
-	code := exit.Code(host.StatusExit(h.Settings.Policy, o, s, host.ExitIfFragile))
+	code := exit.Code(cmp.Or(host.RequireQuorum(h.Settings.Policy, o, s), host.ExitIfFragile(s)))
 	facts := factsForMetrics(ctx, h, t, o)
 	status := facts.Present.Status
 	status.CertificateEnds = facts.Present.FirstExpiry()

@@ -21,7 +21,7 @@ func WriteText(w io.Writer, r Report) error {
 	lines = append(lines, r.riskHeading())
 	for _, found := range r.Risks {
 		text := []string{fmt.Sprintf("%s (%s)", found.Text, found.Code)}
-		lines = append(lines, field{string(found.Urgency), append(text, found.Steps()...)}.lines()...)
+		lines = append(lines, field{string(found.Urgency), append(text, found.Remedy...)}.lines()...)
 	}
 	for i, line := range lines {
 		lines[i] = format.Printable(line) + "\n" // untrusted text must not be able to add lines

@@ -15,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -118,21 +117,19 @@ func (r *Run) reportPlanned(plans []joiner.Plan) error {
 // consent (--defrag-despite). Without --defrag=now, missing consent is only a warning, because the operator may be
 // withholding it on purpose.
 func (r *Run) explainNoDefrag(plan joiner.Plan) error {
-	reason := cmp.Or(plan.Detail, plan.Reason)
-	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, reason), plan.Hint)
+	plan.Reason = cmp.Or(plan.Detail, plan.Reason)
 	switch {
 	case plan.Step == joiner.StepDone:
 		return nil
 	case !plan.NeedsConsent() || r.Defrag.Now:
-		return exit.With(plan.Exit, errors.New(text)).WithHintFlags(plan.HintFlags())
+		return exit.OfPlanWithReason(plan)
 	}
 	consentChanged := true // a dry run always warns
 	if !r.DryRun {
 		consentChanged = statedir.RecordConsentRequest(r.Host.Settings.HistoryDir, plan.Text)
 	}
 	if consentChanged {
-		r.Host.Reporter.Log.Warnf("a defragmentation is due, but %s (%s)", plan.Text, reason)
-		r.Host.Reporter.Log.Warnf("what to do: %s", environ.InFile(plan.Hint, plan.HintFlags()))
+		r.Host.Reporter.Warn(fmt.Sprintf("a defragmentation is due, but %s (%s)", plan.Text, plan.Reason), environ.InFile(plan.Hint, plan.HintFlags()))
 	}
 	return nil
 }

@@ -108,7 +108,7 @@ func compareHashes(ctx context.Context, r *Run) error {
 	known := KnownComparison(ctx, r.hashAPI, h.Settings, o)
 	// Without a history directory, a host cannot record the last comparison, and so cannot know when the next is due.
 	scheduled := dir != "" && s.Self != 0 && known.isDue(time.Now())
-	noQuorumErr := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
+	noQuorumErr := host.RequireQuorum(h.Settings.Policy, o, s)
 	var failed error
 	nothingToCompare := s.Cluster.API == "v2" || s.Voters < 2
 	why := whyNotCompare(s, forced)

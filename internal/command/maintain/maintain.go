@@ -94,7 +94,7 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
 	r.observation = sync.OnceValues(func() (joiner.Observation, error) { return r.Host.Observe(ctx) })
 	r.defragAPI, r.hashAPI, r.silenceAPI = r.Host.Client, r.Host.Client, r.Host.Client
-	var failures []error
+	var failed error
 	code := joiner.ExitNotNow
 	for _, c := range tasks {
 		if r.hasCopiedData { // the other tasks would act in the name of the original member
@@ -105,7 +105,11 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 		if err == nil {
 			continue
 		}
-		failures = append(failures, fmt.Errorf("%s: %w", c.name, err))
+		if failed == nil {
+			failed = exit.Errorf("%s: %w", c.name, err)
+		} else {
+			failed = exit.Errorf("%w\n%s: %w", failed, c.name, err)
+		}
 		if _, classified := errors.AsType[*exit.Error](err); !classified {
 			err = exit.Unexpected(err)
 		}
@@ -113,8 +117,8 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 			code = exit.Code(err)
 		}
 	}
-	if len(failures) > 0 {
-		return r.report, exit.With(code, errors.Join(failures...))
+	if failed != nil {
+		return r.report, exit.With(code, failed)
 	}
 	return r.report, nil
 }

@@ -3,7 +3,6 @@ package maintain
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -20,7 +19,7 @@ func checkData(_ context.Context, r *Run) error {
 	}
 	if copied := joiner.CopiedData(r.Host.Settings.Policy, o); copied != nil {
 		r.hasCopiedData = true
-		return host.DeniedExit(*copied)
+		return exit.OfPlanWithReason(*copied)
 	}
 	if o.Disk.Running && !r.DryRun {
 		r.Host.RecordMounts()
@@ -96,14 +95,10 @@ func promoteLearner(ctx context.Context, r *Run) error {
 		r.RecordAction("promote the learner %q to a voter", m.Name)
 		return nil
 	}
-	text := fmt.Sprintf("%q is still a learner: %s", m.Name, plan.Text)
-	if plan.Hint != "" {
-		text += "; what to do: " + plan.Hint
+	if plan.Step != joiner.StepRefuse {
+		plan.Exit = joiner.ExitNotNow
 	}
-	if plan.Step == joiner.StepRefuse {
-		return exit.With(plan.Exit, errors.New(text))
-	}
-	return exit.NotNow(errors.New(text))
+	return exit.Errorf("%q is still a learner: %w", m.Name, exit.OfPlan(plan))
 }
 
 func isBlocked(plan joiner.Plan) bool {

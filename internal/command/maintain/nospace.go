@@ -139,11 +139,8 @@ func (r spaceFreer) checkRoom(s joiner.Status, m joiner.Member) error {
 // statusWithQuotas observes the cluster, and adds each member's quota. It fails if there is no quorum.
 func (r spaceFreer) statusWithQuotas(ctx context.Context) (joiner.Status, error) {
 	h := r.Host
-	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, r.observe)
+	s, err := host.AwaitQuorum(ctx, h.Settings.Policy, r.observe)
 	if err != nil {
-		return s, exit.Refused(err)
-	}
-	if err := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return s, err
 	}
 	s.Cluster.Members = r.api.WithQuotas(ctx, s.Cluster.Members)

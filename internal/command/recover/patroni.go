@@ -15,7 +15,7 @@ func (r *Recovery) warnOfPatroni() {
 	}
 	var plan elections.Plan
 	_ = datadir.EachDatabase(r.Settings.Policy.DataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
-	for _, text := range plan.Warnings() {
-		r.warnOnce(text)
+	for _, warning := range plan.Warnings() {
+		r.warnOnce(warning)
 	}
 }

@@ -2,7 +2,6 @@ package recover
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -74,20 +73,6 @@ func runningSurvivor(o joiner.Observation) recovery.Survivor {
 		}
 	}
 	return s
-}
-
-// chooseSole is recovery.Choose for one survivor. It rewords the refusals that refer to the files of recover collect.
-func chooseSole(s recovery.Survivor, declared recovery.Options) (recovery.Plan, error) {
-	plan, err := recovery.Choose([]recovery.Survivor{s.Sealed()}, declared)
-	if refused, is := errors.AsType[*recovery.Refusal](err); is {
-		switch refused.Reason {
-		case recovery.NotLost:
-			refused.Text, refused.Hint = fmt.Sprintf("--lost names %q, which is the member of this host", s.Name), "name only the other members"
-		case recovery.MemberMissing:
-			refused.Text = strings.Replace(refused.Text, "there is no file from", "--lost does not name", 1)
-		}
-	}
-	return plan, err
 }
 
 // previewText describes a provisional plan to the operator who has to agree to it.

@@ -131,7 +131,7 @@ func (r *Recovery) observe(ctx context.Context) (seen recovery.Host, err error) 
 	}
 	if denial, denied := joiner.NotRoot(r.Settings.Policy, o, "finish a recovery"); denied && denial.Reason != joiner.TLSFailed && r.plan.AsksCluster(seen) {
 		denial.Hint += "; then run the same command again"
-		return seen, host.DeniedExit(denial)
+		return seen, exit.OfPlanWithReason(denial)
 	}
 	if c, found := r.plan.Trusted(o); found {
 		if err := r.observeCluster(ctx, c, &seen); err != nil {
@@ -194,7 +194,7 @@ func (r *Recovery) Verify(ctx context.Context) (string, error) {
 	defer cancel()
 	running, err := r.observeRecovered(ctx)
 	if denial, denied := joiner.NotRoot(r.Settings.Policy, r.Last, "compare the data of its members"); denied {
-		return "", host.DeniedExit(denial)
+		return "", exit.OfPlanWithReason(denial)
 	}
 	if err != nil {
 		return "", exit.NotNow(fmt.Errorf("%w: first run elastic-etcd recover apply on the chosen host, and start etcd there", err))

@@ -24,7 +24,7 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 	r.ReadAhead(ctx)
 	_, o, err := host.AwaitStatus(ctx, r.Settings.Policy, r.Observe)
 	if err != nil {
-		return "", exit.Refused(err)
+		return "", err
 	}
 	switch c, hasQuorum := ownCluster(o); {
 	case o.Disk.Recovery != nil:
@@ -49,7 +49,7 @@ func (r *Recovery) resume(ctx context.Context, id string, declared recovery.Opti
 		return &recovery.Refusal{Reason: recovery.OtherPlan, Text: fmt.Sprintf("plan %q is in progress on this host: %v", id, err),
 			Hint: "continue it with its file: elastic-etcd recover apply PLAN"}
 	}
-	if _, err := chooseSole(r.plan.Chosen, declared); err != nil {
+	if _, err := recovery.ChooseSole(r.plan.Chosen, declared); err != nil {
 		return err
 	}
 	r.Reporter.Log.Info("continuing the recovery that was interrupted")
@@ -65,7 +65,7 @@ func (r *Recovery) checkAlreadyRecovered(ctx context.Context, c joiner.Cluster, 
 	if r.plan, err = ReadPlan(planFile(r.Settings.Policy.DataDir, mark.Plan)); err != nil {
 		return refuseQuorum(c.ID)
 	}
-	if _, err := chooseSole(r.plan.Chosen, declared); err != nil {
+	if _, err := recovery.ChooseSole(r.plan.Chosen, declared); err != nil {
 		return refuseQuorum(c.ID)
 	}
 	r.Reporter.Log.Infof("the cluster was already recovered from this host at %s UTC, and has a quorum", mark.Time.UTC().Format(time.DateTime))
@@ -116,7 +116,7 @@ func (r *Recovery) preview(ctx context.Context, o joiner.Observation, declared r
 	if err != nil {
 		return err
 	}
-	if r.plan, err = chooseSole(s, declared); err != nil {
+	if r.plan, err = recovery.ChooseSole(s, declared); err != nil {
 		return err
 	}
 	r.seen = recovery.Host{Cluster: s.Cluster, Member: s.Member, Data: s} // as it will be after the stop
@@ -157,7 +157,7 @@ func (r *Recovery) planAndRun(ctx context.Context, declared recovery.Options) er
 	}
 	dataDir := r.Settings.Policy.DataDir
 	s.Taken = firstTaken(dataDir, s)
-	if r.plan, err = chooseSole(s, declared); err != nil {
+	if r.plan, err = recovery.ChooseSole(s, declared); err != nil {
 		// The log has a membership change that the running etcd did not show, so the next preview would be wrong again.
 		r.Reporter.Log.Warn("etcd's log differs from what the running etcd reported: stop etcd yourself before you run recover again")
 		return err

@@ -147,7 +147,7 @@ func TestApply(t *testing.T) {
 		m.setRunning(false)
 		s, err := datadir.ReadSurvivor(m.dir, "")
 		m.must(err)
-		plan, err := chooseSole(s, recovery.Options{Lost: []string{"n1", "n2"}})
+		plan, err := recovery.ChooseSole(s, recovery.Options{Lost: []string{"n1", "n2"}})
 		m.must(err)
 		m.want(m.newRecovery(plan).Run(t.Context(), "other"), recovery.NotConfirmed, "")
 		m.fail("start", errInjected)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -19,7 +20,7 @@ func (r *Recovery) warnOfAuth() {
 		return // etcd 2 has no database, and a damaged database makes the plan fail anyway
 	}
 	for _, text := range admin.NewAdvice(r.Host.Settings, r.Host.Last, "its data", own.On).Warnings(own, nil) {
-		r.warnOnce("this member may be behind the lost ones: " + text)
+		r.warnOnce(format.Warning{Text: "this member may be behind the lost ones: " + text})
 	}
 }
 
@@ -40,13 +41,13 @@ func (r *Recovery) alarmAdvice(c joiner.Cluster) (advice []string) {
 // warnOfAlarms logs the advice about alarms that has not been logged yet.
 func (r *Recovery) warnOfAlarms() {
 	for _, text := range r.alarms {
-		r.warnOnce(text)
+		r.warnOnce(format.Warning{Text: text})
 	}
 }
 
-func (r *Recovery) warnOnce(text string) {
-	if !r.logged[text] {
-		r.Reporter.Log.Warn(text)
-		r.logged[text] = true
+func (r *Recovery) warnOnce(w format.Warning) {
+	if !r.logged[w.Text] {
+		w.Log(r.Reporter.Log.Warn)
+		r.logged[w.Text] = true
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -29,7 +28,7 @@ func ExplainRestore(ctx context.Context, s settings.Settings, o joiner.Observati
 	hint := fmt.Sprintf("on the machine that has the private key of the snapshots, run: "+
 		"elastic-etcd restore --remote --identity etcd-backup.key --secret-file %s --discovery %s",
 		format.ShellWord(s.SecretFile), format.ShellWord(s.Sources.Bootstrap.Bucket.Location().String()))
-	return exit.NotNow(errors.New(logging.WithHint(text, hint)))
+	return exit.NotNow(errors.New(text)).WithHint(hint)
 }
 
 // Describe says that the group waits for a restore, or that one is under way. Otherwise it returns "", also if the bucket

@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -62,7 +62,7 @@ func (o *Offering) runAndReport(ctx context.Context, r Restore, h *host.Host) (e
 		return err
 	}
 	if plan.Step != joiner.StepDone {
-		return refusalOf(plan)
+		return exit.OfPlanWithReason(plan)
 	}
 	report.Notes = notes
 	if err := o.Mailbox.writeReport(ctx, o.offer.Nonce, report); err != nil { // no reason to keep etcd down
@@ -70,10 +70,6 @@ func (o *Offering) runAndReport(ctx context.Context, r Restore, h *host.Host) (e
 	}
 	h.Reporter.Log.Infof("the snapshot is restored as cluster %s: starting etcd", plan.Cluster)
 	return nil
-}
-
-func refusalOf(plan joiner.Plan) error {
-	return errors.New(logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, plan.Reason), plan.Hint))
 }
 
 // commit runs when the restored data is ready in its temporary directory. It returns nil if that may be renamed into place.
@@ -102,7 +98,7 @@ func (o *Offering) commit(ctx context.Context, h *host.Host, plan joiner.Plan) e
 		return err
 	}
 	if plan.Step != joiner.StepEmit {
-		return refusalOf(plan)
+		return exit.OfPlanWithReason(plan)
 	}
 	r, life, err := m.read(ctx)
 	if err != nil {

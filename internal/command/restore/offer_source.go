@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // snapshotBucket returns where this host would upload snapshots, if that is set explicitly.
@@ -50,8 +51,8 @@ func (o *Offering) locate(ctx context.Context, snap remoterestore.Snapshot) (bac
 		}
 		firstErr = cmp.Or(firstErr, err)
 	}
-	return backup.Bucket{}, fmt.Errorf("%w; what to do: give the hosts access to %s at the endpoint of their token or of their --snapshot-bucket, or %s",
-		firstErr, requested.Path(), o.Mailbox.copyHint(snap.Name))
+	return backup.Bucket{}, exit.Errorf("%w", firstErr).WithHint(fmt.Sprintf(
+		"give the hosts access to %s at the endpoint of their token or of their --snapshot-bucket, or %s", requested.Path(), o.Mailbox.copyHint(snap.Name)))
 }
 
 func (m *Mailbox) copyHint(name string) string {

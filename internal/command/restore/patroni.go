@@ -30,8 +30,8 @@ func (r Restore) patroniEdits(log *logrus.Logger, dataDir string) ([]revbump.Edi
 	if err != nil && len(edits) > 0 {
 		log.Warnf("this host's old data cannot be read (%v), so nodes that joined Patroni after the snapshot may be unknown: start those first", err)
 	}
-	for _, text := range plan.Warnings() {
-		log.Warn(text)
+	for _, warning := range plan.Warnings() {
+		warning.Log(log.Warn)
 	}
 	return edits, nil
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
@@ -77,7 +76,7 @@ func (c Remote) Run(ctx context.Context) (string, error) {
 			shown, shownAt = plan, time.Now()
 			c.show(ctx, plan)
 		} else if time.Since(shownAt) > c.Host.Settings.Timeout {
-			return "", exit.NotNow(errors.New(logging.WithHint("nothing has changed within --timeout: "+format.Printable(shown.Text), timeoutHint(r))))
+			return "", exit.NotNow(errors.New("nothing has changed within --timeout: " + format.Printable(shown.Text))).WithHint(timeoutHint(r))
 		}
 		if sleep.For(ctx, activePause); ctx.Err() != nil {
 			return "", interrupted(isRequested)
@@ -141,7 +140,7 @@ func interrupted(isRequested bool) error {
 }
 
 func refusal(text, hint string) error {
-	return exit.Refused(errors.New(logging.WithHint(format.Printable(text), hint)))
+	return exit.Refused(errors.New(format.Printable(text))).WithHint(hint)
 }
 
 func timeoutHint(r record) string {
@@ -158,7 +157,7 @@ func (c Remote) show(ctx context.Context, plan remoterestore.CommandPlan) {
 	switch log := c.Host.Reporter.Log; {
 	case plan.Text == "" || ctx.Err() != nil:
 	case plan.Step == remoterestore.CommandWait:
-		log.Info("waiting: " + format.Printable(plan.Text))
+		format.Warning{Text: "waiting: " + plan.Text, Hint: plan.Hint}.Log(log.Info)
 	default:
 		log.Info(format.Printable(plan.Text))
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -52,7 +51,7 @@ func (c Remote) request(ctx context.Context, v remoterestore.CommandView, old re
 		At: storedMoment(c.Query.At),
 	})
 	if err != nil && !errors.Is(err, bucket.ErrConflict) {
-		return exit.NotNow(errors.New(logging.WithHint(err.Error(), "run this command again, which follows the restore if the request has arrived after all")))
+		return exit.NotNow(err).WithHint("run this command again, which follows the restore if the request has arrived after all")
 	}
 	return nil
 }

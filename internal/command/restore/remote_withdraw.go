@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -31,7 +30,7 @@ func (c Remote) Withdraw(ctx context.Context) (string, error) {
 		next.Nonce = rand.Text() // gives the object a new ETag
 	}
 	if err := c.Mailbox.replace(ctx, r, next); err != nil {
-		return "", exit.NotNow(errors.New(logging.WithHint(err.Error(), "run this command again")))
+		return "", exit.NotNow(err).WithHint("run this command again")
 	}
 	return "the request is withdrawn", nil
 }
@@ -49,7 +48,7 @@ func (c Remote) confirmDestroyed(ctx context.Context, r record) error {
 	}
 	if slices.ContainsFunc(offers, func(o remoterestore.Offer) bool { return o.Nonce == r.Nonce }) {
 		text := fmt.Sprintf("host %q has committed the restore, and was running within the last %s", r.Host.Name, remoterestore.OfferTTL)
-		return exit.NotNow(errors.New(logging.WithHint(text, withdrawHint)))
+		return exit.NotNow(errors.New(text)).WithHint(withdrawHint)
 	}
 	return c.Consent(ctx, fmt.Sprintf("Host %q may have the data of the restored cluster %s. ", r.Host.Name, r.Cluster)+risk,
 		"Is that host destroyed, with its disk?")

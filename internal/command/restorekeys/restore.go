@@ -54,22 +54,18 @@ type Restore struct {
 
 // Connect finds the cluster, which must have a quorum.
 func (r *Restore) Connect(ctx context.Context, h *host.Host) error {
-	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+	s, _, err := host.AwaitQuorumAsRoot(ctx, h.Settings.Policy, h.Observe, "restore keys")
 	if err != nil {
-		return exit.Refused(err)
+		return err
 	}
-	if denial, denied := joiner.NotRoot(h.Settings.Policy, o, "restore keys"); denied {
-		return host.DeniedExit(denial)
+	if s.Cluster.API == "v2" {
+		return exit.Refused(errors.New("the keys of etcd 2 cannot be restored"))
 	}
-	return host.StatusExit(h.Settings.Policy, o, s, func(s joiner.Status) error {
-		if s.Cluster.API == "v2" {
-			return exit.Refused(errors.New("the keys of etcd 2 cannot be restored"))
-		}
-		r.Cluster, r.Grant = s.Cluster, h.Store(s.Cluster.ID).Grant
-		r.Cluster.Members = h.Probes.WithQuotas(ctx, s.Cluster.Members)
-		r.Dial = func(ctx context.Context) (pb.KVClient, error) { return h.Client.KV(ctx, s.Cluster.ID) }
-		return nil
-	})
+	r.Cluster = s.Cluster
+	r.Cluster.Members = h.Probes.WithQuotas(ctx, s.Cluster.Members)
+	r.Grant = h.Store(s.Cluster.ID).Grant
+	r.Dial = func(ctx context.Context) (pb.KVClient, error) { return h.Client.KV(ctx, s.Cluster.ID) }
+	return nil
 }
 
 // Run compares, asks and writes. Once it has begun to write, it returns a report even with an error.

@@ -148,7 +148,7 @@ func probeMembers(ctx context.Context, h *host.Host) (probeResult, error) {
 	for end := time.Now().Add(answerTimeout); ; {
 		s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 		if err != nil {
-			return probeResult{}, exit.Refused(err)
+			return probeResult{}, err
 		}
 		members, dropped := h.Secrets().Ask(ctx, s)
 		complete := len(members) > 0 && !slices.ContainsFunc(members, func(m rotation.Member) bool { return !m.Answers })
@@ -158,7 +158,7 @@ func probeMembers(ctx context.Context, h *host.Host) (probeResult, error) {
 		case complete:
 			return probeResult{s, members, dropped}, nil
 		case time.Now().After(end) || host.WaitingCannotHelp(h.Settings.Policy, o, s):
-			return probeResult{s, members, dropped}, host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
+			return probeResult{s, members, dropped}, host.RequireQuorum(h.Settings.Policy, o, s)
 		}
 		sleep.For(ctx, host.RetryPause)
 	}

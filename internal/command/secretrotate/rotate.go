@@ -100,9 +100,9 @@ func (w *Rotator) refusal(err error, secrets []string) error {
 		return exit.NotNow(err)
 	case errors.Is(err, rotation.ErrNoRotation):
 		file := format.ShellWord(w.File)
-		return exit.Refused(fmt.Errorf("%w: the members trust only the secret %s; what to do: "+
-			"to begin one, add a new secret, copy the file to every host, and run this command again. "+
-			"To add a new secret, run: elastic-etcd secret new >>%s", err, secrets[0], file))
+		return exit.Refused(fmt.Errorf("%w: the members trust only the secret %s", err, secrets[0])).
+			WithHint("to begin one, add a new secret, copy the file to every host, and run this command again. " +
+				"To add a new secret, run: elastic-etcd secret new >>" + file)
 	}
 	return exit.Refused(err)
 }

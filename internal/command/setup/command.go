@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
@@ -46,7 +45,7 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	}
 	if to := c.Flags["snapshot-recipient"]; to != "" {
 		if c.Flags["snapshot-recipient"], err = (snapfile.Recipients{to}).ForStorage(); err != nil {
-			return exit.Usagef("%s", strings.Replace(err.Error(), "--recipient", "--snapshot-recipient", 1))
+			return exit.With(exit.CodeUsage, err)
 		}
 	}
 	if c.Secret, err = exit.RunInterruptibly(ctx, c.readSecret); err != nil {

@@ -155,7 +155,7 @@ func (r *run) withOwnUnit(ctx context.Context) error {
 	}
 	if err != nil && !r.report.hasAction(Write) {
 		if undoErr := r.removeOwnUnit(context.WithoutCancel(ctx)); undoErr != nil {
-			return exit.With(exit.Code(err), fmt.Errorf("%w; also, the removal of %s did not complete: %w", err, ownUnitFile, undoErr))
+			return exit.Errorf("%w; also, the removal of %s did not complete: %w", err, ownUnitFile, undoErr)
 		}
 	}
 	return err

@@ -44,7 +44,7 @@ func (r *run) withUnitUnmasked(ctx context.Context) error {
 	}
 	if err != nil && !r.report.hasAction(Write) {
 		if undoErr := r.setMasked(context.WithoutCancel(ctx), true, runtime); undoErr != nil {
-			return exit.With(exit.Code(err), fmt.Errorf("%w; also, %s could not be masked again: %w", err, r.unit, undoErr))
+			return exit.Errorf("%w; also, %s could not be masked again: %w", err, r.unit, undoErr)
 		}
 	}
 	return err

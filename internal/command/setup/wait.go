@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -138,25 +137,13 @@ func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
 	}
 }
 
-// waitingStatus matches the status text of etcd's unit while elastic-etcd is waiting before it lets etcd start. The groups
-// are the reason code, the text and the hint. The remaining time is not captured, because it applies to a single
-// attempt, and systemd retries.
-var waitingStatus = regexp.MustCompile(`^waiting \(([a-z0-9-]+)\): (.*?)(?:, [0-9hms]+ left)?(; what to do: .*)?$`)
-
 // describe returns a line that says what the start is waiting for, and a topic that stays the same for the whole of
 // that wait.
 func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) {
-	found := waitingStatus.FindStringSubmatch(s.Status)
+	wait := logging.ParseWait(s.Status)
 	switch {
-	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.FounderWatch:
-		left := max(w.DeadAfter-now.Sub(s.Since), 0).Round(time.Second)
-		return found[1], fmt.Sprintf("Making sure that the cluster does not exist yet: bootstrapping it in %s", left)
-	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.WatchMembers: // this wait needs no action, so omit the hint
-		return found[1], "Waiting: " + found[2]
-	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.ClusterUnreachable && w.LacksNew:
-		return found[1], "Waiting: " + found[2] + found[3] + "; only if this cluster has never run, press Ctrl-C and run setup again with --new"
-	case s.Sub == "condition" && found != nil:
-		return found[1], "Waiting: " + found[2] + found[3]
+	case s.Sub == "condition" && wait.Reason != "":
+		return string(wait.Reason), w.describeWait(wait, now.Sub(s.Since))
 	case s.Sub == "start" && now.Sub(s.Since) > electionTime:
 		return s.Sub + w.obstacles, cmp.Or(w.obstacles, "etcd is starting.")
 	case strings.HasPrefix(s.Sub, "auto-restart"):
@@ -165,6 +152,19 @@ func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) 
 		return s.Sub, waitsForHost
 	}
 	return w.topic, w.line
+}
+
+// describeWait omits the time that is left, because that applies to a single attempt, and systemd retries.
+func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) string {
+	switch {
+	case wait.Reason == joiner.FounderWatch:
+		return fmt.Sprintf("Making sure that the cluster does not exist yet: bootstrapping it in %s", max(w.DeadAfter-waited, 0).Round(time.Second))
+	case wait.Reason == joiner.WatchMembers: // this wait needs no action
+		wait.Hint = ""
+	case wait.Reason == joiner.ClusterUnreachable && w.LacksNew:
+		wait.Hint += "; only if this cluster has never run, press Ctrl-C and run setup again with --new"
+	}
+	return "Waiting: " + format.WithHint(wait.Text, wait.Hint)
 }
 
 // terminalWidth is the length of a line that fits on any terminal. A longer line may wrap, and then cannot be updated
@@ -218,8 +218,8 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 			w.awaitUnit(ctx, m, unit)
 			return nil
 		}
-		if found := waitingStatus.FindStringSubmatch(state.Status); found != nil {
-			why = found[2] + found[3]
+		if wait := logging.ParseWait(state.Status); wait.Reason != "" {
+			why = format.WithHint(wait.Text, wait.Hint)
 		}
 		switch {
 		case ctx.Err() != nil || time.Now().After(end):

@@ -61,8 +61,8 @@ func (p Pruning) Delete(ctx context.Context, meter *progress.Meter) error {
 	defer meter.Start(progress.Task{What: "deleting snapshots", Size: p.Size, Done: freed.Load})()
 	for i, s := range p.Snapshots {
 		if err := s.stored.Delete(ctx); err != nil {
-			return exit.NotNow(fmt.Errorf("only %d of %d snapshots were deleted: %w; what to do: run the command again, "+
-				"with credentials that may delete, which hosts usually lack", i, len(p.Snapshots), err))
+			return exit.NotNow(fmt.Errorf("only %d of %d snapshots were deleted: %w", i, len(p.Snapshots), err)).
+				WithHint("run the command again, with credentials that may delete, which hosts usually lack")
 		}
 		freed.Add(s.Size)
 	}

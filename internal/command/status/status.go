@@ -4,6 +4,7 @@ package status
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -62,7 +62,7 @@ func (c Command) exitFor(s joiner.Status) error {
 func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
-		return exit.Refused(err)
+		return err
 	}
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
 		store := h.Store(s.Cluster.ID)
@@ -88,7 +88,7 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 			return exit.Unexpected(err)
 		}
 	}
-	result := host.StatusExit(h.Settings.Policy, o, s, c.exitFor)
+	result := cmp.Or(host.RequireQuorum(h.Settings.Policy, o, s), c.exitFor(s))
 	result = tokenstate.ExplainAbsence(ctx, h.BucketToken(), h.Settings.Policy, o, result)
 	return h.Reporter.WithHintsInFile(c.Explain(ctx, h.Settings, o, result))
 }
@@ -107,7 +107,7 @@ func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s join
 	reading.Wait()
 	urgent := slices.DeleteFunc(risk.OfBackups(s, backups), func(r risk.Risk) bool { return r.Urgency == risk.Advice })
 	for _, r := range slices.Concat(gateways, uploads, urgent) {
-		h.Reporter.Log.Warn(logging.WithHint(format.Printable(r.Text), r.Remedy))
+		h.Reporter.Warn(r.Text, r.Remedy.String())
 	}
 	return backups.Backup(), token
 }

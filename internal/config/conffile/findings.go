@@ -133,7 +133,7 @@ func (c *Config) location(flags []string) string {
 func (c *Config) Locate(err error) error {
 	if wrong, is := errors.AsType[*exit.Error](err); is {
 		if place := c.location(wrong.Flags); place != "" {
-			return exit.With(wrong.Code, fmt.Errorf("%s: %w", place, wrong.Err))
+			return exit.With(wrong.Code, fmt.Errorf("%s: %w", place, wrong.Err)).WithHint(wrong.Hint, wrong.HintFlags...)
 		}
 	}
 	return err

@@ -96,7 +96,7 @@ func (c Change) Install(ctx context.Context, check func(context.Context) error) 
 	if stuck := c.rollBack(made); stuck != nil {
 		return exit.Refused(fmt.Errorf("%w; the change could not be rolled back (%w): run %s", err, stuck, Undo(c.host.Target.Name, c.Text)))
 	}
-	return exit.With(exit.Code(err), fmt.Errorf("%w; this host was left unchanged", err))
+	return exit.Errorf("%w; this host was left unchanged", err)
 }
 
 func missingPaths(paths ...string) []string {

@@ -60,7 +60,7 @@ func (i Issued) Text() string {
 	if flags := i.kubeAPIServer(); flags != "" {
 		b.WriteString("\n# For kube-apiserver. Only root may compact, so etcd must do that itself: check-config on a member warns if it does not.\n" + flags)
 	}
-	if note := i.Client.slashNote(); note != "" && i.Client.traefikWarning() == "" {
+	if note := i.Client.slashNote(); note != "" && i.Client.traefikWarning().Text == "" {
 		b.WriteString("\n" + note)
 	}
 	fmt.Fprintf(&b, "\n# For etcdctl:\n%s\n", i.etcdctl())

@@ -38,11 +38,14 @@ func (i Issued) kubeAPIServer() string {
 	return b.String()
 }
 
-// kubernetesWarning returns a warning if the client seems to be for kube-apiserver and has a password, or "".
-func (c Client) kubernetesWarning() string {
+// kubernetesWarning returns a warning if the client seems to be for kube-apiserver and has a password.
+func (c Client) kubernetesWarning() (none format.Warning) {
 	isDefault := func(prefix string) bool { return path.Clean(prefix) == path.Clean(kubernetesPrefix) }
 	if c.NoPassword || !slices.ContainsFunc(c.writablePaths(), isDefault) {
-		return ""
+		return none
 	}
-	return "kube-apiserver cannot send a password; what to do: if this client is for kube-apiserver, run client add again with --no-password and --replace"
+	return format.Warning{
+		Text: "kube-apiserver cannot send a password",
+		Hint: "if this client is for kube-apiserver, run client add again with --no-password and --replace",
+	}
 }

@@ -97,7 +97,7 @@ func TestInstalledIn(t *testing.T) {
 	}
 	client, _ := NewClientOf("app", []string{"/service/"}, false)
 	i := Issued{Client: client, Out: Out(home + "/app"), Password: "word"}
-	if got := i.Warnings(); len(got) != 1 || !strings.Contains(got[0], home+",") {
+	if got := i.Warnings(); len(got) != 1 || !strings.Contains(got[0].Text, home+",") {
 		t.Errorf("below a closed directory: got %q", got)
 	}
 	i.InstalledIn = "/elsewhere/etcd"

@@ -36,15 +36,17 @@ func (c Client) slashNote() string {
 
 // traefikWarning returns a warning if the client seems to be for Traefik, and Traefik would be denied. Traefik removes a
 // leading slash from its root key, and does not work with a final one.
-func (c Client) traefikWarning() string {
+func (c Client) traefikWarning() (none format.Warning) {
 	isTraefik := func(text string) bool { return strings.Contains(strings.ToLower(text), "traefik") }
 	for _, r := range c.Rights {
 		rootKey := strings.Trim(r.Key, "/")
 		isForTraefik := isTraefik(r.Key) || isTraefik(c.Name)
 		if r.Prefix && isForTraefik && !c.covers(rootKey) && checkPrefix(rootKey) == nil {
-			return fmt.Sprintf("Traefik requests its root key without a slash at either end, which the prefix %q does not allow; "+
-				"what to do: if this client is for Traefik, run client add again with --replace and --prefix %s", r.Key, format.ShellWord(rootKey))
+			return format.Warning{
+				Text: fmt.Sprintf("Traefik requests its root key without a slash at either end, which the prefix %q does not allow", r.Key),
+				Hint: "if this client is for Traefik, run client add again with --replace and --prefix " + format.ShellWord(rootKey),
+			}
 		}
 	}
-	return ""
+	return none
 }

@@ -27,7 +27,10 @@ func TestAdviceForPrefix(t *testing.T) {
 			t.Fatalf("%+v: %+v, %v", c, client, err)
 		}
 		issued := Issued{Client: client, Out: "/out"}
-		text, warnings := issued.Text(), strings.Join(issued.Warnings(), "\n")
+		text, warnings := issued.Text(), ""
+		for _, w := range issued.Warnings() {
+			warnings += w.String()
+		}
 		if strings.Contains(text, "final slash") != (c.note != "") || !strings.Contains(text, c.note) {
 			t.Errorf("%+v: %s", c, text)
 		}

@@ -2,10 +2,12 @@ package patroni
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -18,10 +20,10 @@ const maxListed = 20
 
 func firstOf[T Cluster | Obstacle](all []T) []T { return all[:min(len(all), maxListed)] }
 
-// Refusal explains why the change must wait and what to do, or returns "" if it can proceed. A refusal needs
+// Refusal explains why the change must wait and what to do, or returns nil if it can proceed. A refusal needs
 // evidence: a cluster whose primary may be demoted, or a node on this host that the change would prevent from
 // starting. The parameter resume lists the clusters that must be resumed after the change.
-func (v Verdict) Refusal(resume []Cluster) string {
+func (v Verdict) Refusal(resume []Cluster) error {
 	var harms, remedies []string
 	for _, o := range firstOf(slices.DeleteFunc(slices.Clone(v.Obstacles), func(o Obstacle) bool { return !o.justifiesRefusal() })) {
 		harms, remedies = append(harms, o.Harm()), append(remedies, o.Remedy())
@@ -30,36 +32,35 @@ func (v Verdict) Refusal(resume []Cluster) string {
 		harms, remedies = append(harms, v.harm()), append(remedies, howToPause(v.Exposed))
 	}
 	if len(harms) == 0 {
-		return ""
+		return nil
 	}
-	text := fmt.Sprintf("%s; what to do: %s; then run this command again, or take the risk with %s",
-		strings.Join(harms, "; "), strings.Join(remedies, "; "), Override)
+	hint := fmt.Sprintf("%s; then run this command again, or take the risk with %s", strings.Join(remedies, "; "), Override)
 	if len(v.Exposed) > 0 {
-		text += ". Afterwards, " + v.Change.howToResume(resume)
+		hint += ". Afterwards, " + v.Change.howToResume(resume)
 	}
-	return text
+	return exit.Refused(errors.New(strings.Join(harms, "; "))).WithHint(hint)
 }
 
 func (o Obstacle) justifiesRefusal() bool { return o.Certain && o.New }
 
 // Warnings describes the obstacles that do not justify a refusal.
-func (v Verdict) Warnings() (warnings []string) {
+func (v Verdict) Warnings() (warnings []format.Warning) {
 	for _, o := range firstOf(v.Obstacles) {
 		if !o.justifiesRefusal() {
-			warnings = append(warnings, o.Harm()+"; what to do: "+o.Remedy())
+			warnings = append(warnings, format.Warning{Text: o.Harm(), Hint: o.Remedy()})
 		}
 	}
 	return warnings
 }
 
 // AllWarnings describes every finding as a warning, for a caller that never refuses.
-func (v Verdict) AllWarnings() (warnings []string) {
+func (v Verdict) AllWarnings() (warnings []format.Warning) {
 	for _, o := range firstOf(v.Obstacles) {
-		warnings = append(warnings, o.Harm()+"; what to do: "+o.Remedy())
+		warnings = append(warnings, format.Warning{Text: o.Harm(), Hint: o.Remedy()})
 	}
 	if len(v.Exposed) > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s; what to do: before a member restarts, %s. Afterwards, %s",
-			v.harm(), howToPause(v.Exposed), v.Change.howToResume(v.Exposed)))
+		hint := fmt.Sprintf("before a member restarts, %s. Afterwards, %s", howToPause(v.Exposed), v.Change.howToResume(v.Exposed))
+		warnings = append(warnings, format.Warning{Text: v.harm(), Hint: hint})
 	}
 	return warnings
 }

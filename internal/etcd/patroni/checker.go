@@ -2,13 +2,13 @@ package patroni
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -22,8 +22,11 @@ type Checker struct {
 
 	Observe  func(context.Context) (joiner.Observation, error)
 	NextEtcd func() joiner.Release // the etcd that would start on this host, according to the latest observation
-	WarnOnce func(text string)     // a command may repeat a check before each of its steps
+	WarnOnce func(format.Warning)  // a command may repeat a check before each of its steps
 }
+
+// RetryHint is the hint for a command that could not look for Patroni.
+const RetryHint = "run this command again, or with " + Override
 
 // CheckAll finds the Patroni clusters that a restart of all members would harm. The parameter goal is the target
 // minor version of an upgrade, or zero. CheckAll assumes that the other hosts will start the same etcd as this one.
@@ -37,16 +40,19 @@ func (pc Checker) CheckAll(ctx context.Context, c joiner.Cluster, goal joiner.Ve
 //
 // A restart may be the very thing that repairs etcd. So GuardRestart warns instead of refusing if the member is
 // unhealthy, or if an alarm could prevent patronictl from pausing the cluster.
-func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore bool) (warnings []string, err error) {
+func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore bool) (warnings []format.Warning, err error) {
 	s, v, err := pc.judgeOwnRestart(ctx, goal)
 	isHealthy := s.Takes(s.Own()) && len(s.Alarms()) == 0
 	switch refusal := v.Refusal(v.NeedPause()); {
 	case err != nil: // for example, the user is not allowed to read keys
-		warnings = []string{fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, Old)}
-	case refusal != "" && isHealthy && !ignore:
-		return nil, exit.Refused(errors.New(refusal))
+		warnings = []format.Warning{{Text: fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, Old)}}
+	case refusal != nil && isHealthy && !ignore:
+		return nil, refusal
 	default:
-		warnings = append(v.AllWarnings(), v.Reminders()...)
+		warnings = v.AllWarnings()
+		for _, reminder := range v.Reminders() {
+			warnings = append(warnings, format.Warning{Text: reminder})
+		}
 	}
 	for _, warning := range warnings {
 		pc.WarnOnce(warning)
@@ -56,7 +62,7 @@ func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore 
 
 // RestartWarnings describes what a restart of this host's member would do to Patroni clusters, as far as that can be
 // determined.
-func (pc Checker) RestartWarnings(ctx context.Context) []string {
+func (pc Checker) RestartWarnings(ctx context.Context) []format.Warning {
 	_, v, err := pc.judgeOwnRestart(ctx, joiner.Version{})
 	if err != nil {
 		pc.Log.Debug(err)
@@ -69,10 +75,10 @@ func (pc Checker) RestartWarnings(ctx context.Context) []string {
 func (pc Checker) GuardAuth(ctx context.Context, c joiner.Cluster) (afterwards []string, err error) {
 	v, err := pc.judge(ctx, c.ID, Change{EnablesAuth: true, Running: Releases(c.Members)})
 	if err != nil {
-		return nil, exit.NotNow(fmt.Errorf("%w; what to do: run this command again, or with %s", err, Override))
+		return nil, exit.NotNow(err).WithHint(RetryHint)
 	}
-	if refusal := v.Refusal(v.NeedPause()); refusal != "" {
-		return nil, exit.Refused(errors.New(refusal))
+	if refusal := v.Refusal(v.NeedPause()); refusal != nil {
+		return nil, refusal
 	}
 	return v.Reminders(), nil
 }
@@ -108,7 +114,7 @@ func (pc Checker) judge(ctx context.Context, etcd joiner.ID, ch Change) (Verdict
 		return Verdict{}, fmt.Errorf("look for Patroni: %w", err)
 	}
 	if partial {
-		pc.WarnOnce("the cluster has too many keys and leases to find every Patroni: if you have " + Old + ", pause it while members restart")
+		pc.WarnOnce(format.Warning{Text: "the cluster has too many keys and leases to find every Patroni: if you have " + Old + ", pause it while members restart"})
 	}
 	return v, nil
 }

@@ -194,30 +194,33 @@ func (e Election) Candidate() Contender {
 // SettleTime is long enough for every node to report again. The position of a node that still replays its WAL would change.
 func (e Election) SettleTime() time.Duration { return 2*e.Cluster.Timeouts.LoopWait + time.Second }
 
-// Advice returns the operator's next step, which ends with the command if there is one.
-func (e Election) Advice() (text, command string) {
+// Advice returns the sentences that say what to do about the election. The last one leads to the command, if there is one.
+func (e Election) Advice() (sentences []string, command string) {
+	const untag = "remove the tag nofailover or failover_priority, and reload Patroni"
 	candidate := e.Candidate().Name
 	verb := "failover --force --candidate " + shellWord(candidate)
-	force := "To promote " + candidate + " now, and lose any rows that only other nodes have, "
+	condition := "To promote " + format.Printable(candidate) + " now, and lose any rows that only other nodes have, "
 	switch {
 	case e.State == Settling:
-		return "wait a minute. If this host has no timer for it, run: elastic-etcd maintain", "elastic-etcd maintain"
+		return []string{"wait a minute.", "If this host has no timer for it, run:"}, "elastic-etcd maintain"
 	case e.State == HeldAndPaused:
-		text, verb = "when the pause is no longer needed, ", "resume"
+		condition = "when the pause is no longer needed, "
+		verb = "resume"
 	case e.State == NoFailover && candidate == "":
-		return "remove the tag nofailover or failover_priority, and reload Patroni", ""
+		return []string{untag}, ""
 	case e.State == NoFailover:
-		text = "remove the tag nofailover or failover_priority, and reload Patroni. " + force
+		sentences = []string{untag + "."}
 	case candidate == "":
-		text, verb = "start Patroni on all nodes. Only if this cluster no longer exists, ", "remove"
+		sentences = []string{"start Patroni on all nodes."}
+		condition = "Only if this cluster no longer exists, "
+		verb = "remove"
 	case e.State == Diverged:
-		text = "copy the rows that you need from the other nodes. " + force
+		sentences = []string{"copy the rows that you need from the other nodes."}
 	case e.State == Released:
-		text = "if this lasts, read Patroni's log. " + force
+		sentences = []string{"if this lasts, read Patroni's log."}
 	default:
-		text = "start Patroni on all nodes. If one cannot return, make sure that its PostgreSQL is down. " + force
+		sentences = []string{"start Patroni on all nodes.", "If one cannot return, make sure that its PostgreSQL is down."}
 	}
 	clusters := []Cluster{e.Cluster}
-	command = strings.Join(patronictl(verb, clusters), "")
-	return text + onNode(clusters) + command, command
+	return append(sentences, strings.TrimSpace(condition+onNode(clusters))), strings.Join(patronictl(verb, clusters), "")
 }

@@ -173,12 +173,11 @@ func TestObstacles(t *testing.T) {
 	} {
 		paused := Cluster{Dir: "/service/s", Paused: true, Local: Local{Node: c.own}, Nodes: []Node{{"a", Version{4, 0, 7}, true}, {"b", Version{4, 0, 8}, true}}}
 		v := Judge([]Cluster{paused}, Change{Auth: c.auth, Running: releases(c.from), Replaced: releases(c.from), Next: releases(c.to)[0]})
-		said, got := v.Refusal(nil), refused
-		if said == "" {
-			said, got = strings.Join(v.Warnings(), ""), warned
-		}
-		if said == "" {
-			got = silent
+		said, got := "", silent
+		if err := v.Refusal(nil); err != nil {
+			said, got = err.Error(), refused
+		} else if warnings := v.Warnings(); len(warnings) > 0 {
+			said, got = fmt.Sprint(warnings), warned
 		}
 		remedy := map[bool]string{true: "add use_proxies: true", false: "remove username and password"}[c.auth]
 		if got != c.want || (got != silent && !strings.Contains(said, remedy)) {
@@ -198,7 +197,7 @@ func TestAdvice(t *testing.T) {
 	if got := Pause(clusters); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	refusal := Verdict{Exposed: clusters}.Refusal(clusters)
+	refusal := Verdict{Exposed: clusters}.Refusal(clusters).Error()
 	for _, part := range []string{
 		`"/service/slow" (Patroni 3.0.2, whose node "a\x1b" has not noticed`, "with its configuration as FILE",
 		"run: systemctl restart 'patroni@a b'; systemctl restart UNIT", "; systemctl restart one two; ", "patronictl -c /slow.yml list slow shows",

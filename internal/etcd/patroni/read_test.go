@@ -185,7 +185,7 @@ func TestClustersWhoseNodesHaveExpired(t *testing.T) {
 		t.Errorf("%v\n got %q\nwant %q", err, got, want)
 	}
 	v, _, err := Check(t.Context(), store, 1, t.TempDir(), Change{Running: releases("3.7.3")})
-	if refusal := v.Refusal(nil); err != nil || refusal != "" {
+	if refusal := v.Refusal(nil); err != nil || refusal != nil {
 		t.Errorf("a cluster without nodes prevents a restart: %s, %v", refusal, err)
 	}
 }

@@ -66,8 +66,8 @@ func (g Guard) CheckNext(served []Endpoint, next etcdconf.Config) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("etcd is not restarted, because it would stop serving %s; "+
-		"what to do: correct its settings. %s", describe(lost), g.ifIntended("")))
+	return exit.Refused(fmt.Errorf("etcd is not restarted, because it would stop serving %s", describe(lost))).
+		WithHint("correct its settings. " + g.ifIntended(""))
 }
 
 // CheckOthers fails if another member has lost an endpoint. It does not fail if this member has lost one too, because
@@ -211,9 +211,8 @@ func (g Guard) update(ctx context.Context, r record) {
 }
 
 func (g Guard) lostError(m joiner.Member, lost string) error {
-	return exit.Refused(fmt.Errorf("since its restart, member %q does not serve %.400s, so %w; "+
-		"what to do: correct its settings, and run on its host: elastic-etcd restart%s. %s",
-		m.Name, format.Printable(lost), ErrLost, g.consentFlag(), g.ifIntended(" --if-changed")))
+	return exit.Refused(fmt.Errorf("since its restart, member %q does not serve %.400s, so %w", m.Name, format.Printable(lost), ErrLost)).
+		WithHint(fmt.Sprintf("correct its settings, and run on its host: elastic-etcd restart%s. %s", g.consentFlag(), g.ifIntended(" --if-changed")))
 }
 
 func (g Guard) ifIntended(flags string) string {

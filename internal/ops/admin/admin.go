@@ -107,7 +107,7 @@ func (a Access) Dial(ctx context.Context) (*etcdauth.Cluster, error) {
 // DialObserved connects as root to the observed cluster, provided that it is this host's cluster and has a quorum.
 func (a Access) DialObserved(o joiner.Observation) (*etcdauth.Cluster, error) {
 	s, _ := joiner.StatusOf(a.settings.Policy, o)
-	if err := host.StatusExit(a.settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
+	if err := host.RequireQuorum(a.settings.Policy, o, s); err != nil {
 		return nil, err
 	}
 	return etcdauth.Dial(withHTTPS(*a.settings, s), a.secrets.Valid(s))

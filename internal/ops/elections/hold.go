@@ -69,23 +69,24 @@ func (p *Plan) Edits() (edits []revbump.Edit) {
 }
 
 // Warnings says what the operator has to do, and lists each change to Patroni's keys.
-func (p *Plan) Warnings() []string {
+func (p *Plan) Warnings() []format.Warning {
 	holds := patroni.Holds(&p.Data, p.replaced...)
 	if len(holds) == 0 {
 		return nil
 	}
-	warnings := []string{
-		"Patroni's election will be held, because old data could promote a stale node. A primary that still runs stays the primary. " +
-			"Otherwise the node with the newest rows is promoted once all nodes are up; " +
-			"what to do: if PostgreSQL has no primary a minute after etcd's start, run this to see the nodes and the patronictl command: elastic-etcd status",
-		"Patroni's dynamic configuration goes back in time with the data, including pause and slots, and vip-manager may keep its address on the wrong node; " +
-			"what to do: once etcd serves, check patronictl show-config, and restart vip-manager on all nodes if you use it",
-	}
+	warnings := []format.Warning{{
+		Text: "Patroni's election will be held, because old data could promote a stale node. A primary that still runs stays the primary. " +
+			"Otherwise the node with the newest rows is promoted once all nodes are up",
+		Hint: "if PostgreSQL has no primary a minute after etcd's start, run this to see the nodes and the patronictl command: elastic-etcd status",
+	}, {
+		Text: "Patroni's dynamic configuration goes back in time with the data, including pause and slots, and vip-manager may keep its address on the wrong node",
+		Hint: "once etcd serves, check patronictl show-config, and restart vip-manager on all nodes if you use it",
+	}}
 	for _, h := range holds {
 		if h.Warning != "" {
-			warnings = append(warnings, format.Printable(fmt.Sprintf("Patroni %s: %s", h.Dir, h.Warning)))
+			warnings = append(warnings, format.Warning{Text: format.Printable(fmt.Sprintf("Patroni %s: %s", h.Dir, h.Warning))})
 		}
-		warnings = append(warnings, format.Printable(fmt.Sprintf("Patroni %s: the writes that hold its election: %s", h.Dir, h)))
+		warnings = append(warnings, format.Warning{Text: format.Printable(fmt.Sprintf("Patroni %s: the writes that hold its election: %s", h.Dir, h))})
 	}
 	return warnings
 }

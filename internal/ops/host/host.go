@@ -27,6 +27,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -231,11 +232,13 @@ func (h *Host) Decided(d joiner.Decision) { h.Reporter.History.SetDecision(d) }
 func (h *Host) Report(plan joiner.Plan) { h.Reporter.Step(plan) }
 
 // warnOnce logs a warning, unless it is the same as the last one on its topic. An empty text resets the topic.
-func (h *Host) warnOnce(topic, text string) {
-	if text != "" && text != h.lastWarning[topic] {
-		h.Reporter.Log.Warn(text)
+func (h *Host) warnOnce(topic, text string) { h.logChanged(topic, format.Warning{Text: text}) }
+
+func (h *Host) logChanged(topic string, w format.Warning) {
+	if w.Text != "" && w.String() != h.lastWarning[topic] {
+		w.Log(h.Reporter.Log.Warn)
 	}
-	h.lastWarning[topic] = text
+	h.lastWarning[topic] = w.String()
 }
 
 // Observer reports the state of a member and its cluster, as a host with the given settings would find it. Tests use
@@ -266,7 +269,7 @@ func (h *Host) Patroni() patroni.Checker {
 		API: h.PatroniKeys, Root: h.Root, Policy: h.Settings.Policy, Log: h.Reporter.Log,
 		Observe:  h.Observe,
 		NextEtcd: func() joiner.Release { return h.Last.EtcdRelease },
-		WarnOnce: func(text string) { h.warnOnce(text, text) },
+		WarnOnce: func(w format.Warning) { h.logChanged(w.Text, w) },
 	}
 }
 

@@ -73,7 +73,7 @@ func (n *nextVersion) findPatroniObstacle(ctx context.Context, checker patroni.C
 		return err.Error()
 	}
 	n.patroniObstacle, n.patroniAt = "", time.Now()
-	if v.Refusal(nil) != "" {
+	if v.Refusal(nil) != nil {
 		n.patroniObstacle = fmt.Sprintf("%s uses it, and could lose its primary or fail to start, so upgrade Patroni first", patroni.Old)
 	}
 	return n.patroniObstacle

@@ -18,8 +18,8 @@ func (h *Host) makeAlone() error {
 	if err := h.Disk.MakeAlone(p.DataDir, p.WALDir, d.Recovery.Mark(now)); err != nil {
 		return err
 	}
-	for _, text := range edits.Warnings() {
-		h.Reporter.Log.Warn(text)
+	for _, warning := range edits.Warnings() {
+		warning.Log(h.Reporter.Log.Warn)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,7 @@ func AwaitStatus(ctx context.Context, p joiner.Policy, observe ObserveFunc) (s j
 	end := time.Now().Add(StatusTimeout)
 	for round := 1; ; round++ {
 		if o, err = observe(ctx); err != nil {
-			return s, o, err
+			return s, o, exit.Refused(err)
 		}
 		s, _ = joiner.StatusOf(p, o)
 		over := round > 1 && time.Now().After(end) // one probe cannot show whether a log advances
@@ -61,11 +62,60 @@ func WaitingCannotHelp(p joiner.Policy, o joiner.Observation, s joiner.Status) b
 	return !s.Quorum && joiner.WhyNot(p, o).Exit != joiner.ExitNotNow
 }
 
+// RequireQuorum returns an error unless this host's cluster is accessible and has a quorum. The parameter s is the status
+// of the observation.
+func RequireQuorum(p joiner.Policy, o joiner.Observation, s joiner.Status) error {
+	if why, isBlocked := joiner.WhyNoStatus(p, o, s); isBlocked {
+		return exit.OfPlan(why)
+	}
+	return nil
+}
+
+// AwaitQuorum is AwaitStatus followed by RequireQuorum.
+func AwaitQuorum(ctx context.Context, p joiner.Policy, observe ObserveFunc) (joiner.Status, error) {
+	s, o, err := AwaitStatus(ctx, p, observe)
+	if err != nil {
+		return s, err
+	}
+	return s, RequireQuorum(p, o, s)
+}
+
+// AwaitQuorumAsRoot is like AwaitQuorum, for a command that needs the role root. The parameter what describes the action,
+// for the message.
+func AwaitQuorumAsRoot(ctx context.Context, p joiner.Policy, observe ObserveFunc, what string) (joiner.Status, joiner.Observation, error) {
+	s, o, err := AwaitStatus(ctx, p, observe)
+	if err != nil {
+		return s, o, err
+	}
+	if denial, denied := joiner.NotRoot(p, o, what); denied {
+		return s, o, exit.OfPlanWithReason(denial)
+	}
+	return s, o, RequireQuorum(p, o, s)
+}
+
+// ExitIfFragile returns the result of the status command: an error if the cluster would lose its quorum when one more
+// voter fails.
+func ExitIfFragile(s joiner.Status) error {
+	if s.Tolerance < 1 {
+		return exit.Silently(exit.CodeFragile)
+	}
+	return nil
+}
+
+// ExitUnlessCanStop returns the result of status --can-stop: an error unless this host's etcd can
+// be stopped safely.
+func ExitUnlessCanStop(s joiner.Status) error {
+	if may, why := s.CanStop(); !may {
+		return &exit.Error{Code: exit.CodeFragile, Err: fmt.Errorf("this host's etcd may not stop now: %s", why), HintFlags: s.CanStopFlags()}
+	}
+	return nil
+}
+
 // ObserveWithV2 returns a conclusive observation that includes the v2 API data, which does not survive an upgrade.
 func (h *Host) ObserveWithV2(ctx context.Context) (joiner.Observation, error) {
 	_, o, err := AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
-		return o, exit.Refused(err)
+		return o, err
 	}
 	for i, c := range o.Clusters {
 		if c.MayHaveV2() {
@@ -90,8 +140,8 @@ func pauseAfter(s joiner.Status) time.Duration {
 	return busyPause
 }
 
-// Watch calls show with the current status repeatedly, until ctx is done. It returns what StatusExit returned for the
-// last complete observation.
+// Watch calls show with the current status repeatedly, until ctx is done. It returns the result of RequireQuorum
+// for the last complete observation, or else that of the function withQuorum.
 func Watch(ctx context.Context, p joiner.Policy, observe ObserveFunc, withQuorum func(joiner.Status) error, show func(joiner.Status, error) error) error {
 	var last error = exit.NotNow(errors.New("interrupted before the first observation was complete"))
 	for first := true; ; first = false {
@@ -103,7 +153,7 @@ func Watch(ctx context.Context, p joiner.Policy, observe ObserveFunc, withQuorum
 			return exit.Refused(err)
 		}
 		s, _ := joiner.StatusOf(p, o)
-		last = StatusExit(p, o, s, withQuorum)
+		last = cmp.Or(RequireQuorum(p, o, s), withQuorum(s))
 		if denial, denied := joiner.ShutOut(p, o); denied && first && denial.Final() {
 			return last // only the first time: a later denial may mean that the password changed before its file did
 		}

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"testing"
@@ -93,7 +94,7 @@ func TestStatusExit(t *testing.T) {
 	} {
 		for i, ends := range [2]func(joiner.Status) error{ExitIfFragile, ExitUnlessCanStop} {
 			code, want := 0, [2]int{c.code, c.stop}[i]
-			if err, failed := StatusExit(c.p, c.o, c.s, ends).(*exit.Error); failed {
+			if err, failed := cmp.Or(RequireQuorum(c.p, c.o, c.s), ends(c.s)).(*exit.Error); failed {
 				code = err.Code
 			}
 			if code != want {

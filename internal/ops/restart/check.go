@@ -56,11 +56,11 @@ func wouldFail(err error) error {
 	if err == nil {
 		return nil
 	}
-	err = fmt.Errorf("etcd is not restarted, because its next start would fail: %w", err)
-	if _, classified := errors.AsType[*exit.Error](err); classified && exit.Retryable(err) {
-		return exit.NotNow(err)
+	failed := exit.Errorf("etcd is not restarted, because its next start would fail: %w", err)
+	if exit.Retryable(err) {
+		return exit.NotNow(failed)
 	}
-	return exit.Refused(err)
+	return exit.Refused(failed)
 }
 
 // checkStart returns an error if the next start is certain to fail. It is stricter than a real start, at which a member
@@ -83,7 +83,7 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 	case !t.Unit.Wired: // the unit starts etcd without asking elastic-etcd
 		return nil
 	case refusal != nil:
-		return exit.With(refusal.Exit, errors.New(logging.WithHint(refusal.Text, refusal.Hint)))
+		return exit.OfPlan(*refusal)
 	case len(rejecting) > 0:
 		return errors.New(rejecting[0].String())
 	case err != nil:

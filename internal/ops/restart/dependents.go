@@ -2,7 +2,6 @@ package restart
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/sirupsen/logrus"
@@ -74,7 +73,6 @@ func (r *run) noteEtcdStaysStopped(err error) error {
 	if err == nil || r.protectedUnits == nil {
 		return err
 	}
-	return exit.With(exit.Code(err), fmt.Errorf("%w; etcd stays stopped, because each further attempt to start it would restart %s: "+
-		"correct the cause, and run on that host: elastic-etcd restart",
-		err, strings.Join(r.protectedUnits, ", ")))
+	return exit.Errorf("%w; etcd stays stopped, because each further attempt to start it would restart %s: "+
+		"correct the cause, and run on that host: elastic-etcd restart", err, strings.Join(r.protectedUnits, ", "))
 }

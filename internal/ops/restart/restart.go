@@ -254,13 +254,13 @@ func (r *run) dryRun(ctx context.Context) error {
 	if r.t.Unit.Up {
 		_, o, err := host.AwaitStatus(ctx, r.h.Settings.Policy, r.h.Observe)
 		if err != nil {
-			return exit.Refused(err)
+			return err
 		}
 		if err := r.readServed(ctx); err != nil {
 			return err
 		}
 		r.result.Plans = joiner.ForeseeRestart(r.policy(), o)
-		if err := host.ExitUnlessDone(r.result.Plans[len(r.result.Plans)-1]); err != nil {
+		if err := exit.UnlessDone(r.result.Plans[len(r.result.Plans)-1]); err != nil {
 			return err
 		}
 	}
@@ -309,7 +309,7 @@ func (r *run) awaitLock(ctx context.Context) error {
 		r.hasLock = true
 		r.h.Reporter.End(plan)
 	}
-	return host.ExitUnlessDone(plan)
+	return exit.UnlessDone(plan)
 }
 
 // undo reverts the work of Before after a failure. It returns that failure, extended by the outcome of the rollback.
@@ -327,9 +327,9 @@ func (r *run) undo(ctx context.Context, stopped bool, failure error) error {
 	}
 	switch {
 	case err != nil:
-		return exit.With(exit.Code(failure), fmt.Errorf("%w; the rollback has failed, too: %s", failure, err.Error()))
+		return exit.With(exit.Code(failure), exit.Errorf("%w; the rollback has failed, too: %v", failure, err))
 	case restarts:
-		return exit.With(exit.Code(failure), fmt.Errorf("%w; etcd runs again as it did before", failure))
+		return exit.Errorf("%w; etcd runs again as it did before", failure)
 	}
 	return failure
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -114,7 +115,7 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 			why = now.Status
 			// If the peer URLs have changed, the starting member does not recognize the restart lock that this host
 			// took before it stopped etcd. It would wait for its own lock, so release the lock here.
-			waitsForLock := s.invocation != "" && strings.Contains(why, "("+string(joiner.JoinInFlight)+")")
+			waitsForLock := s.invocation != "" && logging.ParseWait(why).Reason == joiner.JoinInFlight
 			if r.hasLock && waitsForLock {
 				r.releaseLock(ctx)
 			}

@@ -28,7 +28,7 @@ func TestOldRestartLock(t *testing.T) {
 			cluster.Intent = &joiner.Intent{Purpose: joiner.ToStop, Left: joiner.Duration(time.Minute)}
 		}
 		named := slices.ContainsFunc(Find(*f), func(r Risk) bool {
-			return r.Code == RestartLockOld && r.Members[0].ID == cluster.Hold.Member && strings.HasSuffix(r.Remedy, "hold --release")
+			return r.Code == RestartLockOld && r.Members[0].ID == cluster.Hold.Member && strings.HasSuffix(r.Remedy.String(), "hold --release")
 		})
 		if named != c.want {
 			t.Errorf("%s: named is %v", name, named)

@@ -55,7 +55,7 @@ func alarms(f Facts) (all []Risk) {
 	for _, alarm := range f.Status.Alarms() {
 		raisers := f.membersWhere(func(m joiner.Member) bool { return slices.Contains(m.Alarms, alarm) })
 		remedy := cmp.Or(remedies[alarm], "Replace the member whose data is wrong. To find it, run: elastic-etcd maintain --hashes=now")
-		all = append(all, Risk{Alarm, Now, raisers, "the cluster has the alarm " + alarm + ", and accepts no writes", remedy})
+		all = append(all, Risk{Alarm, Now, raisers, "the cluster has the alarm " + alarm + ", and accepts no writes", Remedy{remedy}})
 	}
 	return all
 }
@@ -156,15 +156,16 @@ func learners(f Facts) (all []Risk) {
 			continue
 		}
 		text := fmt.Sprintf("%s is a learner, so it does not count for the quorum and serves no writes; %s", incidentMember(m), render.SummaryLine(s))
-		urgency, remedy := Soon, "To promote it to a voter, or to see why that fails, run on its host: elastic-etcd promote"
+		urgency, remedy := Soon, Remedy{"To promote it to a voter, or to see why that fails, run on its host: elastic-etcd promote"}
 		switch {
 		case !m.Health.Following && m.Health.Reached == "":
 			remedy = f.downRemedy(f.liveness(m))
 		case hasAllVoters:
-			urgency, remedy = Advice, fmt.Sprintf("The cluster already has its configured size of %d without it. "+
-				"Unless it is meant to stay a learner, grow the cluster, or run on its host: elastic-etcd leave", size)
+			urgency = Advice
+			remedy = Remedy{fmt.Sprintf("The cluster already has its configured size of %d without it. "+
+				"Unless it is meant to stay a learner, grow the cluster, or run on its host: elastic-etcd leave", size)}
 		}
-		all = append(all, aboutMember(m, LearnerStays, urgency, text, remedy))
+		all = append(all, aboutMember(m, LearnerStays, urgency, text, remedy...))
 	}
 	return all
 }

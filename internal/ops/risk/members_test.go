@@ -17,7 +17,7 @@ func TestMissingDiskIsTheRemedy(t *testing.T) {
 		f := healthy(3)
 		f.Status.Unmounted = &joiner.Unmounted{Dir: "/disk/etcd", Point: "/disk", File: "/record"}
 		change(f)
-		if found := quorum(*f); len(found) != 1 || !strings.HasPrefix(found[0].Remedy, "On this host, /disk/etcd is on the disk at /disk, which is not mounted") {
+		if found := quorum(*f); len(found) != 1 || !strings.HasPrefix(found[0].Remedy.String(), "On this host, /disk/etcd is on the disk at /disk, which is not mounted") {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}

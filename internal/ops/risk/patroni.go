@@ -98,9 +98,9 @@ func patroniWithoutNodes(f Facts) []Risk {
 	const readLog = "on its nodes, check that Patroni is running and can use etcd: journalctl -u '*patroni*' -n 50"
 	return slices.Concat(
 		perPatroni(lockedOut, PatroniNoLeader, Now, because("Patroni is running on this host, so it probably cannot use etcd"),
-			func(patroni.Group) string { return readLog }),
+			func(patroni.Group) Remedy { return Remedy{readLog} }),
 		perPatroni(unknown, PatroniNoLeader, Advice, because("Either Patroni is stopped on all nodes, or it cannot use etcd"),
-			func(g patroni.Group) string {
+			func(g patroni.Group) Remedy {
 				return joinSteps(readLog, "to delete the keys of a cluster that no longer exists, "+g.HowToRun("remove"))
 			}),
 	)
@@ -115,9 +115,9 @@ func patroniLeaderless(f Facts) []Risk {
 			return "no node holds the leader key, and Patroni promotes no node while it is paused, so PostgreSQL may have no primary"
 		}
 		return "no node holds the leader key, so PostgreSQL has no primary, unless a failover is just completing"
-	}, func(g patroni.Group) string {
-		return "check Patroni's log to see why no node takes over, or elastic-etcd status after a restore or a recovery. " +
-			"To see the state and lag of the nodes, " + g.HowToRun("list")
+	}, func(g patroni.Group) Remedy {
+		return Remedy{"check Patroni's log to see why no node takes over, or elastic-etcd status after a restore or a recovery. " +
+			"To see the state and lag of the nodes, " + g.HowToRun("list")}
 	})
 	return append(risks, patroniWithoutNodes(f)...)
 }
@@ -132,15 +132,15 @@ func patroniPaused(f Facts) []Risk {
 			text += fmt.Sprintf(". If etcd was restarted or auth was enabled during the pause, version %s needs a restart on each node before it is resumed", version)
 		}
 		return text
-	}, func(g patroni.Group) string {
-		return "once your maintenance and any rolling operation of elastic-etcd are over, " + g.HowToRun("resume --wait")
+	}, func(g patroni.Group) Remedy {
+		return Remedy{"once your maintenance and any rolling operation of elastic-etcd are over, " + g.HowToRun("resume --wait")}
 	})
 }
 
 // perPatroni returns one risk for each group of clusters with the same text. It skips the clusters whose text is empty.
-func perPatroni(clusters []patroni.Cluster, code Code, urgency Urgency, text func(patroni.Cluster) string, remedy func(patroni.Group) string) (risks []Risk) {
+func perPatroni(clusters []patroni.Cluster, code Code, urgency Urgency, text func(patroni.Cluster) string, remedy func(patroni.Group) Remedy) (risks []Risk) {
 	for _, g := range patroni.GroupBy(clusters, text) {
-		risks = append(risks, aboutCluster(code, urgency, "Patroni in "+g.String(), remedy(g))...)
+		risks = append(risks, aboutCluster(code, urgency, "Patroni in "+g.String(), remedy(g)...)...)
 	}
 	return risks
 }
@@ -163,8 +163,8 @@ func patroniTooOld(f Facts) (risks []Risk) {
 		version, _ := c.Lacks(patroni.LoginFix)
 		return fmt.Sprintf("version %s does not log in again to renew its leader key, which this etcd version requires when auth is on, "+
 			"so a restart or a crash of one member may demote the primary, even with failsafe_mode", version)
-	}, func(g patroni.Group) string {
-		return g.Clusters[0].HowToUpgrade() + ". Until then, pause Patroni before you restart a member: restart --all prints the steps"
+	}, func(g patroni.Group) Remedy {
+		return Remedy{g.Clusters[0].HowToUpgrade() + ". Until then, pause Patroni before you restart a member: restart --all prints the steps"}
 	})...)
 }
 
@@ -182,14 +182,14 @@ func patroniRetryTimeout(f Facts) []Risk {
 		}
 		return fmt.Sprintf("an etcd election may take %s (twice the election timeout), which uses up the retry_timeout of %s, "+
 			"so Patroni may demote the primary when etcd loses its leader", 2*timeout, c.Timeouts.Retry)
-	}, func(g patroni.Group) string {
+	}, func(g patroni.Group) Remedy {
 		var ttl time.Duration
 		for _, c := range g.Clusters {
 			c.Timeouts.Retry = retry
 			ttl = max(ttl, c.Timeouts.TTL, c.Timeouts.MinTTL())
 		}
-		return "lower etcd's election timeout, or raise Patroni's timeouts, which makes a PostgreSQL failover slower. To raise them, " +
-			g.HowToSet(formatSetting("retry_timeout", retry), formatSetting("ttl", ttl))
+		return Remedy{"lower etcd's election timeout, or raise Patroni's timeouts, which makes a PostgreSQL failover slower. To raise them, " +
+			g.HowToSet(formatSetting("retry_timeout", retry), formatSetting("ttl", ttl))}
 	})
 }
 
@@ -203,7 +203,9 @@ func patroniTTL(f Facts) []Risk {
 		}
 		return fmt.Sprintf("the ttl of %s is less than loop_wait plus twice retry_timeout (%s), "+
 			"so the leader key may expire while the primary still accepts writes", t.TTL, t.MinTTL())
-	}, func(g patroni.Group) string { return g.HowToSet(formatSetting("ttl", g.Clusters[0].Timeouts.MinTTL())) })
+	}, func(g patroni.Group) Remedy {
+		return Remedy{g.HowToSet(formatSetting("ttl", g.Clusters[0].Timeouts.MinTTL()))}
+	})
 }
 
 func patroniFailsafeOff(f Facts) []Risk {
@@ -212,5 +214,5 @@ func patroniFailsafeOff(f Facts) []Risk {
 			return ""
 		}
 		return "failsafe_mode is off, so the primary may become read-only when etcd is unreachable for longer than retry_timeout"
-	}, func(g patroni.Group) string { return g.HowToSet("failsafe_mode=true") })
+	}, func(g patroni.Group) Remedy { return Remedy{g.HowToSet("failsafe_mode=true")} })
 }

@@ -65,7 +65,7 @@ func TestPatroni(t *testing.T) {
 		var texts string
 		for _, r := range Find(*f) {
 			if strings.HasPrefix(string(r.Code), "patroni-") {
-				got, texts = append(got, fmt.Sprint(r.Code, " ", r.Urgency)), texts+r.Text+"\n"+r.Remedy+"\n"
+				got, texts = append(got, fmt.Sprint(r.Code, " ", r.Urgency)), texts+r.Text+"\n"+r.Remedy.String()+"\n"
 			}
 		}
 		if strings.Join(got, "; ") != c.want || !strings.Contains(texts, c.says) {

@@ -21,7 +21,7 @@ func TestPeersUnreachable(t *testing.T) {
 	member(f, 1).Connections[3], f.Status.Tolerance = false, 0
 	want(Now, 2)
 	f.Crashing = []joiner.ID{3}
-	if remedy := Find(*f)[0].Remedy; !strings.HasPrefix(remedy, "On n3 (10.0.0.3), etcd keeps exiting") {
+	if remedy := Find(*f)[0].Remedy.String(); !strings.HasPrefix(remedy, "On n3 (10.0.0.3), etcd keeps exiting") {
 		t.Errorf("in a crash loop, the advice is: %s", remedy)
 	}
 }

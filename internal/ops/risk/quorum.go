@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -20,11 +19,11 @@ import (
 // liveness is the evidence on whether a member is running.
 type liveness struct {
 	joiner.Member
-	host.Obstacle       // why its client port cannot be used; zero if it can
-	answersClients bool // it answers at its client port
-	isStopped      bool // all its ports refuse connections, or it is this host's member and etcd is not running
-	isLostToPeers  bool // the leader (or, if its view is unknown, every member that answers) has lost contact with it
-	isDown         bool // it does not count for the quorum, for a reason other than this host's connection to it
+	joiner.Obstacle      // why its client port cannot be used; zero if it can
+	answersClients  bool // it answers at its client port
+	isStopped       bool // all its ports refuse connections, or it is this host's member and etcd is not running
+	isLostToPeers   bool // the leader (or, if its view is unknown, every member that answers) has lost contact with it
+	isDown          bool // it does not count for the quorum, for a reason other than this host's connection to it
 }
 
 func (f Facts) liveness(m joiner.Member) liveness {
@@ -59,13 +58,13 @@ func (f Facts) liveness(m joiner.Member) liveness {
 	return c
 }
 
-func (f Facts) obstacleAt(urls []string) host.Obstacle {
+func (f Facts) obstacleAt(urls []string) joiner.Obstacle {
 	for _, failure := range f.Failures {
-		if o, found := host.ObstacleOf(failure, f.HasSecret); found && slices.Contains(urls, failure.URL) {
+		if o, found := failure.Obstacle(f.HasSecret); found && slices.Contains(urls, failure.URL) {
 			return o
 		}
 	}
-	return host.Obstacle{}
+	return joiner.Obstacle{}
 }
 
 // HasLeader reports whether the cluster has a leader. If this host reaches too few members to confirm a quorum, it
@@ -123,7 +122,7 @@ func quorum(f Facts) (all []Risk) {
 		if s.Quorum {
 			text = fmt.Sprintf("%s does not count for the quorum (%s); %s", incidentMember(c.Member), render.Condition(s, c.Member), render.SummaryLine(s))
 		}
-		all = append(all, aboutMember(c.Member, MemberDown, urgency, text, f.downRemedy(c)))
+		all = append(all, aboutMember(c.Member, MemberDown, urgency, text, f.downRemedy(c)...))
 	}
 	selfReported := slices.ContainsFunc(down, func(c liveness) bool { return c.ID == s.Self })
 	if s.Unmounted != nil && !selfReported {
@@ -133,7 +132,7 @@ func quorum(f Facts) (all []Risk) {
 }
 
 // downRemedy returns the remedy for a member that is down while the cluster may still have a quorum.
-func (f Facts) downRemedy(c liveness) string {
+func (f Facts) downRemedy(c liveness) Remedy {
 	evict := ""
 	givesNoAnswer := c.Health.Reached == "" && (c.Health.Unclear == "" || c.Health.IsDisplaced())
 	mayBeGone := givesNoAnswer && c.ID != f.Disk.MemberID
@@ -142,11 +141,11 @@ func (f Facts) downRemedy(c liveness) string {
 	}
 	switch {
 	case c.ID == f.Status.Self && f.Status.Unmounted != nil:
-		return mountAdvice(*f.Status.Unmounted)
+		return Remedy{mountAdvice(*f.Status.Unmounted)}
 	case c.Health.IsDisplaced():
 		return joinSteps("Another server has its address: "+c.Health.Stranger+".", evict)
 	case c.isStopped && f.keepsExiting(c):
-		return f.crashAdvice(c.Member)
+		return Remedy{f.crashAdvice(c.Member)}
 	case c.isStopped && f.Unit != "":
 		return joinSteps(f.startAdvice(c), "If it does not start, find out why with: elastic-etcd plan", evict)
 	case c.isStopped:
@@ -220,9 +219,12 @@ func (f Facts) noQuorum(down []liveness) []Risk {
 	if slices.ContainsFunc(down, func(c liveness) bool { return c.isLostToPeers && c.MayBeDown }) {
 		todo = append(todo, "If most hosts are gone for good, see: elastic-etcd recover --help")
 	}
-	r.Remedy = cmp.Or(joinSteps(todo...), "Check the network between the members, and run on each host: elastic-etcd status")
+	if len(todo) == 0 {
+		todo = []string{"Check the network between the members, and run on each host: elastic-etcd status"}
+	}
+	r.Remedy = joinSteps(todo...)
 	if u := f.Status.Unmounted; u != nil { // the data on that disk may restore the quorum
-		r.Remedy = mountAdvice(*u)
+		r.Remedy = Remedy{mountAdvice(*u)}
 	}
 	return []Risk{r}
 }
@@ -238,30 +240,24 @@ func (f Facts) unreachable(voters []liveness) (all []Risk) {
 		peerPortIsClosed := c.MayBeDown && slices.ContainsFunc(f.Status.Closed(), func(m joiner.Member) bool { return m.ID == c.ID })
 		if !c.isDown && !peerPortIsClosed {
 			text := fmt.Sprintf("this host cannot reach %s, which is not known to be down: %s", incidentMember(c.Member), c.Reason)
-			all = append(all, aboutMember(c.Member, Unreachable, urgency, text, joinSteps(c.Check)))
+			all = append(all, aboutMember(c.Member, Unreachable, urgency, text, joinSteps(c.Check)...))
 		}
 	}
 	return all
 }
 
-// joinSteps joins the sentences of a remedy. A sentence that ends with a command is followed by a dash, because users
-// would copy a period along with the command.
-func joinSteps(all ...string) (text string) {
-	for _, step := range slices.DeleteFunc(all, func(s string) bool { return s == "" }) {
-		if text != "" && !strings.HasSuffix(text, ".") {
-			text += " -"
+// joinSteps turns sentences into the steps of a remedy. A sentence that ends with a period, and not with a command, is
+// followed by the next one in the same step.
+func joinSteps(sentences ...string) (steps Remedy) {
+	for _, s := range slices.DeleteFunc(sentences, func(s string) bool { return s == "" }) {
+		s = strings.ToUpper(s[:1]) + s[1:]
+		if last := len(steps) - 1; last >= 0 && strings.HasSuffix(steps[last], ".") {
+			steps[last] += " " + s
+		} else {
+			steps = append(steps, s)
 		}
-		text += " " + strings.ToUpper(step[:1]) + step[1:]
 	}
-	return strings.TrimSpace(text)
-}
-
-// Steps splits a remedy after each command, so that every command can be printed at the end of a line.
-func (r Risk) Steps() []string {
-	if r.Remedy == "" {
-		return nil
-	}
-	return strings.Split(r.Remedy, " - ")
+	return steps
 }
 
 func mountAdvice(u joiner.Unmounted) string { return "On this host, " + u.Text() + ": " + u.Hint() }

@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	noName   = joiner.Failure{Error: "dial tcp: lookup HOST on 127.0.0.1:53: read: connection refused", Unreached: true}
-	refuses  = joiner.Failure{Error: "connect: connection refused"}
+	noName   = joiner.Failure{Error: "dial tcp: lookup HOST on 127.0.0.1:53: read: connection refused", Unreached: true, Request: joiner.FailedRequest{Unresolved: true}}
+	refuses  = joiner.Failure{Error: "connect: connection refused", Request: joiner.FailedRequest{Refused: true}}
 	filtered = joiner.Failure{Error: "no complete answer within 2s", Unreached: true}
 	hangs    = joiner.Failure{Error: "no complete answer within 2s", Hangs: true}
 	proxy502 = joiner.Failure{Error: "502 Bad Gateway"}
@@ -27,7 +27,7 @@ func failClients(f *Facts, how joiner.Failure, ids ...int) {
 		m := member(f, id)
 		failure := how
 		failure.URL = m.ClientURLs[0]
-		failure.Error = "GET " + failure.URL + "/version: " + strings.ReplaceAll(how.Error, "HOST", fmt.Sprint("10.0.0.", id))
+		failure.Request.Cause = failure.URL + "/version: " + strings.ReplaceAll(how.Error, "HOST", fmt.Sprint("10.0.0.", id))
 		f.Failures = append(f.Failures, failure)
 		m.Health.Reached, m.Health.QuorumConfirmed = m.PeerURLs[0], false
 		delete(f.Vitals, m.ID)
@@ -143,7 +143,7 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 		var texts, remedies string
 		for _, r := range quorum(*f) {
 			got = append(got, fmt.Sprint(r.Code, " ", r.Urgency, " ", r.Members))
-			texts, remedies = texts+r.Text+"\n", remedies+r.Remedy+"\n"
+			texts, remedies = texts+r.Text+"\n", remedies+r.Remedy.String()+"\n"
 		}
 		for _, word := range []string{"Start", "evict", "recover"} {
 			if strings.Contains(remedies, word) {

@@ -78,8 +78,14 @@ type Risk struct {
 	Urgency Urgency
 	Members []incident.Member // empty if it is about the whole cluster
 	Text    string
-	Remedy  string
+	Remedy  Remedy
 }
+
+// Remedy lists the steps that remove a risk. A step ends with its command, so that the command is printed at the end of a line.
+type Remedy []string
+
+// String returns the steps on one line. A dash separates them, because users would copy a period along with a command.
+func (r Remedy) String() string { return strings.Join(r, " - ") }
 
 // rules lists all checks. Risks of the same urgency are reported in this order.
 var rules = []func(Facts) []Risk{
@@ -160,7 +166,7 @@ func (f Facts) membersWhere(matches func(joiner.Member) bool) (found []incident.
 func incidentMember(m joiner.Member) incident.Member { return incident.Member{ID: m.ID, Name: m.Name} }
 
 // aboutMembers returns one risk that concerns the given members, or nil if there are none.
-func aboutMembers(members []incident.Member, code Code, urgency Urgency, text, remedy string) []Risk {
+func aboutMembers(members []incident.Member, code Code, urgency Urgency, text string, remedy ...string) []Risk {
 	if len(members) == 0 {
 		return nil
 	}
@@ -168,12 +174,12 @@ func aboutMembers(members []incident.Member, code Code, urgency Urgency, text, r
 }
 
 // aboutMember returns a risk that concerns one member.
-func aboutMember(m joiner.Member, code Code, urgency Urgency, text, remedy string) Risk {
+func aboutMember(m joiner.Member, code Code, urgency Urgency, text string, remedy ...string) Risk {
 	return Risk{code, urgency, []incident.Member{incidentMember(m)}, text, remedy}
 }
 
 // aboutCluster returns a risk that concerns the cluster as a whole.
-func aboutCluster(code Code, urgency Urgency, text, remedy string) []Risk {
+func aboutCluster(code Code, urgency Urgency, text string, remedy ...string) []Risk {
 	return []Risk{{code, urgency, nil, text, remedy}}
 }
 

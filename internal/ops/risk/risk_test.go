@@ -258,8 +258,8 @@ func TestFind(t *testing.T) {
 		var texts string
 		for _, r := range Find(*f) {
 			got = append(got, fmt.Sprint(r.Code, " ", r.Urgency, " ", r.Members))
-			texts += r.Text + "\n" + r.Remedy + "\n"
-			if r.Text == "" || r.Remedy == "" {
+			texts += r.Text + "\n" + r.Remedy.String() + "\n"
+			if r.Text == "" || r.Remedy.String() == "" {
 				t.Errorf("%s: %+v lacks a text", name, r)
 			}
 		}

@@ -165,7 +165,7 @@ func (c *operation) finish(ctx context.Context) error {
 		err = c.store.Delete(ctx, rollout.UnfinishedKey)
 	}
 	if err != nil {
-		return exit.NotNow(fmt.Errorf("all hosts are done, but that could not be recorded: %w; what to do: run this command again", err))
+		return exit.NotNow(fmt.Errorf("all hosts are done, but that could not be recorded: %w", err)).WithHint("run this command again")
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (c *operation) interrupted() error {
 	if m, isActive := c.rule.ActiveMember(); isActive {
 		text = rollout.Name(m) + " finishes its step only if it has already stopped its etcd, and no further host will begin"
 	}
-	return exit.NotNow(errors.New("interrupted: " + text + "; what to do: to resume, run this command again"))
+	return exit.NotNow(errors.New("interrupted: " + text)).WithHint("to resume, run this command again")
 }
 
 // logProgress logs each new state of a host.

@@ -2,8 +2,6 @@ package rolloutexec
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -29,12 +27,12 @@ func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 	}
 	v, err := s.judgePatroni(ctx, t)
 	if err != nil {
-		return exit.NotNow(fmt.Errorf("%w; what to do: run this command again, or with %s", err, patroni.Override))
+		return exit.NotNow(err).WithHint(patroni.RetryHint)
 	}
 	for _, warning := range v.Warnings() {
 		if !slices.Contains(s.result.PatroniWarnings, warning) {
 			s.result.PatroniWarnings = append(s.result.PatroniWarnings, warning)
-			s.log.Warn(warning)
+			warning.Log(s.log.Warn)
 		}
 	}
 	// The key of a Patroni node disappears when the node loses its lease, so remember every cluster that was seen.
@@ -47,10 +45,7 @@ func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 		s.result.Patroni = &PatroniSteps{Pause: append([]string{}, patroni.Pause(v.Exposed)...), Resume: patroni.Resume(s.oldPatronis)}
 	}
 	s.hasUnpausedPatroni = len(v.Exposed) > 0
-	if refusal := v.Refusal(s.oldPatronis); refusal != "" {
-		return exit.Refused(errors.New(refusal))
-	}
-	return nil
+	return v.Refusal(s.oldPatronis)
 }
 
 // judgePatroni checks Patroni against the final version of an upgrade, so that a refusal comes before the first step.

@@ -29,7 +29,7 @@ type Result struct {
 	// Patroni is set if an old version of Patroni must be paused.
 	Patroni *PatroniSteps `json:"patroni,omitempty"`
 	// PatroniWarnings say what else an old version of Patroni needs.
-	PatroniWarnings []string `json:"patroni_warnings,omitempty"`
+	PatroniWarnings []format.Warning `json:"patroni_warnings,omitempty"`
 }
 
 // Outcome is the result of one task. The hosts are listed in the sequence in which they acted.

@@ -16,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -70,15 +69,11 @@ type cluster struct {
 func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	p := h.Settings.Policy
 	if h.Settings.Certs == nil {
-		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, "+
-			"because its requests to the other hosts must be signed; "+
-			"what to do: run elastic-etcd restart on each host, which is safe to do on all hosts at the same time", o.Title))
+		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, because its requests to the other hosts must be signed", o.Title)).
+			WithHint("run elastic-etcd restart on each host, which is safe to do on all hosts at the same time")
 	}
-	status, seen, err := host.AwaitStatus(ctx, p, h.Observe)
+	status, err := host.AwaitQuorum(ctx, p, h.Observe)
 	if err != nil {
-		return nil, exit.Refused(err)
-	}
-	if err := host.StatusExit(p, seen, status, func(joiner.Status) error { return nil }); err != nil {
 		return nil, err
 	}
 	return begin(ctx, o, cluster{
@@ -97,7 +92,7 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	self := c.status.Own()
 	if self.ID == 0 {
-		return nil, exit.Refused(fmt.Errorf("this host is not a member of cluster %s; what to do: run this command on a member", c.status.Cluster.ID))
+		return nil, exit.Refused(fmt.Errorf("this host is not a member of cluster %s", c.status.Cluster.ID)).WithHint("run this command on a member")
 	}
 	if stop := rollout.CheckCluster(c.status, o.Yes); stop != nil {
 		return nil, stopError(stop)
@@ -179,7 +174,7 @@ func (s *Session) logWait(what string) {
 func (s *Session) warnOfLock(lock *rollout.Stop) {
 	if lock != nil && lock.Text != s.loggedLock {
 		s.loggedLock = lock.Text
-		s.log.Warn(format.Printable(logging.WithHint(lock.Text, lock.Hint)))
+		format.Warning{Text: lock.Text, Hint: lock.Hint}.Log(s.log.Warn)
 	}
 }
 
@@ -187,7 +182,7 @@ func stopError(stop *rollout.Stop) error {
 	if stop == nil {
 		return nil
 	}
-	return exit.With(stop.Exit, errors.New(format.Printable(logging.WithHint(stop.Text, stop.Hint))))
+	return exit.With(stop.Exit, errors.New(format.Printable(stop.Text))).WithHint(format.Printable(stop.Hint))
 }
 
 // temporaryByDefault marks an error from the cluster as temporary, unless it already has an exit status.

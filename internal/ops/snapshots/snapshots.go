@@ -11,21 +11,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Save saves a snapshot of this host's cluster, and deletes old ones. If the cluster has no
 // quorum, it fails instead of waiting for one.
 func Save(ctx context.Context, h *host.Host, to backup.Saver) (none backup.Saved, err error) {
-	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+	s, o, err := host.AwaitQuorumAsRoot(ctx, h.Settings.Policy, h.Observe, "save a snapshot")
 	if err != nil {
-		return none, exit.Refused(err)
-	}
-	if denial, denied := joiner.NotRoot(h.Settings.Policy, o, "save a snapshot"); denied {
-		return none, host.DeniedExit(denial)
-	}
-	if err := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return none, err
 	}
 	h.WarnOfV2(ctx, s.Cluster, o.Disk)

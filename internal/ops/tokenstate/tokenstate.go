@@ -12,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -78,7 +77,7 @@ func expiredHeartbeat(ctx context.Context, token *tokenstore.Source) *joiner.Tok
 	}
 }
 
-// ExplainAbsence adds to the result of host.StatusExit what the token's bucket says about a cluster of which no member
+// ExplainAbsence adds to the result of host.RequireQuorum what the token's bucket says about a cluster of which no member
 // answers: that it has not been bootstrapped, is unreachable from here, or is down.
 func ExplainAbsence(ctx context.Context, token *tokenstore.Source, p joiner.Policy, o joiner.Observation, result error) error {
 	noMemberAnswers := len(o.Clusters)+len(o.Views) == 0 && exit.Code(result) == joiner.ExitNotNow
@@ -100,5 +99,5 @@ func ExplainAbsence(ctx context.Context, token *tokenstore.Source, p joiner.Poli
 	if state.Phase() != buckettoken.Registering && o.Contacts > 0 {
 		text = fmt.Sprintf("%s; %s", text, why.Text)
 	}
-	return exit.NotNow(errors.New(logging.WithHint(text, hint)))
+	return exit.NotNow(errors.New(text)).WithHint(hint)
 }

@@ -64,7 +64,7 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 		return plan, nil
 	}
 	for _, warning := range h.Patroni().RestartWarnings(ctx) {
-		warnings = append(warnings, "; warning: "+warning)
+		warnings = append(warnings, "; warning: "+warning.String())
 	}
 	plan.Text += strings.Join(warnings, "")
 	if crashesOnLog(f.Policy, o.EtcdVersion) {

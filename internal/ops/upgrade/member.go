@@ -207,8 +207,8 @@ func undo(packages etcdbin.Host, stopped bool, checkRollback func() error) (undo
 		if err := checkRollback(); err != nil {
 			// The hint begins with restart because upgrade needs a quorum, which a cluster of one or two voters has
 			// only once this member runs.
-			return false, fmt.Errorf("%w; what to do: correct the cause, and run on that host: "+
-				"elastic-etcd restart --if-changed && elastic-etcd upgrade --this-host --to=%s", err, r.Upgrade.To)
+			return false, exit.Refused(err).WithHint("correct the cause, and run on that host: " +
+				"elastic-etcd restart --if-changed && elastic-etcd upgrade --this-host --to=" + r.Upgrade.To.String())
 		}
 	}
 	overwritten := r.InUse && r.Minor == r.Upgrade.To // a patch release replaces the older one, so there is nothing to go back to
@@ -250,13 +250,13 @@ func (m Member) await(ctx context.Context, condition func(joiner.Observation) er
 		if err == nil || exit.Code(err) != joiner.ExitNotNow || m.DryRun || time.Now().After(end) {
 			return err
 		}
-		if why, _, _ := strings.Cut(err.Error(), ";"); why != loggedReason { // the rest of the message may contain a countdown
+		if why := exit.Errorf("%w", err).Message(); why != loggedReason {
 			reporter.Waiting(why)
 			loggedReason = why
 		}
 		sleep.For(ctx, host.RetryPause)
 		if ctx.Err() != nil {
-			return exit.NotNow(fmt.Errorf("interrupted: %w", err))
+			return exit.Errorf("interrupted: %w", err)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package upgrade
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -70,7 +71,7 @@ func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) 
 		return nil
 	}
 	if !m.Host.Last.Disk.Running {
-		return exit.Refused(fmt.Errorf("%s; what to do: start its etcd %s, and run this command again", oldEntriesText(to), from))
+		return exit.Refused(errors.New(oldEntriesText(to))).WithHint(fmt.Sprintf("start its etcd %s, and run this command again", from))
 	}
 	m.Host.Reporter.Log.Info(oldEntriesText(to) + ": adding empty entries until etcd makes a snapshot")
 	return addEntries(ctx, p, store, m.Host.Settings.Timeout, to)
@@ -107,8 +108,8 @@ func fillLog(ctx context.Context, timeout time.Duration, to joiner.Version, need
 			sleep.For(ctx, time.Second)
 		}
 		if ctx.Err() != nil {
-			return exit.NotNow(fmt.Errorf("%s, and it has made no snapshot yet (%s); what to do: run this command again, or %s",
-				oldEntriesText(to), cmp.Or(failures[0], ctx.Err()).Error(), manualSnapshotHint(to)))
+			return exit.NotNow(fmt.Errorf("%s, and it has made no snapshot yet (%v)", oldEntriesText(to), cmp.Or(failures[0], ctx.Err()))).
+				WithHint("run this command again, or " + manualSnapshotHint(to))
 		}
 	}
 	return nil

@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -57,15 +56,15 @@ type Facts struct {
 func (f Facts) status() (joiner.Status, error) {
 	s, found := joiner.StatusOf(f.Policy, f.Observation)
 	if denial, denied := joiner.ShutOut(f.Policy, f.Observation); denied {
-		return s, host.ExitUnlessDone(denial)
+		return s, exit.UnlessDone(denial)
 	}
 	if copied := joiner.CopiedData(f.Policy, f.Observation); copied != nil {
-		return s, host.ExitUnlessDone(*copied)
+		return s, exit.UnlessDone(*copied)
 	}
 	v := s.Cluster.Version
 	switch {
 	case !found || !s.Quorum:
-		return s, host.ExitUnlessDone(joiner.WhyNot(f.Policy, f.Observation))
+		return s, exit.UnlessDone(joiner.WhyNot(f.Policy, f.Observation))
 	case s.Self == 0:
 		return s, exit.Refused(errors.New("this host is not a member: run this command on the host of a member"))
 	case v.Major == 3 && v.Minor == 0, !v.Known():
@@ -155,7 +154,7 @@ func (f Facts) Route(firstStep joiner.Version, goal Goal) (r Route, err error) {
 	for _, step := range r.Steps {
 		o.EtcdRelease, o.EtcdVersion = step, step.Version
 		if plan := joiner.DecideUpgrade(f.Policy, o); plan.Step == joiner.StepRefuse {
-			return r, host.ExitUnlessDone(plan)
+			return r, exit.UnlessDone(plan)
 		}
 		statusAtStep, _ := joiner.StatusOf(f.Policy, o)
 		r.Warnings = append(r.Warnings, statusAtStep.Cluster.UnmetConditions(step.Version)...)
@@ -247,7 +246,7 @@ func (f Facts) CheckReplacement(target joiner.Release) error {
 	}
 	o := f.Observation
 	o.EtcdRelease, o.EtcdVersion = target, target.Version
-	return host.ExitUnlessDone(joiner.DecideUpgrade(f.Policy, o))
+	return exit.UnlessDone(joiner.DecideUpgrade(f.Policy, o))
 }
 
 // CheckStepComplete returns nil once the cluster has completed the step to a minor version. Otherwise the error says

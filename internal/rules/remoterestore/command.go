@@ -51,7 +51,8 @@ const (
 type CommandPlan struct {
 	Step  CommandStep
 	Text  string
-	Offer Offer // for CommandRequest
+	Hint  string // for CommandWait
+	Offer Offer  // for CommandRequest
 }
 
 // DecideCommand returns the next step of the operator's command.
@@ -112,7 +113,7 @@ func (v CommandView) chooseHost() CommandPlan {
 	} else if h.Exists && !h.Verified {
 		text += ", and the last heartbeat is not signed with the secret of --secret-file, which may be the wrong one"
 	}
-	return CommandPlan{Step: CommandWait, Text: text + "; what to do: if the group has no new hosts, launch them"}
+	return CommandPlan{Step: CommandWait, Text: text, Hint: "if the group has no new hosts, launch them"}
 }
 
 func (v CommandView) follow() CommandPlan {

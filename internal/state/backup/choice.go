@@ -181,7 +181,7 @@ func howToChoose(c catalog.Choice) string {
 }
 
 func (l Listing) errUnclear(c catalog.Choice, hint string) error {
-	err := exit.Refused(fmt.Errorf("%w: %s; what to do: %s", ErrUnclear, c.Unclear, hint))
+	err := exit.Refused(fmt.Errorf("%w: %s", ErrUnclear, c.Unclear)).WithHint(hint)
 	err.Details = []string{"The candidates are:"}
 	for _, e := range c.Candidates {
 		s := l.SnapshotOf(e)

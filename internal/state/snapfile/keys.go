@@ -29,19 +29,22 @@ func (r Recipients) Check() error {
 }
 
 // Read returns the keys.
-func (r Recipients) Read() (all []age.Recipient, err error) {
+func (r Recipients) Read() ([]age.Recipient, error) { return r.read("recipient") }
+
+// read names this flag in its errors.
+func (r Recipients) read(flag string) (all []age.Recipient, err error) {
 	if len(r) == 0 {
 		return nil, nil
 	}
 	for i, entry := range strings.Split(strings.Join(r, ","), ",") {
 		keys, err := readRecipients(strings.TrimSpace(entry))
 		if err != nil {
-			return nil, exit.Usagef("--recipient, entry %d: %v", i+1, err).About("recipient")
+			return nil, exit.Usagef("--%s, entry %d: %v", flag, i+1, err).About(flag)
 		}
 		all = append(all, keys...)
 	}
 	if _, err := age.Encrypt(io.Discard, all...); err != nil { // some kinds of keys cannot be combined
-		return nil, exit.Usagef("--recipient: %v", err).About("recipient")
+		return nil, exit.Usagef("--%s: %v", flag, err).About(flag)
 	}
 	return all, nil
 }
@@ -64,9 +67,9 @@ func isPublicKey(entry string) bool {
 	return isSSH || (strings.HasPrefix(entry, "age1") && !strings.ContainsAny(entry, "./"))
 }
 
-// ForStorage checks r, and returns it as the value of a variable, with absolute paths.
+// ForStorage checks the value of setup --snapshot-recipient, and returns it as the value of a variable, with absolute paths.
 func (r Recipients) ForStorage() (_ string, err error) {
-	if err := r.Check(); err != nil {
+	if _, err := r.read("snapshot-recipient"); err != nil {
 		return "", err
 	}
 	entries := strings.Split(strings.Join(r, ","), ",")

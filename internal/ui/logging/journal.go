@@ -43,7 +43,7 @@ func JournalDecision(plan joiner.Plan, file string) bool {
 	}
 	err := journal.Send(journalText(plan), priority, vars)
 	if err == nil && plan.Hint != "" && plan.Exit != joiner.ExitDone {
-		err = journal.Send("what to do: "+format.Printable(plan.Hint), priority, withUnitFields(map[string]string{}))
+		err = journal.Send(format.HintLabel+format.Printable(plan.Hint), priority, withUnitFields(map[string]string{}))
 	}
 	return err == nil
 }

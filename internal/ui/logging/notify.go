@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -43,7 +44,7 @@ func NotifyEnd(plan joiner.Plan) {
 		notifyStatus("")
 		return
 	}
-	notifyStatus(WithHint(headline(plan), plan.Hint))
+	notifyStatus(format.WithHint(headline(plan), plan.Hint))
 }
 
 // headline summarizes the result of a failed run in one line.
@@ -61,18 +62,38 @@ func headline(plan joiner.Plan) string {
 	return fmt.Sprintf("%s (%s, exit %d): %s", outcome, plan.Reason, plan.Exit, plan.Text)
 }
 
-// WithHint appends a hint to a text, if there is one.
-func WithHint(text, hint string) string {
-	if hint == "" {
-		return text
-	}
-	return text + "; what to do: " + hint
-}
-
 // shortened truncates a text to limit bytes, and appends dots if it has done so.
 func shortened(text string, limit int) string {
 	if len(text) <= limit {
 		return text
 	}
 	return strings.ToValidUTF8(text[:limit], "") + "..."
+}
+
+// Wait is the status of etcd's unit while elastic-etcd waits before it lets etcd start. That status is the only way in which
+// setup and restart learn from systemd why a start takes long, so String and ParseWait define its format together.
+type Wait struct {
+	Reason joiner.Reason
+	Text   string
+	Left   string // the time until this attempt ends; may be empty
+	Hint   string
+}
+
+func (w Wait) String() string {
+	text := fmt.Sprintf("waiting (%s): %s", w.Reason, w.Text)
+	if w.Left != "" {
+		text += ", " + w.Left + " left"
+	}
+	return format.WithHint(text, w.Hint)
+}
+
+var waitFormat = lazyregexp.New(`^waiting \(([a-z0-9-]+)\): (.*?)(?:, ([0-9hms]+) left)?(?:; ` + format.HintLabel + `(.*))?$`)
+
+// ParseWait reverses Wait.String. It returns the zero value for any other status.
+func ParseWait(status string) Wait {
+	found := waitFormat().FindStringSubmatch(status)
+	if found == nil {
+		return Wait{}
+	}
+	return Wait{Reason: joiner.Reason(found[1]), Text: found[2], Left: found[3], Hint: found[4]}
 }

@@ -84,10 +84,13 @@ func (r *Reporter) Waiting(why string) {
 	}
 }
 
+// Warn logs a warning, and its hint on a line of its own.
+func (r *Reporter) Warn(text, hint string) { format.Warning{Text: text, Hint: hint}.Log(r.Log.Warn) }
+
 // logHint logs the hint of a wait once, when the wait has lasted for repeatInterval. A shorter wait needs no advice.
 func (r *Reporter) logHint(plan joiner.Plan, isLongWait bool) {
 	if isLongWait && !r.hintLogged && plan.Hint != "" {
-		r.Log.Info("what to do: " + r.hint(plan))
+		r.Log.Info(format.HintLabel + r.hint(plan))
 	}
 	r.hintLogged = isLongWait
 }
@@ -105,11 +108,7 @@ func (r *Reporter) status(plan joiner.Plan) string {
 	if plan.Step.Changes() {
 		return plan.Text
 	}
-	text := fmt.Sprintf("waiting (%s): %s", plan.Reason, plan.Text)
-	if left := r.timeLeft(plan); left != "" {
-		text += ", " + left + " left"
-	}
-	return WithHint(text, r.hint(plan))
+	return Wait{Reason: plan.Reason, Text: plan.Text, Left: r.timeLeft(plan), Hint: r.hint(plan)}.String()
 }
 
 // hint returns the plan's advice. On a configured host, it names configuration variables for the
@@ -158,7 +157,7 @@ func (r *Reporter) End(plan joiner.Plan) {
 	}
 	entry.WithField("exit", plan.Exit).Error(plan.Text)
 	if plan.Hint != "" {
-		r.Log.Error("what to do: " + plan.Hint)
+		r.Log.Error(format.HintLabel + plan.Hint)
 	}
 }
 
@@ -184,8 +183,13 @@ func PrintMessage(w io.Writer, message string) {
 // WithHintsInFile rewrites the advice in an error to name configuration variables instead of flags, if
 // this host has a configuration file.
 func (r *Reporter) WithHintsInFile(result error) error {
-	if f := (*exit.Error)(nil); r.Configured && errors.As(result, &f) && f.Err != nil {
-		f.Err = errors.New(environ.InFile(f.Err.Error(), f.HintFlags))
+	failed, classified := errors.AsType[*exit.Error](result)
+	switch {
+	case !classified || !r.Configured:
+	case failed.Hint != "":
+		failed.Hint = environ.InFile(failed.Hint, failed.HintFlags)
+	case failed.Err != nil: // the message itself names the flags
+		failed.Err = errors.New(environ.InFile(failed.Message(), failed.HintFlags))
 	}
 	return result
 }

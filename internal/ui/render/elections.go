@@ -28,8 +28,7 @@ func ElectionsText(w io.Writer, elections []patroni.Election) error {
 		}
 		_ = t.Flush() // a strings.Builder does not fail
 		advice, command := e.Advice()
-		advice = format.Printable(strings.TrimSuffix(advice, " "+command))
-		fmt.Fprintf(&b, "\nWhat to do: %s\n", strings.ReplaceAll(advice, ". ", ".\n"))
+		fmt.Fprintf(&b, "\nWhat to do: %s\n", format.PrintableLines(strings.Join(advice, "\n")))
 		if command != "" {
 			fmt.Fprintf(&b, "  %s\n", command)
 		}
@@ -50,7 +49,8 @@ type electionJSON struct {
 func newElectionsJSON(elections []patroni.Election) (list []electionJSON) {
 	for _, e := range elections {
 		advice, command := e.Advice()
-		list = append(list, electionJSON{e.Cluster.Dir, e.State, e.Reason, e.Nodes, advice, format.OrNull(command)})
+		text := strings.TrimSpace(strings.Join(append(advice, command), " "))
+		list = append(list, electionJSON{e.Cluster.Dir, e.State, e.Reason, e.Nodes, text, format.OrNull(command)})
 	}
 	return list
 }

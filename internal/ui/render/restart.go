@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -17,7 +18,7 @@ func restartLines(s joiner.Status) (lines []string) {
 	if len(lines) == 0 {
 		return nil
 	}
-	return append(lines, "what to do: on each of these hosts, run: "+RestartCommand(s)+"; with a secret, add --all and run it on any one host")
+	return append(lines, format.HintLabel+"on each of these hosts, run: "+RestartCommand(s)+"; with a secret, add --all and run it on any one host")
 }
 
 // RestartCommand returns the command that restarts one host's etcd if its settings have changed.

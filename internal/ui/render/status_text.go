@@ -58,7 +58,7 @@ func peerLines(s joiner.Status) []string {
 	if lines == nil {
 		return nil
 	}
-	return append(lines, "  what to do: "+joiner.OpenPortsHint)
+	return append(lines, "  "+format.HintLabel+joiner.OpenPortsHint)
 }
 
 var authLines = map[joiner.AuthState]string{
@@ -281,7 +281,7 @@ func describeDefects(s joiner.Status) (lines []string) {
 	lines = []string{fmt.Sprintf("to fix these defects, install the package %s on all hosts, and run: elastic-etcd upgrade --to=%s",
 		etcdbin.PackageName(minor), minor)}
 	for _, e := range s.Exposures() {
-		lines = append(lines, defectLine(e), "  what to do: "+e.Defect.Workaround)
+		lines = append(lines, defectLine(e), "  "+format.HintLabel+e.Defect.Workaround)
 	}
 	return lines
 }

@@ -38,7 +38,7 @@ func Upgrade(w io.Writer, plan joiner.Plan, asJSON bool) error {
 	}
 	lines := format.Printable(plan.Text) + "\n"
 	if plan.Hint != "" {
-		lines += "what to do: " + format.Printable(plan.Hint) + "\n"
+		lines += format.HintLabel + format.Printable(plan.Hint) + "\n"
 	}
 	_, err := io.WriteString(w, lines)
 	return err

@@ -1,6 +1,9 @@
 package render
 
-import "github.com/sttts/elastic-etcd/joiner"
+import (
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
 
 // tokenJSON describes why no new host can join with the discovery token.
 type tokenJSON struct {
@@ -21,5 +24,5 @@ func tokenLines(s joiner.Status) []string {
 	if s.Token == nil {
 		return nil
 	}
-	return []string{"warning: " + s.Token.Text, "  what to do: " + s.Token.Hint}
+	return []string{"warning: " + s.Token.Text, "  " + format.HintLabel + s.Token.Hint}
 }

@@ -4,8 +4,11 @@ package exit
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"syscall"
 
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -29,17 +32,22 @@ type Error struct {
 	Code int
 	// Err is the message for the operator. It is nil if the reason is in the log already.
 	Err error
+	// Hint says what to do. It is printed on a line of its own.
+	Hint string
 	// Flags names the flags whose values are wrong. On a configured host, the message is prefixed
 	// with the line of the file that sets one of them.
 	Flags []string
-	// HintFlags names the flags that the message advises to pass, see joiner.Plan.HintFlags.
+	// HintFlags names the flags that the hint, or else the message, advises to pass, see joiner.Plan.HintFlags.
 	HintFlags []string
 	// Details are lines that are printed before the message, such as a list that it refers to.
 	Details []string
 }
 
-// Error returns the message, or the exit code if there is none.
-func (e *Error) Error() string {
+// Error returns the message and the hint on one line, so that the hint is not lost in JSON or in a report to another host.
+func (e *Error) Error() string { return format.WithHint(e.Message(), e.Hint) }
+
+// Message returns the message without the hint, or the exit code if there is none.
+func (e *Error) Message() string {
 	if e.Err == nil {
 		return fmt.Sprintf("exit code %d", e.Code)
 	}
@@ -55,14 +63,61 @@ func (e *Error) About(flags ...string) *Error {
 	return e
 }
 
-// WithHintFlags records which flags the message advises to pass.
-func (e *Error) WithHintFlags(flags []string) *Error {
+// WithHint records what to do, and which flags that advice names.
+func (e *Error) WithHint(hint string, flags ...string) *Error {
+	e.Hint = hint
 	e.HintFlags = flags
 	return e
 }
 
-// With returns an error with any exit code, such as that of a plan.
-func With(code int, err error) *Error { return &Error{Code: code, Err: err} }
+// With returns an error with any exit code. If err is itself an Error, its hint is kept.
+func With(code int, err error) *Error {
+	if inner, is := err.(*Error); is && inner.Hint != "" {
+		return With(code, inner.withoutHint()).WithHint(inner.Hint, inner.HintFlags...)
+	}
+	return &Error{Code: code, Err: err}
+}
+
+func (e *Error) withoutHint() *Error {
+	bare := *e
+	return bare.WithHint("")
+}
+
+// Errorf is like fmt.Errorf, for a message that wraps other errors. The result has the exit code of the first of them that
+// has one. Their hints are moved out of the message, and become the hint of the result.
+func Errorf(text string, args ...any) *Error {
+	var hints, flags []string
+	bare := slices.Clone(args)
+	for i, arg := range args {
+		if inner, is := arg.(*Error); is && inner.Hint != "" {
+			hints = append(hints, inner.Hint)
+			flags = append(flags, inner.HintFlags...)
+			bare[i] = inner.withoutHint()
+		}
+	}
+	err := fmt.Errorf(text, bare...)
+	return With(Code(err), err).WithHint(strings.Join(slices.Compact(hints), "; also: "), flags...)
+}
+
+// OfPlan returns the error for a plan that refuses or waits.
+func OfPlan(plan joiner.Plan) *Error {
+	return With(plan.Exit, errors.New(plan.Text)).WithHint(plan.Hint, plan.HintFlags()...)
+}
+
+// OfPlanWithReason is like OfPlan, and adds the reason code, which the operator can look up in the manual.
+func OfPlanWithReason(plan joiner.Plan) *Error {
+	plan.Text = fmt.Sprintf("%s (%s)", plan.Text, plan.Reason)
+	return OfPlan(plan)
+}
+
+// UnlessDone returns an error unless the plan's step is StepDone. A plan that is still waiting results in exit status 75.
+func UnlessDone(plan joiner.Plan) error {
+	if plan.Step == joiner.StepDone {
+		return nil
+	}
+	plan.Exit = max(plan.Exit, joiner.ExitNotNow)
+	return OfPlanWithReason(plan)
+}
 
 // Silently returns an exit code whose reason has been logged or printed.
 func Silently(code int) *Error { return With(code, nil) }
@@ -85,8 +140,8 @@ func Printing(what string, err error) error {
 }
 
 // Usagef returns an error in the command line or the configuration (2).
-func Usagef(format string, args ...any) *Error {
-	return With(CodeUsage, fmt.Errorf(format, args...))
+func Usagef(text string, args ...any) *Error {
+	return With(CodeUsage, fmt.Errorf(text, args...))
 }
 
 // WriteFailed classifies an error of a write. A full disk is worth another try, and a

@@ -17,7 +17,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -184,8 +183,7 @@ func createInBucket(ctx context.Context, r Request, env environ.Vars) (string, e
 	}
 	switch {
 	case errors.Is(err, tokenstore.ErrUnsafeStore):
-		return "", exit.Refused(errors.New(logging.WithHint(err.Error(), "use a store that does (docs/discovery.md lists some), "+
-			"or run elastic-etcd discovery serve")))
+		return "", exit.Refused(err).WithHint("use a store that does (docs/discovery.md lists some), or run elastic-etcd discovery serve")
 	case bucket.IsFinal(err):
 		return "", exit.Refused(fmt.Errorf("create a token: %w", err))
 	case err != nil:

@@ -1,0 +1,33 @@
+package format
+
+// A hint tells the operator what to do about a message. It is kept apart from that message until it is printed, and it
+// ends with its command, if it has one, so that the command can be copied up to the end of the line.
+
+// HintLabel precedes a hint.
+const HintLabel = "what to do: "
+
+// WithHint returns a text followed by its hint, for a place that takes only one line, such as a JSON string or the status
+// of a unit.
+func WithHint(text, hint string) string {
+	if hint == "" {
+		return text
+	}
+	return text + "; " + HintLabel + hint
+}
+
+// Warning is a message about something that does not stop a command. Its hint may be empty.
+type Warning struct{ Text, Hint string }
+
+// String returns the warning on one line.
+func (w Warning) String() string { return WithHint(w.Text, w.Hint) }
+
+// MarshalText makes a warning a string in JSON.
+func (w Warning) MarshalText() ([]byte, error) { return []byte(w.String()), nil }
+
+// Log passes the text to the function log, such as the method Warn of a logger, and then the hint, on a line of its own.
+func (w Warning) Log(log func(...any)) {
+	log(w.Text)
+	if w.Hint != "" {
+		log(HintLabel + w.Hint)
+	}
+}
