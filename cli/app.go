@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -63,7 +64,7 @@ type input struct {
 }
 
 func newApp(in input, stdout, stderr io.Writer) *app {
-	a := &app{in: &in, term: &terminal{stdout: stdout, stderr: stderr}, sandbox: &confiner{in: &in}}
+	a := &app{in: &in, term: &terminal{Printer: output.Printer{Out: stdout}, stderr: stderr}, sandbox: &confiner{in: &in}}
 	a.flags = flagBuilder{in: a.in, term: a.term}
 	a.loader = &configLoader{in: a.in, term: a.term}
 	a.resolver = resolver{in: a.in, term: a.term, loader: a.loader}
@@ -100,7 +101,7 @@ func (a *app) run(ctx context.Context) int {
 	}
 	var failed *exit.Error
 	if !errors.As(err, &failed) {
-		failed = help.UsageError(err, help.CommandNames(blankApp().root())) // the flag library returns usage errors only
+		failed = help.UsageError(err, help.CommandNames(blankApp().root())) // it comes from the flag library; see classified
 	}
 	a.reportFailure(failed)
 	if ctx.Err() != nil && failed.Code == exit.CodeUnexpected {

@@ -23,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // elastic runs one command line as main does. On a busy machine, -timeout may expire before the first
@@ -412,4 +413,38 @@ func TestMain(m *testing.M) {
 		return
 	}
 	os.Exit(isolated.Run(m))
+}
+
+func TestHintHasItsOwnLine(t *testing.T) {
+	code, _, stderr := elastic(t, nil, "resize", "3")
+	if code != exit.CodeUsage || strings.Contains(stderr, format.HintLabel) {
+		t.Errorf("without a hint: exit code %d, %q", code, stderr)
+	}
+	code, _, stderr = elastic(t, nil, "status", "--endpoints=http://127.9.9.2:1")
+	message, hint, _ := strings.Cut(stderr, "\nelastic-etcd: what to do: ")
+	if code != 75 || !strings.Contains(message, "no member answers") || !strings.HasPrefix(hint, "start the members") {
+		t.Errorf("exit code %d, %q", code, stderr)
+	}
+}
+
+func TestOutputAndLogFlagsAreCheckedFirst(t *testing.T) {
+	missing := "--log_dir=" + t.TempDir() + "/missing"
+	for _, c := range help.DocumentedCommands(blankApp().root()) {
+		if code, _, stderr := elastic(t, nil, c.Name, "-o=xml"); code != exit.CodeUsage {
+			t.Errorf("%s -o=xml: exit code %d, %s", c.Name, code, stderr)
+		}
+	}
+	for _, name := range withoutLog {
+		c := blankApp().root()
+		for _, word := range strings.Fields(name) {
+			if c = c.Command(word); c == nil {
+				t.Fatalf("there is no command %s", name)
+			}
+		}
+	}
+	for line, want := range map[string]int{"snapshot prune --yes " + t.TempDir(): exit.CodeUsage, "snapshot list " + t.TempDir(): 0, "version": 0} {
+		if code, _, stderr := elastic(t, nil, append([]string{missing}, strings.Fields(line)...)...); code != want {
+			t.Errorf("%s: exit code %d, want %d: %s", line, code, want, stderr)
+		}
+	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/adopt"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 type adoptCmd struct {
@@ -44,11 +43,11 @@ EXIT STATUS:
 			a.flags.unitWithUsage("systemd `unit` that runs etcd (default: detected from the running etcd)"),
 			a.flags.format(),
 		},
-		Action: a.loader.withEnv(a.term.withTextOrJSON(cmd.run)),
+		Action: a.loader.withEnv(withoutArguments(cmd.run)),
 	}
 }
 
-func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error {
+func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
 	run := adopt.Command{
 		Yes:              cmd.yes,
 		Unit:             cmd.in.unit,
@@ -61,7 +60,7 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error
 	if err != nil {
 		return err
 	}
-	return exit.Printing("the report", report.Write(cmd.term.stdout, asJSON))
+	return cmd.term.Result("the report", report)
 }
 
 // givenFlags returns the flags that were set on the command line or by a variable, and that can be

@@ -29,8 +29,8 @@ EXIT STATUS:
     6   this host has no configuration
    78   the configuration has errors`,
 		Flags: []cli.Flag{a.flags.format()},
-		Action: a.term.withTextOrJSON(func(ctx context.Context, _ *cli.Command, asJSON bool) error {
-			return configChecker().Run(ctx, a.in.hostRoot, a.term.stdout, asJSON)
+		Action: withoutArguments(func(ctx context.Context, _ *cli.Command) error {
+			return configChecker().Run(ctx, a.in.hostRoot, a.term.Printer)
 		}),
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -149,12 +150,11 @@ func (cmd *clientCmd) renew(ctx context.Context, name string) error {
 	})
 }
 
-// withName wraps an action that takes the argument NAME. It also rejects an invalid -o, before anything is changed.
+// withName wraps an action that takes the argument NAME.
 func (cmd *clientCmd) withName(action func(ctx context.Context, name string) error) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		name, nameErr := argument(c, "NAME")
-		_, formatErr := cmd.term.wantsJSON()
-		if err := cmp.Or(nameErr, formatErr, etcdauth.CheckReserved(name)); err != nil {
+		if err := cmp.Or(nameErr, etcdauth.CheckReserved(name)); err != nil {
 			return err
 		}
 		return action(ctx, name)
@@ -189,10 +189,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		}
 		issued.InstalledIn, issued.Balancer, issued.CurrentPatroni = installedIn, balancer, isVersion && !isOld
 		client.Complete(ctx, h, cluster, &issued)
-		if cmd.term.format == "json" {
-			return cmd.term.writeJSON("", "the client", issued.JSON())
-		}
-		return cmd.term.deliver("the client", []byte(issued.Text()))
+		return cmd.term.Deliver("the client", output.Of(issued.Text(), issued.JSON()))
 	})
 }
 
@@ -208,23 +205,20 @@ Run this as root on a member, or on any other machine with --secret-file and --h
 EXAMPLE:
    elastic-etcd client list`,
 		Flags:  []cli.Flag{cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},
-		Action: cmd.loader.withReadableConfig(cmd.term.withTextOrJSON(cmd.list)),
+		Action: cmd.loader.withReadableConfig(withoutArguments(cmd.list)),
 	}
 }
 
-func (cmd *clientCmd) list(ctx context.Context, _ *cli.Command, asJSON bool) error {
+func (cmd *clientCmd) list(ctx context.Context, _ *cli.Command) error {
 	return cmd.hosts.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
 		all, err := cluster.List(ctx)
 		if err != nil {
 			return err
 		}
-		if asJSON {
-			return cmd.term.writeJSON("", "the clients", all)
-		}
-		if !all.Auth {
+		if !all.Auth && !cmd.term.IsJSON() {
 			h.Reporter.Log.Warn(etcdauth.AuthIsOff)
 		}
-		return cmd.term.show("the clients", client.Table(all))
+		return cmd.term.deliverIfJSON("the clients", output.Of(string(client.Table(all)), all))
 	})
 }
 
@@ -250,10 +244,10 @@ EXAMPLE:
 func (cmd *clientCmd) remove(ctx context.Context, name string) error {
 	return cmd.hosts.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
 		removal, err := client.Remove(ctx, h.Reporter.Log, cluster, name)
-		if err != nil || cmd.term.format != "json" {
+		if err != nil || !cmd.term.IsJSON() {
 			return err
 		}
-		return cmd.term.writeJSON("", "the removal", removal)
+		return cmd.term.Deliver("the removal", output.Of("", removal))
 	})
 }
 
@@ -269,22 +263,19 @@ newer commands. No member is contacted.
 EXAMPLE:
    eval "$(elastic-etcd client env)"; etcdctl get --prefix /`,
 		Flags:  []cli.Flag{cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},
-		Action: cmd.loader.withReadableConfig(cmd.term.withTextOrJSON(cmd.printEnv)),
+		Action: cmd.loader.withReadableConfig(withoutArguments(cmd.printEnv)),
 	}
 }
 
-func (cmd *clientCmd) printEnv(ctx context.Context, _ *cli.Command, asJSON bool) error {
+func (cmd *clientCmd) printEnv(ctx context.Context, _ *cli.Command) error {
 	s, err := cmd.resolver.observerSettings(ctx, cmd.in.options.WithoutDeadAfter())
 	if err != nil {
 		return err
 	}
 	admin, err := client.AdminAccess(ctx, s)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case asJSON:
-		return cmd.term.writeJSON("", "the variables", admin.Variables())
 	}
 	admin.Program = etcdbin.Etcdctl(etcdbin.Of(cmd.in.hostRoot, "").Installed())
-	return cmd.term.show("the variables", []byte(admin.Exports()))
+	return cmd.term.deliverIfJSON("the variables", output.Of(admin.Exports(), admin.Variables()))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -28,7 +29,7 @@ EXAMPLES, for ~/.bashrc, ~/.zshrc (below compinit), ~/.config/fish/config.fish a
 			if err != nil || c.Args().Len() != 1 {
 				return exit.Usagef("elastic-etcd completion takes one shell: bash, zsh, fish or pwsh")
 			}
-			return a.term.show("the script", script)
+			return a.term.Result("the script", output.Verbatim(script))
 		},
 	}
 }
@@ -42,7 +43,7 @@ func completeCommand(a *app) *cli.Command {
 		HideHelp:        true,
 		SkipFlagParsing: true,
 		Action: func(_ context.Context, c *cli.Command) error {
-			return a.term.show("the words", []byte(strings.Join(help.Complete(a.root(), c.Args().Slice()), "")))
+			return a.term.Result("the words", output.Verbatim(strings.Join(help.Complete(a.root(), c.Args().Slice()), "")))
 		},
 	}
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"io"
 	"os"
 	"slices"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -98,21 +98,14 @@ func (cmd *discoveryNewCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err := cmd.token.Check(); err != nil {
 		return err
 	}
-	asJSON, err := cmd.term.wantsJSON()
-	if err != nil {
-		return err
-	}
-	if err := checkReader(cmd.term.stdout); err != nil {
+	if err := cmd.term.CheckReader(); err != nil {
 		return exit.WriteFailed(err)
 	}
 	token, err := cmd.token.Create(ctx, cmd.in.env)
 	if err != nil {
 		return err
 	}
-	if asJSON {
-		return cmd.term.writeJSON("", "the token", shownNewToken{token, cmd.token.Size})
-	}
-	return cmd.term.deliver("the token", []byte(token+"\n"))
+	return cmd.term.Deliver("the token", output.Of(token+"\n", shownNewToken{token, cmd.token.Size}))
 }
 
 // shownNewToken is the output of -o json.
@@ -151,16 +144,12 @@ EXIT STATUS:
 	}
 }
 
-func (cmd *tokenCmd) showToken(ctx context.Context, h *host.Host, asJSON bool) error {
-	write := tokens.WriteText
-	if asJSON {
-		write = tokens.WriteJSON
-	}
+func (cmd *tokenCmd) showToken(ctx context.Context, h *host.Host) error {
 	r, err := tokens.Inspect(ctx, h)
 	if err != nil {
 		return err
 	}
-	return cmd.term.showWhole("the token", func(w io.Writer) error { return write(w, r) })
+	return cmd.term.Result("the token", r)
 }
 
 func discoveryGCCommand(a *app) *cli.Command {
@@ -189,14 +178,12 @@ EXIT STATUS:
 	}
 }
 
-func (cmd *tokenCmd) collectGarbage(ctx context.Context, h *host.Host, asJSON bool) error {
+func (cmd *tokenCmd) collectGarbage(ctx context.Context, h *host.Host) error {
 	gone, err := tokens.CollectGarbage(ctx, h, cmd.dryRun)
-	if gone != nil {
-		if err := gone.Write(cmd.term.stdout, asJSON); err != nil {
-			return exit.Unexpected(err)
-		}
+	if gone == nil {
+		return err
 	}
-	return err
+	return cmp.Or(cmd.term.Result("the registrations", gone), err)
 }
 
 type discoveryDeleteCmd struct {
@@ -250,12 +237,8 @@ func (cmd *tokenCmd) withTokenConfig(action cli.ActionFunc) cli.ActionFunc {
 
 // withToken wraps an action that needs a connection to the discovery token of the command line or of this host, and to
 // the token's cluster.
-func (cmd *tokenCmd) withToken(action func(ctx context.Context, h *host.Host, asJSON bool) error) cli.ActionFunc {
+func (cmd *tokenCmd) withToken(action func(ctx context.Context, h *host.Host) error) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
-		asJSON, err := cmd.term.wantsJSON()
-		if err != nil {
-			return err
-		}
 		if c.Args().Len() > 1 {
 			return exit.Usagef("%q: pass only one token at a time", c.Args().Slice())
 		}
@@ -272,7 +255,7 @@ func (cmd *tokenCmd) withToken(action func(ctx context.Context, h *host.Host, as
 			return err
 		}
 		defer h.Close()
-		return action(ctx, h, asJSON)
+		return action(ctx, h)
 	}
 }
 

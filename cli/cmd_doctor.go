@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -15,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
 )
@@ -57,18 +56,13 @@ EXIT STATUS:
 			&cli.StringFlag{Name: "until", Destination: &cmd.until,
 				Usage: "end the report at this `time`; without --since, it covers the 24 hours before; " +
 					"the risks shown are always the current ones"},
-			&cli.StringFlag{Name: "o", Destination: &a.term.format, Value: "text", Usage: "`text|json|html`: output format"},
-			a.flags.unit(), a.flags.config(),
+			a.flags.format(output.HTML), a.flags.unit(), a.flags.config(),
 		},
 		Action: a.loader.withReadableConfig(withoutArguments(cmd.run)),
 	}
 }
 
 func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
-	show, known := map[string]func(io.Writer, doctor.Report) error{"text": doctor.WriteText, "json": doctor.WriteJSON, "html": doctor.WriteHTML}[cmd.term.format]
-	if !known {
-		return exit.Usagef("-o=%s is not text, json or html", cmd.term.format)
-	}
 	since, until, err := doctor.ParsePeriod(cmd.since, cmd.until, c.IsSet("since"), time.Now())
 	if err != nil {
 		return err
@@ -82,9 +76,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
-	return run.Run(ctx, h, t, func(r doctor.Report) error {
-		return cmd.term.showWhole("the report", func(w io.Writer) error { return show(w, r) })
-	})
+	return run.Run(ctx, h, t, func(r doctor.Report) error { return cmd.term.Result("the report", r) })
 }
 
 // describeHost collects what the report needs in order to explain how to record a history on this

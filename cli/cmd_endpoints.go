@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/sys/program"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -126,7 +127,7 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 	case findErr != nil:
 	case cmd.file.Path == "":
 		warnOfOmitted(h.Reporter.Log, list)
-		return cmd.term.show("the endpoints", cmd.file.Format.Render(list))
+		return cmd.term.Result("the endpoints", output.Verbatim(cmd.file.Format.Render(list)))
 	default:
 		changed, err := cmd.file.Write(list, &last)
 		if err != nil {

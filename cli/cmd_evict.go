@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -55,10 +56,6 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	if c.Args().Len() > 1 || (member != "") == cmd.dead {
 		return exit.Usagef("pass the name or ID of one member, as in elastic-etcd evict NAME, or --dead to remove all dead members")
 	}
-	show, err := cmd.term.stepsFormat()
-	if err != nil {
-		return err
-	}
 	h, err := cmd.openToEvict(ctx, member)
 	if err != nil {
 		return err
@@ -77,8 +74,8 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return exit.Unexpected(err)
 	}
-	if err := show(cmd.term.stdout, plans); err != nil {
-		return exit.Unexpected(err)
+	if err := cmd.term.Result("the plan", render.Steps{Plans: plans}); err != nil {
+		return err
 	}
 	if last := plans[len(plans)-1]; last.Exit != joiner.ExitDone {
 		return h.Finish(last)

@@ -2,20 +2,20 @@ package cli
 
 import (
 	"context"
-	"io"
 	"time"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/explain"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
 )
 
 type explainCmd struct {
 	*app
-	member, since, format string
+	member, since string
 }
 
 func explainCommand(a *app) *cli.Command {
@@ -40,19 +40,13 @@ EXAMPLES:
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "member", Destination: &cmd.member, Usage: "show only decisions about the member `NAME|ID`, or made by its host"},
 			&cli.StringFlag{Name: "since", Destination: &cmd.since, Usage: "show only decisions since this `time`: " + timespec.Examples},
-			&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "text", Usage: "`text|json|html`: output format"},
-			a.flags.config(),
+			a.flags.format(output.HTML), a.flags.config(),
 		},
 		Action: a.loader.withReadableConfig(cmd.run),
 	}
 }
 
 func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
-	type writer func(io.Writer, explain.Query, []explain.Decision) error
-	show, known := map[string]writer{"text": explain.WriteText, "json": explain.WriteJSON, "html": explain.WriteHTML}[cmd.format]
-	if !known {
-		return exit.Usagef("-o=%s is not text, json or html", cmd.format)
-	}
 	q := explain.Query{Member: cmd.member, Files: c.Args().Slice(), Dir: cmd.in.options.HistoryDir}
 	var err error
 	if q.Since, err = timespec.Parse(cmd.since, time.Now()); err != nil {
@@ -68,5 +62,5 @@ func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return cmd.term.showWhole("the explanation", func(w io.Writer) error { return show(w, q, found) })
+	return cmd.term.Result("the explanation", explain.Report{Query: q, Decisions: found})
 }

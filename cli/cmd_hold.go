@@ -44,11 +44,8 @@ EXIT STATUS:
 
 func (cmd *holdCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !cmd.release && cmd.onlyHoldUnitStops(ctx) {
-		log, err := cmd.term.logger()
-		if err == nil {
-			log.Infof("not taking the restart lock: %s is being stopped, but the host and etcd keep running", generator.HoldUnit)
-		}
-		return err
+		cmd.term.log.Infof("not taking the restart lock: %s is being stopped, but the host and etcd keep running", generator.HoldUnit)
+		return nil
 	}
 	if !cmd.release && cmd.isLeavingAtPowerOff(ctx) {
 		return nil

@@ -58,20 +58,16 @@ func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
 
 // leaveAtPowerOff is the ExecStop= of elastic-etcd-leave.service.
 func (cmd *leaveCmd) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
-	log, err := cmd.term.logger()
-	if err != nil {
+	if due, err := leave.IsDue(ctx, cmd.in.options.Fleet.Group, cmd.term.log); !due {
 		return err
 	}
-	if due, err := leave.IsDue(ctx, cmd.in.options.Fleet.Group, log); !due {
-		return err
-	}
-	run := leave.AtPowerOff{Log: log, Report: cmd.term.reportResult}
+	run := leave.AtPowerOff{Log: cmd.term.log, Report: cmd.term.reportResult}
 	save, err := cmd.configuredSnapshot()
 	if err == nil {
-		err = save.prepare(log)
+		err = save.prepare()
 	}
 	if err != nil {
-		log.Warnf("cannot save a snapshot: %v", err)
+		cmd.term.log.Warnf("cannot save a snapshot: %v", err)
 	} else {
 		run.Last = &snapshots.Last{Job: &save.save, RetryUntil: time.Now().Add(leave.RetryTime), Show: save.show}
 	}
@@ -81,7 +77,7 @@ func (cmd *leaveCmd) leaveAtPowerOff(ctx context.Context, c *cli.Command) error 
 		return run.Run(ctx, h, unit)
 	})
 	if !connected && run.Last != nil { // an ordinary snapshot needs fewer settings to be right
-		return errors.Join(err, cmd.term.withTextOrJSON(save.run)(ctx, c))
+		return errors.Join(err, withoutArguments(save.run)(ctx, c))
 	}
 	return err
 }

@@ -97,13 +97,13 @@ func maintainCommand(a *app) *cli.Command {
 					"so clients may have to wait), defect (this etcd version can corrupt its data)"),
 			a.flags.format(), a.flags.unit(), a.flags.config(),
 		}, a.flags.endpointsFile(&cmd.file)...),
-		Action: a.loader.withWholeConfig(a.term.withTextOrJSON(cmd.run)),
+		Action: a.loader.withWholeConfig(withoutArguments(cmd.run)),
 	}
 }
 
-func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
+func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 	if cmd.noSpace {
-		return cmd.freeSpace(ctx, asJSON)
+		return cmd.freeSpace(ctx)
 	}
 	if cmd.assumeRoom {
 		return exit.Usagef("--assume-room needs --nospace")
@@ -143,10 +143,10 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 	}
 	report, failed := run.RunTasks(ctx)
 	omitEmptyReport := failed != nil || logging.UnderJournal() // the timer must not log a line every minute
-	if len(report.Done) == 0 && !asJSON && omitEmptyReport {
+	if len(report.Done) == 0 && !cmd.term.IsJSON() && omitEmptyReport {
 		return failed
 	}
-	return cmp.Or(exit.Printing("the report", report.Write(cmd.term.stdout, asJSON)), failed)
+	return cmp.Or(cmd.term.Result("the report", report), failed)
 }
 
 // memberSettings resolves the settings of this host's member. A machine that has no member gets no certificate files.
@@ -174,7 +174,7 @@ func (cmd *maintainCmd) renewAnyway(ctx context.Context) {
 
 // freeSpace implements maintain --nospace. Unlike the other maintenance tasks, it runs on any host
 // that reaches the cluster.
-func (cmd *maintainCmd) freeSpace(ctx context.Context, asJSON bool) error {
+func (cmd *maintainCmd) freeSpace(ctx context.Context) error {
 	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
 		return err
@@ -185,8 +185,8 @@ func (cmd *maintainCmd) freeSpace(ctx context.Context, asJSON bool) error {
 	}
 	run := maintain.Run{Host: h, DryRun: cmd.dryRun}
 	report, failed := run.FreeSpace(ctx, cmd.assumeRoom)
-	if len(report.Done) == 0 && !asJSON && failed != nil {
+	if len(report.Done) == 0 && !cmd.term.IsJSON() && failed != nil {
 		return failed
 	}
-	return cmp.Or(exit.Printing("the report", report.Write(cmd.term.stdout, asJSON)), failed)
+	return cmp.Or(cmd.term.Result("the report", report), failed)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -83,5 +84,5 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err != nil {
 		return exit.Unexpected(err)
 	}
-	return cmd.term.deliver("the metrics", text)
+	return cmd.term.Deliver("the metrics", output.Verbatim(text))
 }

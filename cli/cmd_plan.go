@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"io"
 
 	"github.com/urfave/cli/v3"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -52,19 +50,15 @@ EXAMPLE:
 }
 
 func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
-	show, known := map[string]func(io.Writer, decisionlog.Report) error{"text": render.PlanText, "json": writeReportJSON}[cmd.term.format]
-	if !known {
-		return exit.Usagef("-o=%s is not text or json", cmd.term.format)
-	}
 	r, err := cmd.report(ctx)
 	if err != nil {
 		return err
 	}
 	last := &r.Plans[len(r.Plans)-1]
-	if cmd.loader.hostConfig != nil && cmd.term.format == "text" {
+	if cmd.loader.hostConfig != nil && !cmd.term.IsJSON() {
 		last.Hint = environ.InFile(last.Hint, last.HintFlags())
 	}
-	if err := cmd.term.showWhole("the plan", func(w io.Writer) error { return show(w, r) }); err != nil {
+	if err := cmd.term.Result("the plan", render.Plan{Report: r}); err != nil {
 		return err
 	}
 	if last.Exit != joiner.ExitDone {
@@ -118,5 +112,3 @@ func replay(file string) (decisionlog.Report, error) {
 	}
 	return decisionlog.NewReport(r.Policy, r.Observation, joiner.Foresee(r.Policy, r.Observation)), nil
 }
-
-func writeReportJSON(w io.Writer, r decisionlog.Report) error { return format.WriteJSON(w, r) }

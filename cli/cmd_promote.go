@@ -70,11 +70,7 @@ func (cmd *promoteCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer t.Close()
-	log, err := cmd.term.logger()
-	if err != nil {
-		return err
-	}
-	return promote.StartTransientUnit(ctx, t, cmd.in.args, cmd.in.env, log)
+	return promote.StartTransientUnit(ctx, t, cmd.in.args, cmd.in.env, cmd.term.log)
 }
 
 func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Target) error {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -104,18 +104,14 @@ func (cmd *recoverCmd) fromThisHost(ctx context.Context, _ *cli.Command) error {
 		if err != nil {
 			return err
 		}
-		return cmd.term.deliver("the result", []byte(result+"\n"))
+		return cmd.term.Deliver("the result", output.Verbatim(result+"\n"))
 	})
 }
 
 // refuseRecovery logs why a recover command refuses to continue, and returns an error with the exit
 // status for a refusal.
 func (cmd *recoverCmd) refuseRecovery(r recovery.Refusal) error {
-	log, err := cmd.term.logger()
-	if err != nil {
-		return err
-	}
-	logging.NewReporter(log).End(joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.Reason(r.Reason), Text: r.Text, Hint: r.Hint, Exit: joiner.ExitNeedsHuman})
+	logging.NewReporter(cmd.term.log).End(joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.Reason(r.Reason), Text: r.Text, Hint: r.Hint, Exit: joiner.ExitNeedsHuman})
 	return exit.Silently(joiner.ExitNeedsHuman)
 }
 
@@ -139,28 +135,24 @@ EXAMPLES:
 }
 
 func (cmd *recoverCmd) collect(ctx context.Context, _ *cli.Command) error {
-	log, err := cmd.term.logger()
-	if err != nil {
-		return err
-	}
 	t, err := cmd.resolver.etcdUnit(ctx)
 	if err != nil {
 		return err
 	}
 	defer t.Close()
-	s, err := recover.Collect(ctx, cmd.in.options, t, log)
+	s, err := recover.Collect(ctx, cmd.in.options, t, cmd.term.log)
 	if failed := (*exit.Error)(nil); errors.As(err, &failed) {
 		return failed
 	}
 	if err != nil {
 		return cmd.refuseRecovery(recover.WhyNoSurvivor(err, t.Name))
 	}
-	if err := cmd.term.writeJSON(cmd.out, "the description of this host's data", s); err != nil {
+	if err := cmd.deliverJSON("the description of this host's data", output.Of("", s)); err != nil {
 		return err
 	}
-	log.Infof("%q contains the data of member %s (%q) of cluster %s: its log ends at term %d, entry %d",
+	cmd.term.log.Infof("%q contains the data of member %s (%q) of cluster %s: its log ends at term %d, entry %d",
 		s.DataDir, s.Member, s.Name, s.Cluster, s.LastTerm, s.LastIndex)
-	log.Info(format.HintLabel + "copy the files from all hosts to one host, and run there: elastic-etcd recover plan FILE...")
+	cmd.term.log.Info(format.HintLabel + "copy the files from all hosts to one host, and run there: elastic-etcd recover plan FILE...")
 	return nil
 }
 
@@ -188,10 +180,6 @@ EXAMPLE:
 }
 
 func (cmd *recoverCmd) plan(_ context.Context, c *cli.Command) error {
-	asJSON, err := cmd.term.wantsJSON()
-	if err != nil {
-		return err
-	}
 	survivors, err := recover.ReadSurvivors(c.Args().Slice())
 	if err != nil {
 		return err
@@ -200,36 +188,51 @@ func (cmd *recoverCmd) plan(_ context.Context, c *cli.Command) error {
 	var refused *recovery.Refusal
 	switch {
 	case errors.As(err, &refused):
-		return cmd.refuse(*refused, asJSON)
+		return cmd.refuse(*refused)
 	case err != nil:
 		return exit.Unexpected(err)
-	case asJSON:
-		return cmd.term.writeJSON(cmd.out, "the plan", plan)
+	case cmd.term.IsJSON():
+		return cmd.deliverJSON("the plan", output.Of("", plan))
 	}
 	return cmd.showPlan(plan)
 }
 
 // refuse logs a refusal, and with -o json also prints it.
-func (cmd *recoverCmd) refuse(r recovery.Refusal, asJSON bool) error {
-	if asJSON {
-		if err := format.WriteJSON(cmd.term.stdout, r); err != nil {
-			return exit.Unexpected(err)
+func (cmd *recoverCmd) refuse(r recovery.Refusal) error {
+	if cmd.term.IsJSON() {
+		if err := cmd.term.Result("the refusal", output.Of("", r)); err != nil {
+			return err
 		}
 	}
 	return cmd.refuseRecovery(r)
 }
 
+// deliverJSON writes a result as JSON to the file of --out, or else to standard output.
+func (cmd *recoverCmd) deliverJSON(what string, r output.Result) error {
+	if cmd.out != "" {
+		return saveJSON(cmd.out, r)
+	}
+	return output.Printer{Out: cmd.term.Out, Format: output.JSON}.Deliver(what, r)
+}
+
+func saveJSON(file string, r output.Result) error {
+	var b bytes.Buffer
+	if err := (output.Printer{Out: &b, Format: output.JSON}).Result(file, r); err != nil {
+		return err
+	}
+	if _, err := atomicfile.Write(file, b.Bytes(), 0o644); err != nil {
+		return exit.WriteFailed(err)
+	}
+	return nil
+}
+
 // showPlan writes the plan to its file, and then prints the text, which refers to that file.
 func (cmd *recoverCmd) showPlan(plan recovery.Plan) error {
 	file := cmp.Or(cmd.out, "recovery-"+plan.ID+".json")
-	var b bytes.Buffer
-	if err := format.WriteJSON(&b, plan); err != nil {
-		return exit.Unexpected(err)
+	if err := saveJSON(file, output.Of("", plan)); err != nil {
+		return exit.Errorf("%w", err).WithHint("choose another file with --out")
 	}
-	if _, err := atomicfile.Write(file, b.Bytes(), 0o644); err != nil {
-		return exit.WriteFailed(fmt.Errorf("%w: choose another file with --out", err))
-	}
-	return cmd.term.deliver("the plan", []byte(format.PrintableLines(plan.Text(file))))
+	return cmd.term.Deliver("the plan", output.Verbatim(format.PrintableLines(plan.Text(file))))
 }
 
 func (cmd *recoverCmd) applyCommand() *cli.Command {
@@ -261,7 +264,7 @@ EXAMPLE:
 func (cmd *recoverCmd) apply(ctx context.Context, r *recover.Recovery) error {
 	err := r.Run(ctx, cmd.confirm)
 	if refused, is := errors.AsType[*recovery.Refusal](err); is && refused.Reason == recovery.NotConfirmed {
-		if err := cmd.term.deliver("the consequences of the plan", []byte(format.PrintableLines(r.Consequences()))); err != nil {
+		if err := cmd.term.Deliver("the consequences of the plan", output.Verbatim(format.PrintableLines(r.Consequences()))); err != nil {
 			return err
 		}
 	}
@@ -322,5 +325,5 @@ func (cmd *recoverCmd) verify(ctx context.Context, r *recover.Recovery) error {
 	if err != nil {
 		return err
 	}
-	return cmd.term.deliver("the result", []byte(found+"\n"))
+	return cmd.term.Deliver("the result", output.Verbatim(found+"\n"))
 }

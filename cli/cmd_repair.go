@@ -7,7 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -44,10 +44,6 @@ EXAMPLE:
 }
 
 func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
-	show, err := cmd.term.stepsFormat()
-	if err != nil {
-		return err
-	}
 	h, _, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) { s.Policy.Consents = cmd.yes }))
 	if err != nil {
 		return err
@@ -60,8 +56,8 @@ func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
 	if plan.Reason != joiner.RepairUnasked {
 		return cmd.term.reportResult(h, plan)
 	}
-	if err := show(cmd.term.stdout, joiner.RepairSteps(h.Settings.Policy, h.Last)); err != nil {
-		return exit.Unexpected(err)
+	if err := cmd.term.Result("the plan", render.Steps{Plans: joiner.RepairSteps(h.Settings.Policy, h.Last)}); err != nil {
+		return err
 	}
 	return h.Finish(plan)
 }

@@ -55,10 +55,6 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	asJSON, err := cmd.term.wantsJSON()
-	if err != nil {
-		return err
-	}
 	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
 		return err
@@ -78,10 +74,7 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 	for _, warning := range report.Warnings {
 		h.Reporter.Log.Warn(warning)
 	}
-	if asJSON {
-		return cmd.term.writeJSON("", "the report", report)
-	}
-	return exit.Printing("the report", report.WriteText(cmd.term.stdout))
+	return cmd.term.deliverIfJSON("the report", report)
 }
 
 // size returns the cluster size from the command line, or zero for --unset.

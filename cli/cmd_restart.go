@@ -11,8 +11,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 type restartCmd struct {
@@ -61,37 +59,34 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.restart.DryRun, Usage: "only print what would be done, and change nothing"},
 			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.loader.withWholeConfig(a.term.cancelOnHangup(a.term.withTextOrJSON(cmd.run))),
+		Action: a.loader.withWholeConfig(a.term.cancelOnHangup(withoutArguments(cmd.run))),
 	}
 }
 
-func (cmd *restartCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
+func (cmd *restartCmd) run(ctx context.Context, _ *cli.Command) error {
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMemberInUnit(restart.ErrNoUnit))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
 	if cmd.all {
-		return cmd.restartAll(ctx, h, t, asJSON)
+		return cmd.restartAll(ctx, h, t)
 	}
-	return cmd.restartThisHost(ctx, h, t, asJSON)
+	return cmd.restartThisHost(ctx, h, t)
 }
 
 // restartThisHost runs without Landlock, because the check of the next start runs the unit's program.
-func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *etcdunit.Target, asJSON bool) error {
+func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 	cmd.restart.ProtectPatroni = !cmd.ignorePatroni
 	result, failed := restart.Run(ctx, h, t, cmd.restart)
-	var err error
-	if asJSON {
-		err = format.WriteJSON(cmd.term.stdout, result)
-	} else if failed == nil {
-		err = result.WriteText(cmd.term.stdout)
+	if failed != nil && !cmd.term.IsJSON() {
+		return failed
 	}
-	return cmp.Or(failed, exit.Printing("the report", err))
+	return cmp.Or(failed, cmd.term.Result("the report", result))
 }
 
 // restartAll makes this host the coordinating host of a rolling restart, and prints the outcome.
-func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit.Target, asJSON bool) error {
+func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 	s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{
 		Title:         "restart --all",
 		DryRun:        cmd.restart.DryRun,
@@ -103,5 +98,5 @@ func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit
 		return err
 	}
 	failed := rolloutexec.RestartAll(ctx, s, h.Reporter.Log, h.Serving(), t, cmd.restart)
-	return cmp.Or(failed, exit.Printing("the report", s.End(ctx, failed).Write(cmd.term.stdout, asJSON)))
+	return cmp.Or(failed, cmd.term.Result("the report", s.End(ctx, failed)))
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -149,8 +149,8 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	// The log has them too, but there they run into the fields at the end of a long line.
-	if flags := plan.SetupFlags(); flags != "" && cmd.term.format == "text" {
-		return cmd.term.show("the flags", []byte("Flags for the setup of the other hosts:\n "+flags+"\n"))
+	if flags := plan.SetupFlags(); flags != "" && !cmd.term.IsJSON() {
+		return cmd.term.Result("the flags", output.Verbatim("Flags for the setup of the other hosts:\n "+flags+"\n"))
 	}
 	return nil
 }
@@ -180,9 +180,6 @@ func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command, connect func
 	}
 	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
 	if err != nil {
-		return r, err
-	}
-	if _, err := cmd.term.wantsJSON(); err != nil {
 		return r, err
 	}
 	if cmd.bump < 0 {
@@ -231,7 +228,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	switch {
 	case c.Args().Len() > 1:
 		return exit.Usagef("restore --remote takes at most one name or URL of a snapshot")
-	case cmd.bumpGiven || cmd.term.format != "text":
+	case cmd.bumpGiven || cmd.term.IsJSON():
 		return exit.Usagef("--bump-revision and -o cannot be used with --remote")
 	case !cmd.withdraw && len(c.StringSlice("identity")) == 0:
 		return exit.Usagef("--remote needs the private key of the snapshots, which stays on this machine: pass --identity=FILE")
@@ -260,7 +257,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	if r.Query, err = snapshotQuery(c); err != nil {
 		return err
 	}
-	r.TempDir, r.Meter = cmd.in.env.Get("TMPDIR"), cmd.term.progressMeter(h.Reporter.Log)
+	r.TempDir, r.Meter = cmd.in.env.Get("TMPDIR"), cmd.term.progressMeter()
 	run := r.Run
 	if cmd.withdraw {
 		run = r.Withdraw
@@ -269,8 +266,5 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintln(cmd.term.stdout, result); err != nil {
-		return exit.Unexpected(err)
-	}
-	return nil
+	return cmd.term.Result("the result", output.Verbatim(result+"\n"))
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 const restoreKeysHelp = `With --keys or --all-keys, the cluster keeps running, and you can use any machine. restore lists
@@ -69,10 +69,6 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 	if err := checkKeysUsage(c); err != nil {
 		return err
 	}
-	asJSON, err := cmd.term.wantsJSON()
-	if err != nil {
-		return err
-	}
 	query, err := snapshotQuery(c)
 	if err != nil {
 		return err
@@ -86,7 +82,7 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 		Prefixes: c.StringSlice("keys"), Query: query, Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"),
 		Undo: int64(c.Int("undo")), Resume: int64(c.Int("resume")),
 		Command: commandWithout(c, cmd.in.args, "at", "timeline", "delete", "undo", "resume"),
-		Consent: cmd.term.consent(cmd.yes), Stderr: cmd.term.stderr, Log: h.Reporter.Log, Meter: cmd.term.progressMeter(h.Reporter.Log),
+		Consent: cmd.term.consent(cmd.yes), Stderr: cmd.term.stderr, Log: h.Reporter.Log, Meter: cmd.term.progressMeter(),
 	}
 	if c.Bool("all-keys") {
 		r.Prefixes = []string{""}
@@ -101,15 +97,11 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	report, err := r.Run(ctx)
-	switch {
-	case report == nil:
-		return err
-	case asJSON:
-		return cmp.Or(err, exit.Printing("the result", format.WriteJSON(cmd.term.stdout, report)))
-	case err != nil:
+	omitsReport := err != nil && !cmd.term.IsJSON()
+	if report == nil || omitsReport {
 		return err
 	}
-	return cmd.term.show("the result", []byte(report.Text()))
+	return cmp.Or(err, cmd.term.Result("the result", output.Of(report.Text(), report)))
 }
 
 func (cmd *restoreCmd) snapshotsOfKeys(ctx context.Context, c *cli.Command) (restorekeys.Snapshots, error) {

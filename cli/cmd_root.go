@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 )
 
 // printCmd implements elastic-etcd without a command, which decides how etcd starts and prints etcd's
@@ -51,6 +52,6 @@ func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err := cmd.sandbox.confineHost(h, rightsToStart(s)); err != nil {
 		return err
 	}
-	h.CheckConfigWritable = func() error { return checkReader(cmd.term.stdout) }
-	return out.Print(ctx, h, func(config []byte) error { return cmd.term.deliver("the configuration", config) })
+	h.CheckConfigWritable = func() error { return cmd.term.CheckReader() }
+	return out.Print(ctx, h, func(config []byte) error { return cmd.term.Deliver("the configuration", output.Verbatim(config)) })
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -54,8 +55,8 @@ EXAMPLE:
 }
 
 func (cmd *secretCmd) newSecret(_ context.Context, _ *cli.Command) error {
-	separator := secretrotate.PrepareOutput(cmd.term.stdout)
-	return cmd.term.deliver("the secret", []byte(separator+secret.New().Reveal()+"\n"))
+	separator := secretrotate.PrepareOutput(cmd.term.Out)
+	return cmd.term.Deliver("the secret", output.Verbatim(separator+secret.New().Reveal()+"\n"))
 }
 
 func (cmd *secretCmd) rotateCommand() *cli.Command {
@@ -95,11 +96,12 @@ EXIT STATUS:
 
 func (cmd *secretCmd) runRotation(ctx context.Context, _ *cli.Command) error {
 	run := &cmd.rotate
-	run.File, run.AsJSON, run.Out = cmd.in.options.Fleet.SecretFile, cmd.term.format == "json", cmd.term.stdout
+	run.File = cmd.in.options.Fleet.SecretFile
+	run.Printer = cmd.term.Printer
 	if err := run.Check(); err != nil {
 		return err
 	}
-	if !run.AsJSON && cmd.term.isInteractive() {
+	if !cmd.term.IsJSON() && cmd.term.isInteractive() {
 		run.Ask = cmd.term.askYesNo
 	}
 	return cmd.hosts.withOwnMember(ctx, cmd.in.options.WithoutDeadAfter(), func(h *host.Host, t *etcdunit.Target) error {
@@ -171,7 +173,7 @@ func (cmd *secretCmd) printCAs(_ context.Context, _ *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return cmd.term.deliver("the CAs", text)
+	return cmd.term.Deliver("the CAs", output.Verbatim(text))
 }
 
 // editSecrets returns an action that rewrites the secret file.
@@ -185,7 +187,7 @@ func (cmd *secretCmd) editSecrets(edit func(all secret.CAs, id string) (secret.C
 		if err != nil {
 			return err
 		}
-		return cmd.term.deliver("the result", fmt.Appendf(nil, "%s has the secret %s\n", file.Path, after))
+		return cmd.term.Deliver("the result", output.Verbatim(fmt.Sprintf("%s has the secret %s\n", file.Path, after)))
 	}
 }
 

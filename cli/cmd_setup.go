@@ -97,16 +97,18 @@ func setupCommand(a *app) *cli.Command {
 			a.flags.unitWithUsage("systemd `unit` that runs etcd (default: etcd.service)"),
 			a.flags.format(),
 		},
-		Action: a.loader.withEnv(a.term.withTextOrJSON(cmd.run)),
+		Action: a.loader.withEnv(withoutArguments(cmd.run)),
 	}
 }
 
-func (cmd *setupCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error {
+func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	checker := configChecker()
 	checker.Provisional = true
 	run := &cmd.setup
 	run.Flags, run.New, run.SecretFile = givenFlags(c), cmd.in.options.Fleet.New, cmd.in.options.Fleet.SecretFile
-	run.AsJSON, run.Env, run.Stdout, run.Stderr = asJSON, cmd.in.env, cmd.term.stdout, cmd.term.stderr
+	run.Env = cmd.in.env
+	run.Printer = cmd.term.Printer
+	run.Stderr = cmd.term.stderr
 	run.Standby = c.Bool("standby")
 	run.NoBlock = run.NoBlock || run.Standby
 	return run.Run(ctx, checker)

@@ -2,19 +2,16 @@ package cli
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"slices"
 
-	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 func snapshotCommand(a *app) *cli.Command {
@@ -79,7 +76,7 @@ EXIT STATUS:
    75   no quorum responds, the disk is full, or the upload or the program of --run failed; in
         the last two cases, the snapshot is kept`,
 		Flags:  slices.Concat([]cli.Flag{a.flags.format()}, cmd.saveFlags(), cmd.frequentFlags(), []cli.Flag{a.flags.unit(), a.flags.config()}),
-		Action: a.loader.withReadableConfig(a.term.withTextOrJSON(cmd.run)),
+		Action: a.loader.withReadableConfig(withoutArguments(cmd.run)),
 	}
 }
 
@@ -98,16 +95,12 @@ func (cmd *snapshotSaveCmd) saveFlags() []cli.Flag {
 	}
 }
 
-func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
-	log, err := cmd.term.logger()
-	if err != nil {
-		return err
-	}
+func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
 	if cmd.frequent.requested {
-		return cmd.runFrequent(ctx, log, asJSON)
+		return cmd.runFrequent(ctx)
 	}
 	save := &cmd.save
-	if err := cmd.prepare(log); err != nil {
+	if err := cmd.prepare(); err != nil {
 		return err
 	}
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false))
@@ -125,21 +118,21 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 			return err
 		}
 	}
-	return save.Run(ctx, h, cmd.term.progressMeter(h.Reporter.Log), cmd.show)
+	return save.Run(ctx, h, cmd.term.progressMeter(), cmd.show)
 }
 
 // prepare completes the job, and checks it.
-func (cmd *snapshotSaveCmd) prepare(log *logrus.Logger) error {
+func (cmd *snapshotSaveCmd) prepare() error {
 	save := &cmd.save
-	save.Token, save.Env, save.Stderr, save.Log = cmd.in.options.Sources.DiscoveryURL, cmd.in.env, cmd.term.stderr, log
+	save.Token, save.Env, save.Stderr, save.Log = cmd.in.options.Sources.DiscoveryURL, cmd.in.env, cmd.term.stderr, cmd.term.log
 	return save.Check()
 }
 
 func (cmd *snapshotSaveCmd) show(s snapfile.Snapshot) error {
-	if asJSON, _ := cmd.term.wantsJSON(); asJSON { // the format has been checked
-		return cmd.term.showSnapshot(s, true)
+	if cmd.term.IsJSON() {
+		return cmd.term.showSnapshot(s)
 	}
-	return cmd.term.deliver("the path of the snapshot", []byte(s.File+"\n")) // only the path, so that scripts can use it
+	return cmd.term.Deliver("the path of the snapshot", output.Verbatim(s.File+"\n")) // only the path, so that scripts can use it
 }
 
 type snapshotCheckCmd struct {
@@ -201,27 +194,19 @@ func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	asJSON, err := cmd.term.wantsJSON()
-	if err != nil {
-		return err
-	}
 	if cmd.drill.requested() {
-		return cmd.runDrill(ctx, source, asJSON)
+		return cmd.runDrill(ctx, source)
 	}
 	s, err := source.Check(ctx)
 	if err != nil {
 		return err
 	}
-	return cmd.term.showSnapshot(s, asJSON)
+	return cmd.term.showSnapshot(s)
 }
 
-func (term *terminal) showSnapshot(s snapfile.Snapshot, asJSON bool) error {
-	write := snapfile.WriteText
-	if asJSON {
-		write = func(w io.Writer, s snapfile.Snapshot) error { return format.WriteJSON(w, s) }
-	}
-	if err := write(term.stdout, s); err != nil {
-		return exit.WriteFailed(fmt.Errorf("write the result: %w", err))
+func (term *terminal) showSnapshot(s snapfile.Snapshot) error {
+	if err := term.Result("the result", s); err != nil {
+		return exit.WriteFailed(err)
 	}
 	return nil
 }

@@ -10,8 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/restore"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // drillOptions are the flags of snapshot check --restore.
@@ -30,7 +28,7 @@ func (cmd *snapshotCheckCmd) drillFlags() []cli.Flag {
 	}
 }
 
-func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Source, asJSON bool) (err error) {
+func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Source) (err error) {
 	d := drill.Drill{TempDir: source.TempDirOrDefault(), Serve: cmd.drill.serve, Began: time.Now(), Meter: source.Meter}
 	installed := etcdbin.Of(cmd.in.hostRoot, "").Installed()
 	if d.Etcds, err = drill.FindEtcds(ctx, cmd.in.options.EtcdBinary, installed); err != nil {
@@ -43,9 +41,7 @@ func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Sourc
 	defer r.File.Close()
 	d.File, d.Snapshot, d.Etcdutl = r.File, r.Snapshot, r.Etcdutl
 	return d.Run(ctx, func(result drill.Result) error {
-		if asJSON {
-			return exit.Printing("the result", format.WriteJSON(cmd.term.stdout, result))
-		}
-		return exit.Printing("the result", drill.WriteText(cmd.term.stdout, result, etcdbin.Etcdctl(installed)))
+		result.Etcdctl = etcdbin.Etcdctl(installed)
+		return cmd.term.Result("the result", result)
 	})
 }

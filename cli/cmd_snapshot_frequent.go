@@ -1,18 +1,17 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"runtime/debug"
 
-	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -39,14 +38,14 @@ func (cmd *snapshotSaveCmd) frequentFlags() []cli.Flag {
 	}
 }
 
-func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context, log *logrus.Logger, asJSON bool) error {
+func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 	ring, err := backup.ParseRingSettings(cmp.Or(cmd.frequent.every, "auto"), cmd.frequent.budget)
 	if err != nil {
 		return err
 	}
 	save := &cmd.save
 	save.Program, save.MetricsDir = "", "" // they belong to the daily snapshots
-	if err := cmd.prepare(log); err != nil {
+	if err := cmd.prepare(); err != nil {
 		return err
 	}
 	h, t, disconnect, err := cmd.hosts.connect(ctx, withoutWarnings(cmd.resolver.asObserver(true)))
@@ -66,7 +65,7 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context, log *logrus.Logger,
 		rights = rights.AlsoWriting(save.Dir)
 	}
 	cmd.sandbox.bucket = save.Bucket
-	if err := cmd.sandbox.confine(log, rights); err != nil {
+	if err := cmd.sandbox.confine(cmd.term.log, rights); err != nil {
 		return err
 	}
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(tickMemoryLimit))
@@ -74,16 +73,7 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context, log *logrus.Logger,
 	if err != nil {
 		return err
 	}
-	return cmd.showTick(result, asJSON)
-}
-
-func (cmd *snapshotSaveCmd) showTick(result snapshots.TickResult, asJSON bool) error {
-	if !asJSON {
-		return cmd.term.deliver("the result", []byte(format.Printable(result.Text)+"\n"))
-	}
-	var document bytes.Buffer
-	_ = format.WriteJSON(&document, result) // cannot fail: it has only strings
-	return cmd.term.deliver("the result", document.Bytes())
+	return cmd.term.Deliver("the result", output.Of(format.Printable(result.Text)+"\n", result))
 }
 
 // withoutWarnings keeps a timer from repeating what maintain and check-config report.

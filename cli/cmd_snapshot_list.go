@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 type snapshotListCmd struct{ *app }
@@ -45,10 +45,6 @@ EXIT STATUS:
 }
 
 func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
-	asJSON, err := cmd.term.wantsJSON()
-	if err != nil {
-		return err
-	}
 	snapshots, query, err := cmd.resolver.catalogOfArgument(ctx, c)
 	if err != nil {
 		return err
@@ -61,10 +57,7 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	if len(listing.Snapshots) == 0 {
 		cmd.term.printMessage(snapshots.ErrEmpty().Error())
 	}
-	if asJSON {
-		return format.WriteJSON(cmd.term.stdout, report)
-	}
-	return cmd.term.deliver("the list", []byte(report.Text()))
+	return cmd.term.deliverIfText("the list", output.Of(report.Text(), report))
 }
 
 // catalogOfArgument opens the directory or the bucket that the argument names, or else that of this host.

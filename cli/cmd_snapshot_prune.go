@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/snapshotlist"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
@@ -54,10 +55,6 @@ EXIT STATUS:
 }
 
 func (cmd *snapshotPruneCmd) run(ctx context.Context, c *cli.Command) error {
-	asJSON, err := cmd.term.wantsJSON()
-	if err != nil {
-		return err
-	}
 	plan, err := cmd.plan(ctx, c)
 	if err != nil {
 		return err
@@ -69,10 +66,7 @@ func (cmd *snapshotPruneCmd) run(ctx context.Context, c *cli.Command) error {
 		}
 		text = fmt.Sprintf("deleted %s\n", format.Count(len(plan.Snapshots), "snapshot", "snapshots"))
 	}
-	if asJSON {
-		return format.WriteJSON(cmd.term.stdout, plan)
-	}
-	return cmd.term.deliver("the result", []byte(text))
+	return cmd.term.deliverIfText("the result", output.Of(text, plan))
 }
 
 func (cmd *snapshotPruneCmd) plan(ctx context.Context, c *cli.Command) (p snapshotlist.Pruning, err error) {
@@ -98,12 +92,8 @@ func (cmd *snapshotPruneCmd) plan(ctx context.Context, c *cli.Command) (p snapsh
 }
 
 func (cmd *snapshotPruneCmd) askAndDelete(ctx context.Context, plan snapshotlist.Pruning) error {
-	log, err := cmd.term.logger()
-	if err != nil {
-		return err
-	}
 	if err := cmd.term.consent(cmd.yes)(ctx, plan.Text(), "Delete these snapshots?"); err != nil {
 		return err
 	}
-	return plan.Delete(ctx, cmd.term.progressMeter(log))
+	return plan.Delete(ctx, cmd.term.progressMeter())
 }

@@ -64,19 +64,15 @@ func (cmd *snapshotGetCmd) run(ctx context.Context, c *cli.Command) (err error) 
 	if get.Prefix, err = prefixArgument(c); err != nil {
 		return err
 	}
-	if get.JSON, err = cmd.term.wantsJSON(); err != nil {
-		return err
-	}
-	if get.Logger, err = cmd.term.logger(); err != nil {
-		return err
-	}
+	get.JSON = cmd.term.IsJSON()
+	get.Logger = cmd.term.log
 	at, own := cmd.snapshotsToRead(ctx, c, 1)
 	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
 	if err != nil {
 		return err
 	}
-	get.Out = cmd.term.stdout
-	_, get.OnTerminal = render.TerminalSize(cmd.term.stdout)
+	get.Out = cmd.term.Out
+	_, get.OnTerminal = render.TerminalSize(cmd.term.Out)
 	return get.Run(ctx, source)
 }
 
@@ -168,13 +164,9 @@ func (cmd *snapshotLogCmd) parse(c *cli.Command, now time.Time) (l snapshotread.
 	if hasLowerRevision || hasEarlierTime {
 		return l, exit.Usagef("--until=%q is before --since=%q", c.String("until"), c.String("since"))
 	}
-	if l.JSON, err = cmd.term.wantsJSON(); err != nil {
-		return l, err
-	}
-	if l.Logger, err = cmd.term.logger(); err != nil {
-		return l, err
-	}
-	l.Out = cmd.term.stdout
-	l.Options, err = cmd.resolver.readingOptions(c, l.Logger)
+	l.JSON = cmd.term.IsJSON()
+	l.Logger = cmd.term.log
+	l.Out = cmd.term.Out
+	l.Options, err = cmd.resolver.readingOptions(c)
 	return l, err
 }

@@ -56,11 +56,11 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.status.CanStop,
 				Usage: "exit with status 0 only if a healthy quorum would remain without this host's etcd"},
 		},
-		Action: a.loader.withReadableConfig(a.term.withTextOrJSON(cmd.run)),
+		Action: a.loader.withReadableConfig(withoutArguments(cmd.run)),
 	}
 }
 
-func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
+func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	run := &cmd.status
 	h, err := cmd.hosts.openReadOnly(ctx, run.CanStop) // --can-stop asks the members that the data dir lists
 	if err != nil {
@@ -83,7 +83,8 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) erro
 	if err := cmd.sandbox.confineHost(h, needs); err != nil {
 		return err
 	}
-	run.AsJSON, run.Out, run.Explain = asJSON, cmd.term.stdout, restore.ExplainRestore
+	run.Printer = cmd.term.Printer
+	run.Explain = restore.ExplainRestore
 	run.IsConfigured, run.SecretFile = cmd.loader.hostConfig != nil, cmd.in.options.Fleet.SecretFile
 	if !cmd.watching {
 		return run.PrintOnce(ctx, h)
@@ -95,7 +96,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) erro
 	if _, onTerminal := render.TerminalSize(cmd.term.stderr); onTerminal && cmd.term.logOptions.Dir == "" {
 		h.Reporter.Log.SetOutput(io.Discard) // log lines would garble the screen
 	}
-	return run.Watch(ctx, h.Settings.Policy, h.Observe, render.NewScreen(cmd.term.stdout, cmd.in.env))
+	return run.Watch(ctx, h.Settings.Policy, h.Observe, render.NewScreen(cmd.term.Out, cmd.in.env))
 }
 
 // restartReasons returns the reasons why this host's etcd needs a restart. It reads etcd's unit again,

@@ -11,7 +11,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 type upgradeCmd struct {
@@ -56,11 +55,11 @@ EXIT STATUS:
 			ignorePatroniFlag(&cmd.ignorePatroni),
 			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.loader.withWholeConfig(a.term.cancelOnHangup(a.term.withTextOrJSON(cmd.run))),
+		Action: a.loader.withWholeConfig(a.term.cancelOnHangup(withoutArguments(cmd.run))),
 	}
 }
 
-func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
+func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command) error {
 	if cmd.to == "" {
 		return exit.Usagef("no target version was given: pass --to=MINOR, such as --to=3.7")
 	}
@@ -81,10 +80,10 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) err
 		IgnorePatroni: cmd.ignorePatroni,
 		Root:          cmd.in.hostRoot,
 		Snapshots:     backup.BeforeUpgrade(cmd.in.env),
-		Out:           cmd.term.stdout,
+		Out:           cmd.term.Out,
 	}
-	run.DryRun, run.Snapshots.Meter = cmd.dryRun, cmd.term.progressMeter(h.Reporter.Log)
-	if asJSON {
+	run.DryRun, run.Snapshots.Meter = cmd.dryRun, cmd.term.progressMeter()
+	if cmd.term.IsJSON() {
 		run.Out = io.Discard
 	}
 	do := run.WholeCluster
@@ -92,10 +91,5 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) err
 		do = run.ThisHost
 	}
 	result, failed := do(ctx) // without Landlock, because the checks run each etcd
-	if asJSON {
-		err = format.WriteJSON(cmd.term.stdout, result)
-	} else {
-		err = result.WriteText(cmd.term.stdout)
-	}
-	return cmp.Or(failed, exit.Printing("the report", err))
+	return cmp.Or(failed, cmd.term.Result("the report", result))
 }

@@ -50,11 +50,11 @@ EXAMPLE:
 					"or the minor version of an installed package (default: the version of the installed etcd)"},
 			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.loader.withReadableConfig(a.term.withTextOrJSON(cmd.run)),
+		Action: a.loader.withReadableConfig(withoutArguments(cmd.run)),
 	}
 }
 
-func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
+func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command) error {
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.settingsToCheck)
 	if err != nil {
 		return err
@@ -64,8 +64,8 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 	if err != nil {
 		return err
 	}
-	if err := render.Upgrade(cmd.term.stdout, plan, asJSON); err != nil {
-		return exit.Printing("the result", err)
+	if err := cmd.term.Result("the result", render.Upgrade(plan)); err != nil {
+		return err
 	}
 	if plan.Exit != joiner.ExitDone {
 		return h.Finish(plan)

@@ -3,13 +3,11 @@ package cli
 import (
 	"context"
 	"fmt"
+	"io"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/urfave/cli/v3"
-
-	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // stamped is the version of this build. The linker sets it: see make build.
@@ -23,8 +21,8 @@ func versionCommand(a *app) *cli.Command {
 		Description: `EXAMPLE:
    elastic-etcd version -o json`,
 		Flags: []cli.Flag{a.flags.format()},
-		Action: a.term.withTextOrJSON(func(_ context.Context, _ *cli.Command, asJSON bool) error {
-			return exit.Printing("the version", a.term.printVersion(asJSON))
+		Action: withoutArguments(func(_ context.Context, _ *cli.Command) error {
+			return a.term.Result("the version", shownVersion{version(), runtime.Version(), runtime.GOOS, runtime.GOARCH})
 		}),
 	}
 }
@@ -37,11 +35,8 @@ type shownVersion struct {
 	Arch    string `json:"arch"`
 }
 
-func (term *terminal) printVersion(asJSON bool) error {
-	if asJSON {
-		return format.WriteJSON(term.stdout, shownVersion{version(), runtime.Version(), runtime.GOOS, runtime.GOARCH})
-	}
-	_, err := fmt.Fprintf(term.stdout, "elastic-etcd %s (%s %s/%s)\n", version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+func (v shownVersion) WriteText(w io.Writer) error {
+	_, err := fmt.Fprintf(w, "elastic-etcd %s (%s %s/%s)\n", v.Version, v.Go, v.OS, v.Arch)
 	return err
 }
 

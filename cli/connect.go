@@ -67,12 +67,7 @@ func (c connector) changeOwnMember(ctx context.Context, o settings.Options, deci
 
 // withOwnMember connects with the settings of this host's member, and calls the function work.
 func (c connector) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *etcdunit.Target) error) error {
-	h, t, disconnect, err := c.connect(ctx, func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-		if _, err := c.term.wantsJSON(); err != nil {
-			return settings.Settings{}, err
-		}
-		return c.resolver.asMember(o)(ctx, t)
-	})
+	h, t, disconnect, err := c.connect(ctx, c.resolver.asMember(o))
 	if err != nil {
 		return err
 	}
@@ -83,18 +78,14 @@ func (c connector) withOwnMember(ctx context.Context, o settings.Options, work f
 
 // open connects a command to this host and its cluster.
 func (c connector) open(s settings.Settings) (*host.Host, error) {
-	log, err := c.term.logger()
-	if err != nil {
-		return nil, err
-	}
 	for _, warning := range s.Warnings {
-		log.Warn(warning)
+		c.term.log.Warn(warning)
 	}
 	if warning := s.IgnoredSecret.Warning; warning != "" {
-		log.Warn(warning)
+		c.term.log.Warn(warning)
 	}
-	r := logging.NewReporter(log)
-	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), log)
+	r := logging.NewReporter(c.term.log)
+	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), c.term.log)
 	if conf, _ := conffile.Read(c.in.hostRoot); conf != nil {
 		r.Configured = true
 	}

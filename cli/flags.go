@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +12,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -261,9 +264,20 @@ func (b flagBuilder) unitWithUsage(usage string) cli.Flag {
 	return tracked(&b.in.unitGiven, b.string(&b.in.unit, "unit", "", usage))
 }
 
-// format selects output for people or for programs. docs/reference/json.md documents the JSON.
-func (b flagBuilder) format() cli.Flag {
-	return &cli.StringFlag{Name: "o", Destination: &b.term.format, Value: "text", Usage: "`text|json`: output format"}
+// format returns -o, which offers text, JSON and these further formats. Any other value is rejected before the command runs.
+func (b flagBuilder) format(more ...output.Format) cli.Flag {
+	names := []string{string(output.Text), string(output.JSON)}
+	for _, f := range more {
+		names = append(names, string(f))
+	}
+	last := len(names) - 1
+	return &cli.StringFlag{Name: "o", Destination: (*string)(&b.term.Format), Value: names[0], Usage: "`" + strings.Join(names, "|") + "`: output format",
+		Action: func(_ context.Context, _ *cli.Command, chosen string) error {
+			if !slices.Contains(names, chosen) {
+				return exit.Usagef("-o=%s is not %s or %s", chosen, strings.Join(names[:last], ", "), names[last])
+			}
+			return nil
+		}}
 }
 
 // variable is a cli.ValueSource: one variable of an environment.

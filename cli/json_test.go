@@ -27,6 +27,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -119,7 +120,7 @@ func TestDiscoveryJSON(t *testing.T) {
 		{[]joiner.Entry{{Key: "1", Value: "n1=http://h:1"}}, `{"deleted":[{"key":"1","value":"n1=http://h:1"}],"dry_run":true}`},
 	} {
 		var b strings.Builder
-		if err := (tokens.Deletion{Deleted: c.deleted, DryRun: true}).Write(&b, true); err != nil || strings.Join(strings.Fields(b.String()), "") != c.want {
+		if err := (output.Printer{Out: &b, Format: output.JSON}).Result("it", tokens.Deletion{Deleted: c.deleted, DryRun: true}); err != nil || strings.Join(strings.Fields(b.String()), "") != c.want {
 			t.Errorf("%v: got %s, want %s", err, b.String(), c.want)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -161,9 +160,8 @@ func (r resolver) placeToRestore(ctx context.Context, c *cli.Command, own ownTim
 	if err != nil || !lacksFrequent {
 		return at, err
 	}
-	log, logErr := r.term.logger()
 	q, err := snapshotQuery(c)
-	if err := cmp.Or(logErr, err); err != nil {
+	if err != nil {
 		return "", err
 	}
 	own(&q)
@@ -174,9 +172,9 @@ func (r resolver) placeToRestore(ctx context.Context, c *cli.Command, own ownTim
 	}
 	switch {
 	case err != nil:
-		log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %v", at, err)
+		r.term.log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %v", at, err)
 	case isNewer:
-		log.Infof("using this host's bucket, which has newer data than %s; to restore a file from that directory, pass its path", at)
+		r.term.log.Infof("using this host's bucket, which has newer data than %s; to restore a file from that directory, pass its path", at)
 		return url, nil
 	}
 	return at, nil
@@ -190,21 +188,17 @@ func isSameFile(a, b string) bool {
 
 // snapshotSourceAt returns the snapshot at a path or a URL that --at and --timeline select, with the keys of --identity.
 func (r resolver) snapshotSourceAt(ctx context.Context, c *cli.Command, at string, own ownTimeline) (s snapfile.Source, err error) {
-	log, err := r.term.logger()
-	if err != nil {
-		return s, err
-	}
 	query, err := snapshotQuery(c)
 	if err != nil {
 		return s, err
 	}
-	options, err := r.readingOptions(c, log)
+	options, err := r.readingOptions(c)
 	if err != nil {
 		return s, err
 	}
 	switch {
 	case isInStore(at):
-		s, err = r.chooseSnapshot(ctx, c, at, query, own, log)
+		s, err = r.chooseSnapshot(ctx, c, at, query, own)
 	case at == "-" && !query.At.Time.IsZero():
 		err = backup.ErrNoTimes
 	case !query.At.Time.IsZero():
@@ -217,9 +211,9 @@ func (r resolver) snapshotSourceAt(ctx context.Context, c *cli.Command, at strin
 }
 
 // readingOptions returns the argument for snapfile.Source.WithOptionsOf.
-func (r resolver) readingOptions(c *cli.Command, log *logrus.Logger) (snapfile.Source, error) {
+func (r resolver) readingOptions(c *cli.Command) (snapfile.Source, error) {
 	identities, err := snapfile.ReadIdentities(c.StringSlice("identity"))
-	return snapfile.Source{Identities: identities, Stdin: os.Stdin, TempDir: r.in.env.Get("TMPDIR"), Meter: r.term.progressMeter(log)}, err
+	return snapfile.Source{Identities: identities, Stdin: os.Stdin, TempDir: r.in.env.Get("TMPDIR"), Meter: r.term.progressMeter()}, err
 }
 
 // isInStore is false for standard input, a pipe, and a path that does not exist.
@@ -231,7 +225,7 @@ func isInStore(at string) bool {
 	return err == nil && (info.IsDir() || info.Mode().IsRegular())
 }
 
-func (r resolver) chooseSnapshot(ctx context.Context, c *cli.Command, at string, q catalog.Query, own ownTimeline, log *logrus.Logger) (snapfile.Source, error) {
+func (r resolver) chooseSnapshot(ctx context.Context, c *cli.Command, at string, q catalog.Query, own ownTimeline) (snapfile.Source, error) {
 	snapshots, name, err := r.snapshotCatalog(ctx, c, at)
 	if err != nil {
 		return snapfile.Source{}, err
@@ -239,13 +233,13 @@ func (r resolver) chooseSnapshot(ctx context.Context, c *cli.Command, at string,
 	if name == "" && own != nil {
 		own(&q)
 	}
-	s, err := snapshots.Source(ctx, name, q, log)
+	s, err := snapshots.Source(ctx, name, q, r.term.log)
 	lacksMoment := !q.At.IsLatest() && (errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot))
 	if isOwnBucket := q.OwnIsRunning && bucket.IsURL(at) && at == r.configuredSnapshots(); isOwnBucket && lacksMoment {
 		// The host has saved its frequent snapshots in its directory until it got the bucket.
 		dir := backup.Catalog{Stores: []backup.Store{backup.Directory(r.snapshotDir())}}
-		if local, err := dir.Source(ctx, "", q, log); err == nil {
-			log.Infof("reading %s, because the bucket lacks that moment", local.Path)
+		if local, err := dir.Source(ctx, "", q, r.term.log); err == nil {
+			r.term.log.Infof("reading %s, because the bucket lacks that moment", local.Path)
 			return local, nil
 		}
 	}

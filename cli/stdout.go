@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -21,10 +21,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
-	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -32,58 +31,62 @@ import (
 
 // terminal writes results to standard output, and messages and the log to standard error.
 type terminal struct {
-	stdout, stderr io.Writer
-	format         string // the value of -o
-	logOptions     logging.Options
-	helpErr        error // the error from printing a help page, if any
+	output.Printer
+	stderr     io.Writer
+	log        *logrus.Logger // set before the action of a command runs; see withLog
+	logOptions logging.Options
+	helpErr    error // the error from printing a help page, if any
 }
 
 // attach sets the output streams of a command and its subcommands, and keeps the flag library from printing the help
-// page after an error.
+// page after an error. It also wraps each action in classified and withLog.
 func (term *terminal) attach(c *cli.Command) {
-	c.Writer, c.ErrWriter = helpWriter{term.stdout, &term.helpErr}, term.stderr
+	c.Writer, c.ErrWriter = helpWriter{term.Out, &term.helpErr}, term.stderr
 	c.ExitErrHandler = func(context.Context, *cli.Command, error) {}
 	c.OnUsageError = help.OnUsageError
+	if c.Action != nil {
+		c.Action = classified(term.withLog(c.Action))
+	}
 	for _, sub := range c.Commands {
 		term.attach(sub)
 	}
 }
 
-// wantsJSON reports whether -o selects JSON, and rejects an unknown format.
-func (term *terminal) wantsJSON() (bool, error) {
-	chosen := term.format
-	if chosen != "text" && chosen != "json" {
-		return false, exit.Usagef("-o=%s is not text or json", chosen)
+// classified gives each error of an action an exit status. An error without one then comes from the flag library, and
+// is a mistake in the command line.
+func classified(action cli.ActionFunc) cli.ActionFunc {
+	return func(ctx context.Context, c *cli.Command) error {
+		err := action(ctx, c)
+		if _, hasCode := errors.AsType[*exit.Error](err); err != nil && !hasCode {
+			return exit.Unexpected(err)
+		}
+		return err
 	}
-	return chosen == "json", nil
 }
 
-// withTextOrJSON wraps a command that takes no positional arguments, and that has the flag -o. It
-// rejects an unknown format before the command does anything.
-func (term *terminal) withTextOrJSON(action func(ctx context.Context, c *cli.Command, asJSON bool) error) cli.ActionFunc {
-	return withoutArguments(func(ctx context.Context, c *cli.Command) error {
-		asJSON, err := term.wantsJSON()
-		if err != nil {
+// withoutLog lists the commands that log nothing, and so ignore the logging flags. A script that passes --log_dir to every
+// command can run these as a user who may not write there.
+var withoutLog = []string{
+	"adopt", "check-config", "client env", "complete", "completion", "discovery delete", "discovery new", "explain", "generator", "refuse",
+	"secret ca", "secret drop", "secret edit", "secret new", "secret prefer", "setup", "snapshot list", "version",
+}
+
+// withLog opens the log, so that an invalid logging flag is rejected before the action changes anything.
+func (term *terminal) withLog(action cli.ActionFunc) cli.ActionFunc {
+	return func(ctx context.Context, c *cli.Command) (err error) {
+		options := term.logOptions
+		if slices.Contains(withoutLog, strings.Join(c.Path()[1:], " ")) {
+			options = logging.Options{}
+		}
+		if term.log, err = logging.New(options, term.stderr); err != nil {
 			return err
 		}
-		return action(ctx, c, asJSON)
-	})
-}
-
-// show prints the result of a command that has changed nothing.
-func (term *terminal) show(what string, text []byte) error {
-	_, err := term.stdout.Write(text)
-	return exit.Printing(what, err)
-}
-
-// showWhole is like show, for a text that the function write produces. It prints nothing if that fails.
-func (term *terminal) showWhole(what string, write func(io.Writer) error) error {
-	var b bytes.Buffer
-	if err := write(&b); err != nil {
-		return exit.Unexpected(err)
+		return action(ctx, c)
 	}
-	return term.show(what, b.Bytes())
 }
+
+// warnf logs a warning. Unlike term.log.Warnf, it can be passed on before the log is open.
+func (term *terminal) warnf(text string, args ...any) { term.log.Warnf(text, args...) }
 
 // helpWriter records the first error that occurs while a help page is printed, because the flag
 // library discards it.
@@ -98,100 +101,39 @@ func (w helpWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// errClosed means that nothing reads standard output.
-var errClosed = fmt.Errorf("standard output is closed: %w", syscall.EPIPE)
-
-// checkReader returns an error if nothing reads standard output.
-func checkReader(stdout io.Writer) error {
-	f, isFile := stdout.(*os.File)
-	if !isFile {
-		return nil
+// deliverIfJSON and deliverIfText are for the commands whose two formats differ in the exit status for a full disk or a closed
+// output. Scripts may depend on these statuses. A new command uses Result or Deliver.
+func (term *terminal) deliverIfJSON(what string, r output.Result) error {
+	if term.IsJSON() {
+		return term.Deliver(what, r)
 	}
-	fds := []unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLOUT}}
-	if _, err := unix.Poll(fds, 0); err != nil {
-		return nil // the write itself will report any problem
-	}
-	if fds[0].Revents&(unix.POLLERR|unix.POLLHUP|unix.POLLNVAL) != 0 || wasClosed(f) {
-		return errClosed
-	}
-	return nil
+	return term.Result(what, r)
 }
 
-// wasClosed reports whether standard output was closed when the program started. Go's runtime then
-// substitutes /dev/null, opened for reading and writing. That distinguishes this case from >/dev/null
-// in a shell, which opens it only for writing.
-func wasClosed(f *os.File) bool {
-	flags, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)
-	if err != nil || flags&unix.O_ACCMODE != unix.O_RDWR {
-		return err != nil || flags&unix.O_ACCMODE == unix.O_RDONLY
+func (term *terminal) deliverIfText(what string, r output.Result) error {
+	if term.IsJSON() {
+		return term.Result(what, r)
 	}
-	info, err := f.Stat()
-	if err != nil {
-		return false
-	}
-	null, err := os.Stat(os.DevNull)
-	return err == nil && os.SameFile(info, null)
-}
-
-// deliver writes a result to standard output. Unlike show, it fails if nothing reads the output, and if
-// the output is a file, it waits until the data is on disk.
-func (term *terminal) deliver(what string, b []byte) error {
-	err := checkReader(term.stdout)
-	if err == nil {
-		_, err = term.stdout.Write(b)
-	}
-	if f, isFile := term.stdout.(*os.File); isFile && err == nil {
-		if err = f.Sync(); errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTSUP) || errors.Is(err, syscall.EROFS) {
-			err = nil // pipes, terminals and sockets cannot be synced
-		}
-	}
-	if err == nil {
-		return nil
-	}
-	return exit.WriteFailed(fmt.Errorf("write %s: %w", what, err))
+	return term.Deliver(what, r)
 }
 
 // reportResult reports the result of a command that takes steps, by calling Host.Finish. With -o json it
 // also prints the steps, the last of which is the result.
 func (term *terminal) reportResult(h *host.Host, plan joiner.Plan) error {
 	result := h.Finish(plan)
-	if term.format != "json" {
+	if !term.IsJSON() {
 		return result
 	}
-	return cmp.Or(exit.Printing("the steps", render.StepsJSON(term.stdout, append(h.CompletedSteps, plan))), result)
-}
-
-// stepsFormat returns the function that prints steps in the format of -o.
-func (term *terminal) stepsFormat() (func(io.Writer, []joiner.Plan) error, error) {
-	asJSON, err := term.wantsJSON()
-	if asJSON {
-		return render.StepsJSON, err
-	}
-	return render.StepsText, err
-}
-
-// writeJSON writes a value to a file, or to standard output if no file is given.
-func (term *terminal) writeJSON(file, what string, v any) error {
-	var b bytes.Buffer
-	if err := format.WriteJSON(&b, v); err != nil {
-		return exit.Unexpected(err)
-	}
-	if file == "" {
-		return term.deliver(what, b.Bytes())
-	}
-	if _, err := atomicfile.Write(file, b.Bytes(), 0o644); err != nil {
-		return exit.WriteFailed(err)
-	}
-	return nil
+	return cmp.Or(term.Result("the steps", render.Steps{Plans: append(h.CompletedSteps, plan)}), result)
 }
 
 // progressMeter shows the progress of long transfers: in a single line on a terminal, and otherwise in the
 // log.
-func (term *terminal) progressMeter(log *logrus.Logger) *progress.Meter {
+func (term *terminal) progressMeter() *progress.Meter {
 	if _, onTerminal := render.TerminalSize(term.stderr); onTerminal {
 		return progress.OnTerminal(term.stderr)
 	}
-	return progress.InLog(func(line string) { log.Info(line) })
+	return progress.InLog(func(line string) { term.log.Info(line) })
 }
 
 func (term *terminal) printMessage(message string) { logging.PrintMessage(term.stderr, message) }
@@ -208,7 +150,7 @@ func (term *terminal) cancelOnHangup(action cli.ActionFunc) cli.ActionFunc {
 		if signal.Ignored(syscall.SIGHUP) || logging.UnderJournal() {
 			return action(ctx, c)
 		}
-		ctx, cancel := untilHangup(ctx, term.stdout, term.stderr)
+		ctx, cancel := untilHangup(ctx, term.Out, term.stderr)
 		defer cancel()
 		return action(ctx, c)
 	}
@@ -261,16 +203,4 @@ func (term *terminal) askYesNo(ctx context.Context, question string) bool {
 	line, _ := exit.RunInterruptibly(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
 	answer := strings.ToLower(strings.TrimSpace(line))
 	return answer == "y" || answer == "yes"
-}
-
-func (term *terminal) logger() (*logrus.Logger, error) {
-	return logging.New(term.logOptions, term.stderr)
-}
-
-// warnf logs a warning before the command has opened its host. If a logging flag is invalid, the
-// warning is dropped, and connector.open reports the invalid flag later.
-func (term *terminal) warnf(format string, args ...any) {
-	if log, err := term.logger(); err == nil {
-		log.Warnf(format, args...)
-	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/discovery/server"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -32,7 +33,8 @@ func TestFullStdout(t *testing.T) {
 	host := " -name=n1 -initial-advertise-peer-urls=http://127.9.9.2:1 -client-port=2 -data-dir=" + t.TempDir() + " -discovery=" + token
 	lines := []string{"--help", "help", "help plan", "snapshot help save", "--version", "version -o json", "completion bash", "complete st",
 		"discovery new --size=1 --server=" + service, "discovery show " + token, "discovery show -o json " + token,
-		"plan" + host, "plan -o json" + host, "status --watch" + host, "explain -o json"}
+		"plan" + host, "plan -o json" + host, "status --watch" + host, "explain -o json",
+		"snapshot list -o json " + t.TempDir(), "snapshot prune -o json " + t.TempDir()}
 	for _, c := range help.DocumentedCommands(blankApp().root()) {
 		lines = append(lines, c.Name+" --help")
 	}
@@ -100,12 +102,12 @@ func TestStdoutWithoutReader(t *testing.T) {
 		"a file that is open to be read": {open(t, "stdout_test.go", os.O_RDONLY), false},
 		"a descriptor that is closed":    {closed, false},
 	} {
-		err := checkReader(c.stdout)
+		err := output.Printer{Out: c.stdout}.CheckReader()
 		if (err == nil) != c.good || err != nil && !exit.Temporary(err) {
 			t.Errorf("%s: %v", name, err)
 		}
 		var f *exit.Error
-		if err := newApp(input{}, c.stdout, nil).term.deliver("it", []byte("x")); c.good && err != nil || !c.good && (!errors.As(err, &f) || f.Code != joiner.ExitNotNow) {
+		if err := newApp(input{}, c.stdout, nil).term.Deliver("it", output.Verbatim("x")); c.good && err != nil || !c.good && (!errors.As(err, &f) || f.Code != joiner.ExitNotNow) {
 			t.Errorf("%s, when it is written: %v", name, err)
 		}
 	}
@@ -124,7 +126,7 @@ func TestUndelivered(t *testing.T) {
 	if full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0); err == nil {
 		defer full.Close()
 		var f *exit.Error
-		if err := newApp(input{}, full, nil).term.deliver("it", []byte("x")); !errors.As(err, &f) || f.Code != joiner.ExitNotNow {
+		if err := newApp(input{}, full, nil).term.Deliver("it", output.Verbatim("x")); !errors.As(err, &f) || f.Code != joiner.ExitNotNow {
 			t.Errorf("/dev/full: %v", err)
 		}
 	}

@@ -132,7 +132,10 @@ func TestFailureOf(t *testing.T) {
 			t.Fatalf("%s: %+v", name, s.Failures)
 		}
 		got := s.Failures[i]
-		got.URL, got.Error = "", ""
+		if !got.Request.Refused || !strings.HasPrefix(got.Request.Cause, test.url) {
+			t.Errorf("%s: a closed port is reported as %+v", name, got.Request)
+		}
+		got.URL, got.Error, got.Request = "", "", joiner.FailedRequest{}
 		if !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s: %+v, want %+v", name, got, test.want)
 		}

@@ -42,7 +42,7 @@ func doctorPage(t *testing.T, names []string, n int) http.HandlerFunc {
 	r.Failovers = []doctor.Failover{{Promotion: patroni.Promotion{Time: now.Add(-30 * time.Hour), Node: names[0]}, Cluster: "/service/pg1"}}
 	r.Risks = []risk.Risk{{Code: "restart-due", Urgency: risk.Soon, Text: names[1] + " waits for a restart", Remedy: risk.Remedy{"elastic-etcd restart --all"}}}
 	return func(w http.ResponseWriter, _ *http.Request) {
-		if err := doctor.WriteHTML(w, r); err != nil {
+		if err := r.WriteHTML(w); err != nil {
 			t.Error(err)
 		}
 	}

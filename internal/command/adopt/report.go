@@ -44,12 +44,14 @@ func (p Proposal) Report(unit string, c confwrite.Change) Report {
 	}
 }
 
-// Write prints the report.
-func (r Report) Write(w io.Writer, asJSON bool) error {
+// WriteJSON prints the report as JSON.
+func (r Report) WriteJSON(w io.Writer) error {
 	r.Warnings = format.NotNull(r.Warnings)
-	if asJSON {
-		return format.WriteJSON(w, r)
-	}
+	return format.WriteJSON(w, r)
+}
+
+// WriteText prints the report as text.
+func (r Report) WriteText(w io.Writer) error {
 	var b strings.Builder
 	if r.Cluster != nil {
 		fmt.Fprintf(&b, "%s runs member %q of cluster %s, which has %s.\n", r.Unit, *r.Member, r.Cluster, format.Count(*r.Size, "member", "members"))

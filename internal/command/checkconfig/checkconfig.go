@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -36,19 +36,15 @@ type Checker struct {
 }
 
 // Run prints the problems of the configuration below hostRoot, and returns an error if one of them is a mistake.
-func (c Checker) Run(ctx context.Context, hostRoot string, out io.Writer, asJSON bool) error {
+func (c Checker) Run(ctx context.Context, hostRoot string, out output.Printer) error {
 	conf, err := conffile.Read(hostRoot)
 	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, "+
 			"or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))
 	}
 	all := slices.Concat(c.configFindings(ctx, conf, err), maintenanceFindings(conf, c.CheckMaintain), c.firewallFindings(ctx, conf))
-	write := conf.WriteFindings
-	if asJSON {
-		write = conf.WriteFindingsJSON
-	}
-	if err := write(out, all); err != nil {
-		return exit.Printing("the findings", err)
+	if err := out.Result("the findings", output.Of(conf.FindingsText(all), conf.FindingsJSON(all))); err != nil {
+		return err
 	}
 	if slices.ContainsFunc(all, conffile.IsMistake) {
 		return exit.Silently(joiner.ExitNeedsHuman)

@@ -94,10 +94,10 @@ func badNight() Report {
 	return r
 }
 
-func printed(t *testing.T, write func(io.Writer, Report) error, r Report) string {
+func printed(t *testing.T, write func(Report, io.Writer) error, r Report) string {
 	t.Helper()
 	var b strings.Builder
-	if err := write(&b, r); err != nil {
+	if err := write(r, &b); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
@@ -115,10 +115,10 @@ func wantIn(t *testing.T, text string, parts ...string) {
 func TestHealthy(t *testing.T) {
 	r := New(healthy())
 	const want = "No etcd outage since 2026-12-17 09:00 UTC.\n\nCluster 109e75cdc22e5dd2: 3 of 3 voters healthy now.\nNo risk was found.\n"
-	if got := printed(t, WriteText, r); got != want || r.NeedsAction() {
+	if got := printed(t, Report.WriteText, r); got != want || r.NeedsAction() {
 		t.Errorf("needs action: %v\n%s", r.NeedsAction(), got)
 	}
-	if got := printed(t, WriteJSON, r); strings.Contains(got, "null") {
+	if got := printed(t, Report.WriteJSON, r); strings.Contains(got, "null") {
 		t.Errorf("a list is null: %s", got)
 	}
 }
@@ -139,8 +139,8 @@ func TestNeedsAction(t *testing.T) {
 // TestManual checks that the manual shows what doctor prints, and describes every JSON key.
 func TestManual(t *testing.T) {
 	r := badNight()
-	page.Pasted(t, "docs/operations.md", "# elastic-etcd doctor\n").Check(t, printed(t, WriteText, r))
-	page.Pasted(t, "docs/reference/doctor.md", "# elastic-etcd doctor\n").Check(t, printed(t, WriteText, r))
+	page.Pasted(t, "docs/operations.md", "# elastic-etcd doctor\n").Check(t, printed(t, Report.WriteText, r))
+	page.Pasted(t, "docs/reference/doctor.md", "# elastic-etcd doctor\n").Check(t, printed(t, Report.WriteText, r))
 	manual, err := os.ReadFile("../../../docs/reference/json.md")
 	if err != nil {
 		t.Fatal(err)
@@ -148,7 +148,7 @@ func TestManual(t *testing.T) {
 	_, section, _ := strings.Cut(string(manual), "## `elastic-etcd doctor`")
 	section, _, _ = strings.Cut(section, "\n## ")
 	r.Risks, r.Outages, r.Failovers = []risk.Risk{{}}, []Outage{{}}, []Failover{{}}
-	for _, key := range regexp.MustCompile(`"(\w+)":`).FindAllStringSubmatch(printed(t, WriteJSON, r), -1) {
+	for _, key := range regexp.MustCompile(`"(\w+)":`).FindAllStringSubmatch(printed(t, Report.WriteJSON, r), -1) {
 		wantIn(t, section, "`"+key[1]+"`")
 	}
 }
@@ -157,7 +157,7 @@ func TestJSON(t *testing.T) {
 	r := assemble(healthy(), incident.Analysis{Incidents: []incident.Incident{event(2, incident.Killed, 12, 7)}})
 	r.Incidents = append(r.Incidents, Entry{Incident: incident.Incident{Cause: incident.Unknown, Peers: r.Members[:2]}})
 	var got struct{ Incidents []json.RawMessage }
-	if err := json.Unmarshal([]byte(printed(t, WriteJSON, r)), &got); err != nil {
+	if err := json.Unmarshal([]byte(printed(t, Report.WriteJSON, r)), &got); err != nil {
 		t.Fatal(err)
 	}
 	compact := func(i int) string { return strings.Join(strings.Fields(string(got.Incidents[i])), "") }
@@ -195,7 +195,7 @@ func TestHistory(t *testing.T) {
 	} {
 		f := healthy()
 		change(&f)
-		wantIn(t, printed(t, WriteText, New(f)), want)
+		wantIn(t, printed(t, Report.WriteText, New(f)), want)
 	}
 }
 
@@ -204,17 +204,17 @@ func TestOutage(t *testing.T) {
 	if len(r.Incidents) != 3 || len(r.Planned) != 1 || !r.NeedsAction() {
 		t.Errorf("the stops that caused the outage must be incidents: %+v", r)
 	}
-	wantIn(t, printed(t, WriteText, r), "1 etcd outage since 2026-12-17 09:00 UTC: 2026-12-18 03:12:05 to 03:14:16 (about 2m11s).\nPatroni failed over once, at 2026-12-18 03:14:31.\n")
-	wantIn(t, strings.Join(strings.Fields(printed(t, WriteJSON, r)), ""), `"until":"2026-12-18T09:00:00Z"`, `"outage":true`,
+	wantIn(t, printed(t, Report.WriteText, r), "1 etcd outage since 2026-12-17 09:00 UTC: 2026-12-18 03:12:05 to 03:14:16 (about 2m11s).\nPatroni failed over once, at 2026-12-18 03:14:31.\n")
+	wantIn(t, strings.Join(strings.Fields(printed(t, Report.WriteJSON, r)), ""), `"until":"2026-12-18T09:00:00Z"`, `"outage":true`,
 		`"exact":true,"seconds":131,"min_seconds":131,"max_seconds":131,"ongoing":false,"causes":["stop"],"members":["10.0.0.1","10.0.0.3"]`,
 		`"failovers":[{"time":"2026-12-18T03:14:31Z","cluster":"/service/pg1","node":"node2","explained":true}]`)
 	wantIn(t, strings.Join(r.Incidents[0].Patroni, "\n"), "lasted longer than", "promoted node2")
 
 	rough := outage(0, 60, 10, event(1, incident.Unknown, 0, 0))
-	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "between 2026-12-18 03:00:00 and 03:01:00 (for 10s to 1m0s): etcd accepted no writes")
-	wantIn(t, printed(t, WriteJSON, assemble(healthy(), rough)), `"seconds": null`)
+	wantIn(t, printed(t, Report.WriteText, assemble(healthy(), rough)), "between 2026-12-18 03:00:00 and 03:01:00 (for 10s to 1m0s): etcd accepted no writes")
+	wantIn(t, printed(t, Report.WriteJSON, assemble(healthy(), rough)), `"seconds": null`)
 	rough.Outages[0].Ongoing = true
-	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "for at least 10s, with no end recorded yet")
+	wantIn(t, printed(t, Report.WriteText, assemble(healthy(), rough)), "for at least 10s, with no end recorded yet")
 }
 
 // doctor may claim that the whole cluster has no quorum only if enough members are known to be stopped.
@@ -225,7 +225,7 @@ func TestWithoutQuorum(t *testing.T) {
 		s.Quorum, s.Healthy, f.Present.Vitals = false, 1, map[joiner.ID]etcdapi.Vitals{1: {}}
 		s.Cluster.Members[0].Health = joiner.Health{Reached: s.Cluster.Members[0].ClientURLs[0]}
 		s.Cluster.Members[1].Health, s.Cluster.Members[2].Health = joiner.Health{Refused: stopped}, joiner.Health{}
-		if text := printed(t, WriteText, New(f)); !strings.HasPrefix(text, want) || strings.Contains(text, "systemctl start etcd.service\n") != stopped {
+		if text := printed(t, Report.WriteText, New(f)); !strings.HasPrefix(text, want) || strings.Contains(text, "systemctl start etcd.service\n") != stopped {
 			t.Errorf("want %q first, and the advice to start only a stopped member:\n%s", want, text)
 		}
 	}
@@ -235,24 +235,24 @@ func TestSamplesPending(t *testing.T) {
 	const again = "run doctor again in a minute or two"
 	f := healthy()
 	f.Present.Vitals = map[joiner.ID]etcdapi.Vitals{2: {Started: now.Add(-time.Second)}}
-	wantIn(t, printed(t, WriteText, New(f)), "a member has just started", again)
+	wantIn(t, printed(t, Report.WriteText, New(f)), "a member has just started", again)
 	f = healthy()
 	f.Now, f.Past.Last = at(70), at(65)
-	wantIn(t, printed(t, WriteText, assemble(f, outage(0, 60, 60, event(1, incident.Stop, 0, 60)))), again)
+	wantIn(t, printed(t, Report.WriteText, assemble(f, outage(0, 60, 60, event(1, incident.Stop, 0, 60)))), again)
 }
 
 // The approximate time of a cause is shown only if it differs from the time of the outage.
 func TestRoughTimeOfCause(t *testing.T) {
 	early, last := event(1, incident.Stop, -3600, 0), event(2, incident.Stop, 10, 0)
 	early.Exact, last.Exact = false, false
-	wantIn(t, printed(t, WriteText, assemble(healthy(), outage(0, 60, 60, early, last))), "about 02:00  stop on 10.0.0.1\n            stop on 10.0.0.2\n")
+	wantIn(t, printed(t, Report.WriteText, assemble(healthy(), outage(0, 60, 60, early, last))), "about 02:00  stop on 10.0.0.1\n            stop on 10.0.0.2\n")
 }
 
 // A member that is still down is shown, even though the outage that its crash caused was before the report.
 func TestCauseOfEarlierOutage(t *testing.T) {
 	dead, f := event(1, incident.Killed, 0, 0), healthy()
 	dead.Ongoing, f.Since = true, at(100)
-	wantIn(t, printed(t, WriteText, assemble(f, outage(0, 2, 2, dead))), "No etcd outage", "(cause: killed), with no end")
+	wantIn(t, printed(t, Report.WriteText, assemble(f, outage(0, 2, 2, dead))), "No etcd outage", "(cause: killed), with no end")
 }
 
 // A report that lacks information must not say that all is well.
@@ -269,7 +269,7 @@ func TestIncompleteReportSaysSo(t *testing.T) {
 	} {
 		r := New(healthy())
 		change(&r)
-		wantIn(t, printed(t, WriteText, r), want)
+		wantIn(t, printed(t, Report.WriteText, r), want)
 	}
 }
 
@@ -289,7 +289,7 @@ func TestBadMonth(t *testing.T) {
 	}
 	a.Incidents = append(a.Incidents, event(2, incident.Killed, 300, 1))
 	r := assemble(f, a)
-	text, html := printed(t, WriteText, r), printed(t, WriteHTML, r)
+	text, html := printed(t, Report.WriteText, r), printed(t, Report.WriteHTML, r)
 	wantIn(t, text, "7200 etcd outages", "(about 14s): etcd", "2026-12-18 03:00:00 to", "7190 more", "(cause: slow-disk), for about 14s", "7200 times from", "(cause: killed)")
 	if lines := strings.Count(text, "\n"); lines > 80 || len(html) > 20_000 {
 		t.Errorf("%d bytes of HTML, and %d lines:\n%s", len(html), lines, text)
@@ -301,7 +301,7 @@ func TestPicture(t *testing.T) {
 	slices.Reverse(r.Members)
 	r.Members[0].Name = "10.0.0.10"
 	r.Incidents, r.Planned = nil, nil
-	html := printed(t, WriteHTML, r)
+	html := printed(t, Report.WriteHTML, r)
 	if !regexp.MustCompile(`(?s)>10.0.0.1<.*>10.0.0.2<.*>10.0.0.10<.*>Patroni</text><rect class="failover".*class="band"`).MatchString(html) {
 		t.Errorf("want a band, the sorted members and a failover: %s", html)
 	}
@@ -316,8 +316,8 @@ func TestUntrustedTextIsEscaped(t *testing.T) {
 	r.Incidents[0].Patroni, r.Risks = []string{"of Patroni " + hostile}, []risk.Risk{{Text: hostile, Remedy: risk.Remedy{hostile}}}
 	r.Outages = []Outage{{incident.Outage{Summary: hostile, Remedies: []string{hostile}, Causes: []incident.Incident{r.Incidents[0].Incident}}, []string{"of Patroni " + hostile}}}
 	r.Failovers = []Failover{{Promotion: patroni.Promotion{Node: hostile}, Cluster: hostile}}
-	text, html := printed(t, WriteText, r), printed(t, WriteHTML, r)
-	if strings.ContainsAny(text+html+printed(t, WriteJSON, r), "\x1b\u202e") || strings.Contains(text, "\nforged") || strings.Contains(html, "<script") {
+	text, html := printed(t, Report.WriteText, r), printed(t, Report.WriteHTML, r)
+	if strings.ContainsAny(text+html+printed(t, Report.WriteJSON, r), "\x1b\u202e") || strings.Contains(text, "\nforged") || strings.Contains(html, "<script") {
 		t.Errorf("%s\n%s", text, html)
 	}
 	wantIn(t, text, "of Patroni <script>")

@@ -16,7 +16,7 @@ import (
 var pageBody string
 
 // WriteHTML prints a self-contained page with a timeline of all members.
-func WriteHTML(w io.Writer, r Report) error {
+func (r Report) WriteHTML(w io.Writer) error {
 	return timeline.WritePage(w, "elastic-etcd doctor", pageBody, struct {
 		Report
 		Summary            []string

@@ -81,7 +81,7 @@ type (
 )
 
 // WriteJSON prints a report as JSON. Unlike the other formats, it includes every event.
-func WriteJSON(w io.Writer, r Report) error {
+func (r Report) WriteJSON(w io.Writer) error {
 	m := r.History
 	out := reportJSON{
 		Since: utcSecond(r.Since), Until: utcSecond(r.Until), Cluster: r.Cluster, Quorum: r.Quorum,

@@ -9,7 +9,7 @@ import (
 )
 
 // WriteText prints a report for a terminal.
-func WriteText(w io.Writer, r Report) error {
+func (r Report) WriteText(w io.Writer) error {
 	lines := r.summary()
 	for _, s := range r.sections() {
 		lines = append(lines, s.lines()...)

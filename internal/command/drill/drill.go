@@ -63,10 +63,10 @@ func (d Drill) Run(ctx context.Context, show func(Result) error) error {
 	}
 	found.Seconds = float64(time.Since(d.Began).Milliseconds()) / 1000
 	if !d.Serve {
-		return show(Result{d.Snapshot, found})
+		return show(Result{Snapshot: d.Snapshot, Restore: found})
 	}
 	found.Endpoint = "unix://" + filepath.Join(dir.path, clientSocket)
-	if err := show(Result{d.Snapshot, found}); err != nil {
+	if err := show(Result{Snapshot: d.Snapshot, Restore: found}); err != nil {
 		return err
 	}
 	<-etcd.running.Done()

@@ -14,6 +14,7 @@ import (
 type Result struct {
 	snapfile.Snapshot
 	Restore Restored `json:"restore"`
+	Etcdctl string   `json:"-"` // the path of that program, or empty for the one in PATH
 }
 
 // Restored is what a drill has found.
@@ -26,11 +27,11 @@ type Restored struct {
 	Endpoint string   `json:"endpoint,omitempty"`
 }
 
-// WriteText prints the result for a person. etcdctl is the path of that program, or empty for the one in PATH.
-func WriteText(w io.Writer, result Result, etcdctl string) error {
+// WriteText prints the result for a person.
+func (result Result) WriteText(w io.Writer) error {
 	var b strings.Builder
 	r := result.Restore
-	if err := snapfile.WriteText(&b, result.Snapshot); err != nil {
+	if err := result.Snapshot.WriteText(&b); err != nil {
 		return err
 	}
 	if len(r.Alarms) > 0 {
@@ -39,7 +40,7 @@ func WriteText(w io.Writer, result Result, etcdctl string) error {
 	fmt.Fprintf(&b, "restored  %s in %.1fs, served by etcd %s\n", format.Count(uint64(r.Keys), "key", "keys"), r.Seconds, format.Printable(r.Etcd))
 	if r.Endpoint != "" {
 		b.WriteString("\netcd serves the snapshot until you press Ctrl-C. To list its keys, run this as the same user, in a shell without ETCDCTL_* variables:\n")
-		fmt.Fprintf(&b, "  %s --endpoints=%s get --prefix --keys-only ''\n", format.ShellWord(cmp.Or(etcdctl, "etcdctl")), format.ShellWord(r.Endpoint))
+		fmt.Fprintf(&b, "  %s --endpoints=%s get --prefix --keys-only ''\n", format.ShellWord(cmp.Or(result.Etcdctl, "etcdctl")), format.ShellWord(r.Endpoint))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

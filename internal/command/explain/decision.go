@@ -207,11 +207,17 @@ func (d Decision) replayText() string {
 	return fmt.Sprintf("DIFFERENT: this version (%s) would %s (%s): %s", d.replayedBy, last.Step, last.Reason, last.Text)
 }
 
+// Report is the output of explain: the decisions that a query has found.
+type Report struct {
+	Query     Query
+	Decisions []Decision
+}
+
 // WriteJSON prints the decisions that match the query. It omits the other decisions of the same runs.
-func WriteJSON(w io.Writer, q Query, found []Decision) error {
+func (r Report) WriteJSON(w io.Writer) error {
 	list := struct {
 		Decisions []Decision `json:"decisions"`
-	}{slices.DeleteFunc(found, func(d Decision) bool { return !q.matches(d) })}
+	}{slices.DeleteFunc(r.Decisions, func(d Decision) bool { return !r.Query.matches(d) })}
 	if list.Decisions == nil {
 		list.Decisions = []Decision{}
 	}

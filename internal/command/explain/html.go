@@ -35,16 +35,16 @@ type shownDecision struct {
 }
 
 // WriteHTML prints a self-contained page with a timeline for each run.
-func WriteHTML(w io.Writer, q Query, found []Decision) error {
+func (r Report) WriteHTML(w io.Writer) error {
 	title := "elastic-etcd: decisions"
-	if q.Member != "" {
-		title += " about " + q.Member
+	if r.Query.Member != "" {
+		title += " about " + r.Query.Member
 	}
 	var p page
-	if len(found) == 0 {
-		p.Nothing = q.notFoundText()
+	if len(r.Decisions) == 0 {
+		p.Nothing = r.Query.notFoundText()
 	}
-	for _, run := range groupByRun(found) {
+	for _, run := range groupByRun(r.Decisions) {
 		p.Runs = append(p.Runs, newTimelineRun(run))
 	}
 	return timeline.WritePage(w, title, pageBody, p)

@@ -10,20 +10,20 @@ import (
 )
 
 // WriteText prints a line for each decision, and the evidence if the query names a member or files.
-func WriteText(w io.Writer, q Query, found []Decision) error {
+func (r Report) WriteText(w io.Writer) error {
 	var b strings.Builder
 	switch {
-	case len(found) == 0:
-		b.WriteString(format.Printable(q.notFoundText()) + "\n")
-	case q.wantsEvidence():
-		for _, d := range found {
+	case len(r.Decisions) == 0:
+		b.WriteString(format.Printable(r.Query.notFoundText()) + "\n")
+	case r.Query.wantsEvidence():
+		for _, d := range r.Decisions {
 			fmt.Fprintf(&b, "%s  %s\n", d.timeText(), format.Printable(d.summary()))
-			if q.matches(d) {
+			if r.Query.matches(d) {
 				writeDetails(&b, d)
 			}
 		}
 	default:
-		writeList(&b, found)
+		writeList(&b, r.Decisions)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

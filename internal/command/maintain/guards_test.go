@@ -152,7 +152,7 @@ func TestWhenAMemberIsDefragmented(t *testing.T) {
 		}, 0, effect{"lock unlock", 0, 75, "the defragmentation waits"}},
 		"another host restarts":   {3, func(d *defragmenting) { d.Cluster.Hold = &joiner.Intent{Member: 2} }, 0, effect{"", 0, 75, `"n2"`}},
 		"no room for the copy":    {3, func(d *defragmenting) { d.Member(1).Details.DBSize, d.Member(1).Details.DBInUse = 1<<60, 1<<58 }, 0, effect{"", 0, 75, "free"}},
-		"the room is unknown":     {3, func(d *defragmenting) { d.Host.Settings.Policy.DataDir = "/dev/null/data" }, 0, effect{"", 0, 2, "free space"}},
+		"the room is unknown":     {3, func(d *defragmenting) { d.Host.Settings.Policy.DataDir = "/dev/null/data" }, 0, effect{"", 0, 1, "free space"}},
 		"no observation":          {3, (*defragmenting).cannotObserve, 0, effect{"", 0, 78, "unreadable"}},
 		"two voters":              {2, func(*defragmenting) {}, 0, effect{}},
 		"two voters, on request":  {2, func(d *defragmenting) { d.run.Defrag.Now = true }, 0, effect{"", 0, 78, "consent"}},

@@ -9,7 +9,6 @@ package maintain
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -110,9 +109,6 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 		} else {
 			failed = exit.Errorf("%w\n%s: %w", failed, c.name, err)
 		}
-		if _, classified := errors.AsType[*exit.Error](err); !classified {
-			err = exit.Unexpected(err)
-		}
 		if code == joiner.ExitNotNow {
 			code = exit.Code(err)
 		}
@@ -143,11 +139,8 @@ type Action struct {
 	Text string `json:"text"`
 }
 
-// Write prints the report as text, or as JSON.
-func (r Report) Write(w io.Writer, asJSON bool) error {
-	if asJSON {
-		return format.WriteJSON(w, r)
-	}
+// WriteText prints the report as text.
+func (r Report) WriteText(w io.Writer) error {
 	var b strings.Builder
 	lead := "done:"
 	if r.DryRun {

@@ -12,18 +12,18 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 const commandName = "secret rotate"
 
 // Command is one invocation of secret rotate.
 type Command struct {
-	File                               string // the secret file
-	ClientsHave                        string
-	DryRun, Yes, IgnorePatroni, AsJSON bool
-	Out                                io.Writer
+	File                       string // the secret file
+	ClientsHave                string
+	DryRun, Yes, IgnorePatroni bool
+	Printer                    output.Printer
 	// Ask asks the user a yes-or-no question. It is nil if nobody can answer.
 	Ask func(ctx context.Context, question string) bool
 }
@@ -75,7 +75,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 	if result.Finished && !c.DryRun {
 		cluster.RecordDropped(ctx)
 	}
-	return cmp.Or(failed, exit.Printing("the report", c.write(cluster.End(ctx, failed), result)))
+	return cmp.Or(failed, c.Printer.Result("the report", report{cluster.End(ctx, failed), result}))
 }
 
 // commandToContinue returns the command line that continues the rotation, with the confirmation
@@ -91,16 +91,16 @@ func (c Command) commandToContinue() string {
 	return line
 }
 
-func (c Command) write(rollouts rolloutexec.Result, result Result) error {
-	if c.AsJSON {
-		return format.WriteJSON(c.Out, struct {
-			rolloutexec.Result
-			Rotation Result `json:"rotation"`
-		}{rollouts, result})
-	}
-	if err := rollouts.Write(c.Out, false); err != nil {
+// report is the output of the command.
+type report struct {
+	rolloutexec.Result
+	Rotation Result `json:"rotation"`
+}
+
+func (r report) WriteText(w io.Writer) error {
+	if err := r.Result.WriteText(w); err != nil {
 		return err
 	}
-	_, err := io.WriteString(c.Out, result.Text(c.DryRun))
+	_, err := io.WriteString(w, r.Rotation.Text(r.DryRun))
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -25,11 +26,12 @@ import (
 // Command is one invocation of setup, from its input to its output.
 type Command struct {
 	Request
-	SecretFile      string // "-" for standard input
-	NoBlock, AsJSON bool
-	Standby         bool // requires NoBlock
-	Env             environ.Vars
-	Stdout, Stderr  io.Writer
+	SecretFile string // "-" for standard input
+	NoBlock    bool
+	Standby    bool // requires NoBlock
+	Env        environ.Vars
+	Printer    output.Printer
+	Stderr     io.Writer
 
 	checker Checker
 }
@@ -64,19 +66,19 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 		report.Warnings = append(report.Warnings, TokenWarnings(ctx, s, c.Env)...)
 	}
 	var writeErr error
-	if !c.AsJSON {
-		writeErr = report.WriteText(c.Stdout)
+	if !c.Printer.IsJSON() {
+		writeErr = c.Printer.Result("the report", report)
 	}
-	if starts && c.Standby && !c.AsJSON {
-		fmt.Fprintln(c.Stdout, "As a spare, this host joins once the cluster has room. To see its state, run: systemctl status", format.ShellWord(report.Unit))
+	if starts && c.Standby && !c.Printer.IsJSON() {
+		fmt.Fprintln(c.Printer.Out, "As a spare, this host joins once the cluster has room. To see its state, run: systemctl status", format.ShellWord(report.Unit))
 	}
 	if starts && !c.NoBlock {
 		err = c.awaitService(ctx, &report, s)
 	}
-	if c.AsJSON {
-		writeErr = report.WriteJSON(c.Stdout)
+	if c.Printer.IsJSON() {
+		writeErr = c.Printer.Result("the report", report)
 	}
-	return cmp.Or(err, exit.Printing("the report", writeErr))
+	return cmp.Or(err, writeErr)
 }
 
 // checkUnitOnly rejects the flags that would have no effect with --unit-only.
@@ -139,7 +141,7 @@ func readSecretOnce(path string) (secret.CAs, error) {
 
 // awaitService waits until etcd serves clients, and then reports whether other hosts can connect to it.
 func (c *Command) awaitService(ctx context.Context, report *Report, s settings.Settings) error {
-	if c.AsJSON { // warn now, because the JSON is printed only after the wait, and a closed port may be the reason for waiting
+	if c.Printer.IsJSON() { // warn now, because the JSON is printed only after the wait, and a closed port may be the reason for waiting
 		for _, warning := range report.Firewall {
 			logging.PrintMessage(c.Stderr, "warning: "+warning)
 		}
@@ -156,13 +158,13 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 		}
 	}
 	switch cause := WhyUnreachable(ctx, s); {
-	case c.AsJSON && cause != "" && !slices.Contains(report.Warnings, cause):
+	case c.Printer.IsJSON() && cause != "" && !slices.Contains(report.Warnings, cause):
 		report.Warnings = append(report.Warnings, cause)
-	case c.AsJSON:
+	case c.Printer.IsJSON():
 	case cause != "":
-		fmt.Fprintln(c.Stdout, "etcd serves, but "+format.PrintableLines(cause))
+		fmt.Fprintln(c.Printer.Out, "etcd serves, but "+format.PrintableLines(cause))
 	default:
-		fmt.Fprintln(c.Stdout, "etcd serves clients. To see the cluster, run: elastic-etcd status")
+		fmt.Fprintln(c.Printer.Out, "etcd serves clients. To see the cluster, run: elastic-etcd status")
 	}
 	return nil
 }

@@ -3,11 +3,9 @@
 package status
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"sync"
@@ -25,16 +23,16 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Command is one invocation of status.
 type Command struct {
-	CanStop, Defects, AsJSON bool
-	Out                      io.Writer
+	CanStop, Defects bool
+	Printer          output.Printer
 	// OwnRestartReasons are the reasons why this host's etcd needs a restart.
 	OwnRestartReasons []string
 	// IsConfigured means that the host's configuration is in use. Otherwise the advice names SecretFile.
@@ -43,9 +41,6 @@ type Command struct {
 	// Explain may replace the result with an error that says better why no member answers.
 	Explain func(context.Context, settings.Settings, joiner.Observation, error) error
 }
-
-// printer prints a status in one of the formats of -o.
-type printer func(w io.Writer, s joiner.Status, now time.Time) error
 
 // backupTimeout limits the wait for the destination of the snapshots. After that, status shows what the hosts have reported.
 const backupTimeout = 2 * time.Second
@@ -84,8 +79,8 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 				h.Reporter.Log.Warnf("an election of Patroni may be held: %v", err)
 			}
 		}
-		if err := c.print(s, c.withSecrets(secrets)); err != nil {
-			return exit.Unexpected(err)
+		if err := c.Printer.Result("the status", report{s, secrets, c.Defects}); err != nil {
+			return err
 		}
 	}
 	result := cmp.Or(host.RequireQuorum(h.Settings.Policy, o, s), c.exitFor(s))
@@ -112,22 +107,11 @@ func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s join
 	return backups.Backup(), token
 }
 
-func (c Command) print(s joiner.Status, show printer) error {
-	var b bytes.Buffer
-	if err := show(&b, s, time.Now()); err != nil {
-		return fmt.Errorf("print the status: %w", err)
-	}
-	if _, err := c.Out.Write(b.Bytes()); err != nil {
-		return fmt.Errorf("write the status: %w", err)
-	}
-	return nil
-}
-
 // Watch refreshes the status until a signal interrupts it.
 func (c Command) Watch(ctx context.Context, p joiner.Policy, observe host.ObserveFunc, scr *render.Screen) error {
 	return host.Watch(ctx, p, observe, c.exitFor, func(s joiner.Status, result error) error {
-		if c.AsJSON {
-			return c.print(s, render.StatusJSON)
+		if c.Printer.IsJSON() {
+			return render.StatusJSON(c.Printer.Out, s, time.Now())
 		}
 		return scr.Draw(render.FrameOf(p, s, result, time.Now()))
 	})
@@ -159,13 +143,17 @@ func (c Command) querySecrets(ctx context.Context, h *host.Host, status joiner.S
 	return found
 }
 
-// withSecrets returns a format that prints the state of the secrets along with the status.
-func (c Command) withSecrets(secrets render.Secrets) printer {
-	if c.AsJSON {
-		return secrets.StatusJSON
-	}
-	return func(w io.Writer, s joiner.Status, now time.Time) error {
-		page := render.StatusPage{Defects: c.Defects, Backup: secrets.Backup}
-		return errors.Join(page.Write(w, s, now), render.RolloutText(w, secrets.Rollout, s), secrets.WriteText(w), render.ElectionsText(w, secrets.Elections))
-	}
+// report is the output of status.
+type report struct {
+	status      joiner.Status
+	secrets     render.Secrets
+	withDefects bool
+}
+
+func (r report) WriteJSON(w io.Writer) error { return r.secrets.StatusJSON(w, r.status, time.Now()) }
+
+func (r report) WriteText(w io.Writer) error {
+	page := render.StatusPage{Defects: r.withDefects, Backup: r.secrets.Backup}
+	return errors.Join(page.Write(w, r.status, time.Now()), render.RolloutText(w, r.secrets.Rollout, r.status),
+		r.secrets.WriteText(w), render.ElectionsText(w, r.secrets.Elections))
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -165,8 +164,8 @@ func (c *Config) LineAt(place, flag string) string {
 	return place
 }
 
-// WriteFindings prints a line for each finding, and a confirmation if none is a mistake.
-func (c *Config) WriteFindings(w io.Writer, all []Finding) error {
+// FindingsText returns a line for each finding, and a confirmation if none is a mistake.
+func (c *Config) FindingsText(all []Finding) string {
 	var text strings.Builder
 	for _, f := range all {
 		fmt.Fprintln(&text, f)
@@ -174,8 +173,7 @@ func (c *Config) WriteFindings(w io.Writer, all []Finding) error {
 	if !slices.ContainsFunc(all, IsMistake) {
 		fmt.Fprintf(&text, "%s: the configuration of %s is valid\n", cmp.Or(strings.Join(c.files.Files, ", "), "kernel command line"), c.Unit)
 	}
-	_, err := io.WriteString(w, text.String())
-	return err
+	return text.String()
 }
 
 // ReportJSON is the output of check-config -o json.
@@ -192,11 +190,11 @@ type FindingJSON struct {
 	Warning bool   `json:"warning"`
 }
 
-// WriteFindingsJSON prints the findings as a ReportJSON.
-func (c *Config) WriteFindingsJSON(w io.Writer, all []Finding) error {
+// FindingsJSON returns the findings as a ReportJSON.
+func (c *Config) FindingsJSON(all []Finding) ReportJSON {
 	shown := ReportJSON{Files: format.NotNull(c.files.Files), Unit: c.Unit, Findings: []FindingJSON{}}
 	for _, f := range all {
 		shown.Findings = append(shown.Findings, FindingJSON{f.Place, f.Text, f.Warning})
 	}
-	return format.WriteJSON(w, shown)
+	return shown
 }

@@ -62,7 +62,7 @@ func explained(t *testing.T, q explain.Query) string {
 		found[i].RunReplay("", "test")
 	}
 	var text strings.Builder
-	if err := errors.Join(err, explain.WriteText(&text, q, found)); err != nil {
+	if err := errors.Join(err, explain.Report{Query: q, Decisions: found}.WriteText(&text)); err != nil {
 		t.Fatal(err)
 	}
 	return text.String()

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -18,7 +19,7 @@ import (
 func TestLockStaysDuringTheStart(t *testing.T) {
 	const kept, old = "reload lock restart", "start-1"
 	waits := func(invocation string, reason joiner.Reason) generator.State {
-		return generator.State{Invocation: invocation, Active: "activating", Sub: "condition", Status: fmt.Sprintf("waiting (%s)", reason)}
+		return generator.State{Invocation: invocation, Active: "activating", Sub: "condition", Status: logging.Wait{Reason: reason}.String()}
 	}
 	for name, c := range map[string]struct {
 		state   generator.State

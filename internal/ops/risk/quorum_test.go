@@ -16,7 +16,7 @@ var (
 	filtered = joiner.Failure{Error: "no complete answer within 2s", Unreached: true}
 	hangs    = joiner.Failure{Error: "no complete answer within 2s", Hangs: true}
 	proxy502 = joiner.Failure{Error: "502 Bad Gateway"}
-	expired  = joiner.Failure{Error: "TLS failure: x509: certificate has expired", Denied: joiner.TLSFailed, Dated: true}
+	expired  = joiner.Failure{Error: "TLS failure: x509: certificate has expired", Denied: joiner.TLSFailed, Dated: true, Request: joiner.FailedRequest{TLS: true, Dated: true}}
 	otherCA  = joiner.Failure{Error: "TLS failure: x509: certificate signed by unknown authority", Denied: joiner.TLSFailed}
 	noLogin  = joiner.Failure{Error: "user name is empty", Denied: joiner.AuthRequired}
 )

@@ -68,11 +68,8 @@ func (c *operation) outcome() Outcome {
 
 const onlyThisHost = "A dry run checks only this host. The real run checks all hosts before it changes any of them.\n"
 
-// Write prints the result as text, or as JSON.
-func (r Result) Write(w io.Writer, asJSON bool) error {
-	if asJSON {
-		return format.WriteJSON(w, r)
-	}
+// WriteText prints the result as text.
+func (r Result) WriteText(w io.Writer) error {
 	var b strings.Builder
 	for _, o := range r.Orders {
 		if r.DryRun {

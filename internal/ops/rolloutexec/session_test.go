@@ -16,7 +16,7 @@ import (
 
 func textOf(r Result) string {
 	var b strings.Builder
-	_ = r.Write(&b, false)
+	_ = r.WriteText(&b)
 	return b.String()
 }
 

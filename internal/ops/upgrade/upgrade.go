@@ -268,7 +268,7 @@ func (r *Run) saveSnapshot(ctx context.Context) error {
 // WriteText prints the outcome of a run.
 func (r Result) WriteText(w io.Writer) error {
 	if r.Changed || !r.Complete {
-		if err := r.Write(w, false); err != nil || !r.Complete {
+		if err := r.Result.WriteText(w); err != nil || !r.Complete {
 			return err
 		}
 	}

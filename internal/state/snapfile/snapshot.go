@@ -85,7 +85,7 @@ func (s Snapshot) Hosts() int {
 }
 
 // WriteText prints what snapshot check found.
-func WriteText(w io.Writer, s Snapshot) error {
+func (s Snapshot) WriteText(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s is complete\n", format.Printable(displayName(s.File)))
 	if s.Time != nil {

@@ -13,7 +13,7 @@ func constants(c *catalogue) (string, error) {
 	var b strings.Builder
 	b.WriteString("// Code generated from internal/tools/genreasons/catalogue.txt. DO NOT EDIT.\n\npackage joiner\n")
 	for _, f := range c.families {
-		fmt.Fprintf(&b, "\n// Reasons of the family %q in docs/troubleshooting.md.\nconst (\n", f.title)
+		fmt.Fprintf(&b, "\n// Reasons of the family %q in docs/reference/troubleshooting.md.\nconst (\n", f.title)
 		for _, r := range f.reasons {
 			fmt.Fprintf(&b, "// %s\n%s Reason = %q\n", plainText(firstSentence(r.means)), r.constant, r.code)
 		}

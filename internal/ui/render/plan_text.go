@@ -12,10 +12,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// PlanText prints a plan as text: first the observation, then the steps.
-func PlanText(w io.Writer, r decisionlog.Report) error {
+// Plan is the output of the command plan.
+type Plan struct{ decisionlog.Report }
+
+// WriteText prints first the observation, then the steps.
+func (r Plan) WriteText(w io.Writer) error {
 	var b strings.Builder
-	writeObservation(&b, r)
+	writeObservation(&b, r.Report)
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&b, "warning\n  %s\n", format.Printable(warning))
 	}

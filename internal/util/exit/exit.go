@@ -153,8 +153,7 @@ func WriteFailed(err error) *Error {
 	return Refused(err)
 }
 
-// Code returns the exit status for a command that returned err. Commands classify all their errors, so an unclassified
-// error comes from the flag library.
+// Code returns the exit status for a command that returned err. An error that nothing has classified is unexpected.
 func Code(err error) int {
 	if err == nil {
 		return joiner.ExitDone
@@ -162,14 +161,14 @@ func Code(err error) int {
 	if e, classified := errors.AsType[*Error](err); classified {
 		return e.Code
 	}
-	return CodeUsage
+	return CodeUnexpected
 }
 
-// Retryable reports whether another run may have a different result. That includes unexpected errors, because they may
-// come from systemd's bus, which can start late.
+// Retryable reports whether another run may have a different result. That includes errors that are marked as unexpected,
+// because they may come from systemd's bus, which can start late. Nothing is known about an unclassified error, so it is final.
 func Retryable(err error) bool {
-	code := Code(err)
-	return code == joiner.ExitNotNow || code == CodeUnexpected
+	e, classified := errors.AsType[*Error](err)
+	return classified && (e.Code == joiner.ExitNotNow || e.Code == CodeUnexpected)
 }
 
 // Temporary reports whether a write of the result may succeed later without a change of the

@@ -57,11 +57,8 @@ type Deletion struct {
 	DryRun  bool           `json:"dry_run"`
 }
 
-// Write prints the deleted registrations, one per line or as JSON.
-func (d Deletion) Write(w io.Writer, asJSON bool) error {
-	if asJSON {
-		return format.WriteJSON(w, d)
-	}
+// WriteText prints the deleted registrations as text.
+func (d Deletion) WriteText(w io.Writer) error {
 	for _, e := range d.Deleted {
 		if _, err := fmt.Fprintln(w, format.Printable(e.Value)); err != nil {
 			return err

@@ -13,7 +13,7 @@ import (
 
 // WriteText prints the token as a table of its registrations, followed by the members that have
 // none.
-func WriteText(w io.Writer, t Token) error {
+func (t Token) WriteText(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintln(&b, format.Printable(render.DiscoveryWithToken(t.discovery)))
 	if t.cluster == nil {
@@ -82,7 +82,7 @@ type entryDocument struct {
 }
 
 // WriteJSON prints the token as the JSON document that docs/reference/discovery.md describes.
-func WriteJSON(w io.Writer, t Token) error {
+func (t Token) WriteJSON(w io.Writer) error {
 	doc := tokenDocument{
 		Token:        t.discovery.Token,
 		Size:         t.discovery.Size,
