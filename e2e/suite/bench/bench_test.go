@@ -66,6 +66,14 @@ func (r rounds) ratios() []float64 {
 
 func median[T cmp.Ordered](all []T) T { return slices.Sorted(slices.Values(all))[len(all)/2] }
 
+func mean(all []time.Duration) time.Duration {
+	var sum time.Duration
+	for _, d := range all {
+		sum += d
+	}
+	return sum / time.Duration(len(all))
+}
+
 // short formats a duration with about two significant digits.
 func short(d time.Duration) string {
 	switch {
@@ -162,20 +170,36 @@ func BenchmarkResume(b *testing.B) {
 		func() time.Duration { return runOnce(b, ctl, "--endpoints="+s.hosts[0].ClientURL(), "member", "list") })
 }
 
-// BenchmarkRestart measures the time until a restarted member serves, with and without elastic-etcd.
+// heartbeatInterval is the default of etcd's --heartbeat-interval.
+const heartbeatInterval = 100 * time.Millisecond
+
+// BenchmarkRestart measures the time that elastic-etcd adds to the restart of a member, which is its run before etcd
+// starts. Beside that, it reports the mean time until the member serves, with and without that run.
+//
+// A restarted member serves only after the leader's next heartbeat. So each round ends just after a heartbeat, and a
+// round that began at once would take a whole number of intervals: elastic-etcd would seem to cost either nothing or a
+// full interval. Therefore the rounds begin at different points of the interval.
 func BenchmarkRestart(b *testing.B) {
 	s := newBench(b)
 	h := s.hosts[2]
 	h.Stop()
 	s.run(h, "resume-member")
 	s.serve(h)
-	compare(b, "restart a member, until it serves", "etcd alone", func() time.Duration {
-		h.Stop()
-		return timed(func() { s.run(h, "resume-member"); s.serve(h) })
-	}, func() time.Duration {
-		h.Stop()
-		return timed(func() { s.serve(h) })
-	})
+	var with, alone, own []time.Duration
+	for b.Loop() {
+		// Steps of 37% spread any number of rounds evenly over the interval.
+		offset := time.Duration(len(with)) * heartbeatInterval * 37 / 100 % heartbeatInterval
+		restart := func(beforeEtcd func()) time.Duration {
+			h.Stop()
+			time.Sleep(offset)
+			return timed(func() { beforeEtcd(); s.serve(h) })
+		}
+		with = append(with, restart(func() { own = append(own, s.run(h, "resume-member")) }))
+		alone = append(alone, restart(func() {}))
+	}
+	row(b, "the time added to the restart of a member", short(mean(own)),
+		fmt.Sprintf("the member serves after %s, and with etcd alone after %s", short(mean(with)), short(mean(alone))))
+	b.ReportMetric(0, "ns/op")
 }
 
 // BenchmarkJoin adds a host that never starts. It removes the host again, which is not measured. Each round uses a

@@ -22,7 +22,9 @@ import (
 )
 
 // BenchmarkFrequent measures the cost of frequent snapshots to MinIO, with data that cannot be compressed. Instead of waiting
-// for the default schedule, it measures single ticks, and weights them by that schedule.
+// for the default schedule, it measures the processor time of single ticks, and weights them by that schedule. A writer's
+// latency is not weighted, because the idle time between two snapshots would hide a stall: it is measured while one
+// snapshot follows the other, and for about as long without any.
 func BenchmarkFrequent(b *testing.B) {
 	for _, mb := range []int{10, 200, 2000} {
 		b.Run(fmt.Sprint(mb, "MB"), func(b *testing.B) {
@@ -32,16 +34,21 @@ func BenchmarkFrequent(b *testing.B) {
 			snapshot, checkpoint := func() { f.tick("10s", "saved a") }, func() { f.tick("1h", "recorded") }
 			what := fmt.Sprintf("frequent snapshots of %d MB, every %s: ", mb, interval)
 
-			used := f.processorTimeWithEtcd(snapshot) + time.Duration(checkpoints)*f.processorTimeWithEtcd(checkpoint)
+			var used time.Duration
+			snapshotTime := timed(func() { used = f.processorTimeWithEtcd(snapshot) })
+			used += time.Duration(checkpoints) * f.processorTimeWithEtcd(checkpoint)
 			row(b, what+"share of a core, with etcd's", fmt.Sprintf("%.2f %%", 100*used.Seconds()/interval.Seconds()), "")
 
+			window := max(15*time.Second, snapshotTime)
 			syscall.Sync() // MinIO shares the disk, and its dirty pages would slow down the writes that serve as the baseline
-			alone := f.latenciesDuring(func() { time.Sleep(15 * time.Second) })
-			all := slices.Concat(f.latenciesDuring(snapshot), slices.Repeat(f.latenciesDuring(checkpoint), checkpoints))
-			for i := 0; len(all) < int(interval/writePause); i++ {
-				all = append(all, alone[i%len(alone)])
-			}
-			row(b, what+"a writer's p99", short(p99(all)), fmt.Sprintf("%.2f × that without them", p99(all).Seconds()/p99(alone).Seconds()))
+			alone := f.latenciesDuring(func() { time.Sleep(window) })
+			beside := f.latenciesDuring(func() {
+				for began := time.Now(); time.Since(began) < window; {
+					snapshot()
+				}
+			})
+			row(b, what+"a writer's p99 during a snapshot", short(p99(beside)), short(p99(alone))+" without one")
+			row(b, what+"its longest pause", short(slices.Max(beside)), short(slices.Max(alone))+" without one")
 			row(b, what+"memory", fmt.Sprintf("%.0f MiB", f.most), "")
 			b.ReportMetric(0, "ns/op")
 		})
