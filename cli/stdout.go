@@ -167,9 +167,7 @@ func untilHangup(ctx context.Context, outputs ...io.Writer) (context.Context, co
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()
-		for ctx.Err() == nil && !hasHungUp(fds) {
-			sleep.For(ctx, hangupPoll)
-		}
+		_ = sleep.Until(ctx, hangupPoll, func() bool { return hasHungUp(fds) })
 	}()
 	return ctx, cancel
 }

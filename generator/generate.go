@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Host is the machine that the generator runs on. Tests set another root.
@@ -186,5 +188,5 @@ const maxKernelLine = 900
 
 func kernelLine(err error) string {
 	line := fmt.Sprintf("<3>%s[%d]: %s", Name, os.Getpid(), oneLine(err))
-	return truncate(line, maxKernelLine) + "\n"
+	return format.Shorten(line, maxKernelLine) + "\n"
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/unit"
 
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
@@ -131,7 +132,7 @@ func flagsForPromote(flags []string) []string {
 // renderRefusal returns a drop-in that prevents etcd from starting, and logs the reason in the journal of
 // its unit.
 func renderRefusal(binary, source, why string) ([]byte, error) {
-	line, err := commandLine([]string{"+" + binary, "refuse", truncate(why, maxReason)})
+	line, err := commandLine([]string{"+" + binary, "refuse", format.Shorten(why, maxReason)})
 	if err != nil {
 		return nil, err
 	}
@@ -144,14 +145,6 @@ func renderRefusal(binary, source, why string) ([]byte, error) {
 // maxReason is the maximum length of the reason, in bytes. systemd ignores a drop-in with a line of more
 // than a megabyte, and would then start etcd.
 const maxReason = 4 << 10
-
-// truncate truncates a text that is longer than most bytes, and appends an ellipsis.
-func truncate(text string, most int) string {
-	if len(text) <= most {
-		return text
-	}
-	return strings.ToValidUTF8(text[:most], "") + "..."
-}
 
 func serialize(source string, options []*unit.UnitOption) ([]byte, error) {
 	b, err := io.ReadAll(unit.Serialize(options))

@@ -50,14 +50,11 @@ type Command struct {
 
 // Run decides how etcd starts, and configures its unit. With Retry, it repeats that until etcd can start or is refused.
 func (c *Command) Run(ctx context.Context) error {
-	err := c.tryOnce(ctx)
-	for c.Retry && exit.Retryable(err) {
-		sleep.For(ctx, generator.RetryPause)
-		if ctx.Err() != nil {
-			break
-		}
+	var err error
+	_ = sleep.Until(ctx, generator.RetryPause, func() bool {
 		err = c.tryOnce(ctx)
-	}
+		return !c.Retry || !exit.Retryable(err)
+	})
 	// While systemd is stopping the unit, it does not start etcd, whatever our exit status is. Any
 	// status other than 0 would only mark the unit as failed.
 	interrupted, runsInUnit := err != nil && ctx.Err() != nil, c.IsGate || c.Retry

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
+	"github.com/sttts/elastic-etcd/internal/util/background"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
@@ -122,8 +123,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(readBudget-time.Since(began), minReadTime))
 	defer cancel()
-	past := make(chan healthlog.History, 1)
-	go func() { past <- h.Health().Read(ctx, o) }()
+	past := background.Start(func() healthlog.History { return h.Health().Read(ctx, o) })
 	f := Facts{Disk: o.Disk}
 	var reads sync.WaitGroup
 	if s, _ := joiner.StatusOf(h.Settings.Policy, o); s.Quorum && s.Cluster.API == "v3" {
@@ -132,9 +132,11 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 	f.Present = risk.Gather(ctx, h, t, o)
 	reads.Wait()
 	deadline, _ := ctx.Deadline()
-	select {
-	case f.Past = <-past:
-	case <-time.After(max(time.Until(deadline), 0) + readGrace): // a context cannot interrupt a read from a stalled disk
+	// The read gets some more time, and is then abandoned, because a context cannot interrupt a read from a stalled disk.
+	graceful, stop := context.WithTimeout(context.WithoutCancel(ctx), max(time.Until(deadline), 0)+readGrace)
+	defer stop()
+	var finished bool
+	if f.Past, finished = past.Await(graceful); !finished {
 		late := errors.New("the read timed out")
 		f.Past = healthlog.History{OwnErr: late, ListErr: late}
 	}

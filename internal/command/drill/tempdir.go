@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"syscall"
+
+	"github.com/sttts/elastic-etcd/internal/util/flock"
 )
 
 const (
@@ -72,15 +74,7 @@ func (d *tempDir) remove() {
 
 // lockDir opens and locks a directory. The kernel releases the lock when this process exits.
 func lockDir(path string) (*os.File, error) {
-	dir, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
-	if err != nil {
-		return nil, err
-	}
-	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		dir.Close()
-		return nil, err
-	}
-	return dir, nil
+	return flock.Open(path, os.O_RDONLY|syscall.O_DIRECTORY, flock.NoWait)
 }
 
 // removeAbandoned deletes the directories of this user's drills that are no longer running.

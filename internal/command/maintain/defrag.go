@@ -205,13 +205,8 @@ func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, is
 	if err != nil && ctx.Err() == nil {
 		h.Reporter.Log.Warnf("%v: etcd may still be defragmenting, so the defragmentation lock is kept until the member answers requests again", err)
 	}
-	for r.api.Serves(ctx, plan.Cluster, *plan.Member) != nil {
-		sleep.For(ctx, host.RetryPause)
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-	}
-	return err
+	serves := func() bool { return r.api.Serves(ctx, plan.Cluster, *plan.Member) == nil }
+	return cmp.Or(sleep.Until(ctx, host.RetryPause, serves), err)
 }
 
 // keepLock renews the defragmentation lock while the member is alive. It returns when waiting for the member has become

@@ -180,15 +180,11 @@ func (r comparer) renewLock(ctx context.Context, cluster joiner.ID, lock joiner.
 	ctx, cancel := context.WithCancel(ctx)
 	var renewer sync.WaitGroup
 	renewer.Go(func() {
-		for {
-			sleep.For(ctx, joiner.IntentTime/8)
-			if ctx.Err() != nil {
-				break
-			}
+		sleep.Repeat(ctx, joiner.IntentTime/8, func() {
 			if err := r.api.Claim(ctx, cluster, &lock); err != nil && ctx.Err() == nil {
 				r.Host.Reporter.Log.Warnf("%v: trying again", err)
 			}
-		}
+		})
 	})
 	return func() { cancel(); renewer.Wait() }
 }

@@ -210,15 +210,13 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 func (r spaceFreer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.Member) (joiner.Status, error) {
 	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	for {
-		err := r.api.Serves(limited, cluster, m)
-		if err == nil {
-			break
-		}
-		sleep.For(limited, host.RetryPause)
-		if limited.Err() != nil {
-			return joiner.Status{}, fmt.Errorf("%s does not answer requests after its defragmentation: %w", nameOf(m), err)
-		}
+	var err error
+	_ = sleep.Until(limited, host.RetryPause, func() bool {
+		err = r.api.Serves(limited, cluster, m)
+		return err == nil
+	})
+	if err != nil {
+		return joiner.Status{}, fmt.Errorf("%s does not answer requests after its defragmentation: %w", nameOf(m), err)
 	}
 	return r.statusOf(ctx, cluster)
 }

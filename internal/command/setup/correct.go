@@ -1,13 +1,8 @@
 package setup
 
-// The first run of setup may have been given the wrong hosts or the wrong secret. As long as this host has never been
-// part of a working cluster, running setup again with the right flags replaces what the first run left behind.
-
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -151,7 +147,7 @@ func removeCertificates(dir membercerts.Dir) error {
 		return nil
 	}
 	for _, file := range []string{membercerts.MemberFile, membercerts.AdminFile, membercerts.CAFile} {
-		if err := os.Remove(dir.Path(file)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := atomicfile.Remove(dir.Path(file)); err != nil {
 			return err
 		}
 	}

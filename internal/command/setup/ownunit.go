@@ -172,7 +172,7 @@ func (r *run) writeOwnUnit(ctx context.Context, program string) error {
 }
 
 func (r *run) removeOwnUnit(ctx context.Context) error {
-	if err := os.Remove(r.path(ownUnitFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := atomicfile.Remove(r.path(ownUnitFile)); err != nil {
 		return err
 	}
 	return errors.Join(r.packages().Forget(), r.systemd.Reload(ctx))

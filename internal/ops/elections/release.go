@@ -105,22 +105,19 @@ func (r *Releaser) limit() (limit time.Duration) {
 }
 
 // Run returns when there is nothing left to wait for.
-func (r *Releaser) Run(ctx context.Context) error {
-	for began := time.Now(); ; {
-		anyHeld, err := r.step(ctx)
-		if !r.Expected {
-			return nil // there is no hold, or this host's user may not read the keys of elastic-etcd
-		}
+func (r *Releaser) Run(ctx context.Context) (err error) {
+	began := time.Now()
+	_ = sleep.Until(ctx, time.Second, func() bool {
+		var anyHeld bool
+		anyHeld, err = r.step(ctx)
 		isUnfinished := anyHeld || err != nil
 		waits := len(r.settling) > 0 || (r.AwaitsNodes && isUnfinished)
-		if !waits || time.Since(began) > r.limit() {
-			return err
-		}
-		sleep.For(ctx, time.Second)
-		if ctx.Err() != nil {
-			return err
-		}
+		return !r.Expected || !waits || time.Since(began) > r.limit()
+	})
+	if !r.Expected {
+		return nil // there is no hold, or this host's user may not read the keys of elastic-etcd
 	}
+	return err
 }
 
 // step observes once, and makes the writes that are due.

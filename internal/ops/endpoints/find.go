@@ -38,21 +38,17 @@ type Search struct {
 }
 
 // Find queries the seeds, and the members that the last run found.
-func (s Search) Find(ctx context.Context) (List, error) {
-	if l, same := s.lastListIfCurrent(ctx); same {
-		return l, nil
+func (s Search) Find(ctx context.Context) (l List, err error) {
+	if last, same := s.lastListIfCurrent(ctx); same {
+		return last, nil
 	}
-	for end := time.Now().Add(settleTimeout); ; {
-		l, err := s.askAll(ctx)
+	end := time.Now().Add(settleTimeout)
+	_ = sleep.Until(ctx, retryPause, func() bool {
+		l, err = s.askAll(ctx)
 		temporary := err != nil && exit.Code(err) == joiner.ExitNotNow
-		if !temporary || time.Now().After(end) {
-			return l, err
-		}
-		sleep.For(ctx, retryPause)
-		if ctx.Err() != nil {
-			return l, err
-		}
-	}
+		return !temporary || time.Now().After(end)
+	})
+	return l, err
 }
 
 // lastListIfCurrent asks a single member whether the last list is still current. It does not ask all members, because

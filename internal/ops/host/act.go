@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/background"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -183,15 +184,11 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	defer cancel()
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	h.WarnOfV2(ctx, s.Cluster, h.Last.Disk)
-	done := make(chan error, 1)
 	keys := h.Store(cluster)
-	go func() {
-		done <- saveUnlessRecent(ctx, h.Snapshots, keys, h.Reporter.Log, h.Settings.Snapshots, s, cluster)
-	}()
-	var err error
-	select {
-	case err = <-done:
-	case <-ctx.Done():
+	err, finished := background.Start(func() error {
+		return saveUnlessRecent(ctx, h.Snapshots, keys, h.Reporter.Log, h.Settings.Snapshots, s, cluster)
+	}).Await(ctx)
+	if !finished {
 		err = context.Cause(ctx)
 	}
 	if err != nil {

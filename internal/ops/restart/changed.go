@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/x509"
-	"encoding/json"
 	"encoding/pem"
 	"fmt"
 	"io"
@@ -224,17 +223,13 @@ func RecordStart(s settings.Settings, t *etcdunit.Target) error {
 	if t.IsExecCondition { // this process runs in etcd's unit, as its ExecCondition=
 		in.Invocation = t.Unit.Invocation
 	}
-	text, err := json.Marshal(in)
-	if err == nil {
-		_, err = atomicfile.Write(recordPath(t), append(text, '\n'), 0o600)
-	}
-	return err
+	return atomicfile.WriteJSON(recordPath(t), in, 0o600)
 }
 
 // runningInputs returns the inputs of the etcd that a unit runs, if its start has recorded them.
 func runningInputs(t *etcdunit.Target) (in inputs, known bool) {
-	text, err := boundedfile.Read(recordPath(t))
-	if err != nil || json.Unmarshal(text, &in) != nil {
+	in, err := atomicfile.ReadJSON[inputs](recordPath(t))
+	if err != nil {
 		return inputs{}, false
 	}
 	return in, in.Invocation == "" || in.Invocation == t.Unit.Invocation

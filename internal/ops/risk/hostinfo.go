@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -19,6 +18,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/util/background"
+	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -36,14 +37,11 @@ func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Tar
 	on catalog.Timeline, previous hostinfo.Host) hostinfo.Host {
 	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
 	defer cancel()
-	read := make(chan hostinfo.Host, 1)
-	go func() { read <- readHost(ctx, own, t, s, on, previous) }()
-	select {
-	case current := <-read:
-		return current
-	case <-ctx.Done():
+	current, finished := background.Start(func() hostinfo.Host { return readHost(ctx, own, t, s, on, previous) }).Await(ctx)
+	if !finished {
 		return previous
 	}
+	return current
 }
 
 func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, on catalog.Timeline, previous hostinfo.Host) hostinfo.Host {
@@ -144,17 +142,12 @@ func sharesDisk(proc string, etcdDirs ...string) bool {
 			dir = filepath.Join(proc, columns[creator], "cwd")
 		}
 		for _, own := range etcdDirs {
-			if sameDevice(own, filepath.Join(dir, "base")) || sameDevice(own, filepath.Join(dir, "pg_wal")) {
+			if diskspace.IsShared(own, filepath.Join(dir, "base")) || diskspace.IsShared(own, filepath.Join(dir, "pg_wal")) {
 				return true
 			}
 		}
 	}
 	return false
-}
-
-func sameDevice(a, b string) bool {
-	var one, other syscall.Stat_t
-	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
 }
 
 // commandLine returns the arguments of a process. If there is no such process, it returns one empty string.

@@ -80,7 +80,7 @@ func (t *execution) run(ctx context.Context, work func(context.Context) error) e
 	defer heartbeats.Wait()
 	ctx, t.cancel = context.WithCancel(ctx)
 	defer t.cancel()
-	heartbeats.Go(func() { everyHeartbeat(ctx, func() { t.heartbeat(ctx) }) })
+	heartbeats.Go(func() { sleep.Repeat(ctx, rollout.HeartbeatInterval, func() { t.heartbeat(ctx) }) })
 	return work(restart.WithGate(ctx, t.confirmStop))
 }
 

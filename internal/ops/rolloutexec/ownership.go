@@ -68,17 +68,6 @@ func (c *ownership) replaceOrder(ctx context.Context, o rollout.Order) {
 	_ = c.publish(ctx)
 }
 
-// everyHeartbeat calls do after each rollout.HeartbeatInterval, until ctx is canceled.
-func everyHeartbeat(ctx context.Context, do func()) {
-	for {
-		sleep.For(ctx, rollout.HeartbeatInterval)
-		if ctx.Err() != nil {
-			return
-		}
-		do()
-	}
-}
-
 // publish renews the lease and writes the Order. If the key has expired, it creates it again.
 func (c *ownership) publish(ctx context.Context) error {
 	c.mu.Lock()

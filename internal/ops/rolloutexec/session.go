@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -114,7 +115,7 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	heartbeatCtx, stop := context.WithCancel(ctx)
 	s.stopHeartbeats = stop
 	rewriteOrder := func() { _ = s.ownership.publish(heartbeatCtx) } // the session itself notices if it loses the quorum or the key
-	s.heartbeats.Go(func() { everyHeartbeat(heartbeatCtx, rewriteOrder) })
+	s.heartbeats.Go(func() { sleep.Repeat(heartbeatCtx, rollout.HeartbeatInterval, rewriteOrder) })
 	return s, nil
 }
 

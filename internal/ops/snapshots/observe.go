@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/util/background"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -117,18 +118,14 @@ func inTime[T any](ctx context.Context, timeout time.Duration, read func(context
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var found T
-	done := make(chan error, 1)
-	go func() {
-		var err error
+	err, finished := background.Start(func() (err error) {
 		found, err = read(ctx)
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return found, err
-	case <-ctx.Done():
+		return err
+	}).Await(ctx)
+	if !finished {
 		return none, errors.New("it did not answer in time")
 	}
+	return found, err
 }
 
 func (o Observer) newest(ctx context.Context, to backup.Destination, t catalog.Timeline) (none backup.Found, err error) {

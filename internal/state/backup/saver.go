@@ -7,13 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"syscall"
 	"time"
 
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -96,13 +96,8 @@ func (s Saver) recipients(cluster joiner.ID) ([]age.Recipient, error) {
 // roomForEtcd returns the disk space that must remain free after a snapshot of this size, in bytes. etcd crashes if its
 // disk is full, and it needs space to grow and to copy its database during a defragmentation.
 func (s Saver) roomForEtcd(size int64) int64 {
-	if sameDisk(s.Dir, s.DataDir) {
+	if diskspace.IsShared(s.Dir, s.DataDir) {
 		return max(s.freeSpaceFactor, joinSize) * size
 	}
 	return s.freeSpaceFactor * size
-}
-
-func sameDisk(a, b string) bool {
-	var one, other syscall.Stat_t
-	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
 }

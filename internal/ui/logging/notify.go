@@ -28,7 +28,9 @@ func Notify(lines ...string) {
 const maxStatus = 3000
 
 // statusLine returns the message that sets the line "Status:" of systemctl status.
-func statusLine(text string) string { return "STATUS=" + shortened(format.Printable(text), maxStatus) }
+func statusLine(text string) string {
+	return "STATUS=" + format.Shorten(format.Printable(text), maxStatus)
+}
 
 func notifyStatus(text string) { Notify(statusLine(text)) }
 
@@ -60,14 +62,6 @@ func headline(plan joiner.Plan) string {
 		return fmt.Sprintf("%s (exit %d): %s", outcome, plan.Exit, plan.Text)
 	}
 	return fmt.Sprintf("%s (%s, exit %d): %s", outcome, plan.Reason, plan.Exit, plan.Text)
-}
-
-// shortened truncates a text to limit bytes, and appends dots if it has done so.
-func shortened(text string, limit int) string {
-	if len(text) <= limit {
-		return text
-	}
-	return strings.ToValidUTF8(text[:limit], "") + "..."
 }
 
 // Wait is the status of etcd's unit while elastic-etcd waits before it lets etcd start. That status is the only way in which

@@ -30,3 +30,9 @@ func Of(f *os.File) (Space, error) {
 func spaceOf(s syscall.Statfs_t) Space {
 	return Space{Free: int64(min(uint64(s.Bavail)*uint64(s.Bsize), math.MaxInt64)), HasSize: s.Blocks > 0}
 }
+
+// IsShared reports whether two paths exist, and are on the same file system.
+func IsShared(a, b string) bool {
+	var one, other syscall.Stat_t
+	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
+}

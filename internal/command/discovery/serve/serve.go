@@ -73,16 +73,10 @@ func startWatchdog(store server.Store) (stop func()) {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	go func() {
-		for {
-			sleep.For(ctx, every/2)
-			if ctx.Err() != nil {
-				break
-			}
-			_, _ = store.Load(ctx, "")
-			logging.Notify(daemon.SdNotifyWatchdog)
-		}
-	}()
+	go sleep.Repeat(ctx, every/2, func() {
+		_, _ = store.Load(ctx, "")
+		logging.Notify(daemon.SdNotifyWatchdog)
+	})
 	return cancel
 }
 

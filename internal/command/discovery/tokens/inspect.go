@@ -49,20 +49,17 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 		return Token{}, err
 	}
 	t := Token{discovery: d}
-	for end, round := time.Now().Add(searchTimeout), 0; ; round++ {
+	end := time.Now().Add(searchTimeout)
+	round := 0
+	_ = sleep.Until(ctx, host.RetryPause, func() bool {
 		targets := host.Where(d, hints, round)
+		round++
 		if h.Settings.Policy.FollowsSuccessor(d) { // after a restore, only a signed record ties the cluster to the token
 			targets.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
 		}
 		t.setCluster(h.Client.Look(ctx, targets))
-		if t.cluster != nil || t.clusterErr.Code == joiner.ExitNeedsHuman || time.Now().After(end) {
-			break
-		}
-		sleep.For(ctx, host.RetryPause)
-		if ctx.Err() != nil {
-			break
-		}
-	}
+		return t.cluster != nil || t.clusterErr.Code == joiner.ExitNeedsHuman || time.Now().After(end)
+	})
 	t.entries = registrations(d, t.cluster)
 	return t, nil
 }
