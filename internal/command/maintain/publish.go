@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -65,7 +65,7 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 var numbers = regexp.MustCompile(`[0-9]+`)
 
 // reportToPublish keeps the text of an error in which only numbers such as ports have changed, to avoid a write every minute.
-func reportToPublish(before, now backupage.Report) backupage.Report {
+func reportToPublish(before, now catalog.BackupReport) catalog.BackupReport {
 	if now.Kind == "" {
 		return before
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -55,7 +55,7 @@ func (r *Run) backupObserver(s joiner.Status) snapshots.Observer {
 }
 
 // observeBackups reads the destination once for all tasks.
-func (r *Run) observeBackups(ctx context.Context, s joiner.Status) backupage.Facts {
+func (r *Run) observeBackups(ctx context.Context, s joiner.Status) catalog.BackupFacts {
 	if r.backups == nil {
 		found := r.backupObserver(s).Observe(ctx, s)
 		r.backups = &found
@@ -79,7 +79,7 @@ func (r *Run) reasonForSnapshot(ctx context.Context, s joiner.Status) string {
 		return ""
 	}
 	failures := snapshots.FailedUploads(ctx, observer.Store, s)
-	need := snapshotNeed{Facts: f, group: r.Host.Settings.Policy.Group, alarms: s.Alarms(), anyFailed: len(failures) > 0, local: f.Direct.Newest}
+	need := snapshotNeed{BackupFacts: f, group: r.Host.Settings.Policy.Group, alarms: s.Alarms(), anyFailed: len(failures) > 0, local: f.Direct.Newest}
 	_, need.ownFailed = failures[s.Self]
 	if f.Direct.Kind.IsUpload() {
 		need.local = observer.Inspect(ctx, backup.Destination{}, f.Timeline).Newest
@@ -89,7 +89,7 @@ func (r *Run) reasonForSnapshot(ctx context.Context, s joiner.Status) string {
 
 // snapshotNeed has the facts that decide whether a snapshot is due.
 type snapshotNeed struct {
-	backupage.Facts
+	catalog.BackupFacts
 	group                bool
 	alarms               []string
 	anyFailed, ownFailed bool      // the last upload of any host, and of this one

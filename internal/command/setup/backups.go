@@ -6,7 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -17,7 +17,7 @@ import (
 const historyTimeout = 5 * time.Second
 
 // readBackupHistory asks the cluster of this host's member. It returns the zero value if that fails.
-func readBackupHistory(ctx context.Context, s settings.Settings) (history backupage.History) {
+func readBackupHistory(ctx context.Context, s settings.Settings) (history catalog.BackupHistory) {
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
 	h, err := openQuietly(s)
@@ -33,13 +33,13 @@ func readBackupHistory(ctx context.Context, s settings.Settings) (history backup
 
 // lostBackupWarning returns "" unless this host lacks settings with which the cluster's snapshots have been saved. The
 // values must come from the operator, because whoever could forge them in etcd would receive the backups.
-func lostBackupWarning(history backupage.History, to backup.Destination) string {
+func lostBackupWarning(history catalog.BackupHistory, to backup.Destination) string {
 	var flags []string
 	var credentials string
 	if history.Encrypted && !to.Encrypted {
 		flags, to.Encrypted = append(flags, "snapshot-recipient"), true
 	}
-	if history.Upload == backupage.Bucket && history.LacksUpload(to.Report("")) {
+	if history.Upload == catalog.ToBucket && history.LacksUpload(to.Report("")) {
 		flags, credentials = append(flags, "snapshot-bucket"), ", and copy their "+bucket.DefaultCredentialsFile+", if they have one"
 	}
 	if len(flags) == 0 {

@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 )
 
 func TestLostBackupWarning(t *testing.T) {
-	uploads := backupage.History{Upload: backupage.Bucket, Encrypted: true}
+	uploads := catalog.BackupHistory{Upload: catalog.ToBucket, Encrypted: true}
 	for to, want := range map[backup.Destination]string{
 		{}:                              "--snapshot-recipient --snapshot-bucket",
 		{Encrypted: true}:               "--snapshot-bucket",
@@ -22,7 +22,7 @@ func TestLostBackupWarning(t *testing.T) {
 		if got := regexp.MustCompile(`--[a-z-]+`).FindAllString(warning, -1); strings.Join(got, " ") != want {
 			t.Errorf("%+v: got %q, want the flags %q", to, warning, want)
 		}
-		if warning := lostBackupWarning(backupage.History{}, to); warning != "" {
+		if warning := lostBackupWarning(catalog.BackupHistory{}, to); warning != "" {
 			t.Errorf("%+v in a new cluster: got %q", to, warning)
 		}
 	}

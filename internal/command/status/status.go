@@ -21,7 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -66,7 +66,7 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		if warning := render.LoginsWarning(admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s)); warning != "" {
 			h.Reporter.Log.Warn(warning)
 		}
-		var backup backupage.Backup
+		var backup catalog.Backup
 		if !c.CanStop { // skip the slow checks: scripts run --can-stop in a loop
 			backup, s.Token = warnOfRisks(ctx, h, o, s)
 			s.Restarts = restart.PendingRestartReasons(ctx, store, s, c.OwnRestartReasons)
@@ -89,10 +89,10 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 }
 
 // warnOfRisks logs the risks that status checks for, and returns the findings that are part of its output.
-func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) (backupage.Backup, *joiner.TokenProblem) {
+func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) (catalog.Backup, *joiner.TokenProblem) {
 	store := h.Store(s.Cluster.ID)
 	observer := snapshots.Observer{Settings: h.Settings, Store: store, Timeout: backupTimeout}
-	var backups backupage.Facts
+	var backups catalog.BackupFacts
 	var reading sync.WaitGroup
 	reading.Go(func() { backups = observer.Observe(ctx, s) })
 	ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)

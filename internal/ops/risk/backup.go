@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -34,7 +34,7 @@ func (f Facts) hadTimeToUpload() bool {
 }
 
 // OfBackups returns the risks that will end the backups, or their encryption.
-func OfBackups(s joiner.Status, b backupage.Facts) []Risk {
+func OfBackups(s joiner.Status, b catalog.BackupFacts) []Risk {
 	f := Facts{Status: s, Backup: b}
 	return slices.Concat(unreadableBackups(f), lostUpload(f), lostEncryption(f), stoppedFrequent(f))
 }
@@ -70,7 +70,7 @@ func lostUpload(f Facts) []Risk {
 	if haveEnded {
 		urgency = Soon
 	}
-	if history.Upload == backupage.Bucket {
+	if history.Upload == catalog.ToBucket {
 		variables = "ELASTIC_ETCD_SNAPSHOT_RECIPIENT and, unless the token is in a bucket, ELASTIC_ETCD_SNAPSHOT_BUCKET. " +
 			"Without an instance role, it also needs " + bucket.DefaultCredentialsFile
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -66,7 +65,7 @@ type Facts struct {
 	// DeadGateways is the result of ports.DeadGateways.
 	DeadGateways map[joiner.ID]string
 
-	Backup backupage.Facts
+	Backup catalog.BackupFacts
 	// FailedUploads is the result of snapshots.FailedUploads.
 	FailedUploads map[joiner.ID]backup.Failure
 	// LastUpload is the result of snapshots.LastUpload. The next two fields are set only if that could be read.

@@ -13,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -106,7 +105,7 @@ func isNearlyFull(free int64, db joiner.Details, wasNearlyFull bool) bool {
 // snapshotState classifies this host's snapshots, and returns the time of the last one unless it is recent. lastAt is
 // zero if there is no snapshot, and timerEnabledAt is zero if the timer is not enabled.
 func snapshotState(now, lastAt, timerEnabledAt, joinedAt time.Time) (state hostinfo.Snapshots, old time.Time) {
-	isRecent := func(t time.Time) bool { return now.Sub(t) < backupage.Limit }
+	isRecent := func(t time.Time) bool { return now.Sub(t) < catalog.MaxBackupAge }
 	switch {
 	case isRecent(lastAt):
 		return hostinfo.SnapshotRecent, time.Time{}

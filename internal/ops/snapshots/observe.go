@@ -11,7 +11,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -28,13 +27,13 @@ type Observer struct {
 }
 
 // Observe returns the zero value if it cannot read the cluster's keys, because the timeline is then unknown.
-func (o Observer) Observe(ctx context.Context, s joiner.Status) backupage.Facts {
+func (o Observer) Observe(ctx context.Context, s joiner.Status) catalog.BackupFacts {
 	if !s.Quorum || s.Cluster.API == "v2" {
-		return backupage.Facts{}
+		return catalog.BackupFacts{}
 	}
 	f, err := o.readCluster(ctx, s)
 	if err != nil {
-		return backupage.Facts{}
+		return catalog.BackupFacts{}
 	}
 	if s.Data != joiner.OwnMember {
 		to := o.Settings.SnapshotsTo
@@ -53,8 +52,8 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) backupage.Facts 
 	return f
 }
 
-func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f backupage.Facts, err error) {
-	f = backupage.Facts{Now: time.Now(), Hosts: map[joiner.ID]backupage.Report{}}
+func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f catalog.BackupFacts, err error) {
+	f = catalog.BackupFacts{Now: time.Now(), Hosts: map[joiner.ID]catalog.BackupReport{}}
 	if f.Timeline, err = backup.ReadTimeline(ctx, o.Store, s.Cluster.ID); err != nil {
 		return f, err
 	}
@@ -68,7 +67,7 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f backupage
 			f.OlderHostSaves = f.OlderHostSaves || infos[m.ID].Snapshots == hostinfo.SnapshotRecent
 			continue
 		}
-		if r.Kind == backupage.Directory && !s.Takes(m) { // its disk may be lost with it
+		if r.Kind == catalog.ToDirectory && !s.Takes(m) { // its disk may be lost with it
 			r.Newest = time.Time{}
 		}
 		f.Hosts[m.ID] = r
@@ -77,9 +76,9 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f backupage
 }
 
 // inspectFromOutside reads the bucket that this machine knows, unless the hosts upload elsewhere.
-func (o Observer) inspectFromOutside(ctx context.Context, to backup.Destination, f backupage.Facts) (none backupage.Report) {
+func (o Observer) inspectFromOutside(ctx context.Context, to backup.Destination, f catalog.BackupFacts) (none catalog.BackupReport) {
 	id := to.Report("").PlaceID
-	isInUse := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r backupage.Report) bool { return r.PlaceID == id })
+	isInUse := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r catalog.BackupReport) bool { return r.PlaceID == id })
 	if id == "" || (len(f.Hosts) > 0 && !isInUse) {
 		return none
 	}
@@ -91,16 +90,16 @@ func (o Observer) inspectFromOutside(ctx context.Context, to backup.Destination,
 }
 
 // Inspect reads a destination. It returns the zero value for a directory that this user may not read.
-func (o Observer) Inspect(ctx context.Context, to backup.Destination, t catalog.Timeline) backupage.Report {
+func (o Observer) Inspect(ctx context.Context, to backup.Destination, t catalog.Timeline) catalog.BackupReport {
 	r := to.Report(o.Settings.SnapshotDir())
 	r.Scheduled = !o.Settings.Snapshots.TimerEnabled.IsZero()
-	if r.Kind == backupage.Program {
+	if r.Kind == catalog.ToProgram {
 		return r
 	}
 	found, err := inTime(ctx, o.Timeout, func(ctx context.Context) (backup.Found, error) { return o.newest(ctx, to, t) })
 	switch {
-	case r.Kind == backupage.Directory && errors.Is(err, fs.ErrPermission):
-		return backupage.Report{}
+	case r.Kind == catalog.ToDirectory && errors.Is(err, fs.ErrPermission):
+		return catalog.BackupReport{}
 	case err != nil:
 		r.Error = format.OneLine(err)
 	case found.Name != "":

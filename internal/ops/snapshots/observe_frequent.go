@@ -6,17 +6,17 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // withFrequent returns f.Direct with the state of the frequent snapshots at a destination. If that cannot be read, the last
 // report stays.
-func (o Observer) withFrequent(ctx context.Context, to backup.Destination, f backupage.Facts, s joiner.Status) backupage.Report {
+func (o Observer) withFrequent(ctx context.Context, to backup.Destination, f catalog.BackupFacts, s joiner.Status) catalog.BackupReport {
 	r, ring := f.Direct, o.Settings.Frequent
 	isOnHere := ring.IsOn && s.Data == joiner.OwnMember && !s.Own().Learner
-	isOnSomewhere := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r backupage.Report) bool { return !r.Frequent.Since.IsZero() })
+	isOnSomewhere := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r catalog.BackupReport) bool { return !r.Frequent.Since.IsZero() })
 	isOffEverywhere := !isOnHere && !isOnSomewhere && len(f.Hosts) > 0
 	if isOnHere {
 		r.Frequent = f.Hosts[s.Self].Frequent

@@ -1,5 +1,5 @@
-// Package catalog decides which snapshot is the latest, which one contains a moment, and which may be deleted. The rules are
-// the same for directories and buckets, and are pure functions of a listing.
+// Package catalog decides which snapshot is the latest, which one contains a moment, which may be deleted, and how old the
+// backup of a cluster is. The rules are the same for directories and buckets, and are pure functions of what is there.
 //
 // Revisions are compared only within one Timeline, and clocks never decide between timelines.
 package catalog

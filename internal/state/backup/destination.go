@@ -1,7 +1,7 @@
 package backup
 
 import (
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -32,15 +32,15 @@ func (d Destination) Uploads() bool {
 }
 
 // Report describes the destination of a host that saves its snapshots in dir, without reading it.
-func (d Destination) Report(dir string) backupage.Report {
-	r := backupage.Report{Kind: backupage.Directory, Place: dir, Encrypts: d.Encrypted, DeclinesBucket: d.Bucket == noBucket}
+func (d Destination) Report(dir string) catalog.BackupReport {
+	r := catalog.BackupReport{Kind: catalog.ToDirectory, Place: dir, Encrypts: d.Encrypted, DeclinesBucket: d.Bucket == noBucket}
 	switch {
 	case d.URL() != "":
 		at, _ := bucket.Parse(d.URL()) // Location reports an invalid URL
 		at, _ = splitLocation(at)
-		r.Kind, r.Place, r.PlaceID = backupage.Bucket, at.Bucket, snapfile.Sum([]byte(at.Path()))[:16]
+		r.Kind, r.Place, r.PlaceID = catalog.ToBucket, at.Bucket, snapfile.Sum([]byte(at.Path()))[:16]
 	case d.Program != "":
-		r.Kind, r.Place = backupage.Program, d.Program
+		r.Kind, r.Place = catalog.ToProgram, d.Program
 	}
 	return r
 }

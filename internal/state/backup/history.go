@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// HistoryKey is the etcd key of the backupage.History.
+// HistoryKey is the etcd key of the catalog.BackupHistory.
 const HistoryKey = "_elastic-etcd/backup"
 
 // ReadHistory returns the zero value if the key is missing or damaged.
-func ReadHistory(ctx context.Context, store etcdapi.Store) (backupage.History, error) {
+func ReadHistory(ctx context.Context, store etcdapi.Store) (catalog.BackupHistory, error) {
 	key, err := store.Get(ctx, HistoryKey)
 	return parseHistory(key.Value), err
 }
@@ -24,9 +24,9 @@ func ReadHistory(ctx context.Context, store etcdapi.Store) (backupage.History, e
 // ErrLacksRecipient means that a snapshot would be plain, unlike those of the other hosts.
 var ErrLacksRecipient = fmt.Errorf("the cluster's snapshots are encrypted, and %s is not set", environ.OfFlag("snapshot-recipient"))
 
-func parseHistory(value []byte) (h backupage.History) {
+func parseHistory(value []byte) (h catalog.BackupHistory) {
 	if json.Unmarshal(value, &h) != nil {
-		return backupage.History{}
+		return catalog.BackupHistory{}
 	}
 	return h
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -33,7 +32,7 @@ func Newest(ctx context.Context, store Store, keys rollout.Keys, t catalog.Timel
 	if !isBucket {
 		return newestInDirectory(ctx, store, t, now)
 	}
-	found, err := b.newestWithin(ctx, backupage.Limit, keys, t, now)
+	found, err := b.newestWithin(ctx, catalog.MaxBackupAge, keys, t, now)
 	if err != nil || found.Name != "" {
 		return found, err
 	}
@@ -95,7 +94,7 @@ func (b Bucket) completeSince(ctx context.Context, since time.Time) (files []Fil
 func candidates(store Store, files []File, cluster joiner.ID, now time.Time) (all []Stored) {
 	for _, f := range files {
 		s, isSnapshot := storedByName(store, f)
-		if isSnapshot && s.Cluster == cluster && s.Time.Sub(now) <= backupage.MaxClockSkew {
+		if isSnapshot && s.Cluster == cluster && s.Time.Sub(now) <= catalog.MaxClockSkew {
 			all = append(all, s)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -58,11 +57,11 @@ func TestNewestOfAnOlderReleaseAfterARecovery(t *testing.T) {
 func TestHistoryAndReportOfFormat1(t *testing.T) {
 	const timeline = "5f0c2a9e71b3d846"
 	at := time.Date(2026, 12, 29, 3, 14, 15, 0, time.UTC)
-	history := backupage.History{Upload: backupage.Program, Encrypted: true, ProgramRan: at, Timeline: timeline}
+	history := catalog.BackupHistory{Upload: catalog.ToProgram, Encrypted: true, ProgramRan: at, Timeline: timeline}
 	if got := parseHistory(must(os.ReadFile("testdata/history-1.json"))); got != history {
 		t.Errorf("the history is %+v", got)
 	}
-	report := backupage.Report{Kind: "bucket", Place: "backups", PlaceID: "0a1b2c3d4e5f6071", Newest: at, Timeline: timeline, Scheduled: true, Encrypts: true}
+	report := catalog.BackupReport{Kind: "bucket", Place: "backups", PlaceID: "0a1b2c3d4e5f6071", Newest: at, Timeline: timeline, Scheduled: true, Encrypts: true}
 	if got, _ := hostinfo.Parse(must(os.ReadFile("testdata/report-1.json"))); got.Backup != report {
 		t.Errorf("the report is %+v", got.Backup)
 	}

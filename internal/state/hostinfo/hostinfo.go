@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -34,8 +34,8 @@ type Info struct {
 	Restart []string `json:"restart"`
 	Size    int      `json:"size,omitempty"` // the cluster size in the host's configuration
 	// BalancerName is the name of the group's load balancer. Use it only if it is in the members' certificates.
-	BalancerName string           `json:"balancer,omitempty"`
-	Backup       backupage.Report `json:"backup,omitzero"`
+	BalancerName string               `json:"balancer,omitempty"`
+	Backup       catalog.BackupReport `json:"backup,omitzero"`
 	Host
 }
 

@@ -6,15 +6,15 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // BackupText says how old a backup is, and where it is.
-func BackupText(b backupage.Backup, now time.Time) string {
+func BackupText(b catalog.Backup, now time.Time) string {
 	where := "in " + BackupPlace(b.Kind, b.Place)
-	if b.Kind == backupage.Program {
+	if b.Kind == catalog.ToProgram {
 		where = "passed to " + BackupPlace(b.Kind, b.Place)
 	}
 	switch {
@@ -29,7 +29,7 @@ func BackupText(b backupage.Backup, now time.Time) string {
 }
 
 // BackupPlace names a destination.
-func BackupPlace(kind backupage.Kind, place string) string {
+func BackupPlace(kind catalog.DestinationKind, place string) string {
 	if place == "" {
 		return "the " + string(kind)
 	}
@@ -46,35 +46,35 @@ func roughAge(age time.Duration) string {
 	return fmt.Sprintf("%d days", age/day)
 }
 
-func backupLine(b backupage.Backup, now time.Time) string {
+func backupLine(b catalog.Backup, now time.Time) string {
 	switch {
 	case b.Kind == "":
 		return ""
 	case b.IsOverdue(now) && !b.Newest.IsZero():
 		return "backup: OVERDUE, " + BackupText(b, now)
-	case b.Reported && b.Kind == backupage.Bucket:
+	case b.Reported && b.Kind == catalog.ToBucket:
 		return "backup: " + BackupText(b, now) + " (as a host has reported)"
 	}
 	return "backup: " + BackupText(b, now)
 }
 
 type backupJSON struct {
-	Kind    backupage.Kind `json:"kind"`
-	Place   *string        `json:"place"`
-	Newest  *time.Time     `json:"newest"`
-	Age     *int64         `json:"age_seconds"`
-	MaxAge  int64          `json:"max_age_seconds"`
-	Overdue bool           `json:"overdue"`
-	Direct  bool           `json:"direct"`
-	Error   *string        `json:"error"`
+	Kind    catalog.DestinationKind `json:"kind"`
+	Place   *string                 `json:"place"`
+	Newest  *time.Time              `json:"newest"`
+	Age     *int64                  `json:"age_seconds"`
+	MaxAge  int64                   `json:"max_age_seconds"`
+	Overdue bool                    `json:"overdue"`
+	Direct  bool                    `json:"direct"`
+	Error   *string                 `json:"error"`
 }
 
-func newBackupJSON(b backupage.Backup, now time.Time) *backupJSON {
+func newBackupJSON(b catalog.Backup, now time.Time) *backupJSON {
 	if b.Kind == "" {
 		return nil
 	}
 	doc := &backupJSON{
-		Kind: b.Kind, Place: format.OrNull(b.Place), MaxAge: int64(backupage.Limit.Seconds()),
+		Kind: b.Kind, Place: format.OrNull(b.Place), MaxAge: int64(catalog.MaxBackupAge.Seconds()),
 		Overdue: b.IsOverdue(now), Direct: b.Direct, Error: format.OrNull(b.Error),
 	}
 	if !b.Newest.IsZero() {
@@ -85,13 +85,13 @@ func newBackupJSON(b backupage.Backup, now time.Time) *backupJSON {
 }
 
 // BackupMetrics returns a timestamp instead of an age, so that the backup ages even if the metrics are no longer written.
-func BackupMetrics(cluster joiner.ID, b backupage.Backup) []prometheus.Collector {
+func BackupMetrics(cluster joiner.ID, b catalog.Backup) []prometheus.Collector {
 	if b.Kind == "" {
 		return nil
 	}
 	labels := prometheus.Labels{"cluster_id": cluster.String()}
 	return []prometheus.Collector{
 		gauge("backup_timestamp_seconds", "Time of the newest snapshot at the cluster's destination. 0 if none is found.", labels, max(0, seconds(b.Newest))),
-		gauge("backup_max_age_seconds", "Age above which that snapshot is too old.", labels, backupage.Limit.Seconds()),
+		gauge("backup_max_age_seconds", "Age above which that snapshot is too old.", labels, catalog.MaxBackupAge.Seconds()),
 	}
 }

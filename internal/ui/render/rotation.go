@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -25,7 +25,7 @@ type Secrets struct {
 	Rollout  *rollout.Progress // the rolling operation, or nil; it is here because verifying it needs the secret
 	// Elections are the held elections of Patroni, which are part of the same JSON document.
 	Elections []patroni.Election
-	Backup    backupage.Backup
+	Backup    catalog.Backup
 }
 
 // WriteText prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -26,7 +26,7 @@ func StatusText(w io.Writer, s joiner.Status, now time.Time) error {
 // StatusPage is StatusText with additions.
 type StatusPage struct {
 	Defects bool // describe each known defect
-	Backup  backupage.Backup
+	Backup  catalog.Backup
 }
 
 // Write prints the page.

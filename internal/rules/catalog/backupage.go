@@ -1,6 +1,4 @@
-// Package backupage decides how old the backup of a cluster is. That is the age of the newest snapshot of the cluster's
-// current timeline that is at today's destination. The rules are pure functions of what the hosts find there.
-package backupage
+package catalog
 
 import (
 	"cmp"
@@ -8,82 +6,86 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// The age of a cluster's backup is that of the newest snapshot of its current timeline that is at today's destination.
+// The rules in this file derive it from what the hosts find there.
+
 const (
-	// Limit is the age above which a backup is too old. It allows the daily timer to miss one run.
-	Limit = 52 * time.Hour
+	// MaxBackupAge is the age above which a backup is too old. It allows the daily timer to miss one run.
+	MaxBackupAge = 52 * time.Hour
 	// MaxClockSkew is how far in the future a snapshot may be. A later one would hide the end of the backups until its date.
 	MaxClockSkew = time.Hour
 )
 
-// Kind is a kind of destination. It is empty if the destination is unknown.
-type Kind string
+// DestinationKind is a kind of destination. It is empty if the destination is unknown.
+type DestinationKind string
 
 // The kinds. If there are several destinations, the last one in this list counts.
 const (
-	Directory Kind = "directory"
-	Program   Kind = "program" // the hook of --run
-	Bucket    Kind = "bucket"
+	ToDirectory DestinationKind = "directory"
+	ToProgram   DestinationKind = "program" // the hook of --run
+	ToBucket    DestinationKind = "bucket"
 )
 
-func (k Kind) rank() int { return slices.Index([]Kind{Directory, Program, Bucket}, k) }
+func (k DestinationKind) rank() int {
+	return slices.Index([]DestinationKind{ToDirectory, ToProgram, ToBucket}, k)
+}
 
 // IsUpload reports whether snapshots leave the directory in which they are saved.
-func (k Kind) IsUpload() bool { return k == Program || k == Bucket }
+func (k DestinationKind) IsUpload() bool { return k == ToProgram || k == ToBucket }
 
-// Report is what a host finds at its destination. It is stored in the host info, for those who cannot read that destination.
-type Report struct {
-	Kind Kind `json:"kind"`
+// BackupReport is what a host finds at its destination. It is stored in the host info, for those who cannot read that destination.
+type BackupReport struct {
+	Kind DestinationKind `json:"kind"`
 	// Place is a path, or the name of a bucket. PlaceID is a digest of the bucket's URL, which may contain the token.
 	Place   string `json:"place"`
 	PlaceID string `json:"place_id,omitempty"`
 	// Newest and Timeline are zero if the host has found no snapshot.
-	Newest   time.Time          `json:"newest,omitzero"`
-	Timeline catalog.TimelineID `json:"timeline,omitempty"`
+	Newest   time.Time  `json:"newest,omitzero"`
+	Timeline TimelineID `json:"timeline,omitempty"`
 	// LacksSignature means that one of the host's secrets has not signed that snapshot, as during a rotation.
 	LacksSignature bool   `json:"-"`
 	Error          string `json:"error,omitempty"` // why the destination cannot be read
 
 	// Confirmed is the last time at which the newest frequent snapshot had the cluster's data. Newest ignores those snapshots.
-	Confirmed time.Time `json:"-"`
-	Frequent  Frequent  `json:"frequent,omitzero"`
+	Confirmed time.Time     `json:"-"`
+	Frequent  FrequentState `json:"frequent,omitzero"`
 
 	Scheduled      bool `json:"scheduled,omitempty"` // the timer is enabled
 	Encrypts       bool `json:"encrypts,omitempty"`
 	DeclinesBucket bool `json:"declines_bucket,omitempty"` // --snapshot-bucket=no
 }
 
-// History says how the data has been backed up before, so that a host without those settings is noticed. It survives a
+// BackupHistory says how the data has been backed up before, so that a host without those settings is noticed. It survives a
 // restore, because the hosts of a restored cluster are the most likely to lack them.
 //
 // It is a stored format. It is not signed, so it names no destination and no key.
-type History struct {
-	Upload    Kind `json:"upload,omitempty"`
-	Encrypted bool `json:"encrypted,omitempty"`
+type BackupHistory struct {
+	Upload    DestinationKind `json:"upload,omitempty"`
+	Encrypted bool            `json:"encrypted,omitempty"`
 	// ProgramRan is when a Program last succeeded, with a snapshot of this Timeline. Its destination cannot be read.
-	ProgramRan time.Time          `json:"program_ran,omitzero"`
-	Timeline   catalog.TimelineID `json:"timeline,omitempty"`
+	ProgramRan time.Time  `json:"program_ran,omitzero"`
+	Timeline   TimelineID `json:"timeline,omitempty"`
 }
 
-// Facts is the input of the rules. The zero value means that nothing is known.
-type Facts struct {
+// BackupFacts is the input of the rules. The zero value means that nothing is known.
+type BackupFacts struct {
 	Now      time.Time
-	Timeline catalog.Timeline
-	History  History
+	Timeline Timeline
+	History  BackupHistory
 	// Direct is what this machine has just found. It is zero if the machine knows no destination.
-	Direct Report
+	Direct BackupReport
 	// Hosts are the last reports of the members' hosts. Older releases publish none.
-	Hosts map[joiner.ID]Report
+	Hosts map[joiner.ID]BackupReport
 	// OlderHostSaves means that a host without a report has a recent snapshot in its directory.
 	OlderHostSaves bool
 }
 
 // Backup is the newest snapshot at the destination of a cluster. Its Kind is empty if that cannot be determined.
 type Backup struct {
-	Kind   Kind
+	Kind   DestinationKind
 	Place  string    // empty if no host has that destination any more
 	Newest time.Time // zero if none was found
 	Direct bool      // this machine has read the destination itself
@@ -93,13 +95,15 @@ type Backup struct {
 }
 
 // IsOverdue reports whether the backup is known to be missing or too old.
-func (b Backup) IsOverdue(now time.Time) bool { return b.Kind != "" && now.Sub(b.Newest) > Limit }
+func (b Backup) IsOverdue(now time.Time) bool {
+	return b.Kind != "" && now.Sub(b.Newest) > MaxBackupAge
+}
 
 // Backup returns the backup of the cluster. A report that is no longer updated does little harm, because its snapshot ages.
-func (f Facts) Backup() Backup {
+func (f BackupFacts) Backup() Backup {
 	best := f.backupIn(f.Direct)
-	best.Direct = f.Direct.Error == "" && f.Direct.Kind != Program
-	if best.Direct && best.Kind == Bucket {
+	best.Direct = f.Direct.Error == "" && f.Direct.Kind != ToProgram
+	if best.Direct && best.Kind == ToBucket {
 		return best
 	}
 	for _, member := range slices.Sorted(maps.Keys(f.Hosts)) {
@@ -110,26 +114,26 @@ func (f Facts) Backup() Backup {
 		}
 	}
 	if f.UploadsHaveEnded() {
-		return f.backupIn(Report{Kind: f.History.Upload})
+		return f.backupIn(BackupReport{Kind: f.History.Upload})
 	}
-	if best.Kind == Directory && best.IsOverdue(f.Now) && f.OlderHostSaves {
+	if best.Kind == ToDirectory && best.IsOverdue(f.Now) && f.OlderHostSaves {
 		return Backup{}
 	}
 	return best
 }
 
-func (f Facts) backupIn(r Report) Backup {
+func (f BackupFacts) backupIn(r BackupReport) Backup {
 	b := Backup{Kind: r.Kind, Place: r.Place, Newest: f.NewestIn(r), Error: r.Error}
 	isFrequentNewer := r.Confirmed.After(b.Newest) && r.Confirmed.Sub(f.Now) <= MaxClockSkew
-	if isFrequentNewer && r.Kind != Program { // the program gets only the daily ones
+	if isFrequentNewer && r.Kind != ToProgram { // the program gets only the daily ones
 		b.Newest = r.Confirmed
 	}
 	return b
 }
 
 // NewestIn returns the time of the newest daily snapshot at the destination of a report, or zero if there is none that counts.
-func (f Facts) NewestIn(r Report) time.Time {
-	if r.Kind == Program {
+func (f BackupFacts) NewestIn(r BackupReport) time.Time {
+	if r.Kind == ToProgram {
 		r.Newest, r.Timeline = f.History.ProgramRan, f.History.Timeline
 	}
 	if r.Timeline != f.Timeline.ID || r.Newest.Sub(f.Now) > MaxClockSkew {
@@ -140,25 +144,25 @@ func (f Facts) NewestIn(r Report) time.Time {
 
 // LacksUpload reports whether a host has lost the destination that the cluster has had. A program does not replace a
 // bucket, because it may only compress the file.
-func (h History) LacksUpload(r Report) bool {
-	isDeclined := h.Upload == Bucket && r.DeclinesBucket
+func (h BackupHistory) LacksUpload(r BackupReport) bool {
+	isDeclined := h.Upload == ToBucket && r.DeclinesBucket
 	return r.Kind != "" && r.Kind.rank() < h.Upload.rank() && !isDeclined
 }
 
 // After returns the history after a host has saved a snapshot, and has delivered it to its destination.
-func (h History) After(r Report, timeline catalog.TimelineID, now time.Time) History {
+func (h BackupHistory) After(r BackupReport, timeline TimelineID, now time.Time) BackupHistory {
 	h.Encrypted = h.Encrypted || r.Encrypts
 	if r.Kind.IsUpload() && !h.LacksUpload(r) {
 		h.Upload = r.Kind
 	}
-	if r.Kind == Program {
+	if r.Kind == ToProgram {
 		h.ProgramRan, h.Timeline = now, timeline
 	}
 	return h
 }
 
 // UploadsHaveEnded reports whether all hosts have lost the destination that the cluster has had.
-func (f Facts) UploadsHaveEnded() bool {
+func (f BackupFacts) UploadsHaveEnded() bool {
 	for _, r := range f.Hosts {
 		if !f.History.LacksUpload(r) {
 			return false
@@ -169,7 +173,7 @@ func (f Facts) UploadsHaveEnded() bool {
 
 // Saver returns the member whose host saves a missing snapshot, or 0. Of the healthy members that have the timer, it is one
 // with the best kind of destination, and preferably the leader. All hosts get the same result, so they need no lock.
-func (f Facts) Saver(leader joiner.ID, healthy []joiner.ID) (saver joiner.ID) {
+func (f BackupFacts) Saver(leader joiner.ID, healthy []joiner.ID) (saver joiner.ID) {
 	if _, hasReported := f.Hosts[leader]; !hasReported { // it is new, or has an older release, in which the leader always saves
 		return leader
 	}
@@ -179,4 +183,23 @@ func (f Facts) Saver(leader joiner.ID, healthy []joiner.ID) (saver joiner.ID) {
 		}
 	}
 	return saver
+}
+
+// FrequentState is the state of a host's frequent snapshots, or zero if they are off. It does not have their time, because
+// publishing that would change the cluster's data, and so cause the next snapshot.
+type FrequentState struct {
+	// Since is when the host first expected snapshots of this Timeline.
+	Since    time.Time  `json:"since"`
+	Timeline TimelineID `json:"timeline,omitempty"`
+	Stopped  bool       `json:"stopped,omitempty"`
+}
+
+// After returns the state after the host has found a snapshot that was confirmed at a time, which is zero for none.
+func (f FrequentState) After(timeline TimelineID, confirmed, now time.Time, maxAge time.Duration) FrequentState {
+	if f.Since.IsZero() || f.Timeline != timeline {
+		f = FrequentState{Since: now.UTC().Truncate(time.Second), Timeline: timeline}
+	}
+	isRecent := func(t time.Time) bool { return now.Sub(t) <= maxAge && t.Sub(now) <= MaxClockSkew }
+	f.Stopped = !isRecent(f.Since) && !isRecent(confirmed)
+	return f
 }
