@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
-	"github.com/sttts/elastic-etcd/internal/ui/timeline"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -17,23 +17,23 @@ var pageBody string
 
 // WriteHTML prints a self-contained page with a timeline of all members.
 func (r Report) WriteHTML(w io.Writer) error {
-	return timeline.WritePage(w, "elastic-etcd doctor", pageBody, struct {
+	return render.WritePage(w, "elastic-etcd doctor", pageBody, struct {
 		Report
 		Summary            []string
 		State, RiskHeading string
 		Sections           []section
-		Picture            *timeline.Picture
+		Picture            *render.Picture
 	}{r, r.summary(), r.stateText(), r.riskHeading(), r.sections(), r.draw()})
 }
 
 // draw returns the timeline. An outage is a band across all rows, and any other event is a bar in its member's row.
-func (r Report) draw() *timeline.Picture {
+func (r Report) draw() *render.Picture {
 	entries := slices.Concat(r.Planned, r.Incidents) // incidents are drawn last, on top of planned events
 	from, layout := r.timelineStart(entries), "Jan 2 15:04"
 	if r.Until.Sub(from) < 10*time.Minute { // without seconds, the labels of the axis would repeat
 		layout = time.TimeOnly
 	}
-	pic := timeline.New(from, r.Until.In(r.Now.Location()), layout, 4)
+	pic := render.NewPicture(from, r.Until.In(r.Now.Location()), layout, 4)
 	rows := r.addRows(pic, entries)
 	for _, e := range entries {
 		class, end := "stalled", r.barEnd(e.Time.Add(e.Lasted), e.Ongoing)
@@ -75,8 +75,8 @@ func (r Report) timelineStart(entries []Entry) time.Time {
 }
 
 // addRows adds a row for each member, sorted by name. That includes former members that an entry refers to.
-func (r Report) addRows(pic *timeline.Picture, entries []Entry) map[joiner.ID]*timeline.Row {
-	members, rows := slices.Clone(r.Members), map[joiner.ID]*timeline.Row{}
+func (r Report) addRows(pic *render.Picture, entries []Entry) map[joiner.ID]*render.Row {
+	members, rows := slices.Clone(r.Members), map[joiner.ID]*render.Row{}
 	for _, e := range entries {
 		members = append(members, e.Peers...)
 		if e.Member.ID != 0 {
@@ -94,7 +94,7 @@ func (r Report) addRows(pic *timeline.Picture, entries []Entry) map[joiner.ID]*t
 	}
 	for _, m := range r.Members {
 		if !r.History.Since.IsZero() {
-			rows[m.ID].AddBar("up", timeline.Thin, r.History.Since, r.barEnd(r.History.Last, r.History.Recording))
+			rows[m.ID].AddBar("up", render.ThinLane, r.History.Since, r.barEnd(r.History.Last, r.History.Recording))
 		}
 	}
 	return rows

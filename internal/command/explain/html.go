@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/ui/timeline"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -22,7 +22,7 @@ type page struct {
 
 type timelineRun struct {
 	Decisions []shownDecision
-	Picture   *timeline.Picture
+	Picture   *render.Picture
 }
 
 // First returns the first decision, for the heading.
@@ -47,7 +47,7 @@ func (r Report) WriteHTML(w io.Writer) error {
 	for _, run := range groupByRun(r.Decisions) {
 		p.Runs = append(p.Runs, newTimelineRun(run))
 	}
-	return timeline.WritePage(w, title, pageBody, p)
+	return render.WritePage(w, title, pageBody, p)
 }
 
 func newTimelineRun(run []Decision) timelineRun {
@@ -64,12 +64,12 @@ func newTimelineRun(run []Decision) timelineRun {
 
 // draw returns the timeline of a run, with a row for each member and a mark for each decision. It returns nil if the
 // times of the run are unknown.
-func draw(run []Decision) *timeline.Picture {
+func draw(run []Decision) *render.Picture {
 	from, to := run[0].Run, run[len(run)-1].Time
 	if from.IsZero() || to.Before(from) {
 		return nil
 	}
-	pic := timeline.New(from, to.Local(), time.TimeOnly, 1)
+	pic := render.NewPicture(from, to.Local(), time.TimeOnly, 1)
 	for _, m := range membersOf(run) {
 		addRow(pic, run, m)
 	}
@@ -96,7 +96,7 @@ func membersOf(run []Decision) []joiner.Member {
 
 // addRow adds a row that shows when a member was in the member list, when it was unreachable, and when its log made no
 // progress.
-func addRow(pic *timeline.Picture, run []Decision, m joiner.Member) {
+func addRow(pic *render.Picture, run []Decision, m joiner.Member) {
 	name, class := m.Name, "up"
 	if !m.Started() {
 		class = "new"
@@ -109,12 +109,12 @@ func addRow(pic *timeline.Picture, run []Decision, m joiner.Member) {
 		c, _ := d.Decision().Cluster()
 		for _, now := range c.Members {
 			if now.ID == m.ID {
-				row.AddBar(class, timeline.Whole, from, d.Time)
+				row.AddBar(class, render.WholeLane, from, d.Time)
 				if !m.Started() {
 					continue
 				}
-				row.AddBar("silent", timeline.Upper, d.Time.Add(-time.Duration(now.Health.Silent)), d.Time)
-				row.AddBar("stalled", timeline.Lower, d.Time.Add(-time.Duration(now.Health.Stalled)), d.Time)
+				row.AddBar("silent", render.UpperLane, d.Time.Add(-time.Duration(now.Health.Silent)), d.Time)
+				row.AddBar("stalled", render.LowerLane, d.Time.Add(-time.Duration(now.Health.Stalled)), d.Time)
 			}
 		}
 		from = d.Time

@@ -71,15 +71,15 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 			backup, s.Token = warnOfRisks(ctx, h, o, s)
 			s.Restarts = restart.PendingRestartReasons(ctx, store, s, c.OwnRestartReasons)
 		}
-		secrets := c.querySecrets(ctx, h, s)
-		secrets.Backup = backup
-		secrets.Rollout = rolloutexec.InProgress(ctx, h.Reporter.Log, store, h.Settings, s)
+		extras := c.querySecrets(ctx, h, s)
+		extras.Backup = backup
+		extras.Rollout = rolloutexec.InProgress(ctx, h.Reporter.Log, store, h.Settings, s)
 		if !c.CanStop && s.Quorum && s.Cluster.NoIntent == "" {
-			if secrets.Elections, err = elections.Pending(ctx, store, h.Root); err != nil {
+			if extras.Elections, err = elections.Pending(ctx, store, h.Root); err != nil {
 				h.Reporter.Log.Warnf("an election of Patroni may be held: %v", err)
 			}
 		}
-		if err := c.Printer.Result("the status", report{s, secrets, c.Defects}); err != nil {
+		if err := c.Printer.Result("the status", report{s, extras, c.Defects}); err != nil {
 			return err
 		}
 	}
@@ -119,7 +119,7 @@ func (c Command) Watch(ctx context.Context, p joiner.Policy, observe host.Observ
 
 // querySecrets asks the members which secrets they trust and which one they sign with. If this host has no
 // secret, it sends no requests.
-func (c Command) querySecrets(ctx context.Context, h *host.Host, status joiner.Status) (found render.Secrets) {
+func (c Command) querySecrets(ctx context.Context, h *host.Host, status joiner.Status) (found render.StatusExtras) {
 	if h.Settings.CAs == nil {
 		return found
 	}
@@ -146,7 +146,7 @@ func (c Command) querySecrets(ctx context.Context, h *host.Host, status joiner.S
 // report is the output of status.
 type report struct {
 	status      joiner.Status
-	secrets     render.Secrets
+	extras      render.StatusExtras
 	withDefects bool
 }
 

@@ -17,8 +17,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Secrets is what status knows about the secrets of a cluster. It is the zero value on a host without a secret.
-type Secrets struct {
+// StatusExtras is what status shows besides joiner.Status. Members, Progress and Advice describe the secrets of the
+// cluster, and are zero on a host without a secret.
+type StatusExtras struct {
 	Members  rotation.Members
 	Progress *rotation.Progress // nil if there is nothing to do
 	Advice   rotation.Advice
@@ -28,9 +29,9 @@ type Secrets struct {
 	Backup    catalog.Backup
 }
 
-// WriteText prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is
+// WriteRotation prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is
 // in progress, it prints nothing.
-func (s Secrets) WriteText(w io.Writer) error {
+func (s StatusExtras) WriteRotation(w io.Writer) error {
 	if s.Progress == nil {
 		return nil
 	}
@@ -90,7 +91,7 @@ type memberSecretsJSON struct {
 }
 
 // StatusJSON prints the same document as the function StatusJSON, with the keys about secrets filled in.
-func (s Secrets) StatusJSON(w io.Writer, status joiner.Status, now time.Time) error {
+func (s StatusExtras) StatusJSON(w io.Writer, status joiner.Status, now time.Time) error {
 	doc := statusDocument(status)
 	doc.Backup = newBackupJSON(s.Backup, now)
 	doc.Elections = newElectionsJSON(s.Elections)

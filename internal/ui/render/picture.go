@@ -1,4 +1,4 @@
-package timeline
+package render
 
 import (
 	"strconv"
@@ -49,10 +49,10 @@ type Lane struct{ top, height int }
 
 // The lanes.
 var (
-	Whole = Lane{0, barHeight}
-	Thin  = Lane{barHeight * 3 / 8, barHeight / 4}
-	Upper = Lane{0, barHeight / 2}
-	Lower = Lane{barHeight / 2, barHeight / 2}
+	WholeLane = Lane{0, barHeight}
+	ThinLane  = Lane{barHeight * 3 / 8, barHeight / 4}
+	UpperLane = Lane{0, barHeight / 2}
+	LowerLane = Lane{barHeight / 2, barHeight / 2}
 )
 
 // The dimensions of a picture, in SVG units.
@@ -66,9 +66,9 @@ const (
 	nameLength = 16 // characters
 )
 
-// New returns an empty picture. Its labels divide the period into the given number of parts. They format the times with
+// NewPicture returns an empty picture. Its labels divide the period into the given number of parts. They format the times with
 // the given layout, in the time zone of the period's end.
-func New(from, to time.Time, layout string, parts int) *Picture {
+func NewPicture(from, to time.Time, layout string, parts int) *Picture {
 	p := &Picture{from: from.In(to.Location()), to: to, layout: layout, parts: parts}
 	p.Bands.of = p
 	return p

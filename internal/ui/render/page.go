@@ -1,9 +1,4 @@
-// Package timeline renders the HTML pages of explain and doctor. It provides the page layout, and an SVG timeline that
-// shows the states of the members. The two commands supply the content.
-//
-// A page is meant to be attached to a ticket, so it contains no scripts and loads no resources. Its Content Security
-// Policy enforces that, even if a browser should ever interpret a member's name as markup.
-package timeline
+package render
 
 import (
 	"bytes"
@@ -25,6 +20,9 @@ var (
 
 // WritePage prints a self-contained page. body is an HTML template that is executed with data. It can draw a *Picture
 // by calling the template "picture".
+//
+// A page is meant to be attached to a ticket, so it contains no scripts and loads no resources. Its Content Security
+// Policy enforces that, even if a browser should ever interpret a member's name as markup.
 func WritePage[T any](w io.Writer, title, body string, data T) error {
 	tmpl, err := template.New("frame").Parse(frame)
 	if err == nil {
