@@ -6,8 +6,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/command/drill"
 	"github.com/sttts/elastic-etcd/internal/command/restore"
+	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
@@ -29,9 +29,9 @@ func (cmd *snapshotCheckCmd) drillFlags() []cli.Flag {
 }
 
 func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Source) (err error) {
-	d := drill.Drill{TempDir: source.TempDirOrDefault(), Serve: cmd.drill.serve, Began: time.Now(), Meter: source.Meter}
+	d := snapshot.Drill{TempDir: source.TempDirOrDefault(), Serve: cmd.drill.serve, Began: time.Now(), Meter: source.Meter}
 	installed := etcdbin.Of(cmd.in.hostRoot, "").Installed()
-	if d.Etcds, err = drill.FindEtcds(ctx, cmd.in.options.EtcdBinary, installed); err != nil {
+	if d.Etcds, err = snapshot.FindEtcds(ctx, cmd.in.options.EtcdBinary, installed); err != nil {
 		return err
 	}
 	r, err := restore.Options{Etcdutl: cmd.drill.etcdutl, Bump: new(int64), HostRoot: cmd.in.hostRoot}.OpenSnapshot(ctx, source)
@@ -40,7 +40,7 @@ func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Sourc
 	}
 	defer r.File.Close()
 	d.File, d.Snapshot, d.Etcdutl = r.File, r.Snapshot, r.Etcdutl
-	return d.Run(ctx, func(result drill.Result) error {
+	return d.Run(ctx, func(result snapshot.DrillResult) error {
 		result.Etcdctl = etcdbin.Etcdctl(installed)
 		return cmd.term.Result("the result", result)
 	})

@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/command/snapshotlist"
+	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -53,7 +53,7 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	report := snapshotlist.NewReport(listing, query)
+	report := snapshot.NewList(listing, query)
 	if len(listing.Snapshots) == 0 {
 		cmd.term.printMessage(snapshots.ErrEmpty().Error())
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/command/snapshotlist"
+	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -69,7 +69,7 @@ func (cmd *snapshotPruneCmd) run(ctx context.Context, c *cli.Command) error {
 	return cmd.term.deliverIfText("the result", output.Of(text, plan))
 }
 
-func (cmd *snapshotPruneCmd) plan(ctx context.Context, c *cli.Command) (p snapshotlist.Pruning, err error) {
+func (cmd *snapshotPruneCmd) plan(ctx context.Context, c *cli.Command) (p snapshot.Pruning, err error) {
 	var isDuration bool
 	if cmd.keep.Within, isDuration = timespec.Length(c.String("keep-within")); !isDuration {
 		return p, exit.Usagef("--keep-within=%q is not a duration such as 36h or 7d", c.String("keep-within"))
@@ -86,12 +86,12 @@ func (cmd *snapshotPruneCmd) plan(ctx context.Context, c *cli.Command) (p snapsh
 	if err == nil && len(listing.Snapshots) == 0 {
 		cmd.term.printMessage(snapshots.ErrEmpty().Error())
 	}
-	p = snapshotlist.PlanPruning(listing, cmd.keep, query)
+	p = snapshot.PlanPruning(listing, cmd.keep, query)
 	p.DryRun = cmd.dryRun
 	return p, err
 }
 
-func (cmd *snapshotPruneCmd) askAndDelete(ctx context.Context, plan snapshotlist.Pruning) error {
+func (cmd *snapshotPruneCmd) askAndDelete(ctx context.Context, plan snapshot.Pruning) error {
 	if err := cmd.term.consent(cmd.yes)(ctx, plan.Text(), "Delete these snapshots?"); err != nil {
 		return err
 	}

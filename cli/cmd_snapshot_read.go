@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/command/snapshotread"
+	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -19,7 +19,7 @@ import (
 
 type snapshotGetCmd struct {
 	*app
-	get snapshotread.Get
+	get snapshot.Get
 }
 
 func snapshotGetCommand(a *app) *cli.Command {
@@ -149,7 +149,7 @@ func (cmd *snapshotLogCmd) run(ctx context.Context, c *cli.Command) error {
 	return log.OfCatalog(ctx, snapshots, query)
 }
 
-func (cmd *snapshotLogCmd) parse(c *cli.Command, now time.Time) (l snapshotread.Log, err error) {
+func (cmd *snapshotLogCmd) parse(c *cli.Command, now time.Time) (l snapshot.Log, err error) {
 	if l.Prefix, err = prefixArgument(c); err != nil {
 		return l, err
 	}

@@ -19,8 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
 	"github.com/sttts/elastic-etcd/internal/command/secretrotate"
 	"github.com/sttts/elastic-etcd/internal/command/setup"
-	"github.com/sttts/elastic-etcd/internal/command/snapshotlist"
-	"github.com/sttts/elastic-etcd/internal/command/snapshotread"
+	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
@@ -73,7 +72,7 @@ func describesCommand(page, name string) bool {
 // TestJSONKeys: docs/reference/json.md has every key of the objects that it describes.
 func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
-	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, upgrade.Result{}, render.Resize{}, snapfile.Snapshot{}, snapfile.Member{}, restorekeys.Report{}, restorekeys.Change{}, snapshotread.Key{}, snapshotread.Change{}, snapshotread.Gap{}, snapshotlist.Report{}, snapshotlist.Pruning{}, snapshotlist.Snapshot{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, conffile.ReportJSON{}, conffile.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, secretrotate.Result{}, secretrotate.Stage{}, secretrotate.Question{}, maintain.Action{}, endpoints.List{}, etcdauth.IssuedJSON{}, etcdauth.Client{}, etcdauth.Right{}, etcdauth.Listing{}, etcdauth.Removal{}} {
+	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, upgrade.Result{}, render.Resize{}, snapfile.Snapshot{}, snapfile.Member{}, restorekeys.Report{}, restorekeys.Change{}, snapshot.Key{}, snapshot.Change{}, snapshot.Gap{}, snapshot.List{}, snapshot.Pruning{}, snapshot.Snapshot{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, conffile.ReportJSON{}, conffile.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, secretrotate.Result{}, secretrotate.Stage{}, secretrotate.Question{}, maintain.Action{}, endpoints.List{}, etcdauth.IssuedJSON{}, etcdauth.Client{}, etcdauth.Right{}, etcdauth.Listing{}, etcdauth.Removal{}} {
 		of := reflect.TypeOf(v)
 		for i := range of.NumField() {
 			field := of.Field(i)

@@ -21,7 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
-	"github.com/sttts/elastic-etcd/internal/command/drill"
+	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 )
 
 // drillHost is a running member, beside which its snapshot is tested.
@@ -79,9 +79,9 @@ func (d *drillHost) check(args ...string) *cluster.Running {
 	})
 }
 
-func (d *drillHost) result(r cluster.Result) drill.Restored {
+func (d *drillHost) result(r cluster.Result) snapshot.Restored {
 	d.Helper()
-	var result drill.Result
+	var result snapshot.DrillResult
 	if err := json.Unmarshal([]byte(r.Stdout), &result); err != nil || r.Code != 0 {
 		d.Fatalf("%v: %s", err, r)
 	}
@@ -184,7 +184,7 @@ func (d *drillHost) saveWithClient() (file string) {
 
 func (d *drillHost) wantServed(run *cluster.Running) {
 	d.Helper()
-	var result drill.Result
+	var result snapshot.DrillResult
 	d.Lab.WaitFor("the endpoint", func(context.Context) error {
 		if !run.Running() {
 			d.Fatal(run.Wait())

@@ -22,7 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
-	"github.com/sttts/elastic-etcd/internal/command/snapshotread"
+	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 )
 
 // TestEarlierRevisionsMatchEtcd compares snapshot get, snapshot log and restore --at with what etcd has returned during a
@@ -202,8 +202,8 @@ func (o *oracle) wantSame(what string, got, want []string) {
 }
 
 type loggedChanges struct {
-	Changes []snapshotread.Change
-	Gaps    []snapshotread.Gap
+	Changes []snapshot.Change
+	Gaps    []snapshot.Gap
 }
 
 func (o *oracle) compareLog() {
@@ -221,7 +221,7 @@ func (o *oracle) compareLog() {
 func (o *oracle) compareGet(revision int64) {
 	var got []*mvccpb.KeyValue
 	at := fmt.Sprint("--at=", revision)
-	for _, k := range decodeOutput[struct{ Keys []snapshotread.Key }](o.sharedDisk, "snapshot", "get", at, "/", o.dir).Keys {
+	for _, k := range decodeOutput[struct{ Keys []snapshot.Key }](o.sharedDisk, "snapshot", "get", at, "/", o.dir).Keys {
 		lease, _ := strconv.ParseInt(k.Lease, 16, 64)
 		got = append(got, &mvccpb.KeyValue{Key: eitherForm(k.Key, k.KeyBase64), Value: eitherForm(k.Value, k.ValueBase64),
 			CreateRevision: k.CreateRevision, ModRevision: k.ModRevision, Version: k.Version, Lease: lease})

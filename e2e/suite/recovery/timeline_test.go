@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
-	"github.com/sttts/elastic-etcd/internal/command/snapshotlist"
+	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 )
 
 // sharedDisk is a directory in which several clusters save their snapshots.
@@ -49,7 +49,7 @@ func (d sharedDisk) wantCandidates(one, other string) {
 
 func (d sharedDisk) timelineOf(file string) string {
 	d.Helper()
-	var list snapshotlist.Report
+	var list snapshot.List
 	r := d.run(0, "snapshot", "list", "-o=json", d.dir)
 	err := json.Unmarshal([]byte(r.Stdout), &list)
 	for _, s := range list.Snapshots {

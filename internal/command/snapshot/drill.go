@@ -1,13 +1,14 @@
-// Package drill implements snapshot check --restore. It restores a snapshot into a temporary directory, starts an etcd on it that
-// has no network address, and reads from that etcd.
-package drill
+package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -36,7 +37,7 @@ type Drill struct {
 }
 
 // Run performs the drill, passes the result to show, and deletes the restored data.
-func (d Drill) Run(ctx context.Context, show func(Result) error) error {
+func (d Drill) Run(ctx context.Context, show func(DrillResult) error) error {
 	program, err := chooseEtcd(d.Etcds, d.Snapshot.Etcd)
 	if err != nil {
 		return err
@@ -63,10 +64,10 @@ func (d Drill) Run(ctx context.Context, show func(Result) error) error {
 	}
 	found.Seconds = float64(time.Since(d.Began).Milliseconds()) / 1000
 	if !d.Serve {
-		return show(Result{Snapshot: d.Snapshot, Restore: found})
+		return show(DrillResult{Snapshot: d.Snapshot, Restore: found})
 	}
 	found.Endpoint = "unix://" + filepath.Join(dir.path, clientSocket)
-	if err := show(Result{Snapshot: d.Snapshot, Restore: found}); err != nil {
+	if err := show(DrillResult{Snapshot: d.Snapshot, Restore: found}); err != nil {
 		return err
 	}
 	<-etcd.running.Done()
@@ -125,4 +126,40 @@ func failed(ctx context.Context, err error) error {
 		return exit.NotNow(fmt.Errorf("the test restore could not be completed: %w", err))
 	}
 	return exit.Refused(fmt.Errorf("the test restore failed: %w", err))
+}
+
+// DrillResult is the output of -o json.
+type DrillResult struct {
+	snapfile.Snapshot
+	Restore Restored `json:"restore"`
+	Etcdctl string   `json:"-"` // the path of that program, or empty for the one in PATH
+}
+
+// Restored is what a drill has found.
+type Restored struct {
+	Keys     int64    `json:"keys"`
+	Seconds  float64  `json:"seconds"`
+	Etcd     string   `json:"etcd"` // the release that served the keys
+	Auth     bool     `json:"auth"`
+	Alarms   []string `json:"alarms"`
+	Endpoint string   `json:"endpoint,omitempty"`
+}
+
+// WriteDrillResult prints the result for a person.
+func (result DrillResult) WriteDrillResult(w io.Writer) error {
+	var b strings.Builder
+	r := result.Restore
+	if err := result.Snapshot.WriteText(&b); err != nil {
+		return err
+	}
+	if len(r.Alarms) > 0 {
+		fmt.Fprintf(&b, "alarms    %s, when the snapshot was taken\n", strings.Join(r.Alarms, " and "))
+	}
+	fmt.Fprintf(&b, "restored  %s in %.1fs, served by etcd %s\n", format.Count(uint64(r.Keys), "key", "keys"), r.Seconds, format.Printable(r.Etcd))
+	if r.Endpoint != "" {
+		b.WriteString("\netcd serves the snapshot until you press Ctrl-C. To list its keys, run this as the same user, in a shell without ETCDCTL_* variables:\n")
+		fmt.Fprintf(&b, "  %s --endpoints=%s get --prefix --keys-only ''\n", format.ShellWord(cmp.Or(result.Etcdctl, "etcdctl")), format.ShellWord(r.Endpoint))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
 }

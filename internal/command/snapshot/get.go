@@ -1,4 +1,4 @@
-package snapshotread
+package snapshot
 
 import (
 	"bufio"
@@ -8,6 +8,10 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/sirupsen/logrus"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -15,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Get prints the keys that begin with a prefix.
@@ -116,4 +121,32 @@ func (g Get) writeJSON(w *bufio.Writer, keys []*mvccpb.KeyValue, revision int64)
 		writeElement(w, i, k)
 	}
 	w.WriteString("]}\n")
+}
+
+// escaped returns printable text as it is, and anything else as a quoted string, so that no two inputs look the same.
+func escaped(b []byte) string {
+	text := string(b)
+	isPrintable := utf8.Valid(b) && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
+	if isPrintable && !strings.HasPrefix(text, `"`) {
+		return text
+	}
+	return strconv.Quote(text)
+}
+
+// textOrBinary returns b in one of two forms, because a string of JSON can hold only UTF-8.
+func textOrBinary(b []byte) (text *string, binary []byte) {
+	if utf8.Valid(b) {
+		return new(string(b)), nil
+	}
+	return nil, b
+}
+
+// writeElement writes element number i of a JSON array, which may be too large for the memory. Flush reports any error.
+func writeElement[T Key | Change | Gap](w *bufio.Writer, i int, element T) {
+	var b bytes.Buffer
+	_ = format.WriteJSON(&b, element) // these types can always be encoded
+	if i > 0 {
+		w.WriteString(", ")
+	}
+	w.Write(bytes.TrimSpace(b.Bytes()))
 }

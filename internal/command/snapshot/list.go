@@ -1,5 +1,10 @@
-// Package snapshotlist implements the commands that need only a listing: snapshot list and snapshot prune.
-package snapshotlist
+// Package snapshot implements the commands that inspect saved snapshots:
+//
+//   - snapshot list and snapshot prune need only a listing.
+//   - snapshot get and snapshot log read keys and their changes from snapshots, without an etcd.
+//   - snapshot check --restore is a Drill. It restores a snapshot into a temporary directory, starts an etcd on it that has
+//     no network address, and reads from that etcd.
+package snapshot
 
 import (
 	"fmt"
@@ -15,8 +20,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Report is the output of snapshot list.
-type Report struct {
+// List is the output of snapshot list.
+type List struct {
 	Snapshots []Snapshot `json:"snapshots"` // the oldest first
 	// Latest is the file that a restore on a host without data would take. If there is none, Unclear may say why.
 	Latest  *string  `json:"latest"`
@@ -43,12 +48,12 @@ type Snapshot struct {
 	stored backup.Stored
 }
 
-// NewReport describes a listing.
-func NewReport(l backup.Listing, q catalog.Query) Report {
+// NewList describes a listing.
+func NewList(l backup.Listing, q catalog.Query) List {
 	rules := l.ForRules()
 	choice := catalog.Choose(rules, q)
 	latest, chosen := choice.Latest()
-	r := Report{Snapshots: []Snapshot{}, Latest: format.OrNull(latest.Location), Unclear: choice.Unclear, Omitted: l.Omitted}
+	r := List{Snapshots: []Snapshot{}, Latest: format.OrNull(latest.Location), Unclear: choice.Unclear, Omitted: l.Omitted}
 	r.Windows, r.zone = []Window{}, q.Now.Location()
 	for _, s := range l.Snapshots {
 		if q.Timeline != "" && s.Timeline.ID != q.Timeline && s.Location() != latest.Location {
@@ -77,7 +82,7 @@ func rowOf(s backup.Stored) Snapshot {
 }
 
 // Text returns a table for each timeline.
-func (r Report) Text() string {
+func (r List) Text() string {
 	var parts []string
 	for _, rows := range byTimeline(r.Snapshots) {
 		parts = append(parts, table(withoutOlderFrequent(rows))+r.coverage(rows))
@@ -129,4 +134,55 @@ func table(rows []Snapshot) string {
 	}
 	t.Flush()
 	return b.String()
+}
+
+// Window is a period in which --at accepts every time.
+type Window struct {
+	Timeline      catalog.TimelineID `json:"timeline"`
+	From          time.Time          `json:"from"`
+	Until         time.Time          `json:"until"`
+	FromRevision  int64              `json:"from_revision"`
+	UntilRevision int64              `json:"until_revision"`
+}
+
+func windowsOf(entries []catalog.Entry, t catalog.Timeline) (all []Window) {
+	for _, w := range catalog.HistoryOf(entries, t).Windows() {
+		all = append(all, Window{t.ID, w.From.Time, w.Until.Time, w.From.Revision, w.Until.Revision})
+	}
+	return all
+}
+
+// maxWindows keeps the text short if etcd compacts between any two snapshots.
+const maxWindows = 12
+
+// coverage describes the frequent snapshots of a timeline. The times are in the zone in which --at reads them.
+func (r List) coverage(rows []Snapshot) string {
+	var count int
+	var size int64
+	for _, s := range rows {
+		if s.Frequent {
+			count, size = count+1, size+s.Size
+		}
+	}
+	var lines []string
+	var previous time.Time
+	for _, w := range r.Windows {
+		if w.Timeline != rows[0].stored.Timeline.ID {
+			continue
+		}
+		line := fmt.Sprintf("  from %s to %s (revisions %d to %d)",
+			w.From.In(r.zone).Format(time.DateTime), w.Until.In(r.zone).Format(time.DateTime+" MST"), w.FromRevision, w.UntilRevision)
+		if len(lines) > 0 {
+			line += fmt.Sprintf(", after a gap of %s", w.From.Sub(previous))
+		}
+		lines, previous = append(lines, line), w.Until
+	}
+	if len(lines) == 0 {
+		return ""
+	}
+	if more := len(lines) - maxWindows; more > 1 {
+		lines = append([]string{lines[0], fmt.Sprintf("  ... %d more periods, which -o json lists", more)}, lines[more+1:]...)
+	}
+	return fmt.Sprintf("%s (%s) can restore any moment\n%s\n",
+		format.Count(count, "frequent snapshot", "frequent snapshots"), format.Bytes(size), strings.Join(lines, "\n"))
 }

@@ -1,4 +1,4 @@
-package snapshotread
+package snapshot
 
 import (
 	"bufio"

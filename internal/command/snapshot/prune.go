@@ -1,4 +1,4 @@
-package snapshotlist
+package snapshot
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package snapshotlist
+package snapshot
 
 import (
 	"strings"
@@ -21,7 +21,7 @@ func TestTextShowsPeriodsAndGaps(t *testing.T) {
 			Checkpoints: catalog.Checkpoints{{Time: at.Add(-time.Minute), Revision: revision - 1}, {Time: at, Revision: revision}},
 		}})
 	}
-	text := NewReport(l, catalog.Query{Now: noon.In(time.FixedZone("CET", 3600))}).Text()
+	text := NewList(l, catalog.Query{Now: noon.In(time.FixedZone("CET", 3600))}).Text()
 	want := `  from 2026-12-19 12:59:00 to 2026-12-19 13:00:00 CET (revisions 9 to 10)
   from 2026-12-19 13:59:00 to 2026-12-19 14:00:00 CET (revisions 19 to 20), after a gap of 59m0s
 `

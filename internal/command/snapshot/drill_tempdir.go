@@ -1,4 +1,4 @@
-package drill
+package snapshot
 
 import (
 	"io"
