@@ -54,7 +54,7 @@ var notReached = map[string]map[string]string{
 // decisions are the packages that only make decisions and word them: they read no files, run no programs, send no requests
 // and log nothing. From the standard library they import only harmless packages, and from net they use only addresses.
 var (
-	decisions = []string{"joiner", "recovery", "internal/rules/rollout", "internal/rules/buckettoken", "internal/rules/remoterestore",
+	decisions = []string{"joiner", "recovery", "internal/rules/rollout", "internal/rules/signed", "internal/rules/buckettoken", "internal/rules/remoterestore",
 		"internal/rules/catalog", "internal/rules/ring", "internal/util/format"}
 	harmless = strings.Fields(`bytes cmp context crypto/aes crypto/cipher crypto/hkdf crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
 		errors fmt io maps net net/netip net/url path regexp slices strconv strings text/tabwriter time unicode unicode/utf16 unicode/utf8`)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -16,7 +17,7 @@ import (
 // rollout. The coordinating host writes a request (rollout.Order) to a key, and each host answers with a report.
 
 // signingKeys are the keys with which all hosts sign the requests of rolling operations and the stored size.
-var signingKeys = rollout.Keys{"5e1c07aa": []byte("the secret")}
+var signingKeys = signed.Keys{"5e1c07aa": []byte("the secret")}
 
 const (
 	rolloutPollInterval = 500 * time.Millisecond // rolloutexec uses 200 ms

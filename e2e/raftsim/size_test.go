@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 )
 
 // setSize simulates the command resize, in one of three ways. Usually the cluster grows, while the hosts' configuration
@@ -17,7 +18,7 @@ func (h *history) setSize(s *server) {
 	switch kind := h.event.at / 7 % 4; {
 	case kind == 3 && !h.wrongSize:
 		h.wrongSize = true
-		h.c.Go(func() { operator.writeSize(rollout.Keys{"5e1c07aa": []byte("a guess")}, 9) })
+		h.c.Go(func() { operator.writeSize(signed.Keys{"5e1c07aa": []byte("a guess")}, 9) })
 		h.spare(s)
 	case kind == 2 && h.tls && !h.wrongSize: // without TLS, a liar could hide the size
 		h.resized, h.wrongSize = true, true
@@ -44,7 +45,7 @@ func (h *history) setSize(s *server) {
 }
 
 // writeSize stores a signed size in the cluster, and reports whether the write was acknowledged.
-func (h *host) writeSize(with rollout.Keys, size int) bool {
+func (h *host) writeSize(with signed.Keys, size int) bool {
 	s := h.anyWithQuorum()
 	if s == nil {
 		return false

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -14,7 +15,7 @@ import (
 // Run stores the size in the cluster, or deletes it if size is zero. It does not wait for other hosts, because they
 // have nothing to do. A rolling operation relies on the current members, so the size cannot be changed while one is in
 // progress.
-func Run(ctx context.Context, store etcdapi.Store, keys rollout.Keys, c joiner.Cluster, size int, dryRun bool) error {
+func Run(ctx context.Context, store etcdapi.Store, keys signed.Keys, c joiner.Cluster, size int, dryRun bool) error {
 	current, err := store.Get(ctx, rollout.CurrentKey)
 	if err != nil {
 		return exit.NotNow(err)

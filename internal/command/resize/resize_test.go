@@ -5,15 +5,16 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestResize(t *testing.T) {
-	keys, cluster := rollout.Keys{"0a0a0a0a": []byte("key")}, joiner.Cluster{ID: 9}
+	keys, cluster := signed.Keys{"0a0a0a0a": []byte("key")}, joiner.Cluster{ID: 9}
 	operation := func(in joiner.ID, lease int64) etcdapi.Key {
-		signer := rollout.Keys{"0b0b0b0b": []byte("another key")}
+		signer := signed.Keys{"0b0b0b0b": []byte("another key")}
 		return etcdapi.Key{Name: rollout.CurrentKey, Value: rollout.Order{Cluster: in}.Sign(signer), Lease: lease}
 	}
 	for name, c := range map[string]struct {

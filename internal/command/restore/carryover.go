@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -42,7 +43,7 @@ func blockingAlarms(remaining []string, quota joiner.Quota, size int64) []string
 }
 
 // keepSize makes the restore sign the size that resize has stored for the restored cluster, which has another ID.
-func (r *Restore) keepSize(keys rollout.Keys, restored joiner.ID, log *logrus.Logger) {
+func (r *Restore) keepSize(keys signed.Keys, restored joiner.ID, log *logrus.Logger) {
 	if len(keys) == 0 {
 		return
 	}

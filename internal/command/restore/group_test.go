@@ -9,15 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"filippo.io/age"
+	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -47,7 +46,7 @@ func newLostGroup(t *testing.T) *lostGroup {
 	t.Setenv("PATH", t.TempDir()) // no etcd of this machine
 	g := &lostGroup{T: t, s3: fakes3.Start(t), key: must[*age.X25519Identity](t)(age.GenerateX25519Identity())}
 	store := g.s3.Store(t, tokenPrefix)
-	codec := remoterestore.Codec{Keys: rollout.Keys{"0badcafe": []byte("key")}, Token: store.Location().Path()}
+	codec := remoterestore.Codec{Keys: signed.Keys{"0badcafe": []byte("key")}, Token: store.Location().Path()}
 	g.mailbox = &Mailbox{store, must[*tokenstore.Source](t)(tokenstore.Open(store)), codec}
 	g.waiting = &Offering{Host: g.newHost(t.Output()), Mailbox: g.mailbox, Unit: g}
 	g.command = Remote{Host: g.newHost(&g.terminal), Mailbox: g.mailbox, Keys: codec.Keys, Identities: []age.Identity{g.key}}

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
@@ -27,7 +27,7 @@ type Mailbox struct {
 
 // OpenMailbox returns the mailbox of the token in the settings. It sends no request.
 func OpenMailbox(s settings.Settings) (*Mailbox, error) {
-	store, keys := s.Sources.Bootstrap.Bucket, rollout.Keys(s.CAs.RolloutKeys())
+	store, keys := s.Sources.Bootstrap.Bucket, signed.Keys(s.CAs.RolloutKeys())
 	if store == nil || len(keys) == 0 {
 		return nil, exit.Usagef("a restore without a login needs a token in a bucket, and the cluster's secret: pass --discovery=s3://... and --secret-file=FILE")
 	}
@@ -35,7 +35,7 @@ func OpenMailbox(s settings.Settings) (*Mailbox, error) {
 	if err != nil {
 		return nil, exit.Usagef("--discovery: %w", err)
 	}
-	token.Keys = func() rollout.Keys { return keys }
+	token.Keys = func() signed.Keys { return keys }
 	return &Mailbox{store, token, remoterestore.Codec{Keys: keys, Token: store.Location().Path()}}, nil
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -23,8 +23,8 @@ import (
 type Remote struct {
 	Host           *host.Host // an observer
 	Mailbox        *Mailbox
-	Keys           rollout.Keys // verify manifests, and may include a former secret
-	SnapshotBucket string       // --snapshot-bucket
+	Keys           signed.Keys // verify manifests, and may include a former secret
+	SnapshotBucket string      // --snapshot-bucket
 	Query          catalog.Query
 	AsIs           bool // see Restore.AsIs
 	Identities     []age.Identity

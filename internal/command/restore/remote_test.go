@@ -17,7 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
@@ -40,7 +40,7 @@ func must[T any](t *testing.T) func(T, error) T {
 func commandWith(t *testing.T, state remoterestore.State) Remote {
 	t.Helper()
 	store := fakes3.Start(t).Store(t, "etcd/3-0123456789abcdef0123456789abcdef")
-	codec := remoterestore.Codec{Keys: rollout.Keys{"0badcafe": []byte("key")}, Token: store.Location().Path()}
+	codec := remoterestore.Codec{Keys: signed.Keys{"0badcafe": []byte("key")}, Token: store.Location().Path()}
 	stored := []byte("garbage")
 	if state != "" {
 		stored = codec.SignRequest(remoterestore.Request{State: state, Host: remoterestore.Host{Name: "n4"}, Nonce: "NONCE", Cluster: 2})

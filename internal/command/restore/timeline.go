@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -96,7 +96,7 @@ func (r Restore) stores(s settings.Settings) (all []backup.Store) {
 }
 
 // record keeps a snapshot that was passed over from being chosen before the restored cluster has saved its own.
-func (f fork) record(ctx context.Context, keys rollout.Keys, log *logrus.Logger) {
+func (f fork) record(ctx context.Context, keys signed.Keys, log *logrus.Logger) {
 	for _, store := range f.stores {
 		if err := backup.RecordFork(ctx, store, keys, f.timeline); err != nil {
 			warnNotRecorded(log, store, err)

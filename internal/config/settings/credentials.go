@@ -10,8 +10,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -91,7 +91,7 @@ func (t *TLS) IgnoreDropped(dropped secret.Dropped) (warning string) {
 
 // ManifestKeys returns the keys for the manifests of snapshots. A secret that cannot be used is an error, because it
 // would otherwise turn the verification off.
-func (s Settings) ManifestKeys(formerSecretFile string) (rollout.Keys, error) {
+func (s Settings) ManifestKeys(formerSecretFile string) (signed.Keys, error) {
 	if s.Secret && s.CAs == nil {
 		return nil, exit.Refused(errors.New("snapshots in a bucket are signed with the secret, which cannot be used: " +
 			"to see why, run elastic-etcd check-config as root"))

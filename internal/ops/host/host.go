@@ -22,7 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/firststart"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -131,7 +131,7 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 		return nil, err
 	}
 	if token := h.BucketToken(); token != nil {
-		token.Keys = func() rollout.Keys { return h.Settings.CAs.RolloutKeys() } // a secret may turn out to be dropped
+		token.Keys = func() signed.Keys { return h.Settings.CAs.RolloutKeys() } // a secret may turn out to be dropped
 	}
 	c, err := etcdapi.New(etcdapi.Config{
 		Endpoints:    s.Endpoints,

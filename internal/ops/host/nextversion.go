@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -47,7 +48,7 @@ func (h *Host) addUpgradeFacts(ctx context.Context, o *joiner.Observation) {
 	}
 }
 
-func addReadiness(ctx context.Context, store etcdapi.Store, keys rollout.Keys, c *joiner.Cluster) error {
+func addReadiness(ctx context.Context, store etcdapi.Store, keys signed.Keys, c *joiner.Cluster) error {
 	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
 	stored, err := store.List(ctx, rollout.ReadinessPrefix)

@@ -11,14 +11,14 @@ import (
 	"maps"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 )
 
 // Keys holds the cryptographic keys with which a host signs, and those for which it requires a signature from other
 // hosts.
-type Keys struct{ Sign, Require rollout.Keys }
+type Keys struct{ Sign, Require signed.Keys }
 
 // KeysOf returns the keys of all secrets in the secret file. A signature is required for each of them, with one
 // exception during a rotation: the old secret, once this host's certificate shows that the host has switched away from

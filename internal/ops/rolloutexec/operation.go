@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -24,7 +25,7 @@ const maxStatusAge = time.Second
 type operation struct {
 	*Session
 	rule         rollout.Coordinator
-	requiredKeys rollout.Keys
+	requiredKeys signed.Keys
 	unfinished   rollout.Unfinished // stored in the cluster before the first permit
 
 	reports              map[joiner.ID]rollout.Report // from the last poll

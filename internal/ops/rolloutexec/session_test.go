@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 )
 
@@ -91,7 +92,7 @@ func TestFaultsBeforeTheFirstPermit(t *testing.T) {
 		"too old":       {func(w *world, c *fakeHost) { c.stopTimer(); delete(w.keys, hostinfo.Key('c')) }, 75, `host "c" has not answered within 1m30s: its maintenance timer has not run yet, or its elastic-etcd is too old`, 2 * period},
 		"unable":        {func(_ *world, c *fakeHost) { c.unable = errors.New("no room\x1b") }, 78, `host "c" cannot restart: no room\x1b`, period},
 		"more secrets":  {func(_ *world, c *fakeHost) { c.keys = twoKeys }, 78, `host "c" cannot restart: that host ignores the request, because it is not signed with the secret bbbbbbbb`, period},
-		"other secrets": {func(_ *world, c *fakeHost) { c.keys = rollout.Keys{"cccccccc": nil} }, 78, `host "c" cannot restart: its report is invalid, because it is not signed with the secret aaaaaaaa, but only with cccccccc`, period},
+		"other secrets": {func(_ *world, c *fakeHost) { c.keys = signed.Keys{"cccccccc": nil} }, 78, `host "c" cannot restart: its report is invalid, because it is not signed with the secret aaaaaaaa, but only with cccccccc`, period},
 		"NOSPACE":       {func(w *world, _ *fakeHost) { w.alarms = []string{"NOSPACE"} }, 78, "elastic-etcd restart on one host after the other", 0},
 		"two voters":    {func(_ *world, c *fakeHost) { c.learner = true }, 78, "pass --yes", 0},
 	} {

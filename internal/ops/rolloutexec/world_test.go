@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -31,8 +32,8 @@ const (
 )
 
 var (
-	oneKey  = rollout.Keys{"aaaaaaaa": []byte("a")}
-	twoKeys = rollout.Keys{"aaaaaaaa": []byte("a"), "bbbbbbbb": []byte("b")}
+	oneKey  = signed.Keys{"aaaaaaaa": []byte("a")}
+	twoKeys = signed.Keys{"aaaaaaaa": []byte("a"), "bbbbbbbb": []byte("b")}
 )
 
 // world is a cluster whose hosts run the real follower, on the clock of synctest.
@@ -73,7 +74,7 @@ type fakeHost struct {
 	id                     joiner.ID
 	name                   string
 	disk                   statedir.LastRollout
-	keys                   rollout.Keys
+	keys                   signed.Keys
 	down, learner, changed bool
 	unable, fails          error
 	slow                   time.Duration // added to its restart

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -22,7 +23,7 @@ const prepareTimeout = 2 * time.Minute
 type Readiness struct {
 	status joiner.Status
 	policy joiner.Policy
-	keys   rollout.Keys
+	keys   signed.Keys
 	store  etcdapi.Store
 	v2Data func(context.Context, joiner.ID) joiner.V2Data
 }

@@ -8,14 +8,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 var (
 	ref    = Ref{URL: "s3://backups/etcd/3-0123456789abcdef0123456789abcdef", Size: 3}
-	secret = rollout.Keys{"5e1c07aa": []byte("the secret")}
-	other  = rollout.Keys{"0badc0de": []byte("another secret")}
+	secret = signed.Keys{"5e1c07aa": []byte("the secret")}
+	other  = signed.Keys{"0badc0de": []byte("another secret")}
 )
 
 // host returns the registration of "NAME" or "NAME@ADDRESS".
@@ -111,7 +111,7 @@ func TestAppendAndForget(t *testing.T) {
 	}
 }
 
-func markerOf(origin joiner.ID, signers rollout.Keys, age time.Duration) Heartbeat {
+func markerOf(origin joiner.ID, signers signed.Keys, age time.Duration) Heartbeat {
 	return ref.ParseMarker(secret, Marker{Format: 1, Token: ref.URL, Origin: origin, Cluster: origin}.Encode(signers), age)
 }
 
@@ -194,9 +194,9 @@ func TestSamples(t *testing.T) {
 	if got, want := ref.ParseToken(read("token-1.json")), after(t, "a b c a"); got == nil || !bytes.Equal(got.Encode(), want.Encode()) {
 		t.Errorf("the token is read as %+v, want %s", got, want.Encode())
 	}
-	both := rollout.Keys{"5e1c07aa": secret["5e1c07aa"], "0badc0de": other["0badc0de"]}
+	both := signed.Keys{"5e1c07aa": secret["5e1c07aa"], "0badc0de": other["0badc0de"]}
 	want := Heartbeat{Marker{1, 5, ref.URL, 0xbed5749cfd4adebc, 0xc0ffee, true}, true, true, false, 0}
-	for _, keys := range []rollout.Keys{secret, both, nil} {
+	for _, keys := range []signed.Keys{secret, both, nil} {
 		if got := ref.ParseMarker(keys, read("cluster-1.json"), 0); got != want {
 			t.Errorf("with the secrets %q, the marker is read as %+v", keys.IDs(), got)
 		}

@@ -4,7 +4,7 @@ import (
 	"path"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -14,7 +14,7 @@ const (
 	// HeartbeatTTL is how long a marker shows that a member is running.
 	HeartbeatTTL = 150 * time.Second
 
-	kindMarker rollout.Kind = "cluster"
+	kindMarker signed.Kind = "cluster"
 )
 
 // Marker says which cluster has used a token. Only running members of a cluster that has formed write it.
@@ -28,9 +28,9 @@ type Marker struct {
 }
 
 // Encode returns the next version of the marker, signed with each of the keys.
-func (m Marker) Encode(keys rollout.Keys) []byte {
+func (m Marker) Encode(keys signed.Keys) []byte {
 	m.Counter++
-	return rollout.SignJSON(keys, kindMarker, m)
+	return signed.SignJSON(keys, kindMarker, m)
 }
 
 // Heartbeat is the marker as it was found in the bucket.
@@ -45,9 +45,9 @@ type Heartbeat struct {
 }
 
 // ParseMarker parses a marker that exists. One valid signature is enough, so that hosts agree at every stage of a rotation.
-func (r Ref) ParseMarker(keys rollout.Keys, stored []byte, age time.Duration) Heartbeat {
+func (r Ref) ParseMarker(keys signed.Keys, stored []byte, age time.Duration) Heartbeat {
 	h := Heartbeat{Exists: true, Age: age}
-	m, err := rollout.VerifyJSON[Marker](keys, kindMarker, stored)
+	m, err := signed.VerifyJSON[Marker](keys, kindMarker, stored)
 	if m.Format != formatVersion || path.Base(m.Token) != path.Base(r.URL) || m.Origin == 0 {
 		return h
 	}

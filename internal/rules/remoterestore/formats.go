@@ -22,7 +22,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -41,9 +41,9 @@ const (
 )
 
 const (
-	kindOffer   rollout.Kind = "restore-offer"
-	kindRequest rollout.Kind = "restore-request"
-	format                   = 1
+	kindOffer   signed.Kind = "restore-offer"
+	kindRequest signed.Kind = "restore-request"
+	format                  = 1
 )
 
 // Header begins both stored formats, which docs/internals/trust.md specifies.
@@ -178,20 +178,20 @@ func (r Record) IsOpen() bool { return r.State == Requested || r.State == Commit
 
 // Codec signs and verifies the objects of one token.
 type Codec struct {
-	Keys  rollout.Keys
+	Keys  signed.Keys
 	Token string // see Header
 }
 
 // SignOffer returns the stored form of an offer.
 func (c Codec) SignOffer(o Offer) []byte {
 	o.Header = Header{format, c.Token}
-	return rollout.SignJSON(c.Keys, kindOffer, o)
+	return signed.SignJSON(c.Keys, kindOffer, o)
 }
 
 // SignRequest returns the stored form of a request.
 func (c Codec) SignRequest(r Request) []byte {
 	r.Header = Header{format, c.Token}
-	return rollout.SignJSON(c.Keys, kindRequest, r)
+	return signed.SignJSON(c.Keys, kindRequest, r)
 }
 
 // Offer verifies and decodes an offer.
@@ -214,8 +214,8 @@ func (c Codec) Record(stored []byte, age time.Duration) Record {
 
 // verify accepts a signature for any one of the keys, because a disaster can strike at every stage of a rotation.
 // It checks the header first, because a later format may not decode.
-func verify[T Offer | Request](c Codec, kind rollout.Kind, stored []byte) (zero T, err error) {
-	h, err := rollout.VerifyJSON[Header](c.Keys, kind, stored)
+func verify[T Offer | Request](c Codec, kind signed.Kind, stored []byte) (zero T, err error) {
+	h, err := signed.VerifyJSON[Header](c.Keys, kind, stored)
 	switch {
 	case err != nil:
 		return zero, err
@@ -224,5 +224,5 @@ func verify[T Offer | Request](c Codec, kind rollout.Kind, stored []byte) (zero 
 	case h.Token != c.Token:
 		return zero, errors.New("it was written for another token")
 	}
-	return rollout.VerifyJSON[T](c.Keys, kind, stored)
+	return signed.VerifyJSON[T](c.Keys, kind, stored)
 }

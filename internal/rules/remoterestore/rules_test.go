@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 var (
-	codec = Codec{Keys: rollout.Keys{"0badcafe": []byte("key")}, Token: "s3://backups/etcd/3-0123456789abcdef0123456789abcdef"}
+	codec = Codec{Keys: signed.Keys{"0badcafe": []byte("key")}, Token: "s3://backups/etcd/3-0123456789abcdef0123456789abcdef"}
 	self  = Host{Name: "n4", PeerURLs: []string{"https://10.0.0.4:2380"}}
 
 	sampleOffer   = Offer{Header{1, codec.Token}, self, "NONCE", "age1pq1sample", "absent", "downloading the snapshot", nil, ""}
@@ -40,15 +40,15 @@ func TestStoredFormats(t *testing.T) {
 }
 
 func TestOnlySignedRequestsOfThisTokenAreValid(t *testing.T) {
-	otherSecret := Codec{rollout.Keys{"00000001": []byte("other")}, codec.Token}
-	rotating := Codec{rollout.Keys{"00000001": []byte("other"), "0badcafe": []byte("key")}, codec.Token}
+	otherSecret := Codec{signed.Keys{"00000001": []byte("other")}, codec.Token}
+	rotating := Codec{signed.Keys{"00000001": []byte("other"), "0badcafe": []byte("key")}, codec.Token}
 	for want, stored := range map[string][]byte{
 		"not written by elastic-etcd": []byte("garbage"),
 		"not signed with the secret":  otherSecret.SignRequest(sampleRequest),
 		"is wrong":                    codec.SignOffer(sampleOffer),
 		"another token":               Codec{codec.Keys, "s3://backups/other"}.SignRequest(sampleRequest),
 		"unknown state":               codec.SignRequest(Request{State: "paused"}),
-		"a later release":             rollout.Sign(codec.Keys, kindRequest, []byte(`{"format":2}`)),
+		"a later release":             signed.Sign(codec.Keys, kindRequest, []byte(`{"format":2}`)),
 	} {
 		if r := codec.Record(stored, 0); !strings.Contains(r.Invalid, want) || r.State != "" {
 			t.Errorf("want %q, got %+v", want, r)
@@ -208,14 +208,14 @@ var sampleReport = Report{Notes: []Note{{"deleted /service/pg/leader", false}, {
 
 func TestReportNeedsASecretAndItsRequest(t *testing.T) {
 	stored := sample(t, "report-1.json")
-	rotating := Codec{Keys: rollout.Keys{"00000001": []byte("other"), "0badcafe": []byte("key")}}
+	rotating := Codec{Keys: signed.Keys{"00000001": []byte("other"), "0badcafe": []byte("key")}}
 	if got, err := rotating.Report("NONCE", stored); err != nil || !reflect.DeepEqual(got, sampleReport) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	if _, err := codec.Report("OTHER", stored); err == nil {
 		t.Error("it is valid for another request")
 	}
-	if _, err := (Codec{Keys: rollout.Keys{"0badcafe": []byte("guess")}}).Report("NONCE", stored); err == nil {
+	if _, err := (Codec{Keys: signed.Keys{"0badcafe": []byte("guess")}}).Report("NONCE", stored); err == nil {
 		t.Error("it can be read without the secret")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -168,7 +169,7 @@ func TestWhenAnOperationIsResumed(t *testing.T) {
 	now, task, cluster := time.Now(), Task{Verb: Restart}, newRollout().seen.Status.Cluster
 	for name, c := range map[string]struct {
 		change func(*Unfinished)
-		keys   Keys
+		keys   signed.Keys
 		want   bool
 	}{
 		"the same task":       {func(*Unfinished) {}, both, true},

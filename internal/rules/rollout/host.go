@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -66,13 +67,13 @@ type Decision struct {
 }
 
 // Next decides what the host does, given the value of CurrentKey. That value is nil if the key does not exist.
-func (h Host) Next(keys Keys, stored []byte) Decision {
+func (h Host) Next(keys signed.Keys, stored []byte) Decision {
 	if stored == nil {
 		return Decision{Action: Leave}
 	}
 	o, err := VerifyOrder(keys, stored)
 	decision := Decision{Action: Wait, Order: o, Task: h.taskOf(o)}
-	_, badSignature := errors.AsType[*SignatureError](err)
+	_, badSignature := errors.AsType[*signed.SignatureError](err)
 	claimsThisCluster, justBegun := badSignature && o.Cluster == h.Cluster, h.UnchangedFor <= OrderTTL && h.RunningFor <= OrderTTL
 	switch {
 	case claimsThisCluster && o.Serial == "" && justBegun:

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -96,7 +97,7 @@ func TestHowTheCommandWaits(t *testing.T) {
 
 // Anyone with write access can store an Order, or copy a report to another member's key.
 func TestHostRejectsInvalidOrders(t *testing.T) {
-	stranger := Keys{"cccccccc": []byte("c")}
+	stranger := signed.Keys{"cccccccc": []byte("c")}
 	for name, c := range map[string]struct {
 		host   Host
 		sealed []byte

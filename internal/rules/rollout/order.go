@@ -19,7 +19,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// The kinds of signed values.
+const (
+	KindOrder      signed.Kind = "order"
+	KindReport     signed.Kind = "report"
+	KindUnfinished signed.Kind = "unfinished"
+	KindSize       signed.Kind = "size"
 )
 
 // The keys of a rolling operation. CurrentKey and the reports are attached to the coordinator's lease.
@@ -67,12 +76,12 @@ type Permit struct {
 }
 
 // Sign returns the signed form that is stored in etcd.
-func (o Order) Sign(keys Keys) []byte { return SignJSON(keys, KindOrder, o) }
+func (o Order) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, KindOrder, o) }
 
 // VerifyOrder verifies and decodes the stored form. Along with an error, it returns the unverified content, which the
 // caller must use only for messages.
-func VerifyOrder(keys Keys, stored []byte) (Order, error) {
-	return verifyWithAll[Order](keys, KindOrder, stored)
+func VerifyOrder(keys signed.Keys, stored []byte) (Order, error) {
+	return signed.VerifyJSONWithAll[Order](keys, KindOrder, stored)
 }
 
 // State is a host's progress with a task.
@@ -110,19 +119,19 @@ func (r Report) IsBlocked() bool { return r.State == Acting && r.Why != "" }
 const maxWhy = 1500 // bytes
 
 // Sign returns the signed form that is stored in etcd.
-func (r Report) Sign(keys Keys) []byte {
+func (r Report) Sign(keys signed.Keys) []byte {
 	if len(r.Why) > maxWhy {
 		r.Why = r.Why[:maxWhy] + "..."
 	}
-	return SignJSON(keys, KindReport, r)
+	return signed.SignJSON(keys, KindReport, r)
 }
 
 // VerifyReports returns the reports that answer o. The last argument maps etcd keys to their values. If a report is not
 // signed with all of the signing keys, its host is treated as unable.
-func VerifyReports(keys Keys, o Order, values map[string][]byte) map[joiner.ID]Report {
+func VerifyReports(keys signed.Keys, o Order, values map[string][]byte) map[joiner.ID]Report {
 	reports := map[joiner.ID]Report{}
 	for key, stored := range values {
-		r, err := verifyWithAll[Report](keys, KindReport, stored)
+		r, err := signed.VerifyJSONWithAll[Report](keys, KindReport, stored)
 		if key != ReportKey(r.Member) || r.Serial == "" || r.Serial != o.Serial {
 			continue
 		}
@@ -147,11 +156,11 @@ type Unfinished struct {
 }
 
 // Sign returns the signed form that is stored in etcd.
-func (u Unfinished) Sign(keys Keys) []byte { return SignJSON(keys, KindUnfinished, u) }
+func (u Unfinished) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, KindUnfinished, u) }
 
 // VerifyUnfinished verifies and decodes the stored form. It returns the zero value if that is invalid.
-func VerifyUnfinished(keys Keys, stored []byte) Unfinished {
-	u, err := verifyWithAll[Unfinished](keys, KindUnfinished, stored)
+func VerifyUnfinished(keys signed.Keys, stored []byte) Unfinished {
+	u, err := signed.VerifyJSONWithAll[Unfinished](keys, KindUnfinished, stored)
 	if err != nil {
 		return Unfinished{}
 	}

@@ -6,37 +6,17 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 )
 
 var (
-	old  = Keys{"aaaaaaaa": []byte("old")}
-	both = Keys{"aaaaaaaa": []byte("old"), "bbbbbbbb": []byte("new")}
+	old  = signed.Keys{"aaaaaaaa": []byte("old")}
+	both = signed.Keys{"aaaaaaaa": []byte("old"), "bbbbbbbb": []byte("new")}
 )
 
-func TestVerify(t *testing.T) {
-	good := string(Sign(both, KindOrder, []byte(`{"a":"<1>"}`)))
-	if payload, err := Verify(old, KindOrder, []byte(good)); err != nil || string(payload) != `{"a":"<1>"}` {
-		t.Errorf("got %s, %v", payload, err)
-	}
-	for sealed, want := range map[string]string{
-		string(Sign(old, KindOrder, []byte("x"))):    "it is not signed with the secret bbbbbbbb, but only with aaaaaaaa",
-		string(Sign(both, KindReport, []byte("x"))):  "its signature for the secret aaaaaaaa is wrong",
-		strings.Replace(good, "1", "2", 1):           "its signature for the secret aaaaaaaa is wrong",
-		`{"payload":"x","signatures":{"\u001b":""}}`: "it is not signed with the secret aaaaaaaa",
-		good + strings.Repeat(" ", maxSigned):        "it was not written by elastic-etcd",
-		"null":                                       "it was not written by elastic-etcd",
-	} {
-		if _, err := Verify(both, KindOrder, []byte(sealed)); err == nil || err.Error() != want {
-			t.Errorf("%.80s: got %v, want %s", sealed, err, want)
-		}
-	}
-	if _, err := Verify(nil, KindOrder, []byte(good)); err == nil {
-		t.Error("it opens without a key")
-	}
-}
-
 func TestLongReasonIsStillValid(t *testing.T) {
-	o, r := Order{Serial: "s"}, Report{Member: 1, Serial: "s", State: Failed, Why: strings.Repeat("\x01", maxSigned)}
+	o, r := Order{Serial: "s"}, Report{Member: 1, Serial: "s", State: Failed, Why: strings.Repeat("\x01", 1<<20)}
 	if got := VerifyReports(both, o, map[string][]byte{ReportKey(1): r.Sign(both), ReportKey(2): r.Sign(both)}); len(got) != 1 || got[1].State != Failed {
 		t.Errorf("got %.200v", got)
 	}

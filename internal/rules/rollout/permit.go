@@ -1,6 +1,10 @@
 package rollout
 
-import "time"
+import (
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
+)
 
 // ConfirmTimeout is how long a host that is ready to stop etcd waits for the coordinator's next heartbeat. The
 // coordinator normally answers immediately (see Coordinator.OwesHeartbeat), but older releases write a heartbeat only
@@ -21,7 +25,7 @@ type PermitCheck struct {
 }
 
 // IsRevoked reports whether the host must abandon its permit, given the current value of CurrentKey.
-func (u PermitCheck) IsRevoked(keys Keys, stored []byte) bool {
+func (u PermitCheck) IsRevoked(keys signed.Keys, stored []byte) bool {
 	now, err := VerifyOrder(keys, stored)
 	samePermit := err == nil && now.Serial == u.Order.Serial && now.Permit == u.Order.Permit
 	return !samePermit || u.UnchangedFor > OrderTTL
@@ -29,7 +33,7 @@ func (u PermitCheck) IsRevoked(keys Keys, stored []byte) bool {
 
 // IsConfirmed reports whether the host is allowed to stop etcd. It compares two values of CurrentKey. The host read the
 // first when it was ready to stop, and the second at most ConfirmTimeout later.
-func (u PermitCheck) IsConfirmed(keys Keys, first, second []byte) bool {
+func (u PermitCheck) IsConfirmed(keys signed.Keys, first, second []byte) bool {
 	if u.IsRevoked(keys, first) || u.IsRevoked(keys, second) {
 		return false
 	}

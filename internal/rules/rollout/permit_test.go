@@ -3,6 +3,7 @@ package rollout
 import (
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -11,7 +12,7 @@ func TestConfirmed(t *testing.T) {
 	given := Order{Cluster: 7, Serial: "s", Heartbeat: 4, Permit: Permit{1, "n"}}
 	for name, c := range map[string]struct {
 		change func(*Order)
-		keys   Keys
+		keys   signed.Keys
 		want   bool
 	}{
 		"the next heartbeat":    {func(*Order) {}, both, true},

@@ -1,6 +1,9 @@
 package rollout
 
-import "github.com/sttts/elastic-etcd/joiner"
+import (
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/joiner"
+)
 
 // Progress is the state of a running operation, which any host with the secret can read.
 type Progress struct {
@@ -10,7 +13,7 @@ type Progress struct {
 
 // ProgressIn decodes the values of the keys below Prefix. It returns nil if this cluster has no running operation,
 // and an error if the Order is invalid.
-func ProgressIn(keys Keys, cluster joiner.ID, values map[string][]byte) (*Progress, error) {
+func ProgressIn(keys signed.Keys, cluster joiner.ID, values map[string][]byte) (*Progress, error) {
 	stored, there := values[CurrentKey]
 	if !there {
 		return nil, nil

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -11,7 +12,7 @@ import (
 const ReadinessPrefix = "_elastic-etcd/readiness/"
 
 // KindReadiness is the kind of a signed Statement.
-const KindReadiness Kind = "readiness"
+const KindReadiness signed.Kind = "readiness"
 
 // StatementTTL is how long a Statement is valid. Its host renews it long before it expires.
 const StatementTTL = 3 * time.Hour
@@ -30,8 +31,8 @@ type Statement struct {
 func ReadinessKey(member joiner.ID) string { return ReadinessPrefix + member.String() }
 
 // Sign returns the signed form that is stored in etcd.
-func (s Statement) Sign(keys Keys) []byte {
-	return SignJSON(keys, KindReadiness, s)
+func (s Statement) Sign(keys signed.Keys) []byte {
+	return signed.SignJSON(keys, KindReadiness, s)
 }
 
 // VerifyStatement verifies and decodes a stored Statement. It returns the zero value unless the statement is unexpired,
@@ -40,9 +41,9 @@ func (s Statement) Sign(keys Keys) []byte {
 // As with the cluster size, one valid signature is enough, so that a secret rotation does not block an upgrade. A
 // host without a secret verifies no signature, because in such a cluster anyone who can write the key can also remove
 // members.
-func VerifyStatement(keys Keys, cluster joiner.ID, m joiner.Member, stored []byte, now time.Time) Statement {
-	s, err := VerifyJSON[Statement](keys, KindReadiness, stored)
-	if err != nil && !errors.Is(err, errNoSecret) {
+func VerifyStatement(keys signed.Keys, cluster joiner.ID, m joiner.Member, stored []byte, now time.Time) Statement {
+	s, err := signed.VerifyJSON[Statement](keys, KindReadiness, stored)
+	if err != nil && !errors.Is(err, signed.ErrNoSecret) {
 		return Statement{}
 	}
 	isAboutMember := s.Cluster == cluster && s.Member == m.ID && s.Etcd == m.Details.Version

@@ -6,13 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // TestOpenStatement reads the stored sample, and checks that it is valid only for the member and release that it
 // names.
 func TestOpenStatement(t *testing.T) {
-	keys, other := Keys{"0123abcd": []byte("key")}, Keys{"4567cdef": []byte("other")}
+	keys, other := signed.Keys{"0123abcd": []byte("key")}, signed.Keys{"4567cdef": []byte("other")}
 	checked := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	want := Statement{Cluster: 0xc1, Member: 0xa1, Etcd: "3.6.16", Readiness: joiner.Ready, Checked: checked}
 	stored, err := os.ReadFile("testdata/readiness-1.json")
@@ -22,7 +23,7 @@ func TestOpenStatement(t *testing.T) {
 	member := func(id joiner.ID, etcd string) joiner.Member {
 		return joiner.Member{ID: id, Details: joiner.Details{Version: etcd}}
 	}
-	m, rotating := member(0xa1, "3.6.16"), Keys{"0123abcd": keys["0123abcd"], "4567cdef": other["4567cdef"]}
+	m, rotating := member(0xa1, "3.6.16"), signed.Keys{"0123abcd": keys["0123abcd"], "4567cdef": other["4567cdef"]}
 	for name, got := range map[string]Statement{
 		"the sample":        VerifyStatement(keys, 0xc1, m, stored, checked),
 		"during a rotation": VerifyStatement(rotating, 0xc1, m, want.Sign(keys), checked.Add(time.Hour)),

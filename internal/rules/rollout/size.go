@@ -3,6 +3,7 @@ package rollout
 import (
 	"fmt"
 
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -17,8 +18,8 @@ type size struct {
 }
 
 // SignSize returns the signed value of joiner.SizeKey.
-func SignSize(keys Keys, cluster joiner.ID, members int) []byte {
-	return SignJSON(keys, KindSize, size{cluster, members})
+func SignSize(keys signed.Keys, cluster joiner.ID, members int) []byte {
+	return signed.SignJSON(keys, KindSize, size{cluster, members})
 }
 
 // AnyCluster makes VerifySize accept the size of any cluster that has the keys.
@@ -30,9 +31,9 @@ const AnyCluster joiner.ID = 0
 // began, and must stay valid when a second secret is appended to the file. Someone who has stolen the old secret can
 // therefore set the size, but only while that secret is still in the file. During that time they could also remove
 // members.
-func VerifySize(keys Keys, cluster joiner.ID, stored []byte) joiner.Resized {
-	s, err := VerifyJSON[size](keys, KindSize, stored)
-	_, signatureErr := Verify(keys, KindSize, stored)
+func VerifySize(keys signed.Keys, cluster joiner.ID, stored []byte) joiner.Resized {
+	s, err := signed.VerifyJSON[size](keys, KindSize, stored)
+	_, signatureErr := signed.Verify(keys, KindSize, stored)
 	isSignatureAtFault := signatureErr != nil && len(keys) > 0
 	switch {
 	case err != nil && isSignatureAtFault:

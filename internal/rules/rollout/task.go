@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 )
 
 // Verb is the kind of action that a task asks for.
@@ -58,7 +60,7 @@ func (t Task) Validate() error {
 	case Upgrade:
 		valid = versionText.MatchString(t.Version) && versionText.MatchString(t.Goal) && t.Secret == ""
 	case Prefer, Drop:
-		valid = !hasVersion && isSecretID(t.Secret)
+		valid = !hasVersion && signed.IsSecretID(t.Secret)
 	default:
 		return fmt.Errorf("its elastic-etcd is too old for this rolling operation: it does not know the action %.20q", t.Verb)
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
@@ -12,7 +12,7 @@ import (
 const DroppedKey = "_elastic-etcd/dropped"
 
 const (
-	kindDropped rollout.Kind = "dropped"
+	kindDropped signed.Kind = "dropped"
 	// maxRecorded is how many entries fit into a signed value.
 	maxRecorded = 50
 )
@@ -42,7 +42,7 @@ func VerifyRetiring(cas secret.CAs, stored []byte) secret.Dropped {
 func verifyEntries(cas secret.CAs, stored []byte, entriesOf func(record) secret.Dropped) secret.Dropped {
 	keys := cas.RolloutKeys()
 	for _, ca := range cas {
-		r, err := rollout.VerifyJSON[record](rollout.Keys{ca.ID: keys[ca.ID]}, kindDropped, stored)
+		r, err := signed.VerifyJSON[record](signed.Keys{ca.ID: keys[ca.ID]}, kindDropped, stored)
 		if err == nil && !r.Dropped.HasID(ca.ID) && !entriesOf(r).HasID(ca.ID) {
 			return signedEntries(entriesOf(r))
 		}
@@ -61,7 +61,7 @@ func SignDropped(cas secret.CAs, d secret.Dropped, retiring ...secret.Revocation
 	if len(d)+len(retiring) == 0 {
 		return nil
 	}
-	return rollout.SignJSON(cas.RolloutKeys(), kindDropped, record{d[max(0, len(d)-maxRecorded):], retiring})
+	return signed.SignJSON(cas.RolloutKeys(), kindDropped, record{d[max(0, len(d)-maxRecorded):], retiring})
 }
 
 // Unrecorded returns the known entries that are missing from the cluster's record, and that can be added to it.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
@@ -25,7 +25,7 @@ func TestOpenDropped(t *testing.T) {
 	old, next, other := newCA(t), newCA(t), newCA(t)
 	forge := func(by *secret.CA, r secret.Revocation) []byte {
 		payload, _ := json.Marshal(record{Dropped: secret.Dropped{r}})
-		return rollout.Sign(secret.CAs{by}.RolloutKeys(), kindDropped, payload)
+		return signed.Sign(secret.CAs{by}.RolloutKeys(), kindDropped, payload)
 	}
 	good := SignDropped(secret.CAs{next}, secret.Dropped{old.Revocation()})
 	renamed, resigned := old.Revocation(), next.Revocation()

@@ -17,7 +17,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -27,9 +27,9 @@ import (
 )
 
 var (
-	oldKeys  = rollout.Keys{"0000000a": []byte("the old key")}
-	newKeys  = rollout.Keys{"0000000b": []byte("the new key")}
-	bothKeys = rollout.Keys{"0000000a": oldKeys["0000000a"], "0000000b": newKeys["0000000b"]}
+	oldKeys  = signed.Keys{"0000000a": []byte("the old key")}
+	newKeys  = signed.Keys{"0000000b": []byte("the new key")}
+	bothKeys = signed.Keys{"0000000a": oldKeys["0000000a"], "0000000b": newKeys["0000000b"]}
 )
 
 func sampleIdentities() []age.Identity { return must(snapfile.ReadIdentities([]string{sampleKey})) }
@@ -55,7 +55,7 @@ func wantExit(t *testing.T, err error, code int, text string) {
 }
 
 // uploadSample uploads the sample as a snapshot of this day and revision.
-func uploadSample(t *testing.T, b Bucket, keys rollout.Keys, timeline catalog.TimelineID, day int, revision int64) Manifest {
+func uploadSample(t *testing.T, b Bucket, keys signed.Keys, timeline catalog.TimelineID, day int, revision int64) Manifest {
 	t.Helper()
 	name := snapshot.Name{At: time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC), Cluster: 1, Revision: revision, Encrypted: true}
 	content, file := encryptedSample(t), filepath.Join(t.TempDir(), name.String())
@@ -65,7 +65,7 @@ func uploadSample(t *testing.T, b Bucket, keys rollout.Keys, timeline catalog.Ti
 	return must(b.Upload(t.Context(), Saved{snapfile.Snapshot{File: file, Size: m.Size, Encrypted: true}, m}, keys, nil))
 }
 
-func catalogOf(s Store, keys rollout.Keys) Catalog { return Catalog{Stores: []Store{s}, Keys: keys} }
+func catalogOf(s Store, keys signed.Keys) Catalog { return Catalog{Stores: []Store{s}, Keys: keys} }
 
 func checkRemote(t *testing.T, c Catalog, name string) (snapfile.Snapshot, []string, error) {
 	t.Helper()
@@ -131,7 +131,7 @@ func TestTimelineSamples(t *testing.T) {
 
 	b := BucketOfToken(fakes3.Start(t).Store(t, "token"))
 	putObject(t, b, ".fork-5f0c2a9e71b3d846", must(os.ReadFile("testdata/fork-1.json")))
-	m := must(rollout.VerifyJSON[Manifest](newKeys, kindManifest, must(os.ReadFile("testdata/manifest-timeline.json"))))
+	m := must(signed.VerifyJSON[Manifest](newKeys, kindManifest, must(os.ReadFile("testdata/manifest-timeline.json"))))
 	got := append(must(catalogOf(b, newKeys).List(t.Context())).Forks, m.Timeline, catalog.ParseTimeline(must(os.ReadFile("testdata/timeline-1.json"))))
 	if !reflect.DeepEqual(got, []catalog.Timeline{want, want, want}) || !m.Corrupt || len(m.Members) != 1 {
 		t.Errorf("got %+v and %+v", got, m)

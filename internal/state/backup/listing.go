@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -21,8 +21,8 @@ import (
 // Catalog finds snapshots in stores. Package catalog has the rules.
 type Catalog struct {
 	Stores   []Store
-	Keys     rollout.Keys // one of them is enough to verify a record
-	ListsAll bool         // see maxPerCluster
+	Keys     signed.Keys // one of them is enough to verify a record
+	ListsAll bool        // see maxPerCluster
 
 	damaged []string // the digests of frequent snapshots that have failed their check
 }

@@ -10,12 +10,12 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-const kindManifest rollout.Kind = "snapshot"
+const kindManifest signed.Kind = "snapshot"
 
 const (
 	manifestFormat = 1
@@ -63,11 +63,11 @@ func (m *Manifest) setDigest(d snapfile.Digest) {
 }
 
 // Sign returns the stored form.
-func (m Manifest) Sign(keys rollout.Keys) []byte { return rollout.SignJSON(keys, kindManifest, m) }
+func (m Manifest) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, kindManifest, m) }
 
 // verifyManifest decodes the manifest of the snapshot with this name. It returns the content even if it cannot be verified.
-func verifyManifest(keys rollout.Keys, name string, stored []byte) (Manifest, error) {
-	m, err := rollout.VerifyJSON[Manifest](keys, kindManifest, stored)
+func verifyManifest(keys signed.Keys, name string, stored []byte) (Manifest, error) {
+	m, err := signed.VerifyJSON[Manifest](keys, kindManifest, stored)
 	switch {
 	case err != nil:
 		return m, err
@@ -80,7 +80,7 @@ func verifyManifest(keys rollout.Keys, name string, stored []byte) (Manifest, er
 }
 
 func isOfOtherSecret(err error) bool {
-	e, is := errors.AsType[*rollout.SignatureError](err)
+	e, is := errors.AsType[*signed.SignatureError](err)
 	return is && len(e.Signers) > 0 && !slices.Contains(e.Signers, e.MissingSecret)
 }
 

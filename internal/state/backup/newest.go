@@ -9,7 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -27,7 +27,7 @@ type Found struct {
 
 // Newest returns the newest snapshot of a timeline in a store. If a bucket has a recent one, that takes two requests,
 // however many objects it has. Without keys, the manifests in a bucket are not verified.
-func Newest(ctx context.Context, store Store, keys rollout.Keys, t catalog.Timeline, now time.Time) (Found, error) {
+func Newest(ctx context.Context, store Store, keys signed.Keys, t catalog.Timeline, now time.Time) (Found, error) {
 	b, isBucket := store.(Bucket)
 	if !isBucket {
 		return newestInDirectory(ctx, store, t, now)
@@ -53,7 +53,7 @@ func newestInDirectory(ctx context.Context, dir Store, t catalog.Timeline, now t
 	return Found{}, nil
 }
 
-func (b Bucket) newestWithin(ctx context.Context, age time.Duration, keys rollout.Keys, t catalog.Timeline, now time.Time) (Found, error) {
+func (b Bucket) newestWithin(ctx context.Context, age time.Duration, keys signed.Keys, t catalog.Timeline, now time.Time) (Found, error) {
 	files, err := b.completeSince(ctx, now.Add(-age))
 	if err != nil {
 		return Found{}, err
@@ -68,7 +68,7 @@ func (b Bucket) newestWithin(ctx context.Context, age time.Duration, keys rollou
 		isTrusted, isWhole := unverified == nil || len(keys) == 0, m.Name == s.Name && m.Size == s.Size
 		s.Manifest = m
 		if isTrusted && isWhole && t.IsBackedUpBy(s.Entry()) {
-			_, notByAll := rollout.Verify(keys, kindManifest, stored)
+			_, notByAll := signed.Verify(keys, kindManifest, stored)
 			return Found{s, len(keys) > 0 && notByAll != nil}, nil
 		}
 	}

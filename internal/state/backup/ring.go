@@ -12,7 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -22,7 +22,7 @@ import (
 // Ring is the frequent snapshots of a timeline, as one member writes them. Package ring has the rules.
 type Ring struct {
 	Store      Store
-	Keys       rollout.Keys
+	Keys       signed.Keys
 	Recipients []age.Recipient
 	Schedule   ring.Schedule
 	Budget     int64

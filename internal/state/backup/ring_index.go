@@ -15,7 +15,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -134,7 +134,7 @@ func (x *ringIndex) rebuildIfLost(ctx context.Context) error {
 
 // newest returns the manifest of the newest snapshot that really is in the store, or the zero value if the keys have not
 // signed it. It frees the slots of later ones.
-func (x *ringIndex) newest(ctx context.Context, keys rollout.Keys) (none Manifest, err error) {
+func (x *ringIndex) newest(ctx context.Context, keys signed.Keys) (none Manifest, err error) {
 	for i, slot := range slices.Backward(x.Slots) {
 		if !slot.IsComplete() {
 			continue
@@ -159,7 +159,7 @@ func (x *ringIndex) newest(ctx context.Context, keys rollout.Keys) (none Manifes
 }
 
 // NewestFrequent returns the newest frequent snapshot of a timeline, or the zero value. It needs no listing.
-func NewestFrequent(ctx context.Context, s Store, keys rollout.Keys, t catalog.TimelineID) (Manifest, error) {
+func NewestFrequent(ctx context.Context, s Store, keys signed.Keys, t catalog.TimelineID) (Manifest, error) {
 	index, err := readIndex(ctx, s, t)
 	if err != nil {
 		return Manifest{}, err

@@ -14,7 +14,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
@@ -23,7 +23,7 @@ var errPlain = errors.New("only an encrypted snapshot is uploaded")
 
 // Upload copies a snapshot that Save has returned into the bucket. The manifest follows last, so that an interrupted
 // upload is never chosen for a restore.
-func (b Bucket) Upload(ctx context.Context, s Saved, keys rollout.Keys, meter *progress.Meter) (none Manifest, err error) {
+func (b Bucket) Upload(ctx context.Context, s Saved, keys signed.Keys, meter *progress.Meter) (none Manifest, err error) {
 	if !s.Encrypted {
 		return none, errPlain
 	}
@@ -59,7 +59,7 @@ func (b Bucket) Upload(ctx context.Context, s Saved, keys rollout.Keys, meter *p
 }
 
 // UploadCopy is like Upload, but encrypts the data on its way, so that it needs no local disk.
-func (b Bucket) UploadCopy(ctx context.Context, c Copy, recipients snapfile.Recipients, keys rollout.Keys) (none Manifest, err error) {
+func (b Bucket) UploadCopy(ctx context.Context, c Copy, recipients snapfile.Recipients, keys signed.Keys) (none Manifest, err error) {
 	to, err := recipients.Read()
 	if err != nil || len(to) == 0 {
 		return none, cmp.Or(err, errPlain)

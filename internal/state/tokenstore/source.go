@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -21,7 +21,7 @@ import (
 // Source is the discovery source of a token in a bucket. Only Read and Heartbeat are safe for concurrent use.
 type Source struct {
 	// Keys returns the keys that sign and verify the marker. There are none without a secret.
-	Keys func() rollout.Keys
+	Keys func() signed.Keys
 
 	store *bucket.Store
 	ref   buckettoken.Ref
@@ -39,7 +39,7 @@ func Open(store *bucket.Store) (*Source, error) {
 		return nil, errors.New("this is not the whole URL of a token, which ends in SIZE-RANDOM: " +
 			"to create one, run elastic-etcd discovery new --server s3://BUCKET/PREFIX")
 	}
-	return &Source{Keys: func() rollout.Keys { return nil }, store: store, ref: buckettoken.Ref{URL: at.Path(), Size: size}}, nil
+	return &Source{Keys: func() signed.Keys { return nil }, store: store, ref: buckettoken.Ref{URL: at.Path(), Size: size}}, nil
 }
 
 // Heartbeat reads the marker.

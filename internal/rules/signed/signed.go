@@ -1,4 +1,6 @@
-package rollout
+// Package signed signs and verifies the values that hosts exchange through etcd or a bucket, with keys that are derived
+// from the cluster's secrets.
+package signed
 
 import (
 	"cmp"
@@ -23,21 +25,13 @@ func (k Keys) IDs() []string { return slices.Sorted(maps.Keys(k)) }
 // another.
 type Kind string
 
-// The kinds of signed values.
-const (
-	KindOrder      Kind = "order"
-	KindReport     Kind = "report"
-	KindUnfinished Kind = "unfinished"
-	KindSize       Kind = "size"
-)
-
 // maxSigned limits the size of a stored value, because anyone with write access to its key can forge it.
 const maxSigned = 16 << 10 // bytes
 
-var (
-	errMalformed = errors.New("it was not written by elastic-etcd")
-	errNoSecret  = errors.New("it cannot be verified without the cluster's secret")
-)
+var errMalformed = errors.New("it was not written by elastic-etcd")
+
+// ErrNoSecret is the error of a host that has no keys.
+var ErrNoSecret = errors.New("it cannot be verified without the cluster's secret")
 
 // envelope is the stored format, which docs/internals/trust.md specifies.
 type envelope struct {
@@ -69,11 +63,11 @@ func Verify(keys Keys, kind Kind, stored []byte) (payload []byte, err error) {
 		return nil, err
 	}
 	if len(keys) == 0 {
-		return nil, errNoSecret
+		return nil, ErrNoSecret
 	}
 	for _, id := range keys.IDs() {
 		if !hmac.Equal([]byte(e.Signatures[id]), []byte(signature(keys[id], kind, e.Payload))) {
-			signers := slices.DeleteFunc(slices.Sorted(maps.Keys(e.Signatures)), func(id string) bool { return !isSecretID(id) })
+			signers := slices.DeleteFunc(slices.Sorted(maps.Keys(e.Signatures)), func(id string) bool { return !IsSecretID(id) })
 			return nil, &SignatureError{MissingSecret: id, Signers: signers}
 		}
 	}
@@ -103,7 +97,8 @@ func (e *SignatureError) Error() string {
 	return fmt.Sprintf("it is not signed with the secret %s, but only with %s", e.MissingSecret, strings.Join(e.Signers, " and "))
 }
 
-func isSecretID(text string) bool {
+// IsSecretID reports whether a text has the form of the ID of a secret.
+func IsSecretID(text string) bool {
 	return len(text) == 8 && strings.Trim(text, "0123456789abcdef") == ""
 }
 
@@ -123,7 +118,7 @@ func VerifyJSON[T any](keys Keys, kind Kind, stored []byte) (T, error) {
 	if err != nil || json.Unmarshal([]byte(e.Payload), &value) != nil {
 		return zero, errMalformed
 	}
-	err = errNoSecret
+	err = ErrNoSecret
 	for _, id := range keys.IDs() {
 		if _, err = Verify(Keys{id: keys[id]}, kind, stored); err == nil {
 			break
@@ -132,8 +127,8 @@ func VerifyJSON[T any](keys Keys, kind Kind, stored []byte) (T, error) {
 	return value, err
 }
 
-// verifyWithAll is like VerifyJSON, but needs a signature for every key, as Verify does.
-func verifyWithAll[T Order | Report | Unfinished](keys Keys, kind Kind, stored []byte) (T, error) {
+// VerifyJSONWithAll is like VerifyJSON, but needs a signature for every key, as Verify does.
+func VerifyJSONWithAll[T any](keys Keys, kind Kind, stored []byte) (T, error) {
 	value, malformed := VerifyJSON[T](keys, kind, stored)
 	_, err := Verify(keys, kind, stored)
 	return value, cmp.Or(err, malformed)
