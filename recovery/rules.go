@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // rules are checked in this order. The first ones ensure that the later ones work with intact files from a single
@@ -243,4 +244,82 @@ func mapToStrings[T any](list []T, f func(T) string) []string {
 		all[i] = f(one)
 	}
 	return all
+}
+
+// The reasons why no plan can be made. docs/reference/recovery-details.md explains each.
+const (
+	// NoSurvivors: no file was given.
+	NoSurvivors Reason = "no-survivors"
+	// UnknownFormat: another version of elastic-etcd wrote the file.
+	UnknownFormat Reason = "unknown-format"
+	// FileDamaged: a file was changed or damaged after elastic-etcd wrote it.
+	FileDamaged Reason = "file-damaged"
+	// SeveralClusters: the files come from different clusters.
+	SeveralClusters Reason = "several-clusters"
+	// SameMember: two files describe the same member.
+	SameMember Reason = "same-member"
+	// TwoHistories: the logs of two survivors contradict each other.
+	TwoHistories Reason = "two-histories"
+	// MemberRemoved: the newest data belongs to a member that was removed.
+	MemberRemoved Reason = "member-removed"
+	// QuorumSurvives: the survivors form a quorum, so they only have to be started.
+	QuorumSurvives Reason = "quorum-survives"
+	// UnknownMember: --lost names a member that is not in the member list, or the name is ambiguous.
+	UnknownMember Reason = "unknown-member"
+	// NotLost: --lost names a member that has a survivor file.
+	NotLost Reason = "not-lost"
+	// MemberMissing: a member has no survivor file, and --lost does not name it.
+	MemberMissing Reason = "member-missing"
+	// NeverLed: the cluster never had a leader. The survivors have only the entries from the bootstrap.
+	NeverLed Reason = "never-led"
+	// OnlyLearner: the newest data belongs to a learner.
+	OnlyLearner Reason = "only-learner"
+)
+
+// The reasons why recover collect cannot write a survivor file for a host.
+const (
+	// EtcdRuns: an etcd is using the data.
+	EtcdRuns Reason = "etcd-runs"
+	// NoData: the host has no etcd data.
+	NoData Reason = "no-data"
+	// DataUnreadable: the data is damaged, or cannot be read.
+	DataUnreadable Reason = "data-unreadable"
+)
+
+// The hosts of a group leave the cluster when they power off, until only one voter remains. If that last voter never
+// returns, the newest data is on a host that has left. That host has all writes up to its removal, and none after it.
+
+// Left records that a survivor's member left the cluster when its host powered off.
+type Left struct {
+	Time   time.Time `json:"time,omitzero"` // from that host's clock, so no decision is based on it
+	Voters []Member  `json:"voters"`        // the voters that remained
+}
+
+// isUsable reports whether etcd can start on the data. A recovery undoes the removal of a member that left.
+func (s Survivor) isUsable() bool { return s.Left != nil || !s.isRemoved() }
+
+// effectiveLists returns the member lists with which the cluster may have continued. For a member that left, these are
+// the voters that it recorded, because its data may be missing both its own removal and the earlier removals of dead
+// voters.
+func (s Survivor) effectiveLists() [][]Member {
+	if s.Left != nil {
+		return [][]Member{s.Left.Voters}
+	}
+	return s.memberLists()
+}
+
+// canVote reports whether this member has a survivor file, and has not left the cluster.
+func (g input) canVote(m Member) bool {
+	return slices.ContainsFunc(g.survivors, func(s Survivor) bool { return s.Member == m.ID && s.Left == nil })
+}
+
+// lostAfterDeparture describes the writes that the given lost voters accepted after the chosen member had left.
+func (p Plan) lostAfterDeparture(gone []Member) string {
+	when := ""
+	if !p.Chosen.Left.Time.IsZero() {
+		when = " at " + formatTime(p.Chosen.Left.Time)
+	}
+	return fmt.Sprintf("All acknowledged writes since %s left the cluster%s, at entry %d: %s continued without it. "+
+		"If the last voter saved a snapshot when it powered off, that snapshot may contain them.",
+		p.Chosen.displayName(), when, p.Chosen.LastIndex, names(gone))
 }

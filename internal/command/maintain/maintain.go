@@ -15,6 +15,7 @@ import (
 	"sync"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
@@ -195,4 +196,18 @@ func CheckVariables(env environ.Vars) []error {
 	value := func(flag string) string { return env.Get(environ.OfFlag(flag)) }
 	_, err := DefragOptions{When: value("defrag"), Hours: value("defrag-hours"), Despite: value("defrag-despite")}.Parse(env)
 	return []error{err, CheckHashes(cmp.Or(value("hashes"), HashesDaily))}
+}
+
+// releaseElections releases the elections of Patroni that a restore or a recovery has held, where that is safe.
+func releaseElections(ctx context.Context, r *Run) error {
+	o, _ := r.observation() // other tasks report the error
+	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
+	if !s.Quorum || s.Data != joiner.OwnMember || s.Cluster.NoIntent != "" {
+		return nil
+	}
+	releaser := elections.Releaser{Store: r.Host.Store(s.Cluster.ID), DryRun: r.DryRun, Report: func(text string) { r.RecordAction("%s", text) }}
+	if err := releaser.Run(ctx); err != nil {
+		return exit.NotNow(err)
+	}
+	return nil
 }

@@ -7,10 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -153,4 +156,14 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 		r.RecordAction("switch auth on in cluster %s", cluster.Status.Cluster.ID)
 	}
 	return err
+}
+
+// WouldLeaveKeys reports whether renewing the certificates would create private keys on a machine that shows no sign of a
+// member, such as the operator's. They would be in the current directory, beside etcd's default data directory.
+func WouldLeaveKeys(o settings.Options, s settings.Settings) bool {
+	hasChosenDir := s.Policy.Unit != "" || o.DataDir != "" || o.Fleet.TLSDir != ""
+	if s.Certs == nil || hasChosenDir {
+		return false
+	}
+	return s.Certs.Dir.Certificate(membercerts.MemberFile) == nil && !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)
 }

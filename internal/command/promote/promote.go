@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
@@ -117,4 +118,13 @@ func envForUnit(env []string) []string {
 		isOurs := strings.HasPrefix(name, environ.Prefix) || environ.IsBucketSetting(name)
 		return !isOurs || strings.HasSuffix(name, "_PASSWORD") || userWithPassword
 	})
+}
+
+// ReleaseElections waits for the nodes of Patroni after a restore or a recovery, so that PostgreSQL need not wait for the
+// next maintain. It must not run in the foreground of etcd's unit, because Patroni may be ordered after that unit.
+func ReleaseElections(ctx context.Context, store elections.Store, log *logrus.Logger, isRecovering bool) {
+	releaser := elections.Releaser{Store: store, AwaitsNodes: true, Expected: isRecovering, Report: func(text string) { log.Info("done: " + text) }}
+	if err := releaser.Run(ctx); err != nil && ctx.Err() == nil {
+		log.Warnf("if an election of Patroni is held, it is left to elastic-etcd maintain: %v", err)
+	}
 }

@@ -2,9 +2,11 @@ package recover
 
 import (
 	"slices"
+	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -49,5 +51,18 @@ func (r *Recovery) warnOnce(w format.Warning) {
 	if !r.logged[w.Text] {
 		w.Log(r.Reporter.Log.Warn)
 		r.logged[w.Text] = true
+	}
+}
+
+// warnOfPatroni shows what the recovery will write to Patroni's keys, according to the database. The start of etcd makes
+// the writes, for which it also reads the WAL, and logs them again.
+func (r *Recovery) warnOfPatroni() {
+	if r.seen.Member != r.plan.Chosen.Member {
+		return
+	}
+	var plan elections.Plan
+	_ = datadir.EachDatabase(r.Settings.Policy.DataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
+	for _, warning := range plan.Warnings() {
+		r.warnOnce(warning)
 	}
 }

@@ -1,16 +1,23 @@
 package restore
 
 import (
+	"cmp"
+	"fmt"
+	"os"
 	"slices"
+	"time"
 
 	"github.com/sirupsen/logrus"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // clearAlarms makes the restore drop the alarms whose cause is gone. CORRUPT means that members differ, and the restored
@@ -69,4 +76,67 @@ func (r Restore) snapshotCluster() joiner.ID {
 		return rollout.AnyCluster
 	}
 	return *r.Snapshot.Cluster
+}
+
+// patroniEdits returns the edits that keep Patroni from promoting a stale node, and logs them.
+func (r Restore) patroniEdits(log *logrus.Logger, dataDir string) ([]revbump.Edit, error) {
+	plan := r.whole.patroni
+	info, err := r.File.Stat()
+	if err == nil {
+		err = cmp.Or(plan.Read(r.File, info.Size()), r.whole.patroniErr)
+	}
+	if r.AsIs {
+		if len(plan.Edits()) > 0 {
+			log.Warn("with --as-is, Patroni gets its old keys back, so it may promote a stale node and erase newer rows")
+		}
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("look for the keys of Patroni: %w; to restore without protecting Patroni, pass --as-is", err)
+	}
+	err = plan.ReadReplaced(dataDir, takenAt(r.Snapshot))
+	edits := plan.Edits()
+	if err != nil && len(edits) > 0 {
+		log.Warnf("this host's old data cannot be read (%v), so nodes that joined Patroni after the snapshot may be unknown: start those first", err)
+	}
+	for _, warning := range plan.Warnings() {
+		warning.Log(log.Warn)
+	}
+	return edits, nil
+}
+
+// maxPlausible is far above any revision that etcd or a jump reaches, and leaves room for a jump that is exact in JSON.
+const maxPlausible = 1 << 52
+
+// bump returns the number of revisions to skip.
+//
+// The clock alone is not enough if the cluster was restored after this snapshot by an earlier release, which jumps
+// further, or on a host whose clock was ahead. So the jump starts from the highest revision of which this host has
+// evidence: in its data, in its archives, or in the name of a later snapshot in the same directory.
+func (r Restore) bump(dataDir string) int64 {
+	from, taken := max(r.Snapshot.Revision, r.Snapshot.LastRevision), takenAt(r.Snapshot)
+	switch {
+	case r.Bump == nil:
+	case *r.Bump == 0:
+		return 0
+	default: // clients have also seen the revisions that were rewound
+		return max(*r.Bump, *r.Bump+from-r.Snapshot.Revision)
+	}
+	for _, seen := range append(revisionsBeside(r.Snapshot.File, taken), datadir.HighestRevision(dataDir, taken)) {
+		if seen <= maxPlausible {
+			from = max(from, seen)
+		}
+	}
+	return revbump.Revision(from, time.Now()) - r.Snapshot.Revision
+}
+
+// revisionsBeside returns the revisions of the snapshots in the directory of file that were saved since the given time.
+func revisionsBeside(file string, since time.Time) (revisions []int64) {
+	entries, _ := os.ReadDir(backup.DirectoryOf(file)) // a directory that cannot be listed has no evidence
+	for _, entry := range entries {
+		if name, valid := snapshot.Parse(entry.Name()); valid && !name.At.Before(since) {
+			revisions = append(revisions, name.Revision)
+		}
+	}
+	return revisions
 }

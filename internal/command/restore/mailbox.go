@@ -1,12 +1,16 @@
 package restore
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"slices"
 	"time"
+
+	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -119,4 +123,27 @@ func answeringMember(ctx context.Context, observe host.ObserveFunc) (string, err
 		}
 	}
 	return at, err
+}
+
+// wrapFileKey encrypts the key of one snapshot to the recipient of an offer.
+func wrapFileKey(fileKey []byte, recipient string) ([]byte, error) {
+	to, err := age.ParseHybridRecipient(recipient)
+	if err != nil {
+		return nil, fmt.Errorf("the offer has no valid public key: %w", err)
+	}
+	wrapped, err := age.EncryptReader(bytes.NewReader(fileKey), to)
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(wrapped)
+}
+
+// unwrapFileKey returns an identity that decrypts the snapshot of a request, and no other.
+func unwrapFileKey(wrapped []byte, own age.Identity) (age.Identity, error) {
+	plain, err := age.Decrypt(bytes.NewReader(wrapped), own)
+	if err != nil {
+		return nil, fmt.Errorf("decrypt the key in the request: %w", err)
+	}
+	fileKey, err := io.ReadAll(plain)
+	return age.NewInjectedFileKeyIdentity(fileKey), err
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -28,7 +30,7 @@ type data struct {
 	certs         membercerts.Dir // "" if this host does not issue its own certificates
 	isFromPackage bool            // the unused single-member cluster that the distribution's package started
 	isMember      bool            // the data of a member of the cluster that this host was set up for
-	isKept        bool            // the directory comes from an earlier system of this cluster: see volume.go
+	isKept        bool            // the directory comes from an earlier system of this cluster: see checkKeptData
 	isUnformed    bool            // the data of an initial member that has never seen a leader
 	isOutdated    bool            // the data is unformed, and this run asks for a different cluster, or has --no-start
 	// missedRotation reports that the cluster has rotated from the installed secret to the given one without this
@@ -183,6 +185,57 @@ func (r *run) updateBootstrapPermit(d data) (err error) {
 	}
 	if err != nil {
 		return exit.WriteFailed(err)
+	}
+	return nil
+}
+
+// checkKeptData returns nil if data that no run of setup on this system has produced belongs to the requested cluster.
+// Otherwise it says why the data is not taken over.
+func (r *run) checkKeptData(ctx context.Context, s settings.Settings, disk joiner.Disk) error {
+	if disk.ClusterID == 0 {
+		return errors.New("it is too damaged to show its cluster")
+	}
+	state, err := r.systemd.State(ctx, r.unit)
+	if err != nil {
+		return err
+	}
+	// A distribution's package starts etcd on whatever data it finds, but that etcd cannot reach the other members.
+	if disk.Running && state.Active != "activating" {
+		return fmt.Errorf("an etcd runs on it as a member of cluster %s", disk.ClusterID)
+	}
+	s.WaitsForAllAddresses = true // including those in the data
+	o := r.observe(ctx, s)
+	o.Disk = disk
+	if o.HasDataOfOtherCluster(s.Policy) {
+		return fmt.Errorf("it belongs to cluster %s, and the hosts or the token that you have given belong to another", disk.ClusterID)
+	}
+	origin := datadir.ReadOrigin(s.Policy.DataDir)
+	if origin.Cluster == disk.ClusterID && includesAny(s.CAs, origin.Secrets) {
+		return nil
+	}
+	// The data may predate a rotation of the secret, or the release that records its origin.
+	usesSecret := func(m rotation.Member) bool { return len(m.Accepts) > 0 && includesAny(s.CAs, m.Signs) }
+	if slices.ContainsFunc(r.probePorts(ctx, s.CAs, o.AnsweringMembers(disk.ClusterID)), usesSecret) {
+		return nil
+	}
+	return fmt.Errorf("nothing shows that its cluster, %s, uses the secret that you have given", disk.ClusterID)
+}
+
+func includesAny(cas secret.CAs, ids []string) bool {
+	return slices.ContainsFunc(ids, func(id string) bool { return cas.ByID(id) != nil })
+}
+
+// takeOwnership gives the files on a kept disk to etcd's user, whose ID may differ on the new system.
+func (r *run) takeOwnership(d data) error {
+	if !d.isKept {
+		return nil
+	}
+	found, err := r.settings.Next.Owner().Take(d.dir, d.walDir, r.DryRun)
+	if err != nil {
+		return exit.WriteFailed(err)
+	}
+	if found {
+		r.report.recordChange(ChangeOwner, d.dir)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -225,3 +227,31 @@ func (manager) MakeHome(user, dir string) error {
 
 // path returns the path of one of the host's files below r.root.
 func (r *run) path(file string) string { return filepath.Join(r.root, file) }
+
+const metricsTimer = "elastic-etcd-metrics.timer"
+
+// updateMetrics enables the timer if --metrics-dir is given. If the daily snapshot is turned off, it removes the time of
+// the last upload, which would otherwise raise an alert forever.
+func (r *run) updateMetrics(ctx context.Context, u units) error {
+	stopsUploads := r.DailySnapshot == "no" && r.report.hasAction(Disable)
+	if stopsUploads && r.metricsDir != "" && !r.DryRun {
+		err := os.Remove(filepath.Join(r.path(r.metricsDir), snapshots.MetricsFile))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			r.report.warn(err.Error())
+		}
+	}
+	if r.Flags["metrics-dir"] == "" {
+		return nil
+	}
+	state, err := r.systemd.State(ctx, metricsTimer)
+	switch {
+	case err != nil:
+		return err
+	case state.Load != "loaded":
+		r.report.warnf("%s is %s: install the elastic-etcd package, or run elastic-etcd metrics every minute", metricsTimer, state.Load)
+	case state.File != "enabled" || state.Active != "active":
+		r.report.recordChange(Enable, metricsTimer)
+		return u.switchTimer(ctx, metricsTimer, r.systemd.Enable, r.systemd.Restart)
+	}
+	return nil
+}

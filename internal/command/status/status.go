@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
@@ -23,6 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -156,4 +158,20 @@ func (r report) WriteText(w io.Writer) error {
 	page := render.StatusPage{Defects: r.withDefects, Backup: r.secrets.Backup}
 	return errors.Join(page.Write(w, r.status, time.Now()), render.RolloutText(w, r.secrets.Rollout, r.status),
 		r.secrets.WriteText(w), render.ElectionsText(w, r.secrets.Elections))
+}
+
+// fileSizes returns the cluster size in each host's configuration file, for joiner.Status.FileSizes. It sends no
+// request unless resize has set a cluster-wide size.
+func fileSizes(ctx context.Context, store etcdapi.Store, c joiner.Cluster) map[joiner.ID]int {
+	if c.Size == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, host.StatusTimeout)
+	defer cancel()
+	infos, _ := hostinfo.ReadAll(ctx, store) // on an error, status simply names no host
+	sizes := map[joiner.ID]int{}
+	for member, info := range infos {
+		sizes[member] = info.Size
+	}
+	return sizes
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -181,4 +183,33 @@ func forwardRegistrations(ctx context.Context, source registrationWatcher, event
 			cancel()
 		}
 	})
+}
+
+func peersFile(s settings.Settings) statedir.PeersFile {
+	joinsByList := len(s.Sources.Listed) > 0 && s.Sources.Bootstrap.Flag == ""
+	if s.CAs == nil || !joinsByList {
+		return ""
+	}
+	return statedir.PeersFileOf(s.HistoryDir, s.Policy.DataDir)
+}
+
+// RecordPeers saves the peer URLs of the other members that this host's list lacks.
+func RecordPeers(s settings.Settings, members []joiner.Member) error {
+	var urls []string
+	for _, m := range members {
+		urls = append(urls, m.PeerURLs...)
+	}
+	known := slices.Concat(s.Sources.Listed, s.Policy.PeerURLs)
+	urls = slices.DeleteFunc(urls, func(url string) bool { return slices.Contains(known, url) })
+	slices.Sort(urls)
+	return peersFile(s).Save(s.Sources.Listed, urls)
+}
+
+// lastPeers returns the recorded peer URLs if the host has no data, and no server in its list has answered.
+func lastPeers(s settings.Settings, o joiner.Observation) []string {
+	answered := len(o.Clusters) > 0 || len(o.Views) > 0
+	if answered || o.Disk.MemberID != 0 || s.Policy.Restore != nil {
+		return nil
+	}
+	return peersFile(s).Read(s.Sources.Listed)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -157,4 +158,20 @@ func (j *Job) recordUpload(succeeded time.Time) {
 	if err := render.WriteMetricsFile(j.MetricsDir, MetricsFile, render.UploadMetrics(succeeded)); err != nil {
 		j.Log.Warn(err)
 	}
+}
+
+// CheckDisk fails if the disk of the directory is not mounted, because the snapshot would end up on the disk below the mount
+// point. It only warns if a bucket gets the snapshot. Call it after Check.
+func (j *Job) CheckDisk(ctx context.Context, t *etcdunit.Target) error {
+	dir, _ := filepath.Abs(j.Dir)
+	_, _ = os.ReadDir(dir) // triggers an automount
+	err := t.CheckDisk(ctx, dir)
+	if err == nil {
+		return nil
+	}
+	if j.at == nil {
+		return exit.NotNow(err)
+	}
+	j.Log.Warn(err)
+	return nil
 }

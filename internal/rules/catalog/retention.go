@@ -40,3 +40,87 @@ func WentBack(saved Entry, before []Entry) bool {
 	isReliable := saved.Timeline.ID != "" && !saved.NoQuorum && saved.isSound()
 	return isReliable && slices.ContainsFunc(before, isAhead)
 }
+
+// Thinning says which daily snapshots of each timeline snapshot prune keeps. All of it counts back from the timeline's newest
+// snapshot, and periods without a snapshot do not count, so the last snapshots stay if backups have stopped.
+type Thinning struct {
+	Within time.Duration // all snapshots of this time
+	// The last snapshot of each of so many periods, in UTC.
+	Days, Weeks, Months int
+}
+
+// abandonedAfter is how long a timeline that nothing has replaced must have saved no snapshot to count as dead.
+const abandonedAfter = 7 * 24 * time.Hour
+
+// Prunable returns the snapshots to delete: the surplus daily ones, and the frequent ones of dead timelines. It never returns
+// one that is unverified, that is the last of a history, or that a restore may choose.
+func (t Thinning) Prunable(l Listing, now time.Time) (prunable []Entry) {
+	all := newestFirst(filter(l.Entries, Entry.isVerified))
+	sound := filter(all, Entry.isSound)
+	needed := slices.Concat(heads(all), heads(sound), heads(filter(sound, func(e Entry) bool { return !e.NoQuorum })))
+	for _, fork := range l.Forks {
+		hasSnapshot := slices.ContainsFunc(all, func(e Entry) bool { return e.Timeline.ID == fork.ID })
+		if base, found := baseOf(fork, all); found && !hasSnapshot {
+			needed = append(needed, base)
+		}
+	}
+	for rest := all; len(rest) > 0; {
+		head := rest[0]
+		own := filter(rest, head.hasSameTimeline)
+		prunable = append(prunable, t.surplus(filter(own, func(e Entry) bool { return !e.IsFrequent() }), now)...)
+		if t.isDead(head, l.Entries, now) {
+			prunable = append(prunable, filter(own, Entry.IsFrequent)...)
+		}
+		rest = filter(rest, func(e Entry) bool { return !head.hasSameTimeline(e) })
+	}
+	slices.Reverse(prunable)
+	return filter(prunable, func(e Entry) bool { return !contains(needed, e) })
+}
+
+// surplus thins the daily snapshots of one timeline, which must be newest first.
+func (t Thinning) surplus(daily []Entry, now time.Time) (surplus []Entry) {
+	const day = 24 * time.Hour
+	days, weeks, months := periods{limit: t.Days}, periods{limit: t.Weeks}, periods{limit: t.Months}
+	daily = filter(daily, func(e Entry) bool { return !e.Time.After(now) }) // one from a wrong clock must not displace others
+	for _, e := range daily {
+		isKept := daily[0].Time.Sub(e.Time).Abs() < t.Within
+		if e.isSound() {
+			date := e.Time.UTC().Truncate(day)
+			forDay, forWeek, forMonth := days.fill(date), weeks.fill(date.Truncate(7*day)), months.fill(date.AddDate(0, 0, 1-date.Day()))
+			isKept = isKept || forDay || forWeek || forMonth
+		}
+		if !isKept {
+			surplus = append(surplus, e)
+		}
+	}
+	return surplus
+}
+
+// periods are the days, the weeks or the months that have their snapshot.
+type periods struct {
+	limit  int
+	filled []time.Time
+}
+
+// fill records that the period with this start has a snapshot, and reports whether it needed one.
+func (p *periods) fill(start time.Time) bool {
+	isNeeded := len(p.filled) < p.limit && !slices.ContainsFunc(p.filled, start.Equal)
+	if isNeeded {
+		p.filled = append(p.filled, start)
+	}
+	return isNeeded
+}
+
+// isDead reports whether a timeline has ended, and its last moment is older than Within. Unverified snapshots count as signs
+// of life, because a newer secret may have signed them.
+func (t Thinning) isDead(head Entry, all []Entry, now time.Time) bool {
+	var lastSeen time.Time
+	for _, e := range filter(all, head.hasSameTimeline) {
+		lastSeen = slices.MaxFunc([]time.Time{lastSeen, e.Time, e.Checkpoints.Last().Time}, time.Time.Compare)
+	}
+	hasSuccessor := slices.ContainsFunc(filter(all, Entry.isVerified), func(e Entry) bool {
+		hasOutlivedIt := e.Timeline.IsRelated(head.Timeline) && e.Time.Sub(lastSeen) > abandonedAfter
+		return e.Timeline.ID != "" && (hasOutlivedIt || Query{}.hasReplaced(e.Timeline, head))
+	})
+	return hasSuccessor && now.Sub(lastSeen) > t.Within
+}

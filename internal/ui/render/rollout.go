@@ -62,3 +62,24 @@ func newOrderJSON(p *rollout.Progress, s joiner.Status) *orderJSON {
 	}
 	return doc
 }
+
+// restartLines lists the members that need a restart, with the reasons.
+func restartLines(s joiner.Status) (lines []string) {
+	for _, m := range s.Cluster.Members {
+		if reasons := s.Restarts[m.ID]; len(reasons) > 0 {
+			lines = append(lines, fmt.Sprintf("member %s (%q) needs a restart: %s", m.ID, m.Name, strings.Join(reasons, "; ")))
+		}
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return append(lines, format.HintLabel+"on each of these hosts, run: "+RestartCommand(s)+"; with a secret, add --all and run it on any one host")
+}
+
+// RestartCommand returns the command that restarts one host's etcd if its settings have changed.
+func RestartCommand(s joiner.Status) string {
+	if s.Voters < 3 {
+		return "elastic-etcd restart --if-changed --yes"
+	}
+	return "elastic-etcd restart --if-changed"
+}
