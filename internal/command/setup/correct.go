@@ -20,6 +20,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// The first run of setup may have been given the wrong hosts or the wrong secret. As long as this host has never been
+// part of a working cluster, running setup again with the right flags replaces what the first run left behind.
+
 // listedURLs returns the peer URLs from --hosts or --initial-cluster, or nil if neither is set.
 func listedURLs(ctx context.Context, s settings.Settings) []string {
 	for _, source := range s.Sources.Hints {

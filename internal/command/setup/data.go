@@ -189,6 +189,10 @@ func (r *run) updateBootstrapPermit(d data) (err error) {
 	return nil
 }
 
+// A data disk may outlive its system: a group attaches it to a new host, or a host is reinstalled. setup then finds the
+// data of a member, but no trace of an earlier run. It keeps that data if it belongs to the cluster that setup is asked
+// for. As on any other host, the start of etcd then decides whether the member resumes, moves or was removed.
+
 // checkKeptData returns nil if data that no run of setup on this system has produced belongs to the requested cluster.
 // Otherwise it says why the data is not taken over.
 func (r *run) checkKeptData(ctx context.Context, s settings.Settings, disk joiner.Disk) error {

@@ -152,12 +152,12 @@ type report struct {
 	withDefects bool
 }
 
-func (r report) WriteJSON(w io.Writer) error { return r.secrets.StatusJSON(w, r.status, time.Now()) }
+func (r report) WriteJSON(w io.Writer) error { return r.extras.StatusJSON(w, r.status, time.Now()) }
 
 func (r report) WriteText(w io.Writer) error {
-	page := render.StatusPage{Defects: r.withDefects, Backup: r.secrets.Backup}
-	return errors.Join(page.Write(w, r.status, time.Now()), render.RolloutText(w, r.secrets.Rollout, r.status),
-		r.secrets.WriteText(w), render.ElectionsText(w, r.secrets.Elections))
+	page := render.StatusPage{Defects: r.withDefects, Backup: r.extras.Backup}
+	return errors.Join(page.Write(w, r.status, time.Now()), render.RolloutText(w, r.extras.Rollout, r.status),
+		r.extras.WriteRotation(w), render.ElectionsText(w, r.extras.Elections))
 }
 
 // fileSizes returns the cluster size in each host's configuration file, for joiner.Status.FileSizes. It sends no

@@ -185,6 +185,10 @@ func forwardRegistrations(ctx context.Context, source registrationWatcher, event
 	})
 }
 
+// The list in --hosts goes stale as hosts are replaced. A member finds the others through its data, so it also records
+// their addresses outside of the data directory, in case it loses that. It does so only with a secret, which keeps it from
+// joining a stranger's cluster that has taken over one of these addresses.
+
 func peersFile(s settings.Settings) statedir.PeersFile {
 	joinsByList := len(s.Sources.Listed) > 0 && s.Sources.Bootstrap.Flag == ""
 	if s.CAs == nil || !joinsByList {
