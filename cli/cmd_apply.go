@@ -85,7 +85,7 @@ func (cmd *applyCmd) openToApply(ctx context.Context, t *etcdunit.Target) (*host
 	if err != nil {
 		return nil, err
 	}
-	cmd.hosts.revokeBootstrapPermit(s)
+	cmd.hosts.revokeBootstrapPermit(s.Policy)
 	s.Policy.Standby, s.Policy.Promotes, s.Policy.StartsEtcd = cmd.standby, cmd.promotes, t.StartsEtcd()
 	s.Policy.AutoRestart = t.Unit.Deciding && t.Unit.AutoRestart
 	h, err := cmd.hosts.openToStart(s, t)

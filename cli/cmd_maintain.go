@@ -122,7 +122,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 		h.Reporter.Warn("this machine has no etcd member to maintain", "run maintain on a member, with its --data-dir if it has no unit")
 	}
 	if !cmd.dryRun { // promote also revokes the permit, but may have run before etcd had data
-		cmd.hosts.revokeBootstrapPermit(h.Settings)
+		cmd.hosts.revokeBootstrapPermit(h.Settings.Policy)
 	}
 	if err := cmd.sandbox.confineWithFile(h, rightsToMaintain(h.Settings), cmd.file); err != nil {
 		return err

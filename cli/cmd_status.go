@@ -74,8 +74,8 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !run.CanStop {
 		needs.Reads = append(needs.Reads, h.Settings.SnapshotDir())
 	}
-	if host.AuthDueFile(h.Settings).Pending() {
-		needs.Reads = append(needs.Reads, string(host.AuthDueFile(h.Settings)))
+	if host.AuthDueFile(h.Settings.Certs).Pending() {
+		needs.Reads = append(needs.Reads, string(host.AuthDueFile(h.Settings.Certs)))
 	}
 	if cmd.watching {
 		needs = rightsToReadAll()

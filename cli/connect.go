@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // connector opens this host and its cluster for a command.
@@ -72,7 +73,7 @@ func (c connector) withOwnMember(ctx context.Context, o settings.Options, work f
 		return err
 	}
 	defer disconnect()
-	c.revokeBootstrapPermit(h.Settings) // this covers promote, which runs after each start of etcd
+	c.revokeBootstrapPermit(h.Settings.Policy) // this covers promote, which runs after each start of etcd
 	return work(h, t)
 }
 
@@ -111,12 +112,12 @@ func (c connector) openToStart(s settings.Settings, t *etcdunit.Target) (*host.H
 // revokeBootstrapPermit removes the bootstrap permit once this host has the data of a member. The
 // permit is the file in which setup has recorded --new. Without it, the host is no longer allowed to
 // bootstrap a cluster.
-func (c connector) revokeBootstrapPermit(s settings.Settings) {
-	permit := statedir.BootstrapPermitOf(c.in.hostRoot, s.Policy.Unit)
+func (c connector) revokeBootstrapPermit(p joiner.Policy) {
+	permit := statedir.BootstrapPermitOf(c.in.hostRoot, p.Unit)
 	if !permit.Exists() {
 		return
 	}
-	if d, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir); err != nil || !statedir.SpendsBootstrapPermit(d) {
+	if d, err := datadir.Read(p.DataDir, p.WALDir); err != nil || !statedir.SpendsBootstrapPermit(d) {
 		return
 	}
 	if err := permit.Remove(); err != nil {

@@ -9,6 +9,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
@@ -144,7 +146,7 @@ func configure(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Pl
 			h.RecordEtcd()
 		}
 		recordStart(h, t)
-		startShutdownUnits(ctx, h, t)
+		startShutdownUnits(ctx, h.Reporter.Log, t)
 		h.Settle(ctx, plan)
 	}
 	return plan, h.Finish(plan)
@@ -167,12 +169,12 @@ func recordStart(h *host.Host, t *etcdunit.Target) {
 
 // startShutdownUnits starts the units that act at a shutdown before etcd runs. A failure does not keep etcd down, and
 // systemd then starts them after etcd.
-func startShutdownUnits(ctx context.Context, h *host.Host, t *etcdunit.Target) {
+func startShutdownUnits(ctx context.Context, log *logrus.Logger, t *etcdunit.Target) {
 	if t.Manager == nil {
 		return
 	}
 	if err := t.Manager.StartShutdownUnits(ctx); err != nil {
-		h.Reporter.Log.Warnf("if this host shuts down before etcd has started, it may neither take the restart lock nor leave the cluster: %v", err)
+		log.Warnf("if this host shuts down before etcd has started, it may neither take the restart lock nor leave the cluster: %v", err)
 	}
 }
 

@@ -133,7 +133,7 @@ func signSuccession(ctx context.Context, r *Run) error {
 // anything is due, and only warns.
 func switchAuthOn(ctx context.Context, r *Run) error {
 	h := r.Host
-	if !host.AuthDueFile(h.Settings).Pending() {
+	if !host.AuthDueFile(h.Settings.Certs).Pending() {
 		return nil
 	}
 	var cluster *etcdauth.Cluster

@@ -151,7 +151,7 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 	}
 	s = c.withoutPlaceholders(ctx, s)
 	report.Serves = true
-	for _, warning := range []string{DroppedSecretWarning(s), lostBackupWarning(readBackupHistory(ctx, s), s.SnapshotsTo)} {
+	for _, warning := range []string{DroppedSecretWarning(s.Certs), lostBackupWarning(readBackupHistory(ctx, s), s.SnapshotsTo)} {
 		if warning != "" && !slices.Contains(report.Warnings, warning) {
 			report.Warnings = append(report.Warnings, warning)
 			logging.PrintMessage(c.Stderr, "warning: "+warning)

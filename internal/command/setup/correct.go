@@ -24,8 +24,8 @@ import (
 // part of a working cluster, running setup again with the right flags replaces what the first run left behind.
 
 // listedURLs returns the peer URLs from --hosts or --initial-cluster, or nil if neither is set.
-func listedURLs(ctx context.Context, s settings.Settings) []string {
-	for _, source := range s.Sources.Hints {
+func listedURLs(ctx context.Context, sources settings.Sources) []string {
+	for _, source := range sources.Hints {
 		if list, static := source.(*discovery.Static); static {
 			return list.Hint(ctx).PeerURLs
 		}

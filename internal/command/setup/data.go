@@ -41,7 +41,7 @@ type data struct {
 // findData inspects etcd's data. It returns an error if the data comes neither from the distribution's package nor
 // from an earlier run of setup, on this system or on another.
 func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Target) (data, error) {
-	setupRanBefore := r.file.Earlier != "" || hasCertificateFromSecret(s)
+	setupRanBefore := r.file.Earlier != "" || hasCertificateFromSecret(s.Certs)
 	if before := unitDataDirs(t); !setupRanBefore && before.DataDir != s.Policy.DataDir { // etcd would abandon the cluster in the old directory
 		if _, err := r.readData(before, func(joiner.Disk) error { return errNotPackaged }); err != nil {
 			return data{}, err
@@ -68,7 +68,7 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 		return d, exit.Unexpected(err)
 	}
 	isKnown := s.PlaceholderReason == "" // otherwise the settings hold placeholders, which match no data
-	differs := isKnown && bootstrapDiffers(d.disk, s.Sources.Bootstrap.Token, listedURLs(ctx, s), s.Policy.PeerURLs)
+	differs := isKnown && bootstrapDiffers(d.disk, s.Sources.Bootstrap.Token, listedURLs(ctx, s.Sources), s.Policy.PeerURLs)
 	d.isUnformed = d.isMember && datadir.Unformed(d.dir, d.walDir) == nil
 	unwanted := differs || r.NoStart
 	d.isOutdated = d.isUnformed && unwanted
@@ -137,8 +137,8 @@ func looksPackaged(d joiner.Disk) bool {
 
 // hasCertificateFromSecret reports whether this host has a member certificate from this secret. If so, the host has been set up with
 // the secret before, even if its configuration file is gone.
-func hasCertificateFromSecret(s settings.Settings) bool {
-	return s.Certs != nil && s.Certs.Dir.Certificate(membercerts.MemberFile) != nil && s.Certs.CheckSecret() == nil
+func hasCertificateFromSecret(certs *membercerts.Host) bool {
+	return certs != nil && certs.Dir.Certificate(membercerts.MemberFile) != nil && certs.CheckSecret() == nil
 }
 
 // archivePackagedCluster stops the cluster that the distribution's package started, and renames its data. If a client has written to

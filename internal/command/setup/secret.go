@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
@@ -163,10 +162,10 @@ func (s *secrets) missedRotation(ctx context.Context, d data, installed secret.C
 
 // DroppedSecretWarning returns a warning if the installed secret file contains a secret that the start of etcd found to be
 // dropped. Otherwise it returns "".
-func DroppedSecretWarning(s settings.Settings) string {
+func DroppedSecretWarning(certs *membercerts.Host) string {
 	installed, err := secret.ReadFile(SecretPath)
-	if err != nil || s.Certs == nil {
+	if err != nil || certs == nil {
 		return ""
 	}
-	return rotation.IgnoredLine(SecretPath, installed, s.Certs.Dir.Dropped())
+	return rotation.IgnoredLine(SecretPath, installed, certs.Dir.Dropped())
 }

@@ -200,7 +200,7 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 // reportHost adds this host's name and peer URLs to the report, and warns of anything that the start of etcd will have
 // to wait for.
 func (r *run) reportHost(ctx context.Context, s settings.Settings, draft *conffile.Config, d data) {
-	listed, isKnown := listedURLs(ctx, s), s.PlaceholderReason == ""
+	listed, isKnown := listedURLs(ctx, s.Sources), s.PlaceholderReason == ""
 	if isKnown {
 		r.report.LacksNew = !r.New && isListed(listed, s.Policy.PeerURLs)
 		r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -102,7 +101,7 @@ func TestListedByNameLater(t *testing.T) {
 			t.Errorf("with the address %s, the entry is %+v, want db4 at %s", has, got, want)
 		}
 		c := completed{facts: f, self: identity{addressChoice: addressChoice{address: ip(has)}}}
-		if names := c.certNames(settings.Settings{}); !slices.Contains(names, "db4") {
+		if names := c.certNames(nil); !slices.Contains(names, "db4") {
 			t.Errorf("with the address %s, the certificate is for %q", has, names)
 		}
 	}

@@ -256,9 +256,9 @@ func (m migration) excludes(flag string) bool {
 }
 
 // legacySettings returns the settings that date from before the secret, and with which etcd is about to start.
-func (c completed) legacySettings(s settings.Settings) rotation.Settings {
+func (c completed) legacySettings(peerURLs []string) rotation.Settings {
 	all := rotation.Settings{}
-	if peer := strings.Join(s.Policy.PeerURLs, ","); isPlain(peer) {
+	if peer := strings.Join(peerURLs, ","); isPlain(peer) {
 		all["initial-advertise-peer-urls"], all["listen-peer-urls"] = peer, c.conf.Get("listen-peer-urls")
 	}
 	_, hadPlainClients := c.migration.lastStart["listen-client-urls"]

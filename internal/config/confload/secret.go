@@ -72,9 +72,9 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 		certs := &membercerts.Host{
 			Dir:       c.self.certs,
 			CAs:       c.secret.CAs,
-			Names:     c.certNames(s),
+			Names:     c.certNames(s.Policy.PeerURLs),
 			HostNames: c.machine.HostNames(),
-			Owner:     c.keyOwner(s),
+			Owner:     c.keyOwner(s.Policy.DataDir),
 			Lifetime:  c.options.Fleet.CertLifetime,
 		}
 		if err := c.ignoreDropped(certs); err != nil {
@@ -86,7 +86,7 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 				"(during a rotation, both the old and the new secret); to replace a lost secret on all hosts simultaneously, remove %s",
 				c.secret.Name, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
 		}
-		s.Certs, certs.LegacySettings = certs, c.legacySettings(s)
+		s.Certs, certs.LegacySettings = certs, c.legacySettings(s.Policy.PeerURLs)
 	}
 	s.SecretFile, s.CAs = c.secret.Name, c.secret.CAs
 	if names, _ := parseCertNames(c.options.Fleet.CertNames); len(names) > 0 && s.Policy.Group { // checkFleet has rejected a wrong one
@@ -154,9 +154,9 @@ func (c completed) checkPrivate() error {
 
 // certNames returns the names for the member's certificate: its address first, then the hosts of its
 // URLs. A peer checks the source address of a connection, which may be that of any interface.
-func (c completed) certNames(s settings.Settings) []string {
+func (c completed) certNames(peerURLs []string) []string {
 	names := []string{c.self.address.String()}
-	for _, raw := range slices.Concat(s.Policy.PeerURLs, settings.SplitList(c.conf.Get("advertise-client-urls"))) {
+	for _, raw := range slices.Concat(peerURLs, settings.SplitList(c.conf.Get("advertise-client-urls"))) {
 		if u, err := url.Parse(raw); err == nil && u.Hostname() != "" {
 			names = append(names, u.Hostname())
 		}
@@ -179,11 +179,11 @@ func (c completed) certNames(s settings.Settings) []string {
 
 // keyOwner returns etcd's user. If the unit names none, that is the owner of the data directory, or of the directory in
 // which it will be created.
-func (c completed) keyOwner(s settings.Settings) account.Account {
+func (c completed) keyOwner(dataDir string) account.Account {
 	if user, err := c.conf.User.Account(); err == nil && user.UID != 0 {
 		return user
 	}
-	for dir := s.Policy.DataDir; ; dir = filepath.Dir(dir) {
+	for dir := dataDir; ; dir = filepath.Dir(dir) {
 		if info, err := os.Stat(dir); err == nil {
 			stat := info.Sys().(*syscall.Stat_t)
 			return account.Account{UID: int(stat.Uid), GID: int(stat.Gid)}

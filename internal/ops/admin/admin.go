@@ -47,12 +47,12 @@ func (a Access) Detached() Access {
 
 // Request returns this host's inputs to the decision about auth.
 func (a Access) Request(t etcdauth.Trigger) etcdauth.AuthRequest {
-	return etcdauth.AuthRequest{Trigger: t, Declined: a.settings.DeclinesAuth, AuthDue: host.AuthDueFile(*a.settings)}
+	return etcdauth.AuthRequest{Trigger: t, Declined: a.settings.DeclinesAuth, AuthDue: host.AuthDueFile(a.settings.Certs)}
 }
 
 // AwaitAuth enables auth if this host still has to do so. Once that is done, further calls contact no member.
 func (a Access) AwaitAuth(ctx context.Context) error {
-	if !host.AuthDueFile(*a.settings).Pending() {
+	if !host.AuthDueFile(a.settings.Certs).Pending() {
 		return nil
 	}
 	cluster, err := a.Dial(ctx)
@@ -71,7 +71,7 @@ func (a Access) SettleAuth(ctx context.Context, cluster *etcdauth.Cluster) (etcd
 	if err != nil {
 		return auth, err
 	}
-	if err := host.AuthDueFile(*a.settings).Remove(); err != nil {
+	if err := host.AuthDueFile(a.settings.Certs).Remove(); err != nil {
 		a.log.Warn(err) // the next run finds nothing left to do, and clears the record
 	}
 	return auth, nil

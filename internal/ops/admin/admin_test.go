@@ -67,7 +67,7 @@ func TestAwaitAuthContactsTheClusterOnlyWhileAuthIsDue(t *testing.T) {
 		t.Errorf("auth is not due: %v", err)
 	}
 	bootstrap := joiner.EtcdConfig{InitialClusterState: joiner.StateNew, InitialCluster: []joiner.Peer{{URLs: w.Member(1).PeerURLs}}}
-	due := host.AuthDueFile(w.Host.Settings)
+	due := host.AuthDueFile(w.Host.Settings.Certs)
 	if err := due.Record(bootstrap); err != nil {
 		t.Fatal(err)
 	}

@@ -201,7 +201,7 @@ func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 		if err := makeDirs(h.Settings); err != nil { // for a member that was added by hand
 			h.Reporter.Log.Warn(err)
 		}
-		if err := AuthDueFile(h.Settings).Record(*plan.Config); err != nil {
+		if err := AuthDueFile(h.Settings.Certs).Record(*plan.Config); err != nil {
 			return plan, exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
 		}
 	}

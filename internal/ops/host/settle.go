@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -68,11 +69,11 @@ func (h *Host) registerMember(ctx context.Context, plan joiner.Plan) {
 }
 
 // AuthDueFile returns the file in which an initial member records that it still has to enable auth.
-func AuthDueFile(s settings.Settings) statedir.AuthDue {
-	if s.Certs == nil {
+func AuthDueFile(certs *membercerts.Host) statedir.AuthDue {
+	if certs == nil {
 		return ""
 	}
-	return statedir.AuthDueIn(string(s.Certs.Dir))
+	return statedir.AuthDueIn(string(certs.Dir))
 }
 
 // RecordEtcd records which etcd version the unit runs on the data from now on. A failure is only a warning, because
