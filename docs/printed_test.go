@@ -61,7 +61,7 @@ func TestPrintedLinks(t *testing.T) {
 
 var (
 	// leadsToCode matches a link from docs/ into another directory of the repository, which is not part of the manual.
-	leadsToCode = regexp.MustCompile(`^\.\./[a-z0-9]+/`)
+	leadsToCode = regexp.MustCompile(`^\.\./\.?[a-z0-9]+/`)
 
 	pageInCode = regexp.MustCompile(`\b(docs/[a-z/-]+\.md)`)
 )
