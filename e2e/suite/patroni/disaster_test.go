@@ -165,8 +165,9 @@ func (s *site) value(ctx context.Context, key string) string {
 
 // maintain stands in for the timer.
 func (s *site) maintain() {
+	s.Helper()
 	if r := s.Command("maintain", s.hosts[0], "--hashes=no", "--defrag=no").Wait(); r.Code != 0 {
-		s.Logf("maintain: %s", r)
+		s.Fatalf("maintain: %s", r)
 	}
 }
 
