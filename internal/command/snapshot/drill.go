@@ -145,8 +145,8 @@ type Restored struct {
 	Endpoint string   `json:"endpoint,omitempty"`
 }
 
-// WriteDrillResult prints the result for a person.
-func (result DrillResult) WriteDrillResult(w io.Writer) error {
+// WriteText prints the result for a person.
+func (result DrillResult) WriteText(w io.Writer) error {
 	var b strings.Builder
 	r := result.Restore
 	if err := result.Snapshot.WriteText(&b); err != nil {
