@@ -9,6 +9,7 @@ package etcdconf
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
+	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -284,3 +286,63 @@ func (c Config) With(derived []joiner.Setting) (_ Config, used []joiner.Setting)
 	c.values = values
 	return c, used
 }
+
+// PersistentSettings returns the configuration that etcd receives unchanged at every start, keyed by flag name or, for other
+// variables, by variable name. It omits the settings that a decision replaces, because they may differ from one
+// start to the next.
+func (c Config) PersistentSettings() map[string]string {
+	all := map[string]string{}
+	for flag, v := range c.values {
+		if !slices.Contains(decisionFlags, flag) {
+			all[flag] = v.Text
+		}
+	}
+	for name, text := range c.process.Environ { // such as GOMAXPROCS
+		if !strings.HasPrefix(name, "ETCD_") && !strings.HasPrefix(name, "ELASTIC_ETCD_") {
+			all[name] = text
+		}
+	}
+	if !c.IsFullyAnalyzed() { // any part of the command may affect etcd
+		all["ExecStart="] = fmt.Sprintf("%q", c.unit.Command)
+	}
+	all["User="] = c.User.Name
+	return all
+}
+
+// Proxy returns the HTTP proxy variables that etcd receives, and the place where the unit or its script sets the
+// proxy. The parameter defaults holds the variables that systemd passes to every service, and the place is "" if the
+// proxy comes from there. If noProxy is not empty, the unit is assumed to set NO_PROXY to it.
+func (c Config) Proxy(defaults map[string]string, noProxy string) (vars proxyenv.Vars, place string) {
+	if c.Launch == NoUnit {
+		return vars, ""
+	}
+	environ := map[string]string{}
+	maps.Copy(environ, defaults)
+	maps.Copy(environ, c.process.Environ)
+	if noProxy != "" {
+		for _, name := range proxyenv.NoProxyNames {
+			environ[name] = noProxy
+		}
+	}
+	for _, name := range c.unit.Unset {
+		delete(environ, name)
+	}
+	env := c.possibleStarts(environ, nil)[0].Env
+	maps.DeleteFunc(env, func(_ string, v launch.Value) bool { return v.Text == "" || !launch.Known(v.Text) })
+	for _, name := range proxyenv.ProxyNames {
+		v, set := env[name]
+		_, inUnit := c.process.Environ[name]
+		switch {
+		case !set, place != "":
+		case !v.Inherited:
+			place = v.At.String()
+		case inUnit:
+			place = c.placeInUnit(name)
+		}
+	}
+	return proxyenv.Read(func(name string) string { return env[name].Text }), place
+}
+
+// SharesEnviron reports whether the variables of the unit also reach programs other than etcd and
+// elastic-etcd.
+func (c Config) SharesEnviron() bool { return c.Launch != Direct || c.unit.OtherCommands }

@@ -2,13 +2,18 @@ package tokens
 
 import (
 	"context"
+	"fmt"
+	"io"
 
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Delete deletes the token at url and its registrations. It reads the admin secret from secretFile
@@ -52,4 +57,68 @@ func adminSecret(file string, env environ.Vars) (string, error) {
 		return "", exit.Usagef("no secret: give --secret-file=FILE, which discovery new --secret-file=FILE wrote, or %s", environ.DiscoverySecret)
 	}
 	return secret, nil
+}
+
+// CollectGarbage deletes the registrations of former members. It continues after a failure, so it
+// may return both what it has deleted and an error. The result is nil if it could not begin.
+func CollectGarbage(ctx context.Context, h *host.Host, dryRun bool) (*Deletion, error) {
+	f, ok := h.Sources.Founding.(host.Forgetter)
+	if !ok {
+		return nil, exit.Usagef("this source has no registrations that could be deleted")
+	}
+	t, err := Inspect(ctx, h)
+	switch {
+	case err != nil:
+		return nil, err
+	// Hosts have registered after the initial members, and only a quorum knows which of them have left.
+	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size:
+		return nil, exit.With(t.clusterErr.Code, fmt.Errorf("nothing deleted: %w", t.clusterErr.Err))
+	}
+	return deleteAll(ctx, t.staleRegistrations(), f, dryRun)
+}
+
+// deleteAll deletes the registrations in list. A dry run only checks that each could be deleted.
+func deleteAll(ctx context.Context, list []joiner.Entry, f host.Forgetter, dryRun bool) (*Deletion, error) {
+	gone := &Deletion{Deleted: []joiner.Entry{}, DryRun: dryRun}
+	var failures error
+	for _, e := range list {
+		err := f.Forgettable(e)
+		if !dryRun {
+			err = f.Forget(ctx, e)
+		}
+		if err != nil {
+			failures = joinInline(failures, err)
+			continue
+		}
+		gone.Deleted = append(gone.Deleted, e)
+	}
+	if failures != nil {
+		return gone, exit.NotNow(failures)
+	}
+	return gone, nil
+}
+
+// Deletion lists the registrations that CollectGarbage has deleted, or would delete in a dry run.
+// It is also the output of -o json.
+type Deletion struct {
+	Deleted []joiner.Entry `json:"deleted"`
+	DryRun  bool           `json:"dry_run"`
+}
+
+// WriteText prints the deleted registrations as text.
+func (d Deletion) WriteText(w io.Writer) error {
+	for _, e := range d.Deleted {
+		if _, err := fmt.Fprintln(w, format.Printable(e.Value)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// joinInline is like errors.Join, but keeps the message on one line.
+func joinInline(all, err error) error {
+	if all == nil {
+		return err
+	}
+	return fmt.Errorf("%w; %w", all, err)
 }
