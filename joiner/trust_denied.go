@@ -70,7 +70,7 @@ func (f Failure) hint() advice {
 	}
 	return advise("there is no CA, so copy the file fixtures/client/cert.pem from the data directory of every member into one file, "+
 		"and pass %s=FILE; add the certificate of each member that joins later, "+
-		"or give the members certificates signed by a CA (docs/tls-and-auth.md)", flagCACert)
+		"or give the members certificates signed by a CA (docs/reference/tls-and-auth.md)", flagCACert)
 }
 
 // explainDenial replaces a plan that waits for servers with the denial, if those servers are running and deny access
