@@ -138,7 +138,7 @@ var flagSpan = regexp.MustCompile(`^--?([a-z][a-z0-9_-]*)(?:[= ].*)?$`)
 
 // otherFlags are the flags of other programs that the pages name.
 var otherFlags = strings.Fields(`update rewrite
-	auth-token auth-token-ttl auto-compaction-mode auto-tls enable-v2 force-new-cluster limit listen-client-http-urls listen-peer-urls
+	auth-token auth-token-ttl auto-compaction-mode auto-tls enable-v2 force-new-cluster heartbeat-interval limit listen-client-http-urls listen-peer-urls
 	peer-cert-allowed-cn peer-cert-allowed-hostname peer-client-cert-auth peer-client-cert-file peer-crl-file quota-backend-bytes
 	snapshot-count ssl version
 	check e etcd-servers max-surge max-unavailable rev s3-no-check-bucket`)

@@ -361,7 +361,7 @@ func (h *history) lieAt(url string, as joiner.ID) {
 	lies := everyLie()
 	lie := lies[h.event.at%len(lies)]
 	if h.c.hadLiar = true; h.unsized && !h.tls && !lie.Foreign {
-		h.sizeAtOnce() // otherwise a host may take the size from the liar's member list (docs/strategies.md)
+		h.sizeAtOnce() // otherwise a host may take the size from the liar's member list (docs/internals/strategies.md)
 	}
 	h.c.liar = &liar{Liar: simulator.Liar{Lie: lie, Host: hostNumber(url), As: as}, url: url}
 	h.logf("%s", h.c.liar)
