@@ -133,7 +133,7 @@ compat: ## check that every Go identifier, flag, variable, code, JSON key, metri
 
 lint:
 	@$(GOFMT)
-	@for m in . e2e e2e/raftsim contrib/check; do (cd $$m && go vet -tags=grpcnotrace,defects,tour ./... && go run $(STATICCHECK) ./... && go mod tidy -diff) || exit 1; done
+	@for m in . e2e e2e/raftsim contrib/check; do (cd $$m && go vet -tags=grpcnotrace,defects,tour ./... && go run $(STATICCHECK) -tags=grpcnotrace,defects,tour ./... && go mod tidy -diff) || exit 1; done
 	@go run $(ACTIONLINT)
 	@.ci/vulncheck $(GOVULNCHECK)
 
