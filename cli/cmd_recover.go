@@ -111,7 +111,8 @@ func (cmd *recoverCmd) fromThisHost(ctx context.Context, _ *cli.Command) error {
 // refuseRecovery logs why a recover command refuses to continue, and returns an error with the exit
 // status for a refusal.
 func (cmd *recoverCmd) refuseRecovery(r recovery.Refusal) error {
-	logging.NewReporter(cmd.term.log).End(joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.Reason(r.Reason), Text: r.Text, Hint: r.Hint, Exit: joiner.ExitNeedsHuman})
+	plan := joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.Reason(r.Reason), Text: r.Text, Hint: r.Hint, Exit: joiner.ExitNeedsHuman}
+	logging.NewReporter(cmd.term.log).End(plan)
 	return exit.Silently(joiner.ExitNeedsHuman)
 }
 
