@@ -115,9 +115,9 @@ othersuites: build etcd
 	@$(REPORT) go test -json -count=1 -p 1 -timeout $(TIMEOUT) $(OTHER_SUITES:%=./suite/%)
 
 # Builds what tests in SUITES would otherwise compile while clusters run. For most programs, that only fills Go's cache.
-tools endtoend tour: export ELASTIC_ETCD_CLOCK_BINARY := $(CURDIR)/bin/clock/elastic-etcd
+tools endtoend tour: export ELASTIC_ETCD_TEST_CLOCK_PROGRAM := $(CURDIR)/bin/clock/elastic-etcd
 tools:
-	@cd e2e && go run ./cmd/buildclock $(ELASTIC_ETCD_CLOCK_BINARY)
+	@cd e2e && go run ./cmd/buildclock $(ELASTIC_ETCD_TEST_CLOCK_PROGRAM)
 	@$(if $(filter systemd/provisioning,$(SUITES)),go test -c -o /dev/null ./cli && go -C contrib/check build -o /dev/null github.com/coreos/butane/internal)
 
 endtoend: build etcd tools

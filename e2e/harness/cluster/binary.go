@@ -53,7 +53,7 @@ func (l *Lab) Binary() string {
 }
 
 // ClockBinaryEnv names a binary from BuildClockBinary. If it is not set, the first test that needs one builds it.
-const ClockBinaryEnv = "ELASTIC_ETCD_CLOCK_BINARY"
+const ClockBinaryEnv = "ELASTIC_ETCD_TEST_CLOCK_PROGRAM"
 
 // BuildClockBinary builds the elastic-etcd of binaryWithClock.
 func BuildClockBinary(ctx context.Context, binary string) error {
