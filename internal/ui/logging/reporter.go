@@ -188,8 +188,8 @@ func (r *Reporter) WithHintsInFile(result error) error {
 	case !classified || !r.Configured:
 	case failed.Hint != "":
 		failed.Hint = environ.InFile(failed.Hint, failed.HintFlags)
-	case failed.Err != nil: // the message itself names the flags
-		failed.Err = errors.New(environ.InFile(failed.Message(), failed.HintFlags))
+	case failed.Err != nil && len(failed.HintFlags) > 0: // the message itself names the flags
+		failed.Err = fmt.Errorf("%w %s", failed.Err, environ.InFile("", failed.HintFlags))
 	}
 	return result
 }

@@ -70,7 +70,8 @@ func (v Vars) WithoutEtcdSettings() Vars {
 	return slices.DeleteFunc(append(Vars{}, v...), func(kv string) bool { return strings.HasPrefix(kv, Prefix) || strings.HasPrefix(kv, "ETCD_") })
 }
 
-// InFile appends to a hint the names that its flags have in the host's configuration file.
+// InFile adds to a hint the names that its flags have in the host's configuration file. They come first, because a hint may
+// end with a command.
 func InFile(hint string, flags []string) string {
 	var names []string
 	for _, flag := range flags {
@@ -81,5 +82,5 @@ func InFile(hint string, flags []string) string {
 	if len(names) == 0 {
 		return hint
 	}
-	return fmt.Sprintf("%s (in /etc/elastic-etcd/elastic-etcd.conf: %s)", hint, strings.Join(names, ", "))
+	return strings.TrimSpace(fmt.Sprintf("(flags are set in /etc/elastic-etcd/elastic-etcd.conf: %s) %s", strings.Join(names, ", "), hint))
 }

@@ -3,7 +3,7 @@ package environ
 import "testing"
 
 func TestInFile(t *testing.T) {
-	const want = "pass --cluster-size or --endpoints (in /etc/elastic-etcd/elastic-etcd.conf: ELASTIC_ETCD_CLUSTER_SIZE, ELASTIC_ETCD_ENDPOINTS)"
+	const want = "(flags are set in /etc/elastic-etcd/elastic-etcd.conf: ELASTIC_ETCD_CLUSTER_SIZE, ELASTIC_ETCD_ENDPOINTS) pass --cluster-size or --endpoints"
 	if got := InFile("pass --cluster-size or --endpoints", []string{"cluster-size", "endpoints", "cluster-size"}); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
