@@ -8,10 +8,12 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/command/restore"
+	"github.com/sttts/elastic-etcd/internal/command/remoterestore"
+	localrestore "github.com/sttts/elastic-etcd/internal/command/restore"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -122,17 +124,21 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 	case cmd.withdraw:
 		return exit.Usagef("--withdraw needs --remote")
 	}
+	return cmd.runLocal(ctx, c)
+}
+
+func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	// The host is opened as late as possible, so that a bad snapshot is reported even if the host's settings are incomplete.
 	disconnect := func() {}
 	defer func() { disconnect() }()
 	connect := sync.OnceValues(func() (*host.Host, error) {
-		h, done, err := cmd.connectToRestore(ctx, cmd.yes)
+		h, done, err := cmd.connectToRestore(ctx)
 		if err == nil {
 			disconnect = done
 		}
 		return h, err
 	})
-	r, err := cmd.prepare(ctx, c, connect)
+	r, err := cmd.open(ctx, c, connect)
 	if err != nil {
 		return err
 	}
@@ -141,11 +147,16 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	plan, err := r.Run(ctx, h)
+	p, err := r.Prepare(h)
 	if err != nil {
 		return err
 	}
-	if err := cmd.term.reportResult(h, plan); err != nil {
+	defer p.Host.Close()
+	plan, err := localrestore.Run(ctx, p)
+	if err != nil {
+		return err
+	}
+	if err := cmd.term.reportResult(p.Host, plan); err != nil {
 		return err
 	}
 	// The log has them too, but there they run into the fields at the end of a long line.
@@ -156,9 +167,9 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 }
 
 // connectToRestore opens this host with the settings of etcd's next start.
-func (cmd *restoreCmd) connectToRestore(ctx context.Context, mayArchive bool) (h *host.Host, disconnect func(), err error) {
+func (cmd *restoreCmd) connectToRestore(ctx context.Context) (h *host.Host, disconnect func(), err error) {
 	h, _, disconnect, err = cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
-		s.Policy.Consents = mayArchive
+		s.Policy.Consents = cmd.yes && !cmd.offer // a waiting host never archives data
 		s.Policy.ClientURLs = confload.OwnClientURLs(*s, cmd.in.options.Given.ClientPort)
 	}))
 	if usage, is := errors.AsType[*exit.Error](err); is && slices.Contains(usage.Flags, "name") {
@@ -167,8 +178,8 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context, mayArchive bool) (h
 	return h, disconnect, err
 }
 
-// prepare checks the arguments, etcdutl and the snapshot.
-func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command, connect func() (*host.Host, error)) (r restore.Restore, err error) {
+// open checks the arguments, etcdutl and the snapshot.
+func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() (*host.Host, error)) (r restore.Opened, err error) {
 	own := func(q *catalog.Query) {
 		if h, err := connect(); err == nil { // otherwise the restore fails with that error
 			q.Own = restore.OwnTimeline(h.Settings.Policy, h.ReadDisk)
@@ -185,15 +196,15 @@ func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command, connect func
 	if cmd.bump < 0 {
 		return r, exit.Usagef("--bump-revision=%d must not be negative", cmd.bump)
 	}
-	r, err = cmd.restoreOptions().OpenSnapshot(ctx, source)
-	r.Identities, r.FormerSecretFile = c.StringSlice("identity"), c.String("former-secret-file")
-	r.Bump, r.AsIs = cmd.restoreOptions().Bump, cmd.asIs
-	return r, err
+	o := cmd.restoreOptions()
+	o.Identities = c.StringSlice("identity")
+	o.FormerSecretFile = c.String("former-secret-file")
+	return o.Open(ctx, source)
 }
 
 func (cmd *restoreCmd) restoreOptions() restore.Options {
-	o := restore.Options{Etcdutl: cmd.etcdutl, HostRoot: cmd.in.hostRoot}
-	if cmd.bumpGiven {
+	o := restore.Options{Etcdutl: cmd.etcdutl, HostRoot: cmd.in.hostRoot, AsIs: cmd.asIs, MayRepeat: !cmd.offer}
+	if cmd.bumpGiven && !cmd.offer {
 		o.Bump = new(int64(cmd.bump))
 	}
 	return o
@@ -206,21 +217,10 @@ func (cmd *restoreCmd) runOffer(ctx context.Context) error {
 		return err
 	}
 	defer disconnect()
-	return (&restore.Offering{Host: h, SnapshotBucket: cmd.snapshotBucket, Prepare: cmd.prepareRequested}).RunInUnit(ctx, t, cmd.in.inheritedEnv)
-}
-
-// prepareRequested implements restore.Offering.Prepare. The host never consents to archiving data.
-func (cmd *restoreCmd) prepareRequested(ctx context.Context, source snapfile.Source) (r restore.Restore, h *host.Host, done func(), err error) {
-	source.TempDir = cmd.in.env.Get("TMPDIR")
-	if r, err = cmd.restoreOptions().OpenSnapshot(ctx, source); err != nil {
-		return r, nil, nil, err
+	o := remoterestore.Offering{
+		Host: h, Connect: cmd.connectToRestore, SnapshotBucket: cmd.snapshotBucket, Options: cmd.restoreOptions(), TempDir: cmd.in.env.Get("TMPDIR"),
 	}
-	h, disconnect, err := cmd.connectToRestore(ctx, false)
-	if err != nil {
-		r.File.Close()
-		return r, nil, nil, err
-	}
-	return r, h, func() { disconnect(); r.File.Close() }, nil
+	return o.RunInUnit(ctx, t, cmd.in.inheritedEnv)
 }
 
 // runRemote is restore --remote.
@@ -243,11 +243,11 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer h.Close()
-	mailbox, err := restore.OpenMailbox(h.Settings)
+	mailbox, err := remoterestore.OpenMailbox(h.Settings)
 	if err != nil {
 		return err
 	}
-	r := restore.Remote{Host: h, Mailbox: mailbox, SnapshotBucket: cmd.snapshotBucket, AsIs: cmd.asIs, Identities: identities, Consent: cmd.term.consent(cmd.yes)}
+	r := remoterestore.Remote{Host: h, Mailbox: mailbox, SnapshotBucket: cmd.snapshotBucket, AsIs: cmd.asIs, Identities: identities, Consent: cmd.term.consent(cmd.yes)}
 	if r.Keys, err = h.Settings.ManifestKeys(c.String("former-secret-file")); err != nil {
 		return err
 	}

@@ -7,9 +7,9 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/command/restore"
 	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -237,12 +237,12 @@ func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Sourc
 	if d.Etcds, err = snapshot.FindEtcds(ctx, cmd.in.options.EtcdBinary, installed); err != nil {
 		return err
 	}
-	r, err := restore.Options{Etcdutl: cmd.drill.etcdutl, Bump: new(int64), HostRoot: cmd.in.hostRoot}.OpenSnapshot(ctx, source)
+	r, err := restore.Options{Etcdutl: cmd.drill.etcdutl, Bump: new(int64), HostRoot: cmd.in.hostRoot}.Open(ctx, source)
 	if err != nil {
 		return err
 	}
 	defer r.File.Close()
-	d.File, d.Snapshot, d.Etcdutl = r.File, r.Snapshot, r.Etcdutl
+	d.File, d.Snapshot, d.Etcdutl = r.File, r.Snapshot, r.Program
 	return d.Run(ctx, func(result snapshot.DrillResult) error {
 		result.Etcdctl = etcdbin.Etcdctl(installed)
 		return cmd.term.Result("the result", result)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/command/restore"
+	"github.com/sttts/elastic-etcd/internal/command/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/command/status"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
@@ -84,7 +84,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	run.Printer = cmd.term.Printer
-	run.Explain = restore.ExplainRestore
+	run.Explain = remoterestore.ExplainRestore
 	run.IsConfigured, run.SecretFile = cmd.loader.hostConfig != nil, cmd.in.options.Fleet.SecretFile
 	if !cmd.watching {
 		return run.PrintOnce(ctx, h)

@@ -93,8 +93,12 @@ func (d Drill) restore(ctx context.Context, dir string) (none Restored, err erro
 		return none, fmt.Errorf("%w (set TMPDIR to use another directory)", err)
 	}
 	key, mark := joiner.RestoredFrom(nil, d.Snapshot.MemberIDs(), time.Now())
-	done, err := d.Etcdutl.Restore(ctx, d.File, config, key, mark, 0)
+	done, err := d.Etcdutl.Build(ctx, d.File, config, key, mark, 0)
 	if err != nil {
+		return none, err
+	}
+	defer done.Close()
+	if err := done.Place(); err != nil {
 		return none, err
 	}
 	return Restored{Auth: done.Auth, Alarms: format.NotNull(done.Alarms)}, allowReads(filepath.Join(config.DataDir, "member", "snap", "db"))

@@ -29,12 +29,10 @@ type Program struct {
 	Owner   *datadir.Owner // of the restored data
 	path    string
 	version joiner.Version
-	Meter   *progress.Meter // shows the progress of Restore
-	Edits   revbump.Edits   // what Restore changes in the data before any client can read it
-	Receipt datadir.Receipt // what Restore records with the data
+	Meter   *progress.Meter // shows the progress of Build
+	Edits   revbump.Edits   // what Build changes in the data before any client can read it
+	Receipt datadir.Receipt // what Build records with the data
 	NoHash  bool            // the snapshot was verified and then rewound, so it has no hash at its end
-	// BeforePlace, if set, is called when the restored data is complete in its temporary directory. An error discards it.
-	BeforePlace func() error
 }
 
 // Find returns the etcdutl at path, or the one in PATH if path is empty. With bumpsRevision,
@@ -88,17 +86,26 @@ func (u Program) CheckVersion(data joiner.Version) error {
 	return exit.Refused(fmt.Errorf("etcdutl %s (%s) is too old for a snapshot from etcd %s: give --etcdutl=FILE from etcd %s", u.version, u.path, data, data))
 }
 
-// Restore creates the data directory of a new member from a snapshot, and writes the recovery marker into it under key.
+// Staged is the complete data of a new member, in a temporary directory beside its place.
+type Staged struct {
+	datadir.Finished
+	site *datadir.Site
+}
+
+// Place renames the data to where etcd looks for it.
+func (s Staged) Place() error { return s.site.Place("data/member", "wal") }
+
+// Close deletes the data, unless it was placed.
+func (s Staged) Close() { s.site.Close() }
+
+// Build creates the data of a new member from a snapshot, and writes the recovery marker into it under key.
 // The parameter bump is the number of revisions to skip. etcdutl gets open files instead of paths, because the etcd
 // user could replace the parent directories while it runs.
-func (u Program) Restore(
-	ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64,
-) (done datadir.Finished, err error) {
+func (u Program) Build(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64) (Staged, error) {
 	site, err := u.Owner.NewSite(c.DataDir, c.WALDir)
 	if err != nil {
-		return done, err
+		return Staged{}, err
 	}
-	defer site.Close()
 	site.Edits, site.Receipt = &u.Edits, &u.Receipt
 	data, wal := site.Dirs()
 	defer u.Meter.Start(restoreTask(snapshot, data))()
@@ -115,18 +122,15 @@ func (u Program) Restore(
 	if bump > 0 {
 		args = append(args, "--mark-compacted", "--bump-revision="+strconv.FormatInt(bump, 10))
 	}
-	if err := u.run(ctx, args, files); err != nil {
-		return done, err
+	staged := Staged{site: site}
+	err = u.run(ctx, args, files)
+	if err == nil {
+		staged.Finished, err = site.Finish("data/member", "wal", key, mark, snapshot)
 	}
-	if done, err = site.Finish("data/member", "wal", key, mark, snapshot); err != nil {
-		return done, err
+	if err != nil {
+		site.Close()
 	}
-	if u.BeforePlace != nil {
-		if err := u.BeforePlace(); err != nil {
-			return done, err
-		}
-	}
-	return done, site.Place("data/member", "wal")
+	return staged, err
 }
 
 // restoreTask measures the progress of a restore by the size of etcdutl's copy of the database.

@@ -38,8 +38,6 @@ type Source struct {
 	Name string
 	// Revision is the one to which the snapshot is rewound, or 0.
 	Revision int64
-	// BeforeRewind, if set, gets the whole database before Open removes revisions from it.
-	BeforeRewind func(db *io.SectionReader, found Snapshot)
 	// DuringCheck, if set, reads the database at Revision while its hash is computed, which takes longer. It is called again
 	// after a fallback, and its result counts only if the check succeeds.
 	DuringCheck func(db *io.SectionReader, revision int64)
@@ -52,7 +50,7 @@ type Source struct {
 // WithOptionsOf returns s with those fields of another Source that do not depend on the snapshot.
 func (s Source) WithOptionsOf(other Source) Source {
 	s.Stdin, s.Identities, s.TempDir, s.Meter = other.Stdin, other.Identities, other.TempDir, other.Meter
-	s.BeforeRewind, s.DuringCheck = other.BeforeRewind, other.DuringCheck
+	s.DuringCheck = other.DuringCheck
 	return s
 }
 
@@ -81,16 +79,14 @@ func (s Source) Read(ctx context.Context, use func(db *io.SectionReader, found S
 }
 
 // Open checks the snapshot, and returns it as a plain file, which the caller closes. If the Snapshot IsRewound, the file is a
-// copy that does not end with a hash.
+// copy that still has all revisions, until the caller passes it to Rewind.
 func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
 	in := &input{Source: s, wantsPlainFile: true}
 	found, err := exit.RunInterruptibly(ctx, func() (Snapshot, error) {
 		found, err := in.checkWithFallback(ctx)
-		if err == nil && !in.isPlainFile() {
+		wouldRewindOriginal := found.IsRewound() && !in.isCopy
+		if err == nil && (wouldRewindOriginal || !in.isPlainFile()) {
 			err = in.spool(readerOfAll(in.content), in.content.Size())
-		}
-		if err == nil && found.IsRewound() {
-			found.Size, err = in.rewind(found)
 		}
 		if err != nil {
 			in.close()
@@ -103,18 +99,10 @@ func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
 	return in.file, found, nil
 }
 
-func (in *input) rewind(found Snapshot) (size int64, err error) {
-	defer in.Meter.Start(progress.Task{What: "rewinding the snapshot", Size: found.Size})()
-	if in.BeforeRewind != nil {
-		in.BeforeRewind(in.content, found)
-	}
-	if !in.isCopy {
-		if err := in.spool(readerOfAll(in.content), in.content.Size()); err != nil {
-			return 0, err
-		}
-	}
-	if size, err = keyspace.Rewind(in.file, found.Revision); err != nil {
-		return 0, exit.WriteFailed(fmt.Errorf("rewind a copy of %s in %s: %w", displayName(in.Path), in.TempDirOrDefault(), err))
+// Rewind removes the later revisions and the hash from a file that Open has returned, and returns its new size.
+func (s Source) Rewind(file *os.File, found Snapshot) (size int64, err error) {
+	if size, err = keyspace.Rewind(file, found.Revision); err != nil {
+		return 0, exit.WriteFailed(fmt.Errorf("rewind a copy of %s in %s: %w", displayName(found.File), s.TempDirOrDefault(), err))
 	}
 	return size, nil
 }

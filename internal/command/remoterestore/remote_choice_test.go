@@ -1,4 +1,4 @@
-package restore
+package remoterestore
 
 import (
 	"bytes"
@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,7 +13,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -67,7 +66,7 @@ func TestRequestForAMoment(t *testing.T) {
 	if g.command.wantsOther(r) || !plain.wantsOther(r) || !later.wantsOther(r) {
 		t.Error("the request does not record --at")
 	}
-	_, err := later.conclude(t.Context(), remoterestore.CommandPlan{Step: remoterestore.CommandDone}, r)
+	_, err := later.conclude(t.Context(), rules.CommandPlan{Step: rules.CommandDone}, r)
 	g.wantError(err, "another moment")
 
 	source := sourceOf(store, r.Snapshot)
@@ -82,7 +81,7 @@ func TestRequestForAMoment(t *testing.T) {
 
 func TestOnlyDamageSkipsAFrequentSnapshot(t *testing.T) {
 	g, store := newGroupWithRing(t, 1, 2)
-	g.check(g.stepHost(remoterestore.HostOffer))
+	g.check(g.stepHost(rules.HostOffer))
 	g.command.Identities = []age.Identity{must[*age.X25519Identity](t)(age.GenerateX25519Identity())}
 	g.wantError(g.stepCommand(), "cannot decrypt the snapshot "+secondSlot)
 	g.command.Identities = []age.Identity{g.key}
@@ -110,8 +109,8 @@ func TestOnlyDamageSkipsAFrequentSnapshot(t *testing.T) {
 
 func TestHostThatCannotRewind(t *testing.T) {
 	g, _ := newGroupWithRing(t, 2)
-	g.check(g.stepHost(remoterestore.HostOffer))
-	g.waiting.offer.Capabilities = []remoterestore.Capability{remoterestore.ReadsDirectory}
+	g.check(g.stepHost(rules.HostOffer))
+	g.waiting.offer.Capabilities = []rules.Capability{rules.ReadsDirectory}
 	g.check(g.mailbox.writeOffer(t.Context(), g.waiting.offer))
 	g.wantError(g.stepCommand(), "launch a host with this release")
 	older := g.upload("other", 1)
@@ -120,13 +119,5 @@ func TestHostThatCannotRewind(t *testing.T) {
 	g.request()
 	if got := g.record().Snapshot.Name; got != same {
 		t.Errorf("requested %s, want %s", got, same)
-	}
-}
-
-func TestDestinationOfAFrequentSnapshot(t *testing.T) {
-	for _, prefix := range []string{"", "etcd"} {
-		if got := destinationOf(bucket.Location{Prefix: path.Join(prefix, "snapshots", firstSlot)}).Prefix; got != prefix {
-			t.Errorf("got %q, want %q", got, prefix)
-		}
 	}
 }

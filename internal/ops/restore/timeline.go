@@ -46,7 +46,7 @@ type fork struct {
 }
 
 // newFork starts the timeline of the restored cluster. It remembers the snapshots that the operator has passed over.
-func (r Restore) newFork(ctx context.Context, s settings.Settings, facts catalog.Restore, log *logrus.Logger) (f fork) {
+func (r Opened) newFork(ctx context.Context, s settings.Settings, facts catalog.Restore, log *logrus.Logger) (f fork) {
 	facts.ID, facts.Now = backup.NewTimelineID(), time.Now()
 	facts.Snapshot = catalog.Data{Timeline: catalog.Timeline{Cluster: s.Policy.Restore.Cluster}, Revision: r.Snapshot.Revision}
 	if info, err := r.File.Stat(); err == nil {
@@ -77,7 +77,7 @@ func (r Restore) newFork(ctx context.Context, s settings.Settings, facts catalog
 
 // stores returns where the snapshot came from, and where this host keeps its own. The copy of a running cluster leaves
 // the stores of the original alone.
-func (r Restore) stores(s settings.Settings) (all []backup.Store) {
+func (r Opened) stores(s settings.Settings) (all []backup.Store) {
 	if len(s.Policy.Unrelated) > 0 {
 		return nil
 	}

@@ -28,7 +28,7 @@ import (
 
 // keepBackups configures a new host to encrypt and upload its snapshots like the one that it has restored. The settings come
 // from the operator's command line, and never from the snapshot, which may be forged. It returns them as flags of setup.
-func (r Restore) keepBackups(s settings.Settings, root string, log *logrus.Logger) (setupFlags string) {
+func (r Opened) keepBackups(s settings.Settings, root string, log *logrus.Logger) (setupFlags string) {
 	isCopy := len(s.Policy.Unrelated) > 0 // it must not write to the bucket of the original
 	if !r.Snapshot.Encrypted || isCopy || s.Policy.Unit == "" {
 		return ""
@@ -61,7 +61,7 @@ func configuredBackupFlags(env environ.Vars) (setupFlags string) {
 }
 
 // missingBackupFlags returns the settings that the command line implies, and this host lacks.
-func (r Restore) missingBackupFlags(s settings.Settings) confwrite.Flags {
+func (r Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
 	flags, has := confwrite.Flags{}, backup.ConfiguredDestination(s.Bucket.Env)
 	if !has.Encrypted {
 		recipients := publicKeys(r.Identities)

@@ -1,4 +1,4 @@
-package restore
+package remoterestore
 
 import (
 	"context"
@@ -14,8 +14,9 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -46,7 +47,7 @@ func newLostGroup(t *testing.T) *lostGroup {
 	t.Setenv("PATH", t.TempDir()) // no etcd of this machine
 	g := &lostGroup{T: t, s3: fakes3.Start(t), key: must[*age.X25519Identity](t)(age.GenerateX25519Identity())}
 	store := g.s3.Store(t, tokenPrefix)
-	codec := remoterestore.Codec{Keys: signed.Keys{"0badcafe": []byte("key")}, Token: store.Location().Path()}
+	codec := rules.Codec{Keys: signed.Keys{"0badcafe": []byte("key")}, Token: store.Location().Path()}
 	g.mailbox = &Mailbox{store, must[*tokenstore.Source](t)(tokenstore.Open(store)), codec}
 	g.waiting = &Offering{Host: g.newHost(t.Output()), Mailbox: g.mailbox, Unit: g}
 	g.command = Remote{Host: g.newHost(&g.terminal), Mailbox: g.mailbox, Keys: codec.Keys, Identities: []age.Identity{g.key}}
@@ -115,7 +116,7 @@ func (g *lostGroup) record() record {
 	return r
 }
 
-func (g *lostGroup) stepHost(want remoterestore.HostStep) error {
+func (g *lostGroup) stepHost(want rules.HostStep) error {
 	g.Helper()
 	step, _, err := g.waiting.step(g.Context())
 	if step != want {
@@ -129,31 +130,31 @@ func (g *lostGroup) stepCommand() error {
 	v, r, err := g.command.observe(g.Context(), nil)
 	g.check(err)
 	v.TakesAnyHost = true
-	return g.command.execute(g.Context(), remoterestore.DecideCommand(v), v, r)
+	return g.command.execute(g.Context(), rules.DecideCommand(v), v, r)
 }
 
 // request lets the host make an offer, and the operator take it.
 func (g *lostGroup) request() {
 	g.Helper()
-	g.check(g.stepHost(remoterestore.HostOffer))
+	g.check(g.stepHost(rules.HostOffer))
 	g.check(g.stepCommand())
-	wantState(g.T, g.command, remoterestore.Requested)
+	wantState(g.T, g.command, rules.Requested)
 }
 
 // commit is what the host does once it has the data of cluster 2 in a temporary directory.
 func (g *lostGroup) commit() error {
 	h := g.waiting.Host
 	h.Settings.Policy.Restore = &joiner.Restoring{Token: "restored", Signs: true}
-	return g.waiting.commit(g.Context(), h, joiner.Plan{Cluster: 2})
+	return g.waiting.commit(g.Context(), &restore.Prepared{Host: h}, joiner.Plan{Cluster: 2})
 }
 
 // finish takes a request to its end, with this report, if there is one.
-func (g *lostGroup) finish(report *remoterestore.Report) {
+func (g *lostGroup) finish(report *rules.Report) {
 	g.request()
 	g.check(g.commit())
 	if report != nil {
 		g.check(g.mailbox.writeReport(g.Context(), g.waiting.offer.Nonce, *report))
 	}
 	g.writeHeartbeat(2)
-	g.check(g.stepHost(remoterestore.HostFinish))
+	g.check(g.stepHost(rules.HostFinish))
 }

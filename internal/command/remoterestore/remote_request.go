@@ -1,4 +1,4 @@
-package restore
+package remoterestore
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -19,7 +19,7 @@ import (
 )
 
 // request asks for consent, and writes the request. It is no error if another command has written one first.
-func (c Remote) request(ctx context.Context, v remoterestore.CommandView, old record, offer remoterestore.Offer) error {
+func (c Remote) request(ctx context.Context, v rules.CommandView, old record, offer rules.Offer) error {
 	stores, err := c.stores(v.Offers)
 	if err != nil {
 		return err
@@ -32,9 +32,9 @@ func (c Remote) request(ctx context.Context, v remoterestore.CommandView, old re
 	if err != nil {
 		return err
 	}
-	snap := remoterestore.Snapshot{Name: choice.Name, Size: choice.Size, SHA256: choice.SHA256, HeaderSHA256: choice.HeaderSHA256}
+	snap := rules.Snapshot{Name: choice.Name, Size: choice.Size, SHA256: choice.SHA256, HeaderSHA256: choice.HeaderSHA256}
 	snap.Directory, snap.Revision, snap.FileName = c.Mailbox.directoryOf(choice.Store), choice.At.Revision, choice.Source().Name
-	if snap.Directory != "" && !offer.Has(remoterestore.ReadsDirectory) {
+	if snap.Directory != "" && !offer.Has(rules.ReadsDirectory) {
 		return refusal("the snapshot is in "+choice.Store.SignedAs()+", but the waiting hosts have an older elastic-etcd, which reads only those beside the token",
 			"launch a host with this release, or "+c.Mailbox.copyHint(snap.Name))
 	}
@@ -48,8 +48,8 @@ func (c Remote) request(ctx context.Context, v remoterestore.CommandView, old re
 	if err := c.Consent(ctx, text, "Restore this snapshot?"); err != nil {
 		return err
 	}
-	err = c.Mailbox.replace(ctx, old, remoterestore.Request{
-		State: remoterestore.Requested, Host: offer.Host, Nonce: offer.Nonce, Snapshot: snap, AsIs: c.AsIs, Timeline: string(choice.Timeline.ID),
+	err = c.Mailbox.replace(ctx, old, rules.Request{
+		State: rules.Requested, Host: offer.Host, Nonce: offer.Nonce, Snapshot: snap, AsIs: c.AsIs, Timeline: string(choice.Timeline.ID),
 		At: storedMoment(c.Query.At),
 	})
 	if err != nil && !errors.Is(err, bucket.ErrConflict) {
@@ -74,7 +74,7 @@ func (c Remote) fileKeyOf(ctx context.Context, choice backup.Choice) ([]byte, er
 }
 
 // describeRestore returns what the operator must know before a restore.
-func describeRestore(s backup.Choice, on remoterestore.Host, precautions []string, now time.Time) string {
+func describeRestore(s backup.Choice, on rules.Host, precautions []string, now time.Time) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "SNAPSHOT  %s (%s)\n", s.Name, format.Bytes(s.Size))
 	fmt.Fprintf(&b, "TAKEN     %s, %s ago\n", s.Time.UTC().Format(time.DateTime+" UTC"), now.Sub(s.Time).Round(time.Second))
@@ -97,7 +97,7 @@ func describeRestore(s backup.Choice, on remoterestore.Host, precautions []strin
 }
 
 // precautions returns what only the operator can make sure of.
-func (c Remote) precautions(s backup.Choice, offer remoterestore.Offer, life remoterestore.Life) []string {
+func (c Remote) precautions(s backup.Choice, offer rules.Offer, life rules.Life) []string {
 	const isRight = "This is the right snapshot: "
 	all := []string{"The old hosts are destroyed. One that is only stopped, or cut off from the bucket, can run a second cluster"}
 	if life.Heartbeat.IsReplica {
@@ -105,11 +105,11 @@ func (c Remote) precautions(s backup.Choice, offer remoterestore.Offer, life rem
 	}
 	if c.AsIs {
 		all = append(all, "No Patroni uses this cluster. With --as-is, "+patroniRisk)
-	} else if !offer.Has(remoterestore.HoldsElections) {
+	} else if !offer.Has(rules.HoldsElections) {
 		all = append(all, "No Patroni uses this cluster; otherwise launch a host with this release first. This host has an older one, with which "+patroniRisk)
 	}
 	namesPlace := c.from != nil || c.name != "" || c.SnapshotBucket != ""
-	if !offer.Has(remoterestore.ReadsDirectory) && !namesPlace {
+	if !offer.Has(rules.ReadsDirectory) && !namesPlace {
 		all = append(all, isRight+"the host is too old to report its --snapshot-bucket, so pass that flag if the group has one")
 	}
 	areOriginsKnown := s.Origin != 0 && life.Heartbeat.Origin != 0
@@ -128,9 +128,9 @@ func (c Remote) Withdraw(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", exit.NotNow(err)
 	}
-	next := r.Ended(remoterestore.Withdrawn, "an operator passed --withdraw")
+	next := r.Ended(rules.Withdrawn, "an operator passed --withdraw")
 	switch {
-	case remoterestore.MayHaveData(r.Record, life):
+	case rules.MayHaveData(r.Record, life):
 		if err := c.confirmDestroyed(ctx, r); err != nil {
 			return "", err
 		}
@@ -153,12 +153,12 @@ func (c Remote) confirmDestroyed(ctx context.Context, r record) error {
 		return c.Consent(ctx, "The request cannot be verified, so any host of the group may have restored data. "+risk,
 			"Were all hosts replaced since it was written?")
 	}
-	offers, err := c.Mailbox.Offers(ctx, remoterestore.OfferTTL)
+	offers, err := c.Mailbox.Offers(ctx, rules.OfferTTL)
 	if err != nil {
 		return exit.NotNow(err)
 	}
-	if slices.ContainsFunc(offers, func(o remoterestore.Offer) bool { return o.Nonce == r.Nonce }) {
-		text := fmt.Sprintf("host %q has committed the restore, and was running within the last %s", r.Host.Name, remoterestore.OfferTTL)
+	if slices.ContainsFunc(offers, func(o rules.Offer) bool { return o.Nonce == r.Nonce }) {
+		text := fmt.Sprintf("host %q has committed the restore, and was running within the last %s", r.Host.Name, rules.OfferTTL)
 		return exit.NotNow(errors.New(text)).WithHint(withdrawHint)
 	}
 	return c.Consent(ctx, fmt.Sprintf("Host %q may have the data of the restored cluster %s. ", r.Host.Name, r.Cluster)+risk,

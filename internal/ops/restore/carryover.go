@@ -20,19 +20,20 @@ import (
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
-// clearAlarms makes the restore drop the alarms whose cause is gone. CORRUPT means that members differ, and the restored
+// alarmEdits returns the edits that drop the alarms whose cause is gone. CORRUPT means that members differ, and the restored
 // cluster has only one.
-func (r *Restore) clearAlarms(quota joiner.Quota, log *logrus.Logger) {
-	r.Etcdutl.Edits.DropCorrupt, r.Etcdutl.Edits.DropNoSpace = true, hasRoom(quota, r.Snapshot.Size)
+func (r Opened) alarmEdits(quota joiner.Quota, log *logrus.Logger) revbump.Edits {
+	edits := revbump.Edits{DropCorrupt: true, DropNoSpace: hasRoom(quota, r.Snapshot.Size)}
 	for _, a := range keyspace.Alarms(r.File, r.Snapshot.Size) {
 		switch member := joiner.ID(a.MemberID); {
 		case a.Alarm == pb.AlarmType_CORRUPT && member != joiner.RecoveryAlarm:
 			log.Warnf("clearing the alarm CORRUPT of the former member %s; if the snapshot was saved from that member, "+
 				"its data may be wrong: check your keys, or restore a snapshot from another host", member)
-		case a.Alarm == pb.AlarmType_NOSPACE && r.Etcdutl.Edits.DropNoSpace:
+		case a.Alarm == pb.AlarmType_NOSPACE && edits.DropNoSpace:
 			log.Infof("clearing the alarm NOSPACE of the former member %s, because the snapshot has %d bytes, and %s", member, r.Snapshot.Size, quota)
 		}
 	}
+	return edits
 }
 
 // hasRoom reports whether a database is certainly well below the quota. etcd raises NOSPACE before a write would exceed the
@@ -41,18 +42,19 @@ func hasRoom(quota joiner.Quota, size int64) bool {
 	return !quota.Assumed && !quota.ReachedBy(size+size/10)
 }
 
-// blockingAlarms adds NOSPACE to the remaining alarms if etcd will raise it at the first write.
-func blockingAlarms(remaining []string, quota joiner.Quota, size int64) []string {
-	if noSpace := pb.AlarmType_NOSPACE.String(); quota.ReachedBy(size) && !slices.Contains(remaining, noSpace) {
+// BlockingAlarms returns the alarms that remain in the data, and NOSPACE if etcd will raise it at the first write.
+func (b Built) BlockingAlarms() []string {
+	remaining, noSpace := b.staged.Alarms, pb.AlarmType_NOSPACE.String()
+	if b.Host.Settings.Next.Quota().ReachedBy(b.Snapshot.Size) && !slices.Contains(remaining, noSpace) {
 		return append(slices.Clip(remaining), noSpace)
 	}
 	return remaining
 }
 
-// keepSize makes the restore sign the size that resize has stored for the restored cluster, which has another ID.
-func (r *Restore) keepSize(keys signed.Keys, restored joiner.ID, log *logrus.Logger) {
+// sizeEdits returns the edit that signs the size that resize has stored for the restored cluster, which has another ID.
+func (r Opened) sizeEdits(keys signed.Keys, restored joiner.ID, log *logrus.Logger) []revbump.Edit {
 	if len(keys) == 0 {
-		return
+		return nil
 	}
 	found, err := keyspace.Read(r.File, r.Snapshot.Size, func(key []byte) bool { return string(key) == joiner.SizeKey })
 	if err != nil {
@@ -60,26 +62,19 @@ func (r *Restore) keepSize(keys signed.Keys, restored joiner.ID, log *logrus.Log
 	}
 	stored := found[joiner.SizeKey]
 	if stored == nil || err != nil {
-		return
+		return nil
 	}
-	size := rollout.VerifySize(keys, r.snapshotCluster(), stored.Value)
+	size := rollout.VerifySize(keys, cmp.Or(clusterOf(r.Snapshot), rollout.AnyCluster), stored.Value)
 	if size.Size == 0 {
 		log.Warnf("the cluster size in the snapshot is ignored, so run elastic-etcd resize again if you need it: %s", size.SizeIgnored)
-		return
+		return nil
 	}
 	log.Infof("the cluster keeps the size %d, which elastic-etcd resize had set", size.Size)
-	r.Etcdutl.Edits.Keys = append(r.Etcdutl.Edits.Keys, revbump.Edit{Key: joiner.SizeKey, Value: string(rollout.SignSize(keys, restored, size.Size))})
-}
-
-func (r Restore) snapshotCluster() joiner.ID {
-	if r.Snapshot.Cluster == nil { // the file was renamed
-		return rollout.AnyCluster
-	}
-	return *r.Snapshot.Cluster
+	return []revbump.Edit{{Key: joiner.SizeKey, Value: string(rollout.SignSize(keys, restored, size.Size))}}
 }
 
 // patroniEdits returns the edits that keep Patroni from promoting a stale node, and logs them.
-func (r Restore) patroniEdits(log *logrus.Logger, dataDir string) ([]revbump.Edit, error) {
+func (r Opened) patroniEdits(log *logrus.Logger, dataDir string) ([]revbump.Edit, error) {
 	plan := r.whole.patroni
 	info, err := r.File.Stat()
 	if err == nil {
@@ -113,7 +108,7 @@ const maxPlausible = 1 << 52
 // The clock alone is not enough if the cluster was restored after this snapshot by an earlier release, which jumps
 // further, or on a host whose clock was ahead. So the jump starts from the highest revision of which this host has
 // evidence: in its data, in its archives, or in the name of a later snapshot in the same directory.
-func (r Restore) bump(dataDir string) int64 {
+func (r Opened) bump(dataDir string) int64 {
 	from, taken := max(r.Snapshot.Revision, r.Snapshot.LastRevision), takenAt(r.Snapshot)
 	switch {
 	case r.Bump == nil:

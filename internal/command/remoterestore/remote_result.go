@@ -1,4 +1,4 @@
-package restore
+package remoterestore
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -18,15 +18,15 @@ import (
 
 // conclude shows the report on a request that is done. It returns the text of the success, or an error if the cluster has
 // an alarm.
-func (c Remote) conclude(ctx context.Context, plan remoterestore.CommandPlan, r remoterestore.Request) (string, error) {
-	stored, err := c.Mailbox.store.Get(ctx, remoterestore.ReportName(r.Nonce), remoterestore.MaxReportSize)
+func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Request) (string, error) {
+	stored, err := c.Mailbox.store.Get(ctx, rules.ReportName(r.Nonce), rules.MaxReportSize)
 	if err != nil {
 		return "", exit.NotNow(fmt.Errorf("cluster %s has started, but the report of its host is unavailable: %w; to try again, run the same command", r.Cluster, err))
 	}
 	alarms, isReported := c.showReport(r, stored)
 	o, _ := c.Host.Observe(ctx) // this machine need not be able to reach the members
 	cluster, answers := clusterIn(o, r.Cluster)
-	if answers && plan.Step == remoterestore.CommandRepeated {
+	if answers && plan.Step == rules.CommandRepeated {
 		alarms = nil // the operator may have cleared them since
 	}
 	cluster.Alarms = slices.Concat(cluster.Alarms, alarms)
@@ -48,7 +48,7 @@ func (c Remote) conclude(ctx context.Context, plan remoterestore.CommandPlan, r 
 }
 
 // showReport logs the notes of the restoring host, and returns the alarms that it has reported.
-func (c Remote) showReport(r remoterestore.Request, stored bucket.Object) (alarms []string, isReported bool) {
+func (c Remote) showReport(r rules.Request, stored bucket.Object) (alarms []string, isReported bool) {
 	log := c.Host.Reporter.Log
 	if stored.Version == bucket.Absent {
 		log.Warnf("host %q has left no report, so its warnings are only in its journal; if it has an older elastic-etcd, %s", r.Host.Name, patroniRisk)
@@ -69,7 +69,7 @@ func (c Remote) showReport(r remoterestore.Request, stored bucket.Object) (alarm
 	return report.Alarms, true
 }
 
-// patroniRisk describes a restore on a host that lacks remoterestore.HoldsElections.
+// patroniRisk describes a restore on a host that lacks rules.HoldsElections.
 const patroniRisk = "Patroni's keys are restored as they were, so Patroni can promote a stale replica and lose committed rows"
 
 // clusterIn returns the cluster with this ID, if it answers with a quorum.
@@ -112,7 +112,7 @@ func (m *Mailbox) Describe(ctx context.Context) string {
 	if r.IsOpen() {
 		return fmt.Sprintf("the restore of the snapshot %q was requested on host %q, and has not finished", r.Snapshot.Name, r.Host.Name)
 	}
-	offers, _ := m.Offers(ctx, remoterestore.OfferTTL)
+	offers, _ := m.Offers(ctx, rules.OfferTTL)
 	if len(offers) == 0 {
 		return ""
 	}

@@ -2,7 +2,6 @@ package restore
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -15,29 +14,39 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// warnOfAuth logs how the restore changes auth and the users. It runs before the decision, so that a run without --yes
-// shows the warnings too.
-func (r Restore) warnOfAuth(log logrus.FieldLogger, s settings.Settings, o joiner.Observation) {
+// warnOfChanges logs what a restore would change besides the keys.
+func (r Opened) warnOfChanges(log logrus.FieldLogger, s settings.Settings, old joiner.Disk) {
+	if r.Snapshot.IsRewound() {
+		log.Info(describeRewind(r.Snapshot))
+	}
+	warnOfLostV2(log, old, r.Snapshot)
+	if text := s.Next.Quota().Warning("the snapshot", r.Snapshot.Size); text != "" {
+		log.Warn(text)
+	}
+	r.warnOfAuth(log, s)
+	if text := twoSecretsWarning(s); text != "" {
+		log.Warn(text)
+	}
+}
+
+// warnOfAuth logs how the restore changes auth and the users.
+func (r Opened) warnOfAuth(log logrus.FieldLogger, s settings.Settings) {
 	older, err := datadir.SnapshotAuth(r.File)
 	if err != nil {
 		log.Warnf("the auth setting and the users will come from the snapshot, but cannot be read from it: %v", err)
 		return
 	}
-	for _, text := range admin.NewAdvice(s, o, "the snapshot", older.On).Warnings(older, r.newestAuth(s.Policy.DataDir)) {
+	for _, text := range admin.NewAdvice(s, joiner.Observation{}, "the snapshot", older.On).Warnings(older, r.newestAuth(s.Policy.DataDir)) {
 		log.Warn(text)
 	}
 }
 
 // newestAuth returns the auth state in this host's data, or else in the data that a repair or a failed restore has
 // archived. It returns nil if there is neither.
-func (r Restore) newestAuth(dataDir string) *datadir.Auth {
-	var taken time.Time
-	if r.Snapshot.Time != nil {
-		taken = *r.Snapshot.Time
-	}
+func (r Opened) newestAuth(dataDir string) *datadir.Auth {
 	a, err := datadir.ReadAuth(dataDir)
 	if err != nil {
-		a, err = datadir.LastArchivedAuth(dataDir, taken)
+		a, err = datadir.LastArchivedAuth(dataDir, takenAt(r.Snapshot))
 	}
 	if err != nil {
 		return nil

@@ -1,4 +1,4 @@
-package restore
+package remoterestore
 
 import (
 	"context"
@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
 func TestNoRequestWithoutConsent(t *testing.T) {
 	g := newLostGroup(t)
-	g.check(g.stepHost(remoterestore.HostOffer))
+	g.check(g.stepHost(rules.HostOffer))
 	g.command.Consent = func(context.Context, string, string) error { return errors.New("the operator says no") }
 	g.wantError(g.stepCommand(), "says no")
 	wantState(t, g.command, "")
@@ -21,12 +21,12 @@ func TestNoRequestWithoutConsent(t *testing.T) {
 
 func TestSlowOperatorDoesNotOverwriteARequest(t *testing.T) {
 	g := newLostGroup(t)
-	g.check(g.stepHost(remoterestore.HostOffer))
+	g.check(g.stepHost(rules.HostOffer))
 	g.command.Consent = func(ctx context.Context, _, _ string) error {
-		return g.mailbox.replace(ctx, g.record(), remoterestore.Request{State: remoterestore.Committed})
+		return g.mailbox.replace(ctx, g.record(), rules.Request{State: rules.Committed})
 	}
 	g.check(g.stepCommand())
-	wantState(t, g.command, remoterestore.Committed)
+	wantState(t, g.command, rules.Committed)
 }
 
 func TestSnapshotsInABucketOfTheirOwn(t *testing.T) {
@@ -59,7 +59,7 @@ func TestUnreadableBucketIsNotPassedOver(t *testing.T) {
 	g, other := newLostGroup(t), fakes3.Start(t)
 	other.SetFault(fakes3.Status(http.StatusForbidden, "AccessDenied"))
 	g.waiting.SnapshotBucket = other.Location("other").String()
-	g.check(g.stepHost(remoterestore.HostOffer))
+	g.check(g.stepHost(rules.HostOffer))
 	g.wantError(g.stepCommand(), "pass its URL")
 	g.check(g.command.SetArgument(g.mailbox.store.Location().String()))
 	g.request()
@@ -81,7 +81,7 @@ func TestHostContactsOnlyItsOwnEndpoints(t *testing.T) {
 
 func TestHostOfAnEarlierRelease(t *testing.T) {
 	g := newLostGroup(t)
-	g.check(g.stepHost(remoterestore.HostOffer))
+	g.check(g.stepHost(rules.HostOffer))
 	g.waiting.offer.Capabilities = nil
 	g.check(g.mailbox.writeOffer(t.Context(), g.waiting.offer))
 	g.upload("other", 9)

@@ -1,4 +1,6 @@
-package restore
+// Package remoterestore implements a restore without a login: restore --remote on the operator's machine, and restore --offer
+// on the waiting hosts of a group. The two sides meet in the bucket of the group's token.
+package remoterestore
 
 import (
 	"bytes"
@@ -14,7 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -26,7 +28,7 @@ import (
 type Mailbox struct {
 	store *bucket.Store
 	token *tokenstore.Source
-	codec remoterestore.Codec
+	codec rules.Codec
 }
 
 // OpenMailbox returns the mailbox of the token in the settings. It sends no request.
@@ -40,7 +42,7 @@ func OpenMailbox(s settings.Settings) (*Mailbox, error) {
 		return nil, exit.Usagef("--discovery: %w", err)
 	}
 	token.Keys = func() signed.Keys { return keys }
-	return &Mailbox{store, token, remoterestore.Codec{Keys: keys, Token: store.Location().Path()}}, nil
+	return &Mailbox{store, token, rules.Codec{Keys: keys, Token: store.Location().Path()}}, nil
 }
 
 // Snapshots returns the snapshots beside the token.
@@ -48,20 +50,20 @@ func (m *Mailbox) Snapshots() backup.Bucket { return backup.BucketOfToken(m.stor
 
 // record is a version of the request.
 type record struct {
-	remoterestore.Record
+	rules.Record
 	version bucket.Version
 }
 
 func (m *Mailbox) parse(o bucket.Object) record {
 	if o.Version == bucket.Absent {
-		return record{Record: remoterestore.NoRecord}
+		return record{Record: rules.NoRecord}
 	}
 	return record{m.codec.Record(o.Data, o.Age), o.Version}
 }
 
 // read returns the request, and what the bucket says about the members. The rules need them read in this order.
-func (m *Mailbox) read(ctx context.Context) (r record, l remoterestore.Life, err error) {
-	o, err := m.store.Get(ctx, remoterestore.RequestName, remoterestore.MaxSize)
+func (m *Mailbox) read(ctx context.Context) (r record, l rules.Life, err error) {
+	o, err := m.store.Get(ctx, rules.RequestName, rules.MaxSize)
 	if err == nil {
 		l.Heartbeat, err = m.token.Heartbeat(ctx)
 	}
@@ -74,26 +76,26 @@ func (m *Mailbox) read(ctx context.Context) (r record, l remoterestore.Life, err
 }
 
 // replace writes the request by compare-and-swap.
-func (m *Mailbox) replace(ctx context.Context, old record, next remoterestore.Request) error {
-	return m.store.PutIf(ctx, remoterestore.RequestName, m.codec.SignRequest(next), old.version)
+func (m *Mailbox) replace(ctx context.Context, old record, next rules.Request) error {
+	return m.store.PutIf(ctx, rules.RequestName, m.codec.SignRequest(next), old.version)
 }
 
-func (m *Mailbox) writeOffer(ctx context.Context, o remoterestore.Offer) error {
+func (m *Mailbox) writeOffer(ctx context.Context, o rules.Offer) error {
 	digest := sha256.Sum256(fmt.Append(nil, o.Host)) // a name need not be unique, or valid in a bucket
-	return m.store.Sub(remoterestore.OffersDir).Put(ctx, fmt.Sprintf("%x.json", digest[:8]), m.codec.SignOffer(o))
+	return m.store.Sub(rules.OffersDir).Put(ctx, fmt.Sprintf("%x.json", digest[:8]), m.codec.SignOffer(o))
 }
 
 // Offers returns the valid offers that are younger than maxAge, the latest first.
-func (m *Mailbox) Offers(ctx context.Context, maxAge time.Duration) (offers []remoterestore.Offer, err error) {
+func (m *Mailbox) Offers(ctx context.Context, maxAge time.Duration) (offers []rules.Offer, err error) {
 	const maxListed, maxRead = 10_000, 32 // hosts cannot delete their offers
-	dir := m.store.Sub(remoterestore.OffersDir)
+	dir := m.store.Sub(rules.OffersDir)
 	all, err := dir.List(ctx, maxListed)
 	if err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(all, func(a, b bucket.Listed) int { return b.Modified.Compare(a.Modified) })
 	for _, listed := range all[:min(len(all), maxRead)] {
-		o, err := dir.Get(ctx, listed.Name, remoterestore.MaxSize)
+		o, err := dir.Get(ctx, listed.Name, rules.MaxSize)
 		if err != nil {
 			return nil, err
 		}
@@ -108,7 +110,7 @@ func (m *Mailbox) Offers(ctx context.Context, maxAge time.Duration) (offers []re
 }
 
 // answeringMember returns the address of a member of the token's cluster that answers, with or without a quorum, or "".
-// It only spares the operator a request that would fail, because Restore has stricter checks.
+// It only spares the operator a request that would fail, because the restore has stricter checks.
 func answeringMember(ctx context.Context, observe host.ObserveFunc) (string, error) {
 	o, err := observe(ctx)
 	at := ""

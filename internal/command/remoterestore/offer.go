@@ -1,4 +1,4 @@
-package restore
+package remoterestore
 
 import (
 	"cmp"
@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
-	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/ops/restore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -36,10 +36,12 @@ type Offering struct {
 	Mailbox        *Mailbox
 	Unit           EtcdUnit
 	SnapshotBucket string // --snapshot-bucket
-	// Prepare downloads and checks a snapshot, and opens the host anew for its restore. The caller calls done.
-	Prepare func(context.Context, snapfile.Source) (r Restore, h *host.Host, done func(), err error)
+	Options        restore.Options
+	TempDir        string // see snapfile.Source
+	// Connect opens the host anew, because its settings may have changed during the wait.
+	Connect func(context.Context) (h *host.Host, disconnect func(), err error)
 
-	offer     remoterestore.Offer
+	offer     rules.Offer
 	identity  age.Identity // for offer.Recipient
 	offeredAt time.Time
 	failure   string // why the last restore failed
@@ -56,28 +58,30 @@ type EtcdUnit interface {
 // returns once the host has data, or when ctx is done.
 func (o *Offering) Run(ctx context.Context) {
 	warned := ""
-	for pause := time.Duration(0); sleep.For(ctx, pause) && ctx.Err() == nil; {
+	for ctx.Err() == nil {
 		step, isActive, err := o.step(ctx)
-		if step != remoterestore.HostRestore { // the next step records a failure, before a join could give this host data
+		if step != rules.HostRestore { // the next step records a failure, before a join could give this host data
 			err = errors.Join(err, o.Unit.Resume(ctx))
 		}
-		if err == nil && step == remoterestore.HostExit {
+		if err == nil && step == rules.HostExit {
 			return
 		}
 		if err != nil && ctx.Err() == nil && err.Error() != warned {
 			warned = err.Error()
 			o.Host.Reporter.Log.Warn(warned)
 		}
-		if pause = idlePause; isActive {
+		pause := idlePause
+		if isActive {
 			pause = activePause
 		}
+		sleep.For(ctx, pause)
 	}
 }
 
 // step observes, decides and acts once. isActive reports that a restore is expected or under way.
-func (o *Offering) step(ctx context.Context) (step remoterestore.HostStep, isActive bool, err error) {
+func (o *Offering) step(ctx context.Context) (step rules.HostStep, isActive bool, err error) {
 	p := o.Host.Settings.Policy
-	v := remoterestore.HostView{Self: remoterestore.Host{Name: p.Name, PeerURLs: p.PeerURLs}, Nonce: o.offer.Nonce}
+	v := rules.HostView{Self: rules.Host{Name: p.Name, PeerURLs: p.PeerURLs}, Nonce: o.offer.Nonce}
 	r, life, err := o.Mailbox.read(ctx)
 	if err != nil {
 		return step, false, err
@@ -86,33 +90,33 @@ func (o *Offering) step(ctx context.Context) (step remoterestore.HostStep, isAct
 	if v.Empty, err = o.isEmpty(); err != nil {
 		return step, false, err
 	}
-	step, reason := remoterestore.DecideHost(v)
-	isOffered := r.Digest == o.offer.After && time.Since(o.offeredAt) < remoterestore.OfferInterval
-	if step == remoterestore.HostOffer && isOffered {
+	step, reason := rules.DecideHost(v)
+	isOffered := r.Digest == o.offer.After && time.Since(o.offeredAt) < rules.OfferInterval
+	if step == rules.HostOffer && isOffered {
 		return step, true, nil
 	}
-	if step == remoterestore.HostOffer || step == remoterestore.HostRestore { // only these are worth a search for members
+	if step == rules.HostOffer || step == rules.HostRestore { // only these are worth a search for members
 		if v.Life.Answers, err = answeringMember(ctx, o.Host.Observe); err != nil {
-			return remoterestore.HostWait, false, err
+			return rules.HostWait, false, err
 		}
-		step, reason = remoterestore.DecideHost(v)
+		step, reason = rules.DecideHost(v)
 	}
 	switch step {
-	case remoterestore.HostOffer:
+	case rules.HostOffer:
 		err = o.publish(ctx, v)
-	case remoterestore.HostRestore:
+	case rules.HostRestore:
 		if err = o.restore(ctx, v); err != nil {
 			o.failure = err.Error()
 		}
-		o.offer, o.identity = remoterestore.Offer{}, nil
-	case remoterestore.HostFail:
-		if err = o.Mailbox.replace(ctx, r, r.Ended(remoterestore.Failed, cmp.Or(o.failure, reason))); err == nil {
+		o.offer, o.identity = rules.Offer{}, nil
+	case rules.HostFail:
+		if err = o.Mailbox.replace(ctx, r, r.Ended(rules.Failed, cmp.Or(o.failure, reason))); err == nil {
 			o.failure = ""
 		}
-	case remoterestore.HostFinish:
-		err = o.Mailbox.replace(ctx, r, r.Ended(remoterestore.Done, ""))
+	case rules.HostFinish:
+		err = o.Mailbox.replace(ctx, r, r.Ended(rules.Done, ""))
 	}
-	return step, r.IsOpen() || step == remoterestore.HostOffer, err
+	return step, r.IsOpen() || step == rules.HostOffer, err
 }
 
 // isEmpty reports whether this host has no data. It returns an error if it cannot tell.
@@ -129,14 +133,14 @@ func (o *Offering) isEmpty() (bool, error) {
 }
 
 // publish writes the offer. After a change of the request, it is a new offer, so that a replayed request names none.
-func (o *Offering) publish(ctx context.Context, v remoterestore.HostView) error {
+func (o *Offering) publish(ctx context.Context, v rules.HostView) error {
 	if v.Record.Digest != o.offer.After {
 		identity, err := age.GenerateHybridIdentity() // as strong as any key that the snapshot may be encrypted to
 		if err != nil {
 			return err
 		}
-		o.offer = remoterestore.Offer{Host: v.Self, Nonce: rand.Text(), Recipient: identity.Recipient().String(), After: v.Record.Digest}
-		o.offer.Capabilities = remoterestore.Capabilities()
+		o.offer = rules.Offer{Host: v.Self, Nonce: rand.Text(), Recipient: identity.Recipient().String(), After: v.Record.Digest}
+		o.offer.Capabilities = rules.Capabilities()
 		if at, isSet := o.snapshotBucket(); isSet {
 			o.offer.SnapshotBucket = at.String()
 		}

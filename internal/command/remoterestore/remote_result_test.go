@@ -1,4 +1,4 @@
-package restore
+package remoterestore
 
 import (
 	"fmt"
@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestRepeatedCommandShowsTheSuccessAndTheReport(t *testing.T) {
 	g := newLostGroup(t)
-	g.finish(&remoterestore.Report{Notes: []remoterestore.Note{{Text: "auth is off", IsWarning: true}}, Alarms: []string{"NOSPACE"}})
+	g.finish(&rules.Report{Notes: []rules.Note{{Text: "auth is off", IsWarning: true}}, Alarms: []string{"NOSPACE"}})
 	g.running = []joiner.Cluster{{ID: 2}} // the alarm was cleared since
 	if text, err := g.command.Run(t.Context()); err != nil || !strings.Contains(text, "was restored") {
 		t.Errorf("got %q, %v", text, err)
@@ -25,19 +25,19 @@ func TestRepeatedCommandShowsTheSuccessAndTheReport(t *testing.T) {
 func TestRestoredMeansThatTheClusterHasNoAlarm(t *testing.T) {
 	corrupt := []joiner.Cluster{{ID: 2, Alarms: []string{"CORRUPT"}}}
 	for want, c := range map[string]struct {
-		report  *remoterestore.Report
+		report  *rules.Report
 		running []joiner.Cluster
 		fails   bool
 	}{
-		"is restored":               {&remoterestore.Report{}, nil, false},
-		"the alarm NOSPACE":         {&remoterestore.Report{Alarms: []string{"NOSPACE"}}, nil, true},
+		"is restored":               {&rules.Report{}, nil, false},
+		"the alarm NOSPACE":         {&rules.Report{Alarms: []string{"NOSPACE"}}, nil, true},
 		"the alarm CORRUPT":         {nil, corrupt, true},
 		"whether it accepts writes": {nil, nil, false},
 	} {
 		g := newLostGroup(t)
 		g.finish(c.report)
 		g.running = c.running
-		text, err := g.command.conclude(t.Context(), remoterestore.CommandPlan{Step: remoterestore.CommandDone, Text: "is restored"}, g.record().Request)
+		text, err := g.command.conclude(t.Context(), rules.CommandPlan{Step: rules.CommandDone, Text: "is restored"}, g.record().Request)
 		if (err != nil) != c.fails || !strings.Contains(fmt.Sprint(text, err), want) {
 			t.Errorf("got %q, %v, want %q", text, err, want)
 		}

@@ -1,4 +1,4 @@
-package restore
+package remoterestore
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -20,13 +20,13 @@ import (
 
 // chooseFor returns a snapshot that the host of an offer can restore. A frequent one is checked here first, because the host
 // gets the key of one file, and so cannot fall back to another.
-func (c Remote) chooseFor(ctx context.Context, snapshots backup.Catalog, offer remoterestore.Offer) (backup.Choice, error) {
+func (c Remote) chooseFor(ctx context.Context, snapshots backup.Catalog, offer rules.Offer) (backup.Choice, error) {
 	for {
 		choice, err := c.choose(ctx, snapshots)
 		switch {
 		case err != nil:
 			return choice, err
-		case needsRewinds(choice) && !offer.Has(remoterestore.Rewinds):
+		case needsRewinds(choice) && !offer.Has(rules.Rewinds):
 			return c.chooseDaily(ctx, snapshots, choice)
 		case !choice.IsFrequent() || c.name != "":
 			return choice, nil
@@ -78,7 +78,7 @@ func (c Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wante
 		hint, daily.Revision, daily.Time.UTC().Format(time.DateTime+" UTC"), revisionOf(wanted), format.ShellWord(daily.Location())))
 }
 
-// storedMoment returns the value of remoterestore.Request.At.
+// storedMoment returns the value of rules.Request.At.
 func storedMoment(m catalog.Moment) string {
 	switch {
 	case m.IsLatest():
@@ -90,7 +90,7 @@ func storedMoment(m catalog.Moment) string {
 }
 
 // wantsOtherMoment reports whether --at differs from that of a request.
-func (c Remote) wantsOtherMoment(r remoterestore.Request) bool {
+func (c Remote) wantsOtherMoment(r rules.Request) bool {
 	isSameRevision := c.Query.At.Revision != 0 && c.Query.At.Revision == r.Snapshot.Revision
 	return !isSameRevision && storedMoment(c.Query.At) != r.At
 }
@@ -126,7 +126,7 @@ func (c Remote) choose(ctx context.Context, snapshots backup.Catalog) (backup.Ch
 }
 
 // stores returns the place that the operator has named, or else all places to which the group may have uploaded snapshots.
-func (c Remote) stores(offers []remoterestore.Offer) ([]backup.Store, error) {
+func (c Remote) stores(offers []rules.Offer) ([]backup.Store, error) {
 	if c.from != nil {
 		return []backup.Store{*c.from}, nil
 	}
@@ -159,7 +159,7 @@ func snapshotBucketAt(value string) (*bucket.Location, error) {
 	return backup.Destination{Bucket: value, Encrypted: true}.Location()
 }
 
-// directoryOf returns the remoterestore.Snapshot.Directory of a store.
+// directoryOf returns the rules.Snapshot.Directory of a store.
 func (m *Mailbox) directoryOf(s backup.Store) string {
 	b, isBucket := s.(backup.Bucket)
 	if !isBucket || b.SignedAs() == m.Snapshots().SignedAs() {

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -60,11 +62,19 @@ func TestBackupsContinueOnNewHost(t *testing.T) {
 			}
 		}
 		log, _ := test.NewNullLogger()
-		r := Restore{Identities: []string{key}, Snapshot: snapfile.Snapshot{File: c.from, Encrypted: true}}
+		r := Opened{Options: Options{Identities: []string{key}}, Snapshot: snapfile.Snapshot{File: c.from, Encrypted: true}}
 		flags := r.keepBackups(settings.Settings{UploadsSnapshots: c.uploads, Policy: joiner.Policy{Unit: "etcd", Unrelated: c.unrelated}}, root, log)
 		got, _ := os.ReadFile(file)
 		if strings.NewReplacer(`"`, "", "'", "").Replace(string(got)) != c.file+c.added || (flags == "") != (c.unrelated != nil) {
 			t.Errorf("%s: the flags are %q, and the file is:\n%s", name, flags, got)
+		}
+	}
+}
+
+func TestDestinationOfAFrequentSnapshot(t *testing.T) {
+	for _, prefix := range []string{"", "etcd"} {
+		if got := destinationOf(bucket.Location{Prefix: path.Join(prefix, "snapshots", "frequent/0123456789abcdef-0001.db.zst.age")}).Prefix; got != prefix {
+			t.Errorf("got %q, want %q", got, prefix)
 		}
 	}
 }

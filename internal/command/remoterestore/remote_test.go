@@ -1,4 +1,4 @@
-package restore
+package remoterestore
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -37,15 +37,15 @@ func must[T any](t *testing.T) func(T, error) T {
 }
 
 // commandWith returns the operator's command for a bucket with a request in this state, or with garbage for "".
-func commandWith(t *testing.T, state remoterestore.State) Remote {
+func commandWith(t *testing.T, state rules.State) Remote {
 	t.Helper()
 	store := fakes3.Start(t).Store(t, "etcd/3-0123456789abcdef0123456789abcdef")
-	codec := remoterestore.Codec{Keys: signed.Keys{"0badcafe": []byte("key")}, Token: store.Location().Path()}
+	codec := rules.Codec{Keys: signed.Keys{"0badcafe": []byte("key")}, Token: store.Location().Path()}
 	stored := []byte("garbage")
 	if state != "" {
-		stored = codec.SignRequest(remoterestore.Request{State: state, Host: remoterestore.Host{Name: "n4"}, Nonce: "NONCE", Cluster: 2})
+		stored = codec.SignRequest(rules.Request{State: state, Host: rules.Host{Name: "n4"}, Nonce: "NONCE", Cluster: 2})
 	}
-	if err := store.Put(t.Context(), remoterestore.RequestName, stored); err != nil {
+	if err := store.Put(t.Context(), rules.RequestName, stored); err != nil {
 		t.Fatal(err)
 	}
 	log := logrus.New()
@@ -57,7 +57,7 @@ func commandWith(t *testing.T, state remoterestore.State) Remote {
 	}
 }
 
-func wantState(t *testing.T, c Remote, want remoterestore.State) {
+func wantState(t *testing.T, c Remote, want rules.State) {
 	t.Helper()
 	if r, _, err := c.Mailbox.read(t.Context()); err != nil || r.State != want {
 		t.Errorf("the request is %q, want %q (%v)", r.State, want, err)
@@ -65,41 +65,41 @@ func wantState(t *testing.T, c Remote, want remoterestore.State) {
 }
 
 func TestWithdrawAsksIfAHostMayHaveData(t *testing.T) {
-	for state, wantWithoutConsent := range map[remoterestore.State]remoterestore.State{
-		remoterestore.Requested: remoterestore.Withdrawn, remoterestore.Committed: remoterestore.Committed, "": "",
+	for state, wantWithoutConsent := range map[rules.State]rules.State{
+		rules.Requested: rules.Withdrawn, rules.Committed: rules.Committed, "": "",
 	} {
 		c := commandWith(t, state)
 		_, _ = c.Withdraw(t.Context())
 		wantState(t, c, wantWithoutConsent)
 		c.Consent = func(context.Context, string, string) error { return nil }
 		must[string](t)(c.Withdraw(t.Context()))
-		wantState(t, c, remoterestore.Withdrawn)
+		wantState(t, c, rules.Withdrawn)
 	}
 }
 
 func TestCommittedRequestOfALiveHostIsNotWithdrawn(t *testing.T) {
-	c := commandWith(t, remoterestore.Committed)
+	c := commandWith(t, rules.Committed)
 	c.Consent = func(context.Context, string, string) error { return nil }
-	if err := c.Mailbox.writeOffer(t.Context(), remoterestore.Offer{Nonce: "NONCE"}); err != nil {
+	if err := c.Mailbox.writeOffer(t.Context(), rules.Offer{Nonce: "NONCE"}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.Withdraw(t.Context()); err == nil || !strings.Contains(err.Error(), "was running") {
 		t.Errorf("got %v", err)
 	}
-	wantState(t, c, remoterestore.Committed)
+	wantState(t, c, rules.Committed)
 }
 
 func TestOnlyAnUncommittedRequestOfASilentHostEndsByItself(t *testing.T) {
-	c := commandWith(t, remoterestore.Requested)
+	c := commandWith(t, rules.Requested)
 	if _, err := c.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "was withdrawn: the host has stopped responding") {
 		t.Errorf("got %v", err)
 	}
-	c = commandWith(t, remoterestore.Committed)
+	c = commandWith(t, rules.Committed)
 	c.Host.Settings.Timeout = time.Millisecond
 	if _, err := c.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "--withdraw") {
 		t.Errorf("got %v", err)
 	}
-	wantState(t, c, remoterestore.Committed)
+	wantState(t, c, rules.Committed)
 }
 
 func TestWrappedKeyOpensOnlyOneFile(t *testing.T) {
@@ -137,13 +137,13 @@ func TestIdentityIsCheckedBeforeTheWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, test := range []struct {
-		state    remoterestore.State
+		state    rules.State
 		identity age.Identity
 		want     string
 	}{
-		{remoterestore.Withdrawn, wrong, "--identity cannot decrypt the snapshot"},
-		{remoterestore.Withdrawn, right, "interrupted: no restore was requested"},
-		{remoterestore.Committed, wrong, "interrupted: a restore that was requested continues"},
+		{rules.Withdrawn, wrong, "--identity cannot decrypt the snapshot"},
+		{rules.Withdrawn, right, "interrupted: no restore was requested"},
+		{rules.Committed, wrong, "interrupted: a restore that was requested continues"},
 	} {
 		c := commandWith(t, test.state)
 		c.Host = must[*host.Host](t)(host.New(c.Host.Settings, c.Host.Reporter))

@@ -1,20 +1,14 @@
-package restore
+package remoterestore
 
 import (
-	"context"
-	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"filippo.io/age"
-	"github.com/sirupsen/logrus"
+	"github.com/sirupsen/logrus/hooks/test"
 
-	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
-	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -34,27 +28,25 @@ func TestHostPlacesNoDataAfterALateChange(t *testing.T) {
 	}
 }
 
-// wantHostToDecrypt lets the host execute the request up to the download, which then fails.
+// wantHostToDecrypt lets the host execute the request up to the check of the decrypted file, which is no database.
 func (g *lostGroup) wantHostToDecrypt() {
 	g.Helper()
-	g.waiting.Prepare = func(ctx context.Context, s snapfile.Source) (Restore, *host.Host, func(), error) {
-		if !g.isStopped {
-			g.Error("etcd's unit was not stopped")
-		}
-		_, err := age.DecryptHeader(must[[]byte](g.T)(s.Header(ctx)), s.Identities...)
-		g.check(err)
-		return Restore{}, nil, nil, errors.New("the disk is full")
+	g.waiting.TempDir = g.TempDir()
+	g.waiting.Options.Etcdutl = filepath.Join(g.TempDir(), "etcdutl")
+	g.check(os.WriteFile(g.waiting.Options.Etcdutl, []byte("#!/bin/sh\necho etcdutl version: 3.7 --bump-revision --mark-compacted\n"), 0o700))
+	g.wantError(g.stepHost(rules.HostRestore), "is not a complete snapshot")
+	if !g.isStopped {
+		g.Error("etcd's unit was not stopped")
 	}
-	g.wantError(g.stepHost(remoterestore.HostRestore), "the disk is full")
 }
 
 func TestHostRecordsAFailureAndMakesANewOffer(t *testing.T) {
 	g := newLostGroup(t)
 	g.request()
 	g.wantHostToDecrypt()
-	g.check(g.stepHost(remoterestore.HostFail))
+	g.check(g.stepHost(rules.HostFail))
 	failed := g.record()
-	if failed.State != remoterestore.Failed || failed.Reason != "the disk is full" || failed.Snapshot.Key != nil {
+	if failed.State != rules.Failed || !strings.Contains(failed.Reason, "is not a complete snapshot") || failed.Snapshot.Key != nil {
 		t.Errorf("got %+v", failed)
 	}
 	g.request()
@@ -76,20 +68,20 @@ func TestHostWithDataResumesEtcdAndExits(t *testing.T) {
 }
 
 func TestManyNotesDoNotDisplaceAWarning(t *testing.T) {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	notes := recordNotes(log, func() {
-		log.WithField("step", "wait").Info("waiting")
-		for range 2000 {
-			log.Info(strings.Repeat("\x00", 100))
-		}
-		log.Warn("auth is off")
-	})
+	journal, lines := test.NewNullLogger()
+	recorder := newNoteRecorder(journal)
+	log := recorder.log
+	log.WithField("step", "wait").Info("waiting")
+	for range 2000 {
+		log.Info(strings.Repeat("\x00", 100))
+	}
+	log.Warn("auth is off")
+	notes := recorder.recorded()
 	last := notes[len(notes)-2:]
-	if notes[0].Text == "waiting" || !strings.Contains(last[0].Text, "journal") || last[1] != (remoterestore.Note{Text: "auth is off", IsWarning: true}) {
+	if notes[0].Text == "waiting" || !strings.Contains(last[0].Text, "journal") || last[1] != (rules.Note{Text: "auth is off", IsWarning: true}) {
 		t.Errorf("the notes begin with %v, and end with %v", notes[0], last)
 	}
-	if len(log.Hooks) > 0 {
-		t.Error("the log is still being recorded")
+	if len(lines.Entries) != 2002 {
+		t.Errorf("the journal has %d lines", len(lines.Entries))
 	}
 }

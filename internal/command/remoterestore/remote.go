@@ -1,4 +1,4 @@
-package restore
+package remoterestore
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -26,7 +26,7 @@ type Remote struct {
 	Keys           signed.Keys // verify manifests, and may include a former secret
 	SnapshotBucket string      // --snapshot-bucket
 	Query          catalog.Query
-	AsIs           bool // see Restore.AsIs
+	AsIs           bool // see restore.Options
 	Identities     []age.Identity
 	TempDir        string // see snapfile.Source
 	Meter          *progress.Meter
@@ -51,36 +51,39 @@ func (c Remote) Run(ctx context.Context) (string, error) {
 		return "", err
 	}
 	first := v
-	var shown remoterestore.CommandPlan
+	var shown rules.CommandPlan
 	var shownAt time.Time
-	var followed remoterestore.Request
-	for isRequested := false; ; v, r, err = c.observe(ctx, &first) {
+	var followed rules.Request
+	isRequested := false
+	for {
 		if r.IsOpen() {
 			followed = r.Request
 		} else if r.Nonce == followed.Nonce { // a host of an earlier release drops these fields if it ends the request
 			r.At, r.Snapshot = followed.At, followed.Snapshot
 		}
-		v.TakesAnyHost = shown.Step == remoterestore.CommandAwaitCapable && time.Since(shownAt) >= min(remoterestore.OfferInterval, c.Host.Settings.Timeout/2)
-		plan := remoterestore.DecideCommand(v)
+		v.TakesAnyHost = shown.Step == rules.CommandAwaitCapable && time.Since(shownAt) >= min(rules.OfferInterval, c.Host.Settings.Timeout/2)
+		plan := rules.DecideCommand(v)
 		if err != nil {
-			plan = remoterestore.CommandPlan{Step: remoterestore.CommandWait, Text: err.Error()}
+			plan = rules.CommandPlan{Step: rules.CommandWait, Text: err.Error()}
 		}
-		isRequested = isRequested || r.IsOpen() || plan.Step == remoterestore.CommandRequest
-		if plan.Step == remoterestore.CommandDone || plan.Step == remoterestore.CommandRepeated {
+		isRequested = isRequested || r.IsOpen() || plan.Step == rules.CommandRequest
+		if plan.Step == rules.CommandDone || plan.Step == rules.CommandRepeated {
 			return c.conclude(ctx, plan, r.Request)
 		}
 		if err := c.execute(ctx, plan, v, r); err != nil {
 			return "", err
 		}
-		if plan.Text != shown.Text || plan.Step == remoterestore.CommandRequest {
+		if plan.Text != shown.Text || plan.Step == rules.CommandRequest {
 			shown, shownAt = plan, time.Now()
 			c.show(ctx, plan)
 		} else if time.Since(shownAt) > c.Host.Settings.Timeout {
 			return "", exit.NotNow(errors.New("nothing has changed within --timeout: " + format.Printable(shown.Text))).WithHint(timeoutHint(r))
 		}
-		if sleep.For(ctx, activePause); ctx.Err() != nil {
+		sleep.For(ctx, activePause)
+		if ctx.Err() != nil {
 			return "", interrupted(isRequested)
 		}
+		v, r, err = c.observe(ctx, &first)
 	}
 }
 
@@ -92,11 +95,11 @@ func (c Remote) withReplicaHint(err error) error {
 
 // checkBeforeWait spares the operator a wait after which a flag turns out to be wrong. Any other failure may be gone after
 // the wait, because a last upload may still arrive.
-func (c Remote) checkBeforeWait(ctx context.Context, v remoterestore.CommandView) error {
+func (c Remote) checkBeforeWait(ctx context.Context, v rules.CommandView) error {
 	if _, err := snapshotBucketAt(c.SnapshotBucket); err != nil {
 		return err
 	}
-	if remoterestore.DecideCommand(v).Step != remoterestore.CommandWait {
+	if rules.DecideCommand(v).Step != rules.CommandWait {
 		return nil
 	}
 	stores, err := c.stores(v.Offers)
@@ -114,18 +117,18 @@ func (c Remote) checkBeforeWait(ctx context.Context, v remoterestore.CommandView
 }
 
 // execute carries out a step. An error ends the command.
-func (c Remote) execute(ctx context.Context, plan remoterestore.CommandPlan, v remoterestore.CommandView, r record) error {
+func (c Remote) execute(ctx context.Context, plan rules.CommandPlan, v rules.CommandView, r record) error {
 	switch plan.Step {
-	case remoterestore.CommandRequest:
+	case rules.CommandRequest:
 		return c.request(ctx, v, r, plan.Offer)
-	case remoterestore.CommandWithdraw:
-		_ = c.Mailbox.replace(ctx, r, r.Ended(remoterestore.Withdrawn, plan.Text)) // the next read shows whether it worked
-	case remoterestore.CommandFailed:
+	case rules.CommandWithdraw:
+		_ = c.Mailbox.replace(ctx, r, r.Ended(rules.Withdrawn, plan.Text)) // the next read shows whether it worked
+	case rules.CommandFailed:
 		return exit.NotNow(errors.New(format.Printable(plan.Text) + "; to try again, run the same command"))
-	case remoterestore.CommandRunning:
+	case rules.CommandRunning:
 		return refusal(plan.Text+": a restored cluster would be a second one",
 			"to give up that cluster, scale the group to zero and back, and run this command again")
-	case remoterestore.CommandUnknown:
+	case rules.CommandUnknown:
 		return refusal(plan.Text, "check --secret-file; if it is right, replace all hosts that ran when the request was written, "+
 			"run this command with --withdraw, and then run it again")
 	}
@@ -145,18 +148,18 @@ func refusal(text, hint string) error {
 
 func timeoutHint(r record) string {
 	switch r.State {
-	case remoterestore.Requested:
+	case rules.Requested:
 		return "to keep following the restore, run this command again; to cancel it, add --withdraw"
-	case remoterestore.Committed:
+	case rules.Committed:
 		return "to keep following the restore, run this command again; if etcd cannot start there, " + withdrawHint
 	}
 	return "if the cluster still runs, repair the network instead; otherwise scale the group to zero and back, and run this command again"
 }
 
-func (c Remote) show(ctx context.Context, plan remoterestore.CommandPlan) {
+func (c Remote) show(ctx context.Context, plan rules.CommandPlan) {
 	switch log := c.Host.Reporter.Log; {
 	case plan.Text == "" || ctx.Err() != nil:
-	case plan.Step == remoterestore.CommandWait:
+	case plan.Step == rules.CommandWait:
 		format.Warning{Text: "waiting: " + plan.Text, Hint: plan.Hint}.Log(log.Info)
 	default:
 		log.Info(format.Printable(plan.Text))
@@ -164,7 +167,7 @@ func (c Remote) show(ctx context.Context, plan remoterestore.CommandPlan) {
 }
 
 // observe reads the bucket, and looks for members. The parameter first is the first view of this run, or nil.
-func (c Remote) observe(ctx context.Context, first *remoterestore.CommandView) (v remoterestore.CommandView, r record, err error) {
+func (c Remote) observe(ctx context.Context, first *rules.CommandView) (v rules.CommandView, r record, err error) {
 	if r, v.Life, err = c.Mailbox.read(ctx); err != nil {
 		return v, r, err
 	}
@@ -178,12 +181,12 @@ func (c Remote) observe(ctx context.Context, first *remoterestore.CommandView) (
 		}
 		_, v.Serves = clusterIn(c.Host.Last, r.Cluster)
 	}
-	v.Offers, err = c.Mailbox.Offers(ctx, remoterestore.OfferTTL)
+	v.Offers, err = c.Mailbox.Offers(ctx, rules.OfferTTL)
 	return v, r, err
 }
 
 // wantsOther reports whether this command asks for another restore than a request did.
-func (c Remote) wantsOther(r remoterestore.Request) bool {
+func (c Remote) wantsOther(r rules.Request) bool {
 	isOtherName := c.name != "" && c.name != r.Snapshot.Name
 	isOtherPlace := c.name == "" && c.from != nil && c.Mailbox.directoryOf(*c.from) != r.Snapshot.Directory
 	isOtherTimeline := c.Query.Timeline != "" && string(c.Query.Timeline) != r.Timeline

@@ -1,10 +1,11 @@
-package restore
+package remoterestore
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,8 +14,8 @@ import (
 	"filippo.io/age"
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	"github.com/sttts/elastic-etcd/internal/ops/restore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -25,7 +26,7 @@ import (
 )
 
 // restore executes the request for this host's offer. It leaves etcd's unit stopped, and does not end the request.
-func (o *Offering) restore(ctx context.Context, v remoterestore.HostView) error {
+func (o *Offering) restore(ctx context.Context, v rules.HostView) error {
 	snap, log := v.Record.Snapshot, o.Host.Reporter.Log
 	log.Infof("an operator has requested the restore of the snapshot %q", snap.Name)
 	fileKey, err := unwrapFileKey(snap.Key, o.identity)
@@ -42,33 +43,53 @@ func (o *Offering) restore(ctx context.Context, v remoterestore.HostView) error 
 		return err
 	}
 	source := sourceOf(store, snap)
-	source.Identities, source.Meter = []age.Identity{fileKey}, progress.InLog(report)
-	r, h, done, err := o.Prepare(ctx, source)
+	source.Identities = []age.Identity{fileKey}
+	source.Meter = progress.InLog(report)
+	source.TempDir = o.TempDir
+	options := o.Options
+	options.Replaces = v.Life.Cluster()
+	options.AsIs = v.Record.AsIs
+	opened, err := options.Open(ctx, source)
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer opened.File.Close()
 	report("making sure that no member runs")
-	h.Sources.Hints = append(slices.Clip(h.Sources.Hints), offeringHosts{o.Mailbox})
-	r.Replaces = v.Life.Cluster()
-	r.AsIs = v.Record.AsIs
-	r.Confirm = func(plan joiner.Plan) error { return o.commit(ctx, h, plan) }
-	return o.runAndReport(ctx, r, h)
+	return o.install(ctx, opened)
 }
 
-// runAndReport performs the restore, and leaves a report for the operator if it succeeds.
-func (o *Offering) runAndReport(ctx context.Context, r Restore, h *host.Host) (err error) {
-	var plan joiner.Plan
-	var report remoterestore.Report
-	r.OnAlarms = func(kinds []string) { report.Alarms = kinds }
-	notes := recordNotes(h.Reporter.Log, func() { plan, err = r.Run(ctx, h) })
+// install takes the steps of a local restore, commits the request before the data is placed, and leaves a report for the operator.
+func (o *Offering) install(ctx context.Context, opened restore.Opened) error {
+	h, disconnect, err := o.Connect(ctx)
 	if err != nil {
 		return err
 	}
-	if plan.Step != joiner.StepDone {
-		return exit.OfPlanWithReason(plan)
+	defer disconnect()
+	recorder := newNoteRecorder(h.Reporter.Log)
+	h.Reporter.Log = recorder.log
+	p, err := opened.Prepare(h)
+	if err != nil {
+		return err
 	}
-	report.Notes = notes
+	defer p.Host.Close()
+	p.Host.Sources.Hints = append(slices.Clip(p.Host.Sources.Hints), offeringHosts{o.Mailbox})
+	plan, err := decide(ctx, p)
+	if err != nil {
+		return err
+	}
+	built, err := p.Build(ctx, plan)
+	if err != nil {
+		return err
+	}
+	defer built.Close()
+	if err := o.commit(ctx, p, plan); err != nil {
+		return fmt.Errorf("the snapshot was not restored: %w", err)
+	}
+	if err := built.Place(ctx); err != nil {
+		return err
+	}
+	built.Confirm()
+	report := rules.Report{Alarms: built.BlockingAlarms(), Notes: recorder.recorded()}
 	if err := o.Mailbox.writeReport(ctx, o.offer.Nonce, report); err != nil { // no reason to keep etcd down
 		h.Reporter.Log.Warnf("the operator does not get the warnings of this restore: %v", err)
 	}
@@ -76,8 +97,18 @@ func (o *Offering) runAndReport(ctx context.Context, r Restore, h *host.Host) (e
 	return nil
 }
 
+// decide returns an error unless the restore may continue.
+func decide(ctx context.Context, p *restore.Prepared) (joiner.Plan, error) {
+	plan, err := p.Decide(ctx)
+	if err == nil && plan.Step != joiner.StepEmit {
+		err = exit.OfPlanWithReason(plan)
+	}
+	return plan, err
+}
+
 // commit runs when the restored data is ready in its temporary directory. It returns nil if that may be renamed into place.
-func (o *Offering) commit(ctx context.Context, h *host.Host, plan joiner.Plan) error {
+func (o *Offering) commit(ctx context.Context, prepared *restore.Prepared, plan joiner.Plan) error {
+	h := prepared.Host
 	p, m := h.Settings.Policy, o.Mailbox
 	if _, succeeds := joiner.SuccessionOf(p, h.Last, plan.Cluster); !succeeds {
 		return errors.New("the other hosts would not join the restored cluster, because this host has --unrelated, or the token names no cluster")
@@ -86,9 +117,9 @@ func (o *Offering) commit(ctx context.Context, h *host.Host, plan joiner.Plan) e
 	if err := h.Sources.Founding.Register(ctx, joiner.Registration(p.Name, p.PeerURLs, h.Last.Discovery.Token)); err != nil {
 		return fmt.Errorf("register with the token: %w", err)
 	}
-	err := m.store.Update(ctx, remoterestore.RequestName, remoterestore.MaxSize, func(old bucket.Object) ([]byte, error) {
+	err := m.store.Update(ctx, rules.RequestName, rules.MaxSize, func(old bucket.Object) ([]byte, error) {
 		r := m.parse(old)
-		next, err := remoterestore.Commit(r.Record, o.offer.Nonce, plan.Cluster)
+		next, err := rules.Commit(r.Record, o.offer.Nonce, plan.Cluster)
 		if err != nil || r.State == next.State {
 			return nil, err
 		}
@@ -98,17 +129,14 @@ func (o *Offering) commit(ctx context.Context, h *host.Host, plan joiner.Plan) e
 		return err
 	}
 	// etcdutl may have taken minutes, in which a member may have come back.
-	if plan, err = h.Run(ctx, joiner.RunRestore); err != nil {
+	if _, err := decide(ctx, prepared); err != nil {
 		return err
-	}
-	if plan.Step != joiner.StepEmit {
-		return exit.OfPlanWithReason(plan)
 	}
 	r, life, err := m.read(ctx)
 	if err != nil {
 		return err
 	}
-	return remoterestore.CheckBeforePlacing(r.Record, o.offer.Nonce, life)
+	return rules.CheckBeforePlacing(r.Record, o.offer.Nonce, life)
 }
 
 // reportProgress keeps the offer from expiring during a restore, and adds the latest line of progress to it.
@@ -143,45 +171,45 @@ func (m offeringHosts) Hint(ctx context.Context) joiner.Hint {
 }
 
 // maxNoteBytes limits the warnings of a report and, separately, its other notes, so that a long list of keys cannot displace
-// a warning. With two secrets and the worst escaping, the report stays below remoterestore.MaxReportSize.
+// a warning. With two secrets and the worst escaping, the report stays below rules.MaxReportSize.
 const maxNoteBytes = 100 << 10
 
-// recordNotes calls run, and returns what was logged meanwhile. So the operator of a remote restore reads what a local
-// restore would have printed, and no step of a restore needs to know which of the two it is part of.
-func recordNotes(log *logrus.Logger, run func()) []remoterestore.Note {
-	recorder := &noteRecorder{bytes: map[logrus.Level]int{}}
-	hooks := logrus.LevelHooks{}
-	for level, existing := range log.Hooks {
-		hooks[level] = slices.Clone(existing)
-	}
-	hooks.Add(recorder)
-	former := log.ReplaceHooks(hooks)
-	run()
-	log.ReplaceHooks(former)
-	recorder.mu.Lock()
-	defer recorder.mu.Unlock()
-	return recorder.notes
-}
-
-// noteRecorder is a logrus.Hook.
+// noteRecorder has the logger of one restore, which passes each line on and keeps a copy. So the operator of a remote restore
+// reads what a local one would have printed, and no step needs to know which of the two it is part of.
 type noteRecorder struct {
+	log, journal *logrus.Logger
+
 	mu    sync.Mutex
-	notes []remoterestore.Note
+	notes []rules.Note
 	bytes map[logrus.Level]int
 }
 
-func (*noteRecorder) Levels() []logrus.Level {
-	return []logrus.Level{logrus.WarnLevel, logrus.InfoLevel}
+func newNoteRecorder(journal *logrus.Logger) *noteRecorder {
+	n := &noteRecorder{log: logrus.New(), journal: journal, bytes: map[logrus.Level]int{}}
+	n.log.SetOutput(io.Discard)
+	n.log.SetLevel(journal.GetLevel())
+	n.log.AddHook(n)
+	return n
 }
 
+func (n *noteRecorder) recorded() []rules.Note {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.notes
+}
+
+func (*noteRecorder) Levels() []logrus.Level { return logrus.AllLevels }
+
 func (n *noteRecorder) Fire(e *logrus.Entry) error {
+	n.journal.WithFields(e.Data).Log(e.Level, e.Message)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	_, isProgress := e.Data["step"] // of a decision; it is outdated when the operator reads it
-	if isProgress || n.bytes[e.Level] > maxNoteBytes {
+	isNote := !isProgress && (e.Level == logrus.WarnLevel || e.Level == logrus.InfoLevel)
+	if !isNote || n.bytes[e.Level] > maxNoteBytes {
 		return nil
 	}
-	note := remoterestore.Note{Text: e.Message, IsWarning: e.Level == logrus.WarnLevel}
+	note := rules.Note{Text: e.Message, IsWarning: e.Level == logrus.WarnLevel}
 	n.bytes[e.Level] += len(note.Text)
 	if n.bytes[e.Level] > maxNoteBytes {
 		note.Text = "further lines are only in the journal of this host"
@@ -190,12 +218,12 @@ func (n *noteRecorder) Fire(e *logrus.Entry) error {
 	return nil
 }
 
-func (m *Mailbox) writeReport(ctx context.Context, nonce string, r remoterestore.Report) error {
+func (m *Mailbox) writeReport(ctx context.Context, nonce string, r rules.Report) error {
 	stored, err := m.codec.EncryptReport(nonce, r)
 	if err != nil {
 		return err
 	}
-	return m.store.Put(ctx, remoterestore.ReportName(nonce), stored)
+	return m.store.Put(ctx, rules.ReportName(nonce), stored)
 }
 
 // snapshotBucket returns where this host would upload snapshots, if that is set explicitly.
@@ -208,7 +236,7 @@ func (o *Offering) snapshotBucket() (at bucket.Location, isSet bool) {
 }
 
 // locate returns the store from which this host can download a requested snapshot. It tries only the endpoints in its own settings.
-func (o *Offering) locate(ctx context.Context, snap remoterestore.Snapshot) (backup.Bucket, error) {
+func (o *Offering) locate(ctx context.Context, snap rules.Snapshot) (backup.Bucket, error) {
 	if snap.Directory == "" {
 		return o.Mailbox.Snapshots(), nil
 	}
@@ -244,7 +272,7 @@ func (m *Mailbox) copyHint(name string) string {
 	return fmt.Sprintf("copy %s and %[1]s.json to %s, and pass that name as the argument", name, m.Snapshots().SignedAs())
 }
 
-func sourceOf(store backup.Store, snap remoterestore.Snapshot) snapfile.Source {
+func sourceOf(store backup.Store, snap rules.Snapshot) snapfile.Source {
 	source := backup.SourceOf(store, snap.Name, &snapfile.Digest{Size: snap.Size, SHA256: snap.SHA256, HeaderSHA256: snap.HeaderSHA256})
 	source.Name, source.Revision = snap.FileName, snap.Revision
 	return source

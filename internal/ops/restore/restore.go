@@ -1,0 +1,252 @@
+// Package restore has the steps that bootstrap a new cluster from a snapshot. The command restore and a host that waits for
+// restore --remote call them in this order:
+//
+//	Options.Open     fetches, verifies and rewinds the snapshot
+//	Opened.Prepare   reads the old data, and warns of what would change
+//	Prepared.Decide  makes sure that no member runs, and archives the old data
+//	Prepared.Build   creates the new data in a temporary directory
+//	Built.Place      renames it into place
+//	Built.Confirm    records the restore on this host, and says what is left to do
+package restore
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Prepared is what a restore has learned from the snapshot and from this host's old data, before that is archived.
+type Prepared struct {
+	Opened
+	Host *host.Host // has the policy of this restore; the caller of Prepare closes it
+
+	receipt datadir.Receipt
+	old     catalog.Data   // what the restore replaces
+	former  []joiner.ID    // the clusters that the restore leaves behind
+	skipped int64          // the number of revisions to skip
+	patroni []revbump.Edit // they hold its elections
+}
+
+// Prepare writes nothing, so a run without --yes shows the warnings too.
+func (r Opened) Prepare(h *host.Host) (p *Prepared, err error) {
+	old, _ := h.ReadDisk() // the decision reads it again, and reports any error
+	s := h.Settings
+	s.Policy = r.policy(s, old)
+	p = &Prepared{Opened: r, receipt: r.receipt(s, old)}
+	if !s.Policy.Restore.Repeated {
+		if err := p.readData(s, old, h.Reporter.Log); err != nil {
+			return nil, notRestored(err)
+		}
+	}
+	if p.Host, err = h.With(s, h.Reporter); err != nil {
+		return nil, err
+	}
+	p.Host.Root = h.Root
+	return p, nil
+}
+
+// policy returns the host's policy with this restore in it.
+func (r Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
+	p := s.Policy
+	p.Former = r.Snapshot.Listed
+	p.Restore = restorePolicy(r.Snapshot)
+	p.Restore.Signs = len(s.CAs.SuccessionKeys()) > 0
+	p.Restore.Flags = r.flagsToRead()
+	p.Restore.OnNewHost = isNewHost(old)
+	p.Restore.SetupFlags = configuredBackupFlags(s.Bucket.Env)
+	p.Restore.Repeated = r.MayRepeat && repeats(r.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now())
+	if p.Restore.Repeated {
+		p.Consents = false // nothing is prepared, so the data must stay even if etcd stops meanwhile
+	}
+	return p
+}
+
+func (p *Prepared) readData(s settings.Settings, old joiner.Disk, log *logrus.Logger) (err error) {
+	if err := datadir.Room(s.Policy.DataDir, s.Policy.WALDir, p.Snapshot.Size); err != nil {
+		return err
+	}
+	p.old = oldData(s.Policy, old)
+	p.former = formerClusters(s.Policy, old, p.Snapshot)
+	if p.Replaces != 0 && !slices.Contains(p.former, p.Replaces) {
+		p.former = append(p.former, p.Replaces)
+	}
+	p.skipped = p.bump(s.Policy.DataDir)
+	p.warnOfChanges(log, s, old)
+	p.patroni, err = p.patroniEdits(log, s.Policy.DataDir)
+	return err
+}
+
+// Decide returns a plan with joiner.StepEmit if the restore may continue. Any other plan is its result.
+func (p *Prepared) Decide(ctx context.Context) (joiner.Plan, error) {
+	plan, err := p.Host.Run(ctx, joiner.RunRestore)
+	if plan.Reason == joiner.RestoreDone && p.Host.Last.Disk.NeverStarted { // the command is repeated, perhaps with another etcd
+		p.Host.RecordEtcd()
+	}
+	return plan, err
+}
+
+// Built is the data of the new cluster, in a temporary directory.
+type Built struct {
+	*Prepared
+	plan   joiner.Plan
+	fork   fork
+	staged etcdutl.Staged
+}
+
+// Build takes the result of Decide. If it succeeds, the caller must call Close.
+func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
+	s, log := p.Host.Settings, p.Host.Reporter.Log
+	log.Info(plan.Text)
+	warnOfNewerEtcd(log, p.Host.Last.EtcdVersion, p.Snapshot)
+	warnOfLongRevision(log, p.Snapshot.Revision, p.skipped)
+
+	key, mark := joiner.RestoredFrom(p.former, p.Snapshot.MemberIDs(), time.Now()) // a checked snapshot has members
+	facts := catalog.Restore{Cluster: plan.Cluster, OldData: p.old}
+	if succession, succeeds := joiner.SuccessionOf(s.Policy, p.Host.Last, plan.Cluster); succeeds {
+		mark.Succession = joiner.SuccessionKeys(s.CAs.SuccessionKeys()).Sign(succession)
+		facts.OfToken = []joiner.ID{succession.Of, p.Replaces}
+	}
+	fork := p.newFork(ctx, s, facts, log)
+	timeline := []revbump.Edit{{Key: catalog.TimelineKey, Value: string(fork.timeline.Value())}}
+	program := p.Program
+	program.Edits = p.alarmEdits(s.Next.Quota(), log)
+	program.Edits.Keys = slices.Concat(timeline, p.patroni, p.sizeEdits(s.CAs.RolloutKeys(), plan.Cluster, log))
+	program.Owner = s.Next.Owner()
+	program.Receipt = p.receipt
+	staged, err := program.Build(ctx, p.File, *plan.Config, key, mark, p.skipped)
+	if err != nil {
+		return Built{}, notRestored(err)
+	}
+	return Built{Prepared: p, plan: plan, fork: fork, staged: staged}, nil
+}
+
+// Close deletes the data, unless it was placed.
+func (b Built) Close() { b.staged.Close() }
+
+// Place renames the data into place, and records its timeline beside the snapshots.
+func (b Built) Place(ctx context.Context) error {
+	if err := b.staged.Place(); err != nil {
+		return notRestored(err)
+	}
+	b.fork.record(ctx, b.Host.Settings.CAs.RolloutKeys(), b.Host.Reporter.Log)
+	return nil
+}
+
+// Confirm records the restore on this host, and returns the plan that tells the operator what is left to do.
+func (b Built) Confirm() joiner.Plan {
+	h := b.Host
+	h.RecordEtcd()
+	warnOfRestoredAlarms(h.Reporter.Log, h.Settings, h.Last, b.staged.Finished, b.skipped, b.Snapshot.Revision)
+	policy := h.Settings.Policy
+	if policy.Restore.OnNewHost {
+		policy.Restore = new(*policy.Restore)
+		policy.Restore.SetupFlags += b.keepBackups(h.Settings, h.Root, h.Reporter.Log)
+	}
+	return joiner.Restored(policy, h.Last, b.plan)
+}
+
+// flagsToRead returns the flags with which a printed command can read the snapshot, each followed by a space.
+func (r Opened) flagsToRead() (flags string) {
+	if r.Snapshot.LastRevision != 0 {
+		flags = fmt.Sprintf("--at=%d ", r.Snapshot.Revision)
+	}
+	for _, file := range r.Identities {
+		flags += "--identity=" + format.ShellWord(file) + " "
+	}
+	if r.FormerSecretFile != "" {
+		flags += "--former-secret-file=" + format.ShellWord(r.FormerSecretFile) + " "
+	}
+	return flags
+}
+
+// restorePolicy describes the snapshot for the decision, and picks a random token for the new
+// cluster.
+func restorePolicy(snap snapfile.Snapshot) *joiner.Restoring {
+	r := &joiner.Restoring{File: snap.File, Version: snap.Etcd, Members: snap.Hosts(), Token: "restored-" + strings.ToLower(rand.Text())}
+	r.Cluster = clusterOf(snap)
+	if len(snap.Members) > 0 {
+		r.Member = snap.Members[0].ID
+	}
+	return r
+}
+
+// formerClusters returns the clusters that this restore leaves behind. If the data directory is empty, it reads the
+// latest archive instead, because an earlier, failed restore may have archived the data already.
+func formerClusters(p joiner.Policy, d joiner.Disk, snap snapfile.Snapshot) []joiner.ID {
+	if d.State == joiner.DiskFresh {
+		d = datadir.LastArchive(p.DataDir, p.WALDir, takenAt(snap))
+	}
+	return p.Restore.LeavesBehind(d)
+}
+
+// takenAt returns the time of a snapshot, or the zero time if it is unknown. Older archives and snapshots have nothing to
+// do with this disaster.
+func takenAt(snap snapfile.Snapshot) time.Time {
+	if snap.Time == nil {
+		return time.Time{}
+	}
+	return *snap.Time
+}
+
+// notRestored wraps the error of a failed restore, and attaches an exit code.
+func notRestored(err error) *exit.Error {
+	code := joiner.ExitNeedsHuman
+	if exit.Temporary(err) || datadir.Passing(err) {
+		code = joiner.ExitNotNow
+	}
+	return exit.With(code, fmt.Errorf("the snapshot was not restored: %w", err))
+}
+
+// repeatWindow is how long the same command counts as a repetition. Someone who runs it later wants to go back to the
+// snapshot again, and must not be told that this has succeeded.
+const repeatWindow = time.Hour
+
+// receipt returns what this restore records with its data. The parameter d is the old data.
+func (r Opened) receipt(s settings.Settings, d joiner.Disk) datadir.Receipt {
+	receipt := datadir.Receipt{Request: r.digest(s), Revision: r.Snapshot.Revision, Unrelated: s.Policy.Unrelated}
+	for _, m := range s.Policy.FormerMembers(d) {
+		receipt.Members = append(receipt.Members, joiner.Member{ID: m.ID, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
+	}
+	return receipt
+}
+
+// digest identifies the snapshot, the moment, and all settings with which the restored data would differ.
+func (r Opened) digest(s settings.Settings) string {
+	p, sum := s.Policy, sha256.New()
+	fmt.Fprintln(sum, r.Snapshot.Checksum, r.Snapshot.Revision, r.AsIs, clusterOf(r.Snapshot),
+		p.Name, p.PeerURLs, p.Group, p.Unrelated, s.Sources.Bootstrap.Token, s.CAs.String(), s.Next.Quota().Bytes)
+	if r.Bump != nil {
+		fmt.Fprintln(sum, *r.Bump)
+	}
+	return fmt.Sprintf("%x", sum.Sum(nil))
+}
+
+// repeats reports whether the data d, which has the receipt stored, is the result of the same command a short while ago.
+// If etcd has run on it and was stopped, the operator wants to go back to the snapshot once more.
+func repeats(request string, stored datadir.Receipt, d joiner.Disk, now time.Time) bool {
+	isCurrent := d.NeverStarted || d.Running
+	return stored.Request == request && isCurrent && now.Sub(d.Restore.Time).Abs() < repeatWindow
+}
+
+// isNewHost reports whether a data directory has no trace of an earlier member.
+func isNewHost(d joiner.Disk) bool {
+	isEmpty := d.State == joiner.DiskFresh || d.NeverStarted
+	return isEmpty && len(d.Archives) == 0 && d.Record == nil
+}
