@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -102,6 +103,23 @@ func TestStalledTransfer(t *testing.T) {
 	for _, err := range []error{upErr, downErr} {
 		if err == nil || !strings.Contains(err.Error(), "has stalled") {
 			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestFailedStreamKeepsTheOldObject(t *testing.T) {
+	store := fakes3.Start(t).Store(t, "dir")
+	old, err := uploadRandom(t, store, 10)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, size := range []int{1000, 6 << 20} {
+		cutOff := io.MultiReader(bytes.NewReader(make([]byte, size)), iotest.ErrReader(io.ErrUnexpectedEOF))
+		if err := store.UploadStream(t.Context(), "large", cutOff, 1, new(atomic.Int64)); !errors.Is(err, io.ErrUnexpectedEOF) {
+			t.Errorf("after %d bytes: got %v", size, err)
+		}
+		if got, err := download(t, store); err != nil || !bytes.Equal(got, old) {
+			t.Errorf("after %d bytes, the object has %d: %v", size, len(got), err)
 		}
 	}
 }
