@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -46,26 +47,36 @@ func (c Config) Files() []string {
 	for _, name := range []string{"AWS_CA_BUNDLE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"} {
 		files = append(files, c.Env.Get(name))
 	}
-	for p := c.profile(shared); p != nil; p = p.Source {
+	for p := shared.profile(); p != nil; p = p.Source {
 		files = append(files, p.CustomCABundle, p.WebIdentityTokenFile)
 	}
 	return files
 }
 
-// withoutUnneeded clears the variables on which the SDK would fail although the store does not need them: a missing profile if
-// the keys cannot come from a file, and unusable CAs for a store without TLS.
-func (c Config) withoutUnneeded(at Location) Config {
+// withoutUnneeded returns the variables and the files for the SDK. They lack the settings on which it would fail although the
+// store does not need them: a missing profile or web identity if the keys come from elsewhere, and unusable CAs without TLS.
+func (c Config) withoutUnneeded(at Location) (Config, sharedFiles) {
 	files := c.sharedFiles()
+	overrides := environ.Vars{"AWS_DEFAULT_PROFILE=" + files.profileName}
 	hasProfiles := slices.ContainsFunc([]string{c.hostFile(), files.credentials, files.config}, isReadable)
 	needsProfile := hasProfiles && c.Env.Get("AWS_ACCESS_KEY_ID") == ""
-	if !needsProfile && c.profile(files) == nil {
+	if !needsProfile && files.profile() == nil {
 		// Without the files, the default profile cannot take the place of the missing one, and redirect the requests.
-		c.Env = append(environ.Vars{"AWS_PROFILE=", "AWS_DEFAULT_PROFILE=", "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, "AWS_CONFIG_FILE=" + os.DevNull}, c.Env...)
+		overrides = append(overrides, "AWS_PROFILE=")
+		files = sharedFiles{}
 	}
-	if strings.HasPrefix(at.WithDefaults(c.Env).Endpoint, "http://") && c.checkCAs() != nil {
-		c.Env = append(environ.Vars{"AWS_CA_BUNDLE="}, c.Env...)
+	p := cmp.Or(files.profile(), &config.SharedConfig{})
+	hasWebIdentity := c.Env.Get("AWS_ROLE_ARN") != "" && isReadable(c.Env.Get("AWS_WEB_IDENTITY_TOKEN_FILE"))
+	if p.Credentials.HasKeys() && !hasWebIdentity {
+		overrides = append(overrides, "AWS_WEB_IDENTITY_TOKEN_FILE=")
 	}
-	return c
+	endpoint := cmp.Or(at.WithDefaults(c.Env).Endpoint, p.Services.ServiceValues["s3"]["endpoint_url"], p.BaseEndpoint)
+	if strings.HasPrefix(strings.ToLower(endpoint), "http://") && c.checkCAs(files) != nil {
+		overrides = append(overrides, "AWS_CA_BUNDLE=")
+		files = files.without("ca_bundle")
+	}
+	c.Env = slices.Concat(overrides, c.Env, c.loginEndpoints(p))
+	return c, files
 }
 
 func isReadable(file string) bool {
@@ -73,39 +84,69 @@ func isReadable(file string) bool {
 	return err == nil
 }
 
-// checkCAs exists because the SDK's error names neither the variable nor the file.
-func (c Config) checkCAs() error {
-	if file := c.Env.Get("AWS_CA_BUNDLE"); file != "" {
+// checkCAs exists because the SDK's error names neither the setting nor the file.
+func (c Config) checkCAs(files sharedFiles) error {
+	p := cmp.Or(files.profile(), &config.SharedConfig{})
+	if file := cmp.Or(c.Env.Get("AWS_CA_BUNDLE"), p.CustomCABundle); file != "" {
 		if err := certfile.AddCAs(x509.NewCertPool(), file); err != nil {
-			return fmt.Errorf("AWS_CA_BUNDLE: %w", err)
+			return fmt.Errorf("ca_bundle or AWS_CA_BUNDLE: %w", err)
 		}
 	}
 	return nil
 }
 
-// sharedFiles are the two files in which AWS's tools look for profiles. Either may be "".
-type sharedFiles struct{ credentials, config string }
+// Regular expressions for the names of settings in a profile.
+const (
+	// tuningSettings are of no use to a Store, and the SDK rejects values that the AWS CLI accepts, such as retry_mode = legacy.
+	tuningSettings = `retry_mode|max_attempts|defaults_mode|\w+_(checksum|compression)\w*|account_id_endpoint_mode|disable_clock_skew_correction`
+	// loginSettings name other sources of keys than the profile itself.
+	loginSettings = `role_arn|source_profile|web_identity_token_file|(credential|sso|ec2_metadata)_\w+`
+)
+
+// sharedFiles are the two files in which AWS's tools look for a profile. Either may be "".
+type sharedFiles struct {
+	credentials, config string
+	profileName         string
+	hidden              []string // the settings that the SDK does not get, in addition to tuningSettings
+}
+
+func (f sharedFiles) without(settings string) sharedFiles {
+	f.hidden = append(slices.Clip(f.hidden), settings)
+	return f
+}
 
 func (c Config) hostFile() string { return filepath.Join("/", c.Root, DefaultCredentialsFile) }
 
-func (c Config) profileName() string {
-	return cmp.Or(c.Env.Get("AWS_PROFILE"), c.Env.Get("AWS_DEFAULT_PROFILE"), "default")
+// sharedFiles takes the keys from the default profile if the obsolete AWS_DEFAULT_PROFILE names no usable one.
+func (c Config) sharedFiles() sharedFiles {
+	f := c.filesOf(cmp.Or(c.Env.Get("AWS_PROFILE"), c.Env.Get("AWS_DEFAULT_PROFILE"), "default"))
+	if f.profile() == nil && c.Env.Get("AWS_ACCESS_KEY_ID") == "" {
+		return c.filesOf(cmp.Or(c.Env.Get("AWS_PROFILE"), "default"))
+	}
+	return f
 }
 
-// sharedFiles ignores ~/.aws if the host's file has the profile, so that a command in root's shell logs in as the units do.
-func (c Config) sharedFiles() sharedFiles {
-	f := sharedFiles{credentials: c.hostFile()}
-	if home := c.Env.Get("HOME"); home != "" && c.profile(f) == nil {
-		f = sharedFiles{filepath.Join(home, ".aws", "credentials"), filepath.Join(home, ".aws", "config")}
+// filesOf ignores ~/.aws if the host's file has the profile, so that a command in root's shell logs in as the units do.
+func (c Config) filesOf(profile string) sharedFiles {
+	f := sharedFiles{credentials: c.hostFile(), profileName: profile}
+	if home := c.Env.Get("HOME"); home != "" && f.without(loginSettings).profile() == nil {
+		f.credentials = filepath.Join(home, ".aws", "credentials")
+		f.config = filepath.Join(home, ".aws", "config")
 	}
-	return sharedFiles{cmp.Or(c.Env.Get("AWS_SHARED_CREDENTIALS_FILE"), f.credentials), cmp.Or(c.Env.Get("AWS_CONFIG_FILE"), f.config)}
+	f.credentials = cmp.Or(c.Env.Get("AWS_SHARED_CREDENTIALS_FILE"), f.credentials)
+	f.config = cmp.Or(c.Env.Get("AWS_CONFIG_FILE"), f.config)
+	own := cmp.Or(f.without(loginSettings).profile(), &config.SharedConfig{})
+	if own.Credentials.HasKeys() && f.profile() == nil { // the remains of another login must not block these keys
+		return f.without(loginSettings)
+	}
+	return f
 }
 
 // profile returns the selected profile, or nil if it is missing or invalid.
-func (c Config) profile(f sharedFiles) *config.SharedConfig {
+func (f sharedFiles) profile() *config.SharedConfig {
 	files, release := f.open()
 	defer release()
-	p, err := config.LoadSharedConfigProfile(context.Background(), c.profileName(), func(o *config.LoadSharedConfigOptions) { *o = files })
+	p, err := config.LoadSharedConfigProfile(context.Background(), f.profileName, func(o *config.LoadSharedConfigOptions) { *o = files })
 	if err != nil {
 		return nil
 	}
@@ -114,20 +155,21 @@ func (c Config) profile(f sharedFiles) *config.SharedConfig {
 
 // open returns the paths for the SDK. The credentials file may also have the sections of a config file, so that a host needs only one.
 func (f sharedFiles) open() (files config.LoadSharedConfigOptions, release func()) {
-	keys, releaseKeys := withoutBOM(f.credentials)
-	settings, releaseSettings := withoutBOM(f.config)
+	hidden := regexp.MustCompile(`(?im)^[ \t]*(` + strings.Join(f.without(tuningSettings).hidden, "|") + `)[ \t]*[=:].*`)
+	keys, releaseKeys := withoutLines(f.credentials, hidden)
+	settings, releaseSettings := withoutLines(f.config, hidden)
 	return config.LoadSharedConfigOptions{CredentialsFiles: []string{keys}, ConfigFiles: []string{settings, keys}}, func() {
 		releaseKeys()
 		releaseSettings()
 	}
 }
 
-// withoutBOM returns the path of a copy in memory if a file starts with a byte order mark, as editors on Windows write it.
-// The SDK would skip the first section, and it accepts only paths.
-func withoutBOM(file string) (path string, release func()) {
-	content, _ := boundedfile.Read(file) // the SDK takes an unreadable file for an empty one
-	content, hasBOM := bytes.CutPrefix(content, []byte("\ufeff"))
-	if !hasBOM {
+// withoutLines returns the path of a copy in memory if a file has hidden lines, because the SDK accepts only paths. It also
+// removes a byte order mark, as editors on Windows write it, after which the SDK would skip the first section.
+func withoutLines(file string, hidden *regexp.Regexp) (path string, release func()) {
+	original, _ := boundedfile.Read(file) // the SDK takes an unreadable file for an empty one
+	content := hidden.ReplaceAll(bytes.TrimPrefix(original, []byte("\ufeff")), nil)
+	if bytes.Equal(content, original) {
 		return file, func() {}
 	}
 	fd, err := unix.MemfdCreate("profiles", unix.MFD_CLOEXEC)
@@ -144,11 +186,22 @@ var exporting sync.Mutex
 
 // export makes the AWS_* variables of this process equal to those of c, until restore is called. The SDK can read them only
 // from there, but c also has those of the host's configuration, and may lack those of the shell on purpose. A ban on the
-// metadata service stays, unless c lifts it.
+// metadata service stays, unless c lifts it. A value that the SDK cannot parse is left out, because the AWS CLI accepts
+// more, such as 0 for false.
 func (c Config) export() (restore func()) {
 	exporting.Lock()
 	before := environ.Vars(os.Environ())
-	setAWSVariables(slices.Concat(c.Env, c.loginEndpoints(), environ.Vars{noMetadata + "=" + before.Get(noMetadata)}))
+	var accepted environ.Vars
+	for _, kv := range slices.Concat(c.Env, environ.Vars{noMetadata + "=" + before.Get(noMetadata)}) {
+		if !strings.HasPrefix(kv, "AWS_") {
+			continue
+		}
+		setAWSVariables(environ.Vars{kv})
+		if _, err := config.NewEnvConfig(); err == nil {
+			accepted = append(accepted, kv)
+		}
+	}
+	setAWSVariables(accepted)
 	return func() {
 		setAWSVariables(before)
 		exporting.Unlock()
@@ -157,8 +210,7 @@ func (c Config) export() (restore func()) {
 
 // loginEndpoints applies an endpoint for all services to those that issue keys, as the AWS CLI does. The SDK creates their
 // clients before it reads that setting, and so would ask AWS for a role of MinIO or Ceph.
-func (c Config) loginEndpoints() (env environ.Vars) {
-	p := cmp.Or(c.profile(c.sharedFiles()), &config.SharedConfig{})
+func (c Config) loginEndpoints(p *config.SharedConfig) (env environ.Vars) {
 	for _, service := range []string{"sts", "sso", "sso_oidc"} {
 		endpoint := cmp.Or(c.Env.Get("AWS_ENDPOINT_URL"), p.Services.ServiceValues[service]["endpoint_url"], p.BaseEndpoint)
 		env = append(env, "AWS_ENDPOINT_URL_"+strings.ToUpper(service)+"="+endpoint)
@@ -204,7 +256,7 @@ func (c Config) explainNoKeys(provider aws.CredentialsProvider, err error) error
 	case aws.IsCredentialsProvider(provider, (*ec2rolecreds.Provider)(nil)): // the end of the SDK's chain
 		return fmt.Errorf("%w: %s; the instance has no role either: %s", errNoKeys, c.whereKeysBelong(), format.Printable(innermost(err).Error()))
 	}
-	return fmt.Errorf("%w with the profile %q: %s", errNoKeys, c.profileName(), cause)
+	return fmt.Errorf("%w with the profile %q: %s", errNoKeys, c.sharedFiles().profileName, cause)
 }
 
 func (c Config) whereKeysBelong() string {
@@ -216,7 +268,7 @@ func (c Config) whereKeysBelong() string {
 	case err != nil:
 		return err.Error()
 	}
-	return fmt.Sprintf("%s has none: it must have the lines [%s], aws_access_key_id = ID and aws_secret_access_key = KEY", file, c.profileName())
+	return fmt.Sprintf("%s has none: it must have the lines [%s], aws_access_key_id = ID and aws_secret_access_key = KEY", file, c.sharedFiles().profileName)
 }
 
 // LoginNeeds is the access that a login needs in addition to Config.Files.
@@ -230,7 +282,7 @@ func (c Config) PrepareSandbox() (needs LoginNeeds) {
 	if c.Env.Get("AWS_ACCESS_KEY_ID") != "" {
 		return needs
 	}
-	for p := c.profile(c.sharedFiles()); p != nil; p = p.Source {
+	for p := c.sharedFiles().profile(); p != nil; p = p.Source {
 		if p.SSOSessionName != "" || p.SSOStartURL != "" {
 			needs.Caches = append(needs.Caches, cacheDir("sso"))
 		}

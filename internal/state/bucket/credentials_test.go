@@ -109,6 +109,14 @@ func TestKeys(t *testing.T) {
 		"unused profile":   {"AWS_PROFILE=p AWS_ACCESS_KEY_ID=variable-id AWS_SECRET_ACCESS_KEY=hunter2", files{hostFile: keys}, "by variable-id", true},
 		"no profiles":      {"AWS_PROFILE=p", nil, "by role-id", true},
 		"unused CAs":       {"AWS_CA_BUNDLE=/nonexistent", files{hostFile: keys}, "by test-id", true},
+		"profile's CAs":    {"", files{hostFile: keys + "ca_bundle = /nonexistent"}, "by test-id", true},
+		"old variable":     {"AWS_DEFAULT_PROFILE=p", files{hostFile: keys + role}, "by assumed-id", true},
+		"stale variable":   {"AWS_DEFAULT_PROFILE=p", files{hostFile: keys}, "by test-id", true},
+		"stale, process":   {"AWS_DEFAULT_PROFILE=p", files{".aws/config": process, "out": output}, "by process-id", false},
+		"stale identity":   {"AWS_WEB_IDENTITY_TOKEN_FILE=/nonexistent", files{hostFile: keys}, "by test-id", true},
+		"stale SSO":        {"", files{".aws/credentials": keys, ".aws/config": "[default]\nsso_session = gone"}, "by test-id", true},
+		"stale source":     {"", files{hostFile: keys + "source_profile = gone"}, "by test-id", true},
+		"broken role":      {"AWS_PROFILE=p", files{hostFile: role}, "invalid AWS settings", true},
 		"named config":     {"AWS_CONFIG_FILE=~/other", files{"other": keys}, "by test-id", true},
 		"instance":         {"", files{".aws/config": "[default]\nregion = us-east-1"}, "by role-id", true},
 		"container":        {noRole + " AWS_CONTAINER_CREDENTIALS_FULL_URI=MOCK/role", nil, "by role-id", true},
@@ -150,5 +158,30 @@ func TestEndpointAndRegionOfProfile(t *testing.T) {
 	s := open(t, bucket.Location{Bucket: fakes3.Bucket}, config)
 	if got, err := s.Resolve(t.Context(), s.Location()); err != nil || got != want {
 		t.Errorf("got %v, %v", got, err)
+	}
+}
+
+func TestSettingsThatTheSDKRejects(t *testing.T) {
+	server := fakes3.Start(t)
+	server.SetFault(nameSigner)
+	for _, setting := range []string{
+		"retry_mode=legacy", "Retry_Mode=Standard", "max_attempts=", "max_attempts=many", "defaults_mode=other", "defaults_mode=auto",
+		"request_checksum_calculation=never", "response_checksum_validation=never", "disable_request_compression=1",
+		"request_min_compression_size_bytes=1MB", "account_id_endpoint_mode=DISABLED", "disable_clock_skew_correction=no",
+		"use_fips_endpoint=0", "use_fips_endpoint=true", "use_dualstack_endpoint=no", "s3_use_arn_region=1", "ec2_metadata_v1_disabled=1",
+		"ec2_metadata_service_endpoint_mode=v4", "ignore_configured_endpoint_urls=0", "auth_scheme_preference=sigv4a", "services=gone",
+		"ca_bundle=/dev/null", "region=zone:placement",
+	} {
+		t.Run(setting, func(t *testing.T) {
+			name, value, _ := strings.Cut(setting, "=")
+			line := name + " = " + value + "\r\n"
+			for _, config := range []bucket.Config{
+				machine(t, "AWS_"+strings.ToUpper(name)+"="+value, files{hostFile: fakes3.CredentialsFile}),
+				machine(t, "", files{hostFile: fakes3.CredentialsFile + line}),
+				machine(t, "", files{".aws/credentials": fakes3.CredentialsFile, ".aws/config": "[default]\n  " + line}),
+			} {
+				wantRead(t, open(t, bucket.Location{Bucket: fakes3.Bucket, Endpoint: server.Endpoint}, config), "by test-id")
+			}
+		})
 	}
 }

@@ -32,21 +32,22 @@ func TestPrivateCA(t *testing.T) {
 	wantRead(t, open(t, at, withVariables()), "set AWS_CA_BUNDLE")
 	wantRead(t, open(t, at, withVariables("AWS_CA_BUNDLE="+ca)), "by test-id")
 	wantRead(t, open(t, at, machine(t, "", files{hostFile: fakes3.CredentialsFile + "ca_bundle = " + ca})), "by test-id")
+	wantRead(t, open(t, at, machine(t, "", files{hostFile: fakes3.CredentialsFile + "ca_bundle = /nonexistent"})), "ca_bundle")
 }
 
 func TestStoreNamesItsRegion(t *testing.T) {
 	server := fakes3.Start(t)
 	for _, redirect := range []func(http.ResponseWriter){
 		func(w http.ResponseWriter) {
-			w.Header().Set("X-Amz-Bucket-Region", "site_b")
+			w.Header().Set("X-Amz-Bucket-Region", "site_1:b")
 			w.WriteHeader(http.StatusMovedPermanently)
 		},
 		func(w http.ResponseWriter) {
-			http.Error(w, "<Error><Code>AuthorizationHeaderMalformed</Code><Region>site_b</Region></Error>", http.StatusBadRequest)
+			http.Error(w, "<Error><Code>AuthorizationHeaderMalformed</Code><Region>site_1:b</Region></Error>", http.StatusBadRequest)
 		},
 	} {
 		server.SetFault(func(w http.ResponseWriter, r *http.Request, s3 http.Handler) {
-			if !strings.Contains(r.Header.Get("Authorization"), "/site_b/") {
+			if !strings.Contains(r.Header.Get("Authorization"), "/site_1:b/") {
 				redirect(w)
 				return
 			}
@@ -56,7 +57,7 @@ func TestStoreNamesItsRegion(t *testing.T) {
 		if _, err := uploadRandom(t, s, 10); err != nil {
 			t.Error(err)
 		}
-		if at, err := s.Resolve(t.Context(), s.Location()); err != nil || at.Region != "site_b" {
+		if at, err := s.Resolve(t.Context(), s.Location()); err != nil || at.Region != "site_1:b" {
 			t.Errorf("got %v, %v", at, err)
 		}
 	}
@@ -75,4 +76,34 @@ func TestWebPageIsNotAnEmptyBucket(t *testing.T) {
 			t.Errorf("HTTP %d counts as a listing", status)
 		}
 	}
+}
+
+func TestRequestsSuitGoogle(t *testing.T) {
+	server := fakes3.Start(t)
+	server.SetFault(func(w http.ResponseWriter, r *http.Request, s3 http.Handler) {
+		if signature := r.Header.Get("Authorization"); strings.Contains(signature, "accept-encoding") || r.URL.Query().Has("x-id") {
+			t.Errorf("%s %s with %s", r.Method, r.URL, signature)
+		}
+		s3.ServeHTTP(w, r)
+	})
+	s := server.Store(t, "etcd")
+	testConditionalWrites(t, s)
+	if _, err := uploadRandom(t, s, twoParts); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestStoreRefusesPathStyle uses the server as a proxy, so that no name is resolved.
+func TestStoreRefusesPathStyle(t *testing.T) {
+	server := fakes3.Start(t)
+	server.SetFault(func(w http.ResponseWriter, r *http.Request, s3 http.Handler) {
+		if r.Host != fakes3.Bucket+".store.invalid" {
+			fakes3.Status(http.StatusForbidden, "PathStyleDomainForbidden")(w, r, s3)
+			return
+		}
+		r.URL.Path = "/" + fakes3.Bucket + r.URL.Path
+		s3.ServeHTTP(w, r)
+	})
+	at := bucket.Location{Bucket: fakes3.Bucket, Endpoint: "http://store.invalid"}
+	testConditionalWrites(t, open(t, at, withVariables("NO_PROXY=localhost", "HTTP_PROXY="+server.Endpoint)))
 }

@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -39,8 +40,10 @@ const (
 )
 
 var (
-	regionName       = regexp.MustCompile(`^[\w-]{1,63}$`)
+	regionName       = regexp.MustCompile(`^[\w.:-]{1,63}$`)
 	regionInEndpoint = regexp.MustCompile(`\b([a-z]{2}(?:-[a-z]+)+-\d+)\.(?:vpce\.)?amazonaws\.com`)
+	// pathStyleRefusals are the codes with which Tencent, Huawei, Alibaba and Volcengine ask for the bucket in the host name.
+	pathStyleRefusals = []string{"PathStyleDomainForbidden", "VirtualHostDomainRequired", "SecondLevelDomainForbidden", "InvalidPathAccess"}
 )
 
 // session configures the SDK's client at the first request, because a member must start without the bucket. It does so again
@@ -49,6 +52,8 @@ type session struct {
 	at     Location
 	config Config
 	region atomic.Pointer[string] // of the bucket, once the store has named it
+
+	refusesPathStyle atomic.Bool
 
 	mutex  sync.Mutex
 	client *s3.Client
@@ -96,15 +101,15 @@ func (s *session) configuredClient(ctx context.Context) (_ *s3.Client, err error
 }
 
 func (s *session) newClient(ctx context.Context) (*s3.Client, error) {
-	c := s.config.withoutUnneeded(s.at)
+	c, shared := s.config.withoutUnneeded(s.at)
 	env := c.Env
 	if env.Get("AWS_ACCESS_KEY_ID") != "" && env.Get("AWS_SECRET_ACCESS_KEY") == "" {
 		return nil, errors.New("AWS_ACCESS_KEY_ID is set, but the secret key is missing: set AWS_SECRET_ACCESS_KEY")
 	}
-	if err := c.checkCAs(); err != nil {
+	if err := c.checkCAs(shared); err != nil {
 		return nil, err
 	}
-	files, release := c.sharedFiles().open()
+	files, release := shared.open()
 	defer release()
 	restore := c.export()
 	defer restore()
@@ -114,6 +119,7 @@ func (s *session) newClient(ctx context.Context) (*s3.Client, error) {
 		config.WithDefaultRegion(cmp.Or(s.at.Region, fallbackRegion)),
 		config.WithHTTPClient(newHTTPClient(env)),
 		config.WithRetryer(newRetryer),
+		config.WithDefaultsMode(aws.DefaultsModeLegacy), // the others replace the dialer, or ask the metadata service
 		config.WithLogger(logging.Nop{}),
 		config.WithAssumeRoleCredentialOptions(func(o *stscreds.AssumeRoleOptions) { o.TokenProvider = askForMFACode }),
 	)
@@ -132,6 +138,7 @@ func (s *session) newClient(ctx context.Context) (*s3.Client, error) {
 		o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
 		o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
 		o.ContinueHeaderThresholdBytes = -1
+		o.RetryMaxAttempts = attempts
 	})
 	return client, checkEndpoint(aws.ToString(client.Options().BaseEndpoint))
 }
@@ -143,7 +150,9 @@ func (s *session) address(o *s3.Options) {
 		o.Region = match[1]
 	}
 	region := cmp.Or(aws.ToString(s.region.Load()), s.at.Region, o.Region)
-	o.Region, o.HTTPSignerV4, o.AuthSchemes = strings.ReplaceAll(region, "_", "-"), regionSigner(region), nil
+	o.Region = strings.ReplaceAll(region, "_", "-")
+	o.HTTPSignerV4 = regionSigner(region)
+	o.AuthSchemes = nil
 	if endpoint == "" || endpoint == "https://s3.amazonaws.com" { // that name serves only one region
 		o.BaseEndpoint = nil
 		machine, _ := address.ThisMachine() // its routes are known even if its addresses are not
@@ -153,15 +162,21 @@ func (s *session) address(o *s3.Options) {
 		return
 	}
 	o.BaseEndpoint = &endpoint
-	o.UsePathStyle = !strings.HasSuffix(endpoint, ".aliyuncs.com") // Alibaba's store requires the bucket in the host name
+	o.Region = fallbackRegion // only the signer needs the real one
+	o.UsePathStyle = !s.refusesPathStyle.Load() && !strings.HasSuffix(endpoint, ".aliyuncs.com")
 	o.EndpointOptions.UseDualStackEndpoint, o.EndpointOptions.UseFIPSEndpoint = aws.DualStackEndpointStateDisabled, aws.FIPSEndpointStateDisabled
 }
 
-// regionSigner signs for a region exactly as it is spelled. MinIO and Ceph allow an underscore in it, which the SDK rejects.
+// regionSigner signs for a region exactly as it is spelled. MinIO and Ceph allow "_" and ":" in it, which the SDK rejects.
 type regionSigner string
 
 func (r regionSigner) SignHTTP(ctx context.Context, keys aws.Credentials, request *http.Request, hash, service, _ string, at time.Time,
 	options ...func(*v4.SignerOptions)) error {
+	// No store needs these additions of the SDK. Google changes the header before it checks the signature, and rejects x-id.
+	request.Header.Del("Accept-Encoding")
+	query := request.URL.Query()
+	query.Del("x-id")
+	request.URL.RawQuery = query.Encode()
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
 	return signer.SignHTTP(ctx, keys, request, hash, service, string(r), at, options...)
 }
@@ -172,22 +187,29 @@ func regionOf(client *s3.Client) string { return string(client.Options().HTTPSig
 func newRetryer() aws.Retryer {
 	return retry.NewStandard(func(o *retry.StandardOptions) {
 		o.MaxAttempts, o.RateLimiter = attempts, ratelimit.None
-		o.Backoff = retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) {
-			return rand.N(100 * time.Millisecond << min(attempt, attempts)), nil
+		o.Backoff = retry.BackoffDelayerFunc(func(attempt int, err error) (time.Duration, error) {
+			delay := rand.N(100 * time.Millisecond << min(attempt, attempts))
+			if answerOf(err).status == http.StatusTooManyRequests { // R2 allows one write a second to an object
+				delay += time.Second
+			}
+			return delay, nil
 		})
 		o.Retryables = append(o.Retryables, retry.RetryableHTTPStatusCode{Codes: map[int]struct{}{http.StatusRequestTimeout: {}, http.StatusTooManyRequests: {}}})
 	})
 }
 
-// do logs in and sends a request. Like the AWS CLI, it repeats the request if the bucket turns out to be in another region.
+// do logs in and sends a request. It repeats the request if the store asks for another region, or another style of address.
 func (s *session) do(ctx context.Context, request func(*s3.Client) error) error {
 	client, err := s.login(ctx)
 	if err != nil {
 		return err
 	}
 	err = request(client)
-	if region := s.region.Load(); err != nil && region != nil && *region != regionOf(client) {
-		client = s3.New(client.Options(), s.address)
+	region := s.region.Load()
+	hasWrongRegion := region != nil && *region != regionOf(client)
+	hasWrongStyle := s.refusesPathStyle.Load() && client.Options().UsePathStyle
+	if err != nil && (hasWrongRegion || hasWrongStyle) {
+		client = s3.New(client.Options(), func(o *s3.Options) { o.Region = regionOf(client) }, s.address)
 		s.mutex.Lock()
 		s.client = client
 		s.mutex.Unlock()
@@ -208,7 +230,7 @@ func (s *session) doSmall(ctx context.Context, request func(context.Context, *s3
 	})
 }
 
-// replyChecker limits the size of replies, and records the region that an error names. The SDK does neither.
+// replyChecker limits the size of replies, and records the address that an error asks for. The SDK does neither.
 type replyChecker struct {
 	next    s3.HTTPClient
 	session *session
@@ -228,8 +250,11 @@ func (c replyChecker) Do(request *http.Request) (*http.Response, error) {
 	body, _ := io.ReadAll(io.LimitReader(reply.Body, maxErrorSize)) // the status is enough
 	reply.Body.Close()
 	reply.Body = io.NopCloser(bytes.NewReader(body))
-	var named struct{ Region string }
+	var named struct{ Code, Region string }
 	_ = xml.Unmarshal(body, &named) // a proxy answers with HTML
+	if slices.Contains(pathStyleRefusals, named.Code) {
+		c.session.refusesPathStyle.Store(true)
+	}
 	isMisdirected := reply.StatusCode <= http.StatusBadRequest || reply.StatusCode == http.StatusForbidden
 	if region := cmp.Or(reply.Header.Get("X-Amz-Bucket-Region"), named.Region); isMisdirected && regionName.MatchString(region) {
 		c.session.region.Store(&region)

@@ -24,6 +24,8 @@ func TestHostNames(t *testing.T) {
 		{Region: "eusc-de-east-1"}: "backups.s3.eusc-de-east-1.amazonaws.eu",
 		{Region: "eu-west-1", Endpoint: "https://s3.amazonaws.com"}: "backups.s3.eu-west-1.amazonaws.com",
 		{Endpoint: "https://s3.eu-west-1.amazonaws.com"}:            "s3.eu-west-1.amazonaws.com",
+		{Endpoint: "HTTP://my_store.invalid", Region: ":a.b c"}:     "my_store.invalid",
+		{Endpoint: "http://[::1]:1/", Region: "fips-site"}:          "[::1]:1",
 		{Endpoint: "https://store.invalid", Region: "my_site"}:      "store.invalid",
 	} {
 		client, err := (&session{at: at, config: Config{Env: env, Root: t.TempDir()}}).newClient(t.Context())
