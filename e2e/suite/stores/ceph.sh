@@ -35,6 +35,13 @@ step ceph-osd -i 0 --mkfs
 serve ceph-osd -i 0 --osd-crush-update-on-start=false --osd-class-update-on-start=false
 step radosgw-admin user create --uid test --display-name test --access-key $AWS_ACCESS_KEY_ID --secret $AWS_SECRET_ACCESS_KEY
 serve radosgw
-step curl -fsS --retry 90 --retry-delay 1 --retry-connrefused --aws-sigv4 aws:amz:us-east-1:s3 -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY \
-    -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -X PUT $endpoint/backups
+put() {
+    step curl -fsS --retry 90 --retry-delay 1 --retry-connrefused --aws-sigv4 aws:amz:us-east-1:s3 -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY \
+        -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -X PUT "$@"
+}
+put $endpoint/backups
 "$@" "-bucket=s3://backups/etcd?endpoint=$endpoint"
+
+# With versioning, the bucket can hold snapshots, but no token.
+put "$endpoint/backups?versioning=" -H 'Content-Type: application/xml' -d '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>'
+"$@" "-bucket=s3://backups/etcd?endpoint=$endpoint" '-test.skip=/(token|listing)'

@@ -33,7 +33,7 @@ func TestContract(t *testing.T) {
 	t.Parallel()
 	store := openStore(t)
 	for name, test := range map[string]func(*testing.T, *bucket.Store){
-		"token": testToken, "listing": testListing, "transfer": testTransfer, "failed-stream": testFailedStream,
+		"token": testToken, "listing": testListing, "transfer": testTransfer, "failed-stream": testFailedStream, "replace": testReplace,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, store.Sub(name)) })
 	}
@@ -67,6 +67,19 @@ func testToken(t *testing.T, s *bucket.Store) {
 	for range 10 {
 		_, err := tokenstore.Create(t.Context(), s, 3)
 		must(t, err)
+	}
+}
+
+// testReplace writes as the index of the frequent snapshots does, which must also work without conditional writes.
+func testReplace(t *testing.T, s *bucket.Store) {
+	for range 2 { // with versioning, the second round begins at a delete marker
+		first, err := s.Replace(t.Context(), "index", []byte("one"), bucket.Absent)
+		must(t, err)
+		second, err := s.Replace(t.Context(), "index", []byte("two"), first)
+		must(t, err)
+		_, err = s.Replace(t.Context(), "index", []byte("three"), second)
+		must(t, err)
+		must(t, s.Delete(t.Context(), "index"))
 	}
 }
 

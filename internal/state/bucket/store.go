@@ -112,7 +112,7 @@ func readObject(reply *s3.GetObjectOutput, limit int64) (Object, error) {
 
 // PutIf writes a small object if it still has the version old, which may be Absent. See ErrConflict and ErrNoConditions.
 func (s *Store) PutIf(ctx context.Context, name string, data []byte, old Version) error {
-	return s.describe("write", name, s.writeIf(ctx, name, old, func(when condition) error { return s.put(ctx, name, data, when) }))
+	return s.describe("write", name, s.putIf(ctx, name, data, old))
 }
 
 // Replace is like PutIf, but returns the new version. It reads the object back, which also detects most conflicts on a store
@@ -120,7 +120,7 @@ func (s *Store) PutIf(ctx context.Context, name string, data []byte, old Version
 func (s *Store) Replace(ctx context.Context, name string, data []byte, old Version) (Version, error) {
 	err := s.PutIf(ctx, name, data, old)
 	if errors.Is(err, ErrNoConditions) {
-		err = s.Put(ctx, name, data)
+		err = s.putIfUnchanged(ctx, name, data, old)
 	}
 	if err != nil && !errors.Is(err, ErrConflict) {
 		return Absent, err
@@ -132,9 +132,21 @@ func (s *Store) Replace(ctx context.Context, name string, data []byte, old Versi
 	return current.Version, err
 }
 
+// putIfUnchanged is like PutIf, but misses a write that arrives between its two requests.
+func (s *Store) putIfUnchanged(ctx context.Context, name string, data []byte, old Version) error {
+	if current, err := s.Get(ctx, name, 0); err != nil || current.Version != old {
+		return cmp.Or(err, ErrConflict)
+	}
+	return s.Put(ctx, name, data)
+}
+
 // Size returns the size of an object, or 0 if it does not exist.
 func (s *Store) Size(ctx context.Context, name string) (int64, error) {
-	head, err := s.head(ctx, name)
+	var head *s3.HeadObjectOutput
+	err := s.session.doSmall(ctx, func(ctx context.Context, c *s3.Client) (err error) {
+		head, err = c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &s.at.Bucket, Key: s.key(name)})
+		return err
+	})
 	switch {
 	case answerOf(err).status == http.StatusNotFound:
 		return 0, nil
@@ -142,14 +154,6 @@ func (s *Store) Size(ctx context.Context, name string) (int64, error) {
 		return 0, s.describe("read", name, err)
 	}
 	return aws.ToInt64(head.ContentLength), nil
-}
-
-func (s *Store) head(ctx context.Context, name string) (head *s3.HeadObjectOutput, err error) {
-	err = s.session.doSmall(ctx, func(ctx context.Context, c *s3.Client) (err error) {
-		head, err = c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &s.at.Bucket, Key: s.key(name)})
-		return err
-	})
-	return head, err
 }
 
 // Put writes a small object, whatever it contained before.
@@ -274,28 +278,30 @@ func versionOf(etag *string) Version { return Version(strings.Trim(aws.ToString(
 // condition holds the headers of a conditional write.
 type condition struct{ ifMatch, ifNoneMatch *string }
 
-// writeIf calls write with the condition that an object has the version old.
-func (s *Store) writeIf(ctx context.Context, name string, old Version, write func(condition) error) (err error) {
-	if old == Absent {
-		err = write(condition{ifNoneMatch: new("*")})
-	} else {
-		err = write(condition{ifMatch: new(`"` + string(old) + `"`)})
-		// HTTP requires the quotes, but Ceph takes them for a part of the ETag. Another store might ignore a header without
-		// them, so only a store that has rejected the right version gets one.
-		if answerOf(err).status == http.StatusPreconditionFailed && s.hasVersion(ctx, name, old) {
-			err = write(condition{ifMatch: new(string(old))})
-		}
+// conditionsFor returns the ways to ask for a version. HTTP requires the quotes, but Ceph takes them for a part of the ETag.
+// Another store might ignore a header without them, so that comes last.
+func conditionsFor(v Version) []condition {
+	if v == Absent {
+		return []condition{{ifNoneMatch: new("*")}}
 	}
-	switch answer := answerOf(err); {
-	case answer.status == http.StatusPreconditionFailed, answer.status == http.StatusConflict, answer.code == noSuchKey:
-		return ErrConflict
-	case answer.status == http.StatusNotImplemented, answer.code == "NotImplemented":
-		return ErrNoConditions
-	}
-	return err
+	return []condition{{ifMatch: new(`"` + string(v) + `"`)}, {ifMatch: new(string(v))}}
 }
 
-func (s *Store) hasVersion(ctx context.Context, name string, v Version) bool {
-	head, err := s.head(ctx, name)
-	return err == nil && versionOf(head.ETag) == v
+// putIf tries the next condition only if the store has rejected the right version. Ceph 16 with versioning rejects them all.
+func (s *Store) putIf(ctx context.Context, name string, data []byte, old Version) error {
+	for _, when := range conditionsFor(old) {
+		err := s.put(ctx, name, data, when)
+		switch answer := answerOf(err); {
+		case answer.status == http.StatusConflict:
+			return ErrConflict
+		case answer.status == http.StatusNotImplemented, answer.code == "NotImplemented":
+			return ErrNoConditions
+		case answer.status != http.StatusPreconditionFailed && answer.code != noSuchKey:
+			return err
+		}
+		if current, err := s.Get(ctx, name, 0); err != nil || current.Version != old {
+			return ErrConflict
+		}
+	}
+	return ErrNoConditions
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -146,9 +147,50 @@ func TestStoreThatRejectsQuotedETags(t *testing.T) {
 }
 
 func TestStoreWithoutConditions(t *testing.T) {
-	server := fakes3.Start(t)
-	server.SetFault(fakes3.Status(http.StatusNotImplemented, "NotImplemented"))
-	if err := server.Store(t, "etcd").PutIf(t.Context(), "a", nil, bucket.Absent); !errors.Is(err, bucket.ErrNoConditions) {
-		t.Errorf("got %v", err)
+	for _, status := range []int{http.StatusNotImplemented, http.StatusPreconditionFailed} {
+		server := fakes3.Start(t)
+		server.SetFault(func(w http.ResponseWriter, r *http.Request, s3 http.Handler) {
+			if r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != "" {
+				fakes3.Status(status, "Rejected")(w, r, s3)
+				return
+			}
+			s3.ServeHTTP(w, r)
+		})
+		s := server.Store(t, "etcd")
+		if err := s.PutIf(t.Context(), "a", nil, bucket.Absent); !errors.Is(err, bucket.ErrNoConditions) {
+			t.Errorf("HTTP %d: got %v", status, err)
+		}
+		if _, err := s.Replace(t.Context(), "a", []byte("three"), replaceTwice(t, s)); !errors.Is(err, bucket.ErrConflict) {
+			t.Errorf("HTTP %d, with an outdated version: got %v", status, err)
+		}
 	}
+}
+
+// replaceTwice returns the first version of the object "a".
+func replaceTwice(t *testing.T, s *bucket.Store) bucket.Version {
+	t.Helper()
+	first, err := s.Replace(t.Context(), "a", []byte("one"), bucket.Absent)
+	if err == nil {
+		_, err = s.Replace(t.Context(), "a", []byte("two"), first)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return first
+}
+
+func TestStoreAllowsOneWriteASecond(t *testing.T) {
+	server := fakes3.Start(t)
+	var written atomic.Pointer[time.Time]
+	server.SetFault(func(w http.ResponseWriter, r *http.Request, s3 http.Handler) {
+		if r.Method == http.MethodPut {
+			if last := written.Load(); last != nil && time.Since(*last) < time.Second {
+				fakes3.Status(http.StatusTooManyRequests, "TooManyRequests")(w, r, s3)
+				return
+			}
+			written.Store(new(time.Now()))
+		}
+		s3.ServeHTTP(w, r)
+	})
+	replaceTwice(t, open(t, server.Location("etcd"), withVariables("AWS_MAX_ATTEMPTS=1")))
 }
