@@ -36,6 +36,8 @@ type Snapshot struct {
 
 	// LastRevision is the last one in the file. It is set only if Revision was chosen, as by --at.
 	LastRevision int64 `json:"last_revision,omitempty"`
+	// State is Revision with its time, which differs from Time after a rewind. Only a Source sets it.
+	State format.State `json:"state,omitzero"`
 	// Checksum is the hash at the end of the file.
 	Checksum [sha256.Size]byte `json:"-"`
 
@@ -99,7 +101,7 @@ func (s Snapshot) WriteText(w io.Writer) error {
 	if s.IsRewound() {
 		fmt.Fprintf(&b, " (rewound from %d)", s.LastRevision)
 	}
-	fmt.Fprintf(&b, "\nsize      %s\netcd      %s or later\n", size, s.Etcd)
+	fmt.Fprintf(&b, "\nkeys from %s\nsize      %s\netcd      %s or later\n", s.State.When(time.Now()), size, s.Etcd)
 	for _, m := range s.Members {
 		fmt.Fprintf(&b, "member    %s %s %s\n", m.ID, format.Printable(m.Name), format.Printable(strings.Join(m.PeerURLs, ",")))
 	}

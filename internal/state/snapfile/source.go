@@ -13,12 +13,14 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
 
@@ -38,6 +40,8 @@ type Source struct {
 	Name string
 	// Revision is the one to which the snapshot is rewound, or 0.
 	Revision int64
+	// State is what a manifest says about the time of that revision, if there is one.
+	State format.State
 	// DuringCheck, if set, reads the database at Revision while its hash is computed, which takes longer. It is called again
 	// after a fallback, and its result counts only if the check succeeds.
 	DuringCheck func(db *io.SectionReader, revision int64)
@@ -190,13 +194,17 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	if _, err := in.content.ReadAt(s.Checksum[:], in.content.Size()-sha256.Size); err != nil && err != io.EOF {
 		return none, in.refuse(unreadable(err))
 	}
-	if in.Revision == 0 {
-		return s, nil
+	if in.Revision != 0 {
+		if err := keyspace.CheckRevision(in.content, in.content.Size(), in.Revision); err != nil {
+			return none, in.refuse(err)
+		}
+		s.LastRevision = s.Revision
+		s.Revision = in.Revision
 	}
-	if err := keyspace.CheckRevision(in.content, in.content.Size(), in.Revision); err != nil {
-		return none, in.refuse(err)
+	s.State = in.State
+	if s.State.Revision != s.Revision || s.State.Time.IsZero() {
+		s.State = format.State{Revision: s.Revision, Time: *cmp.Or(s.Time, &time.Time{}), IsEarlier: s.IsRewound()}
 	}
-	s.Revision, s.LastRevision = in.Revision, s.Revision
 	return s, nil
 }
 
