@@ -107,7 +107,7 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 func (cmd *restoreCmd) snapshotsOfKeys(ctx context.Context, c *cli.Command) (restorekeys.Snapshots, error) {
 	at := cmp.Or(c.Args().First(), cmd.snapshotBucket, cmd.resolver.configuredSnapshots())
 	s := restorekeys.Snapshots{Location: at, IsNamed: c.Args().Present()}
-	s.LacksIdentity = backup.ConfiguredDestination(cmd.in.env).Encrypted && !c.IsSet("identity")
+	s.LacksIdentity = backup.ReadConfig(cmd.in.env).Encrypts() && !c.IsSet("identity")
 	s.Choose = func(ctx context.Context, q catalog.Query) (snapfile.Source, error) {
 		source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, func(typed *catalog.Query) { *typed = q })
 		source.Revision = cmp.Or(q.At.Revision, source.Revision) // --undo has no --at

@@ -38,7 +38,7 @@ EXAMPLE:
 type snapshotSaveCmd struct {
 	*app
 	save     snapshots.Job
-	frequent frequentOptions
+	frequent bool
 }
 
 func snapshotSaveCommand(a *app) *cli.Command {
@@ -91,7 +91,7 @@ func (cmd *snapshotSaveCmd) saveFlags() []cli.Flag {
 	return []cli.Flag{
 		b.string(&cmd.save.Dir, "dir", backup.DefaultDir, "`directory` of the snapshots"),
 		b.int(&cmd.save.Keep, "keep", backup.DefaultKeep, "`number` of this cluster's snapshots to keep"),
-		&cli.StringSliceFlag{Name: "recipient", Destination: &cmd.save.Recipients, Sources: b.variable("recipient"),
+		&cli.StringSliceFlag{Name: "recipient", Destination: (*[]string)(&cmd.save.Recipients), Sources: b.variable("recipient"),
 			Usage: "encrypt to this age public `key`, or to the keys in this file; repeat the flag or use commas for several"},
 		b.string(&cmd.save.Bucket, "bucket", "", snapshotBucketUsage),
 		b.string(&cmd.save.Program, "run", "", "run this executable `file` with the path of the new snapshot as its argument"),
@@ -100,7 +100,7 @@ func (cmd *snapshotSaveCmd) saveFlags() []cli.Flag {
 }
 
 func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
-	if cmd.frequent.requested {
+	if cmd.frequent {
 		return cmd.runFrequent(ctx)
 	}
 	save := &cmd.save

@@ -10,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -24,26 +23,20 @@ const (
 // tickMemoryLimit is a soft limit, in bytes. Without it, the heap would grow to twice the size of an upload's buffers.
 const tickMemoryLimit = 68 << 20
 
-// frequentOptions are the flags of snapshot save --frequent.
-type frequentOptions struct {
-	requested     bool
-	every, budget string
-}
-
 func (cmd *snapshotSaveCmd) frequentFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "frequent", Destination: &cmd.frequent.requested, Usage: "save a frequent snapshot of this host's member, if one is due"},
-		cmd.flags.string(&cmd.frequent.every, "snapshot-every", "", snapshotEveryUsage),
-		cmd.flags.string(&cmd.frequent.budget, "snapshot-budget", "", snapshotBudgetUsage),
+		&cli.BoolFlag{Name: "frequent", Destination: &cmd.frequent, Usage: "save a frequent snapshot of this host's member, if one is due"},
+		cmd.flags.string(&cmd.save.Every, "snapshot-every", "", snapshotEveryUsage),
+		cmd.flags.string(&cmd.save.Budget, "snapshot-budget", "", snapshotBudgetUsage),
 	}
 }
 
 func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
-	ring, err := backup.ParseRingSettings(cmp.Or(cmd.frequent.every, "auto"), cmd.frequent.budget)
-	if err != nil {
+	save := &cmd.save
+	save.Every = cmp.Or(save.Every, "auto")
+	if err := save.CheckFrequent(); err != nil {
 		return err
 	}
-	save := &cmd.save
 	save.Program, save.MetricsDir = "", "" // they belong to the daily snapshots
 	if err := cmd.prepare(); err != nil {
 		return err
@@ -58,7 +51,8 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 		return exit.NotNow(err)
 	}
 	rights := rightsToReadAll()
-	if writesLocally := ring.IsOn && disk.Running && !save.HasBucket(); writesLocally {
+	_, isOn := save.Schedule()
+	if writesLocally := isOn && disk.Running && !save.HasBucket(); writesLocally {
 		if err := save.CheckDisk(ctx, t); err != nil {
 			return err
 		}
@@ -69,7 +63,7 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 		return err
 	}
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(tickMemoryLimit))
-	result, err := snapshots.Tick{Job: save, Ring: ring, Settings: h.Settings, Client: h.Client}.Run(ctx, disk)
+	result, err := snapshots.Tick{Job: save, Settings: h.Settings, Client: h.Client}.Run(ctx, disk)
 	if err != nil {
 		return err
 	}

@@ -72,7 +72,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	needs := rightsToInspect(cmd.in.options, h.Settings, cmd.in.env)
 	if !run.CanStop {
-		needs.Reads = append(needs.Reads, h.Settings.SnapshotDir())
+		needs.Reads = append(needs.Reads, h.Settings.Backup.Directory())
 	}
 	if host.AuthDueFile(h.Settings.Certs).Pending() {
 		needs.Reads = append(needs.Reads, string(host.AuthDueFile(h.Settings.Certs)))

@@ -79,7 +79,7 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command) error {
 		Yes:           cmd.yes,
 		IgnorePatroni: cmd.ignorePatroni,
 		Root:          cmd.in.hostRoot,
-		Snapshots:     backup.BeforeUpgrade(cmd.in.env),
+		Snapshots:     backup.ReadConfig(cmd.in.env).BeforeUpgrade(),
 		Out:           cmd.term.Out,
 	}
 	run.DryRun, run.Snapshots.Meter = cmd.dryRun, cmd.term.progressMeter()

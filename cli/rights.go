@@ -31,7 +31,7 @@ func rightsToReadAll() sandbox.Rights {
 
 // rightsOfMember returns the rights for a command that changes the membership.
 func rightsOfMember(s settings.Settings) sandbox.Rights {
-	return rightsToReadAll().AlsoWriting(s.Snapshots.Dir, statedir.HistoryDir(s.HistoryDir))
+	return rightsToReadAll().AlsoWriting(s.Backup.BeforeRemoval().Dir, statedir.HistoryDir(s.HistoryDir))
 }
 
 // rightsToMaintain returns the rights for a command that also renews the certificates and records an
@@ -140,7 +140,7 @@ func (c *confiner) confine(log *logrus.Logger, r sandbox.Rights) error {
 // No rights are enough for a credential_process. A command with rightsToInspect runs it now. Other commands do not, because
 // they may outlive the keys, and because the start of etcd must not wait for a login.
 func (c *confiner) prepareBucketLogin(r sandbox.Rights) (_ sandbox.Rights, canLogIn bool) {
-	urls := []string{c.bucket, c.in.options.Sources.DiscoveryURL, backup.ConfiguredDestination(c.in.env).Bucket}
+	urls := []string{c.bucket, c.in.options.Sources.DiscoveryURL, backup.ReadConfig(c.in.env).Bucket}
 	i := slices.IndexFunc(urls, bucket.IsURL)
 	if i < 0 || !r.Connects {
 		return r, true

@@ -20,7 +20,7 @@ func TestRights(t *testing.T) {
 	var plain, separate settings.Settings
 	plain.Policy = joiner.Policy{DataDir: "/srv/etcd"}
 	separate.Policy = joiner.Policy{DataDir: "/srv/etcd", WALDir: "/ssd/wal"}
-	separate.Snapshots.Dir, separate.HistoryDir, separate.OwnCerts = "/backup", "/history", preflight.Files{Cert: "/etc/etcd/own.pem"}
+	separate.Backup.Dir, separate.HistoryDir, separate.OwnCerts = "/backup", "/history", preflight.Files{Cert: "/etc/etcd/own.pem"}
 	unit := &etcdunit.Target{DropIn: "/run/systemd/system/etcd.service.d/99-elastic-etcd.conf", EnvFile: "/run/elastic-etcd/etcd.service.env"}
 	const data = "/srv/etcd /srv/etcd.elastic-etcd-founder.json /srv/etcd/member /srv/etcd/member/snap"
 	for name, c := range map[string]struct {

@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
-	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
 )
@@ -81,16 +80,14 @@ func (l *configLoader) withConfigUnlessPathAt(index int, action cli.ActionFunc) 
 	}
 }
 
-// configuredSnapshots returns the URL of this host's bucket for snapshots, or else the path of its directory.
-func (r resolver) configuredSnapshots() string {
-	to := backup.ConfiguredDestination(r.in.env)
-	to.Token, to.Encrypted = r.in.options.Sources.DiscoveryURL, true // an operator's machine has no recipient
-	return cmp.Or(to.URL(), r.snapshotDir())
+// backupConfig returns the settings for snapshots, even if the host's other settings are incomplete.
+func (r resolver) backupConfig() backup.Config {
+	c := backup.ReadConfig(r.in.env)
+	c.Token = r.in.options.Sources.DiscoveryURL
+	return c
 }
 
-func (r resolver) snapshotDir() string {
-	return cmp.Or(r.in.env.Get(environ.OfFlag("snapshot-dir")), backup.DefaultDir)
-}
+func (r resolver) configuredSnapshots() string { return r.backupConfig().ReadFrom() }
 
 // isListedName reports whether an argument is a name from snapshot list, and not a file in the working directory.
 func isListedName(at string) bool {
@@ -154,9 +151,9 @@ type ownTimeline func(*catalog.Query)
 // directory has only the daily snapshots, so a restore from it would lose up to a day of writes.
 func (r resolver) placeToRestore(ctx context.Context, c *cli.Command, own ownTimeline) (string, error) {
 	at, err := argument(c, "file, directory or s3:// URL, or else --keys=PREFIX to get keys back while the cluster runs")
-	url := backup.ConfiguredDestination(r.in.env).URL()
-	ring, _ := backup.ParseRingSettings(r.in.env.Get(environ.OfFlag("snapshot-every")), "") // the timer reports a bad value
-	lacksFrequent := ring.IsOn && url != "" && isSameFile(at, r.snapshotDir())
+	url := backup.ReadConfig(r.in.env).URL()
+	_, isOn := r.backupConfig().Schedule()
+	lacksFrequent := isOn && url != "" && isSameFile(at, r.backupConfig().Directory())
 	if err != nil || !lacksFrequent {
 		return at, err
 	}
@@ -237,7 +234,7 @@ func (r resolver) chooseSnapshot(ctx context.Context, c *cli.Command, at string,
 	lacksMoment := !q.At.IsLatest() && (errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot))
 	if isOwnBucket := q.OwnIsRunning && bucket.IsURL(at) && at == r.configuredSnapshots(); isOwnBucket && lacksMoment {
 		// The host has saved its frequent snapshots in its directory until it got the bucket.
-		dir := backup.Catalog{Stores: []backup.Store{backup.Directory(r.snapshotDir())}}
+		dir := backup.Catalog{Stores: []backup.Store{backup.Directory(r.backupConfig().Directory())}}
 		if local, err := dir.Source(ctx, "", q, r.term.log); err == nil {
 			r.term.log.Infof("reading %s, because the bucket lacks that moment", local.Path)
 			return local, nil

@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -136,16 +135,13 @@ func maintenanceFindings(conf *conffile.Config, checkMaintain func(environ.Vars)
 			add(exit.Usagef("--keep: %q is not a whole number of at least 1", keep).About("snapshot-keep"))
 		}
 	}
-	if keys := value("snapshot-recipient"); keys != "" {
-		if err := (snapfile.Recipients{keys}).Check(); err != nil {
-			add(exit.Usagef("%w", err).About("snapshot-recipient"))
-		}
+	to := backup.ReadConfig(env)
+	if err := to.Recipients.Check(); err != nil {
+		add(exit.Usagef("%w", err).About("snapshot-recipient"))
 	}
-	to := backup.ConfiguredDestination(env)
 	_, err := to.Location()
 	add(err)
-	_, err = backup.ParseRingSettings(value("snapshot-every"), value("snapshot-budget"))
-	add(err)
+	add(to.CheckFrequent())
 	if warning := to.Warning(); warning != "" {
 		all = append(all, conffile.Finding{Text: warning, Warning: true})
 	}

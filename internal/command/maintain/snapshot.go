@@ -28,7 +28,7 @@ const (
 // service does the work, because it has the right sandbox, and enough time for an upload.
 func startSnapshot(ctx context.Context, r *Run) error {
 	h := r.Host
-	if h.Settings.Snapshots.TimerEnabled.IsZero() || r.Unit == nil || r.Unit.Manager == nil {
+	if h.Settings.Backup.TimerEnabled.IsZero() || r.Unit == nil || r.Unit.Manager == nil {
 		return nil
 	}
 	o, _ := r.observation()
@@ -82,7 +82,7 @@ func (r *Run) reasonForSnapshot(ctx context.Context, s joiner.Status) string {
 	need := snapshotNeed{BackupFacts: f, group: r.Host.Settings.Policy.Group, alarms: s.Alarms(), anyFailed: len(failures) > 0, local: f.Direct.Newest}
 	_, need.ownFailed = failures[s.Self]
 	if f.Direct.Kind.IsUpload() {
-		need.local = observer.Inspect(ctx, backup.Destination{}, f.Timeline).Newest
+		need.local = observer.Inspect(ctx, backup.Config{Dir: r.Host.Settings.Backup.Dir}, f.Timeline).Newest
 	}
 	return need.reason()
 }

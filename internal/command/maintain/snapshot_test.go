@@ -43,7 +43,7 @@ type snapshotHost struct {
 
 func (h snapshotHost) hasFile(age time.Duration) {
 	name := snapshot.Name{Cluster: h.Cluster.ID, Revision: 1, At: time.Now().Add(-age).UTC()}
-	if err := os.WriteFile(filepath.Join(h.Host.Settings.Snapshots.Dir, name.String()), nil, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(h.Host.Settings.Backup.Dir, name.String()), nil, 0o600); err != nil {
 		h.t.Fatal(err)
 	}
 }
@@ -53,7 +53,7 @@ func (h snapshotHost) inGroupWithFile(age time.Duration) {
 	h.hasFile(age)
 }
 
-func (h snapshotHost) hasHook() { h.Host.Settings.SnapshotsTo.Program = "/usr/local/bin/copy-away" }
+func (h snapshotHost) hasHook() { h.Host.Settings.Backup.Program = "/usr/local/bin/copy-away" }
 
 func (h snapshotHost) recordsUpload(result error) {
 	_, _ = h.run.observation()
@@ -74,7 +74,7 @@ func TestStartSnapshot(t *testing.T) {
 		"a dry run":                  {func(h snapshotHost) { h.run.DryRun = true }, false},
 		"a follower":                 {func(h snapshotHost) { h.Cluster.Leader = 2 }, false},
 		"no quorum":                  {func(h snapshotHost) { h.NoQuorum = true }, false},
-		"the timer is off":           {func(h snapshotHost) { h.Host.Settings.Snapshots.TimerEnabled = time.Time{} }, false},
+		"the timer is off":           {func(h snapshotHost) { h.Host.Settings.Backup.TimerEnabled = time.Time{} }, false},
 		"left to the timer":          {func(h snapshotHost) { h.hasFile(3 * day) }, false},
 		"the service runs":           {func(h snapshotHost) { h.service.state.Active = "activating" }, false},
 		"it has just failed":         {func(h snapshotHost) { h.failed(time.Minute) }, false},
@@ -108,7 +108,7 @@ func TestStartSnapshot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := hosttest.New(t, 3)
 			w.Cluster.Leader = 1
-			w.Host.Settings.Snapshots = backup.Saver{Dir: t.TempDir(), TimerEnabled: time.Now()}
+			w.Host.Settings.Backup = backup.Config{Dir: t.TempDir(), TimerEnabled: time.Now()}
 			service := &snapshotUnit{state: generator.State{Load: "loaded", Active: "inactive"}}
 			r := &Run{Host: w.Host, Unit: &etcdunit.Target{Manager: service}}
 			r.observation = func() (joiner.Observation, error) { return w.Host.Observe(t.Context()) }

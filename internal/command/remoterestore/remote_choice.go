@@ -156,7 +156,7 @@ func (c Remote) stores(offers []rules.Offer) ([]backup.Store, error) {
 
 // snapshotBucketAt parses a value of --snapshot-bucket. It returns nil if that names no bucket.
 func snapshotBucketAt(value string) (*bucket.Location, error) {
-	return backup.Destination{Bucket: value, Encrypted: true}.Location()
+	return backup.ParseBucket(value)
 }
 
 // directoryOf returns the rules.Snapshot.Directory of a store.

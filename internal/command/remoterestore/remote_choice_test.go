@@ -17,18 +17,19 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/frequent"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
-// sampleAt is a backup.Database at a revision. Its snapshot has the revisions 1 and 2.
+// sampleAt is a frequent.Database at a revision. Its snapshot has the revisions 1 and 2.
 type sampleAt int64
 
-func (s sampleAt) State(context.Context) (backup.DatabaseState, error) {
-	return backup.DatabaseState{Revision: int64(s)}, nil
+func (s sampleAt) State(context.Context) (frequent.DatabaseState, error) {
+	return frequent.DatabaseState{Revision: int64(s)}, nil
 }
 
-func (sampleAt) Snapshot(ctx context.Context) (none backup.Stream, err error) {
+func (sampleAt) Snapshot(ctx context.Context) (none frequent.Stream, err error) {
 	const dir = "../../state/backup/testdata/"
 	source := snapfile.Source{Path: dir + "etcd-20261226T110047Z-cdf818194e3a8c32-r2.db.age", TempDir: os.TempDir()}
 	if source.Identities, err = snapfile.ReadIdentities([]string{dir + "identity.txt"}); err != nil {
@@ -39,7 +40,7 @@ func (sampleAt) Snapshot(ctx context.Context) (none backup.Stream, err error) {
 		_, err := plain.ReadFrom(db)
 		return err
 	})
-	return backup.Stream{WriterTo: &plain, Close: func() {}}, err
+	return frequent.Stream{WriterTo: &plain, Close: func() {}}, err
 }
 
 const firstSlot, secondSlot = "frequent/0123456789abcdef-0001.db.zst.age", "frequent/0123456789abcdef-0002.db.zst.age"
@@ -47,10 +48,10 @@ const firstSlot, secondSlot = "frequent/0123456789abcdef-0001.db.zst.age", "freq
 // newGroupWithRing lets the command read a ring with a snapshot of each revision.
 func newGroupWithRing(t *testing.T, revisions ...sampleAt) (*lostGroup, backup.Store) {
 	g := newLostGroup(t)
-	r := backup.Ring{Store: backup.BucketOfToken(g.s3.Store(t, "other")), Keys: g.command.Keys, Recipients: []age.Recipient{g.key.Recipient()},
+	r := frequent.Ring{Store: backup.BucketOfToken(g.s3.Store(t, "other")), Keys: g.command.Keys, Recipients: []age.Recipient{g.key.Recipient()},
 		Budget: ring.DefaultBudget, Member: 1, Timeline: catalog.Timeline{ID: "0123456789abcdef", Cluster: 1}}
 	for _, db := range revisions {
-		must[backup.Outcome](t)(r.Advance(t.Context(), db))
+		must[frequent.Outcome](t)(r.Advance(t.Context(), db))
 	}
 	g.command.TempDir = t.TempDir()
 	g.check(g.command.SetArgument(g.s3.Location("other").String()))

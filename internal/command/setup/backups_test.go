@@ -11,18 +11,18 @@ import (
 
 func TestLostBackupWarning(t *testing.T) {
 	uploads := catalog.BackupHistory{Upload: catalog.ToBucket, Encrypted: true}
-	for to, want := range map[backup.Destination]string{
-		{}:                              "--snapshot-recipient --snapshot-bucket",
-		{Encrypted: true}:               "--snapshot-bucket",
-		{Token: "s3://tokens/etcd"}:     "--snapshot-recipient",
-		{Encrypted: true, Bucket: "no"}: "",
-		{Encrypted: true, Bucket: "s3://backups/etcd"}: "",
+	for to, want := range map[*backup.Config]string{
+		{}:                             "--snapshot-recipient --snapshot-bucket",
+		{Recipients: []string{"age1"}}: "--snapshot-bucket",
+		{Token: "s3://tokens/etcd"}:    "--snapshot-recipient",
+		{Recipients: []string{"age1"}, Bucket: "no"}:                "",
+		{Recipients: []string{"age1"}, Bucket: "s3://backups/etcd"}: "",
 	} {
-		warning := lostBackupWarning(uploads, to)
+		warning := lostBackupWarning(uploads, *to)
 		if got := regexp.MustCompile(`--[a-z-]+`).FindAllString(warning, -1); strings.Join(got, " ") != want {
 			t.Errorf("%+v: got %q, want the flags %q", to, warning, want)
 		}
-		if warning := lostBackupWarning(catalog.BackupHistory{}, to); warning != "" {
+		if warning := lostBackupWarning(catalog.BackupHistory{}, *to); warning != "" {
 			t.Errorf("%+v in a new cluster: got %q", to, warning)
 		}
 	}

@@ -41,7 +41,7 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	if err := cmp.Or(settings.CheckYesOrNo("daily-snapshot", c.DailySnapshot), checkUnitOnly(c.Request)); err != nil {
 		return err
 	}
-	_, err := backup.ParseRingSettings(c.Flags["snapshot-every"], c.Flags["snapshot-budget"])
+	err := backup.Config{Every: c.Flags["snapshot-every"], Budget: c.Flags["snapshot-budget"]}.CheckFrequent()
 	if err != nil {
 		return err
 	}
@@ -151,7 +151,7 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 	}
 	s = c.withoutPlaceholders(ctx, s)
 	report.Serves = true
-	for _, warning := range []string{DroppedSecretWarning(s.Certs), lostBackupWarning(readBackupHistory(ctx, s), s.SnapshotsTo)} {
+	for _, warning := range []string{DroppedSecretWarning(s.Certs), lostBackupWarning(readBackupHistory(ctx, s), s.Backup)} {
 		if warning != "" && !slices.Contains(report.Warnings, warning) {
 			report.Warnings = append(report.Warnings, warning)
 			logging.PrintMessage(c.Stderr, "warning: "+warning)

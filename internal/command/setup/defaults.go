@@ -88,12 +88,12 @@ func (u units) switchTimer(ctx context.Context, name string, atBoot func(context
 
 // snapshotDirOf returns where the timer saves snapshots.
 func snapshotDirOf(conf *conffile.Config) string {
-	return cmp.Or(conf.Variables().Get(environ.OfFlag("snapshot-dir")), backup.DefaultDir)
+	return backup.ReadConfig(conf.Variables()).Directory()
 }
 
 // describeUploads says how the daily snapshots get off the host.
 func describeUploads(vars environ.Vars) string {
-	to := backup.ConfiguredDestination(vars)
+	to := backup.ReadConfig(vars)
 	switch at, _ := to.Location(); { // checkUpload reports the error
 	case at != nil:
 		return "Each snapshot is encrypted, and uploaded to the bucket " + at.Bucket + "."

@@ -142,7 +142,7 @@ func TokenWarnings(ctx context.Context, s settings.Settings, shell environ.Vars)
 // checkUpload rejects a bucket that cannot get snapshots. It warns if the bucket of the token gets none, or if this host is
 // in a group and its snapshots would stay on its own disk.
 func checkUpload(group bool, vars environ.Vars) (warnings []string, err error) {
-	to := backup.ConfiguredDestination(vars)
+	to := backup.ReadConfig(vars)
 	at, err := to.Location()
 	program := environ.OfFlag("snapshot-run")
 	switch {
@@ -178,13 +178,14 @@ func readBackupHistory(ctx context.Context, s settings.Settings) (history catalo
 
 // lostBackupWarning returns "" unless this host lacks settings with which the cluster's snapshots have been saved. The
 // values must come from the operator, because whoever could forge them in etcd would receive the backups.
-func lostBackupWarning(history catalog.BackupHistory, to backup.Destination) string {
+func lostBackupWarning(history catalog.BackupHistory, to backup.Config) string {
 	var flags []string
 	var credentials string
-	if history.Encrypted && !to.Encrypted {
-		flags, to.Encrypted = append(flags, "snapshot-recipient"), true
+	if history.Encrypted && !to.Encrypts() {
+		flags = append(flags, "snapshot-recipient")
 	}
-	if history.Upload == catalog.ToBucket && history.LacksUpload(to.Report("")) {
+	lacksBucket := to.Bucket == "" && !bucket.IsURL(to.Token)
+	if history.Upload == catalog.ToBucket && lacksBucket {
 		flags, credentials = append(flags, "snapshot-bucket"), ", and copy their "+bucket.DefaultCredentialsFile+", if they have one"
 	}
 	if len(flags) == 0 {

@@ -44,10 +44,7 @@ type Settings struct {
 	Credentials          etcdapi.Credentials
 	Etcd                 etcdbin.Source // how to find the version of this host's etcd
 	EtcdBinary           string         // --etcd-binary, as an absolute path
-	Snapshots            backup.Saver   // where a snapshot is saved before a member is removed
-	SnapshotsTo          backup.Destination
-	Frequent             backup.RingSettings
-	UploadsSnapshots     bool          // a bucket or a program is configured for the snapshots
+	Backup               backup.Config
 	Bucket               bucket.Config // how to log in to the bucket of the token or of the snapshots
 	Timeout              time.Duration
 	HistoryDir           string
@@ -71,9 +68,6 @@ type Settings struct {
 	SkipsDeniedData      bool              // continue without the data dir if this user may not read it
 	FindsSuccessor       bool              // without data, read the successor record even without --group; never set for a start
 }
-
-// SnapshotDir returns the directory in which snapshot save puts this host's snapshots.
-func (s Settings) SnapshotDir() string { return cmp.Or(s.Snapshots.Dir, backup.DefaultDir) }
 
 // TLS are the certificates of a command and of this host's etcd, and the secret that they come from.
 type TLS struct {
@@ -136,11 +130,10 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	if s.Policy, err = readPolicy(o); err != nil {
 		return s, err
 	}
-	s.Snapshots = backup.BeforeRemoval(env, root)
-	s.SnapshotsTo = backup.ConfiguredDestination(env)
-	s.Frequent, _ = backup.ParseRingSettings(env.Get(environ.OfFlag("snapshot-every")), "") // a mistake must not keep etcd down
-	s.SnapshotsTo.Token = o.Sources.DiscoveryURL
-	s.Policy.Snapshots, s.UploadsSnapshots = s.Snapshots.Dir != "", s.SnapshotsTo.Uploads()
+	s.Backup = backup.ReadConfig(env)
+	s.Backup.Token = o.Sources.DiscoveryURL
+	s.Backup.TimerEnabled = backup.TimerEnabledAt(root)
+	s.Policy.Snapshots = s.Backup.BeforeRemoval().Dir != ""
 	if dead := time.Duration(s.Policy.DeadAfter); s.Timeout <= dead {
 		return s, exit.Usagef("--timeout=%s must be longer than --dead-after=%s", s.Timeout, dead).About("timeout", "dead-after")
 	}

@@ -189,7 +189,7 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	h.WarnOfV2(ctx, s.Cluster, h.Last.Disk)
 	keys := h.Store(cluster)
 	err, finished := background.Start(func() error {
-		return saveUnlessRecent(ctx, h.Snapshots, keys, h.Reporter.Log, h.Settings.Snapshots, s, cluster)
+		return saveUnlessRecent(ctx, h.Snapshots, keys, h.Reporter.Log, h.Settings.Backup.BeforeRemoval(), s, cluster)
 	}).Await(ctx)
 	if !finished {
 		err = context.Cause(ctx)

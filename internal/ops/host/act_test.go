@@ -274,10 +274,10 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 		h, sent, log := actor(t)
 		m := &mute{calls: sent}
 		h.Store = c.keys.of
-		h.Snapshots, h.Settings.Snapshots = m, backup.Saver{Dir: t.TempDir()}
+		h.Snapshots, h.Settings.Backup = m, backup.Config{Dir: t.TempDir()}
 		h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1, ClientURLs: []string{"http://10.0.0.1:2379"}, Health: joiner.Health{Following: true}}}}}
 		h.Last.Discovery = joiner.Discovery{}
-		if err := os.WriteFile(filepath.Join(h.Settings.Snapshots.Dir, c.has.String()), nil, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(h.Settings.Backup.Dir, c.has.String()), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		ctx, stop := context.WithTimeout(t.Context(), 8*time.Second)
@@ -321,7 +321,7 @@ func TestSnapshotBeforeRemovalHangs(t *testing.T) {
 	t.Parallel()
 	h, sent, log := actor(t)
 	h.Store = fixedKeys{}.of
-	h.Snapshots, h.Settings.Snapshots = stuck{sent}, backup.Saver{Dir: t.TempDir()}
+	h.Snapshots, h.Settings.Backup = stuck{sent}, backup.Config{Dir: t.TempDir()}
 	h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1}}}}
 	h.Last.Discovery = joiner.Discovery{}
 	ctx, stop := context.WithTimeout(t.Context(), 600*time.Millisecond)

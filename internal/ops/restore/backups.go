@@ -62,15 +62,15 @@ func configuredBackupFlags(env environ.Vars) (setupFlags string) {
 
 // missingBackupFlags returns the settings that the command line implies, and this host lacks.
 func (r Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
-	flags, has := confwrite.Flags{}, backup.ConfiguredDestination(s.Bucket.Env)
-	if !has.Encrypted {
+	flags, has := confwrite.Flags{}, backup.ReadConfig(s.Bucket.Env)
+	if !has.Encrypts() {
 		recipients := publicKeys(r.Identities)
 		if recipients == "" {
 			return nil
 		}
 		flags["snapshot-recipient"] = recipients
 	}
-	hasDestination := has.Bucket != "" || bucket.IsURL(has.Token) || s.UploadsSnapshots
+	hasDestination := has.Bucket != "" || bucket.IsURL(has.Token) || s.Backup.Uploads()
 	if at, err := bucket.Parse(r.Snapshot.File); err == nil && !hasDestination {
 		flags["snapshot-bucket"] = destinationOf(at).String()
 	}

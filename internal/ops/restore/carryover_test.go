@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -46,11 +47,11 @@ func TestBackupsContinueOnNewHost(t *testing.T) {
 	for name, c := range map[string]struct {
 		from, file, added string
 		unrelated         []string
-		uploads           bool
+		program           string
 	}{
 		"from a bucket":      {from: url, file: bySetup, added: bucketLine + keyLine},
 		"from a directory":   {from: "download", file: bySetup, added: keyLine},
-		"a program uploads":  {from: url, file: bySetup, added: keyLine, uploads: true},
+		"a program uploads":  {from: url, file: bySetup, added: keyLine, program: "/bin/true"},
 		"a copy for staging": {from: url, file: bySetup, unrelated: []string{"7"}},
 		"a provisioned file": {from: url, file: "# Ansible\n"},
 	} {
@@ -63,7 +64,7 @@ func TestBackupsContinueOnNewHost(t *testing.T) {
 		}
 		log, _ := test.NewNullLogger()
 		r := Opened{Options: Options{Identities: []string{key}}, Snapshot: snapfile.Snapshot{File: c.from, Encrypted: true}}
-		flags := r.keepBackups(settings.Settings{UploadsSnapshots: c.uploads, Policy: joiner.Policy{Unit: "etcd", Unrelated: c.unrelated}}, root, log)
+		flags := r.keepBackups(settings.Settings{Backup: backup.Config{Program: c.program}, Policy: joiner.Policy{Unit: "etcd", Unrelated: c.unrelated}}, root, log)
 		got, _ := os.ReadFile(file)
 		if strings.NewReplacer(`"`, "", "'", "").Replace(string(got)) != c.file+c.added || (flags == "") != (c.unrelated != nil) {
 			t.Errorf("%s: the flags are %q, and the file is:\n%s", name, flags, got)

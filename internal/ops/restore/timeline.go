@@ -62,7 +62,7 @@ func (r Opened) newFork(ctx context.Context, s settings.Settings, facts catalog.
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 		listing, err := backup.Catalog{Stores: []backup.Store{store}, Keys: keys}.List(ctx)
 		cancel()
-		if err != nil && store.SignedAs() != "" {
+		if err != nil && store.NeedsSignature() {
 			warnNotRecorded(log, store, err)
 		}
 		known := listing.ForRules()
@@ -85,7 +85,7 @@ func (r Opened) stores(s settings.Settings) (all []backup.Store) {
 	if !bucket.IsURL(source) {
 		source = backup.DirectoryOf(source)
 	}
-	for _, at := range []string{source, s.Snapshots.Dir, backup.ConfiguredDestination(s.Bucket.Env).URL()} {
+	for _, at := range []string{source, s.Backup.BeforeRemoval().Dir, s.Backup.URL()} {
 		store, err := backup.OpenStore(at, s.Bucket)
 		isSame := func(other backup.Store) bool { return other.Location("") == store.Location("") }
 		if at != "" && err == nil && !slices.ContainsFunc(all, isSame) {

@@ -238,7 +238,7 @@ func (g *gathering) readUploads(ctx context.Context, h *host.Host, s joiner.Stat
 	if err != nil {
 		return
 	}
-	lacksUpload := h.Settings.Policy.Group && s.Data == joiner.OwnMember && !h.Settings.UploadsSnapshots
+	lacksUpload := h.Settings.Policy.Group && s.Data == joiner.OwnMember && !h.Settings.Backup.Uploads()
 	g.add(func(f *Facts) { f.LastUpload, f.LacksUpload = last, lacksUpload })
 	if token := h.BucketToken(); token != nil && last == "" {
 		empty := token.HasNoSnapshots(ctx)

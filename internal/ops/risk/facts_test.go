@@ -30,7 +30,7 @@ func TestGatherDoesNotChangeTheSettings(t *testing.T) {
 	_ = w.Keys.Put(t.Context(), etcdapi.Key{Name: rotation.DroppedKey, Value: record})
 
 	s := w.Host.Settings
-	s.CAs, s.Certs, s.Snapshots.Dir = cas, &membercerts.Host{Dir: membercerts.Dir(t.TempDir()), CAs: cas}, t.TempDir()
+	s.CAs, s.Certs, s.Backup.Dir = cas, &membercerts.Host{Dir: membercerts.Dir(t.TempDir()), CAs: cas}, t.TempDir()
 	h, err := host.New(s, w.Host.Reporter)
 	if err != nil {
 		t.Fatal(err)

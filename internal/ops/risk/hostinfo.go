@@ -60,10 +60,10 @@ func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s 
 		archives := datadir.ReadLeftArchives(p.DataDir, p.WALDir)
 		current.LeftArchives, current.ArchivesFillDisk = archives.Count, archives.Size > free
 	}
-	last, err := backup.Newest(ctx, backup.Directory(own.SnapshotDir()), nil, on, time.Now())
+	last, err := backup.Newest(ctx, backup.Directory(own.Backup.Directory()), nil, on, time.Now())
 	isKnown := err == nil && on.Cluster != 0
 	if member, err := os.Stat(filepath.Join(p.DataDir, "member")); err == nil && isKnown {
-		current.Snapshots, current.LastSnapshot = snapshotState(time.Now(), last.Time, own.Snapshots.TimerEnabled, member.ModTime())
+		current.Snapshots, current.LastSnapshot = snapshotState(time.Now(), last.Time, own.Backup.TimerEnabled, member.ModTime())
 	}
 	return current
 }

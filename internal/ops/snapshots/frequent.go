@@ -10,8 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
+	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/state/frequent"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -20,8 +21,7 @@ import (
 // Tick is one run of the timer for frequent snapshots. It asks neither other members nor a discovery source, because it
 // may run every ten seconds.
 type Tick struct {
-	Job      *Job // has been checked
-	Ring     backup.RingSettings
+	Job      *Job // has passed Check and CheckFrequent
 	Settings settings.Settings
 	Client   *etcdapi.API
 }
@@ -32,10 +32,10 @@ type TickResult struct {
 	Text    string `json:"text"`
 }
 
-var tickResults = map[backup.Outcome]TickResult{
-	backup.Snapshotted:  {"saved", "saved a frequent snapshot"},
-	backup.Checkpointed: {"not-due", "recorded the revision: the data is unchanged, or no snapshot is due yet"},
-	backup.StoodBy:      {"standby", "another member saves the frequent snapshots"},
+var tickResults = map[frequent.Outcome]TickResult{
+	frequent.Snapshotted:  {"saved", "saved a frequent snapshot"},
+	frequent.Checkpointed: {"not-due", "recorded the revision: the data is unchanged, or no snapshot is due yet"},
+	frequent.StoodBy:      {"standby", "another member saves the frequent snapshots"},
 }
 
 // Run advances the ring with the data d of this host. It is no error if the member is unfit for that, because status
@@ -57,8 +57,8 @@ func (t Tick) Run(ctx context.Context, d joiner.Disk) (none TickResult, err erro
 
 // connect returns this host's member, or the reason why it should save no snapshot now.
 func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, error) {
-	switch {
-	case !t.Ring.IsOn:
+	switch _, isOn := t.Job.Schedule(); {
+	case !isOn:
 		return nil, errors.New("frequent snapshots are turned off")
 	case !d.Running:
 		return nil, errors.New("no etcd is running on this host's data directory")
@@ -88,12 +88,12 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 	return own, nil
 }
 
-func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (none backup.Outcome, err error) {
+func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (none frequent.Outcome, err error) {
 	r, err := t.openRing(ctx, d, own)
 	if err != nil {
 		return none, err
 	}
-	db := backup.OwnDatabase{Etcd: own, DataDir: t.Settings.Policy.DataDir, Recipients: r.Recipients}
+	db := frequent.OwnDatabase{Etcd: own, DataDir: t.Settings.Policy.DataDir, Recipients: r.Recipients}
 	outcome, err := r.Advance(ctx, db)
 	if !errors.Is(err, backup.ErrWentBack) {
 		return outcome, err
@@ -105,13 +105,15 @@ func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember
 	return r.Advance(ctx, db)
 }
 
-func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (r backup.Ring, err error) {
+func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (r frequent.Ring, err error) {
 	version, _ := etcdapi.ParseVersion(cmp.Or(own.Status.StorageVersion, own.Status.Version)) // it is only a hint in the manifest
-	r = backup.Ring{
-		Store: backup.Directory(t.Job.Dir), Schedule: t.Ring.Schedule, Budget: t.Ring.Budget, Keys: t.Settings.CAs.RolloutKeys(),
+	r = frequent.Ring{
+		Store: backup.Directory(t.Job.Dir), Keys: t.Settings.CAs.RolloutKeys(),
 		Member: d.MemberID, Cluster: joiner.Cluster{ID: d.ClusterID, Members: d.Members, Version: version},
 	}
-	if r.Recipients, err = snapfile.Recipients(t.Job.Recipients).Read(); err != nil {
+	r.Schedule, _ = t.Job.Schedule()
+	r.Budget, _ = ring.ParseBudget(t.Job.Budget)
+	if r.Recipients, err = t.Job.Recipients.Read(); err != nil {
 		return r, err
 	}
 	if len(r.Recipients) == 0 {

@@ -29,13 +29,11 @@ import (
 // Job saves a snapshot, copies it off the host, and records whether that has succeeded. The command snapshot save and its
 // timer run it. For a power-off, see Last.
 type Job struct {
-	Dir, Bucket, Program, MetricsDir string
-	Recipients                       []string
-	Keep                             int
-	Token                            string // the value of --discovery
-	Env                              environ.Vars
-	Stderr                           io.Writer
-	Log                              *logrus.Logger
+	backup.Config
+	MetricsDir string
+	Env        environ.Vars
+	Stderr     io.Writer
+	Log        *logrus.Logger
 
 	// Check sets these.
 	at             *bucket.Location // nil if there is no upload to a bucket
@@ -48,10 +46,10 @@ func (j *Job) Check() (err error) {
 	if j.Keep < 1 {
 		return exit.Usagef("--keep=%d must be at least 1", j.Keep)
 	}
-	if err := snapfile.Recipients(j.Recipients).Check(); err != nil {
+	if err := j.Recipients.Check(); err != nil {
 		return err
 	}
-	if j.at, err = j.destination().Location(); err != nil {
+	if j.at, err = j.Location(); err != nil {
 		return err
 	}
 	j.trustedProgram, err = program.Trusted("--run", j.Program)
@@ -60,7 +58,8 @@ func (j *Job) Check() (err error) {
 
 // Run saves a snapshot, passes it to the function show, and then uploads it.
 func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show func(snapfile.Snapshot) error) error {
-	to := backup.Saver{Dir: j.Dir, Keep: j.Keep, Recipients: j.Recipients, Meter: meter}
+	to := j.Saver()
+	to.Meter = meter
 	saved, err := Save(ctx, h, to)
 	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
 		return exit.Refused(fmt.Errorf("%w: run this as root, or pass a directory that you can write to as --dir", err))
@@ -71,7 +70,7 @@ func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show
 	if err := show(saved.Snapshot); err != nil {
 		return err
 	}
-	if warning := j.destination().Warning(); warning != "" {
+	if warning := j.Warning(); warning != "" {
 		j.Log.Warn(warning)
 	}
 	uploadErr := errors.Join(uploadToBucket(ctx, h, j.at, saved, to.Meter), j.runProgram(ctx, j.trustedProgram, saved.File))
@@ -83,10 +82,6 @@ func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show
 	}
 	j.recordUpload(time.Now())
 	return nil
-}
-
-func (j *Job) destination() backup.Destination {
-	return backup.Destination{Bucket: j.Bucket, Token: j.Token, Encrypted: len(j.Recipients) > 0}
 }
 
 // uploadToBucket does nothing if at is nil.
@@ -133,7 +128,7 @@ func (j *Job) initUploadMetric() {
 		j.recordUpload(time.Time{})
 		return
 	}
-	if j.Program != "" || isMeantToUpload(j.destination()) || isMeantToUpload(backup.ConfiguredDestination(j.Env)) {
+	if isMeantToUpload(j.Config) || isMeantToUpload(backup.ReadConfig(j.Env)) {
 		return
 	}
 	if err := os.Remove(file); err != nil {
@@ -142,7 +137,7 @@ func (j *Job) initUploadMetric() {
 }
 
 // isMeantToUpload is also true if the settings are wrong or incomplete.
-func isMeantToUpload(to backup.Destination) bool {
+func isMeantToUpload(to backup.Config) bool {
 	_, invalid := to.Location()
 	return to.Uploads() || invalid != nil || to.Warning() != ""
 }
@@ -150,7 +145,7 @@ func isMeantToUpload(to backup.Destination) bool {
 // recordUpload writes the time of the last successful upload. A failure is only a warning, because the
 // snapshot matters more than its metric.
 func (j *Job) recordUpload(succeeded time.Time) {
-	at, invalid := j.destination().Location()
+	at, invalid := j.Location()
 	shouldUpload := j.Program != "" || at != nil || invalid != nil
 	if !shouldUpload || j.MetricsDir == "" {
 		return

@@ -1,7 +1,6 @@
 package snapshots
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -13,6 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/frequent"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/background"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -36,14 +37,18 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) catalog.BackupFa
 		return catalog.BackupFacts{}
 	}
 	if s.Data != joiner.OwnMember {
-		to := o.Settings.SnapshotsTo
-		to.Encrypted = true // an operator's machine has no recipient
+		to := backup.Config{Bucket: o.Settings.Backup.ReadFrom()}
 		f.Direct = o.inspectFromOutside(ctx, to, f)
 		f.Direct = o.withFrequent(ctx, to, f, s)
 		return f
 	}
-	f.Direct = o.Inspect(ctx, o.Settings.SnapshotsTo, f.Timeline)
-	f.Direct = o.withFrequent(ctx, o.Settings.SnapshotsTo, f, s)
+	if _, invalid := o.Settings.Backup.Location(); invalid != nil {
+		f.Direct = o.Settings.Backup.Report()
+		f.Direct.Error = format.OneLine(invalid)
+	} else {
+		f.Direct = o.Inspect(ctx, o.Settings.Backup, f.Timeline)
+	}
+	f.Direct = o.withFrequent(ctx, o.Settings.Backup, f, s)
 	// If only this command cannot read the destination, as with other credentials than maintain's, the last report stays.
 	_, hasReported := f.Hosts[s.Self]
 	if f.Direct.Kind != "" && (f.Direct.Error == "" || !hasReported) {
@@ -76,10 +81,10 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f catalog.B
 }
 
 // inspectFromOutside reads the bucket that this machine knows, unless the hosts upload elsewhere.
-func (o Observer) inspectFromOutside(ctx context.Context, to backup.Destination, f catalog.BackupFacts) (none catalog.BackupReport) {
-	id := to.Report("").PlaceID
+func (o Observer) inspectFromOutside(ctx context.Context, to backup.Config, f catalog.BackupFacts) (none catalog.BackupReport) {
+	id := to.Report().PlaceID
 	isInUse := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r catalog.BackupReport) bool { return r.PlaceID == id })
-	if id == "" || (len(f.Hosts) > 0 && !isInUse) {
+	if !bucket.IsURL(to.Bucket) || (len(f.Hosts) > 0 && !isInUse) {
 		return none
 	}
 	r := o.Inspect(ctx, to, f.Timeline)
@@ -90,13 +95,12 @@ func (o Observer) inspectFromOutside(ctx context.Context, to backup.Destination,
 }
 
 // Inspect reads a destination. It returns the zero value for a directory that this user may not read.
-func (o Observer) Inspect(ctx context.Context, to backup.Destination, t catalog.Timeline) catalog.BackupReport {
-	r := to.Report(o.Settings.SnapshotDir())
-	r.Scheduled = !o.Settings.Snapshots.TimerEnabled.IsZero()
+func (o Observer) Inspect(ctx context.Context, to backup.Config, t catalog.Timeline) catalog.BackupReport {
+	r := to.Report()
 	if r.Kind == catalog.ToProgram {
 		return r
 	}
-	found, err := inTime(ctx, o.Timeout, func(ctx context.Context) (backup.Found, error) { return o.newest(ctx, to, t) })
+	found, err := inTime(ctx, o.Timeout, func(ctx context.Context) (backup.Stored, error) { return o.newest(ctx, to, t) })
 	switch {
 	case r.Kind == catalog.ToDirectory && errors.Is(err, fs.ErrPermission):
 		return catalog.BackupReport{}
@@ -127,11 +131,8 @@ func inTime[T any](ctx context.Context, timeout time.Duration, read func(context
 	return found, err
 }
 
-func (o Observer) newest(ctx context.Context, to backup.Destination, t catalog.Timeline) (none backup.Found, err error) {
-	if _, err := to.Location(); err != nil {
-		return none, err
-	}
-	store, err := backup.OpenStore(cmp.Or(to.URL(), o.Settings.SnapshotDir()), o.Settings.Bucket)
+func (o Observer) newest(ctx context.Context, to backup.Config, t catalog.Timeline) (none backup.Stored, err error) {
+	store, err := backup.OpenStore(to.WriteTo(), o.Settings.Bucket)
 	if err != nil {
 		return none, err
 	}
@@ -140,9 +141,10 @@ func (o Observer) newest(ctx context.Context, to backup.Destination, t catalog.T
 
 // withFrequent returns f.Direct with the state of the frequent snapshots at a destination. If that cannot be read, the last
 // report stays.
-func (o Observer) withFrequent(ctx context.Context, to backup.Destination, f catalog.BackupFacts, s joiner.Status) catalog.BackupReport {
-	r, ring := f.Direct, o.Settings.Frequent
-	isOnHere := ring.IsOn && s.Data == joiner.OwnMember && !s.Own().Learner
+func (o Observer) withFrequent(ctx context.Context, to backup.Config, f catalog.BackupFacts, s joiner.Status) catalog.BackupReport {
+	r := f.Direct
+	schedule, isOn := to.Schedule()
+	isOnHere := isOn && s.Data == joiner.OwnMember && !s.Own().Learner
 	isOnSomewhere := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r catalog.BackupReport) bool { return !r.Frequent.Since.IsZero() })
 	isOffEverywhere := !isOnHere && !isOnSomewhere && len(f.Hosts) > 0
 	if isOnHere {
@@ -153,15 +155,15 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Destination, f cat
 		return r
 	}
 	newest, err := inTime(ctx, o.Timeout, func(ctx context.Context) (none backup.Manifest, err error) {
-		store, err := backup.OpenStore(cmp.Or(to.URL(), o.Settings.SnapshotDir()), o.Settings.Bucket)
+		store, err := backup.OpenStore(to.WriteTo(), o.Settings.Bucket)
 		if err != nil {
 			return none, err
 		}
-		return backup.NewestFrequent(ctx, store, o.Settings.CAs.RolloutKeys(), f.Timeline.ID)
+		return frequent.Newest(ctx, store, o.Settings.CAs.RolloutKeys(), f.Timeline.ID)
 	})
 	r.Confirmed = newest.Confirmed
 	if isOnHere && err == nil {
-		r.Frequent = r.Frequent.After(f.Timeline.ID, r.Confirmed, f.Now, ring.Schedule.MaxAge(largestDatabase(s.Cluster)))
+		r.Frequent = r.Frequent.After(f.Timeline.ID, r.Confirmed, f.Now, schedule.MaxAge(largestDatabase(s.Cluster)))
 	}
 	return r
 }

@@ -17,9 +17,9 @@ import (
 func TestObserveFromOutside(t *testing.T) {
 	server, w := fakes3.Start(t), hosttest.New(t, 3)
 	o := Observer{Store: &w.Keys, Timeout: time.Minute}
-	o.Settings.Bucket.Env, o.Settings.SnapshotsTo.Token = fakes3.Env(), server.Location("token").String()
+	o.Settings.Bucket.Env, o.Settings.Backup.Token = fakes3.Env(), server.Location("token").String()
 	for prefix, isDirect := range map[string]bool{"token": true, "elsewhere": false} {
-		report := backup.Destination{Bucket: server.Location(prefix).String()}.Report("")
+		report := backup.Config{Bucket: server.Location(prefix).String()}.Report()
 		report.Newest = time.Now()
 		_ = w.Keys.Put(t.Context(), etcdapi.Key{Name: hostinfo.Key(2), Value: hostinfo.Info{Backup: report}.Value()})
 		got := o.Observe(t.Context(), joiner.Status{Quorum: true, Cluster: w.Cluster}).Backup()

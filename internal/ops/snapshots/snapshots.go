@@ -54,11 +54,11 @@ func (r Recorder) Record(ctx context.Context, o joiner.Observation, triedUpload 
 			r.Log.Warnf("status and doctor may still show an earlier upload that failed: %v", err)
 		}
 	}
-	skippedUpload := !triedUpload && r.Settings.UploadsSnapshots // by --bucket=no, so it says nothing about the cluster's backups
+	skippedUpload := !triedUpload && r.Settings.Backup.Uploads() // by --bucket=no, so it says nothing about the cluster's backups
 	if skippedUpload {
 		return
 	}
-	if err := backup.UpdateHistory(ctx, store, s.Cluster.ID, r.Settings.SnapshotsTo, now); err != nil {
+	if err := backup.UpdateHistory(ctx, store, s.Cluster.ID, r.Settings.Backup, now); err != nil {
 		r.Log.Warnf("the cluster has not recorded how it is backed up: %v", err)
 	}
 	if !r.Settings.Policy.Group {

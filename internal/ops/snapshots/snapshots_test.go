@@ -27,7 +27,10 @@ func TestRecord(t *testing.T) {
 	} {
 		w, ctx := hosttest.New(t, 3), t.Context()
 		h := w.Host
-		h.Settings.Policy.Group, h.Settings.UploadsSnapshots = c.group, c.hasBucket
+		h.Settings.Policy.Group = c.group
+		if c.hasBucket {
+			h.Settings.Backup = backup.Config{Bucket: "s3://backups/etcd", Recipients: []string{"age1"}}
+		}
 		_ = backup.RecordFailure(ctx, &w.Keys, 2, backup.Failure{Cluster: w.Cluster.ID, Time: time.Now()})
 		o, _ := h.Observe(ctx)
 		Recorder{Settings: h.Settings, Store: h.Store, Log: h.Reporter.Log}.Record(ctx, o, c.tried, c.err)

@@ -35,7 +35,9 @@ func TestBeforeRemoval(t *testing.T) {
 		{timed, environ.Vars{"ELASTIC_ETCD_SNAPSHOT_KEEP=3"}, "/var/backups/etcd", 3},
 		{t.TempDir(), environ.Vars{"ELASTIC_ETCD_SNAPSHOT_DIR=/srv", "ELASTIC_ETCD_SNAPSHOT_KEEP=0"}, "/srv", 7},
 	} {
-		if got := BeforeRemoval(c.env, c.root); got.Dir != c.dir || got.Keep != c.keep {
+		config := ReadConfig(c.env)
+		config.TimerEnabled = TimerEnabledAt(c.root)
+		if got := config.BeforeRemoval(); got.Dir != c.dir || config.Keep != c.keep {
 			t.Errorf("%q: %q, %d", c.env, got.Dir, got.Keep)
 		}
 	}

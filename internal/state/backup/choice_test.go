@@ -60,7 +60,7 @@ func uploadSample(t *testing.T, b Bucket, keys signed.Keys, timeline catalog.Tim
 	name := snapshot.Name{At: time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC), Cluster: 1, Revision: revision, Encrypted: true}
 	content, file := encryptedSample(t), filepath.Join(t.TempDir(), name.String())
 	must(0, os.WriteFile(file, content, 0o600))
-	m := Manifest{Format: manifestFormat, Name: name.String(), Size: int64(len(content)), Cluster: 1, Revision: revision, Time: name.At, Quorum: true}
+	m := Manifest{Format: ManifestFormat, Name: name.String(), Size: int64(len(content)), Cluster: 1, Revision: revision, Time: name.At, Quorum: true}
 	m.Timeline = catalog.Timeline{ID: timeline, Cluster: 1}
 	return must(b.Upload(t.Context(), Saved{snapfile.Snapshot{File: file, Size: m.Size, Encrypted: true}, m}, keys, nil))
 }
@@ -112,7 +112,7 @@ func TestReplica(t *testing.T) {
 		b := BucketOfToken(server.Store(t, prefix))
 		m := uploadSample(t, b, newKeys, "", 1, 2)
 		m.Directory = strings.Replace(m.Directory, fakes3.Bucket, "original", 1)
-		putObject(t, b, m.Name+manifestSuffix, m.Sign(newKeys))
+		putObject(t, b, m.Name+ManifestSuffix, m.Sign(newKeys))
 		if _, _, err := checkRemote(t, catalogOf(b, newKeys), ""); !errors.Is(err, want) {
 			t.Errorf("%s: %v", prefix, err)
 		}
@@ -164,7 +164,7 @@ func TestTamperedObjects(t *testing.T) {
 	server := fakes3.Start(t)
 	r := BucketOfToken(server.Store(t, "token"))
 	m := uploadSample(t, r, newKeys, "", 1, 2)
-	manifestName := m.Name + manifestSuffix
+	manifestName := m.Name + ManifestSuffix
 	object, manifest := must(r.Objects.Get(t.Context(), m.Name, m.Size)).Data, m.Sign(newKeys)
 	flipped := slices.Clone(object)
 	flipped[len(flipped)/2] ^= 1

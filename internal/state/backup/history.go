@@ -32,7 +32,7 @@ func parseHistory(value []byte) (h catalog.BackupHistory) {
 }
 
 // UpdateHistory records that a snapshot has reached a destination. It writes only if that changes the history.
-func UpdateHistory(ctx context.Context, store etcdapi.Store, cluster joiner.ID, to Destination, now time.Time) error {
+func UpdateHistory(ctx context.Context, store etcdapi.Store, cluster joiner.ID, to Config, now time.Time) error {
 	timeline, err := ReadTimeline(ctx, store, cluster)
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func UpdateHistory(ctx context.Context, store etcdapi.Store, cluster joiner.ID, 
 	for range 3 {
 		key, err := store.Get(ctx, HistoryKey)
 		before := parseHistory(key.Value)
-		after := before.After(to.Report(""), timeline.ID, now)
+		after := before.After(to.Report(), timeline.ID, now)
 		if err != nil || after == before {
 			return err
 		}

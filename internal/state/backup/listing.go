@@ -32,9 +32,12 @@ type Stored struct {
 	Manifest // from the name of the file, if it has no manifest
 	Store    Store
 	// Unverified says why the manifest is only a claim, or is nil.
-	Unverified error
-	PassedOver bool // a restore has preferred an older snapshot
+	Unverified     error
+	PassedOver     bool // a restore has preferred an older snapshot
+	LacksSignature bool // one of the keys has not signed it
+
 	damaged    bool
+	hasItsSize bool // the file is as large as its manifest says
 }
 
 // Location returns the path or the URL of the snapshot.
@@ -122,15 +125,18 @@ func (c Catalog) addStore(ctx context.Context, store Store, l *Listing) error {
 		}
 	}
 	recent := all
-	if store.SignedAs() != "" && !c.ListsAll {
+	if store.NeedsSignature() && !c.ListsAll {
 		recent = mostRecent(all)
 	}
 	l.Omitted += len(all) - len(recent)
-	recent = append(recent, slotsAmong(store, files)...)
 	if err := c.readManifests(ctx, recent); err != nil {
 		return err
 	}
-	recent = slices.DeleteFunc(recent, func(s Stored) bool { return timelineOfSlot(s.Name) != "" && !s.IsFrequent() })
+	slots, err := c.Slots(ctx, store, files)
+	if err != nil {
+		return err
+	}
+	recent = append(recent, slices.DeleteFunc(slots, func(s Stored) bool { return !s.IsFrequent() })...)
 	forks, err := c.readForks(ctx, store, files)
 	l.Snapshots, l.Forks = append(l.Snapshots, recent...), append(l.Forks, forks...)
 	return err
@@ -175,31 +181,61 @@ func (c Catalog) readManifests(ctx context.Context, all []Stored) error {
 	return context.Cause(ctx)
 }
 
-// readManifest completes a snapshot from storedByName. It fails only if a bucket cannot be read.
+// Describe returns a snapshot with the content of its manifest. The size of the file may be unknown. It fails only if a bucket
+// cannot be read.
+func (c Catalog) Describe(ctx context.Context, store Store, f File) (Stored, error) {
+	s, _ := storedByName(store, f)
+	err := c.readManifest(ctx, &s)
+	return s, err
+}
+
+// readManifest completes a snapshot from storedByName. Afterwards, IsFrequent is false for a slot whose manifest is damaged,
+// or describes the snapshot that the slot had before.
 func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
-	if timelineOfSlot(s.Name) != "" {
-		return c.readSlotManifest(ctx, s)
-	}
-	if s.Store.SignedAs() == "" {
-		s.readOptionalManifest(ctx)
-		return nil
-	}
-	stored, err := readRecord(ctx, s.Store, s.Name+manifestSuffix)
-	isAbsent := errors.Is(err, fs.ErrNotExist)
-	if err != nil && !isAbsent {
-		return exit.NotNow(err)
-	}
-	m, err := verifyManifest(c.Keys, s.Name, stored)
+	isSlot, needsSignature := TimelineOfSlot(s.Name) != "", s.Store.NeedsSignature()
+	stored, err := readRecord(ctx, s.Store, s.Name+ManifestSuffix)
 	switch {
 	case err == nil:
-		s.Manifest = m
+	case !needsSignature: // only a slot, or a file that was downloaded from a bucket, has a visible manifest
+		stored, _ = readRecord(ctx, s.Store, hiddenManifest(s.Name))
+	case errors.Is(err, fs.ErrNotExist):
+		s.Unverified = errManifestUnverified(s.Name, bucket.ErrAbsent)
 		return nil
-	case isAbsent:
-		err = bucket.ErrAbsent
+	default:
+		return exit.NotNow(err)
 	}
-	s.addClaims(m)
-	s.Unverified = errManifestUnverified(s.Name, err)
+	m, unverified := verifyManifest(c.Keys, cmp.Or(NameInStore(s.Name), s.Name), stored)
+	s.hasItsSize = s.Size == 0 || s.Size == m.Size
+	isWholeSlot := m.Format == ManifestFormat && m.IsFrequent() && m.Revision > 0 && m.Timeline.ID == TimelineOfSlot(s.Name) && s.hasItsSize
+	// A manifest that our own secret rejects is damaged. It must not make the choice unclear, as one of another secret does.
+	isDamaged := needsSignature && unverified != nil && len(c.Keys) > 0 && !isOfOtherSecret(unverified)
+	switch {
+	case isSlot && isWholeSlot && !isDamaged:
+		m.Name = s.Name
+		s.Manifest = m
+	case isSlot:
+		unverified = cmp.Or(unverified, errors.New("it describes another snapshot"))
+	case needsSignature && unverified == nil:
+		_, notByAll := signed.Verify(c.Keys, kindManifest, stored)
+		s.LacksSignature = notByAll != nil
+		s.Manifest = m
+	default:
+		s.addClaims(m)
+	}
+	if needsSignature && unverified != nil {
+		s.Unverified = errManifestUnverified(s.Name, unverified)
+	}
 	return nil
+}
+
+// Slots returns the files in the rings of a store, including those without a usable manifest.
+func (c Catalog) Slots(ctx context.Context, store Store, files []File) (slots []Stored, err error) {
+	for _, f := range files {
+		if TimelineOfSlot(f.Name) != "" && f.Size > 0 {
+			slots = append(slots, Stored{Manifest: Manifest{Name: f.Name, Size: f.Size}, Store: store})
+		}
+	}
+	return slots, c.readManifests(ctx, slots)
 }
 
 func errManifestUnverified(name string, cause error) error {
@@ -209,18 +245,9 @@ func errManifestUnverified(name string, cause error) error {
 	return fmt.Errorf("the manifest of %s %w: %w", format.Printable(name), ErrUnverified, cause)
 }
 
-// readOptionalManifest reads the hidden manifest of a file, or the one that was downloaded with it from a bucket.
-func (s *Stored) readOptionalManifest(ctx context.Context) {
-	for _, name := range []string{hiddenManifest(s.Name), s.Name + manifestSuffix} {
-		stored, _ := readRecord(ctx, s.Store, name)
-		m, _ := verifyManifest(nil, s.Name, stored)
-		s.addClaims(m)
-	}
-}
-
 // addClaims takes over what the name of a file cannot say, if the manifest agrees with that name.
 func (s *Stored) addClaims(m Manifest) {
-	if m.Format != manifestFormat || m.Cluster != s.Cluster || m.Revision != s.Revision {
+	if m.Format != ManifestFormat || m.Cluster != s.Cluster || m.Revision != s.Revision {
 		return
 	}
 	s.Timeline = catalog.ParseTimeline(m.Timeline.Value())

@@ -17,9 +17,10 @@ import (
 
 const kindManifest signed.Kind = "snapshot"
 
+// A manifest has this format, and the name of its snapshot with this suffix.
 const (
-	manifestFormat = 1
-	manifestSuffix = ".json"
+	ManifestFormat = 1
+	ManifestSuffix = ".json"
 )
 
 // Manifest describes a snapshot. In a bucket, its signature proves that a host of the cluster wrote the snapshot, which
@@ -52,13 +53,14 @@ type Manifest struct {
 	// Only a frequent snapshot has the following. Its Revision was read just before it began, so it may contain a few more.
 	Checkpoints catalog.Checkpoints `json:"checkpoints,omitempty"`
 	Confirmed   time.Time           `json:"confirmed,omitzero"`    // the last time at which the cluster had the same data
-	Fingerprint string              `json:"fingerprint,omitempty"` // see DatabaseState
+	Fingerprint string              `json:"fingerprint,omitempty"` // see frequent.DatabaseState
 }
 
-// IsFrequent reports whether the snapshot is in a Ring.
+// IsFrequent reports whether the snapshot is in a ring.
 func (m Manifest) IsFrequent() bool { return len(m.Checkpoints) > 0 }
 
-func (m *Manifest) setDigest(d snapfile.Digest) {
+// SetDigest describes the file that was written.
+func (m *Manifest) SetDigest(d snapfile.Digest) {
 	m.Size, m.SHA256, m.HeaderSHA256 = d.Size, d.SHA256, d.HeaderSHA256
 }
 
@@ -71,7 +73,7 @@ func verifyManifest(keys signed.Keys, name string, stored []byte) (Manifest, err
 	switch {
 	case err != nil:
 		return m, err
-	case m.Format != manifestFormat:
+	case m.Format != ManifestFormat:
 		return m, fmt.Errorf("it has the format %d, which needs a later release of elastic-etcd", m.Format)
 	case m.Name != name:
 		return m, errors.New("it was written for another snapshot")
@@ -89,7 +91,7 @@ func isOfOtherSecret(err error) bool {
 func belongsIn(s Store, directory string) bool {
 	here := s.SignedAs()
 	isSameToken := tokenOf(here) != "" && tokenOf(here) == tokenOf(directory)
-	return here == "" || here == directory || isSameToken
+	return !s.NeedsSignature() || here == directory || isSameToken
 }
 
 // tokenOf returns the name of the token to which a directory of snapshots belongs, or "".
@@ -104,7 +106,7 @@ func tokenOf(directory string) string {
 // stays the same if a hook compresses the file.
 func hiddenManifest(file string) string {
 	if n, isSnapshot := snapfile.ParseName(file); isSnapshot {
-		return "." + n.String() + manifestSuffix
+		return "." + n.String() + ManifestSuffix
 	}
 	return ""
 }

@@ -59,7 +59,7 @@ func (m Member) Running(send func(context.Context) (*etcdapi.Stream, error)) (c 
 		}
 		return contentOf(stream), nil
 	}
-	revision, err := m.committedRevision()
+	revision, err := BetweenCommits(m.DataDir, readRevision)
 	if err != nil {
 		return c, err
 	}
@@ -71,16 +71,11 @@ func (m Member) Running(send func(context.Context) (*etcdapi.Stream, error)) (c 
 	return c, err
 }
 
-// committedRevision reads the revision between two commits of a running etcd, because a commit frees pages for reuse.
-func (m Member) committedRevision() (int64, error) {
-	for range 100 {
-		before := datadir.Transaction(m.DataDir)
-		revision := datadir.HighestRevision(m.DataDir, afterAllArchives)
-		if revision > 0 && datadir.Transaction(m.DataDir) == before {
-			return revision, nil
-		}
+func readRevision(dataDir string) (int64, error) {
+	if revision := datadir.HighestRevision(dataDir, afterAllArchives); revision > 0 {
+		return revision, nil
 	}
-	return 0, fmt.Errorf("cannot read the revision of the database in %q", m.DataDir)
+	return 0, errDamaged
 }
 
 // WhileStopped checks the member's database, and passes it to the function use. It returns datadir.ErrRunning if etcd has
@@ -120,9 +115,9 @@ func (m Member) withDatabase(use func(db *os.File, size int64) error) error {
 // manifest describes a snapshot that the member has made just now. The caller names it.
 func (m Member) manifest(of snapfile.Written) Manifest {
 	described := Manifest{
-		Format: manifestFormat, Size: of.Size, Cluster: m.Status.Cluster.ID, Origin: m.Origin, Revision: of.Revision,
+		Format: ManifestFormat, Size: of.Size, Cluster: m.Status.Cluster.ID, Origin: m.Origin, Revision: of.Revision,
 		Time: time.Now().UTC().Truncate(time.Second), Etcd: of.Version, Quorum: m.Status.Quorum, Timeline: m.Timeline,
-		Members: memberNames(of.Members), Corrupt: keyspace.IsMarkedCorrupt(of.Plain, of.Plain.Size(), uint64(m.ID)),
+		Members: MemberNames(of.Members), Corrupt: keyspace.IsMarkedCorrupt(of.Plain, of.Plain.Size(), uint64(m.ID)),
 		Oldest: keyspace.Oldest(of.Plain, of.Plain.Size()),
 	}
 	if m.Timeline.ID == "" {
@@ -172,4 +167,27 @@ type wholeSection struct{ section *io.SectionReader }
 
 func (s wholeSection) WriteTo(w io.Writer) (int64, error) {
 	return io.Copy(w, io.NewSectionReader(s.section, 0, s.section.Size()))
+}
+
+// BetweenCommits reads the database of a running etcd. It reads again after a commit, which frees pages for reuse.
+func BetweenCommits[T any](dataDir string, read func(dataDir string) (T, error)) (none T, err error) {
+	for range 100 {
+		before := datadir.Transaction(dataDir)
+		value, err := read(dataDir)
+		if err == nil && datadir.Transaction(dataDir) == before {
+			return value, nil
+		}
+	}
+	return none, fmt.Errorf("cannot read the database in %q", dataDir)
+}
+
+// ReadOldest returns the lowest revision that compaction has left in a data directory.
+func ReadOldest(dataDir string) (oldest int64, err error) {
+	err = Member{DataDir: dataDir}.withDatabase(func(db *os.File, size int64) error {
+		if oldest = keyspace.Oldest(db, size); oldest == 0 {
+			return errDamaged
+		}
+		return nil
+	})
+	return oldest, err
 }

@@ -22,7 +22,7 @@ func TestNewestInBucket(t *testing.T) {
 	uploadSample(t, b, nil, own.ID, 20, 3)     // forged
 	uploadSample(t, b, oldKeys, own.ID, 25, 4) // by a wrong clock
 	must(0, b.Delete(ctx, uploadSample(t, b, oldKeys, own.ID, 20, 5).Name))
-	must(0, b.Delete(ctx, uploadSample(t, b, oldKeys, own.ID, 20, 6).Name+manifestSuffix))
+	must(0, b.Delete(ctx, uploadSample(t, b, oldKeys, own.ID, 20, 6).Name+ManifestSuffix))
 	must(0, b.Put(ctx, uploadSample(t, b, oldKeys, own.ID, 20, 7).Name, []byte("cut off")))
 	if got := must(Newest(ctx, b, bothKeys, own, now)); got.Name != good.Name || !got.LacksSignature {
 		t.Errorf("want %s, without the new signature, got %+v", good.Name, got)

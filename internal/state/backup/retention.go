@@ -36,7 +36,7 @@ func deleteOrphanedManifests(ctx context.Context, dir Store) error {
 		isUsed[hiddenManifest(f.Name)] = true
 	}
 	for _, f := range files {
-		isManifest := f.Name == hiddenManifest(strings.TrimSuffix(strings.TrimPrefix(f.Name, "."), manifestSuffix))
+		isManifest := f.Name == hiddenManifest(strings.TrimSuffix(strings.TrimPrefix(f.Name, "."), ManifestSuffix))
 		if isManifest && !isUsed[f.Name] {
 			err = errors.Join(err, dir.Delete(ctx, f.Name))
 		}
@@ -49,7 +49,7 @@ func (l Listing) Prunable(t catalog.Thinning, now time.Time) (prunable []Stored)
 	for _, e := range t.Prunable(l.ForRules(), now) {
 		s := l.SnapshotOf(e)
 		_, hasItsName := snapshot.Parse(s.Name)
-		if hasItsName || s.IsFrequent() || s.Store.SignedAs() != "" {
+		if hasItsName || s.IsFrequent() || s.Store.NeedsSignature() {
 			prunable = append(prunable, s)
 		}
 	}
@@ -61,8 +61,8 @@ func (s Stored) Delete(ctx context.Context) error {
 	if err := s.Store.Delete(ctx, s.Name); err != nil {
 		return err
 	}
-	if s.Store.SignedAs() == "" && !s.IsFrequent() {
+	if !s.Store.NeedsSignature() && !s.IsFrequent() {
 		return deleteOrphanedManifests(ctx, s.Store) // a compressed copy may still need it
 	}
-	return s.Store.Delete(ctx, s.Name+manifestSuffix)
+	return s.Store.Delete(ctx, s.Name+ManifestSuffix)
 }

@@ -162,7 +162,7 @@ func (s *saving) write(ctx context.Context, plain content) (none Saved, err erro
 		return none, errNotSaved(err)
 	}
 	defer f.Drop()
-	key, err := snapfile.Write(plain, plain.size, timeoutWriter{f, writeTimeout, plain.close}, s.to, s.Meter)
+	key, err := snapfile.Write(plain, plain.size, TimeoutWriter{f, writeTimeout, plain.close}, s.to, s.Meter)
 	if err != nil {
 		if exit.Temporary(err) {
 			return none, errNotSaved(err)
@@ -206,7 +206,8 @@ func (m Manifest) fileName(encrypted bool) snapshot.Name {
 	return snapshot.Name{At: m.Time, Cluster: m.Cluster, Revision: m.Revision, Encrypted: encrypted}
 }
 
-func memberNames(members []joiner.Member) (names []string) {
+// MemberNames returns the value of Manifest.Members.
+func MemberNames(members []joiner.Member) (names []string) {
 	const maxMembers, maxName = 9, 64 // a manifest has a size limit
 	for _, member := range members[:min(len(members), maxMembers)] {
 		names = append(names, format.Truncate(member.Name, maxName))
@@ -227,20 +228,20 @@ func (s *saving) memberSince() time.Time {
 // writeTimeout is how long one write to the file may take.
 const writeTimeout = 2 * time.Minute
 
-// timeoutWriter calls giveUp if a write takes longer than limit. While a member sends a snapshot, it cannot reuse
+// TimeoutWriter calls GiveUp if a write takes longer than Limit. While a member sends a snapshot, it cannot reuse
 // pages of its database, and a defragmentation would block all its clients. A local disk that hangs must therefore not
 // keep the request open.
-type timeoutWriter struct {
+type TimeoutWriter struct {
 	io.Writer
-	limit  time.Duration
-	giveUp func()
+	Limit  time.Duration
+	GiveUp func()
 }
 
-func (w timeoutWriter) Write(b []byte) (int, error) {
-	late := time.AfterFunc(w.limit, w.giveUp)
+func (w TimeoutWriter) Write(b []byte) (int, error) {
+	late := time.AfterFunc(w.Limit, w.GiveUp)
 	n, err := w.Writer.Write(b)
 	if inTime := late.Stop(); err == nil && !inTime {
-		err = fmt.Errorf("a write of the snapshot took longer than %s", w.limit)
+		err = fmt.Errorf("a write of the snapshot took longer than %s", w.Limit)
 	}
 	return n, err
 }

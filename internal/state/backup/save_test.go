@@ -40,7 +40,7 @@ func TestSaveWaitsForAnother(t *testing.T) {
 // TestTimeoutWriter: the request is cancelled while the write still hangs.
 func TestTimeoutWriter(t *testing.T) {
 	r, hangs := io.Pipe()
-	w := timeoutWriter{hangs, time.Millisecond, func() { _, _ = r.Read(make([]byte, 1)) }}
+	w := TimeoutWriter{hangs, time.Millisecond, func() { _, _ = r.Read(make([]byte, 1)) }}
 	if _, err := w.Write([]byte("x")); err == nil {
 		t.Error("the snapshot goes on without its request")
 	}
@@ -51,7 +51,7 @@ func TestTimeoutWriter(t *testing.T) {
 func TestNoPlainBeforeRemoval(t *testing.T) {
 	_, sample := openSample(t)
 	for to, sound := range map[string]bool{"": false, "age1wrong": false, must(age.GenerateX25519Identity()).Recipient().String(): true} {
-		s := BeforeRemoval([]string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + sampleDir, "ELASTIC_ETCD_SNAPSHOT_RECIPIENT=" + to}, t.TempDir())
+		s := ReadConfig([]string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + sampleDir, "ELASTIC_ETCD_SNAPSHOT_RECIPIENT=" + to}).BeforeRemoval()
 		if keys, err := s.recipients(*sample.Cluster); (err == nil) != sound || (len(keys) == 1) != sound {
 			t.Errorf("%q: %d keys, %v", to, len(keys), err)
 		}

@@ -1,13 +1,8 @@
 package backup
 
 import (
-	"cmp"
 	"fmt"
 	"math"
-	"os"
-	"path/filepath"
-	"strconv"
-	"time"
 
 	"filippo.io/age"
 
@@ -33,52 +28,41 @@ type Saver struct {
 	staysEncrypted  bool  // refuse to save an unencrypted snapshot if the latest one in Dir is encrypted
 	maxSize         int64 // in bytes; 0 means no limit
 	freeSpaceFactor int64 // disk space that must stay free, as a multiple of the snapshot's size
-
-	// TimerEnabled is when the snapshot timer was enabled, or zero. Only BeforeRemoval sets it.
-	TimerEnabled time.Time
 }
-
-// The defaults of snapshot save.
-const (
-	DefaultDir  = "/var/backups/etcd"
-	DefaultKeep = 7
-)
 
 const (
 	// maxBeforeRemoval is the size of the largest database, in bytes, for which the removal of a
 	// member waits until a snapshot is saved.
 	maxBeforeRemoval = 1_000_000_000
-	// joinSize is the disk space that a joining etcd needs, as a multiple of the database's size. That etcd may use the
+	// JoinSize is the disk space that a joining etcd needs, as a multiple of the database's size. That etcd may use the
 	// same disk as the snapshots, and it stores the database that it receives from the leader next to its own.
-	joinSize = 2
+	JoinSize = 2
 )
 
-// snapshotTimer is the link that systemctl enable makes.
-const snapshotTimer = "/etc/systemd/system/timers.target.wants/elastic-etcd-snapshot.timer"
+// Saver returns the Saver for the daily snapshots.
+func (c Config) Saver() Saver {
+	return Saver{Dir: c.Directory(), Keep: c.Keep, Recipients: c.Recipients}
+}
 
-// BeforeRemoval returns the Saver in which this host saves a snapshot before it removes a member.
-// It is configured by the same variables as the command snapshot save. Dir is empty if no directory is configured and the
-// snapshot timer is not enabled.
-func BeforeRemoval(env environ.Vars, root string) Saver {
-	s := Saver{Dir: env.Get(environ.OfFlag("snapshot-dir")), Keep: DefaultKeep, maxSize: maxBeforeRemoval, freeSpaceFactor: joinSize, staysEncrypted: true}
-	if to := env.Get(environ.OfFlag("snapshot-recipient")); to != "" {
-		s.Recipients = snapfile.Recipients{to} // Save reads them: a mistake must not keep etcd down
+// BeforeRemoval returns the Saver for the snapshot before this host removes a member. It is zero if no directory is
+// configured and the snapshot timer is not enabled.
+func (c Config) BeforeRemoval() Saver {
+	if c.Dir == "" && c.TimerEnabled.IsZero() {
+		return Saver{}
 	}
-	if keep, err := strconv.Atoi(env.Get(environ.OfFlag("snapshot-keep"))); err == nil && keep > 0 {
-		s.Keep = keep
-	}
-	if link, err := os.Lstat(filepath.Join("/", root, snapshotTimer)); err == nil {
-		s.Dir, s.TimerEnabled = cmp.Or(s.Dir, DefaultDir), link.ModTime()
-	}
+	s := c.Saver()
+	s.staysEncrypted = true
+	s.maxSize = maxBeforeRemoval
+	s.freeSpaceFactor = JoinSize
 	return s
 }
 
-// BeforeUpgrade returns the Saver for the snapshot before an upgrade. It is configured by the same variables as the
-// command snapshot save. The Saver deletes nothing, so that repeated attempts do not evict the snapshot from before the
-// first attempt.
-func BeforeUpgrade(env environ.Vars) Saver {
-	s := BeforeRemoval(env, "")
-	s.Dir, s.Keep, s.maxSize, s.freeSpaceFactor = cmp.Or(s.Dir, DefaultDir), math.MaxInt32, 0, 0
+// BeforeUpgrade returns the Saver for the snapshot before an upgrade. It deletes nothing, so that repeated attempts do not
+// evict the snapshot from before the first attempt.
+func (c Config) BeforeUpgrade() Saver {
+	s := c.Saver()
+	s.staysEncrypted = true
+	s.Keep = math.MaxInt32
 	return s
 }
 
@@ -97,7 +81,7 @@ func (s Saver) recipients(cluster joiner.ID) ([]age.Recipient, error) {
 // disk is full, and it needs space to grow and to copy its database during a defragmentation.
 func (s Saver) roomForEtcd(size int64) int64 {
 	if diskspace.IsShared(s.Dir, s.DataDir) {
-		return max(s.freeSpaceFactor, joinSize) * size
+		return max(s.freeSpaceFactor, JoinSize) * size
 	}
 	return s.freeSpaceFactor * size
 }

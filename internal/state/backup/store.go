@@ -12,8 +12,10 @@ import (
 	"regexp"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -32,11 +34,13 @@ type Store interface {
 	Delete(ctx context.Context, name string) error
 	// Location returns the path or the URL of a file, or of the store if name is "".
 	Location(name string) string
-	// SignedAs returns the place that signed records in the store must name. It is "" if they need no signature, because
-	// only trusted users can write there.
+	// NeedsSignature is false if only trusted users can write to the store.
+	NeedsSignature() bool
+	// SignedAs returns the place that signed records in the store must name.
 	SignedAs() string
 
-	ringStore
+	// listSince returns at least the complete daily snapshots since a time.
+	listSince(ctx context.Context, since time.Time) ([]File, error)
 }
 
 // OpenStore returns the Store at the path of a directory, or at a URL as for OpenBucket.
@@ -70,7 +74,7 @@ func (d Directory) List(context.Context) ([]File, error) {
 	if err != nil {
 		return nil, err
 	}
-	ofRings, err := d.filesBelow(ringDir)
+	ofRings, err := d.filesBelow(RingDir)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return files, nil
 	}
@@ -115,6 +119,9 @@ func (d Directory) Delete(_ context.Context, name string) error {
 // Location implements Store.
 func (d Directory) Location(name string) string { return filepath.Join(string(d), name) }
 
+// NeedsSignature implements Store.
+func (Directory) NeedsSignature() bool { return false }
+
 // SignedAs implements Store.
 func (Directory) SignedAs() string { return "" }
 
@@ -136,8 +143,8 @@ var namesFile = regexp.MustCompile(`\.db(\.(age|gz|zst|zip))*$`)
 
 func splitLocation(at bucket.Location) (dir bucket.Location, name string) {
 	switch parent, last := path.Split(at.Prefix); {
-	case timelineOfSlot(last) != "" && path.Base(parent) == ringDir:
-		name = path.Join(ringDir, last)
+	case TimelineOfSlot(last) != "" && path.Base(parent) == RingDir:
+		name = path.Join(RingDir, last)
 		at.Prefix = strings.TrimSuffix(strings.TrimSuffix(at.Prefix, name), "/")
 	case namesFile.MatchString(last):
 		at.Prefix, name = strings.TrimSuffix(parent, "/"), last
@@ -160,7 +167,7 @@ func (b Bucket) List(ctx context.Context) (files []File, err error) {
 		return nil, exit.Refused(fmt.Errorf("%s has too many objects to find the latest snapshot: name one", b.SignedAs()))
 	}
 	for _, o := range objects {
-		if !strings.Contains(strings.TrimPrefix(o.Name, ringDir+"/"), "/") {
+		if !strings.Contains(strings.TrimPrefix(o.Name, RingDir+"/"), "/") {
 			files = append(files, File{o.Name, o.Size})
 		}
 	}
@@ -190,15 +197,19 @@ func (b Bucket) Delete(ctx context.Context, name string) error { return b.Object
 // Location implements Store.
 func (b Bucket) Location(name string) string { return b.Objects.Location().Join(name).String() }
 
+// NeedsSignature implements Store.
+func (Bucket) NeedsSignature() bool { return true }
+
 // SignedAs implements Store.
 func (b Bucket) SignedAs() string { return b.Objects.Location().Path() }
 
 // readRecord reads a manifest or a fork. Anyone may have written the file, so it reads no more than such a record can have.
 func readRecord(ctx context.Context, s Store, name string) ([]byte, error) {
-	return readLimited(ctx, s, name, 16<<10)
+	return ReadLimited(ctx, s, name, 16<<10)
 }
 
-func readLimited(ctx context.Context, s Store, name string, maxSize int64) ([]byte, error) {
+// ReadLimited reads at most maxSize bytes of a file.
+func ReadLimited(ctx context.Context, s Store, name string, maxSize int64) ([]byte, error) {
 	body, _, err := s.Open(ctx, name)
 	if err != nil {
 		return nil, err
@@ -222,7 +233,7 @@ func SourceOf(s Store, name string, digest *snapfile.Digest) snapfile.Source {
 func DirectoryOf(file string) string {
 	dir := filepath.Dir(file)
 	absolute, _ := filepath.Abs(dir) // without a working directory, the file cannot be read either
-	if timelineOfSlot(filepath.Base(file)) != "" && filepath.Base(absolute) == ringDir {
+	if TimelineOfSlot(filepath.Base(file)) != "" && filepath.Base(absolute) == RingDir {
 		return filepath.Join(dir, "..")
 	}
 	return dir
@@ -230,11 +241,24 @@ func DirectoryOf(file string) string {
 
 // NameInStore returns the name by which a Store knows a snapshot, or "" if the text is a path or no snapshot's name.
 func NameInStore(text string) string {
-	if timelineOfSlot(text) != "" {
-		return filepath.Join(ringDir, filepath.Base(text))
+	if TimelineOfSlot(text) != "" {
+		return filepath.Join(RingDir, filepath.Base(text))
 	}
 	if _, isSnapshot := snapfile.ParseName(text); isSnapshot && !strings.Contains(text, "/") {
 		return text
+	}
+	return ""
+}
+
+// RingDir has the frequent snapshots of all timelines, below the daily ones. Package frequent writes them.
+const RingDir = "frequent"
+
+var slotName = regexp.MustCompile(`^(?:` + RingDir + `/)?([0-9a-f]{16})-\d{4}\.db\.zst(?:\.age)?$`)
+
+// TimelineOfSlot returns "" if the name is not that of a frequent snapshot.
+func TimelineOfSlot(name string) catalog.TimelineID {
+	if match := slotName.FindStringSubmatch(name); match != nil {
+		return catalog.TimelineID(match[1])
 	}
 	return ""
 }

@@ -39,7 +39,7 @@ func TestPruneDeletesOnlyItsOwnFiles(t *testing.T) {
 	must(0, dir.Put(ctx, want[0], []byte("{}")))
 	for revision, suffix := range []string{"", ".gz", ".moved-away"} {
 		name := snapshot.Name{At: time.Now(), Cluster: 1, Revision: int64(revision)}.String()
-		m := Manifest{Format: manifestFormat, Name: name, Cluster: 1, Revision: int64(revision), Timeline: timeline}
+		m := Manifest{Format: ManifestFormat, Name: name, Cluster: 1, Revision: int64(revision), Timeline: timeline}
 		must(0, errors.Join(dir.Put(ctx, name+suffix, []byte("data")), dir.Put(ctx, hiddenManifest(name), m.Sign(nil))))
 		want = append(want, map[string][]string{".gz": {name + suffix, hiddenManifest(name)}, ".moved-away": {name + suffix}}[suffix]...)
 	}

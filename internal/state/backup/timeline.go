@@ -126,10 +126,27 @@ func (c Catalog) readForks(ctx context.Context, s Store, files []File) (forks []
 			return nil, exit.NotNow(err)
 		}
 		t, unverified := signed.VerifyJSON[catalog.Timeline](c.Keys, kindFork, stored)
-		isTrusted := unverified == nil || s.SignedAs() == ""
+		isTrusted := unverified == nil || !s.NeedsSignature()
 		if isTrusted && t.ID.IsValid() {
 			forks = append(forks, t)
 		}
 	}
 	return forks, nil
+}
+
+// ReadTimeline is like EnsureTimeline, but writes nothing. If the timeline has yet to be started, the result has no ID.
+func ReadTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (none catalog.Timeline, err error) {
+	marker, err := store.Get(ctx, joiner.RecoveredKey)
+	if err != nil {
+		return none, err
+	}
+	key, err := store.Get(ctx, catalog.TimelineKey)
+	if err != nil {
+		return none, err
+	}
+	stored, plan := catalog.ParseTimeline(key.Value), recoveryPlan(marker.Value)
+	if stored.Describes(cluster, plan) {
+		return stored, nil
+	}
+	return stored.Child("", cluster, plan), nil
 }

@@ -19,13 +19,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
 
-var errPlain = errors.New("only an encrypted snapshot is uploaded")
+// ErrPlain means that a snapshot for a bucket has no recipient.
+var ErrPlain = errors.New("only an encrypted snapshot is uploaded")
 
 // Upload copies a snapshot that Save has returned into the bucket. The manifest follows last, so that an interrupted
 // upload is never chosen for a restore.
 func (b Bucket) Upload(ctx context.Context, s Saved, keys signed.Keys, meter *progress.Meter) (none Manifest, err error) {
 	if !s.Encrypted {
-		return none, errPlain
+		return none, ErrPlain
 	}
 	f, err := os.Open(s.File)
 	if err != nil {
@@ -55,14 +56,14 @@ func (b Bucket) Upload(ctx context.Context, s Saved, keys signed.Keys, meter *pr
 		return none, hashErr
 	}
 	m.SHA256 = hex.EncodeToString(hash.Sum(nil))
-	return m, b.Put(ctx, m.Name+manifestSuffix, m.Sign(keys))
+	return m, b.Put(ctx, m.Name+ManifestSuffix, m.Sign(keys))
 }
 
 // UploadCopy is like Upload, but encrypts the data on its way, so that it needs no local disk.
 func (b Bucket) UploadCopy(ctx context.Context, c Copy, recipients snapfile.Recipients, keys signed.Keys) (none Manifest, err error) {
 	to, err := recipients.Read()
 	if err != nil || len(to) == 0 {
-		return none, cmp.Or(err, errPlain)
+		return none, cmp.Or(err, ErrPlain)
 	}
 	plain, err := c.open(ctx)
 	if err != nil {
@@ -73,9 +74,9 @@ func (b Bucket) UploadCopy(ctx context.Context, c Copy, recipients snapfile.Reci
 	defer packed.Close()
 	m := c.Manifest
 	m.Directory, m.Name = b.SignedAs(), objectName(m.fileName(true).String(), packed.Digest().HeaderSHA256)
-	if err := b.putSnapshot(ctx, m.Name, packed, plain.size); err != nil {
+	if err := b.Objects.UploadStream(ctx, m.Name, packed, plain.size, new(atomic.Int64)); err != nil {
 		return none, err
 	}
-	m.setDigest(packed.Digest())
-	return m, b.Put(ctx, m.Name+manifestSuffix, m.Sign(keys))
+	m.SetDigest(packed.Digest())
+	return m, b.Put(ctx, m.Name+ManifestSuffix, m.Sign(keys))
 }

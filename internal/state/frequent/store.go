@@ -1,4 +1,4 @@
-package backup
+package frequent
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -19,8 +20,9 @@ import (
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
-// ringStore is the part of a Store that only a Ring needs.
-type ringStore interface {
+// store adds what only a Ring needs.
+type store interface {
+	backup.Store
 	// getVersioned returns the zero value if there is no such file.
 	getVersioned(ctx context.Context, name string) (bucket.Object, error)
 	// putVersioned returns bucket.ErrConflict unless the file has the version old.
@@ -34,28 +36,40 @@ type ringStore interface {
 	spaceForRing(used int64) int64
 }
 
-func (b Bucket) getVersioned(ctx context.Context, name string) (bucket.Object, error) {
+type (
+	inBucket    struct{ backup.Bucket }
+	inDirectory struct{ backup.Directory }
+)
+
+func storeOf(s backup.Store) store {
+	if b, isBucket := s.(backup.Bucket); isBucket {
+		return inBucket{b}
+	}
+	return inDirectory{backup.Directory(s.Location(""))}
+}
+
+func (b inBucket) getVersioned(ctx context.Context, name string) (bucket.Object, error) {
 	return b.Objects.Get(ctx, name, maxIndexSize)
 }
 
-func (b Bucket) putVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (bucket.Version, error) {
+func (b inBucket) putVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (bucket.Version, error) {
 	return b.Objects.Replace(ctx, name, content, old)
 }
 
-func (b Bucket) putSnapshot(ctx context.Context, name string, content io.Reader, databaseSize int64) error {
+func (b inBucket) putSnapshot(ctx context.Context, name string, content io.Reader, databaseSize int64) error {
 	return b.Objects.UploadStream(ctx, name, content, databaseSize, new(atomic.Int64))
 }
 
-func (b Bucket) sizeOf(ctx context.Context, name string) (int64, error) {
+func (b inBucket) sizeOf(ctx context.Context, name string) (int64, error) {
 	return b.Objects.Size(ctx, name)
 }
 
 // emptySlot overwrites the object, because hosts may lack the right to delete.
-func (b Bucket) emptySlot(ctx context.Context, name string) error { return b.Put(ctx, name, nil) }
+func (b inBucket) emptySlot(ctx context.Context, name string) error { return b.Put(ctx, name, nil) }
 
-func (Bucket) spaceForRing(int64) int64 { return math.MaxInt64 }
+func (inBucket) spaceForRing(int64) int64 { return math.MaxInt64 }
 
-func (d Directory) getVersioned(ctx context.Context, name string) (o bucket.Object, err error) {
+func (d inDirectory) getVersioned(ctx context.Context, name string) (o bucket.Object, err error) {
 	info, err := os.Lstat(d.Location(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return o, nil
@@ -63,16 +77,16 @@ func (d Directory) getVersioned(ctx context.Context, name string) (o bucket.Obje
 	if err != nil {
 		return o, err
 	}
-	o.Data, err = readLimited(ctx, d, name, maxIndexSize)
+	o.Data, err = backup.ReadLimited(ctx, d, name, maxIndexSize)
 	o.Version, o.Age = bucket.Version(snapfile.Sum(o.Data)), time.Since(info.ModTime()).Abs()
 	return o, err
 }
 
-func (d Directory) putVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (none bucket.Version, err error) {
-	if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(d.Location(""))), os.MkdirAll(d.Location(ringDir), 0o700)); err != nil {
+func (d inDirectory) putVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (none bucket.Version, err error) {
+	if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(d.Location(""))), os.MkdirAll(d.Location(backup.RingDir), 0o700)); err != nil {
 		return none, err
 	}
-	lock, err := flock.Open(filepath.Join(d.Location(ringDir), ".lock"), os.O_RDWR|os.O_CREATE, flock.Forever)
+	lock, err := flock.Open(filepath.Join(d.Location(backup.RingDir), ".lock"), os.O_RDWR|os.O_CREATE, flock.Forever)
 	if err != nil {
 		return none, err
 	}
@@ -87,13 +101,13 @@ func (d Directory) putVersioned(ctx context.Context, name string, content []byte
 }
 
 // putSnapshot leaves room for an etcd on the same disk. The write of the manifest makes the new name durable.
-func (d Directory) putSnapshot(_ context.Context, name string, content io.Reader, databaseSize int64) error {
-	dir, err := snapshot.Open(d.Location(ringDir))
+func (d inDirectory) putSnapshot(_ context.Context, name string, content io.Reader, databaseSize int64) error {
+	dir, err := snapshot.Open(d.Location(backup.RingDir))
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
-	f, err := dir.Create(databaseSize, joinSize*databaseSize)
+	f, err := dir.Create(databaseSize, backup.JoinSize*databaseSize)
 	if err != nil {
 		return err
 	}
@@ -107,7 +121,7 @@ func (d Directory) putSnapshot(_ context.Context, name string, content io.Reader
 	return os.Rename(f.Name(), d.Location(name))
 }
 
-func (d Directory) sizeOf(_ context.Context, name string) (int64, error) {
+func (d inDirectory) sizeOf(_ context.Context, name string) (int64, error) {
 	switch info, err := os.Lstat(d.Location(name)); {
 	case errors.Is(err, fs.ErrNotExist):
 		return 0, nil
@@ -118,13 +132,13 @@ func (d Directory) sizeOf(_ context.Context, name string) (int64, error) {
 	}
 }
 
-func (d Directory) emptySlot(ctx context.Context, name string) error {
-	return errors.Join(d.Delete(ctx, name), d.Delete(ctx, name+manifestSuffix))
+func (d inDirectory) emptySlot(ctx context.Context, name string) error {
+	return errors.Join(d.Delete(ctx, name), d.Delete(ctx, name+backup.ManifestSuffix))
 }
 
 // spaceForRing is a quarter of the space that would be free without the ring, so the ring shrinks as the disk fills.
-func (d Directory) spaceForRing(used int64) int64 {
-	disk, err := diskspace.At(d.Location(ringDir))
+func (d inDirectory) spaceForRing(used int64) int64 {
+	disk, err := diskspace.At(d.Location(backup.RingDir))
 	if err != nil {
 		return math.MaxInt64
 	}

@@ -1,4 +1,4 @@
-package backup
+package frequent
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
 
@@ -32,7 +32,7 @@ type OwnDatabase struct {
 
 // State implements Database.
 func (d OwnDatabase) State(ctx context.Context) (none DatabaseState, err error) {
-	auth, err := betweenCommits(d.DataDir, datadir.ReadAuth)
+	auth, err := backup.BetweenCommits(d.DataDir, datadir.ReadAuth)
 	if err != nil {
 		return none, err
 	}
@@ -47,35 +47,13 @@ func (d OwnDatabase) Snapshot(ctx context.Context) (none Stream, err error) {
 	stream, err := d.Etcd.Snapshot(ctx)
 	var compacted int64
 	if err == nil {
-		compacted, err = betweenCommits(d.DataDir, readOldest)
+		compacted, err = backup.BetweenCommits(d.DataDir, backup.ReadOldest)
 	}
 	if err != nil {
 		cancel()
 		return none, err
 	}
 	return Stream{WriterTo: verifiedStream{stream, stream.Size, cancel}, Size: stream.Size, Compacted: compacted, Close: cancel}, nil
-}
-
-// betweenCommits reads the database of a running etcd. It reads again after a commit, which frees pages for reuse.
-func betweenCommits[T any](dataDir string, read func(dataDir string) (T, error)) (none T, err error) {
-	for range 100 {
-		before := datadir.Transaction(dataDir)
-		value, err := read(dataDir)
-		if err == nil && datadir.Transaction(dataDir) == before {
-			return value, nil
-		}
-	}
-	return none, fmt.Errorf("cannot read the database in %q", dataDir)
-}
-
-func readOldest(dataDir string) (oldest int64, err error) {
-	err = Member{DataDir: dataDir}.withDatabase(func(db *os.File, size int64) error {
-		if oldest = keyspace.Oldest(db, size); oldest == 0 {
-			return errDamaged
-		}
-		return nil
-	})
-	return oldest, err
 }
 
 var errDefragmenting = errors.New("etcd has begun a defragmentation")
@@ -106,8 +84,8 @@ func defragmentationFiles(dataDir string) (names []string) {
 	return names
 }
 
-// ringWriteTimeout is shorter than writeTimeout, because the next attempt follows soon.
-const ringWriteTimeout = 30 * time.Second
+// writeTimeout is shorter than for a daily snapshot, because the next attempt follows soon.
+const writeTimeout = 30 * time.Second
 
 // verifiedStream fails unless a snapshot ends with the SHA-256 of its pages. It calls giveUp if the destination hangs.
 type verifiedStream struct {
@@ -118,7 +96,7 @@ type verifiedStream struct {
 
 func (s verifiedStream) WriteTo(w io.Writer) (int64, error) {
 	check := &trailerCheck{hash: sha256.New(), remaining: s.size - sha256.Size}
-	n, err := s.plain.WriteTo(io.MultiWriter(check, timeoutWriter{w, ringWriteTimeout, s.giveUp}))
+	n, err := s.plain.WriteTo(io.MultiWriter(check, backup.TimeoutWriter{Writer: w, Limit: writeTimeout, GiveUp: s.giveUp}))
 	if err == nil && !bytes.Equal(check.hash.Sum(nil), check.trailer) {
 		err = errors.New("the data that etcd sent does not match its SHA-256")
 	}

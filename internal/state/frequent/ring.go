@@ -1,4 +1,5 @@
-package backup
+// Package frequent writes the frequent snapshots. Package backup reads them, together with the daily ones.
+package frequent
 
 import (
 	"context"
@@ -13,15 +14,15 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Ring is the frequent snapshots of a timeline, as one member writes them. Package ring has the rules.
 type Ring struct {
-	Store      Store
+	Store      backup.Store
 	Keys       signed.Keys
 	Recipients []age.Recipient
 	Schedule   ring.Schedule
@@ -29,7 +30,7 @@ type Ring struct {
 
 	Timeline catalog.Timeline
 	Cluster  joiner.Cluster // for the names of its members, and its version
-	Origin   joiner.ID      // see Manifest
+	Origin   joiner.ID      // see backup.Manifest
 	Member   joiner.ID
 }
 
@@ -67,11 +68,11 @@ const (
 	Snapshotted
 )
 
-// Advance does the work of one tick of the timer. It writes nothing to etcd. After ErrWentBack, the caller must start a new
+// Advance does the work of one tick of the timer. It writes nothing to etcd. After backup.ErrWentBack, the caller must start a new
 // timeline.
 func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
-	if r.Store.SignedAs() != "" && len(r.Recipients) == 0 {
-		return StoodBy, errPlain
+	if r.Store.NeedsSignature() && len(r.Recipients) == 0 {
+		return StoodBy, backup.ErrPlain
 	}
 	outcome, err := r.advance(ctx, db)
 	if errors.Is(err, bucket.ErrConflict) {
@@ -81,7 +82,7 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 }
 
 func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
-	index, err := readIndex(ctx, r.Store, r.Timeline.ID)
+	index, err := readIndex(ctx, storeOf(r.Store), r.Timeline.ID)
 	if err != nil || !index.Claim.Allows(r.Member, index.age, r.Schedule) {
 		return StoodBy, err
 	}
@@ -97,7 +98,7 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 		return StoodBy, err
 	}
 	if state.Revision < newest.Checkpoints.Last().Revision {
-		return StoodBy, ErrWentBack
+		return StoodBy, backup.ErrWentBack
 	}
 	newest.Checkpoints = newest.Checkpoints.Add(catalog.NewCheckpoint(state.Revision, time.Now()))
 	hasChanged := state.Revision != newest.Revision || state.Fingerprint != newest.Fingerprint
@@ -111,27 +112,27 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 }
 
 // renew replaces the manifest of the newest snapshot.
-func (r Ring) renew(ctx context.Context, index *ringIndex, m Manifest) error {
+func (r Ring) renew(ctx context.Context, index *ringIndex, m backup.Manifest) error {
 	index.Claim = ring.Claim{Member: r.Member}
-	index.Slots[slices.IndexFunc(index.Slots, func(s ring.Slot) bool { return s.Name == m.Name })] = m.slot()
+	index.Slots[slices.IndexFunc(index.Slots, func(s ring.Slot) bool { return s.Name == m.Name })] = slotOf(m)
 	if err := index.write(ctx); err != nil {
 		return err
 	}
-	return r.Store.Put(ctx, m.Name+manifestSuffix, m.Sign(r.Keys))
+	return r.Store.Put(ctx, m.Name+backup.ManifestSuffix, m.Sign(r.Keys))
 }
 
-func (r Ring) describe(state DatabaseState, checkpoints catalog.Checkpoints) Manifest {
+func (r Ring) describe(state DatabaseState, checkpoints catalog.Checkpoints) backup.Manifest {
 	now := checkpoints.Last().Time
-	return Manifest{
-		Format: manifestFormat, Directory: r.Store.SignedAs(), Cluster: r.Timeline.Cluster, Origin: r.Origin, Timeline: r.Timeline,
-		Members: memberNames(r.Cluster.Members), Etcd: r.Cluster.Version, Quorum: true,
+	return backup.Manifest{
+		Format: backup.ManifestFormat, Directory: r.Store.SignedAs(), Cluster: r.Timeline.Cluster, Origin: r.Origin, Timeline: r.Timeline,
+		Members: backup.MemberNames(r.Cluster.Members), Etcd: r.Cluster.Version, Quorum: true,
 		Revision: state.Revision, Time: now.Truncate(time.Second), Confirmed: now, Checkpoints: checkpoints, Fingerprint: state.Fingerprint,
 	}
 }
 
 // snapshot takes a slot out of the index, overwrites it, and puts it back. Wherever it is killed, only that slot is lost.
-func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, m Manifest, size int64) error {
-	budget := min(r.Budget, r.Store.spaceForRing(ring.TotalSize(index.Slots)))
+func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, m backup.Manifest, size int64) error {
+	budget := min(r.Budget, index.store.spaceForRing(ring.TotalSize(index.Slots)))
 	kept, freed := ring.MakeRoom(index.Slots, ring.Demand{DatabaseSize: size, Budget: budget, Now: time.Now()})
 	m.Name = nextSlot(r.Timeline.ID, len(r.Recipients) > 0, kept, freed)
 	index.Claim, index.Slots = index.Claim.Begin(r.Member), slices.Concat(freed, kept)
@@ -153,20 +154,20 @@ func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, m Man
 	for _, c := range meanwhile {
 		m.Checkpoints = m.Checkpoints.Add(c)
 	}
-	if err := r.Store.Put(ctx, m.Name+manifestSuffix, m.Sign(r.Keys)); err != nil {
+	if err := r.Store.Put(ctx, m.Name+backup.ManifestSuffix, m.Sign(r.Keys)); err != nil {
 		return err
 	}
-	index.Claim.Attempts, index.Slots = 0, append(kept, m.slot())
+	index.Claim.Attempts, index.Slots = 0, append(kept, slotOf(m))
 	return index.write(ctx)
 }
 
 // overwrite writes a snapshot to the slot that m names, and completes m. It empties the other freed slots.
-func (r Ring) overwrite(ctx context.Context, db Database, freed []ring.Slot, m *Manifest) error {
+func (r Ring) overwrite(ctx context.Context, db Database, freed []ring.Slot, m *backup.Manifest) error {
 	for _, s := range freed {
 		if s.Name == m.Name {
 			continue
 		}
-		if err := r.Store.emptySlot(ctx, s.Name); err != nil {
+		if err := storeOf(r.Store).emptySlot(ctx, s.Name); err != nil {
 			return err
 		}
 	}
@@ -180,10 +181,10 @@ func (r Ring) overwrite(ctx context.Context, db Database, freed []ring.Slot, m *
 	}
 	packed := snapfile.Pack(snapfile.Compressed(plain), r.Recipients)
 	defer packed.Close()
-	if err := r.Store.putSnapshot(ctx, m.Name, packed, plain.Size); err != nil {
+	if err := storeOf(r.Store).putSnapshot(ctx, m.Name, packed, plain.Size); err != nil {
 		return fmt.Errorf("the snapshot was not saved: %w", err)
 	}
-	m.setDigest(packed.Digest())
+	m.SetDigest(packed.Digest())
 	m.Oldest, m.Checkpoints = max(plain.Compacted, 1), m.Checkpoints.From(plain.Compacted)
 	return nil
 }
@@ -206,22 +207,4 @@ func whileTicking(ctx context.Context, interval time.Duration, work func(context
 			return err
 		}
 	}
-}
-
-// RingSettings are the parsed values of --snapshot-every and --snapshot-budget.
-type RingSettings struct {
-	IsOn     bool
-	Schedule ring.Schedule
-	Budget   int64
-}
-
-// ParseRingSettings returns a usage error for an invalid value.
-func ParseRingSettings(every, budget string) (s RingSettings, err error) {
-	if s.Schedule, s.IsOn, err = ring.ParseSchedule(every); err != nil {
-		return s, exit.Usagef("--snapshot-every: %w", err).About("snapshot-every")
-	}
-	if s.Budget, err = ring.ParseBudget(budget); err != nil {
-		return s, exit.Usagef("--snapshot-budget: %w", err).About("snapshot-budget")
-	}
-	return s, nil
 }

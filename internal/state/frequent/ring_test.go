@@ -1,4 +1,4 @@
-package backup
+package frequent
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
@@ -34,7 +35,7 @@ func (c *counter) Snapshot(context.Context) (Stream, error) {
 	return Stream{WriterTo: strings.NewReader(strconv.FormatInt(c.Revision, 10)), Compacted: c.Revision/4*4 - 4, Close: func() {}}, c.err
 }
 
-func ringIn(s Store) Ring {
+func ringIn(s backup.Store) Ring {
 	to := []age.Recipient{sampleIdentities()[0].(*age.X25519Identity).Recipient()}
 	return Ring{Store: s, Keys: newKeys, Recipients: to, Budget: ring.DefaultBudget, Member: 1, Timeline: catalog.Timeline{ID: "0123456789abcdef", Cluster: 1}}
 }
@@ -55,12 +56,12 @@ func writeAndSave(t *testing.T, r Ring, db *counter, times int) {
 }
 
 // savedRevision reads the snapshot that a restore would take for a revision, and passes over damaged ones as a restore does.
-func savedRevision(ctx context.Context, c Catalog, revision int64) int64 {
+func savedRevision(ctx context.Context, c backup.Catalog, revision int64) int64 {
 	choice, err := c.Choose(ctx, "", catalog.Query{At: catalog.Moment{Revision: revision}})
 	if err != nil {
 		return 0
 	}
-	stored := must(readRecord(ctx, choice.Store, choice.Name))
+	stored := must(backup.ReadLimited(ctx, choice.Store, choice.Name, 1<<20))
 	if snapfile.Sum(stored) != choice.SHA256 {
 		return savedRevision(ctx, c.Without(choice.Stored), revision)
 	}
@@ -85,7 +86,7 @@ func TestRing(t *testing.T) {
 		}
 		server.ServeHTTP(w, r)
 	})
-	for _, s := range []Store{Directory(t.TempDir() + "/new"), BucketOfToken(server.Store(t, "token"))} {
+	for _, s := range []backup.Store{backup.Directory(t.TempDir() + "/new"), backup.BucketOfToken(server.Store(t, "token"))} {
 		r, db, ctx := ringIn(s), &counter{}, t.Context()
 		count := func() int { return len(must(catalogOf(s, r.Keys).List(ctx)).Snapshots) }
 		writeAndSave(t, r, db, 20)
@@ -96,7 +97,7 @@ func TestRing(t *testing.T) {
 
 		idleSince := time.Now()
 		wantOutcome(t, r, db, Checkpointed)
-		if m := must(NewestFrequent(ctx, s, r.Keys, r.Timeline.ID)); m.Revision != 20 || m.Confirmed.Before(idleSince) {
+		if m := must(Newest(ctx, s, r.Keys, r.Timeline.ID)); m.Revision != 20 || m.Confirmed.Before(idleSince) {
 			t.Errorf("%T, idle: %+v", s, m)
 		}
 		db.Fingerprint = "a new user"
@@ -108,30 +109,30 @@ func TestRing(t *testing.T) {
 			t.Errorf("%T has %d snapshots without a budget", s, count())
 		}
 		db.Revision--
-		if _, err := r.Advance(ctx, db); !errors.Is(err, ErrWentBack) {
+		if _, err := r.Advance(ctx, db); !errors.Is(err, backup.ErrWentBack) {
 			t.Errorf("%T, after a rollback: %v", s, err)
 		}
 	}
 }
 
 func TestCheckpointsBetweenSnapshots(t *testing.T) {
-	r, db := ringIn(Directory(t.TempDir())), &counter{}
+	r, db := ringIn(backup.Directory(t.TempDir())), &counter{}
 	writeAndSave(t, r, db, 1)
 	r.Schedule, db.Revision = ring.Schedule(time.Hour), 2
 	wantOutcome(t, r, db, Checkpointed)
-	m := must(NewestFrequent(t.Context(), r.Store, nil, r.Timeline.ID))
+	m := must(Newest(t.Context(), r.Store, nil, r.Timeline.ID))
 	if !m.Confirmed.Equal(m.Checkpoints[0].Time) {
 		t.Errorf("a write that is not saved is confirmed: %+v", m)
 	}
 	r.Schedule = 0
 	writeAndSave(t, r, db, 1)
-	if m = must(NewestFrequent(t.Context(), r.Store, nil, r.Timeline.ID)); len(m.Checkpoints) != 3 {
+	if m = must(Newest(t.Context(), r.Store, nil, r.Timeline.ID)); len(m.Checkpoints) != 3 {
 		t.Errorf("the next snapshot has the checkpoints %v", m.Checkpoints)
 	}
 }
 
 func TestTakeover(t *testing.T) {
-	dir, db := Directory(t.TempDir()), &counter{}
+	dir, db := backup.Directory(t.TempDir()), &counter{}
 	one, two := ringIn(dir), ringIn(dir)
 	two.Member = 2
 	writeAndSave(t, one, db, 1)
@@ -153,7 +154,7 @@ func TestTakeover(t *testing.T) {
 // TestKillAtEachRequest lets no request of a tick through after the nth.
 func TestKillAtEachRequest(t *testing.T) {
 	server := fakes3.Start(t)
-	r, db := ringIn(BucketOfToken(server.Store(t, "token"))), &counter{}
+	r, db := ringIn(backup.BucketOfToken(server.Store(t, "token"))), &counter{}
 	writeAndSave(t, r, db, 5)
 	for n, finished := int32(0), false; !finished; n++ {
 		var requests atomic.Int32
@@ -177,16 +178,16 @@ func TestKillAtEachRequest(t *testing.T) {
 func TestDamagedObjectCostsOneSnapshot(t *testing.T) {
 	server, ctx := fakes3.Start(t), t.Context()
 	for _, what := range []string{"index", "manifest", "signature", "snapshot"} {
-		r, db := ringIn(BucketOfToken(server.Store(t, what))), &counter{}
+		r, db := ringIn(backup.BucketOfToken(server.Store(t, what))), &counter{}
 		writeAndSave(t, r, db, 10)
-		newest := must(NewestFrequent(ctx, r.Store, r.Keys, r.Timeline.ID))
+		newest := must(Newest(ctx, r.Store, r.Keys, r.Timeline.ID))
 		switch what {
 		case "index":
 			putObject(t, r.Store, indexName(r.Timeline.ID), []byte(`{"format":1,"slots":[{"name":"../token.json"}]}`))
 		case "manifest":
-			putObject(t, r.Store, newest.Name+manifestSuffix, []byte("{"))
+			putObject(t, r.Store, newest.Name+backup.ManifestSuffix, []byte("{"))
 		case "signature":
-			putObject(t, r.Store, newest.Name+manifestSuffix, bytes.Replace(newest.Sign(r.Keys), []byte(`\":10,`), []byte(`\":99,`), 1))
+			putObject(t, r.Store, newest.Name+backup.ManifestSuffix, bytes.Replace(newest.Sign(r.Keys), []byte(`\":10,`), []byte(`\":99,`), 1))
 		case "snapshot":
 			putObject(t, r.Store, newest.Name, []byte("cut off"))
 		}
@@ -202,12 +203,12 @@ func TestDamagedObjectCostsOneSnapshot(t *testing.T) {
 
 // The sample is never rewritten.
 func TestRingOfFormat1(t *testing.T) {
-	sample, ctx := Directory("testdata/ring-1"), t.Context()
-	r := ringIn(BucketOfToken(fakes3.Start(t).Store(t, "token")))
+	sample, ctx := backup.Directory("../backup/testdata/ring-1"), t.Context()
+	r := ringIn(backup.BucketOfToken(fakes3.Start(t).Store(t, "token")))
 	for _, f := range must(sample.List(ctx)) {
 		putObject(t, r.Store, f.Name, must(os.ReadFile(sample.Location(f.Name))))
 	}
-	m := must(NewestFrequent(ctx, r.Store, r.Keys, r.Timeline.ID))
+	m := must(Newest(ctx, r.Store, r.Keys, r.Timeline.ID))
 	source := must(catalogOf(r.Store, r.Keys).Choose(ctx, "", catalog.Query{At: catalog.Moment{Time: m.Time.Add(time.Minute)}})).Source()
 	source.Identities, source.TempDir = sampleIdentities(), t.TempDir()
 	if got := must(source.Check(ctx)); got.Revision != 2 || *got.Cluster != 1 || len(m.Checkpoints) != 2 {
@@ -216,9 +217,9 @@ func TestRingOfFormat1(t *testing.T) {
 }
 
 func TestMomentThatIsNotCovered(t *testing.T) {
-	r, db := ringIn(Directory(t.TempDir())), &counter{}
+	r, db := ringIn(backup.Directory(t.TempDir())), &counter{}
 	writeAndSave(t, r, db, 2)
-	r.Timeline.ID, db.Revision = NewTimelineID(), 19
+	r.Timeline.ID, db.Revision = backup.NewTimelineID(), 19
 	writeAndSave(t, r, db, 1)
 	_, err := catalogOf(r.Store, nil).Choose(t.Context(), "", catalog.Query{At: catalog.Moment{Revision: 2}, Own: r.Timeline, OwnIsRunning: true})
 	wantExit(t, err, 78, "the nearest later moment is --at=16")

@@ -1,0 +1,185 @@
+package backup
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// The defaults of snapshot save.
+const (
+	DefaultDir  = "/var/backups/etcd"
+	DefaultKeep = 7
+)
+
+// noBucket is the value of --bucket that keeps the snapshots out of the token's bucket.
+const noBucket = "no"
+
+// Config has the settings for snapshots. Its methods validate only what they use, because a bad value must not keep etcd down.
+type Config struct {
+	Dir        string // "" means DefaultDir
+	Keep       int    // how many daily snapshots of the timeline are kept
+	Recipients snapfile.Recipients
+	Bucket     string
+	Token      string // --discovery
+	Program    string // --run
+	Every      string
+	Budget     string
+
+	TimerEnabled time.Time // see TimerEnabledAt
+}
+
+// ReadConfig returns what the variables of a host set.
+func ReadConfig(env environ.Vars) Config {
+	value := func(flag string) string { return env.Get(environ.OfFlag(flag)) }
+	c := Config{
+		Dir:     value("snapshot-dir"),
+		Keep:    DefaultKeep,
+		Bucket:  value("snapshot-bucket"),
+		Token:   value("discovery"),
+		Program: value("snapshot-run"),
+		Every:   value("snapshot-every"),
+		Budget:  value("snapshot-budget"),
+	}
+	if to := value("snapshot-recipient"); to != "" {
+		c.Recipients = snapfile.Recipients{to}
+	}
+	if keep, err := strconv.Atoi(value("snapshot-keep")); err == nil && keep > 0 {
+		c.Keep = keep
+	}
+	return c
+}
+
+// snapshotTimer is the link that systemctl enable makes.
+const snapshotTimer = "/etc/systemd/system/timers.target.wants/elastic-etcd-snapshot.timer"
+
+// TimerEnabledAt returns when the timer for daily snapshots was enabled, or zero.
+func TimerEnabledAt(root string) time.Time {
+	link, err := os.Lstat(filepath.Join("/", root, snapshotTimer))
+	if err != nil {
+		return time.Time{}
+	}
+	return link.ModTime()
+}
+
+// Directory returns the path of this host's snapshots.
+func (c Config) Directory() string { return cmp.Or(c.Dir, DefaultDir) }
+
+// Encrypts reports whether there is a recipient.
+func (c Config) Encrypts() bool { return len(c.Recipients) > 0 }
+
+// ReadFrom returns the URL or the path at which commands look for snapshots. Unlike WriteTo, it does not depend on a
+// recipient, because an operator's machine has none.
+func (c Config) ReadFrom() string {
+	if c.defaultsToToken() {
+		return c.Token
+	}
+	return c.WriteTo()
+}
+
+// WriteTo returns the URL or the path that gets both the daily and the frequent snapshots.
+func (c Config) WriteTo() string { return cmp.Or(c.URL(), c.Directory()) }
+
+func (c Config) defaultsToToken() bool { return c.Bucket == "" && bucket.IsURL(c.Token) }
+
+// URL returns the URL of the bucket for uploads, which may be invalid, or "" if there is none.
+func (c Config) URL() string {
+	switch {
+	case c.Bucket == noBucket:
+		return ""
+	case c.defaultsToToken() && c.Encrypts():
+		return c.Token
+	}
+	return c.Bucket
+}
+
+// Location returns the bucket for uploads, or nil if there is none. A token's bucket is used only for encrypted snapshots,
+// whereas a bucket that the operator has named is an error without a recipient.
+func (c Config) Location() (*bucket.Location, error) {
+	at, err := ParseBucket(c.URL())
+	if at != nil && !c.Encrypts() {
+		return nil, exit.Usagef("only encrypted snapshots are uploaded to a bucket: %s", recipientHint).About("snapshot-bucket")
+	}
+	return at, err
+}
+
+// ParseBucket parses a value of --snapshot-bucket. It returns nil if that names no bucket.
+func ParseBucket(value string) (*bucket.Location, error) {
+	if value == "" || value == noBucket {
+		return nil, nil
+	}
+	at, err := bucket.Parse(value)
+	if err != nil {
+		return nil, exit.Usagef("the bucket for snapshots: %w", err).About("snapshot-bucket")
+	}
+	if _, name := splitLocation(at); name != "" {
+		return nil, exit.Usagef("the bucket for snapshots must be a directory, but its URL ends in the name of a file").About("snapshot-bucket")
+	}
+	return &at, nil
+}
+
+// Uploads reports whether there is a usable bucket or a program.
+func (c Config) Uploads() bool {
+	at, _ := c.Location()
+	return at != nil || c.Program != ""
+}
+
+// Report describes the destination of the snapshots, without reading it.
+func (c Config) Report() catalog.BackupReport {
+	r := catalog.BackupReport{
+		Kind:           catalog.ToDirectory,
+		Place:          c.Directory(),
+		Scheduled:      !c.TimerEnabled.IsZero(),
+		Encrypts:       c.Encrypts(),
+		DeclinesBucket: c.Bucket == noBucket,
+	}
+	switch {
+	case c.URL() != "":
+		at, _ := bucket.Parse(c.URL()) // Location reports an invalid URL
+		at, _ = splitLocation(at)
+		r.Kind = catalog.ToBucket
+		r.Place = at.Bucket
+		r.PlaceID = snapfile.Sum([]byte(at.Path()))[:16]
+	case c.Program != "":
+		r.Kind = catalog.ToProgram
+		r.Place = c.Program
+	}
+	return r
+}
+
+var recipientHint = "set " + environ.OfFlag("snapshot-recipient") + " to a public key from age-keygen"
+
+// Warning says that the token's bucket gets no snapshots because they are not encrypted, or is "".
+func (c Config) Warning() string {
+	if !c.defaultsToToken() || c.Encrypts() {
+		return ""
+	}
+	return "snapshots are not uploaded to the bucket of the token, because they are not encrypted: " + recipientHint +
+		", or set " + environ.OfFlag("snapshot-bucket") + "=" + noBucket
+}
+
+// Schedule returns that of the frequent snapshots. An invalid value turns them off, and CheckFrequent reports it.
+func (c Config) Schedule() (s ring.Schedule, isOn bool) {
+	s, isOn, _ = ring.ParseSchedule(c.Every)
+	return s, isOn
+}
+
+// CheckFrequent returns a usage error if Every or Budget is invalid.
+func (c Config) CheckFrequent() error {
+	if _, _, err := ring.ParseSchedule(c.Every); err != nil {
+		return exit.Usagef("--snapshot-every: %w", err).About("snapshot-every")
+	}
+	if _, err := ring.ParseBudget(c.Budget); err != nil {
+		return exit.Usagef("--snapshot-budget: %w", err).About("snapshot-budget")
+	}
+	return nil
+}
