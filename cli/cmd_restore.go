@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -18,7 +20,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type restoreCmd struct {
@@ -156,14 +161,24 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := cmd.term.reportResult(p.Host, plan); err != nil {
-		return err
+	return cmd.report(p, plan)
+}
+
+// report ends with the next steps, which go to standard error like the rest of the advice.
+func (cmd *restoreCmd) report(p *restore.Prepared, plan joiner.Plan) error {
+	result := p.Host.Finish(plan)
+	if cmd.term.IsJSON() {
+		result = cmp.Or(cmd.term.Result("the steps", render.Steps{Plans: append(p.Host.CompletedSteps, plan), State: p.Snapshot.State}), result)
+	} else if flags := plan.SetupFlags(); flags != "" {
+		result = cmd.term.Result("the flags", output.Verbatim("Flags for the setup of the other hosts:\n "+flags+"\n"))
 	}
-	// The log has them too, but there they run into the fields at the end of a long line.
-	if flags := plan.SetupFlags(); flags != "" && !cmd.term.IsJSON() {
-		return cmd.term.Result("the flags", output.Verbatim("Flags for the setup of the other hosts:\n "+flags+"\n"))
+	if len(plan.NextSteps) > 0 {
+		fmt.Fprint(cmd.term.stderr, "\nWhat to do next:\n")
 	}
-	return nil
+	for i, step := range plan.NextSteps {
+		fmt.Fprintf(cmd.term.stderr, "  %d. %s\n", i+1, format.Printable(step))
+	}
+	return result
 }
 
 // connectToRestore opens this host with the settings of etcd's next start.

@@ -25,3 +25,13 @@ func TestRemoteRestoreUsage(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryCommandSaysThatANumberIsARevision(t *testing.T) {
+	for _, args := range []string{"restore --config=no --at=1153", "snapshot check --at=1153", "snapshot get --at=1153 key", "snapshot log --until=1153 key"} {
+		var out bytes.Buffer
+		Run(t.Context(), append(strings.Fields("elastic-etcd "+args), filepath.Join(t.TempDir(), "absent.db")), nil, &out, &out)
+		if strings.Count(out.String(), "means REVISION 1153") != 1 {
+			t.Errorf("%s:\n%s", args, &out)
+		}
+	}
+}

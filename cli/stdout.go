@@ -26,6 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/internal/util/timespec"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -81,7 +82,25 @@ func (term *terminal) withLog(action cli.ActionFunc) cli.ActionFunc {
 		if term.log, err = logging.New(options, term.stderr); err != nil {
 			return err
 		}
+		term.warnOfMoments(c, time.Now())
 		return action(ctx, c)
+	}
+}
+
+// warnOfMoments says how --at, --since and --until are read, if the operator may have meant something else.
+func (term *terminal) warnOfMoments(c *cli.Command, now time.Time) {
+	takesRevisions := c.Name != "doctor" && c.Name != "explain"
+	for _, flag := range []string{"at", "since", "until"} {
+		text := strings.TrimSpace(c.String(flag))
+		if text == "" {
+			continue
+		}
+		if warning := timespec.WarnOfEarlierDay(flag, text, now); warning != "" {
+			term.log.Warn(warning)
+		}
+		if warning := timespec.WarnOfRevision(flag, text, now); warning != "" && takesRevisions {
+			term.log.Warn(warning)
+		}
 	}
 }
 

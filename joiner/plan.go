@@ -65,8 +65,10 @@ type Plan struct {
 	Detail Reason `json:"detail,omitempty"`
 	// Text explains the plan to an operator.
 	Text string `json:"text"`
-	// Hint tells an operator what to do if the step is a wait or a refusal.
+	// Hint tells an operator what to do if the step is a wait or a refusal, or completes a restore.
 	Hint string `json:"hint,omitempty"`
+	// NextSteps is what an operator has to do after a restore, in order. See WithNextSteps.
+	NextSteps []string `json:"next_steps,omitempty"`
 	// hintFlags lists the flags that Hint mentions. See HintFlags.
 	hintFlags string
 	// hintToStart has the parts of Hint, if that advises starting members.

@@ -12,6 +12,8 @@ import (
 // Restoring describes the restore that an operator has requested.
 type Restoring struct {
 	File string `json:"file"`
+	// State names the revision, the time and the age of the keys, for messages.
+	State string `json:"state,omitempty"`
 	// Flags holds the flags that a command needs to read File, quoted for a shell, each followed by a space.
 	Flags string `json:"flags,omitempty"`
 	// Version is the version of the data in the snapshot.
@@ -33,6 +35,13 @@ type Restoring struct {
 	OnNewHost bool `json:"on_new_host,omitempty"`
 	// SetupFlags holds further flags for the setup of those hosts, quoted for a shell, each preceded by a space.
 	SetupFlags string `json:"setup_flags,omitempty"`
+}
+
+func (r Restoring) describe() string {
+	if r.State == "" {
+		return fmt.Sprintf("the snapshot %q", r.File)
+	}
+	return fmt.Sprintf("the snapshot %q (%s)", r.File, r.State)
 }
 
 // LeavesBehind returns the clusters whose members must stay down after this restore: that of the snapshot, and that of
@@ -225,7 +234,7 @@ func (r restoring) archiveForRestore() *Plan {
 		return refuse(DataUnarchivable, fmt.Sprintf("%s, which cannot be archived: %s", text, r.o.Disk.NoArchive),
 			"move older archives (*.removed-*) or other files elsewhere, then restore again")
 	case !r.p.Consents:
-		return refuse(RestoreUnasked, text+", which may be newer than the snapshot: nothing is changed without --yes",
+		return refuse(RestoreUnasked, text+", which may be newer than "+r.p.Restore.describe()+": nothing is changed without --yes",
 			"to lose fewer writes, recover from this data: elastic-etcd recover collect; "+
 				"to archive it and restore the snapshot: elastic-etcd restore --yes "+r.p.Restore.Flags+format.ShellWord(r.p.Restore.File))
 	}
@@ -256,7 +265,7 @@ func (r restoring) restoreUnderToken() *Plan {
 
 func (r restoring) emitRestore(token string) *Plan {
 	return &Plan{Step: StepEmit, Reason: Restore, Cluster: FoundingID([]ID{FounderID(r.p.PeerURLs, token)}),
-		Text:   fmt.Sprintf("restoring the snapshot %q as a new cluster with this host as its only member", r.p.Restore.File),
+		Text:   fmt.Sprintf("restoring %s as a new cluster with this host as its only member", r.p.Restore.describe()),
 		Config: r.p.etcdConfig(StateNew, []Peer{{Name: r.p.Name, URLs: r.p.PeerURLs}}, token)}
 }
 
@@ -407,55 +416,65 @@ func (p Policy) isUnrelated(cluster ID) bool {
 // The instructions that follow a restore name only ports and units that are known, because a
 // host may run several etcds, and the usual port or unit may belong to another cluster.
 
-// Restored returns the last plan of a restore. Its text says how the other hosts join.
+// Restored returns the last plan of a restore. Its NextSteps say how the other hosts join.
 func Restored(p Policy, o Observation, restored Plan) Plan {
-	text := fmt.Sprintf("the snapshot %q is restored as cluster %s", p.Restore.File, restored.Cluster)
+	text := fmt.Sprintf("%s is restored as cluster %s", p.Restore.describe(), restored.Cluster)
 	onOthers, setupFlags := restoring{p, o}.stepsOnOtherHosts(restored)
-	steps := fmt.Sprintf("start etcd here%s; then on each other host, %s", p.systemctlHint("start"), onOthers)
 	switch _, succeeds := SuccessionOf(p, o, restored.Cluster); {
 	case !p.Group:
 	case succeeds:
 		text += ", which is the successor of the cluster of " + o.Discovery.Name()
 		fallthrough
 	case o.Discovery.Founded(restored.Cluster):
-		steps = stepsInGroup(p)
+		onOthers = []string{
+			"terminate each host that has old data, or move that away; with the same data directory as here: " + p.MoveAway("old"),
+			"start etcd where you have moved the data; hosts without data join by themselves",
+		}
 		setupFlags = ""
 	case o.Discovery.hasRegistrations():
 		text += ", which the hosts of the group will not join through their token, because " +
 			cmp.Or(p.whyNoSuccession(), "the discovery service does not know its initial members")
-		fallthrough
-	default:
-		steps = p.suspendFirstHint() + steps + "; finally resume the group's replacements"
 	}
-	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text + "; " + steps, setupFlags: setupFlags}
+	steps := append([]string{"start etcd here" + p.systemctlHint("start")}, onOthers...)
+	if p.Group {
+		steps = slices.Concat([]string{"suspend the group's replacements, if you have not yet"}, steps, []string{"resume the group's replacements"})
+	}
+	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text, setupFlags: setupFlags}.WithNextSteps(steps...)
+}
+
+// WithNextSteps returns the plan with further NextSteps. Its Hint has all of them, for the journal and the history.
+func (p Plan) WithNextSteps(steps ...string) Plan {
+	p.NextSteps = slices.Concat(p.NextSteps, steps)
+	p.Hint = strings.Join(p.NextSteps, "; then ")
+	return p
 }
 
 // SetupFlags returns the further flags that the result of Restored advises for the setup of the other hosts, if any.
 func (p Plan) SetupFlags() string { return p.setupFlags }
 
 // stepsOnOtherHosts returns what makes another host join the restored cluster, and the flags that it adds to setup.
-func (r restoring) stepsOnOtherHosts(restored Plan) (steps, setupFlags string) {
-	moveAway := fmt.Sprintf("move the old data away (with the same data directory as here: %s), ", r.p.MoveAway("old"))
-	if r.p.Restore.OnNewHost {
-		moveAway = ""
+func (r restoring) stepsOnOtherHosts(restored Plan) (steps []string, setupFlags string) {
+	const onEach = "on each other host, "
+	if !r.p.Restore.OnNewHost {
+		steps = []string{onEach + "move the old data away; with the same data directory as here: " + r.p.MoveAway("old")}
 	}
 	_, hasHosts := r.o.hostsHint()
 	isFromSetup := hasHosts && r.o.Discovery.Kind == "" && r.p.Unit != ""
 	here := hostOf(r.p.PeerURLs[0])
 	switch {
 	case !isFromSetup:
-		return moveAway + r.howOthersJoin(restored) + ", and start etcd", ""
+		return append(steps, onEach+r.howOthersJoin(restored)+", and start etcd"), ""
 	case !r.p.Restore.OnNewHost:
-		return fmt.Sprintf("%sand start etcd; if its --hosts lacks %s, run elastic-etcd setup --hosts there instead, with all current hosts", moveAway, here), ""
+		return append(steps, onEach+"start etcd; if its --hosts lacks "+here+", run elastic-etcd setup --hosts there instead, with all current hosts"), ""
 	}
-	steps = "run elastic-etcd setup as on this host, without --no-start"
+	setup := onEach + "run elastic-etcd setup as on this host, without --no-start"
 	if !r.isAmongHosts() {
-		steps += ", with " + here + " in --hosts"
+		setup += ", with " + here + " in --hosts"
 	}
 	if r.p.Restore.SetupFlags != "" {
-		steps += ", and with" + r.p.Restore.SetupFlags
+		setup += ", and with" + r.p.Restore.SetupFlags
 	}
-	return steps, r.p.Restore.SetupFlags
+	return []string{setup}, r.p.Restore.SetupFlags
 }
 
 // howOthersJoin returns the settings with which the other hosts join the restored cluster. They include a size,

@@ -379,11 +379,3 @@ func (p Policy) suspendFirstHint() string {
 	}
 	return "suspend the group's replacements, if you have not yet; then "
 }
-
-// stepsInGroup returns the instructions after a restore, for a group whose other hosts find the restored cluster
-// through their token.
-func stepsInGroup(p Policy) string {
-	return fmt.Sprintf("%sstart etcd here%s; hosts without data join by themselves; terminate each host that has old data, "+
-		"or move that away (with the same data directory as here: %s) and start etcd there; finally resume the group's replacements",
-		p.suspendFirstHint(), p.systemctlHint("start"), p.MoveAway("old"))
-}

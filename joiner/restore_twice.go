@@ -50,8 +50,8 @@ func (r restoring) reportRunningRestore() *Plan {
 	if !r.p.Restore.Repeated || !r.o.Disk.Running {
 		return nil
 	}
-	plan := finish(RestoreDone, fmt.Sprintf("the snapshot %q is already restored as cluster %s, and etcd is running on it, so nothing is changed; "+
-		"to discard the writes since then, %s", r.p.Restore.File, r.o.Disk.ClusterID, r.stopAllHint()))
+	plan := finish(RestoreDone, fmt.Sprintf("%s is already restored as cluster %s, and etcd is running on it, so nothing is changed; "+
+		"to discard the writes since then, %s", r.p.Restore.describe(), r.o.Disk.ClusterID, r.stopAllHint()))
 	plan.Cluster = r.o.Disk.ClusterID
 	return plan
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -274,6 +275,15 @@ func (m *Mailbox) copyHint(name string) string {
 
 func sourceOf(store backup.Store, snap rules.Snapshot) snapfile.Source {
 	source := backup.SourceOf(store, snap.Name, &snapfile.Digest{Size: snap.Size, SHA256: snap.SHA256, HeaderSHA256: snap.HeaderSHA256})
-	source.Name, source.Revision = snap.FileName, snap.Revision
+	source.Name = snap.FileName
+	source.Revision = snap.Revision
+	source.State = stateOf(snap)
 	return source
+}
+
+// stateOf falls back on the name of the snapshot if an earlier release has written the request.
+func stateOf(snap rules.Snapshot) format.State {
+	name, _ := snapfile.ParseName(cmp.Or(snap.FileName, snap.Name))
+	revision := cmp.Or(snap.Revision, name.Revision)
+	return cmp.Or(format.State(snap.State), format.State{Revision: revision, Time: name.At, IsEarlier: revision < name.Revision})
 }

@@ -34,6 +34,7 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 	}
 	snap := rules.Snapshot{Name: choice.Name, Size: choice.Size, SHA256: choice.SHA256, HeaderSHA256: choice.HeaderSHA256}
 	snap.Directory, snap.Revision, snap.FileName = c.Mailbox.directoryOf(choice.Store), choice.At.Revision, choice.Source().Name
+	snap.State = format.StoredState(choice.State())
 	if snap.Directory != "" && !offer.Has(rules.ReadsDirectory) {
 		return refusal("the snapshot is in "+choice.Store.SignedAs()+", but the waiting hosts have an older elastic-etcd, which reads only those beside the token",
 			"launch a host with this release, or "+c.Mailbox.copyHint(snap.Name))
@@ -80,6 +81,9 @@ func describeRestore(s backup.Choice, on rules.Host, precautions []string, now t
 	fmt.Fprintf(&b, "TAKEN     %s, %s ago\n", s.Time.UTC().Format(time.DateTime+" UTC"), now.Sub(s.Time).Round(time.Second))
 	fmt.Fprintf(&b, "FROM      %s\n", s.Store.SignedAs())
 	fmt.Fprintf(&b, "REVISION  %d of cluster %s\n", revisionOf(s), s.Cluster)
+	if revisionOf(s) != s.Revision {
+		fmt.Fprintf(&b, "KEYS FROM %s\n", s.State().When(now))
+	}
 	fmt.Fprintf(&b, "HOST      %s\n\nWILL BE LOST\n", on.Name)
 	if revisionOf(s) == s.Revision {
 		fmt.Fprintf(&b, "  - Every write after revision %d, including changes to users and permissions.\n", s.Revision)

@@ -31,7 +31,8 @@ func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Re
 	}
 	cluster.Alarms = slices.Concat(cluster.Alarms, alarms)
 	alarms = joiner.Status{Cluster: cluster}.Alarms()
-	started := fmt.Sprintf("cluster %s has started on host %q from %s", r.Cluster, r.Host.Name, r.Snapshot.Describe())
+	state := stateOf(r.Snapshot).Describe(time.Now())
+	started := fmt.Sprintf("cluster %s has started on host %q from %s (%s)", r.Cluster, r.Host.Name, r.Snapshot.Describe(), state)
 	switch {
 	case c.name != "" && c.name != r.Snapshot.Name:
 		return "", refusal("another command was faster: "+started, "to restore "+c.name+" instead, scale the group to zero and back, and run this command again")
@@ -44,7 +45,7 @@ func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Re
 	case !isReported && !answers:
 		return started + "; to see whether it accepts writes, run elastic-etcd status on a machine that reaches it", nil
 	}
-	return plan.Text, nil
+	return plan.Text + "\nthe restored keys are those of " + state, nil
 }
 
 // showReport logs the notes of the restoring host, and returns the alarms that it has reported.

@@ -5,8 +5,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -40,6 +42,20 @@ func TestRestoredMeansThatTheClusterHasNoAlarm(t *testing.T) {
 		text, err := g.command.conclude(t.Context(), rules.CommandPlan{Step: rules.CommandDone, Text: "is restored"}, g.record().Request)
 		if (err != nil) != c.fails || !strings.Contains(fmt.Sprint(text, err), want) {
 			t.Errorf("got %q, %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestResultNamesTheState(t *testing.T) {
+	g := newLostGroup(t)
+	g.finish(&rules.Report{})
+	current := g.record().Request
+	ofEarlierRelease := current
+	ofEarlierRelease.Snapshot.State = format.StoredState{}
+	want := "revision 7, from " + time.Date(2026, 1, 1, 0, 7, 0, 0, time.UTC).Local().Format(time.DateTime)
+	for _, r := range []rules.Request{current, ofEarlierRelease} {
+		if got, err := g.command.conclude(t.Context(), rules.CommandPlan{Step: rules.CommandRepeated}, r); !strings.Contains(got, want) {
+			t.Errorf("got %q (%v), want %q", got, err, want)
 		}
 	}
 }

@@ -181,6 +181,7 @@ func (r Opened) flagsToRead() (flags string) {
 func restorePolicy(snap snapfile.Snapshot) *joiner.Restoring {
 	r := &joiner.Restoring{File: snap.File, Version: snap.Etcd, Members: snap.Hosts(), Token: "restored-" + strings.ToLower(rand.Text())}
 	r.Cluster = clusterOf(snap)
+	r.State = snap.State.Describe(time.Now())
 	if len(snap.Members) > 0 {
 		r.Member = snap.Members[0].ID
 	}

@@ -24,6 +24,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -42,9 +43,9 @@ const (
 )
 
 const (
-	kindOffer   signed.Kind = "restore-offer"
-	kindRequest signed.Kind = "restore-request"
-	format                  = 1
+	kindOffer     signed.Kind = "restore-offer"
+	kindRequest   signed.Kind = "restore-request"
+	formatVersion             = 1
 )
 
 // Header begins both stored formats, which docs/internals/trust.md specifies.
@@ -146,6 +147,8 @@ type Snapshot struct {
 	Revision int64 `json:"revision,omitempty"`
 	// FileName says the time and the cluster of a frequent snapshot, as the name of a daily one does.
 	FileName string `json:"file_name,omitempty"`
+	// State is only for messages. A host of an earlier release drops it.
+	State format.StoredState `json:"state,omitzero"`
 }
 
 // Describe names the snapshot in a message.
@@ -185,13 +188,13 @@ type Codec struct {
 
 // SignOffer returns the stored form of an offer.
 func (c Codec) SignOffer(o Offer) []byte {
-	o.Header = Header{format, c.Token}
+	o.Header = Header{formatVersion, c.Token}
 	return signed.SignJSON(c.Keys, kindOffer, o)
 }
 
 // SignRequest returns the stored form of a request.
 func (c Codec) SignRequest(r Request) []byte {
-	r.Header = Header{format, c.Token}
+	r.Header = Header{formatVersion, c.Token}
 	return signed.SignJSON(c.Keys, kindRequest, r)
 }
 
@@ -220,7 +223,7 @@ func verify[T Offer | Request](c Codec, kind signed.Kind, stored []byte) (zero T
 	switch {
 	case err != nil:
 		return zero, err
-	case h.Format != format:
+	case h.Format != formatVersion:
 		return zero, fmt.Errorf("it has the format %d, which needs a later release of elastic-etcd", h.Format)
 	case h.Token != c.Token:
 		return zero, errors.New("it was written for another token")

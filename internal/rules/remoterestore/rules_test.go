@@ -17,7 +17,7 @@ var (
 	self  = Host{Name: "n4", PeerURLs: []string{"https://10.0.0.4:2380"}}
 
 	sampleOffer   = Offer{Header{1, codec.Token}, self, "NONCE", "age1pq1sample", "absent", "downloading the snapshot", nil, ""}
-	sampleRequest = Request{Header{1, codec.Token}, Failed, self, "NONCE", Snapshot{"etcd.db.age", 20480, "aa", "bb", []byte("wrapped"), "", 0, ""},
+	sampleRequest = Request{Header{1, codec.Token}, Failed, self, "NONCE", Snapshot{Name: "etcd.db.age", Size: 20480, SHA256: "aa", HeaderSHA256: "bb", Key: []byte("wrapped")},
 		0xc0ffee, "no space", false, "", ""}
 )
 

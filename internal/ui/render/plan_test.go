@@ -49,7 +49,7 @@ func TestPlanDescribesLogs(t *testing.T) {
 func TestRepairSteps(t *testing.T) {
 	var b bytes.Buffer
 	steps := []joiner.Plan{{Step: joiner.StepArchive, Reason: joiner.Repair, Text: "gone\nand"}, {Step: joiner.StepEmit, Reason: joiner.JoinListed, Text: "joins"}}
-	if err := (Steps{steps}).WriteText(&b); err != nil || strings.Count(b.String(), "\n") != 3 {
+	if err := (Steps{Plans: steps}).WriteText(&b); err != nil || strings.Count(b.String(), "\n") != 3 {
 		t.Errorf("%v: %q", err, b.String())
 	}
 }

@@ -12,6 +12,7 @@ import (
 // Steps is the output of a command that performs steps, or would perform them in a dry run.
 type Steps struct {
 	Plans []joiner.Plan `json:"plans"`
+	State format.State  `json:"state,omitzero"` // of a restore
 }
 
 // WriteText prints the steps that a command would take.
@@ -32,5 +33,5 @@ func Upgrade(plan joiner.Plan) output.Result {
 	if plan.Exit == joiner.ExitDone && plan.Hint != "" {
 		text += format.HintLabel + format.Printable(plan.Hint) + "\n"
 	}
-	return output.Of(text, Steps{[]joiner.Plan{plan}})
+	return output.Of(text, Steps{Plans: []joiner.Plan{plan}})
 }
