@@ -78,20 +78,14 @@ func (d *Dir) Close() {
 // File is a snapshot that is being written.
 type File struct {
 	*os.File
-	dir      *Dir
-	unsynced int // bytes
+	dir   *Dir
+	steps atomicfile.StepWriter
 }
 
-// syncInterval is the number of bytes after which the file is fsynced. A single fsync at the end would take
-// long, and would stall an etcd on the same disk.
-const syncInterval = 32 << 20
-
+// Write fsyncs as it goes, because a single fsync at the end would stall an etcd on the same disk.
 func (f *File) Write(b []byte) (int, error) {
-	n, err := f.File.Write(b)
-	if f.unsynced += n; err == nil && f.unsynced >= syncInterval {
-		f.unsynced, err = 0, f.Sync()
-	}
-	return n, err
+	f.steps.File = f.File
+	return f.steps.Write(b)
 }
 
 // Create creates a temporary file for a snapshot of this size, in bytes. It fails unless the disk has room for the

@@ -44,9 +44,9 @@ func ReadJSON[T any](path string) (none T, err error) {
 	return record, nil
 }
 
-// Remove removes a file. It is no error if there is none.
+// Remove removes a file, and frees a large one in steps. It is no error if there is none.
 func Remove(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+	if err := unlinkInSteps(path, func() error { return os.Remove(path) }); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

@@ -1,0 +1,72 @@
+package atomicfile
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+// A disk that writes or discards many blocks at once delays the fdatasync of an etcd on it for as long. So a large file is
+// written and deleted in small steps, between which etcd gets its turn.
+const (
+	localStep  = 1 << 20
+	remoteStep = 32 << 20 // an fsync there may upload the whole file
+	// maxFreeTime keeps a slow disk from delaying a command. The rest of the file is then freed at once.
+	maxFreeTime = 10 * time.Second
+)
+
+// StepWriter writes a large file in steps.
+type StepWriter struct {
+	File     *os.File
+	unsynced int // bytes
+}
+
+func (w *StepWriter) Write(b []byte) (int, error) {
+	n, err := w.File.Write(b)
+	w.unsynced += n
+	isDue := w.unsynced >= remoteStep || (w.unsynced >= localStep && isOnLocalDisk(w.File))
+	if err != nil || !isDue {
+		return n, err
+	}
+	w.unsynced = 0
+	return n, w.File.Sync()
+}
+
+// Rename is like os.Rename, but frees a large file that it replaces in steps.
+func Rename(from, to string) error {
+	return unlinkInSteps(to, func() error { return os.Rename(from, to) })
+}
+
+// unlinkInSteps keeps a large file open during unlink, so that the kernel does not free it.
+func unlinkInSteps(path string, unlink func() error) error {
+	if info, err := os.Lstat(path); err != nil || info.Size() <= localStep {
+		return unlink()
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return unlink()
+	}
+	defer f.Close()
+	if err := unlink(); err != nil {
+		return err
+	}
+	if err := SyncDir(filepath.Dir(path)); err == nil { // otherwise a crash could bring back a truncated file
+		Free(f)
+	}
+	return nil
+}
+
+// Free truncates a deleted file in steps, unless it has another name or a reader. Closing it frees whatever is left.
+func Free(f *os.File) {
+	info, err := f.Stat()
+	isDeleted := err == nil && info.Sys().(*syscall.Stat_t).Nlink == 0
+	if !isDeleted || !isOnLocalDisk(f) || mayBeOpenElsewhere(f) {
+		return
+	}
+	deadline := time.Now().Add(maxFreeTime)
+	for size := info.Size() - localStep; size > 0 && time.Now().Before(deadline); size -= localStep {
+		_ = f.Truncate(size)
+		_ = f.Sync() // a journal would collect the steps, and discard them together
+	}
+}
