@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
+	"github.com/sttts/elastic-etcd/internal/state/frequent"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -50,7 +51,7 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 	if err != nil {
 		return exit.NotNow(err)
 	}
-	rights := rightsToReadAll()
+	rights := rightsToReadAll().AlsoWriting(frequent.BacklogDir)
 	_, isOn := save.Schedule()
 	if writesLocally := isOn && disk.Running && !save.HasBucket(); writesLocally {
 		if err := save.CheckDisk(ctx, t); err != nil {

@@ -1,6 +1,7 @@
 package frequent
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -66,6 +67,8 @@ type ringIndex struct {
 	timeline catalog.TimelineID
 	version  bucket.Version
 	age      time.Duration // by the store's clock, so that the hosts' clocks need not agree
+	// unconfirmed is a failed write that may have arrived, as on a link that an upload saturates. It is no other member's.
+	unconfirmed []byte
 }
 
 // readIndex returns an index without a format if the stored one is missing or damaged.
@@ -91,9 +94,20 @@ func (x *ringIndex) write(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if x.unconfirmed != nil {
+		stored, err := x.store.getVersioned(ctx, indexName(x.timeline))
+		if err != nil {
+			return err
+		}
+		if bytes.Equal(stored.Data, x.unconfirmed) {
+			x.version = stored.Version
+		}
+	}
+	x.unconfirmed = content
 	version, err := x.store.putVersioned(ctx, indexName(x.timeline), content, x.version)
 	if err == nil {
 		x.version = version
+		x.unconfirmed = nil
 	}
 	return err
 }

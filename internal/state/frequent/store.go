@@ -56,8 +56,13 @@ func (b inBucket) putVersioned(ctx context.Context, name string, content []byte,
 	return b.Objects.Replace(ctx, name, content, old)
 }
 
+// BacklogDir holds the rest of a snapshot whose upload has accepted nothing for the time slowUpload.
+const BacklogDir, slowUpload = "/var/tmp", 3 * time.Second
+
 func (b inBucket) putSnapshot(ctx context.Context, name string, content io.Reader, databaseSize int64) error {
-	return b.Objects.UploadStream(ctx, name, content, databaseSize, new(atomic.Int64))
+	backlog := snapfile.NewBacklog(content, slowUpload, BacklogDir, (1+backup.JoinSize)*databaseSize)
+	defer backlog.Close()
+	return b.Objects.UploadStream(ctx, name, backlog, databaseSize, new(atomic.Int64))
 }
 
 func (b inBucket) sizeOf(ctx context.Context, name string) (int64, error) {
@@ -118,7 +123,7 @@ func (d inDirectory) putSnapshot(_ context.Context, name string, content io.Read
 	if err := f.Sync(); err != nil {
 		return err
 	}
-	return os.Rename(f.Name(), d.Location(name))
+	return atomicfile.Rename(f.Name(), d.Location(name))
 }
 
 func (d inDirectory) sizeOf(_ context.Context, name string) (int64, error) {
