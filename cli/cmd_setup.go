@@ -39,6 +39,7 @@ With the daily snapshot, a new host also gets --snapshot-every=auto, for frequen
 
 With --snapshot-recipient, snapshots are encrypted, and are uploaded to the bucket of the token
 or to --snapshot-bucket. A snapshot that is not encrypted is never uploaded to a bucket.
+setup tries --snapshot-bucket for up to three seconds, and warns if it cannot be used.
 
 If firewalld or ufw blocks etcd's ports, setup prints the command that opens them. It runs that
 command only with --open-firewall.

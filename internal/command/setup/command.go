@@ -61,6 +61,7 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	if err != nil {
 		return err
 	}
+	report.Warnings = append(report.Warnings, c.snapshotBucketWarnings(ctx, s)...)
 	starts := !c.DryRun && !c.NoStart && !c.UnitOnly
 	if starts && c.NoBlock { // otherwise the wait shows the cause
 		report.Warnings = append(report.Warnings, TokenWarnings(ctx, s, c.Env)...)

@@ -110,18 +110,44 @@ func (r *run) warnOfHealthCheck(s settings.Settings) {
 	r.report.warnf("%s: make sure that the group checks %s on port %d", why, HealthPath, numbers[0])
 }
 
-// tokenTimeout is short because the caller has asked not to wait.
-const tokenTimeout = 3 * time.Second
+// bucketTimeout is short, because setup only warns.
+const bucketTimeout = 3 * time.Second
+
+const bucketHint = "check the URL, and the keys in " + bucket.DefaultCredentialsFile + " or the instance's role: " +
+	"units do not get the variables of your shell"
+
+// loginOfUnits has the keys that the units get. It takes from the shell only a ban on the metadata service.
+func loginOfUnits(s settings.Settings, shell environ.Vars) bucket.Config {
+	const noMetadata = "AWS_EC2_METADATA_DISABLED"
+	s.Bucket.Env = append(slices.Clip(s.Bucket.Env), noMetadata+"="+shell.Get(noMetadata))
+	return s.Bucket
+}
+
+// snapshotBucketWarnings tries the bucket, if this run was given one.
+func (c *Command) snapshotBucketWarnings(ctx context.Context, s settings.Settings) []string {
+	at, _ := backup.ParseBucket(c.Flags["snapshot-bucket"]) // checkUpload reports the error
+	if at == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, bucketTimeout, fmt.Errorf("no answer within %s", bucketTimeout))
+	defer cancel()
+	b, _, err := backup.OpenBucket(*at, loginOfUnits(s, c.Env))
+	if err == nil {
+		err = b.Objects.CheckAccess(ctx, c.DryRun)
+	}
+	if err != nil {
+		return []string{format.Printable(fmt.Sprintf("--snapshot-bucket cannot be used yet: %v; %s", err, bucketHint))}
+	}
+	return nil
+}
 
 // TokenWarnings returns a warning if a token in a bucket cannot be used. It is no error, because a permission may arrive
-// late. It uses the keys that etcd's unit gets, and takes from the shell only a ban on the metadata service.
+// late.
 func TokenWarnings(ctx context.Context, s settings.Settings, shell environ.Vars) []string {
 	if s.Sources.Bootstrap.Bucket == nil {
 		return nil
 	}
-	const noMetadata = "AWS_EC2_METADATA_DISABLED"
-	s.Bucket.Env = append(slices.Clip(s.Bucket.Env), noMetadata+"="+shell.Get(noMetadata))
-	store, err := bucket.Open(s.Sources.Bootstrap.Bucket.Location(), s.Bucket)
+	store, err := bucket.Open(s.Sources.Bootstrap.Bucket.Location(), loginOfUnits(s, shell))
 	if err != nil {
 		return []string{err.Error()}
 	}
@@ -129,14 +155,13 @@ func TokenWarnings(ctx context.Context, s settings.Settings, shell environ.Vars)
 	if err != nil {
 		return []string{err.Error()}
 	}
-	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	d := token.Look(ctx)
 	if d.Error == "" {
 		return nil
 	}
-	return []string{fmt.Sprintf("a new host waits while %s cannot be used: %s; check the URL, and the keys in %s or the instance's role: "+
-		"etcd's unit does not get the variables of your shell", d.Name(), d.Error, bucket.DefaultCredentialsFile)}
+	return []string{fmt.Sprintf("a new host waits while %s cannot be used: %s; %s", d.Name(), d.Error, bucketHint)}
 }
 
 // checkUpload rejects a bucket that cannot get snapshots. It warns if the bucket of the token gets none, or if this host is

@@ -100,12 +100,13 @@ func uploadToBucket(f *systemd.Fleet, m *machine.Machine) {
 		f.Fatal(err)
 	}
 	url := "'" + f.ServeBucket().Location("etcd").String() + "'"
-	systemd.PutFile(m, bucket.DefaultCredentialsFile, fakes3.CredentialsFile)
 	m.Shell("echo " + key.String() + " >/root/backup.key; echo " + key.Recipient().String() + " >/etc/recipient")
 	m.Shell("systemctl set-environment AWS_EC2_METADATA_DISABLED=true")
-	setup := "elastic-etcd setup --snapshot-bucket " + url
+	setup := "AWS_EC2_METADATA_DISABLED=true elastic-etcd setup --snapshot-bucket " + url
 	f.ShellWithoutChange(m, setup, "2", "only encrypted snapshots are uploaded")
-	f.Shell(m, "cd /etc; "+setup+" --snapshot-recipient recipient", "0", "ELASTIC_ETCD_SNAPSHOT_RECIPIENT=/etc/recipient")
+	f.Shell(m, "cd /etc; "+setup+" --snapshot-recipient recipient", "0", "ELASTIC_ETCD_SNAPSHOT_RECIPIENT=/etc/recipient", "no keys for the bucket")
+	systemd.PutFile(m, bucket.DefaultCredentialsFile, fakes3.CredentialsFile)
+	f.Shell(m, setup+" >/tmp/out && ! grep 'cannot be used' /tmp/out", "0")
 	f.Shell(m, "elastic-etcd check-config && systemctl start elastic-etcd-snapshot.service", "0")
 	f.Shell(m, "env -i AWS_EC2_METADATA_DISABLED=true /usr/bin/elastic-etcd snapshot check --identity /root/backup.key "+url, "0", "is complete")
 }
