@@ -10,11 +10,13 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/promote"
 	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
+	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 const restoreKeysHelp = `With --keys or --all-keys, the cluster keeps running, and you can use any machine. restore lists
@@ -29,6 +31,9 @@ func restoreKeysFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: "keys", Usage: "restore the keys with this `prefix` in the running cluster; can be repeated"},
 		&cli.BoolFlag{Name: "all-keys", Usage: "like --keys, for all keys"},
+		&cli.BoolFlag{Name: "exact", Usage: "take each value of --keys as one whole key"}, // --key is the private key for --cert
+		&cli.BoolFlag{Name: "only-missing", Usage: "with --keys, only create keys, and change none that exists"},
+		&cli.BoolFlag{Name: "show-values", Usage: "with --keys, also list the values that change, which may be secrets"},
 		&cli.BoolFlag{Name: "delete", Usage: "with --keys, also delete the keys that did not exist then"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "with --keys, list all differences, and change nothing"},
 		&cli.IntFlag{Name: "undo", HideDefault: true, Usage: "with --keys, undo the restore with this `ID`, except for keys that were written since"},
@@ -38,7 +43,12 @@ func restoreKeysFlags() []cli.Flag {
 
 // isAboutKeys is true for any flag of restore --keys, so that a lone --dry-run cannot restore the whole cluster.
 func isAboutKeys(c *cli.Command) bool {
-	return slices.ContainsFunc(restoreKeysFlags(), func(f cli.Flag) bool { return c.IsSet(f.Names()[0]) })
+	return mistakesKeyFlag(c) || slices.ContainsFunc(restoreKeysFlags(), func(f cli.Flag) bool { return c.IsSet(f.Names()[0]) })
+}
+
+// mistakesKeyFlag recognizes restore --key=KEY, which names neither keys nor a snapshot.
+func mistakesKeyFlag(c *cli.Command) bool {
+	return c.String("key") != "" && !c.Args().Present() && !slices.ContainsFunc([]string{"cert", "keys", "all-keys", "remote", "offer"}, c.IsSet)
 }
 
 func checkKeysUsage(c *cli.Command) error {
@@ -46,10 +56,16 @@ func checkKeysUsage(c *cli.Command) error {
 	isBadID := func(name string) bool { return c.IsSet(name) && c.Int(name) < 1 }
 	isMissing := func(prefix string) bool { return prefix == "" || strings.HasPrefix(prefix, "--") } // it has swallowed the next flag
 	switch {
+	case mistakesKeyFlag(c):
+		return exit.Usagef("--key is the private key for --cert: to restore one key, pass --exact --keys=%s", format.ShellWord(c.String("key")))
 	case c.IsSet("keys") && c.Bool("all-keys"):
 		return exit.Usagef("pass either --keys or --all-keys")
 	case !c.IsSet("keys") && !c.Bool("all-keys"):
-		return exit.Usagef("--delete, --dry-run, --undo and --resume need --keys=PREFIX or --all-keys")
+		return exit.Usagef("--exact, --only-missing, --show-values, --delete, --dry-run, --undo and --resume need --keys=PREFIX or --all-keys")
+	case c.Bool("exact") && c.Bool("all-keys"):
+		return exit.Usagef("--exact cannot be used with --all-keys")
+	case c.Bool("only-missing") && c.Bool("delete"):
+		return exit.Usagef("--only-missing cannot be used with --delete")
 	case slices.ContainsFunc(c.StringSlice("keys"), isMissing):
 		return exit.Usagef("--keys needs a prefix: to restore all keys, pass --all-keys instead")
 	case anySet("remote", "withdraw", "offer", "as-is", "bump-revision"):
@@ -79,13 +95,16 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 	}
 	defer h.Close()
 	r := restorekeys.Restore{
-		Prefixes: c.StringSlice("keys"), Query: query, Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"),
+		Query: query, OnlyMissing: c.Bool("only-missing"), ShowValues: c.Bool("show-values"), Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"),
 		Undo: int64(c.Int("undo")), Resume: int64(c.Int("resume")),
-		Command: commandWithout(c, cmd.in.args, "at", "timeline", "delete", "undo", "resume"),
+		Command: commandWithout(c, cmd.in.args, "at", "timeline", "delete", "only-missing", "undo", "resume"),
 		Consent: cmd.term.consent(cmd.yes), Stderr: cmd.term.stderr, Log: h.Reporter.Log, Meter: cmd.term.progressMeter(),
 	}
+	for _, key := range c.StringSlice("keys") {
+		r.Keys = append(r.Keys, keyhistory.Span{Key: key, IsPrefix: !c.Bool("exact")})
+	}
 	if c.Bool("all-keys") {
-		r.Prefixes = []string{""}
+		r.Keys = keyhistory.Spans{{IsPrefix: true}}
 	}
 	if flag := promote.FlagWithPassword(cmd.in.args); flag != "" {
 		r.Log.Warnf("the printed commands omit %s, because it has a password: add it again", flag)

@@ -8,19 +8,23 @@ import (
 // TestRestoreKeysUsage: an empty variable in a script must select neither all keys nor a restore of the whole cluster.
 func TestRestoreKeysUsage(t *testing.T) {
 	for line, message := range map[string]string{
-		"--keys= --yes":            "needs a prefix",
-		"--keys= file":             "needs a prefix",
-		"--keys  --yes":            "needs a prefix",
-		"--keys --dry-run":         "needs a prefix",
-		"--keys=/a --keys= --yes":  "needs a prefix",
-		"--keys=/a --at= --yes":    "--at",
-		"--keys=/a --all-keys":     "either",
-		"--dry-run --yes file":     "need --keys",
-		"--all-keys=false file":    "need --keys",
-		"--keys=/a --remote":       "do not apply",
-		"--keys=/a --undo=0":       "take the ID",
-		"--keys=a --undo=5 --at=3": "cannot be used",
-		"--keys=/a one two":        "at most one",
+		"--keys= --yes":                     "needs a prefix",
+		"--keys= file":                      "needs a prefix",
+		"--keys  --yes":                     "needs a prefix",
+		"--keys --dry-run":                  "needs a prefix",
+		"--keys=/a --keys= --yes":           "needs a prefix",
+		"--keys=/a --at= --yes":             "--at",
+		"--keys=/a --all-keys":              "either",
+		"--dry-run --yes file":              "need --keys",
+		"--all-keys=false file":             "need --keys",
+		"--keys=/a --remote":                "do not apply",
+		"--keys=/a --undo=0":                "take the ID",
+		"--keys=a --undo=5 --at=3":          "cannot be used",
+		"--key=/a --at=3":                   "pass --exact --keys=/a",
+		"--only-missing --yes file":         "need --keys",
+		"--exact --all-keys":                "cannot be used",
+		"--keys=/a --only-missing --delete": "cannot be used",
+		"--keys=/a one two":                 "at most one",
 	} {
 		code, _, stderr := elastic(t, nil, strings.Split("restore "+line, " ")...)
 		if code != 2 || !strings.Contains(stderr, message) {

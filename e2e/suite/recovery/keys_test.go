@@ -23,8 +23,10 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
+	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // keysSite is a cluster with auth, whose keys are restored from a machine that has only its secret.
@@ -165,6 +167,22 @@ func restoreAndUndoKeys(s *keysSite) {
 	s.wantState(restored)
 }
 
+func TestRestoreOnlyWhatWasLost(t *testing.T) {
+	s := newKeysSite(t, scenario.VersionWithAuth(t))
+	for _, key := range []string{"/users/1", "/users/10", "/users/2"} {
+		s.put(key, "old")
+	}
+	_, good := s.state()
+	s.deletePrefix("/users/")
+	s.put("/users/10", "new")
+	for _, flags := range []string{"--exact --keys=/users/1 --keys=/users/2", "--only-missing --keys=/users/"} {
+		r := s.Want(s.restore(append(strings.Fields(flags), fmt.Sprint("--at=", good), "--show-values", "--yes")...), 0, `+ "old"`)
+		s.wantState(map[string]string{"/users/1": "old", "/users/10": "new", "/users/2": "old"})
+		s.Want(s.runPrinted(r, "undo"), 0, `- "old"`)
+		s.wantState(map[string]string{"/users/10": "new"})
+	}
+}
+
 // TestRestoreAllKeys follows a deletion that has included the timeline, under lowered limits.
 func TestRestoreAllKeys(t *testing.T) {
 	s := newKeysSite(t, scenario.VersionWithAuth(t), "--max-txn-ops=11", "--max-request-bytes=20000")
@@ -229,29 +247,29 @@ func TestRestoreKeysOfAnotherCluster(t *testing.T) {
 
 // afterCommit calls a function after each transaction that has written, and returns its error.
 type afterCommit struct {
-	pb.KVClient
+	*grpc.ClientConn
 	then func() error
 }
 
-func (a afterCommit) Txn(ctx context.Context, request *pb.TxnRequest, options ...grpc.CallOption) (*pb.TxnResponse, error) {
-	response, err := a.KVClient.Txn(ctx, request, options...)
-	if response.GetSucceeded() && len(request.Compare) > 0 {
+func (a afterCommit) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
+	err := a.ClientConn.Invoke(ctx, method, request, response, options...)
+	if txn, _ := response.(*pb.TxnResponse); txn.GetSucceeded() && len(request.(*pb.TxnRequest).Compare) > 0 {
 		err = a.then()
 	}
-	return response, err
+	return err
 }
 
 // restoreInProcess lets a test act at exact points of a restore. The commands in the report run the real program.
 func (s *keysSite) restoreInProcess(ctx context.Context, revision int64, atQuestion func(), atCommit func() error) (*restorekeys.Report, error) {
 	r := restorekeys.Restore{
-		Prefixes: []string{"/app/"}, Delete: true, Query: catalog.Query{At: catalog.Moment{Revision: revision}},
+		Keys: keyhistory.Spans{{Key: "/app/", IsPrefix: true}}, Delete: true, Query: catalog.Query{At: catalog.Moment{Revision: revision}},
 		Command: append([]string{"elastic-etcd", "restore", "--keys=/app/", "--yes"}, s.Flags(nil)...),
 		Stderr:  io.Discard, Log: &logrus.Logger{},
 		Consent: func(context.Context, string, string) error { atQuestion(); return nil },
 		Grant:   func(context.Context, time.Duration) (int64, error) { return 0, nil },
-		Dial: func(context.Context) (pb.KVClient, error) {
-			return afterCommit{pb.NewKVClient(s.admin.ActiveConnection()), atCommit}, nil
-		},
+		Etcd: &keyhistory.Etcd{Dial: func(context.Context, joiner.ID) (grpc.ClientConnInterface, error) {
+			return afterCommit{s.admin.ActiveConnection(), atCommit}, nil
+		}},
 	}
 	return r.Run(ctx)
 }

@@ -41,11 +41,10 @@ type past struct {
 
 // readPast prefers etcd's own history, which needs no private key, and has the revisions since the last snapshot.
 func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
-	stored, _, err := r.etcd.read(ctx, 0, nil, span{key: catalog.TimelineKey}, span{key: joiner.RecoveredKey})
+	own, _, err := r.Etcd.Timeline(ctx, 0)
 	if err != nil {
 		return past{}, errReading(err)
 	}
-	own := backup.TimelineOf(stored, r.Cluster.ID)
 	if isOwnRevision := q.At.Revision != 0 && q.Timeline == "" && (!r.Snapshots.IsNamed || r.Undo != 0); isOwnRevision {
 		if p, err := r.readHistory(ctx, q.At.Revision); !errors.Is(err, rpctypes.ErrCompacted) {
 			return p, err
@@ -91,7 +90,7 @@ func withLostAncestors(own catalog.Timeline, entries []catalog.Entry) catalog.Ti
 func (r *Restore) readHistory(ctx context.Context, revision int64) (past, error) {
 	found, _, err := r.readKeys(ctx, revision, nil)
 	if errors.Is(err, rpctypes.ErrFutureRev) {
-		err = exit.Refused(fmt.Errorf("cluster %s has not reached revision %d: elastic-etcd snapshot log shows the revisions", r.Cluster.ID, revision))
+		err = exit.Refused(fmt.Errorf("cluster %s has not reached revision %d: elastic-etcd snapshot log shows the revisions", r.Etcd.Cluster.ID, revision))
 	}
 	return past{keys: found, revision: revision, args: []string{fmt.Sprint("--at=", revision)}}, err
 }
@@ -105,10 +104,8 @@ func (r *Restore) readSnapshot(ctx context.Context, q catalog.Query, own catalog
 		return past{}, err
 	}
 	var p past
-	spans := r.spans()
-	match := func(key []byte) bool {
-		return slices.ContainsFunc(spans, func(s span) bool { return s.contains(string(key)) })
-	}
+	spans := r.Keys.WithEvidence()
+	match := func(key []byte) bool { return spans.Contain(string(key)) }
 	err = source.Read(ctx, func(db *io.SectionReader, found snapfile.Snapshot) (err error) {
 		defer r.showReading(db.Size())()
 		p = past{file: found.File, revision: found.Revision}
@@ -116,7 +113,7 @@ func (r *Restore) readSnapshot(ctx context.Context, q catalog.Query, own catalog
 			return exit.Refused(fmt.Errorf("%s: %w", found.File, err))
 		}
 		timeline := backup.TimelineIn(db, db.Size(), *cmp.Or(found.Cluster, new(joiner.ID)))
-		if warning := originWarning(r.Cluster, own, timeline, found.MemberIDs()); warning != "" {
+		if warning := originWarning(r.Etcd.Cluster, own, timeline, found.MemberIDs()); warning != "" {
 			r.Log.Warn(warning)
 		}
 		if q.At.IsLatest() && found.Time != nil {

@@ -2,22 +2,20 @@ package restorekeys
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
-
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// keys are the keys of one revision, by name.
-type keys = map[string]*mvccpb.KeyValue
+type keys = keyhistory.Keys
 
 // The actions of a Change.
 const (
@@ -27,19 +25,13 @@ const (
 	skip   = "skip"
 )
 
-// The reasons to skip a key.
+// The reasons to skip a key, besides those of keyhistory.ReasonToSkip.
 const (
-	reserved     = "reserved"
-	ofPatroni    = "patroni"
-	ofKubernetes = "kubernetes"
-	leased       = "lease"
-	newer        = "newer"
-	changed      = "changed"
-	tooLarge     = "too-large"
+	exists   = "exists"
+	newer    = "newer"
+	changed  = "changed"
+	tooLarge = "too-large"
 )
-
-// discoveryPrefix is where the discovery service keeps its tokens. A token that went back in time could bootstrap a second cluster.
-const discoveryPrefix = "/elastic-etcd/discovery-v1/"
 
 // Change says what happens to a key that differs from its former state.
 type Change struct {
@@ -48,6 +40,9 @@ type Change struct {
 	Action string `json:"action"`
 	Reason string `json:"reason,omitempty"` // to skip it
 	Note   string `json:"text,omitempty"`
+	// The values are set only on request, because they may be secrets.
+	Current  *Value `json:"current,omitempty"`
+	Restored *Value `json:"restored,omitempty"`
 
 	key, value []byte
 	revision   int64 // which the key must still have when it is written; 0 if it must not exist
@@ -59,8 +54,8 @@ type comparison struct {
 	past, now  keys
 	isSelected func(key string) bool
 	// isTouched reports whether another client has written a key since the restore that is continued or undone.
-	isTouched func(key string) bool
-	deletes   bool
+	isTouched                         func(key string) bool
+	deletes, onlyMissing, showsValues bool
 }
 
 // plan returns the changes, sorted by key.
@@ -86,7 +81,7 @@ func (c comparison) plan() []*Change {
 		if isSame := past != nil && now != nil && bytes.Equal(change.value, now.Value); isSame {
 			continue
 		}
-		change.Reason = c.reasonToSkip(key, isPatroniState)
+		change.Reason = cmp.Or(keyhistory.ReasonToSkip(key, isPatroniState, past, now), c.reasonToSkip(key))
 		switch {
 		case change.Reason != "":
 			change.Action = skip
@@ -97,34 +92,25 @@ func (c comparison) plan() []*Change {
 		default:
 			change.Action = update
 		}
+		if c.showsValues && change.Action != skip {
+			change.Current = valueIf(now != nil, now.GetValue())
+			change.Restored = valueIf(past != nil, change.value)
+		}
 		changes = append(changes, change)
 	}
 	return changes
 }
 
-func (c comparison) reasonToSkip(key string, isPatroniState bool) string {
-	past, now := c.past[key], c.now[key]
+func (c comparison) reasonToSkip(key string) string {
 	switch {
-	case strings.HasPrefix(key, etcdauth.ReservedPrefix), strings.HasPrefix(key, discoveryPrefix):
-		return reserved
-	case isPatroniState:
-		return ofPatroni
-	case key == "compact_rev_key", isKubernetesLease(past), isKubernetesLease(now):
-		return ofKubernetes
-	case past.GetLease() != 0, now.GetLease() != 0:
-		return leased
-	case past == nil && !c.deletes:
+	case c.onlyMissing && c.now[key] != nil:
+		return exists
+	case c.past[key] == nil && !c.deletes:
 		return newer
 	case c.isTouched(key):
 		return changed
 	}
 	return ""
-}
-
-// isKubernetesLease recognizes a Lease object, which has no lease of etcd. An old one would depose a running controller.
-func isKubernetesLease(kv *mvccpb.KeyValue) bool {
-	_, resource, _ := strings.Cut(strings.TrimPrefix(string(kv.GetKey()), "/"), "/")
-	return strings.HasPrefix(resource, "leases/") && bytes.HasPrefix(kv.GetValue(), []byte("k8s"))
 }
 
 func patroniIn(all keys) *patroni.Data {

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
+	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -24,13 +26,14 @@ type Report struct {
 }
 
 var explanations = map[string]string{
-	reserved:     "belongs to elastic-etcd",
-	ofPatroni:    "state of Patroni",
-	ofKubernetes: "Kubernetes coordinates its servers with it",
-	leased:       "has or had a lease",
-	newer:        "did not exist then; --delete deletes it",
-	changed:      "another client has written it in the meantime",
-	tooLarge:     "too large for a transaction under etcd's --max-request-bytes",
+	keyhistory.Reserved:     "belongs to elastic-etcd",
+	keyhistory.OfPatroni:    "state of Patroni",
+	keyhistory.OfKubernetes: "Kubernetes coordinates its servers with it",
+	keyhistory.Leased:       "has or had a lease",
+	exists:                  "is not missing",
+	newer:                   "did not exist then; --delete deletes it",
+	changed:                 "another client has written it in the meantime",
+	tooLarge:                "too large for a transaction under etcd's --max-request-bytes",
 }
 
 // escape quotes a key that has binary data, or that could be mistaken for another.
@@ -41,13 +44,53 @@ func escape(key string) string {
 	return key
 }
 
-// line has no value, because that may be a secret.
 func (c *Change) line() string {
 	line := fmt.Sprintf("  %-6s  %s", c.Action, escape(string(c.key)))
 	if note := cmp.Or(explanations[c.Reason], c.Note); note != "" {
 		line += "  (" + format.Printable(note) + ")"
 	}
 	return line
+}
+
+// Value is a value of a key, for --show-values.
+type Value struct {
+	Text   *string `json:"value,omitempty"`
+	Binary []byte  `json:"value_base64,omitempty"` // instead of Text, if the value is not UTF-8
+	raw    []byte
+}
+
+func valueIf(exists bool, raw []byte) *Value {
+	switch {
+	case !exists:
+		return nil
+	case utf8.Valid(raw):
+		return &Value{Text: new(string(raw)), raw: raw}
+	}
+	return &Value{Binary: raw, raw: raw}
+}
+
+// valueLines quotes the values that are not nil. Of a long one, it shows the part in which the two begin to differ.
+func valueLines(current, restored *Value) string {
+	same := 0
+	if current != nil && restored != nil {
+		for same < min(len(current.raw), len(restored.raw)) && current.raw[same] == restored.raw[same] {
+			same++
+		}
+	}
+	return current.line("-", same) + restored.line("+", same)
+}
+
+func (v *Value) line(sign string, difference int) string {
+	const maxShown, lead = 200, 40
+	switch {
+	case v == nil:
+		return ""
+	case len(v.raw) <= maxShown:
+		return fmt.Sprintf("%11s %q\n", sign, v.raw)
+	}
+	from := max(difference-lead, 0)
+	to := min(from+maxShown, len(v.raw))
+	return fmt.Sprintf("%11s %q  (bytes %d to %d of %d; -o json has all)\n", sign, v.raw[from:to], from+1, to, len(v.raw))
 }
 
 // maxLines is how many keys of each kind are listed before the question.
@@ -65,7 +108,7 @@ func (r Report) planText() string {
 		actions[c.Action]++
 		kinds[c.Action+c.Reason]++
 		if isListed := r.DryRun || c.Note != "" || kinds[c.Action+c.Reason] <= maxLines; isListed {
-			b.WriteString(c.line() + "\n")
+			b.WriteString(c.line() + "\n" + valueLines(c.Current, c.Restored))
 		} else {
 			omitted++
 		}

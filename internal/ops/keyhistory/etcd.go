@@ -1,0 +1,150 @@
+// Package keyhistory reads earlier revisions of keys from a running cluster, and says which keys must not return to one.
+package keyhistory
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	attempts       = 6
+	attemptTimeout = 30 * time.Second
+	pageBytes      = 4 << 20
+	maxPageBytes   = 64 << 20
+	maxPageKeys    = 4096
+)
+
+// Etcd sends requests to the running cluster.
+type Etcd struct {
+	Cluster joiner.Cluster
+	Dial    func(context.Context, joiner.ID) (grpc.ClientConnInterface, error)
+
+	conn grpc.ClientConnInterface // nil after a failure
+}
+
+// Connect finds the cluster, which must have a quorum. The parameter what describes the action, for a denial.
+func Connect(ctx context.Context, h *host.Host, what string) (*Etcd, error) {
+	s, _, err := host.AwaitQuorumAsRoot(ctx, h.Settings.Policy, h.Observe, what)
+	if err != nil {
+		return nil, err
+	}
+	if s.Cluster.API == "v2" {
+		return nil, exit.Refused(errors.New("etcd 2 keeps no earlier revisions of its keys"))
+	}
+	return &Etcd{Cluster: s.Cluster, Dial: h.Client.Conn}, nil
+}
+
+// do repeats a request, through any member, if it fails as it would during an election.
+func (e *Etcd) do(ctx context.Context, request func(context.Context) error) error {
+	for attempt := 1; ; attempt++ {
+		err := e.try(ctx, request)
+		isTransient := e.conn == nil || slices.Contains([]codes.Code{codes.Unavailable, codes.DeadlineExceeded}, status.Code(err))
+		if isFinal := !isTransient || attempt == attempts || ctx.Err() != nil; isFinal {
+			return rpctypes.Error(err)
+		}
+		e.conn = nil
+		sleep.For(ctx, time.Duration(attempt-1)*time.Second)
+	}
+}
+
+func (e *Etcd) try(ctx context.Context, request func(context.Context) error) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	if e.conn == nil {
+		if e.conn, err = e.Dial(ctx, e.Cluster.ID); err != nil {
+			return err
+		}
+	}
+	return request(ctx)
+}
+
+// Txn sends a transaction, which must be safe to repeat.
+func (e *Etcd) Txn(ctx context.Context, request *pb.TxnRequest) (response *pb.TxnResponse, err error) {
+	err = e.do(ctx, func(ctx context.Context) error {
+		response, err = pb.NewKVClient(e.conn).Txn(ctx, request, grpc.MaxCallRecvMsgSize(maxPageBytes))
+		return err
+	})
+	return response, err
+}
+
+// IsTooLarge recognizes the limits of etcd, and those of gRPC, which has no code of its own for them.
+func IsTooLarge(err error) bool {
+	isOfGRPC := status.Code(err) == codes.ResourceExhausted && strings.Contains(err.Error(), "larger than max")
+	return isOfGRPC || errors.Is(err, rpctypes.ErrRequestTooLarge) || errors.Is(err, rpctypes.ErrTooManyOps)
+}
+
+// Each calls do for the keys at a revision or, if that is 0, at the current one, which it returns.
+func (e *Etcd) Each(ctx context.Context, revision int64, spans Spans, do func(*mvccpb.KeyValue)) (int64, error) {
+	for _, s := range spans {
+		request := &pb.RangeRequest{Limit: 16}
+		request.Key, request.RangeEnd = s.bounds()
+		for more := true; more; {
+			request.Revision = revision
+			page, err := e.nextPage(ctx, request)
+			if err != nil {
+				return 0, err
+			}
+			for _, kv := range page.Kvs {
+				do(kv)
+			}
+			revision = cmp.Or(revision, page.Header.GetRevision())
+			more = page.More && len(page.Kvs) > 0
+		}
+	}
+	return revision, nil
+}
+
+// Read is like Each, and returns the keys. To save memory, it shares equal values with known.
+func (e *Etcd) Read(ctx context.Context, revision int64, known Keys, spans ...Span) (found Keys, at int64, err error) {
+	found = Keys{}
+	at, err = e.Each(ctx, revision, spans, func(kv *mvccpb.KeyValue) {
+		if value := known[string(kv.Key)].GetValue(); bytes.Equal(value, kv.Value) {
+			kv.Value = value
+		}
+		found[string(kv.Key)] = kv
+	})
+	return found, at, err
+}
+
+// Timeline is like Read, for the timeline of the cluster.
+func (e *Etcd) Timeline(ctx context.Context, revision int64) (catalog.Timeline, int64, error) {
+	stored, at, err := e.Read(ctx, revision, nil, Span{Key: catalog.TimelineKey}, Span{Key: joiner.RecoveredKey})
+	return backup.TimelineOf(stored, e.Cluster.ID), at, err
+}
+
+// nextPage reads a page, and advances the request. etcd limits only the number of keys, so that is adjusted to their size.
+func (e *Etcd) nextPage(ctx context.Context, request *pb.RangeRequest) (page *pb.RangeResponse, err error) {
+	err = e.do(ctx, func(ctx context.Context) error {
+		page, err = pb.NewKVClient(e.conn).Range(ctx, request, grpc.MaxCallRecvMsgSize(maxPageBytes))
+		return err
+	})
+	if IsTooLarge(err) && request.Limit > 1 {
+		request.Limit = max(request.Limit/16, 1)
+		return e.nextPage(ctx, request)
+	}
+	size := int64(1)
+	for _, kv := range page.GetKvs() {
+		request.Key, size = append(bytes.Clone(kv.Key), 0), size+int64(len(kv.Key)+len(kv.Value))
+	}
+	request.Limit = min(max(request.Limit*pageBytes/size, 1), 2*request.Limit, maxPageKeys)
+	return page, err
+}
