@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/snapshot"
+	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -32,7 +33,8 @@ func snapshotGetCommand(a *app) *cli.Command {
 terminal, anything but printable text is quoted. The PREFIX '' matches all keys.
 
 It needs no running etcd and no password. The snapshot is named as for snapshot check: by
-default, it is one of this host's. Without --at, it is the latest.
+default, it is one of this host's. Without --at, it is the latest. A revision that cannot be
+read from this host's snapshots is read from the running etcd.
 
 EXAMPLES:
    elastic-etcd snapshot get --at=14:05 /app/
@@ -76,6 +78,21 @@ func (cmd *snapshotGetCmd) run(ctx context.Context, c *cli.Command) (err error) 
 	return get.Run(ctx, source)
 }
 
+// runningCluster returns nil if the operator has named the snapshots, which may be those of any cluster.
+func (a *app) runningCluster(c *cli.Command) snapshot.Connect {
+	if c.Args().Len() > 1 || c.IsSet("timeline") {
+		return nil
+	}
+	return func(ctx context.Context) (*keyhistory.Etcd, error) {
+		h, err := a.hosts.openReadOnly(ctx, false)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, h.Close)
+		return keyhistory.Connect(ctx, h, "read earlier revisions")
+	}
+}
+
 // prefixArgument returns the first of the arguments PREFIX and FILE.
 func prefixArgument(c *cli.Command) ([]byte, error) {
 	prefix := c.Args().First()
@@ -97,14 +114,16 @@ func snapshotLogCommand(a *app) *cli.Command {
 		Usage:     "show which revision changed or deleted which key",
 		UsageText: "elastic-etcd snapshot log [--since MOMENT] " + help.GlobalOptions + " [PREFIX [FILE|DIR|URL]]",
 		Description: `Prints the revision, the time and the key of each put and deletion, the oldest first. To undo a
-change, pass the revision before it as --at to snapshot get or restore.
+change, pass the revision before it as --at to snapshot get or restore. If one revision has
+deleted more than ten keys, they are summed up, except with -o json.
 
 etcd records no times, so each line shows the checkpoints before and after the change. --since
-and --until include every change that may fall between them. Revisions that no snapshot has are
+and --until include every change that may fall between them. Revisions that cannot be read are
 shown as a gap.
 
-It needs no running etcd and no password. The snapshots are named as for snapshot check: by
-default, they are this host's. Without --since, all of them may have to be downloaded.
+By default, it reads this host's snapshots, and then the running etcd. Either is enough, so recent
+changes need no private key. If you name snapshots, as for snapshot check, it reads only those.
+Without --since, all of them may have to be downloaded.
 
 EXAMPLES:
    elastic-etcd snapshot log --since=14:00 /app/
@@ -112,7 +131,7 @@ EXAMPLES:
 
 EXIT STATUS:
    75   the bucket cannot be read, or the temporary directory has no room
-   78   there is no snapshot, or one cannot be read`,
+   78   there is no snapshot, or one cannot be read, and etcd does not make up for it`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "since", Usage: "begin at this `moment`: a revision, or a time such as " + timespec.Examples},
 			&cli.StringFlag{Name: "until", Usage: "end at this `moment`"},
@@ -134,7 +153,8 @@ func (cmd *snapshotLogCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	at, own := cmd.snapshotsToRead(ctx, c, 1)
-	if !isInStore(at) {
+	log.Connect = cmd.runningCluster(c)
+	if !isInStore(at) && log.Connect == nil {
 		return log.OfFile(ctx, snapfile.Source{Path: at})
 	}
 	snapshots, name, err := cmd.resolver.snapshotCatalog(ctx, c, at)

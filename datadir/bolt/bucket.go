@@ -12,21 +12,26 @@ var errFound = errors.New("found")
 // Each calls do for each key of a top level bucket, in order. Key and value are valid
 // only during the call. A missing bucket is not an error.
 func (f *File) Each(bucket string, do func(key, value []byte) error) error {
-	return f.walker(maxBucket).eachIn(bucket, do)
+	return f.walker(maxBucket).eachIn(bucket, nil, do)
 }
 
 // Scan is like Each, for a bucket of any size.
 func (f *File) Scan(bucket string, do func(key, value []byte) error) error {
-	return f.walker(2*f.size+maxBucket).eachIn(bucket, do) // the budget pays for each page, and again for its values
+	return f.ScanFrom(bucket, nil, do)
 }
 
-func (w *walker) eachIn(bucket string, do func(key, value []byte) error) error {
+// ScanFrom is like Scan, and skips the keys that are less than first.
+func (f *File) ScanFrom(bucket string, first []byte, do func(key, value []byte) error) error {
+	return f.walker(2*f.size+maxBucket).eachIn(bucket, first, do) // the budget pays for each page, and again for its values
+}
+
+func (w *walker) eachIn(bucket string, first []byte, do func(key, value []byte) error) error {
 	top, found, err := w.find(bucket)
 	if !found || err != nil {
 		return err
 	}
-	return w.each(top, 0, func(p page, key []byte, e element) error {
-		if e.bucket {
+	return w.each(top, 0, first, func(p page, key []byte, e element) error {
+		if e.bucket || string(key) < string(first) {
 			return nil
 		}
 		value, err := w.value(p, e)
@@ -49,7 +54,7 @@ func (w *walker) find(bucket string) (top page, found bool, err error) {
 	if err != nil {
 		return page{}, false, err
 	}
-	err = w.each(root, 0, func(p page, key []byte, e element) (err error) {
+	err = w.each(root, 0, nil, func(p page, key []byte, e element) (err error) {
 		if string(key) != bucket || !e.bucket {
 			return nil
 		}

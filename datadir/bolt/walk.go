@@ -68,14 +68,19 @@ func (w *walker) value(p page, e element) ([]byte, error) {
 	return p.read(e.value)
 }
 
-// each calls do for all leaf entries of a page and below it, in order.
-func (w *walker) each(p page, depth int, do func(p page, key []byte, e element) error) error {
+// each calls do for all leaf entries of a page and below it, in order. It skips the pages that end before the key first.
+func (w *walker) each(p page, depth int, first []byte, do func(p page, key []byte, e element) error) error {
 	for i := range p.count() {
+		if p.isBranch() && i+1 < p.count() {
+			if next, err := p.key(i + 1); err == nil && bytes.Compare(next, first) < 0 {
+				continue
+			}
+		}
 		var err error
 		if e := p.element(i); p.isBranch() {
 			var child page
 			if child, err = w.page(e.child, depth+1); err == nil {
-				err = w.each(child, depth+1, do)
+				err = w.each(child, depth+1, first, do)
 			}
 		} else {
 			var key []byte

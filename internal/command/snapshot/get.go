@@ -4,12 +4,14 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"unicode"
 	"unicode/utf8"
 
@@ -76,7 +78,7 @@ func (g Get) print(keys []*mvccpb.KeyValue, found snapfile.Snapshot) error {
 	} else {
 		g.writeText(w, keys)
 	}
-	return exit.Printing("the keys", w.Flush())
+	return printingQuietly("the keys", w.Flush())
 }
 
 func (g Get) matches(key []byte) bool {
@@ -118,7 +120,7 @@ func (g Get) writeJSON(w *bufio.Writer, keys []*mvccpb.KeyValue, revision int64)
 		if kv.Lease != 0 {
 			k.Lease = fmt.Sprintf("%016x", kv.Lease)
 		}
-		writeElement(w, i, k)
+		_ = writeElement(w, i, k)
 	}
 	w.WriteString("]}\n")
 }
@@ -141,12 +143,21 @@ func textOrBinary(b []byte) (text *string, binary []byte) {
 	return nil, b
 }
 
-// writeElement writes element number i of a JSON array, which may be too large for the memory. Flush reports any error.
-func writeElement[T Key | Change | Gap](w *bufio.Writer, i int, element T) {
+// writeElement writes element number i of a JSON array, which may be too large for the memory. Flush repeats any error.
+func writeElement[T Key | Change | Gap](w *bufio.Writer, i int, element T) error {
 	var b bytes.Buffer
 	_ = format.WriteJSON(&b, element) // these types can always be encoded
 	if i > 0 {
 		w.WriteString(", ")
 	}
-	w.Write(bytes.TrimSpace(b.Bytes()))
+	_, err := w.Write(bytes.TrimSpace(b.Bytes()))
+	return err
+}
+
+// printingQuietly is like exit.Printing, but ends the command with success if its reader, such as head, has had enough.
+func printingQuietly(what string, err error) error {
+	if errors.Is(err, syscall.EPIPE) {
+		return exit.Silently(0)
+	}
+	return exit.Printing(what, err)
 }

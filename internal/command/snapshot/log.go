@@ -12,18 +12,21 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
 
 // firstChange is the revision of a cluster's first write.
 const firstChange = 2
+
+const progressInterval = 2 * time.Second
 
 // Log prints the changes to the keys that begin with a prefix, the oldest first. It keeps none of them in memory.
 type Log struct {
@@ -33,8 +36,15 @@ type Log struct {
 	Out          io.Writer
 	Logger       *logrus.Logger
 	Options      snapfile.Source // see WithOptionsOf
+	Connect      Connect         // nil if only snapshots are read
 
-	next, last int64 // the revisions that remain to be read
+	first      int64
+	next, last int64              // the revisions that remain to be read
+	spans      keyhistory.Spans   // the prefix, followed by what undo needs
+	timeline   catalog.TimelineID // of the last change that was read
+	newest     catalog.Entry      // the snapshot that the running cluster must continue
+	undo       undoable
+	knowsState bool // undo has seen the keys as they were just before next
 	printer    logPrinter
 }
 
@@ -63,35 +73,59 @@ func (l *Log) OfNamed(ctx context.Context, snapshots backup.Catalog, name string
 
 func (l *Log) ofOne(ctx context.Context, source snapfile.Source, times catalog.Times) error {
 	l.begin(times)
-	if err := l.read(ctx, source, l.last); err != nil {
-		return err
-	}
-	return l.end()
+	return l.end(l.read(ctx, source, l.last))
 }
 
-// OfCatalog reads as many snapshots as are needed, one at a time.
+// OfCatalog reads the snapshots, and then the running cluster. One of the two is enough.
 func (l *Log) OfCatalog(ctx context.Context, snapshots backup.Catalog, q catalog.Query) error {
+	unread := l.readSnapshots(ctx, snapshots, q)
+	if isOver := ctx.Err() != nil || l.next > l.last || l.printer.err != nil; isOver || l.Connect == nil {
+		return l.end(unread)
+	}
+	gaps := len(l.printer.gaps)
+	err := l.readEtcd(ctx)
+	switch {
+	case l.printer.err != nil:
+	case ctx.Err() != nil:
+		return exit.NotNow(context.Cause(ctx))
+	case err != nil:
+		l.Logger.Warnf("the running etcd was not read from revision %d on: %v", l.next, err)
+		return l.end(unread)
+	case unread == nil, len(l.printer.gaps) == gaps:
+	case isOrdinary(unread):
+		l.Logger.Warnf("no snapshot was read for the gap: %v", unread)
+	default:
+		return cmp.Or(l.printer.flush(), unread)
+	}
+	return l.end(nil)
+}
+
+// readSnapshots reads as many as are needed, one at a time.
+func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q catalog.Query) error {
 	lineage, listing, err := snapshots.Lineage(ctx, q)
+	l.begin(lineage.Times())
 	if err != nil {
 		return err
 	}
-	if _, _, found := lineage.Next(1); !found {
+	l.newest, _, _ = lineage.Find(catalog.Moment{})
+	if l.newest.Revision == 0 {
 		return exit.Refused(fmt.Errorf("%w of this cluster: to read those of another, add --timeline=ID, as shown by snapshot list", backup.ErrNoSnapshot))
 	}
-	l.begin(lineage.Times())
-	var timeline catalog.TimelineID
-	for l.next <= l.last {
+	var reported time.Time
+	for done := 0; l.next <= l.last; done++ {
 		e, until, found := lineage.Next(l.next)
 		if !found {
 			break
 		}
-		if hasForked := timeline != "" && timeline != e.Timeline.ID; hasForked && e.Timeline.Base.Revision != 0 {
-			l.Logger.Infof("the cluster was restored from revision %d at this point, which has undone any later change above", e.Timeline.Base.Revision)
+		if done > 0 && time.Since(reported) > progressInterval {
+			l.Logger.Infof("reading snapshot %d of %d", done+1, done+lineage.Count(l.next, l.last))
+			reported = time.Now()
 		}
-		timeline = e.Timeline.ID
+		l.enter(e.Timeline)
 		stored := listing.SnapshotOf(e)
 		source := stored.Source()
-		source.SHA256, source.Revision = stored.SHA256, max(e.Revision, e.Oldest) // it must have what its name says, or this loop would not end
+		source.SHA256 = stored.SHA256
+		source.Revision = max(e.Revision, e.Oldest) // it must have what its name says, or this loop would not end
 		err := l.read(ctx, source, min(until, l.last))
 		if err == nil {
 			continue
@@ -103,137 +137,101 @@ func (l *Log) OfCatalog(ctx context.Context, snapshots backup.Catalog, q catalog
 			return err
 		}
 	}
-	return l.end()
+	return nil
 }
 
 func (l *Log) begin(times catalog.Times) {
-	l.next, l.last = max(times.First(l.Since), firstChange), cmp.Or(times.Last(l.Until), math.MaxInt64)
+	l.first = max(times.First(l.Since), firstChange)
+	l.next = l.first
+	l.last = cmp.Or(times.Last(l.Until), math.MaxInt64)
+	l.spans = keyhistory.Spans{{Key: string(l.Prefix), IsPrefix: true}}.WithEvidence()
+	l.undo = undoable{skipped: map[string]bool{}, owns: map[string]bool{}}
 	l.printer = logPrinter{w: bufio.NewWriter(l.Out), json: l.JSON, times: times}
 	l.printer.begin()
+}
+
+// enter records the timeline of the changes that follow, and reports whether a restore has started it since the last change.
+func (l *Log) enter(t catalog.Timeline) (hasForked bool) {
+	hasForked = l.timeline != "" && l.timeline != t.ID && t.Base.Revision != 0
+	if hasForked {
+		l.Logger.Infof("the cluster was restored from revision %d at this point, which has undone any later change above", t.Base.Revision)
+	}
+	l.knowsState = l.knowsState && l.timeline == t.ID
+	l.timeline = t.ID
+	return hasForked
 }
 
 // read prints the remaining changes of a snapshot, up to a revision.
 func (l *Log) read(ctx context.Context, source snapfile.Source, until int64) error {
 	return source.WithOptionsOf(l.Options).Read(ctx, func(db *io.SectionReader, found snapfile.Snapshot) error {
 		until = min(until, found.Revision)
-		l.skipTo(min(keyspace.Oldest(db, db.Size()), until))
+		l.skipTo(min(keyspace.Oldest(db, db.Size()), until), wereCompacted)
+		var from int64
+		if l.knowsState {
+			from = l.next
+		}
 		stopMeter := sync.OnceFunc(l.Options.Meter.Start(progress.Task{What: "reading the changes", Size: db.Size()}))
-		err := keyspace.EachChange(db, db.Size(), until, func(c keyspace.Change) error {
-			if c.Revision >= l.next && bytes.HasPrefix(c.Key, l.Prefix) {
-				stopMeter() // it would overwrite the output
-				l.printer.change(c)
+		err := keyspace.EachChangeFrom(db, db.Size(), from, until, func(c keyspace.Change) error {
+			if !l.spans.Contain(string(c.Key)) {
+				return nil
 			}
-			return nil
+			if c.Revision >= l.next {
+				stopMeter() // it would overwrite the output
+			}
+			kv, err := c.Decode()
+			if err != nil {
+				return err
+			}
+			return l.add(c.Revision, kv, c.Deleted)
 		})
 		stopMeter()
 		if err != nil {
-			return exit.Refused(fmt.Errorf("read %s: %w", found.File, err))
+			return cmp.Or[error](l.printer.err, exit.Refused(fmt.Errorf("read %s: %w", found.File, err)))
 		}
 		l.next = max(l.next, until+1)
-		return exit.Printing("the changes", l.printer.w.Flush())
+		l.knowsState = true
+		return l.printer.flush()
 	})
 }
 
-// skipTo reports the remaining revisions up to a compaction as a gap.
-func (l *Log) skipTo(compacted int64) {
-	if compacted >= l.next {
-		l.printer.gap(Gap{From: l.next, To: compacted})
-		l.next = compacted + 1
+// add takes note of a change, and prints it if it was asked for.
+func (l *Log) add(revision int64, kv *mvccpb.KeyValue, isDeletion bool) error {
+	c := loggedChange{revision: revision, key: kv.GetKey(), isDeletion: isDeletion}
+	if isDeletion {
+		c.canUndo = l.undo.remove(string(c.key))
+	} else {
+		l.undo.observe(kv)
+	}
+	if revision >= l.next && bytes.HasPrefix(c.key, l.Prefix) {
+		l.printer.change(c)
+	}
+	return l.printer.err
+}
+
+const wereCompacted = "were compacted, or skipped by a restore"
+
+// skipTo reports the remaining revisions up to one as a gap.
+func (l *Log) skipTo(revision int64, why string) {
+	if revision >= l.next {
+		l.printer.gap(Gap{From: l.next, To: revision}, why)
+		l.next = revision + 1
+		l.knowsState = false
 	}
 }
 
-func (l *Log) end() error {
-	if err := l.printer.end(); err != nil {
-		return exit.Printing("the changes", err)
+// end completes the output, unless the reading has failed.
+func (l *Log) end(failure error) error {
+	if failure == nil {
+		failure = l.printer.end()
+	}
+	if failure != nil {
+		return failure
 	}
 	if l.printer.changes == 0 {
 		l.Logger.Infof("found no change to a key that begins with %q", l.Prefix)
 	}
-	if l.next <= l.last {
-		l.Logger.Infof("changes from revision %d on, if there are any, need a newer snapshot: to take one, run on a member's host: elastic-etcd snapshot save", l.next)
+	if l.next <= l.last && l.Connect == nil {
+		l.Logger.Infof("the snapshots end before revision %d: to read the running etcd too, name no file, directory, URL or timeline", l.next)
 	}
 	return nil
-}
-
-const timeLayout = "2006-01-02 15:04:05 MST"
-
-// Change is an element of "changes" in the output of -o json.
-type Change struct {
-	Revision  int64      `json:"revision"`
-	Type      string     `json:"type"` // put or delete
-	Key       *string    `json:"key,omitempty"`
-	KeyBase64 []byte     `json:"key_base64,omitempty"`
-	After     *time.Time `json:"after"`
-	Before    *time.Time `json:"before"`
-}
-
-// Gap is an element of "gaps": revisions whose changes no snapshot has.
-type Gap struct {
-	From int64 `json:"from"`
-	To   int64 `json:"to"`
-}
-
-// logPrinter writes the output of a Log as text or JSON.
-type logPrinter struct {
-	w     *bufio.Writer
-	json  bool
-	times catalog.Times
-
-	changes int
-	gaps    []Gap
-}
-
-func (p *logPrinter) begin() {
-	if p.json {
-		p.w.WriteString(`{"changes": [`)
-	}
-}
-
-func (p *logPrinter) change(c keyspace.Change) {
-	after, before := p.times.Bounds(c.Revision)
-	kind, undo := "put", ""
-	if c.Deleted {
-		kind, undo = "delete", fmt.Sprintf("  (undo with --at=%d)", c.Revision-1)
-	}
-	if p.json {
-		key, binary := textOrBinary(c.Key)
-		writeElement(p.w, p.changes, Change{c.Revision, kind, key, binary, format.OrNull(after), format.OrNull(before)})
-	} else {
-		fmt.Fprintf(p.w, "%-8d %s %-6s  %s%s\n", c.Revision, period(after, before), kind, escaped(c.Key), undo)
-	}
-	p.changes++
-}
-
-func (p *logPrinter) gap(g Gap) {
-	p.gaps = append(p.gaps, g)
-	if !p.json {
-		after, _ := p.times.Bounds(g.From)
-		_, before := p.times.Bounds(g.To)
-		fmt.Fprintf(p.w, "%-8s %s revisions %d to %d were compacted, or skipped by a restore\n", "gap", period(after, before), g.From, g.To)
-	}
-}
-
-func (p *logPrinter) end() error {
-	if p.json {
-		p.w.WriteString(`], "gaps": [`)
-		for i, g := range p.gaps {
-			writeElement(p.w, i, g)
-		}
-		p.w.WriteString("]}\n")
-	}
-	return p.w.Flush()
-}
-
-// period returns the column of times, with its margins, or "" if no time is known.
-func period(after, before time.Time) string {
-	after, before = after.Local(), before.Local()
-	switch {
-	case before.IsZero():
-		return ""
-	case after.IsZero():
-		return fmt.Sprintf(" %-11s %s ", "before", before.Format(timeLayout))
-	case after.Format(time.DateOnly) == before.Format(time.DateOnly):
-		return fmt.Sprintf(" %s to %s ", after.Format(time.DateTime), before.Format("15:04:05 MST"))
-	}
-	return fmt.Sprintf(" %s to %s ", after.Format(time.DateTime), before.Format(timeLayout))
 }

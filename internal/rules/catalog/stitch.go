@@ -22,6 +22,15 @@ func (l Lineage) Next(revision int64) (best Entry, until int64, found bool) {
 	return best, until, found
 }
 
+// Count returns how many snapshots Next needs for the revisions from..to.
+func (l Lineage) Count(from, to int64) int {
+	_, until, found := l.Next(from)
+	if !found || from > to {
+		return 0
+	}
+	return 1 + l.Count(until+1, to)
+}
+
 // next returns the first snapshot that reaches a revision, or a later one that has all its changes too, to save downloads.
 func (h History) next(revision int64) (best Entry, found bool) {
 	for _, e := range h.Entries {

@@ -24,7 +24,7 @@ const (
 
 // The reasons why an encrypted file cannot be opened. Each text continues a sentence that begins with the file's name.
 var (
-	errNoIdentity    = errors.New("is encrypted: give the file with its private key as --identity=FILE")
+	ErrNoIdentity    = errors.New("is encrypted: give the file with its private key as --identity=FILE")
 	errWrongIdentity = errors.New("is encrypted for another key: --identity is the wrong identity")
 	errPassphrase    = errors.New("is encrypted with a passphrase: decrypt it with age --decrypt")
 	errTruncated     = errors.New("is truncated: its end is missing")
@@ -84,7 +84,7 @@ func (l *lineReader) Read(p []byte) (n int, err error) {
 // openAge is like decrypt, for a stream.
 func (in *input) openAge(s stream) (none stream, err error) {
 	if len(in.Identities) == 0 {
-		return none, in.fail(errNoIdentity)
+		return none, in.fail(ErrNoIdentity)
 	}
 	head := bytes.Clone(s.head(bufferSize))
 	explain := func(error) error {
@@ -103,7 +103,7 @@ func (in *input) openAge(s stream) (none stream, err error) {
 // decrypt returns the content of an encrypted file, which is decrypted as it is read.
 func decrypt(file *io.SectionReader, ids []age.Identity) (*io.SectionReader, error) {
 	if len(ids) == 0 {
-		return nil, errNoIdentity
+		return nil, ErrNoIdentity
 	}
 	plain, size, err := age.DecryptReaderAt(file, file.Size(), ids...)
 	switch {

@@ -112,7 +112,7 @@ func (in *input) spoolVerified(body io.Reader) error {
 		return err
 	}
 	if len(in.Identities) == 0 { // fail early, before gigabytes are read
-		return in.refuse(errNoIdentity)
+		return in.refuse(ErrNoIdentity)
 	}
 	if _, err := age.DecryptHeader(header, in.Identities...); keyFault(err) != nil {
 		return in.refuse(keyFault(err))

@@ -263,7 +263,7 @@ func (d defect) Unwrap() error { return d.error }
 // IsDamage reports whether an error of a Source means that the snapshot is damaged, overwritten or gone.
 func IsDamage(err error) bool {
 	_, isDefect := errors.AsType[defect](err)
-	lacksKey := slices.ContainsFunc([]error{errNoIdentity, errWrongIdentity, errPassphrase}, func(e error) bool { return errors.Is(err, e) })
+	lacksKey := slices.ContainsFunc([]error{ErrNoIdentity, errWrongIdentity, errPassphrase}, func(e error) bool { return errors.Is(err, e) })
 	return isDefect && !lacksKey
 }
 

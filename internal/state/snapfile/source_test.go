@@ -146,7 +146,7 @@ func TestFaultsAreNamed(t *testing.T) {
 		}
 		stdin.Close()
 	}
-	if _, err := (Source{Path: sampleFile}).Check(t.Context()); !errors.Is(err, errNoIdentity) {
+	if _, err := (Source{Path: sampleFile}).Check(t.Context()); !errors.Is(err, ErrNoIdentity) {
 		t.Errorf("without an identity: %v", err)
 	}
 }

@@ -1,0 +1,179 @@
+package snapshot
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"time"
+	"unicode/utf8"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+const timeLayout = "2006-01-02 15:04:05 MST"
+
+// Change is an element of "changes" in the output of -o json.
+type Change struct {
+	Revision  int64      `json:"revision"`
+	Type      string     `json:"type"` // put or delete
+	Key       *string    `json:"key,omitempty"`
+	KeyBase64 []byte     `json:"key_base64,omitempty"`
+	After     *time.Time `json:"after"`
+	Before    *time.Time `json:"before"`
+}
+
+// Gap is an element of "gaps": revisions whose changes could not be read.
+type Gap struct {
+	From int64 `json:"from"`
+	To   int64 `json:"to"`
+}
+
+// logPrinter writes the output of a Log as text or JSON.
+type logPrinter struct {
+	w     *bufio.Writer
+	json  bool
+	times catalog.Times
+	now   time.Time // when etcd was read
+
+	changes int
+	gaps    []Gap
+	deleted deletion // not printed yet
+	err     error    // of w, which keeps its first one
+}
+
+type loggedChange struct {
+	revision            int64
+	key                 []byte
+	isDeletion, canUndo bool
+}
+
+func (p *logPrinter) begin() {
+	if p.json {
+		p.w.WriteString(`{"changes": [`)
+	}
+}
+
+func (p *logPrinter) change(c loggedChange) {
+	if !c.isDeletion || c.revision != p.deleted.revision {
+		p.printDeletion()
+	}
+	switch {
+	case p.json:
+		after, before := p.bounds(c.revision, c.revision)
+		key, binary := textOrBinary(c.key)
+		element := Change{c.revision, "put", key, binary, format.OrNull(after), format.OrNull(before)}
+		if c.isDeletion {
+			element.Type = "delete"
+		}
+		p.err = printingQuietly("the changes", writeElement(p.w, p.changes, element))
+	case c.isDeletion:
+		p.deleted.add(c)
+	default:
+		p.line(c.revision, "put", escaped(c.key))
+	}
+	p.changes++
+}
+
+func (p *logPrinter) bounds(from, to int64) (after, before time.Time) {
+	after, _ = p.times.Bounds(from)
+	_, before = p.times.Bounds(to)
+	if before.IsZero() {
+		before = p.now.UTC()
+	}
+	return after, before
+}
+
+func (p *logPrinter) line(revision int64, kind, text string) {
+	_, err := fmt.Fprintf(p.w, "%-8d %s %-6s  %s\n", revision, period(p.bounds(revision, revision)), kind, text)
+	p.err = printingQuietly("the changes", err)
+}
+
+// maxListed is the number of keys above which a deletion is summed up.
+const maxListed = 10
+
+// deletion collects the keys that one revision has deleted.
+type deletion struct {
+	revision        int64
+	listed          []loggedChange
+	prefix          []byte // which all keys share
+	count, undoable int
+}
+
+func (d *deletion) add(c loggedChange) {
+	if d.count == 0 {
+		*d = deletion{revision: c.revision, prefix: c.key}
+	}
+	for !bytes.HasPrefix(c.key, d.prefix) {
+		_, size := utf8.DecodeLastRune(d.prefix)
+		d.prefix = d.prefix[:len(d.prefix)-size]
+	}
+	d.count++
+	d.listed = append(d.listed, c)[:min(d.count, maxListed)]
+	if c.canUndo {
+		d.undoable++
+	}
+}
+
+func (p *logPrinter) printDeletion() {
+	d := p.deleted
+	p.deleted = deletion{}
+	var undo string
+	switch {
+	case d.undoable == 0:
+	case d.count > maxListed && d.undoable < d.count:
+		undo = fmt.Sprintf("  (undo %d of them with --at=%d)", d.undoable, d.revision-1)
+	default:
+		undo = fmt.Sprintf("  (undo with --at=%d)", d.revision-1)
+	}
+	if d.count > maxListed {
+		p.line(d.revision, "delete", fmt.Sprintf("%d keys that begin with %q%s", d.count, d.prefix, undo))
+		return
+	}
+	for _, c := range d.listed {
+		text := escaped(c.key)
+		if c.canUndo {
+			text += undo
+		}
+		p.line(d.revision, "delete", text)
+	}
+}
+
+func (p *logPrinter) gap(g Gap, why string) {
+	p.gaps = append(p.gaps, g)
+	if !p.json {
+		fmt.Fprintf(p.w, "%-8s %s revisions %d to %d %s\n", "gap", period(p.bounds(g.From, g.To)), g.From, g.To, why)
+	}
+}
+
+// flush must be called only between two revisions.
+func (p *logPrinter) flush() error {
+	p.printDeletion()
+	p.err = printingQuietly("the changes", p.w.Flush())
+	return p.err
+}
+
+func (p *logPrinter) end() error {
+	if p.json {
+		p.w.WriteString(`], "gaps": [`)
+		for i, g := range p.gaps {
+			_ = writeElement(p.w, i, g)
+		}
+		p.w.WriteString("]}\n")
+	}
+	return p.flush()
+}
+
+// period returns the column of times, with its margins, or "" if no time is known.
+func period(after, before time.Time) string {
+	after, before = after.Local(), before.Local()
+	switch {
+	case before.IsZero():
+		return ""
+	case after.IsZero():
+		return fmt.Sprintf(" %-11s %s ", "before", before.Format(timeLayout))
+	case after.Format(time.DateOnly) == before.Format(time.DateOnly):
+		return fmt.Sprintf(" %s to %s ", after.Format(time.DateTime), before.Format("15:04:05 MST"))
+	}
+	return fmt.Sprintf(" %s to %s ", after.Format(time.DateTime), before.Format(timeLayout))
+}
