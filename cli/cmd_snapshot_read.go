@@ -70,12 +70,21 @@ func (cmd *snapshotGetCmd) run(ctx context.Context, c *cli.Command) (err error) 
 	get.Logger = cmd.term.log
 	at, own := cmd.snapshotsToRead(ctx, c, 1)
 	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
-	if err != nil {
-		return err
-	}
 	get.Out = cmd.term.Out
 	_, get.OnTerminal = render.TerminalSize(cmd.term.Out)
-	return get.Run(ctx, source)
+	if err == nil {
+		err = get.Run(ctx, source)
+	}
+	query, _ := snapshotQuery(c) // err has any error
+	connect := cmd.runningCluster(c)
+	if err == nil || connect == nil || query.At.Revision == 0 {
+		return err
+	}
+	snapshots, _, openErr := cmd.resolver.snapshotCatalog(ctx, c, at)
+	if openErr != nil {
+		return err
+	}
+	return get.FallBack(ctx, err, connect, snapshots, query.At.Revision)
 }
 
 // runningCluster returns nil if the operator has named the snapshots, which may be those of any cluster.

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"filippo.io/age"
 	"github.com/sirupsen/logrus"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -26,6 +27,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -165,6 +167,49 @@ func restoreAndUndoKeys(s *keysSite) {
 	s.compact()
 	s.Want(s.runPrinted(undo, "undo"), 0, "read from a snapshot")
 	s.wantState(restored)
+}
+
+// TestLogReadsTheRunningEtcd has more revisions than etcd sends to a watcher at once.
+func TestLogReadsTheRunningEtcd(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range etcds.Since("3.4") {
+		t.Run(version, func(t *testing.T) { findARecentDeletion(newKeysSite(t, version, "--unsafe-no-fsync")) })
+	}
+}
+
+func findARecentDeletion(s *keysSite) {
+	const count = 3100
+	onHost := func(args ...string) cluster.Result {
+		return s.RunElastic(s.Hosts[0], append([]string{"snapshot"}, args...)...)
+	}
+	lease, err := s.admin.Grant(s.Context(), 3600)
+	s.must(lease, err)
+	s.put("/app/lock", "held", clientv3.WithLease(lease.ID))
+	s.Want(onHost("log", "/app/"), 0, "put     /app/lock")
+	key, err := age.GenerateX25519Identity()
+	s.must(key, err)
+	s.Want(onHost("save", "--dir="+s.backups, "--recipient="+key.Recipient().String()), 0)
+	s.compact()
+	for i := range count {
+		s.put(fmt.Sprint("/app/", i), "old")
+	}
+	_, good := s.state()
+	s.deletePrefix("")
+	s.put("/other", "later")
+
+	at := fmt.Sprint("--at=", good)
+	r := s.Want(onHost("log", "/app/"), 0, "--identity", fmt.Sprintf(`%d keys that begin with "/app/"  (undo %d of them with %s)`, count+1, count, at))
+	if got := strings.Count(r.Stdout, " put "); got != count {
+		s.Errorf("the log has %d puts", got)
+	}
+	s.Want(onHost("get", at, "--value", "/app/7"), 0, "old", " ago")
+	command := slices.Concat([]string{"env", "ELASTIC_ETCD_SNAPSHOT_DIR=" + s.backups, s.Lab.Binary(), "snapshot", "log", "/app/"}, s.Flags(nil))
+	if r := s.Hosts[0].Shell("{ " + format.Join(command, " ", format.ShellWord) + "; echo $? >&2; } | head -1").Wait(); r.Stderr != "0\n" {
+		s.Errorf("a closed pipe is not quiet: %s", r)
+	}
+	s.Want(s.restore("--keys=/app/", at, "--yes"), 0, fmt.Sprint("Restored ", count), " ago")
+	s.Hosts[0].Stop()
+	s.Want(onHost("log", "/app/"), 78, "the running etcd was not read")
 }
 
 func TestRestoreOnlyWhatWasLost(t *testing.T) {

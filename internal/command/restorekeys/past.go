@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -33,10 +34,10 @@ type Snapshots struct {
 
 // past is the state to which the keys return.
 type past struct {
-	keys     keys
-	revision int64
-	file     string   // "" if the keys are from etcd
-	args     []string // which select the same state again, at any later time
+	keys  keys
+	state format.State
+	file  string   // "" if the keys are from etcd
+	args  []string // which select the same state again, at any later time
 }
 
 // readPast prefers etcd's own history, which needs no private key, and has the revisions since the last snapshot.
@@ -61,6 +62,7 @@ func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
 	entries := listing.ForRules().Entries
 	if at, found := catalog.HistoryOf(entries, own).At(q.At.Time); found && own.ID != "" {
 		if p, err := r.readHistory(ctx, at.Revision); err == nil {
+			p.state.Time = at.Time
 			choice := backup.Choice{At: at}
 			choice.Timeline = own
 			r.Log.Info(choice.DescribeMoment(q.At))
@@ -92,7 +94,7 @@ func (r *Restore) readHistory(ctx context.Context, revision int64) (past, error)
 	if errors.Is(err, rpctypes.ErrFutureRev) {
 		err = exit.Refused(fmt.Errorf("cluster %s has not reached revision %d: elastic-etcd snapshot log shows the revisions", r.Etcd.Cluster.ID, revision))
 	}
-	return past{keys: found, revision: revision, args: []string{fmt.Sprint("--at=", revision)}}, err
+	return past{keys: found, state: format.State{Revision: revision}, args: []string{fmt.Sprint("--at=", revision)}}, err
 }
 
 func (r *Restore) readSnapshot(ctx context.Context, q catalog.Query, own catalog.Timeline) (past, error) {
@@ -108,7 +110,7 @@ func (r *Restore) readSnapshot(ctx context.Context, q catalog.Query, own catalog
 	match := func(key []byte) bool { return spans.Contain(string(key)) }
 	err = source.Read(ctx, func(db *io.SectionReader, found snapfile.Snapshot) (err error) {
 		defer r.showReading(db.Size())()
-		p = past{file: found.File, revision: found.Revision}
+		p = past{file: found.File, state: found.State}
 		if p.keys, err = keyspace.ReadAt(db, db.Size(), found.Revision, match); err != nil {
 			return exit.Refused(fmt.Errorf("%s: %w", found.File, err))
 		}
@@ -119,7 +121,7 @@ func (r *Restore) readSnapshot(ctx context.Context, q catalog.Query, own catalog
 		if q.At.IsLatest() && found.Time != nil {
 			r.Log.Infof("using the snapshot of %s: for an earlier state, add --at", found.Time.Local().Format(time.DateTime+" MST"))
 		}
-		p.args = []string{fmt.Sprint("--at=", p.revision), r.Snapshots.Location}
+		p.args = []string{fmt.Sprint("--at=", p.state.Revision), r.Snapshots.Location}
 		if needsTimeline := r.Snapshots.Store != nil && timeline.ID != "" && timeline.ID != own.ID; needsTimeline {
 			p.args = slices.Insert(p.args, 1, "--timeline="+string(timeline.ID))
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
@@ -14,15 +15,16 @@ import (
 
 // Report is the output of -o json.
 type Report struct {
-	Cluster      joiner.ID `json:"cluster"`
-	File         *string   `json:"file"` // nil if etcd itself still had the revision
-	Revision     int64     `json:"revision"`
-	Changes      []*Change `json:"changes"`
-	Transactions int       `json:"transactions"`
-	DryRun       bool      `json:"dry_run"`
-	Written      int       `json:"written"`
-	Undo         string    `json:"undo,omitempty"`
-	Continue     string    `json:"continue,omitempty"`
+	Cluster      joiner.ID    `json:"cluster"`
+	File         *string      `json:"file"` // nil if etcd itself still had the revision
+	Revision     int64        `json:"revision"`
+	State        format.State `json:"state"`
+	Changes      []*Change    `json:"changes"`
+	Transactions int          `json:"transactions"`
+	DryRun       bool         `json:"dry_run"`
+	Written      int          `json:"written"`
+	Undo         string       `json:"undo,omitempty"`
+	Continue     string       `json:"continue,omitempty"`
 }
 
 var explanations = map[string]string{
@@ -102,7 +104,7 @@ func (r Report) planText() string {
 		source = format.Printable(*r.File)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "Keys of cluster %s that differ from revision %d in %s:\n", r.Cluster, r.Revision, source)
+	fmt.Fprintf(&b, "Keys of cluster %s that differ from revision %d in %s\n(from %s):\n", r.Cluster, r.Revision, source, r.State.When(time.Now()))
 	actions, kinds, omitted := map[string]int{}, map[string]int{}, 0
 	for _, c := range r.Changes {
 		actions[c.Action]++
@@ -128,5 +130,5 @@ func (r Report) Text() string {
 	if r.Undo == "" {
 		return r.planText() + "Nothing was changed.\n"
 	}
-	return fmt.Sprintf("Restored %s to revision %d.\n", format.Count(r.Written, "key", "keys"), r.Revision)
+	return fmt.Sprintf("Restored %s to %s.\n", format.Count(r.Written, "key", "keys"), r.State.Describe(time.Now()))
 }

@@ -168,3 +168,27 @@ func TestValuesAreShownOnlyOnRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestQuestionAndResultNameTheState(t *testing.T) {
+	s := newSite(t)
+	good := s.Write("/a=old")
+	s.Save(s.dir, time.Now().Add(-(50*time.Hour + time.Minute)))
+	run := func(r *Restore, state, want string) *Report {
+		t.Helper()
+		var question string
+		r.Consent = func(_ context.Context, text, _ string) error { question = text; return nil }
+		report := s.want(r, 0, state)
+		for _, text := range []string{question, report.Text()} {
+			if !strings.Contains(text, want) || !strings.Contains(text, fmt.Sprint("revision ", report.Revision)) {
+				t.Errorf("want %q in: %s", want, text)
+			}
+		}
+		return report
+	}
+	s.Write("/a=new")
+	for range 2 { // from etcd, and then from the snapshot
+		report := run(s.restoreAt(good), "/a=old", ", 2 days 2h ago")
+		run(s.undoOf(report), "/a=new", "less than 2 days 2h ago")
+		s.Compact()
+	}
+}

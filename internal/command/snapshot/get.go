@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,12 +13,15 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/sirupsen/logrus"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -58,27 +62,50 @@ func (g Get) Run(ctx context.Context, source snapfile.Source) error {
 		if readErr != nil {
 			return exit.Refused(fmt.Errorf("read %s: %w", found.File, readErr))
 		}
-		return g.print(slices.SortedFunc(maps.Values(keys), func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) }), found)
+		return g.print(keys, found.State)
 	})
 }
 
-func (g Get) print(keys []*mvccpb.KeyValue, found snapfile.Snapshot) error {
-	const hint = "to see when a key was deleted, run elastic-etcd snapshot log"
-	switch {
-	case len(keys) == 0 && g.OneValue:
-		return exit.Refused(fmt.Errorf("there is no key %q at revision %d: %s", g.Prefix, found.Revision, hint))
-	case len(keys) == 0:
-		g.Logger.Infof("no key begins with %q at revision %d: %s", g.Prefix, found.Revision, hint)
-	case found.Time != nil && !found.IsRewound():
-		g.Logger.Infof("the snapshot has revision %d, and was saved at %s", found.Revision, found.Time.Local().Format(timeLayout))
+// FallBack reads a revision from the running cluster, if cause says that the snapshots lack it or need a private key.
+// Otherwise it returns cause.
+func (g Get) FallBack(ctx context.Context, cause error, connect Connect, snapshots backup.Catalog, revision int64) error {
+	if !isOrdinary(cause) && !errors.Is(cause, backup.ErrNotCovered) {
+		return cause
 	}
+	var keys keyhistory.Keys
+	etcd, err := connect(ctx)
+	if err == nil {
+		keys, _, err = etcd.Read(ctx, revision, nil, keyhistory.Span{Key: string(g.Prefix), IsPrefix: !g.OneValue})
+	}
+	if err != nil {
+		g.Logger.Infof("revision %d cannot be read from the running etcd: %v", revision, err)
+		return cause
+	}
+	return g.print(keys, etcd.StateAt(ctx, revision, &snapshots))
+}
+
+func (g Get) print(found keyhistory.Keys, state format.State) error {
+	const hint = "to see when a key was deleted, run elastic-etcd snapshot log"
+	at := state.Describe(time.Now())
+	if len(found) == 0 && g.OneValue {
+		return exit.Refused(fmt.Errorf("there is no key %q at %s: %s", g.Prefix, at, hint))
+	}
+	keys := slices.SortedFunc(maps.Values(found), func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) })
 	w := bufio.NewWriter(g.Out)
 	if g.JSON {
-		g.writeJSON(w, keys, found.Revision)
+		g.writeJSON(w, keys, state)
 	} else {
 		g.writeText(w, keys)
 	}
-	return printingQuietly("the keys", w.Flush())
+	switch err := w.Flush(); {
+	case err != nil:
+		return printingQuietly("the keys", err)
+	case len(keys) == 0:
+		g.Logger.Infof("no key begins with %q at %s: %s", g.Prefix, at, hint)
+	default:
+		g.Logger.Infof("this is %s", at)
+	}
+	return nil
 }
 
 func (g Get) matches(key []byte) bool {
@@ -109,8 +136,9 @@ func (g Get) writeText(w *bufio.Writer, keys []*mvccpb.KeyValue) {
 	}
 }
 
-func (g Get) writeJSON(w *bufio.Writer, keys []*mvccpb.KeyValue, revision int64) {
-	fmt.Fprintf(w, `{"revision": %d, "keys": [`, revision)
+func (g Get) writeJSON(w *bufio.Writer, keys []*mvccpb.KeyValue, state format.State) {
+	encoded, _ := json.Marshal(state) // cannot fail: its time was parsed
+	fmt.Fprintf(w, `{"revision": %d, "state": %s, "keys": [`, state.Revision, encoded)
 	for i, kv := range keys {
 		k := Key{CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version}
 		k.Key, k.KeyBase64 = textOrBinary(kv.Key)

@@ -2,10 +2,16 @@ package snapshot
 
 import (
 	"bufio"
+	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 func TestOnlyATerminalGetsEscapes(t *testing.T) {
@@ -21,5 +27,43 @@ func TestOnlyATerminalGetsEscapes(t *testing.T) {
 		if want := strings.Join(lines, "\n") + "\n"; got.String() != want {
 			t.Errorf("got %q, want %q", &got, want)
 		}
+	}
+}
+
+func TestGetReadsTheChosenRevision(t *testing.T) {
+	h := newHistory(t, ownID)
+	revision := h.Write("/a=old", "/ab=\xff")
+	h.Write("/ab", "/a=new")
+	source := snapfile.Source{Path: h.Save(h.dir, noon), Revision: revision}
+	for want, g := range map[string]Get{"/a\nold\n/ab\n\xff\n": {}, "/a\n/ab\n": {KeysOnly: true}, "old": {OneValue: true}} {
+		g.Prefix = []byte("/a")
+		g.Out = &h.stdout
+		g.Logger = h.logger()
+		err := g.Run(t.Context(), source)
+		if err != nil || h.stdout.String() != want || !strings.Contains(h.stderr.String(), "revision 3, from ") {
+			t.Errorf("got %q, %v, %s, want %q", &h.stdout, err, &h.stderr, want)
+		}
+	}
+}
+
+func TestGetFallsBackOnEtcd(t *testing.T) {
+	h := newHistory(t, ownID)
+	h.Save(h.dir, noon)
+	revision := h.Write("/a=old")
+	h.Write("/a")
+	g := Get{Prefix: []byte("/a"), JSON: true, Out: &h.stdout, Logger: h.logger()}
+	for cause, connect := range map[error]Connect{backup.ErrUnverified: h.connect, backup.ErrNotCovered: etcdIsDown} {
+		if err := g.FallBack(t.Context(), cause, connect, h.catalog(), revision); !errors.Is(err, cause) {
+			t.Errorf("got %v, want %v", err, cause)
+		}
+	}
+	err := g.FallBack(t.Context(), backup.ErrNotCovered, h.connect, h.catalog(), revision)
+	var got struct {
+		State format.State
+		Keys  []Key
+	}
+	err = errors.Join(err, json.Unmarshal([]byte(h.stdout.String()), &got))
+	if err != nil || len(got.Keys) != 1 || *got.Keys[0].Value != "old" || !got.State.IsLater {
+		t.Errorf("got %v: %s", err, &h.stdout)
 	}
 }

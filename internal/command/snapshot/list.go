@@ -1,7 +1,7 @@
 // Package snapshot implements the commands that inspect saved snapshots:
 //
 //   - snapshot list and snapshot prune need only a listing.
-//   - snapshot get and snapshot log read keys and their changes from snapshots, without an etcd.
+//   - snapshot get and snapshot log read keys and their changes from snapshots, and from etcd if it runs.
 //   - snapshot check --restore is a Drill. It restores a snapshot into a temporary directory, starts an etcd on it that has
 //     no network address, and reads from that etcd.
 package snapshot

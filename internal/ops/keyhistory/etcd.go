@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -28,6 +29,7 @@ import (
 const (
 	attempts       = 6
 	attemptTimeout = 30 * time.Second
+	datingTimeout  = 5 * time.Second
 	pageBytes      = 4 << 20
 	maxPageBytes   = 64 << 20
 	maxPageKeys    = 4096
@@ -129,6 +131,21 @@ func (e *Etcd) Read(ctx context.Context, revision int64, known Keys, spans ...Sp
 func (e *Etcd) Timeline(ctx context.Context, revision int64) (catalog.Timeline, int64, error) {
 	stored, at, err := e.Read(ctx, revision, nil, Span{Key: catalog.TimelineKey}, Span{Key: joiner.RecoveredKey})
 	return backup.TimelineOf(stored, e.Cluster.ID), at, err
+}
+
+// StateAt dates a revision of the cluster by the manifests of its snapshots. If those are nil or unreadable, it has no time.
+func (e *Etcd) StateAt(ctx context.Context, revision int64, snapshots *backup.Catalog) format.State {
+	ctx, cancel := context.WithTimeout(ctx, datingTimeout)
+	defer cancel()
+	own, _, err := e.Timeline(ctx, revision)
+	if own.ID == "" { // the revision is compacted, or older than the first snapshot
+		own, _, err = e.Timeline(ctx, 0)
+	}
+	var lineage catalog.Lineage
+	if err == nil && snapshots != nil {
+		lineage, _, _ = snapshots.Lineage(ctx, catalog.Query{Own: own, OwnIsRunning: true})
+	}
+	return lineage[:min(len(lineage), 1)].Times().StateAt(revision) // an ancestor may have used the same revisions
 }
 
 // nextPage reads a page, and advances the request. etcd limits only the number of keys, so that is adjusted to their size.

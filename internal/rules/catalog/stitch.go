@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Next returns the snapshot from which to read the changes from a revision onwards, and the last revision to read there.
@@ -65,6 +67,14 @@ func (t Times) Bounds(revision int64) (after, before time.Time) {
 		before = roundUp(t.all[i].Time, time.Second)
 	}
 	return after, before
+}
+
+// StateAt returns what is known about the time at which a revision was current.
+func (t Times) StateAt(revision int64) format.State {
+	if i := t.all.countBelow(revision); i < len(t.all) {
+		return format.State{Revision: revision, Time: t.all[i].Time, IsEarlier: revision < t.all[i].Revision}
+	}
+	return format.State{Revision: revision, Time: t.all.Last().Time, IsLater: len(t.all) > 0}
 }
 
 func (all Checkpoints) countBelow(revision int64) int {

@@ -12,6 +12,7 @@ type State struct {
 	Time     time.Time `json:"time,omitzero"` // at which the revision was current; zero if that is unknown
 	// IsEarlier means that Time is only an upper bound, because etcd records no time for a revision.
 	IsEarlier bool `json:"earlier,omitempty"`
+	IsLater   bool `json:"later,omitempty"` // Time is only a lower bound
 }
 
 // Describe names the revision, the time and the age, in the time zone of now.
@@ -31,6 +32,8 @@ func (s State) When(now time.Time) string {
 		return "an unknown time"
 	case age < 0:
 		return at + ", which is in the future by this machine's clock"
+	case s.IsLater:
+		return "after " + at + ", less than " + ago
 	case s.IsEarlier:
 		return "before " + at + ", more than " + ago
 	}
