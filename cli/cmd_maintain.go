@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -18,6 +19,7 @@ import (
 
 type maintainCmd struct {
 	*app
+	yes     bool
 	dryRun  bool
 	noSpace bool
 	hashes  string
@@ -62,8 +64,9 @@ On a host with --group, it has these additional tasks:
 - Save a snapshot, on the leader's host, whenever the cluster's latest snapshot is older than a
   day and the snapshot timer is enabled.
 
-Use --nospace if the cluster rejects writes because a database has reached its quota. It
-discards all old revisions, defragments the members one at a time, and clears the NOSPACE alarm.
+Use --nospace if the cluster rejects writes because a database has reached its quota. It saves
+a snapshot, discards all old revisions, defragments the members one at a time, and clears the
+NOSPACE alarm. If the snapshot fails, it asks first; without a terminal, it only warns.
 You can run it on any host that reaches the cluster. However, etcd before 3.4.35 and 3.5.17
 crashes if its disk is too full for a defragmentation, so such a member is defragmented only by
 its own host. In that case, run the command on every host, or pass --assume-room.
@@ -89,6 +92,7 @@ func maintainCommand(a *app) *cli.Command {
 			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "only free up space in a cluster that has reached its quota"},
 			&cli.BoolFlag{Name: "assume-room", Destination: &cmd.assumeRoom,
 				Usage: "with --nospace: assume that the other members' disks have room for a copy of the database"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "with --nospace: do not ask before compacting without a snapshot"},
 			a.flags.string(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the members' data hashes: daily, now or no"),
 			a.flags.string(&cmd.defrag.When, "defrag", "auto", "`when` to defragment this host's member: auto, now or no"),
 			a.flags.string(&cmd.defrag.Hours, "defrag-hours", "", "defragment only during this daily time `window`, such as 22:30-04:00"),
@@ -175,16 +179,21 @@ func (cmd *maintainCmd) renewAnyway(ctx context.Context) {
 // freeSpace implements maintain --nospace. Unlike the other maintenance tasks, it runs on any host
 // that reaches the cluster.
 func (cmd *maintainCmd) freeSpace(ctx context.Context) error {
-	h, err := cmd.hosts.openReadOnly(ctx, false)
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false))
 	if err != nil {
 		return err
 	}
-	defer h.Close()
-	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
-		return err
+	defer disconnect()
+	job := snapshots.Job{Config: h.Settings.Backup, Env: cmd.in.env, Stderr: cmd.term.stderr, Log: cmd.term.log}
+	if job.Program == "" { // that program may need any access
+		if err := cmd.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(job.Directory())); err != nil {
+			return err
+		}
 	}
-	run := maintain.Run{Host: h, DryRun: cmd.dryRun}
-	report, failed := run.FreeSpace(ctx, cmd.assumeRoom)
+	// A script cannot answer, and a refusal would leave its cluster read-only.
+	consent := cmd.term.consent(cmd.yes || cmd.dryRun || !cmd.term.isInteractive())
+	run := maintain.Run{Host: h, Unit: t, DryRun: cmd.dryRun}
+	report, failed := run.FreeSpace(ctx, maintain.NoSpace{AssumeRoom: cmd.assumeRoom, Job: job, Meter: cmd.term.progressMeter(), Consent: consent})
 	if len(report.Done) == 0 && !cmd.term.IsJSON() && failed != nil {
 		return failed
 	}

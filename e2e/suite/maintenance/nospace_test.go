@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"filippo.io/age"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -32,6 +35,13 @@ func overfills(s *scenario.Scenario, h *cluster.Host, key func(int) string) {
 	})
 }
 
+// withSmallQuota starts a cluster whose snapshots go to the directory of the test.
+func withSmallQuota(t *testing.T, size int, version string) (*scenario.Scenario, []*cluster.Host) {
+	s, hosts := scenario.NewWithSmallQuota(t, size, version)
+	s.Lab.Env = append(s.Lab.Env, "ELASTIC_ETCD_SNAPSHOT_DIR="+filepath.Join(s.Lab.Dir(), "snapshots"))
+	return s, hosts
+}
+
 func oneKey(int) string { return "large" }
 
 // from runs a command against h from a host that is not a member.
@@ -52,7 +62,7 @@ func TestNoSpace(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
-			s, hosts := scenario.NewWithSmallQuota(t, 3, version)
+			s, hosts := withSmallQuota(t, 3, version)
 			h, root := hosts[0], scenario.LoginFlags(t, cluster.Root)
 			run := func(args ...string) cluster.Result { return from(s, h, append(args, root...)...) }
 			h.EnableAuth()
@@ -63,7 +73,7 @@ func TestNoSpace(t *testing.T) {
 			s.WantInOrder(run("metrics"), 0, "elastic_etcd_db_quota_bytes{", "} 2e+06\n", "} 2e+06\n", "} 2e+06\n")
 
 			leader := fmt.Sprintf("(%q): ", s.Lab.WaitLeader(hosts...).Name)
-			steps := []string{"compact to", "defragment", "defragment", "move the leadership", leader, "clear the alarm"}
+			steps := []string{"snapshot", "compact to", "defragment", "defragment", "move the leadership", leader, "clear the alarm"}
 			rescue := []string{"maintain", "--nospace", "--assume-room"}
 			s.WantInOrder(run(append(rescue, "--dry-run")...), 0, steps...)
 			s.WantInOrder(from(s, h, "maintain", "--nospace"), 78, "auth")
@@ -87,7 +97,7 @@ func TestNoSpace(t *testing.T) {
 // TestNoSpaceLiveKeys follows the printed advice in a cluster of one that is full of live keys, so that a compaction
 // does not help.
 func TestNoSpaceLiveKeys(t *testing.T) {
-	s, hosts := scenario.NewWithSmallQuota(t, 1, scenario.VersionWithAuth(t))
+	s, hosts := withSmallQuota(t, 1, scenario.VersionWithAuth(t))
 	h := hosts[0]
 	h.Put("/service/\x1b[2J/leader", "n1")
 	var r cluster.Result
@@ -117,7 +127,7 @@ func TestNoSpaceMemberDown(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range append(etcds.WithDefects(), etcds.Newest()) {
 		t.Run(version, func(t *testing.T) {
-			s, hosts := scenario.NewWithSmallQuota(t, 3, version)
+			s, hosts := withSmallQuota(t, 3, version)
 			h := s.Lab.WaitLeader(hosts...)
 			down := hosts[(slices.Index(hosts, h)+1)%3]
 			overfills(s, h, oneKey)
@@ -138,7 +148,7 @@ func TestNoSpaceMemberDown(t *testing.T) {
 
 // TestNoSpaceLearner follows the advice for a learner, whose database etcd does not shrink.
 func TestNoSpaceLearner(t *testing.T) {
-	s, hosts := scenario.NewWithSmallQuota(t, 1, scenario.VersionWithAuth(t))
+	s, hosts := withSmallQuota(t, 1, scenario.VersionWithAuth(t))
 	h, learner := hosts[0], s.Lab.Host(hosts[0].Version)
 	if _, err := h.TryAddLearner(t.Context(), learner.PeerURL()); err != nil {
 		t.Fatal(err)
@@ -158,7 +168,7 @@ func TestNoSpaceLearner(t *testing.T) {
 // TestNoSpaceHostByHost follows the advice for Debian's etcd, which crashes if a defragmentation fills
 // its disk: each host checks its own disk, and the last one clears the alarm.
 func TestNoSpaceHostByHost(t *testing.T) {
-	s, hosts := scenario.NewWithSmallQuota(t, 3, scenario.DebianEtcd)
+	s, hosts := withSmallQuota(t, 3, scenario.DebianEtcd)
 	overfills(s, hosts[0], oneKey)
 	s.WantInOrder(from(s, hosts[0], "maintain", "--nospace"), 78, "on each of these hosts")
 	for i, h := range hosts[:2] {
@@ -169,4 +179,35 @@ func TestNoSpaceHostByHost(t *testing.T) {
 	}
 	s.WantInOrder(hosts[2].Elastic("maintain", "--nospace", "-endpoints="+hosts[2].ClientURL()), 0, "clear the alarm")
 	hosts[0].Put("after", "the alarm")
+}
+
+// TestNoSpaceKeepsHistory gets a key back that only etcd's history had before the compaction. A script that cannot save a
+// snapshot still gets its cluster back.
+func TestNoSpaceKeepsHistory(t *testing.T) {
+	s, hosts := withSmallQuota(t, 1, scenario.VersionWithAuth(t))
+	h := hosts[0]
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	key := filepath.Join(s.Lab.Dir(), "backup.key")
+	if err := os.WriteFile(key, []byte(identity.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.Lab.Env = append(s.Lab.Env, "ELASTIC_ETCD_SNAPSHOT_RECIPIENT="+identity.Recipient().String())
+	h.Put("/app/key", "precious")
+	overfills(s, h, oneKey)
+	deleted, err := h.Client().Delete(t.Context(), "/app/key")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room"), 0, "save the snapshot", ".db.age", "compact to")
+	s.WantInOrder(from(s, h, "restore", "--keys=/app/", "--yes", "--identity="+key, fmt.Sprint("--at=", deleted.Header.Revision-1)), 0)
+	if got := h.Get("/app/key"); got != "precious" {
+		t.Errorf("the key has the value %q", got)
+	}
+
+	overfills(s, h, oneKey)
+	s.Lab.Env = append(s.Lab.Env, "ELASTIC_ETCD_SNAPSHOT_DIR="+filepath.Join(key, "no-directory"))
+	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room"), 0, "clear the alarm", "WILL BE LOST")
 }

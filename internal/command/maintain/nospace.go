@@ -41,15 +41,17 @@ type spaceFreer struct {
 	*Run
 	api     noSpaceAPI
 	observe host.ObserveFunc
+	history history
 }
 
-// FreeSpace makes a full cluster accept writes again: it compacts, defragments each member, and clears the alarm NOSPACE.
-// The timer never does this, because compaction discards history that watchers may need, and because the
-// defragmentation lock cannot be taken during the alarm. assumeRoom (--assume-room) means that the operator has checked
-// the free space on the other hosts.
-func (r *Run) FreeSpace(ctx context.Context, assumeRoom bool) (Report, error) {
+// FreeSpace makes a full cluster accept writes again: it saves a snapshot, compacts, defragments each member, and clears the
+// alarm NOSPACE. The timer never does this, because compaction discards history that watchers may need, and because the
+// defragmentation lock cannot be taken during the alarm.
+func (r *Run) FreeSpace(ctx context.Context, o NoSpace) (Report, error) {
 	r.report, r.task = Report{DryRun: r.DryRun, Done: []Action{}}, "nospace"
-	err := spaceFreer{r, r.Host.Client, r.Host.Observe}.freeSpace(ctx, assumeRoom)
+	saver := &historySaver{Run: r, NoSpace: o}
+	err := spaceFreer{r, r.Host.Client, r.Host.Observe, saver}.freeSpace(ctx, o.AssumeRoom)
+	saver.upload(ctx)
 	_, classified := errors.AsType[*exit.Error](err)
 	switch {
 	case err == nil || classified:
@@ -151,6 +153,9 @@ func (r spaceFreer) statusWithQuotas(ctx context.Context) (joiner.Status, error)
 // what the member has already deleted.
 func (r spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members []joiner.Member) error {
 	revision, err := r.api.Revision(ctx, cluster)
+	if err == nil {
+		revision, err = r.history.keep(ctx, cluster, revision)
+	}
 	if err != nil {
 		return err
 	}

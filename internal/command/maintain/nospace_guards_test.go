@@ -28,6 +28,10 @@ func (c faultyCluster) Revision(context.Context, joiner.ID) (int64, error) {
 	return 42, c.fault("revision")
 }
 
+func (c faultyCluster) keep(context.Context, joiner.ID, int64) (int64, error) {
+	return 41, c.fault("snapshot")
+}
+
 func (c faultyCluster) Compact(ctx context.Context, id joiner.ID, m joiner.Member, revision int64) error {
 	return cmp.Or(c.fullCluster.Compact(ctx, id, m, revision), c.fault("compact"))
 }
@@ -57,6 +61,7 @@ const (
 func TestRescueStopsAtTheFirstFailure(t *testing.T) {
 	for request, calls := range map[string]string{
 		"revision":   "",
+		"snapshot":   "",
 		"compact":    "compact 2",
 		"defragment": allCompacted + ", defragment 2",
 		"serves":     allCompacted + ", defragment 2",
@@ -65,7 +70,7 @@ func TestRescueStopsAtTheFirstFailure(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := faultyCluster{newFullCluster(), request}
-			wantError(t, spaceFreer{newRun(), c, c.Observe}.freeSpace(t.Context(), false), "injected")
+			wantError(t, spaceFreer{newRun(), c, c.Observe, c}.freeSpace(t.Context(), false), "injected")
 			c.wantCalls(t, calls)
 		})
 	}
@@ -114,7 +119,7 @@ func TestWhenARescueHoldsBack(t *testing.T) {
 				if err := os.MkdirAll(filepath.Join(r.Host.Settings.Policy.DataDir, "member", "snap"), 0o700); err != nil {
 					t.Fatal(err)
 				}
-				wantError(t, spaceFreer{r, c, c.Observe}.freeSpace(t.Context(), false), want.err)
+				wantError(t, spaceFreer{r, c, c.Observe, c}.freeSpace(t.Context(), false), want.err)
 				c.wantCalls(t, want.calls)
 			})
 		})

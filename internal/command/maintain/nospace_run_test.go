@@ -25,9 +25,15 @@ func (c *fullCluster) WithQuotas(_ context.Context, members []joiner.Member) []j
 
 func (c *fullCluster) Revision(context.Context, joiner.ID) (int64, error) { return 42, nil }
 
+// keep gets its snapshot from a member that lags.
+func (c *fullCluster) keep(context.Context, joiner.ID, int64) (int64, error) { return 41, nil }
+
 func (c *fullCluster) Serves(context.Context, joiner.ID, joiner.Member) error { return nil }
 
-func (c *fullCluster) Compact(_ context.Context, _ joiner.ID, m joiner.Member, _ int64) error {
+func (c *fullCluster) Compact(_ context.Context, _ joiner.ID, m joiner.Member, revision int64) error {
+	if revision != 41 {
+		c.record("discard a revision that the snapshot lacks")
+	}
 	c.record("compact %s", m.ID)
 	return nil
 }
@@ -102,7 +108,7 @@ func TestFreeSpace(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newFullCluster()
 				want.change(c)
-				r := spaceFreer{Run: newRun(), api: c, observe: c.Observe}
+				r := spaceFreer{Run: newRun(), api: c, observe: c.Observe, history: c}
 				wantError(t, r.freeSpace(t.Context(), want.assumeRoom), want.err)
 				c.wantCalls(t, want.calls)
 			})
@@ -112,7 +118,7 @@ func TestFreeSpace(t *testing.T) {
 
 func TestFreeSpaceInDryRun(t *testing.T) {
 	c := newFullCluster()
-	r := spaceFreer{Run: newRun(), api: c, observe: c.Observe}
+	r := spaceFreer{Run: newRun(), api: c, observe: c.Observe, history: c}
 	r.DryRun = true
 	wantError(t, r.freeSpace(t.Context(), false), "")
 	c.wantCalls(t, "")

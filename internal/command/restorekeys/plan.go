@@ -174,7 +174,8 @@ func checkQuota(c joiner.Cluster, changes []*Change) error {
 	for _, m := range c.Members {
 		switch db := m.Details; {
 		case slices.Contains(slices.Concat(c.Alarms, m.Alarms), "NOSPACE"):
-			return fmt.Errorf("cluster %s has the alarm NOSPACE: to free space and clear it, run: elastic-etcd maintain --nospace", c.ID)
+			return fmt.Errorf("cluster %s has the alarm NOSPACE: to save the old keys, free space and clear it, run: "+
+				"elastic-etcd snapshot save && elastic-etcd maintain --nospace", c.ID)
 		case db.DBQuota > 0 && db.DBSize+needed > db.DBQuota:
 			return fmt.Errorf("the keys need up to %s, and the database of member %q already has %s (%s in use) of its quota of %s: "+
 				"restore fewer keys, defragment, or raise etcd's --quota-backend-bytes",

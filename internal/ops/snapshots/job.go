@@ -70,10 +70,15 @@ func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show
 	if err := show(saved.Snapshot); err != nil {
 		return err
 	}
+	return j.Upload(ctx, h, saved, meter)
+}
+
+// Upload copies a snapshot off the host, and records the result.
+func (j *Job) Upload(ctx context.Context, h *host.Host, saved backup.Saved, meter *progress.Meter) error {
 	if warning := j.Warning(); warning != "" {
 		j.Log.Warn(warning)
 	}
-	uploadErr := errors.Join(uploadToBucket(ctx, h, j.at, saved, to.Meter), j.runProgram(ctx, j.trustedProgram, saved.File))
+	uploadErr := errors.Join(uploadToBucket(ctx, h, j.at, saved, meter), j.runProgram(ctx, j.trustedProgram, saved.File))
 	if saved.Manifest.Quorum {
 		Recorder{Settings: h.Settings, Store: h.Store, Log: h.Reporter.Log}.Record(ctx, h.Last, j.at != nil || j.trustedProgram != "", uploadErr)
 	}

@@ -66,6 +66,17 @@ func (c Config) BeforeUpgrade() Saver {
 	return s
 }
 
+// BeforeCompaction returns the Saver for the snapshot before a compaction. A few of those evict no daily snapshot, and a
+// script that keeps compacting does not fill the disk.
+func (c Config) BeforeCompaction(dataDir string) Saver {
+	s := c.BeforeUpgrade()
+	s.Keep = c.Keep + DefaultKeep
+	if dataDir == "" { // a member may share the disk all the same, and is about to be defragmented
+		s.freeSpaceFactor = JoinSize
+	}
+	return s
+}
+
 // recipients returns the keys to encrypt for. A command that removes a member may run without the
 // settings of the timer, so it refuses to save a plain snapshot if the last one is encrypted.
 func (s Saver) recipients(cluster joiner.ID) ([]age.Recipient, error) {

@@ -1,0 +1,95 @@
+package maintain
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+// NoSpace has the options of maintain --nospace.
+type NoSpace struct {
+	AssumeRoom bool          // the operator has checked the free space on the other hosts
+	Job        snapshots.Job // has this host's settings for snapshots
+	Meter      *progress.Meter
+	// Consent shows a text, and returns nil if the operator agrees to the question.
+	Consent func(ctx context.Context, text, question string) error
+}
+
+// history keeps the revisions that a compaction discards.
+type history interface {
+	// keep returns the revision to compact to, which is at most the current one.
+	keep(ctx context.Context, cluster joiner.ID, current int64) (int64, error)
+}
+
+// historySaver implements history with a snapshot.
+type historySaver struct {
+	*Run
+	NoSpace
+	saved backup.Saved // zero unless this run has saved one
+}
+
+func (s *historySaver) keep(ctx context.Context, cluster joiner.ID, current int64) (int64, error) {
+	revision, err := s.save(ctx, cluster, current)
+	if err == nil || ctx.Err() != nil {
+		return revision, err
+	}
+	loss := fmt.Sprintf("No snapshot can be saved: %s\n\nWILL BE LOST\n"+
+		"  - All deleted and overwritten values before revision %d that no earlier snapshot has. The current keys stay.\n",
+		format.Printable(err.Error()), current)
+	return current, s.Consent(ctx, loss, "Compact without a snapshot?")
+}
+
+// directoryTimeout keeps a dead network file system from blocking the rescue of a cluster.
+const directoryTimeout = 30 * time.Second
+
+func (s *historySaver) save(ctx context.Context, cluster joiner.ID, current int64) (int64, error) {
+	to := s.Job.BeforeCompaction(s.Host.Settings.Policy.DataDir)
+	to.Meter = s.Meter
+	limited, cancel := context.WithTimeoutCause(ctx, directoryTimeout, fmt.Errorf("%s does not respond", to.Dir))
+	defer cancel()
+	latest, err := exit.RunInterruptibly(limited, func() (snapshot.Name, error) {
+		latest, _ := snapshot.Latest(to.Dir, cluster) // triggers an automount
+		return latest, s.Unit.CheckDisk(limited, to.Dir)
+	})
+	if err != nil {
+		return 0, err
+	}
+	earlier, _ := backup.ReadHistory(ctx, s.Host.Store(cluster)) // a user who may not read it gets no snapshot either
+	switch {
+	case latest.Revision == current && time.Since(latest.At).Abs() < time.Hour: // an old one may be of another timeline
+		s.Host.Reporter.Log.Infof("the snapshot %s already has the revisions up to %d", latest, current)
+		return current, nil
+	case earlier.Encrypted && !s.Job.Encrypts():
+		return 0, backup.ErrLacksRecipient
+	case s.DryRun:
+		s.RecordAction("save a snapshot in %s", to.Dir)
+		return current, nil
+	}
+	if s.saved, err = snapshots.Save(ctx, s.Host, to); err != nil {
+		return 0, err
+	}
+	s.RecordAction("save the snapshot %s", s.saved.File)
+	return min(current, s.saved.Revision), nil // the member that has sent it may lag
+}
+
+// upload runs last, because clients cannot write until the alarm is cleared.
+func (s *historySaver) upload(ctx context.Context) {
+	if s.saved.File == "" {
+		return
+	}
+	err := s.Job.Check()
+	if err == nil && s.Job.Uploads() {
+		err = s.Job.Upload(ctx, s.Host, s.saved, s.Meter)
+	}
+	if err != nil {
+		s.Host.Reporter.Log.Warnf("only this host has the snapshot with the old revisions: %v", err)
+	}
+}
