@@ -113,6 +113,8 @@ func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 	if _, err := c.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: uint64(joiner.RecoveryAlarm), Alarm: pb.AlarmType_CORRUPT}); err != nil {
 		return classifyLockError(ctx, err)
 	}
+	// Keys that must last as long as the alarm have a lease with its ID. Usually there is none, and it also expires by itself.
+	_, _ = c.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: int64(joiner.RecoveryAlarm)})
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey)})
 	if err != nil {
 		return classifyLockError(ctx, err)

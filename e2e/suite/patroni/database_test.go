@@ -195,6 +195,20 @@ func (d *database) noticeOutage() {
 	}
 }
 
+// outlastAlarm lets a running node read etcd while that rejects writes, and after etcd has tried to revoke an expired lease.
+func (d *database) outlastAlarm() {
+	if d.fate != keepRunning {
+		return
+	}
+	d.await("a lease to expire", func(context.Context) error {
+		if !strings.Contains(d.site.hosts[0].Log(), "failed to revoke") {
+			return errors.New("none has")
+		}
+		return nil
+	})
+	d.awaitLog(d.newest, "Error communicating with DCS")
+}
+
 func (d *database) bootOrder() (first, second *cluster.Patroni) {
 	if d.fate == newestFirst || d.fate == oneIsGone {
 		return d.newest, d.stale
@@ -261,6 +275,9 @@ func (d *database) check() {
 	primary, standby := d.newest, d.stale
 	if s.value(s.Context(), d.dir()+"/leader") == standby.Name { // it may win if it kept replicating
 		primary, standby = standby, primary
+	}
+	if mustStay := d.fate == keepRunning && d.failsafe; mustStay && strings.Contains(d.newest.Log(), "Demoting self") {
+		s.Errorf("%s: the primary was demoted", d.dir())
 	}
 	if d.fate != oneIsGone {
 		d.awaitTrue(standby, isStreaming)

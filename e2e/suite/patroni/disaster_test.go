@@ -45,6 +45,10 @@ func TestNoRowLostInRecovery(t *testing.T) {
 	play(t, true, story{fate: staleFirst, version: 4, failsafe: true}, story{fate: oneIsGone, version: 3, fresh: true})
 }
 
+func TestPrimaryStaysInRecovery(t *testing.T) {
+	play(t, true, story{fate: keepRunning, version: 3, failsafe: true}, story{fate: keepRunning, version: 4, failsafe: true, fresh: true})
+}
+
 // site is one etcd cluster, of which the first host serves again in the end.
 type site struct {
 	*scenario.Scenario
@@ -128,9 +132,13 @@ func (s *site) killSurvivor() (recoverFromIt func() cluster.Result) {
 	return func() cluster.Result {
 		l := &scenario.QuorumLoss{Scenario: s.Scenario, Hosts: s.hosts, Survivor: s.hosts[0], Survivors: s.hosts[:1]}
 		l.MakePlan()
-		r := l.Recover()
-		l.WantApplied(r)
-		return r
+		interrupted := l.Apply(l.Survivor, l.ConfirmFlag())
+		l.WaitRecorded(interrupted)
+		s.must(interrupted.TryKill())
+		l.Boot(scenario.ResumeReasons, l.Survivor)
+		s.each((*database).outlastAlarm)
+		l.WantApplied(l.Apply(l.Survivor).Wait())
+		return interrupted.Wait()
 	}
 }
 

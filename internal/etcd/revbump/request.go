@@ -14,6 +14,7 @@ const (
 	requestPut        = 4
 	requestTxn        = 6
 	requestCompaction = 7
+	requestLeaseGrant = 8
 	requestAlarm      = 10
 	requestHeader     = 100
 	requestOfCluster  = 1300 // and above: the version, the attributes of a member, a downgrade
@@ -186,6 +187,9 @@ func (s *State) Requests(c FinalChanges) (list [][]byte) {
 		txn = append(txn, Edit{Key: key, Delete: true}.operation()...)
 	}
 	for _, e := range c.Edits {
+		if e.Lease != 0 { // if the lease exists already, only this request fails
+			list = append(list, request(requestLeaseGrant, slices.Concat(varintField(1, leaseTTL), varintField(2, e.Lease))))
+		}
 		txn = append(txn, e.operation()...)
 	}
 	list = append(list, request(requestTxn, txn))
@@ -218,11 +222,14 @@ type Edits struct {
 	DropCorrupt, DropNoSpace bool
 }
 
-// Edit writes a key without a lease, or deletes it.
+// Edit writes a key, or deletes it.
 type Edit struct {
 	Key, Value string
 	Delete     bool
+	Lease      uint64 // if not 0, the key gets a lease with this ID and leaseTTL
 }
+
+const leaseTTL = 5 // seconds
 
 // Drops reports whether an alarm of the old data is to be cleared.
 func (e Edits) Drops(a Alarm) bool {
@@ -235,7 +242,7 @@ func (e Edit) operation() []byte {
 	if e.Delete {
 		return bytesField(txnSuccess, bytesField(opDelete, key))
 	}
-	return bytesField(txnSuccess, bytesField(opPut, slices.Concat(key, bytesField(2, []byte(e.Value)))))
+	return bytesField(txnSuccess, bytesField(opPut, slices.Concat(key, bytesField(2, []byte(e.Value)), varintField(3, e.Lease))))
 }
 
 // Editor chooses the edits of a recovery, which depend on the keys in the member's data.

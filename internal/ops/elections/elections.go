@@ -30,6 +30,9 @@ type index struct {
 // Plan holds the elections of all clusters in some data. It implements revbump.Editor.
 type Plan struct {
 	patroni.Data
+	// Recovers is true in a recovery, and false in a restore.
+	Recovers bool
+
 	replaced []*patroni.Data
 }
 
@@ -65,6 +68,9 @@ func (p *Plan) Edits() (edits []revbump.Edit) {
 	var held index
 	for _, h := range patroni.Holds(&p.Data, p.replaced...) {
 		edits, held.Dirs = append(edits, h.Edits...), append(held.Dirs, h.Dir)
+		if p.Recovers {
+			edits = append(edits, patroni.Barrier(h.Dir))
+		}
 	}
 	if len(edits) == 0 {
 		return nil
@@ -88,10 +94,16 @@ func (p *Plan) Warnings() []format.Warning {
 		Hint: "once etcd serves, check patronictl show-config, and restart vip-manager on all nodes if you use it",
 	}}
 	for _, h := range holds {
-		if h.Warning != "" {
-			warnings = append(warnings, format.Warning{Text: format.Printable(fmt.Sprintf("Patroni %s: %s", h.Dir, h.Warning))})
+		add := func(text string) {
+			warnings = append(warnings, format.Warning{Text: format.Printable("Patroni " + h.Dir + ": " + text)})
 		}
-		warnings = append(warnings, format.Warning{Text: format.Printable(fmt.Sprintf("Patroni %s: the writes that hold its election: %s", h.Dir, h))})
+		if h.Warning != "" {
+			add(h.Warning)
+		}
+		add("the writes that hold its election: " + h.String())
+		if p.Recovers {
+			add("a temporary key makes its nodes treat etcd as down until it accepts writes: put " + patroni.Barrier(h.Dir).Key)
+		}
 	}
 	return warnings
 }
