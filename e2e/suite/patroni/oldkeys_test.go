@@ -16,7 +16,7 @@ func TestRestoreOfPatronisKeys(t *testing.T) {
 	s.hosts = s.Lab.Hosts(1, etcds.Since("3.6")[0])
 	h, dir := s.hosts[0], t.TempDir()
 	s.Bootstrap(h)
-	const node = `{"api_url":"http://127.0.0.1:8008","version":"4.0.7","state":"running","timeline":1,"xlog_location":50331648}`
+	const node = `{"conn_url":"postgres://db","role":"replica","api_url":"http://127.0.0.1:8008","version":"4.0.7","state":"running","timeline":1,"xlog_location":50331648}`
 	put := func(name, value string) {
 		_, err := h.Client().Put(t.Context(), "/service/pg/"+name, value)
 		s.must(err)

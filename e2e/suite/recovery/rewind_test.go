@@ -59,7 +59,7 @@ func (d sharedDisk) contentOf(file string) []byte {
 func TestRestoreAt(t *testing.T) {
 	host := newDrillHost(t, "3.6")
 	d, h := sharedDisk{host.Scenario, t.TempDir()}, host.member
-	const node = `{"api_url":"http://db:8008","version":"4.0.7"}`
+	const node = `{"conn_url":"postgres://db","role":"replica","state":"running","api_url":"http://db:8008","version":"4.0.7"}`
 	h.Put("/service/pg/members/early", node)
 	moment, keys := h.Revision(), host.countKeys()
 	at := fmt.Sprint("--at=", moment)

@@ -60,7 +60,7 @@ func (r *Recovery) warnOfPatroni() {
 	if r.seen.Member != r.plan.Chosen.Member {
 		return
 	}
-	plan := elections.Plan{Recovers: true}
+	plan := elections.Plan{Recovers: true, NoUnit: r.Settings.Policy.Unit == ""}
 	_ = datadir.EachDatabase(r.Settings.Policy.DataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
 	for _, warning := range plan.Warnings() {
 		r.warnOnce(warning)

@@ -28,7 +28,7 @@ func keysOf(text string) keys {
 
 func TestPlan(t *testing.T) {
 	const pg = "/pg/initialize=7000000000000000001 /pg/config="
-	const paused = `/pg/members/a={"api_url":"u","version":"4.0.7","pause":true} `
+	const paused = `/pg/members/a={"conn_url":"postgres://db","role":"replica","state":"running","api_url":"u","version":"4.0.7","pause":true} `
 	for _, c := range []struct{ name, past, now, want string }{
 		{"each action", "a=1 b=1 c=1", "b=2 c=1 d=2", "create a=1, update b=1, delete d="},
 		{"empty values", "a=", "b=", "create a=, delete b="},

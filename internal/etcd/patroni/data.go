@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -76,19 +77,33 @@ func (d *Data) in(dir string) *stored {
 	return &stored{keys: map[string][]byte{}, registered: map[string]bool{}}
 }
 
-// systemIDDigits is the length of PostgreSQL's system identifier, which begins with the time of initdb.
-const systemIDDigits = 19
+// systemID returns PostgreSQL's system identifier, or 0. Its upper half is the time of initdb, which distinguishes it from
+// a counter or a time in nanoseconds.
+func (s *stored) systemID() uint64 {
+	const year2000 = 946684800
+	id, err := strconv.ParseUint(string(s.keys["initialize"]), 10, 64)
+	if err != nil || id>>32 < year2000 {
+		return 0
+	}
+	return id
+}
+
+// isRegistration reports whether a value has all that Patroni always writes about a node (touch_member in ha.py).
+func isRegistration(value []byte) bool {
+	fields := object(value)
+	isPostgres := bytes.HasPrefix(fields["conn_url"], []byte(`"postgres`))
+	return isPostgres && fields["api_url"] != nil && fields["state"] != nil && fields["role"] != nil
+}
 
 // isPatroni judges by the values, because other applications have keys such as "leader" and "config" too.
 func (s *stored) isPatroni() bool {
 	for name := range s.registered {
-		if _, isNode := parseNode(name, s.keys["members/"+name]); isNode {
+		if isRegistration(s.keys["members/"+name]) {
 			return true
 		}
 	}
-	systemID := s.keys["initialize"]
-	initialized := wasInitialized("", map[string][]byte{"/initialize": systemID, "/config": s.keys["config"]})
-	return initialized && (len(systemID) >= systemIDDigits || object(s.keys["status"])["optime"] != nil)
+	initialized := wasInitialized("", map[string][]byte{"/initialize": s.keys["initialize"], "/config": s.keys["config"]})
+	return initialized && (s.systemID() != 0 || object(s.keys["status"])["optime"] != nil)
 }
 
 // mentioned returns the nodes that keys other than their own refer to. Some are in lower case, or in the form of slotName.
@@ -100,11 +115,36 @@ func (s *stored) mentioned() []string {
 	var slots []string
 	_ = json.Unmarshal(s.keys["sync"], &sync) // Patroni ignores a value that it cannot read, too
 	_ = json.Unmarshal(object(s.keys["status"])["retain_slots"], &slots)
-	names := append(slices.Sorted(maps.Keys(object(s.keys["failsafe"]))), string(s.keys["leader"]), sync.Leader)
+	var names []string
+	// Once failsafe_mode is off, Patroni neither updates nor deletes the key, so it may name nodes that were retired long ago.
+	if config := s.keys["config"]; config == nil || isTrue(strings.Trim(string(object(config)["failsafe_mode"]), `" `)) {
+		names = slices.Sorted(maps.Keys(object(s.keys["failsafe"])))
+	}
+	names = append(names, string(s.keys["leader"]), sync.Leader)
 	if promotions := parseHistory(s.keys["history"]); len(promotions) > 0 {
 		names = append(names, promotions[len(promotions)-1].Node)
 	}
 	return slices.Concat(names, strings.Split(sync.Standbys, ","), slots)
+}
+
+// onlyNode returns the name of the only registered node. It returns "" if any key suggests that there has been another.
+func (s *stored) onlyNode() string {
+	registered := slices.Collect(maps.Keys(s.registered))
+	if _, isHeld := markerIn(s.keys["status"]); isHeld || len(registered) != 1 {
+		return ""
+	}
+	var failover struct{ Leader, Member string }
+	_ = json.Unmarshal(s.keys["failover"], &failover) // as in mentioned
+	all := marker{Nodes: registered}
+	all.add(failover.Leader, failover.Member)
+	all.add(slices.AppendSeq(s.mentioned(), maps.Keys(object(s.keys["failsafe"])))...)
+	for _, promotion := range parseHistory(s.keys["history"]) {
+		all.add(promotion.Node)
+	}
+	if len(all.Nodes) > 1 {
+		return ""
+	}
+	return registered[0]
 }
 
 // slotName follows slot_name_from_member_name in Patroni's dcs/__init__.py.

@@ -33,11 +33,14 @@ const (
 // Contender is a known node. Its position is zero until it has reported one.
 type Contender struct {
 	Name       string `json:"name"`
-	State      string `json:"state"` // as Patroni reports it, or "missing"
+	State      string `json:"state"` // as Patroni reports it, or "missing" or noData
 	Timeline   int64  `json:"timeline"`
 	Position   int64  `json:"position"`
 	NoFailover bool   `json:"nofailover"`
 }
+
+// noData is the state of a node with an empty data directory. It waits for a leader to copy from, so it cannot be waited for.
+const noData = "no data"
 
 // LSN returns the position as PostgreSQL prints it.
 func (c Contender) LSN() string { return fmt.Sprintf("%X/%X", c.Position>>32, uint32(c.Position)) }
@@ -50,7 +53,7 @@ type Election struct {
 	State   ElectionState
 	Reason  string
 	Nodes   []Contender // the most advanced first
-	// Writes are due now, and Release once Nodes have not changed for SettleTime. Each needs a compare-and-swap.
+	// Writes are due now, and Release once the Decisive nodes have not changed for SettleTime. Each needs a compare-and-swap.
 	Writes, Release []revbump.Edit
 
 	isStandby bool
@@ -136,12 +139,16 @@ func (s *stored) contenders(known []string) []Contender {
 func parseContender(name string, value []byte) Contender {
 	var fields struct {
 		State    string
+		Role     string
 		Timeline int64
 		Position int64 `json:"xlog_location"`
 		Tags     map[string]json.RawMessage
 	}
 	_ = json.Unmarshal(value, &fields) // then the node has not reported
 	c := Contender{Name: name, State: cmp.Or(fields.State, "unknown"), Timeline: fields.Timeline, Position: fields.Position}
+	if fields.Role == "uninitialized" && fields.State == "stopped" { // in other states, it may be restoring a backup
+		c.State = noData
+	}
 	if tag := fields.Tags["nofailover"]; tag != nil { // it takes precedence (tags.py)
 		c.NoFailover = isSet(tag)
 	} else if priority, given := number(fields.Tags["failover_priority"]); given {
@@ -152,7 +159,7 @@ func parseContender(name string, value []byte) Contender {
 
 // judge returns Settling if the first node has every row that any node has, and it or its equal can be promoted.
 func (e Election) judge(listed bool) (ElectionState, string) {
-	missing := e.namesOf(func(c Contender) bool { return !c.hasReported() })
+	missing := e.namesOf(func(c Contender) bool { return !c.hasReported() && c.State != noData })
 	switch {
 	case e.Cluster.Paused:
 		return HeldAndPaused, "Patroni is paused, so it neither starts nor promotes PostgreSQL"
@@ -160,10 +167,12 @@ func (e Election) judge(listed bool) (ElectionState, string) {
 		return NodesMissing, "there is no WAL position yet from " + missing + ", which may have the newest rows"
 	case !listed || len(e.Nodes) == 0:
 		return NodesUnknown, "the old data does not list the nodes, so one that is still down may have the newest rows"
+	case !e.Nodes[0].hasReported():
+		return NodesMissing, "no node has a database"
 	}
 	best := e.Nodes[0]
 	diverged := e.namesOf(func(c Contender) bool { return c.Timeline != best.Timeline && c.Position >= best.Position })
-	noTimeline := e.namesOf(func(c Contender) bool { return c.Timeline == 0 })
+	noTimeline := e.namesOf(func(c Contender) bool { return c.Timeline == 0 && c.State != noData })
 	switch candidate := e.Candidate(); {
 	case noTimeline != "" && len(e.Nodes) > 1:
 		return NodesMissing, "there is no timeline yet from " + noTimeline + ", so the positions cannot be compared"
@@ -191,6 +200,15 @@ func (e Election) Candidate() Contender {
 	return Contender{}
 }
 
+// Decisive returns the nodes whose positions must stop changing before a release. A delayed standby replays for as long
+// as its delay, and is recognized by the tag that forbids its promotion. All its WAL came from another node, so it cannot
+// overtake them, unless one has lost its data.
+func (e Election) Decisive() []Contender {
+	nodes := slices.Clone(e.Nodes)
+	allHaveData := !slices.ContainsFunc(nodes, func(c Contender) bool { return c.State == noData })
+	return slices.DeleteFunc(nodes, func(c Contender) bool { return allHaveData && c.NoFailover })
+}
+
 // SettleTime is long enough for every node to report again. The position of a node that still replays its WAL would change.
 func (e Election) SettleTime() time.Duration { return 2*e.Cluster.Timeouts.LoopWait + time.Second }
 
@@ -200,9 +218,14 @@ func (e Election) Advice() (sentences []string, command string) {
 	candidate := e.Candidate().Name
 	verb := "failover --force --candidate " + shellWord(candidate)
 	condition := "To promote " + format.Printable(candidate) + " now, and lose any rows that only other nodes have, "
+	clusters := []Cluster{e.Cluster}
 	switch {
 	case e.State == Settling:
-		return []string{"wait a minute.", "If this host has no timer for it, run:"}, "elastic-etcd maintain"
+		return []string{
+			"wait a minute. It takes longer while a node replays WAL, as a delayed standby does.",
+			strings.TrimSpace(condition + onNode(clusters)), "  " + patronictl(verb, clusters)[0],
+			"Otherwise, if this host has no timer for it, run:",
+		}, "elastic-etcd maintain"
 	case e.State == HeldAndPaused:
 		condition = "when the pause is no longer needed, "
 		verb = "resume"
@@ -211,7 +234,8 @@ func (e Election) Advice() (sentences []string, command string) {
 	case e.State == NoFailover:
 		sentences = []string{untag + "."}
 	case candidate == "":
-		sentences = []string{"start Patroni on all nodes."}
+		sentences = []string{"start Patroni on all nodes.",
+			`If it exits with "system ID mismatch", put the ID that pg_controldata shows into the key ` + format.Printable(e.Cluster.Dir) + "/initialize."}
 		condition = "Only if this cluster no longer exists, "
 		verb = "remove"
 	case e.State == Diverged:
@@ -221,6 +245,5 @@ func (e Election) Advice() (sentences []string, command string) {
 	default:
 		sentences = []string{"start Patroni on all nodes.", "If one cannot return, make sure that its PostgreSQL is down."}
 	}
-	clusters := []Cluster{e.Cluster}
 	return append(sentences, strings.TrimSpace(condition+onNode(clusters))), strings.Join(patronictl(verb, clusters), "")
 }

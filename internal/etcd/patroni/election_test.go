@@ -22,6 +22,7 @@ func optimes(writes []revbump.Edit) (all []string) {
 
 func TestElection(t *testing.T) {
 	usual := values{"status": heldStatus(heldOptime, true, "a", "b"), "members/a": reporting(1, 10, ""), "members/b": reporting(2, 20, "")}
+	const empty = `{"state":"stopped","role":"uninitialized"}`
 	held := fmt.Sprint(int64(heldOptime))
 	for name, c := range map[string]struct {
 		keys          values
@@ -33,6 +34,9 @@ func TestElection(t *testing.T) {
 		"missing":            {values{"status": heldStatus(heldOptime, true, "a", "b", "c")}, "nodes-missing [] []", "--candidate b pg"},
 		"starting":           {values{"members/b": `{"state":"starting","xlog_location":1,"timeline":1}`}, "nodes-missing [] []", "--candidate a pg"},
 		"a new node":         {values{"members/c": `{"state":"stopped"}`}, "nodes-missing [" + held + "] []", ""},
+		"one has no data":    {values{"members/a": empty}, "settling [] [120]", ""},
+		"none has data":      {values{"members/a": empty, "members/b": empty}, "nodes-missing [] []", ""},
+		"restores a backup":  {values{"members/a": `{"state":"creating replica","role":"uninitialized"}`}, "nodes-missing [] []", ""},
 		"no timeline":        {values{"members/a": reporting(0, 10, "")}, "nodes-missing [] []", ""},
 		"known by its slot":  {values{"status": heldStatus(heldOptime, true, "a", "b", "c_1", "C-1"), "members/C-1": reporting(1, 1, "")}, "settling [] [120]", ""},
 		"unlisted":           {values{"status": heldStatus(heldOptime, false, "a", "b")}, "nodes-unknown [] []", "--candidate b pg"},

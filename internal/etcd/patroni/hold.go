@@ -71,6 +71,10 @@ type Hold struct {
 	Edits []revbump.Edit
 	// Warning describes what the cluster loses with its newer dynamic configuration. It may be empty.
 	Warning string
+	// Mismatch is set if the newer data belongs to another database.
+	Mismatch format.Warning
+	// HasOneNode means that all the data agrees on one database with a single node, so there is no stale node to promote.
+	HasOneNode bool
 }
 
 // Holds returns the changes to data that is about to serve. The parameter replaced is the other data on this host.
@@ -87,9 +91,16 @@ func Holds(data *Data, replaced ...*Data) (holds []Hold) {
 		}
 	}
 	for _, dir := range slices.Sorted(maps.Keys(versions)) {
-		holds = append(holds, holdOf(dir, data.in(dir), versions[dir]))
+		h := holdOf(dir, data.in(dir), versions[dir])
+		h.HasOneNode = !slices.ContainsFunc(all, func(d *Data) bool { return !agreeOnOneNode(data.in(dir), d.in(dir)) })
+		holds = append(holds, h)
 	}
 	return holds
+}
+
+func agreeOnOneNode(a, b *stored) bool {
+	isSameCluster := a.systemID() == b.systemID() && isStandby(a.keys["config"]) == isStandby(b.keys["config"])
+	return isSameCluster && a.onlyNode() != "" && a.onlyNode() == b.onlyNode()
 }
 
 func holdOf(dir string, s *stored, versions []*stored) Hold {
@@ -104,7 +115,19 @@ func holdOf(dir string, s *stored, versions []*stored) Hold {
 		h.put(legacyOptime, strconv.AppendInt(nil, heldOptime, 10))
 	}
 	h.compareConfigs(s, versions[len(versions)-1])
+	h.compareSystemIDs(s.systemID(), versions[len(versions)-1].systemID())
 	return h
+}
+
+// compareSystemIDs only warns, because either ID may be right: the restore may be meant to undo an accidental initdb.
+func (h *Hold) compareSystemIDs(restored, newest uint64) {
+	if restored == 0 || newest == 0 || restored == newest {
+		return
+	}
+	h.Mismatch.Text = fmt.Sprintf("its system ID goes back from %d to %d, as to before a pg_upgrade, "+
+		"so each node with the newer database stops PostgreSQL and exits", newest, restored)
+	h.Mismatch.Hint = fmt.Sprintf("to keep the newer database, run this once etcd serves, and then start Patroni again: etcdctl put %s %d",
+		shellWord(h.Dir+"/initialize"), newest)
 }
 
 func (h *Hold) put(name string, value []byte) {

@@ -22,7 +22,7 @@ func dataOf(revision int64, layers ...values) *Data {
 }
 
 func reporting(timeline, position int, tags string) string {
-	return fmt.Sprintf(`{"api_url":"http://db","version":"4.0.7","state":"running","timeline":%d,"xlog_location":%d,"tags":{%s}}`, timeline, position, tags)
+	return fmt.Sprintf(`{"conn_url":"postgres://db","role":"replica","api_url":"http://db","version":"4.0.7","state":"running","timeline":%d,"xlog_location":%d,"tags":{%s}}`, timeline, position, tags)
 }
 
 var initialized = values{"initialize": "7454218763412345678", "config": `{"ttl":30}`}
@@ -41,8 +41,12 @@ func TestHoldWrites(t *testing.T) {
 
 func TestHoldLeavesOthersAlone(t *testing.T) {
 	for name, keys := range map[string]values{
-		"another application": {"leader": "a", "members/a": `{"version":"1.2.3"}`, "config": "{}", "initialize": "1", "status": "ok"},
-		"a removed cluster":   {"leader": "", "members/a": "", "config": "", "initialize": ""},
+		"another application":    {"leader": "a", "members/a": `{"version":"1.2.3"}`, "config": "{}", "initialize": "1", "status": "ok"},
+		"servers with an API":    {"leader": "a", "members/a": `{"version":"2.14.0","api_url":"https://a"}`},
+		"another database":       {"members/a": `{"version":"2.14.0","api_url":"https://a","conn_url":"redis://a","state":"running","role":"primary"}`},
+		"a client of PostgreSQL": {"members/a": `{"version":"2.14.0","api_url":"https://a","conn_url":"postgres://a"}`},
+		"a time in nanoseconds":  {"leader": "a", "config": "{}", "initialize": "1798655723000000000"},
+		"a removed cluster":      {"leader": "", "members/a": "", "config": "", "initialize": ""},
 	} {
 		if got := Holds(dataOf(1, keys)); got != nil {
 			t.Errorf("%s: %v", name, got)
@@ -56,12 +60,14 @@ func TestHoldKnowsNodes(t *testing.T) {
 		restored, replaced *Data
 		want               string
 	}{
-		"expired":        {dataOf(1, initialized, values{"members/a": node, "members/b": ""}), &Data{}, "[a b] true"},
-		"joined later":   {dataOf(1, values{"members/a": node}), dataOf(2, values{"members/b": node}), "[a b] true"},
-		"set up later":   {&Data{}, dataOf(2, values{"members/b": node}), "[b] true"},
-		"all down":       {dataOf(1, initialized, values{"history": `[[1,5,"","2026-01-01T00:00:00Z","b"]]`}), &Data{}, "[b] false"},
-		"during a hold":  {dataOf(1, values{"members/a": node, "status": `{"elastic_etcd":{"nodes":["b"],"listed":true}}`}), &Data{}, "[a b] true"},
-		"still unlisted": {dataOf(1, values{"members/a": node, "status": `{"elastic_etcd":{}}`}), &Data{}, "[a] false"},
+		"expired":         {dataOf(1, initialized, values{"members/a": node, "members/b": ""}), &Data{}, "[a b] true"},
+		"joined later":    {dataOf(1, values{"members/a": node}), dataOf(2, values{"members/b": node}), "[a b] true"},
+		"set up later":    {&Data{}, dataOf(2, values{"members/b": node}), "[b] true"},
+		"all down":        {dataOf(1, initialized, values{"history": `[[1,5,"","2026-01-01T00:00:00Z","b"]]`}), &Data{}, "[b] false"},
+		"during a hold":   {dataOf(1, values{"members/a": node, "status": `{"elastic_etcd":{"nodes":["b"],"listed":true}}`}), &Data{}, "[a b] true"},
+		"still unlisted":  {dataOf(1, values{"members/a": node, "status": `{"elastic_etcd":{}}`}), &Data{}, "[a] false"},
+		"failsafe is off": {dataOf(1, initialized, values{"members/a": node, "failsafe": `{"b":""}`}), &Data{}, "[a] true"},
+		"failsafe is on":  {dataOf(1, values{"config": `{"failsafe_mode":"on"}`, "members/a": node, "failsafe": `{"b":""}`}), &Data{}, "[a b] true"},
 		"mentioned": {dataOf(1, values{"members/DB-1": node, "failsafe": `{"b":""}`, "sync": `{"leader":"c","sync_standby":"db-1,d"}`,
 			"status": `{"retain_slots":["db_1","e"]}`}), &Data{}, "[DB-1 b c d e] true"},
 	} {
@@ -88,6 +94,45 @@ func TestHoldComparesConfigs(t *testing.T) {
 		h := Holds(c.restored, c.replaced)[0]
 		if !strings.Contains(h.Warning, c.warns) || strings.HasSuffix(h.String(), "put /service/pg/config") != c.keepsNewer {
 			t.Errorf("%s: %s\n%s", name, h.Warning, h)
+		}
+	}
+}
+
+func TestHoldComparesSystemIDs(t *testing.T) {
+	upgraded := values{"initialize": "7500000000000000000"}
+	if got := Holds(dataOf(1, initialized), dataOf(2, initialized, upgraded))[0].Mismatch.Hint; !strings.HasSuffix(got, "etcdctl put /service/pg/initialize 7500000000000000000") {
+		t.Errorf("got %q", got)
+	}
+	for name, replaced := range map[string]*Data{"the same": dataOf(3, initialized), "host is behind": dataOf(1, initialized, upgraded), "no data": {}} {
+		if got := Holds(dataOf(2, initialized), replaced)[0].Mismatch.Text; got != "" {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
+func TestHasOneNode(t *testing.T) {
+	single := values{"members/DB-1": reporting(1, 5, ""), "leader": "DB-1", "status": `{"retain_slots":["db_1"]}`}
+	usual := dataOf(1, initialized, single)
+	if !Holds(usual, dataOf(2, initialized, values{"members/DB-1": ""}))[0].HasOneNode {
+		t.Error("a node that has stopped since the snapshot is not the only one")
+	}
+	others := map[string]*Data{"no scope": {}, "no node": dataOf(2, initialized), "renamed": dataOf(2, initialized, values{"members/b": ""})}
+	for name, value := range (values{
+		"members/b":  "",
+		"leader":     "b",
+		"sync":       `{"sync_standby":"b"}`,
+		"failsafe":   `{"b":""}`,
+		"failover":   `{"member":"b"}`,
+		"history":    `[[1,5,"","2026-01-01T00:00:00Z","b"],[2,6,"","2026-01-02T00:00:00Z","DB-1"]]`,
+		"status":     heldStatus(heldOptime, true, "DB-1"),
+		"initialize": "7500000000000000000",
+		"config":     `{"standby_cluster":{"host":"source"}}`,
+	}) {
+		others[name] = dataOf(2, initialized, single, values{name: value})
+	}
+	for name, other := range others {
+		if Holds(usual, other)[0].HasOneNode || Holds(other, usual)[0].HasOneNode {
+			t.Errorf("%s: the data is taken to agree on one node", name)
 		}
 	}
 }

@@ -32,8 +32,11 @@ type Plan struct {
 	patroni.Data
 	// Recovers is true in a recovery, and false in a restore.
 	Recovers bool
+	// NoUnit means that etcd runs without systemd, so nothing releases an election by itself.
+	NoUnit bool
 
-	replaced []*patroni.Data
+	replaced        []*patroni.Data
+	hasReadReplaced bool // this host has old data, and all of it was read
 }
 
 // Read reads the database that is about to serve.
@@ -41,7 +44,10 @@ func (p *Plan) Read(db io.ReaderAt, size int64) error { return read(&p.Data, db,
 
 // ReadReplaced reads the data that this host has had since the snapshot was taken.
 func (p *Plan) ReadReplaced(dataDir string, since time.Time) error {
-	return datadir.EachDatabase(dataDir, since, p.ReadOther)
+	before := len(p.replaced)
+	err := datadir.EachDatabase(dataDir, since, p.ReadOther)
+	p.hasReadReplaced = err == nil && len(p.replaced) > before
+	return err
 }
 
 // ReadOther reads a database that will not serve, but may know further nodes.
@@ -63,47 +69,83 @@ func read(data *patroni.Data, db io.ReaderAt, size int64) error {
 	return err
 }
 
+// holds returns one Hold for each cluster. It has no edits if the election need not be held.
+func (p *Plan) holds() []patroni.Hold {
+	holds := patroni.Holds(&p.Data, p.replaced...)
+	knowsOwnData := p.Recovers || p.hasReadReplaced
+	for i, h := range holds {
+		if p.NoUnit && knowsOwnData && h.HasOneNode {
+			holds[i].Edits = nil
+		}
+	}
+	return holds
+}
+
+func (p *Plan) heldDirs() (dirs []string) {
+	for _, h := range p.holds() {
+		if len(h.Edits) > 0 {
+			dirs = append(dirs, h.Dir)
+		}
+	}
+	return dirs
+}
+
+// NeedsCommand reports whether an election stays held until the operator follows ReleaseStep.
+func (p *Plan) NeedsCommand() bool { return p.NoUnit && len(p.heldDirs()) > 0 }
+
 // Edits returns the changes to the data. There are none without Patroni.
 func (p *Plan) Edits() (edits []revbump.Edit) {
-	var held index
-	for _, h := range patroni.Holds(&p.Data, p.replaced...) {
-		edits, held.Dirs = append(edits, h.Edits...), append(held.Dirs, h.Dir)
+	for _, h := range p.holds() {
+		edits = append(edits, h.Edits...)
 		if p.Recovers {
 			edits = append(edits, patroni.Barrier(h.Dir))
 		}
 	}
-	if len(edits) == 0 {
-		return nil
+	if dirs := p.heldDirs(); len(dirs) > 0 {
+		value, _ := json.Marshal(index{dirs}) // cannot fail
+		edits = append(edits, revbump.Edit{Key: indexKey, Value: string(value)})
 	}
-	value, _ := json.Marshal(held) // cannot fail
-	return append(edits, revbump.Edit{Key: indexKey, Value: string(value)})
+	return edits
 }
 
 // Warnings says what the operator has to do, and lists each change to Patroni's keys.
-func (p *Plan) Warnings() []format.Warning {
-	holds := patroni.Holds(&p.Data, p.replaced...)
+func (p *Plan) Warnings() (warnings []format.Warning) {
+	holds := p.holds()
 	if len(holds) == 0 {
 		return nil
 	}
-	warnings := []format.Warning{{
-		Text: "Patroni's election will be held, because old data could promote a stale node. A primary that still runs stays the primary. " +
-			"Otherwise the node with the newest rows is promoted once all nodes are up",
-		Hint: "if PostgreSQL has no primary a minute after etcd's start, run this to see the nodes and the patronictl command: elastic-etcd status",
-	}, {
+	if len(p.heldDirs()) > 0 {
+		warnings = append(warnings, format.Warning{
+			Text: "Patroni's election will be held, because old data could promote a stale node. A primary that failsafe_mode keeps running stays the primary. " +
+				"Otherwise the node with the newest rows is promoted once all nodes are up",
+			Hint: "if PostgreSQL has no primary a minute after etcd's start, run this to see the nodes and the patronictl command: elastic-etcd status",
+		})
+	}
+	warnings = append(warnings, format.Warning{
 		Text: "Patroni's dynamic configuration goes back in time with the data, including pause and slots, and vip-manager may keep its address on the wrong node",
 		Hint: "once etcd serves, check patronictl show-config, and restart vip-manager on all nodes if you use it",
-	}}
+	})
 	for _, h := range holds {
-		add := func(text string) {
-			warnings = append(warnings, format.Warning{Text: format.Printable("Patroni " + h.Dir + ": " + text)})
+		warnings = append(warnings, p.warningsAbout(h)...)
+	}
+	return warnings
+}
+
+func (p *Plan) warningsAbout(h patroni.Hold) (warnings []format.Warning) {
+	add := func(text, hint string) {
+		if text != "" {
+			warnings = append(warnings, format.Warning{Text: format.Printable("Patroni " + h.Dir + ": " + text), Hint: hint})
 		}
-		if h.Warning != "" {
-			add(h.Warning)
-		}
-		add("the writes that hold its election: " + h.String())
-		if p.Recovers {
-			add("a temporary key makes its nodes treat etcd as down until it accepts writes: put " + patroni.Barrier(h.Dir).Key)
-		}
+	}
+	add(h.Warning, "")
+	add(h.Mismatch.Text, h.Mismatch.Hint)
+	if len(h.Edits) > 0 {
+		add("the writes that hold its election: "+h.String(), "")
+	} else {
+		add("only one node is known, so its keys stay as they are", "")
+	}
+	if p.Recovers {
+		add("a temporary key makes its nodes treat etcd as down until it accepts writes: put "+patroni.Barrier(h.Dir).Key, "")
 	}
 	return warnings
 }
@@ -225,8 +267,8 @@ func (r *Releaser) step(ctx context.Context) (anyHeld bool, err error) {
 	}
 	for _, e := range held {
 		seen := before[e.Cluster.Dir]
-		if !slices.Equal(seen.nodes, e.Nodes) {
-			seen = sighting{e.Nodes, time.Now(), e.SettleTime()}
+		if !slices.Equal(seen.nodes, e.Decisive()) {
+			seen = sighting{e.Decisive(), time.Now(), e.SettleTime()}
 		}
 		verb, writes := "update", e.Writes
 		switch {

@@ -84,19 +84,28 @@ func TestReleaser(t *testing.T) {
 			}
 		}
 	}
+	delayed := func(m *memory, second int) {
+		m.report("b", 10)
+		m.set("/service/pg/members/a", fmt.Sprintf(`{"state":"running","timeline":1,"xlog_location":%d,"tags":{"nofailover":true}}`, 1+second/10))
+	}
 	for name, c := range map[string]struct {
 		releaser Releaser
 		change   func(m *memory, second int) // called at -1, and after each read
 		want     outcome
 	}{
-		"settled":       {Releaser{}, reportsFrom(-1), outcome{optime: released, seconds: 21, reports: 1}},
-		"dry run":       {Releaser{DryRun: true}, reportsFrom(-1), outcome{optime: held, reports: 1}},
-		"missing":       {Releaser{}, reportsFrom(60), outcome{optime: held}},
-		"awaited":       {Releaser{AwaitsNodes: true}, reportsFrom(60), outcome{optime: released, seconds: 301, reports: 1}},
-		"replays":       {Releaser{}, func(m *memory, second int) { m.report("b", 10+second/10) }, outcome{optime: held, seconds: 43}},
-		"over":          {Releaser{AwaitsNodes: true}, func(m *memory, _ int) { m.set(statusKey, `{"optime":5}`) }, outcome{optime: "5", over: true}},
-		"no permission": {Releaser{AwaitsNodes: true}, func(m *memory, _ int) { m.getErr = errors.New("denied") }, outcome{optime: held}},
-		"unreadable":    {Releaser{}, func(m *memory, _ int) { m.listErr = errors.New("denied") }, outcome{optime: held, failed: true}},
+		"settled":           {Releaser{}, reportsFrom(-1), outcome{optime: released, seconds: 21, reports: 1}},
+		"dry run":           {Releaser{DryRun: true}, reportsFrom(-1), outcome{optime: held, reports: 1}},
+		"missing":           {Releaser{}, reportsFrom(60), outcome{optime: held}},
+		"awaited":           {Releaser{AwaitsNodes: true}, reportsFrom(60), outcome{optime: released, seconds: 301, reports: 1}},
+		"replays":           {Releaser{}, func(m *memory, second int) { m.report("b", 10+second/10) }, outcome{optime: held, seconds: 43}},
+		"over":              {Releaser{AwaitsNodes: true}, func(m *memory, _ int) { m.set(statusKey, `{"optime":5}`) }, outcome{optime: "5", over: true}},
+		"no permission":     {Releaser{AwaitsNodes: true}, func(m *memory, _ int) { m.getErr = errors.New("denied") }, outcome{optime: held}},
+		"unreadable":        {Releaser{}, func(m *memory, _ int) { m.listErr = errors.New("denied") }, outcome{optime: held, failed: true}},
+		"a delayed standby": {Releaser{}, delayed, outcome{optime: released, seconds: 21, reports: 1}},
+		"a delayed standby may have the rows of a lost node": {Releaser{}, func(m *memory, second int) {
+			delayed(m, second)
+			m.set("/service/pg/members/c", `{"state":"stopped","role":"uninitialized"}`)
+		}, outcome{optime: held, seconds: 43, reports: 1}},
 		"a leader comes first": {Releaser{}, func(m *memory, second int) {
 			m.report("b", 10)
 			if second == 21 {

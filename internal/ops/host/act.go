@@ -261,7 +261,7 @@ func (h *Host) makeAlone() error {
 	p, d, now := h.Settings.Policy, h.Last.Disk, time.Now()
 	old := backup.DataOf(p.DataDir, d, now)
 	edits := &recoveryEdits{timeline: old.Timeline.Recovered(backup.NewTimelineID(), d.Recovery.Plan, old.Revision, now)}
-	edits.Plan = elections.Plan{Recovers: true}
+	edits.Plan = elections.Plan{Recovers: true, NoUnit: p.Unit == ""}
 	h.Disk.PeerURLs, h.Disk.Editor = p.PeerURLs, edits
 	if err := h.Disk.MakeAlone(p.DataDir, p.WALDir, d.Recovery.Mark(now)); err != nil {
 		return err

@@ -23,7 +23,7 @@ func TestRestoreWithoutLogin(t *testing.T) {
 	faults := g.addBucketFaults()
 	g.bootstrap()
 	g.wantRestore(78, "a restored cluster would be a second one", "--yes")
-	const register = `eval "$(elastic-etcd client env)"; etcdctl put /service/pg/members/db1 '{"api_url":"http://db1:8008","version":"4.0.7"}'`
+	const register = `eval "$(elastic-etcd client env)"; etcdctl put /service/pg/members/db1 '{"conn_url":"postgres://db","role":"replica","state":"running","api_url":"http://db1:8008","version":"4.0.7"}'`
 	g.waitFor("the key of a node of Patroni", func() error {
 		_, err := g.hosts[0].Try("sh", "-c", register)
 		return err
