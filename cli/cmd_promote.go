@@ -87,7 +87,7 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Ta
 	}
 	// Only on the host that has restored or recovered: on one that joins, setup waits for this command.
 	if s, _ := joiner.StatusOf(h.Settings.Policy, h.Last); s.Voters == 1 && len(h.CompletedSteps) == 0 {
-		promote.ReleaseElections(ctx, h.Store(s.Cluster.ID), h.Reporter.Log, h.Last.Disk.Recovery != nil)
+		promote.ReleaseElections(ctx, h.Store(s.Cluster.ID), h.Reporter.Log, h.Last.Disk)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -31,6 +32,7 @@ import (
 func Run(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Plan, error) {
 	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
 	if err == nil && plan.Exit == joiner.ExitDone {
+		awaitClientURLs(ctx, h)
 		if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, tokenstore.Beat{}); err != nil {
 			h.Reporter.Log.Warnf("the bucket does not show yet that this member is running: %v", err)
 		}
@@ -45,6 +47,25 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Plan, er
 		}
 	}
 	return plan, err
+}
+
+// awaitClientURLs observes again if the data did not have the client URLs of this host's member, because only those get the
+// password. At its first start, etcd serves up to 100 ms before it commits them to its database.
+func awaitClientURLs(ctx context.Context, h *host.Host) {
+	if !lacksClientURLs(h.Last.Disk) {
+		return
+	}
+	limited, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	_ = sleep.Until(limited, 50*time.Millisecond, func() bool {
+		d, _ := h.ReadDisk()
+		return !lacksClientURLs(d)
+	})
+	_, _ = h.Observe(ctx) // after an error, the last observation stays
+}
+
+func lacksClientURLs(d joiner.Disk) bool {
+	return slices.ContainsFunc(d.Members, func(m joiner.Member) bool { return m.ID == d.MemberID && len(m.ClientURLs) == 0 })
 }
 
 // Retry repeats a promotion until it succeeds or is refused. systemd cannot do the retrying, because
@@ -122,8 +143,9 @@ func envForUnit(env []string) []string {
 
 // ReleaseElections waits for the nodes of Patroni after a restore or a recovery, so that PostgreSQL need not wait for the
 // next maintain. It must not run in the foreground of etcd's unit, because Patroni may be ordered after that unit.
-func ReleaseElections(ctx context.Context, store elections.Store, log *logrus.Logger, isRecovering bool) {
-	releaser := elections.Releaser{Store: store, AwaitsNodes: true, Expected: isRecovering, Report: func(text string) { log.Info("done: " + text) }}
+func ReleaseElections(ctx context.Context, store elections.Store, log *logrus.Logger, d joiner.Disk) {
+	mayBeHeld := d.Recovery != nil || time.Since(d.Restore.Time) < time.Hour
+	releaser := elections.Releaser{Store: store, AwaitsNodes: true, Expected: mayBeHeld, Report: func(text string) { log.Info("done: " + text) }}
 	if err := releaser.Run(ctx); err != nil && ctx.Err() == nil {
 		log.Warnf("if an election of Patroni is held, it is left to elastic-etcd maintain: %v", err)
 	}
