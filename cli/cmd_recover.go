@@ -94,12 +94,12 @@ func (cmd *recoverCmd) declared() recovery.Options {
 	return recovery.Options{Lost: settings.SplitList(cmd.lost), Learner: cmd.fromLearner}
 }
 
-func (cmd *recoverCmd) fromThisHost(ctx context.Context, _ *cli.Command) error {
+func (cmd *recoverCmd) fromThisHost(ctx context.Context, c *cli.Command) error {
 	if len(cmd.declared().Lost) == 0 {
 		return exit.Usagef("elastic-etcd recover needs --lost=NAMES, with the lost members as elastic-etcd status names them; " +
 			"if several members survive, it needs a command: collect, plan, apply or verify")
 	}
-	return cmd.runRecovery(ctx, recovery.Plan{}, func(ctx context.Context, r *recover.Recovery) error {
+	return cmd.runRecovery(ctx, c, recovery.Plan{}, func(ctx context.Context, r *recover.Recovery) error {
 		result, err := r.RunAsSoleSurvivor(ctx, cmd.declared(), cmd.term.consent(cmd.yes))
 		if err != nil {
 			return err
@@ -282,12 +282,12 @@ func (cmd *recoverCmd) withRecovery(action func(context.Context, *recover.Recove
 		if err != nil {
 			return err
 		}
-		return cmd.runRecovery(ctx, plan, action)
+		return cmd.runRecovery(ctx, c, plan, action)
 	}
 }
 
 // runRecovery connects to this host, runs the action, and reports its refusal.
-func (cmd *recoverCmd) runRecovery(ctx context.Context, plan recovery.Plan, action func(context.Context, *recover.Recovery) error) error {
+func (cmd *recoverCmd) runRecovery(ctx context.Context, c *cli.Command, plan recovery.Plan, action func(context.Context, *recover.Recovery) error) error {
 	h, t, _, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
 		s.Etcd = etcdbin.Source{Given: true} // the version of etcd is checked later, when etcd starts
 	}))
@@ -297,10 +297,26 @@ func (cmd *recoverCmd) runRecovery(ctx context.Context, plan recovery.Plan, acti
 	r := recover.NewRecovery(h, t, cmd.loader.hostConfig, plan)
 	defer r.Close() // closes h and t
 	err = action(ctx, r)
+	if err == nil && r.LeavesElectionHeld(ctx) {
+		h.Reporter.Warn("Patroni has no leader yet", "when "+releaseStep(c, cmd.in.args))
+	}
 	if refused, is := errors.AsType[*recovery.Refusal](err); is {
 		return cmd.refuseRecovery(*refused)
 	}
 	return err
+}
+
+// releaseStep says when and how to release Patroni's election without systemd. The command repeats the global flags in args.
+func releaseStep(c *cli.Command, args []string) string {
+	var own []string
+	for _, flag := range c.Flags {
+		if !slices.Contains(flag.Names(), "config") {
+			own = append(own, flag.Names()...)
+		}
+	}
+	words := commandWithout(c, args, own...)
+	words[1] = "maintain"
+	return "etcd and all nodes of Patroni are running, release its election: " + format.Join(words, " ", format.ShellWord)
 }
 
 func (cmd *recoverCmd) verifyCommand() *cli.Command {

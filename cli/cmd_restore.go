@@ -161,6 +161,9 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+	if plan.Reason == joiner.RestoreDone && p.Elections.NeedsCommand() {
+		plan = plan.WithNextSteps("when " + releaseStep(c, cmd.in.args))
+	}
 	return cmd.report(p, plan)
 }
 

@@ -200,12 +200,7 @@ func (d *database) outlastAlarm() {
 	if d.fate != keepRunning {
 		return
 	}
-	d.await("a lease to expire", func(context.Context) error {
-		if !strings.Contains(d.site.hosts[0].Log(), "failed to revoke") {
-			return errors.New("none has")
-		}
-		return nil
-	})
+	d.site.awaitExpiredLease()
 	d.awaitLog(d.newest, "Error communicating with DCS")
 }
 

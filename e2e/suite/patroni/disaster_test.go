@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -130,16 +131,26 @@ func (s *site) killSurvivor() (recoverFromIt func() cluster.Result) {
 	s.hosts[0].Kill()
 	s.Lab.WaitLeader(s.hosts[1:]...)
 	return func() cluster.Result {
-		l := &scenario.QuorumLoss{Scenario: s.Scenario, Hosts: s.hosts, Survivor: s.hosts[0], Survivors: s.hosts[:1]}
-		l.MakePlan()
-		interrupted := l.Apply(l.Survivor, l.ConfirmFlag())
-		l.WaitRecorded(interrupted)
-		s.must(interrupted.TryKill())
-		l.Boot(scenario.ResumeReasons, l.Survivor)
+		l, interrupted := s.beginRecovery()
 		s.each((*database).outlastAlarm)
-		l.WantApplied(l.Apply(l.Survivor).Wait())
-		return interrupted.Wait()
+		finished := l.Apply(l.Survivor).Wait()
+		l.WantApplied(finished)
+		if slices.ContainsFunc(s.databases, func(d *database) bool { return d.fate != keepRunning }) {
+			s.releaseCommandIn(finished)
+		}
+		return interrupted
 	}
+}
+
+// beginRecovery kills recover apply, so that etcd serves with the alarm RECOVERY.
+func (s *site) beginRecovery() (*scenario.QuorumLoss, cluster.Result) {
+	l := &scenario.QuorumLoss{Scenario: s.Scenario, Hosts: s.hosts, Survivor: s.hosts[0], Survivors: s.hosts[:1]}
+	l.MakePlan()
+	interrupted := l.Apply(l.Survivor, l.ConfirmFlag())
+	l.WaitRecorded(interrupted)
+	s.must(interrupted.TryKill())
+	l.Boot(scenario.ResumeReasons, l.Survivor)
+	return l, interrupted.Wait()
 }
 
 // putOtherKeys writes keys that are named like Patroni's.

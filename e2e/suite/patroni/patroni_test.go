@@ -122,6 +122,5 @@ func TestPatroniAfterRestore(t *testing.T) {
 	s.WantExit(s.Command("restore", hosts[0], append(root, "--yes", "--etcdutl="+util, dir)...).Wait(), 0, "restore-done")
 	s.Boot(scenario.ResumeReasons, hosts[0], root...)
 	s.Lab.WaitHealthy(1, hosts[0])
-	s.Command("promote", hosts[0], append(root, "--retry")...) // as etcd's unit does; it releases the election
-	s.WantPostgresWrites(patroni, hosts[0])
+	s.WantPostgresWrites(patroni, hosts[0]) // without systemd, the election of a single node is not held
 }

@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -65,4 +66,15 @@ func (r *Recovery) warnOfPatroni() {
 	for _, warning := range plan.Warnings() {
 		r.warnOnce(warning)
 	}
+}
+
+// LeavesElectionHeld reports whether the recovery on this host holds an election of Patroni that no unit will release.
+func (r *Recovery) LeavesElectionHeld(ctx context.Context) bool {
+	if r.Settings.Policy.Unit != "" || r.Last.Disk.MemberID != r.plan.Chosen.Member {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.Settings.Timeout)
+	defer cancel()
+	pending, err := elections.Pending(ctx, r.Store(r.plan.Cluster), r.Root)
+	return len(pending) > 0 || err != nil
 }

@@ -2,6 +2,7 @@ package revbump
 
 import (
 	"bytes"
+	"errors"
 	"math"
 	"slices"
 	"testing"
@@ -78,5 +79,20 @@ func TestUpdate(t *testing.T) {
 	}
 	if !slices.Equal(s.Alarms, []Alarm{{2, NoSpace}, {3, Corrupt}}) || string(bytes.Join(s.Values, []byte(" "))) != "first second" {
 		t.Errorf("alarms %v, values %q", s.Alarms, s.Values)
+	}
+}
+
+// TestEditWithLease checks the order, because etcd rejects the whole transaction if the lease does not exist.
+func TestEditWithLease(t *testing.T) {
+	list := (&State{Key: "mark"}).Requests(FinalChanges{Edits: []Edit{{Key: "k", Lease: 7}}})
+	var grant, txn pb.InternalRaftRequest
+	if err := errors.Join(proto.Unmarshal(list[0], &grant), proto.Unmarshal(list[1], &txn)); err != nil {
+		t.Fatal(err)
+	}
+	if !proto.Equal(grant.LeaseGrant, &pb.LeaseGrantRequest{ID: 7, TTL: leaseTTL}) {
+		t.Errorf("got %v", &grant)
+	}
+	if puts := txn.Txn.Success; puts[0].GetRequestPut().Lease != 0 || puts[1].GetRequestPut().Lease != 7 {
+		t.Errorf("got %v", puts)
 	}
 }

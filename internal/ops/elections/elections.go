@@ -90,7 +90,7 @@ func (p *Plan) heldDirs() (dirs []string) {
 	return dirs
 }
 
-// NeedsCommand reports whether an election stays held until the operator follows ReleaseStep.
+// NeedsCommand reports whether an election stays held until the operator runs maintain.
 func (p *Plan) NeedsCommand() bool { return p.NoUnit && len(p.heldDirs()) > 0 }
 
 // Edits returns the changes to the data. There are none without Patroni.

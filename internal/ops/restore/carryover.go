@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -73,9 +74,10 @@ func (r Opened) sizeEdits(keys signed.Keys, restored joiner.ID, log *logrus.Logg
 	return []revbump.Edit{{Key: joiner.SizeKey, Value: string(rollout.SignSize(keys, restored, size.Size))}}
 }
 
-// patroniEdits returns the edits that keep Patroni from promoting a stale node, and logs them.
-func (r Opened) patroniEdits(log *logrus.Logger, dataDir string) ([]revbump.Edit, error) {
+// planElections returns the plan that keeps Patroni from promoting a stale node, and logs it.
+func (r Opened) planElections(log *logrus.Logger, p joiner.Policy) (elections.Plan, error) {
 	plan := r.whole.patroni
+	plan.NoUnit = p.Unit == ""
 	info, err := r.File.Stat()
 	if err == nil {
 		err = cmp.Or(plan.Read(r.File, info.Size()), r.whole.patroniErr)
@@ -84,20 +86,19 @@ func (r Opened) patroniEdits(log *logrus.Logger, dataDir string) ([]revbump.Edit
 		if len(plan.Edits()) > 0 {
 			log.Warn("with --as-is, Patroni gets its old keys back, so it may promote a stale node and erase newer rows")
 		}
-		return nil, nil
+		return elections.Plan{}, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("look for the keys of Patroni: %w; to restore without protecting Patroni, pass --as-is", err)
+		return plan, fmt.Errorf("look for the keys of Patroni: %w; to restore without protecting Patroni, pass --as-is", err)
 	}
-	err = plan.ReadReplaced(dataDir, takenAt(r.Snapshot))
-	edits := plan.Edits()
-	if err != nil && len(edits) > 0 {
+	err = plan.ReadReplaced(p.DataDir, takenAt(r.Snapshot))
+	if err != nil && len(plan.Edits()) > 0 {
 		log.Warnf("this host's old data cannot be read (%v), so nodes that joined Patroni after the snapshot may be unknown: start those first", err)
 	}
 	for _, warning := range plan.Warnings() {
 		warning.Log(log.Warn)
 	}
-	return edits, nil
+	return plan, nil
 }
 
 // maxPlausible is far above any revision that etcd or a jump reaches, and leaves room for a jump that is exact in JSON.

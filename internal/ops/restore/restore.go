@@ -24,6 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -35,13 +36,13 @@ import (
 // Prepared is what a restore has learned from the snapshot and from this host's old data, before that is archived.
 type Prepared struct {
 	Opened
-	Host *host.Host // has the policy of this restore; the caller of Prepare closes it
+	Host      *host.Host // has the policy of this restore; the caller of Prepare closes it
+	Elections elections.Plan
 
 	receipt datadir.Receipt
-	old     catalog.Data   // what the restore replaces
-	former  []joiner.ID    // the clusters that the restore leaves behind
-	skipped int64          // the number of revisions to skip
-	patroni []revbump.Edit // they hold its elections
+	old     catalog.Data // what the restore replaces
+	former  []joiner.ID  // the clusters that the restore leaves behind
+	skipped int64        // the number of revisions to skip
 }
 
 // Prepare writes nothing, so a run without --yes shows the warnings too.
@@ -89,7 +90,7 @@ func (p *Prepared) readData(s settings.Settings, old joiner.Disk, log *logrus.Lo
 	}
 	p.skipped = p.bump(s.Policy.DataDir)
 	p.warnOfChanges(log, s, old)
-	p.patroni, err = p.patroniEdits(log, s.Policy.DataDir)
+	p.Elections, err = p.planElections(log, s.Policy)
 	return err
 }
 
@@ -127,7 +128,7 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 	timeline := []revbump.Edit{{Key: catalog.TimelineKey, Value: string(fork.timeline.Value())}}
 	program := p.Program
 	program.Edits = p.alarmEdits(s.Next.Quota(), log)
-	program.Edits.Keys = slices.Concat(timeline, p.patroni, p.sizeEdits(s.CAs.RolloutKeys(), plan.Cluster, log))
+	program.Edits.Keys = slices.Concat(timeline, p.Elections.Edits(), p.sizeEdits(s.CAs.RolloutKeys(), plan.Cluster, log))
 	program.Owner = s.Next.Owner()
 	program.Receipt = p.receipt
 	staged, err := program.Build(ctx, p.File, *plan.Config, key, mark, p.skipped)
