@@ -51,7 +51,7 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 	if err != nil {
 		return exit.NotNow(err)
 	}
-	rights := rightsToReadAll().AlsoWriting(frequent.BacklogDir)
+	rights := rightsToReadAll().AlsoWriting(frequent.BacklogDir, h.Settings.KeyCopy().Dir)
 	_, isOn := save.Schedule()
 	if writesLocally := isOn && disk.Running && !save.HasBucket(); writesLocally {
 		if err := save.CheckDisk(ctx, t); err != nil {

@@ -174,6 +174,7 @@ func (cmd *snapshotLogCmd) run(ctx context.Context, c *cli.Command) error {
 		return log.OfNamed(ctx, snapshots, name, query)
 	case own != nil:
 		own(&query)
+		cmd.resolver.mentionLongerHistories(ctx, at)
 	}
 	return log.OfCatalog(ctx, snapshots, query)
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -13,13 +12,16 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func timelineFlag() cli.Flag {
@@ -73,11 +75,25 @@ func (l *configLoader) withConfigUnlessPathAt(index int, action cli.ActionFunc) 
 	return func(ctx context.Context, c *cli.Command) error {
 		at := c.Args().Get(index)
 		isPath := at != "" && !bucket.IsURL(at) && !isListedName(at)
-		if isPath {
+		if isPath && !l.isOwnSnapshotDir(at) {
 			return action(ctx, c)
 		}
-		return l.withReadableConfig(action)(ctx, c)
+		var hasRun bool
+		err := l.withReadableConfig(func(ctx context.Context, c *cli.Command) error {
+			hasRun = true
+			return action(ctx, c)
+		})(ctx, c)
+		if isPath && !hasRun { // a variable has an invalid value
+			return action(ctx, c)
+		}
+		return err
 	}
+}
+
+// isOwnSnapshotDir is false if the configuration cannot be read.
+func (l *configLoader) isOwnSnapshotDir(path string) bool {
+	conf, err := conffile.Read(l.in.hostRoot)
+	return conf != nil && err == nil && snapshots.IsOwnPlace(backup.ReadConfig(conf.Variables()), path)
 }
 
 // backupConfig returns the settings for snapshots, even if the host's other settings are incomplete.
@@ -95,20 +111,48 @@ func isListedName(at string) bool {
 	return absent != nil && backup.NameInStore(at) != ""
 }
 
-// snapshotsToRead returns the argument with this index. Without one, it returns this host's snapshots, and its timeline.
+// snapshotsToRead returns the argument with this index, or else the place of this host's snapshots. Among those, the host's data
+// guides the choice, as it does for restore.
 func (a *app) snapshotsToRead(ctx context.Context, c *cli.Command, index int) (at string, own ownTimeline) {
-	if c.Args().Len() > index {
-		return c.Args().Get(index), nil
+	at = a.resolver.configuredSnapshots()
+	isNamed := c.Args().Len() > index
+	if isNamed {
+		at = c.Args().Get(index)
 	}
-	return a.resolver.configuredSnapshots(), func(q *catalog.Query) {
-		// On the operator's machine, and without root, there is no data to read. The listing alone then decides.
-		s, err := a.resolver.observerSettings(ctx, a.in.options)
-		if err != nil || s.Policy.DataDir == "" {
-			return
+	if !snapshots.IsOwnPlace(a.resolver.backupConfig(), at) {
+		return at, nil
+	}
+	return at, func(q *catalog.Query) {
+		if p, d := a.resolver.ownData(ctx); p.DataDir != "" {
+			q.Own = restore.OwnTimeline(p, func() (joiner.Disk, error) { return d, nil })
+			q.OwnIsRunning = d.Running && q.Own.ID != "" && !isNamed
 		}
-		d, _ := datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
-		q.Own = backup.DataOf(s.Policy.DataDir, d, q.Now).Timeline
-		q.OwnIsRunning = d.Running && q.Own.ID != ""
+	}
+}
+
+// ownData returns zero values on the operator's machine, and without root.
+func (r resolver) ownData(ctx context.Context) (p joiner.Policy, d joiner.Disk) {
+	s, err := r.observerSettings(ctx, r.in.options)
+	if err != nil || s.Policy.DataDir == "" {
+		return p, d
+	}
+	s.Policy.Unrelated = nil // it concerns only the restore of another cluster
+	d, _ = datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
+	return s.Policy, d
+}
+
+func (r resolver) otherHosts(ctx context.Context) []snapshots.OtherHost {
+	p, d := r.ownData(ctx)
+	return snapshots.ReadOtherHosts(p.DataDir, d)
+}
+
+// mentionLongerHistories keeps the directory of a new host from passing for the cluster's whole history.
+func (r resolver) mentionLongerHistories(ctx context.Context, at string) {
+	if bucket.IsURL(at) {
+		return
+	}
+	if text := snapshots.LongerHistories(r.otherHosts(ctx)); text != "" {
+		r.term.printMessage(text)
 	}
 }
 
@@ -147,40 +191,29 @@ func (r resolver) snapshotCatalog(ctx context.Context, c *cli.Command, at string
 // has to be chosen.
 type ownTimeline func(*catalog.Query)
 
-// placeToRestore returns the argument of restore, unless that is the directory of a host whose bucket has newer data. Such a
-// directory has only the daily snapshots, so a restore from it would lose up to a day of writes.
+func (r resolver) snapshotFinder(ctx context.Context, c *cli.Command) snapshots.Finder {
+	return snapshots.Finder{
+		Config:     r.backupConfig(),
+		Open:       func(at string) (backup.Catalog, string, error) { return r.snapshotCatalog(ctx, c, at) },
+		OtherHosts: func() []snapshots.OtherHost { return r.otherHosts(ctx) },
+		Log:        r.term.log,
+	}
+}
+
+// placeToRestore reads the argument of restore.
 func (r resolver) placeToRestore(ctx context.Context, c *cli.Command, own ownTimeline) (string, error) {
 	at, err := argument(c, "file, directory or s3:// URL, or else --keys=PREFIX to get keys back while the cluster runs")
-	url := backup.ReadConfig(r.in.env).URL()
-	_, isOn := r.backupConfig().Schedule()
-	lacksFrequent := isOn && url != "" && isSameFile(at, r.backupConfig().Directory())
-	if err != nil || !lacksFrequent {
-		return at, err
+	if err != nil {
+		return "", err
 	}
 	q, err := snapshotQuery(c)
 	if err != nil {
 		return "", err
 	}
-	own(&q)
-	var isNewer bool
-	uploaded, _, err := r.snapshotCatalog(ctx, c, url)
-	if err == nil {
-		isNewer, err = restore.BucketIsNewer(ctx, backup.Catalog{Stores: []backup.Store{backup.Directory(at)}}, uploaded, q)
-	}
-	switch {
-	case err != nil:
-		r.term.log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %v", at, err)
-	case isNewer:
-		r.term.log.Infof("using this host's bucket, which has newer data than %s; to restore a file from that directory, pass its path", at)
-		return url, nil
-	}
-	return at, nil
-}
-
-func isSameFile(a, b string) bool {
-	infoA, errA := os.Stat(a)
-	infoB, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
+	return r.snapshotFinder(ctx, c).PlaceToRestore(ctx, at, func() catalog.Query {
+		own(&q)
+		return q
+	}), nil
 }
 
 // snapshotSourceAt returns the snapshot at a path or a URL that --at and --timeline select, with the keys of --identity.
@@ -194,8 +227,8 @@ func (r resolver) snapshotSourceAt(ctx context.Context, c *cli.Command, at strin
 		return s, err
 	}
 	switch {
-	case isInStore(at):
-		s, err = r.chooseSnapshot(ctx, c, at, query, own)
+	case isInStore(at) || at == r.configuredSnapshots():
+		s, err = r.snapshotFinder(ctx, c).Source(ctx, at, query, own)
 	case at == "-" && !query.At.Time.IsZero():
 		err = backup.ErrNoTimes
 	case !query.At.Time.IsZero():
@@ -220,30 +253,6 @@ func isInStore(at string) bool {
 	}
 	info, err := os.Stat(at)
 	return err == nil && (info.IsDir() || info.Mode().IsRegular())
-}
-
-func (r resolver) chooseSnapshot(ctx context.Context, c *cli.Command, at string, q catalog.Query, own ownTimeline) (snapfile.Source, error) {
-	snapshots, name, err := r.snapshotCatalog(ctx, c, at)
-	if err != nil {
-		return snapfile.Source{}, err
-	}
-	if name == "" && own != nil {
-		own(&q)
-	}
-	s, err := snapshots.Source(ctx, name, q, r.term.log)
-	lacksMoment := !q.At.IsLatest() && (errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot))
-	if isOwnBucket := q.OwnIsRunning && bucket.IsURL(at) && at == r.configuredSnapshots(); isOwnBucket && lacksMoment {
-		// The host has saved its frequent snapshots in its directory until it got the bucket.
-		dir := backup.Catalog{Stores: []backup.Store{backup.Directory(r.backupConfig().Directory())}}
-		if local, err := dir.Source(ctx, "", q, r.term.log); err == nil {
-			r.term.log.Infof("reading %s, because the bucket lacks that moment", local.Path)
-			return local, nil
-		}
-	}
-	if filepath.Clean(at) == s.Path { // a file keeps the path that the operator has typed
-		s.Path = at
-	}
-	return s, err
 }
 
 func identityFlag() cli.Flag {

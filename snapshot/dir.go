@@ -22,10 +22,6 @@ import (
 // stays behind, and the next run deletes it.
 const temporaryName = ".etcd-snapshot.unfinished"
 
-// reservedSpace is the disk space that must remain free after a snapshot is written, because an etcd on the same
-// disk needs 64 MB for its next WAL file.
-const reservedSpace = 64 << 20
-
 // ErrBusy means that another process is writing a snapshot into the directory.
 var ErrBusy = errors.New("another process is writing a snapshot into this directory")
 
@@ -92,7 +88,7 @@ func (f *File) Write(b []byte) (int, error) {
 // snapshot, for the additional bytes in the parameter beside, and for a fixed reserve. The file gets its final name
 // from Keep.
 func (d *Dir) Create(size, beside int64) (*File, error) {
-	beside += reservedSpace
+	beside += diskspace.Reserved
 	if err := d.root.Remove(temporaryName); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

@@ -97,6 +97,14 @@ groups:
         annotations:
           summary: "etcd cluster {{ $labels.cluster_id }} has no recent snapshot at the destination of its backups"
           description: "Run on a member: elastic-etcd status; elastic-etcd doctor"
+      - alert: EtcdRestoreWindowReduced
+        expr: max by (cluster_id, code) (elastic_etcd_risk{code=~"restore-window-shrunk|frequent-snapshots-stopped"} or elastic_etcd_risk{code="restore-window-gaps", urgency="soon"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Some moments of the last week cannot be restored in etcd cluster {{ $labels.cluster_id }} ({{ $labels.code }})"
+          description: "Run on a member: elastic-etcd doctor"
       - alert: EtcdSnapshotNotUploaded
         expr: time() - elastic_etcd_snapshot_upload_timestamp_seconds > 2 * 86400 or elastic_etcd_snapshot_upload_timestamp_seconds == 0
         for: 2h # the first upload may take an hour

@@ -161,6 +161,9 @@ tests:
       - {series: 'elastic_etcd_risk{instance="n3", cluster_id="c1", code="disk-nearly-full", urgency="now"}', values: 1x30}
       - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="no-quorum", urgency="now"}', values: 1x30}
       - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="even-size", urgency="soon"}', values: 1x30}
+      - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="restore-window-shrunk", urgency="advice"}', values: 1x30}
+      - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="restore-window-gaps", urgency="soon"}', values: 1x30}
+      - {series: 'elastic_etcd_risk{instance="m1", cluster_id="c2", code="restore-window-gaps", urgency="advice"}', values: 1x30}
       - {series: 'elastic_etcd_status_timestamp_seconds{instance="n1"}', values: 0+60x30}
       - {series: 'elastic_etcd_reading_timestamp_seconds{instance="n1"}', values: 0+60x30}
       - {series: 'elastic_etcd_status_timestamp_seconds{instance="n3"}', values: 0+60x30}
@@ -170,4 +173,6 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="EtcdUrgentRisk", code="disk-nearly-full"}', value: 1}
+          - {labels: '{alertname="EtcdRestoreWindowReduced", code="restore-window-shrunk"}', value: 1}
+          - {labels: '{alertname="EtcdRestoreWindowReduced", code="restore-window-gaps"}', value: 1}
           - {labels: '{alertname="EtcdReadingsOld", instance="n3"}', value: 1}

@@ -42,7 +42,7 @@ var tasks = []task{
 	{"lock", releaseStaleLock},    // before the tasks that wait for the restart lock
 	{"auth", switchAuthOn},
 	{"size", signSize},
-	{"timeline", startTimeline},
+	{"timeline", keepTimeline},
 	{"succession", signSuccession},
 	{"silence", recordUnreachable},
 	{"learner", promoteLearner}, // after "silence", which records that the member to replace is unreachable

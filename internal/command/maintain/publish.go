@@ -64,10 +64,14 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 
 var numbers = regexp.MustCompile(`[0-9]+`)
 
-// reportToPublish keeps the text of an error in which only numbers such as ports have changed, to avoid a write every minute.
+// reportToPublish avoids a write every minute: it keeps a window that has hardly moved, and the text of an error in which only
+// numbers such as ports have changed.
 func reportToPublish(before, now catalog.BackupReport) catalog.BackupReport {
 	if now.Kind == "" {
 		return before
+	}
+	if now.Frequent.Began.Equal(before.Frequent.Began) && now.Frequent.Window.Resembles(before.Frequent.Window) {
+		now.Frequent.Window = before.Frequent.Window
 	}
 	gist := func(text string) string { return fmt.Sprintf("%.120s", numbers.ReplaceAllString(text, "0")) }
 	if gist(before.Error) == gist(now.Error) {

@@ -124,22 +124,22 @@ func mayStartSnapshot(now time.Time, service generator.State) bool {
 	return service.Load == "loaded" && idle && !ranRecently
 }
 
-// startTimeline gives a cluster without a timeline one, so that even a snapshot that is saved without a quorum has it. This
-// host's etcd user might lack permission to write the key, so the task reports neither a write nor a failure.
-func startTimeline(ctx context.Context, r *Run) error {
+// keepTimeline writes the timeline again if a client has deleted it. The leader's host also starts one if there has never been
+// one, so that even a snapshot that is saved without a quorum has it. This host's etcd user might lack permission to write the
+// key, so the task reports neither a write nor a failure.
+func keepTimeline(ctx context.Context, r *Run) error {
 	o, _ := r.observation()
 	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
-	isWritable := s.Cluster.NoIntent == "" && len(s.Alarms()) == 0
-	if r.DryRun || !leadsV3(s) || !isWritable {
+	isWritable := s.Quorum && s.Cluster.API != "v2" && s.Cluster.NoIntent == "" && len(s.Alarms()) == 0
+	if r.DryRun || s.Data != joiner.OwnMember || !isWritable {
 		return nil
 	}
-	if _, err := backup.EnsureTimeline(ctx, r.Host.Store(s.Cluster.ID), s.Cluster.ID, ""); err != nil {
+	keep := r.Host.Settings.KeyCopy().Sync
+	if s.Cluster.Leader == s.Self {
+		keep = r.Host.Settings.KeyCopy().EnsureTimeline
+	}
+	if _, err := keep(ctx, r.Host.Store(s.Cluster.ID), s.Cluster.ID); err != nil {
 		r.Host.Reporter.Log.Debugf("the cluster has no timeline: %v", err)
 	}
 	return nil
-}
-
-// leadsV3 reports whether this host's member is the leader of a cluster of etcd 3.
-func leadsV3(s joiner.Status) bool {
-	return s.Quorum && s.Data == joiner.OwnMember && s.Cluster.Leader == s.Self && s.Cluster.API != "v2"
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -56,11 +57,16 @@ func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
 		return r.readSnapshot(ctx, q, own)
 	}
 	listing, err := r.Snapshots.Store.List(ctx)
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the choice reports that, and names the hosts that have snapshots
 		return past{}, err
 	}
 	entries := listing.ForRules().Entries
-	if at, found := catalog.HistoryOf(entries, own).At(q.At.Time); found && own.ID != "" {
+	q.Own = withLostAncestors(own, entries)
+	q.OwnIsRunning = true
+	lineage, _ := catalog.LineageOf(listing.ForRules(), q)
+	_, saved, _ := lineage.Find(q.At)
+	at, found := lineage[0].At(q.At.Time)
+	if isClosest := found && at.Revision >= saved.Revision; isClosest && own.ID != "" {
 		if p, err := r.readHistory(ctx, at.Revision); err == nil {
 			p.state.Time = at.Time
 			choice := backup.Choice{At: at}
@@ -69,7 +75,6 @@ func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
 			return p, nil
 		}
 	}
-	q.Own, q.OwnIsRunning = withLostAncestors(own, entries), true
 	return r.readSnapshot(ctx, q, own)
 }
 

@@ -23,13 +23,14 @@ import (
 // List is the output of snapshot list.
 type List struct {
 	Snapshots []Snapshot `json:"snapshots"` // the oldest first
-	// Latest is the file that a restore on a host without data would take. If there is none, Unclear may say why.
+	// Latest is the file that the other commands take on this machine. If there is none, Unclear may say why.
 	Latest  *string  `json:"latest"`
 	Unclear string   `json:"unclear,omitempty"`
 	Omitted int      `json:"omitted,omitempty"`
 	Windows []Window `json:"windows"`
 
-	zone *time.Location
+	zone     *time.Location
+	warnings []string
 }
 
 // Snapshot is one row of a Report.
@@ -54,6 +55,7 @@ func NewList(l backup.Listing, q catalog.Query) List {
 	choice := catalog.Choose(rules, q)
 	latest, chosen := choice.Latest()
 	r := List{Snapshots: []Snapshot{}, Latest: format.OrNull(latest.Location), Unclear: choice.Unclear, Omitted: l.Omitted}
+	r.warnings = choice.Warnings
 	r.Windows, r.zone = []Window{}, q.Now.Location()
 	for _, s := range l.Snapshots {
 		if q.Timeline != "" && s.Timeline.ID != q.Timeline && s.Location() != latest.Location {
@@ -86,6 +88,9 @@ func (r List) Text() string {
 	var parts []string
 	for _, rows := range byTimeline(r.Snapshots) {
 		parts = append(parts, table(withoutOlderFrequent(rows))+r.coverage(rows))
+	}
+	for _, warning := range r.warnings {
+		parts = append(parts, "Note: "+format.Printable(warning)+"\n")
 	}
 	if r.Omitted > 0 {
 		parts = append(parts, format.Count(r.Omitted, "older snapshot is", "older snapshots are")+" not shown.\n")

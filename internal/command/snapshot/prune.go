@@ -22,10 +22,10 @@ type Pruning struct {
 	DryRun     bool       `json:"dry_run"`
 }
 
-// PlanPruning chooses the snapshots to delete.
-func PlanPruning(l backup.Listing, t catalog.Thinning, q catalog.Query) Pruning {
+// PlanPruning plans to delete those of the prunable snapshots that the query selects.
+func PlanPruning(l backup.Listing, prunable []backup.Stored, q catalog.Query) Pruning {
 	p := Pruning{Snapshots: []Snapshot{}}
-	for _, s := range l.Prunable(t, q.Now) {
+	for _, s := range prunable {
 		if q.Timeline == "" || s.Timeline.ID == q.Timeline {
 			p.Snapshots, p.Size = append(p.Snapshots, rowOf(s)), p.Size+s.Size
 		}

@@ -69,6 +69,11 @@ type Settings struct {
 	FindsSuccessor       bool              // without data, read the successor record even without --group; never set for a start
 }
 
+// KeyCopy returns this host's copy of elastic-etcd's own keys.
+func (s Settings) KeyCopy() backup.KeyCopy {
+	return backup.KeyCopy{Dir: statedir.KeysDir(s.HistoryDir), DataDir: s.Policy.DataDir}
+}
+
 // TLS are the certificates of a command and of this host's etcd, and the secret that they come from.
 type TLS struct {
 	Client             etcdapi.TLSFiles    // for requests to client ports

@@ -1,15 +1,11 @@
 package restore
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"filippo.io/age"
 	"github.com/sirupsen/logrus"
@@ -17,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -126,22 +121,3 @@ func addToConfiguration(root string, flags confwrite.Flags) error {
 }
 
 const setupCommand = "setup"
-
-// bucketTimeout lets a restore from a directory continue if the disaster has also hit the bucket.
-const bucketTimeout = 30 * time.Second
-
-// BucketIsNewer reports whether a host's bucket comes closer to the moment of a query than its directory does.
-func BucketIsNewer(ctx context.Context, dir, bucket backup.Catalog, q catalog.Query) (bool, error) {
-	local, localErr := dir.Choose(ctx, "", q)
-	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
-	defer cancel()
-	remote, err := bucket.Choose(ctx, "", q)
-	if err != nil {
-		return false, err
-	}
-	if localErr != nil {
-		return !errors.Is(localErr, backup.ErrUnclear), nil
-	}
-	isLater := cmp.Or(remote.At.Revision, remote.Revision) > cmp.Or(local.At.Revision, local.Revision)
-	return isLater && remote.Entry().Timeline.IsRelated(local.Entry().Timeline), nil
-}

@@ -2,7 +2,12 @@ package risk
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -35,8 +40,8 @@ func (f Facts) hadTimeToUpload() bool {
 
 // OfBackups returns the risks that will end the backups, or their encryption.
 func OfBackups(s joiner.Status, b catalog.BackupFacts) []Risk {
-	f := Facts{Status: s, Backup: b}
-	return slices.Concat(unreadableBackups(f), lostUpload(f), lostEncryption(f), stoppedFrequent(f))
+	f := Facts{Now: b.Now, Status: s, Backup: b}
+	return slices.Concat(unreadableBackups(f), lostUpload(f), lostEncryption(f), stoppedFrequent(f), shrunkWindow(f), gapsInWindow(f), plainSnapshots(f))
 }
 
 // stoppedFrequent ignores the members that are down, whose reports are outdated.
@@ -44,6 +49,71 @@ func stoppedFrequent(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool { return f.Backup.Hosts[m.ID].Frequent.Stopped && f.Status.Takes(m) })
 	return aboutMembers(members, FrequentStopped, Soon, "the frequent snapshots have stopped on "+joinNames(members),
 		"To see why, run on that host: systemctl status elastic-etcd-frequent.timer elastic-etcd-frequent.service; elastic-etcd snapshot save --frequent")
+}
+
+func (f Facts) windowOf(m joiner.Member) ring.Window { return f.Backup.WindowIn(f.Backup.Hosts[m.ID]) }
+
+func soonIf(isUrgent bool) Urgency {
+	if isUrgent {
+		return Soon
+	}
+	return Advice
+}
+
+// shrunkWindow is only advice while the window reaches back to the last daily snapshot, because a large database never
+// gets a week from the default budget.
+func shrunkWindow(f Facts) []Risk {
+	members := f.membersWhere(func(m joiner.Member) bool { return f.windowOf(m).Shrunk })
+	var longest time.Duration
+	for _, m := range f.Status.Cluster.Members {
+		if w := f.windowOf(m); w.Shrunk {
+			longest = max(longest, f.Now.Sub(w.From))
+		}
+	}
+	return aboutMembers(members, WindowShrunk, soonIf(longest < 24*time.Hour),
+		fmt.Sprintf("the restore window has shrunk to %s on %s, because frequent snapshots were deleted before they were a week old", render.RoughAge(longest), joinNames(members)),
+		"Raise ELASTIC_ETCD_SNAPSHOT_BUDGET, or free space on their disk, and check that nothing else deletes them. To see what remains, run on that host: elastic-etcd snapshot list")
+}
+
+// gapsInWindow ignores gaps while another host covers their time, as after a reboot. An old gap cannot be closed, so it is
+// only advice.
+func gapsInWindow(f Facts) []Risk {
+	var lastGap, lastLoss time.Time
+	members := f.membersWhere(func(m joiner.Member) bool { return f.hasUncoveredGap(f.windowOf(m)) })
+	for _, m := range f.Status.Cluster.Members {
+		if w := f.windowOf(m); f.hasUncoveredGap(w) {
+			lastGap = slices.MaxFunc([]time.Time{lastGap, w.LastGap}, time.Time.Compare)
+			lastLoss = slices.MaxFunc([]time.Time{lastLoss, w.LastLoss}, time.Time.Compare)
+		}
+	}
+	cause, remedy := "the snapshots had paused, or a clock was wrong", "Their moments can still be restored by revision."
+	if !lastLoss.IsZero() {
+		cause = "revisions were compacted before a snapshot had them, or that snapshot was deleted"
+		remedy = "Let etcd keep its history for longer than ELASTIC_ETCD_SNAPSHOT_EVERY."
+	}
+	return aboutMembers(members, WindowHasGaps, soonIf(f.Now.Sub(lastLoss) < 24*time.Hour),
+		fmt.Sprintf("the restore window has gaps on %s, the last one %s ago: %s", joinNames(members), render.RoughAge(f.Now.Sub(lastGap)), cause),
+		remedy+" To see the gaps, run on that host: elastic-etcd snapshot list")
+}
+
+func (f Facts) hasUncoveredGap(w ring.Window) bool {
+	return !w.LastGap.IsZero() && !slices.ContainsFunc(f.Status.Cluster.Members, func(m joiner.Member) bool {
+		other, r := f.windowOf(m), f.Backup.Hosts[m.ID]
+		savesItsOwn := r.Kind != catalog.ToBucket && !r.Frequent.Stopped && !other.From.IsZero()
+		return savesItsOwn && other.LastGap.IsZero() && other.From.Before(w.LastGap)
+	})
+}
+
+// plainSnapshots is only advice during the week in which they are part of the history.
+func plainSnapshots(f Facts) (all []Risk) {
+	for _, m := range f.Status.Cluster.Members {
+		if r := f.Backup.Hosts[m.ID]; r.PlainDir != "" {
+			all = append(all, aboutMember(m, PlainSnapshots, soonIf(f.Now.Sub(r.PlainUntil) > ring.Retention+24*time.Hour),
+				fmt.Sprintf("the host of %s encrypts its snapshots, but unencrypted ones remain in %s", incidentMember(m), r.PlainDir),
+				"Check that your private key decrypts the new ones. Then run on that host: elastic-etcd snapshot prune --unencrypted "+format.ShellWord(filepath.Join("/", r.PlainDir))))
+		}
+	}
+	return all
 }
 
 func unreadableBackups(f Facts) (all []Risk) {

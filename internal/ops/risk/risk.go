@@ -60,6 +60,9 @@ const (
 	BackupUnreadable  Code = "backup-unreadable"
 	BackupSettingLost Code = "backup-setting-lost"
 	FrequentStopped   Code = "frequent-snapshots-stopped"
+	WindowShrunk      Code = "restore-window-shrunk"
+	WindowHasGaps     Code = "restore-window-gaps"
+	PlainSnapshots    Code = "unencrypted-snapshots"
 	KeptLogins        Code = "kept-logins"
 	RestartDue        Code = "restart-due"
 	RestartLockOld    Code = "restart-lock-old"
@@ -119,6 +122,9 @@ var rules = []func(Facts) []Risk{
 	timers,
 	oldBackup,
 	stoppedFrequent,
+	shrunkWindow,
+	gapsInWindow,
+	plainSnapshots,
 	unreadableBackups,
 	lostUpload,
 	lostEncryption,

@@ -111,6 +111,7 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 		Store: backup.Directory(t.Job.Dir), Keys: t.Settings.CAs.RolloutKeys(),
 		Member: d.MemberID, Cluster: joiner.Cluster{ID: d.ClusterID, Members: d.Members, Version: version},
 	}
+	r.Warn = func(text string) { t.Job.Log.Warn(text) }
 	r.Schedule, _ = t.Job.Schedule()
 	r.Budget, _ = ring.ParseBudget(t.Job.Budget)
 	if r.Recipients, err = t.Job.Recipients.Read(); err != nil {
@@ -121,7 +122,7 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 			return r, err
 		}
 	}
-	if r.Timeline, err = backup.EnsureTimeline(ctx, own.Store, d.ClusterID, ""); err != nil || !t.Job.HasBucket() {
+	if r.Timeline, err = t.Settings.KeyCopy().EnsureTimeline(ctx, own.Store, d.ClusterID); err != nil || !t.Job.HasBucket() {
 		return r, err
 	}
 	if r.Keys, err = t.Settings.ManifestKeys(""); err != nil {

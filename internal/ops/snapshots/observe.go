@@ -49,6 +49,9 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) catalog.BackupFa
 		f.Direct = o.Inspect(ctx, o.Settings.Backup, f.Timeline)
 	}
 	f.Direct = o.withFrequent(ctx, o.Settings.Backup, f, s)
+	f.Direct = o.withPlainLeftovers(ctx, f.Direct)
+	_, isOn := o.Settings.Backup.Schedule()
+	f.FrequentOff = !isOn && f.Hosts[s.Self].Frequent.Since.IsZero() // this command may run without the host's configuration
 	// If only this command cannot read the destination, as with other credentials than maintain's, the last report stays.
 	_, hasReported := f.Hosts[s.Self]
 	if f.Direct.Kind != "" && (f.Direct.Error == "" || !hasReported) {
@@ -74,6 +77,7 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f catalog.B
 		}
 		if r.Kind == catalog.ToDirectory && !s.Takes(m) { // its disk may be lost with it
 			r.Newest = time.Time{}
+			r.Frequent = catalog.FrequentState{}
 		}
 		f.Hosts[m.ID] = r
 	}
@@ -147,23 +151,52 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Config, f catalog.
 	isOnHere := isOn && s.Data == joiner.OwnMember && !s.Own().Learner
 	isOnSomewhere := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r catalog.BackupReport) bool { return !r.Frequent.Since.IsZero() })
 	isOffEverywhere := !isOnHere && !isOnSomewhere && len(f.Hosts) > 0
-	if isOnHere {
-		r.Frequent = f.Hosts[s.Self].Frequent
+	if before := f.Hosts[s.Self]; isOnHere {
+		r.Frequent = before.Frequent
+		if startsAnew := before.Place != r.Place || before.PlaceID != r.PlaceID || before.PlainDir != ""; startsAnew {
+			r.Frequent.Began = time.Time{}
+		}
 	}
 	isReadable := r.Kind != "" && r.Error == "" && f.Timeline.ID != ""
 	if !isReadable || isOffEverywhere {
 		return r
 	}
-	newest, err := inTime(ctx, o.Timeout, func(ctx context.Context) (none backup.Manifest, err error) {
+	found, err := inTime(ctx, o.Timeout, func(ctx context.Context) (none frequent.Summary, err error) {
 		store, err := backup.OpenStore(to.WriteTo(), o.Settings.Bucket)
 		if err != nil {
 			return none, err
 		}
-		return frequent.Newest(ctx, store, o.Settings.CAs.RolloutKeys(), f.Timeline.ID)
+		return frequent.Inspect(ctx, store, o.Settings.CAs.RolloutKeys(), f.Timeline.ID)
 	})
-	r.Confirmed = newest.Confirmed
-	if isOnHere && err == nil {
+	r.Confirmed = found.Newest.Confirmed
+	if err != nil {
+		return r
+	}
+	if isOnHere {
 		r.Frequent = r.Frequent.After(f.Timeline.ID, r.Confirmed, f.Now, schedule.MaxAge(largestDatabase(s.Cluster)))
+	}
+	if isOnHere || r.Kind == catalog.ToBucket {
+		r.Frequent = r.Frequent.WithWindow(found.Window, f.Now)
+	}
+	return r
+}
+
+// withPlainLeftovers adds the unencrypted snapshots in the directory of a host that encrypts.
+func (o Observer) withPlainLeftovers(ctx context.Context, r catalog.BackupReport) catalog.BackupReport {
+	if !r.Encrypts {
+		return r
+	}
+	dir := backup.Directory(o.Settings.Backup.Directory())
+	listing, _ := inTime(ctx, o.Timeout, func(ctx context.Context) (none backup.Listing, err error) {
+		files, err := dir.List(ctx)
+		if !slices.ContainsFunc(files, func(f backup.File) bool { return backup.NameInStore(f.Name) != "" && backup.IsPlain(f.Name) }) {
+			return none, err // without reading the manifests
+		}
+		return backup.Catalog{Stores: []backup.Store{dir}}.List(ctx)
+	})
+	if plain := listing.PlainLeftovers(); len(plain) > 0 {
+		r.PlainDir = string(dir)
+		r.PlainUntil = plain[len(plain)-1].Time
 	}
 	return r
 }

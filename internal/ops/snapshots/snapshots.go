@@ -23,6 +23,9 @@ func Save(ctx context.Context, h *host.Host, to backup.Saver) (none backup.Saved
 	}
 	h.WarnOfV2(ctx, s.Cluster, o.Disk)
 	to.DataDir, to.Keys = h.Settings.Policy.DataDir, h.Store(s.Cluster.ID)
+	if s.Data == joiner.OwnMember && s.Cluster.API != "v2" {
+		_, _ = h.Settings.KeyCopy().Sync(ctx, to.Keys, s.Cluster.ID) // the snapshot matters more than its timeline
+	}
 	return to.Save(ctx, h.Snapshots, s, h.Reporter.Log)
 }
 

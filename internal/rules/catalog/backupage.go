@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/ring"
+
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -52,6 +54,10 @@ type BackupReport struct {
 	// Confirmed is the last time at which the newest frequent snapshot had the cluster's data. Newest ignores those snapshots.
 	Confirmed time.Time     `json:"-"`
 	Frequent  FrequentState `json:"frequent,omitzero"`
+	// PlainDir is the host's directory if unencrypted snapshots remain there although the host encrypts. PlainUntil is the time
+	// of the newest of them.
+	PlainDir   string    `json:"plain_dir,omitempty"`
+	PlainUntil time.Time `json:"plain_until,omitzero"`
 
 	Scheduled      bool `json:"scheduled,omitempty"` // the timer is enabled
 	Encrypts       bool `json:"encrypts,omitempty"`
@@ -81,6 +87,7 @@ type BackupFacts struct {
 	Hosts map[joiner.ID]BackupReport
 	// OlderHostSaves means that a host without a report has a recent snapshot in its directory.
 	OlderHostSaves bool
+	FrequentOff    bool // see Backup
 }
 
 // Backup is the newest snapshot at the destination of a cluster. Its Kind is empty if that cannot be determined.
@@ -92,6 +99,9 @@ type Backup struct {
 	Error  string    // why the destination cannot be read
 	// Reported means that all of this is from the last report of a host.
 	Reported bool
+
+	Window      ring.Window // see BackupFacts.Window
+	FrequentOff bool        // this machine is a member's host, and saves no frequent snapshots
 }
 
 // IsOverdue reports whether the backup is known to be missing or too old.
@@ -101,6 +111,13 @@ func (b Backup) IsOverdue(now time.Time) bool {
 
 // Backup returns the backup of the cluster. A report that is no longer updated does little harm, because its snapshot ages.
 func (f BackupFacts) Backup() Backup {
+	b := f.newest()
+	b.Window = f.Window()
+	b.FrequentOff = f.FrequentOff
+	return b
+}
+
+func (f BackupFacts) newest() Backup {
 	best := f.backupIn(f.Direct)
 	best.Direct = f.Direct.Error == "" && f.Direct.Kind != ToProgram
 	if best.Direct && best.Kind == ToBucket {
@@ -183,23 +200,4 @@ func (f BackupFacts) Saver(leader joiner.ID, healthy []joiner.ID) (saver joiner.
 		}
 	}
 	return saver
-}
-
-// FrequentState is the state of a host's frequent snapshots, or zero if they are off. It does not have their time, because
-// publishing that would change the cluster's data, and so cause the next snapshot.
-type FrequentState struct {
-	// Since is when the host first expected snapshots of this Timeline.
-	Since    time.Time  `json:"since"`
-	Timeline TimelineID `json:"timeline,omitempty"`
-	Stopped  bool       `json:"stopped,omitempty"`
-}
-
-// After returns the state after the host has found a snapshot that was confirmed at a time, which is zero for none.
-func (f FrequentState) After(timeline TimelineID, confirmed, now time.Time, maxAge time.Duration) FrequentState {
-	if f.Since.IsZero() || f.Timeline != timeline {
-		f = FrequentState{Since: now.UTC().Truncate(time.Second), Timeline: timeline}
-	}
-	isRecent := func(t time.Time) bool { return now.Sub(t) <= maxAge && t.Sub(now) <= MaxClockSkew }
-	f.Stopped = !isRecent(f.Since) && !isRecent(confirmed)
-	return f
 }

@@ -20,8 +20,10 @@ type Entry struct {
 	Time     time.Time // by the clock of the host that saved it
 	Origin   joiner.ID // the first cluster of its token, or zero
 	// Oldest is the lowest revision that compaction had left, or zero if that is unknown.
-	Oldest      int64
-	Checkpoints Checkpoints // only a frequent snapshot has them
+	Oldest       int64
+	AuthRevision uint64      // of the users and roles, or zero if that is unknown
+	AuthChanged  int64       // up to this revision, there may have been other users and roles
+	Checkpoints  Checkpoints // only a frequent snapshot has them
 
 	Damaged  bool // it has failed its check, so only its checkpoints count
 	NoQuorum bool // the member may have lacked the latest writes
@@ -76,8 +78,16 @@ func (e Entry) follows(other Entry) bool {
 func newestFirst(entries []Entry) []Entry {
 	return slices.SortedStableFunc(slices.Values(entries), func(a, b Entry) int {
 		return cmp.Or(cmp.Compare(b.Revision, a.Revision), falseFirst(!a.isVerified(), !b.isVerified()), falseFirst(a.Corrupt, b.Corrupt),
-			b.Time.Compare(a.Time), falseFirst(a.Copied, b.Copied), falseFirst(a.Timeline.ID == "", b.Timeline.ID == ""))
+			compareUsers(b, a), b.Time.Compare(a.Time), falseFirst(a.Copied, b.Copied), falseFirst(a.Timeline.ID == "", b.Timeline.ID == ""))
 	})
+}
+
+// compareUsers orders two snapshots by the age of their users and roles. It returns 0 if either is unknown.
+func compareUsers(a, b Entry) int {
+	if a.AuthRevision == 0 || b.AuthRevision == 0 {
+		return 0
+	}
+	return cmp.Compare(a.AuthRevision, b.AuthRevision)
 }
 
 func falseFirst(a, b bool) int {

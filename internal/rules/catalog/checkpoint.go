@@ -29,9 +29,10 @@ type Checkpoints []Checkpoint
 // maxCheckpoints keeps a manifest below its size limit. At the shortest interval, they span more than an hour.
 const maxCheckpoints = 500
 
-// Add returns the list with a later checkpoint. Of those with the same revision, it keeps the first and the last.
+// Add returns the list with a later checkpoint. Of those with the same revision, it keeps the first and the last, and
+// those that show that the clock was set back.
 func (all Checkpoints) Add(c Checkpoint) Checkpoints {
-	if n := len(all); n >= 2 && all[n-2].Revision == c.Revision {
+	if n := len(all); n >= 2 && all[n-2].Revision == c.Revision && !c.Time.Before(all[n-1].Time) {
 		all = all[:n-1]
 	}
 	return append(slices.Clip(all[max(0, len(all)+1-maxCheckpoints):]), c)
@@ -51,6 +52,21 @@ func (all Checkpoints) Last() Checkpoint {
 		return Checkpoint{}
 	}
 	return all[len(all)-1]
+}
+
+// continues reports whether the times between an earlier checkpoint and c can be restored.
+func (c Checkpoint) continues(earlier Checkpoint) bool {
+	return c.Revision == earlier.Revision || c.Time.Sub(earlier.Time).Abs() <= maxCheckpointAge
+}
+
+// EndOfLastPause returns the time of the last checkpoint that does not continue its predecessor, or zero.
+func (all Checkpoints) EndOfLastPause() time.Time {
+	for i := len(all) - 1; i > 0; i-- {
+		if !all[i].continues(all[i-1]) || all[i].Time.Before(all[i-1].Time) {
+			return roundUp(all[i].Time, time.Second)
+		}
+	}
+	return time.Time{}
 }
 
 // MarshalJSON implements json.Marshaler.

@@ -35,8 +35,29 @@ func (c Choice) Latest() (e Entry, chosen bool) {
 	return c.Candidates[0], true
 }
 
-// Choose finds the latest snapshot.
+// Choose finds the latest snapshot, for all commands.
+//
+// A running cluster takes its own, even where a full restore would ask. That asks because the operator may have stopped a
+// cluster that was bootstrapped by mistake, to get the earlier data back.
 func Choose(l Listing, q Query) Choice {
+	c := q.choose(l)
+	latest, chosen := c.Latest()
+	isOwn := chosen && q.Own.IsBackedUpBy(latest)
+	mayTakeOwn := q.OwnIsRunning && q.Own.ID != "" && q.Timeline == ""
+	if isOwn || !mayTakeOwn {
+		return c
+	}
+	q.Timeline = q.Own.ID
+	own := q.choose(l)
+	if len(own.Candidates) == 0 || (chosen && contains(own.Candidates, latest)) {
+		return c
+	}
+	own.Warnings = append(own.Warnings, fmt.Sprintf("using the timeline of the running cluster. There are other snapshots too, "+
+		"so a full restore of this one needs --timeline=%s", q.Timeline))
+	return own
+}
+
+func (q Query) choose(l Listing) Choice {
 	all := newestFirst(filter(l.Entries, func(e Entry) bool { return !e.Damaged }))
 	if q.Timeline != "" {
 		all = ofTimeline(all, q.Timeline)

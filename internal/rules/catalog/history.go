@@ -12,11 +12,13 @@ const maxCheckpointAge = 150 * time.Second
 // History is what the snapshots of one timeline can restore.
 type History struct {
 	Timeline Timeline
-	// Entries are its verified snapshots from sound members, by rising revision.
+	// Entries are its verified snapshots from sound members, by rising revision, and then by that of their users.
 	Entries []Entry
 	// The time of a daily snapshot is the end of a save that may have taken minutes, so it is kept apart from the exact
 	// checkpoints of the frequent ones.
 	frequent, daily Checkpoints
+	// ends are the times of the restores and recoveries that have replaced the timeline. Only a Lineage has them.
+	ends []time.Time
 }
 
 // HistoryOf returns the history of a timeline. If that has no ID, it is that of its cluster's snapshots without a timeline.
@@ -34,9 +36,17 @@ func HistoryOf(entries []Entry, t Timeline) History {
 			h.Entries = append(h.Entries, e)
 		}
 	}
-	slices.SortStableFunc(h.Entries, func(a, b Entry) int { return cmp.Compare(a.Revision, b.Revision) })
-	h.frequent, h.daily = inOrder(h.frequent), inOrder(h.daily)
+	slices.SortStableFunc(h.Entries, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Revision, b.Revision), compareUsers(a, b)) })
+	h.frequent = inOrder(h.frequent).plausibleAmong(entries, h.head())
+	h.daily = inOrder(filter(h.daily, h.frequent.agreeWith)).plausible(maxCheckpointAge)
 	return h
+}
+
+func (h History) head() (newest Entry) {
+	if len(h.Entries) == 0 {
+		return newest
+	}
+	return h.Entries[len(h.Entries)-1]
 }
 
 func inOrder(all Checkpoints) Checkpoints {
@@ -69,17 +79,44 @@ func (h History) Containing(revision int64) (e Entry, found bool) {
 	return e, false
 }
 
-// At returns the last checkpoint that is not later than t, unless it is too old to stand for t.
+// snapshotAt is like Containing. If users were changed at that revision, it takes the last snapshot before the time t.
+func (h History) snapshotAt(revision int64, t time.Time) (best Entry, found bool) {
+	best, found = h.Containing(revision)
+	for _, e := range h.Entries {
+		isCandidate := e.Revision == revision && e.Oldest <= revision && e.Time.Before(t)
+		if isCandidate && compareUsers(e, best) > 0 {
+			best = e
+		}
+	}
+	return best, found
+}
+
+// WithOtherUsers returns a snapshot whose users may be those at a revision, and differ from those of the chosen one.
+func (h History) WithOtherUsers(chosen Entry, revision int64) (other Entry, found bool) {
+	var previous Entry
+	for _, e := range h.Entries {
+		switch {
+		case e.Revision == revision && compareUsers(e, chosen) != 0:
+			return e, true
+		case e.Revision <= revision:
+			previous = e
+		}
+	}
+	return previous, compareUsers(previous, chosen) != 0
+}
+
+// At returns the last checkpoint that is not later than t, unless it is too old to stand for t, or a restore lies between the two.
 func (h History) At(t time.Time) (c Checkpoint, found bool) {
 	c = h.frequent.at(t)
 	if daily := h.daily.at(t); daily.Revision > c.Revision {
 		c = daily
 	}
-	return c, c.Revision != 0
+	hasEndedSince := slices.ContainsFunc(h.ends, func(end time.Time) bool { return end.After(c.Time) && !end.After(t) })
+	isRoundedUp := t.Sub(c.Time) < time.Second // as at the end of a Window
+	return c, c.Revision != 0 && (isRoundedUp || !hasEndedSince)
 }
 
-// at prefers the lowest revision if a clock that was set back has shown t twice. If nothing was written between two
-// checkpoints, the result has the time t.
+// at returns a checkpoint with the time t if nothing was written between the two around t.
 func (all Checkpoints) at(t time.Time) Checkpoint {
 	for i, c := range all {
 		next := all[min(i+1, len(all)-1)]
@@ -112,8 +149,7 @@ func (h History) windowsOf(all Checkpoints) (windows []Window) {
 			continue
 		}
 		typed := Checkpoint{roundUp(c.Time, time.Second), c.Revision}
-		isClose := c.Revision == previous.Revision || c.Time.Sub(previous.Time).Abs() <= maxCheckpointAge
-		if !isClose || !h.hasAllBetween(previous.Revision, c.Revision) {
+		if !c.continues(previous) || !h.hasAllBetween(previous.Revision, c.Revision) {
 			windows = append(windows, Window{From: typed})
 		}
 		windows[len(windows)-1].Until, previous = typed, c

@@ -21,8 +21,8 @@ type Lineage []History
 
 // LineageOf returns the lineage that a query means. If that is unclear, it is empty, and the Choice says why.
 func LineageOf(l Listing, q Query) (Lineage, Choice) {
-	if q.OwnIsRunning && q.Timeline == "" {
-		return lineageFrom(l.Entries, q.Own), Choice{}
+	if own, isMeant := q.ownLineage(l); isMeant {
+		return own, Choice{}
 	}
 	isNamed := func(e Entry) bool { return q.Timeline != "" && e.Timeline.ID == q.Timeline && e.isVerified() }
 	if i := slices.IndexFunc(l.Entries, isNamed); i >= 0 {
@@ -38,39 +38,79 @@ func LineageOf(l Listing, q Query) (Lineage, Choice) {
 	if i := slices.IndexFunc(all, func(e Entry) bool { return e.Timeline.ID != "" && e.Timeline.IsBackedUpBy(latest) }); i >= 0 {
 		latest = all[i]
 	}
-	return lineageFrom(l.Entries, latest.Timeline), Choice{}
+	return l.lineageFrom(latest.Timeline), Choice{}
 }
 
-func lineageFrom(entries []Entry, t Timeline) (all Lineage) {
+// ownLineage returns the lineage of this host's data. It is meant if etcd runs. It is also meant if it has the moment and
+// nothing has replaced it, so that a restore accepts what was checked before etcd was stopped.
+func (q Query) ownLineage(l Listing) (own Lineage, isMeant bool) {
+	isKnown := q.Own.ID != "" || q.OwnIsRunning
+	if q.Timeline != "" || !isKnown {
+		return nil, false
+	}
+	own = l.lineageFrom(q.Own)
+	_, _, hasMoment := own.Find(q.At)
+	isReplaced := len(own[0].ends) > 0
+	return own, q.OwnIsRunning || (hasMoment && !isReplaced)
+}
+
+// endsOf returns when restores and recoveries have replaced a timeline.
+func (l Listing) endsOf(p Position, current Timeline) (ends []time.Time) {
+	known := append([]Timeline{current}, l.Forks...)
+	for _, e := range heads(newestFirst(filter(l.Entries, Entry.isVerified))) {
+		known = append(known, e.Timeline)
+	}
+	for _, t := range known {
+		for _, q := range t.Earlier {
+			isReplaced := q.Replaced || t.ID == current.ID
+			if isReplaced && q.Timeline == p.Timeline && q.Cluster == p.Cluster {
+				ends = append(ends, q.Time.Add(time.Second)) // it was rounded down
+			}
+		}
+	}
+	return ends
+}
+
+func (l Listing) lineageFrom(t Timeline) (all Lineage) {
 	ancestors := filter(t.lineage(), func(p Position) bool {
 		isParent := p.Timeline == t.Parent && p.Cluster == cmp.Or(t.Base.Cluster, p.Cluster)
 		return (p.Timeline == t.ID && p.Cluster == t.Cluster) || p.Replaced || isParent
 	})
 	for _, p := range ancestors {
-		all = append(all, HistoryOf(entries, Timeline{ID: p.Timeline, Cluster: p.Cluster}))
+		h := HistoryOf(l.Entries, Timeline{ID: p.Timeline, Cluster: p.Cluster})
+		h.ends = l.endsOf(p, t)
+		all = append(all, h)
 	}
 	if t.ID != "" { // the cluster's snapshots from before it had a timeline
-		all = append(all, HistoryOf(filter(entries, t.IsBackedUpBy), Timeline{Cluster: t.Cluster}))
+		all = append(all, HistoryOf(filter(l.Entries, t.IsBackedUpBy), Timeline{Cluster: t.Cluster}))
+	}
+	// Snapshots without a timeline are judged by the timelines of their cluster.
+	for i, h := range all {
+		for _, witness := range all {
+			if h.Timeline.ID == "" && h.Timeline.Cluster == witness.Timeline.Cluster {
+				all[i].daily = filter(all[i].daily, witness.frequent.agreeWith)
+				all[i].ends = slices.Concat(all[i].ends, witness.ends)
+			}
+		}
 	}
 	return all
 }
 
 // Find returns the snapshot that contains a moment, and the revision to which it must be rewound. The checkpoint has a
-// time only if the moment has one.
-func (l Lineage) Find(m Moment) (e Entry, at Checkpoint, found bool) {
+// time only if the moment has one. For the latest state, see Choose.
+func (l Lineage) Find(m Moment) (best Entry, at Checkpoint, found bool) {
 	for _, h := range l.inUseAt(m.Time) {
-		if len(h.Entries) == 0 {
-			continue
-		}
-		at, found = Checkpoint{Revision: cmp.Or(m.Revision, h.Entries[len(h.Entries)-1].Revision)}, true
+		c, isKnown := Checkpoint{Revision: cmp.Or(m.Revision, h.head().Revision)}, true
 		if !m.Time.IsZero() {
-			at, found = h.At(m.Time)
+			c, isKnown = h.At(m.Time)
 		}
-		if e, isKept := h.Containing(at.Revision); found && isKept {
-			return e, at, true
+		e, isKept := h.snapshotAt(c.Revision, m.Time)
+		isCloser := !found || (c.Time.After(at.Time) && c.Revision > at.Revision) // a host of an older release may have saved it
+		if isKnown && isKept && isCloser {
+			best, at, found = e, c, true
 		}
 	}
-	return Entry{}, Checkpoint{}, false
+	return best, at, found
 }
 
 // inUseAt drops the timelines that another one had succeeded by the time t, unless t is zero. Their data is not that of the

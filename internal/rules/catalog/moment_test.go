@@ -51,11 +51,59 @@ func TestFindAndNearest(t *testing.T) {
 	}
 }
 
-func TestClockThatWasSetBackAddsNoLaterWrite(t *testing.T) {
-	h := HistoryOf([]Entry{frequent("a", first, 1, 60, 0, 10, 1, 20, 2, 30, 0, 40, 1, 50, 2, 60)}, first)
-	for m, want := range map[float64]int64{1.5: 20, 2.5: 30} {
-		if got, _ := h.At(minute(m)); got.Revision != want {
-			t.Errorf("minute %v has revision %d", m, got.Revision)
+func TestWrongClock(t *testing.T) {
+	for name, c := range map[string]struct {
+		minutes []int64           // at the revisions 1, 2, ...
+		want    map[float64]int64 // 0 for a refusal
+	}{
+		"one reading ahead":   {[]int64{0, 1, 5, 3, 4, 5, 6}, map[float64]int64{1.5: 2, 5.5: 6}},
+		"one reading in 1970": {[]int64{0, 1, -9e6, 3}, map[float64]int64{0: 1, 2: 2, 3: 4, -9e6: 0}},
+		"ahead for a while":   {[]int64{0, 7, 8, 9, 4, 5, 6, 7, 8, 9}, map[float64]int64{0: 1, 3: 0, 4: 5, 8: 9}},
+		"behind, into a gap":  {[]int64{0, 100, 101, 42, 43, 104}, map[float64]int64{42: 0, 104: 6}},
+		"set back for good":   {[]int64{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}, map[float64]int64{1: 2, 7: 0, 12: 23}},
+	} {
+		var pairs []int64
+		for i, m := range c.minutes {
+			pairs = append(pairs, m, int64(i+1))
+		}
+		h := HistoryOf([]Entry{frequent("a", first, 1, 99, pairs...)}, first)
+		for m, want := range c.want {
+			if got, _ := h.At(minute(m)); got.Revision != want {
+				t.Errorf("%s: minute %v has revision %d, want %d", name, m, got.Revision, want)
+			}
+		}
+	}
+}
+
+func TestDailySnapshotWithAWrongClock(t *testing.T) {
+	for _, timeline := range []Timeline{first, unknown1} {
+		daily := Entry{Location: "daily", Timeline: timeline, Revision: 35, Time: minute(0.2)}
+		lineage, _ := LineageOf(Listing{Entries: []Entry{frequent("a", first, 1, 40, 0, 10, 1, 20, 2, 30, 3, 40), daily}}, Query{Own: first})
+		if _, at, _ := lineage.Find(Moment{Time: minute(0.5)}); at.Revision != 10 {
+			t.Errorf("timeline %q: got revision %d", timeline.ID, at.Revision)
+		}
+	}
+}
+
+func TestClockThatIsBehindAfterARestore(t *testing.T) {
+	child := restored(first, Data{first, 30})
+	lineage, _ := LineageOf(Listing{Entries: []Entry{
+		frequent("parent", first, 1, 30, 0, 10, 1, 20, 2, 30), frequent("child", child, 1000, 1003, -57, 1001, 4, 1002, 5, 1003),
+	}}, Query{Own: child, OwnIsRunning: true})
+	if _, at, _ := lineage.Find(Moment{Time: minute(1)}); at.Revision != 20 {
+		t.Errorf("got revision %d", at.Revision)
+	}
+}
+
+func TestTwoTimelinesOfOneClusterID(t *testing.T) {
+	l := Listing{Entries: []Entry{frequent("before", first, 1, 30, 0, 30), frequent("own", setUpAgain, 1, 5, 60, 5)}}
+	running := Choose(l, Query{Own: setUpAgain, OwnIsRunning: true})
+	if latest, _ := running.Latest(); latest.Location != "own" || len(running.Warnings) != 1 {
+		t.Errorf("the running cluster gets %+v", running)
+	}
+	for m, isClear := range map[float64]bool{60: true, 0: false} {
+		if _, c := LineageOf(l, Query{Own: setUpAgain, At: Moment{Time: minute(m)}}); (c.Unclear == "") != isClear {
+			t.Errorf("the restore of minute %v gets %+v", m, c)
 		}
 	}
 }

@@ -124,3 +124,10 @@ func (t Thinning) isDead(head Entry, all []Entry, now time.Time) bool {
 	})
 	return hasSuccessor && now.Sub(lastSeen) > t.Within
 }
+
+// IsSucceededBy reports whether a sound snapshot continues the history of e, or is of a timeline that has replaced it.
+func (e Entry) IsSucceededBy(next Entry) bool {
+	continuesIt := next.Revision >= e.Revision && (next.hasSameTimeline(e) || next.Timeline.IsBackedUpBy(e))
+	areReliable := e.isVerified() && next.isVerified() && next.isSound()
+	return areReliable && (continuesIt || Query{}.hasReplaced(next.Timeline, e))
+}

@@ -85,6 +85,21 @@ func (t Timeline) Recovered(id TimelineID, plan string, revision int64, now time
 	return child
 }
 
+// AfterDeletionOf returns the timeline that a cluster should have, given that it has t, which was written at a revision or is
+// missing, and that the same data had the timeline former before. If a client has deleted the key, former continues. If a host
+// without a copy has already started another one, that becomes its successor.
+func (t Timeline) AfterDeletionOf(former Timeline, written int64) (next Timeline, wasDeleted bool) {
+	isOfOtherRecovery := t.Recovery != "" && t.Recovery != former.Recovery
+	knowsItsPast := len(t.Earlier) > 0
+	switch {
+	case former.ID == "" || former.ID == t.ID || isOfOtherRecovery || knowsItsPast:
+		return t, false
+	case t.ID == "":
+		return former, true
+	}
+	return former.Recovered(t.ID, former.Recovery, written, time.Time{}), true
+}
+
 // Data is the timeline and the revision of a database. If the timeline is unknown, at most its Cluster is set.
 type Data struct {
 	Timeline Timeline

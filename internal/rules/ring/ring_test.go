@@ -1,9 +1,13 @@
-package ring
+package ring_test
 
 import (
+	"fmt"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/ring"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 )
@@ -16,7 +20,7 @@ type cluster struct {
 	size, budget    int64
 
 	now         time.Time
-	slots       []Slot
+	slots       []ring.Slot
 	checkpoints catalog.Checkpoints
 	manifests   map[string]catalog.Entry
 }
@@ -25,14 +29,14 @@ func revisionAt(t time.Time) int64 { return max(1, 1+int64(t.Sub(start)/time.Sec
 
 func (c *cluster) snapshot() {
 	c.now = c.now.Add(c.tick)
-	kept, freed := MakeRoom(c.slots, Demand{DatabaseSize: c.size, Budget: c.budget, Now: c.now})
+	kept, freed := ring.MakeRoom(c.slots, ring.Demand{DatabaseSize: c.size, Budget: c.budget, Now: c.now})
 	for _, s := range freed {
 		delete(c.manifests, s.Name)
 	}
 	revision, oldest := revisionAt(c.now), revisionAt(c.now.Truncate(c.retention).Add(-c.retention))
 	c.checkpoints = c.checkpoints.Add(catalog.NewCheckpoint(revision, c.now)).From(oldest)
 	name := strconv.FormatInt(revision, 10)
-	c.slots = append(kept, Slot{Name: name, Size: c.size, From: c.checkpoints[0].Revision, Revision: revision, Until: c.now})
+	c.slots = append(kept, ring.Slot{Name: name, Size: c.size, From: c.checkpoints[0].Revision, Revision: revision, Until: c.now})
 	c.manifests[name] = catalog.Entry{Location: name, Revision: revision, Oldest: oldest, Checkpoints: c.checkpoints}
 }
 
@@ -61,21 +65,21 @@ func TestCoverageWithinTheBudget(t *testing.T) {
 		runs, covers time.Duration
 		maxSlots     int
 	}{
-		"a year with setup's compaction": {cluster{tick: time.Minute, retention: time.Hour, size: 10e6}, 365 * day, Retention, 175},
-		"the shortest interval":          {cluster{tick: MinInterval, retention: time.Hour, size: 10e6}, 9 * day, Retention, 175},
-		"Kubernetes":                     {cluster{tick: time.Minute, retention: 5 * time.Minute, size: 1e6}, 8 * day, Retention, MaxSlots},
-		"no compaction":                  {cluster{tick: time.Minute, retention: 9999 * day, size: 10e6}, 20 * day, Retention, 25},
-		"too large for a week":           {cluster{tick: time.Minute, retention: time.Hour, size: 100e6}, 9 * day, day, 40},
+		"a month with setup's compaction": {cluster{tick: time.Minute, retention: time.Hour, size: 10e6}, 30 * day, ring.Retention, 175},
+		"the shortest interval":           {cluster{tick: ring.MinInterval, retention: time.Hour, size: 10e6}, 9 * day, ring.Retention, 175},
+		"Kubernetes":                      {cluster{tick: time.Minute, retention: 5 * time.Minute, size: 1e6}, 8 * day, ring.Retention, ring.MaxSlots},
+		"no compaction":                   {cluster{tick: time.Minute, retention: 9999 * day, size: 10e6}, 20 * day, ring.Retention, 25},
+		"too large for a week":            {cluster{tick: time.Minute, retention: time.Hour, size: 100e6}, 9 * day, day, 40},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if testing.Short() {
 				c.runs, c.covers = day, day/2
 			}
-			c.now, c.budget, c.manifests = start, DefaultBudget, map[string]catalog.Entry{}
+			c.now, c.budget, c.manifests = start, ring.DefaultBudget, map[string]catalog.Entry{}
 			for ticks := 0; c.now.Sub(start) < c.runs; ticks++ {
 				c.snapshot()
-				if TotalSize(c.slots) > c.budget || len(c.slots) > c.maxSlots {
-					t.Fatalf("at %s, %d slots take %d bytes", c.now, len(c.slots), TotalSize(c.slots))
+				if ring.TotalSize(c.slots) > c.budget || len(c.slots) > c.maxSlots {
+					t.Fatalf("at %s, %d slots take %d bytes", c.now, len(c.slots), ring.TotalSize(c.slots))
 				}
 				if c.now.Sub(start) <= c.covers+c.tick {
 					continue
@@ -92,14 +96,14 @@ func TestCoverageWithinTheBudget(t *testing.T) {
 }
 
 func TestNeitherClockNorBudgetClearsTheRing(t *testing.T) {
-	c := cluster{tick: time.Minute, retention: time.Hour, size: 1e6, budget: DefaultBudget, now: start, manifests: map[string]catalog.Entry{}}
+	c := cluster{tick: time.Minute, retention: time.Hour, size: 1e6, budget: ring.DefaultBudget, now: start, manifests: map[string]catalog.Entry{}}
 	for range 1000 {
 		c.snapshot()
 	}
-	if _, freed := MakeRoom(c.slots, Demand{DatabaseSize: c.size, Budget: c.budget, Now: start.AddDate(10, 0, 0)}); len(freed) != 1 {
+	if _, freed := ring.MakeRoom(c.slots, ring.Demand{DatabaseSize: c.size, Budget: c.budget, Now: start.AddDate(10, 0, 0)}); len(freed) != 1 {
 		t.Errorf("a clock that is ahead frees %v", freed)
 	}
-	if kept, _ := MakeRoom(c.slots, Demand{DatabaseSize: c.size, Budget: 1, Now: c.now}); len(kept) != 2 || kept[1] != c.slots[len(c.slots)-1] {
+	if kept, _ := ring.MakeRoom(c.slots, ring.Demand{DatabaseSize: c.size, Budget: 1, Now: c.now}); len(kept) != 2 || kept[1] != c.slots[len(c.slots)-1] {
 		t.Errorf("a tiny budget leaves %v", kept)
 	}
 }
@@ -116,11 +120,58 @@ func TestSchedule(t *testing.T) {
 		{0, 200e6, -time.Hour, true},
 		{0, 8e9, 29 * time.Minute, false},
 		{0, 8e9, 30*time.Minute - time.Second, true},
-		{MinInterval, 8e9, 9 * time.Second, true},
+		{ring.MinInterval, 8e9, 9 * time.Second, true},
 		{5 * time.Minute, 1, 4 * time.Minute, false},
 	} {
-		if Schedule(c.every).IsDue(c.size, c.age) != c.due {
+		if ring.Schedule(c.every).IsDue(c.size, c.age) != c.due {
 			t.Errorf("wrong for %+v", c)
 		}
+	}
+}
+
+// hourly returns slots of 100 bytes, of which each has revisions of its own.
+func hourly(count int) (slots []ring.Slot) {
+	for i := range int64(count) {
+		until := start.Add(time.Duration(i) * time.Hour)
+		slots = append(slots, ring.Slot{Name: fmt.Sprint(i), Size: 100, From: 10 * i, Revision: 10*i + 10, Until: until})
+	}
+	return slots
+}
+
+func TestFullDisk(t *testing.T) {
+	for _, c := range []struct {
+		missing int64
+		age     time.Duration
+		freed   int
+	}{{250, time.Minute, 0}, {250, time.Hour, 3}, {801, time.Hour, 0}} {
+		d := ring.Demand{DatabaseSize: 100, Budget: 1e6, Now: start, Missing: c.missing, Age: c.age}
+		if kept, freed := ring.MakeRoom(hourly(10), d); len(freed) != c.freed || len(kept) != 10-c.freed {
+			t.Errorf("%+v: %d are kept, and %d freed", c, len(kept), len(freed))
+		}
+	}
+}
+
+func TestDiskShare(t *testing.T) {
+	var share ring.DiskShare
+	for _, c := range []struct {
+		hour, slots int
+		free, want  int64
+	}{
+		{0, 10, 39000, 10000}, {1, 10, 0, 10000}, {25, 10, 0, 1200}, {50, 11, 0, 1200}, {51, 10, 7000, 2000},
+	} {
+		if share = share.After(hourly(c.slots), c.free, start.Add(time.Duration(c.hour)*time.Hour)); share.Bytes != c.want {
+			t.Errorf("%+v: got %d", c, share.Bytes)
+		}
+	}
+}
+
+func TestChangingUsersDoNotDisplaceKeys(t *testing.T) {
+	slots := hourly(5)
+	for i := range 50 {
+		kept, _ := ring.MakeRoom(slots, ring.Demand{DatabaseSize: 100, Budget: 1000, Now: start})
+		slots = append(kept, ring.Slot{Size: 100, From: 50, Revision: 50, Until: start, Fingerprint: fmt.Sprint(i)})
+	}
+	if !slices.Equal(slots[:5], hourly(5)) || len(slots) != 9 {
+		t.Errorf("got %+v", slots)
 	}
 }

@@ -61,7 +61,7 @@ func (s Stored) IsCopy() bool { return s.Unverified == nil && !belongsIn(s.Store
 // Entry returns what the rules need to know.
 func (s Stored) Entry() catalog.Entry {
 	e := catalog.Entry{
-		Location: s.Location(), Timeline: s.Timeline, Revision: s.Revision, Time: s.Time, Origin: s.Origin,
+		Location: s.Location(), Timeline: s.Timeline, Revision: s.Revision, Time: s.Time, Origin: s.Origin, AuthRevision: s.AuthRevision, AuthChanged: s.AuthChanged,
 		NoQuorum: !s.Quorum, Corrupt: s.Corrupt, Copied: s.IsCopy(), Oldest: s.Oldest, Checkpoints: s.Checkpoints, Damaged: s.damaged,
 	}
 	e.Timeline.Cluster = s.Cluster
@@ -251,5 +251,6 @@ func (s *Stored) addClaims(m Manifest) {
 		return
 	}
 	s.Timeline = catalog.ParseTimeline(m.Timeline.Value())
+	s.AuthRevision = m.AuthRevision
 	s.Members, s.Origin, s.Etcd, s.Quorum, s.Corrupt, s.Oldest = m.Members, m.Origin, m.Etcd, m.Quorum, m.Corrupt, m.Oldest
 }

@@ -49,11 +49,14 @@ type Manifest struct {
 	Members  []string         `json:"members,omitempty"` // their names, by which an operator recognizes the cluster
 	Corrupt  bool             `json:"corrupt,omitempty"` // the member had the alarm CORRUPT
 	Oldest   int64            `json:"oldest,omitempty"`  // the lowest revision that compaction had left
+	// AuthRevision rises with each change of a user or a role. It is zero if it is unknown.
+	AuthRevision uint64 `json:"auth_revision,omitempty"`
 
 	// Only a frequent snapshot has the following. Its Revision was read just before it began, so it may contain a few more.
 	Checkpoints catalog.Checkpoints `json:"checkpoints,omitempty"`
-	Confirmed   time.Time           `json:"confirmed,omitzero"`    // the last time at which the cluster had the same data
-	Fingerprint string              `json:"fingerprint,omitempty"` // see frequent.DatabaseState
+	Confirmed   time.Time           `json:"confirmed,omitzero"`     // the last time at which the cluster had the same data
+	AuthChanged int64               `json:"auth_changed,omitempty"` // the revision of the first snapshot after the last change of users
+	Fingerprint string              `json:"fingerprint,omitempty"`  // see frequent.DatabaseState
 }
 
 // IsFrequent reports whether the snapshot is in a ring.

@@ -38,10 +38,7 @@ func (l Listing) find(lineage catalog.Lineage, m catalog.Moment) (Choice, error)
 	e, at, found := lineage.Find(m)
 	if found {
 		s := l.SnapshotOf(e)
-		return Choice{Stored: s, At: at, Warnings: s.warnings()}, nil
-	}
-	if m.IsLatest() {
-		return Choice{}, exit.Refused(fmt.Errorf("%w of this cluster: to use that of another, add --timeline=ID, as shown by snapshot list", ErrNoSnapshot))
+		return Choice{Stored: s, At: at, Warnings: append(s.warnings(), usersWarnings(lineage, e, at.Revision)...)}, nil
 	}
 	zone := m.Time.Location()
 	err := fmt.Errorf("%w %s", ErrNotCovered, atFlag(m, zone))
@@ -61,6 +58,21 @@ func (l Listing) find(lineage catalog.Lineage, m catalog.Moment) (Choice, error)
 		err = fmt.Errorf("%w; some snapshots were ignored, because %s", err, l.Snapshots[i].Unverified.Error())
 	}
 	return Choice{}, exit.Refused(err)
+}
+
+// usersWarnings says so if the users at a revision may differ from those in the snapshot that was chosen for it.
+func usersWarnings(lineage catalog.Lineage, chosen catalog.Entry, revision int64) []string {
+	const layout = time.DateTime + " MST"
+	text := "etcd's users or roles were changed around that moment, and a full restore takes those of " + chosen.Time.Local().Format(layout)
+	for _, h := range lineage {
+		if other, found := h.WithOtherUsers(chosen, revision); found && h.Timeline.ID == chosen.Timeline.ID {
+			return []string{fmt.Sprintf("%s; those of %s are in %s", text, other.Time.Local().Format(layout), format.ShellWord(other.Location))}
+		}
+	}
+	if revision <= chosen.AuthChanged {
+		return []string{text}
+	}
+	return nil
 }
 
 // timelineCovering helps after a client has deleted all keys, including the one that links the cluster to its snapshots.

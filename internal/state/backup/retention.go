@@ -66,3 +66,22 @@ func (s Stored) Delete(ctx context.Context) error {
 	}
 	return s.Store.Delete(ctx, s.Name+ManifestSuffix)
 }
+
+// IsPlain reports whether the snapshot with this name is not encrypted.
+func IsPlain(name string) bool { return !strings.Contains(name, ".age") }
+
+// PlainLeftovers returns the unencrypted snapshots that an encrypted one has succeeded, the oldest first.
+func (l Listing) PlainLeftovers() (plain []Stored) {
+	var encrypted []catalog.Entry
+	for _, s := range l.Snapshots {
+		if !IsPlain(s.Name) {
+			encrypted = append(encrypted, s.Entry())
+		}
+	}
+	for _, s := range l.Snapshots {
+		if IsPlain(s.Name) && slices.ContainsFunc(encrypted, s.Entry().IsSucceededBy) {
+			plain = append(plain, s)
+		}
+	}
+	return plain
+}

@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
-	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -30,24 +29,22 @@ func NewTimelineID() catalog.TimelineID {
 	return catalog.TimelineID(hex.EncodeToString(id[:]))
 }
 
-// TimelineIn reads the timeline from a database of a cluster, whose ID may be unknown. If the database has none, or only
-// that of the data from which it was copied, the result has no ID.
+// TimelineIn reads the timeline from a database of a cluster, whose ID may be unknown, also if a client has just deleted it. If
+// the database has none, or only that of the data from which it was copied, the result has no ID.
 func TimelineIn(db io.ReaderAt, size int64, cluster joiner.ID) catalog.Timeline {
-	keys, err := keyspace.Read(db, size, func(key []byte) bool { return string(key) == catalog.TimelineKey || string(key) == joiner.RecoveredKey })
-	if err != nil {
-		return catalog.Timeline{Cluster: cluster}
-	}
-	return TimelineOf(keys, cluster)
+	current, former := copiedKeysIn(db, size)
+	t := former.timeline(cluster)
+	t.Recovery = current.timeline(cluster).Recovery // a restore must match the marker that remains in the data
+	return t
 }
 
 // TimelineOf is like TimelineIn, for keys that include the timeline and the recovery marker if those exist.
 func TimelineOf(keys map[string]*mvccpb.KeyValue, cluster joiner.ID) catalog.Timeline {
-	stored := catalog.ParseTimeline(keys[catalog.TimelineKey].GetValue())
-	cluster, plan := cmp.Or(cluster, stored.Cluster), recoveryPlan(keys[joiner.RecoveredKey].GetValue())
-	if stored.Describes(cluster, plan) {
-		return stored
-	}
-	return stored.Child("", cluster, plan)
+	return timelineFrom(keys[catalog.TimelineKey].GetValue(), keys[joiner.RecoveredKey].GetValue(), cluster)
+}
+
+func timelineFrom(record, marker []byte, cluster joiner.ID) catalog.Timeline {
+	return keyValues{catalog.TimelineKey: string(record), joiner.RecoveredKey: string(marker)}.timeline(cluster)
 }
 
 func recoveryPlan(marker []byte) string {
@@ -144,9 +141,5 @@ func ReadTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (
 	if err != nil {
 		return none, err
 	}
-	stored, plan := catalog.ParseTimeline(key.Value), recoveryPlan(marker.Value)
-	if stored.Describes(cluster, plan) {
-		return stored, nil
-	}
-	return stored.Child("", cluster, plan), nil
+	return timelineFrom(key.Value, marker.Value, cluster), nil
 }

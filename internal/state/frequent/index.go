@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -43,14 +44,25 @@ func nextSlot(t catalog.TimelineID, encrypted bool, kept, freed []ring.Slot) str
 	}
 	for number := 1; ; number++ {
 		name := fmt.Sprintf("%s/%s-%04d%s", backup.RingDir, t, number, suffix)
-		if !slices.ContainsFunc(kept, func(s ring.Slot) bool { return s.Name == name }) {
+		if indexOf(kept, name) < 0 {
 			return name
 		}
 	}
 }
 
 func slotOf(m backup.Manifest) ring.Slot {
-	return ring.Slot{Name: m.Name, Size: m.Size, From: max(m.Oldest, m.Checkpoints[0].Revision), Revision: m.Revision, Until: m.Checkpoints.Last().Time}
+	byTime := func(a, b catalog.Checkpoint) int { return a.Time.Compare(b.Time) }
+	return ring.Slot{
+		Name:        m.Name,
+		Size:        m.Size,
+		From:        max(m.Oldest, m.Checkpoints[0].Revision),
+		Revision:    m.Revision,
+		Since:       m.Checkpoints[0].Time,
+		Until:       slices.MaxFunc(m.Checkpoints, byTime).Time, // a clock that is set back must not make it expire
+		Resumed:     m.Checkpoints.EndOfLastPause(),
+		Oldest:      m.Oldest,
+		Fingerprint: m.Fingerprint,
+	}
 }
 
 // ringIndex spares the writer of a ring a listing at each tick, and its conditional writes keep out other writers. It is not
@@ -62,6 +74,9 @@ type ringIndex struct {
 	Writes int64       `json:"writes"` // see bucket.Version
 	Claim  ring.Claim  `json:"claim"`
 	Slots  []ring.Slot `json:"slots"` // the newest last
+
+	Share   ring.DiskShare `json:"share,omitzero"`
+	Dropped time.Time      `json:"dropped,omitzero"` // see ring.DroppedUntil
 
 	store    store
 	timeline catalog.TimelineID
@@ -110,6 +125,48 @@ func (x *ringIndex) write(ctx context.Context) error {
 		x.unconfirmed = nil
 	}
 	return err
+}
+
+// measureRoom updates the ring's share of its disk, and returns the demand of the next snapshot.
+func (x *ringIndex) measureRoom(budget, databaseSize int64, now time.Time) ring.Demand {
+	d := ring.Demand{DatabaseSize: databaseSize, Budget: budget, Now: now}
+	if free := x.store.freeSpace(); free != math.MaxInt64 {
+		x.Share = x.Share.After(x.Slots, free, d.Now)
+		d.Budget = min(budget, x.Share.Bytes)
+		d.Missing = spaceToSave(databaseSize) - free
+	}
+	return d
+}
+
+// setSlots records any history that is lost with the change.
+func (x *ringIndex) setSlots(slots []ring.Slot) {
+	x.Dropped = cmp.Or(ring.DroppedUntil(x.Slots, slots), x.Dropped)
+	x.Slots = slots
+}
+
+func (x *ringIndex) beginOverwrite(name string) {
+	slots := slices.Clone(x.Slots)
+	if i := indexOf(slots, name); i >= 0 {
+		slots[i] = ring.Slot{Name: name, Size: slots[i].Size}
+	}
+	x.setSlots(slots)
+}
+
+func (x *ringIndex) deleteAllBut(ctx context.Context, kept []ring.Slot) error {
+	for _, s := range x.Slots {
+		if indexOf(kept, s.Name) >= 0 {
+			continue
+		}
+		if err := x.store.emptySlot(ctx, s.Name); err != nil {
+			return err
+		}
+	}
+	x.setSlots(kept)
+	return nil
+}
+
+func indexOf(slots []ring.Slot, name string) int {
+	return slices.IndexFunc(slots, func(s ring.Slot) bool { return s.Name == name })
 }
 
 // rebuildIfLost reads the slots from their manifests. It does not verify them, because a former secret may have signed them.
@@ -162,13 +219,4 @@ func (x *ringIndex) newest(ctx context.Context, keys signed.Keys) (none backup.M
 		}
 	}
 	return none, nil
-}
-
-// Newest returns the newest frequent snapshot of a timeline, or the zero value. It needs no listing.
-func Newest(ctx context.Context, s backup.Store, keys signed.Keys, t catalog.TimelineID) (backup.Manifest, error) {
-	index, err := readIndex(ctx, storeOf(s), t)
-	if err != nil {
-		return backup.Manifest{}, err
-	}
-	return index.newest(ctx, keys)
 }

@@ -38,7 +38,7 @@ func (d OwnDatabase) State(ctx context.Context) (none DatabaseState, err error) 
 	}
 	fingerprint := snapfile.Sum(fmt.Append(nil, auth.On, auth.Revision, d.Recipients))[:16]
 	revision, err := d.Etcd.Revision(ctx)
-	return DatabaseState{Revision: revision, Size: d.Etcd.Status.DbSize, Fingerprint: fingerprint}, err
+	return DatabaseState{Revision: revision, Size: d.Etcd.Status.DbSize, AuthRevision: auth.Revision, Fingerprint: fingerprint}, err
 }
 
 // Snapshot implements Database.

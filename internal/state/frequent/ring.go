@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"filippo.io/age"
@@ -32,6 +31,18 @@ type Ring struct {
 	Cluster  joiner.Cluster // for the names of its members, and its version
 	Origin   joiner.ID      // see backup.Manifest
 	Member   joiner.ID
+
+	// Warn is called when the ring begins to give up history early. It may be nil.
+	Warn func(text string)
+
+	clock func() time.Time // nil means time.Now
+}
+
+func (r Ring) now() time.Time {
+	if r.clock == nil {
+		return time.Now()
+	}
+	return r.clock()
 }
 
 // Database is the running etcd of a sound member.
@@ -43,8 +54,9 @@ type Database interface {
 
 // DatabaseState is what decides whether a snapshot is needed.
 type DatabaseState struct {
-	Revision int64
-	Size     int64
+	Revision     int64
+	Size         int64
+	AuthRevision uint64
 	// Fingerprint changes with all that needs a new snapshot but raises no revision, such as etcd's users.
 	Fingerprint string
 }
@@ -100,10 +112,14 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 	if state.Revision < newest.Checkpoints.Last().Revision {
 		return StoodBy, backup.ErrWentBack
 	}
-	newest.Checkpoints = newest.Checkpoints.Add(catalog.NewCheckpoint(state.Revision, time.Now()))
+	newest.Checkpoints = newest.Checkpoints.Add(catalog.NewCheckpoint(state.Revision, r.now()))
 	hasChanged := state.Revision != newest.Revision || state.Fingerprint != newest.Fingerprint
-	if hasChanged && r.Schedule.IsDue(state.Size, time.Since(newest.Time)) {
-		return Snapshotted, r.snapshot(ctx, db, index, r.describe(state, newest.Checkpoints), state.Size)
+	if hasChanged && r.Schedule.IsDue(state.Size, r.now().Sub(newest.Time)) {
+		err := r.snapshot(ctx, db, index, newest, state)
+		if isStillWriter := !errors.Is(err, bucket.ErrConflict); err != nil && isStillWriter && newest.Name != "" {
+			_ = r.putManifest(ctx, newest) // with this checkpoint, the next snapshot can close the gap
+		}
+		return Snapshotted, err
 	}
 	if !hasChanged {
 		newest.Confirmed = newest.Checkpoints.Last().Time
@@ -114,37 +130,55 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 // renew replaces the manifest of the newest snapshot.
 func (r Ring) renew(ctx context.Context, index *ringIndex, m backup.Manifest) error {
 	index.Claim = ring.Claim{Member: r.Member}
-	index.Slots[slices.IndexFunc(index.Slots, func(s ring.Slot) bool { return s.Name == m.Name })] = slotOf(m)
+	index.Slots[indexOf(index.Slots, m.Name)] = slotOf(m)
 	if err := index.write(ctx); err != nil {
 		return err
 	}
+	return r.putManifest(ctx, m)
+}
+
+func (r Ring) putManifest(ctx context.Context, m backup.Manifest) error {
 	return r.Store.Put(ctx, m.Name+backup.ManifestSuffix, m.Sign(r.Keys))
 }
 
-func (r Ring) describe(state DatabaseState, checkpoints catalog.Checkpoints) backup.Manifest {
-	now := checkpoints.Last().Time
+func (r Ring) describe(state DatabaseState, previous backup.Manifest) backup.Manifest {
+	now := previous.Checkpoints.Last().Time
+	authChanged := previous.AuthChanged
+	if previous.AuthRevision != 0 && previous.AuthRevision != state.AuthRevision {
+		authChanged = state.Revision
+	}
 	return backup.Manifest{
 		Format: backup.ManifestFormat, Directory: r.Store.SignedAs(), Cluster: r.Timeline.Cluster, Origin: r.Origin, Timeline: r.Timeline,
-		Members: backup.MemberNames(r.Cluster.Members), Etcd: r.Cluster.Version, Quorum: true,
-		Revision: state.Revision, Time: now.Truncate(time.Second), Confirmed: now, Checkpoints: checkpoints, Fingerprint: state.Fingerprint,
+		Members: backup.MemberNames(r.Cluster.Members), Etcd: r.Cluster.Version, Quorum: true, AuthRevision: state.AuthRevision, AuthChanged: authChanged,
+		Revision: state.Revision, Time: now.Truncate(time.Second), Confirmed: now, Checkpoints: previous.Checkpoints, Fingerprint: state.Fingerprint,
 	}
 }
 
-// snapshot takes a slot out of the index, overwrites it, and puts it back. Wherever it is killed, only that slot is lost.
-func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, m backup.Manifest, size int64) error {
-	budget := min(r.Budget, index.store.spaceForRing(ring.TotalSize(index.Slots)))
-	kept, freed := ring.MakeRoom(index.Slots, ring.Demand{DatabaseSize: size, Budget: budget, Now: time.Now()})
+// snapshot takes a slot out of the index, overwrites it, and puts it back. Wherever it fails or is killed, only that slot is
+// lost, because the others that it gives up are deleted last, unless the disk needs their space.
+func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, previous backup.Manifest, state DatabaseState) error {
+	defer r.warnOfLoss(index, index.Dropped)
+	demand := index.measureRoom(r.Budget, state.Size, r.now())
+	demand.Age = r.now().Sub(previous.Confirmed)
+	kept, freed := ring.MakeRoom(index.Slots, demand)
+	if demand.Missing > 0 {
+		if err := index.deleteAllBut(ctx, kept); err != nil {
+			return err
+		}
+	}
+	m := r.describe(state, previous)
 	m.Name = nextSlot(r.Timeline.ID, len(r.Recipients) > 0, kept, freed)
-	index.Claim, index.Slots = index.Claim.Begin(r.Member), slices.Concat(freed, kept)
+	index.Claim = index.Claim.Begin(r.Member)
+	index.beginOverwrite(m.Name)
 	if err := index.write(ctx); err != nil {
 		return err
 	}
 	var meanwhile []catalog.Checkpoint
 	err := whileTicking(ctx, r.Schedule.Tick(),
-		func(ctx context.Context) error { return r.overwrite(ctx, db, freed, &m) },
+		func(ctx context.Context) error { return r.overwrite(ctx, db, &m) },
 		func() error {
 			if state, err := db.State(ctx); err == nil {
-				meanwhile = append(meanwhile, catalog.NewCheckpoint(state.Revision, time.Now()))
+				meanwhile = append(meanwhile, catalog.NewCheckpoint(state.Revision, r.now()))
 			}
 			return index.write(ctx)
 		})
@@ -154,23 +188,27 @@ func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, m bac
 	for _, c := range meanwhile {
 		m.Checkpoints = m.Checkpoints.Add(c)
 	}
-	if err := r.Store.Put(ctx, m.Name+backup.ManifestSuffix, m.Sign(r.Keys)); err != nil {
+	if err := r.putManifest(ctx, m); err != nil {
 		return err
 	}
-	index.Claim.Attempts, index.Slots = 0, append(kept, slotOf(m))
+	if err := index.deleteAllBut(ctx, append(kept, slotOf(m))); err != nil {
+		return err
+	}
+	index.Claim.Attempts = 0
 	return index.write(ctx)
 }
 
-// overwrite writes a snapshot to the slot that m names, and completes m. It empties the other freed slots.
-func (r Ring) overwrite(ctx context.Context, db Database, freed []ring.Slot, m *backup.Manifest) error {
-	for _, s := range freed {
-		if s.Name == m.Name {
-			continue
-		}
-		if err := storeOf(r.Store).emptySlot(ctx, s.Name); err != nil {
-			return err
-		}
+// warnOfLoss stays quiet if the window had shrunk already, because a large database loses a snapshot with each compaction.
+func (r Ring) warnOfLoss(index *ringIndex, droppedBefore time.Time) {
+	hasShrunk := func(dropped time.Time) bool { return ring.WindowOf(index.Slots, dropped, r.now()).Shrunk }
+	if isNews := hasShrunk(index.Dropped) && !hasShrunk(droppedBefore); isNews && r.Warn != nil {
+		r.Warn(fmt.Sprintf("the frequent snapshots up to %s were given up early, because their budget or their disk is too small",
+			index.Dropped.Local().Format(time.DateTime+" MST")))
 	}
+}
+
+// overwrite writes a snapshot to the slot that m names, and completes m.
+func (r Ring) overwrite(ctx context.Context, db Database, m *backup.Manifest) error {
 	plain, err := db.Snapshot(ctx)
 	if err != nil {
 		return err

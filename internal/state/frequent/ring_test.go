@@ -97,7 +97,7 @@ func TestRing(t *testing.T) {
 
 		idleSince := time.Now()
 		wantOutcome(t, r, db, Checkpointed)
-		if m := must(Newest(ctx, s, r.Keys, r.Timeline.ID)); m.Revision != 20 || m.Confirmed.Before(idleSince) {
+		if m := must(Inspect(ctx, s, r.Keys, r.Timeline.ID)).Newest; m.Revision != 20 || m.Confirmed.Before(idleSince) {
 			t.Errorf("%T, idle: %+v", s, m)
 		}
 		db.Fingerprint = "a new user"
@@ -120,13 +120,13 @@ func TestCheckpointsBetweenSnapshots(t *testing.T) {
 	writeAndSave(t, r, db, 1)
 	r.Schedule, db.Revision = ring.Schedule(time.Hour), 2
 	wantOutcome(t, r, db, Checkpointed)
-	m := must(Newest(t.Context(), r.Store, nil, r.Timeline.ID))
+	m := must(Inspect(t.Context(), r.Store, nil, r.Timeline.ID)).Newest
 	if !m.Confirmed.Equal(m.Checkpoints[0].Time) {
 		t.Errorf("a write that is not saved is confirmed: %+v", m)
 	}
 	r.Schedule = 0
 	writeAndSave(t, r, db, 1)
-	if m = must(Newest(t.Context(), r.Store, nil, r.Timeline.ID)); len(m.Checkpoints) != 3 {
+	if m = must(Inspect(t.Context(), r.Store, nil, r.Timeline.ID)).Newest; len(m.Checkpoints) != 3 {
 		t.Errorf("the next snapshot has the checkpoints %v", m.Checkpoints)
 	}
 }
@@ -180,7 +180,7 @@ func TestDamagedObjectCostsOneSnapshot(t *testing.T) {
 	for _, what := range []string{"index", "manifest", "signature", "snapshot"} {
 		r, db := ringIn(backup.BucketOfToken(server.Store(t, what))), &counter{}
 		writeAndSave(t, r, db, 10)
-		newest := must(Newest(ctx, r.Store, r.Keys, r.Timeline.ID))
+		newest := must(Inspect(ctx, r.Store, r.Keys, r.Timeline.ID)).Newest
 		switch what {
 		case "index":
 			putObject(t, r.Store, indexName(r.Timeline.ID), []byte(`{"format":1,"slots":[{"name":"../token.json"}]}`))
@@ -208,11 +208,15 @@ func TestRingOfFormat1(t *testing.T) {
 	for _, f := range must(sample.List(ctx)) {
 		putObject(t, r.Store, f.Name, must(os.ReadFile(sample.Location(f.Name))))
 	}
-	m := must(Newest(ctx, r.Store, r.Keys, r.Timeline.ID))
+	m := must(Inspect(ctx, r.Store, r.Keys, r.Timeline.ID)).Newest
 	source := must(catalogOf(r.Store, r.Keys).Choose(ctx, "", catalog.Query{At: catalog.Moment{Time: m.Time.Add(time.Minute)}})).Source()
 	source.Identities, source.TempDir = sampleIdentities(), t.TempDir()
 	if got := must(source.Check(ctx)); got.Revision != 2 || *got.Cluster != 1 || len(m.Checkpoints) != 2 {
 		t.Errorf("got %+v, with the checkpoints %v", got, m.Checkpoints)
+	}
+	writeAndSave(t, r, &counter{DatabaseState: DatabaseState{Revision: 2}}, 1)
+	if w := must(Inspect(ctx, r.Store, r.Keys, r.Timeline.ID)).Window; w.From.IsZero() || w.Shrunk {
+		t.Errorf("the ring continues with %+v", w)
 	}
 }
 
@@ -224,4 +228,50 @@ func TestMomentThatIsNotCovered(t *testing.T) {
 	_, err := catalogOf(r.Store, nil).Choose(t.Context(), "", catalog.Query{At: catalog.Moment{Revision: 2}, Own: r.Timeline, OwnIsRunning: true})
 	wantExit(t, err, 78, "the nearest later moment is --at=16")
 	wantExit(t, err, 78, "--timeline=0123456789abcdef")
+}
+
+func TestCompactionAsTheSnapshotBegins(t *testing.T) {
+	r := ringIn(newDisk())
+	if _, err := r.Advance(t.Context(), data{Revision: 5, Compacted: 6}); err == nil {
+		t.Error("a snapshot that lacks its own revision is saved")
+	}
+}
+
+func TestFailedSaveDeletesNothing(t *testing.T) {
+	r, db := ringIn(backup.Directory(t.TempDir())), &counter{}
+	writeAndSave(t, r, db, 20)
+	r.Budget = 1
+	for range 5 {
+		if _, err := r.Advance(t.Context(), &counter{DatabaseState{Revision: 21}, io.ErrUnexpectedEOF}); err == nil {
+			t.Fatal("a failure is not reported")
+		}
+	}
+	wantRevisions(t, r, 20)
+}
+
+func TestDiskThatStaysFull(t *testing.T) {
+	d, db := newDisk(), &counter{}
+	r := ringIn(d)
+	writeAndSave(t, r, db, 30)
+	d.fill(600)
+	r.clock = func() time.Time { return time.Now().Add(time.Hour) }
+	var warnings []string
+	r.Warn = func(text string) { warnings = append(warnings, text) }
+	writeAndSave(t, r, db, 1)
+	if w := must(Inspect(t.Context(), d, nil, r.Timeline.ID)).Window; !w.Shrunk || len(warnings) != 1 {
+		t.Errorf("the loss is reported as %+v, with the warnings %q", w, warnings)
+	}
+}
+
+func TestSnapshotsThatOthersDeleteAreMissed(t *testing.T) {
+	for _, s := range []backup.Store{backup.Directory(t.TempDir()), backup.BucketOfToken(fakes3.Start(t).Store(t, "token"))} {
+		r, ctx := ringIn(s), t.Context()
+		writeAndSave(t, r, &counter{}, 20)
+		for _, slot := range must(readIndex(ctx, storeOf(s), r.Timeline.ID)).Slots[:2] {
+			must(0, s.Delete(ctx, slot.Name))
+		}
+		if w := must(Inspect(ctx, s, r.Keys, r.Timeline.ID)).Window; !w.Shrunk {
+			t.Errorf("%T: got %+v", s, w)
+		}
+	}
 }

@@ -32,8 +32,8 @@ type store interface {
 	// sizeOf returns 0 if there is no such file.
 	sizeOf(ctx context.Context, name string) (int64, error)
 	emptySlot(ctx context.Context, name string) error
-	// spaceForRing returns the bytes to which a ring that now uses so many may grow.
-	spaceForRing(used int64) int64
+	// freeSpace returns math.MaxInt64 if there is no known limit.
+	freeSpace() int64
 }
 
 type (
@@ -42,8 +42,11 @@ type (
 )
 
 func storeOf(s backup.Store) store {
-	if b, isBucket := s.(backup.Bucket); isBucket {
-		return inBucket{b}
+	switch s := s.(type) {
+	case store:
+		return s
+	case backup.Bucket:
+		return inBucket{s}
 	}
 	return inDirectory{backup.Directory(s.Location(""))}
 }
@@ -72,7 +75,7 @@ func (b inBucket) sizeOf(ctx context.Context, name string) (int64, error) {
 // emptySlot overwrites the object, because hosts may lack the right to delete.
 func (b inBucket) emptySlot(ctx context.Context, name string) error { return b.Put(ctx, name, nil) }
 
-func (inBucket) spaceForRing(int64) int64 { return math.MaxInt64 }
+func (inBucket) freeSpace() int64 { return math.MaxInt64 }
 
 func (d inDirectory) getVersioned(ctx context.Context, name string) (o bucket.Object, err error) {
 	info, err := os.Lstat(d.Location(name))
@@ -141,11 +144,15 @@ func (d inDirectory) emptySlot(ctx context.Context, name string) error {
 	return errors.Join(d.Delete(ctx, name), d.Delete(ctx, name+backup.ManifestSuffix))
 }
 
-// spaceForRing is a quarter of the space that would be free without the ring, so the ring shrinks as the disk fills.
-func (d inDirectory) spaceForRing(used int64) int64 {
+func (d inDirectory) freeSpace() int64 {
 	disk, err := diskspace.At(d.Location(backup.RingDir))
 	if err != nil {
 		return math.MaxInt64
 	}
-	return (used + disk.Free) / 4
+	return disk.Free
+}
+
+// spaceToSave returns the free space that putSnapshot needs in a directory, with a margin for the index.
+func spaceToSave(databaseSize int64) int64 {
+	return (1+backup.JoinSize)*databaseSize + diskspace.Reserved + 1<<20
 }

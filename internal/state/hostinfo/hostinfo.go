@@ -107,6 +107,7 @@ func Parse(value []byte) (n Info, valid bool) {
 func (n Info) truncated() Info {
 	n.Version, n.Dependents, n.DroppedSecret = shortened(n.Version), shortened(n.Dependents), shortened(n.DroppedSecret)
 	n.Backup.Place, n.Backup.Error = shortened(n.Backup.Place), shortened(n.Backup.Error)
+	n.Backup.PlainDir = shortened(n.Backup.PlainDir)
 	if n.Restart != nil {
 		reasons := []string{}
 		for _, reason := range n.Restart[:min(len(n.Restart), maxReasons)] {

@@ -83,3 +83,13 @@ func Oldest(db io.ReaderAt, size int64) int64 {
 	}
 	return oldest
 }
+
+// AuthRevision returns the revision of the users and roles in a database, or 0 if that cannot be read.
+func AuthRevision(db io.ReaderAt, size int64) uint64 {
+	file, err := bolt.Open(db, size)
+	if err != nil {
+		return 0
+	}
+	value, _ := file.Get("auth", "authRevision")
+	return uint64(decodeRevision(value))
+}

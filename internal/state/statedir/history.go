@@ -21,6 +21,7 @@ const (
 	startsDir   = "starts"
 	hashesDir   = "hashes"
 	samplesDir  = "vitals"
+	keysDir     = "keys"
 	consentFile = "defrag-consent"
 )
 
@@ -39,6 +40,14 @@ func HistoryDir(setting string) string {
 func SamplesDir(setting string) string {
 	if dir := HistoryDir(setting); dir != "" {
 		return filepath.Join(dir, samplesDir)
+	}
+	return ""
+}
+
+// KeysDir is like SamplesDir, for the copy of elastic-etcd's own keys.
+func KeysDir(setting string) string {
+	if dir := HistoryDir(setting); dir != "" {
+		return filepath.Join(dir, keysDir)
 	}
 	return ""
 }

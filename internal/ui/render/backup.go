@@ -19,7 +19,7 @@ func BackupText(b catalog.Backup, now time.Time) string {
 	}
 	switch {
 	case !b.Newest.IsZero():
-		return fmt.Sprintf("the newest snapshot %s is %s old", where, roughAge(now.Sub(b.Newest)))
+		return fmt.Sprintf("the newest snapshot %s is %s old", where, RoughAge(now.Sub(b.Newest)))
 	case b.Error != "":
 		return fmt.Sprintf("%s cannot be read: %s", BackupPlace(b.Kind, b.Place), b.Error)
 	case b.Place == "":
@@ -36,7 +36,8 @@ func BackupPlace(kind catalog.DestinationKind, place string) string {
 	return fmt.Sprintf("the %s %s", kind, place)
 }
 
-func roughAge(age time.Duration) string {
+// RoughAge names a duration in minutes, hours or days.
+func RoughAge(age time.Duration) string {
 	switch {
 	case age < 2*time.Hour:
 		return format.Count(int(max(age, 0)/time.Minute), "minute", "minutes")
@@ -58,6 +59,39 @@ func backupLine(b catalog.Backup, now time.Time) string {
 	return "backup: " + BackupText(b, now)
 }
 
+const howToSaveFrequently = "set ELASTIC_ETCD_SNAPSHOT_EVERY=auto in /etc/elastic-etcd/elastic-etcd.conf, and run: systemctl daemon-reload"
+
+// windowLine prints times in the zone in which --at reads them.
+func windowLine(b catalog.Backup, now time.Time) string {
+	w := b.Window
+	at := func(t time.Time) string { return t.In(now.Location()).Format(time.DateTime + " MST") }
+	var line string
+	switch {
+	case !w.Until.IsZero():
+		line = fmt.Sprintf("restore window: %s, from %s to %s", RoughAge(w.Until.Sub(w.From)), at(w.From), at(w.Until))
+	case b.FrequentOff:
+		return "restore window: none, because frequent snapshots are off on this host; " + howToSaveFrequently
+	case w.From.IsZero():
+		return ""
+	default:
+		line = fmt.Sprintf("restore window: %s, since %s (as a host has reported)", RoughAge(now.Sub(w.From)), at(w.From))
+	}
+	if !w.LastGap.IsZero() {
+		line += ", with gaps until " + at(w.LastGap)
+	}
+	if w.Shrunk {
+		line += "; it has shrunk"
+	}
+	return line
+}
+
+type windowJSON struct {
+	From    time.Time  `json:"from"`
+	Until   *time.Time `json:"until"`
+	LastGap *time.Time `json:"last_gap"`
+	Shrunk  bool       `json:"shrunk"`
+}
+
 type backupJSON struct {
 	Kind    catalog.DestinationKind `json:"kind"`
 	Place   *string                 `json:"place"`
@@ -67,6 +101,7 @@ type backupJSON struct {
 	Overdue bool                    `json:"overdue"`
 	Direct  bool                    `json:"direct"`
 	Error   *string                 `json:"error"`
+	Window  *windowJSON             `json:"window"`
 }
 
 func newBackupJSON(b catalog.Backup, now time.Time) *backupJSON {
@@ -81,6 +116,9 @@ func newBackupJSON(b catalog.Backup, now time.Time) *backupJSON {
 		age := max(0, int64(now.Sub(b.Newest).Seconds()))
 		doc.Newest, doc.Age = &b.Newest, &age
 	}
+	if w := b.Window; !w.From.IsZero() {
+		doc.Window = &windowJSON{From: w.From, Until: format.OrNull(w.Until), LastGap: format.OrNull(w.LastGap), Shrunk: w.Shrunk}
+	}
 	return doc
 }
 
@@ -93,5 +131,6 @@ func BackupMetrics(cluster joiner.ID, b catalog.Backup) []prometheus.Collector {
 	return []prometheus.Collector{
 		gauge("backup_timestamp_seconds", "Time of the newest snapshot at the cluster's destination. 0 if none is found.", labels, max(0, seconds(b.Newest))),
 		gauge("backup_max_age_seconds", "Age above which that snapshot is too old.", labels, catalog.MaxBackupAge.Seconds()),
+		gauge("restore_window_start_timestamp_seconds", "Earliest time that the frequent snapshots can restore. 0 if there are none.", labels, max(0, seconds(b.Window.From))),
 	}
 }

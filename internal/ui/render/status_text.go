@@ -42,7 +42,7 @@ func (p StatusPage) Write(w io.Writer, s joiner.Status, now time.Time) error {
 	fmt.Fprintln(&b)
 	warnings := slices.Concat(defects, staleHostsLines(s), tokenLines(s), restartLines(s), peerLines(s))
 	lines := append(warnings,
-		backupLine(p.Backup, now), sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], upgradeLine(s),
+		backupLine(p.Backup, now), windowLine(p.Backup, now), sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], upgradeLine(s),
 		lockLine(s.Cluster), learnerLine(s), spaceLine(s), SummaryLine(s))
 	for _, line := range lines {
 		if line != "" {

@@ -1,0 +1,75 @@
+package snapshots
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// OtherHost is the host of another member, which may have snapshots of its own.
+type OtherHost struct {
+	Name     string
+	From     time.Time // the start of the window that it has reported for its directory, or zero
+	IsLonger bool      // than the window of this host
+}
+
+// ReadOtherHosts reads the host info from this host's data, so that it also works while etcd is stopped for a restore.
+func ReadOtherHosts(dataDir string, d joiner.Disk) (others []OtherHost) {
+	var keys map[string]*mvccpb.KeyValue
+	_ = datadir.EachDatabase(dataDir, time.Now(), func(db io.ReaderAt, size int64) (err error) { // the names alone help too
+		keys, err = keyspace.Read(db, size, func(key []byte) bool { return bytes.HasPrefix(key, []byte(hostinfo.Prefix)) })
+		return err
+	})
+	startOf := func(member joiner.ID) time.Time {
+		info, _ := hostinfo.Parse(keys[hostinfo.Key(member)].GetValue())
+		if info.Backup.Kind == catalog.ToBucket {
+			return time.Time{}
+		}
+		return info.Backup.Frequent.Window.From
+	}
+	// The timers of hosts that were set up together start a little apart.
+	own := cmp.Or(startOf(d.MemberID), time.Now()).Add(-5 * time.Minute)
+	for _, m := range d.Members {
+		if from := startOf(m.ID); m.ID != d.MemberID && m.Name != "" {
+			others = append(others, OtherHost{Name: m.Name, From: from, IsLonger: !from.IsZero() && from.Before(own)})
+		}
+	}
+	return others
+}
+
+func (h OtherHost) String() string {
+	if h.From.IsZero() {
+		return format.Printable(h.Name)
+	}
+	return fmt.Sprintf("%s (since %s)", format.Printable(h.Name), h.From.Local().Format(time.DateTime+" MST"))
+}
+
+// whereElse names the hosts that may have a moment, or is "".
+func whereElse(hosts []OtherHost, m catalog.Moment) string {
+	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h OtherHost) bool { return !m.Time.IsZero() && h.From.After(m.Time) })
+	if len(hosts) == 0 {
+		return ""
+	}
+	return "without a bucket, each host has its own snapshots, so try the command on " + format.Join(hosts, " or ", OtherHost.String)
+}
+
+// LongerHistories names the hosts whose snapshots reach further back than this host's, or is "".
+func LongerHistories(hosts []OtherHost) string {
+	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h OtherHost) bool { return !h.IsLonger })
+	if len(hosts) == 0 {
+		return ""
+	}
+	return "without a bucket, each host has its own snapshots, and older ones are on " + format.Join(hosts, " and ", OtherHost.String)
+}

@@ -1,0 +1,57 @@
+package frequent
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+)
+
+// Summary is the state of a ring. It is zero if the ring is empty.
+type Summary struct {
+	Newest backup.Manifest
+	Window ring.Window
+}
+
+// Inspect reads the ring of a timeline. In a bucket, that usually takes four requests, and no listing.
+func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t catalog.TimelineID) (none Summary, err error) {
+	index, err := readIndex(ctx, storeOf(s), t)
+	if err != nil {
+		return none, err
+	}
+	newest, err := index.newest(ctx, keys)
+	if err != nil || newest.Name == "" {
+		return none, err
+	}
+	if err := index.forgetDeleted(ctx, newest); err != nil {
+		return none, err
+	}
+	w := ring.WindowOf(index.Slots, index.Dropped, time.Now())
+	w.Until = newest.Confirmed.Add(time.Second - 1).Truncate(time.Second)
+	return Summary{Newest: newest, Window: w}, nil
+}
+
+// forgetDeleted drops the slots that someone else has deleted. In a bucket, that is usually a rule that expires objects, so
+// it is listed only if the oldest slot is gone.
+func (x *ringIndex) forgetDeleted(ctx context.Context, newest backup.Manifest) error {
+	if _, isBucket := x.store.(inBucket); isBucket {
+		if size, err := x.store.sizeOf(ctx, ring.Complete(x.Slots)[0].Name); err != nil || size > 0 {
+			return err
+		}
+	}
+	files, err := x.store.List(ctx)
+	exists := map[string]bool{}
+	for _, f := range files {
+		exists[f.Name] = f.Size > 0
+	}
+	// Once there is encryption, the operator is asked to delete the plain snapshots, so that is not reported as a loss.
+	x.Slots = slices.DeleteFunc(x.Slots, func(s ring.Slot) bool {
+		return !exists[s.Name] && backup.IsPlain(s.Name) && !backup.IsPlain(newest.Name)
+	})
+	x.setSlots(slices.DeleteFunc(slices.Clone(x.Slots), func(s ring.Slot) bool { return !exists[s.Name] }))
+	return err
+}
