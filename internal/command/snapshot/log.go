@@ -125,6 +125,7 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q cat
 		stored := listing.SnapshotOf(e)
 		source := stored.Source()
 		source.SHA256 = stored.SHA256
+		source.TrustsDigest = true
 		source.Revision = max(e.Revision, e.Oldest) // it must have what its name says, or this loop would not end
 		err := l.read(ctx, source, min(until, l.last))
 		if err == nil {

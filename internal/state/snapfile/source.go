@@ -47,6 +47,9 @@ type Source struct {
 	DuringCheck func(db *io.SectionReader, revision int64)
 	// SHA256, if set, is what a local file must match.
 	SHA256 string
+	// TrustsDigest skips the check of the database if the file matches its manifest, because its hash was checked when it was
+	// saved. The Snapshot then has no members and no version.
+	TrustsDigest bool
 	// Fallback, if set, gets the error of a failed check. It returns another snapshot, or the error to report.
 	Fallback func(ctx context.Context, cause error) (Source, error)
 }
@@ -209,6 +212,10 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 }
 
 func (in *input) checkContent() (datadir.Snapshot, error) {
+	hasMatched := (in.Object == nil && in.SHA256 != "") || (in.Object != nil && in.Object.Digest != nil)
+	if in.TrustsDigest && hasMatched {
+		return datadir.Snapshot{Revision: in.Revision}, nil
+	}
 	defer in.Meter.Start(progress.Task{What: "checking the snapshot", Size: in.content.Size()})()
 	var reader sync.WaitGroup
 	defer reader.Wait()

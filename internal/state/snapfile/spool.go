@@ -2,12 +2,14 @@ package snapfile
 
 import (
 	"cmp"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"math"
 	"os"
-
-	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -63,20 +65,39 @@ func writePlain(f *os.File, r io.Reader) (*io.SectionReader, error) {
 }
 
 // writeEncrypted is like writePlain, but encrypts f with a key that exists only in the memory of this process.
+//
+// It does not use age, which would decrypt 64 KiB for each page that is read. The copy needs no authentication, because the
+// original has passed it, and because a file without a name is as hard to change as that memory.
 func writeEncrypted(f *os.File, r io.Reader) (*io.SectionReader, error) {
-	key, err := age.GenerateX25519Identity()
+	var key [32]byte
+	rand.Read(key[:])
+	block, err := aes.NewCipher(key[:])
 	if err != nil {
 		return nil, err
 	}
-	encrypted, err := age.EncryptReader(r, key.Recipient())
-	if err != nil {
-		return nil, err
-	}
-	file, err := writePlain(f, encrypted)
-	if err != nil {
-		return nil, err
-	}
-	return decrypt(file, []age.Identity{key})
+	encrypted := encryptedFile{f, block}
+	size, err := io.Copy(f, cipher.StreamReader{S: encrypted.keyStreamAt(0), R: r})
+	return io.NewSectionReader(encrypted, 0, size), err
+}
+
+// encryptedFile is encrypted in counter mode, with a key that encrypts nothing else.
+type encryptedFile struct {
+	file  *os.File
+	block cipher.Block
+}
+
+func (e encryptedFile) keyStreamAt(offset int64) cipher.Stream {
+	var counter, skipped [aes.BlockSize]byte
+	binary.BigEndian.PutUint64(counter[8:], uint64(offset/aes.BlockSize))
+	stream := cipher.NewCTR(e.block, counter[:])
+	stream.XORKeyStream(skipped[:], skipped[:offset%aes.BlockSize])
+	return stream
+}
+
+func (e encryptedFile) ReadAt(b []byte, offset int64) (int, error) {
+	n, err := e.file.ReadAt(b, offset)
+	e.keyStreamAt(offset).XORKeyStream(b, b[:n])
+	return n, err
 }
 
 // roomIn returns how many bytes a copy in dir is allowed to use. Some file systems, such as ramfs, report no size.

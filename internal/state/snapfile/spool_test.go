@@ -8,11 +8,13 @@ import (
 	"errors"
 	"hash/fnv"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/iotest"
 
 	"filippo.io/age"
 
@@ -108,5 +110,29 @@ func TestSignalEndsTheWaitForAWriter(t *testing.T) {
 	cancel()
 	if _, _, err := (Source{Path: fifo}).Open(ctx); exit.Code(err) != joiner.ExitNotNow {
 		t.Error(err)
+	}
+}
+
+func TestEncryptedCopyReadsAtAnyOffset(t *testing.T) {
+	plain := bytes.Repeat([]byte("secret value "), 400)
+	f := must(os.Create(fileWith(t, nil)))
+	defer f.Close()
+	if err := iotest.TestReader(must(writeEncrypted(f, bytes.NewReader(plain))), plain); err != nil {
+		t.Error(err)
+	}
+	if bytes.Contains(must(os.ReadFile(f.Name())), []byte("secret")) {
+		t.Error("the copy is plain")
+	}
+}
+
+func TestOnlyAMatchingDigestReplacesTheCheck(t *testing.T) {
+	content, _ := openSample(t)
+	intact := Sum(content)
+	content[len(content)-1]++
+	for digest, isDamage := range map[string]bool{"": true, intact: true, Sum(content): false} {
+		_, err := Source{Path: fileWith(t, content), SHA256: digest, TrustsDigest: true}.Check(t.Context())
+		if IsDamage(err) != isDamage {
+			t.Errorf("with the digest %q: got %v", digest, err)
+		}
 	}
 }
