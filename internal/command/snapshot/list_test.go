@@ -40,7 +40,7 @@ func TestPruneDeletesOnlyWhatItHasShown(t *testing.T) {
 		}
 	}
 	l, err := backup.Catalog{Stores: []backup.Store{dir}}.List(ctx)
-	plan := PlanPruning(l, catalog.Thinning{}, catalog.Query{Now: noon.AddDate(1, 0, 0)})
+	plan := PlanPruning(l, l.Prunable(catalog.Thinning{}, time.Now()), catalog.Query{Now: noon.AddDate(1, 0, 0)})
 	if err != nil || !strings.Contains(plan.Text(), names[0]) || plan.Kept != 2 {
 		t.Fatalf("got %v and the plan:\n%s", err, plan.Text())
 	}

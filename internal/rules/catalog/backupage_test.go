@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -71,6 +72,18 @@ func TestFrequentSnapshotsCountOnlyForTheAge(t *testing.T) {
 		f := BackupFacts{Now: now, Direct: BackupReport{Kind: kind, Confirmed: now}}
 		if got, daily := f.Backup().Newest, f.NewestIn(f.Direct); !got.Equal(want) || !daily.IsZero() {
 			t.Errorf("%s: the backup is of %s, and the daily snapshot of %s", kind, got, daily)
+		}
+	}
+}
+
+func TestRingThatWasDeletedHasShrunk(t *testing.T) {
+	var f FrequentState
+	for _, c := range []struct {
+		from, now int
+		shrunk    bool
+	}{{1, 1, false}, {1, 5, false}, {3, 10, false}, {11, 11, true}, {11, 18, false}} {
+		if f = f.WithWindow(ring.Window{From: day(c.from)}, day(c.now)); f.Window.Shrunk != c.shrunk {
+			t.Errorf("%+v: got %+v", c, f)
 		}
 	}
 }

@@ -12,6 +12,12 @@ import (
 // to match is more likely an outage.
 const maxEpisode = 24 * time.Hour
 
+// withoutBackdated drops the readings that are earlier than the first one of their revision. It needs the order in which they
+// were recorded, because after sorting, they would claim that the revision was written earlier than it was.
+func (all Checkpoints) withoutBackdated() Checkpoints {
+	return filter(all, func(c Checkpoint) bool { return !c.Time.Before(all[all.countBelow(c.Revision)].Time) })
+}
+
 // plausible returns the checkpoints that the others do not contradict by more than a tolerance.
 func (all Checkpoints) plausible(tolerance time.Duration) Checkpoints {
 	all = slices.Clone(all)

@@ -28,7 +28,7 @@ func HistoryOf(entries []Entry, t Timeline) History {
 		if !e.isVerified() || !e.isSound() || !e.hasSameTimeline(Entry{Timeline: t}) {
 			continue
 		}
-		h.frequent = append(h.frequent, e.Checkpoints...)
+		h.frequent = append(h.frequent, e.Checkpoints.withoutBackdated()...)
 		if !e.IsFrequent() {
 			h.daily = append(h.daily, Checkpoint{e.Time.Add(time.Second), e.Revision}) // its time was rounded down
 		}
@@ -95,8 +95,9 @@ func (h History) snapshotAt(revision int64, t time.Time) (best Entry, found bool
 func (h History) WithOtherUsers(chosen Entry, revision int64) (other Entry, found bool) {
 	var previous Entry
 	for _, e := range h.Entries {
+		hadItsUsersByThen := e.AuthChanged != 0 && e.AuthChanged <= revision && e.Revision >= revision
 		switch {
-		case e.Revision == revision && compareUsers(e, chosen) != 0:
+		case (e.Revision == revision || hadItsUsersByThen) && compareUsers(e, chosen) != 0:
 			return e, true
 		case e.Revision <= revision:
 			previous = e

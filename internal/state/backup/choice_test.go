@@ -16,11 +16,14 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -258,5 +261,32 @@ func TestNoSnapshotPointsToTheToken(t *testing.T) {
 		if !errors.Is(err, ErrNoSnapshot) || strings.Contains(err.Error(), "the token's whole URL") != want {
 			t.Errorf("%q: %v", prefix, err)
 		}
+	}
+}
+
+func TestDamagedDailySnapshotIsNotSkipped(t *testing.T) {
+	dir, log := t.TempDir(), logrus.New()
+	log.SetOutput(io.Discard)
+	plain, _ := openSample(t)
+	plain[len(plain)/2]++
+	putObject(t, Directory(dir), "damaged.db", plain)
+	_, damage := snapfile.Source{Path: dir + "/damaged.db"}.Check(t.Context())
+	for _, checkpoints := range []catalog.Checkpoints{nil, {{Revision: 1}}} {
+		s := Stored{Manifest: Manifest{Checkpoints: checkpoints}}
+		if _, err := (Catalog{}).SkipDamaged(s, damage, log); (err == nil) != s.IsFrequent() {
+			t.Errorf("frequent: %t, got %v", s.IsFrequent(), err)
+		}
+	}
+}
+
+// The samples are never rewritten.
+func TestKeyCopyAndWindowOfFormat1(t *testing.T) {
+	copied := must(atomicfile.ReadJSON[copiedKeys]("testdata/keys-1.json"))
+	if copied.Values.timeline(0xc1).ID != "0123456789abcdef" || copied.DataCreated.IsZero() {
+		t.Errorf("got %+v", copied)
+	}
+	r := must(atomicfile.ReadJSON[catalog.BackupReport]("testdata/report-window.json"))
+	if w := r.Frequent.Window; !w.Shrunk || !w.LastGap.After(w.LastLoss) || !w.LastLoss.After(w.From) || r.PlainDir != r.Place {
+		t.Errorf("got %+v", r)
 	}
 }

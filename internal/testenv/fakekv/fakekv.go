@@ -60,6 +60,7 @@ func Start(t *testing.T) *Server {
 	server := grpc.NewServer()
 	pb.RegisterKVServer(server, kvServer{s: s})
 	pb.RegisterWatchServer(server, s)
+	pb.RegisterMaintenanceServer(server, maintenanceServer{s: s})
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(server.Stop)
 	return s
@@ -159,8 +160,8 @@ func (k kvServer) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeRespons
 		return nil, rpctypes.ErrGRPCFutureRev
 	}
 	all := s.at(revision, r.Key, r.RangeEnd)
-	n := min(len(all), int(r.Limit))
-	return &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: s.revision}, Kvs: all[:n], More: n < len(all)}, nil
+	n := min(len(all), cmp.Or(int(r.Limit), len(all)))
+	return &pb.RangeResponse{Header: &pb.ResponseHeader{ClusterId: uint64(ClusterID), Revision: s.revision}, Kvs: all[:n], More: n < len(all)}, nil
 }
 
 // Txn compares only the revisions of keys.
