@@ -31,6 +31,7 @@ func writeAll(t *testing.T, root string) {
 	must(t, ComparisonsOf(history).Save(1, nil))
 	RecordConsentRequest(history, "why")
 	must(t, os.Mkdir(SamplesDir(history), dirMode))
+	must(t, os.Mkdir(KeysDir(history), dirMode))
 	must(t, LastRolloutIn(certs).Save(rollout.Record{}))
 }
 
