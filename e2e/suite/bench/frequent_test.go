@@ -61,8 +61,10 @@ type frequent struct {
 }
 
 func newFrequent(b *testing.B, mb int) frequent {
+	disk := dirsOnDisks(b, 1)[0] // MinIO stays on that of TMPDIR
 	lab := cluster.New(b)
 	u := &upload{largeData: &largeData{B: b, lab: lab, host: lab.Host(scenario.BenchmarkVersion)}, server: minio.Start(b)}
+	u.host.DataDir = filepath.Join(disk, "data")
 	u.serve(u.host.IdentityFlags()...)
 	value := make([]byte, 100_000)
 	for i := range mb {
