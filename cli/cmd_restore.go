@@ -11,7 +11,6 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/remoterestore"
-	localrestore "github.com/sttts/elastic-etcd/internal/command/restore"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -157,7 +156,7 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer p.Host.Close()
-	plan, err := localrestore.Run(ctx, p)
+	plan, err := p.Run(ctx)
 	if err != nil {
 		return err
 	}

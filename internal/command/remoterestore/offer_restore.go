@@ -229,7 +229,7 @@ func (m *Mailbox) writeReport(ctx context.Context, nonce string, r rules.Report)
 
 // snapshotBucket returns where this host would upload snapshots, if that is set explicitly.
 func (o *Offering) snapshotBucket() (at bucket.Location, isSet bool) {
-	configured, _ := snapshotBucketAt(o.SnapshotBucket) // nothing was uploaded to an invalid URL
+	configured, _ := backup.ParseBucket(o.SnapshotBucket) // nothing was uploaded to an invalid URL
 	if configured == nil {
 		return at, false
 	}

@@ -96,7 +96,7 @@ func (c Remote) withReplicaHint(err error) error {
 // checkBeforeWait spares the operator a wait after which a flag turns out to be wrong. Any other failure may be gone after
 // the wait, because a last upload may still arrive.
 func (c Remote) checkBeforeWait(ctx context.Context, v rules.CommandView) error {
-	if _, err := snapshotBucketAt(c.SnapshotBucket); err != nil {
+	if _, err := backup.ParseBucket(c.SnapshotBucket); err != nil {
 		return err
 	}
 	if rules.DecideCommand(v).Step != rules.CommandWait {

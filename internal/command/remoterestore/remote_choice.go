@@ -136,7 +136,7 @@ func (c Remote) stores(offers []rules.Offer) ([]backup.Store, error) {
 	}
 	stores := []backup.Store{c.Mailbox.Snapshots()}
 	for _, url := range urls {
-		at, err := snapshotBucketAt(url)
+		at, err := backup.ParseBucket(url)
 		if err != nil {
 			return nil, err
 		}
@@ -152,11 +152,6 @@ func (c Remote) stores(offers []rules.Offer) ([]backup.Store, error) {
 		}
 	}
 	return stores, nil
-}
-
-// snapshotBucketAt parses a value of --snapshot-bucket. It returns nil if that names no bucket.
-func snapshotBucketAt(value string) (*bucket.Location, error) {
-	return backup.ParseBucket(value)
 }
 
 // directoryOf returns the rules.Snapshot.Directory of a store.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"slices"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
@@ -124,7 +123,7 @@ func (r *Restore) readSnapshot(ctx context.Context, q catalog.Query, own catalog
 			r.Log.Warn(warning)
 		}
 		if q.At.IsLatest() && found.Time != nil {
-			r.Log.Infof("using the snapshot of %s: for an earlier state, add --at", found.Time.Local().Format(time.DateTime+" MST"))
+			r.Log.Infof("using the snapshot of %s: for an earlier state, add --at", found.Time.Local().Format(format.ZonedTime))
 		}
 		p.args = []string{fmt.Sprint("--at=", p.state.Revision), r.Snapshots.Location}
 		if needsTimeline := r.Snapshots.Store != nil && timeline.ID != "" && timeline.ID != own.ID; needsTimeline {

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -62,13 +61,11 @@ type Value struct {
 }
 
 func valueIf(exists bool, raw []byte) *Value {
-	switch {
-	case !exists:
+	if !exists {
 		return nil
-	case utf8.Valid(raw):
-		return &Value{Text: new(string(raw)), raw: raw}
 	}
-	return &Value{Binary: raw, raw: raw}
+	text, binary := format.TextOrBinary(raw)
+	return &Value{Text: text, Binary: binary, raw: raw}
 }
 
 // valueLines quotes the values that are not nil. Of a long one, it shows the part in which the two begin to differ.

@@ -141,9 +141,9 @@ func (g Get) writeJSON(w *bufio.Writer, keys []*mvccpb.KeyValue, state format.St
 	fmt.Fprintf(w, `{"revision": %d, "state": %s, "keys": [`, state.Revision, encoded)
 	for i, kv := range keys {
 		k := Key{CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version}
-		k.Key, k.KeyBase64 = textOrBinary(kv.Key)
+		k.Key, k.KeyBase64 = format.TextOrBinary(kv.Key)
 		if !g.KeysOnly {
-			k.Value, k.ValueBase64 = textOrBinary(kv.Value)
+			k.Value, k.ValueBase64 = format.TextOrBinary(kv.Value)
 		}
 		if kv.Lease != 0 {
 			k.Lease = fmt.Sprintf("%016x", kv.Lease)
@@ -161,14 +161,6 @@ func escaped(b []byte) string {
 		return text
 	}
 	return strconv.Quote(text)
-}
-
-// textOrBinary returns b in one of two forms, because a string of JSON can hold only UTF-8.
-func textOrBinary(b []byte) (text *string, binary []byte) {
-	if utf8.Valid(b) {
-		return new(string(b)), nil
-	}
-	return nil, b
 }
 
 // writeElement writes element number i of a JSON array, which may be too large for the memory. Flush repeats any error.

@@ -176,7 +176,7 @@ func (r List) coverage(rows []Snapshot) string {
 			continue
 		}
 		line := fmt.Sprintf("  from %s to %s (revisions %d to %d)",
-			w.From.In(r.zone).Format(time.DateTime), w.Until.In(r.zone).Format(time.DateTime+" MST"), w.FromRevision, w.UntilRevision)
+			w.From.In(r.zone).Format(time.DateTime), w.Until.In(r.zone).Format(format.ZonedTime), w.FromRevision, w.UntilRevision)
 		if len(lines) > 0 {
 			line += fmt.Sprintf(", after a gap of %s", w.From.Sub(previous))
 		}

@@ -172,7 +172,7 @@ func (l *Log) read(ctx context.Context, source snapfile.Source, until int64) err
 			from = l.next
 		}
 		stopMeter := sync.OnceFunc(l.Options.Meter.Start(progress.Task{What: "reading the changes", Size: db.Size()}))
-		err := keyspace.EachChangeFrom(db, db.Size(), from, until, func(c keyspace.Change) error {
+		err := keyspace.EachChange(db, db.Size(), from, until, func(c keyspace.Change) error {
 			if !l.spans.Contain(string(c.Key)) {
 				return nil
 			}

@@ -11,8 +11,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-const timeLayout = "2006-01-02 15:04:05 MST"
-
 // Change is an element of "changes" in the output of -o json.
 type Change struct {
 	Revision  int64      `json:"revision"`
@@ -61,7 +59,7 @@ func (p *logPrinter) change(c loggedChange) {
 	switch {
 	case p.json:
 		after, before := p.bounds(c.revision, c.revision)
-		key, binary := textOrBinary(c.key)
+		key, binary := format.TextOrBinary(c.key)
 		element := Change{c.revision, "put", key, binary, format.OrNull(after), format.OrNull(before)}
 		if c.isDeletion {
 			element.Type = "delete"
@@ -171,9 +169,9 @@ func period(after, before time.Time) string {
 	case before.IsZero():
 		return ""
 	case after.IsZero():
-		return fmt.Sprintf(" %-11s %s ", "before", before.Format(timeLayout))
+		return fmt.Sprintf(" %-11s %s ", "before", before.Format(format.ZonedTime))
 	case after.Format(time.DateOnly) == before.Format(time.DateOnly):
 		return fmt.Sprintf(" %s to %s ", after.Format(time.DateTime), before.Format("15:04:05 MST"))
 	}
-	return fmt.Sprintf(" %s to %s ", after.Format(time.DateTime), before.Format(timeLayout))
+	return fmt.Sprintf(" %s to %s ", after.Format(time.DateTime), before.Format(format.ZonedTime))
 }

@@ -130,7 +130,7 @@ func (e *Etcd) Read(ctx context.Context, revision int64, known Keys, spans ...Sp
 // Timeline is like Read, for the timeline of the cluster.
 func (e *Etcd) Timeline(ctx context.Context, revision int64) (catalog.Timeline, int64, error) {
 	stored, at, err := e.Read(ctx, revision, nil, Span{Key: catalog.TimelineKey}, Span{Key: joiner.RecoveredKey})
-	return backup.TimelineOf(stored, e.Cluster.ID), at, err
+	return backup.TimelineOf(stored[catalog.TimelineKey].GetValue(), stored[joiner.RecoveredKey].GetValue(), e.Cluster.ID), at, err
 }
 
 // StateAt dates a revision of the cluster by the manifests of its snapshots. If those are nil or unreadable, it has no time.

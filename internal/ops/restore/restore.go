@@ -63,16 +63,26 @@ func (r Opened) Prepare(h *host.Host) (p *Prepared, err error) {
 	return p, nil
 }
 
-// policy returns the host's policy with this restore in it.
+// policy returns the host's policy with this restore in it, and picks a random token for the new cluster.
 func (r Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
-	p := s.Policy
-	p.Former = r.Snapshot.Listed
-	p.Restore = restorePolicy(r.Snapshot)
-	p.Restore.Signs = len(s.CAs.SuccessionKeys()) > 0
-	p.Restore.Flags = r.flagsToRead()
-	p.Restore.OnNewHost = isNewHost(old)
-	p.Restore.SetupFlags = configuredBackupFlags(s.Bucket.Env)
-	p.Restore.Repeated = r.MayRepeat && repeats(r.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now())
+	p, snap := s.Policy, r.Snapshot
+	p.Former = snap.Listed
+	p.Restore = &joiner.Restoring{
+		File:       snap.File,
+		State:      snap.State.Describe(time.Now()),
+		Version:    snap.Etcd,
+		Cluster:    clusterOf(snap),
+		Members:    snap.Hosts(),
+		Token:      "restored-" + strings.ToLower(rand.Text()),
+		Signs:      len(s.CAs.SuccessionKeys()) > 0,
+		Flags:      r.flagsToRead(),
+		OnNewHost:  isNewHost(old),
+		SetupFlags: configuredBackupFlags(s.Bucket.Env),
+		Repeated:   r.MayRepeat && repeats(r.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now()),
+	}
+	if len(snap.Members) > 0 {
+		p.Restore.Member = snap.Members[0].ID
+	}
 	if p.Restore.Repeated {
 		p.Consents = false // nothing is prepared, so the data must stay even if etcd stops meanwhile
 	}
@@ -92,6 +102,23 @@ func (p *Prepared) readData(s settings.Settings, old joiner.Disk, log *logrus.Lo
 	p.warnOfChanges(log, s, old)
 	p.Elections, err = p.planElections(log, s.Policy)
 	return err
+}
+
+// Run takes all remaining steps, and returns the last plan.
+func (p *Prepared) Run(ctx context.Context) (joiner.Plan, error) {
+	plan, err := p.Decide(ctx)
+	if err != nil || plan.Step != joiner.StepEmit {
+		return plan, err
+	}
+	built, err := p.Build(ctx, plan)
+	if err != nil {
+		return plan, err
+	}
+	defer built.Close()
+	if err := built.Place(ctx); err != nil {
+		return plan, err
+	}
+	return built.Confirm(), nil
 }
 
 // Decide returns a plan with joiner.StepEmit if the restore may continue. Any other plan is its result.
@@ -175,18 +202,6 @@ func (r Opened) flagsToRead() (flags string) {
 		flags += "--former-secret-file=" + format.ShellWord(r.FormerSecretFile) + " "
 	}
 	return flags
-}
-
-// restorePolicy describes the snapshot for the decision, and picks a random token for the new
-// cluster.
-func restorePolicy(snap snapfile.Snapshot) *joiner.Restoring {
-	r := &joiner.Restoring{File: snap.File, Version: snap.Etcd, Members: snap.Hosts(), Token: "restored-" + strings.ToLower(rand.Text())}
-	r.Cluster = clusterOf(snap)
-	r.State = snap.State.Describe(time.Now())
-	if len(snap.Members) > 0 {
-		r.Member = snap.Members[0].ID
-	}
-	return r
 }
 
 // formerClusters returns the clusters that this restore leaves behind. If the data directory is empty, it reads the

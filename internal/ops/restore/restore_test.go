@@ -7,6 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestRestoreWarnsOfTwoSecrets(t *testing.T) {
@@ -25,7 +26,7 @@ func TestRestoreWarnsOfTwoSecrets(t *testing.T) {
 func TestSizeWithFormerMembers(t *testing.T) {
 	at := func(host string) []string { return []string{"http://" + host + ":2380"} }
 	found := snapfile.Snapshot{Members: []snapfile.Member{{ID: 1, Name: "n1", PeerURLs: at("n1")}, {ID: 2, Name: "n2", PeerURLs: at("n2")}, {ID: 3, Name: "n2", PeerURLs: at("n2")}}}
-	if got := restorePolicy(found).Members; got != 2 {
+	if got := (Opened{Snapshot: found}).policy(settings.Settings{}, joiner.Disk{}).Restore.Members; got != 2 {
 		t.Errorf("%d members", got)
 	}
 }

@@ -53,7 +53,7 @@ func (h OtherHost) String() string {
 	if h.From.IsZero() {
 		return format.Printable(h.Name)
 	}
-	return fmt.Sprintf("%s (since %s)", format.Printable(h.Name), h.From.Local().Format(time.DateTime+" MST"))
+	return fmt.Sprintf("%s (since %s)", format.Printable(h.Name), h.From.Local().Format(format.ZonedTime))
 }
 
 // whereElse names the hosts that may have a moment, or is "".

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"io"
 	"maps"
@@ -43,15 +42,8 @@ func isCopied(key []byte) bool {
 	return slices.ContainsFunc(copiedPrefixes, func(prefix string) bool { return bytes.HasPrefix(key, []byte(prefix)) })
 }
 
-// timeline has no ID if there is none, or only that of the data from which the keys were copied. The cluster may be unknown.
 func (v keyValues) timeline(cluster joiner.ID) catalog.Timeline {
-	stored := catalog.ParseTimeline([]byte(v[catalog.TimelineKey]))
-	cluster = cmp.Or(cluster, stored.Cluster)
-	plan := recoveryPlan([]byte(v[joiner.RecoveredKey]))
-	if stored.Describes(cluster, plan) {
-		return stored
-	}
-	return stored.Child("", cluster, plan)
+	return TimelineOf([]byte(v[catalog.TimelineKey]), []byte(v[joiner.RecoveredKey]), cluster)
 }
 
 // Sync writes the keys again if they were deleted, and otherwise updates the copy. It returns the timeline, which has no ID
@@ -142,7 +134,7 @@ func copiedKeysIn(db io.ReaderAt, size int64) (current, former keyValues) {
 	current = keyValues{}
 	var before keyValues
 	var revision int64
-	err := keyspace.EachChange(db, size, 0, func(c keyspace.Change) error {
+	err := keyspace.EachChange(db, size, 0, 0, func(c keyspace.Change) error {
 		if !isCopied(c.Key) {
 			return nil
 		}

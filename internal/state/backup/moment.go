@@ -62,11 +62,10 @@ func (l Listing) find(lineage catalog.Lineage, m catalog.Moment) (Choice, error)
 
 // usersWarnings says so if the users at a revision may differ from those in the snapshot that was chosen for it.
 func usersWarnings(lineage catalog.Lineage, chosen catalog.Entry, revision int64) []string {
-	const layout = time.DateTime + " MST"
-	text := "etcd's users or roles were changed around that moment, and a full restore takes those of " + chosen.Time.Local().Format(layout)
+	text := "etcd's users or roles were changed around that moment, and a full restore takes those of " + chosen.Time.Local().Format(format.ZonedTime)
 	for _, h := range lineage {
 		if other, found := h.WithOtherUsers(chosen, revision); found && h.Timeline.ID == chosen.Timeline.ID {
-			return []string{fmt.Sprintf("%s; those of %s are in %s", text, other.Time.Local().Format(layout), format.ShellWord(other.Location))}
+			return []string{fmt.Sprintf("%s; those of %s are in %s", text, other.Time.Local().Format(format.ZonedTime), format.ShellWord(other.Location))}
 		}
 	}
 	if revision <= chosen.AuthChanged {
@@ -125,7 +124,6 @@ func atFlag(m catalog.Moment, zone *time.Location) string {
 
 // DescribeMoment says which revision was chosen for a moment, and in which time zone that was read.
 func (c Choice) DescribeMoment(m catalog.Moment) string {
-	const layout = "2006-01-02 15:04:05 MST"
 	text := fmt.Sprintf("using revision %d", c.At.Revision)
 	if c.Timeline.ID != "" {
 		text += " of timeline " + string(c.Timeline.ID)
@@ -134,8 +132,8 @@ func (c Choice) DescribeMoment(m catalog.Moment) string {
 	case m.Time.IsZero():
 		return text
 	case c.At.Time.Equal(m.Time):
-		return fmt.Sprintf("%s, which was current at %s", text, m.Time.Format(layout))
+		return fmt.Sprintf("%s, which was current at %s", text, m.Time.Format(format.ZonedTime))
 	}
 	return fmt.Sprintf("%s, which was current at %s, the last checkpoint before %s",
-		text, c.At.Time.In(m.Time.Location()).Format(time.TimeOnly), m.Time.Format(layout))
+		text, c.At.Time.In(m.Time.Location()).Format(time.TimeOnly), m.Time.Format(format.ZonedTime))
 }

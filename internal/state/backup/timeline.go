@@ -12,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
-
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
@@ -38,13 +36,15 @@ func TimelineIn(db io.ReaderAt, size int64, cluster joiner.ID) catalog.Timeline 
 	return t
 }
 
-// TimelineOf is like TimelineIn, for keys that include the timeline and the recovery marker if those exist.
-func TimelineOf(keys map[string]*mvccpb.KeyValue, cluster joiner.ID) catalog.Timeline {
-	return timelineFrom(keys[catalog.TimelineKey].GetValue(), keys[joiner.RecoveredKey].GetValue(), cluster)
-}
-
-func timelineFrom(record, marker []byte, cluster joiner.ID) catalog.Timeline {
-	return keyValues{catalog.TimelineKey: string(record), joiner.RecoveredKey: string(marker)}.timeline(cluster)
+// TimelineOf is like TimelineIn, for the values of the timeline's key and of the recovery marker. Either may be missing.
+func TimelineOf(record, marker []byte, cluster joiner.ID) catalog.Timeline {
+	stored := catalog.ParseTimeline(record)
+	cluster = cmp.Or(cluster, stored.Cluster)
+	plan := recoveryPlan(marker)
+	if stored.Describes(cluster, plan) {
+		return stored
+	}
+	return stored.Child("", cluster, plan)
 }
 
 func recoveryPlan(marker []byte) string {
@@ -141,5 +141,5 @@ func ReadTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (
 	if err != nil {
 		return none, err
 	}
-	return timelineFrom(key.Value, marker.Value, cluster), nil
+	return TimelineOf(key.Value, marker.Value, cluster), nil
 }

@@ -42,13 +42,8 @@ func (c Change) Decode() (*mvccpb.KeyValue, error) {
 var errPassed = errors.New("the scan has passed its last revision")
 
 // EachChange calls do for the changes up to a revision, or for all if that is 0, in their order. Up to the revision Oldest,
-// compaction has left only some of them.
-func EachChange(db io.ReaderAt, size, until int64, do func(Change) error) error {
-	return EachChangeFrom(db, size, 0, until, do)
-}
-
-// EachChangeFrom is like EachChange, and does not read the pages of the revisions before from.
-func EachChangeFrom(db io.ReaderAt, size, from, until int64, do func(Change) error) error {
+// compaction has left only some of them. It does not read the pages of the revisions before from.
+func EachChange(db io.ReaderAt, size, from, until int64, do func(Change) error) error {
 	file, err := bolt.Open(db, size)
 	if err != nil {
 		return err

@@ -28,7 +28,7 @@ func ReadAt(db io.ReaderAt, size, revision int64, match func(key []byte) bool) (
 		}
 	}
 	found := map[string]*mvccpb.KeyValue{}
-	err := EachChange(db, size, revision, func(c Change) error {
+	err := EachChange(db, size, 0, revision, func(c Change) error {
 		switch {
 		case !match(c.Key):
 			return nil

@@ -54,7 +54,7 @@ func TestEachChangeFrom(t *testing.T) {
 	f := databaseUpTo(t, last)
 	for from := int64(2); from <= last+1; from++ {
 		next := from
-		must(0, EachChangeFrom(f, must(f.Stat()).Size(), from, 0, func(c Change) error {
+		must(0, EachChange(f, must(f.Stat()).Size(), from, 0, func(c Change) error {
 			if c.Revision != next {
 				t.Fatalf("from %d: got revision %d, want %d", from, c.Revision, next)
 			}

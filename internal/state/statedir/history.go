@@ -36,33 +36,26 @@ func HistoryDir(setting string) string {
 	return setting
 }
 
-// SamplesDir returns the directory of the health samples for a value of --history-dir, or "" if no history is kept.
-func SamplesDir(setting string) string {
+// inHistory returns the path of an entry for a value of --history-dir, or "" if no history is kept.
+func inHistory(setting, entry string) string {
 	if dir := HistoryDir(setting); dir != "" {
-		return filepath.Join(dir, samplesDir)
+		return filepath.Join(dir, entry)
 	}
 	return ""
 }
 
+// SamplesDir returns the directory of the health samples for a value of --history-dir, or "" if no history is kept.
+func SamplesDir(setting string) string { return inHistory(setting, samplesDir) }
+
 // KeysDir is like SamplesDir, for the copy of elastic-etcd's own keys.
-func KeysDir(setting string) string {
-	if dir := HistoryDir(setting); dir != "" {
-		return filepath.Join(dir, keysDir)
-	}
-	return ""
-}
+func KeysDir(setting string) string { return inHistory(setting, keysDir) }
 
 // Comparisons is the directory that records, for each cluster, the last comparison of the members' data hashes. The
 // zero value stores nothing.
 type Comparisons string
 
 // ComparisonsOf returns the directory for a value of --history-dir.
-func ComparisonsOf(setting string) Comparisons {
-	if dir := HistoryDir(setting); dir != "" {
-		return Comparisons(filepath.Join(dir, hashesDir))
-	}
-	return ""
-}
+func ComparisonsOf(setting string) Comparisons { return Comparisons(inHistory(setting, hashesDir)) }
 
 // Read returns the record of a cluster, or nil if it is missing or cannot be read.
 func (c Comparisons) Read(cluster joiner.ID) []byte {

@@ -64,7 +64,7 @@ const howToSaveFrequently = "set ELASTIC_ETCD_SNAPSHOT_EVERY=auto in /etc/elasti
 // windowLine prints times in the zone in which --at reads them.
 func windowLine(b catalog.Backup, now time.Time) string {
 	w := b.Window
-	at := func(t time.Time) string { return t.In(now.Location()).Format(time.DateTime + " MST") }
+	at := func(t time.Time) string { return t.In(now.Location()).Format(format.ZonedTime) }
 	var line string
 	switch {
 	case !w.Until.IsZero():

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // WriteJSON writes v as indented JSON, with everything escaped that a terminal would act upon.
@@ -52,3 +53,11 @@ func OrNull[T comparable](v T) *T {
 
 // NotNull returns an empty list instead of nil, for [] in JSON.
 func NotNull(list []string) []string { return append([]string{}, list...) }
+
+// TextOrBinary returns b in one of two forms, because a string of JSON can hold only UTF-8.
+func TextOrBinary(b []byte) (text *string, binary []byte) {
+	if utf8.Valid(b) {
+		return new(string(b)), nil
+	}
+	return nil, b
+}

@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// ZonedTime is the layout of a time in a message.
+const ZonedTime = time.DateTime + " MST"
+
 // State is the moment of the keys that a command reads or restores.
 type State struct {
 	Revision int64     `json:"revision"`
@@ -22,7 +25,7 @@ func (s State) Describe(now time.Time) string {
 
 // When is like Describe, without the revision.
 func (s State) When(now time.Time) string {
-	at, age := s.Time.In(now.Location()).Format(time.DateTime+" MST"), now.Sub(s.Time).Truncate(time.Second)
+	at, age := s.Time.In(now.Location()).Format(ZonedTime), now.Sub(s.Time).Truncate(time.Second)
 	ago := age.String() + " ago"
 	if hours := int(age.Hours()); hours >= 24 {
 		ago = fmt.Sprintf("%s %dh ago", Count(hours/24, "day", "days"), hours%24)
