@@ -18,15 +18,20 @@ const (
 
 // StepWriter writes a large file in steps.
 type StepWriter struct {
-	File     *os.File
-	unsynced int // bytes
+	File           *os.File
+	step, unsynced int // bytes
 }
 
 func (w *StepWriter) Write(b []byte) (int, error) {
+	if w.step == 0 { // only once, because statfs is a round trip on a network file system
+		w.step = remoteStep
+		if isOnLocalDisk(w.File) {
+			w.step = localStep
+		}
+	}
 	n, err := w.File.Write(b)
 	w.unsynced += n
-	isDue := w.unsynced >= remoteStep || (w.unsynced >= localStep && isOnLocalDisk(w.File))
-	if err != nil || !isDue {
+	if err != nil || w.unsynced < w.step {
 		return n, err
 	}
 	w.unsynced = 0
