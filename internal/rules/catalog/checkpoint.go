@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/ring"
 )
 
 // Checkpoint ties a revision to a time, because etcd records none. The clock is read after the revision, so every write up
@@ -56,7 +58,7 @@ func (all Checkpoints) Last() Checkpoint {
 
 // continues reports whether the times between an earlier checkpoint and c can be restored.
 func (c Checkpoint) continues(earlier Checkpoint) bool {
-	return c.Revision == earlier.Revision || c.Time.Sub(earlier.Time).Abs() <= maxCheckpointAge
+	return c.Revision == earlier.Revision || c.Time.Sub(earlier.Time).Abs() <= ring.MaxCheckpointAge
 }
 
 // EndOfLastPause returns the time of the last checkpoint that does not continue its predecessor, or zero.

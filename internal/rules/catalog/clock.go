@@ -3,6 +3,8 @@ package catalog
 import (
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/ring"
 )
 
 // Times rise with revisions, so a checkpoint that is earlier than its predecessor proves that a clock was wrong. The rules in
@@ -57,7 +59,7 @@ func (all Checkpoints) episode(first, direction int) (count int) {
 		// The jump may be a little short, because the readings of one revision are sorted by their times.
 		isLarge := jump >= step/2
 		endsContradiction := length < step && length+jump >= step
-		hasSameSize := (jump-step).Abs() <= 2*maxCheckpointAge && length+jump >= step
+		hasSameSize := (jump-step).Abs() <= 2*ring.MaxCheckpointAge && length+jump >= step
 		switch {
 		case length > maxEpisode || jump < 0:
 			return 0

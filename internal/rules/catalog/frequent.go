@@ -33,7 +33,7 @@ func (f FrequentState) After(timeline TimelineID, confirmed, now time.Time, maxA
 // has no record of that, as when someone has deleted all its files.
 func (f FrequentState) WithWindow(w ring.Window, now time.Time) FrequentState {
 	f.Began = cmp.Or(f.Began, w.From)
-	hadMore := w.From.Sub(f.Began) > maxCheckpointAge
+	hadMore := w.From.Sub(f.Began) > ring.MaxCheckpointAge
 	isShort := now.Sub(w.From) < ring.Retention-24*time.Hour // a gap may have followed the snapshot that expired last
 	w.Shrunk = w.Shrunk || (isShort && hadMore)
 	f.Window = w

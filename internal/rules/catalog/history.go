@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"time"
-)
 
-// maxCheckpointAge is how long after a checkpoint a time still maps to it. That bridges the takeover by another member.
-const maxCheckpointAge = 150 * time.Second
+	"github.com/sttts/elastic-etcd/internal/rules/ring"
+)
 
 // History is what the snapshots of one timeline can restore.
 type History struct {
@@ -38,7 +37,7 @@ func HistoryOf(entries []Entry, t Timeline) History {
 	}
 	slices.SortStableFunc(h.Entries, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Revision, b.Revision), compareUsers(a, b)) })
 	h.frequent = inOrder(h.frequent).plausibleAmong(entries, h.head())
-	h.daily = inOrder(filter(h.daily, h.frequent.agreeWith)).plausible(maxCheckpointAge)
+	h.daily = inOrder(filter(h.daily, h.frequent.agreeWith)).plausible(ring.MaxCheckpointAge)
 	return h
 }
 
@@ -126,7 +125,7 @@ func (all Checkpoints) at(t time.Time) Checkpoint {
 		case c.Time.After(t) || isPassed:
 		case next.Revision == c.Revision && next.Time.After(t):
 			return Checkpoint{t, c.Revision}
-		case t.Sub(c.Time) <= maxCheckpointAge:
+		case t.Sub(c.Time) <= ring.MaxCheckpointAge:
 			return c
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -106,7 +107,7 @@ func (t Times) Last(until Moment) (revision int64) {
 	}
 	// A daily snapshot that ended after the moment may have begun before it.
 	i := slices.IndexFunc(t.exact, func(c Checkpoint) bool { return !c.Time.Before(until.Time) })
-	if i >= 0 && revision != 0 && t.exact[i].Time.Sub(until.Time) <= maxCheckpointAge {
+	if i >= 0 && revision != 0 && t.exact[i].Time.Sub(until.Time) <= ring.MaxCheckpointAge {
 		return max(revision, t.exact[i].Revision)
 	}
 	return revision

@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// MaxCheckpointAge is how long after a checkpoint a time still maps to it. That bridges the takeover by another member.
+const MaxCheckpointAge = 150 * time.Second
+
 // Window is the period that a ring can restore. It is zero if the ring is empty.
 //
 // It is a stored format, as part of the host info. That omits Until, because publishing it would change the cluster's data,
@@ -30,6 +33,9 @@ func WindowOf(slots []Slot, dropped, now time.Time) (w Window) {
 		}
 		if i > 0 && s.Oldest > slots[i-1].Revision+1 {
 			w.LastLoss = since
+			w.LastGap = since
+		}
+		if i > 0 && s.Since.Sub(slots[i-1].Until) > MaxCheckpointAge { // neither has checkpoints on both sides of the pause
 			w.LastGap = since
 		}
 		w.LastGap = cmp.Or(s.Resumed, w.LastGap)

@@ -169,11 +169,14 @@ func indexOf(slots []ring.Slot, name string) int {
 	return slices.IndexFunc(slots, func(s ring.Slot) bool { return s.Name == name })
 }
 
-// rebuildIfLost reads the slots from their manifests. It does not verify them, because a former secret may have signed them.
-func (x *ringIndex) rebuildIfLost(ctx context.Context) error {
-	if x.Format != 0 {
+// rebuildIfNeeded reads the slots from their manifests if the index is lost, or if an older release has written it, which omits
+// what shows gaps and changes of users. It does not verify them, because a former secret may have signed them.
+func (x *ringIndex) rebuildIfNeeded(ctx context.Context) error {
+	isOfOlderRelease := func(s ring.Slot) bool { return s.IsComplete() && s.Since.IsZero() }
+	if x.Format != 0 && !slices.ContainsFunc(x.Slots, isOfOlderRelease) {
 		return nil
 	}
+	x.Slots = nil
 	files, err := x.store.List(ctx)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

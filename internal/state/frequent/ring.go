@@ -98,7 +98,7 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 	if err != nil || !index.Claim.Allows(r.Member, index.age, r.Schedule) {
 		return StoodBy, err
 	}
-	if err := index.rebuildIfLost(ctx); err != nil {
+	if err := index.rebuildIfNeeded(ctx); err != nil {
 		return StoodBy, err
 	}
 	newest, err := index.newest(ctx, r.Keys)
@@ -113,6 +113,9 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 		return StoodBy, backup.ErrWentBack
 	}
 	newest.Checkpoints = newest.Checkpoints.Add(catalog.NewCheckpoint(state.Revision, r.now()))
+	if state.Fingerprint == newest.Fingerprint {
+		newest.AuthRevision = state.AuthRevision // an older release omits it, which would hide the next change of users
+	}
 	hasChanged := state.Revision != newest.Revision || state.Fingerprint != newest.Fingerprint
 	if hasChanged && r.Schedule.IsDue(state.Size, r.now().Sub(newest.Time)) {
 		err := r.snapshot(ctx, db, index, newest, state)

@@ -64,6 +64,10 @@ type site struct {
 	truth []version
 	began time.Time // the first snapshot of the timeline
 	log   []string
+
+	report       catalog.FrequentState // what the host publishes for status
+	isOldRelease bool
+	upgraded     time.Time // when the older release last ran
 }
 
 func newSite(t *testing.T, seed uint64) *site {
@@ -98,6 +102,35 @@ func (s *site) tick() {
 	if _, err := s.ring.Advance(s.Context(), s.data); err != nil && !errors.Is(err, syscall.ENOSPC) {
 		s.fail("a tick fails: %v", err)
 	}
+	if s.isOldRelease {
+		s.keepOnlyOldFields()
+	}
+	found := must(Inspect(s.Context(), s.disk, nil, s.ring.Timeline.ID))
+	s.report = s.report.After(s.ring.Timeline.ID, found.Newest.Confirmed, time.Now(), s.ring.Schedule.MaxAge(0)).WithWindow(found.Window, time.Now())
+}
+
+// keepOnlyOldFields leaves the ring as 36da1112 writes it, which records neither users nor losses.
+func (s *site) keepOnlyOldFields() {
+	index := must(readIndex(s.Context(), s.disk, s.ring.Timeline.ID))
+	m := must(index.newest(s.Context(), nil))
+	m.AuthRevision = 0
+	m.AuthChanged = 0
+	must(0, s.ring.putManifest(s.Context(), m))
+	old := ringIndex{Claim: index.Claim, store: s.disk, timeline: index.timeline}
+	for _, slot := range index.Slots {
+		old.Slots = append(old.Slots, ring.Slot{Name: slot.Name, Size: slot.Size, From: slot.From, Revision: slot.Revision, Until: slot.Until})
+	}
+	must(0, old.write(s.Context()))
+}
+
+// olderHostWrites lets a host that has yet to be upgraded take the ring over for a while.
+func (s *site) olderHostWrites() {
+	s.isOldRelease = true
+	s.work()
+	s.compact()
+	s.work()
+	s.isOldRelease = false
+	s.upgraded = time.Now()
 }
 
 func (s *site) startTimeline() {
@@ -134,6 +167,27 @@ func (s *site) briefFullDisk() {
 	if after := s.windows(); after[0].From != before[0].From {
 		s.fail("the history began at %v, and now begins at %v", before[0].From, after[0].From)
 	}
+}
+
+func (s *site) longFullDisk() {
+	capacity := s.disk.capacity
+	s.disk.fill(300)
+	for range 20 {
+		pass(time.Minute)
+		s.write()
+		s.tick()
+	}
+	s.disk.capacity = capacity
+}
+
+// stopTimer compacts meanwhile, so that no snapshot has the checkpoints on both sides of the pause.
+func (s *site) stopTimer() {
+	s.change(func(d *data) { d.Revision++ })
+	if s.random.IntN(2) == 0 {
+		s.compact()
+	}
+	pass(time.Hour)
+	s.write()
 }
 
 func (s *site) deleteOurKeys() {
@@ -187,12 +241,14 @@ var events = []struct {
 	{"compaction of unsaved writes", 1, func(s *site) { s.write(); s.write(); s.compact() }},
 	{"change of users", 10, func(s *site) { s.change(func(d *data) { d.Users++ }) }},
 	{"idle hours", 40, func(s *site) { pass(time.Duration(1+s.random.IntN(20)) * time.Hour) }},
-	{"stopped timer", 1, func(s *site) { s.write(); pass(time.Hour); s.write() }},
+	{"stopped timer", 1, (*site).stopTimer},
 	{"wrong clock", 4, (*site).wrongClock},
 	{"brief full disk", 4, (*site).briefFullDisk},
+	{"long full disk", 1, (*site).longFullDisk},
 	{"small budget", 1, func(s *site) { s.ring.Budget = 500; s.work(); s.ring.Budget = ring.DefaultBudget }},
 	{"deletion of our keys", 4, (*site).deleteOurKeys},
 	{"snapshot of an older release", 4, (*site).olderHostSaves},
+	{"ring of an older release", 1, (*site).olderHostWrites},
 	{"restore", 1, (*site).restore},
 }
 
@@ -243,7 +299,11 @@ func (s *site) wantLatest(want data) {
 func (s *site) wantStateAt(t time.Time) {
 	got, c := s.read(s.queries(catalog.Moment{Time: t})[s.random.IntN(3)])
 	hasExpired := time.Since(t) > ring.Retention
-	mayHaveOtherUsers := len(c.Warnings) > 0 && (hasExpired || s.has("small budget") || s.has("wrong clock"))
+	isWarned := len(c.Warnings) > 0 && (hasExpired || s.has("small budget") || s.has("long full disk") || s.has("wrong clock"))
+	mayHaveOtherUsers := isWarned || t.Before(s.upgraded)
+	if s.random.IntN(4) == 0 {
+		s.wantRevision(got.Revision, t)
+	}
 	for _, v := range slices.Backward(s.truth) {
 		hasItsUsers := v.Users == got.Users || mayHaveOtherUsers
 		if !v.since.After(t) && v.Revision == got.Revision && hasItsUsers {
@@ -254,6 +314,21 @@ func (s *site) wantStateAt(t time.Time) {
 		}
 	}
 	s.fail("%s is before the first write", t)
+}
+
+// wantRevision checks that --at also takes the revision of a time, and that snapshot log reaches it.
+func (s *site) wantRevision(revision int64, t time.Time) {
+	q := s.queries(catalog.Moment{Revision: revision})[0]
+	if got, _ := s.read(q); got.Revision != revision {
+		s.fail("revision %d leads to %+v", revision, got)
+	}
+	lineage, _ := catalog.LineageOf(s.listing(), q)
+	if e, until, _ := lineage.Next(revision); until < revision {
+		s.fail("the log of revision %d ends at %d in %s", revision, until, e.Location)
+	}
+	if last := lineage.Times().Last(catalog.Moment{Time: t}); last != 0 && last < revision {
+		s.fail("%s has revision %d, but the log until then ends at %d", t, revision, last)
+	}
 }
 
 func (s *site) has(event string) bool {
@@ -275,11 +350,15 @@ func (s *site) check() {
 			}
 		}
 	}
-	reported := must(Inspect(s.Context(), s.disk, nil, s.ring.Timeline.ID)).Window
-	promised := slices.MaxFunc([]time.Time{s.began, time.Now().Add(-ring.Retention)}, time.Time.Compare)
+	reported := s.report.Window
+	retention := ring.Retention
+	if time.Since(s.upgraded) < retention { // the older release has erased any record of a loss, so only that of a day shows
+		retention -= 24 * time.Hour
+	}
+	promised := slices.MaxFunc([]time.Time{s.began, time.Now().Add(-retention)}, time.Time.Compare)
 	isComplete := len(windows) > 0 && windows[len(windows)-1].From.Time.Sub(promised) < 2*time.Minute
 	isReported := reported.Shrunk || !reported.LastGap.IsZero()
-	hadTrouble := slices.ContainsFunc([]string{"small budget", "wrong clock", "unsaved", "stopped timer"}, s.has)
+	hadTrouble := slices.ContainsFunc([]string{"small budget", "long full disk", "wrong clock", "unsaved", "stopped timer"}, s.has)
 	if (!isComplete && !isReported) || (isReported && !hadTrouble) {
 		s.fail("the windows are %v, and status reports %+v", windows, reported)
 	}
