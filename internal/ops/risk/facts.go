@@ -175,6 +175,7 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 			timeline, _ = backup.ReadTimeline(ctx, h.Store(s.Cluster.ID), s.Cluster.ID)
 		}
 		if s.Data == joiner.OwnMember {
+			timeline = h.Settings.KeyCopy().IfDeleted(timeline, s.Cluster.ID)
 			own := CollectHostInfo(ctx, h.Settings, t, s, timeline, infos[s.Self].Host)
 			archives := datadir.ReadLeftArchives(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
 			g.add(func(f *Facts) { f.OwnHostInfo, f.LeftArchives = &own, archives.Paths })

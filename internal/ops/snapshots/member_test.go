@@ -102,6 +102,17 @@ func TestTicksAndTheirWindow(t *testing.T) {
 	}
 }
 
+func TestWindowSurvivesADeletionOfAllKeys(t *testing.T) {
+	m := newMember(t)
+	m.tick()
+	m.tick()
+	before := m.observe().Window()
+	m.etcd.Write("")
+	if got := m.observe().Window(); got.From.IsZero() || !got.From.Equal(before.From) || m.value(catalog.TimelineKey) != "" {
+		t.Errorf("got %+v, want %+v, and no write", got, before)
+	}
+}
+
 func TestDeletedKeysAreWrittenAgain(t *testing.T) {
 	for name, c := range map[string]struct {
 		afterwards func(member)

@@ -42,6 +42,7 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) catalog.BackupFa
 		f.Direct = o.withFrequent(ctx, to, f, s)
 		return f
 	}
+	f.Timeline = o.Settings.KeyCopy().IfDeleted(f.Timeline, s.Cluster.ID)
 	if _, invalid := o.Settings.Backup.Location(); invalid != nil {
 		f.Direct = o.Settings.Backup.Report()
 		f.Direct.Error = format.OneLine(invalid)

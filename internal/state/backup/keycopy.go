@@ -96,6 +96,15 @@ func (k KeyCopy) EnsureTimeline(ctx context.Context, store etcdapi.Store, cluste
 	return k.Sync(ctx, store, cluster)
 }
 
+// IfDeleted returns the timeline that Sync will write again, if t, from ReadTimeline, shows that it was deleted. Otherwise it
+// returns t. It reads only the file, and writes nothing.
+func (k KeyCopy) IfDeleted(t catalog.Timeline, cluster joiner.ID) catalog.Timeline {
+	if t.ID == "" {
+		t, _ = t.AfterDeletionOf(k.read(cluster, false).timeline(cluster), 0)
+	}
+	return t
+}
+
 // read prefers etcd's own history after a deletion, because the file may be a minute old.
 func (k KeyCopy) read(cluster joiner.ID, isDeleted bool) keyValues {
 	var former keyValues
