@@ -45,6 +45,7 @@ func TestSnapshotUsage(t *testing.T) {
 		{"snapshot check s3://id:key@backups", 2, "must not contain keys"},
 		{"setup --snapshot-recipient=age1typo", 2, "--snapshot-recipient, entry 1: it is not an age public key"},
 		{"restore", 2, "takes one file"},
+		{"restore --at=5", 2, "are in /var/backups/etcd), or else --keys=PREFIX or --all-keys"},
 		{"restore --bump-revision=-1 " + file, 2, "must not be negative"},
 		{"restore " + file, 78, "there is no etcdutl in PATH"},
 		{"restore --etcdutl=/bin/echo " + file, 78, "/bin/echo is not etcdutl: \"/bin/echo version\" prints \"version\""},

@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -184,7 +185,7 @@ func (r resolver) snapshotCatalog(ctx context.Context, c *cli.Command, at string
 	if err != nil {
 		return none, "", exit.Usagef("%w", err)
 	}
-	return backup.Catalog{Stores: []backup.Store{store}, Keys: keys}, name, nil
+	return backup.Catalog{Stores: []backup.Store{store}, Keys: keys, Alternative: snapshots.DirectoryInstead(ctx, r.backupConfig(), at)}, name, nil
 }
 
 // ownTimeline adds the timeline of this host's data, or of the running cluster, to a query. It is called only if a snapshot
@@ -202,7 +203,8 @@ func (r resolver) snapshotFinder(ctx context.Context, c *cli.Command) snapshots.
 
 // placeToRestore reads the argument of restore.
 func (r resolver) placeToRestore(ctx context.Context, c *cli.Command, own ownTimeline) (string, error) {
-	at, err := argument(c, "file, directory or s3:// URL, or else --keys=PREFIX to get keys back while the cluster runs")
+	at, err := argument(c, "file, directory or s3:// URL (this host's snapshots are in "+format.ShellWord(r.configuredSnapshots())+
+		"), or else --keys=PREFIX or --all-keys to get keys back while the cluster runs")
 	if err != nil {
 		return "", err
 	}

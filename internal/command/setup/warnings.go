@@ -136,7 +136,7 @@ func (c *Command) snapshotBucketWarnings(ctx context.Context, s settings.Setting
 		err = b.Objects.CheckAccess(ctx, c.DryRun)
 	}
 	if err != nil {
-		return []string{format.Printable(fmt.Sprintf("--snapshot-bucket cannot be used yet: %v; %s", err, bucketHint))}
+		return []string{format.Printable(fmt.Sprintf("--snapshot-bucket cannot be used yet, and until it can, this host saves no frequent snapshots anywhere: %v; %s", err, bucketHint))}
 	}
 	return nil
 }

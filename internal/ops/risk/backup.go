@@ -120,7 +120,7 @@ func unreadableBackups(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		if r := f.Backup.Hosts[m.ID]; r.Error != "" {
 			all = append(all, aboutMember(m, BackupUnreadable, Soon,
-				fmt.Sprintf("the host of %s cannot read the snapshots in %s: %s", incidentMember(m), render.BackupPlace(r.Kind, r.Place), r.Error),
+				fmt.Sprintf("the host of %s cannot read the snapshots in %s%s: %s", incidentMember(m), render.BackupPlace(r.Kind, r.Place), render.EffectIfUnreadable(r.Kind), r.Error),
 				"Fix the cause. To check the result, run on that host: elastic-etcd snapshot list"))
 		}
 	}

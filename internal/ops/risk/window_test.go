@@ -2,6 +2,7 @@ package risk
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,5 +35,12 @@ func TestRisksOfTheWindow(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestUnreadableBucketStopsTheFrequentSnapshots(t *testing.T) {
+	b := catalog.BackupFacts{Now: noon, Hosts: map[joiner.ID]catalog.BackupReport{1: {Kind: catalog.ToBucket, Error: "HTTP 404"}}}
+	if got := fmt.Sprint(OfBackups(healthy(3).Status, b)); !strings.Contains(got, "saves no frequent snapshots") {
+		t.Errorf("got %s", got)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Finder decides between the two places of a host's snapshots, its bucket and its directory.
@@ -33,6 +34,19 @@ func IsOwnPlace(c backup.Config, at string) bool {
 	return at == c.ReadFrom() || isSameFile(at, c.Directory())
 }
 
+// DirectoryInstead returns the Alternative of a catalog, which names a host's directory in place of its bucket.
+func DirectoryInstead(ctx context.Context, c backup.Config, at string) func() string {
+	return func() string {
+		if at != c.URL() {
+			return ""
+		}
+		if local, _ := (Finder{Config: c}).directory().List(ctx); len(local.Snapshots) == 0 {
+			return ""
+		}
+		return "this host has snapshots on its disk, which may be older; to use them, pass " + format.ShellWord(c.Directory()) + " as the last argument"
+	}
+}
+
 func (f Finder) directory() backup.Catalog {
 	return backup.Catalog{Stores: []backup.Store{backup.Directory(f.Config.Directory())}}
 }
@@ -47,6 +61,7 @@ func (f Finder) PlaceToRestore(ctx context.Context, at string, query func() cata
 	}
 	var isNewer bool
 	uploaded, _, err := f.Open(url)
+	uploaded.Alternative = nil // the operator has named the directory already
 	if err == nil {
 		isNewer, err = bucketIsNewer(ctx, f.directory(), uploaded, query())
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
+	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -78,5 +79,23 @@ func TestOtherHostHasTheMoment(t *testing.T) {
 		if !strings.Contains(text, m.Member(2).Name) || strings.Contains(text, m.Member(3).Name) {
 			t.Errorf("got %q", text)
 		}
+	}
+}
+
+func TestUnreadableBucketNamesTheDirectory(t *testing.T) {
+	m, s3 := newMember(t), fakes3.Start(t)
+	s3.SetFault(fakes3.Status(404, "NoSuchBucket"))
+	m.config.Bucket = s3.Location("etcd").String()
+	namesDirectory := func(at string) bool {
+		store := must(backup.OpenStore(at, m.Host.Settings.Bucket))
+		_, err := backup.Catalog{Stores: []backup.Store{store}, Alternative: DirectoryInstead(t.Context(), *m.config, at)}.List(t.Context())
+		return strings.Contains(err.Error(), m.config.Dir)
+	}
+	if namesDirectory(m.config.ReadFrom()) {
+		t.Error("an empty directory is named")
+	}
+	touchSnapshot(m.config.Dir, 1, 10)
+	if own, other := namesDirectory(m.config.ReadFrom()), namesDirectory(s3.Location("other").String()); !own || other {
+		t.Errorf("named for the host's bucket: %t, for another: %t", own, other)
 	}
 }

@@ -23,6 +23,8 @@ type Catalog struct {
 	Stores   []Store
 	Keys     signed.Keys // one of them is enough to verify a record
 	ListsAll bool        // see maxPerCluster
+	// Alternative returns advice for when a store cannot be listed, or "". It may be nil.
+	Alternative func() string
 
 	damaged []string // the digests of frequent snapshots that have failed their check
 }
@@ -96,8 +98,11 @@ func (l Listing) SnapshotOf(e catalog.Entry) Stored {
 func (c Catalog) List(ctx context.Context) (l Listing, err error) {
 	for _, store := range c.Stores {
 		if err := c.addStore(ctx, store, &l); err != nil {
-			if _, hasCode := errors.AsType[*exit.Error](err); !hasCode {
+			switch failure, hasCode := errors.AsType[*exit.Error](err); {
+			case !hasCode:
 				err = exit.Refused(err)
+			case c.Alternative != nil && failure.Hint == "":
+				failure.Hint = c.Alternative()
 			}
 			return Listing{}, err
 		}

@@ -21,11 +21,19 @@ func BackupText(b catalog.Backup, now time.Time) string {
 	case !b.Newest.IsZero():
 		return fmt.Sprintf("the newest snapshot %s is %s old", where, RoughAge(now.Sub(b.Newest)))
 	case b.Error != "":
-		return fmt.Sprintf("%s cannot be read: %s", BackupPlace(b.Kind, b.Place), b.Error)
+		return fmt.Sprintf("%s cannot be read%s: %s", BackupPlace(b.Kind, b.Place), EffectIfUnreadable(b.Kind), b.Error)
 	case b.Place == "":
 		return fmt.Sprintf("no host is configured with the cluster's %s any more", b.Kind)
 	}
 	return "no snapshot of the current data " + where
+}
+
+// EffectIfUnreadable continues a sentence which says that a destination cannot be read.
+func EffectIfUnreadable(kind catalog.DestinationKind) string {
+	if kind != catalog.ToBucket {
+		return ""
+	}
+	return " (a host with this error saves no frequent snapshots, not even on its disk)"
 }
 
 // BackupPlace names a destination.
@@ -39,8 +47,10 @@ func BackupPlace(kind catalog.DestinationKind, place string) string {
 // RoughAge names a duration in minutes, hours or days.
 func RoughAge(age time.Duration) string {
 	switch {
+	case age < time.Minute:
+		return "less than a minute"
 	case age < 2*time.Hour:
-		return format.Count(int(max(age, 0)/time.Minute), "minute", "minutes")
+		return format.Count(int(age/time.Minute), "minute", "minutes")
 	case age < 3*day:
 		return fmt.Sprintf("%d hours", age/time.Hour)
 	}

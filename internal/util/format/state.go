@@ -26,7 +26,7 @@ func (s State) Describe(now time.Time) string {
 // When is like Describe, without the revision.
 func (s State) When(now time.Time) string {
 	at, age := s.Time.In(now.Location()).Format(ZonedTime), now.Sub(s.Time).Truncate(time.Second)
-	ago := age.String() + " ago"
+	ago := max(age, time.Second).String() + " ago"
 	if hours := int(age.Hours()); hours >= 24 {
 		ago = fmt.Sprintf("%s %dh ago", Count(hours/24, "day", "days"), hours%24)
 	}
@@ -37,6 +37,10 @@ func (s State) When(now time.Time) string {
 		return at + ", which is in the future by this machine's clock"
 	case s.IsLater:
 		return "after " + at + ", less than " + ago
+	case age == 0 && s.IsEarlier:
+		return "before " + at + ", which was less than " + ago
+	case age == 0:
+		return at + ", less than " + ago
 	case s.IsEarlier:
 		return "before " + at + ", more than " + ago
 	}

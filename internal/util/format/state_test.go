@@ -14,6 +14,8 @@ func TestStateNamesRevisionTimeAndAge(t *testing.T) {
 		{Revision: 7}: "revision 7, from an unknown time",
 		{Revision: 7, Time: ago(90 * time.Second)}:                "revision 7, from 2026-03-09 11:51:30 CET, 1m30s ago",
 		{Revision: 7, Time: ago(50 * time.Hour), IsEarlier: true}: "revision 7, from before 2026-03-07 09:53:00 CET, more than 2 days 2h ago",
+		{Revision: 7, Time: now, IsEarlier: true}:                 "revision 7, from before 2026-03-09 11:53:00 CET, which was less than 1s ago",
+		{Revision: 7, Time: now, IsLater: true}:                   "revision 7, from after 2026-03-09 11:53:00 CET, less than 1s ago",
 		{Revision: 7, Time: ago(-time.Hour)}:                      "revision 7, from 2026-03-09 12:53:00 CET, which is in the future by this machine's clock",
 	} {
 		if got := s.Describe(now); got != want {
