@@ -456,7 +456,7 @@ func (p Plan) SetupFlags() string { return p.setupFlags }
 func (r restoring) stepsOnOtherHosts(restored Plan) (steps []string, setupFlags string) {
 	const onEach = "on each other host, "
 	if !r.p.Restore.OnNewHost {
-		steps = []string{onEach + "move the old data away; with the same data directory as here: " + r.p.MoveAway("old")}
+		steps = []string{onEach + "move the old data away, if you have not yet; with the same data directory as here: " + r.p.MoveAway("old")}
 	}
 	_, hasHosts := r.o.hostsHint()
 	isFromSetup := hasHosts && r.o.Discovery.Kind == "" && r.p.Unit != ""
