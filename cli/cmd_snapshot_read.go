@@ -42,10 +42,11 @@ EXAMPLES:
 
 EXIT STATUS:
    75   the bucket cannot be read, or the temporary directory has no room
-   78   no snapshot covers the moment, or it cannot be read; with --value, there is no such key`,
+   78   no snapshot covers the moment, or it cannot be read; --exact or --value finds no key`,
 		Flags: []cli.Flag{
 			atFlag(),
 			&cli.BoolFlag{Name: "keys-only", Destination: &cmd.get.KeysOnly, Usage: "print no values"},
+			&cli.BoolFlag{Name: "exact", Destination: &cmd.get.Exact, Usage: "take PREFIX as a whole key"},
 			&cli.BoolFlag{Name: "value", Destination: &cmd.get.OneValue, Usage: "take PREFIX as a whole key, and print only the bytes of its value"},
 			identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config(),
 		},

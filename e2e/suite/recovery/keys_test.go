@@ -106,6 +106,12 @@ func (s *keysSite) runPrinted(r cluster.Result, purpose string) cluster.Result {
 	if command == nil {
 		s.Fatalf("there is no command to %s: %s", purpose, r)
 	}
+	if purpose == "undo" {
+		if strings.Contains(command[1], "--yes") {
+			s.Fatalf("the undo does not ask: %s", command[1])
+		}
+		command[1] += " --yes"
+	}
 	return s.Hosts[0].Shell(command[1]).Wait()
 }
 
@@ -371,6 +377,6 @@ func TestRestoreKeysInterrupted(t *testing.T) {
 	}
 	s.Want(s.Hosts[0].Shell(report.Continue).Wait(), 0, "Restored 14 keys")
 	s.wantState(want)
-	s.Want(s.Hosts[0].Shell(report.Undo).Wait(), 0, "Restored 17 keys")
+	s.Want(s.Hosts[0].Shell(report.Undo+" --yes").Wait(), 0, "Restored 17 keys")
 	s.wantState(broken)
 }

@@ -96,7 +96,7 @@ func withLostAncestors(own catalog.Timeline, entries []catalog.Entry) catalog.Ti
 func (r *Restore) readHistory(ctx context.Context, revision int64) (past, error) {
 	found, _, err := r.readKeys(ctx, revision, nil)
 	if errors.Is(err, rpctypes.ErrFutureRev) {
-		err = exit.Refused(fmt.Errorf("cluster %s has not reached revision %d: elastic-etcd snapshot log shows the revisions", r.Etcd.Cluster.ID, revision))
+		err = r.Etcd.ErrNotReached(revision)
 	}
 	return past{keys: found, state: format.State{Revision: revision}, args: []string{fmt.Sprint("--at=", revision)}}, err
 }

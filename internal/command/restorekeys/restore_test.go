@@ -85,7 +85,11 @@ func TestSelectionAndUndo(t *testing.T) {
 		r.DryRun = true
 		s.want(r, 0, broken)
 		r.DryRun = false
+		r.Yes = true
 		report := s.want(r, 0, want)
+		if strings.Contains(report.Undo, "--yes") || !strings.Contains(report.Continue, "--yes") {
+			t.Errorf("to undo: %s; to continue: %s", report.Undo, report.Continue)
+		}
 		if strings.Contains(report.Continue, "--only-missing") != r.OnlyMissing {
 			t.Errorf("to continue: %s", report.Continue)
 		}
@@ -135,6 +139,7 @@ func TestWritesOfOtherClientsStay(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	for want, spoil := range map[string]func(*Restore){
 		`no key "/" at`:               func(r *Restore) { r.Keys[0].IsPrefix = false },
+		"omit it for a prefix":        func(r *Restore) { r.Keys[0].IsPrefix = false },
 		`no key with the prefix "/b"`: func(r *Restore) { r.Keys[0].Key = "/b" },
 		"has not reached":             func(r *Restore) { r.Query.At.Revision = 99 },
 		"nothing to undo":             func(r *Restore) { r.Undo = 2 },

@@ -19,6 +19,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -32,7 +33,8 @@ import (
 type Get struct {
 	Prefix     []byte
 	KeysOnly   bool
-	OneValue   bool // Prefix is a whole key, and only its value is printed
+	Exact      bool // Prefix is a whole key
+	OneValue   bool // like Exact, and only the value is printed
 	JSON       bool
 	OnTerminal bool
 	Out        io.Writer
@@ -75,7 +77,10 @@ func (g Get) FallBack(ctx context.Context, cause error, connect Connect, snapsho
 	var keys keyhistory.Keys
 	etcd, err := connect(ctx)
 	if err == nil {
-		keys, _, err = etcd.Read(ctx, revision, nil, keyhistory.Span{Key: string(g.Prefix), IsPrefix: !g.OneValue})
+		keys, _, err = etcd.Read(ctx, revision, nil, keyhistory.Span{Key: string(g.Prefix), IsPrefix: !g.isOneKey()})
+	}
+	if isMissing := errors.Is(cause, backup.ErrNotCovered) || errors.Is(cause, backup.ErrNoSnapshot); isMissing && errors.Is(err, rpctypes.ErrFutureRev) {
+		return etcd.ErrNotReached(revision)
 	}
 	if err != nil {
 		g.Logger.Infof("revision %d cannot be read from the running etcd: %v", revision, err)
@@ -87,7 +92,7 @@ func (g Get) FallBack(ctx context.Context, cause error, connect Connect, snapsho
 func (g Get) print(found keyhistory.Keys, state format.State) error {
 	const hint = "to see when a key was deleted, run elastic-etcd snapshot log"
 	at := state.Describe(time.Now())
-	if len(found) == 0 && g.OneValue {
+	if len(found) == 0 && g.isOneKey() {
 		return exit.Refused(fmt.Errorf("there is no key %q at %s: %s", g.Prefix, at, hint))
 	}
 	keys := slices.SortedFunc(maps.Values(found), func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) })
@@ -108,8 +113,10 @@ func (g Get) print(found keyhistory.Keys, state format.State) error {
 	return nil
 }
 
+func (g Get) isOneKey() bool { return g.Exact || g.OneValue }
+
 func (g Get) matches(key []byte) bool {
-	if g.OneValue {
+	if g.isOneKey() {
 		return bytes.Equal(key, g.Prefix)
 	}
 	return bytes.HasPrefix(key, g.Prefix)

@@ -35,7 +35,7 @@ func TestGetReadsTheChosenRevision(t *testing.T) {
 	revision := h.Write("/a=old", "/ab=\xff")
 	h.Write("/ab", "/a=new")
 	source := snapfile.Source{Path: h.Save(h.dir, noon), Revision: revision}
-	for want, g := range map[string]Get{"/a\nold\n/ab\n\xff\n": {}, "/a\n/ab\n": {KeysOnly: true}, "old": {OneValue: true}} {
+	for want, g := range map[string]Get{"/a\nold\n/ab\n\xff\n": {}, "/a\n/ab\n": {KeysOnly: true}, "old": {OneValue: true}, "/a\nold\n": {Exact: true}} {
 		g.Prefix = []byte("/a")
 		g.Out = &h.stdout
 		g.Logger = h.logger()
@@ -56,6 +56,9 @@ func TestGetFallsBackOnEtcd(t *testing.T) {
 		if err := g.FallBack(t.Context(), cause, connect, h.catalog(), revision); !errors.Is(err, cause) {
 			t.Errorf("got %v, want %v", err, cause)
 		}
+	}
+	if err := g.FallBack(t.Context(), backup.ErrNotCovered, h.connect, h.catalog(), 99); err == nil || !strings.Contains(err.Error(), "has not reached revision 99") {
+		t.Errorf("got %v", err)
 	}
 	err := g.FallBack(t.Context(), backup.ErrNotCovered, h.connect, h.catalog(), revision)
 	var got struct {

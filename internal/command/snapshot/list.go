@@ -89,6 +89,9 @@ func (r List) Text() string {
 	for _, rows := range byTimeline(r.Snapshots) {
 		parts = append(parts, table(withoutOlderFrequent(rows))+r.coverage(rows))
 	}
+	if slices.ContainsFunc(r.Snapshots, func(s Snapshot) bool { return s.stored.PassedOver }) {
+		parts = append(parts, "A snapshot is passed over if a restore has gone back to an earlier state. To use it anyway, pass its name.\n")
+	}
 	for _, warning := range r.warnings {
 		parts = append(parts, "Note: "+format.Printable(warning)+"\n")
 	}

@@ -28,6 +28,10 @@ func TestTextShowsPeriodsAndGaps(t *testing.T) {
 	if !strings.HasSuffix(text, want) || strings.Contains(text, "older") || !strings.Contains(text, "newer (latest)") {
 		t.Errorf("got:\n%s", text)
 	}
+	l.Snapshots[1].PassedOver = true
+	if text := NewList(l, catalog.Query{Now: noon}).Text(); !strings.Contains(text, "passed over if a restore") {
+		t.Errorf("got:\n%s", text)
+	}
 }
 
 func TestPruneDeletesOnlyWhatItHasShown(t *testing.T) {

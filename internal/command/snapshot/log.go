@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
 
@@ -228,7 +229,17 @@ func (l *Log) end(failure error) error {
 	if failure != nil {
 		return failure
 	}
-	if l.printer.changes == 0 {
+	switch {
+	case l.printer.offersUndo:
+		selection := "--all-keys"
+		if len(l.Prefix) > 0 {
+			selection = format.ShellWord("--keys=" + string(l.Prefix))
+		}
+		l.Logger.Infof("to undo a deletion, add its --at to: elastic-etcd restore %s", selection)
+	case l.printer.changes > 0:
+	case len(l.printer.gaps) > 0:
+		l.Logger.Infof("a key that begins with %q may have changed in a gap, but did not in the revisions that could be read", l.Prefix)
+	default:
 		l.Logger.Infof("found no change to a key that begins with %q", l.Prefix)
 	}
 	if l.next <= l.last && l.Connect == nil {

@@ -34,6 +34,8 @@ type logPrinter struct {
 	times catalog.Times
 	now   time.Time // when etcd was read
 
+	offersUndo bool
+
 	changes int
 	gaps    []Gap
 	deleted deletion // not printed yet
@@ -124,6 +126,7 @@ func (p *logPrinter) printDeletion() {
 	default:
 		undo = fmt.Sprintf("  (undo with --at=%d)", d.revision-1)
 	}
+	p.offersUndo = p.offersUndo || undo != ""
 	if d.count > maxListed {
 		p.line(d.revision, "delete", fmt.Sprintf("%d keys that begin with %q%s", d.count, d.prefix, undo))
 		return

@@ -81,6 +81,7 @@ func TestLogContinuesInEtcd(t *testing.T) {
 	}
 	all := []string{"3 put /a", "4 put /b", "5 delete /a (undo with --at=4)", "6 put /c", "7 put /c", "8 put /c"}
 	h.wantLog(h.log("/"), 0, "reading snapshot 2 of 2", all...)
+	h.wantLog(h.log("/"), 0, "add its --at to: elastic-etcd restore --keys=/", all...)
 	h.wantLog(h.log("/none"), 0, "found no change")
 
 	l := h.log("/")
@@ -122,6 +123,7 @@ func TestLogNeedsNoSnapshotAndNoPrivateKey(t *testing.T) {
 	h.Compact()
 	h.Write("/a")
 	lines := []string{"gap revisions 2 to 3 " + wereCompacted, "4 delete /a (undo with --at=3)"}
+	h.wantLog(h.log("/none"), 0, "may have changed in a gap", lines[0])
 	for dir, message := range map[string]string{h.dir: "there is no snapshot", h.dir + "/none": "no such file", encrypted: "--identity"} {
 		h.dir = dir
 		h.wantLog(h.log("/"), 0, message, lines...)

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -164,4 +165,9 @@ func (e *Etcd) nextPage(ctx context.Context, request *pb.RangeRequest) (page *pb
 	}
 	request.Limit = min(max(request.Limit*pageBytes/size, 1), 2*request.Limit, maxPageKeys)
 	return page, err
+}
+
+// ErrNotReached explains rpctypes.ErrFutureRev.
+func (e *Etcd) ErrNotReached(revision int64) error {
+	return exit.Refused(fmt.Errorf("cluster %s has not reached revision %d: elastic-etcd snapshot log shows the revisions", e.Cluster.ID, revision))
 }
