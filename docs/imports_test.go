@@ -55,9 +55,9 @@ var notReached = map[string]map[string]string{
 // and log nothing. From the standard library they import only harmless packages, and from net they use only addresses.
 var (
 	decisions = []string{"joiner", "recovery", "internal/rules/rollout", "internal/rules/signed", "internal/rules/buckettoken", "internal/rules/remoterestore",
-		"internal/rules/catalog", "internal/rules/ring", "internal/util/format"}
+		"internal/rules/catalog", "internal/rules/clusterconf", "internal/rules/ring", "internal/util/format", "internal/util/lazyregexp", "internal/util/timespec"}
 	harmless = strings.Fields(`bytes cmp context crypto/aes crypto/cipher crypto/hkdf crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
-		errors fmt io maps net net/netip net/url path regexp slices strconv strings text/tabwriter time unicode unicode/utf16 unicode/utf8`)
+		errors fmt io maps math net net/netip net/url path regexp slices strconv strings sync text/tabwriter time unicode unicode/utf16 unicode/utf8`)
 	addresses = []string{"JoinHostPort", "SplitHostPort"}
 )
 

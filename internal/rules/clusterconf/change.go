@@ -1,0 +1,82 @@
+package clusterconf
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Change is what config set or config unset asks for. An empty value unsets its setting.
+type Change Values
+
+// Names returns the settings of the change, sorted.
+func (c Change) Names() []Name { return Values(c).Names() }
+
+// ConcernsEtcd reports whether members may have to restart.
+func (c Change) ConcernsEtcd() bool { return slices.ContainsFunc(c.Names(), Name.IsEtcds) }
+
+// Apply returns the values after the change.
+func (c Change) Apply(before Values) Values {
+	after := Values{}
+	maps.Copy(after, before)
+	maps.Copy(after, c)
+	maps.DeleteFunc(after, func(_ Name, value string) bool { return value == "" })
+	return after
+}
+
+// LocalLine is a line on one host that sets what the change sets too.
+type LocalLine struct {
+	Member joiner.ID `json:"id"`
+	Host   string    `json:"name"`
+	Name   Name      `json:"setting"`
+	Value  string    `json:"value"`
+	Place  string    `json:"place"`
+	// Wins is false for the default that setup has written.
+	Wins bool `json:"wins"`
+}
+
+// LocalLines returns the lines that override the change, or that yield to it.
+func (c Change) LocalLines(members []joiner.Member, reports map[joiner.ID]Report) []LocalLine {
+	lines := []LocalLine{}
+	for _, name := range c.Names() {
+		for _, m := range members {
+			v := reports[m.ID].Of(name)
+			yields := v.Source == FromSetup && c[name] != "" && c[name] != v.Value
+			if v.Source == FromHost || yields {
+				lines = append(lines, LocalLine{Member: m.ID, Host: m.Name, Name: name, Value: v.Value, Place: v.Place, Wins: !yields})
+			}
+		}
+	}
+	return lines
+}
+
+// CheckHarm returns an error if the change would harm the running cluster in a way that a trial start cannot show, because
+// the trial has neither data nor peers.
+func (c Change) CheckHarm(before Values, members []joiner.Member, reports map[joiner.ID]Report) error {
+	after := c.Apply(before)
+	var slowestHeartbeat int64
+	for _, r := range reports {
+		slowestHeartbeat = max(slowestHeartbeat, number(r.Of(HeartbeatInterval).Value))
+	}
+	slowestHeartbeat = max(slowestHeartbeat, number(before[HeartbeatInterval]))
+	quota, election := number(after.orDefault(Quota)), number(after.orDefault(ElectionTimeout))
+	for _, m := range members {
+		// A value that is set also reaches the next new host, even if all present hosts override it.
+		reaches := func(name Name) bool {
+			value, isChanged := c[name]
+			return isChanged && (value != "" || reports[m.ID].Of(name).Source != FromHost)
+		}
+		switch size := m.Details.DBSize; {
+		case reaches(Quota) && quota < size+size/10: // etcd raises NOSPACE before a write would reach the quota
+			return fmt.Errorf("a quota of %s would stop all writes, because the database of %q already has %s: choose a larger one",
+				format.Bytes(quota), m.Name, format.Bytes(size))
+		case reaches(ElectionTimeout) && election < 2*slowestHeartbeat:
+			return fmt.Errorf("a member with an election timeout of %d ms would keep calling elections while the leader still has a heartbeat "+
+				"interval of %d ms: first lower %s, in a command of its own", election, slowestHeartbeat, HeartbeatInterval)
+		}
+	}
+	return nil
+}

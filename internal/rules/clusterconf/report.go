@@ -1,0 +1,74 @@
+package clusterconf
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Source says where a host's value comes from.
+type Source string
+
+// The sources.
+const (
+	FromDefault Source = "default"
+	FromSetup   Source = "setup" // the default that setup writes into the host's configuration, which yields to the cluster
+	FromCluster Source = "cluster"
+	FromHost    Source = "host" // the host's own value, which overrides the cluster's
+)
+
+// HostValue is the value that a host uses or, if etcd reads it, will use at the next start.
+type HostValue struct {
+	Value  string `json:"value"`
+	Source Source `json:"source"`
+	Place  string `json:"place,omitempty"` // of the host's own line, such as FILE:LINE
+	// AwaitsRestart means that the running etcd has another value.
+	AwaitsRestart bool `json:"awaits_restart,omitempty"`
+}
+
+// Report is what a member's host publishes about its settings.
+type Report struct {
+	Cluster joiner.ID `json:"cluster"`
+	Member  joiner.ID `json:"member"`
+	// Generation and Confirmed are those of the host's Copy. Members are the members that the host has seen with that copy.
+	Generation uint64      `json:"generation,omitempty"`
+	Confirmed  bool        `json:"confirmed,omitempty"`
+	Members    []joiner.ID `json:"members,omitempty"`
+	// Settings lacks those that have their default.
+	Settings map[Name]HostValue `json:"settings"`
+}
+
+// ReportKey returns the key of a member's report.
+func ReportKey(member joiner.ID) string { return ReportPrefix + member.String() }
+
+// Sign returns the signed form that is stored in etcd.
+func (r Report) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, KindReport, r) }
+
+// VerifyReports returns the valid reports among the values of keys in etcd. One signature is enough, so that they stay
+// valid during a rotation.
+func VerifyReports(keys signed.Keys, cluster joiner.ID, stored map[string][]byte) map[joiner.ID]Report {
+	reports := map[joiner.ID]Report{}
+	for key, value := range stored {
+		r, err := signed.VerifyJSON[Report](keys, KindReport, value)
+		if err == nil && r.Cluster == cluster && key == ReportKey(r.Member) {
+			reports[r.Member] = r
+		}
+	}
+	return reports
+}
+
+// Of returns the host's value of a setting.
+func (r Report) Of(name Name) HostValue {
+	v := r.Settings[name]
+	v.Value = cmp.Or(v.Value, Values{}.orDefault(name))
+	v.Source = cmp.Or(v.Source, FromDefault)
+	return v
+}
+
+// AwaitingRestart returns the settings in which the host's running etcd differs from its next start, sorted.
+func (r Report) AwaitingRestart() []Name {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.Settings)), func(name Name) bool { return !r.Settings[name].AwaitsRestart })
+}
