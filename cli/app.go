@@ -139,7 +139,7 @@ func (a *app) root() *cli.Command {
 		Action:      a.loader.withEnv(withoutArguments(decide.run)),
 		Commands: slices.Concat(
 			help.GroupCommands("Set up", setupCommand(a), secretCommand(a), clientCommand(a), adoptCommand(a), authCommand(a)),
-			help.GroupCommands("Operate", statusCommand(a), doctorCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a),
+			help.GroupCommands("Operate", statusCommand(a), doctorCommand(a), planCommand(a), explainCommand(a), configCommand(a), checkConfigCommand(a),
 				metricsCommand(a), endpointsCommand(a), restartCommand(a), holdCommand(a), upgradeCommand(a), upgradeCheckCommand(a),
 				resizeCommand(a), leaveCommand(a), evictCommand(a), detachCommand(a), maintainCommand(a)),
 			help.GroupCommands("Back up and recover", snapshotCommand(a), restoreCommand(a), recoverCommand(a), repairCommand(a)),

@@ -70,7 +70,13 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	cmd.loader.showTypos(conf)
 	run.IsGate, run.EtcdFile, run.HostRoot = cmd.in.isGate(), cmd.in.etcdFile, cmd.in.hostRoot
-	run.InheritedEnv, run.Stderr, run.Open = cmd.in.inheritedEnv, cmd.term.stderr, cmd.openToApply
+	run.InheritedEnv, run.Stderr = cmd.in.inheritedEnv, cmd.term.stderr
+	run.Open = func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
+		if err := cmd.loader.useClusterSettings(t.Name, c.Root().Flags); err != nil {
+			return nil, err
+		}
+		return cmd.openToApply(ctx, t)
+	}
 	run.CheckInput = func(ctx context.Context) error {
 		if err := noArguments(c); err != nil {
 			return err

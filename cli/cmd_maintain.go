@@ -33,6 +33,7 @@ const maintainDescription = `elastic-etcd-maintain.timer runs this command once 
 - Renew the certificates that are derived from the secret, after half of their lifetime. This
   needs neither a quorum nor a restart.
 - Enable authentication, once, in a cluster that was bootstrapped with a secret.
+- Copy the cluster's settings to this host, or back into the cluster if they were deleted there.
 - Take a health sample of this host's member, for elastic-etcd doctor.
 - Record in the cluster that a member is down, so that later commands do not have to wait for
   --dead-after again.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -22,6 +24,10 @@ type configLoader struct {
 	term *terminal
 	// hostConfig is nil until useConfig has applied it.
 	hostConfig *conffile.Config
+	// unitConfig is set instead by useClusterSettings, along with the state before its first call.
+	unitConfig *conffile.Config
+	ownEnv     environ.Vars
+	unsetFlags []cli.Flag
 	// ignoresConfig is set by a command that gets all its settings from elsewhere, and so must not
 	// read the host's configuration.
 	ignoresConfig bool
@@ -125,6 +131,30 @@ func (l *configLoader) useConfig(conf *conffile.Config, flags []cli.Flag) error 
 	}
 	l.hostConfig, l.in.env = conf, slices.Concat(l.in.env, configured)
 	return readVariables(flags)
+}
+
+// useClusterSettings adds the cluster's settings to the environment, and to the flags that the host leaves unset. It is for
+// apply, which gets the rest of the configuration from systemd. A waiting host calls it again whenever they have changed.
+func (l *configLoader) useClusterSettings(unit string, flags []cli.Flag) error {
+	conf, _ := conffile.Read(l.in.hostRoot) // the generator reports mistakes
+	if conf == nil || conf.Unit != unit {
+		return nil
+	}
+	if l.unitConfig == nil {
+		l.ownEnv = l.in.env
+		l.unsetFlags = slices.DeleteFunc(slices.Clone(flags), cli.Flag.IsSet)
+	}
+	l.unitConfig = conf
+	l.in.env = slices.Concat(l.ownEnv, conf.ClusterVariables())
+	for _, f := range l.unsetFlags {
+		flag := f.Names()[0]
+		if s, isShared := clusterconf.Lookup(clusterconf.Name(environ.OfFlag(flag))); isShared {
+			if err := f.Set(flag, cmp.Or(conf.Cluster.Values[s.Name], s.Default)); err != nil {
+				return exit.Unexpected(err)
+			}
+		}
+	}
+	return nil
 }
 
 // showMistakes prints the settings that have no effect. Otherwise a command might only report that

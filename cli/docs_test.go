@@ -119,7 +119,7 @@ func parses(args []string) error {
 }
 
 // takesArguments are the commands with arguments.
-var takesArguments = []string{"explain", "discovery show", "discovery gc", "discovery delete", "generator", "completion", "recover plan", "recover apply", "recover verify", "evict", "resize", "snapshot check", "snapshot get", "snapshot log", "snapshot list", "snapshot prune", "restore", "client add", "client renew", "client remove", "secret prefer", "secret drop"}
+var takesArguments = []string{"explain", "discovery show", "discovery gc", "discovery delete", "generator", "completion", "recover plan", "recover apply", "recover verify", "evict", "resize", "snapshot check", "snapshot get", "snapshot log", "snapshot list", "snapshot prune", "restore", "client add", "client renew", "client remove", "secret prefer", "secret drop", "config set", "config unset", "config show"}
 
 func idle(c *cli.Command) {
 	c.Action = func(_ context.Context, c *cli.Command) error {
@@ -174,7 +174,7 @@ func addFlags(known map[string]bool, c *cli.Command) {
 // journal.
 func TestDocumentedVariables(t *testing.T) {
 	known := map[string]bool{environ.Password: true, environ.DiscoverySecret: true, "ELASTIC_ETCD_": true,
-		"ELASTIC_ETCD_VERSIONS": true, "ELASTIC_ETCD_ALL_VERSIONS": true, "ELASTIC_ETCD_RECORD": true} // of the tests in e2e
+		"ELASTIC_ETCD_VERSIONS": true, "ELASTIC_ETCD_ALL_VERSIONS": true, "ELASTIC_ETCD_RECORD": true, "ELASTIC_ETCD_BENCH_DISKS": true} // of the tests in e2e
 	for _, field := range []string{"STEP", "REASON", "EXIT", "HINT", "HISTORY"} { // of the journal
 		known["ELASTIC_ETCD_"+field] = true
 	}

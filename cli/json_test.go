@@ -40,6 +40,7 @@ var printsNoJSON = []string{
 	"secret",         // a line for a file
 	"auth", "enable", // a log
 	"client",                       // its subcommands print JSON
+	"config",                       // its subcommands print JSON
 	"snapshot",                     // its subcommands print JSON
 	"recover", "collect", "verify", // plan has -o json, collect always prints JSON, and verify needs only its exit code
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/secretrotate"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ops/configure"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
@@ -19,6 +20,9 @@ func (c connector) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout
 		rollout.Prefer:  secretrotate.NewHandler(h, t, c.in.options.Fleet.SecretFile),
 		rollout.Drop:    secretrotate.NewHandler(h, t, c.in.options.Fleet.SecretFile),
 		rollout.Upgrade: c.upgradeHandler(h, t),
+
+		rollout.ApplySettings: c.settingsHandler(h, t),
+		rollout.StoreSettings: c.settingsHandler(h, t),
 	}
 	for verb, handler := range handlers {
 		handlers[verb] = rolloutexec.ServingGuard{Handler: handler, Host: h, Unit: t}
@@ -38,4 +42,9 @@ func (c connector) openForRollout(ctx context.Context) (rolloutexec.HostState, e
 // upgradeHandler returns the handler that upgrades this host's member.
 func (c connector) upgradeHandler(h *host.Host, t *etcdunit.Target) upgrade.Member {
 	return upgrade.Member{Host: h, Unit: t, Packages: etcdbin.Of(c.in.hostRoot, t.Name)}
+}
+
+// settingsHandler returns the handler that changes this host's share of the cluster's settings.
+func (c connector) settingsHandler(h *host.Host, t *etcdunit.Target) configure.Handler {
+	return configure.Handler{Member: configure.Member{Host: h, Unit: t}, NextStartWith: c.resolver.nextStartWith}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -21,6 +22,8 @@ type resolver struct {
 	in     *input
 	term   *terminal
 	loader *configLoader
+	// proposed takes the place of the cluster's settings in nextStart, unless it is nil.
+	proposed clusterconf.Values
 }
 
 // etcdUnit returns the unit that runs etcd. It queries systemd only if --unit or the host's
@@ -57,7 +60,8 @@ func (r resolver) etcdWithoutUnit() *etcdunit.Target {
 // settingsInput collects the flags, the environment and the unit, from which confload resolves the settings.
 func (r resolver) settingsInput(t *etcdunit.Target, o settings.Options) confload.Input {
 	provisional := r.loader.hostConfig != nil && r.loader.hostConfig.Provisional
-	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: t, Logf: r.term.warnf, Provisional: provisional}
+	conf := cmp.Or(r.loader.hostConfig, r.loader.unitConfig)
+	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: t, Config: conf, Logf: r.term.warnf, Provisional: provisional}
 }
 
 // dryRunSettings returns the settings that the next start of etcd would use, for a command that
@@ -119,9 +123,18 @@ func (r resolver) nextStart(ctx context.Context, t *etcdunit.Target) (settings.S
 	if err := t.CheckLoadable(conf); err != nil {
 		return settings.Settings{}, fmt.Errorf("%w: %w", host.ErrMistakes, err)
 	}
+	if r.proposed != nil {
+		conf.Cluster.Values = r.proposed
+	}
 	next := t.AtNextStart(conf)
 	s, err := configuredSettings(ctx, conf, next, variablesOfUnit(next, conf))
 	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
+}
+
+// nextStartWith returns a nextStart that takes these values for the cluster's settings.
+func (r resolver) nextStartWith(values clusterconf.Values) host.NextStartFunc {
+	r.proposed = values
+	return r.nextStart
 }
 
 // variablesOfUnit returns the ELASTIC_ETCD_ variables that are set in etcd's unit, but not in the

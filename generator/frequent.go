@@ -1,13 +1,17 @@
 package generator
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/unit"
 
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 const (
@@ -20,6 +24,18 @@ const (
 func frequentSchedule(setting func(flag string) string) (s ring.Schedule, isOn bool) {
 	s, isOn, _ = ring.ParseSchedule(setting("snapshot-every"))
 	return s, isOn
+}
+
+// addClusterSchedule takes the interval of the frequent snapshots from this host's copy of the cluster's settings, unless
+// the host has another than the "auto" that setup writes. If /var is not mounted yet, the reload before etcd's start
+// makes up for that.
+func (j generatorRun) addClusterSchedule() {
+	name := environ.OfFlag("snapshot-every")
+	if own := j.config.Vars[name]; own == "" || own == "auto" {
+		file := filepath.Join("/", j.host.Root, "/var/lib/elastic-etcd", j.unit+".settings")
+		stored, _ := atomicfile.ReadJSON[struct{ Settings map[string]string }](file)
+		j.config.Vars[name] = cmp.Or(stored.Settings[name], own)
+	}
 }
 
 // writeFrequentDropIns makes the timer of the frequent snapshots run as long as etcd does. The maintenance service wants

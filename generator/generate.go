@@ -49,6 +49,7 @@ func Generate(h Host, normal string, others ...string) error {
 		bad = errors.Join(config.syntaxErrors(), bad)
 		return errors.Join(bad, j.blockAllEtcdUnits(bad))
 	}
+	j.addClusterSchedule()
 	file, err := h.findUnitFile(j.unit, append([]string{normal}, others...))
 	if file != "" {
 		j.extendsTimeout = !h.hasStartTimeout(j.unit, file)

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -109,6 +110,14 @@ func (c *Command) decide(ctx context.Context) (none joiner.Plan, err error) {
 		}
 		clearRefusal(ctx, c.Stderr)
 	}
+	for {
+		if plan, err := c.openAndConfigure(ctx, t); !errors.Is(err, host.ErrSettingsChanged) {
+			return plan, err
+		}
+	}
+}
+
+func (c *Command) openAndConfigure(ctx context.Context, t *etcdunit.Target) (none joiner.Plan, err error) {
 	h, err := c.Open(ctx, t)
 	if err != nil {
 		return none, err
@@ -128,6 +137,9 @@ func configure(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Pl
 		return plan, err
 	}
 	if plan.Step == joiner.StepEmit {
+		if err := dropFormerSettings(h, *plan.Config); err != nil {
+			return plan, err
+		}
 		// A spare host may have waited for months, so its certificates may be due for renewal.
 		if err := confload.Renew(h.Settings.Certs); err != nil {
 			return plan, err
@@ -152,8 +164,21 @@ func configure(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Pl
 	return plan, h.Finish(plan)
 }
 
+// dropFormerSettings keeps a new cluster from inheriting the settings of the one in which this host was a member before.
+func dropFormerSettings(h *host.Host, c joiner.EtcdConfig) error {
+	bootstraps := c.InitialClusterState == joiner.StateNew && h.Last.Disk.State == joiner.DiskFresh
+	if !bootstraps || !h.Settings.Cluster.Copy.Exists() {
+		return nil
+	}
+	if err := h.Settings.Cluster.File.Save(clusterconf.Copy{}, nil); err != nil {
+		return exit.WriteFailed(err)
+	}
+	return host.ErrSettingsChanged
+}
+
 // recordStart saves the settings of this start, so that later commands can tell whether a restart would
-// change anything. It records nothing if the unit will not start after this decision.
+// change anything, and uses up those that config set has left for it. It does nothing if the unit will not start after this
+// decision.
 func recordStart(h *host.Host, t *etcdunit.Target) {
 	precedesStart := !t.IsExecCondition && !h.Last.Disk.Running
 	starts := t.Unit.Deciding || precedesStart
@@ -161,6 +186,9 @@ func recordStart(h *host.Host, t *etcdunit.Target) {
 		return
 	}
 	s := h.Settings
+	if err := s.Cluster.File.ClearPending(); err != nil {
+		h.Reporter.Log.Warnf("if etcd fails with the new settings of config set, its next start uses them again: %v", err)
+	}
 	s.Etcd = h.Etcd.Source
 	if err := restart.RecordStart(s, t); err != nil {
 		h.Reporter.Log.Warnf("status will not be able to show whether this etcd needs a restart: %v", err)

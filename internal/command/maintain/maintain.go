@@ -42,6 +42,7 @@ var tasks = []task{
 	{"lock", releaseStaleLock},    // before the tasks that wait for the restart lock
 	{"auth", switchAuthOn},
 	{"size", signSize},
+	{"settings", syncSettings},
 	{"timeline", keepTimeline},
 	{"succession", signSuccession},
 	{"silence", recordUnreachable},

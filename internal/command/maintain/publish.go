@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 
+	"github.com/sttts/elastic-etcd/internal/ops/configure"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
@@ -35,6 +36,23 @@ func recordPeers(_ context.Context, r *Run) error {
 		r.Host.Reporter.Log.Warnf("the members' addresses were not recorded: %v", err)
 	}
 	return nil
+}
+
+// syncSettings keeps this host's copy of the cluster's settings, and its report of them, up to date. It does so while this
+// host's etcd is down too, because that may be caused by a setting.
+func syncSettings(ctx context.Context, r *Run) error {
+	o, _ := r.observation() // without a quorum, the copy stays as it is
+	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
+	member := configure.Member{Host: r.Host, Unit: r.Unit}
+	isReachable := s.Quorum && s.Data == joiner.OwnMember && s.Cluster.NoIntent == ""
+	if !isReachable || !member.SharesSettings() {
+		return nil
+	}
+	actions, err := member.Sync(ctx, s, configure.SyncOptions{DryRun: r.DryRun})
+	for _, action := range actions {
+		r.RecordAction("%s", action)
+	}
+	return err
 }
 
 // publishHostInfo updates this host's host info, the key in which a host publishes its version and its state for the

@@ -32,7 +32,7 @@ func (r *run) addUnlessSet(draft *conffile.Config, flag, value string) {
 func (r *run) chooseDefaults(ctx context.Context, s settings.Settings, t *etcdunit.Target, draft *conffile.Config) {
 	r.DailySnapshot = cmp.Or(r.DailySnapshot, "yes")
 	if r.DailySnapshot == "yes" { // whoever declines that one does not expect any other
-		r.addUnlessSet(draft, "snapshot-every", "auto")
+		r.addUnlessSet(draft, "snapshot-every", conffile.SetupSnapshotEvery)
 	}
 	r.addUnlessSet(draft, "priority", "yes")
 	// Pre-vote is the default from 3.5 on, so the setting does no harm after an upgrade.

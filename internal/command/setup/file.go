@@ -164,17 +164,14 @@ func initialMembersIn(vars environ.Vars) string {
 	return cmp.Or(vars.Get(environ.OfFlag("hosts")), vars.Get(environ.OfFlag("initial-cluster")), vars.Get(environ.OfFlag("discovery-srv")))
 }
 
-// retention is how much history etcd keeps before it compacts. Without compaction, every cluster eventually fills its
-// quota.
-const retention = "1h"
-
 // addSizeAndCompaction adds the cluster size and automatic compaction to the file, unless the operator has set them.
+// Without compaction, every cluster eventually fills its quota.
 func (r *run) addSizeAndCompaction(s settings.Settings, t *etcdunit.Target, draft *conffile.Config) {
 	// If the list of hosts may grow, its length is not stored as the size, because each start counts the hosts again.
 	if s.Policy.Size > 0 && !s.Sources.HostsMayGrow {
 		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(s.Policy.Size))
 	}
 	if t.Etcd.ExplicitValue("auto-compaction-retention") == "" {
-		r.addUnlessSet(draft, "auto-compaction", retention)
+		r.addUnlessSet(draft, "auto-compaction", conffile.SetupCompaction)
 	}
 }

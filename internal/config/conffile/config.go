@@ -37,6 +37,8 @@ type Config struct {
 	Provisional bool
 	// TakesData reports that setup is about to make etcd's user the owner of the data, so the checks ignore its owner.
 	TakesData bool
+	// Cluster has the cluster's settings, which the files override.
+	Cluster Cluster
 
 	files     generator.Config
 	kernel    generator.Cmdline
@@ -59,21 +61,27 @@ func Read(root string) (*Config, error) {
 	if c.kernel.Off || unconfigured {
 		return nil, nil
 	}
+	c.Cluster = readCluster(root, c.Unit)
 	return c, err
 }
 
 // Variables returns the configuration as variables of elastic-etcd, in order of precedence. The
 // variables of etcd are not included, because they are read from its unit.
 func (c *Config) Variables() environ.Vars {
-	all := environ.Vars{environ.Prefix + "UNIT=" + c.Unit}
+	all := append(environ.Vars{environ.Prefix + "UNIT=" + c.Unit}, c.kernelVariables()...)
+	for _, l := range slices.Backward(c.files.Lines) {
+		isOurs := strings.HasPrefix(l.Name, environ.Prefix) || environ.IsConnectionSetting(l.Name)
+		if isOurs && !c.yields(l.Name) {
+			all = append(all, l.Name+"="+l.Value)
+		}
+	}
+	return append(all, c.ClusterVariables()...)
+}
+
+func (c *Config) kernelVariables() (all environ.Vars) {
 	for _, flag := range slices.Backward(c.kernel.Flags) {
 		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
 		all = append(all, environ.OfFlag(name)+"="+value)
-	}
-	for _, l := range slices.Backward(c.files.Lines) {
-		if strings.HasPrefix(l.Name, environ.Prefix) || environ.IsConnectionSetting(l.Name) {
-			all = append(all, l.Name+"="+l.Value)
-		}
 	}
 	return all
 }
@@ -131,6 +139,7 @@ func DraftText(root, path, text string) (c *Config, err error) {
 	c.kernel, _ = generator.ReadCmdline(root) // Read reports its mistakes
 	c.files, err = generator.DraftConfigBelow(root, path, text)
 	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
+	c.Cluster = readCluster(root, c.Unit)
 	return c, err
 }
 

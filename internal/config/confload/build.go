@@ -3,6 +3,8 @@ package confload
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
 	"net"
 	"net/url"
 	"slices"
@@ -31,6 +33,7 @@ func (c completed) forStart() (settings.Settings, error) {
 	}
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
 	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
+	s.HostValues = c.hostValues(s.Derived)
 	s.Next, s.Ignored = c.nextEtcd(s.Policy), c.ignoredSettings(s.Policy)
 	s.PlaceholderReason = cmp.Or(c.listPlaceholderReason, c.self.placeholderReason)
 	if c.self.isKnown() && !c.hasData(c.options) {
@@ -122,6 +125,12 @@ func (c completed) forObserver() (settings.Settings, error) {
 func (c completed) withDerived(s settings.Settings) settings.Settings {
 	s.Policy.Unit, s.EtcdConf, s.Derived = c.Unit.Name, c.conf, c.derived
 	s.CipherSuites = cipherSuites(c.confOrEnviron())
+	if c.Config != nil {
+		s.Cluster = c.Config.Cluster
+	}
+	if err := s.Cluster.ReadErr; err != nil && !errors.Is(err, fs.ErrPermission) {
+		s.Warnings = append(s.Warnings, "this host's copy of the cluster's settings is ignored until maintain has replaced it: "+err.Error())
+	}
 	return s
 }
 

@@ -25,19 +25,22 @@ func compaction(etcd etcdconf.Config, retention time.Duration) []joiner.Setting 
 	if retention == 0 || etcd.ExplicitValue(compactionRetention) != "" || etcd.ExplicitValue(compactionMode) == "revision" {
 		return nil
 	}
-	text := retention.String()
-	if retention%time.Hour == 0 {
-		text = strings.TrimSuffix(text, "0m0s")
-	}
-	_, used := etcd.With([]joiner.Setting{{Flag: compactionMode, Value: "periodic"}, {Flag: compactionRetention, Value: text}})
+	_, used := etcd.With([]joiner.Setting{{Flag: compactionMode, Value: "periodic"}, {Flag: compactionRetention, Value: retentionText(retention)}})
 	return used
+}
+
+func retentionText(retention time.Duration) string {
+	if retention%time.Hour == 0 {
+		return strings.TrimSuffix(retention.String(), "0m0s")
+	}
+	return retention.String()
 }
 
 // CheckCompaction warns if etcd keeps all revisions, and would therefore eventually exceed its quota.
 func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Finding {
 	etcd := s.EtcdConf
 	set, _ := etcd.Lookup(compactionRetention)
-	derived := slices.ContainsFunc(s.Derived, func(d joiner.Setting) bool { return d.Flag == compactionRetention })
+	derived := set.From != etcdconf.Cluster && slices.ContainsFunc(s.Derived, func(d joiner.Setting) bool { return d.Flag == compactionRetention })
 	compacts := derived || strings.ContainsAny(set.Text, "123456789") // 0, 0h and 0s switch it off
 	unknown := etcd.ReadErr != nil || !etcd.IsFullyAnalyzed()
 	manifest, err := boundedfile.Read(filepath.Join("/", conf.Root, apiServerManifest))
@@ -50,6 +53,8 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Find
 	}
 	remedy := "set ETCD_AUTO_COMPACTION_RETENTION=1h"
 	switch {
+	case set.From == etcdconf.Cluster:
+		remedy = "change that with elastic-etcd config set ETCD_AUTO_COMPACTION_RETENTION=1h"
 	case etcd.File != "":
 		remedy = `write auto-compaction-mode: periodic and auto-compaction-retention: "1h" into ` + etcd.File
 	case set.Text != "":

@@ -38,7 +38,10 @@ func (f facts) completed(self identity, m migration) completed {
 		o.Sources.InitialClusterState = joiner.StateNew
 	}
 	c.options = withListOfFile(o, c.conf)
-	return c
+	if f.Config == nil {
+		return c
+	}
+	return c.withClusterSettings()
 }
 
 func hasToken(o settings.Options) bool {

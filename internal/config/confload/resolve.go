@@ -15,6 +15,7 @@ import (
 	"io/fs"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
@@ -46,6 +47,8 @@ type Input struct {
 	Env     environ.Vars
 	Root    string           // the directory that contains /etc, or "" for /
 	Unit    *etcdunit.Target // the zero value if etcd has no unit
+	// Config is the host's configuration, for the cluster's settings. It is nil if the command does not use it.
+	Config *conffile.Config
 	// UseBootstrapPermit applies the --new that setup has recorded for the unit, if any.
 	UseBootstrapPermit bool
 	// Provisional lets a DryRun continue without an address or a DNS record that may still come.

@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -67,6 +69,18 @@ type Settings struct {
 	AddressToReturnTo    netip.Addr        // an address that the running member had to give up, and that the host now has again
 	SkipsDeniedData      bool              // continue without the data dir if this user may not read it
 	FindsSuccessor       bool              // without data, read the successor record even without --group; never set for a start
+
+	Cluster conffile.Cluster // the cluster's settings, which the fields above include
+	// HostValues says what each setting that the cluster can hold is at the next start, and why. It is nil for other purposes.
+	HostValues map[clusterconf.Name]clusterconf.HostValue
+}
+
+// AwaitsConfirmation reports whether the recipient or the bucket of the snapshots comes from a copy of the cluster's
+// settings that may be outdated.
+func (s Settings) AwaitsConfirmation() bool {
+	own := s.Cluster.Copy
+	directsUploads := own.Values[clusterconf.Recipient] != "" || own.Values[clusterconf.Bucket] != ""
+	return directsUploads && !own.Confirmed
 }
 
 // KeyCopy returns this host's copy of elastic-etcd's own keys.

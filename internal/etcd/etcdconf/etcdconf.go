@@ -28,12 +28,14 @@ import (
 type Source int
 
 // The sources of a setting. Default means that etcd derives the value, and Derived that elastic-etcd does.
+// Cluster stands for the cluster's settings, which elastic-etcd passes on in the same way as derived ones.
 const (
 	Default Source = iota
 	Variable
 	Flag
 	YAML
 	Derived
+	Cluster
 )
 
 // Value is one setting of etcd.
@@ -234,7 +236,7 @@ func (c Config) Dir() string {
 func (c Config) Overrides(variable string) bool {
 	flag, _ := flagOf(variable)
 	v, set := c.values[flag]
-	return set && v.From != Derived && v.Text != c.process.Environ[variable]
+	return set && v.From != Derived && v.From != Cluster && v.Text != c.process.Environ[variable]
 }
 
 // OfEnviron returns the settings of an etcd that inherits these variables, as NAME=value.
@@ -276,11 +278,22 @@ func (c Config) ExplicitValue(flag string) string {
 // With returns the settings with the derived ones added. A derived setting is skipped if the operator has chosen a
 // value for it, and the second result lists those that were added.
 func (c Config) With(derived []joiner.Setting) (_ Config, used []joiner.Setting) {
+	return c.with(derived, Value{From: Derived})
+}
+
+// WithClusterSettings is like With. Unlike a derived value, one of the cluster counts as chosen by the operator.
+func (c Config) WithClusterSettings(settings []joiner.Setting) (_ Config, used []joiner.Setting) {
+	return c.with(settings, Value{From: Cluster, Place: "the cluster's settings"})
+}
+
+func (c Config) with(added []joiner.Setting, v Value) (_ Config, used []joiner.Setting) {
 	values := map[string]Value{}
 	maps.Copy(values, c.values)
-	for _, s := range derived {
+	for _, s := range added {
 		if c.ExplicitValue(s.Flag) == "" {
-			values[s.Flag], used = Value{Text: s.Value, From: Derived}, append(used, s)
+			v.Text = s.Value
+			values[s.Flag] = v
+			used = append(used, s)
 		}
 	}
 	c.values = values

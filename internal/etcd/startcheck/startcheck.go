@@ -173,7 +173,7 @@ func (c *check) report(flag string, p Problem) {
 	s := c.settings[flag]
 	name := "--" + flag
 	switch {
-	case s.From == etcdconf.Variable:
+	case s.From == etcdconf.Variable, s.From == etcdconf.Cluster:
 		name = unitfile.Variable(flag)
 	case c.fromFile:
 		name = flag

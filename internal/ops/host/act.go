@@ -106,12 +106,15 @@ func (h *Host) add(ctx context.Context, plan joiner.Plan) error {
 	return h.Membership.Add(ctx, plan.Cluster, h.Settings.Policy.PeerURLs, plan.Learner, conditionsOf(plan))
 }
 
-// prepareToJoin creates etcd's directories. It returns an error instead if this host's etcd version has changed since the
-// decision. It bypasses the cache and runs the binary, because a wrapper script stays the same when the etcd that it
-// starts is replaced.
+// prepareToJoin creates etcd's directories. It returns an error instead if this host's etcd version or the cluster's
+// settings have changed since the decision. It bypasses the cache and runs the binary, because a wrapper script stays the
+// same when the etcd that it starts is replaced.
 func (h *Host) prepareToJoin(ctx context.Context) error {
 	if v, _ := h.Etcd.Run(ctx); v != h.Last.EtcdRelease {
 		return fmt.Errorf("the etcd version of this host changed since the decision, from %s to %s", h.Last.EtcdRelease, v)
+	}
+	if err := h.fetchSettings(ctx, h.Last); err != nil {
+		return err
 	}
 	return makeDirs(h.Settings)
 }

@@ -53,8 +53,7 @@ type Host struct {
 	GuessesProxy bool
 	// Certificates is the result of ReadCertificates, if the command has to read them before it enters its sandbox.
 	Certificates []Certificate
-	// NextStart returns the settings with which the unit would start etcd now. It changes nothing.
-	NextStart func(context.Context, *etcdunit.Target) (settings.Settings, error)
+	NextStart    NextStartFunc
 
 	Last           joiner.Observation // the latest observation
 	CompletedSteps []joiner.Plan      // the steps that have succeeded, in order
@@ -69,6 +68,7 @@ type Host struct {
 	downSinceFailedAt time.Time         // when updating a down-since timestamp last failed
 	lastPeers         []string          // tried in addition to the list, once that has led nowhere
 	lastSnapshot      snapshotAttempt
+	settingsFetch     settingsFetch
 	claim             firststart.Publisher // holds the peer port until Close; see contestFirstStart
 
 	// The results that later observations reuse.
@@ -79,6 +79,9 @@ type Host struct {
 	nextVersion nextVersion
 	hostInfo    map[joiner.ID]hostinfo.Info
 }
+
+// NextStartFunc returns the settings with which the unit would start etcd now. It changes nothing.
+type NextStartFunc = func(context.Context, *etcdunit.Target) (settings.Settings, error)
 
 // Connections are the ways in which a Host reaches the cluster. On a real machine, Client serves all of them. Tests
 // substitute those that they simulate.

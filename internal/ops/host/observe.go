@@ -98,6 +98,9 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	if outdated {
 		return h.observe(ctx)
 	}
+	if err := h.refreshSettings(ctx, o); err != nil {
+		return o, err
+	}
 	h.addStartFacts(ctx, &o)
 	h.addTimeoutsIfLeader(ctx, o)
 	o.Forgotten, o.Saved = h.registrationMissingFor(o), h.lastSnapshot.isRecentFor(o.Clusters)

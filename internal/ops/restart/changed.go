@@ -110,16 +110,28 @@ func differences(running, next inputs) (all []Change) {
 	if running.Binary != next.Binary {
 		all = append(all, Change{Binary, "the binary has changed"})
 	}
-	names := slices.AppendSeq(slices.Collect(maps.Keys(running.Settings)), maps.Keys(next.Settings))
-	slices.Sort(names)
-	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return running.Settings[name] == next.Settings[name] })
-	if len(names) > 0 {
+	if names := differentSettings(running, next); len(names) > 0 {
 		all = append(all, Change{Settings, "settings have changed: " + strings.Join(names, ", ")})
 	}
 	if slices.ContainsFunc(caFlags, func(flag string) bool { return !slices.Equal(running.CAs[flag], next.CAs[flag]) }) {
 		all = append(all, Change{TrustedCAs, "the trusted CAs have changed"})
 	}
 	return all
+}
+
+func differentSettings(running, next inputs) []string {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(running.Settings)), maps.Keys(next.Settings))
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return running.Settings[name] == next.Settings[name] })
+}
+
+// ChangedSettings returns the flags in which the next start differs from the running etcd, if that is known.
+func ChangedSettings(next settings.Settings, t *etcdunit.Target) (flags []string, known bool) {
+	running, known := runningInputs(t)
+	if !known {
+		return nil, false
+	}
+	return differentSettings(running, inputsOf(next)), true
 }
 
 // inputs are the things that etcd reads only when it starts. Its certificates are not among them, because it reads

@@ -42,6 +42,8 @@ type Options struct {
 	// still running, and true if the new etcd has failed to start. In the second case, etcd is started once more if
 	// Undo reports that it has reverted the work of Before. Undo is not called if etcd is merely slow to start.
 	Undo func(ctx context.Context, stopped bool) (undone bool, err error)
+	// UndoIfSlow treats an etcd that is not back in time like one that has failed.
+	UndoIfSlow bool
 }
 
 // Action is what a run does to etcd.
@@ -129,7 +131,8 @@ func (r *run) run(ctx context.Context) error {
 		err = r.restart(ctx)
 	}
 	stopped := r.result.Action != None
-	underWay := err != nil && stopped && !errors.Is(err, errFailed) // systemd continues with the restart
+	hasFailed := errors.Is(err, errFailed) || (r.UndoIfSlow && ctx.Err() == nil)
+	underWay := err != nil && stopped && !hasFailed // systemd continues with the restart
 	if err != nil && prepared && !underWay {
 		err = r.undo(ctx, stopped, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
@@ -58,6 +59,7 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 	s.loggedWait = ""
 	s.ownership.replaceOrder(ctx, c.rule.Order)
 	err := c.run(ctx)
+	s.hostsAreListening = true
 	if !checkOnly || err != nil {
 		s.result.Orders = append(s.result.Orders, c.outcome())
 	}
@@ -84,7 +86,7 @@ func (c *operation) joinSeries(ctx context.Context) error {
 }
 
 func (c *operation) run(ctx context.Context) error {
-	for {
+	for began := time.Now(); ; {
 		before := c.rule.Report(c.rule.Order.Permit.Member)
 		c.rule = c.rule.Update(c.poll(ctx))
 		c.logProgress()
@@ -107,7 +109,9 @@ func (c *operation) run(ctx context.Context) error {
 		case c.rule.OwesHeartbeat(before):
 			c.ownership.replaceOrder(ctx, c.rule.Order)
 		}
-		c.logWait(step.WaitingFor)
+		if !c.hostsAreListening || time.Since(began) > rollout.OrderTTL/2 {
+			c.logWait(step.WaitingFor)
+		}
 		sleep.For(ctx, pollInterval)
 	}
 }
@@ -183,6 +187,7 @@ func (c *operation) interrupted() error {
 func (c *operation) logProgress() {
 	for _, m := range rollout.Sequence(c.status) {
 		r := c.rule.Report(m.ID)
+		c.warnOfHost(m, r.Warning)
 		if r.State == c.loggedStates[m.ID] {
 			continue
 		}
@@ -198,6 +203,15 @@ func (c *operation) logProgress() {
 			c.stepEnded[m.ID] = time.Now()
 			c.log.Infof("%s is done", rollout.Name(m))
 		}
+	}
+}
+
+// warnOfHost passes on the warning of a host's check, once in a session.
+func (s *Session) warnOfHost(m joiner.Member, text string) {
+	warning := rollout.Name(m) + ": " + format.Printable(text)
+	if text != "" && !slices.Contains(s.result.HostWarnings, warning) {
+		s.result.HostWarnings = append(s.result.HostWarnings, warning)
+		s.log.Warn(warning)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -36,7 +37,8 @@ type Handler interface {
 type HostState struct {
 	Keys     Keys
 	Handlers map[rollout.Verb]Handler
-	// Reporter receives the handlers' messages about what they are waiting for.
+	// Reporter receives the handlers' messages about what they are waiting for. The warnings of a check
+	// (Reporter.Warn) are passed on to the coordinator.
 	Reporter *logging.Reporter
 	Close    func()
 }
@@ -174,6 +176,8 @@ func (f *participation) checkAndExecute(ctx context.Context, move rollout.Decisi
 		return // the secret file has changed, and the next decision rejects the Order
 	}
 	handler, due := fresh.Handlers[move.Task.Verb], false
+	var warnings []string
+	fresh.Reporter.OnWarning = func(text string) { warnings = append(warnings, text) }
 	if handler == nil {
 		err = fmt.Errorf("its elastic-etcd is too old for this rolling operation: it cannot %s", move.Task)
 	} else {
@@ -184,6 +188,7 @@ func (f *participation) checkAndExecute(ctx context.Context, move rollout.Decisi
 		return
 	}
 	f.rule.Report = f.rule.ReportOfCheck(move.Order, rand.Text(), due, err)
+	f.rule.Report.Warning = strings.Join(warnings, "; ")
 	if err != nil {
 		f.log.Warnf("this host cannot %s, as requested by host %.80q: %v", move.Task, move.Order.By, err)
 	}

@@ -22,7 +22,7 @@ type PatroniSteps struct {
 // calls it before each permit, and in a dry run. The session also calls it before it waits for the hosts, so that a
 // refusal comes early, except for a task with IfChanged, which may not restart any member.
 func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
-	if s.IgnorePatroni || t.Verb == rollout.Prefer {
+	if s.IgnorePatroni || !t.Restarts() {
 		return nil
 	}
 	v, err := s.judgePatroni(ctx, t)

@@ -63,5 +63,5 @@ func (p ServingGuard) Check(ctx context.Context, task rollout.Task) (due bool, e
 	if err != nil || task.IgnoreLostEndpoints {
 		return due, err
 	}
-	return due, restart.CheckServing(ctx, p.Host, p.Unit, due && task.Verb != rollout.Prefer)
+	return due, restart.CheckServing(ctx, p.Host, p.Unit, due && task.Restarts())
 }

@@ -26,6 +26,8 @@ type Result struct {
 	Complete bool      `json:"complete"`
 	Error    *string   `json:"error"`
 	Orders   []Outcome `json:"orders"`
+	// HostWarnings are what the hosts' checks have found.
+	HostWarnings []string `json:"host_warnings,omitempty"`
 	// Patroni is set if an old version of Patroni must be paused.
 	Patroni *PatroniSteps `json:"patroni,omitempty"`
 	// PatroniWarnings say what else an old version of Patroni needs.

@@ -3,11 +3,12 @@
 // Order, which is the coordinator's signed request to all hosts, and each host's report in reply to it. A permit in the
 // Order allows one host to proceed.
 //
-// A Session is the coordinator's side, which restart --all, upgrade and secret rotate use. A Participant is the side of
-// each host, which maintain runs.
+// A Session is the coordinator's side, which restart --all, upgrade, secret rotate and config set use. A Participant is
+// the side of each host, which maintain runs.
 package rolloutexec
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -43,6 +44,8 @@ type Options struct {
 	Yes bool
 	// IgnorePatroni disables the check for an old Patroni (see Session.Guard).
 	IgnorePatroni bool
+	// Outsider names the coordinating machine if it is not a member. Only a command that does nothing on its own host may set it.
+	Outsider string
 	// OwnHandler is the handler of this host, with which a dry run checks the task. It may be nil.
 	OwnHandler Handler
 }
@@ -57,6 +60,8 @@ type Session struct {
 	result     Result
 	loggedWait string // the last logged reason for waiting
 	loggedLock string // the last logged warning about the restart lock
+	// hostsAreListening is set after the first task. maintain keeps running then, so a short wait for it is not worth a line.
+	hostsAreListening bool
 
 	oldPatronis        []patroni.Cluster // the Patroni clusters that must be paused
 	hasUnpausedPatroni bool              // one of them is not paused, which has stopped the session
@@ -78,10 +83,10 @@ type cluster struct {
 	checkPatroni func(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error)
 }
 
-// Begin starts a session on the host of a member. Unless it fails, the caller must call End.
+// Begin starts a session. Unless it fails, the caller must call End.
 func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	p := h.Settings.Policy
-	if h.Settings.Certs == nil {
+	if h.Settings.Certs == nil && o.Outsider == "" {
 		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, because its requests to the other hosts must be signed", o.Title)).
 			WithHint("run elastic-etcd restart on each host, which is safe to do on all hosts at the same time")
 	}
@@ -89,11 +94,15 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
+	var disk statedir.LastRollout
+	if o.Outsider == "" {
+		disk = statedir.LastRolloutIn(string(h.Settings.Certs.Dir))
+	}
 	return begin(ctx, o, cluster{
 		status: status, store: h.Store(status.Cluster.ID), log: h.Reporter.Log, timeout: h.Settings.Timeout,
 		keys:         func() Keys { return KeysOf(h.Settings) },
 		checkPatroni: h.Patroni().CheckAll,
-		disk:         statedir.LastRolloutIn(string(h.Settings.Certs.Dir)),
+		disk:         disk,
 		observe: func(ctx context.Context) (joiner.Status, error) {
 			seen, err := h.Observe(ctx)
 			status, _ := joiner.StatusOf(p, seen)
@@ -104,14 +113,14 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 
 func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	self := c.status.Own()
-	if self.ID == 0 {
+	if self.ID == 0 && o.Outsider == "" {
 		return nil, exit.Refused(fmt.Errorf("this host is not a member of cluster %s", c.status.Cluster.ID)).WithHint("run this command on a member")
 	}
 	if stop := rollout.CheckCluster(c.status, o.Yes); stop != nil {
 		return nil, stopError(stop)
 	}
 	s := &Session{Options: o, cluster: c, result: Result{Command: o.Title, DryRun: o.DryRun, Orders: []Outcome{}}}
-	s.baseOrder = rollout.Order{Cluster: c.status.Cluster.ID, Session: rand.Text(), By: self.Name, Title: o.Title}
+	s.baseOrder = rollout.Order{Cluster: c.status.Cluster.ID, Session: rand.Text(), By: cmp.Or(self.Name, o.Outsider), Title: o.Title}
 	s.ownership = &ownership{store: c.store, keys: c.keys(), order: s.baseOrder}
 	if o.DryRun {
 		k, err := c.store.Get(ctx, rollout.CurrentKey)
@@ -133,6 +142,9 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 
 // Status returns the last status of the cluster that showed a quorum.
 func (s *Session) Status() joiner.Status { return s.status }
+
+// Outcomes returns the results of the tasks so far.
+func (s *Session) Outcomes() []Outcome { return s.result.Orders }
 
 // CheckAll returns once every host has reported that it can do the task. No host acts.
 func (s *Session) CheckAll(ctx context.Context, t rollout.Task) error { return s.runTask(ctx, t, true) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -60,6 +61,8 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 	switch _, isOn := t.Job.Schedule(); {
 	case !isOn:
 		return nil, errors.New("frequent snapshots are turned off")
+	case t.Job.HasBucket() && t.Settings.AwaitsConfirmation():
+		return nil, host.ErrUnconfirmed
 	case !d.Running:
 		return nil, errors.New("no etcd is running on this host's data directory")
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -78,9 +79,17 @@ func (j *Job) Upload(ctx context.Context, h *host.Host, saved backup.Saved, mete
 	if warning := j.Warning(); warning != "" {
 		j.Log.Warn(warning)
 	}
-	uploadErr := errors.Join(uploadToBucket(ctx, h, j.at, saved, meter), j.runProgram(ctx, j.trustedProgram, saved.File))
+	var uploadErr error
+	if j.leavesHost() {
+		uploadErr = h.ConfirmUploads(ctx, rollout.ReportTimeout)
+	}
+	if uploadErr != nil {
+		uploadErr = fmt.Errorf("not uploaded: %w", uploadErr)
+	} else {
+		uploadErr = errors.Join(uploadToBucket(ctx, h, j.at, saved, meter), j.runProgram(ctx, j.trustedProgram, saved.File))
+	}
 	if saved.Manifest.Quorum {
-		Recorder{Settings: h.Settings, Store: h.Store, Log: h.Reporter.Log}.Record(ctx, h.Last, j.at != nil || j.trustedProgram != "", uploadErr)
+		Recorder{Settings: h.Settings, Store: h.Store, Log: h.Reporter.Log}.Record(ctx, h.Last, j.leavesHost(), uploadErr)
 	}
 	if uploadErr != nil {
 		return exit.NotNow(fmt.Errorf("%s was saved, but %w", saved.File, uploadErr))
@@ -88,6 +97,8 @@ func (j *Job) Upload(ctx context.Context, h *host.Host, saved backup.Saved, mete
 	j.recordUpload(time.Now())
 	return nil
 }
+
+func (j *Job) leavesHost() bool { return j.at != nil || j.trustedProgram != "" }
 
 // uploadToBucket does nothing if at is nil.
 func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, saved backup.Saved, meter *progress.Meter) error {

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -110,19 +111,25 @@ type Report struct {
 	// Why is untrusted text. In the state Acting, it says what the host waits for before it can stop etcd.
 	Why       string `json:"why,omitempty"`
 	Heartbeat int    `json:"beat,omitempty"`
+	// Warning is untrusted text too. It is what the host's check has found, or could not test, without refusing the task.
+	Warning string `json:"warning,omitempty"`
 }
 
 // IsBlocked reports whether the host is acting, but cannot stop its etcd yet.
 func (r Report) IsBlocked() bool { return r.State == Acting && r.Why != "" }
 
-// maxWhy keeps a report below maxSigned, even if every character is escaped twice.
-const maxWhy = 1500 // bytes
+// These limits keep a report below maxSigned, even if every character is escaped twice.
+const (
+	maxWhy     = 1500 // bytes
+	maxWarning = 600  // bytes
+)
 
 // Sign returns the signed form that is stored in etcd.
 func (r Report) Sign(keys signed.Keys) []byte {
 	if len(r.Why) > maxWhy {
 		r.Why = r.Why[:maxWhy] + "..."
 	}
+	r.Warning = format.Truncate(r.Warning, maxWarning)
 	return signed.SignJSON(keys, KindReport, r)
 }
 

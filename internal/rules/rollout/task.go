@@ -18,10 +18,14 @@ const (
 	Upgrade Verb = "upgrade"
 	Prefer  Verb = "prefer" // sign with a secret
 	Drop    Verb = "drop"   // remove a secret from the file
+	// ApplySettings restarts etcd with the task's settings, if that changes any. StoreSettings follows once the cluster's
+	// record has them, and updates the host's copy.
+	ApplySettings Verb = "apply-settings"
+	StoreSettings Verb = "store-settings"
 )
 
-// Task is what a rolling operation asks of each host. It never contains a command, a path, a setting or a secret, so
-// that someone who can write an Order still cannot run code on the hosts.
+// Task is what a rolling operation asks of each host. It never contains a command, a path or a secret, and only
+// settings that package clusterconf allows, so that someone who can write an Order still cannot run code on the hosts.
 type Task struct {
 	Verb Verb `json:"verb"`
 	// Version is the minor version of this step of an upgrade, such as 3.6. Goal is the version of the last step.
@@ -29,6 +33,10 @@ type Task struct {
 	Goal    string `json:"goal,omitempty"`
 	// Secret is the ID of the secret to prefer or to drop.
 	Secret string `json:"secret,omitempty"`
+	// Settings are all of the cluster's settings after the change: see clusterconf.Values.Text. Generation is that of the
+	// record from which the coordinator has derived them.
+	Settings   string `json:"settings,omitempty"`
+	Generation uint64 `json:"generation,omitempty"`
 	// Outage is the operator's consent to the loss of the quorum in a cluster of one or two voters.
 	Outage bool `json:"outage,omitempty"`
 	// IfChanged skips an etcd for which a restart would change nothing.
@@ -55,7 +63,7 @@ var versionText = regexp.MustCompile(`^[0-9]{1,2}\.[0-9]{1,2}(\.[0-9]{1,3})?$`)
 func (t Task) Validate() error {
 	hasVersion, valid := t.Version != "" || t.Goal != "", false
 	switch t.Verb {
-	case Restart:
+	case Restart, ApplySettings, StoreSettings:
 		valid = !hasVersion && t.Secret == ""
 	case Upgrade:
 		valid = versionText.MatchString(t.Version) && versionText.MatchString(t.Goal) && t.Secret == ""
@@ -74,13 +82,17 @@ func (t Task) Validate() error {
 }
 
 // Restarts reports whether a host restarts its etcd for the task, and so needs the restart lock.
-func (t Task) Restarts() bool { return t.Verb != Prefer }
+func (t Task) Restarts() bool { return t.Verb != Prefer && t.Verb != StoreSettings }
 
 // String describes the task, for example as "upgrade to 3.6".
 func (t Task) String() string {
 	switch {
 	case t.Verb == Upgrade:
 		return "upgrade to " + t.Version
+	case t.Verb == ApplySettings:
+		return "apply the settings"
+	case t.Verb == StoreSettings:
+		return "store the settings"
 	case t.Secret != "":
 		return fmt.Sprintf("%s the secret %s", t.Verb, t.Secret)
 	}

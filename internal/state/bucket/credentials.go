@@ -40,6 +40,21 @@ type Config struct {
 	Root string // the directory that contains /etc, or "" for /
 }
 
+// ReadKeys returns the long-term keys of the default profile in a file with the format of ~/.aws/credentials.
+func ReadKeys(file string) (accessKeyID, secretAccessKey string, err error) {
+	if _, err := boundedfile.Read(file); err != nil {
+		return "", "", err
+	}
+	p := sharedFiles{credentials: file, profileName: "default"}.without(loginSettings).profile()
+	switch {
+	case p == nil || !p.Credentials.HasKeys():
+		return "", "", fmt.Errorf("%s has no section [default] with aws_access_key_id and aws_secret_access_key", file)
+	case p.Credentials.SessionToken != "":
+		return "", "", fmt.Errorf("%s has a session token, so its keys will expire", file)
+	}
+	return p.Credentials.AccessKeyID, p.Credentials.SecretAccessKey, nil
+}
+
 // Files returns the files that a Store may read. See also PrepareSandbox.
 func (c Config) Files() []string {
 	shared := c.sharedFiles()

@@ -36,6 +36,9 @@ func (d LastRollout) Lock() (*os.File, error) {
 
 // Read returns the zero value for a record that is missing or cannot be read.
 func (d LastRollout) Read() rollout.Record {
+	if d == "" {
+		return rollout.Record{}
+	}
 	r, _ := atomicfile.ReadJSON[rollout.Record](d.file())
 	return r
 }

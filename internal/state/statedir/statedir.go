@@ -3,6 +3,7 @@
 //
 //	UNIT.new                 BootstrapPermit: permission to bootstrap a cluster
 //	UNIT.etcd                EtcdRecord: package etcdbin writes it
+//	UNIT.settings*           ClusterSettings: the copy of the cluster's settings
 //	history/                 HistoryDir: package decisionlog writes its records there
 //	history/starts/          LastStart, MountRecord, MoveFile and PeersFile
 //	history/hashes/          Comparisons

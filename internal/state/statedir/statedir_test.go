@@ -1,6 +1,7 @@
 package statedir
 
 import (
+	"errors"
 	"io/fs"
 	"maps"
 	"net/netip"
@@ -13,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -26,6 +28,9 @@ func writeAll(t *testing.T, root string) {
 	must(t, AuthDueIn(certs).Record(joiner.EtcdConfig{InitialClusterState: joiner.StateNew, InitialCluster: []joiner.Peer{{Name: "a"}}}))
 	must(t, BootstrapPermitOf(root, "UNIT").Set("a"))
 	must(t, os.WriteFile(EtcdRecord(root, "UNIT"), nil, publicMode))
+	settings, keys := ClusterSettingsOf(root, "UNIT"), signed.Keys{"0a0a0a0a": []byte("the old key")}
+	sample, err := ClusterSettings("testdata/settings-1.json").Read()
+	must(t, errors.Join(err, settings.Save(sample, keys), settings.SetPending(sample.Values)))
 	must(t, ReadLastStart(history, "UNIT", joiner.Policy{DataDir: "/data"}).Save(true))
 	must(t, MoveFileOf(history, "/data").Save(Move{Current: netip.MustParseAddr("10.0.0.1")}))
 	must(t, ComparisonsOf(history).Save(1, nil))
@@ -68,6 +73,7 @@ func TestPathsAndModes(t *testing.T) {
 	want := map[string]fs.FileMode{
 		".": 0o755, "tls": 0o755, "tls/auth-due": 0o644, "UNIT.new": 0o644, "history/defrag-consent": 0o600,
 		"history/starts/UNIT.json": 0o644, "history/hashes/1.json": 0o644,
+		"UNIT.settings": 0o644, "UNIT.settings-credentials": 0o600,
 	}
 	for _, path := range slices.Sorted(maps.Keys(want)) {
 		info, err := os.Stat(filepath.Join(root, Dir, path))

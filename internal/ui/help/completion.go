@@ -52,7 +52,7 @@ func candidates(root, cmd *cli.Command, pendingFlag, last string) []string {
 	case pendingFlag != "":
 		return choices(valuePlaceholder(root, cmd, pendingFlag), "")
 	case !strings.HasPrefix(last, "-"):
-		return append(commandCompletions(cmd), choices(argumentPlaceholder(cmd), "")...)
+		return slices.Concat(commandCompletions(cmd), choices(argumentPlaceholder(cmd), ""), argumentCompletions(cmd))
 	case hasValue:
 		return choices(valuePlaceholder(root, cmd, name), name+"=")
 	}
@@ -78,6 +78,29 @@ func commandCompletions(cmd *cli.Command) []string {
 	var lines []string
 	for _, c := range DocumentedCommands(cmd) {
 		lines = append(lines, c.Name+"\t"+c.Usage+"\n")
+	}
+	return lines
+}
+
+// Completion is a word that a command takes as an argument.
+type Completion struct{ Word, Usage string }
+
+// Arguments returns such words, for a command that has too many to list them in its usage text.
+type Arguments func() []Completion
+
+const argumentsKey = "arguments"
+
+// WithArguments makes Complete offer these arguments for a command, and returns the command.
+func WithArguments(arguments Arguments, c *cli.Command) *cli.Command {
+	c.Metadata = map[string]any{argumentsKey: arguments}
+	return c
+}
+
+func argumentCompletions(cmd *cli.Command) (lines []string) {
+	if arguments, has := cmd.Metadata[argumentsKey].(Arguments); has {
+		for _, a := range arguments() {
+			lines = append(lines, a.Word+"\t"+a.Usage+"\n")
+		}
 	}
 	return lines
 }

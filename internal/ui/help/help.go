@@ -44,7 +44,7 @@ func install(parent string, c *cli.Command, global []cli.Flag) {
 // commands of its own.
 func lazyPage(c *cli.Command, layOut func(original *cli.Command) string) string {
 	original := *c
-	c.Metadata = map[string]any{"page": func() string { return layOut(&original) }}
+	c.Metadata = map[string]any{"page": func() string { return layOut(&original) }, argumentsKey: c.Metadata[argumentsKey]}
 	return "{{call .Metadata.page}}"
 }
 

@@ -29,6 +29,8 @@ type Reporter struct {
 	Configured bool
 	// OnStep, if not nil, is called for each step and each wait, but not for the final result.
 	OnStep func(joiner.Plan)
+	// OnWarning, if not nil, is called by Warn.
+	OnWarning func(text string)
 
 	reason     joiner.Reason // the reason in the last logged line
 	loggedAt   time.Time     // time of the last line
@@ -85,7 +87,13 @@ func (r *Reporter) Waiting(why string) {
 }
 
 // Warn logs a warning, and its hint on a line of its own.
-func (r *Reporter) Warn(text, hint string) { format.Warning{Text: text, Hint: hint}.Log(r.Log.Warn) }
+func (r *Reporter) Warn(text, hint string) {
+	warning := format.Warning{Text: text, Hint: hint}
+	warning.Log(r.Log.Warn)
+	if r.OnWarning != nil {
+		r.OnWarning(warning.String())
+	}
+}
 
 // logHint logs the hint of a wait once, when the wait has lasted for repeatInterval. A shorter wait needs no advice.
 func (r *Reporter) logHint(plan joiner.Plan, isLongWait bool) {

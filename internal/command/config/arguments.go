@@ -1,0 +1,111 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// ParseAssignments returns the change for the arguments of config set.
+func ParseAssignments(args []string) (clusterconf.Change, error) {
+	change := clusterconf.Change{}
+	for _, arg := range args {
+		name, text, isAssignment := strings.Cut(arg, "=")
+		if isSecret := secret.LooksLikeSecret(text) || strings.Contains(strings.ToUpper(arg), "AGE-SECRET-KEY-"); isSecret {
+			return nil, exit.Usagef("an argument contains a secret or a private key, which no setting takes")
+		}
+		s, err := find(name)
+		switch {
+		case err != nil:
+			return nil, err
+		case !isAssignment:
+			return nil, exit.Usagef("%s has no value: write %s=VALUE, without spaces around the equals sign", s.Name, name)
+		case text == "":
+			return nil, exit.Usagef("%s has no value", s.Name).WithHint("to remove it, run: elastic-etcd config unset " + format.ShellWord(name))
+		}
+		value, err := s.Parse(text)
+		if err == nil {
+			err = checkValue(s.Name, value)
+		}
+		if err != nil {
+			return nil, exit.Usagef("%w", err)
+		}
+		if earlier := change[s.Name]; earlier != "" && earlier != value {
+			return nil, exit.Usagef("%s is given twice, with different values", s.Name)
+		}
+		change[s.Name] = value
+	}
+	return change, nil
+}
+
+// checkValue finds the mistakes that the hosts would report only after a minute.
+func checkValue(name clusterconf.Name, value string) (err error) {
+	switch name {
+	case clusterconf.Recipient:
+		if (snapfile.Recipients{value}).Check() != nil {
+			err = fmt.Errorf("%s cannot be %.80q: a key is mistyped or incomplete", name, value)
+		}
+	case clusterconf.Bucket:
+		_, err = backup.ParseBucket(value)
+	}
+	return err
+}
+
+// ParseNames returns the settings that the arguments of config unset or config show name, each with an empty value.
+func ParseNames(args []string) (clusterconf.Change, error) {
+	change := clusterconf.Change{}
+	for _, arg := range args {
+		if name, _, hasValue := strings.Cut(arg, "="); hasValue {
+			return nil, exit.Usagef("pass only the name %.80q, without a value", name)
+		}
+		s, err := find(arg)
+		if err != nil {
+			return nil, err
+		}
+		change[s.Name] = ""
+	}
+	return change, nil
+}
+
+func find(name string) (clusterconf.Setting, error) {
+	s, err := clusterconf.Find(name)
+	if err != nil {
+		return s, exit.Usagef("%w", err).
+			WithHint("set it in /etc/elastic-etcd/elastic-etcd.conf on each host; to see what the cluster can hold, run: elastic-etcd config set --help")
+	}
+	return s, nil
+}
+
+// ReadCredentials returns the value of clusterconf.BucketCredentials for the keys in a file.
+func ReadCredentials(file string, keys signed.Keys) (string, error) {
+	var c clusterconf.Credentials
+	var err error
+	if c.AccessKeyID, c.SecretAccessKey, err = bucket.ReadKeys(file); err == nil {
+		err = c.Check()
+	}
+	if err != nil {
+		return "", exit.Usagef("--bucket-credentials: %w", err)
+	}
+	return clusterconf.EncryptCredentials(keys, c), nil
+}
+
+// display returns a value for the operator, who has no use for a ciphertext, and reads sizes better with a unit.
+func display(name clusterconf.Name, value string) string {
+	var bytes int64
+	_, notNumber := fmt.Sscan(value, &bytes)
+	switch {
+	case name == clusterconf.BucketCredentials && value != "":
+		return "(encrypted)"
+	case strings.HasSuffix(string(name), "_BYTES") && notNumber == nil && bytes > 0:
+		return fmt.Sprintf("%s (%s)", value, format.Bytes(bytes))
+	}
+	return value
+}

@@ -1,0 +1,165 @@
+// Package config implements config set, config unset and config show, which change and print the cluster's settings. Package
+// clusterconf has the rules, and package configure is the side of each host.
+package config
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// Run is one run of config set or config unset.
+type Run struct {
+	Host   *host.Host
+	Change clusterconf.Change
+	// Options are those of the session, except for Yes: Consent covers an outage too.
+	Options rolloutexec.Options
+	Consent func(ctx context.Context, text, question string) error
+
+	session       *rolloutexec.Session
+	store         confstore.Store
+	before, after clusterconf.Record
+	result        Result
+}
+
+// Do makes the change. The result says how far it got, also with an error.
+func (r *Run) Do(ctx context.Context) (Result, error) {
+	r.Options.Yes = true
+	var err error
+	if r.session, err = rolloutexec.Begin(ctx, r.Host, r.Options); err != nil {
+		return Result{}, err
+	}
+	r.store = configure.StoreOf(r.Host, r.session.Status().Cluster)
+	err = r.change(ctx)
+	r.result.Result = r.session.End(ctx, err)
+	return r.result, err
+}
+
+func (r *Run) change(ctx context.Context) error {
+	stored, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+	r.before = stored.Newest.Record
+	r.after = clusterconf.Record{Cluster: r.store.Cluster.ID, Generation: r.before.Generation, Values: r.Change.Apply(r.before.Values)}
+	if err := r.plan(stored); err != nil {
+		return err
+	}
+	first := taskFor(rollout.StoreSettings, r.after)
+	if r.Change.ConcernsEtcd() {
+		first = taskFor(rollout.ApplySettings, r.after)
+	}
+	if r.Options.DryRun {
+		return r.session.Run(ctx, first)
+	}
+	if err := r.tryAndAsk(ctx, first); err != nil {
+		return err
+	}
+	if first.Restarts() {
+		if err := r.session.Run(ctx, first); err != nil {
+			return r.rollBack(ctx, err)
+		}
+	}
+	if err := r.commit(ctx); err != nil {
+		return err
+	}
+	if err := r.session.Run(ctx, taskFor(rollout.StoreSettings, r.after)); err != nil {
+		return exit.Errorf("the cluster has the new settings, and maintain copies them to each host within a minute; until then, %w", err)
+	}
+	return nil
+}
+
+func taskFor(verb rollout.Verb, r clusterconf.Record) rollout.Task {
+	return rollout.Task{Verb: verb, Settings: r.Values.Text(), Generation: r.Generation, IfChanged: verb == rollout.ApplySettings}
+}
+
+func (r *Run) read(ctx context.Context) (confstore.Contents, error) {
+	stored, err := r.store.Read(ctx, r.Host.Settings.Cluster.Copy)
+	if err != nil {
+		return stored, exit.NotNow(err)
+	}
+	return stored, nil
+}
+
+// plan checks the change against what the hosts have reported, and describes it in the result.
+func (r *Run) plan(stored confstore.Contents) error {
+	s := r.session.Status()
+	r.result.Plan = newPlan(r.Change, r.before.Values, s, stored.Reports)
+	r.result.Generation = r.before.Generation
+	if err := r.after.Values.Check(); err != nil {
+		return exit.Usagef("%w", err)
+	}
+	if err := r.Change.CheckHarm(r.before.Values, s.Cluster.Members, stored.Reports); err != nil {
+		return exit.Refused(fmt.Errorf("nothing was changed: %w", err))
+	}
+	return nil
+}
+
+// tryAndAsk has all hosts check the task. It then plans again, because each host has renewed its report just before.
+func (r *Run) tryAndAsk(ctx context.Context, task rollout.Task) error {
+	if err := r.session.CheckAll(ctx, task); err != nil {
+		return exit.Errorf("nothing was changed: %w", err)
+	}
+	stored, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+	if err := r.plan(stored); err != nil {
+		return err
+	}
+	return r.Consent(ctx, r.result.Plan.text(), "Change the settings?")
+}
+
+// rollBack returns the members that have restarted to the cluster's settings, if a host has failed. After an interruption,
+// or while a member is down, no further member may stop, so they keep running as they are.
+func (r *Run) rollBack(ctx context.Context, cause error) error {
+	outcomes := r.session.Outcomes()
+	hasBegun := len(outcomes) > 0 && slices.ContainsFunc(outcomes[len(outcomes)-1].Hosts, func(h rolloutexec.HostOutcome) bool {
+		return h.State == rollout.Done || h.State == rollout.Failed
+	})
+	failure, _ := errors.AsType[*exit.Error](cause)
+	if failure == nil || !hasBegun {
+		return cause
+	}
+	const unchanged = "the cluster's settings are unchanged"
+	if exit.Retryable(cause) {
+		return exit.Errorf("%s, but members that have restarted keep the new values until their next start: %w", unchanged, cause)
+	}
+	r.Host.Reporter.Log.Warnf("rolling back, because %s", failure.Message())
+	if err := r.session.Run(ctx, taskFor(rollout.ApplySettings, r.before)); err != nil {
+		return exit.Refused(fmt.Errorf("%s; %s, but the rollback is not complete: %v", failure.Message(), unchanged, err)).
+			WithHint("once all members are up, run: elastic-etcd restart --all --if-changed")
+	}
+	return exit.Refused(fmt.Errorf("%s; %s, and all members run with them", failure.Message(), unchanged))
+}
+
+// commit stores the new values as the next generation.
+func (r *Run) commit(ctx context.Context) error {
+	if maps.Equal(r.before.Values, r.after.Values) {
+		return nil
+	}
+	stored, err := r.read(ctx)
+	r.after.Generation++
+	switch {
+	case err != nil:
+	case stored.Newest.Generation != r.before.Generation:
+		err = confstore.ErrConflict
+	default:
+		err = r.store.Write(ctx, stored, r.after)
+	}
+	if err != nil {
+		return exit.NotNow(fmt.Errorf("the new settings may not have been stored: %w", err)).WithHint("run this command again")
+	}
+	r.result.Generation = r.after.Generation
+	return nil
+}

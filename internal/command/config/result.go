@@ -1,0 +1,125 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Result is the output of config set and config unset. docs/reference/json.md documents it.
+type Result struct {
+	rolloutexec.Result
+	Plan
+	// Generation is that of the cluster's settings when the command ended.
+	Generation uint64 `json:"generation"`
+}
+
+// Plan is what the operator agrees to.
+type Plan struct {
+	Changes    []Difference            `json:"changes"`
+	LocalLines []clusterconf.LocalLine `json:"local_lines"`
+	Notes      []string                `json:"notes"`
+}
+
+// Difference is the change of one setting. A null value is not set.
+type Difference struct {
+	Name clusterconf.Name `json:"setting"`
+	From *string          `json:"from"`
+	To   *string          `json:"to"`
+}
+
+func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Status, reports map[joiner.ID]clusterconf.Report) Plan {
+	members := rollout.ByName(s.Cluster.Members)
+	p := Plan{LocalLines: change.LocalLines(members, reports), Notes: []string{}}
+	for _, name := range change.Names() {
+		p.Changes = append(p.Changes, Difference{Name: name, From: format.OrNull(before[name]), To: format.OrNull(change[name])})
+	}
+	for _, m := range members {
+		report, hasReported := reports[m.ID]
+		// Such a setting may be that of an earlier config set, which was interrupted.
+		others := slices.DeleteFunc(report.AwaitingRestart(), func(name clusterconf.Name) bool { return slices.Contains(change.Names(), name) })
+		switch {
+		case !hasReported:
+			p.Notes = append(p.Notes, rollout.Name(m)+" has not reported its settings: its elastic-etcd is too old, or maintain has not run there yet.")
+		case len(others) > 0 && change.ConcernsEtcd():
+			for _, name := range others {
+				p.Notes = append(p.Notes, fmt.Sprintf("%s runs with another %s, which its restart changes to %s.",
+					rollout.Name(m), name, cmp.Or(display(name, report.Of(name).Value), "the default")))
+			}
+		}
+	}
+	switch {
+	case !change.ConcernsEtcd():
+		p.Notes = append(p.Notes, "No member restarts.")
+	case s.Voters < 3:
+		p.Notes = append(p.Notes, fmt.Sprintf("Members whose values change are restarted. Clients get no answer meanwhile, "+
+			"because a cluster of %d has no quorum while a voter restarts.", s.Voters))
+	default:
+		p.Notes = append(p.Notes, "Members whose values change are restarted, one at a time.")
+	}
+	return p
+}
+
+func (p Plan) text() string {
+	var b strings.Builder
+	for _, d := range p.Changes {
+		from, to := describe(d.Name, d.From), describe(d.Name, d.To)
+		if isUnchanged := (d.From == nil && d.To == nil) || (d.From != nil && d.To != nil && *d.From == *d.To); isUnchanged {
+			fmt.Fprintf(&b, "%s: %s, as before\n", d.Name, to)
+		} else {
+			fmt.Fprintf(&b, "%s: %s -> %s\n", d.Name, from, to)
+		}
+		for _, l := range p.LocalLines {
+			if l.Name == d.Name {
+				b.WriteString("  " + describeLine(l) + "\n")
+			}
+		}
+	}
+	return format.PrintableLines(b.String() + strings.Join(p.Notes, "\n"))
+}
+
+func describe(name clusterconf.Name, value *string) string {
+	if value == nil {
+		return "not set"
+	}
+	return display(name, *value)
+}
+
+func describeLine(l clusterconf.LocalLine) string {
+	value := format.Printable(strings.TrimSpace("value " + display(l.Name, l.Value)))
+	if l.Wins {
+		return fmt.Sprintf("host %q keeps its own %s, until you remove it from %s", l.Host, value, format.Printable(l.Place))
+	}
+	return fmt.Sprintf("on host %q, this replaces the %s that setup has written to %s", l.Host, value, format.Printable(l.Place))
+}
+
+// WriteText prints the result as text. It repeats the plan only for a dry run, because a real run has shown it before.
+func (r Result) WriteText(w io.Writer) error {
+	var b strings.Builder
+	if r.DryRun && len(r.Orders) > 0 {
+		b.WriteString(r.Plan.text() + "\n")
+	}
+	rolling := r.Result
+	if r.Complete && !r.DryRun { // the copies on the hosts are no news
+		rolling.Orders = slices.DeleteFunc(slices.Clone(r.Orders), func(o rolloutexec.Outcome) bool { return !o.Task.Restarts() })
+	}
+	_ = rolling.WriteText(&b) // a Builder does not fail
+	if r.Complete && !r.DryRun {
+		fmt.Fprintf(&b, "All hosts have generation %d of the cluster's settings.\n", r.Generation)
+		for _, l := range r.LocalLines {
+			if l.Wins {
+				fmt.Fprintf(&b, "%s: %s\n", l.Name, describeLine(l))
+			}
+		}
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}

@@ -1,0 +1,139 @@
+package configure
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// Handler executes this host's share of config set: the tasks rollout.ApplySettings and rollout.StoreSettings.
+type Handler struct {
+	Member
+	// NextStartWith returns a Host.NextStart that takes these values for the cluster's.
+	NextStartWith func(clusterconf.Values) host.NextStartFunc
+}
+
+var errNoConfiguration = errors.New("only an etcd that systemd starts from /etc/elastic-etcd/elastic-etcd.conf can take the cluster's settings")
+
+// Check implements rolloutexec.Handler.
+func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
+	if !p.SharesSettings() || !p.Unit.Unit.Wired {
+		return false, errNoConfiguration
+	}
+	values, err := clusterconf.ParseText(task.Settings)
+	if err != nil {
+		return false, err
+	}
+	defer p.assume(values)()
+	next, err := p.Host.NextStart(ctx, p.Unit)
+	if err != nil {
+		return false, err
+	}
+	if own := next.Cluster.Copy; own.Generation > task.Generation {
+		return false, fmt.Errorf("it has generation %d of the settings, and the command has read generation %d from the cluster", own.Generation, task.Generation)
+	}
+	if err := checkBackups(next); err != nil {
+		return false, err
+	}
+	p.tryNewBucket(ctx, next)
+	if task.Verb == rollout.StoreSettings {
+		return true, nil
+	}
+	if changed, isKnown := changedSettings(next, p.Unit); isKnown && len(changed) == 0 {
+		return false, nil
+	}
+	// A container may get only the variables that its command line lists.
+	if err := next.EtcdConf.CheckDelivery(next.BootstrapConfig()); err != nil {
+		return true, err
+	}
+	return true, restart.Check(ctx, p.Host, p.Unit)
+}
+
+// assume makes the checks of the next start use the values, until the result is called.
+func (p Handler) assume(values clusterconf.Values) (undo func()) {
+	actual := p.Host.NextStart
+	p.Host.NextStart = p.NextStartWith(values)
+	return func() { p.Host.NextStart = actual }
+}
+
+// checkBackups returns the error with which the timers of the snapshots would fail.
+func checkBackups(next settings.Settings) error {
+	_, err := next.Backup.Location()
+	return cmp.Or(err, next.Backup.Recipients.Check(), next.Backup.CheckFrequent())
+}
+
+// bucketTimeout is short, because the coordinator waits for the check.
+const bucketTimeout = 3 * time.Second
+
+// tryNewBucket only warns, because the bucket or its policy may be created later, and status reports uploads that fail.
+func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) {
+	isNew := func(name clusterconf.Name) bool { return next.Cluster.Values[name] != next.Cluster.Copy.Values[name] }
+	at, _ := next.Backup.Location()
+	if at == nil || !(isNew(clusterconf.Bucket) || isNew(clusterconf.BucketCredentials)) {
+		return
+	}
+	login := next.Bucket
+	keys, err := clusterconf.DecryptCredentials(next.CAs.RolloutKeys(), next.Cluster.Values[clusterconf.BucketCredentials])
+	if err == nil && next.HostValues[clusterconf.BucketCredentials].Source == clusterconf.FromCluster { // they are not in their file yet
+		login.Env = slices.Concat(environ.Vars{"AWS_ACCESS_KEY_ID=" + keys.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + keys.SecretAccessKey}, login.Env)
+	}
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	defer cancel()
+	b, _, err := backup.OpenBucket(*at, login)
+	if err == nil {
+		err = b.Objects.CheckAccess(ctx, false)
+	}
+	if err != nil {
+		p.Host.Reporter.Warn("snapshots cannot be uploaded: "+err.Error(), "")
+	}
+}
+
+// Do implements rolloutexec.Handler.
+func (p Handler) Do(ctx context.Context, task rollout.Task) error {
+	values, err := clusterconf.ParseText(task.Settings)
+	if err != nil {
+		return err
+	}
+	if task.Verb == rollout.ApplySettings {
+		return p.restartWith(ctx, values, task)
+	}
+	s, err := host.AwaitQuorum(ctx, p.Host.Settings.Policy, p.Host.Observe)
+	if err != nil {
+		return err
+	}
+	if _, err := p.Sync(ctx, s, SyncOptions{Confirms: values}); err != nil {
+		return err
+	}
+	restart.RefreshHostInfo(ctx, p.Host, p.Unit)
+	return nil
+}
+
+// restartWith returns to the values of this host's copy if etcd fails or hangs. That needs no quorum.
+func (p Handler) restartWith(ctx context.Context, values clusterconf.Values, task rollout.Task) error {
+	defer p.assume(values)()
+	file := p.Host.Settings.Cluster.File
+	_, err := restart.Run(ctx, p.Host, p.Unit, restart.Options{
+		Yes: task.Outage,
+		Before: func(context.Context) error {
+			if err := file.SetPending(values); err != nil {
+				return exit.WriteFailed(err)
+			}
+			return nil
+		},
+		Undo:       func(context.Context, bool) (bool, error) { return true, file.ClearPending() },
+		UndoIfSlow: true,
+	})
+	return err
+}

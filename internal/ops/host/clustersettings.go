@@ -1,0 +1,97 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// ErrSettingsChanged ends the decision of a host without data whose copy of the cluster's settings has just changed. The
+// caller must resolve the settings again and start over, because they decide whether this host can join, and how its etcd starts.
+var ErrSettingsChanged = errors.New("this host's copy of the cluster's settings has changed")
+
+// settingsFetch is the state of fetchSettings.
+type settingsFetch struct {
+	at         time.Time
+	hasChanged bool
+}
+
+// SettingsStore returns the settings of a cluster, for a host that accepts a signature with any of its secrets.
+func (h *Host) SettingsStore(c joiner.Cluster) confstore.Store {
+	return confstore.Store{Etcd: h.Store(c.ID), Cluster: c, Keys: h.Settings.CAs.RolloutKeys()}
+}
+
+// fetchSettings gives a host that is about to join a copy of the cluster's settings. It discards an earlier copy, which may
+// be from a cluster that had the same ID, because it was bootstrapped at the same addresses.
+func (h *Host) fetchSettings(ctx context.Context, o joiner.Observation) error {
+	own := h.Settings.Cluster
+	s, _ := joiner.StatusOf(h.Settings.Policy, o)
+	joins := h.decidesStart && o.Disk.State == joiner.DiskFresh && s.Quorum
+	canRead := own.File != "" && h.Settings.CAs != nil && s.Cluster.NoIntent == ""
+	if !joins || !canRead {
+		return nil
+	}
+	store := h.SettingsStore(s.Cluster)
+	stored, err := store.Read(ctx, clusterconf.Copy{})
+	if err != nil {
+		return err
+	}
+	h.settingsFetch.at = time.Now()
+	if err := own.File.Save(stored.Newest, store.Keys); err != nil {
+		return exit.WriteFailed(err)
+	}
+	if !maps.Equal(stored.Newest.Values, own.Copy.Values) {
+		h.settingsFetch.hasChanged = true
+		return ErrSettingsChanged
+	}
+	return nil
+}
+
+// refreshSettings keeps the copy of a waiting host up to date. Only the fetch before a change of the membership must succeed.
+func (h *Host) refreshSettings(ctx context.Context, o joiner.Observation) error {
+	if time.Since(h.settingsFetch.at) > peerProbeInterval {
+		_ = h.fetchSettings(ctx, o)
+	}
+	if h.settingsFetch.hasChanged {
+		return ErrSettingsChanged
+	}
+	return nil
+}
+
+// ErrUnconfirmed is why a new host uploads nothing at first: see clusterconf.Copy.IsConfirmedBy.
+var ErrUnconfirmed = errors.New("this host is new, and no other member has confirmed yet that it has the cluster's latest settings, " +
+	"which maintain does there within a minute")
+
+// ConfirmUploads returns nil if this host may upload a snapshot. It asks the cluster of the last observation for up to the
+// given time.
+func (h *Host) ConfirmUploads(ctx context.Context, wait time.Duration) error {
+	if !h.Settings.AwaitsConfirmation() {
+		return nil
+	}
+	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
+	own, members := h.Settings.Cluster.Copy, h.Last.Disk.Members
+	if s.Quorum {
+		members = s.Cluster.Members
+	}
+	for end := time.Now().Add(wait); ; {
+		var stored confstore.Contents
+		if s.Quorum {
+			stored, _ = h.SettingsStore(s.Cluster).Read(ctx, own) // without reports, only a cluster of one is confirmed
+		}
+		if len(members) > 0 && own.IsConfirmedBy(h.Last.Disk.MemberID, members, stored.Reports) {
+			return nil
+		}
+		if time.Now().After(end) || ctx.Err() != nil {
+			return ErrUnconfirmed
+		}
+		h.warnOnce("confirmation", "waiting to upload, because "+ErrUnconfirmed.Error())
+		sleep.For(ctx, time.Second)
+	}
+}

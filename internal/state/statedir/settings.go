@@ -1,0 +1,74 @@
+package statedir
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+)
+
+// ClusterSettings is the path of a host's copy of the cluster's settings. It is "" on a host that keeps none. The generator
+// reads that file too.
+type ClusterSettings string
+
+// ClusterSettingsOf returns the copy for a unit, below a root directory.
+func ClusterSettingsOf(root, unit string) ClusterSettings {
+	return ClusterSettings(filepath.Join("/", root, Dir, unit+".settings"))
+}
+
+// Read returns the zero value if there is no copy, and also with an error.
+func (f ClusterSettings) Read() (clusterconf.Copy, error) {
+	c, err := atomicfile.ReadJSON[clusterconf.Copy](string(f))
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return c, err
+}
+
+// Save replaces the copy, or removes it for the zero value. It decrypts the keys for the bucket into CredentialsFile.
+func (f ClusterSettings) Save(c clusterconf.Copy, keys signed.Keys) error {
+	if err := f.saveCredentials(c.Values[clusterconf.BucketCredentials], keys); err != nil {
+		return err
+	}
+	if !c.Exists() {
+		return atomicfile.Remove(string(f))
+	}
+	return atomicfile.WriteJSON(string(f), c, publicMode)
+}
+
+// CredentialsFile returns the path of the cluster's keys for the bucket, in the format of ~/.aws/credentials.
+func (f ClusterSettings) CredentialsFile() string { return string(f) + "-credentials" }
+
+func (f ClusterSettings) saveCredentials(encrypted string, keys signed.Keys) error {
+	c, err := clusterconf.DecryptCredentials(keys, encrypted)
+	if err != nil { // without usable keys, uploads fail and are reported, and the other settings still apply
+		return atomicfile.Remove(f.CredentialsFile())
+	}
+	_, err = atomicfile.Write(f.CredentialsFile(), []byte(c.File()), privateMode)
+	return err
+}
+
+func (f ClusterSettings) pendingFile() string { return string(f) + "-pending" }
+
+// SetPending makes the next start of etcd use these values instead of the copy's. That start calls ClearPending, so values
+// with which etcd fails are used only once.
+func (f ClusterSettings) SetPending(v clusterconf.Values) error {
+	return atomicfile.WriteJSON(f.pendingFile(), v, publicMode)
+}
+
+// Pending returns the values of SetPending, or nil if there are none.
+func (f ClusterSettings) Pending() clusterconf.Values {
+	v, _ := atomicfile.ReadJSON[clusterconf.Values](f.pendingFile()) // the copy is a safe substitute
+	return v
+}
+
+// ClearPending undoes SetPending.
+func (f ClusterSettings) ClearPending() error {
+	if f == "" {
+		return nil
+	}
+	return atomicfile.Remove(f.pendingFile())
+}
