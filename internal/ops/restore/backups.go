@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -45,27 +46,30 @@ func (r Opened) keepBackups(s settings.Settings, root string, log *logrus.Logger
 	return setupFlags
 }
 
-// configuredBackupFlags returns the settings for snapshots that this host already has, as flags of setup.
-func configuredBackupFlags(env environ.Vars) (setupFlags string) {
+// configuredBackupFlags returns this host's own settings for snapshots, as flags of setup.
+func configuredBackupFlags(s settings.Settings) (setupFlags string) {
 	for _, name := range []string{"snapshot-bucket", "snapshot-budget", "snapshot-every", "snapshot-recipient"} {
-		if value := env.Get(environ.OfFlag(name)); value != "" && value != "auto" { // setup's default
+		variable := environ.OfFlag(name)
+		isOwn := s.HostValues[clusterconf.Name(variable)].Source != clusterconf.FromCluster
+		if value := s.Bucket.Env.Get(variable); isOwn && value != "" && value != "auto" { // setup's default
 			setupFlags += " --" + name + "=" + format.ShellWord(value)
 		}
 	}
 	return setupFlags
 }
 
-// missingBackupFlags returns the settings that the command line implies, and this host lacks.
+// missingBackupFlags returns the settings that the command line implies, and that neither this host nor the restored
+// cluster has.
 func (r Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
 	flags, has := confwrite.Flags{}, backup.ReadConfig(s.Bucket.Env)
-	if !has.Encrypts() {
+	if !has.Encrypts() && r.record.Values[clusterconf.Recipient] == "" {
 		recipients := publicKeys(r.Identities)
 		if recipients == "" {
 			return nil
 		}
 		flags["snapshot-recipient"] = recipients
 	}
-	hasDestination := has.Bucket != "" || bucket.IsURL(has.Token) || s.Backup.Uploads()
+	hasDestination := has.Bucket != "" || r.record.Values[clusterconf.Bucket] != "" || bucket.IsURL(has.Token) || s.Backup.Uploads()
 	if at, err := bucket.Parse(r.Snapshot.File); err == nil && !hasDestination {
 		flags["snapshot-bucket"] = destinationOf(at).String()
 	}

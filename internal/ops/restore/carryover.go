@@ -46,7 +46,7 @@ func hasRoom(quota joiner.Quota, size int64) bool {
 // BlockingAlarms returns the alarms that remain in the data, and NOSPACE if etcd will raise it at the first write.
 func (b Built) BlockingAlarms() []string {
 	remaining, noSpace := b.staged.Alarms, pb.AlarmType_NOSPACE.String()
-	if b.Host.Settings.Next.Quota().ReachedBy(b.Snapshot.Size) && !slices.Contains(remaining, noSpace) {
+	if b.quota(b.Host.Settings).ReachedBy(b.Snapshot.Size) && !slices.Contains(remaining, noSpace) {
 		return append(slices.Clip(remaining), noSpace)
 	}
 	return remaining
@@ -57,15 +57,13 @@ func (r Opened) sizeEdits(keys signed.Keys, restored joiner.ID, log *logrus.Logg
 	if len(keys) == 0 {
 		return nil
 	}
-	found, err := keyspace.Read(r.File, r.Snapshot.Size, func(key []byte) bool { return string(key) == joiner.SizeKey })
-	if err != nil {
-		log.Warnf("the stored cluster size cannot be read, so run elastic-etcd resize again if you had set one: %v", err)
+	if err := r.stored.err; err != nil {
+		log.Warnf("the stored cluster size and settings cannot be read, so run elastic-etcd resize and config set again if you had used them: %v", err)
 	}
-	stored := found[joiner.SizeKey]
-	if stored == nil || err != nil {
+	if r.stored.size == nil {
 		return nil
 	}
-	size := rollout.VerifySize(keys, cmp.Or(clusterOf(r.Snapshot), rollout.AnyCluster), stored.Value)
+	size := rollout.VerifySize(keys, cmp.Or(clusterOf(r.Snapshot), rollout.AnyCluster), r.stored.size)
 	if size.Size == 0 {
 		log.Warnf("the cluster size in the snapshot is ignored, so run elastic-etcd resize again if you need it: %s", size.SizeIgnored)
 		return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -46,6 +47,9 @@ type Opened struct {
 	Snapshot snapfile.Snapshot // what the verification found in it
 
 	whole beforeRewind
+	// Prepare sets these.
+	stored storedKeys
+	record clusterconf.Record // the settings of the restored cluster, without its ID
 }
 
 // Open checks etcdutl, and fetches, verifies and rewinds the snapshot.
@@ -96,6 +100,7 @@ type beforeRewind struct {
 	timeline   catalog.Timeline // its key may have been written after the moment
 	patroni    elections.Plan   // a node that joined after the moment may have the newest rows
 	patroniErr error
+	settings   []byte // the record of the cluster's settings, which are not data to go back on
 }
 
 // rewind removes the revisions after the chosen one from the file.
@@ -110,6 +115,7 @@ func (r Opened) rewind(source snapfile.Source) (_ Opened, err error) {
 	defer source.Meter.Start(progress.Task{What: "rewinding the snapshot", Size: info.Size()})()
 	var scans sync.WaitGroup
 	scans.Go(func() { r.whole.timeline = backup.TimelineIn(r.File, info.Size(), clusterOf(r.Snapshot)) })
+	scans.Go(func() { r.whole.settings = readStoredKeys(r.File, info.Size()).settings })
 	r.whole.patroniErr = r.whole.patroni.ReadOther(r.File, info.Size())
 	scans.Wait()
 	r.Program.NoHash = true

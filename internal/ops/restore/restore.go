@@ -49,6 +49,10 @@ type Prepared struct {
 func (r Opened) Prepare(h *host.Host) (p *Prepared, err error) {
 	old, _ := h.ReadDisk() // the decision reads it again, and reports any error
 	s := h.Settings
+	if len(s.CAs) > 0 {
+		r.stored = readStoredKeys(r.File, r.Snapshot.Size)
+		r.record = r.restoredSettings(s, h.Reporter.Log)
+	}
 	s.Policy = r.policy(s, old)
 	p = &Prepared{Opened: r, receipt: r.receipt(s, old)}
 	if !s.Policy.Restore.Repeated {
@@ -77,7 +81,7 @@ func (r Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 		Signs:      len(s.CAs.SuccessionKeys()) > 0,
 		Flags:      r.flagsToRead(),
 		OnNewHost:  isNewHost(old),
-		SetupFlags: configuredBackupFlags(s.Bucket.Env),
+		SetupFlags: configuredBackupFlags(s),
 		Repeated:   r.MayRepeat && repeats(r.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now()),
 	}
 	if len(snap.Members) > 0 {
@@ -154,8 +158,9 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 	fork := p.newFork(ctx, s, facts, log)
 	timeline := []revbump.Edit{{Key: catalog.TimelineKey, Value: string(fork.timeline.Value())}}
 	program := p.Program
-	program.Edits = p.alarmEdits(s.Next.Quota(), log)
-	program.Edits.Keys = slices.Concat(timeline, p.Elections.Edits(), p.sizeEdits(s.CAs.RolloutKeys(), plan.Cluster, log))
+	program.Edits = p.alarmEdits(p.quota(s), log)
+	program.Edits.Keys = slices.Concat(timeline, p.Elections.Edits(), p.sizeEdits(s.CAs.RolloutKeys(), plan.Cluster, log),
+		p.settingsEdits(s, plan.Cluster, log))
 	program.Owner = s.Next.Owner()
 	program.Receipt = p.receipt
 	staged, err := program.Build(ctx, p.File, *plan.Config, key, mark, p.skipped)
@@ -170,6 +175,9 @@ func (b Built) Close() { b.staged.Close() }
 
 // Place renames the data into place, and records its timeline beside the snapshots.
 func (b Built) Place(ctx context.Context) error {
+	if err := b.saveSettings(b.Host.Settings, b.plan.Cluster); err != nil { // first, so that no start has the data without them
+		b.Host.Reporter.Log.Warnf("etcd will start without the cluster's settings, so run elastic-etcd restart --if-changed a minute later: %v", err)
+	}
 	if err := b.staged.Place(); err != nil {
 		return notRestored(err)
 	}
@@ -248,7 +256,7 @@ func (r Opened) receipt(s settings.Settings, d joiner.Disk) datadir.Receipt {
 func (r Opened) digest(s settings.Settings) string {
 	p, sum := s.Policy, sha256.New()
 	fmt.Fprintln(sum, r.Snapshot.Checksum, r.Snapshot.Revision, r.AsIs, clusterOf(r.Snapshot),
-		p.Name, p.PeerURLs, p.Group, p.Unrelated, s.Sources.Bootstrap.Token, s.CAs.String(), s.Next.Quota().Bytes)
+		p.Name, p.PeerURLs, p.Group, p.Unrelated, s.Sources.Bootstrap.Token, s.CAs.String(), r.quota(s).Bytes)
 	if r.Bump != nil {
 		fmt.Fprintln(sum, *r.Bump)
 	}

@@ -20,7 +20,7 @@ func (r Opened) warnOfChanges(log logrus.FieldLogger, s settings.Settings, old j
 		log.Info(describeRewind(r.Snapshot))
 	}
 	warnOfLostV2(log, old, r.Snapshot)
-	if text := s.Next.Quota().Warning("the snapshot", r.Snapshot.Size); text != "" {
+	if text := r.quota(s).Warning("the snapshot", r.Snapshot.Size); text != "" {
 		log.Warn(text)
 	}
 	r.warnOfAuth(log, s)

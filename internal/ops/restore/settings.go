@@ -1,0 +1,91 @@
+package restore
+
+import (
+	"cmp"
+	"io"
+	"strconv"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// storedKeys are the values in a snapshot that are signed for a cluster ID, and so must be signed again.
+type storedKeys struct {
+	size, settings []byte
+	err            error
+}
+
+func readStoredKeys(db io.ReaderAt, size int64) storedKeys {
+	found, err := keyspace.Read(db, size, func(key []byte) bool { return string(key) == joiner.SizeKey || string(key) == clusterconf.RecordKey })
+	if err != nil {
+		return storedKeys{err: err}
+	}
+	return storedKeys{size: found[joiner.SizeKey].GetValue(), settings: found[clusterconf.RecordKey].GetValue()}
+}
+
+// restoredSettings returns the settings of the restored cluster.
+func (r Opened) restoredSettings(s settings.Settings, log *logrus.Logger) clusterconf.Record {
+	keys, err := s.ManifestKeys(r.FormerSecretFile)
+	if err != nil {
+		log.Warn(err)
+		keys = s.CAs.RolloutKeys()
+	}
+	var newest clusterconf.Record
+	for _, stored := range [][]byte{r.stored.settings, r.whole.settings} {
+		found := clusterconf.VerifyRecord(keys, stored)
+		isOfSnapshot := found.Cluster == cmp.Or(clusterOf(r.Snapshot), found.Cluster)
+		if isOfSnapshot && found.Generation > newest.Generation {
+			newest = found
+		}
+	}
+	record := clusterconf.Restored(newest, s.Cluster.Copy.Record, keys, len(s.Policy.Unrelated) > 0)
+	if r.stored.settings != nil && !record.Exists() {
+		log.Warn("the cluster's settings in the snapshot are ignored, because they are not signed for its cluster with this host's secret: " +
+			"if the secret has been rotated since, pass --former-secret-file; otherwise run elastic-etcd config set again")
+	}
+	return record
+}
+
+// quota returns the quota with which etcd will start on the restored data. s still has this host's former copy of the settings.
+func (r Opened) quota(s settings.Settings) joiner.Quota {
+	const etcdsDefault = 2 << 30
+	q := s.Next.Quota()
+	if takesFromCluster := s.Cluster.File != "" && s.HostValues[clusterconf.Quota].Source != clusterconf.FromHost; takesFromCluster && r.record.Exists() {
+		bytes, _ := strconv.ParseInt(r.record.Values.Known()[clusterconf.Quota], 10, 64)
+		q.Bytes = cmp.Or(bytes, etcdsDefault)
+	}
+	return q
+}
+
+func (r Opened) recordFor(restored joiner.ID) clusterconf.Record {
+	r.record.Cluster = restored
+	return r.record
+}
+
+// settingsEdits returns the edit that signs the settings for the restored cluster.
+func (r Opened) settingsEdits(s settings.Settings, restored joiner.ID, log *logrus.Logger) []revbump.Edit {
+	if !r.record.Exists() {
+		return nil
+	}
+	names := format.Join(r.record.Values.Known().Names(), ", ", func(name clusterconf.Name) string { return string(name) })
+	log.Infof("the cluster keeps generation %d of its settings, which the other hosts fetch when they join: %s", r.record.Generation, cmp.Or(names, "none is set"))
+	if len(s.Policy.Unrelated) > 0 {
+		log.Info("with --unrelated, those settings have no bucket and no keys for one, so that this cluster does not write to the bucket of the original")
+	}
+	return []revbump.Edit{{Key: clusterconf.RecordKey, Value: string(r.recordFor(restored).Sign(s.CAs.RolloutKeys()))}}
+}
+
+// saveSettings gives this host its copy. That is confirmed, because no other member could know a newer one.
+func (r Opened) saveSettings(s settings.Settings, restored joiner.ID) error {
+	file := s.Cluster.File
+	if file == "" || !r.record.Exists() {
+		return nil
+	}
+	return cmp.Or(file.Save(clusterconf.Copy{Record: r.recordFor(restored), Confirmed: true}, s.CAs.RolloutKeys()), file.ClearPending())
+}
