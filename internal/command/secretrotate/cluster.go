@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
+	"github.com/sttts/elastic-etcd/internal/ops/configure"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -19,6 +21,7 @@ import (
 // contained when the command started, even after this host has dropped one of them.
 type Cluster struct {
 	Host *host.Host
+	Unit *etcdunit.Target
 	File string
 	// Begin starts a session, in which this host coordinates one or more rolling operations. It is called with the
 	// first task of the session.
@@ -72,8 +75,9 @@ func (c *Cluster) RecordDropped(ctx context.Context) {
 	}
 }
 
-// RenewSignatures signs two stored values again: the cluster size that resize has set, and the record in which a restored
-// cluster of an auto-scaling group declares itself the successor of the lost cluster.
+// RenewSignatures signs three stored values again: the cluster size that resize has set, the record in which a restored
+// cluster of an auto-scaling group declares itself the successor of the lost cluster, and the cluster's settings. It also
+// encrypts the keys for the bucket in those with both secrets.
 func (c *Cluster) RenewSignatures(ctx context.Context) error {
 	cluster := c.Host.Last.Disk.ClusterID
 	if err := c.Host.Secrets().ResignSize(ctx, cluster); err != nil {
@@ -82,7 +86,12 @@ func (c *Cluster) RenewSignatures(ctx context.Context) error {
 	if err := c.Host.Secrets().ResignSuccession(ctx, cluster); err != nil {
 		return exit.NotNow(err)
 	}
-	return nil
+	own := configure.Member{Host: c.Host, Unit: c.Unit}
+	if !own.SharesSettings() {
+		return nil
+	}
+	_, err := own.Sync(ctx, c.status, configure.SyncOptions{})
+	return err
 }
 
 // RunTask runs a task on all hosts. The session stays open, which keeps maintain running on the other hosts, so the

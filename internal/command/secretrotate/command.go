@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -43,7 +44,7 @@ func (c Command) Check() error {
 
 // Run coordinates the rotation, and prints the result. The handlers execute this host's own part.
 func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, handlers func() map[rollout.Verb]rolloutexec.Handler) (err error) {
-	cluster := &Cluster{Host: h, File: c.File}
+	cluster := &Cluster{Host: h, Unit: t, File: c.File}
 	cluster.Result = rolloutexec.Result{Command: commandName, DryRun: c.DryRun, Orders: []rolloutexec.Outcome{}}
 	cluster.Begin = func(ctx context.Context, first rollout.Task) (*rolloutexec.Session, error) {
 		s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{
@@ -74,6 +75,9 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 	result, failed := w.Run(ctx)
 	if result.Finished && !c.DryRun {
 		cluster.RecordDropped(ctx)
+		if h.Settings.Cluster.Copy.Values[clusterconf.BucketCredentials] != "" {
+			result.BucketAdvice = new(clusterconf.NewBucketKeysAdvice)
+		}
 	}
 	return cmp.Or(failed, c.Printer.Result("the report", report{cluster.End(ctx, failed), result}))
 }

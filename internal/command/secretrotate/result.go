@@ -21,6 +21,8 @@ type Result struct {
 	PendingQuestion *Question `json:"waits"`
 	// FinalAdvice is what the applications need after the last step.
 	FinalAdvice *Question `json:"afterwards"`
+	// BucketAdvice is set after the last step if the cluster's settings have keys for a bucket.
+	BucketAdvice *string `json:"bucket_keys"`
 }
 
 // Stage is a remaining step.
@@ -109,6 +111,9 @@ func (r Result) Text(dryRun bool) string {
 	case r.Finished:
 		fmt.Fprintf(&b, "the rotation is finished: the members trust only the secret %s\n"+
 			"remove %s from your own copy, and from wherever new hosts get the secret\n", r.New, r.Old)
+		if r.BucketAdvice != nil {
+			b.WriteString(*r.BucketAdvice + "\n")
+		}
 		if r.FinalAdvice != nil {
 			b.WriteString(r.FinalAdvice.String())
 		}
