@@ -275,9 +275,13 @@ func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full 
 		log.Warnf("the list of the largest prefixes covers only the first %d keys: %v", all.Keys, err)
 	}
 	r.report.Largest = all.largest()
+	var afterwards string
+	if r.Host.Settings.Secret {
+		afterwards = "; once the alarm is cleared, elastic-etcd config set can store a raised quota for new hosts"
+	}
 	return fmt.Errorf("live keys fill the quota, so no alarm is cleared: %s still has %s; "+
 		"delete keys (etcdctl del --prefix works under the alarm), or raise etcd's --quota-backend-bytes and run elastic-etcd restart on each host; "+
-		"then run this command again", nameOf(full[i]), describeSize(full[i]))
+		"then run this command again%s", nameOf(full[i]), describeSize(full[i]), afterwards)
 }
 
 // spareRoom is how many bytes must stay free on a disk, so that etcd can compact and commit. It is small because a

@@ -178,7 +178,7 @@ func checkQuota(c joiner.Cluster, changes []*Change) error {
 				"elastic-etcd snapshot save && elastic-etcd maintain --nospace", c.ID)
 		case db.DBQuota > 0 && db.DBSize+needed > db.DBQuota:
 			return fmt.Errorf("the keys need up to %s, and the database of member %q already has %s (%s in use) of its quota of %s: "+
-				"restore fewer keys, defragment, or raise etcd's --quota-backend-bytes",
+				"restore fewer keys, defragment, or raise etcd's --quota-backend-bytes, which elastic-etcd config set does in a cluster with a secret",
 				format.Bytes(needed), m.Name, format.Bytes(db.DBSize), format.Bytes(db.DBInUse), format.Bytes(db.DBQuota))
 		}
 	}

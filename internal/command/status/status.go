@@ -23,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -65,16 +66,21 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		store := h.Store(s.Cluster.ID)
 		s.Cluster.Members = h.Client.WithQuotas(ctx, s.Cluster.Members)
 		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), fileSizes(ctx, store, s.Cluster)
-		if warning := render.LoginsWarning(admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s)); warning != "" {
-			h.Reporter.Log.Warn(warning)
-		}
 		var backup catalog.Backup
+		var shared risk.SettingsFacts
 		if !c.CanStop { // skip the slow checks: scripts run --can-stop in a loop
-			backup, s.Token = warnOfRisks(ctx, h, o, s)
+			backup, shared, s.Token = warnOfRisks(ctx, h, o, s)
 			s.Restarts = restart.PendingRestartReasons(ctx, store, s, c.OwnRestartReasons)
+		}
+		if warning := render.LoginsWarning(admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s), shared.AllReport); warning != "" {
+			h.Reporter.Log.Warn(warning)
 		}
 		extras := c.querySecrets(ctx, h, s)
 		extras.Backup = backup
+		extras.Disagreements = disagreements(s, shared)
+		if p := extras.Progress; p != nil && p.Next == rotation.Drop && shared.Record.Values[clusterconf.BucketCredentials] != "" {
+			extras.Advice.Text = slices.Insert(extras.Advice.Text, 0, "after the last step, "+clusterconf.NewBucketKeysAdvice)
+		}
 		extras.Rollout = rolloutexec.InProgress(ctx, h.Reporter.Log, store, h.Settings, s)
 		if !c.CanStop && s.Quorum && s.Cluster.NoIntent == "" {
 			if extras.Elections, err = elections.Pending(ctx, store, h.Root); err != nil {
@@ -91,22 +97,43 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 }
 
 // warnOfRisks logs the risks that status checks for, and returns the findings that are part of its output.
-func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) (catalog.Backup, *joiner.TokenProblem) {
+func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) (catalog.Backup, risk.SettingsFacts, *joiner.TokenProblem) {
 	store := h.Store(s.Cluster.ID)
 	observer := snapshots.Observer{Settings: h.Settings, Store: store, Timeout: backupTimeout}
 	var backups catalog.BackupFacts
 	var reading sync.WaitGroup
 	reading.Go(func() { backups = observer.Observe(ctx, s) })
+	var shared risk.SettingsFacts
+	reading.Go(func() {
+		ctx, cancel := context.WithTimeout(ctx, host.StatusTimeout)
+		defer cancel()
+		shared = risk.ReadSettings(ctx, h, s)
+	})
 	ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
 	gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.PatroniKeys, s))
 	uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, store, s))
 	token := tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
 	reading.Wait()
-	urgent := slices.DeleteFunc(risk.OfBackups(s, backups), func(r risk.Risk) bool { return r.Urgency == risk.Advice })
+	isMinor := func(r risk.Risk) bool { return r.Urgency == risk.Advice && r.Code != risk.SettingsDiffer }
+	urgent := slices.DeleteFunc(risk.OfBackupsAndSettings(s, backups, shared), isMinor)
 	for _, r := range slices.Concat(gateways, uploads, urgent) {
 		h.Reporter.Warn(r.Text, r.Remedy.String())
 	}
-	return backups.Backup(), token
+	return backups.Backup(), shared, token
+}
+
+func disagreements(s joiner.Status, f risk.SettingsFacts) []render.Disagreement {
+	if !f.IsKnown {
+		return nil
+	}
+	all := []render.Disagreement{}
+	for _, d := range f.Disagreements {
+		all = append(all, render.Disagreement{
+			Settings: d.Names, Members: append([]joiner.ID{}, d.Members...), Text: d.Text, Hint: risk.RemedyOf(s, d).String(),
+			Command: format.OrNull(d.Set.SetCommand()), Remove: append([]clusterconf.LocalLine{}, d.Remove...),
+		})
+	}
+	return all
 }
 
 // Watch refreshes the status until a signal interrupts it.

@@ -203,7 +203,8 @@ func (c *Cluster) BalancerURL(ctx context.Context, address string) (string, erro
 		return "", err
 	}
 	if err := c.voterCert.Load().VerifyHostname(name); err != nil {
-		return "", exit.Refused(fmt.Errorf("--load-balancer=%s: %w: run setup on each host with this name in --cert-names, and wait a minute", address, err))
+		return "", exit.Refused(fmt.Errorf("--load-balancer=%s: %w: add this name to cert-names with elastic-etcd config set, "+
+			"or to the hosts' own --cert-names, and wait a minute", address, err))
 	}
 	return "https://" + net.JoinHostPort(name, cmp.Or(port, member.Port())), nil
 }

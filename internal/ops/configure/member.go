@@ -140,6 +140,7 @@ func (m Member) Report(ctx context.Context, s joiner.Status) (clusterconf.Report
 	}
 	own := next.Cluster.Copy
 	r := clusterconf.Report{Cluster: s.Cluster.ID, Member: s.Self, Generation: own.Generation, Confirmed: own.Confirmed, Settings: next.HostValues}
+	r.Unshared = clusterconf.UnsharedIn(next.Bucket.Env.Get)
 	if own.Exists() { // otherwise a change of the members would be a needless write
 		for _, member := range s.Cluster.Members {
 			r.Members = append(r.Members, member.ID)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 
@@ -38,10 +39,11 @@ func (f Facts) hadTimeToUpload() bool {
 	})
 }
 
-// OfBackups returns the risks that will end the backups, or their encryption.
-func OfBackups(s joiner.Status, b catalog.BackupFacts) []Risk {
-	f := Facts{Now: b.Now, Status: s, Backup: b}
-	return slices.Concat(unreadableBackups(f), lostUpload(f), lostEncryption(f), stoppedFrequent(f), shrunkWindow(f), gapsInWindow(f), plainSnapshots(f))
+// OfBackupsAndSettings returns the risks that will end the backups or their encryption, and the settings in which hosts differ.
+func OfBackupsAndSettings(s joiner.Status, b catalog.BackupFacts, settings SettingsFacts) []Risk {
+	f := Facts{Now: b.Now, Status: s, Backup: b, Settings: settings}
+	return slices.Concat(unreadableBackups(f), lostUpload(f), lostEncryption(f), stoppedFrequent(f), shrunkWindow(f), gapsInWindow(f), plainSnapshots(f),
+		settingsDiffer(f))
 }
 
 // stoppedFrequent ignores the members that are down, whose reports are outdated.
@@ -72,7 +74,8 @@ func shrunkWindow(f Facts) []Risk {
 	}
 	return aboutMembers(members, WindowShrunk, soonIf(longest < 24*time.Hour),
 		fmt.Sprintf("the restore window has shrunk to %s on %s, because frequent snapshots were deleted before they were a week old", render.RoughAge(longest), joinNames(members)),
-		"Raise ELASTIC_ETCD_SNAPSHOT_BUDGET, or free space on their disk, and check that nothing else deletes them. To see what remains, run on that host: elastic-etcd snapshot list")
+		f.setAdvice("In their configuration", "a larger ELASTIC_ETCD_SNAPSHOT_BUDGET")+
+			" Or free space on their disk, and check that nothing else deletes them. To see what remains, run on that host: elastic-etcd snapshot list")
 }
 
 // gapsInWindow ignores gaps while another host covers their time, as after a reboot. An old gap cannot be closed, so it is
@@ -129,6 +132,8 @@ func unreadableBackups(f Facts) (all []Risk) {
 
 const forgetHistory = " If the whole cluster is meant to do without, delete the key " + backup.HistoryKey
 
+const uploadVariables = "ELASTIC_ETCD_SNAPSHOT_RECIPIENT to a public key from age-keygen and, unless the token is in a bucket, ELASTIC_ETCD_SNAPSHOT_BUCKET"
+
 // lostUpload is only advice while another host uploads.
 func lostUpload(f Facts) []Risk {
 	history, haveEnded := f.Backup.History, f.Backup.UploadsHaveEnded()
@@ -136,17 +141,17 @@ func lostUpload(f Facts) []Risk {
 		r := f.Backup.Hosts[m.ID]
 		return history.LacksUpload(r) && (r.Scheduled || haveEnded)
 	})
-	urgency, variables := Advice, "ELASTIC_ETCD_SNAPSHOT_RUN"
+	urgency, remedy := Advice, Remedy{"In that host's configuration, set ELASTIC_ETCD_SNAPSHOT_RUN." + forgetHistory}
 	if haveEnded {
 		urgency = Soon
 	}
 	if history.Upload == catalog.ToBucket {
-		variables = "ELASTIC_ETCD_SNAPSHOT_RECIPIENT and, unless the token is in a bucket, ELASTIC_ETCD_SNAPSHOT_BUCKET. " +
-			"Without an instance role, it also needs " + bucket.DefaultCredentialsFile
+		remedy = f.remedyFor(clusterconf.Bucket, f.setAdvice("In that host's configuration", uploadVariables)+
+			" Without an instance role, it also needs "+bucket.DefaultCredentialsFile+"."+forgetHistory)
 	}
 	return aboutMembers(members, BackupSettingLost, urgency,
 		fmt.Sprintf("the cluster has had a %s for uploading its snapshots, but none is configured on %s", history.Upload, joinNames(members)),
-		"In that host's configuration, set "+variables+"."+forgetHistory)
+		remedy...)
 }
 
 func lostEncryption(f Facts) []Risk {
@@ -155,5 +160,5 @@ func lostEncryption(f Facts) []Risk {
 		return f.Backup.History.Encrypted && r.Scheduled && !r.Encrypts
 	})
 	return aboutMembers(members, BackupSettingLost, Soon, "the cluster has had encrypted snapshots, but they are saved unencrypted on "+joinNames(members),
-		"In that host's configuration, set ELASTIC_ETCD_SNAPSHOT_RECIPIENT."+forgetHistory)
+		f.remedyFor(clusterconf.Recipient, f.setAdvice("In that host's configuration", string(clusterconf.Recipient))+forgetHistory)...)
 }

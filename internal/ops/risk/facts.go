@@ -65,7 +65,8 @@ type Facts struct {
 	// DeadGateways is the result of ports.DeadGateways.
 	DeadGateways map[joiner.ID]string
 
-	Backup catalog.BackupFacts
+	Settings SettingsFacts
+	Backup   catalog.BackupFacts
 	// FailedUploads is the result of snapshots.FailedUploads.
 	FailedUploads map[joiner.ID]backup.Failure
 	// LastUpload is the result of snapshots.LastUpload. The next two fields are set only if that could be read.
@@ -225,6 +226,10 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 		g.add(func(f *Facts) { f.Backup = found })
 	})
 	g.reads.Go(func() { g.readUploads(ctx, h, s) })
+	g.reads.Go(func() {
+		found := ReadSettings(ctx, h, s)
+		g.add(func(f *Facts) { f.Settings = found })
+	})
 	g.reads.Go(func() {
 		var hashes Hashes
 		record, _ := h.Client.LastComparison(ctx, cluster)

@@ -236,8 +236,7 @@ const firstUpload = 15 * time.Minute
 // because the snapshots may go elsewhere.
 func noUpload(f Facts) []Risk {
 	const consequence = ", so the data is lost if all hosts are destroyed"
-	const remedy = "In the hosts' configuration, set ELASTIC_ETCD_SNAPSHOT_RECIPIENT to a public key from age-keygen and, unless the token is in a bucket, " +
-		"ELASTIC_ETCD_SNAPSHOT_BUCKET. To upload at once, run on such a host: systemctl start " + snapshotService
+	remedy := f.setAdvice("In the hosts' configuration", uploadVariables) + " To upload at once, run on such a host: systemctl start " + snapshotService
 	members := f.Status.Cluster.Members
 	// A member of a group would have recorded its snapshot. Fixed hosts record none, and keep their disks.
 	mayBeFixedHosts := !f.Group && slices.ContainsFunc(members, func(m joiner.Member) bool { return f.hostInfoOf(m.ID).Snapshots == hostinfo.SnapshotRecent })

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -88,6 +89,10 @@ func nearQuota(f Facts) (all []Risk) {
 			urgency = Now
 		}
 		remedy := "Delete keys, set auto-compaction-retention for etcd, or raise its quota-backend-bytes."
+		if f.canConfigure() {
+			remedy = "Delete keys, shorten ETCD_AUTO_COMPACTION_RETENTION, or raise the quota while the cluster still accepts writes: " +
+				clusterconf.Values{clusterconf.Quota: fmt.Sprint(2 * m.Details.DBQuota)}.SetCommand()
+		}
 		if db := m.Details; db.DBInUse > 0 && db.DBInUse <= db.DBSize/5*4 {
 			remedy = "Much of the database file is unused. On its host, run: elastic-etcd maintain --defrag=now"
 		}
@@ -116,7 +121,7 @@ func keptLogins(f Facts) []Risk {
 	if f.Logins.Bytes == 0 {
 		return nil
 	}
-	return aboutCluster(KeptLogins, Soon, render.LoginsText(f.Logins), "Let "+render.LoginsRemedy+".")
+	return aboutCluster(KeptLogins, Soon, render.LoginsText(f.Logins), "Let "+render.LoginsRemedy(f.canConfigure()))
 }
 
 func staleHosts(f Facts) []Risk {

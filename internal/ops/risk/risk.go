@@ -51,6 +51,7 @@ const (
 	ClocksApart       Code = "clocks-apart"
 	TimeoutsTooShort  Code = "timeouts-too-short"
 	TimeoutsDiffer    Code = "timeouts-differ"
+	SettingsDiffer    Code = "settings-differ"
 	UnitDisabled      Code = "unit-disabled"
 	TimerOff          Code = "timer-off"
 	TimerFails        Code = "timer-fails"
@@ -111,6 +112,7 @@ var rules = []func(Facts) []Risk{
 	clocksApart,
 	timeoutsTooShort,
 	timeoutsDiffer,
+	settingsDiffer,
 	stopsWithEtcd,
 	patroniPaused,
 	patroniUnread,

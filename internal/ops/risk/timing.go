@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -125,7 +126,11 @@ func timeoutsTooShort(f Facts) []Risk {
 		f.timeoutsAdvice(heartbeat, 10*heartbeat))
 }
 
+// timeoutsDiffer compares the host info, which hosts publish without a secret too. settingsDiffer knows the line to change.
 func timeoutsDiffer(f Facts) []Risk {
+	if slices.ContainsFunc(settingsDiffer(f), func(r Risk) bool { return r.Code == TimeoutsDiffer }) {
+		return nil
+	}
 	var heartbeats, elections []uint32
 	var members []incident.Member
 	var texts []string
@@ -156,6 +161,9 @@ func knownValuesDiffer(values []uint32) bool {
 }
 
 func (f Facts) timeoutsAdvice(heartbeat, election int64) string {
+	if f.canConfigure() {
+		return "Run: " + clusterconf.Values{clusterconf.HeartbeatInterval: fmt.Sprint(heartbeat), clusterconf.ElectionTimeout: fmt.Sprint(election)}.SetCommand()
+	}
 	set := fmt.Sprintf("Use the same values on all hosts, such as ETCD_HEARTBEAT_INTERVAL=%d and ETCD_ELECTION_TIMEOUT=%d. ", heartbeat, election)
 	return set + f.restartEachAdvice()
 }

@@ -31,7 +31,7 @@ func TestRisksOfTheWindow(t *testing.T) {
 		for i, w := range c.windows {
 			b.Hosts[joiner.ID(i+1)] = catalog.BackupReport{Kind: catalog.ToDirectory, Frequent: catalog.FrequentState{Window: w}}
 		}
-		got := format.Join(OfBackups(healthy(3).Status, b), ", ", func(r Risk) string { return fmt.Sprint(r.Code, " ", r.Urgency) })
+		got := format.Join(OfBackupsAndSettings(healthy(3).Status, b, SettingsFacts{}), ", ", func(r Risk) string { return fmt.Sprint(r.Code, " ", r.Urgency) })
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
@@ -40,7 +40,7 @@ func TestRisksOfTheWindow(t *testing.T) {
 
 func TestUnreadableBucketStopsTheFrequentSnapshots(t *testing.T) {
 	b := catalog.BackupFacts{Now: noon, Hosts: map[joiner.ID]catalog.BackupReport{1: {Kind: catalog.ToBucket, Error: "HTTP 404"}}}
-	if got := fmt.Sprint(OfBackups(healthy(3).Status, b)); !strings.Contains(got, "saves no frequent snapshots") {
+	if got := fmt.Sprint(OfBackupsAndSettings(healthy(3).Status, b, SettingsFacts{})); !strings.Contains(got, "saves no frequent snapshots") {
 		t.Errorf("got %s", got)
 	}
 }

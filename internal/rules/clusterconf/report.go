@@ -39,6 +39,8 @@ type Report struct {
 	Members    []joiner.ID `json:"members,omitempty"`
 	// Settings lacks those that have their default.
 	Settings map[Name]HostValue `json:"settings"`
+	// Unshared names the host's variables that the cluster cannot hold, so that a new host learns what it lacks.
+	Unshared []Name `json:"unshared,omitempty"`
 }
 
 // ReportKey returns the key of a member's report.

@@ -23,11 +23,11 @@ func AuthMetrics(state joiner.AuthState, declined bool) []prometheus.Collector {
 
 // LoginsWarning returns a warning if the auth tokens that etcd keeps for past logins use a lot of memory, and ""
 // otherwise.
-func LoginsWarning(l joiner.KeptLogins) string {
+func LoginsWarning(l joiner.KeptLogins, canConfigure bool) string {
 	if l.Bytes == 0 {
 		return ""
 	}
-	return LoginsText(l) + ": let " + LoginsRemedy
+	return LoginsText(l) + ": let " + LoginsRemedy(canConfigure)
 }
 
 // LoginsText describes how much memory the tokens of logins use.
@@ -37,5 +37,10 @@ func LoginsText(l joiner.KeptLogins) string {
 }
 
 // LoginsRemedy is the advice for LoginsText. It completes a sentence that begins with "let".
-const LoginsRemedy = "applications reuse their login, or set a shorter --auth-token-ttl for etcd, " +
-	"such as ETCD_AUTH_TOKEN_TTL=3600, and run elastic-etcd restart on each host"
+func LoginsRemedy(canConfigure bool) string {
+	const either = "applications reuse their login, or set a shorter --auth-token-ttl for etcd, such as "
+	if canConfigure {
+		return either + "with: elastic-etcd config set ETCD_AUTH_TOKEN_TTL=3600"
+	}
+	return either + "ETCD_AUTH_TOKEN_TTL=3600, and run elastic-etcd restart on each host"
+}

@@ -27,6 +27,8 @@ type StatusExtras struct {
 	// Elections are the held elections of Patroni, which are part of the same JSON document.
 	Elections []patroni.Election
 	Backup    catalog.Backup
+	// Disagreements is nil if the hosts' settings are unknown.
+	Disagreements []Disagreement
 }
 
 // WriteRotation prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is
@@ -94,6 +96,7 @@ type memberSecretsJSON struct {
 func (s StatusExtras) StatusJSON(w io.Writer, status joiner.Status, now time.Time) error {
 	doc := statusDocument(status)
 	doc.Backup = newBackupJSON(s.Backup, now)
+	doc.Disagreements = s.Disagreements
 	doc.Elections = newElectionsJSON(s.Elections)
 	doc.Order = newOrderJSON(s.Rollout, status)
 	for i := range doc.Members {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -39,6 +40,18 @@ type statusJSONDoc struct {
 	Order      *orderJSON        `json:"order"`
 	Elections  []electionJSON    `json:"patroni_elections"`
 	Backup     *backupJSON       `json:"backup"`
+
+	Disagreements []Disagreement `json:"settings_differ"`
+}
+
+// Disagreement is a setting, or a pair of them, in which the hosts differ.
+type Disagreement struct {
+	Settings []clusterconf.Name      `json:"settings"`
+	Members  []joiner.ID             `json:"members"`
+	Text     string                  `json:"text"`
+	Hint     string                  `json:"hint"`
+	Command  *string                 `json:"command"`
+	Remove   []clusterconf.LocalLine `json:"local_lines"`
 }
 
 // upgradeJSON is an upgrade or a downgrade that is not complete.

@@ -1,0 +1,105 @@
+package risk
+
+// The rules in this file compare the hosts' settings, and advise config set where it would work.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// SettingsFacts is what the hosts' signed reports say. The zero value means that nothing is known.
+type SettingsFacts struct {
+	IsKnown       bool
+	Record        clusterconf.Record
+	Disagreements []clusterconf.Disagreement
+	// AllReport means that every member's host takes the cluster's settings.
+	AllReport bool
+}
+
+// ReadSettings makes one request, and none without the secret. It reads no file, so it takes this host's values from its
+// last report too.
+func ReadSettings(ctx context.Context, h *host.Host, s joiner.Status) (f SettingsFacts) {
+	if h.Settings.CAs == nil || !s.Quorum || s.Cluster.API == "v2" {
+		return f
+	}
+	stored, err := h.SettingsStore(s.Cluster).Read(ctx, h.Settings.Cluster.Copy)
+	if err != nil {
+		return f
+	}
+	f.Record = stored.Newest.Record
+	f.Disagreements = clusterconf.Disagreements(f.Record, s.Cluster.Members, stored.Reports)
+	f.AllReport = len(stored.Reports) == len(s.Cluster.Members)
+	f.IsKnown = true
+	return f
+}
+
+// canConfigure reports whether config set would work. It cannot write while an alarm is raised.
+func (f Facts) canConfigure() bool { return f.Settings.AllReport && len(f.Status.Alarms()) == 0 }
+
+// setAdvice returns how to set variables whose values the operator has to choose.
+func (f Facts) setAdvice(where, variables string) string {
+	if f.canConfigure() {
+		where = "With elastic-etcd config set"
+	}
+	return where + ", set " + variables + "."
+}
+
+// remedyFor returns the steps that end a disagreement in a setting, or otherwise the fallback.
+func (f Facts) remedyFor(name clusterconf.Name, fallback string) Remedy {
+	for _, d := range f.Settings.Disagreements {
+		if slices.Contains(d.Names, name) {
+			return RemedyOf(f.Status, d)
+		}
+	}
+	return Remedy{fallback}
+}
+
+// RemedyOf returns the steps that end a disagreement. The lines are removed last, so that no host starts with a default in between.
+func RemedyOf(s joiner.Status, d clusterconf.Disagreement) (steps Remedy) {
+	if len(d.Set) > 0 && slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
+		steps = append(steps, "Clear the alarm NOSPACE, which blocks config set: elastic-etcd maintain --nospace")
+	}
+	if len(d.Set) > 0 {
+		steps = append(steps, "Run: "+d.Set.SetCommand())
+	}
+	if d.Set[clusterconf.Bucket] != "" {
+		steps = append(steps, "If the hosts need keys for that bucket, pass their file to that command as --bucket-credentials.")
+	}
+	for _, l := range d.Remove {
+		steps = append(steps, fmt.Sprintf("On the host of %q, remove its own %s from %s", l.Host, l.Name, l.Place))
+	}
+	switch {
+	case len(steps) == 0:
+		return Remedy{"Use the same value on all hosts. To see where each is set, run: elastic-etcd config show"}
+	case len(d.Remove) > 0 && d.Names[0].IsEtcds():
+		return append(steps, "Then run there: "+render.RestartCommand(s))
+	}
+	return steps
+}
+
+// settingsDiffer leaves a disagreement to the rule that has a code of its own for it, if that rule reports it.
+func settingsDiffer(f Facts) (all []Risk) {
+	for _, d := range f.Settings.Disagreements {
+		code, urgency := SettingsDiffer, Soon
+		switch d.Names[0] {
+		case clusterconf.HeartbeatInterval, clusterconf.ElectionTimeout:
+			code = TimeoutsDiffer
+		case clusterconf.Bucket, clusterconf.CertNames: // one host may upload for all, or have a name of its own
+			urgency = Advice
+		}
+		isLostBucket := d.Names[0] == clusterconf.Bucket && len(lostUpload(f)) > 0
+		isLostRecipient := d.Names[0] == clusterconf.Recipient && len(lostEncryption(f)) > 0
+		if isLostBucket || isLostRecipient {
+			continue
+		}
+		members := f.membersWhere(func(m joiner.Member) bool { return slices.Contains(d.Members, m.ID) })
+		all = append(all, Risk{code, urgency, members, "the hosts differ in their settings: " + d.Text, RemedyOf(f.Status, d)})
+	}
+	return all
+}

@@ -1,0 +1,59 @@
+package risk
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// withOwnValue gives n2 a line of its own, in a cluster whose hosts all report their settings.
+func withOwnValue(f *Facts, cluster clusterconf.Values, name clusterconf.Name, value string) {
+	own := map[clusterconf.Name]clusterconf.HostValue{name: {Value: value, Source: clusterconf.FromHost, Place: "/etc/default/etcd:7"}}
+	reports := map[joiner.ID]clusterconf.Report{1: {}, 2: {Settings: own}, 3: {}}
+	f.Settings = SettingsFacts{AllReport: true, Disagreements: clusterconf.Disagreements(clusterconf.Record{Values: cluster}, f.Status.Cluster.Members, reports)}
+}
+
+func TestSettingsRisks(t *testing.T) {
+	for name, c := range map[string]struct {
+		change     func(*Facts)
+		want, says string
+	}{
+		"a quota": {func(f *Facts) { withOwnValue(f, nil, clusterconf.Quota, "8000000000") },
+			"settings-differ soon", "Run: elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=8000000000"},
+		"an override": {func(f *Facts) {
+			withOwnValue(f, clusterconf.Values{clusterconf.Quota: "2147483648"}, clusterconf.Quota, "8000000000")
+		}, "settings-differ soon",
+			`On the host of "n2", remove its own ETCD_QUOTA_BACKEND_BYTES from /etc/default/etcd:7 - Then run there: elastic-etcd restart --if-changed`},
+		"a name": {func(f *Facts) { withOwnValue(f, nil, clusterconf.CertNames, "n2.example.com") }, "settings-differ advice", "config set"},
+		"under the alarm": {func(f *Facts) {
+			withOwnValue(f, nil, clusterconf.Quota, "8000000000")
+			f.Status.Cluster.Alarms = []string{joiner.AlarmNoSpace}
+		}, "alarm now, settings-differ soon", "maintain --nospace - Run: elastic-etcd config set"},
+		"timeouts only once": {func(f *Facts) {
+			withOwnValue(f, nil, clusterconf.ElectionTimeout, "5000")
+			changeInfo(f, func(i *hostinfo.Info) { i.ElectionMillis = 5000 }, 2)
+		}, "timeouts-differ soon", "config set ETCD_ELECTION_TIMEOUT=5000 ETCD_HEARTBEAT_INTERVAL=100"},
+		"a recipient only once": {func(f *Facts) {
+			withOwnValue(f, nil, clusterconf.Recipient, "age1a")
+			f.Backup = catalog.BackupFacts{History: catalog.BackupHistory{Encrypted: true}, Hosts: map[joiner.ID]catalog.BackupReport{1: {Scheduled: true}}}
+		}, "backup-setting-lost soon", "config set ELASTIC_ETCD_SNAPSHOT_RECIPIENT=age1a"},
+		"near the quota": {func(f *Facts) {
+			f.Settings.AllReport = true
+			member(f, 1).Details.DBSize, member(f, 1).Details.DBInUse = 850, 850
+		}, "near-quota soon", "config set ETCD_QUOTA_BACKEND_BYTES=2000"},
+	} {
+		f := healthy(3)
+		c.change(f)
+		found := Find(*f)
+		got := format.Join(found, ", ", func(r Risk) string { return fmt.Sprint(r.Code, " ", r.Urgency) })
+		if got != c.want || !strings.Contains(found[len(found)-1].Remedy.String(), c.says) {
+			t.Errorf("%s: %+v", name, found)
+		}
+	}
+}
