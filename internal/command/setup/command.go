@@ -66,6 +66,9 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	if starts && c.NoBlock { // otherwise the wait shows the cause
 		report.Warnings = append(report.Warnings, TokenWarnings(ctx, s, c.Env)...)
 	}
+	if mayJoin := !c.New && !c.UnitOnly; mayJoin {
+		report = report.beforeJoin(s, starts && !c.NoBlock)
+	}
 	var writeErr error
 	if !c.Printer.IsJSON() {
 		writeErr = c.Printer.Result("the report", report)
@@ -150,9 +153,13 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 	if err := c.wait(ctx, *report, s); err != nil {
 		return err
 	}
-	s = c.withoutPlaceholders(ctx, s)
+	s = c.reread(ctx, s) // this host may have fetched the cluster's settings
 	report.Serves = true
-	for _, warning := range []string{DroppedSecretWarning(s.Certs), lostBackupWarning(readBackupHistory(ctx, s), s.Backup)} {
+	report.ClusterSettings = takenFromCluster(s)
+	if !c.Printer.IsJSON() {
+		fmt.Fprint(c.Printer.Out, report.afterJoinText(s))
+	}
+	for _, warning := range slices.Concat([]string{DroppedSecretWarning(s.Certs)}, uploadWarnings(s), readCluster(ctx, s).warnings(s)) {
 		if warning != "" && !slices.Contains(report.Warnings, warning) {
 			report.Warnings = append(report.Warnings, warning)
 			logging.PrintMessage(c.Stderr, "warning: "+warning)
@@ -191,6 +198,11 @@ func (c *Command) withoutPlaceholders(ctx context.Context, s settings.Settings) 
 	if s.PlaceholderReason == "" {
 		return s
 	}
+	return c.reread(ctx, s)
+}
+
+// reread returns the settings of the installed configuration, or s if that fails.
+func (c *Command) reread(ctx context.Context, s settings.Settings) settings.Settings {
 	if conf, _ := conffile.Read(""); conf != nil {
 		if current, err := c.checker.Settings(ctx, conf); err == nil {
 			return current

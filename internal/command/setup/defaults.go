@@ -100,5 +100,5 @@ func describeUploads(vars environ.Vars) string {
 	case to.Program != "":
 		return "Each snapshot is passed to " + to.Program + "."
 	}
-	return `Copy them off this host: see "Back up" in the manual.`
+	return `Copy the snapshots off this host: see "Back up" in the manual.`
 }

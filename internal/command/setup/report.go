@@ -86,6 +86,9 @@ type Report struct {
 	Changes  []Change `json:"changes"`
 	Warnings []string `json:"warnings"`
 	Serves   bool     `json:"serves"`
+	// ClusterSettings are the settings that this host takes from the cluster. They are known once etcd serves.
+	ClusterSettings []string `json:"cluster_settings"`
+
 	Firewall []string `json:"-"` // the warnings that are about the firewall
 	Stopped  bool     `json:"-"` // etcd was left stopped on a host that has no data
 	LacksNew bool     `json:"-"` // this host is in the list, and --new would make it an initial member
@@ -101,6 +104,7 @@ func (r Report) hasAction(action Action) bool {
 func (r Report) WriteJSON(w io.Writer) error {
 	r.Changed = len(r.Changes) > 0
 	r.PeerURLs, r.Changes, r.Warnings = format.NotNull(r.PeerURLs), append([]Change{}, r.Changes...), format.NotNull(r.Warnings)
+	r.ClusterSettings = format.NotNull(r.ClusterSettings)
 	return format.WriteJSON(w, r)
 }
 
@@ -116,7 +120,7 @@ func (r Report) WriteText(w io.Writer) error {
 			line = wording[c.Action][1]
 		}
 		fmt.Fprintf(&b, line+"\n", c.What)
-		if c.Action == ScheduleSnapshots {
+		if c.Action == ScheduleSnapshots && r.uploads != "" {
 			b.WriteString(r.uploads + "\n")
 		}
 		if c.Action == Write {

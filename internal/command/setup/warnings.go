@@ -183,24 +183,6 @@ func checkUpload(group bool, vars environ.Vars) (warnings []string, err error) {
 		program + `, as "Back up" in the manual shows`}, nil
 }
 
-// historyTimeout is short, because status and doctor give the same warning later.
-const historyTimeout = 5 * time.Second
-
-// readBackupHistory asks the cluster of this host's member. It returns the zero value if that fails.
-func readBackupHistory(ctx context.Context, s settings.Settings) (history catalog.BackupHistory) {
-	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
-	defer cancel()
-	h, err := openQuietly(s)
-	if err != nil {
-		return history
-	}
-	defer h.Close()
-	if o, err := h.Observe(ctx); err == nil {
-		history, _ = backup.ReadHistory(ctx, h.Store(o.Disk.ClusterID))
-	}
-	return history
-}
-
 // lostBackupWarning returns "" unless this host lacks settings with which the cluster's snapshots have been saved. The
 // values must come from the operator, because whoever could forge them in etcd would receive the backups.
 func lostBackupWarning(history catalog.BackupHistory, to backup.Config) string {

@@ -60,6 +60,9 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepForget:
 		return h.Locks.Forget(ctx, plan.Cluster, *plan.Intent)
 	case joiner.StepSnapshot:
+		if err := h.fetchSettings(ctx, h.Last); err != nil { // they may have a recipient
+			return err
+		}
 		h.snapshotBeforeRemoval(ctx, plan.Cluster)
 		return nil
 	case joiner.StepRemove:

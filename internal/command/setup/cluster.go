@@ -1,0 +1,129 @@
+package setup
+
+// A new host fetches the cluster's settings when it joins. So what setup says about them has to wait until etcd serves.
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// uploadWarnings is checkUpload for a configuration that has passed it.
+func uploadWarnings(s settings.Settings) []string {
+	warnings, _ := checkUpload(s.Policy.Group, s.Bucket.Env)
+	return warnings
+}
+
+// beforeJoin returns the report without the statements that the cluster's settings may make untrue. If setup does not wait
+// for those, it keeps the statements, with that reservation.
+func (r Report) beforeJoin(s settings.Settings, waits bool) Report {
+	const reservation = "does not apply if the cluster's settings, which this host fetches when it joins, provide for uploads"
+	var warnings []string
+	for _, w := range r.Warnings {
+		switch {
+		case !slices.Contains(uploadWarnings(s), w):
+			warnings = append(warnings, w)
+		case !waits:
+			warnings = append(warnings, w+" (this "+reservation+")")
+		}
+	}
+	r.Warnings = warnings
+	if waits {
+		r.uploads = ""
+	} else if !s.Backup.Uploads() {
+		r.uploads += " That " + reservation + "."
+	}
+	return r
+}
+
+// clusterFacts is what the cluster knows about the settings of its hosts.
+type clusterFacts struct {
+	status  joiner.Status
+	history catalog.BackupHistory
+	reports map[joiner.ID]clusterconf.Report
+}
+
+// clusterTimeout is short, because status and doctor give most of the same warnings later.
+const clusterTimeout = 5 * time.Second
+
+// readCluster asks the cluster of this host's member. What it cannot read stays zero.
+func readCluster(ctx context.Context, s settings.Settings) (f clusterFacts) {
+	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
+	defer cancel()
+	h, err := openQuietly(s)
+	if err != nil {
+		return f
+	}
+	defer h.Close()
+	o, err := h.Observe(ctx)
+	if err != nil {
+		return f
+	}
+	f.status, _ = joiner.StatusOf(s.Policy, o)
+	f.history, _ = backup.ReadHistory(ctx, h.Store(o.Disk.ClusterID))
+	stored, _ := h.SettingsStore(f.status.Cluster).Read(ctx, s.Cluster.Copy)
+	f.reports = stored.Reports
+	return f
+}
+
+// warnings says what this host lacks, or has set differently, compared with the other hosts.
+func (f clusterFacts) warnings(s settings.Settings) (all []string) {
+	own := clusterconf.Report{Generation: s.Cluster.Copy.Generation, Settings: s.HostValues, Unshared: clusterconf.UnsharedIn(s.Bucket.Env.Get)}
+	reports := map[joiner.ID]clusterconf.Report{}
+	maps.Copy(reports, f.reports)
+	reports[f.status.Self] = own
+	lost := lostBackupWarning(f.history, s.Backup)
+	for _, d := range clusterconf.Disagreements(s.Cluster.Copy.Record, f.status.Cluster.Members, reports) {
+		remedy := risk.RemedyOf(f.status, d).String()
+		if isAboutBackups := d.Names[0] == clusterconf.Recipient || d.Names[0] == clusterconf.Bucket; isAboutBackups && lost != "" {
+			lost += ". Or set that once for all hosts. " + remedy
+		} else {
+			all = append(all, fmt.Sprintf("the hosts differ in their settings: %s. %s", d.Text, remedy))
+		}
+	}
+	for _, name := range own.Lacks(reports) {
+		switch {
+		case name != clusterconf.BucketCredentials:
+			all = append(all, fmt.Sprintf("other hosts set %s, which the cluster cannot share: if this host needs it too, add it to %s", name, confwrite.Path))
+		case s.Backup.URL() != "":
+			all = append(all, "other hosts have their own keys for the bucket, and this host has none: copy their "+bucket.DefaultCredentialsFile+
+				", or run on one of them: elastic-etcd config set --bucket-credentials "+bucket.DefaultCredentialsFile)
+		}
+	}
+	return append(all, lost)
+}
+
+// takenFromCluster returns the settings for which this host uses the cluster's value.
+func takenFromCluster(s settings.Settings) (names []string) {
+	for _, name := range s.Cluster.Values.Names() {
+		if s.HostValues[name].Source == clusterconf.FromCluster {
+			names = append(names, string(name))
+		}
+	}
+	return names
+}
+
+// afterJoinText returns the lines that beforeJoin has left out, and the settings from the cluster.
+func (r Report) afterJoinText(s settings.Settings) (text string) {
+	if len(r.ClusterSettings) > 0 {
+		text = "This host takes from the cluster's settings: " + strings.Join(r.ClusterSettings, ", ") + ".\n"
+	}
+	isNews := r.uploads == "" || slices.Contains(r.ClusterSettings, string(clusterconf.Bucket))
+	if r.hasAction(ScheduleSnapshots) && isNews {
+		text += describeUploads(s.Bucket.Env) + "\n"
+	}
+	return format.PrintableLines(text)
+}
