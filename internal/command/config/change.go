@@ -76,6 +76,9 @@ func (r *Run) change(ctx context.Context) error {
 	if err := r.session.Run(ctx, taskFor(rollout.StoreSettings, r.after)); err != nil {
 		return exit.Errorf("the cluster has the new settings, and maintain copies them to each host within a minute; until then, %w", err)
 	}
+	if err := configure.ForgetBackups(ctx, r.store, r.Change); err != nil {
+		return exit.NotNow(fmt.Errorf("all hosts have the new settings, but %w", err)).WithHint("run this command again")
+	}
 	return nil
 }
 

@@ -37,10 +37,15 @@ func UpdateHistory(ctx context.Context, store etcdapi.Store, cluster joiner.ID, 
 	if err != nil {
 		return err
 	}
+	return EditHistory(ctx, store, func(h catalog.BackupHistory) catalog.BackupHistory { return h.After(to.Report(), timeline.ID, now) })
+}
+
+// EditHistory changes the history by compare-and-swap. It writes only if edit returns a different one.
+func EditHistory(ctx context.Context, store etcdapi.Store, edit func(catalog.BackupHistory) catalog.BackupHistory) error {
 	for range 3 {
 		key, err := store.Get(ctx, HistoryKey)
 		before := parseHistory(key.Value)
-		after := before.After(to.Report(), timeline.ID, now)
+		after := edit(before)
 		if err != nil || after == before {
 			return err
 		}
