@@ -333,6 +333,7 @@ func TestDeb(t *testing.T) {
 	certificate := "/var/lib/elastic-etcd/tls/member.pem"
 	write(t, root+certificate, 0o644, "etcd reads it at each handshake")
 	write(t, root+"/var/lib/elastic-etcd/history/ends/1", 0o644, "")
+	write(t, root+"/var/lib/elastic-etcd/etcd.service.settings-credentials", 0o600, "")
 	dpkg("--purge", "elastic-etcd", etcdPackage)
 	for path := certificate; path != "/var/lib"; path = filepath.Dir(path) {
 		if err := os.Remove(root + path); err != nil {

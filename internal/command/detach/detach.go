@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -114,6 +115,11 @@ func steps(ctx context.Context, t *etcdunit.Target, copies []fileCopy, configFil
 		if strings.HasPrefix(c.from, generator.RuntimeDir+"/") { // it would override its copy until the next boot
 			all = append(all, step{"remove " + c.from, func() error { return os.Remove(c.from) }})
 		}
+	}
+	// The copy of the cluster's settings stays, like the configuration, for a later setup.
+	keys := statedir.ClusterSettingsOf("", t.Name).CredentialsFile()
+	if _, err := os.Lstat(keys); err == nil {
+		all = append(all, step{"remove " + keys + ", the decrypted keys for the bucket", func() error { return os.Remove(keys) }})
 	}
 	return append(all, step{"reload systemd", func() error { return t.Reload(ctx) }})
 }
