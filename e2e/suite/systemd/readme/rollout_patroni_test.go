@@ -35,9 +35,9 @@ type patroniSite struct {
 	checked float64            // the time up to which the outages have been checked
 }
 
-// TestSystemdRolloutsUnderPatroni upgrades Debian 12's etcd to 3.7 with one command, replaces a host, restarts all
-// members and rotates the secret. It runs the commands that these rolling operations ask for. No write may be lost, no
-// two members may be down at once, and PostgreSQL's primary must keep running.
+// TestSystemdRolloutsUnderPatroni upgrades Debian 12's etcd to 3.7 with one command, changes the quota and the election
+// timeout, replaces a host, restarts all members and rotates the secret. It runs the commands that these rolling operations
+// ask for. No write may be lost, no two members may be down at once, and PostgreSQL's primary must keep running.
 //
 // ELASTIC_ETCD_RESTARTS is the number of runs of restart --all, five in "make tour". Without it the test ends after the
 // replacement, in half the time. ELASTIC_ETCD_PATRONI is a directory with the Python modules of Patroni 4.1.1 or later,
@@ -62,7 +62,14 @@ func TestSystemdRolloutsUnderPatroni(t *testing.T) {
 		s.WantEtcdProgram(m, systemd.PackagesDir+"/3.7/etcd")
 	}
 	s.wantUnharmed(3 * 3)
+	s.rollout(first, "elastic-etcd config set --yes quota-backend-bytes=3GB election-timeout=1500ms", "0", "All hosts have generation 1")
+	s.wantUnharmed(3)
 	s.replaceLastHost()
+	for _, m := range s.hosts {
+		if env := systemd.Environ(m, "etcd.service"); !slices.Contains(env, "ETCD_QUOTA_BACKEND_BYTES=3000000000") || !slices.Contains(env, "ETCD_ELECTION_TIMEOUT=1500") {
+			t.Errorf("the etcd of %s lacks the cluster's settings: %q", m.Name, env)
+		}
+	}
 
 	for range restarts {
 		s.rollout(s.hosts[1], "elastic-etcd restart --all", "0")
