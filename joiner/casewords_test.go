@@ -33,6 +33,7 @@ var caseWords = map[string]func(*scene, args){
 	"knows":        (*scene).readKnows,
 	"record":       (*scene).readRecord,
 	"moved":        (*scene).readMoved,
+	"longer-log":   (*scene).readLongerLog,
 	"unmounted":    (*scene).readUnmounted,
 	"lacks":        (*scene).readLacks,
 	"left":         (*scene).readLeft,
@@ -306,6 +307,11 @@ func (s *scene) readLacks(a args) {
 func (s *scene) readUnmounted(a args) {
 	s.obs.Disk.Unmounted = &Unmounted{}
 	s.set(s.obs.Disk.Unmounted, a...)
+}
+
+func (s *scene) readLongerLog(a args) {
+	s.obs.Disk.LongerLog = &LongerLog{}
+	s.set(s.obs.Disk.LongerLog, a...)
 }
 
 func (s *scene) readMoved(a args) {

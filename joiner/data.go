@@ -449,7 +449,7 @@ func (u *Unmounted) refusal() *Plan {
 	return refuseForNow(DiskNotMounted, u.Text(), u.Hint())
 }
 
-// These rules keep a mistake in a setting from changing the membership. They never keep a host with data from resuming.
+// These rules keep a mistake in a path from changing the membership or losing writes.
 
 // Moved holds the paths of this host's data at its last start, if the settings now name other paths.
 type Moved struct {
@@ -470,6 +470,36 @@ func (m Moved) refusal(p Policy) *Plan {
 		advise("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; "+
 			"to continue without that data, run: rm %s", flagDataDir, flagWALDir, format.ShellWord(m.File)))
 }
+
+// LongerLog is the WAL directory of the last start, if the next start would use another one with a shorter log of the
+// same member and cluster.
+type LongerLog struct {
+	Dir      string `json:"dir"`
+	HiddenBy string `json:"hidden_by,omitempty"` // the mount point that hides Dir
+	Running  bool   `json:"running,omitempty"`   // an etcd still writes to it
+	File     string `json:"file"`                // the record of that start
+}
+
+// Text returns the message that the data is an older copy.
+func (l LongerLog) Text(p Policy) string {
+	where := fmt.Sprintf("%q", l.Dir)
+	if l.HiddenBy != "" {
+		where += ", underneath the mount at " + l.HiddenBy
+	}
+	newer := "its last start has left a longer log in "
+	if l.Running {
+		newer = "its etcd still writes to the log in "
+	}
+	return fmt.Sprintf("%s is an older copy of this member's data, and would lose acknowledged writes: %s%s", dirs(p.DataDir, p.WALDir), newer, where)
+}
+
+// Hint explains how to continue, with the newer data or without it.
+func (l LongerLog) Hint() string {
+	return "stop etcd and copy the data again, or go back to the former directory; " +
+		"to start on the older copy and lose those writes, stop etcd and run: rm " + format.ShellWord(l.File)
+}
+
+func (l LongerLog) refusal(p Policy) *Plan { return refuse(DataElsewhere, l.Text(p), l.Hint()) }
 
 func dirs(dataDir, walDir string) string {
 	if walDir == "" {

@@ -24,6 +24,8 @@ func decide(p Policy, o Observation) *Plan {
 		return wait(VersionUnknown, o.EtcdLacks.Text, o.EtcdLacks.Hint)
 	case o.hasLeft(p):
 		return departed{p, o}.decide()
+	case o.Disk.LongerLog != nil:
+		return o.Disk.LongerLog.refusal(p)
 	case o.Disk.State == DiskDamaged:
 		return o.Disk.refuseDamagedData(p)
 	case o.Disk.State == DiskData:

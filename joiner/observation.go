@@ -163,6 +163,8 @@ type Disk struct {
 	Unread string `json:"unread,omitempty"`
 	// Moved is set if the last start of etcd used other paths for its data.
 	Moved *Moved `json:"moved,omitempty"`
+	// LongerLog is set if the data is an older copy of the data that the last start of etcd used.
+	LongerLog *LongerLog `json:"longer_log,omitempty"`
 	// Unmounted is set while the disk that holds the data is not mounted. The data directory is then not read.
 	Unmounted *Unmounted `json:"unmounted,omitempty"`
 	// MemberRemote reports that no etcd runs on this data, and that its member answers at an address

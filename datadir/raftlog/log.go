@@ -262,3 +262,12 @@ func (l *Log) First() uint64 {
 	}
 	return l.segments[0].First
 }
+
+// Last returns the index of the last entry that was read, or of the last snapshot record if that is higher.
+func (l *Log) Last() uint64 {
+	last := l.lastEntry.Index
+	for _, m := range l.Valid() {
+		last = max(last, m.Index)
+	}
+	return last
+}

@@ -41,6 +41,7 @@ func (h *Host) ReadDisk() (joiner.Disk, error) {
 		}
 	}
 	d.Moved = h.Settings.LastStart.Moved
+	d.LongerLog = h.Settings.LastStart.LongerLog
 	return d, err
 }
 

@@ -19,6 +19,8 @@ import (
 type LastStart struct {
 	// Moved is set if etcd would now use another directory, which has no data. It says where the data was.
 	Moved *joiner.Moved
+	// LongerLog is set if etcd would now use another directory, which has an older copy of the data.
+	LongerLog *joiner.LongerLog
 
 	file string
 	now  startRecord
@@ -29,6 +31,8 @@ type startRecord struct {
 	DataDir string `json:"data_dir"`
 	WALDir  string `json:"wal_dir,omitempty"`
 	HadData bool   `json:"had_data"` // otherwise etcd was about to create it, and may have failed
+
+	Log logPlace `json:"log,omitzero"`
 }
 
 // ReadLastStart reads a member's record below dir. The member is identified by its unit, or by its peer URLs if unit is "".
@@ -51,6 +55,9 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 	if !last.sameAs(m.now) && !m.now.hasData() && hadData() {
 		m.Moved = &joiner.Moved{DataDir: last.DataDir, WALDir: last.WALDir, File: absolute(m.file)}
 	}
+	if m.LongerLog = last.longerLog(m.now.wal()); m.LongerLog != nil {
+		m.LongerLog.File = absolute(m.file)
+	}
 	return m
 }
 
@@ -60,6 +67,7 @@ func (m LastStart) Save(hasData bool) error {
 		return nil
 	}
 	m.now.HadData = hasData
+	m.now.Log = placeOf(m.now.wal())
 	return atomicfile.WriteJSON(m.file, m.now, publicMode)
 }
 
@@ -69,6 +77,11 @@ func startKey(unit string, peerURLs []string) string {
 	}
 	sum := sha256.Sum256([]byte(strings.Join(slices.Sorted(slices.Values(peerURLs)), ",")))
 	return fmt.Sprintf("peer-%x", sum[:8])
+}
+
+// SameDirs reports whether two policies lead to the same data directory and the same WAL directory.
+func SameDirs(a, b joiner.Policy) bool {
+	return startRecord{DataDir: a.DataDir, WALDir: a.WALDir}.sameAs(startRecord{DataDir: b.DataDir, WALDir: b.WALDir})
 }
 
 func (r startRecord) sameAs(other startRecord) bool {
