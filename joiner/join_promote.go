@@ -315,7 +315,7 @@ func (j promoting) sizeWhenJoining() int {
 		return i.Size
 	}
 	size, _ := knownSize(j.p, j.o, j.c)
-	return size
+	return j.withRoomToRejoin(size)
 }
 
 // replacedID returns the dead member that this host was added to replace, or zero.

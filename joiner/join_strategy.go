@@ -71,9 +71,27 @@ func (j joining) removalHint() string {
 // size returns the size limit of the cluster. Zero means no limit.
 func (j joining) size() int {
 	if size, known := knownSize(j.p, j.o, j.c); known {
-		return size
+		return j.withRoomToRejoin(size)
 	}
 	return len(j.c.Members)
+}
+
+// withRoomToRejoin raises a size that the cluster has outgrown, for a host that replaces its own voter. The first hosts
+// keep their configured size when others join with a larger one, and such a replacement does not grow the cluster. After
+// the removal, the join record has the raised size. A size from resize is never raised, because it is the operator's
+// latest choice.
+func (j joining) withRoomToRejoin(size int) int {
+	if size == 0 || j.c.Size > 0 {
+		return size
+	}
+	if b := j.c.ActivePendingJoin(); b != nil && j.c.hasPendingJoin(j.p) {
+		size = max(size, min(b.Size, len(b.Of)))
+	}
+	isOwnVoter := func(m Member) bool { return !m.Learner && m.Started() && sameURLs(m.PeerURLs, j.p.PeerURLs) }
+	if slices.ContainsFunc(j.c.Members, isOwnVoter) {
+		size = max(size, j.c.voterCount())
+	}
+	return size
 }
 
 // sizeToRestore returns the size for the join record. The size of a group is only a maximum, so for a group it returns

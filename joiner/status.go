@@ -394,8 +394,8 @@ func (o Observation) withStaleHostsHint(hint string) string {
 type StaleHosts struct {
 	// Listed counts the entries of --hosts, and Members how many of them are members.
 	Listed, Members int
-	// Size is the size that is stored in the cluster or, if there is none, Policy.Size. HasSecret is copied from the
-	// Policy. A new host needs the same settings.
+	// Size is the size that is stored in the cluster or, if there is none, Policy.Size, but at least the number of
+	// voters. HasSecret is copied from the Policy. A new host needs the same settings.
 	Size      int
 	HasSecret bool
 }
@@ -423,7 +423,11 @@ func (o Observation) staleHosts(p Policy, c Cluster) *StaleHosts {
 	if members >= quorum(c.voterCount()) {
 		return nil
 	}
-	return &StaleHosts{Listed: len(listed), Members: min(members, len(listed)), Size: cmp.Or(c.Size, p.Size), HasSecret: p.HasSecret}
+	size := p.Size
+	if size > 0 { // the cluster may have outgrown it
+		size = max(size, c.voterCount())
+	}
+	return &StaleHosts{Listed: len(listed), Members: min(members, len(listed)), Size: cmp.Or(c.Size, size), HasSecret: p.HasSecret}
 }
 
 // LoginCount holds what the metrics of one member report about logins.

@@ -76,7 +76,7 @@ func (r Resize) warnings(size int) (all []string) {
 	}
 	tooSmall := func(h resizedHost) bool { return h.FileSize != nil && *h.FileSize < len(r.Hosts) }
 	if size == 0 && slices.ContainsFunc(r.Hosts, tooSmall) {
-		all = append(all, fmt.Sprintf("a host whose configured size is less than %d cannot rejoin if it loses its disk: "+
+		all = append(all, fmt.Sprintf("a host whose configured size is less than %d cannot rejoin once its member was removed: "+
 			"run elastic-etcd setup there, with all members in --hosts", len(r.Hosts)))
 	}
 	return all
