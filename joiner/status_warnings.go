@@ -170,12 +170,17 @@ func (w warner) movedAwayWarning() (text string, warn bool) {
 
 // howToRestoreOldAddresses explains how to recover a cluster after all hosts have moved.
 func (w warner) howToRestoreOldAddresses() string {
-	n := quorum(len(w.o.Disk.Members))
-	return fmt.Sprintf("While no quorum of cluster %s answers, its members contact each other at the old addresses, "+
-		"and no command can change that. If they have moved, restore the old addresses on %d of the %d hosts, "+
-		"in addition to the new ones (ip address add OLD/PREFIX dev INTERFACE), and start etcd there. Once they have a quorum, "+
+	cause := fmt.Sprintf("While no quorum of cluster %s answers, its members contact each other at the old addresses. ", w.o.Disk.ClusterID)
+	const add = "in addition to the new ones (ip address add OLD/PREFIX dev INTERFACE)"
+	if w.p.HasSecret { // etcd listens only at one address, which --address selects
+		return cause + "If they have moved, restore the old addresses on all hosts, " + add + ", and run on each: " +
+			"elastic-etcd setup --address OLD --no-block. Once they have a quorum, run on one host after the other: " +
+			"elastic-etcd setup --address NEW && elastic-etcd restart. Then remove the old addresses"
+	}
+	return cause + fmt.Sprintf("If they have moved, restore the old addresses on %d of the %d hosts, %s, "+
+		"and start etcd there with its old peer URLs. Once they have a quorum, "+
 		"update the address of each member: etcdctl member update ID --peer-urls=NEW (for this host: %s --peer-urls=%s)",
-		w.o.Disk.ClusterID, n, len(w.o.Disk.Members), w.o.Disk.MemberID, strings.Join(w.p.PeerURLs, ","))
+		quorum(len(w.o.Disk.Members)), len(w.o.Disk.Members), add, w.o.Disk.MemberID, strings.Join(w.p.PeerURLs, ","))
 }
 
 // configuredPeerURLs returns the configured peer URLs of other hosts. Registrations are
