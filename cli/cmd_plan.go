@@ -76,6 +76,9 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 		return decisionlog.Report{}, err
 	}
 	defer t.Close()
+	if t.Manager != nil {
+		t = t.AtNextStart(nil)
+	}
 	if err := t.CheckEnvironment(); err != nil {
 		return decisionlog.Report{}, err
 	}

@@ -40,6 +40,9 @@ func (r resolver) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) 
 	if err != nil {
 		return nil, err
 	}
+	if t.Manager != nil && t.Unit.MainPID == 0 { // the variables of the last start describe only an etcd that still runs
+		t = t.AtNextStart(nil)
+	}
 	if err := t.UseFile(r.in.etcdFile); err != nil {
 		t.Close()
 		return nil, err
