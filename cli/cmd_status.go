@@ -99,7 +99,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	return run.Watch(ctx, h.Settings.Policy, h.Observe, render.NewScreen(cmd.term.Out, cmd.in.env))
 }
 
-// restartReasons returns the reasons why this host's etcd needs a restart. It reads etcd's unit again,
+// restartReasons returns the reasons why this host's etcd needs a restart, and warns of a skipped start. It reads etcd's unit again,
 // because the caller has already closed its connection to systemd. It returns nothing for users other
 // than root, who cannot read the record of the last start.
 func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string {
@@ -111,5 +111,8 @@ func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string
 		return nil
 	}
 	defer t.Close()
+	if err := restart.CheckNotSkipped(ctx, t); err != nil {
+		h.Reporter.Log.Warn(err.Error())
+	}
 	return restart.Reasons(ctx, h, t)
 }

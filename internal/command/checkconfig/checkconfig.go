@@ -43,6 +43,7 @@ func (c Checker) Run(ctx context.Context, hostRoot string, out output.Printer) e
 			"or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))
 	}
 	all := slices.Concat(c.configFindings(ctx, conf, err), maintenanceFindings(conf, c.CheckMaintain), c.firewallFindings(ctx, conf))
+	all = append(all, skippedStartFindings(ctx, conf)...)
 	if err := out.Result("the findings", output.Of(conf.FindingsText(all), conf.FindingsJSON(all))); err != nil {
 		return err
 	}
@@ -77,7 +78,7 @@ func (c Checker) Settings(ctx context.Context, conf *conffile.Config) (settings.
 		return settings.Settings{}, err
 	}
 	defer t.Close()
-	return c.Load(ctx, conf, t, nil)
+	return c.Load(ctx, conf, t.AtNextStart(conf), nil)
 }
 
 // configFindings returns the problems of a configuration. err is the error from reading it.

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -41,6 +42,9 @@ func settingsFindings(s settings.Settings) []conffile.Finding {
 	}
 	if m := s.LastStart.Moved; m != nil {
 		all = append(all, conffile.Finding{Text: m.Text(s.Policy) + ": correct the setting, or move the data before the next start", Warning: true})
+	}
+	if l := s.LastStart.LongerLog; l != nil {
+		all = append(all, conffile.Finding{Text: l.Text(s.Policy) + "; " + l.Hint()})
 	}
 	if s.Policy.Defaulted {
 		all = append(all, conffile.Finding{Text: "this host has no peer URL at which other hosts can reach it: " +
@@ -176,4 +180,18 @@ func peerFindings(ctx context.Context, s settings.Settings) (all []conffile.Find
 		all = append(all, conffile.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects || a.Dated || tolerated})
 	}
 	return all
+}
+
+// skippedStartFindings reports a start of etcd that systemd has skipped. Only check-config calls it, because the cause
+// may have been corrected since, and setup must then be able to start etcd.
+func skippedStartFindings(ctx context.Context, conf *conffile.Config) []conffile.Finding {
+	t, err := etcdunit.Configured(ctx, conf)
+	if err != nil { // checkSettings has reported it
+		return nil
+	}
+	defer t.Close()
+	if err := restart.CheckNotSkipped(ctx, t); err != nil {
+		return []conffile.Finding{{Text: err.Error()}}
+	}
+	return nil
 }

@@ -58,6 +58,7 @@ var tasks = []task{
 	{"patroni", releaseElections}, // after the tasks that need a fresh observation, because it may wait
 	{"address", returnToAddress},  // after the tasks that need etcd, because it restarts etcd
 	{"rejoin", rejoin},
+	{"start", reportSkippedStart},
 	{"order", joinRollingOperation}, // last, because it runs until the operation is over
 }
 

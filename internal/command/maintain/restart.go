@@ -77,6 +77,12 @@ func rejoin(ctx context.Context, r *Run) error {
 	return nil
 }
 
+// reportSkippedStart makes the run fail while etcd is down after a start that systemd has skipped, because no other unit
+// fails then. It does not start etcd, because an operator may be working on its data.
+func reportSkippedStart(ctx context.Context, r *Run) error {
+	return restart.CheckNotSkipped(ctx, r.Unit)
+}
+
 // joinRollingOperation takes part in a rolling operation if one is running, and returns when its coordinator exits.
 func joinRollingOperation(ctx context.Context, r *Run) error {
 	o, err := r.observation()

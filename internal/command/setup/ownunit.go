@@ -24,7 +24,8 @@ import (
 // The user, the directories and the unit that setup creates on a host that runs our etcd packages
 // (elastic-etcd-etcd-MINOR). The user and the directories are the same as on Debian, so that one manual covers both
 // cases. The unit is in /etc and belongs to no package, so it survives the removal of elastic-etcd, and overrides the
-// unit of a distribution's etcd that is installed later.
+// unit of a distribution's etcd that is installed later. It has no StateDirectory=, because systemd cannot run any command
+// of the unit once that directory is a symbolic link to another disk.
 const (
 	ownUser     = "etcd"
 	ownHome     = "/var/lib/etcd"
@@ -42,8 +43,6 @@ After=network-online.target
 [Service]
 Type=notify
 User=` + ownUser + `
-StateDirectory=etcd
-StateDirectoryMode=0700
 Environment=ETCD_NAME=%H ETCD_DATA_DIR=` + ownDataDir + `
 ExecStart=PROGRAM
 LimitNOFILE=65536

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -26,6 +27,25 @@ func (r *run) startError(ctx context.Context, s *start, now generator.State, beg
 		systemd: func() []string { return logSince(ctx, r.t.Name, began, "--priority=warning", "_TRANSPORT=journal") },
 	}
 	return exit.Refused(fmt.Errorf("%w: %s; journalctl -u %s has the log", errFailed, f.reason(), format.ShellWord(r.t.Name)))
+}
+
+// CheckNotSkipped returns an error if etcd is down because elastic-etcd, as the ExecCondition= of its unit, could not
+// run. systemd takes that for an unmet condition: it reports the start as a success, and does not retry it.
+func CheckNotSkipped(ctx context.Context, t *etcdunit.Target) error {
+	if t.Manager == nil {
+		return nil
+	}
+	state, err := t.Manager.State(ctx, t.Name)
+	gate := state.Outcome.Control
+	isSkipped := err == nil && state.Active == "inactive" && !state.Queued && gate.Own && gate.Directive == "ExecCondition"
+	if !isSkipped || gate.Killed || gate.Status < firstStatusOfSystemd || gate.Status == exit.CodeGate {
+		return nil
+	}
+	f := failedStart{systemd: func() []string {
+		return logSince(ctx, t.Name, gate.Started, "--priority=warning", "_TRANSPORT=journal")
+	}}
+	return exit.Refused(fmt.Errorf("etcd is down, because systemd has skipped its last start: elastic-etcd %s. "+
+		"Correct that, and run: systemctl daemon-reload && systemctl start %s", f.describeExit(gate), format.ShellWord(t.Name)))
 }
 
 // failedStart holds the evidence of why a unit did not start. Much of what systemd reports may be left over from the
@@ -122,7 +142,7 @@ var statusesOfSystemd = map[int32]string{
 	217: "USER: the user does not exist",
 	226: "NAMESPACE: a path of ReadWritePaths= or a similar directive is missing",
 	233: "RUNTIME_DIRECTORY: it cannot be created",
-	238: "STATE_DIRECTORY: it cannot be created",
+	238: "STATE_DIRECTORY: it cannot be created, or is a symbolic link, which needs a bind mount in its place",
 	243: "CREDENTIALS: a file of LoadCredential= cannot be read",
 }
 
