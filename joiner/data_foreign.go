@@ -176,8 +176,6 @@ func restartLockOfCopy(p Policy, refusal Plan) Plan {
 func (o Observation) HasDataOfOtherCluster(p Policy) bool {
 	id := o.Disk.ClusterID
 	c, hasQuorum := o.cluster(id)
-	isOurs := hasQuorum && o.isOurs(c, p)
-	otherIsOurs := slices.ContainsFunc(o.Clusters, func(other Cluster) bool { return other.ID != id && o.isOurs(other, p) })
 	tokenIsKnown := o.Discovery.hasRegistrations() && o.Discovery.Size > 0
 	given := o.Discovery.peerURLs()
 	for _, h := range o.Hints {
@@ -187,10 +185,24 @@ func (o Observation) HasDataOfOtherCluster(p Policy) bool {
 	switch {
 	case o.Discovery.LeadsTo(id):
 		return false
-	case otherIsOurs && !isOurs:
+	case o.leadsToOtherCluster(p):
 		return true
 	}
 	return !namesMember && !c.Named && (tokenIsKnown || hasQuorum)
+}
+
+// WouldLeaveWorkingCluster reports whether the cluster of this host's data has a quorum, while the discovery sources lead
+// to another one. setup asks this before it changes the sources of a member.
+func (o Observation) WouldLeaveWorkingCluster(p Policy) bool {
+	_, hasQuorum := o.cluster(o.Disk.ClusterID)
+	return hasQuorum && o.leadsToOtherCluster(p)
+}
+
+func (o Observation) leadsToOtherCluster(p Policy) bool {
+	id := o.Disk.ClusterID
+	c, hasQuorum := o.cluster(id)
+	isOurs := o.Discovery.LeadsTo(id) || (hasQuorum && o.isOurs(c, p))
+	return !isOurs && slices.ContainsFunc(o.Clusters, func(other Cluster) bool { return other.ID != id && o.isOurs(other, p) })
 }
 
 // AnsweringMembers returns the members that have answered as members of a cluster, with or without a quorum.

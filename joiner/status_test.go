@@ -284,6 +284,7 @@ func TestStatusOfStaleHosts(t *testing.T) {
 		"one was replaced":  {member + hosts + "cluster n1=healthy n2=healthy n4=healthy", nil},
 		"two were replaced": {member + hosts + twoNew, &StaleHosts{Listed: 3, Members: 1, Size: 3}},
 		"only the first":    {member + "list n1 size=1 source=--hosts\n" + twoNew, &StaleHosts{Listed: 1, Members: 1, Size: 3}},
+		"outgrown size":     {"host n1 size=1\ndata of=n1\nno-token\n" + hosts + twoNew, &StaleHosts{Listed: 3, Members: 1, Size: 3}},
 		"by other names":    {member + "hint source=--hosts peer-urls=(http://a:2380, http://b:2380, http://c:2380)\n" + twoNew + " named-at=2", nil},
 		"and an endpoint":   {"host n1 size=3 endpoints\ndata of=n1\nno-token\n" + hosts + twoNew + " named-at=2", &StaleHosts{Listed: 3, Members: 1, Size: 3}},
 		"beside a token":    {member + hosts + "token n1 n2 n3\n" + twoNew, nil},
@@ -314,6 +315,23 @@ func TestEstimateLogins(t *testing.T) {
 	} {
 		if got := EstimateLogins(c.counts, c.ttl); got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
+		}
+	}
+}
+
+func TestWouldLeaveWorkingCluster(t *testing.T) {
+	const (
+		member = "host n1\ndata of=n1\nno-token\nafter 1s named=3\n"
+		own    = "cluster n1=healthy n2=healthy n3=healthy"
+		other  = "cluster n4=healthy n5=healthy n6=healthy id=c0ffee named named-at=3\n"
+	)
+	for scene, want := range map[string]bool{
+		member + own:                         false,
+		member + other + own + " named-at=0": true,
+		member + other:                       false, // a host that a restore has left behind
+	} {
+		if p, o := readScene(t, scene); o.WouldLeaveWorkingCluster(p) != want {
+			t.Errorf("want %t for:\n%s", want, scene)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -100,12 +102,45 @@ func (r *run) obsoleteVariables(earlier string) (names []string) {
 	return names
 }
 
-// changesOnlySnapshots reports whether the old and the new file differ, but only in settings that etcd does not read.
-func (r *run) changesOnlySnapshots() bool {
+// needsRestart reports whether the new file changes a setting that the running etcd has got at its start.
+func (r *run) needsRestart(ctx context.Context) bool {
+	if !r.report.hasAction(Write) || r.changesOnlyTimers() {
+		return false
+	}
+	host, err := r.systemd.Host(ctx, r.unit)
+	if err != nil {
+		return true
+	}
+	defer host.Target.Close()
+	s, err := r.settingsOf(ctx, r.report.Text)
+	host.Target.HostRoot = r.root
+	return err != nil || restart.ChangesSettings(host.Target, s)
+}
+
+// changesOnlyTimers reports whether the old and the new file differ, but only in the settings of snapshots and metrics.
+// Unlike a comparison with the running etcd, that needs no record of its start.
+func (r *run) changesOnlyTimers() bool {
 	otherLines := func(text string) []string {
-		return slices.DeleteFunc(slices.Sorted(strings.Lines(text)), func(line string) bool { return strings.HasPrefix(line, environ.OfFlag("snapshot-")) })
+		return slices.DeleteFunc(slices.Sorted(strings.Lines(text)), func(line string) bool {
+			return strings.HasPrefix(line, environ.OfFlag("snapshot-")) || strings.HasPrefix(line, environ.OfFlag("metrics-dir"))
+		})
 	}
 	return r.file.Earlier != r.report.Text && slices.Equal(otherLines(r.file.Earlier), otherLines(r.report.Text))
+}
+
+// settingsOf returns the settings that the host would have with this text in its configuration file.
+func (r *run) settingsOf(ctx context.Context, text string) (settings.Settings, error) {
+	given, err := r.secrets.planned()
+	if err != nil {
+		return settings.Settings{}, err
+	}
+	conf, err := conffile.DraftText(r.root, confwrite.Path, text)
+	if err != nil {
+		return settings.Settings{}, err
+	}
+	conf.Secret = given
+	conf.Provisional = true
+	return r.check.Settings(ctx, conf)
 }
 
 // draft returns the configuration that the host would have once the file and the given secret were installed.

@@ -103,10 +103,21 @@ func TestRefusals(t *testing.T) {
 		}, joiner.ExitNeedsHuman, "only root must be able to change"},
 		"a damaged secret":            {func(h *testHost, _ *Request) { h.write(SecretPath, "text\n", 0o600) }, joiner.ExitNeedsHuman, "does not overwrite it"},
 		"another secret for a member": {func(h *testHost, r *Request) { member(h); r.Secret = newSecret(h.T) }, joiner.ExitNeedsHuman, "another secret"},
-		"a second secret":             {func(h *testHost, r *Request) { member(h); r.Secret = append(newSecret(h.T), h.secret...) }, joiner.ExitNeedsHuman, "to begin a rotation"},
-		"the draft fails its check":   {func(h *testHost, _ *Request) { h.runsOn(packageData, "active"); h.draftErr = mistake }, joiner.ExitNeedsHuman, "a mistake"},
-		"the host fails its check":    {func(h *testHost, _ *Request) { h.runsOn(packageData, "active"); h.hostErr = mistake }, joiner.ExitNeedsHuman, "this host was left unchanged"},
-		"a masked host fails it":      {func(h *testHost, _ *Request) { h.mask("masked"); h.hostErr = mistake }, joiner.ExitNeedsHuman, "this host was left unchanged"},
+		"another directory for a member": {func(h *testHost, r *Request) {
+			member(h)
+			r.Flags["data-dir"] = h.root + "/srv/etcd"
+			r.Secret = newSecret(h.T)
+		}, joiner.ExitNeedsHuman, "name another directory"},
+		"a second unit": {func(h *testHost, r *Request) {
+			member(h)
+			h.units["etcd2.service"] = h.units[etcdUnit]
+			r.Flags["unit"] = "etcd2.service"
+			r.Flags["data-dir"] = h.root + "/srv/etcd"
+		}, joiner.ExitNeedsHuman, "names another unit"},
+		"a second secret":           {func(h *testHost, r *Request) { member(h); r.Secret = append(newSecret(h.T), h.secret...) }, joiner.ExitNeedsHuman, "to begin a rotation"},
+		"the draft fails its check": {func(h *testHost, _ *Request) { h.runsOn(packageData, "active"); h.draftErr = mistake }, joiner.ExitNeedsHuman, "a mistake"},
+		"the host fails its check":  {func(h *testHost, _ *Request) { h.runsOn(packageData, "active"); h.hostErr = mistake }, joiner.ExitNeedsHuman, "this host was left unchanged"},
+		"a masked host fails it":    {func(h *testHost, _ *Request) { h.mask("masked"); h.hostErr = mistake }, joiner.ExitNeedsHuman, "this host was left unchanged"},
 		"an update fails its check": {func(h *testHost, r *Request) {
 			member(h)
 			r.Flags["dead-after"], h.hostErr = "3s", mistake
@@ -229,14 +240,22 @@ func TestMemberIsLeftRunning(t *testing.T) {
 	}
 }
 
-func TestSnapshotSettingsNeedNoRestart(t *testing.T) {
+func TestSettingsOfTimersNeedNoRestart(t *testing.T) {
 	h := newHost(t)
 	h.setUpInitialMember()
 	h.runsOn(memberData, "active")
-	report := h.setUp(h.request().with("snapshot-every", "10s"), Write, ForbidBootstrap)
+	report := h.setUp(h.request().with("snapshot-every", "10s").with("metrics-dir", "/var/lib/metrics"), Write, ForbidBootstrap)
 	if slices.ContainsFunc(report.Warnings, func(w string) bool { return strings.Contains(w, "restart") }) {
 		t.Errorf("the warnings are %q", report.Warnings)
 	}
+}
+
+func TestFollowsMovedData(t *testing.T) {
+	h := newHost(t)
+	h.setUpInitialMember()
+	h.runsOn(memberData, "inactive")
+	h.must(os.CopyFS(h.root+"/srv/etcd", os.DirFS(h.root+dataDir)))
+	h.setUp(h.request().with("data-dir", h.root+"/srv/etcd"), Write, ForbidBootstrap, Start)
 }
 
 // TestCorrection: if the cluster never formed, setup replaces the list of hosts and the secret. The old data and the

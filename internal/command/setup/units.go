@@ -103,7 +103,7 @@ func (r *run) start(ctx context.Context, d data) error {
 	}
 	switch {
 	case d.isMember && etcd.Active == "active":
-		if r.report.hasAction(Write) && !r.changesOnlySnapshots() {
+		if r.needsRestart(ctx) {
 			r.report.warnf("etcd was not restarted, and gets the new settings at its next start. To restart it now, run: elastic-etcd restart --if-changed")
 		}
 	case r.NoStart:

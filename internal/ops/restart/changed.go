@@ -62,6 +62,12 @@ func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target) ([]Ch
 	return differences(running, nextInputs(ctx, h, s)), nil
 }
 
+// ChangesSettings reports whether a start with the settings s would give etcd other settings than the running one has.
+func ChangesSettings(t *etcdunit.Target, s settings.Settings) bool {
+	running, known := runningInputs(t)
+	return !known || !maps.Equal(running.Settings, inputsOf(s).Settings)
+}
+
 // Reasons returns why this host's etcd needs a restart, as the strings that this host publishes in its key in etcd (see
 // package hostinfo). It returns nil if the reasons are unknown. They are always unknown on a host without a
 // configuration file, because its next start could have any flags.

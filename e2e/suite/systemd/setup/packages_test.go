@@ -29,6 +29,8 @@ func TestSystemdSetupOwnUnit(t *testing.T) {
 	systemd.WaitPermitRemoved(m)
 	f.ShellWithoutChange(m, setup, "0", "Nothing was changed")
 
+	changeHost(f, m, admin)
+
 	started := systemd.EtcdProperty(m, "InvocationID")
 	m.Shell(systemd.InstallEtcd)
 	if systemd.EtcdProperty(m, "InvocationID") != started {
