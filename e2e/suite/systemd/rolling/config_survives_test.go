@@ -83,7 +83,7 @@ func TestSystemdConfigSurvivesAllHosts(t *testing.T) {
 		if namesMetrics := strings.Contains(out, "other hosts set ELASTIC_ETCD_METRICS_DIR"); namesMetrics != (hosts[i] != a) || strings.Contains(out, "lacks") {
 			t.Errorf("the warnings are wrong:\n%s", out)
 		}
-		f.Shell(fresh, "journalctl -u etcd -u elastic-etcd | grep -i snapshot", "0", ".db.age")
+		f.Shell(fresh, "journalctl -u etcd -u elastic-etcd | grep 'elastic-etcd.*: saved /var/backups/etcd/'", "0", ".db.age")
 		f.Shell(fresh, "find /var/backups/etcd -name '*.db' -o -name '*.zst' | grep .", "1")
 		timerEvery(fresh, "3s")
 		hosts[i] = fresh
