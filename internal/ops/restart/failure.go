@@ -3,7 +3,6 @@ package restart
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"os/exec"
 	"regexp"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/etcd/exitlog"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -83,7 +83,7 @@ func (f failedStart) reason() string {
 	case commandFailed && o.Control.Own && f.now.Status != "": // elastic-etcd has put its reason into the unit's status text
 		return f.now.Status
 	case commandFailed:
-		return o.Control.Directive + "=" + shortened(o.Control.Command) + " " + f.describeExit(o.Control)
+		return o.Control.Directive + "=" + exitlog.Shortened(o.Control.Command) + " " + f.describeExit(o.Control)
 	case etcdHasRun:
 		return f.whyEtcdExited()
 	}
@@ -111,7 +111,7 @@ func (f failedStart) timeoutReason(etcdHasRun, commandFailed bool) string {
 	case commandFailed && c.Own && f.now.Status != "":
 		return limit + ": " + f.now.Status
 	case commandFailed:
-		return limit + " in " + c.Directive + "=" + shortened(c.Command)
+		return limit + " in " + c.Directive + "=" + exitlog.Shortened(c.Command)
 	case etcdHasRun:
 		return limit + " before etcd reported that it was ready"
 	}
@@ -167,7 +167,7 @@ func (f failedStart) exitMessageOf(e generator.Exit) string {
 	if e.Started.Before(f.began) {
 		e.Started = f.began
 	}
-	return exitMessage(f.output(e.Started))
+	return exitlog.Reason(f.output(e.Started))
 }
 
 // causePattern matches the messages of systemd that give the cause of a failure, and not merely its result.
@@ -180,9 +180,9 @@ func (f failedStart) systemdMessage() string {
 	case i < 0:
 		return ""
 	case strings.Contains(lines[i], "environment files"):
-		return "an EnvironmentFile= of the unit cannot be read: " + shortened(lines[i])
+		return "an EnvironmentFile= of the unit cannot be read: " + exitlog.Shortened(lines[i])
 	}
-	return shortened(lines[i])
+	return exitlog.Shortened(lines[i])
 }
 
 // logSince returns the last matching lines of a unit's journal. If there is no journal, it returns one empty line.
@@ -193,28 +193,4 @@ func logSince(ctx context.Context, unit string, since time.Time, matches ...stri
 	args := []string{"--quiet", "--output=cat", "--lines=500", "--unit=" + unit, fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1e3)}
 	out, _ := exec.CommandContext(ctx, "journalctl", append(args, matches...)...).Output()
 	return strings.Split(strings.TrimSpace(string(out)), "\n")
-}
-
-// fatalPattern matches the last message of an etcd that fails, whether it comes from zap, from the logger of etcd 3.4,
-// or from Go.
-var fatalPattern = regexp.MustCompile(`"level":"(fatal|panic)"| C \| |^panic: |^flag provided but not defined|^invalid .*value `)
-
-// exitMessage returns the line of a program's log that says why it exited.
-func exitMessage(lines []string) string {
-	line := lines[len(lines)-1]
-	if i := slices.IndexFunc(lines, fatalPattern.MatchString); i >= 0 {
-		line = lines[i]
-	}
-	var entry struct{ Msg, Error, Panic string }
-	if json.Unmarshal([]byte(line), &entry) == nil && entry.Msg != "" {
-		line = strings.TrimSuffix(entry.Msg+": "+cmp.Or(entry.Error, entry.Panic), ": ")
-	}
-	return shortened(line)
-}
-
-// maxLineLength limits the length of a log line that is quoted in a message, in bytes.
-const maxLineLength = 400
-
-func shortened(line string) string {
-	return strings.ToValidUTF8(line[:min(len(line), maxLineLength)], "")
 }
