@@ -16,7 +16,7 @@ func checkConfigCommand(a *app) *cli.Command {
 		UsageText: "elastic-etcd check-config [-o text|json]",
 		Description: `Reads the files in /etc/elastic-etcd and the kernel command line, as the systemd generator does,
 and queries systemd about etcd's unit. For each problem it prints one line: where it is, what is
-wrong, and what to do.
+wrong, and what to do. As root, it also makes a trial start of an isolated etcd with the settings.
 
 It changes nothing. It uses the network only if etcd has peer TLS, to check that the running
 members accept this host's certificate.

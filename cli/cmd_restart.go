@@ -25,10 +25,10 @@ func restartCommand(a *app) *cli.Command {
 		Name:      "restart",
 		Usage:     "safely restart this host's etcd, or all members one at a time",
 		UsageText: "elastic-etcd restart [--all] [--if-changed] [--yes] [--dry-run] [options] " + help.GlobalOptions,
-		Description: `Reloads systemd and checks that the next start of etcd would succeed. It then takes the restart
-lock, transfers leadership, and restarts etcd. Finally it waits until the member has caught up
-and serves the same URLs and APIs as before. It is safe to run on all hosts simultaneously. If
-etcd is stopped, it is started.
+		Description: `Reloads systemd and checks that the next start of etcd would succeed, also by a trial start of an
+isolated etcd. It then takes the restart lock, transfers leadership, and restarts etcd. Finally it
+waits until the member has caught up and serves the same URLs and APIs as before. It is safe to
+run on all hosts simultaneously. If etcd is stopped, it is started.
 
 With --all, it performs a rolling restart of all members, with the leader last. This needs a
 cluster with a secret. On each host, maintain picks up the request within a minute. No member

@@ -174,7 +174,8 @@ func addFlags(known map[string]bool, c *cli.Command) {
 // journal.
 func TestDocumentedVariables(t *testing.T) {
 	known := map[string]bool{environ.Password: true, environ.DiscoverySecret: true, "ELASTIC_ETCD_": true,
-		"ELASTIC_ETCD_VERSIONS": true, "ELASTIC_ETCD_ALL_VERSIONS": true, "ELASTIC_ETCD_RECORD": true, "ELASTIC_ETCD_BENCH_DISKS": true} // of the tests in e2e
+		"ELASTIC_ETCD_VERSIONS": true, "ELASTIC_ETCD_ALL_VERSIONS": true, "ELASTIC_ETCD_RECORD": true, "ELASTIC_ETCD_BENCH_DISKS": true,
+		"ELASTIC_ETCD_FLAGS": true} // of the tests in e2e
 	for _, field := range []string{"STEP", "REASON", "EXIT", "HINT", "HISTORY"} { // of the journal
 		known["ELASTIC_ETCD_"+field] = true
 	}

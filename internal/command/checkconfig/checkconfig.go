@@ -33,6 +33,8 @@ type Checker struct {
 	CheckMaintain func(environ.Vars) []error
 	// Provisional makes CheckHost accept what may resolve itself: see conffile.Config.Provisional.
 	Provisional bool
+
+	triesStart bool // only for check-config, because setup and adopt stop no member
 }
 
 // Run prints the problems of the configuration below hostRoot, and returns an error if one of them is a mistake.
@@ -42,6 +44,7 @@ func (c Checker) Run(ctx context.Context, hostRoot string, out output.Printer) e
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, "+
 			"or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))
 	}
+	c.triesStart = true
 	all := slices.Concat(c.configFindings(ctx, conf, err), maintenanceFindings(conf, c.CheckMaintain), c.firewallFindings(ctx, conf))
 	all = append(all, skippedStartFindings(ctx, conf)...)
 	if err := out.Result("the findings", output.Of(conf.FindingsText(all), conf.FindingsJSON(all))); err != nil {
@@ -115,6 +118,9 @@ func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []con
 	}
 	if !slices.ContainsFunc(all, conffile.IsMistake) {
 		all = append(all, peerFindings(ctx, s)...)
+	}
+	if c.triesStart && t.Manager != nil && !slices.ContainsFunc(all, conffile.IsMistake) {
+		all = append(all, trialFindings(ctx, t, s)...)
 	}
 	return all
 }

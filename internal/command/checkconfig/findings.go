@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/trial"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -61,7 +62,7 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 	if lack := etcd.Lack(release.Version); lack != nil {
 		all = append(all, conffile.Finding{Text: lack.Text + ": " + lack.Hint})
 	}
-	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.EtcdPath(), PackagedBinary: etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
+	for _, p := range s.Next.Check(ctx, startcheck.ProgramOf(ctx, &etcd)) {
 		aboutDataDir := p.Flag == "data-dir" || p.Flag == "wal-dir"
 		onMissingDisk := s.Unmounted != nil && aboutDataDir
 		if conf.Provisional && onMissingDisk { // the check has seen only the empty mount point
@@ -79,6 +80,16 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 		all = append(all, conffile.Finding{Place: fault.What, Text: fault.Wrong, Warning: fault.Doubtful || onlyClock})
 	}
 	return all
+}
+
+// trialFindings returns what etcd itself makes of the settings.
+func trialFindings(ctx context.Context, t *etcdunit.Target, s settings.Settings) []conffile.Finding {
+	program := startcheck.ProgramOf(ctx, &etcdbin.Program{Source: s.Etcd})
+	p := trial.Run(ctx, trial.Start{Settings: s, Program: program, Unit: t.Unit})
+	if p == nil || p.Advisory { // a warning that no setting can remove would only hide others
+		return nil
+	}
+	return []conffile.Finding{{Place: p.Place, Text: p.Text, Warning: p.Uncertain}}
 }
 
 // passwordFindings warns about characters in a password that are invisible in an editor. This is only

@@ -131,3 +131,9 @@ func (p process) isReadOnly(dir string) bool {
 		return isBelow(dir, open) || belowLinkTarget
 	})
 }
+
+// SeesSameFiles reports whether etcd will find at these paths what is there now. It does not if a command of the unit
+// may change one of them first, or if the unit mounts something else there.
+func (e Etcd) SeesSameFiles(paths []string) bool {
+	return !slices.ContainsFunc(paths, func(path string) bool { return !e.process.seesSameFile(e.process.abs(path)) })
+}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
@@ -63,6 +64,13 @@ type Program struct {
 	PackagedBinary string // the path of the etcd from an elastic-etcd-etcd-MINOR package, if it replaces the binary in ExecStart=
 	Version        joiner.Version
 	Release        joiner.Release // with the patch level, if that is known
+}
+
+// ProgramOf describes the binary that this host would start. If its release is unknown, only the rules common to all
+// versions apply.
+func ProgramOf(ctx context.Context, etcd *etcdbin.Program) Program {
+	release, _ := etcd.Release(ctx)
+	return Program{Path: etcd.EtcdPath(), PackagedBinary: etcd.Chosen.Etcd, Version: release.Version, Release: release}
 }
 
 // check holds the state of one run of all checks.

@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/trial"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -81,7 +82,7 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 	case len(faults) > 0:
 		return errors.New(strings.Join(faults, "; "))
 	case !t.Unit.Wired: // the unit starts etcd without asking elastic-etcd
-		return nil
+		return TryStart(ctx, h, s, t, startcheck.ProgramOf(ctx, &next.Etcd))
 	case refusal != nil:
 		return exit.OfPlan(*refusal)
 	case len(rejecting) > 0:
@@ -89,7 +90,25 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 	case err != nil:
 		return err
 	}
-	return t.PlanProxy(ctx, s, next.Last, s.BootstrapConfig()).Check(ctx)
+	if err := t.PlanProxy(ctx, s, next.Last, s.BootstrapConfig()).Check(ctx); err != nil {
+		return err
+	}
+	return TryStart(ctx, h, s, t, startcheck.ProgramOf(ctx, &next.Etcd))
+}
+
+// TryStart returns an error if a program exits in a trial start with these settings. It warns if the trial is inconclusive.
+func TryStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdunit.Target, p startcheck.Program) error {
+	problem := trial.Run(ctx, trial.Start{Settings: s, Program: p, Unit: t.Unit, Root: h.Root})
+	switch {
+	case ctx.Err() != nil:
+		return exit.NotNow(ctx.Err())
+	case problem == nil:
+		return nil
+	case !problem.Uncertain:
+		return errors.New(problem.String())
+	}
+	h.Reporter.Warn(problem.String(), "")
+	return nil
 }
 
 // faultsOf returns the settings and files that would make etcd exit, or make the other members reject it.
@@ -102,8 +121,7 @@ func faultsOf(ctx context.Context, s settings.Settings, etcd *etcdbin.Program, u
 	if program := etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !unitMayProvideProgram {
 		faults = append(faults, "the program "+program+" does not exist")
 	}
-	program := startcheck.Program{Path: etcd.EtcdPath(), PackagedBinary: etcd.Chosen.Etcd, Version: release.Version, Release: release}
-	for _, p := range s.Next.Check(ctx, program) {
+	for _, p := range s.Next.Check(ctx, startcheck.ProgramOf(ctx, etcd)) {
 		if !p.Uncertain && !p.Advisory {
 			faults = append(faults, strings.TrimPrefix(p.Place+": "+p.Text, ": "))
 		}

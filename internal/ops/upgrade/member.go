@@ -100,6 +100,13 @@ func (m Member) checkRoute(ctx context.Context, f Facts, first joiner.Version, g
 	if len(faults) > 0 {
 		return r, exit.Refused(errors.New(strings.Join(faults, "; ")))
 	}
+	for _, p := range programs {
+		if err := restart.TryStart(ctx, m.Host, next, m.Unit, p); exit.Retryable(err) {
+			return r, err
+		} else if err != nil {
+			return r, exit.Refused(fmt.Errorf("with etcd %s: %w", p.Release, err))
+		}
+	}
 	return r, checkRoom(f.Policy.DataDir)
 }
 

@@ -153,7 +153,7 @@ func (r *restarted) keepsSoundEtcd() {
 
 func (r *restarted) reportsFailedStart() {
 	m := r.hosts[2]
-	r.Shell(m, "echo ETCD_LISTEN_METRICS_URLS=http://"+m.Addr+":2380 >>"+systemd.ConfigFile+"; elastic-etcd restart", "78", "etcd did not start", "address already in use")
+	r.Shell(m, "echo ETCD_LISTEN_METRICS_URLS=http://"+occupyPort(m)+" >>"+systemd.ConfigFile+"; elastic-etcd restart", "78", "etcd did not start", "address already in use")
 	r.wantNoRestartLock()
 	r.Shell(m, "cp /root/good.conf "+systemd.ConfigFile+"; elastic-etcd restart", "0", "its member is back")
 }

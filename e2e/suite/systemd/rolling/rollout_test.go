@@ -58,6 +58,13 @@ func waitAllHealthy(m *machine.Machine) {
 	})
 }
 
+// occupyPort has another program listen on a machine, and returns its HOST:PORT. No trial start sees that.
+func occupyPort(m *machine.Machine) string {
+	address := m.Addr + ":2390"
+	m.Run("systemd-run", "--unit=occupant", "--socket-property=ListenStream="+address, "sleep", "infinity")
+	return address
+}
+
 // TestSystemdRolloutFaults takes restart --all through the faults that an operator meets.
 func TestSystemdRolloutFaults(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
@@ -89,13 +96,13 @@ func TestSystemdRolloutFaults(t *testing.T) {
 		t.Fatalf("an etcd has restarted: %q, and before %q", now, before)
 	}
 
-	// The checks before a restart cannot detect a port that is in use. The leader is restarted last, so the others are
+	// The checks before a restart cannot detect a port of another program. The leader is restarted last, so the others are
 	// already done when it fails. etcd opens this port before it connects to its peers, so none of systemd's retries
 	// looks like a healthy member.
 	timerEvery(c, "4s")
 	broken := leaderAmong(f, hosts)
 	others := slices.DeleteFunc(slices.Clone(hosts), func(m *machine.Machine) bool { return m == broken })
-	broken.Shell("echo ETCD_LISTEN_CLIENT_HTTP_URLS=https://" + broken.Addr + ":2380 >>" + systemd.ConfigFile)
+	broken.Shell("echo ETCD_LISTEN_CLIENT_HTTP_URLS=https://" + occupyPort(broken) + " >>" + systemd.ConfigFile)
 	var failed struct {
 		Error  string
 		Orders []struct {

@@ -1,0 +1,207 @@
+package trial
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// workDir is the only place where etcd can write. Each trial mounts its own file system there, which no other process
+// sees. It hides nothing that etcd needs, because /dev/pts holds only terminals, and it exists on every host, so that
+// no directory has to be created and removed.
+const workDir = "/dev/pts"
+
+const (
+	configFile = workDir + "/etcd.yml"
+	logPrefix  = workDir + "/log"
+)
+
+// plan is what the supervisor runs.
+type plan struct {
+	etcdconf.Invocation
+	Program, Dir string
+	User         account.Account
+	Capabilities uint64            // the unit's AmbientCapabilities=
+	Addresses    []netip.Addr      // to add to the private network
+	Clients      []string          // the HOST:PORT at which etcd serves clients
+	Certificates map[string][]byte // by their names in workDir
+}
+
+// outcome is the supervisor's reply. The zero value means that etcd has served.
+type outcome struct {
+	Exit  string // why etcd has exited
+	Error string // why the trial says nothing about the settings
+}
+
+// nobody stands in for a user that systemd allocates.
+var nobody = account.Account{UID: 65534, GID: 65534}
+
+func (s Start) binary() string {
+	return cmp.Or(s.Program.PackagedBinary, s.Settings.EtcdConf.Program())
+}
+
+func newPlan(s Start) (p plan, err error) {
+	conf := s.Settings.EtcdConf
+	conf.Release = s.Program.Release
+	p.Program, p.Dir = s.binary(), conf.Dir()
+	changed, err := p.redirect(s)
+	if err != nil {
+		return p, err
+	}
+	if p.Invocation, err = conf.Invocation(clusterOfOne(s, changed), configFile); err != nil {
+		return p, err
+	}
+	switch {
+	case s.Unit.Execution.OwnRoot:
+		return p, errors.New("etcd runs in a root directory of its own")
+	case s.Program.Path == "" && s.Program.PackagedBinary == "", s.Program.Version.Major != 3:
+		return p, errors.New("its program is not known to be etcd 3")
+	case conf.User.Dynamic:
+		p.User = nobody
+	case !s.Unit.Execution.Privileged && !conf.HasPrivilegedCommand():
+		p.User, err = conf.User.Account()
+	}
+	return p, err
+}
+
+// clusterOfOne returns the decision for the trial. changed has the settings that differ from those of the real start.
+func clusterOfOne(s Start, changed map[string]string) joiner.EtcdConfig {
+	d := s.Settings.BootstrapConfig()
+	d.DataDir, d.WALDir = workDir+"/data", workDir+"/wal"
+	d.InitialAdvertisePeerURLs = []string{"http://127.0.0.1:2380"} // etcd resolves a name, and the trial cannot reach DNS
+	d.InitialCluster = []joiner.Peer{{Name: d.Name, URLs: d.InitialAdvertisePeerURLs}}
+	d.More = slices.Clone(d.More)
+	for _, flag := range slices.Sorted(maps.Keys(changed)) {
+		d.More = append(d.More, joiner.Setting{Flag: flag, Value: changed[flag]}) // the last value of a flag wins
+	}
+	return d
+}
+
+// redirect returns the settings that keep etcd away from the files of the host, and fills in the plan's addresses.
+func (p *plan) redirect(s Start) (changed map[string]string, err error) {
+	conf := s.Settings.EtcdConf
+	usesCapnslog := s.Program.Version.Minor < 5 && conf.Get("logger") != "zap"
+	changed = quickElection(conf.Get("heartbeat-interval"), conf.Get("election-timeout"))
+	for _, flag := range conf.Flags() {
+		value := conf.Get(flag)
+		switch name := s.issuedFile(value); {
+		case name != "":
+			value = filepath.Join(workDir, name)
+		case flag == "log-outputs" && !usesCapnslog: // capnslog rejects files and the journal
+			value = logOutputs(value)
+		case strings.HasPrefix(flag, "listen-") && strings.HasSuffix(flag, "-urls"):
+			if value, err = p.listen(flag, value); err != nil {
+				return nil, err
+			}
+		}
+		if value != conf.Get(flag) {
+			changed[flag] = value
+		}
+	}
+	return changed, nil
+}
+
+// quickElection returns timeouts with which etcd elects itself at once, because it would wait for up to an election
+// timeout. It returns none for values that etcd might reject.
+func quickElection(heartbeat, election string) map[string]string {
+	const maxElection, minRatio = 50000, 5
+	h, heartbeatErr := strconv.ParseUint(cmp.Or(heartbeat, "100"), 0, 32)
+	e, electionErr := strconv.ParseUint(cmp.Or(election, "1000"), 0, 32)
+	inRange := h > 0 && minRatio*h <= e && e <= maxElection
+	if heartbeatErr != nil || electionErr != nil || !inRange {
+		return map[string]string{}
+	}
+	return map[string]string{"heartbeat-interval": "10", "election-timeout": "50"}
+}
+
+// logOutputs moves the files in a value of --log-outputs to workDir. It keeps a directory, which etcd rejects.
+func logOutputs(list string) string {
+	if list == "systemd/journal" { // the supervisor needs etcd's last message
+		return "stderr"
+	}
+	outputs := strings.Split(list, ",")
+	for i, output := range outputs {
+		path := strings.TrimPrefix(output, "file://")
+		isStream := slices.Contains([]string{"", "default", "stdout", "stderr", "systemd/journal"}, output)
+		hasOtherScheme := !filepath.IsAbs(path) && strings.Contains(path, ":")
+		info, err := os.Stat(path)
+		isDir := filepath.IsAbs(path) && err == nil && info.IsDir()
+		if !isStream && !hasOtherScheme && !isDir {
+			outputs[i] = logPrefix + strconv.Itoa(slices.Index(strings.Split(list, ","), output))
+		}
+	}
+	return strings.Join(outputs, ",")
+}
+
+// listen adds the addresses of a list of listen URLs to the plan. Package startcheck checks that the host has them. It
+// returns the list with a loopback address in place of each unix socket, because etcd deletes and creates such a file.
+func (p *plan) listen(flag, list string) (string, error) {
+	urls := strings.Split(list, ",")
+	for i, raw := range urls {
+		u, err := url.Parse(strings.TrimSpace(raw))
+		if err != nil {
+			continue // etcd rejects it
+		}
+		if scheme := map[string]string{"unix": "http", "unixs": "https"}[u.Scheme]; scheme != "" {
+			u = &url.URL{Scheme: scheme, Host: fmt.Sprintf("127.0.0.1:%d", firstSocketPort+len(p.Addresses))}
+			urls[i] = u.String()
+		}
+		ip, err := netip.ParseAddr(u.Hostname())
+		if ip.Zone() != "" {
+			return "", fmt.Errorf("%s names a network interface", raw)
+		}
+		if err == nil {
+			p.Addresses = append(p.Addresses, ip.Unmap())
+		}
+		if strings.HasPrefix(flag, "listen-client-") && strings.Trim(u.Port(), "0") != "" {
+			p.Clients = append(p.Clients, net.JoinHostPort(u.Hostname(), u.Port()))
+		}
+	}
+	return strings.Join(urls, ","), nil
+}
+
+// firstSocketPort is above the kernel's ephemeral ports, and far from those that etcd commonly has.
+const firstSocketPort = 62379
+
+// issuedFile returns the name of the file at path if the real start issues it from the secret, and "" otherwise.
+func (s Start) issuedFile(path string) string {
+	name := filepath.Base(path)
+	isIssued := slices.Contains([]string{membercerts.CAFile, membercerts.MemberFile, membercerts.MemberKeyFile}, name)
+	if certs := s.Settings.Certs; !isIssued || certs == nil || path != certs.Dir.Path(name) {
+		return ""
+	}
+	return name
+}
+
+// issue returns certificates like those of the real start, which replaces any that are missing or have expired.
+func issue(h *membercerts.Host) (map[string][]byte, error) {
+	if h == nil {
+		return nil, nil
+	}
+	key, err := secret.NewKey()
+	if err != nil {
+		return nil, err
+	}
+	cert, err := h.CAs[0].Issue(secret.Member(h.Names...), &key.PublicKey, time.Now(), time.Minute)
+	if err != nil {
+		return nil, err
+	}
+	keyPEM, err := secret.KeyPEM(key)
+	return map[string][]byte{membercerts.CAFile: h.CAs.PEM(), membercerts.MemberFile: secret.CertificatePEM(cert), membercerts.MemberKeyFile: keyPEM}, err
+}

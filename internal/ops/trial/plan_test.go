@@ -1,0 +1,72 @@
+package trial
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// startOf returns the start of etcd 3.6 by a unit with this command and these variables.
+func startOf(t *testing.T, command string, variables ...string) Start {
+	u := generator.Unit{Name: "etcd.service", Command: strings.Fields(command), Environment: map[string]string{}}
+	for _, v := range variables {
+		name, value, _ := strings.Cut(v, "=")
+		u.Environment[name] = value
+	}
+	return Start{
+		Unit: u, Root: t.TempDir(),
+		Settings: settings.Settings{EtcdConf: etcdconf.OfUnit(u, ""), Policy: joiner.Policy{Name: "n1"}},
+		Program:  startcheck.Program{Path: u.Command[0], Version: joiner.Version{Major: 3, Minor: 6}},
+	}
+}
+
+func TestPlanNamesNothingOfTheMember(t *testing.T) {
+	p, err := newPlan(startOf(t, "/usr/bin/etcd --data-dir /real/data --log-level warning --log-outputs=/real/log,stderr --initial-cluster=real=http://real:2380",
+		"ETCD_WAL_DIR=/real/wal", "ETCD_DISCOVERY=https://real/token", "ETCD_LISTEN_CLIENT_URLS=unixs://real:0,http://192.0.2.1:2379", "GOGC=50"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := []string{"--log-level", "warning"}; !slices.Equal(p.Args, want) {
+		t.Errorf("the flags are %q, want %q", p.Args, want)
+	}
+	if env := strings.Join(p.Env, " "); strings.Contains(env, "real") || !strings.Contains(env, "GOGC=50") {
+		t.Errorf("the variables are %s", env)
+	}
+	if want := []string{"127.0.0.1:62379", "192.0.2.1:2379"}; !slices.Equal(p.Clients, want) {
+		t.Errorf("clients connect to %q, want %q", p.Clients, want)
+	}
+}
+
+func TestOnlyValidTimeoutsAreShortened(t *testing.T) {
+	for _, c := range []struct {
+		heartbeat, election string
+		shortened           bool
+	}{
+		{"", "", true}, {"", "50000", true}, {"200", "", true},
+		{"", "50001", false}, {"201", "", false}, {"0", "", false}, {"", "5s", false}, {"-1", "", false},
+	} {
+		if changed := quickElection(c.heartbeat, c.election); (len(changed) > 0) != c.shortened {
+			t.Errorf("%+v: %v", c, changed)
+		}
+	}
+}
+
+func TestPlaceOfReason(t *testing.T) {
+	s := startOf(t, "/usr/bin/etcd --metrics=basic --max-learners=1", "ETCD_LOG_LEVEL=warning", "ETCD_ENABLE_PPROF=true")
+	for reason, want := range map[string]string{
+		`panic: unrecognized level: "warning"`: "Environment= of etcd.service",
+		"--max-learners is too low: warning":   "ExecStart= of etcd.service",
+		"cannot serve metrics, which is true":  "",
+		"too many warnings":                    "",
+	} {
+		if got := s.placeOf(reason); got != want {
+			t.Errorf("%s: %q, want %q", reason, got, want)
+		}
+	}
+}

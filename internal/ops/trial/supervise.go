@@ -1,0 +1,143 @@
+package trial
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/etcd/exitlog"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+)
+
+// Supervise runs the plan that it reads from caller, and writes the outcome back. It gives up when caller is closed.
+func Supervise(ctx context.Context, caller io.ReadWriter) error {
+	var p plan
+	if err := json.NewDecoder(caller).Decode(&p); err != nil {
+		return fmt.Errorf("read the plan of the trial start: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
+	defer cancel()
+	go func() {
+		_, _ = io.Copy(io.Discard, caller)
+		cancel()
+	}()
+	var o outcome
+	var err error
+	if o.Exit, err = p.run(ctx); err != nil {
+		o.Error = err.Error()
+	}
+	_ = json.NewEncoder(caller).Encode(o) // fails only if the caller is gone
+	return nil
+}
+
+// notifySocket is an abstract address, and so belongs to the private network.
+const notifySocket = "@trial"
+
+// run returns why etcd has exited, or "" if it has served.
+func (p plan) run(ctx context.Context) (reason string, err error) {
+	if err := isolate(p.Addresses); err != nil {
+		return "", err
+	}
+	if err := p.writeFiles(); err != nil {
+		return "", err
+	}
+	notifications, err := net.ListenPacket("unixgram", notifySocket)
+	if err != nil {
+		return "", err
+	}
+	defer notifications.Close()
+	output, err := os.Create(logPrefix + "z") // after the log files in the order of names, because it has the last lines
+	if err != nil {
+		return "", err
+	}
+	defer output.Close()
+
+	running, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	etcd := exec.CommandContext(running, p.Program, p.Args...)
+	etcd.Env = append(p.Env, "NOTIFY_SOCKET="+notifySocket)
+	etcd.Dir = p.Dir
+	etcd.Stdout, etcd.Stderr = output, output
+	etcd.SysProcAttr = p.credentials()
+	if err := etcd.Start(); err != nil {
+		return "", err
+	}
+	served := errors.New("served")
+	go func() {
+		if p.awaitService(running, notifications) {
+			stop(served)
+		}
+	}()
+	_ = etcd.Wait() // ProcessState has the result
+	switch {
+	case etcd.ProcessState.Exited():
+		return exitReason(etcd.ProcessState), nil
+	case errors.Is(context.Cause(running), served):
+		return "", nil
+	case ctx.Err() != nil:
+		return "", fmt.Errorf("etcd has neither served nor exited within %s", serveTimeout)
+	}
+	return "", fmt.Errorf("etcd was ended by a %s", etcd.ProcessState)
+}
+
+func (p plan) writeFiles() error {
+	files := map[string][]byte{configFile: p.File}
+	for name, content := range p.Certificates {
+		files[filepath.Join(workDir, name)] = content
+	}
+	for path, content := range files {
+		if err := errors.Join(os.WriteFile(path, content, 0o600), os.Chown(path, p.User.UID, p.User.GID)); err != nil {
+			return err
+		}
+	}
+	return os.Chown(workDir, p.User.UID, p.User.GID)
+}
+
+// awaitService reports whether etcd has become ready, and handles the connections of clients. etcd sets up its servers
+// for clients only after it has reported that it is ready, and may still exit then. Its exit closes a connection too, so
+// only a second one proves that it serves.
+func (p plan) awaitService(ctx context.Context, notifications net.PacketConn) bool {
+	if _, _, err := notifications.ReadFrom(make([]byte, 64)); err != nil {
+		return false
+	}
+	for _, address := range p.Clients {
+		for range 2 {
+			if !isHandled(address) || !sleep.For(ctx, 10*time.Millisecond) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// isHandled sends a request, and waits until the server answers or closes the connection, as it does if it expects TLS.
+func isHandled(address string) bool {
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	_, _ = io.WriteString(conn, "GET /version HTTP/1.0\r\nHost: localhost\r\n\r\n")
+	_, _ = conn.Read(make([]byte, 1))
+	return true
+}
+
+func exitReason(state *os.ProcessState) string {
+	var log []byte
+	paths, _ := filepath.Glob(logPrefix + "*") // the pattern is well-formed
+	for _, path := range paths {
+		text, _ := boundedfile.Read(path) // the exit status remains as a reason
+		log = append(log, text...)
+	}
+	return cmp.Or(exitlog.Reason(strings.Split(strings.TrimSpace(string(log)), "\n")), state.String())
+}
