@@ -1,6 +1,9 @@
 package patroni
 
 import (
+	"strings"
+	"time"
+
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -15,4 +18,14 @@ import (
 // is killed, or if a snapshot with the key is restored.
 func Barrier(dir string) revbump.Edit {
 	return revbump.Edit{Key: dir + "/elastic-etcd-recovery", Value: "\xff elastic-etcd recover has not finished", Lease: uint64(joiner.RecoveryAlarm)}
+}
+
+// failsafeRetryTimeout returns the retry_timeout of a dynamic configuration with failsafe_mode, and otherwise zero.
+func failsafeRetryTimeout(config []byte) time.Duration {
+	var c Cluster
+	c.setConfig(config)
+	if !isTrue(strings.Trim(string(object(config)["failsafe_mode"]), `" `)) {
+		return 0
+	}
+	return c.Timeouts.Retry
 }

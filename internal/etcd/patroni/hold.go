@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -75,6 +76,8 @@ type Hold struct {
 	Mismatch format.Warning
 	// HasOneNode means that all the data agrees on one database with a single node, so there is no stale node to promote.
 	HasOneNode bool
+	// RetryTimeout is how long a primary retries a write before failsafe_mode takes over. It is zero without that mode.
+	RetryTimeout time.Duration
 }
 
 // Holds returns the changes to data that is about to serve. The parameter replaced is the other data on this host.
@@ -104,7 +107,7 @@ func agreeOnOneNode(a, b *stored) bool {
 }
 
 func holdOf(dir string, s *stored, versions []*stored) Hold {
-	h := Hold{Dir: dir}
+	h := Hold{Dir: dir, RetryTimeout: failsafeRetryTimeout(s.keys["config"])}
 	for _, name := range slices.Sorted(maps.Keys(s.keys)) {
 		if strings.HasPrefix(name, "members/") || slices.Contains([]string{"failover", "failsafe", "leader", "sync"}, name) {
 			h.Edits = append(h.Edits, revbump.Edit{Key: dir + "/" + name, Delete: true})

@@ -90,6 +90,18 @@ func (p *Plan) heldDirs() (dirs []string) {
 	return dirs
 }
 
+// maxQuietPeriod limits QuietPeriod, because all other clients wait too.
+const maxQuietPeriod = 30 * time.Second
+
+// QuietPeriod returns how long etcd must stay down before a recovered member starts. patroni.Barrier stops only a new round
+// of Patroni's loop. A primary that is still retrying the write of its last round would run into the alarm, and demote itself.
+func (p *Plan) QuietPeriod() (period time.Duration) {
+	for _, h := range p.holds() {
+		period = max(period, h.RetryTimeout)
+	}
+	return min(period, maxQuietPeriod)
+}
+
 // NeedsCommand reports whether an election stays held until the operator runs maintain.
 func (p *Plan) NeedsCommand() bool { return p.NoUnit && len(p.heldDirs()) > 0 }
 

@@ -60,3 +60,19 @@ func TestMissingOrDamagedDataIsNotRead(t *testing.T) {
 		t.Errorf("with damaged data: %v, %t", err, p.hasReadReplaced)
 	}
 }
+
+func TestQuietPeriod(t *testing.T) {
+	for config, want := range map[string]time.Duration{
+		`{"retry_timeout":7}`:                        0,
+		`{"failsafe_mode":true}`:                     10 * time.Second,
+		`{"failsafe_mode":"on","retry_timeout":7}`:   7 * time.Second,
+		`{"failsafe_mode":true,"retry_timeout":900}`: maxQuietPeriod,
+	} {
+		var p Plan
+		p.Observe([]byte("/service/pg/members/a"), []byte(`{"conn_url":"postgres://db","api_url":"http://db","state":"running","role":"primary"}`), false)
+		p.Observe([]byte("/service/pg/config"), []byte(config), false)
+		if got := p.QuietPeriod(); got != want {
+			t.Errorf("%s: %s", config, got)
+		}
+	}
+}

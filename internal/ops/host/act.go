@@ -50,7 +50,7 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepArchive:
 		return h.Archive(plan)
 	case joiner.StepRecover:
-		return refuseUnlessTemporary(h.makeAlone(), "if the data cannot be used, run elastic-etcd recover plan again without this host")
+		return refuseUnlessTemporary(h.makeAlone(ctx), "if the data cannot be used, run elastic-etcd recover plan again without this host")
 	case joiner.StepRegister:
 		return h.register(ctx, *plan.Entry)
 	case joiner.StepClaim:
@@ -263,7 +263,7 @@ func (h *Host) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
 }
 
 // makeAlone carries out the recorded recovery plan. It also holds the elections of Patroni, and starts a new timeline.
-func (h *Host) makeAlone() error {
+func (h *Host) makeAlone(ctx context.Context) error {
 	p, d, now := h.Settings.Policy, h.Last.Disk, time.Now()
 	old := backup.DataOf(p.DataDir, d, now)
 	edits := &recoveryEdits{timeline: old.Timeline.Recovered(backup.NewTimelineID(), d.Recovery.Plan, old.Revision, now)}
@@ -274,6 +274,10 @@ func (h *Host) makeAlone() error {
 	}
 	for _, warning := range edits.Warnings() {
 		warning.Log(h.Reporter.Log.Warn)
+	}
+	if left := edits.QuietPeriod() - time.Since(now); left > 0 {
+		h.Reporter.Log.Infof("waiting %s, until Patroni's retry_timeout has passed, so that failsafe_mode keeps its primary running", left.Round(time.Second))
+		sleep.For(ctx, left)
 	}
 	return nil
 }
