@@ -62,6 +62,11 @@ func (r *Run) change(ctx context.Context) error {
 	if r.Options.DryRun {
 		return r.session.Run(ctx, first)
 	}
+	if r.restartsMembers() { // a refusal because of an old Patroni should not come after a minute's wait and the question
+		if err := r.session.Guard(ctx, first); err != nil {
+			return err
+		}
+	}
 	if err := r.tryAndAsk(ctx, first); err != nil {
 		return err
 	}
@@ -80,6 +85,10 @@ func (r *Run) change(ctx context.Context) error {
 		return exit.NotNow(fmt.Errorf("all hosts have the new settings, but %w", err)).WithHint("run this command again")
 	}
 	return nil
+}
+
+func (r *Run) restartsMembers() bool {
+	return slices.ContainsFunc(r.Change.Names(), func(name clusterconf.Name) bool { return name.IsEtcds() && r.Change[name] != r.before.Values[name] })
 }
 
 func taskFor(verb rollout.Verb, r clusterconf.Record) rollout.Task {

@@ -93,9 +93,11 @@ func (m Member) save(ctx context.Context, s joiner.Status, before, own clusterco
 			return err
 		}
 	}
-	hasNewDestination := hasChanged(clusterconf.Recipient) || hasChanged(clusterconf.Bucket)
-	savesFirst := s.Self == s.Cluster.Leader && !settings.Backup.TimerEnabled.IsZero()
-	if hasNewDestination && savesFirst { // the operator wants to try the key and the bucket now, and not at midnight
+	// The operator wants to try the key and the bucket now, and not at midnight. And as long as a host's newest snapshot is
+	// encrypted, it takes a missing recipient for a mistake.
+	triesBucket := hasChanged(clusterconf.Bucket) && s.Self == s.Cluster.Leader
+	needsSnapshot := triesBucket || hasChanged(clusterconf.Recipient)
+	if needsSnapshot && !settings.Backup.TimerEnabled.IsZero() {
 		return m.Unit.Manager.Restart(ctx, "elastic-etcd-snapshot.service")
 	}
 	return nil

@@ -24,9 +24,6 @@ type Disagreement struct {
 	Remove []LocalLine
 }
 
-// CertNames is the setting for further names in the members' certificates.
-const CertNames Name = "ELASTIC_ETCD_CERT_NAMES"
-
 // pairs are settings that config set accepts only together. The first gives the second its meaning.
 var pairs = [][]Name{{CompactionMode, CompactionRetention}, {HeartbeatInterval, ElectionTimeout}, {Recipient, Bucket}}
 

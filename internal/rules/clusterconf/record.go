@@ -11,7 +11,7 @@ import (
 // The keys in etcd. ReportPrefix is followed by a member's ID.
 const (
 	RecordKey    = "_elastic-etcd/settings"
-	ReportPrefix = RecordKey + "/"
+	ReportPrefix = "_elastic-etcd/settings/"
 )
 
 // The kinds of signed values.

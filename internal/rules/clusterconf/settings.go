@@ -34,6 +34,7 @@ const (
 	SnapshotEvery       Name = "ELASTIC_ETCD_SNAPSHOT_EVERY"
 	DeadAfter           Name = "ELASTIC_ETCD_DEAD_AFTER"
 	Timeout             Name = "ELASTIC_ETCD_TIMEOUT"
+	CertNames           Name = "ELASTIC_ETCD_CERT_NAMES"
 	// BucketCredentials is not a variable. Its value is encrypted: see EncryptCredentials.
 	BucketCredentials Name = "bucket-credentials"
 )
@@ -86,7 +87,7 @@ var Settings = []Setting{
 	{Name: "ELASTIC_ETCD_DEFRAG_HOURS", Usage: "daily window for defragmentation, such as 22:30-04:00", parse: hours},
 	{Name: DeadAfter, Usage: "how long a member must be down to count as dead", Default: "1m", parse: duration(time.Second)},
 	{Name: Timeout, Usage: "longest wait for other hosts", Default: "5m", parse: duration(30 * time.Second)},
-	{Name: "ELASTIC_ETCD_CERT_NAMES", Usage: "further names and addresses in the members' certificates", MustAgree: true, parse: hostNames},
+	{Name: CertNames, Usage: "further names and addresses in the members' certificates", MustAgree: true, parse: hostNames},
 	{Name: "ELASTIC_ETCD_CERT_LIFETIME", Usage: "how long the members' certificates are valid", Default: "8760h", parse: duration(time.Hour)},
 
 	{Name: BucketCredentials, Usage: "the keys for the bucket, from --bucket-credentials", parse: ciphertext},

@@ -34,7 +34,6 @@ type restarted struct {
 const (
 	ifChanged   = "elastic-etcd restart --if-changed"
 	runMaintain = "systemctl start elastic-etcd-maintain.service"
-	asAdmin     = `eval "$(elastic-etcd client env)"; `
 )
 
 // atOnce runs restart on all hosts at the same moment. No etcd may stop before the previous one runs again.
