@@ -36,42 +36,30 @@ type restoreCmd struct {
 	snapshotBucket          string
 }
 
-const restoreDescription = restoreKeysHelp + `If the data of all members is lost, stop etcd on all hosts, and omit --keys. restore runs etcdutl
-to create the data of a new cluster, with this host as its only member, and prints how the other
-hosts can join.
+const restoreDescription = `restore has three jobs, one for each line above. FILE is a snapshot, a directory or s3:// URL with
+snapshots, or - for standard input. The latest data is restored, unless you pass --at.
 
-If FILE is a directory, the latest snapshot in it is restored. If FILE is -, the snapshot is
-read from standard input. For a snapshot that is encrypted with age, pass --identity. FILE
-can also be an s3:// URL, as for snapshot check. If this host's frequent snapshots go to a
-bucket, its own directory stands for those too.
+GET KEYS BACK, with --keys or --all-keys:
+The cluster keeps running, and you can use any machine. restore lists the keys that differ, asks,
+writes them as a client would, and prints how to undo that. Without FILE, it reads etcd's history,
+or else this host's snapshots. It skips keys with a lease, and the state of elastic-etcd and
+Patroni. It also skips a key that a client writes meanwhile, and then exits with status 78.
 
-With --at, the keys are restored as they were at a revision or a time. That needs room for a copy
-of the snapshot in TMPDIR or /var/tmp. Users and permissions stay as in the snapshot.
+RESTORE THE CLUSTER ON THIS HOST, if the data of all members is lost:
+First stop etcd on all hosts, and in a group, suspend the replacement of hosts. restore creates a
+new cluster with this host as its only member, and prints how the others join. It refuses if an
+old member is running, if this host has data and --yes is missing, or if the snapshot is damaged
+or too new for etcd or etcdutl here. This host's directory of snapshots stands for its bucket too.
+--at needs room for a copy in TMPDIR or /var/tmp, and leaves the users as in the snapshot.
 
-If this host has --group, a secret and a discovery token, the other hosts join without any
-change to their settings, unless you pass --unrelated. First suspend the group's replacement of
-hosts.
+RESTORE A GROUP WITHOUT A LOGIN, with --remote, if its token is in a bucket:
+First suspend the group's replacement of hosts. From any machine, restore asks a waiting host to
+restore the latest snapshot, or the one that you name. That host gets only the key of that one
+file, and the others join by themselves. If the command is interrupted, run it again.
 
-If that token is in a bucket, you need no login. With --remote, run the command on any machine.
-It asks one of the group's waiting hosts to restore the latest snapshot beside the token or at
---snapshot-bucket, or the one that you name, and shows the progress and the host's warnings. The
-host gets only the key of that one file. It is safe to interrupt the command, and to run it again.
-
-The cluster gets a new ID. Its revision, raft index and raft term start above any value that
-clients have seen. A watch from an old revision therefore fails with "compacted", and clients do
-not need a restart. Alarms in the snapshot are cleared, except for NOSPACE if the database may
-still be too large. The command then prints how to clear it.
-
-If Patroni uses the cluster, its election is held until all its nodes have reported, so that it
-cannot promote a stale one. The command prints each write. Other applications' keys are unchanged.
-
-It refuses to bootstrap a cluster if:
-- a member of the old cluster is still running, on this host or another,
-- this host has etcd data and --yes is missing (with --yes the data is renamed to
-  *.removed-TIME, and never deleted),
-- the snapshot is damaged, comes from a newer etcd than this host's, or cannot be decrypted with
-  any of the identities, or
-- etcdutl is missing or too old.
+A restored cluster has a new ID and a higher revision, so old watches fail with "compacted", and
+most clients need no restart. Patroni's election is held until all its nodes have reported, so that
+it cannot promote a stale one. The steps are in /usr/share/doc/elastic-etcd/docs/disaster.md.
 
 EXAMPLES:
    elastic-etcd restore --keys=/app/ --at=14:05
@@ -87,30 +75,38 @@ func restoreCommand(a *app) *cli.Command {
 			"elastic-etcd restore [--yes] [--at MOMENT] [--identity FILE] [--unit UNIT] " + help.GlobalOptions + " FILE\n" +
 			"elastic-etcd restore --remote --identity FILE --secret-file FILE --discovery URL [NAME|URL]",
 		Description: restoreDescription,
-		Flags:       append(restoreKeysFlags(), cmd.ownFlags()...),
+		Flags:       slices.Concat(cmd.commonFlags(), restoreKeysFlags(), cmd.clusterFlags(), cmd.remoteFlags()),
 		Action:      a.loader.withWholeConfig(cmd.run),
 
 		DisableSliceFlagSeparator: true, // a path may contain a comma
 	}
 }
 
-func (cmd *restoreCmd) ownFlags() []cli.Flag {
+func (cmd *restoreCmd) commonFlags() []cli.Flag {
 	return []cli.Flag{
-		cmd.flags.format(),
-		&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive this host's existing etcd data; with --keys or --remote, do not ask for consent"},
-		&cli.BoolFlag{Name: "remote", Destination: &cmd.remote, Usage: "restore on a waiting host of the group, through the bucket of its token"},
-		&cli.BoolFlag{Name: "withdraw", Destination: &cmd.withdraw, Usage: "with --remote, cancel the restore that is under way"},
-		&cli.BoolFlag{Name: "offer", Destination: &cmd.offer, Usage: "wait for restore --remote; a unit runs this on the hosts of a group"},
-		cmd.flags.string(&cmd.snapshotBucket, "snapshot-bucket", "", "with --remote, also look for snapshots at this `URL`"),
-		atFlag(), identityFlag(), timelineFlag(),
-		formerSecretFlag(),
+		atFlag(), identityFlag(), timelineFlag(), formerSecretFlag(),
+		&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "rename this host's etcd data to *.removed-TIME; with --keys or --remote, do not ask for consent"},
+		cmd.flags.format(), cmd.flags.unit(), cmd.flags.config(),
+	}
+}
+
+func (cmd *restoreCmd) clusterFlags() []cli.Flag {
+	return help.Group("Options to restore the cluster",
 		&cli.BoolFlag{Name: "as-is", Destination: &cmd.asIs, Usage: "do not change the keys of Patroni, which may then promote a stale node and lose rows"},
 		tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "raise the revision above any that clients have seen",
 			Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
 		cmd.flags.string(&cmd.etcdutl, "etcdutl", "",
 			"executable `file` of etcdutl (default: the one in PATH, otherwise the one in a package of etcd)"),
-		cmd.flags.unit(), cmd.flags.config(),
-	}
+	)
+}
+
+func (cmd *restoreCmd) remoteFlags() []cli.Flag {
+	return help.Group("Options to restore a group",
+		&cli.BoolFlag{Name: "remote", Destination: &cmd.remote, Usage: "restore on a waiting host, through the bucket of the token"},
+		&cli.BoolFlag{Name: "withdraw", Destination: &cmd.withdraw, Usage: "with --remote, cancel the restore that is under way"},
+		cmd.flags.string(&cmd.snapshotBucket, "snapshot-bucket", "", "with --remote, also look for snapshots at this `URL`"),
+		&cli.BoolFlag{Name: "offer", Destination: &cmd.offer, Usage: "wait for restore --remote; a unit runs this on the hosts of a group"},
+	)
 }
 
 func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {

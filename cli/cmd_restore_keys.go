@@ -14,31 +14,24 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-const restoreKeysHelp = `With --keys or --all-keys, the cluster keeps running, and you can use any machine. restore lists
-the keys that differ from --at, or from the latest snapshot, asks, and writes them as a client
-would. It prints the commands that undo and continue this. Without FILE, it reads etcd's own
-history, or else this host's snapshots. It skips keys with a lease, and the state of elastic-etcd
-and Patroni. If a client writes a key after it was listed, it is skipped, and the status is 78.
-
-`
-
 func restoreKeysFlags() []cli.Flag {
-	return []cli.Flag{
+	return help.Group("Options to get keys back",
 		&cli.StringSliceFlag{Name: "keys", Usage: "restore the keys with this `prefix` in the running cluster; can be repeated"},
 		&cli.BoolFlag{Name: "all-keys", Usage: "like --keys, for all keys"},
 		&cli.BoolFlag{Name: "exact", Usage: "take each value of --keys as one whole key"}, // --key is the private key for --cert
-		&cli.BoolFlag{Name: "only-missing", Usage: "with --keys, only create keys, and change none that exists"},
-		&cli.BoolFlag{Name: "show-values", Usage: "with --keys, also list the values that change, which may be secrets"},
-		&cli.BoolFlag{Name: "delete", Usage: "with --keys, also delete the keys that did not exist then"},
-		&cli.BoolFlag{Name: "dry-run", Usage: "with --keys, list all differences, and change nothing"},
-		&cli.IntFlag{Name: "undo", HideDefault: true, Usage: "with --keys, undo the restore with this `ID`, except for keys that were written since"},
-		&cli.IntFlag{Name: "resume", HideDefault: true, Usage: "with --keys, continue the restore with this `ID`, except for keys that were written since"},
-	}
+		&cli.BoolFlag{Name: "only-missing", Usage: "only create keys, and change none that exists"},
+		&cli.BoolFlag{Name: "show-values", Usage: "also list the values that change, which may be secrets"},
+		&cli.BoolFlag{Name: "delete", Usage: "also delete the keys that did not exist then"},
+		&cli.BoolFlag{Name: "dry-run", Usage: "list all differences, and change nothing"},
+		&cli.IntFlag{Name: "undo", HideDefault: true, Usage: "undo the restore with this `ID`, except for keys that were written since"},
+		&cli.IntFlag{Name: "resume", HideDefault: true, Usage: "continue the restore with this `ID`, except for keys that were written since"},
+	)
 }
 
 // isAboutKeys is true for any flag of restore --keys, so that a lone --dry-run cannot restore the whole cluster.
