@@ -201,12 +201,32 @@ func initialMembersIn(vars environ.Vars) string {
 
 // addSizeAndCompaction adds the cluster size and automatic compaction to the file, unless the operator has set them.
 // Without compaction, every cluster eventually fills its quota.
-func (r *run) addSizeAndCompaction(s settings.Settings, t *etcdunit.Target, draft *conffile.Config) {
+func (r *run) addSizeAndCompaction(ctx context.Context, s settings.Settings, t *etcdunit.Target, draft *conffile.Config) {
 	// If the list of hosts may grow, its length is not stored as the size, because each start counts the hosts again.
-	if s.Policy.Size > 0 && !s.Sources.HostsMayGrow {
-		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(s.Policy.Size))
+	isCounted := s.Policy.Size > 0 && !s.Sources.HostsMayGrow
+	if isCounted && draft.Variables().Get(environ.OfFlag("cluster-size")) == "" {
+		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(max(s.Policy.Size, r.runningVoters(ctx, s))))
 	}
 	if t.Etcd.ExplicitValue("auto-compaction-retention") == "" {
 		r.addUnlessSet(draft, "auto-compaction", conffile.SetupCompaction)
 	}
+}
+
+// runningVoters returns the number of voters in the cluster that this host is to join, or 0 if none answers. A later host
+// may be given a single address, and with a size of one it could not even replace a dead member.
+func (r *run) runningVoters(ctx context.Context, s settings.Settings) int {
+	if r.New || r.NoStart {
+		return 0
+	}
+	h, err := openQuietly(s)
+	if err != nil {
+		return 0
+	}
+	defer h.Close()
+	o, _ := h.Observe(ctx) // the start reports any error
+	status, _ := joiner.StatusOf(s.Policy, o)
+	if !status.Quorum {
+		return 0
+	}
+	return status.Voters
 }

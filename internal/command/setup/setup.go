@@ -166,7 +166,7 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	if err := r.checkKeepsMember(ctx, s); err != nil {
 		return d, err
 	}
-	r.addSizeAndCompaction(s, t, draft)
+	r.addSizeAndCompaction(ctx, s, t, draft)
 	d, err = r.findData(ctx, s, t)
 	if err := cmp.Or(r.secrets.checkNoRotation(d), err); err != nil {
 		return d, err

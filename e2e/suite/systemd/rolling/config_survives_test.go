@@ -78,7 +78,7 @@ func TestSystemdConfigSurvivesAllHosts(t *testing.T) {
 		waitAllHealthy(survivor)
 		survivor.Shell(asAdmin + "etcdctl del _elastic-etcd/backup")
 		hosts[i].PowerOff()
-		out := f.Shell(fresh, "elastic-etcd setup --secret-file etcd.secret --dead-after 2s --cluster-size 3 --hosts "+survivor.Addr, "0",
+		out := f.Shell(fresh, "elastic-etcd setup --secret-file etcd.secret --dead-after 2s --hosts "+survivor.Addr, "0",
 			"takes from the cluster's settings: ELASTIC_ETCD_SNAPSHOT_RECIPIENT, "+quotaVariable)
 		if namesMetrics := strings.Contains(out, "other hosts set ELASTIC_ETCD_METRICS_DIR"); namesMetrics != (hosts[i] != a) || strings.Contains(out, "lacks") {
 			t.Errorf("the warnings are wrong:\n%s", out)
