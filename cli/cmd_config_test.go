@@ -85,7 +85,7 @@ func TestCompletionOfSettings(t *testing.T) {
 
 func TestConfigSaysWhatToDo(t *testing.T) {
 	for args, says := range map[string]string{
-		"config set ETCD_DATA_DIR=/data":            "set it in /etc/elastic-etcd/elastic-etcd.conf",
+		"config set ETCD_DATA_DIR=/data":            "belong in /etc/elastic-etcd/elastic-etcd.conf",
 		"config set quota-backend-byte=8GB":         "did you mean quota-backend-bytes?",
 		"config set quota-backend-bytes=":           "elastic-etcd config unset quota-backend-bytes",
 		"config show -endpoints=http://127.0.0.1:1": "pass --secret-file",

@@ -205,6 +205,9 @@ func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+	if c.IsSet("identity") && !s.Encrypted {
+		cmd.term.log.Warn("this snapshot is not encrypted, so it does not show whether --identity is the right key")
+	}
 	return cmd.term.showSnapshot(s)
 }
 

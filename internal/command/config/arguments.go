@@ -79,7 +79,8 @@ func find(name string) (clusterconf.Setting, error) {
 	s, err := clusterconf.Find(name)
 	if err != nil {
 		return s, exit.Usagef("%w", err).
-			WithHint("set it in /etc/elastic-etcd/elastic-etcd.conf on each host; to see what the cluster can hold, run: elastic-etcd config set --help")
+			WithHint("paths, URLs and rarer settings belong in /etc/elastic-etcd/elastic-etcd.conf; " +
+				"to see what the cluster can hold, run: elastic-etcd config set --help")
 	}
 	return s, nil
 }

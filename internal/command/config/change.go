@@ -34,8 +34,11 @@ type Run struct {
 
 // Do makes the change. The result says how far it got, also with an error.
 func (r *Run) Do(ctx context.Context) (Result, error) {
-	r.Options.Yes = true
-	var err error
+	s, err := host.AwaitQuorum(ctx, r.Host.Settings.Policy, r.Host.Observe)
+	if err != nil {
+		return Result{}, err
+	}
+	r.Options.Yes = s.Voters < 3
 	if r.session, err = rolloutexec.Begin(ctx, r.Host, r.Options); err != nil {
 		return Result{}, err
 	}

@@ -48,7 +48,7 @@ func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Stat
 		others := slices.DeleteFunc(report.AwaitingRestart(), func(name clusterconf.Name) bool { return slices.Contains(change.Names(), name) })
 		switch {
 		case !hasReported:
-			p.Notes = append(p.Notes, rollout.Name(m)+" has not reported its settings: its elastic-etcd is too old, or maintain has not run there yet.")
+			p.Notes = append(p.Notes, rollout.Name(m)+" has not reported its settings: maintain has not run there yet, or its elastic-etcd is too old.")
 		case len(others) > 0 && change.ConcernsEtcd():
 			for _, name := range others {
 				p.Notes = append(p.Notes, fmt.Sprintf("%s runs with another %s, which its restart changes to %s.",

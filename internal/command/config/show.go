@@ -88,13 +88,13 @@ func (o Overview) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "generation %d of the cluster's settings\n", o.Generation)
 	}
 	for _, name := range o.names {
-		fmt.Fprintf(&b, "\n%s: %s\n", format.Printable(string(name)), format.Printable(cmp.Or(display(name, o.Settings[name]), "not set")))
+		fmt.Fprintf(&b, "\n%s: %s\n", format.Printable(string(name)), format.Printable(cmp.Or(display(name, o.Settings[name]), "not set for the cluster")))
 		o.writeRows(&b, name)
 	}
 	for _, m := range o.Members {
 		switch {
 		case m.Settings == nil:
-			fmt.Fprintf(&b, "\nhost %q has not reported its settings: its elastic-etcd is too old, or maintain has not run there yet\n", m.Name)
+			fmt.Fprintf(&b, "\nhost %q has not reported its settings: maintain has not run there yet, or its elastic-etcd is too old\n", m.Name)
 		case m.Generation < o.Generation:
 			fmt.Fprintf(&b, "\nhost %q still has generation %d, until maintain runs there\n", m.Name, m.Generation)
 		}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"filippo.io/age"
+
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -19,7 +21,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -61,6 +65,7 @@ func (m *member) nextStartWith(values clusterconf.Values) host.NextStartFunc {
 		next = m.Next
 		next.HostValues = map[clusterconf.Name]clusterconf.HostValue{}
 		next.Backup.Bucket = values[clusterconf.Bucket]
+		next.Cluster.Values = values
 		if quota := values[clusterconf.Quota]; quota != "" {
 			next.Derived = []joiner.Setting{{Flag: clusterconf.Quota.Flag(), Value: quota}}
 		}
@@ -178,5 +183,20 @@ func TestFailedMemberReturnsToItsCopy(t *testing.T) {
 	err := m.Do(t.Context(), rollout.Task{Verb: rollout.ApplySettings, Settings: "ETCD_QUOTA_BACKEND_BYTES=4000000000\n"})
 	if err == nil || !strings.Contains(err.Error(), "runs again as it did before") || strings.Join(starts, ",") != "4000000000," {
 		t.Errorf("etcd has started with %q: %v", starts, err)
+	}
+}
+
+func TestBucketThatRejectsTheHost(t *testing.T) {
+	m, server := newMember(t), fakes3.Start(t)
+	identity, err := age.GenerateX25519Identity()
+	must(t, err)
+	m.Next.Backup.Recipients = snapfile.Recipients{identity.Recipient().String()}
+	m.Next.Bucket.Env = fakes3.Env()
+	url := server.Location("etcd").String()
+	for url, isRefused := range map[string]bool{url: false, strings.Replace(url, fakes3.Bucket, "missing", 1): true} {
+		_, err := m.Check(t.Context(), rollout.Task{Verb: rollout.StoreSettings, Settings: clusterconf.Values{clusterconf.Bucket: url}.Text()})
+		if (err != nil) != isRefused {
+			t.Errorf("%s: %v", url, err)
+		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -47,7 +48,9 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 	if err := checkBackups(next); err != nil {
 		return false, err
 	}
-	p.tryNewBucket(ctx, next)
+	if err := p.tryNewBucket(ctx, next); err != nil {
+		return false, err
+	}
 	if task.Verb == rollout.StoreSettings {
 		return true, nil
 	}
@@ -77,12 +80,14 @@ func checkBackups(next settings.Settings) error {
 // bucketTimeout is short, because the coordinator waits for the check.
 const bucketTimeout = 3 * time.Second
 
-// tryNewBucket only warns, because the bucket or its policy may be created later, and status reports uploads that fail.
-func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) {
+// tryNewBucket fails if the store rejects this host, which would stop the frequent snapshots. It only warns if there is no
+// answer, because that may pass.
+func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) error {
 	isNew := func(name clusterconf.Name) bool { return next.Cluster.Values[name] != next.Cluster.Copy.Values[name] }
 	at, _ := next.Backup.Location()
-	if at == nil || !(isNew(clusterconf.Bucket) || isNew(clusterconf.BucketCredentials)) {
-		return
+	hasNewLogin := isNew(clusterconf.Bucket) || isNew(clusterconf.BucketCredentials)
+	if at == nil || !hasNewLogin {
+		return nil
 	}
 	login := next.Bucket
 	keys, err := clusterconf.DecryptCredentials(next.CAs.RolloutKeys(), next.Cluster.Values[clusterconf.BucketCredentials])
@@ -95,9 +100,13 @@ func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) {
 	if err == nil {
 		err = b.Objects.CheckAccess(ctx, false)
 	}
-	if err != nil {
-		p.Host.Reporter.Warn("snapshots cannot be uploaded: "+err.Error(), "")
+	if bucket.IsRejection(err) {
+		return fmt.Errorf("it could upload no snapshots: %w", err)
 	}
+	if err != nil {
+		p.Host.Reporter.Warn("snapshots cannot be uploaded yet: "+err.Error(), "")
+	}
+	return nil
 }
 
 // Do implements rolloutexec.Handler.

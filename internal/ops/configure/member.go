@@ -14,8 +14,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -95,8 +97,11 @@ func (m Member) save(ctx context.Context, s joiner.Status, before, own clusterco
 	}
 	// The operator wants to try the key and the bucket now, and not at midnight. And as long as a host's newest snapshot is
 	// encrypted, it takes a missing recipient for a mistake.
-	triesBucket := hasChanged(clusterconf.Bucket) && s.Self == s.Cluster.Leader
-	needsSnapshot := triesBucket || hasChanged(clusterconf.Recipient)
+	hasNewLogin := hasChanged(clusterconf.Bucket) || hasChanged(clusterconf.BucketCredentials)
+	needsSnapshot := hasChanged(clusterconf.Recipient) || (hasNewLogin && s.Self == s.Cluster.Leader)
+	if hasNewLogin || needsSnapshot { // until the next run of maintain, doctor would judge this host by its former destination
+		_ = hostinfo.Amend(ctx, m.Host.Store(s.Cluster.ID), s.Self, func(info *hostinfo.Info) { info.Backup = catalog.BackupReport{} })
+	}
 	if needsSnapshot && !settings.Backup.TimerEnabled.IsZero() {
 		return m.Unit.Manager.Restart(ctx, "elastic-etcd-snapshot.service")
 	}

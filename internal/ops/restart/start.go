@@ -119,6 +119,8 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 			if r.hasLock && waitsForLock {
 				r.releaseLock(ctx)
 			}
+		case now.Sub == "start-pre":
+			why = "an ExecStartPre= command of the unit is still running"
 		case now.Sub == "start":
 			why = "etcd is running, but is not ready: it may be waiting for a quorum"
 		}
@@ -131,8 +133,10 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 	if ctx.Err() != nil {
 		return exit.NotNow(fmt.Errorf("interrupted: systemd continues with the restart, as systemctl status %s shows", unit))
 	}
-	return exit.NotNow(fmt.Errorf("etcd is not back after %s: %s; it keeps trying, and journalctl -u %s has its log",
-		time.Since(began).Round(time.Second), why, unit))
+	if !r.UndoIfSlow {
+		why += "; it keeps trying"
+	}
+	return exit.NotNow(fmt.Errorf("etcd is not back after %s: %s, and journalctl -u %s has its log", time.Since(began).Round(time.Second), why, unit))
 }
 
 const noAnswer = "its member does not answer this host"

@@ -75,7 +75,7 @@ var Settings = []Setting{
 	{Name: "ETCD_AUTH_TOKEN_TTL", Usage: "how long an unused login stays valid", Default: "300", MustAgree: true, parse: ticks(time.Second, 30, 1e8)},
 	{Name: "ETCD_SNAPSHOT_COUNT", Usage: "raft entries between two raft snapshots", parse: count(100, 1e7)},
 	{Name: "ETCD_MAX_WALS", Usage: "number of old WAL files to keep", Default: "5", parse: count(1, 1e4)},
-	{Name: "ETCD_LOG_LEVEL", Usage: "debug, info, warn or error", Default: "info", parse: oneOf("debug", "info", "warn", "error", "panic", "fatal")},
+	{Name: "ETCD_LOG_LEVEL", Usage: "debug, info, warn, error, panic or fatal", Default: "info", parse: oneOf("debug", "info", "warn", "error", "panic", "fatal")},
 	{Name: "ETCD_METRICS", Usage: "basic, or extensive for histograms of requests", Default: "basic", parse: oneOf("basic", "extensive")},
 
 	{Name: Recipient, Usage: "age public keys that snapshots are encrypted to", MustAgree: true, parse: recipients},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -42,9 +43,21 @@ func (s *Store) CheckAccess(ctx context.Context, readOnly bool) error {
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("the bucket %s denies the permission to %s", s.at.Bucket, strings.Join(missing, " and to "))
+		return deniedError(fmt.Sprintf("the bucket %s denies the permission to %s", s.at.Bucket, strings.Join(missing, " and to ")))
 	}
 	return cmp.Or(readErr, writeErr)
+}
+
+type deniedError string
+
+func (e deniedError) Error() string { return string(e) }
+
+// IsRejection reports whether an error of CheckAccess is the store's own answer that the bucket, the keys or their
+// permissions are wrong. Waiting does not change that.
+func IsRejection(err error) bool {
+	answer, _ := errors.AsType[statusError](err)
+	_, lacksPermission := errors.AsType[deniedError](err)
+	return lacksPermission || answer.status == http.StatusForbidden || answer.status == http.StatusNotFound
 }
 
 func isDenied(err error) bool {
