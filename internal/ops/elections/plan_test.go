@@ -63,10 +63,10 @@ func TestMissingOrDamagedDataIsNotRead(t *testing.T) {
 
 func TestQuietPeriod(t *testing.T) {
 	for config, want := range map[string]time.Duration{
-		`{"retry_timeout":7}`:                        0,
-		`{"failsafe_mode":true}`:                     10 * time.Second,
-		`{"failsafe_mode":"on","retry_timeout":7}`:   7 * time.Second,
-		`{"failsafe_mode":true,"retry_timeout":900}`: maxQuietPeriod,
+		`{"retry_timeout":7}`:                                 0,
+		`{"failsafe_mode":true}`:                              10 * time.Second,
+		`{"failsafe_mode":"on","retry_timeout":7}`:            7 * time.Second,
+		`{"failsafe_mode":true,"retry_timeout":90,"ttl":200}`: maxQuietPeriod,
 	} {
 		var p Plan
 		p.Observe([]byte("/service/pg/members/a"), []byte(`{"conn_url":"postgres://db","api_url":"http://db","state":"running","role":"primary"}`), false)
