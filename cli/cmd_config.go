@@ -206,10 +206,10 @@ func (cmd *configCmd) connect(ctx context.Context) (*host.Host, *etcdunit.Target
 		role = cmd.resolver.asMember(cmd.in.options.WithoutDeadAfter())
 	}
 	h, t, disconnect, err := cmd.hosts.connect(ctx, role)
-	if err == nil && h.Settings.CAs == nil {
+	if err == nil && !h.Settings.CanSign() {
 		disconnect()
 		err = exit.Usagef("config needs the cluster's secret, with which the settings are signed").
-			WithHint("run it as root on a host from elastic-etcd setup, or pass --secret-file; in a cluster without a secret, edit each host's configuration")
+			WithHint("run it as root on a host from elastic-etcd setup, or pass --secret-file; to give an adopted cluster a secret, run elastic-etcd adopt --all on each host")
 	}
 	return h, t, disconnect, err
 }

@@ -60,8 +60,8 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer h.Close()
-	if h.Settings.CAs == nil {
-		return exit.Usagef("resize needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup. " +
+	if !h.Settings.CanSign() {
+		return exit.Usagef("resize needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup or adopt --all. " +
 			"If the cluster has no secret, set --cluster-size on all hosts instead")
 	}
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
@@ -103,6 +103,9 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 		h.Reporter.Log.Warn(err)
 	}
 	report := render.NewResize(s, hostInfos, size, p.Unit)
+	if h.Settings.SignsOnly {
+		report.ForSigningSecret(s, size)
+	}
 	report.DryRun = cmd.dryRun
 	return report, resize.Run(ctx, h.Store(s.Cluster.ID), h.Settings.CAs.RolloutKeys(), s.Cluster, size, cmd.dryRun)
 }

@@ -95,6 +95,10 @@ EXIT STATUS:
 }
 
 func (cmd *secretCmd) runRotation(ctx context.Context, _ *cli.Command) error {
+	if fleet := cmd.in.options.Fleet; fleet.SignsOnly() {
+		return exit.Usagef("this host's secret only signs, so there are no certificates to rotate").
+			WithHint("to change the secret, replace " + fleet.SigningSecretFile + " on all hosts, and keep the old one for restore --former-secret-file")
+	}
 	run := &cmd.rotate
 	run.File = cmd.in.options.Fleet.SecretFile
 	run.Printer = cmd.term.Printer

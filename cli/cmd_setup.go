@@ -61,6 +61,7 @@ EXAMPLES:
    cat etcd.secret | elastic-etcd setup --secret-file=- --hosts 10.0.0.1,10.0.0.2,10.0.0.3
    elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --no-start
    elastic-etcd setup --secret-file etcd.secret --discovery URL --group --no-block
+   elastic-etcd setup --signing-secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3
 
 EXIT STATUS:
     0   etcd is serving as a voter (--no-block: etcd is starting; --no-start: the host is set up)
@@ -106,7 +107,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	checker := configChecker()
 	checker.Provisional = true
 	run := &cmd.setup
-	run.Flags, run.New, run.SecretFile = givenFlags(c), cmd.in.options.Fleet.New, cmd.in.options.Fleet.SecretFile
+	run.Flags, run.New, run.SecretFile = givenFlags(c), cmd.in.options.Fleet.New, cmd.in.options.Fleet.SecretPath()
 	run.Env = cmd.in.env
 	run.Printer = cmd.term.Printer
 	run.Stderr = cmd.term.stderr

@@ -133,8 +133,8 @@ func (c connector) asAdmin(ctx context.Context, writableDir string, work func(*h
 		return err
 	}
 	defer h.Close()
-	if h.Settings.CAs == nil {
-		return client.ErrNoSecret()
+	if !h.Settings.IssuesCertificates() {
+		return client.ErrNoAdmin(h.Settings)
 	}
 	if err := c.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(writableDir)); err != nil {
 		return err

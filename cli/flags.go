@@ -85,6 +85,9 @@ func (b flagBuilder) fleet() []cli.Flag {
 	o := &b.in.options.Fleet
 	return help.Group("Settings that can be the same on all hosts",
 		b.string(&o.SecretFile, "secret-file", "", "`file` with the cluster's secret, from which this host derives the CA that signs its certificates"),
+		b.string(&o.SigningSecretFile, "signing-secret-file", "",
+			"`file` with a secret that only signs elastic-etcd's records, and leaves etcd's URLs, certificates and users alone; "+
+				"adopt --all sets it, and --secret-file overrides it"),
 		tracked(&b.in.options.Given.Source, b.string(&o.Hosts, "hosts", "",
 			"comma-separated `list` of the cluster's hosts, each as ADDRESS, NAME=ADDRESS or a DNS name; "+
 				"the number of hosts is the default cluster size")),

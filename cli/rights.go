@@ -37,10 +37,10 @@ func rightsOfMember(s settings.Settings) sandbox.Rights {
 // rightsToMaintain returns the rights for a command that also renews the certificates and records an
 // upgrade.
 func rightsToMaintain(s settings.Settings) sandbox.Rights {
-	if s.Certs == nil {
+	if !s.SignsAsMember() {
 		return rightsOfMember(s)
 	}
-	r := rightsOfMember(s).AlsoWriting(string(s.Certs.Dir))
+	r := rightsOfMember(s).AlsoWriting(s.MemberDir())
 	if s.Policy.Unit != "" {
 		r = r.AlsoWriting(statedir.Dir)
 	}

@@ -151,6 +151,7 @@ func deniedError(denial joiner.Plan) error {
 type observer interface {
 	ReadDisk() (joiner.Disk, error)
 	Observe(context.Context) (joiner.Observation, error)
+	Survey(context.Context, []joiner.Member, joiner.Observation) []joiner.Sighting
 	Close()
 }
 

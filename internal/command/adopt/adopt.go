@@ -74,7 +74,11 @@ func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 		return Proposal{}, err
 	}
 	a.warnOfCluster(status, self)
-	return Proposal{confwrite.File{By: command, Variables: a.flags.Variables()}, c, self, a.warnings}, nil
+	return Proposal{a.file(), c, self, a.warnings}, nil
+}
+
+func (a *adoption) file() confwrite.File {
+	return confwrite.File{By: command, Variables: a.flags.Variables()}
 }
 
 func (a *adoption) input(o settings.Options) confload.Input {
@@ -195,6 +199,11 @@ func (a *adoption) dryRun(ctx context.Context, c joiner.Cluster) error {
 	if err != nil {
 		return exit.Refused(err)
 	}
+	warnings, err := checkPeers(ctx, h, a.unit, s.Policy, a.file())
+	if err != nil {
+		return err
+	}
+	a.warnings = append(a.warnings, warnings...)
 	if plan := joiner.Decide(s.Policy, seen); plan.Step != joiner.StepEmit {
 		return exit.Refused(exit.Errorf("the next start of etcd would be refused: %w", exit.OfPlan(plan)))
 	}
@@ -212,11 +221,19 @@ func readableByAll(file string) bool {
 	return err == nil && info.Mode().Perm()&0o004 != 0
 }
 
-// warnOfCluster warns about unreachable members, which may make the derived cluster size too large, about a learner on
-// this host, and about a cluster without fault tolerance.
+// warnOfCluster warns about wrong client URLs, about unreachable members, which may make the derived cluster size too large,
+// about a learner on this host, and about a cluster without fault tolerance.
 func (a *adoption) warnOfCluster(s joiner.Status, self joiner.Member) {
 	for _, m := range s.Cluster.Members {
-		if m.Health.Reached == "" {
+		if why := wrongClientURL(m, s.Cluster.Members); why != "" {
+			a.warnf("member %q advertises the client URL %s, %s, and Patroni connects to the URLs in the member list: "+
+				"on that host, check etcd's advertise-client-urls and listen-client-urls, and restart etcd", m.Name, strings.Join(m.ClientURLs, ","), why)
+		}
+		switch {
+		case m.Health.IsDisplaced():
+			a.warnf("member %s does not take part, because %s: if its etcd logs \"cluster ID mismatch\", "+
+				"run elastic-etcd adopt on that host, which prints how to let it join", m.ID, m.Health.Stranger)
+		case m.Health.Reached == "":
 			a.warnf("member %s at %q does not answer, but counts towards the cluster size: "+
 				"if it is permanently gone, evict it and lower %s", m.ID, m.PeerURLs, environ.OfFlag("cluster-size"))
 		}

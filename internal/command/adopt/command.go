@@ -14,25 +14,31 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Command is one invocation of adopt.
 type Command struct {
 	Yes              bool   // write the configuration, instead of only proposing it
+	All              bool   // also install the secret for signing, and enable the timers
 	Unit             string // empty to detect it
 	WrapperPassesEnv bool
 	Options          settings.Options
 	Env              environ.Vars
 	Checker          Checker
+
+	secret secret.CAs // with All
 }
 
 // Checker validates a configuration as check-config does: one that has not been written yet, or the installed one.
 type Checker interface {
 	CheckDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error)
 	CheckHost(ctx context.Context) (warnings []string, err error)
+	Settings(ctx context.Context, conf *conffile.Config) (settings.Settings, error)
 }
 
 // Run adopts this host, or checks it if it already has a configuration.
@@ -43,6 +49,16 @@ func (c Command) Run(ctx context.Context, given Flags) (Report, error) {
 	}
 	if os.Geteuid() != 0 {
 		return Report{}, exit.Refused(errors.New("adopt needs to read etcd's data and private keys: run it as root"))
+	}
+	if c.All {
+		if c.secret, err = exit.RunInterruptibly(ctx, c.readSecret); err != nil {
+			return Report{}, err
+		}
+		for _, flag := range []string{"secret-file", signingFlag} { // they name the source of the copy
+			delete(given, flag)
+		}
+		c.Options.Fleet.SecretFile = ""
+		c.Options.Fleet.SigningSecretFile = ""
 	}
 	if conf, _ := conffile.Read(""); conf != nil {
 		return c.checkAdopted(ctx, given)
@@ -62,25 +78,48 @@ func (c Command) adoptNew(ctx context.Context, given Flags) (none Report, err er
 	if err != nil {
 		return none, err
 	}
-	change, err := confwrite.ThisHost(t).Prepare(proposal.File)
+	return c.install(ctx, t, proposal.File, proposal.Report(t.Name))
+}
+
+// install checks a configuration, and with Yes writes it. It completes the report.
+func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite.File, report Report) (Report, error) {
+	draft, err := c.draft(&file)
 	if err != nil {
-		return none, err
-	}
-	report := proposal.Report(t.Name, change)
-	warnings, err := c.Checker.CheckDraft(ctx, proposal.File.Draft(), t)
-	report.Warnings = append(report.Warnings, warnings...)
-	if err != nil || !c.Yes {
 		return report, err
 	}
-	report.State = Written
-	return report, change.Install(ctx, func(ctx context.Context) error {
+	change, err := confwrite.ThisHost(t).Prepare(file)
+	if err != nil {
+		return report, err
+	}
+	report = report.withChange(change)
+	warnings, err := c.Checker.CheckDraft(ctx, draft, t)
+	report.Warnings = append(report.Warnings, warnings...)
+	report.Secret = format.OrNull(c.secret.String())
+	report.describeTimers(ctx, t.Manager, c.All)
+	if isComplete := change.Text == file.Earlier && len(report.Timers) == 0 && exists(configuredSecret(draft)); isComplete {
+		report.State = Unchanged
+	}
+	if err != nil || !c.Yes || report.State == Unchanged {
+		return report, err
+	}
+	removeSecret, err := c.installSecret(draft, t)
+	if err != nil {
+		return report, err
+	}
+	err = change.Install(ctx, func(ctx context.Context) error {
 		_, err := c.Checker.CheckHost(ctx)
 		return err
 	})
+	if err != nil {
+		removeSecret()
+		return report, err
+	}
+	report.State = Written
+	return report, enableTimers(ctx, t.Manager, report.Timers)
 }
 
 // checkAdopted checks a host that already has a configuration. If an earlier run of adopt was killed after
-// it wrote the file but before it reloaded systemd, it performs the reload.
+// it wrote the file but before it reloaded systemd, it performs the reload. With All, it adds what the host lacks.
 func (c Command) checkAdopted(ctx context.Context, given Flags) (Report, error) {
 	conf, _ := conffile.Read("") // CheckHost reports any error
 	report, err := ReportExisting(conf, given)
@@ -92,12 +131,21 @@ func (c Command) checkAdopted(ctx context.Context, given Flags) (Report, error) 
 		return report, err
 	}
 	defer t.Close()
+	file := confwrite.File{By: command, Earlier: report.Text}
+	if report.Warnings, err = c.checkPeersOfAdopted(ctx, t, conf, file); err != nil {
+		return report, err
+	}
+	if c.All {
+		return c.install(ctx, t, file, report)
+	}
 	if c.Yes && !t.Unit.Wired {
 		if err := t.Reload(ctx); err != nil {
 			return report, err
 		}
 	}
-	report.Warnings, err = c.Checker.CheckHost(ctx)
+	warnings, err := c.Checker.CheckHost(ctx)
+	report.Warnings = append(report.Warnings, warnings...)
+	report.describeTimers(ctx, t.Manager, false)
 	return report, err
 }
 

@@ -27,6 +27,8 @@ type testHost struct {
 	options settings.Options
 	disk    joiner.Disk
 	cluster joiner.Cluster
+	// sightings is what runs on the hosts that are not members.
+	sightings []joiner.Sighting
 	// admin is the only certificate with which the cluster permits changes. If it is empty, any certificate is
 	// accepted.
 	admin string
@@ -70,6 +72,10 @@ func (h *testHost) Observe(context.Context) (joiner.Observation, error) {
 		h.disk.State, h.disk.Running = joiner.DiskDamaged, false
 	}
 	return joiner.Observation{Disk: disk, Clusters: []joiner.Cluster{c}, Contacts: 3, Named: 3, EtcdVersion: c.Version}, nil
+}
+
+func (h *testHost) Survey(context.Context, []joiner.Member, joiner.Observation) []joiner.Sighting {
+	return h.sightings
 }
 
 func (h *testHost) Close() { h.connections-- }

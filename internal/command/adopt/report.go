@@ -32,21 +32,33 @@ type Report struct {
 	Generator *string    `json:"generator"`
 	Warnings  []string   `json:"warnings"`
 	Undo      string     `json:"undo"`
+	Secret    *string    `json:"secret_id"`
+	Timers    []string   `json:"timers"`
+
+	lacksMaintenance bool
 }
 
-// Report returns the report for a change that has not been made yet.
-func (p Proposal) Report(unit string, c confwrite.Change) Report {
+// Report returns the part of the report that describes the member.
+func (p Proposal) Report(unit string) Report {
 	return Report{
-		State: Proposed, Unit: unit,
+		Unit: unit, File: confwrite.Path, Warnings: p.Warnings,
 		Cluster: &p.Cluster.ID, Member: &p.Self.Name, Size: format.OrNull(len(p.Cluster.Members)),
-		File: confwrite.Path, Text: c.Text, Generator: format.OrNull(c.Binary),
-		Warnings: p.Warnings, Undo: confwrite.Undo(unit, c.Text),
 	}
+}
+
+// withChange adds a change that has not been made yet.
+func (r Report) withChange(c confwrite.Change) Report {
+	r.State = Proposed
+	r.Text = c.Text
+	r.Generator = format.OrNull(c.Binary)
+	r.Undo = confwrite.Undo(r.Unit, c.Text)
+	return r
 }
 
 // WriteJSON prints the report as JSON.
 func (r Report) WriteJSON(w io.Writer) error {
 	r.Warnings = format.NotNull(r.Warnings)
+	r.Timers = format.NotNull(r.Timers)
 	return format.WriteJSON(w, r)
 }
 
@@ -65,12 +77,33 @@ func (r Report) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "elastic-etcd's systemd generator is not installed on this host, "+
 			"so the link that the file above mentions makes %s act as the generator.\n", *r.Generator)
 	}
+	b.WriteString(r.featuresText())
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))
 	}
 	b.WriteString(r.ending())
 	_, err := io.WriteString(w, format.PrintableLines(b.String()))
 	return err
+}
+
+// featuresText says what --all adds, or what is off without it.
+func (r Report) featuresText() (text string) {
+	if r.lacksMaintenance {
+		return "Maintenance, snapshots, the history of keys, restart --all, upgrade, resize and config set are off. " +
+			"To turn them on, create one secret with elastic-etcd secret new >etcd.secret, " +
+			"and add --all --secret-file etcd.secret to this command on each host.\n"
+	}
+	enable := "Enabled"
+	if r.State == Proposed {
+		enable = "Would enable"
+	}
+	if r.Secret != nil {
+		text = fmt.Sprintf("The ID of the secret is %s, which must be the same on all hosts.\n", *r.Secret)
+	}
+	if len(r.Timers) > 0 {
+		text += fmt.Sprintf("%s %s.\n", enable, strings.Join(r.Timers, " and "))
+	}
+	return text
 }
 
 func (r Report) ending() string {

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -124,8 +125,8 @@ func Remove(ctx context.Context, log *logrus.Logger, cluster *etcdauth.Cluster, 
 // AdminAccess returns the settings with which etcdctl connects to this host's member as root.
 func AdminAccess(ctx context.Context, s settings.Settings) (none etcdctl.Access, err error) {
 	switch {
-	case s.CAs == nil:
-		return none, ErrNoSecret()
+	case !s.IssuesCertificates():
+		return none, ErrNoAdmin(s)
 	case s.Certs == nil || len(s.OwnClientURLs) == 0:
 		return none, exit.Usagef("the admin certificate exists only on members: run this on a member, with the flags that it is started with, such as --data-dir")
 	}
@@ -134,8 +135,8 @@ func AdminAccess(ctx context.Context, s settings.Settings) (none etcdctl.Access,
 		return none, exit.Refused(fmt.Errorf("%w: run this as root, on a member whose etcd has started", err))
 	}
 	var urls []string
-	for _, url := range s.OwnClientURLs {
-		urls = append(urls, etcdconn.Dialer{}.LocalURL(ctx, url))
+	for _, own := range s.OwnClientURLs {
+		urls = append(urls, etcdconn.Dialer{}.LocalURL(ctx, withHTTPS(own, s.EtcdConf.Get("listen-client-urls"))))
 	}
 	return etcdctl.Access{
 		Endpoint: strings.Join(urls, ","),
@@ -143,6 +144,21 @@ func AdminAccess(ctx context.Context, s settings.Settings) (none etcdctl.Access,
 		Cert:     dir.Path(membercerts.AdminFile),
 		Key:      dir.Path(membercerts.AdminKeyFile),
 	}, nil
+}
+
+// withHTTPS switches an advertised http URL to https if etcd serves both at its port, as it does during a migration. The
+// admin certificate logs in only over https.
+func withHTTPS(advertised, listenURLs string) string {
+	own, err := url.Parse(advertised)
+	if err != nil || own.Scheme != "http" {
+		return advertised
+	}
+	for _, raw := range settings.SplitList(listenURLs) {
+		if u, err := url.Parse(raw); err == nil && u.Scheme == "https" && u.Port() == own.Port() {
+			own.Scheme = "https"
+		}
+	}
+	return own.String()
 }
 
 // EnableAuth is auth enable.
@@ -166,8 +182,12 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 	return err
 }
 
-// ErrNoSecret returns the error for a command that would log in as root, but lacks the secret.
-func ErrNoSecret() error {
+// ErrNoAdmin returns the error for a command that would log in as root with a certificate from the secret, but cannot.
+func ErrNoAdmin(s settings.Settings) error {
+	if s.SignsOnly {
+		return exit.Usagef("this command needs certificates from the cluster's secret, but this host's secret only signs").
+			WithHint(`use etcdctl with your own certificates and users, or see "Move a running cluster onto a secret" in the manual`)
+	}
 	return exit.With(exit.CodeUsage, errors.New("this command needs the cluster's secret: "+
 		"run it as root on a host that was set up with elastic-etcd setup, or pass --secret-file and --hosts")).About("secret-file")
 }

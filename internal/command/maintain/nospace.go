@@ -276,7 +276,7 @@ func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full 
 	}
 	r.report.Largest = all.largest()
 	var afterwards string
-	if r.Host.Settings.Secret {
+	if r.Host.Settings.HasSecret() {
 		afterwards = "; once the alarm is cleared, elastic-etcd config set can store a raised quota for new hosts"
 	}
 	return fmt.Errorf("live keys fill the quota, so no alarm is cleared: %s still has %s; "+

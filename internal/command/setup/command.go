@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -100,9 +101,6 @@ func checkUnitOnly(r Request) error {
 	return nil
 }
 
-// maxSecretInput is the maximum number of bytes to read from a pipe.
-const maxSecretInput = 64 << 10
-
 // readSecret reads --secret-file only once, so that it can be a pipe. It returns nil if the flag is
 // not set.
 func (c *Command) readSecret() (secret.CAs, error) {
@@ -110,7 +108,7 @@ func (c *Command) readSecret() (secret.CAs, error) {
 	if path == "" {
 		return nil, nil
 	}
-	cas, err := readSecretOnce(path)
+	cas, err := confwrite.ReadSecretOnce(path)
 	if err != nil {
 		return nil, exit.Usagef("--secret-file: %w", err)
 	}
@@ -118,29 +116,6 @@ func (c *Command) readSecret() (secret.CAs, error) {
 		logging.PrintMessage(c.Stderr, fmt.Sprintf("warning: %v. The copy that setup installs is readable only by root", err))
 	}
 	return cas, nil
-}
-
-func readSecretOnce(path string) (secret.CAs, error) {
-	in, name := os.Stdin, "standard input"
-	if path != "-" {
-		if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() || info.IsDir() {
-			return secret.ReadFile(path)
-		}
-		f, err := os.Open(path)
-		if err != nil {
-			return nil, err
-		}
-		defer f.Close()
-		in, name = f, path
-	}
-	text, err := io.ReadAll(io.LimitReader(in, maxSecretInput+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(text) > maxSecretInput {
-		return nil, fmt.Errorf("%s is larger than %d KiB, so it is not a secret", name, maxSecretInput>>10)
-	}
-	return secret.ParseFile(name, text)
 }
 
 // awaitService waits until etcd serves clients, and then reports whether other hosts can connect to it.

@@ -30,6 +30,8 @@ import (
 // run.
 var sourceFlags = []string{"hosts", "discovery", "discovery-token", "endpoints", "initial-cluster", "discovery-srv", "discovery-command"}
 
+const signingFlag = "signing-secret-file"
+
 // composeFile builds the configuration file from the flags and from the file that an earlier run wrote.
 func (r *run) composeFile() (err error) {
 	earlier, err := earlierText(r.root)
@@ -44,7 +46,9 @@ func (r *run) composeFile() (err error) {
 		delete(r.Flags, "initial-cluster-state")
 	}
 	r.extractMinorVersion()
-	r.Flags["secret-file"] = SecretPath
+	if err := r.chooseUseOfSecret(earlier); err != nil {
+		return err
+	}
 	r.file = confwrite.File{By: command, Earlier: earlier, Variables: r.Flags.Variables(), Drop: r.obsoleteVariables(earlier)}
 	draft, err := r.draft(nil)
 	if err != nil {
@@ -54,6 +58,28 @@ func (r *run) composeFile() (err error) {
 	overriddenErr := checkOverridden(r.Flags, draft)
 	sourceErr := r.checkSource(draft.Variables()) // it may clear r.New
 	return cmp.Or(overriddenErr, sourceErr, checkGroup(draft.Variables(), r.New), r.secrets.check(r.unit, &r.report))
+}
+
+// chooseUseOfSecret sets the flag that names the installed secret. A host whose secret only signs keeps that use, because
+// the other one starts a migration to TLS.
+func (r *run) chooseUseOfSecret(earlier string) error {
+	conf, _ := conffile.DraftText(r.root, confwrite.Path, earlier)
+	signsOnly := func(setting func(flag string) string) bool {
+		return settings.FleetOptions{SecretFile: setting("secret-file"), SigningSecretFile: setting(signingFlag)}.SignsOnly()
+	}
+	isAsked := signsOnly(func(flag string) string { return r.Flags[flag] })
+	wasChosen := signsOnly(func(flag string) string { return conf.Variables().Get(environ.OfFlag(flag)) })
+	switch {
+	case !isAsked && !wasChosen:
+		r.Flags["secret-file"] = SecretPath
+		delete(r.Flags, signingFlag)
+	case r.New:
+		return exit.Usagef("--new would bootstrap a cluster without TLS, because this host's secret only signs: omit --new to join an adopted cluster")
+	default:
+		r.Flags["secret-file"] = ""
+		r.Flags[signingFlag] = SecretPath
+	}
+	return nil
 }
 
 // earlierText returns the contents of the file that an earlier run wrote, or "" if there is none. It returns an error
@@ -207,7 +233,7 @@ func (r *run) addSizeAndCompaction(ctx context.Context, s settings.Settings, t *
 	if isCounted && draft.Variables().Get(environ.OfFlag("cluster-size")) == "" {
 		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(max(s.Policy.Size, r.runningVoters(ctx, s))))
 	}
-	if t.Etcd.ExplicitValue("auto-compaction-retention") == "" {
+	if t.Etcd.ExplicitValue("auto-compaction-retention") == "" && !s.SignsOnly { // an adopted cluster keeps its own compaction
 		r.addUnlessSet(draft, "auto-compaction", conffile.SetupCompaction)
 	}
 }

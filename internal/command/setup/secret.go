@@ -8,9 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
@@ -24,7 +24,7 @@ import (
 )
 
 // SecretPath is where a host keeps its copy of the secret.
-const SecretPath = "/etc/elastic-etcd/secret"
+const SecretPath = confwrite.SecretPath
 
 // secrets holds what --secret-file means for the secret that is installed on this host.
 type secrets struct {
@@ -87,14 +87,6 @@ func (s *secrets) planned() (*secret.Source, error) {
 	return &secret.Source{Name: SecretPath, CAs: cas}, nil
 }
 
-func textOf(cas secret.CAs) []byte {
-	var b strings.Builder
-	for _, ca := range cas {
-		b.WriteString(ca.Secret().Reveal() + "\n")
-	}
-	return []byte(b.String())
-}
-
 // install writes the secret to SecretPath, and makes sure that only root can read it. rollBack removes the file
 // if this call created it.
 func (s *secrets) install(dryRun bool, report *Report) (rollBack func(), err error) {
@@ -111,7 +103,7 @@ func (s *secrets) install(dryRun bool, report *Report) (rollBack func(), err err
 		err = errors.Join(os.Chown(path, 0, 0), os.Chmod(path, 0o600))
 	} else {
 		rollBack = func() { os.Remove(path) }
-		_, err = atomicfile.Write(path, textOf(s.given), 0o600)
+		_, err = atomicfile.Write(path, confwrite.SecretText(s.given), 0o600)
 	}
 	if err != nil {
 		return rollBack, exit.WriteFailed(err)

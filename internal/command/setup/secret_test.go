@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -31,7 +32,7 @@ func TestRevertedHostTakesThePresentSecret(t *testing.T) {
 		if _, err := h.run(req); err != nil {
 			t.Fatal(err)
 		}
-		if h.read(SecretPath) != string(textOf(present)) || !h.has(dataDir+"/member/wal") {
+		if h.read(SecretPath) != string(confwrite.SecretText(present)) || !h.has(dataDir+"/member/wal") {
 			t.Errorf("the host is\n%s", h.state())
 		}
 	}
@@ -49,7 +50,7 @@ func TestSetupLeavesADroppedSecretOut(t *testing.T) {
 
 	req.Secret = slices.Concat(old, h.secret)
 	report, err := h.run(req)
-	if err != nil || !strings.Contains(strings.Join(report.Warnings, "\n"), old[0].ID+" is ignored") || h.read(SecretPath) != string(textOf(h.secret)) {
+	if err != nil || !strings.Contains(strings.Join(report.Warnings, "\n"), old[0].ID+" is ignored") || h.read(SecretPath) != string(confwrite.SecretText(h.secret)) {
 		t.Errorf("with both secrets: %v, and the warnings %q", err, report.Warnings)
 	}
 }

@@ -56,7 +56,7 @@ func TestSecretOfUserDataBecomesPrivate(t *testing.T) {
 		t.Skip("NOT TESTED: only root can give a file to root")
 	}
 	h := newHost(t)
-	h.write(SecretPath, string(textOf(h.secret)), 0o644)
+	h.write(SecretPath, string(confwrite.SecretText(h.secret)), 0o644)
 	h.setUpInitialMember()
 	h.wantPrivateSecret()
 }
@@ -65,7 +65,7 @@ func (h *testHost) wantPrivateSecret() {
 	h.Helper()
 	info, err := os.Stat(h.root + SecretPath)
 	h.must(err)
-	if same := h.read(SecretPath) == string(textOf(h.secret)); info.Mode() != 0o600 || !same {
+	if same := h.read(SecretPath) == string(confwrite.SecretText(h.secret)); info.Mode() != 0o600 || !same {
 		h.Errorf("the secret has mode %s, and is the given one: %t", info.Mode(), same)
 	}
 }

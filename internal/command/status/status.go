@@ -149,7 +149,7 @@ func (c Command) Watch(ctx context.Context, p joiner.Policy, observe host.Observ
 // querySecrets asks the members which secrets they trust and which one they sign with. If this host has no
 // secret, it sends no requests.
 func (c Command) querySecrets(ctx context.Context, h *host.Host, status joiner.Status) (found render.StatusExtras) {
-	if h.Settings.CAs == nil {
+	if !h.Settings.IssuesCertificates() {
 		return found
 	}
 	members, dropped := h.Secrets().Ask(ctx, status)

@@ -55,7 +55,7 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Find
 	switch {
 	case set.From == etcdconf.Cluster:
 		remedy = "change that with elastic-etcd config set ETCD_AUTO_COMPACTION_RETENTION=1h"
-	case s.Secret && set.Text == "" && etcd.Get(compactionMode) != "revision":
+	case s.HasSecret() && set.Text == "" && etcd.Get(compactionMode) != "revision":
 		remedy = "once the cluster runs, set it for all hosts with elastic-etcd config set ETCD_AUTO_COMPACTION_RETENTION=1h"
 	case etcd.File != "":
 		remedy = `write auto-compaction-mode: periodic and auto-compaction-retention: "1h" into ` + etcd.File

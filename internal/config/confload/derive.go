@@ -18,7 +18,7 @@ type identity struct {
 	addressChoice
 	entry address.Host // how the other members reach it
 	name  string
-	certs membercerts.Dir // "" without a secret
+	certs membercerts.Dir // "" unless the certificates come from a secret
 }
 
 func (i identity) isKnown() bool { return i.address.IsValid() }
@@ -47,7 +47,9 @@ func (f facts) derive() (self identity, err error) {
 	}
 	self.entry = f.entry(self.address)
 	self.name = f.name(self.entry)
-	self.certs = f.certsDir(self.addName(o))
+	if !o.Fleet.SignsOnly() {
+		self.certs = f.certsDir(self.addName(o))
+	}
 	return self, nil
 }
 

@@ -195,7 +195,7 @@ func (f facts) certsDir(o settings.Options) membercerts.Dir {
 	dir := o.Fleet.TLSDir
 	dataDir, _ := f.dataDirs(o)
 	switch {
-	case o.Fleet.SecretFile == "":
+	case o.Fleet.SecretPath() == "":
 		return ""
 	case dir != "":
 	case f.Unit.CertsDir != "" || dataDir == "":

@@ -89,6 +89,10 @@ func inputs(dir string) []namedInput {
 		}},
 		{"a secret that all can read", func(in *Input) { fleet(in); in.Options.Fleet.SecretFile = dir + "/public" }},
 		{"a missing secret", func(in *Input) { fleet(in); in.Options.Fleet.SecretFile = dir + "/missing" }},
+		{"a secret that only signs", func(in *Input) { fleet(in); in.Options.Fleet.SigningSecretFile = dir + "/secret" }},
+		{"a signing secret that all can read", func(in *Input) { fleet(in); in.Options.Fleet.SigningSecretFile = dir + "/public" }},
+		{"a missing signing secret", func(in *Input) { fleet(in); in.Options.Fleet.SigningSecretFile = dir + "/missing" }},
+		{"a secret overrides a signing secret", func(in *Input) { secure(in); in.Options.Fleet.SigningSecretFile = dir + "/missing" }},
 		{"the client port in the list", func(in *Input) { fleet(in); in.Options.Fleet.Hosts = "127.0.0.1:2379" }},
 		{"two lists", func(in *Input) { fleet(in); in.Options.Sources.InitialCluster = "a=http://127.0.0.1:2380" }},
 	}
@@ -157,6 +161,9 @@ func describe(s settings.Settings, err error) string {
 	}
 	if s.Certs != nil {
 		fmt.Fprintf(&b, "certificates in %s for %s, from before the secret %v\n", s.Certs.Dir, s.Certs.Names[0], s.Certs.LegacySettings)
+	}
+	if s.SignsOnly {
+		fmt.Fprintf(&b, "only signs, with %d secrets, and keeps its records in %q\n", len(s.CAs), s.MemberDir())
 	}
 	for _, d := range s.Derived {
 		fmt.Fprintf(&b, "  %s=%s\n", d.Flag, d.Value)

@@ -98,6 +98,30 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 	return s, nil
 }
 
+// withSigningSecret adds a secret that only signs. etcd can be reached without it, so a user who may not read it can
+// still run the read-only commands.
+func (c completed) withSigningSecret(s settings.Settings) (settings.Settings, error) {
+	const flag = "signing-secret-file"
+	if !s.SignsOnly {
+		return s, nil
+	}
+	source, err := c.options.Fleet.ReadSecret()
+	switch denied := errors.Is(err, fs.ErrPermission); {
+	case denied && c.purpose == Observer:
+		return s, nil
+	case denied:
+		return s, exit.Usagef("--%s: %w: run this command with sudo", flag, err).About(flag)
+	case err != nil:
+		return s, exit.Usagef("--%s: %w", flag, err).About(flag)
+	}
+	s.SecretFile = source.Name
+	s.CAs = source.CAs
+	if c.mayBeMember() {
+		s.SigningDir = string(c.certsDir(c.options))
+	}
+	return s, c.checkPrivate(flag, c.options.Fleet.SigningSecretFile)
+}
+
 // withInMemoryCerts lets this command sign its own client certificates in memory, unless certificate files are configured.
 // The command therefore needs no write permission, and works even if the certificates on disk have expired.
 func (c completed) withInMemoryCerts(s settings.TLS) (settings.TLS, error) {
@@ -135,19 +159,18 @@ func (c completed) filesOfSecret() (admin, member etcdapi.TLSFiles) {
 }
 
 // checkPrivate returns an error if other users, including the user of etcd's unit, can read the secret.
-func (c completed) checkPrivate() error {
-	file := c.options.Fleet.SecretFile
-	if file == "" || c.options.Fleet.Draft != nil { // setup installs a private copy
+func (c completed) checkPrivate(flag, file string) error {
+	if file == "" || c.options.Fleet.Draft != nil { // setup or adopt installs a private copy
 		return nil
 	}
 	if err := secret.CheckPrivate(file); err != nil {
-		return exit.Refused(fmt.Errorf("%w: run chmod 600 %s", err, format.ShellWord(file))).About("secret-file")
+		return exit.Refused(fmt.Errorf("%w: run chmod 600 %s", err, format.ShellWord(file))).About(flag)
 	}
 	user, err := c.conf.User.Account()
 	etcdIsNotRoot := err == nil && user.UID != 0
 	if info, err := os.Stat(file); err == nil && etcdIsNotRoot && int(info.Sys().(*syscall.Stat_t).Uid) == user.UID {
 		return exit.Refused(fmt.Errorf("%w in %s, which belongs to etcd's user: run chown root %s",
-			secret.ErrExposed, file, format.ShellWord(file))).About("secret-file")
+			secret.ErrExposed, file, format.ShellWord(file))).About(flag)
 	}
 	return nil
 }

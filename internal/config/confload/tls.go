@@ -19,13 +19,16 @@ import (
 
 // withTLS returns the settings with the certificates for the requests of this command.
 func (c completed) withTLS(s settings.Settings) (_ settings.Settings, err error) {
+	if s, err = c.withSigningSecret(s); err != nil {
+		return s, err
+	}
 	if s, err = c.withSecret(s); err != nil {
 		return s, err
 	}
 	if s.TLS, err = c.withClientCerts(s.TLS); err != nil {
 		return s, err
 	}
-	return s, c.checkPrivate()
+	return s, c.checkPrivate("secret-file", c.options.Fleet.SecretFile)
 }
 
 // withTLSToStart is like withTLS, for a start. A member with data starts with its existing certificates, even if the
@@ -34,9 +37,16 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 	if c.migration.earlyWarning != "" {
 		s.Warnings = append(s.Warnings, c.migration.earlyWarning)
 	}
-	s, wrong := c.withSecret(s)
+	s, wrong := c.withSigningSecret(s)
+	if wrong != nil {
+		if !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
+			return s, wrong
+		}
+		s.Warnings = append(s.Warnings, wrong.Error())
+	}
+	s, wrong = c.withSecret(s)
 	if wrong == nil {
-		wrong = c.checkPrivate()
+		wrong = c.checkPrivate("secret-file", c.options.Fleet.SecretFile)
 	}
 	if wrong != nil {
 		if !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
@@ -71,7 +81,7 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 // the flags, from the secret, or from etcd's own files.
 func (c completed) withClientCerts(t settings.TLS) (settings.TLS, error) {
 	t = withPeerAccess(t, c.conf, c.options)
-	if t.CAs != nil {
+	if t.IssuesCertificates() {
 		var err error
 		if t, err = c.withInMemoryCerts(t); err != nil {
 			return t, err

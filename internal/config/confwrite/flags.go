@@ -18,7 +18,7 @@ type Flags map[string]string
 
 // pathFlags are the flags that name files. In the configuration, their values must not depend on the working directory.
 var pathFlags = []string{
-	"data-dir", "wal-dir", "config-file", "etcd-binary", "history-dir", "secret-file", "tls-dir", "metrics-dir",
+	"data-dir", "wal-dir", "config-file", "etcd-binary", "history-dir", "secret-file", "signing-secret-file", "tls-dir", "metrics-dir",
 	"cacert", "cert", "key", "peer-trusted-ca-file", "peer-cert-file", "peer-key-file", "password-file",
 	"discovery-cacert", "discovery-cert", "discovery-key", "discovery-password-file",
 }
@@ -77,7 +77,7 @@ func (f Flags) checkLogin() error {
 // Variables returns the lines of the configuration: first how to reach the cluster, then the others
 // by name.
 func (f Flags) Variables() []Variable {
-	first := []string{"unit", "secret-file", "hosts", "endpoints", "cluster-size", "cacert", "cert", "key", "user", "password-file"}
+	first := []string{"unit", "secret-file", "signing-secret-file", "hosts", "endpoints", "cluster-size", "cacert", "cert", "key", "user", "password-file"}
 	others := slices.DeleteFunc(f.Names(), func(flag string) bool { return slices.Contains(first, flag) })
 	var all []Variable
 	for _, flag := range append(first, others...) {

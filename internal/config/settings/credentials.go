@@ -92,7 +92,7 @@ func (t *TLS) IgnoreDropped(dropped secret.Dropped) (warning string) {
 // ManifestKeys returns the keys for the manifests of snapshots. A secret that cannot be used is an error, because it
 // would otherwise turn the verification off.
 func (s Settings) ManifestKeys(formerSecretFile string) (signed.Keys, error) {
-	if s.Secret && s.CAs == nil {
+	if s.HasSecret() && !s.CanSign() {
 		return nil, exit.Refused(errors.New("snapshots in a bucket are signed with the secret, which cannot be used: " +
 			"to see why, run elastic-etcd check-config as root"))
 	}

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -83,11 +84,12 @@ type SourceOptions struct {
 // certificates from them.
 type FleetOptions struct {
 	SecretFile, Address, Hosts string
+	SigningSecretFile          string // ignored if SecretFile is set
 	New, Group                 bool
 	CloseHTTP                  bool
 	TLSDir, CertNames          string
 	CertLifetime, Compaction   time.Duration
-	// Draft replaces the content of SecretFile until setup has installed that file.
+	// Draft replaces the content of the secret file until setup or adopt has installed that file.
 	Draft *secret.Source
 }
 
@@ -96,12 +98,18 @@ func (f FleetOptions) ReadSecret() (secret.Source, error) {
 	switch {
 	case f.Draft != nil:
 		return *f.Draft, nil
-	case f.SecretFile == "":
+	case f.SecretPath() == "":
 		return secret.Source{}, nil
 	}
-	cas, err := secret.ReadFile(f.SecretFile)
-	return secret.Source{Name: f.SecretFile, CAs: cas}, err
+	cas, err := secret.ReadFile(f.SecretPath())
+	return secret.Source{Name: f.SecretPath(), CAs: cas}, err
 }
+
+// SecretPath returns the file with the secret, whatever the secret is used for, or "".
+func (f FleetOptions) SecretPath() string { return cmp.Or(f.SecretFile, f.SigningSecretFile) }
+
+// SignsOnly reports whether the secret only signs elastic-etcd's records, and has no effect on etcd's settings.
+func (f FleetOptions) SignsOnly() bool { return f.SecretFile == "" && f.SigningSecretFile != "" }
 
 // Given reports whether --secret-file, --address or --hosts is set. Each of them makes elastic-etcd derive etcd's
 // settings.

@@ -96,13 +96,35 @@ type TLS struct {
 	PeerAutoTLS        bool                // the peer ports have self-signed certificates
 	Dialer             *etcdapi.PeerDialer // how this host's etcd connects to its peers; nil unless it is about to start
 	Secret             bool                // --secret-file is given
-	SecretFile         string              // the name of that file in messages
+	SignsOnly          bool                // --signing-secret-file is given instead
+	SigningDir         string              // with SignsOnly, what Certs.Dir would be; "" if the host is not a member
+	SecretFile         string              // the name of the secret's file in messages
 	CAs                secret.CAs          // from that file, without dropped secrets; nil if there is no usable file
 	IgnoredSecret      IgnoredSecret       // a dropped secret that is still in the file
-	Certs              *membercerts.Host   // the certificates of this host's etcd; nil without CAs, or if the host is not a member
+	Certs              *membercerts.Host   // the certificates of this host's etcd; nil unless IssuesCertificates, or if the host is not a member
 	BalancerName       string              // the first of --cert-names, by which the applications of a group connect
 	ClientTLS, PeerTLS *tls.Config         // signed in memory; if nil, Client and Peer are read
 	OwnCAFiles         []string            // the files with a CA that etcd and this command trust in addition to the secret
+}
+
+// HasSecret reports whether a secret is configured, even if it cannot be read.
+func (t TLS) HasSecret() bool { return t.Secret || t.SignsOnly }
+
+// CanSign reports whether this command can sign and verify elastic-etcd's records.
+func (t TLS) CanSign() bool { return t.CAs != nil }
+
+// IssuesCertificates reports whether etcd's certificates come from the secret, so that this command can log in with one.
+func (t TLS) IssuesCertificates() bool { return t.CanSign() && !t.SignsOnly }
+
+// SignsAsMember reports whether this host can take part in rolling operations and share the cluster's settings.
+func (t TLS) SignsAsMember() bool { return t.MemberDir() != "" }
+
+// MemberDir returns the directory for what a member with a secret keeps between runs, or "" on any other host.
+func (t TLS) MemberDir() string {
+	if t.Certs != nil {
+		return string(t.Certs.Dir)
+	}
+	return t.SigningDir
 }
 
 // Read validates the options of a host that is a member or wants to join. root is the directory
@@ -128,6 +150,7 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 		HistoryDir:     o.HistoryDir,
 		TrustsUnsigned: o.TrustUnsigned,
 	}
+	s.SignsOnly = o.Fleet.SignsOnly()
 	if s.ClientPort < 1 || s.ClientPort > 65535 {
 		return s, exit.Usagef("--client-port=%d is not a port (1 to 65535)", s.ClientPort).About("client-port")
 	}

@@ -116,7 +116,7 @@ func (a Access) DialObserved(o joiner.Observation) (*etcdauth.Cluster, error) {
 // AuthState returns whether auth is on, off or about to be enabled. It returns "" if the host has no secret, or if the
 // cluster does not answer.
 func (a Access) AuthState(ctx context.Context, o joiner.Observation) joiner.AuthState {
-	if a.settings.CAs == nil {
+	if !a.settings.IssuesCertificates() {
 		return ""
 	}
 	cluster, err := a.DialObserved(o)

@@ -26,7 +26,7 @@ type Advice struct {
 
 // NewAdvice returns the Advice for the cluster of a host.
 func NewAdvice(s settings.Settings, o joiner.Observation, source string, authOn bool) Advice {
-	return Advice{source, s.CAs != nil, s.DeclinesAuth, EtcdctlAccess(s, s.Policy.ClientURLHere(o), authOn)}
+	return Advice{source, s.IssuesCertificates(), s.DeclinesAuth, EtcdctlAccess(s, s.Policy.ClientURLHere(o), authOn)}
 }
 
 // Warnings compares the auth state in the older data with the newest known state, which is nil if there is none.
@@ -141,7 +141,7 @@ func quoteNames(names []string) string {
 // command does. If auth is enabled and the command has neither a user nor a certificate, the
 // operator has to log in as root.
 func EtcdctlAccess(s settings.Settings, endpoint string, authEnabled bool) etcdctl.Access {
-	a := etcdctl.Access{Endpoint: endpoint, User: s.Credentials.User, ByVariables: s.CAs != nil}
+	a := etcdctl.Access{Endpoint: endpoint, User: s.Credentials.User, ByVariables: s.IssuesCertificates()}
 	a.Program = etcdbin.Etcdctl(etcdbin.Installed(sysroot.Path(etcdbin.Dir)))
 	if !strings.HasPrefix(endpoint, "http://") {
 		a.CA, a.Cert, a.Key = s.Client.CA, s.Client.Cert, s.Client.Key

@@ -39,7 +39,7 @@ func StoreOf(h *host.Host, c joiner.Cluster) confstore.Store {
 // file from which systemd starts etcd.
 func (m Member) SharesSettings() bool {
 	s := m.Host.Settings
-	return s.Cluster.File != "" && s.Certs != nil && m.Unit.Manager != nil
+	return s.Cluster.File != "" && s.SignsAsMember() && m.Unit.Manager != nil
 }
 
 // SyncOptions modify Sync.

@@ -229,7 +229,7 @@ func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Stor
 // trustedRecords returns which down-since timestamps this host trusts. These are keys in etcd that record since when a
 // member has been unreachable. With a secret, the host trusts only those that are signed.
 func trustedRecords(s settings.Settings) etcdapi.Records {
-	if s.Secret || s.CAs != nil {
+	if s.HasSecret() || s.CanSign() {
 		return etcdapi.Records{SilenceTrust: joiner.SilenceTrust{Keys: s.CAs.DownSinceKeys()}}
 	}
 	return etcdapi.Records{SilenceTrust: joiner.SilenceTrust{Unsigned: s.TrustsUnsigned}, IfAuthIsOff: true}

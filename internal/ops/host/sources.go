@@ -191,7 +191,7 @@ func forwardRegistrations(ctx context.Context, source registrationWatcher, event
 
 func peersFile(s settings.Settings) statedir.PeersFile {
 	joinsByList := len(s.Sources.Listed) > 0 && s.Sources.Bootstrap.Flag == ""
-	if s.CAs == nil || !joinsByList {
+	if !s.IssuesCertificates() || !joinsByList {
 		return ""
 	}
 	return statedir.PeersFileOf(s.HistoryDir, s.Policy.DataDir)

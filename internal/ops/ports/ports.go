@@ -34,7 +34,7 @@ const ownPortTimeout = 2 * time.Second
 func WarnOfOpenPorts(ctx context.Context, log logrus.FieldLogger, own settings.Settings, o joiner.Observation) {
 	s, _ := joiner.StatusOf(own.Policy, o)
 	ownIndex := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == s.Self })
-	if ownIndex < 0 || own.CAs == nil {
+	if ownIndex < 0 || !own.IssuesCertificates() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, ownPortTimeout)
@@ -98,7 +98,7 @@ func NewProber(s settings.Settings) serving.Prober {
 			ownTLS.CipherSuites = append(ownTLS.CipherSuites, suite.ID)
 		}
 	}
-	if ownTLS == nil || s.CAs == nil {
+	if ownTLS == nil || !s.IssuesCertificates() {
 		return serving.Client{Identities: []*tls.Config{ownTLS}}
 	}
 	application := ownTLS.Clone()

@@ -41,7 +41,8 @@ type Facts struct {
 	ElectionTimeout time.Duration
 	Size            int // the configured cluster size; less than 1 if none is configured
 	Group           bool
-	HasSecret       bool
+	HasSecret       bool // the certificates come from a secret
+	SignsOnly       bool // there is a secret, which only signs
 	DeclinesAuth    bool
 	CertLifetime    time.Duration // of the certificates that are derived from the secret
 	Unit            string        // etcd's systemd unit
@@ -116,7 +117,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	g := &gathering{facts: Facts{
 		Now: time.Now(), Status: s, NoMemberAnswers: s.Voters == 0 && o.Disk.MemberID != 0 && !denied, Failures: o.Failures, Disk: o.Disk,
 		ElectionTimeout: host.ElectionTimeout(h.Settings.EtcdConf), Size: p.Size, Group: p.Group,
-		HasSecret: h.Settings.CAs != nil, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
+		HasSecret: h.Settings.IssuesCertificates(), SignsOnly: h.Settings.SignsOnly, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
 		Units: map[string]generator.State{}, Vitals: map[joiner.ID]etcdapi.Vitals{},
 		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{}, RoundTrip: map[joiner.ID]time.Duration{},
 	}}
@@ -208,7 +209,7 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 		s := s
 		s.Auth = authState(ctx, h, o, cluster)
 		g.add(func(f *Facts) { f.Status.Auth = s.Auth })
-		if h.Settings.CAs != nil { // the estimate is only valid for a cluster that uses a secret
+		if h.Settings.IssuesCertificates() { // the estimate is only valid for a cluster that uses a secret
 			logins := admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s)
 			g.add(func(f *Facts) { f.Logins = logins })
 		}
@@ -254,7 +255,7 @@ func (g *gathering) readUploads(ctx context.Context, h *host.Host, s joiner.Stat
 
 // authState is like admin.Access.AuthState, but also works without a secret.
 func authState(ctx context.Context, h *host.Host, o joiner.Observation, cluster joiner.ID) joiner.AuthState {
-	if h.Settings.CAs != nil {
+	if h.Settings.IssuesCertificates() {
 		return admin.Of(h).Detached().AuthState(ctx, o) // the other reads use h.Settings at the same time
 	}
 	switch on, err := h.Client.AuthIsOn(ctx, cluster); {

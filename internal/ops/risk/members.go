@@ -26,7 +26,7 @@ func size(f Facts) []Risk {
 			return fmt.Sprintf("Unless the group is replacing a host, set its number of hosts to %d.", to)
 		}
 		how := "To grow to %[1]d members, set --cluster-size=%[1]d on all hosts, and let a new host join."
-		if f.HasSecret {
+		if f.HasSecret || f.SignsOnly {
 			how = "To grow to %[1]d members, run this, and then the command that it prints: elastic-etcd resize %[1]d"
 		}
 		if s.Self == 0 { // this machine is not a member, so its settings may differ from those of the members

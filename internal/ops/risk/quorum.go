@@ -143,7 +143,8 @@ func (f Facts) downRemedy(c liveness) Remedy {
 	case c.ID == f.Status.Self && f.Status.Unmounted != nil:
 		return Remedy{mountAdvice(*f.Status.Unmounted)}
 	case c.Health.IsDisplaced():
-		return joinSteps("Another server has its address: "+c.Health.Stranger+".", evict)
+		return joinSteps("Another server has its address: "+c.Health.Stranger+".",
+			`If that is its own etcd, which then logs "cluster ID mismatch", this command on its host prints how to let it join: elastic-etcd adopt`, evict)
 	case c.isStopped && f.keepsExiting(c):
 		return Remedy{f.crashAdvice(c.Member)}
 	case c.isStopped && f.Unit != "":

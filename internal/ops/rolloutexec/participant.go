@@ -55,11 +55,11 @@ type Participant struct {
 // Run takes part in the current rolling operation, and returns when the coordinator's session ends. If there is no
 // operation, it makes one read request. Without a secret or a quorum, it does nothing.
 func (f Participant) Run(ctx context.Context, log *logrus.Logger, store etcdapi.Store, s settings.Settings, seen joiner.Observation) error {
-	if s.Certs == nil || !seen.IsMember() {
+	if !s.SignsAsMember() || !seen.IsMember() {
 		return nil
 	}
 	r := participation{Participant: f, store: store, keys: KeysOf(s), log: log,
-		disk: statedir.LastRolloutIn(string(s.Certs.Dir)), rule: rollout.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID}}
+		disk: statedir.LastRolloutIn(s.MemberDir()), rule: rollout.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID}}
 	return r.participate(ctx)
 }
 

@@ -101,7 +101,7 @@ func (r Result) WriteText(w io.Writer) error {
 
 // InProgress returns the cluster's running operation. It returns nil if there is none, or if this host cannot find out.
 func InProgress(ctx context.Context, log *logrus.Logger, store etcdapi.Store, own settings.Settings, s joiner.Status) *rollout.Progress {
-	if own.CAs == nil || !s.Quorum {
+	if !own.CanSign() || !s.Quorum {
 		return nil
 	}
 	values, _ := readValues(ctx, store)

@@ -86,9 +86,10 @@ type cluster struct {
 // Begin starts a session. Unless it fails, the caller must call End.
 func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	p := h.Settings.Policy
-	if h.Settings.Certs == nil && o.Outsider == "" {
+	if !h.Settings.SignsAsMember() && o.Outsider == "" {
 		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, because its requests to the other hosts must be signed", o.Title)).
-			WithHint("run elastic-etcd restart on each host, which is safe to do on all hosts at the same time")
+			WithHint("give an adopted cluster a secret with elastic-etcd adopt --all, " +
+				"or run elastic-etcd restart on each host, which is safe to do on all hosts at the same time")
 	}
 	status, err := host.AwaitQuorum(ctx, p, h.Observe)
 	if err != nil {
@@ -96,7 +97,7 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	}
 	var disk statedir.LastRollout
 	if o.Outsider == "" {
-		disk = statedir.LastRolloutIn(string(h.Settings.Certs.Dir))
+		disk = statedir.LastRolloutIn(h.Settings.MemberDir())
 	}
 	return begin(ctx, o, cluster{
 		status: status, store: h.Store(status.Cluster.ID), log: h.Reporter.Log, timeout: h.Settings.Timeout,

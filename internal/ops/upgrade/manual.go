@@ -73,7 +73,7 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 	}
 	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && h.Settings.CheckPackages() == nil {
 		command := fmt.Sprintf("on all hosts, and run on one: elastic-etcd upgrade --to=%s", to)
-		if h.Settings.CAs == nil {
+		if !h.Settings.CanSign() {
 			command = fmt.Sprintf("on each host, and run there: elastic-etcd upgrade --this-host --to=%s", to)
 		}
 		plan.Hint = fmt.Sprintf("install the package %s %s; or by hand: %s", etcdbin.PackageName(to), command, plan.Hint)

@@ -51,9 +51,9 @@ func (r *Run) WholeCluster(ctx context.Context) (Result, error) {
 }
 
 func (r *Run) wholeCluster(ctx context.Context) error {
-	if r.Host.Settings.CAs == nil {
+	if !r.Host.Settings.CanSign() {
 		return exit.Refused(errors.New("upgrade needs a cluster with a secret, because its requests to the other hosts must be signed")).
-			WithHint("for each minor version in sequence, run this on each host, " +
+			WithHint("give an adopted cluster a secret with elastic-etcd adopt --all, or for each minor version in sequence, run this on each host, " +
 				"which is safe to do on all hosts at the same time: elastic-etcd upgrade --this-host --to=MINOR")
 	}
 	f, err := r.gatherFacts(ctx)

@@ -62,6 +62,14 @@ func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, uni
 	return r
 }
 
+// ForSigningSecret adapts the command for a new host to a cluster whose secret only signs.
+func (r *Resize) ForSigningSecret(s joiner.Status, size int) {
+	if r.Setup != nil {
+		s.StaleHosts = &joiner.StaleHosts{Size: size}
+		r.Setup = new("elastic-etcd setup --signing-secret-file etcd.secret " + NewHostLine(s))
+	}
+}
+
 // largestAdvised is the largest cluster that etcd recommends.
 const largestAdvised = 7
 

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
@@ -47,12 +46,11 @@ func TestSystemdAdopt(t *testing.T) {
 	load.Verify(hosts)
 }
 
-// adopted runs the commands of docs/adopt.md.
+// adopted adopts a host without --all.
 func adopted(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	started := systemd.EtcdProperty(m, "InvocationID")
-	shown := page.Pasted(f, "docs/adopt.md", "# elastic-etcd adopt\n")
-	shown.Check(f, strings.NewReplacer("10.99.0.2", "10.0.0.1", "10.99.0.3", "10.0.0.2", "10.99.0.4", "10.0.0.3", `"`+m.Name+`"`, `"n3"`).Replace(m.Shell(shown.Commands[0])))
+	f.WantCommand(m, "elastic-etcd adopt", "0", "add --all --secret-file etcd.secret")
 	f.WantCommand(m, "test -e /etc/elastic-etcd", "1", "")
 	f.WantCommand(m, "elastic-etcd adopt --yes", "0", "etcd was not restarted")
 	f.WantCommand(m, "elastic-etcd adopt | grep system-generators", "1", "") // the undo keeps a generator that was there

@@ -1,0 +1,137 @@
+package adopt
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/need"
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/secret"
+)
+
+const adoptAll = "elastic-etcd adopt --all --secret-file etcd.secret --yes"
+
+// TestSystemdAdoptAll operates a hand-made cluster over http. One host was adopted earlier, and one is replaced.
+func TestSystemdAdoptAll(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	hosts, spare := f.StaticHosts(3), f.Install()
+	a, b, c := hosts[0], hosts[1], hosts[2]
+	bootWithTimers(f, a, b, c, spare)
+	for _, m := range hosts {
+		systemd.WaitActive(m)
+	}
+	before := etcdRuns(hosts)
+	f.Shell(a, "elastic-etcd adopt --yes", "0", "are off")
+	f.ShellWithoutChange(a, "elastic-etcd adopt --all --yes", "2", "elastic-etcd secret new")
+	f.Shell(a, adoptAll, "0", "ELASTIC_ETCD_SIGNING_SECRET_FILE")
+	f.ShellWithoutChange(a, "elastic-etcd secret new | elastic-etcd adopt --all --yes --secret-file=-", "78", "does not overwrite")
+	f.Shell(a, adoptAll, "0", "Nothing was changed")
+	f.ShellWithoutChange(b, "elastic-etcd adopt --all --secret-file etcd.secret", "0", "Would enable")
+	f.Shell(b, adoptAll, "0")
+	shown := page.Pasted(f, "docs/adopt.md", "# "+adoptAll+"\n")
+	shown.Check(f, strings.ReplaceAll(c.Shell("cd /root && "+shown.Commands[0]), `"`+c.Name+`"`, `"n3"`))
+	if etcdRuns(hosts) != before {
+		t.Error("adopt has restarted etcd")
+	}
+	etcdctl := func(m *machine.Machine) string {
+		return "etcdctl --dial-timeout=30s --command-timeout=30s --endpoints=http://" + m.Addr + ":2379 "
+	}
+	operate(f, hosts, etcdctl)
+	systemd.RetryScript(a, "elastic-etcd status >/root/status")
+	if status := a.Run("cat", "/root/status"); strings.Contains(status, "secret") {
+		f.Errorf("status takes the secret for the start of a migration:\n%s", status)
+	}
+
+	f.Shell(c, "elastic-etcd leave && systemctl stop etcd elastic-etcd-maintain.timer", "0")
+	f.Shell(a, "elastic-etcd resize 3", "0", "setup --signing-secret-file")
+	f.FollowManual(spare, "docs/adopt.md", "A [new host]", "10.0.0.1", a.Addr, "10.0.0.2", b.Addr, "10.0.0.3", spare.Addr)
+	f.Shell(spare, etcdctl(spare)+"get /app/key", "0", "kept")
+	f.WantEnviron(spare, "etcd.service", "ETCD_QUOTA_BACKEND_BYTES=3221225472")
+
+	f.Shell(a, etcdctl(a)+"user add root:forgotten && "+etcdctl(a)+"auth enable", "0")
+	a.Shell(`cp /etc/default/etcd /root/etcd.env; sed -i -E 's|^(ETCD_LISTEN_CLIENT_URLS=)"http:(.*)"|\1http:\2,https:\2|' /etc/default/etcd`)
+	f.FollowManual(a, "docs/reference/tls-and-auth.md", "The admin certificate from a secret", "passwd root", "passwd root --interactive=false <<<new")
+	a.Shell("cp /root/etcd.env /etc/default/etcd; sed -i /^ELASTIC_ETCD_SECRET_FILE/d " + systemd.ConfigFile + "; systemctl restart etcd")
+	f.Shell(a, etcdctl(a)+"--user=root:new get /app/key", "0", "kept")
+}
+
+// TestSystemdAdoptHostThatRanAlone follows the advice for a host whose etcd logs "cluster ID mismatch".
+func TestSystemdAdoptHostThatRanAlone(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	hosts := f.StaticHosts(3)
+	a, b, alone := hosts[0], hosts[1], hosts[2]
+	alone.Write("/etc/systemd/system/etcd.service.d/alone.conf", "[Service]\nEnvironmentFile=/etc/alone.env\n", 0o644)
+	alone.Write("/etc/alone.env", "ETCD_INITIAL_CLUSTER="+alone.Name+"=http://"+alone.Addr+":2380\n", 0o644)
+	for _, m := range hosts {
+		m.Boot()
+	}
+	for _, m := range []*machine.Machine{a, b, alone} {
+		systemd.WaitActive(m)
+	}
+	alone.Shell("rm -r /etc/systemd/system/etcd.service.d; systemctl daemon-reload")
+	f.WriteKey(a)
+	f.Shell(a, "elastic-etcd adopt --yes", "0", "cluster ID mismatch")
+	f.Shell(a, "elastic-etcd doctor || true", "0", "elastic-etcd adopt")
+	said := f.Shell(alone, "elastic-etcd adopt --yes", "78", "cluster ID mismatch")
+	f.Shell(alone, regexp.MustCompile(`systemctl stop .*`).FindString(said), "0")
+	f.WantHealthy(hosts)
+	f.WantKey(alone)
+	f.Shell(alone, "test -d /var/lib/etcd/default/member.alone/wal && elastic-etcd adopt", "0")
+}
+
+// bootWithTimers boots hosts that have elastic-etcd's units, packages of etcd, and the same /root/etcd.secret.
+func bootWithTimers(f *systemd.Fleet, hosts ...*machine.Machine) {
+	f.Helper()
+	need.Programs(f, "a client with its own settings", "etcdctl")
+	line := secret.New().Reveal()
+	for _, m := range hosts {
+		for _, unit := range []string{"maintain.service", "maintain.timer", "snapshot.service", "snapshot.timer", "frequent.service", "frequent.timer"} {
+			m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/elastic-etcd-")+unit, "/etc/systemd/system/elastic-etcd-"+unit)
+		}
+		m.Write("/etc/systemd/system/elastic-etcd-maintain.timer.d/fast.conf", "[Timer]\nOnActiveSec=1s\nOnUnitInactiveSec=10s\nRandomizedDelaySec=0\n", 0o644)
+		m.Write("/root/etcd.secret", line+"\n", 0o600)
+		f.AddEtcdPackages(m, "3.7")
+		m.Boot()
+	}
+}
+
+func etcdRuns(hosts []*machine.Machine) (ids string) {
+	for _, m := range hosts {
+		ids += systemd.EtcdProperty(m, "InvocationID")
+	}
+	return ids
+}
+
+// operate changes a setting, upgrades etcd, and gets a deleted key back. etcdctl returns the command with which a client
+// has reached a host before the adoption.
+func operate(f *systemd.Fleet, hosts []*machine.Machine, etcdctl func(*machine.Machine) string) {
+	f.Helper()
+	a := hosts[0]
+	put := f.Shell(a, etcdctl(a)+"put /app/key kept --write-out=json", "0")
+	revision := regexp.MustCompile(`"revision":(\d+)`).FindStringSubmatch(put)[1]
+	for _, m := range hosts {
+		m.Run("systemctl", "start", "elastic-etcd-maintain.service")
+	}
+	a.WaitFor("a frequent snapshot", "elastic-etcd-frequent.service", func() (err error) {
+		for _, m := range hosts {
+			if _, err = m.Try("sh", "-c", "ls /var/backups/etcd/frequent/*.zst"); err == nil {
+				break
+			}
+		}
+		return err
+	})
+	f.Shell(a, "elastic-etcd config set --yes ETCD_QUOTA_BACKEND_BYTES=3221225472", "0")
+	f.Shell(a, "elastic-etcd upgrade --to=3.7", "0")
+	f.Shell(a, etcdctl(a)+"del /app/key", "0")
+	systemd.RetryScript(a, "elastic-etcd restore --keys=/app/ --yes --at="+revision) // the members have just restarted
+	for _, m := range hosts {
+		f.WantEtcdProgram(m, systemd.PackagesDir+"/3.7/etcd")
+		f.Shell(m, etcdctl(m)+"get /app/key", "0", "kept")
+		f.Shell(m, "journalctl -o cat -u etcd | grep -c 'quota-backend-bytes.:3221225472'", "0")
+	}
+	f.Shell(a, "elastic-etcd client env", "2", "only signs")
+}

@@ -1,0 +1,165 @@
+package adopt
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+const (
+	signingFlag   = "signing-secret-file"
+	maintainTimer = "elastic-etcd-maintain.timer"
+	snapshotTimer = "elastic-etcd-snapshot.timer"
+)
+
+// configuredSecret returns the file of the secret that a configuration uses, or "".
+func configuredSecret(conf *conffile.Config) string {
+	if conf == nil {
+		return ""
+	}
+	vars := conf.Variables()
+	return cmp.Or(vars.Get(environ.OfFlag("secret-file")), vars.Get(environ.OfFlag(signingFlag)))
+}
+
+// readSecret returns the secret for --all. A secret that the host already has is never replaced.
+func (c Command) readSecret() (secret.CAs, error) {
+	conf, _ := conffile.Read("") // the check of the draft reports any error
+	path := cmp.Or(configuredSecret(conf), confwrite.SecretPath)
+	installed, err := secret.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, exit.Refused(fmt.Errorf("the installed secret cannot be read, and adopt does not overwrite it: %w; move %s away", err, path))
+	}
+	source := c.Options.Fleet.SecretPath()
+	if source == "" && installed == nil {
+		return nil, exit.Usagef("--all needs a secret, which must be the same on all hosts: pass --secret-file=FILE").
+			WithHint("if no host has one yet, create it with: elastic-etcd secret new >etcd.secret")
+	}
+	if source == "" {
+		return installed, nil
+	}
+	given, err := confwrite.ReadSecretOnce(source)
+	switch {
+	case err != nil:
+		return nil, exit.Usagef("--secret-file: %w", err)
+	case installed == nil:
+		return given, nil
+	case slices.ContainsFunc(given, func(ca *secret.CA) bool { return installed.ByID(ca.ID) == nil }):
+		return nil, exit.Refused(fmt.Errorf("--secret-file has the secret %s, but %s has %s, which adopt does not overwrite: "+
+			"omit --secret-file, or move that file away if the other hosts do not use its secret", given, path, installed))
+	}
+	return installed, nil
+}
+
+// draft returns the configuration that the host would have. With All, it first adds the missing settings to the file.
+func (c Command) draft(file *confwrite.File) (*conffile.Config, error) {
+	if !c.All {
+		return file.Draft(), nil
+	}
+	draft, err := draftOf(*file)
+	if err != nil {
+		return nil, err
+	}
+	if configuredSecret(draft) == "" {
+		file.Variables = append(file.Variables, confwrite.Variable{Name: environ.OfFlag(signingFlag), Value: confwrite.SecretPath})
+	}
+	if every := environ.OfFlag("snapshot-every"); draft.Variables().Get(every) == "" {
+		file.Variables = append(file.Variables, confwrite.Variable{Name: every, Value: conffile.SetupSnapshotEvery})
+	}
+	if draft, err = draftOf(*file); err != nil {
+		return nil, err
+	}
+	draft.Secret = &secret.Source{Name: configuredSecret(draft), CAs: c.secret}
+	return draft, nil
+}
+
+func draftOf(file confwrite.File) (*conffile.Config, error) {
+	text, err := file.Text()
+	if err != nil {
+		return nil, err
+	}
+	draft, err := conffile.DraftText("", confwrite.Path, text)
+	if err != nil {
+		return nil, exit.Refused(err)
+	}
+	return draft, nil
+}
+
+// installSecret writes the secret of a draft, unless its file exists. remove undoes that.
+func (c Command) installSecret(draft *conffile.Config, t *etcdunit.Target) (remove func(), err error) {
+	remove = func() {}
+	if !c.All {
+		return remove, nil
+	}
+	if err := statedir.MakeCertsDir(string(t.CertsDir)); err != nil { // the sandbox of maintain allows only directories that exist
+		return remove, exit.WriteFailed(err)
+	}
+	path := draft.Secret.Name
+	if exists(path) {
+		return remove, nil
+	}
+	if _, err := atomicfile.Write(path, confwrite.SecretText(c.secret), 0o600); err != nil {
+		return remove, exit.WriteFailed(err)
+	}
+	return func() { os.Remove(path) }, nil
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+// describeTimers lists the timers that --all has to enable. Without that flag, it records whether the maintenance is off.
+func (r *Report) describeTimers(ctx context.Context, m etcdunit.Manager, all bool) {
+	if !all {
+		state, err := m.State(ctx, maintainTimer)
+		r.lacksMaintenance = err == nil && state.Active != "active"
+		return
+	}
+	var installed []string
+	for _, timer := range []string{maintainTimer, snapshotTimer} {
+		state, err := m.State(ctx, timer)
+		if err == nil && state.Load != "loaded" {
+			r.Warnings = append(r.Warnings, fmt.Sprintf("%s is %s, so it cannot be enabled: "+
+				"install the elastic-etcd package, and run this command again", timer, state.Load))
+			continue
+		}
+		installed = append(installed, timer)
+		if state.File != "enabled" || state.Active != "active" {
+			r.Timers = append(r.Timers, timer)
+		}
+	}
+	if len(installed) > 0 {
+		r.Undo = "systemctl disable --now " + strings.Join(installed, " ") + " && " + r.Undo
+	}
+}
+
+func enableTimers(ctx context.Context, m etcdunit.Manager, timers []string) error {
+	if len(timers) == 0 {
+		return nil
+	}
+	err := m.Enable(ctx, timers...)
+	if err == nil {
+		err = m.Reload(ctx)
+	}
+	for _, timer := range timers {
+		err = errors.Join(err, m.Start(ctx, timer))
+	}
+	if err != nil {
+		return exit.Unexpected(fmt.Errorf("the configuration was written, but the timers are off: %w; run this command again", err))
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package adopt
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// The host is a cluster of one, although its settings name three members.
+func TestHostThatRanAlone(t *testing.T) {
+	all := newHost(t).cluster.Members
+	const peer = "http://10.0.0.2:2380"
+	for name, c := range map[string]struct {
+		sightings      []joiner.Sighting
+		refuses, warns string
+	}{
+		"the others list it":    {sightings: []joiner.Sighting{{URL: peer, Cluster: 9, Members: all}}, refuses: "cluster ID mismatch"},
+		"an unrelated cluster":  {sightings: []joiner.Sighting{{URL: peer, Cluster: 9, Members: all[1:]}}, warns: "belongs to another cluster"},
+		"the others are silent": {sightings: []joiner.Sighting{{URL: peer, Unreached: true}}, warns: "also names " + peer},
+	} {
+		h := newHost(t)
+		h.etcd["ETCD_INITIAL_CLUSTER"] = "n1=http://10.0.0.1:2380,n2=" + peer + ",n3=http://10.0.0.3:2380"
+		h.cluster.Members = slices.Clone(all[:1])
+		h.disk.Members = slices.Clone(all[:1])
+		h.sightings = c.sightings
+		p, err := h.propose(t)
+		if (err != nil) != (c.refuses != "") || (err != nil && !strings.Contains(err.Error(), c.refuses)) {
+			t.Errorf("%s: error %v, want %q", name, err, c.refuses)
+		}
+		if got := strings.Join(p.Warnings, "\n"); !strings.Contains(got, c.warns) {
+			t.Errorf("%s: warns %q, want %q", name, got, c.warns)
+		}
+	}
+}
+
+func TestWrongClientURL(t *testing.T) {
+	for _, c := range []struct{ advertised, reached, want string }{
+		{"http://10.0.0.2:2379", "http://10.0.0.2:2379", ""},
+		{"http://10.0.0.2:2379,http://localhost:2379", "http://10.0.0.2:2379", ""},
+		{"http://10.0.0.2:2379", "", ""},
+		{"http://localhost:2379", "http://10.0.0.2:2380", "its own host"},
+		{"http://0.0.0.0:2379", "http://10.0.0.2:2380", "its own host"},
+		{"http://10.0.0.1:2379", "http://10.0.0.2:2380", "another member"},
+		{"http://10.0.0.9:2379", "http://10.0.0.2:2380", "peer port"},
+	} {
+		all := newHost(t).cluster.Members
+		all[1].ClientURLs = strings.Split(c.advertised, ",")
+		all[1].Health.Reached = c.reached
+		if got := wrongClientURL(all[1], all); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s, reached at %q: %q, want %q", c.advertised, c.reached, got, c.want)
+		}
+	}
+}

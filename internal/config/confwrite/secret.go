@@ -1,0 +1,49 @@
+package confwrite
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/secret"
+)
+
+// SecretPath is where a host keeps its copy of the secret.
+const SecretPath = "/etc/elastic-etcd/secret"
+
+// maxSecretInput is the maximum number of bytes to read from a pipe.
+const maxSecretInput = 64 << 10
+
+// ReadSecretOnce reads a secret from a file, which may be a pipe, or from standard input if path is "-".
+func ReadSecretOnce(path string) (secret.CAs, error) {
+	in, name := os.Stdin, "standard input"
+	if path != "-" {
+		if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() || info.IsDir() {
+			return secret.ReadFile(path)
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in, name = f, path
+	}
+	text, err := io.ReadAll(io.LimitReader(in, maxSecretInput+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > maxSecretInput {
+		return nil, fmt.Errorf("%s is larger than %d KiB, so it is not a secret", name, maxSecretInput>>10)
+	}
+	return secret.ParseFile(name, text)
+}
+
+// SecretText returns the content of a secret file.
+func SecretText(cas secret.CAs) []byte {
+	var b strings.Builder
+	for _, ca := range cas {
+		b.WriteString(ca.Secret().Reveal() + "\n")
+	}
+	return []byte(b.String())
+}
