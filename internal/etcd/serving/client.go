@@ -27,7 +27,8 @@ type Prober interface {
 
 // Client is the Prober for real members. It opens a new connection for each request, like a client that has just
 // started. Its requests are serializable reads, so they need no quorum, and add nothing to the raft log. It never
-// logs in, because an error that asks for a user already proves that the request has reached etcd.
+// logs in, because an error from etcd already proves that the request has reached it. A v3 read names no key, so that etcd
+// rejects it before it checks permissions. That check logs a stack trace if a certificate's common name is no user.
 type Client struct {
 	// Identities are the client certificates that are tried, in order, at an https URL. There must be at least one.
 	Identities []*tls.Config
@@ -82,7 +83,7 @@ func probeGRPC(ctx context.Context, url string, identity *tls.Config) error {
 		return err
 	}
 	defer client.Close()
-	_, err = pb.NewKVClient(client.ActiveConnection()).Range(ctx, &pb.RangeRequest{Key: []byte("_"), Serializable: true, CountOnly: true})
+	_, err = pb.NewKVClient(client.ActiveConnection()).Range(ctx, &pb.RangeRequest{Serializable: true})
 	if err == nil || strings.HasPrefix(rpctypes.ErrorDesc(err), fromEtcd) {
 		return nil
 	}
@@ -90,7 +91,7 @@ func probeGRPC(ctx context.Context, url string, identity *tls.Config) error {
 }
 
 func probeGateway(ctx context.Context, url string, identity *tls.Config) error {
-	a, err := send(ctx, identity, http.MethodPost, url+"/v3/kv/range", `{"key":"Xw==","serializable":true,"count_only":true}`)
+	a, err := send(ctx, identity, http.MethodPost, url+"/v3/kv/range", `{"serializable":true}`)
 	switch {
 	case err != nil:
 		return err
