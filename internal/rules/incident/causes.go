@@ -126,7 +126,7 @@ func (f *finding) beganAfterOnset(o Outage) bool {
 var pluralSummaries = map[Cause]string{
 	Stop: "%s were stopped", Restart: "%s were restarted", Killed: "%s were killed, crashed or lost power", Paused: "%s were paused",
 	OutOfMemory: "%s ran out of memory", SlowDisk: "the disks of %s stalled", FullDisk: "the disks of %s were full",
-	FullDatabase: "the databases of %s reached their quota", Removal: "%s stopped answering", Unreachable: "the client ports of %s were closed",
+	FullDatabase: "the databases of %s reached their quota", Removal: "%s left the cluster", Unreachable: "the client ports of %s were closed",
 }
 
 // summarize sets the summary and the remedies of an outage. Members with the same cause share one clause and one

@@ -49,6 +49,8 @@ func (a *analyzer) explainElection(seen Span) {
 	case planned:
 		f.conclude(Handover, "elastic-etcd transferred etcd's leadership away from %s", f.Member)
 		f.setTime(requestedAt)
+	case a.isRemoved(formerLeader) && seen.hasUnackedPackets():
+		f.concludeLostAndRemoved()
 	case a.isRemoved(formerLeader):
 		f.conclude(Removal, "%s gave up etcd's leadership, and has been removed", f.Member)
 	case reported && leaderSpan.LateHeartbeats > 0:

@@ -29,7 +29,7 @@ const (
 	Handover        Cause = "handover" // a leadership transfer by elastic-etcd
 	Defragmentation Cause = "defragmentation"
 	Stop            Cause = "stop"    // by systemctl, or for a reboot
-	Removal         Cause = "removal" // of a member that left a group, or that stopped answering and sent no samples
+	Removal         Cause = "removal" // of a member that was still working
 	Join            Cause = "join"    // of a voter in a group of hosts (setup --group)
 )
 

@@ -3,6 +3,8 @@ package incident
 import (
 	"testing"
 	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // The leader n1 powers off, and n4 replaces it. After its next boot, the host of n1 finds that its etcd has failed.
@@ -24,6 +26,29 @@ func TestTerminationAndReplacement(t *testing.T) {
 	for _, i := range found {
 		if !i.Cause.IsPlanned() {
 			t.Errorf("%q is not a planned event", i.Summary)
+		}
+	}
+}
+
+// The counts of the two crashes were recorded on hosts that lost their link, and were then replaced.
+func TestCrashBeforeARemovalIsNotPlanned(t *testing.T) {
+	second := joiner.Duration(time.Second)
+	for name, c := range map[string]struct {
+		leader  joiner.ID
+		counts  Counts
+		planned bool
+	}{
+		"a follower crashes":            {1, Counts{MissedKeepalives: 18 * second, Unanswered: 43}, false},
+		"the leader crashes":            {3, Counts{LeaderChanges: 1, Unanswered: 61}, false},
+		"the leader leaves a busy host": {3, Counts{LeaderChanges: 1, MissedKeepalives: 3 * second}, true},
+		"the leader leaves":             {3, Counts{LeaderChanges: 1}, true},
+	} {
+		found := incidents([]Span{
+			{Member: 1, Period: minute(0), Leader: c.leader, NextLeader: 1, Peers: []joiner.ID{2, 3}, Counts: c.counts},
+			{Member: 2, Period: minute(0), Leader: c.leader, NextLeader: 1, Peers: []joiner.ID{1, 3}, Counts: c.counts},
+		}, []joiner.Member{{ID: 1}, {ID: 2}, {ID: 4}}, noon)
+		if len(found) != 1 || found[0].Member.ID != 3 || found[0].Cause.IsPlanned() != c.planned {
+			t.Errorf("%s: got\n%s", name, text(Analysis{Incidents: found}))
 		}
 	}
 }

@@ -152,11 +152,14 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 			continue
 		}
 		f := a.addSilence(e, id, silent[id])
+		lostContact := func(s Span) bool { return s.lostConnectionTo(id) || s.hasUnackedPackets() }
 		switch {
-		case gone:
-			f.conclude(Removal, "%s stopped answering, and has been removed", f.Member)
 		case hadRestartLock:
 			f.conclude(Stop, "%s stopped while its host held the restart lock", f.Member)
+		case gone && (silent[id] >= longStall || len(e.membersWhere(id, lostContact)) > 0):
+			f.concludeLostAndRemoved()
+		case gone: // its peers missed only a few keepalives, as they do on a busy host
+			f.conclude(Removal, "%s has been removed", f.Member)
 		case reported && !refused:
 			f.conclude(Unknown, "%s did not answer its peers", f.Member)
 			f.addEvidence("the counters of its host are consistent with both a pause and a network partition")
@@ -182,6 +185,14 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 		f.Peers = a.membersByName(e.members)
 		_, f.Ongoing = a.leaderlessSince(noticed[0], e)
 	}
+}
+
+// concludeLostAndRemoved explains a member that failed before it was removed. A member that leaves answers its peers
+// until its removal.
+func (f *finding) concludeLostAndRemoved() {
+	f.conclude(Unknown, "%s stopped answering, and has been removed since", f.Member)
+	f.addEvidence("the history does not show that its host stopped etcd, so the host may have crashed or lost its network")
+	f.Remedy = "If its host still exists, read the logs of etcd and of the kernel there."
 }
 
 // mayHaveBeenLeftAlone reports whether a leader whose host has no samples may be the only member that kept running. If
