@@ -43,8 +43,9 @@ func (v Verdict) Refusal(resume []Cluster) error {
 
 func (o Obstacle) justifiesRefusal() bool { return o.Certain && o.New }
 
-// Warnings describes the obstacles that do not justify a refusal.
-func (v Verdict) Warnings() (warnings []format.Warning) {
+// Warnings describes the findings that do not justify a refusal.
+func (v Verdict) Warnings() []format.Warning {
+	warnings := v.OutageWarnings()
 	for _, o := range firstOf(v.Obstacles) {
 		if !o.justifiesRefusal() {
 			warnings = append(warnings, format.Warning{Text: o.Harm(), Hint: o.Remedy()})
@@ -54,13 +55,30 @@ func (v Verdict) Warnings() (warnings []format.Warning) {
 }
 
 // AllWarnings describes every finding as a warning, for a caller that never refuses.
-func (v Verdict) AllWarnings() (warnings []format.Warning) {
+func (v Verdict) AllWarnings() []format.Warning {
+	warnings := v.OutageWarnings()
 	for _, o := range firstOf(v.Obstacles) {
 		warnings = append(warnings, format.Warning{Text: o.Harm(), Hint: o.Remedy()})
 	}
 	if len(v.Exposed) > 0 {
 		hint := fmt.Sprintf("before a member restarts, %s. Afterwards, %s", howToPause(v.Exposed), v.Change.howToResume(v.Exposed))
 		warnings = append(warnings, format.Warning{Text: v.harm(), Hint: hint})
+	}
+	return warnings
+}
+
+// OutageWarnings describes what the outage of a small cluster may do to Patroni. A stopping etcd accepts no new
+// connections, but waits for the open requests, such as Patroni's watch, for 5 seconds plus twice its election timeout.
+// Only killing etcd, or destroying its sockets, would shorten that.
+func (v Verdict) OutageWarnings() (warnings []format.Warning) {
+	harm := func(c Cluster) string {
+		return fmt.Sprintf("it may demote its primary if etcd is down for longer than its retry_timeout of %s. With fewer than three voters, "+
+			"each restart is an outage, and a stopping etcd may first wait 7 seconds or more for Patroni's open watch", c.Timeouts.Retry)
+	}
+	for _, g := range GroupBy(v.Interrupted, harm) {
+		hint := fmt.Sprintf("to keep the primary, pause Patroni before the restart: %s; and after the last restart, run: %s",
+			howToPause(g.listed()), strings.Join(Resume(g.listed()), "; "))
+		warnings = append(warnings, format.Warning{Text: "Patroni in " + g.String(), Hint: hint})
 	}
 	return warnings
 }

@@ -3,6 +3,7 @@ package patroni
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -102,6 +103,8 @@ func (pc Checker) judgeOwnRestart(ctx context.Context, goal joiner.Version) (s j
 
 func (pc Checker) changeOf(members []joiner.Member, c joiner.Cluster, goal joiner.Version) Change {
 	ch := Change{Running: Releases(c.Members), Replaced: Releases(members), Next: pc.NextEtcd()}
+	voters := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool { return m.Learner })
+	ch.Outage = len(voters) < 3 && slices.ContainsFunc(members, func(m joiner.Member) bool { return m.ID != 0 && !m.Learner })
 	if goal.Known() {
 		ch.Next = Latest(goal)
 	}

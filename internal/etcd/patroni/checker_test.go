@@ -34,3 +34,25 @@ func TestUpgradeOfThisHostNamesTheLogin(t *testing.T) {
 		}
 	}
 }
+
+func TestRestartOfASmallClusterNamesPatroni(t *testing.T) {
+	for name, c := range map[string]struct {
+		voters  int
+		patroni hosttest.Patroni
+		want    int
+	}{
+		"one voter":    {1, hosttest.Patroni{Version: "4.1.3"}, 1},
+		"two voters":   {2, hosttest.Patroni{Version: "4.1.3"}, 1},
+		"three voters": {3, hosttest.Patroni{Version: "4.1.3"}, 0},
+		"paused":       {1, hosttest.Patroni{Version: "4.1.3", Paused: true}, 0},
+		"no Patroni":   {1, hosttest.Patroni{}, 0},
+	} {
+		w := hosttest.New(t, c.voters)
+		*w.AddPatroni(t, "") = c.patroni
+		warnings, err := w.Host.Patroni().GuardRestart(t.Context(), joiner.Version{}, false)
+		isLogged := strings.Contains(w.Log.String(), "may demote its primary") && strings.Contains(w.Log.String(), "pause --wait pg1")
+		if err != nil || len(warnings) != c.want || isLogged != (c.want > 0) {
+			t.Errorf("%s: %q, %v", name, warnings, err)
+		}
+	}
+}

@@ -228,22 +228,28 @@ const Attempts = 3
 // Check asks etcd. This host's files are below the directory root. The result partial is true if the search may have
 // missed a cluster.
 func Check(ctx context.Context, store Store, etcd joiner.ID, root string, ch Change) (v Verdict, partial bool, err error) {
-	if !ch.affectsOldPatroni() {
+	if !ch.affectsOldPatroni() && !ch.Outage {
 		return Verdict{}, false, nil
 	}
 	limited, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
 	found, err := Read(limited, store, etcd)
+	if !ch.affectsOldPatroni() { // an outage causes only a warning, so a failed search must not stop the command
+		return Judge(Locate(root, found.Clusters), ch), false, nil
+	}
 	outOfTime := limited.Err() != nil && ctx.Err() == nil
 	if err != nil && !outOfTime {
 		return Verdict{}, true, err
 	}
-	old := slices.DeleteFunc(found.Clusters, func(c Cluster) bool { return c.hasFix(LoginFix) })
-	if len(old) == 0 {
+	hasOld := slices.ContainsFunc(found.Clusters, func(c Cluster) bool { return !c.hasFix(LoginFix) })
+	if !hasOld && !ch.Outage {
 		return Verdict{}, found.Partial, nil
 	}
-	ch.Auth, err = store.AuthIsOn(ctx, etcd)
-	return Judge(Locate(root, old), ch), found.Partial, err
+	var authErr error
+	if hasOld {
+		ch.Auth, authErr = store.AuthIsOn(ctx, etcd)
+	}
+	return Judge(Locate(root, found.Clusters), ch), found.Partial, authErr
 }
 
 // HasKeys reports whether Patroni has used this etcd. Unlike Read, it accepts the names of keys as evidence, whatever

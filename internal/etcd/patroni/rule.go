@@ -25,6 +25,7 @@ import (
 type Change struct {
 	Auth        bool // authentication is enabled before the change
 	EnablesAuth bool
+	Outage      bool             // the cluster has no quorum while a member restarts
 	Running     []joiner.Release // the releases of all members
 	Replaced    []joiner.Release // the releases of the members that will restart
 	Next        joiner.Release   // the release of those members after the restart; it may be unknown
@@ -51,6 +52,8 @@ type Verdict struct {
 	Exposed   []Cluster // the change may demote the primary of these clusters
 	Paused    []Cluster // these clusters would be at risk too, but are safe as long as they stay paused
 	Obstacles []Obstacle
+	// Interrupted has the other clusters whose primary the outage may demote, whatever their version is.
+	Interrupted []Cluster
 }
 
 // NeedPause returns the clusters that must be paused during the change.
@@ -70,17 +73,17 @@ type Obstacle struct {
 func Judge(clusters []Cluster, ch Change) Verdict {
 	v := Verdict{Change: ch}
 	for _, c := range clusters {
-		if c.hasFix(LoginFix) {
-			continue
-		}
+		isOld := !c.hasFix(LoginFix)
+		losesLease := isOld && ch.losesLease()
 		switch {
-		case !ch.losesLease():
-		case c.isPaused():
+		case losesLease && c.isPaused():
 			v.Paused = append(v.Paused, c)
-		default:
+		case losesLease:
 			v.Exposed = append(v.Exposed, c)
+		case ch.Outage && c.demotesInOutage():
+			v.Interrupted = append(v.Interrupted, c)
 		}
-		if o, found := ch.obstacle(c); found {
+		if o, found := ch.obstacle(c); found && isOld {
 			v.Obstacles = append(v.Obstacles, o)
 		}
 	}
@@ -151,6 +154,12 @@ func (c Cluster) isOldNode(name string) bool {
 		_, old := LoginFix.For(n.Version)
 		return old && n.Name == name
 	})
+}
+
+// demotesInOutage reports whether Patroni may demote its primary if etcd is down for longer than retry_timeout.
+func (c Cluster) demotesInOutage() bool {
+	isFailsafe := c.Failsafe && c.hasFix(failsafeEngages)
+	return c.HasNodes() && !c.Paused && !isFailsafe
 }
 
 func (c Cluster) isPaused() bool { return c.Paused && len(c.unpausedNodes()) == 0 }

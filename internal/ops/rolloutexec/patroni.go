@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // PatroniSteps are the commands that the operator must run because of an old version of Patroni.
@@ -46,6 +47,14 @@ func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 	}
 	s.hasUnpausedPatroni = len(v.Exposed) > 0
 	return v.Refusal(s.oldPatronis)
+}
+
+// warnOfOutage tells an operator who has yet to accept an outage what it may do to Patroni.
+func (c cluster) warnOfOutage(ctx context.Context) {
+	v, _ := c.checkPatroni(ctx, c.status.Cluster, joiner.Version{}) // Guard reports an error once the outage is accepted
+	for _, warning := range v.OutageWarnings() {
+		warning.Log(c.log.Warn)
+	}
 }
 
 // judgePatroni checks Patroni against the final version of an upgrade, so that a refusal comes before the first step.

@@ -31,7 +31,7 @@ func TestGuardAsksForAPause(t *testing.T) {
 func TestGuardJudgesAnUpgradeByItsGoal(t *testing.T) {
 	w := hosttest.New(t, 1)
 	w.Member(1).Details.Version = "3.4.23"
-	w.AddPatroni(t, "3.0.2").AuthOff = true
+	*w.AddPatroni(t, "") = hosttest.Patroni{Version: "3.0.2", AuthOff: true, Paused: true}
 	s := sessionOn(w)
 	for range 2 {
 		if err := s.Guard(t.Context(), rollout.Task{Verb: rollout.Upgrade, Version: "3.5", Goal: "3.7.3"}); err != nil {
@@ -40,5 +40,18 @@ func TestGuardJudgesAnUpgradeByItsGoal(t *testing.T) {
 	}
 	if strings.Count(w.Log.String(), "remove username and password") != 1 || len(s.result.PatroniWarnings) != 1 {
 		t.Errorf("want one warning, got %s", &w.Log)
+	}
+}
+
+func TestOutageNamesPatroniWithAndWithoutConsent(t *testing.T) {
+	w := hosttest.New(t, 2)
+	w.AddPatroni(t, "4.1.3")
+	s := sessionOn(w)
+	s.status.Voters = 2
+	if _, err := begin(t.Context(), Options{Outsider: "laptop"}, s.cluster); err == nil || !strings.Contains(w.Log.String(), "pause --wait pg1") {
+		t.Errorf("without --yes: %v, %s", err, &w.Log)
+	}
+	if err := s.Guard(t.Context(), rollout.Task{Verb: rollout.Restart}); err != nil || len(s.result.PatroniWarnings) != 1 {
+		t.Errorf("with --yes: %v, %q", err, s.result.PatroniWarnings)
 	}
 }

@@ -117,6 +117,9 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	if self.ID == 0 && o.Outsider == "" {
 		return nil, exit.Refused(fmt.Errorf("this host is not a member of cluster %s", c.status.Cluster.ID)).WithHint("run this command on a member")
 	}
+	if !o.Yes && !o.IgnorePatroni && c.status.Voters < 3 {
+		c.warnOfOutage(ctx)
+	}
 	if stop := rollout.CheckCluster(c.status, o.Yes); stop != nil {
 		return nil, stopError(stop)
 	}
