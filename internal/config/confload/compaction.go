@@ -36,21 +36,31 @@ func retentionText(retention time.Duration) string {
 	return retention.String()
 }
 
-// CheckCompaction warns if etcd keeps all revisions, and would therefore eventually exceed its quota.
-func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Finding {
+// NeverCompacts reports whether etcd keeps all revisions, and is not known to serve a Kubernetes that compacts it. This
+// host's files are below the directory root.
+func NeverCompacts(root string, s settings.Settings) (never, clientsCannotCompact bool) {
 	etcd := s.EtcdConf
 	set, _ := etcd.Lookup(compactionRetention)
 	derived := set.From != etcdconf.Cluster && slices.ContainsFunc(s.Derived, func(d joiner.Setting) bool { return d.Flag == compactionRetention })
 	compacts := derived || strings.ContainsAny(set.Text, "123456789") // 0, 0h and 0s switch it off
 	unknown := etcd.ReadErr != nil || !etcd.IsFullyAnalyzed()
-	manifest, err := boundedfile.Read(filepath.Join("/", conf.Root, apiServerManifest))
+	manifest, err := boundedfile.Read(filepath.Join("/", root, apiServerManifest))
 	hasManifest := err == nil || errors.Is(err, fs.ErrPermission)
 	servesKubernetes := hasManifest || strings.Contains(etcd.Get("trusted-ca-file"), "/kubernetes/")
 	// With auth, only root may compact. The flags that client add prints turn the API server's compaction off.
-	clientsCannotCompact := s.Secret || s.Credentials.User != "" || compactionOff.Match(manifest)
-	if compacts || unknown || (servesKubernetes && !clientsCannotCompact) {
+	clientsCannotCompact = s.Secret || s.Credentials.User != "" || compactionOff.Match(manifest)
+	kubernetesCompacts := servesKubernetes && !clientsCannotCompact
+	return !compacts && !unknown && !kubernetesCompacts, clientsCannotCompact
+}
+
+// CheckCompaction warns if etcd keeps all revisions, and would therefore eventually exceed its quota.
+func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Finding {
+	never, clientsCannotCompact := NeverCompacts(conf.Root, s)
+	if !never {
 		return nil
 	}
+	etcd := s.EtcdConf
+	set, _ := etcd.Lookup(compactionRetention)
 	remedy := "set ETCD_AUTO_COMPACTION_RETENTION=1h"
 	switch {
 	case set.From == etcdconf.Cluster:

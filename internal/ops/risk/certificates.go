@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -60,6 +61,33 @@ func (f Facts) expiring(m joiner.Member, expiry time.Time, notice time.Duration,
 		urgency = Now
 	}
 	return []Risk{aboutMember(m, CertificateEnds, urgency, what+": "+render.Validity(expiry, f.Now), remedy)}
+}
+
+// rejectionWindow is how far back etcd's log is searched for expired clients. It is short, because the risk remains for
+// that long after the certificate has been renewed.
+const rejectionWindow = 10 * time.Minute
+
+// expiredClients reports the applications that this host's etcd rejects. Their certificates are on other machines, so
+// only etcd's log shows that they have expired.
+func expiredClients(f Facts) []Risk {
+	const maxAddresses = 5
+	var addresses []string
+	for _, l := range slices.Backward(f.ExpiredClients) {
+		if len(addresses) < maxAddresses && !slices.Contains(addresses, l.Text) {
+			addresses = append(addresses, l.Text)
+		}
+	}
+	if len(addresses) == 0 {
+		return nil
+	}
+	own, last := f.Status.Own(), f.ExpiredClients[len(f.ExpiredClients)-1].Time
+	text := fmt.Sprintf("etcd on %s has rejected connections from %s, most recently %s ago, because the client's certificate or its CA "+
+		"has expired or is not valid yet", incidentMember(own), strings.Join(addresses, ", "), max(f.Now.Sub(last), time.Second).Round(time.Second))
+	remedy := "Renew the certificate of the application there, and make the application load it."
+	if f.HasSecret {
+		remedy += " If elastic-etcd has issued it, use elastic-etcd client renew."
+	}
+	return []Risk{aboutMember(own, ClientExpired, Now, text, remedy)}
 }
 
 // FirstExpiry returns when the first certificate or CA that this host depends on expires, or zero.

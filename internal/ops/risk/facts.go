@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -49,9 +50,10 @@ type Facts struct {
 	Units           map[string]generator.State
 	Certificates    []host.Certificate
 	Firewall        []firewall.Finding
-	OwnHostInfo     *hostinfo.Host // this host's current state, which is newer than its entry in HostInfo
-	LeftArchives    []string       // the paths of the data that this host archived after power-offs
-	Proxy           proxyenv.Facts // the proxy settings of the running etcd: see ReadProxy
+	OwnHostInfo     *hostinfo.Host  // this host's current state, which is newer than its entry in HostInfo
+	LeftArchives    []string        // the paths of the data that this host archived after power-offs
+	ExpiredClients  []incident.Line // the connections that etcd has rejected within rejectionWindow, oldest first
+	Proxy           proxyenv.Facts  // the proxy settings of the running etcd: see ReadProxy
 
 	// These maps have an entry for each member that answered. Vitals are the values from its /metrics endpoint.
 	// ClockAhead is a lower bound on how far the member's clock is ahead of this host's.
@@ -189,6 +191,11 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 			if findings := ports.InspectFirewall(ctx, h.Settings, s.Cluster.Members); ctx.Err() == nil {
 				g.add(func(f *Facts) { f.Firewall = findings })
 			}
+		})
+		g.reads.Go(func() {
+			now := time.Now()
+			rejected := healthlog.ExpiredClients(ctx, h.LogFile, h.Settings.Policy.Unit, incident.Period{From: now.Add(-rejectionWindow), To: now})
+			g.add(func(f *Facts) { f.ExpiredClients = rejected })
 		})
 	}
 	if t.Manager == nil || s.Self == 0 {

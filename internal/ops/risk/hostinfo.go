@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
@@ -49,6 +50,8 @@ func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s 
 	secretUnread := own.Secret && own.CAs == nil
 	if !secretUnread {
 		current.DroppedSecret = own.IgnoredSecret.ID
+		never, _ := confload.NeverCompacts("/", own)
+		current.NeverCompacts = never && allSettingsKnown(own, t)
 	}
 	current.HeartbeatMillis, current.ElectionMillis = readTimeouts(own, t)
 	current.SharesDisk = sharesDisk("/proc", p.DataDir, p.WALDir)
@@ -68,9 +71,15 @@ func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s 
 	return current
 }
 
+// allSettingsKnown reports whether a setting of etcd that was not found has its default. Without a systemd unit, etcd may
+// have settings that this process cannot see.
+func allSettingsKnown(own settings.Settings, t *etcdunit.Target) bool {
+	knownFromUnit := t.Manager != nil && own.EtcdConf.IsComplete()
+	return own.EtcdConf.File != "" || knownFromUnit
+}
+
 // readTimeouts returns etcd's heartbeat interval and election timeout in milliseconds, or 0 for a value that is
-// unknown. Without a systemd unit, etcd may have settings that this process cannot see, so it must not assume the
-// defaults.
+// unknown.
 func readTimeouts(own settings.Settings, t *etcdunit.Target) (heartbeat, election uint32) {
 	conf := own.EtcdConf
 	var running []string
@@ -79,9 +88,7 @@ func readTimeouts(own settings.Settings, t *etcdunit.Target) (heartbeat, electio
 	}
 	millis := func(flag string, byDefault time.Duration) uint32 {
 		text := cmp.Or(flagValue(running, "--"+flag), conf.Get(flag))
-		knownFromUnit := t.Manager != nil && conf.IsComplete()
-		allSettingsKnown := conf.File != "" || knownFromUnit
-		if text == "" && allSettingsKnown {
+		if text == "" && allSettingsKnown(own, t) {
 			return uint32(byDefault.Milliseconds())
 		}
 		if ms, err := strconv.ParseUint(text, 0, 31); err == nil {

@@ -102,6 +102,22 @@ func nearQuota(f Facts) (all []Risk) {
 	return all
 }
 
+// neverCompacts is only advice while there is much room, because a client may compact, or need the whole history.
+func neverCompacts(f Facts) []Risk {
+	members := f.membersWhere(func(m joiner.Member) bool { return f.Status.Cluster.API != "v2" && f.hostInfoOf(m.ID).NeverCompacts })
+	halfFull := f.membersWhere(func(m joiner.Member) bool { return m.Details.DBQuota > 0 && m.Details.DBInUse >= m.Details.DBQuota/2 })
+	urgency := Advice
+	if len(halfFull) > 0 {
+		urgency = Soon
+	}
+	remedy := "In etcd's settings on each host, set auto-compaction-mode to periodic and auto-compaction-retention to 1h. " + f.restartEachAdvice()
+	if f.canConfigure() {
+		remedy = "Run: " + clusterconf.Values{clusterconf.CompactionMode: "periodic", clusterconf.CompactionRetention: "1h"}.SetCommand()
+	}
+	return aboutMembers(members, NeverCompacts, urgency, "etcd on "+joinNames(members)+" never compacts its history. "+
+		"Unless a client does that, old revisions will fill the quota, and the cluster will then accept no writes", remedy)
+}
+
 func authOff(f Facts) []Risk {
 	decliners := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).DeclinesAuth })
 	switch auth := f.Status.Auth; {

@@ -41,6 +41,8 @@ const (
 	DiskNearlyFull    Code = "disk-nearly-full"
 	LeftArchives      Code = "left-archives"
 	CertificateEnds   Code = "certificate-ends"
+	ClientExpired     Code = "client-expired"
+	NeverCompacts     Code = "never-compacts"
 	EvenSize          Code = "even-size"
 	SingleVoter       Code = "single-voter"
 	AuthOff           Code = "auth-off"
@@ -102,9 +104,11 @@ var rules = []func(Facts) []Risk{
 	deadGateways,
 	hashesDiffer,
 	nearQuota,
+	neverCompacts,
 	diskNearlyFull,
 	leftArchives,
 	certificates,
+	expiredClients,
 	size,
 	authOff,
 	droppedSecrets,

@@ -214,6 +214,16 @@ func TestFind(t *testing.T) {
 		"beside PostgreSQL":        {func(f *Facts) { changeInfo(f, func(n *hostinfo.Info) { n.SharesDisk = true }, 1, 3) }, "shared-disk advice [n1 n3]", ""},
 		"a unit requires etcd":     {func(f *Facts) { changeInfo(f, func(n *hostinfo.Info) { n.Dependents = "patroni.service" }, 2) }, "stops-with-etcd soon [n2]", "check-config"},
 
+		"an expired client": {func(f *Facts) {
+			f.ExpiredClients = []incident.Line{{Text: "10.0.0.7"}, {Text: "10.0.0.8"}, {Text: "10.0.0.7", Time: noon.Add(-time.Minute)}}
+		}, "client-expired now [n1]", "from 10.0.0.7, 10.0.0.8, most recently 1m0s ago"},
+		"no compaction": {func(f *Facts) {
+			changeInfo(f, func(n *hostinfo.Info) { n.NeverCompacts = true }, 1, 3)
+		}, "never-compacts advice [n1 n3]", "auto-compaction-retention to 1h. Then run on each host: elastic-etcd restart"},
+		"no compaction, half full": {func(f *Facts) {
+			f.OwnHostInfo, f.Settings.AllReport, member(f, 2).Details.DBInUse = &hostinfo.Host{NeverCompacts: true}, true, 500
+		}, "never-compacts soon [n1]", "elastic-etcd config set ETCD_AUTO_COMPACTION_MODE=periodic ETCD_AUTO_COMPACTION_RETENTION=1h"},
+
 		"archives here": {func(f *Facts) {
 			f.OwnHostInfo, f.LeftArchives = &hostinfo.Host{LeftArchives: 1}, []string{"/my data/member.left-1"}
 		}, "left-archives advice [n1]", "so you can delete it. Run: rm -r -- '/my data/member.left-1'"},

@@ -165,6 +165,7 @@ const (
 	LoggedSignal    Topic = "signal"  // systemd reports that a signal killed etcd
 	LoggedFailure   Topic = "failure" // systemd reports that etcd exited with an error
 	LoggedStop      Topic = "stop"
+	LoggedExpired   Topic = "expired" // etcd rejected an expired certificate; the line's text is the client's IP address
 )
 
 // IsExit reports whether a line with this topic says how etcd exited.

@@ -45,6 +45,12 @@ func readLog(ctx context.Context, file, unit string, p incident.Period) []incide
 	return lines
 }
 
+// ExpiredClients returns a line for each connection that etcd has rejected during a period because the client's
+// certificate was outside its validity period. No counter shows these, so they are not part of the history.
+func ExpiredClients(ctx context.Context, file, unit string, p incident.Period) []incident.Line {
+	return slices.DeleteFunc(readLog(ctx, file, unit, p), func(l incident.Line) bool { return l.Topic != incident.LoggedExpired })
+}
+
 // readExitAgain searches the journal a second time if a span's lines do not say how etcd exited. On a busy host, the
 // first search may have timed out, or may have run before systemd's line was written.
 func readExitAgain(ctx context.Context, unit string, span *incident.Span) {
@@ -165,7 +171,7 @@ func scan(r io.Reader, parse func(string) (logEntry, bool)) (found []incident.Li
 // withoutPrefix strips everything before the message from a log line. Topics must match at the start of the message,
 // because etcd logs the keys of slow requests, and a client could choose a key that looks like a message.
 func withoutPrefix(line string) string {
-	for _, prefix := range []string{`"msg":"`, " INFO: ", "etcdserver: ", "rafthttp: ", "wal: ", "osutil: "} {
+	for _, prefix := range []string{`"msg":"`, " INFO: ", "etcdserver: ", "rafthttp: ", "wal: ", "osutil: ", "embed: "} {
 		i := strings.Index(line[:min(len(line), 200)], prefix)
 		if i < 0 {
 			continue
@@ -193,7 +199,7 @@ const maxText = 160
 func shortened(text string) string { return format.Truncate(text, maxText) }
 
 // topic recognizes one kind of log line from systemd or from etcd 3.4 to 3.7. If its pattern has a capture group, that
-// group matches a duration.
+// group matches a duration, or for LoggedExpired an IP address.
 type topic struct {
 	incident.Topic
 	ofSystemd bool
@@ -219,6 +225,8 @@ func topics() []topic {
 		{incident.LoggedQuota, false, re(`^(?:applying raft )?message exceeded backend quota`)},
 		{incident.LoggedAlarm, false, re(`^alarm (?:raised","alarm":"NOSPACE|NOSPACE raised)`)},
 		{incident.LoggedDisarm, false, re(`^alarm disarmed`)},
+		{incident.LoggedExpired, false, re(`^rejected connection(?:(?: on client endpoint)?","remote-addr":"([^"]+):\d+".*"error":| from "([^"]+):\d+" \(error )` +
+			`"[^"]*x509: certificate has expired`)},
 		{incident.LoggedDiskFull, false, re(`^(?:\{"level":"(?:fatal|panic)"|panic: |[^"]* C \| ).*no space left on device`)},
 	}
 }
@@ -230,6 +238,9 @@ func (t topic) match(entry logEntry, text string) (line incident.Line, matches b
 	match := t.pattern.FindStringSubmatch(text)
 	if match == nil || t.ofSystemd != entry.ofSystemd {
 		return line, false
+	}
+	if t.Topic == incident.LoggedExpired {
+		return incident.Line{Topic: t.Topic, Time: entry.time, Text: shortened(strings.Join(match[1:], ""))}, true
 	}
 	took, _ := time.ParseDuration(strings.Join(match[1:], ""))
 	// Ignore short delays. A span quotes only the first line on each topic, so they would hide a later stall.
@@ -256,7 +267,7 @@ func addLog(span *incident.Span, lines []incident.Line) {
 		if span.Exit != nil && beforeRestart && provesRunning {
 			span.Exit.Within = incident.Period{From: l.Time, To: latestExit(span.Exit.Within.To, span.To, l.Time)}
 		}
-		quotable := !changesLeader && l.Topic != incident.LoggedPeer && l.Topic != incident.LoggedApply
+		quotable := !changesLeader && !slices.Contains([]incident.Topic{incident.LoggedPeer, incident.LoggedApply, incident.LoggedExpired}, l.Topic)
 		if quotable && !slices.ContainsFunc(span.Journal, sameTopic) {
 			span.Journal = append(span.Journal, l)
 		}

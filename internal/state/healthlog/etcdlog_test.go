@@ -109,3 +109,30 @@ func TestLogFile(t *testing.T) {
 		t.Errorf("etcd is last known to have run after %s, want 50s", alive)
 	}
 }
+
+func TestExpiredClients(t *testing.T) {
+	const expired = "tls: failed to verify certificate: x509: certificate has expired or is not yet valid: current time is after its end"
+	zap := func(message, address, serverName, cause string) string {
+		return fmt.Sprintf(`{"level":"warn","ts":"2026-01-01T12:00:00.5Z","msg":%q,"remote-addr":%q,"server-name":%q,"error":%q}`, message, address, serverName, cause)
+	}
+	const client = "rejected connection on client endpoint"
+	log := filepath.Join(t.TempDir(), "etcd.log")
+	lines := []string{
+		zap(client, "10.0.0.7:4711", "", expired),
+		zap("rejected connection", "[fd00::8]:4711", "", expired),
+		fmt.Sprintf(`%s I | embed: rejected connection from "10.0.0.9:4711" (error %q, ServerName "")`, noon.Local().Format(time.DateTime), expired),
+		zap("rejected connection on peer endpoint", "10.0.0.2:4711", "", expired),
+		zap(client, "10.0.0.3:4711", "", "x509: certificate signed by unknown authority"),
+		zap(client, "10.0.0.4:4711", `","error":"`+expired, "EOF"), // the client chooses the server name
+	}
+	if err := os.WriteFile(log, []byte(strings.Join(lines, "\n")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, l := range ExpiredClients(t.Context(), log, "", incident.Period{From: noon.Add(-time.Minute), To: noon.Add(time.Minute)}) {
+		got = append(got, l.Text)
+	}
+	if want := []string{"10.0.0.9", "10.0.0.7", "[fd00::8]"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

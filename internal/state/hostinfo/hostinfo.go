@@ -45,6 +45,7 @@ type Host struct {
 	HeartbeatMillis uint32 `json:"heartbeat_ms,omitempty"`
 	ElectionMillis  uint32 `json:"election_ms,omitempty"`
 	DeclinesAuth    bool   `json:"declines_auth,omitempty"`
+	NeverCompacts   bool   `json:"never_compacts,omitempty"`
 	// SharesDisk reports that a running PostgreSQL has its data on a file system of etcd.
 	SharesDisk     bool      `json:"shares_disk,omitempty"`
 	DiskNearlyFull bool      `json:"disk_nearly_full,omitempty"`
