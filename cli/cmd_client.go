@@ -3,10 +3,12 @@ package cli
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/client"
+	"github.com/sttts/elastic-etcd/internal/command/clientcheck"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
@@ -24,6 +26,7 @@ type clientCmd struct {
 	out, installedIn              string
 	readOnly, replace, noPassword bool
 	metricsOnly                   bool
+	runAs                         string
 }
 
 func clientCommand(a *app) *cli.Command {
@@ -32,12 +35,12 @@ func clientCommand(a *app) *cli.Command {
 		Name:      "client",
 		Usage:     "manage the logins and certificates of applications",
 		UsageText: "elastic-etcd client COMMAND [options]",
-		Description: `These commands need the cluster's secret. Run them as root on a member, or on any other machine
-with --secret-file and --hosts.
+		Description: `Except for check, these commands need the cluster's secret. Run them as root on a member, or on
+any other machine with --secret-file and --hosts.
 
 EXAMPLE:
    elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd`,
-		Commands: []*cli.Command{cmd.addCommand(), cmd.renewCommand(), cmd.listCommand(), cmd.removeCommand(), cmd.envCommand()},
+		Commands: []*cli.Command{cmd.addCommand(), cmd.checkCommand(), cmd.renewCommand(), cmd.listCommand(), cmd.removeCommand(), cmd.envCommand()},
 		Action:   needsCommand,
 	}
 }
@@ -58,7 +61,7 @@ func (cmd *clientCmd) balancerFlag() cli.Flag {
 
 func (cmd *clientCmd) patroniVersionFlag() cli.Flag {
 	return &cli.StringFlag{Name: "patroni-version", Destination: &cmd.patroniVersion,
-		Usage: "print the settings for this `version` of Patroni (default: settings that work with every version, but do not discover new members)"}
+		Usage: "print the settings for this `version` of Patroni (default: the installed one, or else settings that work with every version, but do not discover new members)"}
 }
 
 func (cmd *clientCmd) addCommand() *cli.Command {
@@ -117,11 +120,65 @@ func (cmd *clientCmd) requestedClient(name string) (etcdauth.Client, error) {
 	case cmd.metricsOnly:
 		return etcdauth.NewMetricsClient(name)
 	}
-	requested, err := etcdauth.NewClientOf(name, cmd.prefixes, cmd.readOnly)
+	prefixes := cmd.prefixes
+	if cmd.isForPatroni(name) {
+		prefixes = client.PatroniPrefixes(cmd.term.log, prefixes)
+	}
+	requested, err := etcdauth.NewClientOf(name, prefixes, cmd.readOnly)
 	if cmd.noPassword {
 		requested = requested.WithoutPassword()
 	}
 	return requested, err
+}
+
+func (cmd *clientCmd) isForPatroni(name string) bool {
+	sendsPassword := !cmd.noPassword && !cmd.metricsOnly
+	return sendsPassword && (strings.Contains(name, "patroni") || cmd.patroniVersion != "")
+}
+
+func (cmd *clientCmd) checkPatroniVersion() error {
+	if _, isVersion := patroni.IsOld(cmd.patroniVersion); cmd.patroniVersion != "" && !isVersion {
+		return exit.Usagef("--patroni-version=%s is not a version such as 4.1.1", cmd.patroniVersion)
+	}
+	return nil
+}
+
+func (cmd *clientCmd) checkCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "check",
+		Usage:     "check whether Patroni can use etcd, and explain why not",
+		UsageText: "elastic-etcd client check FILE [options]",
+		Description: `Reads Patroni's configuration from a file or directory, and from the PATRONI_* variables of this
+command. It connects to each host as Patroni would, and prints the first cause of a failure with
+the line to change. Run it on Patroni's host. It works with any etcd, needs neither root nor the
+secret, changes no key, and takes at most 10 seconds.
+
+EXAMPLE:
+   elastic-etcd client check /etc/patroni/config.yml
+
+EXIT STATUS:
+    0   Patroni can use etcd, but there may be warnings
+   75   etcd is unreachable or has no quorum
+   78   a setting of Patroni or etcd must change`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "patroni-version", Destination: &cmd.patroniVersion, Usage: "check for this `version` of Patroni (default: the installed one)"},
+			&cli.StringFlag{Name: "run-as", Destination: &cmd.runAs, Usage: "read the files as this Unix `user` (default: postgres for root, otherwise you)"},
+			cmd.flags.format(),
+		},
+		Action: cmd.check,
+	}
+}
+
+func (cmd *clientCmd) check(ctx context.Context, c *cli.Command) error {
+	file, err := argument(c, "FILE")
+	if err := cmp.Or(err, cmd.checkPatroniVersion()); err != nil {
+		return err
+	}
+	report, err := clientcheck.Run(ctx, clientcheck.Options{Path: file, Env: cmd.in.env, Version: cmd.patroniVersion, User: cmd.runAs})
+	if err := cmp.Or(err, ctx.Err()); err != nil {
+		return err
+	}
+	return cmp.Or(cmd.term.Result("the report", report), report.Err())
 }
 
 func (cmd *clientCmd) renewCommand() *cli.Command {
@@ -167,10 +224,15 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 	if err != nil {
 		return err
 	}
-	isOld, isVersion := patroni.IsOld(cmd.patroniVersion)
-	if cmd.patroniVersion != "" && !isVersion {
-		return exit.Usagef("--patroni-version=%s is not a version such as 4.1.1", cmd.patroniVersion)
+	if err := cmd.checkPatroniVersion(); err != nil {
+		return err
 	}
+	version := cmd.patroniVersion
+	mayRunHere := cmd.isForPatroni(name) && installedIn == ""
+	if version == "" && mayRunHere {
+		version = patroni.InstalledVersion(ctx)
+	}
+	isOld, isVersion := patroni.IsOld(version)
 	out, err := etcdauth.OpenOut(cmd.out, name)
 	if err != nil {
 		return err
@@ -189,7 +251,14 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		}
 		issued.InstalledIn, issued.Balancer, issued.CurrentPatroni = installedIn, balancer, isVersion && !isOld
 		client.Complete(ctx, h, cluster, &issued)
-		return cmd.term.Deliver("the client", output.Of(issued.Text(), issued.JSON()))
+		doc := issued.JSON()
+		if err := cmd.term.Deliver("the client", output.Of(issued.Text(), doc)); err != nil {
+			return err
+		}
+		if cmd.isForPatroni(name) && doc.Patroni != nil {
+			h.Reporter.Log.Info(patroni.HowToCheck(h.Root))
+		}
+		return nil
 	})
 }
 

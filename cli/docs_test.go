@@ -119,7 +119,7 @@ func parses(args []string) error {
 }
 
 // takesArguments are the commands with arguments.
-var takesArguments = []string{"explain", "discovery show", "discovery gc", "discovery delete", "generator", "completion", "recover plan", "recover apply", "recover verify", "evict", "resize", "snapshot check", "snapshot get", "snapshot log", "snapshot list", "snapshot prune", "restore", "client add", "client renew", "client remove", "secret prefer", "secret drop", "config set", "config unset", "config show"}
+var takesArguments = []string{"client check", "explain", "discovery show", "discovery gc", "discovery delete", "generator", "completion", "recover plan", "recover apply", "recover verify", "evict", "resize", "snapshot check", "snapshot get", "snapshot log", "snapshot list", "snapshot prune", "restore", "client add", "client renew", "client remove", "secret prefer", "secret drop", "config set", "config unset", "config show"}
 
 func idle(c *cli.Command) {
 	c.Action = func(_ context.Context, c *cli.Command) error {

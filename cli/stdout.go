@@ -68,7 +68,7 @@ func classified(action cli.ActionFunc) cli.ActionFunc {
 // withoutLog lists the commands that log nothing, and so ignore the logging flags. A script that passes --log_dir to every
 // command can run these as a user who may not write there.
 var withoutLog = []string{
-	"adopt", "check-config", "client env", "complete", "completion", "discovery delete", "discovery new", "explain", "generator", "refuse",
+	"adopt", "check-config", "client check", "client env", "complete", "completion", "discovery delete", "discovery new", "explain", "generator", "refuse",
 	"secret ca", "secret drop", "secret edit", "secret new", "secret prefer", "setup", "snapshot list", "version",
 }
 

@@ -4,9 +4,25 @@
 # mmdebstrap, debian-archive-keyring and Debian's mirror; a root that is there already is left alone.
 set -euo pipefail
 suite=$1 dir=$2
-[ ! -e "$dir/etc/debian_version" ] || exit 0
 new=$dir.new.$$
 trap 'rm -rf --one-file-system "$new"' EXIT
+
+# Unpacks unstable's Patroni, which is the current one in the tests, into /opt/patroni of its root.
+finish() {
+    if [ "$suite" = sid ] && [ ! -e "$dir/opt/patroni" ]; then
+        mkdir -p "$new/lists/partial"
+        local root work
+        root=$(realpath "$dir") work=$(realpath "$new")
+        local apt=(apt-get -qq -o "Dir::Etc::SourceList=$root/etc/apt/sources.list" -o Dir::Etc::SourceParts=-
+            -o "Dir::Etc::TrustedParts=$root/etc/apt/trusted.gpg.d" -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work"
+            -o Acquire::Check-Valid-Until=false -o Acquire::Languages=none -o APT::Sandbox::User=root)
+        (cd "$work" && "${apt[@]}" update && "${apt[@]}" download patroni && dpkg -x patroni_*.deb patroni)
+        mv "$work/patroni" "$root/opt/patroni"
+    fi
+    exit 0
+}
+
+[ ! -e "$dir/etc/debian_version" ] || finish
 mkdir -p "$(dirname "$dir")"
 more=()
 if [ "$suite" = trixie ]; then # tests run systemd-sysupdate and podman, and install Debian's etcd on a running machine
@@ -28,7 +44,7 @@ for keyring in "${keyrings[@]}"; do
         --aptopt='Acquire::Check-Valid-Until "false"' \
         --include=systemd,systemd-sysv,dbus,debian-archive-keyring ${more[@]+"${more[@]}"} "$suite" "$new"; then
         mv "$new" "$dir"
-        exit 0
+        finish
     fi
     rm -rf --one-file-system "$new"
 done

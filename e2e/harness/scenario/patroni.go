@@ -26,7 +26,18 @@ func NeedPatroni(t *testing.T) {
 // Patroni4Modules returns the directory with the Python modules of Debian 13's Patroni, or skips the test.
 func Patroni4Modules(t *testing.T) string {
 	t.Helper()
-	root := machine.Root(t, "trixie")
+	return patroniModules(t, "trixie")
+}
+
+// CurrentPatroniModules is like Patroni4Modules for the Patroni of Debian unstable, which is not an old Patroni.
+func CurrentPatroniModules(t *testing.T) string {
+	t.Helper()
+	return patroniModules(t, "sid")
+}
+
+func patroniModules(t *testing.T, suite string) string {
+	t.Helper()
+	root := machine.Root(t, suite)
 	modules := filepath.Join(root, "opt/patroni/usr/lib/python3/dist-packages")
 	if _, err := os.Stat(modules); err != nil {
 		t.Skipf("Patroni 4 is NOT TESTED: %s does not have it: remove that, and run make rootfs", root)

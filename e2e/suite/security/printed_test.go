@@ -35,6 +35,8 @@ func TestSettingsForPatroni(t *testing.T) {
 			t.Errorf("%+v:\n%s", c, got)
 		}
 	}
+	s.Want(s.RunElastic(nil, "client", "add", "patroni2", "--prefix=site_lab", "--out=patroni2"), 0,
+		"readwrite /site_lab/*", `namespace: "/site_lab/"`, "elastic-etcd client check ")
 }
 
 // TestEndpointsAfterRestoreWithAuth checks that an application follows a restore, but not a new cluster with the same

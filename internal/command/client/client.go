@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -37,6 +38,23 @@ func Add(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, a etcdaut
 	warnOfPatronisPrefix(h.Reporter, h.Root, a.Client)
 	a.Auth = admin.Of(h).Request(etcdauth.NewClient)
 	return cluster.Add(ctx, a)
+}
+
+// PatroniPrefixes reads the prefixes as Patroni reads a namespace, which it puts between single slashes. If Patroni can
+// use one of them as it is, the others may be meant for other keys, so none is changed.
+func PatroniPrefixes(log *logrus.Logger, given []string) (prefixes []string) {
+	isPath := func(p string) bool { return strings.HasPrefix(p, "/") && !strings.Contains(p, "//") }
+	if slices.ContainsFunc(given, isPath) {
+		return given
+	}
+	for _, p := range given {
+		if dir := path.Join("/", p); dir != "/" {
+			log.Infof("Patroni keeps the keys of the namespace %q below %q, so that is the prefix", p, dir+"/")
+			p = dir + "/"
+		}
+		prefixes = append(prefixes, p)
+	}
+	return prefixes
 }
 
 // warnOfPatronisPrefix warns if a client for Patroni has no access to the keys of this host's Patroni.

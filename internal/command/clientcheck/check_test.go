@@ -1,0 +1,96 @@
+package clientcheck
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// The end-to-end test TestClientCheck compares the results with Patroni itself.
+
+func write(t *testing.T, text string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "patroni.yml")
+	if err := os.WriteFile(file, []byte("scope: pg\nname: n1\n"+text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+func check(t *testing.T, o Options) (Report, string) {
+	t.Helper()
+	o.Version = "4.1.1"
+	if o.User == "" {
+		o.User = fmt.Sprint(os.Geteuid())
+	}
+	var text strings.Builder
+	r, err := Run(t.Context(), o)
+	if err != nil || r.Problem == nil || r.WriteText(&text) != nil {
+		t.Fatalf("want a problem, got %+v, %v", r, err)
+	}
+	return r, text.String()
+}
+
+func TestTarget(t *testing.T) {
+	for _, c := range []struct{ text, env, urls, watched string }{
+		{"etcd3: {hosts: 'a, b:1,[::1]:2', port: 3}", "", "http://a:3 http://b:1 http://[::1]:2", "/service/pg/"},
+		{"namespace: a//b\netcd3: {host: 'a:1', port: 2, protocol: https}", "", "https://a:2", "/a/b/pg/"},
+		{"base: &base {host: a, port: 1}\netcd3: {<<: *base, port: 2}", "", "http://a:2", "/service/pg/"},
+		{"etcd3: &loop {<<: *loop, host: a}", "", "http://a:2379", "/service/pg/"},
+		{"citus: {group: 0, database: d}\netcd3: {url: 'https://u:p@a/'}", "", "https://a:2379", "/service/pg/"},
+		{"citus: {group: 2, database: d}", "PATRONI_ETCD3_HOSTS='a:1','b:2' PATRONI_SCOPE=db", "http://a:1 http://b:2", "/service/db/2/"},
+	} {
+		o := Options{Path: write(t, c.text), Env: strings.Fields(c.env)}
+		config, problem, err := readConfig(o)
+		if problem != nil || err != nil {
+			t.Fatalf("%s: %v, %v", c.text, problem, err)
+		}
+		got, problem := newTarget(t.Context(), o.Path, config)
+		if problem != nil || !slices.Equal(got.urls, strings.Fields(c.urls)) || got.watchedDir != c.watched {
+			t.Errorf("%s: got %+v, %v", c.text, got, problem)
+		}
+	}
+}
+
+func TestMistakeHasItsLineAndNoPassword(t *testing.T) {
+	for text, line := range map[string]string{
+		"etcd3:\n  password: *hunter2\n":                 "",
+		"etcd3:\n\tpassword: hunter2\n":                  ":4",
+		"etcd3:\n  username: u\n  password: [hunter2]\n": ":5",
+		"etcd3:\n  hosts: u:hunter2@a:2379\n":            ":4",
+		"etcd3:\n  url: http://u:hunter2\n":              ":4",
+	} {
+		file := write(t, text)
+		if r, out := check(t, Options{Path: file}); r.Problem.Cause != badConfig || r.Problem.Place != file+line || strings.Contains(out, "hunter2") {
+			t.Errorf("%q:\n%s", text, out)
+		}
+	}
+}
+
+func TestFileOfAnotherUser(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can read files as another user")
+	}
+	if r, out := check(t, Options{Path: write(t, ""), User: "nobody"}); r.Problem.Cause != unreadableFile {
+		t.Error(out)
+	}
+}
+
+// TestHostThatNeverAnswers hangs if a request lacks a timeout.
+func TestHostThatNeverAnswers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for a timeout")
+	}
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	if r, out := check(t, Options{Path: write(t, fmt.Sprintf("etcd3: {hosts: '%s,%[1]s,%[1]s'}", silent.Addr()))}); r.Problem.Cause != unreachable {
+		t.Error(out)
+	}
+}

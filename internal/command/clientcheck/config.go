@@ -1,0 +1,179 @@
+package clientcheck
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// setting is a value of Patroni's configuration. The zero value is a setting that is absent.
+type setting struct {
+	yaml.Node
+	place string // FILE:LINE, or the name of a variable
+}
+
+func (s setting) isSet() bool { return s.place != "" }
+
+// isText reports whether Patroni gets a string. It reads YAML 1.1, in which words such as yes and off are booleans.
+func (s setting) isText() bool {
+	isBoolean := s.Style == 0 && slices.Contains([]string{"yes", "no", "on", "off"}, strings.ToLower(s.Value))
+	return s.Kind == yaml.ScalarNode && s.ShortTag() == "!!str" && !isBoolean
+}
+
+// isTrue evaluates a setting as Python does, for which even the string "false" is true.
+func (s setting) isTrue() bool {
+	isFalse := !s.isText() && slices.Contains([]string{"false", "no", "off", "0"}, strings.ToLower(s.Value))
+	return s.Value != "" && !isFalse
+}
+
+// config has the top two levels of Patroni's configuration, by names such as scope, etcd3 and etcd3.hosts.
+type config map[string]setting
+
+// readConfig reads a file or a directory, and then the variables, which take precedence.
+func readConfig(o Options) (config, *Finding, error) {
+	c, files := config{}, []string{o.Path}
+	info, err := os.Stat(o.Path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil, exit.Usagef("%q does not exist: pass the file or directory that Patroni is started with", o.Path)
+	case err == nil && info.IsDir():
+		if files, err = o.yamlFiles(); err != nil {
+			return nil, o.unreadable(o.Path, err), nil
+		}
+	}
+	for _, file := range files {
+		text, err := o.read(file)
+		if err != nil {
+			return nil, o.unreadable(file, err), nil
+		}
+		var doc yaml.Node
+		if err := yaml.Unmarshal(text, &doc); err != nil || len(doc.Content) == 0 || doc.Content[0].Kind != yaml.MappingNode {
+			return nil, notYAML(file, err), nil
+		}
+		c.merge(file, "", doc.Content[0])
+	}
+	c.mergeVariables(o)
+	return c, nil, nil
+}
+
+// read reads a file with the permissions of Patroni's user.
+func (o Options) read(file string) ([]byte, error) {
+	boundedfile.ReadAs(file, o.account.Do)
+	return boundedfile.Read(file)
+}
+
+func (o Options) yamlFiles() (files []string, err error) {
+	var all []os.DirEntry
+	err = o.account.Do(func() (err error) { all, err = os.ReadDir(o.Path); return err })
+	for _, entry := range all {
+		if ext := filepath.Ext(entry.Name()); !entry.IsDir() && (ext == ".yml" || ext == ".yaml") {
+			files = append(files, filepath.Join(o.Path, entry.Name()))
+		}
+	}
+	return files, err
+}
+
+// notYAML takes only the line from the parser's error, because the rest may quote a password.
+func notYAML(file string, err error) *Finding {
+	var line int
+	if n, _ := fmt.Sscanf(fmt.Sprint(err), "yaml: line %d:", &line); n == 1 {
+		file = fmt.Sprintf("%s:%d", file, line)
+	}
+	return &Finding{badConfig, file, "this is not a valid YAML mapping", "indent with spaces, and quote values that begin with a special character"}
+}
+
+// merge applies a mapping as Patroni does: sections are merged, and a null removes what an earlier file has set.
+func (c config) merge(file, prefix string, mapping *yaml.Node) {
+	for key, s := range entries(file, mapping, map[*yaml.Node]bool{}) {
+		name := prefix + key
+		if s.ShortTag() == "!!null" {
+			maps.DeleteFunc(c, func(other string, _ setting) bool { return other == name || strings.HasPrefix(other, name+".") })
+			continue
+		}
+		c[name] = s
+		if prefix == "" && s.Kind == yaml.MappingNode {
+			c.merge(file, name+".", &s.Node)
+		}
+	}
+}
+
+// entries resolves the aliases and merge keys of a mapping. Of two equal keys, the last one counts, as in Python.
+func entries(file string, mapping *yaml.Node, seen map[*yaml.Node]bool) config {
+	inherited, own := config{}, config{}
+	if mapping.Kind != yaml.MappingNode || seen[mapping] {
+		return own
+	}
+	seen[mapping] = true
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		key, value := pair[0], cmp.Or(pair[1].Alias, pair[1])
+		if key.ShortTag() != "!!merge" {
+			own[key.Value] = setting{*value, fmt.Sprintf("%s:%d", file, key.Line)}
+			continue
+		}
+		for _, parent := range slices.Backward(items(value)) {
+			maps.Copy(inherited, entries(file, cmp.Or(parent.Alias, parent), seen))
+		}
+	}
+	maps.Copy(inherited, own)
+	return inherited
+}
+
+// items returns the elements of a sequence, or else the node itself.
+func items(n *yaml.Node) []*yaml.Node {
+	if n.Kind == yaml.SequenceNode {
+		return n.Content
+	}
+	return []*yaml.Node{n}
+}
+
+func variableOf(name string) string {
+	return "PATRONI_" + strings.ToUpper(strings.ReplaceAll(name, ".", "_"))
+}
+
+func (c config) mergeVariables(o Options) {
+	take := func(names ...string) (found bool) {
+		for _, name := range names {
+			if value := o.Env.Get(variableOf(name)); value != "" {
+				c[name] = setting{variableValue(name, value), variableOf(name)}
+				found = true
+			}
+		}
+		return found
+	}
+	take("name", "namespace", "scope", "citus.group", "citus.database")
+	for _, section := range []string{"etcd", "etcd3"} {
+		for _, key := range []string{"cacert", "cert", "key", "protocol", "port", "use_proxies", "srv_suffix", "srv", "host", "hosts", "url", "proxy"} {
+			if name := section + "." + key; take(name) {
+				c[section] = setting{yaml.Node{Kind: yaml.MappingNode}, variableOf(name)}
+				take(section+".username", section+".password") // Patroni ignores these two unless the section has another variable
+			}
+		}
+	}
+}
+
+func variableValue(name, value string) yaml.Node {
+	n := yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Style: yaml.DoubleQuotedStyle, Value: value}
+	switch _, key, _ := strings.Cut(name, "."); key {
+	case "use_proxies":
+		n.Tag = "!!bool"
+	case "hosts":
+		var doc yaml.Node
+		if yaml.Unmarshal([]byte(value), &doc) != nil || len(doc.Content) == 0 || doc.Content[0].Kind != yaml.SequenceNode {
+			n.Value = strings.NewReplacer(`'`, "", `"`, "").Replace(value)
+			return n
+		}
+		return *doc.Content[0]
+	}
+	return n
+}

@@ -1,0 +1,178 @@
+package clientcheck
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Cause is the kind of a finding. docs/reference/json.md lists the values.
+type Cause string
+
+const (
+	badConfig      Cause = "configuration"
+	unreadableFile Cause = "unreadable-file"
+	unreachable    Cause = "unreachable"
+	staleHost      Cause = "stale-host"
+	advertisedURL  Cause = "advertised-url"
+	wrongProtocol  Cause = "protocol"
+	wrongCA        Cause = "ca"
+	certName       Cause = "certificate-name"
+	certDate       Cause = "certificate-date"
+	clientCert     Cause = "client-certificate"
+	commonName     Cause = "common-name"
+	v2API          Cause = "v2-api"
+	gatewayOff     Cause = "gateway-off"
+	gatewayBroken  Cause = "gateway-broken"
+	badLogin       Cause = "login"
+	denied         Cause = "permission"
+	noQuorum       Cause = "no-quorum"
+	refused        Cause = "refused"
+	useProxies     Cause = "use-proxies"
+	oldPatroni     Cause = "old-patroni"
+)
+
+// Finding is a problem or a warning.
+type Finding struct {
+	Cause Cause  `json:"cause"`
+	Place string `json:"place"`
+	Text  string `json:"text"`
+	Hint  string `json:"hint"`
+}
+
+// Report is the result of a check.
+type Report struct {
+	Version  *string   `json:"patroni_version"`
+	User     string    `json:"user"`
+	Hosts    []Host    `json:"hosts"` // the configured ones come first
+	Problem  *Finding  `json:"problem"`
+	Warnings []Finding `json:"warnings"`
+}
+
+func works(h Host) bool { return h.Problem == nil }
+
+// judge decides whether Patroni gets as far as its leader key. Patroni asks the configured hosts for the members. Unless
+// it has use_proxies, it then uses only the URLs that the members advertise.
+func (r *Report) judge(t *target, version string) {
+	r.Version = format.OrNull(strings.TrimPrefix(version, "patroni "))
+	configured, members := r.Hosts[:len(t.urls)], advertised(r.Hosts)
+	used := slices.DeleteFunc(slices.Clone(r.Hosts), func(h Host) bool { return !t.usesProxies && !slices.Contains(members, h.URL) })
+	switch {
+	case len(members) == 0:
+		r.Problem = cmp.Or(firstCause(configured), &Finding{noQuorum, t.hostsPlace, "no member has a client URL yet", "run elastic-etcd status on a member"})
+	case !slices.ContainsFunc(used, works) && slices.ContainsFunc(configured, works):
+		r.Problem = &Finding{advertisedURL, t.hostsPlace, "Patroni switches to the URLs that the members advertise, and none works: " + firstCause(used).Text,
+			"correct etcd's advertise-client-urls. If Patroni must connect through a proxy or load balancer, set use_proxies: true"}
+	case !slices.ContainsFunc(used, works):
+		r.Problem = firstCause(r.Hosts)
+	case t.usesProxies && !t.isV2() && !configured[0].answered:
+		r.Problem = &Finding{useProxies, t.hostsPlace, "with use_proxies, Patroni exits at startup if its first host fails: " + configured[0].Problem.Text,
+			"put a working host first, or remove use_proxies if Patroni does not need it"}
+	}
+	isOld, isKnown := patroni.IsOld(version)
+	switch obstacle := t.obstacleForOld(r.Hosts); {
+	case obstacle == nil:
+	case !isKnown:
+		obstacle.Hint = "if Patroni is that old, " + obstacle.Hint + ". To check a version, pass --patroni-version"
+		r.Warnings = append(r.Warnings, *obstacle)
+	case isOld:
+		r.Problem = cmp.Or(r.Problem, obstacle)
+	}
+	if r.Problem == nil {
+		r.addWarnings(t, isKnown && isOld, isKnown && !isOld)
+	}
+}
+
+// firstCause prefers a host that has answered, because Patroni gets past one that is down.
+func firstCause(hosts []Host) (first *Finding) {
+	for _, h := range hosts {
+		if !works(h) && h.Problem.Cause != unreachable {
+			return h.Problem
+		}
+		first = cmp.Or(first, h.Problem)
+	}
+	return first
+}
+
+// obstacleForOld returns the reason why an old Patroni would not start, or nil.
+func (t *target) obstacleForOld(hosts []Host) *Finding {
+	listsWithoutLogin := func(h Host) bool { return len(h.memberURLs) > 0 && !h.listNeedsLogin }
+	switch {
+	case !slices.ContainsFunc(hosts, works):
+	case !t.usesProxies && !slices.ContainsFunc(hosts[:len(t.urls)], listsWithoutLogin):
+		return &Finding{oldPatroni, t.place("use_proxies"), patroni.Old + " lists the members before it logs in, which this etcd rejects", "upgrade Patroni, or set use_proxies: true"}
+	case slices.ContainsFunc(hosts, func(h Host) bool { return h.newAuthOffError }):
+		return &Finding{oldPatroni, t.place("username"), patroni.Old + " does not start with a login while this etcd has authentication disabled", "upgrade Patroni, or remove username and password"}
+	}
+	return nil
+}
+
+// addWarnings lists the risks of a configuration with which Patroni starts.
+func (r *Report) addWarnings(t *target, isOld, isCurrent bool) {
+	warn := func(cause Cause, place, text, hint string) {
+		r.Warnings = append(r.Warnings, Finding{cause, place, text, hint})
+	}
+	first := r.Hosts[slices.IndexFunc(r.Hosts, works)]
+	for _, h := range r.Hosts {
+		switch {
+		case !works(h):
+			r.Warnings = append(r.Warnings, *h.Problem)
+		case h.clusterID != first.clusterID:
+			warn(staleHost, t.hostsPlace, first.URL+" and "+h.URL+" belong to different clusters, so two nodes can each become the primary", "list only the members of one cluster")
+		}
+	}
+	listsMembers := !slices.ContainsFunc(t.urls, func(url string) bool { return !slices.Contains(first.memberURLs, url) })
+	if isCurrent && t.usesProxies && listsMembers {
+		warn(useProxies, t.place("use_proxies"), "with use_proxies, Patroni does not discover new members", "remove it, because this Patroni does not need it")
+	}
+	if isOld && first.listNeedsLogin {
+		warn(oldPatroni, t.place("username"), patroni.Old+" can lose its leader key when a member restarts", "upgrade Patroni")
+	}
+	if t.isV2() {
+		warn(v2API, t.config["etcd"].place, "Patroni uses the v2 API, which etcd 3.6 does not have. Only reading was checked", "move Patroni to a section etcd3")
+	}
+	if consul := t.config["consul"]; consul.isSet() {
+		warn(badConfig, consul.place, "Patroni uses Consul instead of etcd if Python's module for it is installed", "remove the section consul")
+	}
+}
+
+// WriteText prints a line for each host, the warnings, and last the result.
+func (r Report) WriteText(w io.Writer) error {
+	var b strings.Builder
+	line := func(text string) { b.WriteString(format.Printable(text) + "\n") }
+	finding := func(kind string, f Finding) {
+		line(fmt.Sprintf("%s: %s: %s", f.Place, kind, f.Text))
+		line("  " + format.HintLabel + f.Hint)
+	}
+	for _, h := range r.Hosts {
+		line(h.URL + ": " + string(cmp.Or(h.Problem, &Finding{Cause: "ok"}).Cause))
+	}
+	for _, warning := range r.Warnings {
+		finding("warning", warning)
+	}
+	if r.Problem != nil {
+		finding("error", *r.Problem)
+	} else {
+		line(fmt.Sprintf("Patroni (%s) can use etcd as the Unix user %s", *cmp.Or(r.Version, new("version unknown")), r.User))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// Err returns the error that gives the command its exit status, or nil.
+func (r Report) Err() error {
+	switch {
+	case r.Problem == nil:
+		return nil
+	case r.Problem.Cause == unreachable, r.Problem.Cause == noQuorum:
+		return exit.Silently(joiner.ExitNotNow)
+	}
+	return exit.Silently(joiner.ExitNeedsHuman)
+}

@@ -1,0 +1,42 @@
+package patroni
+
+import (
+	"context"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/sys/program"
+)
+
+// InstalledVersion returns the version of the patroni in PATH, or "" if it is unknown. Root does not run a program that
+// another user could replace.
+func InstalledVersion(ctx context.Context) string {
+	file, err := exec.LookPath("patroni")
+	if err != nil {
+		return ""
+	}
+	if file, err = program.Trusted("patroni-version", file); err != nil {
+		return ""
+	}
+	out, _ := program.Output(ctx, 5*time.Second, nil, file, "--version") // a failure prints no version
+	if v, ok := parseVersion(strings.TrimPrefix(out, "patroni ")); ok {
+		return v.String()
+	}
+	return ""
+}
+
+// HowToCheck returns the advice to run client check. It names Patroni's configuration if this host has only one.
+func HowToCheck(root string) string {
+	files := map[string]bool{}
+	for _, in := range instances(root) {
+		files[in.file] = true
+	}
+	const when = "once these settings are in Patroni's configuration, "
+	for file := range files {
+		if len(files) == 1 && file != "" {
+			return when + "run: elastic-etcd client check " + shellWord(file)
+		}
+	}
+	return when + "run on its host, with that configuration as " + anyFile + ": elastic-etcd client check " + anyFile
+}
