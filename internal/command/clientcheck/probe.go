@@ -29,7 +29,7 @@ type Host struct {
 	URL     string   `json:"url"`
 	Problem *Finding `json:"problem"`
 
-	answered       bool // it has told its version
+	answered       bool // it has reported its version
 	clusterID      string
 	memberURLs     []string
 	listNeedsLogin bool

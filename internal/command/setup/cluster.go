@@ -88,7 +88,8 @@ func (f clusterFacts) warnings(s settings.Settings) (all []string) {
 	lost := lostBackupWarning(f.history, s.Backup)
 	for _, d := range clusterconf.Disagreements(s.Cluster.Copy.Record, f.status.Cluster.Members, reports) {
 		remedy := risk.RemedyOf(f.status, d).String()
-		if isAboutBackups := d.Names[0] == clusterconf.Recipient || d.Names[0] == clusterconf.Bucket; isAboutBackups && lost != "" {
+		isAboutBackups := d.Names[0] == clusterconf.Recipient || d.Names[0] == clusterconf.Bucket
+		if isAboutBackups && lost != "" {
 			lost += ". Or set that once for all hosts. " + remedy
 		} else {
 			all = append(all, fmt.Sprintf("the hosts differ in their settings: %s. %s", d.Text, remedy))
