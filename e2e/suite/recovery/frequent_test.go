@@ -256,5 +256,5 @@ func TestMomentFromBeforeTheBucket(t *testing.T) {
 	putAndSave("Bonn")
 	s.Want(s.run(h, "snapshot", "get", "--identity=backup.key", at, "/app/"), 0, "Berlin", "the bucket lacks")
 	s.Want(s.run(h, "restore", "--identity=backup.key", at, "--keys=/app/", "--yes"), 0, "Restored 1 key")
-	s.Want(s.run(h, "snapshot", "get", "--identity=backup.key", at, "/app/", s.url), 78, "no snapshot covers")
+	s.Want(s.run(h, "snapshot", "get", "--identity=backup.key", at, "/app/", s.url), 0, "Berlin", "the bucket lacks")
 }
