@@ -38,15 +38,6 @@ const configExitStatus = `EXIT STATUS:
 
 func configCommand(a *app) *cli.Command {
 	cmd := &configCmd{app: a}
-	changeFlags := func() []cli.Flag {
-		return []cli.Flag{
-			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "do not ask, even if a restart causes an outage in a cluster of one or two voters"},
-			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.options.DryRun, Usage: "only print the change and check this host; change nothing"},
-			ignorePatroniFlag(&cmd.options.IgnorePatroni), a.flags.format(), a.flags.unit(), a.flags.config(),
-		}
-	}
-	credentials := &cli.StringFlag{Name: "bucket-credentials", Destination: &cmd.credentials,
-		Usage: "store the keys for the bucket from this `file` in the cluster, encrypted; it has the format of ~/.aws/credentials"}
 	return &cli.Command{
 		Name:      "config",
 		Usage:     "change and show the settings of all hosts",
@@ -57,13 +48,19 @@ commands on any machine that has the cluster's secret.
 
 EXAMPLE:
    elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=8GB`,
-		Action: needsCommand,
-		Commands: []*cli.Command{
-			help.WithArguments(settingNames("="), &cli.Command{
-				Name:      "set",
-				Usage:     "change settings on all hosts",
-				UsageText: "elastic-etcd config set [--yes] [--dry-run] [options] " + help.GlobalOptions + " NAME=VALUE...",
-				Description: `Every host checks the new settings, and tries those of etcd with a separate etcd. That waits for
+		Action:   needsCommand,
+		Commands: []*cli.Command{configSetCommand(a, cmd), configUnsetCommand(a, cmd), configShowCommand(a, cmd)},
+	}
+}
+
+func configSetCommand(a *app, cmd *configCmd) *cli.Command {
+	credentials := &cli.StringFlag{Name: "bucket-credentials", Destination: &cmd.credentials,
+		Usage: "store the keys for the bucket from this `file` in the cluster, encrypted; it has the format of ~/.aws/credentials"}
+	return help.WithArguments(settingNames("="), &cli.Command{
+		Name:      "set",
+		Usage:     "change settings on all hosts",
+		UsageText: "elastic-etcd config set [--yes] [--dry-run] [options] " + help.GlobalOptions + " NAME=VALUE...",
+		Description: `Every host checks the new settings, and tries those of etcd with a separate etcd. That waits for
 maintain, which takes up to a minute. The command then asks, and restarts the members whose
 values change, one at a time. If one fails, it returns to its former settings, and so do those
 before it. After an interruption, run the same command again.
@@ -77,36 +74,48 @@ EXAMPLES:
    elastic-etcd config set election-timeout=5s heartbeat-interval=500ms
 
 ` + configExitStatus,
-				Flags:  append([]cli.Flag{credentials}, changeFlags()...),
-				Action: a.loader.withWholeConfig(a.term.cancelOnHangup(cmd.set)),
-			}),
-			help.WithArguments(settingNames(""), &cli.Command{
-				Name:      "unset",
-				Usage:     "remove settings from the cluster",
-				UsageText: "elastic-etcd config unset [--yes] [--dry-run] [options] " + help.GlobalOptions + " NAME...",
-				Description: `Works like config set. Each host returns to its own value, or to the default.
+		Flags:  append([]cli.Flag{credentials}, configChangeFlags(a, cmd)...),
+		Action: a.loader.withWholeConfig(a.term.cancelOnHangup(cmd.set)),
+	})
+}
+
+func configUnsetCommand(a *app, cmd *configCmd) *cli.Command {
+	return help.WithArguments(settingNames(""), &cli.Command{
+		Name:      "unset",
+		Usage:     "remove settings from the cluster",
+		UsageText: "elastic-etcd config unset [--yes] [--dry-run] [options] " + help.GlobalOptions + " NAME...",
+		Description: `Works like config set. Each host returns to its own value, or to the default.
 
 EXAMPLE:
    elastic-etcd config unset ETCD_LOG_LEVEL
 
 ` + configExitStatus,
-				Flags:  changeFlags(),
-				Action: a.loader.withWholeConfig(a.term.cancelOnHangup(cmd.unset)),
-			}),
-			help.WithArguments(settingNames(""), &cli.Command{
-				Name:      "show",
-				Usage:     "show each member's values, their source, and what awaits a restart",
-				UsageText: "elastic-etcd config show [-o text|json] " + help.GlobalOptions + " [NAME...]",
-				Description: `Without names, it shows the settings that the cluster or some host sets. The source of a value is
+		Flags:  configChangeFlags(a, cmd),
+		Action: a.loader.withWholeConfig(a.term.cancelOnHangup(cmd.unset)),
+	})
+}
+
+func configShowCommand(a *app, cmd *configCmd) *cli.Command {
+	return help.WithArguments(settingNames(""), &cli.Command{
+		Name:      "show",
+		Usage:     "show each member's values, their source, and what awaits a restart",
+		UsageText: "elastic-etcd config show [-o text|json] " + help.GlobalOptions + " [NAME...]",
+		Description: `Without names, it shows the settings that the cluster or some host sets. The source of a value is
 the cluster, the host's own configuration, the line that setup has written, or the default.
 The values of other hosts can be a minute old.
 
 EXAMPLE:
    elastic-etcd config show quota-backend-bytes`,
-				Flags:  []cli.Flag{a.flags.format(), a.flags.unit(), a.flags.config()},
-				Action: a.loader.withReadableConfig(cmd.show),
-			}),
-		},
+		Flags:  []cli.Flag{a.flags.format(), a.flags.unit(), a.flags.config()},
+		Action: a.loader.withReadableConfig(cmd.show),
+	})
+}
+
+func configChangeFlags(a *app, cmd *configCmd) []cli.Flag {
+	return []cli.Flag{
+		&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "do not ask, even if a restart causes an outage in a cluster of one or two voters"},
+		&cli.BoolFlag{Name: "dry-run", Destination: &cmd.options.DryRun, Usage: "only print the change and check this host; change nothing"},
+		ignorePatroniFlag(&cmd.options.IgnorePatroni), a.flags.format(), a.flags.unit(), a.flags.config(),
 	}
 }
 
