@@ -73,7 +73,7 @@ func TestMistakeHasItsLineAndNoPassword(t *testing.T) {
 
 func TestFileOfAnotherUser(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("only root can read files as another user")
+		t.Skip("needs root, to read a file as another user")
 	}
 	if r, out := check(t, Options{Path: write(t, ""), User: "nobody"}); r.Problem.Cause != unreadableFile {
 		t.Error(out)
@@ -83,7 +83,7 @@ func TestFileOfAnotherUser(t *testing.T) {
 // TestHostThatNeverAnswers hangs if a request lacks a timeout.
 func TestHostThatNeverAnswers(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it waits for a timeout")
+		t.Skip("needs a run without -short, because it waits for a timeout")
 	}
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
