@@ -136,3 +136,11 @@ func TestSamplesOpen(t *testing.T) {
 		t.Errorf("%+v", report)
 	}
 }
+
+func TestSigningEncryptsBucketKeysForEachSecret(t *testing.T) {
+	r := Record{Cluster: cluster, Generation: 1, Values: Values{BucketCredentials: EncryptCredentials(oldKey, sampleKeys)}}
+	stored := VerifyRecord(newKey, r.Sign(bothKeys))
+	if got, err := DecryptCredentials(newKey, stored.Values[BucketCredentials]); got != sampleKeys {
+		t.Errorf("a host with only the new secret reads %v: %v", got, err)
+	}
+}
