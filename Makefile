@@ -45,7 +45,7 @@ DOTS = while sleep 2; do printf .; done & trap "kill $$!" EXIT;
 GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo packages quick test guards test-all suite units provisioning othersuites tools endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group scale-to-zero chaos-doctor recover patroni verdicts defects fuzz tour store ceph opentofu clean
+.PHONY: help build etcd rootfs patronis demo packages quick test guards test-all suite units provisioning othersuites tools endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group scale-to-zero chaos-doctor recover patroni verdicts defects fuzz tour store ceph opentofu clean
 
 # Lists the targets marked "###" first, then those marked "##". docs/internals/verification.md describes the other long runs.
 help:
@@ -63,6 +63,10 @@ etcd: ## build the pinned etcd servers for the tests and the demo (takes minutes
 ROOTS ?= bullseye trixie sid
 rootfs: ## build small Debian roots with other versions of systemd for the tests (root only)
 	@for suite in $(ROOTS); do e2e/harness/machine/mkroot.sh $$suite $(CACHE)/rootfs/$$suite || exit 1; done
+
+PATRONIS ?= sid trixie
+patronis: ## unpack the current Patroni (Debian unstable's) and an old one for the tests (needs apt)
+	@for suite in $(PATRONIS); do e2e/harness/cluster/getpatroni.sh $$suite $(CACHE)/patroni/$$suite || exit 1; done
 
 demo: ### bootstrap a secure cluster, get deleted keys back, replace a lost host (V=1 shows the commands)
 	@echo "building elastic-etcd and etcd 3.6.16, which takes minutes once"
@@ -248,7 +252,7 @@ chaos-doctor: build etcd
 recover: build etcd
 	@cd e2e && ELASTIC_ETCD_RECOVER_ROUNDS=$(ROUNDS) go test -count=1 -v -parallel 4 -timeout 12h -run '^TestRecover$$' ./suite/recovery
 
-# Restore and recover etcd below Patroni 3 and 4, and count the rows of PostgreSQL (long; needs make rootfs).
+# Restore and recover etcd below Patroni 3 and 4, and count the rows of PostgreSQL (long; needs make patronis).
 patroni: build etcd
 	@$(SLACK) cd e2e && go test -tags=grpcnotrace,tour -count=1 -v -parallel 2 -timeout 1h -run '^TestNoRowLost' ./suite/patroni
 

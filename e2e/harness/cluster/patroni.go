@@ -28,7 +28,8 @@ func CanRunPatroni() error {
 	if _, err := exec.LookPath("setpriv"); err != nil && os.Geteuid() == 0 {
 		return errors.New("root needs setpriv from util-linux, because PostgreSQL does not run as root")
 	}
-	return nil
+	_, err := patroniPackage(CurrentPatroni)
+	return err
 }
 
 // postgresDir returns the directory of PostgreSQL's programs, "" if there is none.
@@ -50,7 +51,7 @@ type Patroni struct {
 }
 
 // StartPatroni starts a Patroni that knows the hosts, and logs in as root if auth is on.
-// modules is a directory with another release of Patroni; "" means the installed one.
+// modules selects the release, such as CurrentPatroni.
 func (l *Lab) StartPatroni(modules string, hosts ...*Host) *Patroni {
 	l.t.Helper()
 	return l.StartPatroniNode(PatroniNode{Name: "first", Modules: modules}, hosts...)
@@ -105,19 +106,21 @@ func (l *Lab) startPatroni(node PatroniNode, etcd func(dir string) string) *Patr
 	}
 	l.t.Cleanup(func() { p.remove(l.t) })
 	p.etcd = etcd(dir)
-	l.bootPatroni(p, node.Modules)
+	source, err := patroniPackage(node.Modules)
+	if err == nil { // python -m looks into its working directory first
+		err = os.CopyFS(filepath.Join(dir, "patroni"), os.DirFS(source))
+	}
+	if err != nil {
+		l.t.Fatalf("start Patroni: %v", err)
+	}
+	l.StartPatroniAgain(p)
 	return p
 }
 
 // StartPatroniAgain starts a node that was stopped, with its data and its current settings.
 func (l *Lab) StartPatroniAgain(p *Patroni) {
 	l.t.Helper()
-	l.bootPatroni(p, "")
-}
-
-func (l *Lab) bootPatroni(p *Patroni, modulesToCopy string) {
-	l.t.Helper()
-	err := p.install(modulesToCopy)
+	err := p.install()
 	if err != nil {
 		l.t.Fatalf("start Patroni: %v", err)
 	}
@@ -149,12 +152,9 @@ postgresql:
     replication: {username: replicator, password: test}
 `
 
-func (p *Patroni) install(modules string) error {
+func (p *Patroni) install() error {
 	config := fmt.Sprintf(patroniConfig, p.addr, p.dir, p.etcd, postgresDir(), p.Name, cmp.Or(p.Scope, "test"), cmp.Or(p.Dynamic, "ttl: 20"), p.Tags)
 	err := os.WriteFile(filepath.Join(p.dir, "patroni.yml"), []byte(config), 0o644)
-	if modules != "" { // python -m looks into its working directory first
-		err = errors.Join(err, os.CopyFS(filepath.Join(p.dir, "patroni"), os.DirFS(filepath.Join(modules, "patroni"))))
-	}
 	if os.Geteuid() == 0 {
 		err = errors.Join(err, exec.Command("chown", "-R", fmt.Sprintf("%d:%[1]d", nobody), p.dir).Run())
 	}

@@ -31,11 +31,11 @@ func (p *Patroni) TryQuery(ctx context.Context, query string) (string, error) {
 	return strings.TrimSpace(string(said)), nil
 }
 
-// TryBesidePatroni runs a shell command, such as patronictl, in Patroni's network.
+// TryBesidePatroni runs a shell command in Patroni's network. Its patronictl is of the node's release.
 func (l *Lab) TryBesidePatroni(p *Patroni, line string) (string, error) {
 	args := slices.Concat(l.PatroniWrapper, []string{"sh", "-ec", line})
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Env = environment([]string{"HOME=" + p.dir, "PATH=" + os.Getenv("PATH")})
+	cmd.Env = environment([]string{"HOME=" + p.dir, "PYTHONPATH=" + p.dir, "PATH=" + os.Getenv("PATH")})
 	said, err := cmd.CombinedOutput()
 	if err != nil {
 		err = errors.Join(err, errors.New(string(said)))

@@ -7,31 +7,14 @@ suite=$1 dir=$2
 new=$dir.new.$$
 trap 'rm -rf --one-file-system "$new"' EXIT
 
-# Unpacks unstable's Patroni, which is the current one in the tests, into /opt/patroni of its root.
-finish() {
-    if [ "$suite" = sid ] && [ ! -e "$dir/opt/patroni" ]; then
-        mkdir -p "$new/lists/partial"
-        local root work
-        root=$(realpath "$dir") work=$(realpath "$new")
-        local apt=(apt-get -qq -o "Dir::Etc::SourceList=$root/etc/apt/sources.list" -o Dir::Etc::SourceParts=-
-            -o "Dir::Etc::TrustedParts=$root/etc/apt/trusted.gpg.d" -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work"
-            -o Acquire::Check-Valid-Until=false -o Acquire::Languages=none -o APT::Sandbox::User=root)
-        (cd "$work" && "${apt[@]}" update && "${apt[@]}" download patroni && dpkg -x patroni_*.deb patroni)
-        mv "$work/patroni" "$root/opt/patroni"
-    fi
-    exit 0
-}
-
-[ ! -e "$dir/etc/debian_version" ] || finish
+[ ! -e "$dir/etc/debian_version" ] || exit 0
 mkdir -p "$(dirname "$dir")"
 more=()
 if [ "$suite" = trixie ]; then # tests run systemd-sysupdate and podman, and install Debian's etcd on a running machine
     more=(--include=systemd-container,gpg,curl,podman
         --customize-hook='chroot "$1" apt-get clean'
         --customize-hook='chroot "$1" apt-get install -qq --no-install-recommends --download-only etcd-server >/dev/null'
-        --customize-hook='mkdir "$1/var/cache/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/var/cache/packages"'
-        # Patroni 4 is plain Python, which the tests run with the interpreter of their own machine.
-        --customize-hook='chroot "$1" sh -c "cd /tmp && apt-get download -qq patroni && dpkg -x patroni_*.deb /opt/patroni && rm patroni_*.deb"')
+        --customize-hook='mkdir "$1/var/cache/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/var/cache/packages"')
 fi
 keyrings=(/usr/share/keyrings/debian-archive-keyring.gpg)
 # A keyring of this machine may be too old for a newer suite: the one of an
@@ -44,7 +27,7 @@ for keyring in "${keyrings[@]}"; do
         --aptopt='Acquire::Check-Valid-Until "false"' \
         --include=systemd,systemd-sysv,dbus,debian-archive-keyring ${more[@]+"${more[@]}"} "$suite" "$new"; then
         mv "$new" "$dir"
-        finish
+        exit 0
     fi
     rm -rf --one-file-system "$new"
 done

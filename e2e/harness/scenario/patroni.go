@@ -4,15 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
-	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 )
 
 // NeedPatroni skips the test if this machine cannot run Patroni and PostgreSQL.
@@ -23,24 +20,30 @@ func NeedPatroni(t *testing.T) {
 	}
 }
 
-// Patroni4Modules returns the directory with the Python modules of Debian 13's Patroni, or skips the test.
-func Patroni4Modules(t *testing.T) string {
+// OldPatroni4Modules returns the directory with the Python modules of Debian 13's Patroni, or skips the test.
+func OldPatroni4Modules(t *testing.T) string {
 	t.Helper()
 	return patroniModules(t, "trixie")
 }
 
-// CurrentPatroniModules is like Patroni4Modules for the Patroni of Debian unstable, which is not an old Patroni.
+// CurrentPatroniModules is like OldPatroni4Modules for cluster.CurrentPatroni.
 func CurrentPatroniModules(t *testing.T) string {
 	t.Helper()
 	return patroniModules(t, "sid")
 }
 
+// EachPatroni returns the current Patroni and both old ones, by a name for a subtest.
+func EachPatroni(t *testing.T) map[string]string {
+	t.Helper()
+	NeedPatroni(t)
+	return map[string]string{"current": cluster.CurrentPatroni, "old3": cluster.OldPatroni3, "old4": OldPatroni4Modules(t)}
+}
+
 func patroniModules(t *testing.T, suite string) string {
 	t.Helper()
-	root := machine.Root(t, suite)
-	modules := filepath.Join(root, "opt/patroni/usr/lib/python3/dist-packages")
-	if _, err := os.Stat(modules); err != nil {
-		t.Skipf("Patroni 4 is NOT TESTED: %s does not have it: remove that, and run make rootfs", root)
+	modules, err := cluster.PatroniModules(suite)
+	if err != nil {
+		t.Skipf("Patroni is NOT TESTED: %v", err)
 	}
 	return modules
 }

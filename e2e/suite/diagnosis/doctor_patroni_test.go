@@ -18,7 +18,7 @@ import (
 
 // TestDoctorPatroni stalls the storage of two members of three until Patroni has demoted its primary, and asks doctor why.
 func TestDoctorPatroni(t *testing.T) {
-	d := newPostgresSite(t, etcds.Some(t.Name(), etcds.Since("3.5")...)[0], "")
+	d := newPostgresSite(t, etcds.Some(t.Name(), etcds.Since("3.5")...)[0], cluster.CurrentPatroni)
 	d.maintainAll()
 	stalled := d.stall(func() { d.WantPostgresReadOnly(d.patroni) })
 	d.Lab.WaitFor("the promotion in Patroni's history", func(ctx context.Context) error {

@@ -9,19 +9,15 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
-	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
 // TestTourFailsafe shows that the remedy of TestDoctorPatroni works: the primary accepts writes throughout a disk stall
 // that lasts longer than three of Patroni's attempts.
 func TestTourFailsafe(t *testing.T) {
-	for _, release := range []string{"installed", "4"} {
+	for release, modules := range map[string]string{"current": cluster.CurrentPatroni, "old": cluster.OldPatroni3} {
 		for _, version := range etcds.Some(t.Name()+release, etcds.Since("3.5")...) {
 			t.Run(release+"_"+version, func(t *testing.T) {
-				modules := ""
-				if release == "4" {
-					modules = scenario.Patroni4Modules(t)
-				}
 				d := newPostgresSite(t, version, modules)
 				d.maintainAll()
 				d.enableFailsafe(d.doctor())

@@ -165,7 +165,7 @@ func TestEndpointsProgram(t *testing.T) {
 	}
 }
 
-// TestEndpointsForPatroni checks that a Patroni with use_proxies ignores new hosts on a reload, but picks them up when
+// TestEndpointsForPatroni checks that an old Patroni with use_proxies ignores new hosts on a reload, but picks them up when
 // it is restarted with PATRONI_ETCD3_HOSTS.
 func TestEndpointsForPatroni(t *testing.T) {
 	scenario.NeedPatroni(t)
@@ -173,7 +173,7 @@ func TestEndpointsForPatroni(t *testing.T) {
 	hosts := s.Lab.Hosts(3, etcds.Some(t.Name(), etcds.Since("3.5")...)[0])
 	s.Bootstrap(hosts...)
 	old, kept := hosts[0].Addr+":2379", hosts[1].Addr+":2379"
-	patroni := s.Lab.StartPatroniWith("", func(string) string { return fmt.Sprintf("etcd3: {hosts: %q, use_proxies: true}", old) })
+	patroni := s.Lab.StartPatroniWith(cluster.OldPatroni3, func(string) string { return fmt.Sprintf("etcd3: {hosts: %q, use_proxies: true}", old) })
 	s.WantPostgresWrites(patroni, hosts[1])
 	s.Lab.ReloadPatroni(patroni, old, kept)
 	s.Lab.WaitFor("Patroni to reload", func(context.Context) error {

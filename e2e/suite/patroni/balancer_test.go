@@ -24,10 +24,10 @@ import (
 // the operator's machine. HAProxy has the configuration of the manual. Patroni must keep its leader key and its lease.
 func TestGroupBehindHAProxy(t *testing.T) {
 	slots.Parallel(t)
-	scenario.NeedPatroni(t)
 	need.Programs(t, "the load balancer", "haproxy")
-	t.Run("installed", func(t *testing.T) { groupBehindHAProxy(t, "") })
-	t.Run("4", func(t *testing.T) { groupBehindHAProxy(t, scenario.Patroni4Modules(t)) })
+	for name, modules := range scenario.EachPatroni(t) {
+		t.Run(name, func(t *testing.T) { groupBehindHAProxy(t, modules) })
+	}
 }
 
 func groupBehindHAProxy(t *testing.T, modules string) {
@@ -40,7 +40,7 @@ func groupBehindHAProxy(t *testing.T, modules string) {
 	startHAProxy(t, balancer, hosts)
 	patroni := g.Lab.StartPatroniWith(modules, func(dir string) string {
 		var app scenario.Application
-		r := g.Operator("client", "add", "patroni", "--prefix=/service/", "-o=json", "--out="+filepath.Join(dir, "etcd"))
+		r := g.Operator("client", "add", "patroni", "--prefix=/service/", "-o=json", cluster.PatroniVersionFlag(modules), "--out="+filepath.Join(dir, "etcd"))
 		if json.Unmarshal([]byte(r.Stdout), &app) != nil || !strings.Contains(app.Patroni, `hosts: "`+balancer.Addr+`:2379"`) {
 			t.Fatalf("client add: %s", r)
 		}

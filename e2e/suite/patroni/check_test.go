@@ -81,7 +81,7 @@ var checkCases = []checkCase{
 func TestClientCheck(t *testing.T) {
 	slots.Parallel(t)
 	scenario.NeedPatroni(t)
-	oldModules, currentModules := scenario.Patroni4Modules(t), scenario.CurrentPatroniModules(t)
+	oldModules, currentModules := scenario.OldPatroni4Modules(t), scenario.CurrentPatroniModules(t)
 	lab := cluster.New(t)
 	expand, secure := startCheckServers(t, lab)
 	revision := secure.Revision()

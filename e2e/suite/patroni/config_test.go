@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
@@ -14,7 +15,7 @@ func TestPatroniGetsItsConfigurationBack(t *testing.T) {
 	s.hosts = s.Lab.Hosts(1, "3.5.16") // as in play
 	h, dir := s.hosts[0], t.TempDir()
 	s.Bootstrap(h)
-	d := s.startDatabase("pg", "", story{})
+	d := s.startDatabase("pg", cluster.CurrentPatroni, story{})
 	d.addStandby()
 	d.awaitStandby()
 	d.run("patronictl -c FILE edit-config --force --quiet -p work_mem=7MB -s pause=true")

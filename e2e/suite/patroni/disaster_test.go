@@ -60,7 +60,7 @@ type site struct {
 // play takes the databases through their stories together, with one etcd.
 func play(t *testing.T, recovers bool, stories ...story) {
 	scenario.NeedPatroni(t)
-	modules := map[int]string{4: scenario.Patroni4Modules(t)}
+	modules := map[int]string{3: cluster.OldPatroni3, 4: cluster.CurrentPatroni}
 	size, keepData := 1, (*site).saveSnapshot
 	if recovers {
 		size, keepData = 3, (*site).killSurvivor

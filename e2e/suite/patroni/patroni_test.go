@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
 // In each of these tests, one Patroni runs from the beginning to the end, and is never restarted.
@@ -19,7 +20,7 @@ func TestPatroniAfterReplace(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, etcds.Some(t.Name(), etcds.Since("3.4")...)[0])
 	s.Bootstrap(hosts...)
-	patroni := s.Lab.StartPatroni("", hosts...)
+	patroni := s.Lab.StartPatroni(cluster.CurrentPatroni, hosts...)
 	s.WantPostgresWrites(patroni, hosts[0])
 
 	hosts[0].Kill()
@@ -39,7 +40,7 @@ func TestPatroniDuringMaintenance(t *testing.T) {
 	hosts := s.Lab.Hosts(3, etcds.Some(t.Name(), etcds.Since("3.6")...)[0])
 	s.Bootstrap(hosts...)
 	scenario.FillDatabase(t, hosts[0], 10_000, 30e6)
-	patroni := s.Lab.StartPatroni("", hosts...)
+	patroni := s.Lab.StartPatroni(cluster.CurrentPatroni, hosts...)
 	s.WantPostgresWrites(patroni, hosts[0])
 	leaderKey := func() (created, lease int64) {
 		found, err := hosts[0].Client().Get(t.Context(), "/service/test/leader")
@@ -70,7 +71,6 @@ func TestPatroniDuringMaintenance(t *testing.T) {
 // stale if its raft term is lower than one that Patroni has seen before.
 func TestPatroniAfterRecover(t *testing.T) {
 	scenario.NeedPatroni(t)
-	modules := scenario.Patroni4Modules(t)
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, etcds.Some(t.Name(), etcds.Since("3.5")...)[0]) // without pre-vote, the survivor's own term runs ahead
 	s.Bootstrap(hosts...)
@@ -79,7 +79,7 @@ func TestPatroniAfterRecover(t *testing.T) {
 	for range 6 {
 		s.TransferLeadership(others)
 	}
-	patroni := s.Lab.StartPatroni(modules, hosts...)
+	patroni := s.Lab.StartPatroni(cluster.CurrentPatroni, hosts...)
 	s.WantPostgresWrites(patroni, others[0])
 
 	for _, h := range others {
@@ -95,20 +95,29 @@ func TestPatroniAfterRecover(t *testing.T) {
 // TestPatroniAfterRestore restores a cluster with auth. Patroni's auth token contains a raft index of the former
 // cluster, and etcd waits for that index before it validates the token.
 func TestPatroniAfterRestore(t *testing.T) {
+	slots.Parallel(t)
 	scenario.NeedPatroni(t)
+	t.Run("current", func(t *testing.T) {
+		patroniAfterRestore(t, cluster.CurrentPatroni, etcds.Some(t.Name(), etcds.Since("3.6")...)[0])
+	})
+	t.Run("old", func(t *testing.T) { // it reads the members before it logs in, which later releases of etcd refuse
+		patroniAfterRestore(t, cluster.OldPatroni3, etcds.Spread(t.Name(), []string{"3.4.34", "3.5.16"})[0])
+	})
+}
+
+func patroniAfterRestore(t *testing.T, modules, version string) {
 	util, err := etcds.Etcdutl()
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := scenario.New(t, 3)
-	// Debian's Patroni reads the members before it logs in, which later releases of etcd refuse.
-	hosts := s.Lab.Hosts(3, etcds.Spread(t.Name(), []string{"3.4.34", "3.5.16"})[0])
+	hosts := s.Lab.Hosts(3, version)
 	s.Bootstrap(hosts...)
 	for i := range 100 { // more entries than the restored cluster gets during this test
 		hosts[0].Put("key", fmt.Sprint(i))
 	}
 	hosts[0].EnableAuth()
-	patroni := s.Lab.StartPatroni("", hosts...)
+	patroni := s.Lab.StartPatroni(modules, hosts...)
 	s.WantPostgresWrites(patroni, hosts[0])
 	dir, root := t.TempDir(), scenario.LoginFlags(t, cluster.Root)
 	if r := s.Lab.Elastic(s.SnapshotArgs(hosts[0], dir, root...)...); r.Code != 0 {

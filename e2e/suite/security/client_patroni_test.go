@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
@@ -16,10 +17,9 @@ import (
 // member that it talks to.
 func TestPatroniAsClient(t *testing.T) {
 	slots.Parallel(t)
-	scenario.NeedPatroni(t)
-	for name, modules := range map[string]func(*testing.T) string{"installed": func(*testing.T) string { return "" }, "4": scenario.Patroni4Modules} {
+	for name, modules := range scenario.EachPatroni(t) {
 		for _, version := range etcds.Some(t.Name()+name, etcds.Since("3.5")...) {
-			t.Run(name+"/"+version, func(t *testing.T) { patroniAsClient(t, modules(t), version) })
+			t.Run(name+"/"+version, func(t *testing.T) { patroniAsClient(t, modules, version) })
 		}
 	}
 }
@@ -28,7 +28,7 @@ func patroniAsClient(t *testing.T, modules, version string) {
 	s := scenario.NewSecretCluster(t, 3, version)
 	s.Bootstrap()
 	patroni := s.Lab.StartPatroniWith(modules, func(dir string) string {
-		return s.AddClient(s.Hosts[0], "patroni", "--prefix=/service/", "--out="+filepath.Join(dir, "etcd")).Patroni
+		return s.AddClient(s.Hosts[0], "patroni", "--prefix=/service/", cluster.PatroniVersionFlag(modules), "--out="+filepath.Join(dir, "etcd")).Patroni
 	})
 	s.Lab.WaitFor("PostgreSQL to take a write", patroni.TryWrite)
 	first := s.RenewedPatroniLease(s.Hosts[0])
@@ -49,8 +49,9 @@ func TestPatroniWithoutAuth(t *testing.T) {
 	scenario.NeedPatroni(t)
 	s := scenario.NewSecretCluster(t, 1, etcds.Some(t.Name(), etcds.Since("3.6")...)[0])
 	s.Bootstrap()
-	patroni := s.Lab.StartPatroniWith("", func(dir string) string {
-		return s.AddClient(s.Hosts[0], "patroni", "--auth=no", "--prefix=/service/", "--out="+filepath.Join(dir, "etcd")).Patroni
+	patroni := s.Lab.StartPatroniWith(cluster.CurrentPatroni, func(dir string) string {
+		return s.AddClient(s.Hosts[0], "patroni", "--auth=no", "--prefix=/service/", cluster.PatroniVersionFlag(cluster.CurrentPatroni),
+			"--out="+filepath.Join(dir, "etcd")).Patroni
 	})
 	s.Lab.WaitFor("PostgreSQL to take a write", patroni.TryWrite)
 }

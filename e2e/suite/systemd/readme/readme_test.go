@@ -29,7 +29,7 @@ func TestSystemdReadme(t *testing.T) {
 	s := &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t), ByName: true}
 	hosts := bootstrap(s)
 	s.Shell(hosts[0], "grep -rh CERT_NAMES /etc/elastic-etcd", "0", "lb.example")
-	printed := s.FollowManual(hosts[0], "README.md", "Give an application")
+	printed := addPatroniClient(s, hosts[0], cluster.CurrentPatroni)
 	_, etcdctl, _ := strings.Cut(printed, "# For etcdctl:\n")
 	s.Shell(hosts[0], `eval "$(elastic-etcd client env)"; etcdctl put /service/city Heidelberg`, "0")
 	s.Shell(hosts[0], etcdctl, "0", "Heidelberg")
@@ -109,13 +109,18 @@ func bootstrapOn(s *systemd.ReadmeFleet, hosts ...*machine.Machine) []*machine.M
 	return hosts
 }
 
-// startPatroni runs this machine's Patroni in the network of a host, with the printed lines. It
+// addPatroniClient runs the README's client add on a host without Patroni, and returns what it prints.
+func addPatroniClient(s *systemd.ReadmeFleet, m *machine.Machine, modules string) string {
+	return s.FollowManual(m, "README.md", "Give an application", "--out", cluster.PatroniVersionFlag(modules)+" --out")
+}
+
+// startPatroni runs the current Patroni in the network of a host, with the printed lines. It
 // returns nil if there is no Patroni.
 func startPatroni(s *systemd.ReadmeFleet, m *machine.Machine, printed string) (p *cluster.Patroni) {
 	if !s.Run("patroni", scenario.NeedPatroni) || cluster.CanRunPatroni() != nil {
 		return nil
 	}
-	_, p = patroniBeside(s, m, "", printed)
+	_, p = patroniBeside(s, m, cluster.CurrentPatroni, printed)
 	return p
 }
 

@@ -36,20 +36,21 @@ type patroniSite struct {
 }
 
 // TestSystemdRolloutsUnderPatroni upgrades Debian 12's etcd to 3.7 with one command, changes the quota and the election
-// timeout, replaces a host, restarts all members and rotates the secret. It runs the commands that these rolling operations
-// ask for. No write may be lost, no two members may be down at once, and PostgreSQL's primary must keep running.
+// timeout, replaces a host, restarts all members and rotates the secret. No write may be lost, no two members may be down at
+// once, no rolling operation may ask for a pause, and PostgreSQL's primary must keep running.
 //
 // ELASTIC_ETCD_RESTARTS is the number of runs of restart --all, five in "make tour". Without it the test ends after the
-// replacement, in half the time. ELASTIC_ETCD_PATRONI is a directory with the Python modules of Patroni 4.1.1 or later,
-// for which no rolling operation may stop to ask for a pause. ELASTIC_ETCD_ENTRIES is the --snapshot-count from 3.5 on.
-// 100000 is the default of 3.5, and takes longer.
-func TestSystemdRolloutsUnderPatroni(t *testing.T) {
+// replacement, in half the time. ELASTIC_ETCD_ENTRIES is the --snapshot-count from 3.5 on. 100000 is the default of 3.5,
+// and takes longer.
+func TestSystemdRolloutsUnderPatroni(t *testing.T) { rolloutsUnderPatroni(t, cluster.CurrentPatroni) }
+
+func rolloutsUnderPatroni(t *testing.T, modules string) {
 	scenario.NeedPatroni(t)
 	restarts, err := strconv.Atoi(cmp.Or(os.Getenv("ELASTIC_ETCD_RESTARTS"), "0"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newPatroniSite(t, os.Getenv("ELASTIC_ETCD_PATRONI"))
+	s := newPatroniSite(t, modules)
 	first := s.hosts[0]
 
 	// Monitoring leaves quorum reads of the v2 API in the log of 3.4, which would crash 3.6.
@@ -85,14 +86,11 @@ func TestSystemdRolloutsUnderPatroni(t *testing.T) {
 }
 
 func newPatroniSite(t *testing.T, modules string) *patroniSite {
-	s := &patroniSite{ReadmeFleet: &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t)}, current: modules != ""}
+	s := &patroniSite{ReadmeFleet: &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t)}, current: modules == cluster.CurrentPatroni}
 	s.hosts = bootstrapOn(s.ReadmeFleet, s.withOldEtcd(), s.withOldEtcd(), s.withOldEtcd())
 	first := s.hosts[0]
 	s.client = startClient(s.ReadmeFleet, first, 4)
-	printed := s.FollowManual(first, "README.md", "Give an application")
-	if s.current {
-		printed = regexp.MustCompile(`  use_proxies: .*\n`).ReplaceAllString(printed, "")
-	}
+	printed := addPatroniClient(s.ReadmeFleet, first, modules)
 	lab, primary := patroniBeside(s.ReadmeFleet, first, modules, printed)
 	s.lab, s.nodes = lab, []*cluster.Patroni{primary, lab.StartReplica(modules, primary)}
 	// On a busy machine, a few logins take longer than the shortest retry_timeout.

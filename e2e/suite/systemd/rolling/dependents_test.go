@@ -2,6 +2,7 @@ package rolling
 
 import (
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -47,7 +48,7 @@ postgresql:
 `
 
 // hostsOfThisRoot boots a cluster on the root file system of the test machine, which has Patroni and Perl. Auth is off,
-// so that an old Patroni does not have to be paused.
+// so that debianPatroniConfig needs no password.
 func hostsOfThisRoot(t *testing.T, n int) (f *systemd.Fleet, hosts []*machine.Machine) {
 	slots.Parallel(t)
 	need.Programs(t, "setup", "etcdctl")
@@ -66,6 +67,16 @@ func hostsOfThisRoot(t *testing.T, n int) (f *systemd.Fleet, hosts []*machine.Ma
 	}
 	systemd.WaitActive(hosts[0])
 	return f, hosts
+}
+
+// upgradePatroni replaces the modules of Debian's package with those of the current Patroni.
+func upgradePatroni(f *systemd.Fleet, m *machine.Machine) {
+	archive := filepath.Join(f.TempDir(), "patroni.tar")
+	if out, err := exec.Command("tar", "-cf", archive, "-C", scenario.CurrentPatroniModules(f.T), "patroni").CombinedOutput(); err != nil {
+		f.Fatalf("tar: %v: %s", err, out)
+	}
+	m.Copy(archive, "/root/patroni.tar")
+	m.Shell("cd " + cluster.OldPatroni3 + " && rm -r patroni && tar -xf /root/patroni.tar")
 }
 
 // startDebianPatroni starts Debian's own template unit, with the dependency that many guides add. It returns a
@@ -107,6 +118,7 @@ func TestSystemdPatroniRequiresEtcd(t *testing.T) {
 	f, hosts := hostsOfThisRoot(t, 3)
 	typing, db := hosts[0], hosts[1]
 	waitAllHealthy(typing)
+	upgradePatroni(f, db)
 	wantSamePrimary := startDebianPatroni(f, db, hosts)
 
 	f.Shell(db, "elastic-etcd check-config", "0", "warning: systemd stops "+patroniUnit)
