@@ -60,13 +60,24 @@ func (l *Lab) StartPatroni(modules string, hosts ...*Host) *Patroni {
 // PatroniNode are the settings in which nodes differ. All but Name are optional.
 type PatroniNode struct {
 	Scope, Name, Modules string
-	// Dynamic and Tags are the entries of a YAML mapping, with commas between them. Dynamic replaces the TTL of 20 s.
+	// Dynamic and Tags are the entries of a YAML mapping, with commas between them. Dynamic replaces the TTL of 20 s,
+	// and overrides the other settings.
 	Dynamic, Tags string
+	// V2 gives the node a section etcd instead of etcd3.
+	V2 bool
 }
 
 // StartPatroniNode is like StartPatroni, with more settings.
 func (l *Lab) StartPatroniNode(node PatroniNode, hosts ...*Host) *Patroni {
 	l.t.Helper()
+	return l.startPatroni(node, func(string) string { return l.etcdSection(node.V2, hosts) })
+}
+
+func (l *Lab) etcdSection(v2 bool, hosts []*Host) string {
+	section := "etcd3"
+	if v2 {
+		section = "etcd"
+	}
 	var endpoints []string
 	for _, h := range hosts {
 		endpoints = append(endpoints, fmt.Sprintf("%s:%d", h.Addr, clientPort))
@@ -75,9 +86,7 @@ func (l *Lab) StartPatroniNode(node PatroniNode, hosts ...*Host) *Patroni {
 	if l.root != nil {
 		login = fmt.Sprintf(", username: %q, password: %q", l.root.Name, l.root.Password)
 	}
-	return l.startPatroni(node, func(string) string {
-		return fmt.Sprintf("etcd3: {hosts: %q%s}", strings.Join(endpoints, ","), login)
-	})
+	return fmt.Sprintf("%s: {hosts: %q%s}", section, strings.Join(endpoints, ","), login)
 }
 
 // StartPatroni starts the one Patroni of a Net, at the port Observer.
@@ -136,7 +145,7 @@ tags: {%[8]s}
 restapi: {listen: "%[1]s:8008", connect_address: "%[1]s:8008"}
 %[3]s
 bootstrap:
-  dcs: {%[7]s, loop_wait: 2, retry_timeout: 5}
+  dcs: {loop_wait: 2, retry_timeout: 5, %[7]s}
   initdb: [no-sync]
 postgresql:
   listen: %[1]s:5432
@@ -152,9 +161,13 @@ postgresql:
     replication: {username: replicator, password: test}
 `
 
-func (p *Patroni) install() error {
+func (p *Patroni) writeConfig() error {
 	config := fmt.Sprintf(patroniConfig, p.addr, p.dir, p.etcd, postgresDir(), p.Name, cmp.Or(p.Scope, "test"), cmp.Or(p.Dynamic, "ttl: 20"), p.Tags)
-	err := os.WriteFile(filepath.Join(p.dir, "patroni.yml"), []byte(config), 0o644)
+	return os.WriteFile(filepath.Join(p.dir, "patroni.yml"), []byte(config), 0o644)
+}
+
+func (p *Patroni) install() error {
+	err := p.writeConfig()
 	if os.Geteuid() == 0 {
 		err = errors.Join(err, exec.Command("chown", "-R", fmt.Sprintf("%d:%[1]d", nobody), p.dir).Run())
 	}

@@ -23,6 +23,15 @@ func (l *Lab) ReloadPatroni(p *Patroni, old, with string) {
 	}
 }
 
+// SetPatroniHosts replaces the store in Patroni's configuration with an etcd3 section. It takes effect at the next start.
+func (l *Lab) SetPatroniHosts(p *Patroni, hosts ...*Host) {
+	l.t.Helper()
+	p.etcd = l.etcdSection(false, hosts)
+	if err := p.writeConfig(); err != nil {
+		l.t.Fatalf("configure Patroni: %v", err)
+	}
+}
+
 // RestartPatroni stops Patroni, and starts it again with additional environment variables.
 func (l *Lab) RestartPatroni(p *Patroni, env ...string) {
 	l.t.Helper()

@@ -21,6 +21,9 @@ func (l *Lab) StartReplica(modules string, of *Patroni) *Patroni {
 // Dir returns the directory with patroni.yml.
 func (p *Patroni) Dir() string { return p.dir }
 
+// Addr returns the IP address of the node.
+func (p *Patroni) Addr() string { return p.addr }
+
 // TryQuery returns the result of a query, with | between the columns.
 func (p *Patroni) TryQuery(ctx context.Context, query string) (string, error) {
 	said, err := exec.CommandContext(ctx, filepath.Join(postgresDir(), "psql"), "--no-psqlrc", "--host="+p.dir, "--username=postgres",
