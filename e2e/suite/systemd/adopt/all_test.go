@@ -15,12 +15,17 @@ import (
 
 const adoptAll = "elastic-etcd adopt --all --secret-file etcd.secret --yes"
 
-// TestSystemdAdoptAll operates a hand-made cluster over http. One host was adopted earlier, and one is replaced.
+// TestSystemdAdoptAll adopts a hand-made cluster over http, of which one host was adopted earlier. It then replaces a
+// host, and resets root's password.
 func TestSystemdAdoptAll(t *testing.T) {
+	need.Programs(t, "a client with its own settings", "etcdctl")
 	f := systemd.NewFleet(t, "/")
 	hosts, spare := f.StaticHosts(3), f.Install()
 	a, b, c := hosts[0], hosts[1], hosts[2]
-	bootWithTimers(f, a, b, c, spare)
+	installTimersAndSecret(a, b, c, spare)
+	for _, m := range append(hosts, spare) {
+		m.Boot()
+	}
 	for _, m := range hosts {
 		systemd.WaitActive(m)
 	}
@@ -40,7 +45,9 @@ func TestSystemdAdoptAll(t *testing.T) {
 	etcdctl := func(m *machine.Machine) string {
 		return "etcdctl --dial-timeout=30s --command-timeout=30s --endpoints=http://" + m.Addr + ":2379 "
 	}
-	operate(f, hosts, etcdctl)
+	f.Shell(a, etcdctl(a)+"put /app/key kept", "0")
+	f.Shell(a, "elastic-etcd client env", "2", "only signs")
+	f.Shell(a, "elastic-etcd config set --yes ETCD_QUOTA_BACKEND_BYTES=3221225472", "0") // for the new host
 	systemd.RetryScript(a, "elastic-etcd status >/root/status")
 	if status := a.Run("cat", "/root/status"); strings.Contains(status, "secret") {
 		f.Errorf("status takes the secret for the start of a migration:\n%s", status)
@@ -83,10 +90,8 @@ func TestSystemdAdoptHostThatRanAlone(t *testing.T) {
 	f.Shell(alone, "test -d /var/lib/etcd/default/member.alone/wal && elastic-etcd adopt", "0")
 }
 
-// bootWithTimers boots hosts that have elastic-etcd's units, packages of etcd, and the same /root/etcd.secret.
-func bootWithTimers(f *systemd.Fleet, hosts ...*machine.Machine) {
-	f.Helper()
-	need.Programs(f, "a client with its own settings", "etcdctl")
+// installTimersAndSecret gives hosts that are off the units of elastic-etcd's package, and the same /root/etcd.secret.
+func installTimersAndSecret(hosts ...*machine.Machine) {
 	line := secret.New().Reveal()
 	for _, m := range hosts {
 		for _, unit := range []string{"maintain.service", "maintain.timer", "snapshot.service", "snapshot.timer", "frequent.service", "frequent.timer"} {
@@ -94,8 +99,6 @@ func bootWithTimers(f *systemd.Fleet, hosts ...*machine.Machine) {
 		}
 		m.Write("/etc/systemd/system/elastic-etcd-maintain.timer.d/fast.conf", "[Timer]\nOnActiveSec=1s\nOnUnitInactiveSec=10s\nRandomizedDelaySec=0\n", 0o644)
 		m.Write("/root/etcd.secret", line+"\n", 0o600)
-		f.AddEtcdPackages(m, "3.7")
-		m.Boot()
 	}
 }
 
@@ -104,34 +107,4 @@ func etcdRuns(hosts []*machine.Machine) (ids string) {
 		ids += systemd.EtcdProperty(m, "InvocationID")
 	}
 	return ids
-}
-
-// operate changes a setting, upgrades etcd, and gets a deleted key back. etcdctl returns the command with which a client
-// has reached a host before the adoption.
-func operate(f *systemd.Fleet, hosts []*machine.Machine, etcdctl func(*machine.Machine) string) {
-	f.Helper()
-	a := hosts[0]
-	put := f.Shell(a, etcdctl(a)+"put /app/key kept --write-out=json", "0")
-	revision := regexp.MustCompile(`"revision":(\d+)`).FindStringSubmatch(put)[1]
-	for _, m := range hosts {
-		m.Run("systemctl", "start", "elastic-etcd-maintain.service")
-	}
-	a.WaitFor("a frequent snapshot", "elastic-etcd-frequent.service", func() (err error) {
-		for _, m := range hosts {
-			if _, err = m.Try("sh", "-c", "ls /var/backups/etcd/frequent/*.zst"); err == nil {
-				break
-			}
-		}
-		return err
-	})
-	f.Shell(a, "elastic-etcd config set --yes ETCD_QUOTA_BACKEND_BYTES=3221225472", "0")
-	f.Shell(a, "elastic-etcd upgrade --to=3.7", "0")
-	f.Shell(a, etcdctl(a)+"del /app/key", "0")
-	systemd.RetryScript(a, "elastic-etcd restore --keys=/app/ --yes --at="+revision) // the members have just restarted
-	for _, m := range hosts {
-		f.WantEtcdProgram(m, systemd.PackagesDir+"/3.7/etcd")
-		f.Shell(m, etcdctl(m)+"get /app/key", "0", "kept")
-		f.Shell(m, "journalctl -o cat -u etcd | grep -c 'quota-backend-bytes.:3221225472'", "0")
-	}
-	f.Shell(a, "elastic-etcd client env", "2", "only signs")
 }

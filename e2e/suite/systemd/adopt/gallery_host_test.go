@@ -21,10 +21,10 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 )
 
-// The addresses of the three members. The files of the shapes name the first.
+// The addresses of the three members. The first is that of the machine.
 const shapedAddr, secondAddr, thirdAddr = "10.99.0.1", "10.99.0.12", "10.99.0.13"
 
-// shapedHost is a machine with the files of one shape. The other two members of its cluster are plain etcd processes.
+// shapedHost is a machine with the files of one shape.
 type shapedHost struct {
 	*testing.T
 	shape
@@ -37,21 +37,14 @@ type shapedHost struct {
 	own    *clientv3.Client     // connects to this host only
 }
 
-// newShapedHost returns a host whose etcd runs. elastic-etcd is installed, and not configured.
+// newShapedHost returns a host whose etcd runs, in a cluster with two plain etcd processes. elastic-etcd is installed, and
+// not configured.
 func newShapedHost(t *testing.T, s shape) *shapedHost {
 	t.Helper()
-	h := &shapedHost{T: t, shape: s, site: machine.New(t, "/"), lab: cluster.New(t)}
-	var err error
-	h.etcd, err = etcds.Binary(s.version)
-	h.must(err)
-	h.lab.Secure()
-	h.values = h.newValues()
-	h.files = map[string]shapeFile{}
-	if s.like != "" {
-		h.readFiles(s.like)
-	}
-	h.readFiles(s.name)
-	h.install()
+	site, lab := machine.New(t, "/"), cluster.New(t)
+	lab.Secure()
+	h := &shapedHost{T: t, shape: s, site: site, lab: lab, m: site.Machine()}
+	h.install(fmt.Sprintf("%s=%s,second=%s,third=%s", s.member, s.url(shapedAddr, 2380), s.url(secondAddr, 2380), s.url(thirdAddr, 2380)))
 	h.startPlainMembers()
 	h.types("systemctl enable --now " + s.unit)
 	if s.auth {
@@ -68,8 +61,8 @@ func (h *shapedHost) must(err error) {
 	}
 }
 
-func (h *shapedHost) url(addr string, port int) string {
-	if h.tls == noTLS {
+func (s shape) url(addr string, port int) string {
+	if s.tls == noTLS {
 		return fmt.Sprintf("http://%s:%d", addr, port)
 	}
 	return fmt.Sprintf("https://%s:%d", addr, port)
@@ -77,18 +70,20 @@ func (h *shapedHost) url(addr string, port int) string {
 
 // shapeValues are the values for the files of a shape, which are templates.
 type shapeValues struct {
-	Founders, Token, Password, Version, Image string
+	Addr, Member, Founders, Token, Password, Version, Image string
 
 	lab    *cluster.Lab
 	issued map[string]cluster.Certs
 }
 
-func (h *shapedHost) newValues() shapeValues {
+func (h *shapedHost) newValues(founders string) shapeValues {
 	h.Helper()
 	version, err := etcds.Full(h.version)
 	h.must(err)
 	return shapeValues{
-		Founders: fmt.Sprintf("%s=%s,second=%s,third=%s", h.member, h.url(shapedAddr, 2380), h.url(secondAddr, 2380), h.url(thirdAddr, 2380)),
+		Addr:     h.m.Addr,
+		Member:   h.member,
+		Founders: founders,
 		Token:    "gallery",
 		Password: cluster.Root.Password,
 		Version:  version,
@@ -106,7 +101,7 @@ func (v shapeValues) Key(cn string) (string, error) { return pemText(v.pair(cn).
 
 func (v shapeValues) pair(cn string) cluster.Certs {
 	if _, ok := v.issued[cn]; !ok {
-		v.issued[cn] = v.lab.Certs(cn, shapedAddr, "127.0.0.1")
+		v.issued[cn] = v.lab.Certs(cn, v.Addr, "127.0.0.1")
 	}
 	return v.issued[cn]
 }
@@ -140,10 +135,18 @@ func (h *shapedHost) sortedFiles() []shapeFile {
 	return slices.SortedFunc(maps.Values(h.files), func(a, b shapeFile) int { return strings.Compare(a.path, b.path) })
 }
 
-// install boots a machine with the files of the shape, and with elastic-etcd.
-func (h *shapedHost) install() {
+// install boots a machine with the files of the shape, and with elastic-etcd. founders is etcd's initial-cluster.
+func (h *shapedHost) install(founders string) {
 	h.Helper()
-	h.m = h.site.Machine()
+	var err error
+	h.etcd, err = etcds.Binary(h.version)
+	h.must(err)
+	h.values = h.newValues(founders)
+	h.files = map[string]shapeFile{}
+	if h.like != "" {
+		h.readFiles(h.like)
+	}
+	h.readFiles(h.name)
 	script := "id etcd || useradd --system etcd\n"
 	for _, f := range h.sortedFiles() {
 		if f.isDir() {
@@ -182,7 +185,7 @@ func (h *shapedHost) installDocker() string {
 
 func (h *shapedHost) showJournal() {
 	if h.Failed() {
-		journal, _ := h.m.Try("sh", "-c", `journalctl -o cat -u "$0" -u 'elastic-etcd*' | grep -v '^{"level":"info"' | tail -n 40`, h.unit)
+		journal, _ := h.m.Try("sh", "-c", `journalctl -o cat -u "$0" -u 'elastic-etcd*' | grep -Ev '^."level":"info"|took too long|request stats' | tail -n 40`, h.unit)
 		_, _ = io.WriteString(h.Output(), journal)
 	}
 }
