@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -225,9 +226,8 @@ func readableByAll(file string) bool {
 // about a learner on this host, and about a cluster without fault tolerance.
 func (a *adoption) warnOfCluster(s joiner.Status, self joiner.Member) {
 	for _, m := range s.Cluster.Members {
-		if why := wrongClientURL(m, s.Cluster.Members); why != "" {
-			a.warnf("member %q advertises the client URL %s, %s, and Patroni connects to the URLs in the member list: "+
-				"on that host, check etcd's advertise-client-urls and listen-client-urls, and restart etcd", m.Name, strings.Join(m.ClientURLs, ","), why)
+		if r, isWrong := risk.OfClientURLs(m, s.Cluster.Members); isWrong {
+			a.warnf("%s. %s", r.Text, r.Remedy)
 		}
 		switch {
 		case m.Health.IsDisplaced():

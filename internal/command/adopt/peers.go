@@ -115,21 +115,3 @@ func joinCommand(unit string, p joiner.Policy, file confwrite.File, members []jo
 	return fmt.Sprintf(`systemctl stop %[1]s && %s && mkdir -p %s && printf '%%s\n' %s >%s && systemctl daemon-reload && systemctl start %[1]s`,
 		format.ShellWord(unit), p.MoveAway("alone"), filepath.Dir(confwrite.Path), strings.Join(lines, " "), confwrite.Path), err
 }
-
-// wrongClientURL says why clients that follow the member list cannot reach a member, or returns "".
-func wrongClientURL(m joiner.Member, all []joiner.Member) string {
-	isRemote := func(url string) bool { return !joiner.Loopback(url) }
-	remoteURLs := slices.DeleteFunc(slices.Clone(m.ClientURLs), joiner.Loopback)
-	hasSameURL := func(other joiner.Member) bool { return other.ID != m.ID && sharesURL(other.ClientURLs, remoteURLs) }
-	switch {
-	case len(m.ClientURLs) == 0: // it has never started
-		return ""
-	case len(remoteURLs) == 0 && slices.ContainsFunc(m.PeerURLs, isRemote):
-		return "which leads each client to its own host"
-	case slices.ContainsFunc(all, hasSameURL):
-		return "which another member advertises too"
-	case slices.Contains(m.PeerURLs, m.Health.Reached):
-		return "but answers this host only at its peer port"
-	}
-	return ""
-}

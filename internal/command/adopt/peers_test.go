@@ -34,22 +34,3 @@ func TestHostThatRanAlone(t *testing.T) {
 		}
 	}
 }
-
-func TestWrongClientURL(t *testing.T) {
-	for _, c := range []struct{ advertised, reached, want string }{
-		{"http://10.0.0.2:2379", "http://10.0.0.2:2379", ""},
-		{"http://10.0.0.2:2379,http://localhost:2379", "http://10.0.0.2:2379", ""},
-		{"http://10.0.0.2:2379", "", ""},
-		{"http://localhost:2379", "http://10.0.0.2:2380", "its own host"},
-		{"http://0.0.0.0:2379", "http://10.0.0.2:2380", "its own host"},
-		{"http://10.0.0.1:2379", "http://10.0.0.2:2380", "another member"},
-		{"http://10.0.0.9:2379", "http://10.0.0.2:2380", "peer port"},
-	} {
-		all := newHost(t).cluster.Members
-		all[1].ClientURLs = strings.Split(c.advertised, ",")
-		all[1].Health.Reached = c.reached
-		if got := wrongClientURL(all[1], all); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
-			t.Errorf("%s, reached at %q: %q, want %q", c.advertised, c.reached, got, c.want)
-		}
-	}
-}

@@ -35,6 +35,7 @@ const (
 	FirewallClosed    Code = "firewall-closed"
 	FirewallUnchecked Code = "firewall-unchecked"
 	PeersUnreachable  Code = "peers-unreachable"
+	WrongClientURL    Code = "wrong-client-url"
 	Alarm             Code = "alarm"
 	HashesDiffer      Code = "hashes-differ"
 	NearQuota         Code = "near-quota"
@@ -97,6 +98,7 @@ func (r Remedy) String() string { return strings.Join(r, " - ") }
 var rules = []func(Facts) []Risk{
 	quorum,
 	peersUnreachable,
+	wrongClientURLs,
 	learners,
 	closedPorts,
 	alarms,
