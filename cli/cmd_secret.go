@@ -97,7 +97,8 @@ EXIT STATUS:
 func (cmd *secretCmd) runRotation(ctx context.Context, _ *cli.Command) error {
 	if fleet := cmd.in.options.Fleet; fleet.SignsOnly() {
 		return exit.Usagef("this host's secret only signs, so there are no certificates to rotate").
-			WithHint("to change the secret, replace " + fleet.SigningSecretFile + " on all hosts, and keep the old one for restore --former-secret-file")
+			WithHint("to change the secret, add a new one as the second line of " + fleet.SigningSecretFile + " on all hosts, " +
+				"run elastic-etcd maintain on one of them, and then remove the first line everywhere. Keep that line for restore --former-secret-file")
 	}
 	run := &cmd.rotate
 	run.File = cmd.in.options.Fleet.SecretFile

@@ -78,6 +78,10 @@ func (r *run) chooseUseOfSecret(earlier string) error {
 	default:
 		r.Flags["secret-file"] = ""
 		r.Flags[signingFlag] = SecretPath
+		// An adopted cluster keeps its own compaction, also if an earlier run with --secret-file has written the default.
+		if _, isGiven := r.Flags["auto-compaction"]; !isGiven && !wasChosen {
+			r.Flags["auto-compaction"] = ""
+		}
 	}
 	return nil
 }
