@@ -4,6 +4,7 @@ package provisioning
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
@@ -52,6 +53,38 @@ func TestInventoryAdopts(t *testing.T) {
 		m.Shell("systemctl stop etcd && rm -rf /var/lib/etcd")
 	}
 	f.WantContains(inv.play(false, "-e", "elastic_etcd_start_timeout=0"), "This play has founded no cluster")
+}
+
+// TestInventoryAdoptsAll gives the role a secret that only signs. The adopted hosts and a new one must then take part in
+// a rolling operation, and keep using http.
+func TestInventoryAdoptsAll(t *testing.T) {
+	need.Programs(t, "the role for Ansible", "ansible-playbook")
+	f := systemd.NewFleet(t, "/")
+	inv := inventory{f, f.StaticHosts(2)}
+	for _, m := range inv.hosts {
+		hasUnits(m)
+		m.Boot()
+	}
+	f.WantHealthy(inv.hosts)
+	first := inv.hosts[0]
+	f.WriteKey(first)
+	started := systemd.EtcdProperty(first, "InvocationID")
+	own, _ := withSecret(f)
+	other, _ := withSecret(f)
+	signing := func(dir string) string { return strings.Replace(secretIn(dir), "_secret=", "_signing_secret=", 1) }
+
+	inv.play(true, signing(own))
+	f.WantCommand(first, "systemctl is-active elastic-etcd-maintain.timer elastic-etcd-snapshot.timer", "0", "active\nactive")
+	added := booted(f)
+	inv.hosts = append(inv.hosts, added)
+	inv.play(true, signing(own))
+	inv.wantUnchanged(signing(own))
+	f.WantContains(inv.play(false, signing(other)), "is from another cluster")
+	if systemd.EtcdProperty(first, "InvocationID") != started {
+		t.Error("a play has restarted an adopted etcd")
+	}
+	f.WantCommand(first, "elastic-etcd restart --all", "0", "done")
+	f.WantKey(added)
 }
 
 // TestInventoryOfPackages has hosts on which the package has started its cluster of one.

@@ -3,6 +3,10 @@
 # TLS, auth, automatically renewed certificates, and auto-compaction with a retention of one hour.
 elastic_etcd_secret: ""
 
+# A secret of the same kind, in place of elastic_etcd_secret, for a cluster that is to keep its own
+# URLs, certificates and users. It gives an adopted cluster what "elastic-etcd adopt --all" does.
+elastic_etcd_signing_secret: ""
+
 # The inventory group that contains all members of the cluster, and no other host.
 elastic_etcd_group: "{{ 'etcd' if 'etcd' in groups else 'all' }}"
 

@@ -7,6 +7,10 @@ argument_specs:
         type: str
         no_log: true
         description: The secret of the cluster, from "elastic-etcd secret new"
+      elastic_etcd_signing_secret:
+        type: str
+        no_log: true
+        description: The secret of a cluster that keeps its own URLs, certificates and users
       elastic_etcd_group:
         type: str
         description: The inventory group that contains the members

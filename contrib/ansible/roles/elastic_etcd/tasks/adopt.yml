@@ -62,3 +62,9 @@
 
 - name: Set up encryption and the bucket
   ansible.builtin.import_tasks: backup.yml
+
+- name: Turn on the maintenance and the snapshots
+  ansible.builtin.command: elastic-etcd adopt --all --yes -o json
+  register: elastic_etcd_completed
+  changed_when: elastic_etcd_completed.rc == 0 and (elastic_etcd_completed.stdout | from_json).state == 'written'
+  when: elastic_etcd_signs and elastic_etcd_before.runs

@@ -37,12 +37,12 @@
   loop_control:
     loop_var: elastic_etcd_warning
 
-- name: Enable the maintenance timer, which renews the certificates
+- name: Enable the maintenance timer, which renews the certificates and executes rolling operations
   ansible.builtin.systemd:
     name: elastic-etcd-maintain.timer
     enabled: true
     state: started
-  when: elastic_etcd_has_secret
+  when: elastic_etcd_has_secret or elastic_etcd_signs
 
 # The timer is only enabled until etcd has run, so that you can disable it permanently with
 # systemctl.

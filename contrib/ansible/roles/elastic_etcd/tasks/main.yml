@@ -26,6 +26,11 @@
     msg: Set both elastic_etcd_bucket_access_key and elastic_etcd_bucket_secret_key, or neither.
   when: elastic_etcd_bucket_key_count | int == 1
 
+- name: Refuse two uses of the secret
+  ansible.builtin.fail:
+    msg: Set either elastic_etcd_secret or elastic_etcd_signing_secret, but not both.
+  when: elastic_etcd_has_secret and elastic_etcd_signs
+
 - name: Inspect the host
   ansible.builtin.import_tasks: survey.yml
 
@@ -38,7 +43,7 @@
 
 - name: Set up the secret
   ansible.builtin.include_tasks: secret.yml
-  when: elastic_etcd_has_secret
+  when: elastic_etcd_has_secret or elastic_etcd_signs
 
 # This comes before the packages, so that etcd is already configured when it first starts.
 - name: Configure the host

@@ -60,11 +60,14 @@ elastic_etcd_configured: >-
 
 # Conditions and messages use these variables instead of the secret, so that they cannot reveal it.
 elastic_etcd_has_secret: "{{ elastic_etcd_secret | length > 0 }}"
+elastic_etcd_signs: "{{ elastic_etcd_signing_secret | length > 0 }}"
+elastic_etcd_given_secret: "{{ elastic_etcd_secret or elastic_etcd_signing_secret }}"
 elastic_etcd_secret_pattern: elastic-etcd-[0-9]-[a-z2-7]*
-elastic_etcd_secret_hashes: "{{ elastic_etcd_secret | lower | regex_findall(elastic_etcd_secret_pattern) | map('hash', 'sha256') | list }}"
+elastic_etcd_secret_hashes: "{{ elastic_etcd_given_secret | lower | regex_findall(elastic_etcd_secret_pattern) | map('hash', 'sha256') | list }}"
 elastic_etcd_secret_file: /etc/elastic-etcd/secret
 
 elastic_etcd_backup:
+  ELASTIC_ETCD_SIGNING_SECRET_FILE: "{{ elastic_etcd_secret_file if elastic_etcd_signs else '' }}"
   ELASTIC_ETCD_SNAPSHOT_RECIPIENT: "{{ [elastic_etcd_snapshot_recipient] | flatten | map('trim') | join(',') }}"
   # YAML reads an unquoted no or off as false.
   ELASTIC_ETCD_SNAPSHOT_BUCKET: "{{ 'no' if elastic_etcd_snapshot_bucket is false else elastic_etcd_snapshot_bucket }}"
