@@ -31,8 +31,9 @@ func (f Failure) plan(p Policy, text string) *Plan {
 	case p.Group && f.Secret != "":
 		return refuse(f.Denied, text, missingSecretHint(f.Secret))
 	case p.HasSecret && f.Denied == TLSFailed && f.Secret == "":
-		return refuse(f.Denied, text, advise("this host has a secret: check that the addresses are those of its cluster, "+
-			"and that the members have the same secret; if they do not use the secret yet: %s", f.hint()))
+		return refuse(f.Denied, text, advise("if the cluster was adopted, run elastic-etcd setup again with --signing-secret-file in place of --secret-file. "+
+			"Otherwise check that the addresses are those of this host's cluster, and that the members have the same secret; "+
+			"if they do not use the secret yet: %s", f.hint()))
 	}
 	return refuse(f.Denied, text, f.hint())
 }
