@@ -18,11 +18,15 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-const maxResponse = 1 << 20 // bytes
+const (
+	maxResponse = 1 << 20 // bytes
+	maxKeys     = 2000    // in the search for other Patroni clusters
+)
 
 // Host is what Patroni's requests have shown at one URL.
 type Host struct {
@@ -33,6 +37,7 @@ type Host struct {
 	clusterID      string
 	memberURLs     []string
 	listNeedsLogin bool
+	otherDirs      []string // those of other Patroni clusters, if the node's own has no keys
 	// newAuthOffError means that it refused the login as unnecessary, in a format that an old Patroni cannot read.
 	newAuthOffError bool
 }
@@ -53,6 +58,7 @@ type response struct {
 
 	EtcdCluster, Token, Message, Error string
 	Code                               codes.Code
+	Kvs                                []struct{ Key []byte }
 	Members                            []struct{ ClientURLs []string }
 	Header                             struct {
 		ClusterID string `json:"cluster_id"`
@@ -107,6 +113,9 @@ func (p *probe) run(ctx context.Context) *Finding {
 	if p.isTLS() && p.id.problem != nil {
 		return p.id.problem
 	}
+	if strings.ContainsAny(p.URL, ", ") {
+		return &Finding{badConfig, p.hostsPlace, "Patroni takes several addresses for the name of one host", "write them as hosts: HOST:PORT,HOST:PORT,HOST:PORT"}
+	}
 	r, err := p.send(ctx, p.URL+"/version", "")
 	if err == nil && r.EtcdCluster == "" {
 		err = errors.New("its response to /version is not from etcd, or a proxy has no backend")
@@ -153,15 +162,31 @@ func (p *probe) runV3(ctx context.Context, api string) *Finding {
 	for _, m := range list.Members {
 		p.memberURLs = append(p.memberURLs, m.ClientURLs...)
 	}
-	encode := func(key string) string { return base64.StdEncoding.EncodeToString([]byte(key)) }
-	read := fmt.Sprintf(`{"key":%q,"range_end":%q,"serializable":true,"count_only":true}`, encode(p.watchedDir), encode(clientv3.GetPrefixRangeEnd(p.watchedDir)))
-	if _, problem = p.call(ctx, api+"/kv/range", read); problem != nil {
+	own, problem := p.keyNames(ctx, api, p.watchedDir, 1)
+	if problem != nil {
 		return problem
 	}
 	// No revision is negative, so the put never happens. etcd still checks the permission, the quota and the quorum for it.
 	write := fmt.Sprintf(`{"compare":[{"key":%[1]q,"target":"CREATE","result":"LESS","create_revision":"0"}],"success":[{"request_put":{"key":%[1]q}}]}`, encode(p.dir+"leader"))
-	_, problem = p.call(ctx, api+"/kv/txn", write)
-	return problem
+	if _, problem = p.call(ctx, api+"/kv/txn", write); problem != nil {
+		return problem
+	}
+	if len(own) == 0 {
+		all, _ := p.keyNames(ctx, api, "/", maxKeys) // Patroni does not need this permission
+		p.otherDirs = patroni.ClusterDirs(all)
+	}
+	return nil
+}
+
+func encode(key string) string { return base64.StdEncoding.EncodeToString([]byte(key)) }
+
+func (p *probe) keyNames(ctx context.Context, api, prefix string, limit int) (names []string, problem *Finding) {
+	request := fmt.Sprintf(`{"key":%q,"range_end":%q,"limit":%d,"serializable":true,"keys_only":true}`, encode(prefix), encode(clientv3.GetPrefixRangeEnd(prefix)), limit)
+	r, problem := p.call(ctx, api+"/kv/range", request)
+	for _, kv := range r.Kvs {
+		names = append(names, string(kv.Key))
+	}
+	return names, problem
 }
 
 // runV2 only reads, because a v2 request in the raft log crashes every etcd 3.6 that applies it.
@@ -189,12 +214,14 @@ func (p *probe) explainResponse(ctx context.Context, r response) *Finding {
 	}
 	message = format.Truncate(message, 300)
 	switch {
+	case r.status == http.StatusNotFound && p.isPeerPort(ctx):
+		return &Finding{unreachable, p.hostsPlace, p.URL + " is etcd's peer port", "use its client port, which is usually 2379"}
 	case r.status == http.StatusNotFound && p.isV2():
 		return &Finding{v2API, p.config["etcd"].place, "the section etcd uses the v2 API, which " + p.URL + " does not serve", "use a section etcd3 instead, and remove this one"}
 	case r.status == http.StatusNotFound && p.servesGRPC(ctx):
 		return &Finding{gatewayOff, p.hostsPlace, p.URL + " does not serve the JSON gateway, which Patroni uses", "set enable-grpc-gateway: true in etcd's configuration, and restart etcd"}
 	case r.status == http.StatusNotFound:
-		return &Finding{unreachable, p.hostsPlace, p.URL + " does not serve clients of the v3 API", "use etcd's client port, which is usually 2379, and not its peer port"}
+		return &Finding{unreachable, p.hostsPlace, p.URL + " does not serve clients of the v3 API", "use etcd's client port, which is usually 2379"}
 	case strings.HasPrefix(r.body, "CommonName of client"):
 		return &Finding{commonName, p.place("cert"), "the client certificate has a common name (CN), which etcd's JSON gateway rejects while authentication is enabled",
 			"use a certificate without a CN, and log in with username and password"}
@@ -213,6 +240,13 @@ func (p *probe) explainResponse(ctx context.Context, r response) *Finding {
 		return p.noQuorum("says " + message)
 	}
 	return &Finding{refused, p.hostsPlace, fmt.Sprintf("%s responds with status %d: %s", p.URL, r.status, message), "run elastic-etcd status on a member"}
+}
+
+// isPeerPort asks for a path that only the peer port has. Serving gRPC is no sign of a client port, because etcd 3.4 does
+// that on both.
+func (p *probe) isPeerPort(ctx context.Context) bool {
+	r, err := p.send(ctx, p.URL+"/members", "")
+	return err == nil && r.status == http.StatusOK
 }
 
 func (p *probe) servesGRPC(ctx context.Context) bool {

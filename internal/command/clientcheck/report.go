@@ -37,6 +37,7 @@ const (
 	refused        Cause = "refused"
 	useProxies     Cause = "use-proxies"
 	oldPatroni     Cause = "old-patroni"
+	newCluster     Cause = "new-cluster"
 )
 
 // Finding is a problem or a warning.
@@ -121,12 +122,19 @@ func (r *Report) addWarnings(t *target, isOld, isCurrent bool) {
 	}
 	first := r.Hosts[slices.IndexFunc(r.Hosts, works)]
 	for _, h := range r.Hosts {
+		isDown := !works(h) && h.Problem.Cause == unreachable
+		isUnlisted := !t.usesProxies && !slices.Contains(first.memberURLs, h.URL)
 		switch {
+		case isDown && isUnlisted:
+			warn(staleHost, t.hostsPlace, h.Problem.Text, "no member advertises that URL, so use the current ones: "+strings.Join(first.memberURLs, ", "))
 		case !works(h):
 			r.Warnings = append(r.Warnings, *h.Problem)
 		case h.clusterID != first.clusterID:
 			warn(staleHost, t.hostsPlace, first.URL+" and "+h.URL+" belong to different clusters, so two nodes can each become the primary", "list only the members of one cluster")
 		}
+	}
+	if len(first.otherDirs) > 0 {
+		r.Warnings = append(r.Warnings, t.newClusterWarning(first.otherDirs))
 	}
 	listsMembers := !slices.ContainsFunc(t.urls, func(url string) bool { return !slices.Contains(first.memberURLs, url) })
 	if isCurrent && t.usesProxies && listsMembers {
@@ -141,6 +149,18 @@ func (r *Report) addWarnings(t *target, isOld, isCurrent bool) {
 	if consul := t.config["consul"]; consul.isSet() {
 		warn(badConfig, consul.place, "Patroni uses Consul instead of etcd if Python's module for it is installed", "remove the section consul")
 	}
+}
+
+// newClusterWarning names the existing cluster that the node was most likely meant to join. It is no error, because several
+// clusters may share etcd, even with the same scope.
+func (t *target) newClusterWarning(otherDirs []string) Finding {
+	scope := t.config["scope"]
+	place, other := scope.place, otherDirs[0]
+	if i := slices.IndexFunc(otherDirs, func(dir string) bool { return strings.Contains(dir+"/", "/"+scope.Value+"/") }); i >= 0 {
+		place, other = cmp.Or(t.config["namespace"].place, place), otherDirs[i]
+	}
+	return Finding{newCluster, place, fmt.Sprintf("there are no keys below %q, so this node would become the primary of a new cluster, beside the one in %q", t.watchedDir, other+"/"),
+		"if it is to join an existing cluster, use the namespace and the scope of that cluster's nodes"}
 }
 
 // WriteText prints a line for each host, the warnings, and last the result.

@@ -38,9 +38,12 @@ func newTarget(ctx context.Context, file string, c config) (*target, *Finding) {
 	if c["etcd"].isSet() { // Patroni takes the first store in alphabetical order
 		t.section = "etcd"
 	}
+	hasSection, unindented := c[t.section].Kind == yaml.MappingNode, cmp.Or(c["hosts"].place, c["host"].place)
 	switch {
-	case c[t.section].Kind != yaml.MappingNode:
-		return nil, &Finding{badConfig, cmp.Or(c[t.section].place, file), "there is no etcd3 section with settings", "add the section that elastic-etcd client add prints"}
+	case !hasSection && unindented != "":
+		return nil, &Finding{badConfig, unindented, "this setting is outside of the section etcd3", "indent the settings below etcd3:"}
+	case !hasSection:
+		return nil, &Finding{badConfig, cmp.Or(c[t.section].place, file), "there is no etcd3 section with settings", "add one, with etcd's client addresses in hosts"}
 	case !c["scope"].isSet(), !c["name"].isSet() && !c["postgresql.name"].isSet():
 		return nil, &Finding{badConfig, file, "scope or name is missing", "set both, or run this command with Patroni's PATRONI_* variables"}
 	}

@@ -81,7 +81,7 @@ func Read(ctx context.Context, store Store, etcd joiner.ID) (Found, error) {
 	if err != nil {
 		return Found{Partial: true}, err
 	}
-	dirs := clusterDirs(names)
+	dirs := ClusterDirs(names)
 	found := Found{Partial: partial || len(dirs) > maxClusters}
 	for _, dir := range dirs[:min(len(dirs), maxClusters)] {
 		c, more, err := readCluster(ctx, store, etcd, dir)
@@ -120,9 +120,9 @@ func findKeys(ctx context.Context, store Store, etcd joiner.ID) (names []string,
 	return slices.Concat(names, usual, leased), partial, err
 }
 
-// clusterDirs returns each DIR for which there is a key DIR/members/NAME or DIR/initialize, which never expires. Those
+// ClusterDirs returns each DIR for which there is a key DIR/members/NAME or DIR/initialize, which never expires. Those
 // with nodes come first, so that a search that reaches a limit does not miss them for the sake of abandoned clusters.
-func clusterDirs(names []string) []string {
+func ClusterDirs(names []string) []string {
 	withNodes, initialized := map[string]bool{}, map[string]bool{}
 	for _, name := range names {
 		parent, _ := path.Split(name)
