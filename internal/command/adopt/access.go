@@ -155,8 +155,10 @@ type observer interface {
 	Close()
 }
 
-// openHost connects without logging, because some attempts are expected to fail.
-func openHost(s settings.Settings) (observer, error) {
+func openHost(s settings.Settings) (observer, error) { return openQuietly(s) }
+
+// openQuietly connects without logging, because some attempts are expected to fail.
+func openQuietly(s settings.Settings) (*host.Host, error) {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	return host.New(s, logging.NewReporter(log))

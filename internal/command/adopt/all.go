@@ -13,11 +13,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 const (
@@ -59,7 +61,7 @@ func (c Command) readSecret() (secret.CAs, error) {
 		return given, nil
 	case slices.ContainsFunc(given, func(ca *secret.CA) bool { return installed.ByID(ca.ID) == nil }):
 		return nil, exit.Refused(fmt.Errorf("--secret-file has the secret %s, but %s has %s, which adopt does not overwrite: "+
-			"omit --secret-file, or move that file away if the other hosts do not use its secret", given, path, installed))
+			"if the other hosts use the installed secret, omit --secret-file, and otherwise move the installed file away", given, path, installed))
 	}
 	return installed, nil
 }
@@ -96,6 +98,35 @@ func draftOf(file confwrite.File) (*conffile.Config, error) {
 		return nil, exit.Refused(err)
 	}
 	return draft, nil
+}
+
+// checkSecret refuses to install a secret that the hosts adopted so far do not have. It only warns about an installed one,
+// because those hosts' reports may be outdated or forged.
+func (c Command) checkSecret(ctx context.Context, draft *conffile.Config) (warnings []string, err error) {
+	for _, r := range c.secretRisks(ctx, draft) {
+		if path := draft.Secret.Name; !exists(path) {
+			return nil, exit.Refused(fmt.Errorf("--secret-file has the secret %s, and with it %s", c.secret, r.Text)).
+				WithHint("pass the secret that they keep in " + confwrite.SecretPath + ". If it is lost, install the new one as " + path + " on all hosts")
+		}
+		warnings = append(warnings, fmt.Sprintf("%s. %s", r.Text, r.Remedy))
+	}
+	return warnings, nil
+}
+
+// secretRisks returns nothing if the cluster cannot be asked, which the other checks report.
+func (c Command) secretRisks(ctx context.Context, draft *conffile.Config) []risk.Risk {
+	s, err := c.Checker.Settings(ctx, draft)
+	if err != nil {
+		return nil
+	}
+	h, err := openQuietly(s)
+	if err != nil {
+		return nil
+	}
+	defer h.Close()
+	o, _ := h.Observe(ctx)
+	status, _ := joiner.StatusOf(s.Policy, o)
+	return risk.OfSecrets(status, risk.ReadSettings(ctx, h, status))
 }
 
 // installSecret writes the secret of a draft, unless its file exists. remove undoes that.

@@ -92,6 +92,13 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 		return report, err
 	}
 	report = report.withChange(change)
+	if c.All {
+		warnings, err := c.checkSecret(ctx, draft)
+		if err != nil {
+			return Report{}, err
+		}
+		report.Warnings = append(report.Warnings, warnings...)
+	}
 	warnings, err := c.Checker.CheckDraft(ctx, draft, t)
 	report.Warnings = append(report.Warnings, warnings...)
 	report.Secret = format.OrNull(c.secret.String())

@@ -43,7 +43,7 @@ func (f Facts) hadTimeToUpload() bool {
 func OfBackupsAndSettings(s joiner.Status, b catalog.BackupFacts, settings SettingsFacts) []Risk {
 	f := Facts{Now: b.Now, Status: s, Backup: b, Settings: settings}
 	return slices.Concat(unreadableBackups(f), lostUpload(f), lostEncryption(f), stoppedFrequent(f), shrunkWindow(f), gapsInWindow(f), plainSnapshots(f),
-		settingsDiffer(f))
+		secretsDiffer(f), settingsDiffer(f))
 }
 
 // stoppedFrequent ignores the members that are down, whose reports are outdated.

@@ -55,6 +55,7 @@ const (
 	TimeoutsTooShort  Code = "timeouts-too-short"
 	TimeoutsDiffer    Code = "timeouts-differ"
 	SettingsDiffer    Code = "settings-differ"
+	SecretsDiffer     Code = "secrets-differ"
 	UnitDisabled      Code = "unit-disabled"
 	TimerOff          Code = "timer-off"
 	TimerFails        Code = "timer-fails"
@@ -118,6 +119,7 @@ var rules = []func(Facts) []Risk{
 	clocksApart,
 	timeoutsTooShort,
 	timeoutsDiffer,
+	secretsDiffer,
 	settingsDiffer,
 	stopsWithEtcd,
 	patroniPaused,

@@ -6,7 +6,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -20,6 +22,8 @@ type SettingsFacts struct {
 	Disagreements []clusterconf.Disagreement
 	// AllReport means that every member's host takes the cluster's settings.
 	AllReport bool
+	// OtherSecrets is read only if the secret just signs. A host with another secret for TLS cannot reach the cluster.
+	OtherSecrets map[joiner.ID][]string
 }
 
 // ReadSettings makes one request, and none without the secret. It reads no file, so it takes this host's values from its
@@ -35,8 +39,26 @@ func ReadSettings(ctx context.Context, h *host.Host, s joiner.Status) (f Setting
 	f.Record = stored.Newest.Record
 	f.Disagreements = clusterconf.Disagreements(f.Record, s.Cluster.Members, stored.Reports)
 	f.AllReport = len(stored.Reports) == len(s.Cluster.Members)
+	if h.Settings.SignsOnly {
+		f.OtherSecrets = stored.OtherSecrets
+	}
 	f.IsKnown = true
 	return f
+}
+
+// OfSecrets returns the risk that other hosts have a different secret than this one.
+func OfSecrets(s joiner.Status, settings SettingsFacts) []Risk {
+	return secretsDiffer(Facts{Status: s, Settings: settings})
+}
+
+func secretsDiffer(f Facts) []Risk {
+	members := f.membersWhere(func(m joiner.Member) bool { return m.ID != f.Status.Self && f.Settings.OtherSecrets[m.ID] != nil })
+	var each []string
+	for _, m := range members {
+		each = append(each, fmt.Sprintf("%s has %s", m, strings.Join(f.Settings.OtherSecrets[m.ID], " and ")))
+	}
+	return aboutMembers(members, SecretsDiffer, Soon, "the hosts have different secrets, so rolling operations fail: "+strings.Join(each, ", "),
+		"Copy "+confwrite.SecretPath+" from a host with the right secret to the others. etcd needs no restart.")
 }
 
 // canConfigure reports whether config set would work. It cannot write while an alarm is raised.

@@ -24,6 +24,7 @@ func TestSettingsRisks(t *testing.T) {
 		change     func(*Facts)
 		want, says string
 	}{
+		"another secret": {func(f *Facts) { f.Settings.OtherSecrets = map[joiner.ID][]string{2: {"766a9199"}} }, "secrets-differ soon", "Copy /etc/elastic-etcd/secret"},
 		"a quota": {func(f *Facts) { withOwnValue(f, nil, clusterconf.Quota, "8000000000") },
 			"settings-differ soon", "Run: elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=8000000000"},
 		"an override": {func(f *Facts) {

@@ -2,6 +2,7 @@ package clusterconf
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 
@@ -60,6 +61,17 @@ func VerifyReports(keys signed.Keys, cluster joiner.ID, stored map[string][]byte
 		}
 	}
 	return reports
+}
+
+// OtherSecrets returns the IDs of the secrets that a stored report claims to be signed with, if none of them is among the
+// keys. That claim cannot be verified.
+func OtherSecrets(keys signed.Keys, stored []byte) []string {
+	_, err := signed.Verify(keys, KindReport, stored)
+	unsigned, isReport := errors.AsType[*signed.SignatureError](err)
+	if !isReport || slices.ContainsFunc(unsigned.Signers, func(id string) bool { return keys[id] != nil }) {
+		return nil
+	}
+	return unsigned.Signers
 }
 
 // Of returns the host's value of a setting.

@@ -336,7 +336,8 @@ func (c Coordinator) notReady(unable, missing []memberState) *Stop {
 			fmt.Sprintf("run this command again with --timeout=%s or more", ReportTimeout))
 	}
 	return notNow(text, "on that host, install this version of elastic-etcd, and run systemctl enable --now elastic-etcd-maintain.timer; "+
-		"if the timer runs already, journalctl -u elastic-etcd-maintain.service shows why it does not answer; "+thenRetry)
+		"if the timer runs already, journalctl -u elastic-etcd-maintain.service shows why it does not answer; "+
+		"if that host was never adopted, run elastic-etcd adopt --all there; "+thenRetry)
 }
 
 // NoHostInfo describes a host that has not published any host info in the cluster. Every new host is in that state, so

@@ -29,6 +29,8 @@ type Contents struct {
 	Newest clusterconf.Copy
 	// Reports are those of the current members.
 	Reports map[joiner.ID]clusterconf.Report
+	// OtherSecrets has the IDs of the secrets of each member whose host shares none with this one. Anyone who can write can forge them.
+	OtherSecrets map[joiner.ID][]string
 
 	isDamaged bool  // the stored record should be replaced by Newest
 	revision  int64 // of the stored record
@@ -41,7 +43,7 @@ func (s Store) Read(ctx context.Context, own clusterconf.Copy) (Contents, error)
 	if err != nil {
 		return Contents{}, fmt.Errorf("read the cluster's settings: %w", err)
 	}
-	c := Contents{stored: map[string][]byte{}}
+	c := Contents{OtherSecrets: map[joiner.ID][]string{}, stored: map[string][]byte{}}
 	var record []byte
 	for _, k := range keys {
 		if k.Name == clusterconf.RecordKey {
@@ -55,6 +57,11 @@ func (s Store) Read(ctx context.Context, own clusterconf.Copy) (Contents, error)
 	for member := range c.Reports {
 		if !s.isReportKey(clusterconf.ReportKey(member)) {
 			delete(c.Reports, member)
+		}
+	}
+	for _, m := range s.Cluster.Members {
+		if ids := clusterconf.OtherSecrets(s.Keys, c.stored[clusterconf.ReportKey(m.ID)]); len(ids) > 0 {
+			c.OtherSecrets[m.ID] = ids
 		}
 	}
 	return c, nil
