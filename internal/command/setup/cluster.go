@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
@@ -21,20 +23,24 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// uploadWarnings is checkUpload for a configuration that has passed it.
-func uploadWarnings(s settings.Settings) []string {
+// provisionalWarnings returns the warnings that the cluster's settings may make untrue, for a configuration that has passed
+// checkUpload.
+func provisionalWarnings(s settings.Settings) []string {
 	warnings, _ := checkUpload(s.Policy.Group, s.Bucket.Env)
+	for _, f := range confload.CheckCompaction(&conffile.Config{}, s) {
+		warnings = append(warnings, f.Text)
+	}
 	return warnings
 }
 
 // beforeJoin returns the report without the statements that the cluster's settings may make untrue. If setup does not wait
 // for those, it keeps the statements, with that reservation.
 func (r Report) beforeJoin(s settings.Settings, waits bool) Report {
-	const reservation = "does not apply if the cluster's settings, which this host fetches when it joins, provide for uploads"
+	const reservation = "does not apply if the cluster's settings, which this host fetches when it joins, provide for it"
 	var warnings []string
 	for _, w := range r.Warnings {
 		switch {
-		case !slices.Contains(uploadWarnings(s), w):
+		case !slices.Contains(provisionalWarnings(s), w):
 			warnings = append(warnings, w)
 		case !waits:
 			warnings = append(warnings, w+" (this "+reservation+")")

@@ -12,7 +12,7 @@ import (
 
 func TestUploadsAreDescribedAfterTheJoin(t *testing.T) {
 	s := settings.Settings{Policy: joiner.Policy{Group: true}}
-	r := Report{Changes: []Change{{ScheduleSnapshots, "/var/backups/etcd"}}, Warnings: append(uploadWarnings(s), "other"), uploads: describeUploads(nil)}
+	r := Report{Changes: []Change{{ScheduleSnapshots, "/var/backups/etcd"}}, Warnings: append(provisionalWarnings(s), "other"), uploads: describeUploads(nil)}
 	if got := r.beforeJoin(s, false); !strings.Contains(got.Warnings[0], "does not apply if") || !strings.Contains(got.uploads, "does not apply if") {
 		t.Errorf("without a wait: %+v", got)
 	}

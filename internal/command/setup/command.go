@@ -134,7 +134,7 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 	if !c.Printer.IsJSON() {
 		fmt.Fprint(c.Printer.Out, report.afterJoinText(s))
 	}
-	for _, warning := range slices.Concat([]string{DroppedSecretWarning(s.Certs)}, uploadWarnings(s), readCluster(ctx, s).warnings(s)) {
+	for _, warning := range slices.Concat([]string{DroppedSecretWarning(s.Certs)}, provisionalWarnings(s), readCluster(ctx, s).warnings(s)) {
 		if warning != "" && !slices.Contains(report.Warnings, warning) {
 			report.Warnings = append(report.Warnings, warning)
 			logging.PrintMessage(c.Stderr, "warning: "+warning)
