@@ -70,4 +70,8 @@ Then make one secret, copy it to each host, and run setup there with your addres
 
   ${program#"$PWD"/} secret new >etcd.secret
   elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --new
+
+For a cluster that already runs, install only the package elastic-etcd, and run this in place of setup (see docs/adopt.md):
+
+  elastic-etcd adopt --all --secret-file etcd.secret
 END
