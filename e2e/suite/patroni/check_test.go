@@ -37,6 +37,8 @@ var checkCases = []checkCase{
 	both("auth with use_proxies", "etcd3: {host: $guarded, $login, use_proxies: true}", ""),
 	both("auth without a login", "etcd3: {host: $guarded}", "login"),
 	both("plain", "etcd3: {host: $plain}", ""),
+	both("line ends of Windows", "etcd3:\r\n  host: $plain\r", ""),
+	both("a comment in Latin-1", "etcd3: {host: $plain} # M\xfcnchen", "configuration"),
 	both("url", "etcd3: {url: 'http://$plain'}", ""),
 	both("a dead host first", "etcd3: {hosts: '$dead, $plain'}", ""),
 	both("only dead hosts", "etcd3: {hosts: [$dead]}", "unreachable"),

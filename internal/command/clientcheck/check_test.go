@@ -71,6 +71,19 @@ func TestMistakeHasItsLineAndNoPassword(t *testing.T) {
 	}
 }
 
+func TestFileInUTF16(t *testing.T) {
+	file, text := write(t, ""), []byte{0xff, 0xfe}
+	for _, c := range []byte("scope: pg\nname: n1\netcd3: {host: '127.0.0.1:1'}\n") {
+		text = append(text, c, 0)
+	}
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if r, out := check(t, Options{Path: file}); r.Problem.Cause != badConfig {
+		t.Error(out)
+	}
+}
+
 func TestFileOfAnotherUser(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root, to read a file as another user")

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -56,6 +57,9 @@ func readConfig(o Options) (config, *Finding, error) {
 		text, err := o.read(file)
 		if err != nil {
 			return nil, o.unreadable(file, err), nil
+		}
+		if !utf8.Valid(text) { // our parser reads UTF-16, but Patroni does not
+			return nil, &Finding{badConfig, file, "the file is not in UTF-8", "save it as UTF-8"}, nil
 		}
 		var doc yaml.Node
 		if err := yaml.Unmarshal(text, &doc); err != nil || len(doc.Content) == 0 || doc.Content[0].Kind != yaml.MappingNode {
