@@ -226,10 +226,14 @@ func readableByAll(file string) bool {
 // about a learner on this host, and about a cluster without fault tolerance.
 func (a *adoption) warnOfCluster(s joiner.Status, self joiner.Member) {
 	for _, m := range s.Cluster.Members {
-		if r, isWrong := risk.OfClientURLs(m, s.Cluster.Members); isWrong {
+		r, hasWrongURL := risk.OfClientURLs(m, s.Cluster.Members)
+		if hasWrongURL {
 			a.warnf("%s. %s", r.Text, r.Remedy)
 		}
 		switch {
+		case !hasWrongURL && slices.Contains(m.PeerURLs, m.Health.Reached):
+			a.warnf("member %q has answered only at its peer port: unless it was just slow, clients cannot reach it at %s. "+
+				"On that host, check the firewall, and etcd's advertise-client-urls and listen-client-urls", m.Name, strings.Join(m.ClientURLs, ","))
 		case m.Health.IsDisplaced():
 			a.warnf("member %s does not take part, because %s: if its etcd logs \"cluster ID mismatch\", "+
 				"run elastic-etcd adopt on that host, which prints how to let it join", m.ID, m.Health.Stranger)

@@ -34,3 +34,16 @@ func TestHostThatRanAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestWarnsOfClientURLs(t *testing.T) {
+	for advertised, want := range map[string]string{"http://localhost:2379": "its own host", "http://10.0.0.9:2379": "only at its peer port"} {
+		h := newHost(t)
+		m := &h.cluster.Members[1]
+		m.ClientURLs = []string{advertised}
+		m.Health.Reached = m.PeerURLs[0]
+		p, err := h.propose(t)
+		if got := strings.Join(p.Warnings, "\n"); err != nil || !strings.Contains(got, want) {
+			t.Errorf("%s: error %v and the warnings %q, want %q", advertised, err, got, want)
+		}
+	}
+}

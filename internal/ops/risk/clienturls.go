@@ -8,11 +8,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// wrongClientURLs leaves out the members that the rule quorum reports as unreachable or down.
 func wrongClientURLs(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
-		r, isWrong := OfClientURLs(m, f.Status.Cluster.Members)
-		if isWrong && f.liveness(m).Reason == "" {
+		if r, isWrong := OfClientURLs(m, f.Status.Cluster.Members); isWrong {
 			all = append(all, r)
 		}
 	}
@@ -35,8 +33,6 @@ func OfClientURLs(m joiner.Member, members []joiner.Member) (r Risk, isWrong boo
 		why = "which leads each client to its own host"
 	case slices.ContainsFunc(members, hasSameURL):
 		why = "which another member advertises too"
-	case slices.Contains(m.PeerURLs, m.Health.Reached):
-		why = "but answers this host only at its peer port"
 	default:
 		return r, false
 	}

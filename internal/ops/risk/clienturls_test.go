@@ -15,7 +15,7 @@ func TestWrongClientURL(t *testing.T) {
 		{"https://localhost:2379", peer, "its own host"},
 		{"https://0.0.0.0:2379", peer, "its own host"},
 		{"https://10.0.0.1:2379", peer, "another member"},
-		{"https://10.0.0.9:2379", peer, "peer port"},
+		{"https://10.0.0.9:2379", peer, ""}, // its client port may only be slow
 	} {
 		f := healthy(3)
 		member(f, 2).ClientURLs = strings.Split(c.advertised, ",")
