@@ -217,7 +217,7 @@ func (p *probe) explainResponse(ctx context.Context, r response) *Finding {
 	case r.status == http.StatusNotFound && p.isPeerPort(ctx):
 		return &Finding{unreachable, p.hostsPlace, p.URL + " is etcd's peer port", "use its client port, which is usually 2379"}
 	case r.status == http.StatusNotFound && p.isV2():
-		return &Finding{v2API, p.config["etcd"].place, "the section etcd uses the v2 API, which " + p.URL + " does not serve", "use a section etcd3 instead, and remove this one"}
+		return &Finding{v2API, p.config["etcd"].place, "the section etcd uses the v2 API, which " + p.URL + " does not serve", moveToV3}
 	case r.status == http.StatusNotFound && p.servesGRPC(ctx):
 		return &Finding{gatewayOff, p.hostsPlace, p.URL + " does not serve the JSON gateway, which Patroni uses", "set enable-grpc-gateway: true in etcd's configuration, and restart etcd"}
 	case r.status == http.StatusNotFound:

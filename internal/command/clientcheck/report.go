@@ -40,6 +40,9 @@ const (
 	newCluster     Cause = "new-cluster"
 )
 
+// moveToV3 mentions the pause, because the two APIs have separate keys, so a node that moves alone sees no leader.
+const moveToV3 = "use a section etcd3 in place of this one. Pause a running Patroni cluster first, and move all its nodes, as docs/applications.md describes"
+
 // Finding is a problem or a warning.
 type Finding struct {
 	Cause Cause  `json:"cause"`
@@ -144,7 +147,7 @@ func (r *Report) addWarnings(t *target, isOld, isCurrent bool) {
 		warn(oldPatroni, t.place("username"), patroni.Old+" can lose its leader key when a member restarts", "upgrade Patroni")
 	}
 	if t.isV2() {
-		warn(v2API, t.config["etcd"].place, "Patroni uses the v2 API, which etcd 3.6 does not have. Only reading was checked", "move Patroni to a section etcd3")
+		warn(v2API, t.config["etcd"].place, "Patroni uses the v2 API, which etcd 3.6 does not have. Only reading was checked", moveToV3)
 	}
 	if consul := t.config["consul"]; consul.isSet() {
 		warn(badConfig, consul.place, "Patroni uses Consul instead of etcd if Python's module for it is installed", "remove the section consul")
