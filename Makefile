@@ -42,7 +42,7 @@ SLACK = echo 1000000 2>/dev/null >/proc/self/timerslack_ns;
 # Prints dots until the rest of the line has finished.
 DOTS = while sleep 2; do printf .; done & trap "kill $$!" EXIT;
 
-GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
+GOFMT = test -z "$$(gofmt -l . | tee -a /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
 .PHONY: help build etcd rootfs patronis demo packages quick test guards test-all suite units provisioning othersuites tools endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group scale-to-zero chaos-doctor recover patroni verdicts defects fuzz tour store ceph opentofu clean
