@@ -108,16 +108,19 @@ func (i *inspection) newestStore() membership {
 
 // membershipWhileRunning returns the members of data that an etcd is writing to. It reads the WAL only if the member
 // list in the database may be stale. Only a restore makes it stale, and every restore leaves a snapshot, so
-// without a snapshot the database is used. The result final is false if the member list can change even while
-// the database stays the same.
-func (i *inspection) membershipWhileRunning() (r membership, final bool) {
+// without a snapshot the database is used. It also reads the WAL for the client URLs of the member urlsOf, unless that is
+// zero. The result final is false if the member list can change even while the database stays the same.
+func (i *inspection) membershipWhileRunning(urlsOf joiner.ID) (r membership, final bool) {
 	r = newMembership(i.db.members, i.db.removed)
-	if !i.db.usesV2Store() {
+	mayUseV2Store := i.db.usesV2Store() || !i.db.version.Known() // a restored database has no version until etcd's first commit
+	searchesURLs := mayUseV2Store && r.lacksClientURLs(urlsOf)
+	if !i.db.usesV2Store() && !searchesURLs {
 		return r, true
 	}
 	store := i.newestStore()
 	storeAgrees := maps.Equal(store.removed, r.removed) && sameIDs(store, r)
-	if len(store.members) == 0 || storeAgrees {
+	isCurrent := len(store.members) == 0 || storeAgrees
+	if isCurrent && !searchesURLs {
 		return r, true
 	}
 	segments, err := i.p.segments()
@@ -129,7 +132,12 @@ func (i *inspection) membershipWhileRunning() (r membership, final bool) {
 		return i.approximateMembership(), false
 	}
 	r.dropPendingRemovals(pending)
-	return r, len(pending) == 0
+	return r, len(pending) == 0 && !r.lacksClientURLs(urlsOf)
+}
+
+func (r membership) lacksClientURLs(id joiner.ID) bool {
+	m, isMember := r.members[id]
+	return isMember && len(m.ClientURLs) == 0
 }
 
 func sameIDs(a, b membership) bool {

@@ -35,6 +35,9 @@ type Reader struct {
 	PeerURLs []string
 	// Editor, if set, chooses the keys that MakeAlone changes besides the recovery marker.
 	Editor revbump.Editor
+	// NeedsClientURLs makes Read search the WAL of a running etcd if the database lacks the client URLs of its own member.
+	// etcd 3.5.1 to 3.5.19 never write them there (etcd-io/etcd#19557).
+	NeedsClientURLs bool
 
 	files  string // fingerprint of the files at the last inspection
 	result inspectionResult
@@ -95,10 +98,15 @@ func (r *Reader) read(p *memberDirs) (joiner.Disk, error) {
 func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (joiner.Disk, error) {
 	d.Running = d.Running || p.dbLocked()
 	if d.Running {
-		p.runningMembership(&r.cache).describe(&d)
+		var urlsOf joiner.ID
+		if r.NeedsClientURLs {
+			urlsOf = d.MemberID
+		}
+		p.runningMembership(&r.cache, urlsOf).describe(&d)
 		d.Incoming = p.incomingSnapshotBytes()
 		return d, nil
 	}
+	r.cache.dbMemberList = "" // the next etcd may publish other client URLs without changing the database
 	if files := p.fingerprint(segments) + r.Etcd.String(); files != r.files {
 		found, err := r.cache.inspect(p, segments)
 		if err != nil {
@@ -230,7 +238,7 @@ func ReadMembers(dataDir, walDir string) (self joiner.Member, others []joiner.Me
 	if err != nil || d.State != joiner.DiskData {
 		return self, nil
 	}
-	for _, m := range p.runningMembership(new(inspectionCache)).list() {
+	for _, m := range p.runningMembership(new(inspectionCache), 0).list() {
 		if m.ID == d.MemberID {
 			self = m
 		} else {

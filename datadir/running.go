@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // dbLocked reports whether an etcd 3 has the database open. etcd opens the database
@@ -27,7 +28,7 @@ func (p *memberDirs) dbLocked() bool {
 // runningMembership reads the members from a database that an etcd is writing to. bbolt does not reuse the
 // pages of a transaction until the second transaction after it. So the result is consistent if etcd has
 // committed at most one transaction during the read, and otherwise the read is repeated.
-func (p *memberDirs) runningMembership(e *inspectionCache) membership {
+func (p *memberDirs) runningMembership(e *inspectionCache, urlsOf joiner.ID) membership {
 	f, info, err := p.openSnap("db")
 	if err != nil {
 		return membership{}
@@ -41,7 +42,7 @@ func (p *memberDirs) runningMembership(e *inspectionCache) membership {
 		}
 		after, again := bolt.Open(f, db.size)
 		if err == nil && again == nil && after.Tx() <= before.Tx()+1 {
-			return e.membershipWhileRunning(&inspection{p: p, db: db})
+			return e.membershipWhileRunning(&inspection{p: p, db: db}, urlsOf)
 		}
 		if info, err = f.Stat(); err != nil {
 			return membership{}
@@ -116,12 +117,12 @@ func (e *inspectionCache) inspect(p *memberDirs, segments []string) (found inspe
 }
 
 // membershipWhileRunning is inspection.membershipWhileRunning with a cache.
-func (e *inspectionCache) membershipWhileRunning(i *inspection) membership {
-	listed := fmt.Sprint(i.db.version, i.db.members, i.db.removed)
+func (e *inspectionCache) membershipWhileRunning(i *inspection, urlsOf joiner.ID) membership {
+	listed := fmt.Sprint(i.db.version, i.db.members, i.db.removed, urlsOf)
 	if listed == e.dbMemberList {
 		return e.members
 	}
-	members, final := i.membershipWhileRunning()
+	members, final := i.membershipWhileRunning(urlsOf)
 	if final {
 		e.dbMemberList, e.members = listed, members
 	}

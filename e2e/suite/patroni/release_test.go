@@ -11,7 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestReleaseRightAfterStart runs promote while the database on disk does not have the member's client URL yet.
+// TestReleaseRightAfterStart runs promote with a password, which it may send only to the client URL in the member's data.
+// This etcd writes that URL only to its WAL, and commits nothing else to its database before promote has decided.
 func TestReleaseRightAfterStart(t *testing.T) {
 	s := &site{Scenario: scenario.New(t, 1)}
 	s.hosts = s.Lab.Hosts(1, "3.5.16") // it lists its members without a login
@@ -35,7 +36,7 @@ func TestReleaseRightAfterStart(t *testing.T) {
 	restored := s.Command("restore", h, append(root, "--yes", "--etcdutl="+util, dir)...).Wait()
 	s.WantExit(restored, 0, "restore-done")
 	command := s.releaseCommandIn(restored)
-	h.StartWith(s.Elastic(h, root...).Stdout, "--backend-batch-interval=3s")
+	h.StartWith(s.Elastic(h, root...).Stdout, "--backend-batch-interval=12s")
 	s.Lab.WaitHealthy(1, h)
 	promote := s.Command("promote", h, append(root, "--retry")...)
 	register()

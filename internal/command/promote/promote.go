@@ -52,7 +52,7 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Plan, er
 // awaitClientURLs observes again if the data did not have the client URLs of this host's member, because only those get the
 // password. At its first start, etcd serves up to 100 ms before it commits them to its database.
 func awaitClientURLs(ctx context.Context, h *host.Host) {
-	if !lacksClientURLs(h.Last.Disk) {
+	if !h.Disk.NeedsClientURLs || !lacksClientURLs(h.Last.Disk) {
 		return
 	}
 	limited, cancel := context.WithTimeout(ctx, 5*time.Second)

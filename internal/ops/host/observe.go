@@ -67,6 +67,8 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	o.EtcdRelease = h.etcdVersion(ctx)
 	o.EtcdVersion = o.EtcdRelease.Version
 	h.Disk.Etcd, h.Disk.Lenient = o.EtcdVersion, h.Settings.Policy.LenientData
+	// Without a CA that verifies it, this host's own etcd gets the password only at the client URLs in its data.
+	h.Disk.NeedsClientURLs = h.Settings.Credentials.User != "" && h.Settings.Client.CA == ""
 	if o.Disk, err = h.ReadDisk(); err != nil {
 		return o, readRefusal(err)
 	}
