@@ -31,6 +31,7 @@ func TestSystemdReadme(t *testing.T) {
 	s.Shell(hosts[0], "grep -rh CERT_NAMES /etc/elastic-etcd", "0", "lb.example")
 	printed := addPatroniClient(s, hosts[0], cluster.CurrentPatroni)
 	_, etcdctl, _ := strings.Cut(printed, "# For etcdctl:\n")
+	etcdctl, _, _ = strings.Cut(etcdctl, "\n") // the log follows
 	s.Shell(hosts[0], `eval "$(elastic-etcd client env)"; etcdctl put /service/city Heidelberg`, "0")
 	s.Shell(hosts[0], etcdctl, "0", "Heidelberg")
 	patroni := startPatroni(s, hosts[0], printed)
