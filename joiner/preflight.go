@@ -147,8 +147,8 @@ func (p Policy) schemeHint(scheme string) advice {
 	case !p.HasSecret:
 		return byHand
 	case scheme == "http":
-		return advise("a host with --secret-file uses https. To join members that use http, adopt them with --all (docs/adopt.md), "+
-			"and run elastic-etcd setup again with --signing-secret-file in its place; without setup, leave out the secret, %s", byHand)
+		return advise("a host with %s uses https. To join members that use http, adopt them with --all (docs/adopt.md), "+
+			"and run elastic-etcd setup again with --signing-secret-file in its place; without setup, leave out the secret, %s", flagSecretFile, byHand)
 	}
 	return advise("remove the peer URL with http from the settings of this host, and run elastic-etcd setup again; without setup, %s", byHand)
 }

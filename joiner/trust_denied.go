@@ -31,9 +31,9 @@ func (f Failure) plan(p Policy, text string) *Plan {
 	case p.Group && f.Secret != "":
 		return refuse(f.Denied, text, missingSecretHint(f.Secret))
 	case p.HasSecret && f.Denied == TLSFailed && f.Secret == "":
-		return refuse(f.Denied, text, advise("if the cluster was adopted, run elastic-etcd setup again with --signing-secret-file in place of --secret-file. "+
+		return refuse(f.Denied, text, advise("if the cluster was adopted, run elastic-etcd setup again with --signing-secret-file in place of %s. "+
 			"Otherwise check that the addresses are those of this host's cluster, and that the members have the same secret; "+
-			"if they do not use the secret yet: %s", f.hint()))
+			"if they do not use the secret yet: %s", flagSecretFile, f.hint()))
 	}
 	return refuse(f.Denied, text, f.hint())
 }
