@@ -217,7 +217,7 @@ func (w *tracer) readHistory(host int, h *cluster.Host) error {
 	var decisions []decision
 	for _, file := range files {
 		// maintain keeps its own records in these directories, which hold no decisions.
-		if dir := filepath.Base(filepath.Dir(file)); slices.Contains([]string{"hashes", "starts", "vitals"}, dir) {
+		if dir := filepath.Base(filepath.Dir(file)); slices.Contains([]string{"hashes", "keys", "starts", "vitals"}, dir) {
 			continue
 		}
 		text, err := os.ReadFile(file)
