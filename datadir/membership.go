@@ -112,7 +112,7 @@ func (i *inspection) newestStore() membership {
 // zero. The result final is false if the member list can change even while the database stays the same.
 func (i *inspection) membershipWhileRunning(urlsOf joiner.ID) (r membership, final bool) {
 	r = newMembership(i.db.members, i.db.removed)
-	mayUseV2Store := i.db.usesV2Store() || !i.db.version.Known() // a restored database has no version until etcd's first commit
+	mayUseV2Store := i.db.usesV2Store() || !i.db.version.Known() // a database without a version may be that of etcd 3.5
 	searchesURLs := mayUseV2Store && r.lacksClientURLs(urlsOf)
 	if !i.db.usesV2Store() && !searchesURLs {
 		return r, true
