@@ -69,8 +69,8 @@ patronis: ## unpack the current Patroni (Debian unstable's) and an old one for t
 	@for suite in $(PATRONIS); do e2e/harness/cluster/getpatroni.sh $$suite $(CACHE)/patroni/$$suite || exit 1; done
 
 demo: ### bootstrap a secure cluster, get deleted keys back, replace a lost host (V=1 shows the commands)
-	@echo "building elastic-etcd and etcd 3.6.16, which takes minutes once"
-	@$(DOTS) $(MAKE) -s build && cd e2e && go run ./cmd/buildetcd 3.6.16 && go build -o ../bin/demo ./cmd/demo
+	@echo "building elastic-etcd and etcd 3.6.18, which takes minutes once"
+	@$(DOTS) $(MAKE) -s build && cd e2e && go run ./cmd/buildetcd 3.6.18 && go build -o ../bin/demo ./cmd/demo
 	@echo; bin/demo $(if $(V),-v)
 
 packages: ### build the packages of elastic-etcd and etcd 3.7 in dist/, as deb and rpm, and bin/elastic-etcd (MINORS=3.6 and ARCH=arm64 choose others)

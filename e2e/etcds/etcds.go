@@ -22,7 +22,7 @@ const CacheEnv = "ELASTIC_ETCD_TEST_CACHE"
 // Versions returns all etcd versions in the order in which they are built, the most
 // used first.
 func Versions() []string {
-	return []string{"3.6.16", "3.7.3", "3.5.35", "2.3.8", "3.4.34"}
+	return []string{"3.6.18", "3.7.5", "3.5.37", "2.3.8", "3.4.34"}
 }
 
 // WithDefects returns old patch releases with defects (docs/reference/defects.md). They are built
@@ -32,13 +32,13 @@ func WithDefects() []string { return []string{"3.5.16"} }
 // MoreDefects returns the releases that only "make defects" builds and tests.
 func MoreDefects() []string { return []string{"3.6.3"} }
 
-// Minor returns the first two numbers of a version, such as 3.6 for 3.6.16.
+// Minor returns the first two numbers of a version, such as 3.6 for 3.6.18.
 func Minor(version string) string {
 	parts := strings.SplitN(version, ".", 3)
 	return strings.Join(parts[:min(2, len(parts))], ".")
 }
 
-// Full returns the full version for a version such as 3.6 or 3.6.16. For a minor version, it returns the release that
+// Full returns the full version for a version such as 3.6 or 3.6.18. For a minor version, it returns the release that
 // Versions lists.
 func Full(version string) (string, error) {
 	for _, v := range Versions() {

@@ -13,7 +13,7 @@ import (
 
 // Each etcdutl is pinned in the module of its minor version. Most tests use that of utlVersion.
 const (
-	utlVersion = "3.6.16"
+	utlVersion = "3.6.18"
 	utlFile    = "etcdutl"
 	utlPackage = "go.etcd.io/etcd/etcdutl/v3"
 )

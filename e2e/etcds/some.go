@@ -57,7 +57,7 @@ func Spread(test string, among []string) []string {
 	return among[i : i+1]
 }
 
-// spelledAs returns the named versions as the test writes them: 3.5 or 3.5.35.
+// spelledAs returns the named versions as the test writes them: 3.5 or 3.5.37.
 func spelledAs(versions, named []string) []string {
 	for i, name := range named {
 		want, _ := Full(name) // the harness reports an unknown version

@@ -23,7 +23,7 @@ func TestSome(t *testing.T) {
 // TestSomeAll checks that AllEnv selects all versions, the oldest first.
 func TestSomeAll(t *testing.T) {
 	t.Setenv(AllEnv, "1")
-	if got, want := Some("TestA"), []string{"2.3.8", "3.4.34", "3.5.35", "3.6.16", "3.7.3"}; !slices.Equal(got, want) {
+	if got, want := Some("TestA"), []string{"2.3.8", "3.4.34", "3.5.37", "3.6.18", "3.7.5"}; !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}
 }
@@ -31,11 +31,11 @@ func TestSomeAll(t *testing.T) {
 // TestSomeNamed checks that VersionsEnv selects versions, also those that a test does not
 // choose itself.
 func TestSomeNamed(t *testing.T) {
-	t.Setenv(VersionsEnv, "3.5.35,2.3,3.9")
+	t.Setenv(VersionsEnv, "3.5.37,2.3,3.9")
 	if got, want := Some("TestA", "3.4", "3.5", "3.6"), []string{"3.5", "2.3", "3.9"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
-	if got, want := Some("TestA"), []string{"3.5.35", "2.3.8", "3.9"}; !slices.Equal(got, want) {
+	if got, want := Some("TestA"), []string{"3.5.37", "2.3.8", "3.9"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

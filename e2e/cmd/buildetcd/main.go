@@ -1,5 +1,5 @@
 // Buildetcd builds the etcd servers for the tests and the demo. Without arguments it
-// builds all that are missing, and etcdutl. Arguments are versions, such as 3.6 or 3.6.16.
+// builds all that are missing, and etcdutl. Arguments are versions, such as 3.6 or 3.6.18.
 // With -overlay=DIR it only writes the overlay of the servers there, and prints its path.
 package main
 

@@ -16,7 +16,7 @@ import (
 )
 
 // version is the etcd version of the demo. "make demo" builds it.
-const version = "3.6.16"
+const version = "3.6.18"
 
 func main() {
 	verbose := flag.Bool("v", false, "show each command, its output and its log")

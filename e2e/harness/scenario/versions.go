@@ -23,7 +23,7 @@ func VersionWithAuth(t *testing.T) string { return etcds.Some(t.Name(), etcds.Si
 
 // DebianEtcd is the etcd of Debian trixie, which has most of the defects in docs/reference/defects.md. FixedEtcd is a
 // release of the same minor version without them.
-const DebianEtcd, FixedEtcd = "3.5.16", "3.5.35"
+const DebianEtcd, FixedEtcd = "3.5.16", "3.5.37"
 
 // VersionsWithLearners are the versions that support learners.
 var VersionsWithLearners = etcds.Since("3.4")
