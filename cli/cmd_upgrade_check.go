@@ -43,7 +43,7 @@ It exits with status 0 if all of the following are true:
   unavailable until etcd is back.
 
 EXAMPLE:
-   elastic-etcd upgrade-check --to=3.6.16`,
+   elastic-etcd upgrade-check --to=3.6.18`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Destination: &cmd.to,
 				Usage: "`version` that you plan to install, " +

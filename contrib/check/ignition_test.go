@@ -161,7 +161,7 @@ const (
 func TestQuadlet(t *testing.T) {
 	config := translate(t, filled(t, fcosFile))
 	text, start := generated(t, "etcd", ignitionFiles(t, config)["/etc/containers/systemd/etcd.container"])
-	for _, want := range []string{" --env=ETCD_* ", " --sdnotify container ", " -v /var/lib/etcd:/var/lib/etcd:Z ", tlsVolume, adminMask, " quay.io/coreos/etcd:v3.6.16 /usr/local/bin/etcd"} {
+	for _, want := range []string{" --env=ETCD_* ", " --sdnotify container ", " -v /var/lib/etcd:/var/lib/etcd:Z ", tlsVolume, adminMask, " quay.io/coreos/etcd:v3.6.18 /usr/local/bin/etcd"} {
 		if !strings.Contains(strings.ReplaceAll(start, "=container", " container")+" ", want) {
 			t.Errorf("no %q in %s", want, start)
 		}
@@ -197,7 +197,7 @@ func generated(t *testing.T, name, text string) (unit, start string) {
 // TestQuadlets: podman generates the units, and systemd accepts them.
 func TestQuadlets(t *testing.T) {
 	for file, want := range map[string][]string{
-		etcdQuadlet:   {"--env=ETCD_*", "/var/lib/etcd:/var/lib/etcd:Z", tlsVolume, adminMask, "quay.io/coreos/etcd:v3.6.16 /usr/local/bin/etcd"},
+		etcdQuadlet:   {"--env=ETCD_*", "/var/lib/etcd:/var/lib/etcd:Z", tlsVolume, adminMask, "quay.io/coreos/etcd:v3.6.18 /usr/local/bin/etcd"},
 		serverQuadlet: {"--read-only", "--cap-drop", "elastic-etcd-discovery:/data", "localhost/elastic-etcd:latest discovery serve"},
 	} {
 		name := strings.TrimSuffix(filepath.Base(file), ".container")
@@ -215,7 +215,7 @@ func TestQuadlets(t *testing.T) {
 func TestOneEtcdVersion(t *testing.T) {
 	for _, file := range []string{flatcarFile, fcosFile} {
 		text := read(t, file)
-		if n := strings.Count(text, "3.6.16"); n != 2 || strings.Count(text, "v3.6.16\n") != 1 || strings.Count(text, "ELASTIC_ETCD_ETCD_VERSION=3.6.16\n") != 1 {
+		if n := strings.Count(text, "3.6.18"); n != 2 || strings.Count(text, "v3.6.18\n") != 1 || strings.Count(text, "ELASTIC_ETCD_ETCD_VERSION=3.6.18\n") != 1 {
 			t.Errorf("%s: the tag of the image and ELASTIC_ETCD_ETCD_VERSION differ", file)
 		}
 	}

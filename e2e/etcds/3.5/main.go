@@ -1,4 +1,4 @@
-// The etcd server 3.5.35, built as it is released, for the e2e tests.
+// The etcd server 3.5.37, built as it is released, for the e2e tests.
 package main
 
 import (

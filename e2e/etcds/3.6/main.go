@@ -1,4 +1,4 @@
-// The etcd server 3.6.16, built as it is released, for the e2e tests.
+// The etcd server 3.6.18, built as it is released, for the e2e tests.
 package main
 
 import (

@@ -28,12 +28,12 @@ func TestMoreDefects(t *testing.T) {
 		shows      func(*scenario.Scenario, string) bool
 		have, lack []string
 	}{
-		{"promotion-replayed", diesOfReplay, []string{"3.6.3"}, []string{"3.6.16"}},
-		{"update-forgets-learner", forgetsLearners, []string{"3.6.3"}, []string{"3.6.16"}},
-		{"adds-refused", refusesAdds, []string{"3.6.3"}, []string{"3.6.16"}},
+		{"promotion-replayed", diesOfReplay, []string{"3.6.3"}, []string{"3.6.18"}},
+		{"update-forgets-learner", forgetsLearners, []string{"3.6.3"}, []string{"3.6.18"}},
+		{"adds-refused", refusesAdds, []string{"3.6.3"}, []string{"3.6.18"}},
 		{"removed-members-return", bringsMembersBack, []string{scenario.DebianEtcd}, []string{scenario.FixedEtcd}},
-		{"forced-learners", forcesLearners, []string{"3.4.34", scenario.DebianEtcd, "3.6.3"}, []string{scenario.FixedEtcd, "3.6.16", "3.7.3"}},
-		{"removal-panics", panicsWhenRemoved, []string{"3.4.34", "3.5.35", "3.6.16", "3.7.3"}, nil},
+		{"forced-learners", forcesLearners, []string{"3.4.34", scenario.DebianEtcd, "3.6.3"}, []string{scenario.FixedEtcd, "3.6.18", "3.7.5"}},
+		{"removal-panics", panicsWhenRemoved, []string{"3.4.34", "3.5.37", "3.6.18", "3.7.5"}, nil},
 	} {
 		for _, version := range slices.Concat(row.have, row.lack) {
 			checkDefect(t, row.name, version, row.shows, slices.Contains(row.have, version))
@@ -66,7 +66,7 @@ func bringsMembersBack(s *scenario.Scenario, version string) bool {
 	host.Resume()
 	s.Lab.WaitHealthy(1, host)
 	host.Stop()
-	host.Version = "3.6.16"
+	host.Version = "3.6.18"
 	host.Resume()
 	return listed(s, host) > 1
 }

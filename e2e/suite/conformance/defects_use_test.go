@@ -23,7 +23,7 @@ func hasDefect(name, version string) bool {
 // transaction checks its reads.
 func TestTxnDiverges(t *testing.T) {
 	slots.Parallel(t)
-	for _, version := range []string{"3.4.34", scenario.FixedEtcd, "3.6.16", "3.7.3"} {
+	for _, version := range []string{"3.4.34", scenario.FixedEtcd, "3.6.18", "3.7.5"} {
 		checkDefect(t, "txn-diverges", version, txnDiverges, hasDefect("txn-diverges", version))
 	}
 }
@@ -47,7 +47,7 @@ func txnDiverges(s *scenario.Scenario, version string) bool {
 // prefix onwards. With the defect, it receives events for keys outside that prefix.
 func TestWatchLeaks(t *testing.T) {
 	slots.Parallel(t)
-	for _, version := range append(etcds.WithDefects(), "3.4.34", scenario.FixedEtcd, "3.7.3") {
+	for _, version := range append(etcds.WithDefects(), "3.4.34", scenario.FixedEtcd, "3.7.5") {
 		t.Run(version, func(t *testing.T) {
 			s := scenario.NewSecretCluster(t, 1, version)
 			s.Bootstrap()

@@ -25,10 +25,10 @@ type Goal struct {
 	Exact joiner.Release // zero if any release will do
 }
 
-// ParseGoal parses a minor version such as 3.7, or a release such as 3.7.3.
+// ParseGoal parses a minor version such as 3.7, or a release such as 3.7.5.
 func ParseGoal(text string) (g Goal, err error) {
 	if g.Minor, err = etcdbin.ParseMinor(text); err != nil {
-		return g, fmt.Errorf("version %.80q: expected a minor version such as 3.7, or a release such as 3.7.3", text)
+		return g, fmt.Errorf("version %.80q: expected a minor version such as 3.7, or a release such as 3.7.5", text)
 	}
 	if g.Minor.Major != 3 || g.Minor.Minor < etcdbin.Oldest.Minor || g.Minor.Minor > 99 {
 		return g, fmt.Errorf("there is no package of etcd %s: the oldest packaged version is %s", g.Minor, etcdbin.Oldest)

@@ -65,7 +65,7 @@ func TestSystemdContainers(t *testing.T) {
 // nothing of the environment file, and the data has another path in the container.
 func containerHost(f *systemd.Fleet, token, engine string) *machine.Machine {
 	f.Helper()
-	const image = "example.org/etcd:v3.6.16"
+	const image = "example.org/etcd:v3.6.18"
 	units := repo.Path("contrib/systemd/usr/lib/systemd/system/")
 	m := f.Install()
 	m.Write("/etc/elastic-etcd/elastic-etcd.conf", "ELASTIC_ETCD_DISCOVERY="+token+"\n", 0o644)

@@ -85,7 +85,7 @@ func bootWithImage(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	asPodman(f, m)
 	m.Boot()
-	login(m, "tar -C /srv/etcd -c . | podman import - quay.io/coreos/etcd:v3.6.16 && systemctl restart --no-block etcd")
+	login(m, "tar -C /srv/etcd -c . | podman import - quay.io/coreos/etcd:v3.6.18 && systemctl restart --no-block etcd")
 }
 
 // wantReboot asks elastic-etcd-fleetlock.service as Zincati does, and waits for an answer.

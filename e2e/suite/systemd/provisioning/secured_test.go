@@ -27,7 +27,7 @@ func TestSecured(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := secure(f)
-	flatcar := strings.ReplaceAll(s.ignition("flatcar.bu"), "3.6.16", "3.5.35") // a cluster with 3.5.16 refuses 3.6
+	flatcar := strings.ReplaceAll(s.ignition("flatcar.bu"), "3.6.18", "3.5.37") // a cluster with 3.5.16 refuses 3.6
 	hosts := []*machine.Machine{s.host("etcd-member.service", flatcar), s.byCloudInit(), s.byAnsible()}
 	for _, m := range hosts {
 		m.Boot()
@@ -96,7 +96,7 @@ func flatcarWithDocker(f *systemd.Fleet, disk string) *machine.Machine {
 	hasFlatcarUser(f, m, "/")
 	m.CopyTree(disk)
 	m.Boot()
-	m.Shell("systemctl enable --now docker.socket\ntar -C /root/image -c . | /usr/bin/docker --host=unix:///run/docker.sock import - localhost/etcd:v3.6.16")
+	m.Shell("systemctl enable --now docker.socket\ntar -C /root/image -c . | /usr/bin/docker --host=unix:///run/docker.sock import - localhost/etcd:v3.6.18")
 	return m
 }
 

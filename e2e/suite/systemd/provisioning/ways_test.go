@@ -147,7 +147,7 @@ func asPodman(f *systemd.Fleet, m *machine.Machine) {
 
 // byQuadlet returns a script that continues after a failure, because the quadlet itself must keep etcd from starting.
 func byQuadlet(f *systemd.Fleet, m *machine.Machine, token string) string {
-	return "set +e; tar -C /srv/etcd -c . | podman import - quay.io/coreos/etcd:v3.6.16\n" +
+	return "set +e; tar -C /srv/etcd -c . | podman import - quay.io/coreos/etcd:v3.6.18\n" +
 		commands(f.T, "docs/reference/packages.md", "On Debian 12") + configured(f, m, token) + "cd /usr/share/elastic-etcd\n" +
 		commands(f.T, "docs/reference/provisioning.md", "To run etcd in a container")
 }

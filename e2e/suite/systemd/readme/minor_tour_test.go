@@ -75,7 +75,7 @@ func TestOperationsMinorOfOtherUnits(t *testing.T) {
 	}
 	waitUntil("the downgrade to be enabled", `eval "$(elastic-etcd client env)"; curl -fsS --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY `+
 		`$ETCDCTL_ENDPOINTS/v3/maintenance/downgrade -d '{"action":"ENABLE","version":"3.5.0"}'`)
-	waitUntil("the downgrade to be prepared", "elastic-etcd upgrade-check --to=3.5.35")
+	waitUntil("the downgrade to be prepared", "elastic-etcd upgrade-check --to=3.5.37")
 	m.Shell("systemctl restart etcd")
 	waitForMinor(f, m, "3.5")
 

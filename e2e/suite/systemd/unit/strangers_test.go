@@ -50,7 +50,7 @@ func strangerSays(f *systemd.Fleet, m *machine.Machine, lines string) {
 	f.Helper()
 	m.Shell("systemctl stop etcd.service; systemctl reset-failed etcd.service || true; rm -f " + stolen)
 	systemd.PutFile(m, strangersFile, lines+"\n")
-	m.Shell(`printf '#!/bin/sh\ntouch ` + stolen + `\necho etcd Version: 3.6.16\n' >/var/lib/vars/evil; chmod 755 /var/lib/vars/evil; chown -R nobody /var/lib/vars`)
+	m.Shell(`printf '#!/bin/sh\ntouch ` + stolen + `\necho etcd Version: 3.6.18\n' >/var/lib/vars/evil; chmod 755 /var/lib/vars/evil; chown -R nobody /var/lib/vars`)
 	_, _ = m.Try("systemctl", "start", "etcd.service")
 }
 

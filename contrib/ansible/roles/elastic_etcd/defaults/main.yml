@@ -59,7 +59,7 @@ elastic_etcd_settings: {}
 # the role adds no repository.
 elastic_etcd_repository: ""
 
-# The version of etcd, in quotes: a minor version such as "3.7", or a release such as "3.7.3". The
+# The version of etcd, in quotes: a minor version such as "3.7", or a release such as "3.7.5". The
 # role installs the matching package, such as elastic-etcd-etcd-3.7. If the cluster runs an older
 # etcd or that of the distribution, the role saves a snapshot, and then upgrades one host at a time,
 # through each intermediate minor version. With "", etcd stays as it is, and a new host gets the

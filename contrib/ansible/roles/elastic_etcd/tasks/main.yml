@@ -6,7 +6,7 @@
 
 - name: Refuse a version of etcd that has no package
   ansible.builtin.fail:
-    msg: elastic_etcd_etcd_version is {{ elastic_etcd_etcd_version | to_json }}. Give 3.5 or later, in quotes, such as "3.7" or "3.7.3".
+    msg: elastic_etcd_etcd_version is {{ elastic_etcd_etcd_version | to_json }}. Give 3.5 or later, in quotes, such as "3.7" or "3.7.5".
   when: elastic_etcd_etcd_version is not string or elastic_etcd_etcd_version is not match('(3[.]([5-9]|[1-9][0-9])([.][0-9]+)?)?$')
 
 - name: Refuse a private key as a recipient
