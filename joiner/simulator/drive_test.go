@@ -44,7 +44,7 @@ func drive(t *testing.T, c *simulator.Cluster, h *simulator.Host) (steps []strin
 
 // TestDrive replaces a dead member and a frozen one, with every version.
 func TestDrive(t *testing.T) {
-	for _, version := range []string{"2.3.8", "3.4.34", "3.5.29", "3.5.35", "3.6.16", "3.7.3"} {
+	for _, version := range []string{"2.3.8", "3.4.34", "3.5.29", "3.5.37", "3.6.18", "3.7.5"} {
 		for what, lose := range map[string]func(*simulator.Cluster, joiner.ID){
 			"kill": (*simulator.Cluster).Kill, "freeze": (*simulator.Cluster).Freeze, "cut off": (*simulator.Cluster).CutOff,
 		} {

@@ -19,7 +19,7 @@ import (
 )
 
 // Release is the version of the simulated etcd.
-var Release = semver.Version{Major: 3, Minor: 5, Patch: 35}
+var Release = semver.Version{Major: 3, Minor: 5, Patch: 37}
 
 // These are the types and functions of raft that the histories use.
 type (

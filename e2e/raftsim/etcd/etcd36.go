@@ -10,7 +10,7 @@ import (
 )
 
 // Release is the version of the simulated etcd.
-var Release = semver.Version{Major: 3, Minor: 6, Patch: 16}
+var Release = semver.Version{Major: 3, Minor: 6, Patch: 18}
 
 // These are the types and functions of raft that the histories use.
 type (

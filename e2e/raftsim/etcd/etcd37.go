@@ -11,7 +11,7 @@ import (
 )
 
 // Release is the version of the simulated etcd.
-var Release = semver.Version{Major: 3, Minor: 7, Patch: 3}
+var Release = semver.Version{Major: 3, Minor: 7, Patch: 5}
 
 // raft 3.7 uses the new protobuf API, in which messages and their fields are pointers. These types give the messages
 // the form that they have in 3.6.
