@@ -22,6 +22,7 @@ type maintainCmd struct {
 	yes     bool
 	dryRun  bool
 	noSpace bool
+	wake    bool
 	hashes  string
 	file    endpoints.File
 	defrag  maintain.DefragOptions
@@ -29,7 +30,8 @@ type maintainCmd struct {
 	assumeRoom bool
 }
 
-const maintainDescription = `elastic-etcd-maintain.timer runs this command once a minute. Its tasks are:
+const maintainDescription = `elastic-etcd-maintain.timer runs this command once a minute, and elastic-etcd-wake.service
+whenever a rolling operation begins. Its tasks are:
 - Renew the certificates that are derived from the secret, after half of their lifetime. This
   needs neither a quorum nor a restart.
 - Enable authentication, once, in a cluster that was bootstrapped with a secret.
@@ -93,6 +95,8 @@ func maintainCommand(a *app) *cli.Command {
 			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "only free up space in a cluster that has reached its quota"},
 			&cli.BoolFlag{Name: "assume-room", Destination: &cmd.assumeRoom,
 				Usage: "with --nospace: assume that the other members' disks have room for a copy of the database"},
+			&cli.BoolFlag{Name: "wake", Destination: &cmd.wake,
+				Usage: "run no task, but start elastic-etcd-maintain.service whenever a rolling operation begins; for elastic-etcd-wake.service"},
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "with --nospace: do not ask before compacting without a snapshot"},
 			a.flags.string(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the members' data hashes: daily, now or no"),
 			a.flags.string(&cmd.defrag.When, "defrag", "auto", "`when` to defragment this host's member: auto, now or no"),
@@ -107,6 +111,9 @@ func maintainCommand(a *app) *cli.Command {
 }
 
 func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
+	if cmd.wake {
+		return cmd.runWaker(ctx)
+	}
 	if cmd.noSpace {
 		return cmd.freeSpace(ctx)
 	}

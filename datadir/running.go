@@ -25,6 +25,17 @@ func (p *memberDirs) dbLocked() bool {
 	return dbLocked(f)
 }
 
+// InUse reports whether an etcd 3 has the database in a data directory open. It reads no data, so it is cheap enough to poll.
+func InUse(dataDir, walDir string) bool {
+	p, err := openMemberDirs(dataDir, walDir)
+	if err != nil {
+		return false
+	}
+	defer p.close()
+
+	return p.dbLocked()
+}
+
 // runningMembership reads the members from a database that an etcd is writing to. bbolt does not reuse the
 // pages of a transaction until the second transaction after it. So the result is consistent if etcd has
 // committed at most one transaction during the read, and otherwise the read is repeated.

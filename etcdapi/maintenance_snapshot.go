@@ -233,6 +233,24 @@ func (m *OwnMember) Revision(ctx context.Context) (int64, error) {
 	return m.client.revision(ctx)
 }
 
+// GetSerializable returns the value of a key, or nil if the key does not exist. The member answers from its own data, so
+// the value may be stale, and the other members have no work.
+func (m *OwnMember) GetSerializable(ctx context.Context, name string) ([]byte, error) {
+	ctx, cancel := withTimeout(ctx, changeTimeout)
+	defer cancel()
+
+	res, err := m.client.keys.Range(ctx, &pb.RangeRequest{Key: []byte(name), Serializable: true})
+	switch {
+	case err != nil:
+		return nil, cause(ctx, err)
+	case joiner.ID(res.Header.GetClusterId()) != m.at.cluster:
+		return nil, fmt.Errorf("another cluster answers at %s", m.at.url)
+	case len(res.Kvs) == 0:
+		return nil, nil
+	}
+	return res.Kvs[0].Value, nil
+}
+
 // Snapshot is like API.Snapshot.
 func (m *OwnMember) Snapshot(ctx context.Context) (*Stream, error) {
 	return m.conns.snapshotFrom(ctx, m.at, false)

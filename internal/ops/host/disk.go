@@ -33,6 +33,9 @@ func (h *Host) ReadDisk() (joiner.Disk, error) {
 	if u := unmountedDisk(h.Settings.Unmounted, h.decidesStart); u != nil {
 		return joiner.Disk{State: joiner.DiskFresh, Unmounted: u}, nil
 	}
+
+	// Without a CA that verifies it, this host's own etcd gets the password only at the client URLs in its data.
+	h.Disk.NeedsClientURLs = h.Settings.Credentials.User != "" && h.Settings.Client.CA == ""
 	d, err := h.Disk.Read(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
 	if errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0 {
 		err = fmt.Errorf("%w: run this command with sudo", err)

@@ -67,8 +67,6 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	o.EtcdRelease = h.etcdVersion(ctx)
 	o.EtcdVersion = o.EtcdRelease.Version
 	h.Disk.Etcd, h.Disk.Lenient = o.EtcdVersion, h.Settings.Policy.LenientData
-	// Without a CA that verifies it, this host's own etcd gets the password only at the client URLs in its data.
-	h.Disk.NeedsClientURLs = h.Settings.Credentials.User != "" && h.Settings.Client.CA == ""
 	if o.Disk, err = h.ReadDisk(); err != nil {
 		return o, readRefusal(err)
 	}
@@ -137,6 +135,14 @@ func (h *Host) targets(o joiner.Observation) etcdapi.Where {
 		w.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
 	}
 	return w
+}
+
+// OwnAddresses returns where etcdapi.API.ConnectOwn finds the member that runs on this host's data.
+func OwnAddresses(s settings.Settings, d joiner.Disk) etcdapi.Where {
+	return etcdapi.Where{
+		Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running,
+		OwnClients: s.OwnClientURLs, Plain: secrets.MigratesFromHTTP(s, d.Members),
+	}
 }
 
 // startsRestoredData reports whether this command decides the first start after a restore.

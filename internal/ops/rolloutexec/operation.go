@@ -22,6 +22,9 @@ import (
 // raft log, so the status is not read at every poll.
 const maxStatusAge = time.Second
 
+// usualAnswerTime is enough for a host to start maintain and to check a task. A shorter wait is not logged.
+const usualAnswerTime = 5 * time.Second
+
 // operation is one task of a session, while the coordinator runs it on all hosts.
 type operation struct {
 	*Session
@@ -59,7 +62,6 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 	s.loggedWait = ""
 	s.ownership.replaceOrder(ctx, c.rule.Order)
 	err := c.run(ctx)
-	s.hostsAreListening = true
 	if !checkOnly || err != nil {
 		s.result.Orders = append(s.result.Orders, c.outcome())
 	}
@@ -109,7 +111,7 @@ func (c *operation) run(ctx context.Context) error {
 		case c.rule.OwesHeartbeat(before):
 			c.ownership.replaceOrder(ctx, c.rule.Order)
 		}
-		if !c.hostsAreListening || time.Since(began) > rollout.OrderTTL/2 {
+		if time.Since(began) > usualAnswerTime {
 			c.logWait(step.WaitingFor)
 		}
 		sleep.For(ctx, pollInterval)

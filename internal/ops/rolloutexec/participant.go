@@ -72,6 +72,8 @@ type participation struct {
 	disk  statedir.LastRollout
 	rule  rollout.Host
 
+	heartbeats rollout.Heartbeats
+
 	current etcdapi.Key // the Order, from the last read
 	readAt  time.Time   // the time of that read
 	stepErr error       // the error of a step that has failed in this run
@@ -91,7 +93,10 @@ func (f *participation) participate(ctx context.Context) (err error) {
 		return exit.WriteFailed(err)
 	}
 	defer lock.Close()
-	f.rule.Record, f.readAt = f.disk.Read(), time.Now()
+
+	f.rule.Record = f.disk.Read()
+	f.readAt = time.Now()
+	f.heartbeats = rollout.Heartbeats{}
 	for began := time.Now(); ; f.rule.RunningFor = time.Since(began) {
 		switch move := f.rule.Next(f.keys.Require, f.current.Value); move.Action {
 		case rollout.Leave:
@@ -140,8 +145,17 @@ func (f *participation) await(ctx context.Context) bool {
 				report = k
 			}
 		}
+
+		isReplay := f.heartbeats.IsStale(f.keys.Require, current.Value)
+		if isReplay { // it must neither keep this run alive, nor make it check an earlier task again
+			current = f.current
+		}
+		f.heartbeats.Record(f.keys.Require, current.Value)
+
 		changed := current.Revision != f.current.Revision
-		f.rule.SinceLastRead, f.readAt, f.current = time.Since(f.readAt), time.Now(), current
+		f.rule.SinceLastRead = time.Since(f.readAt)
+		f.readAt = time.Now()
+		f.current = current
 		f.rule.UnchangedFor += min(f.rule.SinceLastRead, rollout.HeartbeatInterval) // capped, because no heartbeat can be written without a quorum
 		if report.Lease != current.Lease || !bytes.Equal(report.Value, f.rule.Report.Sign(f.keys.Sign)) {
 			f.send(ctx)

@@ -4,7 +4,7 @@
 // Order allows one host to proceed.
 //
 // A Session is the coordinator's side, which restart --all, upgrade, secret rotate and config set use. A Participant is
-// the side of each host, which maintain runs.
+// the side of each host, which maintain runs. A Waker starts maintain as soon as a session begins.
 package rolloutexec
 
 import (
@@ -60,14 +60,12 @@ type Session struct {
 	result     Result
 	loggedWait string // the last logged reason for waiting
 	loggedLock string // the last logged warning about the restart lock
-	// hostsAreListening is set after the first task. maintain keeps running then, so a short wait for it is not worth a line.
-	hostsAreListening bool
 
 	oldPatronis        []patroni.Cluster // the Patroni clusters that must be paused
 	hasUnpausedPatroni bool              // one of them is not paused, which has stopped the session
 
-	stopHeartbeats context.CancelFunc
-	heartbeats     sync.WaitGroup
+	stopBackground context.CancelFunc
+	background     sync.WaitGroup // sends the heartbeats, and starts maintain
 }
 
 // cluster is the session's access to the cluster and to its own host.
@@ -80,6 +78,7 @@ type cluster struct {
 	log     logrus.FieldLogger
 	timeout time.Duration
 
+	runMaintain  func(context.Context) error // nil if this host has no member, or no systemd
 	checkPatroni func(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error)
 }
 
@@ -99,11 +98,17 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	if o.Outsider == "" {
 		disk = statedir.LastRolloutIn(h.Settings.MemberDir())
 	}
+	var runMaintain func(context.Context) error
+	if o.Outsider == "" && h.Settings.UnderSystemd {
+		runMaintain = RunMaintain
+	}
+
 	return begin(ctx, o, cluster{
 		status: status, store: h.Store(status.Cluster.ID), log: h.Reporter.Log, timeout: h.Settings.Timeout,
 		keys:         func() Keys { return KeysOf(h.Settings) },
 		checkPatroni: h.Patroni().CheckAll,
 		disk:         disk,
+		runMaintain:  runMaintain,
 		observe: func(ctx context.Context) (joiner.Status, error) {
 			seen, err := h.Observe(ctx)
 			status, _ := joiner.StatusOf(p, seen)
@@ -137,11 +142,28 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 		s.release(ctx)
 		return nil, temporaryByDefault(err)
 	}
-	heartbeatCtx, stop := context.WithCancel(ctx)
-	s.stopHeartbeats = stop
-	rewriteOrder := func() { _ = s.ownership.publish(heartbeatCtx) } // the session itself notices if it loses the quorum or the key
-	s.heartbeats.Go(func() { sleep.Repeat(heartbeatCtx, rollout.HeartbeatInterval, rewriteOrder) })
+
+	backgroundCtx, stop := context.WithCancel(ctx)
+	s.stopBackground = stop
+	rewriteOrder := func() { _ = s.ownership.publish(backgroundCtx) } // the session itself notices if it loses the quorum or the key
+	s.background.Go(func() { sleep.Repeat(backgroundCtx, rollout.HeartbeatInterval, rewriteOrder) })
+	if s.runMaintain != nil {
+		s.background.Go(func() { s.wakeOwnHost(backgroundCtx) })
+	}
 	return s, nil
+}
+
+// wakeOwnHost starts maintain on the coordinating host, which therefore needs no Waker.
+func (s *Session) wakeOwnHost(ctx context.Context) {
+	for range rollout.MaxWakeups {
+		err := s.runMaintain(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if err != nil { // the timer starts it later
+			s.log.Debug(err)
+		}
+	}
 }
 
 // Status returns the last status of the cluster that showed a quorum.
@@ -160,9 +182,9 @@ func (s *Session) Run(ctx context.Context, t rollout.Task) error { return s.runT
 // End closes the session, and returns its result. err is the command's error, if any. A host that has already stopped
 // its etcd starts it again, and no other host stops its etcd.
 func (s *Session) End(ctx context.Context, err error) Result {
-	if s.stopHeartbeats != nil {
-		s.stopHeartbeats()
-		s.heartbeats.Wait()
+	if s.stopBackground != nil {
+		s.stopBackground()
+		s.background.Wait()
 		s.release(ctx)
 	}
 	s.remindOfPatroni()

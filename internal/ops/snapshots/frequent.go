@@ -10,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
@@ -66,10 +65,7 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 	case !d.Running:
 		return nil, errors.New("no etcd is running on this host's data directory")
 	}
-	own, err := t.Client.ConnectOwn(ctx, etcdapi.Where{
-		Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: true,
-		OwnClients: t.Settings.OwnClientURLs, Plain: secrets.MigratesFromHTTP(t.Settings, d.Members),
-	})
+	own, err := t.Client.ConnectOwn(ctx, host.OwnAddresses(t.Settings, d))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("this host's member cannot be asked: %w", err)

@@ -1,0 +1,138 @@
+package rolloutexec
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	// wakeInterval is the pause between two reads of a Waker. It polls, because an open watch delays etcd's stop by 7 s.
+	wakeInterval = time.Second
+	// maxWakeInterval limits the backoff of a Waker. It is the period of the timer.
+	maxWakeInterval = time.Minute
+)
+
+// ErrOutdated ends a Waker whose process must be started again.
+var ErrOutdated = errors.New("the binary, the secret or the configuration has changed")
+
+// Waker starts maintain when a rolling operation begins, so that the operation does not wait for the timer. It decides
+// nothing and writes nothing, and nothing depends on it. So it logs its failures only at debug level.
+type Waker struct {
+	// EtcdRuns reports whether etcd runs on this host's data. While it does not, any local user could listen on its port
+	// and ask for the password, so the Waker sends no request.
+	EtcdRuns    func() bool
+	Connect     func(context.Context) (*OwnMember, error)
+	RunMaintain func(context.Context) error
+	IsOutdated  func() bool
+	Log         logrus.FieldLogger
+
+	member  *OwnMember // nil while there is no connection
+	wakeups rollout.Wakeups
+}
+
+// OwnMember is the connection of a Waker to this host's etcd.
+type OwnMember struct {
+	Cluster joiner.ID
+	Keys    signed.Keys
+	// Get returns the value of a key without involving the other members.
+	Get   func(ctx context.Context, key string) ([]byte, error)
+	Close func()
+}
+
+// Run returns nil when ctx is done, or ErrOutdated.
+func (w *Waker) Run(ctx context.Context) error {
+	w.wakeups = rollout.Wakeups{}
+	defer w.disconnect()
+
+	succeededAt, retryAt := time.Now(), time.Now()
+	for ; ctx.Err() == nil; sleep.For(ctx, wakeInterval) {
+		if w.IsOutdated() {
+			return ErrOutdated
+		}
+		if time.Now().Before(retryAt) {
+			continue
+		}
+
+		if err := w.poll(ctx); err != nil {
+			w.Log.Debug(err)
+			w.disconnect()
+			retryAt = time.Now().Add(backoff(time.Since(succeededAt)))
+		} else {
+			succeededAt = time.Now()
+		}
+	}
+	return nil
+}
+
+// backoff returns the pause after a failure. It is negligible after a restart of etcd, but grows for a lasting cause such
+// as a wrong password, because each login is expensive for etcd.
+func backoff(failingFor time.Duration) time.Duration { return min(failingFor/10, maxWakeInterval) }
+
+// poll reads the Order. If it starts maintain, it waits for that run.
+func (w *Waker) poll(ctx context.Context) (err error) {
+	if !w.EtcdRuns() {
+		w.disconnect()
+		return nil
+	}
+	if w.member == nil {
+		if w.member, err = w.Connect(ctx); err != nil {
+			return err
+		}
+	}
+
+	stored, err := w.member.Get(ctx, rollout.CurrentKey)
+	if err != nil {
+		return err
+	}
+	session, due := w.wakeups.Due(w.member.Keys, w.member.Cluster, stored)
+	if !due {
+		return nil
+	}
+
+	w.wakeups[session]++
+	w.disconnect() // the operation may restart etcd, with other certificates
+	if err := w.RunMaintain(ctx); err != nil {
+		w.Log.Debug(err)
+	}
+	return nil
+}
+
+func (w *Waker) disconnect() {
+	if w.member != nil {
+		w.member.Close()
+		w.member = nil
+	}
+}
+
+const maintainUnit = "elastic-etcd-maintain.service"
+
+// RunMaintain starts the service of maintain, and waits until it has finished. The service keeps running if ctx is done first.
+func RunMaintain(ctx context.Context) error {
+	// Without a limit, a restart of D-Bus that loses the result of the job would block the caller forever.
+	ctx, cancel := context.WithTimeout(ctx, maxWakeInterval)
+	defer cancel()
+
+	systemd, err := generator.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer systemd.Close()
+
+	state, err := systemd.State(ctx, maintainUnit)
+	if err != nil {
+		return err
+	}
+	if state.Active == "deactivating" { // a start would cancel the job of whoever stops it
+		return errors.New(maintainUnit + " is being stopped")
+	}
+	return systemd.Start(ctx, maintainUnit)
+}
