@@ -154,9 +154,15 @@ func (cfg Config) peerFiles() TLSFiles {
 func (a *API) Close() {
 	a.prober.cancel()
 	a.prober.background.Wait()
+	a.CloseIdleConnections()
+	a.conns.grpc.close()
+}
+
+// CloseIdleConnections closes the HTTP connections that are not in use. Call it before a member stops: net/http keeps an
+// idle HTTP/2 connection open after the server's GOAWAY, and etcd waits a second for it. gRPC closes its own.
+func (a *API) CloseIdleConnections() {
 	a.conns.client.CloseIdleConnections()
 	a.conns.peer.CloseIdleConnections()
-	a.conns.grpc.close()
 }
 
 // Sight is the result of one Look.

@@ -89,6 +89,8 @@ func joinRollingOperation(ctx context.Context, r *Run) error {
 	if err != nil || r.Open == nil {
 		return nil
 	}
+
+	r.Host.CloseIdleConnections()
 	participant := rolloutexec.Participant{DryRun: r.DryRun, Open: r.Open, RecordAction: r.RecordAction}
 	return participant.Run(ctx, r.Host.Reporter.Log, r.Host.Store(o.Disk.ClusterID), r.Host.Settings, o)
 }

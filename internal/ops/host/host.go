@@ -168,6 +168,13 @@ func (h *Host) Close() {
 	h.claim.Withdraw()
 }
 
+// CloseIdleConnections keeps the connections of the last observation from delaying the stop of a member.
+func (h *Host) CloseIdleConnections() {
+	if h.Client != nil { // a simulated host has none
+		h.Client.CloseIdleConnections()
+	}
+}
+
 // Decision is a decision loop of package joiner, such as joiner.Run.
 type Decision func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, error)
 

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	pollInterval = 100 * time.Millisecond
+	pollInterval = 50 * time.Millisecond
 	// etcdStartTimeout is the time that etcd itself gets to start. It is added to --timeout, because elastic-etcd runs
 	// first in the unit, and may use all of --timeout to decide whether etcd is allowed to start.
 	etcdStartTimeout = time.Minute
@@ -65,6 +65,7 @@ func (r *run) restart(ctx context.Context) error {
 	}
 	answeredBefore, began := r.ownMember().Health.QuorumConfirmed, time.Now()
 	r.h.Health().Annotate(r.h.Last, incident.Restart)
+	r.h.CloseIdleConnections()
 	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
 		return exit.Unexpected(err)
 	}

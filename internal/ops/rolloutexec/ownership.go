@@ -15,7 +15,7 @@ import (
 
 // pollInterval is the pause between two reads of the keys during an operation. A watch would be faster, but it would
 // have to be reestablished whenever its member restarts.
-const pollInterval = 200 * time.Millisecond
+const pollInterval = 50 * time.Millisecond
 
 // ownership is a session's exclusive use of rollout.CurrentKey. Its methods may be called concurrently.
 type ownership struct {

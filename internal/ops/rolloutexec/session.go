@@ -110,6 +110,8 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 		disk:         disk,
 		runMaintain:  runMaintain,
 		observe: func(ctx context.Context) (joiner.Status, error) {
+			defer h.CloseIdleConnections()
+
 			seen, err := h.Observe(ctx)
 			status, _ := joiner.StatusOf(p, seen)
 			return status, err
