@@ -3,6 +3,7 @@
 # program NFPM. Both are absolute paths. $MINORS names the minor versions of etcd, if not all, and
 # may be empty. $ETCD_PACK or else $PACK names the architectures, if not both.
 # "etcd.sh --check" only checks $MINORS, so that a typo is reported before minutes of compiling.
+# "etcd.sh --list" prints the minor versions.
 #
 # The same etcd and Go always give the same bytes, in whichever release of elastic-etcd: a package
 # manager takes a name and a version for one file.
@@ -16,7 +17,10 @@ for minor in $minors; do
     *) echo "etcd.sh: MINORS has $minor, but there are packages only of etcd $all" >&2 && exit 1 ;;
     esac
 done
-[ "$1" != --check ] || exit 0
+case $1 in
+--check) exit 0 ;;
+--list) echo "$minors" && exit 0 ;;
+esac
 out=$1 nfpm=$2
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)
@@ -32,8 +36,9 @@ pack() { # minor arch
     install -m 0644 "$(server "$1" '{{.Dir}}')/LICENSE" "$work/etcd"
     version=$(server "$1" '{{.Version}}')
     epoch=$(server "$1" '{{.Time.Unix}}')
+    go=$(go version "$work/etcd/etcd" | sed 's/.*: [a-z ]*go\([0-9.]*\).*/\1/')
     for file in etcd/nfpm.yaml etcd/preremove.sh etcd/needrestart.conf; do
-        sed "s/@MINOR@/$1/g; s/@VERSION@/${version#v}/g; s/@ARCH@/$2/g" "packaging/$file" >"$work/${file##*/}"
+        sed "s/@MINOR@/$1/g; s/@VERSION@/${version#v}/g; s/@GO@/$go/g; s/@ARCH@/$2/g" "packaging/$file" >"$work/${file##*/}"
     done
     for format in deb rpm; do
         (cd "$work" && SOURCE_DATE_EPOCH=$epoch "$nfpm" package --config nfpm.yaml --packager $format --target "$out" >nfpm.log 2>&1) ||

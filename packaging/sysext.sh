@@ -19,6 +19,8 @@ out=$dist/extensions
 . packaging/commit.sh
 . packaging/address.sh
 etcd_version=$(awk '$2 == "go.etcd.io/etcd/server/v3" { print $3 }' e2e/etcds/3.6/go.mod)
+# As with the packages, a build with a newer Go must count as an update.
+[ -n "${ETCD:-}" ] || etcd_version=$etcd_version.$(go -C e2e/etcds/3.6 env GOVERSION | grep -o 'go[0-9][0-9.]*')
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 rm -rf "$out"

@@ -31,10 +31,11 @@ func etcdRelease(t *testing.T) string {
 	return regexp.MustCompile(`go\.etcd\.io/etcd/server/v3 v(\S+)`).FindStringSubmatch(read(t, "../e2e/etcds/"+etcdMinor+"/go.mod"))[1]
 }
 
-// etcdPackageVersion is etcdRelease with the revision of our package.
+// etcdPackageVersion is etcdRelease with the revision of our package, and the version of Go.
 func etcdPackageVersion(t *testing.T) string {
 	t.Helper()
-	return etcdRelease(t) + "-" + regexp.MustCompile(`(?m)^release: "(\d+)"`).FindStringSubmatch(read(t, "../packaging/etcd/nfpm.yaml"))[1]
+	revision := regexp.MustCompile(`(?m)^release: "(\d+)`).FindStringSubmatch(read(t, "../packaging/etcd/nfpm.yaml"))[1]
+	return etcdRelease(t) + "-" + revision + "." + regexp.MustCompile(`go[\d.]+`).FindString(runtime.Version())
 }
 
 func etcdDeb(t *testing.T) string {

@@ -3,8 +3,9 @@ name: elastic-etcd-etcd-@MINOR@
 arch: "@ARCH@"
 version: "@VERSION@"
 version_schema: none
-# Raise this whenever the package changes while etcd's version stays, or apt and dnf keep the installed one.
-release: "2"
+# Raise the number whenever the package changes while etcd's version stays, or apt and dnf keep the installed one.
+# Go's version follows for the same reason: its fixes of TLS and HTTP are compiled into etcd.
+release: "2.go@GO@"
 section: database
 maintainer: elastic-etcd
 description: |
