@@ -33,13 +33,15 @@ jobs:
             export MINISIGN_KEY=$RUNNER_TEMP/key
             printf '%s\n' "$SECRET" >"$MINISIGN_KEY"
           else
-            echo "::warning::The release has an attestation but no minisign signature: see packaging/README.md"
+            echo "::warning::The release has no minisign signature: see packaging/README.md"
           fi
           make publish VERSION="$GITHUB_REF_NAME"
           rm -f "$RUNNER_TEMP/key"
         env:
           SECRET: ${{ secrets.MINISIGN_KEY }}
       - uses: actions/attest-build-provenance@v3
+        # GitHub attests the builds of a private repository only with Enterprise Cloud.
+        continue-on-error: ${{ github.event.repository.private }}
         with:
           subject-checksums: dist/SHA256SUMS
       - run: |
