@@ -192,7 +192,7 @@ func (j joining) promotionDefectText() string {
 	if !found {
 		return ""
 	}
-	return fmt.Sprintf("%s has a defect (%s): %s; %s", whose, d.reference(), d.Effect, d.Workaround)
+	return fmt.Sprintf("%s has a defect (%s): %s; %s", whose, d.Reference(), d.Effect, d.Workaround)
 }
 
 func (j joining) expectsPromotion() bool {

@@ -474,7 +474,7 @@ func (j joining) handleBlockingVoters() *Plan {
 	d := addsRefused()
 	by, _ := d.confirmedMember(j.c)
 	return wait(AddBlocked, fmt.Sprintf("voter %s is down, and etcd %s of member %s admits no new member until it is back (%s)",
-		describe(some[0]), by.release(), describe(by), d.reference()),
+		describe(some[0]), by.release(), describe(by), d.Reference()),
 		advise("start that voter; or, if it is dead, let this host remove it: %s=prune", flagJoinStrategy))
 }
 

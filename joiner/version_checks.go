@@ -163,7 +163,7 @@ func (e ownEtcd) refuseMembersReturnAmong(id ID, met []Member) *Plan {
 func (e ownEtcd) membersReturnRefusal(m Member, id ID) *Plan {
 	d := removedMembersReturn()
 	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and member %s of cluster %s at %q is %s: %s (%s)",
-		e, describe(m), id, m.PeerURLs, m.release(), d.Effect, d.reference()),
+		e, describe(m), id, m.PeerURLs, m.release(), d.Effect, d.Reference()),
 		d.Workaround+"; until then, do not run etcd 3.6 on this host either: elastic-etcd status shows the versions")
 }
 
@@ -176,7 +176,7 @@ func (o Observation) checkLostPromotions(p Policy) *Plan {
 	}
 	d := promotionLost()
 	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and the data directory %q still lists voters as learners "+
-		"(%d): %s (%s)", o.etcd(), p.DataDir, o.Disk.LostPromotions, d.Effect, d.reference()),
+		"(%d): %s (%s)", o.etcd(), p.DataDir, o.Disk.LostPromotions, d.Effect, d.Reference()),
 		"install etcd 3.5.26 or a later 3.5 on this host, start it once, and then upgrade to 3.6")
 }
 
@@ -189,7 +189,7 @@ func (c Cluster) checkLearnerUpdate(m Member) *Plan {
 	}
 	return refuse(EtcdDefect, fmt.Sprintf("learner %s of cluster %s is listed at %q, but this host, which has its data, "+
 		"has another address; its peer URLs are not updated, because etcd %s of member %s has a defect: %s (%s)",
-		describe(m), c.ID, m.PeerURLs, by.release(), describe(by), d.Effect, d.reference()),
+		describe(m), c.ID, m.PeerURLs, by.release(), describe(by), d.Effect, d.Reference()),
 		fmt.Sprintf("remove the learner, and this host joins as a new member: etcdctl member remove %s", m.ID))
 }
 

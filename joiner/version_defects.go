@@ -79,13 +79,20 @@ func (d Defect) Fixed() []string {
 	return list
 }
 
-// Numbers returns the numbers of the upstream issues, such as "etcd#19557, etcd#20793", or the advisory.
+// Numbers returns the numbers of the upstream issues, such as "etcd#19557, etcd#20793", or the advisory. It returns
+// "" for a defect that is known only from etcd's source code.
 func (d Defect) Numbers() string {
 	list := mapped(d.Upstream, func(n int) string { return fmt.Sprintf("etcd#%d", n) })
 	return cmp.Or(d.Advisory, strings.Join(list, ", "))
 }
 
-func (d Defect) reference() string { return d.Name + ", " + d.Numbers() }
+// Reference returns the name of the defect, followed by its Numbers if it has any.
+func (d Defect) Reference() string {
+	if d.Numbers() == "" {
+		return d.Name
+	}
+	return d.Name + ", " + d.Numbers()
+}
 
 // Defects returns all known defects. Those that a rule looks up have a function of their own.
 func Defects() []Defect {
@@ -142,13 +149,21 @@ func Defects() []Defect {
 			Handling:   "client add and client remove warn",
 		},
 		{
+			// etcd 3.7.5 has the same fix, but the protobuf decoder of 3.7 already turns an empty range end into none.
+			Name: "range-leaks", During: []Operation{DuringAccess},
+			Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 37}, {Version{3, 6}, 0, 18}},
+			Effect:     "a client that may read one key can read all keys that sort after it",
+			Upstream:   []int{},
+			Workaround: "upgrade etcd, or give logins only to applications that may see all keys",
+			Handling:   "client add and client remove warn",
+		},
+		{
 			Name: "nospace-skips-auth", During: []Operation{DuringAccess},
-			Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}},
-			FixedMinor: Version{3, 6},
+			Affected: []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 36}},
 			Effect: "while the NOSPACE alarm is raised, every client that can connect to the port can delete keys and switch auth off, " +
 				"even with a certificate that has no login. Such a client can also fill the database with leases",
 			Upstream:   []int{22386},
-			Workaround: "upgrade etcd to 3.6, or give certificates only to applications that may change all keys",
+			Workaround: "upgrade etcd, or give certificates only to applications that may change all keys",
 			Handling:   "client add and client remove warn",
 		},
 		{
@@ -179,6 +194,7 @@ func Defects() []Defect {
 			Handling:   "its own commands never set a password in this way; upgrade-check warns",
 		},
 		fullDiskPanics(),
+		defragUnsynced(),
 	}
 }
 
@@ -273,6 +289,21 @@ func fullDiskPanics() Defect {
 		Handling:   "only the member's own host defragments it, after a check of its disk, unless --assume-room is given",
 	}
 }
+
+func defragUnsynced() Defect {
+	return Defect{
+		Name: "defrag-unsynced", During: []Operation{DuringDefrag},
+		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 37}, {Version{3, 6}, 0, 18}, {Version{3, 7}, 0, 5}},
+		Effect:     "a power cut after a defragmentation can bring back the old database, on which the member may not start",
+		Upstream:   []int{},
+		Workaround: "upgrade etcd, or run sync on the member's host after etcdctl defrag",
+		Handling:   "maintain syncs its own member's directory after a defragmentation, and every minute",
+	}
+}
+
+// LeavesDefragUnsynced reports whether the etcd of a member is known not to fsync the directory of its database after a
+// defragmentation.
+func (m Member) LeavesDefragUnsynced() bool { return defragUnsynced().Affects(m.release()) }
 
 // DefragDefect returns the defect that makes a defragmentation risky, and whether this member has it.
 func (m Member) DefragDefect() (d Defect, has bool) {

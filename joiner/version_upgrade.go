@@ -149,7 +149,7 @@ func (u upgrading) checkUpgradeDefects() *Plan {
 		if len(older) > 0 && slices.Contains(d.During, DuringUpgrade) {
 			m := older[0]
 			return refuse(EtcdDefect, fmt.Sprintf("member %s runs etcd %s, which must not be upgraded to %s: %s (%s)",
-				describe(m), m.release(), u.o.EtcdVersion, d.Effect, d.reference()), d.Workaround)
+				describe(m), m.release(), u.o.EtcdVersion, d.Effect, d.Reference()), d.Workaround)
 		}
 	}
 	return u.o.checkLostPromotions(u.p)

@@ -73,13 +73,19 @@ func (r resuming) checkOwnV2Data() *Plan {
 	return refuse(VersionSkew, r.o.v2CrashText(r.p), "nothing is lost: install etcd 3.5 again, and start it; before the upgrade, "+r.o.Disk.V2.howToRemove())
 }
 
-// CrashesOnOldEntries reports whether etcd panics in this version when it replays V2Data.OldEntries.
+// CrashesOnOldEntries reports whether etcd panics in this version when it replays V2Data.OldEntries, unless its
+// release is known to skip them: see Release.SkipsOldEntries.
 func (v Version) CrashesOnOldEntries() bool { return v.atLeast(Version{3, 7}) }
+
+// SkipsOldEntries reports whether a release is 3.7.4 or a later one of 3.7, which skip the entries that members wrote in the
+// format of the v2 API. They still panic on those of clients (V2Data.Logged).
+func (r Release) SkipsOldEntries() bool { return r.Version == Version{3, 7} && r.Patch >= 4 }
 
 // oldEntriesWarning warns that this host's etcd would crash on its log. That does not prevent planning an upgrade,
 // because an upgrade makes etcd save a raft snapshot first.
 func (w warner) oldEntriesWarning() (text string, warn bool) {
-	if !w.o.Disk.V2.OldEntries || !w.o.EtcdVersion.CrashesOnOldEntries() {
+	crashes := w.o.EtcdVersion.CrashesOnOldEntries() && !w.o.EtcdRelease.SkipsOldEntries()
+	if !w.o.Disk.V2.OldEntries || !crashes {
 		return "", false
 	}
 	return fmt.Sprintf("etcd %s would crash at startup, because the write-ahead log in %q has entries of etcd 3.5 "+
@@ -94,9 +100,10 @@ func (r resuming) checkOldEntries() *Plan {
 		return nil
 	case r.o.clusterToRunIn().Version.CrashesOnOldEntries():
 		return refuse(VersionSkew, text, "an older etcd cannot run in this cluster, "+
-			"so archive this data and get a copy from the other members: elastic-etcd repair --yes")
+			"so install etcd 3.7.4 or a later patch release, or archive this data and get a copy from the other members: elastic-etcd repair --yes")
 	}
-	return refuse(VersionSkew, text, "nothing is lost: go back to the etcd that this host ran before, and use elastic-etcd upgrade; "+
+	return refuse(VersionSkew, text, "nothing is lost: install etcd 3.7.4 or a later patch release, "+
+		"or go back to the etcd that this host ran before, and use elastic-etcd upgrade; "+
 		"for an upgrade by hand, wait until all members run 3.6, and then restart this one once with ETCD_SNAPSHOT_COUNT=1, and once more without it")
 }
 

@@ -15,6 +15,7 @@ type Command struct {
 	Env     []string // added to the inherited environment, which has no (ELASTIC_)ETCD_* variables
 	Dir     string   // "" means the directory of the Lab
 	Timeout time.Duration
+	Wrapper []string // a command that runs elastic-etcd, such as strace with its options
 
 	binary string // "" means the binary of the Lab
 }
@@ -78,7 +79,8 @@ func (l *Lab) ElasticStart(c Command) *Running {
 	if c.binary == "" {
 		c.binary = l.Binary()
 	}
-	cmd := exec.Command(c.binary, c.Args...)
+	args := slices.Concat(c.Wrapper, []string{c.binary}, c.Args)
+	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = c.Dir
 	if cmd.Dir == "" {
 		cmd.Dir = l.dir

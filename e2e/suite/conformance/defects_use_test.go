@@ -3,19 +3,23 @@ package conformance
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// hasDefect reports whether the table lists a defect for a release.
+// hasDefect reports whether the table lists a defect for a pinned version.
 func hasDefect(name, version string) bool {
-	release, _ := joiner.ParseRelease(version)
+	full, _ := etcds.Full(version) // the harness reports an unknown version
+	release, _ := joiner.ParseRelease(full)
 	return slices.ContainsFunc(joiner.Defects(), func(d joiner.Defect) bool { return d.Name == name && d.Affects(release) })
 }
 
@@ -69,4 +73,61 @@ func TestWatchLeaks(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestRangeLeaks checks the table of defects against real servers. An application reads one key inside its prefix, with a range
+// end that is present but empty. With the defect, it receives keys outside that prefix.
+func TestRangeLeaks(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range append(etcds.WithDefects(), etcds.Since("3.4")...) {
+		t.Run(version, func(t *testing.T) {
+			s := scenario.NewSecretCluster(t, 1, version)
+			s.Bootstrap()
+			h := s.Hosts[0]
+			app := s.AddClient(h, "app", "--prefix=/app/")
+			s.Want(s.RunElastic(h, "auth", "enable"), 0)
+			if _, err := s.Admin(h).Put(t.Context(), "/other", "private"); err != nil {
+				t.Fatal(err)
+			}
+
+			// The encoder omits an empty field, so this adds its bytes: field 2, with a length of zero.
+			request := &pb.RangeRequest{Key: []byte("/app/key")}
+			request.ProtoReflect().SetUnknown([]byte{0x12, 0})
+			client := s.Dial(h, s.TLSConfig(app.CACert, app.Cert, app.Key), app.Name, s.ReadFile(app.PasswordFile))
+			answer, err := pb.NewKVClient(client.ActiveConnection()).Range(t.Context(), request)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			leaks := len(answer.Kvs) > 0
+			if want := hasDefect("range-leaks", version); leaks != want {
+				t.Errorf("the read leaks: %t, want %t", leaks, want)
+			}
+			if warned := strings.Contains(app.Log, "(range-leaks)"); warned != leaks {
+				t.Errorf("client add has warned: %t, want %t: %s", warned, leaks, app.Log)
+			}
+		})
+	}
+}
+
+// TestDefragUnsynced checks the table of defects against the system calls of real servers.
+func TestDefragUnsynced(t *testing.T) {
+	need.Programs(t, "counting calls of fsync", "strace")
+	slots.Parallel(t)
+	for _, version := range append(etcds.WithDefects(), etcds.Since("3.4")...) {
+		checkDefect(t, "defrag-unsynced", version, leavesDefragUnsynced, hasDefect("defrag-unsynced", version))
+	}
+}
+
+func leavesDefragUnsynced(s *scenario.Scenario, version string) bool {
+	h := s.Lab.Host(version)
+	strace, count := h.TraceDirSyncs()
+	h.Wrapper = strace
+	s.Lab.Found(h)
+
+	before := count()
+	if _, err := h.Client().Defragment(s.Context(), h.ClientURL()); err != nil {
+		s.Fatal(err)
+	}
+	return count() == before
 }

@@ -86,8 +86,8 @@ func wantV2Verdict(s *scenario.Scenario, h *cluster.Host, fails bool, says strin
 	}
 }
 
-// TestOldEntriesBefore37 checks that elastic-etcd refuses log entries of etcd 3.5 exactly if etcd 3.7 fails on them:
-// first while they are in the log, then after the restart that the hint recommends.
+// TestOldEntriesBefore37 checks that elastic-etcd refuses log entries of etcd 3.5 only for a release of 3.7 that fails on
+// them, and only until the restart that the hint recommends. The pinned release must run on them.
 func TestOldEntriesBefore37(t *testing.T) {
 	s := scenario.New(t, 1)
 	old := s.Lab.Host("3.5")
@@ -101,18 +101,22 @@ func TestOldEntriesBefore37(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	start := func() cluster.Result { return s.Elastic(old, "-etcd-version="+to, "-data-dir="+h.DataDir) }
-
-	s.WantTexts(start(), 78, "reason=version-skew", "entries of etcd 3.5", "ETCD_SNAPSHOT_COUNT=1")
-	oracle := onCopy(s, h, "3.7")
-	if oracle.WaitExit(); !strings.Contains(oracle.Log(), "unmarshal") {
-		t.Fatalf("etcd 3.7 has exited for another reason: %s", oracle.Log())
+	start := func(release string) cluster.Result {
+		return s.Elastic(old, "-etcd-version="+release, "-data-dir="+h.DataDir)
 	}
+
+	const crashing = "3.7.3"
+	s.WantTexts(start(crashing), 78, "reason=version-skew", "entries of etcd 3.5", "ETCD_SNAPSHOT_COUNT=1")
+	s.Want(start(to), 0, scenario.ResumeReasons)
+	oracle := onCopy(s, h, "3.7")
+	oracle.Put("key", "value")
+	s.WaitVersion(oracle, "3.7")
+	oracle.Stop()
 
 	h.Start(append(h.IdentityFlags(), "--snapshot-count=1")...)
 	h.Put("key", "value")
 	h.Stop()
-	s.Want(start(), 0, scenario.ResumeReasons)
+	s.Want(start(crashing), 0, scenario.ResumeReasons)
 	onCopy(s, h, "3.7").Put("key", "value")
 }
 

@@ -81,7 +81,7 @@ func accessWithoutLogin(s joiner.Status, auth Auth) string {
 	case has("nested-txn-unchecked"):
 		return "can read and write all keys until etcd is upgraded, because of the defect nested-txn-unchecked"
 	case has("nospace-skips-auth"):
-		return "can delete keys and switch auth off while the database is full (NOSPACE), until etcd is upgraded to 3.6"
+		return "can delete keys and switch auth off while the database is full (NOSPACE), until etcd is upgraded"
 	}
 	return ""
 }

@@ -50,8 +50,8 @@ func Choose(f Facts) (Package, error) {
 	return chosen, err
 }
 
-// newestForOldEntries is the newest minor version that can start if the write-ahead log contains entries from etcd
-// 3.5.
+// newestForOldEntries is the newest minor version of which every release can start if the write-ahead log contains
+// entries from etcd 3.5.
 var newestForOldEntries = joiner.Version{Major: 3, Minor: 6}
 
 // crashesOnLog reports whether an etcd that Choose may return would crash on the log of this host.

@@ -2,6 +2,7 @@ package etcdbin
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"testing"
 
@@ -190,5 +191,26 @@ func TestCheckRollback(t *testing.T) {
 		if (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
 			t.Errorf("%s: got %v, want %q", name, err, c.refusal)
 		}
+	}
+}
+
+// TestChooseOnOldEntries: a host that is to run 3.7 falls back to 3.6 only if its release of 3.7 would crash.
+func TestChooseOnOldEntries(t *testing.T) {
+	for release, want := range map[string]joiner.Version{"3.7.3": v(6), "3.7.4": v(7)} {
+		t.Run(release, func(t *testing.T) {
+			p := &Packages{Host: Of(t.TempDir(), "etcd.service"), DataDir: t.TempDir()}
+			for minor, installed := range map[string]string{"3.6": "3.6.18", "3.7": release} {
+				must(t, os.MkdirAll(p.Dir+"/"+minor, 0o755))
+				fakeEtcd(t, p.Dir+"/"+minor+"/etcd", installed)
+			}
+			must(t, p.Use(joiner.Version{}))
+			must(t, p.RecordStart(p.Installed()[1], p.DataDir))
+
+			s := Source{Packages: p}
+			s.Choose(t.Context(), joiner.Versions{HasData: true, Data: v(6), OldEntries: true}, joiner.Version{})
+			if s.Chosen.Minor != want {
+				t.Errorf("chosen etcd = %s, want %s", s.Chosen.Minor, want)
+			}
+		})
 	}
 }

@@ -42,6 +42,9 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 		own, _ := p.Own.Release(ctx) // if its version is unknown, the unit keeps its own program
 		f.OwnVersion = own.Version
 	}
+	if preferred, _ := f.choose(); f.crashesOnLog(preferred) {
+		f.OldEntries = !p.releaseOf(ctx, preferred).SkipsOldEntries()
+	}
 	chosen, err := p.choose(ctx, f)
 	s.Given, s.Version, s.Binary, s.Unit = false, joiner.Release{}, chosen.Etcd, ""
 	s.Chosen, s.Lacks = chosen, nil
@@ -50,6 +53,16 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 	} else if chosen.Etcd == "" {
 		s.Given, s.Version, s.Binary, s.Unit = p.Own.Given, p.Own.Version, p.Own.Binary, p.Own.Unit
 	}
+}
+
+// releaseOf asks an etcd that Choose may return for its release. The result is zero if that fails.
+func (p *Packages) releaseOf(ctx context.Context, etcd Package) joiner.Release {
+	program := &p.Own
+	if etcd.Etcd != "" {
+		program = &Program{Source: Source{Binary: etcd.Etcd}}
+	}
+	release, _ := program.Release(ctx)
+	return release
 }
 
 // choose falls back to the distribution's etcd if no package is suitable, for example on a new host for an etcd 3.4

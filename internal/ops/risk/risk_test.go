@@ -36,7 +36,7 @@ func healthy(voters int) *Facts {
 		f.Status.Cluster.Members = append(f.Status.Cluster.Members, joiner.Member{ID: id, Name: fmt.Sprintf("n%d", id),
 			PeerURLs: []string{fmt.Sprintf("https://10.0.0.%d:2380", id)}, ClientURLs: []string{fmt.Sprintf("https://10.0.0.%d:2379", id)},
 			Health:  joiner.Health{Reached: "here", Following: true, QuorumConfirmed: true},
-			Details: joiner.Details{Version: "3.7.3", DBSize: 100, DBInUse: 100, DBQuota: 1000, CertificateEnds: noon.Add(200 * day)}})
+			Details: joiner.Details{Version: "3.7.5", DBSize: 100, DBInUse: 100, DBQuota: 1000, CertificateEnds: noon.Add(200 * day)}})
 		f.ClockAhead[id], f.AnswerTime[id] = 0, 5*time.Millisecond
 		f.Vitals[id] = etcdapi.Vitals{Started: noon.Add(-day), Peers: map[joiner.ID]etcdapi.PeerVitals{}}
 		f.HostInfo[id] = hostinfo.Info{Host: hostinfo.Host{HeartbeatMillis: 100, ElectionMillis: 1000, Snapshots: hostinfo.SnapshotRecent}}

@@ -67,7 +67,7 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 		warnings = append(warnings, "; warning: "+warning.String())
 	}
 	plan.Text += strings.Join(warnings, "")
-	if crashesOnLog(f.Policy, o.EtcdVersion) {
+	if !o.EtcdRelease.SkipsOldEntries() && crashesOnLog(f.Policy, o.EtcdVersion) {
 		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman,
 			Text: oldEntriesText(o.EtcdVersion), Hint: manualSnapshotHint(o.EtcdVersion)}
 	}

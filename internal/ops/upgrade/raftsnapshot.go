@@ -19,8 +19,9 @@ import (
 // At startup, etcd replays its write-ahead log from the last raft snapshot, and newer versions panic on some old
 // entries. There are two cases.
 //
-// Up to etcd 3.5, each member writes some entries in the format of the v2 API, and etcd 3.7 panics on them. Before it
-// upgrades to 3.7, a member must therefore have saved a raft snapshot while running 3.6.
+// Up to etcd 3.5, each member writes some entries in the format of the v2 API, and etcd 3.7.0 to 3.7.3 panic on them.
+// Before it upgrades to 3.7, a member therefore saves a raft snapshot while running 3.6. It does so for later releases too,
+// because a host that joins later would receive those entries, and may have an earlier etcd or elastic-etcd.
 //
 // etcd 3.4 logs a v2 quorum read for each request to /health, and etcd 3.6 panics on those. Before it upgrades to
 // 3.6, such a member must have saved a raft snapshot while running 3.5.
@@ -48,11 +49,13 @@ func crashesOnLog(p joiner.Policy, to joiner.Version) bool {
 // oldEntriesText explains why the target version of etcd would crash on this host's write-ahead log.
 func oldEntriesText(target joiner.Version) string {
 	what := "entries of etcd 3.5 or older"
+	affected := "3.7.0 to 3.7.3"
 	if target.Minor == 6 {
 		what = "quorum reads of the v2 API"
+		affected = target.String()
 	}
 	return fmt.Sprintf("the write-ahead log of this host contains %s after its last raft snapshot, "+
-		"and etcd %s would crash at startup when it replays them", what, target)
+		"and etcd %s would crash at startup when it replays them", what, affected)
 }
 
 func manualSnapshotHint(to joiner.Version) string {

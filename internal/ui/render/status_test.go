@@ -21,7 +21,7 @@ func TestStatusText(t *testing.T) {
   2       "n2\x1b[31m\u009b"  voter              NOSPACE, not answering, log stalled, 40 entries behind  unknown  unknown            http://10.0.0.2:2380
   3       ""                  unstarted learner  never started                                           unknown  unknown            http://10.0.0.3:2380
 
-the etcd that these members run has 2 known defects: see elastic-etcd status --defects
+the etcd that these members run has 4 known defects: see elastic-etcd status --defects
 the data directory of this host is empty
 a database has reached its quota, and the cluster rejects writes: run elastic-etcd maintain --nospace
 1 of 2 voters healthy: fewer than the quorum of 2; ALARM: NOSPACE
@@ -57,7 +57,7 @@ func TestStatusTextWithoutQuorum(t *testing.T) {
   1       "n1"                            voter  answers                 3.6.11   25.3 MB (10.1 MB)  http://10.0.0.1:2380
   2       "n2\x1b[31m\u009b" (this host)  voter  NOSPACE, not answering  unknown  unknown            http://10.0.0.2:2380
 
-the etcd that these members run has 2 known defects: see elastic-etcd status --defects
+the etcd that these members run has 4 known defects: see elastic-etcd status --defects
 the data directory of this host belongs to member 2
 NO QUORUM: 1 of 2 voters answer this host, and 2 must agree
 `

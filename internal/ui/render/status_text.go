@@ -291,7 +291,11 @@ func describeDefects(s joiner.Status) (lines []string) {
 func defectLine(e joiner.Exposure) string {
 	members := format.Join(e.Members, ", ", func(m joiner.Member) string { return fmt.Sprintf("%q (%s)", m.Name, m.Details.Version) })
 	during := format.Join(e.Defect.During, ", ", func(o joiner.Operation) string { return string(o) })
-	return fmt.Sprintf("etcd defect %s (%s) on %s, during %s: %s", e.Defect.Name, e.Defect.Numbers(), members, during, e.Defect.Effect)
+	name := e.Defect.Name
+	if numbers := e.Defect.Numbers(); numbers != "" {
+		name += " (" + numbers + ")"
+	}
+	return fmt.Sprintf("etcd defect %s on %s, during %s: %s", name, members, during, e.Defect.Effect)
 }
 
 // pendingJoinLine reports a join that a host began and never completed, or that the cluster is still smaller than the

@@ -65,7 +65,8 @@ func TestOperationsUpgrade(t *testing.T) {
 
 	s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "78", "replace it with ETCD_FEATURE_GATES=InitialCorruptCheck=true")
 	second.Shell("sed -i 's/^ETCD_EXPERIMENTAL_INITIAL.*/ETCD_FEATURE_GATES=InitialCorruptCheck=true/' /etc/default/etcd")
-	s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "78", "entries of etcd 3.5", "elastic-etcd upgrade --to=3.7")
+	s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "0", "may be replaced by "+release("3.7"))
+	s.Shell(second, "elastic-etcd upgrade-check --to 3.7.3", "78", "entries of etcd 3.5", "elastic-etcd upgrade --to=3.7")
 	upgradeEachAtOnce(s, hosts, "3.7")
 	wantAll(systemd.PackagesDir + "/3.7/etcd")
 	s.Shell(first, "elastic-etcd upgrade --this-host --to 3.7 -o json", "0", `"changed": false`)
