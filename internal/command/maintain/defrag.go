@@ -198,15 +198,23 @@ func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, is
 	defer cancel(nil)
 	watcher.Go(func() { cancel(r.keepLock(ctx, plan, isOnlyVoter)) })
 
+	serves := func() bool { return r.api.Serves(ctx, plan.Cluster, *plan.Member) == nil }
 	err := call(ctx, plan.Cluster, *plan.Member)
-	if errors.Is(err, etcdapi.ErrNotBegun) {
+	switch {
+	case errors.Is(err, etcdapi.ErrNotBegun):
 		return err
-	}
-	if err != nil && ctx.Err() == nil {
+	case err == nil:
+		r.syncDefrag(*plan.Member) // at once, because the member may save a raft snapshot while it catches up
+		return sleep.Until(ctx, host.RetryPause, serves)
+	case ctx.Err() == nil:
 		h.Reporter.Log.Warnf("%v: etcd may still be defragmenting, so the defragmentation lock is kept until the member answers requests again", err)
 	}
-	serves := func() bool { return r.api.Serves(ctx, plan.Cluster, *plan.Member) == nil }
-	return cmp.Or(sleep.Until(ctx, host.RetryPause, serves), err)
+
+	err = cmp.Or(sleep.Until(ctx, host.RetryPause, serves), err)
+	if !errors.Is(err, errHangs) { // the sync would hang on the same disk
+		r.syncDefrag(*plan.Member)
+	}
+	return err
 }
 
 // keepLock renews the defragmentation lock while the member is alive. It returns when waiting for the member has become

@@ -40,6 +40,7 @@ var tasks = []task{
 	{"vitals", recordSample},
 	{"heartbeat", writeHeartbeat}, // before the tasks that may wait for a quorum
 	{"lock", releaseStaleLock},    // before the tasks that wait for the restart lock
+	{"fsync", syncEarlierDefrag},
 	{"auth", switchAuthOn},
 	{"size", signSize},
 	{"settings", syncSettings},

@@ -196,6 +196,9 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 	}
 	r.Host.Reporter.Log.Infof("defragmenting %s, %s: %s", nameOf(m), position, describeSize(m))
 	err := r.api.Defragment(ctx, s.Cluster.ID, m)
+	if s.Data == joiner.OwnMember && m.ID == s.Self { // for the other members, see syncEarlierDefrag
+		r.syncDefrag(m)
+	}
 	switch {
 	case err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()): // etcd sends only the text
 		return s, exit.Refused(diskFullError(m, err))
