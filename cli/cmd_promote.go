@@ -32,7 +32,8 @@ secret, promote then enables authentication.
 
 With --no-block, it starts the unit elastic-etcd-promote-UNIT, which runs promote --retry, and
 exits with status 0. Use this in ExecStartPost=-+, so that neither a failure nor the transfer of
-a large snapshot affects the start of etcd.
+a large snapshot affects the start of etcd. For a new member, that unit also starts maintain and
+the first frequent snapshot, if their timers would do so within two minutes.
 
 EXAMPLE, in etcd's unit:
    ExecStartPost=-+/usr/bin/elastic-etcd promote --no-block --unit=etcd.service`,
@@ -89,5 +90,6 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Ta
 	if s, _ := joiner.StatusOf(h.Settings.Policy, h.Last); s.Voters == 1 && len(h.CompletedSteps) == 0 {
 		promote.ReleaseElections(ctx, h.Store(s.Cluster.ID), h.Reporter.Log, h.Last.Disk)
 	}
+	promote.StartFirstRuns(ctx, h, t)
 	return nil
 }

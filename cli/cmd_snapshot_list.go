@@ -3,15 +3,19 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 type snapshotListCmd struct{ *app }
@@ -53,14 +57,21 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 		own(&query)
 		defer cmd.resolver.mentionLongerHistories(ctx, at)
 	}
+
 	listing, err := snapshots.List(ctx)
-	if err != nil {
+	configured := cmd.resolver.configuredSnapshots()
+	isOwnDir := cmd.loader.hostConfig != nil && !c.Args().Present() && !bucket.IsURL(configured)
+	isEmpty := err == nil && len(listing.Snapshots) == 0
+	switch {
+	case isOwnDir && (isEmpty || errors.Is(err, fs.ErrNotExist)): // the first snapshot creates the directory
+		cmd.term.printMessage(format.WithHint("this host has no snapshot in "+format.Printable(configured)+" yet", "to save one, run: elastic-etcd snapshot save"))
+	case err != nil:
 		return err
-	}
-	report := snapshot.NewList(listing, query)
-	if len(listing.Snapshots) == 0 {
+	case isEmpty:
 		cmd.term.printMessage(snapshots.ErrEmpty().Error())
 	}
+
+	report := snapshot.NewList(listing, query)
 	return cmd.term.deliverIfText("the list", output.Of(report.Text(), report))
 }
 

@@ -3,6 +3,7 @@ package generator
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ type State struct {
 	MainStatus        int32     // the exit status of ExecStart=, or the signal that killed it
 	Outcome           Outcome   // the result of the last start
 	ExitedByItself    bool      // ExecStart= exited while the unit was active, and not because the unit was stopped
+	NextElapse        time.Time // when a timer elapses next, not counting OnCalendar=; zero if it does not
 }
 
 // Masked reports whether the unit is masked, either permanently or until the next boot.
@@ -48,7 +50,18 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	s.MainStarted, _ = props["ExecMainStartTimestampMonotonic"].(uint64)
 	s.Outcome = readOutcome(props)
 	s.ExitedByItself = exitedByItself(props)
+	s.NextElapse = nextElapse(props)
 	return s, nil
+}
+
+// nextElapse converts from the monotonic clock with the last change of state, which systemd has on both clocks.
+func nextElapse(props map[string]any) time.Time {
+	micros, _ := props["NextElapseUSecMonotonic"].(uint64)
+	if micros == 0 || micros == math.MaxUint64 {
+		return time.Time{}
+	}
+	afterChange := time.Duration(micros)*time.Microsecond - sinceBoot(props, "StateChange")
+	return timeOf(props["StateChangeTimestamp"]).Add(afterChange)
 }
 
 func invocationIn(props map[string]any) string {

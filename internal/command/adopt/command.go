@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/firstrun"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -122,7 +123,17 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 		return report, err
 	}
 	report.State = Written
-	return report, enableTimers(ctx, t.Manager, report.Timers)
+	if !c.All {
+		return report, nil
+	}
+
+	if err := enableTimers(ctx, t.Manager, report.Timers); err != nil {
+		return report, err
+	}
+	if err := firstrun.Start(ctx, t.Manager); err != nil {
+		report.Warnings = append(report.Warnings, err.Error())
+	}
+	return report, nil
 }
 
 // checkAdopted checks a host that already has a configuration. If an earlier run of adopt was killed after

@@ -15,11 +15,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/ops/firstrun"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -148,5 +150,25 @@ func ReleaseElections(ctx context.Context, store elections.Store, log *logrus.Lo
 	releaser := elections.Releaser{Store: store, AwaitsNodes: true, Expected: mayBeHeld, Report: func(text string) { log.Info("done: " + text) }}
 	if err := releaser.Run(ctx); err != nil && ctx.Err() == nil {
 		log.Warnf("if an election of Patroni is held, it is left to elastic-etcd maintain: %v", err)
+	}
+}
+
+// StartFirstRuns runs the host's services ahead of their timers if maintain has never reported for this member. Like
+// ReleaseElections, it must not run in the foreground of etcd's unit.
+func StartFirstRuns(ctx context.Context, h *host.Host, t *etcdunit.Target) {
+	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
+	if t.Manager == nil || !s.Quorum || s.Data != joiner.OwnMember {
+		return
+	}
+
+	limited, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	info, _ := h.Store(s.Cluster.ID).Get(limited, hostinfo.Key(s.Self)) // a needless run does no harm
+	if len(info.Value) > 0 {
+		return
+	}
+
+	if err := firstrun.Start(ctx, t.Manager); err != nil && ctx.Err() == nil {
+		h.Reporter.Log.Warn(err)
 	}
 }

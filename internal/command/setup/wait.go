@@ -193,7 +193,8 @@ func (w *Watch) printProgress(topic, line string) {
 }
 
 // promotionGrace is how long setup waits for the promotion unit to finish once the member is a voter. The unit still
-// has to enable auth at that point. etcd is already serving, so it is not a failure if the unit takes longer.
+// has to enable auth at that point, and to start the first runs of maintain and of the snapshots. etcd is already serving,
+// so it is not a failure if the unit takes longer.
 const promotionGrace = 30 * time.Second
 
 // promoter is the part of systemd that awaitVoter uses.

@@ -37,6 +37,9 @@ func TestSystemdAdoptAll(t *testing.T) {
 	f.Shell(a, adoptAll, "0", "Nothing was changed")
 	f.ShellWithoutChange(b, "elastic-etcd adopt --all --secret-file etcd.secret", "0", "Would enable")
 	f.Shell(b, adoptAll, "0")
+	systemd.RetryScript(b, "! systemctl list-jobs | grep elastic-etcd") // adopt does not wait for a slow run
+	f.Shell(b, "elastic-etcd snapshot list", "0", "1 frequent snapshot")
+	f.Shell(b, "elastic-etcd doctor || true", "0", "The history of this host begins at")
 	shown := page.Pasted(f, "docs/adopt.md", "# "+adoptAll+"\n")
 	shown.Check(f, strings.ReplaceAll(c.Shell("cd /root && "+shown.Commands[0]), `"`+c.Name+`"`, `"n3"`))
 	if etcdRuns(hosts) != before {
