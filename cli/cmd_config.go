@@ -60,10 +60,10 @@ func configSetCommand(a *app, cmd *configCmd) *cli.Command {
 		Name:      "set",
 		Usage:     "change settings on all hosts",
 		UsageText: "elastic-etcd config set [--yes] [--dry-run] [options] " + help.GlobalOptions + " NAME=VALUE...",
-		Description: `Every host checks the new settings, and tries those of etcd with a separate etcd. That waits for
-maintain, which takes up to a minute. The command then asks, and restarts the members whose
-values change, one at a time. If one fails, it returns to its former settings, and so do those
-before it. After an interruption, run the same command again.
+		Description: `Every host checks the new settings, and tries those of etcd with a separate etcd. The command
+then asks, and restarts the members whose values change, one at a time. If one fails, it returns
+to its former settings, and so do those before it. After an interruption, run the same command
+again. Without a terminal, it needs --yes.
 
 You can also write a name like its flag, as in quota-backend-bytes=8GB.
 
@@ -183,7 +183,14 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 		name, _ := os.Hostname()
 		cmd.options.Outsider = cmp.Or(name, "unknown")
 	}
-	run := config.Run{Host: h, Change: change, Options: cmd.options, Consent: cmd.term.consent(cmd.yes)}
+	run := config.Run{
+		Host:          h,
+		Change:        change,
+		Options:       cmd.options,
+		Consent:       cmd.term.consent(cmd.yes),
+		CannotConsent: !cmd.yes && !cmd.term.isInteractive(),
+		Version:       version(),
+	}
 	result, failed := run.Do(ctx)
 	if result.Command == "" { // the session has not begun
 		return failed
@@ -201,7 +208,7 @@ func (cmd *configCmd) show(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer disconnect()
-	overview, err := config.Show(ctx, configure.Member{Host: h, Unit: t}, names.Names())
+	overview, err := config.Show(ctx, configure.Member{Host: h, Unit: t}, version(), names.Names())
 	if err != nil {
 		return err
 	}

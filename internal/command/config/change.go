@@ -25,7 +25,11 @@ type Run struct {
 	// Options are those of the session, except for Yes: Consent covers an outage too.
 	Options rolloutexec.Options
 	Consent func(ctx context.Context, text, question string) error
+	// CannotConsent means that Consent will refuse, because nobody can answer its question.
+	CannotConsent bool
+	Version       string // of this program
 
+	releases      releases
 	session       *rolloutexec.Session
 	store         confstore.Store
 	before, after clusterconf.Record
@@ -39,12 +43,18 @@ func (r *Run) Do(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	r.Options.Yes = s.Voters < 3
-	if r.session, err = rolloutexec.Begin(ctx, r.Host, r.Options); err != nil {
+	options := r.Options
+	options.DryRun = options.DryRun || r.CannotConsent // such a session writes nothing, so no host notices it
+	if r.session, err = rolloutexec.Begin(ctx, r.Host, options); err != nil {
 		return Result{}, err
 	}
+
 	r.store = configure.StoreOf(r.Host, r.session.Status().Cluster)
+	r.releases = readReleases(ctx, r.store, r.Version)
 	err = r.change(ctx)
+
 	r.result.Result = r.session.End(ctx, err)
+	r.result.DryRun = r.Options.DryRun
 	return r.result, err
 }
 
@@ -58,6 +68,10 @@ func (r *Run) change(ctx context.Context) error {
 	if err := r.plan(stored); err != nil {
 		return err
 	}
+	if err := r.session.RefuseOldHosts(r.releases.tooOld(stored)); err != nil {
+		return err
+	}
+
 	first := taskFor(rollout.StoreSettings, r.after)
 	if r.Change.ConcernsEtcd() {
 		first = taskFor(rollout.ApplySettings, r.after)
@@ -65,11 +79,15 @@ func (r *Run) change(ctx context.Context) error {
 	if r.Options.DryRun {
 		return r.session.Run(ctx, first)
 	}
-	if r.restartsMembers() { // a refusal because of an old Patroni should not come after a minute's wait and the question
+	if r.restartsMembers() { // a refusal because of an old Patroni should not come after the trials and the question
 		if err := r.session.Guard(ctx, first); err != nil {
 			return err
 		}
 	}
+	if r.CannotConsent {
+		return r.ask(ctx)
+	}
+
 	if err := r.tryAndAsk(ctx, first); err != nil {
 		return err
 	}
@@ -109,7 +127,7 @@ func (r *Run) read(ctx context.Context) (confstore.Contents, error) {
 // plan checks the change against what the hosts have reported, and describes it in the result.
 func (r *Run) plan(stored confstore.Contents) error {
 	s := r.session.Status()
-	r.result.Plan = newPlan(r.Change, r.before.Values, s, stored.Reports)
+	r.result.Plan = newPlan(r.Change, r.before.Values, s, stored, r.releases)
 	r.result.Generation = r.before.Generation
 	if err := r.after.Values.Check(); err != nil {
 		return exit.Usagef("%w", err)
@@ -132,6 +150,10 @@ func (r *Run) tryAndAsk(ctx context.Context, task rollout.Task) error {
 	if err := r.plan(stored); err != nil {
 		return err
 	}
+	return r.ask(ctx)
+}
+
+func (r *Run) ask(ctx context.Context) error {
 	return r.Consent(ctx, r.result.Plan.text(), "Change the settings?")
 }
 

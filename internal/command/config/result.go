@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/confstore"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -36,19 +37,19 @@ type Difference struct {
 	To   *string          `json:"to"`
 }
 
-func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Status, reports map[joiner.ID]clusterconf.Report) Plan {
+func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Status, stored confstore.Contents, releases releases) Plan {
 	members := rollout.ByName(s.Cluster.Members)
-	p := Plan{LocalLines: change.LocalLines(members, reports), Notes: []string{}}
+	p := Plan{LocalLines: change.LocalLines(members, stored.Reports), Notes: []string{}}
 	for _, name := range change.Names() {
 		p.Changes = append(p.Changes, Difference{Name: name, From: format.OrNull(before[name]), To: format.OrNull(change[name])})
 	}
 	for _, m := range members {
-		report, hasReported := reports[m.ID]
+		report, hasReported := stored.Reports[m.ID]
 		// Such a setting may be that of an earlier config set, which was interrupted.
 		others := slices.DeleteFunc(report.AwaitingRestart(), func(name clusterconf.Name) bool { return slices.Contains(change.Names(), name) })
 		switch {
 		case !hasReported:
-			p.Notes = append(p.Notes, rollout.Name(m)+" has not reported its settings: maintain has not run there yet, or its elastic-etcd is too old.")
+			p.Notes = append(p.Notes, rollout.Name(m)+" "+releases.explain(stored, m.ID)+".")
 		case len(others) > 0 && change.ConcernsEtcd():
 			for _, name := range others {
 				p.Notes = append(p.Notes, fmt.Sprintf("%s runs with another %s, which its restart changes to %s.",

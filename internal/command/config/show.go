@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/confstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -36,28 +37,33 @@ type MemberValues struct {
 	Generation uint64    `json:"generation"`
 	// Settings is null if the host has published no valid report.
 	Settings map[clusterconf.Name]clusterconf.HostValue `json:"settings"`
+
+	whyUnreported string
 }
 
 // Show returns the named settings or, without names, all that the cluster or a host sets. This host's values are read
-// from its files, and the others' from their reports, which may be a minute old.
-func Show(ctx context.Context, own configure.Member, names []clusterconf.Name) (Overview, error) {
+// from its files, and the others' from their reports, which may be a minute old. version is that of this program.
+func Show(ctx context.Context, own configure.Member, version string, names []clusterconf.Name) (Overview, error) {
 	h := own.Host
 	s, err := host.AwaitQuorum(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
 		return Overview{}, err
 	}
+
+	releases := readReleases(ctx, configure.StoreOf(h, s.Cluster), version)
 	stored, err := own.Read(ctx, s)
 	if err != nil {
 		return Overview{}, exit.NotNow(err)
 	}
-	return newOverview(stored.Newest.Record, s.Cluster.Members, stored.Reports, names), nil
+	return newOverview(s.Cluster.Members, stored, releases, names), nil
 }
 
-func newOverview(record clusterconf.Record, members []joiner.Member, reports map[joiner.ID]clusterconf.Report, names []clusterconf.Name) Overview {
+func newOverview(members []joiner.Member, stored confstore.Contents, releases releases, names []clusterconf.Name) Overview {
+	record := stored.Newest.Record
 	o := Overview{Generation: record.Generation, Settings: clusterconf.Values{}, names: names}
 	if len(names) == 0 {
 		o.names = record.Values.Names()
-		for _, r := range reports {
+		for _, r := range stored.Reports {
 			o.names = slices.AppendSeq(o.names, maps.Keys(r.Settings))
 		}
 		slices.Sort(o.names)
@@ -66,13 +72,15 @@ func newOverview(record clusterconf.Record, members []joiner.Member, reports map
 	maps.Copy(o.Settings, record.Values)
 	maps.DeleteFunc(o.Settings, func(name clusterconf.Name, _ string) bool { return !slices.Contains(o.names, name) })
 	for _, m := range rollout.ByName(members) {
-		r, hasReported := reports[m.ID]
+		r, hasReported := stored.Reports[m.ID]
 		values := MemberValues{ID: m.ID, Name: m.Name, Generation: r.Generation}
 		if hasReported {
 			values.Settings = map[clusterconf.Name]clusterconf.HostValue{}
 			for _, name := range o.names {
 				values.Settings[name] = r.Of(name)
 			}
+		} else {
+			values.whyUnreported = releases.explain(stored, m.ID)
 		}
 		o.Members = append(o.Members, values)
 	}
@@ -94,7 +102,7 @@ func (o Overview) WriteText(w io.Writer) error {
 	for _, m := range o.Members {
 		switch {
 		case m.Settings == nil:
-			fmt.Fprintf(&b, "\nhost %q has not reported its settings: maintain has not run there yet, or its elastic-etcd is too old\n", m.Name)
+			fmt.Fprintf(&b, "\nhost %q %s\n", m.Name, m.whyUnreported)
 		case m.Generation < o.Generation:
 			fmt.Fprintf(&b, "\nhost %q still has generation %d, until maintain runs there\n", m.Name, m.Generation)
 		}

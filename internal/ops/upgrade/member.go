@@ -80,11 +80,7 @@ func (m Member) checkRoute(ctx context.Context, f Facts, first joiner.Version, g
 			currentEtcd.Path = next.Etcd.Binary
 		}
 	}
-	var programs []startcheck.Program
-	for _, step := range r.Steps {
-		p, _ := etcdbin.Find(m.Packages.Installed(), step.Version)
-		programs = append(programs, startcheck.Program{Path: p.Etcd, PackagedBinary: p.Etcd, Version: step.Version, Release: step})
-	}
+	programs := m.programsOf(r)
 	problems := next.Next.CheckRoute(ctx, currentEtcd, programs...)
 	if len(programs) > 0 && !slices.ContainsFunc(problems, startcheck.Problem.IsFatal) { // CheckRoute omits the faults that the current etcd has too
 		problems = append(problems, slices.DeleteFunc(next.Next.Check(ctx, programs[0]), func(p startcheck.Problem) bool { return !p.IsFatal() })...)
@@ -100,14 +96,42 @@ func (m Member) checkRoute(ctx context.Context, f Facts, first joiner.Version, g
 	if len(faults) > 0 {
 		return r, exit.Refused(errors.New(strings.Join(faults, "; ")))
 	}
-	for _, p := range programs {
+	return r, checkRoom(f.Policy.DataDir)
+}
+
+func (m Member) programsOf(r Route) []startcheck.Program {
+	var programs []startcheck.Program
+	for _, step := range r.Steps {
+		p, _ := etcdbin.Find(m.Packages.Installed(), step.Version)
+		programs = append(programs, startcheck.Program{Path: p.Etcd, PackagedBinary: p.Etcd, Version: step.Version, Release: step})
+	}
+	return programs
+}
+
+// tryRoute does a trial start with each release on the route. That takes seconds, so it follows checkRoute and all
+// other checks.
+func (m Member) tryRoute(ctx context.Context, r Route) error {
+	if isAtGoal := len(r.Steps) == 1 && !m.isDue(ctx, r, r.Steps[0].Version); isAtGoal {
+		return nil
+	}
+
+	t, err := m.Unit.Reread(ctx)
+	if err != nil {
+		return exit.Refused(err)
+	}
+	next, err := m.Host.NextStart(ctx, t)
+	if err != nil {
+		return exit.Refused(err)
+	}
+
+	for _, p := range m.programsOf(r) {
 		if err := restart.TryStart(ctx, m.Host, next, m.Unit, p); exit.Retryable(err) {
-			return r, err
+			return err
 		} else if err != nil {
-			return r, exit.Refused(fmt.Errorf("with etcd %s: %w", p.Release, err))
+			return exit.Refused(fmt.Errorf("with etcd %s: %w", p.Release, err))
 		}
 	}
-	return r, checkRoom(f.Policy.DataDir)
+	return nil
 }
 
 // nextStart returns the settings that etcd's files contain now, so that the upgrade sees any fixes that the operator
@@ -312,6 +336,9 @@ func (m Member) plan(ctx context.Context, t rollout.Task) (f Facts, r Route, ste
 	}
 	if err == nil {
 		r, err = m.checkRoute(ctx, f, step, goal)
+	}
+	if err == nil {
+		err = m.tryRoute(ctx, r)
 	}
 	return f, r, step, err
 }

@@ -95,6 +95,13 @@ func (u *upgrading) crashOnce() {
 	u.Boot = func() { u.startPackage(); u.Crashed(); u.Boot = u.Started }
 }
 
+func (u *upgrading) addSecret() {
+	ca, err := secret.New().CA()
+	u.must(err)
+	u.Host.Settings.CAs = secret.CAs{ca}
+	u.Host.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(u.TempDir()), CAs: secret.CAs{ca}}
+}
+
 func (u *upgrading) isFirst() { u.runs(joiner.ID(len(u.Cluster.Members)), "3.6.16") }
 
 // record says which etcd the next start will use.
@@ -228,13 +235,10 @@ func TestUpgradeOfAllIsRefused(t *testing.T) {
 		"two voters":      {2, func(*upgrading) {}, untouched(78, "--yes")},
 	} {
 		onHost(t, name, c.voters, func(u *upgrading) {
-			ca, err := secret.New().CA()
-			u.must(err)
-			u.Host.Settings.CAs = secret.CAs{ca}
-			u.Host.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(u.TempDir()), CAs: secret.CAs{ca}}
+			u.addSecret()
 			c.prepare(u)
 			began := time.Now()
-			_, err = u.run.WholeCluster(u.Context())
+			_, err := u.run.WholeCluster(u.Context())
 			u.want(c.want, err)
 			if waited := time.Since(began); waited > 0 {
 				u.Errorf("it has waited for %s", waited)
@@ -259,5 +263,30 @@ func TestNextMinorWaitsForTheLast(t *testing.T) {
 			c.change(u)
 			u.want(c.want, u.run.awaitVersion(u.Context(), minor(6)))
 		})
+	}
+}
+
+// The fake etcd cannot be tried, so each attempt leaves a warning in the log.
+func TestTrialStartComesLast(t *testing.T) {
+	for name, c := range map[string]struct {
+		prepare   func(*upgrading)
+		wantTrial bool
+	}{
+		"without --yes": {func(*upgrading) {}, false},
+		"with --yes":    {func(u *upgrading) { u.run.Yes = true }, true},
+		"nothing to do": {func(u *upgrading) { u.run.Yes = true; u.Boot() }, false},
+	} {
+		for scope, upgrade := range map[string]func(*Run, context.Context) (Result, error){"all": (*Run).WholeCluster, "this host": (*Run).ThisHost} {
+			onHost(t, name+", "+scope, 2, func(u *upgrading) {
+				u.addSecret()
+				c.prepare(u)
+
+				_, err := upgrade(&u.run, u.Context())
+
+				if hasTried := strings.Contains(u.Log.String(), "trial"); hasTried != c.wantTrial {
+					u.Errorf("trial start: %t, want %t (%v)\n%s", hasTried, c.wantTrial, err, &u.Log)
+				}
+			})
+		}
 	}
 }

@@ -66,7 +66,7 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	}
 	route, err := r.checkRoute(ctx, f, first, r.Goal)
 	if err != nil {
-		return fmt.Errorf("this host cannot upgrade to %s, and nothing was changed: %w", r.Goal, err)
+		return r.cannotUpgrade(err)
 	}
 	status, _ := f.status()
 	seemsAtGoal := !r.isDue(ctx, route, first) && allRun(status, route.From) && route.From.Version == r.Goal.Minor
@@ -78,16 +78,25 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if seemsAtGoal { // ask the hosts anyway: only they know whether etcd runs from the newest build of its package
+
+	switch err = r.tryRoute(ctx, route); {
+	case err != nil:
+		err = r.cannotUpgrade(err)
+	case seemsAtGoal: // ask the hosts anyway: only they know whether etcd runs from the newest build of its package
 		err = r.upgradeChangedHosts(ctx, session, first)
-	} else {
+	default:
 		err = r.procedureOf(session).run(ctx, status.Cluster.Version, first, r.Goal)
 	}
+
 	r.result.Result = session.End(ctx, err)
 	r.result.Changed = slices.ContainsFunc(r.result.Orders, func(o rolloutexec.Outcome) bool {
 		return slices.ContainsFunc(o.Hosts, func(h rolloutexec.HostOutcome) bool { return h.Took != nil || h.State == rolloutexec.Planned })
 	})
 	return err
+}
+
+func (r *Run) cannotUpgrade(cause error) error {
+	return fmt.Errorf("this host cannot upgrade to %s, and nothing was changed: %w", r.Goal, cause)
 }
 
 func allRun(s joiner.Status, r joiner.Release) bool {
@@ -190,9 +199,18 @@ func (r *Run) thisHost(ctx context.Context) error {
 	if r.result.PatroniWarnings, err = r.Host.Patroni().GuardRestart(ctx, r.Goal.Minor, r.IgnorePatroni); err != nil {
 		return err
 	}
+
+	restartAllowed := r.Yes || status.Voters >= 3
+	stopsVoter := f.Observation.Disk.Running && !status.Own().Learner
+	if stopsVoter && !restartAllowed {
+		return exit.Refused(fmt.Errorf("a cluster of %d has no quorum while a voter restarts", status.Voters)).WithHint("to accept that outage, pass --yes")
+	}
+	if err := r.tryRoute(ctx, route); err != nil {
+		return err
+	}
+
 	to := route.Steps[0]
 	upgradeHasBegun := slices.ContainsFunc(status.Cluster.Members, func(m joiner.Member) bool { return releaseOf(m) == to })
-	restartAllowed := r.Yes || status.Voters >= 3
 	if !upgradeHasBegun && restartAllowed {
 		if err := r.saveSnapshot(ctx); err != nil {
 			return err

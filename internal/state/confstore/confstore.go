@@ -71,6 +71,12 @@ func (s Store) isReportKey(key string) bool {
 	return slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return clusterconf.ReportKey(m.ID) == key })
 }
 
+// HasPublished reports whether a member's host has stored a report, even one that is not valid.
+func (c Contents) HasPublished(member joiner.ID) bool {
+	_, isValid := c.Reports[member]
+	return isValid || len(c.stored[clusterconf.ReportKey(member)]) > 0
+}
+
 // NeedsRepair reports whether the stored record is deleted, forged or outdated, or lacks a signature.
 func (c Contents) NeedsRepair() bool { return c.isDamaged }
 

@@ -75,6 +75,7 @@ func TestSystemdConfigSet(t *testing.T) {
 	f.Shell(a, configSet+"--yes heartbeat-interval=500", "2", "five times")
 	f.Shell(a, configSet+"--dry-run "+quota+"=3GB", "0", "not set -> 3000000000 (3.0 GB)", "would apply the settings")
 	b.Shell("echo " + wals + "=6 >>" + systemd.ConfigFile + "; systemctl daemon-reload")
+	systemd.RetryScript(a, "elastic-etcd config show | grep "+wals) // without a terminal, the hosts are not asked for new reports
 	f.Shell(a, configSet+wals+"=8", "78", fmt.Sprintf("host %q keeps its own value 6, until you remove it from %s:", b.Addr, systemd.ConfigFile), "pass --yes")
 	f.Shell(a, "elastic-etcd config show", "0", "Nothing has been set", "awaits a restart")
 	if now := etcdRuns(hosts); !slices.Equal(now, before) {

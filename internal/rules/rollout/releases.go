@@ -1,0 +1,24 @@
+package rollout
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// CheckReleases returns a Stop if tooOld has the published version of another member's host, and otherwise nil. What this
+// host has published is ignored, because it evidently has the command.
+func CheckReleases(s joiner.Status, command string, tooOld map[joiner.ID]string) *Stop {
+	var all []string
+	for _, m := range ByName(s.Cluster.Members) {
+		if version, isTooOld := tooOld[m.ID]; isTooOld && m.ID != s.Self {
+			all = append(all, fmt.Sprintf("%s runs elastic-etcd %q, which is too old for %s", Name(m), version, command))
+		}
+	}
+	if all == nil {
+		return nil
+	}
+	return refused(strings.Join(all, "; "), "install this version of elastic-etcd on that host. If it was adopted without a secret, run elastic-etcd adopt --all there. "+
+		"Run this command again a minute later. To save that minute, run there: systemctl start elastic-etcd-maintain.service")
+}
