@@ -193,7 +193,9 @@ func missedKeepalives(last, now etcdapi.Vitals, elapsed time.Duration) joiner.Du
 	var peers time.Duration
 	for id, peer := range last.Peers {
 		later, listed := now.Peers[id]
-		wasConnected := peer.Connected || later.Connected
+		// A peer that connects for the first time was not lost, so its absence would be blamed on another peer.
+		hasReconnected := peer.Disconnects > 0 && later.Connected
+		wasConnected := peer.Connected || hasReconnected
 		if listed && wasConnected {
 			peers++
 		}

@@ -115,3 +115,25 @@ func TestLongLossIsReportedTwice(t *testing.T) {
 		t.Errorf("got %+v, want %+v", reported, want)
 	}
 }
+
+// An initial member may start long after the others have taken their first sample.
+func TestKeepalivesOfAPeerThatConnects(t *testing.T) {
+	for name, c := range map[string]struct {
+		before etcdapi.PeerVitals
+		want   joiner.Duration
+	}{
+		"for the first time": {etcdapi.PeerVitals{}, 0},
+		"again":              {etcdapi.PeerVitals{Disconnects: 1}, seconds(10)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			last := sampleAt(1).Etcd
+			last.Peers[3] = c.before
+			now := sampleAt(2).Etcd
+			now.KeepaliveBytes -= 6 * 2 * 20
+
+			if got := missedKeepalives(*last, *now, time.Minute); got != c.want {
+				t.Errorf("missed keepalives for %v, want %v", got, c.want)
+			}
+		})
+	}
+}
