@@ -1,7 +1,8 @@
 ---
 - name: Install the patch release of etcd
   ansible.builtin.include_tasks: package.yml
-  loop: ["elastic-etcd-etcd-{{ elastic_etcd_minor }}{{ '=' if ansible_facts['os_family'] == 'Debian' else '-' }}{{ elastic_etcd_etcd_version }}"]
+  # Unlike dnf, apt also compares the packaging revision.
+  loop: ["elastic-etcd-etcd-{{ elastic_etcd_minor }}{{ ('=%s-*' if ansible_facts['os_family'] == 'Debian' else '-%s') % elastic_etcd_etcd_version }}"]
   when: elastic_etcd_etcd_version not in ['', elastic_etcd_minor]
 
 - name: Install the minor version of etcd
