@@ -24,8 +24,15 @@ func (f bootstrapping) checkStaticList() *Plan {
 	case f.hasSpentRecord():
 		return f.waitAfterLostDisk()
 	}
-	return first(f.checkNoEarlierAnswer, f.checkBeforeRegistering, f.checkNoHangingServer, f.watchForMembers, f.awaitStableDNS,
-		func() *Plan { return f.list.recordStep(f.ownEntry) })
+	return first(f.checkNoEarlierAnswer, f.checkBeforeRegistering, f.checkNoHangingServer, f.watchForMembers, f.awaitStableDNS, f.recordAfterWatch)
+}
+
+func (f bootstrapping) recordAfterWatch() *Plan {
+	plan := f.list.recordStep(f.ownEntry)
+	if f.allProveEmpty() {
+		plan.Text += "; the others have proved that they have no data"
+	}
+	return plan
 }
 
 // checkNoEarlierAnswer keeps an initial member without a record from bootstrapping if members have answered earlier
@@ -41,14 +48,19 @@ func (f bootstrapping) checkNoEarlierAnswer() *Plan {
 
 // watchForMembers watches for other members for the whole of --dead-after before an initial member without a record
 // bootstraps. This host may have lost its disk, and the others may be about to start with writes that it acknowledged.
-// While a server denies access, the watch does not end, because that server may be a member.
+// While a server denies access, the watch does not end, because that server may be a member. It ends early if all
+// other hosts prove that they have no data (see EmptyHost).
 func (f bootstrapping) watchForMembers() *Plan {
 	_, barred := f.o.accessDenial()
 	watchedLongEnough := f.o.watchedFor() >= f.p.DeadAfter && !barred
-	if !f.o.mayHaveOthers(f.p) || watchedLongEnough {
+	if !f.o.mayHaveOthers(f.p) || watchedLongEnough || f.allProveEmpty() {
 		return nil
 	}
+
 	seen := f.o.failureRemark()
+	if f.exchangesProofs() {
+		seen = f.missingProofsRemark()
+	}
 	if text, unreached := (warner{f.p, f.o}).unreachedHostsWarning(); unreached {
 		seen = "; " + text
 	}
@@ -59,11 +71,16 @@ func (f bootstrapping) watchForMembers() *Plan {
 		"if it is new, try again, or allow more time (%s)", f.o.Discovery.howToDisableBootstrap("pass "), flagTimeout))
 }
 
-// mayHaveOthers reports whether the cluster of a static list may have other members. A cluster that was
-// bootstrapped by a single host may have grown since, if its size allows that or other sources name members.
+// mayHaveOthers reports whether the cluster of a static list may have other members than this host.
 func (o Observation) mayHaveOthers(p Policy) bool {
-	mayGrow := p.Group || p.Size > 1 || p.Size == 0 // zero is no limit
-	return o.Discovery.Size > 1 || mayGrow || p.Endpoints || len(o.Hints) > 0
+	return o.Discovery.Size > 1 || o.mayHaveUnlisted(p)
+}
+
+// mayHaveUnlisted reports whether the cluster of a static list may have grown since its bootstrap, because its size
+// allows that or other sources name members.
+func (o Observation) mayHaveUnlisted(p Policy) bool {
+	mayGrow := p.Group || p.Size > max(o.Discovery.Size, 1) || p.Size == 0 // zero is no limit
+	return mayGrow || p.Endpoints || len(o.Hints) > 0
 }
 
 // staticListWarning warns about a static list with --initial-cluster-state=new, because only files on this host's disk

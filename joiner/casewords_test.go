@@ -45,6 +45,7 @@ var caseWords = map[string]func(*scene, args){
 	"no-token":     func(s *scene, _ args) { s.obs.Discovery = Discovery{} },
 	"registration": (*scene).readRegistration,
 	"placeholder":  (*scene).readPlaceholder,
+	"empty":        (*scene).readEmpty,
 	"hint":         each(func(o *Observation) *[]Hint { return &o.Hints }),
 	"cluster":      (*scene).readCluster,
 	"witness":      (*scene).readWitness,
@@ -317,4 +318,14 @@ func (s *scene) readLongerLog(a args) {
 func (s *scene) readMoved(a args) {
 	s.obs.Disk.Moved = &Moved{}
 	s.set(s.obs.Disk.Moved, a...)
+}
+
+// readEmpty reads the hosts that prove to have no data.
+func (s *scene) readEmpty(a args) {
+	hosts, others := a.hosts()
+	for _, h := range hosts {
+		proved := EmptyHost{Cluster: clusterID, Member: founderID(s.number(h.Key))}
+		s.set(&proved, others...)
+		s.obs.EmptyHosts = append(s.obs.EmptyHosts, proved)
+	}
 }

@@ -38,6 +38,14 @@ type Observation struct {
 	// Sightings lists what runs at the addresses of former members. Only restore collects them.
 	Sightings []Sighting `json:"sightings,omitempty"`
 
+	// EmptyHosts lists what other initial members have proved during this observation. See Decision.ProofExchange.
+	EmptyHosts []EmptyHost `json:"empty_hosts,omitempty"`
+
+	// AskedForClaim reports that this host was asked, while it offered its own proof in this run, whether it is about to
+	// start a restored cluster. Only hosts that have data or are restoring ask that, so the watch before a bootstrap
+	// begins again, and no proof ends it.
+	AskedForClaim bool `json:"asked_for_claim,omitempty"`
+
 	// Failures lists the URLs without a complete answer.
 	Failures []Failure `json:"failures,omitempty"`
 

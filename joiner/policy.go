@@ -110,7 +110,7 @@ type Policy struct {
 	Unrelated []string `json:"unrelated,omitempty"`
 	// Unit is the systemd unit that runs etcd, or "" if it is unknown. It only appears in messages.
 	Unit string `json:"unit,omitempty"`
-	// HasSecret reports that this host has the secret of its cluster. Only the hints for the operator depend on it.
+	// HasSecret reports that this host has the secret of its cluster.
 	HasSecret bool `json:"has_secret,omitempty"`
 	// Releases makes the run release this host's restart lock instead of taking it (`elastic-etcd hold --release`).
 	// FleetLock reports that the request comes from a FleetLock client, which can only release a lock that was taken

@@ -53,8 +53,11 @@ type Cluster struct {
 	stepsInProgress int    // how many hosts are executing a step
 	workCount       uint64 // how often server.work has been called
 	cachedFacts     facts
-	progressBuffer  map[uint64]progress      // reused by server.progress
-	changes         map[string]*parsedChange // parsed membership changes, by the data of their log entries
+	progressBuffer  map[uint64]progress       // reused by server.progress
+	changes         map[string]*parsedChange  // parsed membership changes, by the data of their log entries
+	proofPorts      [len(addresses)]proofPort // by host number
+	lastNonce       int
+	mislisted       string // the peer URL of a host whose static list has one more host, or ""
 	judge
 }
 

@@ -64,6 +64,7 @@ func (h *host) do(plan joiner.Plan) error {
 		s.disk.recovery, s.disk.departure = &done, nil
 		return nil
 	case joiner.StepRecord:
+		defer h.finishProofOffer()
 		return h.writeBootstrapRecord(plan)
 	case joiner.StepRegister:
 		return h.register(*plan.Entry)

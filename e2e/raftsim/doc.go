@@ -33,8 +33,12 @@
 // In some histories the token is in a bucket, with the rules of package buckettoken. The hosts that register first may
 // be destroyed while they wait, and the objects are set back, deleted or garbled.
 //
+// The hosts of some lists prove to each other that they have no data, while an attacker replays and relays their proofs.
+// One of them may have another list or an older release, be down with its data, or restore a snapshot.
+//
 // # What is checked
 //
+//   - No host skips the watch before a bootstrap while a listed host has data, has another list or is silent.
 //   - No change leaves fewer healthy voters than a quorum, or more voters than the size. A change is only
 //     checked if no server failed after its host began to probe, because the host cannot have seen such a
 //     failure.

@@ -91,6 +91,9 @@ var events = map[string]func(h *history, s *server){
 	"launchfirst": (*history).launchFirst,
 	"powercycle":  (*history).powerCycle,
 
+	"reinstall":         (*history).reinstall,
+	"reinstall-restore": (*history).reinstallAndRestore,
+
 	"order":     (*history).startRollout,
 	"disorder":  (*history).disturbRollout,
 	"interrupt": (*history).interrupt,

@@ -138,6 +138,9 @@ func (h *history) bootstrap() {
 func (h *history) useStaticList() {
 	h.c.registry = staticList(h.hostURLs)
 	h.c.registry.dns, h.c.registry.unsized = h.dns, h.unsized
+	if h.mislisted {
+		h.mislist()
+	}
 	if h.size > 2 && h.seed%2 == 0 {
 		h.hostURLs = h.hostURLs[1:]
 		h.addHost()
@@ -315,6 +318,10 @@ func (h *history) host(url string) *host {
 	if h.group {
 		p.Group, p.Strategy = true, joiner.Prune
 	}
+	hasOnlyList := h.proofs && h.hasStaticList()
+	if hasOnlyList {
+		h.giveSecret(&p)
+	}
 	t := h.c.troubles[url]
 	if h.unsized && !h.sized && t.observation == nil { // otherwise it could derive the size from a falsified member list
 		p.Size = joiner.SizeOfDiscovery
@@ -323,7 +330,7 @@ func (h *history) host(url string) *host {
 		t.policy(&p)
 	}
 	return &host{
-		actor: actor{c: h.c, ctx: stop}, cancel: cancel,
+		actor: actor{c: h.c, ctx: stop}, cancel: cancel, hasOnlyList: hasOnlyList,
 		policy: p, hasTrouble: t.name != "", witnesses: map[joiner.ID][]*answer{}, log: func(text string) { h.logf("%s", text) }, distort: h.distort, onStep: h.step, onDecision: h.decided,
 	}
 }

@@ -37,6 +37,9 @@ type host struct {
 	sawHangingPort bool                    // a port hung in its last observation
 	hasTrouble     bool                    // it had a problem (see trouble) when it started
 	isLeaving      bool                    // it is removing its own member, with leave or at a power-off
+	hasOnlyList    bool                    // the static list is its only source, and supplies addresses once it no longer bootstraps
+	provers        []string                // the peer URLs that it asks for proofs
+	reasonToWatch  string                  // see findReasonToWatch, at its last observation
 	lastReason     joiner.Reason
 	log            func(string)
 	distort        func(*joiner.Cluster) // lets a test falsify what the host observes; may be nil
@@ -139,6 +142,7 @@ func (h *host) command(limit time.Duration, run func(context.Context, joiner.Pol
 	h.beginRun()
 	ctx, cancel := context.WithTimeout(h.ctx, limit)
 	defer cancel()
+	defer h.endProofOffer()
 	plan, err := run(ctx, h.policy, h)
 	h.logPlan(plan, err)
 	return plan
@@ -317,6 +321,8 @@ func (h *host) Decided(d joiner.Decision) {
 	if d.Policy.StartsEtcd && d.Observation.Disk.Running && d.Plan.Step == joiner.StepEmit {
 		h.c.violation("a second etcd starts on the data directory of %s", d.Policy.Name)
 	}
+	h.checkSkippedWatch(d)
+	h.updateProofOffer(d)
 	h.onDecision(d)
 	if d.Plan.Reason != h.lastReason || d.Plan.Step.Changes() {
 		h.countStep()

@@ -32,6 +32,10 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 	o := joiner.Observation{Disk: h.disk(), Discovery: h.discovery, Elapsed: joiner.Duration(h.c.now.Sub(h.started))}
 	o.EtcdVersion, _ = h.c.installedEtcd(h.policy.PeerURLs[0])
 	o.Contacts, o.Named = len(h.c.servers), h.countConfigured()
+	if h.hasOnlyList && o.Discovery.Kind == "" {
+		o.Hints = []joiner.Hint{{Source: "-initial-cluster"}}
+	}
+	h.addProofs(&o)
 	h.asked = h.knownServers(o)
 	all := h.ask(h.asked)
 	h.answers = all
@@ -381,6 +385,7 @@ func (h *host) checkRestartLock(hold *joiner.Intent) *joiner.Intent {
 func (h *host) survey(members []joiner.Member) (seen []joiner.Sighting) {
 	for _, m := range members {
 		for _, url := range m.PeerURLs {
+			h.c.proofPortAt(url).askForClaim()
 			sighting := joiner.Sighting{URL: url, For: m.PeerURLs}
 			switch s := h.c.serverAt(url); {
 			case s == nil || !s.isRunning() || url == h.policy.PeerURLs[0]:

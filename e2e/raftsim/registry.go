@@ -87,6 +87,10 @@ func (r *registry) discovery() joiner.Discovery {
 func (h *host) discover() joiner.Discovery {
 	r := h.c.registry
 	d := r.discovery()
+	if d.Listed() && h.policy.PeerURLs[0] == h.c.mislisted {
+		d.Entries = append(slices.Clip(d.Entries), joiner.Registration("n99", []string{URL(99)}, token))
+		d.Size++
+	}
 	if r == nil || !r.dns {
 		return h.withSuccessors(d)
 	}

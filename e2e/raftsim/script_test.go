@@ -21,6 +21,9 @@ type script struct {
 	group        bool // they have --group, and a token: each host becomes a member, up to joiner.GroupSize
 	list         bool // the hosts bootstrap the cluster with a static list of the initial members
 	dns          bool // that list comes from DNS, whose answer is incomplete at first
+	proofs       bool // they have a secret and no other source, so they prove to each other that they have no data
+	older        bool // one of them has a release that knows no proofs
+	mislisted    bool // one of them has another list at first
 	unchanged    bool // their settings still have that list, until the faults end
 	stale        bool // the hosts are configured with the addresses of the original hosts, even if those are gone
 	unsized      bool // the hosts have no --cluster-size until an operator gives them one
@@ -48,7 +51,7 @@ func (e event) String() string {
 
 // switches returns the boolean options of a script, by their names in its text.
 func (s *script) switches() map[string]*bool {
-	return map[string]*bool{"token": &s.token, "founded": &s.bootstrapped, "bucket": &s.bucket, "relaunched": &s.relaunched, "group": &s.group, "list": &s.list, "dns": &s.dns, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
+	return map[string]*bool{"token": &s.token, "founded": &s.bootstrapped, "bucket": &s.bucket, "relaunched": &s.relaunched, "group": &s.group, "list": &s.list, "dns": &s.dns, "proofs": &s.proofs, "older": &s.older, "mislisted": &s.mislisted, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
 }
 
 func (s script) String() string {
@@ -133,6 +136,9 @@ func randomScript(seed uint64) script {
 	s.bootstrapped = s.token && r.IntN(2) == 0
 	s.unchanged = s.list && r.IntN(2) == 0
 	s.dns = s.list && seed%3 == 1
+	s.proofs = s.list && s.size > 1 && seed%5 < 3
+	s.older = s.proofs && seed%7 == 0
+	s.mislisted = s.proofs && seed%7 == 1
 	s.bucket = s.token && seed%11 < 5
 	s.relaunched = s.bucket && !s.bootstrapped && seed%3 == 0
 	if s.token && !s.bootstrapped || s.list && !s.unchanged {

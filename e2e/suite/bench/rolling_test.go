@@ -47,8 +47,8 @@ func BenchmarkRolling(b *testing.B) {
 	pauses.report(b, "no write is acknowledged during `restart --all`", "`systemctl restart` on one host after the other, watched for as long")
 }
 
-// bootThree sets three hosts up with a secret, and waits until each timer has run once.
-func bootThree(b *testing.B, site *machine.Site) (hosts []*machine.Machine) {
+// installThree boots three hosts with a secret, and returns the command that sets each of them up.
+func installThree(b *testing.B, site *machine.Site) (hosts []*machine.Machine, setup string) {
 	etcd, err := etcds.Binary(scenario.BenchmarkVersion)
 	if err != nil {
 		b.Fatal(err)
@@ -70,7 +70,15 @@ func bootThree(b *testing.B, site *machine.Site) (hosts []*machine.Machine) {
 	secret := hosts[0].Run("elastic-etcd", "secret", "new")
 	for _, m := range hosts {
 		systemd.PutFile(m, "/root/etcd.secret", secret)
-		m.Run("elastic-etcd", "setup", "--no-block", "--secret-file=/root/etcd.secret", "--new", "--dead-after=2s", "--hosts="+strings.Join(addrs, ","))
+	}
+	return hosts, "elastic-etcd setup --secret-file=/root/etcd.secret --new --hosts=" + strings.Join(addrs, ",")
+}
+
+// bootThree sets three hosts up, and waits until each timer has run once.
+func bootThree(b *testing.B, site *machine.Site) []*machine.Machine {
+	hosts, setup := installThree(b, site)
+	for _, m := range hosts {
+		m.Shell(setup + " --no-block")
 	}
 	for _, m := range hosts {
 		waitTolerant(m)

@@ -158,7 +158,7 @@ func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) 
 func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) string {
 	switch {
 	case wait.Reason == joiner.FounderWatch:
-		return fmt.Sprintf("Making sure that the cluster does not exist yet: bootstrapping it in %s", max(w.DeadAfter-waited, 0).Round(time.Second))
+		return fmt.Sprintf("Making sure that the cluster is new: bootstrapping it in %s or sooner", max(w.DeadAfter-waited, 0).Round(time.Second))
 	case wait.Reason == joiner.WatchMembers: // this wait needs no action
 		wait.Hint = ""
 	case wait.Reason == joiner.ClusterUnreachable && w.LacksNew:

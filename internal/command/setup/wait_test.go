@@ -17,11 +17,11 @@ import (
 
 // TestCountdown: a terminal shows one line that counts down, and a log is not flooded.
 func TestCountdown(t *testing.T) {
-	const line = "Making sure that the cluster does not exist yet: bootstrapping it in "
+	const line = "Making sure that the cluster is new: bootstrapping it in "
 	state := generator.State{Sub: "condition", Since: time.Now(), Status: "waiting (founder-watch): watching, 4m59s left; what to do: wait"}
 	for terminal, want := range map[bool]string{
-		true:  line + "1m0s\r\x1b[K" + line + "59s\n",
-		false: line + "1m0s\n",
+		true:  line + "1m0s or sooner\r\x1b[K" + line + "59s or sooner\n",
+		false: line + "1m0s or sooner\n",
 	} {
 		var out strings.Builder
 		w := Watch{DeadAfter: time.Minute, Out: &out, Terminal: terminal}

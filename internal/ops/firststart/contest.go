@@ -6,19 +6,16 @@
 //
 // The winner has to close the port before its etcd can open it. So a host must see no rival for QuietPeriod, which is much
 // longer than that gap. etcd opens its ports before it loads the database, so the size of that does not matter.
+//
+// Before a bootstrap, hosts use the same port to prove that they have no data: see Prover.
 package firststart
 
 import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
-	"net"
-	"net/url"
 	"slices"
-	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -84,34 +81,6 @@ func AwaitStart(ctx context.Context, isStarting func() bool) {
 	}
 }
 
-// Publisher serves a claim. The zero value serves none.
-type Publisher struct{ listeners []net.Listener }
-
-// Publish serves a claim at the peer URLs of this host. It fails if it can open none of their ports.
-func (p *Publisher) Publish(c Claim, peerURLs []string) (failures error) {
-	for _, u := range peerURLs {
-		l, err := listen(u)
-		if err != nil {
-			failures = errors.Join(failures, err)
-			continue
-		}
-		p.listeners = append(p.listeners, l)
-		go c.serve(l)
-	}
-	if len(p.listeners) > 0 {
-		return nil
-	}
-	return failures
-}
-
-// Withdraw frees the ports.
-func (p *Publisher) Withdraw() {
-	for _, l := range p.listeners {
-		_ = l.Close()
-	}
-	p.listeners = nil
-}
-
 // Claim announces that a host is about to start etcd on restored data. It is not signed, because it can only make another
 // host wait, and so can any server at that address that does not answer.
 type Claim struct {
@@ -124,79 +93,35 @@ func (c Claim) outranks(other Claim) bool {
 	return cmp.Or(cmp.Compare(c.Revision, other.Revision), cmp.Compare(c.Cluster, other.Cluster)) > 0
 }
 
-// question asks for a Claim, and the answer is its JSON. Any other request gets no answer, not even an error of TLS or HTTP,
-// which a probe would take for a server that denies access.
-const question = "elastic-etcd claim 1\r\n\r\n"
+// Publisher serves a claim. The zero value serves none.
+type Publisher struct{ ports listeners }
 
-const (
-	exchangeTimeout = 2 * time.Second
-	maxAnswer       = 1 << 10 // bytes
-)
-
-// Ports returns the ports on which a host with these peer URLs publishes its claim.
-func Ports(peerURLs []string) (ports []uint16) {
-	for _, u := range peerURLs {
-		_, text, _ := net.SplitHostPort(addressOf(u))
-		if port, err := strconv.ParseUint(text, 10, 16); err == nil {
-			ports = append(ports, uint16(port))
+// Publish serves a claim at the peer URLs of this host. It fails if it can open none of their ports.
+func (p *Publisher) Publish(c Claim, peerURLs []string) error {
+	return p.ports.open(peerURLs, func(question string, conn io.ReadWriter) {
+		if question == claimQuestion {
+			_ = json.NewEncoder(conn).Encode(c) // the other host asks again
 		}
-	}
-	return ports
+	})
 }
 
-func addressOf(rawURL string) string {
-	u, err := url.Parse(rawURL)
-	if err != nil {
-		return ""
-	}
-	return u.Host
-}
+// Withdraw frees the ports.
+func (p *Publisher) Withdraw() { p.ports.close() }
 
-// listen opens the port of a peer URL. It uses all addresses if the URL has a name, which may resolve to loopback here, or
-// an address behind NAT.
-func listen(peerURL string) (net.Listener, error) {
-	host, port, err := net.SplitHostPort(addressOf(peerURL))
-	if err != nil {
-		return nil, err
-	}
-	if net.ParseIP(host) != nil {
-		if l, err := net.Listen("tcp", addressOf(peerURL)); !errors.Is(err, syscall.EADDRNOTAVAIL) {
-			return l, err
-		}
-	}
-	return net.Listen("tcp", ":"+port)
-}
-
-// serve answers until l is closed.
-func (c Claim) serve(l net.Listener) {
-	for {
-		conn, err := l.Accept()
-		if err != nil {
-			return
-		}
-		go c.answer(conn)
-	}
-}
-
-func (c Claim) answer(conn net.Conn) {
-	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(exchangeTimeout))
-	asked := make([]byte, len(question))
-	if _, err := io.ReadFull(conn, asked); err == nil && string(asked) == question {
-		_ = json.NewEncoder(conn).Encode(c) // the other host asks again
-	}
-}
-
-// Ask returns the claim at a peer URL, if there is one.
+// Ask returns the claim at a peer URL, if there is one. A Prover answers with Yielding.
 func Ask(ctx context.Context, peerURL string) (c Claim, found bool) {
-	conn, err := (&net.Dialer{Timeout: exchangeTimeout}).DialContext(ctx, "tcp", addressOf(peerURL))
-	if err != nil {
-		return c, false
+	c, found = AskAll(ctx, []string{peerURL})[peerURL]
+	return c, found
+}
+
+// AskAll is like Ask for several peer URLs at once. It returns the claims by their URLs.
+func AskAll(ctx context.Context, peerURLs []string) map[string]Claim {
+	claims := map[string]Claim{}
+	for i, answer := range requestAll(ctx, peerURLs, claimQuestion) {
+		var c Claim
+		if err := json.Unmarshal(answer, &c); err == nil && c.Cluster != 0 {
+			claims[peerURLs[i]] = c
+		}
 	}
-	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(exchangeTimeout))
-	if _, err = io.WriteString(conn, question); err == nil {
-		err = json.NewDecoder(io.LimitReader(conn, maxAnswer)).Decode(&c)
-	}
-	return c, err == nil && c.Cluster != 0
+	return claims
 }

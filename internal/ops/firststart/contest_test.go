@@ -91,7 +91,7 @@ func TestClaimOnThePeerPort(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Withdraw()
-	address := p.listeners[0].Addr().String()
+	address := p.ports[0].Addr().String()
 	if got, found := Ask(t.Context(), "https://"+address); !found || got != own {
 		t.Errorf("got %v, %v", got, found)
 	}

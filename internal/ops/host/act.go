@@ -46,7 +46,7 @@ func (h *Host) Do(ctx context.Context, plan joiner.Plan) error {
 func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	switch p := h.Settings.Policy; plan.Step {
 	case joiner.StepRecord:
-		return h.writeBootstrapRecord(*plan.Entry)
+		return h.recordBootstrap(ctx, *plan.Entry)
 	case joiner.StepArchive:
 		return h.Archive(plan)
 	case joiner.StepRecover:

@@ -101,7 +101,9 @@ func rivalsAmong(ctx context.Context, seen []joiner.Sighting, own firststart.Cla
 		if !firststart.IsUnidentified(s) || !isUnexplained {
 			continue
 		}
-		if claim, _ := firststart.Ask(ctx, s.URL); claim != own { // this host may be listed under another name
+		claim, _ := firststart.Ask(ctx, s.URL)
+		isOwn := claim == own // this host may be listed under another name
+		if !isOwn && claim != firststart.Yielding {
 			rivals = append(rivals, firststart.Rival{URL: s.URL, Claim: claim})
 		}
 	}
@@ -145,20 +147,32 @@ func claimingMember(ctx context.Context, o joiner.Observation) (joiner.Member, b
 		if i < 0 || !failedAtOnce {
 			continue
 		}
-		if _, found := firststart.Ask(ctx, f.URL); found {
+		if claim, found := firststart.Ask(ctx, f.URL); found && claim != firststart.Yielding {
 			return o.Disk.Members[i], true
 		}
 	}
 	return joiner.Member{}, false
 }
 
-// withoutClaims drops the hosts that are about to start a restored cluster. They need not keep this host from restoring,
-// because only one of the two will start.
-func withoutClaims(ctx context.Context, seen []joiner.Sighting) []joiner.Sighting {
-	return slices.DeleteFunc(seen, func(s joiner.Sighting) (isClaim bool) {
+// surveyBeforeRestore is like Survey, but also drops the hosts that are about to start a restored cluster. They need not keep
+// this host from restoring, because only one of the two will start.
+func (h *Host) surveyBeforeRestore(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
+	if o.Disk.State == joiner.DiskFresh { // a start that is waiting on this host must stop proving that there is no data
+		firststart.AskAll(ctx, h.Settings.Policy.PeerURLs)
+	}
+
+	seen := h.surveyAll(ctx, members, o)
+	claims := claimsAmong(ctx, seen)
+	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] != firststart.Claim{} })
+}
+
+// claimsAmong asks the unidentified servers for their claims, and returns them by URL.
+func claimsAmong(ctx context.Context, seen []joiner.Sighting) map[string]firststart.Claim {
+	var urls []string
+	for _, s := range seen {
 		if firststart.IsUnidentified(s) {
-			_, isClaim = firststart.Ask(ctx, s.URL)
+			urls = append(urls, s.URL)
 		}
-		return isClaim
-	})
+	}
+	return firststart.AskAll(ctx, urls)
 }

@@ -70,6 +70,7 @@ type Host struct {
 	lastSnapshot      snapshotAttempt
 	settingsFetch     settingsFetch
 	claim             firststart.Publisher // holds the peer port until Close; see contestFirstStart
+	proofs            proofExchange
 
 	// The results that later observations reuse.
 	peerProbe   peerProbe
@@ -183,6 +184,7 @@ func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
 	h.ReadAhead(ctx)
 	h.deciding, h.hostInfo = true, nil
 	defer func() { h.deciding = false }()
+	defer h.proofs.prover.Withdraw()
 	limited := ctx
 	if !h.Settings.Policy.Standby {
 		var cancel context.CancelFunc
@@ -235,8 +237,11 @@ func markInterrupted(ctx context.Context, plan joiner.Plan) joiner.Plan {
 	return plan
 }
 
-// Decided records a decision and its inputs in the history.
-func (h *Host) Decided(d joiner.Decision) { h.Reporter.History.SetDecision(d) }
+// Decided records a decision and its inputs in the history, and tells other initial members what follows from it.
+func (h *Host) Decided(d joiner.Decision) {
+	h.Reporter.History.SetDecision(d)
+	h.updateProofOffer(d)
+}
 
 // Report logs a step or a wait.
 func (h *Host) Report(plan joiner.Plan) { h.Reporter.Step(plan) }

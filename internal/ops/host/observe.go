@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/firststart"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
@@ -76,10 +77,11 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 		h.warnOnce(hint.Source, hintWarning(hint))
 	}
 	selfCheck := h.startPreflight(ctx, o)
+	proofs := h.startAskingProofs(ctx)
 	targets := h.targets(o)
 	h.observationCount++
 	if targets.Restores {
-		o.Sightings = withoutClaims(ctx, h.Survey(ctx, targets.Known, o))
+		o.Sightings = h.surveyBeforeRestore(ctx, targets.Known, o)
 		o.Disk.Short = "" // datadir.Room has checked the space, and counts the leftovers of a killed restore as free
 	}
 	if targets.Restores || h.startsRestoredData(o.Disk) {
@@ -90,6 +92,8 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
 	o.Preflight = <-selfCheck
+	o.EmptyHosts = <-proofs
+	o.AskedForClaim = h.proofs.prover.HasYielded()
 	if peers := lastPeers(h.Settings, o); len(peers) > 0 && h.lastPeers == nil {
 		h.lastPeers = peers
 		return h.observe(ctx)
@@ -228,6 +232,17 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 // Survey finds out whether members of a lost cluster still run. It probes the addresses of the
 // given members, and those that the sources in o supply.
 func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
+	seen := h.surveyAll(ctx, members, o)
+	if h.Observer != nil { // a simulated host has no network
+		return seen
+	}
+
+	claims := claimsAmong(ctx, seen)
+	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] == firststart.Yielding })
+}
+
+// surveyAll is like Survey, but includes the hosts that are only waiting to bootstrap.
+func (h *Host) surveyAll(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
 	seen := h.Probes.Survey(ctx, members, Where(o.Discovery, o.Hints, h.observationCount))
 	if warning := joiner.Unreached(seen); warning != "" {
 		h.warnOnce("unreached members", warning)

@@ -97,15 +97,16 @@ func bootstrapOn(s *systemd.ReadmeFleet, hosts ...*machine.Machine) []*machine.M
 	for _, m := range hosts {
 		typing.Go(func() {
 			out, err := m.Try("sh", "-c", "cd /root && "+s.Setup+" 2>&1")
-			if s.Logf("%s# %s\n%s", m.Name, s.Setup, out); err != nil || !strings.Contains(out, "bootstrapping it in") {
-				s.Errorf("%s: want a countdown and no error: %v", m.Name, err)
+			s.Logf("%s# %s\n%s", m.Name, s.Setup, out)
+			if err != nil {
+				s.Errorf("%s: setup failed: %v", m.Name, err)
 			}
 		})
 	}
 	if typing.Wait(); s.Failed() {
 		s.FailNow()
 	}
-	s.Logf("all three hosts serve %s after the wait before the bootstrap", (time.Since(start) - shortWait).Round(100*time.Millisecond))
+	s.Logf("all three hosts serve after %s", time.Since(start).Round(100*time.Millisecond))
 	s.WantVoters(hosts...)
 	return hosts
 }

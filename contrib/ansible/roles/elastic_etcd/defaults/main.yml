@@ -84,7 +84,7 @@ elastic_etcd_restart_if: [0]
 elastic_etcd_ignore_patroni: false
 
 # How many seconds a play waits for etcd to start. Before they bootstrap a new cluster, the initial
-# members spend a minute checking that none exists.
+# members spend up to a minute checking that none exists.
 elastic_etcd_start_timeout: 300
 
 # The unit that runs etcd.

@@ -1,0 +1,31 @@
+// Package emptyproof is the format in which the initial members of a list prove to each other that they have no data.
+// Package joiner decides when a host gives a proof and what follows from it, and package firststart transports it.
+package emptyproof
+
+import (
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const kind signed.Kind = "empty-host"
+
+// Proof is the answer to one request.
+type Proof struct {
+	Host joiner.EmptyHost `json:"host"`
+	// Nonce is the random text of the request, so that the proof cannot be replayed once the host has data.
+	Nonce string `json:"nonce"`
+	// Waiting reports that the host still needs the proofs of the others.
+	Waiting bool `json:"waiting"`
+}
+
+// Sign returns the proof as it is sent.
+func (p Proof) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, kind, p) }
+
+// Verify returns the proof in an answer, if that is signed with all of the keys and was made for the nonce.
+func Verify(keys signed.Keys, nonce string, answer []byte) (_ Proof, valid bool) {
+	p, err := signed.VerifyJSONWithAll[Proof](keys, kind, answer)
+	if err != nil || p.Nonce != nonce {
+		return Proof{}, false
+	}
+	return p, true
+}

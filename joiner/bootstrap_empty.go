@@ -1,0 +1,89 @@
+package joiner
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The watch before a bootstrap gives a listed host that has data time to come back. If every address that the watch probes
+// belongs to a host that has no data, and that is only waiting for the end of the same watch, there is no such host.
+// Hosts with a secret prove that to each other, and then bootstrap at once.
+//
+// A proof counts only in the observation that asked for it, because its host may receive data afterwards.
+
+// EmptyHost is the statement of an initial member that it has no data, and that nothing but the watch keeps it from
+// bootstrapping.
+type EmptyHost struct {
+	// Cluster is the cluster that the host would bootstrap. Its ID is derived from the token and all listed peer URLs.
+	Cluster ID `json:"cluster"`
+	// Member identifies the host's entry in that list. The name does not, because --name changes only a host's own list.
+	Member ID `json:"member"`
+}
+
+// ProofExchange is the part of one host in the exchange of proofs.
+type ProofExchange struct {
+	Own    EmptyHost // what this host may prove
+	Others []string  // the peer URLs of the other initial members
+}
+
+// ProofExchange reports whether this host may prove that it is empty until its next decision, and whom it asks to do the
+// same. A World that ignores it watches for the whole of --dead-after.
+func (d Decision) ProofExchange() (ProofExchange, bool) {
+	isWatching := d.Plan.Reason == FounderWatch
+	if !isWatching && d.Plan.Reason != FounderRecord {
+		return ProofExchange{}, false
+	}
+
+	p, o := d.Policy, d.Observation
+	list, err := initialMembersOf(o.Discovery)
+	f := bootstrapping{p, o, list, Registration(p.Name, p.PeerURLs, o.Discovery.Token)}
+	isNeeded := isWatching || f.allProveEmpty()
+	if err != nil || !f.exchangesProofs() || !isNeeded {
+		return ProofExchange{}, false
+	}
+
+	isOwn := func(e Entry) bool { return e == f.ownEntry }
+	return ProofExchange{
+		Own:    EmptyHost{Cluster: list.clusterID(), Member: FounderID(p.PeerURLs, list.token)},
+		Others: registeredURLs(except(o.Discovery.Entries, isOwn)),
+	}, true
+}
+
+// exchangesProofs reports whether proofs can end the watch. A host for which they cannot gives none either, because it
+// may yet find a cluster, join it, and so reveal it to the others.
+func (f bootstrapping) exchangesProofs() bool {
+	seesServer := len(f.o.Views) > 0 || f.o.existingClusterAnswers()
+	return f.p.HasSecret && f.listsAllHosts() && !seesServer && !f.o.AskedForClaim
+}
+
+// listsAllHosts reports whether the list is fixed, and nothing suggests that the cluster has hosts outside of it.
+func (f bootstrapping) listsAllHosts() bool {
+	d := f.o.Discovery
+	listed := d.peerURLs()
+	probesOthers := slices.ContainsFunc(f.o.Failures, func(failed Failure) bool { return !onHosts(failed.URL, listed) })
+	return d.Listed() && !d.dependsOnDNS() && !f.o.mayHaveUnlisted(f.p) && !probesOthers
+}
+
+// allProveEmpty reports whether the proofs of the other initial members end the watch.
+func (f bootstrapping) allProveEmpty() bool {
+	return f.exchangesProofs() && f.list.size > 1 && len(f.unprovenNames()) == 0
+}
+
+// unprovenNames returns the quoted names of the other initial members that have not proved to be empty.
+func (f bootstrapping) unprovenNames() (names []string) {
+	for i, id := range f.list.ids {
+		proves := func(h EmptyHost) bool { return h.Member == id && h.Cluster == f.list.clusterID() }
+		if id.String() != f.ownEntry.Key && !slices.ContainsFunc(f.o.EmptyHosts, proves) {
+			names = append(names, strconv.Quote(f.list.peers[i].Name))
+		}
+	}
+	return names
+}
+
+// missingProofsRemark names the hosts that could end the watch.
+func (f bootstrapping) missingProofsRemark() string {
+	return fmt.Sprintf(", or until the others have proved that they have the same list and secret, and no data (missing: %s)",
+		strings.Join(f.unprovenNames(), ", "))
+}
