@@ -160,8 +160,9 @@ bench: build etcd ## print the table of docs/internals/performance.md, on an idl
 		$(BENCH) -bench BenchmarkDoctor -benchtime 5x .; \
 		$(BENCH) -bench 'Replace|Register|Wait|Defrag' -benchtime 3x .; \
 		$(BENCH) -bench Maintenance -benchtime 3x .; \
-		$(BENCH) -bench Rolling -benchtime 3x .; \
 		$(BENCH) -bench SetupNew -benchtime 3x .; \
+		$(BENCH) -bench Rolling -benchtime 5x .; \
+		$(BENCH) -bench Waker -benchtime 3x .; \
 		$(BENCH) -bench Termination -benchtime 5x .; \
 		$(BENCH) -bench DownSince -benchtime 1x .; \
 		$(BENCH) -bench 'BenchmarkFrequent|SnapshotLog' -benchtime 1x .; \

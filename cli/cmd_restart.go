@@ -31,9 +31,8 @@ waits until the member has caught up and serves the same URLs and APIs as before
 run on all hosts simultaneously. If etcd is stopped, it is started.
 
 With --all, it performs a rolling restart of all members, with the leader last. This needs a
-cluster with a secret. On each host, maintain picks up the request within a minute. No member
-restarts until every host has reported that it is able to. After a failure or Ctrl-C, run the
-same command again to continue.
+cluster with a secret. No member restarts until every host has reported that it is able to.
+After a failure or Ctrl-C, run the same command again to continue.
 
 Once the command has exited, for example after Ctrl-C or a lost ssh connection, no further etcd
 is stopped. To keep it running after a lost connection, start it with nohup.

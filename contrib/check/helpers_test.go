@@ -51,6 +51,7 @@ const (
 	metricsFile   = "systemd/usr/lib/systemd/system/elastic-etcd-metrics.service"
 	timerFile     = "systemd/usr/lib/systemd/system/elastic-etcd-metrics.timer"
 	saveFile      = "systemd/usr/lib/systemd/system/elastic-etcd-snapshot.service"
+	wakeFile      = "systemd/usr/lib/systemd/system/elastic-etcd-wake.service"
 	frequentFile  = "systemd/usr/lib/systemd/system/elastic-etcd-frequent.service"
 	frequentTimer = "systemd/usr/lib/systemd/system/elastic-etcd-frequent.timer"
 	dailyFile     = "systemd/usr/lib/systemd/system/elastic-etcd-snapshot.timer"
@@ -71,7 +72,7 @@ const (
 // TestNoFileUnchecked fails if a file is in none of the lists here.
 func TestNoFileUnchecked(t *testing.T) {
 	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, maintainFile, maintainTimer, secretUnit, followFile, followTimer, metricsFile, timerFile, saveFile, dailyFile, holdFile, leaveFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile, needrestartFile}
-	checked = append(checked, serviceFile, flatcarMerge, fcosMerge, groupFile, diskFile, frequentFile, frequentTimer)
+	checked = append(checked, serviceFile, flatcarMerge, fcosMerge, groupFile, diskFile, wakeFile, frequentFile, frequentTimer)
 	var found []string
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

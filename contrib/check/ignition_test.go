@@ -138,7 +138,7 @@ func TestIgnitionUnits(t *testing.T) {
 	for file, binary := range map[string]string{flatcarFile: "/opt/bin/elastic-etcd", fcosFile: "/usr/local/bin/elastic-etcd"} {
 		text := filled(t, file)
 		files := ignitionFiles(t, translate(t, text))
-		for _, unit := range []string{maintainFile, maintainTimer, saveFile, dailyFile, frequentFile, frequentTimer, secretUnit, metricsFile, timerFile, leaveFile} {
+		for _, unit := range []string{maintainFile, maintainTimer, wakeFile, saveFile, dailyFile, frequentFile, frequentTimer, secretUnit, metricsFile, timerFile, leaveFile} {
 			want := strings.ReplaceAll(comments.ReplaceAllString(read(t, unit), ""), "/usr/bin/elastic-etcd", binary)
 			want = strings.Replace(want, "(8)\n", "(8) "+projectURL+"\n", 1) // these hosts have no manual pages
 			if got := files["/etc/systemd/system/"+filepath.Base(unit)]; got != want {

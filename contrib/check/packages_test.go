@@ -232,6 +232,7 @@ func installed(t *testing.T, root string, before []string) {
 		"/usr/lib/systemd/system/elastic-etcd.service", "/usr/lib/systemd/system/elastic-etcd-discovery.service",
 		"/usr/lib/systemd/system/elastic-etcd-discovery.socket", "/usr/lib/systemd/system/elastic-etcd-metrics.timer",
 		"/usr/lib/systemd/system/elastic-etcd-maintain.service", "/usr/lib/systemd/system/elastic-etcd-maintain.timer",
+		"/usr/lib/systemd/system/elastic-etcd-wake.service",
 		"/usr/lib/systemd/system/elastic-etcd-frequent.service", "/usr/lib/systemd/system/elastic-etcd-frequent.timer",
 		"/usr/lib/systemd/system/elastic-etcd-secret@.service", "/usr/lib/systemd/system/elastic-etcd-leave.service",
 		"/usr/lib/systemd/system/elastic-etcd-endpoints.service", "/usr/lib/systemd/system/elastic-etcd-endpoints.timer",

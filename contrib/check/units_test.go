@@ -111,7 +111,8 @@ func TestUnitsVerify(t *testing.T) {
 			"etcd.service.d/enabled.conf": "[Unit]\nRequires=elastic-etcd.service\n"}},
 		{"discovery", map[string]string{"elastic-etcd-discovery.service": read(t, discoveryFile), "elastic-etcd-discovery.socket": read(t, socketFile)}},
 		{"metrics", map[string]string{"elastic-etcd-metrics.service": read(t, metricsFile), "elastic-etcd-metrics.timer": read(t, timerFile)}},
-		{"maintain", map[string]string{"elastic-etcd-maintain.service": read(t, maintainFile), "elastic-etcd-maintain.timer": read(t, maintainTimer)}},
+		{"maintain", map[string]string{"elastic-etcd-maintain.service": read(t, maintainFile), "elastic-etcd-maintain.timer": read(t, maintainTimer),
+			"elastic-etcd-wake.service": read(t, wakeFile)}},
 		{"endpoints", map[string]string{"elastic-etcd-endpoints.service": read(t, followFile), "elastic-etcd-endpoints.timer": read(t, followTimer)}},
 		{"snapshot", map[string]string{"elastic-etcd-snapshot.service": read(t, saveFile), "elastic-etcd-snapshot.timer": read(t, dailyFile)}},
 		{"frequent", map[string]string{"elastic-etcd-frequent.service": read(t, frequentFile), "elastic-etcd-frequent.timer": read(t, frequentTimer)}},
@@ -134,7 +135,7 @@ func TestUnitsVerify(t *testing.T) {
 // user.
 func TestHardened(t *testing.T) {
 	need(t, "systemd-analyze", "systemd")
-	for file, most := range map[string]int{discoveryFile: 15, oneshotFile: 25, maintainFile: 25, followFile: 25, metricsFile: 25, saveFile: 25, frequentFile: 25, holdFile: 25, leaveFile: 25, fleetLockFile: 25, secretUnit: 15} { // in tenths
+	for file, most := range map[string]int{discoveryFile: 15, oneshotFile: 25, maintainFile: 25, wakeFile: 25, followFile: 25, metricsFile: 25, saveFile: 25, frequentFile: 25, holdFile: 25, leaveFile: 25, fleetLockFile: 25, secretUnit: 15} { // in tenths
 		stdout, stderr, code := run(t, exec.Command("systemd-analyze", "security", "--offline=true", "--no-pager",
 			fmt.Sprintf("--threshold=%d", most), filepath.Join("..", file)))
 		if code != 0 || stderr != "" {

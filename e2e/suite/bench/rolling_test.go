@@ -21,10 +21,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// BenchmarkRolling compares two ways to restart three booted hosts: restart --all, with the timer as it is shipped, and
-// systemctl. Meanwhile, a client writes to each member.
+// BenchmarkRolling compares two ways to restart three booted hosts: restart --all, and systemctl. Meanwhile,
+// a client writes to each member.
 func BenchmarkRolling(b *testing.B) {
-	const promised = time.Minute + 3*10*time.Second
 	site := machine.New(b, "/")
 	hosts := bootThree(b, site)
 	clients := clientOfEach(b, site, hosts)
@@ -35,15 +34,16 @@ func BenchmarkRolling(b *testing.B) {
 		}))
 		pauses.bare = append(pauses.bare, longestWithoutWrite(b, clients, func() {
 			asLong := time.After(total.tool[len(total.tool)-1]) // measure for equally long, because the longest pause grows with the time measured
-			for _, m := range hosts {
-				m.Run("systemctl", "restart", "etcd")
-				waitTolerant(m)
-			}
+			total.bare = append(total.bare, timed(func() {
+				for _, m := range hosts {
+					m.Run("systemctl", "restart", "etcd")
+				}
+			}))
 			<-asLong
 		}))
-		total.bare = append(total.bare, promised)
+		waitTolerant(hosts[0])
 	}
-	total.report(b, "`restart --all` of three", "one period of the timer and 10 s a member")
+	total.report(b, "`restart --all` of three", "`systemctl restart` on one host after the other")
 	pauses.report(b, "no write is acknowledged during `restart --all`", "`systemctl restart` on one host after the other, watched for as long")
 }
 
@@ -58,10 +58,9 @@ func installThree(b *testing.B, site *machine.Site) (hosts []*machine.Machine, s
 	for range 3 {
 		m := site.Machine()
 		m.Copy(elastic, "/usr/bin/elastic-etcd")
-		m.Copy(etcd, "/usr/bin/etcd")
-		m.Write("/etc/systemd/system/etcd.service", systemd.EtcdUnit, 0o644)
+		m.Copy(etcd, "/usr/lib/elastic-etcd/etcd/"+etcds.Minor(scenario.BenchmarkVersion)+"/etcd")
 		m.Link("/usr/bin/elastic-etcd", "/etc/systemd/system-generators/elastic-etcd-generator")
-		for _, unit := range []string{"elastic-etcd-maintain.service", "elastic-etcd-maintain.timer"} {
+		for _, unit := range []string{"elastic-etcd-maintain.service", "elastic-etcd-maintain.timer", wakeService} {
 			m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/")+unit, "/etc/systemd/system/"+unit)
 		}
 		m.Boot()

@@ -22,7 +22,8 @@ import (
 // raft log, so the status is not read at every poll.
 const maxStatusAge = time.Second
 
-// usualAnswerTime is enough for a host to start maintain and to check a task. A shorter wait is not logged.
+// usualAnswerTime is enough for an idle host to start maintain and check a task, or to restart etcd. A shorter wait is
+// not logged.
 const usualAnswerTime = 5 * time.Second
 
 // operation is one task of a session, while the coordinator runs it on all hosts.
@@ -88,7 +89,8 @@ func (c *operation) joinSeries(ctx context.Context) error {
 }
 
 func (c *operation) run(ctx context.Context) error {
-	for began := time.Now(); ; {
+	began := time.Now()
+	for requestedAt := began; ; {
 		before := c.rule.Report(c.rule.Order.Permit.Member)
 		c.rule = c.rule.Update(c.poll(ctx))
 		c.logProgress()
@@ -108,13 +110,14 @@ func (c *operation) run(ctx context.Context) error {
 			if err := c.grantPermit(ctx, step.Permit); err != nil {
 				return err
 			}
+			requestedAt = time.Now()
 		case c.rule.OwesHeartbeat(before):
 			c.ownership.replaceOrder(ctx, c.rule.Order)
 		}
 		if time.Since(began) > usualAnswerTime {
 			c.logWait(step.WaitingFor)
 		}
-		sleep.For(ctx, pollInterval)
+		sleep.For(ctx, pollPause(time.Since(requestedAt)))
 	}
 }
 

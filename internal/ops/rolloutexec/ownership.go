@@ -15,7 +15,15 @@ import (
 
 // pollInterval is the pause between two reads of the keys during an operation. A watch would be faster, but it would
 // have to be reestablished whenever its member restarts.
-const pollInterval = 50 * time.Millisecond
+const pollInterval = 200 * time.Millisecond
+
+// pollPause is shorter than pollInterval soon after a new task or permit, because each step waits for three polls.
+func pollPause(sinceRequest time.Duration) time.Duration {
+	if sinceRequest < usualAnswerTime {
+		return pollInterval / 4
+	}
+	return pollInterval
+}
 
 // ownership is a session's exclusive use of rollout.CurrentKey. Its methods may be called concurrently.
 type ownership struct {

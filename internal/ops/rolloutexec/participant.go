@@ -97,8 +97,18 @@ func (f *participation) participate(ctx context.Context) (err error) {
 	f.rule.Record = f.disk.Read()
 	f.readAt = time.Now()
 	f.heartbeats = rollout.Heartbeats{}
+	f.heartbeats.Record(f.keys.Require, f.current.Value)
+
+	var request rollout.Order // the first Order with the current task and permit
+	requestedAt := time.Now()
 	for began := time.Now(); ; f.rule.RunningFor = time.Since(began) {
-		switch move := f.rule.Next(f.keys.Require, f.current.Value); move.Action {
+		move := f.rule.Next(f.keys.Require, f.current.Value)
+		if move.Order.Serial != request.Serial || move.Order.Permit != request.Permit {
+			request = move.Order
+			requestedAt = time.Now()
+		}
+
+		switch move.Action {
 		case rollout.Leave:
 			return f.stepErr
 		case rollout.Reject:
@@ -111,7 +121,8 @@ func (f *participation) participate(ctx context.Context) (err error) {
 			f.checkAndExecute(ctx, move)
 			f.readAt = time.Now()
 		}
-		continues := f.await(ctx)
+
+		continues := f.await(ctx, pollPause(time.Since(requestedAt)))
 		if !continues {
 			return f.stepErr
 		}
@@ -129,7 +140,7 @@ func (f *participation) dryRun() error {
 
 // await reads the Order again, and then sends this host's report unless the cluster already has it. It returns false
 // if ctx is canceled, or if no quorum has answered for rollout.ReportTimeout.
-func (f *participation) await(ctx context.Context) bool {
+func (f *participation) await(ctx context.Context, pause time.Duration) bool {
 	for time.Since(f.readAt) < rollout.ReportTimeout && ctx.Err() == nil {
 		keys, err := f.store.List(ctx, rollout.Prefix)
 		if err != nil {
@@ -146,25 +157,24 @@ func (f *participation) await(ctx context.Context) bool {
 			}
 		}
 
-		isReplay := f.heartbeats.IsStale(f.keys.Require, current.Value)
-		if isReplay { // it must neither keep this run alive, nor make it check an earlier task again
-			current = f.current
+		// A replayed Order must neither keep this run alive, nor make it check an earlier task again.
+		changed := current.Revision != f.current.Revision && !f.heartbeats.IsStale(f.keys.Require, current.Value)
+		if changed {
+			f.current = current
+			f.heartbeats.Record(f.keys.Require, current.Value)
 		}
-		f.heartbeats.Record(f.keys.Require, current.Value)
-
-		changed := current.Revision != f.current.Revision
 		f.rule.SinceLastRead = time.Since(f.readAt)
 		f.readAt = time.Now()
-		f.current = current
 		f.rule.UnchangedFor += min(f.rule.SinceLastRead, rollout.HeartbeatInterval) // capped, because no heartbeat can be written without a quorum
-		if report.Lease != current.Lease || !bytes.Equal(report.Value, f.rule.Report.Sign(f.keys.Sign)) {
+
+		if report.Lease != f.current.Lease || !bytes.Equal(report.Value, f.rule.Report.Sign(f.keys.Sign)) {
 			f.send(ctx)
 		}
 		if changed {
 			f.rule.UnchangedFor = 0
 			return true
 		}
-		return sleep.For(ctx, pollInterval)
+		return sleep.For(ctx, pause)
 	}
 	return false
 }

@@ -82,7 +82,8 @@ type fakeHost struct {
 	during                 func()        // runs once, while its etcd is down
 	off                    bool          // it has no power
 	stopTimer              func()
-	errs                   []string // of its runs of maintain
+	runMaintain            func(context.Context) error // for its commands; may be nil
+	errs                   []string                    // of its runs of maintain
 }
 
 // inWorld runs a test on a cluster whose first host is the leader, and whose timers are running.
@@ -259,7 +260,7 @@ func (h *fakeHost) command(ctx context.Context, o Options, t rollout.Task) (Resu
 
 func (h *fakeHost) begin(ctx context.Context, o Options) (*Session, error) {
 	o.Title, o.IgnorePatroni = "restart --all", true
-	return begin(ctx, o, cluster{status: h.status(), store: fakeStore{h}, log: h.w.log, timeout: h.w.timeout, keys: h.bothKeys, disk: h.disk,
+	return begin(ctx, o, cluster{status: h.status(), store: fakeStore{h}, log: h.w.log, timeout: h.w.timeout, keys: h.bothKeys, disk: h.disk, runMaintain: h.runMaintain,
 		observe: func(context.Context) (joiner.Status, error) { return h.status(), nil }})
 }
 

@@ -332,7 +332,8 @@ func (c Coordinator) notReady(unable, missing []memberState) *Stop {
 	case len(unable) > 0:
 		return refused(text, "fix that, "+thenRetry)
 	case tooEarly:
-		return notNow(fmt.Sprintf("--timeout=%s is too short, because each host looks for a rolling operation only once a minute: %s", c.Timeout, text),
+		return notNow(fmt.Sprintf("--timeout=%s is too short, because a host without elastic-etcd-wake.service "+
+			"looks for a rolling operation only once a minute: %s", c.Timeout, text),
 			fmt.Sprintf("run this command again with --timeout=%s or more", ReportTimeout))
 	}
 	return notNow(text, "on that host, install this version of elastic-etcd, and run systemctl enable --now elastic-etcd-maintain.timer; "+
@@ -349,7 +350,7 @@ func describeWait(missing []memberState) string {
 	for _, t := range missing {
 		names = append(names, Name(t.Member))
 	}
-	return "the next run of maintain on " + strings.Join(names, ", ") + ", which takes up to a minute"
+	return "the next run of maintain on " + strings.Join(names, ", ") + ", which takes up to a minute without elastic-etcd-wake.service"
 }
 
 // currentMembers returns the current members in the sequence in which they act.

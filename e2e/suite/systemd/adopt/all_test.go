@@ -97,7 +97,7 @@ func TestSystemdAdoptHostThatRanAlone(t *testing.T) {
 func installTimersAndSecret(hosts ...*machine.Machine) {
 	line := secret.New().Reveal()
 	for _, m := range hosts {
-		for _, unit := range []string{"maintain.service", "maintain.timer", "snapshot.service", "snapshot.timer", "frequent.service", "frequent.timer"} {
+		for _, unit := range []string{"maintain.service", "maintain.timer", "wake.service", "snapshot.service", "snapshot.timer", "frequent.service", "frequent.timer"} {
 			m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/elastic-etcd-")+unit, "/etc/systemd/system/elastic-etcd-"+unit)
 		}
 		m.Write("/etc/systemd/system/elastic-etcd-maintain.timer.d/fast.conf", "[Timer]\nOnActiveSec=1s\nOnUnitInactiveSec=10s\nRandomizedDelaySec=0\n", 0o644)

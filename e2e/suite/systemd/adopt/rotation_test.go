@@ -20,10 +20,9 @@ func TestSystemdOntoSecret(t *testing.T) {
 	token := f.NewToken(3)
 	hosts := []*machine.Machine{f.NewHost(token), f.NewHost(token), f.NewHost(token)}
 	for _, h := range hosts {
-		for _, unit := range []string{"maintain.service", "maintain.timer", "secret@.service"} {
+		for _, unit := range []string{"maintain.service", "maintain.timer", "wake.service", "secret@.service"} {
 			h.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/elastic-etcd-")+unit, "/etc/systemd/system/elastic-etcd-"+unit)
 		}
-		h.Write("/etc/systemd/system/elastic-etcd-maintain.timer.d/fast.conf", "[Timer]\nOnActiveSec=1s\nOnUnitInactiveSec=2s\nRandomizedDelaySec=0\n", 0o644)
 		h.Boot()
 	}
 	for _, h := range hosts {

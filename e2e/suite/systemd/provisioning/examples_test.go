@@ -114,7 +114,7 @@ func dryRunOfSetup(f *systemd.Fleet) (report setup.Report) {
 
 // hasUnits installs the units of the package that a member uses.
 func hasUnits(m *machine.Machine) {
-	for _, name := range []string{"maintain", "snapshot", "frequent", "secret@", "leave"} {
+	for _, name := range []string{"maintain", "wake", "snapshot", "frequent", "secret@", "leave"} {
 		files, _ := filepath.Glob(repo.Path("contrib/systemd/usr/lib/systemd/system/elastic-etcd-") + name + ".*")
 		for _, file := range files {
 			m.Copy(file, strings.TrimPrefix(file, repo.Path("contrib/systemd")))

@@ -101,7 +101,7 @@ func newPatroniSite(t *testing.T, modules string) *patroniSite {
 	return s
 }
 
-// withPackages boots a host that has the packages of etcd, and a timer that does not keep the test waiting.
+// withPackages boots a host that has the packages of etcd.
 func (s *patroniSite) withPackages() *machine.Machine {
 	m := withSecret(s.ReadmeFleet, s.BootWithPackage())
 	const editor = "/usr/lib/systemd/system/elastic-etcd-secret@.service"
@@ -113,8 +113,6 @@ func (s *patroniSite) withPackages() *machine.Machine {
 			s.Logf("%s:\n%s", m.Name, journal)
 		}
 	})
-	const dir = "/etc/systemd/system/elastic-etcd-maintain.timer.d"
-	m.Shell("mkdir -p " + dir + `; printf '[Timer]\nOnActiveSec=\nOnActiveSec=5s\nOnUnitInactiveSec=5s\nRandomizedDelaySec=0\n' >` + dir + "/soon.conf; systemctl daemon-reload")
 	return m
 }
 

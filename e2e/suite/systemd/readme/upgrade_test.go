@@ -24,9 +24,6 @@ func TestOperationsUpgrade(t *testing.T) {
 	})
 	snapshotPastBootstrap(s, second)
 	for _, m := range hosts {
-		m.Shell(`mkdir -p /etc/systemd/system/elastic-etcd-maintain.timer.d
-			printf '[Timer]\nOnActiveSec=1s\nOnUnitInactiveSec=3s\nRandomizedDelaySec=0\n' >/etc/systemd/system/elastic-etcd-maintain.timer.d/short.conf
-			systemctl daemon-reload && systemctl restart elastic-etcd-maintain.timer`)
 		s.AddEtcdPackages(m, "3.5", "3.7")
 	}
 	s.AddEtcdPackages(first, "3.6")

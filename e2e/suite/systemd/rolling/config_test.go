@@ -22,7 +22,7 @@ const (
 	readRecord = asAdmin + "etcdctl get --print-value-only " + recordKey
 )
 
-// configuredHosts returns a cluster whose hosts answer a rolling operation within seconds.
+// configuredHosts returns a cluster whose timers repair and report the settings within seconds.
 func configuredHosts(f *systemd.Fleet, n int) []*machine.Machine {
 	f.Helper()
 	hosts := rolloutHosts(f, n)

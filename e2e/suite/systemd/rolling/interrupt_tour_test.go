@@ -18,7 +18,6 @@ func TestOperationsInterrupted(t *testing.T) {
 	r := rollingRestart{f, rolloutHosts(f, 3)}
 	for _, m := range r.hosts {
 		systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/stay.conf", "[Service]\nExecStopPost=/bin/sh -c 'while test -e /run/stay-down; do sleep 0.1; done'\n")
-		timerEvery(m, "4s")
 	}
 	waitAllHealthy(r.hosts[0])
 	for _, signal := range []string{"SIGHUP", "SIGKILL"} {

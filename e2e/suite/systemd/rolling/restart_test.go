@@ -32,8 +32,7 @@ type restarted struct {
 }
 
 const (
-	ifChanged   = "elastic-etcd restart --if-changed"
-	runMaintain = "systemctl start elastic-etcd-maintain.service"
+	ifChanged = "elastic-etcd restart --if-changed"
 )
 
 // atOnce runs restart on all hosts at the same moment. No etcd may stop before the previous one runs again.

@@ -65,13 +65,15 @@ func occupyPort(m *machine.Machine) string {
 	return address
 }
 
-// TestSystemdRolloutFaults takes restart --all through the faults that an operator meets.
+// TestSystemdRolloutFaults takes restart --all through the faults that an operator meets. One host has only the
+// timer, like a host with an earlier release.
 func TestSystemdRolloutFaults(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	hosts := rolloutHosts(f, 3)
 	a, b, c := hosts[0], hosts[1], hosts[2]
 	named := func(m *machine.Machine) string { return fmt.Sprintf("host %q", m.Addr) }
-	timerEvery(a, "4s")
+	c.Run("systemctl", "mask", "--now", wakeService)
+	timerEvery(a, "4s") // for doctor's samples
 	timerEvery(b, "4s")
 	waitAllHealthy(a)
 	doctorReportsStopAndKill(f, a, b)

@@ -14,9 +14,6 @@ import (
 func TestOperationsOutage(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	hosts := rolloutHosts(f, 2)
-	for _, m := range hosts {
-		timerEvery(m, "4s")
-	}
 	before := etcdRuns(hosts)
 	f.Shell(hosts[0], restartAll, "78", "pass --yes")
 	f.Shell(hosts[0], restartAll+" --yes", "0")

@@ -15,7 +15,6 @@ func TestSystemdServes(t *testing.T) {
 	hosts := rolloutHosts(f, 3)
 	a := hosts[0]
 	for _, m := range hosts {
-		timerEvery(m, "2s")
 		m.Shell("cp " + systemd.ConfigFile + " /root/good.conf")
 	}
 	waitAllHealthy(a)

@@ -138,7 +138,6 @@ func TestTrialStartInRollout(t *testing.T) {
 	hosts := rolloutHosts(f, 3)
 	a, b := hosts[0], hosts[1]
 	for _, m := range hosts {
-		timerEvery(m, "2s")
 		f.AddEtcdPackages(m, "3.5", "3.6")
 	}
 	waitAllHealthy(a)
