@@ -5,18 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -145,21 +141,4 @@ func deniedError(denial joiner.Plan) error {
 		return exit.OfPlanWithReason(denial)
 	}
 	return exit.Errorf("%w: %w", errLogin, exit.OfPlanWithReason(denial))
-}
-
-// observer is the part of host.Host that an adoption uses. It cannot change anything.
-type observer interface {
-	ReadDisk() (joiner.Disk, error)
-	Observe(context.Context) (joiner.Observation, error)
-	Survey(context.Context, []joiner.Member, joiner.Observation) []joiner.Sighting
-	Close()
-}
-
-func openHost(s settings.Settings) (observer, error) { return openQuietly(s) }
-
-// openQuietly connects without logging, because some attempts are expected to fail.
-func openQuietly(s settings.Settings) (*host.Host, error) {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	return host.New(s, logging.NewReporter(log))
 }

@@ -47,13 +47,8 @@ type adoption struct {
 	open     func(settings.Settings) (observer, error)
 }
 
-// Propose returns a configuration for the etcd that a unit runs. The parameter given holds the flags that FlagsToStore
-// returned, and o holds their parsed values.
-func Propose(ctx context.Context, t *etcdunit.Target, given Flags, o settings.Options, env environ.Vars) (Proposal, error) {
-	a := &adoption{unit: t, env: env, options: o, open: openHost}
-	return a.propose(ctx, given)
-}
-
+// propose returns a configuration for the etcd that the unit runs. The parameter given holds the flags that FlagsToStore
+// returned, and a.options must hold their parsed values.
 func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 	a.flags = Flags{"unit": a.unit.Name}
 	maps.Copy(a.flags, given)

@@ -39,20 +39,23 @@ func configuredSecret(conf *conffile.Config) string {
 
 // readSecret returns the secret for --all. A secret that the host already has is never replaced.
 func (c Command) readSecret() (secret.CAs, error) {
-	conf, _ := conffile.Read("") // the check of the draft reports any error
+	conf, _ := conffile.Read(c.root) // the check of the draft reports any error
 	path := cmp.Or(configuredSecret(conf), confwrite.SecretPath)
-	installed, err := secret.ReadFile(path)
+	installed, err := secret.ReadFile(c.path(path))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, exit.Refused(fmt.Errorf("the installed secret cannot be read, and adopt does not overwrite it: %w; move %s away", err, path))
+		return nil, exit.Refused(fmt.Errorf("the installed secret cannot be read, and adopt does not overwrite it: %w", err)).
+			WithHint("move " + path + " away")
 	}
+
 	source := c.Options.Fleet.SecretPath()
 	if source == "" && installed == nil {
-		return nil, exit.Usagef("--all needs a secret, which must be the same on all hosts: pass --secret-file=FILE").
-			WithHint("if no host has one yet, create it with: elastic-etcd secret new >etcd.secret")
+		return nil, exit.Usagef("--all needs a secret, which must be the same on all hosts").
+			WithHint("pass --secret-file=FILE. If no host has one yet, create it with: elastic-etcd secret new >etcd.secret")
 	}
 	if source == "" {
 		return installed, nil
 	}
+
 	given, err := confwrite.ReadSecretOnce(source)
 	switch {
 	case err != nil:
@@ -60,8 +63,8 @@ func (c Command) readSecret() (secret.CAs, error) {
 	case installed == nil:
 		return given, nil
 	case slices.ContainsFunc(given, func(ca *secret.CA) bool { return installed.ByID(ca.ID) == nil }):
-		return nil, exit.Refused(fmt.Errorf("--secret-file has the secret %s, but %s has %s, which adopt does not overwrite: "+
-			"if the other hosts use the installed secret, omit --secret-file, and otherwise move the installed file away", given, path, installed))
+		return nil, exit.Refused(fmt.Errorf("--secret-file has the secret %s, but %s has %s, which adopt does not overwrite", given, path, installed)).
+			WithHint("if the other hosts use the installed secret, omit --secret-file, and otherwise move the installed file away")
 	}
 	return installed, nil
 }
@@ -71,29 +74,32 @@ func (c Command) draft(file *confwrite.File) (*conffile.Config, error) {
 	if !c.All {
 		return file.Draft(), nil
 	}
-	draft, err := draftOf(*file)
+
+	draft, err := c.draftOf(*file)
 	if err != nil {
 		return nil, err
 	}
+
 	if configuredSecret(draft) == "" {
 		file.Variables = append(file.Variables, confwrite.Variable{Name: environ.OfFlag(signingFlag), Value: confwrite.SecretPath})
 	}
 	if every := environ.OfFlag("snapshot-every"); draft.Variables().Get(every) == "" {
 		file.Variables = append(file.Variables, confwrite.Variable{Name: every, Value: conffile.SetupSnapshotEvery})
 	}
-	if draft, err = draftOf(*file); err != nil {
+
+	if draft, err = c.draftOf(*file); err != nil {
 		return nil, err
 	}
 	draft.Secret = &secret.Source{Name: configuredSecret(draft), CAs: c.secret}
 	return draft, nil
 }
 
-func draftOf(file confwrite.File) (*conffile.Config, error) {
+func (c Command) draftOf(file confwrite.File) (*conffile.Config, error) {
 	text, err := file.Text()
 	if err != nil {
 		return nil, err
 	}
-	draft, err := conffile.DraftText("", confwrite.Path, text)
+	draft, err := conffile.DraftText(c.root, confwrite.Path, text)
 	if err != nil {
 		return nil, exit.Refused(err)
 	}
@@ -104,7 +110,7 @@ func draftOf(file confwrite.File) (*conffile.Config, error) {
 // because those hosts' reports may be outdated or forged.
 func (c Command) checkSecret(ctx context.Context, draft *conffile.Config) (warnings []string, err error) {
 	for _, r := range c.secretRisks(ctx, draft) {
-		if path := draft.Secret.Name; !exists(path) {
+		if path := draft.Secret.Name; !c.exists(path) {
 			return nil, exit.Refused(fmt.Errorf("--secret-file has the secret %s, and with it %s", c.secret, r.Text)).
 				WithHint("pass the secret that they keep in " + confwrite.SecretPath + ". If it is lost, install the new one as " + path + " on all hosts")
 		}
@@ -119,14 +125,15 @@ func (c Command) secretRisks(ctx context.Context, draft *conffile.Config) []risk
 	if err != nil {
 		return nil
 	}
-	h, err := openQuietly(s)
+	h, err := c.open(s)
 	if err != nil {
 		return nil
 	}
 	defer h.Close()
+
 	o, _ := h.Observe(ctx)
 	status, _ := joiner.StatusOf(s.Policy, o)
-	return risk.OfSecrets(status, risk.ReadSettings(ctx, h, status))
+	return risk.OfSecrets(status, h.ReadSettings(ctx, status))
 }
 
 // installSecret writes the secret of a draft, unless its file exists. remove undoes that.
@@ -135,22 +142,19 @@ func (c Command) installSecret(draft *conffile.Config, t *etcdunit.Target) (remo
 	if !c.All {
 		return remove, nil
 	}
+
 	if err := statedir.MakeCertsDir(string(t.CertsDir)); err != nil { // the sandbox of maintain allows only directories that exist
 		return remove, exit.WriteFailed(err)
 	}
+
 	path := draft.Secret.Name
-	if exists(path) {
+	if c.exists(path) {
 		return remove, nil
 	}
-	if _, err := atomicfile.Write(path, confwrite.SecretText(c.secret), 0o600); err != nil {
+	if _, err := atomicfile.Write(c.path(path), confwrite.SecretText(c.secret), 0o600); err != nil {
 		return remove, exit.WriteFailed(err)
 	}
-	return func() { os.Remove(path) }, nil
-}
-
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
+	return func() { os.Remove(c.path(path)) }, nil
 }
 
 // describeTimers lists the timers that --all has to enable. Without that flag, it records whether the maintenance is off.
@@ -160,6 +164,7 @@ func (r *Report) describeTimers(ctx context.Context, m etcdunit.Manager, all boo
 		r.lacksMaintenance = err == nil && state.Active != "active"
 		return
 	}
+
 	var installed []string
 	for _, timer := range []string{maintainTimer, snapshotTimer} {
 		state, err := m.State(ctx, timer)
@@ -173,6 +178,7 @@ func (r *Report) describeTimers(ctx context.Context, m etcdunit.Manager, all boo
 			r.Timers = append(r.Timers, timer)
 		}
 	}
+
 	if len(installed) > 0 {
 		r.Undo = "systemctl disable --now " + strings.Join(installed, " ") + " && " + r.Undo
 	}
@@ -182,6 +188,7 @@ func enableTimers(ctx context.Context, m etcdunit.Manager, timers []string) erro
 	if len(timers) == 0 {
 		return nil
 	}
+
 	err := m.Enable(ctx, timers...)
 	if err == nil {
 		err = m.Reload(ctx)
@@ -190,7 +197,7 @@ func enableTimers(ctx context.Context, m etcdunit.Manager, timers []string) erro
 		err = errors.Join(err, m.Start(ctx, timer))
 	}
 	if err != nil {
-		return exit.Unexpected(fmt.Errorf("the configuration was written, but the timers are off: %w; run this command again", err))
+		return exit.Unexpected(fmt.Errorf("the configuration was written, but the timers are off: %w", err)).WithHint("run this command again")
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -32,6 +31,7 @@ type Command struct {
 	Env              environ.Vars
 	Checker          Checker
 
+	machine
 	secret secret.CAs // with All
 }
 
@@ -44,13 +44,19 @@ type Checker interface {
 
 // Run adopts this host, or checks it if it already has a configuration.
 func (c Command) Run(ctx context.Context, given Flags) (Report, error) {
+	c.machine = thisMachine()
+	return c.run(ctx, given)
+}
+
+func (c Command) run(ctx context.Context, given Flags) (Report, error) {
 	given, err := FlagsToStore(given)
 	if err != nil {
 		return Report{}, err
 	}
-	if os.Geteuid() != 0 {
+	if c.uid != 0 {
 		return Report{}, exit.Refused(errors.New("adopt needs to read etcd's data and private keys: run it as root"))
 	}
+
 	if c.All {
 		if c.secret, err = exit.RunInterruptibly(ctx, c.readSecret); err != nil {
 			return Report{}, err
@@ -61,7 +67,8 @@ func (c Command) Run(ctx context.Context, given Flags) (Report, error) {
 		c.Options.Fleet.SecretFile = ""
 		c.Options.Fleet.SigningSecretFile = ""
 	}
-	if conf, _ := conffile.Read(""); conf != nil {
+
+	if conf, _ := conffile.Read(c.root); conf != nil {
 		return c.checkAdopted(ctx, given)
 	}
 	return c.adoptNew(ctx, given)
@@ -69,16 +76,19 @@ func (c Command) Run(ctx context.Context, given Flags) (Report, error) {
 
 // adoptNew adopts a host that has no configuration yet.
 func (c Command) adoptNew(ctx context.Context, given Flags) (none Report, err error) {
-	t, err := RunningUnit(ctx, c.Unit)
+	t, err := c.runningUnit(ctx, c.Unit)
 	if err != nil {
 		return none, err
 	}
 	defer t.Close()
+
 	t.Etcd.WrapperPassesEnv = c.WrapperPassesEnv
-	proposal, err := Propose(ctx, t, given, c.Options, c.Env)
+	a := &adoption{unit: t, env: c.Env, options: c.Options, open: c.open}
+	proposal, err := a.propose(ctx, given)
 	if err != nil {
 		return none, err
 	}
+
 	return c.install(ctx, t, proposal.File, proposal.Report(t.Name))
 }
 
@@ -88,11 +98,12 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 	if err != nil {
 		return report, err
 	}
-	change, err := confwrite.ThisHost(t).Prepare(file)
+	change, err := c.installer(t).Prepare(file)
 	if err != nil {
 		return report, err
 	}
 	report = report.withChange(change)
+
 	if c.All {
 		warnings, err := c.checkSecret(ctx, draft)
 		if err != nil {
@@ -104,12 +115,19 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 	report.Warnings = append(report.Warnings, warnings...)
 	report.Secret = format.OrNull(c.secret.String())
 	report.describeTimers(ctx, t.Manager, c.All)
-	if isComplete := change.Text == file.Earlier && len(report.Timers) == 0 && exists(configuredSecret(draft)); isComplete {
-		report.State = Unchanged
-	}
-	if err != nil || !c.Yes || report.State == Unchanged {
+	if err != nil {
 		return report, err
 	}
+
+	isComplete := change.Text == file.Earlier && len(report.Timers) == 0 && c.exists(configuredSecret(draft))
+	if isComplete {
+		report.State = Unchanged
+		return report, nil
+	}
+	if !c.Yes {
+		return report, nil
+	}
+
 	removeSecret, err := c.installSecret(draft, t)
 	if err != nil {
 		return report, err
@@ -122,6 +140,7 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 		removeSecret()
 		return report, err
 	}
+
 	report.State = Written
 	if !c.All {
 		return report, nil
@@ -139,16 +158,18 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 // checkAdopted checks a host that already has a configuration. If an earlier run of adopt was killed after
 // it wrote the file but before it reloaded systemd, it performs the reload. With All, it adds what the host lacks.
 func (c Command) checkAdopted(ctx context.Context, given Flags) (Report, error) {
-	conf, _ := conffile.Read("") // CheckHost reports any error
+	conf, _ := conffile.Read(c.root) // CheckHost reports any error
 	report, err := ReportExisting(conf, given)
 	if err != nil {
 		return report, err
 	}
-	t, err := etcdunit.Named(ctx, conf.Unit)
+
+	t, err := c.namedUnit(ctx, conf.Unit)
 	if err != nil {
 		return report, err
 	}
 	defer t.Close()
+
 	file := confwrite.File{By: command, Earlier: report.Text}
 	if report.Warnings, err = c.checkPeersOfAdopted(ctx, t, conf, file); err != nil {
 		return report, err
@@ -156,6 +177,7 @@ func (c Command) checkAdopted(ctx context.Context, given Flags) (Report, error) 
 	if c.All {
 		return c.install(ctx, t, file, report)
 	}
+
 	if c.Yes && !t.Unit.Wired {
 		if err := t.Reload(ctx); err != nil {
 			return report, err

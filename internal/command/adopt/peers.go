@@ -56,7 +56,7 @@ func (c Command) checkPeersOfAdopted(ctx context.Context, t *etcdunit.Target, co
 	if err != nil {
 		return nil, nil // the check of the configuration reports it, with the line
 	}
-	h, err := openHost(s)
+	h, err := c.open(s)
 	if err != nil {
 		return nil, nil // likewise
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -34,6 +35,8 @@ type testHost struct {
 	admin string
 	// damagedLater stops etcd and damages its data once the cluster has been queried.
 	damagedLater bool
+	// otherSecrets are those of the hosts that do not have the given one.
+	otherSecrets map[joiner.ID][]string
 
 	tried       []string // the certificates of the connections
 	connections int      // the number of open connections
@@ -76,6 +79,10 @@ func (h *testHost) Observe(context.Context) (joiner.Observation, error) {
 
 func (h *testHost) Survey(context.Context, []joiner.Member, joiner.Observation) []joiner.Sighting {
 	return h.sightings
+}
+
+func (h *testHost) ReadSettings(context.Context, joiner.Status) risk.SettingsFacts {
+	return risk.SettingsFacts{OtherSecrets: h.otherSecrets}
 }
 
 func (h *testHost) Close() { h.connections-- }

@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// RunningUnit returns the unit with the given name. If name is empty, it returns the only unit that runs an etcd.
-func RunningUnit(ctx context.Context, name string) (*etcdunit.Target, error) {
+// runningUnit returns the unit with the given name. If name is empty, it returns the only unit that runs an etcd.
+func runningUnit(ctx context.Context, name string) (*etcdunit.Target, error) {
 	if !generator.Booted() {
 		return nil, exit.Refused(errors.New(`adopt configures a systemd unit, but systemd does not run this host: see "Adopt a running cluster" in the manual`))
 	}
