@@ -12,18 +12,16 @@ import (
 // isolate mounts workDir, and adds addresses to the loopback interface. It first makes sure that this process has its own
 // namespaces, because systemd starts a unit without them if it may not create any.
 func isolate(addresses []netip.Addr) error {
-	for _, kind := range []string{"mnt", "net"} {
-		own, ownErr := os.Readlink("/proc/self/ns/" + kind)
-		hosts, hostErr := os.Readlink("/proc/1/ns/" + kind)
-		if ownErr != nil || hostErr != nil || own == hosts {
-			return errors.New("systemd cannot create namespaces on this host")
-		}
+	if !hasOwnNamespaces("/proc") {
+		return errors.New("systemd cannot create namespaces on this host")
 	}
+
 	// etcd preallocates 128 MB for its write-ahead log. ramfs cannot do that, so the files stay sparse, and take neither
 	// that much memory nor any space on a disk.
 	if err := syscall.Mount("ramfs", workDir, "ramfs", syscall.MS_NOSUID|syscall.MS_NODEV, "mode=0700"); err != nil {
 		return fmt.Errorf("mount a ramfs: %w", err)
 	}
+
 	for _, ip := range addresses {
 		if ip.IsLoopback() || ip.IsUnspecified() {
 			continue
@@ -33,6 +31,17 @@ func isolate(addresses []netip.Addr) error {
 		}
 	}
 	return nil
+}
+
+func hasOwnNamespaces(proc string) bool {
+	for _, kind := range []string{"mnt", "net"} {
+		own, ownErr := os.Readlink(proc + "/self/ns/" + kind)
+		hosts, hostErr := os.Readlink(proc + "/1/ns/" + kind)
+		if errors.Join(ownErr, hostErr) != nil || own == hosts {
+			return false
+		}
+	}
+	return true
 }
 
 // addToLoopback does what "ip address add IP dev lo" does: see rtnetlink(7).

@@ -28,8 +28,10 @@ import (
 const workDir = "/dev/pts"
 
 const (
-	configFile = workDir + "/etcd.yml"
-	logPrefix  = workDir + "/log"
+	configName = "etcd.yml"
+	configFile = workDir + "/" + configName
+	logName    = "log" // how the names of etcd's log files begin
+	logPrefix  = workDir + "/" + logName
 )
 
 // plan is what the supervisor runs.
@@ -59,7 +61,9 @@ func (s Start) binary() string {
 func newPlan(s Start) (p plan, err error) {
 	conf := s.Settings.EtcdConf
 	conf.Release = s.Program.Release
-	p.Program, p.Dir = s.binary(), conf.Dir()
+	p.Program = s.binary()
+	p.Dir = conf.Dir()
+
 	changed, err := p.redirect(s)
 	if err != nil {
 		return p, err
@@ -67,6 +71,7 @@ func newPlan(s Start) (p plan, err error) {
 	if p.Invocation, err = conf.Invocation(clusterOfOne(s, changed), configFile); err != nil {
 		return p, err
 	}
+
 	switch {
 	case s.Unit.Execution.OwnRoot:
 		return p, errors.New("etcd runs in a root directory of its own")
@@ -83,9 +88,11 @@ func newPlan(s Start) (p plan, err error) {
 // clusterOfOne returns the decision for the trial. changed has the settings that differ from those of the real start.
 func clusterOfOne(s Start, changed map[string]string) joiner.EtcdConfig {
 	d := s.Settings.BootstrapConfig()
-	d.DataDir, d.WALDir = workDir+"/data", workDir+"/wal"
+	d.DataDir = workDir + "/data"
+	d.WALDir = workDir + "/wal"
 	d.InitialAdvertisePeerURLs = []string{"http://127.0.0.1:2380"} // etcd resolves a name, and the trial cannot reach DNS
 	d.InitialCluster = []joiner.Peer{{Name: d.Name, URLs: d.InitialAdvertisePeerURLs}}
+
 	d.More = slices.Clone(d.More)
 	for _, flag := range slices.Sorted(maps.Keys(changed)) {
 		d.More = append(d.More, joiner.Setting{Flag: flag, Value: changed[flag]}) // the last value of a flag wins

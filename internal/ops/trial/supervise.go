@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
@@ -21,19 +22,25 @@ import (
 
 // Supervise runs the plan that it reads from caller, and writes the outcome back. It gives up when caller is closed.
 func Supervise(ctx context.Context, caller io.ReadWriter) error {
+	return supervise(ctx, caller, runIsolated)
+}
+
+func supervise(ctx context.Context, caller io.ReadWriter, run func(context.Context, plan) (string, error)) error {
 	var p plan
 	if err := json.NewDecoder(caller).Decode(&p); err != nil {
 		return fmt.Errorf("read the plan of the trial start: %w", err)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 	defer cancel()
 	go func() {
 		_, _ = io.Copy(io.Discard, caller)
 		cancel()
 	}()
+
 	var o outcome
 	var err error
-	if o.Exit, err = p.run(ctx); err != nil {
+	if o.Exit, err = run(ctx, p); err != nil {
 		o.Error = err.Error()
 	}
 	_ = json.NewEncoder(caller).Encode(o) // fails only if the caller is gone
@@ -43,20 +50,27 @@ func Supervise(ctx context.Context, caller io.ReadWriter) error {
 // notifySocket is an abstract address, and so belongs to the private network.
 const notifySocket = "@trial"
 
-// run returns why etcd has exited, or "" if it has served.
-func (p plan) run(ctx context.Context) (reason string, err error) {
+// runIsolated returns why etcd has exited, or "" if it has served.
+func runIsolated(ctx context.Context, p plan) (reason string, err error) {
 	if err := isolate(p.Addresses); err != nil {
 		return "", err
 	}
-	if err := p.writeFiles(); err != nil {
+	if err := p.writeFiles(workDir); err != nil {
 		return "", err
 	}
+
 	notifications, err := net.ListenPacket("unixgram", notifySocket)
 	if err != nil {
 		return "", err
 	}
 	defer notifications.Close()
-	output, err := os.Create(logPrefix + "z") // after the log files in the order of names, because it has the last lines
+
+	return p.runEtcd(ctx, workDir, notifications, p.credentials())
+}
+
+// runEtcd runs etcd until it serves or exits, with its logs in dir.
+func (p plan) runEtcd(ctx context.Context, dir string, notifications net.PacketConn, as *syscall.SysProcAttr) (reason string, err error) {
+	output, err := os.Create(filepath.Join(dir, logName+"z")) // after the log files in the order of names, because it has the last lines
 	if err != nil {
 		return "", err
 	}
@@ -65,13 +79,15 @@ func (p plan) run(ctx context.Context) (reason string, err error) {
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	etcd := exec.CommandContext(running, p.Program, p.Args...)
-	etcd.Env = append(p.Env, "NOTIFY_SOCKET="+notifySocket)
+	etcd.Env = append(p.Env, "NOTIFY_SOCKET="+notifications.LocalAddr().String())
 	etcd.Dir = p.Dir
-	etcd.Stdout, etcd.Stderr = output, output
-	etcd.SysProcAttr = p.credentials()
+	etcd.Stdout = output
+	etcd.Stderr = output
+	etcd.SysProcAttr = as
 	if err := etcd.Start(); err != nil {
 		return "", err
 	}
+
 	served := errors.New("served")
 	go func() {
 		if p.awaitService(running, notifications) {
@@ -79,9 +95,10 @@ func (p plan) run(ctx context.Context) (reason string, err error) {
 		}
 	}()
 	_ = etcd.Wait() // ProcessState has the result
+
 	switch {
 	case etcd.ProcessState.Exited():
-		return exitReason(etcd.ProcessState), nil
+		return exitReason(dir, etcd.ProcessState), nil
 	case errors.Is(context.Cause(running), served):
 		return "", nil
 	case ctx.Err() != nil:
@@ -90,17 +107,18 @@ func (p plan) run(ctx context.Context) (reason string, err error) {
 	return "", fmt.Errorf("etcd was ended by a %s", etcd.ProcessState)
 }
 
-func (p plan) writeFiles() error {
-	files := map[string][]byte{configFile: p.File}
+func (p plan) writeFiles(dir string) error {
+	files := map[string][]byte{filepath.Join(dir, configName): p.File}
 	for name, content := range p.Certificates {
-		files[filepath.Join(workDir, name)] = content
+		files[filepath.Join(dir, name)] = content
 	}
+
 	for path, content := range files {
 		if err := errors.Join(os.WriteFile(path, content, 0o600), os.Chown(path, p.User.UID, p.User.GID)); err != nil {
 			return err
 		}
 	}
-	return os.Chown(workDir, p.User.UID, p.User.GID)
+	return os.Chown(dir, p.User.UID, p.User.GID)
 }
 
 // awaitService reports whether etcd has become ready, and handles the connections of clients. etcd sets up its servers
@@ -132,9 +150,9 @@ func isHandled(address string) bool {
 	return true
 }
 
-func exitReason(state *os.ProcessState) string {
+func exitReason(dir string, state *os.ProcessState) string {
 	var log []byte
-	paths, _ := filepath.Glob(logPrefix + "*") // the pattern is well-formed
+	paths, _ := filepath.Glob(filepath.Join(dir, logName+"*")) // the pattern is well-formed
 	for _, path := range paths {
 		text, _ := boundedfile.Read(path) // the exit status remains as a reason
 		log = append(log, text...)

@@ -39,21 +39,34 @@ type Start struct {
 // exit is evidence, so the problem is uncertain if the trial could not run or has timed out. It is also uncertain if
 // etcd is down, because nothing may keep it from trying. It is advisory if the way in which the unit starts etcd rules
 // out any trial.
-func Run(ctx context.Context, s Start) *startcheck.Problem {
+func Run(ctx context.Context, s Start) *startcheck.Problem { return inUnits.try(ctx, s) }
+
+// runner runs trial starts. It remembers their outcomes, because a rolling operation checks a start several times.
+type runner struct {
+	run      func(context.Context, Start, plan) (outcome, error)
+	outcomes sync.Map // by fingerprint
+}
+
+var inUnits = runner{run: runInUnit}
+
+func (r *runner) try(ctx context.Context, s Start) *startcheck.Problem {
 	if s.Settings.EtcdConf.Launch == etcdconf.NoUnit {
 		return nil
 	}
+
 	p, err := newPlan(s)
 	if err != nil {
 		return &startcheck.Problem{Text: untried + err.Error(), Uncertain: true, Advisory: true}
 	}
-	o, err := s.outcomeOf(ctx, p)
+
+	o, err := r.outcomeOf(ctx, s, p)
 	switch {
 	case err != nil:
 		return &startcheck.Problem{Text: untried + err.Error(), Uncertain: true}
 	case o.Exit == "":
 		return nil
 	}
+
 	problem := &startcheck.Problem{Place: s.placeOf(o.Exit), Text: "etcd exits in a trial start: " + o.Exit, Uncertain: !s.Unit.Up}
 	if !s.seesSameFiles() {
 		problem.Text += " (unless the unit provides a file that the trial lacked)"
@@ -64,21 +77,19 @@ func Run(ctx context.Context, s Start) *startcheck.Problem {
 
 const untried = "the settings of etcd are checked only in part, without a trial start: "
 
-// outcomes has the results of this process by their fingerprint, because a rolling operation checks a start several times.
-var outcomes sync.Map
-
-func (s Start) outcomeOf(ctx context.Context, p plan) (outcome, error) {
+func (r *runner) outcomeOf(ctx context.Context, s Start, p plan) (outcome, error) {
 	key := s.fingerprint(p)
-	remembered, _ := outcomes.Load(key)
+	remembered, _ := r.outcomes.Load(key)
 	o, known := remembered.(outcome)
 	if !known {
 		var err error
-		if o, err = runInUnit(ctx, s, p); err != nil {
+		if o, err = r.run(ctx, s, p); err != nil {
 			return o, err
 		}
 	}
+
 	if o.Exit == "" { // the operator may fix the cause in a way that the fingerprint does not show
-		outcomes.Store(key, o)
+		r.outcomes.Store(key, o)
 	}
 	if o.Error != "" {
 		return o, errors.New(o.Error)

@@ -35,6 +35,7 @@ func runInUnit(ctx context.Context, s Start, p plan) (o outcome, err error) {
 	if p.Certificates, err = issue(s.Settings.Certs); err != nil {
 		return o, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, unitTimeout)
 	defer cancel()
 	systemd, err := dbus.NewConnection(func() (*godbus.Conn, error) { return dialSystemd(ctx) })
@@ -42,11 +43,24 @@ func runInUnit(ctx context.Context, s Start, p plan) (o outcome, err error) {
 		return o, fmt.Errorf("connect to systemd: %w", err)
 	}
 	defer systemd.Close()
+
+	return askSupervisor(ctx, systemd, s, p)
+}
+
+// manager is the part of systemd's D-Bus API that a trial uses.
+type manager interface {
+	GetUnitTypePropertiesContext(ctx context.Context, unit, unitType string) (map[string]any, error)
+	StartTransientUnitContext(ctx context.Context, name, mode string, properties []dbus.Property, done chan<- string) (int, error)
+}
+
+// askSupervisor gives the trial the limits and the capabilities of etcd's unit.
+func askSupervisor(ctx context.Context, systemd manager, s Start, p plan) (o outcome, err error) {
 	// This request must come first, because systemd rejects a file descriptor that arrives along with the handshake.
 	service, err := systemd.GetUnitTypePropertiesContext(ctx, s.Unit.Name, "Service")
 	if err != nil {
 		return o, fmt.Errorf("ask systemd about %s: %w", s.Unit.Name, err)
 	}
+
 	p.Capabilities, _ = service["AmbientCapabilities"].(uint64)
 	properties := sandbox(s)
 	for _, name := range []string{"LimitMEMLOCK", "LimitMEMLOCKSoft", "LimitNOFILE", "LimitNOFILESoft"} {
@@ -54,6 +68,7 @@ func runInUnit(ctx context.Context, s Start, p plan) (o outcome, err error) {
 			properties = append(properties, property(name, limit))
 		}
 	}
+
 	name := "elastic-etcd-trial-" + rand.Text()[:8] + ".service"
 	supervisor, err := startSupervisor(ctx, systemd, name, properties)
 	if err != nil {
@@ -61,7 +76,12 @@ func runInUnit(ctx context.Context, s Start, p plan) (o outcome, err error) {
 	}
 	defer supervisor.Close()
 	context.AfterFunc(ctx, func() { supervisor.Close() })
-	if json.NewEncoder(supervisor).Encode(p) != nil || json.NewDecoder(supervisor).Decode(&o) != nil {
+
+	err = json.NewEncoder(supervisor).Encode(p)
+	if err == nil {
+		err = json.NewDecoder(supervisor).Decode(&o)
+	}
+	if err != nil {
 		return o, fmt.Errorf("it has not finished, and journalctl -u %s says why", name)
 	}
 	return o, nil
@@ -101,7 +121,7 @@ func sandbox(s Start) []dbus.Property {
 
 // startSupervisor returns a connection to the standard input of a new unit. Unlike a property of the unit, which every
 // user can read, it keeps the keys and passwords in a plan private.
-func startSupervisor(ctx context.Context, systemd *dbus.Conn, name string, properties []dbus.Property) (net.Conn, error) {
+func startSupervisor(ctx context.Context, systemd manager, name string, properties []dbus.Property) (net.Conn, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
