@@ -147,6 +147,7 @@ func (cmd *configCmd) set(ctx context.Context, c *cli.Command) error {
 	case len(change) == 0 && cmd.credentials == "":
 		return exit.Usagef("config set needs at least one NAME=VALUE, such as ETCD_QUOTA_BACKEND_BYTES=8GB")
 	}
+
 	return cmd.change(ctx, "config set", change)
 }
 
@@ -158,6 +159,7 @@ func (cmd *configCmd) unset(ctx context.Context, c *cli.Command) error {
 	case len(change) == 0:
 		return exit.Usagef("config unset needs the name of at least one setting, such as ETCD_LOG_LEVEL")
 	}
+
 	return cmd.change(ctx, "config unset", change)
 }
 
@@ -168,6 +170,7 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 		return err
 	}
 	defer disconnect()
+
 	if cmd.credentials != "" {
 		if h.BucketToken() != nil {
 			return exit.Refused(errors.New("the cluster cannot hold keys for a bucket, because its new hosts need theirs to find it through the token"))
@@ -176,6 +179,7 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 			return err
 		}
 	}
+
 	cmd.options.Title = title
 	if own := cmd.hosts.settingsHandler(h, t); own.SharesSettings() {
 		cmd.options.OwnHandler = own
@@ -183,6 +187,7 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 		name, _ := os.Hostname()
 		cmd.options.Outsider = cmp.Or(name, "unknown")
 	}
+
 	run := config.Run{
 		Host:          h,
 		Change:        change,
@@ -203,11 +208,13 @@ func (cmd *configCmd) show(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	h, t, disconnect, err := cmd.connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer disconnect()
+
 	overview, err := config.Show(ctx, configure.Member{Host: h, Unit: t}, version(), names.Names())
 	if err != nil {
 		return err
@@ -221,6 +228,7 @@ func (cmd *configCmd) connect(ctx context.Context) (*host.Host, *etcdunit.Target
 	if cmd.loader.hostConfig != nil && os.Geteuid() == 0 {
 		role = cmd.resolver.asMember(cmd.in.options.WithoutDeadAfter())
 	}
+
 	h, t, disconnect, err := cmd.hosts.connect(ctx, role)
 	if err == nil && !h.Settings.CanSign() {
 		disconnect()

@@ -18,32 +18,44 @@ import (
 func ParseAssignments(args []string) (clusterconf.Change, error) {
 	change := clusterconf.Change{}
 	for _, arg := range args {
-		name, text, isAssignment := strings.Cut(arg, "=")
-		if isSecret := secret.LooksLikeSecret(text) || strings.Contains(strings.ToUpper(arg), "AGE-SECRET-KEY-"); isSecret {
-			return nil, exit.Usagef("an argument contains a secret or a private key, which no setting takes")
-		}
-		s, err := find(name)
-		switch {
-		case err != nil:
-			return nil, err
-		case !isAssignment:
-			return nil, exit.Usagef("%s has no value: write %s=VALUE, without spaces around the equals sign", s.Name, name)
-		case text == "":
-			return nil, exit.Usagef("%s has no value", s.Name).WithHint("to remove it, run: elastic-etcd config unset " + format.ShellWord(name))
-		}
-		value, err := s.Parse(text)
-		if err == nil {
-			err = checkValue(s.Name, value)
-		}
+		name, value, err := parseAssignment(arg)
 		if err != nil {
-			return nil, exit.Usagef("%w", err)
+			return nil, err
 		}
-		if earlier := change[s.Name]; earlier != "" && earlier != value {
-			return nil, exit.Usagef("%s is given twice, with different values", s.Name)
+		if earlier := change[name]; earlier != "" && earlier != value {
+			return nil, exit.Usagef("%s is given twice, with different values", name)
 		}
-		change[s.Name] = value
+
+		change[name] = value
 	}
 	return change, nil
+}
+
+func parseAssignment(arg string) (_ clusterconf.Name, value string, _ error) {
+	name, text, isAssignment := strings.Cut(arg, "=")
+	isSecret := secret.LooksLikeSecret(text) || strings.Contains(strings.ToUpper(arg), "AGE-SECRET-KEY-")
+	if isSecret { // first, because the other messages quote the argument
+		return "", "", exit.Usagef("an argument contains a secret or a private key, which no setting takes")
+	}
+
+	s, err := find(name)
+	switch {
+	case err != nil:
+		return "", "", err
+	case !isAssignment:
+		return "", "", exit.Usagef("%s has no value: write %s=VALUE, without spaces around the equals sign", s.Name, name)
+	case text == "":
+		return "", "", exit.Usagef("%s has no value", s.Name).WithHint("to remove it, run: elastic-etcd config unset " + format.ShellWord(name))
+	}
+
+	value, err = s.Parse(text)
+	if err == nil {
+		err = checkValue(s.Name, value)
+	}
+	if err != nil {
+		return "", "", exit.Usagef("%w", err)
+	}
+	return s.Name, value, nil
 }
 
 // checkValue finds the mistakes that the hosts would report only after a minute.
@@ -66,6 +78,7 @@ func ParseNames(args []string) (clusterconf.Change, error) {
 		if name, _, hasValue := strings.Cut(arg, "="); hasValue {
 			return nil, exit.Usagef("pass only the name %.80q, without a value", name)
 		}
+
 		s, err := find(arg)
 		if err != nil {
 			return nil, err
@@ -95,6 +108,7 @@ func ReadCredentials(file string, keys signed.Keys) (string, error) {
 	if err != nil {
 		return "", exit.Usagef("--bucket-credentials: %w", err)
 	}
+
 	return clusterconf.EncryptCredentials(keys, c), nil
 }
 
@@ -102,10 +116,12 @@ func ReadCredentials(file string, keys signed.Keys) (string, error) {
 func display(name clusterconf.Name, value string) string {
 	var bytes int64
 	_, notNumber := fmt.Sscan(value, &bytes)
+	isSize := strings.HasSuffix(string(name), "_BYTES") && notNumber == nil
+
 	switch {
 	case name == clusterconf.BucketCredentials && value != "":
 		return "(encrypted)"
-	case strings.HasSuffix(string(name), "_BYTES") && notNumber == nil && bytes > 0:
+	case isSize && bytes > 0:
 		return fmt.Sprintf("%s (%s)", value, format.Bytes(bytes))
 	}
 	return value

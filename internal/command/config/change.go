@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/confstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Run is one run of config set or config unset.
@@ -30,22 +31,38 @@ type Run struct {
 	Version       string // of this program
 
 	releases      releases
-	session       *rolloutexec.Session
+	session       session
 	store         confstore.Store
 	before, after clusterconf.Record
 	result        Result
 }
 
+// session is the part of rolloutexec.Session through which a Run reaches the hosts.
+type session interface {
+	Status() joiner.Status
+	RefuseOldHosts(versions map[joiner.ID]string) error
+	Guard(context.Context, rollout.Task) error
+	CheckAll(context.Context, rollout.Task) error
+	Run(context.Context, rollout.Task) error
+	Outcomes() []rolloutexec.Outcome
+	End(context.Context, error) rolloutexec.Result
+}
+
 // Do makes the change. The result says how far it got, also with an error.
 func (r *Run) Do(ctx context.Context) (Result, error) {
+	return r.inSession(ctx, func(o rolloutexec.Options) (session, error) { return rolloutexec.Begin(ctx, r.Host, o) })
+}
+
+func (r *Run) inSession(ctx context.Context, begin func(rolloutexec.Options) (session, error)) (Result, error) {
 	s, err := host.AwaitQuorum(ctx, r.Host.Settings.Policy, r.Host.Observe)
 	if err != nil {
 		return Result{}, err
 	}
+
 	r.Options.Yes = s.Voters < 3
 	options := r.Options
 	options.DryRun = options.DryRun || r.CannotConsent // such a session writes nothing, so no host notices it
-	if r.session, err = rolloutexec.Begin(ctx, r.Host, options); err != nil {
+	if r.session, err = begin(options); err != nil {
 		return Result{}, err
 	}
 
@@ -63,6 +80,7 @@ func (r *Run) change(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	r.before = stored.Newest.Record
 	r.after = clusterconf.Record{Cluster: r.store.Cluster.ID, Generation: r.before.Generation, Values: r.Change.Apply(r.before.Values)}
 	if err := r.plan(stored); err != nil {
@@ -79,6 +97,7 @@ func (r *Run) change(ctx context.Context) error {
 	if r.Options.DryRun {
 		return r.session.Run(ctx, first)
 	}
+
 	if r.restartsMembers() { // a refusal because of an old Patroni should not come after the trials and the question
 		if err := r.session.Guard(ctx, first); err != nil {
 			return err
@@ -91,14 +110,22 @@ func (r *Run) change(ctx context.Context) error {
 	if err := r.tryAndAsk(ctx, first); err != nil {
 		return err
 	}
+	return r.rollOut(ctx, first)
+}
+
+// rollOut stores the settings only after every member has run with them, so that a member that crashes meanwhile returns
+// to the former ones by itself.
+func (r *Run) rollOut(ctx context.Context, first rollout.Task) error {
 	if first.Restarts() {
 		if err := r.session.Run(ctx, first); err != nil {
 			return r.rollBack(ctx, err)
 		}
 	}
+
 	if err := r.commit(ctx); err != nil {
 		return err
 	}
+
 	if err := r.session.Run(ctx, taskFor(rollout.StoreSettings, r.after)); err != nil {
 		return exit.Errorf("the cluster has the new settings, and maintain copies them to each host within a minute; until then, %w", err)
 	}
@@ -129,6 +156,7 @@ func (r *Run) plan(stored confstore.Contents) error {
 	s := r.session.Status()
 	r.result.Plan = newPlan(r.Change, r.before.Values, s, stored, r.releases)
 	r.result.Generation = r.before.Generation
+
 	if err := r.after.Values.Check(); err != nil {
 		return exit.Usagef("%w", err)
 	}
@@ -143,6 +171,7 @@ func (r *Run) tryAndAsk(ctx context.Context, task rollout.Task) error {
 	if err := r.session.CheckAll(ctx, task); err != nil {
 		return exit.Errorf("nothing was changed: %w", err)
 	}
+
 	stored, err := r.read(ctx)
 	if err != nil {
 		return err
@@ -168,10 +197,12 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 	if failure == nil || !hasBegun {
 		return cause
 	}
+
 	const unchanged = "the cluster's settings are unchanged"
 	if exit.Retryable(cause) {
 		return exit.Errorf("%s, but members that have restarted keep the new values until their next start: %w", unchanged, cause)
 	}
+
 	r.Host.Reporter.Log.Warnf("rolling back, because %s", failure.Message())
 	if err := r.session.Run(ctx, taskFor(rollout.ApplySettings, r.before)); err != nil {
 		return exit.Refused(fmt.Errorf("%s; %s, but the rollback is not complete: %v", failure.Message(), unchanged, err)).
@@ -185,18 +216,26 @@ func (r *Run) commit(ctx context.Context) error {
 	if maps.Equal(r.before.Values, r.after.Values) {
 		return nil
 	}
-	stored, err := r.read(ctx)
+
 	r.after.Generation++
-	switch {
-	case err != nil:
-	case stored.Newest.Generation != r.before.Generation:
-		err = confstore.ErrConflict
-	default:
-		err = r.store.Write(ctx, stored, r.after)
-	}
-	if err != nil {
+	if err := r.writeRecord(ctx); err != nil {
 		return exit.NotNow(fmt.Errorf("the new settings may not have been stored: %w", err)).WithHint("run this command again")
 	}
+
 	r.result.Generation = r.after.Generation
 	return nil
+}
+
+// writeRecord reads the record again, because a host may have repaired it during the restarts. That is no conflict, but
+// another generation is.
+func (r *Run) writeRecord(ctx context.Context) error {
+	stored, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+	if stored.Newest.Generation != r.before.Generation {
+		return confstore.ErrConflict
+	}
+
+	return r.store.Write(ctx, stored, r.after)
 }

@@ -37,12 +37,20 @@ type Difference struct {
 	To   *string          `json:"to"`
 }
 
+func (d Difference) isUnchanged() bool {
+	if d.From == nil || d.To == nil {
+		return d.From == d.To
+	}
+	return *d.From == *d.To
+}
+
 func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Status, stored confstore.Contents, releases releases) Plan {
 	members := rollout.ByName(s.Cluster.Members)
 	p := Plan{LocalLines: change.LocalLines(members, stored.Reports), Notes: []string{}}
 	for _, name := range change.Names() {
 		p.Changes = append(p.Changes, Difference{Name: name, From: format.OrNull(before[name]), To: format.OrNull(change[name])})
 	}
+
 	for _, m := range members {
 		report, hasReported := stored.Reports[m.ID]
 		// Such a setting may be that of an earlier config set, which was interrupted.
@@ -57,6 +65,7 @@ func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Stat
 			}
 		}
 	}
+
 	switch {
 	case !change.ConcernsEtcd():
 		p.Notes = append(p.Notes, "No member restarts.")
@@ -72,12 +81,14 @@ func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Stat
 func (p Plan) text() string {
 	var b strings.Builder
 	for _, d := range p.Changes {
-		from, to := describe(d.Name, d.From), describe(d.Name, d.To)
-		if isUnchanged := (d.From == nil && d.To == nil) || (d.From != nil && d.To != nil && *d.From == *d.To); isUnchanged {
+		from := describe(d.Name, d.From)
+		to := describe(d.Name, d.To)
+		if d.isUnchanged() {
 			fmt.Fprintf(&b, "%s: %s, as before\n", d.Name, to)
 		} else {
 			fmt.Fprintf(&b, "%s: %s -> %s\n", d.Name, from, to)
 		}
+
 		for _, l := range p.LocalLines {
 			if l.Name == d.Name {
 				b.WriteString("  " + describeLine(l) + "\n")
@@ -108,12 +119,15 @@ func (r Result) WriteText(w io.Writer) error {
 	if r.DryRun && len(r.Orders) > 0 {
 		b.WriteString(r.Plan.text() + "\n")
 	}
+
+	isDone := r.Complete && !r.DryRun
 	rolling := r.Result
-	if r.Complete && !r.DryRun { // the copies on the hosts are no news
+	if isDone { // the copies on the hosts are no news
 		rolling.Orders = slices.DeleteFunc(slices.Clone(r.Orders), func(o rolloutexec.Outcome) bool { return !o.Task.Restarts() })
 	}
 	_ = rolling.WriteText(&b) // a Builder does not fail
-	if r.Complete && !r.DryRun {
+
+	if isDone {
 		fmt.Fprintf(&b, "All hosts have generation %d of the cluster's settings.\n", r.Generation)
 		for _, l := range r.LocalLines {
 			if l.Wins {
@@ -121,6 +135,7 @@ func (r Result) WriteText(w io.Writer) error {
 			}
 		}
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }

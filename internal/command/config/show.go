@@ -69,8 +69,10 @@ func newOverview(members []joiner.Member, stored confstore.Contents, releases re
 		slices.Sort(o.names)
 		o.names = slices.Compact(o.names)
 	}
+
 	maps.Copy(o.Settings, record.Values)
 	maps.DeleteFunc(o.Settings, func(name clusterconf.Name, _ string) bool { return !slices.Contains(o.names, name) })
+
 	for _, m := range rollout.ByName(members) {
 		r, hasReported := stored.Reports[m.ID]
 		values := MemberValues{ID: m.ID, Name: m.Name, Generation: r.Generation}
@@ -95,10 +97,12 @@ func (o Overview) WriteText(w io.Writer) error {
 	} else {
 		fmt.Fprintf(&b, "generation %d of the cluster's settings\n", o.Generation)
 	}
+
 	for _, name := range o.names {
 		fmt.Fprintf(&b, "\n%s: %s\n", format.Printable(string(name)), format.Printable(cmp.Or(display(name, o.Settings[name]), "not set for the cluster")))
 		o.writeRows(&b, name)
 	}
+
 	for _, m := range o.Members {
 		switch {
 		case m.Settings == nil:
@@ -107,10 +111,12 @@ func (o Overview) WriteText(w io.Writer) error {
 			fmt.Fprintf(&b, "\nhost %q still has generation %d, until maintain runs there\n", m.Name, m.Generation)
 		}
 	}
+
 	awaitsRestart := func(m MemberValues) bool { return len(clusterconf.Report{Settings: m.Settings}.AwaitingRestart()) > 0 }
 	if slices.ContainsFunc(o.Members, awaitsRestart) {
 		b.WriteString("\nTo restart the members that await it, run: elastic-etcd restart --all --if-changed\n")
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -128,6 +134,7 @@ func (o Overview) writeRows(w io.Writer, name clusterconf.Name) {
 		}
 		hosts[v] = append(hosts[v], strconv.Quote(m.Name))
 	}
+
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, v := range rows {
 		who := strings.Join(hosts[v], " ")

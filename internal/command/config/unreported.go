@@ -40,6 +40,7 @@ func (r releases) explain(stored confstore.Contents, member joiner.ID) string {
 	const unreported = "has not reported its settings"
 	version, isTooOld := r.tooOld(stored)[member]
 	_, hasRun := r.hosts[member]
+
 	switch {
 	case stored.HasPublished(member):
 		return "has a report of its settings that cannot be verified with this secret"

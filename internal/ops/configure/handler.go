@@ -37,6 +37,7 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 	if err != nil {
 		return false, err
 	}
+
 	defer p.assume(values)()
 	next, err := p.Host.NextStart(ctx, p.Unit)
 	if err != nil {
@@ -45,18 +46,21 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 	if own := next.Cluster.Copy; own.Generation > task.Generation {
 		return false, fmt.Errorf("it has generation %d of the settings, and the command has read generation %d from the cluster", own.Generation, task.Generation)
 	}
+
 	if err := checkBackups(next); err != nil {
 		return false, err
 	}
 	if err := p.tryNewBucket(ctx, next); err != nil {
 		return false, err
 	}
+
 	if task.Verb == rollout.StoreSettings {
 		return true, nil
 	}
 	if changed, isKnown := changedSettings(next, p.Unit); isKnown && len(changed) == 0 {
 		return false, nil
 	}
+
 	// A container may get only the variables that its command line lists.
 	if err := next.EtcdConf.CheckDelivery(next.BootstrapConfig()); err != nil {
 		return true, err
@@ -89,17 +93,20 @@ func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) error
 	if at == nil || !hasNewLogin {
 		return nil
 	}
+
 	login := next.Bucket
 	keys, err := clusterconf.DecryptCredentials(next.CAs.RolloutKeys(), next.Cluster.Values[clusterconf.BucketCredentials])
 	if err == nil && next.HostValues[clusterconf.BucketCredentials].Source == clusterconf.FromCluster { // they are not in their file yet
 		login.Env = slices.Concat(environ.Vars{"AWS_ACCESS_KEY_ID=" + keys.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + keys.SecretAccessKey}, login.Env)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	b, _, err := backup.OpenBucket(*at, login)
 	if err == nil {
 		err = b.Objects.CheckAccess(ctx, false)
 	}
+
 	if bucket.IsRejection(err) {
 		return fmt.Errorf("it could upload no snapshots: %w", err)
 	}
@@ -115,9 +122,11 @@ func (p Handler) Do(ctx context.Context, task rollout.Task) error {
 	if err != nil {
 		return err
 	}
+
 	if task.Verb == rollout.ApplySettings {
 		return p.restartWith(ctx, values, task)
 	}
+
 	s, err := host.AwaitQuorum(ctx, p.Host.Settings.Policy, p.Host.Observe)
 	if err != nil {
 		return err
@@ -125,6 +134,7 @@ func (p Handler) Do(ctx context.Context, task rollout.Task) error {
 	if _, err := p.Sync(ctx, s, SyncOptions{Confirms: values}); err != nil {
 		return err
 	}
+
 	restart.RefreshHostInfo(ctx, p.Host, p.Unit)
 	return nil
 }

@@ -56,19 +56,22 @@ func (c Change) LocalLines(members []joiner.Member, reports map[joiner.ID]Report
 // CheckHarm returns an error if the change would harm the running cluster in a way that a trial start cannot show, because
 // the trial has neither data nor peers.
 func (c Change) CheckHarm(before Values, members []joiner.Member, reports map[joiner.ID]Report) error {
-	after := c.Apply(before)
 	var slowestHeartbeat int64
 	for _, r := range reports {
 		slowestHeartbeat = max(slowestHeartbeat, number(r.Of(HeartbeatInterval).Value))
 	}
 	slowestHeartbeat = max(slowestHeartbeat, number(before[HeartbeatInterval]))
-	quota, election := number(after.orDefault(Quota)), number(after.orDefault(ElectionTimeout))
+
+	after := c.Apply(before)
+	quota := number(after.orDefault(Quota))
+	election := number(after.orDefault(ElectionTimeout))
 	for _, m := range members {
 		// A value that is set also reaches the next new host, even if all present hosts override it.
 		reaches := func(name Name) bool {
 			value, isChanged := c[name]
 			return isChanged && (value != "" || reports[m.ID].Of(name).Source != FromHost)
 		}
+
 		switch size := m.Details.DBSize; {
 		case reaches(Quota) && quota < size+size/10: // etcd raises NOSPACE before a write would reach the quota
 			return fmt.Errorf("a quota of %s would stop all writes, because the database of %q already has %s: choose a larger one",

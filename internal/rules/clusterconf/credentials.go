@@ -51,9 +51,11 @@ func DecryptCredentials(keys signed.Keys, value string) (Credentials, error) {
 		id, encoded, _ := strings.Cut(part, ":")
 		sealed, err := hex.DecodeString(encoded)
 		aead := cipherOf(keys[id])
-		if keys[id] == nil || err != nil || len(sealed) < aead.NonceSize() {
+		isWellFormed := err == nil && len(sealed) >= aead.NonceSize()
+		if keys[id] == nil || !isWellFormed {
 			continue
 		}
+
 		if plain, err := aead.Open(nil, sealed[:aead.NonceSize()], sealed[aead.NonceSize():], nil); err == nil {
 			var c Credentials
 			c.AccessKeyID, c.SecretAccessKey, _ = strings.Cut(string(plain), " ")

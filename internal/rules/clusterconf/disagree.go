@@ -36,6 +36,7 @@ func Disagreements(record Record, members []joiner.Member, reports map[joiner.ID
 		}
 	}
 	slices.SortFunc(hosts, func(a, b reportingHost) int { return cmp.Compare(a.Name, b.Name) })
+
 	for _, s := range Settings {
 		names := []Name{s.Name}
 		if i := slices.IndexFunc(pairs, func(pair []Name) bool { return slices.Contains(pair, s.Name) }); i >= 0 {
@@ -44,6 +45,7 @@ func Disagreements(record Record, members []joiner.Member, reports map[joiner.ID
 		if !s.MustAgree || s.Name != names[0] {
 			continue
 		}
+
 		if d := compare(names, record.Values, hosts); len(d.Names) > 0 {
 			all = append(all, d)
 		}
@@ -83,9 +85,12 @@ func compare(names []Name, cluster Values, hosts []reportingHost) Disagreement {
 		if name == CompactionMode { // the retention of another mode has another unit
 			models = slices.DeleteFunc(slices.Clone(hosts), func(h reportingHost) bool { return h.value(name) != wanted })
 		}
-		if !slices.ContainsFunc(hosts, func(h reportingHost) bool { return h.value(name) != hosts[0].value(name) }) {
+
+		differs := slices.ContainsFunc(hosts, func(h reportingHost) bool { return h.value(name) != hosts[0].value(name) })
+		if !differs {
 			continue
 		}
+
 		d.Names = append(d.Names, name)
 		texts = append(texts, string(name)+" is "+format.Join(hosts, ", ", func(h reportingHost) string {
 			return fmt.Sprintf("%.200s on %q", cmp.Or(h.value(name), "not set"), h.Name)
@@ -96,6 +101,7 @@ func compare(names []Name, cluster Values, hosts []reportingHost) Disagreement {
 			}
 		}
 	}
+
 	d.Text = strings.Join(texts, "; ")
 	helps := slices.ContainsFunc(d.Names, func(name Name) bool { return d.Set[name] != "" })
 	if !helps || Change(d.Set).Apply(cluster).Check() != nil {
@@ -125,12 +131,14 @@ func safestValue(name Name, hosts []reportingHost) string {
 			hostsWith[value]++
 		}
 	}
+
 	if len(values) == 0 {
 		return ""
 	}
 	if name == Recipient || name == CertNames {
 		return s.Normalize(strings.Join(values, ","))
 	}
+
 	amount := func(text string) int64 {
 		d, _ := time.ParseDuration(text)
 		return max(number(text), int64(d))

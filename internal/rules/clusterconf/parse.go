@@ -57,6 +57,7 @@ func ticks(unit time.Duration, least, most int64) parser {
 		if d, err := time.ParseDuration(text); err == nil && d%unit == 0 {
 			text = strconv.FormatInt(int64(d/unit), 10)
 		}
+
 		value, err := count(least, most)(text)
 		if err != nil {
 			return "", fmt.Errorf("use a duration from %s to %s; a number without a unit is multiplied by %s",

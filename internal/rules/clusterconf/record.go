@@ -72,12 +72,14 @@ func (c Copy) Reconcile(cluster joiner.ID, keys, required signed.Keys, stored []
 	if c.Cluster != cluster {
 		c = Copy{}
 	}
+
 	found := VerifyRecord(keys, stored)
 	isAcceptable := found.Cluster == cluster && isSignedWithEach(required, stored)
 	isCurrent := isAcceptable && found.Generation >= c.Generation
 	if isCurrent {
 		c.Record = found
 	}
+
 	c.Record = c.encryptedFor(keys)
 	isIntact := isCurrent && isSignedWithEach(keys, stored)
 	return c, c.Exists() && !isIntact

@@ -16,6 +16,7 @@ func Restored(inSnapshot, own Record, keys signed.Keys, isUnrelated bool) Record
 	if inSnapshot.Generation > own.Generation {
 		r = inSnapshot
 	}
+
 	r.Values = maps.Clone(r.Values)
 	if isUnrelated {
 		delete(r.Values, BucketCredentials)
@@ -23,6 +24,7 @@ func Restored(inSnapshot, own Record, keys signed.Keys, isUnrelated bool) Record
 	if isUnrelated && r.Values[Bucket] != "no" { // without "no", the token's bucket would be used
 		delete(r.Values, Bucket)
 	}
+
 	return r.encryptedFor(keys)
 }
 

@@ -22,6 +22,7 @@ func (r Report) Lacks(others map[joiner.ID]Report) (names []Name) {
 	has := func(r Report, name Name) bool {
 		return slices.Contains(r.Unshared, name) || r.Of(name).Source != FromDefault
 	}
+
 	for _, name := range append(slices.Clone(unshared), BucketCredentials) {
 		for _, other := range others {
 			if has(other, name) && !has(r, name) {

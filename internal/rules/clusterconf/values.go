@@ -47,6 +47,7 @@ func ParseText(text string) (Values, error) {
 		if !isKnown {
 			return nil, fmt.Errorf("its elastic-etcd is too old for the setting %.80q", name)
 		}
+
 		var err error
 		if v[s.Name], err = s.Parse(value); err != nil {
 			return nil, err
@@ -72,9 +73,11 @@ const maxText = 6 << 10 // bytes
 // Check returns an error if the values contradict each other. A trial start cannot replace it, because the present hosts
 // may override a value that the next new host would get.
 func (v Values) Check() error {
-	heartbeat, election := number(v.orDefault(HeartbeatInterval)), number(v.orDefault(ElectionTimeout))
+	heartbeat := number(v.orDefault(HeartbeatInterval))
+	election := number(v.orDefault(ElectionTimeout))
 	deadAfter, _ := time.ParseDuration(v.orDefault(DeadAfter))
 	timeout, _ := time.ParseDuration(v.orDefault(Timeout))
+
 	switch {
 	case len(v.Text()) > maxText:
 		return fmt.Errorf("the settings would take more than %d bytes", maxText)

@@ -43,22 +43,26 @@ func (s Store) Read(ctx context.Context, own clusterconf.Copy) (Contents, error)
 	if err != nil {
 		return Contents{}, fmt.Errorf("read the cluster's settings: %w", err)
 	}
+
 	c := Contents{OtherSecrets: map[joiner.ID][]string{}, stored: map[string][]byte{}}
 	var record []byte
 	for _, k := range keys {
 		if k.Name == clusterconf.RecordKey {
-			record, c.revision = k.Value, k.Revision
+			record = k.Value
+			c.revision = k.Revision
 		} else {
 			c.stored[k.Name] = k.Value
 		}
 	}
 	c.Newest, c.isDamaged = own.Reconcile(s.Cluster.ID, s.Keys, s.Required, record)
+
 	c.Reports = clusterconf.VerifyReports(s.Keys, s.Cluster.ID, c.stored)
 	for member := range c.Reports {
 		if !s.isReportKey(clusterconf.ReportKey(member)) {
 			delete(c.Reports, member)
 		}
 	}
+
 	for _, m := range s.Cluster.Members {
 		if ids := clusterconf.OtherSecrets(s.Keys, c.stored[clusterconf.ReportKey(m.ID)]); len(ids) > 0 {
 			c.OtherSecrets[m.ID] = ids
@@ -95,9 +99,11 @@ func (s Store) Write(ctx context.Context, read Contents, r clusterconf.Record) e
 // Publish stores a host's report if it has changed, and deletes those of removed members.
 func (s Store) Publish(ctx context.Context, read Contents, r clusterconf.Report) error {
 	var errs []error
-	if key, value := clusterconf.ReportKey(r.Member), r.Sign(s.Keys); !bytes.Equal(value, read.stored[key]) {
-		errs = append(errs, s.Etcd.Put(ctx, etcdapi.Key{Name: key, Value: value}))
+	own := etcdapi.Key{Name: clusterconf.ReportKey(r.Member), Value: r.Sign(s.Keys)}
+	if !bytes.Equal(own.Value, read.stored[own.Name]) {
+		errs = append(errs, s.Etcd.Put(ctx, own))
 	}
+
 	for key := range read.stored {
 		if !s.isReportKey(key) {
 			errs = append(errs, s.Etcd.Delete(ctx, key))
