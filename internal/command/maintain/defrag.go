@@ -65,15 +65,15 @@ func defragment(ctx context.Context, r *Run) error {
 func (r *Run) defragPolicy(ctx context.Context, o joiner.Observation) joiner.Policy {
 	p, d := r.Host.Settings.Policy, *r.Defrag
 	d.Run, d.Began = rand.Text(), joiner.TimeOfDay(time.Now())
-	if own := ownMember(p, o); d.NeedsQuota(own.Details) {
+	if own := ownMemberIn(p, o); d.NeedsQuota(own.Details) {
 		d.Quota = r.Host.Client.WithQuotas(ctx, []joiner.Member{own})[0].Details.DBQuota
 	}
 	p.Defrag = &d
 	return p
 }
 
-// ownMember returns this host's member, or the zero value.
-func ownMember(p joiner.Policy, o joiner.Observation) joiner.Member {
+// ownMemberIn returns this host's member, or the zero value.
+func ownMemberIn(p joiner.Policy, o joiner.Observation) joiner.Member {
 	s, _ := joiner.StatusOf(p, o)
 	return s.Own()
 }
@@ -166,7 +166,7 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 	}
 	joiner.EndDefrag(ctx, p, m, h)
 	h.Health().RecordSample(ctx, h.Last) // the defragmentation may have caused a leader election, and doctor needs this sample to explain it
-	before, after := m.Details.DBSize, ownMember(p, h.Last).Details.DBSize
+	before, after := m.Details.DBSize, ownMemberIn(p, h.Last).Details.DBSize
 	shrunk := 0 < after && after < before
 	switch {
 	case errors.Is(err, etcdapi.ErrNotBegun):
@@ -269,10 +269,13 @@ func (r *Run) runUrgentTasks(ctx context.Context, o joiner.Observation, observeE
 	longTask := r.task
 	defer func() { r.task = longTask }()
 	r.observation = func() (joiner.Observation, error) { return o, observeErr }
-	for _, c := range []task{{"certificates", renewCertificates}, {"vitals", recordSample}, {"silence", recordUnreachable}} {
-		r.task = c.name
-		if err := c.do(ctx, r); err != nil && ctx.Err() == nil {
-			r.Host.Reporter.Log.Warnf("%s: %v", c.name, err)
+
+	for _, t := range r.tasks {
+		if !t.urgent {
+			continue
+		}
+		if err := r.runTask(ctx, t); err != nil && ctx.Err() == nil {
+			r.Host.Reporter.Log.Warnf("%s: %v", t.name, err)
 		}
 	}
 }

@@ -31,9 +31,6 @@ func (r *Run) syncDefrag(own joiner.Member) {
 // another host or etcdctl requested it. Nothing records those, so every run syncs the directory, which is cheap if it has not
 // changed.
 func syncEarlierDefrag(_ context.Context, r *Run) error {
-	o, _ := r.observation() // other tasks report the error
-	if o.Disk.Running {
-		r.syncDefrag(ownMember(r.Host.Settings.Policy, o))
-	}
+	r.syncDefrag(r.status().Own())
 	return nil
 }

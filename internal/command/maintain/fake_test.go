@@ -72,7 +72,7 @@ func newRun() *Run {
 	log.SetOutput(io.Discard)
 	h := &host.Host{Reporter: logging.NewReporter(log)}
 	h.Store = func(joiner.ID) etcdapi.Store { return listedKeys{} }
-	return &Run{Host: h}
+	return &Run{Host: h, tasks: tasks}
 }
 
 // listedKeys is a store that can only list its keys.

@@ -25,9 +25,10 @@ const maxDeletions = 5
 // for a slow discovery service, but reuses the entries of the previous observation (see Discovery.After). So if the
 // entries are missing, this function reads them itself, stores them in the previous observation, and observes again.
 func (r *Run) observeWithToken(ctx context.Context) (joiner.Observation, error) {
-	o, err := r.observation()
-	if err != nil || o.Discovery.Error == "" || o.Discovery.Listed() || !o.IsMember() {
-		return o, err
+	o := r.observed()
+	lacksEntries := o.Discovery.Error != "" && !o.Discovery.Listed()
+	if !lacksEntries || !o.IsMember() {
+		return o, nil
 	}
 	limited, cancel := context.WithTimeout(ctx, serviceTimeout)
 	defer cancel()
@@ -102,17 +103,11 @@ func (r *Run) register(ctx context.Context, e *joiner.Entry) error {
 	if e == nil {
 		return nil
 	}
-	if !r.DryRun {
-		if err := r.Host.Sources.Founding.Register(ctx, *e); err != nil {
-			return err
-		}
-	}
+	action := fmt.Sprintf("register %s with the token", e.Value)
 	if cluster, is := e.PlaceholderOf(); is {
-		r.RecordAction("mark a free slot of the discovery token as used by cluster %s", cluster)
-	} else {
-		r.RecordAction("register %s with the token", e.Value)
+		action = fmt.Sprintf("mark a free slot of the discovery token as used by cluster %s", cluster)
 	}
-	return nil
+	return r.Change(action, func() error { return r.Host.Sources.Founding.Register(ctx, *e) })
 }
 
 func (r *Run) deregister(ctx context.Context, stale []joiner.Entry) error {
@@ -122,12 +117,10 @@ func (r *Run) deregister(ctx context.Context, stale []joiner.Entry) error {
 	}
 	stale = slices.DeleteFunc(stale, func(e joiner.Entry) bool { return f.Forgettable(e) != nil })
 	for _, e := range stale[:min(len(stale), maxDeletions)] {
-		if !r.DryRun {
-			if err := f.Forget(ctx, e); err != nil {
-				return err
-			}
+		forget := func() error { return f.Forget(ctx, e) }
+		if err := r.Change("delete the stale registration "+joiner.ShownURL(e.Value), forget); err != nil {
+			return err
 		}
-		r.RecordAction("delete the stale registration %s", joiner.ShownURL(e.Value))
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func TestTimerRestartsEtcdAtItsAddress(t *testing.T) {
 		simulate(t, name, c.voters, func(s *simulation) {
 			s.Host.Settings.AddressToReturnTo = netip.MustParseAddr("192.0.2.101")
 			c.prepare(s)
-			s.want(c.want, returnToAddress(s.Context(), s.run))
+			s.want(c.want, runNamed(s.Context(), s.run, "address"))
 		})
 	}
 }

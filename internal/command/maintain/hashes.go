@@ -19,21 +19,6 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The values of --hashes.
-const (
-	HashesDaily = "daily"
-	HashesNow   = "now"
-	HashesNo    = "no"
-)
-
-// CheckHashes rejects an unknown value of --hashes.
-func CheckHashes(when string) error {
-	if when != HashesDaily && when != HashesNow && when != HashesNo {
-		return exit.Usagef("--hashes=%s is not daily, now or no", when).About("hashes")
-	}
-	return nil
-}
-
 // LastComparison returns the last comparison of a cluster that is recorded in dir. An unreadable record is ignored,
 // so that the next run compares again.
 func LastComparison(dir statedir.Comparisons, cluster joiner.ID) (c Comparison) {
@@ -103,7 +88,7 @@ func compareHashes(ctx context.Context, r *Run) error {
 	if err != nil && forced {
 		return exit.Refused(err)
 	}
-	s, _ := joiner.StatusOf(h.Settings.Policy, o)
+	s := r.status()
 	dir, cluster := statedir.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
 	known := KnownComparison(ctx, r.hashAPI, h.Settings, o)
 	// Without a history directory, a host cannot record the last comparison, and so cannot know when the next is due.

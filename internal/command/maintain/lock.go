@@ -3,6 +3,7 @@ package maintain
 import (
 	"context"
 	"errors"
+	"fmt"
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/generator"
@@ -12,11 +13,7 @@ import (
 
 // releaseStaleLock releases the restart lock of a process on this host that was killed before it stopped etcd.
 func releaseStaleLock(ctx context.Context, r *Run) error {
-	o, err := r.observation()
-	if err != nil || r.Unit.Manager == nil { // other tasks report the error
-		return nil
-	}
-	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
+	s := r.status()
 	lock, orphaned := orphanedLock(s, processExists)
 	if !orphaned {
 		return nil
@@ -27,20 +24,19 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 	if err != nil || !keepsRunning(unit) {
 		return err
 	}
-	if !r.DryRun {
-		// This deletes only the observed revision of the key, so it cannot delete a lock that was taken since.
-		if err := r.Host.Locks.Release(ctx, s.Cluster.ID, lock); err != nil {
-			return exit.NotNow(err)
-		}
+	// This deletes only the observed revision of the key, so it cannot delete a lock that was taken since.
+	release := func() error { return r.Host.Locks.Release(ctx, s.Cluster.ID, lock) }
+	action := fmt.Sprintf("release the restart lock of process %d, which has exited", lock.PID)
+	if err := r.Change(action, release); err != nil {
+		return exit.NotNow(err)
 	}
-	r.RecordAction("release the restart lock of process %d, which has exited", lock.PID)
 	return nil
 }
 
 // orphanedLock returns the restart lock if it was taken by a process on this host that has since exited. A lock that
 // was taken with elastic-etcd hold names no process, so it is never orphaned.
 func orphanedLock(s joiner.Status, exists func(pid int) bool) (lock joiner.Intent, orphaned bool) {
-	if !s.Quorum || s.Cluster.Hold == nil || s.Cluster.NoIntent != "" {
+	if s.Cluster.Hold == nil {
 		return lock, false
 	}
 	lock = *s.Cluster.Hold

@@ -20,8 +20,6 @@ func TestOrphanedLock(t *testing.T) {
 		"a forged process":        {func(s *joiner.Status) { s.Cluster.Hold.PID = -killed }, false},
 		"of another host":         {func(s *joiner.Status) { s.Cluster.Hold.Member = 2 }, false},
 		"this host is no member":  {func(s *joiner.Status) { s.Self, s.Cluster.Hold.Member = 0, 0 }, false},
-		"no quorum":               {func(s *joiner.Status) { s.Quorum = false }, false},
-		"no right to release it":  {func(s *joiner.Status) { s.Cluster.NoIntent = "permission denied" }, false},
 		"the cluster has no lock": {func(s *joiner.Status) { s.Cluster.Hold = nil }, false},
 	} {
 		s := joiner.Status{Quorum: true, Self: 1, Cluster: joiner.Cluster{Hold: &joiner.Intent{Member: 1, PID: killed, Revision: 7}}}

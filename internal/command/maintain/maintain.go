@@ -7,7 +7,6 @@
 package maintain
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -15,53 +14,14 @@ import (
 	"sync"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// task is one kind of maintenance. It reports each action with Run.RecordAction, and changes nothing in a dry run.
-type task struct {
-	name string
-	do   func(context.Context, *Run) error
-}
-
-// tasks run in this sequence. If one fails, the following ones still run.
-var tasks = []task{
-	{"rotation", chooseSecret},
-	{"certificates", renewCertificates},
-	{"data", checkData}, // on a host with a copy of a member's data, the run ends here
-	{"vitals", recordSample},
-	{"heartbeat", writeHeartbeat}, // before the tasks that may wait for a quorum
-	{"lock", releaseStaleLock},    // before the tasks that wait for the restart lock
-	{"fsync", syncEarlierDefrag},
-	{"auth", switchAuthOn},
-	{"size", signSize},
-	{"settings", syncSettings},
-	{"timeline", keepTimeline},
-	{"succession", signSuccession},
-	{"silence", recordUnreachable},
-	{"learner", promoteLearner}, // after "silence", which records that the member to replace is unreachable
-	{"group", maintainGroup},
-	{"note", publishHostInfo},
-	{"peers", recordPeers},
-	{"readiness", publishReadiness},
-	{"endpoints", writeEndpoints},
-	{"hashes", compareHashes},
-	{"defrag", defragment},
-	{"snapshot", startSnapshot},   // after "defrag", which would otherwise wait for the snapshot
-	{"patroni", releaseElections}, // after the tasks that need a fresh observation, because it may wait
-	{"address", returnToAddress},  // after the tasks that need etcd, because it restarts etcd
-	{"rejoin", rejoin},
-	{"start", reportSkippedStart},
-	{"order", joinRollingOperation}, // last, because it runs until the operation is over
-}
 
 // Run is one run of all maintenance tasks.
 type Run struct {
@@ -80,6 +40,7 @@ type Run struct {
 	Open func(context.Context) (rolloutexec.HostState, error)
 
 	report        Report
+	tasks         []task // the table, which a task cannot name without an initialization cycle
 	task          string // the name of the task that is running
 	hasCopiedData bool   // this host has a copy of another member's data; see checkData
 	// observation returns the observation that all tasks share. The first call observes the cluster.
@@ -87,31 +48,32 @@ type Run struct {
 	backups     *catalog.BackupFacts // nil until observeBackups is called
 
 	// The parts of etcdapi.API for the tasks that send requests of their own.
-	defragAPI  defragAPI
-	hashAPI    hashAPI
-	silenceAPI silenceAPI
+	defragAPI    defragAPI
+	hashAPI      hashAPI
+	downSinceAPI downSinceAPI
 }
 
 // RunTasks runs all tasks. If several fail, the error has the exit status of the first failure that is not temporary.
 func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
+	r.tasks = tasks
 	r.observation = sync.OnceValues(func() (joiner.Observation, error) { return r.Host.Observe(ctx) })
-	r.defragAPI, r.hashAPI, r.silenceAPI = r.Host.Client, r.Host.Client, r.Host.Client
+	r.defragAPI, r.hashAPI, r.downSinceAPI = r.Host.Client, r.Host.Client, r.Host.Client
 	var failed error
 	code := joiner.ExitNotNow
-	for _, c := range tasks {
+	for _, t := range r.tasks {
 		if r.hasCopiedData { // the other tasks would act in the name of the original member
 			break
 		}
-		r.task = c.name
-		err := c.do(ctx, r)
+
+		err := r.runTask(ctx, t)
 		if err == nil {
 			continue
 		}
 		if failed == nil {
-			failed = exit.Errorf("%s: %w", c.name, err)
+			failed = exit.Errorf("%s: %w", t.name, err)
 		} else {
-			failed = exit.Errorf("%w\n%s: %w", failed, c.name, err)
+			failed = exit.Errorf("%w\n%s: %w", failed, t.name, err)
 		}
 		if code == joiner.ExitNotNow {
 			code = exit.Code(err)
@@ -121,6 +83,44 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 		return r.report, exit.With(code, failed)
 	}
 	return r.report, nil
+}
+
+// runTask runs a task if all its needs are met.
+func (r *Run) runTask(ctx context.Context, t task) error {
+	for _, n := range t.needs {
+		if !n.isMet(r) {
+			r.Host.Reporter.Log.Debugf("skipping the task %q, because it needs %s", t.name, n.what)
+			return nil
+		}
+	}
+
+	r.task = t.name
+	return t.do(ctx, r)
+}
+
+// observed returns the shared observation without its error, which would otherwise be reported once for each task. A
+// failed observation shows no cluster.
+func (r *Run) observed() joiner.Observation {
+	o, _ := r.observation()
+	return o
+}
+
+// status returns the status that all tasks share. If no cluster was found, it has neither a quorum nor members.
+func (r *Run) status() joiner.Status {
+	s, _ := joiner.StatusOf(r.Host.Settings.Policy, r.observed())
+	return s
+}
+
+// Change calls write, and records the action if that succeeds. In a dry run, it only records the action.
+func (r *Run) Change(action string, write func() error) error {
+	if !r.DryRun {
+		if err := write(); err != nil {
+			return err
+		}
+	}
+
+	r.RecordAction("%s", action)
+	return nil
 }
 
 // RecordAction records an action that a task has taken, or would take in a dry run. The text begins with a verb, as in "renew
@@ -162,55 +162,4 @@ func (r Report) WriteText(w io.Writer) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
-}
-
-// DefragOptions are the flags of maintain that control defragmentation.
-type DefragOptions struct{ When, Hours, Despite string }
-
-// Parse returns the defragmentation settings, or nil if defragmentation is disabled.
-func (o DefragOptions) Parse(env environ.Vars) (*joiner.Defrag, error) {
-	hours, err := joiner.ParseHours(o.Hours)
-	if err != nil {
-		return nil, exit.Usagef("--defrag-hours: %w", err).About("defrag-hours")
-	}
-	d := &joiner.Defrag{Hours: hours, Now: o.When == "now"}
-	for word := range strings.FieldsSeq(strings.ReplaceAll(o.Despite, ",", " ")) {
-		risk := joiner.Risk(word)
-		if risk != joiner.RiskFewMembers && risk != joiner.RiskDefect {
-			return nil, exit.Usagef("--defrag-despite: %q is neither %s nor %s", word, joiner.RiskFewMembers, joiner.RiskDefect).About("defrag-despite")
-		}
-		d.Despite = append(d.Despite, risk)
-	}
-	variable := environ.OfFlag("defrag")
-	switch {
-	case d.Now && env.Get(variable) == "now":
-		return nil, exit.Usagef("%s=now would defragment every minute: remove it, and run: elastic-etcd maintain --defrag=now", variable).About("defrag")
-	case o.When == "no":
-		return nil, nil
-	case !d.Now && o.When != "auto" && o.When != "":
-		return nil, exit.Usagef("--defrag: %q is not one of auto, now, no", o.When).About("defrag")
-	}
-	return d, nil
-}
-
-// CheckVariables returns the errors that maintain would report for the variables of a host's configuration. Some
-// entries may be nil.
-func CheckVariables(env environ.Vars) []error {
-	value := func(flag string) string { return env.Get(environ.OfFlag(flag)) }
-	_, err := DefragOptions{When: value("defrag"), Hours: value("defrag-hours"), Despite: value("defrag-despite")}.Parse(env)
-	return []error{err, CheckHashes(cmp.Or(value("hashes"), HashesDaily))}
-}
-
-// releaseElections releases the elections of Patroni that a restore or a recovery has held, where that is safe.
-func releaseElections(ctx context.Context, r *Run) error {
-	o, _ := r.observation() // other tasks report the error
-	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
-	if !s.Quorum || s.Data != joiner.OwnMember || s.Cluster.NoIntent != "" {
-		return nil
-	}
-	releaser := elections.Releaser{Store: r.Host.Store(s.Cluster.ID), DryRun: r.DryRun, Report: func(text string) { r.RecordAction("%s", text) }}
-	if err := releaser.Run(ctx); err != nil {
-		return exit.NotNow(err)
-	}
-	return nil
 }

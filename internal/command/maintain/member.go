@@ -3,6 +3,7 @@ package maintain
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -13,10 +14,7 @@ import (
 // shows up in systemctl --failed. Otherwise it records which disks hold the data. The start of etcd normally does that,
 // but older versions of elastic-etcd did not.
 func checkData(_ context.Context, r *Run) error {
-	o, err := r.observation()
-	if err != nil {
-		return nil
-	}
+	o := r.observed()
 	if copied := joiner.CopiedData(r.Host.Settings.Policy, o); copied != nil {
 		r.hasCopiedData = true
 		return exit.OfPlanWithReason(*copied)
@@ -27,8 +25,8 @@ func checkData(_ context.Context, r *Run) error {
 	return nil
 }
 
-// silenceAPI is the part of etcdapi.API that is needed to keep the down-since timestamps.
-type silenceAPI interface {
+// downSinceAPI is the part of etcdapi.API that is needed to keep the down-since timestamps.
+type downSinceAPI interface {
 	KeepsSilences(ctx context.Context, cluster joiner.ID) bool
 	RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error)
 	ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error
@@ -37,27 +35,22 @@ type silenceAPI interface {
 // recordUnreachable records in the cluster since when a member has been unreachable, which starts the clock for
 // --dead-after. It deletes that record once the member is back. Without a quorum, nothing can be recorded.
 func recordUnreachable(ctx context.Context, r *Run) error {
-	o, err := r.observation()
-	if err != nil {
-		return nil
-	}
-	u, api := o.SilenceUpkeep(), r.silenceAPI
+	u := r.observed().SilenceUpkeep()
+	api := r.downSinceAPI
+
 	var errs []error
 	for _, f := range u.Delete {
-		var err error
-		if !r.DryRun {
-			err = api.ForgetSilence(ctx, u.Cluster, f)
-		}
+		err := r.Change(fmt.Sprintf("delete the outdated record %s", f.StoredAt), func() error {
+			return api.ForgetSilence(ctx, u.Cluster, f)
+		})
 		errs = append(errs, err)
-		if err == nil {
-			r.RecordAction("delete the outdated record %s", f.StoredAt)
-		}
 	}
 	if len(u.Write) > 0 && !api.KeepsSilences(ctx, u.Cluster) {
 		u.Write = nil
 	}
 	for _, s := range u.Write {
-		written, err := r.DryRun, error(nil)
+		var err error
+		written := r.DryRun
 		if !r.DryRun {
 			written, err = api.RecordSilence(ctx, s)
 		}
@@ -74,16 +67,14 @@ func recordUnreachable(ctx context.Context, r *Run) error {
 
 // promoteLearner promotes this host's learner if elastic-etcd promote has failed, or was never run.
 func promoteLearner(ctx context.Context, r *Run) error {
-	o, err := r.observation()
-	if err != nil {
-		return nil
-	}
+	o := r.observed()
 	m, caughtUp := joiner.CaughtUpLearner(o)
 	if !caughtUp || r.isPromoteRunning(ctx) {
 		return nil
 	}
 	plan := joiner.DecidePromotion(r.Host.Settings.Policy, o)
 	if !r.DryRun && !isBlocked(plan) {
+		var err error
 		if plan, err = r.Host.RunAsMember(ctx, r.Unit, joiner.TryPromotion); err != nil {
 			return err
 		}

@@ -30,7 +30,7 @@ func TestPromotionIsDue(t *testing.T) {
 			tc.change(c, &p)
 			r.Host.Settings.Policy, r.DryRun, r.Unit = p, true, &etcdunit.Target{}
 			r.observation = func() (joiner.Observation, error) { return c.Observe(t.Context()) }
-			wantError(t, promoteLearner(t.Context(), r), tc.err)
+			wantError(t, runNamed(t.Context(), r, "learner"), tc.err)
 			if due := len(r.report.Done) > 0; due != tc.due {
 				t.Errorf("it would do %v", r.report.Done)
 			}

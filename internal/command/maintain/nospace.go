@@ -159,7 +159,7 @@ func (r spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members [
 	if err != nil {
 		return err
 	}
-	if !r.DryRun {
+	return r.Change(fmt.Sprintf("compact to revision %d", revision), func() error {
 		r.Host.Reporter.Log.Infof("compacting cluster %s to revision %d", cluster, revision)
 		for _, m := range members {
 			limited, cancel := context.WithTimeout(ctx, memberTimeout)
@@ -169,9 +169,8 @@ func (r spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members [
 				return err
 			}
 		}
-	}
-	r.RecordAction("compact to revision %d", revision)
-	return nil
+		return nil
+	})
 }
 
 // defragmentMember defragments one member, and returns the status of the cluster afterwards.
@@ -183,12 +182,10 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 	defer cancel()
 	r.Host.AddElectionTimeouts(ctx, s.Cluster)
 	if next, found := nextLeader(s, m); found {
-		if !r.DryRun {
-			if err := r.api.MoveLeader(ctx, s.Cluster.ID, next); err != nil {
-				return s, err
-			}
+		move := func() error { return r.api.MoveLeader(ctx, s.Cluster.ID, next) }
+		if err := r.Change("move the leadership to "+nameOf(next), move); err != nil {
+			return s, err
 		}
-		r.RecordAction("move the leadership to %s", nameOf(next))
 	}
 	if r.DryRun {
 		r.RecordAction("defragment %s: %s", nameOf(m), describeSize(m))
@@ -254,11 +251,7 @@ func (r spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
 	if !slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
 		return nil
 	}
-	if err := r.api.ClearNoSpace(ctx, s.Cluster.ID); err != nil {
-		return err
-	}
-	r.RecordAction("clear the alarm NOSPACE")
-	return nil
+	return r.Change("clear the alarm NOSPACE", func() error { return r.api.ClearNoSpace(ctx, s.Cluster.ID) })
 }
 
 // stillFullError explains why some members are still full after their defragmentation, and adds the largest prefixes to

@@ -13,42 +13,30 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // recordSample adds a health sample to the history that doctor analyzes. That happens in every run, so it is not
 // reported as an action.
 func recordSample(ctx context.Context, r *Run) error {
-	if o, err := r.observation(); err == nil && !r.DryRun {
-		r.Host.Health().RecordSample(ctx, o)
-	}
+	r.Host.Health().RecordSample(ctx, r.observed())
 	return nil
 }
 
 // recordPeers saves the members' addresses for a start without data. That is routine, and is not reported as an action.
 func recordPeers(_ context.Context, r *Run) error {
-	o, _ := r.observation() // other tasks report the error
-	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
-	if r.DryRun || !s.Quorum || s.Data != joiner.OwnMember {
-		return nil
-	}
-	if err := host.RecordPeers(r.Host.Settings, s.Cluster.Members); err != nil {
+	if err := host.RecordPeers(r.Host.Settings, r.status().Cluster.Members); err != nil {
 		r.Host.Reporter.Log.Warnf("the members' addresses were not recorded: %v", err)
 	}
 	return nil
 }
 
-// syncSettings keeps this host's copy of the cluster's settings, and its report of them, up to date. It does so while this
-// host's etcd is down too, because that may be caused by a setting.
+// syncSettings keeps this host's copy of the cluster's settings, and its report of them, up to date.
 func syncSettings(ctx context.Context, r *Run) error {
-	o, _ := r.observation() // without a quorum, the copy stays as it is
-	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
 	member := configure.Member{Host: r.Host, Unit: r.Unit}
-	isReachable := s.Quorum && s.Data == joiner.OwnMember && s.Cluster.NoIntent == ""
-	if !isReachable || !member.SharesSettings() {
+	if !member.SharesSettings() {
 		return nil
 	}
-	actions, err := member.Sync(ctx, s, configure.SyncOptions{DryRun: r.DryRun})
+	actions, err := member.Sync(ctx, r.status(), configure.SyncOptions{DryRun: r.DryRun})
 	for _, action := range actions {
 		r.RecordAction("%s", action)
 	}
@@ -59,14 +47,15 @@ func syncSettings(ctx context.Context, r *Run) error {
 // other hosts. The key is only informational, and this host's etcd user might lack permission to write it, so the task
 // reports neither a write nor a failure.
 func publishHostInfo(ctx context.Context, r *Run) error {
-	o, _ := r.observation() // without a quorum there is nowhere to write
 	h := r.Host
-	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	writable := s.Quorum && s.Cluster.NoIntent == "" && len(s.Alarms()) == 0
-	if r.DryRun || !writable || s.Data != joiner.OwnMember || !o.Disk.Running {
-		return nil
+	s := r.status()
+
+	info := hostinfo.Info{
+		Version:         r.Version,
+		RolloutProtocol: hostinfo.Protocol,
+		Restart:         restart.Reasons(ctx, h, r.Unit),
+		Size:            max(h.Settings.Policy.Size, 0),
 	}
-	info := hostinfo.Info{Version: r.Version, RolloutProtocol: hostinfo.Protocol, Restart: restart.Reasons(ctx, h, r.Unit), Size: max(h.Settings.Policy.Size, 0)}
 	info.BalancerName = h.Settings.BalancerName
 	backups := r.observeBackups(ctx, s)
 	next := func(before hostinfo.Info) hostinfo.Info {
@@ -102,11 +91,7 @@ func reportToPublish(before, now catalog.BackupReport) catalog.BackupReport {
 // auto-scaling group can upgrade the cluster when they boot from a newer image. The write is routine, and is not
 // reported as an action.
 func publishReadiness(ctx context.Context, r *Run) error {
-	o, err := r.observation()
-	if err != nil || r.DryRun || !o.Disk.Running { // other tasks report the error
-		return nil
-	}
-	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
+	s := r.status()
 	readiness := upgrade.ReadinessOn(r.Host, s)
 	if !readiness.IsDue(ctx) {
 		return nil

@@ -27,15 +27,11 @@ func returnToAddress(ctx context.Context, r *Run) error {
 		return exit.Refused(fmt.Errorf("etcd was started at another address while %s was missing, "+
 			"and this host has that address again: restart etcd to move it back", s.AddressToReturnTo))
 	}
-	if !r.DryRun {
-		status, _ := joiner.StatusOf(s.Policy, o)
-		skipLock := !returnNeedsLock(o.Disk, status, s.Policy.PeerURLs)
-		if _, err := restart.Run(ctx, r.Host, r.Unit, restart.Options{WithoutHold: skipLock}); err != nil {
-			return err
-		}
-	}
-	r.RecordAction("restart etcd, so that it goes back to its address %s", s.AddressToReturnTo)
-	return nil
+	return r.Change(fmt.Sprintf("restart etcd, so that it goes back to its address %s", s.AddressToReturnTo), func() error {
+		skipLock := !returnNeedsLock(o.Disk, r.status(), s.Policy.PeerURLs)
+		_, err := restart.Run(ctx, r.Host, r.Unit, restart.Options{WithoutHold: skipLock})
+		return err
+	})
 }
 
 // returnNeedsLock reports whether the restart must take the restart lock. A cluster of one or two voters never grants
@@ -58,8 +54,8 @@ func returnNeedsLock(d joiner.Disk, s joiner.Status, runsAt []string) bool {
 // rejoin starts an etcd that has exited because its member was removed as dead. It exits with status 0 then, so
 // Restart=on-failure leaves it down. A unit that an operator has stopped or disabled is left alone.
 func rejoin(ctx context.Context, r *Run) error {
-	o, err := r.observation()
-	if err != nil || r.Unit.Manager == nil || o.Disk.Running {
+	o := r.observed()
+	if o.Disk.Running {
 		return nil
 	}
 	state, err := r.Unit.Manager.State(ctx, r.Unit.Name)
@@ -68,12 +64,10 @@ func rejoin(ctx context.Context, r *Run) error {
 	if !hasExited || isDisabled || !joiner.ShouldRejoin(r.Host.Settings.Policy, o) {
 		return nil
 	}
-	if !r.DryRun {
-		if err := r.Unit.Manager.Restart(ctx, r.Unit.Name); err != nil {
-			return exit.NotNow(err)
-		}
+	start := func() error { return r.Unit.Manager.Restart(ctx, r.Unit.Name) }
+	if err := r.Change("start etcd, so that this host joins again after its member was removed as dead", start); err != nil {
+		return exit.NotNow(err)
 	}
-	r.RecordAction("start etcd, so that this host joins again after its member was removed as dead")
 	return nil
 }
 
@@ -85,11 +79,11 @@ func reportSkippedStart(ctx context.Context, r *Run) error {
 
 // joinRollingOperation takes part in a rolling operation if one is running, and returns when its coordinator exits.
 func joinRollingOperation(ctx context.Context, r *Run) error {
-	o, err := r.observation()
-	if err != nil || r.Open == nil {
+	if r.Open == nil {
 		return nil
 	}
 
+	o := r.observed()
 	r.Host.CloseIdleConnections()
 	participant := rolloutexec.Participant{DryRun: r.DryRun, Open: r.Open, RecordAction: r.RecordAction}
 	return participant.Run(ctx, r.Host.Reporter.Log, r.Host.Store(o.Disk.ClusterID), r.Host.Settings, o)

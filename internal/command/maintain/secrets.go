@@ -21,10 +21,7 @@ import (
 // chooseSecret chooses the secret that renewCertificates signs with. If the choice changes, renewCertificates renews
 // the certificates and reports that. chooseSecret also records which secrets a rotation has dropped.
 func chooseSecret(ctx context.Context, r *Run) error {
-	choice := r.Host.Secrets().Choose(ctx, func() joiner.Observation {
-		o, _ := r.observation() // if no members are known, nothing changes
-		return o
-	})
+	choice := r.Host.Secrets().Choose(ctx, r.observed) // if no members are known, nothing changes
 	recordErr := recordDropped(ctx, r)
 	switch {
 	case choice.TooEarlyWarning != "" && r.Host.Settings.CAs.ByID(choice.Signs) == nil:
@@ -41,8 +38,7 @@ func recordDropped(ctx context.Context, r *Run) error {
 	if certs == nil {
 		return nil
 	}
-	o, _ := r.observation() // if no members are known, only the disk is written
-	if s, _ := joiner.StatusOf(r.Host.Settings.Policy, o); s.Data == joiner.OwnMember && s.Quorum {
+	if s := r.status(); s.Data == joiner.OwnMember && s.Quorum { // otherwise only the disk is written
 		written, failed := r.Host.Secrets().ShareDropped(ctx, s, r.DryRun)
 		if failed != nil { // the next run tries again, and the other hosts do the same
 			r.Host.Reporter.Log.Debugf("share the record of dropped secrets: %v", failed)
@@ -68,7 +64,7 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	}
 	var clock secrets.Clock
 	if confirmed := certs.AtConfirmedTime(); len(confirmed.Due(time.Now())) > 0 {
-		o, _ := r.observation() // if no members are known, this host's clock is used
+		o := r.observed() // if no members are known, this host's clock is used
 		clock = secrets.CompareClocks(ctx, r.Host.Settings.CAs, r.Host.Settings.Policy.PeerURLs, o.Disk.Members)
 		if clock.Known {
 			certs = &confirmed
@@ -90,20 +86,16 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 // signSize adds the signature of a new secret to the stored cluster size, so that the size stays valid after the old
 // secret is dropped, even in a manual rotation.
 func signSize(ctx context.Context, r *Run) error {
-	o, err := r.observation()
-	if err != nil {
+	s := r.status()
+	if !s.Cluster.SizeLacksSignature {
 		return nil
 	}
-	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
-	if s.Data != joiner.OwnMember || !s.Cluster.SizeLacksSignature {
-		return nil
+
+	sign := func() error { return r.Host.Secrets().ResignSize(ctx, s.Cluster.ID) }
+	action := fmt.Sprintf("sign the size %d with the secrets %s", s.Cluster.Size, r.Host.Settings.CAs)
+	if err := r.Change(action, sign); err != nil {
+		return exit.NotNow(err)
 	}
-	if !r.DryRun {
-		if err := r.Host.Secrets().ResignSize(ctx, s.Cluster.ID); err != nil {
-			return exit.NotNow(err)
-		}
-	}
-	r.RecordAction("sign the size %d with the secrets %s", s.Cluster.Size, r.Host.Settings.CAs)
 	return nil
 }
 
@@ -111,19 +103,22 @@ func signSize(ctx context.Context, r *Run) error {
 // old secret is dropped. In that record, a restored cluster declares itself the successor of the lost cluster, which is
 // how the hosts of an auto-scaling group know that they may join it.
 func signSuccession(ctx context.Context, r *Run) error {
-	o, err := r.observation()
-	if err != nil || !o.IsMember() || !r.Host.Settings.Policy.FollowsSuccessor(o.Discovery) {
+	o := r.observed()
+	if !o.IsMember() || !r.Host.Settings.Policy.FollowsSuccessor(o.Discovery) {
 		return nil
 	}
 	key, err := r.Host.Secrets().UnsignedSuccession(ctx, o.Disk.ClusterID)
-	if key.Name != "" && !r.DryRun {
-		err = r.Host.Secrets().ResignSuccession(ctx, o.Disk.ClusterID)
-	}
 	if err != nil {
 		return exit.NotNow(err)
 	}
-	if key.Name != "" {
-		r.RecordAction("sign the record of the restore with the secrets %s", r.Host.Settings.CAs)
+	if key.Name == "" {
+		return nil
+	}
+
+	sign := func() error { return r.Host.Secrets().ResignSuccession(ctx, o.Disk.ClusterID) }
+	action := fmt.Sprintf("sign the record of the restore with the secrets %s", r.Host.Settings.CAs)
+	if err := r.Change(action, sign); err != nil {
+		return exit.NotNow(err)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package maintain
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -27,13 +28,10 @@ const (
 // those of an auto-scaling group, whose hosts may be destroyed before their timer fires at midnight. The daily timer's
 // service does the work, because it has the right sandbox, and enough time for an upload.
 func startSnapshot(ctx context.Context, r *Run) error {
-	h := r.Host
-	if h.Settings.Backup.TimerEnabled.IsZero() || r.Unit == nil || r.Unit.Manager == nil {
+	if r.Host.Settings.Backup.TimerEnabled.IsZero() {
 		return nil
 	}
-	o, _ := r.observation()
-	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	reason := r.reasonForSnapshot(ctx, s)
+	reason := r.reasonForSnapshot(ctx, r.status())
 	if reason == "" {
 		return nil
 	}
@@ -41,13 +39,9 @@ func startSnapshot(ctx context.Context, r *Run) error {
 	if err != nil || !mayStartSnapshot(time.Now(), service) {
 		return err
 	}
-	if !r.DryRun {
-		if err := r.Unit.Manager.Restart(ctx, snapshotService); err != nil { // unlike Start, Restart does not wait for the service
-			return err
-		}
-	}
-	r.RecordAction("start %s, because %s", snapshotService, reason)
-	return nil
+	return r.Change(fmt.Sprintf("start %s, because %s", snapshotService, reason), func() error {
+		return r.Unit.Manager.Restart(ctx, snapshotService) // unlike Start, Restart does not wait for the service
+	})
 }
 
 func (r *Run) backupObserver(s joiner.Status) snapshots.Observer {
@@ -65,9 +59,6 @@ func (r *Run) observeBackups(ctx context.Context, s joiner.Status) catalog.Backu
 
 // reasonForSnapshot returns why this host has to save a snapshot now, or "".
 func (r *Run) reasonForSnapshot(ctx context.Context, s joiner.Status) string {
-	if !s.Quorum || s.Data != joiner.OwnMember {
-		return ""
-	}
 	var healthy []joiner.ID
 	for _, m := range s.Cluster.Members {
 		if s.Takes(m) {
@@ -128,12 +119,7 @@ func mayStartSnapshot(now time.Time, service generator.State) bool {
 // one, so that even a snapshot that is saved without a quorum has it. This host's etcd user might lack permission to write the
 // key, so the task reports neither a write nor a failure.
 func keepTimeline(ctx context.Context, r *Run) error {
-	o, _ := r.observation()
-	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
-	isWritable := s.Quorum && s.Cluster.API != "v2" && s.Cluster.NoIntent == "" && len(s.Alarms()) == 0
-	if r.DryRun || s.Data != joiner.OwnMember || !isWritable {
-		return nil
-	}
+	s := r.status()
 	keep := r.Host.Settings.KeyCopy().Sync
 	if s.Cluster.Leader == s.Self {
 		keep = r.Host.Settings.KeyCopy().EnsureTimeline

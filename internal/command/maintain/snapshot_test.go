@@ -113,7 +113,7 @@ func TestStartSnapshot(t *testing.T) {
 			r := &Run{Host: w.Host, Unit: &etcdunit.Target{Manager: service}}
 			r.observation = func() (joiner.Observation, error) { return w.Host.Observe(t.Context()) }
 			c.given(snapshotHost{w, t, service, r})
-			if err := startSnapshot(t.Context(), r); err != nil || service.started != c.starts {
+			if err := runNamed(t.Context(), r, "snapshot"); err != nil || service.started != c.starts {
 				t.Errorf("started: %v, want %v: %v", service.started, c.starts, err)
 			}
 		})

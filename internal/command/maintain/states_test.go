@@ -69,7 +69,7 @@ var makeDue = map[string]func(*simulation){
 	},
 	"silence": func(s *simulation) {
 		s.Down(2)
-		s.run.silenceAPI = &silences{}
+		s.run.downSinceAPI = &downSinceKeys{}
 	},
 	"learner": func(s *simulation) {
 		s.Member(1).Learner = true
@@ -127,7 +127,7 @@ func TestWhichTaskActsInWhichState(t *testing.T) {
 // runNamed runs one row of tasks.
 func runNamed(ctx context.Context, r *Run, name string) error {
 	i := slices.IndexFunc(tasks, func(t task) bool { return t.name == name })
-	return tasks[i].do(ctx, r)
+	return r.runTask(ctx, tasks[i])
 }
 
 // effectsOf runs a task, and lists what it has done.

@@ -35,26 +35,26 @@ func TestWhenTheTimerReleasesTheRestartLock(t *testing.T) {
 		simulate(t, name, 3, func(s *simulation) {
 			s.Cluster.Hold = &joiner.Intent{Member: 1, PID: noProcess}
 			c.prepare(s)
-			s.want(c.want, releaseStaleLock(s.Context(), s.run))
+			s.want(c.want, runNamed(s.Context(), s.run, "lock"))
 		})
 	}
 }
 
-// silences is a cluster that counts the changes to its records of unreachable members.
-type silences struct {
+// downSinceKeys is a cluster that counts the changes to its records of unreachable members.
+type downSinceKeys struct {
 	unsupported bool
 	err         error
 	changes     int
 }
 
-func (s *silences) KeepsSilences(context.Context, joiner.ID) bool { return !s.unsupported }
+func (s *downSinceKeys) KeepsSilences(context.Context, joiner.ID) bool { return !s.unsupported }
 
-func (s *silences) RecordSilence(context.Context, joiner.NewSilence) (bool, error) {
+func (s *downSinceKeys) RecordSilence(context.Context, joiner.NewSilence) (bool, error) {
 	s.changes++
 	return s.err == nil, s.err
 }
 
-func (s *silences) ForgetSilence(context.Context, joiner.ID, joiner.FoundSilence) error {
+func (s *downSinceKeys) ForgetSilence(context.Context, joiner.ID, joiner.FoundSilence) error {
 	s.changes++
 	return s.err
 }
@@ -62,21 +62,21 @@ func (s *silences) ForgetSilence(context.Context, joiner.ID, joiner.FoundSilence
 // Member 2 is down and has no record. Member 3 is back, and its record would let another host remove it.
 func TestWhenTheTimerRecordsUnreachableMembers(t *testing.T) {
 	for name, c := range map[string]struct {
-		api     silences
+		api     downSinceKeys
 		dryRun  bool
 		changes int
 		want    effect
 	}{
 		"all is well":         {changes: 2, want: effect{actions: 2}},
 		"a dry run":           {dryRun: true, want: effect{actions: 2}},
-		"no record would age": {api: silences{unsupported: true}, changes: 1, want: effect{actions: 1}},
-		"the writes fail":     {api: silences{err: errInjected}, changes: 2, want: effect{"", 0, 75, "injected"}},
+		"no record would age": {api: downSinceKeys{unsupported: true}, changes: 1, want: effect{actions: 1}},
+		"the writes fail":     {api: downSinceKeys{err: errInjected}, changes: 2, want: effect{"", 0, 75, "injected"}},
 	} {
 		simulate(t, name, 3, func(s *simulation) {
 			s.Down(2)
 			s.Cluster.Silences = []joiner.FoundSilence{{Silence: joiner.Silence{Cluster: s.Cluster.ID, Member: 3}, Intact: true}}
-			s.run.silenceAPI, s.run.DryRun = &c.api, c.dryRun
-			s.want(c.want, recordUnreachable(s.Context(), s.run))
+			s.run.downSinceAPI, s.run.DryRun = &c.api, c.dryRun
+			s.want(c.want, runNamed(s.Context(), s.run, "silence"))
 			if c.api.changes != c.changes {
 				s.Errorf("%d changes, want %d", c.api.changes, c.changes)
 			}
@@ -104,7 +104,7 @@ func TestTimerLeavesALearnerToPromote(t *testing.T) {
 			p := &s.Host.Settings.Policy
 			s.Member(1).Learner, s.run.DryRun, p.Size, p.Strategy = true, true, 3, joiner.Replace
 			c.prepare(s)
-			s.want(effect{actions: c.actions}, promoteLearner(s.Context(), s.run))
+			s.want(effect{actions: c.actions}, runNamed(s.Context(), s.run, "learner"))
 		})
 	}
 }
@@ -160,7 +160,7 @@ func TestWhenHashesAreCompared(t *testing.T) {
 			s.On[hosttest.Lock] = func() error { begun = true; return errInjected }
 			s.run.hashAPI, s.Host.Settings.HistoryDir, s.run.Hashes = neverCompared{simulated: s.Host.Locks}, s.TempDir(), HashesDaily
 			c.prepare(s)
-			s.want(c.want, compareHashes(s.Context(), s.run))
+			s.want(c.want, runNamed(s.Context(), s.run, "hashes"))
 			if begun != c.begins {
 				s.Errorf("it has begun: %t", begun)
 			}

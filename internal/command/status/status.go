@@ -82,7 +82,7 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 			extras.Advice.Text = slices.Insert(extras.Advice.Text, 0, "after the last step, "+clusterconf.NewBucketKeysAdvice)
 		}
 		extras.Rollout = rolloutexec.InProgress(ctx, h.Reporter.Log, store, h.Settings, s)
-		if !c.CanStop && s.Quorum && s.Cluster.NoIntent == "" {
+		if !c.CanStop && s.Quorum && host.CanUseKeys(s.Cluster) {
 			if extras.Elections, err = elections.Pending(ctx, store, h.Root); err != nil {
 				h.Reporter.Log.Warnf("an election of Patroni may be held: %v", err)
 			}

@@ -34,7 +34,7 @@ func (h *Host) fetchSettings(ctx context.Context, o joiner.Observation) error {
 	own := h.Settings.Cluster
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
 	joins := h.decidesStart && o.Disk.State == joiner.DiskFresh && s.Quorum
-	canRead := own.File != "" && h.Settings.CanSign() && s.Cluster.NoIntent == ""
+	canRead := own.File != "" && h.Settings.CanSign() && CanUseKeys(s.Cluster)
 	if !joins || !canRead {
 		return nil
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -49,7 +50,7 @@ func sharedDisk(f Facts) []Risk {
 func timers(f Facts) []Risk {
 	ownRisks := f.ownTimers()
 	const firstRun = 5 * time.Minute // after the start of etcd, with a margin
-	writable := f.HostInfo != nil && f.Status.Cluster.NoIntent == "" && len(f.Status.Alarms()) == 0
+	writable := f.HostInfo != nil && host.CanUseKeys(f.Status.Cluster) && len(f.Status.Alarms()) == 0
 	hasOwnTimer := f.Units[maintainTimer].Load == "loaded"
 	unreported := f.membersWhere(func(m joiner.Member) bool {
 		_, hasInfo := f.HostInfo[m.ID]

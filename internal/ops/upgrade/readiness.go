@@ -39,8 +39,8 @@ func (r Readiness) nextVersion() joiner.Version { return nextMinor(r.status.Clus
 func (r Readiness) IsDue(ctx context.Context) bool {
 	s, own := r.status, r.status.Own()
 	isNeeded := r.policy.Group && r.nextVersion().NeedsReadiness() && releaseOf(own).Version == s.Cluster.Version
-	isWritable := s.Quorum && s.Cluster.NoIntent == "" && len(s.Alarms()) == 0
-	if !isNeeded || !isWritable || s.Data != joiner.OwnMember || s.Cluster.Downgrading {
+	canPublish := host.IsWritable(s) && s.Data == joiner.OwnMember && !s.Cluster.Downgrading
+	if !isNeeded || !canPublish {
 		return false
 	}
 	key, err := r.store.Get(ctx, rollout.ReadinessKey(own.ID))

@@ -1,0 +1,21 @@
+package maintain
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// releaseElections releases the elections of Patroni that a restore or a recovery has held, where that is safe.
+func releaseElections(ctx context.Context, r *Run) error {
+	releaser := elections.Releaser{
+		Store:  r.Host.Store(r.status().Cluster.ID),
+		DryRun: r.DryRun,
+		Report: func(text string) { r.RecordAction("%s", text) },
+	}
+	if err := releaser.Run(ctx); err != nil {
+		return exit.NotNow(err)
+	}
+	return nil
+}
