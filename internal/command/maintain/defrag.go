@@ -33,14 +33,18 @@ func defragment(ctx context.Context, r *Run) error {
 	if r.Defrag == nil {
 		return nil
 	}
+
 	o, err := r.observation()
 	if err != nil {
 		return err
 	}
-	w, p := hostWithFreeSpace{r.Host}, r.defragPolicy(ctx, o)
+
+	w := hostWithFreeSpace{r.Host}
+	p := r.defragPolicy(ctx, o)
 	if o, err = w.withFreeSpace(o); err != nil {
 		return err
 	}
+
 	plans := joiner.ForeseeDefrag(p, o)
 	switch {
 	case plans[0].Step == joiner.StepDone:
@@ -48,6 +52,7 @@ func defragment(ctx context.Context, r *Run) error {
 	case r.DryRun || plans[0].Final():
 		return r.reportPlanned(plans)
 	}
+
 	plan, err := r.Host.Run(ctx, func(ctx context.Context, _ joiner.Policy, _ joiner.World) (joiner.Plan, error) {
 		return joiner.RunDefrag(ctx, p, w)
 	})
@@ -57,17 +62,21 @@ func defragment(ctx context.Context, r *Run) error {
 	case plan.Step != joiner.StepDefragment:
 		return r.explainNoDefrag(plan)
 	}
+
 	return defragmenter{r, r.defragAPI, r.Host.Observe}.defragmentAndUnlock(ctx, p, plan)
 }
 
 // defragPolicy returns the policy with the values of this run added. It reads the quota from the member's metrics
 // only if the quota is otherwise unknown, and could affect the decision.
 func (r *Run) defragPolicy(ctx context.Context, o joiner.Observation) joiner.Policy {
-	p, d := r.Host.Settings.Policy, *r.Defrag
-	d.Run, d.Began = rand.Text(), joiner.TimeOfDay(time.Now())
+	p := r.Host.Settings.Policy
+	d := *r.Defrag
+	d.Run = rand.Text()
+	d.Began = joiner.TimeOfDay(time.Now())
 	if own := ownMemberIn(p, o); d.NeedsQuota(own.Details) {
 		d.Quota = r.Host.Client.WithQuotas(ctx, []joiner.Member{own})[0].Details.DBQuota
 	}
+
 	p.Defrag = &d
 	return p
 }
@@ -124,6 +133,7 @@ func (r *Run) explainNoDefrag(plan joiner.Plan) error {
 	case !plan.NeedsConsent() || r.Defrag.Now:
 		return exit.OfPlanWithReason(plan)
 	}
+
 	consentChanged := true // a dry run always warns
 	if !r.DryRun {
 		consentChanged = statedir.RecordConsentRequest(r.Host.Settings.HistoryDir, plan.Text)
@@ -155,8 +165,11 @@ type defragmenter struct {
 // defragmentAndUnlock defragments the member while this host has the defragmentation lock, and then releases the
 // lock. If this run is interrupted, etcd keeps defragmenting, so the lock is left to expire.
 func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, plan joiner.Plan) error {
-	h, m, began := r.Host, *plan.Member, time.Now()
+	h := r.Host
+	m := *plan.Member
 	s, _ := joiner.StatusOf(p, h.Last)
+
+	began := time.Now()
 	h.Report(plan)
 	err := r.defragmentLocked(ctx, plan, s.Voters == 1)
 	took := time.Since(began).Round(time.Millisecond)
@@ -164,9 +177,12 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 	if ctx.Err() != nil {
 		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be defragmenting, and the defragmentation lock expires within %s", joiner.IntentTime))
 	}
+
 	joiner.EndDefrag(ctx, p, m, h)
 	h.Health().RecordSample(ctx, h.Last) // the defragmentation may have caused a leader election, and doctor needs this sample to explain it
-	before, after := m.Details.DBSize, ownMemberIn(p, h.Last).Details.DBSize
+
+	before := m.Details.DBSize
+	after := ownMemberIn(p, h.Last).Details.DBSize
 	shrunk := 0 < after && after < before
 	switch {
 	case errors.Is(err, etcdapi.ErrNotBegun):
@@ -192,6 +208,7 @@ func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, is
 	if isOnlyVoter {
 		call = r.api.Defragment
 	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
@@ -220,17 +237,23 @@ func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, is
 // keepLock renews the defragmentation lock while the member is alive. It returns when waiting for the member has become
 // pointless, with an error that says why. While it runs, other goroutines may use only the API and the log of r.
 func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVoter bool) error {
-	h, lock := r.Host, *plan.Intent
-	lastUrgentRun, failing, previous := time.Now(), false, joiner.TurnGoesOn
+	h := r.Host
+	lock := *plan.Intent
+	lastUrgentRun := time.Now()
+	failing := false
+	previous := joiner.TurnGoesOn
+
 	for {
 		sleep.For(ctx, renewEvery)
 		if ctx.Err() != nil {
 			break
 		}
+
 		o, err := r.observe(ctx)
 		if ctx.Err() != nil {
 			break
 		}
+
 		progress := joiner.DecideTurn(o, plan.Cluster, plan.Member.ID)
 		switch {
 		case err == nil && !o.Disk.Running:
@@ -248,6 +271,7 @@ func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 			failing = failed != nil
 		}
 		previous = progress
+
 		if time.Since(lastUrgentRun) >= timerPeriod {
 			r.runUrgentTasks(ctx, o, err)
 			lastUrgentRun = time.Now()

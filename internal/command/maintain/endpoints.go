@@ -16,6 +16,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	if file.Path == "" {
 		return nil
 	}
+
 	err := file.Format.Check("--endpoints-format", "--endpoints-variable")
 	if err != nil {
 		return err
@@ -23,10 +24,12 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	if file.Program, err = program.Trusted("--endpoints-run", file.Program); err != nil {
 		return err
 	}
+
 	state, err := file.ReadState()
 	if err != nil {
 		return err
 	}
+
 	list, listErr := r.voterEndpoints()
 	if listErr == nil {
 		changed := file.IsOutdated(list)
@@ -42,6 +45,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 			}
 		}
 	}
+
 	ran := state.Pending && file.Program != ""
 	if !r.DryRun {
 		ran, err = file.Notify(ctx, state)

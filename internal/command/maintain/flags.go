@@ -18,6 +18,7 @@ func (o DefragOptions) Parse(env environ.Vars) (*joiner.Defrag, error) {
 	if err != nil {
 		return nil, exit.Usagef("--defrag-hours: %w", err).About("defrag-hours")
 	}
+
 	d := &joiner.Defrag{Hours: hours, Now: o.When == "now"}
 	for word := range strings.FieldsSeq(strings.ReplaceAll(o.Despite, ",", " ")) {
 		risk := joiner.Risk(word)
@@ -26,6 +27,7 @@ func (o DefragOptions) Parse(env environ.Vars) (*joiner.Defrag, error) {
 		}
 		d.Despite = append(d.Despite, risk)
 	}
+
 	variable := environ.OfFlag("defrag")
 	switch {
 	case d.Now && env.Get(variable) == "now":

@@ -30,12 +30,15 @@ func (r *Run) observeWithToken(ctx context.Context) (joiner.Observation, error) 
 	if !lacksEntries || !o.IsMember() {
 		return o, nil
 	}
+
 	limited, cancel := context.WithTimeout(ctx, serviceTimeout)
 	defer cancel()
+
 	d := r.Host.Sources.Founding.Look(limited)
 	if d.Error != "" {
 		return o, nil
 	}
+
 	r.Host.Last.Discovery = d
 	return r.Host.Observe(ctx)
 }
@@ -45,15 +48,18 @@ func writeHeartbeat(ctx context.Context, r *Run) error {
 	if r.Host.BucketToken() == nil {
 		return nil
 	}
+
 	o, err := r.observeWithToken(ctx)
 	if err != nil { // other tasks report the error
 		return nil
 	}
+
 	repaired, err := tokenstate.WriteHeartbeat(ctx, r.Host.BucketToken(), o, tokenstore.Beat{DryRun: r.DryRun})
 	if err != nil { // members do not need the bucket, and the next run tries again
 		r.Host.Reporter.Log.Warnf("the bucket does not show that this member is running: %v", err)
 		return nil
 	}
+
 	for _, name := range repaired {
 		r.RecordAction("write %s in the bucket, to mark the token as used by this cluster", name)
 	}
@@ -66,10 +72,12 @@ func maintainGroup(ctx context.Context, r *Run) error {
 	if !r.Host.Settings.Policy.Group && r.Host.Sources.Founding == nil {
 		return nil
 	}
+
 	o, err := r.observeWithToken(ctx)
 	if err != nil { // other tasks report the error
 		return nil
 	}
+
 	u := joiner.UpdateToken(r.Host.Settings.Policy, o)
 	if r.Host.BucketToken() != nil {
 		u.Repair = nil // writeHeartbeat has done it in one write
@@ -115,6 +123,7 @@ func (r *Run) deregister(ctx context.Context, stale []joiner.Entry) error {
 	if !canDelete {
 		return nil
 	}
+
 	stale = slices.DeleteFunc(stale, func(e joiner.Entry) bool { return f.Forgettable(e) != nil })
 	for _, e := range stale[:min(len(stale), maxDeletions)] {
 		forget := func() error { return f.Forget(ctx, e) }
@@ -134,14 +143,17 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 			r.RecordAction("evict member %s (%q), unless it proves to be alive", m.ID, m.Name)
 		}
 	}
+
 	if r.DryRun || len(due) == 0 {
 		return nil
 	}
+
 	before := len(h.CompletedSteps)
 	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		// As in the command evict, use a separate identity. This host's member may have the membership lock, and this
 		// run must not share it.
-		p.Own, p.OwnName = []string{"evict-" + rand.Text()}, p.Name
+		p.Own = []string{"evict-" + rand.Text()}
+		p.OwnName = p.Name
 		return joiner.TryEviction(ctx, p, w)
 	})
 	for _, step := range h.CompletedSteps[before:] {
@@ -149,9 +161,11 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 			r.RecordAction("evict the dead member %s (%q)", step.Member.ID, step.Member.Name)
 		}
 	}
+
 	// JoinInFlight: another host is changing the membership, and may be evicting the same member.
 	if err != nil || plan.Step == joiner.StepDone || plan.Reason == joiner.JoinInFlight {
 		return err
 	}
+
 	return exit.With(plan.Exit, fmt.Errorf("a dead member is not evicted: %s", plan.Text))
 }

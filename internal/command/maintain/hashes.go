@@ -83,20 +83,26 @@ func compareHashes(ctx context.Context, r *Run) error {
 	if r.Hashes == HashesNo {
 		return nil
 	}
-	h, forced := r.Host, r.Hashes == HashesNow
+
+	h := r.Host
+	forced := r.Hashes == HashesNow
 	o, err := r.observation()
 	if err != nil && forced {
 		return exit.Refused(err)
 	}
+
 	s := r.status()
-	dir, cluster := statedir.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
+	dir := statedir.ComparisonsOf(h.Settings.HistoryDir)
+	cluster := cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
 	known := KnownComparison(ctx, r.hashAPI, h.Settings, o)
+
 	// Without a history directory, a host cannot record the last comparison, and so cannot know when the next is due.
 	scheduled := dir != "" && s.Self != 0 && known.isDue(time.Now())
 	noQuorumErr := host.RequireQuorum(h.Settings.Policy, o, s)
-	var failed error
 	nothingToCompare := s.Cluster.API == "v2" || s.Voters < 2
 	why := whyNotCompare(s, forced)
+
+	var failed error
 	switch {
 	case noQuorumErr != nil && forced:
 		failed = noQuorumErr
@@ -109,6 +115,7 @@ func compareHashes(ctx context.Context, r *Run) error {
 	default:
 		known, failed = comparer{r, r.hashAPI}.compareLocked(ctx, s, known)
 	}
+
 	if !r.DryRun && !known.Tried.IsZero() {
 		failed = cmp.Or(known.save(dir, cluster), failed)
 	}
@@ -119,12 +126,16 @@ func compareHashes(ctx context.Context, r *Run) error {
 // stops its etcd or changes the membership. If the cluster accepts no writes, it compares without the lock, but only
 // for --hashes=now.
 func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
-	h, c, forced := r.Host, s.Cluster, r.Hashes == HashesNow
+	h := r.Host
+	c := s.Cluster
+	forced := r.Hashes == HashesNow
 	p := h.Settings.Policy
+
 	lock := joiner.Intent{Name: cmp.Or(p.OwnName, p.Name), PeerURLs: p.PeerURLs, Purpose: joiner.ToCompare, Run: rand.Text()}
 	if c.Intent != nil { // a leftover lock, whose membership change is complete or abandoned: replace it
 		lock.Revision = c.Intent.Revision
 	}
+
 	err := r.api.Claim(ctx, c.ID, &lock)
 	switch {
 	case err != nil && forced:
@@ -134,6 +145,7 @@ func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comp
 	case lock.Lease == 0:
 		return r.compare(ctx, s, known)
 	}
+
 	stop := r.renewLock(ctx, c.ID, lock)
 	defer func() {
 		stop()
@@ -141,10 +153,12 @@ func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comp
 			h.Reporter.Log.Warnf("%v: it expires within %s", err, joiner.IntentTime)
 		}
 	}()
+
 	known = mergeClusterRecord(ctx, r.api, c, known) // another host may have finished a comparison in the meantime
 	if !forced && !known.isDue(time.Now()) {
 		return known, nil
 	}
+
 	next, failed := r.compare(ctx, s, known)
 	record, err := json.Marshal(next.forCluster())
 	if err == nil {
@@ -154,6 +168,7 @@ func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comp
 		h.Reporter.Log.Warnf("the result of the comparison could not be shared with the other hosts: %v", err)
 		return next, failed
 	}
+
 	next.Recorded = next.Tried
 	return next, failed
 }
@@ -184,8 +199,10 @@ func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison
 	if err := missingVotersError(copies); err != nil {
 		return next, exit.NotNow(fmt.Errorf("the comparison of the hashes is incomplete: %w", err))
 	}
+
 	if len(next.Differing) == 0 {
-		result, voters := "they are equal", len(votersOf(copies.Members))
+		result := "they are equal"
+		voters := len(votersOf(copies.Members))
 		if voters < len(copies.Members) {
 			result = "no voter differs, and a learner has no hash"
 		}
@@ -205,6 +222,7 @@ func (r comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcdapi
 	if len(s.Alarms()) > 0 { // do not transfer the leadership, because the next leader may be the member with the wrong data
 		ask = r.api.Copies
 	}
+
 	var compacted, differed bool // in an earlier round
 	for {
 		copies, err := ask(ctx, s.Cluster.ID)
@@ -234,6 +252,7 @@ func (c Comparison) differenceError() error {
 	if len(c.Differing) == 0 {
 		return nil
 	}
+
 	members := c.Suspects()
 	found := fmt.Sprintf("at revision %d (%s)", c.Revision, c.Compared.Format(time.RFC3339))
 	const again = "then run: elastic-etcd maintain --hashes=now"
@@ -241,6 +260,7 @@ func (c Comparison) differenceError() error {
 		return exit.Refused(fmt.Errorf("the data of %s differs %s, and there is no majority to show which is right: "+
 			"compare their keys, replace the wrong member, %s", namesOf(members), found, again))
 	}
+
 	return exit.Refused(fmt.Errorf("the data of %s differs from that of the others %s: "+
 		"replace that member (elastic-etcd leave on its host), %s", namesOf(members), found, again))
 }

@@ -57,7 +57,8 @@ func (c Comparison) isDue(now time.Time) bool {
 
 // forCluster returns the form that is stored in the cluster.
 func (c Comparison) forCluster() Comparison {
-	c.Recorded, c.Adopted = time.Time{}, time.Time{}
+	c.Recorded = time.Time{}
+	c.Adopted = time.Time{}
 	return c
 }
 
@@ -67,14 +68,16 @@ func (c Comparison) adopt(record Comparison, now time.Time) Comparison {
 	if record.Tried.IsZero() || record.Tried.Equal(c.Recorded) {
 		return c
 	}
-	record.Recorded, record.Adopted = record.Tried, now
+	record.Recorded = record.Tried
+	record.Adopted = now
 	return record
 }
 
 // limitedToVoters keeps only the suspects that are still voters, and updates their names from the member list. If there is only
 // one voter, it is not a suspect, because there is no member that it could differ from.
 func (c Comparison) limitedToVoters(members []joiner.Member) Comparison {
-	suspects, voters := c.Differing, votersOf(members)
+	suspects := c.Differing
+	voters := votersOf(members)
 	c.Differing = nil
 	for _, m := range voters {
 		if len(voters) > 1 && slices.ContainsFunc(suspects, func(s Suspect) bool { return s.ID == m.ID }) {
@@ -98,6 +101,7 @@ func whyNotCompare(s joiner.Status, forced bool) string {
 			return namesOf([]joiner.Member{m}) + " is not caught up with the leader, or does not answer this host"
 		}
 	}
+
 	switch holder, held := c.Holder(); {
 	case held:
 		return fmt.Sprintf("host %q has the restart lock, and its etcd may stop at any time", holder.Name)
@@ -130,12 +134,14 @@ func compareCopies(copies etcdapi.Copies, now time.Time) (c Comparison, compared
 			hashed = append(hashed, one)
 		}
 	}
+
 	content := func(c etcdapi.Copy) int64 {
 		if c.Short {
 			return -1
 		}
 		return int64(c.Hash)
 	}
+
 	// A hash covers the history since the last compaction, so only hashes with the same compaction revision are
 	// comparable.
 	candidates := append(largestGroup(hashed, func(c etcdapi.Copy) int64 { return c.Compacted }), behind...)
@@ -183,14 +189,17 @@ func (c Comparison) afterAttempt(copies etcdapi.Copies, now time.Time) Compariso
 	next, compared := compareCopies(copies, now)
 	complete := len(compared) > 0 && missingVotersError(copies) == nil
 	if !complete && len(next.Differing) == 0 {
-		c.Tried, c.Adopted = now, time.Time{}
+		c.Tried = now
+		c.Adopted = time.Time{}
 		return c
 	}
+
 	for _, s := range c.Differing {
 		if !slices.Contains(compared, s.ID) {
 			next.Differing = append(next.Differing, s)
 		}
 	}
+
 	next.Recorded = c.Recorded
 	return next.limitedToVoters(copies.Members)
 }

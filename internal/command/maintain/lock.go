@@ -18,12 +18,14 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 	if !orphaned {
 		return nil
 	}
+
 	// The process may have asked systemd for the restart before it died, so read the state of the unit only now that
 	// the process is known to be gone.
 	unit, err := r.Unit.Manager.State(ctx, r.Unit.Name)
 	if err != nil || !keepsRunning(unit) {
 		return err
 	}
+
 	// This deletes only the observed revision of the key, so it cannot delete a lock that was taken since.
 	release := func() error { return r.Host.Locks.Release(ctx, s.Cluster.ID, lock) }
 	action := fmt.Sprintf("release the restart lock of process %d, which has exited", lock.PID)

@@ -58,7 +58,10 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
 	r.tasks = tasks
 	r.observation = sync.OnceValues(func() (joiner.Observation, error) { return r.Host.Observe(ctx) })
-	r.defragAPI, r.hashAPI, r.downSinceAPI = r.Host.Client, r.Host.Client, r.Host.Client
+	r.defragAPI = r.Host.Client
+	r.hashAPI = r.Host.Client
+	r.downSinceAPI = r.Host.Client
+
 	var failed error
 	code := joiner.ExitNotNow
 	for _, t := range r.tasks {
@@ -70,6 +73,7 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 		if err == nil {
 			continue
 		}
+
 		if failed == nil {
 			failed = exit.Errorf("%s: %w", t.name, err)
 		} else {
@@ -79,6 +83,7 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 			code = exit.Code(err)
 		}
 	}
+
 	if failed != nil {
 		return r.report, exit.With(code, failed)
 	}
@@ -150,16 +155,19 @@ func (r Report) WriteText(w io.Writer) error {
 	if r.DryRun {
 		lead = "would"
 	}
+
 	for _, d := range r.Done {
 		fmt.Fprintln(&b, lead, format.Printable(d.Text))
 	}
 	if len(r.Done) == 0 {
 		b.WriteString("nothing to do\n")
 	}
+
 	if len(r.Largest) > 0 {
 		b.WriteString("the largest prefixes:\n")
 		writePrefixes(&b, r.Largest, "  ")
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }

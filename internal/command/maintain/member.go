@@ -45,9 +45,11 @@ func recordUnreachable(ctx context.Context, r *Run) error {
 		})
 		errs = append(errs, err)
 	}
+
 	if len(u.Write) > 0 && !api.KeepsSilences(ctx, u.Cluster) {
 		u.Write = nil
 	}
+
 	for _, s := range u.Write {
 		var err error
 		written := r.DryRun
@@ -59,6 +61,7 @@ func recordUnreachable(ctx context.Context, r *Run) error {
 			r.RecordAction("record that member %s is unreachable", s.Member)
 		}
 	}
+
 	if err := errors.Join(errs...); err != nil {
 		return exit.NotNow(err)
 	}
@@ -72,6 +75,7 @@ func promoteLearner(ctx context.Context, r *Run) error {
 	if !caughtUp || r.isPromoteRunning(ctx) {
 		return nil
 	}
+
 	plan := joiner.DecidePromotion(r.Host.Settings.Policy, o)
 	if !r.DryRun && !isBlocked(plan) {
 		var err error
@@ -79,6 +83,7 @@ func promoteLearner(ctx context.Context, r *Run) error {
 			return err
 		}
 	}
+
 	switch {
 	case plan.Reason == joiner.PromoteFull: // in a full cluster, a learner may be meant to stay a learner
 		return nil
@@ -86,6 +91,7 @@ func promoteLearner(ctx context.Context, r *Run) error {
 		r.RecordAction("promote the learner %q to a voter", m.Name)
 		return nil
 	}
+
 	if plan.Step != joiner.StepRefuse {
 		plan.Exit = joiner.ExitNotNow
 	}

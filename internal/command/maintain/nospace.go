@@ -48,7 +48,8 @@ type spaceFreer struct {
 // alarm NOSPACE. The timer never does this, because compaction discards history that watchers may need, and because the
 // defragmentation lock cannot be taken during the alarm.
 func (r *Run) FreeSpace(ctx context.Context, o NoSpace) (Report, error) {
-	r.report, r.task = Report{DryRun: r.DryRun, Done: []Action{}}, "nospace"
+	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
+	r.task = "nospace"
 	saver := &historySaver{Run: r, NoSpace: o}
 	err := spaceFreer{r, r.Host.Client, r.Host.Observe, saver}.freeSpace(ctx, o.AssumeRoom)
 	saver.upload(ctx)
@@ -68,18 +69,22 @@ func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 	if err != nil {
 		return err
 	}
+
 	log := r.Host.Reporter.Log
 	plan, err := planNoSpace(s)
 	if err != nil {
 		return err
 	}
+
 	if len(plan.members) == 0 {
 		log.Infof("cluster %s has no alarm NOSPACE, and no member is known to be at %d%% of its quota", s.Cluster.ID, fullPercent)
 		return nil
 	}
+
 	for _, warning := range plan.warnings {
 		log.Warn(warning)
 	}
+
 	room, err := r.readDisks(s, assumeRoom)
 	if err != nil {
 		return err
@@ -87,12 +92,14 @@ func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 	if err := room.requireRoom(0, "a compaction"); err != nil {
 		return err
 	}
+
 	if err := r.compactAll(ctx, s.Cluster.ID, plan.members); err != nil {
 		return err
 	}
 	if s, err = r.statusOf(ctx, s.Cluster.ID); err != nil { // the compaction has changed the sizes
 		return err
 	}
+
 	var last joiner.Member
 	members := slices.DeleteFunc(plan.members, func(m joiner.Member) bool { return !room.mayDefragment(m) })
 	for i, m := range members {
@@ -104,12 +111,14 @@ func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 		}
 		last = memberIn(s.Cluster, m.ID)
 	}
+
 	if percent, _ := last.Details.QuotaPercent(); percent >= fullPercent && !r.DryRun { // defragmenting other members would not help
 		return exit.Refused(r.stillFullError(ctx, s.Cluster.ID, []joiner.Member{last}))
 	}
 	if err := room.checkNoneLeft(s.Cluster, last.Details.DBSize); err != nil {
 		return err
 	}
+
 	return r.clearAlarm(ctx, s)
 }
 
@@ -130,6 +139,7 @@ func (r spaceFreer) checkRoom(s joiner.Status, m joiner.Member) error {
 	if err != nil || m.ID != room.own {
 		return err
 	}
+
 	err = room.requireRoomForCopy(s.Cluster)
 	if err != nil && r.DryRun {
 		r.Host.Reporter.Log.Warnf("unless the compaction frees enough: %v", err)
@@ -159,6 +169,7 @@ func (r spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members [
 	if err != nil {
 		return err
 	}
+
 	return r.Change(fmt.Sprintf("compact to revision %d", revision), func() error {
 		r.Host.Reporter.Log.Infof("compacting cluster %s to revision %d", cluster, revision)
 		for _, m := range members {
@@ -178,8 +189,10 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 	if err := checkSafeToDefragment(s, slices.Contains(s.Alarms(), joiner.AlarmNoSpace)); err != nil {
 		return s, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
+
 	r.Host.AddElectionTimeouts(ctx, s.Cluster)
 	if next, found := nextLeader(s, m); found {
 		move := func() error { return r.api.MoveLeader(ctx, s.Cluster.ID, next) }
@@ -187,21 +200,25 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 			return s, err
 		}
 	}
+
 	if r.DryRun {
 		r.RecordAction("defragment %s: %s", nameOf(m), describeSize(m))
 		return s, nil
 	}
+
 	r.Host.Reporter.Log.Infof("defragmenting %s, %s: %s", nameOf(m), position, describeSize(m))
 	err := r.api.Defragment(ctx, s.Cluster.ID, m)
 	if s.Data == joiner.OwnMember && m.ID == s.Self { // for the other members, see syncEarlierDefrag
 		r.syncDefrag(m)
 	}
+
 	switch {
 	case err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()): // etcd sends only the text
 		return s, exit.Refused(diskFullError(m, err))
 	case err != nil:
 		return s, err
 	}
+
 	after, err := r.awaitServing(ctx, s.Cluster.ID, m)
 	for _, now := range after.Cluster.Members {
 		if now.ID == m.ID {
@@ -215,6 +232,7 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 func (r spaceFreer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.Member) (joiner.Status, error) {
 	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+
 	var err error
 	_ = sleep.Until(limited, host.RetryPause, func() bool {
 		err = r.api.Serves(limited, cluster, m)
@@ -223,6 +241,7 @@ func (r spaceFreer) awaitServing(ctx context.Context, cluster joiner.ID, m joine
 	if err != nil {
 		return joiner.Status{}, fmt.Errorf("%s does not answer requests after its defragmentation: %w", nameOf(m), err)
 	}
+
 	return r.statusOf(ctx, cluster)
 }
 
@@ -240,14 +259,17 @@ func (r spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
 		r.RecordAction("clear the alarm NOSPACE, if all members are then below %d%% of their quota", fullPercent)
 		return nil
 	}
+
 	if full := fullMembers(s.Cluster); len(full) > 0 {
 		return exit.Refused(r.stillFullError(ctx, s.Cluster.ID, full))
 	}
+
 	for _, m := range s.Cluster.Members {
 		if hasAnswered(m) && m.Details.DBQuota == 0 {
 			r.Host.Reporter.Log.Warnf("%s does not report its quota: if %s is above it, the alarm returns", nameOf(m), describeSize(m))
 		}
 	}
+
 	if !slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
 		return nil
 	}
@@ -262,19 +284,23 @@ func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full 
 		return fmt.Errorf("learner %s has %s, and would raise the alarm NOSPACE again: "+
 			"run elastic-etcd leave on its host, and then this command again", nameOf(full[0]), describeSize(full[0]))
 	}
+
 	log := r.Host.Reporter.Log
 	log.Info("looking for the largest prefixes")
 	ctx, cancel := context.WithTimeout(ctx, prefixScanTimeout)
 	defer cancel()
+
 	var all Prefix
 	if err := r.api.EachKey(ctx, cluster, all.add); err != nil {
 		log.Warnf("the list of the largest prefixes covers only the first %d keys: %v", all.Keys, err)
 	}
+
 	r.report.Largest = all.largest()
 	var afterwards string
 	if r.Host.Settings.HasSecret() {
 		afterwards = "; once the alarm is cleared, elastic-etcd config set can store a raised quota for new hosts"
 	}
+
 	return fmt.Errorf("live keys fill the quota, so no alarm is cleared: %s still has %s; "+
 		"delete keys (etcdctl del --prefix works under the alarm), or raise etcd's --quota-backend-bytes and run elastic-etcd restart on each host; "+
 		"then run this command again%s", nameOf(full[i]), describeSize(full[i]), afterwards)
@@ -332,6 +358,7 @@ func (d disks) checkNoneLeft(c joiner.Cluster, defragmentedSize int64) error {
 	if len(left) == 0 {
 		return nil
 	}
+
 	return exit.Refused(fmt.Errorf("still to defragment: %s; "+
 		"etcd %s crashes if its disk has no room for a copy of the database, and only its own host can check that: "+
 		"run elastic-etcd maintain --nospace on each of these hosts, one after the other; or, if each has %s free, add --assume-room",

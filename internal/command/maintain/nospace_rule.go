@@ -34,9 +34,11 @@ func planNoSpace(s joiner.Status) (p noSpacePlan, err error) {
 	case !alarmed && len(fullMembers(s.Cluster)) == 0:
 		return p, nil
 	}
+
 	if err := checkSafeToDefragment(s, alarmed); err != nil {
 		return p, err
 	}
+
 	var leader []joiner.Member
 	for _, m := range s.Cluster.Members {
 		switch {
@@ -51,10 +53,12 @@ func planNoSpace(s joiner.Status) (p noSpacePlan, err error) {
 			p.members = append(p.members, m)
 		}
 	}
+
 	p.members = append(p.members, leader...)
 	if len(p.members) == 0 {
 		return p, exit.NotNow(errors.New("no voter reported its database size: see elastic-etcd status"))
 	}
+
 	if defect := defragRisk(s.Cluster); defect != "" {
 		p.warnings = append(p.warnings, defect+"; all members are caught up, so none needs a snapshot")
 	}

@@ -55,6 +55,7 @@ func (s *historySaver) save(ctx context.Context, cluster joiner.ID, current int6
 	to.Meter = s.Meter
 	limited, cancel := context.WithTimeoutCause(ctx, directoryTimeout, fmt.Errorf("%s does not respond", to.Dir))
 	defer cancel()
+
 	latest, err := exit.RunInterruptibly(limited, func() (snapshot.Name, error) {
 		latest, _ := snapshot.Latest(to.Dir, cluster) // triggers an automount
 		return latest, s.Unit.CheckDisk(limited, to.Dir)
@@ -62,6 +63,7 @@ func (s *historySaver) save(ctx context.Context, cluster joiner.ID, current int6
 	if err != nil {
 		return 0, err
 	}
+
 	earlier, _ := backup.ReadHistory(ctx, s.Host.Store(cluster)) // a user who may not read it gets no snapshot either
 	switch {
 	case latest.Revision == current && time.Since(latest.At).Abs() < time.Hour: // an old one may be of another timeline
@@ -73,9 +75,11 @@ func (s *historySaver) save(ctx context.Context, cluster joiner.ID, current int6
 		s.RecordAction("save a snapshot in %s", to.Dir)
 		return current, nil
 	}
+
 	if s.saved, err = snapshots.Save(ctx, s.Host, to); err != nil {
 		return 0, err
 	}
+
 	s.RecordAction("save the snapshot %s", s.saved.File)
 	return min(current, s.saved.Revision), nil // the member that has sent it may lag
 }
@@ -85,6 +89,7 @@ func (s *historySaver) upload(ctx context.Context) {
 	if s.saved.File == "" {
 		return
 	}
+
 	err := s.Job.Check()
 	if err == nil && s.Job.Uploads() {
 		err = s.Job.Upload(ctx, s.Host, s.saved, s.Meter)

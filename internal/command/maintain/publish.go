@@ -55,14 +55,15 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 		RolloutProtocol: hostinfo.Protocol,
 		Restart:         restart.Reasons(ctx, h, r.Unit),
 		Size:            max(h.Settings.Policy.Size, 0),
+		BalancerName:    h.Settings.BalancerName,
 	}
-	info.BalancerName = h.Settings.BalancerName
 	backups := r.observeBackups(ctx, s)
 	next := func(before hostinfo.Info) hostinfo.Info {
 		info.Host = risk.CollectHostInfo(ctx, h.Settings, r.Unit, s, backups.Timeline, before.Host)
 		info.Backup = reportToPublish(before.Backup, backups.Direct)
 		return info
 	}
+
 	if err := hostinfo.Publish(ctx, h.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
 		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
 	}
@@ -77,9 +78,11 @@ func reportToPublish(before, now catalog.BackupReport) catalog.BackupReport {
 	if now.Kind == "" {
 		return before
 	}
+
 	if now.Frequent.Began.Equal(before.Frequent.Began) && now.Frequent.Window.Resembles(before.Frequent.Window) {
 		now.Frequent.Window = before.Frequent.Window
 	}
+
 	gist := func(text string) string { return fmt.Sprintf("%.120s", numbers.ReplaceAllString(text, "0")) }
 	if gist(before.Error) == gist(now.Error) {
 		now.Error = before.Error
@@ -96,10 +99,12 @@ func publishReadiness(ctx context.Context, r *Run) error {
 	if !readiness.IsDue(ctx) {
 		return nil
 	}
+
 	forced, err := readiness.Publish(ctx)
 	if err != nil {
 		return exit.NotNow(err)
 	}
+
 	if forced {
 		r.RecordAction("make etcd save a raft snapshot, so that hosts with etcd %s can join", s.Cluster.Version.Next())
 	}

@@ -19,14 +19,17 @@ func returnToAddress(ctx context.Context, r *Run) error {
 	if !s.AddressToReturnTo.IsValid() {
 		return nil
 	}
+
 	o, err := r.observation()
 	if err != nil || !o.Disk.Running { // if etcd is down, its next start uses the usual address anyway
 		return err
 	}
+
 	if r.Unit.Manager == nil {
 		return exit.Refused(fmt.Errorf("etcd was started at another address while %s was missing, "+
 			"and this host has that address again: restart etcd to move it back", s.AddressToReturnTo))
 	}
+
 	return r.Change(fmt.Sprintf("restart etcd, so that it goes back to its address %s", s.AddressToReturnTo), func() error {
 		skipLock := !returnNeedsLock(o.Disk, r.status(), s.Policy.PeerURLs)
 		_, err := restart.Run(ctx, r.Host, r.Unit, restart.Options{WithoutHold: skipLock})
@@ -38,7 +41,8 @@ func returnToAddress(ctx context.Context, r *Run) error {
 // the lock. The lock is also skipped if the member has never reached a quorum from its current address, because the
 // other members then do not depend on it.
 func returnNeedsLock(d joiner.Disk, s joiner.Status, runsAt []string) bool {
-	voters, entryUpdated := 0, false
+	voters := 0
+	entryUpdated := false
 	for _, m := range d.Members {
 		if !m.Learner {
 			voters++
@@ -47,6 +51,7 @@ func returnNeedsLock(d joiner.Disk, s joiner.Status, runsAt []string) bool {
 			entryUpdated = slices.Equal(m.PeerURLs, runsAt)
 		}
 	}
+
 	hasReachedQuorum := s.Quorum || entryUpdated
 	return max(voters, s.Voters) >= 3 && hasReachedQuorum
 }
@@ -58,12 +63,14 @@ func rejoin(ctx context.Context, r *Run) error {
 	if o.Disk.Running {
 		return nil
 	}
+
 	state, err := r.Unit.Manager.State(ctx, r.Unit.Name)
 	hasExited := err == nil && state.Active == "inactive" && !state.Queued && state.ExitedByItself
 	isDisabled := state.File == "disabled" || state.Masked()
 	if !hasExited || isDisabled || !joiner.ShouldRejoin(r.Host.Settings.Policy, o) {
 		return nil
 	}
+
 	start := func() error { return r.Unit.Manager.Restart(ctx, r.Unit.Name) }
 	if err := r.Change("start etcd, so that this host joins again after its member was removed as dead", start); err != nil {
 		return exit.NotNow(err)

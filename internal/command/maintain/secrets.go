@@ -38,6 +38,7 @@ func recordDropped(ctx context.Context, r *Run) error {
 	if certs == nil {
 		return nil
 	}
+
 	if s := r.status(); s.Data == joiner.OwnMember && s.Quorum { // otherwise only the disk is written
 		written, failed := r.Host.Secrets().ShareDropped(ctx, s, r.DryRun)
 		if failed != nil { // the next run tries again, and the other hosts do the same
@@ -46,6 +47,7 @@ func recordDropped(ctx context.Context, r *Run) error {
 			r.RecordAction("record in the cluster that it has dropped the secret %s", strings.Join(written, " and "))
 		}
 	}
+
 	if r.DryRun {
 		return nil
 	}
@@ -62,6 +64,7 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	if certs == nil {
 		return nil
 	}
+
 	var clock secrets.Clock
 	if confirmed := certs.AtConfirmedTime(); len(confirmed.Due(time.Now())) > 0 {
 		o := r.observed() // if no members are known, this host's clock is used
@@ -70,6 +73,7 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 			certs = &confirmed
 		}
 	}
+
 	due := certs.Due(clock.Now())
 	if len(due) > 0 && !r.DryRun {
 		if due, err = certs.Renew(clock.Now()); err != nil {
@@ -77,6 +81,7 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 			return exit.Refused(err)
 		}
 	}
+
 	for _, renewal := range due {
 		r.RecordAction("renew %s: %s", certs.Dir.Path(renewal.File), renewal.Why)
 	}
@@ -107,6 +112,7 @@ func signSuccession(ctx context.Context, r *Run) error {
 	if !o.IsMember() || !r.Host.Settings.Policy.FollowsSuccessor(o.Discovery) {
 		return nil
 	}
+
 	key, err := r.Host.Secrets().UnsignedSuccession(ctx, o.Disk.ClusterID)
 	if err != nil {
 		return exit.NotNow(err)
@@ -131,6 +137,7 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 	if !host.AuthDueFile(h.Settings.Certs).Pending() {
 		return nil
 	}
+
 	var cluster *etcdauth.Cluster
 	o, err := r.observation()
 	if err == nil {
@@ -141,12 +148,14 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 		return nil
 	}
 	defer cluster.Close()
+
 	var auth etcdauth.Auth
 	if r.DryRun {
 		_, auth.Switched, err = cluster.AuthState(ctx, admin.Of(h).Request(etcdauth.Routine))
 	} else {
 		auth, err = admin.Of(h).SettleAuth(ctx, cluster)
 	}
+
 	if auth.Switched {
 		r.RecordAction("switch auth on in cluster %s", cluster.Status.Cluster.ID)
 	}

@@ -31,14 +31,17 @@ func startSnapshot(ctx context.Context, r *Run) error {
 	if r.Host.Settings.Backup.TimerEnabled.IsZero() {
 		return nil
 	}
+
 	reason := r.reasonForSnapshot(ctx, r.status())
 	if reason == "" {
 		return nil
 	}
+
 	service, err := r.Unit.Manager.State(ctx, snapshotService)
 	if err != nil || !mayStartSnapshot(time.Now(), service) {
 		return err
 	}
+
 	return r.Change(fmt.Sprintf("start %s, because %s", snapshotService, reason), func() error {
 		return r.Unit.Manager.Restart(ctx, snapshotService) // unlike Start, Restart does not wait for the service
 	})
@@ -65,10 +68,13 @@ func (r *Run) reasonForSnapshot(ctx context.Context, s joiner.Status) string {
 			healthy = append(healthy, m.ID)
 		}
 	}
-	f, observer := r.observeBackups(ctx, s), r.backupObserver(s)
+
+	f := r.observeBackups(ctx, s)
+	observer := r.backupObserver(s)
 	if f.Direct.Kind == "" || f.Saver(s.Cluster.Leader, healthy) != s.Self {
 		return ""
 	}
+
 	failures := snapshots.FailedUploads(ctx, observer.Store, s)
 	need := snapshotNeed{BackupFacts: f, group: r.Host.Settings.Policy.Group, alarms: s.Alarms(), anyFailed: len(failures) > 0, local: f.Direct.Newest}
 	_, need.ownFailed = failures[s.Self]
@@ -92,6 +98,7 @@ func (n snapshotNeed) reason() string {
 	if n.Direct.Error != "" { // the uploads may work all the same
 		newest = n.local
 	}
+
 	mayFailAgain := n.ownFailed || len(n.alarms) > 0 // with an alarm, a failure cannot be recorded
 	switch {
 	case slices.Contains(n.alarms, "CORRUPT") && !n.group: // the snapshot might not count, and would then be repeated

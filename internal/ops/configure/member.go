@@ -52,31 +52,40 @@ type SyncOptions struct {
 // Sync updates this host's copy from the cluster, or the cluster from the copy, and publishes this host's report. It returns
 // what it has done, as phrases such as "store ...". If nothing has changed, it makes one read request and no write.
 func (m Member) Sync(ctx context.Context, s joiner.Status, o SyncOptions) (actions []string, err error) {
-	file, store := m.Host.Settings.Cluster.File, StoreOf(m.Host, s.Cluster)
+	file := m.Host.Settings.Cluster.File
+	store := StoreOf(m.Host, s.Cluster)
 	before, _ := file.Read() // a damaged copy is replaced
 	stored, err := store.Read(ctx, before)
 	if err != nil {
 		return nil, exit.NotNow(err)
 	}
+
 	own := stored.Newest
 	isFromCoordinator := o.Confirms != nil && maps.Equal(o.Confirms, own.Values)
 	if o.Confirms != nil && !isFromCoordinator {
 		return nil, exit.NotNow(errors.New("the key " + clusterconf.RecordKey + " does not have the settings that were just stored"))
 	}
 	own.Confirmed = own.Exists() && (isFromCoordinator || own.IsConfirmedBy(s.Self, s.Cluster.Members, stored.Reports))
+
+	// Under an alarm, etcd rejects writes, but this host's copy is still updated.
+	hasAlarm := len(s.Alarms()) > 0
 	if own.Generation != before.Generation && own.Exists() {
 		actions = append(actions, fmt.Sprintf("store generation %d of the cluster's settings on this host", own.Generation))
 	}
-	isWritable := len(s.Alarms()) == 0
-	if stored.NeedsRepair() && isWritable {
+	if stored.NeedsRepair() && !hasAlarm {
 		actions = append(actions, fmt.Sprintf("write generation %d of the cluster's settings to %s again", own.Generation, clusterconf.RecordKey))
 	}
 	if o.DryRun {
 		return actions, nil
 	}
-	if err := m.save(ctx, s, before, own); err != nil || !isWritable {
+
+	if err := m.save(ctx, s, before, own); err != nil {
 		return actions, err
 	}
+	if hasAlarm {
+		return actions, nil
+	}
+
 	if err := m.share(ctx, s, store, stored); err != nil {
 		return actions, exit.NotNow(err)
 	}
@@ -89,12 +98,14 @@ func (m Member) save(ctx context.Context, s joiner.Status, before, own clusterco
 	if err := settings.Cluster.File.Save(own, settings.CAs.RolloutKeys()); err != nil {
 		return exit.WriteFailed(err)
 	}
+
 	hasChanged := func(name clusterconf.Name) bool { return own.Values[name] != before.Values[name] }
 	if hasChanged(clusterconf.SnapshotEvery) { // the generator derives the timer from it
 		if err := m.Unit.Reload(ctx); err != nil {
 			return err
 		}
 	}
+
 	// The operator wants to try the key and the bucket now, and not at midnight. And as long as a host's newest snapshot is
 	// encrypted, it takes a missing recipient for a mistake.
 	hasNewLogin := hasChanged(clusterconf.Bucket) || hasChanged(clusterconf.BucketCredentials)
@@ -102,6 +113,7 @@ func (m Member) save(ctx context.Context, s joiner.Status, before, own clusterco
 	if hasNewLogin || needsSnapshot { // until the next run of maintain, doctor would judge this host by its former destination
 		_ = hostinfo.Amend(ctx, m.Host.Store(s.Cluster.ID), s.Self, func(info *hostinfo.Info) { info.Backup = catalog.BackupReport{} })
 	}
+
 	if needsSnapshot && !settings.Backup.TimerEnabled.IsZero() {
 		return m.Unit.Manager.Restart(ctx, "elastic-etcd-snapshot.service")
 	}
@@ -115,11 +127,13 @@ func (m Member) share(ctx context.Context, s joiner.Status, store confstore.Stor
 			return err
 		}
 	}
+
 	report, err := m.Report(ctx, s)
 	if err != nil { // check-config and status report why the next start would fail
 		m.Host.Reporter.Log.Debugf("the report of this host's settings was not updated: %v", err)
 		return nil
 	}
+
 	return store.Publish(ctx, stored, report)
 }
 
@@ -141,10 +155,12 @@ func (m Member) Report(ctx context.Context, s joiner.Status) (clusterconf.Report
 	if err != nil {
 		return clusterconf.Report{}, err
 	}
+
 	next, err := m.Host.NextStart(ctx, t)
 	if err != nil {
 		return clusterconf.Report{}, err
 	}
+
 	own := next.Cluster.Copy
 	r := clusterconf.Report{Cluster: s.Cluster.ID, Member: s.Self, Generation: own.Generation, Confirmed: own.Confirmed, Settings: next.HostValues}
 	r.Unshared = clusterconf.UnsharedIn(next.Bucket.Env.Get)
@@ -154,6 +170,7 @@ func (m Member) Report(ctx context.Context, s joiner.Status) (clusterconf.Report
 		}
 		slices.Sort(r.Members)
 	}
+
 	changed, _ := changedSettings(next, t)
 	for _, name := range changed {
 		v := r.Settings[name]
