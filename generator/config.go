@@ -60,6 +60,7 @@ func ReadConfig(root string) (Config, error) {
 		errs = append(errs, checkOnlyRootCanModify(root, file), c.read(filepath.Join(root, file)))
 		c.Files = append(c.Files, "/"+file)
 	}
+
 	for _, l := range c.Lines {
 		c.Vars[l.Name] = l.Value
 	}
@@ -85,7 +86,8 @@ func configFiles(root string) ([]string, error) {
 	for _, dir := range configDirs {
 		main := filepath.Join(dir, ConfigName)
 		if there, err := exists(filepath.Join(root, main)); there || err != nil {
-			files, errs = []string{main}, append(errs, err)
+			files = []string{main}
+			errs = append(errs, err)
 		}
 		names, err := confFilesIn(filepath.Join(root, dir, ConfigName+".d"))
 		errs = append(errs, err, checkLink(filepath.Join(root, dir)), checkLink(filepath.Join(root, dir, ConfigName+".d")))
@@ -93,6 +95,7 @@ func configFiles(root string) ([]string, error) {
 			pieces[name] = filepath.Join(dir, ConfigName+".d", name)
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(pieces)) {
 		files = append(files, pieces[name])
 	}
@@ -104,6 +107,7 @@ func confFilesIn(dir string) ([]string, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
+
 	var names []string
 	for _, e := range entries {
 		if match, _ := filepath.Match("*.conf", e.Name()); match {
@@ -163,6 +167,7 @@ func (c *Config) read(path string) error {
 		c.Lost = true
 		return cmp.Or(checkLink(path), err)
 	}
+
 	before := len(c.Lines)
 	err = c.parse(path, content)
 	if err != nil && dropsLines(string(content), c.Lines[before:]) {
@@ -198,6 +203,7 @@ func DraftConfigBelow(root, path, text string) (Config, error) {
 			c.Files = append(c.Files, "/"+file)
 		}
 	}
+
 	for _, l := range c.Lines {
 		c.Vars[l.Name] = l.Value
 	}
@@ -218,6 +224,7 @@ func (c *Config) parse(path string, content []byte) error {
 			c.Lines = append(c.Lines, Assignment{path, n, v.name, v.value})
 		}
 	}
+
 	if err := lines.Err(); err != nil {
 		errs = append(errs, fmt.Errorf("%s: %w", path, err))
 	}
@@ -244,10 +251,12 @@ func readLine(line string) ([]variable, error) {
 	if strings.Contains(line, "\x00") {
 		return nil, errors.New("the line has a NUL byte, so systemd would ignore the whole file: save it as UTF-8, not as UTF-16")
 	}
+
 	line = strings.TrimRight(line, "\r")
 	if isCommentAfterBOM(line) {
 		return nil, nil
 	}
+
 	var p envParser
 	p.read(line)
 	switch p.state {
@@ -259,6 +268,7 @@ func readLine(line string) ([]variable, error) {
 	default:
 		return nil, notAssignment(line)
 	}
+
 	return p.found, checkLine(line, p.found)
 }
 
@@ -283,14 +293,17 @@ func checkLine(line string, found []variable) error {
 	line = strings.TrimLeft(line, " \t")
 	blankOrComment := line == "" || line[0] == '#' || line[0] == ';'
 	name, _, _ := strings.Cut(line, "=")
-	switch isAssignment := assignmentStart().MatchString(line) || environ.IsConnectionSetting(name); {
+	isAssignment := assignmentStart().MatchString(line) || environ.IsConnectionSetting(name)
+	losesBackslash := len(found) == 1 && strings.Contains(line, `\`) && !strings.Contains(found[0].value, `\`)
+
+	switch {
 	case len(found) == 0 && blankOrComment:
 		return nil
 	case environ.IsBucketKey(name):
 		return fmt.Errorf("%s would be passed on to etcd: move the keys to /etc/elastic-etcd/bucket-credentials, in the format of ~/.aws/credentials", name)
 	case len(found) != 1 || !isAssignment:
 		return notAssignment(line)
-	case found[0].name == "ELASTIC_ETCD_UNIT" && strings.Contains(line, `\`) && !strings.Contains(found[0].value, `\`):
+	case found[0].name == "ELASTIC_ETCD_UNIT" && losesBackslash:
 		return errors.New(`systemd removes the backslash from ELASTIC_ETCD_UNIT: put the name in single quotes, as in ELASTIC_ETCD_UNIT='etcd\x2dmain.service'`)
 	case !isText(found[0].value):
 		return errors.New("the line is not UTF-8, so systemd would ignore the whole file")
@@ -310,5 +323,6 @@ func notAssignment(line string) error {
 	if strings.HasPrefix(line, "export ") {
 		return errors.New(`systemd ignores a line with "export": remove that word`)
 	}
+
 	return errors.New("the line is not ELASTIC_ETCD_NAME=value or ETCD_NAME=value on one line")
 }

@@ -30,6 +30,7 @@ func (u Unit) Check(c joiner.EtcdConfig, ownFile string) error {
 	if err := u.CheckComments(ownFile); err != nil {
 		return err
 	}
+
 	env := u.environment(ownFile)
 	arguments := u.arguments(env)
 	var flags []string
@@ -38,6 +39,7 @@ func (u Unit) Check(c joiner.EtcdConfig, ownFile string) error {
 			flags = append(flags, "--"+name)
 		}
 	}
+
 	if len(flags) > 0 {
 		return fmt.Errorf("%s sets %s in ExecStart=, which a drop-in cannot override: remove %s there%s",
 			u.Name, strings.Join(flags, " "), pronoun(flags), replacementHint(c, flags))
@@ -56,16 +58,20 @@ func (u Unit) CheckShell(c joiner.EtcdConfig) error {
 	if _, found := firstEtcd(words); !found {
 		return nil
 	}
+
 	allowed := dropInVariables(c)
 	for i, word := range words {
 		name, value, assigned := strings.Cut(strings.Trim(word, `"'`), "=")
 		if !assigned && i+1 < len(words) {
 			value = words[i+1]
 		}
-		variable, isFlag := name, strings.HasPrefix(name, "-")
+
+		variable := name
+		isFlag := strings.HasPrefix(name, "-")
 		if isFlag {
 			variable = unitfile.Variable(strings.TrimLeft(name, "-"))
 		}
+
 		same, decided := allowed[variable]
 		usesDropIn := strings.Contains(value, variable) // as in --name="${ETCD_NAME}"
 		overrides := isFlag || value != same
@@ -84,6 +90,7 @@ func dropInVariables(c joiner.EtcdConfig) map[string]string {
 	for _, flag := range forbiddenFlags {
 		values[unitfile.Variable(flag)] = ""
 	}
+
 	for _, s := range c.Settings() {
 		values[unitfile.Variable(s.Flag)] = ""
 		if slices.Contains(preservedFlags, s.Flag) {
@@ -109,6 +116,7 @@ func replacementHint(c joiner.EtcdConfig, flags []string) string {
 			variables = append(variables, unitfile.Variable(s.Flag)+"="+s.Value)
 		}
 	}
+
 	if len(variables) == 0 {
 		return ""
 	}
@@ -133,8 +141,11 @@ func (u Unit) CheckFile(ownFile string) error {
 func (u Unit) CheckComments(ownFile string) error {
 	old := u
 	old.joinsComments = true
-	ours, theirs := u.environment(ownFile), old.environment(ownFile)
-	if maps.Equal(etcdVariablesIn(ours), etcdVariablesIn(theirs)) && slices.Equal(u.arguments(ours), u.arguments(theirs)) {
+	ours := u.environment(ownFile)
+	theirs := old.environment(ownFile)
+
+	isReadAlike := maps.Equal(etcdVariablesIn(ours), etcdVariablesIn(theirs)) && slices.Equal(u.arguments(ours), u.arguments(theirs))
+	if isReadAlike {
 		return nil
 	}
 	return fmt.Errorf("a comment in an EnvironmentFile= of %s (%s) ends with a backslash: remove it, because some versions of systemd ignore the next line",
@@ -194,6 +205,7 @@ func (u Unit) Has(c joiner.EtcdConfig, dropIn, envFile string) bool {
 	if envFile != "" {
 		return slices.Contains(u.EnvironmentFiles, envFile)
 	}
+
 	for _, s := range c.Settings() {
 		if u.Environment[unitfile.Variable(s.Flag)] != s.Value {
 			return false
@@ -222,10 +234,12 @@ func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
 	for name := range right {
 		env[name] = "${" + name + "}" // -e ETCD_NAME=${ETCD_NAME} uses the value from the drop-in
 	}
+
 	engine, options := u.container(env)
 	if engine == "" || allVariablesOption().MatchString(options) {
 		return nil
 	}
+
 	var missing []string
 	for _, s := range c.Settings() {
 		name := unitfile.Variable(s.Flag)
@@ -236,13 +250,16 @@ func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
 			missing = append(missing, "-e "+name)
 		}
 	}
+
 	if len(missing) == 0 {
 		return nil
 	}
+
 	add := strings.Join(missing, " ") + " before the image"
 	if engine == "podman" {
 		add = "--env=ETCD_* before the image, or PodmanArgs=--env=ETCD_* in a quadlet"
 	}
+
 	return fmt.Errorf("%s starts etcd by %s run without the variables that say how it joins, "+
 		"so it would bootstrap a cluster of its own: add %s", u.Name, engine, add)
 }
@@ -254,6 +271,7 @@ func (u Unit) container(env map[string]string) (engine, options string) {
 	for i, word := range u.Command {
 		u.Command[i] = strings.Trim(word, `"'`)
 	}
+
 	words := u.words(env)
 	start := slices.IndexFunc(words, func(word string) bool {
 		return !strings.HasPrefix(word, "-") && slices.Contains([]string{"podman", "docker", "nerdctl"}, path.Base(word))
@@ -261,10 +279,12 @@ func (u Unit) container(env map[string]string) (engine, options string) {
 	if start < 0 {
 		return "", ""
 	}
+
 	words = words[start:]
 	if image := skipContainerOptions(words); len(image) < len(words) {
 		words = words[:len(words)-len(image)]
 	}
+
 	if !slices.Contains(words, "run") {
 		return "", ""
 	}

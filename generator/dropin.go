@@ -30,7 +30,9 @@ func CheckUnit(unit string) error {
 	if strings.HasSuffix(unit, "@.service") {
 		return fmt.Errorf("unit %q is a template: name an instance such as %s", unit, strings.Replace(unit, "@.", "@1.", 1))
 	}
-	if !unitName().MatchString(unit) || len(unit) > 255 || strings.HasPrefix(unit, ".") {
+
+	isValid := unitName().MatchString(unit) && len(unit) <= 255 && !strings.HasPrefix(unit, ".")
+	if !isValid {
 		return fmt.Errorf("unit %q is not the name of a service such as etcd.service", unit)
 	}
 	return nil
@@ -73,6 +75,7 @@ func KeepDown(ctx context.Context, unit string) (bool, error) {
 		return false, err
 	}
 	defer m.Close()
+
 	props, err := m.conn.GetUnitPropertiesContext(ctx, unit)
 	if err != nil {
 		return false, fmt.Errorf("ask systemd about %s: %w", unit, err)
@@ -80,6 +83,7 @@ func KeepDown(ctx context.Context, unit string) (bool, error) {
 	if props["SubState"] != "condition" {
 		return false, nil
 	}
+
 	if _, err := Write(DropInPath(RuntimeDir, unit, RefusedName), []byte(noRestart), 0o644); err != nil {
 		return false, err
 	}
@@ -90,11 +94,14 @@ func KeepDown(ctx context.Context, unit string) (bool, error) {
 // LetRestart undoes KeepDown.
 func LetRestart(ctx context.Context, unit string) error {
 	path := DropInPath(RuntimeDir, unit, RefusedName)
-	if err := os.Remove(path); errors.Is(err, fs.ErrNotExist) {
+	err := os.Remove(path)
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
+
 	m, err := Connect(ctx)
 	if err == nil {
 		defer m.Close()

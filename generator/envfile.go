@@ -66,11 +66,13 @@ func (u Unit) words(env map[string]string) []string {
 	var words []string
 	room := maxCommand
 	value := func(name string) string {
-		if room -= len(env[name]); room < 0 {
+		room -= len(env[name])
+		if room < 0 {
 			return ""
 		}
 		return env[name]
 	}
+
 	for _, word := range u.Command {
 		if name, is := strings.CutPrefix(word, "$"); is && isEnvName(name) {
 			words = append(words, Split(value(name))...)
@@ -104,7 +106,8 @@ func Split(text string) []string {
 		case quote != 0 && c == quote:
 			quote = 0
 		case quote == 0 && isQuote:
-			quote, word = c, append([]byte{}, word...)
+			quote = c
+			word = append([]byte{}, word...)
 		case quote == 0 && strings.IndexByte(" \t\r\n", c) >= 0:
 			if word != nil {
 				words = append(words, string(word))
@@ -114,6 +117,7 @@ func Split(text string) []string {
 			word = append(word, c)
 		}
 	}
+
 	if word != nil {
 		words = append(words, string(word))
 	}

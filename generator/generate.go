@@ -31,24 +31,29 @@ func Generate(h Host, normal string, others ...string) error {
 	if initrd || slices.Contains(h.Environ, "SYSTEMD_IN_INITRD=1") {
 		return nil
 	}
+
 	cmdline, lineErr := ReadCmdline(h.Root)
 	if cmdline.Off {
 		return nil
 	}
+
 	config, fileErr := ReadConfig(h.Root)
+	mayBeConfigured := config.Configured() || cmdline.Configures() || fileErr != nil
 	switch {
-	case config.Configured() || cmdline.Configures() || fileErr != nil:
+	case mayBeConfigured:
 	case lineErr == nil:
 		return nil
 	case errors.Is(lineErr, fs.ErrNotExist): // without /proc/cmdline, the kernel command line cannot configure this host
 		return lineErr
 	}
+
 	j := generatorRun{host: h, config: config, cmdline: cmdline, outputDir: normal}
 	j.unit, j.unitIsExplicit = UnitOf(config, cmdline)
 	if bad := errors.Join(lineErr, fileErr, CheckUnit(j.unit)); bad != nil {
 		bad = errors.Join(config.syntaxErrors(), bad)
 		return errors.Join(bad, j.blockAllEtcdUnits(bad))
 	}
+
 	j.addClusterSchedule()
 	file, err := h.findUnitFile(j.unit, append([]string{normal}, others...))
 	if file != "" {
@@ -56,6 +61,7 @@ func Generate(h Host, normal string, others ...string) error {
 		j.restartsAlways = restartsAfterCleanExit(h.unitTexts(j.unit, file))
 		return errors.Join(config.syntaxErrors(), j.writeDropIns(), j.writePriorityDropIn(file))
 	}
+
 	return errors.Join(config.syntaxErrors(), j.writeDropIns(), j.blockOtherEtcdUnits(err))
 }
 
@@ -86,12 +92,19 @@ type generatorRun struct {
 
 func (j generatorRun) writeDropIns() error {
 	content, err := Wiring{
-		Binary: j.host.Binary, Unit: j.unit, Dirs: j.dirs(), Files: j.config.Files, Flags: j.cmdline.Flags, Source: j.source(),
-		Patient: j.extendsTimeout, restartsAlways: j.restartsAlways,
+		Binary:         j.host.Binary,
+		Unit:           j.unit,
+		Dirs:           j.dirs(),
+		Files:          j.config.Files,
+		Flags:          j.cmdline.Flags,
+		Source:         j.source(),
+		Patient:        j.extendsTimeout,
+		restartsAlways: j.restartsAlways,
 	}.render()
 	if err != nil {
 		return err
 	}
+
 	_, err = Write(DropInPath(j.outputDir, j.unit, WiringName), content, 0o644)
 	return errors.Join(err, j.writeDiskUnit(), j.writeLeaveDropIns(), j.writeRestoreUnit(), j.writeFrequentDropIns(), j.writeSandboxDropIns())
 }
@@ -141,10 +154,12 @@ func (j generatorRun) blockOtherEtcdUnits(err error) error {
 	if j.unitIsExplicit {
 		units = append(units, DefaultUnit)
 	}
+
 	units = slices.DeleteFunc(units, func(unit string) bool { return unit == j.unit })
 	if len(units) == 0 && err == nil {
 		return nil
 	}
+
 	why := fmt.Errorf("unit %q not found, or masked: set ELASTIC_ETCD_UNIT=NAME.service "+
 		"in /etc/elastic-etcd/elastic-etcd.conf to the unit that starts etcd, and run systemctl daemon-reload", j.unit)
 	if err != nil {
@@ -155,12 +170,14 @@ func (j generatorRun) blockOtherEtcdUnits(err error) error {
 
 func (j generatorRun) blockUnits(units []string, why error) error {
 	content, err := renderRefusal(j.host.Binary, j.source(), oneLine(why))
-	errs := []error{err}
+	if err != nil {
+		return err
+	}
+
+	var errs []error
 	for _, unit := range units {
-		if err == nil {
-			_, err := Write(DropInPath(j.outputDir, unit, WiringName), content, 0o644)
-			errs = append(errs, err)
-		}
+		_, err := Write(DropInPath(j.outputDir, unit, WiringName), content, 0o644)
+		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
 }

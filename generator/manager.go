@@ -46,6 +46,7 @@ func Connect(ctx context.Context) (*Manager, error) {
 	if !Booted() {
 		return nil, fmt.Errorf("connect to systemd: %w", err)
 	}
+
 	conn, private := dbus.NewSystemdConnectionContext(ctx)
 	if private != nil {
 		return nil, fmt.Errorf("connect to systemd: %w; %w", err, private)
@@ -62,13 +63,18 @@ func dialBus(ctx context.Context, address string) (*godbus.Conn, error) {
 		cancel()
 		return nil, err
 	}
+
 	err = conn.Auth([]godbus.Auth{godbus.AuthExternal(strconv.Itoa(os.Getuid()))})
 	if err == nil {
 		err = conn.Hello()
 	}
-	if err == nil && late.Stop() {
-		return conn, nil
+	if err == nil {
+		isInTime := late.Stop()
+		if isInTime {
+			return conn, nil
+		}
 	}
+
 	conn.Close()
 	cancel()
 	return nil, errors.Join(err, context.Cause(ctx))
@@ -85,6 +91,7 @@ var ErrRateLimited = errors.New("systemd's rate limit for reloads is reached")
 func (m *Manager) Reload(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
+
 	err := m.conn.ReloadContext(ctx)
 	var bus godbus.Error
 	if errors.As(err, &bus) && bus.Name == "org.freedesktop.DBus.Error.LimitsExceeded" {
@@ -120,6 +127,7 @@ func (m *Manager) Unit(ctx context.Context, name string) (Unit, error) {
 func (m *Manager) UnitOf(ctx context.Context, pid int) (*Unit, error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
+
 	name, err := m.conn.GetUnitNameByPID(ctx, uint32(pid))
 	if err != nil {
 		return nil, fmt.Errorf("ask systemd for the unit of process %d: %w", pid, err)
@@ -127,6 +135,7 @@ func (m *Manager) UnitOf(ctx context.Context, pid int) (*Unit, error) {
 	if !strings.HasSuffix(name, ".service") {
 		return nil, nil
 	}
+
 	u, err := m.Unit(ctx, name)
 	return &u, err
 }
@@ -136,15 +145,18 @@ func (m *Manager) UnitOf(ctx context.Context, pid int) (*Unit, error) {
 func Stopping() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
+
 	m, err := Connect(ctx)
 	if err != nil {
 		return false
 	}
 	defer m.Close()
+
 	name, err := m.conn.GetUnitNameByPID(ctx, uint32(os.Getpid()))
 	if err != nil {
 		return false
 	}
+
 	props, err := m.conn.GetUnitPropertiesContext(ctx, name)
 	return err == nil && props["ActiveState"] == "deactivating"
 }
@@ -166,10 +178,12 @@ func (m *Manager) DefaultEnvironment() (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ask systemd for its environment: %w", err)
 	}
+
 	value, err := godbus.ParseVariant(text, godbus.SignatureOf([]string{}))
 	if err != nil {
 		return nil, fmt.Errorf("read the environment of systemd: %w", err)
 	}
+
 	list, _ := value.Value().([]string)
 	env := map[string]string{}
 	for _, kv := range list {
@@ -184,10 +198,12 @@ func (m *Manager) DefaultEnvironment() (map[string]string, error) {
 func (m *Manager) RunningEtcds(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
+
 	running, err := m.conn.ListUnitsByPatternsContext(ctx, []string{"running"}, []string{"*.service"})
 	if err != nil {
 		return nil, fmt.Errorf("ask systemd for its services: %w", err)
 	}
+
 	var found []string
 	for _, service := range running {
 		u, err := m.Unit(ctx, service.Name)
@@ -198,6 +214,7 @@ func (m *Manager) RunningEtcds(ctx context.Context) ([]string, error) {
 			found = append(found, u.Name)
 		}
 	}
+
 	slices.Sort(found)
 	return found, nil
 }
@@ -207,22 +224,28 @@ func (m *Manager) RunningEtcds(ctx context.Context) ([]string, error) {
 func (m *Manager) Unmounted(ctx context.Context, dir string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
+
 	points := map[string]string{}
 	var names []string
 	for ; filepath.IsAbs(dir) && dir != "/"; dir = filepath.Dir(dir) {
 		if name := unit.UnitNamePathEscape(dir) + ".mount"; len(name) < 256 {
-			points[name], names = dir, append(names, name)
+			points[name] = dir
+			names = append(names, name)
 		}
 	}
+
 	if len(names) == 0 {
 		return "", nil
 	}
+
 	mounts, err := m.conn.ListUnitsByNamesContext(ctx, names)
 	if err != nil {
 		return "", fmt.Errorf("ask systemd about mounts: %w", err)
 	}
+
 	for _, mount := range mounts {
-		if mount.LoadState == "loaded" && mount.ActiveState != "active" && m.isConfigured(ctx, mount.Name) {
+		isUnmounted := mount.LoadState == "loaded" && mount.ActiveState != "active"
+		if isUnmounted && m.isConfigured(ctx, mount.Name) {
 			return points[mount.Name], nil
 		}
 	}
@@ -248,6 +271,7 @@ func (m *Manager) EditSecret(ctx context.Context, instance string) error {
 	if _, err := m.conn.StartUnitContext(ctx, unit, "replace", done); err != nil {
 		return fmt.Errorf("start %s, which the package installs: %w", unit, err)
 	}
+
 	select {
 	case result := <-done:
 		if result == "done" {
@@ -256,6 +280,7 @@ func (m *Manager) EditSecret(ctx context.Context, instance string) error {
 	case <-ctx.Done():
 		return fmt.Errorf("wait for %s: %w", unit, context.Cause(ctx))
 	}
+
 	state, _ := m.State(ctx, unit)
 	_ = m.conn.ResetFailedUnitContext(ctx, unit) // the caller reports the failure, and nothing else would clear the failed state
 	return errors.New(cmp.Or(state.Status, unit+" has failed, and its journal says why"))

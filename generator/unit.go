@@ -66,46 +66,57 @@ func readUnit(name string, props map[string]any) Unit {
 	case "active", "activating", "reloading", "refreshing":
 		u.Up = true
 	}
+
 	u.Deciding = props["SubState"] == "condition"
 	u.AutoRestart = isAutoRestart(props)
 	u.MainPID, _ = props["MainPID"].(uint32)
 	u.Invocation = invocationIn(props)
+
 	u.WorkingDirectory, _ = props["WorkingDirectory"].(string)
 	u.User, _ = props["User"].(string)
 	u.Group, _ = props["Group"].(string)
 	u.Groups, _ = props["SupplementaryGroups"].([]string)
 	u.DynamicUser, _ = props["DynamicUser"].(bool)
 	u.Execution = readExecution(props)
+
 	u.Stale, _ = props["NeedDaemonReload"].(bool)
 	u.File, _ = props["FragmentPath"].(string)
 	u.DropIns, _ = props["DropInPaths"].([]string)
+
 	requires, _ := props["Requires"].([]string)
-	u.Wired = slices.Contains(requires, "elastic-etcd.service") || runsElasticEtcd(props["ExecCondition"]) || runsElasticEtcd(props["ExecStartPre"]) ||
-		slices.ContainsFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == WiringName })
+	hasCommand := runsElasticEtcd(props["ExecCondition"]) || runsElasticEtcd(props["ExecStartPre"])
+	hasDropIn := slices.ContainsFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == WiringName })
+	u.Wired = slices.Contains(requires, "elastic-etcd.service") || hasCommand || hasDropIn
+
 	u.Unset, _ = props["UnsetEnvironment"].([]string)
 	for _, c := range slices.Concat(rows(props["ExecCondition"]), rows(props["ExecStartPre"])) {
 		if len(c) > 1 && runsElasticEtcd([][]any{c}) {
 			u.Decision = command(c)
 		}
 	}
+
 	for _, directive := range []string{"ExecCondition", "ExecStartPre", "ExecStartPost", "ExecStop", "ExecStopPost"} {
 		u.OtherCommands = u.OtherCommands || slices.ContainsFunc(rows(props[directive]), func(c []any) bool { return !runsElasticEtcd([][]any{c}) })
 	}
+
 	env, _ := props["Environment"].([]string)
 	for _, e := range env {
 		name, value, _ := strings.Cut(e, "=")
 		u.Environment[name] = value
 	}
+
 	files, _ := props["EnvironmentFiles"].([][]any)
 	for _, f := range files {
 		if path, ok := first(f).(string); ok {
 			u.EnvironmentFiles = append(u.EnvironmentFiles, path)
 		}
 	}
+
 	commands, _ := props["ExecStart"].([][]any)
 	if len(commands) > 0 && len(commands[0]) > 1 {
 		u.Command = command(commands[0])
 	}
+
 	before, _ := props["ExecStartPre"].([][]any)
 	for _, c := range before {
 		if len(c) > 1 {
@@ -172,36 +183,44 @@ func readExecution(props map[string]any) (e Execution) {
 			e.Before = append(e.Before, command(c))
 		}
 	}
+
 	e.Privileged = isPrivileged(props)
 	e.OwnRoot = isSet(props["RootDirectory"]) || isSet(props["RootImage"])
 	e.OwnNetwork = props["PrivateNetwork"] == true || isSet(props["NetworkNamespacePath"])
 	context, _ := props["SELinuxContext"].([]any) // whether errors are ignored, and the label
 	e.OwnDomain = slices.ContainsFunc(context, isSet)
+
 	for _, c := range slices.Concat(rows(props["ExecStartPre"]), rows(props["ExecCondition"])) {
 		if runsElasticEtcd([][]any{c}) {
 			e.Decider, _ = first(c).(string)
 		}
 	}
+
 	e.Credentials = column(props["LoadCredential"], 1)
 	for _, file := range rows(props["EnvironmentFiles"]) { // the path, and whether it may be missing
 		if path, _ := first(file).(string); len(file) > 1 && file[1] == false {
 			e.EnvironmentFiles = append(e.EnvironmentFiles, path)
 		}
 	}
+
 	for _, kind := range managedDirRoots {
 		for _, name := range paths(props[kind[0]]) {
 			e.Managed = append(e.Managed, filepath.Join(kind[1], name))
 		}
 	}
+
 	e.Mounted = slices.Concat(column(props["BindPaths"], 1), column(props["BindReadOnlyPaths"], 1),
 		column(props["MountImages"], 1), column(props["TemporaryFileSystem"], 0))
 	if props["PrivateTmp"] == true {
 		e.Mounted = append(e.Mounted, "/tmp", "/var/tmp")
 	}
-	e.Hidden, e.Writable = paths(props["InaccessiblePaths"]), paths(props["ReadWritePaths"])
+
+	e.Hidden = paths(props["InaccessiblePaths"])
+	e.Writable = paths(props["ReadWritePaths"])
 	if props["ProtectHome"] == "yes" || props["ProtectHome"] == "tmpfs" {
 		e.Hidden = append(e.Hidden, homeDirs...)
 	}
+
 	e.ReadOnly = props["ProtectSystem"] == "strict"
 	if e.ReadOnly && props["ProtectHome"] == "no" {
 		e.Writable = append(e.Writable, homeDirs...)
@@ -216,6 +235,7 @@ func isPrivileged(props map[string]any) bool {
 	if caps, _ := props["AmbientCapabilities"].(uint64); caps&(dacOverride|dacReadSearch) != 0 {
 		return true
 	}
+
 	return slices.ContainsFunc(rows(props["ExecStartEx"]), func(c []any) bool {
 		if len(c) < 3 {
 			return false
@@ -285,10 +305,12 @@ func (u Unit) Program() string {
 	if len(u.Command) == 0 {
 		return ""
 	}
+
 	program := u.Command[0]
 	if etcd, found := firstEtcd(u.wrappedCommand()); found {
 		program = etcd
 	}
+
 	if !filepath.IsAbs(program) {
 		return ""
 	}
@@ -301,10 +323,13 @@ func (u Unit) wrappedCommand() []string {
 	if len(u.Command) == 0 {
 		return nil
 	}
-	switch name := filepath.Base(u.Command[0]); {
+
+	name := filepath.Base(u.Command[0])
+	isShellCommand := slices.Contains([]string{"sh", "bash", "dash"}, name) && len(u.Command) == 3 && u.Command[1] == "-c"
+	switch {
 	case name == "env":
 		return u.Command[1:]
-	case slices.Contains([]string{"sh", "bash", "dash"}, name) && len(u.Command) == 3 && u.Command[1] == "-c" && !strings.ContainsAny(u.Command[2], ";|&\n`"):
+	case isShellCommand && !strings.ContainsAny(u.Command[2], ";|&\n`"):
 		return strings.Fields(u.Command[2])
 	}
 	return nil

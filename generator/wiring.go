@@ -72,8 +72,6 @@ func (w Wiring) render() ([]byte, error) {
 // A learner can only be promoted once its etcd runs, so ExecStartPost= starts the promotion. That continues in a
 // separate unit, because a failed ExecStartPost= would stop etcd.
 func (w Wiring) renderCommands() ([]byte, error) {
-	decide := []string{"+" + w.Binary, "apply", "--gate", "--promotes", "--unit=" + w.Unit}
-	promote := []string{"-+" + w.Binary, "promote", "--no-block", "--unit=" + w.Unit}
 	options := []*unit.UnitOption{
 		unit.NewUnitOption("Unit", "Wants", "network-online.target"),
 		unit.NewUnitOption("Unit", "After", "network-online.target"),
@@ -86,6 +84,7 @@ func (w Wiring) renderCommands() ([]byte, error) {
 			options = append(options, unit.NewUnitOption("Unit", "RequiresMountsFor", `"`+unitEscaper.Replace(dir)+`"`))
 		}
 	}
+
 	restart := "on-failure"
 	if w.restartsAlways {
 		restart = "always"
@@ -98,22 +97,31 @@ func (w Wiring) renderCommands() ([]byte, error) {
 	if w.Patient {
 		options = append(options, unit.NewUnitOption("Service", "TimeoutStartSec", patientTimeout))
 	}
+
 	for _, file := range w.Files {
 		if invalidInUnit(file) || strings.ContainsAny(file, `*?[\`) {
 			return nil, fmt.Errorf("the name of the configuration file %q has a character with a special meaning in systemd: rename the file", file)
 		}
 		options = append(options, unit.NewUnitOption("Service", "EnvironmentFile", "-"+strings.ReplaceAll(file, "%", "%%")))
 	}
-	for _, command := range []struct {
+
+	decide := []string{"+" + w.Binary, "apply", "--gate", "--promotes", "--unit=" + w.Unit}
+	promote := []string{"-+" + w.Binary, "promote", "--no-block", "--unit=" + w.Unit}
+	commands := []struct {
 		name  string
 		words []string
-	}{{"ExecCondition", append(decide, w.Flags...)}, {"ExecStartPost", append(promote, flagsForPromote(w.Flags)...)}} {
+	}{
+		{"ExecCondition", append(decide, w.Flags...)},
+		{"ExecStartPost", append(promote, flagsForPromote(w.Flags)...)},
+	}
+	for _, command := range commands {
 		line, err := commandLine(command.words)
 		if err != nil {
 			return nil, err
 		}
 		options = append(options, unit.NewUnitOption("Service", command.name, line))
 	}
+
 	return serialize(w.Source, options)
 }
 
@@ -170,6 +178,7 @@ func commandLine(words []string) (string, error) {
 		}
 		quoted[i] = `"` + execEscaper.Replace(word) + `"`
 	}
+
 	// systemd 247 does not accept quotes around the prefix and path.
 	quoted[0] = execEscaper.Replace(words[0])
 	return strings.Join(quoted, " "), nil
@@ -232,16 +241,20 @@ func (u Unit) OwnSettings() ([]byte, error) {
 	if i < 0 {
 		return nil, nil
 	}
+
 	own := readFiles(append([]string{u.File}, u.DropIns[:i]...))
 	wiring := readFiles(u.DropIns[i : i+1])
+
 	var options []*unit.UnitOption
 	if restartsAfterCleanExit(own) && lastValue(restartValue(), wiring) == "on-failure" {
 		options = append(options, unit.NewUnitOption("Service", "Restart", "always"))
 	}
+
 	timeout := lastValue(startTimeoutValue(), own)
 	if timeout != "" && lastValue(startTimeoutValue(), wiring) == patientTimeout {
 		options = append(options, unit.NewUnitOption("Service", "TimeoutStartSec", timeout))
 	}
+
 	if len(options) == 0 {
 		return nil, nil
 	}

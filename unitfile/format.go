@@ -60,11 +60,13 @@ func Render(f Format, c joiner.EtcdConfig, o Options) ([]byte, error) {
 	if o.ConfigFile != "" {
 		settings = []joiner.Setting{{Flag: "config-file", Value: o.ConfigFile}}
 	}
+
 	for _, s := range settings {
 		if err := checkValue(f, s); err != nil {
 			return nil, err
 		}
 	}
+
 	switch f {
 	case Env:
 		return renderEnv(settings, o.Export), nil
@@ -75,6 +77,7 @@ func Render(f Format, c joiner.EtcdConfig, o Options) ([]byte, error) {
 	case JSON:
 		return renderJSON(settings)
 	}
+
 	return nil, fmt.Errorf("unknown format %q", f)
 }
 

@@ -48,6 +48,7 @@ func renderJSON(settings []joiner.Setting) ([]byte, error) {
 		}
 		fmt.Fprintf(&b, "%s%q: %s", separator, s.Flag, value)
 	}
+
 	b.WriteString("\n}\n")
 	return b.Bytes(), nil
 }
@@ -96,6 +97,7 @@ func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 			unit.NewUnitOption("Unit", "After", "elastic-etcd.service"),
 			unit.NewUnitOption("Unit", "Requires", "elastic-etcd.service"))
 	}
+
 	set := map[string]bool{}
 	for _, s := range settings {
 		set[s.Flag] = true
@@ -103,6 +105,7 @@ func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 			options = append(options, unit.NewUnitOption("Service", "Environment", `"`+unitEscaper.Replace(Variable(s.Flag)+"="+s.Value)+`"`))
 		}
 	}
+
 	if o.EnvironmentFile != "" {
 		path, err := unitPath(o.EnvironmentFile)
 		if err != nil {
@@ -110,12 +113,14 @@ func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 		}
 		options = append(options, unit.NewUnitOption("Service", "EnvironmentFile", path))
 	}
+
 	var unset []string
 	for _, flag := range bootstrapFlags {
 		if !set[flag] {
 			unset = append(unset, Variable(flag))
 		}
 	}
+
 	options = append(options, unit.NewUnitOption("Service", "UnsetEnvironment", strings.Join(unset, " ")))
 	b, err := io.ReadAll(unit.Serialize(options))
 	if err != nil {
@@ -144,6 +149,7 @@ func RenderNoProxy(f Format, value string, o Options) (lines []byte, err error) 
 	if why := whyUnrepresentable(value); why != "" {
 		return nil, fmt.Errorf("NO_PROXY cannot be printed as %s: the value %s: %s", f, quoteTruncated(value), why)
 	}
+
 	for _, name := range []string{"NO_PROXY", "no_proxy"} {
 		switch {
 		case f == DropIn:

@@ -24,6 +24,7 @@ func checkValue(f Format, s joiner.Setting) error {
 	if why == "" && f == Flags {
 		why = whyNotShellSafe(s.Value)
 	}
+
 	if why == "" {
 		return nil
 	}
@@ -82,6 +83,7 @@ func Conflicts(f Format, environ []string, c joiner.EtcdConfig) error {
 	if f != Env && f != Flags {
 		return nil
 	}
+
 	var bad []string
 	for _, e := range environ {
 		name, value, _ := strings.Cut(e, "=")
@@ -89,26 +91,31 @@ func Conflicts(f Format, environ []string, c joiner.EtcdConfig) error {
 			bad = append(bad, name)
 		}
 	}
+
 	if len(bad) == 0 {
 		return nil
 	}
+
 	slices.Sort(bad)
 	names := strings.Join(slices.Compact(bad), " ")
 	if slices.Contains(bad, "ETCD_CONFIG_FILE") {
 		return fmt.Errorf("etcd would also read %s from the environment: use -o yaml, and start etcd with the file that it prints, or unset %s", names, names)
 	}
+
 	return fmt.Errorf("etcd would also read %s from the environment: unset %s", names, names)
 }
 
 func overridesConfig(f Format, name, value string, c joiner.EtcdConfig) bool {
 	// Since 3.4, etcd fails if a variable and the flag of the same name are both set,
 	// even to an empty or the same value.
-	if f == Flags && slices.ContainsFunc(c.Settings(), func(s joiner.Setting) bool { return name == Variable(s.Flag) }) {
+	repeatsFlag := f == Flags && slices.ContainsFunc(c.Settings(), func(s joiner.Setting) bool { return name == Variable(s.Flag) })
+	if repeatsFlag {
 		return true
 	}
 	if value == "" {
 		return false // etcd treats it as unset
 	}
+
 	switch name {
 	case "ETCD_DISCOVERY", "ETCD_DISCOVERY_SRV", "ETCD_DISCOVERY_TOKEN", "ETCD_DISCOVERY_ENDPOINTS":
 		return true // fatal or ignored, depending on the version

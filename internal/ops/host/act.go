@@ -44,7 +44,7 @@ func (h *Host) Do(ctx context.Context, plan joiner.Plan) error {
 }
 
 func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
-	switch p := h.Settings.Policy; plan.Step {
+	switch plan.Step {
 	case joiner.StepRecord:
 		return h.recordBootstrap(ctx, *plan.Entry)
 	case joiner.StepArchive:
@@ -68,7 +68,7 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepRemove:
 		return h.remove(ctx, plan)
 	case joiner.StepUpdate:
-		return h.Membership.Update(ctx, plan.Cluster, *plan.Member, p.PeerURLs, conditionsOf(plan))
+		return h.Membership.Update(ctx, plan.Cluster, *plan.Member, h.Settings.Policy.PeerURLs, conditionsOf(plan))
 	case joiner.StepAdd:
 		return h.add(ctx, plan)
 	case joiner.StepMoveLeader:
@@ -76,6 +76,7 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepPromote:
 		return h.Membership.Promote(ctx, plan.Cluster, *plan.Member, conditionsOf(plan))
 	}
+
 	return fmt.Errorf("step %q cannot be carried out", plan.Step)
 }
 
@@ -106,6 +107,7 @@ func (h *Host) add(ctx context.Context, plan joiner.Plan) error {
 	if err := h.prepareToJoin(ctx); err != nil {
 		return err
 	}
+
 	return h.Membership.Add(ctx, plan.Cluster, h.Settings.Policy.PeerURLs, plan.Learner, conditionsOf(plan))
 }
 
@@ -128,16 +130,20 @@ func (h *Host) remove(ctx context.Context, plan joiner.Plan) error {
 	if err := h.prepareToJoin(ctx); err != nil {
 		return err
 	}
+
 	if err := h.Membership.Remove(ctx, plan.Cluster, *plan.Member, conditionsOf(plan)); err != nil {
 		return err
 	}
 	h.recordEviction(ctx, plan)
+
 	f, ok := h.Sources.Founding.(Forgetter)
 	if !ok {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
+
 	for _, e := range h.Last.Discovery.Gone(*plan.Member) {
 		if err := f.Forget(ctx, e); err != nil {
 			h.Reporter.Log.Warnf("the token still has the registration of the removed member: %v", err)
@@ -185,14 +191,17 @@ func (a snapshotAttempt) isRecentFor(clusters []joiner.Cluster) bool {
 // network file system that hangs.
 func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	h.lastSnapshot = snapshotAttempt{time.Now(), cluster}
+
 	limit := snapshotTimeout
 	if end, limited := ctx.Deadline(); limited {
 		limit = min(limit, time.Until(end)/2) // the removal needs time, too
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it takes longer than %s", limit.Round(time.Second)))
 	defer cancel()
+
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	h.WarnOfV2(ctx, s.Cluster, h.Last.Disk)
+
 	keys := h.Store(cluster)
 	err, finished := background.Start(func() error {
 		return saveUnlessRecent(ctx, h.Snapshots, keys, h.Reporter.Log, h.Settings.Backup.BeforeRemoval(), s, cluster)
@@ -209,16 +218,19 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Store, log *logrus.Logger,
 	to backup.Saver, s joiner.Status, cluster joiner.ID) error {
 	timeline, _ := backup.ReadTimeline(ctx, keys, cluster) // no snapshot belongs to an unknown timeline
-	if last, _ := backup.Newest(ctx, backup.Directory(to.Dir), nil, timeline, time.Now()); time.Since(last.Time).Abs() < recentSnapshot {
+	last, _ := backup.Newest(ctx, backup.Directory(to.Dir), nil, timeline, time.Now())
+	if time.Since(last.Time).Abs() < recentSnapshot {
 		log.Infof("no new snapshot: %s is less than an hour old", last.Location())
 		return nil
 	}
+
 	if s.Cluster.ID != cluster {
 		return errors.New("no quorum of the cluster answers")
 	}
 	if history, _ := backup.ReadHistory(ctx, keys); history.Encrypted && len(to.Recipients) == 0 {
 		return backup.ErrLacksRecipient
 	}
+
 	saved, err := to.Save(ctx, api, s, log)
 	if err == nil {
 		log.Infof("saved %s (%s)", saved.File, format.Bytes(saved.Size))
@@ -246,6 +258,7 @@ func (h *Host) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
 	if time.Since(h.downSinceFailedAt) < downSinceRetry {
 		return
 	}
+
 	var errs []error
 	for _, f := range u.Delete {
 		errs = append(errs, h.Client.ForgetSilence(ctx, u.Cluster, f))
@@ -253,9 +266,11 @@ func (h *Host) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
 	for _, s := range u.Write {
 		written, err := h.Client.RecordSilence(ctx, s)
 		if !written && !errors.Is(err, etcdapi.ErrRecordsIgnored) {
-			h.downSinceFailedAt, errs = time.Now(), append(errs, err)
+			h.downSinceFailedAt = time.Now()
+			errs = append(errs, err)
 		}
 	}
+
 	if err := errors.Join(errs...); err != nil {
 		h.downSinceFailedAt = time.Now()
 		h.Reporter.Log.Debugf("the down-since timestamps of unreachable members are not up to date: %v", err)
@@ -264,17 +279,22 @@ func (h *Host) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
 
 // makeAlone carries out the recorded recovery plan. It also holds the elections of Patroni, and starts a new timeline.
 func (h *Host) makeAlone(ctx context.Context) error {
-	p, d, now := h.Settings.Policy, h.Last.Disk, time.Now()
+	p := h.Settings.Policy
+	d := h.Last.Disk
+	now := time.Now()
 	old := backup.DataOf(p.DataDir, d, now)
 	edits := &recoveryEdits{timeline: old.Timeline.Recovered(backup.NewTimelineID(), d.Recovery.Plan, old.Revision, now)}
 	edits.Plan = elections.Plan{Recovers: true, NoUnit: p.Unit == ""}
-	h.Disk.PeerURLs, h.Disk.Editor = p.PeerURLs, edits
+	h.Disk.PeerURLs = p.PeerURLs
+	h.Disk.Editor = edits
 	if err := h.Disk.MakeAlone(p.DataDir, p.WALDir, d.Recovery.Mark(now)); err != nil {
 		return err
 	}
+
 	for _, warning := range edits.Warnings() {
 		warning.Log(h.Reporter.Log.Warn)
 	}
+
 	if left := edits.QuietPeriod() - time.Since(now); left > 0 {
 		h.Reporter.Log.Infof("waiting %s, until Patroni's retry_timeout has passed, so that failsafe_mode keeps its primary running", left.Round(time.Second))
 		sleep.For(ctx, left)

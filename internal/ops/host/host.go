@@ -134,9 +134,11 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	if h.Sources, err = s.Sources.Connect(); err != nil {
 		return nil, err
 	}
+
 	if token := h.BucketToken(); token != nil {
 		token.Keys = func() signed.Keys { return h.Settings.CAs.RolloutKeys() } // a secret may turn out to be dropped
 	}
+
 	c, err := etcdapi.New(etcdapi.Config{
 		Endpoints:    s.Endpoints,
 		ClientPort:   s.ClientPort,
@@ -155,6 +157,7 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}
+
 	h.Connections = Connections{Client: c, Probes: c, Locks: c, Membership: c, Snapshots: c, PatroniKeys: c, Store: c.Store}
 	return h, nil
 }
@@ -182,20 +185,24 @@ type Decision func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, e
 // Run runs decide until it reaches a result or --timeout expires. With --standby there is no time limit.
 func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
 	h.ReadAhead(ctx)
-	h.deciding, h.hostInfo = true, nil
+	h.deciding = true
+	h.hostInfo = nil
 	defer func() { h.deciding = false }()
 	defer h.proofs.prover.Withdraw()
+
 	limited := ctx
 	if !h.Settings.Policy.Standby {
 		var cancel context.CancelFunc
 		limited, cancel = context.WithTimeout(ctx, h.Settings.Timeout)
 		defer cancel()
 	}
+
 	h.Reporter.Until, _ = limited.Deadline()
 	plan, err := decide(limited, h.Settings.Policy, h)
 	if err != nil {
 		return plan, exit.Unexpected(err)
 	}
+
 	return markInterrupted(ctx, plan), nil
 }
 
@@ -204,12 +211,15 @@ func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
 func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 	h.decidesStart = true
 	plan, err := h.decideStart(ctx)
-	if err == nil && plan.Step == joiner.StepEmit {
-		plan.Config.More = h.Settings.Derived
-		h.Secrets().ChooseForStart(ctx, h.Last)
-		h.RecordMounts()
+	if err != nil || plan.Step != joiner.StepEmit {
+		return plan, err
 	}
-	if err == nil && plan.Step == joiner.StepEmit && h.Last.Disk.State == joiner.DiskFresh {
+
+	plan.Config.More = h.Settings.Derived
+	h.Secrets().ChooseForStart(ctx, h.Last)
+	h.RecordMounts()
+
+	if h.Last.Disk.State == joiner.DiskFresh {
 		if err := makeDirs(h.Settings); err != nil { // for a member that was added by hand
 			h.Reporter.Log.Warn(err)
 		}
@@ -217,7 +227,7 @@ func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 			return plan, exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
 		}
 	}
-	return plan, err
+	return plan, nil
 }
 
 // Finish logs how the run ended, and returns an error with the plan's exit code, or nil on success.
@@ -232,7 +242,8 @@ func (h *Host) Finish(plan joiner.Plan) error {
 // markInterrupted turns a plan that a signal cut short into a temporary failure.
 func markInterrupted(ctx context.Context, plan joiner.Plan) joiner.Plan {
 	if ctx.Err() != nil && !plan.Final() {
-		plan.Text, plan.Exit = "interrupted: "+plan.Text, joiner.ExitNotNow
+		plan.Text = "interrupted: " + plan.Text
+		plan.Exit = joiner.ExitNotNow
 	}
 	return plan
 }
@@ -268,7 +279,8 @@ func (h *Host) With(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	other, err := New(s, r)
 	if err == nil && h.Observer != nil {
 		other.Client.Close()
-		other.Connections, other.Observer = h.Connections, h.Observer
+		other.Connections = h.Connections
+		other.Observer = h.Observer
 	}
 	return other, err
 }
@@ -299,6 +311,7 @@ func (h *Host) Serving() serving.Guard {
 	if s.Self == 0 || s.Cluster.API == "v2" {
 		return serving.Guard{}
 	}
+
 	g := serving.Guard{Status: s, Prober: h.Prober(), Log: h.Reporter.Log}
 	if s.Quorum {
 		g.Store = h.Store(s.Cluster.ID)

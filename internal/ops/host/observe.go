@@ -37,15 +37,18 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 		}
 		return o, err
 	}
+
 	o, err := h.observe(ctx)
 	if err != nil || h.Etcd.Packages == nil {
 		return o, err
 	}
+
 	var restore joiner.Version
 	if r := h.Settings.Policy.Restore; r != nil {
 		restore = r.Version
 	}
-	before, versions := h.Etcd.Binary, h.nextVersion.amend(o.Versions(h.Settings.Policy))
+	before := h.Etcd.Binary
+	versions := h.nextVersion.amend(o.Versions(h.Settings.Policy))
 	h.Etcd.Choose(ctx, versions, restore)
 	h.Settings.Etcd = h.Etcd.Source
 	if h.Etcd.Binary != before {
@@ -53,9 +56,12 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 			return o, err
 		}
 	}
-	if isNew := h.nextVersion.recordFault(h.Etcd.Chosen, o, versions); isNew {
+
+	isNewFault := h.nextVersion.recordFault(h.Etcd.Chosen, o, versions)
+	if isNewFault {
 		return h.Observe(ctx)
 	}
+
 	o.EtcdLacks = h.Etcd.Lack(o.EtcdVersion)
 	h.Last = o
 	return o, nil
@@ -67,15 +73,19 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	var err error
 	o.EtcdRelease = h.etcdVersion(ctx)
 	o.EtcdVersion = o.EtcdRelease.Version
-	h.Disk.Etcd, h.Disk.Lenient = o.EtcdVersion, h.Settings.Policy.LenientData
+
+	h.Disk.Etcd = o.EtcdVersion
+	h.Disk.Lenient = h.Settings.Policy.LenientData
 	if o.Disk, err = h.ReadDisk(); err != nil {
 		return o, readRefusal(err)
 	}
+
 	o.Discovery, o.Hints = h.querySources(ctx, o.Disk)
 	o.Discovery = o.Discovery.After(h.Last.Discovery)
 	for _, hint := range o.Hints {
 		h.warnOnce(hint.Source, hintWarning(hint))
 	}
+
 	selfCheck := h.startPreflight(ctx, o)
 	proofs := h.startAskingProofs(ctx)
 	targets := h.targets(o)
@@ -87,13 +97,22 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	if targets.Restores || h.startsRestoredData(o.Disk) {
 		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}
+
 	probed := h.Probes.Look(ctx, targets)
-	o.Discovery.Checked, o.Discovery.Successors = probed.Checked, probed.Successors
-	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
-	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
+	o.Discovery.Checked = probed.Checked
+	o.Discovery.Successors = probed.Successors
+	o.Disputes = probed.Disputes
+	o.Recoveries = probed.Recoveries
+	o.Clusters = probed.Clusters
+	o.Views = probed.Views
+	o.Failures = probed.Failures
+	o.Contacts = probed.Contacts
+	o.Named = probed.Named
+
 	o.Preflight = <-selfCheck
 	o.EmptyHosts = <-proofs
 	o.AskedForClaim = h.proofs.prover.HasYielded()
+
 	if peers := lastPeers(h.Settings, o); len(peers) > 0 && h.lastPeers == nil {
 		h.lastPeers = peers
 		return h.observe(ctx)
@@ -102,38 +121,55 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	if outdated {
 		return h.observe(ctx)
 	}
+
 	if err := h.refreshSettings(ctx, o); err != nil {
 		return o, err
 	}
+
 	h.addStartFacts(ctx, &o)
 	h.addTimeoutsIfLeader(ctx, o)
-	o.Forgotten, o.Saved = h.registrationMissingFor(o), h.lastSnapshot.isRecentFor(o.Clusters)
+	o.Forgotten = h.registrationMissingFor(o)
+	o.Saved = h.lastSnapshot.isRecentFor(o.Clusters)
 	h.Last = o
 	return o, nil
 }
 
 // targets returns where to look for the cluster, given the data and the answers of the sources in o.
 func (h *Host) targets(o joiner.Observation) etcdapi.Where {
-	p, d := h.Settings.Policy, o.Disk
+	p := h.Settings.Policy
+	d := o.Disk
+
 	w := Where(o.Discovery, o.Hints, h.observationCount)
 	w.Peers = append(w.Peers, h.lastPeers...)
-	w.Data, w.Self, w.Known, w.Resumes = d.ClusterID, d.MemberID, d.Members, h.decidesStart
-	w.Restore, w.Running, w.Plain = d.Restore, d.Running, secrets.MigratesFromHTTP(h.Settings, d.Members)
+	w.Data = d.ClusterID
+	w.Self = d.MemberID
+	w.Known = d.Members
+	w.Resumes = h.decidesStart
+	w.Restore = d.Restore
+	w.Running = d.Running
+	w.Plain = secrets.MigratesFromHTTP(h.Settings, d.Members)
+
 	if d.Unread != "" { // the data is unreadable, so ask the running etcd for the members
 		w.OwnClients = h.Settings.OwnClientURLs
 	}
+
 	// The data lists all current members. The discovery token also lists initial members whose hosts are gone. Skip
 	// those during a power-off, because each observation would wait for them while the cloud's grace period runs out.
 	if p.PowersOff && d.State == joiner.DiskData {
 		w.Registered = nil
 	}
+
 	if h.startsRestoredData(d) { // the hosts of the former members may have restored a snapshot too
 		w.Known = slices.Concat(w.Known, datadir.ReadReceipt(p.DataDir).Members)
 	}
+
 	if r := p.Restore; r != nil { // this host's data may come from an earlier restore
-		w.Data, w.Self = cmp.Or(r.Cluster, w.Data), cmp.Or(r.Member, w.Self)
-		w.Known, w.Restores = p.FormerMembers(d), true
+		w.Data = cmp.Or(r.Cluster, w.Data)
+		w.Self = cmp.Or(r.Member, w.Self)
+		w.Known = p.FormerMembers(d)
+		w.Restores = true
 	}
+
 	observesFromOutside := h.Settings.FindsSuccessor && d.MemberID == 0
 	if p.FollowsSuccessor(o.Discovery) || observesFromOutside {
 		w.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
@@ -160,17 +196,22 @@ func (h *Host) addStartFacts(ctx context.Context, o *joiner.Observation) {
 			h.warnOnce(joiner.SizeKey, warning)
 		}
 	}
+
 	resumes := h.decidesStart && o.Disk.State == joiner.DiskData // do not delay the start of a host with data
-	if o.Preflight.Quota.Bytes != 0 && !o.Disk.Running && !resumes {
+	comparesQuotas := o.Preflight.Quota.Bytes != 0 && !o.Disk.Running && !resumes
+	if comparesQuotas {
 		h.quotas.addTo(ctx, h.Probes, o.Clusters)
 	}
+
 	h.issueCertificateToJoin(ctx, *o)
 	if o.Disk.State != joiner.DiskData && !o.Disk.Running { // a host with data starts regardless of the results
 		o.Preflight.Peers = h.probePeerPorts(ctx, *o)
 	}
+
 	h.addProxyFacts(ctx, o)
 	h.addEviction(ctx, o)
-	o.EtcdMissing, o.EtcdLate = h.Etcd.HasDisappeared(o.EtcdRelease), h.Etcd.TemporaryError()
+	o.EtcdMissing = h.Etcd.HasDisappeared(o.EtcdRelease)
+	o.EtcdLate = h.Etcd.TemporaryError()
 	if !o.Disk.Running { // otherwise no etcd is about to start
 		for i, c := range o.Clusters {
 			if o.LeavesV2(c) { // this host's etcd is too new to support the data of the v2 API
@@ -217,13 +258,18 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, h.Settings.Policy.PeerURLs),
 		}
 		f.Certificate, f.CertificateEnds = h.Settings.Next.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, o.EtcdVersion, time.Now())
+
 		faults, cautions := h.startCheck.run(ctx, h.Settings, &h.Etcd, o)
-		f.Unstartable, f.Doubts = faults, slices.Concat(h.Settings.StartWarnings, cautions)
+		f.Unstartable = faults
+		f.Doubts = slices.Concat(h.Settings.StartWarnings, cautions)
+
 		if h.CheckConfigWritable != nil {
 			if err := h.CheckConfigWritable(); err != nil {
-				f.Undeliverable, f.UndeliverableForGood = err.Error(), !exit.Temporary(err)
+				f.Undeliverable = err.Error()
+				f.UndeliverableForGood = !exit.Temporary(err)
 			}
 		}
+
 		found <- f
 	}()
 	return found
@@ -264,6 +310,7 @@ func (h *Host) checkForCopy(ctx context.Context, o *joiner.Observation) (outdate
 	if again, err := h.ReadDisk(); err == nil && again.Running {
 		return true
 	}
+
 	o.Disk.MemberRemote = onAnotherMachine(ctx, at)
 	return false
 }
@@ -274,14 +321,18 @@ func onAnotherMachine(ctx context.Context, rawURL string) bool {
 	if err != nil {
 		return false
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
+
 	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", u.Hostname())
 	if err != nil {
 		return false
 	}
+
 	machine, err := address.ThisMachine()
-	return err == nil && !slices.ContainsFunc(addrs, func(a netip.Addr) bool { return a.Unmap().IsLoopback() || machine.Has(a.Unmap()) })
+	isLocal := func(a netip.Addr) bool { return a.Unmap().IsLoopback() || machine.Has(a.Unmap()) }
+	return err == nil && !slices.ContainsFunc(addrs, isLocal)
 }
 
 // quotas holds the database quota of each member that has been asked for it. Only etcd before 3.6 needs that request.
@@ -330,6 +381,7 @@ func (h *Host) WarnOfV2(ctx context.Context, c joiner.Cluster, d joiner.Disk) {
 	if !c.MayHaveV2() {
 		return
 	}
+
 	v := h.Probes.V2Data(ctx, c.ID)
 	if v.At == "" && d.ClusterID == c.ID {
 		v = ownV2(h.Settings.Policy, d)
@@ -346,10 +398,12 @@ func (h *Host) AddElectionTimeouts(ctx context.Context, c joiner.Cluster) {
 	if hasChoice && h.hostInfo == nil {
 		ctx, cancel := context.WithTimeout(ctx, optionalKeyTimeout)
 		defer cancel()
-		if h.hostInfo, _ = hostinfo.ReadAll(ctx, h.Store(c.ID)); h.hostInfo == nil {
+		h.hostInfo, _ = hostinfo.ReadAll(ctx, h.Store(c.ID))
+		if h.hostInfo == nil {
 			h.hostInfo = map[joiner.ID]hostinfo.Info{} // do not delay every observation
 		}
 	}
+
 	for i, m := range c.Members {
 		c.Members[i].Details.ElectionTimeout = joiner.Duration(h.hostInfo[m.ID].ElectionTimeout())
 	}
