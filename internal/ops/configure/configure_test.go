@@ -28,7 +28,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// member is the first host of a simulated cluster of three.
+// member is the first host of a simulated cluster.
 type member struct {
 	*hosttest.World
 	Handler
@@ -44,12 +44,14 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func newMember(t *testing.T) *member {
+func newMember(t *testing.T) *member { return newMemberOf(t, 3) }
+
+func newMemberOf(t *testing.T, voters int) *member {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "secret"), []byte(secret.New().Reveal()+"\n"), 0o600))
 	cas, err := secret.ReadFile(filepath.Join(dir, "secret"))
 	must(t, err)
-	w := hosttest.New(t, 3)
+	w := hosttest.New(t, voters)
 	m := &member{World: w, t: t, file: statedir.ClusterSettingsOf(dir, "etcd.service"), keys: cas.RolloutKeys()}
 	w.Host.Settings.CAs = cas
 	w.Host.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(dir), CAs: cas}
@@ -88,13 +90,20 @@ func (m *member) get(key string) etcdapi.Key {
 	return k
 }
 
+func (m *member) do(task rollout.Task) error { return m.Do(m.t.Context(), task) }
+
+func (m *member) status() joiner.Status {
+	h := m.World.Host
+	s, err := host.AwaitQuorum(m.t.Context(), h.Settings.Policy, h.Observe)
+	must(m.t, err)
+	return s
+}
+
 // sync returns the host's copy after a run of maintain.
 func (m *member) sync(o SyncOptions) clusterconf.Copy {
 	m.t.Helper()
 	h := m.World.Host
-	s, err := host.AwaitQuorum(m.t.Context(), h.Settings.Policy, h.Observe)
-	must(m.t, err)
-	_, err = m.Sync(m.t.Context(), s, o)
+	_, err := m.Sync(m.t.Context(), m.status(), o)
 	must(m.t, err)
 	h.Settings.Cluster.Copy, err = m.file.Read()
 	must(m.t, err)
@@ -180,7 +189,7 @@ func TestFailedMemberReturnsToItsCopy(t *testing.T) {
 			m.Crashed()
 		}
 	}
-	err := m.Do(t.Context(), rollout.Task{Verb: rollout.ApplySettings, Settings: "ETCD_QUOTA_BACKEND_BYTES=4000000000\n"})
+	err := m.do(rollout.Task{Verb: rollout.ApplySettings, Settings: "ETCD_QUOTA_BACKEND_BYTES=4000000000\n"})
 	if err == nil || !strings.Contains(err.Error(), "runs again as it did before") || strings.Join(starts, ",") != "4000000000," {
 		t.Errorf("etcd has started with %q: %v", starts, err)
 	}
