@@ -35,6 +35,7 @@ type testHost struct {
 	admin string
 	// damagedLater stops etcd and damages its data once the cluster has been queried.
 	damagedLater bool
+	noQuorum     bool
 	// otherSecrets are those of the hosts that do not have the given one.
 	otherSecrets map[joiner.ID][]string
 
@@ -68,6 +69,9 @@ func (h *testHost) ReadDisk() (joiner.Disk, error) { return h.disk, nil }
 
 func (h *testHost) Observe(context.Context) (joiner.Observation, error) {
 	c, disk := h.cluster, h.disk
+	if h.noQuorum {
+		return joiner.Observation{Disk: disk, Views: []joiner.View{{ClusterID: c.ID, Members: c.Members}}}, nil
+	}
 	if h.admin != "" && h.tried[len(h.tried)-1] != h.admin {
 		c.Denied = &joiner.Barred{Reason: joiner.AuthRequired, Text: "permission denied"}
 	}
@@ -129,6 +133,10 @@ func TestPropose(t *testing.T) {
 			func(h *testHost) { h.cluster.Members[2].Health = joiner.Health{Stalled: joiner.Duration(time.Hour)} },
 			endpoints + "CLUSTER_SIZE=3", "does not answer, but counts towards the cluster size",
 		},
+		"a given endpoint": {
+			func(h *testHost) { h.given["endpoints"] = "http://etcd:2379" },
+			strings.Replace(endpoints, "=", "=http://etcd:2379,", 1) + "CLUSTER_SIZE=3", "",
+		},
 		"a learner": {func(h *testHost) { h.cluster.Members[2].Learner = true }, endpoints + "CLUSTER_SIZE=3", "a cluster of 2 voters loses its quorum"},
 		"only the second certificate may change the cluster": {
 			func(h *testHost) { h.withTLS(); h.admin = "server.pem" },
@@ -166,6 +174,7 @@ func TestProposeRefuses(t *testing.T) {
 		"the data of a former member":   {func(h *testHost) { h.disk.MemberID = 9 }, joiner.ExitNeedsHuman, "does not belong to a member"},
 		"no certificate is root's":      {func(h *testHost) { h.withTLS(); h.admin = "root.pem" }, joiner.ExitNeedsHuman, "pass a user with the role root"},
 		"a start would be refused":      {func(h *testHost) { h.damagedLater = true }, joiner.ExitNeedsHuman, "the next start of etcd would be refused"},
+		"no quorum":                     {func(h *testHost) { h.noQuorum = true }, joiner.ExitNotNow, "quorum"},
 		"a wrong name": {
 			func(h *testHost) {
 				h.etcd["ETCD_NAME"], h.given["name"], h.options.Name, h.options.Given.Name = "n2", "n2", "n2", true
