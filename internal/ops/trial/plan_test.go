@@ -1,6 +1,8 @@
 package trial
 
 import (
+	"crypto/tls"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -21,8 +25,10 @@ func startOf(t *testing.T, command string, variables ...string) Start {
 	}
 	return Start{
 		Unit: u, Root: t.TempDir(),
-		Settings: settings.Settings{EtcdConf: etcdconf.OfUnit(u, ""), Policy: joiner.Policy{Name: "n1"}},
-		Program:  startcheck.Program{Path: u.Command[0], Version: joiner.Version{Major: 3, Minor: 6}},
+		Settings: settings.Settings{EtcdConf: etcdconf.OfUnit(u, ""), Policy: joiner.Policy{
+			Name: "n1", DataDir: "/real/data", WALDir: "/real/wal", PeerURLs: []string{"http://real:2380"},
+		}},
+		Program: startcheck.Program{Path: u.Command[0], Version: joiner.Version{Major: 3, Minor: 6}},
 	}
 }
 
@@ -68,5 +74,69 @@ func TestPlaceOfReason(t *testing.T) {
 		if got := s.placeOf(reason); got != want {
 			t.Errorf("%s: %q, want %q", reason, got, want)
 		}
+	}
+}
+
+func TestUserOfTheTrial(t *testing.T) {
+	s := startOf(t, "/usr/bin/etcd")
+	s.Settings.EtcdConf.User.Name = "no-such-user"
+	if p, err := newPlan(s); err == nil {
+		t.Errorf("an unknown user becomes %v, want an error", p.User)
+	}
+
+	s.Unit.Execution.Privileged = true
+	if _, err := newPlan(s); err != nil {
+		t.Errorf("error for a privileged unit = %v, want its user to be ignored", err)
+	}
+
+	s.Settings.EtcdConf.User.Dynamic = true
+	if p, _ := newPlan(s); p.User.UID != 65534 {
+		t.Errorf("a dynamic user becomes %v, want nobody", p.User)
+	}
+}
+
+func TestLogOutputs(t *testing.T) {
+	for list, want := range map[string]string{
+		"systemd/journal":            "stderr",
+		"stdout,file:///a.log,b.log": "stdout,/dev/pts/log1,/dev/pts/log2",
+		"/,tcp://collector":          "/,tcp://collector", // etcd rejects both
+	} {
+		if got := logOutputs(list); got != want {
+			t.Errorf("logOutputs(%q) = %q, want %q", list, got, want)
+		}
+	}
+}
+
+func TestAddressesOfThePrivateNetwork(t *testing.T) {
+	p, err := newPlan(startOf(t, "/usr/bin/etcd --listen-peer-urls=http://192.0.2.1:2380"))
+	must(t, err)
+	if got := fmt.Sprint(p.Addresses); got != "[192.0.2.1]" {
+		t.Errorf("addresses = %s, want that of the peer URL", got)
+	}
+
+	if _, err := p.listen("listen-peer-urls", "http://[fe80::1%25eth0]:2380"); err == nil {
+		t.Error("an interface that the trial lacks is accepted")
+	}
+}
+
+func TestTrialHasItsOwnCertificates(t *testing.T) {
+	ca, err := secret.New().CA()
+	must(t, err)
+	operators := "ETCD_PEER_CERT_FILE=/srv/" + membercerts.MemberFile
+	s := startOf(t, "/usr/bin/etcd", "ETCD_CERT_FILE=/real/"+membercerts.MemberFile, operators)
+	s.Settings.Certs = &membercerts.Host{Dir: "/real", CAs: secret.CAs{ca}, Names: []string{"n1"}}
+
+	p, err := newPlan(s)
+	must(t, err)
+	files, err := issue(s.Settings.Certs)
+	must(t, err)
+
+	for _, want := range []string{"ETCD_CERT_FILE=/dev/pts/" + membercerts.MemberFile, operators} {
+		if !slices.Contains(p.Env, want) {
+			t.Errorf("variables = %q, want %s", p.Env, want)
+		}
+	}
+	if _, err := tls.X509KeyPair(files[membercerts.MemberFile], files[membercerts.MemberKeyFile]); err != nil {
+		t.Errorf("the issued files are no key pair: %v", err)
 	}
 }
