@@ -260,6 +260,7 @@ func (s *Server) database() *bytes.Buffer {
 		}))
 	}
 	put("members", []byte("1"), []byte(`{"id":1,"name":"n1","peerURLs":["http://127.0.0.1:2380"]}`))
+	put("meta", []byte("consistent_index"), binary.BigEndian.AppendUint64(nil, 1)) // as etcdutl leaves it
 	put("meta", []byte("finishedCompactRev"), encodeRevision(s.compacted, 0))
 	for i, e := range s.events {
 		key := encodeRevision(e.Kv.ModRevision, i)
