@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
@@ -183,11 +184,13 @@ func TestProposeRefuses(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := newHost(t)
-			c.change(h)
-			if _, err := h.propose(t); err == nil || exit.Code(err) != c.code || !strings.Contains(err.Error(), c.says) {
-				t.Errorf("got exit code %d: %v\nwant %d with %q", exit.Code(err), err, c.code, c.says)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				h := newHost(t)
+				c.change(h)
+				if _, err := h.propose(t); err == nil || exit.Code(err) != c.code || !strings.Contains(err.Error(), c.says) {
+					t.Errorf("got exit code %d: %v\nwant %d with %q", exit.Code(err), err, c.code, c.says)
+				}
+			})
 		})
 	}
 }
