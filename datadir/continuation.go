@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -340,8 +341,8 @@ func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) 
 			mark = mark.After(joiner.ParseRecovered(earlier))
 		}
 	}
-	locks := []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey}
-	return revbump.FinalChanges{Value: mark.Value(), Delete: locks, Edits: s.edits.Keys, Compact: shift.To, Alarms: alarms}
+
+	return revbump.FinalChanges{Value: mark.Value(), Delete: records.DroppedByRestore(), Edits: s.edits.Keys, Compact: shift.To, Alarms: alarms}
 }
 
 // blamesLostMember reports whether an alarm is about the corrupt data of a member that a recovery leaves behind. An alarm

@@ -3,28 +3,23 @@ package docs
 import (
 	"path/filepath"
 	"regexp"
-	"slices"
 	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 )
 
-var (
-	keyInCode   = regexp.MustCompile(`(?:"_elastic-etcd/|\bReservedPrefix \+ ")([a-z-]+/?)"`)
-	keyInManual = regexp.MustCompile("(?m)^\\| `_elastic-etcd/([a-z-]+/?)")
-)
+var keyInCode = regexp.MustCompile(`(?:"_elastic-etcd/|\b(?:ReservedPrefix|records\.Prefix) ?\+ ?")([a-z/-]+)"`)
 
-// TestKeys: the manual lists each key that elastic-etcd writes in a cluster, and no other.
+// TestKeys: each key that the code spells out, as the public packages do, has a row in the table of records.
 func TestKeys(t *testing.T) {
-	var written []string
-	for _, p := range listed(t) {
+	for pkg, p := range listed(t) {
 		for _, file := range p.GoFiles {
-			written = append(written, firstGroups(keyInCode, read(t, filepath.Join(p.Dir, file)))...)
+			for _, name := range firstGroups(keyInCode, read(t, filepath.Join(p.Dir, file))) {
+				if records.Find(records.Etcd, records.Prefix+name) == nil {
+					t.Errorf("%s/%s has the key %s, which needs a row in internal/rules/records/table.go", pkg, file, records.Prefix+name)
+				}
+			}
 		}
-	}
-	documented := firstGroups(keyInManual, read(t, "docs/reference/configuration.md"))
-	slices.Sort(written)
-	slices.Sort(documented)
-	if written = slices.Compact(written); len(written) == 0 || !slices.Equal(written, documented) {
-		t.Errorf("the code has the keys %q, and docs/reference/configuration.md lists %q", written, documented)
 	}
 }
 

@@ -66,7 +66,8 @@ func TestBucketFails(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const token, marker = buckettoken.TokenObject, buckettoken.MarkerObject
+	token := buckettoken.TokenObject
+	marker := buckettoken.MarkerObject
 	unused := string(buckettoken.New().Encode())
 	hosts := s.Lab.Hosts(4, "3.6")
 	members, newcomer := hosts[:3], hosts[3]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -202,7 +203,7 @@ func (r *Recovery) undoStop(ctx context.Context) {
 	r.Reporter.Log.Infof("starting %s again, with its data unchanged", r.target.Name)
 }
 
-const testKey = "_elastic-etcd/write-test"
+var testKey = records.WriteTest.Name
 
 // writeTestKey writes a key and deletes it. A quorum does not prove that clients can write, because an alarm may be active.
 func (r *Recovery) writeTestKey(ctx context.Context) error {

@@ -13,7 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 )
 
 // limits finds a lowered --max-txn-ops, which etcd does not report, with transactions that only read.
@@ -72,10 +72,9 @@ func opPut(key, value []byte, lease int64) *pb.RequestOp {
 // The journal lets --undo distinguish the writes of a restore from those of other clients, on any machine, and even if the
 // restore was killed. Each transaction adds one record, at journalPrefix + "ID/RANDOM", so the record has the same revision as the
 // keys that it lists. The ID of a restore is the revision that it has compared, which therefore has the replaced values.
-const (
-	journalPrefix = etcdauth.ReservedPrefix + "undo/"
-	journalTTL    = 7 * 24 * time.Hour
-)
+var journalPrefix = records.Undo.Name
+
+const journalTTL = 7 * 24 * time.Hour
 
 func journalOf(id int64) string { return fmt.Sprintf("%s%d/", journalPrefix, id) }
 

@@ -11,16 +11,18 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+var settledKey = records.Auth.Name
+
 const (
 	// ReservedPrefix is the prefix of elastic-etcd's own keys.
-	ReservedPrefix = "_elastic-etcd/"
-	settledKey     = ReservedPrefix + "auth"
+	ReservedPrefix = records.Prefix
 	root           = secret.AdminName // the user, and its role
 )
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -19,7 +20,7 @@ import (
 )
 
 // Prefix and a member's ID form the key of that member's record.
-const Prefix = "_elastic-etcd/served/"
+var Prefix = records.Served.Name
 
 // record lists the endpoints that a member served before its restart. Its host writes the record before it stops
 // etcd, and deletes it once the member serves all of them again.
@@ -236,11 +237,11 @@ func (g Guard) key(r record) etcdapi.Key {
 
 // ownRecord returns the record of this host's member, or the zero value.
 func (g Guard) ownRecord(ctx context.Context) record {
-	records, err := g.records(ctx)
+	byMember, err := g.records(ctx)
 	if err != nil {
 		g.Log.Debug(err)
 	}
-	return records[g.Status.Self]
+	return byMember[g.Status.Self]
 }
 
 // records returns the valid records of the current members.

@@ -15,13 +15,14 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 // indexKey lists the clusters whose elections may be held, so that maintain and status need one read if there are none.
-const indexKey = "_elastic-etcd/elections"
+var indexKey = records.Elections.Name
 
 type index struct {
 	Dirs []string `json:"dirs"`

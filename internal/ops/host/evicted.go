@@ -7,13 +7,15 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// evictedKey has the IDs of the last maxEvicted members that were removed as dead, separated by spaces. It is not
+// signed, because it can only make a former member's host ask to join, as each reboot of that host does.
+var evictedKey = records.Evicted.Name
+
 const (
-	// evictedKey has the IDs of the last maxEvicted members that were removed as dead, separated by spaces. It is not
-	// signed, because it can only make a former member's host ask to join, as each reboot of that host does.
-	evictedKey = "_elastic-etcd/evicted"
 	maxEvicted = 16
 
 	// optionalKeyTimeout limits a request without which the run can continue.

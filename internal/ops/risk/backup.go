@@ -130,7 +130,7 @@ func unreadableBackups(f Facts) (all []Risk) {
 	return all
 }
 
-const forgetHistory = " If the whole cluster is meant to do without, delete the key " + backup.HistoryKey
+var forgetHistory = " If the whole cluster is meant to do without, delete the key " + backup.HistoryKey
 
 const uploadVariables = "ELASTIC_ETCD_SNAPSHOT_RECIPIENT to a public key from age-keygen and, unless the token is in a bucket, ELASTIC_ETCD_SNAPSHOT_BUCKET"
 

@@ -4,6 +4,7 @@ import (
 	"path"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -13,8 +14,6 @@ const (
 	HeartbeatInterval = 45 * time.Second
 	// HeartbeatTTL is how long a marker shows that a member is running.
 	HeartbeatTTL = 150 * time.Second
-
-	kindMarker signed.Kind = "cluster"
 )
 
 // Marker says which cluster has used a token. Only running members of a cluster that has formed write it.
@@ -30,7 +29,7 @@ type Marker struct {
 // Encode returns the next version of the marker, signed with each of the keys.
 func (m Marker) Encode(keys signed.Keys) []byte {
 	m.Counter++
-	return signed.SignJSON(keys, kindMarker, m)
+	return signed.SignJSON(keys, records.Heartbeat.Kind, m)
 }
 
 // Heartbeat is the marker as it was found in the bucket.
@@ -47,7 +46,7 @@ type Heartbeat struct {
 // ParseMarker parses a marker that exists. One valid signature is enough, so that hosts agree at every stage of a rotation.
 func (r Ref) ParseMarker(keys signed.Keys, stored []byte, age time.Duration) Heartbeat {
 	h := Heartbeat{Exists: true, Age: age}
-	m, err := signed.VerifyJSON[Marker](keys, kindMarker, stored)
+	m, err := records.Verify[Marker](keys, records.Heartbeat, stored)
 	if m.Format != formatVersion || path.Base(m.Token) != path.Base(r.URL) || m.Origin == 0 {
 		return h
 	}

@@ -15,14 +15,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // The names of the objects below the URL of a token.
-const (
-	TokenObject  = "token.json"
-	MarkerObject = "cluster.json"
-	SnapshotsDir = "snapshots"
+var (
+	TokenObject  = records.Token.Name
+	MarkerObject = records.Heartbeat.Name
+	SnapshotsDir = records.Snapshots.Name
 )
 
 const (

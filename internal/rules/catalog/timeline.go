@@ -6,11 +6,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // TimelineKey is the etcd key of a cluster's Timeline.
-const TimelineKey = "_elastic-etcd/timeline"
+var TimelineKey = records.Timeline.Name
 
 // TimelineID is 16 random hexadecimal digits. It is empty for data whose timeline is unknown.
 type TimelineID string

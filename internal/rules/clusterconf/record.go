@@ -4,20 +4,15 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // The keys in etcd. ReportPrefix is followed by a member's ID.
-const (
-	RecordKey    = "_elastic-etcd/settings"
-	ReportPrefix = "_elastic-etcd/settings/"
-)
-
-// The kinds of signed values.
-const (
-	KindRecord signed.Kind = "settings"
-	KindReport signed.Kind = "host-settings"
+var (
+	RecordKey    = records.Settings.Name
+	ReportPrefix = records.HostSettings.Name
 )
 
 // Record is the value of RecordKey. The zero value stands for a cluster that has none. A recovery keeps the cluster ID, so
@@ -34,7 +29,7 @@ func (r Record) Exists() bool { return r.Generation > 0 }
 
 // Sign returns the signed form that is stored in etcd.
 func (r Record) Sign(keys signed.Keys) []byte {
-	return signed.SignJSON(keys, KindRecord, r.encryptedFor(keys))
+	return signed.SignJSON(keys, records.Settings.Kind, r.encryptedFor(keys))
 }
 
 // encryptedFor returns the record with the bucket's keys encrypted for each of these secrets, so that they survive a rotation.
@@ -48,7 +43,7 @@ func (r Record) encryptedFor(keys signed.Keys) Record {
 
 // VerifyRecord returns the record, of any cluster, if it is signed with at least one of the keys. Otherwise it returns the zero value.
 func VerifyRecord(keys signed.Keys, stored []byte) Record {
-	r, err := signed.VerifyJSON[Record](keys, KindRecord, stored)
+	r, err := records.Verify[Record](keys, records.Settings, stored)
 	if err != nil {
 		return Record{}
 	}
@@ -86,7 +81,7 @@ func (c Copy) Reconcile(cluster joiner.ID, keys, required signed.Keys, stored []
 }
 
 func isSignedWithEach(keys signed.Keys, stored []byte) bool {
-	_, err := signed.Verify(keys, KindRecord, stored)
+	_, err := signed.Verify(keys, records.Settings.Kind, stored)
 	return err == nil || len(keys) == 0
 }
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -48,14 +49,16 @@ type Report struct {
 func ReportKey(member joiner.ID) string { return ReportPrefix + member.String() }
 
 // Sign returns the signed form that is stored in etcd.
-func (r Report) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, KindReport, r) }
+func (r Report) Sign(keys signed.Keys) []byte {
+	return signed.SignJSON(keys, records.HostSettings.Kind, r)
+}
 
 // VerifyReports returns the valid reports among the values of keys in etcd. One signature is enough, so that they stay
 // valid during a rotation.
 func VerifyReports(keys signed.Keys, cluster joiner.ID, stored map[string][]byte) map[joiner.ID]Report {
 	reports := map[joiner.ID]Report{}
 	for key, value := range stored {
-		r, err := signed.VerifyJSON[Report](keys, KindReport, value)
+		r, err := records.Verify[Report](keys, records.HostSettings, value)
 		if err == nil && r.Cluster == cluster && key == ReportKey(r.Member) {
 			reports[r.Member] = r
 		}
@@ -66,7 +69,7 @@ func VerifyReports(keys signed.Keys, cluster joiner.ID, stored map[string][]byte
 // OtherSecrets returns the IDs of the secrets that a stored report claims to be signed with, if none of them is among the
 // keys. That claim cannot be verified.
 func OtherSecrets(keys signed.Keys, stored []byte) []string {
-	_, err := signed.Verify(keys, KindReport, stored)
+	_, err := signed.Verify(keys, records.HostSettings.Kind, stored)
 	unsigned, isReport := errors.AsType[*signed.SignatureError](err)
 	if !isReport || slices.ContainsFunc(unsigned.Signers, func(id string) bool { return keys[id] != nil }) {
 		return nil

@@ -3,11 +3,10 @@
 package emptyproof
 
 import (
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-const kind signed.Kind = "empty-host"
 
 // Proof is the answer to one request.
 type Proof struct {
@@ -19,11 +18,11 @@ type Proof struct {
 }
 
 // Sign returns the proof as it is sent.
-func (p Proof) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, kind, p) }
+func (p Proof) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, records.EmptyHost.Kind, p) }
 
 // Verify returns the proof in an answer, if that is signed with all of the keys and was made for the nonce.
 func Verify(keys signed.Keys, nonce string, answer []byte) (_ Proof, valid bool) {
-	p, err := signed.VerifyJSONWithAll[Proof](keys, kind, answer)
+	p, err := records.Verify[Proof](keys, records.EmptyHost, answer)
 	if err != nil || p.Nonce != nonce {
 		return Proof{}, false
 	}

@@ -23,17 +23,20 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // The objects below the URL of a token.
-const (
-	RequestName = "restore.json"
-	OffersDir   = "offers"
-	MaxSize     = 16 << 10 // of each, in bytes
+var (
+	RequestName = records.RestoreRequest.Name
+	OffersDir   = records.RestoreOffer.Name
 )
+
+// MaxSize limits a request or an offer, in bytes.
+const MaxSize = 16 << 10
 
 const (
 	// OfferInterval is how often a host rewrites its offer.
@@ -42,11 +45,7 @@ const (
 	OfferTTL = 3 * OfferInterval
 )
 
-const (
-	kindOffer     signed.Kind = "restore-offer"
-	kindRequest   signed.Kind = "restore-request"
-	formatVersion             = 1
-)
+const formatVersion = 1
 
 // Header begins both stored formats, which docs/internals/trust.md specifies.
 type Header struct {
@@ -189,24 +188,26 @@ type Codec struct {
 // SignOffer returns the stored form of an offer.
 func (c Codec) SignOffer(o Offer) []byte {
 	o.Header = Header{formatVersion, c.Token}
-	return signed.SignJSON(c.Keys, kindOffer, o)
+	return signed.SignJSON(c.Keys, records.RestoreOffer.Kind, o)
 }
 
 // SignRequest returns the stored form of a request.
 func (c Codec) SignRequest(r Request) []byte {
 	r.Header = Header{formatVersion, c.Token}
-	return signed.SignJSON(c.Keys, kindRequest, r)
+	return signed.SignJSON(c.Keys, records.RestoreRequest.Kind, r)
 }
 
 // Offer verifies and decodes an offer.
-func (c Codec) Offer(stored []byte) (Offer, error) { return verify[Offer](c, kindOffer, stored) }
+func (c Codec) Offer(stored []byte) (Offer, error) {
+	return verify[Offer](c, records.RestoreOffer, stored)
+}
 
 // Record verifies and decodes a request.
 func (c Codec) Record(stored []byte, age time.Duration) Record {
 	digest := sha256.Sum256(stored)
 	r := Record{Digest: hex.EncodeToString(digest[:]), Age: age}
 	var err error
-	r.Request, err = verify[Request](c, kindRequest, stored)
+	r.Request, err = verify[Request](c, records.RestoreRequest, stored)
 	if err == nil && !slices.Contains([]State{Requested, Committed, Done, Failed, Withdrawn}, r.State) {
 		err = fmt.Errorf("it has the unknown state %q", r.State)
 	}
@@ -218,8 +219,8 @@ func (c Codec) Record(stored []byte, age time.Duration) Record {
 
 // verify accepts a signature for any one of the keys, because a disaster can strike at every stage of a rotation.
 // It checks the header first, because a later format may not decode.
-func verify[T Offer | Request](c Codec, kind signed.Kind, stored []byte) (zero T, err error) {
-	h, err := signed.VerifyJSON[Header](c.Keys, kind, stored)
+func verify[T Offer | Request](c Codec, r *records.Record, stored []byte) (zero T, err error) {
+	h, err := records.Verify[Header](c.Keys, r, stored)
 	switch {
 	case err != nil:
 		return zero, err
@@ -228,7 +229,7 @@ func verify[T Offer | Request](c Codec, kind signed.Kind, stored []byte) (zero T
 	case h.Token != c.Token:
 		return zero, errors.New("it was written for another token")
 	}
-	return signed.VerifyJSON[T](c.Keys, kind, stored)
+	return records.Verify[T](c.Keys, r, stored)
 }
 
 // stoppedGrace is how long a heartbeat counts although its writer has marked it as stopped. That member may have been

@@ -7,6 +7,8 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 )
 
 // MaxReportSize limits a stored Report, in bytes.
@@ -28,7 +30,7 @@ type Note struct {
 }
 
 // ReportName returns the object of the report on the request with this nonce, below the URL of the token.
-func ReportName(nonce string) string { return "reports/" + nonce + ".json" }
+func ReportName(nonce string) string { return records.RestoreReport.Name + "/" + nonce + ".json" }
 
 // EncryptReport returns the stored form of a report, which maps the ID of each secret to a ciphertext.
 func (c Codec) EncryptReport(nonce string, r Report) ([]byte, error) {

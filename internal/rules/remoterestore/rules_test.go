@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -48,7 +49,7 @@ func TestOnlySignedRequestsOfThisTokenAreValid(t *testing.T) {
 		"is wrong":                    codec.SignOffer(sampleOffer),
 		"another token":               Codec{codec.Keys, "s3://backups/other"}.SignRequest(sampleRequest),
 		"unknown state":               codec.SignRequest(Request{State: "paused"}),
-		"a later release":             signed.Sign(codec.Keys, kindRequest, []byte(`{"format":2}`)),
+		"a later release":             signed.Sign(codec.Keys, records.RestoreRequest.Kind, []byte(`{"format":2}`)),
 	} {
 		if r := codec.Record(stored, 0); !strings.Contains(r.Invalid, want) || r.State != "" {
 			t.Errorf("want %q, got %+v", want, r)

@@ -19,24 +19,17 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The kinds of signed values.
-const (
-	KindOrder      signed.Kind = "order"
-	KindReport     signed.Kind = "report"
-	KindUnfinished signed.Kind = "unfinished"
-	KindSize       signed.Kind = "size"
-)
-
 // The keys of a rolling operation. CurrentKey and the reports are attached to the coordinator's lease.
-const (
-	Prefix        = "_elastic-etcd/order/"
-	CurrentKey    = Prefix + "current"
-	UnfinishedKey = Prefix + "unfinished"
+var (
+	Prefix        = records.OrderReport.Name
+	CurrentKey    = records.Order.Name
+	UnfinishedKey = records.Unfinished.Name
 )
 
 // ReportKey returns the key of a member's report.
@@ -77,12 +70,12 @@ type Permit struct {
 }
 
 // Sign returns the signed form that is stored in etcd.
-func (o Order) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, KindOrder, o) }
+func (o Order) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, records.Order.Kind, o) }
 
 // VerifyOrder verifies and decodes the stored form. Along with an error, it returns the unverified content, which the
 // caller must use only for messages.
 func VerifyOrder(keys signed.Keys, stored []byte) (Order, error) {
-	return signed.VerifyJSONWithAll[Order](keys, KindOrder, stored)
+	return records.Verify[Order](keys, records.Order, stored)
 }
 
 // State is a host's progress with a task.
@@ -130,7 +123,7 @@ func (r Report) Sign(keys signed.Keys) []byte {
 		r.Why = r.Why[:maxWhy] + "..."
 	}
 	r.Warning = format.Truncate(r.Warning, maxWarning)
-	return signed.SignJSON(keys, KindReport, r)
+	return signed.SignJSON(keys, records.OrderReport.Kind, r)
 }
 
 // VerifyReports returns the reports that answer o. The last argument maps etcd keys to their values. If a report is not
@@ -138,7 +131,7 @@ func (r Report) Sign(keys signed.Keys) []byte {
 func VerifyReports(keys signed.Keys, o Order, values map[string][]byte) map[joiner.ID]Report {
 	reports := map[joiner.ID]Report{}
 	for key, stored := range values {
-		r, err := signed.VerifyJSONWithAll[Report](keys, KindReport, stored)
+		r, err := records.Verify[Report](keys, records.OrderReport, stored)
 		if key != ReportKey(r.Member) || r.Serial == "" || r.Serial != o.Serial {
 			continue
 		}
@@ -163,11 +156,13 @@ type Unfinished struct {
 }
 
 // Sign returns the signed form that is stored in etcd.
-func (u Unfinished) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, KindUnfinished, u) }
+func (u Unfinished) Sign(keys signed.Keys) []byte {
+	return signed.SignJSON(keys, records.Unfinished.Kind, u)
+}
 
 // VerifyUnfinished verifies and decodes the stored form. It returns the zero value if that is invalid.
 func VerifyUnfinished(keys signed.Keys, stored []byte) Unfinished {
-	u, err := signed.VerifyJSONWithAll[Unfinished](keys, KindUnfinished, stored)
+	u, err := records.Verify[Unfinished](keys, records.Unfinished, stored)
 	if err != nil {
 		return Unfinished{}
 	}

@@ -4,15 +4,13 @@ import (
 	"errors"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // ReadinessPrefix and a member's ID form the key of that member's Statement.
-const ReadinessPrefix = "_elastic-etcd/readiness/"
-
-// KindReadiness is the kind of a signed Statement.
-const KindReadiness signed.Kind = "readiness"
+var ReadinessPrefix = records.Readiness.Name
 
 // StatementTTL is how long a Statement is valid. Its host renews it long before it expires.
 const StatementTTL = 3 * time.Hour
@@ -32,7 +30,7 @@ func ReadinessKey(member joiner.ID) string { return ReadinessPrefix + member.Str
 
 // Sign returns the signed form that is stored in etcd.
 func (s Statement) Sign(keys signed.Keys) []byte {
-	return signed.SignJSON(keys, KindReadiness, s)
+	return signed.SignJSON(keys, records.Readiness.Kind, s)
 }
 
 // VerifyStatement verifies and decodes a stored Statement. It returns the zero value unless the statement is unexpired,
@@ -42,7 +40,7 @@ func (s Statement) Sign(keys signed.Keys) []byte {
 // host without a secret verifies no signature, because in such a cluster anyone who can write the key can also remove
 // members.
 func VerifyStatement(keys signed.Keys, cluster joiner.ID, m joiner.Member, stored []byte, now time.Time) Statement {
-	s, err := signed.VerifyJSON[Statement](keys, KindReadiness, stored)
+	s, err := records.Verify[Statement](keys, records.Readiness, stored)
 	if err != nil && !errors.Is(err, signed.ErrNoSecret) {
 		return Statement{}
 	}

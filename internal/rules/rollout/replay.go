@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -20,7 +21,7 @@ type Wakeups map[string]int
 //
 // One valid signature is enough. If the host requires another one too, maintain tells the coordinator so.
 func (w Wakeups) Due(keys signed.Keys, cluster joiner.ID, stored []byte) (session string, due bool) {
-	o, err := signed.VerifyJSON[Order](keys, KindOrder, stored)
+	o, err := signed.VerifyJSON[Order](keys, records.Order.Kind, stored)
 	if err != nil || o.Cluster != cluster {
 		return "", false
 	}

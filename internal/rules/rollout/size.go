@@ -3,6 +3,7 @@ package rollout
 import (
 	"fmt"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -19,7 +20,7 @@ type size struct {
 
 // SignSize returns the signed value of joiner.SizeKey.
 func SignSize(keys signed.Keys, cluster joiner.ID, members int) []byte {
-	return signed.SignJSON(keys, KindSize, size{cluster, members})
+	return signed.SignJSON(keys, records.Size.Kind, size{cluster, members})
 }
 
 // AnyCluster makes VerifySize accept the size of any cluster that has the keys.
@@ -32,8 +33,8 @@ const AnyCluster joiner.ID = 0
 // therefore set the size, but only while that secret is still in the file. During that time they could also remove
 // members.
 func VerifySize(keys signed.Keys, cluster joiner.ID, stored []byte) joiner.Resized {
-	s, err := signed.VerifyJSON[size](keys, KindSize, stored)
-	_, signatureErr := signed.Verify(keys, KindSize, stored)
+	s, err := records.Verify[size](keys, records.Size, stored)
+	_, signatureErr := signed.Verify(keys, records.Size.Kind, stored)
 	isSignatureAtFault := signatureErr != nil && len(keys) > 0
 	switch {
 	case err != nil && isSignatureAtFault:

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -37,7 +38,7 @@ func TestOpenSize(t *testing.T) {
 		"unsigned":                       {keys: before, sealed: SignSize(nil, cluster, 5), ignored: "not signed"},
 		"a bare number":                  {keys: before, sealed: []byte("5"), ignored: "not written by elastic-etcd"},
 		"empty":                          {keys: before, ignored: "not written by elastic-etcd"},
-		"another kind":                   {keys: before, sealed: signed.Sign(before, KindReport, []byte(`{"cluster":"c0ffee","size":5}`)), ignored: "is wrong"},
+		"another kind":                   {keys: before, sealed: signed.Sign(before, records.OrderReport.Kind, []byte(`{"cluster":"c0ffee","size":5}`)), ignored: "is wrong"},
 		"zero, which would be no limit":  {keys: before, sealed: SignSize(before, cluster, 0), ignored: "cannot read"},
 		"too large":                      {keys: before, sealed: SignSize(before, cluster, MaxSize+1), ignored: "cannot read"},
 		"no keys":                        {sealed: five, ignored: "cannot read"},

@@ -4,18 +4,16 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
 // DroppedKey is the key in which a cluster records the secrets that it has dropped.
-const DroppedKey = "_elastic-etcd/dropped"
+var DroppedKey = records.DroppedSecrets.Name
 
-const (
-	kindDropped signed.Kind = "dropped"
-	// maxRecorded is how many entries fit into a signed value.
-	maxRecorded = 50
-)
+// maxRecorded is how many entries fit into a signed value.
+const maxRecorded = 50
 
 // record is the payload of DroppedKey, which docs/internals/trust.md specifies.
 type record struct {
@@ -42,7 +40,7 @@ func VerifyRetiring(cas secret.CAs, stored []byte) secret.Dropped {
 func verifyEntries(cas secret.CAs, stored []byte, entriesOf func(record) secret.Dropped) secret.Dropped {
 	keys := cas.RolloutKeys()
 	for _, ca := range cas {
-		r, err := signed.VerifyJSON[record](signed.Keys{ca.ID: keys[ca.ID]}, kindDropped, stored)
+		r, err := records.Verify[record](signed.Keys{ca.ID: keys[ca.ID]}, records.DroppedSecrets, stored)
 		if err == nil && !r.Dropped.HasID(ca.ID) && !entriesOf(r).HasID(ca.ID) {
 			return signedEntries(entriesOf(r))
 		}
@@ -61,7 +59,7 @@ func SignDropped(cas secret.CAs, d secret.Dropped, retiring ...secret.Revocation
 	if len(d)+len(retiring) == 0 {
 		return nil
 	}
-	return signed.SignJSON(cas.RolloutKeys(), kindDropped, record{d[max(0, len(d)-maxRecorded):], retiring})
+	return signed.SignJSON(cas.RolloutKeys(), records.DroppedSecrets.Kind, record{d[max(0, len(d)-maxRecorded):], retiring})
 }
 
 // Unrecorded returns the known entries that are missing from the cluster's record, and that can be added to it.

@@ -19,6 +19,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -134,7 +135,7 @@ func TestTimelineSamples(t *testing.T) {
 
 	b := BucketOfToken(fakes3.Start(t).Store(t, "token"))
 	putObject(t, b, ".fork-5f0c2a9e71b3d846", must(os.ReadFile("testdata/fork-1.json")))
-	m := must(signed.VerifyJSON[Manifest](newKeys, kindManifest, must(os.ReadFile("testdata/manifest-timeline.json"))))
+	m := must(signed.VerifyJSON[Manifest](newKeys, records.Manifest.Kind, must(os.ReadFile("testdata/manifest-timeline.json"))))
 	got := append(must(catalogOf(b, newKeys).List(t.Context())).Forks, m.Timeline, catalog.ParseTimeline(must(os.ReadFile("testdata/timeline-1.json"))))
 	if !reflect.DeepEqual(got, []catalog.Timeline{want, want, want}) || !m.Corrupt || len(m.Members) != 1 {
 		t.Errorf("got %+v and %+v", got, m)

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // failurePrefix is followed by the member ID in the etcd key of a Failure.
-const failurePrefix = "_elastic-etcd/failed-uploads/"
+var failurePrefix = records.FailedUploads.Name
 
 // maxReason is the length of the longest Failure.Reason, in characters.
 const maxReason = 400

@@ -8,12 +8,13 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // HistoryKey is the etcd key of the catalog.BackupHistory.
-const HistoryKey = "_elastic-etcd/backup"
+var HistoryKey = records.BackupHistory.Name
 
 // ReadHistory returns the zero value if the key is missing or damaged.
 func ReadHistory(ctx context.Context, store etcdapi.Store) (catalog.BackupHistory, error) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -35,8 +36,8 @@ type copiedKeys struct {
 
 type keyValues map[string]string
 
-// copiedPrefixes match the keys of a KeyCopy.
-var copiedPrefixes = []string{catalog.TimelineKey, joiner.RecoveredKey, joiner.RestoredKeys, joiner.SizeKey}
+// copiedPrefixes match the keys of a KeyCopy. Sync needs the timeline to be the first.
+var copiedPrefixes = append([]string{catalog.TimelineKey}, records.CopiedWithTimeline()...)
 
 func isCopied(key []byte) bool {
 	return slices.ContainsFunc(copiedPrefixes, func(prefix string) bool { return bytes.HasPrefix(key, []byte(prefix)) })

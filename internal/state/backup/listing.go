@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -221,7 +222,7 @@ func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
 	case isSlot:
 		unverified = cmp.Or(unverified, errors.New("it describes another snapshot"))
 	case needsSignature && unverified == nil:
-		_, notByAll := signed.Verify(c.Keys, kindManifest, stored)
+		_, notByAll := signed.Verify(c.Keys, records.Manifest.Kind, stored)
 		s.LacksSignature = notByAll != nil
 		s.Manifest = m
 	default:

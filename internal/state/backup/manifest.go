@@ -10,18 +10,17 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-const kindManifest signed.Kind = "snapshot"
+// ManifestSuffix follows the name of a snapshot in that of its manifest.
+var ManifestSuffix = records.Manifest.Name
 
-// A manifest has this format, and the name of its snapshot with this suffix.
-const (
-	ManifestFormat = 1
-	ManifestSuffix = ".json"
-)
+// ManifestFormat is the version of the stored format.
+const ManifestFormat = 1
 
 // Manifest describes a snapshot. In a bucket, its signature proves that a host of the cluster wrote the snapshot, which
 // the encryption does not, because anyone can encrypt a database to a public key. In a directory, that of a daily snapshot
@@ -68,11 +67,13 @@ func (m *Manifest) SetDigest(d snapfile.Digest) {
 }
 
 // Sign returns the stored form.
-func (m Manifest) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, kindManifest, m) }
+func (m Manifest) Sign(keys signed.Keys) []byte {
+	return signed.SignJSON(keys, records.Manifest.Kind, m)
+}
 
 // verifyManifest decodes the manifest of the snapshot with this name. It returns the content even if it cannot be verified.
 func verifyManifest(keys signed.Keys, name string, stored []byte) (Manifest, error) {
-	m, err := signed.VerifyJSON[Manifest](keys, kindManifest, stored)
+	m, err := records.Verify[Manifest](keys, records.Manifest, stored)
 	switch {
 	case err != nil:
 		return m, err

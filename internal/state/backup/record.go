@@ -4,11 +4,12 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // RecordKey is the etcd key of the Record. It has no lease, because each leader change would extend the lease.
-const RecordKey = "_elastic-etcd/snapshot"
+var RecordKey = records.GroupSnapshot.Name
 
 // Record says when a member of a group last saved a snapshot, and whether it has uploaded it. Hosts of older releases schedule
 // their snapshots by it, and would save one every day in addition without it. This release reads only whether a group uploads.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -251,7 +252,7 @@ func NameInStore(text string) string {
 }
 
 // RingDir has the frequent snapshots of all timelines, below the daily ones. Package frequent writes them.
-const RingDir = "frequent"
+var RingDir = records.Ring.Name
 
 var slotName = regexp.MustCompile(`^(?:` + RingDir + `/)?([0-9a-f]{16})-\d{4}\.db\.zst(?:\.age)?$`)
 

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -99,17 +100,14 @@ func DataOf(dataDir string, d joiner.Disk, since time.Time) (data catalog.Data) 
 	return data
 }
 
-const (
-	kindFork signed.Kind = "fork"
-	// forkPrefix is followed by the ID of a timeline. The name must not end in .json, because hosts that have lost their
-	// token take the newest such object for a manifest.
-	forkPrefix = ".fork-"
-)
+// forkPrefix is followed by the ID of a timeline. The name must not end in .json, because hosts that have lost their
+// token take the newest such object for a manifest.
+var forkPrefix = records.Fork.Name
 
 // RecordFork records the timeline of a restore beside the snapshots. It needs no place, because it applies only to the
 // timelines that it names.
 func RecordFork(ctx context.Context, s Store, keys signed.Keys, t catalog.Timeline) error {
-	return s.Put(ctx, forkPrefix+string(t.ID), signed.Sign(keys, kindFork, t.Value()))
+	return s.Put(ctx, forkPrefix+string(t.ID), signed.Sign(keys, records.Fork.Kind, t.Value()))
 }
 
 // readForks ignores the forks that are damaged or forged.
@@ -122,7 +120,7 @@ func (c Catalog) readForks(ctx context.Context, s Store, files []File) (forks []
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
 			return nil, exit.NotNow(err)
 		}
-		t, unverified := signed.VerifyJSON[catalog.Timeline](c.Keys, kindFork, stored)
+		t, unverified := records.Verify[catalog.Timeline](c.Keys, records.Fork, stored)
 		isTrusted := unverified == nil || !s.NeedsSignature()
 		if isTrusted && t.ID.IsValid() {
 			forks = append(forks, t)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -27,7 +28,9 @@ const (
 )
 
 // indexName does not end in .json, because hosts that have lost their token take the newest such object for a manifest.
-func indexName(t catalog.TimelineID) string { return path.Join(backup.RingDir, string(t)+".index") }
+func indexName(t catalog.TimelineID) string {
+	return path.Join(backup.RingDir, string(t)+records.RingIndex.Name)
+}
 
 func isSlotOf(t catalog.TimelineID, name string) bool {
 	return backup.TimelineOfSlot(name) == t && path.Dir(name) == backup.RingDir

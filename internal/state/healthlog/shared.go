@@ -12,12 +12,13 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 )
 
 // Prefix is the key prefix of the shared history in etcd. Each span has a key, in which its start time in milliseconds
 // and its member ID follow the prefix. Spans are not signed, so they must only be displayed, and never be used for
 // decisions.
-const Prefix = "_elastic-etcd/incidents/"
+var Prefix = records.Incidents.Name
 
 // The limits of the shared history. Readers cannot rely on its content, because any etcd client may have written it.
 const (

@@ -14,12 +14,13 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Prefix is the prefix of all host info keys. It is followed by the member ID.
-const Prefix = "_elastic-etcd/hosts/"
+var Prefix = records.HostInfo.Name
 
 // Protocol is the version of the protocol for rolling operations that this elastic-etcd implements.
 const Protocol = 1
