@@ -343,14 +343,14 @@ func (c Coordinator) notReady(unable, missing []memberState) *Stop {
 
 // NoHostInfo describes a host that has not published any host info in the cluster. Every new host is in that state, so
 // it is no evidence of a fault until the host has also failed to answer.
-const NoHostInfo = "it has not reported yet, which takes up to a minute after its setup; if it takes longer, check its maintenance timer and its version"
+const NoHostInfo = "it has not reported yet; unless it was set up just now, check its maintenance timer and its version"
 
 func describeWait(missing []memberState) string {
 	var names []string
 	for _, t := range missing {
 		names = append(names, Name(t.Member))
 	}
-	return "the next run of maintain on " + strings.Join(names, ", ") + ", which takes up to a minute without elastic-etcd-wake.service"
+	return "the next run of maintain on " + strings.Join(names, ", ") + ", which takes up to a minute"
 }
 
 // currentMembers returns the current members in the sequence in which they act.

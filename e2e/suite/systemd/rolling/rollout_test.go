@@ -80,7 +80,7 @@ func TestSystemdRolloutFaults(t *testing.T) {
 	before, ordered := etcdRuns(hosts), time.Now()
 
 	// c has not published its host info, like a host with an older elastic-etcd. So this rolling restart waits.
-	f.Shell(a, restartAll+" --dry-run", "0", "would restart", `"`+c.Addr+`"  planned: it has not reported yet, which takes up to a minute`)
+	f.Shell(a, restartAll+" --dry-run", "0", "would restart", `"`+c.Addr+`"  planned: it has not reported yet`)
 	a.Run("systemd-run", "--unit=typed", "--property=KillSignal=SIGINT", "--property=StandardOutput=file:/root/typed", "elastic-etcd", "restart", "--all")
 	b.WaitFor("status to show the rolling restart", "elastic-etcd-maintain.service", func() error {
 		_, err := b.Try("sh", "-c", `elastic-etcd status | grep -F 'ready: "`+a.Addr+`", "`+b.Addr+`"'`)
