@@ -53,10 +53,6 @@ type input struct {
 	hostRoot     string // prefix of the paths of the host's configuration; empty except in tests
 
 	options settings.Options
-	// wrapperPassesEnv is not in options, because it describes etcd's unit and not the cluster. See
-	// etcdconf.Config.WrapperPassesEnv.
-	wrapperPassesEnv bool
-	etcdFile         string // --config-file
 
 	// Many commands define these flags. Only one command runs, so they can share the storage.
 	unit, config string
@@ -65,7 +61,7 @@ type input struct {
 
 func newApp(in input, stdout, stderr io.Writer) *app {
 	a := &app{in: &in, term: &terminal{Printer: output.Printer{Out: stdout}, stderr: stderr}, sandbox: &confiner{in: &in}}
-	a.flags = flagBuilder{in: a.in, term: a.term}
+	a.flags = flagBuilder{in: a.in, term: a.term, table: in.options.Table(in.hostRoot)}
 	a.loader = &configLoader{in: a.in, term: a.term}
 	a.resolver = resolver{in: a.in, term: a.term, loader: a.loader}
 	a.hosts = connector{in: a.in, term: a.term, resolver: a.resolver, sandbox: a.sandbox}

@@ -60,7 +60,7 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
 		Yes:              cmd.yes,
 		All:              cmd.all,
 		Unit:             cmd.in.unit,
-		WrapperPassesEnv: cmd.in.wrapperPassesEnv,
+		WrapperPassesEnv: cmd.in.options.WrapperPassesEnv,
 		Options:          cmd.in.options,
 		Env:              cmd.in.env,
 		Checker:          configChecker(),

@@ -69,7 +69,7 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 		cmd.loader.showMistakes(conf)
 	}
 	cmd.loader.showTypos(conf)
-	run.IsGate, run.EtcdFile, run.HostRoot = cmd.in.isGate(), cmd.in.etcdFile, cmd.in.hostRoot
+	run.IsGate, run.EtcdFile, run.HostRoot = cmd.in.isGate(), cmd.in.options.EtcdFile, cmd.in.hostRoot
 	run.InheritedEnv, run.Stderr = cmd.in.inheritedEnv, cmd.term.stderr
 	run.Open = func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
 		if err := cmd.loader.useClusterSettings(t.Name, c.Root().Flags); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -122,7 +123,7 @@ func (l *configLoader) useConfig(conf *conffile.Config, flags []cli.Flag) error 
 	configured := conf.Variables()
 	if l.in.options.Given.Source {
 		b := blankApp().flags
-		sources := help.Variables(&cli.Command{Flags: slices.Concat(b.sources(), b.v3Discovery())})
+		sources := help.Variables(&cli.Command{Flags: b.global(settings.SourceSection, settings.V3DiscoverySection)})
 		sources = append(sources, environ.OfFlag("hosts"))
 		configured = slices.DeleteFunc(configured, func(kv string) bool {
 			name, _, _ := strings.Cut(kv, "=")

@@ -54,7 +54,7 @@ func TestRights(t *testing.T) {
 // TestFileFlags checks that status may read every file that is named by a discovery or connection flag.
 func TestFileFlags(t *testing.T) {
 	a := blankApp()
-	for _, f := range slices.Concat(a.flags.sources(), a.flags.access(), a.flags.v3Discovery()) {
+	for _, f := range a.flags.global(settings.SourceSection, settings.AccessSection, settings.V3DiscoverySection) {
 		s, isText := f.(*urfave.StringFlag)
 		if isText && strings.Contains(s.Usage, "`file`") != slices.Contains(parsed(t, "-"+s.Name+"=/given").in.options.Files(), "/given") {
 			t.Errorf("-%s: %s", s.Name, s.Usage)

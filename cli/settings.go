@@ -43,7 +43,7 @@ func (r resolver) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) 
 	if t.Manager != nil && t.Unit.MainPID == 0 { // the variables of the last start describe only an etcd that still runs
 		t = t.AtNextStart(nil)
 	}
-	if err := t.UseFile(r.in.etcdFile); err != nil {
+	if err := t.UseFile(r.in.options.EtcdFile); err != nil {
 		t.Close()
 		return nil, err
 	}
@@ -53,8 +53,8 @@ func (r resolver) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) 
 // etcdWithoutUnit returns the settings of an etcd that is started by a script. ETCD_CONFIG_FILE may be
 // a path inside a container, so it is ignored if the file cannot be read.
 func (r resolver) etcdWithoutUnit() *etcdunit.Target {
-	t := etcdunit.OfFile(cmp.Or(r.in.etcdFile, r.in.env.Get("ETCD_CONFIG_FILE")))
-	if r.in.etcdFile == "" && t.Etcd.ReadErr != nil {
+	t := etcdunit.OfFile(cmp.Or(r.in.options.EtcdFile, r.in.env.Get("ETCD_CONFIG_FILE")))
+	if r.in.options.EtcdFile == "" && t.Etcd.ReadErr != nil {
 		return etcdunit.OfFile("")
 	}
 	return t
@@ -85,7 +85,7 @@ func (r resolver) settingsWithBootstrapPermit(ctx context.Context, t *etcdunit.T
 // host can join as a learner.
 func (r resolver) startSettings(ctx context.Context, in confload.Input, purpose confload.Purpose) (settings.Settings, error) {
 	t := in.Unit
-	t.Etcd.WrapperPassesEnv = r.in.wrapperPassesEnv
+	t.Etcd.WrapperPassesEnv = r.in.options.WrapperPassesEnv
 	s, err := confload.Resolve(ctx, in, purpose)
 	s.Policy.Promotes = r.loader.hostConfig != nil
 	conf, _ := conffile.Read(r.in.hostRoot)

@@ -22,7 +22,7 @@ import (
 const DefaultPeerURL = "http://localhost:2380"
 
 // Options are the global flags as they were given, before validation. They describe this host and
-// its cluster. docs/reference/commands.md explains each flag.
+// its cluster. Table explains each of them.
 type Options struct {
 	Name, PeerURLs          string
 	DataDir, WALDir         string
@@ -32,6 +32,8 @@ type Options struct {
 	PeerProxy               string
 	Landlock                string
 	Priority, PreVote       string
+	EtcdFile                string // --config-file
+	WrapperPassesEnv        bool
 
 	Sources SourceOptions
 	Fleet   FleetOptions
@@ -46,6 +48,9 @@ type Options struct {
 	PeerAutoTLS  bool
 	Login        Login
 	HistoryDir   string
+
+	Export   bool
+	Requires string
 
 	// OwnClientURLs are the client URLs that this host's etcd advertises, if its unit is known.
 	OwnClientURLs []string
@@ -119,13 +124,13 @@ func (f FleetOptions) Given() bool { return f.SecretFile != "" || f.Address != "
 type Login struct{ User, PasswordFile string }
 
 // Files returns the files that a command reads to reach the cluster and its sources.
-func (o Options) Files() []string {
-	v3 := o.Sources.V3
-	return []string{
-		o.Client.CA, o.Client.Cert, o.Client.Key, o.Login.PasswordFile,
-		o.Peer.CA, o.Peer.Cert, o.Peer.Key,
-		v3.CA, v3.Cert, v3.Key, o.Sources.V3PasswordFile,
+func (o Options) Files() (files []string) {
+	for _, option := range o.Table("") {
+		if option.IsAccessFile {
+			files = append(files, *option.Value.(Field[string]).To)
+		}
 	}
+	return files
 }
 
 // WithoutDeadAfter returns the options for a command that never declares a member dead, so that its
