@@ -36,5 +36,5 @@ EXIT STATUS:
 }
 
 func configChecker() checkconfig.Checker {
-	return checkconfig.Checker{Names: knownNames(), Load: configuredSettings, CheckMaintain: maintain.CheckVariables}
+	return checkconfig.Checker{Names: knownNames(), CheckMaintain: maintain.CheckVariables}
 }

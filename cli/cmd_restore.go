@@ -111,7 +111,7 @@ func (cmd *restoreCmd) remoteFlags() []cli.Flag {
 
 func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 	switch {
-	case isAboutKeys(c):
+	case cmd.isAboutKeys(c):
 		return cmd.runKeys(ctx, c)
 	case cmd.offer && (cmd.remote || cmd.withdraw || c.Args().Present()):
 		return exit.Usagef("--offer takes neither --remote, --withdraw nor a snapshot")

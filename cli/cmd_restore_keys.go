@@ -35,21 +35,23 @@ func restoreKeysFlags() []cli.Flag {
 }
 
 // isAboutKeys is true for any flag of restore --keys, so that a lone --dry-run cannot restore the whole cluster.
-func isAboutKeys(c *cli.Command) bool {
-	return mistakesKeyFlag(c) || slices.ContainsFunc(restoreKeysFlags(), func(f cli.Flag) bool { return c.IsSet(f.Names()[0]) })
+func (cmd *restoreCmd) isAboutKeys(c *cli.Command) bool {
+	return cmd.mistakesKeyFlag(c) || slices.ContainsFunc(restoreKeysFlags(), func(f cli.Flag) bool { return c.IsSet(f.Names()[0]) })
 }
 
 // mistakesKeyFlag recognizes restore --key=KEY, which names neither keys nor a snapshot.
-func mistakesKeyFlag(c *cli.Command) bool {
-	return c.String("key") != "" && !c.Args().Present() && !slices.ContainsFunc([]string{"cert", "keys", "all-keys", "remote", "offer"}, c.IsSet)
+func (cmd *restoreCmd) mistakesKeyFlag(c *cli.Command) bool {
+	hasLoneKey := c.String("key") != "" && !cmd.loader.isSet(c, "cert")
+	namesWhatToRestore := c.Args().Present() || slices.ContainsFunc([]string{"keys", "all-keys", "remote", "offer"}, c.IsSet)
+	return hasLoneKey && !namesWhatToRestore
 }
 
-func checkKeysUsage(c *cli.Command) error {
+func (cmd *restoreCmd) checkKeysUsage(c *cli.Command) error {
 	anySet := func(names ...string) bool { return slices.ContainsFunc(names, c.IsSet) }
 	isBadID := func(name string) bool { return c.IsSet(name) && c.Int(name) < 1 }
 	isMissing := func(prefix string) bool { return prefix == "" || strings.HasPrefix(prefix, "--") } // it has swallowed the next flag
 	switch {
-	case mistakesKeyFlag(c):
+	case cmd.mistakesKeyFlag(c):
 		return exit.Usagef("--key is the private key for --cert: to restore one key, pass --exact --keys=%s", format.ShellWord(c.String("key")))
 	case c.IsSet("keys") && c.Bool("all-keys"):
 		return exit.Usagef("pass either --keys or --all-keys")
@@ -75,7 +77,7 @@ func checkKeysUsage(c *cli.Command) error {
 
 // runKeys is restore --keys.
 func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
-	if err := checkKeysUsage(c); err != nil {
+	if err := cmd.checkKeysUsage(c); err != nil {
 		return err
 	}
 	query, err := snapshotQuery(c)

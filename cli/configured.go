@@ -5,13 +5,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -23,6 +22,9 @@ import (
 type configLoader struct {
 	in   *input
 	term *terminal
+	// merged are the layers from which the options and the environment come, or nil if no configuration is among them.
+	merged  *confload.Layers
+	origins map[string]conffile.Origin // of the global options, once they are merged
 	// hostConfig is nil until useConfig has applied it.
 	hostConfig *conffile.Config
 	// unitConfig is set instead by useClusterSettings, along with the state before its first call.
@@ -75,8 +77,9 @@ func (l *configLoader) withConfig(action cli.ActionFunc, mayChange bool) cli.Act
 		case conf == nil:
 			return action(ctx, c)
 		}
+
 		l.showMistakes(conf)
-		if err = l.useConfig(conf, slices.Concat(c.Root().Flags, c.Flags)); err == nil {
+		if err = l.useConfig(conf, c); err == nil {
 			err = action(ctx, c)
 		}
 		return conf.Locate(err)
@@ -91,10 +94,12 @@ func (l *configLoader) readConfig(mayChange bool) (*conffile.Config, error) {
 	case use == "no" || l.ignoresConfig:
 		return nil, nil
 	}
+
 	conf, err := conffile.Read(l.in.hostRoot)
-	if conf == nil || !l.isAboutHost(conf) {
+	if conf == nil || !l.isAboutHost(conf) { // any mistake is in files that the command does not use
 		return nil, nil
 	}
+
 	tolerable := err != nil && !mayChange && conffile.OnlyUnreadable(err)
 	switch {
 	case err != nil && !tolerable:
@@ -102,7 +107,9 @@ func (l *configLoader) readConfig(mayChange bool) (*conffile.Config, error) {
 	case err != nil:
 		l.term.printMessage("part of the configuration was not read: " + format.OneLine(err) + ": run this as root, or pass the settings as flags")
 	}
-	conf.UnitGiven, conf.ForChange = l.in.unitGiven, mayChange
+
+	conf.UnitGiven = l.in.unitGiven
+	conf.ForChange = mayChange
 	return conf, nil
 }
 
@@ -115,23 +122,52 @@ func (l *configLoader) isAboutHost(conf *conffile.Config) bool {
 	return !l.in.options.Given.Source
 }
 
-// useConfig sets the flags that are still unset from the configuration. It appends the configuration's
-// variables to those of the environment, so the precedence is: flag, environment, kernel command line,
-// files. A discovery source on the command line replaces all the sources in the configuration.
-func (l *configLoader) useConfig(conf *conffile.Config, flags []cli.Flag) error {
-	conf.Overridden = help.FlagNames(slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !f.IsSet() }))
-	configured := conf.Variables()
-	if l.in.options.Given.Source {
-		b := blankApp().flags
-		sources := help.Variables(&cli.Command{Flags: b.global(settings.SourceSection, settings.V3DiscoverySection)})
-		sources = append(sources, environ.OfFlag("hosts"))
-		configured = slices.DeleteFunc(configured, func(kv string) bool {
-			name, _, _ := strings.Cut(kv, "=")
-			return slices.Contains(sources, name)
-		})
+// useConfig merges the configuration into the global options and the environment. The command's own flags then read their
+// variables from that environment.
+func (l *configLoader) useConfig(conf *conffile.Config, c *cli.Command) error {
+	conf.Overridden = namesOfSet(slices.Concat(c.Root().Flags, c.Flags))
+	l.hostConfig = conf
+
+	if err := l.merge(conf, c, confload.Layers.Merge); err != nil {
+		return err
 	}
-	l.hostConfig, l.in.env = conf, slices.Concat(l.in.env, configured)
-	return readVariables(flags)
+	return readVariables(c.Flags)
+}
+
+// merge replaces the options and the environment with those that result from conf and the command's own layers.
+func (l *configLoader) merge(conf *conffile.Config, c *cli.Command, how func(confload.Layers) (confload.Values, error)) error {
+	layers := l.layers()
+	layers.Flags.Set = namesOfSet(c.Root().Flags)
+	layers.Config = conf
+	values, err := how(layers)
+
+	l.merged = &layers
+	l.origins = values.Origins
+	l.in.options = values.Options
+	l.in.env = values.Env
+	return err
+}
+
+// layers returns the sources of this command's options.
+func (l *configLoader) layers() confload.Layers {
+	if l.merged != nil {
+		return *l.merged
+	}
+	return confload.Layers{
+		Root:  l.in.hostRoot,
+		Flags: confload.Flags{Options: l.in.options},
+		Env:   conffile.Layer{Origin: conffile.FromCommand, Vars: l.in.env},
+	}
+}
+
+// isSet reports whether any layer sets a flag. For a global flag, c knows only the command line and the environment.
+func (l *configLoader) isSet(c *cli.Command, flag string) bool {
+	_, hasOrigin := l.origins[flag]
+	return hasOrigin || c.IsSet(flag)
+}
+
+func namesOfSet(flags []cli.Flag) []string {
+	return help.FlagNames(slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !f.IsSet() }))
 }
 
 // useClusterSettings adds the cluster's settings to the environment, and to the flags that the host leaves unset. It is for

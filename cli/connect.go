@@ -85,16 +85,17 @@ func (c connector) open(s settings.Settings) (*host.Host, error) {
 	if warning := s.IgnoredSecret.Warning; warning != "" {
 		c.term.log.Warn(warning)
 	}
+
 	r := logging.NewReporter(c.term.log)
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), c.term.log)
-	if conf, _ := conffile.Read(c.in.hostRoot); conf != nil {
-		r.Configured = true
-	}
+	r.Configured = conffile.Installed(c.in.hostRoot, c.resolver.loader.layers().Config) != nil
+
 	h, err := host.New(s, r)
 	if err != nil {
 		return nil, err
 	}
-	h.NextStart, h.Root = c.resolver.nextStart, c.in.hostRoot
+	h.NextStart = c.resolver.nextStart
+	h.Root = c.in.hostRoot
 	return h, nil
 }
 
@@ -120,6 +121,7 @@ func (c connector) revokeBootstrapPermit(p joiner.Policy) {
 	if d, err := datadir.Read(p.DataDir, p.WALDir); err != nil || !statedir.SpendsBootstrapPermit(d) {
 		return
 	}
+
 	if err := permit.Remove(); err != nil {
 		c.term.printMessage("cannot revoke --new, so this host could bootstrap a second cluster if it loses its disk: " + err.Error())
 	}

@@ -187,7 +187,7 @@ func (h installedHost) configSet() facts {
 		proposed = clusterconf.Values{clusterconf.Quota: "3000000000", clusterconf.DeadAfter: "3m"}
 	}
 	return h.run("config set", nil, (*configLoader).withWholeConfig, func(ctx context.Context, a *app, _ *cli.Command) (settings.Settings, error) {
-		return a.resolver.nextStartWith(proposed)(ctx, h.unit())
+		return a.resolver.nextStart(ctx, h.unit().WithProposal(proposed))
 	})
 }
 
@@ -209,7 +209,9 @@ func (h installedHost) apply() facts {
 		if err := a.loader.useClusterSettings(t.Name, c.Root().Flags); err != nil {
 			return settings.Settings{}, err
 		}
-		return a.resolver.settingsWithBootstrapPermit(ctx, t, confload.Start)
+		s, err := a.resolver.settingsWithBootstrapPermit(ctx, t, confload.Start)
+		s.Policy.Promotes = c.Bool("promotes")
+		return s, err
 	})
 }
 

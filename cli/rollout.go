@@ -46,5 +46,5 @@ func (c connector) upgradeHandler(h *host.Host, t *etcdunit.Target) upgrade.Memb
 
 // settingsHandler returns the handler that changes this host's share of the cluster's settings.
 func (c connector) settingsHandler(h *host.Host, t *etcdunit.Target) configure.Handler {
-	return configure.Handler{Member: configure.Member{Host: h, Unit: t}, NextStartWith: c.resolver.nextStartWith}
+	return configure.Handler{Member: configure.Member{Host: h, Unit: t}}
 }

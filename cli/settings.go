@@ -3,18 +3,11 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"strings"
 
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
-	"github.com/sttts/elastic-etcd/internal/util/environ"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // resolver derives a command's settings from its flags, the host's configuration and etcd's unit.
@@ -22,8 +15,6 @@ type resolver struct {
 	in     *input
 	term   *terminal
 	loader *configLoader
-	// proposed takes the place of the cluster's settings in nextStart, unless it is nil.
-	proposed clusterconf.Values
 }
 
 // etcdUnit returns the unit that runs etcd. It queries systemd only if --unit or the host's
@@ -40,6 +31,7 @@ func (r resolver) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) 
 	if err != nil {
 		return nil, err
 	}
+
 	if t.Manager != nil && t.Unit.MainPID == 0 { // the variables of the last start describe only an etcd that still runs
 		t = t.AtNextStart(nil)
 	}
@@ -62,43 +54,21 @@ func (r resolver) etcdWithoutUnit() *etcdunit.Target {
 
 // settingsInput collects the flags, the environment and the unit, from which confload resolves the settings.
 func (r resolver) settingsInput(t *etcdunit.Target, o settings.Options) confload.Input {
-	provisional := r.loader.hostConfig != nil && r.loader.hostConfig.Provisional
 	conf := cmp.Or(r.loader.hostConfig, r.loader.unitConfig)
-	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: t, Config: conf, Logf: r.term.warnf, Provisional: provisional}
+	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: t, Config: conf, Logf: r.term.warnf}
 }
 
 // dryRunSettings returns the settings that the next start of etcd would use, for a command that
 // does not start etcd.
 func (r resolver) dryRunSettings(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-	return r.startSettings(ctx, r.settingsInput(t, r.in.options), confload.DryRun)
+	return confload.ResolveStart(ctx, r.settingsInput(t, r.in.options), confload.DryRun)
 }
 
 // settingsWithBootstrapPermit returns the settings of a start, including the --new that setup has recorded for it.
 func (r resolver) settingsWithBootstrapPermit(ctx context.Context, t *etcdunit.Target, purpose confload.Purpose) (settings.Settings, error) {
 	in := r.settingsInput(t, r.in.options)
 	in.UseBootstrapPermit = true
-	return r.startSettings(ctx, in, purpose)
-}
-
-// startSettings resolves the settings, and adds those that apply only to the start of a unit. On a
-// configured host, the generator arranges for elastic-etcd promote to run after that start, so the
-// host can join as a learner.
-func (r resolver) startSettings(ctx context.Context, in confload.Input, purpose confload.Purpose) (settings.Settings, error) {
-	t := in.Unit
-	t.Etcd.WrapperPassesEnv = r.in.options.WrapperPassesEnv
-	s, err := confload.Resolve(ctx, in, purpose)
-	s.Policy.Promotes = r.loader.hostConfig != nil
-	conf, _ := conffile.Read(r.in.hostRoot)
-	s.SyntaxErrors, s.StartWarnings = t.SyntaxErrors(conf)
-	s.StartWarnings = append(s.StartWarnings, s.Ignored...)
-	s.LastStart = t.LastStart(s)
-	if err != nil {
-		return s, err
-	}
-	if warning := t.Etcd.DeliveryWarning(s.BootstrapConfig()); warning != "" {
-		s.StartWarnings = append(s.StartWarnings, warning)
-	}
-	return s, nil
+	return confload.ResolveStart(ctx, in, purpose)
 }
 
 // observerSettings returns the settings of a command that may run on any host that reaches the
@@ -112,58 +82,9 @@ func (r resolver) observerSettings(ctx context.Context, o settings.Options) (set
 	return confload.Resolve(ctx, r.settingsInput(t, o), confload.Observer)
 }
 
-// nextStart implements host.Host.NextStart. It rereads the configuration, which may have changed since
-// this process started. On a host without a configuration, it assumes that the unit uses the same
-// flags as this command.
+// nextStart implements host.Host.NextStart.
 func (r resolver) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-	conf, err := conffile.Read(r.in.hostRoot)
-	switch {
-	case r.loader.hostConfig == nil || conf == nil:
-		return r.startSettings(ctx, r.settingsInput(t.AtNextStart(nil), r.in.options.WithoutDeadAfter()), confload.DryRun)
-	case err != nil:
-		return settings.Settings{}, fmt.Errorf("%w: %s", host.ErrMistakes, format.OneLine(err))
-	}
-	if err := t.CheckLoadable(conf); err != nil {
-		return settings.Settings{}, fmt.Errorf("%w: %w", host.ErrMistakes, err)
-	}
-	if r.proposed != nil {
-		conf.Cluster.Values = r.proposed
-	}
-	next := t.AtNextStart(conf)
-	s, err := configuredSettings(ctx, conf, next, variablesOfUnit(next, conf))
-	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
-}
-
-// nextStartWith returns a nextStart that takes these values for the cluster's settings.
-func (r resolver) nextStartWith(values clusterconf.Values) host.NextStartFunc {
-	r.proposed = values
-	return r.nextStart
-}
-
-// variablesOfUnit returns the ELASTIC_ETCD_ variables that are set in etcd's unit, but not in the
-// host's configuration.
-func variablesOfUnit(t *etcdunit.Target, conf *conffile.Config) (env environ.Vars) {
-	configured := conf.Variables()
-	for name, value := range t.Unit.OnlyRoots().Process().Environ {
-		if _, set := configured.Lookup(name); !set && strings.HasPrefix(name, environ.Prefix) {
-			env = append(env, name+"="+value)
-		}
-	}
-	return env
-}
-
-// configuredSettings returns the settings that follow from the configuration and the variables in env alone.
-func configuredSettings(ctx context.Context, conf *conffile.Config, t *etcdunit.Target, env environ.Vars) (settings.Settings, error) {
-	a := newApp(input{hostRoot: conf.Root, env: env}, nil, nil)
-	flags := a.root().Flags
-	if err := setDefaults(flags); err != nil {
-		return settings.Settings{}, err
-	}
-	if err := a.loader.useConfig(conf, flags); err != nil {
-		return settings.Settings{}, err
-	}
-	a.in.options.Fleet.Draft = conf.Secret
-	return a.resolver.dryRunSettings(ctx, t)
+	return confload.NextStart(ctx, r.loader.layers(), t)
 }
 
 // A role resolves the settings with which a command acts, for example as a member or as an observer.

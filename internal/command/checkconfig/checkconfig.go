@@ -23,12 +23,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Checker reads a configuration in the same way as a start of etcd. Package cli fills it in, because that is where the
-// flags are defined.
+// Checker reads a configuration in the same way as a start of etcd. Package cli fills it in, because it knows the
+// flags of all commands.
 type Checker struct {
 	Names conffile.Names
-	// Load returns the settings that follow from a configuration and further variables.
-	Load func(context.Context, *conffile.Config, *etcdunit.Target, environ.Vars) (settings.Settings, error)
 	// CheckMaintain returns the errors that the command maintain would report for these variables.
 	CheckMaintain func(environ.Vars) []error
 	// Provisional makes CheckHost accept what may resolve itself: see conffile.Config.Provisional.
@@ -44,9 +42,11 @@ func (c Checker) Run(ctx context.Context, hostRoot string, out output.Printer) e
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, "+
 			"or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))
 	}
+
 	c.triesStart = true
 	all := slices.Concat(c.configFindings(ctx, conf, err), maintenanceFindings(conf, c.CheckMaintain), c.firewallFindings(ctx, conf))
 	all = append(all, skippedStartFindings(ctx, conf)...)
+
 	if err := out.Result("the findings", output.Of(conf.FindingsText(all), conf.FindingsJSON(all))); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (c Checker) Settings(ctx context.Context, conf *conffile.Config) (settings.
 		return settings.Settings{}, err
 	}
 	defer t.Close()
-	return c.Load(ctx, conf, t.AtNextStart(conf), nil)
+	return confload.ConfiguredStart(ctx, conf, t)
 }
 
 // configFindings returns the problems of a configuration. err is the error from reading it.
@@ -101,8 +101,9 @@ func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []con
 		return []conffile.Finding{{Text: err.Error()}}
 	}
 	defer t.Close()
+
 	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSyntax(conf), t.CheckDependents(ctx))
-	s, err := c.Load(ctx, conf, t.AtNextStart(conf), nil)
+	s, err := confload.ConfiguredStart(ctx, conf, t)
 	// This must come after the settings are resolved, because they determine with whose permissions a file is read.
 	all = append(all, passwordFindings(conf)...)
 	if err == nil {
@@ -116,6 +117,7 @@ func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []con
 	if err != nil {
 		all = append(all, conffile.Finding{Text: conf.Locate(err).Error()})
 	}
+
 	if !slices.ContainsFunc(all, conffile.IsMistake) {
 		all = append(all, peerFindings(ctx, s)...)
 	}

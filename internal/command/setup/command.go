@@ -178,7 +178,7 @@ func (c *Command) withoutPlaceholders(ctx context.Context, s settings.Settings) 
 
 // reread returns the settings of the installed configuration, or s if that fails.
 func (c *Command) reread(ctx context.Context, s settings.Settings) settings.Settings {
-	if conf, _ := conffile.Read(""); conf != nil {
+	if conf, _ := conffile.Read(""); conf != nil { // CheckHost reports any error
 		if current, err := c.checker.Settings(ctx, conf); err == nil {
 			return current
 		}

@@ -87,13 +87,13 @@ func (c *Config) yields(variable string) bool {
 
 // HostValue returns the value of one of elastic-etcd's own settings on this host, or the zero value if it has the default.
 func (c *Config) HostValue(name clusterconf.Name) clusterconf.HostValue {
-	_, isOnKernelLine := c.kernelVariables().Lookup(string(name))
-	v := clusterconf.HostValue{Value: c.Variables().Get(string(name)), Source: clusterconf.FromHost, Place: c.PlaceOf(string(name))}
+	value, origin, _ := c.Stack().Lookup(string(name))
+	v := clusterconf.HostValue{Value: value, Source: clusterconf.FromHost, Place: c.PlaceOf(string(name))}
 	if name == clusterconf.BucketCredentials {
 		v.Place = c.ownCredentialsPlace()
 	}
 	switch {
-	case isOnKernelLine:
+	case origin == FromKernel:
 		v.Place = "the kernel command line"
 	case c.yields(string(name)), v.Place == "" && c.Cluster.Values[name] != "":
 		v.Source = clusterconf.FromCluster

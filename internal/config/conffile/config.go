@@ -65,25 +65,16 @@ func Read(root string) (*Config, error) {
 	return c, err
 }
 
-// Variables returns the configuration as variables of elastic-etcd, in order of precedence. The
-// variables of etcd are not included, because they are read from its unit.
-func (c *Config) Variables() environ.Vars {
-	all := append(environ.Vars{environ.Prefix + "UNIT=" + c.Unit}, c.kernelVariables()...)
-	for _, l := range slices.Backward(c.files.Lines) {
-		isOurs := strings.HasPrefix(l.Name, environ.Prefix) || environ.IsConnectionSetting(l.Name)
-		if isOurs && !c.yields(l.Name) {
-			all = append(all, l.Name+"="+l.Value)
-		}
+// Installed returns the configuration that is in effect below root, or nil if there is none. That is known, if it comes
+// from Read. If known is nil or a draft, Installed reads the files.
+//
+// It is for callers that only ask which files exist. The answer is the same if a file has a mistake, so there is no error.
+func Installed(root string, known *Config) *Config {
+	if known != nil && known.installed {
+		return known
 	}
-	return append(all, c.ClusterVariables()...)
-}
-
-func (c *Config) kernelVariables() (all environ.Vars) {
-	for _, flag := range slices.Backward(c.kernel.Flags) {
-		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
-		all = append(all, environ.OfFlag(name)+"="+value)
-	}
-	return all
+	c, _ := Read(root)
+	return c
 }
 
 // AddTo returns the unit with the configuration files added to its EnvironmentFile= settings, as it will be after systemd

@@ -1,6 +1,9 @@
 // Package confload computes the settings of a command from its flags, the configuration files, etcd's systemd unit and
-// the cluster secret. It supplies the values that the operator has left out, and has package settings validate the
-// result. It works in four stages, each of which returns a value:
+// the cluster secret. Layers.Merge gives each option the value that takes precedence. Resolve then supplies the values
+// that the operator has left out, and has package settings validate the result. NextStart does both for the next start
+// of etcd.
+//
+// Resolve works in four stages, each of which returns a value:
 //
 //	read    collect facts about this host: its addresses, its data, the secret
 //	derive  choose the member's address, name and URLs

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -41,6 +42,9 @@ type Target struct {
 
 	CertsDir    membercerts.Dir // "" if the certificates are next to the data directory
 	QueryFailed bool            // systemd runs, but could not be asked about the unit
+
+	// Proposed replaces the cluster's settings in a prediction of the next start, unless it is nil.
+	Proposed clusterconf.Values
 
 	loaded       generator.Unit // as systemd reported it, without the files that Configured adds
 	envFileGiven bool           // --env-file was given
@@ -227,6 +231,13 @@ func (t *Target) AtNextStart(conf *conffile.Config) *Target {
 		u = conf.AddTo(u)
 	}
 	next.use(u)
+	return &next
+}
+
+// WithProposal returns the unit as it would be if the cluster had these settings. The result shares the connection of t.
+func (t *Target) WithProposal(values clusterconf.Values) *Target {
+	next := *t
+	next.Proposed = values
 	return &next
 }
 

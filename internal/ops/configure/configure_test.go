@@ -56,24 +56,23 @@ func newMemberOf(t *testing.T, voters int) *member {
 	w.Host.Settings.CAs = cas
 	w.Host.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(dir), CAs: cas}
 	w.Host.Settings.Cluster.File = m.file
-	m.Handler = Handler{Member: Member{Host: w.Host, Unit: w.Unit}, NextStartWith: m.nextStartWith}
-	w.Host.NextStart = m.nextStartWith(nil)
+	m.Handler = Handler{Member: Member{Host: w.Host, Unit: w.Unit}}
+	w.Host.NextStart = m.nextStart
 	must(t, restart.RecordStart(w.Next, w.Unit))
 	return m
 }
 
-func (m *member) nextStartWith(values clusterconf.Values) host.NextStartFunc {
-	return func(context.Context, *etcdunit.Target) (next settings.Settings, err error) {
-		next = m.Next
-		next.HostValues = map[clusterconf.Name]clusterconf.HostValue{}
-		next.Backup.Bucket = values[clusterconf.Bucket]
-		next.Cluster.Values = values
-		if quota := values[clusterconf.Quota]; quota != "" {
-			next.Derived = []joiner.Setting{{Flag: clusterconf.Quota.Flag(), Value: quota}}
-		}
-		next.Cluster.Copy, err = m.file.Read()
-		return next, err
+func (m *member) nextStart(_ context.Context, unit *etcdunit.Target) (next settings.Settings, err error) {
+	values := unit.Proposed
+	next = m.Next
+	next.HostValues = map[clusterconf.Name]clusterconf.HostValue{}
+	next.Backup.Bucket = values[clusterconf.Bucket]
+	next.Cluster.Values = values
+	if quota := values[clusterconf.Quota]; quota != "" {
+		next.Derived = []joiner.Setting{{Flag: clusterconf.Quota.Flag(), Value: quota}}
 	}
+	next.Cluster.Copy, err = m.file.Read()
+	return next, err
 }
 
 func (m *member) record(generation uint64) clusterconf.Record {

@@ -22,8 +22,6 @@ import (
 // Handler executes this host's share of config set: the tasks rollout.ApplySettings and rollout.StoreSettings.
 type Handler struct {
 	Member
-	// NextStartWith returns a Host.NextStart that takes these values for the cluster's.
-	NextStartWith func(clusterconf.Values) host.NextStartFunc
 }
 
 var errNoConfiguration = errors.New("only an etcd that systemd starts from /etc/elastic-etcd/elastic-etcd.conf can take the cluster's settings")
@@ -38,8 +36,8 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 		return false, err
 	}
 
-	defer p.assume(values)()
-	next, err := p.Host.NextStart(ctx, p.Unit)
+	unit := p.Unit.WithProposal(values)
+	next, err := p.Host.NextStart(ctx, unit)
 	if err != nil {
 		return false, err
 	}
@@ -57,7 +55,7 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 	if task.Verb == rollout.StoreSettings {
 		return true, nil
 	}
-	if changed, isKnown := changedSettings(next, p.Unit); isKnown && len(changed) == 0 {
+	if changed, isKnown := changedSettings(next, unit); isKnown && len(changed) == 0 {
 		return false, nil
 	}
 
@@ -65,14 +63,7 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 	if err := next.EtcdConf.CheckDelivery(next.BootstrapConfig()); err != nil {
 		return true, err
 	}
-	return true, restart.Check(ctx, p.Host, p.Unit)
-}
-
-// assume makes the checks of the next start use the values, until the result is called.
-func (p Handler) assume(values clusterconf.Values) (undo func()) {
-	actual := p.Host.NextStart
-	p.Host.NextStart = p.NextStartWith(values)
-	return func() { p.Host.NextStart = actual }
+	return true, restart.Check(ctx, p.Host, unit)
 }
 
 // checkBackups returns the error with which the timers of the snapshots would fail.
@@ -141,9 +132,8 @@ func (p Handler) Do(ctx context.Context, task rollout.Task) error {
 
 // restartWith returns to the values of this host's copy if etcd fails or hangs. That needs no quorum.
 func (p Handler) restartWith(ctx context.Context, values clusterconf.Values, task rollout.Task) error {
-	defer p.assume(values)()
 	file := p.Host.Settings.Cluster.File
-	_, err := restart.Run(ctx, p.Host, p.Unit, restart.Options{
+	_, err := restart.Run(ctx, p.Host, p.Unit.WithProposal(values), restart.Options{
 		Yes: task.Outage,
 		Before: func(context.Context) error {
 			if err := file.SetPending(values); err != nil {

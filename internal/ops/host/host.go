@@ -81,7 +81,8 @@ type Host struct {
 	hostInfo    map[joiner.ID]hostinfo.Info
 }
 
-// NextStartFunc returns the settings with which the unit would start etcd now. It changes nothing.
+// NextStartFunc returns the settings with which the unit would start etcd now. On a real machine, it calls
+// confload.NextStart.
 type NextStartFunc = func(context.Context, *etcdunit.Target) (settings.Settings, error)
 
 // Connections are the ways in which a Host reaches the cluster. On a real machine, Client serves all of them. Tests

@@ -3,7 +3,6 @@ package host
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -158,9 +157,6 @@ func (h *Host) issueCertificateToJoin(ctx context.Context, o joiner.Observation)
 		h.peerProbe = peerProbe{}
 	}
 }
-
-// ErrMistakes is wrapped by the error of Host.NextStart if the generator would reject the configuration.
-var ErrMistakes = errors.New("the configuration of this host has mistakes")
 
 // DryRunRestart is a dry run of a restart with the settings of h. If elastic-etcd would refuse the start once the
 // running etcd has stopped, it returns that refusal. Otherwise it returns the members that would reject the certificate

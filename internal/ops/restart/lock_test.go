@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -49,7 +49,7 @@ func TestLockStaysDuringTheStart(t *testing.T) {
 
 // Each call before the stop fails once, while all others succeed.
 func TestNoFailureBeforeTheStopIsDropped(t *testing.T) {
-	for event, failure := range map[hosttest.Event]error{hosttest.ReadUnit: errInjected, hosttest.Reload: errInjected, hosttest.NextStart: host.ErrMistakes} {
+	for event, failure := range map[hosttest.Event]error{hosttest.ReadUnit: errInjected, hosttest.Reload: errInjected, hosttest.NextStart: confload.ErrMistakes} {
 		for n, reached := 1, true; reached; n++ {
 			reached = false
 			simulated(t, fmt.Sprint(event, " ", n), 3, func(t *testing.T, w *hosttest.World) {

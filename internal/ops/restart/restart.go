@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -225,7 +226,7 @@ func (r *run) reread(ctx context.Context) error {
 // reload makes systemd reload the unit's files, unless the configuration is invalid. After a reload with an invalid
 // configuration, the systemd generator would keep etcd from starting after its next crash.
 func (r *run) reload(ctx context.Context) error {
-	if _, err := r.h.NextStart(ctx, r.t); errors.Is(err, host.ErrMistakes) {
+	if _, err := r.h.NextStart(ctx, r.t); errors.Is(err, confload.ErrMistakes) {
 		return wouldFail(err)
 	}
 	if err := r.t.Reload(ctx); err != nil {

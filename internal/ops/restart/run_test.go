@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
@@ -104,7 +105,7 @@ func TestWhenEtcdMayStop(t *testing.T) {
 		"systemd does not reload":  {3, Options{}, fails(hosttest.Reload, errInjected), outcome{"", 1, "injected"}},
 		"systemd does not restart": {3, Options{}, fails(hosttest.Restart, errInjected), outcome{"reload lock unlock", 1, "injected"}},
 
-		"mistakes in the configuration": {3, Options{}, fails(hosttest.NextStart, host.ErrMistakes), outcome{"", 78, "has mistakes"}},
+		"mistakes in the configuration": {3, Options{}, fails(hosttest.NextStart, confload.ErrMistakes), outcome{"", 78, "has mistakes"}},
 		"invalid settings":              {3, Options{}, fails(hosttest.NextStart, errInjected), outcome{"reload", 78, "would fail: injected"}},
 		"settings that may come back":   {3, Options{}, fails(hosttest.NextStart, exit.NotNow(errInjected)), outcome{"reload", 75, "would fail: injected"}},
 		"the program is missing":        {3, Options{}, lacksProgram, outcome{"reload", 78, "would fail"}},

@@ -1,0 +1,109 @@
+package confload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// ErrMistakes is wrapped by the error of NextStart if the generator would reject the configuration.
+var ErrMistakes = errors.New("the configuration of this host has mistakes")
+
+// ResolveStart is like Resolve, and adds the settings that apply only to the start of a unit.
+func ResolveStart(ctx context.Context, in Input, purpose Purpose) (settings.Settings, error) {
+	return resolveStart(ctx, in, purpose, conffile.Installed(in.Root, in.Config))
+}
+
+// resolveStart also looks for mistyped lines in the installed configuration, which may be nil.
+func resolveStart(ctx context.Context, in Input, purpose Purpose, installed *conffile.Config) (settings.Settings, error) {
+	unit := in.Unit
+	unit.Etcd.WrapperPassesEnv = in.Options.WrapperPassesEnv
+	s, err := Resolve(ctx, in, purpose)
+
+	// On a configured host, the generator has elastic-etcd promote run after the start, so the host can join as a learner.
+	s.Policy.Promotes = in.Config != nil
+	s.SyntaxErrors, s.StartWarnings = unit.SyntaxErrors(installed)
+	s.StartWarnings = append(s.StartWarnings, s.Ignored...)
+	s.LastStart = unit.LastStart(s)
+	if err != nil {
+		return s, err
+	}
+
+	if warning := unit.Etcd.DeliveryWarning(s.BootstrapConfig()); warning != "" {
+		s.StartWarnings = append(s.StartWarnings, warning)
+	}
+	return s, nil
+}
+
+// NextStart returns the settings with which the unit would start etcd now. It changes nothing.
+//
+// It reloads the configuration, which may have changed since the command read it. If the unit has proposed values, they
+// replace the cluster's layer. The command's flags and environment matter only if it uses no configuration.
+func NextStart(ctx context.Context, command Layers, unit *etcdunit.Target) (settings.Settings, error) {
+	conf, err := conffile.Read(command.Root)
+	if command.Config == nil || conf == nil { // any mistake is in files that are not about this etcd
+		return startLikeCommand(ctx, command, unit.AtNextStart(nil), conf)
+	}
+	if err != nil {
+		return settings.Settings{}, fmt.Errorf("%w: %s", ErrMistakes, format.OneLine(err))
+	}
+	if err := unit.CheckLoadable(conf); err != nil {
+		return settings.Settings{}, fmt.Errorf("%w: %w", ErrMistakes, err)
+	}
+
+	if unit.Proposed != nil {
+		conf.Cluster.Values = unit.Proposed
+	}
+	next := unit.AtNextStart(conf)
+	s, err := startAsConfigured(ctx, conf, next, unitLayer(next, conf))
+	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
+}
+
+// ConfiguredStart returns the settings of the next start that follow from conf alone, which may be a draft.
+func ConfiguredStart(ctx context.Context, conf *conffile.Config, unit *etcdunit.Target) (settings.Settings, error) {
+	return startAsConfigured(ctx, conf, unit.AtNextStart(conf), conffile.Layer{})
+}
+
+// startAsConfigured predicts a start without flags.
+func startAsConfigured(ctx context.Context, conf *conffile.Config, unit *etcdunit.Target, env conffile.Layer) (settings.Settings, error) {
+	layers := Layers{Root: conf.Root, Flags: Flags{Options: settings.Defaults(conf.Root)}, Env: env, Config: conf}
+	v, err := layers.Merge()
+	if err != nil {
+		return settings.Settings{}, err
+	}
+	v.Options.Fleet.Draft = conf.Secret
+
+	in := Input{Options: v.Options, Env: v.Env, Root: conf.Root, Unit: unit, Config: conf, Provisional: conf.Provisional}
+	return ResolveStart(ctx, in, DryRun)
+}
+
+// startLikeCommand predicts a start that has the same options as the running command.
+func startLikeCommand(ctx context.Context, command Layers, unit *etcdunit.Target, installed *conffile.Config) (settings.Settings, error) {
+	v, err := command.Merge()
+	if err != nil {
+		return settings.Settings{}, err
+	}
+
+	in := Input{Options: v.Options.WithoutDeadAfter(), Env: v.Env, Root: command.Root, Unit: unit, Config: command.Config}
+	return resolveStart(ctx, in, DryRun, installed)
+}
+
+// unitLayer returns the variables of elastic-etcd that root has set in etcd's unit, and that conf does not set.
+func unitLayer(unit *etcdunit.Target, conf *conffile.Config) conffile.Layer {
+	configured := conf.Variables()
+	layer := conffile.Layer{Origin: conffile.FromUnit}
+	for name, value := range unit.Unit.OnlyRoots().Process().Environ {
+		if _, set := configured.Lookup(name); !set && strings.HasPrefix(name, environ.Prefix) {
+			layer.Vars = append(layer.Vars, name+"="+value)
+		}
+	}
+	return layer
+}
