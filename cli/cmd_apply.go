@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 )
@@ -64,40 +65,59 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	if cmd.awaitMounts {
 		return apply.StartOnceMounted(ctx, run.Unit.Unit, cmd.term.warnf)
 	}
-	conf, _ := conffile.Read(cmd.in.hostRoot)
+
+	conf, _ := conffile.Read(cmd.in.hostRoot) // Target.CheckLoaded decides whether an error keeps etcd down
 	if conf != nil {
 		cmd.loader.showMistakes(conf)
 	}
 	cmd.loader.showTypos(conf)
-	run.IsGate, run.EtcdFile, run.HostRoot = cmd.in.isGate(), cmd.in.options.EtcdFile, cmd.in.hostRoot
-	run.InheritedEnv, run.Stderr = cmd.in.inheritedEnv, cmd.term.stderr
-	run.Open = func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-		if err := cmd.loader.useClusterSettings(t.Name, c.Root().Flags); err != nil {
-			return nil, err
-		}
-		return cmd.openToApply(ctx, t)
-	}
-	run.CheckInput = func(ctx context.Context) error {
-		if err := noArguments(c); err != nil {
-			return err
-		}
-		return cmd.loader.dropUntrustedEnv(ctx)
-	}
+
+	run.IsGate = cmd.in.isGate()
+	run.EtcdFile = cmd.in.options.EtcdFile
+	run.HostRoot = cmd.in.hostRoot
+	run.InheritedEnv = cmd.in.inheritedEnv
+	run.Stderr = cmd.term.stderr
+	run.CheckInput = func(ctx context.Context) error { return cmd.checkInput(ctx, c) }
+	run.Open = func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) { return cmd.open(ctx, c, t) }
 	return run.Run(ctx)
 }
 
-func (cmd *applyCmd) openToApply(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
+func (cmd *applyCmd) checkInput(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	return cmd.loader.dropUntrustedEnv(ctx)
+}
+
+// resolve returns the settings of this start.
+func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.Target) (settings.Settings, error) {
+	if err := cmd.loader.reloadInUnit(t.Name, c); err != nil {
+		return settings.Settings{}, err
+	}
 	s, err := cmd.resolver.settingsWithBootstrapPermit(ctx, t, confload.Start)
+	if err != nil {
+		return s, err
+	}
+
+	s.Policy.Standby = cmd.standby
+	s.Policy.Promotes = cmd.promotes
+	s.Policy.StartsEtcd = t.StartsEtcd()
+	s.Policy.AutoRestart = t.Unit.Deciding && t.Unit.AutoRestart
+	return s, nil
+}
+
+func (cmd *applyCmd) open(ctx context.Context, c *cli.Command, t *etcdunit.Target) (*host.Host, error) {
+	s, err := cmd.resolve(ctx, c, t)
 	if err != nil {
 		return nil, err
 	}
 	cmd.hosts.revokeBootstrapPermit(s.Policy)
-	s.Policy.Standby, s.Policy.Promotes, s.Policy.StartsEtcd = cmd.standby, cmd.promotes, t.StartsEtcd()
-	s.Policy.AutoRestart = t.Unit.Deciding && t.Unit.AutoRestart
+
 	h, err := cmd.hosts.openToStart(s, t)
 	if err != nil || cmd.apply.Retry { // a sandbox is permanent, and the next attempt may use another data directory
 		return h, err
 	}
+
 	if err := cmd.sandbox.confineHost(h, rightsToApply(s, t, cmd.apply.MetricsDir)); err != nil {
 		h.Close()
 		return nil, err

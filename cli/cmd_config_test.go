@@ -37,7 +37,8 @@ func TestClusterSettingsAreVariables(t *testing.T) {
 func TestWaitingHostFollowsTheClusterSettings(t *testing.T) {
 	root := configuredHost(t, map[string]string{confFile: "ELASTIC_ETCD_HOSTS=10.0.0.1\n"})
 	a := newApp(input{hostRoot: root, env: environ.Vars{"ELASTIC_ETCD_TIMEOUT=1h"}}, nil, nil)
-	flags := a.root().Flags
+	command := a.root()
+	flags := command.Flags
 	if err := setDefaults(flags); err != nil || readVariables(flags) != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +48,7 @@ func TestWaitingHostFollowsTheClusterSettings(t *testing.T) {
 			values[clusterconf.DeadAfter] = deadAfter.String()
 		}
 		saveClusterSettings(t, root, values)
-		err := a.loader.useClusterSettings(generator.DefaultUnit, flags)
+		err := a.loader.reloadInUnit(generator.DefaultUnit, command)
 		if o := a.in.options; err != nil || o.DeadAfter != deadAfter || o.Timeout != time.Hour || o.Fleet.CertLifetime != 365*24*time.Hour {
 			t.Errorf("with %v: %+v: %v", values, o, err)
 		}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -25,12 +23,8 @@ type configLoader struct {
 	// merged are the layers from which the options and the environment come, or nil if no configuration is among them.
 	merged  *confload.Layers
 	origins map[string]conffile.Origin // of the global options, once they are merged
-	// hostConfig is nil until useConfig has applied it.
+	// hostConfig is nil until useConfig has applied it, and always for apply.
 	hostConfig *conffile.Config
-	// unitConfig is set instead by useClusterSettings, along with the state before its first call.
-	unitConfig *conffile.Config
-	ownEnv     environ.Vars
-	unsetFlags []cli.Flag
 	// ignoresConfig is set by a command that gets all its settings from elsewhere, and so must not
 	// read the host's configuration.
 	ignoresConfig bool
@@ -170,28 +164,15 @@ func namesOfSet(flags []cli.Flag) []string {
 	return help.FlagNames(slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !f.IsSet() }))
 }
 
-// useClusterSettings adds the cluster's settings to the environment, and to the flags that the host leaves unset. It is for
-// apply, which gets the rest of the configuration from systemd. A waiting host calls it again whenever they have changed.
-func (l *configLoader) useClusterSettings(unit string, flags []cli.Flag) error {
-	conf, _ := conffile.Read(l.in.hostRoot) // the generator reports mistakes
+// reloadInUnit takes the place of useConfig for apply, which gets most of the configuration from systemd. A waiting host calls
+// it again whenever the cluster's settings have changed.
+func (l *configLoader) reloadInUnit(unit string, c *cli.Command) error {
+	// A bad file must not keep a sound etcd down. Target.CheckLoaded has refused the start if settings were lost.
+	conf, _ := conffile.Read(l.in.hostRoot)
 	if conf == nil || conf.Unit != unit {
 		return nil
 	}
-	if l.unitConfig == nil {
-		l.ownEnv = l.in.env
-		l.unsetFlags = slices.DeleteFunc(slices.Clone(flags), cli.Flag.IsSet)
-	}
-	l.unitConfig = conf
-	l.in.env = slices.Concat(l.ownEnv, conf.ClusterVariables())
-	for _, f := range l.unsetFlags {
-		flag := f.Names()[0]
-		if s, isShared := clusterconf.Lookup(clusterconf.Name(environ.OfFlag(flag))); isShared {
-			if err := f.Set(flag, cmp.Or(conf.Cluster.Values[s.Name], s.Default)); err != nil {
-				return exit.Unexpected(err)
-			}
-		}
-	}
-	return nil
+	return l.merge(conf, c, confload.Layers.MergeInUnit)
 }
 
 // showMistakes prints the settings that have no effect. Otherwise a command might only report that

@@ -206,12 +206,7 @@ func (h installedHost) apply() facts {
 		if err := t.CheckEnvironment(); err != nil { // the filter itself needs systemd
 			return settings.Settings{}, err
 		}
-		if err := a.loader.useClusterSettings(t.Name, c.Root().Flags); err != nil {
-			return settings.Settings{}, err
-		}
-		s, err := a.resolver.settingsWithBootstrapPermit(ctx, t, confload.Start)
-		s.Policy.Promotes = c.Bool("promotes")
-		return s, err
+		return (&applyCmd{app: a}).resolve(ctx, c, t)
 	})
 }
 

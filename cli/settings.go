@@ -54,8 +54,7 @@ func (r resolver) etcdWithoutUnit() *etcdunit.Target {
 
 // settingsInput collects the flags, the environment and the unit, from which confload resolves the settings.
 func (r resolver) settingsInput(t *etcdunit.Target, o settings.Options) confload.Input {
-	conf := cmp.Or(r.loader.hostConfig, r.loader.unitConfig)
-	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: t, Config: conf, Logf: r.term.warnf}
+	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: t, Config: r.loader.layers().Config, Logf: r.term.warnf}
 }
 
 // dryRunSettings returns the settings that the next start of etcd would use, for a command that

@@ -49,8 +49,8 @@ func readCluster(root, unit string) Cluster {
 	return c
 }
 
-// ClusterVariables returns the cluster's settings for elastic-etcd itself, which have the lowest precedence.
-func (c *Config) ClusterVariables() (all environ.Vars) {
+// clusterVariables returns the cluster's settings for elastic-etcd itself.
+func (c *Config) clusterVariables() (all environ.Vars) {
 	for _, name := range c.Cluster.Values.Names() {
 		switch {
 		case name == clusterconf.BucketCredentials && !c.hasOwnCredentials():

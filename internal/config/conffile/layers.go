@@ -55,7 +55,7 @@ func (c *Config) Stack() Stack {
 		{Origin: FromUnit, Vars: environ.Vars{environ.OfFlag("unit") + "=" + c.Unit}, PassedBySystemd: true},
 		{Origin: FromKernel, Vars: c.kernelVariables(), PassedBySystemd: true},
 		{Origin: FromFiles, Vars: c.fileVariables(), PassedBySystemd: true},
-		{Origin: FromCluster, Vars: c.ClusterVariables()},
+		{Origin: FromCluster, Vars: c.clusterVariables()},
 	}
 }
 

@@ -44,6 +44,13 @@ func (l Layers) Merge() (Values, error) {
 	return l.merge(stack, stack.Variables())
 }
 
+// MergeInUnit is Merge for a command of etcd's unit, whose flags and environment contain the layers that systemd passes.
+// It adds only the others, so that a file that systemd has not loaded has no effect. Config must not be nil.
+func (l Layers) MergeInUnit() (Values, error) {
+	rest := slices.DeleteFunc(l.Config.Stack(), func(layer conffile.Layer) bool { return layer.PassedBySystemd })
+	return l.merge(rest, slices.Concat(l.Env.Vars, rest.Variables()))
+}
+
 // merge sets the options that are not among the flags from a stack.
 func (l Layers) merge(stack conffile.Stack, env environ.Vars) (Values, error) {
 	v := Values{Options: l.Flags.Options, Origins: map[string]conffile.Origin{}, Env: env}
