@@ -88,6 +88,7 @@ func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 func (a *app) run(ctx context.Context) int {
 	a.in.inheritedEnv = a.in.env
 	a.in.env = conffile.CompleteEnv(ctx, a.in.hostRoot, a.in.env)
+
 	err := a.root().Run(ctx, multiCall(a.in.args))
 	if a.term.helpErr != nil {
 		err = exit.Unexpected(fmt.Errorf("write the help: %w", a.term.helpErr))
@@ -95,11 +96,13 @@ func (a *app) run(ctx context.Context) int {
 	if err == nil {
 		return 0
 	}
+
 	var failed *exit.Error
 	if !errors.As(err, &failed) {
 		failed = help.UsageError(err, help.CommandNames(blankApp().root())) // it comes from the flag library; see classified
 	}
 	a.reportFailure(failed)
+
 	if ctx.Err() != nil && failed.Code == exit.CodeUnexpected {
 		return joiner.ExitNotNow // systemd must not treat an interruption by a signal as a failure
 	}

@@ -95,7 +95,8 @@ func (r resolver) asObserver(needsData bool) role {
 	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
 		s, err := confload.Resolve(ctx, r.settingsInput(t, r.in.options.WithoutDeadAfter()), confload.Observer)
 		s.Etcd = etcdbin.Source{Given: true} // the version of this host's etcd does not matter
-		s.SkipsDeniedData, s.FindsSuccessor = !needsData, true
+		s.SkipsDeniedData = !needsData
+		s.FindsSuccessor = true
 		return s, err
 	}
 }

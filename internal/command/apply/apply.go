@@ -58,12 +58,15 @@ func (c *Command) Run(ctx context.Context) error {
 		err = c.tryOnce(ctx)
 		return !c.Retry || !exit.Retryable(err)
 	})
+
 	// While systemd is stopping the unit, it does not start etcd, whatever our exit status is. Any
 	// status other than 0 would only mark the unit as failed.
-	interrupted, runsInUnit := err != nil && ctx.Err() != nil, c.IsGate || c.Retry
+	interrupted := err != nil && ctx.Err() != nil
+	runsInUnit := c.IsGate || c.Retry
 	if interrupted && runsInUnit && generator.Stopping() {
 		return nil
 	}
+
 	if failed, classified := errors.AsType[*exit.Error](err); classified && c.IsGate && exit.Retryable(failed) {
 		return exit.With(exit.CodeGate, failed.Err).WithHint(failed.Hint, failed.HintFlags...)
 	}
@@ -75,6 +78,7 @@ func (c *Command) tryOnce(ctx context.Context) error {
 	if err := c.CheckInput(ctx); err != nil {
 		return err // write no metrics: --metrics-dir may come from a rejected variable
 	}
+
 	plan, err := c.decide(ctx)
 	if c.MetricsDir != "" {
 		metrics := render.DecisionMetrics(plan, exit.Code(err), time.Now())
@@ -96,13 +100,16 @@ func (c *Command) decide(ctx context.Context) (none joiner.Plan, err error) {
 	if err := t.UseFile(c.EtcdFile); err != nil {
 		return none, err
 	}
-	t.IsExecCondition, t.HostRoot = c.IsGate, c.HostRoot
+
+	t.IsExecCondition = c.IsGate
+	t.HostRoot = c.HostRoot
 	if !c.loadChecked {
 		if err := t.CheckLoaded(ctx, c.InheritedEnv); err != nil {
 			return none, err
 		}
 		c.loadChecked = true
 	}
+
 	if t.IsExecCondition {
 		// clearRefusal would reload systemd, which is unsafe with an invalid configuration.
 		if err := t.CheckReloadable(); err != nil && t.Unit.KeptDown() {
@@ -110,6 +117,7 @@ func (c *Command) decide(ctx context.Context) (none joiner.Plan, err error) {
 		}
 		clearRefusal(ctx, c.Stderr)
 	}
+
 	for {
 		if plan, err := c.openAndConfigure(ctx, t); !errors.Is(err, host.ErrSettingsChanged) {
 			return plan, err
@@ -136,32 +144,45 @@ func configure(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Pl
 	if err != nil {
 		return plan, err
 	}
+
 	if plan.Step == joiner.StepEmit {
-		if err := dropFormerSettings(h, *plan.Config); err != nil {
+		if err := deliver(ctx, h, t, plan, start); err != nil {
 			return plan, err
 		}
-		// A spare host may have waited for months, so its certificates may be due for renewal.
-		if err := confload.Renew(h.Settings.Certs); err != nil {
-			return plan, err
-		}
-		t.Etcd.Release, t.Etcd.Binary = h.Last.EtcdRelease, h.Etcd.Chosen.Etcd
-		proxy := t.PlanProxy(ctx, h.Settings, h.Last, *plan.Config)
-		if proxy.Warning != "" {
-			h.Reporter.Log.Warn(proxy.Warning)
-		}
-		t.NoProxy = proxy.NoProxy
-		t.ReloadTimeout = max(h.Settings.Timeout-time.Since(start), etcdunit.MinReloadTimeout)
-		if err := t.Write(ctx, *plan.Config, h.Reporter.Log.Infof); err != nil {
-			return plan, err
-		}
-		if !h.Last.Disk.Running {
-			h.RecordEtcd()
-		}
-		recordStart(h, t)
-		startShutdownUnits(ctx, h.Reporter.Log, t)
-		h.Settle(ctx, plan)
 	}
 	return plan, h.Finish(plan)
+}
+
+// deliver passes the configuration of the plan to etcd's unit, and records that. start is when the decision began.
+func deliver(ctx context.Context, h *host.Host, t *etcdunit.Target, plan joiner.Plan, start time.Time) error {
+	if err := dropFormerSettings(h, *plan.Config); err != nil {
+		return err
+	}
+	// A spare host may have waited for months, so its certificates may be due for renewal.
+	if err := confload.Renew(h.Settings.Certs); err != nil {
+		return err
+	}
+
+	t.Etcd.Release = h.Last.EtcdRelease
+	t.Etcd.Binary = h.Etcd.Chosen.Etcd
+	proxy := t.PlanProxy(ctx, h.Settings, h.Last, *plan.Config)
+	if proxy.Warning != "" {
+		h.Reporter.Log.Warn(proxy.Warning)
+	}
+	t.NoProxy = proxy.NoProxy
+
+	t.ReloadTimeout = max(h.Settings.Timeout-time.Since(start), etcdunit.MinReloadTimeout)
+	if err := t.Write(ctx, *plan.Config, h.Reporter.Log.Infof); err != nil {
+		return err
+	}
+
+	if !h.Last.Disk.Running {
+		h.RecordEtcd()
+	}
+	recordStart(h, t)
+	startShutdownUnits(ctx, h.Reporter.Log, t)
+	h.Settle(ctx, plan)
+	return nil
 }
 
 // dropFormerSettings keeps a new cluster from inheriting the settings of the one in which this host was a member before.
@@ -170,6 +191,7 @@ func dropFormerSettings(h *host.Host, c joiner.EtcdConfig) error {
 	if !bootstraps || !h.Settings.Cluster.Copy.Exists() {
 		return nil
 	}
+
 	if err := h.Settings.Cluster.File.Save(clusterconf.Copy{}, nil); err != nil {
 		return exit.WriteFailed(err)
 	}
@@ -185,10 +207,12 @@ func recordStart(h *host.Host, t *etcdunit.Target) {
 	if t.Manager == nil || !starts {
 		return
 	}
+
 	s := h.Settings
 	if err := s.Cluster.File.ClearPending(); err != nil {
 		h.Reporter.Log.Warnf("if etcd fails with the new settings of config set, its next start uses them again: %v", err)
 	}
+
 	s.Etcd = h.Etcd.Source
 	if err := restart.RecordStart(s, t); err != nil {
 		h.Reporter.Log.Warnf("status will not be able to show whether this etcd needs a restart: %v", err)
@@ -213,6 +237,7 @@ func FailUnit(ctx context.Context, code int, stderr io.Writer) int {
 	if code == exit.CodeGate || unit == "" {
 		return code
 	}
+
 	down, err := generator.KeepDown(ctx, unit)
 	if err != nil {
 		fmt.Fprintf(stderr, "systemctl --failed will not show this refusal: %s\n", format.Printable(err.Error()))
@@ -220,6 +245,7 @@ func FailUnit(ctx context.Context, code int, stderr io.Writer) int {
 	if !down {
 		return code
 	}
+
 	fmt.Fprintf(stderr, "systemd will not retry. When you have fixed the cause, run systemctl restart %s\n", unit)
 	return exit.CodeGate
 }
@@ -238,11 +264,13 @@ func StartOnceMounted(ctx context.Context, unit string, warnf func(string, ...an
 	if err := generator.CheckUnit(unit); err != nil {
 		return exit.Usagef("--unit: %w", err)
 	}
+
 	m, err := generator.Connect(ctx)
 	if err != nil {
 		return exit.NotNow(err)
 	}
 	defer m.Close()
+
 	if err := m.StartOnceMounted(ctx, unit, warnf); err != nil && ctx.Err() == nil {
 		return exit.NotNow(err)
 	}

@@ -37,6 +37,7 @@ func ParseOutput(name string, export bool, requires, etcdFile string, env enviro
 	if unitfile.Format(name) == formatYAML {
 		return Output{Unit: etcdunit.OfFile(cmp.Or(etcdFile, env.Get("ETCD_CONFIG_FILE"))), format: formatYAML, env: env}, nil
 	}
+
 	parsed, err := unitfile.ParseFormat(name)
 	switch {
 	case err != nil:
@@ -56,6 +57,7 @@ func (o Output) Print(ctx context.Context, h *host.Host, deliver func([]byte) er
 		return o.checkProxy(ctx, h.Settings.PeerProxy, peerURLs)
 	}
 	h.GuessesProxy = h.Settings.PeerProxy != proxyenv.Yes // the script may export NO_PROXY before it starts etcd
+
 	plan, err := h.Start(ctx)
 	if err != nil {
 		return err
@@ -63,6 +65,7 @@ func (o Output) Print(ctx context.Context, h *host.Host, deliver func([]byte) er
 	if plan.Step != joiner.StepEmit {
 		return h.Finish(plan)
 	}
+
 	if err := confload.Renew(h.Settings.Certs); err != nil {
 		return err
 	}
@@ -72,6 +75,7 @@ func (o Output) Print(ctx context.Context, h *host.Host, deliver func([]byte) er
 		return exit.Refused(err)
 	}
 	artefact = append(artefact, o.noProxyLines(ctx, h.Settings.ProxyFacts(h.Last, *plan.Config), h.Reporter.Log)...)
+
 	if err := deliver(artefact); err != nil {
 		return err
 	}
@@ -113,6 +117,7 @@ func (o Output) noProxyLines(ctx context.Context, facts proxyenv.Facts, log *log
 	if value == "" {
 		return nil
 	}
+
 	lines, err := unitfile.RenderNoProxy(o.format, value, o.options)
 	if err != nil {
 		effect := "would connect to future members through the proxy that is set in this environment"
@@ -144,7 +149,9 @@ func (o Output) checkProxy(ctx context.Context, mode proxyenv.Mode, peerURLs []s
 	if proxyenv.Probe(ctx, vars, peerURLs, true) != proxyenv.Broken {
 		return nil
 	}
-	f.Mode, f.Shared = proxyenv.No, true // the advice keeps the proxy for a discovery service
+
+	f.Mode = proxyenv.No
+	f.Shared = true // the advice keeps the proxy for a discovery service
 	target := vars.Proxied(peerURLs)[0]
 	return fmt.Errorf("etcd would dial %s through %s, but that proxy cannot connect to it: run this before elastic-etcd and etcd: export NO_PROXY=%s",
 		target, vars.Describe(target), format.ShellWord(f.NoProxy()))

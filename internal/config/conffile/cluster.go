@@ -34,9 +34,11 @@ func readCluster(root, unit string) Cluster {
 	if generator.CheckUnit(unit) != nil {
 		return Cluster{}
 	}
+
 	c := Cluster{File: statedir.ClusterSettingsOf(root, unit)}
 	c.Copy, c.ReadErr = c.File.Read()
 	c.Values = c.Copy.Values.Known()
+
 	if pending := c.File.Pending(); pending != nil {
 		// elastic-etcd's own settings need no restart, so they change only with the record.
 		for _, s := range clusterconf.Settings {
@@ -92,6 +94,7 @@ func (c *Config) HostValue(name clusterconf.Name) clusterconf.HostValue {
 	if name == clusterconf.BucketCredentials {
 		v.Place = c.ownCredentialsPlace()
 	}
+
 	switch {
 	case origin == FromKernel:
 		v.Place = "the kernel command line"

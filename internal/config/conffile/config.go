@@ -56,11 +56,13 @@ func Read(root string) (*Config, error) {
 	}
 	c.files, fileErr = generator.ReadConfig(root)
 	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
+
 	err := errors.Join(lineErr, fileErr)
 	unconfigured := err == nil && !c.files.Configured() && !c.kernel.Configures()
 	if c.kernel.Off || unconfigured {
 		return nil, nil
 	}
+
 	c.Cluster = readCluster(root, c.Unit)
 	return c, err
 }
@@ -154,11 +156,13 @@ func (c *Config) CheckListed(u generator.Unit) error {
 	if !c.installed || !isApplyWithoutSettings(u.Decision) {
 		return nil
 	}
+
 	p := u.Process()
 	files := c.AddTo(generator.Unit{}).EnvironmentFiles
 	if slices.ContainsFunc(slices.Collect(maps.Values(p.Files)), func(file string) bool { return slices.Contains(files, file) }) {
 		return nil
 	}
+
 	for _, l := range c.files.Lines {
 		name := essentialVariable.FindStringSubmatch(l.Name)
 		if name != nil && l.Value != "" && p.Environ[name[1]] == "" && p.Environ["ELASTIC_"+name[1]] == "" {
@@ -196,6 +200,7 @@ func CompleteEnv(ctx context.Context, root string, env environ.Vars) environ.Var
 	if c == nil || err != nil { // the command reports the error
 		return env
 	}
+
 	m, err := generator.Connect(ctx)
 	if err != nil {
 		return env
@@ -214,9 +219,11 @@ func (c *Config) completeEnv(env environ.Vars, u generator.Unit) environ.Vars {
 	if !slices.Contains(u.EnvironmentFiles, mainFile) || env.Get(environ.OfFlag("config")) == "no" {
 		return env
 	}
+
 	unit := environ.OfFlag("unit")
 	_, namesUnit := generator.UnitOf(c.files, c.kernel)
-	configured, complete := c.Variables(), slices.Clone(env)
+	configured := c.Variables()
+	complete := slices.Clone(env)
 	for _, kv := range configured {
 		name, _, _ := strings.Cut(kv, "=")
 		value, set := env.Lookup(name)
@@ -231,6 +238,7 @@ func (c *Config) completeEnv(env environ.Vars, u generator.Unit) environ.Vars {
 		complete = slices.DeleteFunc(complete, func(kv string) bool { return strings.HasPrefix(kv, name+"=") })
 		complete = append(complete, name+"="+configured.Get(name))
 	}
+
 	if other := complete.Get(unit); other != "" && other != c.Unit { // this unit is a copy that serves another etcd on the host
 		return env
 	}

@@ -58,7 +58,9 @@ func checkNames(lines []generator.Assignment, ours []string) []Finding {
 			f.Text = l.Name + " is not a variable of elastic-etcd" + format.Suggestion(environ.Prefix, l.Name, ours)
 		case !own && !slices.Contains(etcds, l.Name) && !environ.IsConnectionSetting(l.Name):
 			near := format.Suggestion("ETCD_", l.Name, etcds)
-			f.Text, f.Warning, f.typo = l.Name+" is not a variable of etcd 2.3 to 3.7"+near, true, near != ""
+			f.Text = l.Name + " is not a variable of etcd 2.3 to 3.7" + near
+			f.Warning = true
+			f.typo = near != ""
 		case mark != "":
 			f.Text = fmt.Sprintf("%s still contains the placeholder %s: fill in the real value", l.Name, mark)
 		default:

@@ -47,7 +47,8 @@ func (f facts) readAddressHistory() (p addressHistory) {
 	if entries := parseURLs(self.PeerURLs); len(entries) > 0 {
 		p.entry = entries[0]
 	}
-	p.others, p.move = others, f.moveFile().Read()
+	p.others = others
+	p.move = f.moveFile().Read()
 	return p
 }
 
@@ -72,7 +73,8 @@ func (f facts) chooseAddress() addressChoice {
 	if f.machineErr != nil {
 		return addressChoice{err: exit.Usagef("%w", f.machineErr).About("address")}
 	}
-	selector, running := f.selector(), f.past.move.Current
+	selector := f.selector()
+	running := f.past.move.Current
 	if !f.purpose.starts() && f.machine.Has(running) {
 		return addressChoice{address: running}
 	}

@@ -31,17 +31,21 @@ func (c completed) forStart() (settings.Settings, error) {
 	if err != nil {
 		return s, err
 	}
+
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
 	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
 	s.HostValues = c.hostValues(s.Derived)
-	s.Next, s.Ignored = c.nextEtcd(s.Policy), c.ignoredSettings(s.Policy)
+	s.Next = c.nextEtcd(s.Policy)
+	s.Ignored = c.ignoredSettings(s.Policy)
 	s.PlaceholderReason = cmp.Or(c.listPlaceholderReason, c.self.placeholderReason)
+
 	if c.self.isKnown() && !c.hasData(c.options) {
 		s.CheckAddress = func() error { return c.checkAddress(c.self.address) }
 		if err := c.checkInitialMembers(); err != nil {
 			return s, err
 		}
 	}
+
 	s, err = c.withTLSToStart(s)
 	if err == nil && c.self.isKnown() && c.purpose == Start {
 		if err := c.moveFile().Save(c.moveRecord(c.self.addressChoice)); err != nil {
@@ -70,6 +74,7 @@ func (c completed) readToStart() (settings.Settings, error) {
 	if unusable == nil || o.Login.PasswordFile == "" || !datadir.HasData(o.DataDirOrDefault(), o.WALDir) {
 		return s, err
 	}
+
 	o.Login = settings.Login{}
 	s, again := settings.Read(o, c.Env, c.Root)
 	if again != nil {
@@ -82,7 +87,9 @@ func (c completed) readToStart() (settings.Settings, error) {
 // nextEtcd describes the etcd that is about to start, for the checks of package startcheck.
 func (c completed) nextEtcd(p joiner.Policy) startcheck.Etcd {
 	e := startcheck.Of(c.Unit.Unit, c.confOrEnviron())
-	e.DataDir, e.WALDir, e.Certs = p.DataDir, p.WALDir, c.self.certs
+	e.DataDir = p.DataDir
+	e.WALDir = p.WALDir
+	e.Certs = c.self.certs
 	if c.Unit.Manager != nil {
 		e.SELinux = selinux.Host{Root: c.Root}
 	}
@@ -103,6 +110,7 @@ func (c completed) forMember() (settings.Settings, error) {
 	if err != nil {
 		return s, err
 	}
+
 	s = c.withDerived(s)
 	s.AddressToReturnTo = c.addressToReturnTo()
 	s.Policy.DataDirOfUnit = c.conf.Get("data-dir") != ""
@@ -116,6 +124,7 @@ func (c completed) forObserver() (settings.Settings, error) {
 	if err != nil {
 		return s, err
 	}
+
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
 	s.OwnCerts = c.peerFilesToCheck()
 	return c.withTLS(c.withKnownDataDir(s).ReadOnly())
@@ -123,8 +132,11 @@ func (c completed) forObserver() (settings.Settings, error) {
 
 // withDerived adds the values that do not come from the options and are needed for every purpose.
 func (c completed) withDerived(s settings.Settings) settings.Settings {
-	s.Policy.Unit, s.EtcdConf, s.Derived = c.Unit.Name, c.conf, c.derived
+	s.Policy.Unit = c.Unit.Name
+	s.EtcdConf = c.conf
+	s.Derived = c.derived
 	s.CipherSuites = cipherSuites(c.confOrEnviron())
+
 	if c.Config != nil {
 		s.Cluster = c.Config.Cluster
 	}
@@ -142,6 +154,7 @@ func (c completed) withKnownDataDir(s settings.Settings) settings.Settings {
 	if unitIsUnknown && c.options.DataDir == "" {
 		s.Policy.DataDir = ""
 	}
+
 	switch {
 	case s.Policy.DataDir != "" || !s.Policy.Announces:
 	case unitIsGone:
@@ -161,9 +174,11 @@ func withEtcd(s settings.Settings, unit string, etcd etcdconf.Config) settings.S
 	switch {
 	case s.Etcd.Given || s.Etcd.Binary != "":
 	case err == nil:
-		s.Etcd.Given, s.Etcd.Version = true, tagged
+		s.Etcd.Given = true
+		s.Etcd.Version = tagged
 	case etcd.Program() != "":
-		s.Etcd.Binary, s.Etcd.Unit = etcd.Program(), unit
+		s.Etcd.Binary = etcd.Program()
+		s.Etcd.Unit = unit
 	}
 	s.Policy.DropsV2 = s.Policy.DropsV2 || etcd.Get("v2-deprecation") == settings.SkipV2Check
 	return s
@@ -189,6 +204,7 @@ func OwnClientURLs(s settings.Settings, portGiven bool) []string {
 	if err != nil {
 		return nil
 	}
+
 	here := slices.DeleteFunc(slices.Clone(s.Endpoints), func(raw string) bool {
 		u, err := url.Parse(raw)
 		return err != nil || u.Hostname() != peer.Hostname()
@@ -196,6 +212,7 @@ func OwnClientURLs(s settings.Settings, portGiven bool) []string {
 	if len(here) == 1 { // more than one means several members on this machine
 		return here
 	}
+
 	if !portGiven {
 		return nil
 	}

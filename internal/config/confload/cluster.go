@@ -21,9 +21,11 @@ func (c completed) withClusterSettings() completed {
 			wanted = append(wanted, joiner.Setting{Flag: name.Flag(), Value: values[name]})
 		}
 	}
+
 	var used []joiner.Setting
 	c.conf, used = c.conf.WithClusterSettings(wanted)
 	c.derived = slices.Concat(c.derived, used)
+
 	if v, _ := c.conf.Lookup(compactionRetention); v.From == etcdconf.Cluster {
 		// With a configuration file, etcd before 3.6 has no default for the mode.
 		c.conf, used = c.conf.With([]joiner.Setting{{Flag: compactionMode, Value: "periodic"}})
@@ -70,6 +72,7 @@ func (c completed) hostValues(derived []joiner.Setting) map[clusterconf.Name]clu
 	if c.Config == nil {
 		return nil
 	}
+
 	all := map[clusterconf.Name]clusterconf.HostValue{}
 	for _, s := range clusterconf.Settings {
 		v := c.Config.HostValue(s.Name)
@@ -93,6 +96,7 @@ func (c completed) etcdValue(name clusterconf.Name, derived []joiner.Setting) cl
 	case name != clusterconf.CompactionRetention && !c.overridesCompaction(name):
 		return clusterconf.HostValue{}
 	}
+
 	own := c.ownCompaction()
 	if i := slices.IndexFunc(derived, func(s joiner.Setting) bool { return s.Flag == name.Flag() }); i >= 0 {
 		own.Value = derived[i].Value

@@ -29,15 +29,18 @@ func (f facts) completed(self identity, m migration) completed {
 	o := self.addName(f.Options)
 	if self.isKnown() {
 		derivedURL := address.URL(c.scheme(o, "peer-"), self.entry.Host, self.entry.Port)
-		o.PeerURLs, o.Given.PeerURLs = cmp.Or(f.explicitPeerURLs(), m.retained["initial-advertise-peer-urls"], derivedURL), true
+		o.PeerURLs = cmp.Or(f.explicitPeerURLs(), m.retained["initial-advertise-peer-urls"], derivedURL)
+		o.Given.PeerURLs = true
 		derived := append(c.listeners(o), tlsSettings(self.certs)...)
 		c.conf, c.derived = f.etcd.With(c.whileMigrating(derived, o))
 	}
+
 	o = withSettingsOfEtcd(c.withList(o), c.conf)
 	if o.Fleet.New || f.hasBootstrapPermit(o) {
 		o.Sources.InitialClusterState = joiner.StateNew
 	}
 	c.options = withListOfFile(o, c.conf)
+
 	if f.Config == nil {
 		return c
 	}
@@ -64,7 +67,8 @@ func withSettingsOfEtcd(o settings.Options, etcd etcdconf.Config) settings.Optio
 		o.Name = currentHostname(name)
 	}
 	if urls := etcd.Get("initial-advertise-peer-urls"); urls != "" && !o.Given.PeerURLs {
-		o.PeerURLs, o.Given.PeerURLs = urls, true
+		o.PeerURLs = urls
+		o.Given.PeerURLs = true
 	}
 	if dir := etcd.Path("data-dir"); dir != "" && !o.Given.DataDir {
 		o.DataDir = dir
@@ -84,6 +88,7 @@ func withListOfFile(o settings.Options, etcd etcdconf.Config) settings.Options {
 	if etcd.File == "" || list == "" || o.Given.Source {
 		return o
 	}
+
 	o.Sources.InitialCluster = list
 	token := etcd.Get("initial-cluster-token")
 	if token != "" && o.Sources.InitialClusterState == joiner.StateNew && o.Sources.InitialClusterToken == settings.DefaultClusterToken {
@@ -109,15 +114,18 @@ func (c completed) scheme(o settings.Options, prefix string) string {
 // listeners returns etcd's URL settings other than its advertised peer URL. The listen URLs contain IP addresses, because
 // etcd cannot listen at a DNS name.
 func (c completed) listeners(o settings.Options) []joiner.Setting {
-	ip, client := c.self.address.String(), c.scheme(o, "")
+	ip := c.self.address.String()
+	client := c.scheme(o, "")
 	peer, _, _ := strings.Cut(o.PeerURLs, "://")
 	if advertised, _, given := strings.Cut(c.etcd.ExplicitValue("advertise-client-urls"), "://"); given {
 		client = advertised
 	}
+
 	forClients := address.URL(client, ip, o.Sources.ClientPort)
 	if alias, has := c.self.loopbackAlias(); has {
 		forClients += "," + address.URL(client, alias.String(), o.Sources.ClientPort)
 	}
+
 	return []joiner.Setting{
 		{Flag: "listen-peer-urls", Value: address.URL(peer, ip, c.self.entry.Port)},
 		{Flag: "listen-client-urls", Value: forClients},

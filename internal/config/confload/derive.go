@@ -26,7 +26,8 @@ func (i identity) isKnown() bool { return i.address.IsValid() }
 // addName adds the member's name to the options. The default data directory depends on that name.
 func (i identity) addName(o settings.Options) settings.Options {
 	if i.isKnown() {
-		o.Name, o.Given.Name = i.name, true
+		o.Name = i.name
+		o.Given.Name = true
 	}
 	return o
 }
@@ -38,6 +39,7 @@ func (f facts) derive() (self identity, err error) {
 	if !o.Fleet.Given() || !f.mayBeMember() {
 		return identity{}, nil
 	}
+
 	self.addressChoice = f.orPlaceholder(f.chooseAddress())
 	if self.err != nil {
 		if f.purpose == Observer && o.Fleet.Address == "" {
@@ -45,6 +47,7 @@ func (f facts) derive() (self identity, err error) {
 		}
 		return identity{}, self.err
 	}
+
 	self.entry = f.entry(self.address)
 	self.name = f.name(self.entry)
 	if !o.Fleet.SignsOnly() {
@@ -67,6 +70,7 @@ func (f facts) entry(own netip.Addr) address.Host {
 	if h := f.past.resolved; f.past.isKnownByName() && mayResolveTo(h, own) {
 		return h
 	}
+
 	self := address.Host{Host: own.String(), Port: address.PeerPort}
 	if len(f.knownHosts) > 0 {
 		self.Port = f.knownHosts[0].Port

@@ -38,7 +38,8 @@ func (in Input) disks() disks {
 // certificates if the host keeps no history.
 func (in Input) disksOf(dataDir, walDir string) disks {
 	o := in.Options
-	o.DataDir, o.Given.DataDir = dataDir, true
+	o.DataDir = dataDir
+	o.Given.DataDir = true
 	dir := cmp.Or(statedir.HistoryDir(o.HistoryDir), string(facts{Input: in}.certsDir(o)))
 	return disks{in, dataDir, statedir.MountRecordOf(dir, dataDir, walDir)}
 }
@@ -64,11 +65,13 @@ func (d disks) await(ctx context.Context) *joiner.Unmounted {
 	if u == nil {
 		return nil
 	}
+
 	patience := d.Options.Timeout
 	if d.Unit.IsExecCondition {
 		patience = min(patience, maxWaitBeforeRetry)
 	}
 	d.Logf("%s: waiting for it for up to %s; %s", u.Text(), patience, u.Hint())
+
 	for end := time.Now().Add(patience); u != nil && time.Now().Before(end); {
 		sleep.For(ctx, mountPollInterval)
 		if ctx.Err() != nil {

@@ -15,7 +15,8 @@ import (
 
 // ignoredSettings describes the operator's settings for this member that another setting overrides.
 func (c completed) ignoredSettings(p joiner.Policy) (all []string) {
-	given, listedName := c.Options.Given, c.listedName()
+	given := c.Options.Given
+	listedName := c.listedName()
 	report := func(flag, used, by string) {
 		all = append(all, fmt.Sprintf("%s is ignored, because %s sets %q: make the two agree, or remove one of them", c.describeSetting(flag), by, used))
 	}

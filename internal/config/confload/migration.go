@@ -45,9 +45,11 @@ func (f facts) onlyPlain(flag string) bool {
 
 // ownFiles returns the etcd settings that name the operator's own TLS files, which come from another CA.
 func (f facts) ownFiles() rotation.Settings {
-	o, own := f.Options, rotation.Settings{}
+	o := f.Options
+	own := rotation.Settings{}
 	for _, flag := range slices.Concat(rotation.Certificates, rotation.CAs) {
-		value, cert := f.etcd.ExplicitValue(flag), strings.Replace(flag, "key-file", "cert-file", 1)
+		value := f.etcd.ExplicitValue(flag)
+		cert := strings.Replace(flag, "key-file", "cert-file", 1)
 		if value != "" && value != "false" && membercerts.IsFromOtherCA(f.etcd.Path(cert)) {
 			own[flag] = value
 		}
@@ -162,7 +164,8 @@ func (f facts) removedSettings(last, own rotation.Settings) rotation.Settings {
 // them.
 func settingsBeforeSecret(self joiner.Member, ip netip.Addr, others rotation.Members, own rotation.Settings) rotation.Settings {
 	last := rotation.Settings{}
-	peer, client := strings.Join(self.PeerURLs, ","), strings.Join(self.ClientURLs, ",")
+	peer := strings.Join(self.PeerURLs, ",")
+	client := strings.Join(self.ClientURLs, ",")
 	if isPlain(peer) && peer != settings.DefaultPeerURL {
 		last["initial-advertise-peer-urls"], last["listen-peer-urls"] = peer, listenersAt(ip, self.PeerURLs)
 	}
@@ -243,7 +246,8 @@ func (m migration) excludes(flag string) bool {
 	if strings.HasPrefix(flag, "peer-") {
 		prefix = "peer-"
 	}
-	cert, ca := m.has(prefix+"cert-file", prefix+"auto-tls"), m.has(prefix+"trusted-ca-file")
+	cert := m.has(prefix+"cert-file", prefix+"auto-tls")
+	ca := m.has(prefix + "trusted-ca-file")
 	switch strings.TrimPrefix(flag, prefix) {
 	case "cert-file", "key-file":
 		return cert

@@ -25,7 +25,8 @@ func withPeerAccess(s settings.TLS, etcd etcdconf.Config, o settings.Options) se
 	case files.Cert != "" && files.Check() == nil:
 		s.Peer = files
 	case files.Cert != "": // etcd 3.4 has no separate client certificate for peers, and runs even if those files are missing
-		files.Cert, files.Key = etcd.Path("peer-cert-file"), etcd.Path("peer-key-file")
+		files.Cert = etcd.Path("peer-cert-file")
+		files.Key = etcd.Path("peer-key-file")
 		if files.Cert != "" && files.Check() == nil {
 			s.Peer = files
 		}
@@ -59,9 +60,11 @@ func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdap
 	case files.Cert != "":
 		d.TLSFiles = files
 		if etcd.Get("peer-client-cert-file") != "" {
-			d.ServerCert, d.ServerKey = etcd.OnHost("peer-cert-file"), etcd.OnHost("peer-key-file")
+			d.ServerCert = etcd.OnHost("peer-cert-file")
+			d.ServerKey = etcd.OnHost("peer-key-file")
 		}
-		d.AllowedCNs, d.AllowedHostnames = allowedNames(etcd.Get("peer-cert-allowed-cn")), allowedNames(etcd.Get("peer-cert-allowed-hostname"))
+		d.AllowedCNs = allowedNames(etcd.Get("peer-cert-allowed-cn"))
+		d.AllowedHostnames = allowedNames(etcd.Get("peer-cert-allowed-hostname"))
 	case o.PeerAutoTLS:
 		d.AutoTLS = true
 	default:
@@ -74,7 +77,8 @@ func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdap
 // known, the dialer offers all suites: a refusal must not be based on a guess, and a peer-port probe sends no secret.
 func useEtcdCiphers(d *etcdapi.PeerDialer, etcd etcdconf.Config) {
 	versions := map[string]uint16{"TLS1.2": tls.VersionTLS12, "TLS1.3": tls.VersionTLS13}
-	d.MinVersion, d.MaxVersion = versions[etcd.Get("tls-min-version")], versions[etcd.Get("tls-max-version")]
+	d.MinVersion = versions[etcd.Get("tls-min-version")]
+	d.MaxVersion = versions[etcd.Get("tls-max-version")]
 	d.CipherSuites = cipherSuites(etcd)
 	if d.CipherSuites == nil && !etcd.IsComplete() {
 		for _, s := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {

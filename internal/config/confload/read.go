@@ -52,6 +52,7 @@ func read(ctx context.Context, in Input, purpose Purpose) (f facts, err error) {
 	if err := checkFleet(o); err != nil {
 		return f, err
 	}
+
 	if purpose != Observer && f.inheritsSettings() {
 		f.etcd = etcdconf.OfEnviron(in.Env)
 	}
@@ -59,6 +60,7 @@ func read(ctx context.Context, in Input, purpose Purpose) (f facts, err error) {
 	if f.mayBeMember() {
 		f.past = f.readAddressHistory()
 	}
+
 	f, err = f.withNetwork(ctx)
 	if err != nil || purpose != Start {
 		return f, err
@@ -76,6 +78,7 @@ func checkFleet(o settings.Options) error {
 			return exit.Usagef("--%s has a secret as its value: put the secret into a file, and give that file as --secret-file", flag).About(flag)
 		}
 	}
+
 	switch {
 	case o.Fleet.Hosts != "" && o.Sources.InitialCluster != "":
 		return exit.Usagef("--hosts and --initial-cluster both list the members: give only one of them").About("hosts", "initial-cluster")
@@ -100,10 +103,14 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	if !f.mayBeMember() {
 		return f, nil
 	}
-	f.knownHosts, f.explicitHosts, f.sourceHosts = f.listed, f.hostsOf(ctx, f.explicitPeerURLs()), nil
+
+	f.knownHosts = f.listed
+	f.explicitHosts = f.hostsOf(ctx, f.explicitPeerURLs())
+	f.sourceHosts = nil
 	if len(f.knownHosts) == 0 {
 		f.knownHosts = f.hostsOf(ctx, o.Sources.InitialCluster)
 	}
+
 	if i := slices.IndexFunc(f.knownHosts, f.past.entry.SamePlace); i >= 0 {
 		f.past.resolved = f.knownHosts[i]
 	} else if f.past.isKnownByName() {
@@ -112,6 +119,7 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	if !f.machine.Has(f.formerAddress()) {
 		f.past.peers = f.lookUp(ctx, peersOf(f.past.others))
 	}
+
 	if len(f.knownHosts)+len(f.explicitHosts) == 0 {
 		servers := o.Sources.Endpoints + "," + discoveryServer(o.Sources.DiscoveryURL) + "," + o.Sources.V3Endpoints
 		f.sourceHosts = slices.DeleteFunc(f.hostsOf(ctx, servers), func(h address.Host) bool {
@@ -160,7 +168,8 @@ func parseURLs(urls []string) (hosts []address.Host) {
 	for _, item := range urls {
 		name, raw, named := strings.Cut(item, "=")
 		if !named {
-			name, raw = "", item
+			name = ""
+			raw = item
 		}
 		if !strings.Contains(raw, "://") {
 			raw = "//" + raw
@@ -179,7 +188,8 @@ func parseURLs(urls []string) (hosts []address.Host) {
 
 // dataDirs returns etcd's data directory and WAL directory for these options. The default depends on the member's name.
 func (f facts) dataDirs(o settings.Options) (dataDir, walDir string) {
-	dataDir, walDir = o.DataDir, cmp.Or(o.WALDir, f.etcd.Path("wal-dir"))
+	dataDir = o.DataDir
+	walDir = cmp.Or(o.WALDir, f.etcd.Path("wal-dir"))
 	if !o.Given.DataDir {
 		dataDir = cmp.Or(f.etcd.Path("data-dir"), o.DataDirOrDefault())
 	}
@@ -203,6 +213,7 @@ func (f facts) certsDir(o settings.Options) membercerts.Dir {
 	default:
 		dir = filepath.Clean(dataDir) + ".tls"
 	}
+
 	if abs, err := filepath.Abs(dir); err == nil {
 		dir = abs
 	}

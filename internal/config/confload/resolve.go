@@ -75,15 +75,19 @@ func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	if cannotStart { // nothing is written to the empty mount point
 		purpose = DryRun
 	}
+
 	s, err := resolve(ctx, in, purpose)
 	if err != nil && cannotStart { // the error may be an effect of the missing disk, and must not be final
 		return s, exit.NotNow(fmt.Errorf("%s: %s", unmounted.Text(), unmounted.Hint()))
 	}
+
 	if d.dataDir != s.Policy.DataDir && unmounted == nil {
 		d = in.disksOf(s.Policy.DataDir, s.Policy.WALDir)
 		unmounted = d.findUnmounted(ctx)
 	}
-	s.Mounts, s.Unmounted, s.UnderSystemd = d.record, unmounted, in.Unit.Manager != nil
+	s.Mounts = d.record
+	s.Unmounted = unmounted
+	s.UnderSystemd = in.Unit.Manager != nil
 	return s, err
 }
 
@@ -91,10 +95,12 @@ func resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	if purpose == Observer && in.deniedEtcdFile() {
 		return withoutEtcdFile(in)
 	}
+
 	c, err := complete(ctx, in, purpose)
 	if err != nil {
 		return settings.Settings{}, err
 	}
+
 	var s settings.Settings
 	switch purpose {
 	case Member:
@@ -139,7 +145,8 @@ func (in Input) deniedEtcdFile() bool {
 
 func withoutEtcdFile(in Input) (settings.Settings, error) {
 	s, err := settings.ReadUnnamed(in.Options, in.Env, in.Root)
-	s.Policy.Unit, s.Policy.DataDir = in.Unit.Name, ""
+	s.Policy.Unit = in.Unit.Name
+	s.Policy.DataDir = ""
 	s.NoDataDir = in.Unit.Etcd.ReadErr.Error() + ": run this command with sudo"
 	return s.ReadOnly(), err
 }
@@ -160,6 +167,7 @@ func (c completed) withPackages(ctx context.Context, s settings.Settings) (setti
 		}
 		return s, nil
 	}
+
 	p := &etcdbin.Packages{
 		Host:             host,
 		DataDir:          s.Policy.DataDir,

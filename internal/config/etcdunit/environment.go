@@ -28,6 +28,7 @@ func DropUntrustedEnv(ctx context.Context, env environ.Vars) (environ.Vars, erro
 	if os.Geteuid() != 0 || !systemdRuns() || !inService() {
 		return env, nil
 	}
+
 	unit, err := ownUnit(ctx)
 	if err != nil {
 		return env, exit.NotNow(fmt.Errorf("cannot find out from systemd who can set the environment of this process: %w", err))
@@ -36,10 +37,12 @@ func DropUntrustedEnv(ctx context.Context, env environ.Vars) (environ.Vars, erro
 	if len(unsafeFiles) == 0 {
 		return restoreNoProxy(ctx, env, unit), nil
 	}
+
 	trusted := unit.Trusted()
 	if err := rejectUntrusted(env, trusted, unsafeFiles); err != nil {
 		return env, err
 	}
+
 	env = trustedOnly(env, trusted)
 	replaceEnviron(env)
 	return restoreNoProxy(ctx, env, unit), nil
@@ -51,6 +54,7 @@ func (t *Target) CheckEnvironment() error {
 	if !t.Unit.Generated() || len(unsafeFiles) == 0 {
 		return nil
 	}
+
 	var env environ.Vars
 	for name, value := range t.Unit.Process().Environ {
 		env = append(env, name+"="+value)
@@ -78,6 +82,7 @@ func ownUnit(ctx context.Context) (generator.Unit, error) {
 		return generator.Unit{}, err
 	}
 	defer m.Close()
+
 	unit, err := m.UnitOf(ctx, os.Getpid())
 	if err != nil || unit == nil {
 		return generator.Unit{}, err
@@ -100,6 +105,7 @@ func rejectUntrusted(env environ.Vars, trusted map[string]string, unsafeFiles []
 	if len(names) == 0 {
 		return nil
 	}
+
 	slices.Sort(names)
 	return exit.Refused(fmt.Errorf("%s refused: a user other than root may have set it: %s, or set the variable in /etc/elastic-etcd/elastic-etcd.conf",
 		strings.Join(slices.Compact(names), ", "), remedies(unsafeFiles)))
@@ -133,6 +139,7 @@ func trustedOnly(env environ.Vars, trusted map[string]string) environ.Vars {
 			all[name] = value
 		}
 	}
+
 	var kept environ.Vars
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		kept = append(kept, name+"="+all[name])

@@ -31,6 +31,7 @@ func (t *Target) CheckLoaded(ctx context.Context, inherited environ.Vars) error 
 	if t.Manager == nil {
 		return nil
 	}
+
 	conf, mistakes := conffile.Read(t.HostRoot)
 	if conf != nil && conf.Unit != t.Name {
 		conf = nil
@@ -41,6 +42,7 @@ func (t *Target) CheckLoaded(ctx context.Context, inherited environ.Vars) error 
 	if err := t.CheckLoadable(conf); err != nil {
 		return errNoSettings(err)
 	}
+
 	own := generator.OwnUnit()
 	if own == "" || inherited.Get("INVOCATION_ID") == "" { // the environment is not that of a unit
 		return nil
@@ -74,6 +76,7 @@ func checkLoadable(kernel selinux.Kernel, u generator.Unit, conf *conffile.Confi
 		}
 		u = conf.AddTo(u)
 	}
+
 	for _, file := range settingsFiles(u) {
 		if p := selinux.Unreadable(kernel, file.path); p != nil {
 			return fmt.Errorf("%w: run %s && systemctl daemon-reload", p, p.Fix)
@@ -168,6 +171,7 @@ func (t *Target) checkDelivered(ctx context.Context, variables joiner.EtcdConfig
 	if err != nil { // no evidence of harm
 		return nil
 	}
+
 	if why := u.Refusal(); why != "" && t.IsExecCondition { // the generator's refusing ExecCondition= has replaced ours, but systemd does not run it in this start
 		return errNoSettings(errors.New(why))
 	}

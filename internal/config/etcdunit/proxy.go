@@ -64,7 +64,9 @@ func (t *Target) planProxy(f proxyenv.Facts, probe func(proxyenv.Facts) proxyenv
 		return Proxy{}
 	}
 	isOurs := strings.Contains(place, "/elastic-etcd/"+generator.ConfigName) // meant for the bucket or the discovery service
-	f.Vars, f.OfUnit, f.Shared = vars, place != "" && !isOurs, t.Etcd.SharesEnviron()
+	f.Vars = vars
+	f.OfUnit = place != "" && !isOurs
+	f.Shared = t.Etcd.SharesEnviron()
 	f.Verdict = probe(f)
 	p := Proxy{NoProxy: f.NoProxy(), dials: slices.Concat(f.Peers, f.Gateway), source: cmp.Or(place, "systemd's DefaultEnvironment=")}
 	p.fix = "if the proxy is not meant for etcd, set ELASTIC_ETCD_PEER_PROXY=no"

@@ -24,8 +24,10 @@ func (t *Target) syntaxErrors(conf *conffile.Config) []generator.Slip {
 	}
 	pointer := etcdconf.FilesOf("", u.Name).Pointer // it overrides the line with ETCD_CONFIG_FILE
 	u.EnvironmentFiles = slices.DeleteFunc(slices.Clone(u.EnvironmentFiles), func(file string) bool { return file == pointer })
+
 	own := cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env") // our own file, which only repeats values from the others
-	all, env := u.Slips(own), u.Process(own).Environ
+	all := u.Slips(own)
+	env := u.Process(own).Environ
 	for i, s := range all {
 		overridden := env["ELASTIC_"+s.Name] != "" || t.Etcd.Overrides(s.Name)
 		prepared := strings.HasSuffix(s.Name, "_DIR") && s.Assigns && isDir(env[s.Name])

@@ -60,22 +60,26 @@ type ApplyOptions struct {
 
 // ForApply returns the unit that the apply command configures.
 func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
-	name, root := o.Unit, o.Root
+	name := o.Unit
+	root := o.Root
 	if err := generator.CheckUnit(name); err != nil {
 		return nil, exit.Usagef("--unit: %w", err)
 	}
+
 	t := &Target{
-		Name:    name,
-		DropIn:  generator.DropInPath(filepath.Join(root, o.RuntimeDir), name, generator.DropInName),
-		EnvFile: o.EnvFile, envFileGiven: o.EnvFile != "",
-		CertsDir: certsDirOf(root, name),
-		Files:    etcdconf.FilesOf(root, name),
-		reload:   root == "" && !o.NoReload,
+		Name:         name,
+		DropIn:       generator.DropInPath(filepath.Join(root, o.RuntimeDir), name, generator.DropInName),
+		EnvFile:      o.EnvFile,
+		envFileGiven: o.EnvFile != "",
+		CertsDir:     certsDirOf(root, name),
+		Files:        etcdconf.FilesOf(root, name),
+		reload:       root == "" && !o.NoReload,
 	}
 	t.EnvFile = cmp.Or(t.EnvFile, filepath.Join(root, "/run/elastic-etcd", name+".env"))
 	if root != "" {
 		return t, nil
 	}
+
 	if err := t.checkOwnedByRoot(); err != nil {
 		return nil, err
 	}
@@ -97,6 +101,7 @@ func Named(ctx context.Context, name string) (*Target, error) {
 	if err := generator.CheckUnit(name); err != nil {
 		return nil, exit.Usagef("--unit: %w", err)
 	}
+
 	t := &Target{Name: name, CertsDir: certsDirOf("", name)}
 	if err := t.load(ctx); err != nil {
 		return nil, exit.Unexpected(err)
@@ -119,6 +124,7 @@ func Configured(ctx context.Context, conf *conffile.Config) (*Target, error) {
 		}
 		t.QueryFailed = t.Manager == nil && systemdRuns()
 	}
+
 	if t.Manager == nil {
 		t.Name = ""
 	}
@@ -137,7 +143,10 @@ func Of(u generator.Unit) *Target {
 }
 
 // use makes u the unit, and reads etcd's settings from it.
-func (t *Target) use(u generator.Unit) { t.Unit, t.Etcd = u, etcdconf.OfUnit(u, t.EnvFile) }
+func (t *Target) use(u generator.Unit) {
+	t.Unit = u
+	t.Etcd = etcdconf.OfUnit(u, t.EnvFile)
+}
 
 // load connects to systemd and reads the unit. This happens before any change to the cluster, so
 // that the membership stays as it is if systemd cannot be reached.
@@ -150,6 +159,7 @@ func (t *Target) load(ctx context.Context) (err error) {
 	case err != nil:
 		return err
 	}
+
 	unit, err := t.Manager.Unit(ctx, t.Name)
 	if err != nil {
 		return err
@@ -225,7 +235,8 @@ func (t *Target) UseFile(path string) error {
 // AtNextStart returns the unit as elastic-etcd will see it at the next start: without the variables that it wrote for
 // the last start, and with the files of conf, which may be nil. The result shares the connection of t.
 func (t *Target) AtNextStart(conf *conffile.Config) *Target {
-	next, u := *t, t.Unit
+	next := *t
+	u := t.Unit
 	next.EnvFile = cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env")
 	if conf != nil {
 		u = conf.AddTo(u)

@@ -34,12 +34,14 @@ func (t *Target) CheckSettings(o settings.Options) error {
 	if !slices.ContainsFunc(t.Etcd.Flags(), t.isUntrusted) {
 		return nil
 	}
+
 	user, runsEtcd := t.limitingUser()
 	for _, flag := range t.Etcd.Flags() {
 		if path := t.Etcd.Path(flag); t.isUntrusted(flag) && strings.HasSuffix(flag, "-file") && !slices.Contains(o.Files(), path) {
 			boundedfile.ReadAs(path, user.Do)
 		}
 	}
+
 	for _, dir := range t.untrustedDirs(o) {
 		// If etcd runs as root, root owns its data, and it must still be able to resume.
 		err := checkDirOf(user, dir.path)
@@ -85,6 +87,7 @@ func (t *Target) limitingUser() (user account.Account, runsEtcd bool) {
 	if user, err := t.Etcd.User.Account(); err == nil && user.UID != 0 {
 		return user, true
 	}
+
 	var owners []int
 	for _, err := range t.untrustedFiles() {
 		owners = append(owners, ownerOf(err))
@@ -93,6 +96,7 @@ func (t *Target) limitingUser() (user account.Account, runsEtcd bool) {
 	if owners = slices.Compact(owners); len(owners) == 1 {
 		uid = cmp.Or(owners[0], nobody)
 	}
+
 	if user, err := account.Lookup(strconv.Itoa(uid), "", nil); err == nil {
 		return user, false
 	}
@@ -129,6 +133,7 @@ func (t *Target) untrustedDirs(o settings.Options) []etcdDir {
 	case t.isUntrusted("data-dir"):
 		dirs = append(dirs, etcdDir{"data-dir", t.Etcd.Path("data-dir")})
 	}
+
 	if path := t.Etcd.Path("wal-dir"); path != "" && t.isUntrusted("wal-dir") && !o.Given.WALDir {
 		dirs = append(dirs, etcdDir{"wal-dir", path})
 	}
@@ -149,6 +154,7 @@ func checkDirOf(user account.Account, path string) error {
 			return fmt.Errorf("%q leads through /proc", path)
 		}
 	}
+
 	info, err := os.Stat(path)
 	for err != nil && path != filepath.Dir(path) {
 		path = filepath.Dir(path)

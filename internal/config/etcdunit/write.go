@@ -38,6 +38,7 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	if err != nil {
 		return err
 	}
+
 	dropIn, err := unitfile.Render(unitfile.DropIn, d.Variables, options)
 	if err != nil {
 		return exit.Refused(err)
@@ -52,6 +53,7 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	if changed {
 		logf("wrote %s", t.DropIn)
 	}
+
 	loaded, err := t.writeCommand(d.Command, dropIn, logf)
 	if err != nil {
 		return exit.WriteFailed(err)
@@ -64,10 +66,12 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	if err != nil {
 		return exit.WriteFailed(err)
 	}
+
 	upToDate := !changed && loaded && hasNoProxy && hasOwnSettings && t.Unit.Has(d.Variables, t.DropIn, options.EnvironmentFile)
 	if !t.reload || upToDate {
 		return nil
 	}
+
 	if err := t.CheckReloadable(); err != nil {
 		return err
 	}
@@ -97,14 +101,17 @@ func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 	default:
 		return o, nil
 	}
+
 	env, err := unitfile.Render(unitfile.Env, d.Variables, o)
 	if err != nil {
 		return o, exit.Refused(err)
 	}
 	mode := fs.FileMode(0o600)
 	if d.OwnFile != nil && d.Merged == nil { // the unit's user must read it, and it reveals no more than a drop-in
-		env, mode = d.OwnFile, 0o644
+		env = d.OwnFile
+		mode = 0o644
 	}
+
 	if _, err := atomicfile.Write(o.EnvironmentFile, env, mode); err != nil {
 		return o, exit.WriteFailed(err)
 	}
@@ -117,10 +124,12 @@ func (t *Target) writeMerged(content []byte) error {
 	if _, err := atomicfile.Write(t.Files.Merged, content, 0o400); err != nil {
 		return err
 	}
+
 	user, err := t.Etcd.User.Account()
 	if err == nil && !t.Etcd.User.Dynamic {
 		return errors.Join(os.Chmod(t.Files.Merged, 0o400), os.Chown(t.Files.Merged, user.UID, user.GID))
 	}
+
 	var original syscall.Stat_t
 	if err := syscall.Stat(t.Etcd.File, &original); err != nil {
 		return fmt.Errorf("%s: %w", t.Etcd.File, err)
@@ -145,6 +154,7 @@ func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, .
 		}
 		return !listed, nil
 	}
+
 	changed, err := atomicfile.Write(path, fmt.Appendf(nil, "%s\nExecStart=\nExecStart=%s\n", strings.TrimSpace(string(dropIn)), command), 0o644)
 	if changed && t.Etcd.Binary != "" {
 		logf("%s runs %s: wrote its command to %s", t.Name, t.Etcd.Binary, path)
@@ -161,6 +171,7 @@ func (t *Target) writeOwnSettings() (loaded bool, err error) {
 	if err != nil {
 		return false, err
 	}
+
 	path := filepath.Join(filepath.Dir(t.DropIn), generator.OwnSettingsName)
 	listed := slices.Contains(t.Unit.DropIns, path)
 	if content == nil {
@@ -169,6 +180,7 @@ func (t *Target) writeOwnSettings() (loaded bool, err error) {
 		}
 		return !listed, nil
 	}
+
 	changed, err := atomicfile.Write(path, content, 0o644)
 	return listed && !changed, err
 }
@@ -187,12 +199,14 @@ func (t *Target) CheckDeliverable(c joiner.EtcdConfig) error {
 	if err = errors.Join(err, t.checkMounted(c)); err != nil {
 		return err
 	}
+
 	needsReload := t.reload || dryRun
 	if t.Manager != nil && needsReload {
 		if err := checkFreeSpace(filepath.Dir(generator.RuntimeDir), reloadSpace); err != nil {
 			return err
 		}
 	}
+
 	if dryRun {
 		return nil
 	}
