@@ -207,3 +207,28 @@ func TestTypoInEnvironment(t *testing.T) {
 		t.Errorf("apply: %s", stderr)
 	}
 }
+
+func TestBadFileDoesNotKeepAMemberDown(t *testing.T) {
+	for name, files := range map[string]map[string]string{
+		"a mistyped line":                {confFile: "ETCD_NAME=n3\nfoo\n"},
+		"a value that systemd never saw": {confFile: "ELASTIC_ETCD_DEAD_AFTER=5min\n"},
+		"a damaged copy of the settings": {confFile: "ETCD_NAME=n3\n", settingsCopy: "{"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := configuredHost(t, files)
+			line := "apply --name=n3 --endpoints=http://127.0.0.1:1 --etcd-version=3.6.16 --root=" + root + " --data-dir=" + realData(t)
+
+			if code, _, stderr := onHost(t, root, nil, line); code != 0 {
+				t.Errorf("exit status = %d, want 0: %s", code, stderr)
+			}
+		})
+	}
+}
+
+func TestRestoreAcceptsAConfiguredKeyPair(t *testing.T) {
+	root := configuredHost(t, map[string]string{confFile: "ELASTIC_ETCD_CERT=$DIR/cert\nELASTIC_ETCD_KEY=$DIR/key\n"})
+
+	if _, _, stderr := onHost(t, root, nil, "restore"); strings.Contains(stderr, "to restore one key") {
+		t.Errorf("restore takes the private key for a key of etcd, want it to see the certificate: %s", stderr)
+	}
+}
