@@ -68,7 +68,7 @@ func (c Command) run(ctx context.Context, given Flags) (Report, error) {
 		c.Options.Fleet.SigningSecretFile = ""
 	}
 
-	if conf, _ := conffile.Read(c.root); conf != nil {
+	if conf, _ := conffile.Read(c.root); conf != nil { // even a configuration with mistakes is never overwritten
 		return c.checkAdopted(ctx, given)
 	}
 	return c.adoptNew(ctx, given)
