@@ -115,3 +115,14 @@ func links(numbers []int) string {
 	}
 	return strings.Join(texts, ", ")
 }
+
+func TestDefectReference(t *testing.T) {
+	for want, d := range map[string]Defect{
+		"leak":                 {Name: "leak"},
+		"leak, etcd#1, etcd#2": {Name: "leak", Upstream: []int{1, 2}},
+	} {
+		if got := d.Reference(); got != want {
+			t.Errorf("Reference() = %q, want %q", got, want)
+		}
+	}
+}
