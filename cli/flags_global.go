@@ -64,7 +64,9 @@ func (b flagBuilder) flagOf(o settings.Option) cli.Flag {
 }
 
 // bindFlag makes f the flag of an option, and returns it.
-func bindFlag[T settings.Scalar, C any, V cli.ValueCreator[T, C]](b flagBuilder, f *cli.FlagBase[T, C, V], o settings.Option, field settings.Field[T]) cli.Flag {
+func bindFlag[T settings.Scalar, C any, V cli.ValueCreator[T, C]](
+	b flagBuilder, f *cli.FlagBase[T, C, V], o settings.Option, field settings.Field[T],
+) cli.Flag {
 	f.Name = o.Name
 	f.Usage = o.Usage
 	f.Category = string(o.Section)

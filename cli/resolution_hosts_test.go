@@ -85,7 +85,8 @@ func sampleHosts() []sampleHost {
 		{name: "a v3 token", conf: member + "ELASTIC_ETCD_DISCOVERY_TOKEN=t\nELASTIC_ETCD_DISCOVERY_ENDPOINTS=127.0.0.1:1\n" +
 			"ELASTIC_ETCD_DISCOVERY_INSECURE_TRANSPORT=\nELASTIC_ETCD_DISCOVERY_DIAL_TIMEOUT=9s\n"},
 		{name: "a source for another cluster", conf: timed, flags: byHand},
-		{name: "a source for this unit", conf: listed + "ELASTIC_ETCD_CLIENT_PORT=7\nELASTIC_ETCD_NAME=a\n", flags: "--unit=etcd.service --endpoints=http://127.0.0.1:2"},
+		{name: "a source for this unit", conf: listed + "ELASTIC_ETCD_CLIENT_PORT=7\nELASTIC_ETCD_NAME=a\n",
+			flags: "--unit=etcd.service --endpoints=http://127.0.0.1:2"},
 
 		{name: "a variable of the unit", conf: plain, unitEnv: "ELASTIC_ETCD_TIMEOUT=17m"},
 		{name: "the unit and the file", conf: timed, unitEnv: "ELASTIC_ETCD_TIMEOUT=17m"},
@@ -103,7 +104,8 @@ func sampleHosts() []sampleHost {
 		{name: "a proposal that contradicts the host", conf: timed, proposed: values{clusterconf.DeadAfter: "30m"}},
 		{name: "the defaults of setup", conf: listed + "ELASTIC_ETCD_SNAPSHOT_EVERY=auto\nELASTIC_ETCD_AUTO_COMPACTION=1h\n",
 			cluster: values{clusterconf.SnapshotEvery: "20s", clusterconf.CompactionRetention: "3h"}},
-		{name: "the cluster's backups", conf: plain + "AWS_REGION=eu-west-1\n", cluster: values{clusterconf.Bucket: "s3://backups/etcd", "ELASTIC_ETCD_DEFRAG": "no"}},
+		{name: "the cluster's backups", conf: plain + "AWS_REGION=eu-west-1\n",
+			cluster: values{clusterconf.Bucket: "s3://backups/etcd", "ELASTIC_ETCD_DEFRAG": "no"}},
 		{name: "invalid settings in the copy", conf: plain, cluster: values{clusterconf.Timeout: "soon", "ELASTIC_ETCD_NAME": "forged"}},
 		{name: "a damaged copy", conf: plain, files: files{settingsCopy: "{"}},
 
