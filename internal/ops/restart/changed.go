@@ -55,6 +55,7 @@ func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target) ([]Ch
 	if !known {
 		return []Change{unknownChange}, nil
 	}
+
 	s, err := h.NextStart(ctx, t)
 	if err != nil {
 		return nil, err
@@ -72,13 +73,16 @@ func ChangesSettings(t *etcdunit.Target, s settings.Settings) bool {
 // package hostinfo). It returns nil if the reasons are unknown. They are always unknown on a host without a
 // configuration file, because its next start could have any flags.
 func Reasons(ctx context.Context, h *host.Host, t *etcdunit.Target) []string {
-	if t.Manager == nil || !t.Unit.Up || !h.Reporter.Configured {
+	isRunning := t.Manager != nil && t.Unit.Up
+	if !isRunning || !h.Reporter.Configured {
 		return nil
 	}
+
 	changes, err := PendingChanges(ctx, h, t)
 	if err != nil || slices.Contains(changes, unknownChange) {
 		return nil
 	}
+
 	reasons := []string{}
 	for _, c := range changes {
 		reasons = append(reasons, c.Text)
@@ -96,6 +100,7 @@ func nextInputs(ctx context.Context, h *host.Host, s settings.Settings) inputs {
 	if s.Certs == nil {
 		return in
 	}
+
 	next := s // Choose may remove secrets from it
 	secrets.Manager{Settings: &next}.Choose(ctx, func() joiner.Observation {
 		if h.Last.Disk.State == "" {
@@ -103,6 +108,7 @@ func nextInputs(ctx context.Context, h *host.Host, s settings.Settings) inputs {
 		}
 		return h.Last
 	})
+
 	for _, flag := range caFlags {
 		if s.EtcdConf.Path(flag) == s.Certs.Dir.Path(membercerts.CAFile) {
 			in.CAs[flag] = s.Certs.Trusted()
@@ -159,21 +165,28 @@ var caFlags = []string{"trusted-ca-file", "peer-trusted-ca-file"}
 
 // inputsOf returns the inputs of a start with these settings.
 func inputsOf(s settings.Settings) inputs {
-	etcd, p := s.EtcdConf, s.Policy
+	etcd := s.EtcdConf
+	p := s.Policy
 	in := inputs{Binary: binaryOf(s), Settings: map[string]string{}, CAs: map[string][]string{}, Listeners: serving.Listeners(etcd)}
+
 	values := etcd.PersistentSettings()
 	for _, derived := range s.Derived {
 		values[derived.Flag] = derived.Value
 	}
-	maps.Copy(values, map[string]string{"name": p.Name, "data-dir": p.DataDir, "wal-dir": p.WALDir, "initial-advertise-peer-urls": strings.Join(p.PeerURLs, ",")})
+	values["name"] = p.Name
+	values["data-dir"] = p.DataDir
+	values["wal-dir"] = p.WALDir
+	values["initial-advertise-peer-urls"] = strings.Join(p.PeerURLs, ",")
 	if s.Prioritized { // systemd applies most of the priority settings only at a start
 		values["priority"] = "yes"
 	}
+
 	for name, value := range values {
 		if value != "" {
 			in.Settings[name] = digest([]byte(value))
 		}
 	}
+
 	for _, flag := range caFlags {
 		in.CAs[flag] = casIn(etcd.Path(flag))
 	}
@@ -201,11 +214,13 @@ func programDigest(path string) string {
 	if err != nil || !info.Mode().IsRegular() {
 		return "missing"
 	}
+
 	f, err := os.Open(path)
 	if err != nil {
 		return "unreadable"
 	}
 	defer f.Close()
+
 	head, _ := io.ReadAll(io.LimitReader(f, 64<<10)) // a short read gives a different digest, and so counts as a change
 	return fmt.Sprintf("%d-%s", info.Size(), digest(head))
 }
@@ -216,6 +231,7 @@ func casIn(path string) (names []string) {
 	if path == "" {
 		return nil
 	}
+
 	text, _ := boundedfile.Read(path) // Check reports a file that cannot be read
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		name := digest(block.Bytes)
@@ -224,6 +240,7 @@ func casIn(path string) (names []string) {
 		}
 		names = append(names, name)
 	}
+
 	slices.Sort(names)
 	return slices.Compact(names)
 }
@@ -250,6 +267,7 @@ func runningInputs(t *etcdunit.Target) (in inputs, known bool) {
 	if err != nil {
 		return inputs{}, false
 	}
+
 	return in, in.Invocation == "" || in.Invocation == t.Unit.Invocation
 }
 
@@ -262,13 +280,16 @@ const hostInfoTimeout = 3 * time.Second
 // maintain makes it later.
 func RefreshHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target) {
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
-	if t.Manager == nil || !s.Quorum || s.Self == 0 {
+	canPublish := s.Quorum && s.Self != 0
+	if t.Manager == nil || !canPublish {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 	defer cancel()
 	err := hostinfo.Amend(ctx, h.Store(s.Cluster.ID), s.Self, func(info *hostinfo.Info) {
-		if isUpToDate := info.Restart != nil && len(info.Restart) == 0; isUpToDate {
+		isUpToDate := info.Restart != nil && len(info.Restart) == 0
+		if isUpToDate {
 			return
 		}
 		if now, err := t.Reread(ctx); err == nil {
@@ -292,6 +313,7 @@ func PendingRestartReasons(ctx context.Context, store etcdapi.Store, s joiner.St
 			all[member] = info.Restart
 		}
 	}
+
 	if ownReasons != nil {
 		all[s.Self] = ownReasons
 	}

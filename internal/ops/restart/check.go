@@ -35,12 +35,14 @@ func Check(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 	if err != nil {
 		return exit.Unexpected(err)
 	}
+
 	if !t.Unit.Loaded {
 		return exit.Refused(fmt.Errorf("%s is masked, or its unit file is invalid: systemctl status %s says which", t.Name, format.ShellWord(t.Name)))
 	}
 	if err := t.CheckRestartAlone(ctx); err != nil {
 		return err
 	}
+
 	s, err := h.NextStart(ctx, t)
 	if err == nil && t.Unit.Up { // if etcd is down, trying to start it does no harm, and is the best check
 		err = checkStart(ctx, h, s, t)
@@ -57,6 +59,7 @@ func wouldFail(err error) error {
 	if err == nil {
 		return nil
 	}
+
 	failed := exit.Errorf("etcd is not restarted, because its next start would fail: %w", err)
 	if exit.Retryable(err) {
 		return exit.NotNow(failed)
@@ -74,6 +77,7 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 		return err
 	}
 	defer next.Close()
+
 	refusal, rejecting, err := next.DryRunRestart(ctx) // before faultsOf, which needs the etcd package that this call chooses
 	faults := faultsOf(ctx, next.Settings, &next.Etcd, t.Unit.Execution)
 	switch {
@@ -90,6 +94,7 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 	case err != nil:
 		return err
 	}
+
 	if err := t.PlanProxy(ctx, s, next.Last, s.BootstrapConfig()).Check(ctx); err != nil {
 		return err
 	}
@@ -107,6 +112,7 @@ func TryStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcduni
 	case !problem.Uncertain:
 		return errors.New(problem.String())
 	}
+
 	h.Reporter.Warn(problem.String(), "")
 	return nil
 }
@@ -117,15 +123,19 @@ func faultsOf(ctx context.Context, s settings.Settings, etcd *etcdbin.Program, u
 	if missingPackage := etcd.Lack(release.Version); missingPackage != nil {
 		return []string{missingPackage.Text + ": " + missingPackage.Hint}
 	}
+
 	unitMayProvideProgram := unit.OwnRoot || len(unit.Before) > 0 // in its own root directory, or by an ExecStartPre= command
-	if program := etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !unitMayProvideProgram {
-		faults = append(faults, "the program "+program+" does not exist")
+	isMissing := errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(etcd.Binary)
+	if isMissing && !unitMayProvideProgram {
+		faults = append(faults, "the program "+etcd.Binary+" does not exist")
 	}
+
 	for _, p := range s.Next.Check(ctx, startcheck.ProgramOf(ctx, etcd)) {
 		if !p.Uncertain && !p.Advisory {
 			faults = append(faults, strings.TrimPrefix(p.Place+": "+p.Text, ": "))
 		}
 	}
+
 	certificateFaults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
 	for _, f := range certificateFaults {
 		renewedAtStart := f.Dated && s.Certs != nil // only the validity period is wrong, and the start issues a new certificate
@@ -139,7 +149,8 @@ func faultsOf(ctx context.Context, s settings.Settings, etcd *etcdbin.Program, u
 // guardPatroni refuses, or warns of, a restart that would harm an old version of Patroni. Starting an etcd that is
 // down is always allowed.
 func (r *run) guardPatroni(ctx context.Context) (err error) {
-	switch checker := r.h.Patroni(); {
+	checker := r.h.Patroni()
+	switch {
 	case !r.t.Unit.Up:
 	case r.ProtectPatroni:
 		_, err = checker.GuardRestart(ctx, joiner.Version{}, false)

@@ -23,6 +23,7 @@ func warnOfDependents(ctx context.Context, log *logrus.Logger, t *etcdunit.Targe
 	if t.CheckRestartAlone(ctx) != nil {
 		return
 	}
+
 	for _, f := range t.CheckDependents(ctx) {
 		log.Warn(f.Text)
 	}
@@ -32,8 +33,10 @@ func warnOfDependents(ctx context.Context, log *logrus.Logger, t *etcdunit.Targe
 // rolling operation. What it knows about another host dates from the last run of maintain there.
 func WarnOfAllDependents(ctx context.Context, log *logrus.Logger, store etcdapi.Store, t *etcdunit.Target, s joiner.Status) {
 	warnOfDependents(ctx, log, t)
+
 	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 	defer cancel()
+
 	infos, _ := hostinfo.ReadAll(ctx, store) // each host checks its own units in any case
 	for _, m := range s.Cluster.Members {
 		if units := infos[m.ID].Dependents; units != "" && m.ID != s.Self {
@@ -56,11 +59,13 @@ func (r *run) stopRetries(ctx context.Context, s *start, now generator.State) {
 	if !etcdHasRun || !awaitsRetry || !clusterCanSpareMember {
 		return
 	}
+
 	ctx = context.WithoutCancel(ctx)
 	d, err := r.t.Dependents(ctx)
 	if err != nil || !dependents.RestartedByRetries(d) {
 		return
 	}
+
 	if err := r.t.Manager.Stop(ctx, r.t.Name); err != nil {
 		r.h.Reporter.Log.Warn(err)
 		return

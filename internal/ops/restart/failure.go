@@ -21,7 +21,9 @@ import (
 // startError returns the error for a start that has finished without a running etcd.
 func (r *run) startError(ctx context.Context, s *start, now generator.State, began time.Time) error {
 	f := failedStart{
-		before: s.before, now: now, began: began,
+		before:  s.before,
+		now:     now,
+		began:   began,
 		stateOf: func(unit string) (generator.State, error) { return r.t.Manager.State(ctx, unit) },
 		output:  func(since time.Time) []string { return logSince(ctx, r.t.Name, since, "_TRANSPORT=stdout") },
 		systemd: func() []string { return logSince(ctx, r.t.Name, began, "--priority=warning", "_TRANSPORT=journal") },
@@ -35,12 +37,15 @@ func CheckNotSkipped(ctx context.Context, t *etcdunit.Target) error {
 	if t.Manager == nil {
 		return nil
 	}
+
 	state, err := t.Manager.State(ctx, t.Name)
 	gate := state.Outcome.Control
 	isSkipped := err == nil && state.Active == "inactive" && !state.Queued && gate.Own && gate.Directive == "ExecCondition"
-	if !isSkipped || gate.Killed || gate.Status < firstStatusOfSystemd || gate.Status == exit.CodeGate {
+	couldNotRun := !gate.Killed && gate.Status >= firstStatusOfSystemd && gate.Status != exit.CodeGate
+	if !isSkipped || !couldNotRun {
 		return nil
 	}
+
 	f := failedStart{systemd: func() []string {
 		return logSince(ctx, t.Name, gate.Started, "--priority=warning", "_TRANSPORT=journal")
 	}}
@@ -65,6 +70,7 @@ func (f failedStart) reason() string {
 	startHasBegun := f.now.Invocation != "" && f.now.Invocation != f.before.Invocation
 	etcdHasRun := f.now.MainStarted != f.before.MainStarted && f.now.MainStarted != 0
 	commandFailed := o.Control.Started.After(f.began)
+
 	switch {
 	case o.UnmetAt.After(f.began) && !commandFailed: // systemd counts an ExecCondition= as a condition, too
 		return "systemd has not started it, because " + o.Unmet + " of the unit is not met"
@@ -122,8 +128,10 @@ func (f failedStart) timeoutReason(etcdHasRun, commandFailed bool) string {
 func (f failedStart) whyEtcdExited() string {
 	main := f.now.Outcome.Main
 	main.Status = f.now.MainStatus
+
 	message := ""
-	if !main.Killed && main.Status != 0 && main.Status < firstStatusOfSystemd {
+	hasExitedWithError := !main.Killed && main.Status != 0 && main.Status < firstStatusOfSystemd
+	if hasExitedWithError {
 		message = f.exitMessageOf(main)
 	}
 	return cmp.Or(message, "its program "+f.describeExit(main))
@@ -189,6 +197,7 @@ func (f failedStart) systemdMessage() string {
 func logSince(ctx context.Context, unit string, since time.Time, matches ...string) []string {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
+
 	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run() // journald may not have stored the last line yet
 	args := []string{"--quiet", "--output=cat", "--lines=500", "--unit=" + unit, fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1e3)}
 	out, _ := exec.CommandContext(ctx, "journalctl", append(args, matches...)...).Output()

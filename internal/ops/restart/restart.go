@@ -27,7 +27,7 @@ import (
 type Options struct {
 	DryRun    bool
 	Yes       bool // accept the outage of a cluster of one or two voters
-	IfChanged bool // leave a running etcd alone unless Changed finds something
+	IfChanged bool // leave a running etcd alone unless PendingChanges finds something
 	// IgnoreLostEndpoints accepts that this or another member serves fewer endpoints than before its restart.
 	IgnoreLostEndpoints bool
 	// WithoutHold restarts etcd without taking the restart lock (the lock of `elastic-etcd hold`). The caller must know
@@ -89,6 +89,7 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target, o Options) (Resu
 	if t.Manager == nil {
 		return r.result, ErrNoUnit
 	}
+
 	// The connection of t to systemd closes when ctx is canceled. It would then be unknown whether systemd has
 	// received a request, so use a connection that stays open.
 	reconnected, err := t.Reconnect(context.WithoutCancel(ctx))
@@ -97,8 +98,10 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target, o Options) (Resu
 	}
 	defer reconnected.Close()
 	r.t = reconnected
+
 	err = r.noteEtcdStaysStopped(r.run(ctx))
-	if err != nil && ctx.Err() != nil && r.result.Action == None {
+	wasInterrupted := err != nil && ctx.Err() != nil
+	if wasInterrupted && r.result.Action == None {
 		err = exit.NotNow(errors.New("interrupted: etcd was not restarted"))
 	}
 	return r.result, err
@@ -112,18 +115,34 @@ func (r *run) run(ctx context.Context) error {
 	if !due {
 		return r.confirmServed(ctx)
 	}
+
 	if err := r.guardPatroni(ctx); err != nil {
 		return err
 	}
 	if r.t.Unit.Up {
 		warnOfDependents(ctx, r.h.Reporter.Log, r.t)
 	}
+
 	if r.DryRun {
 		return r.dryRun(ctx)
 	}
+
 	if o, err := r.h.Observe(ctx); err == nil {
 		r.h.Health().RecordSample(ctx, o) // etcd's counters are lost when it exits
 	}
+	if err := r.restartOrUndo(ctx); err != nil {
+		return err
+	}
+
+	err = r.confirmServed(ctx)
+	RefreshHostInfo(ctx, r.h, r.t)
+	r.h.Health().RecordSample(ctx, r.h.Last)
+	return err
+}
+
+// restartOrUndo prepares the restart and carries it out. Unless systemd is still busy with it, restartOrUndo then
+// reverts the preparations of a failed restart, and releases the restart lock.
+func (r *run) restartOrUndo(ctx context.Context) error {
 	prepared, err := r.prepare(ctx)
 	if err == nil {
 		err = r.finalChecksBeforeStop(ctx)
@@ -131,22 +150,19 @@ func (r *run) run(ctx context.Context) error {
 	if err == nil {
 		err = r.restart(ctx)
 	}
+
 	stopped := r.result.Action != None
 	hasFailed := errors.Is(err, errFailed) || (r.UndoIfSlow && ctx.Err() == nil)
 	underWay := err != nil && stopped && !hasFailed // systemd continues with the restart
-	if err != nil && prepared && !underWay {
+	hasGivenUp := err != nil && !underWay
+	if hasGivenUp && prepared {
 		err = r.undo(ctx, stopped, err)
 	}
+
 	// An etcd that is still stopping needs the restart lock. Its next start releases the lock.
 	if r.hasLock && !underWay {
 		r.releaseLock(ctx)
 	}
-	if err != nil {
-		return err
-	}
-	err = r.confirmServed(ctx)
-	RefreshHostInfo(ctx, r.h, r.t)
-	r.h.Health().RecordSample(ctx, r.h.Last)
 	return err
 }
 
@@ -162,6 +178,7 @@ func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 	if err == nil && wasDown && hasGate(ctx) {
 		err = r.confirmStillDown(ctx)
 	}
+
 	if err != nil {
 		// The restart is off. Other hosts would wait for this member to confirm its record of endpoints, so confirm it
 		// now, which deletes it.
@@ -187,6 +204,7 @@ func (r *run) releaseLock(ctx context.Context) {
 	if r.result.Action == None {
 		p = r.policy()
 	}
+
 	joiner.EndHold(ctx, p, r.h.Last, r.h)
 	r.hasLock = false
 }
@@ -203,11 +221,13 @@ func (r *run) isDue(ctx context.Context) (bool, error) {
 			return false, err
 		}
 	}
+
 	if !r.t.Unit.Up {
 		return true, nil
 	}
+
 	if r.IfChanged {
-		_, _ = r.h.Observe(ctx) // Changed works without an observation, and awaitLock reports the error
+		_, _ = r.h.Observe(ctx) // PendingChanges works without an observation, and awaitLock reports the error
 	}
 	changes, err := PendingChanges(ctx, r.h, r.t)
 	r.result.Changes = append(r.result.Changes, changes...)
@@ -229,6 +249,7 @@ func (r *run) reload(ctx context.Context) error {
 	if _, err := r.h.NextStart(ctx, r.t); errors.Is(err, confload.ErrMistakes) {
 		return wouldFail(err)
 	}
+
 	if err := r.t.Reload(ctx); err != nil {
 		return err
 	}
@@ -255,6 +276,7 @@ func (r *run) dryRun(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if r.t.Unit.Up {
 		_, o, err := host.AwaitStatus(ctx, r.h.Settings.Policy, r.h.Observe)
 		if err != nil {
@@ -268,6 +290,7 @@ func (r *run) dryRun(ctx context.Context) error {
 			return err
 		}
 	}
+
 	r.result.Action = r.action()
 	return nil
 }
@@ -284,6 +307,7 @@ func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
 		}
 		prepared = true
 	}
+
 	if err := r.reload(ctx); err != nil {
 		return prepared, err
 	}
@@ -293,6 +317,7 @@ func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
 	if err := r.readServed(ctx); err != nil {
 		return prepared, err
 	}
+
 	return prepared, r.awaitLock(ctx)
 }
 
@@ -301,6 +326,7 @@ func (r *run) awaitLock(ctx context.Context) error {
 	if !r.t.Unit.Up || r.WithoutHold {
 		return nil
 	}
+
 	before := len(r.h.CompletedSteps)
 	plan, err := r.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		return joiner.RunRestart(ctx, r.policy(), w)
@@ -308,7 +334,9 @@ func (r *run) awaitLock(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.result.Plans = append(append(r.result.Plans, r.h.CompletedSteps[before:]...), plan)
+
+	r.result.Plans = append(r.result.Plans, r.h.CompletedSteps[before:]...)
+	r.result.Plans = append(r.result.Plans, plan)
 	if plan.Step == joiner.StepDone {
 		r.hasLock = true
 		r.h.Reporter.End(plan)
@@ -321,14 +349,17 @@ func (r *run) undo(ctx context.Context, stopped bool, failure error) error {
 	if r.Undo == nil {
 		return failure
 	}
+
 	undone, err := r.Undo(context.WithoutCancel(ctx), stopped)
 	if undone && err == nil {
 		err = r.t.Reload(context.WithoutCancel(ctx))
 	}
+
 	restarts := undone && stopped
 	if restarts && err == nil {
 		err = r.restart(ctx)
 	}
+
 	switch {
 	case err != nil:
 		return exit.With(exit.Code(failure), exit.Errorf("%w; the rollback has failed, too: %v", failure, err))
@@ -356,6 +387,7 @@ func (r Result) WriteText(w io.Writer) error {
 	default:
 		lines = append(lines, fmt.Sprintf("%sed %s: its member is back after %s", r.Action, r.Unit, r.Down))
 	}
+
 	_, err := io.WriteString(w, format.PrintableLines(strings.Join(lines, "\n"))+"\n")
 	return err
 }

@@ -19,6 +19,7 @@ func CheckServing(ctx context.Context, h *host.Host, t *etcdunit.Target, willRes
 	if _, err := h.Observe(ctx); err != nil {
 		return nil // the operation does not begin without this member
 	}
+
 	lostErr := h.Serving().Recheck(ctx)
 	if !willRestart {
 		return lostErr
@@ -28,6 +29,7 @@ func CheckServing(ctx context.Context, h *host.Host, t *etcdunit.Target, willRes
 			return lostErr
 		}
 	}
+
 	_, err := endpointsToKeep(ctx, h, t)
 	return err
 }
@@ -39,10 +41,12 @@ func endpointsToKeep(ctx context.Context, h *host.Host, t *etcdunit.Target) ([]s
 	if err != nil {
 		return nil, wouldFail(err)
 	}
+
 	listeners := serving.Listeners(next.EtcdConf)
 	if running, known := runningInputs(t); known && running.Listeners != nil {
 		listeners = running.Listeners
 	}
+
 	next.EtcdConf.Release = h.Last.EtcdRelease
 	guard := h.Serving()
 	served := guard.Served(ctx, listeners)
@@ -58,6 +62,7 @@ func (r *run) readServed(ctx context.Context) (err error) {
 	if err := r.h.Serving().CheckOthers(ctx); err != nil {
 		return err
 	}
+
 	r.servedEndpoints, err = endpointsToKeep(ctx, r.h, r.t)
 	return err
 }
@@ -68,11 +73,14 @@ func (r *run) recordServed(ctx context.Context) error {
 	if !r.t.Unit.Up || r.IgnoreLostEndpoints {
 		return nil
 	}
-	began, guard := time.Now(), r.h.Serving()
+
+	began := time.Now()
+	guard := r.h.Serving()
 	if err := guard.AwaitOthers(ctx); err != nil {
 		return err
 	}
 	r.servedEndpoints = guard.Record(ctx, r.servedEndpoints)
+
 	if time.Since(began) < time.Second {
 		return nil
 	}
@@ -82,7 +90,8 @@ func (r *run) recordServed(ctx context.Context) error {
 // confirmServed returns nil if the member serves the same endpoints as before its last restart, whether this run or
 // an earlier one restarted it.
 func (r *run) confirmServed(ctx context.Context) error {
-	switch guard := r.h.Serving(); {
+	guard := r.h.Serving()
+	switch {
 	case r.DryRun:
 		return nil
 	case r.IgnoreLostEndpoints:

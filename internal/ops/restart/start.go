@@ -63,14 +63,19 @@ func (r *run) restart(ctx context.Context) error {
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return exit.Unexpected(err)
 	}
-	answeredBefore, began := r.ownMember().Health.QuorumConfirmed, time.Now()
+
+	answeredBefore := r.ownMember().Health.QuorumConfirmed
+	began := time.Now()
 	r.h.Health().Annotate(r.h.Last, incident.Restart)
 	r.h.CloseIdleConnections()
 	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
 		return exit.Unexpected(err)
 	}
-	r.result.Action, r.protectedUnits = r.action(), nil
+
+	r.result.Action = r.action()
+	r.protectedUnits = nil
 	r.h.Reporter.Log.Infof("%sing %s", r.result.Action, r.t.Name)
+
 	if err := r.awaitReturn(ctx, &start{before: before}, began, answeredBefore); err != nil {
 		return err
 	}
@@ -85,13 +90,17 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 	unit := format.ShellWord(r.t.Name)
 	limited, cancel := context.WithTimeout(ctx, r.h.Settings.Timeout+etcdStartTimeout)
 	defer cancel()
-	why, loggedAt, unreachableSince := "systemd has not started it yet", began, began
+
+	why := "systemd has not started it yet"
+	loggedAt := began
+	unreachableSince := began
 	for limited.Err() == nil {
 		now, err := r.t.Manager.State(limited, r.t.Name)
 		s.update(now)
 		if !s.isComplete(now) {
 			unreachableSince = time.Now()
 		}
+
 		switch {
 		case err != nil: // systemd drops requests while it reloads
 		case s.hasFailed(now):
@@ -125,12 +134,14 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 		case now.Sub == "start":
 			why = "etcd is running, but is not ready: it may be waiting for a quorum"
 		}
+
 		if time.Since(loggedAt) > logInterval {
 			r.h.Reporter.Log.Info("waiting for etcd: " + why)
 			loggedAt = time.Now()
 		}
 		sleep.For(limited, pollInterval)
 	}
+
 	if ctx.Err() != nil {
 		return exit.NotNow(fmt.Errorf("interrupted: systemd continues with the restart, as systemctl status %s shows", unit))
 	}
@@ -148,6 +159,7 @@ func (r *run) whyNotBack(ctx context.Context, mustAnswer bool) string {
 	if err != nil {
 		return err.Error()
 	}
+
 	if back, why := joiner.IsBack(r.h.Settings.Policy, o); !back {
 		return why.Text
 	}

@@ -28,10 +28,12 @@ func (f *participation) execute(ctx context.Context, handler Handler, reporter *
 		f.rule.Report = f.rule.ReportOfCheck(decision.Order, "", false, fmt.Errorf("record the start of the rolling operation on this host: %w", err))
 		return
 	}
+
 	f.log.Infof("this host begins to %s, in the rolling operation that was started from host %.80q", decision.Task, decision.Order.By)
 	t := &execution{participation: f, permit: rollout.PermitCheck{Order: decision.Order}}
 	reporter.OnStep = t.reportWait
 	err := t.run(ctx, func(ctx context.Context) error { return handler.Do(ctx, decision.Task) })
+
 	if err != nil && t.abandoned {
 		// The host reports that it is ready again, so a coordinator that is still running grants it another permit.
 		f.log.Warnf("this host abandons its attempt to %s, because %v: %v", decision.Task, errCoordinatorGone, err)
@@ -42,6 +44,7 @@ func (f *participation) execute(ctx context.Context, handler Handler, reporter *
 	if saveErr := f.disk.Save(f.rule.Record); saveErr != nil {
 		f.log.Warnf("record the result of this host's step: %v", saveErr)
 	}
+
 	if ctx.Err() != nil { // the unit is stopping, so send the report now, or the coordinator would wait in vain
 		sendCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollout.HeartbeatInterval)
 		defer cancel()
@@ -52,6 +55,7 @@ func (f *participation) execute(ctx context.Context, handler Handler, reporter *
 func (f *participation) recordResult(record rollout.Record, decision rollout.Decision, err error) {
 	f.rule.Record = record.WithResult(err)
 	f.rule.Report = f.rule.RecordedReport()
+
 	if err != nil {
 		f.stepErr = temporaryByDefault(fmt.Errorf("%s: %w", decision.Task, err))
 	} else {
@@ -76,11 +80,13 @@ type execution struct {
 func (t *execution) run(ctx context.Context, work func(context.Context) error) error {
 	t.rule.Report = rollout.Report{Member: t.rule.Member, Serial: t.permit.Order.Serial, State: rollout.Acting}
 	t.send(ctx)
+
 	var heartbeats sync.WaitGroup
 	defer heartbeats.Wait()
 	ctx, t.cancel = context.WithCancel(ctx)
 	defer t.cancel()
 	heartbeats.Go(func() { sleep.Repeat(ctx, rollout.HeartbeatInterval, func() { t.heartbeat(ctx) }) })
+
 	return work(restart.WithGate(ctx, t.confirmStop))
 }
 
@@ -90,13 +96,16 @@ func (t *execution) heartbeat(ctx context.Context) {
 	if err != nil { // without a quorum, the coordinator cannot write a heartbeat either
 		return
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	t.permit.UnchangedFor += rollout.HeartbeatInterval
 	if current.Revision != t.current.Revision {
 		t.permit.UnchangedFor = 0
 	}
 	t.current = current
+
 	if !t.stopConfirmed && t.permit.IsRevoked(t.keys.Require, current.Value) {
 		t.abandon()
 		return
@@ -119,11 +128,14 @@ func (t *execution) abandon() {
 func (t *execution) reportWait(plan joiner.Plan) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	switch {
 	case t.stopConfirmed || plan.Step.Changes():
-		t.waitsFor, t.rule.Report.Why = "", ""
+		t.waitsFor = ""
+		t.rule.Report.Why = ""
 	case plan.Reason != t.waitsFor:
-		t.waitsFor, t.rule.Report.Why = plan.Reason, plan.Text
+		t.waitsFor = plan.Reason
+		t.rule.Report.Why = plan.Text
 		if plan.Hint != "" {
 			t.rule.Report.Why += " (" + plan.Hint + ")"
 		}
@@ -136,8 +148,10 @@ func (t *execution) confirmStop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rollout.ConfirmTimeout)
 	defer cancel()
 	confirmed := t.awaitHeartbeat(ctx)
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	t.stopConfirmed = confirmed && !t.abandoned
 	if !t.stopConfirmed {
 		t.abandon()

@@ -45,13 +45,22 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 	if err := t.Validate(); err != nil {
 		return exit.Usagef("%w", err)
 	}
-	c := &operation{Session: s, requiredKeys: s.keys().Require, polledAt: time.Now(),
-		loggedStates: map[joiner.ID]rollout.State{}, stepBegan: map[joiner.ID]time.Time{}, stepEnded: map[joiner.ID]time.Time{}}
+
+	c := &operation{
+		Session:      s,
+		requiredKeys: s.keys().Require,
+		polledAt:     time.Now(),
+		loggedStates: map[joiner.ID]rollout.State{},
+		stepBegan:    map[joiner.ID]time.Time{},
+		stepEnded:    map[joiner.ID]time.Time{},
+	}
 	c.rule = rollout.Coordinator{Order: s.baseOrder, CheckOnly: checkOnly, Timeout: s.timeout, HasHostInfo: s.supportingHosts(ctx)}
-	c.rule.Order.Task, c.rule.Order.Serial = t, rand.Text()
+	c.rule.Order.Task = t
+	c.rule.Order.Serial = rand.Text()
 	if err := c.joinSeries(ctx); err != nil {
 		return temporaryByDefault(err)
 	}
+
 	if s.DryRun {
 		return c.dryRun(ctx)
 	}
@@ -60,9 +69,11 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 			return err
 		}
 	}
+
 	s.loggedWait = ""
 	s.ownership.replaceOrder(ctx, c.rule.Order)
 	err := c.run(ctx)
+
 	if !checkOnly || err != nil {
 		s.result.Orders = append(s.result.Orders, c.outcome())
 	}
@@ -84,6 +95,7 @@ func (c *operation) joinSeries(ctx context.Context) error {
 		c.log.Infof("resuming the unfinished rolling operation of %s: hosts that are already done are skipped, "+
 			"unless something has changed on them", c.unfinished.Since.Local().Format(time.DateTime))
 	}
+
 	o.Series = c.unfinished.Series
 	return err
 }
@@ -94,6 +106,7 @@ func (c *operation) run(ctx context.Context) error {
 		before := c.rule.Report(c.rule.Order.Permit.Member)
 		c.rule = c.rule.Update(c.poll(ctx))
 		c.logProgress()
+
 		step := c.rule.Next()
 		c.warnOfLock(step.RestartLock)
 		lost := c.ownership.lostError()
@@ -114,6 +127,7 @@ func (c *operation) run(ctx context.Context) error {
 		case c.rule.OwesHeartbeat(before):
 			c.ownership.replaceOrder(ctx, c.rule.Order)
 		}
+
 		if time.Since(began) > usualAnswerTime {
 			c.logWait(step.WaitingFor)
 		}
@@ -125,6 +139,7 @@ func (c *operation) run(ctx context.Context) error {
 func (c *operation) poll(ctx context.Context) rollout.Poll {
 	values, err := readValues(ctx, c.store)
 	seen := rollout.Poll{Status: c.status, Reports: rollout.VerifyReports(c.requiredKeys, c.rule.Order, values)}
+
 	hostIsActing := seen.Reports[c.rule.Order.Permit.Member].State == rollout.Acting
 	outdated := !maps.Equal(seen.Reports, c.reports) || time.Since(c.observedAt) > maxStatusAge
 	if outdated && !hostIsActing {
@@ -133,13 +148,19 @@ func (c *operation) poll(ctx context.Context) rollout.Poll {
 		err = errors.Join(err, observeErr)
 		c.observedAt = time.Now()
 	}
+
 	hasQuorum := err == nil && seen.Status.Quorum && seen.Status.Cluster.ID == c.baseOrder.Cluster
 	if hasQuorum {
-		c.status, c.reports = seen.Status, seen.Reports
+		c.status = seen.Status
+		c.reports = seen.Reports
 	} else {
-		seen.Status, seen.OwnRecord, c.reports = joiner.Status{}, c.disk.Read(), nil
+		seen.Status = joiner.Status{}
+		seen.OwnRecord = c.disk.Read()
+		c.reports = nil
 	}
-	seen.Elapsed, c.polledAt = time.Since(c.polledAt), time.Now()
+
+	seen.Elapsed = time.Since(c.polledAt)
+	c.polledAt = time.Now()
 	return seen
 }
 
@@ -147,13 +168,17 @@ func (c *operation) grantPermit(ctx context.Context, permit rollout.Permit) erro
 	if err := c.Guard(ctx, c.rule.Order.Task); err != nil {
 		return err
 	}
+
 	if c.rule.Order.Permit.Member == 0 {
 		if err := c.store.Put(ctx, etcdapi.Key{Name: rollout.UnfinishedKey, Value: c.unfinished.Sign(c.ownership.keys.Sign)}); err != nil {
 			return temporaryByDefault(err)
 		}
 	}
-	c.rule, c.polledAt = c.rule.Grant(permit), time.Now()
+
+	c.rule = c.rule.Grant(permit)
+	c.polledAt = time.Now()
 	c.ownership.replaceOrder(ctx, c.rule.Order)
+
 	if _, hadPermit := c.stepBegan[permit.Member]; !hadPermit {
 		m, _ := c.rule.ActiveMember()
 		c.stepBegan[permit.Member] = time.Now()
@@ -169,6 +194,7 @@ func (c *operation) finish(ctx context.Context) error {
 	if c.rule.CheckOnly || !hasRecord {
 		return nil
 	}
+
 	err := c.store.Delete(ctx, rollout.UnfinishedKey)
 	for end := time.Now().Add(rollout.OrderTTL); err != nil && ctx.Err() == nil && time.Now().Before(end); {
 		sleep.For(ctx, pollInterval)
@@ -196,6 +222,7 @@ func (c *operation) logProgress() {
 		if r.State == c.loggedStates[m.ID] {
 			continue
 		}
+
 		c.loggedStates[m.ID] = r.State
 		switch r.State {
 		case rollout.Ready:
@@ -226,6 +253,7 @@ func (c *operation) dryRun(ctx context.Context) error {
 	if stop := rollout.CheckMembers(c.status); stop != nil {
 		return stopError(stop)
 	}
+
 	due := true
 	if c.OwnHandler != nil {
 		var err error
@@ -236,6 +264,23 @@ func (c *operation) dryRun(ctx context.Context) error {
 	if c.rule.CheckOnly {
 		return nil
 	}
+
+	c.result.Orders = append(c.result.Orders, c.plannedOutcome(due))
+
+	if err := c.Guard(ctx, t); err != nil {
+		return err
+	}
+	lock := rollout.CheckLock(c.status, t)
+	if t.IfChanged && !due { // possibly no host needs the lock
+		c.warnOfLock(lock)
+		return nil
+	}
+	return stopError(lock)
+}
+
+// plannedOutcome lists the hosts in the sequence in which they would act. due is the result of this host's check.
+func (c *operation) plannedOutcome(due bool) Outcome {
+	t := c.rule.Order.Task
 	outcome := Outcome{Task: t}
 	for _, m := range rollout.Sequence(c.status) {
 		h := HostOutcome{ID: m.ID, Name: m.Name, State: Planned}
@@ -249,14 +294,5 @@ func (c *operation) dryRun(ctx context.Context) error {
 		}
 		outcome.Hosts = append(outcome.Hosts, h)
 	}
-	c.result.Orders = append(c.result.Orders, outcome)
-	if err := c.Guard(ctx, t); err != nil {
-		return err
-	}
-	lock := rollout.CheckLock(c.status, t)
-	if t.IfChanged && !due { // possibly no host needs the lock
-		c.warnOfLock(lock)
-		return nil
-	}
-	return stopError(lock)
+	return outcome
 }

@@ -41,7 +41,8 @@ type ownership struct {
 // brings the lease back.
 func (c *ownership) acquire(ctx context.Context, logWait func(string)) error {
 	first, err := c.store.Get(ctx, rollout.CurrentKey)
-	for k, since := first, time.Now(); err == nil; k, err = c.store.Get(ctx, rollout.CurrentKey) {
+	since := time.Now()
+	for k := first; err == nil; k, err = c.store.Get(ctx, rollout.CurrentKey) {
 		if k.Lease != 0 && k.Revision != first.Revision {
 			return c.conflictError(k)
 		}
@@ -49,6 +50,7 @@ func (c *ownership) acquire(ctx context.Context, logWait func(string)) error {
 			c.revision = k.Revision
 			return c.publish(ctx)
 		}
+
 		if time.Since(since) > 2*rollout.HeartbeatInterval {
 			logWait("the rolling operation of an earlier command to expire")
 		}
@@ -73,6 +75,7 @@ func (c *ownership) replaceOrder(ctx context.Context, o rollout.Order) {
 	o.Heartbeat = c.order.Heartbeat
 	c.order = o
 	c.mu.Unlock()
+
 	_ = c.publish(ctx)
 }
 
@@ -80,12 +83,14 @@ func (c *ownership) replaceOrder(ctx context.Context, o rollout.Order) {
 func (c *ownership) publish(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.lost != nil {
 		return c.lost
 	}
 	if err := c.renewLease(ctx); err != nil {
 		return err
 	}
+
 	c.order.Heartbeat++
 	for range 2 {
 		revision, err := c.store.PutIf(ctx, etcdapi.Key{Name: rollout.CurrentKey, Value: c.order.Sign(c.keys.Sign), Revision: c.revision, Lease: c.lease})
@@ -96,12 +101,14 @@ func (c *ownership) publish(ctx context.Context) error {
 			c.revision = revision
 			return nil
 		}
+
 		k, err := c.store.Get(ctx, rollout.CurrentKey)
 		if err != nil {
 			return err
 		}
 		o, err := rollout.VerifyOrder(c.keys.Sign, k.Value)
-		if ours := err == nil && o.Session == c.order.Session; k.Revision != 0 && !ours {
+		isOurs := err == nil && o.Session == c.order.Session
+		if k.Revision != 0 && !isOurs {
 			c.lost = c.conflictError(k)
 			return c.lost
 		}
@@ -116,6 +123,7 @@ func (c *ownership) renewLease(ctx context.Context) error {
 			return err
 		}
 	}
+
 	lease, err := c.store.Grant(ctx, rollout.OrderTTL)
 	c.lease = lease
 	return err
@@ -131,6 +139,7 @@ func (c *ownership) lostError() error {
 func (c *ownership) release(ctx context.Context) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.lease != 0 {
 		_ = c.store.Revoke(ctx, c.lease)
 	}

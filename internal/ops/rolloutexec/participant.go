@@ -58,8 +58,15 @@ func (f Participant) Run(ctx context.Context, log *logrus.Logger, store etcdapi.
 	if !s.SignsAsMember() || !seen.IsMember() {
 		return nil
 	}
-	r := participation{Participant: f, store: store, keys: KeysOf(s), log: log,
-		disk: statedir.LastRolloutIn(s.MemberDir()), rule: rollout.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID}}
+
+	r := participation{
+		Participant: f,
+		store:       store,
+		keys:        KeysOf(s),
+		log:         log,
+		disk:        statedir.LastRolloutIn(s.MemberDir()),
+		rule:        rollout.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID},
+	}
 	return r.participate(ctx)
 }
 
@@ -80,12 +87,14 @@ type participation struct {
 }
 
 func (f *participation) participate(ctx context.Context) (err error) {
-	if f.current, err = f.store.Get(ctx, rollout.CurrentKey); err != nil || f.current.Revision == 0 {
+	f.current, err = f.store.Get(ctx, rollout.CurrentKey)
+	if err != nil || f.current.Revision == 0 {
 		return nil // a cluster that does not answer cannot run an operation
 	}
 	if f.DryRun {
 		return f.dryRun()
 	}
+
 	lock, err := f.disk.Lock()
 	if errors.Is(err, statedir.ErrRolloutLocked) {
 		return nil
@@ -134,6 +143,7 @@ func (f *participation) dryRun() error {
 	if move.Action == rollout.Reject {
 		return exit.Refused(errors.New(format.Printable(move.Why)))
 	}
+
 	f.RecordAction("take part in the rolling operation %.80q, started from host %.80q", move.Order.Title, move.Order.By)
 	return nil
 }
@@ -147,6 +157,7 @@ func (f *participation) await(ctx context.Context, pause time.Duration) bool {
 			sleep.For(ctx, pollInterval)
 			continue
 		}
+
 		var current, report etcdapi.Key
 		for _, k := range keys {
 			switch k.Name {
@@ -195,11 +206,14 @@ func (f *participation) checkAndExecute(ctx context.Context, move rollout.Decisi
 		return
 	}
 	defer fresh.Close()
+
 	f.keys = fresh.Keys
 	if _, err := rollout.VerifyOrder(f.keys.Require, f.current.Value); err != nil {
 		return // the secret file has changed, and the next decision rejects the Order
 	}
-	handler, due := fresh.Handlers[move.Task.Verb], false
+
+	handler := fresh.Handlers[move.Task.Verb]
+	var due bool
 	var warnings []string
 	fresh.Reporter.OnWarning = func(text string) { warnings = append(warnings, text) }
 	if handler == nil {
@@ -207,10 +221,13 @@ func (f *participation) checkAndExecute(ctx context.Context, move rollout.Decisi
 	} else {
 		due, err = handler.Check(ctx, move.Task)
 	}
-	if move.Action == rollout.Act && due && err == nil {
+
+	isReady := due && err == nil
+	if isReady && move.Action == rollout.Act {
 		f.execute(ctx, handler, fresh.Reporter, move)
 		return
 	}
+
 	f.rule.Report = f.rule.ReportOfCheck(move.Order, rand.Text(), due, err)
 	f.rule.Report.Warning = strings.Join(warnings, "; ")
 	if err != nil {

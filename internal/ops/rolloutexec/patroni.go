@@ -26,22 +26,26 @@ func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 	if s.IgnorePatroni || !t.Restarts() {
 		return nil
 	}
+
 	v, err := s.judgePatroni(ctx, t)
 	if err != nil {
 		return exit.NotNow(err).WithHint(patroni.RetryHint)
 	}
+
 	for _, warning := range v.Warnings() {
 		if !slices.Contains(s.result.PatroniWarnings, warning) {
 			s.result.PatroniWarnings = append(s.result.PatroniWarnings, warning)
 			warning.Log(s.log.Warn)
 		}
 	}
+
 	// The key of a Patroni node disappears when the node loses its lease, so remember every cluster that was seen.
 	for _, c := range v.NeedPause() {
 		if !slices.ContainsFunc(s.oldPatronis, func(seen patroni.Cluster) bool { return seen.Dir == c.Dir }) {
 			s.oldPatronis = append(s.oldPatronis, c)
 		}
 	}
+
 	if len(s.oldPatronis) > 0 {
 		s.result.Patroni = &PatroniSteps{Pause: append([]string{}, patroni.Pause(v.Exposed)...), Resume: patroni.Resume(s.oldPatronis)}
 	}

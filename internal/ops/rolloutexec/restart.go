@@ -15,12 +15,14 @@ import (
 // RestartAll runs the task of restart --all in a session that this host coordinates.
 func RestartAll(ctx context.Context, s *Session, log *logrus.Logger, guard serving.Guard, t *etcdunit.Target, o restart.Options) error {
 	restart.WarnOfAllDependents(ctx, log, s.store, t, s.Status())
+
 	// restart.Run also forgets the lost endpoints, but is not called if this host needs no restart.
 	if o.IgnoreLostEndpoints && !o.DryRun {
 		if err := guard.AcceptLosses(ctx); err != nil {
 			return err
 		}
 	}
+
 	return s.Run(ctx, rollout.Task{Verb: rollout.Restart, IfChanged: o.IfChanged, IgnoreLostEndpoints: o.IgnoreLostEndpoints})
 }
 
@@ -41,6 +43,7 @@ func (p RestartHandler) Check(ctx context.Context, task rollout.Task) (due bool,
 			return false, nil
 		}
 	}
+
 	return true, restart.Check(ctx, p.Host, p.Unit)
 }
 

@@ -56,6 +56,7 @@ func (c *operation) outcome() Outcome {
 	members := rollout.Sequence(c.status)
 	startOf := func(m joiner.Member) time.Time { return cmp.Or(c.stepBegan[m.ID], c.polledAt.Add(time.Hour)) }
 	slices.SortStableFunc(members, func(a, b joiner.Member) int { return startOf(a).Compare(startOf(b)) })
+
 	out := Outcome{Task: c.rule.Order.Task}
 	for _, m := range members {
 		r := c.rule.Report(m.ID)
@@ -79,6 +80,7 @@ func (r Result) WriteText(w io.Writer) error {
 		} else {
 			fmt.Fprintf(&b, "%s:\n", o.Task)
 		}
+
 		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		for _, h := range o.Hosts {
 			state := string(h.State)
@@ -92,9 +94,11 @@ func (r Result) WriteText(w io.Writer) error {
 		}
 		t.Flush()
 	}
+
 	if r.DryRun && len(r.Orders) > 0 {
 		b.WriteString(onlyThisHost)
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -104,6 +108,7 @@ func InProgress(ctx context.Context, log *logrus.Logger, store etcdapi.Store, ow
 	if !own.CanSign() || !s.Quorum {
 		return nil
 	}
+
 	values, _ := readValues(ctx, store)
 	progress, err := rollout.ProgressIn(KeysOf(own).Require, s.Cluster.ID, values)
 	if err != nil {

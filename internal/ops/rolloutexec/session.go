@@ -94,6 +94,7 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var disk statedir.LastRollout
 	if o.Outsider == "" {
 		disk = statedir.LastRolloutIn(h.Settings.MemberDir())
@@ -104,7 +105,10 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	}
 
 	return begin(ctx, o, cluster{
-		status: status, store: h.Store(status.Cluster.ID), log: h.Reporter.Log, timeout: h.Settings.Timeout,
+		status:       status,
+		store:        h.Store(status.Cluster.ID),
+		log:          h.Reporter.Log,
+		timeout:      h.Settings.Timeout,
 		keys:         func() Keys { return KeysOf(h.Settings) },
 		checkPatroni: h.Patroni().CheckAll,
 		disk:         disk,
@@ -124,16 +128,20 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	if self.ID == 0 && o.Outsider == "" {
 		return nil, exit.Refused(fmt.Errorf("this host is not a member of cluster %s", c.status.Cluster.ID)).WithHint("run this command on a member")
 	}
-	if !o.Yes && !o.IgnorePatroni && c.status.Voters < 3 {
+
+	needsConsent := c.status.Voters < 3 && !o.Yes
+	if needsConsent && !o.IgnorePatroni {
 		c.warnOfOutage(ctx)
 	}
 	if stop := rollout.CheckCluster(c.status, o.Yes); stop != nil {
 		return nil, stopError(stop)
 	}
+
 	s := &Session{Options: o, cluster: c, result: Result{Command: o.Title, DryRun: o.DryRun, Orders: []Outcome{}}}
 	if err := s.checkProtocols(ctx); err != nil {
 		return nil, err
 	}
+
 	s.baseOrder = rollout.Order{Cluster: c.status.Cluster.ID, Session: rand.Text(), By: cmp.Or(self.Name, o.Outsider), Title: o.Title}
 	s.ownership = &ownership{store: c.store, keys: c.keys(), order: s.baseOrder}
 	if o.DryRun {
@@ -143,6 +151,7 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 		}
 		return s, temporaryByDefault(err)
 	}
+
 	if err := s.ownership.acquire(ctx, s.logWait); err != nil {
 		s.release(ctx)
 		return nil, temporaryByDefault(err)
@@ -192,6 +201,7 @@ func (s *Session) End(ctx context.Context, err error) Result {
 		s.background.Wait()
 		s.release(ctx)
 	}
+
 	s.remindOfPatroni()
 	s.result.Complete = err == nil
 	if err != nil {

@@ -53,7 +53,8 @@ func (w *Waker) Run(ctx context.Context) error {
 	w.wakeups = rollout.Wakeups{}
 	defer w.disconnect()
 
-	succeededAt, retryAt := time.Now(), time.Now()
+	succeededAt := time.Now()
+	retryAt := time.Now()
 	for ; ctx.Err() == nil; sleep.For(ctx, wakeInterval) {
 		if w.IsOutdated() {
 			return ErrOutdated
