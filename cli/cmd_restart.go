@@ -76,6 +76,7 @@ func (cmd *restartCmd) run(ctx context.Context, _ *cli.Command) error {
 
 // restartThisHost runs without Landlock, because the check of the next start runs the unit's program.
 func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
+	cmd.restart.Confirmation = restart.Local()
 	cmd.restart.ProtectPatroni = !cmd.ignorePatroni
 	result, failed := restart.Run(ctx, h, t, cmd.restart)
 	if failed != nil && !cmd.term.IsJSON() {

@@ -32,7 +32,7 @@ func returnToAddress(ctx context.Context, r *Run) error {
 
 	return r.Change(fmt.Sprintf("restart etcd, so that it goes back to its address %s", s.AddressToReturnTo), func() error {
 		skipLock := !returnNeedsLock(o.Disk, r.status(), s.Policy.PeerURLs)
-		_, err := restart.Run(ctx, r.Host, r.Unit, restart.Options{WithoutHold: skipLock})
+		_, err := restart.Run(ctx, r.Host, r.Unit, restart.Options{Confirmation: restart.Local(), WithoutHold: skipLock})
 		return err
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 )
@@ -20,8 +21,8 @@ type restartingHost struct {
 
 func (h restartingHost) CheckRestart(ctx context.Context) error { return h.real.CheckRestart(ctx) }
 
-func (h restartingHost) Restart(ctx context.Context, outage bool) error {
-	return h.real.Restart(ctx, outage)
+func (h restartingHost) Restart(ctx context.Context, o restart.Options) error {
+	return h.real.Restart(ctx, o)
 }
 
 func TestDropRestartsOnlyIfTheClusterAllows(t *testing.T) {
@@ -49,7 +50,7 @@ func TestDropRestartsOnlyIfTheClusterAllows(t *testing.T) {
 				drop := rollout.Task{Verb: rollout.Drop, Secret: old.ID, Outage: c.outage}
 				_, err := part.Check(t.Context(), drop)
 				if err == nil {
-					err = part.Do(t.Context(), drop)
+					err = part.Do(t.Context(), drop, restart.Local())
 				}
 				if w.Events() != c.events || !strings.Contains(fmt.Sprint(err), c.err) {
 					t.Errorf("got %q and %v, want %q and %q", w.Events(), err, c.events, c.err)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 )
@@ -48,7 +49,7 @@ func TestMemberStaysIfItsFileCannotFollow(t *testing.T) {
 					t.Errorf("%s: the check of %s gives %v", name, task.Verb, err)
 				}
 			}
-			if err := p.Do(t.Context(), task); !strings.Contains(fmt.Sprint(err), c.err) || fmt.Sprint(h.member) != before || h.restarts > 0 {
+			if err := p.Do(t.Context(), task, restart.Local()); !strings.Contains(fmt.Sprint(err), c.err) || fmt.Sprint(h.member) != before || h.restarts > 0 {
 				t.Errorf("%s: %s gives %v, after %d restarts: %+v", name, task.Verb, err, h.restarts, h.member)
 			}
 		}
@@ -60,7 +61,7 @@ func TestOnlyTheNamedSecretIsExemptFromTheEdit(t *testing.T) {
 	h := newTestHost(t, "late", old, next)
 	p := h.part()
 	p.Dropped = append(p.Dropped, old.Revocation())
-	if err := p.Do(t.Context(), rollout.Task{Verb: rollout.Prefer, Secret: next.ID}); err != nil || h.secrets()[0] != next.ID {
+	if err := p.Do(t.Context(), rollout.Task{Verb: rollout.Prefer, Secret: next.ID}, restart.Local()); err != nil || h.secrets()[0] != next.ID {
 		t.Errorf("the file has %v: %v", h.secrets(), err)
 	}
 }

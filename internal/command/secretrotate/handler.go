@@ -29,7 +29,7 @@ type Machine interface {
 	// Sign renews the certificates with the first of the secrets, if all members accept that secret.
 	Sign(ctx context.Context, all secret.CAs) error
 	CheckRestart(ctx context.Context) error
-	Restart(ctx context.Context, outage bool) error
+	Restart(ctx context.Context, o restart.Options) error
 }
 
 // Handler executes two tasks of a rotation on one host: rollout.Prefer, which makes the host sign with the new secret,
@@ -92,7 +92,7 @@ func (p Handler) Check(ctx context.Context, t rollout.Task) (due bool, err error
 }
 
 // Do changes the secret file, and then restarts the member or renews its certificates.
-func (p Handler) Do(ctx context.Context, t rollout.Task) error {
+func (p Handler) Do(ctx context.Context, t rollout.Task, confirmation restart.Confirmation) error {
 	w, err := p.workOf(ctx, t)
 	if err == nil && w.reordersFirst {
 		err = p.withManualSteps(t, p.Machine.Edit(ctx, Edit{rollout.Prefer, w.newContent[0].ID}))
@@ -100,11 +100,12 @@ func (p Handler) Do(ctx context.Context, t rollout.Task) error {
 	if err == nil && w.needsEdit {
 		err = p.withManualSteps(t, p.edit(ctx, Edit{t.Verb, t.Secret}, w.newContent))
 	}
+
 	switch {
 	case err != nil || !w.needsMemberUpdate:
 		return err
 	case t.Verb == rollout.Drop:
-		return p.Machine.Restart(ctx, t.Outage)
+		return p.Machine.Restart(ctx, restart.Options{Confirmation: confirmation, Yes: t.Outage})
 	}
 	return p.Machine.Sign(ctx, w.newContent)
 }
@@ -214,7 +215,7 @@ func (m machine) Sign(ctx context.Context, all secret.CAs) error {
 
 func (m machine) CheckRestart(ctx context.Context) error { return restart.Check(ctx, m.h, m.t) }
 
-func (m machine) Restart(ctx context.Context, outage bool) error {
-	_, err := restart.Run(ctx, m.h, m.t, restart.Options{Yes: outage})
+func (m machine) Restart(ctx context.Context, o restart.Options) error {
+	_, err := restart.Run(ctx, m.h, m.t, o)
 	return err
 }

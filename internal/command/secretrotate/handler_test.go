@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -85,7 +86,7 @@ func (h *testHost) Sign(_ context.Context, all secret.CAs) error {
 	return nil
 }
 
-func (h *testHost) Restart(context.Context, bool) error {
+func (h *testHost) Restart(context.Context, restart.Options) error {
 	h.restarts++
 	h.start()
 	return nil
@@ -129,7 +130,7 @@ func TestUnitEditsAnotherFile(t *testing.T) {
 	old, next := newSecrets(t)
 	h := newTestHost(t, "a", next, old)
 	h.edits = newTestHost(t, "b", next, old).file
-	err := h.part().Do(t.Context(), rollout.Task{Verb: rollout.Drop, Secret: old.ID})
+	err := h.part().Do(t.Context(), rollout.Task{Verb: rollout.Drop, Secret: old.ID}, restart.Local())
 	if err == nil || !strings.Contains(err.Error(), "names a secret file other than") || h.restarts > 0 {
 		t.Errorf("%d restarts: %v", h.restarts, err)
 	}

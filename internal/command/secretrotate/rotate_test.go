@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -58,11 +59,11 @@ func (c *testCluster) RunTask(ctx context.Context, t rollout.Task) error {
 		switch {
 		case c.deaf:
 		case t.Verb != rollout.Restart:
-			if err := h.part().Do(ctx, t); err != nil {
+			if err := h.part().Do(ctx, t, restart.Local()); err != nil {
 				return err
 			}
 		case !slices.Equal(h.member.Trusts, h.secrets()):
-			_ = h.Restart(ctx, false)
+			_ = h.Restart(ctx, restart.Options{})
 		}
 	}
 	return t.Validate()

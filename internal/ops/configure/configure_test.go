@@ -89,7 +89,7 @@ func (m *member) get(key string) etcdapi.Key {
 	return k
 }
 
-func (m *member) do(task rollout.Task) error { return m.Do(m.t.Context(), task) }
+func (m *member) do(task rollout.Task) error { return m.Do(m.t.Context(), task, restart.Local()) }
 
 func (m *member) status() joiner.Status {
 	h := m.World.Host

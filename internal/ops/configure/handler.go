@@ -108,14 +108,14 @@ func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) error
 }
 
 // Do implements rolloutexec.Handler.
-func (p Handler) Do(ctx context.Context, task rollout.Task) error {
+func (p Handler) Do(ctx context.Context, task rollout.Task, confirmation restart.Confirmation) error {
 	values, err := clusterconf.ParseText(task.Settings)
 	if err != nil {
 		return err
 	}
 
 	if task.Verb == rollout.ApplySettings {
-		return p.restartWith(ctx, values, task)
+		return p.restartWith(ctx, values, task, confirmation)
 	}
 
 	s, err := host.AwaitQuorum(ctx, p.Host.Settings.Policy, p.Host.Observe)
@@ -131,10 +131,11 @@ func (p Handler) Do(ctx context.Context, task rollout.Task) error {
 }
 
 // restartWith returns to the values of this host's copy if etcd fails or hangs. That needs no quorum.
-func (p Handler) restartWith(ctx context.Context, values clusterconf.Values, task rollout.Task) error {
+func (p Handler) restartWith(ctx context.Context, values clusterconf.Values, task rollout.Task, confirmation restart.Confirmation) error {
 	file := p.Host.Settings.Cluster.File
 	_, err := restart.Run(ctx, p.Host, p.Unit.WithProposal(values), restart.Options{
-		Yes: task.Outage,
+		Confirmation: confirmation,
+		Yes:          task.Outage,
 		Before: func(context.Context) error {
 			if err := file.SetPending(values); err != nil {
 				return exit.WriteFailed(err)

@@ -98,9 +98,9 @@ func TestNoStopIfTheNextStartWouldFail(t *testing.T) {
 				real.events = "reload restart"
 			}
 			dry.check(t, w, Check(t.Context(), w.Host, w.Unit))
-			_, err := Run(t.Context(), w.Host, w.Unit, Options{DryRun: true})
+			_, err := runLocal(t.Context(), w, Options{DryRun: true})
 			dry.check(t, w, err)
-			_, err = Run(t.Context(), w.Host, w.Unit, Options{})
+			_, err = runLocal(t.Context(), w, Options{})
 			real.check(t, w, err)
 		})
 	}
@@ -117,7 +117,7 @@ func TestInterruptedCheckIsNoConsent(t *testing.T) {
 func TestDryRunNeedsTheCluster(t *testing.T) {
 	simulated(t, "no observation", 3, func(t *testing.T, w *hosttest.World) {
 		notWired(fails(hosttest.Observe, errInjected))(w)
-		_, err := Run(t.Context(), w.Host, w.Unit, Options{DryRun: true})
+		_, err := runLocal(t.Context(), w, Options{DryRun: true})
 		outcome{"", 78, "injected"}.check(t, w, err)
 	})
 }
@@ -129,7 +129,7 @@ func TestOnlyAChangeCanRepairALostEndpoint(t *testing.T) {
 			t.Fatal(err)
 		}
 		startsWithout(w, serving.Gateway)
-		_, _ = Run(t.Context(), w.Host, w.Unit, Options{})
+		_, _ = runLocal(t.Context(), w, Options{})
 		wantLost(t, CheckServing(t.Context(), w.Host, w.Unit, true), "the JSON gateway")
 		w.Next.Prioritized = true
 		wantLost(t, CheckServing(t.Context(), w.Host, w.Unit, false), "the JSON gateway")
@@ -166,7 +166,7 @@ func TestOldPatroni(t *testing.T) {
 			w := hosttest.New(t, 3)
 			o := Options{ProtectPatroni: true}
 			c.change(scene{w, w.AddPatroni(t, "4.0.7"), &o})
-			_, err := Run(t.Context(), w.Host, w.Unit, o)
+			_, err := runLocal(t.Context(), w, o)
 			said, restarted := fmt.Sprint(err, &w.Log), strings.Contains(w.Events(), "restart")
 			refused := err != nil && exit.Code(err) == joiner.ExitNeedsHuman
 			if refused != c.refused || restarted == c.refused || !strings.Contains(said, c.says) || (c.says == "" && strings.Contains(said, "Patroni")) {

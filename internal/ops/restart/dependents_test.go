@@ -24,12 +24,12 @@ func TestDependentsThatWouldStop(t *testing.T) {
 			w := hosttest.New(t, 3)
 			w.Dependents = patroniWith("Requires")
 			w.Dependents.Prerequisites = []string{"elastic-etcd.service"}
-			_, err := Run(t.Context(), w.Host, w.Unit, Options{DryRun: dryRun})
+			_, err := runLocal(t.Context(), w, Options{DryRun: dryRun})
 			if exit.Code(err) != 78 || !strings.Contains(err.Error(), "would stop patroni.service") || strings.Contains(w.Events(), "restart") {
 				t.Errorf("dry run %t: %v after %q", dryRun, err, w.Events())
 			}
 			w.Stopped()
-			if _, err := Run(t.Context(), w.Host, w.Unit, Options{DryRun: dryRun}); err != nil {
+			if _, err := runLocal(t.Context(), w, Options{DryRun: dryRun}); err != nil {
 				t.Errorf("dry run %t: an etcd that is down stays down: %v", dryRun, err)
 			}
 		})
@@ -58,7 +58,7 @@ func TestRetriesThatWouldRestartDependents(t *testing.T) {
 					w.State.MainStarted = 0
 				}
 			}
-			_, err := Run(t.Context(), w.Host, w.Unit, Options{Yes: true})
+			_, err := runLocal(t.Context(), w, Options{Yes: true})
 			if !errors.Is(err, errFailed) {
 				t.Fatalf("%s: %v", name, err)
 			}

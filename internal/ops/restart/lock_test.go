@@ -41,7 +41,7 @@ func TestLockStaysDuringTheStart(t *testing.T) {
 					w.Cluster.Hold = &joiner.Intent{Member: 1}
 				}
 			}
-			_, err := Run(t.Context(), w.Host, w.Unit, c.options)
+			_, err := runLocal(t.Context(), w, c.options)
 			outcome{c.events, 75, "is not back"}.check(t, w, err)
 		})
 	}
@@ -66,7 +66,7 @@ func TestNoFailureBeforeTheStopIsDropped(t *testing.T) {
 					reached = true
 					return failure
 				}
-				_, err := Run(t.Context(), w.Host, w.Unit, Options{Before: func(context.Context) error { return nil }})
+				_, err := runLocal(t.Context(), w, Options{Before: func(context.Context) error { return nil }})
 				if reached != strings.Contains(fmt.Sprint(err), failure.Error()) || reached == stopped || w.Cluster.Hold != nil {
 					t.Errorf("%v after %q", err, w.Events())
 				}
@@ -81,7 +81,7 @@ func TestRestartWithoutTheLockReleasesNone(t *testing.T) {
 			t.Fatalf("%s: %v", plan.Text, err)
 		}
 		w.Boot = w.Crashed
-		_, err := Run(t.Context(), w.Host, w.Unit, Options{WithoutHold: true})
+		_, err := runLocal(t.Context(), w, Options{WithoutHold: true})
 		outcome{"lock reload restart", 78, "did not start"}.check(t, w, err)
 	})
 }
@@ -89,8 +89,8 @@ func TestRestartWithoutTheLockReleasesNone(t *testing.T) {
 // Other hosts wait as long as the record of this member's endpoints has not been confirmed by its restart. So a restart
 // that gives up must not leave a record behind.
 func TestRestartThatGivesUpLeavesNoRecord(t *testing.T) {
-	simulated(t, "closed gate", 3, func(t *testing.T, w *hosttest.World) {
-		_, err := Run(WithGate(t.Context(), func(context.Context) error { return errGateClosed }), w.Host, w.Unit, Options{})
+	simulated(t, "not confirmed", 3, func(t *testing.T, w *hosttest.World) {
+		_, err := Run(t.Context(), w.Host, w.Unit, Options{Confirmation: denied})
 		if left, _ := w.Keys.List(t.Context(), serving.Prefix); err == nil || len(left) > 0 {
 			t.Errorf("%d records are left: %v", len(left), err)
 		}
@@ -113,7 +113,7 @@ func TestUnansweredRequestDoesNotEndTheStart(t *testing.T) {
 				return nil
 			}
 		}
-		_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+		_, err := runLocal(t.Context(), w, Options{})
 		outcome{events: "reload lock restart unlock"}.check(t, w, err)
 	})
 }

@@ -25,6 +25,10 @@ import (
 
 // Options are the settings of one restart.
 type Options struct {
+	// Confirmation is required: either Local, or the one that a rolling operation has passed to its handler. If it is
+	// denied, etcd keeps running, and Run undoes its preparations.
+	Confirmation Confirmation
+
 	DryRun    bool
 	Yes       bool // accept the outage of a cluster of one or two voters
 	IfChanged bool // leave a running etcd alone unless PendingChanges finds something
@@ -86,6 +90,9 @@ type run struct {
 // data directory and peer URLs. Errors carry an exit status.
 func Run(ctx context.Context, h *host.Host, t *etcdunit.Target, o Options) (Result, error) {
 	r := &run{Options: o, h: h, result: Result{Unit: t.Name, DryRun: o.DryRun, Action: None, Changes: []Change{}, Plans: []joiner.Plan{}}}
+	if o.Confirmation.isMissing() {
+		return r.result, errNoConfirmation
+	}
 	if t.Manager == nil {
 		return r.result, ErrNoUnit
 	}
@@ -168,14 +175,15 @@ func (r *run) restartOrUndo(ctx context.Context) error {
 
 // finalChecksBeforeStop does the last steps before etcd stops. It first records in the cluster which endpoints the
 // member serves. That step may have to wait for another host, so only afterwards does it confirm that the coordinator
-// of a rolling operation is still running (see WithGate).
+// of a rolling operation is still running.
 func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 	wasDown := !r.h.Last.Disk.Running
 	err := r.recordServed(ctx)
 	if err == nil {
-		err = PassGate(ctx)
+		err = r.Confirmation.Await(ctx)
 	}
-	if err == nil && wasDown && hasGate(ctx) {
+	mayHaveStarted := wasDown && !r.Confirmation.isLocal
+	if err == nil && mayHaveStarted {
 		err = r.confirmStillDown(ctx)
 	}
 
@@ -188,8 +196,7 @@ func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 }
 
 // confirmStillDown protects an etcd that systemd or an operator has started while this run waited for the coordinator's
-// confirmation (see WithGate). The run took no restart lock, because etcd was down, and the cluster may depend on the
-// member by now.
+// confirmation. The run took no restart lock, because etcd was down, and the cluster may depend on the member by now.
 func (r *run) confirmStillDown(ctx context.Context) error {
 	if o, err := r.h.Observe(ctx); err == nil && o.Disk.Running {
 		return exit.NotNow(errors.New("etcd was down, and has started meanwhile, so it was not restarted: run this command again"))

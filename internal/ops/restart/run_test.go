@@ -38,6 +38,12 @@ func simulated(t *testing.T, name string, voters int, test func(*testing.T, *hos
 	})
 }
 
+// runLocal restarts the host's etcd outside a rolling operation.
+func runLocal(ctx context.Context, w *hosttest.World, o Options) (Result, error) {
+	o.Confirmation = Local()
+	return Run(ctx, w.Host, w.Unit, o)
+}
+
 var errInjected = errors.New("injected failure")
 
 func unchanged(*hosttest.World) {}
@@ -117,7 +123,7 @@ func TestWhenEtcdMayStop(t *testing.T) {
 	} {
 		simulated(t, name, c.voters, func(t *testing.T, w *hosttest.World) {
 			c.prepare(w)
-			_, err := Run(t.Context(), w.Host, w.Unit, c.options)
+			_, err := runLocal(t.Context(), w, c.options)
 			c.want.check(t, w, err)
 		})
 	}
@@ -129,7 +135,7 @@ func TestFormerLeaderServesAfterTheHandover(t *testing.T) {
 		var moved, stopped time.Time
 		w.On[hosttest.MoveLeader] = func() error { moved = time.Now(); return nil }
 		w.On[hosttest.Restart] = func() error { stopped = time.Now(); return nil }
-		if _, err := Run(t.Context(), w.Host, w.Unit, Options{}); err != nil || stopped.Sub(moved) < host.TransferPause {
+		if _, err := runLocal(t.Context(), w, Options{}); err != nil || stopped.Sub(moved) < host.TransferPause {
 			t.Errorf("etcd stops %s after the handover: %v", stopped.Sub(moved), err)
 		}
 	})
@@ -155,7 +161,7 @@ func TestSuccessNeedsTheMemberBack(t *testing.T) {
 	} {
 		simulated(t, name, 3, func(t *testing.T, w *hosttest.World) {
 			w.Boot = func() { c.boot(w) }
-			_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+			_, err := runLocal(t.Context(), w, Options{})
 			c.want.check(t, w, err)
 		})
 	}
@@ -171,7 +177,7 @@ func TestInterruptedRestart(t *testing.T) {
 			ctx, interrupt := context.WithCancel(t.Context())
 			defer interrupt()
 			w.On[at] = func() error { interrupt(); return nil }
-			_, err := Run(ctx, w.Host, w.Unit, Options{})
+			_, err := runLocal(ctx, w, Options{})
 			want.check(t, w, err)
 		})
 	}
@@ -197,7 +203,7 @@ func TestOnlyAChangeRestarts(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.change(w)
-			_, err := Run(t.Context(), w.Host, w.Unit, Options{IfChanged: true})
+			_, err := runLocal(t.Context(), w, Options{IfChanged: true})
 			c.want.check(t, w, err)
 		})
 	}
@@ -228,7 +234,7 @@ func TestBeforeAndUndo(t *testing.T) {
 				c.prepare(w)
 			}
 			var calls []string
-			_, err := Run(t.Context(), w.Host, w.Unit, Options{
+			_, err := runLocal(t.Context(), w, Options{
 				Before: func(context.Context) error {
 					calls = append(calls, "before")
 					if w.Cluster.Hold == nil {

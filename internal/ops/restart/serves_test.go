@@ -48,7 +48,7 @@ func wantLost(t *testing.T, err error, says string) {
 
 func wantRestart(t *testing.T, w *hosttest.World, o Options) {
 	t.Helper()
-	result, err := Run(t.Context(), w.Host, w.Unit, o)
+	result, err := runLocal(t.Context(), w, o)
 	if left, _ := w.Keys.List(t.Context(), serving.Prefix); err != nil || result.Action == None || len(left) > 0 {
 		t.Errorf("%s, with %d records left: %v", result.Action, len(left), err)
 	}
@@ -59,7 +59,7 @@ func TestRestartThatLosesAnEndpoint(t *testing.T) {
 		inWorld(t, name, func(t *testing.T, w *hosttest.World) {
 			startsWithout(w, api)
 			for range 2 { // the second restart begins without the endpoint
-				_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+				_, err := runLocal(t.Context(), w, Options{})
 				wantLost(t, err, name+" at "+ownURL+" (503)")
 			}
 			if w.Events() != locked+" "+locked {
@@ -73,7 +73,7 @@ func TestRestartThatLosesAnEndpoint(t *testing.T) {
 	}
 	inWorld(t, "on purpose", func(t *testing.T, w *hosttest.World) {
 		startsWithout(w, serving.Gateway)
-		_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+		_, err := runLocal(t.Context(), w, Options{})
 		wantLost(t, err, "--ignore-lost-endpoints")
 		wantRestart(t, w, Options{IgnoreLostEndpoints: true})
 		wantRestart(t, w, Options{})
@@ -86,16 +86,16 @@ func TestRestartThatLosesAnEndpoint(t *testing.T) {
 			}
 		}
 		startsAt("http://192.0.2.1:2479")
-		_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+		_, err := runLocal(t.Context(), w, Options{})
 		wantLost(t, err, ownURL)
 		startsAt(ownURL)
 		wantRestart(t, w, Options{})
 	})
 	inWorld(t, "after a failed start", func(t *testing.T, w *hosttest.World) {
 		w.Boot = w.Crashed
-		_, _ = Run(t.Context(), w.Host, w.Unit, Options{})
+		_, _ = runLocal(t.Context(), w, Options{})
 		startsWithout(w, serving.Gateway)
-		_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+		_, err := runLocal(t.Context(), w, Options{})
 		wantLost(t, err, "the JSON gateway")
 	})
 	inWorld(t, "the whole client port", func(t *testing.T, w *hosttest.World) {
@@ -104,7 +104,7 @@ func TestRestartThatLosesAnEndpoint(t *testing.T) {
 			w.Member(1).Health.QuorumConfirmed = false
 			w.Fail(hosttest.Probe(serving.GRPC), errors.New("refused"))
 		}
-		_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+		_, err := runLocal(t.Context(), w, Options{})
 		wantLost(t, err, "refused")
 	})
 }
@@ -128,8 +128,8 @@ func TestRestartThatLosesNothing(t *testing.T) {
 func TestCertainLossIsRefusedBeforeTheStop(t *testing.T) {
 	inWorld(t, "the gateway", func(t *testing.T, w *hosttest.World) {
 		w.Next.EtcdConf = etcdconf.OfEnviron([]string{"ETCD_ENABLE_GRPC_GATEWAY=false"})
-		_, real := Run(t.Context(), w.Host, w.Unit, Options{})
-		_, dry := Run(t.Context(), w.Host, w.Unit, Options{DryRun: true})
+		_, real := runLocal(t.Context(), w, Options{})
+		_, dry := runLocal(t.Context(), w, Options{DryRun: true})
 		for _, err := range []error{real, dry, CheckServing(t.Context(), w.Host, w.Unit, true)} {
 			if err == nil || !strings.Contains(err.Error(), "enable-grpc-gateway is off") || w.Events() != "reload" {
 				t.Errorf("%v, after %q", err, w.Events())
@@ -144,7 +144,7 @@ func TestNoSecondMemberLosesAnEndpoint(t *testing.T) {
 	const pending, lost = `{"endpoints":[]}`, `{"endpoints":[],"lost":"the JSON gateway"}`
 	inWorld(t, "another has", func(t *testing.T, w *hosttest.World) {
 		recordOfSecond(t, w, lost)
-		_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+		_, err := runLocal(t.Context(), w, Options{})
 		if wantLost(t, err, `member "n2"`); w.Events() != "reload" {
 			t.Errorf("events: %s", w.Events())
 		}
@@ -153,7 +153,7 @@ func TestNoSecondMemberLosesAnEndpoint(t *testing.T) {
 	inWorld(t, "another is still comparing", func(t *testing.T, w *hosttest.World) {
 		recordOfSecond(t, w, pending)
 		time.AfterFunc(serving.Grace, func() { recordOfSecond(t, w, lost) })
-		_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+		_, err := runLocal(t.Context(), w, Options{})
 		if wantLost(t, err, `member "n2"`); w.Events() != "reload lock unlock" {
 			t.Errorf("events: %s", w.Events())
 		}
@@ -166,13 +166,13 @@ func TestNoSecondMemberLosesAnEndpoint(t *testing.T) {
 			}
 			return nil
 		}
-		if result, err := Run(t.Context(), w.Host, w.Unit, Options{}); err == nil || result.Action != None {
+		if result, err := runLocal(t.Context(), w, Options{}); err == nil || result.Action != None {
 			t.Errorf("%s: %v", result.Action, err)
 		}
 	})
 	inWorld(t, "its command was killed", func(t *testing.T, w *hosttest.World) {
 		recordOfSecond(t, w, pending)
-		if _, err := Run(t.Context(), w.Host, w.Unit, Options{}); err != nil || !strings.Contains(w.Log.String(), "has not confirmed") {
+		if _, err := runLocal(t.Context(), w, Options{}); err != nil || !strings.Contains(w.Log.String(), "has not confirmed") {
 			t.Errorf("%v\n%s", err, &w.Log)
 		}
 	})

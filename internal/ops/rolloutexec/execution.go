@@ -32,7 +32,9 @@ func (f *participation) execute(ctx context.Context, handler Handler, reporter *
 	f.log.Infof("this host begins to %s, in the rolling operation that was started from host %.80q", decision.Task, decision.Order.By)
 	t := &execution{participation: f, permit: rollout.PermitCheck{Order: decision.Order}}
 	reporter.OnStep = t.reportWait
-	err := t.run(ctx, func(ctx context.Context) error { return handler.Do(ctx, decision.Task) })
+	err := t.run(ctx, func(ctx context.Context) error {
+		return handler.Do(ctx, decision.Task, restart.ByCoordinator(t.confirmStop))
+	})
 
 	if err != nil && t.abandoned {
 		// The host reports that it is ready again, so a coordinator that is still running grants it another permit.
@@ -87,7 +89,7 @@ func (t *execution) run(ctx context.Context, work func(context.Context) error) e
 	defer t.cancel()
 	heartbeats.Go(func() { sleep.Repeat(ctx, rollout.HeartbeatInterval, func() { t.heartbeat(ctx) }) })
 
-	return work(restart.WithGate(ctx, t.confirmStop))
+	return work(ctx)
 }
 
 // heartbeat reads the Order, which may have a new lease, and renews the report.
@@ -142,7 +144,7 @@ func (t *execution) reportWait(plan joiner.Plan) {
 	}
 }
 
-// confirmStop is the last check before etcd stops (see restart.WithGate). It returns nil if the coordinator is still
+// confirmStop is the last check before etcd stops (see restart.Confirmation). It returns nil if the coordinator is still
 // running, so that etcd may stop.
 func (t *execution) confirmStop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rollout.ConfirmTimeout)

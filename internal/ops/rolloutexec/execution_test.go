@@ -28,7 +28,7 @@ func (w *world) commandProcess(on, signal string) (*fakeHost, context.Context, f
 func TestCommandExitsAtEachStep(t *testing.T) {
 	for _, signal := range []string{"SIGHUP", "SIGKILL"} {
 		for _, name := range []string{"b", "c", "a"} {
-			for _, step := range []string{stepCheck, stepTurn, stepWait, stepGate, stepDown, stepBack} {
+			for _, step := range []string{stepCheck, stepTurn, stepWait, stepConfirm, stepDown, stepBack} {
 				t.Run(fmt.Sprintf("%s as %s %s", signal, name, step), func(t *testing.T) {
 					inWorld(t, "abc", func(w *world) { w.endCommandAt(signal, name, step) })
 				})
@@ -100,7 +100,7 @@ func TestCommandPauses(t *testing.T) {
 		inWorld(t, "abc", func(w *world) {
 			process, ctx, _ := w.commandProcess("a", "")
 			w.onStep = func(_, step string) {
-				if step == stepGate && pauses > 0 {
+				if step == stepConfirm && pauses > 0 {
 					pauses--
 					w.change(func() { process.off = true })
 					time.AfterFunc(rollout.ConfirmTimeout+time.Second, func() { w.change(func() { process.off = false }) })

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -28,8 +29,8 @@ type Handler interface {
 	// It changes nothing. It is called when the Order arrives, and again immediately before Do.
 	Check(context.Context, rollout.Task) (due bool, err error)
 	// Do executes the task, and returns once this host's member is healthy again. Its context is canceled if the
-	// coordinator exits before etcd stops. To stop etcd, Do must call restart.Run with that context.
-	Do(context.Context, rollout.Task) error
+	// coordinator exits before etcd stops. To stop etcd, Do must call restart.Run with that context and the confirmation.
+	Do(context.Context, rollout.Task, restart.Confirmation) error
 }
 
 // HostState holds the keys and handlers that follow from the host's current files. Those files may change while a run of

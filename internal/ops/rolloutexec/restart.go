@@ -47,8 +47,13 @@ func (p RestartHandler) Check(ctx context.Context, task rollout.Task) (due bool,
 	return true, restart.Check(ctx, p.Host, p.Unit)
 }
 
-func (p RestartHandler) Do(ctx context.Context, task rollout.Task) error {
-	_, err := restart.Run(ctx, p.Host, p.Unit, restart.Options{Yes: task.Outage, IfChanged: task.IfChanged, IgnoreLostEndpoints: task.IgnoreLostEndpoints})
+func (p RestartHandler) Do(ctx context.Context, task rollout.Task, confirmation restart.Confirmation) error {
+	_, err := restart.Run(ctx, p.Host, p.Unit, restart.Options{
+		Confirmation:        confirmation,
+		Yes:                 task.Outage,
+		IfChanged:           task.IfChanged,
+		IgnoreLostEndpoints: task.IgnoreLostEndpoints,
+	})
 	return err
 }
 

@@ -61,12 +61,12 @@ type world struct {
 
 // The steps of a host.
 const (
-	stepCheck = "checks its next start"
-	stepTurn  = "begins its step"
-	stepWait  = "waits for the restart lock"
-	stepGate  = "is ready to stop etcd"
-	stepDown  = "has stopped etcd"
-	stepBack  = "is back"
+	stepCheck   = "checks its next start"
+	stepTurn    = "begins its step"
+	stepWait    = "waits for the restart lock"
+	stepConfirm = "is ready to stop etcd"
+	stepDown    = "has stopped etcd"
+	stepBack    = "is back"
 )
 
 type fakeHost struct {
@@ -168,13 +168,13 @@ func (h fakePart) Check(_ context.Context, t rollout.Task) (due bool, err error)
 }
 
 // Do takes no restart lock, so the protocol alone must keep a second member from stopping.
-func (h fakePart) Do(ctx context.Context, _ rollout.Task) (err error) {
+func (h fakePart) Do(ctx context.Context, _ rollout.Task, confirmation restart.Confirmation) (err error) {
 	h.w.onStep(h.name, stepTurn)
 	if err := h.awaitLock(ctx); err != nil {
 		return err
 	}
-	h.w.onStep(h.name, stepGate)
-	if err := restart.PassGate(ctx); err != nil {
+	h.w.onStep(h.name, stepConfirm)
+	if err := confirmation.Await(ctx); err != nil {
 		return err
 	}
 	var during func()

@@ -190,12 +190,14 @@ func (m Member) isDue(ctx context.Context, r Route, step joiner.Version) bool {
 }
 
 // upgradeOneStep replaces this host's etcd by the first package on its route.
-func (m Member) upgradeOneStep(ctx context.Context, f Facts, r Route, acceptOutage bool) error {
-	from, to := r.From.Version, r.Steps[0]
+func (m Member) upgradeOneStep(ctx context.Context, f Facts, r Route, acceptOutage bool, confirmation restart.Confirmation) error {
+	from := r.From.Version
+	to := r.Steps[0]
 	record, _ := m.Packages.Read()
 	if u := record.Upgrade; u != nil && u.To == to.Version && u.Tried && r.From == to { // an earlier run was interrupted just before it finished
 		return m.finish(to)
 	}
+
 	err := m.await(ctx, func(o joiner.Observation) error {
 		f.Observation = o
 		return f.CheckReplacement(to)
@@ -206,8 +208,11 @@ func (m Member) upgradeOneStep(ctx context.Context, f Facts, r Route, acceptOuta
 	if err != nil {
 		return err
 	}
+
 	result, err := restart.Run(ctx, m.Host, m.Unit, restart.Options{
-		Yes: acceptOutage, DryRun: m.DryRun,
+		Confirmation: confirmation,
+		Yes:          acceptOutage,
+		DryRun:       m.DryRun,
 		Before: func(context.Context) error {
 			if err := m.Packages.BeginUpgrade(from, to.Version); err != nil {
 				return exit.WriteFailed(fmt.Errorf("record the upgrade: %w", err))
@@ -315,7 +320,7 @@ func (m Member) Check(ctx context.Context, t rollout.Task) (due bool, err error)
 }
 
 // Do implements rolloutexec.Handler. It upgrades this host to the task's version.
-func (m Member) Do(ctx context.Context, t rollout.Task) error {
+func (m Member) Do(ctx context.Context, t rollout.Task, confirmation restart.Confirmation) error {
 	f, route, step, err := m.plan(ctx, t)
 	if err != nil || !m.isDue(ctx, route, step) {
 		return err
@@ -323,7 +328,7 @@ func (m Member) Do(ctx context.Context, t rollout.Task) error {
 	for _, warning := range route.Warnings {
 		m.Host.Reporter.Log.Warn(format.Printable(warning))
 	}
-	return m.upgradeOneStep(ctx, f, route, t.Outage)
+	return m.upgradeOneStep(ctx, f, route, t.Outage, confirmation)
 }
 
 func (m Member) plan(ctx context.Context, t rollout.Task) (f Facts, r Route, step joiner.Version, err error) {

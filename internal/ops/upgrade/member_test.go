@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -165,6 +166,6 @@ func TestStepFailsOnASettingThatTheNewEtcdLacks(t *testing.T) {
 		if due, err := u.run.Check(u.Context(), task); due || err == nil {
 			u.Errorf("due is %t: %v", due, err)
 		}
-		u.want(untouched(78, "CORRUPT_CHECK"), u.run.Do(u.Context(), task))
+		u.want(untouched(78, "CORRUPT_CHECK"), u.run.Do(u.Context(), task, restart.Local()))
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -214,7 +215,7 @@ func TestUpgradeByTask(t *testing.T) {
 				u.Fatalf("due is %t: %v", due, err)
 			}
 			c.prepare(u)
-			u.want(c.want, u.run.Do(u.Context(), c.task))
+			u.want(c.want, u.run.Do(u.Context(), c.task, restart.Local()))
 			if due, err := u.run.Check(u.Context(), c.task); due != (name == "without consent") || (err != nil) != (!due && c.want.code != 0) {
 				u.Errorf("afterwards, due is %t: %v", due, err)
 			}

@@ -216,7 +216,7 @@ func (r *Run) thisHost(ctx context.Context) error {
 			return err
 		}
 	}
-	err = r.upgradeOneStep(ctx, f, route, r.Yes)
+	err = r.upgradeOneStep(ctx, f, route, r.Yes, restart.Local())
 	r.result.Changed = err == nil
 	return err
 }

@@ -30,7 +30,7 @@ func (unitless) Check(_ context.Context, task rollout.Task) (bool, error) {
 	return !task.IfChanged, nil
 }
 
-func (u unitless) Do(ctx context.Context, task rollout.Task) error {
+func (u unitless) Do(ctx context.Context, task rollout.Task, confirmation restart.Confirmation) error {
 	p := u.h.Settings.Policy
 	p.Restart = &joiner.Restart{Outage: task.Outage}
 	plan, err := u.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
@@ -39,7 +39,7 @@ func (u unitless) Do(ctx context.Context, task rollout.Task) error {
 	if err != nil || plan.Step != joiner.StepDone {
 		return errors.Join(err, errors.New(plan.Text))
 	}
-	if err := restart.PassGate(ctx); err != nil {
+	if err := confirmation.Await(ctx); err != nil {
 		joiner.EndHold(ctx, p, u.h.Last, u.h)
 		return err
 	}
