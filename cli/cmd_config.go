@@ -175,7 +175,7 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 		if h.BucketToken() != nil {
 			return exit.Refused(errors.New("the cluster cannot hold keys for a bucket, because its new hosts need theirs to find it through the token"))
 		}
-		if change[clusterconf.BucketCredentials], err = config.ReadCredentials(cmd.credentials, h.Settings.CAs.RolloutKeys()); err != nil {
+		if change[clusterconf.BucketCredentials], err = config.ReadCredentials(cmd.credentials, h.Settings.SigningKeys()); err != nil {
 			return err
 		}
 	}

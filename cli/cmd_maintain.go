@@ -130,7 +130,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer disconnect()
-	if h.Settings.Secret && h.Settings.Certs == nil {
+	if h.Settings.SecretMode == settings.SecretIssues && h.Settings.Certs == nil {
 		h.Reporter.Warn("this machine has no etcd member to maintain", "run maintain on a member, with its --data-dir if it has no unit")
 	}
 	if !cmd.dryRun { // promote also revokes the permit, but may have run before etcd had data

@@ -92,5 +92,5 @@ func ownMemberOf(ctx context.Context, h *host.Host) (*rolloutexec.OwnMember, err
 	if err != nil {
 		return nil, err
 	}
-	return &rolloutexec.OwnMember{Cluster: d.ClusterID, Keys: rolloutexec.KeysOf(h.Settings).Sign, Get: own.GetSerializable, Close: h.Close}, nil
+	return &rolloutexec.OwnMember{Cluster: d.ClusterID, Keys: h.Settings.SigningKeys(), Get: own.GetSerializable, Close: h.Close}, nil
 }

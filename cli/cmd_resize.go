@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/resize"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -103,9 +104,9 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 		h.Reporter.Log.Warn(err)
 	}
 	report := render.NewResize(s, hostInfos, size, p.Unit)
-	if h.Settings.SignsOnly {
+	if h.Settings.SecretMode == settings.SecretSigns {
 		report.ForSigningSecret(s, size)
 	}
 	report.DryRun = cmd.dryRun
-	return report, resize.Run(ctx, h.Store(s.Cluster.ID), h.Settings.CAs.RolloutKeys(), s.Cluster, size, cmd.dryRun)
+	return report, resize.Run(ctx, h.Store(s.Cluster.ID), h.Settings.SigningKeys(), s.Cluster, size, cmd.dryRun)
 }

@@ -144,8 +144,9 @@ func (all CAs) keysFor(info string) (keys [][]byte) {
 	return keys
 }
 
-// RolloutKeys returns the keys that sign rolling operations and their reports, by the ID of their secret.
-func (all CAs) RolloutKeys() map[string][]byte {
+// SigningKeys returns the keys that sign rolling operations, settings, the manifests of snapshots and most other records,
+// by the ID of their secret. Stored signatures depend on the string from which they are derived, so it must not change.
+func (all CAs) SigningKeys() map[string][]byte {
 	keys := map[string][]byte{}
 	for _, ca := range all {
 		key, err := hkdf.Key(sha256.New, ca.secret.key(), nil, "elastic-etcd 1 order", keySize)

@@ -30,7 +30,7 @@ func BenchmarkSnapshotList(b *testing.B) {
 	for _, m := range manifestsOfAYear() {
 		m.Directory = store.SignedAs()
 		d.must(store.Put(b.Context(), m.Name, []byte{0}))
-		d.must(store.Put(b.Context(), m.Name+".json", m.Sign(secrets.RolloutKeys())))
+		d.must(store.Put(b.Context(), m.Name+".json", m.Sign(secrets.SigningKeys())))
 	}
 	list := cluster.Command{Env: server.Env(), Args: []string{"snapshot", "list", "--secret-file=" + file, server.Location("etcd").String()}}
 	compare(b, "`snapshot list` of a year's bucket", "listing its objects", func() time.Duration {

@@ -50,7 +50,7 @@ func TestResize(t *testing.T) {
 			defer c.Close()
 			lease, err := c.Grant(t.Context(), 600)
 			must(l, err)
-			_, err = c.Put(t.Context(), rollout.CurrentKey, string(rollout.Order{Cluster: id, Title: "restart --all"}.Sign(old.RolloutKeys())), clientv3.WithLease(lease.ID))
+			_, err = c.Put(t.Context(), rollout.CurrentKey, string(rollout.Order{Cluster: id, Title: "restart --all"}.Sign(old.SigningKeys())), clientv3.WithLease(lease.ID))
 			must(l, err)
 			l.WantOutput(hosts[0], 75, "resize 5", `"restart --all" is running`)
 			_, err = c.Revoke(t.Context(), lease.ID)
@@ -62,7 +62,7 @@ func TestResize(t *testing.T) {
 			maintainUntil(l, hosts[0], "", "sign the size 3")
 			key, err := c.Get(t.Context(), joiner.SizeKey)
 			must(l, err)
-			if found := rollout.VerifySize(l.CAs()[1:].RolloutKeys(), id, key.Kvs[0].Value); found.Size != 3 {
+			if found := rollout.VerifySize(l.CAs()[1:].SigningKeys(), id, key.Kvs[0].Value); found.Size != 3 {
 				t.Fatalf("without the old secret, the size is %+v", found)
 			}
 

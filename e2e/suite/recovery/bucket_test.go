@@ -191,7 +191,7 @@ func (s *bucketBackup) remote() backup.Catalog {
 	if err != nil {
 		s.Fatal(err)
 	}
-	return backup.Catalog{Stores: []backup.Store{backup.BucketOfToken(s.store())}, Keys: cas.RolloutKeys()}
+	return backup.Catalog{Stores: []backup.Store{backup.BucketOfToken(s.store())}, Keys: cas.SigningKeys()}
 }
 
 func (s *bucketBackup) latest() backup.Choice {

@@ -202,7 +202,7 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 
 // ErrNoAdmin returns the error for a command that would log in as root with a certificate from the secret, but cannot.
 func ErrNoAdmin(s settings.Settings) error {
-	if s.SignsOnly {
+	if s.SecretMode == settings.SecretSigns {
 		return exit.Usagef("this command needs certificates from the cluster's secret, but this host's secret only signs").
 			WithHint(`use etcdctl with your own certificates and users, or see "Move a running cluster onto a secret" in the manual`)
 	}

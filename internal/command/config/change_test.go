@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -76,6 +77,7 @@ func newRun(t *testing.T, published []etcdapi.Key) Run {
 	if err != nil {
 		t.Fatal(err)
 	}
+	w.Host.Settings.SecretMode = settings.SecretIssues
 	w.Host.Settings.CAs = secret.CAs{ca}
 	for _, k := range published {
 		if err := w.Keys.Put(t.Context(), k); err != nil {

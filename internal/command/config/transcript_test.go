@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/configure"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
@@ -63,6 +64,7 @@ func newCluster(t *testing.T, voters int) *cluster {
 	c := &cluster{World: hosttest.New(t, voters), t: t}
 	ca, err := secret.New().CA()
 	c.must(err)
+	c.Host.Settings.SecretMode = settings.SecretIssues
 	c.Host.Settings.CAs = secret.CAs{ca}
 
 	for _, m := range c.Cluster.Members {
@@ -89,7 +91,7 @@ func (c *cluster) get(key string) []byte {
 	return k.Value
 }
 
-func (c *cluster) keys() signed.Keys { return c.Host.Settings.CAs.RolloutKeys() }
+func (c *cluster) keys() signed.Keys { return c.Host.Settings.SigningKeys() }
 
 func (c *cluster) publish(r clusterconf.Report) {
 	r.Cluster = c.Cluster.ID

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -175,6 +176,7 @@ func (s *simulation) addSecret() {
 		s.Fatal(err)
 	}
 
+	s.Host.Settings.SecretMode = settings.SecretIssues
 	s.Host.Settings.CAs = append(s.Host.Settings.CAs, ca)
 	s.Host.Settings.SigningDir = s.TempDir()
 }

@@ -33,7 +33,7 @@ type Mailbox struct {
 
 // OpenMailbox returns the mailbox of the token in the settings. It sends no request.
 func OpenMailbox(s settings.Settings) (*Mailbox, error) {
-	store, keys := s.Sources.Bootstrap.Bucket, signed.Keys(s.CAs.RolloutKeys())
+	store, keys := s.Sources.Bootstrap.Bucket, s.SigningKeys()
 	if store == nil || len(keys) == 0 {
 		return nil, exit.Usagef("a restore without a login needs a token in a bucket, and the cluster's secret: pass --discovery=s3://... and --secret-file=FILE")
 	}

@@ -48,7 +48,7 @@ func NeverCompacts(root string, s settings.Settings) (never, clientsCannotCompac
 	hasManifest := err == nil || errors.Is(err, fs.ErrPermission)
 	servesKubernetes := hasManifest || strings.Contains(etcd.Get("trusted-ca-file"), "/kubernetes/")
 	// With auth, only root may compact. The flags that client add prints turn the API server's compaction off.
-	clientsCannotCompact = s.Secret || s.Credentials.User != "" || compactionOff.Match(manifest)
+	clientsCannotCompact = s.SecretMode == settings.SecretIssues || s.Credentials.User != "" || compactionOff.Match(manifest)
 	kubernetesCompacts := servesKubernetes && !clientsCannotCompact
 	return !compacts && !unknown && !kubernetesCompacts, clientsCannotCompact
 }

@@ -162,7 +162,7 @@ func describe(s settings.Settings, err error) string {
 	if s.Certs != nil {
 		fmt.Fprintf(&b, "certificates in %s for %s, from before the secret %v\n", s.Certs.Dir, s.Certs.Names[0], s.Certs.LegacySettings)
 	}
-	if s.SignsOnly {
+	if s.SecretMode == settings.SecretSigns {
 		fmt.Fprintf(&b, "only signs, with %d secrets, and keeps its records in %q\n", len(s.CAs), s.MemberDir())
 	}
 	for _, d := range s.Derived {

@@ -59,7 +59,7 @@ func tlsSettings(dir membercerts.Dir) (all []joiner.Setting) {
 
 // withSecret adds the CAs of the secret, and the certificates that this host signs with them.
 func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
-	if !s.Secret {
+	if s.SecretMode != settings.SecretIssues {
 		return s, nil
 	}
 	if err := c.secretErr; err != nil {
@@ -102,7 +102,7 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 // still run the read-only commands.
 func (c completed) withSigningSecret(s settings.Settings) (settings.Settings, error) {
 	const flag = "signing-secret-file"
-	if !s.SignsOnly {
+	if s.SecretMode != settings.SecretSigns {
 		return s, nil
 	}
 	source, err := c.options.Fleet.ReadSecret()
@@ -124,16 +124,16 @@ func (c completed) withSigningSecret(s settings.Settings) (settings.Settings, er
 
 // withInMemoryCerts lets this command sign its own client certificates in memory, unless certificate files are configured.
 // The command therefore needs no write permission, and works even if the certificates on disk have expired.
-func (c completed) withInMemoryCerts(s settings.TLS) (settings.TLS, error) {
+func (c completed) withInMemoryCerts(s settings.TLS, cas secret.CAs) (settings.TLS, error) {
 	o := c.options
 	admin, member := c.filesOfSecret()
 	if o.Client.Cert == "" {
-		s.Client, s.ClientTLS = admin, s.CAs.ClientTLS(secret.Admin())
+		s.Client, s.ClientTLS = admin, cas.ClientTLS(secret.Admin())
 	}
 	peerCert, _ := c.conf.Lookup("peer-cert-file")
 	etcdHasOwnCert := peerCert.Text != "" && peerCert.From != etcdconf.Derived
 	if o.Peer.Cert == "" && !etcdHasOwnCert {
-		s.Peer, s.PeerTLS = member, s.CAs.ClientTLS(secret.Member())
+		s.Peer, s.PeerTLS = member, cas.ClientTLS(secret.Member())
 	}
 	for _, config := range []*tls.Config{s.ClientTLS, s.PeerTLS} {
 		if config != nil && o.Client.CA != "" {

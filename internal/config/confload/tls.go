@@ -25,7 +25,7 @@ func (c completed) withTLS(s settings.Settings) (_ settings.Settings, err error)
 	if s, err = c.withSecret(s); err != nil {
 		return s, err
 	}
-	if s.TLS, err = c.withClientCerts(s.TLS); err != nil {
+	if s.TLS, err = c.withClientCerts(s.TLS, s.Identity); err != nil {
 		return s, err
 	}
 	return s, c.checkPrivate("secret-file", c.options.Fleet.SecretFile)
@@ -66,7 +66,7 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 		}
 	}
 	var err error
-	if s.TLS, err = c.withClientCerts(s.TLS); err != nil {
+	if s.TLS, err = c.withClientCerts(s.TLS, s.Identity); err != nil {
 		return s, err
 	}
 	s.OwnCerts, s.Dialer = c.peerFilesToCheck(), dialer(c.conf, c.options, s.Policy.PeerURLs)
@@ -79,14 +79,14 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 
 // withClientCerts selects the client certificates for this command's requests. In order of preference, they come from
 // the flags, from the secret, or from etcd's own files.
-func (c completed) withClientCerts(t settings.TLS) (settings.TLS, error) {
+func (c completed) withClientCerts(t settings.TLS, id settings.Identity) (settings.TLS, error) {
 	t = withPeerAccess(t, c.conf, c.options)
-	if t.IssuesCertificates() {
+	if id.IssuesCertificates() {
 		var err error
-		if t, err = c.withInMemoryCerts(t); err != nil {
+		if t, err = c.withInMemoryCerts(t, id.CAs); err != nil {
 			return t, err
 		}
-		c.addFallbacks(t)
+		c.addFallbacks(t, id)
 		t.OwnCAFiles = c.ownCAFiles()
 	}
 	return withClientFiles(t, c.conf), nil
@@ -163,10 +163,10 @@ func isClientOf(roots *x509.CertPool, cert, key string) bool {
 
 // addFallbacks lets this command reach members that do not accept certificates from the current secret. Such members still
 // use another CA, or a secret that was removed from the secret file too early.
-func (c completed) addFallbacks(s settings.TLS) {
+func (c completed) addFallbacks(s settings.TLS, id settings.Identity) {
 	o := c.options
 	admin, member := c.filesOfSecret()
-	if s.Certs == nil || len(s.Certs.Trusted()) == len(s.CAs) {
+	if id.Certs == nil || len(id.Certs.Trusted()) == len(id.CAs) {
 		admin, member = etcdapi.TLSFiles{}, etcdapi.TLSFiles{}
 	}
 	clients, peers := []etcdapi.TLSFiles{admin}, []etcdapi.TLSFiles{member, o.Peer, o.Client}

@@ -45,7 +45,7 @@ func withPort(address string, port int) string {
 // peerScheme returns the scheme for a peer address that has none. It is the scheme of this host's peer URL. On a host
 // without a peer URL, it is https if any TLS setting is given.
 func (s Settings) peerScheme() string {
-	usesTLS := s.Secret || s.Client != etcdapi.TLSFiles{} || s.Peer != etcdapi.TLSFiles{} || s.PeerAutoTLS
+	usesTLS := s.SecretMode == SecretIssues || s.Client != etcdapi.TLSFiles{} || s.Peer != etcdapi.TLSFiles{} || s.PeerAutoTLS
 	if !s.Policy.Announces && usesTLS {
 		return "https"
 	}

@@ -2,17 +2,11 @@ package settings
 
 import (
 	"crypto/tls"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/rotation"
-	"github.com/sttts/elastic-etcd/internal/rules/signed"
-	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -72,37 +66,4 @@ func StoreTLS(files etcdapi.TLSFiles, endpoints []string) (*tls.Config, error) {
 		return nil, nil
 	}
 	return files.Load()
-}
-
-// IgnoredSecret describes a line of the secret file with a secret that the cluster has dropped. It is not a configuration
-// error, because the host works without that secret. The zero value means that there is no such line.
-type IgnoredSecret struct{ ID, Warning string }
-
-// IgnoreDropped removes a dropped secret from CAs, unless it is the only secret. It returns a warning about that secret,
-// or "" if CAs is unchanged.
-func (t *TLS) IgnoreDropped(dropped secret.Dropped) (warning string) {
-	warning = rotation.IgnoredLine(t.SecretFile, t.CAs, dropped)
-	if warning != "" {
-		t.IgnoredSecret = IgnoredSecret{t.CAs[slices.IndexFunc(t.CAs, dropped.Has)].ID, warning}
-		t.CAs = t.CAs.Except(dropped)
-	}
-	return warning
-}
-
-// ManifestKeys returns the keys for the manifests of snapshots. A secret that cannot be used is an error, because it
-// would otherwise turn the verification off.
-func (s Settings) ManifestKeys(formerSecretFile string) (signed.Keys, error) {
-	if s.HasSecret() && !s.CanSign() {
-		return nil, exit.Refused(errors.New("snapshots in a bucket are signed with the secret, which cannot be used: " +
-			"to see why, run elastic-etcd check-config as root"))
-	}
-	keys := s.CAs.RolloutKeys()
-	if formerSecretFile != "" {
-		former, err := secret.ReadFile(formerSecretFile)
-		if err != nil {
-			return nil, exit.Usagef("--former-secret-file: %w", err)
-		}
-		maps.Copy(keys, former.RolloutKeys())
-	}
-	return keys, nil
 }

@@ -114,7 +114,7 @@ func (f FleetOptions) ReadSecret() (secret.Source, error) {
 func (f FleetOptions) SecretPath() string { return cmp.Or(f.SecretFile, f.SigningSecretFile) }
 
 // SignsOnly reports whether the secret only signs elastic-etcd's records, and has no effect on etcd's settings.
-func (f FleetOptions) SignsOnly() bool { return f.SecretFile == "" && f.SigningSecretFile != "" }
+func (f FleetOptions) SignsOnly() bool { return f.secretMode() == SecretSigns }
 
 // Given reports whether --secret-file, --address or --hosts is set. Each of them makes elastic-etcd derive etcd's
 // settings.

@@ -19,10 +19,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
-	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
-	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -37,6 +35,7 @@ type Settings struct {
 	Sources    Sources
 	Endpoints  []string // client URLs from --endpoints
 	ClientPort int
+	Identity
 	TLS
 	EtcdConf             etcdconf.Config  // etcd's settings, with the derived ones
 	OwnClientURLs        []string         // the client URLs that etcd advertises, if known
@@ -88,43 +87,16 @@ func (s Settings) KeyCopy() backup.KeyCopy {
 	return backup.KeyCopy{Dir: statedir.KeysDir(s.HistoryDir), DataDir: s.Policy.DataDir}
 }
 
-// TLS are the certificates of a command and of this host's etcd, and the secret that they come from.
+// TLS are the certificates of a command and of this host's etcd.
 type TLS struct {
 	Client             etcdapi.TLSFiles    // for requests to client ports
 	Peer               etcdapi.TLSFiles    // for requests to peer ports
 	OwnCerts           preflight.Files     // the TLS files that this host's etcd presents to its peers
 	PeerAutoTLS        bool                // the peer ports have self-signed certificates
 	Dialer             *etcdapi.PeerDialer // how this host's etcd connects to its peers; nil unless it is about to start
-	Secret             bool                // --secret-file is given
-	SignsOnly          bool                // --signing-secret-file is given instead
-	SigningDir         string              // with SignsOnly, what Certs.Dir would be; "" if the host is not a member
-	SecretFile         string              // the name of the secret's file in messages
-	CAs                secret.CAs          // from that file, without dropped secrets; nil if there is no usable file
-	IgnoredSecret      IgnoredSecret       // a dropped secret that is still in the file
-	Certs              *membercerts.Host   // the certificates of this host's etcd; nil unless IssuesCertificates, or if the host is not a member
 	BalancerName       string              // the first of --cert-names, by which the applications of a group connect
 	ClientTLS, PeerTLS *tls.Config         // signed in memory; if nil, Client and Peer are read
 	OwnCAFiles         []string            // the files with a CA that etcd and this command trust in addition to the secret
-}
-
-// HasSecret reports whether a secret is configured, even if it cannot be read.
-func (t TLS) HasSecret() bool { return t.Secret || t.SignsOnly }
-
-// CanSign reports whether this command can sign and verify elastic-etcd's records.
-func (t TLS) CanSign() bool { return t.CAs != nil }
-
-// IssuesCertificates reports whether etcd's certificates come from the secret, so that this command can log in with one.
-func (t TLS) IssuesCertificates() bool { return t.CanSign() && !t.SignsOnly }
-
-// SignsAsMember reports whether this host can take part in rolling operations and share the cluster's settings.
-func (t TLS) SignsAsMember() bool { return t.MemberDir() != "" }
-
-// MemberDir returns the directory for what a member with a secret keeps between runs, or "" on any other host.
-func (t TLS) MemberDir() string {
-	if t.Certs != nil {
-		return string(t.Certs.Dir)
-	}
-	return t.SigningDir
 }
 
 // Read validates the options of a host that is a member or wants to join. root is the directory
@@ -143,14 +115,14 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	s := Settings{
 		Endpoints:      o.endpoints(),
 		ClientPort:     o.Sources.ClientPort,
-		TLS:            TLS{Client: o.Client, Peer: o.peerFiles(), PeerAutoTLS: o.PeerAutoTLS, Secret: o.Fleet.SecretFile != ""},
+		TLS:            TLS{Client: o.Client, Peer: o.peerFiles(), PeerAutoTLS: o.PeerAutoTLS},
+		Identity:       Identity{SecretMode: o.Fleet.secretMode()},
 		OwnClientURLs:  o.OwnClientURLs,
 		Bucket:         bucket.Config{Env: env, Root: root},
 		Timeout:        o.Timeout,
 		HistoryDir:     o.HistoryDir,
 		TrustsUnsigned: o.TrustUnsigned,
 	}
-	s.SignsOnly = o.Fleet.SignsOnly()
 	if s.ClientPort < 1 || s.ClientPort > 65535 {
 		return s, exit.Usagef("--client-port=%d is not a port (1 to 65535)", s.ClientPort).About("client-port")
 	}
@@ -248,7 +220,7 @@ func (s Settings) BootstrapConfig() joiner.EtcdConfig {
 func (s Settings) ReadOnly() Settings {
 	s.WaitsForAllAddresses = true
 	hasSource := s.Sources.Bootstrap.Flag != "" || len(s.Sources.Hints) > 0
-	findsBySecret := s.Secret && hasSource
+	findsBySecret := s.SecretMode == SecretIssues && hasSource
 	namesCluster := len(s.Endpoints) > 0 || findsBySecret
 	if namesCluster && !s.Policy.Announces {
 		s.Policy.PeerURLs = nil

@@ -52,7 +52,8 @@ func newMemberOf(t *testing.T, voters int) *member {
 	cas, err := secret.ReadFile(filepath.Join(dir, "secret"))
 	must(t, err)
 	w := hosttest.New(t, voters)
-	m := &member{World: w, t: t, file: statedir.ClusterSettingsOf(dir, "etcd.service"), keys: cas.RolloutKeys()}
+	m := &member{World: w, t: t, file: statedir.ClusterSettingsOf(dir, "etcd.service"), keys: cas.SigningKeys()}
+	w.Host.Settings.SecretMode = settings.SecretIssues
 	w.Host.Settings.CAs = cas
 	w.Host.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(dir), CAs: cas}
 	w.Host.Settings.Cluster.File = m.file

@@ -86,7 +86,7 @@ func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) error
 	}
 
 	login := next.Bucket
-	keys, err := clusterconf.DecryptCredentials(next.CAs.RolloutKeys(), next.Cluster.Values[clusterconf.BucketCredentials])
+	keys, err := clusterconf.DecryptCredentials(next.SigningKeys(), next.Cluster.Values[clusterconf.BucketCredentials])
 	if err == nil && next.HostValues[clusterconf.BucketCredentials].Source == clusterconf.FromCluster { // they are not in their file yet
 		login.Env = slices.Concat(environ.Vars{"AWS_ACCESS_KEY_ID=" + keys.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + keys.SecretAccessKey}, login.Env)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
-	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/confstore"
@@ -31,7 +30,7 @@ type Member struct {
 // StoreOf returns the settings of a cluster, for a host that requires the same signatures as for a rolling operation.
 func StoreOf(h *host.Host, c joiner.Cluster) confstore.Store {
 	store := h.SettingsStore(c)
-	store.Required = rolloutexec.KeysOf(h.Settings).Require
+	store.Required = h.Settings.RequiredKeys()
 	return store
 }
 
@@ -95,7 +94,7 @@ func (m Member) Sync(ctx context.Context, s joiner.Status, o SyncOptions) (actio
 // save writes this host's copy, and acts on the changes that the next run of a timer would not pick up.
 func (m Member) save(ctx context.Context, s joiner.Status, before, own clusterconf.Copy) error {
 	settings := m.Host.Settings
-	if err := settings.Cluster.File.Save(own, settings.CAs.RolloutKeys()); err != nil {
+	if err := settings.Cluster.File.Save(own, settings.SigningKeys()); err != nil {
 		return exit.WriteFailed(err)
 	}
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -47,6 +48,7 @@ func TestRecordNeedsBothSignaturesDuringARotation(t *testing.T) {
 	m := newMember(t)
 	next, err := secret.New().CA()
 	must(t, err)
+	m.World.Host.Settings.SecretMode = settings.SecretIssues
 	m.World.Host.Settings.CAs = append(m.World.Host.Settings.CAs, next)
 	m.put(clusterconf.RecordKey, m.record(1).Sign(m.keys))
 

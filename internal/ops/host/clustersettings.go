@@ -25,7 +25,7 @@ type settingsFetch struct {
 
 // SettingsStore returns the settings of a cluster, for a host that accepts a signature with any of its secrets.
 func (h *Host) SettingsStore(c joiner.Cluster) confstore.Store {
-	return confstore.Store{Etcd: h.Store(c.ID), Cluster: c, Keys: h.Settings.CAs.RolloutKeys()}
+	return confstore.Store{Etcd: h.Store(c.ID), Cluster: c, Keys: h.Settings.SigningKeys()}
 }
 
 // fetchSettings gives a host that is about to join a copy of the cluster's settings. It discards an earlier copy, which may

@@ -24,7 +24,7 @@ func (h *Host) updateProofOffer(d joiner.Decision) {
 		return
 	}
 
-	if err := h.proofs.prover.Offer(exchange.Own, h.Settings.CAs.RolloutKeys(), d.Policy.PeerURLs); err != nil {
+	if err := h.proofs.prover.Offer(exchange.Own, h.Settings.SigningKeys(), d.Policy.PeerURLs); err != nil {
 		h.warnOnce("proof", fmt.Sprintf("this host cannot prove to the others that it has no data, so they wait for --dead-after: %v", err))
 	}
 }
@@ -39,7 +39,7 @@ func (h *Host) startAskingProofs(ctx context.Context) <-chan []joiner.EmptyHost 
 
 	go func() {
 		var hosts []joiner.EmptyHost
-		for _, proof := range firststart.AskProofs(ctx, h.Settings.CAs.RolloutKeys(), h.proofs.others) {
+		for _, proof := range firststart.AskProofs(ctx, h.Settings.SigningKeys(), h.proofs.others) {
 			hosts = append(hosts, proof.Host)
 		}
 		found <- hosts

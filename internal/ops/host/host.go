@@ -137,7 +137,7 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	}
 
 	if token := h.BucketToken(); token != nil {
-		token.Keys = func() signed.Keys { return h.Settings.CAs.RolloutKeys() } // a secret may turn out to be dropped
+		token.Keys = func() signed.Keys { return h.Settings.SigningKeys() } // a secret may turn out to be dropped
 	}
 
 	c, err := etcdapi.New(etcdapi.Config{
@@ -153,7 +153,7 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 		Own:          s.Policy.PeerURLs,
 		Thorough:     s.WaitsForAllAddresses,
 		Records:      trustedRecords(s),
-		SizeKeys:     s.CAs.RolloutKeys(),
+		SizeKeys:     s.SigningKeys(),
 	})
 	if err != nil {
 		return nil, exit.Usagef("%w", err)

@@ -40,7 +40,7 @@ func (h *Host) addUpgradeFacts(ctx context.Context, o *joiner.Observation) {
 		if c.MayHaveV2() && !o.LeavesV2(*c) { // otherwise addStartFacts has already fetched it
 			c.V2 = h.Probes.V2Data(ctx, c.ID)
 		}
-		if err := addReadiness(ctx, h.Store(c.ID), h.Settings.CAs.RolloutKeys(), c); err != nil {
+		if err := addReadiness(ctx, h.Store(c.ID), h.Settings.SigningKeys(), c); err != nil {
 			c.UpgradeObstacle = "this host cannot read whether the members are ready: " + err.Error()
 			continue
 		}

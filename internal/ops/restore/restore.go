@@ -159,7 +159,7 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 	timeline := []revbump.Edit{{Key: catalog.TimelineKey, Value: string(fork.timeline.Value())}}
 	program := p.Program
 	program.Edits = p.alarmEdits(p.quota(s), log)
-	program.Edits.Keys = slices.Concat(timeline, p.Elections.Edits(), p.sizeEdits(s.CAs.RolloutKeys(), plan.Cluster, log),
+	program.Edits.Keys = slices.Concat(timeline, p.Elections.Edits(), p.sizeEdits(s.SigningKeys(), plan.Cluster, log),
 		p.settingsEdits(s, plan.Cluster, log))
 	program.Owner = s.Next.Owner()
 	program.Receipt = p.receipt
@@ -181,7 +181,7 @@ func (b Built) Place(ctx context.Context) error {
 	if err := b.staged.Place(); err != nil {
 		return notRestored(err)
 	}
-	b.fork.record(ctx, b.Host.Settings.CAs.RolloutKeys(), b.Host.Reporter.Log)
+	b.fork.record(ctx, b.Host.Settings.SigningKeys(), b.Host.Reporter.Log)
 	return nil
 }
 

@@ -34,7 +34,7 @@ func (r Opened) restoredSettings(s settings.Settings, log *logrus.Logger) cluste
 	keys, err := s.ManifestKeys(r.FormerSecretFile)
 	if err != nil {
 		log.Warn(err)
-		keys = s.CAs.RolloutKeys()
+		keys = s.SigningKeys()
 	}
 	var newest clusterconf.Record
 	for _, stored := range [][]byte{r.stored.settings, r.whole.settings} {
@@ -78,7 +78,7 @@ func (r Opened) settingsEdits(s settings.Settings, restored joiner.ID, log *logr
 	if len(s.Policy.Unrelated) > 0 {
 		log.Info("with --unrelated, those settings have no bucket and no keys for one, so that this cluster does not write to the bucket of the original")
 	}
-	return []revbump.Edit{{Key: clusterconf.RecordKey, Value: string(r.recordFor(restored).Sign(s.CAs.RolloutKeys()))}}
+	return []revbump.Edit{{Key: clusterconf.RecordKey, Value: string(r.recordFor(restored).Sign(s.SigningKeys()))}}
 }
 
 // saveSettings gives this host its copy. That is confirmed, because no other member could know a newer one.
@@ -87,5 +87,5 @@ func (r Opened) saveSettings(s settings.Settings, restored joiner.ID) error {
 	if file == "" || !r.record.Exists() {
 		return nil
 	}
-	return cmp.Or(file.Save(clusterconf.Copy{Record: r.recordFor(restored), Confirmed: true}, s.CAs.RolloutKeys()), file.ClearPending())
+	return cmp.Or(file.Save(clusterconf.Copy{Record: r.recordFor(restored), Confirmed: true}, s.SigningKeys()), file.ClearPending())
 }

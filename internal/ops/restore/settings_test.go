@@ -34,10 +34,10 @@ func TestSettingsOfRestoredCluster(t *testing.T) {
 	formerFile, former := newSecret(t)
 	record := func(cas secret.CAs, cluster joiner.ID, generation uint64) clusterconf.Record {
 		return clusterconf.Record{Cluster: cluster, Generation: generation, Values: clusterconf.Values{clusterconf.Quota: "3000000000", clusterconf.Bucket: "s3://b",
-			clusterconf.BucketCredentials: clusterconf.EncryptCredentials(cas.RolloutKeys(), clusterconf.Credentials{AccessKeyID: "id", SecretAccessKey: "key"})}}
+			clusterconf.BucketCredentials: clusterconf.EncryptCredentials(cas.SigningKeys(), clusterconf.Credentials{AccessKeyID: "id", SecretAccessKey: "key"})}}
 	}
 	stored := func(cas secret.CAs, cluster joiner.ID, generation uint64) []byte {
-		return record(cas, cluster, generation).Sign(cas.RolloutKeys())
+		return record(cas, cluster, generation).Sign(cas.SigningKeys())
 	}
 	for name, c := range map[string]struct {
 		inSnapshot, beforeRewind []byte
@@ -78,7 +78,7 @@ func TestSettingsOfRestoredCluster(t *testing.T) {
 		if c.want == 0 {
 			continue
 		}
-		fetched, mustWrite := clusterconf.Copy{}.Reconcile(restored, current.RolloutKeys(), current.RolloutKeys(), []byte(edits[0].Value))
+		fetched, mustWrite := clusterconf.Copy{}.Reconcile(restored, current.SigningKeys(), current.SigningKeys(), []byte(edits[0].Value))
 		if fetched.Generation != c.want || mustWrite || !own.Confirmed || own.Cluster != restored || r.quota(s).Bytes != 3e9 {
 			t.Errorf("%s: the copy is %+v, the record is %+v, and %s", name, own, fetched, r.quota(s))
 		}

@@ -78,7 +78,7 @@ func (s *site) write(path, text string) {
 	s.must(err)
 }
 
-func (s *site) keys() signed.Keys { return s.settings.CAs.RolloutKeys() }
+func (s *site) keys() signed.Keys { return s.settings.SigningKeys() }
 
 // save writes one revision, and chooses its snapshot.
 func (s *site) save(changes ...string) {

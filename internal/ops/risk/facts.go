@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
@@ -119,7 +120,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	g := &gathering{facts: Facts{
 		Now: time.Now(), Status: s, NoMemberAnswers: s.Voters == 0 && o.Disk.MemberID != 0 && !denied, Failures: o.Failures, Disk: o.Disk,
 		ElectionTimeout: host.ElectionTimeout(h.Settings.EtcdConf), Size: p.Size, Group: p.Group,
-		HasSecret: h.Settings.IssuesCertificates(), SignsOnly: h.Settings.SignsOnly, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
+		HasSecret: h.Settings.IssuesCertificates(), SignsOnly: h.Settings.SecretMode == settings.SecretSigns, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
 		Units: map[string]generator.State{}, Vitals: map[joiner.ID]etcdapi.Vitals{},
 		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{}, RoundTrip: map[joiner.ID]time.Duration{},
 	}}

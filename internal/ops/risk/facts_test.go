@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -30,7 +31,10 @@ func TestGatherDoesNotChangeTheSettings(t *testing.T) {
 	_ = w.Keys.Put(t.Context(), etcdapi.Key{Name: rotation.DroppedKey, Value: record})
 
 	s := w.Host.Settings
-	s.CAs, s.Certs, s.Backup.Dir = cas, &membercerts.Host{Dir: membercerts.Dir(t.TempDir()), CAs: cas}, t.TempDir()
+	s.SecretMode = settings.SecretIssues
+	s.CAs = cas
+	s.Certs = &membercerts.Host{Dir: membercerts.Dir(t.TempDir()), CAs: cas}
+	s.Backup.Dir = t.TempDir()
 	h, err := host.New(s, w.Host.Reporter)
 	if err != nil {
 		t.Fatal(err)

@@ -47,7 +47,7 @@ func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Tar
 func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, on catalog.Timeline, previous hostinfo.Host) hostinfo.Host {
 	p, current := own.Policy, previous
 	current.DeclinesAuth = own.DeclinesAuth
-	secretUnread := own.Secret && own.CAs == nil
+	secretUnread := own.SecretMode == settings.SecretIssues && own.CAs == nil
 	if !secretUnread {
 		current.DroppedSecret = own.IgnoredSecret.ID
 		never, _ := confload.NeverCompacts("/", own)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -39,7 +40,7 @@ func ReadSettings(ctx context.Context, h *host.Host, s joiner.Status) (f Setting
 	f.Record = stored.Newest.Record
 	f.Disagreements = clusterconf.Disagreements(f.Record, s.Cluster.Members, stored.Reports)
 	f.AllReport = len(stored.Reports) == len(s.Cluster.Members)
-	if h.Settings.SignsOnly {
+	if h.Settings.SecretMode == settings.SecretSigns {
 		f.OtherSecrets = stored.OtherSecrets
 	}
 	f.IsKnown = true

@@ -63,7 +63,7 @@ func (f Participant) Run(ctx context.Context, log *logrus.Logger, store etcdapi.
 	r := participation{
 		Participant: f,
 		store:       store,
-		keys:        KeysOf(s),
+		keys:        KeysOf(s.Identity),
 		log:         log,
 		disk:        statedir.LastRolloutIn(s.MemberDir()),
 		rule:        rollout.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID},

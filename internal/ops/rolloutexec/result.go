@@ -110,7 +110,7 @@ func InProgress(ctx context.Context, log *logrus.Logger, store etcdapi.Store, ow
 	}
 
 	values, _ := readValues(ctx, store)
-	progress, err := rollout.ProgressIn(KeysOf(own).Require, s.Cluster.ID, values)
+	progress, err := rollout.ProgressIn(own.RequiredKeys(), s.Cluster.ID, values)
 	if err != nil {
 		log.Warnf("the rolling operation in the key %s is ignored on this host, because %v", rollout.CurrentKey, err)
 	}

@@ -13,7 +13,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"maps"
 	"sync"
 	"time"
 
@@ -25,9 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
-	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
-	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -109,7 +106,7 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 		store:        h.Store(status.Cluster.ID),
 		log:          h.Reporter.Log,
 		timeout:      h.Settings.Timeout,
-		keys:         func() Keys { return KeysOf(h.Settings) },
+		keys:         func() Keys { return KeysOf(h.Settings.Identity) },
 		checkPatroni: h.Patroni().CheckAll,
 		disk:         disk,
 		runMaintain:  runMaintain,
@@ -263,22 +260,7 @@ func temporaryByDefault(err error) error {
 // hosts.
 type Keys struct{ Sign, Require signed.Keys }
 
-// KeysOf returns the keys of all secrets in the secret file. A signature is required for each of them, with one
-// exception during a rotation: the old secret, once this host's certificate shows that the host has switched away from
-// it. Other hosts may have dropped the old secret already. Someone who has stolen it gains nothing, because a signature
-// for the new secret is still required.
-func KeysOf(s settings.Settings) Keys {
-	k := Keys{Sign: s.CAs.RolloutKeys()}
-	k.Require = maps.Clone(k.Sign)
-	if s.Certs == nil {
-		return k
-	}
-	cert := s.Certs.Dir.Certificate(membercerts.MemberFile)
-	if cert == nil {
-		return k
-	}
-	if signer, former := s.CAs.SignerOf(cert), secret.FormerOf(cert); signer != nil && signer.ID != former {
-		delete(k.Require, former)
-	}
-	return k
+// KeysOf returns a host's current keys.
+func KeysOf(id settings.Identity) Keys {
+	return Keys{Sign: id.SigningKeys(), Require: id.RequiredKeys()}
 }

@@ -112,5 +112,5 @@ func MigratesFromHTTP(s settings.Settings, members []joiner.Member) bool {
 	}
 	uses := func(m joiner.Member) bool { return slices.ContainsFunc(slices.Concat(m.PeerURLs, m.ClientURLs), plain) }
 	anyPlain := slices.ContainsFunc(s.Policy.PeerURLs, plain) || slices.ContainsFunc(members, uses)
-	return s.Secret && anyPlain
+	return s.SecretMode == settings.SecretIssues && anyPlain
 }

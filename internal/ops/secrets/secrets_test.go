@@ -28,6 +28,7 @@ func rotating(t *testing.T) (w *hosttest.World, s joiner.Status, cas secret.CAs)
 		cas = append(cas, ca)
 	}
 	w = hosttest.New(t, 3)
+	w.Host.Settings.SecretMode = settings.SecretIssues
 	w.Host.Settings.CAs, w.Host.Settings.Certs = cas, &membercerts.Host{Dir: membercerts.Dir(t.TempDir()), CAs: cas}
 	return w, joiner.Status{Quorum: true, Cluster: joiner.Cluster{ID: w.Cluster.ID}}, cas
 }
@@ -74,12 +75,12 @@ func TestOnlyValidKeysAreSignedAgain(t *testing.T) {
 		}
 		marker := joiner.Recovered{Succession: joiner.SuccessionKeys(signer.SuccessionKeys()).Sign(joiner.Succession{Cluster: id, Of: 8})}
 		_ = w.Keys.Put(ctx, etcdapi.Key{Name: joiner.RestoredKeys + "9", Value: []byte(marker.Value())})
-		_ = w.Keys.Put(ctx, etcdapi.Key{Name: joiner.SizeKey, Value: rollout.SignSize(signer.RolloutKeys(), id, 5)})
+		_ = w.Keys.Put(ctx, etcdapi.Key{Name: joiner.SizeKey, Value: rollout.SignSize(signer.SigningKeys(), id, 5)})
 		if err := errors.Join(w.Host.Secrets().ResignSize(ctx, id), w.Host.Secrets().ResignSuccession(ctx, id)); err != nil {
 			t.Fatal(err)
 		}
 		key, _ := w.Keys.Get(ctx, joiner.SizeKey)
-		size := rollout.VerifySize(cas[1:].RolloutKeys(), id, key.Value)
+		size := rollout.VerifySize(cas[1:].SigningKeys(), id, key.Value)
 		if (size.Size == 5) != isValid || (key.Revision > 2) != isValid {
 			t.Errorf("valid %t: the new secret finds %+v at revision %d", isValid, size, key.Revision)
 		}
@@ -103,7 +104,9 @@ func TestMigratesFromHTTP(t *testing.T) {
 		{false, "http://192.0.2.1:2379", false},
 	} {
 		var s settings.Settings
-		s.Secret = c.hasSecret
+		if c.hasSecret {
+			s.SecretMode = settings.SecretIssues
+		}
 		if got := secrets.MigratesFromHTTP(s, []joiner.Member{{ClientURLs: []string{c.url}}}); got != c.want {
 			t.Errorf("%+v: %t", c, got)
 		}

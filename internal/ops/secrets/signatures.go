@@ -48,7 +48,7 @@ func (sm Manager) ResignSuccession(ctx context.Context, cluster joiner.ID) error
 // rotation drops one of them. It writes nothing if there is no size, if the size is invalid, or if it already has all
 // the signatures.
 func (sm Manager) ResignSize(ctx context.Context, cluster joiner.ID) error {
-	store, keys := sm.Store(cluster), sm.Settings.CAs.RolloutKeys()
+	store, keys := sm.Store(cluster), sm.Settings.SigningKeys()
 	const tries = 3 // the other hosts sign it, too
 	for range tries {
 		key, err := store.Get(ctx, joiner.SizeKey)

@@ -141,7 +141,7 @@ func (o Observer) newest(ctx context.Context, to backup.Config, t catalog.Timeli
 	if err != nil {
 		return none, err
 	}
-	return backup.Newest(ctx, store, o.Settings.CAs.RolloutKeys(), t, time.Now())
+	return backup.Newest(ctx, store, o.Settings.SigningKeys(), t, time.Now())
 }
 
 // withFrequent returns f.Direct with the state of the frequent snapshots at a destination. If that cannot be read, the last
@@ -167,7 +167,7 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Config, f catalog.
 		if err != nil {
 			return none, err
 		}
-		return frequent.Inspect(ctx, store, o.Settings.CAs.RolloutKeys(), f.Timeline.ID)
+		return frequent.Inspect(ctx, store, o.Settings.SigningKeys(), f.Timeline.ID)
 	})
 	r.Confirmed = found.Newest.Confirmed
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -31,6 +32,7 @@ func TestSnapshotIsPlannedUnlessAllAreUpgraded(t *testing.T) {
 	} {
 		onHost(t, name, 3, func(u *upgrading) {
 			var out strings.Builder
+			u.Host.Settings.SecretMode = settings.SecretIssues
 			u.Host.Settings.CAs = secret.CAs{ca}
 			u.Host.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(u.TempDir()), CAs: secret.CAs{ca}}
 			u.Boot()

@@ -30,7 +30,7 @@ type Readiness struct {
 
 // ReadinessOn returns the Readiness of a host's member. It sends no request.
 func ReadinessOn(h *host.Host, s joiner.Status) Readiness {
-	return Readiness{status: s, policy: h.Settings.Policy, keys: h.Settings.CAs.RolloutKeys(), store: h.Store(s.Cluster.ID), v2Data: h.Probes.V2Data}
+	return Readiness{status: s, policy: h.Settings.Policy, keys: h.Settings.SigningKeys(), store: h.Store(s.Cluster.ID), v2Data: h.Probes.V2Data}
 }
 
 func (r Readiness) nextVersion() joiner.Version { return nextMinor(r.status.Cluster.Version) }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
@@ -99,6 +100,7 @@ func (u *upgrading) crashOnce() {
 func (u *upgrading) addSecret() {
 	ca, err := secret.New().CA()
 	u.must(err)
+	u.Host.Settings.SecretMode = settings.SecretIssues
 	u.Host.Settings.CAs = secret.CAs{ca}
 	u.Host.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(u.TempDir()), CAs: secret.CAs{ca}}
 }

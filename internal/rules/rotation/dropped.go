@@ -38,7 +38,7 @@ func VerifyRetiring(cas secret.CAs, stored []byte) secret.Dropped {
 }
 
 func verifyEntries(cas secret.CAs, stored []byte, entriesOf func(record) secret.Dropped) secret.Dropped {
-	keys := cas.RolloutKeys()
+	keys := cas.SigningKeys()
 	for _, ca := range cas {
 		r, err := records.Verify[record](signed.Keys{ca.ID: keys[ca.ID]}, records.DroppedSecrets, stored)
 		if err == nil && !r.Dropped.HasID(ca.ID) && !entriesOf(r).HasID(ca.ID) {
@@ -59,7 +59,7 @@ func SignDropped(cas secret.CAs, d secret.Dropped, retiring ...secret.Revocation
 	if len(d)+len(retiring) == 0 {
 		return nil
 	}
-	return signed.SignJSON(cas.RolloutKeys(), records.DroppedSecrets.Kind, record{d[max(0, len(d)-maxRecorded):], retiring})
+	return signed.SignJSON(cas.SigningKeys(), records.DroppedSecrets.Kind, record{d[max(0, len(d)-maxRecorded):], retiring})
 }
 
 // Unrecorded returns the known entries that are missing from the cluster's record, and that can be added to it.

@@ -26,7 +26,7 @@ func TestOpenDropped(t *testing.T) {
 	old, next, other := newCA(t), newCA(t), newCA(t)
 	forge := func(by *secret.CA, r secret.Revocation) []byte {
 		payload, _ := json.Marshal(record{Dropped: secret.Dropped{r}})
-		return signed.Sign(secret.CAs{by}.RolloutKeys(), records.DroppedSecrets.Kind, payload)
+		return signed.Sign(secret.CAs{by}.SigningKeys(), records.DroppedSecrets.Kind, payload)
 	}
 	good := SignDropped(secret.CAs{next}, secret.Dropped{old.Revocation()})
 	renamed, resigned := old.Revocation(), next.Revocation()

@@ -1,4 +1,4 @@
-package rolloutexec
+package settings
 
 import (
 	"path/filepath"
@@ -6,12 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 )
 
-func TestKeysOf(t *testing.T) {
+func TestKeysDuringARotation(t *testing.T) {
 	both, err := secret.ParseFile("file", []byte(secret.New().Reveal()+"\n"+secret.New().Reveal()))
 	if err != nil {
 		t.Fatal(err)
@@ -33,16 +32,19 @@ func TestKeysOf(t *testing.T) {
 		{"the certificate names its own secret", old, old.ID, both, both},
 	} {
 		if step.signer != nil {
-			certs.Signer, certs.After = step.signer, step.after
+			certs.Signer = step.signer
+			certs.After = step.after
 			if _, err := certs.Renew(time.Now()); err != nil {
 				t.Fatal(err)
 			}
 		}
-		var s settings.Settings
-		s.CAs, s.Certs = step.file, certs
-		k := KeysOf(s)
-		if !slices.Equal(k.Sign.IDs(), sorted(step.file)) || !slices.Equal(k.Require.IDs(), sorted(step.require)) {
-			t.Errorf("%s: it signs with %s and requires %s, want %s and %s", step.name, k.Sign.IDs(), k.Require.IDs(), step.file, step.require)
+
+		id := Identity{SecretMode: SecretIssues, CAs: step.file, Certs: certs}
+		if got, want := id.SigningKeys().IDs(), sorted(step.file); !slices.Equal(got, want) {
+			t.Errorf("%s: signing keys = %s, want %s", step.name, got, want)
+		}
+		if got, want := id.RequiredKeys().IDs(), sorted(step.require); !slices.Equal(got, want) {
+			t.Errorf("%s: required keys = %s, want %s", step.name, got, want)
 		}
 	}
 }
