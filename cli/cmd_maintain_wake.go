@@ -11,7 +11,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filewatch"
@@ -76,21 +75,9 @@ func (cmd *maintainCmd) connectOwnMember(ctx context.Context) (*rolloutexec.OwnM
 	}
 	t.Close()
 
-	member, err := ownMemberOf(ctx, h)
+	member, err := rolloutexec.ConnectOwnMember(ctx, h)
 	if err != nil {
 		h.Close()
 	}
 	return member, err
-}
-
-func ownMemberOf(ctx context.Context, h *host.Host) (*rolloutexec.OwnMember, error) {
-	d, err := h.ReadDisk()
-	if err != nil {
-		return nil, err
-	}
-	own, err := h.Client.ConnectOwn(ctx, host.OwnAddresses(h.Settings, d))
-	if err != nil {
-		return nil, err
-	}
-	return &rolloutexec.OwnMember{Cluster: d.ClusterID, Keys: h.Settings.SigningKeys(), Get: own.GetSerializable, Close: h.Close}, nil
 }

@@ -1,22 +1,16 @@
 package cli
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
-	"golang.org/x/sys/unix"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -25,7 +19,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
-	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -156,84 +149,3 @@ func (term *terminal) progressMeter() *progress.Meter {
 }
 
 func (term *terminal) printMessage(message string) { logging.PrintMessage(term.stderr, message) }
-
-// hangupPoll is how often a command checks that its output is still open.
-const hangupPoll = 50 * time.Millisecond
-
-// cancelOnHangup wraps a command that restarts etcd, and cancels the command once the pipe or terminal
-// that it writes to is closed. An ssh session without a terminal sends no SIGHUP, so the closed pipe is
-// the only sign that the connection was lost. The command is not canceled under nohup, nor in a
-// service, where the pipe also closes when journald restarts.
-func (term *terminal) cancelOnHangup(action cli.ActionFunc) cli.ActionFunc {
-	return func(ctx context.Context, c *cli.Command) error {
-		if signal.Ignored(syscall.SIGHUP) || logging.UnderJournal() {
-			return action(ctx, c)
-		}
-		ctx, cancel := untilHangup(ctx, term.Out, term.stderr)
-		defer cancel()
-		return action(ctx, c)
-	}
-}
-
-// untilHangup returns a context that is canceled once the other end of one of the outputs is closed.
-func untilHangup(ctx context.Context, outputs ...io.Writer) (context.Context, context.CancelFunc) {
-	var fds []unix.PollFd
-	for _, w := range outputs {
-		if f, isFile := w.(*os.File); isFile {
-			fds = append(fds, unix.PollFd{Fd: int32(f.Fd())})
-		}
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	go func() {
-		defer cancel()
-		_ = sleep.Until(ctx, hangupPoll, func() bool { return hasHungUp(fds) })
-	}()
-	return ctx, cancel
-}
-
-func hasHungUp(fds []unix.PollFd) bool {
-	if _, err := unix.Poll(fds, 0); err != nil {
-		return false
-	}
-	for _, fd := range fds {
-		if fd.Revents&(unix.POLLERR|unix.POLLHUP) != 0 {
-			return true
-		}
-	}
-	return false
-}
-
-// isInteractive reports whether somebody can see a question, and answer it.
-func (term *terminal) isInteractive() bool {
-	isTerminal := func(f *os.File) bool {
-		_, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
-		return err == nil
-	}
-	stderr, isFile := term.stderr.(*os.File)
-	return isFile && isTerminal(stderr) && isTerminal(os.Stdin)
-}
-
-// askYesNo asks a yes-or-no question on the terminal. A signal, or any answer other than yes, means
-// no.
-func (term *terminal) askYesNo(ctx context.Context, question string) bool {
-	fmt.Fprint(term.stderr, question)
-	line, _ := exit.RunInterruptibly(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
-	answer := strings.ToLower(strings.TrimSpace(line))
-	return answer == "y" || answer == "yes"
-}
-
-// consent returns a function that shows a text, and fails unless the operator agrees, or has passed --yes.
-func (term *terminal) consent(yes bool) func(ctx context.Context, text, question string) error {
-	return func(ctx context.Context, text, question string) error {
-		fmt.Fprintf(term.stderr, "\n%s\n", text)
-		switch {
-		case yes:
-			return nil
-		case !term.isInteractive():
-			return exit.Refused(fmt.Errorf("nothing was changed, because there is no terminal to ask %q: to answer yes, pass --yes", question))
-		case !term.askYesNo(ctx, question+" [y/N] "):
-			return exit.Refused(errors.New("nothing was changed"))
-		}
-		return nil
-	}
-}

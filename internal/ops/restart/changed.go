@@ -13,17 +13,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/secret"
-	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -269,53 +266,4 @@ func runningInputs(t *etcdunit.Target) (in inputs, known bool) {
 	}
 
 	return in, in.Invocation == "" || in.Invocation == t.Unit.Invocation
-}
-
-// hostInfoTimeout limits the requests for host info, which is the key in etcd in which each host publishes its state.
-// The timeout can be short, because that information is only displayed.
-const hostInfoTimeout = 3 * time.Second
-
-// RefreshHostInfo updates the "needs a restart" reasons that this host has published. It is called once etcd has
-// started, so that the other hosts do not see outdated reasons until the next run of maintain. If the update fails,
-// maintain makes it later.
-func RefreshHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target) {
-	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
-	canPublish := s.Quorum && s.Self != 0
-	if t.Manager == nil || !canPublish {
-		return
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
-	defer cancel()
-	err := hostinfo.Amend(ctx, h.Store(s.Cluster.ID), s.Self, func(info *hostinfo.Info) {
-		isUpToDate := info.Restart != nil && len(info.Restart) == 0
-		if isUpToDate {
-			return
-		}
-		if now, err := t.Reread(ctx); err == nil {
-			info.Restart = Reasons(ctx, h, now)
-		}
-	})
-	if err != nil {
-		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
-	}
-}
-
-// PendingRestartReasons returns why each member needs a restart, for joiner.Status.Restarts. ownReasons is the result of Reasons.
-// Unless it is nil, it replaces the reasons that this host has published.
-func PendingRestartReasons(ctx context.Context, store etcdapi.Store, s joiner.Status, ownReasons []string) map[joiner.ID][]string {
-	all := map[joiner.ID][]string{}
-	if s.Quorum {
-		ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
-		defer cancel()
-		infos, _ := hostinfo.ReadAll(ctx, store) // the etcd user may lack the permission
-		for member, info := range infos {
-			all[member] = info.Restart
-		}
-	}
-
-	if ownReasons != nil {
-		all[s.Self] = ownReasons
-	}
-	return all
 }

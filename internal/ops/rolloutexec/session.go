@@ -19,11 +19,9 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
-	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -254,13 +252,4 @@ func temporaryByDefault(err error) error {
 		return err
 	}
 	return exit.NotNow(err)
-}
-
-// Keys holds the cryptographic keys with which a host signs, and those for which it requires a signature from other
-// hosts.
-type Keys struct{ Sign, Require signed.Keys }
-
-// KeysOf returns a host's current keys.
-func KeysOf(id settings.Identity) Keys {
-	return Keys{Sign: id.SigningKeys(), Require: id.RequiredKeys()}
 }

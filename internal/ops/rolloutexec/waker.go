@@ -8,6 +8,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -46,6 +47,20 @@ type OwnMember struct {
 	// Get returns the value of a key without involving the other members.
 	Get   func(ctx context.Context, key string) ([]byte, error)
 	Close func()
+}
+
+// ConnectOwnMember connects to the member whose data is on this host. Closing the result closes h.
+func ConnectOwnMember(ctx context.Context, h *host.Host) (*OwnMember, error) {
+	d, err := h.ReadDisk()
+	if err != nil {
+		return nil, err
+	}
+
+	own, err := h.Client.ConnectOwn(ctx, host.OwnAddresses(h.Settings, d))
+	if err != nil {
+		return nil, err
+	}
+	return &OwnMember{Cluster: d.ClusterID, Keys: h.Settings.SigningKeys(), Get: own.GetSerializable, Close: h.Close}, nil
 }
 
 // Run returns nil when ctx is done, or ErrOutdated.

@@ -2,14 +2,12 @@
 package exit
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"syscall"
 
-	"github.com/sttts/elastic-etcd/internal/util/background"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -192,19 +190,4 @@ var transientErrnos = []error{
 // and is retried.
 func IsTransient(err error, more ...error) bool {
 	return slices.ContainsFunc(slices.Concat(transientErrnos, more), func(known error) bool { return errors.Is(err, known) })
-}
-
-// RunInterruptibly waits for work that no context can interrupt, such as opening or reading a pipe. There is no time limit,
-// because the writer may be asking for a password. If ctx is cancelled first, RunInterruptibly returns NotNow and leaves the
-// work running, so the command must then exit.
-func RunInterruptibly[T any](ctx context.Context, work func() (T, error)) (T, error) {
-	var result, none T
-	err, finished := background.Start(func() (err error) {
-		result, err = work()
-		return err
-	}).Await(ctx)
-	if !finished {
-		return none, NotNow(context.Cause(ctx))
-	}
-	return result, err
 }

@@ -1,0 +1,47 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+)
+
+// makeAlone carries out the recorded recovery plan. It also holds the elections of Patroni, and starts a new timeline.
+func (h *Host) makeAlone(ctx context.Context) error {
+	p := h.Settings.Policy
+	d := h.Last.Disk
+	now := time.Now()
+	old := backup.DataOf(p.DataDir, d, now)
+	edits := &recoveryEdits{timeline: old.Timeline.Recovered(backup.NewTimelineID(), d.Recovery.Plan, old.Revision, now)}
+	edits.Plan = elections.Plan{Recovers: true, NoUnit: p.Unit == ""}
+	h.Disk.PeerURLs = p.PeerURLs
+	h.Disk.Editor = edits
+	if err := h.Disk.MakeAlone(p.DataDir, p.WALDir, d.Recovery.Mark(now)); err != nil {
+		return err
+	}
+
+	for _, warning := range edits.Warnings() {
+		warning.Log(h.Reporter.Log.Warn)
+	}
+
+	if left := edits.QuietPeriod() - time.Since(now); left > 0 {
+		h.Reporter.Log.Infof("waiting %s, until Patroni's retry_timeout has passed, so that failsafe_mode keeps its primary running", left.Round(time.Second))
+		sleep.For(ctx, left)
+	}
+	return nil
+}
+
+// recoveryEdits implements revbump.Editor.
+type recoveryEdits struct {
+	elections.Plan
+	timeline catalog.Timeline
+}
+
+func (e *recoveryEdits) Edits() []revbump.Edit {
+	return append(e.Plan.Edits(), revbump.Edit{Key: catalog.TimelineKey, Value: string(e.timeline.Value())})
+}
