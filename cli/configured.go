@@ -31,9 +31,10 @@ type configLoader struct {
 }
 
 // dropUntrustedEnv protects a process that runs as root. It rejects or drops the variables that
-// another user could have set.
+// another user could have set. It judges only those of the process, and not the cluster's settings, which an earlier
+// attempt of apply --retry has added.
 func (l *configLoader) dropUntrustedEnv(ctx context.Context) (err error) {
-	l.in.env, err = etcdunit.DropUntrustedEnv(ctx, l.in.env)
+	l.in.env, err = etcdunit.DropUntrustedEnv(ctx, l.layers().Env.Vars)
 	return err
 }
 
