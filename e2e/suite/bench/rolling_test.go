@@ -21,56 +21,43 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// BenchmarkRolling compares two ways to restart three booted hosts: restart --all, and systemctl. Meanwhile,
-// a client writes to each member.
+// BenchmarkRolling compares two ways to restart three idle hosts: restart --all, and systemctl.
 func BenchmarkRolling(b *testing.B) {
+	hosts := bootThree(b, machine.New(b, "/"))
+	compare(b, "`restart --all` of three", "`systemctl restart` on one host after the other",
+		func() time.Duration { return restartAll(hosts) }, func() time.Duration { return restartEach(hosts) })
+}
+
+// BenchmarkRollingPause compares them while a client writes to each member.
+func BenchmarkRollingPause(b *testing.B) {
 	site := machine.New(b, "/")
 	hosts := bootThree(b, site)
 	clients := clientOfEach(b, site, hosts)
-	var total, pauses rounds
+
+	var pauses rounds
 	for b.Loop() {
-		pauses.tool = append(pauses.tool, longestWithoutWrite(b, clients, func() {
-			total.tool = append(total.tool, timed(func() { hosts[0].Run("elastic-etcd", "restart", "--all") }))
-		}))
+		var took time.Duration
+		pauses.tool = append(pauses.tool, longestWithoutWrite(b, clients, func() { took = restartAll(hosts) }))
 		pauses.bare = append(pauses.bare, longestWithoutWrite(b, clients, func() {
-			asLong := time.After(total.tool[len(total.tool)-1]) // measure for equally long, because the longest pause grows with the time measured
-			total.bare = append(total.bare, timed(func() {
-				for _, m := range hosts {
-					m.Run("systemctl", "restart", "etcd")
-				}
-			}))
+			asLong := time.After(took) // measure for equally long, because the longest pause grows with the time measured
+			restartEach(hosts)
 			<-asLong
 		}))
-		waitTolerant(hosts[0])
 	}
-	total.report(b, "`restart --all` of three", "`systemctl restart` on one host after the other")
 	pauses.report(b, "no write is acknowledged during `restart --all`", "`systemctl restart` on one host after the other, watched for as long")
 }
 
-// installThree boots three hosts with a secret, and returns the command that sets each of them up.
-func installThree(b *testing.B, site *machine.Site) (hosts []*machine.Machine, setup string) {
-	etcd, err := etcds.Binary(scenario.BenchmarkVersion)
-	if err != nil {
-		b.Fatal(err)
-	}
-	elastic := cluster.New(b).Binary()
-	var addrs []string
-	for range 3 {
-		m := site.Machine()
-		m.Copy(elastic, "/usr/bin/elastic-etcd")
-		m.Copy(etcd, "/usr/lib/elastic-etcd/etcd/"+etcds.Minor(scenario.BenchmarkVersion)+"/etcd")
-		m.Link("/usr/bin/elastic-etcd", "/etc/systemd/system-generators/elastic-etcd-generator")
-		for _, unit := range []string{"elastic-etcd-maintain.service", "elastic-etcd-maintain.timer", wakeService} {
-			m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/")+unit, "/etc/systemd/system/"+unit)
+func restartAll(hosts []*machine.Machine) time.Duration {
+	return timed(func() { hosts[0].Run("elastic-etcd", "restart", "--all") })
+}
+
+func restartEach(hosts []*machine.Machine) time.Duration {
+	defer waitTolerant(hosts[0])
+	return timed(func() {
+		for _, m := range hosts {
+			m.Run("systemctl", "restart", "etcd")
 		}
-		m.Boot()
-		hosts, addrs = append(hosts, m), append(addrs, m.Addr)
-	}
-	secret := hosts[0].Run("elastic-etcd", "secret", "new")
-	for _, m := range hosts {
-		systemd.PutFile(m, "/root/etcd.secret", secret)
-	}
-	return hosts, "elastic-etcd setup --secret-file=/root/etcd.secret --new --hosts=" + strings.Join(addrs, ",")
+	})
 }
 
 // bootThree sets three hosts up, and waits until each timer has run once.
@@ -121,4 +108,30 @@ func clientOfEach(b *testing.B, site *machine.Site, hosts []*machine.Machine) (c
 		clients = append(clients, c)
 	}
 	return clients
+}
+
+// installThree boots three hosts with a secret, and returns the command that sets each of them up.
+func installThree(b *testing.B, site *machine.Site) (hosts []*machine.Machine, setup string) {
+	etcd, err := etcds.Binary(scenario.BenchmarkVersion)
+	if err != nil {
+		b.Fatal(err)
+	}
+	elastic := cluster.New(b).Binary()
+	var addrs []string
+	for range 3 {
+		m := site.Machine()
+		m.Copy(elastic, "/usr/bin/elastic-etcd")
+		m.Copy(etcd, "/usr/lib/elastic-etcd/etcd/"+etcds.Minor(scenario.BenchmarkVersion)+"/etcd")
+		m.Link("/usr/bin/elastic-etcd", "/etc/systemd/system-generators/elastic-etcd-generator")
+		for _, unit := range []string{"elastic-etcd-maintain.service", "elastic-etcd-maintain.timer", wakeService} {
+			m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/")+unit, "/etc/systemd/system/"+unit)
+		}
+		m.Boot()
+		hosts, addrs = append(hosts, m), append(addrs, m.Addr)
+	}
+	secret := hosts[0].Run("elastic-etcd", "secret", "new")
+	for _, m := range hosts {
+		systemd.PutFile(m, "/root/etcd.secret", secret)
+	}
+	return hosts, "elastic-etcd setup --secret-file=/root/etcd.secret --new --hosts=" + strings.Join(addrs, ",")
 }
