@@ -143,7 +143,8 @@ func (a *app) root() *cli.Command {
 				resizeCommand(a), leaveCommand(a), evictCommand(a), detachCommand(a), maintainCommand(a)),
 			help.GroupCommands("Back up and recover", snapshotCommand(a), restoreCommand(a), recoverCommand(a), repairCommand(a)),
 			help.GroupCommands("Advanced and internal commands", discoveryCommand(a), applyCommand(a), promoteCommand(a),
-				fleetLockCommand(a), generatorCommand(a), refuseCommand(a), trialCommand(), completionCommand(a), completeCommand(a), versionCommand(a)),
+				fleetLockCommand(a), generatorCommand(a), refuseCommand(a), trialCommand(), etcdutlCommand(),
+				completionCommand(a), completeCommand(a), versionCommand(a)),
 		),
 		HideVersion: true, // -v is the log level
 		Suggest:     false,

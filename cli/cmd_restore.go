@@ -96,7 +96,7 @@ func (cmd *restoreCmd) clusterFlags() []cli.Flag {
 		tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "raise the revision above any that clients have seen",
 			Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
 		cmd.flags.string(&cmd.etcdutl, "etcdutl", "",
-			"executable `file` of etcdutl (default: the one in PATH, otherwise the one in a package of etcd)"),
+			"executable `file` of etcdutl (default: one in PATH or in a package of etcd, otherwise built in)"),
 	)
 }
 

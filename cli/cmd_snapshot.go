@@ -166,7 +166,7 @@ cluster has no secret, name one snapshot.
 
 With --restore, the snapshot is also restored into a private directory in TMPDIR or /var/tmp. An
 etcd that listens only on Unix sockets is started there, and its keys are counted. The directory
-is then deleted. This needs etcd and etcdutl, but neither root nor a password, and can run
+is then deleted. This needs etcd, but neither root nor a password, and can run
 beside a member. With --serve, you can read from that etcd with etcdctl until you press Ctrl-C.
 
 EXAMPLES:
@@ -176,7 +176,7 @@ EXAMPLES:
 EXIT STATUS:
    75   the bucket cannot be read, or the temporary directory has no room
    78   the file is damaged, is not a snapshot, does not match a signed manifest, or cannot be
-        decrypted with any of the identities; with --restore, etcd or etcdutl is missing or fails`,
+        decrypted with any of the identities; with --restore, etcd is missing or the restore fails`,
 		Flags: append(cmd.drillFlags(), atFlag(), identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()),
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if !cmd.drill.requested() {
@@ -230,7 +230,7 @@ func (cmd *snapshotCheckCmd) drillFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "restore", Destination: &cmd.drill.restore, Usage: "also restore it into a temporary directory, and read from an etcd there"},
 		&cli.BoolFlag{Name: "serve", Destination: &cmd.drill.serve, Usage: "like --restore, but keep that etcd running until Ctrl-C"},
-		cmd.flags.string(&cmd.drill.etcdutl, "etcdutl", "", "executable `file` of etcdutl (default: the one in PATH, otherwise the one in a package of etcd)"),
+		cmd.flags.string(&cmd.drill.etcdutl, "etcdutl", "", "executable `file` of etcdutl (default: one in PATH or in a package of etcd, otherwise built in)"),
 	}
 }
 

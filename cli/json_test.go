@@ -33,7 +33,7 @@ import (
 
 // printsNoJSON are the commands without -o json: they print nothing, or a fixed format.
 var printsNoJSON = []string{
-	"apply", "refuse", "trial-start", "generator", "completion", "complete", "help", "options", // nothing, or for a program
+	"apply", "refuse", "trial-start", "etcdutl-restore", "generator", "completion", "complete", "help", "options", // nothing, or for a program
 	"fleetlock", "detach", // a log
 	"metrics",                      // for Prometheus
 	"discovery", "serve", "delete", // a log, or nothing

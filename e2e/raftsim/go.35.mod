@@ -8,8 +8,8 @@ require (
 	github.com/coreos/go-semver v0.3.1
 	github.com/sttts/elastic-etcd v0.0.0
 	go.etcd.io/etcd/client/pkg/v3 v3.7.3
-	go.etcd.io/etcd/server/v3 v3.5.37
-	go.etcd.io/raft/v3 v3.6.0
+	go.etcd.io/etcd/server/v3 v3.7.3
+	go.etcd.io/raft/v3 v3.7.0
 	go.uber.org/zap v1.27.1
 )
 
@@ -30,7 +30,7 @@ require (
 	github.com/prometheus/common v0.72.0 // indirect
 	github.com/prometheus/procfs v0.22.0 // indirect
 	go.etcd.io/etcd/api/v3 v3.7.3 // indirect
-	go.etcd.io/etcd/pkg/v3 v3.5.37 // indirect
+	go.etcd.io/etcd/pkg/v3 v3.7.3 // indirect
 	go.etcd.io/etcd/raft/v3 v3.5.37
 	go.uber.org/multierr v1.11.0 // indirect
 	golang.org/x/sys v0.50.0 // indirect
@@ -40,3 +40,10 @@ require (
 replace go.etcd.io/etcd/api/v3 => go.etcd.io/etcd/api/v3 v3.5.37
 
 replace go.etcd.io/etcd/client/pkg/v3 => go.etcd.io/etcd/client/pkg/v3 v3.5.37
+
+// elastic-etcd requires newer versions of these, for packages that the simulation does not import.
+replace (
+	go.etcd.io/etcd/pkg/v3 => go.etcd.io/etcd/pkg/v3 v3.5.37
+	go.etcd.io/etcd/server/v3 => go.etcd.io/etcd/server/v3 v3.5.37
+	go.etcd.io/raft/v3 => go.etcd.io/raft/v3 v3.6.0
+)

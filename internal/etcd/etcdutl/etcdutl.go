@@ -3,9 +3,8 @@ package etcdutl
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"go.etcd.io/etcd/etcdutl/v3/snapshot"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
@@ -23,8 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Program is etcd's tool for offline data. It is run as a program, because linked code would know
-// only one version of etcd, and --etcdutl lets the user choose the program that matches the host's etcd.
+// Program is etcd's tool for offline data: a program on this host, or the built-in one.
 type Program struct {
 	Owner   *datadir.Owner // of the restored data
 	path    string
@@ -35,15 +35,18 @@ type Program struct {
 	NoHash  bool            // the snapshot was verified and then rewound, so it has no hash at its end
 }
 
-// Find returns the etcdutl at path, or the one in PATH if path is empty. With bumpsRevision,
+// String names the program in messages.
+func (u Program) String() string {
+	if u.path == self {
+		return "built-in etcdutl"
+	}
+	return u.path
+}
+
+// Find returns the etcdutl at path, which may be a name in PATH. With bumpsRevision,
 // it refuses one that lacks --bump-revision.
 func Find(ctx context.Context, path string, bumpsRevision bool) (u Program, err error) {
-	path = cmp.Or(path, "etcdutl")
 	u.path, err = program.Trusted("--etcdutl", path)
-	if errors.Is(err, exec.ErrNotFound) {
-		return u, exit.Refused(errors.New("there is no etcdutl in PATH, but it is needed to restore snapshots: " +
-			"install the package elastic-etcd-etcd-3.7 or etcd-client (Debian 13 or later), or give --etcdutl=FILE from an etcd release"))
-	}
 	if err != nil {
 		return u, err
 	}
@@ -72,7 +75,7 @@ func (u *Program) probe(ctx context.Context, bumpsRevision bool) error {
 		return fmt.Errorf("%s snapshot restore --help: %w", u.path, err)
 	case bumpsRevision && !canBump:
 		return fmt.Errorf("%s is too old: it has no --bump-revision, so clients could see older data: "+
-			"give --etcdutl=FILE from a newer etcd, or accept that risk with --bump-revision=0", u.path)
+			"omit --etcdutl to use the built-in one, or accept that risk with --bump-revision=0", u.path)
 	}
 	return nil
 }
@@ -83,7 +86,7 @@ func (u Program) CheckVersion(data joiner.Version) error {
 	if u.version.Major > data.Major || minorSuffices {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("etcdutl %s (%s) is too old for a snapshot from etcd %s: give --etcdutl=FILE from etcd %s", u.version, u.path, data, data))
+	return exit.Refused(fmt.Errorf("etcdutl %s (%s) is too old for a snapshot from etcd %s: give --etcdutl=FILE from etcd %s", u.version, u, data, data))
 }
 
 // Staged is the complete data of a new member, in a temporary directory beside its place.
@@ -101,31 +104,36 @@ func (s Staged) Close() { s.site.Close() }
 // Build creates the data of a new member from a snapshot, and writes the recovery marker into it under key.
 // The parameter bump is the number of revisions to skip. etcdutl gets open files instead of paths, because the etcd
 // user could replace the parent directories while it runs.
-func (u Program) Build(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64) (Staged, error) {
+func (u Program) Build(ctx context.Context, file *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64) (Staged, error) {
 	site, err := u.Owner.NewSite(c.DataDir, c.WALDir)
 	if err != nil {
 		return Staged{}, err
 	}
 	site.Edits, site.Receipt = &u.Edits, &u.Receipt
 	data, wal := site.Dirs()
-	defer u.Meter.Start(restoreTask(snapshot, data))()
-	args := []string{"snapshot", "restore", "/proc/self/fd/3", "--data-dir=/proc/self/fd/4/data",
-		"--name=" + c.Name, "--initial-cluster=" + c.InitialCluster[0].String(), "--initial-cluster-token=" + c.InitialClusterToken,
-		"--initial-advertise-peer-urls=" + strings.Join(c.InitialAdvertisePeerURLs, ",")}
-	files := []*os.File{snapshot, data}
+	defer u.Meter.Start(restoreTask(file, data))()
+
+	files := []*os.File{file, data}
+	config := snapshot.RestoreConfig{
+		SnapshotPath:        "/proc/self/fd/3",
+		OutputDataDir:       "/proc/self/fd/4/data",
+		Name:                c.Name,
+		PeerURLs:            c.InitialAdvertisePeerURLs,
+		InitialCluster:      c.InitialCluster[0].String(),
+		InitialClusterToken: c.InitialClusterToken,
+		SkipHashCheck:       u.NoHash,
+		RevisionBump:        uint64(max(bump, 0)),
+		MarkCompacted:       bump > 0,
+	}
 	if wal != nil {
-		args, files = append(args, "--wal-dir=/proc/self/fd/5/wal"), append(files, wal)
+		files = append(files, wal)
+		config.OutputWALDir = "/proc/self/fd/5/wal"
 	}
-	if u.NoHash {
-		args = append(args, "--skip-hash-check")
-	}
-	if bump > 0 {
-		args = append(args, "--mark-compacted", "--bump-revision="+strconv.FormatInt(bump, 10))
-	}
+
 	staged := Staged{site: site}
-	err = u.run(ctx, args, files)
+	err = u.run(ctx, config, files)
 	if err == nil {
-		staged.Finished, err = site.Finish("data/member", "wal", key, mark, snapshot)
+		staged.Finished, err = site.Finish("data/member", "wal", key, mark, file)
 	}
 	if err != nil {
 		site.Close()
@@ -134,7 +142,7 @@ func (u Program) Build(ctx context.Context, snapshot *os.File, c joiner.EtcdConf
 }
 
 // restoreTask measures the progress of a restore by the size of etcdutl's copy of the database.
-func restoreTask(snapshot, site *os.File) progress.Task {
+func restoreTask(file, site *os.File) progress.Task {
 	sizeOf := func(f *os.File, below string) int64 {
 		info, err := os.Stat(fmt.Sprintf("/proc/self/fd/%d%s", f.Fd(), below))
 		if err != nil {
@@ -143,16 +151,53 @@ func restoreTask(snapshot, site *os.File) progress.Task {
 		return info.Size()
 	}
 	var copied int64
-	return progress.Task{What: "restoring the snapshot", Size: sizeOf(snapshot, ""), Done: func() int64 {
+	return progress.Task{What: "restoring the snapshot", Size: sizeOf(file, ""), Done: func() int64 {
 		copied = max(copied, sizeOf(site, "/data/member/snap/db"))
 		return copied
 	}}
 }
 
+// arguments returns etcdutl's command line for a restore.
+func arguments(c snapshot.RestoreConfig) []string {
+	args := []string{"snapshot", "restore", c.SnapshotPath, "--data-dir=" + c.OutputDataDir,
+		"--name=" + c.Name, "--initial-cluster=" + c.InitialCluster, "--initial-cluster-token=" + c.InitialClusterToken,
+		"--initial-advertise-peer-urls=" + strings.Join(c.PeerURLs, ",")}
+	if c.OutputWALDir != "" {
+		args = append(args, "--wal-dir="+c.OutputWALDir)
+	}
+	if c.SkipHashCheck {
+		args = append(args, "--skip-hash-check")
+	}
+	if c.MarkCompacted {
+		args = append(args, "--mark-compacted", "--bump-revision="+strconv.FormatUint(c.RevisionBump, 10))
+	}
+	return args
+}
+
+func (u Program) command(ctx context.Context, config snapshot.RestoreConfig) (*exec.Cmd, error) {
+	if u.path != self {
+		return exec.CommandContext(ctx, u.path, arguments(config)...), nil
+	}
+
+	request, err := json.Marshal(config)
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, self, Command)
+	cmd.Args[0] = "elastic-etcd" // for ps
+	cmd.Stdin = bytes.NewReader(request)
+	return cmd, nil
+}
+
 // run runs etcdutl. If that fails, the error has the last line that it printed.
-func (u Program) run(ctx context.Context, args []string, files []*os.File) error {
-	cmd := exec.CommandContext(ctx, u.path, args...)
-	cmd.ExtraFiles, cmd.Env = files, []string{"PATH=/usr/bin:/bin"}
+func (u Program) run(ctx context.Context, config snapshot.RestoreConfig, files []*os.File) error {
+	cmd, err := u.command(ctx, config)
+	if err != nil {
+		return err
+	}
+	cmd.ExtraFiles = files
+	cmd.Env = []string{"PATH=/usr/bin:/bin"}
+
 	out, err := cmd.CombinedOutput()
 	switch {
 	case err == nil:
@@ -161,7 +206,7 @@ func (u Program) run(ctx context.Context, args []string, files []*os.File) error
 		return fmt.Errorf("%w: %w", syscall.EAGAIN, context.Cause(ctx))
 	}
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
-	err = fmt.Errorf("%s: %w: %s", u.path, err, format.Printable(lines[len(lines)-1]))
+	err = fmt.Errorf("%s: %w: %s", u, err, format.Printable(lines[len(lines)-1]))
 	if bytes.Contains(out, []byte(syscall.ENOSPC.Error())) {
 		err = fmt.Errorf("%w (%w)", err, syscall.ENOSPC)
 	}

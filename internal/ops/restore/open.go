@@ -74,8 +74,8 @@ func (o Options) Open(ctx context.Context, source snapfile.Source) (r Opened, er
 }
 
 // findEtcdutl returns an etcdutl that can restore data of the given etcd version. The version is zero
-// if the snapshot has not been read yet. Without --etcdutl, it falls back to the etcdutl of an
-// installed package if the etcdutl in PATH is missing or too old.
+// if the snapshot has not been read yet. Without --etcdutl, it prefers the one in PATH and then that of a package to
+// the built-in one, because they come with the host's etcd.
 func (o Options) findEtcdutl(ctx context.Context, data joiner.Version) (etcdutl.Program, error) {
 	find := func(path string) (etcdutl.Program, error) {
 		u, err := etcdutl.Find(ctx, path, o.Bump == nil || *o.Bump > 0)
@@ -84,15 +84,22 @@ func (o Options) findEtcdutl(ctx context.Context, data joiner.Version) (etcdutl.
 		}
 		return u, u.CheckVersion(data)
 	}
-	u, err := find(o.Etcdutl)
-	if err == nil || o.Etcdutl != "" {
-		return u, err
+	if o.Etcdutl != "" {
+		return find(o.Etcdutl)
 	}
-	installed := etcdbin.Of(o.HostRoot, "").Installed()
-	if packaged := cmp.Or(etcdbin.Etcdutl(installed, data), etcdbin.Etcdutl(installed, joiner.Version{})); packaged != "" {
-		return find(packaged) // if all are too old, the error says so
+
+	paths := []string{"etcdutl"}
+	if packaged := etcdbin.Etcdutl(etcdbin.Of(o.HostRoot, "").Installed(), data); packaged != "" {
+		paths = append(paths, packaged)
 	}
-	return u, err
+	for _, path := range paths {
+		if u, err := find(path); err == nil {
+			return u, nil
+		}
+	}
+
+	u := etcdutl.BuiltIn()
+	return u, u.CheckVersion(data)
 }
 
 // beforeRewind is what a restore needs from the revisions that it drops. It is zero if it drops none.

@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
@@ -356,10 +357,53 @@ func TestEtcdutlMustFit(t *testing.T) {
 	s.write(s.tools+"/version", "etcdutl version: 3.0")
 	_, err = s.options.Open(t.Context(), s.source)
 	wantText(t, "error for a newer snapshot", fmt.Sprint(err), "too old for a snapshot")
+}
 
+func TestOnlyAUsableEtcdutlComesBeforeTheBuiltInOne(t *testing.T) {
+	s := newSite(t)
 	s.options.Etcdutl = ""
-	_, err = s.options.Open(t.Context(), s.source)
-	wantText(t, "error without etcdutl", fmt.Sprint(err), "there is no etcdutl")
+	t.Setenv("PATH", s.tools+":"+os.Getenv("PATH"))
+
+	for version, want := range map[string]string{
+		"etcdutl version: 3.6 --bump-revision --mark-compacted": s.tools + "/etcdutl",
+		"etcdutl version: 3.0 --bump-revision --mark-compacted": "built-in etcdutl",
+		"etcdutl version: 3.6": "built-in etcdutl",
+		"another program":      "built-in etcdutl",
+	} {
+		s.write(s.tools+"/version", version)
+		wantEqual(t, "choice beside "+version, s.open().Program.String(), want)
+	}
+
+	_, err := s.options.findEtcdutl(t.Context(), joiner.Version{Major: 3, Minor: 99})
+	wantText(t, "error for a snapshot that is newer than all", fmt.Sprint(err), "give --etcdutl=FILE from etcd 3.99")
+}
+
+func TestBuiltInEtcdutlWritesASeparateWAL(t *testing.T) {
+	s := newSite(t)
+	s.options.Etcdutl = ""
+	s.settings.Policy.WALDir = filepath.Join(t.TempDir(), "wal")
+
+	s.restore()
+
+	wantEqual(t, "/a", string(s.value("/a")), "1")
+	wantEqual(t, "has segments in the WAL directory", len(s.glob(s.settings.Policy.WALDir+"/*.wal")) > 0, true)
+}
+
+func TestBuiltInEtcdutlNamesTheCauseWhenItExits(t *testing.T) {
+	s := newSite(t)
+	u := etcdutl.BuiltIn()
+	u.NoHash = true
+	s.write(s.root+"/text", strings.Repeat("x", 1<<16))
+	file, err := os.Open(s.root + "/text")
+	s.must(err)
+	defer file.Close()
+	urls := s.settings.Policy.PeerURLs
+	config := joiner.EtcdConfig{Name: "n1", DataDir: s.dataDir, InitialAdvertisePeerURLs: urls, InitialCluster: []joiner.Peer{{Name: "n1", URLs: urls}}}
+
+	_, err = u.Build(t.Context(), file, config, "key", joiner.Recovered{}, 0)
+
+	wantText(t, "error", fmt.Sprint(err), "invalid database")
+	wantEqual(t, "files left behind", len(s.glob(s.dataDir+"/*")), 0)
 }
 
 func TestFullDiskIsFoundBeforeAnythingIsArchived(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
@@ -70,11 +69,6 @@ func measured(f *systemd.Fleet, m *machine.Machine) {
 // describes.
 func restoresSnapshot(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
-	util, err := etcds.Etcdutl()
-	if err != nil {
-		f.Fatal(err)
-	}
-	m.Copy(util, "/usr/bin/etcdutl")
 	m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/elastic-etcd-snapshot.service"), "/etc/systemd/system/elastic-etcd-snapshot.service")
 	f.WriteKey(m)
 	f.WantCommand(m, "systemctl daemon-reload && systemctl start elastic-etcd-snapshot.service", "0", "")

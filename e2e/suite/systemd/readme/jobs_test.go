@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/docs/page"
-	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
@@ -68,12 +67,7 @@ func restoreElsewhere(s *systemd.ReadmeFleet, old []*machine.Machine) {
 	for _, m := range old {
 		m.PowerOff()
 	}
-	etcdutl, err := etcds.Etcdutl()
-	if err != nil {
-		s.Fatal(err)
-	}
 	first, second := newHost(s), newHost(s)
-	first.Copy(etcdutl, "/usr/bin/etcdutl")
 	systemd.PutFile(first, "/root/snapshot", snapshot)
 	first.Shell("cd /root && base64 -d snapshot | gunzip >etcd.db")
 	pairs := []string{"10.0.0.1", first.Addr, "10.0.0.2", second.Addr, "10.0.0.3", "10.99.0.6", "--identity etcd-backup.key download", "etcd.db"}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/docs/page"
-	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
@@ -194,11 +193,6 @@ func recoverCluster(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 }
 
 func restore(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
-	etcdutl, err := etcds.Etcdutl()
-	if err != nil {
-		s.Fatal(err)
-	}
-	hosts[0].Copy(etcdutl, "/usr/bin/etcdutl")
 	for _, m := range hosts[1:] {
 		s.FollowManual(m, "docs/disaster.md", "1. On each other host, stop etcd and move the old data away")
 	}

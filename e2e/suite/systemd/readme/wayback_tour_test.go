@@ -5,7 +5,6 @@ package readme
 import (
 	"testing"
 
-	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
@@ -37,11 +36,6 @@ func TestOperationsBackTo34(t *testing.T) {
 	upgrade()
 	s.Shell(first, admin+"etcdctl put city Mannheim", "0")
 
-	etcdutl, err := etcds.Etcdutl()
-	if err != nil {
-		t.Fatal(err)
-	}
-	first.Copy(etcdutl, "/usr/bin/etcdutl")
 	second.Shell("systemctl stop etcd && mv /var/lib/etcd/default/member /var/lib/etcd/default/member.old")
 	const restore = "elastic-etcd restore --yes /var/backups/etcd/etcd-*.db"
 	s.Shell(first, "systemctl stop etcd && mv /usr/bin/etcd /root && "+restore, "0", "will start it with etcd 3.5")

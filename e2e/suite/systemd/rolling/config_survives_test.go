@@ -8,7 +8,6 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
@@ -100,10 +99,6 @@ func TestSystemdConfigSurvivesAllHosts(t *testing.T) {
 func TestSystemdConfigSurvivesRotationAndRestore(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	bucket, identity := f.ServeBucket(), newIdentity(t)
-	etcdutl, err := etcds.Etcdutl()
-	if err != nil {
-		t.Fatal(err)
-	}
 	first := configuredHosts(f, 1)[0]
 	const editor = "/usr/lib/systemd/system/elastic-etcd-secret@.service"
 	first.Copy(repo.Path("contrib/systemd")+editor, editor)
@@ -117,7 +112,6 @@ func TestSystemdConfigSurvivesRotationAndRestore(t *testing.T) {
 	first.PowerOff()
 
 	restored, later := newHost(f, secret), newHost(f, secret)
-	restored.Copy(etcdutl, "/usr/bin/etcdutl")
 	systemd.PutFile(restored, "/root/keys", fakes3.CredentialsFile)
 	systemd.PutFile(restored, "/root/backup.key", identity.String())
 	setup := "elastic-etcd setup --secret-file etcd.secret --hosts " + restored.Addr + "," + later.Addr

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
@@ -95,11 +94,6 @@ func TestSystemdSetupForRestore(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	hosts := withEtcd(f, 2)
 	old, m := hosts[0], hosts[1]
-	etcdutl, err := etcds.Etcdutl()
-	if err != nil {
-		t.Fatal(err)
-	}
-	m.Copy(etcdutl, "/usr/bin/etcdutl")
 	m.Shell("systemctl unmask etcd.service && systemctl start etcd.service")
 	old.Shell("systemctl unmask etcd.service && systemctl start etcd.service && etcdctl put key saved && etcdctl snapshot save /root/etcd.db")
 	systemd.PutFile(m, "/root/etcd.db.gz64", old.Shell("gzip </root/etcd.db | base64"))

@@ -67,12 +67,7 @@ func TestSystemdConfigFile(t *testing.T) {
 	m.Shell("cd /root && " + regexp.MustCompile(`elastic-etcd recover apply .*`).FindString(plan))
 	f.WantKey(m)
 
-	etcdutl, err := etcds.Etcdutl()
-	if err != nil {
-		t.Fatal(err)
-	}
 	m.PowerOff()
-	m.Copy(etcdutl, "/usr/bin/etcdutl")
 	m.Boot()
 	m.Shell("systemctl stop etcd && rm -r /var/lib/etcd/of-file && elastic-etcd restore --yes /root/snapshots && systemctl start etcd")
 	f.WantKey(m)
