@@ -80,6 +80,7 @@ func TestInventoryAdoptsAll(t *testing.T) {
 	inv.play(true, signing(own))
 	inv.wantUnchanged(signing(own))
 	f.WantContains(inv.play(false, signing(other)), "is from another cluster")
+	f.WantContains(inv.play(false, secretIn(own)), "The secret of this host only signs")
 	if systemd.EtcdProperty(first, "InvocationID") != started {
 		t.Error("a play has restarted an adopted etcd")
 	}

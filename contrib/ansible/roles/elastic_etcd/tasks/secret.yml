@@ -18,6 +18,16 @@
     - elastic_etcd_before.secret_hashes | intersect(elastic_etcd_secret_hashes) == []
     - elastic_etcd_has_secret or elastic_etcd_before.secret_hashes != []
 
+- name: Refuse to issue certificates from a secret that only signs
+  ansible.builtin.fail:
+    msg: >-
+      The secret of this host only signs, but elastic_etcd_secret would switch etcd to certificates that its members and clients do not trust.
+      Set elastic_etcd_signing_secret instead, or first move the cluster onto the secret, as docs/reference/tls-and-auth.md says.
+  when:
+    - elastic_etcd_has_secret and 'ELASTIC_ETCD_SECRET_FILE' not in elastic_etcd_settings
+    - elastic_etcd_before.has_run or elastic_etcd_before.has_data
+    - elastic_etcd_before.secret_signs and not elastic_etcd_before.secret_issues
+
 - name: Create the directory of the secret
   ansible.builtin.file:
     path: "{{ elastic_etcd_secret_file | dirname }}"

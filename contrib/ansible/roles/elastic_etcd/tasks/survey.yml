@@ -6,6 +6,7 @@
     is() { if "$@" 2>/dev/null; then echo true; else echo false; fi; }
     value() { sed -n "s/^$1=\"\{0,1\}\([^\"]*\).*/\1/p" "$2" 2>/dev/null; }
     secrets() { grep -osi '{{ elastic_etcd_secret_pattern }}' {{ elastic_etcd_secret_file }} | tr A-Z a-z; }
+    sets() { name=$1; shift; grep -qs "^$name=.\{0,1\}/" "$@"; }
     state=$(systemctl show --value -p ActiveState "$unit") || exit
     config=none
     [ ! -e $conf ] || config=other
@@ -25,6 +26,8 @@
     members: "$(value ELASTIC_ETCD_INITIAL_CLUSTER {{ elastic_etcd_piece }})"
     has_data: $(is [ -n "$(ls -d /var/lib/etcd/member /var/lib/etcd/*/member 2>/dev/null)" ])
     secret_file: "$(value ELASTIC_ETCD_SECRET_FILE $conf)"
+    secret_issues: $(is sets ELASTIC_ETCD_SECRET_FILE $conf $conf.d/*.conf)
+    secret_signs: $(is sets ELASTIC_ETCD_SIGNING_SECRET_FILE {{ elastic_etcd_backup_piece }} $([ $config != role ] || echo $conf))
     secret_hashes: [$(secrets | while read -r one; do printf %s "$one" | sha256sum | sed 's/ .*/",/; s/^/"/'; done | tr -d '\n')]
     END
   register: elastic_etcd_survey
