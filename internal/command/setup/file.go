@@ -79,7 +79,9 @@ func (r *run) chooseUseOfSecret(earlier string) error {
 		r.Flags["secret-file"] = ""
 		r.Flags[signingFlag] = SecretPath
 		// An adopted cluster keeps its own compaction, also if an earlier run with --secret-file has written the default.
-		if _, isGiven := r.Flags["auto-compaction"]; !isGiven && !wasChosen {
+		_, isGiven := r.Flags["auto-compaction"]
+		hasDefault := !wasChosen && conf.Variables().Get(environ.OfFlag("auto-compaction")) == conffile.SetupCompaction
+		if hasDefault && !isGiven {
 			r.Flags["auto-compaction"] = ""
 		}
 	}

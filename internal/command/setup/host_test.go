@@ -313,6 +313,9 @@ func (c checker) Settings(ctx context.Context, draft *conffile.Config) (s settin
 	host, _ := c.host.Host(ctx, etcdUnit)
 	s.EtcdConf = host.Target.Etcd
 	s.CAs = draft.Secret.CAs
+	if draft.Variables().Get(environ.OfFlag(signingFlag)) != "" {
+		s.SecretMode = settings.SecretSigns
+	}
 	s.Etcd.Given, s.Etcd.Version.Version = true, joiner.Version{Major: 3, Minor: c.host.minor}
 	static, err := discovery.NewStatic(strings.Join(list, ","), settings.DefaultClusterToken)
 	s.Sources.Hints = append(s.Sources.Hints, static)

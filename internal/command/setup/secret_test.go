@@ -54,3 +54,26 @@ func TestSetupLeavesADroppedSecretOut(t *testing.T) {
 		t.Errorf("with both secrets: %v, and the warnings %q", err, report.Warnings)
 	}
 }
+
+func TestSwitchToSigningSecretKeepsChosenCompaction(t *testing.T) {
+	for name, chosen := range map[string]string{"the default": "", "a chosen value": "8h0m0s", "the default, but chosen": "1h0m0s"} {
+		t.Run(name, func(t *testing.T) {
+			h := newHost(t)
+			first := h.request().with("auto-compaction", chosen)
+			first.New = false
+			_, err := h.run(first)
+			h.must(err)
+
+			second := h.request().with(signingFlag, "/etcd.secret")
+			second.New = false
+			report, err := h.run(second)
+			h.must(err)
+
+			_, rest, _ := strings.Cut(report.Text, "ELASTIC_ETCD_AUTO_COMPACTION=")
+			got, _, _ := strings.Cut(rest, "\n")
+			if got != chosen {
+				t.Errorf("compaction after the switch = %q, want %q", got, chosen)
+			}
+		})
+	}
+}
