@@ -73,6 +73,8 @@ Before the second and the third step, it pauses and prints which files the appli
 a terminal, it asks whether they have them. Otherwise it exits, and you confirm by running it
 again with --clients-have. After any interruption, run the same command again to continue.
 
+A secret that only signs (--signing-secret-file) is rotated without a restart or a pause.
+
 EXAMPLES:
    elastic-etcd secret rotate
    elastic-etcd secret rotate --clients-have=both-cas
@@ -95,13 +97,8 @@ EXIT STATUS:
 }
 
 func (cmd *secretCmd) runRotation(ctx context.Context, _ *cli.Command) error {
-	if fleet := cmd.in.options.Fleet; fleet.SignsOnly() {
-		return exit.Usagef("this host's secret only signs, so there are no certificates to rotate").
-			WithHint("to change the secret, add a new one as the second line of " + fleet.SigningSecretFile + " on all hosts, " +
-				"run elastic-etcd maintain on one of them, and then remove the first line everywhere. Keep that line for restore --former-secret-file")
-	}
 	run := &cmd.rotate
-	run.File = cmd.in.options.Fleet.SecretFile
+	run.File = cmd.in.options.Fleet.SecretPath()
 	run.Printer = cmd.term.Printer
 	if err := run.Check(); err != nil {
 		return err
@@ -170,7 +167,7 @@ func (cmd *secretCmd) secretFile() secretrotate.File {
 	case cmd.in.options.Given.DataDir:
 		dir = filepath.Clean(cmd.in.options.DataDir) + ".tls"
 	}
-	return secretrotate.File{Path: cmd.in.options.Fleet.SecretFile, Certs: membercerts.Dir(dir), Stderr: cmd.term.stderr}
+	return secretrotate.File{Path: cmd.in.options.Fleet.SecretPath(), Certs: membercerts.Dir(dir), Stderr: cmd.term.stderr}
 }
 
 func (cmd *secretCmd) printCAs(_ context.Context, _ *cli.Command) error {
@@ -221,10 +218,10 @@ func (cmd *secretCmd) editSecretFile(_ context.Context, c *cli.Command) error {
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
-	if cmd.in.options.Fleet.SecretFile == "" {
+	if cmd.in.options.Fleet.SecretPath() == "" {
 		return exit.Usagef("this host's configuration does not set a secret file")
 	}
-	if err := edit.Apply(cmd.in.options.Fleet.SecretFile); err != nil {
+	if err := edit.Apply(cmd.in.options.Fleet.SecretPath()); err != nil {
 		return exit.Refused(err)
 	}
 	return nil

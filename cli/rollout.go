@@ -19,6 +19,8 @@ func (c connector) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout
 		rollout.Restart: rolloutexec.RestartHandler{Host: h, Unit: t},
 		rollout.Prefer:  secretrotate.NewHandler(h, t, c.in.options.Fleet.SecretFile),
 		rollout.Drop:    secretrotate.NewHandler(h, t, c.in.options.Fleet.SecretFile),
+		rollout.Retire:  secretrotate.NewSigningHandler(h, t),
+		rollout.Remove:  secretrotate.NewSigningHandler(h, t),
 		rollout.Upgrade: c.upgradeHandler(h, t),
 
 		rollout.ApplySettings: c.settingsHandler(h, t),

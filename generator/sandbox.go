@@ -60,7 +60,7 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 		{"elastic-etcd-metrics.service", true, []Written{created(dir("metrics-dir"))}},
 		{"elastic-etcd-hold.service", false, []Written{created(history)}},
 		{"elastic-etcd-fleetlock.service", false, []Written{created(history)}},
-		{secretUnit, false, []Written{parent("secret-file")}},
+		{secretUnit, false, []Written{parent("secret-file"), parent("signing-secret-file")}},
 		// Archives are created next to the directory that they replace, so the parents must be writable.
 		{"elastic-etcd.service", false, []Written{parent("data-dir"), parent("wal-dir"), parent("tls-dir"), created(history), dir("metrics-dir")}},
 	}

@@ -23,6 +23,7 @@ import (
 func chooseSecret(ctx context.Context, r *Run) error {
 	choice := r.Host.Secrets().Choose(ctx, r.observed) // if no members are known, nothing changes
 	recordErr := recordDropped(ctx, r)
+	recordSoleSecret(r)
 	switch {
 	case choice.TooEarlyWarning != "" && r.Host.Settings.CAs.ByID(choice.Signs) == nil:
 		return exit.Refused(errors.New(choice.TooEarlyWarning))
@@ -30,6 +31,20 @@ func chooseSecret(ctx context.Context, r *Run) error {
 		return exit.NotNow(errors.New(choice.WaitReason))
 	}
 	return recordErr
+}
+
+// recordSoleSecret remembers a secret that only signs, so that the next rotation knows which of its two secrets is the old one.
+func recordSoleSecret(r *Run) {
+	s := r.Host.Settings
+	file := s.SigningRecord()
+	isBetweenRotations := file != "" && len(s.CAs) == 1
+	if !isBetweenRotations || r.DryRun {
+		return
+	}
+
+	if err := file.Save(file.Read().WithSole(s.CAs[0].ID)); err != nil { // a rotation then goes by the order of the secret file
+		r.Host.Reporter.Log.Debugf("record the ID of the secret: %v", err)
+	}
 }
 
 // recordDropped updates the record of the secrets that rotations have dropped, in the cluster and on this host's disk.

@@ -3,6 +3,7 @@ package secretrotate
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
@@ -105,6 +106,12 @@ func (c *Cluster) RunTask(ctx context.Context, t rollout.Task) error {
 		c.session = session
 	}
 	return c.session.Run(ctx, t)
+}
+
+// HasChangedAnyHost reports whether a host has had something to do for a task of the open session.
+func (c *Cluster) HasChangedAnyHost() bool {
+	isDone := func(h rolloutexec.HostOutcome) bool { return h.State == rollout.Done }
+	return slices.ContainsFunc(c.session.Outcomes(), func(o rolloutexec.Outcome) bool { return slices.ContainsFunc(o.Hosts, isDone) })
 }
 
 // End closes the session if there is one, and returns the outcomes of the tasks of all sessions. The parameter failed

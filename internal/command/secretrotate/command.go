@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
@@ -43,26 +44,43 @@ func (c Command) Check() error {
 }
 
 // Run coordinates the rotation, and prints the result. The handlers execute this host's own part.
-func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, handlers func() map[rollout.Verb]rolloutexec.Handler) (err error) {
+func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, handlers func() map[rollout.Verb]rolloutexec.Handler) error {
+	signsOnly := h.Settings.SecretMode == settings.SecretSigns
 	cluster := &Cluster{Host: h, Unit: t, File: c.File}
 	cluster.Result = rolloutexec.Result{Command: commandName, DryRun: c.DryRun, Orders: []rolloutexec.Outcome{}}
 	cluster.Begin = func(ctx context.Context, first rollout.Task) (*rolloutexec.Session, error) {
 		s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{
 			Title:         commandName,
 			DryRun:        c.DryRun,
-			Yes:           c.Yes,
+			Yes:           c.Yes || signsOnly, // without a restart, there is no outage to accept
 			IgnorePatroni: c.IgnorePatroni,
 			OwnHandler:    handlers()[first.Verb],
 		})
-		if err == nil {
+		if err == nil && !signsOnly {
 			restart.WarnOfAllDependents(ctx, h.Reporter.Log, h.Store(s.Status().Cluster.ID), t, s.Status())
 		}
 		return s, err
 	}
-	w := Rotator{World: cluster, File: cluster.File, Command: c.commandToContinue(), DryRun: c.DryRun, Confirmed: rotation.Confirmation(c.ClientsHave)}
-	w.Announce = func(title string) { h.Reporter.Log.Info(title) }
-	if w.Applications, err = cluster.Applications(ctx); err != nil {
+
+	announce := func(title string) { h.Reporter.Log.Info(title) }
+	if signsOnly {
+		w := signingRotator{hosts: cluster, file: c.File, dryRun: c.DryRun, announce: announce}
+		result, failed := w.run(ctx, h.Settings.CAs.IDs(), h.Settings.SigningRecord().Read())
+		return c.finish(ctx, cluster, result, failed)
+	}
+
+	applications, err := cluster.Applications(ctx)
+	if err != nil {
 		return err
+	}
+	w := Rotator{
+		World:        cluster,
+		Applications: applications,
+		File:         c.File,
+		Command:      c.commandToContinue(),
+		DryRun:       c.DryRun,
+		Confirmed:    rotation.Confirmation(c.ClientsHave),
+		Announce:     announce,
 	}
 	if c.Ask != nil {
 		w.Ask = func(ctx context.Context, q Question) bool {
@@ -72,10 +90,16 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 			return c.Ask(ctx, q.String()+"Does every application have these files? [y/N] ")
 		}
 	}
+
 	result, failed := w.Run(ctx)
+	return c.finish(ctx, cluster, result, failed)
+}
+
+// finish ends the session, and prints the result.
+func (c Command) finish(ctx context.Context, cluster *Cluster, result Result, failed error) error {
 	if result.Finished && !c.DryRun {
 		cluster.RecordDropped(ctx)
-		if h.Settings.Cluster.Copy.Values[clusterconf.BucketCredentials] != "" {
+		if cluster.Host.Settings.Cluster.Copy.Values[clusterconf.BucketCredentials] != "" {
 			result.BucketAdvice = new(clusterconf.NewBucketKeysAdvice)
 		}
 	}

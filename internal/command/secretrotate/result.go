@@ -111,6 +111,7 @@ func (r Result) Text(dryRun bool) string {
 	case r.Finished:
 		fmt.Fprintf(&b, "the rotation is finished: the members trust only the secret %s\n"+
 			"remove %s from your own copy, and from wherever new hosts get the secret\n", r.New, r.Old)
+		b.WriteString("keep it apart: to restore a snapshot from before the rotation, pass it as --former-secret-file\n")
 		if r.BucketAdvice != nil {
 			b.WriteString(*r.BucketAdvice + "\n")
 		}

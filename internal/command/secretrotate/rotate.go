@@ -1,6 +1,6 @@
 // Package secretrotate implements the command secret rotate, which replaces the cluster's secret in three rolling
 // operations. Rotator runs on the coordinating host, and Handler on every host. Package rotation decides which step
-// comes next, and package rolloutexec runs it on the hosts.
+// comes next, and package rolloutexec runs it on the hosts. A secret that only signs takes two operations: see signing.go.
 //
 // The package also implements the commands that read or edit the secret file.
 package secretrotate
@@ -99,12 +99,16 @@ func (w *Rotator) refusal(err error, secrets []string) error {
 	case errors.Is(err, rotation.ErrUnreachable):
 		return exit.NotNow(err)
 	case errors.Is(err, rotation.ErrNoRotation):
-		file := format.ShellWord(w.File)
-		return exit.Refused(fmt.Errorf("%w: the members trust only the secret %s", err, secrets[0])).
-			WithHint("to begin one, add a new secret, copy the file to every host, and run this command again. " +
-				"To add a new secret, run: elastic-etcd secret new >>" + file)
+		return noRotationError(w.File, secrets[0])
 	}
 	return exit.Refused(err)
+}
+
+// noRotationError says how to begin a rotation. id is the only secret in the file.
+func noRotationError(file, id string) error {
+	return exit.Refused(fmt.Errorf("%w: the members trust only the secret %s", rotation.ErrNoRotation, id)).
+		WithHint("to begin one, add a new secret, copy the file to every host, and run this command again. " +
+			"To add a new secret, run: elastic-etcd secret new >>" + format.ShellWord(file))
 }
 
 // confirm returns nil if the next step needs no confirmation, or if the operator gives it.

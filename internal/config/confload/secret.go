@@ -118,6 +118,7 @@ func (c completed) withSigningSecret(s settings.Settings) (settings.Settings, er
 	s.CAs = source.CAs
 	if c.mayBeMember() {
 		s.SigningDir = string(c.certsDir(c.options))
+		s.IgnoreDropped(s.SigningRecord().Read().Dropped)
 	}
 	return s, c.checkPrivate(flag, c.options.Fleet.SigningSecretFile)
 }

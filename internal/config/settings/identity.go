@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -65,16 +66,24 @@ func (id Identity) MemberDir() string {
 	return id.SigningDir
 }
 
+// SigningRecord returns the file that tracks the rotations of a member's secret that only signs, or "" on any other host.
+func (id Identity) SigningRecord() statedir.SigningRecord {
+	return statedir.SigningRecordIn(id.SigningDir)
+}
+
 // SigningKeys returns the keys with which this host signs records, one for each secret in CAs.
 func (id Identity) SigningKeys() signed.Keys { return id.CAs.SigningKeys() }
 
 // RequiredKeys returns the keys that must all have signed a rolling operation or the cluster's settings. They are the
-// SigningKeys, with one exception during a rotation: the old secret, once this host's certificate shows that the host has
-// switched away from it. Other hosts may have dropped the old secret already. Someone who has stolen it gains nothing,
-// because a signature for the new secret is still required.
+// SigningKeys, with one exception during a rotation: the old secret, once this host's certificate or SigningRecord shows that
+// the host has switched away from it. Other hosts may have dropped the old secret already. Someone who has stolen it gains
+// nothing, because a signature for the new secret is still required.
 func (id Identity) RequiredKeys() signed.Keys {
 	keys := id.SigningKeys()
 	if id.Certs == nil {
+		if len(keys) > 1 {
+			delete(keys, id.SigningRecord().Read().Retired)
+		}
 		return keys
 	}
 	cert := id.Certs.Dir.Certificate(membercerts.MemberFile)

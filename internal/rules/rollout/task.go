@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 )
@@ -18,6 +19,9 @@ const (
 	Upgrade Verb = "upgrade"
 	Prefer  Verb = "prefer" // sign with a secret
 	Drop    Verb = "drop"   // remove a secret from the file
+	// Retire and Remove are the two steps that replace a secret that only signs: see rotation.Signing.
+	Retire Verb = "retire"
+	Remove Verb = "remove"
 	// ApplySettings restarts etcd with the task's settings, if that changes any. StoreSettings follows once the cluster's
 	// record has them, and updates the host's copy.
 	ApplySettings Verb = "apply-settings"
@@ -31,7 +35,7 @@ type Task struct {
 	// Version is the minor version of this step of an upgrade, such as 3.6. Goal is the version of the last step.
 	Version string `json:"version,omitempty"`
 	Goal    string `json:"goal,omitempty"`
-	// Secret is the ID of the secret to prefer or to drop.
+	// Secret is the ID of the secret to prefer, drop, retire or remove.
 	Secret string `json:"secret,omitempty"`
 	// Settings are all of the cluster's settings after the change: see clusterconf.Values.Text. Generation is that of the
 	// record from which the coordinator has derived them.
@@ -67,7 +71,7 @@ func (t Task) Validate() error {
 		valid = !hasVersion && t.Secret == ""
 	case Upgrade:
 		valid = versionText.MatchString(t.Version) && versionText.MatchString(t.Goal) && t.Secret == ""
-	case Prefer, Drop:
+	case Prefer, Drop, Retire, Remove:
 		valid = !hasVersion && signed.IsSecretID(t.Secret)
 	default:
 		return fmt.Errorf("its elastic-etcd is too old for this rolling operation: it does not know the action %.20q", t.Verb)
@@ -82,7 +86,9 @@ func (t Task) Validate() error {
 }
 
 // Restarts reports whether a host restarts its etcd for the task, and so needs the restart lock.
-func (t Task) Restarts() bool { return t.Verb != Prefer && t.Verb != StoreSettings }
+func (t Task) Restarts() bool {
+	return !slices.Contains([]Verb{Prefer, Retire, Remove, StoreSettings}, t.Verb)
+}
 
 // String describes the task, for example as "upgrade to 3.6".
 func (t Task) String() string {

@@ -12,6 +12,7 @@
 //	tls/                     CertsDir: package membercerts writes the certificates, BeforeFile and DroppedFile there
 //	tls/auth-due             AuthDue
 //	tls/order/               LastRollout: the last rolling operation
+//	tls/signing.json         SigningRecord: the rotations of a secret that only signs
 //
 // Flags can move the history and the certificates elsewhere, so most functions take the directory as an argument.
 package statedir

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -38,6 +39,7 @@ func writeAll(t *testing.T, root string) {
 	must(t, os.Mkdir(SamplesDir(history), dirMode))
 	must(t, os.Mkdir(KeysDir(history), dirMode))
 	must(t, LastRolloutIn(certs).Save(rollout.Record{}))
+	must(t, SigningRecordIn(certs).Save(rotation.Signing{}))
 }
 
 var listedPath = regexp.MustCompile("(?m)^\\| `(" + Dir + "/[^`]+)`")

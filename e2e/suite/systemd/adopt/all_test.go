@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-const adoptAll = "elastic-etcd adopt --all --secret-file etcd.secret --yes"
+const adoptAll = "elastic-etcd adopt --all --signing-secret-file etcd.secret --yes"
 
 // TestSystemdAdoptAll adopts a hand-made cluster over http, of which one host was adopted earlier. It then replaces a
 // host, and resets root's password.
@@ -35,7 +35,7 @@ func TestSystemdAdoptAll(t *testing.T) {
 	f.Shell(a, adoptAll, "0", "ELASTIC_ETCD_SIGNING_SECRET_FILE")
 	f.ShellWithoutChange(a, "elastic-etcd secret new | elastic-etcd adopt --all --yes --secret-file=-", "78", "does not overwrite")
 	f.Shell(a, adoptAll, "0", "Nothing was changed")
-	f.ShellWithoutChange(b, "elastic-etcd adopt --all --secret-file etcd.secret", "0", "Would enable")
+	f.ShellWithoutChange(b, "elastic-etcd adopt --all --signing-secret-file etcd.secret", "0", "Would enable")
 	f.Shell(b, adoptAll, "0")
 	systemd.RetryScript(b, "! systemctl list-jobs | grep elastic-etcd") // adopt does not wait for a slow run
 	f.Shell(b, "elastic-etcd snapshot list", "0", "1 frequent snapshot")
@@ -97,7 +97,8 @@ func TestSystemdAdoptHostThatRanAlone(t *testing.T) {
 func installTimersAndSecret(hosts ...*machine.Machine) {
 	line := secret.New().Reveal()
 	for _, m := range hosts {
-		for _, unit := range []string{"maintain.service", "maintain.timer", "wake.service", "snapshot.service", "snapshot.timer", "frequent.service", "frequent.timer"} {
+		for _, unit := range []string{"maintain.service", "maintain.timer", "wake.service", "secret@.service",
+			"snapshot.service", "snapshot.timer", "frequent.service", "frequent.timer"} {
 			m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/elastic-etcd-")+unit, "/etc/systemd/system/elastic-etcd-"+unit)
 		}
 		m.Write("/etc/systemd/system/elastic-etcd-maintain.timer.d/fast.conf", "[Timer]\nOnActiveSec=1s\nOnUnitInactiveSec=10s\nRandomizedDelaySec=0\n", 0o644)

@@ -5,10 +5,11 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
 // TestSystemdSigningSecret adopts a host with the wrong secret, and sets up a new one with the wrong flag, and follows the
-// advice each time. It then follows that of secret rotate, after which the settings and the size must still be valid.
+// advice each time. It then rotates the secret, after which the settings, the bucket's keys and the size must still be valid.
 func TestSystemdSigningSecret(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	members, spare := f.StaticHosts(2), f.Install()
@@ -40,16 +41,31 @@ func TestSystemdSigningSecret(t *testing.T) {
 	f.WantHealthy(all)
 	f.Shell(spare, "grep COMPACTION "+systemd.ConfigFile, "1")
 
-	f.ShellWithoutChange(a, "elastic-etcd secret rotate", "2", "second line")
+	f.ShellWithoutChange(a, "elastic-etcd secret rotate", "78", "secret new >>")
+	a.Write("/root/keys", fakes3.CredentialsFile, 0o600)
+	f.Shell(a, "elastic-etcd config set --yes --bucket-credentials keys", "0")
 	next := a.Run("elastic-etcd", "secret", "new")
 	for _, m := range all {
 		m.Write("/root/next.secret", next+"\n", 0o600)
-		m.Shell("cat /root/next.secret >>/etc/elastic-etcd/secret")
 	}
-	systemd.RetryScript(a, "elastic-etcd maintain")
+
+	const addSecret = "cat /root/etcd.secret /root/next.secret >/etc/elastic-etcd/secret"
+	runs := etcdRuns(all)
+	a.Shell(addSecret)
+	b.Shell(addSecret)
+	f.Shell(a, "elastic-etcd secret rotate", "78", "must contain the same secrets")
+	spare.Shell(addSecret)
+	f.Shell(a, "elastic-etcd secret rotate", "0", "the rotation is finished")
+	if etcdRuns(all) != runs {
+		t.Error("the rotation has restarted etcd")
+	}
 	for _, m := range all {
-		m.Shell("sed -i 1d /etc/elastic-etcd/secret")
+		f.Shell(m, "cmp next.secret /etc/elastic-etcd/secret", "0")
+		systemd.RetryScript(m, "systemctl start elastic-etcd-maintain.service")
+		f.Shell(m, "cat /var/lib/elastic-etcd/etcd.service.settings-credentials", "0", "test-secret-key")
 	}
+
+	b.Shell(addSecret) // as a stale playbook would
 	f.Shell(a, "elastic-etcd config show", "0", "ETCD_AUTO_COMPACTION_RETENTION: 2h")
 	f.Shell(a, "elastic-etcd status -o json | tr -d ' \\n'", "0", `"size":{"members":3`)
 	f.Shell(a, "elastic-etcd restart --all", "0")

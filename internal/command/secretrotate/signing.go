@@ -1,0 +1,59 @@
+package secretrotate
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+)
+
+// signingHosts are the hosts of a cluster whose secret only signs. Cluster implements it.
+type signingHosts interface {
+	RunTask(context.Context, rollout.Task) error
+	HasChangedAnyHost() bool
+}
+
+// signingRotator is one run of secret rotate for a secret that only signs. rotation.Signing explains the steps. It always
+// asks all hosts, and those that have taken a step in an earlier run have nothing to do.
+type signingRotator struct {
+	hosts    signingHosts
+	file     string
+	dryRun   bool
+	announce func(title string)
+}
+
+// run executes the remaining steps. secrets and record are those of this host.
+func (w signingRotator) run(ctx context.Context, secrets []string, record rotation.Signing) (Result, error) {
+	route := record.Route(secrets)
+	result := Result{New: route.New, Old: route.Old, Completed: []rotation.Step{}, Remaining: []Stage{}}
+	if len(route.Stages) == 0 {
+		return result, noRotationError(w.file, secrets[0])
+	}
+
+	titles := map[rotation.Step]string{rotation.Sign: "step 1 of 2, sign with " + route.New, rotation.Drop: "step 2 of 2, drop " + route.Old}
+	tasks := map[rotation.Step]rollout.Task{
+		rotation.Sign: {Verb: rollout.Retire, Secret: route.Old},
+		rotation.Drop: {Verb: rollout.Remove, Secret: route.Old},
+	}
+	for _, s := range route.Stages {
+		result.Remaining = append(result.Remaining, Stage{Step: s.Step, title: titles[s.Step]})
+	}
+	if w.dryRun {
+		return result, w.hosts.RunTask(ctx, tasks[route.Stages[0].Step])
+	}
+
+	for _, s := range route.Stages {
+		w.announce(titles[s.Step])
+		if err := w.hosts.RunTask(ctx, tasks[s.Step]); err != nil {
+			return result, err
+		}
+		result.Completed = append(result.Completed, s.Step)
+		result.Remaining = result.Remaining[1:]
+	}
+
+	if len(secrets) == 1 && !w.hosts.HasChangedAnyHost() {
+		return result, noRotationError(w.file, route.New)
+	}
+	result.Finished = true
+	return result, nil
+}

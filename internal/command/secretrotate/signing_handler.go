@@ -1,0 +1,144 @@
+package secretrotate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// signingMachine is the access that a SigningHandler needs to its host.
+type signingMachine interface {
+	Edit(context.Context, Edit) error
+	// RenewSignatures signs the cluster's records and this host's report with both secrets, and encrypts the bucket's keys for both.
+	RenewSignatures(context.Context) error
+	StartSnapshot(context.Context)
+}
+
+// SigningHandler executes rollout.Retire and rollout.Remove on a host whose secret only signs.
+type SigningHandler struct {
+	machine signingMachine
+	file    string
+	record  statedir.SigningRecord
+}
+
+// NewSigningHandler returns the handler for this host.
+func NewSigningHandler(h *host.Host, t *etcdunit.Target) SigningHandler {
+	file := h.Settings.SecretFile
+	return SigningHandler{machine: machine{h, t, file}, file: file, record: h.Settings.SigningRecord()}
+}
+
+// Check reports whether this host has something to do for the task, and returns an error if it cannot do it.
+func (p SigningHandler) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
+	if p.record == "" {
+		return false, exit.Refused(errors.New("its secret also issues etcd's certificates: first finish the migration to the secret on all hosts"))
+	}
+	next, hasOld, err := p.readFile(t.Secret)
+	if err != nil {
+		return false, err
+	}
+
+	record := p.record.Read()
+	isRetired := record.Retired == t.Secret || record.Dropped.HasID(t.Secret)
+	switch {
+	case !hasOld: // the step may have been interrupted after it changed the file
+		return t.Verb == rollout.Remove && record.Retired == t.Secret, nil
+	case record.Dropped.HasID(next):
+		return false, exit.Refused(fmt.Errorf("an earlier rotation has dropped the secret %s: remove it from the secret files of all hosts", next))
+	case isRetired && t.Verb == rollout.Retire:
+		return false, nil
+	case isRetired:
+		return true, p.edit(ctx, Edit{verbCheck, next}, t.Secret)
+	case t.Verb == rollout.Remove:
+		return false, exit.Refused(errors.New("it has missed the first step: run elastic-etcd secret rotate on that host"))
+	case record.OlderOf([]string{t.Secret, next}) == next:
+		return false, exit.Refused(fmt.Errorf("it had the secret %s first, so %s is the new one: "+
+			"run elastic-etcd secret rotate on that host or, if it is wrong, remove %s there", next, t.Secret, p.record))
+	}
+	return true, nil
+}
+
+// readFile returns the secret that replaces the old one, and whether the secret file still has the old one.
+func (p SigningHandler) readFile(old string) (next string, hasOld bool, err error) {
+	all, err := secret.ReadFile(p.file)
+	if err != nil {
+		return "", false, exit.Refused(err)
+	}
+
+	others := slices.DeleteFunc(all.IDs(), func(id string) bool { return id == old })
+	if len(others) != 1 {
+		return "", false, exit.Refused(fmt.Errorf("%s contains the secret %s: copy the file with both secrets to all hosts", p.file, all))
+	}
+	return others[0], all.ByID(old) != nil, nil
+}
+
+// Do executes a task that Check has accepted. It does not touch etcd.
+func (p SigningHandler) Do(ctx context.Context, t rollout.Task, _ restart.Confirmation) error {
+	if err := p.machine.RenewSignatures(ctx); err != nil {
+		return err
+	}
+	if t.Verb == rollout.Remove {
+		return p.remove(ctx, t.Secret)
+	}
+
+	record := p.record.Read()
+	record.Retired = t.Secret
+	return p.record.Save(record)
+}
+
+func (p SigningHandler) remove(ctx context.Context, old string) error {
+	next, hasOld, err := p.readFile(old)
+	if err != nil {
+		return err
+	}
+
+	if hasOld {
+		for _, e := range []Edit{{rollout.Prefer, next}, {rollout.Drop, old}} { // the first secret of a file cannot be dropped
+			if err := p.edit(ctx, e, old); err != nil {
+				return err
+			}
+		}
+	}
+
+	if err := p.record.Save(p.record.Read().WithSole(next)); err != nil {
+		return err
+	}
+	p.machine.StartSnapshot(ctx)
+	return nil
+}
+
+func (p SigningHandler) edit(ctx context.Context, e Edit, old string) error {
+	if err := p.machine.Edit(ctx, e); err != nil {
+		return exit.Refused(fmt.Errorf("its secret file cannot be changed (%w): remove the secret %s from %s, or from the source of that file", err, old, p.file))
+	}
+	return nil
+}
+
+func (m machine) RenewSignatures(ctx context.Context) error {
+	status, err := host.AwaitQuorum(ctx, m.h.Settings.Policy, m.h.Observe)
+	if err != nil {
+		return err
+	}
+
+	cluster := Cluster{Host: m.h, Unit: m.t, status: status}
+	return cluster.RenewSignatures(ctx)
+}
+
+// StartSnapshot starts the daily snapshot early, if this host saves one, so that the latest needs only the new secret.
+func (m machine) StartSnapshot(ctx context.Context) {
+	if m.t.Manager == nil || m.h.Settings.Backup.TimerEnabled.IsZero() {
+		return
+	}
+
+	if err := m.t.Manager.Restart(ctx, "elastic-etcd-snapshot.service"); err != nil {
+		m.h.Reporter.Log.Warnf("until the next snapshot, a restore needs the old secret: %v", err)
+	}
+}
