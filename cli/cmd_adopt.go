@@ -37,7 +37,7 @@ enabled, pass --user and --password-file.
 
 EXAMPLES:
    elastic-etcd adopt
-   elastic-etcd adopt --yes --all --secret-file etcd.secret
+   elastic-etcd adopt --yes --all --signing-secret-file etcd.secret
    elastic-etcd adopt --yes --user=root --password-file=/etc/elastic-etcd/password
 
 EXIT STATUS:
@@ -47,7 +47,7 @@ EXIT STATUS:
         it runs apart from the cluster that its settings name`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "write the configuration, instead of only showing it"},
-			&cli.BoolFlag{Name: "all", Destination: &cmd.all, Usage: "also turn on maintenance, snapshots and the commands for the whole cluster; needs --secret-file"},
+			&cli.BoolFlag{Name: "all", Destination: &cmd.all, Usage: "also turn on maintenance, snapshots and the commands for the whole cluster; needs --signing-secret-file"},
 			a.flags.unitWithUsage("systemd `unit` that runs etcd (default: detected from the running etcd)"),
 			a.flags.format(),
 		},

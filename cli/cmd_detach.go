@@ -14,8 +14,8 @@ func detachCommand(a *app) *cli.Command {
 		Name:      "detach",
 		Usage:     "let this host's member start without elastic-etcd from now on",
 		UsageText: "elastic-etcd detach [--yes]",
-		Description: `Copies the settings of the running etcd into /etc/systemd/system/UNIT.d, disables the timers,
-and appends .detached to the names of the configuration files. It does not restart etcd, and
+		Description: `Copies the command and the settings of the running etcd to /etc, disables elastic-etcd's units,
+and appends .detached to the names of its configuration files. It does not restart etcd, and
 the host remains a member. Afterwards you can remove elastic-etcd, but nothing renews the
 certificates.
 

@@ -270,3 +270,14 @@ func unitsIn(prop any) []string {
 	list, _ := prop.([]string)
 	return list
 }
+
+// ResetFailed removes a unit from the list of failed units.
+func (m *Manager) ResetFailed(ctx context.Context, unit string) error {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+
+	if err := m.conn.ResetFailedUnitContext(ctx, unit); err != nil {
+		return fmt.Errorf("reset the failed state of %s: %w", unit, err)
+	}
+	return nil
+}

@@ -73,5 +73,5 @@ Then make one secret, copy it to each host, and run setup there with your addres
 
 For a cluster that already runs, install only the package elastic-etcd, and run this in place of setup (see docs/adopt.md):
 
-  elastic-etcd adopt --all --secret-file etcd.secret
+  elastic-etcd adopt --all --signing-secret-file etcd.secret
 END

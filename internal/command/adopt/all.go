@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
@@ -50,7 +49,7 @@ func (c Command) readSecret() (secret.CAs, error) {
 	source := c.Options.Fleet.SecretPath()
 	if source == "" && installed == nil {
 		return nil, exit.Usagef("--all needs a secret, which must be the same on all hosts").
-			WithHint("pass --secret-file=FILE. If no host has one yet, create it with: elastic-etcd secret new >etcd.secret")
+			WithHint("pass --signing-secret-file=FILE. If no host has one yet, create it with: elastic-etcd secret new >etcd.secret")
 	}
 	if source == "" {
 		return installed, nil
@@ -59,12 +58,12 @@ func (c Command) readSecret() (secret.CAs, error) {
 	given, err := confwrite.ReadSecretOnce(source)
 	switch {
 	case err != nil:
-		return nil, exit.Usagef("--secret-file: %w", err)
+		return nil, exit.Usagef("read the secret: %w", err)
 	case installed == nil:
 		return given, nil
 	case slices.ContainsFunc(given, func(ca *secret.CA) bool { return installed.ByID(ca.ID) == nil }):
-		return nil, exit.Refused(fmt.Errorf("--secret-file has the secret %s, but %s has %s, which adopt does not overwrite", given, path, installed)).
-			WithHint("if the other hosts use the installed secret, omit --secret-file, and otherwise move the installed file away")
+		return nil, exit.Refused(fmt.Errorf("the given file has the secret %s, but %s has %s, which adopt does not overwrite", given, path, installed)).
+			WithHint("if the other hosts use the installed secret, pass no secret, and otherwise move the installed file away")
 	}
 	return installed, nil
 }
@@ -111,7 +110,7 @@ func (c Command) draftOf(file confwrite.File) (*conffile.Config, error) {
 func (c Command) checkSecret(ctx context.Context, draft *conffile.Config) (warnings []string, err error) {
 	for _, r := range c.secretRisks(ctx, draft) {
 		if path := draft.Secret.Name; !c.exists(path) {
-			return nil, exit.Refused(fmt.Errorf("--secret-file has the secret %s, and with it %s", c.secret, r.Text)).
+			return nil, exit.Refused(fmt.Errorf("the given file has the secret %s, and with it %s", c.secret, r.Text)).
 				WithHint("pass the secret that they keep in " + confwrite.SecretPath + ". If it is lost, install the new one as " + path + " on all hosts")
 		}
 		warnings = append(warnings, fmt.Sprintf("%s. %s", r.Text, r.Remedy))
@@ -165,7 +164,6 @@ func (r *Report) describeTimers(ctx context.Context, m etcdunit.Manager, all boo
 		return
 	}
 
-	var installed []string
 	for _, timer := range []string{maintainTimer, snapshotTimer} {
 		state, err := m.State(ctx, timer)
 		if err == nil && state.Load != "loaded" {
@@ -173,14 +171,9 @@ func (r *Report) describeTimers(ctx context.Context, m etcdunit.Manager, all boo
 				"install the elastic-etcd package, and run this command again", timer, state.Load))
 			continue
 		}
-		installed = append(installed, timer)
 		if state.File != "enabled" || state.Active != "active" {
 			r.Timers = append(r.Timers, timer)
 		}
-	}
-
-	if len(installed) > 0 {
-		r.Undo = "systemctl disable --now " + strings.Join(installed, " ") + " && " + r.Undo
 	}
 }
 

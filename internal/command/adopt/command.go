@@ -226,7 +226,7 @@ func ReportExisting(conf *conffile.Config, given Flags) (Report, error) {
 		return Report{}, exit.Refused(fmt.Errorf("this host was adopted with other settings, which adopt does not overwrite: "+
 			"set %s in %s, and run systemctl daemon-reload", strings.Join(lines, " and "), confwrite.Path))
 	}
-	return Report{State: Unchanged, Unit: conf.Unit, File: confwrite.Path, Text: string(text), Undo: confwrite.Undo(conf.Unit, string(text))}, nil
+	return Report{State: Unchanged, Unit: conf.Unit, File: confwrite.Path, Text: string(text), Undo: undoCommand}, nil
 }
 
 func sourceOf(conf *conffile.Config) string {

@@ -218,10 +218,10 @@ func TestFailedAdoptionLeavesTheHostUnchanged(t *testing.T) {
 	}{
 		"without root":               {prepare: func(m *testMachine) { m.command.uid = 1000 }, code: 78, says: "run it as root"},
 		"a discovery token":          {prepare: func(m *testMachine) { m.host.given["discovery"] = "x" }, code: 2, says: "second cluster"},
-		"no secret":                  {prepare: func(m *testMachine) { m.secret = "" }, code: 2, says: "pass --secret-file"},
-		"an invalid secret":          {prepare: func(m *testMachine) { m.write("/given.secret", "x") }, code: 2, says: "--secret-file:"},
+		"no secret":                  {prepare: func(m *testMachine) { m.secret = "" }, code: 2, says: "pass --signing-secret-file"},
+		"an invalid secret":          {prepare: func(m *testMachine) { m.write("/given.secret", "x") }, code: 2, says: "read the secret:"},
 		"a damaged installed secret": {prepare: func(m *testMachine) { m.write(confwrite.SecretPath, "x") }, code: 78, says: "cannot be read"},
-		"another installed secret":   {prepare: func(m *testMachine) { m.write(confwrite.SecretPath, secret.New().Reveal()) }, code: 78, says: "omit --secret-file"},
+		"another installed secret":   {prepare: func(m *testMachine) { m.write(confwrite.SecretPath, secret.New().Reveal()) }, code: 78, says: "pass no secret"},
 		"not the cluster's secret":   {prepare: (*testMachine).giveOthersAnotherSecret, code: 78, says: "different secrets"},
 		"another configuration":      {prepare: func(m *testMachine) { m.write(confwrite.Path, "ELASTIC_ETCD_NAME=a\n") }, code: 78, says: "configuration already"},
 		"etcd is down":               {prepare: func(m *testMachine) { m.host.disk.Running = false }, code: 78, says: "no etcd runs"},

@@ -10,6 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// undoCommand keeps what has changed since the adoption, such as the quota or the version of etcd.
+const undoCommand = "elastic-etcd detach --yes"
+
 // State says what adopt did with the configuration.
 type State string
 
@@ -51,7 +54,7 @@ func (r Report) withChange(c confwrite.Change) Report {
 	r.State = Proposed
 	r.Text = c.Text
 	r.Generator = format.OrNull(c.Binary)
-	r.Undo = confwrite.Undo(r.Unit, c.Text)
+	r.Undo = undoCommand
 	return r
 }
 
@@ -91,7 +94,7 @@ func (r Report) featuresText() (text string) {
 	if r.lacksMaintenance {
 		return "Maintenance, snapshots, the history of keys, restart --all, upgrade, resize and config set are off. " +
 			"To turn them on, create one secret with elastic-etcd secret new >etcd.secret, " +
-			"and add --all --secret-file etcd.secret to this command on each host.\n"
+			"and add --all --signing-secret-file etcd.secret to this command on each host.\n"
 	}
 	enable := "Enabled"
 	if r.State == Proposed {

@@ -56,6 +56,9 @@ func (h Host) Prepare(f File) (c Change, err error) {
 // linkComment is added to the file to record that this change created the generator link, and not the administrator.
 const linkComment = "# It has also made the link " + etcdunit.GeneratorLink + ".\n"
 
+// HasMadeLink reports whether the command that wrote this text to Path also created etcdunit.GeneratorLink.
+func HasMadeLink(text string) bool { return strings.Contains(text, linkComment) }
+
 func (h Host) hasGenerator() bool {
 	return slices.ContainsFunc([]string{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"}, func(dir string) bool {
 		_, err := os.Lstat(filepath.Join(h.path(dir), "systemd/system-generators", generator.Name))
@@ -94,7 +97,7 @@ func (c Change) Install(ctx context.Context, check func(context.Context) error) 
 		return nil
 	}
 	if stuck := c.rollBack(made); stuck != nil {
-		return exit.Refused(fmt.Errorf("%w; the change could not be rolled back (%w): run %s", err, stuck, Undo(c.host.Target.Name, c.Text)))
+		return exit.Refused(fmt.Errorf("%w; the change could not be rolled back (%w): run %s", err, stuck, undoCommand(c.host.Target.Name, c.Text)))
 	}
 	return exit.Errorf("%w; this host was left unchanged", err)
 }
@@ -144,11 +147,11 @@ func (c Change) rollBack(made []string) error {
 	return c.host.ReconnectAndReload()
 }
 
-// Undo returns the shell command that reverts a change, including the drop-ins that later starts of etcd have written.
+// undoCommand returns the shell command that reverts a change, including the drop-ins that later starts of etcd have written.
 // The parameter text is the content of the configuration file that the change wrote.
-func Undo(unit, text string) string {
+func undoCommand(unit, text string) string {
 	words := []string{"rm", "-f", Path}
-	if strings.Contains(text, linkComment) {
+	if HasMadeLink(text) {
 		words = append(words, etcdunit.GeneratorLink)
 	}
 	dropIns := filepath.Dir(generator.DropInPath(generator.RuntimeDir, unit, generator.DropInName))

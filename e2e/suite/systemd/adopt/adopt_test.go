@@ -50,10 +50,9 @@ func TestSystemdAdopt(t *testing.T) {
 func adopted(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	started := systemd.EtcdProperty(m, "InvocationID")
-	f.WantCommand(m, "elastic-etcd adopt", "0", "add --all --secret-file etcd.secret")
+	f.WantCommand(m, "elastic-etcd adopt", "0", "add --all --signing-secret-file etcd.secret")
 	f.WantCommand(m, "test -e /etc/elastic-etcd", "1", "")
 	f.WantCommand(m, "elastic-etcd adopt --yes", "0", "etcd was not restarted")
-	f.WantCommand(m, "elastic-etcd adopt | grep system-generators", "1", "") // the undo keeps a generator that was there
 	if systemd.EtcdProperty(m, "InvocationID") != started {
 		f.Errorf("%s: adopt has restarted etcd", m.Name)
 	}
@@ -67,12 +66,11 @@ func setsFlags(f *systemd.Fleet, m *machine.Machine) {
 	m.Write("/etc/systemd/system/etcd.service", strings.Replace(unit, "$DAEMON_ARGS", "--name="+m.Name+" --data-dir=/var/lib/etcd/default", 1), 0o644)
 }
 
-// givesUp removes elastic-etcd from an adopted host, whose /etc/default/etcd still has all
-// settings.
+// givesUp removes elastic-etcd from an adopted host.
 func givesUp(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	m.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
-	f.FollowManual(m, "docs/reference/removal.md", "2. Delete the configuration")
+	f.FollowManual(m, "docs/reference/removal.md", "### Keep the member")
 	f.WantCommand(m, "/root/preremove remove", "0", "")
 	m.Shell("rm /usr/bin/elastic-etcd /etc/systemd/system-generators/elastic-etcd-generator")
 	m.Reboot()
