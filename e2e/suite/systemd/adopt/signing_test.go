@@ -46,7 +46,7 @@ func TestSystemdSigningSecret(t *testing.T) {
 	f.Shell(a, "elastic-etcd config set --yes --bucket-credentials keys", "0")
 	next := a.Run("elastic-etcd", "secret", "new")
 	for _, m := range all {
-		m.Write("/root/next.secret", next+"\n", 0o600)
+		m.Write("/root/next.secret", next, 0o600)
 	}
 
 	const addSecret = "cat /root/etcd.secret /root/next.secret >/etc/elastic-etcd/secret"
