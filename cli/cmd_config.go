@@ -84,7 +84,9 @@ func configUnsetCommand(a *app, cmd *configCmd) *cli.Command {
 		Name:      "unset",
 		Usage:     "remove settings from the cluster",
 		UsageText: "elastic-etcd config unset [--yes] [--dry-run] [options] " + help.GlobalOptions + " NAME...",
-		Description: `Works like config set. Each host returns to its own value, or to the default.
+		Description: `Works like config set. Each host returns to its own value, or to the default. This also removes
+a value that a host has inherited from other members, including enable-v2, enable-grpc-gateway
+and listen-metrics-urls.
 
 EXAMPLE:
    elastic-etcd config unset ETCD_LOG_LEVEL
@@ -152,7 +154,7 @@ func (cmd *configCmd) set(ctx context.Context, c *cli.Command) error {
 }
 
 func (cmd *configCmd) unset(ctx context.Context, c *cli.Command) error {
-	change, err := config.ParseNames(c.Args().Slice())
+	change, err := config.ParseUnset(c.Args().Slice())
 	switch {
 	case err != nil:
 		return err

@@ -158,6 +158,9 @@ func deliver(ctx context.Context, h *host.Host, t *etcdunit.Target, plan joiner.
 	if err := dropFormerSettings(h, *plan.Config); err != nil {
 		return err
 	}
+	if err := dropInheritedV2(h); err != nil {
+		return err
+	}
 	// A spare host may have waited for months, so its certificates may be due for renewal.
 	if err := confload.Renew(h.Settings.Certs); err != nil {
 		return err
@@ -188,12 +191,34 @@ func deliver(ctx context.Context, h *host.Host, t *etcdunit.Target, plan joiner.
 // dropFormerSettings keeps a new cluster from inheriting the settings of the one in which this host was a member before.
 func dropFormerSettings(h *host.Host, c joiner.EtcdConfig) error {
 	bootstraps := c.InitialClusterState == joiner.StateNew && h.Last.Disk.State == joiner.DiskFresh
-	if !bootstraps || !h.Settings.Cluster.Copy.Exists() {
+	own := h.Settings.Cluster
+	hasSettings := own.Copy.Exists() || !own.Inherited.IsEmpty()
+	hasFiles := hasSettings || own.Inherited.Due
+	if !bootstraps || !hasFiles {
 		return nil
 	}
 
-	if err := h.Settings.Cluster.File.Save(clusterconf.Copy{}, nil); err != nil {
+	err := errors.Join(own.File.Save(clusterconf.Copy{}, nil), own.File.SaveInherited(clusterconf.Inheritance{}))
+	switch {
+	case !hasSettings:
+		return nil
+	case err != nil:
 		return exit.WriteFailed(err)
+	}
+	return host.ErrSettingsChanged
+}
+
+// dropInheritedV2 forgets the v2 API at the first start of an etcd that has none.
+func dropInheritedV2(h *host.Host) error {
+	own := h.Settings.Cluster
+	version := h.Last.EtcdVersion
+	if !own.Inherited.Listeners.V2 || !version.Known() || version.HasV2() {
+		return nil
+	}
+
+	if err := own.File.Disinherit(clusterconf.Values{clusterconf.V2API: ""}); err != nil {
+		h.Reporter.Log.Warnf("etcd %s ignores the inherited %s, which could not be removed: %v", version, clusterconf.V2API, err)
+		return nil
 	}
 	return host.ErrSettingsChanged
 }

@@ -2,6 +2,8 @@ package config
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
@@ -86,6 +88,23 @@ func ParseNames(args []string) (clusterconf.Change, error) {
 		change[s.Name] = ""
 	}
 	return change, nil
+}
+
+// ParseUnset is like ParseNames, and also accepts the settings that a host can only inherit.
+func ParseUnset(args []string) (clusterconf.Change, error) {
+	change := clusterconf.Change{}
+	var others []string
+	for _, arg := range args {
+		if i := slices.IndexFunc(clusterconf.Removable, func(name clusterconf.Name) bool { return name.Flag() == clusterconf.FlagOf(arg) }); i >= 0 {
+			change[clusterconf.Removable[i]] = ""
+		} else {
+			others = append(others, arg)
+		}
+	}
+
+	named, err := ParseNames(others)
+	maps.Copy(change, named)
+	return change, err
 }
 
 func find(name string) (clusterconf.Setting, error) {

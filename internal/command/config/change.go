@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/confstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -34,6 +35,7 @@ type Run struct {
 	session       session
 	store         confstore.Store
 	before, after clusterconf.Record
+	disinherited  []clusterconf.Name
 	result        Result
 }
 
@@ -90,10 +92,7 @@ func (r *Run) change(ctx context.Context) error {
 		return err
 	}
 
-	first := taskFor(rollout.StoreSettings, r.after)
-	if r.Change.ConcernsEtcd() {
-		first = taskFor(rollout.ApplySettings, r.after)
-	}
+	first := r.firstTask()
 	if r.Options.DryRun {
 		return r.session.Run(ctx, first)
 	}
@@ -110,7 +109,21 @@ func (r *Run) change(ctx context.Context) error {
 	if err := r.tryAndAsk(ctx, first); err != nil {
 		return err
 	}
-	return r.rollOut(ctx, first)
+	return r.rollOut(ctx, r.firstTask()) // the hosts have renewed their reports
+}
+
+func (r *Run) firstTask() rollout.Task {
+	if r.Change.ConcernsEtcd() {
+		return r.task(rollout.ApplySettings)
+	}
+	return r.task(rollout.StoreSettings)
+}
+
+// task names only settings that a host has really inherited, because an earlier release rejects a task that names any.
+func (r *Run) task(verb rollout.Verb) rollout.Task {
+	task := taskFor(verb, r.after)
+	task.Unset = format.Join(r.disinherited, " ", func(name clusterconf.Name) string { return string(name) })
+	return task
 }
 
 // rollOut stores the settings only after every member has run with them, so that a member that crashes meanwhile returns
@@ -126,7 +139,7 @@ func (r *Run) rollOut(ctx context.Context, first rollout.Task) error {
 		return err
 	}
 
-	if err := r.session.Run(ctx, taskFor(rollout.StoreSettings, r.after)); err != nil {
+	if err := r.session.Run(ctx, r.task(rollout.StoreSettings)); err != nil {
 		return exit.Errorf("the cluster has the new settings, and maintain copies them to each host within a minute; until then, %w", err)
 	}
 	if err := configure.ForgetBackups(ctx, r.store, r.Change); err != nil {
@@ -136,7 +149,10 @@ func (r *Run) rollOut(ctx context.Context, first rollout.Task) error {
 }
 
 func (r *Run) restartsMembers() bool {
-	return slices.ContainsFunc(r.Change.Names(), func(name clusterconf.Name) bool { return name.IsEtcds() && r.Change[name] != r.before.Values[name] })
+	return slices.ContainsFunc(r.Change.Names(), func(name clusterconf.Name) bool {
+		changes := r.Change[name] != r.before.Values[name] || slices.Contains(r.disinherited, name)
+		return name.IsEtcds() && changes
+	})
 }
 
 func taskFor(verb rollout.Verb, r clusterconf.Record) rollout.Task {
@@ -154,6 +170,7 @@ func (r *Run) read(ctx context.Context) (confstore.Contents, error) {
 // plan checks the change against what the hosts have reported, and describes it in the result.
 func (r *Run) plan(stored confstore.Contents) error {
 	s := r.session.Status()
+	r.disinherited = r.Change.Disinherits(slices.Collect(maps.Values(stored.Reports)))
 	r.result.Plan = newPlan(r.Change, r.before.Values, s, stored, r.releases)
 	r.result.Generation = r.before.Generation
 

@@ -53,6 +53,14 @@ func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Stat
 
 	for _, m := range members {
 		report, hasReported := stored.Reports[m.ID]
+		for _, name := range change.Names() {
+			if slices.Contains(report.Inherited, name) {
+				p.Notes = append(p.Notes, fmt.Sprintf("%s drops the %s that it has inherited.", rollout.Name(m), name))
+			} else if slices.Contains(clusterconf.Removable, name) {
+				p.Notes = append(p.Notes, fmt.Sprintf("%s has not inherited %s, and keeps any value of its own.", rollout.Name(m), name))
+			}
+		}
+
 		// Such a setting may be that of an earlier config set, which was interrupted.
 		others := slices.DeleteFunc(report.AwaitingRestart(), func(name clusterconf.Name) bool { return slices.Contains(change.Names(), name) })
 		switch {

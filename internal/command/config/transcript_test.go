@@ -107,7 +107,7 @@ func (c *cluster) execute(d *datadriven.TestData) error {
 	case "set":
 		return c.change(d, ParseAssignments)
 	case "unset":
-		return c.change(d, ParseNames)
+		return c.change(d, ParseUnset)
 	case "show":
 		names, err := ParseNames(strings.Fields(d.Input))
 		c.must(err)
@@ -221,6 +221,9 @@ func (c *cluster) Guard(context.Context, rollout.Task) error {
 }
 
 func describeTask(t rollout.Task) string {
+	if t.Unset != "" {
+		return fmt.Sprintf("%s %q, without the inherited %s", t.Verb, t.Settings, t.Unset)
+	}
 	return fmt.Sprintf("%s %q, generation %d, if changed: %t", t.Verb, t.Settings, t.Generation, t.IfChanged)
 }
 

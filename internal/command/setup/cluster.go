@@ -87,7 +87,7 @@ func readCluster(ctx context.Context, s settings.Settings) (f clusterFacts) {
 
 // warnings says what this host lacks, or has set differently, compared with the other hosts.
 func (f clusterFacts) warnings(s settings.Settings) (all []string) {
-	own := clusterconf.Report{Generation: s.Cluster.Copy.Generation, Settings: s.HostValues, Unshared: clusterconf.UnsharedIn(s.Bucket.Env.Get)}
+	own := s.Report()
 	reports := map[joiner.ID]clusterconf.Report{}
 	maps.Copy(reports, f.reports)
 	reports[f.status.Self] = own
@@ -127,6 +127,9 @@ func takenFromCluster(s settings.Settings) (names []string) {
 func (r Report) afterJoinText(s settings.Settings) (text string) {
 	if len(r.ClusterSettings) > 0 {
 		text = "This host takes from the cluster's settings: " + strings.Join(r.ClusterSettings, ", ") + ".\n"
+	}
+	if inherited := s.Cluster.Inherited; !inherited.IsEmpty() && !r.hasAction(Inherit) {
+		text += "This host has inherited from the members: " + strings.Join(inherited.Describe(), ", ") + ".\n"
 	}
 	isNews := r.uploads == "" || slices.Contains(r.ClusterSettings, string(clusterconf.Bucket))
 	if r.hasAction(ScheduleSnapshots) && isNews {

@@ -28,8 +28,7 @@ import (
 type Command struct {
 	Request
 	SecretFile string // "-" for standard input
-	NoBlock    bool
-	Standby    bool // requires NoBlock
+	Standby    bool   // requires NoBlock
 	Env        environ.Vars
 	Printer    output.Printer
 	Stderr     io.Writer
@@ -39,6 +38,9 @@ type Command struct {
 
 // Run sets up this host, waits for etcd to serve, and prints the report.
 func (c *Command) Run(ctx context.Context, checker Checker) error {
+	if err := settings.CheckYesOrNo("inherit", c.Inherit); err != nil {
+		return err
+	}
 	if err := cmp.Or(settings.CheckYesOrNo("daily-snapshot", c.DailySnapshot), checkUnitOnly(c.Request)); err != nil {
 		return err
 	}
@@ -91,6 +93,9 @@ func checkUnitOnly(r Request) error {
 	ineffective := slices.DeleteFunc(r.Flags.Names(), func(flag string) bool { return flag == "unit" || flag == "etcd-version" })
 	if r.DailySnapshot != "" {
 		ineffective = slices.Insert(ineffective, 0, "daily-snapshot")
+	}
+	if r.Inherit != "" {
+		ineffective = slices.Insert(ineffective, 0, "inherit")
 	}
 	if r.OpenFirewall {
 		ineffective = slices.Insert(ineffective, 0, "open-firewall")

@@ -136,6 +136,9 @@ func (r *run) obsoleteVariables(earlier string) (names []string) {
 
 // needsRestart reports whether the new file changes a setting that the running etcd has got at its start.
 func (r *run) needsRestart(ctx context.Context) bool {
+	if r.report.changesInheritance() {
+		return true
+	}
 	if !r.report.hasAction(Write) || r.changesOnlyTimers() {
 		return false
 	}

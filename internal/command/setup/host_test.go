@@ -21,10 +21,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -48,8 +50,9 @@ const (
 // for the Checker.
 type testHost struct {
 	*testing.T
-	others   rotation.Members   // the results of probing the ports of the other members
-	seen     joiner.Observation // the answers of the sources and the members
+	others   rotation.Members        // the results of probing the ports of the other members
+	seen     joiner.Observation      // the answers of the sources and the members
+	offered  clusterconf.Inheritance // what the members have to pass on
 	root     string
 	secret   secret.CAs
 	units    map[string]generator.State
@@ -141,6 +144,9 @@ func (h *testHost) request() Request {
 func (h *testHost) run(req Request) (Report, error) {
 	h.calls = nil
 	r := &run{probePorts: h.ports, observe: h.observe, Request: req, check: checker{h}, systemd: h, firewall: &h.firewall, root: h.root}
+	r.askMembers = func(context.Context, settings.Settings) (clusterconf.Inheritance, []format.Warning) {
+		return h.offered, nil
+	}
 	return r.setUp(h.Context())
 }
 

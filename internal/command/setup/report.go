@@ -26,6 +26,8 @@ const (
 	InstallSecret     Action = "install-secret"
 	Write             Action = "write"
 	Archive           Action = "archive"
+	Inherit           Action = "inherit"
+	Disinherit        Action = "disinherit"
 	AllowBootstrap    Action = "allow-founding"
 	ForbidBootstrap   Action = "forbid-founding"
 	AllowPackages     Action = "allow-packages"
@@ -56,6 +58,8 @@ var wording = map[Action][2]string{
 	Write:         {"Wrote %s:", "Would write %s:"},
 	Archive: {"Archived the empty cluster that etcd's package had started as %s.",
 		"Would stop the empty cluster that etcd's package has started, and archive it in %s."},
+	Inherit:    {"This host inherits from the members: %s.", "Would let this host inherit from the members: %s."},
+	Disinherit: {"Removed the inherited settings: %s.", "Would remove the inherited settings: %s."},
 	AllowBootstrap: {"This host is allowed to bootstrap the cluster until it is a member (%s).",
 		"Would allow this host to bootstrap the cluster until it is a member (%s)."},
 	ForbidBootstrap: {"This host is no longer allowed to bootstrap a cluster (removed %s).",

@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -31,10 +32,13 @@ const command = "setup"
 
 // Request holds the command line of setup.
 type Request struct {
-	Flags  confwrite.Flags // the global flags that were given
-	Secret secret.CAs      // nil to keep the installed secret
-	New    bool
-	DryRun bool
+	Flags   confwrite.Flags // the global flags that were given
+	Secret  secret.CAs      // nil to keep the installed secret
+	New     bool
+	DryRun  bool
+	NoBlock bool
+	// Inherit is "yes", "no", or empty for the default: see run.inherits.
+	Inherit string
 	// NoStart leaves etcd stopped, so that restore can follow.
 	NoStart bool
 	// UnitOnly creates only what a host needs to run our etcd packages, such as the unit and the user. It is for hosts
@@ -66,6 +70,7 @@ type run struct {
 	firewall       hostFirewall
 	probePorts     portsFunc
 	observe        func(context.Context, settings.Settings) joiner.Observation
+	askMembers     func(context.Context, settings.Settings) (clusterconf.Inheritance, []format.Warning)
 	root           string // the directory that contains /etc and /var; empty for /
 	unit           string
 	file           confwrite.File
@@ -79,6 +84,8 @@ type run struct {
 	minorVersion string
 	// settings are the settings that the new configuration produces.
 	settings settings.Settings
+	// cluster has what this host is to inherit.
+	cluster conffile.Cluster
 	// snapshotDir is where the timer would save snapshots.
 	snapshotDir string
 	metricsDir  string
@@ -97,6 +104,7 @@ func setUp(ctx context.Context, req Request, check Checker) (report Report, s se
 	}
 	defer m.Close()
 	r := &run{Request: req, check: check, systemd: manager{m}, firewall: localFirewall{firewall.Exec}, probePorts: probePorts, observe: observe}
+	r.askMembers = askMembers
 	report, err = r.setUp(ctx)
 	return report, r.settings, err
 }
@@ -137,6 +145,9 @@ func (r *run) runSteps(ctx context.Context) error {
 		return err
 	}
 	if err := r.configure(ctx, host, data); err != nil {
+		return err
+	}
+	if err := r.saveInheritance(); err != nil {
 		return err
 	}
 	if err := r.updateBootstrapPermit(data); err != nil {
@@ -195,9 +206,10 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 		return d, err
 	}
 	draft.TakesData = d.isKept
-	warnings, err := r.check.CheckDraft(ctx, draft, t)
-	r.report.warn(warnings...)
-	return d, err
+	if err := r.planInheritance(ctx, draft); err != nil {
+		return d, err
+	}
+	return d, r.checkDraft(ctx, draft, t)
 }
 
 // reportHost adds this host's name and peer URLs to the report, and warns of anything that the start of etcd will have

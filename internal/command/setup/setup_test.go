@@ -155,6 +155,13 @@ func TestDryRun(t *testing.T) {
 			h.runsOn(unformedData, "activating")
 			r.Flags["hosts"] = otherFounders
 		},
+		"an inheritance": joinMembersWithV2,
+		"--inherit=no": func(h *testHost, r *Request) {
+			joinMembersWithV2(h, r)
+			_, err := h.run(*r)
+			h.must(err)
+			r.Inherit = "no"
+		},
 	} {
 		h := newHost(t)
 		req := h.request()

@@ -28,6 +28,15 @@ type Cluster struct {
 	Values clusterconf.Values
 	// ReadErr is only a reason for a warning, because a damaged copy must not keep etcd down, and maintain replaces it.
 	ReadErr error
+	// Inherited ranks below Values. InheritedErr, too, is only a reason for a warning.
+	Inherited    clusterconf.Inheritance
+	InheritedErr error
+}
+
+// Propose replaces the values by those that config set or unset asks for. An empty value removes an inherited setting.
+func (c *Cluster) Propose(values clusterconf.Values) {
+	c.Values = values.Known()
+	c.Inherited = c.Inherited.Below(values)
 }
 
 func readCluster(root, unit string) Cluster {
@@ -38,6 +47,8 @@ func readCluster(root, unit string) Cluster {
 	c := Cluster{File: statedir.ClusterSettingsOf(root, unit)}
 	c.Copy, c.ReadErr = c.File.Read()
 	c.Values = c.Copy.Values.Known()
+	c.Inherited, c.InheritedErr = c.File.Inherited()
+	c.Inherited = c.Inherited.Below(c.Values)
 
 	if pending := c.File.Pending(); pending != nil {
 		// elastic-etcd's own settings need no restart, so they change only with the record.
@@ -47,6 +58,7 @@ func readCluster(root, unit string) Cluster {
 			}
 		}
 		c.Values = c.Values.Known()
+		c.Inherited = c.Inherited.Below(pending)
 	}
 	return c
 }
@@ -59,6 +71,17 @@ func (c *Config) clusterVariables() (all environ.Vars) {
 			all = append(all, credentialsVariable+"="+c.Cluster.File.CredentialsFile())
 		case name != clusterconf.BucketCredentials && !name.IsEtcds():
 			all = append(all, string(name)+"="+c.Cluster.Values[name])
+		}
+	}
+	return all
+}
+
+// inheritedVariables returns the inherited settings for elastic-etcd itself.
+func (c *Config) inheritedVariables() (all environ.Vars) {
+	values := c.Cluster.Inherited.Values
+	for _, name := range values.Names() {
+		if !name.IsEtcds() {
+			all = append(all, string(name)+"="+values[name])
 		}
 	}
 	return all
@@ -96,6 +119,8 @@ func (c *Config) HostValue(name clusterconf.Name) clusterconf.HostValue {
 	}
 
 	switch {
+	case origin == FromMembers:
+		v.Source = clusterconf.FromMembers
 	case origin == FromKernel:
 		v.Place = "the kernel command line"
 	case c.yields(string(name)), v.Place == "" && c.Cluster.Values[name] != "":

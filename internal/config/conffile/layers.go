@@ -17,6 +17,7 @@ const (
 	FromKernel  Origin = "kernel"
 	FromFiles   Origin = "files"
 	FromCluster Origin = "cluster"
+	FromMembers Origin = "inherited"
 )
 
 // Layer is the variables of one origin.
@@ -56,6 +57,7 @@ func (c *Config) Stack() Stack {
 		{Origin: FromKernel, Vars: c.kernelVariables(), PassedBySystemd: true},
 		{Origin: FromFiles, Vars: c.fileVariables(), PassedBySystemd: true},
 		{Origin: FromCluster, Vars: c.clusterVariables()},
+		{Origin: FromMembers, Vars: c.inheritedVariables()},
 	}
 }
 

@@ -51,6 +51,9 @@ func (c completed) forStart() (settings.Settings, error) {
 		if err := c.moveFile().Save(c.moveRecord(c.self.addressChoice)); err != nil {
 			c.Logf("cannot record the address at which etcd starts: %v", err)
 		}
+		if err := c.saveLoopback(); err != nil {
+			c.Logf("etcd will not listen on 127.0.0.1 after its next start: %v", err)
+		}
 	}
 	return s, err
 }
@@ -143,6 +146,10 @@ func (c completed) withDerived(s settings.Settings) settings.Settings {
 	if err := s.Cluster.ReadErr; err != nil && !errors.Is(err, fs.ErrPermission) {
 		s.Warnings = append(s.Warnings, "this host's copy of the cluster's settings is ignored until maintain has replaced it: "+err.Error())
 	}
+	if err := s.Cluster.InheritedErr; err != nil && !errors.Is(err, fs.ErrPermission) {
+		s.Warnings = append(s.Warnings, "this host's inherited settings are ignored until elastic-etcd setup --inherit=yes has replaced them: "+err.Error())
+	}
+	s.Warnings = append(s.Warnings, c.warnings...)
 	return s
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// withClusterSettings adds the cluster's settings for etcd, except those that this host overrides.
+// withClusterSettings adds the cluster's settings for etcd and the inherited ones, except those that this host overrides.
 func (c completed) withClusterSettings() completed {
-	values := c.Config.Cluster.Values
+	values := clusterconf.Change(c.Config.Cluster.Values).Apply(c.inheritedValues())
 	var wanted []joiner.Setting
 	for _, name := range values.Names() {
 		if name.IsEtcds() && !c.overridesCompaction(name) {
@@ -89,6 +89,8 @@ func (c completed) hostValues(derived []joiner.Setting) map[clusterconf.Name]clu
 
 func (c completed) etcdValue(name clusterconf.Name, derived []joiner.Setting) clusterconf.HostValue {
 	switch v, _ := c.conf.Lookup(name.Flag()); {
+	case v.From == etcdconf.Cluster && c.Config.Cluster.Values[name] == "":
+		return clusterconf.HostValue{Value: v.Text, Source: clusterconf.FromMembers}
 	case v.From == etcdconf.Cluster:
 		return clusterconf.HostValue{Value: v.Text, Source: clusterconf.FromCluster}
 	case c.etcd.ExplicitValue(name.Flag()) != "":

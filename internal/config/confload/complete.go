@@ -21,6 +21,7 @@ type completed struct {
 	options   settings.Options // including the values from the unit and the derived ones
 	conf      etcdconf.Config  // etcd's settings, with the derived ones
 	derived   []joiner.Setting // the derived settings that no explicit setting overrides
+	warnings  []string
 }
 
 // completed fills in the options for which no flag was given, and etcd's settings.
@@ -44,7 +45,7 @@ func (f facts) completed(self identity, m migration) completed {
 	if f.Config == nil {
 		return c
 	}
-	return c.withClusterSettings()
+	return c.withClusterSettings().withInheritedListeners()
 }
 
 func hasToken(o settings.Options) bool {

@@ -60,7 +60,7 @@ func NextStart(ctx context.Context, command Layers, unit *etcdunit.Target) (sett
 	}
 
 	if unit.Proposed != nil {
-		conf.Cluster.Values = unit.Proposed
+		conf.Cluster.Propose(unit.Proposed)
 	}
 	next := unit.AtNextStart(conf)
 	s, err := startAsConfigured(ctx, conf, next, unitLayer(next, conf))

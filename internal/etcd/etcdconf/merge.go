@@ -71,7 +71,7 @@ func (d document) set(s joiner.Setting, etcd joiner.Release) error {
 		return err
 	case s.Flag == allowedCN:
 		return d.setAllowedCN(s.Value, etcd)
-	case slices.Contains(boolKeys, s.Flag), slices.Contains(numberKeys, s.Flag), s.Flag == "auth-token-ttl": // these values are not strings
+	case slices.Contains(boolKeys, s.Flag), slices.Contains(numberKeys, s.Flag), s.Flag == "auth-token-ttl", s.Flag == "enable-v2": // these values are not strings
 		raw = []byte(s.Value)
 	}
 	section, key := keyOf(s.Flag)

@@ -15,15 +15,26 @@ import (
 // listenersOn returns the addresses at which this host listens on a TCP port, IPv4 first. It omits loopback
 // addresses, because several members may run on one machine, at 127.0.0.1, 127.0.0.2 and so on. It returns
 // nothing if /proc is not available.
-func listenersOn(port uint16) (found []netip.AddrPort) {
+func listenersOn(port uint16) []netip.AddrPort {
+	found := slices.DeleteFunc(allListeners(), func(at netip.AddrPort) bool { return at.Port() != port || at.Addr().IsLoopback() })
+	slices.SortFunc(found, netip.AddrPort.Compare)
+	return found
+}
+
+// IsListening reports whether a program on this host listens at a TCP address, or at all addresses with that port.
+func IsListening(address netip.AddrPort) bool {
+	return slices.ContainsFunc(allListeners(), func(at netip.AddrPort) bool {
+		return at == address || (at.Port() == address.Port() && at.Addr().IsUnspecified())
+	})
+}
+
+func allListeners() (found []netip.AddrPort) {
 	for _, path := range []string{"/proc/self/net/tcp", "/proc/self/net/tcp6"} { // ProcSubset=pid hides /proc/net
 		if table, err := os.Open(path); err == nil {
 			found = append(found, readListeners(table)...)
 			table.Close()
 		}
 	}
-	found = slices.DeleteFunc(found, func(at netip.AddrPort) bool { return at.Port() != port || at.Addr().IsLoopback() })
-	slices.SortFunc(found, netip.AddrPort.Compare)
 	return found
 }
 

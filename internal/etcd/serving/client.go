@@ -37,6 +37,8 @@ type Client struct {
 const (
 	// plainHTTP is not one of etcd's APIs. Probing it shows whether a port speaks HTTP at all.
 	plainHTTP API = "http"
+	// metricsPage shows whether it is etcd that listens at a port for metrics.
+	metricsPage API = "metrics"
 
 	requestTimeout = 3 * time.Second
 	maxAnswer      = 64 << 10 // bytes
@@ -49,6 +51,7 @@ var (
 	// the gateway.
 	errCommonName = errors.New("it rejects a client certificate that has a common name")
 	errNoV2Keys   = errors.New("it has no keys")
+	errNoGateway  = errors.New("404 Not Found, so enable-grpc-gateway is off")
 	errTimeout    = fmt.Errorf("no answer within %s", requestTimeout)
 )
 
@@ -56,7 +59,9 @@ var (
 func (c Client) Probe(ctx context.Context, api API, url string) (failure error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, errTimeout)
 	defer cancel()
-	ask := map[API]func(context.Context, string, *tls.Config) error{GRPC: probeGRPC, Gateway: probeGateway, V2: probeV2, plainHTTP: probeVersion}[api]
+	ask := map[API]func(context.Context, string, *tls.Config) error{
+		GRPC: probeGRPC, Gateway: probeGateway, V2: probeV2, plainHTTP: probeVersion, metricsPage: probeMetrics,
+	}[api]
 	for _, identity := range c.Identities {
 		err := ask(ctx, url, identity)
 		if err == nil || errors.Is(err, errNoV2Keys) {
@@ -100,7 +105,7 @@ func probeGateway(ctx context.Context, url string, identity *tls.Config) error {
 	case strings.HasPrefix(a.body, "CommonName of client"):
 		return errCommonName
 	case a.status == http.StatusNotFound:
-		return errors.New("404 Not Found, so enable-grpc-gateway is off")
+		return errNoGateway
 	}
 	return a
 }
@@ -123,6 +128,14 @@ func probeV2(ctx context.Context, url string, identity *tls.Config) error {
 func probeVersion(ctx context.Context, url string, identity *tls.Config) error {
 	a, err := send(ctx, identity, http.MethodGet, url+"/version", "")
 	if err == nil && a.status != http.StatusOK {
+		return a
+	}
+	return err
+}
+
+func probeMetrics(ctx context.Context, url string, identity *tls.Config) error {
+	a, err := send(ctx, identity, http.MethodGet, url+"/metrics", "")
+	if err == nil && !strings.Contains(a.body, "\netcd_") {
 		return a
 	}
 	return err

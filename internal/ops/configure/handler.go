@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
@@ -36,7 +39,7 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 		return false, err
 	}
 
-	unit := p.Unit.WithProposal(values)
+	unit := p.Unit.WithProposal(withUnset(values, task))
 	next, err := p.Host.NextStart(ctx, unit)
 	if err != nil {
 		return false, err
@@ -55,8 +58,15 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 	if task.Verb == rollout.StoreSettings {
 		return true, nil
 	}
-	if changed, isKnown := changedSettings(next, unit); isKnown && len(changed) == 0 {
+
+	changed, isKnown := changedSettings(next, unit)
+	flags, _ := restart.ChangedSettings(next, unit)
+	changesListener := slices.ContainsFunc(clusterconf.Removable, func(name clusterconf.Name) bool { return slices.Contains(flags, name.Flag()) })
+	if isKnown && len(changed) == 0 && !changesListener {
 		return false, nil
+	}
+	if err := p.checkKeepsV2(ctx, next); err != nil {
+		return true, err
 	}
 
 	// A container may get only the variables that its command line lists.
@@ -64,6 +74,28 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 		return true, err
 	}
 	return true, restart.Check(ctx, p.Host, unit)
+}
+
+// withUnset returns the values with an empty one for each inherited setting that the task removes.
+func withUnset(values clusterconf.Values, task rollout.Task) clusterconf.Values {
+	all := maps.Clone(values)
+	for name := range strings.FieldsSeq(task.Unset) {
+		all[clusterconf.Name(name)] = ""
+	}
+	return all
+}
+
+// checkKeepsV2 refuses to remove the inherited v2 API while it has keys.
+func (p Handler) checkKeepsV2(ctx context.Context, next settings.Settings) error {
+	if !p.Host.Settings.Cluster.Inherited.Listeners.V2 || next.Report().Serving.V2 {
+		return nil
+	}
+
+	served := p.Host.Serving().Served(ctx, nil)
+	if slices.ContainsFunc(served, func(e serving.Endpoint) bool { return e.API == serving.V2 }) {
+		return errors.New("the v2 API still has keys: first move its clients to the v3 API, and delete those keys")
+	}
+	return nil
 }
 
 // checkBackups returns the error with which the timers of the snapshots would fail.
@@ -115,7 +147,10 @@ func (p Handler) Do(ctx context.Context, task rollout.Task, confirmation restart
 	}
 
 	if task.Verb == rollout.ApplySettings {
-		return p.restartWith(ctx, values, task, confirmation)
+		return p.restartWith(ctx, withUnset(values, task), task, confirmation)
+	}
+	if err := p.Host.Settings.Cluster.File.Disinherit(withUnset(clusterconf.Values{}, task)); err != nil {
+		return exit.WriteFailed(err)
 	}
 
 	s, err := host.AwaitQuorum(ctx, p.Host.Settings.Policy, p.Host.Observe)

@@ -97,6 +97,9 @@ func (m Member) save(ctx context.Context, s joiner.Status, before, own clusterco
 	if err := settings.Cluster.File.Save(own, settings.SigningKeys()); err != nil {
 		return exit.WriteFailed(err)
 	}
+	if err := settings.Cluster.File.Disinherit(own.Values); err != nil {
+		return exit.WriteFailed(err)
+	}
 
 	hasChanged := func(name clusterconf.Name) bool { return own.Values[name] != before.Values[name] }
 	if hasChanged(clusterconf.SnapshotEvery) { // the generator derives the timer from it
@@ -160,10 +163,13 @@ func (m Member) Report(ctx context.Context, s joiner.Status) (clusterconf.Report
 		return clusterconf.Report{}, err
 	}
 
-	own := next.Cluster.Copy
-	r := clusterconf.Report{Cluster: s.Cluster.ID, Member: s.Self, Generation: own.Generation, Confirmed: own.Confirmed, Settings: next.HostValues}
-	r.Unshared = clusterconf.UnsharedIn(next.Bucket.Env.Get)
-	if own.Exists() { // otherwise a change of the members would be a needless write
+	r := next.Report()
+	r.Cluster = s.Cluster.ID
+	r.Member = s.Self
+	if !next.EtcdConf.IsFullyAnalyzed() { // a script may add listeners
+		r.Serving = nil
+	}
+	if next.Cluster.Copy.Exists() { // otherwise a change of the members would be a needless write
 		for _, member := range s.Cluster.Members {
 			r.Members = append(r.Members, member.ID)
 		}

@@ -47,7 +47,12 @@ func (h *Host) fetchSettings(ctx context.Context, o joiner.Observation) error {
 	if err := own.File.Save(stored.Newest, store.Keys); err != nil {
 		return exit.WriteFailed(err)
 	}
-	if !maps.Equal(stored.Newest.Values, own.Copy.Values) {
+
+	hasInherited, err := h.inheritIfDue(ctx, s, stored)
+	if err != nil {
+		return err
+	}
+	if hasInherited || !maps.Equal(stored.Newest.Values, own.Copy.Values) {
 		h.settingsFetch.hasChanged = true
 		return ErrSettingsChanged
 	}

@@ -55,6 +55,11 @@ func (r Opened) Prepare(h *host.Host) (p *Prepared, err error) {
 	}
 	s.Policy = r.policy(s, old)
 	p = &Prepared{Opened: r, receipt: r.receipt(s, old)}
+	if s.Policy.Restore.OnNewHost && s.Cluster.File != "" {
+		if err := r.checkClients(s, h.Reporter.Log); err != nil {
+			return nil, err
+		}
+	}
 	if !s.Policy.Restore.Repeated {
 		if err := p.readData(s, old, h.Reporter.Log); err != nil {
 			return nil, notRestored(err)
@@ -103,6 +108,7 @@ func (p *Prepared) readData(s settings.Settings, old joiner.Disk, log *logrus.Lo
 		p.former = append(p.former, p.Replaces)
 	}
 	p.skipped = p.bump(s.Policy.DataDir)
+	p.announceInheritance(s, log)
 	p.warnOfChanges(log, s, old)
 	p.Elections, err = p.planElections(log, s.Policy)
 	return err
@@ -160,7 +166,7 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 	program := p.Program
 	program.Edits = p.alarmEdits(p.quota(s), log)
 	program.Edits.Keys = slices.Concat(timeline, p.Elections.Edits(), p.sizeEdits(s.SigningKeys(), plan.Cluster, log),
-		p.settingsEdits(s, plan.Cluster, log))
+		p.settingsEdits(s, plan.Cluster, log), p.reportEdits(s, plan))
 	program.Owner = s.Next.Owner()
 	program.Receipt = p.receipt
 	staged, err := program.Build(ctx, p.File, *plan.Config, key, mark, p.skipped)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"io"
 	"strconv"
+	"strings"
 
 	"github.com/sirupsen/logrus"
 
@@ -18,15 +19,25 @@ import (
 // storedKeys are the values in a snapshot that are signed for a cluster ID, and so must be signed again.
 type storedKeys struct {
 	size, settings []byte
+	reports        map[string][]byte
 	err            error
 }
 
 func readStoredKeys(db io.ReaderAt, size int64) storedKeys {
-	found, err := keyspace.Read(db, size, func(key []byte) bool { return string(key) == joiner.SizeKey || string(key) == clusterconf.RecordKey })
+	found, err := keyspace.Read(db, size, func(key []byte) bool {
+		return string(key) == joiner.SizeKey || strings.HasPrefix(string(key), clusterconf.RecordKey)
+	})
 	if err != nil {
 		return storedKeys{err: err}
 	}
-	return storedKeys{size: found[joiner.SizeKey].GetValue(), settings: found[clusterconf.RecordKey].GetValue()}
+
+	stored := storedKeys{size: found[joiner.SizeKey].GetValue(), settings: found[clusterconf.RecordKey].GetValue(), reports: map[string][]byte{}}
+	for key, kv := range found {
+		if strings.HasPrefix(key, clusterconf.ReportPrefix) {
+			stored.reports[key] = kv.GetValue()
+		}
+	}
+	return stored
 }
 
 // restoredSettings returns the settings of the restored cluster.
@@ -56,8 +67,10 @@ func (r Opened) restoredSettings(s settings.Settings, log *logrus.Logger) cluste
 func (r Opened) quota(s settings.Settings) joiner.Quota {
 	const etcdsDefault = 2 << 30
 	q := s.Next.Quota()
-	if takesFromCluster := s.Cluster.File != "" && s.HostValues[clusterconf.Quota].Source != clusterconf.FromHost; takesFromCluster && r.record.Exists() {
-		bytes, _ := strconv.ParseInt(r.record.Values.Known()[clusterconf.Quota], 10, 64)
+	value := cmp.Or(r.record.Values.Known()[clusterconf.Quota], r.inheritance(s).Values[clusterconf.Quota])
+	takesFromCluster := s.Cluster.File != "" && s.HostValues[clusterconf.Quota].Source != clusterconf.FromHost
+	if takesFromCluster && (r.record.Exists() || value != "") {
+		bytes, _ := strconv.ParseInt(value, 10, 64)
 		q.Bytes = cmp.Or(bytes, etcdsDefault)
 	}
 	return q
@@ -81,9 +94,15 @@ func (r Opened) settingsEdits(s settings.Settings, restored joiner.ID, log *logr
 	return []revbump.Edit{{Key: clusterconf.RecordKey, Value: string(r.recordFor(restored).Sign(s.SigningKeys()))}}
 }
 
-// saveSettings gives this host its copy. That is confirmed, because no other member could know a newer one.
+// saveSettings gives this host its inheritance and its copy. The copy is confirmed, because no other member could know a newer one.
 func (r Opened) saveSettings(s settings.Settings, restored joiner.ID) error {
 	file := s.Cluster.File
+	if s.Cluster.Inherited.Due {
+		if err := file.SaveInherited(r.inheritance(s)); err != nil {
+			return err
+		}
+	}
+
 	if file == "" || !r.record.Exists() {
 		return nil
 	}

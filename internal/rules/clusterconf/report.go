@@ -19,8 +19,12 @@ const (
 	FromDefault Source = "default"
 	FromSetup   Source = "setup" // the default that setup writes into the host's configuration, which yields to the cluster
 	FromCluster Source = "cluster"
-	FromHost    Source = "host" // the host's own value, which overrides the cluster's
+	FromHost    Source = "host"      // the host's own value, which overrides the cluster's
+	FromMembers Source = "inherited" // see Inheritance
 )
+
+// isChosenOnHost reports whether an operator has set the value on this host, or on those from which it has inherited.
+func (s Source) isChosenOnHost() bool { return s == FromHost || s == FromMembers }
 
 // HostValue is the value that a host uses or, if etcd reads it, will use at the next start.
 type HostValue struct {
@@ -43,6 +47,10 @@ type Report struct {
 	Settings map[Name]HostValue `json:"settings"`
 	// Unshared names the host's variables that the cluster cannot hold, so that a new host learns what it lacks.
 	Unshared []Name `json:"unshared,omitempty"`
+	// Serving is nil if it is unknown, as in the report of an earlier release.
+	Serving *Serving `json:"serving,omitempty"`
+	// Inherited names all of the host's Inheritance, including what its own configuration overrides.
+	Inherited []Name `json:"inherited,omitempty"`
 }
 
 // ReportKey returns the key of a member's report.
@@ -54,12 +62,12 @@ func (r Report) Sign(keys signed.Keys) []byte {
 }
 
 // VerifyReports returns the valid reports among the values of keys in etcd. One signature is enough, so that they stay
-// valid during a rotation.
+// valid during a rotation. cluster is zero for a snapshot whose cluster is unknown.
 func VerifyReports(keys signed.Keys, cluster joiner.ID, stored map[string][]byte) map[joiner.ID]Report {
 	reports := map[joiner.ID]Report{}
 	for key, value := range stored {
 		r, err := records.Verify[Report](keys, records.HostSettings, value)
-		if err == nil && r.Cluster == cluster && key == ReportKey(r.Member) {
+		if err == nil && r.Cluster == cmp.Or(cluster, r.Cluster) && key == ReportKey(r.Member) {
 			reports[r.Member] = r
 		}
 	}

@@ -3,7 +3,7 @@
 //
 // The cluster has one signed Record, and each host has a Copy of it on its disk. etcd starts from the copy, so a start never
 // needs the cluster. A value in the host's own configuration takes precedence. Each host publishes a signed Report of the
-// values that result.
+// values that result. A new host takes its Inheritance from those reports.
 //
 // The record holds only values with which every member has run. While config set restarts the members, each gets the new
 // values for a single start, and the record changes after the last one. So a member that crashes, or loses power, returns
@@ -93,9 +93,14 @@ var Settings = []Setting{
 	{Name: BucketCredentials, Usage: "the keys for the bucket, from --bucket-credentials", parse: ciphertext},
 }
 
-// Find returns the setting for a variable, or for its flag with or without dashes.
+// FlagOf returns the flag for a variable, or for a flag with or without dashes.
+func FlagOf(spelling string) string {
+	return Name(strings.ToUpper(strings.TrimLeft(spelling, "-"))).Flag()
+}
+
+// Find returns the setting for any spelling that FlagOf accepts.
 func Find(spelling string) (Setting, error) {
-	flag := Name(strings.ToUpper(strings.TrimLeft(spelling, "-"))).Flag()
+	flag := FlagOf(spelling)
 	var flags []string
 	for _, s := range Settings {
 		if s.Name.Flag() == flag {

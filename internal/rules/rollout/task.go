@@ -41,6 +41,8 @@ type Task struct {
 	// record from which the coordinator has derived them.
 	Settings   string `json:"settings,omitempty"`
 	Generation uint64 `json:"generation,omitempty"`
+	// Unset names the inherited settings to remove, separated by spaces.
+	Unset string `json:"unset,omitempty"`
 	// Outage is the operator's consent to the loss of the quorum in a cluster of one or two voters.
 	Outage bool `json:"outage,omitempty"`
 	// IfChanged skips an etcd for which a restart would change nothing.

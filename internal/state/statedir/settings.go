@@ -72,3 +72,39 @@ func (f ClusterSettings) ClearPending() error {
 	}
 	return atomicfile.Remove(f.pendingFile())
 }
+
+func (f ClusterSettings) inheritedFile() string { return string(f) + "-inherited" }
+
+// Inherited returns what the host has inherited. It returns the zero value if there is nothing, and also with an error.
+func (f ClusterSettings) Inherited() (clusterconf.Inheritance, error) {
+	if f == "" {
+		return clusterconf.Inheritance{}, nil
+	}
+
+	i, err := atomicfile.ReadJSON[clusterconf.Inheritance](f.inheritedFile())
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return i, err
+}
+
+// SaveInherited replaces what the host has inherited.
+func (f ClusterSettings) SaveInherited(i clusterconf.Inheritance) error {
+	switch {
+	case f == "":
+		return nil
+	case i.IsEmpty() && !i.Due:
+		return atomicfile.Remove(f.inheritedFile())
+	}
+	return atomicfile.WriteJSON(f.inheritedFile(), i, publicMode)
+}
+
+// Disinherit removes the inherited settings that these values replace or, if they are empty, unset.
+func (f ClusterSettings) Disinherit(above clusterconf.Values) error {
+	before, _ := f.Inherited() // a damaged file sets nothing
+	after := before.Below(above)
+	if len(after.Names()) == len(before.Below(nil).Names()) {
+		return nil
+	}
+	return f.SaveInherited(after)
+}

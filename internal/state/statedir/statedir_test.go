@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
@@ -32,6 +33,7 @@ func writeAll(t *testing.T, root string) {
 	settings, keys := ClusterSettingsOf(root, "UNIT"), signed.Keys{"0a0a0a0a": []byte("the old key")}
 	sample, err := ClusterSettings("testdata/settings-1.json").Read()
 	must(t, errors.Join(err, settings.Save(sample, keys), settings.SetPending(sample.Values)))
+	must(t, settings.SaveInherited(clusterconf.Inheritance{Due: true}))
 	must(t, ReadLastStart(history, "UNIT", joiner.Policy{DataDir: "/data"}).Save(true))
 	must(t, MoveFileOf(history, "/data").Save(Move{Current: netip.MustParseAddr("10.0.0.1")}))
 	must(t, ComparisonsOf(history).Save(1, nil))

@@ -1,0 +1,150 @@
+package restore
+
+// A new host takes over the settings of the members in the snapshot, and passes them on to the hosts that join it.
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// heir returns this host with the members of the snapshot.
+func (r Opened) heir(s settings.Settings) clusterconf.Heir {
+	keys, err := s.ManifestKeys(r.FormerSecretFile)
+	if err != nil { // restoredSettings warns
+		keys = s.SigningKeys()
+	}
+
+	h := s.Heir(r.record.Values)
+	h.Members = r.Snapshot.Listed
+	h.Reports = clusterconf.VerifyReports(keys, clusterOf(r.Snapshot), r.stored.reports)
+	h.DBSize = r.Snapshot.Size
+	return h
+}
+
+// inheritance returns what this host will have inherited after the restore.
+func (r Opened) inheritance(s settings.Settings) clusterconf.Inheritance {
+	if !s.Cluster.Inherited.Due {
+		return s.Cluster.Inherited.Below(r.record.Values)
+	}
+
+	inherited, _ := r.heir(s).Inherit()
+	return inherited
+}
+
+// announceInheritance logs what a new host inherits, and what it does not.
+func (r Opened) announceInheritance(s settings.Settings, log *logrus.Logger) {
+	if !s.Cluster.Inherited.Due {
+		return
+	}
+
+	inherited, omitted := r.heir(s).Inherit()
+	if !inherited.IsEmpty() {
+		log.Info("this host inherits from the members in the snapshot: " + strings.Join(inherited.Describe(), ", "))
+	}
+
+	kept := r.missingBackupFlags(s) // keepBackups takes these from the command line
+	for _, o := range omitted {
+		isOriginalsBucket := o.Name == clusterconf.Bucket && len(s.Policy.Unrelated) > 0
+		if kept[o.Name.Flag()] == "" && !isOriginalsBucket {
+			o.Warning(confwrite.Path, s.EtcdConf.File).Log(log.Warn)
+		}
+	}
+}
+
+// checkClients stops the restore on a new host at which the snapshot's clients could not connect, unless the operator
+// consents. It never changes how the host uses TLS, because the snapshot may be older than a migration.
+func (r Opened) checkClients(s settings.Settings, log *logrus.Logger) error {
+	heir := r.heir(s)
+	former, isReported := heir.LockedOut()
+	losesHTTP := heir.Own.Serving.Issuer == clusterconf.BySecret && !heir.Own.Serving.HTTP && advertiseOnlyHTTP(r.Snapshot.Listed)
+	switch {
+	case isReported:
+	case losesHTTP:
+		former.HTTP = true
+	default:
+		return nil
+	}
+
+	w := lockoutWarning(former, s.SecretMode)
+	wasMigrating := former.HTTP && former.Issuer != "" // its clients may all use https already
+	isCertain := isReported && !wasMigrating && len(s.Policy.Unrelated) == 0
+	if isCertain && s.Cluster.Inherited.Due && !s.Policy.Consents {
+		return exit.Refused(errors.New("nothing was restored, because " + w.Text)).WithHint("if that is intended, pass --yes; " + w.Hint)
+	}
+
+	w.Log(log.Warn)
+	return nil
+}
+
+func advertiseOnlyHTTP(members []joiner.Member) bool {
+	var urls []string
+	for _, m := range members {
+		urls = slices.Concat(urls, m.ClientURLs, m.PeerURLs)
+	}
+	return len(urls) > 0 && !slices.ContainsFunc(urls, func(url string) bool { return !strings.HasPrefix(url, "http://") })
+}
+
+func lockoutWarning(former clusterconf.Serving, mode settings.SecretMode) format.Warning {
+	const onlySign = "run: elastic-etcd setup --signing-secret-file " + confwrite.SecretPath + " --no-start"
+	served := "http"
+	remedy := "add an http URL to " + string(clusterconf.ClientURLs)
+	switch {
+	case former.Issuer == "" && mode == settings.SecretIssues:
+		remedy = onlySign
+	case former.HTTP:
+	case former.Issuer == clusterconf.ByOwnCA:
+		served = "https with its own CA"
+		remedy = "configure etcd's certificates as on the former hosts, and " + onlySign
+	default:
+		served = "https with certificates from the secret"
+		remedy = "run: echo ELASTIC_ETCD_SECRET_FILE=" + confwrite.SecretPath + " >>" + confwrite.Path + " && systemctl daemon-reload"
+	}
+
+	return format.Warning{
+		Text: "the snapshot's cluster served " + served + ", and this host does not, so its clients could not connect",
+		Hint: "to keep them working, restore again after you " + remedy,
+	}
+}
+
+// reportEdits returns the edit that publishes this host's first report, because the other hosts inherit from it, and
+// may join before maintain has run here.
+func (r Opened) reportEdits(s settings.Settings, plan joiner.Plan) []revbump.Edit {
+	if s.Cluster.File == "" || !s.CanSign() {
+		return nil
+	}
+
+	inherited := r.inheritance(s)
+	report := clusterconf.Report{
+		Cluster:   plan.Cluster,
+		Member:    joiner.FounderID(s.Policy.PeerURLs, plan.Config.InitialClusterToken),
+		Settings:  map[clusterconf.Name]clusterconf.HostValue{},
+		Serving:   s.Report().Serving,
+		Inherited: inherited.Names(),
+	}
+	maps.Copy(report.Settings, s.HostValues)
+	for name, value := range inherited.Values {
+		if report.Of(name).Source != clusterconf.FromHost {
+			report.Settings[name] = clusterconf.HostValue{Value: value, Source: clusterconf.FromMembers}
+		}
+	}
+
+	l := &report.Serving.Listeners
+	l.Loopback = l.Loopback || inherited.Listeners.Loopback
+	l.Gateway = cmp.Or(l.Gateway, inherited.Listeners.Gateway)
+	l.Metrics = cmp.Or(l.Metrics, r.heir(s).Metrics()) // the operator may yet open it, and a joining host checks that
+
+	return []revbump.Edit{{Key: clusterconf.ReportKey(report.Member), Value: string(report.Sign(s.SigningKeys()))}}
+}
