@@ -91,6 +91,12 @@ func (d Disk) aloneAtLoopback() (at string, alone bool) {
 	return urls[0], !far
 }
 
+// IsAloneAtLocalhost reports whether the cluster has a single member, which is listed only at loopback addresses.
+func (c Cluster) IsAloneAtLocalhost() bool {
+	_, alone := Disk{Members: c.Members}.aloneAtLoopback()
+	return alone
+}
+
 // bootstrappedWith reports whether the only member in the data bootstrapped its cluster with this token. In that case
 // the data does not come from a package.
 func (d Disk) bootstrappedWith(token string) bool {
@@ -106,7 +112,9 @@ func (r resuming) expectsLargerCluster() bool {
 	}
 	tokenMayBeLarger := r.o.Discovery.hasRegistrations() && r.o.Discovery.Size != 1
 	bySources := r.o.Discovery.Size > 1 || tokenMayBeLarger || slices.ContainsFunc(r.o.Hints, others)
-	expectsOthers := r.p.Size > 1 || r.p.Group || r.p.Endpoints
+	wasAdoptedAlone := r.o.RanAlone && r.p.hasConfiguredSize() // its endpoints name only itself
+	namesOthers := r.p.Endpoints && !wasAdoptedAlone
+	expectsOthers := r.p.Size > 1 || r.p.Group || namesOthers
 	bySettings := !r.p.Defaulted && expectsOthers
 	return bySources || bySettings
 }

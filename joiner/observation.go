@@ -35,6 +35,10 @@ type Observation struct {
 	// if the member's own log has the removal.
 	Evicted bool `json:"evicted,omitempty"`
 
+	// RanAlone reports that, according to a record outside of the data directory, this host was the only member of the
+	// data's cluster when it last ran with the same sources of members.
+	RanAlone bool `json:"ran_alone,omitempty"`
+
 	// Sightings lists what runs at the addresses of former members. Only restore collects them.
 	Sightings []Sighting `json:"sightings,omitempty"`
 

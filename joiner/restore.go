@@ -540,8 +540,8 @@ func (p Policy) isReachedAt(client string) bool {
 // was missing.
 func (r restoring) formerSize() int {
 	switch {
-	case r.p.hasConfiguredSize():
-		return r.p.Size
+	case r.p.hasConfiguredSize(): // the cluster may have outgrown it
+		return max(r.p.Size, r.p.Restore.Members)
 	case r.o.Discovery.Size > 1:
 		return r.o.Discovery.Size
 	}

@@ -34,6 +34,8 @@ type Proposal struct {
 	Cluster  joiner.Cluster
 	Self     joiner.Member
 	Warnings []string
+	// NewPeerURLs is the result of correctedPeerURLs.
+	NewPeerURLs []string
 }
 
 // adoption holds a proposal while it is being built. The fields flags and options contain the same settings, as text
@@ -61,6 +63,12 @@ func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 	}
 	c := status.Cluster
 	self := c.Members[slices.IndexFunc(c.Members, func(m joiner.Member) bool { return m.ID == status.Self })]
+	corrected := correctedPeerURLs(c, a.options.PeerURLs)
+	if corrected != nil {
+		self.PeerURLs = corrected
+		c.Members = []joiner.Member{self}
+	}
+
 	a.deriveMembers(c)
 	if err := a.deriveIdentity(self); err != nil {
 		return Proposal{}, err
@@ -70,7 +78,7 @@ func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 		return Proposal{}, err
 	}
 	a.warnOfCluster(status, self)
-	return Proposal{a.file(), c, self, a.warnings}, nil
+	return Proposal{a.file(), c, self, a.warnings, corrected}, nil
 }
 
 func (a *adoption) file() confwrite.File {
@@ -140,18 +148,17 @@ func (a *adoption) deriveIdentity(self joiner.Member) error {
 		}
 		a.flags["name"], o.Name, o.Given.Name = self.Name, self.Name, true
 	}
-	const flag = "initial-advertise-peer-urls"
 	urls := strings.Join(self.PeerURLs, ",")
 	if slices.Equal(slices.Sorted(slices.Values(settings.SplitList(o.PeerURLs))), slices.Sorted(slices.Values(self.PeerURLs))) {
 		return nil
 	}
-	if a.flags[flag] != "" {
-		return exit.Usagef("--%s=%s, but the member of this host is at %s: omit the flag", flag, o.PeerURLs, urls)
+	if a.flags[peerURLsFlag] != "" {
+		return exit.Usagef("--%s=%s, but the member of this host is at %s: omit the flag", peerURLsFlag, o.PeerURLs, urls)
 	}
 	if o.Given.PeerURLs {
 		a.warnf("etcd's settings have the peer URLs %s, but the cluster lists this member at %s, so the configuration uses the latter", o.PeerURLs, urls)
 	}
-	a.flags[flag], o.PeerURLs, o.Given.PeerURLs = urls, urls, true
+	a.flags[peerURLsFlag], o.PeerURLs, o.Given.PeerURLs = urls, urls, true
 	return nil
 }
 
@@ -174,7 +181,7 @@ func (a *adoption) deriveVersion(ctx context.Context, self joiner.Member) {
 	}
 	if version := self.Details.Version; version != "" {
 		a.flags["etcd-version"], o.EtcdVersion = version, version
-		a.warnf("%s does not show the version of its etcd: change %s whenever you upgrade etcd", a.unit.Name, environ.OfFlag("etcd-version"))
+		a.warnf("%s does not show the version of its etcd, so elastic-etcd learns of an upgrade only once the new etcd runs", a.unit.Name)
 	}
 }
 
@@ -200,6 +207,8 @@ func (a *adoption) dryRun(ctx context.Context, c joiner.Cluster) error {
 		return err
 	}
 	a.warnings = append(a.warnings, warnings...)
+
+	seen.Disk.Members = c.Members // with any corrected peer URLs
 	if plan := joiner.Decide(s.Policy, seen); plan.Step != joiner.StepEmit {
 		return exit.Refused(exit.Errorf("the next start of etcd would be refused: %w", exit.OfPlan(plan)))
 	}

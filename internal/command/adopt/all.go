@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 const (
@@ -70,13 +69,13 @@ func (c Command) readSecret() (secret.CAs, error) {
 
 // draft returns the configuration that the host would have. With All, it first adds the missing settings to the file.
 func (c Command) draft(file *confwrite.File) (*conffile.Config, error) {
-	if !c.All {
+	if !c.All && file.Earlier == "" {
 		return file.Draft(), nil
 	}
 
 	draft, err := c.draftOf(*file)
-	if err != nil {
-		return nil, err
+	if err != nil || !c.All {
+		return draft, err
 	}
 
 	if configuredSecret(draft) == "" {
@@ -120,18 +119,12 @@ func (c Command) checkSecret(ctx context.Context, draft *conffile.Config) (warni
 
 // secretRisks returns nothing if the cluster cannot be asked, which the other checks report.
 func (c Command) secretRisks(ctx context.Context, draft *conffile.Config) []risk.Risk {
-	s, err := c.Checker.Settings(ctx, draft)
-	if err != nil {
-		return nil
-	}
-	h, err := c.open(s)
+	h, status, err := c.observe(ctx, draft)
 	if err != nil {
 		return nil
 	}
 	defer h.Close()
 
-	o, _ := h.Observe(ctx)
-	status, _ := joiner.StatusOf(s.Policy, o)
 	return risk.OfSecrets(status, h.ReadSettings(ctx, status))
 }
 

@@ -120,7 +120,7 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 	}
 
 	isComplete := change.Text == file.Earlier && len(report.Timers) == 0 && c.exists(configuredSecret(draft))
-	if isComplete {
+	if isComplete && len(report.NewPeerURLs) == 0 {
 		report.State = Unchanged
 		return report, nil
 	}
@@ -128,6 +128,9 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 		return report, nil
 	}
 
+	if err := c.updatePeerURLs(ctx, draft, report.NewPeerURLs); err != nil {
+		return report, err
+	}
 	removeSecret, err := c.installSecret(draft, t)
 	if err != nil {
 		return report, err
@@ -142,6 +145,7 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 	}
 
 	report.State = Written
+	c.recordPeers(ctx, draft)
 	if !c.All {
 		return report, nil
 	}
@@ -153,6 +157,33 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 		report.Warnings = append(report.Warnings, err.Error())
 	}
 	return report, nil
+}
+
+// observe queries the cluster with a configuration. Unless it returns an error, the caller must close the observer.
+func (c Command) observe(ctx context.Context, conf *conffile.Config) (h observer, status joiner.Status, err error) {
+	s, err := c.Checker.Settings(ctx, conf)
+	if err != nil {
+		return nil, status, err
+	}
+	if h, err = c.open(s); err != nil {
+		return nil, status, err
+	}
+
+	o, err := h.Observe(ctx)
+	if err != nil {
+		h.Close()
+		return nil, status, exit.Refused(err)
+	}
+	status, _ = joiner.StatusOf(s.Policy, o)
+	return h, status, nil
+}
+
+// recordPeers saves the first record of the members. If that fails, maintain or the next start does it.
+func (c Command) recordPeers(ctx context.Context, conf *conffile.Config) {
+	if h, _, err := c.observe(ctx, conf); err == nil {
+		h.RecordPeers()
+		h.Close()
+	}
 }
 
 // checkAdopted checks a host that already has a configuration. If an earlier run of adopt was killed after
@@ -174,7 +205,13 @@ func (c Command) checkAdopted(ctx context.Context, given Flags) (Report, error) 
 	if report.Warnings, err = c.checkPeersOfAdopted(ctx, t, conf, file); err != nil {
 		return report, err
 	}
-	if c.All {
+
+	report.NewPeerURLs = c.correctionOfAdopted(ctx, t, conf)
+	leavesLocalhost := len(report.NewPeerURLs) > 0
+	if leavesLocalhost {
+		file.Drop = []string{environ.OfFlag(peerURLsFlag)}
+	}
+	if c.All || leavesLocalhost {
 		return c.install(ctx, t, file, report)
 	}
 

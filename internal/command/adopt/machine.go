@@ -7,6 +7,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -37,12 +38,14 @@ func (m machine) exists(file string) bool {
 	return err == nil
 }
 
-// observer is what an adoption uses of a host.Host. It cannot change anything.
+// observer is what an adoption uses of a host.Host.
 type observer interface {
 	ReadDisk() (joiner.Disk, error)
 	Observe(context.Context) (joiner.Observation, error)
 	Survey(context.Context, []joiner.Member, joiner.Observation) []joiner.Sighting
 	ReadSettings(context.Context, joiner.Status) risk.SettingsFacts
+	RecordPeers()
+	UpdateOnlyMember(ctx context.Context, s joiner.Status, peerURLs []string) error
 	Close()
 }
 
@@ -50,6 +53,11 @@ type hostObserver struct{ *host.Host }
 
 func (h hostObserver) ReadSettings(ctx context.Context, s joiner.Status) risk.SettingsFacts {
 	return risk.ReadSettings(ctx, h.Host, s)
+}
+
+// UpdateOnlyMember fails if the cluster has any member besides this host's.
+func (h hostObserver) UpdateOnlyMember(ctx context.Context, s joiner.Status, peerURLs []string) error {
+	return h.Membership.Update(ctx, s.Cluster.ID, s.Own(), peerURLs, etcdapi.Under{Seen: []joiner.ID{s.Self}})
 }
 
 // openHost connects without logging, because some attempts are expected to fail.

@@ -90,6 +90,13 @@ func (h *testHost) ReadSettings(context.Context, joiner.Status) risk.SettingsFac
 	return risk.SettingsFacts{OtherSecrets: h.otherSecrets}
 }
 
+func (h *testHost) RecordPeers() {}
+
+func (h *testHost) UpdateOnlyMember(_ context.Context, _ joiner.Status, peerURLs []string) error {
+	h.cluster.Members[0].PeerURLs = peerURLs
+	return nil
+}
+
 func (h *testHost) Close() { h.connections-- }
 
 // propose also checks that it writes no file, and leaves no connection open.

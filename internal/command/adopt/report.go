@@ -38,13 +38,15 @@ type Report struct {
 	Secret    *string    `json:"secret_id"`
 	Timers    []string   `json:"timers"`
 
+	NewPeerURLs []string `json:"new_peer_urls"`
+
 	lacksMaintenance bool
 }
 
 // Report returns the part of the report that describes the member.
 func (p Proposal) Report(unit string) Report {
 	return Report{
-		Unit: unit, File: confwrite.Path, Warnings: p.Warnings,
+		Unit: unit, File: confwrite.Path, Warnings: p.Warnings, NewPeerURLs: p.NewPeerURLs,
 		Cluster: &p.Cluster.ID, Member: &p.Self.Name, Size: format.OrNull(len(p.Cluster.Members)),
 	}
 }
@@ -62,6 +64,7 @@ func (r Report) withChange(c confwrite.Change) Report {
 func (r Report) WriteJSON(w io.Writer) error {
 	r.Warnings = format.NotNull(r.Warnings)
 	r.Timers = format.NotNull(r.Timers)
+	r.NewPeerURLs = format.NotNull(r.NewPeerURLs)
 	return format.WriteJSON(w, r)
 }
 
@@ -80,6 +83,7 @@ func (r Report) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "elastic-etcd's systemd generator is not installed on this host, "+
 			"so the link that the file above mentions makes %s act as the generator.\n", *r.Generator)
 	}
+	b.WriteString(r.correctionText())
 	b.WriteString(r.featuresText())
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))

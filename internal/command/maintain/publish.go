@@ -6,7 +6,6 @@ import (
 	"regexp"
 
 	"github.com/sttts/elastic-etcd/internal/ops/configure"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
@@ -24,9 +23,7 @@ func recordSample(ctx context.Context, r *Run) error {
 
 // recordPeers saves the members' addresses for a start without data. That is routine, and is not reported as an action.
 func recordPeers(_ context.Context, r *Run) error {
-	if err := host.RecordPeers(r.Host.Settings, r.status().Cluster.Members); err != nil {
-		r.Host.Reporter.Log.Warnf("the members' addresses were not recorded: %v", err)
-	}
+	r.Host.RecordPeers()
 	return nil
 }
 

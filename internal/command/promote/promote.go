@@ -35,6 +35,7 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Plan, er
 	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
 	if err == nil && plan.Exit == joiner.ExitDone {
 		awaitClientURLs(ctx, h)
+		h.RecordPeers()
 		if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, tokenstore.Beat{}); err != nil {
 			h.Reporter.Log.Warnf("the bucket does not show yet that this member is running: %v", err)
 		}

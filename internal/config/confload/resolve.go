@@ -12,12 +12,14 @@
 package confload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -113,7 +115,26 @@ func resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	if err != nil {
 		return s, err
 	}
-	return c.withPackages(ctx, s)
+
+	s, err = c.withPackages(ctx, s)
+	return withUpgradedEtcd(s), err
+}
+
+// withUpgradedEtcd replaces an --etcd-version that an upgrade of the unit's etcd has outdated. With the etcd packages, the
+// flag selects a version instead of describing one.
+func withUpgradedEtcd(s settings.Settings) settings.Settings {
+	configured := s.Etcd.Version
+	describesUnit := s.Policy.Unit != "" && s.Etcd.Packages == nil && configured.Known()
+	if !describesUnit {
+		return s
+	}
+
+	ran, err := etcdapi.ParseRelease(s.LastRunningEtcd())
+	isNewer := cmp.Or(ran.Major-configured.Major, ran.Minor-configured.Minor, ran.Patch-configured.Patch) > 0
+	if err == nil && isNewer {
+		s.Etcd.Version = ran
+	}
+	return s
 }
 
 // Options returns the options of this host's member before validation, including the values from its unit and the derived

@@ -45,6 +45,7 @@ type Settings struct {
 	Credentials          etcdapi.Credentials
 	Etcd                 etcdbin.Source // how to find the version of this host's etcd
 	EtcdBinary           string         // --etcd-binary, as an absolute path
+	EtcdVersion          string         // --etcd-version
 	Backup               backup.Config
 	Bucket               bucket.Config // how to log in to the bucket of the token or of the snapshots
 	Timeout              time.Duration
@@ -85,6 +86,20 @@ func (s Settings) AwaitsConfirmation() bool {
 // KeyCopy returns this host's copy of elastic-etcd's own keys.
 func (s Settings) KeyCopy() backup.KeyCopy {
 	return backup.KeyCopy{Dir: statedir.KeysDir(s.HistoryDir), DataDir: s.Policy.DataDir}
+}
+
+// PeersFile returns this host's record of the members.
+func (s Settings) PeersFile() statedir.PeersFile {
+	return statedir.PeersFileOf(s.HistoryDir, s.Policy.DataDir)
+}
+
+// LastRunningEtcd returns the version that this host's member has last reported, or "" if --etcd-version has changed since.
+func (s Settings) LastRunningEtcd() string {
+	record := s.PeersFile().Read()
+	if record.ConfiguredEtcd != s.EtcdVersion {
+		return ""
+	}
+	return record.RunningEtcd
 }
 
 // TLS are the certificates of a command and of this host's etcd.
@@ -160,6 +175,8 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	if s.Sources, err = readSources(o.Sources, s); err != nil {
 		return s, err
 	}
+	s.Sources.Digest = sourcesDigest(o)
+	s.EtcdVersion = o.EtcdVersion
 	s.Etcd, s.Policy.AnyVersion, err = ReadEtcd(o)
 	s.EtcdBinary = s.Etcd.Binary
 	return s, err

@@ -1,7 +1,10 @@
 package settings
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
@@ -24,6 +27,17 @@ type Sources struct {
 	Listed    []string           // the peer URLs in --hosts or --initial-cluster
 	// HostsMayGrow reports that a DNS name in --hosts may stand for a group of hosts.
 	HostsMayGrow bool
+	// Digest changes whenever the operator names other sources, including --endpoints.
+	Digest string
+}
+
+// sourcesDigest returns Sources.Digest. It is stored, so its input must stay the same. It leaves out what changes by
+// itself: the permission to bootstrap, and the addresses behind the names in --hosts.
+func sourcesDigest(o Options) string {
+	s := o.Sources
+	list := cmp.Or(o.Fleet.Hosts, s.InitialCluster)
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", []string{list, s.Endpoints, s.DiscoveryURL, s.V3.Token, s.SRVDomain, s.SRVName, s.Command}))
+	return fmt.Sprintf("%x", sum[:8])
 }
 
 // BootstrapSource is the discovery source that determines the initial members of a new cluster.

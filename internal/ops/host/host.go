@@ -66,7 +66,7 @@ type Host struct {
 	deciding          bool              // Run is in progress
 	secretChosenAt    time.Time         // when issueCertificateToJoin last chose a secret
 	downSinceFailedAt time.Time         // when updating a down-since timestamp last failed
-	lastPeers         []string          // tried in addition to the list, once that has led nowhere
+	hasAskedPeers     bool              // the recorded peers; see probe
 	lastSnapshot      snapshotAttempt
 	settingsFetch     settingsFetch
 	claim             firststart.Publisher // holds the peer port until Close; see contestFirstStart

@@ -98,7 +98,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}
 
-	probed := h.Probes.Look(ctx, targets)
+	probed := h.probe(ctx, targets, o.Disk)
 	o.Discovery.Checked = probed.Checked
 	o.Discovery.Successors = probed.Successors
 	o.Disputes = probed.Disputes
@@ -113,10 +113,6 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	o.EmptyHosts = <-proofs
 	o.AskedForClaim = h.proofs.prover.HasYielded()
 
-	if peers := lastPeers(h.Settings, o); len(peers) > 0 && h.lastPeers == nil {
-		h.lastPeers = peers
-		return h.observe(ctx)
-	}
 	outdated := h.checkForCopy(ctx, &o)
 	if outdated {
 		return h.observe(ctx)
@@ -128,6 +124,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 
 	h.addStartFacts(ctx, &o)
 	h.addTimeoutsIfLeader(ctx, o)
+	o.RanAlone = ranAlone(h.Settings, o.Disk)
 	o.Forgotten = h.registrationMissingFor(o)
 	o.Saved = h.lastSnapshot.isRecentFor(o.Clusters)
 	h.Last = o
@@ -140,7 +137,6 @@ func (h *Host) targets(o joiner.Observation) etcdapi.Where {
 	d := o.Disk
 
 	w := Where(o.Discovery, o.Hints, h.observationCount)
-	w.Peers = append(w.Peers, h.lastPeers...)
 	w.Data = d.ClusterID
 	w.Self = d.MemberID
 	w.Known = d.Members

@@ -38,6 +38,7 @@ func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 	if err := recordOrigin(h.Settings, h.Last, plan); err != nil {
 		h.Reporter.Log.Warnf("setup may not recognize this data on a new system: %v", err)
 	}
+	h.RecordPeers()
 	h.registerMember(ctx, plan)
 	h.forceRaftEntries(ctx, plan)
 }

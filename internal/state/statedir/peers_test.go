@@ -1,21 +1,29 @@
 package statedir
 
 import (
-	"slices"
+	"reflect"
 	"testing"
 )
 
 func TestPeers(t *testing.T) {
-	listed, unlisted := []string{"https://10.0.0.1:2380"}, []string{"https://10.0.0.4:2380"}
-	saved := PeersFileOf(t.TempDir(), "/data")
-	must(t, saved.Save(listed, unlisted))
-	for _, f := range []PeersFile{saved, "testdata/peers.json"} {
-		if same, other := f.Read(listed), f.Read([]string{"https://10.1.0.1:2380"}); !slices.Equal(same, unlisted) || other != nil {
-			t.Errorf("%s has %q for the same list, and %q for another", f, same, other)
-		}
+	earlier := Peers{Listed: []string{"https://10.0.0.1:2380"}, Unlisted: []string{"https://10.0.0.4:2380"}}
+	current := Peers{
+		Listed: earlier.Listed, Unlisted: earlier.Unlisted,
+		Cluster: 0xcd11e86392339c47, Source: "5f1c0e7a9b3d2c48", ConfiguredEtcd: "3.5.16", RunningEtcd: "3.6.18",
 	}
-	must(t, saved.Save(listed, nil))
-	if got := saved.Read(listed); got != nil {
-		t.Errorf("the record still has %q", got)
+	saved := PeersFileOf(t.TempDir(), "/data")
+	must(t, saved.Save(current))
+
+	for f, want := range map[PeersFile]Peers{saved: current, "testdata/peers-of-cluster.json": current, "testdata/peers.json": earlier} {
+		got := f.Read()
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("%s = %+v, want %+v", f, got, want)
+		}
+		if !got.IsFor(current.Source, current.Listed) {
+			t.Errorf("%s does not apply to its own source", f)
+		}
+		if got.IsFor("other", []string{"https://10.1.0.1:2380"}) {
+			t.Errorf("%s applies to another source", f)
+		}
 	}
 }

@@ -52,7 +52,11 @@ func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, uni
 		r.Hosts = append(r.Hosts, resizedHost{m.ID, m.Name, published, format.OrNull(max(info.Size, 0))})
 	}
 	r.Warnings = format.NotNull(r.warnings(size))
-	if size > len(c.Members) {
+	switch {
+	case size <= len(c.Members):
+	case unit != "" && c.IsAloneAtLocalhost():
+		r.Warnings = append(r.Warnings, "no other host can join yet, because the only member is listed at localhost. "+strings.Join(LeaveLocalhost(), " - "))
+	default:
 		s.StaleHosts = &joiner.StaleHosts{Size: size, HasSecret: true}
 		r.Setup = format.OrNull(NewHostLine(s))
 	}
@@ -67,6 +71,15 @@ func (r *Resize) ForSigningSecret(s joiner.Status, size int) {
 	if r.Setup != nil {
 		s.StaleHosts = &joiner.StaleHosts{Size: size}
 		r.Setup = new("elastic-etcd setup --signing-secret-file etcd.secret " + NewHostLine(s))
+	}
+}
+
+// LeaveLocalhost returns the steps that give an adopted member on localhost an address for other hosts.
+func LeaveLocalhost() []string {
+	return []string{
+		"If etcd's initial-advertise-peer-urls, listen-peer-urls, advertise-client-urls or listen-client-urls lack this host's address, " +
+			"enter it, and run: elastic-etcd restart",
+		"To update the member list, run: elastic-etcd adopt --yes",
 	}
 }
 

@@ -1,0 +1,143 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// A host's sources of members go stale as the cluster grows and hosts are replaced. A member finds the others through its
+// data, so it also records their addresses outside of the data directory, in case it loses that.
+//
+// By then, a recorded address may belong to another cluster. So the host first asks the peer port, which never gets the
+// password, for its cluster ID. Only if that is the recorded ID does the address count like a configured one.
+
+// RecordPeers saves the members of the last observation. It takes them from this host's data, which no other server
+// can forge. A failure is only a warning.
+func (h *Host) RecordPeers() {
+	s := h.Settings
+	d := h.Last.Disk
+	if !h.Last.IsMember() || len(d.Members) == 0 {
+		return
+	}
+
+	record := statedir.Peers{Listed: s.Sources.Listed, Cluster: d.ClusterID, Source: s.Sources.Digest}
+	for _, m := range d.Members {
+		if m.ID != d.MemberID {
+			record.Unlisted = append(record.Unlisted, m.PeerURLs...)
+		}
+	}
+	record.Unlisted = slices.DeleteFunc(record.Unlisted, func(url string) bool { return slices.Contains(record.Listed, url) })
+	slices.Sort(record.Unlisted)
+
+	if s.EtcdVersion != "" {
+		status, _ := joiner.StatusOf(s.Policy, h.Last)
+		record.ConfiguredEtcd = s.EtcdVersion
+		record.RunningEtcd = cmp.Or(status.Own().Details.Version, s.LastRunningEtcd())
+	}
+
+	if err := s.PeersFile().Save(record); err != nil {
+		h.Reporter.Log.Warnf("the members' addresses were not recorded: %v", err)
+	}
+}
+
+// recordedPeers returns the zero value if the sources have changed since the record was saved.
+func recordedPeers(s settings.Settings) statedir.Peers {
+	record := s.PeersFile().Read()
+	if !record.IsFor(s.Sources.Digest, s.Sources.Listed) {
+		return statedir.Peers{}
+	}
+	return record
+}
+
+// ranAlone returns joiner.Observation.RanAlone.
+func ranAlone(s settings.Settings, d joiner.Disk) bool {
+	if len(d.Members) != 1 {
+		return false
+	}
+	record := recordedPeers(s)
+	return record.Cluster == d.ClusterID && len(record.Unlisted) == 0
+}
+
+// probe queries the targets. If this host has no member list, and they do not lead to its former cluster, it also tries
+// the recorded peers. Once it has found a cluster there, later probes find it by themselves.
+func (h *Host) probe(ctx context.Context, targets etcdapi.Where, d joiner.Disk) etcdapi.Snapshot {
+	probed := h.Probes.Look(ctx, targets)
+	if len(d.Members) > 0 {
+		return probed
+	}
+
+	record := recordedPeers(h.Settings)
+	configured := configuredClusters(probed, targets.Discovery)
+	hasOtherCluster := len(configured) > 0 && h.hasAskedPeers // do not let dead peers delay each step of a join
+	if len(record.Unlisted) == 0 || slices.Contains(configured, record.Cluster) || hasOtherCluster {
+		return probed
+	}
+
+	followsSecret := len(configured) == 0 && joinsAnyClusterOfSecret(h.Settings)
+	found, failures := h.askPeers(ctx, record, followsSecret)
+	if len(found) == 0 {
+		if len(configured) == 0 {
+			probed.Failures = append(probed.Failures, failures...)
+		}
+		return probed
+	}
+
+	h.warnOnce("recorded peers", fmt.Sprintf("the configured addresses do not lead to this host's former cluster, so it also uses %s from %s",
+		strings.Join(found, ", "), h.Settings.PeersFile()))
+	targets.Peers = slices.Concat(targets.Peers, found)
+	targets.Spelled = slices.Concat(targets.Spelled, found)
+	return h.Probes.Look(ctx, targets)
+}
+
+// configuredClusters returns the clusters to which the sources lead, with or without a quorum.
+func configuredClusters(probed etcdapi.Snapshot, d joiner.Discovery) (ids []joiner.ID) {
+	for _, c := range probed.Clusters {
+		if c.Named || d.LeadsTo(c.ID) {
+			ids = append(ids, c.ID)
+		}
+	}
+	for _, v := range probed.Views {
+		if v.Named || d.LeadsTo(v.ClusterID) {
+			ids = append(ids, v.ClusterID)
+		}
+	}
+	return ids
+}
+
+// joinsAnyClusterOfSecret reports whether a certificate from the secret identifies the cluster, as it does at the
+// addresses of the host's list. Such a host also finds a restored cluster, which has a new ID.
+func joinsAnyClusterOfSecret(s settings.Settings) bool {
+	joinsByList := len(s.Sources.Listed) > 0 && s.Sources.Bootstrap.Flag == ""
+	return s.IssuesCertificates() && joinsByList && s.Policy.Restore == nil
+}
+
+// askPeers returns the recorded peer URLs at which this host's cluster answers, and a failure for each of the others.
+func (h *Host) askPeers(ctx context.Context, record statedir.Peers, followsSecret bool) (found []string, failures []joiner.Failure) {
+	h.hasAskedPeers = true
+	answers := map[string]joiner.Sighting{}
+	for _, s := range h.Probes.Survey(ctx, nil, etcdapi.Where{Peers: record.Unlisted}) {
+		answers[s.URL] = s
+	}
+
+	for _, url := range record.Unlisted {
+		s := answers[url]
+		provesSecret := followsSecret && strings.HasPrefix(url, "https://")
+		switch {
+		case s.Cluster == 0:
+			failures = append(failures, joiner.Failure{URL: url, Error: cmp.Or(s.Error, "no etcd runs there")})
+		case s.Cluster == record.Cluster || provesSecret:
+			found = append(found, url)
+		default:
+			failures = append(failures, joiner.Failure{URL: url, Error: fmt.Sprintf("it belongs to another cluster, %s", s.Cluster)})
+		}
+	}
+	return found, failures
+}

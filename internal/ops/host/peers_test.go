@@ -1,0 +1,107 @@
+package host
+
+import (
+	"context"
+	"io"
+	"slices"
+	"testing"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	ownPeer   = "http://192.0.2.1:2380"
+	laterPeer = "http://192.0.2.4:2380"
+)
+
+// peerPorts says which cluster answers at each peer URL.
+type peerPorts struct {
+	Probes
+	clusters map[string]joiner.ID
+	trusted  []string // the URLs that were treated as configured, and so could get the password
+}
+
+func (p *peerPorts) Look(_ context.Context, where etcdapi.Where) (s etcdapi.Snapshot) {
+	p.trusted = append(p.trusted, where.Peers...)
+	for _, url := range where.Peers {
+		if id := p.clusters[url]; id != 0 {
+			s.Clusters = append(s.Clusters, joiner.Cluster{ID: id, Named: true})
+		}
+	}
+	return s
+}
+
+func (p *peerPorts) Survey(_ context.Context, _ []joiner.Member, where etcdapi.Where) (seen []joiner.Sighting) {
+	for _, url := range where.Peers {
+		seen = append(seen, joiner.Sighting{URL: url, Cluster: p.clusters[url]})
+	}
+	return seen
+}
+
+// hostThatRecorded returns a host that was the first of these members of cluster 7.
+func hostThatRecorded(t *testing.T, peerURLs ...string) *Host {
+	var members []joiner.Member
+	for i, url := range peerURLs {
+		members = append(members, joiner.Member{ID: joiner.ID(i + 1), PeerURLs: []string{url}})
+	}
+
+	log := logrus.New()
+	log.SetOutput(io.Discard)
+	h := &Host{Reporter: logging.NewReporter(log), lastWarning: map[string]string{}}
+	h.Settings = settings.Settings{HistoryDir: t.TempDir(), Policy: joiner.Policy{DataDir: "/data"}, Sources: settings.Sources{Digest: "first"}}
+	h.Last.Disk = joiner.Disk{State: joiner.DiskData, ClusterID: 7, MemberID: 1, Members: members}
+	h.Last.Clusters = []joiner.Cluster{{ID: 7, Members: members}}
+	h.RecordPeers()
+	return h
+}
+
+func TestRecordedPeersLeadOnlyToTheirCluster(t *testing.T) {
+	const listedPeer = "http://192.0.2.2:2380"
+	for name, c := range map[string]struct {
+		source        string
+		listed, later joiner.ID // the clusters at these addresses
+		isUsed        bool
+		failures      int
+	}{
+		"the source is stale":            {source: "first", later: 7, isUsed: true},
+		"the source leads to a stranger": {source: "first", listed: 8, later: 7, isUsed: true},
+		"the source is enough":           {source: "first", listed: 7, later: 7},
+		"the source has changed":         {source: "second", later: 7},
+		"the peer is a stranger":         {source: "first", later: 8, failures: 1},
+		"the peer is down":               {source: "first", failures: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := hostThatRecorded(t, ownPeer, laterPeer)
+			h.Settings.Sources.Digest = c.source
+			ports := &peerPorts{clusters: map[string]joiner.ID{listedPeer: c.listed, laterPeer: c.later}}
+			h.Probes = ports
+
+			probed := h.probe(t.Context(), etcdapi.Where{Peers: []string{listedPeer}}, joiner.Disk{State: joiner.DiskFresh})
+
+			if got := slices.Contains(ports.trusted, laterPeer); got != c.isUsed {
+				t.Errorf("the recorded peer is used = %t, want %t", got, c.isUsed)
+			}
+			if len(probed.Failures) != c.failures {
+				t.Errorf("failures = %v, want %d", probed.Failures, c.failures)
+			}
+		})
+	}
+}
+
+// The data of a package has the same IDs each time that it is created.
+func TestGrownClusterDidNotRunAlone(t *testing.T) {
+	alone := hostThatRecorded(t, ownPeer)
+	if !ranAlone(alone.Settings, alone.Last.Disk) {
+		t.Error("ranAlone of a single member = false, want true")
+	}
+
+	grown := hostThatRecorded(t, ownPeer, laterPeer)
+	if ranAlone(grown.Settings, alone.Last.Disk) {
+		t.Error("ranAlone after the cluster has grown = true, want false")
+	}
+}

@@ -1,0 +1,58 @@
+package statedir
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Peers is what a host needs in order to rejoin without its data, if its configuration is older than the cluster's
+// current members. It is a stored format. Earlier releases read and write only Listed and Unlisted.
+type Peers struct {
+	Listed   []string  `json:"listed"`   // the peer URLs in --hosts or --initial-cluster
+	Unlisted []string  `json:"unlisted"` // the peer URLs of the remaining members, except this host's
+	Cluster  joiner.ID `json:"cluster_id,omitzero"`
+	Source   string    `json:"source,omitempty"` // a digest of the host's sources of members
+	// RunningEtcd is the version that the host's member reported while --etcd-version was ConfiguredEtcd.
+	ConfiguredEtcd string `json:"configured_etcd,omitempty"`
+	RunningEtcd    string `json:"running_etcd,omitempty"`
+}
+
+// IsFor reports whether the record was saved with these sources of members. Other sources may mean another cluster.
+func (p Peers) IsFor(source string, listed []string) bool {
+	if p.Cluster == 0 {
+		return len(listed) > 0 && slices.Equal(p.Listed, listed)
+	}
+	return p.Source == source
+}
+
+// PeersFile is the path of a Peers record. The zero value stores nothing.
+type PeersFile string
+
+// PeersFileOf returns the record for a data dir, and for a value of --history-dir.
+func PeersFileOf(setting, dataDir string) PeersFile {
+	dir := HistoryDir(setting)
+	if dir == "" || dataDir == "" {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(absolute(dataDir)))
+	return PeersFile(filepath.Join(dir, startsDir, fmt.Sprintf("peers-%x.json", sum[:8])))
+}
+
+// Read returns the zero value for a record that is missing or cannot be read.
+func (f PeersFile) Read() Peers {
+	p, _ := atomicfile.ReadJSON[Peers](string(f))
+	return p
+}
+
+// Save writes the record.
+func (f PeersFile) Save(p Peers) error {
+	if f == "" {
+		return nil
+	}
+	return atomicfile.WriteJSON(string(f), p, publicMode)
+}
