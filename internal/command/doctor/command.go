@@ -28,6 +28,10 @@ type Command struct {
 
 // Run passes the report to the function show, and returns an error with the exit status for it.
 func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show func(Report) error) error {
+	limited, cancel := context.WithTimeout(ctx, readBudget)
+	defer cancel()
+	outlook := background.Start(func() host.Outlook { return c.lookAhead(limited, h, t) })
+
 	facts, o, err := Gather(ctx, h, t)
 	if err != nil {
 		return exit.Refused(err)
@@ -43,6 +47,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 	}
 	facts.Since, facts.Until, facts.Host = c.Since, c.Until, c.Host
 	facts.Present.Proxy = c.Proxy
+	facts.Present.Outlook, _ = outlook.Await(limited)
 	report := New(facts)
 	if err := show(report); err != nil {
 		return err

@@ -78,6 +78,15 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 	}
 	defer next.Close()
 
+	if err := PredictStart(ctx, next, t); err != nil {
+		return err
+	}
+	return TryStart(ctx, h, s, t, startcheck.ProgramOf(ctx, &next.Etcd))
+}
+
+// PredictStart makes the checks of a restart that need no trial start. next has the settings of the next start.
+func PredictStart(ctx context.Context, next *host.Host, t *etcdunit.Target) error {
+	s := next.Settings
 	refusal, rejecting, err := next.DryRunRestart(ctx) // before faultsOf, which needs the etcd package that this call chooses
 	faults := faultsOf(ctx, next.Settings, &next.Etcd, t.Unit.Execution)
 	switch {
@@ -86,7 +95,7 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 	case len(faults) > 0:
 		return errors.New(strings.Join(faults, "; "))
 	case !t.Unit.Wired: // the unit starts etcd without asking elastic-etcd
-		return TryStart(ctx, h, s, t, startcheck.ProgramOf(ctx, &next.Etcd))
+		return nil
 	case refusal != nil:
 		return exit.OfPlan(*refusal)
 	case len(rejecting) > 0:
@@ -95,10 +104,7 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 		return err
 	}
 
-	if err := t.PlanProxy(ctx, s, next.Last, s.BootstrapConfig()).Check(ctx); err != nil {
-		return err
-	}
-	return TryStart(ctx, h, s, t, startcheck.ProgramOf(ctx, &next.Etcd))
+	return t.PlanProxy(ctx, s, next.Last, s.BootstrapConfig()).Check(ctx)
 }
 
 // TryStart returns an error if a program exits in a trial start with these settings. It warns if the trial is inconclusive.

@@ -66,6 +66,9 @@ type Facts struct {
 	// Crashing has the members whose etcd keeps exiting, according to the health history. Gather does not set it.
 	Crashing []joiner.ID
 
+	// Outlook has the later operations that would fail. Gather does not set it.
+	Outlook host.Outlook
+
 	// DeadGateways is the result of ports.DeadGateways.
 	DeadGateways map[joiner.ID]string
 

@@ -72,6 +72,10 @@ const (
 	RestartDue        Code = "restart-due"
 	RestartLockOld    Code = "restart-lock-old"
 	StaleHosts        Code = "stale-hosts"
+	CannotStart       Code = "cannot-start"
+	CannotRejoin      Code = "cannot-rejoin"
+	CannotJoin        Code = "cannot-join"
+	CannotRestore     Code = "cannot-restore"
 	TokenLost         Code = "token-lost"
 	TokenOutdated     Code = "token-outdated"
 	TokenUnreachable  Code = "token-unreachable"
@@ -143,6 +147,10 @@ var rules = []func(Facts) []Risk{
 	keptLogins,
 	restartDue,
 	oldRestartLock,
+	cannotStart,
+	cannotRejoin,
+	cannotJoin,
+	cannotRestore,
 	staleHosts,
 	token,
 	defects,

@@ -1,0 +1,60 @@
+package risk
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func cannotStart(f Facts) []Risk {
+	return f.predicted(CannotStart, Now, "this host's etcd would not start again", f.Outlook.Start)
+}
+
+func cannotRejoin(f Facts) []Risk {
+	return f.predicted(CannotRejoin, Soon, "this host could not rejoin after the loss of its disk", f.Outlook.Rejoin)
+}
+
+func cannotJoin(f Facts) []Risk {
+	found := f.predicted(CannotJoin, f.urgencyOfOtherHosts(), "a new host could not join", f.Outlook.NewHost)
+	wasAdoptedAtLocalhost := f.Status.Cluster.IsAloneAtLocalhost() && !f.HasSecret
+	if len(found) > 0 && wasAdoptedAtLocalhost {
+		found[0].Remedy = render.LeaveLocalhost()
+	}
+	return found
+}
+
+func cannotRestore(f Facts) []Risk {
+	return f.predicted(CannotRestore, f.urgencyOfOtherHosts(), "this host could not restore a snapshot", f.Outlook.Restore)
+}
+
+// urgencyOfOtherHosts is for operations that need an address for other hosts. A cluster on a loopback address has none on
+// purpose, unless it is meant to grow.
+func (f Facts) urgencyOfOtherHosts() Urgency {
+	c := f.Status.Cluster
+	isMeantToGrow := cmp.Or(c.Size, f.Size) > len(c.Members)
+	if slices.ContainsFunc(f.Status.Own().PeerURLs, joiner.Loopback) && !isMeantToGrow {
+		return Advice
+	}
+	return Soon
+}
+
+// predicted returns a risk with the message and the hint that an operation would print, or nil without an error.
+func (f Facts) predicted(code Code, urgency Urgency, what string, err error) []Risk {
+	if err == nil || f.Status.Data != joiner.OwnMember {
+		return nil
+	}
+
+	why := err.Error()
+	remedy := "Correct that, and then run: elastic-etcd check-config"
+	if e, ok := errors.AsType[*exit.Error](err); ok && e.Hint != "" {
+		why = e.Message()
+		remedy = environ.InFile(strings.ToUpper(e.Hint[:1])+e.Hint[1:], e.HintFlags)
+	}
+	return []Risk{aboutMember(f.Status.Own(), code, urgency, what+": "+why, remedy)}
+}
