@@ -3,6 +3,8 @@ package clusterconf
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -41,4 +43,23 @@ func TestInherit(t *testing.T) {
 		}
 		return text
 	})
+}
+
+func TestSampleOfReportWithListeners(t *testing.T) {
+	sample, err := os.ReadFile("testdata/report-1-serving.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	listeners := Listeners{Loopback: true, Metrics: Port{Port: 2381, Network: true}, V2: true, Gateway: On}
+	want := Report{
+		Cluster:   cluster,
+		Member:    1,
+		Settings:  map[Name]HostValue{Quota: {Value: "8000000000", Source: FromMembers}},
+		Serving:   &Serving{Listeners: listeners, HTTP: true, LoopbackHTTP: true, Issuer: ByOwnCA},
+		Inherited: []Name{Quota},
+	}
+	if got := VerifyReports(oldKey, cluster, map[string][]byte{ReportKey(1): sample})[1]; !reflect.DeepEqual(got, want) {
+		t.Errorf("sample = %+v, want %+v", got, want)
+	}
 }
