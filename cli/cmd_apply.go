@@ -37,7 +37,7 @@ the unit sets.
 EXAMPLE, in etcd's unit:
    ExecCondition=+/usr/bin/elastic-etcd apply --gate --unit=etcd.service`,
 		Flags: []cli.Flag{
-			a.flags.string(&cmd.apply.Unit.Unit, "unit", "etcd.service", "systemd `unit` that runs etcd"),
+			a.flags.unitName(&cmd.apply.Unit.Unit, "etcd.service", "systemd `unit` that runs etcd"),
 			a.flags.string(&cmd.apply.Unit.RuntimeDir, "runtime-dir", generator.RuntimeDir,
 				"systemd unit `directory` in which to write the drop-in"),
 			&cli.StringFlag{Name: "root", Destination: &cmd.apply.Unit.Root, Usage: "write below this `directory` instead of /, and do not contact systemd"},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -52,7 +53,14 @@ func (b flagBuilder) duration(to *time.Duration, name string, value time.Duratio
 // tracked returns the flag f, modified so that *set becomes true if the flag is given on the command
 // line or by a variable.
 func tracked[T, C any, V cli.ValueCreator[T, C]](set *bool, f *cli.FlagBase[T, C, V]) cli.Flag {
-	f.Validator = func(T) error { *set = true; return nil }
+	validate := f.Validator
+	f.Validator = func(value T) error {
+		*set = true
+		if validate == nil {
+			return nil
+		}
+		return validate(value)
+	}
 	return f
 }
 
@@ -67,7 +75,17 @@ func (b flagBuilder) unit() cli.Flag {
 }
 
 func (b flagBuilder) unitWithUsage(usage string) cli.Flag {
-	return tracked(&b.in.unitGiven, b.string(&b.in.unit, "unit", "", usage))
+	return tracked(&b.in.unitGiven, b.unitName(&b.in.unit, "", usage))
+}
+
+// unitName returns a flag --unit that stores the full name of a unit, even if ".service" was omitted.
+func (b flagBuilder) unitName(to *string, value, usage string) *cli.StringFlag {
+	f := b.string(to, "unit", value, usage)
+	f.Validator = func(name string) error { // unlike Action, it also runs in readVariables
+		*to = generator.CompleteUnit(name)
+		return nil
+	}
+	return f
 }
 
 // format returns -o, which offers text, JSON and these further formats. Any other value is rejected before the command runs.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -24,6 +25,18 @@ const RuntimeDir = "/run/systemd/system"
 // unitName matches the names that systemd allows for services, including instances of a
 // template (systemd.unit(5)).
 var unitName = lazyregexp.New(`^[A-Za-z0-9:_.\\@-]+\.service$`)
+
+// unitTypes are the suffixes of unit names.
+var unitTypes = []string{".service", ".socket", ".device", ".mount", ".automount", ".swap", ".target", ".path", ".timer", ".slice", ".scope"}
+
+// CompleteUnit appends ".service" to a name without a type, as systemctl does. It leaves an invalid name as it is,
+// so that CheckUnit quotes what the operator wrote.
+func CompleteUnit(name string) string {
+	if slices.Contains(unitTypes, filepath.Ext(name)) || !unitName().MatchString(name+".service") {
+		return name
+	}
+	return name + ".service"
+}
 
 // CheckUnit returns an error if a name is not that of a service that can be started.
 func CheckUnit(unit string) error {

@@ -54,6 +54,8 @@ func TestNoEtcdUngated(t *testing.T) {
 		{name: "a misspelled name, and nothing is found", files: map[string]string{etc: disco + "ELASTIC_ETCD_UNIT=ectd.service\n"},
 			wired: []string{"ectd.service"}, refused: []string{"etcd.service"}, why: "not found"},
 		{name: "a name without its end", files: map[string]string{etc: disco + "ELASTIC_ETCD_UNIT=etcd2\n", lib + "etcd2.service": unitOfEtcd},
+			wired: []string{"etcd2.service"}},
+		{name: "a unit of another type", files: map[string]string{etc: disco + "ELASTIC_ETCD_UNIT=etcd2.socket\n", lib + "etcd2.service": unitOfEtcd},
 			refused: []string{"etcd.service", "etcd2.service"}, why: "not the name of a service"},
 		{name: "no name is given, and etcd has another unit", files: map[string]string{etc: disco, lib + "etcd-member.service": "[Service]\nExecStart=/usr/lib/wrap\n"},
 			wired: []string{"etcd.service"}, refused: []string{"etcd-member.service"}, why: "not found"},

@@ -69,7 +69,7 @@ func Generate(h Host, normal string, others ...string) error {
 func UnitOf(c Config, k Cmdline) (unit string, named bool) {
 	for _, unit := range []string{k.Unit, c.Vars["ELASTIC_ETCD_UNIT"]} {
 		if unit != "" {
-			return unit, true
+			return CompleteUnit(unit), true
 		}
 	}
 	return DefaultUnit, false

@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"context"
+	"testing"
+
+	"github.com/urfave/cli/v3"
+)
+
+func TestUnitNeedsNoSuffix(t *testing.T) {
+	for name, want := range map[string]string{
+		"etcd-member":  "etcd-member.service",
+		"etcd@3.6":     "etcd@3.6.service",
+		"etcd.service": "etcd.service",
+		"etcd.socket":  "etcd.socket",
+		"../etcd":      "../etcd",
+		"":             "",
+	} {
+		for source, in := range map[string]input{
+			"flag":     {args: []string{"setup", "--unit", name}},
+			"variable": {args: []string{"setup"}, env: []string{"ELASTIC_ETCD_UNIT=" + name}},
+		} {
+			a := newApp(in, nil, nil)
+			c := &cli.Command{Flags: []cli.Flag{a.flags.unit()}, Action: func(context.Context, *cli.Command) error { return nil }}
+			if err := c.Run(t.Context(), in.args); err != nil {
+				t.Fatal(err)
+			}
+
+			if got := givenFlags(c)["unit"]; got != want {
+				t.Errorf("unit from the %s %q = %q, want %q", source, name, got, want)
+			}
+		}
+	}
+}
