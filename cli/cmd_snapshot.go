@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
@@ -121,6 +122,11 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
 		if err := cmd.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(save.Dir, save.MetricsDir)); err != nil {
 			return err
 		}
+	}
+
+	isScheduled := generator.OwnUnit() == snapshots.Service
+	if isScheduled && snapshots.HasLeft(ctx, h, t.LastStart(h.Settings).IsRecorded) {
+		return save.Skip()
 	}
 	return save.Run(ctx, h, cmd.term.progressMeter(), cmd.show)
 }

@@ -17,6 +17,8 @@ import (
 // its path is unchanged, the disk was lost. If the path has changed, a wrong setting is more likely. The zero value
 // records nothing.
 type LastStart struct {
+	// IsRecorded reports that this host has started the member before.
+	IsRecorded bool
 	// Moved is set if etcd would now use another directory, which has no data. It says where the data was.
 	Moved *joiner.Moved
 	// LongerLog is set if etcd would now use another directory, which has an older copy of the data.
@@ -49,6 +51,8 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 	if last.DataDir == "" {
 		return m
 	}
+	m.IsRecorded = true
+
 	// Without a unit, the same URLs may serve one short-lived cluster after another.
 	unitHadData := last.HadData && unit != ""
 	hadData := func() bool { return unitHadData || last.hasData() }
