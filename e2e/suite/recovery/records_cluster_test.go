@@ -82,7 +82,8 @@ func (c *recordsCluster) connectOutsider() {
 	s := settings.Settings{
 		Policy:    joiner.Policy{Name: "outsider", DataDir: c.TempDir()},
 		Endpoints: c.etcd.Endpoints(),
-		TLS:       settings.TLS{CAs: cas, Client: etcdapi.TLSFiles{CA: dir + "ca.pem", Cert: dir + "admin.pem", Key: dir + "admin-key.pem"}},
+		Identity:  settings.Identity{SecretMode: settings.SecretIssues, CAs: cas},
+		TLS:       settings.TLS{Client: etcdapi.TLSFiles{CA: dir + "ca.pem", Cert: dir + "admin.pem", Key: dir + "admin-key.pem"}},
 		Timeout:   time.Minute,
 	}
 	s.Etcd.Given = true
