@@ -42,6 +42,8 @@ type Status struct {
 	Auth AuthState
 	// StaleHosts is nil unless few entries of --hosts are members.
 	StaleHosts *StaleHosts
+	// Renumbered is nil unless new addresses of the hosts explain why there is no quorum.
+	Renumbered *Renumbering
 	// Token is nil unless a problem of this host's discovery token is known. StatusOf does not set it.
 	Token *TokenProblem
 	// FileSizes has the size in the settings of each member's host, as far as it is known.
@@ -82,7 +84,7 @@ const (
 // of its sources. ok is false if none is found.
 func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	if s.Cluster, s.Quorum, ok = o.clusterToShow(p); !ok {
-		return Status{CertificateEnds: o.Preflight.CertificateEnds, Unmounted: o.Disk.Unmounted}, false
+		return Status{CertificateEnds: o.Preflight.CertificateEnds, Unmounted: o.Disk.Unmounted, Renumbered: o.renumbering(p, Cluster{})}, false
 	}
 	c := s.Cluster
 	s.Data, s.Unread, s.Unmounted = o.Disk.dataRelationTo(p, c, s.Quorum), o.Disk.Unread, o.Disk.Unmounted
@@ -97,6 +99,7 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	s.Healthy = count(c.Members, func(m Member) bool { return !m.Learner && s.Takes(m) })
 	if !s.Quorum {
 		s.Tolerance = min(s.Healthy-quorum(s.Voters), -1)
+		s.Renumbered = o.renumbering(p, c)
 		return s, true
 	}
 	s.Tolerance = c.network().tolerance()

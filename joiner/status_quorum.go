@@ -18,7 +18,7 @@ func WhyNoStatus(p Policy, o Observation, s Status) (Plan, bool) {
 	}
 	switch {
 	case !s.Quorum:
-		return searching{p, o}.refineStartAdvice(WhyNot(p, o), s), true
+		return s.Renumbered.explain(searching{p, o}.refineStartAdvice(WhyNot(p, o), s)), true
 	case s.Data == OwnForeign:
 		return ForeignData(p, o, s.Cluster), true
 	}

@@ -116,7 +116,7 @@ func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s join
 	reading.Wait()
 	isMinor := func(r risk.Risk) bool { return r.Urgency == risk.Advice && r.Code != risk.SettingsDiffer }
 	urgent := slices.DeleteFunc(risk.OfBackupsAndSettings(s, backups, shared), isMinor)
-	for _, r := range slices.Concat(gateways, uploads, urgent) {
+	for _, r := range slices.Concat(risk.OfStuckMembers(s, h.Settings.Policy.Unit), gateways, uploads, urgent) {
 		h.Reporter.Warn(r.Text, r.Remedy.String())
 	}
 	return backups.Backup(), shared, token

@@ -104,6 +104,10 @@ func (f Facts) voters() (all []liveness) {
 }
 
 func quorum(f Facts) (all []Risk) {
+	if r := f.Status.Renumbered; r != nil && !f.HasLeader() {
+		return f.renumbered(*r)
+	}
+
 	s, voters := f.Status, f.voters()
 	down := slices.DeleteFunc(slices.Clone(voters), func(c liveness) bool { return !c.isDown })
 	oneAnswers := slices.ContainsFunc(voters, func(c liveness) bool { return c.answersClients })
@@ -145,6 +149,8 @@ func (f Facts) downRemedy(c liveness) Remedy {
 	case c.Health.IsDisplaced():
 		return joinSteps("Another server has its address: "+c.Health.Stranger+".",
 			`If that is its own etcd, which then logs "cluster ID mismatch", this command on its host prints how to let it join: elastic-etcd adopt`, evict)
+	case mayBeStuck(f.Status, c.Member):
+		return Remedy{stuckAdvice(c.Member, f.Unit)}
 	case c.isStopped && f.keepsExiting(c):
 		return Remedy{f.crashAdvice(c.Member)}
 	case c.isStopped && f.Unit != "":

@@ -1,0 +1,157 @@
+package setup
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/secret"
+)
+
+const etcdctlAsRoot = `eval "$(elastic-etcd client env)"; etcdctl --dial-timeout=10s --command-timeout=20s `
+
+// setUpThree returns a healthy cluster whose maintain runs only on demand.
+func setUpThree(f *systemd.Fleet) (hosts []*machine.Machine) {
+	line := secret.New().Reveal()
+	var addresses []string
+	for range 3 {
+		m := f.BootWithIdleTimer()
+		m.Shell("systemctl mask etcd.service; " + systemd.InstallEtcd)
+		systemd.PutFile(m, "/root/etcd.secret", line)
+		hosts = append(hosts, m)
+		addresses = append(addresses, m.Addr)
+	}
+
+	for _, m := range hosts {
+		f.Shell(m, "elastic-etcd setup --unit etcd --secret-file etcd.secret --new --no-block --dead-after 2s --hosts "+strings.Join(addresses, ","), "0")
+	}
+	awaitThreeHealthy(hosts...)
+	return hosts
+}
+
+func awaitThreeHealthy(hosts ...*machine.Machine) {
+	for _, m := range hosts {
+		systemd.WaitActive(m)
+		systemd.RetryScript(m, "elastic-etcd status | grep '3 of 3 voters'")
+	}
+}
+
+// advisedCommands waits until doctor's advice has n lines that end with a command which begins as the pattern says.
+func advisedCommands(m *machine.Machine, pattern string, n int) (commands []string) {
+	m.WaitFor("doctor's advice", "etcd.service", func() error {
+		out := m.Shell("elastic-etcd doctor 2>&1 || true")
+		commands = regexp.MustCompile("("+pattern+").*").FindAllString(out, -1)
+		if len(commands) != n {
+			return fmt.Errorf("%d commands, want %d, in:\n%s", len(commands), n, out)
+		}
+		return nil
+	})
+	return commands
+}
+
+// inNetwork runs a script that needs the program ip, which the machines lack.
+func inNetwork(f *systemd.Fleet, m *machine.Machine, script string) {
+	f.Helper()
+	argv := append(m.InNetwork(), "sh", "-ec", script)
+	f.RunLocal(argv[0], argv[1:]...)
+}
+
+// TestSystemdRenumberedHosts gives all hosts new addresses at once, and follows doctor's advice.
+func TestSystemdRenumberedHosts(t *testing.T) {
+	f := systemd.NewDebianFleet(t)
+	hosts := setUpThree(f)
+	f.Shell(hosts[0], etcdctlAsRoot+"put /city Heidelberg", "0")
+	for _, m := range hosts {
+		m.Shell("systemctl kill -s KILL etcd; systemctl stop etcd")
+	}
+	for i, m := range hosts {
+		m.LoseLease()
+		inNetwork(f, m, fmt.Sprintf("ip address add 10.88.0.%d/24 dev eth0; ip route replace default via 10.88.0.254", i+1))
+		f.Shell(m, "elastic-etcd setup --no-block --hosts 10.88.0.1,10.88.0.2,10.88.0.3", "0")
+	}
+
+	systemd.RetryScript(hosts[0], "elastic-etcd status 2>&1 | grep 'new addresses (10.88.0.2, 10.88.0.3)'")
+	advice := map[*machine.Machine][]string{}
+	for _, m := range hosts {
+		advice[m] = advisedCommands(m, "for peer in|elastic-etcd setup --address|ip address flush", 4)
+	}
+
+	const addOld, useOld, useNew, removeOld = 0, 1, 2, 3
+	for _, m := range hosts {
+		inNetwork(f, m, advice[m][addOld])
+	}
+	for _, m := range hosts {
+		f.Shell(m, advice[m][useOld], "0")
+	}
+	for _, m := range hosts {
+		awaitThreeHealthy(m)
+		f.Shell(m, advice[m][useNew], "0")
+	}
+	for _, m := range hosts {
+		inNetwork(f, m, advice[m][removeOld]+"; ! ip address | grep -w "+m.Addr)
+	}
+
+	awaitThreeHealthy(hosts...)
+	f.Shell(hosts[0], "elastic-etcd status", "0", "10.88.0.1:2380", "10.88.0.2:2380", "10.88.0.3:2380")
+	f.Shell(hosts[2], etcdctlAsRoot+"get /city", "0", "Heidelberg")
+}
+
+// TestSystemdRevertedMachines reverts two members to an earlier moment than the third, and follows doctor's advice.
+func TestSystemdRevertedMachines(t *testing.T) {
+	f := systemd.NewDebianFleet(t)
+	hosts := setUpThree(f)
+	stuck := hosts[2]
+	write := func(m *machine.Machine, value string) {
+		systemd.RetryScript(m, etcdctlAsRoot+"put /city "+value)
+	}
+	for _, m := range hosts[:2] {
+		m.Shell("systemctl kill -s STOP etcd; cp -a --sparse=always /var/lib/etcd /root/image; systemctl kill -s CONT etcd")
+	}
+	for range 3 {
+		write(stuck, "forgotten")
+	}
+	for _, m := range hosts {
+		m.Shell("systemctl kill -s KILL etcd; systemctl stop etcd")
+	}
+	for _, m := range hosts[:2] {
+		m.Shell("rm -r /var/lib/etcd/*; mv /root/image/* /var/lib/etcd; systemctl start --no-block etcd")
+	}
+	write(hosts[0], "first")
+	f.Shell(hosts[0], etcdctlAsRoot+"version; for i in $(seq 40); do etcdctl put /city Heidelberg; done >/dev/null", "0") // outgrows the third log
+	stuck.Shell("systemctl start --no-block etcd")
+
+	repair := advisedCommands(hosts[0], "systemctl stop .* repair", 1)[0]
+	f.Shell(stuck, "elastic-etcd status", "3", repair)
+	f.Shell(stuck, repair, "0")
+
+	awaitThreeHealthy(stuck)
+	f.Shell(stuck, etcdctlAsRoot+"get /city", "0", "Heidelberg")
+}
+
+// TestSystemdNoSnapshotsAfterLeaving runs the services of the timers on a host that has left, and after it has rejoined.
+func TestSystemdNoSnapshotsAfterLeaving(t *testing.T) {
+	f := systemd.NewDebianFleet(t)
+	m := setUpThree(f)[2]
+	const (
+		runTimers     = "rm -rf /var/backups/etcd; for s in maintain frequent snapshot; do systemctl start elastic-etcd-$s || exit; done"
+		findSnapshots = "find /var/backups/etcd -name '*.db*' | grep ."
+	)
+
+	f.Shell(m, "elastic-etcd leave && systemctl disable --now etcd", "0")
+	systemd.RetryScript(m, "! systemctl list-jobs | grep elastic-etcd")
+	m.Shell(runTimers)
+	f.Shell(m, findSnapshots, "1")
+
+	f.Shell(m, "elastic-etcd snapshot save && "+findSnapshots, "0")
+
+	m.Shell("rm -r /var/lib/etcd/*; " + runTimers)
+	f.Shell(m, findSnapshots, "1")
+
+	f.Shell(m, "systemctl enable --now etcd", "0")
+	awaitThreeHealthy(m)
+	m.Shell("systemctl start elastic-etcd-snapshot")
+	f.Shell(m, "ls /var/backups/etcd/*.db", "0")
+}

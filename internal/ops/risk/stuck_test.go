@@ -1,0 +1,37 @@
+package risk
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestOnlyAStuckMemberIsSentToRepair(t *testing.T) {
+	for name, c := range map[string]struct {
+		change         func(*Facts)
+		doctor, status bool
+	}{
+		"stuck":                {func(*Facts) {}, true, true},
+		"not known to stall":   {func(f *Facts) { member(f, 3).Health.Stalled = 0 }, true, false},
+		"receiving a snapshot": {func(f *Facts) { member(f, 3).Health.Receiving = true }, false, false},
+		"paused":               {func(f *Facts) { member(f, 3).Health.Reached = "" }, false, false},
+		"partitioned":          {func(f *Facts) { member(f, 1).Connections[3] = false }, false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := healthy(3)
+			f.Status.Cluster.Leader = 1
+			member(f, 1).Connections = map[joiner.ID]bool{2: true, 3: true}
+			member(f, 3).Health = joiner.Health{Reached: member(f, 3).PeerURLs[0], Stalled: joiner.Duration(time.Second)}
+			c.change(f)
+
+			if got := strings.Contains(quorum(*f)[0].Remedy.String(), "elastic-etcd repair"); got != c.doctor {
+				t.Errorf("doctor advises a repair = %t, want %t", got, c.doctor)
+			}
+			if got := len(OfStuckMembers(f.Status, f.Unit)) > 0; got != c.status {
+				t.Errorf("status advises a repair = %t, want %t", got, c.status)
+			}
+		})
+	}
+}
