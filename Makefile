@@ -45,7 +45,7 @@ DOTS = while sleep 2; do printf .; done & trap "kill $$!" EXIT;
 GOFMT = test -z "$$(gofmt -l . | tee -a /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs patronis demo packages quick test guards test-all suite units provisioning othersuites tools endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group scale-to-zero chaos-doctor recover patroni verdicts defects fuzz tour store ceph opentofu clean
+.PHONY: help build etcd rootfs patronis demo packages quick test guards test-all suite units provisioning othersuites tools endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group scale-to-zero chaos-doctor recover patroni verdicts defects fuzz tour life store ceph opentofu clean
 
 # Lists the targets marked "###" first, then those marked "##". docs/internals/verification.md describes the other long runs.
 help:
@@ -220,6 +220,9 @@ tour: build etcd tools ## install hosts in every way that the manual describes, 
 	@$(if $(filter bootstrap,$(SUITES)),GOARCH=arm64 go build -o /dev/null .)
 	@$(if $(filter systemd/operations,$(SUITES)),go -C e2e/etcds/3.6 build -o /dev/null go.etcd.io/etcd/etcdctl/v3)
 	@export $(TOUR_ENV) TAGS=tour; $(REPORT) -slowest 10 suite/run.sh $$((($(SLOTS) + 2) / 3)) '$(SUITES)' -test.run='^($(TOUR))$$' -test.timeout=$(TIMEOUT)
+
+life: build etcd ## take each kind of cluster through a whole life (root, long; KIND=name, SEED=n and STEPS=a,b repeat one)
+	@$(SLACK) cd e2e && ELASTIC_ETCD_LIFE_SEEDS=$(filter-out 0,$(SEED)) ELASTIC_ETCD_LIFE_STEPS=$(STEPS) go test -tags=grpcnotrace,tour -count=1 -v -parallel $$((($(SLOTS) + 2) / 3)) -timeout $(TIMEOUT) -run '^TestSystemdWholeLife$$/$(KIND)' ./suite/systemd/life
 
 store: ## test whether your S3 store can hold tokens and snapshots: BUCKET='s3://BUCKET/PREFIX?endpoint=URL' (without it, MinIO)
 	@cd e2e && go test -count=1 -v -timeout 1h ./suite/stores -bucket="$$BUCKET"

@@ -286,6 +286,14 @@ func (m *Machine) PowerOff() {
 	}
 }
 
+// Destroy cuts the power, unplugs the machine, and frees the memory of its disk. It cannot boot again.
+func (m *Machine) Destroy() {
+	m.site.t.Helper()
+	m.PowerOff()
+	m.site.net.unplug(m.link())
+	m.site.must(os.RemoveAll(filepath.Join(m.disk, "upper")))
+}
+
 // WaitOff waits until the machine has turned itself off.
 func (m *Machine) WaitOff() {
 	m.site.t.Helper()

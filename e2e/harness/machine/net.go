@@ -89,7 +89,7 @@ func (n *network) listen(addr string) (l net.Listener, err error) {
 	go func() {
 		defer close(done)
 		runtime.LockOSThread()
-		if err = n.enter(); err == nil {
+		if err = enterNetwork(n.holder.Process.Pid); err == nil {
 			l, err = net.Listen("tcp", addr)
 		}
 	}()
@@ -97,8 +97,9 @@ func (n *network) listen(addr string) (l net.Listener, err error) {
 	return l, err
 }
 
-func (n *network) enter() error {
-	namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", n.holder.Process.Pid))
+// enterNetwork moves this thread into the network namespace of a process.
+func enterNetwork(pid int) error {
+	namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", pid))
 	if err != nil {
 		return err
 	}

@@ -28,12 +28,21 @@ func (s *Site) Start(addr string, argv ...string) {
 }
 
 // Dial connects this process to a TCP port on the network. It works only after Start or Listen has added an address.
-func (s *Site) Dial(ctx context.Context, addr string) (conn net.Conn, err error) {
+func (s *Site) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	return dialFrom(ctx, s.net.holder.Process.Pid, addr)
+}
+
+// Dial connects this process to a TCP port as a program on the machine would, so it also reaches its loopback address.
+func (m *Machine) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	return dialFrom(ctx, m.pid, addr)
+}
+
+func dialFrom(ctx context.Context, pid int, addr string) (conn net.Conn, err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		runtime.LockOSThread() // the thread ends with the goroutine
-		if err = s.net.enter(); err == nil {
+		if err = enterNetwork(pid); err == nil {
 			conn, err = new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}
 	}()

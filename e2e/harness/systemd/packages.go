@@ -131,7 +131,7 @@ func (f *Fleet) installPackage() *machine.Machine {
 	m := f.Machine()
 	m.Copy(f.Elastic, "/usr/bin/elastic-etcd")
 	m.Link("/usr/bin/elastic-etcd", "/usr/lib/systemd/system-generators/elastic-etcd-generator")
-	for _, unit := range []string{"maintain.service", "maintain.timer", "wake.service", "snapshot.service", "snapshot.timer", "frequent.service", "frequent.timer"} {
+	for _, unit := range []string{"maintain.service", "maintain.timer", "wake.service", "secret@.service", "snapshot.service", "snapshot.timer", "frequent.service", "frequent.timer"} {
 		path := "/usr/lib/systemd/system/elastic-etcd-" + unit
 		m.Copy(repo.Path("contrib/systemd")+path, path)
 	}

@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -74,12 +75,13 @@ type KeyWriter struct {
 	Acknowledged atomic.Int64
 	LongestPause atomic.Int64 // between two acknowledgements, in nanoseconds
 	Cancel       context.CancelFunc
+	Interval     time.Duration // between two writes; zero means 200 ms
 }
 
-// Run writes five keys per second at most, until the context ends.
+// Run writes until the context ends.
 func (w *KeyWriter) Run(ctx context.Context, c *clientv3.Client) {
 	last := time.Now()
-	for pace := time.Tick(200 * time.Millisecond); ctx.Err() == nil; <-pace {
+	for pace := time.Tick(cmp.Or(w.Interval, 200*time.Millisecond)); ctx.Err() == nil; <-pace {
 		attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
 		if _, err := c.Put(attempt, fmt.Sprint("w/", w.Acknowledged.Load()), ""); err == nil {
 			w.Acknowledged.Add(1)

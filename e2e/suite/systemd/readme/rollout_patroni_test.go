@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/history"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
-	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
@@ -104,8 +103,6 @@ func newPatroniSite(t *testing.T, modules string) *patroniSite {
 // withPackages boots a host that has the packages of etcd.
 func (s *patroniSite) withPackages() *machine.Machine {
 	m := withSecret(s.ReadmeFleet, s.BootWithPackage())
-	const editor = "/usr/lib/systemd/system/elastic-etcd-secret@.service"
-	m.Copy(repo.Path("contrib/systemd")+editor, editor)
 	s.AddEtcdPackages(m, "3.5", "3.6", "3.7")
 	s.Cleanup(func() {
 		if s.Failed() && m.Login() != nil {

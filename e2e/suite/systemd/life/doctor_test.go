@@ -1,0 +1,69 @@
+package life
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// risk is an entry of doctor's report.
+type risk struct{ Code, Urgency, Text, Remedy string }
+
+// checkDoctor fails if doctor reports a risk on any host that the cluster does not have.
+func (l *life) checkDoctor() {
+	for _, h := range l.members {
+		for _, r := range l.risksOn(h) {
+			if !l.isTrue(r, h) {
+				l.Errorf("doctor reports a false risk on %s: %+v", h.Name, r)
+			}
+		}
+	}
+}
+
+// isTrue reports whether the cluster has a risk. Every risk that is not listed here is false.
+func (l *life) isTrue(r risk, on *host) bool {
+	switch r.Code {
+	case "patroni-failsafe-off": // it would hide outages of etcd from the test
+		return l.kind.hasPatroni
+	case "stale-hosts":
+		return !l.listsQuorum(on)
+	case "slow-syncs", "timeouts-too-short": // etcd measures these, and the test machine may be busy
+		return true
+	}
+	return false
+}
+
+// listsQuorum reports whether the --hosts of a host has most of the current members.
+func (l *life) listsQuorum(h *host) bool {
+	list := strings.Split(l.printed(h.Run("cat", systemd.ConfigFile), `ELASTIC_ETCD_HOSTS=(.*)`), ",")
+	listed := slices.DeleteFunc(slices.Clone(l.members), func(m *host) bool { return !slices.Contains(list, m.Addr) })
+	return len(listed) > len(l.members)/2
+}
+
+// risksOn runs doctor until all members answer it in time.
+func (l *life) risksOn(h *host) (risks []risk) {
+	l.await("doctor to reach all members from "+h.Name, func(context.Context) error {
+		out, _ := h.Try("sh", "-c", "elastic-etcd doctor -o json 2>/dev/null") // past outages make it exit with 4
+		var report struct {
+			Quorum bool
+			Risks  []risk
+		}
+		if err := json.Unmarshal([]byte(out), &report); err != nil {
+			return fmt.Errorf("%w in %q", err, out)
+		}
+
+		risks = report.Risks
+		if !report.Quorum || slices.ContainsFunc(risks, risk.isTimeout) {
+			return fmt.Errorf("it reports %+v", report)
+		}
+		return nil
+	})
+	return risks
+}
+
+// isTimeout reports whether one slow answer can cause the risk.
+func (r risk) isTimeout() bool { return r.Code == "member-down" || r.Code == "unreachable" }

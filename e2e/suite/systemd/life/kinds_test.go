@@ -1,0 +1,162 @@
+package life
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/need"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// kind is a way in which a cluster came to be.
+type kind struct {
+	name             string
+	create           func(*life)
+	minor, nextMinor string // of etcd, before and after the upgrade
+
+	// The scripts in testdata that install an initial member and a later host. Without one, a host gets our package of etcd.
+	initialHost, laterHost string
+	settingsFile           string // in which an initial member has etcd's settings
+
+	secretOnlySigns bool
+	hasOwnCA        bool // and auth
+	hasLoopback     bool
+	hasMetricsPort  bool
+	hasV2           bool
+	hasPatroni      bool
+}
+
+var kinds = []kind{
+	{
+		name: "setup", create: (*life).setUp, minor: "3.6", nextMinor: "3.7",
+		hasPatroni: true,
+	},
+	{
+		name: "variables", create: (*life).adopt, minor: "3.4", nextMinor: "3.5", // 3.6 has no v2 API
+		initialHost: "debian.sh", laterHost: "debian.sh", settingsFile: "/etc/default/etcd",
+		secretOnlySigns: true, hasLoopback: true, hasV2: true, hasPatroni: true,
+	},
+	{
+		name: "yaml", create: (*life).adopt, minor: "3.5", nextMinor: "3.6",
+		initialHost: "yaml.sh", laterHost: "yaml.sh", settingsFile: "/etc/etcd/etcd.yml",
+		secretOnlySigns: true, hasLoopback: true, hasOwnCA: true, hasPatroni: true,
+	},
+	{
+		name: "flags", create: (*life).adopt, minor: "3.6", nextMinor: "3.7",
+		initialHost: "flags.sh", settingsFile: "/etc/systemd/system/etcd.service",
+		secretOnlySigns: true, hasLoopback: true, hasMetricsPort: true,
+	},
+	{
+		name: "moved", create: (*life).adoptAndMoveToTLS, minor: "3.5", nextMinor: "3.6",
+		initialHost: "debian.sh", settingsFile: "/etc/default/etcd",
+		hasLoopback: true,
+	},
+}
+
+const (
+	tlsPage = "docs/reference/tls-and-auth.md"
+
+	// The flags with which elastic-etcd reaches a cluster that has its own CA.
+	loginFlags = " --user root --password-file /etc/etcd.pass"
+	tlsFlags   = " --cacert /etc/etcd/ca.pem --cert /etc/etcd/host.pem --key /etc/etcd/host-key.pem"
+)
+
+func (l *life) setUp() {
+	l.want = values{minor: l.kind.minor, quota: 2 << 30, maxTxnOps: 128}
+	l.members = l.newHosts(3)
+	l.typesOnAll(l.members, l.setupLine("docs/setup.md", "2. Run the same `setup` command", l.members))
+
+	l.addClient()
+	l.startApplications()
+}
+
+// adopt starts a cluster and its applications without elastic-etcd, and then adopts it.
+func (l *life) adopt() {
+	l.want = values{minor: l.kind.minor, quota: 3e9, maxTxnOps: 200}
+	line := l.manual("docs/adopt.md", "## Adopt each host") + shortDeadAfter
+	if l.kind.hasOwnCA {
+		l.createOwnCA()
+		l.bootstrapByHand("https")
+		l.addClientByHand()
+		line += loginFlags
+	} else {
+		l.bootstrapByHand("http")
+	}
+	l.startApplications()
+
+	for _, h := range l.members {
+		h.undo = l.printed(l.types(h, line), `To undo this.*\s+(.*)`)
+	}
+}
+
+// createOwnCA makes the operator's CA and root's password, with the OpenSSL of the machine that runs the tests.
+func (l *life) createOwnCA() {
+	need.Programs(l, "a cluster with its own CA", "/usr/bin/openssl")
+	for _, file := range []string{"/usr/bin/openssl", "/usr/lib/ssl/openssl.cnf"} {
+		l.workstation.Copy(file, file)
+	}
+
+	l.follow(l.workstation, tlsPage, "### Make certificates")
+	l.follow(l.workstation, tlsPage, "Generate one password")
+}
+
+func (l *life) bootstrapByHand(scheme string) {
+	var initialCluster []string
+	for range 3 {
+		h := l.boot()
+		l.members = append(l.members, h)
+		initialCluster = append(initialCluster, fmt.Sprintf("%s=%s://%s:2380", h.Name, scheme, h.Addr))
+	}
+
+	for _, h := range l.members {
+		l.installEtcd(h, l.kind.initialHost, strings.Join(initialCluster, ","))
+	}
+	l.typesOnAll(l.members, "systemctl enable --now etcd")
+}
+
+// adoptAndMoveToTLS makes the edits that the manual describes for a cluster that serves http.
+func (l *life) adoptAndMoveToTLS() {
+	l.adopt()
+	editAndRestart := func(edit string) {
+		for _, h := range l.members {
+			l.types(h, edit)
+			l.follow(h, tlsPage, "## Switch on TLS in a running cluster")
+		}
+	}
+
+	for _, h := range l.members {
+		l.follow(h, tlsPage, "### Move a running cluster onto a secret")
+	}
+	editAndRestart(`sed -i -E '/LISTEN_CLIENT_URLS/s|http:([^,]*)|&,https:\1|g' /etc/default/etcd`)
+	editAndRestart("sed -i /PEER_URLS/d /etc/default/etcd")
+
+	l.addClient()
+	l.updateApplications()
+	editAndRestart(`sed -i /CLIENT_URLS/d /etc/default/etcd && sed -i -e /ENDPOINTS/s/http:/https:/g -e '$aELASTIC_ETCD_CLOSE_HTTP=true' ` + systemd.ConfigFile)
+	l.types(l.anyMember(), "elastic-etcd auth enable")
+}
+
+// addClient gives the applications a login and a certificate from the secret.
+func (l *life) addClient() {
+	h := l.anyMember()
+	l.types(h, l.manual("docs/applications.md", "## Connect Patroni")+" --prefix w/ "+cluster.PatroniVersionFlag(cluster.CurrentPatroni))
+	l.loadCredentials(h, "/etc/patroni/etcd")
+}
+
+// addClientByHand gives the applications a login and a certificate from the operator's CA, and enables auth.
+func (l *life) addClientByHand() {
+	l.follow(l.workstation, tlsPage, "### Connect an application")
+	l.types(l.workstation, `mkdir app; cp ca.pem app; cp patroni.pem app/client.pem; cp patroni-key.pem app/client-key.pem
+		openssl rand -hex 16 >app/password
+		export ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=patroni.pem ETCDCTL_KEY=patroni-key.pem
+		export ETCDCTL_DIAL_TIMEOUT=30s ETCDCTL_COMMAND_TIMEOUT=30s ETCDCTL_ENDPOINTS=https://`+l.members[0].Addr+`:2379
+		etcdctl role add patroni
+		etcdctl role grant-permission patroni --prefix=true readwrite /service/
+		etcdctl role grant-permission patroni --prefix=true readwrite w/
+		etcdctl user add patroni --interactive=false <app/password
+		etcdctl user grant-role patroni patroni
+		etcdctl user add root --interactive=false <password
+		etcdctl auth enable`)
+	l.loadCredentials(l.workstation, "/root/app")
+}

@@ -1,0 +1,92 @@
+package life
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestSystemdShortLife replaces every host of an adopted cluster, so that only elastic-etcd knows its settings, and
+// then removes elastic-etcd.
+func TestSystemdShortLife(t *testing.T) {
+	live(t, "flags", 1, "replace", "lose-disk", "detach")
+}
+
+// life is a cluster, its operator and its applications.
+type life struct {
+	*systemd.Fleet
+	kind   kind
+	random *rand.Rand
+
+	// workstation outlives all hosts. It has the operator's secret and CA, and the applications connect from it.
+	workstation *host
+	booted      []*host
+	members     []*host
+	app         application
+	patroni     *patroni // nil unless the kind has one
+
+	want       values
+	isDetached bool
+}
+
+// live creates a cluster of the named kind, and checks it after each of the named steps.
+func live(t *testing.T, kindName string, seed uint64, stepNames ...string) {
+	k := kinds[slices.IndexFunc(kinds, func(k kind) bool { return k.name == kindName })]
+	story := findSteps(t, stepNames)
+	if k.hasPatroni {
+		scenario.NeedPatroni(t)
+	}
+
+	l := &life{Fleet: systemd.NewDebianFleet(t), kind: k, random: rand.New(rand.NewPCG(seed, 0))}
+	defer l.logFailure() // a cleanup would find the hosts powered off
+	defer l.app.stop()
+	l.workstation = &host{Machine: l.BootWithPackage()}
+	l.follow(l.workstation, "README.md", "Make a secret")
+
+	for _, s := range slices.Insert(story, 0, step{name: "create", do: k.create}) {
+		start := time.Now()
+		t.Logf("step %s begins", s.name)
+		s.do(l)
+		l.check(s)
+		t.Logf("step %s took %s", s.name, time.Since(start).Round(time.Second))
+	}
+}
+
+func findSteps(t *testing.T, names []string) (found []step) {
+	for _, name := range names {
+		i := slices.IndexFunc(steps, func(s step) bool { return s.name == name })
+		if i < 0 {
+			t.Fatalf("there is no step %q", name)
+		}
+		found = append(found, steps[i])
+	}
+	return found
+}
+
+// logFailure logs what the running hosts have last reported, if the test has failed.
+func (l *life) logFailure() {
+	if !l.Failed() {
+		return
+	}
+
+	const script = `grep -v '^#' /etc/elastic-etcd/*.conf --no-filename
+		journalctl --quiet --lines=25 --identifier=elastic-etcd
+		journalctl --quiet --lines=12 --unit=etcd | cut -c-400`
+	for _, h := range l.booted {
+		if h.Login() != nil {
+			out, _ := h.Try("sh", "-c", script)
+			l.Logf("the configuration and the journal of %s:\n%s", h.Name, out)
+		}
+	}
+}
+
+func (l *life) must(err error) {
+	l.Helper()
+	if err != nil {
+		l.Fatal(err)
+	}
+}

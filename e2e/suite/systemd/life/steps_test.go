@@ -1,0 +1,243 @@
+package life
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// step is something that happens to a cluster, and what the operator does about it.
+type step struct {
+	name     string
+	do       func(*life)
+	isOutage bool // the cluster loses its quorum, so Patroni may demote its primary
+}
+
+var steps = []step{
+	{name: "configure", do: (*life).raiseQuota},
+	{name: "restart", do: (*life).restart},
+	{name: "upgrade", do: (*life).upgrade},
+	{name: "grow", do: (*life).growToFive},
+	{name: "shrink", do: (*life).shrinkToThree},
+	{name: "lose-disk", do: (*life).loseDisk},
+	{name: "replace", do: (*life).replaceEveryHost},
+	{name: "cut-power", do: (*life).cutPower, isOutage: true},
+	{name: "recover", do: (*life).recoverFromSurvivor, isOutage: true},
+	{name: "restore", do: (*life).restoreOnNewHosts, isOutage: true},
+	{name: "rotate", do: (*life).rotateSecret},
+	{name: "detach", do: (*life).detach},
+}
+
+// raiseQuota changes a setting that adopted hosts have in their own files, and that later hosts have inherited.
+func (l *life) raiseQuota() {
+	line := l.manual("docs/restart.md", "## Change a setting", "=8GB", "=8GB --yes")
+	out := l.types(l.anyMember(), line)
+	l.want.quota = 8e9
+	if !slices.ContainsFunc(l.members, (*host).wasAdopted) {
+		return
+	}
+
+	l.WantContains(out, l.kind.settingsFile)
+	for _, h := range l.members {
+		if h.wasAdopted() {
+			l.types(h, "sed -i /quota.backend.bytes/Id "+l.kind.settingsFile)
+		}
+	}
+	l.types(l.anyMember(), l.manual("docs/restart.md", "## Restart all members")+" --if-changed")
+}
+
+func (l *life) restart() {
+	before := map[*host]string{}
+	for _, h := range l.members {
+		before[h] = systemd.EtcdProperty(h.Machine, "InvocationID")
+	}
+
+	l.follow(l.anyMember(), "docs/restart.md", "## Restart all members")
+
+	for _, h := range l.members {
+		if systemd.EtcdProperty(h.Machine, "InvocationID") == before[h] {
+			l.Errorf("the etcd of %s has not restarted", h.Name)
+		}
+	}
+}
+
+func (l *life) upgrade() {
+	l.want.minor = l.kind.nextMinor
+	for _, h := range l.members {
+		l.AddEtcdPackages(h.Machine, l.want.minor)
+	}
+
+	l.follow(l.anyMember(), "docs/restart.md", "## Upgrade etcd", "3.7", l.want.minor)
+}
+
+func (l *life) growToFive() {
+	out := l.follow(l.anyMember(), "docs/members.md", "## Grow a cluster")
+	added := l.newHosts(2)
+	l.typesOnAll(added, l.printed(out, `(?m)^ +(elastic-etcd setup .*)`)+shortDeadAfter)
+
+	l.members = append(l.members, added...)
+	l.updateApplications()
+}
+
+// shrinkToThree removes a running member and a dead one.
+func (l *life) shrinkToThree() {
+	l.follow(l.anyMember(), "docs/members.md", "## Shrink a cluster")
+	l.leave(l.anyMember())
+
+	dead := l.anyMember()
+	name := l.memberOf(dead).Name
+	l.destroy(dead)
+	l.follow(l.anyMember(), "docs/members.md", "### Remove a dead member", "10.0.0.3", name)
+	l.updateApplications()
+}
+
+func (l *life) leave(h *host) {
+	l.follow(h, "docs/members.md", "### Remove a running member")
+	l.destroy(h)
+}
+
+// loseDisk wipes the oldest host, because its list of the others is the most outdated.
+func (l *life) loseDisk() {
+	h := l.members[0]
+	before := l.memberOf(h).ID
+
+	wipe(h)
+	h.Reboot()
+	h.RaiseCPUShare()
+
+	if l.memberOf(h).ID == before {
+		l.Errorf("%s is still member %x, want a new member", h.Name, before)
+	}
+}
+
+// wipe stops etcd, and empties its data directory.
+func wipe(h *host) {
+	h.Shell(`wal=$(readlink /proc/$(systemctl show -P MainPID etcd)/fd/* | grep -m1 /member/wal/)
+		systemctl stop etcd
+		find "${wal%/member/wal/*}" -mindepth 1 -delete`)
+}
+
+// replaceEveryHost lets the first host hand over to a spare one. The others fail before they are replaced.
+func (l *life) replaceEveryHost() {
+	for i, old := range l.members {
+		fresh := l.newHosts(1)[0]
+		if i == 0 {
+			l.types(fresh, l.setupLine("docs/members.md", "### Keep a spare host", l.members))
+			l.leave(old)
+		} else {
+			line := l.setupLine("docs/members.md", "## Replace a host", l.members)
+			l.destroy(old)
+			l.types(fresh, line)
+		}
+
+		l.members = append(l.members, fresh)
+		l.awaitHealthy()
+		l.updateApplications()
+	}
+}
+
+func (l *life) cutPower() {
+	for _, h := range l.members {
+		h.PowerOff()
+	}
+	for _, h := range l.members {
+		h.Boot()
+		h.RaiseCPUShare()
+	}
+}
+
+// recoverFromSurvivor loses the disk of one member, and the hosts of all others but one.
+func (l *life) recoverFromSurvivor() {
+	survivor := l.anyMember()
+	others := without(l.members, survivor)
+	wiped := others[0]
+	lost := others[1:]
+	wipe(wiped)
+
+	// A recovery keeps only the writes that the survivor has received.
+	l.app.stop()
+	l.checkKeys(l.remote(survivor))
+	l.destroy(lost...)
+	l.startWriter()
+
+	advice, _ := l.tries(survivor, "elastic-etcd status")
+	l.types(survivor, l.printed(advice, `(elastic-etcd recover --lost=\S+)`)+" --yes")
+
+	l.types(wiped, "systemctl enable --now etcd")
+	fresh := l.newHosts(len(lost))
+	l.members = append(l.members, fresh...)
+	l.typesOnAll(fresh, l.setupLine("docs/members.md", "## Replace a host", l.members))
+	l.restartApplications()
+}
+
+// restoreOnNewHosts loses everything but the operator's files and one snapshot.
+func (l *life) restoreOnNewHosts() {
+	fresh := l.newHosts(len(l.members))
+	source := l.anyMember()
+	saved := l.app.writer.Acknowledged.Load()
+	out := l.follow(source, "docs/backup.md", "## Save and check a snapshot by hand")
+	source.Run("install", "-D", "-t", "/root/download", l.printed(out, `(?m)^(/var/backups/\S+)$`))
+	l.copyFiles(source, fresh[0], "download")
+
+	l.destroy(l.members...)
+	l.app.rewind(saved)
+	l.members = fresh
+
+	line := l.setupLine("docs/disaster.md", "### If all hosts are gone", fresh)
+	l.types(fresh[0], strings.Replace(line, " --identity etcd-backup.key", "", 1))
+	l.typesOnAll(fresh[1:], l.setupLine("docs/disaster.md", "Then set up the other hosts", fresh))
+	l.restartApplications()
+}
+
+func (l *life) rotateSecret() {
+	l.follow(l.workstation, "docs/certificates.md", "First, append a new secret")
+	for _, h := range l.members {
+		l.copyFiles(l.workstation, h, "etcd.secret")
+		l.follow(h, "docs/certificates.md", "### Rotate on fixed hosts")
+	}
+
+	coordinator := l.anyMember()
+	line := l.manual("docs/certificates.md", "Then start the rotation")
+	if !l.kind.secretOnlySigns {
+		line = l.rotateUntilPause(coordinator, line) // the applications get both CAs
+		line = l.rotateUntilPause(coordinator, line) // and then new certificates
+	}
+	l.types(coordinator, line)
+
+	want := l.workstation.Shell("sed -i '$!d' /root/etcd.secret; cat /root/etcd.secret")
+	for _, h := range l.members {
+		if h.Run("cat", "/etc/elastic-etcd/secret") != want {
+			l.Errorf("the secret file of %s does not have the new secret alone", h.Name)
+		}
+	}
+}
+
+// rotateUntilPause runs secret rotate, gives the applications the files that it asks for, and returns the command that continues.
+func (l *life) rotateUntilPause(h *host, line string) string {
+	out, _ := l.tries(h, line)
+	renew := l.printed(out, `(?m)^ +(elastic-etcd client renew .*)`)
+	l.types(h, renew)
+	l.loadCredentials(h, "/root/"+l.printed(renew, `--out (\S+)`))
+	l.updateApplications()
+	return l.printed(out, `run: (elastic-etcd secret rotate .*)`)
+}
+
+// detach removes elastic-etcd from one host after the other, and reboots it.
+func (l *life) detach() {
+	l.isDetached = true
+	l.SlowDHCP = false // these machines have no service that delays network-online.target, on which a plain etcd relies
+	for _, h := range l.members {
+		if h.wasAdopted() {
+			l.types(h, h.undo)
+		} else {
+			l.follow(h, "docs/reference/removal.md", "### Keep the member")
+		}
+
+		h.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
+		h.Shell("/root/preremove remove; rm /usr/bin/elastic-etcd /usr/lib/systemd/system*/elastic-etcd*")
+		h.RebootCleanly()
+		l.checkKeys(l.remote(h))
+	}
+}
