@@ -1,6 +1,7 @@
 package life
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -186,7 +187,10 @@ func (l *life) restoreOnNewHosts() {
 	l.members = fresh
 
 	line := l.setupLine("docs/disaster.md", "### If all hosts are gone", fresh)
-	l.types(fresh[0], strings.Replace(line, " --identity etcd-backup.key", "", 1))
+	out = l.types(fresh[0], strings.Replace(line, " --identity etcd-backup.key", "", 1))
+	for _, advice := range regexp.MustCompile(`needs that too, run: (.*)`).FindAllStringSubmatch(out, -1) {
+		l.types(fresh[0], advice[1])
+	}
 	l.typesOnAll(fresh[1:], l.setupLine("docs/disaster.md", "Then set up the other hosts", fresh))
 	l.restartApplications()
 }
