@@ -88,7 +88,7 @@ func setupCommand(a *app) *cli.Command {
 			&cli.BoolFlag{Name: "no-start", Destination: &cmd.setup.NoStart, Usage: "enable etcd but do not start it, so that you can run restore first"},
 			&cli.BoolFlag{Name: "open-firewall", Destination: &cmd.setup.OpenFirewall, Usage: "open etcd's ports in firewalld or ufw, now and permanently"},
 			&cli.BoolFlag{Name: "standby", Sources: a.flags.variable("standby"),
-				Usage: "make this a spare host, which waits without a time limit until a member dies or leaves; implies --no-block"},
+				Usage: "make this a spare host, which waits without a time limit until a member dies or leaves; setup does not wait"},
 			&cli.StringFlag{Name: "metrics-dir", Sources: a.flags.variable("metrics-dir"),
 				Usage: "enable the timer that writes metrics to this `directory` (node_exporter's --collector.textfile.directory)"},
 			&cli.BoolFlag{Name: "unit-only", Destination: &cmd.setup.UnitOnly,
@@ -115,6 +115,5 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	run.Printer = cmd.term.Printer
 	run.Stderr = cmd.term.stderr
 	run.Standby = c.Bool("standby")
-	run.NoBlock = run.NoBlock || run.Standby
 	return run.Run(ctx, checker)
 }

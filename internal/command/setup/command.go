@@ -28,7 +28,6 @@ import (
 type Command struct {
 	Request
 	SecretFile string // "-" for standard input
-	Standby    bool   // requires NoBlock
 	Env        environ.Vars
 	Printer    output.Printer
 	Stderr     io.Writer
@@ -66,11 +65,12 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	}
 	report.Warnings = append(report.Warnings, c.snapshotBucketWarnings(ctx, s)...)
 	starts := !c.DryRun && !c.NoStart && !c.UnitOnly
-	if starts && c.NoBlock { // otherwise the wait shows the cause
+	waits := starts && !c.NoBlock && !c.Standby
+	if starts && !waits { // otherwise the wait shows the cause
 		report.Warnings = append(report.Warnings, TokenWarnings(ctx, s, c.Env)...)
 	}
 	if mayJoin := !c.New && !c.UnitOnly; mayJoin {
-		report = report.beforeJoin(s, starts && !c.NoBlock)
+		report = report.beforeJoin(s, waits)
 	}
 	var writeErr error
 	if !c.Printer.IsJSON() {
@@ -79,7 +79,7 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	if starts && c.Standby && !c.Printer.IsJSON() {
 		fmt.Fprintln(c.Printer.Out, "As a spare, this host joins once the cluster has room. To see its state, run: systemctl status", format.ShellWord(report.Unit))
 	}
-	if starts && !c.NoBlock {
+	if waits {
 		err = c.awaitService(ctx, &report, s)
 	}
 	if c.Printer.IsJSON() {

@@ -16,6 +16,8 @@ func TestWhichRunInherits(t *testing.T) {
 	}{
 		"the first":                  {runs: []Request{{}}, want: quota},
 		"a dry run":                  {runs: []Request{{DryRun: true}}},
+		"a spare":                    {runs: []Request{{Standby: true}}, want: quota},
+		"the image of a spare":       {runs: []Request{{Standby: true, NoBlock: true}}},
 		"an image":                   {runs: []Request{{NoBlock: true}}},
 		"an image that asks":         {runs: []Request{{NoBlock: true, Inherit: "yes"}}, want: quota},
 		"before a restore":           {runs: []Request{{NoStart: true}}, want: clusterconf.Inheritance{Due: true}},

@@ -37,6 +37,8 @@ type Request struct {
 	New     bool
 	DryRun  bool
 	NoBlock bool
+	// Standby makes a spare host. It does not wait for etcd either, but unlike NoBlock, it is no sign of an image.
+	Standby bool
 	// Inherit is "yes", "no", or empty for the default: see run.inherits.
 	Inherit string
 	// NoStart leaves etcd stopped, so that restore can follow.
