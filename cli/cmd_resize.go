@@ -105,7 +105,7 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 	}
 	report := render.NewResize(s, hostInfos, size, p.Unit)
 	if h.Settings.SecretMode == settings.SecretSigns {
-		report.ForSigningSecret(s, size)
+		report.ForSigningSecret(s, size, h.Settings.Client, h.Settings.Credentials)
 	}
 	report.DryRun = cmd.dryRun
 	return report, resize.Run(ctx, h.Store(s.Cluster.ID), h.Settings.SigningKeys(), s.Cluster, size, cmd.dryRun)

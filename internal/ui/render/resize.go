@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -66,12 +67,26 @@ func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, uni
 	return r
 }
 
-// ForSigningSecret adapts the command for a new host to a cluster whose secret only signs.
-func (r *Resize) ForSigningSecret(s joiner.Status, size int) {
-	if r.Setup != nil {
-		s.StaleHosts = &joiner.StaleHosts{Size: size}
-		r.Setup = new("elastic-etcd setup --signing-secret-file etcd.secret " + NewHostLine(s))
+// ForSigningSecret adapts the command for a new host to a cluster whose secret only signs. Such a secret gives no access
+// to etcd, so the new host needs the same TLS files and login as this one.
+func (r *Resize) ForSigningSecret(s joiner.Status, size int, files etcdapi.TLSFiles, login etcdapi.Credentials) {
+	if r.Setup == nil {
+		return
 	}
+
+	s.StaleHosts = &joiner.StaleHosts{Size: size}
+	line := "elastic-etcd setup --signing-secret-file etcd.secret " + NewHostLine(s)
+	if login.User != "" {
+		login.File = cmp.Or(login.File, "FILE") // the password itself is never printed
+	}
+	for _, flag := range []struct{ name, value string }{
+		{"cacert", files.CA}, {"cert", files.Cert}, {"key", files.Key}, {"user", login.User}, {"password-file", login.File},
+	} {
+		if flag.value != "" {
+			line += " --" + flag.name + " " + format.ShellWord(flag.value)
+		}
+	}
+	r.Setup = &line
 }
 
 // LeaveLocalhost returns the steps that give an adopted member on localhost an address for other hosts.

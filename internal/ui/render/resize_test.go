@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -44,6 +45,28 @@ func TestResize(t *testing.T) {
 				t.Errorf("size %d lacks %q:\n%s", size, text, &b)
 			}
 		}
+	}
+}
+
+func TestResizeGivesANewHostAccess(t *testing.T) {
+	for name, c := range map[string]struct {
+		files etcdapi.TLSFiles
+		login etcdapi.Credentials
+		want  string
+	}{
+		"http":            {},
+		"an own CA":       {files: etcdapi.TLSFiles{CA: "/our ca", Cert: "/c", Key: "/k"}, want: " --cacert '/our ca' --cert /c --key /k"},
+		"a password file": {login: etcdapi.Credentials{User: "root", Password: "hidden", File: "/p"}, want: " --user root --password-file /p"},
+		"a bare password": {login: etcdapi.Credentials{User: "root", Password: "hidden"}, want: " --user root --password-file FILE"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := NewResize(fiveMembers(), nil, 7, "")
+			r.ForSigningSecret(fiveMembers(), 7, c.files, c.login)
+
+			if want := "--cluster-size 7" + c.want; !strings.HasSuffix(*r.Setup, want) {
+				t.Errorf("command = %q, want it to end with %q", *r.Setup, want)
+			}
+		})
 	}
 }
 
