@@ -29,7 +29,7 @@ func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored conf
 	inherited, omitted := heir.Inherit()
 	var warnings []format.Warning
 	for _, o := range omitted {
-		warnings = append(warnings, o.Warning(confwrite.Path, h.Settings.EtcdConf.File))
+		warnings = append(warnings, o.Warning(confwrite.Path, h.Settings.EtcdConf.File, "elastic-etcd restart"))
 	}
 	if former, isLockedOut := heir.LockedOut(); isLockedOut && former.HTTP {
 		warnings = append(warnings, format.Warning{

@@ -59,7 +59,7 @@ func (r Opened) announceInheritance(s settings.Settings, log *logrus.Logger) {
 	for _, o := range omitted {
 		isOriginalsBucket := o.Name == clusterconf.Bucket && len(s.Policy.Unrelated) > 0
 		if kept[o.Name.Flag()] == "" && !isOriginalsBucket {
-			o.Warning(confwrite.Path, s.EtcdConf.File).Log(log.Warn)
+			o.Warning(confwrite.Path, s.EtcdConf.File, "elastic-etcd restart --yes").Log(log.Warn) // it is the only voter
 		}
 	}
 }

@@ -226,15 +226,20 @@ func (d *inheriting) gateway() Switch {
 }
 
 // Warning returns the omission with its remedy, for a host with these configuration files. etcdFile may be "".
-func (o Omission) Warning(ownFile, etcdFile string) format.Warning {
+// restart is the command that restarts etcd, which has usually started by the time that the operator reads this.
+func (o Omission) Warning(ownFile, etcdFile, restart string) format.Warning {
 	w := format.Warning{Text: format.Printable(o.Text)}
 	isQuotable := !strings.ContainsFunc(o.Value, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"'\`, r) })
 	switch {
 	case o.Value == "" || !isQuotable:
 	case o.Name.IsEtcds() && etcdFile != "":
-		w.Hint = fmt.Sprintf("if this host needs that too, write %s: %s into %s", o.Name.Flag(), o.Value, etcdFile)
+		w.Hint = fmt.Sprintf("if this host needs that too, write %s: %s into %s, and run: %s", o.Name.Flag(), o.Value, etcdFile, restart)
 	default:
-		w.Hint = fmt.Sprintf("if this host needs that too, run: echo %s >>%s && systemctl daemon-reload", format.ShellWord(string(o.Name)+"="+o.Value), ownFile)
+		apply := "systemctl daemon-reload"
+		if o.Name.IsEtcds() {
+			apply = restart
+		}
+		w.Hint = fmt.Sprintf("if this host needs that too, run: echo %s >>%s && %s", format.ShellWord(string(o.Name)+"="+o.Value), ownFile, apply)
 	}
 	return w
 }

@@ -39,7 +39,7 @@ func TestInherit(t *testing.T) {
 		inherited, omitted := h.Inherit()
 		text := fmt.Sprintf("%q\n", inherited.Describe())
 		for _, o := range omitted {
-			text += o.Warning("CONF", "").String() + "\n"
+			text += o.Warning("CONF", "", "elastic-etcd restart").String() + "\n"
 		}
 		return text
 	})
