@@ -93,9 +93,8 @@ func (l *life) adopt() {
 // createOwnCA makes the operator's CA and root's password, with the OpenSSL of the machine that runs the tests.
 func (l *life) createOwnCA() {
 	need.Programs(l, "a cluster with its own CA", "/usr/bin/openssl")
-	for _, file := range []string{"/usr/bin/openssl", "/usr/lib/ssl/openssl.cnf"} {
-		l.workstation.Copy(file, file)
-	}
+	l.workstation.Copy("/usr/bin/openssl", "/usr/bin/openssl")
+	systemd.PutFile(l.workstation.Machine, "/usr/lib/ssl/openssl.cnf", "") // the commands must not rely on a distribution's defaults
 
 	l.follow(l.workstation, tlsPage, "### Make certificates")
 	l.follow(l.workstation, tlsPage, "Generate one password")
