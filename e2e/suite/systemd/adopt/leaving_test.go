@@ -1,0 +1,116 @@
+package adopt
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"filippo.io/age"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/need"
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
+)
+
+const (
+	etcdYAML = "/etc/etcd/etcd.yml"
+	setQuota = "elastic-etcd config set --yes ETCD_QUOTA_BACKEND_BYTES=3GB"
+)
+
+// adoptedSingle boots and adopts the only member of a cluster.
+func adoptedSingle(f *systemd.Fleet, hasYAML bool) *machine.Machine {
+	need.Programs(f.T, "etcd's metrics and elastic-etcd's JSON", "curl", "jq")
+	m := f.StaticHosts(1)[0]
+	if hasYAML {
+		m.Write("/etc/default/etcd", "DAEMON_ARGS=--config-file="+etcdYAML+"\n", 0o644)
+		m.Write(etcdYAML, fmt.Sprintf(`name: %[1]s
+data-dir: /var/lib/etcd/default
+listen-peer-urls: http://%[2]s:2380
+listen-client-urls: http://%[2]s:2379
+initial-advertise-peer-urls: http://%[2]s:2380
+advertise-client-urls: http://%[2]s:2379
+initial-cluster: %[1]s=http://%[2]s:2380
+enable-grpc-gateway: true
+`, m.Name, m.Addr), 0o644)
+	}
+	installTimersAndSecret(m)
+	m.Write("/etc/systemd/system/elastic-etcd-maintain.timer.d/fast.conf", "", 0o644)
+	m.Boot()
+	systemd.WaitActive(m)
+
+	f.WriteKey(m)
+	f.Shell(m, adoptAll, "0", "elastic-etcd detach --yes")
+	return m
+}
+
+func wantQuota(f *systemd.Fleet, m *machine.Machine) {
+	f.Helper()
+	f.Shell(m, "curl -s --noproxy '*' http://"+m.Addr+":2379/metrics | grep ^etcd_server_quota", "0", "3e+09")
+}
+
+// TestSystemdUndoAdoption undoes an adoption at once, and a second one after a change of the quota.
+func TestSystemdUndoAdoption(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := adoptedSingle(f, true)
+	f.Shell(m, "elastic-etcd detach --yes && systemctl restart etcd && ! systemctl cat etcd | grep -e elastic -e detached", "0")
+
+	const hold = "elastic-etcd-hold.service"
+	m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/"+hold), "/etc/systemd/system/"+hold)
+	m.Shell("sed -i 's,^ExecStop=.*,ExecStop=+/bin/touch /var/lib/held,' /etc/systemd/system/" + hold)
+	f.Shell(m, adoptAll+" && "+setQuota+" && systemctl enable --now "+hold, "0")
+	f.Shell(m, "elastic-etcd detach --yes", "0")
+	f.Shell(m, "systemctl list-units --no-legend 'elastic-etcd*' | grep .", "1")
+	f.Shell(m, "test -e /var/lib/held", "1")
+
+	m.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
+	f.Shell(m, "/root/preremove remove && rm /usr/bin/elastic-etcd /etc/systemd/system-generators/elastic-etcd-generator", "0")
+	m.Reboot()
+	systemd.WaitActive(m)
+	f.WantKey(m)
+	wantQuota(f, m)
+}
+
+// TestSystemdGoingBack follows the manual's steps for a build that does not know the cluster's settings. It goes back to the
+// binary in ELASTIC_ETCD_OLDER_BINARY if that is set. In any case, it deletes the files that such a build ignores.
+func TestSystemdGoingBack(t *testing.T) {
+	const manual = "docs/reference/upgrade-elastic-etcd.md"
+	const inherited = `{"settings":{"ELASTIC_ETCD_DEFRAG":"no","ETCD_METRICS":"extensive"},"listeners":{"metrics":{"port":2381,"loopback":true}}}`
+	for name, hasYAML := range map[string]bool{"variables": false, "YAML": true} {
+		t.Run(name, func(t *testing.T) {
+			identity, err := age.GenerateX25519Identity()
+			if err != nil {
+				t.Fatal(err)
+			}
+			f := systemd.NewFleet(t, "/")
+			m := adoptedSingle(f, hasYAML)
+			systemd.PutFile(m, "/var/lib/elastic-etcd/etcd.service.settings-inherited", inherited)
+			m.Write("/root/keys", fakes3.CredentialsFile, 0o600)
+			f.Shell(m, setQuota+" auto-compaction-retention=2h --bucket-credentials keys snapshot-recipient="+identity.Recipient().String(), "0")
+
+			f.FollowManual(m, manual, "## Going back to an older build")
+			if hasYAML {
+				f.FollowManual(m, manual, "If etcd reads a YAML file")
+			}
+			f.FollowManual(m, manual, "For 36da1112 or older")
+
+			m.Shell("systemctl disable --now elastic-etcd-maintain.timer; systemctl stop 'elastic-etcd-*'")
+			m.Shell("rm -r /var/lib/elastic-etcd/etcd.service.settings* /var/backups/etcd/*")
+			if older := os.Getenv("ELASTIC_ETCD_OLDER_BINARY"); older != "" {
+				m.Copy(older, "/root/older")
+				m.Shell("install /root/older /usr/bin/elastic-etcd")
+			}
+			m.RebootCleanly()
+			systemd.WaitActive(m)
+
+			f.WantKey(m)
+			wantQuota(f, m)
+			f.WantEnviron(m, "etcd.service", "ELASTIC_ETCD_DEFRAG=no")
+			f.Shell(m, "curl -s --noproxy '*' http://127.0.0.1:2381/metrics | grep -c ^grpc_server_handling_seconds", "0") // only if extensive
+			f.Shell(m, "elastic-etcd check-config", "0")
+			f.Shell(m, "systemctl start elastic-etcd-snapshot.service && ls /var/backups/etcd", "0", ".db.age")
+			f.Shell(m, "cat /etc/elastic-etcd/bucket-credentials", "0", "test-secret-key")
+		})
+	}
+}
