@@ -25,7 +25,8 @@ func checkPeers(ctx context.Context, h observer, t *etcdunit.Target, p joiner.Po
 	if err != nil || len(disk.Members) == 0 {
 		return nil, nil // without a member list, there is nothing to compare
 	}
-	absent := absentPeers(t.Etcd.Get("initial-cluster"), disk.Members, p.PeerURLs)
+	ownURLs := slices.Concat(p.PeerURLs, settings.SplitList(t.Etcd.Get(peerURLsFlag)))
+	absent := absentPeers(t.Etcd.Get("initial-cluster"), disk.Members, ownURLs)
 	if len(absent) == 0 {
 		return nil, nil
 	}

@@ -49,6 +49,10 @@ func TestLookAhead(t *testing.T) {
 			}
 		}, ""},
 		"at localhost": {1, atLocalhost, "cannot-join advice"},
+		"with etcd's default URL": {1, func(w world) {
+			atLocalhost(w)
+			w.Next.Policy.Defaulted = true
+		}, "cannot-join advice, cannot-restore advice"},
 		"to grow from localhost": {1, func(w world) {
 			atLocalhost(w)
 			w.Cluster.Size = 3

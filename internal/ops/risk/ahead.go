@@ -21,27 +21,34 @@ func cannotRejoin(f Facts) []Risk {
 }
 
 func cannotJoin(f Facts) []Risk {
-	found := f.predicted(CannotJoin, f.urgencyOfOtherHosts(), "a new host could not join", f.Outlook.NewHost)
-	wasAdoptedAtLocalhost := f.Status.Cluster.IsAloneAtLocalhost() && !f.HasSecret
+	return f.predictedOfAddress(CannotJoin, "a new host could not join", f.Outlook.NewHost)
+}
+
+func cannotRestore(f Facts) []Risk {
+	const what = "this host could not restore a snapshot"
+	refusal, isRefused := errors.AsType[*exit.Error](f.Outlook.Restore)
+	if isRefused && slices.Contains(refusal.HintFlags, "initial-advertise-peer-urls") {
+		return f.predictedOfAddress(CannotRestore, what, f.Outlook.Restore)
+	}
+	return f.predicted(CannotRestore, Soon, what, f.Outlook.Restore)
+}
+
+// predictedOfAddress is for an operation that needs an address for other hosts. A cluster on a loopback address has none on
+// purpose, unless it is meant to grow.
+func (f Facts) predictedOfAddress(code Code, what string, err error) []Risk {
+	c := f.Status.Cluster
+	urgency := Soon
+	isMeantToGrow := cmp.Or(c.Size, f.Size) > len(c.Members)
+	if slices.ContainsFunc(f.Status.Own().PeerURLs, joiner.Loopback) && !isMeantToGrow {
+		urgency = Advice
+	}
+
+	found := f.predicted(code, urgency, what, err)
+	wasAdoptedAtLocalhost := c.IsAloneAtLocalhost() && !f.HasSecret
 	if len(found) > 0 && wasAdoptedAtLocalhost {
 		found[0].Remedy = render.LeaveLocalhost()
 	}
 	return found
-}
-
-func cannotRestore(f Facts) []Risk {
-	return f.predicted(CannotRestore, f.urgencyOfOtherHosts(), "this host could not restore a snapshot", f.Outlook.Restore)
-}
-
-// urgencyOfOtherHosts is for operations that need an address for other hosts. A cluster on a loopback address has none on
-// purpose, unless it is meant to grow.
-func (f Facts) urgencyOfOtherHosts() Urgency {
-	c := f.Status.Cluster
-	isMeantToGrow := cmp.Or(c.Size, f.Size) > len(c.Members)
-	if slices.ContainsFunc(f.Status.Own().PeerURLs, joiner.Loopback) && !isMeantToGrow {
-		return Advice
-	}
-	return Soon
 }
 
 // predicted returns a risk with the message and the hint that an operation would print, or nil without an error.

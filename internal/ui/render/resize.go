@@ -93,7 +93,7 @@ func (r *Resize) ForSigningSecret(s joiner.Status, size int, files etcdapi.TLSFi
 func LeaveLocalhost() []string {
 	return []string{
 		"If etcd's initial-advertise-peer-urls, listen-peer-urls, advertise-client-urls or listen-client-urls lack this host's address, " +
-			"enter it, and run: elastic-etcd restart",
+			"enter it, and run: elastic-etcd restart --yes",
 		"To update the member list, run: elastic-etcd adopt --yes",
 	}
 }
