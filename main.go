@@ -7,6 +7,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"runtime"
 	"runtime/debug"
 	"syscall"
 
@@ -19,7 +20,22 @@ func main() {
 	// memory may contain passwords.
 	debug.SetTraceback("crash")
 	_ = syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{})
+
+	delayFirstCollection()
 	os.Exit(cli.Main(untilSignal()))
+}
+
+// delayFirstCollection lets the heap grow to 12 MB instead of 4 MB before the first garbage collection. The libraries
+// allocate over 2 MB before main runs, so a start of etcd would otherwise spend a fifth of its processor time on
+// collections. Later ones follow the usual pace, which keeps large snapshots and the services small.
+func delayFirstCollection() {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+
+	usual := debug.SetGCPercent(300)
+	garbage := new([64]byte) // too large to share its allocation with a live object
+	runtime.AddCleanup(garbage, func(percent int) { debug.SetGCPercent(percent) }, usual)
 }
 
 // untilSignal returns a context that SIGINT, SIGTERM and SIGHUP cancel, so that the command can
