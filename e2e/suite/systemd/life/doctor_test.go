@@ -29,6 +29,12 @@ func (l *life) isTrue(r risk, on *host) bool {
 	switch r.Code {
 	case "patroni-failsafe-off": // it would hide outages of etcd from the test
 		return l.kind.hasPatroni
+	case "patroni-unread":
+		return l.kind.hasV2
+	case "auth-off":
+		return l.app.user == ""
+	case "defects": // of the other minor versions, the tests have the latest patch release
+		return l.want.minor == "3.4"
 	case "stale-hosts":
 		return !l.listsQuorum(on)
 	case "slow-syncs", "timeouts-too-short": // etcd measures these, and the test machine may be busy
