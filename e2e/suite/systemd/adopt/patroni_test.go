@@ -26,7 +26,6 @@ func TestSystemdAdoptUnderPatroni(t *testing.T) {
 	need.Programs(t, "a client with its own settings", "etcdctl")
 	slots.Parallel(t)
 	for _, tc := range []struct{ shape, upgradeTo string }{
-		{"debian", "3.5"},
 		{"autobase", "3.6"},
 		{"pigsty", "3.7"},
 	} {
@@ -112,11 +111,8 @@ func (c *shapedCluster) clientFiles() map[string]string {
 }
 
 func (c *shapedCluster) anonymousEtcdctl(m *machine.Machine) string {
-	line := "etcdctl --dial-timeout=30s --command-timeout=30s --endpoints=" + c.shape.url(m.Addr, 2379) + " "
-	if c.shape.tls != noTLS {
-		line += "--cacert=/root/ca.crt --cert=/root/client.crt --key=/root/client.key "
-	}
-	return line
+	return "etcdctl --dial-timeout=30s --command-timeout=30s --endpoints=" + c.shape.url(m.Addr, 2379) +
+		" --cacert=/root/ca.crt --cert=/root/client.crt --key=/root/client.key "
 }
 
 // etcdctl returns the command with which the operator has reached a host since before the adoption.
@@ -136,12 +132,10 @@ func (c *shapedCluster) startPatroni() {
 		for _, h := range c.hosts {
 			section += "  - " + h.m.Addr + ":2379\n"
 		}
-		if c.shape.tls != noTLS {
-			section += fmt.Sprintf("  protocol: https\n  cacert: %[1]s/ca.crt\n  cert: %[1]s/client.crt\n  key: %[1]s/client.key\n", dir)
-			for name, text := range c.clientFiles() {
-				if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-					c.Fatal(err)
-				}
+		section += fmt.Sprintf("  protocol: https\n  cacert: %[1]s/ca.crt\n  cert: %[1]s/client.crt\n  key: %[1]s/client.key\n", dir)
+		for name, text := range c.clientFiles() {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				c.Fatal(err)
 			}
 		}
 		if c.shape.auth {

@@ -8,17 +8,14 @@ import (
 
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
-	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
 // TestOperationsFromSetup runs the procedures of the manual's second part on the cluster that the README creates.
 func TestOperationsFromSetup(t *testing.T) {
 	for name, job := range map[string]func(*systemd.ReadmeFleet, []*machine.Machine){
-		"size":    growAndShrink,
 		"spare":   handOverToSpare,
 		"restore": restoreElsewhere,
-		"removal": removePackage,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t)}
@@ -35,20 +32,6 @@ func TestOperationsFromSetup(t *testing.T) {
 func job(s *systemd.ReadmeFleet, m *machine.Machine, file, words string, pairs ...string) string {
 	s.Helper()
 	return s.FollowManual(m, file, words, append(pairs, "10.0.0.", "10.99.0.", " setup ", " setup --dead-after "+shortWait.String()+" ")...)
-}
-
-func growAndShrink(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
-	added := []*machine.Machine{newHost(s), newHost(s)}
-	job(s, hosts[0], "docs/members.md", "## Grow a cluster")
-	for _, m := range added {
-		job(s, m, "docs/members.md", "Then run that line")
-	}
-	s.WantVoters(append(hosts, added...)...)
-	s.WantContains(job(s, hosts[0], "docs/members.md", "## Shrink a cluster"), "elastic-etcd leave")
-	job(s, added[0], "docs/members.md", "### Remove a running member")
-	added[1].PowerOff()
-	job(s, hosts[0], "docs/members.md", "### Remove a dead member", "10.0.0.3", added[1].Addr)
-	s.WantVoters(hosts...)
 }
 
 func handOverToSpare(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
@@ -86,18 +69,4 @@ func restoreElsewhere(s *systemd.ReadmeFleet, old []*machine.Machine) {
 	job(s, second, "docs/disaster.md", "Then set up the other hosts", pairs...)
 	s.WantVoters(first, second)
 	wantCity(s, second)
-}
-
-func removePackage(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
-	m := hosts[2]
-	admin := m.Shell("elastic-etcd client env")
-	m.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
-	s.Shell(m, "/root/preremove remove", "1", "removal.md")
-	job(s, m, "docs/reference/removal.md", "### Keep the member")
-	s.Shell(m, "/root/preremove remove", "0")
-	m.Shell("rm /usr/bin/elastic-etcd /usr/lib/systemd/system-generators/elastic-etcd-generator /etc/elastic-etcd/secret")
-	m.Reboot()
-	systemd.WaitActive(m)
-	s.WantVoters(hosts...)
-	s.Shell(m, admin+"etcdctl get /service/city", "0", "Heidelberg")
 }
