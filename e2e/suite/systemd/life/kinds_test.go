@@ -133,7 +133,9 @@ func (l *life) adoptAndMoveToTLS() {
 	l.addClient()
 	l.updateApplications()
 	editAndRestart(`sed -i /CLIENT_URLS/d /etc/default/etcd && sed -i -e /ENDPOINTS/s/http:/https:/g -e '$aELASTIC_ETCD_CLOSE_HTTP=true' ` + systemd.ConfigFile)
-	l.types(l.anyMember(), "elastic-etcd auth enable")
+
+	l.WantContains(l.types(l.anyMember(), "elastic-etcd auth enable"), "restart")
+	l.restartApplications()
 }
 
 // addClient gives the applications a login and a certificate from the secret.
