@@ -86,7 +86,7 @@ type Config struct {
 	// the missing answers cannot change whether this host bootstraps, joins, resumes or waits.
 	//
 	// A thorough Look also accepts any etcd at this host's own client port, and asks the default peer port on
-	// the hosts of Endpoints.
+	// the hosts of Endpoints. Beside a running member, it waits only once for a silent host that has no member.
 	Thorough bool
 	// ProbeTimeout is how long to wait for the answer of each address. Default 2s.
 	ProbeTimeout time.Duration

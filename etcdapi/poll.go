@@ -297,7 +297,7 @@ func (p *poll) isDone() bool {
 		}
 	}
 	for c := range p.pending {
-		if p.thorough || p.wait.mustWaitFor(c) {
+		if p.wait.mustWaitFor(c) {
 			return false
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// waitRules decides for which pending answers a poll that is not thorough has to wait.
+// waitRules decides for which pending answers a poll has to wait.
 type waitRules struct {
 	where                Where
 	addrs                *addressRules
@@ -18,7 +18,23 @@ type waitRules struct {
 }
 
 func (w *waitRules) mustWaitFor(c endpoint) bool {
+	if w.targets.thorough {
+		return !w.isFormerHost(c)
+	}
 	return !w.isRedundant(c) && !w.hasGivenUpOn(c) && !w.waitedEnough(c)
+}
+
+// isFormerHost reports whether an endpoint has timed out before, and is on the host of no member, although the cluster of
+// this host's running etcd has a quorum. The address of a replaced host stays in the lists of the others, and would
+// delay each of the many polls of a rolling operation.
+func (w *waitRules) isFormerHost(c endpoint) bool {
+	own, hasQuorum := w.findings.acceptedLists[w.where.Data]
+	if !w.where.Running || !hasQuorum || w.cache.timeoutOf(c) == nil {
+		return false
+	}
+
+	isOnItsHost := func(m joiner.Member) bool { return c.sameHost(endpointsOf(m)) }
+	return w.hasGivenUpOn(c) && !slices.ContainsFunc(slices.Concat(own.Members, w.where.Known), isOnItsHost)
 }
 
 // hasGivenUpOn reports whether this poll need not wait for an endpoint, because an earlier poll has already

@@ -49,6 +49,44 @@ func TestResumeHardlyWaits(t *testing.T) {
 	}
 }
 
+func TestThoroughPollWaitsOnceForFormerHost(t *testing.T) {
+	for name, c := range map[string]struct {
+		change     func(*farCluster, *Where)
+		waitsAgain bool
+	}{
+		"a former host":                {change: func(*farCluster, *Where) {}},
+		"a silent member":              {change: func(c *farCluster, _ *Where) { c.partition(2) }, waitsAgain: true},
+		"a host whose etcd is stopped": {change: func(_ *farCluster, w *Where) { w.Running = false }, waitsAgain: true},
+		"the data of another cluster":  {change: func(_ *farCluster, w *Where) { w.Data++ }, waitsAgain: true},
+		"a host that the data lists": {change: func(_ *farCluster, w *Where) {
+			w.Known = append(w.Known, joiner.Member{ID: 9, PeerURLs: w.Registered[len(w.Registered)-1:]})
+		}, waitsAgain: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFarCluster(t, 5)
+				f.net.trip = time.Millisecond
+				a, where := f.resuming(t, 5)
+				a.thorough = true
+				where.Running = true
+				c.change(f, &where)
+				waits := func() bool {
+					start := time.Now()
+					a.Look(t.Context(), where)
+					return time.Since(start) >= defaultProbeTimeout
+				}
+
+				if !waits() {
+					t.Error("the first poll has not waited for the timeout")
+				}
+				if got := waits(); got != c.waitsAgain {
+					t.Errorf("the second poll waits for the timeout: %t, want %t", got, c.waitsAgain)
+				}
+			})
+		})
+	}
+}
+
 // partition makes a member unreachable from this host.
 func (c *farCluster) partition(id uint64) {
 	for _, port := range []string{":2379", ":2380"} {
