@@ -195,8 +195,6 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 	if auth.Switched {
 		// etcd takes a certificate without a common name for an unknown user, and the client does not answer that with a login.
 		h.Reporter.Warn(`a running application that uses etcd's Go client gets "permission denied" until it logs in`, "restart such applications")
-	}
-	if auth.Switched {
 		for _, step := range afterwards {
 			h.Reporter.Log.Warn(step)
 		}
