@@ -34,6 +34,7 @@ type machine struct {
 	lock  *os.File // the database, while etcd runs
 
 	hasQuorum, claimsQuorum, isHung, peerRuns bool
+	answersAtOwnURL                           func() bool // nil unless --endpoints has the client URL of n3
 	alarms                                    []string
 	marker                                    *joiner.Recovered
 	events                                    []string
@@ -124,10 +125,19 @@ func (m *machine) Observe(context.Context, settings.Settings) (joiner.Observatio
 }
 
 func (m *machine) Survey(_ context.Context, members []joiner.Member, _ etcdapi.Where) []joiner.Sighting {
+	if m.answersAtOwnURL != nil && m.answersAtOwnURL() {
+		const url = "http://10.0.0.3:2379"
+		d := m.disk()
+		list := []joiner.Member{{ID: d.MemberID, ClientURLs: []string{url}}}
+		if d.Recovery == nil {
+			list = append(list, members...)
+		}
+		return []joiner.Sighting{{URL: url, Cluster: d.ClusterID, Members: list}}
+	}
 	if !m.peerRuns {
 		return nil
 	}
-	return []joiner.Sighting{{URL: members[0].PeerURLs[0], Cluster: m.disk().ClusterID, Members: members}}
+	return []joiner.Sighting{{URL: members[0].PeerURLs[0], For: members[0].PeerURLs, Cluster: m.disk().ClusterID, Members: members}}
 }
 
 func (m *machine) StopAndWait(context.Context, string) error {

@@ -159,7 +159,13 @@ func (r *Recovery) observeOldMembers(ctx context.Context, o joiner.Observation, 
 	if plan, restored := joiner.BesideRestore(r.Settings.Policy, o); restored && seen.Begun == "" && seen.Quorum == nil {
 		return r.Finish(plan)
 	}
-	s, found := r.plan.Former(r.Settings.Policy.Unrelated).MayRun(r.Survey(ctx, r.plan.Others(o.Disk.Members), o))
+
+	sightings := r.Survey(ctx, r.plan.Others(o.Disk.Members), o)
+	if willStop := o.Disk.Running && !seen.Running; willStop { // every address is probed again after the stop
+		sightings = slices.DeleteFunc(sightings, r.isOwnClientPort)
+	}
+
+	s, found := r.plan.Former(r.Settings.Policy.Unrelated).MayRun(sightings)
 	if !found || s.Cluster != 0 {
 		seen.Elsewhere = s.URL
 		return nil
@@ -169,6 +175,15 @@ func (r *Recovery) observeOldMembers(ctx context.Context, o joiner.Observation, 
 		return exit.NotNow(fmt.Errorf("nothing was changed: %s; %s; then run the same command again", text, hint))
 	}
 	return notServingError{fmt.Errorf("%s; %s", text, hint)}
+}
+
+// isOwnClientPort reports whether a sighting is the survivor's own etcd, which the --endpoints of an adopted host include.
+func (r *Recovery) isOwnClientPort(s joiner.Sighting) bool {
+	advertisesIt := func(m joiner.Member) bool {
+		return m.ID == r.plan.Chosen.Member && slices.Contains(m.ClientURLs, s.URL)
+	}
+	isOwn := slices.ContainsFunc(s.Members, advertisesIt) || joiner.Loopback(s.URL)
+	return isOwn && len(s.For) == 0
 }
 
 // observeCluster adds the members and the recovery marker of c to seen.

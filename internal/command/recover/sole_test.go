@@ -55,6 +55,15 @@ func TestSoleSurvivor(t *testing.T) {
 		m.want(m.recover(t.Context(), "n2,n1"), "0", "write")
 		m.want(m.recover(t.Context(), "n4"), recovery.QuorumAnswers, "")
 	})
+	onMachine(t, "its endpoints include its own etcd", func(t *testing.T, m *machine) {
+		m.answersAtOwnURL = func() bool { return m.disk().Running }
+		m.want(m.recover(t.Context(), "n1,n2"), "0", "ask stop start mark write")
+		m.wantRecovered()
+	})
+	onMachine(t, "its client URL still answers after the stop", func(t *testing.T, m *machine) {
+		m.answersAtOwnURL = func() bool { return true }
+		m.want(m.recover(t.Context(), "n1,n2"), recovery.MemberAnswers, "ask stop start")
+	})
 	onMachine(t, "stopped and disabled", func(t *testing.T, m *machine) {
 		m.setRunning(false)
 		m.world.State.File = "disabled"
