@@ -10,10 +10,10 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdShortLife replaces every host of an adopted cluster, so that only elastic-etcd knows its settings, and
-// then removes elastic-etcd.
+// TestSystemdShortLife recovers an adopted cluster that has lost a disk and a host, and then removes elastic-etcd from
+// the adopted hosts and from the new one.
 func TestSystemdShortLife(t *testing.T) {
-	live(t, "flags", 1, "replace", "lose-disk", "detach")
+	live(t, "flags", 1, "recover", "detach")
 }
 
 // life is a cluster, its operator and its applications.
