@@ -110,7 +110,12 @@ func TestEmptyHostsWaitForData(t *testing.T) {
 	last, snapshots := l.hosts[2], t.TempDir()
 	l.BootAll(scenario.BootstrapReasons, "flags", l.hosts, "--new")
 	l.WaitVoters(3)
-	l.WantOutput(last, 0, "snapshot save --dir="+snapshots)
+	l.Lab.WaitFor("a snapshot", func(context.Context) error {
+		if r := l.StartElastic(last, "snapshot", "save", "--dir="+snapshots).Wait(); r.Code != 0 {
+			return fmt.Errorf("snapshot save: %s", r)
+		}
+		return nil
+	})
 	for _, h := range l.hosts {
 		h.Kill()
 	}
