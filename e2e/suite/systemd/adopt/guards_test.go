@@ -53,7 +53,8 @@ ETCD_ENABLE_GRPC_GATEWAY=false
 	f.WantCommand(m, "systemctl restart dcs && journalctl --sync && journalctl -u dcs -t elastic-etcd", "0", "reason=resume")
 
 	m.Shell(`eval "$(elastic-etcd adopt | tail -1)"`)
-	wantUnadopted(f, m)
+	f.WantCommand(m, "test -e "+systemd.ConfigFile+" || test -L /etc/systemd/system-generators/elastic-etcd-generator", "1", "")
+	f.WantCommand(m, "rm /opt/bin/elastic-etcd && systemctl daemon-reload && systemctl restart dcs && systemctl is-active dcs", "0", "active")
 }
 
 func copyFiles(f *systemd.Fleet, m *machine.Machine, files map[string]string) {
