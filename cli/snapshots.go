@@ -263,5 +263,5 @@ func identityFlag() cli.Flag {
 
 func formerSecretFlag() cli.Flag {
 	return &cli.StringFlag{Name: "former-secret-file",
-		Usage: "also accept a snapshot in a bucket that was signed with the secret in this `file`, before a rotation"}
+		Usage: "`file` with the secret from before a rotation, which verifies an older snapshot in a bucket, and the settings that restore takes from any older snapshot"}
 }

@@ -11,10 +11,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
-	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -53,7 +53,8 @@ func (b Built) BlockingAlarms() []string {
 }
 
 // sizeEdits returns the edit that signs the size that resize has stored for the restored cluster, which has another ID.
-func (r Opened) sizeEdits(keys signed.Keys, restored joiner.ID, log *logrus.Logger) []revbump.Edit {
+func (r Opened) sizeEdits(s settings.Settings, restored joiner.ID, log *logrus.Logger) []revbump.Edit {
+	keys := s.SigningKeys()
 	if len(keys) == 0 {
 		return nil
 	}
@@ -63,7 +64,7 @@ func (r Opened) sizeEdits(keys signed.Keys, restored joiner.ID, log *logrus.Logg
 	if r.stored.size == nil {
 		return nil
 	}
-	size := rollout.VerifySize(keys, cmp.Or(clusterOf(r.Snapshot), rollout.AnyCluster), r.stored.size)
+	size := rollout.VerifySize(r.verifyingKeys(s), cmp.Or(clusterOf(r.Snapshot), rollout.AnyCluster), r.stored.size)
 	if size.Size == 0 {
 		log.Warnf("the cluster size in the snapshot is ignored, so run elastic-etcd resize again if you need it: %s", size.SizeIgnored)
 		return nil

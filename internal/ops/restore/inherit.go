@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -22,14 +23,9 @@ import (
 
 // heir returns this host with the members of the snapshot.
 func (r Opened) heir(s settings.Settings) clusterconf.Heir {
-	keys, err := s.ManifestKeys(r.FormerSecretFile)
-	if err != nil { // restoredSettings warns
-		keys = s.SigningKeys()
-	}
-
 	h := s.Heir(r.record.Values)
 	h.Members = r.Snapshot.Listed
-	h.Reports = clusterconf.VerifyReports(keys, clusterOf(r.Snapshot), r.stored.reports)
+	h.Reports = clusterconf.VerifyReports(r.verifyingKeys(s), clusterOf(r.Snapshot), r.stored.reports)
 	h.DBSize = r.Snapshot.Size
 	return h
 }
@@ -41,12 +37,55 @@ func (r Opened) inheritance(s settings.Settings) clusterconf.Inheritance {
 	}
 
 	inherited, _ := r.heir(s).Inherit()
+	inherited.Due = len(r.missingSecrets(s)) > 0 // so that a second restore, with one of them, still inherits
 	return inherited
+}
+
+// missingSecrets returns the IDs of the secrets that the members' reports claim to be signed with, if this host can verify none.
+func (r Opened) missingSecrets(s settings.Settings) (ids []string) {
+	keys, verified := r.verifyingKeys(s), r.heir(s).Reports
+	for _, m := range r.Snapshot.Listed {
+		if _, isVerified := verified[m.ID]; isVerified {
+			return nil
+		}
+		ids = append(ids, clusterconf.OtherSecrets(keys, r.stored.reports[clusterconf.ReportKey(m.ID)])...)
+	}
+
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// unverifiedWarning says what this host would inherit if it had one of the missing secrets.
+func (r Opened) unverifiedWarning(s settings.Settings, missing []string) format.Warning {
+	heir := r.heir(s)
+	for _, m := range heir.Members {
+		claimed, _ := records.Verify[clusterconf.Report](nil, records.HostSettings, r.stored.reports[clusterconf.ReportKey(m.ID)])
+		if claimed.Member == m.ID {
+			heir.Reports[m.ID] = claimed
+		}
+	}
+
+	text := "this host inherits no settings from the members in the snapshot, because their reports are signed with another secret, " +
+		strings.Join(missing, " or ") + ", probably from before a rotation"
+	if lost, _ := heir.Inherit(); !lost.IsEmpty() {
+		text += "; according to those unverified reports, it would inherit: " + strings.Join(lost.Describe(), ", ")
+	}
+
+	return format.Warning{
+		Text: format.Printable(text),
+		Hint: "before other hosts join, stop etcd, and repeat this restore with --yes --former-secret-file=FILE, where FILE has that secret; " +
+			"if it is lost, set the values with elastic-etcd config set, and " + string(clusterconf.ClientURLs) + " in each host's configuration",
+	}
 }
 
 // announceInheritance logs what a new host inherits, and what it does not.
 func (r Opened) announceInheritance(s settings.Settings, log *logrus.Logger) {
 	if !s.Cluster.Inherited.Due {
+		return
+	}
+
+	if missing := r.missingSecrets(s); len(missing) > 0 {
+		r.unverifiedWarning(s, missing).Log(log.Warn)
 		return
 	}
 

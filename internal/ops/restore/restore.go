@@ -165,7 +165,7 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 	timeline := []revbump.Edit{{Key: catalog.TimelineKey, Value: string(fork.timeline.Value())}}
 	program := p.Program
 	program.Edits = p.alarmEdits(p.quota(s), log)
-	program.Edits.Keys = slices.Concat(timeline, p.Elections.Edits(), p.sizeEdits(s.SigningKeys(), plan.Cluster, log),
+	program.Edits.Keys = slices.Concat(timeline, p.Elections.Edits(), p.sizeEdits(s, plan.Cluster, log),
 		p.settingsEdits(s, plan.Cluster, log), p.reportEdits(s, plan))
 	program.Owner = s.Next.Owner()
 	program.Receipt = p.receipt
@@ -265,6 +265,9 @@ func (r Opened) digest(s settings.Settings) string {
 		p.Name, p.PeerURLs, p.Group, p.Unrelated, s.Sources.Bootstrap.Token, s.CAs.String(), r.quota(s).Bytes)
 	if r.Bump != nil {
 		fmt.Fprintln(sum, *r.Bump)
+	}
+	if r.FormerSecretFile != "" {
+		fmt.Fprintln(sum, r.verifyingKeys(s).IDs())
 	}
 	return fmt.Sprintf("%x", sum.Sum(nil))
 }

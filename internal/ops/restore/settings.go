@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -38,6 +39,15 @@ func readStoredKeys(db io.ReaderAt, size int64) storedKeys {
 		}
 	}
 	return stored
+}
+
+// verifyingKeys returns the keys that verify the snapshot's records. They include the former secret's, so they must not sign.
+func (r Opened) verifyingKeys(s settings.Settings) signed.Keys {
+	keys, err := s.ManifestKeys(r.FormerSecretFile)
+	if err != nil { // restoredSettings warns
+		return s.SigningKeys()
+	}
+	return keys
 }
 
 // restoredSettings returns the settings of the restored cluster.

@@ -215,6 +215,45 @@ func TestSizeOfAnotherClusterIsNotSigned(t *testing.T) {
 	wantText(t, "log", s.log.String(), "the cluster size in the snapshot is ignored")
 }
 
+func TestSizeFromBeforeARotation(t *testing.T) {
+	s := newSite(t)
+	file, former := newSecret(t)
+	s.options.FormerSecretFile = file
+	s.save(joiner.SizeKey + "=" + string(rollout.SignSize(former.SigningKeys(), fakekv.ClusterID, 5)))
+
+	plan := s.restore()
+
+	wantEqual(t, "size", string(s.value(joiner.SizeKey)), string(rollout.SignSize(s.keys(), plan.Cluster, 5)))
+}
+
+func TestReportsFromBeforeARotation(t *testing.T) {
+	s := newSite(t)
+	file, former := newSecret(t)
+	report := clusterconf.Report{
+		Cluster:  fakekv.ClusterID,
+		Member:   1,
+		Settings: map[clusterconf.Name]clusterconf.HostValue{clusterconf.CompactionRetention: {Value: "2h", Source: clusterconf.FromHost}},
+	}
+	s.save(clusterconf.ReportKey(1) + "=" + string(report.Sign(former.SigningKeys())))
+	s.options.MayRepeat = true
+	s.settings.Cluster.Inherited.Due = true
+	restoreRetention := func() string {
+		s.restore()
+		inherited, err := s.settings.Cluster.File.Inherited()
+		s.must(err)
+		s.settings.Cluster.Inherited = inherited
+		return inherited.Values[clusterconf.CompactionRetention]
+	}
+
+	wantEqual(t, "retention without the former secret", restoreRetention(), "")
+	wantText(t, "cause", s.log.String(), "signed with another secret, "+former[0].ID)
+	wantText(t, "loss", s.log.String(), "RETENTION=2h")
+	wantText(t, "remedy", s.log.String(), "--yes --former-secret-file")
+
+	s.options.FormerSecretFile, s.settings.Policy.Consents = file, true
+	wantEqual(t, "retention after the remedy", restoreRetention(), "2h")
+}
+
 func TestRewindKeepsTheNewestSettings(t *testing.T) {
 	s := newSite(t)
 	s.lost.Write("/a=2")
