@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Run detaches etcd's unit, and logs each change. Unless yes is set, it only logs them.
@@ -66,7 +67,8 @@ func Run(ctx context.Context, yes bool, logf func(string, ...any)) error {
 
 	logf("%s now starts without elastic-etcd. Nothing renews its certificates or saves snapshots on this host", name)
 	if len(copies) > 0 {
-		logf("the copies take precedence over etcd's own files, so change its settings there")
+		paths := format.Join(copies, ", ", func(c fileCopy) string { return c.to })
+		logf("to change a setting of etcd, edit these copies, because they take precedence over its original files: %s", paths)
 	}
 	return nil
 }

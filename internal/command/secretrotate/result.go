@@ -104,14 +104,21 @@ func (q Question) String() string {
 	return text
 }
 
+// finishedText takes the IDs of the new and the old secret. secret prefer is needed because secret drop refuses the first one in a file.
+const finishedText = `the rotation is finished: the members trust only the secret %[1]s
+remove %[2]s from your own copy, and from wherever new hosts get the secret. If your copy is etcd.secret, run:
+  test -e etcd.secret.%[2]s || cp -p etcd.secret etcd.secret.%[2]s
+  elastic-etcd secret prefer %[1]s --config=no --secret-file etcd.secret
+  elastic-etcd secret drop %[2]s --config=no --secret-file etcd.secret
+keep etcd.secret.%[2]s: to restore any snapshot from before the rotation with its settings, pass it as --former-secret-file
+`
+
 // Text returns the result in human-readable form.
 func (r Result) Text(dryRun bool) string {
 	var b strings.Builder
 	switch {
 	case r.Finished:
-		fmt.Fprintf(&b, "the rotation is finished: the members trust only the secret %s\n"+
-			"remove %s from your own copy, and from wherever new hosts get the secret\n", r.New, r.Old)
-		b.WriteString("keep it apart: to restore a snapshot from before the rotation, pass it as --former-secret-file\n")
+		fmt.Fprintf(&b, finishedText, r.New, r.Old)
 		if r.BucketAdvice != nil {
 			b.WriteString(*r.BucketAdvice + "\n")
 		}
