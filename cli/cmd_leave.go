@@ -17,7 +17,7 @@ import (
 
 type leaveCmd struct {
 	*app
-	atPowerOff bool
+	atPowerOff, ignorePatroni bool
 }
 
 func leaveCommand(a *app) *cli.Command {
@@ -25,11 +25,14 @@ func leaveCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "leave",
 		Usage:     "remove this host from its cluster permanently",
-		UsageText: "elastic-etcd leave [--at-poweroff] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		UsageText: "elastic-etcd leave [--at-poweroff] [--ignore-patroni] [-o text|json] [--unit UNIT]\n   " + help.GlobalOptions,
 		Description: `Transfers leadership if necessary, and removes this host's member from the cluster. It refuses
 to remove the last voter. It waits, for up to --timeout, as long as the removal would put the
 quorum at risk. etcd exits by itself once it has been removed. With --unit, the unit is stopped
 as well, so that Restart= does not start etcd again.
+
+If all other members have started so recently that a running Patroni may not know them, a host
+without --group first waits for up to 11 times Patroni's ttl, in addition to --timeout.
 
 The data stays in place. Disable the unit, because otherwise elastic-etcd archives the data and
 joins the cluster again the next time etcd starts.
@@ -43,6 +46,7 @@ EXAMPLE:
    elastic-etcd leave && systemctl disable --now etcd`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "at-poweroff", Destination: &cmd.atPowerOff, Usage: "leave only if this host has --group and is powering off"},
+			&cli.BoolFlag{Name: "ignore-patroni", Destination: &cmd.ignorePatroni, Usage: "do not wait until Patroni knows the other members"},
 			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
 		Action: a.loader.withWholeConfig(withoutArguments(cmd.run)),
@@ -53,7 +57,10 @@ func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
 	if cmd.atPowerOff {
 		return cmd.leaveAtPowerOff(ctx, c)
 	}
-	return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave)
+	if cmd.ignorePatroni || cmd.in.options.Fleet.Group { // a group terminates its host whether or not that has left
+		return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave)
+	}
+	return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave, leave.AwaitPatroni)
 }
 
 // leaveAtPowerOff is the ExecStop= of elastic-etcd-leave.service.

@@ -53,11 +53,20 @@ func (c connector) openReadOnly(ctx context.Context, needsData bool) (*host.Host
 
 // changeOwnMember makes and carries out a decision about this host's member, such as to leave. Unlike
 // a start, it prints no configuration for etcd.
-func (c connector) changeOwnMember(ctx context.Context, o settings.Options, decide host.Decision) error {
+// The preparations run first, in the same sandbox.
+func (c connector) changeOwnMember(ctx context.Context, o settings.Options, decide host.Decision,
+	preparations ...func(context.Context, *host.Host, *etcdunit.Target) error,
+) error {
 	return c.withOwnMember(ctx, o, func(h *host.Host, t *etcdunit.Target) error {
 		if err := c.sandbox.confineHost(h, rightsOfMember(h.Settings)); err != nil {
 			return err
 		}
+		for _, prepare := range preparations {
+			if err := prepare(ctx, h, t); err != nil {
+				return err
+			}
+		}
+
 		plan, err := h.RunAsMember(ctx, t, decide)
 		if err != nil {
 			return err

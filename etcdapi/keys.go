@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -122,6 +123,38 @@ func (c *conns) v2DataAt(ctx context.Context, ans answer) (v joiner.V2Data) {
 	slices.Sort(v.Keys)
 	v.Keys = v.Keys[:min(len(v.Keys), maxV2Keys)]
 	return v
+}
+
+// V2Values returns the keys and values below the top-level directories that V2Data finds. It omits a directory that is
+// too large, or that needs a login.
+func (a *API) V2Values(ctx context.Context, cluster joiner.ID) map[string][]byte {
+	data := a.V2Data(ctx, cluster)
+	ctx, cancel := a.conns.withProbeTimeout(ctx)
+	defer cancel()
+
+	values := map[string][]byte{}
+	for _, top := range data.Keys {
+		request := url.URL{Path: "/v2/keys" + top, RawQuery: "recursive=true"}
+		if tree, err := getJSON[struct{ Node v2Tree }](ctx, a.conns.client, data.At+request.String()); err == nil {
+			tree.Node.addTo(values)
+		}
+	}
+	return values
+}
+
+type v2Tree struct {
+	Key, Value string
+	Dir        bool
+	Nodes      []v2Tree
+}
+
+func (t v2Tree) addTo(values map[string][]byte) {
+	if !t.Dir {
+		values[t.Key] = []byte(t.Value)
+	}
+	for _, child := range t.Nodes {
+		child.addTo(values)
+	}
 }
 
 // hasV2Auth reports whether there are users or roles of the API v2. The role root is built in.

@@ -35,6 +35,20 @@ func HoldStopsAlone(ctx context.Context, etcdUnit string) bool {
 	return err == nil && !stopsEtcd(jobs, etcdUnit)
 }
 
+// IsStopping reports whether systemd is shutting down the host or stopping etcd's unit. It returns false on any error.
+func IsStopping(ctx context.Context, etcdUnit string) bool {
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	defer cancel()
+	m, err := Connect(ctx)
+	if err != nil {
+		return false
+	}
+	defer m.Close()
+
+	jobs, err := m.conn.ListJobsContext(ctx)
+	return err == nil && stopsEtcd(jobs, etcdUnit)
+}
+
 // stopsEtcd reports whether one of systemd's jobs stops etcd. Every kind of shutdown and reboot starts
 // shutdown.target. The SystemState property is no substitute, because some systemd releases do not show a
 // shutdown there while the host is still booting.

@@ -177,6 +177,26 @@ func readCluster(ctx context.Context, store Store, etcd joiner.ID, dir string) (
 	return c, partial, nil
 }
 
+// ClustersIn returns the directory, the nodes and the dynamic settings of each cluster in a set of keys, such as those
+// of the v2 API.
+func ClustersIn(values map[string][]byte) (clusters []Cluster) {
+	names := slices.Sorted(maps.Keys(values))
+	dirs := ClusterDirs(names)
+	for _, dir := range dirs[:min(len(dirs), maxClusters)] {
+		c := Cluster{Dir: dir}
+		for _, key := range names {
+			if name, isMember := strings.CutPrefix(key, dir+"/members/"); isMember {
+				if node, ok := parseNode(name, values[key]); ok {
+					c.Nodes = append(c.Nodes, node)
+				}
+			}
+		}
+		c.setConfig(values[dir+"/config"])
+		clusters = append(clusters, c)
+	}
+	return clusters
+}
+
 // wasInitialized reports whether the keys that never expire are those of Patroni rather than of another application:
 // initialize is PostgreSQL's system identifier, and config is a JSON object.
 func wasInitialized(dir string, keys map[string][]byte) bool {

@@ -14,11 +14,11 @@ import (
 // shortDeadAfter is the only setting that the operator adds for the sake of the test.
 const shortDeadAfter = " --dead-after 5s"
 
-// tries runs commands as root in /root until one fails, and logs their output.
+// tries runs commands as root in /root until one fails, and logs their output. The time limit allows leave to wait for Patroni.
 func (l *life) tries(h *host, commands string) (string, error) {
 	l.Helper()
 	start := time.Now()
-	out, err := h.Try("env", "-i", "--chdir=/root", "HOME=/root", "PATH=/usr/sbin:/usr/bin", "timeout", "4m", "bash", "-ec", commands)
+	out, err := h.Try("env", "-i", "--chdir=/root", "HOME=/root", "PATH=/usr/sbin:/usr/bin", "timeout", "12m", "bash", "-ec", commands)
 	l.Logf("%s, for %s: %s# %s\n%s", start.Format(time.TimeOnly), time.Since(start).Round(time.Second), h.Name, commands, out)
 	if err != nil {
 		return out, fmt.Errorf("%s# %s: %w", h.Name, commands, errors.Unwrap(err))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -30,8 +31,9 @@ func (l *life) startPatroni() {
 	})
 	l.awaitPrimary()
 
-	// Twice Patroni's defaults, because it demotes its primary if etcd is slow, whatever the cause.
-	_, err := p.lab.TryBesidePatroni(p.Patroni, "patronictl -c "+p.Dir()+"/patroni.yml edit-config --force --set ttl=60 --set retry_timeout=20 test")
+	// Twice the default retry_timeout, because Patroni demotes its primary if etcd is slow, whatever the cause. The ttl is
+	// the lowest that allows this, because leave may wait for a multiple of it.
+	_, err := p.lab.TryBesidePatroni(p.Patroni, "patronictl -c "+p.Dir()+"/patroni.yml edit-config --force --set ttl=42 --set retry_timeout=20 test")
 	l.must(err)
 	p.primary = l.awaitPrimary()
 }
@@ -55,6 +57,28 @@ func (l *life) reloadPatroni() {
 	section := l.writePatroniFiles(p.Dir())
 	p.lab.ReloadPatroni(p.Patroni, p.section, section)
 	p.section = section
+}
+
+// hostUsedByPatroni returns the member to which Patroni has the most connections.
+func (l *life) hostUsedByPatroni() (used *host) {
+	l.await("Patroni to connect to a member", func(ctx context.Context) error {
+		most := 0
+		for _, h := range l.members {
+			args := append(l.workstation.InNetwork(), "ss", "--tcp", "--numeric", "--processes", "dst", addresses([]*host{h}, ":2379"))
+			out, err := exec.CommandContext(ctx, args[0], args[1:]...).Output()
+			if err != nil {
+				return err
+			}
+			if n := strings.Count(string(out), `"python3"`); n > most {
+				used, most = h, n
+			}
+		}
+		if used == nil {
+			return errors.New("it has no connection")
+		}
+		return nil
+	})
+	return used
 }
 
 // awaitPrimary waits until Patroni has renewed its leader key twice, and PostgreSQL accepts a write. It returns

@@ -120,11 +120,18 @@ func wipe(h *host) {
 		find "${wal%/member/wal/*}" -mindepth 1 -delete`)
 }
 
-// replaceEveryHost lets the first host hand over to a spare one. The others fail before they are replaced.
+// replaceEveryHost lets the first and the last host hand over to a spare one. The others fail before they are replaced.
+// The member that Patroni uses is the last, so that no failed request makes Patroni read the member list early.
 func (l *life) replaceEveryHost() {
-	for i, old := range l.members {
+	hosts := l.members
+	if l.kind.hasPatroni {
+		used := l.hostUsedByPatroni()
+		hosts = append(without(hosts, used), used)
+	}
+
+	for i, old := range hosts {
 		fresh := l.newHosts(1)[0]
-		if i == 0 {
+		if i == 0 || i == len(hosts)-1 {
 			l.types(fresh, l.setupLine("docs/members.md", "### Keep a spare host", l.members))
 			l.leave(old)
 		} else {
