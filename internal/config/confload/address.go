@@ -24,6 +24,7 @@ import (
 // addressHistory describes the addresses that this host's member had before. It is zero for a host without data.
 type addressHistory struct {
 	entry    address.Host    // the member's peer URL in its data
+	name     string          // the member's name in its data
 	resolved address.Host    // the same host, with its addresses from DNS and its member name from the host list
 	others   []joiner.Member // the other members in its data
 	peers    []address.Host  // the hosts of those members. Only set if this host has lost its address, to choose a new one
@@ -47,6 +48,7 @@ func (f facts) readAddressHistory() (p addressHistory) {
 	if entries := parseURLs(self.PeerURLs); len(entries) > 0 {
 		p.entry = entries[0]
 	}
+	p.name = self.Name
 	p.others = others
 	p.move = f.moveFile().Read()
 	return p

@@ -105,8 +105,18 @@ func (f facts) name(entry address.Host) string {
 		return f.Options.Name
 	case f.explicitPeerURLs() != "": // nothing about the member is derived from its address
 		return cmp.Or(entry.Name, currentHostname(f.etcd.Get("name")), derived)
+	case f.ranUnderHostname(entry):
+		return cmp.Or(entry.Name, f.past.name)
 	}
 	return derived
+}
+
+// ranUnderHostname reports whether the member at this entry got its name from ETCD_NAME=%H, before its peer URL was left to
+// elastic-etcd. Data with another address does not count, because it may come from a package or a cloned machine.
+func (f facts) ranUnderHostname(entry address.Host) bool {
+	host, err := os.Hostname()
+	unitUsesHostname := err == nil && currentHostname(f.etcd.Get("name")) == host
+	return unitUsesHostname && f.past.name == host && f.past.entry.SamePlace(entry)
 }
 
 // currentHostname replaces the name localhost with the current host name. systemd expands
