@@ -27,10 +27,7 @@ func (a *adoption) connect(ctx context.Context) (joiner.Status, error) {
 		o.Client = files
 		status, err := a.queryCluster(ctx, o)
 		if err == nil {
-			a.options = o
-			a.setDefault("cacert", files.CA)
-			a.setDefault("cert", files.Cert)
-			a.setDefault("key", files.Key)
+			a.useTLSFiles(files)
 			return status, nil
 		}
 		if failed == nil || errors.Is(err, errLogin) { // prefer a rejected login to a TLS failure, because that attempt got further
@@ -38,6 +35,20 @@ func (a *adoption) connect(ctx context.Context) (joiner.Status, error) {
 		}
 	}
 	return joiner.Status{}, failed
+}
+
+// useTLSFiles adds the files to the configuration, unless every command finds them in etcd's settings anyway. A copy of
+// the paths would go stale when the operator gives etcd other files.
+func (a *adoption) useTLSFiles(files etcdapi.TLSFiles) {
+	isDerived := a.options.Client == etcdapi.TLSFiles{} && a.options.Fleet.SecretFile == ""
+	if isDerived && files == confload.ClientFilesOf(a.unit.Etcd) {
+		return
+	}
+
+	a.options.Client = files
+	a.setDefault("cacert", files.CA)
+	a.setDefault("cert", files.Cert)
+	a.setDefault("key", files.Key)
 }
 
 // tlsCandidates returns the sets of TLS files that the client ports might accept, the most likely first. Any file that

@@ -70,7 +70,7 @@ func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 	}
 
 	a.deriveMembers(c)
-	if err := a.deriveIdentity(self); err != nil {
+	if err := a.deriveIdentity(self, c.Members); err != nil {
 		return Proposal{}, err
 	}
 	a.deriveVersion(ctx, self)
@@ -140,9 +140,9 @@ func endpointOf(m joiner.Member) string {
 // deriveIdentity sets the name and the peer URLs that the cluster lists for the member, if etcd's settings differ. Once
 // etcd has data, it ignores the peer URLs in its settings, so those URLs may be outdated. If the configuration kept
 // them, elastic-etcd would move the member to the outdated URLs at the next start.
-func (a *adoption) deriveIdentity(self joiner.Member) error {
+func (a *adoption) deriveIdentity(self joiner.Member, members []joiner.Member) error {
 	o := &a.options
-	if o.Name != self.Name {
+	if o.Name != self.Name && !a.takesNameFromUnit(members) {
 		if a.flags["name"] != "" {
 			return exit.Usagef("--name=%q, but the member of this host is %q: omit the flag", o.Name, self.Name)
 		}
@@ -162,8 +162,17 @@ func (a *adoption) deriveIdentity(self joiner.Member) error {
 	return nil
 }
 
+// takesNameFromUnit reports whether etcd's settings are known to give the member a name that no member has yet. etcd
+// renames its member at the next start then, with or without elastic-etcd.
+func (a *adoption) takesNameFromUnit(members []joiner.Member) bool {
+	o := a.options
+	isFromUnit := o.Name != "" && !o.Given.Name && a.unit.Etcd.IsComplete()
+	isTaken := slices.ContainsFunc(members, func(m joiner.Member) bool { return m.Name == o.Name })
+	return isFromUnit && !isTaken
+}
+
 // deriveVersion configures how a later join finds out the version of etcd, if the unit does not reveal it. It prefers
-// the path of a binary to a version number, because the path stays correct after an upgrade.
+// the path of a binary to a version number, because the binary shows an upgrade before the new etcd runs.
 func (a *adoption) deriveVersion(ctx context.Context, self joiner.Member) {
 	o := &a.options
 	own, err := confload.EtcdRelease(ctx, *o, a.unit)
@@ -173,8 +182,11 @@ func (a *adoption) deriveVersion(ctx context.Context, self joiner.Member) {
 		return
 	}
 	for _, p := range etcdProcesses(ctx, a.unit.Manager) {
+		if p.unit != a.unit.Name || !survivesUpgrade(p.program) {
+			continue
+		}
 		// Only root may be able to modify the binary, because root will run it.
-		if p.unit == a.unit.Name && p.program != "" && boundedfile.OnlyRoot("/", p.program) == nil {
+		if boundedfile.OnlyRoot("/", p.program) == nil {
 			a.flags["etcd-binary"], o.EtcdBinary = p.program, p.program
 			return
 		}
@@ -183,6 +195,12 @@ func (a *adoption) deriveVersion(ctx context.Context, self joiner.Member) {
 		a.flags["etcd-version"], o.EtcdVersion = version, version
 		a.warnf("%s does not show the version of its etcd, so elastic-etcd learns of an upgrade only once the new etcd runs", a.unit.Name)
 	}
+}
+
+// survivesUpgrade reports whether the next version of etcd is likely to have the same path. A number in it, as in
+// /opt/etcd-v3.5.21/etcd, is usually a version or a digest.
+func survivesUpgrade(program string) bool {
+	return program != "" && !strings.ContainsAny(program, "0123456789")
 }
 
 // dryRun makes the decision that the next start would make with the proposed settings. It returns an error if etcd

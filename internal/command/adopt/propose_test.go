@@ -132,7 +132,9 @@ func TestPropose(t *testing.T) {
 	}{
 		"as the unit says": {func(*testHost) {}, endpoints + "CLUSTER_SIZE=3", ""},
 		"a given size":     {func(h *testHost) { h.given["cluster-size"], h.options.ClusterSize = "5", 5 }, endpoints + "CLUSTER_SIZE=5", ""},
-		"another name":     {func(h *testHost) { h.etcd["ETCD_NAME"] = "old" }, endpoints + "CLUSTER_SIZE=3 NAME=n1", ""},
+		"a new name":       {func(h *testHost) { h.etcd["ETCD_NAME"] = "new" }, endpoints + "CLUSTER_SIZE=3", ""},
+		"a taken name":     {func(h *testHost) { h.etcd["ETCD_NAME"] = "n2" }, endpoints + "CLUSTER_SIZE=3 NAME=n1", ""},
+		"no name":          {func(h *testHost) { delete(h.etcd, "ETCD_NAME") }, endpoints + "CLUSTER_SIZE=3 NAME=n1", ""},
 		"an outdated peer URL": {
 			func(h *testHost) { h.etcd["ETCD_INITIAL_ADVERTISE_PEER_URLS"] = "http://10.0.0.1:2390" },
 			endpoints + "CLUSTER_SIZE=3 INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2380", "the cluster lists this member at http://10.0.0.1:2380",
@@ -224,6 +226,14 @@ func TestAgain(t *testing.T) {
 		accepted := err == nil && report.State == Unchanged && report.Text == c.text
 		if accepted != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
 			t.Errorf("%q with %s: %+v, %v", c.text, c.deadAfter, report, err)
+		}
+	}
+}
+
+func TestPathWithVersionDoesNotSurviveUpgrade(t *testing.T) {
+	for program, want := range map[string]bool{"/usr/local/bin/etcd": true, "/opt/etcd-v3.5.21/etcd": false, "/snap/etcd/233/bin/etcd": false, "": false} {
+		if got := survivesUpgrade(program); got != want {
+			t.Errorf("survivesUpgrade(%q) = %t, want %t", program, got, want)
 		}
 	}
 }

@@ -2,7 +2,11 @@ package confload
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
 	"net/netip"
+	"os"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -41,11 +45,28 @@ func (f facts) completed(self identity, m migration) completed {
 		o.Sources.InitialClusterState = joiner.StateNew
 	}
 	c.options = withListOfFile(o, c.conf)
+	c = c.withoutMissingBinary()
 
 	if f.Config == nil {
 		return c
 	}
 	return c.withClusterSettings().withInheritedListeners()
+}
+
+// withoutMissingBinary ignores an --etcd-binary that is gone, if the unit's script chooses the etcd. The flag only
+// reveals the version then, which a member does not need in order to resume.
+func (c completed) withoutMissingBinary() completed {
+	binary := c.options.EtcdBinary
+	describesUnit := binary != "" && c.Unit.Name != "" && c.conf.CheckBinary() != nil
+	if !describesUnit || !c.hasData(c.options) {
+		return c
+	}
+
+	if _, err := os.Stat(binary); errors.Is(err, fs.ErrNotExist) {
+		c.options.EtcdBinary = ""
+		c.warnings = append(c.warnings, fmt.Sprintf("%s does not exist: set ELASTIC_ETCD_ETCD_BINARY to the etcd that %s starts", binary, c.Unit.Name))
+	}
+	return c
 }
 
 func hasToken(o settings.Options) bool {

@@ -89,7 +89,10 @@ func (c completed) withClientCerts(t settings.TLS, id settings.Identity) (settin
 		c.addFallbacks(t, id)
 		t.OwnCAFiles = c.ownCAFiles()
 	}
-	return withClientFiles(t, c.conf), nil
+	if t.Client == (etcdapi.TLSFiles{}) {
+		t.Client = ClientFilesOf(c.conf)
+	}
+	return t, nil
 }
 
 // peerFilesToCheck returns the peer TLS files that the flags name, or else those of etcd.
@@ -123,26 +126,26 @@ func temporaryIfExpired(dir membercerts.Dir, now time.Time, why error) error {
 	return exit.NotNow(fmt.Errorf("%s %w, and cannot be renewed: %s", dir.Path(membercerts.MemberFile), certfile.InDate(cert, now), why.Error()))
 }
 
-// withClientFiles takes the TLS files for the client ports from etcd's settings, unless flags name them. An etcd that is
-// configured with a client CA requires a certificate from every client, so no request would succeed without these files.
-func withClientFiles(s settings.TLS, etcd etcdconf.Config) settings.TLS {
+// ClientFilesOf returns the TLS files in etcd's settings with which a command reaches the client ports, if no flag names
+// any. An etcd that is configured with a client CA requires a certificate from every client, so no request would succeed
+// without these files.
+func ClientFilesOf(etcd etcdconf.Config) etcdapi.TLSFiles {
 	ca := etcd.Path("trusted-ca-file")
-	if s.Client != (etcdapi.TLSFiles{}) || ca == "" || !strings.Contains(etcd.Get("advertise-client-urls"), "https://") {
-		return s
+	if ca == "" || !strings.Contains(etcd.Get("advertise-client-urls"), "https://") {
+		return etcdapi.TLSFiles{}
 	}
 	roots := x509.NewCertPool()
-	if certfile.AddCAs(roots, ca) != nil {
-		return s
+	if err := certfile.AddCAs(roots, ca); err != nil {
+		return etcdapi.TLSFiles{}
 	}
-	s.Client.CA = ca
+
 	for _, prefix := range []string{"client-", "", "peer-client-", "peer-"} {
-		cert, key := prefix+"cert-file", prefix+"key-file"
-		if isClientOf(roots, etcd.Path(cert), etcd.Path(key)) {
-			s.Client.Cert, s.Client.Key = etcd.Path(cert), etcd.Path(key)
-			break
+		files := etcdapi.TLSFiles{CA: ca, Cert: etcd.Path(prefix + "cert-file"), Key: etcd.Path(prefix + "key-file")}
+		if isClientOf(roots, files.Cert, files.Key) {
+			return files
 		}
 	}
-	return s
+	return etcdapi.TLSFiles{CA: ca}
 }
 
 // isClientOf reports whether a server that trusts these CAs accepts the certificate and key from a client.
@@ -172,6 +175,7 @@ func (c completed) addFallbacks(s settings.TLS, id settings.Identity) {
 	clients, peers := []etcdapi.TLSFiles{admin}, []etcdapi.TLSFiles{member, o.Peer, o.Client}
 	if m := c.migration; len(m.ownTLSFiles)+len(m.retained) > 0 {
 		peers = append(peers, dialFiles(c.conf, c.conf.Path))
+		clients = append(clients, ClientFilesOf(c.conf)) // first, because the others may be valid only for a server
 		for _, prefix := range []string{"client-", "", "peer-"} {
 			clients = append(clients, etcdapi.TLSFiles{
 				CA:   c.conf.Path("trusted-ca-file"),

@@ -46,15 +46,30 @@ ETCD_ENABLE_GRPC_GATEWAY=false
 	m.Shell("sed -i /INITIAL_ADVERTISE/s/:2380/:2390/ /etc/dcs.env") // a running member ignores it
 	f.WantCommand(m, "elastic-etcd adopt --yes -dead-after=3s", "0", "the cluster lists this member at")
 	written := m.Run("cat", systemd.ConfigFile)
-	for _, line := range []string{"UNIT=dcs.service", "CERT=/etc/dcs/server.pem", "DEAD_AFTER=3s", "ETCD_BINARY=/opt/dcs/etcd", "PEER_URLS=http://" + m.Addr + ":2380"} {
+	for _, line := range []string{"UNIT=dcs.service", "DEAD_AFTER=3s", "ETCD_BINARY=/opt/dcs/etcd", "PEER_URLS=http://" + m.Addr + ":2380"} {
 		f.WantContains(written, line+"\n")
 	}
 	f.WantCommand(m, "elastic-etcd adopt --yes -dead-after=3s", "0", "Nothing was changed")
 	f.WantCommand(m, "systemctl restart dcs && journalctl --sync && journalctl -u dcs -t elastic-etcd", "0", "reason=resume")
+	moveFilesOfEtcd(f, m)
 
 	m.Shell(`eval "$(elastic-etcd adopt | tail -1)"`)
 	f.WantCommand(m, "test -e "+systemd.ConfigFile+" || test -L /etc/systemd/system-generators/elastic-etcd-generator", "1", "")
 	f.WantCommand(m, "rm /opt/bin/elastic-etcd && systemctl daemon-reload && systemctl restart dcs && systemctl is-active dcs", "0", "active")
+}
+
+// moveFilesOfEtcd gives the certificates and the binary new paths, as a playbook does that knows nothing of elastic-etcd.
+func moveFilesOfEtcd(f *systemd.Fleet, m *machine.Machine) {
+	f.Helper()
+	const restart = "systemctl restart dcs && systemctl is-active dcs && elastic-etcd status" // exits with 3 without fault tolerance
+
+	m.Shell("mv /etc/dcs /etc/renewed && sed -i s,/etc/dcs/,/etc/renewed/, /etc/dcs.env")
+	f.WantCommand(m, restart, "3", "1 of 1 voter healthy")
+
+	m.Shell("mkdir /opt/next && mv /opt/dcs/etcd /opt/next && sed -i s,/opt/dcs/,/opt/next/, /opt/dcs/run")
+	f.WantCommand(m, restart, "3", "1 of 1 voter healthy")
+	f.WantCommand(m, "elastic-etcd check-config", "78", "set ELASTIC_ETCD_ETCD_BINARY") // a rejoin would need the version
+	m.Shell("sed -i s,/opt/dcs/,/opt/next/, " + systemd.ConfigFile + " && systemctl daemon-reload")
 }
 
 func copyFiles(f *systemd.Fleet, m *machine.Machine, files map[string]string) {

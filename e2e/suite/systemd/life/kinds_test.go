@@ -59,7 +59,6 @@ const (
 
 	// The flags with which elastic-etcd reaches a cluster that has its own CA.
 	loginFlags = " --user root --password-file /etc/etcd.pass"
-	tlsFlags   = " --cacert /etc/etcd/ca.pem --cert /etc/etcd/host.pem --key /etc/etcd/host-key.pem"
 )
 
 func (l *life) setUp() {

@@ -78,7 +78,7 @@ func (l *life) setupLine(file, words string, hosts []*host) string {
 		line = strings.Replace(line, "--secret-file", "--signing-secret-file", 1)
 	}
 	if l.kind.hasOwnCA {
-		line = strings.Replace(line, " --hosts", tlsFlags+loginFlags+" --hosts", 1)
+		line = strings.Replace(line, " --hosts", loginFlags+" --hosts", 1)
 	}
 	return line
 }
