@@ -182,7 +182,8 @@ func (r *Recovery) isOwnClientPort(s joiner.Sighting) bool {
 	advertisesIt := func(m joiner.Member) bool {
 		return m.ID == r.plan.Chosen.Member && slices.Contains(m.ClientURLs, s.URL)
 	}
-	isOwn := slices.ContainsFunc(s.Members, advertisesIt) || joiner.Loopback(s.URL)
+	isConfigured := slices.Contains(r.Settings.OwnClientURLs, s.URL) // with auth and no quorum, etcd may not list its members
+	isOwn := isConfigured || slices.ContainsFunc(s.Members, advertisesIt) || joiner.Loopback(s.URL)
 	return isOwn && len(s.For) == 0
 }
 
