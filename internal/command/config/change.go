@@ -143,9 +143,9 @@ func (r *Run) rollOut(ctx context.Context, first rollout.Task) error {
 		return exit.Errorf("the cluster has the new settings, and maintain copies them to each host within a minute; until then, %w", err)
 	}
 	if err := configure.ForgetBackups(ctx, r.store, r.Change); err != nil {
-		return exit.NotNow(fmt.Errorf("all hosts have the new settings, but %w", err)).WithHint("run this command again")
+		return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %w", err)).WithHint("run this command again")
 	}
-	return nil
+	return r.verifyAndRepair(ctx)
 }
 
 func (r *Run) restartsMembers() bool {

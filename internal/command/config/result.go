@@ -21,6 +21,8 @@ type Result struct {
 	Plan
 	// Generation is that of the cluster's settings when the command ended.
 	Generation uint64 `json:"generation"`
+	// Effects is empty unless the command got as far as checking the members.
+	Effects Effects `json:"effects,omitempty"`
 }
 
 // Plan is what the operator agrees to.
@@ -59,6 +61,10 @@ func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Stat
 			} else if slices.Contains(clusterconf.Removable, name) {
 				p.Notes = append(p.Notes, fmt.Sprintf("%s has not inherited %s, and keeps any value of its own.", rollout.Name(m), name))
 			}
+		}
+
+		if !change.ConcernsEtcd() && rollout.IsDown(s, m) {
+			p.Notes = append(p.Notes, fmt.Sprintf("The etcd of %s is down, so that host takes the settings later, without trying them first.", rollout.Name(m)))
 		}
 
 		// Such a setting may be that of an earlier config set, which was interrupted.
@@ -136,14 +142,33 @@ func (r Result) WriteText(w io.Writer) error {
 	_ = rolling.WriteText(&b) // a Builder does not fail
 
 	if isDone {
-		fmt.Fprintf(&b, "All hosts have generation %d of the cluster's settings.\n", r.Generation)
-		for _, l := range r.LocalLines {
-			if l.Wins {
-				fmt.Fprintf(&b, "%s: %s\n", l.Name, describeLine(l))
-			}
-		}
+		r.writeEffects(&b)
 	}
 
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// writeEffects ends with what is not in effect, because the last line is the one that is read.
+func (r Result) writeEffects(w io.Writer) {
+	if r.Effects.has(clusterconf.Pending) || r.hasSkippedHosts() {
+		fmt.Fprintf(w, "The cluster has generation %d of its settings.\n", r.Generation)
+	} else {
+		fmt.Fprintf(w, "All hosts have generation %d of the cluster's settings.\n", r.Generation)
+	}
+
+	for _, l := range r.LocalLines {
+		if l.Wins {
+			fmt.Fprintf(w, "%s: %s\n", l.Name, describeLine(l))
+		}
+	}
+	for _, sentence := range r.Effects.describe(clusterconf.Unconfirmed, clusterconf.Pending, clusterconf.Inherited, clusterconf.Overridden) {
+		fmt.Fprintln(w, sentence+".")
+	}
+}
+
+// hasSkippedHosts reports whether the last task has left out a host.
+func (r Result) hasSkippedHosts() bool {
+	isSkipped := func(h rolloutexec.HostOutcome) bool { return h.State == rolloutexec.Skipped }
+	return len(r.Orders) > 0 && slices.ContainsFunc(r.Orders[len(r.Orders)-1].Hosts, isSkipped)
 }

@@ -37,12 +37,17 @@ type MemberValues struct {
 	Generation uint64    `json:"generation"`
 	// Settings is null if the host has published no valid report.
 	Settings map[clusterconf.Name]clusterconf.HostValue `json:"settings"`
+	// Report says whether Settings describe the etcd that runs now.
+	Report clusterconf.Freshness `json:"report,omitempty"`
+	// RunningQuota is from etcd itself, and zero if it is unknown.
+	RunningQuota int64 `json:"running_quota,omitempty"`
 
 	whyUnreported string
 }
 
 // Show returns the named settings or, without names, all that the cluster or a host sets. This host's values are read
-// from its files, and the others' from their reports, which may be a minute old. version is that of this program.
+// from its files, and the others' from their reports, which are compared with the running members.
+// version is that of this program.
 func Show(ctx context.Context, own configure.Member, version string, names []clusterconf.Name) (Overview, error) {
 	h := own.Host
 	s, err := host.AwaitQuorum(ctx, h.Settings.Policy, h.Observe)
@@ -55,10 +60,12 @@ func Show(ctx context.Context, own configure.Member, version string, names []clu
 	if err != nil {
 		return Overview{}, exit.NotNow(err)
 	}
-	return newOverview(s.Cluster.Members, stored, releases, names), nil
+	return newOverview(s.Cluster.Members, stored, configure.Processes(ctx, h, s), releases, names), nil
 }
 
-func newOverview(members []joiner.Member, stored confstore.Contents, releases releases, names []clusterconf.Name) Overview {
+func newOverview(members []joiner.Member, stored confstore.Contents, processes map[joiner.ID]clusterconf.Process,
+	releases releases, names []clusterconf.Name,
+) Overview {
 	record := stored.Newest.Record
 	o := Overview{Generation: record.Generation, Settings: clusterconf.Values{}, names: names}
 	if len(names) == 0 {
@@ -75,11 +82,12 @@ func newOverview(members []joiner.Member, stored confstore.Contents, releases re
 
 	for _, m := range rollout.ByName(members) {
 		r, hasReported := stored.Reports[m.ID]
-		values := MemberValues{ID: m.ID, Name: m.Name, Generation: r.Generation}
+		values := MemberValues{ID: m.ID, Name: m.Name, Generation: r.Generation, RunningQuota: processes[m.ID].Quota}
 		if hasReported {
+			values.Report = r.FreshnessFor(processes[m.ID])
 			values.Settings = map[clusterconf.Name]clusterconf.HostValue{}
 			for _, name := range o.names {
-				values.Settings[name] = r.Of(name)
+				values.Settings[name] = shownValue(r, name)
 			}
 		} else {
 			values.whyUnreported = releases.explain(stored, m.ID)
@@ -87,6 +95,18 @@ func newOverview(members []joiner.Member, stored confstore.Contents, releases re
 		o.Members = append(o.Members, values)
 	}
 	return o
+}
+
+// shownValue does not attribute a default to a file. A host that sets either the mode or the retention of the compaction
+// reports both as its own, because it then takes neither from the cluster.
+func shownValue(r clusterconf.Report, name clusterconf.Name) clusterconf.HostValue {
+	v := r.Of(name)
+	isCompaction := name == clusterconf.CompactionMode || name == clusterconf.CompactionRetention
+	if isCompaction && r.Settings[name].Value == "" {
+		v.Source = clusterconf.FromDefault
+		v.Place = ""
+	}
+	return v
 }
 
 // WriteText prints each setting with the cluster's value, and below it the hosts that have the same value and source in one row.
@@ -107,6 +127,11 @@ func (o Overview) WriteText(w io.Writer) error {
 		switch {
 		case m.Settings == nil:
 			fmt.Fprintf(&b, "\nhost %q %s\n", m.Name, m.whyUnreported)
+		case m.Report == clusterconf.MemberDown:
+			fmt.Fprintf(&b, "\nthe etcd of host %q is down, and the last report of that host has generation %d\n", m.Name, m.Generation)
+		case m.Report == clusterconf.Stale:
+			fmt.Fprintf(&b, "\nhost %q has not reported since its etcd restarted. If that lasts for more than a minute, run there: "+
+				"systemctl status elastic-etcd-maintain.timer elastic-etcd-maintain.service\n", m.Name)
 		case m.Generation < o.Generation:
 			fmt.Fprintf(&b, "\nhost %q still has generation %d, until maintain runs there\n", m.Name, m.Generation)
 		}
@@ -121,31 +146,53 @@ func (o Overview) WriteText(w io.Writer) error {
 	return err
 }
 
+// row is what the text says about one setting on a host.
+type row struct{ value, source string }
+
+func (m MemberValues) rowOf(name clusterconf.Name) row {
+	v := m.Settings[name]
+	r := row{value: cmp.Or(display(name, v.Value), "-"), source: strings.TrimSuffix(string(v.Source)+": "+v.Place, ": ")}
+	if v.AwaitsRestart {
+		r.source += ", awaits a restart"
+	}
+
+	running := clusterconf.Process{Quota: m.RunningQuota}
+	isMeasured := name == clusterconf.Quota && running.Quota != 0
+	switch {
+	case isMeasured && running.ContradictsQuota(v.Value):
+		r.source = fmt.Sprintf("the running etcd, but the host has reported %s from %s", r.value, r.source)
+		r.value = display(name, strconv.FormatInt(running.Quota, 10))
+	case isMeasured:
+	case m.Report == clusterconf.Stale || m.Report == clusterconf.MemberDown:
+		r.source += ", may be out of date"
+	case m.Report == clusterconf.Unverifiable && name.IsEtcds():
+		r.source += ", not confirmed for the running etcd"
+	}
+	return r
+}
+
 func (o Overview) writeRows(w io.Writer, name clusterconf.Name) {
-	var rows []clusterconf.HostValue
-	hosts := map[clusterconf.HostValue][]string{}
+	var rows []row
+	hosts := map[row][]string{}
 	for _, m := range o.Members {
-		v, hasReported := m.Settings[name]
-		if !hasReported {
+		if m.Settings == nil {
 			continue
 		}
-		if hosts[v] == nil {
-			rows = append(rows, v)
+
+		r := m.rowOf(name)
+		if hosts[r] == nil {
+			rows = append(rows, r)
 		}
-		hosts[v] = append(hosts[v], strconv.Quote(m.Name))
+		hosts[r] = append(hosts[r], strconv.Quote(m.Name))
 	}
 
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	for _, v := range rows {
-		who := strings.Join(hosts[v], " ")
-		if len(hosts[v]) == len(o.Members) {
+	for _, r := range rows {
+		who := strings.Join(hosts[r], " ")
+		if len(hosts[r]) == len(o.Members) {
 			who = "all hosts"
 		}
-		source := strings.TrimSuffix(string(v.Source)+": "+v.Place, ": ")
-		if v.AwaitsRestart {
-			source += ", awaits a restart"
-		}
-		format.Row(t, who, cmp.Or(display(name, v.Value), "-"), source)
+		format.Row(t, who, r.value, r.source)
 	}
 	t.Flush()
 }

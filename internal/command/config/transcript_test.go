@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
 
@@ -30,6 +31,7 @@ import (
 //
 //	set, unset, show  take their arguments from the following lines
 //	report            publishes the JSON on the following line for a member
+//	etcd N            changes that member's process: down, restarted, or quota=BYTES
 //	voters N          starts again with a cluster of that size
 //	delete-record     leaves only this host's copy of the settings
 //	backups           prints the history of the backups, after replacing it by any JSON that follows
@@ -67,7 +69,10 @@ func newCluster(t *testing.T, voters int) *cluster {
 	c.Host.Settings.SecretMode = settings.SecretIssues
 	c.Host.Settings.CAs = secret.CAs{ca}
 
+	c.Host.Settings.Timeout = 0 // a member that is down does not return
+	c.StartTimes = map[joiner.ID]time.Time{}
 	for _, m := range c.Cluster.Members {
+		c.StartTimes[m.ID] = time.Unix(1, 0)
 		c.publish(clusterconf.Report{Member: m.ID})
 	}
 	c.Member(1).Details.DBSize = 1e9
@@ -95,6 +100,7 @@ func (c *cluster) keys() signed.Keys { return c.Host.Settings.SigningKeys() }
 
 func (c *cluster) publish(r clusterconf.Report) {
 	r.Cluster = c.Cluster.ID
+	r.Started = c.StartTimes[r.Member].UnixMilli()
 	c.put(clusterconf.ReportKey(r.Member), r.Sign(c.keys()))
 }
 
@@ -118,6 +124,8 @@ func (c *cluster) execute(d *datadriven.TestData) error {
 		var r clusterconf.Report
 		c.must(json.Unmarshal([]byte(d.Input), &r))
 		c.publish(r)
+	case "etcd":
+		c.changeProcess(d)
 	case "voters":
 		n, err := strconv.Atoi(d.CmdArgs[0].Key)
 		c.must(err)
@@ -134,6 +142,43 @@ func (c *cluster) execute(d *datadriven.TestData) error {
 		c.t.Fatalf("unknown command %q", d.Cmd)
 	}
 	return nil
+}
+
+func (c *cluster) changeProcess(d *datadriven.TestData) {
+	id, err := joiner.ParseID(d.CmdArgs[0].Key)
+	c.must(err)
+
+	d.MaybeScanArgs(c.t, "quota", &c.Member(id).Details.DBQuota)
+	if d.HasArg("down") {
+		c.Down(id)
+	}
+	if d.HasArg("restarted") {
+		c.Up(id)
+		c.StartTimes[id] = c.StartTimes[id].Add(time.Second)
+	}
+}
+
+// editReport renews the report of a member's host.
+func (c *cluster) editReport(id joiner.ID, edit func(*clusterconf.Report)) {
+	key := clusterconf.ReportKey(id)
+	r := clusterconf.VerifyReports(c.keys(), c.Cluster.ID, map[string][]byte{key: c.get(key)})[id]
+	edit(&r)
+	c.publish(r)
+}
+
+// applyTask changes a report as its host would.
+func applyTask(r *clusterconf.Report, t rollout.Task) {
+	if t.Verb == rollout.StoreSettings {
+		r.Generation = t.Generation
+	}
+	for name := range strings.FieldsSeq(t.Unset) {
+		delete(r.Settings, clusterconf.Name(name))
+	}
+	if t.Restarts() {
+		for _, name := range r.AwaitingRestart() {
+			delete(r.Settings, name)
+		}
+	}
 }
 
 func (c *cluster) change(d *datadriven.TestData, parse func([]string) (clusterconf.Change, error)) error {
@@ -178,6 +223,12 @@ func (c *cluster) step(what string) (rollout.State, error) {
 		c.put(clusterconf.RecordKey, other.Sign(c.keys()))
 	case "repair":
 		c.put(clusterconf.RecordKey, c.get(clusterconf.RecordKey))
+	case "fallback":
+		c.editReport(2, func(r *clusterconf.Report) {
+			r.Settings = map[clusterconf.Name]clusterconf.HostValue{"ETCD_LOG_LEVEL": {AwaitsRestart: true}}
+		})
+	case "death":
+		c.Down(2)
 	case "growth":
 		c.Member(1).Details.DBSize *= 2
 	default:
@@ -236,6 +287,11 @@ func (c *cluster) Run(_ context.Context, t rollout.Task) error {
 	state, err := c.step("run " + describeTask(t))
 	if c.options.DryRun {
 		state = rolloutexec.Planned
+	}
+	for _, m := range c.Cluster.Members {
+		if state == rollout.Done && c.Status().Takes(m) {
+			c.editReport(m.ID, func(r *clusterconf.Report) { applyTask(r, t) })
+		}
 	}
 	c.outcomes = append(c.outcomes, rolloutexec.Outcome{Task: t, Hosts: []rolloutexec.HostOutcome{{ID: 1, Name: "n1", State: state}}})
 	return err

@@ -153,6 +153,9 @@ func (m Member) Read(ctx context.Context, s joiner.Status) (confstore.Contents, 
 
 // Report describes this host's settings as they are now.
 func (m Member) Report(ctx context.Context, s joiner.Status) (clusterconf.Report, error) {
+	// This comes first, so that a restart in between makes the report stale rather than wrong.
+	started := startOf(ctx, m.Host, s.Own())
+
 	t, err := m.Unit.Reread(ctx)
 	if err != nil {
 		return clusterconf.Report{}, err
@@ -176,7 +179,10 @@ func (m Member) Report(ctx context.Context, s joiner.Status) (clusterconf.Report
 		slices.Sort(r.Members)
 	}
 
-	changed, _ := changedSettings(next, t)
+	changed, isKnown := changedSettings(next, t)
+	if isKnown {
+		r.Started = started
+	}
 	for _, name := range changed {
 		v := r.Settings[name]
 		v.AwaitsRestart = true

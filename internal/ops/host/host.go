@@ -103,6 +103,7 @@ type Probes interface {
 	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
 	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
 	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
+	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)
 	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
 }
 

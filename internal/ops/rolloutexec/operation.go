@@ -250,7 +250,7 @@ func (s *Session) warnOfHost(m joiner.Member, text string) {
 // dryRun checks what this host can check by itself, and adds the planned sequence of the hosts to the result.
 func (c *operation) dryRun(ctx context.Context) error {
 	t := c.rule.Order.Task
-	if stop := rollout.CheckMembers(c.status); stop != nil {
+	if stop := rollout.CheckMembers(c.status); stop != nil && t.NeedsAllMembers() {
 		return stopError(stop)
 	}
 
@@ -285,6 +285,8 @@ func (c *operation) plannedOutcome(due bool) Outcome {
 	for _, m := range rollout.Sequence(c.status) {
 		h := HostOutcome{ID: m.ID, Name: m.Name, State: Planned}
 		switch {
+		case !c.status.Takes(m):
+			h.State = Skipped
 		case !c.rule.HasHostInfo[m.ID]:
 			h.Text = rollout.NoHostInfo
 		case m.ID == c.status.Self && !due:

@@ -49,8 +49,11 @@ type HostOutcome struct {
 	Took  *joiner.Duration `json:"took"` // the duration of its step
 }
 
-// Planned is the state of a host in a dry run.
-const Planned rollout.State = "planned"
+// The states that no host reports.
+const (
+	Planned rollout.State = "planned" // in a dry run
+	Skipped rollout.State = "skipped" // see rollout.Coordinator.Skips
+)
 
 func (c *operation) outcome() Outcome {
 	members := rollout.Sequence(c.status)
@@ -61,6 +64,9 @@ func (c *operation) outcome() Outcome {
 	for _, m := range members {
 		r := c.rule.Report(m.ID)
 		h := HostOutcome{ID: m.ID, Name: m.Name, State: cmp.Or(r.State, rollout.NoReport), Text: r.Why}
+		if c.rule.Skips(m.ID) {
+			h.State = Skipped
+		}
 		if began, had := c.stepBegan[m.ID]; had && r.State == rollout.Done {
 			h.Took = new(joiner.Duration(c.stepEnded[m.ID].Sub(began)).Round())
 		}

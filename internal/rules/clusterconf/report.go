@@ -43,6 +43,9 @@ type Report struct {
 	Generation uint64      `json:"generation,omitempty"`
 	Confirmed  bool        `json:"confirmed,omitempty"`
 	Members    []joiner.ID `json:"members,omitempty"`
+	// Started identifies the etcd to which AwaitsRestart refers: see Process. It is zero if the host does not know with which
+	// settings its etcd has started, and in the report of an earlier release.
+	Started int64 `json:"started,omitempty"`
 	// Settings lacks those that have their default.
 	Settings map[Name]HostValue `json:"settings"`
 	// Unshared names the host's variables that the cluster cannot hold, so that a new host learns what it lacks.

@@ -114,8 +114,22 @@ func (c Coordinator) Report(member joiner.ID) Report { return c.members[member].
 func (c Coordinator) ActiveMember() (joiner.Member, bool) {
 	state, hasPermit := c.members[c.Order.Permit.Member]
 	unfinished := state.report.State == Ready || state.report.State == Acting
-	return state.Member, hasPermit && unfinished
+	return state.Member, hasPermit && unfinished && !c.Skips(state.ID)
 }
+
+// Skips reports whether the operation goes on without a member's host. A member that answers, but is not healthy, gets
+// the time of a leader election to catch up.
+func (c Coordinator) Skips(member joiner.ID) bool {
+	state := c.members[member]
+	hasBegun := slices.Contains([]State{Acting, Done, Failed}, state.report.State)
+	if c.Order.Task.NeedsAllMembers() || hasBegun {
+		return false
+	}
+	return IsDown(c.status, state.Member) || state.downFor > downTolerance
+}
+
+// IsDown reports whether a member neither takes part in the cluster nor answers.
+func IsDown(s joiner.Status, m joiner.Member) bool { return !s.Takes(m) && m.Health.Reached == "" }
 
 // Step is what the coordinator does next. The zero value means that it waits.
 type Step struct {
@@ -141,7 +155,8 @@ func notNow(text, hint string) *Stop  { return &Stop{joiner.ExitNotNow, text, hi
 func refused(text, hint string) *Stop { return &Stop{joiner.ExitNeedsHuman, text, hint} }
 
 // Next decides what the coordinator does next. It grants a permit only while every member is healthy, every host has
-// reported that it is ready or finished, no other host is acting, and no host has the restart lock.
+// reported that it is ready or finished, no other host is acting, and no host has the restart lock. For the one
+// exception, see Skips.
 func (c Coordinator) Next() Step {
 	if failed := c.membersInState(Failed); len(failed) > 0 {
 		text := c.describeEach(failed, func(t memberState) string { return "has failed: " + t.report.Why })
@@ -282,7 +297,7 @@ func CheckMembers(s joiner.Status) *Stop {
 
 func (c Coordinator) awaitMembers() (step Step, waits bool) {
 	stop := CheckMembers(c.status)
-	if stop == nil {
+	if stop == nil || !c.Order.Task.NeedsAllMembers() {
 		return Step{}, false
 	}
 	limit := max(c.reportTimeout(), downTolerance)
@@ -353,10 +368,12 @@ func describeWait(missing []memberState) string {
 	return "the next run of maintain on " + strings.Join(names, ", ") + ", which takes up to a minute"
 }
 
-// currentMembers returns the current members in the sequence in which they act.
+// currentMembers returns the current members in the sequence in which they act, without those that are skipped.
 func (c Coordinator) currentMembers() (all []memberState) {
 	for _, m := range Sequence(c.status) {
-		all = append(all, c.members[m.ID])
+		if !c.Skips(m.ID) {
+			all = append(all, c.members[m.ID])
+		}
 	}
 	return all
 }

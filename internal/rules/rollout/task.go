@@ -92,6 +92,10 @@ func (t Task) Restarts() bool {
 	return !slices.Contains([]Verb{Prefer, Retire, Remove, StoreSettings}, t.Verb)
 }
 
+// NeedsAllMembers reports whether a member that is down blocks the task. A host that has missed the cluster's settings
+// fetches them by itself, whereas one that has missed a step of a rotation would be locked out.
+func (t Task) NeedsAllMembers() bool { return t.Verb != StoreSettings }
+
 // String describes the task, for example as "upgrade to 3.6".
 func (t Task) String() string {
 	switch {

@@ -90,6 +90,18 @@ func (m members) Store(joiner.ID) etcdapi.Store { return &m.Keys }
 
 func (m members) V2Data(context.Context, joiner.ID) joiner.V2Data { return m.Cluster.V2 }
 
+func (m members) Vitals(_ context.Context, of joiner.Member) (etcdapi.Vitals, error) {
+	return etcdapi.Vitals{Started: m.StartTimes[of.ID]}, nil
+}
+
+func (m members) WithQuotas(_ context.Context, asked []joiner.Member) []joiner.Member {
+	asked = slices.Clone(asked)
+	for i := range asked {
+		asked[i].Details.DBQuota = m.Member(asked[i].ID).Details.DBQuota
+	}
+	return asked
+}
+
 // Store is an etcdapi.Store in memory. Its leases do not expire.
 type Store struct {
 	mu       sync.Mutex

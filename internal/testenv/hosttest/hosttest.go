@@ -40,7 +40,8 @@ type World struct {
 	State    generator.State   // of that unit
 	Next     settings.Settings // the settings of the next start
 
-	Dependents generator.Dependents // of the unit of etcd
+	Dependents generator.Dependents    // of the unit of etcd
+	StartTimes map[joiner.ID]time.Time // of the members' processes, as in their metrics
 
 	// On holds hooks that run at the start of a call to the cluster or to systemd. If a hook returns an error, the call
 	// fails with it.
