@@ -107,7 +107,7 @@ func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []con
 	// This must come after the settings are resolved, because they determine with whose permissions a file is read.
 	all = append(all, passwordFindings(conf)...)
 	if err == nil {
-		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s), confload.CheckCompaction(conf, s))
+		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s))
 		all = append(all, sandboxFindings(ctx, conf, t.Manager, s)...)
 		var h *host.Host
 		if h, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
@@ -54,7 +55,7 @@ func settingsFindings(s settings.Settings) []conffile.Finding {
 	return all
 }
 
-// etcdFindings returns the problems that would prevent etcd from starting, or would make the other
+// etcdFindings returns the problems that would prevent etcd from starting or compacting, or would make the other
 // members reject its certificate.
 func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Settings) (all []conffile.Finding) {
 	etcd := etcdbin.Program{Source: s.Etcd}
@@ -79,7 +80,7 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 		onlyClock := fault.Dated && s.Certs != nil // the certificate is reissued at the next start once the clock is right
 		all = append(all, conffile.Finding{Place: fault.What, Text: fault.Wrong, Warning: fault.Doubtful || onlyClock})
 	}
-	return all
+	return append(all, confload.CheckCompaction(conf, s, release.Version)...)
 }
 
 // trialFindings returns what etcd itself makes of the settings.

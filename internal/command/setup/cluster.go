@@ -27,7 +27,7 @@ import (
 // checkUpload.
 func provisionalWarnings(s settings.Settings) []string {
 	warnings, _ := checkUpload(s.Policy.Group, s.Bucket.Env)
-	for _, f := range confload.CheckCompaction(&conffile.Config{}, s) {
+	for _, f := range confload.CheckCompaction(&conffile.Config{}, s, joiner.Version{}) {
 		warnings = append(warnings, f.Text)
 	}
 	return warnings

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -37,12 +38,13 @@ func retentionText(retention time.Duration) string {
 }
 
 // NeverCompacts reports whether etcd keeps all revisions, and is not known to serve a Kubernetes that compacts it. This
-// host's files are below the directory root.
-func NeverCompacts(root string, s settings.Settings) (never, clientsCannotCompact bool) {
+// host's files are below the directory root. version is that of its etcd, or zero.
+func NeverCompacts(root string, s settings.Settings, version joiner.Version) (never, clientsCannotCompact bool) {
 	etcd := s.EtcdConf
 	set, _ := etcd.Lookup(compactionRetention)
 	derived := set.From != etcdconf.Cluster && slices.ContainsFunc(s.Derived, func(d joiner.Setting) bool { return d.Flag == compactionRetention })
-	compacts := derived || strings.ContainsAny(set.Text, "123456789") // 0, 0h and 0s switch it off
+	hasRetention := strings.ContainsAny(set.Text, "123456789") // 0, 0h and 0s switch it off
+	compacts := derived || (hasRetention && !lacksMode(etcd, version) && !hasDurationForRevisions(etcd))
 	unknown := etcd.ReadErr != nil || !etcd.IsFullyAnalyzed()
 	manifest, err := boundedfile.Read(filepath.Join("/", root, apiServerManifest))
 	hasManifest := err == nil || errors.Is(err, fs.ErrPermission)
@@ -53,9 +55,23 @@ func NeverCompacts(root string, s settings.Settings) (never, clientsCannotCompac
 	return !compacts && !unknown && !kubernetesCompacts, clientsCannotCompact
 }
 
+// lacksMode reports whether etcd ignores a retention because it has no unit. In a configuration file, the mode has no default
+// before 3.6. We do not supply one, because that would discard a history that clients have been able to read so far.
+func lacksMode(etcd etcdconf.Config, version joiner.Version) bool {
+	number, _ := strconv.Atoi(etcd.Get(compactionRetention))
+	hasNoDefault := etcd.File != "" && version.Major == 3 && version.Minor < 6
+	return number > 0 && hasNoDefault && etcd.Get(compactionMode) == ""
+}
+
+// hasDurationForRevisions reports whether etcd keeps one revision for each nanosecond of the retention.
+func hasDurationForRevisions(etcd etcdconf.Config) bool {
+	duration, _ := time.ParseDuration(etcd.Get(compactionRetention))
+	return duration >= time.Second && etcd.Get(compactionMode) == "revision"
+}
+
 // CheckCompaction warns if etcd keeps all revisions, and would therefore eventually exceed its quota.
-func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Finding {
-	never, clientsCannotCompact := NeverCompacts(conf.Root, s)
+func CheckCompaction(conf *conffile.Config, s settings.Settings, version joiner.Version) []conffile.Finding {
+	never, clientsCannotCompact := NeverCompacts(conf.Root, s, version)
 	if !never {
 		return nil
 	}
@@ -65,6 +81,10 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Find
 	switch {
 	case set.From == etcdconf.Cluster:
 		remedy = "change that with elastic-etcd config set ETCD_AUTO_COMPACTION_RETENTION=1h"
+	case lacksMode(etcd, version):
+		remedy = "before 3.6, it ignores a retention without a mode, so write auto-compaction-mode: periodic into " + etcd.File
+	case hasDurationForRevisions(etcd):
+		remedy = "in the mode revision, change auto-compaction-retention to a number such as 10000 in " + set.Place
 	case s.HasSecret() && set.Text == "" && etcd.Get(compactionMode) != "revision":
 		remedy = "once the cluster runs, set it for all hosts with elastic-etcd config set ETCD_AUTO_COMPACTION_RETENTION=1h"
 	case etcd.File != "":

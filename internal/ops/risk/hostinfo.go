@@ -50,7 +50,7 @@ func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s 
 	secretUnread := own.SecretMode == settings.SecretIssues && own.CAs == nil
 	if !secretUnread {
 		current.DroppedSecret = own.IgnoredSecret.ID
-		never, _ := confload.NeverCompacts("/", own)
+		never, _ := confload.NeverCompacts("/", own, s.Own().Version)
 		current.NeverCompacts = never && allSettingsKnown(own, t)
 	}
 	current.HeartbeatMillis, current.ElectionMillis = readTimeouts(own, t)
