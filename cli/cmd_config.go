@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/configure"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -65,13 +66,14 @@ then asks, and restarts the members whose values change, one at a time. If one f
 to its former settings, and so do those before it. After an interruption, run the same command
 again. Without a terminal, it needs --yes.
 
+Before it asks, it warns of the risks that doctor would report after the change.
 You can also write a name like its flag, as in quota-backend-bytes=8GB.
 
 SETTINGS:
 ` + settingList() + `
 EXAMPLES:
    elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=8GB
-   elastic-etcd config set election-timeout=5s heartbeat-interval=500ms
+   elastic-etcd config set election-timeout=2s heartbeat-interval=200ms
 
 ` + configExitStatus,
 		Flags:  append([]cli.Flag{credentials}, configChangeFlags(a, cmd)...),
@@ -197,6 +199,9 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 		Consent:       cmd.term.consent(cmd.yes),
 		CannotConsent: !cmd.yes && !cmd.term.isInteractive(),
 		Version:       version(),
+
+		Gather:            risk.GatherForChange,
+		HasAutoCompaction: cmd.in.options.Fleet.Compaction != 0,
 	}
 	result, failed := run.Do(ctx)
 	if result.Command == "" { // the session has not begun

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/configure"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -30,7 +31,12 @@ type Run struct {
 	// CannotConsent means that Consent will refuse, because nobody can answer its question.
 	CannotConsent bool
 	Version       string // of this program
+	// Gather reads the facts by which the change is judged. Without it, only the status and the hosts' reports count.
+	Gather func(context.Context, *host.Host, joiner.Status) risk.Facts
+	// HasAutoCompaction means that this host is configured with --auto-compaction.
+	HasAutoCompaction bool
 
+	facts         risk.Facts
 	releases      releases
 	session       session
 	store         confstore.Store
@@ -69,6 +75,7 @@ func (r *Run) inSession(ctx context.Context, begin func(rolloutexec.Options) (se
 	}
 
 	r.store = configure.StoreOf(r.Host, r.session.Status().Cluster)
+	r.gatherFacts(ctx)
 	r.releases = readReleases(ctx, r.store, r.Version)
 	err = r.change(ctx)
 
@@ -172,9 +179,10 @@ func (r *Run) plan(stored confstore.Contents) error {
 	s := r.session.Status()
 	r.disinherited = r.Change.Disinherits(slices.Collect(maps.Values(stored.Reports)))
 	r.result.Plan = newPlan(r.Change, r.before.Values, s, stored, r.releases)
+	r.result.Warnings = r.warnings(stored)
 	r.result.Generation = r.before.Generation
 
-	if err := r.after.Values.Check(); err != nil {
+	if err := r.Change.Check(r.before.Values, stored.Reports); err != nil {
 		return exit.Usagef("%w", err)
 	}
 	if err := r.Change.CheckHarm(r.before.Values, s.Cluster.Members, stored.Reports); err != nil {

@@ -30,6 +30,7 @@ type Plan struct {
 	Changes    []Difference            `json:"changes"`
 	LocalLines []clusterconf.LocalLine `json:"local_lines"`
 	Notes      []string                `json:"notes"`
+	Warnings   []Warning               `json:"warnings"`
 }
 
 // Difference is the change of one setting. A null value is not set.
@@ -109,7 +110,7 @@ func (p Plan) text() string {
 			}
 		}
 	}
-	return format.PrintableLines(b.String() + strings.Join(p.Notes, "\n"))
+	return format.PrintableLines(b.String() + warningsText(p.Warnings) + strings.Join(p.Notes, "\n"))
 }
 
 func describe(name clusterconf.Name, value *string) string {

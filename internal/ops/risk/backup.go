@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 
@@ -51,6 +52,50 @@ func stoppedFrequent(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool { return f.Backup.Hosts[m.ID].Frequent.Stopped && f.Status.Takes(m) })
 	return aboutMembers(members, FrequentStopped, Soon, "the frequent snapshots have stopped on "+joinNames(members),
 		"To see why, run on that host: systemctl status elastic-etcd-frequent.timer elastic-etcd-frequent.service; elastic-etcd snapshot save --frequent")
+}
+
+// snapshotInterval returns the time between a host's frequent snapshots, or 0 if it is not known to save any.
+func (f Facts) snapshotInterval(m joiner.Member) time.Duration {
+	schedule, isOn, _ := ring.ParseSchedule(f.setting(m, clusterconf.SnapshotEvery).Value)
+	if !isOn {
+		return 0
+	}
+	return schedule.Interval(m.Details.DBSize)
+}
+
+// budgetTooSmall is only advice, because the snapshots are compressed. shrunkWindow reports the actual loss.
+func budgetTooSmall(f Facts) []Risk {
+	var members []incident.Member
+	var sizes string
+	for _, m := range f.Status.Cluster.Members {
+		budget, err := ring.ParseBudget(f.setting(m, clusterconf.SnapshotBudget).Value)
+		isTooSmall := err == nil && budget < m.Details.DBSize
+		if isTooSmall && f.snapshotInterval(m) > 0 {
+			members = append(members, incidentMember(m))
+			sizes = fmt.Sprintf("%s, for a database of %s", format.Bytes(budget), format.Bytes(m.Details.DBSize))
+		}
+	}
+
+	return aboutMembers(members, BudgetTooSmall, Advice,
+		fmt.Sprintf("the snapshot budget on %s is too small for one uncompressed snapshot (%s), so only the newest frequent snapshots may be kept",
+			joinNames(members), sizes),
+		"Set ELASTIC_ETCD_SNAPSHOT_BUDGET to many times the size of the database.")
+}
+
+// retentionTooShort is only advice, because gapsInWindow reports the actual loss.
+func retentionTooShort(f Facts) []Risk {
+	members := f.membersWhere(func(m joiner.Member) bool {
+		v := f.setting(m, clusterconf.CompactionRetention)
+		retention, err := time.ParseDuration(v.Value)
+		if err != nil {
+			retention, _ = time.ParseDuration(v.Value + "h")
+		}
+		isPeriodic := retention > 0 && f.setting(m, clusterconf.CompactionMode).Value == "periodic"
+		return isPeriodic && retention < f.snapshotInterval(m)
+	})
+	return aboutMembers(members, RetentionTooShort, Advice,
+		"etcd on "+joinNames(members)+" may compact revisions before a frequent snapshot has them, which leaves gaps in the restore window",
+		"Keep ETCD_AUTO_COMPACTION_RETENTION longer than ELASTIC_ETCD_SNAPSHOT_EVERY.")
 }
 
 func (f Facts) windowOf(m joiner.Member) ring.Window { return f.Backup.WindowIn(f.Backup.Hosts[m.ID]) }

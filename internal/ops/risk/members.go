@@ -75,13 +75,15 @@ func hashesDiffer(f Facts) []Risk {
 		"Replace that member, starting with elastic-etcd leave on its host."+again)
 }
 
+const nearQuotaPercent = 80
+
 func nearQuota(f Facts) (all []Risk) {
 	if slices.Contains(f.Status.Alarms(), joiner.AlarmNoSpace) {
 		return nil
 	}
 	for _, m := range f.Status.Cluster.Members {
 		percent, known := m.Details.QuotaPercent()
-		if !known || percent < 80 {
+		if !known || percent < nearQuotaPercent {
 			continue
 		}
 		urgency := Soon
@@ -111,11 +113,23 @@ func neverCompacts(f Facts) []Risk {
 		urgency = Soon
 	}
 	remedy := "In etcd's settings on each host, set auto-compaction-mode to periodic and auto-compaction-retention to 1h. " + f.restartEachAdvice()
-	if f.canConfigure() {
+	if f.canConfigureOn(members, clusterconf.CompactionRetention) {
 		remedy = "Run: " + clusterconf.Values{clusterconf.CompactionMode: "periodic", clusterconf.CompactionRetention: "1h"}.SetCommand()
 	}
 	return aboutMembers(members, NeverCompacts, urgency, "etcd on "+joinNames(members)+" never compacts its history. "+
 		"Unless a client does that, old revisions will fill the quota, and the cluster will then accept no writes", remedy)
+}
+
+// retentionTooLong reports a number of hours that was probably meant as a number of revisions.
+func retentionTooLong(f Facts) []Risk {
+	const suspicious = 1000
+	members := f.membersWhere(func(m joiner.Member) bool {
+		return f.setting(m, clusterconf.CompactionMode).Value == "periodic" && f.setting(m, clusterconf.CompactionRetention).Number() >= suspicious
+	})
+	return aboutMembers(members, RetentionTooLong, Advice,
+		fmt.Sprintf("etcd on %s keeps %d hours of history or more, which may fill the quota, because a periodic retention without a unit counts hours",
+			joinNames(members), suspicious),
+		"Give ETCD_AUTO_COMPACTION_RETENTION a unit, as in 1h, or set it together with ETCD_AUTO_COMPACTION_MODE=revision.")
 }
 
 func authOff(f Facts) []Risk {

@@ -171,10 +171,7 @@ func patroniTooOld(f Facts) (risks []Risk) {
 // patroniRetryTimeout reports a retry_timeout that one etcd election can use up. Followers wait for one to two election
 // timeouts before they elect a new leader.
 func patroniRetryTimeout(f Facts) []Risk {
-	var timeout time.Duration
-	for _, m := range f.Status.Cluster.Members {
-		timeout = max(timeout, f.hostInfoOf(m.ID).ElectionTimeout())
-	}
+	timeout := f.longestElectionTimeout()
 	retry := (3*timeout + time.Second - 1).Truncate(time.Second)
 	return perPatroni(f.runningPatroni(), PatroniRetryTimeout, Soon, func(c patroni.Cluster) string {
 		if f.Status.Voters < 2 || c.Failsafe || 2*timeout < c.Timeouts.Retry {

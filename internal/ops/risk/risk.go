@@ -3,6 +3,7 @@
 // faults are the subject of package incident.
 //
 // Gather reads the facts from the cluster and from this host. Find applies the rules to them, and is a pure function.
+// AddedBy applies the same rules to a change of the settings, before it is made.
 package risk
 
 import (
@@ -44,6 +45,7 @@ const (
 	CertificateEnds   Code = "certificate-ends"
 	ClientExpired     Code = "client-expired"
 	NeverCompacts     Code = "never-compacts"
+	RetentionTooLong  Code = "retention-too-long"
 	EvenSize          Code = "even-size"
 	SingleVoter       Code = "single-voter"
 	AuthOff           Code = "auth-off"
@@ -54,6 +56,7 @@ const (
 	ClocksApart       Code = "clocks-apart"
 	TimeoutsTooShort  Code = "timeouts-too-short"
 	TimeoutsDiffer    Code = "timeouts-differ"
+	LeasesLengthened  Code = "leases-lengthened"
 	SettingsDiffer    Code = "settings-differ"
 	SecretsDiffer     Code = "secrets-differ"
 	UnitDisabled      Code = "unit-disabled"
@@ -65,6 +68,8 @@ const (
 	BackupUnreadable  Code = "backup-unreadable"
 	BackupSettingLost Code = "backup-setting-lost"
 	FrequentStopped   Code = "frequent-snapshots-stopped"
+	BudgetTooSmall    Code = "snapshot-budget-too-small"
+	RetentionTooShort Code = "retention-too-short"
 	WindowShrunk      Code = "restore-window-shrunk"
 	WindowHasGaps     Code = "restore-window-gaps"
 	PlainSnapshots    Code = "unencrypted-snapshots"
@@ -112,6 +117,7 @@ var rules = []func(Facts) []Risk{
 	hashesDiffer,
 	nearQuota,
 	neverCompacts,
+	retentionTooLong,
 	diskNearlyFull,
 	leftArchives,
 	certificates,
@@ -123,6 +129,7 @@ var rules = []func(Facts) []Risk{
 	clocksApart,
 	timeoutsTooShort,
 	timeoutsDiffer,
+	leasesLengthened,
 	secretsDiffer,
 	settingsDiffer,
 	stopsWithEtcd,
@@ -136,6 +143,8 @@ var rules = []func(Facts) []Risk{
 	timers,
 	oldBackup,
 	stoppedFrequent,
+	budgetTooSmall,
+	retentionTooShort,
 	shrunkWindow,
 	gapsInWindow,
 	plainSnapshots,

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -20,6 +21,7 @@ import (
 type SettingsFacts struct {
 	IsKnown       bool
 	Record        clusterconf.Record
+	Reports       map[joiner.ID]clusterconf.Report
 	Disagreements []clusterconf.Disagreement
 	// AllReport means that every member's host takes the cluster's settings.
 	AllReport bool
@@ -37,14 +39,30 @@ func ReadSettings(ctx context.Context, h *host.Host, s joiner.Status) (f Setting
 	if err != nil {
 		return f
 	}
-	f.Record = stored.Newest.Record
-	f.Disagreements = clusterconf.Disagreements(f.Record, s.Cluster.Members, stored.Reports)
-	f.AllReport = len(stored.Reports) == len(s.Cluster.Members)
+	f = NewSettingsFacts(stored.Newest.Record, s.Cluster.Members, stored.Reports)
 	if h.Settings.SecretMode == settings.SecretSigns {
 		f.OtherSecrets = stored.OtherSecrets
 	}
-	f.IsKnown = true
 	return f
+}
+
+// NewSettingsFacts compares the members' reports.
+func NewSettingsFacts(record clusterconf.Record, members []joiner.Member, reports map[joiner.ID]clusterconf.Report) SettingsFacts {
+	return SettingsFacts{
+		IsKnown:       true,
+		Record:        record,
+		Reports:       reports,
+		Disagreements: clusterconf.Disagreements(record, members, reports),
+		AllReport:     len(reports) == len(members),
+	}
+}
+
+// setting returns the value on a member's host, or the zero value if that host has not reported.
+func (f Facts) setting(m joiner.Member, name clusterconf.Name) clusterconf.HostValue {
+	if r, hasReported := f.Settings.Reports[m.ID]; hasReported {
+		return r.Of(name)
+	}
+	return clusterconf.HostValue{}
 }
 
 // OfSecrets returns the risk that other hosts have a different secret than this one.
@@ -64,6 +82,12 @@ func secretsDiffer(f Facts) []Risk {
 
 // canConfigure reports whether config set would work. It cannot write while an alarm is raised.
 func (f Facts) canConfigure() bool { return f.Settings.AllReport && len(f.Status.Alarms()) == 0 }
+
+// canConfigureOn reports whether config set would change a setting on all of these members.
+func (f Facts) canConfigureOn(members []incident.Member, name clusterconf.Name) bool {
+	overrides := func(m incident.Member) bool { return f.Settings.Reports[m.ID].Of(name).Source == clusterconf.FromHost }
+	return f.canConfigure() && !slices.ContainsFunc(members, overrides)
+}
 
 // setAdvice returns how to set variables whose values the operator has to choose.
 func (f Facts) setAdvice(where, variables string) string {
@@ -107,14 +131,19 @@ func RemedyOf(s joiner.Status, d clusterconf.Disagreement) (steps Remedy) {
 }
 
 // settingsDiffer leaves a disagreement to the rule that has a code of its own for it, if that rule reports it.
+//
+// A difference is only advice without evidence of harm. Limits on requests and logins matter only to a client that reaches
+// them, and a host may have a bucket, a key or a name of its own. neverCompacts, lostUpload and lostEncryption report the
+// differences in compaction and backups that do harm.
 func settingsDiffer(f Facts) (all []Risk) {
 	for _, d := range f.Settings.Disagreements {
-		code, urgency := SettingsDiffer, Soon
+		code, urgency := SettingsDiffer, Advice
 		switch d.Names[0] {
 		case clusterconf.HeartbeatInterval, clusterconf.ElectionTimeout:
 			code = TimeoutsDiffer
-		case clusterconf.Bucket, clusterconf.CertNames: // one host may upload for all, or have a name of its own
-			urgency = Advice
+			urgency = soonIf(f.reportedTimeoutsClash())
+		case clusterconf.Quota:
+			urgency = soonIf(f.isNearReportedQuota())
 		}
 		isLostBucket := d.Names[0] == clusterconf.Bucket && len(lostUpload(f)) > 0
 		isLostRecipient := d.Names[0] == clusterconf.Recipient && len(lostEncryption(f)) > 0
@@ -125,4 +154,21 @@ func settingsDiffer(f Facts) (all []Risk) {
 		all = append(all, Risk{code, urgency, members, "the hosts differ in their settings: " + d.Text, RemedyOf(f.Status, d)})
 	}
 	return all
+}
+
+func (f Facts) reportedTimeoutsClash() bool {
+	var heartbeats, elections []uint32
+	for _, r := range f.Settings.Reports {
+		heartbeats = append(heartbeats, uint32(r.Of(clusterconf.HeartbeatInterval).Number()))
+		elections = append(elections, uint32(r.Of(clusterconf.ElectionTimeout).Number()))
+	}
+	return timeoutsClash(heartbeats, elections)
+}
+
+// isNearReportedQuota differs from nearQuota in that it uses the quota of each member's next start.
+func (f Facts) isNearReportedQuota() bool {
+	return slices.ContainsFunc(f.Status.Cluster.Members, func(m joiner.Member) bool {
+		quota := f.setting(m, clusterconf.Quota).Number()
+		return quota > 0 && m.Details.DBSize >= quota/100*nearQuotaPercent
+	})
 }

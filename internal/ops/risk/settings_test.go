@@ -16,7 +16,7 @@ import (
 func withOwnValue(f *Facts, cluster clusterconf.Values, name clusterconf.Name, value string) {
 	own := map[clusterconf.Name]clusterconf.HostValue{name: {Value: value, Source: clusterconf.FromHost, Place: "/etc/default/etcd:7"}}
 	reports := map[joiner.ID]clusterconf.Report{1: {}, 2: {Settings: own}, 3: {}}
-	f.Settings = SettingsFacts{AllReport: true, Disagreements: clusterconf.Disagreements(clusterconf.Record{Values: cluster}, f.Status.Cluster.Members, reports)}
+	f.Settings = NewSettingsFacts(clusterconf.Record{Values: cluster}, f.Status.Cluster.Members, reports)
 }
 
 func TestSettingsRisks(t *testing.T) {
@@ -26,20 +26,29 @@ func TestSettingsRisks(t *testing.T) {
 	}{
 		"another secret": {func(f *Facts) { f.Settings.OtherSecrets = map[joiner.ID][]string{2: {"766a9199"}} }, "secrets-differ soon", "Copy /etc/elastic-etcd/secret"},
 		"a quota": {func(f *Facts) { withOwnValue(f, nil, clusterconf.Quota, "8000000000") },
-			"settings-differ soon", "Run: elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=8000000000"},
+			"settings-differ advice", "Run: elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=8000000000"},
 		"an override": {func(f *Facts) {
 			withOwnValue(f, clusterconf.Values{clusterconf.Quota: "2147483648"}, clusterconf.Quota, "8000000000")
-		}, "settings-differ soon",
+		}, "settings-differ advice",
 			`On the host of "n2", remove its own ETCD_QUOTA_BACKEND_BYTES from /etc/default/etcd:7 - Then run there: elastic-etcd restart --if-changed`},
+		"a quota that the next start would nearly reach": {func(f *Facts) { withOwnValue(f, nil, clusterconf.Quota, "110") }, "settings-differ soon", "config set"},
+		"heartbeats too rare for the others":             {func(f *Facts) { withOwnValue(f, nil, clusterconf.HeartbeatInterval, "500") }, "timeouts-differ soon", ""},
+		"a retention":                                    {func(f *Facts) { withOwnValue(f, nil, clusterconf.CompactionRetention, "2h") }, "settings-differ advice", "config set"},
+		"a limit":                                        {func(f *Facts) { withOwnValue(f, nil, clusterconf.MaxRequest, "2000000") }, "settings-differ advice", "config set"},
+		"a limit that config set rejects":                {func(f *Facts) { withOwnValue(f, nil, clusterconf.MaxRequest, "1000000000") }, "settings-differ advice", "config show"},
+		"a host's own line prevents compaction": {func(f *Facts) {
+			withOwnValue(f, nil, clusterconf.CompactionRetention, "0")
+			changeInfo(f, func(i *hostinfo.Info) { i.NeverCompacts = true }, 2)
+		}, "never-compacts advice", "In etcd's settings"},
 		"a name": {func(f *Facts) { withOwnValue(f, nil, clusterconf.CertNames, "n2.example.com") }, "settings-differ advice", "config set"},
 		"under the alarm": {func(f *Facts) {
 			withOwnValue(f, nil, clusterconf.Quota, "8000000000")
 			f.Status.Cluster.Alarms = []string{joiner.AlarmNoSpace}
-		}, "alarm now, settings-differ soon", "maintain --nospace - Run: elastic-etcd config set"},
+		}, "alarm now, settings-differ advice", "maintain --nospace - Run: elastic-etcd config set"},
 		"timeouts only once": {func(f *Facts) {
 			withOwnValue(f, nil, clusterconf.ElectionTimeout, "5000")
 			changeInfo(f, func(i *hostinfo.Info) { i.ElectionMillis = 5000 }, 2)
-		}, "timeouts-differ soon", "config set ETCD_ELECTION_TIMEOUT=5000 ETCD_HEARTBEAT_INTERVAL=100"},
+		}, "timeouts-differ advice", "config set ETCD_ELECTION_TIMEOUT=5000 ETCD_HEARTBEAT_INTERVAL=100"},
 		"a recipient only once": {func(f *Facts) {
 			withOwnValue(f, nil, clusterconf.Recipient, "age1a")
 			f.Backup = catalog.BackupFacts{History: catalog.BackupHistory{Encrypted: true}, Hosts: map[joiner.ID]catalog.BackupReport{1: {Scheduled: true}}}

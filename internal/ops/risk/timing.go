@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -151,9 +152,39 @@ func timeoutsDiffer(f Facts) []Risk {
 	}
 	heartbeat, election := int64(slices.Max(heartbeats)), int64(slices.Max(elections))
 	heartbeat = cmp.Or(heartbeat, election/10)
-	return aboutMembers(members, TimeoutsDiffer, Soon,
-		"the members have different heartbeat intervals or election timeouts, which causes unnecessary elections: "+strings.Join(texts, ", "),
+	return aboutMembers(members, TimeoutsDiffer, soonIf(timeoutsClash(heartbeats, elections)),
+		"the members have different heartbeat intervals or election timeouts, which can cause unnecessary elections: "+strings.Join(texts, ", "),
 		f.timeoutsAdvice(heartbeat, max(election, 5*heartbeat))) // etcd requires at least five heartbeat intervals
+}
+
+// timeoutsClash applies etcd's minimum of five heartbeats per election timeout across the members, since any may lead. Other
+// differences are harmless, such as a longer election timeout that keeps a member from leading. Zero is unknown.
+func timeoutsClash(heartbeats, elections []uint32) bool {
+	return slices.ContainsFunc(elections, func(election uint32) bool { return election > 0 && election/5 < slices.Max(heartbeats) })
+}
+
+func (f Facts) longestElectionTimeout() (longest time.Duration) {
+	for _, m := range f.Status.Cluster.Members {
+		longest = max(longest, f.hostInfoOf(m.ID).ElectionTimeout())
+	}
+	return longest
+}
+
+// leasesLengthened reports that etcd silently raises the TTL of ordinary leases to its minimum of 1.5 election timeouts.
+func leasesLengthened(f Facts) []Risk {
+	const ordinaryTTL = 10 * time.Second
+	timeout := f.longestElectionTimeout()
+	minTTL := (timeout*3/2 + time.Second - 1).Truncate(time.Second)
+	if minTTL <= ordinaryTTL {
+		return nil
+	}
+
+	text := fmt.Sprintf("with an election timeout of %s, etcd lengthens every lease to at least %s, so a dead client keeps its locks for that long",
+		timeout, minTTL)
+	if slices.ContainsFunc(f.runningPatroni(), func(c patroni.Cluster) bool { return c.Timeouts.TTL < minTTL }) {
+		text += ". That exceeds Patroni's ttl, and delays its failover"
+	}
+	return aboutCluster(LeasesLengthened, Advice, text, "Keep ETCD_ELECTION_TIMEOUT below two thirds of the shortest TTL that your clients use.")
 }
 
 func knownValuesDiffer(values []uint32) bool {

@@ -27,6 +27,80 @@ func (c Change) Apply(before Values) Values {
 	return after
 }
 
+// Has reports whether the change sets or unsets a setting.
+func (c Change) Has(name Name) bool {
+	_, has := c[name]
+	return has
+}
+
+// ReportAfter returns what a host will report once it has the change. A report does not show a line of setup that has
+// yielded to the cluster, so the caller passes those as ofSetup.
+func (c Change) ReportAfter(r Report, ofSetup Values) Report {
+	inherited := Values{}
+	for name, v := range r.Settings {
+		if v.Source == FromMembers {
+			inherited[name] = v.Value
+		}
+	}
+	stillInherited := Inheritance{Values: inherited}.Below(Values(c)).Values
+
+	after := map[Name]HostValue{}
+	maps.Copy(after, r.Settings)
+	for _, s := range Settings {
+		source := r.Of(s.Name).Source
+		losesValue := (source == FromCluster && c.Has(s.Name)) || (source == FromMembers && stillInherited[s.Name] == "")
+		switch {
+		case c[s.Name] != "" && source != FromHost:
+			after[s.Name] = HostValue{Value: c[s.Name], Source: FromCluster}
+		case losesValue && ofSetup[s.Name] != "":
+			after[s.Name] = HostValue{Value: ofSetup[s.Name], Source: FromSetup}
+		case losesValue:
+			delete(after, s.Name)
+		}
+	}
+
+	r.Settings = after
+	return r
+}
+
+// Check returns an error if the change is incomplete, or if its values are not allowed. A limit that is newer than a stored
+// value applies only when that value changes.
+func (c Change) Check(before Values, reports map[joiner.ID]Report) error {
+	if size := number(c[MaxRequest]); size > largestRequest && c[MaxRequest] != before[MaxRequest] {
+		return fmt.Errorf("%s cannot be %s, because a member accepts no message above 512 MiB from its peers: use at most %s",
+			MaxRequest, format.Bytes(size), format.Bytes(largestRequest))
+	}
+	if err := c.Apply(before).Check(); err != nil {
+		return err
+	}
+	return c.checkRetentionUnit(before, reports)
+}
+
+// checkRetentionUnit keeps 10000 revisions from turning into 10000 hours, and one hour into one revision. etcd takes the
+// unit of a bare number from the mode.
+func (c Change) checkRetentionUnit(before Values, reports map[joiner.ID]Report) error {
+	after := c.Apply(before)
+	retention := number(after[CompactionRetention])
+	namesOnlyOne := c.Has(CompactionMode) != c.Has(CompactionRetention)
+	if retention == 0 || !namesOnlyOne {
+		return nil
+	}
+
+	from := before.orDefault(CompactionMode)
+	for _, r := range reports { // a host drops an inherited mode together with the inherited retention
+		if v := r.Of(CompactionMode); v.Source == FromMembers && v.Value == "revision" {
+			from = v.Value
+		}
+	}
+
+	units := map[string]string{"periodic": "hours", "revision": "revisions"}
+	if to := after.orDefault(CompactionMode); to != from {
+		return fmt.Errorf("%s=%d would count %s instead of %s, because %s would become %s: set or unset both in one command",
+			CompactionRetention, retention, units[to], units[from], CompactionMode, to)
+	}
+	return nil
+}
+
 // LocalLine is a line on one host that sets what the change sets too.
 type LocalLine struct {
 	Member joiner.ID `json:"id"`

@@ -104,7 +104,7 @@ func compare(names []Name, cluster Values, hosts []reportingHost) Disagreement {
 
 	d.Text = strings.Join(texts, "; ")
 	helps := slices.ContainsFunc(d.Names, func(name Name) bool { return d.Set[name] != "" })
-	if !helps || Change(d.Set).Apply(cluster).Check() != nil {
+	if !helps || Change(d.Set).Check(cluster, nil) != nil {
 		d.Set = nil
 	}
 	return d

@@ -29,9 +29,11 @@ const (
 	CompactionRetention Name = "ETCD_AUTO_COMPACTION_RETENTION"
 	HeartbeatInterval   Name = "ETCD_HEARTBEAT_INTERVAL"
 	ElectionTimeout     Name = "ETCD_ELECTION_TIMEOUT"
+	MaxRequest          Name = "ETCD_MAX_REQUEST_BYTES"
 	Recipient           Name = "ELASTIC_ETCD_SNAPSHOT_RECIPIENT"
 	Bucket              Name = "ELASTIC_ETCD_SNAPSHOT_BUCKET"
 	SnapshotEvery       Name = "ELASTIC_ETCD_SNAPSHOT_EVERY"
+	SnapshotBudget      Name = "ELASTIC_ETCD_SNAPSHOT_BUDGET"
 	DeadAfter           Name = "ELASTIC_ETCD_DEAD_AFTER"
 	Timeout             Name = "ELASTIC_ETCD_TIMEOUT"
 	CertNames           Name = "ELASTIC_ETCD_CERT_NAMES"
@@ -54,10 +56,13 @@ type Setting struct {
 	Usage string
 	// Default is the value of a host that sets none, in the form that Parse returns, or "" if that depends on the version.
 	Default string
-	// MustAgree is set if hosts with different values cause trouble.
+	// MustAgree is set if hosts with different values can cause trouble. Package risk decides how urgent that is.
 	MustAgree bool
 	parse     parser
 }
+
+// largestRequest leaves room for the rest of a raft message, of which a member accepts 512 MiB from its peers.
+const largestRequest = 535e6 // bytes
 
 // Settings is the list of all settings. It has no path, program, URL of a member or name, so whoever can sign a record still
 // cannot run code on the hosts. The lower limits keep a value from blocking the requests that would take it back. Every
@@ -70,7 +75,8 @@ var Settings = []Setting{
 		parse: ticks(time.Millisecond, 10, 10_000)},
 	{Name: ElectionTimeout, Usage: "time without a heartbeat before an election, such as 2.5s", Default: "1000", MustAgree: true,
 		parse: ticks(time.Millisecond, 100, 50_000)},
-	{Name: "ETCD_MAX_REQUEST_BYTES", Usage: "size of the largest request", Default: "1572864", MustAgree: true, parse: size(1e6, 1e9)},
+	{Name: MaxRequest, Usage: "size of the largest request", Default: "1572864", MustAgree: true,
+		parse: orFormerly(size(1e6, largestRequest), size(1e6, 1e9))},
 	{Name: "ETCD_MAX_TXN_OPS", Usage: "most operations in one transaction", Default: "128", MustAgree: true, parse: count(128, 1e6)},
 	{Name: "ETCD_AUTH_TOKEN_TTL", Usage: "how long an unused login stays valid", Default: "300", MustAgree: true, parse: ticks(time.Second, 30, 1e8)},
 	{Name: "ETCD_SNAPSHOT_COUNT", Usage: "raft entries between two raft snapshots", parse: count(100, 1e7)},
@@ -81,7 +87,7 @@ var Settings = []Setting{
 	{Name: Recipient, Usage: "age public keys that snapshots are encrypted to", MustAgree: true, parse: recipients},
 	{Name: Bucket, Usage: "s3:// URL that snapshots are uploaded to, or no", MustAgree: true, parse: bucketURL},
 	{Name: SnapshotEvery, Usage: "interval of frequent snapshots, auto or off", Default: "off", parse: schedule},
-	{Name: "ELASTIC_ETCD_SNAPSHOT_BUDGET", Usage: "space for frequent snapshots", Default: "4GB", parse: budget},
+	{Name: SnapshotBudget, Usage: "space for frequent snapshots", Default: "4GB", parse: budget},
 	{Name: "ELASTIC_ETCD_SNAPSHOT_KEEP", Usage: "number of daily snapshots to keep on a host", Default: "7", parse: count(1, 1e4)},
 	{Name: "ELASTIC_ETCD_DEFRAG", Usage: "auto or no", Default: "auto", parse: oneOf("auto", "no")},
 	{Name: "ELASTIC_ETCD_DEFRAG_HOURS", Usage: "daily window for defragmentation, such as 22:30-04:00", parse: hours},

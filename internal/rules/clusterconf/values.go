@@ -67,6 +67,9 @@ func number(text string) int64 {
 	return n
 }
 
+// Number returns the value as etcd reads a number, or 0 if it is none.
+func (v HostValue) Number() int64 { return number(v.Value) }
+
 // maxText keeps a record, and a request that contains its values, below the limit for a signed value.
 const maxText = 6 << 10 // bytes
 

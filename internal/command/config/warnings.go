@@ -1,0 +1,59 @@
+package config
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Warning is a risk that doctor would report after the change.
+type Warning struct {
+	Code    risk.Code    `json:"code"`
+	Urgency risk.Urgency `json:"urgency"`
+	Text    string       `json:"text"`
+	Hint    string       `json:"hint"`
+}
+
+// gatherFacts runs once, before the trial starts, whose load would distort the round trips.
+func (r *Run) gatherFacts(ctx context.Context) {
+	r.facts = risk.Facts{Status: r.session.Status()}
+	if r.Gather != nil {
+		r.facts = r.Gather(ctx, r.Host, r.session.Status())
+	}
+}
+
+// warnings returns the risks that the change adds.
+func (r *Run) warnings(stored confstore.Contents) []Warning {
+	f := r.facts
+	f.Settings = risk.NewSettingsFacts(r.before, f.Status.Cluster.Members, stored.Reports)
+
+	all := []Warning{}
+	for _, added := range risk.AddedBy(f, r.Change, r.valuesOfSetup()) {
+		all = append(all, Warning{Code: added.Code, Urgency: added.Urgency, Text: added.Text, Hint: added.Remedy.String()})
+	}
+	return all
+}
+
+// valuesOfSetup returns the values to which the hosts return after config unset. It assumes that they were set up like this
+// one. Another machine can only tell that a secret which issues certificates usually comes from setup.
+func (r *Run) valuesOfSetup() clusterconf.Values {
+	seemsSetUp := r.Options.Outsider != "" && r.Host.Settings.IssuesCertificates()
+	if r.HasAutoCompaction || seemsSetUp {
+		return clusterconf.Values{clusterconf.CompactionRetention: conffile.SetupCompaction}
+	}
+	return nil
+}
+
+func warningsText(warnings []Warning) string {
+	var b strings.Builder
+	for _, w := range warnings {
+		fmt.Fprintf(&b, "warning: after this change, %s\n  %s\n", format.Printable(w.Text), format.Printable(w.Hint))
+	}
+	return b.String()
+}
