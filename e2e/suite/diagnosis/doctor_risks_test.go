@@ -36,7 +36,7 @@ func TestDoctorRisks(t *testing.T) {
 	s.Lab.WaitHealthy(3, hosts...)
 	maintain(odd)
 	all := fmt.Sprint([]string{hosts[0].Name, hosts[1].Name, hosts[2].Name})
-	s.WantRisks(asked, "timeouts-differ advice "+all)
+	s.WantRisks(asked, "timeouts-differ soon "+all)
 
 	hosts[1].Freeze()
 	odd.Kill()

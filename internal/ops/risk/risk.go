@@ -46,6 +46,7 @@ const (
 	ClientExpired     Code = "client-expired"
 	NeverCompacts     Code = "never-compacts"
 	RetentionTooLong  Code = "retention-too-long"
+	RequestLimitHigh  Code = "request-limit-too-high"
 	EvenSize          Code = "even-size"
 	SingleVoter       Code = "single-voter"
 	AuthOff           Code = "auth-off"
@@ -118,6 +119,7 @@ var rules = []func(Facts) []Risk{
 	nearQuota,
 	neverCompacts,
 	retentionTooLong,
+	requestLimitTooHigh,
 	diskNearlyFull,
 	leftArchives,
 	certificates,

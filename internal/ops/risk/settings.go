@@ -172,3 +172,12 @@ func (f Facts) isNearReportedQuota() bool {
 		return quota > 0 && m.Details.DBSize >= quota/100*nearQuotaPercent
 	})
 }
+
+func requestLimitTooHigh(f Facts) []Risk {
+	const largest = 535e6 // bytes; it leaves room for the rest of a raft message
+	members := f.membersWhere(func(m joiner.Member) bool { return f.setting(m, clusterconf.MaxRequest).Number() > largest })
+
+	return aboutMembers(members, RequestLimitHigh, Advice,
+		"etcd on "+joinNames(members)+" accepts requests that it cannot replicate, because a member rejects a message above 512 MiB from its peers",
+		"Keep "+string(clusterconf.MaxRequest)+" at 535 MB or less.")
+}

@@ -35,7 +35,6 @@ func TestSettingsRisks(t *testing.T) {
 		"heartbeats too rare for the others":             {func(f *Facts) { withOwnValue(f, nil, clusterconf.HeartbeatInterval, "500") }, "timeouts-differ soon", ""},
 		"a retention":                                    {func(f *Facts) { withOwnValue(f, nil, clusterconf.CompactionRetention, "2h") }, "settings-differ advice", "config set"},
 		"a limit":                                        {func(f *Facts) { withOwnValue(f, nil, clusterconf.MaxRequest, "2000000") }, "settings-differ advice", "config set"},
-		"a limit that config set rejects":                {func(f *Facts) { withOwnValue(f, nil, clusterconf.MaxRequest, "1000000000") }, "settings-differ advice", "config show"},
 		"a host's own line prevents compaction": {func(f *Facts) {
 			withOwnValue(f, nil, clusterconf.CompactionRetention, "0")
 			changeInfo(f, func(i *hostinfo.Info) { i.NeverCompacts = true }, 2)

@@ -152,8 +152,8 @@ func timeoutsDiffer(f Facts) []Risk {
 	}
 	heartbeat, election := int64(slices.Max(heartbeats)), int64(slices.Max(elections))
 	heartbeat = cmp.Or(heartbeat, election/10)
-	return aboutMembers(members, TimeoutsDiffer, soonIf(timeoutsClash(heartbeats, elections)),
-		"the members have different heartbeat intervals or election timeouts, which can cause unnecessary elections: "+strings.Join(texts, ", "),
+	return aboutMembers(members, TimeoutsDiffer, Soon,
+		"the members have different heartbeat intervals or election timeouts, which causes unnecessary elections: "+strings.Join(texts, ", "),
 		f.timeoutsAdvice(heartbeat, max(election, 5*heartbeat))) // etcd requires at least five heartbeat intervals
 }
 

@@ -63,13 +63,8 @@ func (c Change) ReportAfter(r Report, ofSetup Values) Report {
 	return r
 }
 
-// Check returns an error if the change is incomplete, or if its values are not allowed. A limit that is newer than a stored
-// value applies only when that value changes.
+// Check returns an error if the change is incomplete, or if its values are not allowed.
 func (c Change) Check(before Values, reports map[joiner.ID]Report) error {
-	if size := number(c[MaxRequest]); size > largestRequest && c[MaxRequest] != before[MaxRequest] {
-		return fmt.Errorf("%s cannot be %s, because a member accepts no message above 512 MiB from its peers: use at most %s",
-			MaxRequest, format.Bytes(size), format.Bytes(largestRequest))
-	}
 	if err := c.Apply(before).Check(); err != nil {
 		return err
 	}

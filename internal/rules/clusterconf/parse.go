@@ -18,16 +18,6 @@ import (
 // A parser returns the canonical form of a value, which it must accept too. Its error says what is allowed.
 type parser func(text string) (string, error)
 
-// orFormerly also accepts what an earlier release may have stored, but does not offer it. Change.Check rejects it as a new value.
-func orFormerly(current, former parser) parser {
-	return func(text string) (string, error) {
-		if value, err := former(text); err == nil {
-			return value, nil
-		}
-		return current(text)
-	}
-}
-
 func oneOf(words ...string) parser {
 	return func(text string) (string, error) {
 		if word := strings.ToLower(text); slices.Contains(words, word) {

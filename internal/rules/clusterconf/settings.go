@@ -61,9 +61,6 @@ type Setting struct {
 	parse     parser
 }
 
-// largestRequest leaves room for the rest of a raft message, of which a member accepts 512 MiB from its peers.
-const largestRequest = 535e6 // bytes
-
 // Settings is the list of all settings. It has no path, program, URL of a member or name, so whoever can sign a record still
 // cannot run code on the hosts. The lower limits keep a value from blocking the requests that would take it back. Every
 // version of etcd from 3.4 on knows these flags.
@@ -75,8 +72,7 @@ var Settings = []Setting{
 		parse: ticks(time.Millisecond, 10, 10_000)},
 	{Name: ElectionTimeout, Usage: "time without a heartbeat before an election, such as 2.5s", Default: "1000", MustAgree: true,
 		parse: ticks(time.Millisecond, 100, 50_000)},
-	{Name: MaxRequest, Usage: "size of the largest request", Default: "1572864", MustAgree: true,
-		parse: orFormerly(size(1e6, largestRequest), size(1e6, 1e9))},
+	{Name: MaxRequest, Usage: "size of the largest request", Default: "1572864", MustAgree: true, parse: size(1e6, 1e9)},
 	{Name: "ETCD_MAX_TXN_OPS", Usage: "most operations in one transaction", Default: "128", MustAgree: true, parse: count(128, 1e6)},
 	{Name: "ETCD_AUTH_TOKEN_TTL", Usage: "how long an unused login stays valid", Default: "300", MustAgree: true, parse: ticks(time.Second, 30, 1e8)},
 	{Name: "ETCD_SNAPSHOT_COUNT", Usage: "raft entries between two raft snapshots", parse: count(100, 1e7)},

@@ -169,28 +169,19 @@ func TestLocalLines(t *testing.T) {
 func TestChangeCheck(t *testing.T) {
 	revisions := Values{CompactionMode: "revision", CompactionRetention: "10000"}
 	inherited := map[joiner.ID]Report{1: {Settings: map[Name]HostValue{CompactionMode: {Value: "revision", Source: FromMembers}}}}
-	huge := Values{MaxRequest: "1000000000"}
 	for name, c := range map[string]struct {
 		before  Values
 		change  Change
 		reports map[joiner.ID]Report
 		want    string
 	}{
-		"only the mode":        {revisions, Change{CompactionMode: "periodic"}, nil, "hours instead of revisions"},
-		"the mode is unset":    {revisions, Change{CompactionMode: ""}, nil, "hours instead of revisions"},
-		"an hour":              {Values{CompactionRetention: "1"}, Change{CompactionMode: "revision"}, nil, "revisions instead of hours"},
-		"an inherited mode":    {nil, Change{CompactionRetention: "500"}, inherited, "hours instead of revisions"},
-		"both":                 {revisions, Change{CompactionMode: "periodic", CompactionRetention: "2"}, nil, ""},
-		"only the retention":   {revisions, Change{CompactionRetention: "500"}, nil, ""},
-		"a huge request":       {nil, Change{MaxRequest: "536870912"}, nil, "512 MiB"},
-		"beside a stored one":  {huge, Change{DeadAfter: "2m"}, nil, ""},
-		"the stored one again": {huge, Change(huge), nil, ""},
+		"only the mode":      {revisions, Change{CompactionMode: "periodic"}, nil, "hours instead of revisions"},
+		"the mode is unset":  {revisions, Change{CompactionMode: ""}, nil, "hours instead of revisions"},
+		"an hour":            {Values{CompactionRetention: "1"}, Change{CompactionMode: "revision"}, nil, "revisions instead of hours"},
+		"an inherited mode":  {nil, Change{CompactionRetention: "500"}, inherited, "hours instead of revisions"},
+		"both":               {revisions, Change{CompactionMode: "periodic", CompactionRetention: "2"}, nil, ""},
+		"only the retention": {revisions, Change{CompactionRetention: "500"}, nil, ""},
 	} {
 		t.Run(name, func(t *testing.T) { wantError(t, c.change.Check(c.before, c.reports), c.want) })
 	}
-}
-
-func TestStoredRequestLimitStaysUsable(t *testing.T) {
-	_, err := ParseText("ETCD_MAX_REQUEST_BYTES=1000000000\n")
-	wantError(t, err, "")
 }
