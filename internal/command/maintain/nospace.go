@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -296,14 +297,13 @@ func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full 
 	}
 
 	r.report.Largest = all.largest()
-	var afterwards string
-	if r.Host.Settings.HasSecret() {
-		afterwards = "; once the alarm is cleared, elastic-etcd config set can store a raised quota for new hosts"
+	raise := "raise etcd's --quota-backend-bytes and run elastic-etcd restart on each host, and then this command again"
+	if r.Host.Settings.CanSign() {
+		raise = "raise the quota, which also clears the alarm: " + clusterconf.RaiseCommand(full)
 	}
 
 	return fmt.Errorf("live keys fill the quota, so no alarm is cleared: %s still has %s; "+
-		"delete keys (etcdctl del --prefix works under the alarm), or raise etcd's --quota-backend-bytes and run elastic-etcd restart on each host; "+
-		"then run this command again%s", nameOf(full[i]), describeSize(full[i]), afterwards)
+		"delete keys (etcdctl del --prefix works under the alarm) and run this command again; or %s", nameOf(full[i]), describeSize(full[i]), raise)
 }
 
 // spareRoom is how many bytes must stay free on a disk, so that etcd can compact and commit. It is small because a

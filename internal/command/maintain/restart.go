@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/ops/configure"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -54,6 +56,19 @@ func returnNeedsLock(d joiner.Disk, s joiner.Status, runsAt []string) bool {
 
 	hasReachedQuorum := s.Quorum || entryUpdated
 	return max(voters, s.Voters) >= 3 && hasReachedQuorum
+}
+
+// raiseQuota is this host's share of a config set that raises the quota of a full cluster.
+func raiseQuota(ctx context.Context, r *Run) error {
+	q, isDue, err := configure.Member{Host: r.Host, Unit: r.Unit}.DueQuotaRestart(ctx, r.status())
+	if !isDue {
+		return err
+	}
+	if err := q.CheckDisk(); err != nil {
+		return err
+	}
+
+	return r.Change("restart etcd with a quota of "+format.Bytes(q.Quota), func() error { return q.Run(ctx) })
 }
 
 // rejoin starts an etcd that has exited because its member was removed as dead. It exits with status 0 then, so

@@ -77,6 +77,9 @@ var tasks = []task{
 	// It restarts etcd, so it comes after the tasks that need etcd. Without systemd, it asks the operator to do that.
 	{name: "address", do: returnToAddress},
 
+	// It restarts etcd too, with the copy that "settings" has stored.
+	{name: "quota", do: raiseQuota, needs: needs{systemd, ownMember, runningEtcd, quorum}},
+
 	// These are for an etcd that is down.
 	{name: "rejoin", do: rejoin, needs: needs{observation, systemd}},
 	{name: "start", do: reportSkippedStart, needs: needs{systemd}},

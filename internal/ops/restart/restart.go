@@ -43,6 +43,9 @@ type Options struct {
 	// has the restart lock. The check of the next start depends on the hook's changes. A dry run does not call the
 	// hook, and therefore skips that check if a hook is set.
 	Before func(context.Context) error
+	// BeforeNeedsNoLock calls Before without the restart lock. Under the alarm NOSPACE, the checks that follow Before
+	// would otherwise use up this host's time slot.
+	BeforeNeedsNoLock bool
 	// Undo is called if the restart fails after Before has succeeded. The argument stopped is false if the old etcd is
 	// still running, and true if the new etcd has failed to start. In the second case, etcd is started once more if
 	// Undo reports that it has reverted the work of Before. Undo is not called if etcd is merely slow to start.
@@ -305,10 +308,12 @@ func (r *run) dryRun(ctx context.Context) error {
 // prepare does everything that precedes the stop, and reports whether Before has run. The decision that etcd may stop
 // comes last, so that nothing slow happens between that decision and the stop.
 func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
-	if r.Before != nil {
+	if r.Before != nil && !r.BeforeNeedsNoLock {
 		if err := r.awaitLock(ctx); err != nil {
 			return false, err
 		}
+	}
+	if r.Before != nil {
 		if err := r.Before(ctx); err != nil {
 			return false, err
 		}

@@ -50,7 +50,7 @@ func size(f Facts) []Risk {
 
 func alarms(f Facts) (all []Risk) {
 	remedies := map[string]string{
-		joiner.AlarmNoSpace:  "Run: elastic-etcd maintain --nospace",
+		joiner.AlarmNoSpace:  "Discard old revisions with elastic-etcd maintain --nospace, or raise the quota: " + clusterconf.RaiseCommand(f.Status.Cluster.Members),
 		joiner.AlarmRecovery: "Run the same elastic-etcd recover command again.",
 	}
 	for _, alarm := range f.Status.Alarms() {
@@ -92,7 +92,7 @@ func nearQuota(f Facts) (all []Risk) {
 		}
 		remedy := "Delete keys, set auto-compaction-retention for etcd, or raise its quota-backend-bytes."
 		if f.canConfigure() {
-			remedy = "Delete keys, shorten ETCD_AUTO_COMPACTION_RETENTION, or raise the quota while the cluster still accepts writes: " +
+			remedy = "Delete keys, shorten ETCD_AUTO_COMPACTION_RETENTION, or raise the quota: " +
 				clusterconf.Values{clusterconf.Quota: fmt.Sprint(2 * m.Details.DBQuota)}.SetCommand()
 		}
 		if db := m.Details; db.DBInUse > 0 && db.DBInUse <= db.DBSize/5*4 {

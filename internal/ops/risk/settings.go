@@ -109,7 +109,8 @@ func (f Facts) remedyFor(name clusterconf.Name, fallback string) Remedy {
 
 // RemedyOf returns the steps that end a disagreement. The lines are removed last, so that no host starts with a default in between.
 func RemedyOf(s joiner.Status, d clusterconf.Disagreement) (steps Remedy) {
-	if len(d.Set) > 0 && slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
+	needsWrites := len(d.Set) > 0 && d.Set[clusterconf.Quota] == ""
+	if needsWrites && slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
 		steps = append(steps, "Clear the alarm NOSPACE, which blocks config set: elastic-etcd maintain --nospace")
 	}
 	if len(d.Set) > 0 {

@@ -3,12 +3,14 @@ package rolloutexec
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -25,8 +27,8 @@ const (
 // ErrOutdated ends a Waker whose process must be started again.
 var ErrOutdated = errors.New("the binary, the secret or the configuration has changed")
 
-// Waker starts maintain when a rolling operation begins, so that the operation does not wait for the timer. It decides
-// nothing and writes nothing, and nothing depends on it. So it logs its failures only at debug level.
+// Waker starts maintain when a rolling operation begins or a full cluster gets a new quota, so that neither waits for the
+// timer. It decides nothing and writes nothing, and nothing depends on it. So it logs its failures only at debug level.
 type Waker struct {
 	// EtcdRuns reports whether etcd runs on this host's data. While it does not, any local user could listen on its port
 	// and ask for the password, so the Waker sends no request.
@@ -45,8 +47,9 @@ type OwnMember struct {
 	Cluster joiner.ID
 	Keys    signed.Keys
 	// Get returns the value of a key without involving the other members.
-	Get   func(ctx context.Context, key string) ([]byte, error)
-	Close func()
+	Get        func(ctx context.Context, key string) ([]byte, error)
+	HasNoSpace func(context.Context) (bool, error)
+	Close      func()
 }
 
 // ConnectOwnMember connects to the member whose data is on this host. Closing the result closes h.
@@ -60,7 +63,7 @@ func ConnectOwnMember(ctx context.Context, h *host.Host) (*OwnMember, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &OwnMember{Cluster: d.ClusterID, Keys: h.Settings.SigningKeys(), Get: own.GetSerializable, Close: h.Close}, nil
+	return &OwnMember{Cluster: d.ClusterID, Keys: h.Settings.SigningKeys(), Get: own.GetSerializable, HasNoSpace: own.HasNoSpace, Close: h.Close}, nil
 }
 
 // Run returns nil when ctx is done, or ErrOutdated.
@@ -93,7 +96,7 @@ func (w *Waker) Run(ctx context.Context) error {
 // as a wrong password, because each login is expensive for etcd.
 func backoff(failingFor time.Duration) time.Duration { return min(failingFor/10, maxWakeInterval) }
 
-// poll reads the Order. If it starts maintain, it waits for that run.
+// poll looks for a request. If it starts maintain, it waits for that run.
 func (w *Waker) poll(ctx context.Context) (err error) {
 	if !w.EtcdRuns() {
 		w.disconnect()
@@ -105,21 +108,40 @@ func (w *Waker) poll(ctx context.Context) (err error) {
 		}
 	}
 
-	stored, err := w.member.Get(ctx, rollout.CurrentKey)
-	if err != nil {
+	request, due, err := w.dueOrder(ctx)
+	if err == nil && !due {
+		request, due, err = w.dueQuota(ctx)
+	}
+	if err != nil || !due {
 		return err
 	}
-	session, due := w.wakeups.Due(w.member.Keys, w.member.Cluster, stored)
-	if !due {
-		return nil
-	}
 
-	w.wakeups[session]++
+	w.wakeups[request]++
 	w.disconnect() // the operation may restart etcd, with other certificates
 	if err := w.RunMaintain(ctx); err != nil {
 		w.Log.Debug(err)
 	}
 	return nil
+}
+
+func (w *Waker) dueOrder(ctx context.Context) (session string, due bool, err error) {
+	stored, err := w.member.Get(ctx, rollout.CurrentKey)
+	session, due = w.wakeups.Due(w.member.Keys, w.member.Cluster, stored)
+	return session, due, err
+}
+
+// dueQuota counts each generation of a full cluster's settings like a session, because such a cluster can store no Order.
+func (w *Waker) dueQuota(ctx context.Context) (generation string, due bool, err error) {
+	isFull, err := w.member.HasNoSpace(ctx)
+	if !isFull {
+		return "", false, err
+	}
+
+	stored, err := w.member.Get(ctx, clusterconf.RecordKey)
+	record := clusterconf.VerifyRecord(w.member.Keys, stored)
+	generation = fmt.Sprint(record.Cluster, "/", record.Generation)
+	hasQuota := record.Cluster == w.member.Cluster && record.Values.QuotaBytes() > 0
+	return generation, hasQuota && w.wakeups[generation] < rollout.MaxWakeups, err
 }
 
 func (w *Waker) disconnect() {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -266,7 +267,7 @@ func CheckCluster(s joiner.Status, acceptOutage bool) *Stop {
 	switch alarms := s.Alarms(); {
 	case slices.Contains(alarms, "NOSPACE"):
 		return refused("the cluster has the alarm NOSPACE, so it cannot store the state of a rolling operation",
-			"run elastic-etcd maintain --nospace; or raise the quota, and run elastic-etcd restart on one host after the other")
+			"run elastic-etcd maintain --nospace; or raise the quota: "+clusterconf.RaiseCommand(s.Cluster.Members))
 	case len(alarms) > 0:
 		return refused(fmt.Sprintf("the cluster has the alarm %s, so it cannot store the state of a rolling operation", alarms[0]),
 			"elastic-etcd status shows what to do")

@@ -108,3 +108,16 @@ func (f ClusterSettings) Disinherit(above clusterconf.Values) error {
 	}
 	return f.SaveInherited(after)
 }
+
+func (f ClusterSettings) restartedFile() string { return string(f) + "-restarted" }
+
+// MarkRestarted records that maintain has restarted a full member for this generation of the settings.
+func (f ClusterSettings) MarkRestarted(r clusterconf.Record) error {
+	return atomicfile.WriteJSON(f.restartedFile(), clusterconf.Record{Cluster: r.Cluster, Generation: r.Generation}, publicMode)
+}
+
+// HasRestarted reports whether MarkRestarted was last called for this generation.
+func (f ClusterSettings) HasRestarted(r clusterconf.Record) bool {
+	last, err := atomicfile.ReadJSON[clusterconf.Record](f.restartedFile())
+	return err == nil && last.Cluster == r.Cluster && last.Generation == r.Generation
+}

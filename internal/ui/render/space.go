@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -26,7 +27,8 @@ func spaceLine(s joiner.Status) string {
 	if !s.Quorum || !slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
 		return ""
 	}
-	return "a database has reached its quota, and the cluster rejects writes: run elastic-etcd maintain --nospace"
+	return "a database has reached its quota, and the cluster rejects writes: run elastic-etcd maintain --nospace to discard old revisions, " +
+		"or raise the quota: " + clusterconf.RaiseCommand(s.Cluster.Members)
 }
 
 // spaceMetrics returns the database sizes of each member. A member that is down has no series.

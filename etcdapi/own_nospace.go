@@ -1,0 +1,91 @@
+package etcdapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// HasNoSpace reports whether the cluster has the alarm NOSPACE. Unlike a request for the alarms, it adds nothing to the raft log.
+func (m *OwnMember) HasNoSpace(ctx context.Context) (bool, error) {
+	ctx, cancel := withTimeout(ctx, changeTimeout)
+	defer cancel()
+
+	status, err := m.client.snapshots.Status(ctx, &pb.StatusRequest{})
+	isNoSpace := func(alarm string) bool { return strings.Contains(alarm, joiner.AlarmNoSpace) }
+	return slices.ContainsFunc(status.GetErrors(), isNoSpace), cause(ctx, err)
+}
+
+// RaiseNoSpace raises the alarm NOSPACE for this member.
+func (m *OwnMember) RaiseNoSpace(ctx context.Context) error {
+	_, err := m.noSpaceAlarm(ctx, pb.AlarmRequest_ACTIVATE, m.at.member)
+	return err
+}
+
+func (m *OwnMember) noSpaceAlarm(ctx context.Context, action pb.AlarmRequest_AlarmAction, member joiner.ID) ([]*pb.AlarmMember, error) {
+	ctx, cancel := withTimeout(ctx, changeTimeout)
+	defer cancel()
+
+	res, err := m.client.snapshots.Alarm(ctx, &pb.AlarmRequest{Action: action, Alarm: pb.AlarmType_NOSPACE, MemberID: uint64(member)})
+	if err != nil {
+		return nil, fmt.Errorf("%s the alarm NOSPACE at %s: %w", strings.ToLower(action.String()), m.at.url, cause(ctx, err))
+	}
+	return res.Alarms, nil
+}
+
+// StoreDespiteNoSpace returns a Store whose PutIf clears the alarm NOSPACE, and tries until its context is done. This member
+// must be below its quota. Members that are above theirs apply the write too, and then raise the alarm again.
+func (m *OwnMember) StoreDespiteNoSpace() Store { return disarmingStore{Store: m.Store, member: m} }
+
+type disarmingStore struct {
+	Store
+	member *OwnMember
+}
+
+// PutIf races with the clients of the full members, each of whose writes raises the alarm. They would nearly always win
+// if it waited for the alarm to be cleared. So it sends the write right behind those requests, and varies the distance.
+func (s disarmingStore) PutIf(ctx context.Context, k Key) (revision int64, err error) {
+	const shortestDelay, doublings = 50 * time.Microsecond, 10
+	for attempt := 0; ; attempt++ {
+		revision, err = s.disarmAndPut(ctx, k, shortestDelay<<(attempt%doublings))
+		if !isEtcdError(err, rpctypes.ErrGRPCNoSpace) {
+			return revision, err
+		}
+	}
+}
+
+func (s disarmingStore) disarmAndPut(ctx context.Context, k Key, delay time.Duration) (revision int64, err error) {
+	alarms, err := s.member.noSpaceAlarm(ctx, pb.AlarmRequest_GET, 0)
+	if err != nil {
+		return 0, err
+	}
+
+	var disarming sync.WaitGroup
+	errs := make([]error, len(alarms))
+	for i, alarm := range alarms {
+		if raiser := joiner.ID(alarm.MemberID); raiser != joiner.RecoveryAlarm {
+			disarming.Go(func() { _, errs[i] = s.member.noSpaceAlarm(ctx, pb.AlarmRequest_DEACTIVATE, raiser) })
+		}
+	}
+
+	time.Sleep(delay)
+	res, err := s.member.client.keys.Txn(ctx, &pb.TxnRequest{Compare: []*pb.Compare{keyModifiedAt(k.Name, k.Revision)}, Success: []*pb.RequestOp{put(k.request())}})
+	disarming.Wait()
+
+	if res.GetSucceeded() {
+		return res.Header.GetRevision(), nil
+	}
+	if notDisarmed := errors.Join(errs...); notDisarmed != nil {
+		return 0, notDisarmed
+	}
+	return 0, err
+}
