@@ -185,8 +185,10 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 	}
 
 	cmd.options.Title = title
+	var member *configure.Member
 	if own := cmd.hosts.settingsHandler(h, t); own.SharesSettings() {
 		cmd.options.OwnHandler = own
+		member = &own.Member
 	} else {
 		name, _ := os.Hostname()
 		cmd.options.Outsider = cmp.Or(name, "unknown")
@@ -194,6 +196,7 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 
 	run := config.Run{
 		Host:          h,
+		Own:           member,
 		Change:        change,
 		Options:       cmd.options,
 		Consent:       cmd.term.consent(cmd.yes),

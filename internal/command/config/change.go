@@ -24,6 +24,7 @@ import (
 // Run is one run of config set or config unset.
 type Run struct {
 	Host   *host.Host
+	Own    *configure.Member // nil on a machine that is no member
 	Change clusterconf.Change
 	// Options are those of the session, except for Yes: Consent covers an outage too.
 	Options rolloutexec.Options
@@ -58,7 +59,8 @@ type session interface {
 
 // Do makes the change. The result says how far it got, also with an error.
 func (r *Run) Do(ctx context.Context) (Result, error) {
-	return r.inSession(ctx, func(o rolloutexec.Options) (session, error) { return rolloutexec.Begin(ctx, r.Host, o) })
+	begin := func(o rolloutexec.Options) (session, error) { return rolloutexec.Begin(ctx, r.Host, o) }
+	return r.afterMakingRoom(ctx, func() (Result, error) { return r.inSession(ctx, begin) })
 }
 
 func (r *Run) inSession(ctx context.Context, begin func(rolloutexec.Options) (session, error)) (Result, error) {
@@ -175,8 +177,9 @@ func (r *Run) read(ctx context.Context) (confstore.Contents, error) {
 }
 
 // plan checks the change against what the hosts have reported, and describes it in the result.
-func (r *Run) plan(stored confstore.Contents) error {
-	s := r.session.Status()
+func (r *Run) plan(stored confstore.Contents) error { return r.planFor(r.session.Status(), stored) }
+
+func (r *Run) planFor(s joiner.Status, stored confstore.Contents) error {
 	r.disinherited = r.Change.Disinherits(slices.Collect(maps.Values(stored.Reports)))
 	r.result.Plan = newPlan(r.Change, r.before.Values, s, stored, r.releases)
 	r.result.Warnings = r.warnings(stored)

@@ -19,6 +19,8 @@ import (
 type Result struct {
 	rolloutexec.Result
 	Plan
+	// FullCluster is nil unless the command has found the quota reached.
+	FullCluster *FullCluster `json:"full_cluster,omitempty"`
 	// Generation is that of the cluster's settings when the command ended.
 	Generation uint64 `json:"generation"`
 	// Effects is empty unless the command got as far as checking the members.
@@ -131,8 +133,13 @@ func describeLine(l clusterconf.LocalLine) string {
 // WriteText prints the result as text. It repeats the plan only for a dry run, because a real run has shown it before.
 func (r Result) WriteText(w io.Writer) error {
 	var b strings.Builder
-	if r.DryRun && len(r.Orders) > 0 {
+	hasPlan := len(r.Orders) > 0 || (r.FullCluster != nil && r.Complete)
+	if r.DryRun && hasPlan {
 		b.WriteString(r.Plan.text() + "\n")
+	}
+
+	if r.FullCluster != nil && r.FullCluster.Step == clusterconf.RaiseDone {
+		b.WriteString("The alarm NOSPACE is cleared, and the cluster accepts writes.\n")
 	}
 
 	isDone := r.Complete && !r.DryRun

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -17,10 +18,11 @@ import (
 // wakerReading returns a Waker of cluster c1 with two secrets, whose etcd runs.
 func wakerReading(order func() []byte, runMaintain func(context.Context) error) *Waker {
 	get := func(context.Context, string) ([]byte, error) { return order(), nil }
+	hasNoSpace := func(context.Context) (bool, error) { return false, nil }
 	return &Waker{
 		EtcdRuns: func() bool { return true },
 		Connect: func(context.Context) (*OwnMember, error) {
-			return &OwnMember{Cluster: 0xc1, Keys: twoKeys, Get: get, Close: func() {}}, nil
+			return &OwnMember{Cluster: 0xc1, Keys: twoKeys, Get: get, HasNoSpace: hasNoSpace, Close: func() {}}, nil
 		},
 		RunMaintain: runMaintain,
 		IsOutdated:  func() bool { return false },
@@ -64,6 +66,37 @@ func TestOperationWithoutTimers(t *testing.T) {
 
 		w.wantStopped("bca")
 	})
+}
+
+func TestWakeupsForQuota(t *testing.T) {
+	quota := clusterconf.Record{Cluster: 0xc1, Generation: 1, Values: clusterconf.Values{clusterconf.Quota: "8000000000"}}
+	for name, c := range map[string]struct {
+		stored []byte
+		isFull bool
+		want   int
+	}{
+		"full":     {quota.Sign(twoKeys), true, rollout.MaxWakeups},
+		"not full": {quota.Sign(twoKeys), false, 0},
+		"forged":   {quota.Sign(signed.Keys{"aaaaaaaa": []byte("x")}), true, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				starts := 0
+				w := wakerReading(func() []byte { return c.stored }, func(context.Context) error { starts++; return nil })
+				member, _ := w.Connect(t.Context())
+				member.HasNoSpace = func(context.Context) (bool, error) { return c.isFull, nil }
+				w.Connect = func(context.Context) (*OwnMember, error) { return member, nil }
+
+				if err := runFor(t, w, time.Minute); err != nil {
+					t.Fatal(err)
+				}
+
+				if starts != c.want {
+					t.Errorf("starts of maintain = %d, want %d", starts, c.want)
+				}
+			})
+		})
+	}
 }
 
 func TestWakeups(t *testing.T) {
