@@ -32,7 +32,7 @@ func writeAll(t *testing.T, root string) {
 	must(t, os.WriteFile(EtcdRecord(root, "UNIT"), nil, publicMode))
 	settings, keys := ClusterSettingsOf(root, "UNIT"), signed.Keys{"0a0a0a0a": []byte("the old key")}
 	sample, err := ClusterSettings("testdata/settings-1.json").Read()
-	must(t, errors.Join(err, settings.Save(sample, keys), settings.SetPending(sample.Values)))
+	must(t, errors.Join(err, settings.Save(sample, keys), settings.SetPending(sample.Values), settings.MarkRestarted(sample.Record)))
 	must(t, settings.SaveInherited(clusterconf.Inheritance{Due: true}))
 	must(t, ReadLastStart(history, "UNIT", joiner.Policy{DataDir: "/data"}).Save(true))
 	must(t, MoveFileOf(history, "/data").Save(Move{Current: netip.MustParseAddr("10.0.0.1")}))
