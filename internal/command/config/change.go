@@ -77,7 +77,7 @@ func (r *Run) inSession(ctx context.Context, begin func(rolloutexec.Options) (se
 	}
 
 	r.store = configure.StoreOf(r.Host, r.session.Status().Cluster)
-	r.gatherFacts(ctx)
+	r.gatherFacts(ctx, r.session.Status())
 	r.releases = readReleases(ctx, r.store, r.Version)
 	err = r.change(ctx)
 

@@ -59,12 +59,13 @@ func (r *Run) afterMakingRoom(ctx context.Context, change func() (Result, error)
 		return r.endWith(err)
 	}
 
-	agreed := r.result.Changes
+	agreed := r.result.Plan
 	r.Consent = func(context.Context, string, string) error { return nil }
 	if _, err = change(); err != nil {
 		err = exit.Errorf("the quota is raised, and the cluster accepts writes; as for the rest of the command, %w", err)
 	}
-	r.result.Changes = agreed
+	r.result.Changes = agreed.Changes
+	r.result.Warnings = agreed.Warnings
 	return r.endWith(err)
 }
 
@@ -90,6 +91,7 @@ func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 		return err
 	}
 
+	r.gatherFacts(ctx, q.raise.Status)
 	r.before = q.raise.Record
 	r.after = clusterconf.Record{Cluster: s.Cluster.ID, Generation: r.before.Generation, Values: r.Change.Apply(r.before.Values)}
 	if err := r.planFor(q.raise.Status, q.stored); err != nil {

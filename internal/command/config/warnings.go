@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/confstore"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Warning is a risk that doctor would report after the change.
@@ -21,10 +22,10 @@ type Warning struct {
 }
 
 // gatherFacts runs once, before the trial starts, whose load would distort the round trips.
-func (r *Run) gatherFacts(ctx context.Context) {
-	r.facts = risk.Facts{Status: r.session.Status()}
+func (r *Run) gatherFacts(ctx context.Context, s joiner.Status) {
+	r.facts = risk.Facts{Status: s}
 	if r.Gather != nil {
-		r.facts = r.Gather(ctx, r.Host, r.session.Status())
+		r.facts = r.Gather(ctx, r.Host, s)
 	}
 }
 

@@ -43,7 +43,7 @@ func TestSettingsRisks(t *testing.T) {
 		"under the alarm": {func(f *Facts) {
 			withOwnValue(f, nil, clusterconf.Quota, "8000000000")
 			f.Status.Cluster.Alarms = []string{joiner.AlarmNoSpace}
-		}, "alarm now, settings-differ advice", "maintain --nospace - Run: elastic-etcd config set"},
+		}, "alarm now, settings-differ advice", "Run: elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=8000000000"},
 		"timeouts only once": {func(f *Facts) {
 			withOwnValue(f, nil, clusterconf.ElectionTimeout, "5000")
 			changeInfo(f, func(i *hostinfo.Info) { i.ElectionMillis = 5000 }, 2)
