@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/ops/configure"
@@ -37,6 +38,16 @@ func newFullCluster(raise clusterconf.Raise) *FullCluster {
 		f.Hosts = append(f.Hosts, HostQuota{ID: m.ID, Name: m.Name, State: raise.StateOf(m), Quota: format.OrNull(m.Details.DBQuota)})
 	}
 	return f
+}
+
+func (f FullCluster) writeText(w io.Writer) {
+	if f.Step == clusterconf.RaiseDone {
+		fmt.Fprintln(w, "The alarm NOSPACE is cleared, and the cluster accepts writes.")
+	}
+}
+
+func changedNoHost(o rolloutexec.Outcome) bool {
+	return !slices.ContainsFunc(o.Hosts, func(h rolloutexec.HostOutcome) bool { return h.State != rollout.Unchanged })
 }
 
 // afterMakingRoom calls change once the cluster can store a rolling operation. If the command raises a quota that is

@@ -138,8 +138,9 @@ func (r Result) WriteText(w io.Writer) error {
 		b.WriteString(r.Plan.text() + "\n")
 	}
 
-	if r.FullCluster != nil && r.FullCluster.Step == clusterconf.RaiseDone {
-		b.WriteString("The alarm NOSPACE is cleared, and the cluster accepts writes.\n")
+	if r.FullCluster != nil && !r.DryRun {
+		r.FullCluster.writeText(&b)
+		r.Orders = slices.DeleteFunc(slices.Clone(r.Orders), changedNoHost) // it would seem that no member has restarted
 	}
 
 	isDone := r.Complete && !r.DryRun
