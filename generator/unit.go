@@ -166,6 +166,8 @@ type Execution struct {
 
 	EnvironmentFiles []string // the environment files without the prefix -, which must exist
 
+	JournalStreams []string // those of "stdout" and "stderr" that are sockets of the journal
+
 	Managed  []string // StateDirectory= and similar directories, which systemd creates for the unit's user
 	Mounted  []string // paths at which the process sees other files than the host does
 	Hidden   []string // paths that ProtectHome= or InaccessiblePaths= hides from the process
@@ -184,6 +186,7 @@ func readExecution(props map[string]any) (e Execution) {
 		}
 	}
 
+	e.JournalStreams = journalStreams(props)
 	e.Privileged = isPrivileged(props)
 	e.OwnRoot = isSet(props["RootDirectory"]) || isSet(props["RootImage"])
 	e.OwnNetwork = props["PrivateNetwork"] == true || isSet(props["NetworkNamespacePath"])
@@ -226,6 +229,22 @@ func readExecution(props map[string]any) (e Execution) {
 		e.Writable = append(e.Writable, homeDirs...)
 	}
 	return e
+}
+
+func journalStreams(props map[string]any) (streams []string) {
+	isJournal := func(name string) bool {
+		target, _ := props[name].(string)
+		return slices.Contains([]string{"journal", "kmsg", "syslog"}, strings.TrimSuffix(target, "+console"))
+	}
+
+	if isJournal("StandardOutput") {
+		streams = append(streams, "stdout")
+	}
+	inheritsJournal := props["StandardError"] == "inherit" && isJournal("StandardOutput")
+	if inheritsJournal || isJournal("StandardError") {
+		streams = append(streams, "stderr")
+	}
+	return streams
 }
 
 // isPrivileged reports whether ExecStart= has the prefix + or !, or a capability that overrides

@@ -108,6 +108,12 @@ var starts = map[string]string{
 	"log file":              "LOGGER=zap LOG_OUTPUTS=stderr,own/etcd.log",
 	"log file of root":      "LOGGER=zap LOG_OUTPUTS=etcd.log",
 	"log directory missing": "LOGGER=zap LOG_OUTPUTS=own/log/etcd.log",
+	"log URL":               "LOGGER=zap LOG_OUTPUTS=file:///missing/etcd.log",
+	"log discarded":         "LOGGER=zap LOG_OUTPUTS=/dev/null,own/log/etcd.log",
+	"log rotated":           "LOGGER=zap LOG_OUTPUTS=own/log/etcd.log ENABLE_LOG_ROTATION=true",
+	"socket in a root's":    "LISTEN_METRICS_URLS=unix://metrics:0",
+	"socket dir missing":    "LISTEN_CLIENT_HTTP_URLS=unix://own/missing/socket",
+	"socket path long":      "LISTEN_CLIENT_HTTP_URLS=unix://own/" + strings.Repeat("s", 104),
 	"token key":             "AUTH_TOKEN=jwt,sign-method=ES256,priv-key=both.key",
 	"token key of root":     "AUTH_TOKEN=jwt,sign-method=ES256,priv-key=root.key",
 

@@ -115,30 +115,14 @@ func (c *check) explainDenial(d account.Denial, configuredPath string) string {
 	return fmt.Sprintf("%s may not write (%s has %s): run chown -R %s %s && chmod -R u+rwX %[5]s", who, d.Path, d, format.ShellWord(u.Name), at)
 }
 
-// otherFiles checks the key files for JWT tokens, and the log files.
-func (c *check) otherFiles() {
+// tokenKeys checks the key files for JWT tokens.
+func (c *check) tokenKeys() {
 	if options := c.list("auth-token"); len(options) > 0 && options[0] == "jwt" {
 		for _, option := range options {
 			if name, file, _ := strings.Cut(option, "="); name == "pub-key" || name == "priv-key" {
 				c.readAt("auth-token", file)
 			}
 		}
-	}
-	if c.mayBeOn("enable-log-rotation") { // etcd then opens the file only when it logs, and runs even if that fails
-		return
-	}
-	for _, output := range c.list("log-outputs") {
-		if !slices.Contains([]string{"", "default", "stdout", "stderr", "systemd/journal"}, output) && !strings.Contains(output, ":") {
-			c.logFile(c.process.abs(output))
-		}
-	}
-}
-
-func (c *check) logFile(path string) {
-	if _, err := os.Stat(path); err == nil {
-		c.checkUsable("log-outputs", path, account.Write)
-	} else {
-		c.checkUsableFor("log-outputs", path, filepath.Dir(path), account.Write|account.Search)
 	}
 }
 

@@ -132,6 +132,13 @@ func (p process) isReadOnly(dir string) bool {
 	})
 }
 
+// MayPrepare reports whether a command of the unit may create a path, or change it, before etcd starts.
+func (e Etcd) MayPrepare(path string) bool {
+	path = e.process.abs(path)
+	mayPrepareSource := len(e.process.Before) > 0 && isBelowAny(path, e.process.Mounted)
+	return mayPrepareSource || e.process.mayPrepare(path)
+}
+
 // SeesSameFiles reports whether etcd will find at these paths what is there now. It does not if a command of the unit
 // may change one of them first, or if the unit mounts something else there.
 func (e Etcd) SeesSameFiles(paths []string) bool {

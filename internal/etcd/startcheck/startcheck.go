@@ -111,7 +111,8 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 	c.warnIgnoredNames()
 	c.secretCompatibility()
 	c.values()
-	c.otherFiles()
+	c.tokenKeys()
+	c.outputs()
 	return c
 }
 
@@ -216,6 +217,10 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	wrapped := conf.Launch == etcdconf.Script || e.inContainer
 	if wrapped && !slices.Contains(engines, program) && !onlyStartsEtcd(u.Command[0]) {
 		e.process.Before = append(slices.Clip(e.process.Before), u.Command[:1])
+	}
+	mayRedirect := wrapped || strings.ContainsAny(strings.Join(u.Command, " "), ">|")
+	if mayRedirect {
+		e.process.JournalStreams = nil
 	}
 	e.process.Privileged = e.process.Privileged || conf.HasPrivilegedCommand()
 	if !e.process.Privileged && !e.process.OwnRoot {

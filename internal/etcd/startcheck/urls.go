@@ -25,6 +25,9 @@ func (c *check) urls() {
 			if !strings.HasPrefix(u.Scheme, "unix") {
 				c.checkBindable(flag, u)
 			}
+			if len(socketName(flag, u)) > maxSocketName {
+				c.failf(flag, "has %s, but the path of a socket can have at most %d bytes", u.String(), maxSocketName)
+			}
 		}
 	}
 	for _, u := range c.parse("advertise-client-urls") {
