@@ -6,23 +6,35 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
-// isolate mounts workDir, and adds addresses to the loopback interface. It first makes sure that this process has its own
-// namespaces, because systemd starts a unit without them if it may not create any.
-func isolate(addresses []netip.Addr) error {
-	if !hasOwnNamespaces("/proc") {
-		return errors.New("systemd cannot create namespaces on this host")
+// isolate prepares the namespaces of this process, which must be its own. It relies on nothing that systemd was asked to
+// do in them, because a drop-in may override that, and some versions go on after a mount was denied.
+func isolate(p plan) error {
+	if err := syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_SLAVE, ""); err != nil {
+		return fmt.Errorf("keep its mounts from reaching the host: %w", err)
+	}
+	for _, path := range p.Protected {
+		if err := makeReadOnly(path); err != nil {
+			return fmt.Errorf("make %s read-only: %w", path, err)
+		}
 	}
 
 	// etcd preallocates 128 MB for its write-ahead log. ramfs cannot do that, so the files stay sparse, and take neither
-	// that much memory nor any space on a disk.
-	if err := syscall.Mount("ramfs", workDir, "ramfs", syscall.MS_NOSUID|syscall.MS_NODEV, "mode=0700"); err != nil {
-		return fmt.Errorf("mount a ramfs: %w", err)
+	// that much memory nor any space on a disk. But the AppArmor profile of LXC allows only tmpfs.
+	if err := mountFirst(workDir, "ramfs", "tmpfs"); err != nil {
+		return fmt.Errorf("mount a file system in memory: %w", err)
 	}
 
-	for _, ip := range addresses {
+	if err := setLoopbackUp(); err != nil {
+		return fmt.Errorf("set up a private network: %w", err)
+	}
+	_ = os.WriteFile(firstPortFile, p.FirstPort, 0) // a container may deny it, and only ports below 1024 need it
+	for _, ip := range p.Addresses {
 		if ip.IsLoopback() || ip.IsUnspecified() {
 			continue
 		}
@@ -33,15 +45,63 @@ func isolate(addresses []netip.Addr) error {
 	return nil
 }
 
-func hasOwnNamespaces(proc string) bool {
-	for _, kind := range []string{"mnt", "net"} {
+// sharedNamespaces returns the flags of clone(2) for the namespaces that this process may share with the host.
+func sharedNamespaces(proc string) (flags uintptr) {
+	for kind, flag := range map[string]uintptr{"mnt": syscall.CLONE_NEWNS, "net": syscall.CLONE_NEWNET} {
 		own, ownErr := os.Readlink(proc + "/self/ns/" + kind)
 		hosts, hostErr := os.Readlink(proc + "/1/ns/" + kind)
 		if errors.Join(ownErr, hostErr) != nil || own == hosts {
-			return false
+			flags |= flag
 		}
 	}
-	return true
+	return flags
+}
+
+func inNew(namespaces uintptr) *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{Cloneflags: namespaces}
+}
+
+// makeReadOnly remounts the mount that has a path, or that would have it, unless it is read-only already.
+func makeReadOnly(path string) error {
+	target, err := filepath.EvalSymlinks(path)
+	if err != nil && path != "/" {
+		return makeReadOnly(filepath.Dir(path))
+	}
+	var mount unix.Statfs_t
+	if err := unix.Statfs(target, &mount); err != nil || mount.Flags&unix.ST_RDONLY != 0 {
+		return err
+	}
+
+	kept := uintptr(mount.Flags) & (unix.MS_NOSUID | unix.MS_NODEV | unix.MS_NOEXEC) // a container may not clear them
+	err = syscall.Mount("", target, "", syscall.MS_REMOUNT|syscall.MS_BIND|syscall.MS_RDONLY|kept, "")
+	if errors.Is(err, syscall.EINVAL) && target != "/" { // not a mount point
+		return makeReadOnly(filepath.Dir(target))
+	}
+	return err
+}
+
+// mountFirst mounts the first type of file system that the host allows.
+func mountFirst(dir string, types ...string) (err error) {
+	for _, fsType := range types {
+		err = syscall.Mount(fsType, dir, fsType, syscall.MS_NOSUID|syscall.MS_NODEV, "mode=0700")
+		if err == nil {
+			break
+		}
+	}
+	return err
+}
+
+// setLoopbackUp does what "ip link set lo up" does: see netdevice(7).
+func setLoopbackUp() error {
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_DGRAM, 0)
+	if err != nil {
+		return err
+	}
+	defer syscall.Close(fd)
+
+	lo, _ := unix.NewIfreq("lo") // only a long name is an error
+	lo.SetUint16(unix.IFF_UP)
+	return unix.IoctlIfreq(fd, unix.SIOCSIFFLAGS, lo)
 }
 
 // addToLoopback does what "ip address add IP dev lo" does: see rtnetlink(7).

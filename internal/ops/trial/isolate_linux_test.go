@@ -1,9 +1,11 @@
 package trial
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"slices"
 	"syscall"
 	"testing"
@@ -24,9 +26,27 @@ func TestBothNamespacesMustBeOwn(t *testing.T) {
 			}
 		}
 
-		if got := hasOwnNamespaces(proc); got != c.want {
+		if got := sharedNamespaces(proc) == 0; got != c.want {
 			t.Errorf("isolated with mnt %q and net %q = %t, want %t", c.mnt, c.net, got, c.want)
 		}
+	}
+}
+
+func TestMountsWithoutSystemd(t *testing.T) {
+	runtime.LockOSThread() // never unlocked, so the namespace ends with the test
+	if err := syscall.Unshare(syscall.CLONE_NEWNS); err != nil {
+		t.Skipf("needs root: %v", err)
+	}
+	must(t, syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_SLAVE, ""))
+	dir := t.TempDir()
+
+	must(t, mountFirst(dir, "unavailable", "tmpfs"))
+	defer func() { must(t, syscall.Unmount(dir, 0)) }()
+	must(t, os.Mkdir(dir+"/logs", 0o700))
+	must(t, makeReadOnly(dir+"/logs/new"))
+
+	if err := os.WriteFile(dir+"/logs/new", nil, 0o600); !errors.Is(err, syscall.EROFS) {
+		t.Errorf("error of a write = %v, want a read-only file system", err)
 	}
 }
 

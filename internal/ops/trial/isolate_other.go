@@ -4,10 +4,13 @@ package trial
 
 import (
 	"errors"
-	"net/netip"
 	"syscall"
 )
 
-func isolate([]netip.Addr) error { return errors.ErrUnsupported }
+func sharedNamespaces(string) uintptr { return 0 }
+
+func inNew(uintptr) *syscall.SysProcAttr { return nil }
+
+func isolate(plan) error { return errors.ErrUnsupported }
 
 func (plan) credentials() *syscall.SysProcAttr { return nil }

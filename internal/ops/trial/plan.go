@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
@@ -32,6 +33,8 @@ const (
 	configFile = workDir + "/" + configName
 	logName    = "log" // how the names of etcd's log files begin
 	logPrefix  = workDir + "/" + logName
+
+	credentialPrefix = "credential-" // how the names of the copies of the unit's credentials begin
 )
 
 // plan is what the supervisor runs.
@@ -41,8 +44,14 @@ type plan struct {
 	User         account.Account
 	Capabilities uint64            // the unit's AmbientCapabilities=
 	Addresses    []netip.Addr      // to add to the private network
-	Clients      []string          // the HOST:PORT at which etcd serves clients
+	Clients      []string          // the HOST:PORT or the socket at which etcd serves clients
 	Certificates map[string][]byte // by their names in workDir
+	Protected    []string          // the paths that must be read-only
+	FirstPort    []byte            // the host's value of firstPortFile
+	IsUnshared   bool              // the supervisor has had to create the namespaces
+
+	listeners []listener // of the real start
+	sockets   []string   // the unix sockets of the real start
 }
 
 // outcome is the supervisor's reply. The zero value means that etcd has served.
@@ -51,8 +60,16 @@ type outcome struct {
 	Error string // why the trial says nothing about the settings
 }
 
-// nobody stands in for a user that systemd allocates.
-var nobody = account.Account{UID: 65534, GID: 65534}
+// firstPortFile has the first port that needs no privilege. Each network namespace has its own.
+const firstPortFile = "/proc/sys/net/ipv4/ip_unprivileged_port_start"
+
+func (s Start) isOn(flag string) bool {
+	on, _ := strconv.ParseBool(s.Settings.EtcdConf.Get(flag))
+	return on
+}
+
+// credentialsDir is where systemd puts the credentials of etcd's unit. It ends with a slash.
+func (s Start) credentialsDir() string { return "/run/credentials/" + s.Unit.Name + "/" }
 
 func (s Start) binary() string {
 	return cmp.Or(s.Program.PackagedBinary, s.Settings.EtcdConf.Program())
@@ -77,11 +94,14 @@ func newPlan(s Start) (p plan, err error) {
 		return p, errors.New("etcd runs in a root directory of its own")
 	case s.Program.Path == "" && s.Program.PackagedBinary == "", s.Program.Version.Major != 3:
 		return p, errors.New("its program is not known to be etcd 3")
-	case conf.User.Dynamic:
-		p.User = nobody
-	case !s.Unit.Execution.Privileged && !conf.HasPrivilegedCommand():
-		p.User, err = conf.User.Account()
 	}
+
+	p.Protected = []string{"/"}
+	for _, w := range s.writtenPaths() {
+		p.Protected = append(p.Protected, w.Path)
+	}
+	p.FirstPort, _ = os.ReadFile(firstPortFile) // without it, the kernel's default applies
+	p.User, err = s.user()
 	return p, err
 }
 
@@ -104,20 +124,21 @@ func clusterOfOne(s Start, changed map[string]string) joiner.EtcdConfig {
 func (p *plan) redirect(s Start) (changed map[string]string, err error) {
 	conf := s.Settings.EtcdConf
 	usesCapnslog := s.Program.Version.Minor < 5 && conf.Get("logger") != "zap"
+	rotates := s.Program.Version.Minor >= 5 && s.isOn("enable-log-rotation")
 	changed = quickElection(conf.Get("heartbeat-interval"), conf.Get("election-timeout"))
 	for _, flag := range conf.Flags() {
-		value := conf.Get(flag)
+		value := strings.ReplaceAll(conf.Get(flag), s.credentialsDir(), workDir+"/"+credentialPrefix)
 		switch name := s.issuedFile(value); {
 		case name != "":
 			value = filepath.Join(workDir, name)
 		case flag == "log-outputs" && !usesCapnslog: // capnslog rejects files and the journal
-			value = logOutputs(value)
+			value = logOutputs(value, rotates)
 		case strings.HasPrefix(flag, "listen-") && strings.HasSuffix(flag, "-urls"):
 			if value, err = p.listen(flag, value); err != nil {
 				return nil, err
 			}
 		}
-		if value != conf.Get(flag) {
+		if value != conf.Get(flag) && flag != "config-file" {
 			changed[flag] = value
 		}
 	}
@@ -137,19 +158,20 @@ func quickElection(heartbeat, election string) map[string]string {
 	return map[string]string{"heartbeat-interval": "10", "election-timeout": "50"}
 }
 
-// logOutputs moves the files in a value of --log-outputs to workDir. It keeps a directory, which etcd rejects.
-func logOutputs(list string) string {
-	if list == "systemd/journal" { // the supervisor needs etcd's last message
-		return "stderr"
+// logOutputs moves the files in a value of --log-outputs to workDir. It keeps what etcd rejects without writing to it: a
+// directory, or the URL of something else. An etcd that rotates its log takes both for the name of a file.
+func logOutputs(list string, rotates bool) string {
+	if list == "systemd/journal" { // the supervisor needs etcd's last message, and rotation counts the journal as a file
+		return logPrefix
 	}
+
 	outputs := strings.Split(list, ",")
 	for i, output := range outputs {
-		path := strings.TrimPrefix(output, "file://")
-		isStream := slices.Contains([]string{"", "default", "stdout", "stderr", "systemd/journal"}, output)
-		hasOtherScheme := !filepath.IsAbs(path) && strings.Contains(path, ":")
+		path := startcheck.LogFile(output)
 		info, err := os.Stat(path)
 		isDir := filepath.IsAbs(path) && err == nil && info.IsDir()
-		if !isStream && !hasOtherScheme && !isDir {
+		isFile := rotates || (path != "" && !isDir)
+		if isFile && !startcheck.IsLogStream(output) {
 			outputs[i] = logPrefix + strconv.Itoa(slices.Index(strings.Split(list, ","), output))
 		}
 	}
@@ -157,7 +179,7 @@ func logOutputs(list string) string {
 }
 
 // listen adds the addresses of a list of listen URLs to the plan. Package startcheck checks that the host has them. It
-// returns the list with a loopback address in place of each unix socket, because etcd deletes and creates such a file.
+// returns the list with a substitute for each unix socket, because etcd deletes and creates such a file.
 func (p *plan) listen(flag, list string) (string, error) {
 	urls := strings.Split(list, ",")
 	for i, raw := range urls {
@@ -165,10 +187,13 @@ func (p *plan) listen(flag, list string) (string, error) {
 		if err != nil {
 			continue // etcd rejects it
 		}
-		if scheme := map[string]string{"unix": "http", "unixs": "https"}[u.Scheme]; scheme != "" {
-			u = &url.URL{Scheme: scheme, Host: fmt.Sprintf("127.0.0.1:%d", firstSocketPort+len(p.Addresses))}
+		if u.Scheme == "unix" || u.Scheme == "unixs" {
+			u = p.replaceSocket(u)
 			urls[i] = u.String()
+		} else if address, err := netip.ParseAddrPort(strings.Replace(u.Host, "localhost", "127.0.0.1", 1)); err == nil {
+			p.listeners = append(p.listeners, listener{Flag: flag, Address: address})
 		}
+
 		ip, err := netip.ParseAddr(u.Hostname())
 		if ip.Zone() != "" {
 			return "", fmt.Errorf("%s names a network interface", raw)
@@ -176,11 +201,28 @@ func (p *plan) listen(flag, list string) (string, error) {
 		if err == nil {
 			p.Addresses = append(p.Addresses, ip.Unmap())
 		}
-		if strings.HasPrefix(flag, "listen-client-") && strings.Trim(u.Port(), "0") != "" {
+
+		switch {
+		case !strings.HasPrefix(flag, "listen-client-"):
+		case isBelow(u.Path, workDir):
+			p.Clients = append(p.Clients, u.Path)
+		case strings.Trim(u.Port(), "0") != "":
 			p.Clients = append(p.Clients, net.JoinHostPort(u.Hostname(), u.Port()))
 		}
 	}
 	return strings.Join(urls, ","), nil
+}
+
+// replaceSocket returns a URL that the same versions of etcd accept. etcd 3.4 takes only the form unix://NAME:PORT, which
+// cannot name a file in workDir, so a loopback address stands in for that.
+func (p *plan) replaceSocket(u *url.URL) *url.URL {
+	p.sockets = append(p.sockets, u.Host+u.Path)
+	n := slices.Index(p.sockets, u.Host+u.Path)
+
+	if u.Path == "" && strings.Contains(u.Host, ":") {
+		return &url.URL{Scheme: strings.Replace(u.Scheme, "unix", "http", 1), Host: fmt.Sprintf("127.0.0.1:%d", firstSocketPort+n)}
+	}
+	return &url.URL{Scheme: u.Scheme, Path: fmt.Sprintf("%s/socket%d", workDir, n)}
 }
 
 // firstSocketPort is above the kernel's ephemeral ports, and far from those that etcd commonly has.

@@ -89,21 +89,31 @@ func TestUserOfTheTrial(t *testing.T) {
 		t.Errorf("error for a privileged unit = %v, want its user to be ignored", err)
 	}
 
+	s.Unit.Execution.Privileged = false
 	s.Settings.EtcdConf.User.Dynamic = true
 	if p, _ := newPlan(s); p.User.UID != 65534 {
 		t.Errorf("a dynamic user becomes %v, want nobody", p.User)
+	}
+
+	s.Settings.EtcdConf.User.Name = "root"
+	if p, _ := newPlan(s); p.User.UID != 0 {
+		t.Errorf("a dynamic user that exists becomes %v, want that user", p.User)
 	}
 }
 
 func TestLogOutputs(t *testing.T) {
 	for list, want := range map[string]string{
-		"systemd/journal":            "stderr",
+		"systemd/journal":            "/dev/pts/log",
+		"file:/a.log,logs/a:b":       "/dev/pts/log0,/dev/pts/log1",
 		"stdout,file:///a.log,b.log": "stdout,/dev/pts/log1,/dev/pts/log2",
 		"/,tcp://collector":          "/,tcp://collector", // etcd rejects both
 	} {
-		if got := logOutputs(list); got != want {
+		if got := logOutputs(list, false); got != want {
 			t.Errorf("logOutputs(%q) = %q, want %q", list, got, want)
 		}
+	}
+	if got := logOutputs("/tmp", true); got != "/dev/pts/log0" {
+		t.Errorf("a directory that rotation would rename becomes %q, want a file of the trial", got)
 	}
 }
 

@@ -20,14 +20,20 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
-// Supervise runs the plan that it reads from caller, and writes the outcome back. It gives up when caller is closed.
+// request is the task of a transient unit: a probe if it has one, and otherwise the plan of a trial.
+type request struct {
+	plan
+	Probe *probe
+}
+
+// Supervise runs the request that it reads from caller, and writes the outcome back. It gives up when caller is closed.
 func Supervise(ctx context.Context, caller io.ReadWriter) error {
 	return supervise(ctx, caller, runIsolated)
 }
 
 func supervise(ctx context.Context, caller io.ReadWriter, run func(context.Context, plan) (string, error)) error {
-	var p plan
-	if err := json.NewDecoder(caller).Decode(&p); err != nil {
+	var r request
+	if err := json.NewDecoder(caller).Decode(&r); err != nil {
 		return fmt.Errorf("read the plan of the trial start: %w", err)
 	}
 
@@ -40,7 +46,12 @@ func supervise(ctx context.Context, caller io.ReadWriter, run func(context.Conte
 
 	var o outcome
 	var err error
-	if o.Exit, err = run(ctx, p); err != nil {
+	if r.Probe != nil {
+		o.Exit, err = r.Probe.run()
+	} else {
+		o.Exit, err = run(ctx, r.plan)
+	}
+	if err != nil {
 		o.Error = err.Error()
 	}
 	_ = json.NewEncoder(caller).Encode(o) // fails only if the caller is gone
@@ -52,10 +63,14 @@ const notifySocket = "@trial"
 
 // runIsolated returns why etcd has exited, or "" if it has served.
 func runIsolated(ctx context.Context, p plan) (reason string, err error) {
-	if err := isolate(p.Addresses); err != nil {
+	if shared := sharedNamespaces("/proc"); shared != 0 {
+		return runUnshared(ctx, p, shared)
+	}
+
+	if err := isolate(p); err != nil {
 		return "", err
 	}
-	if err := p.writeFiles(workDir); err != nil {
+	if err := p.writeFiles(workDir, os.Getenv("CREDENTIALS_DIRECTORY")); err != nil {
 		return "", err
 	}
 
@@ -67,6 +82,37 @@ func runIsolated(ctx context.Context, p plan) (reason string, err error) {
 
 	return p.runEtcd(ctx, workDir, notifications, p.credentials())
 }
+
+// runUnshared passes the plan on to a second supervisor, in new namespaces. systemd starts a unit without them if it may
+// not create any, or if a drop-in for all services says so, as in the images of LXC and Incus.
+func runUnshared(ctx context.Context, p plan, namespaces uintptr) (reason string, err error) {
+	if p.IsUnshared {
+		return "", errors.New("its namespaces cannot be told from those of the host")
+	}
+	p.IsUnshared = true
+
+	conn, err := connectTo(func(program string, stdin *os.File) error {
+		second := exec.Command(program, Command) // systemd ends it along with this process
+		second.Stdin = stdin
+		second.Stderr = os.Stderr
+		second.SysProcAttr = inNew(namespaces)
+		return second.Start()
+	})
+	if err != nil {
+		return "", fmt.Errorf("namespaces cannot be created on this host: %w", err)
+	}
+
+	o, err := exchange(ctx, conn, request{plan: p})
+	switch {
+	case ctx.Err() != nil:
+		return "", errTimeout
+	case o.Error != "":
+		return "", errors.New(o.Error)
+	}
+	return o.Exit, err
+}
+
+var errTimeout = fmt.Errorf("etcd has neither served nor exited within %s", serveTimeout)
 
 // runEtcd runs etcd until it serves or exits, with its logs in dir.
 func (p plan) runEtcd(ctx context.Context, dir string, notifications net.PacketConn, as *syscall.SysProcAttr) (reason string, err error) {
@@ -102,15 +148,25 @@ func (p plan) runEtcd(ctx context.Context, dir string, notifications net.PacketC
 	case errors.Is(context.Cause(running), served):
 		return "", nil
 	case ctx.Err() != nil:
-		return "", fmt.Errorf("etcd has neither served nor exited within %s", serveTimeout)
+		return "", errTimeout
 	}
 	return "", fmt.Errorf("etcd was ended by a %s", etcd.ProcessState)
 }
 
-func (p plan) writeFiles(dir string) error {
+// writeFiles gives etcd its files in dir. They include copies of the credentials, which systemd has provided to root.
+func (p plan) writeFiles(dir, credentialsDir string) error {
 	files := map[string][]byte{filepath.Join(dir, configName): p.File}
 	for name, content := range p.Certificates {
 		files[filepath.Join(dir, name)] = content
+	}
+
+	credentials, _ := os.ReadDir(credentialsDir) // most units have none
+	for _, c := range credentials {
+		content, err := boundedfile.Read(filepath.Join(credentialsDir, c.Name()))
+		if err != nil {
+			return err
+		}
+		files[filepath.Join(dir, credentialPrefix+c.Name())] = content
 	}
 
 	for path, content := range files {
@@ -140,7 +196,11 @@ func (p plan) awaitService(ctx context.Context, notifications net.PacketConn) bo
 
 // isHandled sends a request, and waits until the server answers or closes the connection, as it does if it expects TLS.
 func isHandled(address string) bool {
-	conn, err := net.Dial("tcp", address)
+	network := "tcp"
+	if filepath.IsAbs(address) {
+		network = "unix"
+	}
+	conn, err := net.Dial(network, address)
 	if err != nil {
 		return false
 	}

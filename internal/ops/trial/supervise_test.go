@@ -95,7 +95,7 @@ func TestFilesBelongToEtcdAlone(t *testing.T) {
 	dir := t.TempDir()
 	p := plan{User: account.Account{UID: cmp.Or(os.Geteuid(), nobody.UID), GID: os.Getegid()}, Certificates: map[string][]byte{"key": nil}}
 
-	must(t, p.writeFiles(dir))
+	must(t, p.writeFiles(dir, ""))
 
 	for _, name := range []string{".", "key", configName} {
 		info, err := os.Stat(filepath.Join(dir, name))

@@ -5,6 +5,15 @@
 // transient unit, with a private network and a read-only file system. That process is the supervisor. It receives a plan
 // through a socket, runs etcd on a file system in memory, and replies with the outcome. It exits as soon as the socket is
 // closed, so nothing outlives a caller that is killed.
+//
+// Whatever the trial replaces is checked in another way:
+//
+//   - The data and WAL directories, log files, unix sockets and the host's ports: by a probe, in a second transient unit
+//     that has the sandbox of etcd's unit.
+//   - The host's addresses, and logs that lead to the journal's socket: by package startcheck.
+//   - The data, the peer URLs and the initial cluster: by the caller's dry run of the decision.
+//   - The election timeout: it is shortened only if it is valid.
+//   - Certificates from the secret: the real start issues them again if necessary.
 package trial
 
 import (
@@ -24,6 +33,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
@@ -43,7 +53,7 @@ func Run(ctx context.Context, s Start) *startcheck.Problem { return inUnits.try(
 
 // runner runs trial starts. It remembers their outcomes, because a rolling operation checks a start several times.
 type runner struct {
-	run      func(context.Context, Start, plan) (outcome, error)
+	run      func(context.Context, Start, request) (outcome, error)
 	outcomes sync.Map // by fingerprint
 }
 
@@ -60,19 +70,40 @@ func (r *runner) try(ctx context.Context, s Start) *startcheck.Problem {
 	}
 
 	o, err := r.outcomeOf(ctx, s, p)
-	switch {
-	case err != nil:
+	if err != nil { // a probe needs no isolation, so it may still find a fault
+		if found := r.probe(ctx, s, p); found != nil && found.IsFatal() {
+			return found
+		}
 		return &startcheck.Problem{Text: untried + err.Error(), Uncertain: true}
-	case o.Exit == "":
-		return nil
+	}
+	if o.Exit == "" {
+		return r.probe(ctx, s, p)
 	}
 
+	o.Exit = strings.ReplaceAll(o.Exit, workDir+"/"+credentialPrefix, s.credentialsDir())
 	problem := &startcheck.Problem{Place: s.placeOf(o.Exit), Text: "etcd exits in a trial start: " + o.Exit, Uncertain: !s.Unit.Up}
-	if !s.seesSameFiles() {
+	if !s.seesSameFiles(p.User) {
 		problem.Text += " (unless the unit provides a file that the trial lacked)"
 		problem.Uncertain = true
 	}
 	return problem
+}
+
+// probe checks what the trial has replaced. Its outcome is not remembered, because no fingerprint shows a port or a mount.
+func (r *runner) probe(ctx context.Context, s Start, p plan) *startcheck.Problem {
+	replaced := newProbe(s, p)
+	o, err := r.run(ctx, s, request{Probe: &replaced})
+	if err != nil {
+		o.Error = err.Error()
+	}
+
+	switch {
+	case o.Error != "":
+		return &startcheck.Problem{Text: "the paths and addresses of etcd are not checked in the sandbox of its unit: " + o.Error, Uncertain: true}
+	case o.Exit != "":
+		return &startcheck.Problem{Place: s.placeOf(o.Exit), Text: "etcd would exit: " + o.Exit, Uncertain: !s.Unit.Up}
+	}
+	return nil
 }
 
 const untried = "the settings of etcd are checked only in part, without a trial start: "
@@ -83,7 +114,10 @@ func (r *runner) outcomeOf(ctx context.Context, s Start, p plan) (outcome, error
 	o, known := remembered.(outcome)
 	if !known {
 		var err error
-		if o, err = r.run(ctx, s, p); err != nil {
+		if p.Certificates, err = issue(s.Settings.Certs); err != nil {
+			return o, err
+		}
+		if o, err = r.run(ctx, s, request{plan: p}); err != nil {
 			return o, err
 		}
 	}
@@ -100,7 +134,8 @@ func (r *runner) outcomeOf(ctx context.Context, s Start, p plan) (outcome, error
 // fingerprint identifies a plan together with the present version of the files that etcd reads.
 func (s Start) fingerprint(p plan) [sha256.Size]byte {
 	text, _ := json.Marshal(p) // a plan has only plain fields
-	for _, path := range append(s.files(), p.Program) {
+	text = fmt.Append(text, s.Unit.Execution)
+	for _, path := range slices.Concat(s.files(), s.Unit.Execution.Credentials, []string{p.Program}) {
 		if info, err := os.Stat(path); err == nil {
 			text = fmt.Append(text, path, info.Size(), info.Mode(), info.ModTime().UnixNano())
 		}
@@ -127,12 +162,16 @@ func (s Start) files() (paths []string) {
 }
 
 // seesSameFiles reports whether the real start will find the files that the trial has found, and may read the same.
-func (s Start) seesSameFiles() bool {
-	conf, paths := s.Settings.EtcdConf, s.files()
-	if conf.User.Dynamic && len(paths) > 0 {
-		return false
+func (s Start) seesSameFiles(user account.Account) bool {
+	conf := s.Settings.EtcdConf
+	for _, path := range slices.Concat(s.files(), s.Unit.Execution.Credentials) {
+		if s.Settings.Next.MayPrepare(path) || s.awaitsChown(path, user) || isBelow(path, "/dev", "/proc") {
+			return false
+		}
 	}
-	paths = slices.Concat(paths, s.Unit.EnvironmentFiles, []string{s.binary()})
+
+	// The trial has the unit's view of the files above, but the plan comes from this process's view of these.
+	paths := append([]string{s.binary()}, s.Unit.EnvironmentFiles...)
 	if conf.File != "" {
 		paths = append(paths, conf.File)
 	}

@@ -42,7 +42,7 @@ func TestOnlyAnExitIsEvidence(t *testing.T) {
 		"no systemd":     {err: errors.New("no bus"), want: &startcheck.Problem{Text: untried + "no bus", Uncertain: true}},
 		"no unit":        {change: func(s *Start) { s.Settings.EtcdConf.Launch = etcdconf.NoUnit }, outcome: exited},
 		"etcd is down":   {change: func(s *Start) { s.Unit.Up = false }, outcome: exited, want: &startcheck.Problem{Place: place, Text: exitText, Uncertain: true}},
-		"a dynamic user": {change: func(s *Start) { s.Settings.EtcdConf.User.Dynamic = true }, outcome: exited, want: lackedFile},
+		"a dynamic user": {change: func(s *Start) { s.Settings.EtcdConf.User.Dynamic = true }, outcome: exited, want: &startcheck.Problem{Place: place, Text: exitText}},
 		"a credential":   {change: func(s *Start) { s.Unit.EnvironmentFiles = []string{"/run/credentials/env"} }, outcome: exited, want: lackedFile},
 		"its own root":   {change: func(s *Start) { s.Unit.Execution.OwnRoot = true }, want: ruledOut("etcd runs in a root directory of its own")},
 		"etcd 2":         {change: func(s *Start) { s.Program.Version.Major = 2 }, want: ruledOut("its program is not known to be etcd 3")},
@@ -54,7 +54,7 @@ func TestOnlyAnExitIsEvidence(t *testing.T) {
 			if c.change != nil {
 				c.change(&s)
 			}
-			r := runner{run: func(context.Context, Start, plan) (outcome, error) { return c.outcome, c.err }}
+			r := runner{run: func(context.Context, Start, request) (outcome, error) { return c.outcome, c.err }}
 
 			if got := r.try(t.Context(), s); !reflect.DeepEqual(got, c.want) {
 				t.Errorf("problem = %#v, want %#v", got, c.want)
@@ -83,8 +83,10 @@ func TestWhenATrialIsRepeated(t *testing.T) {
 			dir := t.TempDir()
 			command := fmt.Sprintf("%s/etcd --cert-file=%[1]s/cert --auth-token=jwt,priv-key=%[1]s/jwt", dir)
 			runs := 0
-			r := runner{run: func(context.Context, Start, plan) (outcome, error) {
-				runs++
+			r := runner{run: func(_ context.Context, _ Start, r request) (outcome, error) {
+				if r.Probe == nil {
+					runs++
+				}
 				return c.outcome, c.err
 			}}
 

@@ -9,7 +9,9 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -27,13 +29,10 @@ const (
 	unitTimeout  = 2 * serveTimeout // for the whole trial
 )
 
-// runInUnit has systemd start a supervisor, and returns its reply to a plan.
-func runInUnit(ctx context.Context, s Start, p plan) (o outcome, err error) {
+// runInUnit has systemd start a supervisor, and returns its reply to a request.
+func runInUnit(ctx context.Context, s Start, r request) (o outcome, err error) {
 	if os.Geteuid() != 0 {
 		return o, errors.New("it needs root")
-	}
-	if p.Certificates, err = issue(s.Settings.Certs); err != nil {
-		return o, err
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, unitTimeout)
@@ -44,7 +43,7 @@ func runInUnit(ctx context.Context, s Start, p plan) (o outcome, err error) {
 	}
 	defer systemd.Close()
 
-	return askSupervisor(ctx, systemd, s, p)
+	return askSupervisor(ctx, systemd, s, r)
 }
 
 // manager is the part of systemd's D-Bus API that a trial uses.
@@ -53,38 +52,55 @@ type manager interface {
 	StartTransientUnitContext(ctx context.Context, name, mode string, properties []dbus.Property, done chan<- string) (int, error)
 }
 
-// askSupervisor gives the trial the limits and the capabilities of etcd's unit.
-func askSupervisor(ctx context.Context, systemd manager, s Start, p plan) (o outcome, err error) {
-	// This request must come first, because systemd rejects a file descriptor that arrives along with the handshake.
-	service, err := systemd.GetUnitTypePropertiesContext(ctx, s.Unit.Name, "Service")
+// askSupervisor runs a request in a unit that it derives from etcd's.
+func askSupervisor(ctx context.Context, systemd manager, s Start, r request) (o outcome, err error) {
+	// This call must come first, because systemd rejects a file descriptor that arrives along with the handshake.
+	unit, err := systemd.GetUnitTypePropertiesContext(ctx, s.Unit.Name, "Service")
 	if err != nil {
 		return o, fmt.Errorf("ask systemd about %s: %w", s.Unit.Name, err)
 	}
 
-	p.Capabilities, _ = service["AmbientCapabilities"].(uint64)
-	properties := sandbox(s)
-	for _, name := range []string{"LimitMEMLOCK", "LimitMEMLOCKSoft", "LimitNOFILE", "LimitNOFILESoft"} {
-		if limit, known := service[name].(uint64); known {
-			properties = append(properties, property(name, limit))
-		}
+	var properties []dbus.Property
+	if r.Probe != nil {
+		properties = probeSandbox(s, unit, *r.Probe)
+	} else {
+		properties = trialSandbox(s, unit)
+		r.Capabilities = get[uint64](unit, "AmbientCapabilities")
 	}
 
 	name := "elastic-etcd-trial-" + rand.Text()[:8] + ".service"
-	supervisor, err := startSupervisor(ctx, systemd, name, properties)
+	supervisor, err := connectTo(func(program string, stdin *os.File) error {
+		_, err := systemd.StartTransientUnitContext(ctx, name, "fail", append(properties, transient(program, stdin)...), nil)
+		return err
+	})
 	if err != nil {
 		return o, fmt.Errorf("start %s: %w", name, err)
 	}
+
+	o, err = exchange(ctx, supervisor, r)
+	images, _ := unit["MountImages"].([][]any) // not inherited, because a second mount may damage an image
+	if o.Exit != "" && len(images) > 0 {
+		return outcome{Error: "without the unit's MountImages=, " + o.Exit}, nil
+	}
+	if err == nil {
+		return o, nil
+	}
+	if path := missingPath(s, unit); path != "" && ctx.Err() == nil {
+		return outcome{Exit: fmt.Sprintf("%s names %s, which does not exist: create it, or correct the unit", s.Unit.Name, path)}, nil
+	}
+	return o, fmt.Errorf("it has not finished, and journalctl -u %s says why", name)
+}
+
+// exchange sends a request, waits for the reply, and closes the connection.
+func exchange(ctx context.Context, supervisor net.Conn, r request) (o outcome, err error) {
 	defer supervisor.Close()
 	context.AfterFunc(ctx, func() { supervisor.Close() })
 
-	err = json.NewEncoder(supervisor).Encode(p)
-	if err == nil {
-		err = json.NewDecoder(supervisor).Decode(&o)
+	if err := json.NewEncoder(supervisor).Encode(r); err != nil {
+		return o, err
 	}
-	if err != nil {
-		return o, fmt.Errorf("it has not finished, and journalctl -u %s says why", name)
-	}
-	return o, nil
+	err = json.NewDecoder(supervisor).Decode(&o)
+	return o, err
 }
 
 // dialSystemd uses the private socket of PID 1, because SELinux may forbid the system bus to pass on a file descriptor.
@@ -96,32 +112,59 @@ func dialSystemd(ctx context.Context) (*godbus.Conn, error) {
 	return conn, conn.Auth([]godbus.Auth{godbus.AuthExternal(strconv.Itoa(os.Geteuid()))}) // the end of ctx closes conn
 }
 
-// sandbox returns the properties that keep a trial away from the real member, and let systemd forget it afterwards.
-func sandbox(s Start) []dbus.Property {
-	var hidden []string // not the whole data directory, which may hold certificates
+// trialSandbox gives a trial the files, the credentials and the limits of etcd's unit, and keeps it away from the member.
+func trialSandbox(s Start, unit service) []dbus.Property {
+	v := viewOf(s, unit).withoutWrites()
 	for _, dir := range []string{filepath.Join(s.Settings.Policy.DataDir, "member"), s.Settings.Policy.WALDir} {
-		if filepath.IsAbs(dir) {
-			hidden = append(hidden, "-"+filepath.Clean(dir))
+		if filepath.IsAbs(dir) { // not the whole data directory, which may hold certificates
+			v.inaccessible = append(v.inaccessible, "-"+filepath.Clean(dir))
 		}
 	}
+
+	return slices.Concat(
+		[]dbus.Property{dbus.PropDescription("Trial start of etcd"), property("PrivateNetwork", true)},
+		v.properties(),
+		unit.credentials(),
+		inherit[uint64](unit, "LimitMEMLOCK", "LimitMEMLOCKSoft", "LimitNOFILE", "LimitNOFILESoft"),
+	)
+}
+
+// probeSandbox gives a probe those restrictions of etcd's unit that apply to paths and addresses.
+func probeSandbox(s Start, unit service, p probe) []dbus.Property {
+	properties := append(viewOf(s, unit).properties(), dbus.PropDescription("Check of etcd's paths and addresses"))
+	if s.isPrivileged() {
+		return properties
+	}
+
+	properties = append(properties, inherit[bool](unit, "PrivateDevices")...)
+	if families := get[addressFamilies](unit, "RestrictAddressFamilies"); len(families.Names) > 0 {
+		properties = append(properties, property("RestrictAddressFamilies", families))
+	}
+	if p.User.UID == 0 { // a probe that becomes another user needs capabilities for that, and then loses them
+		properties = append(properties, inherit[uint64](unit, "CapabilityBoundingSet")...)
+		properties = append(properties, list("SupplementaryGroups", append(strings.Fields(s.Unit.Group), s.Unit.Groups...))...)
+	}
+	return properties
+}
+
+// transient returns the properties that run a supervisor, and let systemd forget it afterwards.
+func transient(program string, stdin *os.File) []dbus.Property {
 	return []dbus.Property{
-		dbus.PropDescription("Trial start of etcd"),
+		dbus.PropExecStart([]string{program, Command}, false),
+		property("StandardInputFileDescriptor", godbus.UnixFD(stdin.Fd())),
+		property("StandardOutput", "journal"),
 		property("DefaultDependencies", false),
 		property("CollectMode", "inactive-or-failed"),
 		property("RuntimeMaxUSec", uint64(unitTimeout.Microseconds())),
 		property("KillSignal", int32(syscall.SIGKILL)),
 		property("OOMScoreAdjust", int32(1000)),
 		property("LimitCORE", uint64(0)),
-		property("PrivateNetwork", true),
-		property("ProtectSystem", "strict"),
-		property("ProtectHome", "read-only"),
-		property("InaccessiblePaths", hidden),
 	}
 }
 
-// startSupervisor returns a connection to the standard input of a new unit. Unlike a property of the unit, which every
-// user can read, it keeps the keys and passwords in a plan private.
-func startSupervisor(ctx context.Context, systemd manager, name string, properties []dbus.Property) (net.Conn, error) {
+// connectTo has start run a supervisor, and returns a connection to its standard input. Unlike a property of a unit,
+// which every user can read, that keeps the keys and passwords in a plan private.
+func connectTo(start func(program string, stdin *os.File) error) (net.Conn, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -131,12 +174,13 @@ func startSupervisor(ctx context.Context, systemd manager, name string, properti
 		return nil, err
 	}
 	syscall.CloseOnExec(fds[0]) // a child must not keep the trial alive
-	ours, theirs := os.NewFile(uintptr(fds[0]), name), os.NewFile(uintptr(fds[1]), name)
+	syscall.CloseOnExec(fds[1])
+	ours := os.NewFile(uintptr(fds[0]), Command)
 	defer ours.Close()
+	theirs := os.NewFile(uintptr(fds[1]), Command)
 	defer theirs.Close()
-	properties = append(properties, dbus.PropExecStart([]string{program, Command}, false),
-		property("StandardInputFileDescriptor", godbus.UnixFD(fds[1])), property("StandardOutput", "journal"))
-	if _, err := systemd.StartTransientUnitContext(ctx, name, "fail", properties, nil); err != nil {
+
+	if err := start(program, theirs); err != nil {
 		return nil, err
 	}
 	return net.FileConn(ours)

@@ -49,7 +49,7 @@ func TestSupervisorRepliesFromASandbox(t *testing.T) {
 		return p.Program, fmt.Errorf("capabilities %d", p.Capabilities)
 	}}
 
-	got, err := askSupervisor(t.Context(), systemd, startOf(t, "/usr/bin/etcd"), plan{Program: "etcd"})
+	got, err := askSupervisor(t.Context(), systemd, startOf(t, "/usr/bin/etcd"), request{plan: plan{Program: "etcd"}})
 	must(t, err)
 
 	if want := (outcome{Exit: "etcd", Error: "capabilities 1024"}); got != want {
@@ -74,7 +74,7 @@ func TestSupervisorRepliesFromASandbox(t *testing.T) {
 }
 
 func TestNoReplyIsNoSuccess(t *testing.T) {
-	_, err := askSupervisor(t.Context(), &fakeSystemd{}, Start{}, plan{})
+	_, err := askSupervisor(t.Context(), &fakeSystemd{}, Start{}, request{})
 
 	if !strings.Contains(fmt.Sprint(err), "journalctl -u elastic-etcd-trial-") {
 		t.Errorf("error = %v, want it to name the unit's log", err)
@@ -92,7 +92,7 @@ func TestTrialEndsWithItsCaller(t *testing.T) {
 		return "", nil
 	}}
 
-	if _, err := askSupervisor(caller, systemd, Start{}, plan{}); err == nil {
+	if _, err := askSupervisor(caller, systemd, Start{}, request{}); err == nil {
 		t.Error("an interrupted trial has succeeded")
 	}
 	if cause := <-ended; !errors.Is(cause, context.Canceled) {

@@ -134,8 +134,7 @@ func TestSystemdPatroniRequiresEtcd(t *testing.T) {
 	}
 	wantSamePrimary()
 
-	// The checks before a restart cannot detect a port that is in use.
-	db.Shell("echo ETCD_LISTEN_METRICS_URLS=http://" + db.Addr + ":8008 >>" + systemd.ConfigFile)
+	db.Shell("echo ETCD_LISTEN_METRICS_URLS=http://" + occupyPort(db) + " >>" + systemd.ConfigFile)
 	f.Shell(db, "elastic-etcd restart", "78", "address already in use", "etcd stays stopped")
 	if state := systemd.EtcdProperty(db, "SubState"); strings.HasPrefix(state, "auto-restart") {
 		t.Fatalf("systemd will try again: %s", state)

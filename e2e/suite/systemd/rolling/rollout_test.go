@@ -58,10 +58,12 @@ func waitAllHealthy(m *machine.Machine) {
 	})
 }
 
-// occupyPort has another program listen on a machine, and returns its HOST:PORT. No trial start sees that.
+// occupyPort has another program listen from the next start of etcd on, which no check foresees. It returns the HOST:PORT.
 func occupyPort(m *machine.Machine) string {
 	address := m.Addr + ":2390"
-	m.Run("systemd-run", "--unit=occupant", "--socket-property=ListenStream="+address, "sleep", "infinity")
+	systemd.PutFile(m, "/run/systemd/system/occupant.service", "[Service]\nExecStart=sleep infinity\n")
+	systemd.PutFile(m, "/run/systemd/system/occupant.socket", "[Unit]\nBefore=etcd.service\n[Socket]\nListenStream="+address+"\n")
+	m.Shell("systemctl add-wants --runtime etcd.service occupant.socket")
 	return address
 }
 

@@ -48,7 +48,7 @@ type tried struct {
 // passes runs a command that must succeed without a word about the trial.
 func (h tried) passes(command string) {
 	h.Helper()
-	if out := h.Shell(h.m, command, "0"); strings.Contains(out, "trial start") {
+	if out := h.Shell(h.m, command, "0"); regexp.MustCompile("trial start|would exit|not checked").MatchString(out) {
 		h.Errorf("the trial has not passed: %s", out)
 	}
 }
@@ -130,6 +130,85 @@ func (h tried) readsConfigFile() {
 	// Nothing keeps an etcd that is down from trying.
 	systemd.PutFile(h.m, "/etc/etcd.yml", good+"auth-token: simpel\n")
 	h.Shell(h.m, "systemctl stop etcd; elastic-etcd check-config", "0", "warning: "+exitsIn)
+}
+
+// TestTrialStartAgreesWithUnit compares the checks of a restart with the real start, for what a trial replaces.
+func TestTrialStartAgreesWithUnit(t *testing.T) {
+	f, m := singleHost(t, etcds.Some(t.Name(), etcds.Since("3.5")...)[0], "")
+	h := tried{f, m}
+	m.Shell(`install -d -o nobody /srv/out; head -c 32 /dev/urandom >/root/key; chmod 600 /root/key; install -m 644 /root/key /srv/key
+		systemd-run --unit=occupant --socket-property=ListenStream=2390 sleep infinity`)
+	const (
+		log     = "Environment=ETCD_LOG_OUTPUTS="
+		socket  = "Environment=ETCD_LISTEN_CLIENT_HTTP_URLS=unix://"
+		key     = "Environment=ETCD_AUTH_TOKEN=jwt,sign-method=HS256,priv-key="
+		rotate  = " ETCD_ENABLE_LOG_ROTATION=true"
+		loadKey = "LoadCredential=key:/root/key\n" + key + "/run/credentials/etcd.service/key"
+		dynamic = "User=allocated\nDynamicUser=yes\nRuntimeDirectory=etcd\n" + log + "/var/lib/etcd/log\n"
+	)
+
+	for _, c := range []struct{ lines, refusal string }{
+		{log + "/dev/stderr", "write stderr"},
+		{log + "/dev/stderr\nStandardOutput=null", ""},
+		{log + "/srv/out/log", "read-only"},
+		{log + "/srv/out/log" + rotate, ""},
+		{log + "systemd/journal" + rotate, ""},
+		{log + "/var/log/etcd/sub/log\nLogsDirectory=etcd", "no such file"},
+		{socket + "/srv/out/socket", "read-only"},
+		{socket + "/srv/out/socket\nReadWritePaths=/srv/out\n" + log + "/tmp/log", ""},
+		{"RuntimeDirectory=etcd\nExecStart=\nExecStart=/usr/bin/etcd --listen-client-http-urls=unix://${RUNTIME_DIRECTORY}/socket", ""},
+		{"ReadOnlyPaths=/var/lib/etcd/default/member/wal", "read-only"},
+		{"ReadWritePaths=/srv/missing", "does not exist"},
+		{"RestrictAddressFamilies=\nRestrictAddressFamilies=AF_UNIX", "RestrictAddressFamilies="},
+		{"Environment=ETCD_LISTEN_METRICS_URLS=http://localhost:2390", "another program"},
+		{key + "/srv/key\nTemporaryFileSystem=/srv", exitsIn},
+		{key + "/mnt/key\nBindPaths=/srv:/mnt", ""},
+		{loadKey + ",ttl=never", exitsIn},
+		{"User=root\nReadWritePaths=/srv/out\n" + log + "/srv/out/log", "permission denied"}, // the unit has no capabilities
+		{dynamic + loadKey, ""},
+		{dynamic + socket + "/run/etcd/socket", ""},
+		{dynamic + key + "/srv/key,ttl=never", exitsIn},
+	} {
+		t.Log(c.lines)
+		h.setDropIn(c.lines)
+		h.agreesWithStart(c.refusal)
+	}
+}
+
+// agreesWithStart checks that a restart is refused with this text and that etcd cannot start or, without a text, that
+// there is no warning and etcd starts. It leaves etcd running.
+func (h tried) agreesWithStart(refusal string) {
+	h.Helper()
+	const restart = "systemctl reset-failed etcd; timeout 60 systemctl restart etcd && test $(systemctl is-active etcd) = active"
+	if refusal == "" {
+		h.passes(dryRestart)
+		h.Shell(h.m, restart, "0")
+		return
+	}
+
+	h.Shell(h.m, dryRestart, "78", refusal)
+	h.Shell(h.m, restart, "1")
+	h.setDropIn("")
+	h.Shell(h.m, restart, "0")
+}
+
+// TestTrialStartIsolatesItself has a drop-in for all services, as in LXC, turn off what the trial asks of systemd.
+func TestTrialStartIsolatesItself(t *testing.T) {
+	f, m := singleHost(t, etcds.Some(t.Name(), etcds.Since("3.4")...)[0], "ETCD_LOGGER=zap\n")
+	h := tried{f, m}
+	systemd.PutFile(m, "/run/systemd/system/service.d/zzz.conf",
+		"[Service]\nPrivateNetwork=no\nProtectSystem=no\nProtectHome=no\nPrivateTmp=no\nInaccessiblePaths=\n")
+	m.Shell("systemctl daemon-reload; mkfifo -m 644 /srv/pipe")
+
+	h.passes(dryRestart)
+	configure(m, badToken)
+	h.Shell(m, dryRestart, "78", exitsIn, "invalid auth options")
+
+	configure(m, neverServes)
+	m.Shell("systemd-run --unit=typed --collect " + dryRestart)
+	systemd.RetryScript(m, "grep -q elastic-etcd-trial- /proc/$(pgrep -nx etcd)/cgroup")
+	h.Shell(m, "nsenter -t $(pgrep -nx etcd) -m touch /var/lib/etcd/default/member/written", "1", "Read-only")
+	h.Shell(m, "touch /var/lib/etcd/written && stat -fc %T /dev/pts", "0", "devpts")
 }
 
 // TestTrialStartInRollout has the trial run in the sandbox of maintain, and with the binary of an upgrade.
