@@ -12,6 +12,7 @@ func releaseElections(ctx context.Context, r *Run) error {
 	releaser := elections.Releaser{
 		Store:  r.Host.Store(r.status().Cluster.ID),
 		DryRun: r.DryRun,
+		Warn:   r.Host.Reporter.Log.Warn,
 		Report: func(text string) { r.RecordAction("%s", text) },
 	}
 	if err := releaser.Run(ctx); err != nil {

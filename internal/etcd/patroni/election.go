@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
@@ -33,11 +32,14 @@ const (
 // Contender is a known node. Its position is zero until it has reported one.
 type Contender struct {
 	Name       string `json:"name"`
-	State      string `json:"state"` // as Patroni reports it, or "missing" or noData
+	State      string `json:"state"` // as Patroni reports it, or unregistered or noData
 	Timeline   int64  `json:"timeline"`
 	Position   int64  `json:"position"`
 	NoFailover bool   `json:"nofailover"`
 }
+
+// unregistered is the state of a node without a key, whose Patroni is stopped or cannot use etcd.
+const unregistered = "missing"
 
 // noData is the state of a node with an empty data directory. It waits for a leader to copy from, so it cannot be waited for.
 const noData = "no data"
@@ -46,6 +48,15 @@ const noData = "no data"
 func (c Contender) LSN() string { return fmt.Sprintf("%X/%X", c.Position>>32, uint32(c.Position)) }
 
 func (c Contender) hasReported() bool { return c.State == "running" && c.Position > 0 }
+
+func (c Contender) isUnregistered() bool { return c.State == unregistered }
+
+// lacksPosition reports whether the node may have a database, but has not said how far that is.
+func (c Contender) lacksPosition() bool { return !c.hasReported() && c.State != noData }
+
+// lacksTimeline reports whether the node has a position without a timeline. A standby that does not stream learns its timeline
+// only through a replication connection to its own PostgreSQL (get_replica_timeline in Patroni's postgresql/__init__.py).
+func (c Contender) lacksTimeline() bool { return c.hasReported() && c.Timeline == 0 }
 
 // Election is the decision about a cluster whose election is held.
 type Election struct {
@@ -127,12 +138,16 @@ func (s *stored) contenders(known []string) []Contender {
 	}
 	for _, name := range known {
 		if !slices.ContainsFunc(registered, func(node string) bool { return refersTo(name, node) }) {
-			nodes = append(nodes, Contender{Name: name, State: "missing"})
+			nodes = append(nodes, Contender{Name: name, State: unregistered})
 		}
 	}
+
 	slices.SortFunc(nodes, func(a, b Contender) int {
-		return cmp.Or(cmp.Compare(b.Timeline, a.Timeline), cmp.Compare(b.Position, a.Position), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(b.Position, a.Position), cmp.Compare(a.Name, b.Name))
 	})
+	if !slices.ContainsFunc(nodes, Contender.lacksTimeline) { // an unknown timeline may be the newest
+		slices.SortStableFunc(nodes, func(a, b Contender) int { return cmp.Compare(b.Timeline, a.Timeline) })
+	}
 	return nodes
 }
 
@@ -159,7 +174,7 @@ func parseContender(name string, value []byte) Contender {
 
 // judge returns Settling if the first node has every row that any node has, and it or its equal can be promoted.
 func (e Election) judge(listed bool) (ElectionState, string) {
-	missing := e.namesOf(func(c Contender) bool { return !c.hasReported() && c.State != noData })
+	missing := e.namesOf(Contender.lacksPosition)
 	switch {
 	case e.Cluster.Paused:
 		return HeldAndPaused, "Patroni is paused, so it neither starts nor promotes PostgreSQL"
@@ -172,10 +187,11 @@ func (e Election) judge(listed bool) (ElectionState, string) {
 	}
 	best := e.Nodes[0]
 	diverged := e.namesOf(func(c Contender) bool { return c.Timeline != best.Timeline && c.Position >= best.Position })
-	noTimeline := e.namesOf(func(c Contender) bool { return c.Timeline == 0 && c.State != noData })
+	noTimeline := e.namesOf(Contender.lacksTimeline)
 	switch candidate := e.Candidate(); {
 	case noTimeline != "" && len(e.Nodes) > 1:
-		return NodesMissing, "there is no timeline yet from " + noTimeline + ", so the positions cannot be compared"
+		return NodesMissing, "Patroni runs on " + noTimeline + ", but cannot read PostgreSQL's timeline through a local replication connection, " +
+			"so the WAL positions cannot be compared"
 	case diverged != "":
 		return Diverged, fmt.Sprintf("%s is on the newest timeline, but is not ahead of %s, so each may have rows that the other lacks", best.Name, diverged)
 	case candidate.Position != best.Position:
@@ -209,41 +225,10 @@ func (e Election) Decisive() []Contender {
 	return slices.DeleteFunc(nodes, func(c Contender) bool { return allHaveData && c.NoFailover })
 }
 
+// IsBlocked reports whether the election stays held until a node or the operator does something.
+func (e Election) IsBlocked() bool {
+	return !slices.Contains([]ElectionState{Settling, Released, Elected}, e.State)
+}
+
 // SettleTime is long enough for every node to report again. The position of a node that still replays its WAL would change.
 func (e Election) SettleTime() time.Duration { return 2*e.Cluster.Timeouts.LoopWait + time.Second }
-
-// Advice returns the sentences that say what to do about the election. The last one leads to the command, if there is one.
-func (e Election) Advice() (sentences []string, command string) {
-	const untag = "remove the tag nofailover or failover_priority, and reload Patroni"
-	candidate := e.Candidate().Name
-	verb := "failover --force --candidate " + shellWord(candidate)
-	condition := "To promote " + format.Printable(candidate) + " now, and lose any rows that only other nodes have, "
-	clusters := []Cluster{e.Cluster}
-	switch {
-	case e.State == Settling:
-		return []string{
-			"wait a minute. It takes longer while a node replays WAL, as a delayed standby does.",
-			strings.TrimSpace(condition + onNode(clusters)), "  " + patronictl(verb, clusters)[0],
-			"Otherwise, if this host has no timer for it, run:",
-		}, "elastic-etcd maintain"
-	case e.State == HeldAndPaused:
-		condition = "when the pause is no longer needed, "
-		verb = "resume"
-	case e.State == NoFailover && candidate == "":
-		return []string{untag}, ""
-	case e.State == NoFailover:
-		sentences = []string{untag + "."}
-	case candidate == "":
-		sentences = []string{"start Patroni on all nodes.",
-			`If it exits with "system ID mismatch", put the ID that pg_controldata shows into the key ` + format.Printable(e.Cluster.Dir) + "/initialize."}
-		condition = "Only if this cluster no longer exists, "
-		verb = "remove"
-	case e.State == Diverged:
-		sentences = []string{"copy the rows that you need from the other nodes."}
-	case e.State == Released:
-		sentences = []string{"if this lasts, read Patroni's log."}
-	default:
-		sentences = []string{"start Patroni on all nodes.", "If one cannot return, make sure that its PostgreSQL is down."}
-	}
-	return append(sentences, strings.TrimSpace(condition+onNode(clusters))), strings.Join(patronictl(verb, clusters), "")
-}

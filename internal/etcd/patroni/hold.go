@@ -107,7 +107,11 @@ func agreeOnOneNode(a, b *stored) bool {
 }
 
 func holdOf(dir string, s *stored, versions []*stored) Hold {
-	h := Hold{Dir: dir, RetryTimeout: failsafeRetryTimeout(s.keys["config"])}
+	h := Hold{Dir: dir}
+	for _, version := range versions { // a running primary has the settings that it has read last, not those of the snapshot
+		h.RetryTimeout = max(h.RetryTimeout, failsafeRetryTimeout(version.keys["config"]))
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(s.keys)) {
 		if strings.HasPrefix(name, "members/") || slices.Contains([]string{"failover", "failsafe", "leader", "sync"}, name) {
 			h.Edits = append(h.Edits, revbump.Edit{Key: dir + "/" + name, Delete: true})

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
@@ -94,13 +96,23 @@ func (p *Plan) heldDirs() (dirs []string) {
 // maxQuietPeriod limits QuietPeriod, because all other clients wait too.
 const maxQuietPeriod = 30 * time.Second
 
-// QuietPeriod returns how long etcd must stay down before a recovered member starts. patroni.Barrier stops only a new round
-// of Patroni's loop. A primary that is still retrying the write of its last round would run into the alarm, and demote itself.
+// QuietPeriod returns how long etcd must stay down before a restored or recovered member starts. A primary may still be
+// retrying the renewal of its lease, and failsafe_mode takes over only if that times out. If etcd answers with an error
+// instead, the primary demotes itself. After a restore, the error is that etcd does not know the login of an old Patroni.
+// In a recovery it is also the alarm, because patroni.Barrier stops only a new round of Patroni's loop.
 func (p *Plan) QuietPeriod() (period time.Duration) {
 	for _, h := range p.holds() {
 		period = max(period, h.RetryTimeout)
 	}
 	return min(period, maxQuietPeriod)
+}
+
+// AwaitQuietPeriod returns once etcd has been down for QuietPeriod, or ctx is done.
+func (p *Plan) AwaitQuietPeriod(ctx context.Context, downSince time.Time, log *logrus.Logger) {
+	if left := p.QuietPeriod() - time.Since(downSince); left > 0 {
+		log.Infof("waiting %s, until Patroni's retry_timeout has passed, so that failsafe_mode keeps its primary running", left.Round(time.Second))
+		sleep.For(ctx, left)
+	}
 }
 
 // NeedsCommand reports whether an election stays held until the operator runs maintain.
@@ -224,12 +236,16 @@ type Releaser struct {
 	DryRun bool
 	// Report gets a description of each write, which begins with a verb.
 	Report func(text string)
+	// Warn logs why an election stays held.
+	Warn func(...any)
 	// AwaitsNodes keeps Run going while nodes are missing. Otherwise it only waits for positions to settle.
 	AwaitsNodes bool
 	// Expected means that there may be holds although their keys cannot be read yet, as during a recovery.
 	Expected bool
 
+	began    time.Time
 	settling map[string]sighting // by directory
+	warned   map[string]string   // the last reason that was logged, by directory
 }
 
 // sighting says since when the nodes of a cluster have reported the same.
@@ -254,13 +270,15 @@ func (r *Releaser) limit() (limit time.Duration) {
 
 // Run returns when there is nothing left to wait for.
 func (r *Releaser) Run(ctx context.Context) (err error) {
-	began := time.Now()
+	r.began = time.Now()
+	r.warned = map[string]string{}
+
 	_ = sleep.Until(ctx, time.Second, func() bool {
 		var anyHeld bool
 		anyHeld, err = r.step(ctx)
 		isUnfinished := anyHeld || err != nil
 		waits := len(r.settling) > 0 || (r.AwaitsNodes && isUnfinished)
-		return !r.Expected || !waits || time.Since(began) > r.limit()
+		return !r.Expected || !waits || time.Since(r.began) > r.limit()
 	})
 	if !r.Expected {
 		return nil // there is no hold, or this host's user may not read the keys of elastic-etcd
@@ -279,6 +297,8 @@ func (r *Releaser) step(ctx context.Context) (anyHeld bool, err error) {
 		return false, r.Store.Delete(ctx, indexKey)
 	}
 	for _, e := range held {
+		r.warnIfBlocked(e.Election)
+
 		seen := before[e.Cluster.Dir]
 		if !slices.Equal(seen.nodes, e.Decisive()) {
 			seen = sighting{e.Decisive(), time.Now(), e.SettleTime()}
@@ -294,6 +314,21 @@ func (r *Releaser) step(ctx context.Context) (anyHeld bool, err error) {
 		err = errors.Join(err, r.write(ctx, e, verb, writes))
 	}
 	return len(held) > 0, err
+}
+
+// warnIfBlocked logs each obstacle once. Right after etcd's start, it first gives the nodes the time to report.
+func (r *Releaser) warnIfBlocked(e patroni.Election) {
+	isEarly := r.AwaitsNodes && time.Since(r.began) < e.SettleTime()
+	isNew := r.warned[e.Cluster.Dir] != e.Reason
+	if !e.IsBlocked() || isEarly || !isNew {
+		return
+	}
+
+	r.warned[e.Cluster.Dir] = e.Reason
+	format.Warning{
+		Text: format.Printable("the election of Patroni " + e.Cluster.Dir + " stays held: " + e.Reason),
+		Hint: "to see the nodes and what to do, run: elastic-etcd status",
+	}.Log(r.Warn)
 }
 
 // write stops at a key that has changed, because a new leader or another host has written it.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 )
 
 func TestPlan(t *testing.T) {
@@ -58,6 +60,19 @@ func TestMissingOrDamagedDataIsNotRead(t *testing.T) {
 	}
 	if err := p.ReadReplaced(dir, time.Time{}); err == nil || p.hasReadReplaced {
 		t.Errorf("with damaged data: %v, %t", err, p.hasReadReplaced)
+	}
+}
+
+func TestQuietPeriodIfFailsafeModeIsNewerThanTheSnapshot(t *testing.T) {
+	newer := &patroni.Data{Revision: 2}
+	p := Plan{replaced: []*patroni.Data{newer}}
+	for data, config := range map[*patroni.Data]string{&p.Data: `{}`, newer: `{"failsafe_mode":true,"retry_timeout":7}`} {
+		data.Observe([]byte("/service/pg/initialize"), []byte("7400000000000000000"), false)
+		data.Observe([]byte("/service/pg/config"), []byte(config), false)
+	}
+
+	if got := p.QuietPeriod(); got != 7*time.Second {
+		t.Errorf("quiet period = %s, want 7s", got)
 	}
 }
 

@@ -70,6 +70,38 @@ func heldCluster(t *testing.T) *memory {
 	return m
 }
 
+func TestObstacleIsLoggedOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		awaitsNodes bool
+		missingFor  time.Duration
+		want        int
+	}{
+		"by maintain":                  {false, time.Hour, 1},
+		"after etcd's start":           {true, time.Hour, 1},
+		"not if the node reports soon": {true, 5 * time.Second, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := heldCluster(t)
+			began := time.Now()
+			m.afterList = func() {
+				if time.Since(began) >= c.missingFor {
+					m.report("b", 10)
+				}
+			}
+			var log strings.Builder
+			r := Releaser{Store: m, AwaitsNodes: c.awaitsNodes, Report: func(string) {}, Warn: func(line ...any) { fmt.Fprintln(&log, line...) }}
+
+			if err := r.Run(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+
+			if got := strings.Count(log.String(), "stays held"); got != c.want {
+				t.Errorf("%s: %d warnings, want %d:\n%s", name, got, c.want, &log)
+			}
+		})
+	}
+}
+
 func TestReleaser(t *testing.T) {
 	const held, released = "4611686018427387904", "1048586"
 	type outcome struct {
@@ -126,6 +158,7 @@ func TestReleaser(t *testing.T) {
 			c.change(m, -1)
 			m.afterList = func() { c.change(m, int(time.Since(began).Seconds())) }
 			r.Store, r.Report = m, func(string) { got.reports++ }
+			r.Warn = t.Log
 			got.failed = r.Run(t.Context()) != nil
 			_, got.optime, _ = strings.Cut(strings.TrimSuffix(string(m.keys[statusKey].Value), "}"), `"optime":`)
 			got.seconds, got.over = int(time.Since(began).Seconds()), m.keys[indexKey].Revision == 0

@@ -8,7 +8,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 // makeAlone carries out the recorded recovery plan. It also holds the elections of Patroni, and starts a new timeline.
@@ -29,10 +28,7 @@ func (h *Host) makeAlone(ctx context.Context) error {
 		warning.Log(h.Reporter.Log.Warn)
 	}
 
-	if left := edits.QuietPeriod() - time.Since(now); left > 0 {
-		h.Reporter.Log.Infof("waiting %s, until Patroni's retry_timeout has passed, so that failsafe_mode keeps its primary running", left.Round(time.Second))
-		sleep.For(ctx, left)
-	}
+	edits.AwaitQuietPeriod(ctx, now, h.Reporter.Log)
 	return nil
 }
 

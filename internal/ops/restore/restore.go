@@ -120,6 +120,8 @@ func (p *Prepared) Run(ctx context.Context) (joiner.Plan, error) {
 	if err != nil || plan.Step != joiner.StepEmit {
 		return plan, err
 	}
+
+	downSince := time.Now() // Decide has found that no member runs
 	built, err := p.Build(ctx, plan)
 	if err != nil {
 		return plan, err
@@ -128,7 +130,10 @@ func (p *Prepared) Run(ctx context.Context) (joiner.Plan, error) {
 	if err := built.Place(ctx); err != nil {
 		return plan, err
 	}
-	return built.Confirm(), nil
+	plan = built.Confirm()
+
+	p.Elections.AwaitQuietPeriod(ctx, downSince, p.Host.Reporter.Log)
+	return plan, nil
 }
 
 // Decide returns a plan with joiner.StepEmit if the restore may continue. Any other plan is its result.

@@ -90,6 +90,7 @@ type Facts struct {
 	Patroni  []patroni.Cluster
 
 	PatroniUnread string // why the field Patroni may be incomplete
+	HeldElections []patroni.Election
 }
 
 // Hashes is the part of maintain.Comparison that says whose data differs.
@@ -146,6 +147,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	})
 	if canReadKeys {
 		g.readKeys(ctx, h, o, s)
+		g.reads.Go(func() { g.readElections(ctx, h.Store(s.Cluster.ID), h.Root) })
 	}
 	return g.await(ctx)
 }

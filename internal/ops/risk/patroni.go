@@ -10,6 +10,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -60,6 +62,11 @@ func (g *gathering) readPatroni(ctx context.Context, api patroniAPI, root string
 	}
 }
 
+func (g *gathering) readElections(ctx context.Context, store elections.Store, root string) {
+	held, _ := elections.Pending(ctx, store, root) // without them, patroniLeaderless refers to status
+	g.add(func(f *Facts) { f.HeldElections = held })
+}
+
 func patroniUnread(f Facts) []Risk {
 	if f.PatroniUnread == "" {
 		return nil
@@ -106,11 +113,30 @@ func patroniWithoutNodes(f Facts) []Risk {
 	)
 }
 
+func heldElection(e patroni.Election) []Risk {
+	text := "Patroni in " + e.Cluster.Dir + ": no node holds the leader key, because a restore or recovery has held the election: " + e.Reason
+	sentences, command := e.Advice()
+	if command != "" {
+		sentences[len(sentences)-1] += " " + command
+	}
+	return aboutCluster(PatroniNoLeader, Now, format.Printable(text), joinSteps(sentences...)...)
+}
+
 func patroniLeaderless(f Facts) []Risk {
-	risks := perPatroni(f.runningPatroni(), PatroniNoLeader, Now, func(c patroni.Cluster) string {
-		if !c.Leaderless {
-			return ""
+	var held []Risk
+	var unexplained []patroni.Cluster
+	for _, c := range f.runningPatroni() {
+		i := slices.IndexFunc(f.HeldElections, func(e patroni.Election) bool { return e.Cluster.Dir == c.Dir })
+		switch {
+		case !c.Leaderless:
+		case i >= 0:
+			held = append(held, heldElection(f.HeldElections[i])...)
+		default:
+			unexplained = append(unexplained, c)
 		}
+	}
+
+	risks := perPatroni(unexplained, PatroniNoLeader, Now, func(c patroni.Cluster) string {
 		if c.Paused { // during a pause, the primary keeps running even if its Patroni has stopped
 			return "no node holds the leader key, and Patroni promotes no node while it is paused, so PostgreSQL may have no primary"
 		}
@@ -119,7 +145,7 @@ func patroniLeaderless(f Facts) []Risk {
 		return Remedy{"check Patroni's log to see why no node takes over, or elastic-etcd status after a restore or a recovery. " +
 			"To see the state and lag of the nodes, " + g.HowToRun("list")}
 	})
-	return append(risks, patroniWithoutNodes(f)...)
+	return slices.Concat(held, risks, patroniWithoutNodes(f))
 }
 
 func patroniPaused(f Facts) []Risk {

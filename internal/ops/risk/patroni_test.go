@@ -37,6 +37,10 @@ func TestPatroni(t *testing.T) {
 		"no leader during a pause": {func(_ *Facts, c *patroni.Cluster) { c.Leaderless, c.Paused = true, true }, "patroni-no-leader now; patroni-paused soon", "may have no primary"},
 		"unread":                   {func(f *Facts, _ *patroni.Cluster) { f.PatroniUnread = "denied" }, "patroni-unread advice", "denied"},
 		"old, and auth is unknown": {func(f *Facts, c *patroni.Cluster) { runs(c, patroni.Version{3, 0, 2}); f.Status.Auth = "" }, "", ""},
+		"a held election": {func(f *Facts, c *patroni.Cluster) {
+			c.Leaderless = true
+			f.HeldElections = []patroni.Election{{Cluster: *c, State: patroni.NodesMissing, Nodes: []patroni.Contender{{Name: "b", State: "running", Position: 1}}}}
+		}, "patroni-no-leader now", "run: patronictl -c /p.yml failover --force --candidate b pg1"},
 		"no nodes": {func(_ *Facts, c *patroni.Cluster) { c.Nodes, c.Leaderless, c.Failsafe = nil, true, false },
 			"patroni-no-leader advice", "/service/pg1: no node holds the leader key or is registered"},
 		"no nodes during a pause": {func(_ *Facts, c *patroni.Cluster) { c.Nodes, c.Leaderless, c.Paused = nil, true, true },

@@ -22,7 +22,10 @@ func ElectionsText(w io.Writer, elections []patroni.Election) error {
 		for _, n := range e.Nodes {
 			timeline, position := "-", "-"
 			if n.Position > 0 {
-				timeline, position = strconv.FormatInt(n.Timeline, 10), n.LSN()
+				position = n.LSN()
+			}
+			if n.Timeline > 0 {
+				timeline = strconv.FormatInt(n.Timeline, 10)
 			}
 			format.Row(t, format.Printable(n.Name), format.Printable(n.State), timeline, position)
 		}
