@@ -3,6 +3,7 @@
 package patroni
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -21,7 +22,8 @@ import (
 )
 
 // TestGroupBehindHAProxy replaces all hosts of a group under a Patroni that has the settings which client add prints on
-// the operator's machine. HAProxy has the configuration of the manual. Patroni must keep its leader key and its lease.
+// the operator's machine. HAProxy has the configuration of the manual. Patroni must keep its leader key and its lease,
+// with the manual's one exception: an old Patroni can lose the key if its member goes away while it renews the lease.
 func TestGroupBehindHAProxy(t *testing.T) {
 	slots.Parallel(t)
 	need.Programs(t, "the load balancer", "haproxy")
@@ -46,20 +48,82 @@ func groupBehindHAProxy(t *testing.T, modules string) {
 		}
 		return app.Patroni
 	})
-	g.Lab.WaitFor("PostgreSQL to take a write", patroni.TryWrite)
-	s := &scenario.SecretCluster{T: t, Lab: g.Lab}
-	first := s.RenewedPatroniLease(hosts[0])
+
+	w := &primaryWatch{SecretCluster: &scenario.SecretCluster{T: t, Lab: g.Lab}, patroni: patroni}
+	w.useDefaultTimeouts(hosts[0])
+	w.begin(hosts[0])
+	isOld := modules != cluster.CurrentPatroni
 	for i, h := range hosts[3:] {
-		outdateLog(g, s.Admin(hosts[i]))
+		outdateLog(g, w.Admin(hosts[i]))
 		g.Launch(h)
 		scenario.WaitLogged(g.Lab, h, "applied snapshot")
+		w.wantKept(w.RenewedPatroniLease(h), "the launch of "+h.Name)
+
 		g.Terminate(hosts[i])
-		if s.RenewedPatroniLease(h) != first {
-			t.Fatalf("after %d replacements, the leader key has another lease:\n%s", i+1, patroni.Log())
+		lease := w.RenewedPatroniLease(h)
+		if isOld && w.wasRenewalRejected() {
+			t.Logf("%s went away during a renewal, so Patroni only has to bring the primary back", hosts[i].Name)
+			w.begin(h)
+			continue
 		}
+		w.wantKept(lease, "the termination of "+hosts[i].Name)
 	}
-	if err := patroni.TryWrite(t.Context()); err != nil || strings.Contains(strings.ToLower(patroni.Log()), "demot") {
-		t.Errorf("the primary was not kept: %v\n%s", err, patroni.Log())
+}
+
+// primaryWatch checks that a node of Patroni has been the primary without interruption since begin.
+type primaryWatch struct {
+	*scenario.SecretCluster
+	patroni   *cluster.Patroni
+	lease     clientv3.LeaseID
+	logOffset int
+}
+
+// useDefaultTimeouts meets the manual's condition on retry_timeout. That of the harness is hardly longer than HAProxy needs.
+func (w *primaryWatch) useDefaultTimeouts(at *cluster.Host) {
+	w.Helper()
+	first := w.RenewedPatroniLease(at)
+	admin := w.Admin(at)
+	if _, err := admin.Put(w.Context(), "/service/test/config", `{"ttl":30,"retry_timeout":10,"loop_wait":2}`); err != nil {
+		w.Fatal(err)
+	}
+
+	w.Lab.WaitFor("Patroni to take a lease with the new TTL", func(ctx context.Context) error {
+		found, err := admin.Get(ctx, "/service/test/leader")
+		if err != nil {
+			return err
+		}
+		if len(found.Kvs) == 0 || clientv3.LeaseID(found.Kvs[0].Lease) == first {
+			return fmt.Errorf("the leader key is %v", found.Kvs)
+		}
+		return nil
+	})
+}
+
+func (w *primaryWatch) begin(at *cluster.Host) {
+	w.Helper()
+	w.Lab.WaitFor("PostgreSQL to take a write", w.patroni.TryWrite)
+	w.lease = w.RenewedPatroniLease(at)
+	w.logOffset = len(w.patroni.Log())
+}
+
+func (w *primaryWatch) recentLog() string { return w.patroni.Log()[w.logOffset:] }
+
+// wasRenewalRejected reports whether etcd has answered a renewal with an error. A timeout is logged differently.
+func (w *primaryWatch) wasRenewalRejected() bool {
+	before, _, failed := strings.Cut(w.recentLog(), "failed to update leader lock")
+	return failed && strings.Contains(before, "in lease_keepalive")
+}
+
+func (w *primaryWatch) wantKept(lease clientv3.LeaseID, event string) {
+	w.Helper()
+	if lease != w.lease {
+		w.Fatalf("after %s, the leader key has another lease:\n%s", event, w.recentLog())
+	}
+	if strings.Contains(strings.ToLower(w.recentLog()), "demot") {
+		w.Fatalf("after %s, the primary was demoted:\n%s", event, w.recentLog())
+	}
+	if err := w.patroni.TryWrite(w.Context()); err != nil {
+		w.Fatalf("after %s, PostgreSQL takes no write: %v\n%s", event, err, w.recentLog())
 	}
 }
 
