@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/command/status"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -73,6 +74,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	needs := rightsToInspect(cmd.in.options, h.Settings, cmd.in.env)
 	if !run.CanStop {
 		needs.Reads = append(needs.Reads, h.Settings.Backup.Directory())
+		needs.Reads = append(needs.Reads, patroni.ConfigDir, patroni.ConfigFile) // for the command that ends a held election
 	}
 	if host.AuthDueFile(h.Settings.Certs).Pending() {
 		needs.Reads = append(needs.Reads, string(host.AuthDueFile(h.Settings.Certs)))

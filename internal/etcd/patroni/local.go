@@ -30,6 +30,12 @@ type instance struct {
 	isRunning  bool
 }
 
+// The usual places of Patroni's configuration.
+const (
+	ConfigDir  = "/etc/patroni"
+	ConfigFile = "/etc/patroni.yml"
+)
+
 // Locate returns a copy of the clusters in which Local is filled in. The host's files are below root.
 func Locate(root string, clusters []Cluster) []Cluster {
 	if len(clusters) == 0 {
@@ -95,7 +101,7 @@ func instances(root string) (all []instance) {
 			all = append(all, in)
 		}
 	}
-	for _, file := range append(yamlFiles(root, "/etc/patroni"), "/etc/patroni.yml") {
+	for _, file := range append(yamlFiles(root, ConfigDir), ConfigFile) {
 		if config, ok := readConfig(root, file); ok && config.Scope != "" {
 			all = append(all, instance{Config: config, file: file, unit: unitFor(root, file)})
 		}
