@@ -58,12 +58,13 @@ func waitAllHealthy(m *machine.Machine) {
 	})
 }
 
-// occupyPort has another program listen from the next start of etcd on, which no check foresees. It returns the HOST:PORT.
+// occupyPort has another program listen as soon as etcd stops, which no check foresees. It returns the HOST:PORT.
 func occupyPort(m *machine.Machine) string {
 	address := m.Addr + ":2390"
 	systemd.PutFile(m, "/run/systemd/system/occupant.service", "[Service]\nExecStart=sleep infinity\n")
-	systemd.PutFile(m, "/run/systemd/system/occupant.socket", "[Unit]\nBefore=etcd.service\n[Socket]\nListenStream="+address+"\n")
-	m.Shell("systemctl add-wants --runtime etcd.service occupant.socket")
+	systemd.PutFile(m, "/run/systemd/system/occupant.socket", "[Socket]\nListenStream="+address+"\n")
+	systemd.PutFile(m, "/run/systemd/system/etcd.service.d/occupant.conf", "[Service]\nExecStopPost=-+systemctl start occupant.socket\n")
+	m.Shell("systemctl daemon-reload")
 	return address
 }
 
