@@ -88,7 +88,7 @@ type Config struct {
 	// A thorough Look also accepts any etcd at this host's own client port, and asks the default peer port on
 	// the hosts of Endpoints. Beside a running member, it waits only once for a silent host that has no member.
 	Thorough bool
-	// ProbeTimeout is how long to wait for the answer of each address. Default 2s.
+	// ProbeTimeout is how long to wait for the answer of each address. Default 2s. A login may add 10s.
 	ProbeTimeout time.Duration
 	// Records says which down-since records are trusted. By default, none is.
 	Records Records

@@ -3,16 +3,19 @@ package etcdapi
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"sync/atomic"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -26,12 +29,25 @@ type authConn struct {
 	checkPasswordAllowed func() error  // returns an error if the password must not be sent to this server
 	loginLock            chan struct{} // a semaphore: one login at a time
 
-	mu    sync.Mutex // protects token
-	token string
+	last atomic.Pointer[loginResult] // never nil
 }
 
+// loginResult is etcd's answer to a login. All requests that were sent before it share it, so that etcd does not have to
+// check even a wrong password for each of them.
+type loginResult struct {
+	token string
+	err   error
+}
+
+var errNoLeader = errors.New("it knows no leader")
+
+// leaderRetryInterval is how often a login is tried at a member that has no leader.
+const leaderRetryInterval = 200 * time.Millisecond
+
 func newAuthConn(conn grpc.ClientConnInterface, as Credentials, checkPasswordAllowed func() error) *authConn {
-	return &authConn{ClientConnInterface: conn, as: as, checkPasswordAllowed: checkPasswordAllowed, loginLock: make(chan struct{}, 1)}
+	c := &authConn{ClientConnInterface: conn, as: as, checkPasswordAllowed: checkPasswordAllowed, loginLock: make(chan struct{}, 1)}
+	c.last.Store(&loginResult{})
+	return c
 }
 
 // Invoke calls the method. Every denial that it returns is an authError.
@@ -41,12 +57,12 @@ func (c *authConn) Invoke(ctx context.Context, method string, args, reply any, o
 
 // invoke logs in and calls again if the server requires a user or a new token.
 func (c *authConn) invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
-	token := c.current()
-	err := c.ClientConnInterface.Invoke(withToken(ctx, token), method, args, reply, opts...)
-	if !needsLogin(err, token) || !c.as.hasUser() {
+	used := c.last.Load()
+	err := c.ClientConnInterface.Invoke(withToken(ctx, used.token), method, args, reply, opts...)
+	if !needsLogin(err, used.token) || !c.as.hasUser() {
 		return err
 	}
-	if token, authErr := c.renew(ctx, token); authErr != nil {
+	if token, authErr := c.renew(ctx, used); authErr != nil {
 		return authErr
 	} else if token != "" {
 		return c.ClientConnInterface.Invoke(withToken(ctx, token), method, args, reply, opts...)
@@ -57,7 +73,7 @@ func (c *authConn) invoke(ctx context.Context, method string, args, reply any, o
 // NewStream opens a stream with the current token. It does not log in: callers always make a unary call
 // first, which obtains the token.
 func (c *authConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	return c.ClientConnInterface.NewStream(withToken(ctx, c.current()), desc, method, opts...)
+	return c.ClientConnInterface.NewStream(withToken(ctx, c.last.Load().token), desc, method, opts...)
 }
 
 func withToken(ctx context.Context, token string) context.Context {
@@ -97,29 +113,45 @@ func (c *authConn) classify(err error) error {
 // LacksRole reports whether etcd has accepted the login, but denied the request.
 func (e authError) LacksRole() bool { return e.isMissingRole }
 
-func (c *authConn) current() string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.token
+// renew returns the token of a later login than old, or "" if auth is off. It waits for the member to have a leader.
+// Unlike the login itself, that wait counts towards the ProbeTimeout, so that a lost quorum is noticed as fast as without auth.
+func (c *authConn) renew(ctx context.Context, old *loginResult) (string, error) {
+	for {
+		result := c.loginAfter(ctx, old)
+		if !errors.Is(result.err, errNoLeader) {
+			return result.token, result.err
+		}
+		if waited := sleep.For(ctx, leaderRetryInterval); !waited {
+			return "", context.Cause(ctx)
+		}
+		old = result
+	}
 }
 
-// renew returns a token that differs from old. A concurrent call may have fetched it
-// already. It returns "" if auth is off.
-func (c *authConn) renew(ctx context.Context, old string) (string, error) {
+// loginAfter logs in, unless a concurrent call has done so since old.
+func (c *authConn) loginAfter(ctx context.Context, old *loginResult) *loginResult {
+	for t := probeTimerOf(ctx); t != nil; t = t.outer {
+		t.pause()
+		defer t.resume()
+	}
+
 	select {
 	case c.loginLock <- struct{}{}:
 		defer func() { <-c.loginLock }()
 	case <-ctx.Done():
-		return "", context.Cause(ctx)
+		return &loginResult{err: context.Cause(ctx)}
 	}
-	if token := c.current(); token != old {
-		return token, nil
+	if last := c.last.Load(); last != old {
+		return last
 	}
+
 	token, err := c.authenticate(ctx)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.token = token
-	return token, err
+	result := &loginResult{token, err}
+	holdsForAll := err == nil || isWrongPassword(err) || errors.Is(err, errNoLeader)
+	if holdsForAll {
+		c.last.Store(result)
+	}
+	return result
 }
 
 func (c *authConn) authenticate(ctx context.Context) (string, error) {
@@ -135,12 +167,15 @@ func (c *authConn) authenticate(ctx context.Context) (string, error) {
 }
 
 func (c *authConn) login(ctx context.Context, as Credentials) (string, error) {
+	ctx = clientv3.WithRequireLeader(ctx) // otherwise a login without a quorum looks like a slow one
 	res, err := pb.NewAuthClient(c.ClientConnInterface).Authenticate(ctx, &pb.AuthenticateRequest{Name: as.User, Password: as.Password})
 	switch {
 	case err == nil:
 		return res.Token, nil
 	case isEtcdError(err, rpctypes.ErrGRPCAuthNotEnabled):
 		return "", nil
+	case isEtcdError(err, rpctypes.ErrGRPCNoLeader):
+		return "", errNoLeader
 	case strings.Contains(rpctypes.ErrorDesc(err), "authentication failed"): // etcd also says this for a user without a password
 		return "", errWrongPassword(as, "is unknown or its password is wrong")
 	}

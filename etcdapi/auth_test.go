@@ -39,6 +39,9 @@ type guard struct {
 	other  string          // the valid password, if it is not rootPassword
 	denies func()          // runs when a password is rejected
 	logins int
+
+	loginTime  time.Duration
+	leaderless bool
 }
 
 func (g *guard) Invoke(ctx context.Context, method string, args, reply any, _ ...grpc.CallOption) error {
@@ -73,8 +76,16 @@ func (g *guard) check(ctx context.Context) error {
 }
 
 func (g *guard) login(ctx context.Context, req *pb.AuthenticateRequest, res *pb.AuthenticateResponse) error {
+	md, _ := metadata.FromOutgoingContext(ctx)
+	if g.leaderless && len(md.Get(rpctypes.MetadataRequireLeaderKey)) > 0 {
+		return rpctypes.ErrGRPCNoLeader
+	}
 	if g.hangs {
 		<-ctx.Done()
+		return ctx.Err()
+	}
+	time.Sleep(g.loginTime)
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	g.mu.Lock()

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sttts/elastic-etcd/certfile"
@@ -27,6 +28,7 @@ type conns struct {
 	credentials  Credentials
 	password     *passwordGuard
 	probeTimeout time.Duration
+	slowLogins   atomic.Int64 // grows whenever logins have prolonged a request considerably
 }
 
 func newConns(cfg Config, password *passwordGuard) (*conns, error) {
@@ -66,8 +68,12 @@ func newConns(cfg Config, password *passwordGuard) (*conns, error) {
 	return c, nil
 }
 
-func (c *conns) withProbeTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, c.probeTimeout, fmt.Errorf("no complete answer within %s", c.probeTimeout))
+func (c *conns) withFixedProbeTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, c.probeTimeout, c.errProbeTimeout())
+}
+
+func (c *conns) errProbeTimeout() error {
+	return fmt.Errorf("no complete answer within %s", c.probeTimeout)
 }
 
 func withTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
@@ -111,7 +117,7 @@ func (c *conns) withMemberClient(ctx context.Context, at answer, do func(context
 }
 
 func (c *conns) dial(ctx context.Context, to endpoint) (net.Conn, error) {
-	ctx, cancel := c.withProbeTimeout(ctx)
+	ctx, cancel := c.withFixedProbeTimeout(ctx)
 	defer cancel()
 	u, err := url.Parse(to.url)
 	if err != nil {

@@ -68,6 +68,7 @@ type Where struct {
 	SuccessionKeys joiner.SuccessionKeys
 
 	outdated bool // see sourcesOutdated
+	repeated bool // the previous poll was prolonged by a slow login
 }
 
 // Look observes the clusters once. It asks all known addresses in parallel:
@@ -86,13 +87,17 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	}
 	a.recordOwn(where)
 	p := a.newPoll(ctx, where)
-	seen := timePoll(a.cache.wallClock, func() {
-		p.seed()
-		p.run()
-	})
+	seen, prolonged := p.runTimed()
 	p.forgetUnasked()
 	a.cache.remember(p.findings, seen)
 	p.retryTimedOut()
+
+	hasOldResults := prolonged && len(p.findings.acceptedLists) > 0
+	if hasOldResults && !where.repeated { // the connections now have their tokens
+		where.repeated = true
+		return a.Look(ctx, where)
+	}
+
 	search := p.markerSearch()
 	answers := search.answersWithKnownMembers(ctx)
 	if p.findings.sourcesOutdated(answers[len(p.findings.answers):]) {
@@ -264,6 +269,22 @@ func (p *poll) ask(c endpoint, depth int) {
 func (p *poll) start(c endpoint) {
 	p.pending[c], p.targets.requestTimes[c] = true, time.Now()
 	p.tasks.Go(func() { p.results <- p.markers.withMarker(p.ctx, p.prober.askOrContinueInBackground(p.ctx, c)) })
+}
+
+// runTimed runs the poll, and returns the timestamp of its results. If a slow login has prolonged the poll, that is its
+// start, because a member that was down then may have come back since.
+func (p *poll) runTimed() (seen time.Time, prolonged bool) {
+	start := time.Now()
+	slowLogins := p.conns.slowLogins.Load()
+	seen = timePoll(p.cache.wallClock, func() {
+		p.seed()
+		p.run()
+	})
+
+	if p.conns.slowLogins.Load() != slowLogins {
+		return seen.Add(-time.Since(start)), true
+	}
+	return seen, false
 }
 
 // run collects answers until the pending ones can no longer affect the result.

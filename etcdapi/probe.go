@@ -173,7 +173,7 @@ func (p *prober) askV3(ctx context.Context, ans *answer) error {
 	}
 	status, err := c.Status(ctx, ans.url)
 	if err != nil {
-		p.conns.grpc.dropIfBroken(ans.url, err)
+		p.conns.grpc.dropIfBroken(ans.url, cause(ctx, err))
 		return fmt.Errorf("status of %s: %w", ans.url, cause(ctx, err))
 	}
 	ans.cluster, ans.member = joiner.ID(status.Header.ClusterId), joiner.ID(status.Header.MemberId)
@@ -197,7 +197,7 @@ func (p *prober) askV3(ctx context.Context, ans *answer) error {
 // when it is known to be current.
 func (c v3Client) confirmList(ctx context.Context, ans *answer, fresh func() listResult, alarms func() alarmResult) error {
 	if ans.leader == 0 {
-		return errors.New("it knows no leader")
+		return errNoLeader
 	}
 	if ans.needsLogEntry() {
 		if err := alarms().addTo(ctx, ans); err != nil {
@@ -266,7 +266,7 @@ func (p *prober) askV2(ctx context.Context, ans *answer) error {
 
 func (p *prober) confirmListV2(ctx context.Context, ans *answer) error {
 	if ans.leader == 0 {
-		return errors.New("it knows no leader")
+		return errNoLeader
 	}
 	if err := p.v2Quorum(ctx, ans.url); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -17,12 +18,18 @@ import (
 // askOrContinueInBackground asks an endpoint. If the endpoint timed out earlier, the request continues in the background
 // after ctx is canceled.
 func (p *prober) askOrContinueInBackground(ctx context.Context, c endpoint) answer {
-	if p.cache.timeoutOf(c) == nil {
+	earlier := p.cache.timeoutOf(c)
+	if earlier == nil {
 		return p.ask(ctx, c)
 	}
+
+	// A member whose logins hang must not prolong every poll. The margin lets any other request report its own error.
+	limit := p.conns.probeTimeout + p.conns.probeTimeout/4
 	select {
 	case ans := <-p.askInBackground(c):
 		return ans
+	case <-time.After(limit):
+		return answer{endpoint: c, err: earlier, slow: true, timedOut: true}
 	case <-ctx.Done():
 		return answer{endpoint: c, err: context.Cause(ctx)}
 	}
