@@ -148,27 +148,29 @@ func (cmd *clientCmd) checkCommand() *cli.Command {
 		Name:      "check",
 		Usage:     "check whether Patroni can use etcd, and explain why not",
 		UsageText: "elastic-etcd client check FILE [options]",
-		Description: `Reads Patroni's configuration from a file or directory, and from the PATRONI_* variables of this
-command. It connects to each host as Patroni would, and prints the first cause of a failure with
-the line to change. Run it on Patroni's host. It works with any etcd, needs neither root nor the
-secret, changes no key, and takes at most 10 seconds.
+		Description: `Reads Patroni's configuration from a file or directory, and from the PATRONI_* variables of its
+unit and of this command. It connects to each host as Patroni would, runs patronictl list as
+Patroni's user, and prints the first cause of a failure with the line to change. Run it on
+Patroni's host. It works with any etcd, needs neither root nor the secret, changes no key, and
+takes at most 10 seconds.
 
 EXAMPLE:
    elastic-etcd client check /etc/patroni/config.yml
 
 EXIT STATUS:
     0   Patroni can use etcd, but there may be warnings
-   75   etcd is unreachable or has no quorum
+   75   etcd is unreachable, is too slow or has no quorum
    78   a setting of Patroni or etcd must change`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "patroni-version", Destination: &cmd.patroniVersion, Usage: "check for this `version` of Patroni (default: the installed one)"},
-			&cli.StringFlag{Name: "run-as", Destination: &cmd.runAs, Usage: "read the files as this Unix `user` (default: postgres for root, otherwise you)"},
+			&cli.StringFlag{Name: "run-as", Destination: &cmd.runAs, Usage: "check as this Unix `user` (default: for root, that of Patroni's unit or postgres; otherwise you)"},
 			cmd.flags.format(),
 		},
 		Action: cmd.check,
 	}
 }
 
+// check sets up no sandbox, because patronictl would inherit it, and could fail where Patroni works.
 func (cmd *clientCmd) check(ctx context.Context, c *cli.Command) error {
 	file, err := argument(c, "FILE")
 	if err := cmp.Or(err, cmd.checkPatroniVersion()); err != nil {

@@ -39,6 +39,14 @@ var checkCases = []checkCase{
 	both("plain", "etcd3: {host: $plain}", ""),
 	both("line ends of Windows", "etcd3:\r\n  host: $plain\r", ""),
 	both("a comment in Latin-1", "etcd3: {host: $plain} # M\xfcnchen", "configuration"),
+	both("a tab before a comment", "etcd3:\n  host: $plain\t# new", "configuration"),
+	both("tabs in quotes and comments", "etcd3: {host: $plain, note: '\t'} #\tnew", ""),
+	both("a password like a tag", "etcd3:\n  host: $plain\n  password: !"+checkPassword, "configuration"),
+	both("a second document", "etcd3: {host: $plain}\n--- {}", "configuration"),
+	both("an empty protocol with hosts", "etcd3:\n  hosts: $plain\n  protocol:", "protocol"),
+	both("an empty protocol with host", "etcd3:\n  host: $plain\n  protocol:", ""),
+	both("an empty namespace", "namespace: ''\netcd3: {$tls, $cert, $login, use_proxies: true}", "permission"),
+	both("IPv6 without brackets", "etcd3: {hosts: '::ffff:$plain'}", ""),
 	both("url", "etcd3: {url: 'http://$plain'}", ""),
 	both("a dead host first", "etcd3: {hosts: '$dead, $plain'}", ""),
 	both("only dead hosts", "etcd3: {hosts: [$dead]}", "unreachable"),
@@ -82,7 +90,8 @@ var checkCases = []checkCase{
 	{"the password as the only variable", "etcd3: {$tls, $cert, username: patroni, use_proxies: true}", "login", "login", "PATRONI_ETCD3_PASSWORD=" + checkPassword},
 }
 
-// TestClientCheck shows that client check passes exactly where Patroni's own code gets the leader key.
+// TestClientCheck shows that client check passes exactly where Patroni's own code gets the leader key, even without
+// the help of patronictl.
 func TestClientCheck(t *testing.T) {
 	slots.Parallel(t)
 	scenario.NeedPatroni(t)
@@ -100,7 +109,7 @@ func TestClientCheck(t *testing.T) {
 		for j, c := range checkCases {
 			scope := fmt.Sprintf("pg%d-%d", i, j)
 			path, env := writeConfig(t, lab, scope, expand.Replace(c.config)), strings.Fields(expand.Replace(c.env))
-			r := lab.ElasticRun(cluster.Command{Env: env,
+			r := lab.ElasticRun(cluster.Command{Env: append([]string{"PATH=/nowhere"}, env...),
 				Args: []string{"client", "check", path, "-o=json", "--patroni-version=" + version, "--run-as=" + strconv.Itoa(os.Geteuid())}})
 			var report struct{ Problem struct{ Cause string } }
 			want := []string{c.old, c.current}[i]
@@ -216,4 +225,36 @@ func startCheckServers(t *testing.T, lab *cluster.Lab) (*strings.Replacer, *clus
 	must(c.AuthEnable(ctx))
 	secure.EnableAuth()
 	return expand, secure
+}
+
+// TestClientCheckAsksPatroni breaks Patroni in a way that neither its configuration nor etcd shows.
+func TestClientCheckAsksPatroni(t *testing.T) {
+	scenario.NeedPatroni(t)
+	s := scenario.New(t, 1)
+	h := s.Lab.Host("3.6")
+	s.Bootstrap(h)
+
+	dir, err := os.MkdirTemp("/tmp", "patroni") // the user postgres cannot enter t.TempDir
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	config := fmt.Appendf(nil, "{scope: pg, name: node, etcd3: {url: %q}}", h.ClientURL())
+	if err := cmp.Or(
+		os.Chmod(dir, 0o755),
+		os.WriteFile(dir+"/patroni.yml", config, 0o644),
+		os.WriteFile(dir+"/etcd.py", []byte("raise ImportError"), 0o644),
+	); err != nil {
+		t.Fatal(err)
+	}
+
+	check := func(env ...string) cluster.Result {
+		run := func() cluster.Result {
+			return s.Lab.ElasticRun(cluster.Command{Env: env, Args: []string{"client", "check", dir + "/patroni.yml"}})
+		}
+		return s.RetryWhileUnsure(run, func(r cluster.Result) bool { return r.Code == 75 })
+	}
+	s.WantTexts(check(), 0, "patronictl list: ok")
+	s.WantTexts(check("PYTHONPATH="+dir), 78, "cannot load Python's module for etcd")
+	s.WantTexts(check("PATH=/nowhere"), 0, "Patroni itself was not tried")
 }

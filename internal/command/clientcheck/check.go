@@ -1,21 +1,18 @@
 // Package clientcheck implements client check. It reads a Patroni configuration as Patroni does, sends Patroni's
-// requests to etcd without changing a key, and explains the first failure.
+// requests to etcd without changing a key, and explains the first failure. Where Patroni is installed, its patronictl
+// decides whether it can read from etcd.
 package clientcheck
 
 import (
 	"cmp"
 	"context"
-	"os"
-	"os/user"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 const (
@@ -30,32 +27,51 @@ type Options struct {
 	Path    string
 	Env     environ.Vars
 	Version string // "" for that of the installed Patroni
-	User    string // the Unix user; "" for postgres if this process is root, and otherwise its own
+	User    string // the Unix user; "" for that of the unit or postgres if this process is root, and otherwise its own
 
 	account account.Account
+	unit    generator.Unit // zero if none starts Patroni with Path
 }
 
 // Run checks the configuration. It returns an error only for wrong options.
 func Run(ctx context.Context, o Options) (Report, error) {
-	if err := o.findUser(); err != nil {
-		return Report{}, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, totalTimeout)
 	defer cancel()
-	r := Report{User: o.User, Hosts: []Host{}, Warnings: []Finding{}}
-	c, problem, err := readConfig(o)
-	if r.Problem = problem; problem != nil || err != nil {
+	if err := o.useUnit(findUnit(ctx, o.Path)); err != nil {
+		return Report{}, err
+	}
+
+	r := Report{User: o.User, Hosts: []Host{}, Warnings: []Finding{}, Patronictl: Trial{Result: notTried, Reason: "the configuration has an error"}}
+	c, syntax, err := readConfig(o)
+	if c == nil {
+		r.Problem = syntax
 		return r, err
 	}
 	t, problem := newTarget(ctx, o.Path, c)
-	if r.Problem = problem; problem != nil {
+	if t == nil { // patronictl would prove nothing: it needs neither a scope nor a name, and may use another store
+		r.Problem = cmp.Or(syntax, problem)
 		return r, nil
 	}
-	var asking sync.WaitGroup
-	version := o.Version
-	if version == "" {
-		asking.Go(func() { version = patroni.InstalledVersion(ctx) })
+
+	var probing sync.WaitGroup
+	if problem == nil {
+		probing.Go(func() { r.Hosts = t.probeCluster(ctx, o) })
 	}
+	trial, version := o.askPatroni(ctx)
+	probing.Wait()
+
+	if r.Problem = problem; problem == nil {
+		r.judge(t, version)
+	}
+	if trial.Result == succeeded && c["consul"].isSet() {
+		trial = Trial{Result: notTried, Reason: "it may use Consul instead of etcd"}
+	}
+	r.addTrial(trial, o.Path, syntax)
+	return r, nil
+}
+
+// probeCluster probes the configured hosts, and then the other members that Patroni would discover.
+func (t *target) probeCluster(ctx context.Context, o Options) []Host {
 	id := t.readIdentity(o)
 	configured := t.probeAll(ctx, id, t.urls)
 	var others []string
@@ -64,31 +80,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 			others = append(others, url)
 		}
 	}
-	r.Hosts = slices.Concat(configured, t.probeAll(ctx, id, others))
-	asking.Wait()
-	r.judge(t, version)
-	return r, nil
-}
-
-func (o *Options) findUser() (err error) {
-	self := strconv.Itoa(os.Geteuid())
-	if u, err := user.LookupId(self); err == nil {
-		self = u.Username
-	}
-	if o.User != "" {
-		if o.account, err = account.Lookup(o.User, "", nil); err != nil {
-			return exit.Usagef("--run-as: %v", err)
-		}
-		if os.Geteuid() != 0 && o.account.UID != os.Geteuid() {
-			return exit.Usagef("only root can read files as %s: run this as that user", o.User)
-		}
-		return nil
-	}
-	if postgres, err := account.Lookup("postgres", "", nil); err == nil && os.Geteuid() == 0 {
-		o.User, o.account = "postgres", postgres
-	}
-	o.User = cmp.Or(o.User, self)
-	return nil
+	return slices.Concat(configured, t.probeAll(ctx, id, others))
 }
 
 func (t *target) probeAll(ctx context.Context, id identity, urls []string) []Host {
@@ -100,6 +92,7 @@ func (t *target) probeAll(ctx context.Context, id identity, urls []string) []Hos
 		all.Go(func() {
 			p := &probe{Host: Host{URL: url}, target: t, id: id}
 			p.Problem = p.run(ctx)
+			p.tlsRisk = p.handshakeRisk.Load()
 			hosts[i] = p.Host
 		})
 	}

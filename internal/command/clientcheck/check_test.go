@@ -23,6 +23,7 @@ func write(t *testing.T, text string) string {
 
 func check(t *testing.T, o Options) (Report, string) {
 	t.Helper()
+	t.Setenv("PATH", "") // no Patroni
 	o.Version = "4.1.1"
 	if o.User == "" {
 		o.User = fmt.Sprint(os.Geteuid())
@@ -39,6 +40,9 @@ func TestTarget(t *testing.T) {
 	for _, c := range []struct{ text, env, urls, watched string }{
 		{"etcd3: {hosts: 'a, b:1,[::1]:2', port: 3}", "", "http://a:3 http://b:1 http://[::1]:2", "/service/pg/"},
 		{"namespace: a//b\netcd3: {host: 'a:1', port: 2, protocol: https}", "", "https://a:2", "/a/b/pg/"},
+		{"namespace: ''\netcd3: {hosts: '::1:2'}", "", "http://[::1]:2", "/pg/"},
+		{"etcd3: {url: 'http://[::1]'}", "", "http://[::1]:2379", "/service/pg/"},
+		{"a: '\t' #\t\nb: |\n  x\ty\netcd3: {host: !!str a}", "", "http://a:2379", "/service/pg/"},
 		{"base: &base {host: a, port: 1}\netcd3: {<<: *base, port: 2}", "", "http://a:2", "/service/pg/"},
 		{"etcd3: &loop {<<: *loop, host: a}", "", "http://a:2379", "/service/pg/"},
 		{"citus: {group: 0, database: d}\netcd3: {url: 'https://u:p@a/'}", "", "https://a:2379", "/service/pg/"},
@@ -62,6 +66,10 @@ func TestMistakeHasItsLineAndNoPassword(t *testing.T) {
 		"etcd3:\n\tpassword: hunter2\n":                  ":4",
 		"etcd3:\n  username: u\n  password: [hunter2]\n": ":5",
 		"etcd3:\n  hosts: u:hunter2@a:2379\n":            ":4",
+		"#\t\netcd3:\n  password: hunter2\t# new\n":      ":5",
+		"etcd3:\n  password:\t'hunter2'\n":               ":4",
+		"restapi:\n  auth:\n    password: !hunter2\n":    ":5",
+		"---\npassword: hunter2\n":                       ":3",
 		"etcd3:\n  url: http://u:hunter2\n":              ":4",
 	} {
 		file := write(t, text)

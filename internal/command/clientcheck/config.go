@@ -22,9 +22,19 @@ import (
 type setting struct {
 	yaml.Node
 	place string // FILE:LINE, or the name of a variable
+	// nullPlace is set instead of place if the key has no value, and Patroni gets None for it.
+	nullPlace string
 }
 
 func (s setting) isSet() bool { return s.place != "" }
+
+// emptyPlace returns the place of a key that has no value or an empty one, and otherwise "".
+func (s setting) emptyPlace() string {
+	if s.Value != "" {
+		return ""
+	}
+	return cmp.Or(s.place, s.nullPlace)
+}
 
 // isText reports whether Patroni gets a string. It reads YAML 1.1, in which words such as yes and off are booleans.
 func (s setting) isText() bool {
@@ -41,7 +51,8 @@ func (s setting) isTrue() bool {
 // config has the top two levels of Patroni's configuration, by names such as scope, etcd3 and etcd3.hosts.
 type config map[string]setting
 
-// readConfig reads a file or a directory, and then the variables, which take precedence.
+// readConfig reads a file or a directory, and then the variables, which take precedence. It returns both a
+// configuration and a finding if only Patroni's parser is expected to fail.
 func readConfig(o Options) (config, *Finding, error) {
 	c, files := config{}, []string{o.Path}
 	info, err := os.Stat(o.Path)
@@ -53,6 +64,8 @@ func readConfig(o Options) (config, *Finding, error) {
 			return nil, o.unreadable(o.Path, err), nil
 		}
 	}
+
+	var syntax *Finding
 	for _, file := range files {
 		text, err := o.read(file)
 		if err != nil {
@@ -65,10 +78,11 @@ func readConfig(o Options) (config, *Finding, error) {
 		if err := yaml.Unmarshal(text, &doc); err != nil || len(doc.Content) == 0 || doc.Content[0].Kind != yaml.MappingNode {
 			return nil, notYAML(file, err), nil
 		}
-		c.merge(file, "", doc.Content[0])
+		syntax = cmp.Or(syntax, checkSyntax(file, text))
+		c.merge(file, "", doc.Content[0], false)
 	}
 	c.mergeVariables(o)
-	return c, nil, nil
+	return c, syntax, nil
 }
 
 // read reads a file with the permissions of Patroni's user.
@@ -98,16 +112,22 @@ func notYAML(file string, err error) *Finding {
 }
 
 // merge applies a mapping as Patroni does: sections are merged, and a null removes what an earlier file has set.
-func (c config) merge(file, prefix string, mapping *yaml.Node) {
+// A new section is taken as it is, with its nulls.
+func (c config) merge(file, prefix string, mapping *yaml.Node, isNewSection bool) {
 	for key, s := range entries(file, mapping, map[*yaml.Node]bool{}) {
 		name := prefix + key
 		if s.ShortTag() == "!!null" {
 			maps.DeleteFunc(c, func(other string, _ setting) bool { return other == name || strings.HasPrefix(other, name+".") })
+			if isNewSection {
+				c[name] = setting{nullPlace: s.place}
+			}
 			continue
 		}
+
+		isNew := c[name].Kind != yaml.MappingNode
 		c[name] = s
 		if prefix == "" && s.Kind == yaml.MappingNode {
-			c.merge(file, name+".", &s.Node)
+			c.merge(file, name+".", &s.Node, isNew)
 		}
 	}
 }
@@ -122,7 +142,7 @@ func entries(file string, mapping *yaml.Node, seen map[*yaml.Node]bool) config {
 	for pair := range slices.Chunk(mapping.Content, 2) {
 		key, value := pair[0], cmp.Or(pair[1].Alias, pair[1])
 		if key.ShortTag() != "!!merge" {
-			own[key.Value] = setting{*value, fmt.Sprintf("%s:%d", file, key.Line)}
+			own[key.Value] = setting{Node: *value, place: fmt.Sprintf("%s:%d", file, key.Line)}
 			continue
 		}
 		for _, parent := range slices.Backward(items(value)) {
@@ -149,7 +169,7 @@ func (c config) mergeVariables(o Options) {
 	take := func(names ...string) (found bool) {
 		for _, name := range names {
 			if value := o.Env.Get(variableOf(name)); value != "" {
-				c[name] = setting{variableValue(name, value), variableOf(name)}
+				c[name] = setting{Node: variableValue(name, value), place: variableOf(name)}
 				found = true
 			}
 		}
@@ -159,7 +179,7 @@ func (c config) mergeVariables(o Options) {
 	for _, section := range []string{"etcd", "etcd3"} {
 		for _, key := range []string{"cacert", "cert", "key", "protocol", "port", "use_proxies", "srv_suffix", "srv", "host", "hosts", "url", "proxy"} {
 			if name := section + "." + key; take(name) {
-				c[section] = setting{yaml.Node{Kind: yaml.MappingNode}, variableOf(name)}
+				c[section] = setting{Node: yaml.Node{Kind: yaml.MappingNode}, place: variableOf(name)}
 				take(section+".username", section+".password") // Patroni ignores these two unless the section has another variable
 			}
 		}

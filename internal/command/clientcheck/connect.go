@@ -9,8 +9,13 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
+	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 func (o Options) unreadable(place string, err error) *Finding {
@@ -20,23 +25,23 @@ func (o Options) unreadable(place string, err error) *Finding {
 
 // identity is Patroni's side of a TLS connection.
 type identity struct {
-	roots *x509.CertPool // nil for those of the system
-	cert  tls.Certificate
+	cas       []*x509.Certificate // nil for those of the system
+	cert      tls.Certificate
+	renewHint string // "" unless client add has issued cert
 	// problem matters only at an https URL, because Patroni does not open the files otherwise.
 	problem *Finding
 }
 
 func (t *target) readIdentity(o Options) (id identity) {
 	read := func(key string) []byte {
-		text, err := o.read(t.get(key).Value)
+		text, err := o.read(o.resolve(t.get(key).Value))
 		if err != nil {
 			id.problem = cmp.Or(id.problem, o.unreadable(t.place(key), err))
 		}
 		return text
 	}
 	if t.get("cacert").Value != "" {
-		id.roots = x509.NewCertPool()
-		if found := id.roots.AppendCertsFromPEM(read("cacert")); !found {
+		if id.cas = parseCertificates(read("cacert")); id.cas == nil {
 			id.problem = cmp.Or(id.problem, &Finding{wrongCA, t.place("cacert"), "the file has no certificate in PEM format", "set cacert to the CA that signed etcd's certificate"})
 		}
 	}
@@ -52,15 +57,51 @@ func (t *target) readIdentity(o Options) (id identity) {
 	if id.cert, err = tls.X509KeyPair(cert, key); err != nil {
 		id.problem = cmp.Or(id.problem, &Finding{clientCert, t.place("key"), "cert and key are not a pair: " + err.Error(), "set key to the certificate's unencrypted private key"})
 	}
+	id.renewHint = t.renewHint(o, id.cert.Leaf)
 	return id
+}
+
+// renewHint returns how to replace the files of client add, or "" for a certificate from elsewhere.
+func (t *target) renewHint(o Options, cert *x509.Certificate) string {
+	if cert == nil || secret.IssuerOf(cert) == "" || len(cert.Subject.Organization) != 1 {
+		return ""
+	}
+
+	name := cert.Subject.Organization[0]
+	renew := "elastic-etcd client renew " + format.ShellWord(name) + " --out "
+	dir, err := filepath.Abs(filepath.Dir(o.resolve(t.get("cert").Value)))
+	uses := func(key, file string) bool { return isSameFile(o.resolve(t.get(key).Value), filepath.Join(dir, file)) }
+	isUsedInPlace := uses("cacert", "ca.pem") && uses("cert", "client.pem") && uses("key", "client-key.pem")
+	if err != nil || !isUsedInPlace {
+		return "renew the client's files, install them as cacert, cert and key, and reload Patroni. As root on a member, run: " + renew + format.ShellWord("etcd-"+name)
+	}
+	return "renew the client's files, and reload Patroni. If this host is no member, renew them on one, and copy them here. As root, run: " + renew + format.ShellWord(dir)
 }
 
 // tlsConfig presents the certificate even if the server does not list its CA, as OpenSSL does.
 func (p *probe) tlsConfig() *tls.Config {
-	return &tls.Config{RootCAs: p.id.roots, GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		p.askedForCert.Store(true)
-		return &p.id.cert, nil
-	}}
+	return &tls.Config{
+		InsecureSkipVerify: true, // VerifyConnection applies Python's rules instead of Go's
+		VerifyConnection:   p.verifyConnection,
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			p.askedForCert.Store(true)
+			return &p.id.cert, nil
+		},
+	}
+}
+
+func (p *probe) verifyConnection(state tls.ConnectionState) error {
+	address, err := url.Parse(p.URL)
+	if err != nil {
+		return err
+	}
+
+	risk, err := p.verifyServer(address.Hostname(), state.PeerCertificates)
+	if err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+	}
+	p.handshakeRisk.Store(risk)
+	return nil
 }
 
 // explainConnection returns the cause of a request that got no response from etcd.
@@ -106,11 +147,14 @@ func (p *probe) explainServerCert(err *tls.CertificateVerificationError) *Findin
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
 		return &Finding{certDate, p.hostsPlace, text, "check this host's clock, and renew etcd's certificate or its CA"}
 	}
+	if id := secret.IssuerOf(err.UnverifiedCertificates[0]); id != "" && p.id.renewHint != "" {
+		return &Finding{wrongCA, p.place("cacert"), text + ". It is signed with the secret " + id + ", so the secret may have been rotated", p.id.renewHint}
+	}
 	return &Finding{wrongCA, p.place("cacert"), text, fmt.Sprintf("set cacert to the CA that signed it, which is %q", err.UnverifiedCertificates[0].Issuer)}
 }
 
 func (p *probe) explainClientCert() *Finding {
-	const hint = "set cert and key to a valid client certificate from a CA that etcd trusts. With a secret, elastic-etcd client renew writes one"
+	hint := cmp.Or(p.id.renewHint, "set cert and key to a valid client certificate from a CA that etcd trusts. With a secret, elastic-etcd client renew writes one")
 	switch leaf, now := p.id.cert.Leaf, time.Now(); {
 	case leaf == nil:
 		return &Finding{clientCert, p.place("cert"), p.URL + " requires a client certificate", hint}

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -35,6 +36,7 @@ type Host struct {
 
 	answered       bool // it has reported its version
 	clusterID      string
+	tlsRisk        *Finding // why some versions of Python reject its certificate
 	memberURLs     []string
 	listNeedsLogin bool
 	otherDirs      []string // those of other Patroni clusters, if the node's own has no keys
@@ -46,9 +48,10 @@ type Host struct {
 type probe struct {
 	Host
 	*target
-	id           identity
-	token        string
-	askedForCert atomic.Bool
+	id            identity
+	token         string
+	askedForCert  atomic.Bool
+	handshakeRisk atomic.Pointer[Finding]
 }
 
 // response has the fields of all responses that the probe reads.
@@ -146,6 +149,9 @@ func (p *probe) runV3(ctx context.Context, api string) *Finding {
 	if p.hasLogin() {
 		body, _ := json.Marshal(map[string]string{"name": p.username, "password": p.password}) // strings always encode
 		login, problem := p.call(ctx, api+"/auth/authenticate", string(body))
+		if problem != nil && ctx.Err() != nil {
+			return p.explainLoginTimeout(ctx)
+		}
 		authIsOff := login.is(rpctypes.ErrGRPCAuthNotEnabled)
 		if problem != nil && !authIsOff {
 			return problem
@@ -205,6 +211,17 @@ func (p *probe) runV2(ctx context.Context) *Finding {
 
 func (p *probe) noQuorum(symptom string) *Finding {
 	return &Finding{noQuorum, p.hostsPlace, p.URL + " " + symptom + ", so it may have no quorum", "run elastic-etcd status on a member"}
+}
+
+// explainLoginTimeout tells a slow password check from a lost quorum, in the second that totalTimeout leaves over.
+func (p *probe) explainLoginTimeout(ctx context.Context) *Finding {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 700*time.Millisecond)
+	defer cancel()
+	if health, err := p.send(ctx, p.URL+"/health", ""); err != nil || health.status != http.StatusOK {
+		return p.noQuorum("did not finish the login in time")
+	}
+	return &Finding{slowLogin, p.place("username"), p.URL + " has a quorum, but did not check the password in time",
+		"reduce the load on that host, or lower etcd's bcrypt-cost and set the password again"}
 }
 
 func (p *probe) explainResponse(ctx context.Context, r response) *Finding {

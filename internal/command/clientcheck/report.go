@@ -17,27 +17,29 @@ import (
 type Cause string
 
 const (
-	badConfig      Cause = "configuration"
-	unreadableFile Cause = "unreadable-file"
-	unreachable    Cause = "unreachable"
-	staleHost      Cause = "stale-host"
-	advertisedURL  Cause = "advertised-url"
-	wrongProtocol  Cause = "protocol"
-	wrongCA        Cause = "ca"
-	certName       Cause = "certificate-name"
-	certDate       Cause = "certificate-date"
-	clientCert     Cause = "client-certificate"
-	commonName     Cause = "common-name"
-	v2API          Cause = "v2-api"
-	gatewayOff     Cause = "gateway-off"
-	gatewayBroken  Cause = "gateway-broken"
-	badLogin       Cause = "login"
-	denied         Cause = "permission"
-	noQuorum       Cause = "no-quorum"
-	refused        Cause = "refused"
-	useProxies     Cause = "use-proxies"
-	oldPatroni     Cause = "old-patroni"
-	newCluster     Cause = "new-cluster"
+	badConfig        Cause = "configuration"
+	unreadableFile   Cause = "unreadable-file"
+	unreachable      Cause = "unreachable"
+	staleHost        Cause = "stale-host"
+	advertisedURL    Cause = "advertised-url"
+	wrongProtocol    Cause = "protocol"
+	wrongCA          Cause = "ca"
+	certName         Cause = "certificate-name"
+	certDate         Cause = "certificate-date"
+	clientCert       Cause = "client-certificate"
+	commonName       Cause = "common-name"
+	v2API            Cause = "v2-api"
+	gatewayOff       Cause = "gateway-off"
+	gatewayBroken    Cause = "gateway-broken"
+	badLogin         Cause = "login"
+	denied           Cause = "permission"
+	noQuorum         Cause = "no-quorum"
+	refused          Cause = "refused"
+	useProxies       Cause = "use-proxies"
+	oldPatroni       Cause = "old-patroni"
+	newCluster       Cause = "new-cluster"
+	slowLogin        Cause = "slow-login"
+	patronictlFailed Cause = "patronictl"
 )
 
 // moveToV3 mentions the pause, because the two APIs have separate keys, so a node that moves alone sees no leader.
@@ -53,11 +55,12 @@ type Finding struct {
 
 // Report is the result of a check.
 type Report struct {
-	Version  *string   `json:"patroni_version"`
-	User     string    `json:"user"`
-	Hosts    []Host    `json:"hosts"` // the configured ones come first
-	Problem  *Finding  `json:"problem"`
-	Warnings []Finding `json:"warnings"`
+	Version    *string   `json:"patroni_version"`
+	User       string    `json:"user"`
+	Hosts      []Host    `json:"hosts"` // the configured ones come first
+	Problem    *Finding  `json:"problem"`
+	Warnings   []Finding `json:"warnings"`
+	Patronictl Trial     `json:"patronictl"`
 }
 
 func works(h Host) bool { return h.Problem == nil }
@@ -146,6 +149,9 @@ func (r *Report) addWarnings(t *target, isOld, isCurrent bool) {
 	if isOld && first.listNeedsLogin {
 		warn(oldPatroni, t.place("username"), patroni.Old+" can lose its leader key when a member restarts", "upgrade Patroni")
 	}
+	if place := t.config["namespace"].emptyPlace(); place != "" {
+		warn(badConfig, place, fmt.Sprintf("the namespace is empty, so the keys are below %q instead of /service/", t.watchedDir), "remove it, unless the other nodes have it too")
+	}
 	if t.isV2() {
 		warn(v2API, t.config["etcd"].place, "Patroni uses the v2 API, which etcd 3.6 does not have. Only reading was checked", moveToV3)
 	}
@@ -177,14 +183,26 @@ func (r Report) WriteText(w io.Writer) error {
 	for _, h := range r.Hosts {
 		line(h.URL + ": " + string(cmp.Or(h.Problem, &Finding{Cause: "ok"}).Cause))
 	}
+	if r.Patronictl.Result != notTried {
+		line("patronictl list: " + string(r.Patronictl.Result))
+	}
 	for _, warning := range r.Warnings {
 		finding("warning", warning)
 	}
-	if r.Problem != nil {
+
+	version := *cmp.Or(r.Version, new("version unknown"))
+	switch {
+	case r.Problem != nil:
 		finding("error", *r.Problem)
-	} else {
-		line(fmt.Sprintf("Patroni (%s) can use etcd as the Unix user %s", *cmp.Or(r.Version, new("version unknown")), r.User))
+	case r.Patronictl.Result == succeeded:
+		line(fmt.Sprintf("Patroni (%s) can use etcd as the Unix user %s", version, r.User))
+	default:
+		line(fmt.Sprintf("Patroni (%s) should be able to use etcd as the Unix user %s", version, r.User))
 	}
+	if r.Problem == nil && r.Patronictl.Result == notTried {
+		line("Patroni itself was not tried, because " + r.Patronictl.Reason)
+	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -194,7 +212,8 @@ func (r Report) Err() error {
 	switch {
 	case r.Problem == nil:
 		return nil
-	case r.Problem.Cause == unreachable, r.Problem.Cause == noQuorum:
+	case r.Problem.Cause == unreachable, r.Problem.Cause == noQuorum, r.Problem.Cause == slowLogin,
+		r.Problem.Cause == patronictlFailed && r.Patronictl.Result == timedOut:
 		return exit.Silently(joiner.ExitNotNow)
 	}
 	return exit.Silently(joiner.ExitNeedsHuman)

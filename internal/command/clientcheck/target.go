@@ -52,7 +52,12 @@ func newTarget(ctx context.Context, file string, c config) (*target, *Finding) {
 			return nil, &Finding{badConfig, s.place, "YAML does not read the value of " + name + " as a string", "put it in quotes"}
 		}
 	}
-	t.dir = path.Join("/", cmp.Or(c["namespace"].Value, "service"), c["scope"].Value) + "/"
+
+	namespace := "service"
+	if s := c["namespace"]; s.isSet() { // even if it is empty
+		namespace = s.Value
+	}
+	t.dir = path.Join("/", namespace, c["scope"].Value) + "/"
 	t.watchedDir = t.dir
 	if group := c["citus.group"].Value; group != "" && c["citus.database"].isSet() {
 		t.dir += group + "/"
@@ -79,6 +84,8 @@ func (t *target) findURLs(ctx context.Context) *Finding {
 	case t.get("url").isSet():
 		protocol, hosts = t.useURL(t.get("url"))
 		port = "2379"
+	case list.isSet() && t.get("protocol").emptyPlace() != "":
+		return &Finding{wrongProtocol, t.get("protocol").emptyPlace(), "the protocol is empty", "set it to http or https"}
 	case list.isText():
 		t.hostsPlace, hosts = list.place, strings.Split(list.Value, ",")
 	case list.isSet():
@@ -88,7 +95,7 @@ func (t *target) findURLs(ctx context.Context) *Finding {
 		}
 	case host.isSet():
 		t.hostsPlace, hosts = host.place, []string{host.Value}
-		if name, _, err := net.SplitHostPort(host.Value); err == nil && t.get("port").isSet() {
+		if name, _ := splitHostPort(host.Value, port); t.get("port").isSet() {
 			hosts = []string{net.JoinHostPort(name, port)}
 		}
 	}
@@ -99,12 +106,9 @@ func (t *target) findURLs(ctx context.Context) *Finding {
 		return nil
 	}
 	for _, host := range hosts {
-		name, ownPort, err := net.SplitHostPort(strings.TrimSpace(host))
-		if err != nil {
-			name, ownPort = strings.TrimSpace(host), port
-		}
+		name, ownPort := splitHostPort(strings.TrimSpace(host), port)
 		if _, err := strconv.ParseUint(ownPort, 10, 16); err != nil || strings.ContainsAny(name, "/@") {
-			return &Finding{badConfig, t.hostsPlace, "a host is not written as HOST or HOST:PORT", "remove any http:// or https://, and set protocol instead"}
+			return &Finding{badConfig, t.hostsPlace, "a host is not written as HOST or HOST:PORT", "remove any http:// or https://, and set protocol instead. An IPv6 address needs a port"}
 		}
 		t.urls = append(t.urls, protocol+"://"+net.JoinHostPort(name, ownPort))
 	}
@@ -114,6 +118,15 @@ func (t *target) findURLs(ctx context.Context) *Finding {
 	return nil
 }
 
+// splitHostPort splits at the last colon, as Patroni does. So an IPv6 address needs a port, but no brackets.
+func splitHostPort(address, defaultPort string) (host, port string) {
+	colon := strings.LastIndex(address, ":")
+	if colon < 0 {
+		return address, defaultPort
+	}
+	return strings.Trim(address[:colon], "[]"), address[colon+1:]
+}
+
 // useURL takes the login from a URL, even if it has none. Unlike package url, Patroni does not decode percent signs.
 func (t *target) useURL(s setting) (protocol string, hosts []string) {
 	t.hostsPlace, t.protocolPlace = s.place, s.place
@@ -121,6 +134,9 @@ func (t *target) useURL(s setting) (protocol string, hosts []string) {
 	at := strings.LastIndex(rest, "@")
 	t.username, t.password, _ = strings.Cut(rest[:max(at, 0)], ":")
 	host, _, _ := strings.Cut(rest[at+1:], "/")
+	if strings.HasSuffix(host, "]") {
+		host += ":2379"
+	}
 	return protocol, []string{host}
 }
 

@@ -26,6 +26,16 @@ func InstalledVersion(ctx context.Context) string {
 	return ""
 }
 
+// PossibleUnits returns the services, without their suffix, that may start Patroni with a configuration.
+func PossibleUnits(file string) (units []string) {
+	for _, in := range instances("") {
+		if in.isRunning {
+			units = append(units, in.unit)
+		}
+	}
+	return append(units, "patroni", "percona-patroni", "patroni@"+stem(file))
+}
+
 // HowToCheck returns the advice to run client check. It names Patroni's configuration if this host has only one.
 func HowToCheck(root string) string {
 	files := map[string]bool{}
