@@ -130,7 +130,7 @@ var effectTexts = map[clusterconf.Effect]string{
 	clusterconf.Overridden:  "%s: the change is not in effect on %s, whose own configuration overrides it",
 	clusterconf.Inherited:   "%s keeps its inherited value on %s, until you run this command again while all members are up",
 	clusterconf.Pending:     "%s: the change is not confirmed yet by %s. A host that is down takes it within a minute of its return",
-	clusterconf.Unconfirmed: "%s is already in the configuration of %s, but etcd may have started before it was put there",
+	clusterconf.Unconfirmed: "%s is configured that way on %s, but that cannot be confirmed for the running etcd",
 	clusterconf.Outdated:    "the change of %s is not in effect on %s, whose etcd has not started with it",
 	clusterconf.NotRunning:  "the change of %s is not in effect on %s, whose etcd is down",
 }

@@ -65,6 +65,13 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 	if isKnown && len(changed) == 0 && !changesListener {
 		return false, nil
 	}
+
+	// An adopted etcd has not recorded its start, but a restart cannot give it what its host overrides.
+	gainsNothing := !isKnown && task.Unset == "" && overridesAll(next, values)
+	if gainsNothing && p.runsWithQuotaOf(ctx, next) {
+		return false, nil
+	}
+
 	if err := p.checkKeepsV2(ctx, next); err != nil {
 		return true, err
 	}
@@ -74,6 +81,25 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 		return true, err
 	}
 	return true, restart.Check(ctx, p.Host, unit)
+}
+
+// overridesAll reports whether the host has its own value for each of etcd's settings that the cluster has or will have.
+func overridesAll(next settings.Settings, values clusterconf.Values) bool {
+	reachesEtcd := func(name clusterconf.Name) bool {
+		return name.IsEtcds() && next.HostValues[name].Source != clusterconf.FromHost
+	}
+	return !slices.ContainsFunc(slices.Concat(values.Names(), next.Cluster.Copy.Values.Names()), reachesEtcd)
+}
+
+// runsWithQuotaOf reports whether this host's etcd is up, and does not contradict the quota of its next start.
+func (p Handler) runsWithQuotaOf(ctx context.Context, next settings.Settings) bool {
+	s, err := host.AwaitQuorum(ctx, p.Host.Settings.Policy, p.Host.Observe)
+	if err != nil {
+		return false
+	}
+
+	own := Processes(ctx, p.Host, s)[s.Self]
+	return own.IsUp && !own.ContradictsQuota(next.HostValues[clusterconf.Quota].Value)
 }
 
 // withUnset returns the values with an empty one for each inherited setting that the task removes.

@@ -1,6 +1,7 @@
 package configure
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"testing/synctest"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -51,6 +54,33 @@ func TestCheckLeavesTheNextStartAlone(t *testing.T) {
 	must(t, err)
 	if names := report.AwaitingRestart(); len(names) > 0 {
 		t.Errorf("after a check, %v await a restart, want none", names)
+	}
+}
+
+func TestAdoptedEtcdRestartsOnlyForAChange(t *testing.T) {
+	for name, c := range map[string]struct {
+		source  clusterconf.Source
+		running int64
+		due     bool
+	}{
+		"the host has the value":    {clusterconf.FromHost, 4e9, false},
+		"its file was edited since": {clusterconf.FromHost, 3e9, true},
+		"the value is new":          {clusterconf.FromCluster, 0, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMember(t)
+			m.World.Unit.HostRoot = t.TempDir() // without the record of a start
+			m.World.Member(1).Details.DBQuota = c.running
+			m.Next.HostValues = map[clusterconf.Name]clusterconf.HostValue{clusterconf.Quota: {Value: "4000000000", Source: c.source}}
+			m.World.Host.NextStart = func(context.Context, *etcdunit.Target) (settings.Settings, error) { return m.Next, nil }
+
+			due, err := m.Check(t.Context(), raiseQuota)
+			must(t, err)
+
+			if due != c.due {
+				t.Errorf("restart due = %t, want %t", due, c.due)
+			}
+		})
 	}
 }
 

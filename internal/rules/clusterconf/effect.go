@@ -48,7 +48,7 @@ const (
 	Overridden  Effect = "overridden"  // the host has another value of its own
 	Inherited   Effect = "inherited"   // the host has missed the config unset that removes its inherited value
 	Pending     Effect = "pending"     // the host has not reported this generation, which maintain fetches
-	Unconfirmed Effect = "unconfirmed" // the host sets this value itself, but perhaps only since etcd has started
+	Unconfirmed Effect = "unconfirmed" // the host's own files yield this value, but may have changed since etcd started
 	Outdated    Effect = "outdated"    // etcd runs with another value, or has restarted since its host has checked
 	NotRunning  Effect = "down"
 )
@@ -90,7 +90,7 @@ func effectOnEtcd(name Name, wanted string, report Report, p Process) Effect {
 		return InEffect
 	case own.AwaitsRestart || freshness == Stale:
 		return Outdated
-	case own.Source == FromHost && freshness == Unverifiable:
+	case own.Source != FromCluster && freshness == Unverifiable:
 		return Unconfirmed
 	}
 	return InEffect

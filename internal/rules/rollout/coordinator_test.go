@@ -78,6 +78,41 @@ func TestWaitForTimers(t *testing.T) {
 	}
 }
 
+func TestSettingsAreStoredWithoutAMemberThatIsDown(t *testing.T) {
+	const toC = "permit for 3 with nonce 3"
+	lagging := joiner.Health{Reached: "https://b"}
+	for name, c := range map[string]struct {
+		verb      Verb
+		health    joiner.Health // of b
+		hasPermit bool
+		passes    time.Duration
+		want      string
+	}{
+		"b is down":              {verb: StoreSettings, want: toC},
+		"b dies with its permit": {verb: StoreSettings, hasPermit: true, want: toC},
+		"b may catch up":         {verb: StoreSettings, health: lagging, want: "wait"},
+		"b does not catch up":    {verb: StoreSettings, health: lagging, passes: 2 * downTolerance, want: toC},
+		"a restart needs b":      {verb: ApplySettings, want: "wait"},
+		"a rotation needs b":     {verb: Prefer, want: "wait"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout()
+			r.Order.Task.Verb = c.verb
+			if c.hasPermit {
+				r.permitB(Ready)
+			}
+			delete(r.seen.Reports, 2)
+			r.member(2).Health = c.health
+
+			r.after(c.passes)
+
+			if got := r.decision(); got != c.want {
+				t.Errorf("decision = %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
 func TestWhenAPermitIsGranted(t *testing.T) {
 	const long, toB, toC = 10 * time.Minute, "permit for 2 with nonce 2", "permit for 3 with nonce 3"
 	down := func(r *rollout, id joiner.ID) { r.member(id).Health = joiner.Health{} }
