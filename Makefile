@@ -153,7 +153,7 @@ ROWS = awk 'BEGIN { print "| what | it takes | beside it | |\n|---|---|---|---|"
 	/_test.go:|FAIL|NOT TESTED/ { print > "/dev/stderr" } /FAIL/ { bad = 1 } END { exit bad }'
 BENCH = go test -run '^$$' -timeout 30m
 
-bench: build etcd ## print the table of docs/internals/performance.md, on an idle machine (45 minutes, 10 GB of disk)
+bench: build etcd ## print the table of docs/internals/performance.md, on an idle machine (55 minutes, 10 GB of disk)
 	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e/suite/bench; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
 		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkBootstrap|Generator|Reload|TrialStart|BenchmarkIdle' -benchtime 30x .; \
@@ -162,6 +162,7 @@ bench: build etcd ## print the table of docs/internals/performance.md, on an idl
 		$(BENCH) -bench Maintenance -benchtime 3x .; \
 		$(BENCH) -bench SetupNew -benchtime 3x .; \
 		$(BENCH) -bench Rolling -benchtime 5x .; \
+		$(BENCH) -bench FullCluster -benchtime 1x .; \
 		$(BENCH) -bench Waker -benchtime 3x .; \
 		$(BENCH) -bench Termination -benchtime 5x .; \
 		$(BENCH) -bench DownSince -benchtime 1x .; \

@@ -62,7 +62,11 @@ func restartEach(hosts []*machine.Machine) time.Duration {
 
 // bootThree sets three hosts up, and waits until each timer has run once.
 func bootThree(b *testing.B, site *machine.Site) []*machine.Machine {
-	hosts, setup := installThree(b, site)
+	return bootThreeWith(b, site, scenario.BenchmarkVersion)
+}
+
+func bootThreeWith(b *testing.B, site *machine.Site, version string) []*machine.Machine {
+	hosts, setup := installThree(b, site, version)
 	for _, m := range hosts {
 		m.Shell(setup + " --no-block")
 	}
@@ -111,8 +115,8 @@ func clientOfEach(b *testing.B, site *machine.Site, hosts []*machine.Machine) (c
 }
 
 // installThree boots three hosts with a secret, and returns the command that sets each of them up.
-func installThree(b *testing.B, site *machine.Site) (hosts []*machine.Machine, setup string) {
-	etcd, err := etcds.Binary(scenario.BenchmarkVersion)
+func installThree(b *testing.B, site *machine.Site, version string) (hosts []*machine.Machine, setup string) {
+	etcd, err := etcds.Binary(version)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -121,7 +125,7 @@ func installThree(b *testing.B, site *machine.Site) (hosts []*machine.Machine, s
 	for range 3 {
 		m := site.Machine()
 		m.Copy(elastic, "/usr/bin/elastic-etcd")
-		m.Copy(etcd, "/usr/lib/elastic-etcd/etcd/"+etcds.Minor(scenario.BenchmarkVersion)+"/etcd")
+		m.Copy(etcd, "/usr/lib/elastic-etcd/etcd/"+etcds.Minor(version)+"/etcd")
 		m.Link("/usr/bin/elastic-etcd", "/etc/systemd/system-generators/elastic-etcd-generator")
 		for _, unit := range []string{"elastic-etcd-maintain.service", "elastic-etcd-maintain.timer", wakeService} {
 			m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/")+unit, "/etc/systemd/system/"+unit)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
 // BenchmarkSetupNew times setup --new with default settings on the last of three hosts, while the others wait for it.
@@ -12,7 +13,7 @@ func BenchmarkSetupNew(b *testing.B) {
 	const promised = 10 * time.Second
 	var total rounds
 	for b.Loop() {
-		hosts, setup := installThree(b, machine.New(b, "/"))
+		hosts, setup := installThree(b, machine.New(b, "/"), scenario.BenchmarkVersion)
 		for _, m := range hosts[:2] {
 			m.Shell(setup + " --no-block")
 			m.WaitFor("the watch", "etcd.service", func() error {

@@ -29,8 +29,9 @@ type life struct {
 	app         application
 	patroni     *patroni // nil unless the kind has one
 
-	want       values
-	isDetached bool
+	want                values
+	hasRemovedOwnQuotas bool
+	isDetached          bool
 }
 
 // live creates a cluster of the named kind, and checks it after each of the named steps.

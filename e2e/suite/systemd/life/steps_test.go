@@ -1,6 +1,7 @@
 package life
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,11 +14,12 @@ import (
 type step struct {
 	name     string
 	do       func(*life)
-	isOutage bool // the cluster loses its quorum, so Patroni may demote its primary
+	isOutage bool // the cluster accepts no writes for a while, so Patroni may demote its primary
 }
 
 var steps = []step{
 	{name: "configure", do: (*life).raiseQuota},
+	{name: "fill", do: (*life).fillDatabase, isOutage: true},
 	{name: "restart", do: (*life).restart},
 	{name: "upgrade", do: (*life).upgrade},
 	{name: "grow", do: (*life).growToFive},
@@ -32,14 +34,17 @@ var steps = []step{
 }
 
 // raiseQuota changes a setting that adopted hosts have in their own files, and that later hosts have inherited.
-func (l *life) raiseQuota() {
-	line := l.manual("docs/restart.md", "## Change a setting", "=8GB", "=8GB --yes")
+func (l *life) raiseQuota() { l.setQuota(8e9) }
+
+func (l *life) setQuota(bytes int64) {
+	line := l.manual("docs/restart.md", "## Change a setting", "=8GB", fmt.Sprintf("=%d --yes", bytes))
 	out := l.types(l.anyMember(), line)
-	l.want.quota = 8e9
-	if !slices.ContainsFunc(l.members, (*host).wasAdopted) {
+	l.want.quota = bytes
+	if l.hasRemovedOwnQuotas || !slices.ContainsFunc(l.members, (*host).wasAdopted) {
 		return
 	}
 
+	l.hasRemovedOwnQuotas = true
 	l.WantContains(out, l.kind.settingsFile)
 	for _, h := range l.members {
 		if h.wasAdopted() {
