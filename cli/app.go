@@ -88,6 +88,7 @@ func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 func (a *app) run(ctx context.Context) int {
 	a.in.inheritedEnv = a.in.env
 	a.in.env = conffile.CompleteEnv(ctx, a.in.hostRoot, a.in.env)
+	a.term.Env = a.in.inheritedEnv
 
 	err := a.root().Run(ctx, multiCall(a.in.args))
 	if a.term.helpErr != nil {

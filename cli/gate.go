@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -50,6 +51,11 @@ func (a *app) reportFailure(f *exit.Error) {
 			return
 		}
 	}
+	if terminal, isTerminal := screen.Detect(a.term.stderr, a.term.Env); isTerminal && a.term.IsText() {
+		fmt.Fprint(a.term.stderr, terminal.Render(shownFailure{f}))
+		return
+	}
+
 	for _, line := range f.Details {
 		fmt.Fprintln(a.term.stderr, format.Printable(line))
 	}

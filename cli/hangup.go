@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"io"
-	"os"
 	"os/signal"
 	"syscall"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
@@ -37,7 +37,7 @@ func (term *terminal) cancelOnHangup(action cli.ActionFunc) cli.ActionFunc {
 func untilHangup(ctx context.Context, outputs ...io.Writer) (context.Context, context.CancelFunc) {
 	var fds []unix.PollFd
 	for _, w := range outputs {
-		if f, isFile := w.(*os.File); isFile {
+		if f, isFile := w.(screen.File); isFile {
 			fds = append(fds, unix.PollFd{Fd: int32(f.Fd())})
 		}
 	}

@@ -8,19 +8,14 @@ import (
 	"os"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // isInteractive reports whether somebody can see a question, and answer it.
 func (term *terminal) isInteractive() bool {
-	isTerminal := func(f *os.File) bool {
-		_, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
-		return err == nil
-	}
-	stderr, isFile := term.stderr.(*os.File)
-	return isFile && isTerminal(stderr) && isTerminal(os.Stdin)
+	return screen.IsTerminal(term.stderr) && screen.IsTerminal(os.Stdin)
 }
 
 // askYesNo asks a yes-or-no question on the terminal. A signal, or any answer other than yes, means
@@ -28,14 +23,17 @@ func (term *terminal) isInteractive() bool {
 func (term *terminal) askYesNo(ctx context.Context, question string) bool {
 	fmt.Fprint(term.stderr, question)
 	line, _ := exit.RunInterruptibly(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
+	term.console.Answered()
+
 	answer := strings.ToLower(strings.TrimSpace(line))
 	return answer == "y" || answer == "yes"
 }
 
-// consent returns a function that shows a text, and fails unless the operator agrees, or has passed --yes.
-func (term *terminal) consent(yes bool) func(ctx context.Context, text, question string) error {
-	return func(ctx context.Context, text, question string) error {
-		fmt.Fprintf(term.stderr, "\n%s\n", text)
+// consent returns a function that shows a preview, and fails unless the operator agrees, or has passed --yes.
+func (term *terminal) consent(yes bool) func(ctx context.Context, preview output.Result, question string) error {
+	return func(ctx context.Context, preview output.Result, question string) error {
+		term.showPreview(preview)
+
 		switch {
 		case yes:
 			return nil
@@ -46,4 +44,12 @@ func (term *terminal) consent(yes bool) func(ctx context.Context, text, question
 		}
 		return nil
 	}
+}
+
+func (term *terminal) showPreview(preview output.Result) {
+	if drawer, canDraw := preview.(screen.Drawer); canDraw && term.console != nil {
+		term.console.Print(drawer.Draw)
+		return
+	}
+	fmt.Fprintf(term.stderr, "\n%s\n", output.TextOf(preview))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
@@ -27,7 +28,8 @@ import (
 type terminal struct {
 	output.Printer
 	stderr     io.Writer
-	log        *logrus.Logger // set before the action of a command runs; see withLog
+	console    *screen.Console // nil unless a person follows standard error; see openConsole
+	log        *logrus.Logger  // set before the action of a command runs; see withLog
 	logOptions logging.Options
 	helpErr    error // the error from printing a help page, if any
 }
@@ -68,8 +70,11 @@ var withoutLog = []string{
 // withLog opens the log, so that an invalid logging flag is rejected before the action changes anything.
 func (term *terminal) withLog(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) (err error) {
+		term.openConsole(c)
+		defer term.console.Close()
+
 		options := term.logOptions
-		if slices.Contains(withoutLog, strings.Join(c.Path()[1:], " ")) {
+		if slices.Contains(withoutLog, pathOf(c)) {
 			options = logging.Options{}
 		}
 		if term.log, err = logging.New(options, term.stderr); err != nil {
@@ -142,8 +147,8 @@ func (term *terminal) reportResult(h *host.Host, plan joiner.Plan) error {
 // progressMeter shows the progress of long transfers: in a single line on a terminal, and otherwise in the
 // log.
 func (term *terminal) progressMeter() *progress.Meter {
-	if _, onTerminal := render.TerminalSize(term.stderr); onTerminal {
-		return progress.OnTerminal(term.stderr)
+	if term.console != nil {
+		return progress.OnTerminal(term.console.SetActivity)
 	}
 	return progress.InLog(func(line string) { term.log.Info(line) })
 }

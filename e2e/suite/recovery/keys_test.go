@@ -26,6 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -316,7 +317,7 @@ func (s *keysSite) restoreInProcess(ctx context.Context, revision int64, atQuest
 		Keys: keyhistory.Spans{{Key: "/app/", IsPrefix: true}}, Delete: true, Query: catalog.Query{At: catalog.Moment{Revision: revision}},
 		Command: append([]string{"elastic-etcd", "restore", "--keys=/app/", "--yes"}, s.Flags(nil)...),
 		Stderr:  io.Discard, Log: &logrus.Logger{},
-		Consent: func(context.Context, string, string) error { atQuestion(); return nil },
+		Consent: func(context.Context, output.Result, string) error { atQuestion(); return nil },
 		Grant:   func(context.Context, time.Duration) (int64, error) { return 0, nil },
 		Etcd: &keyhistory.Etcd{Dial: func(context.Context, joiner.ID) (grpc.ClientConnInterface, error) {
 			return afterCommit{s.admin.ActiveConnection(), atCommit}, nil

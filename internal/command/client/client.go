@@ -30,6 +30,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -80,7 +81,7 @@ func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issu
 		h.Reporter.Log.Warn(warning)
 	}
 	for _, warning := range issued.Warnings() {
-		warning.Log(h.Reporter.Log.Warn)
+		logrole.Warn(h.Reporter.Log, warning)
 	}
 	size := cmp.Or(cluster.Status.Cluster.Size, h.Settings.Policy.Size)
 	if h.Settings.Policy.Group { // a group's cluster size is only an upper limit

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -28,7 +29,7 @@ type Run struct {
 	Change clusterconf.Change
 	// Options are those of the session, except for Yes: Consent covers an outage too.
 	Options rolloutexec.Options
-	Consent func(ctx context.Context, text, question string) error
+	Consent func(ctx context.Context, preview output.Result, question string) error
 	// CannotConsent means that Consent will refuse, because nobody can answer its question.
 	CannotConsent bool
 	Version       string // of this program
@@ -211,7 +212,7 @@ func (r *Run) tryAndAsk(ctx context.Context, task rollout.Task) error {
 }
 
 func (r *Run) ask(ctx context.Context) error {
-	return r.Consent(ctx, r.result.Plan.text(), "Change the settings?")
+	return r.Consent(ctx, output.Paragraphs(r.result.Plan.text()), "Change the settings?")
 }
 
 // rollBack returns the members that have restarted to the cluster's settings, if a host has failed. After an interruption,

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -89,7 +90,7 @@ func newRun(t *testing.T, published []etcdapi.Key) Run {
 		Host:    w.Host,
 		Change:  clusterconf.Change{clusterconf.Timeout: "10m"},
 		Options: rolloutexec.Options{Title: "config set", Outsider: "laptop"},
-		Consent: func(context.Context, string, string) error { return exit.Refused(errors.New("no consent")) },
+		Consent: func(context.Context, output.Result, string) error { return exit.Refused(errors.New("no consent")) },
 		Version: "own",
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -71,7 +72,7 @@ func (r *Run) afterMakingRoom(ctx context.Context, change func() (Result, error)
 	}
 
 	agreed := r.result.Plan
-	r.Consent = func(context.Context, string, string) error { return nil }
+	r.Consent = func(context.Context, output.Result, string) error { return nil }
 	if _, err = change(); err != nil {
 		err = exit.Errorf("the quota is raised, and the cluster accepts writes; as for the rest of the command, %w", err)
 	}

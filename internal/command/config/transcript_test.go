@@ -23,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -249,8 +250,8 @@ func (s steppedStore) PutIf(ctx context.Context, k etcdapi.Key) (int64, error) {
 	return s.Store.PutIf(ctx, k)
 }
 
-func (c *cluster) consent(_ context.Context, text, _ string) error {
-	_, err := c.step("ask: " + strings.ReplaceAll(text, "\n", "\n        "))
+func (c *cluster) consent(_ context.Context, preview output.Result, _ string) error {
+	_, err := c.step("ask: " + strings.ReplaceAll(output.TextOf(preview), "\n", "\n        "))
 	return err
 }
 

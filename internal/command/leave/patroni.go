@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -31,11 +32,12 @@ func AwaitPatroni(ctx context.Context, h *host.Host, unit *etcdunit.Target) erro
 		return nil
 	}
 
-	format.Warning{
+	logrole.Warn(h.Reporter.Log, format.Warning{
 		Text: fmt.Sprintf("waiting %s before this host leaves, until Patroni in %.100q has read the member list again: "+
 			"all other members have started recently, and if Patroni knows none of them, it demotes its primary", delay.Round(time.Second), dir),
 		Hint: "nothing. If Patroni already knows the address of another member, you can interrupt this command, and run it with " + patroni.Override,
-	}.Log(h.Reporter.Log.Warn)
+	})
+
 	sleep.For(ctx, delay)
 	if ctx.Err() != nil {
 		return exit.NotNow(errors.New("interrupted while waiting for Patroni: this host is still a member"))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
@@ -20,7 +21,7 @@ type NoSpace struct {
 	Job        snapshots.Job // has this host's settings for snapshots
 	Meter      *progress.Meter
 	// Consent shows a text, and returns nil if the operator agrees to the question.
-	Consent func(ctx context.Context, text, question string) error
+	Consent func(ctx context.Context, preview output.Result, question string) error
 }
 
 // history keeps the revisions that a compaction discards.
@@ -44,7 +45,7 @@ func (s *historySaver) keep(ctx context.Context, cluster joiner.ID, current int6
 	loss := fmt.Sprintf("No snapshot can be saved: %s\n\nWILL BE LOST\n"+
 		"  - All deleted and overwritten values before revision %d that no earlier snapshot has. The current keys stay.\n",
 		format.Printable(err.Error()), current)
-	return current, s.Consent(ctx, loss, "Compact without a snapshot?")
+	return current, s.Consent(ctx, output.Paragraphs(loss), "Compact without a snapshot?")
 }
 
 // directoryTimeout keeps a dead network file system from blocking the rescue of a cluster.

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
@@ -33,7 +34,9 @@ func TestOperatorIsAskedIfThereIsNoSnapshot(t *testing.T) {
 			w := hosttest.New(t, 3)
 			s := historySaver{Run: &Run{Host: w.Host, Unit: &etcdunit.Target{}}}
 			s.Job.Config = backup.Config{Dir: t.TempDir(), Keep: 1, Recipients: strings.Fields(c.recipient)}
-			s.Consent = func(_ context.Context, text, _ string) error { return errors.New(text) }
+			s.Consent = func(_ context.Context, preview output.Result, _ string) error {
+				return errors.New(output.TextOf(preview))
+			}
 			c.latest.Cluster = w.Cluster.ID
 			wantError(t, os.WriteFile(filepath.Join(s.Job.Dir, c.latest.String()), nil, 0o600), "")
 			if c.othersEncrypt {

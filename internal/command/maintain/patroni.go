@@ -5,6 +5,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
 // releaseElections releases the elections of Patroni that a restore or a recovery has held, where that is safe.
@@ -12,7 +14,7 @@ func releaseElections(ctx context.Context, r *Run) error {
 	releaser := elections.Releaser{
 		Store:  r.Host.Store(r.status().Cluster.ID),
 		DryRun: r.DryRun,
-		Warn:   r.Host.Reporter.Log.Warn,
+		Warn:   func(w format.Warning) { logrole.Warn(r.Host.Reporter.Log, w) },
 		Report: func(text string) { r.RecordAction("%s", text) },
 	}
 	if err := releaser.Run(ctx); err != nil {

@@ -25,6 +25,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -148,7 +150,13 @@ func envForUnit(env []string) []string {
 // next maintain. It must not run in the foreground of etcd's unit, because Patroni may be ordered after that unit.
 func ReleaseElections(ctx context.Context, store elections.Store, log *logrus.Logger, d joiner.Disk) {
 	mayBeHeld := d.Recovery != nil || time.Since(d.Restore.Time) < time.Hour
-	releaser := elections.Releaser{Store: store, AwaitsNodes: true, Expected: mayBeHeld, Warn: log.Warn, Report: func(text string) { log.Info("done: " + text) }}
+	releaser := elections.Releaser{
+		Store:       store,
+		AwaitsNodes: true,
+		Expected:    mayBeHeld,
+		Warn:        func(w format.Warning) { logrole.Warn(log, w) },
+		Report:      func(text string) { log.Info("done: " + text) },
+	}
 	if err := releaser.Run(ctx); err != nil && ctx.Err() == nil {
 		log.Warnf("if an election of Patroni is held, it is left to elastic-etcd maintain: %v", err)
 	}

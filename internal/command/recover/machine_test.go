@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -86,7 +87,7 @@ func (m *machine) newRecovery(plan recovery.Plan) *Recovery {
 
 func (m *machine) recover(ctx context.Context, lost string) error {
 	_, err := m.newRecovery(recovery.Plan{}).RunAsSoleSurvivor(ctx, recovery.Options{Lost: strings.Split(lost, ",")},
-		func(context.Context, string, string) error { return m.event("ask", func() {}) })
+		func(context.Context, output.Result, string) error { return m.event("ask", func() {}) })
 	return err
 }
 

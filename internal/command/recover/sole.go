@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -20,7 +21,7 @@ import (
 )
 
 // Consent shows a text, and returns an error unless the operator answers the question with yes.
-type Consent func(ctx context.Context, text, question string) error
+type Consent func(ctx context.Context, preview output.Result, question string) error
 
 var errInterrupted = exit.NotNow(errors.New("interrupted: the data is unchanged"))
 
@@ -90,7 +91,7 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	for _, dependents := range r.target.CheckDependents(ctx) {
 		r.Reporter.Log.Warn(dependents.Text)
 	}
-	if err := consent(ctx, previewText(r.plan), "Recover the cluster from this host?"); err != nil {
+	if err := consent(ctx, output.Paragraphs(previewText(r.plan)), "Recover the cluster from this host?"); err != nil {
 		return err
 	}
 	// The operator may have taken minutes to answer, and the other members may be back.

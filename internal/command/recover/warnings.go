@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -50,7 +51,7 @@ func (r *Recovery) warnOfAlarms() {
 
 func (r *Recovery) warnOnce(w format.Warning) {
 	if !r.logged[w.Text] {
-		w.Log(r.Reporter.Log.Warn)
+		logrole.Warn(r.Reporter.Log, w)
 		r.logged[w.Text] = true
 	}
 }

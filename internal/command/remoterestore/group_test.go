@@ -24,6 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -51,8 +52,8 @@ func newLostGroup(t *testing.T) *lostGroup {
 	g.mailbox = &Mailbox{store, must[*tokenstore.Source](t)(tokenstore.Open(store)), codec}
 	g.waiting = &Offering{Host: g.newHost(t.Output()), Mailbox: g.mailbox, Unit: g}
 	g.command = Remote{Host: g.newHost(&g.terminal), Mailbox: g.mailbox, Keys: codec.Keys, Identities: []age.Identity{g.key}}
-	g.command.Consent = func(_ context.Context, text, _ string) error {
-		g.terminal.WriteString(text)
+	g.command.Consent = func(_ context.Context, preview output.Result, _ string) error {
+		g.terminal.WriteString(output.TextOf(preview))
 		return nil
 	}
 	g.upload(tokenPrefix, 7)

@@ -13,6 +13,7 @@ import (
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
@@ -31,7 +32,7 @@ type Remote struct {
 	TempDir        string // see snapfile.Source
 	Meter          *progress.Meter
 	// Consent shows a text, and returns nil if the operator agrees to the question.
-	Consent func(ctx context.Context, text, question string) error
+	Consent func(ctx context.Context, preview output.Result, question string) error
 
 	// SetArgument sets these.
 	name string         // of the snapshot, or "" for the latest one
@@ -160,7 +161,10 @@ func (c Remote) show(ctx context.Context, plan rules.CommandPlan) {
 	switch log := c.Host.Reporter.Log; {
 	case plan.Text == "" || ctx.Err() != nil:
 	case plan.Step == rules.CommandWait:
-		format.Warning{Text: "waiting: " + plan.Text, Hint: plan.Hint}.Log(log.Info)
+		log.Info("waiting: " + plan.Text)
+		if plan.Hint != "" {
+			log.Info(format.HintLabel + plan.Hint)
+		}
 	default:
 		log.Info(format.Printable(plan.Text))
 	}

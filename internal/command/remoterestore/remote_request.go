@@ -14,6 +14,7 @@ import (
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -46,7 +47,7 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 		c.Host.Reporter.Log.Info(choice.DescribeMoment(c.Query.At))
 	}
 	text := describeRestore(choice, offer.Host, c.precautions(choice, offer, v.Life), time.Now())
-	if err := c.Consent(ctx, text, "Restore this snapshot?"); err != nil {
+	if err := c.Consent(ctx, output.Paragraphs(text), "Restore this snapshot?"); err != nil {
 		return err
 	}
 	err = c.Mailbox.replace(ctx, old, rules.Request{
@@ -154,7 +155,7 @@ func (c Remote) Withdraw(ctx context.Context) (string, error) {
 func (c Remote) confirmDestroyed(ctx context.Context, r record) error {
 	const risk = "If it ever starts etcd again, another restore results in two clusters.\n"
 	if r.Invalid != "" {
-		return c.Consent(ctx, "The request cannot be verified, so any host of the group may have restored data. "+risk,
+		return c.Consent(ctx, output.Paragraphs("The request cannot be verified, so any host of the group may have restored data. "+risk),
 			"Were all hosts replaced since it was written?")
 	}
 	offers, err := c.Mailbox.Offers(ctx, rules.OfferTTL)
@@ -165,6 +166,6 @@ func (c Remote) confirmDestroyed(ctx context.Context, r record) error {
 		text := fmt.Sprintf("host %q has committed the restore, and was running within the last %s", r.Host.Name, rules.OfferTTL)
 		return exit.NotNow(errors.New(text)).WithHint(withdrawHint)
 	}
-	return c.Consent(ctx, fmt.Sprintf("Host %q may have the data of the restored cluster %s. ", r.Host.Name, r.Cluster)+risk,
+	return c.Consent(ctx, output.Paragraphs(fmt.Sprintf("Host %q may have the data of the restored cluster %s. ", r.Host.Name, r.Cluster)+risk),
 		"Is that host destroyed, with its disk?")
 }

@@ -9,12 +9,13 @@ import (
 
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 )
 
 func TestNoRequestWithoutConsent(t *testing.T) {
 	g := newLostGroup(t)
 	g.check(g.stepHost(rules.HostOffer))
-	g.command.Consent = func(context.Context, string, string) error { return errors.New("the operator says no") }
+	g.command.Consent = func(context.Context, output.Result, string) error { return errors.New("the operator says no") }
 	g.wantError(g.stepCommand(), "says no")
 	wantState(t, g.command, "")
 }
@@ -22,7 +23,7 @@ func TestNoRequestWithoutConsent(t *testing.T) {
 func TestSlowOperatorDoesNotOverwriteARequest(t *testing.T) {
 	g := newLostGroup(t)
 	g.check(g.stepHost(rules.HostOffer))
-	g.command.Consent = func(ctx context.Context, _, _ string) error {
+	g.command.Consent = func(ctx context.Context, _ output.Result, _ string) error {
 		return g.mailbox.replace(ctx, g.record(), rules.Request{State: rules.Committed})
 	}
 	g.check(g.stepCommand())
@@ -89,7 +90,9 @@ func TestHostOfAnEarlierRelease(t *testing.T) {
 	g.wantError(g.stepCommand(), "launch a host with this release")
 
 	g.command.SnapshotBucket, g.command.Host.Settings.Timeout = "", time.Millisecond
-	g.command.Consent = func(_ context.Context, text, _ string) error { return errors.New(text) }
+	g.command.Consent = func(_ context.Context, preview output.Result, _ string) error {
+		return errors.New(output.TextOf(preview))
+	}
 	_, err := g.command.Run(t.Context())
 	g.wantError(err, patroniRisk)
 }

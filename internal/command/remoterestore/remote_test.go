@@ -23,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
@@ -53,7 +54,7 @@ func commandWith(t *testing.T, state rules.State) Remote {
 	return Remote{
 		Host:    &host.Host{Settings: settings.Settings{Timeout: time.Minute}, Reporter: logging.NewReporter(log)},
 		Mailbox: &Mailbox{store, must[*tokenstore.Source](t)(tokenstore.Open(store)), codec},
-		Consent: func(context.Context, string, string) error { return errors.New("the operator says no") },
+		Consent: func(context.Context, output.Result, string) error { return errors.New("the operator says no") },
 	}
 }
 
@@ -71,7 +72,7 @@ func TestWithdrawAsksIfAHostMayHaveData(t *testing.T) {
 		c := commandWith(t, state)
 		_, _ = c.Withdraw(t.Context())
 		wantState(t, c, wantWithoutConsent)
-		c.Consent = func(context.Context, string, string) error { return nil }
+		c.Consent = func(context.Context, output.Result, string) error { return nil }
 		must[string](t)(c.Withdraw(t.Context()))
 		wantState(t, c, rules.Withdrawn)
 	}
@@ -79,7 +80,7 @@ func TestWithdrawAsksIfAHostMayHaveData(t *testing.T) {
 
 func TestCommittedRequestOfALiveHostIsNotWithdrawn(t *testing.T) {
 	c := commandWith(t, rules.Committed)
-	c.Consent = func(context.Context, string, string) error { return nil }
+	c.Consent = func(context.Context, output.Result, string) error { return nil }
 	if err := c.Mailbox.writeOffer(t.Context(), rules.Offer{Nonce: "NONCE"}); err != nil {
 		t.Fatal(err)
 	}

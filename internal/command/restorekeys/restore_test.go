@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -43,7 +44,7 @@ func (s site) restoreAt(revision int64) *Restore {
 		Keys:      keyhistory.Spans{{Key: "/", IsPrefix: true}},
 		Query:     catalog.Query{At: catalog.Moment{Revision: revision}, Now: time.Now()},
 		Snapshots: Snapshots{Location: s.dir, Store: &store, Choose: choose},
-		Consent:   func(context.Context, string, string) error { return nil },
+		Consent:   func(context.Context, output.Result, string) error { return nil },
 		Grant:     func(context.Context, time.Duration) (int64, error) { return 0, nil },
 		Etcd:      s.Client(),
 		Stderr:    io.Discard,
@@ -127,7 +128,7 @@ func TestWritesOfOtherClientsStay(t *testing.T) {
 	good := s.Write("/a=old", "/b=old", "/c=old")
 	id := s.Write("/")
 	r := s.restoreAt(good)
-	r.Consent = func(context.Context, string, string) error { s.Write("/a=unseen"); return nil }
+	r.Consent = func(context.Context, output.Result, string) error { s.Write("/a=unseen"); return nil }
 	report := s.want(r, 78, "/a=unseen /b=old /c=old")
 	s.Write("/b", "/c=later")
 	r = s.restoreAt(good)
@@ -181,7 +182,10 @@ func TestQuestionAndResultNameTheState(t *testing.T) {
 	run := func(r *Restore, state, want string) *Report {
 		t.Helper()
 		var question string
-		r.Consent = func(_ context.Context, text, _ string) error { question = text; return nil }
+		r.Consent = func(_ context.Context, preview output.Result, _ string) error {
+			question = output.TextOf(preview)
+			return nil
+		}
 		report := s.want(r, 0, state)
 		for _, text := range []string{question, report.Text()} {
 			if !strings.Contains(text, want) || !strings.Contains(text, fmt.Sprint("revision ", report.Revision)) {

@@ -237,7 +237,7 @@ type Releaser struct {
 	// Report gets a description of each write, which begins with a verb.
 	Report func(text string)
 	// Warn logs why an election stays held.
-	Warn func(...any)
+	Warn func(format.Warning)
 	// AwaitsNodes keeps Run going while nodes are missing. Otherwise it only waits for positions to settle.
 	AwaitsNodes bool
 	// Expected means that there may be holds although their keys cannot be read yet, as during a recovery.
@@ -325,10 +325,10 @@ func (r *Releaser) warnIfBlocked(e patroni.Election) {
 	}
 
 	r.warned[e.Cluster.Dir] = e.Reason
-	format.Warning{
+	r.Warn(format.Warning{
 		Text: format.Printable("the election of Patroni " + e.Cluster.Dir + " stays held: " + e.Reason),
 		Hint: "to see the nodes and what to do, run: elastic-etcd status",
-	}.Log(r.Warn)
+	})
 }
 
 // write stops at a key that has changed, because a new leader or another host has written it.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 const statusKey = "/service/pg/status"
@@ -89,7 +90,7 @@ func TestObstacleIsLoggedOnce(t *testing.T) {
 				}
 			}
 			var log strings.Builder
-			r := Releaser{Store: m, AwaitsNodes: c.awaitsNodes, Report: func(string) {}, Warn: func(line ...any) { fmt.Fprintln(&log, line...) }}
+			r := Releaser{Store: m, AwaitsNodes: c.awaitsNodes, Report: func(string) {}, Warn: func(w format.Warning) { fmt.Fprintln(&log, w) }}
 
 			if err := r.Run(t.Context()); err != nil {
 				t.Fatal(err)
@@ -158,7 +159,7 @@ func TestReleaser(t *testing.T) {
 			c.change(m, -1)
 			m.afterList = func() { c.change(m, int(time.Since(began).Seconds())) }
 			r.Store, r.Report = m, func(string) { got.reports++ }
-			r.Warn = t.Log
+			r.Warn = func(w format.Warning) { t.Log(w) }
 			got.failed = r.Run(t.Context()) != nil
 			_, got.optime, _ = strings.Cut(strings.TrimSuffix(string(m.keys[statusKey].Value), "}"), `"optime":`)
 			got.seconds, got.over = int(time.Since(began).Seconds()), m.keys[indexKey].Revision == 0

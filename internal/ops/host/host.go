@@ -28,6 +28,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -264,7 +265,7 @@ func (h *Host) warnOnce(topic, text string) { h.logChanged(topic, format.Warning
 
 func (h *Host) logChanged(topic string, w format.Warning) {
 	if w.Text != "" && w.String() != h.lastWarning[topic] {
-		w.Log(h.Reporter.Log.Warn)
+		logrole.Warn(h.Reporter.Log, w)
 	}
 	h.lastWarning[topic] = w.String()
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/confstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -53,7 +54,7 @@ func (h *Host) inheritIfDue(ctx context.Context, s joiner.Status, stored confsto
 	}
 
 	for _, w := range warnings {
-		w.Log(h.Reporter.Log.Warn)
+		logrole.Warn(h.Reporter.Log, w)
 	}
 	if !inherited.IsEmpty() {
 		h.Reporter.Log.Info("this host inherits from the members: " + strings.Join(inherited.Describe(), ", "))

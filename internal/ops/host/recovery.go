@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
 // makeAlone carries out the recorded recovery plan. It also holds the elections of Patroni, and starts a new timeline.
@@ -25,7 +26,7 @@ func (h *Host) makeAlone(ctx context.Context) error {
 	}
 
 	for _, warning := range edits.Warnings() {
-		warning.Log(h.Reporter.Log.Warn)
+		logrole.Warn(h.Reporter.Log, warning)
 	}
 
 	edits.AwaitQuietPeriod(ctx, now, h.Reporter.Log)

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -95,7 +96,7 @@ func (r Opened) planElections(log *logrus.Logger, p joiner.Policy) (elections.Pl
 		log.Warnf("this host's old data cannot be read (%v), so nodes that joined Patroni after the snapshot may be unknown: start those first", err)
 	}
 	for _, warning := range plan.Warnings() {
-		warning.Log(log.Warn)
+		logrole.Warn(log, warning)
 	}
 	return plan, nil
 }

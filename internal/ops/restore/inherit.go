@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -85,7 +86,7 @@ func (r Opened) announceInheritance(s settings.Settings, log *logrus.Logger) {
 	}
 
 	if missing := r.missingSecrets(s); len(missing) > 0 {
-		r.unverifiedWarning(s, missing).Log(log.Warn)
+		logrole.Warn(log, r.unverifiedWarning(s, missing))
 		return
 	}
 
@@ -98,7 +99,7 @@ func (r Opened) announceInheritance(s settings.Settings, log *logrus.Logger) {
 	for _, o := range omitted {
 		isOriginalsBucket := o.Name == clusterconf.Bucket && len(s.Policy.Unrelated) > 0
 		if kept[o.Name.Flag()] == "" && !isOriginalsBucket {
-			o.Warning(confwrite.Path, s.EtcdConf.File, "elastic-etcd restart --yes").Log(log.Warn) // it is the only voter
+			logrole.Warn(log, o.Warning(confwrite.Path, s.EtcdConf.File, "elastic-etcd restart --yes")) // it is the only voter
 		}
 	}
 }
@@ -124,7 +125,7 @@ func (r Opened) checkClients(s settings.Settings, log *logrus.Logger) error {
 		return exit.Refused(errors.New("nothing was restored, because " + w.Text)).WithHint("if that is intended, pass --yes; " + w.Hint)
 	}
 
-	w.Log(log.Warn)
+	logrole.Warn(log, w)
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -35,7 +36,7 @@ func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 	for _, warning := range v.Warnings() {
 		if !slices.Contains(s.result.PatroniWarnings, warning) {
 			s.result.PatroniWarnings = append(s.result.PatroniWarnings, warning)
-			warning.Log(s.log.Warn)
+			logrole.Warn(s.log, warning)
 		}
 	}
 
@@ -57,7 +58,7 @@ func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 func (c cluster) warnOfOutage(ctx context.Context) {
 	v, _ := c.checkPatroni(ctx, c.status.Cluster, joiner.Version{}) // Guard reports an error once the outage is accepted
 	for _, warning := range v.OutageWarnings() {
-		warning.Log(c.log.Warn)
+		logrole.Warn(c.log, warning)
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -235,7 +236,7 @@ func (s *Session) logWait(what string) {
 func (s *Session) warnOfLock(lock *rollout.Stop) {
 	if lock != nil && lock.Text != s.loggedLock {
 		s.loggedLock = lock.Text
-		format.Warning{Text: lock.Text, Hint: lock.Hint}.Log(s.log.Warn)
+		logrole.Warn(s.log, format.Warning{Text: lock.Text, Hint: lock.Hint})
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -29,6 +30,9 @@ type Options struct {
 	VModule, BacktraceAt bool
 }
 
+// WantsLog reports whether the operator has asked for the log itself, with its times and fields.
+func (o Options) WantsLog() bool { return o.Verbosity > 0 || o.Dir != "" }
+
 // New returns a logger for glog's flags. -v 0 and 1 are logrus's level info, 2 to 5 debug, and 6 or
 // more trace. -log_dir writes the log to a file, and -stderrthreshold then selects what still goes
 // to standard error.
@@ -37,6 +41,9 @@ func New(o Options, stderr io.Writer) (*logrus.Logger, error) {
 	log.SetFormatter(lineFormatter{})
 	if UnderJournal() {
 		log.SetFormatter(journalFormatter{})
+	}
+	if console, isConsole := stderr.(*screen.Console); isConsole {
+		log.SetFormatter(consoleFormatter{console})
 	}
 	log.SetLevel(level(o.Verbosity))
 	log.SetOutput(stderr)

@@ -9,9 +9,11 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -71,15 +73,23 @@ func (r *Reporter) Step(plan joiner.Plan) {
 			return
 		}
 	}
-	entry.Info(plan.Text)
+	roleOf(plan).In(entry).Info(plan.Text)
 	r.logHint(plan, isLongWait)
+}
+
+// roleOf keeps only the steps with a lasting effect on the screen.
+func roleOf(plan joiner.Plan) logrole.Role {
+	if plan.Step.Lasting() {
+		return logrole.Message
+	}
+	return logrole.Activity
 }
 
 // Waiting reports a wait that no plan describes, in the log and to OnStep. An empty reason means that
 // the wait is over.
 func (r *Reporter) Waiting(why string) {
 	if why != "" {
-		r.Log.Info("waiting: " + why)
+		logrole.Activity.In(r.Log).Info("waiting: " + why)
 	}
 	if r.OnStep != nil {
 		r.OnStep(joiner.Plan{Step: joiner.StepWait, Reason: joiner.Reason(why), Text: why})
@@ -89,7 +99,7 @@ func (r *Reporter) Waiting(why string) {
 // Warn logs a warning, and its hint on a line of its own.
 func (r *Reporter) Warn(text, hint string) {
 	warning := format.Warning{Text: text, Hint: hint}
-	warning.Log(r.Log.Warn)
+	logrole.Warn(r.Log, warning)
 	if r.OnWarning != nil {
 		r.OnWarning(warning.String())
 	}
@@ -98,7 +108,8 @@ func (r *Reporter) Warn(text, hint string) {
 // logHint logs the hint of a wait once, when the wait has lasted for repeatInterval. A shorter wait needs no advice.
 func (r *Reporter) logHint(plan joiner.Plan, isLongWait bool) {
 	if isLongWait && !r.hintLogged && plan.Hint != "" {
-		r.Log.Info(format.HintLabel + r.hint(plan))
+		ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Text(plan.Text) }) // the hint would replace it as the activity
+		logrole.Hint.In(r.Log).Info(format.HintLabel + r.hint(plan))
 	}
 	r.hintLogged = isLongWait
 }
@@ -160,19 +171,21 @@ func (r *Reporter) End(plan joiner.Plan) {
 	}
 	entry := r.Log.WithFields(planFields(plan))
 	if plan.Exit == joiner.ExitDone {
-		entry.Info(plan.Text)
+		logrole.Result.In(entry).Info(plan.Text)
 		return
 	}
 	entry.WithField("exit", plan.Exit).Error(plan.Text)
 	if plan.Hint != "" {
-		r.Log.Error(format.HintLabel + plan.Hint)
+		logrole.Hint.In(r.Log).Error(format.HintLabel + plan.Hint)
 	}
 }
+
+const reasonField = "reason"
 
 func planFields(plan joiner.Plan) logrus.Fields {
 	f := logrus.Fields{"step": plan.Step}
 	if plan.Reason != "" {
-		f["reason"] = plan.Reason
+		f[reasonField] = plan.Reason
 	}
 	if plan.Detail != "" {
 		f["detail"] = plan.Detail
@@ -185,6 +198,10 @@ func planFields(plan joiner.Plan) logrus.Fields {
 
 // PrintMessage prints a message that is not part of the log.
 func PrintMessage(w io.Writer, message string) {
+	if console, isConsole := w.(*screen.Console); isConsole {
+		console.Print(func(p *screen.Page) { p.Text(message) })
+		return
+	}
 	fmt.Fprintf(w, "elastic-etcd: %s\n", format.Printable(message))
 }
 

@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -25,7 +28,8 @@ const (
 	HTML Format = "html"
 )
 
-// Result is what a command prints. In JSON it is encoded as it is, unless it has a method WriteJSON.
+// Result is what a command prints. In JSON it is encoded as it is, unless it has a method WriteJSON. If it is also a
+// screen.Drawer, a terminal gets that instead of the text.
 type Result interface {
 	WriteText(io.Writer) error
 }
@@ -46,6 +50,26 @@ func (v Verbatim) WriteText(w io.Writer) error {
 // WriteJSON prints the same as WriteText.
 func (v Verbatim) WriteJSON(w io.Writer) error { return v.WriteText(w) }
 
+// Paragraphs is a text with one paragraph on each line, which a terminal wraps.
+type Paragraphs string
+
+// WriteText implements Result.
+func (text Paragraphs) WriteText(w io.Writer) error { return Verbatim(text).WriteText(w) }
+
+// Draw implements screen.Drawer.
+func (text Paragraphs) Draw(p *screen.Page) {
+	for line := range strings.SplitSeq(string(text), "\n") {
+		p.Text(line)
+	}
+}
+
+// TextOf returns a result as a pipe gets it.
+func TextOf(r Result) string {
+	var b strings.Builder
+	_ = r.WriteText(&b) // only the writer could fail
+	return b.String()
+}
+
 // Of returns the result that is printed as this text, or in JSON as this value.
 func Of[T any](text string, value T) Result { return textOrValue[T]{Verbatim(text), value} }
 
@@ -56,14 +80,34 @@ type textOrValue[T any] struct {
 
 func (r textOrValue[T]) WriteJSON(w io.Writer) error { return format.WriteJSON(w, r.value) }
 
+// Drawn is like Of, for a result that a terminal shows in its own way.
+func Drawn[T any](text string, value T, draw screen.DrawFunc) Result {
+	return drawn[T]{textOrValue[T]{Verbatim(text), value}, draw}
+}
+
+type drawn[T any] struct {
+	textOrValue[T]
+	screen.DrawFunc
+}
+
 // Printer prints results.
 type Printer struct {
 	Out    io.Writer
-	Format Format // Text if empty
+	Format Format       // Text if empty
+	Env    environ.Vars // describes the terminal
 }
 
 // IsJSON reports whether results are printed as JSON.
 func (p Printer) IsJSON() bool { return p.Format == JSON }
+
+// IsText reports whether results are printed as text.
+func (p Printer) IsText() bool { return p.Format == "" || p.Format == Text }
+
+// Terminal returns the terminal at which a person reads the results. It returns false if they are for a program.
+func (p Printer) Terminal() (screen.Terminal, bool) {
+	terminal, isTerminal := screen.Detect(p.Out, p.Env)
+	return terminal, isTerminal && p.IsText()
+}
 
 // Result prints a whole result, or nothing. The parameter what names it in an error, such as "the report".
 func (p Printer) Result(what string, r Result) error {
@@ -88,6 +132,11 @@ func (p Printer) Deliver(what string, r Result) error {
 }
 
 func (p Printer) render(r Result) ([]byte, error) {
+	terminal, isTerminal := p.Terminal()
+	if drawer, canDraw := r.(screen.Drawer); canDraw && isTerminal {
+		return []byte(terminal.Render(drawer)), nil
+	}
+
 	write := r.WriteText
 	page, hasHTML := r.(htmlWriter)
 	document, hasJSON := r.(jsonWriter)

@@ -3,7 +3,6 @@ package render
 import (
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -11,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -141,7 +141,7 @@ func (s *Screen) Draw(f Frame) error {
 
 // TerminalSize returns the size of w, and reports whether w is a terminal.
 func TerminalSize(w io.Writer) (dimensions, bool) {
-	f, isFile := w.(*os.File)
+	f, isFile := w.(screen.File)
 	if !isFile {
 		return dimensions{}, false
 	}

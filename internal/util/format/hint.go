@@ -23,11 +23,3 @@ func (w Warning) String() string { return WithHint(w.Text, w.Hint) }
 
 // MarshalText makes a warning a string in JSON.
 func (w Warning) MarshalText() ([]byte, error) { return []byte(w.String()), nil }
-
-// Log passes the text to the function log, such as the method Warn of a logger, and then the hint, on a line of its own.
-func (w Warning) Log(log func(...any)) {
-	log(w.Text)
-	if w.Hint != "" {
-		log(HintLabel + w.Hint)
-	}
-}

@@ -3,7 +3,6 @@ package progress
 
 import (
 	"fmt"
-	"io"
 	"time"
 )
 
@@ -14,13 +13,9 @@ type Meter struct {
 	clear func()
 }
 
-// OnTerminal returns a Meter that redraws one line, and erases it when the task ends.
-func OnTerminal(w io.Writer) *Meter {
-	return &Meter{
-		every: 250 * time.Millisecond,
-		show:  func(line string) { fmt.Fprintf(w, "\r%s\x1b[K", line) },
-		clear: func() { fmt.Fprint(w, "\r\x1b[K") },
-	}
+// OnTerminal returns a Meter that keeps replacing one line, and empties it when the task ends.
+func OnTerminal(replace func(line string)) *Meter {
+	return &Meter{every: 250 * time.Millisecond, show: replace, clear: func() { replace("") }}
 }
 
 // InLog returns a Meter that logs a line every few seconds. A short task logs nothing.

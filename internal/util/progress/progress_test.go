@@ -2,7 +2,6 @@ package progress
 
 import (
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -46,12 +45,15 @@ func TestInLog(t *testing.T) {
 
 func TestOnTerminal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var screen strings.Builder
-		stop := OnTerminal(&screen).Start(Task{What: "saving", Size: 2e6, Done: func() int64 { return 1e6 }})
+		var lines []string
+		m := OnTerminal(func(line string) { lines = append(lines, line) })
+
+		stop := m.Start(Task{What: "saving", Size: 2e6, Done: func() int64 { return 1e6 }})
 		pass(300 * time.Millisecond)
 		stop()
-		if want := "\rsaving: 50 % of 2 MB, 0s elapsed\x1b[K\r\x1b[K"; screen.String() != want {
-			t.Errorf("wrote %q, want %q", screen.String(), want)
+
+		if want := []string{"saving: 50 % of 2 MB, 0s elapsed", ""}; !slices.Equal(lines, want) {
+			t.Errorf("showed %q, want %q", lines, want)
 		}
 	})
 }

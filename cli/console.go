@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// alwaysLogging lists the commands that boot scripts and services run. Their log is their output, also at a terminal.
+var alwaysLogging = []string{"", "apply", "discovery serve", "fleetlock", "generator", "promote", "refuse"}
+
+// printingData lists the commands whose output a script may capture under ssh -t, where both streams are one. They show no
+// sign of life.
+var printingData = []string{
+	"client env", "completion", "discovery new", "endpoints", "metrics", "recover collect", "secret ca", "secret new", "snapshot get", "version",
+}
+
+// pathOf returns the words that name a command, such as "config set".
+func pathOf(c *cli.Command) string { return strings.Join(c.Path()[1:], " ") }
+
+// openConsole replaces the log by messages and progress, if a person is following the command.
+func (term *terminal) openConsole(c *cli.Command) {
+	neverEnds := c.Bool("watch") || c.Bool("wake")
+	isForPrograms := c.Hidden || slices.Contains(alwaysLogging, pathOf(c)) || !term.IsText()
+	if neverEnds || isForPrograms || term.logOptions.WantsLog() {
+		return
+	}
+
+	term.console = screen.Open(term.stderr, term.Env)
+	if term.console == nil {
+		return
+	}
+	term.stderr = term.console
+
+	stdout, isFile := term.Out.(screen.File)
+	if !isFile || !screen.IsTerminal(stdout) { // a pager may be drawing on the same terminal
+		return
+	}
+	term.Out = term.console.Share(stdout)
+	if !slices.Contains(printingData, pathOf(c)) {
+		term.console.FillSilence()
+	}
+}
+
+// shownFailure is the error with which a command exits.
+type shownFailure struct{ *exit.Error }
+
+func (f shownFailure) Draw(p *screen.Page) {
+	for _, line := range f.Details {
+		p.Text(line)
+	}
+	p.Labeled(screen.Bad, "error:", strings.TrimSuffix(f.Message(), "\n"))
+	p.Hint(f.Hint)
+}

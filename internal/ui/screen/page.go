@@ -1,0 +1,156 @@
+package screen
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/rivo/uniseg"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// indentation is the number of columns by which a table, a command or a nested block is set off.
+const indentation = 2
+
+// A Drawer describes itself on a Page, beginning with its verdict.
+type Drawer interface{ Draw(*Page) }
+
+// DrawFunc makes a function a Drawer.
+type DrawFunc func(*Page)
+
+// Draw calls f.
+func (f DrawFunc) Draw(p *Page) { f(p) }
+
+// Render returns what d draws on this terminal.
+func (t Terminal) Render(d Drawer) string {
+	p := Page{terminal: t}
+	d.Draw(&p)
+	return p.out.String()
+}
+
+// Page collects the lines of one result or message. Its methods print nothing for an empty text.
+type Page struct {
+	terminal Terminal
+	out      strings.Builder
+	margin   int
+	owesGap  bool
+}
+
+// Text prints a paragraph.
+func (p *Page) Text(text string) { p.Styled(Plain, text) }
+
+// Styled prints a paragraph in a style, such as a verdict.
+func (p *Page) Styled(style Style, text string) { p.paragraph(Cell{}, Cell{text, style}, 0) }
+
+// Heading begins a section.
+func (p *Page) Heading(text string) {
+	p.Gap()
+	p.Styled(Bold, text)
+}
+
+// Gap leaves one empty line, unless it would be the first or the last one.
+func (p *Page) Gap() { p.owesGap = p.out.Len() > 0 }
+
+// Indent sets off what draw prints.
+func (p *Page) Indent(draw func()) {
+	p.margin += indentation
+	draw()
+	p.margin -= indentation
+}
+
+// Labeled prints a paragraph that begins with a label, such as "warning:" or "-".
+func (p *Page) Labeled(style Style, label, text string) {
+	p.paragraph(Cell{label + " ", style}, Cell{Text: text}, indentation)
+}
+
+// Hint prints what to do.
+func (p *Page) Hint(hint string) {
+	p.paragraph(Cell{format.HintLabel, Bold}, Cell{Text: hint}, 0)
+}
+
+// Warning prints a warning and its hint.
+func (p *Page) Warning(w format.Warning) {
+	p.Labeled(Caution, "warning:", w.Text)
+	p.Hint(w.Hint)
+}
+
+// Command prints a command on a line of its own. It is never wrapped, so that it can be copied.
+func (p *Page) Command(command string) {
+	if command != "" {
+		p.line(indentation, p.terminal.paint(typed, escape(command)))
+	}
+}
+
+// Verbatim prints lines that must be neither wrapped nor colored, such as the contents of a file.
+func (p *Page) Verbatim(text string) {
+	for line := range strings.Lines(text) {
+		p.line(0, escape(strings.TrimSuffix(line, "\n")))
+	}
+}
+
+// Step is one thing to do next. Its command may be empty.
+type Step struct{ Text, Command string }
+
+// Steps prints a numbered list.
+func (p *Page) Steps(steps ...Step) {
+	for i, step := range steps {
+		number := fmt.Sprintf("%d. ", i+1)
+		p.paragraph(Cell{Text: number}, Cell{Text: step.Text}, len(number))
+
+		p.margin += len(number)
+		p.Command(step.Command)
+		p.margin -= len(number)
+	}
+}
+
+// Fact is a value with its name, such as the age of the backup.
+type Fact struct {
+	Name, Value string
+	Style       Style // of the value
+}
+
+// Facts prints the values aligned, and wraps each one beside its name.
+func (p *Page) Facts(facts ...Fact) {
+	column := 0
+	for _, f := range facts {
+		if f.Value != "" {
+			column = max(column, uniseg.StringWidth(escape(f.Name))+gutter)
+		}
+	}
+
+	for _, f := range facts {
+		p.paragraph(Cell{pad(escape(f.Name), column), Bold}, Cell{f.Value, f.Style}, column)
+	}
+}
+
+// paragraph wraps a text behind a label. All lines but the first are indented by hang columns.
+func (p *Page) paragraph(label, text Cell, hang int) {
+	label.Text = escape(label.Text)
+	lines := wrap(escape(text.Text), p.room()-uniseg.StringWidth(label.Text), p.room()-hang)
+
+	for i, l := range lines {
+		switch {
+		case i == 0:
+			first := p.terminal.paint(label.Style, label.Text) + p.terminal.paint(text.Style, l.text)
+			p.line(0, strings.TrimRight(first, " "))
+		case l.isCommand:
+			p.line(hang+indentation, p.terminal.paint(typed, l.text))
+		default:
+			p.line(hang, p.terminal.paint(text.Style, l.text))
+		}
+	}
+}
+
+func (p *Page) room() int { return p.terminal.Width - p.margin }
+
+func (p *Page) line(indent int, escaped string) {
+	if p.owesGap {
+		p.out.WriteByte('\n')
+		p.owesGap = false
+	}
+
+	if escaped != "" {
+		p.out.WriteString(strings.Repeat(" ", p.margin+indent) + escaped)
+	}
+	p.out.WriteByte('\n')
+}

@@ -1,0 +1,91 @@
+// Package screen lays out text for a person at a terminal: tables, wrapped paragraphs, hints, color and progress. What
+// goes to a pipe, a file or the journal never passes through it.
+//
+// A result describes itself on a Page, and a Console shows the progress below what has been printed. Both escape every
+// text that they are given, so a member's name or a key cannot inject a control sequence.
+package screen
+
+import (
+	"cmp"
+	"io"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+)
+
+// A serial console reports no size.
+const (
+	defaultWidth  = 80
+	defaultHeight = 24
+)
+
+// Terminal describes where a Page is shown.
+type Terminal struct {
+	Width, Height int
+	HasColor      bool
+}
+
+// File is an output stream with a file descriptor, such as an *os.File or a Console.
+type File interface {
+	io.Writer
+	Fd() uintptr
+}
+
+// IsTerminal reports whether w is a terminal of any kind, including a dumb one.
+func IsTerminal(w io.Writer) bool {
+	_, isTerminal := windowOf(w)
+	return isTerminal
+}
+
+// Detect returns the terminal to which w writes. It returns false if w should get the same text as a pipe.
+func Detect(w io.Writer, env environ.Vars) (Terminal, bool) {
+	window, isTerminal := windowOf(w)
+	isDumb := env.Get("TERM") == "" || env.Get("TERM") == "dumb"
+	if !isTerminal || isDumb {
+		return Terminal{Width: defaultWidth, Height: defaultHeight}, false
+	}
+
+	return Terminal{
+		Width:    cmp.Or(int(window.Col), defaultWidth),
+		Height:   cmp.Or(int(window.Row), defaultHeight),
+		HasColor: env.Get("NO_COLOR") == "",
+	}, true
+}
+
+func windowOf(w io.Writer) (*unix.Winsize, bool) {
+	f, isFile := w.(File)
+	if !isFile {
+		return nil, false
+	}
+
+	window, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
+	return window, err == nil
+}
+
+// isInBackground reports whether the shell has given the terminal to another job.
+func isInBackground(f File) bool {
+	group, err := unix.IoctlGetInt(int(f.Fd()), unix.TIOCGPGRP)
+	return err == nil && group != unix.Getpgrp()
+}
+
+// Style is the look of a text, as parameters of the control sequence SGR. It may only repeat what the words say.
+type Style string
+
+// The styles.
+const (
+	Plain   Style = ""
+	Bold    Style = "1"
+	Faint   Style = "2"
+	Bad     Style = "1;31"
+	Good    Style = "32"
+	Caution Style = "33"
+	typed   Style = "36" // a command
+)
+
+func (t Terminal) paint(style Style, text string) string {
+	if !t.HasColor || style == Plain || text == "" {
+		return text
+	}
+	return "\x1b[" + string(style) + "m" + text + "\x1b[0m"
+}

@@ -1,0 +1,53 @@
+// Package logrole says what a log entry means to a person at a terminal. A pipe, a file and the journal get every entry in
+// the same way, whatever its role.
+package logrole
+
+import (
+	"context"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Role is the meaning of an entry.
+type Role int
+
+// The roles.
+const (
+	// Message is the role of an entry that was given none. It stays on the screen.
+	Message Role = iota
+	// Result says that the command has succeeded, and with what.
+	Result
+	// Hint says what to do about the previous entry.
+	Hint
+	// Activity says what the command is doing or waiting for. The next entry replaces it.
+	Activity
+	// Detail is shown only with -v, because it is internal, or because the screen shows it in another way.
+	Detail
+)
+
+type key struct{}
+
+// In returns a logger whose entries have this role. The role is no field, because the log prints those.
+func (r Role) In(log logrus.FieldLogger) *logrus.Entry {
+	return log.WithFields(nil).WithContext(context.WithValue(context.Background(), key{}, r))
+}
+
+// Of returns the role of an entry.
+func Of(e *logrus.Entry) Role {
+	if e.Context == nil {
+		return Message
+	}
+
+	role, _ := e.Context.Value(key{}).(Role)
+	return role
+}
+
+// Warn logs a warning, and then its hint, on a line of its own.
+func Warn(log logrus.FieldLogger, w format.Warning) {
+	log.Warn(w.Text)
+	if w.Hint != "" {
+		Hint.In(log).Warn(format.HintLabel + w.Hint)
+	}
+}
