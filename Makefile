@@ -213,10 +213,10 @@ liars: build etcd
 versions: ## run every end-to-end test on every version of etcd and systemd; "make test-all" picks one for most tests (long)
 	@ELASTIC_ETCD_ALL_VERSIONS=1 $(MAKE) -s -j1 TIMEOUT=12h othersuites endtoend tour
 
-# The tour consists of all tests with the build tag tour, and of one test that ELASTIC_ETCD_RESTARTS extends. Its two
-# tests with random faults get a fixed seed. Its tests boot many hosts, so they get a third of the slots.
+# The tour consists of all tests with the build tag tour, and of one test that ELASTIC_ETCD_RESTARTS extends. Its
+# tests with random faults or steps get one fixed seed. Its tests boot many hosts, so they get a third of the slots.
 TOUR     = $(shell grep -rlx '//go:build tour' e2e/suite | xargs sed -n 's/^func \(Test[[:alnum:]_]*\).*/\1/p' | tr '\n' '|')TestSystemdRolloutsUnderPatroni
-TOUR_ENV = ELASTIC_ETCD_RESTARTS=5 ELASTIC_ETCD_CHAOS_SEED=1 ELASTIC_ETCD_CHAOS_EVENTS=30 ELASTIC_ETCD_CHAOS_ROUNDS=10
+TOUR_ENV = ELASTIC_ETCD_RESTARTS=5 ELASTIC_ETCD_CHAOS_SEED=1 ELASTIC_ETCD_CHAOS_EVENTS=30 ELASTIC_ETCD_CHAOS_ROUNDS=10 ELASTIC_ETCD_LIFE_SEEDS=1
 tour: build etcd tools ## install hosts in every way that the manual describes, and run its other commands (root, long)
 	@$(if $(filter bootstrap,$(SUITES)),GOARCH=arm64 go build -o /dev/null .)
 	@$(if $(filter systemd/operations,$(SUITES)),go -C e2e/etcds/3.6 build -o /dev/null go.etcd.io/etcd/etcdctl/v3)
