@@ -90,7 +90,13 @@ func (a *app) run(ctx context.Context) int {
 	a.in.env = conffile.CompleteEnv(ctx, a.in.hostRoot, a.in.env)
 	a.term.Env = a.in.inheritedEnv
 
-	err := a.root().Run(ctx, multiCall(a.in.args))
+	root := a.root()
+	a.in.args = multiCall(a.in.args)
+	if len(a.in.args) > 1 {
+		a.in.args = slices.Concat(a.in.args[:1], respell(root, a.in.args[1:]))
+	}
+
+	err := root.Run(ctx, a.in.args)
 	if a.term.helpErr != nil {
 		err = exit.Unexpected(fmt.Errorf("write the help: %w", a.term.helpErr))
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -24,6 +25,10 @@ func pathOf(c *cli.Command) string { return strings.Join(c.Path()[1:], " ") }
 
 // openConsole replaces the log by messages and progress, if a person is following the command.
 func (term *terminal) openConsole(c *cli.Command) {
+	if term.logOptions.Verbosity > 0 {
+		term.Env = environ.Vars{"TERM=dumb"} // results and errors then have every detail, as in a pipe
+	}
+
 	neverEnds := c.Bool("watch") || c.Bool("wake")
 	isForPrograms := c.Hidden || slices.Contains(alwaysLogging, pathOf(c)) || !term.IsText()
 	if neverEnds || isForPrograms || term.logOptions.WantsLog() {

@@ -1,0 +1,36 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestRespell(t *testing.T) {
+	for typed, want := range map[string]string{
+		"-v status":                       "-v=1 status",
+		"status -v":                       "status -v=1",
+		"config -v show":                  "config -v=1 show",
+		"evict -v n3":                     "evict -v=1 n3",
+		"resize --verbose 5":              "resize -v=1 5",
+		"status -v --json":                "status -o=json -v=1",
+		"status --output json":            "status -o=json",
+		"-w json snapshot list /b":        "snapshot list -o=json /b",
+		"status --write-out=table":        "status -o=text",
+		"snapshot get --json -- --json /": "snapshot get -o=json -- --json /",
+	} {
+		if got := strings.Join(respell(blankApp().root(), strings.Fields(typed)), " "); got != want {
+			t.Errorf("%q becomes %q, want %q", typed, got, want)
+		}
+	}
+}
+
+func TestRespellLeavesAlone(t *testing.T) {
+	for _, typed := range []string{
+		"-v 2 status", "status -v=2", "--v 6", "-v -1", "-v=", "--name -v", "restore --keys --json", "evict -- -v", "complete status -v",
+		"metrics --json", "status -w", "recover plan --output plan.json", "restore -",
+	} {
+		if got := strings.Join(respell(blankApp().root(), strings.Fields(typed)), " "); got != typed {
+			t.Errorf("%q becomes %q", typed, got)
+		}
+	}
+}
