@@ -44,7 +44,7 @@ func TestSystemdRecover(t *testing.T) {
 	said = said[strings.Index(said, "PLAN"):] + survivor.Shell(command+" 2>&1")
 	shown := page.Pasted(t, "docs/disaster.md", "# elastic-etcd recover --lost")
 	shown.Output = strings.Replace(shown.Output, "Recover the cluster from this host? [y/N] y\n", "", 1)
-	shown.Check(t, strings.Replace(said, "with "+survivor.Name, "with n1", 1))
+	shown.Check(t, strings.Replace(said, "with "+survivor.Name, "with 10.0.0.1", 1))
 	f.Shell(survivor, "systemctl is-enabled etcd", "0")
 	f.WantKey(survivor)
 	members := []*machine.Machine{survivor}

@@ -187,7 +187,7 @@ func recoverCluster(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	for _, m := range hosts[1:] {
 		m.Shell("systemctl stop etcd; rm -r /var/lib/etcd/default/member")
 	}
-	s.FollowManual(hosts[0], "docs/disaster.md", "## Recover from a survivor", "n2,n3", known(s, hosts[1])+","+known(s, hosts[2])+" --yes")
+	s.FollowManual(hosts[0], "docs/disaster.md", "## Recover from a survivor", "10.0.0.2,10.0.0.3", known(s, hosts[1])+","+known(s, hosts[2])+" --yes")
 	startOthers(s, hosts)
 	s.Shell(hosts[0], "elastic-etcd recover verify /var/lib/etcd/default/recovery-*.json", "0")
 }
