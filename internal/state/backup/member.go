@@ -2,12 +2,14 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"syscall"
 	"time"
 
@@ -117,7 +119,7 @@ func (m Member) manifest(of snapfile.Written) Manifest {
 	described := Manifest{
 		Format: ManifestFormat, Size: of.Size, Cluster: m.Status.Cluster.ID, Origin: m.Origin, Revision: of.Revision,
 		Time: time.Now().UTC().Truncate(time.Second), Etcd: of.Version, Quorum: m.Status.Quorum, Timeline: m.Timeline,
-		Members: MemberNames(of.Members), Corrupt: keyspace.IsMarkedCorrupt(of.Plain, of.Plain.Size(), uint64(m.ID)),
+		Members: MemberNames(m.withNames(of.Members)), Corrupt: keyspace.IsMarkedCorrupt(of.Plain, of.Plain.Size(), uint64(m.ID)),
 		Oldest: keyspace.Oldest(of.Plain, of.Plain.Size()), AuthRevision: keyspace.AuthRevision(of.Plain, of.Plain.Size()),
 	}
 	if m.Timeline.ID == "" {
@@ -126,6 +128,20 @@ func (m Member) manifest(of snapfile.Written) Manifest {
 		}
 	}
 	return described
+}
+
+// withNames fills in the names that a database lacks. etcd 3.4, for example, does not store that of a member that has joined.
+func (m Member) withNames(stored []joiner.Member) []joiner.Member {
+	names := map[joiner.ID]string{}
+	for _, running := range m.Status.Cluster.Members {
+		names[running.ID] = running.Name
+	}
+
+	named := slices.Clone(stored)
+	for i, member := range named {
+		named[i].Name = cmp.Or(member.Name, names[member.ID])
+	}
+	return named
 }
 
 // asSnapshot checks a database, and presents it as etcd would send it: the pages in use, followed by their SHA-256.

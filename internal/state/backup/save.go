@@ -4,6 +4,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -210,7 +211,7 @@ func (m Manifest) fileName(encrypted bool) snapshot.Name {
 func MemberNames(members []joiner.Member) (names []string) {
 	const maxMembers, maxName = 9, 64 // a manifest has a size limit
 	for _, member := range members[:min(len(members), maxMembers)] {
-		names = append(names, format.Truncate(member.Name, maxName))
+		names = append(names, format.Truncate(cmp.Or(member.Name, member.ID.String()), maxName))
 	}
 	slices.Sort(names)
 	return names
