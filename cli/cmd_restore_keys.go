@@ -115,7 +115,7 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 	if report == nil || omitsReport {
 		return err
 	}
-	return cmp.Or(err, cmd.term.Result("the result", output.Of(report.Text(), report)))
+	return cmp.Or(err, cmd.term.Result("the result", output.Drawn(report.Text(), report, report.Draw)))
 }
 
 func (cmd *restoreCmd) snapshotsOfKeys(ctx context.Context, c *cli.Command) (restorekeys.Snapshots, error) {

@@ -15,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -142,7 +141,7 @@ func (cmd *snapshotSaveCmd) show(s snapfile.Snapshot) error {
 	if cmd.term.IsJSON() {
 		return cmd.term.showSnapshot(s)
 	}
-	return cmd.term.Deliver("the path of the snapshot", output.Verbatim(s.File+"\n")) // only the path, so that scripts can use it
+	return cmd.term.Deliver("the path of the snapshot", snapshot.Saved{Snapshot: s})
 }
 
 type snapshotCheckCmd struct {
@@ -218,7 +217,7 @@ func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
 }
 
 func (term *terminal) showSnapshot(s snapfile.Snapshot) error {
-	if err := term.Result("the result", s); err != nil {
+	if err := term.Result("the result", snapshot.Checked{Snapshot: s}); err != nil {
 		return exit.WriteFailed(err)
 	}
 	return nil
@@ -253,6 +252,7 @@ func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Sourc
 	defer r.File.Close()
 	d.File, d.Snapshot, d.Etcdutl = r.File, r.Snapshot, r.Program
 	return d.Run(ctx, func(result snapshot.DrillResult) error {
+		cmd.term.console.Close() // with --serve, the silence that follows is no work
 		result.Etcdctl = etcdbin.Etcdctl(installed)
 		return cmd.term.Result("the result", result)
 	})

@@ -72,7 +72,7 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	report := snapshot.NewList(listing, query)
-	return cmd.term.deliverIfText("the list", output.Of(report.Text(), report))
+	return cmd.term.deliverIfText("the list", output.Drawn(report.Text(), report, report.Draw))
 }
 
 // catalogOfArgument opens the directory or the bucket that the argument names, or else that of this host.

@@ -125,7 +125,8 @@ func snapshotLogCommand(a *app) *cli.Command {
 		UsageText: "elastic-etcd snapshot log [--since MOMENT] " + help.GlobalOptions + " [PREFIX [FILE|DIR|URL]]",
 		Description: `Prints the revision, the time and the key of each put and deletion, the oldest first. To undo a
 change, pass the revision before it as --at to snapshot get or restore. If one revision has
-deleted more than ten keys, they are summed up, except with -o json.
+deleted more than ten keys, they are summed up. Without a PREFIX, the keys of elastic-etcd
+itself, below _elastic-etcd/, are left out. -o json lists every change.
 
 etcd records no times, so each line shows the checkpoints before and after the change. --since
 and --until include every change that may fall between them. Revisions that cannot be read are
@@ -198,6 +199,14 @@ func (cmd *snapshotLogCmd) parse(c *cli.Command, now time.Time) (l snapshot.Log,
 	l.JSON = cmd.term.IsJSON()
 	l.Logger = cmd.term.log
 	l.Out = cmd.term.Out
+	if terminal, isTerminal := cmd.term.Terminal(); isTerminal {
+		l.Terminal = &terminal
+	}
+
+	l.SourceArgs = commandWithout(c, cmd.in.args, "since", "until")[2:]
+	if source := c.Args().Get(1); source != "" && source != "-" {
+		l.SourceArgs = append(l.SourceArgs, source)
+	}
 	l.Options, err = cmd.resolver.readingOptions(c)
 	return l, err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -50,7 +51,7 @@ func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
 		if p, err := r.readHistory(ctx, q.At.Revision); !errors.Is(err, rpctypes.ErrCompacted) {
 			return p, err
 		}
-		r.Log.Infof("etcd has compacted revision %d, so it is read from a snapshot", q.At.Revision)
+		logrole.Activity.In(r.Log).Infof("etcd has compacted revision %d, so it is read from a snapshot", q.At.Revision)
 	}
 	if r.Snapshots.Store == nil || q.Timeline != "" {
 		return r.readSnapshot(ctx, q, own)

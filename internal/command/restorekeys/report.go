@@ -95,29 +95,57 @@ func (v *Value) line(sign string, difference int) string {
 // maxLines is how many keys of each kind are listed before the question.
 const maxLines = 20
 
-func (r Report) planText() string {
-	source := "etcd's own history"
-	if r.File != nil {
-		source = format.Printable(*r.File)
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "Keys of cluster %s that differ from revision %d in %s\n(from %s):\n", r.Cluster, r.Revision, source, r.State.When(time.Now()))
-	actions, kinds, omitted := map[string]int{}, map[string]int{}, 0
+// listed returns the changes that a plan shows, and a sentence about the others.
+func (r Report) listed() (changes []*Change, omission string) {
+	kinds := map[string]int{}
 	for _, c := range r.Changes {
-		actions[c.Action]++
 		kinds[c.Action+c.Reason]++
 		if isListed := r.DryRun || c.Note != "" || kinds[c.Action+c.Reason] <= maxLines; isListed {
-			b.WriteString(c.line() + "\n" + valueLines(c.Current, c.Restored))
-		} else {
-			omitted++
+			changes = append(changes, c)
 		}
 	}
-	if omitted > 0 {
-		fmt.Fprintf(&b, "  and %d more, which --dry-run lists\n", omitted)
+
+	if omitted := len(r.Changes) - len(changes); omitted > 0 {
+		omission = fmt.Sprintf("and %d more, which --dry-run lists", omitted)
 	}
+	return changes, omission
+}
+
+func (r Report) countByAction() map[string]int {
+	actions := map[string]int{}
+	for _, c := range r.Changes {
+		actions[c.Action]++
+	}
+	return actions
+}
+
+func (r Report) source() string {
+	if r.File == nil {
+		return "etcd's own history"
+	}
+	return format.Printable(*r.File)
+}
+
+func (r Report) notAtomic() string {
+	return fmt.Sprintf("This takes %d transactions, so clients will see a mix of old and new keys until the last one.", r.Transactions)
+}
+
+func (r Report) planText() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Keys of cluster %s that differ from revision %d in %s\n(from %s):\n", r.Cluster, r.Revision, r.source(), r.State.When(time.Now()))
+
+	listed, omission := r.listed()
+	for _, c := range listed {
+		b.WriteString(c.line() + "\n" + valueLines(c.Current, c.Restored))
+	}
+	if omission != "" {
+		fmt.Fprintf(&b, "  %s\n", omission)
+	}
+
+	actions := r.countByAction()
 	fmt.Fprintf(&b, "%d to create, %d to update, %d to delete, %d skipped.\n", actions[create], actions[update], actions[remove], actions[skip])
 	if r.Transactions > 1 {
-		fmt.Fprintf(&b, "This takes %d transactions, so clients will see a mix of old and new keys until the last one.\n", r.Transactions)
+		fmt.Fprintln(&b, r.notAtomic())
 	}
 	return b.String()
 }
@@ -127,5 +155,9 @@ func (r Report) Text() string {
 	if r.Undo == "" {
 		return r.planText() + "Nothing was changed.\n"
 	}
-	return fmt.Sprintf("Restored %s to %s.\n", format.Count(r.Written, "key", "keys"), r.State.Describe(time.Now()))
+	return r.success() + "\n"
+}
+
+func (r Report) success() string {
+	return fmt.Sprintf("Restored %s to %s.", format.Count(r.Written, "key", "keys"), r.State.Describe(time.Now()))
 }

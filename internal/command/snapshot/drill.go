@@ -164,11 +164,17 @@ func (result DrillResult) WriteText(w io.Writer) error {
 	}
 	fmt.Fprintf(&b, "restored  %s in %.1fs, served by etcd %s\n", format.Count(uint64(r.Keys), "key", "keys"), r.Seconds, format.Printable(r.Etcd))
 	if r.Endpoint != "" {
-		b.WriteString("\netcd serves the snapshot until you press Ctrl-C. To list its keys, run this as the same user, in a shell without ETCDCTL_* variables:\n")
-		fmt.Fprintf(&b, "  %s --endpoints=%s get --prefix --keys-only ''\n", format.ShellWord(cmp.Or(result.Etcdctl, "etcdctl")), format.ShellWord(r.Endpoint))
+		fmt.Fprintf(&b, "\n%s\n  %s\n", whileServing, result.listCommand())
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+const whileServing = "etcd serves the snapshot until you press Ctrl-C. To list its keys, run this as the same user, in a shell without ETCDCTL_* variables:"
+
+func (result DrillResult) listCommand() string {
+	etcdctl := cmp.Or(result.Etcdctl, "etcdctl")
+	return fmt.Sprintf("%s --endpoints=%s get --prefix --keys-only ''", format.ShellWord(etcdctl), format.ShellWord(result.Restore.Endpoint))
 }
 
 const (

@@ -29,7 +29,7 @@ type List struct {
 	Omitted int      `json:"omitted,omitempty"`
 	Windows []Window `json:"windows"`
 
-	zone     *time.Location
+	now      time.Time
 	warnings []string
 }
 
@@ -56,7 +56,8 @@ func NewList(l backup.Listing, q catalog.Query) List {
 	latest, chosen := choice.Latest()
 	r := List{Snapshots: []Snapshot{}, Latest: format.OrNull(latest.Location), Unclear: choice.Unclear, Omitted: l.Omitted}
 	r.warnings = choice.Warnings
-	r.Windows, r.zone = []Window{}, q.Now.Location()
+	r.Windows = []Window{}
+	r.now = q.Now
 	for _, s := range l.Snapshots {
 		if q.Timeline != "" && s.Timeline.ID != q.Timeline && s.Location() != latest.Location {
 			continue
@@ -87,24 +88,31 @@ func rowOf(s backup.Stored) Snapshot {
 func (r List) Text() string {
 	var parts []string
 	for _, rows := range byTimeline(r.Snapshots) {
-		parts = append(parts, table(withoutOlderFrequent(rows))+r.coverage(rows))
+		parts = append(parts, table(withoutOlderFrequent(rows))+r.coverage(rows).text())
 	}
+	for _, note := range r.notes() {
+		parts = append(parts, note+"\n")
+	}
+	return strings.Join(parts, "\n")
+}
+
+func (r List) notes() (notes []string) {
 	if slices.ContainsFunc(r.Snapshots, func(s Snapshot) bool { return s.stored.PassedOver }) {
-		parts = append(parts, "A snapshot is passed over if a restore has gone back to an earlier state. To use it anyway, pass its name.\n")
+		notes = append(notes, "A snapshot is passed over if a restore has gone back to an earlier state. To use it anyway, pass its name.")
 	}
 	for _, warning := range r.warnings {
-		parts = append(parts, "Note: "+format.Printable(warning)+"\n")
+		notes = append(notes, "Note: "+format.Printable(warning))
 	}
 	if r.Omitted > 0 {
-		parts = append(parts, format.Count(r.Omitted, "older snapshot is", "older snapshots are")+" not shown.\n")
+		notes = append(notes, format.Count(r.Omitted, "older snapshot is", "older snapshots are")+" not shown.")
 	}
 	switch {
 	case r.Unclear != "":
-		parts = append(parts, "It is unclear which snapshot is the latest: "+format.Printable(r.Unclear)+".\n")
+		notes = append(notes, "It is unclear which snapshot is the latest: "+format.Printable(r.Unclear)+".")
 	case r.Latest == nil && len(r.Snapshots) > 0:
-		parts = append(parts, "No snapshot is verified. To verify them, pass the secret that has signed them as --secret-file.\n")
+		notes = append(notes, "No snapshot is verified. To verify them, pass the secret that has signed them as --secret-file.")
 	}
-	return strings.Join(parts, "\n")
+	return notes
 }
 
 // withoutOlderFrequent keeps a frequent snapshot only if it is the last one, or if a restore may choose it.
@@ -163,34 +171,55 @@ func windowsOf(entries []catalog.Entry, t catalog.Timeline) (all []Window) {
 // maxWindows keeps the text short if etcd compacts between any two snapshots.
 const maxWindows = 12
 
-// coverage describes the frequent snapshots of a timeline. The times are in the zone in which --at reads them.
-func (r List) coverage(rows []Snapshot) string {
+// coverage describes the frequent snapshots of a timeline.
+type coverage struct {
+	heading string
+	periods []period
+}
+
+// period is one line of a coverage. Its times are in the zone in which --at reads them.
+type period struct{ times, revisions, gap string }
+
+func (r List) coverage(rows []Snapshot) coverage {
 	var count int
 	var size int64
 	for _, s := range rows {
 		if s.Frequent {
-			count, size = count+1, size+s.Size
+			count++
+			size += s.Size
 		}
 	}
-	var lines []string
+
+	var periods []period
 	var previous time.Time
+	zone := r.now.Location()
 	for _, w := range r.Windows {
 		if w.Timeline != rows[0].stored.Timeline.ID {
 			continue
 		}
-		line := fmt.Sprintf("  from %s to %s (revisions %d to %d)",
-			w.From.In(r.zone).Format(time.DateTime), w.Until.In(r.zone).Format(format.ZonedTime), w.FromRevision, w.UntilRevision)
-		if len(lines) > 0 {
-			line += fmt.Sprintf(", after a gap of %s", w.From.Sub(previous))
+		p := period{
+			times:     fmt.Sprintf("from %s to %s", w.From.In(zone).Format(time.DateTime), w.Until.In(zone).Format(format.ZonedTime)),
+			revisions: fmt.Sprintf(" (revisions %d to %d)", w.FromRevision, w.UntilRevision),
 		}
-		lines, previous = append(lines, line), w.Until
+		if len(periods) > 0 {
+			p.gap = fmt.Sprintf(", after a gap of %s", w.From.Sub(previous))
+		}
+		periods = append(periods, p)
+		previous = w.Until
 	}
-	if len(lines) == 0 {
+
+	if len(periods) == 0 {
+		return coverage{}
+	}
+	if more := len(periods) - maxWindows; more > 1 {
+		periods = slices.Replace(periods, 1, more+1, period{times: fmt.Sprintf("... %d more periods, which -o json lists", more)})
+	}
+	return coverage{fmt.Sprintf("%s (%s) can restore any moment", format.Count(count, "frequent snapshot", "frequent snapshots"), format.Bytes(size)), periods}
+}
+
+func (c coverage) text() string {
+	if len(c.periods) == 0 {
 		return ""
 	}
-	if more := len(lines) - maxWindows; more > 1 {
-		lines = append([]string{lines[0], fmt.Sprintf("  ... %d more periods, which -o json lists", more)}, lines[more+1:]...)
-	}
-	return fmt.Sprintf("%s (%s) can restore any moment\n%s\n",
-		format.Count(count, "frequent snapshot", "frequent snapshots"), format.Bytes(size), strings.Join(lines, "\n"))
+	return c.heading + "\n" + format.Join(c.periods, "", func(p period) string { return "  " + p.times + p.revisions + p.gap + "\n" })
 }

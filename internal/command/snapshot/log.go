@@ -14,13 +14,16 @@ import (
 	"github.com/sirupsen/logrus"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
 
@@ -30,14 +33,18 @@ const firstChange = 2
 const progressInterval = 2 * time.Second
 
 // Log prints the changes to the keys that begin with a prefix, the oldest first. It keeps none of them in memory.
+// Without a prefix, the text omits the keys of elastic-etcd itself, whose many changes would hide those of the clients.
 type Log struct {
 	Prefix       []byte
 	Since, Until catalog.Moment
 	JSON         bool
 	Out          io.Writer
 	Logger       *logrus.Logger
-	Options      snapfile.Source // see WithOptionsOf
-	Connect      Connect         // nil if only snapshots are read
+	Options      snapfile.Source  // see WithOptionsOf
+	Connect      Connect          // nil if only snapshots are read
+	Terminal     *screen.Terminal // nil if Out is not read by a person
+	// SourceArgs are the flags and the argument with which restore finds the same cluster and snapshots.
+	SourceArgs []string
 
 	first      int64
 	next, last int64              // the revisions that remain to be read
@@ -46,6 +53,7 @@ type Log struct {
 	newest     catalog.Entry      // the snapshot that the running cluster must continue
 	undo       undoable
 	knowsState bool // undo has seen the keys as they were just before next
+	omitted    int  // the number of changes to the keys of elastic-etcd that were not printed
 	printer    logPrinter
 }
 
@@ -119,7 +127,7 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q cat
 			break
 		}
 		if done > 0 && time.Since(reported) > progressInterval {
-			l.Logger.Infof("reading snapshot %d of %d", done+1, done+lineage.Count(l.next, l.last))
+			logrole.Activity.In(l.Logger).Infof("reading snapshot %d of %d", done+1, done+lineage.Count(l.next, l.last))
 			reported = time.Now()
 		}
 		l.enter(e.Timeline)
@@ -148,7 +156,7 @@ func (l *Log) begin(times catalog.Times) {
 	l.last = cmp.Or(times.Last(l.Until), math.MaxInt64)
 	l.spans = keyhistory.Spans{{Key: string(l.Prefix), IsPrefix: true}}.WithEvidence()
 	l.undo = undoable{skipped: map[string]bool{}, owns: map[string]bool{}}
-	l.printer = logPrinter{w: bufio.NewWriter(l.Out), json: l.JSON, times: times}
+	l.printer = logPrinter{w: bufio.NewWriter(l.Out), json: l.JSON, times: times, terminal: l.Terminal}
 	l.printer.begin()
 }
 
@@ -204,7 +212,13 @@ func (l *Log) add(revision int64, kv *mvccpb.KeyValue, isDeletion bool) error {
 	} else {
 		l.undo.observe(kv)
 	}
-	if revision >= l.next && bytes.HasPrefix(c.key, l.Prefix) {
+
+	omitsOwnKeys := len(l.Prefix) == 0 && !l.JSON
+	switch {
+	case revision < l.next || !bytes.HasPrefix(c.key, l.Prefix):
+	case omitsOwnKeys && bytes.HasPrefix(c.key, []byte(etcdauth.ReservedPrefix)):
+		l.omitted++
+	default:
 		l.printer.change(c)
 	}
 	return l.printer.err
@@ -229,21 +243,30 @@ func (l *Log) end(failure error) error {
 	if failure != nil {
 		return failure
 	}
+
+	l.summarize()
+	l.offerUndo()
+	return nil
+}
+
+// summarize says what the output lacks.
+func (l *Log) summarize() {
+	key := fmt.Sprintf("a key that begins with %q", l.Prefix)
+	if l.omitted > 0 {
+		key = "a client's key"
+	}
 	switch {
-	case l.printer.offersUndo:
-		selection := "--all-keys"
-		if len(l.Prefix) > 0 {
-			selection = format.ShellWord("--keys=" + string(l.Prefix))
-		}
-		l.Logger.Infof("to undo a deletion, add its --at to: elastic-etcd restore %s", selection)
 	case l.printer.changes > 0:
 	case len(l.printer.gaps) > 0:
-		l.Logger.Infof("a key that begins with %q may have changed in a gap, but did not in the revisions that could be read", l.Prefix)
+		l.Logger.Infof("%s may have changed in a gap, but did not in the revisions that could be read", key)
 	default:
-		l.Logger.Infof("found no change to a key that begins with %q", l.Prefix)
+		l.Logger.Infof("found no change to %s", key)
+	}
+
+	if l.omitted > 0 {
+		l.Logger.Infof("to see %s to elastic-etcd's own keys, pass the prefix %s", format.Count(l.omitted, "change", "changes"), etcdauth.ReservedPrefix)
 	}
 	if l.next <= l.last && l.Connect == nil {
 		l.Logger.Infof("the snapshots end before revision %d: to read the running etcd too, name no file, directory, URL or timeline", l.next)
 	}
-	return nil
 }

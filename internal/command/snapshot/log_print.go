@@ -3,11 +3,13 @@ package snapshot
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"fmt"
 	"time"
 	"unicode/utf8"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -34,7 +36,11 @@ type logPrinter struct {
 	times catalog.Times
 	now   time.Time // when etcd was read
 
-	offersUndo bool
+	terminal *screen.Terminal // nil for a pipe
+	heading  string           // the times of the last line at a terminal
+
+	lastUndoable deletion
+	undoables    int // the number of deletions that can be undone
 
 	changes int
 	gaps    []Gap
@@ -85,7 +91,27 @@ func (p *logPrinter) bounds(from, to int64) (after, before time.Time) {
 }
 
 func (p *logPrinter) line(revision int64, kind, text string) {
-	_, err := fmt.Fprintf(p.w, "%-8d %s %-6s  %s\n", revision, period(p.bounds(revision, revision)), kind, text)
+	times := timesColumn(p.bounds(revision, revision))
+	if p.terminal != nil {
+		p.draw(times, func(page *screen.Page) { page.Verbatim(fmt.Sprintf("%-6d  %-6s  %s", revision, kind, text)) })
+		return
+	}
+
+	_, err := fmt.Fprintf(p.w, "%-8d %s %-6s  %s\n", revision, times, kind, text)
+	p.err = printingQuietly("the changes", err)
+}
+
+// draw prints the times only if they have changed, and as a heading, which leaves the width to the keys.
+func (p *logPrinter) draw(times string, line screen.DrawFunc) {
+	text := p.terminal.Render(screen.DrawFunc(func(page *screen.Page) {
+		if times != p.heading {
+			page.Heading(cmp.Or(times, "at an unknown time"))
+		}
+		page.Indent(func() { line(page) })
+	}))
+	p.heading = times
+
+	_, err := p.w.WriteString(text)
 	p.err = printingQuietly("the changes", err)
 }
 
@@ -126,7 +152,11 @@ func (p *logPrinter) printDeletion() {
 	default:
 		undo = fmt.Sprintf("  (undo with --at=%d)", d.revision-1)
 	}
-	p.offersUndo = p.offersUndo || undo != ""
+	if d.undoable > 0 {
+		p.lastUndoable = d
+		p.undoables++
+	}
+
 	if d.count > maxListed {
 		p.line(d.revision, "delete", fmt.Sprintf("%d keys that begin with %q%s", d.count, d.prefix, undo))
 		return
@@ -142,8 +172,15 @@ func (p *logPrinter) printDeletion() {
 
 func (p *logPrinter) gap(g Gap, why string) {
 	p.gaps = append(p.gaps, g)
-	if !p.json {
-		fmt.Fprintf(p.w, "%-8s %s revisions %d to %d %s\n", "gap", period(p.bounds(g.From, g.To)), g.From, g.To, why)
+
+	times := timesColumn(p.bounds(g.From, g.To))
+	text := fmt.Sprintf("revisions %d to %d %s", g.From, g.To, why)
+	switch {
+	case p.json:
+	case p.terminal != nil:
+		p.draw(times, func(page *screen.Page) { page.Labeled(screen.Caution, "gap:", text) })
+	default:
+		fmt.Fprintf(p.w, "%-8s %s %s\n", "gap", times, text)
 	}
 }
 
@@ -165,8 +202,8 @@ func (p *logPrinter) end() error {
 	return p.flush()
 }
 
-// period returns the column of times, with its margins, or "" if no time is known.
-func period(after, before time.Time) string {
+// timesColumn returns the column of times, with its margins, or "" if no time is known.
+func timesColumn(after, before time.Time) string {
 	after, before = after.Local(), before.Local()
 	switch {
 	case before.IsZero():

@@ -81,7 +81,7 @@ func TestLogContinuesInEtcd(t *testing.T) {
 	}
 	all := []string{"3 put /a", "4 put /b", "5 delete /a (undo with --at=4)", "6 put /c", "7 put /c", "8 put /c"}
 	h.wantLog(h.log("/"), 0, "reading snapshot 2 of 2", all...)
-	h.wantLog(h.log("/"), 0, "add its --at to: elastic-etcd restore --keys=/", all...)
+	h.wantLog(h.log("/"), 0, "run: elastic-etcd restore --exact --keys=/a --at=4", all...)
 	h.wantLog(h.log("/none"), 0, "found no change")
 
 	l := h.log("/")
@@ -159,13 +159,45 @@ func TestLogOffersOnlyWhatRestoreDoes(t *testing.T) {
 		for prefix, lines := range map[string][]string{
 			"/pg/sync": {"5 delete /pg/sync"},
 			"": {"5 delete /app/leader (undo with --at=4)", "5 delete /freed (undo with --at=4)", "5 delete /lock", "5 delete /pg/config (undo with --at=4)",
-				"5 delete /pg/initialize", "5 delete /pg/sync", "5 delete /registry/leases/a", "5 delete _elastic-etcd/size"},
+				"5 delete /pg/initialize", "5 delete /pg/sync", "5 delete /registry/leases/a"},
+			"_elastic-etcd/": {"5 delete _elastic-etcd/size"},
 		} {
 			l := h.log(prefix)
 			l.Since.Revision = deleted
 			h.wantLog(l, 0, "", lines...)
 		}
 		h.Save(h.dir, noon)
+	}
+}
+
+func TestLogKeepsOwnKeysInJSON(t *testing.T) {
+	h := newHistory(t, ownID)
+	h.wantLog(h.log(""), 0, "to see 1 change to elastic-etcd's own keys")
+
+	l := h.log("")
+	l.JSON = true
+	if err := l.OfCatalog(t.Context(), h.catalog(), catalog.Query{}); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(h.stdout.String(), catalog.TimelineKey) {
+		t.Errorf("the JSON lacks %s: %s", catalog.TimelineKey, &h.stdout)
+	}
+}
+
+func TestUndoIsNarrow(t *testing.T) {
+	for keys, want := range map[string]string{
+		"/a /b":                            "--exact --keys=/a --keys=/b",
+		"/a/\x00":                          "--only-missing --keys=/a/",
+		"/a /b /c /d /e /f /g /h /i /j /k": "--only-missing --keys=/",
+		"a b c d e f g h i j k":            "--only-missing --all-keys",
+	} {
+		var d deletion
+		for key := range strings.FieldsSeq(keys) {
+			d.add(loggedChange{key: []byte(key), canUndo: true})
+		}
+		if got := strings.Join(d.selection(), " "); got != want {
+			t.Errorf("selection for %q = %s, want %s", keys, got, want)
+		}
 	}
 }
 

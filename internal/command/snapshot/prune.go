@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -20,11 +21,13 @@ type Pruning struct {
 	Kept       int        `json:"kept"`
 	Unverified int        `json:"unverified"` // among the kept ones
 	DryRun     bool       `json:"dry_run"`
+
+	now time.Time
 }
 
 // PlanPruning plans to delete those of the prunable snapshots that the query selects.
 func PlanPruning(l backup.Listing, prunable []backup.Stored, q catalog.Query) Pruning {
-	p := Pruning{Snapshots: []Snapshot{}}
+	p := Pruning{Snapshots: []Snapshot{}, now: q.Now}
 	for _, s := range prunable {
 		if q.Timeline == "" || s.Timeline.ID == q.Timeline {
 			p.Snapshots, p.Size = append(p.Snapshots, rowOf(s)), p.Size+s.Size
@@ -45,14 +48,21 @@ func (p Pruning) Text() string {
 	for _, rows := range byTimeline(p.Snapshots) {
 		fmt.Fprintln(&b, table(rows))
 	}
-	fmt.Fprintf(&b, "%s to delete (%s), and %d to keep.\n", format.Count(len(p.Snapshots), "snapshot", "snapshots"), format.Bytes(p.Size), p.Kept)
-	if p.Unverified > 0 {
-		fmt.Fprintf(&b, "Unverified snapshots (%d) are never deleted. To verify them, pass --secret-file or --former-secret-file.\n", p.Unverified)
-	}
-	if p.DryRun {
-		b.WriteString("Nothing was changed.\n")
+	for _, line := range p.summary() {
+		fmt.Fprintln(&b, line)
 	}
 	return b.String()
+}
+
+func (p Pruning) summary() []string {
+	lines := []string{fmt.Sprintf("%s to delete (%s), and %d to keep.", format.Count(len(p.Snapshots), "snapshot", "snapshots"), format.Bytes(p.Size), p.Kept)}
+	if p.Unverified > 0 {
+		lines = append(lines, fmt.Sprintf("Unverified snapshots (%d) are never deleted. To verify them, pass --secret-file or --former-secret-file.", p.Unverified))
+	}
+	if p.DryRun {
+		lines = append(lines, "Nothing was changed.")
+	}
+	return lines
 }
 
 // Delete carries out the plan. It is safe to interrupt it.

@@ -86,6 +86,25 @@ func (s Snapshot) Hosts() int {
 	return len(urls)
 }
 
+// LacksV2 is the note for a snapshot of an etcd that has the v2 API.
+const LacksV2 = "snapshots do not contain the keys of the v2 API, if the cluster has any"
+
+// DescribeSize returns the size, before and after any compression.
+func (s Snapshot) DescribeSize() string {
+	if s.Compression == "" {
+		return format.Bytes(s.Size)
+	}
+	return fmt.Sprintf("%s (%s with %s)", format.Bytes(s.Size), format.Bytes(s.CompressedSize), s.Compression)
+}
+
+// DescribeRevision returns the revision, before and after any rewind.
+func (s Snapshot) DescribeRevision() string {
+	if !s.IsRewound() {
+		return fmt.Sprint(s.Revision)
+	}
+	return fmt.Sprintf("%d (rewound from %d)", s.Revision, s.LastRevision)
+}
+
 // WriteText prints what snapshot check found.
 func (s Snapshot) WriteText(w io.Writer) error {
 	var b strings.Builder
@@ -93,20 +112,13 @@ func (s Snapshot) WriteText(w io.Writer) error {
 	if s.Time != nil {
 		fmt.Fprintf(&b, "cluster   %s\ntaken     %s\n", s.Cluster, s.Time.Format(time.RFC3339))
 	}
-	size := format.Bytes(s.Size)
-	if s.Compression != "" {
-		size += fmt.Sprintf(" (%s with %s)", format.Bytes(s.CompressedSize), s.Compression)
-	}
-	fmt.Fprintf(&b, "revision  %d", s.Revision)
-	if s.IsRewound() {
-		fmt.Fprintf(&b, " (rewound from %d)", s.LastRevision)
-	}
-	fmt.Fprintf(&b, "\nkeys from %s\nsize      %s\netcd      %s or later\n", s.State.When(time.Now()), size, s.Etcd)
+	fmt.Fprintf(&b, "revision  %s\nkeys from %s\n", s.DescribeRevision(), s.State.When(time.Now()))
+	fmt.Fprintf(&b, "size      %s\netcd      %s or later\n", s.DescribeSize(), s.Etcd)
 	for _, m := range s.Members {
 		fmt.Fprintf(&b, "member    %s %s %s\n", m.ID, format.Printable(m.Name), format.Printable(strings.Join(m.PeerURLs, ",")))
 	}
 	if s.Etcd.HasV2() {
-		b.WriteString("note      snapshots do not contain the keys of the v2 API, if the cluster has any\n")
+		b.WriteString("note      " + LacksV2 + "\n")
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

@@ -9,18 +9,21 @@ import (
 // Meter shows the progress of long tasks. A nil Meter shows nothing.
 type Meter struct {
 	every time.Duration
-	show  func(line string)
+	show  func(line string, elapsed time.Duration)
 	clear func()
 }
 
-// OnTerminal returns a Meter that keeps replacing one line, and empties it when the task ends.
+// OnTerminal returns a Meter that keeps replacing one line, and empties it when the task ends. The terminal adds the
+// elapsed time itself.
 func OnTerminal(replace func(line string)) *Meter {
-	return &Meter{every: 250 * time.Millisecond, show: replace, clear: func() { replace("") }}
+	show := func(line string, _ time.Duration) { replace(line) }
+	return &Meter{every: 250 * time.Millisecond, show: show, clear: func() { replace("") }}
 }
 
 // InLog returns a Meter that logs a line every few seconds. A short task logs nothing.
 func InLog(log func(line string)) *Meter {
-	return &Meter{every: 3 * time.Second, show: log, clear: func() {}}
+	show := func(line string, elapsed time.Duration) { log(fmt.Sprintf("%s, %s elapsed", line, elapsed)) }
+	return &Meter{every: 3 * time.Second, show: show, clear: func() {}}
 }
 
 // Task is work on a known number of bytes.
@@ -54,7 +57,7 @@ func (m *Meter) follow(t Task, stopped <-chan struct{}) {
 	for shown := false; ; shown = true {
 		select {
 		case now := <-tick.C:
-			m.show(t.line(now.Sub(began)))
+			m.show(t.line(), now.Sub(began).Truncate(time.Second))
 		case <-stopped:
 			if shown {
 				m.clear()
@@ -64,11 +67,11 @@ func (m *Meter) follow(t Task, stopped <-chan struct{}) {
 	}
 }
 
-func (t Task) line(elapsed time.Duration) string {
+func (t Task) line() string {
 	const megabyte = 1_000_000
-	size, elapsed := (t.Size+megabyte-1)/megabyte, elapsed.Truncate(time.Second)
+	size := (t.Size + megabyte - 1) / megabyte
 	if t.Done == nil || t.Size <= 0 {
-		return fmt.Sprintf("%s: %d MB, %s elapsed", t.What, size, elapsed)
+		return fmt.Sprintf("%s: %d MB", t.What, size)
 	}
-	return fmt.Sprintf("%s: %d %% of %d MB, %s elapsed", t.What, min(t.Done(), t.Size)*100/t.Size, size, elapsed)
+	return fmt.Sprintf("%s: %d %% of %d MB", t.What, min(t.Done(), t.Size)*100/t.Size, size)
 }

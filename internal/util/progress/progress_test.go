@@ -52,7 +52,7 @@ func TestOnTerminal(t *testing.T) {
 		pass(300 * time.Millisecond)
 		stop()
 
-		if want := []string{"saving: 50 % of 2 MB, 0s elapsed", ""}; !slices.Equal(lines, want) {
+		if want := []string{"saving: 50 % of 2 MB", ""}; !slices.Equal(lines, want) {
 			t.Errorf("showed %q, want %q", lines, want)
 		}
 	})

@@ -1,0 +1,165 @@
+package snapshot
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Saved is the result of snapshot save.
+type Saved struct{ snapfile.Snapshot }
+
+// WriteText prints only the path, so that scripts can use it.
+func (s Saved) WriteText(w io.Writer) error {
+	_, err := fmt.Fprintln(w, s.File)
+	return err
+}
+
+// Draw implements screen.Drawer.
+func (s Saved) Draw(p *screen.Page) {
+	kind := "a snapshot"
+	if s.Encrypted {
+		kind = "an encrypted snapshot"
+	}
+	verdict := fmt.Sprintf("Saved %s of %s", kind, format.Bytes(s.Size))
+	if len(s.Deleted) > 0 {
+		verdict += ", and deleted " + format.Count(len(s.Deleted), "old one", "old ones")
+	}
+
+	p.Styled(screen.Good, verdict)
+	p.Verbatim(s.File)
+}
+
+// Checked is the result of snapshot check.
+type Checked struct{ snapfile.Snapshot }
+
+// Draw implements screen.Drawer.
+func (s Checked) Draw(p *screen.Page) {
+	p.Styled(screen.Good, "The snapshot is complete")
+	s.drawContents(p)
+}
+
+func (s Checked) drawContents(p *screen.Page) {
+	if s.File != "-" {
+		p.Verbatim(s.File)
+	}
+
+	var cluster string
+	if s.Cluster != nil {
+		cluster = s.Cluster.String()
+	}
+	var names []string
+	for _, m := range s.Members {
+		names = append(names, cmp.Or(m.Name, m.ID.String()))
+	}
+	slices.Sort(names)
+
+	p.Gap()
+	p.Facts(
+		screen.Fact{Name: "Keys from", Value: s.State.When(time.Now())},
+		screen.Fact{Name: "Revision", Value: s.DescribeRevision()},
+		screen.Fact{Name: "Size", Value: s.DescribeSize()},
+		screen.Fact{Name: "Cluster", Value: cluster},
+		screen.Fact{Name: "Members", Value: strings.Join(names, ", ")},
+		screen.Fact{Name: "etcd", Value: fmt.Sprintf("%s or later", s.Etcd)},
+	)
+
+	p.Gap()
+	if s.Etcd.HasV2() {
+		p.Labeled(screen.Bold, "note:", snapfile.LacksV2)
+	}
+}
+
+// Draw implements screen.Drawer.
+func (result DrillResult) Draw(p *screen.Page) {
+	r := result.Restore
+	keys := format.Count(uint64(r.Keys), "key", "keys")
+	p.Styled(screen.Good, fmt.Sprintf("The snapshot can be restored: etcd %s served %s after %.1f s", r.Etcd, keys, r.Seconds))
+	Checked{result.Snapshot}.drawContents(p)
+
+	for _, alarm := range r.Alarms {
+		p.Warning(format.Warning{Text: "the cluster had the alarm " + alarm + " when the snapshot was taken"})
+	}
+	if r.Endpoint != "" {
+		p.Gap()
+		p.Text(whileServing)
+		p.Command(result.listCommand())
+	}
+}
+
+// Draw implements screen.Drawer.
+func (r List) Draw(p *screen.Page) {
+	p.Styled(screen.Bold, r.verdict())
+
+	for _, rows := range byTimeline(r.Snapshots) {
+		drawTimeline(p, withoutOlderFrequent(rows), r.now.Location())
+
+		covered := r.coverage(rows)
+		p.Text(covered.heading)
+		for _, period := range covered.periods {
+			p.Indent(func() { p.Text(period.times + period.gap) })
+		}
+	}
+
+	for _, note := range r.notes() {
+		p.Gap()
+		p.Styled(screen.Caution, note)
+	}
+}
+
+func (r List) verdict() string {
+	if len(r.Snapshots) == 0 {
+		return "" // the command has said why
+	}
+
+	count := format.Count(len(r.Snapshots), "snapshot", "snapshots")
+	for _, s := range r.Snapshots {
+		if r.Latest != nil && s.File == *r.Latest {
+			return count + ", the latest from " + format.State{Time: s.Time}.When(r.now)
+		}
+	}
+	return count + ", but none that a restore would choose by itself"
+}
+
+func drawTimeline(p *screen.Page, rows []Snapshot, zone *time.Location) {
+	table := screen.Table{Columns: []screen.Column{
+		{Heading: "TAKEN"}, {Heading: "SIZE", IsOptional: true}, {Heading: "REVISION", IsOptional: true}, {Heading: "NAME"}, {Heading: "NOTE", IsOptional: true},
+	}}
+	for _, s := range rows {
+		notes := screen.Cell{Text: strings.Join(s.Notes, ", ")}
+		if slices.ContainsFunc(s.Notes, func(note string) bool { return note != "latest" }) {
+			notes.Style = screen.Caution
+		}
+		taken := s.Time.In(zone).Format("Jan 02 15:04") // the name has the year
+		table.Rows = append(table.Rows, []screen.Cell{{Text: taken}, {Text: format.Bytes(s.Size)}, {Text: strconv.FormatInt(s.Revision, 10)}, {Text: s.Name}, notes})
+	}
+
+	p.Gap()
+	p.Text(rows[len(rows)-1].stored.DescribeTimeline())
+	p.Table(table)
+	p.Gap()
+}
+
+// Draw shows the plan. Its summary comes last, so that a long list does not separate it from the question.
+func (p Pruning) Draw(page *screen.Page) {
+	for _, rows := range byTimeline(p.Snapshots) {
+		drawTimeline(page, rows, p.now.Location())
+	}
+	for _, line := range p.summary() {
+		page.Text(line)
+	}
+}
+
+// DrawDone shows the result of Delete.
+func (p Pruning) DrawDone(page *screen.Page) {
+	deleted := format.Count(len(p.Snapshots), "snapshot", "snapshots")
+	page.Styled(screen.Good, fmt.Sprintf("Deleted %s (%s), and kept %d", deleted, format.Bytes(p.Size), p.Kept))
+}
