@@ -52,10 +52,9 @@ func newExample(t *testing.T) *example {
 }
 
 func (e *example) makeToken() {
-	readme := page.Pasted(e, "docs/reference/discovery.md", "discovery serve")
-	e.service = e.server.Shell("exec " + e.local(e.server, strings.TrimSuffix(readme.Commands[0], "&")))
-	readme.Commands = readme.Commands[1:]
-	token := e.shows(e.server, readme)
+	serve := page.After(e, "docs/reference/discovery.md", "start the service from a shell")
+	e.service = e.server.Shell("exec " + e.local(e.server, strings.TrimSuffix(serve.Commands[0], "&")))
+	token := e.shows(e.server, page.After(e, "docs/reference/discovery.md", "Then ask it for a token"))
 
 	deleted := page.Pasted(e, "docs/reference/discovery.md", "discovery delete")
 	e.token = e.run(e.server, deleted.Commands[0])
@@ -63,7 +62,7 @@ func (e *example) makeToken() {
 	e.token = token
 }
 
-// bootstrap registers the initial members in the order that docs/reference/discovery.md shows.
+// bootstrap registers the initial members in the order of shownToken.
 func (e *example) bootstrap() {
 	for _, h := range []*cluster.Host{e.n[2], e.n[3]} {
 		e.lab.WaitFor(h.Name+" to register", scenario.Logged(e.boot(h), "reason=founders-missing "))
@@ -85,18 +84,46 @@ func (e *example) inspect() {
 	})
 }
 
+var plannedReplacement = page.Block{
+	Place:    "plannedReplacement",
+	Language: "console",
+	Commands: []string{"elastic-etcd plan --dead-after=3s"},
+	Output: `...
+would do
+  1  claim   intent-claim  taking the membership lock in cluster cd11e86392339c47: this host is about to change the membership (join)
+  2  remove  full-dead     member fe9c64eaf3991d47 ("10.0.0.3") is dead: removing "10.0.0.3" (no answer to this host for 3.9s, no progress in the leader's log for 3.9s (match 16))
+  ...
+exit code 0
+`,
+}
+
+var shownToken = page.Block{
+	Place:    "shownToken",
+	Language: "console",
+	Commands: []string{"elastic-etcd discovery show http://discovery.example.org:8087/67ae5a81ead8bfe6433bd0d8438ba076"},
+	Output: `http://discovery.example.org:8087/67ae5a81ead8bfe6433bd0d8438ba076: 4 registered, size 3
+cluster 54d6cb381105ab6e, reported by http://10.0.0.2:2379
+
+  SLOT         KEY               NAME  PEER URLS             STATE
+  1 (initial)  7e83e8223d353625  "n2"  http://10.0.0.2:2380  member 7e83e8223d353625
+  2 (initial)  b6ecf1fa000aac22  "n3"  http://10.0.0.3:2380  not a member
+  3 (initial)  b69ea9b28eb12bdb  "n1"  http://10.0.0.1:2380  member b69ea9b28eb12bdb
+  4            40f70429c61e3be5  "n4"  http://10.0.0.4:2380  member 578baf088f2f538
+`,
+}
+
 // replace replaces n3 with n4. After that, there is no free slot for n5.
 func (e *example) replace() {
 	source := "ELASTIC_ETCD_DISCOVERY=" + e.token
 	e.lead(e.n[2], e.n[1], e.n[3]) // avoids an election
 	e.n[3].Kill()
 	e.shows(e.n[1], page.Pasted(e, "docs/operations.md", "# elastic-etcd status\n").Plain(), "ELASTIC_ETCD_ENDPOINTS=http://10.0.0.1:2379")
-	e.shows(e.n[4], page.Pasted(e, "docs/reference/maintenance.md", "plan --dead-after").Plain(), append(e.named(e.n[4]), source)...)
+	e.shows(e.n[4], plannedReplacement.Plain(), append(e.named(e.n[4]), source)...)
 	e.showsOnce(e.n[4], page.Pasted(e, "docs/reference/systemd.md", "-o env"), source)
 	e.n[4].BootScript(e.local(e.n[4], "export "+source+"\n"+page.After(e, "docs/reference/systemd.md", "Export them").Script()))
 	e.lab.WaitHealthy(3, e.n[1], e.n[2], e.n[4])
 	e.wantReason(e.n[4], "elastic-etcd promote", "promote-done", append(e.named(e.n[4]), source))
-	e.shows(e.server, page.Pasted(e, "docs/reference/discovery.md", "discovery show"))
+	e.shows(e.server, shownToken)
 	if r := e.boot(e.n[5]).Wait(); r.Code != 75 {
 		e.Errorf("the script must exit before etcd starts: %s", r)
 	}

@@ -136,11 +136,29 @@ func TestNeedsAction(t *testing.T) {
 	}
 }
 
+// badNightDetails is what the sample in the guide leaves out.
+const badNightDetails = `...
+  evidence: 2026-12-18 03:12:01  etcd on 10.0.0.1 was stopped, for about 2m15s
+            2026-12-18 03:12:05  etcd on 10.0.0.3 was stopped, for about 2m20s
+  Patroni:  /service/pg1: the outage lasted longer than the retry_timeout of 10s, so Patroni may have demoted its primary
+            failsafe_mode is currently on, which keeps the primary writable, provided that it can reach all other nodes of Patroni
+            /service/pg1: Patroni promoted node2 at 2026-12-18 03:14:31
+...
+Other incidents:
+2026-12-18 04:00:00  the disk of 10.0.0.2 was slow (cause: slow-disk), for about 2s
+  evidence: an fsync or write took 2s
+  to do:    Find out what else was using the disk at that time. On 10.0.0.2, run: journalctl --since='2026-12-18 03:59:30 UTC' --until='2026-12-18 04:00:32 UTC'
+
+Planned events:
+2026-12-18 05:00:00  the database of 10.0.0.3 was defragmented, for about 2s
+...
+`
+
 // TestManual checks that the manual shows what doctor prints, and describes every JSON key.
 func TestManual(t *testing.T) {
 	r := badNight()
 	page.Pasted(t, "docs/operations.md", "# elastic-etcd doctor\n").Check(t, printed(t, Report.WriteText, r))
-	page.Pasted(t, "docs/reference/doctor.md", "# elastic-etcd doctor\n").Check(t, printed(t, Report.WriteText, r))
+	page.Block{Place: "badNightDetails", Output: badNightDetails}.Check(t, printed(t, Report.WriteText, r))
 	manual, err := os.ReadFile("../../../docs/reference/json.md")
 	if err != nil {
 		t.Fatal(err)

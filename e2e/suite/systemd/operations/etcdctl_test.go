@@ -57,7 +57,16 @@ func getsAddress(f *systemd.Fleet, m *machine.Machine) {
 	m.Run("systemctl", "start", "etcd")
 	id, _, _ := strings.Cut(m.Shell("etcdctl member list 2>/dev/null"), ",")
 	f.WantCommand(m, "elastic-etcd status -endpoints=http://localhost:2379", "3", id)
-	f.FollowManual(m, "docs/adopt.md", "2. Update the entry of the member", "ID", id)
+
+	// These are the steps of "Grow a single member on localhost" in docs/adopt.md.
+	const urls = `ETCD_INITIAL_ADVERTISE_PEER_URLS=http://HOST:2380
+ETCD_LISTEN_PEER_URLS=http://HOST:2380
+ETCD_LISTEN_CLIENT_URLS=http://HOST:2379,http://127.0.0.1:2379
+ETCD_ADVERTISE_CLIENT_URLS=http://HOST:2379
+`
+	systemd.PutFile(m, "/etc/default/etcd", strings.ReplaceAll(urls, "HOST", m.Addr))
+	f.Shell(m, "systemctl restart etcd && elastic-etcd adopt --yes", "0")
+
 	f.WantCommand(m, "etcdctl member list", "0", m.Addr+":2380")
 }
 
