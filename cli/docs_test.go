@@ -145,7 +145,7 @@ var otherFlags = strings.Fields(`update rewrite
 
 // TestDocumentedFlags: each flag that a page names exists.
 func TestDocumentedFlags(t *testing.T) {
-	known := map[string]bool{}
+	known := map[string]bool{"json": true, "verbose": true} // spelling.go translates them before the parser runs
 	for _, name := range otherFlags {
 		known[name] = true
 	}
