@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
 )
@@ -72,7 +72,7 @@ func (cmd *snapshotGetCmd) run(ctx context.Context, c *cli.Command) (err error) 
 	at, own := cmd.snapshotsToRead(ctx, c, 1)
 	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
 	get.Out = cmd.term.Out
-	_, get.OnTerminal = render.TerminalSize(cmd.term.Out)
+	get.OnTerminal = screen.IsTerminal(cmd.term.Out)
 	if err == nil {
 		err = get.Run(ctx, source)
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -68,6 +69,11 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer h.Close()
+
+	cmd.term.announce("asking the members")
+	showWarnings := logging.Postpone(h.Reporter.Log)
+	defer showWarnings()
+
 	if !cmd.watching && !run.CanStop {
 		run.OwnRestartReasons = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
 	}
@@ -95,10 +101,10 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	if p.DeadAfter = joiner.Duration(cmd.in.options.DeadAfter); p.DeadAfter <= 0 {
 		return exit.Usagef("--dead-after=%s must be longer than zero", p.DeadAfter).About("dead-after")
 	}
-	if _, onTerminal := render.TerminalSize(cmd.term.stderr); onTerminal && cmd.term.logOptions.Dir == "" {
+	if screen.IsTerminal(cmd.term.stderr) && cmd.term.logOptions.Dir == "" {
 		h.Reporter.Log.SetOutput(io.Discard) // log lines would garble the screen
 	}
-	return run.Watch(ctx, h.Settings.Policy, h.Observe, render.NewScreen(cmd.term.Out, cmd.in.env))
+	return run.Watch(ctx, h.Settings.Policy, h.Observe, screen.OpenLive(cmd.term.Out, cmd.in.env))
 }
 
 // restartReasons returns the reasons why this host's etcd needs a restart, and warns of a skipped start. It reads etcd's unit again,
@@ -117,4 +123,11 @@ func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string
 		h.Reporter.Log.Warn(err.Error())
 	}
 	return restart.Reasons(ctx, h, t)
+}
+
+// announce names what a command does until it prints its report. It shows nothing if the report goes to a pager.
+func (term *terminal) announce(activity string) {
+	if screen.IsTerminal(term.Out) {
+		term.console.SetActivity(activity)
+	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
-	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -158,7 +158,7 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 }
 
 func (c *Command) wait(ctx context.Context, report Report, s settings.Settings) error {
-	_, terminal := render.TerminalSize(c.Stderr)
+	terminal := screen.IsTerminal(c.Stderr)
 	w := Watch{
 		Unit:      report.Unit,
 		LacksNew:  report.LacksNew,

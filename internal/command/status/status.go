@@ -28,6 +28,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -62,6 +63,8 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	if err != nil {
 		return err
 	}
+
+	result := cmp.Or(host.RequireQuorum(h.Settings.Policy, o, s), c.exitFor(s))
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
 		store := h.Store(s.Cluster.ID)
 		s.Cluster.Members = h.Client.WithQuotas(ctx, s.Cluster.Members)
@@ -87,11 +90,12 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 				h.Reporter.Log.Warnf("an election of Patroni may be held: %v", err)
 			}
 		}
-		if err := c.Printer.Result("the status", report{s, extras, c.Defects}); err != nil {
+		shown := report{status: s, extras: extras, withDefects: c.Defects, asksCanStop: c.CanStop, succeeds: result == nil}
+		if err := c.Printer.Result("the status", shown); err != nil {
 			return err
 		}
 	}
-	result := cmp.Or(host.RequireQuorum(h.Settings.Policy, o, s), c.exitFor(s))
+
 	result = tokenstate.ExplainAbsence(ctx, h.BucketToken(), h.Settings.Policy, o, result)
 	return h.Reporter.WithHintsInFile(c.Explain(ctx, h.Settings, o, result))
 }
@@ -136,13 +140,18 @@ func disagreements(s joiner.Status, f risk.SettingsFacts) []render.Disagreement 
 	return all
 }
 
-// Watch refreshes the status until a signal interrupts it.
-func (c Command) Watch(ctx context.Context, p joiner.Policy, observe host.ObserveFunc, scr *render.Screen) error {
+// Watch refreshes the status until a signal interrupts it. If live is nil, the frames follow each other.
+func (c Command) Watch(ctx context.Context, p joiner.Policy, observe host.ObserveFunc, live *screen.Live) error {
 	return host.Watch(ctx, p, observe, c.exitFor, func(s joiner.Status, result error) error {
 		if c.Printer.IsJSON() {
 			return render.StatusJSON(c.Printer.Out, s, time.Now())
 		}
-		return scr.Draw(render.FrameOf(p, s, result, time.Now()))
+
+		frame := render.Frame{Policy: p, Status: s, Err: result, Now: time.Now()}
+		if live == nil {
+			return frame.WriteText(c.Printer.Out)
+		}
+		return live.Show(frame)
 	})
 }
 
@@ -177,6 +186,22 @@ type report struct {
 	status      joiner.Status
 	extras      render.StatusExtras
 	withDefects bool
+	asksCanStop bool
+	succeeds    bool // the exit status is 0
+}
+
+func (r report) Draw(p *screen.Page) {
+	switch {
+	case r.asksCanStop && r.succeeds:
+		_, why := r.status.CanStop()
+		p.Styled(screen.Good, "This host's etcd can stop now")
+		p.Text(why)
+	case r.asksCanStop:
+		p.Styled(screen.Bad, "This host's etcd must not stop now") // the error says why
+	}
+
+	p.Gap()
+	render.StatusScreen{Status: r.status, Extras: r.extras, Defects: r.withDefects, Now: time.Now()}.Draw(p)
 }
 
 func (r report) WriteJSON(w io.Writer) error { return r.extras.StatusJSON(w, r.status, time.Now()) }

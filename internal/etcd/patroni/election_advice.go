@@ -7,6 +7,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
+// CommandIndent sets off a command among the sentences of an advice.
+const CommandIndent = "  "
+
 // Advice returns the sentences that say what to do about the election. The last one leads to the command, if there is one.
 func (e Election) Advice() (sentences []string, command string) {
 	const untag = "remove the tag nofailover or failover_priority, and reload Patroni"
@@ -18,7 +21,7 @@ func (e Election) Advice() (sentences []string, command string) {
 	case e.State == Settling:
 		return []string{
 			"wait a minute. It takes longer while a node replays WAL, as a delayed standby does.",
-			strings.TrimSpace(condition + onNode(clusters)), "  " + patronictl(verb, clusters)[0],
+			strings.TrimSpace(condition + onNode(clusters)), CommandIndent + patronictl(verb, clusters)[0],
 			"Otherwise, if this host has no timer for it, run:",
 		}, "elastic-etcd maintain"
 	case e.State == HeldAndPaused:

@@ -13,10 +13,7 @@ import (
 
 // BackupText says how old a backup is, and where it is.
 func BackupText(b catalog.Backup, now time.Time) string {
-	where := "in " + BackupPlace(b.Kind, b.Place)
-	if b.Kind == catalog.ToProgram {
-		where = "passed to " + BackupPlace(b.Kind, b.Place)
-	}
+	where := backupWhere(b)
 	switch {
 	case !b.Newest.IsZero():
 		return fmt.Sprintf("the newest snapshot %s is %s old", where, RoughAge(now.Sub(b.Newest)))
@@ -26,6 +23,13 @@ func BackupText(b catalog.Backup, now time.Time) string {
 		return fmt.Sprintf("no host is configured with the cluster's %s any more", b.Kind)
 	}
 	return "no snapshot of the current data " + where
+}
+
+func backupWhere(b catalog.Backup) string {
+	if b.Kind == catalog.ToProgram {
+		return "passed to " + BackupPlace(b.Kind, b.Place)
+	}
+	return "in " + BackupPlace(b.Kind, b.Place)
 }
 
 // EffectIfUnreadable continues a sentence which says that a destination cannot be read.
@@ -64,35 +68,45 @@ func backupLine(b catalog.Backup, now time.Time) string {
 	case b.IsOverdue(now) && !b.Newest.IsZero():
 		return "backup: OVERDUE, " + BackupText(b, now)
 	case b.Reported && b.Kind == catalog.ToBucket:
-		return "backup: " + BackupText(b, now) + " (as a host has reported)"
+		return "backup: " + BackupText(b, now) + asReported
 	}
 	return "backup: " + BackupText(b, now)
 }
 
-const howToSaveFrequently = "set ELASTIC_ETCD_SNAPSHOT_EVERY=auto in /etc/elastic-etcd/elastic-etcd.conf, and run: systemctl daemon-reload"
+const (
+	asReported  = " (as a host has reported)"
+	whyNoWindow = "because frequent snapshots are off on this host; " +
+		"set ELASTIC_ETCD_SNAPSHOT_EVERY=auto in /etc/elastic-etcd/elastic-etcd.conf, and run: systemctl daemon-reload"
+)
 
-// windowLine prints times in the zone in which --at reads them.
+// zonedTime prints a time in the zone in which --at reads it.
+func zonedTime(t, now time.Time) string { return t.In(now.Location()).Format(format.ZonedTime) }
+
 func windowLine(b catalog.Backup, now time.Time) string {
 	w := b.Window
-	at := func(t time.Time) string { return t.In(now.Location()).Format(format.ZonedTime) }
 	var line string
 	switch {
 	case !w.Until.IsZero():
-		line = fmt.Sprintf("restore window: %s, from %s to %s", RoughAge(w.Until.Sub(w.From)), at(w.From), at(w.Until))
+		line = fmt.Sprintf("restore window: %s, from %s to %s", RoughAge(w.Until.Sub(w.From)), zonedTime(w.From, now), zonedTime(w.Until, now))
 	case b.FrequentOff:
-		return "restore window: none, because frequent snapshots are off on this host; " + howToSaveFrequently
+		return "restore window: none, " + whyNoWindow
 	case w.From.IsZero():
 		return ""
 	default:
-		line = fmt.Sprintf("restore window: %s, since %s (as a host has reported)", RoughAge(now.Sub(w.From)), at(w.From))
+		line = fmt.Sprintf("restore window: %s, since %s%s", RoughAge(now.Sub(w.From)), zonedTime(w.From, now), asReported)
 	}
-	if !w.LastGap.IsZero() {
-		line += ", with gaps until " + at(w.LastGap)
+	return line + windowFlaws(b, now)
+}
+
+// windowFlaws continues a sentence about the restore window.
+func windowFlaws(b catalog.Backup, now time.Time) (text string) {
+	if !b.Window.LastGap.IsZero() {
+		text += ", with gaps until " + zonedTime(b.Window.LastGap, now)
 	}
-	if w.Shrunk {
-		line += "; it has shrunk"
+	if b.Window.Shrunk {
+		text += "; it has shrunk"
 	}
-	return line
+	return text
 }
 
 type windowJSON struct {

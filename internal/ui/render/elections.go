@@ -20,13 +20,7 @@ func ElectionsText(w io.Writer, elections []patroni.Election) error {
 		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		format.Row(t, "NODE", "STATE", "TIMELINE", "POSITION")
 		for _, n := range e.Nodes {
-			timeline, position := "-", "-"
-			if n.Position > 0 {
-				position = n.LSN()
-			}
-			if n.Timeline > 0 {
-				timeline = strconv.FormatInt(n.Timeline, 10)
-			}
+			timeline, position := walCells(n)
 			format.Row(t, format.Printable(n.Name), format.Printable(n.State), timeline, position)
 		}
 		_ = t.Flush() // a strings.Builder does not fail
@@ -38,6 +32,17 @@ func ElectionsText(w io.Writer, elections []patroni.Election) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func walCells(n patroni.Contender) (timeline, position string) {
+	timeline, position = "-", "-"
+	if n.Position > 0 {
+		position = n.LSN()
+	}
+	if n.Timeline > 0 {
+		timeline = strconv.FormatInt(n.Timeline, 10)
+	}
+	return timeline, position
 }
 
 type electionJSON struct {

@@ -42,11 +42,7 @@ func (s StatusExtras) WriteRotation(w io.Writer) error {
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	format.Row(t, "MEMBER", "NAME", "TRUSTS", "SIGNS WITH", "HTTP")
 	for _, m := range s.Members {
-		cells := []string{"unknown", "unknown", "unknown"}
-		if m.Answers {
-			cells = []string{casText(m.Trusts), casText(m.Signs), cmp.Or(strings.Join(plainPorts(m), ", "), "no")}
-		}
-		format.Row(t, append([]string{m.ID.String(), fmt.Sprintf("%q", m.Name)}, cells...)...)
+		format.Row(t, append([]string{m.ID.String(), fmt.Sprintf("%q", m.Name)}, secretCells(m)...)...)
 	}
 	t.Flush()
 	fmt.Fprintln(&b)
@@ -58,6 +54,14 @@ func (s StatusExtras) WriteRotation(w io.Writer) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// secretCells says what a member trusts, what it signs with, and where it serves plain HTTP.
+func secretCells(m rotation.Member) []string {
+	if !m.Answers {
+		return []string{"unknown", "unknown", "unknown"}
+	}
+	return []string{casText(m.Trusts), casText(m.Signs), cmp.Or(strings.Join(plainPorts(m), ", "), "no")}
 }
 
 func casText(cas []string) string {

@@ -23,11 +23,17 @@ func QuotaText(d joiner.Details) string {
 	return "unknown"
 }
 
+const outOfSpace = "a database has reached its quota, and the cluster rejects writes"
+
+func isOutOfSpace(s joiner.Status) bool {
+	return s.Quorum && slices.Contains(s.Alarms(), joiner.AlarmNoSpace)
+}
+
 func spaceLine(s joiner.Status) string {
-	if !s.Quorum || !slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
+	if !isOutOfSpace(s) {
 		return ""
 	}
-	return "a database has reached its quota, and the cluster rejects writes: run elastic-etcd maintain --nospace to discard old revisions, " +
+	return outOfSpace + ": run elastic-etcd maintain --nospace to discard old revisions, " +
 		"or raise the quota: " + clusterconf.RaiseCommand(s.Cluster.Members)
 }
 

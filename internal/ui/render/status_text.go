@@ -43,7 +43,7 @@ func (p StatusPage) Write(w io.Writer, s joiner.Status, now time.Time) error {
 	warnings := slices.Concat(defects, staleHostsLines(s), tokenLines(s), restartLines(s), peerLines(s))
 	lines := append(warnings,
 		backupLine(p.Backup, now), windowLine(p.Backup, now), sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], upgradeLine(s),
-		lockLine(s.Cluster), learnerLine(s), spaceLine(s), SummaryLine(s))
+		lockLine(s.Cluster, inPipe), learnerLine(s, inPipe), spaceLine(s), SummaryLine(s))
 	for _, line := range lines {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
@@ -67,6 +67,8 @@ var authLines = map[joiner.AuthState]string{
 	joiner.AuthDue: "auth should be on, but is still off: run elastic-etcd maintain",
 }
 
+const downgradeEnabled = " (a downgrade is enabled)"
+
 func clusterLine(s joiner.Status) string {
 	c := s.Cluster
 	if !s.Quorum {
@@ -81,7 +83,7 @@ func clusterLine(s joiner.Status) string {
 	}
 	version := c.Version.String()
 	if c.Downgrading {
-		version += " (a downgrade is enabled)"
+		version += downgradeEnabled
 	}
 	return fmt.Sprintf("cluster %s, version %s, leader %s, term %s", c.ID, version, leader, term)
 }
@@ -274,13 +276,16 @@ func countDefects(s joiner.Status) []string {
 	return []string{fmt.Sprintf("the etcd that these members run has %s: see elastic-etcd status --defects", format.Count(n, "known defect", "known defects"))}
 }
 
-func describeDefects(s joiner.Status) (lines []string) {
+func defectsAdvice(s joiner.Status) string {
 	if len(s.Exposures()) == 0 {
-		return []string{"no member is known to have a defect that a patch release of its etcd fixes"}
+		return "no member is known to have a defect that a patch release of its etcd fixes"
 	}
 	minor := joiner.Version{Major: 3, Minor: max(s.Cluster.Version.Minor, etcdbin.Oldest.Minor)}
-	lines = []string{fmt.Sprintf("to fix these defects, install the package %s on all hosts, and run: elastic-etcd upgrade --to=%s",
-		etcdbin.PackageName(minor), minor)}
+	return fmt.Sprintf("to fix these defects, install the package %s on all hosts, and run: elastic-etcd upgrade --to=%s", etcdbin.PackageName(minor), minor)
+}
+
+func describeDefects(s joiner.Status) []string {
+	lines := []string{defectsAdvice(s)}
 	for _, e := range s.Exposures() {
 		lines = append(lines, defectLine(e), "  "+format.HintLabel+e.Defect.Workaround)
 	}
@@ -290,28 +295,34 @@ func describeDefects(s joiner.Status) (lines []string) {
 // defectLine describes one defect of the etcd that members run.
 func defectLine(e joiner.Exposure) string {
 	members := format.Join(e.Members, ", ", func(m joiner.Member) string { return fmt.Sprintf("%q (%s)", m.Name, m.Details.Version) })
-	during := format.Join(e.Defect.During, ", ", func(o joiner.Operation) string { return string(o) })
-	name := e.Defect.Name
+	return fmt.Sprintf("etcd defect %s on %s, during %s: %s", defectName(e), members, affectedOperations(e), e.Defect.Effect)
+}
+
+func defectName(e joiner.Exposure) string {
 	if numbers := e.Defect.Numbers(); numbers != "" {
-		name += " (" + numbers + ")"
+		return e.Defect.Name + " (" + numbers + ")"
 	}
-	return fmt.Sprintf("etcd defect %s on %s, during %s: %s", name, members, during, e.Defect.Effect)
+	return e.Defect.Name
+}
+
+func affectedOperations(e joiner.Exposure) string {
+	return format.Join(e.Defect.During, ", ", func(o joiner.Operation) string { return string(o) })
 }
 
 // pendingJoinLine reports a join that a host began and never completed, or that the cluster is still smaller than the
 // last join intended.
-func pendingJoinLine(c joiner.Cluster) string {
+func pendingJoinLine(c joiner.Cluster, names naming) string {
 	b := c.ActivePendingJoin()
 	if b == nil {
 		return ""
 	}
 	if c.Arrived() {
-		return fmt.Sprintf("the cluster is below its target size of %d, recorded when %q joined: new hosts can join without --cluster-size", b.Size, b.Name)
+		return fmt.Sprintf("the cluster is below its target size of %d, recorded when %s joined: new hosts can join without --cluster-size", b.Size, names.host(b.Name))
 	}
-	return fmt.Sprintf("the join of %q is not complete: the next host that joins completes it", b.Name)
+	return fmt.Sprintf("the join of %s is not complete: the next host that joins completes it", names.host(b.Name))
 }
 
-func lockLine(c joiner.Cluster) string {
+func lockLine(c joiner.Cluster, names naming) string {
 	i := c.Intent
 	holder, held := c.Holder()
 	noOtherLock := i == nil || i.Purpose == joiner.ToStop || i.Left <= 0
@@ -319,28 +330,29 @@ func lockLine(c joiner.Cluster) string {
 	case c.NoIntent != "":
 		return "hosts cannot coordinate membership changes: " + c.NoIntent
 	case held && noOtherLock:
-		return restartLockLine(holder, *c.Hold)
+		return restartLockLine(holder, *c.Hold, names)
 	case i == nil:
-		return pendingJoinLine(c)
+		return pendingJoinLine(c, names)
 	case i.Unclear != "":
 		return "cannot determine whether a host is changing the membership: " + i.Unclear
 	case i.Left <= 0:
 		return ""
 	case i.Purpose == joiner.ToStop:
-		return fmt.Sprintf("%q is allowed to stop its etcd, for example to reboot, and other hosts must wait for %s", i.Name, i.Left.Round())
+		return fmt.Sprintf("%s is allowed to stop its etcd, for example to reboot, and other hosts must wait for %s", names.host(i.Name), i.Left.Round())
 	case i.Purpose == joiner.ToDefragment:
-		return fmt.Sprintf("%q is defragmenting its member, and no host may stop its etcd until that is done", i.Name)
+		return fmt.Sprintf("%s is defragmenting its member, and no host may stop its etcd until that is done", names.host(i.Name))
 	case i.Purpose == joiner.ToCompare:
-		return fmt.Sprintf("%q is comparing the hashes of the members, and no host may stop its etcd until that is done", i.Name)
+		return fmt.Sprintf("%s is comparing the hashes of the members, and no host may stop its etcd until that is done", names.host(i.Name))
 	case i.Replaces != 0:
-		return fmt.Sprintf("%q is changing the membership (%s, replacing member %s), for %s at most", i.Name, i.Purpose, i.Replaces, i.Left.Round())
+		return fmt.Sprintf("%s is changing the membership (%s, replacing member %s), for %s at most",
+			names.host(i.Name), i.Purpose, names.member(c, i.Replaces), i.Left.Round())
 	}
-	return fmt.Sprintf("%q is changing the membership (%s), for %s at most", i.Name, i.Purpose, i.Left.Round())
+	return fmt.Sprintf("%s is changing the membership (%s), for %s at most", names.host(i.Name), i.Purpose, i.Left.Round())
 }
 
-func restartLockLine(holder joiner.Member, lock joiner.Intent) string {
-	line := fmt.Sprintf("%q holds the restart lock: "+
-		"no other host may stop until its etcd has started again, or until you run elastic-etcd hold --release there", holder.Name)
+func restartLockLine(holder joiner.Member, lock joiner.Intent, names naming) string {
+	line := fmt.Sprintf("%s holds the restart lock: "+
+		"no other host may stop until its etcd has started again, or until you run elastic-etcd hold --release there", names.host(holder.Name))
 	if lock.PID != 0 {
 		line += fmt.Sprintf("; if its restart (process %d) was killed, its next run of maintain releases the lock", lock.PID)
 	}
@@ -349,14 +361,14 @@ func restartLockLine(holder joiner.Member, lock joiner.Intent) string {
 
 // learnerLine says how to promote a learner that has caught up. It is empty while a host changes
 // the membership, because that host may be about to promote it.
-func learnerLine(s joiner.Status) string {
+func learnerLine(s joiner.Status, names naming) string {
 	i := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Learner && m.Health.Following })
 	lock := s.Cluster.Intent
 	locked := lock != nil && lock.Left > 0
 	if i < 0 || !s.Quorum || locked {
 		return ""
 	}
-	return fmt.Sprintf("%q is a learner and has caught up: to make it a voter, run elastic-etcd promote on its host", s.Cluster.Members[i].Name)
+	return fmt.Sprintf("%s is a learner and has caught up: to make it a voter, run elastic-etcd promote on its host", names.host(s.Cluster.Members[i].Name))
 }
 
 // upgradeLine describes the progress of an upgrade or a downgrade.
@@ -381,20 +393,33 @@ func upgradeLine(s joiner.Status) string {
 
 // SummaryLine summarizes how many voters are healthy, and how many failures the cluster tolerates.
 func SummaryLine(s joiner.Status) string {
+	if alarms := alarmText(s); alarms != "" {
+		return votersText(s) + "; " + alarms
+	}
+	return votersText(s)
+}
+
+func votersText(s joiner.Status) string {
 	healthy := fmt.Sprintf("%d of %s", s.Healthy, format.Count(s.Voters, "voter", "voters"))
 	if !s.Quorum {
 		return fmt.Sprintf("NO QUORUM: %s answer this host, and %d must agree", healthy, quorumSize(s))
 	}
-	text := healthy + " healthy"
 	if s.Cluster.ProgressUnknown != "" {
-		text = fmt.Sprintf("%s answer this host and have a quorum (the leader's progress is unknown: %s)", healthy, s.Cluster.ProgressUnknown)
+		return fmt.Sprintf("%s answer this host and have a quorum (the leader's progress is unknown: %s): %s", healthy, s.Cluster.ProgressUnknown, toleranceText(s))
 	}
-	text += ": " + toleranceText(s)
-	if alarms := s.Alarms(); len(alarms) > 0 {
-		text += "; ALARM: " + strings.Join(alarms, ", ")
-		if slices.Contains(alarms, joiner.AlarmRecovery) {
-			text += " (writes are still blocked: run the same elastic-etcd recover command again)"
-		}
+	return healthy + " healthy: " + toleranceText(s)
+}
+
+// alarmText names the alarms that a quorum has confirmed.
+func alarmText(s joiner.Status) string {
+	alarms := s.Alarms()
+	if !s.Quorum || len(alarms) == 0 {
+		return ""
+	}
+
+	text := "ALARM: " + strings.Join(alarms, ", ")
+	if slices.Contains(alarms, joiner.AlarmRecovery) {
+		text += " (writes are still blocked: run the same elastic-etcd recover command again)"
 	}
 	return text
 }

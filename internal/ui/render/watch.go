@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -8,40 +9,78 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
-	"github.com/sttts/elastic-etcd/internal/util/environ"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Frame is one screenful of status --watch.
 type Frame struct {
-	head, members, foot []string
-	summary             string
-	exit                int // the exit code that status would have
+	Policy joiner.Policy
+	Status joiner.Status
+	Err    error // what a single run of status would return now
+	Now    time.Time
 }
 
-// FrameOf returns the Frame for a status. statusErr is the error that a single run of status would return now.
-func FrameOf(p joiner.Policy, s joiner.Status, statusErr error, now time.Time) Frame {
-	f := Frame{exit: exit.Code(statusErr)}
-	clock := now.Format(time.TimeOnly)
+// WriteText prints the frame, and an empty line that separates it from the next one.
+func (f Frame) WriteText(w io.Writer) error {
+	_, err := io.WriteString(w, strings.Join(f.lines(), "\n")+"\n\n")
+	return err
+}
+
+func (f Frame) lines() []string {
+	s := f.Status
+	clock := f.Now.Format(time.TimeOnly)
 	if s.Voters == 0 {
-		f.head, f.summary = []string{clock}, format.Printable(fmt.Sprint(statusErr))
-		return f
+		return []string{clock, format.Printable(fmt.Sprint(f.Err))}
 	}
-	f.head = []string{clock + "  " + format.Printable(clusterLine(s)), ""}
-	f.members = memberLines(p, s)
-	f.foot = []string{""}
-	for _, line := range []string{upgradeLine(s), lockLine(s.Cluster)} {
+
+	lines := slices.Concat([]string{clock + "  " + format.Printable(clusterLine(s)), ""}, memberLines(f.Policy, s), []string{""})
+	for _, line := range []string{upgradeLine(s), lockLine(s.Cluster, inPipe), SummaryLine(s)} {
 		if line != "" {
-			f.foot = append(f.foot, format.Printable(line))
+			lines = append(lines, format.Printable(line))
 		}
 	}
-	f.summary = format.Printable(SummaryLine(s))
-	return f
+	return lines
+}
+
+// Draw implements screen.Drawer.
+func (f Frame) Draw(p *screen.Page) {
+	s := f.Status
+	clock := f.Now.Format(time.TimeOnly)
+	if s.Voters == 0 {
+		p.Styled(screen.Bad, fmt.Sprint(f.Err))
+		p.Styled(screen.Faint, "as of "+clock)
+		return
+	}
+
+	drawVerdict(p, s)
+	p.Styled(screen.Faint, clusterCaption(s)+", as of "+clock)
+
+	t := screen.Table{Columns: []screen.Column{{Heading: "NAME"}, {Heading: "ROLE"}, {Heading: "HEALTH"}}}
+	for _, m := range rollout.ByName(s.Cluster.Members) {
+		t.Rows = append(t.Rows, []screen.Cell{nameCell(s, m), {Text: role(s.Cluster, m)}, f.progressCell(m)})
+	}
+	p.Gap()
+	p.Table(t)
+
+	p.Gap()
+	p.Text(upgradeLine(s))
+	p.Text(lockLine(s.Cluster, onScreen))
+}
+
+// progressCell is the health of a member, with a progress bar if it is on its way out of the cluster or into it.
+func (f Frame) progressCell(m joiner.Member) screen.Cell {
+	cell := healthCell(f.Status, m)
+	_, downFor := f.Status.Verdict(f.Policy, m)
+	switch {
+	case downFor > 0:
+		cell.Text = verdictCell(f.Policy, f.Status, m)
+	case m.Learner && !m.Health.Following:
+		cell.Text = cmp.Or(replicationCell(f.Status, m), cell.Text)
+	}
+	return cell
 }
 
 func memberLines(p joiner.Policy, s joiner.Status) []string {
@@ -88,110 +127,4 @@ const barWidth = 10
 func progressBar(part float64) string {
 	full := int(barWidth * min(max(part, 0), 1))
 	return "[" + strings.Repeat("#", full) + strings.Repeat("-", barWidth-full) + "]"
-}
-
-// Screen draws the frames of status --watch. On a terminal, each frame replaces the previous one.
-// Elsewhere they follow each other.
-type Screen struct {
-	out      io.Writer
-	terminal func() (dimensions, bool) // the current size of out, and whether it is a terminal
-	color    bool
-	drawn    int // the number of lines in the last frame
-}
-
-// dimensions is the size of a terminal, in characters. Zero means unknown.
-type dimensions struct{ columns, lines int }
-
-// NewScreen returns a Screen that follows the conventions of NO_COLOR and TERM.
-func NewScreen(out io.Writer, env environ.Vars) *Screen {
-	term := env.Get("TERM")
-	return &Screen{out: out, color: env.Get("NO_COLOR") == "", terminal: func() (dimensions, bool) {
-		now, terminal := TerminalSize(out)
-		return now, terminal && term != "" && term != "dumb"
-	}}
-}
-
-// Draw writes a frame with one call, so that it does not flicker.
-func (s *Screen) Draw(f Frame) error {
-	now, terminal := s.terminal()
-	var b strings.Builder
-	if !terminal {
-		for _, line := range slices.Concat(f.head, f.members, f.foot, []string{f.summary, ""}) {
-			fmt.Fprintln(&b, line)
-		}
-		_, err := io.WriteString(s.out, b.String())
-		return err
-	}
-	lines := append(f.fit(now.lines), f.summary)
-	if s.drawn > 0 {
-		fmt.Fprintf(&b, "\x1b[%dA\r", s.drawn) // up to the first line
-	}
-	for i, line := range lines {
-		line = clip(line, now.columns)
-		if i == len(lines)-1 && s.color {
-			line = colorOf(f.exit) + line + "\x1b[0m"
-		}
-		fmt.Fprintf(&b, "%s\x1b[K\n", line) // clears the rest of the line
-	}
-	b.WriteString("\x1b[J") // clears what is left of a longer frame
-	s.drawn = len(lines)
-	_, err := io.WriteString(s.out, b.String())
-	return err
-}
-
-// TerminalSize returns the size of w, and reports whether w is a terminal.
-func TerminalSize(w io.Writer) (dimensions, bool) {
-	f, isFile := w.(screen.File)
-	if !isFile {
-		return dimensions{}, false
-	}
-	now, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
-	if err != nil {
-		return dimensions{}, false
-	}
-	return dimensions{int(now.Col), int(now.Row)}, true
-}
-
-// fit returns the lines above the summary line. It leaves out members if the terminal is not high enough.
-func (f Frame) fit(height int) []string {
-	room := height - len(f.head) - len(f.foot) - 3 // the summary, the line for members left out, and the cursor
-	members := f.members
-	if height > 0 && len(members) > max(room, 0)+1 {
-		members = append(slices.Clone(members[:max(room, 0)]), fmt.Sprintf("  ... %d more", len(members)-max(room, 0)))
-	}
-	return slices.Concat(f.head, members, f.foot)
-}
-
-// clip cuts a line at the width of the terminal. A longer one would wrap, and Draw would not know
-// how far to move the cursor up.
-func clip(line string, columns int) string {
-	if columns <= 0 {
-		return line
-	}
-	used := 0
-	for i, r := range line {
-		if used += columnsOf(r); used > columns {
-			return line[:i]
-		}
-	}
-	return line
-}
-
-// columnsOf returns an upper bound on the number of columns that a character occupies.
-func columnsOf(r rune) int {
-	if r >= 0x1100 { // wide characters begin here
-		return 2
-	}
-	return 1
-}
-
-// colorOf returns the color of the summary line for an exit status: green, yellow or red.
-func colorOf(code int) string {
-	switch code {
-	case 0:
-		return "\x1b[32m"
-	case exit.CodeFragile:
-		return "\x1b[33m"
-	}
-	return "\x1b[31m"
 }

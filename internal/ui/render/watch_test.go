@@ -1,15 +1,10 @@
 package render
 
 import (
-	"errors"
-	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/docs/page"
-	"github.com/sttts/elastic-etcd/internal/util/environ"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -30,49 +25,12 @@ func replaced() (joiner.Policy, joiner.Status) {
 func TestWatchPlain(t *testing.T) {
 	var b strings.Builder
 	p, s := replaced()
-	scr := NewScreen(&b, environ.Vars{"TERM=xterm"})
 	for range 2 {
-		if err := scr.Draw(FrameOf(p, s, exit.Silently(exit.CodeFragile), noon)); err != nil {
+		if err := (Frame{Policy: p, Status: s, Now: noon}).WriteText(&b); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if want := strings.Repeat(page.Pasted(t, "docs/reference/maintenance.md", "status --watch").Output+"\n", 2); b.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", b.String(), want)
-	}
-}
-
-// TestWatchTerminal: a frame replaces the one before, fits into the terminal, and has a
-// color only in its last line.
-func TestWatchTerminal(t *testing.T) {
-	p, s := replaced()
-	for _, c := range []struct {
-		name    string
-		size    dimensions
-		color   bool
-		lines   int
-		verdict string
-	}{
-		{"large", dimensions{200, 50}, true, 10, "\x1b[33m2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum\x1b[0m"},
-		{"without color", dimensions{200, 50}, false, 10, "2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum"},
-		{"narrow", dimensions{20, 50}, true, 10, "\x1b[33m2 of 3 voters health\x1b[0m"},
-		{"low", dimensions{200, 9}, false, 8, "2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum"},
-		{"of unknown size", dimensions{}, false, 10, "2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum"},
-	} {
-		var b strings.Builder
-		scr := &Screen{out: &b, color: c.color, terminal: func() (dimensions, bool) { return c.size, true }}
-		if err := errors.Join(scr.Draw(FrameOf(p, s, exit.Silently(exit.CodeFragile), noon)), scr.Draw(FrameOf(p, s, exit.Silently(exit.CodeFragile), noon))); err != nil {
-			t.Fatal(err)
-		}
-		first, second, _ := strings.Cut(b.String(), "\x1b[J")
-		if want := fmt.Sprintf("\x1b[%dA\r%s\x1b[J", c.lines, first); second != want {
-			t.Errorf("%s: the second frame is %q, want %q", c.name, second, want)
-		}
-		lines := strings.Split(strings.TrimSuffix(first, "\x1b[K\n"), "\x1b[K\n")
-		if len(lines) != c.lines || lines[len(lines)-1] != c.verdict {
-			t.Errorf("%s: %d lines, want %d: %q", c.name, len(lines), c.lines, lines)
-		}
-		if c.size.columns > 0 && slices.ContainsFunc(lines[:len(lines)-1], func(l string) bool { return len(l) > c.size.columns }) {
-			t.Errorf("%s: too wide: %q", c.name, lines)
-		}
 	}
 }

@@ -162,18 +162,22 @@ func (c *Console) replaceProgress(lines []string) {
 		return
 	}
 
+	fmt.Fprint(c.out, overwriting(c.drawn, lines))
+	c.drawn = len(lines)
+}
+
+// overwriting returns the output that replaces a number of lines above the cursor.
+func overwriting(drawn int, lines []string) string {
 	var frame strings.Builder
-	if c.drawn > 0 {
-		fmt.Fprintf(&frame, cursorUp, c.drawn)
+	if drawn > 0 {
+		fmt.Fprintf(&frame, cursorUp, drawn)
 	}
 	frame.WriteByte('\r')
 	for _, line := range lines {
 		frame.WriteString(line + eraseRestOfLine + "\n")
 	}
 	frame.WriteString(eraseBelow)
-
-	c.drawn = len(lines)
-	fmt.Fprint(c.out, frame.String())
+	return frame.String()
 }
 
 const (

@@ -1,0 +1,241 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// StatusScreen is the status as a terminal shows it.
+type StatusScreen struct {
+	Status  joiner.Status
+	Extras  StatusExtras
+	Defects bool // describe each known defect
+	Now     time.Time
+}
+
+// Draw shows the verdict, the members and the facts, and then whatever needs attention or is in progress.
+func (v StatusScreen) Draw(p *screen.Page) {
+	s := v.Status
+	drawVerdict(p, s)
+	for _, e := range v.Extras.Elections {
+		p.Styled(screen.Bad, fmt.Sprintf("Patroni %s has no leader: see below", e.Cluster.Dir))
+	}
+	p.Styled(screen.Faint, clusterCaption(s))
+
+	p.Gap()
+	p.Table(memberTable(s))
+	p.Gap()
+	p.Facts(backupFact(v.Extras.Backup, v.Now), windowFact(v.Extras.Backup, v.Now), certificatesFact(s, v.Now), defectsFact(s, v.Defects))
+
+	drawNotes(p, s)
+	drawStatusWarnings(p, s)
+	drawRestarts(p, s)
+	drawNoSpace(p, s)
+	if v.Defects {
+		drawDefects(p, s)
+	}
+
+	drawRollout(p, v.Extras.Rollout, s.Cluster)
+	v.Extras.drawRotation(p, s.Cluster)
+	for _, e := range v.Extras.Elections {
+		drawElection(p, e)
+	}
+}
+
+func drawVerdict(p *screen.Page, s joiner.Status) {
+	p.Styled(screen.Bad, alarmText(s))
+
+	isDegraded := s.Healthy < s.Voters
+	hasBareQuorum := s.Healthy == quorumSize(s) && s.Cluster.ProgressUnknown == ""
+	switch {
+	case s.Tolerance < 0:
+		p.Styled(screen.Bad, votersText(s))
+	case isDegraded && hasBareQuorum: // the most common trouble, in words that fit on one line
+		p.Styled(screen.Caution, fmt.Sprintf("%d of %d voters healthy: if another one fails, the quorum is lost", s.Healthy, s.Voters))
+	case isDegraded || s.Tolerance == 0:
+		p.Styled(screen.Caution, votersText(s))
+	default:
+		p.Styled(screen.Good, votersText(s))
+	}
+}
+
+func clusterCaption(s joiner.Status) string {
+	if !s.Quorum {
+		return clusterLine(s)
+	}
+
+	version := s.Cluster.Version.String()
+	if running := runningReleases(s.Cluster); len(running) == 1 {
+		version = running[0]
+	}
+	if s.Cluster.Downgrading {
+		version += downgradeEnabled
+	}
+	return fmt.Sprintf("cluster %s, etcd %s", s.Cluster.ID, version)
+}
+
+func backupFact(b catalog.Backup, now time.Time) screen.Fact {
+	fact := screen.Fact{Name: "Backup"}
+	switch {
+	case b.Kind == "":
+	case b.Newest.IsZero():
+		fact.Value = BackupText(b, now)
+		fact.Style = screen.Caution
+	case b.IsOverdue(now):
+		fact.Value = "OVERDUE, " + BackupText(b, now)
+		fact.Style = screen.Bad
+	default:
+		fact.Value = fmt.Sprintf("%s old, %s", RoughAge(now.Sub(b.Newest)), backupWhere(b))
+		if b.Reported && b.Kind == catalog.ToBucket {
+			fact.Value += asReported
+		}
+	}
+	return fact
+}
+
+// windowFact prints times as --at reads them.
+func windowFact(b catalog.Backup, now time.Time) screen.Fact {
+	w := b.Window
+	fact := screen.Fact{Name: "Restorable"}
+	switch {
+	case !w.Until.IsZero():
+		fact.Value = fmt.Sprintf("from %s to %s", w.From.In(now.Location()).Format(time.DateTime), zonedTime(w.Until, now)) + windowFlaws(b, now)
+	case b.FrequentOff:
+		fact.Value = "no restore window, " + whyNoWindow
+	case !w.From.IsZero():
+		fact.Value = "since " + zonedTime(w.From, now) + asReported + windowFlaws(b, now)
+	}
+	return fact
+}
+
+// expiresSoon is the validity below which it matters whose certificate it is.
+const expiresSoon = 30 * day
+
+// certificatesFact names each certificate that expires soon, or else the validity of the one that expires first.
+func certificatesFact(s joiner.Status, now time.Time) screen.Fact {
+	var expiries []time.Time
+	var urgent []string
+	add := func(owner string, expiry time.Time) {
+		if expiry.IsZero() {
+			return
+		}
+		expiries = append(expiries, expiry)
+		if expiry.Sub(now) < expiresSoon {
+			urgent = append(urgent, Validity(expiry, now)+" on "+owner)
+		}
+	}
+
+	if !s.CertificateEnds.Equal(s.Own().Details.CertificateEnds) {
+		add("this host", s.CertificateEnds)
+	}
+	for _, m := range rollout.ByName(s.Cluster.Members) {
+		add(onScreen.member(s.Cluster, m.ID), m.Details.CertificateEnds)
+	}
+	if len(expiries) == 0 {
+		return screen.Fact{}
+	}
+
+	first := slices.MinFunc(expiries, time.Time.Compare)
+	fact := screen.Fact{Name: "Certificates", Value: cmp.Or(strings.Join(urgent, ", "), Validity(first, now))}
+	if !first.After(now) {
+		fact.Style = screen.Bad
+	}
+	return fact
+}
+
+func defectsFact(s joiner.Status, areDescribed bool) screen.Fact {
+	n := len(s.Exposures())
+	if n == 0 || areDescribed {
+		return screen.Fact{}
+	}
+	return screen.Fact{Name: "etcd defects", Value: fmt.Sprintf("%d known, see elastic-etcd status --defects", n)}
+}
+
+// drawNotes shows what is unusual about this host or the cluster.
+func drawNotes(p *screen.Page, s joiner.Status) {
+	notes := []string{authLines[s.Auth], upgradeLine(s), lockLine(s.Cluster, onScreen), learnerLine(s, onScreen)}
+
+	p.Gap()
+	if s.Data != joiner.OwnMember { // otherwise the table says "this host"
+		p.Labeled(screen.Caution, "note:", dataLine(s))
+	}
+	if s.Cluster.SizeIgnored != "" {
+		p.Warning(format.Warning{Text: s.Cluster.SizeWarning()})
+	} else {
+		notes = append(notes, sizeLine(s))
+	}
+	for _, note := range notes {
+		p.Labeled(screen.Bold, "note:", note)
+	}
+}
+
+func drawStatusWarnings(p *screen.Page, s joiner.Status) {
+	if s.StaleHosts != nil {
+		p.Gap()
+		p.Warning(format.Warning{Text: StaleHostsText(s), Hint: "for a new host, use:"})
+		p.Command(NewHostLine(s))
+	}
+
+	if s.Token != nil {
+		p.Gap()
+		p.Warning(format.Warning{Text: s.Token.Text, Hint: s.Token.Hint})
+	}
+
+	if warnings := s.PeerWarnings(); len(warnings) > 0 {
+		p.Gap()
+		p.Warning(format.Warning{Text: strings.Join(warnings, "; "), Hint: joiner.OpenPortsHint})
+	}
+}
+
+func drawRestarts(p *screen.Page, s joiner.Status) {
+	due := slices.DeleteFunc(rollout.ByName(s.Cluster.Members), func(m joiner.Member) bool { return len(s.Restarts[m.ID]) == 0 })
+	if len(due) == 0 {
+		return
+	}
+
+	p.Gap()
+	for _, m := range due {
+		p.Labeled(screen.Caution, onScreen.member(s.Cluster, m.ID), "needs a restart: "+strings.Join(s.Restarts[m.ID], "; "))
+	}
+	p.Hint("on each of these hosts (with a secret: on any one, with --all), run:")
+	p.Command(RestartCommand(s))
+}
+
+func drawNoSpace(p *screen.Page, s joiner.Status) {
+	if !isOutOfSpace(s) {
+		return
+	}
+
+	p.Gap()
+	p.Styled(screen.Bad, outOfSpace)
+	p.Hint("discard old revisions:")
+	p.Command("elastic-etcd maintain --nospace")
+	p.Text("or raise the quota:")
+	p.Command(clusterconf.RaiseCommand(s.Cluster.Members))
+}
+
+func drawDefects(p *screen.Page, s joiner.Status) {
+	for _, e := range s.Exposures() {
+		members := format.Join(rollout.ByName(e.Members), ", ", func(m joiner.Member) string { return onScreen.member(s.Cluster, m.ID) })
+		p.Heading("etcd defect " + defectName(e))
+		p.Indent(func() {
+			p.Facts(
+				screen.Fact{Name: "on", Value: members}, screen.Fact{Name: "during", Value: affectedOperations(e)},
+				screen.Fact{Name: "effect", Value: e.Defect.Effect}, screen.Fact{Name: "to do", Value: e.Defect.Workaround},
+			)
+		})
+	}
+
+	p.Gap()
+	p.Text(defectsAdvice(s))
+}

@@ -1,0 +1,92 @@
+package render
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// threeHosts is a healthy cluster whose members are not listed in the order of their names.
+func threeHosts() joiner.Cluster {
+	c := statusCluster()
+	c.Members = nil
+	for _, id := range []joiner.ID{3, 1, 2} {
+		name := fmt.Sprintf("10.0.0.%d", id)
+		c.Members = append(c.Members, joiner.Member{
+			ID: id, Name: name, PeerURLs: []string{"https://" + name + ":2380"}, ClientURLs: []string{"https://" + name + ":2379"}, Version: c.Version,
+			Details: joiner.Details{Version: "3.6.99", DBSize: 33_000, DBQuota: 2 << 30, CertificateEnds: noon.Add(364 * day)},
+			Health:  joiner.Health{Reached: "https://" + name + ":2379", Match: 100, Following: true},
+		})
+	}
+	return c
+}
+
+var statusScenes = map[string]func(*joiner.Cluster, *StatusScreen){
+	"healthy": func(_ *joiner.Cluster, v *StatusScreen) {
+		v.Extras.Backup = catalog.Backup{Kind: catalog.ToBucket, Place: "s3://backups", Newest: noon.Add(-time.Minute)}
+		v.Extras.Backup.Window.From = noon.Add(-day)
+		v.Extras.Backup.Window.Until = noon
+	},
+	"member-down": func(c *joiner.Cluster, _ *StatusScreen) {
+		c.Members[0].Health = joiner.Health{Refused: true, Stalled: second, Match: 90}
+		c.Members[0].Details = joiner.Details{}
+	},
+	"no-quorum": func(c *joiner.Cluster, _ *StatusScreen) {
+		c.Leader = 0
+		c.Members[0].Health = joiner.Health{Refused: true}
+		c.Members[2].Health = joiner.Health{}
+	},
+	"alarm":        func(c *joiner.Cluster, _ *StatusScreen) { c.Members[0].Alarms = []string{joiner.AlarmNoSpace} },
+	"learner":      func(c *joiner.Cluster, _ *StatusScreen) { c.Members[0].Learner = true },
+	"hostile-name": func(c *joiner.Cluster, _ *StatusScreen) { *c = statusCluster() },
+	"neglected": func(c *joiner.Cluster, v *StatusScreen) {
+		c.Members[0].Details.CertificateEnds = noon
+		v.Extras.Backup = catalog.Backup{Kind: catalog.ToBucket, Place: "s3://backups", Newest: noon.Add(-9 * day), FrequentOff: true}
+	},
+	"defects": func(c *joiner.Cluster, v *StatusScreen) {
+		c.Members[0].Details.Version = "3.6.11"
+		v.Defects = true
+	},
+	"rolling": func(_ *joiner.Cluster, v *StatusScreen) {
+		v.Extras.Rollout = &rollout.Progress{
+			Order:   rollout.Order{Title: "upgrade --to=3.7", By: "10.0.0.2", Task: rollout.Task{Verb: rollout.Upgrade, Version: "3.7"}},
+			Reports: map[joiner.ID]rollout.Report{1: {State: rollout.Ready}, 2: {State: rollout.Done}},
+		}
+	},
+	"election": func(_ *joiner.Cluster, v *StatusScreen) {
+		v.Extras.Elections = []patroni.Election{{
+			Cluster: patroni.Cluster{Dir: "/service/pg"}, State: patroni.Settling, Reason: "the positions are still changing",
+			Nodes: []patroni.Contender{{Name: "pg1", State: "running", Timeline: 2, Position: 1 << 26}, {Name: "pg2", State: "missing"}},
+		}}
+	},
+}
+
+func TestStatusScreen(t *testing.T) {
+	datadriven.RunTest(t, "testdata/status-screen", func(_ *testing.T, d *datadriven.TestData) string {
+		terminal := screen.Terminal{Width: 80}
+		if d.Cmd == "watch" {
+			policy, s := replaced()
+			return terminal.Render(Frame{Policy: policy, Status: s, Now: noon})
+		}
+
+		c, v := threeHosts(), StatusScreen{Now: noon}
+		statusScenes[d.Cmd](&c, &v)
+
+		o := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskData, ClusterID: c.ID, MemberID: 1}}
+		if c.Leader == 0 {
+			o.Views = []joiner.View{{From: c.From, ClusterID: c.ID, Members: c.Members}}
+		} else {
+			o.Clusters = []joiner.Cluster{c}
+		}
+		v.Status, _ = joiner.StatusOf(joiner.Policy{}, o)
+		return terminal.Render(v)
+	})
+}

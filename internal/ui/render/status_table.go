@@ -1,0 +1,86 @@
+package render
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// memberTable lists the members for a terminal. It has versions and peer URLs only if they add something.
+func memberTable(s joiner.Status) screen.Table {
+	c := s.Cluster
+	hasMixedVersions := len(runningReleases(c)) > 1
+	needsURLs := slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return !isNamedByAddress(m) })
+
+	t := screen.Table{Columns: []screen.Column{
+		{Heading: "NAME"}, {Heading: "ROLE"}, {Heading: "ETCD"}, {Heading: "HEALTH"},
+		{Heading: "DATABASE", IsOptional: true}, {Heading: "PEER URLS", IsOptional: true},
+	}}
+	for _, m := range rollout.ByName(c.Members) {
+		var version, urls screen.Cell
+		if hasMixedVersions {
+			version.Text = versionText(m)
+		}
+		if needsURLs {
+			urls.Text = strings.Join(m.PeerURLs, " ")
+		}
+		t.Rows = append(t.Rows, []screen.Cell{nameCell(s, m), {Text: role(c, m)}, version, healthCell(s, m), databaseCell(m.Details), urls})
+	}
+	return t
+}
+
+// runningReleases returns the distinct releases of etcd that the members report.
+func runningReleases(c joiner.Cluster) (releases []string) {
+	for _, m := range c.Members {
+		if release := m.Details.Version; release != "" && !slices.Contains(releases, release) {
+			releases = append(releases, release)
+		}
+	}
+	return releases
+}
+
+func isNamedByAddress(m joiner.Member) bool {
+	return slices.ContainsFunc(m.PeerURLs, func(raw string) bool {
+		u, err := url.Parse(raw)
+		return err == nil && u.Hostname() == m.Name
+	})
+}
+
+func nameCell(s joiner.Status, m joiner.Member) screen.Cell {
+	name := onScreen.member(s.Cluster, m.ID)
+	if m.ID == s.Self {
+		name += " (this host)"
+	}
+	return screen.Cell{Text: name}
+}
+
+func healthCell(s joiner.Status, m joiner.Member) screen.Cell {
+	unapplied, _ := m.Details.Unapplied()
+	answers := m.Health.Reached != ""
+	isCaughtUp := s.Quorum && s.Takes(m) && unapplied < manyUnapplied
+
+	switch {
+	case answers && isCaughtUp && len(m.Alarms) == 0:
+		return screen.Cell{Text: "ok", Style: screen.Good}
+	case answers && isCaughtUp:
+		return screen.Cell{Text: "alarm " + strings.Join(m.Alarms, ", "), Style: screen.Bad}
+	case answers || isCaughtUp || m.Learner:
+		return screen.Cell{Text: Condition(s, m), Style: screen.Caution}
+	}
+	return screen.Cell{Text: Condition(s, m), Style: screen.Bad}
+}
+
+func databaseCell(d joiner.Details) screen.Cell {
+	switch {
+	case d.DBSize == 0:
+		return screen.Cell{}
+	case d.DBQuota <= 0:
+		return screen.Cell{Text: format.Bytes(d.DBSize)}
+	}
+	return screen.Cell{Text: format.Bytes(d.DBSize) + " of " + format.Bytes(d.DBQuota)}
+}
