@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -14,8 +15,8 @@ import (
 // alwaysLogging lists the commands that boot scripts and services run. Their log is their output, also at a terminal.
 var alwaysLogging = []string{"", "apply", "discovery serve", "fleetlock", "generator", "promote", "refuse"}
 
-// printingData lists the commands whose output a script may capture under ssh -t, where both streams are one. They show no
-// sign of life.
+// printingData lists the commands whose output a script may capture under ssh -t, where both streams are one. They then print
+// no control sequence.
 var printingData = []string{
 	"client env", "completion", "discovery new", "endpoints", "metrics", "recover collect", "secret ca", "secret new", "snapshot get", "version",
 }
@@ -35,20 +36,33 @@ func (term *terminal) openConsole(c *cli.Command) {
 		return
 	}
 
+	showsData := slices.Contains(printingData, pathOf(c)) && screen.IsTerminal(term.Out)
+	if showsData {
+		term.Env = slices.Concat(environ.Vars{"NO_COLOR=1"}, term.Env)
+	}
 	term.console = screen.Open(term.stderr, term.Env)
 	if term.console == nil {
 		return
 	}
 	term.stderr = term.console
 
-	stdout, isFile := term.Out.(screen.File)
-	if !isFile || !screen.IsTerminal(stdout) { // a pager may be drawing on the same terminal
-		return
+	if stdout, isFile := term.Out.(screen.File); isFile {
+		term.Out = term.console.Share(stdout)
 	}
-	term.Out = term.console.Share(stdout)
-	if !slices.Contains(printingData, pathOf(c)) {
+
+	if showsData {
+		term.console.Suspend()
+	} else if screen.IsTerminal(term.Out) {
 		term.console.FillSilence()
 	}
+}
+
+// helpWidth returns the number of columns for a help page.
+func (term *terminal) helpWidth() int {
+	if t, isTerminal := term.Terminal(); isTerminal {
+		return t.Width
+	}
+	return help.Width
 }
 
 // shownFailure is the error with which a command exits.

@@ -21,10 +21,19 @@ func (term *terminal) isInteractive() bool {
 // askYesNo asks a yes-or-no question on the terminal. A signal, or any answer other than yes, means
 // no.
 func (term *terminal) askYesNo(ctx context.Context, question string) bool {
-	fmt.Fprint(term.stderr, question)
-	line, _ := exit.RunInterruptibly(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
-	term.console.Answered()
+	readLine := func() string {
+		line, _ := exit.RunInterruptibly(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
+		return line
+	}
 
+	if term.console != nil {
+		return isYes(term.console.Ask(question, readLine))
+	}
+	fmt.Fprint(term.stderr, question)
+	return isYes(readLine())
+}
+
+func isYes(line string) bool {
 	answer := strings.ToLower(strings.TrimSpace(line))
 	return answer == "y" || answer == "yes"
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/tty"
 )
 
 // File is a secret file, as the commands secret ca, secret prefer and secret drop use it.
@@ -86,7 +87,7 @@ func (f File) Rewrite(edit func(all secret.CAs, id string) (secret.CAs, error), 
 // PrepareOutput makes the output of secret new private if it is a regular file. It returns the line break that must
 // precede the secret there, if any.
 func PrepareOutput(out io.Writer) (separator string) {
-	f, isFile := out.(*os.File)
+	f, isFile := tty.Unwrap(out).(*os.File)
 	if !isFile {
 		return ""
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/tty"
 )
 
 // SecretPath is where a host keeps its copy of the secret.
@@ -29,6 +30,9 @@ func ReadSecretOnce(path string) (secret.CAs, error) {
 		defer f.Close()
 		in, name = f, path
 	}
+
+	giveBack := tty.Borrow() // the operator may paste the secret, or answer the program that prints it
+	defer giveBack()
 	text, err := io.ReadAll(io.LimitReader(in, maxSecretInput+1))
 	if err != nil {
 		return nil, err

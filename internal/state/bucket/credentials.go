@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/ssocreds"
 	"golang.org/x/sys/unix"
 
@@ -24,6 +25,7 @@ import (
 	"github.com/sttts/elastic-etcd/certfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/tty"
 )
 
 // DefaultCredentialsFile has the keys of a host, in the format of ~/.aws/credentials. They are kept apart from the other
@@ -251,9 +253,21 @@ func askForMFACode() (code string, err error) {
 	if err != nil {
 		return "", fmt.Errorf("mfa_serial needs a terminal: %w", err)
 	}
+	giveBack := tty.Borrow()
+	defer giveBack()
+
 	fmt.Fprint(terminal, "MFA code for AWS: ")
 	_, err = fmt.Fscanln(terminal, &code)
 	return code, err
+}
+
+// retrieveKeys leaves the terminal to a credential_process, which may ask a question.
+func retrieveKeys(ctx context.Context, provider aws.CredentialsProvider) (aws.Credentials, error) {
+	if aws.IsCredentialsProvider(provider, (*processcreds.Provider)(nil)) {
+		giveBack := tty.Borrow()
+		defer giveBack()
+	}
+	return provider.Retrieve(ctx)
 }
 
 // explainNoKeys says why a provider has returned no keys.

@@ -61,7 +61,7 @@ func (c Config) LogInEarly(at Location, validFor time.Duration) bool {
 		return false
 	}
 	provider := client.Options().Credentials
-	keys, err := provider.Retrieve(ctx)
+	keys, err := retrieveKeys(ctx, provider)
 	lasts := err == nil && (!keys.CanExpire || time.Until(keys.Expires) > validFor)
 	if lasts {
 		provider = credentials.StaticCredentialsProvider{Value: keys}

@@ -68,7 +68,7 @@ func (s *session) login(ctx context.Context) (*s3.Client, error) {
 		return nil, err
 	}
 	provider := client.Options().Credentials
-	_, err = provider.Retrieve(ctx)
+	_, err = retrieveKeys(ctx, provider)
 	switch {
 	case err == nil:
 		return client, nil

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/tty"
 )
 
 // programTimeout is the time limit of Run.
@@ -49,8 +50,12 @@ func Trusted(flag, program string) (string, error) {
 func Run(ctx context.Context, program, argument string, env environ.Vars, log io.Writer) error {
 	ctx, stop := context.WithTimeoutCause(ctx, programTimeout, fmt.Errorf("it did not finish within %s", programTimeout))
 	defer stop()
+	giveBack := tty.Borrow()
+	defer giveBack()
+
 	cmd := exec.CommandContext(ctx, program, argument)
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout = tty.Unwrap(log) // with a pipe instead of the file, a program would fail if it left a child running
+	cmd.Stderr = cmd.Stdout
 	cmd.Env = env.WithoutEtcdSettings()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // kills its children, too

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/tty"
 )
 
 // Format is a value of -o.
@@ -158,7 +159,7 @@ func (p Printer) writeDurably(text []byte) error {
 		return err
 	}
 	_, err := p.Out.Write(text)
-	f, isFile := p.Out.(*os.File)
+	f, isFile := tty.Unwrap(p.Out).(*os.File)
 	if err != nil || !isFile {
 		return err
 	}
@@ -174,7 +175,7 @@ var errClosed = fmt.Errorf("standard output is closed: %w", syscall.EPIPE)
 
 // CheckReader returns an error if nothing reads standard output.
 func (p Printer) CheckReader() error {
-	f, isFile := p.Out.(*os.File)
+	f, isFile := tty.Unwrap(p.Out).(*os.File)
 	if !isFile {
 		return nil
 	}

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/tty"
 )
 
 // frameInterval is how often the progress is redrawn.
@@ -21,11 +23,12 @@ type Console struct {
 	env  environ.Vars
 	stop chan struct{}
 
-	mu        sync.Mutex // protects the fields below, and orders the writes
-	progress  progress
-	drawn     int  // the number of lines that the progress occupies
-	isMidLine bool // the cursor is behind a question, for example
-	isClosed  bool
+	mu          sync.Mutex // protects the fields below, and orders the writes
+	progress    progress
+	frame       frame
+	suspensions int  // no progress is drawn while there are any
+	isMidLine   bool // the cursor is behind a question, for example
+	isClosed    bool
 }
 
 // Open returns the Console for w, or nil if w should get the same text as a pipe. The caller must call Close.
@@ -34,8 +37,9 @@ func Open(w io.Writer, env environ.Vars) *Console {
 		return nil
 	}
 
-	c := &Console{out: w.(File), env: env, stop: make(chan struct{})}
+	c := &Console{out: w.(File), env: env, stop: make(chan struct{}), frame: frame{out: w.(File)}}
 	c.progress.since = time.Now()
+	tty.Register(c)
 	go c.animate()
 	return c
 }
@@ -49,21 +53,44 @@ func (c *Console) Terminal() Terminal {
 // Fd implements File.
 func (c *Console) Fd() uintptr { return c.out.Fd() }
 
+// Unwrap returns the terminal's file, see tty.Unwrap.
+func (c *Console) Unwrap() io.Writer { return c.out }
+
 // Write prints text as it is. That ends the current activity.
 func (c *Console) Write(text []byte) (int, error) { return c.writeTo(c.out, text) }
 
 // FillSilence shows a sign of life whenever the command has printed nothing for a second. Standard output must be shared.
 func (c *Console) FillSilence() { c.update(func() { c.progress.fillsSilence = true }) }
 
-// Share returns a stream that writes to f, which is on the same terminal, without disturbing the progress.
-func (c *Console) Share(f File) File { return shared{f, c} }
+// Suspend implements tty.Display.
+func (c *Console) Suspend() (resume func()) {
+	c.update(func() {
+		c.frame.replace(nil)
+		c.suspensions++
+	})
+	return func() { c.update(func() { c.suspensions-- }) }
+}
+
+// Share returns a stream that writes to f, so that the progress does not overwrite the text. If f is not the terminal, the
+// first write ends the progress, because a reader such as tee may print the text at any time.
+func (c *Console) Share(f File) File { return shared{f, c, IsTerminal(f)} }
 
 type shared struct {
 	File
-	console *Console
+	console    *Console
+	isTerminal bool
 }
 
-func (s shared) Write(text []byte) (int, error) { return s.console.writeTo(s.File, text) }
+func (s shared) Unwrap() io.Writer { return s.File }
+
+func (s shared) Write(text []byte) (int, error) {
+	if s.isTerminal {
+		return s.console.writeTo(s.File, text)
+	}
+
+	s.console.Suspend()
+	return s.File.Write(text)
+}
 
 // Print prints what draw puts on a page.
 func (c *Console) Print(draw DrawFunc) {
@@ -76,17 +103,31 @@ func (c *Console) Print(draw DrawFunc) {
 func (c *Console) SetActivity(text string) { c.update(func() { c.progress.activity = text }) }
 
 // SetHosts shows a row for each host, in place of the former rows.
-func (c *Console) SetHosts(rows []HostRow) { c.update(func() { c.progress.hosts = rows }) }
+func (c *Console) SetHosts(rows []HostRow) {
+	c.update(func() { c.progress.hosts = slices.Clone(rows) })
+}
 
 // KeepHosts prints the current rows for good.
 func (c *Console) KeepHosts() { c.update(c.keepHosts) }
 
-// Answered resumes the progress after the operator has ended the line of a question.
-func (c *Console) Answered() {
+// Ask prints a question, and returns the line that readLine gets from the terminal.
+func (c *Console) Ask(question string, readLine func() string) string {
+	t := c.Terminal()
+	t.Width -= len(" yes")
+	wrapped := t.Render(DrawFunc(func(p *Page) { p.Text(question) }))
+
+	wasTypedAhead := unreadInput(c.out) > 0
+	fmt.Fprint(c, strings.TrimSuffix(wrapped, "\n")+" ")
+	line := readLine()
+	if wasTypedAhead || !strings.HasSuffix(line, "\n") {
+		fmt.Fprintln(c) // no echo of Enter has ended the line
+	}
+
 	c.update(func() {
 		c.isMidLine = false
 		c.progress.since = time.Now()
 	})
+	return line
 }
 
 // Close ends the progress. The rows of the hosts stay, because they say how far an interrupted command got.
@@ -111,7 +152,7 @@ func (c *Console) update(change func()) {
 }
 
 func (c *Console) keepHosts() {
-	c.replaceProgress(nil)
+	c.frame.replace(nil)
 	fmt.Fprint(c.out, c.Terminal().Render(DrawFunc(c.progress.drawHosts)))
 	c.progress.hosts = nil
 }
@@ -124,7 +165,7 @@ func (c *Console) writeTo(f File, text []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	c.replaceProgress(nil)
+	c.frame.replace(nil)
 	c.isMidLine = !bytes.HasSuffix(text, []byte("\n"))
 	c.progress.activity = ""
 	c.progress.since = time.Now()
@@ -146,42 +187,7 @@ func (c *Console) animate() {
 }
 
 func (c *Console) drawFrame() {
-	if isInBackground(c.out) {
-		c.drawn = 0 // the shell has moved the cursor
-		return
-	}
-	if !c.isMidLine {
-		c.replaceProgress(c.progress.lines(c.Terminal(), time.Now()))
+	if !c.isMidLine && c.suspensions == 0 {
+		c.frame.replace(c.progress.lines(c.Terminal(), time.Now()))
 	}
 }
-
-// replaceProgress overwrites the last frame with one write, so that it does not flicker. It leaves the cursor below the
-// frame, where an echoed ^C does no harm.
-func (c *Console) replaceProgress(lines []string) {
-	if c.drawn == 0 && len(lines) == 0 {
-		return
-	}
-
-	fmt.Fprint(c.out, overwriting(c.drawn, lines))
-	c.drawn = len(lines)
-}
-
-// overwriting returns the output that replaces a number of lines above the cursor.
-func overwriting(drawn int, lines []string) string {
-	var frame strings.Builder
-	if drawn > 0 {
-		fmt.Fprintf(&frame, cursorUp, drawn)
-	}
-	frame.WriteByte('\r')
-	for _, line := range lines {
-		frame.WriteString(line + eraseRestOfLine + "\n")
-	}
-	frame.WriteString(eraseBelow)
-	return frame.String()
-}
-
-const (
-	cursorUp        = "\x1b[%dA"
-	eraseRestOfLine = "\x1b[K"
-	eraseBelow      = "\x1b[J"
-)

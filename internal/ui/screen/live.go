@@ -10,9 +10,8 @@ import (
 
 // Live shows one page after the other in the same place, as watch(1) does. The last one stays on the screen.
 type Live struct {
-	out   File
+	frame frame
 	env   environ.Vars
-	drawn int // the number of lines of the last page
 }
 
 // OpenLive returns nil if w should get the same text as a pipe.
@@ -20,17 +19,13 @@ func OpenLive(w io.Writer, env environ.Vars) *Live {
 	if _, isTerminal := Detect(w, env); !isTerminal {
 		return nil
 	}
-	return &Live{out: w.(File), env: env}
+	return &Live{frame: frame{out: w.(File)}, env: env}
 }
 
 // Show replaces the previous page.
 func (l *Live) Show(d Drawer) error {
-	terminal, _ := Detect(l.out, l.env)
-	lines := terminal.screenful(d)
-
-	_, err := io.WriteString(l.out, overwriting(l.drawn, lines))
-	l.drawn = len(lines)
-	return err
+	terminal, _ := Detect(l.frame.out, l.env)
+	return l.frame.overwrite(terminal.screenful(d))
 }
 
 // screenful returns as much of a page as fits, because the cursor could not return over a line that has wrapped or

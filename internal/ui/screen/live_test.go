@@ -28,7 +28,7 @@ func TestLiveReplacesThePreviousPage(t *testing.T) {
 	}
 	defer out.Close()
 
-	live := Live{out: out}
+	live := Live{frame: frame{out: out}}
 	for _, text := range []string{"a\nb", "c"} {
 		if err := live.Show(DrawFunc(func(p *Page) { p.Verbatim(text) })); err != nil {
 			t.Fatal(err)

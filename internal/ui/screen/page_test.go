@@ -28,6 +28,13 @@ func TestText(t *testing.T) {
 		{"command in a clause", "run elastic-etcd evict n2; or wait", []string{"run", "  elastic-etcd evict n2", "or wait"}},
 		{"command in a sentence", "run elastic-etcd leave on its host", []string{"run", "elastic-etcd leave", "on its host"}},
 		{"quoted argument", "run: etcdctl get 'a;  b, on c'", []string{"run:", "  etcdctl get 'a;  b, on c'"}},
+		{"spaces in a name", `"a  b" is down`, []string{`"a  b" is down`}},
+		{"two commands", "run: rm x; rm y", []string{"run:", "  rm x", "  rm y"}},
+		{"short name", "run: elastic-etcd evict a", []string{"run:", "  elastic-etcd evict a"}},
+		{"cause behind a command", "run rm x: access denied", []string{"run rm x: access", "denied"}},
+		{"owner with a colon", "run: chown etcd: /var/lib/etcd", []string{"run:", "  chown etcd: /var/lib/etcd"}},
+		{"rule of a firewall", "run: ufw allow from ::1 to any", []string{"run:", "  ufw allow from ::1 to any"}},
+		{"apostrophe", "rm hit etcd's log and its data", []string{"rm hit etcd's log", "and its data"}},
 		{"name like a command", `"x: rm y; z" is down`, []string{`"x: rm y; z" is down`}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

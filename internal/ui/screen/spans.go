@@ -3,6 +3,7 @@ package screen
 import (
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // A line must not end inside a command, because the first half would run when it is pasted. A result passes its commands
@@ -10,39 +11,35 @@ import (
 // by its spelling, as a mail client does for a URL. That affects only where lines end.
 
 // programs are the words with which a command begins.
-var programs = []string{
-	"apt", "apt-get", "apt-mark", "chmod", "chown", "cp", "curl", "dnf", "echo", "elastic-etcd", "etcdctl", "etcdutl", "eval", "firewall-cmd",
-	"iptables", "journalctl", "ln", "mkdir", "mv", "nft", "openssl", "patronictl", "restorecon", "rm", "runuser", "scp", "sed", "semanage",
-	"ss", "ssh", "sudo", "systemctl", "timedatectl", "ufw",
-}
+const programs = " age-keygen apt apt-get apt-mark aws chcon chmod chown cp curl dnf echo elastic-etcd etcdctl etcdutl eval firewall-cmd fuser" +
+	" iptables journalctl ln mkdir mv nft openssl patronictl restorecon rm runuser scp sed semanage ss ssh sudo systemctl timedatectl ufw "
 
-// proseWords are the words with which a sentence goes on after a command.
-var proseWords = []string{
-	"a", "after", "again", "and", "as", "at", "before", "can", "cannot", "does", "first", "for", "from", "has", "here", "if", "in", "instead",
-	"is", "it", "lists", "names", "of", "on", "once", "or", "prints", "says", "shows", "that", "the", "there", "to", "was", "when", "which",
-	"will", "with", "without", "would",
-}
+// proseWords are the words with which a sentence goes on after a command, or after the name of a program.
+const proseWords = " after again and are as at because before but can cannot command decides did does every exited fails first for from had has" +
+	" here if in instead is it keeps lists names needs never of on once or printed prints reads reports runs says shows supplies takes that the" +
+	" there to transferred until was when which will with without would writes wrote yet "
+
+func isAmong(words, word string) bool { return strings.Contains(words, " "+word+" ") }
 
 // spansOf splits a text at the spaces at which a line may end.
 func spansOf(text string) (spans []span) {
 	words := strings.Split(strings.TrimSpace(text), " ")
-	previous := ""
+	isAnnounced := false
 	isQuoted := false // such as a member's name, which must not pose as a command
 
 	for len(words) > 0 {
 		s, length := span{text: words[0]}, 1
-		if !isQuoted && slices.Contains(programs, strings.TrimPrefix(words[0], "(")) {
-			isAnnounced := strings.HasSuffix(previous, ":") || strings.EqualFold(previous, "run")
+		if !isQuoted && isAmong(programs, strings.TrimPrefix(words[0], "(")) {
 			s, length = commandAt(words, isAnnounced)
 		}
 
-		if s.text != "" {
+		if s.text != "" || isQuoted {
 			spans = append(spans, s)
 		}
 		if quotes := strings.Count(s.text, `"`) - strings.Count(s.text, `\"`); quotes%2 == 1 {
 			isQuoted = !isQuoted
 		}
-		previous = words[length-1]
+		isAnnounced = s.isCommand || strings.HasSuffix(s.text, ":") || strings.EqualFold(s.text, "run")
 		words = words[length:]
 	}
 	return spans
@@ -57,18 +54,17 @@ func commandAt(words []string, isAnnounced bool) (s span, length int) {
 		if hasOpenQuote(soFar) {
 			continue
 		}
-		if withoutPunctuation(soFar) != soFar {
+		if withoutPunctuation(soFar) != soFar || closesAside(soFar) {
 			break
 		}
-		if next := words[length]; slices.Contains(proseWords, withoutPunctuation(next)) || strings.HasPrefix(next, "(") {
+		if resumesSentence(words[:length], words[length]) {
 			endsClause = false
 			break
 		}
 	}
 
 	text := strings.Join(words[:length], " ")
-	closesAside := strings.Count(text, ")") > strings.Count(text, "(")
-	standsAlone := isAnnounced && endsClause && !closesAside
+	standsAlone := isAnnounced && endsClause && !closesAside(text) && length > 1
 	if !standsAlone {
 		return span{text: text}, length
 	}
@@ -77,6 +73,17 @@ func commandAt(words []string, isAnnounced bool) (s span, length int) {
 	}
 	return span{text: text, isCommand: true}, length
 }
+
+// resumesSentence reports whether the next word is no part of the command.
+func resumesSentence(command []string, next string) bool {
+	beginsCause := strings.HasSuffix(command[len(command)-1], ":") && !slices.Contains(command, "chown") // chown etcd: DIR
+	isRule := slices.Contains(command, "ufw") && isAmong(" from to ", next)
+	isProse := isAmong(proseWords, strings.TrimRight(next, ".,;:)")) && !isRule
+	return beginsCause || isProse || strings.HasPrefix(next, "(")
+}
+
+// closesAside reports whether a command is followed by a parenthesis that is not its own.
+func closesAside(text string) bool { return strings.Count(text, ")") > strings.Count(text[1:], "(") }
 
 func withoutPunctuation(text string) string {
 	isArgument := strings.HasSuffix(text, " .") || strings.HasSuffix(text, "..")
@@ -88,7 +95,7 @@ func withoutPunctuation(text string) string {
 
 // hasOpenQuote reports whether a shell would wait for the end of a quotation.
 func hasOpenQuote(command string) bool {
-	var quote rune
+	var quote, previous rune
 	isEscaped := false
 	for _, r := range command {
 		switch {
@@ -98,9 +105,10 @@ func hasOpenQuote(command string) bool {
 			isEscaped = true
 		case r == quote:
 			quote = 0
-		case quote == 0 && strings.ContainsRune(`"'`, r):
+		case quote == 0 && strings.ContainsRune(`"'`, r) && !unicode.IsLetter(previous): // not "etcd's"
 			quote = r
 		}
+		previous = r
 	}
 	return quote != 0
 }

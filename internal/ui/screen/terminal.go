@@ -63,12 +63,6 @@ func windowOf(w io.Writer) (*unix.Winsize, bool) {
 	return window, err == nil
 }
 
-// isInBackground reports whether the shell has given the terminal to another job.
-func isInBackground(f File) bool {
-	group, err := unix.IoctlGetInt(int(f.Fd()), unix.TIOCGPGRP)
-	return err == nil && group != unix.Getpgrp()
-}
-
 // Style is the look of a text, as parameters of the control sequence SGR. It may only repeat what the words say.
 type Style string
 

@@ -1,0 +1,37 @@
+package logging
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/testenv/emulator"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
+)
+
+func TestRolesAtATerminal(t *testing.T) {
+	term := emulator.Open(t)
+	console := screen.Open(term.File, environ.Vars{"TERM=xterm"})
+	defer console.Close()
+	log, err := New(Options{}, console)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	log.WithField("step", "remove").Info("removing n3")
+	logrole.Activity.In(log).Info("waiting for a leader")
+	logrole.Detail.In(log).Info("generation 7")
+	term.Await("removing n3", "* waiting for a leader (*)")
+
+	logrole.Warn(log, format.Warning{Text: "n2 is slow", Hint: "run: elastic-etcd doctor"})
+	log.WithError(errors.New("timeout")).WithField(reasonField, "no-quorum").Error("cannot remove n3")
+	term.Await(
+		"removing n3",
+		"warning: n2 is slow",
+		"what to do: run:",
+		"  elastic-etcd doctor",
+		"error: cannot remove n3: timeout (no-quorum)",
+	)
+}
