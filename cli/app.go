@@ -93,7 +93,7 @@ func (a *app) run(ctx context.Context) int {
 	root := a.root()
 	a.in.args = multiCall(a.in.args)
 	if len(a.in.args) > 1 {
-		a.in.args = slices.Concat(a.in.args[:1], respell(root, a.in.args[1:]))
+		a.in.args = slices.Concat(a.in.args[:1], respell(root, forward(root, a.in.args[1:])))
 	}
 
 	err := root.Run(ctx, a.in.args)
@@ -108,7 +108,7 @@ func (a *app) run(ctx context.Context) int {
 	if !errors.As(err, &failed) {
 		failed = help.UsageError(err, help.CommandNames(blankApp().root())) // it comes from the flag library; see classified
 	}
-	a.reportFailure(failed)
+	a.reportFailure(a.withAdvice(failed))
 
 	if ctx.Err() != nil && failed.Code == exit.CodeUnexpected {
 		return joiner.ExitNotNow // systemd must not treat an interruption by a signal as a failure
@@ -157,7 +157,7 @@ func (a *app) root() *cli.Command {
 		Suggest:     false,
 	}
 	a.term.attach(root)
-	help.InstallAll(root, mainFlags)
+	help.InstallAll(root, mainFlags, a.term.helpWidth())
 	return root
 }
 

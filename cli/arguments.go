@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v3"
@@ -28,6 +29,9 @@ func noArguments(c *cli.Command) error {
 		return nil
 	case len(names) > 1:
 		return help.NoCommand(c, names)
+	case pathOf(c) == "snapshot save": // etcdctl takes a file
+		return exit.Usagef("%s takes no argument, because it names the file itself", c.FullName()).
+			WithHint("to choose the directory, pass --dir instead of " + strconv.Quote(c.Args().First()))
 	}
 	return exit.Usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First())
 }

@@ -30,11 +30,11 @@ const (
 // install gives a command and its subcommands their help pages. The flag library would print all
 // global flags on each page, in lines of any length. It ignores the custom page of a command that
 // has visible subcommands, so install hides them.
-func install(parent string, c *cli.Command, global []cli.Flag) {
+func install(parent string, c *cli.Command, global []cli.Flag, width int) {
 	name := parent + " " + c.Name
-	c.CustomHelpTemplate = lazyPage(c, func(original *cli.Command) string { return page(name, original, global) })
+	c.CustomHelpTemplate = lazyPage(c, width, func(original *cli.Command) string { return page(name, original, global) })
 	for _, sub := range c.Commands {
-		install(name, sub, global)
+		install(name, sub, global, width)
 		sub.Hidden = true
 	}
 }
@@ -42,9 +42,9 @@ func install(parent string, c *cli.Command, global []cli.Flag) {
 // lazyPage returns a help template that lays out the page only when it is printed, because most runs
 // print no help. The page shows a copy of the command, because the flag library later adds flags and
 // commands of its own.
-func lazyPage(c *cli.Command, layOut func(original *cli.Command) string) string {
+func lazyPage(c *cli.Command, width int, layOut func(original *cli.Command) string) string {
 	original := *c
-	c.Metadata = map[string]any{"page": func() string { return layOut(&original) }, argumentsKey: c.Metadata[argumentsKey]}
+	c.Metadata = map[string]any{"page": func() string { return reflow(layOut(&original), width) }, argumentsKey: c.Metadata[argumentsKey]}
 	return "{{call .Metadata.page}}"
 }
 
@@ -279,12 +279,12 @@ const optionsTopic = "options"
 
 // InstallAll gives every command its help page. To keep the main page short, that page shows only the global flags
 // named in mainFlags. The topic "options" lists all of them.
-func InstallAll(root *cli.Command, mainFlags []string) {
+func InstallAll(root *cli.Command, mainFlags []string, width int) {
 	for _, c := range root.Commands {
-		install(root.Name, c, root.Flags)
+		install(root.Name, c, root.Flags, width)
 	}
-	root.CustomRootCommandHelpTemplate = lazyPage(root, func(original *cli.Command) string { return mainPage(original, mainFlags) })
-	root.Commands = append(root.Commands, optionsCommand(root))
+	root.CustomRootCommandHelpTemplate = lazyPage(root, width, func(original *cli.Command) string { return mainPage(original, mainFlags) })
+	root.Commands = append(root.Commands, optionsCommand(root, width))
 }
 
 func mainPage(root *cli.Command, mainFlags []string) string {
@@ -301,12 +301,12 @@ func mainPage(root *cli.Command, mainFlags []string) string {
 
 // optionsCommand returns a command that consists only of a help page, because the flag library has no other way
 // to define a help topic.
-func optionsCommand(root *cli.Command) *cli.Command {
+func optionsCommand(root *cli.Command, width int) *cli.Command {
 	options := cli.Command{Usage: "the flags that describe this host and its cluster", UsageText: root.Name + " [options] [COMMAND [options]]", Flags: root.Flags}
 	c := &cli.Command{
 		Name: optionsTopic, Hidden: true, Writer: root.Writer, OnUsageError: root.OnUsageError,
 		Action: func(ctx context.Context, c *cli.Command) error { return cli.ShowCommandHelp(ctx, c.Root(), c.Name) },
 	}
-	c.CustomHelpTemplate = lazyPage(c, func(*cli.Command) string { return page("global options", &options, nil) })
+	c.CustomHelpTemplate = lazyPage(c, width, func(*cli.Command) string { return page("global options", &options, nil) })
 	return c
 }

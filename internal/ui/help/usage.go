@@ -76,6 +76,12 @@ func OnUsageError(_ context.Context, c *cli.Command, err error, _ bool) error {
 	return &commandError{suggestFlag(c, err), c.FullName()}
 }
 
+// otherNames maps the flags of other tools to ours. -y is not simply accepted, because --yes may also accept an outage.
+var otherNames = map[string]string{
+	"y": "yes", "assume-yes": "yes", "force": "yes", "n": "dry-run", "a": "all", "cluster": "all", "u": "unit",
+	"w": "watch", "W": "watch", "follow": "watch", "write-out": "o", "format": "o", "command-timeout": "timeout",
+}
+
 // suggestFlag adds the flag that was probably meant to an error of the flag library.
 func suggestFlag(c *cli.Command, err error) error {
 	name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -")
@@ -83,6 +89,9 @@ func suggestFlag(c *cli.Command, err error) error {
 		return err
 	}
 	known := slices.DeleteFunc(slices.Clone(flagsOf(c.Root(), c)), func(f cli.Flag) bool { return !f.(cli.VisibleFlag).IsVisible() })
+	if meant := otherNames[name]; slices.Contains(FlagNames(known), meant) {
+		return fmt.Errorf("%w%s", err, ": did you mean "+Dashed(meant)+"?")
+	}
 	return fmt.Errorf("%w%s", err, format.Suggestion("--", strings.TrimLeft(name, "-"), FlagNames(known)))
 }
 
