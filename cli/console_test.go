@@ -93,6 +93,23 @@ func TestPipedOutputBesideATerminal(t *testing.T) {
 	window.Await("warning: slow")
 }
 
+func TestSecretRedirectedAtATerminalIsPrivate(t *testing.T) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "etcd.secret"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+
+	runIsolated(t.Context(), t, []string{"elastic-etcd", "secret", "new"}, []string{"TERM=xterm"}, file, emulator.Open(t).File)
+	info, err := file.Stat()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if info.Mode() != 0o600 {
+		t.Errorf("mode = %o, want 600", info.Mode())
+	}
+}
+
 func TestHookInheritsTheTerminal(t *testing.T) {
 	hook := filepath.Join(t.TempDir(), "hook")
 	if err := os.WriteFile(hook, []byte("test -t 1 && echo copied"), 0o600); err != nil {
