@@ -48,7 +48,7 @@ that join later. A value in a host's own configuration takes precedence. You can
 commands on any machine that has the cluster's secret.
 
 EXAMPLE:
-   elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=8GB`,
+   elastic-etcd config set quota-backend-bytes=8GB`,
 		Action:   needsCommand,
 		Commands: []*cli.Command{configSetCommand(a, cmd), configUnsetCommand(a, cmd), configShowCommand(a, cmd)},
 	}
@@ -67,12 +67,12 @@ to its former settings, and so do those before it. After an interruption, run th
 again. Without a terminal, it needs --yes.
 
 Before it asks, it warns of the risks that doctor would report after the change.
-You can also write a name like its flag, as in quota-backend-bytes=8GB.
+You can also write a name like its variable, as in ETCD_QUOTA_BACKEND_BYTES=8GB.
 
 SETTINGS:
 ` + settingList() + `
 EXAMPLES:
-   elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=8GB
+   elastic-etcd config set quota-backend-bytes=8GB
    elastic-etcd config set election-timeout=2s heartbeat-interval=200ms
 
 ` + configExitStatus,
@@ -91,7 +91,7 @@ a value that a host has inherited from other members, including enable-v2, enabl
 and listen-metrics-urls.
 
 EXAMPLE:
-   elastic-etcd config unset ETCD_LOG_LEVEL
+   elastic-etcd config unset log-level
 
 ` + configExitStatus,
 		Flags:  configChangeFlags(a, cmd),
@@ -102,11 +102,12 @@ EXAMPLE:
 func configShowCommand(a *app, cmd *configCmd) *cli.Command {
 	return help.WithArguments(settingNames(""), &cli.Command{
 		Name:      "show",
+		Aliases:   []string{"get"},
 		Usage:     "show each member's values, their source, and what awaits a restart",
 		UsageText: "elastic-etcd config show [-o text|json] " + help.GlobalOptions + " [NAME...]",
 		Description: `Without names, it shows the settings that the cluster or some host sets. The source of a value is
 the cluster, the host's own configuration, the line that setup has written, or the default.
-The values of other hosts can be a minute old.
+The values of other hosts can be a minute old. config get is another name for this command.
 
 EXAMPLE:
    elastic-etcd config show quota-backend-bytes`,
@@ -126,7 +127,7 @@ func configChangeFlags(a *app, cmd *configCmd) []cli.Flag {
 func settingList() string {
 	var b strings.Builder
 	for _, s := range clusterconf.Settings {
-		fmt.Fprintf(&b, "   %-32s %s\n", s.Name, s.Usage)
+		fmt.Fprintf(&b, "   %-26s %s\n", s.Name.Flag(), s.Usage)
 	}
 	return b.String()
 }

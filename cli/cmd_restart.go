@@ -98,5 +98,5 @@ func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit
 		return err
 	}
 	failed := rolloutexec.RestartAll(ctx, s, h.Reporter.Log, h.Serving(), t, cmd.restart)
-	return cmp.Or(failed, cmd.term.Result("the report", s.End(ctx, failed)))
+	return cmp.Or(failed, cmd.term.Result("the report", rolloutexec.RestartResult{Result: s.End(ctx, failed)}))
 }

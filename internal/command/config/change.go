@@ -17,8 +17,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/confstore"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -153,7 +155,7 @@ func (r *Run) rollOut(ctx context.Context, first rollout.Task) error {
 		return exit.Errorf("the cluster has the new settings, and maintain copies them to each host within a minute; until then, %w", err)
 	}
 	if err := configure.ForgetBackups(ctx, r.store, r.Change); err != nil {
-		return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %w", err)).WithHint("run this command again")
+		return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %w", err)).WithHint("run this command again").Resumable()
 	}
 	return r.verifyAndRepair(ctx)
 }
@@ -208,11 +210,15 @@ func (r *Run) tryAndAsk(ctx context.Context, task rollout.Task) error {
 	if err := r.plan(stored); err != nil {
 		return err
 	}
+
+	if task.NeedsAllMembers() {
+		r.result.triedBy = len(r.session.Status().Cluster.Members)
+	}
 	return r.ask(ctx)
 }
 
 func (r *Run) ask(ctx context.Context) error {
-	return r.Consent(ctx, output.Paragraphs(r.result.Plan.text()), "Change the settings?")
+	return r.Consent(ctx, preview{r.result.Plan}, "Change the settings?")
 }
 
 // rollBack returns the members that have restarted to the cluster's settings, if a host has failed. After an interruption,
@@ -232,7 +238,8 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 		return exit.Errorf("%s, but members that have restarted keep the new values until their next start: %w", unchanged, cause)
 	}
 
-	r.Host.Reporter.Log.Warnf("rolling back, because %s", failure.Message())
+	logrole.Detail.In(r.Host.Reporter.Log).Warnf("rolling back, because %s", failure.Message()) // the error repeats the cause
+	r.console().Print(func(p *screen.Page) { p.Styled(screen.Caution, "Rolling back to the former settings.") })
 	if err := r.session.Run(ctx, taskFor(rollout.ApplySettings, r.before)); err != nil {
 		return exit.Refused(fmt.Errorf("%s; %s, but the rollback is not complete: %v", failure.Message(), unchanged, err)).
 			WithHint("once all members are up, run: elastic-etcd restart --all --if-changed")
@@ -248,7 +255,7 @@ func (r *Run) commit(ctx context.Context) error {
 
 	r.after.Generation++
 	if err := r.writeRecord(ctx); err != nil {
-		return exit.NotNow(fmt.Errorf("the new settings may not have been stored: %w", err)).WithHint("run this command again")
+		return exit.NotNow(fmt.Errorf("the new settings may not have been stored: %w", err)).WithHint("run this command again").Resumable()
 	}
 
 	r.result.Generation = r.after.Generation

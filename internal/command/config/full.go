@@ -41,9 +41,11 @@ func newFullCluster(raise clusterconf.Raise) *FullCluster {
 	return f
 }
 
+const alarmCleared = "The alarm NOSPACE is cleared, and the cluster accepts writes."
+
 func (f FullCluster) writeText(w io.Writer) {
 	if f.Step == clusterconf.RaiseDone {
-		fmt.Fprintln(w, "The alarm NOSPACE is cleared, and the cluster accepts writes.")
+		fmt.Fprintln(w, alarmCleared)
 	}
 }
 
@@ -113,11 +115,11 @@ func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 		return exit.Errorf("nothing was changed: %w", err)
 	}
 
-	r.result.Notes = append(r.result.Notes, "The database is full, so the quota is raised first, and the alarm NOSPACE is then cleared. "+
+	r.result.addNote("The database is full, so the quota is raised first, and the alarm NOSPACE is then cleared. " +
 		"The hosts restart in time slots, for which their clocks must differ by less than 5 seconds.")
 	for _, m := range q.raise.MembersIn(clusterconf.QuotaWaiting) {
 		if obstacle := q.obstacleOf(m); obstacle != "" {
-			r.result.Notes = append(r.result.Notes, obstacle)
+			r.result.addNote(obstacle)
 		}
 	}
 	if r.Options.DryRun {
@@ -146,7 +148,7 @@ func (q *raiser) checkOwnHost(ctx context.Context) error {
 	}
 	if !clusterconf.LeavesRoom(next.Quota, own.Details.DBSize) {
 		lines := slices.DeleteFunc(slices.Clone(q.result.LocalLines), func(l clusterconf.LocalLine) bool { return l.Name != clusterconf.Quota })
-		return exit.Refused(fmt.Errorf("the database would stay full, because %s", format.Join(lines, "; ", describeLine))).
+		return exit.Refused(fmt.Errorf("the database would stay full, because %s", format.Join(lines, "; ", piped.describeLine))).
 			WithHint("remove the quota from these files, run systemctl daemon-reload on their hosts, and then run this command again")
 	}
 

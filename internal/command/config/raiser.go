@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/confstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -73,14 +74,18 @@ func (q *raiser) awaitAllMembers(ctx context.Context) error {
 		if time.Since(began) > returnTimeout {
 			return exit.Errorf("nothing was changed: %w", q.whyWaiting())
 		}
+		q.console().SetActivity("waiting for all members to answer")
 	}
 }
 
 // run retries a failed step until the time is up, because members restart meanwhile.
 func (q *raiser) run(ctx context.Context) error {
+	defer q.console().KeepHosts()
+
 	timeout := q.Host.Settings.Timeout + time.Duration(len(q.raise.Status.Cluster.Members))*timeoutPerMember
 	for began := time.Now(); ; sleep.For(ctx, raiseInterval) {
 		err := q.observe(ctx)
+		q.console().SetHosts(q.result.FullCluster.rows())
 		if err == nil && q.raise.Next() == clusterconf.RaiseDone {
 			return nil
 		}
@@ -90,7 +95,7 @@ func (q *raiser) run(ctx context.Context) error {
 
 		switch {
 		case ctx.Err() != nil:
-			return exit.NotNow(errors.New("interrupted: the cluster may still reject writes")).WithHint("run this command again")
+			return exit.NotNow(errors.New("interrupted: the cluster may still reject writes")).WithHint("run this command again").Resumable()
 		case err == nil:
 		case !exit.Retryable(err):
 			return err
@@ -130,7 +135,7 @@ func (q *raiser) values() clusterconf.Values {
 func (q *raiser) restartOwnMember(ctx context.Context) error {
 	if q.ownRestarts == maxOwnRestarts {
 		return exit.Refused(fmt.Errorf("this host's etcd still has a quota of %s after its restart", format.Bytes(q.raise.Status.Own().Details.DBQuota))).
-			WithHint("remove the quota from the script or the unit that starts etcd, and run this command again")
+			WithHint("remove the quota from the script or the unit that starts etcd, and run this command again").Resumable()
 	}
 
 	next, err := q.Own.PlanQuotaRestart(ctx, q.raise.Status, q.values())
@@ -211,20 +216,20 @@ func requestError(err error) error {
 func (q *raiser) whyWaiting() error {
 	if unknown := q.raise.MembersIn(clusterconf.QuotaUnknown); len(unknown) > 0 {
 		return exit.NotNow(fmt.Errorf("no member may restart, because the etcd of %s is down, or does not report its quota", format.Join(unknown, ", ", rollout.Name))).
-			WithHint("start or evict the members that elastic-etcd status shows as down, and run this command again")
+			WithHint("start or evict the members that elastic-etcd status shows as down, and run this command again").Resumable()
 	}
 	if q.raise.Next() != clusterconf.AwaitHosts {
-		return exit.NotNow(errors.New("the alarm NOSPACE keeps returning")).WithHint("stop the clients that write the most, and run this command again")
+		return exit.NotNow(errors.New("the alarm NOSPACE keeps returning")).WithHint("stop the clients that write the most, and run this command again").Resumable()
 	}
 
 	waiting := q.raise.MembersIn(clusterconf.QuotaWaiting)
 	return exit.NotNow(fmt.Errorf("the new quota is stored, but %s did not restart with it; run this command again once that is fixed", format.Join(waiting, ", ", rollout.Name))).
-		WithHint(cmp.Or(q.obstacleOf(waiting[0]), "to find out why, run there: systemctl status elastic-etcd-maintain.timer elastic-etcd-maintain.service"))
+		WithHint(cmp.Or(q.obstacleOf(waiting[0]), "to find out why, run there: "+maintainStatus))
 }
 
 func (q *raiser) logOnce(text string) {
 	if text != q.logged {
 		q.logged = text
-		q.Host.Reporter.Log.Info(format.Printable(text))
+		logrole.Activity.In(q.Host.Reporter.Log).Info(format.Printable(text))
 	}
 }

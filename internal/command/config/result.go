@@ -33,6 +33,9 @@ type Plan struct {
 	LocalLines []clusterconf.LocalLine `json:"local_lines"`
 	Notes      []string                `json:"notes"`
 	Warnings   []Warning               `json:"warnings"`
+
+	shownNotes []string // Notes, as a terminal spells them
+	triedBy    int      // the number of hosts, once all have tried the change
 }
 
 // Difference is the change of one setting. A null value is not set.
@@ -40,6 +43,8 @@ type Difference struct {
 	Name clusterconf.Name `json:"setting"`
 	From *string          `json:"from"`
 	To   *string          `json:"to"`
+
+	hostsValue string // see commonValue
 }
 
 func (d Difference) isUnchanged() bool {
@@ -51,48 +56,64 @@ func (d Difference) isUnchanged() bool {
 
 func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Status, stored confstore.Contents, releases releases) Plan {
 	members := rollout.ByName(s.Cluster.Members)
-	p := Plan{LocalLines: change.LocalLines(members, stored.Reports), Notes: []string{}}
+	p := Plan{LocalLines: change.LocalLines(members, stored.Reports)}
 	for _, name := range change.Names() {
-		p.Changes = append(p.Changes, Difference{Name: name, From: format.OrNull(before[name]), To: format.OrNull(change[name])})
+		p.Changes = append(p.Changes, Difference{
+			Name:       name,
+			From:       format.OrNull(before[name]),
+			To:         format.OrNull(change[name]),
+			hostsValue: commonValue(name, stored.Reports),
+		})
 	}
 
-	for _, m := range members {
+	p.Notes = piped.notes(change, s, stored, releases)
+	p.shownNotes = shown.notes(change, s, stored, releases)
+	return p
+}
+
+func (p *Plan) addNote(note string) {
+	p.Notes = append(p.Notes, note)
+	p.shownNotes = append(p.shownNotes, note)
+}
+
+func (sp spelling) notes(change clusterconf.Change, s joiner.Status, stored confstore.Contents, releases releases) (notes []string) {
+	for _, m := range rollout.ByName(s.Cluster.Members) {
 		report, hasReported := stored.Reports[m.ID]
 		for _, name := range change.Names() {
 			if slices.Contains(report.Inherited, name) {
-				p.Notes = append(p.Notes, fmt.Sprintf("%s drops the %s that it has inherited.", rollout.Name(m), name))
+				notes = append(notes, fmt.Sprintf("%s drops the %s that it has inherited.", sp.host(m), sp.setting(name)))
 			} else if slices.Contains(clusterconf.Removable, name) {
-				p.Notes = append(p.Notes, fmt.Sprintf("%s has not inherited %s, and keeps any value of its own.", rollout.Name(m), name))
+				notes = append(notes, fmt.Sprintf("%s has not inherited %s, and keeps any value of its own.", sp.host(m), sp.setting(name)))
 			}
 		}
 
 		if !change.ConcernsEtcd() && rollout.IsDown(s, m) {
-			p.Notes = append(p.Notes, fmt.Sprintf("The etcd of %s is down, so that host takes the settings later, without trying them first.", rollout.Name(m)))
+			notes = append(notes, fmt.Sprintf("The etcd of %s is down, so that host takes the settings later, without trying them first.", sp.host(m)))
 		}
 
 		// Such a setting may be that of an earlier config set, which was interrupted.
 		others := slices.DeleteFunc(report.AwaitingRestart(), func(name clusterconf.Name) bool { return slices.Contains(change.Names(), name) })
 		switch {
 		case !hasReported:
-			p.Notes = append(p.Notes, rollout.Name(m)+" "+releases.explain(stored, m.ID)+".")
+			notes = append(notes, sp.host(m)+" "+releases.explain(stored, m.ID)+".")
 		case len(others) > 0 && change.ConcernsEtcd():
 			for _, name := range others {
-				p.Notes = append(p.Notes, fmt.Sprintf("%s runs with another %s, which its restart changes to %s.",
-					rollout.Name(m), name, cmp.Or(display(name, report.Of(name).Value), "the default")))
+				notes = append(notes, fmt.Sprintf("%s runs with another %s, which its restart changes to %s.",
+					sp.host(m), sp.setting(name), cmp.Or(sp.value(name, report.Of(name).Value), "the default")))
 			}
 		}
 	}
 
 	switch {
 	case !change.ConcernsEtcd():
-		p.Notes = append(p.Notes, "No member restarts.")
+		notes = append(notes, "No member restarts.")
 	case s.Voters < 3:
-		p.Notes = append(p.Notes, fmt.Sprintf("Members whose values change are restarted. Clients get no answer meanwhile, "+
+		notes = append(notes, fmt.Sprintf("Members whose values change are restarted. Clients get no answer meanwhile, "+
 			"because a cluster of %d has no quorum while a voter restarts.", s.Voters))
 	default:
-		p.Notes = append(p.Notes, "Members whose values change are restarted, one at a time.")
+		notes = append(notes, "Members whose values change are restarted, one at a time.")
 	}
-	return p
+	return notes
 }
 
 func (p Plan) text() string {
@@ -108,7 +129,7 @@ func (p Plan) text() string {
 
 		for _, l := range p.LocalLines {
 			if l.Name == d.Name {
-				b.WriteString("  " + describeLine(l) + "\n")
+				b.WriteString("  " + piped.describeLine(l) + "\n")
 			}
 		}
 	}
@@ -122,19 +143,18 @@ func describe(name clusterconf.Name, value *string) string {
 	return display(name, *value)
 }
 
-func describeLine(l clusterconf.LocalLine) string {
-	value := format.Printable(strings.TrimSpace("value " + display(l.Name, l.Value)))
+func (sp spelling) describeLine(l clusterconf.LocalLine) string {
+	value := format.Printable(strings.TrimSpace("value " + sp.value(l.Name, l.Value)))
 	if l.Wins {
-		return fmt.Sprintf("host %q keeps its own %s, until you remove it from %s", l.Host, value, format.Printable(l.Place))
+		return fmt.Sprintf("host %s keeps its own %s, until you remove it from %s", sp.name(l.Host, l.Member), value, format.Printable(l.Place))
 	}
-	return fmt.Sprintf("on host %q, this replaces the %s that setup has written to %s", l.Host, value, format.Printable(l.Place))
+	return fmt.Sprintf("on host %s, this replaces the %s that setup has written to %s", sp.name(l.Host, l.Member), value, format.Printable(l.Place))
 }
 
 // WriteText prints the result as text. It repeats the plan only for a dry run, because a real run has shown it before.
 func (r Result) WriteText(w io.Writer) error {
 	var b strings.Builder
-	hasPlan := len(r.Orders) > 0 || (r.FullCluster != nil && r.Complete)
-	if r.DryRun && hasPlan {
+	if r.DryRun && r.hasPlan() {
 		b.WriteString(r.Plan.text() + "\n")
 	}
 
@@ -158,6 +178,8 @@ func (r Result) WriteText(w io.Writer) error {
 	return err
 }
 
+func (r Result) hasPlan() bool { return len(r.Orders) > 0 || (r.FullCluster != nil && r.Complete) }
+
 // writeEffects ends with what is not in effect, because the last line is the one that is read.
 func (r Result) writeEffects(w io.Writer) {
 	if r.Effects.has(clusterconf.Pending) || r.hasSkippedHosts() {
@@ -168,10 +190,10 @@ func (r Result) writeEffects(w io.Writer) {
 
 	for _, l := range r.LocalLines {
 		if l.Wins {
-			fmt.Fprintf(w, "%s: %s\n", l.Name, describeLine(l))
+			fmt.Fprintf(w, "%s: %s\n", l.Name, piped.describeLine(l))
 		}
 	}
-	for _, sentence := range r.Effects.describe(clusterconf.Unconfirmed, clusterconf.Pending, clusterconf.Inherited, clusterconf.Overridden) {
+	for _, sentence := range r.Effects.describe(piped, clusterconf.Unconfirmed, clusterconf.Pending, clusterconf.Inherited, clusterconf.Overridden) {
 		fmt.Fprintln(w, sentence+".")
 	}
 }

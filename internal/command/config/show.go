@@ -21,6 +21,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// The commands that hints name.
+const (
+	restartChanged = "elastic-etcd restart --all --if-changed"
+	maintainStatus = "systemctl status elastic-etcd-maintain.timer elastic-etcd-maintain.service"
+)
+
 // Overview is the output of config show. docs/reference/json.md documents it.
 type Overview struct {
 	Generation uint64             `json:"generation"`
@@ -130,16 +136,15 @@ func (o Overview) WriteText(w io.Writer) error {
 		case m.Report == clusterconf.MemberDown:
 			fmt.Fprintf(&b, "\nthe etcd of host %q is down, and the last report of that host has generation %d\n", m.Name, m.Generation)
 		case m.Report == clusterconf.Stale:
-			fmt.Fprintf(&b, "\nhost %q has not reported since its etcd restarted. If that lasts for more than a minute, run there: "+
-				"systemctl status elastic-etcd-maintain.timer elastic-etcd-maintain.service\n", m.Name)
+			fmt.Fprintf(&b, "\nhost %q has not reported since its etcd restarted. If that lasts for more than a minute, run there: %s\n",
+				m.Name, maintainStatus)
 		case m.Generation < o.Generation:
 			fmt.Fprintf(&b, "\nhost %q still has generation %d, until maintain runs there\n", m.Name, m.Generation)
 		}
 	}
 
-	awaitsRestart := func(m MemberValues) bool { return len(clusterconf.Report{Settings: m.Settings}.AwaitingRestart()) > 0 }
-	if slices.ContainsFunc(o.Members, awaitsRestart) {
-		b.WriteString("\nTo restart the members that await it, run: elastic-etcd restart --all --if-changed\n")
+	if slices.ContainsFunc(o.Members, MemberValues.awaitsRestart) {
+		b.WriteString("\nTo restart the members that await it, run: " + restartChanged + "\n")
 	}
 
 	_, err := io.WriteString(w, b.String())
@@ -149,9 +154,13 @@ func (o Overview) WriteText(w io.Writer) error {
 // row is what the text says about one setting on a host.
 type row struct{ value, source string }
 
-func (m MemberValues) rowOf(name clusterconf.Name) row {
+func (m MemberValues) awaitsRestart() bool {
+	return len(clusterconf.Report{Settings: m.Settings}.AwaitingRestart()) > 0
+}
+
+func (m MemberValues) rowOf(sp spelling, name clusterconf.Name) row {
 	v := m.Settings[name]
-	r := row{value: cmp.Or(display(name, v.Value), "-"), source: strings.TrimSuffix(string(v.Source)+": "+v.Place, ": ")}
+	r := row{value: cmp.Or(sp.value(name, v.Value), "-"), source: strings.TrimSuffix(string(v.Source)+": "+v.Place, ": ")}
 	if v.AwaitsRestart {
 		r.source += ", awaits a restart"
 	}
@@ -161,7 +170,7 @@ func (m MemberValues) rowOf(name clusterconf.Name) row {
 	switch {
 	case isMeasured && running.ContradictsQuota(v.Value):
 		r.source = fmt.Sprintf("the running etcd, but the host has reported %s from %s", r.value, r.source)
-		r.value = display(name, strconv.FormatInt(running.Quota, 10))
+		r.value = sp.value(name, strconv.FormatInt(running.Quota, 10))
 	case isMeasured:
 	case m.Report == clusterconf.Stale || m.Report == clusterconf.MemberDown:
 		r.source += ", may be out of date"
@@ -179,7 +188,7 @@ func (o Overview) writeRows(w io.Writer, name clusterconf.Name) {
 			continue
 		}
 
-		r := m.rowOf(name)
+		r := m.rowOf(piped, name)
 		if hosts[r] == nil {
 			rows = append(rows, r)
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -34,6 +35,7 @@ import (
 //	report            publishes the JSON on the following line for a member
 //	etcd N            changes that member's process: down, restarted, or quota=BYTES
 //	voters N          starts again with a cluster of that size
+//	terminal          prints all further results as a terminal shows them
 //	delete-record     leaves only this host's copy of the settings
 //	backups           prints the history of the backups, after replacing it by any JSON that follows
 //
@@ -56,6 +58,8 @@ type cluster struct {
 	*hosttest.World
 	t   *testing.T
 	out strings.Builder
+
+	isTerminal bool
 
 	options  rolloutexec.Options
 	faults   []datadriven.CmdArg
@@ -85,6 +89,13 @@ func (c *cluster) must(err error) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+}
+
+func (c *cluster) render(r output.Result) string {
+	if c.isTerminal {
+		return screen.Terminal{Width: 80}.Render(r.(screen.Drawer))
+	}
+	return output.TextOf(r)
 }
 
 func (c *cluster) put(key string, value []byte) {
@@ -120,7 +131,9 @@ func (c *cluster) execute(d *datadriven.TestData) error {
 		c.must(err)
 		overview, err := Show(c.t.Context(), configure.Member{Host: c.Host, Unit: c.Unit}, "own", names.Names())
 		c.must(err)
-		return overview.WriteText(&c.out)
+		c.out.WriteString(c.render(overview))
+	case "terminal":
+		c.isTerminal = true
 	case "report":
 		var r clusterconf.Report
 		c.must(json.Unmarshal([]byte(d.Input), &r))
@@ -196,7 +209,7 @@ func (c *cluster) change(d *datadriven.TestData, parse func([]string) (clusterco
 	run.Options.DryRun = d.HasArg("dry-run")
 	result, err := run.inSession(c.t.Context(), c.begin)
 
-	c.must(result.WriteText(&c.out))
+	c.out.WriteString(c.render(result))
 	fmt.Fprintf(&c.out, "reported generation %d, stored generation %d %q\n", result.Generation, c.record().Generation, c.record().Values.Text())
 	return err
 }
@@ -251,7 +264,7 @@ func (s steppedStore) PutIf(ctx context.Context, k etcdapi.Key) (int64, error) {
 }
 
 func (c *cluster) consent(_ context.Context, preview output.Result, _ string) error {
-	_, err := c.step("ask: " + strings.ReplaceAll(output.TextOf(preview), "\n", "\n        "))
+	_, err := c.step("ask: " + strings.ReplaceAll(strings.TrimSpace(c.render(preview)), "\n", "\n        "))
 	return err
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -43,10 +43,10 @@ func (r *Run) verifyAndRepair(ctx context.Context) error {
 		return effects.failure()
 	}
 
-	r.Host.Reporter.Log.Warnf("applying the settings again, because they are not in effect on %s", behind.hosts())
+	r.Host.Reporter.Log.Warnf("applying the settings again, because they are not in effect on %s", behind.hosts(piped))
 	for _, verb := range []rollout.Verb{rollout.ApplySettings, rollout.StoreSettings} {
 		if err := r.session.Run(ctx, r.task(verb)); err != nil {
-			return exit.Errorf("the cluster has the new settings, but they may not be in effect on %s: %w", behind.hosts(), err)
+			return exit.Errorf("the cluster has the new settings, but they may not be in effect on %s: %w", behind.hosts(piped), err)
 		}
 	}
 	return r.verify(ctx)
@@ -62,6 +62,7 @@ func (r *Run) verify(ctx context.Context) error {
 
 // awaitEffects puts the effects into the result. It gives systemd time to start an etcd that has just crashed.
 func (r *Run) awaitEffects(ctx context.Context) error {
+	r.console().SetActivity("checking that the settings are in effect")
 	deadline := time.Now().Add(min(r.Host.Settings.Timeout, rollout.ReportTimeout))
 	for isFirst := true; ; isFirst = false {
 		effects, err := r.observeEffects(ctx)
@@ -77,7 +78,7 @@ func (r *Run) awaitEffects(ctx context.Context) error {
 		}
 
 		if isFirst {
-			r.Host.Reporter.Log.Infof("waiting for the etcd of %s, which is down", down.hosts())
+			logrole.Activity.In(r.Host.Reporter.Log).Infof("waiting for the etcd of %s, which is down", down.hosts(piped))
 		}
 		sleep.For(ctx, time.Second)
 	}
@@ -111,10 +112,10 @@ func (all Effects) only(kinds ...clusterconf.Effect) Effects {
 func (all Effects) has(kinds ...clusterconf.Effect) bool { return len(all.only(kinds...)) > 0 }
 
 // hosts names each host once.
-func (all Effects) hosts() string {
+func (all Effects) hosts(sp spelling) string {
 	var names []string
 	for _, e := range all {
-		names = append(names, strconv.Quote(e.Host))
+		names = append(names, sp.name(e.Host, e.Member))
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
@@ -136,21 +137,21 @@ var effectTexts = map[clusterconf.Effect]string{
 }
 
 // describe returns a sentence for each of these kinds and each setting that has it.
-func (all Effects) describe(kinds ...clusterconf.Effect) (sentences []string) {
+func (all Effects) describe(sp spelling, kinds ...clusterconf.Effect) (sentences []string) {
 	for _, kind := range kinds {
 		bySetting := map[clusterconf.Name]Effects{}
 		for _, e := range all.only(kind) {
 			bySetting[e.Name] = append(bySetting[e.Name], e)
 		}
 		for _, name := range slices.Sorted(maps.Keys(bySetting)) {
-			sentences = append(sentences, fmt.Sprintf(effectTexts[kind], name, bySetting[name].hosts()))
+			sentences = append(sentences, fmt.Sprintf(effectTexts[kind], sp.setting(name), bySetting[name].hosts(sp)))
 		}
 	}
 	return sentences
 }
 
 func (all Effects) failure() error {
-	failures := all.describe(clusterconf.Outdated, clusterconf.NotRunning)
+	failures := all.describe(piped, clusterconf.Outdated, clusterconf.NotRunning)
 	if len(failures) == 0 {
 		return nil
 	}
@@ -159,5 +160,5 @@ func (all Effects) failure() error {
 	if all.has(clusterconf.NotRunning) {
 		hint = "start that etcd, and then run this command again"
 	}
-	return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %s", strings.Join(failures, "; "))).WithHint(hint)
+	return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %s", strings.Join(failures, "; "))).WithHint(hint).Resumable()
 }

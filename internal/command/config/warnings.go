@@ -19,12 +19,15 @@ type Warning struct {
 	Urgency risk.Urgency `json:"urgency"`
 	Text    string       `json:"text"`
 	Hint    string       `json:"hint"`
+
+	remedy risk.Remedy // the steps of Hint
 }
 
 // gatherFacts runs once, before the trial starts, whose load would distort the round trips.
 func (r *Run) gatherFacts(ctx context.Context, s joiner.Status) {
 	r.facts = risk.Facts{Status: s}
 	if r.Gather != nil {
+		r.console().SetActivity("checking the cluster")
 		r.facts = r.Gather(ctx, r.Host, s)
 	}
 }
@@ -36,7 +39,7 @@ func (r *Run) warnings(stored confstore.Contents) []Warning {
 
 	all := []Warning{}
 	for _, added := range risk.AddedBy(f, r.Change, r.valuesOfSetup()) {
-		all = append(all, Warning{Code: added.Code, Urgency: added.Urgency, Text: added.Text, Hint: added.Remedy.String()})
+		all = append(all, Warning{Code: added.Code, Urgency: added.Urgency, Text: added.Text, Hint: added.Remedy.String(), remedy: added.Remedy})
 	}
 	return all
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -14,8 +16,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
 const commandName = "secret rotate"
@@ -62,7 +67,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 		return s, err
 	}
 
-	announce := func(title string) { h.Reporter.Log.Info(title) }
+	announce := func(title string) { announceStep(h.Reporter.Log, title) }
 	if signsOnly {
 		w := signingRotator{hosts: cluster, file: c.File, dryRun: c.DryRun, announce: announce}
 		result, failed := w.run(ctx, h.Settings.CAs.IDs(), h.Settings.SigningRecord().Read())
@@ -87,12 +92,27 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 			// The user may take hours to answer. Finish the rolling operation first, so that the hosts
 			// can do their maintenance and take part in other rolling operations in the meantime.
 			cluster.End(ctx, nil)
-			return c.Ask(ctx, q.String()+"Does every application have these files? [y/N] ")
+			return c.askAboutFiles(ctx, logging.ConsoleOf(h.Reporter.Log), q)
 		}
 	}
 
 	result, failed := w.Run(ctx)
 	return c.finish(ctx, cluster, result, failed)
+}
+
+func announceStep(log *logrus.Logger, title string) {
+	logrole.Detail.In(log).Info(title)
+	logging.ConsoleOf(log).Print(func(p *screen.Page) { p.Heading(capitalize(title)) })
+}
+
+func (c Command) askAboutFiles(ctx context.Context, console *screen.Console, q Question) bool {
+	const question = "Does every application have these files? [y/N] "
+	if console == nil {
+		return c.Ask(ctx, q.String()+question)
+	}
+
+	console.Print(q.Draw)
+	return c.Ask(ctx, question)
 }
 
 // finish ends the session, and prints the result.

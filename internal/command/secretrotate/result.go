@@ -104,21 +104,28 @@ func (q Question) String() string {
 	return text
 }
 
-// finishedText takes the IDs of the new and the old secret. secret prefer is needed because secret drop refuses the first one in a file.
-const finishedText = `the rotation is finished: the members trust only the secret %[1]s
-remove %[2]s from your own copy, and from wherever new hosts get the secret. If your copy is etcd.secret, run:
-  test -e etcd.secret.%[2]s || cp -p etcd.secret etcd.secret.%[2]s
-  elastic-etcd secret prefer %[1]s --config=no --secret-file etcd.secret
-  elastic-etcd secret drop %[2]s --config=no --secret-file etcd.secret
-keep etcd.secret.%[2]s: to restore any snapshot from before the rotation with its settings, pass it as --former-secret-file
-`
+// ownCopyAdvice includes secret prefer, because secret drop refuses the first secret in a file.
+func (r Result) ownCopyAdvice() Question {
+	return Question{
+		Text: "remove " + r.Old + " from your own copy, and from wherever new hosts get the secret. If your copy is etcd.secret, run:",
+		Commands: []string{
+			fmt.Sprintf("test -e etcd.secret.%[1]s || cp -p etcd.secret etcd.secret.%[1]s", r.Old),
+			"elastic-etcd secret prefer " + r.New + " --config=no --secret-file etcd.secret",
+			"elastic-etcd secret drop " + r.Old + " --config=no --secret-file etcd.secret",
+		},
+	}
+}
+
+func (r Result) oldCopyAdvice() string {
+	return "keep etcd.secret." + r.Old + ": to restore any snapshot from before the rotation with its settings, pass it as --former-secret-file"
+}
 
 // Text returns the result in human-readable form.
 func (r Result) Text(dryRun bool) string {
 	var b strings.Builder
 	switch {
 	case r.Finished:
-		fmt.Fprintf(&b, finishedText, r.New, r.Old)
+		fmt.Fprintf(&b, "the rotation is finished: the members trust only the secret %s\n%s%s\n", r.New, r.ownCopyAdvice(), r.oldCopyAdvice())
 		if r.BucketAdvice != nil {
 			b.WriteString(*r.BucketAdvice + "\n")
 		}

@@ -109,6 +109,10 @@ func PredictStart(ctx context.Context, next *host.Host, t *etcdunit.Target) erro
 
 // TryStart returns an error if a program exits in a trial start with these settings. It warns if the trial is inconclusive.
 func TryStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdunit.Target, p startcheck.Program) error {
+	console := logging.ConsoleOf(h.Reporter.Log)
+	console.SetActivity("trying the next start with a separate etcd")
+	defer console.SetActivity("")
+
 	problem := trial.Run(ctx, trial.Start{Settings: s, Program: p, Unit: t.Unit, Root: h.Root})
 	switch {
 	case ctx.Err() != nil:

@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -351,7 +352,7 @@ func (r *run) awaitLock(ctx context.Context) error {
 	r.result.Plans = append(r.result.Plans, plan)
 	if plan.Step == joiner.StepDone {
 		r.hasLock = true
-		r.h.Reporter.End(plan)
+		r.h.Reporter.EndAs(logrole.Activity, plan)
 	}
 	return exit.UnlessDone(plan)
 }
@@ -390,7 +391,7 @@ func (r Result) WriteText(w io.Writer) error {
 	}
 	switch {
 	case r.Action == None:
-		lines = append(lines, "nothing to do: etcd runs with the same binary, settings and trusted CAs that a restart would give it")
+		lines = append(lines, "nothing to do: "+nothingChanged)
 	case r.DryRun:
 		for _, plan := range r.Plans {
 			lines = append(lines, plan.Text)

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -74,7 +75,7 @@ func (r *run) restart(ctx context.Context) error {
 
 	r.result.Action = r.action()
 	r.protectedUnits = nil
-	r.h.Reporter.Log.Infof("%sing %s", r.result.Action, r.t.Name)
+	logrole.Activity.In(r.h.Reporter.Log).Infof("%sing %s", r.result.Action, r.t.Name)
 
 	if err := r.awaitReturn(ctx, &start{before: before}, began, answeredBefore); err != nil {
 		return err
@@ -136,7 +137,7 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 		}
 
 		if time.Since(loggedAt) > logInterval {
-			r.h.Reporter.Log.Info("waiting for etcd: " + why)
+			logrole.Activity.In(r.h.Reporter.Log).Info("waiting for etcd: " + why)
 			loggedAt = time.Now()
 		}
 		sleep.For(limited, pollInterval)

@@ -12,8 +12,10 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -73,6 +75,7 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 	s.loggedWait = ""
 	s.ownership.replaceOrder(ctx, c.rule.Order)
 	err := c.run(ctx)
+	c.endProgress(ctx.Err() != nil, err)
 
 	if !checkOnly || err != nil {
 		s.result.Orders = append(s.result.Orders, c.outcome())
@@ -92,8 +95,11 @@ func (c *operation) joinSeries(ctx context.Context) error {
 			c.unfinished.Members = append(c.unfinished.Members, m.ID)
 		}
 	} else if !c.rule.CheckOnly {
-		c.log.Infof("resuming the unfinished rolling operation of %s: hosts that are already done are skipped, "+
+		logrole.Detail.In(c.log).Infof("resuming the unfinished rolling operation of %s: hosts that are already done are skipped, "+
 			"unless something has changed on them", c.unfinished.Since.Local().Format(time.DateTime))
+		c.console.Print(func(p *screen.Page) {
+			p.Text("Resuming the unfinished run of " + c.unfinished.Since.Local().Format("Jan 2 15:04") + ".")
+		})
 	}
 
 	o.Series = c.unfinished.Series
@@ -116,7 +122,7 @@ func (c *operation) run(ctx context.Context) error {
 		case lost != nil:
 			return lost
 		case step.Stop != nil:
-			return stopError(step.Stop)
+			return errorOf(*step.Stop).Resumable()
 		case step.Done:
 			return c.finish(ctx)
 		case step.Permit.Member != 0:
@@ -128,9 +134,12 @@ func (c *operation) run(ctx context.Context) error {
 			c.ownership.replaceOrder(ctx, c.rule.Order)
 		}
 
+		longWait := ""
 		if time.Since(began) > usualAnswerTime {
-			c.logWait(step.WaitingFor)
+			longWait = step.WaitingFor
 		}
+		c.logWait(longWait)
+		c.showProgress(longWait)
 		sleep.For(ctx, pollPause(time.Since(requestedAt)))
 	}
 }
@@ -182,7 +191,7 @@ func (c *operation) grantPermit(ctx context.Context, permit rollout.Permit) erro
 	if _, hadPermit := c.stepBegan[permit.Member]; !hadPermit {
 		m, _ := c.rule.ActiveMember()
 		c.stepBegan[permit.Member] = time.Now()
-		c.log.Infof("asking %s to %s", rollout.Name(m), c.rule.Order.Task)
+		logrole.Detail.In(c.log).Infof("asking %s to %s", rollout.Name(m), c.rule.Order.Task)
 	}
 	return nil
 }
@@ -201,7 +210,7 @@ func (c *operation) finish(ctx context.Context) error {
 		err = c.store.Delete(ctx, rollout.UnfinishedKey)
 	}
 	if err != nil {
-		return exit.NotNow(fmt.Errorf("all hosts are done, but that could not be recorded: %w", err)).WithHint("run this command again")
+		return exit.NotNow(fmt.Errorf("all hosts are done, but that could not be recorded: %w", err)).WithHint("run this command again").Resumable()
 	}
 	return nil
 }
@@ -211,7 +220,7 @@ func (c *operation) interrupted() error {
 	if m, isActive := c.rule.ActiveMember(); isActive {
 		text = rollout.Name(m) + " finishes its step only if it has already stopped its etcd, and no further host will begin"
 	}
-	return exit.NotNow(errors.New("interrupted: " + text)).WithHint("to resume, run this command again")
+	return exit.NotNow(errors.New("interrupted: " + text)).WithHint("to resume, run this command again").Resumable()
 }
 
 // logProgress logs each new state of a host.
@@ -226,14 +235,14 @@ func (c *operation) logProgress() {
 		c.loggedStates[m.ID] = r.State
 		switch r.State {
 		case rollout.Ready:
-			c.log.Infof("%s is ready to %s", rollout.Name(m), c.rule.Order.Task)
+			logrole.Detail.In(c.log).Infof("%s is ready to %s", rollout.Name(m), c.rule.Order.Task)
 		case rollout.Unchanged:
-			c.log.Infof("%s has nothing to do", rollout.Name(m))
+			logrole.Detail.In(c.log).Infof("%s has nothing to do", rollout.Name(m))
 		case rollout.Unable:
-			c.log.Warnf("%s cannot %s: %s", rollout.Name(m), c.rule.Order.Task, format.Printable(r.Why))
+			logrole.Detail.In(c.log).Warnf("%s cannot %s: %s", rollout.Name(m), c.rule.Order.Task, format.Printable(r.Why))
 		case rollout.Done:
 			c.stepEnded[m.ID] = time.Now()
-			c.log.Infof("%s is done", rollout.Name(m))
+			logrole.Detail.In(c.log).Infof("%s is done", rollout.Name(m))
 		}
 	}
 }
@@ -283,7 +292,7 @@ func (c *operation) plannedOutcome(due bool) Outcome {
 	t := c.rule.Order.Task
 	outcome := Outcome{Task: t}
 	for _, m := range rollout.Sequence(c.status) {
-		h := HostOutcome{ID: m.ID, Name: m.Name, State: Planned}
+		h := HostOutcome{ID: m.ID, Name: m.Name, State: Planned, isLeader: m.ID == c.status.Cluster.Leader}
 		switch {
 		case !c.status.Takes(m):
 			h.State = Skipped

@@ -38,6 +38,8 @@ type Result struct {
 type Outcome struct {
 	Task  rollout.Task  `json:"task"`
 	Hosts []HostOutcome `json:"hosts"`
+
+	wasShown bool // as the progress at a terminal
 }
 
 // HostOutcome is the last known state of a host.
@@ -47,6 +49,8 @@ type HostOutcome struct {
 	State rollout.State    `json:"state"`
 	Text  string           `json:"text"`
 	Took  *joiner.Duration `json:"took"` // the duration of its step
+
+	isLeader, isDown, hasPermit bool
 }
 
 // The states that no host reports.
@@ -60,10 +64,14 @@ func (c *operation) outcome() Outcome {
 	startOf := func(m joiner.Member) time.Time { return cmp.Or(c.stepBegan[m.ID], c.polledAt.Add(time.Hour)) }
 	slices.SortStableFunc(members, func(a, b joiner.Member) int { return startOf(a).Compare(startOf(b)) })
 
-	out := Outcome{Task: c.rule.Order.Task}
+	active, isActive := c.rule.ActiveMember()
+	out := Outcome{Task: c.rule.Order.Task, wasShown: c.console != nil}
 	for _, m := range members {
 		r := c.rule.Report(m.ID)
 		h := HostOutcome{ID: m.ID, Name: m.Name, State: cmp.Or(r.State, rollout.NoReport), Text: r.Why}
+		h.isLeader = m.ID == c.status.Cluster.Leader
+		h.isDown = rollout.IsDown(c.status, m)
+		h.hasPermit = isActive && m.ID == active.ID
 		if c.rule.Skips(m.ID) {
 			h.State = Skipped
 		}

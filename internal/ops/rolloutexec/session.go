@@ -24,6 +24,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -72,6 +74,7 @@ type cluster struct {
 	disk    statedir.LastRollout // this host's record
 	store   etcdapi.Store
 	log     logrus.FieldLogger
+	console *screen.Console // nil unless a person follows the command
 	timeout time.Duration
 
 	runMaintain  func(context.Context) error // nil if this host has no member, or no systemd
@@ -104,6 +107,7 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 		status:       status,
 		store:        h.Store(status.Cluster.ID),
 		log:          h.Reporter.Log,
+		console:      logging.ConsoleOf(h.Reporter.Log),
 		timeout:      h.Settings.Timeout,
 		keys:         func() Keys { return KeysOf(h.Settings.Identity) },
 		checkPatroni: h.Patroni().CheckAll,
@@ -228,7 +232,7 @@ func (s *Session) supportingHosts(ctx context.Context) map[joiner.ID]bool {
 func (s *Session) logWait(what string) {
 	if what != "" && what != s.loggedWait {
 		s.loggedWait = what
-		s.log.Info("waiting for " + format.Printable(what))
+		logrole.Activity.In(s.log).Info("waiting for " + format.Printable(what))
 	}
 }
 
@@ -244,6 +248,10 @@ func stopError(stop *rollout.Stop) error {
 	if stop == nil {
 		return nil
 	}
+	return errorOf(*stop)
+}
+
+func errorOf(stop rollout.Stop) *exit.Error {
 	return exit.With(stop.Exit, errors.New(format.Printable(stop.Text))).WithHint(format.Printable(stop.Hint))
 }
 

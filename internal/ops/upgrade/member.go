@@ -292,7 +292,7 @@ func (m Member) await(ctx context.Context, condition func(joiner.Observation) er
 		}
 		sleep.For(ctx, host.RetryPause)
 		if ctx.Err() != nil {
-			return exit.Errorf("interrupted: %w", err)
+			return exit.Errorf("interrupted: %w", err).Resumable()
 		}
 	}
 }

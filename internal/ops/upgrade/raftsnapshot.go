@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -76,7 +77,7 @@ func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) 
 	if !m.Host.Last.Disk.Running {
 		return exit.Refused(errors.New(oldEntriesText(to))).WithHint(fmt.Sprintf("start its etcd %s, and run this command again", from))
 	}
-	m.Host.Reporter.Log.Info(oldEntriesText(to) + ": adding empty entries until etcd makes a snapshot")
+	logrole.Activity.In(m.Host.Reporter.Log).Info(oldEntriesText(to) + ": adding empty entries until etcd makes a snapshot")
 	return addEntries(ctx, p, store, m.Host.Settings.Timeout, to)
 }
 

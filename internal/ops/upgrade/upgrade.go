@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -129,6 +130,12 @@ func (r *Run) procedureOf(s *rolloutexec.Session) procedure {
 	c := procedure{guard: s.Guard, checkAll: s.CheckAll, runTask: s.Run, save: r.saveSnapshot, awaitVersion: r.awaitVersion}
 	if r.DryRun { // a dry run shows the route first, and the session calls Guard afterwards
 		c.guard = func(context.Context, rollout.Task) error { return nil }
+		return c
+	}
+
+	c.runTask = func(ctx context.Context, t rollout.Task) error {
+		r.console().Print(func(p *screen.Page) { p.Heading("Upgrading to " + t.Version) })
+		return s.Run(ctx, t)
 	}
 	return c
 }
@@ -262,7 +269,8 @@ func (r *Run) printRoute(f Facts, members []joiner.Member, first joiner.Version,
 		}
 		r.result.Route = append(r.result.Route, text)
 	}
-	fmt.Fprintf(r.Out, "route: etcd %s -> %s\n", strings.Join(r.result.From, " and "), strings.Join(r.result.Route, " -> "))
+	route := fmt.Sprintf("etcd %s -> %s", strings.Join(r.result.From, " and "), strings.Join(r.result.Route, " -> "))
+	r.announce("route: "+route, route)
 	r.result.Warnings = append(r.result.Warnings, ownRoute.Warnings...)
 	for _, warning := range ownRoute.Warnings {
 		r.Host.Reporter.Log.Warn(format.Printable(warning))
@@ -271,7 +279,7 @@ func (r *Run) printRoute(f Facts, members []joiner.Member, first joiner.Version,
 
 func (r *Run) saveSnapshot(ctx context.Context) error {
 	if r.DryRun {
-		fmt.Fprintf(r.Out, "would save a snapshot in %s\n", r.Snapshots.Dir)
+		r.announce("would save a snapshot in "+r.Snapshots.Dir, "Would save a snapshot in "+r.Snapshots.Dir)
 		return nil
 	}
 	saved, err := snapshots.Save(ctx, r.Host, r.Snapshots)
@@ -279,7 +287,7 @@ func (r *Run) saveSnapshot(ctx context.Context) error {
 		return fmt.Errorf("no etcd is replaced without a snapshot, for which ELASTIC_ETCD_SNAPSHOT_DIR names the directory: %w", err)
 	}
 	r.result.Snapshot = &saved.File
-	fmt.Fprintf(r.Out, "saved %s\n", saved.File)
+	r.announce("saved "+saved.File, "Saved a snapshot in "+filepath.Dir(saved.File))
 	return nil
 }
 

@@ -1,0 +1,65 @@
+package secretrotate
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+)
+
+// Draw implements screen.Drawer.
+func (r report) Draw(p *screen.Page) {
+	if r.DryRun && len(r.Rotation.Remaining) > 0 {
+		r.Rotation.drawPlan(p)
+	}
+	r.DrawHosts(p)
+
+	switch {
+	case r.Rotation.Finished:
+		r.Rotation.drawFinished(p)
+	case r.Rotation.PendingQuestion != nil:
+		r.Rotation.PendingQuestion.Draw(p)
+	}
+}
+
+func (r Result) drawPlan(p *screen.Page) {
+	p.Styled(screen.Bold, fmt.Sprintf("Would rotate from the secret %s to %s.", r.Old, r.New))
+	for _, s := range r.Remaining {
+		p.Heading(capitalize(s.title))
+		if s.question != nil {
+			p.Indent(func() {
+				p.Text(fmt.Sprintf("Waits for your confirmation, or for --clients-have=%s.", s.Needs))
+				s.question.Draw(p)
+			})
+		}
+	}
+	p.Gap()
+}
+
+func (r Result) drawFinished(p *screen.Page) {
+	p.Styled(screen.Good, "The rotation is finished: the members trust only the secret "+r.New+".")
+
+	p.Gap()
+	r.ownCopyAdvice().Draw(p)
+	p.Text(capitalize(r.oldCopyAdvice()))
+
+	if r.BucketAdvice != nil {
+		p.Gap()
+		p.Text(capitalize(*r.BucketAdvice))
+	}
+	if r.FinalAdvice != nil {
+		p.Gap()
+		r.FinalAdvice.Draw(p)
+	}
+}
+
+// Draw implements screen.Drawer.
+func (q Question) Draw(p *screen.Page) {
+	p.Text(capitalize(strings.ReplaceAll(q.Text, "\n", " ")))
+	for _, command := range q.Commands {
+		p.Command(command)
+	}
+}
+
+// capitalize takes one of our own sentences, which begin with an ASCII letter.
+func capitalize(sentence string) string { return strings.ToUpper(sentence[:1]) + sentence[1:] }

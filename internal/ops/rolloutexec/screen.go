@@ -1,0 +1,184 @@
+package rolloutexec
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// phase says whether the rows of an operation will still change.
+type phase int
+
+const (
+	running phase = iota
+	canceled
+	ended // the command's error gives the hosts' reasons
+)
+
+// showProgress updates the rows, and the line below them.
+func (c *operation) showProgress(waitingFor string) {
+	outcome := c.outcome()
+	isCopy := outcome.Task.Verb == rollout.StoreSettings && !c.rule.CheckOnly
+	if !isCopy { // its rows would look like a second round of restarts
+		c.console.SetHosts(outcome.rows(running))
+	}
+
+	switch {
+	case waitingFor != "":
+		c.console.SetActivity("waiting for " + waitingFor)
+	case isCopy:
+		c.console.SetActivity("storing the settings on each host")
+	case c.rule.Order.Permit.Member == 0:
+		c.console.SetActivity("checking that each host can " + outcome.Task.String())
+	default:
+		c.console.SetActivity(fmt.Sprintf("%d of %d done", outcome.count(rollout.Done)+outcome.count(rollout.Unchanged), len(outcome.Hosts)))
+	}
+}
+
+// endProgress leaves the rows on the screen, unless they only say that a check or a copy went well, or that no host had
+// anything to do.
+func (c *operation) endProgress(wasCanceled bool, err error) {
+	var rows []screen.HostRow
+	outcome := c.outcome()
+	isRoutine := c.rule.CheckOnly || outcome.Task.Verb == rollout.StoreSettings || outcome.count(rollout.Done) == 0
+	switch {
+	case wasCanceled:
+		rows = outcome.rows(canceled)
+	case err != nil || !isRoutine:
+		rows = outcome.rows(ended)
+	}
+
+	c.console.SetActivity("")
+	c.console.SetHosts(rows)
+	c.console.KeepHosts()
+}
+
+func (o Outcome) count(state rollout.State) (n int) {
+	for _, h := range o.Hosts {
+		if h.State == state {
+			n++
+		}
+	}
+	return n
+}
+
+func (o Outcome) rows(p phase) (rows []screen.HostRow) {
+	for _, h := range o.Hosts {
+		state, style := h.describe(o.Task, p)
+		rows = append(rows, screen.HostRow{Name: HostName(h.Name, h.ID), State: state, Style: style})
+	}
+	return rows
+}
+
+// HostName returns how a terminal names the host of a member.
+func HostName(name string, id joiner.ID) string { return format.ShellWord(cmp.Or(name, id.String())) }
+
+func (h HostOutcome) describe(t rollout.Task, p phase) (string, screen.Style) {
+	switch {
+	case h.State == rollout.Done && h.Took != nil:
+		return fmt.Sprintf("done in %.1f s", time.Duration(*h.Took).Seconds()), screen.Good
+	case h.State == rollout.Done:
+		return "done earlier", screen.Good
+	case h.State == rollout.Failed:
+		return "failed", screen.Bad
+	case h.State == rollout.Unable && p == ended:
+		return "cannot " + t.String(), screen.Bad
+	case h.State == rollout.Unable:
+		return h.withText("cannot " + t.String()), screen.Bad
+	case h.State == Skipped:
+		return "skipped: its etcd is not healthy", screen.Caution
+	case h.hasPermit:
+		return h.describeStep(t, p)
+	case h.isDown:
+		return "its etcd is down", screen.Bad
+	case h.State == rollout.Unchanged:
+		return "nothing to do", screen.Plain
+	case h.State == Planned:
+		return h.withText(h.withRole("planned")), screen.Plain
+	case h.State == rollout.NoReport && p == running:
+		return "checking", screen.Plain
+	case h.State == rollout.NoReport:
+		return "has not answered", screen.Caution
+	case p == running:
+		return h.withRole("waiting"), screen.Faint
+	}
+	return "not begun", screen.Plain
+}
+
+func (h HostOutcome) describeStep(t rollout.Task, p phase) (string, screen.Style) {
+	switch {
+	case p != running:
+		return "begun, result unknown", screen.Caution
+	case h.Text != "":
+		return h.withText("waiting"), screen.Caution
+	case t.Verb == rollout.Upgrade:
+		return "upgrading", screen.Bold
+	case t.Restarts():
+		return "restarting", screen.Bold
+	}
+	return "updating", screen.Bold
+}
+
+func (h HostOutcome) withText(state string) string {
+	if h.Text == "" {
+		return state
+	}
+	return state + ": " + h.Text
+}
+
+func (h HostOutcome) withRole(state string) string {
+	if h.isLeader {
+		return state + " (leader)"
+	}
+	return state
+}
+
+// DrawHosts draws the rows that the progress has not shown, such as those of a dry run.
+func (r Result) DrawHosts(p *screen.Page) {
+	for _, o := range r.Orders {
+		switch {
+		case o.wasShown:
+			continue
+		case r.DryRun:
+			p.Text(fmt.Sprintf("Would %s, one host at a time:", o.Task))
+		case o.Task.Verb == rollout.StoreSettings && r.Complete:
+			continue
+		default:
+			p.Text(fmt.Sprintf("Asked each host to %s:", o.Task))
+		}
+
+		table := screen.Table{Columns: make([]screen.Column, 2)}
+		for _, row := range o.rows(ended) {
+			table.Rows = append(table.Rows, []screen.Cell{{Text: row.Name}, {Text: row.State, Style: row.Style}})
+		}
+		p.Table(table)
+	}
+
+	if r.DryRun && len(r.Orders) > 0 {
+		p.Styled(screen.Faint, "Nothing was changed. A dry run checks only this host, and a real run all hosts.")
+	}
+}
+
+// RestartResult is the output of restart --all.
+type RestartResult struct{ Result }
+
+// Draw implements screen.Drawer.
+func (r RestartResult) Draw(p *screen.Page) {
+	r.DrawHosts(p)
+	if r.DryRun || !r.Complete {
+		return
+	}
+
+	for _, o := range r.Orders {
+		if restarted := o.count(rollout.Done); restarted > 0 {
+			p.Styled(screen.Good, fmt.Sprintf("Restarted %d of %s.", restarted, format.Count(len(o.Hosts), "member", "members")))
+		} else {
+			p.Styled(screen.Good, "No member needs a restart.")
+		}
+	}
+}
