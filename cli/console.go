@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // alwaysLogging lists the commands that boot scripts and services run. Their log is their output, also at a terminal.
@@ -66,12 +68,21 @@ func (term *terminal) helpWidth() int {
 }
 
 // shownFailure is the error with which a command exits.
-type shownFailure struct{ *exit.Error }
+type shownFailure struct {
+	*exit.Error
+	args []string // the command line
+}
 
 func (f shownFailure) Draw(p *screen.Page) {
 	for _, line := range f.Details {
 		p.Text(line)
 	}
 	p.Labeled(screen.Bad, "error:", strings.TrimSuffix(f.Message(), "\n"))
-	p.Hint(f.Hint)
+	if !exit.IsResumable(f.Error) {
+		p.Hint(f.Hint)
+		return
+	}
+
+	p.Hint(cmp.Or(f.Hint, "to resume, run this command again") + ":")
+	p.Command(format.Join(f.args, " ", format.ShellWord))
 }

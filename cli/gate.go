@@ -52,7 +52,7 @@ func (a *app) reportFailure(f *exit.Error) {
 		}
 	}
 	if terminal, isTerminal := screen.Detect(a.term.stderr, a.term.Env); isTerminal && a.term.IsText() {
-		fmt.Fprint(a.term.stderr, terminal.Render(shownFailure{f}))
+		fmt.Fprint(a.term.stderr, terminal.Render(shownFailure{f, a.in.args}))
 		return
 	}
 

@@ -161,7 +161,10 @@ func (r *Reporter) isRepeat(plan joiner.Plan) bool {
 }
 
 // End reports the final result of a run.
-func (r *Reporter) End(plan joiner.Plan) {
+func (r *Reporter) End(plan joiner.Plan) { r.EndAs(logrole.Result, plan) }
+
+// EndAs is like End, for a run whose success has another role, because the command goes on afterwards.
+func (r *Reporter) EndAs(success logrole.Role, plan joiner.Plan) {
 	file := r.History.SavePlan(decisionlog.Ends, plan)
 	plan.Hint = r.hint(plan)
 	journaled := JournalDecision(plan, file)
@@ -171,7 +174,7 @@ func (r *Reporter) End(plan joiner.Plan) {
 	}
 	entry := r.Log.WithFields(planFields(plan))
 	if plan.Exit == joiner.ExitDone {
-		logrole.Result.In(entry).Info(plan.Text)
+		success.In(entry).Info(plan.Text)
 		return
 	}
 	entry.WithField("exit", plan.Exit).Error(plan.Text)
