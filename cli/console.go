@@ -15,7 +15,7 @@ import (
 )
 
 // alwaysLogging lists the commands that boot scripts and services run. Their log is their output, also at a terminal.
-var alwaysLogging = []string{"", "apply", "discovery serve", "fleetlock", "generator", "promote", "refuse"}
+var alwaysLogging = []string{"", "apply", "discovery serve", "fleetlock", "generator", "promote", "refuse", "secret edit"}
 
 // printingData lists the commands whose output a script may capture under ssh -t, where both streams are one. They then print
 // no control sequence.
@@ -33,7 +33,8 @@ func (term *terminal) openConsole(c *cli.Command) {
 	}
 
 	neverEnds := c.Bool("watch") || c.Bool("wake")
-	isForPrograms := c.Hidden || slices.Contains(alwaysLogging, pathOf(c)) || !term.IsText()
+	isInternal := c.Hidden && len(c.Path()) == 2 // package help marks every subcommand as hidden
+	isForPrograms := isInternal || slices.Contains(alwaysLogging, pathOf(c)) || !term.IsText()
 	if neverEnds || isForPrograms || term.logOptions.WantsLog() {
 		return
 	}
