@@ -119,7 +119,7 @@ func (r Result) drawEffects(p *screen.Page) {
 	}
 	for _, l := range r.LocalLines {
 		if l.Wins {
-			p.Hint(l.Name.Flag() + ": " + shown.describeLine(l))
+			p.Hint(fmt.Sprintf("on %s, remove %s from %s", shown.name(l.Host, l.Member), l.Name.Flag(), l.Place))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -17,7 +18,8 @@ func (o Overview) Draw(p *screen.Page) {
 
 	common := screen.Table{Columns: []screen.Column{{Heading: "SETTING"}, {Heading: "VALUE"}, {Heading: "SOURCE"}}}
 	var differing []clusterconf.Name
-	for _, name := range o.names {
+	byFlag := func(a, b clusterconf.Name) int { return cmp.Compare(a.Flag(), b.Flag()) }
+	for _, name := range slices.SortedFunc(slices.Values(o.names), byFlag) {
 		if r, isCommon := o.commonRow(name); isCommon {
 			common.Rows = append(common.Rows, r.cells(name.Flag()))
 		} else {

@@ -22,6 +22,10 @@ const (
 
 // showProgress updates the rows, and the line below them.
 func (c *operation) showProgress(waitingFor string) {
+	if c.console == nil {
+		return
+	}
+
 	outcome := c.outcome()
 	isCopy := outcome.Task.Verb == rollout.StoreSettings && !c.rule.CheckOnly
 	if !isCopy { // its rows would look like a second round of restarts
