@@ -153,6 +153,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 		Unit:      t,
 		Version:   version(),
 	}
+	_, run.OmitsIDs = cmd.term.Terminal()
 	report, failed := run.RunTasks(ctx)
 	omitEmptyReport := failed != nil || logging.UnderJournal() // the timer must not log a line every minute
 	if len(report.Done) == 0 && !cmd.term.IsJSON() && omitEmptyReport {
@@ -201,6 +202,7 @@ func (cmd *maintainCmd) freeSpace(ctx context.Context) error {
 	// A script cannot answer, and a refusal would leave its cluster read-only.
 	consent := cmd.term.consent(cmd.yes || cmd.dryRun || !cmd.term.isInteractive())
 	run := maintain.Run{Host: h, Unit: t, DryRun: cmd.dryRun}
+	_, run.OmitsIDs = cmd.term.Terminal()
 	report, failed := run.FreeSpace(ctx, maintain.NoSpace{AssumeRoom: cmd.assumeRoom, Job: job, Meter: cmd.term.progressMeter(), Consent: consent})
 	if len(report.Done) == 0 && !cmd.term.IsJSON() && failed != nil {
 		return failed

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -104,8 +105,13 @@ func (cmd *recoverCmd) fromThisHost(ctx context.Context, c *cli.Command) error {
 		if err != nil {
 			return err
 		}
-		return cmd.term.Deliver("the result", output.Verbatim(result+"\n"))
+		return cmd.term.Deliver("the result", success(result))
 	})
+}
+
+// success returns a result that is one sentence.
+func success(text string) output.Result {
+	return output.Drawn(text+"\n", text, func(p *screen.Page) { p.Styled(screen.Good, text) })
 }
 
 // refuseRecovery logs why a recover command refuses to continue, and returns an error with the exit
@@ -233,7 +239,7 @@ func (cmd *recoverCmd) showPlan(plan recovery.Plan) error {
 	if err := saveJSON(file, output.Of("", plan)); err != nil {
 		return exit.Errorf("%w", err).WithHint("choose another file with --out")
 	}
-	return cmd.term.Deliver("the plan", output.Verbatim(format.PrintableLines(plan.Text(file))))
+	return cmd.term.Deliver("the plan", output.Drawn(format.PrintableLines(plan.Text(file)), plan, recover.DrawPlan(plan.Explain(file))))
 }
 
 func (cmd *recoverCmd) applyCommand() *cli.Command {
@@ -265,7 +271,8 @@ EXAMPLE:
 func (cmd *recoverCmd) apply(ctx context.Context, r *recover.Recovery) error {
 	err := r.Run(ctx, cmd.confirm)
 	if refused, is := errors.AsType[*recovery.Refusal](err); is && refused.Reason == recovery.NotConfirmed {
-		if err := cmd.term.Deliver("the consequences of the plan", output.Verbatim(format.PrintableLines(r.Consequences()))); err != nil {
+		text := format.PrintableLines(r.Consequences())
+		if err := cmd.term.Deliver("the consequences of the plan", output.Drawn(text, text, r.DrawConsequences)); err != nil {
 			return err
 		}
 	}
@@ -342,5 +349,5 @@ func (cmd *recoverCmd) verify(ctx context.Context, r *recover.Recovery) error {
 	if err != nil {
 		return err
 	}
-	return cmd.term.Deliver("the result", output.Verbatim(found+"\n"))
+	return cmd.term.Deliver("the result", success(found))
 }

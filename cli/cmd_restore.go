@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -171,12 +172,25 @@ func (cmd *restoreCmd) report(p *restore.Prepared, plan joiner.Plan) error {
 		result = cmd.term.Result("the flags", output.Verbatim("Flags for the setup of the other hosts:\n "+flags+"\n"))
 	}
 	if len(plan.NextSteps) > 0 {
-		fmt.Fprint(cmd.term.stderr, "\nWhat to do next:\n")
-	}
-	for i, step := range plan.NextSteps {
-		fmt.Fprintf(cmd.term.stderr, "  %d. %s\n", i+1, format.Printable(step))
+		cmd.printNextSteps(plan.NextSteps)
 	}
 	return result
+}
+
+func (cmd *restoreCmd) printNextSteps(steps []string) {
+	fmt.Fprintln(cmd.term.stderr)
+	if cmd.term.console != nil {
+		cmd.term.console.Print(func(p *screen.Page) {
+			p.Heading("What to do next")
+			p.Numbered(steps...)
+		})
+		return
+	}
+
+	fmt.Fprintln(cmd.term.stderr, "What to do next:")
+	for i, step := range steps {
+		fmt.Fprintf(cmd.term.stderr, "  %d. %s\n", i+1, format.Printable(step))
+	}
 }
 
 // connectToRestore opens this host with the settings of etcd's next start.
@@ -279,5 +293,5 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return cmd.term.Result("the result", output.Verbatim(result+"\n"))
+	return cmd.term.Result("the result", output.Paragraphs(result+"\n"))
 }

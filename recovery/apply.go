@@ -287,18 +287,30 @@ func (p Plan) Ended(h Host) string {
 
 // Consequences describes what applying the plan does on this host.
 func (p Plan) Consequences(h Host) string {
+	effects := p.Effects(h)
 	var b strings.Builder
-	if h.Member != p.Chosen.Member {
-		fmt.Fprintf(&b, "PLAN %s on this host, whose member %s is left behind:\n", p.ID, h.Member)
-		b.WriteString("  1. Its data is renamed to member.removed-TIME. Nothing is deleted.\n")
-		b.WriteString("  2. The next start of etcd joins the recovered cluster as a new member.\n")
-		return b.String()
-	}
-	fmt.Fprintf(&b, "PLAN %s on this host, whose member %s becomes the cluster:\n", p.ID, p.Chosen.displayName())
-	b.WriteString("  1. Its data is copied to member.before-recovery-TIME.\n")
-	fmt.Fprintf(&b, "  2. etcd starts as the only member, with all %d entries of its log.\n", p.Chosen.LastIndex)
-	if len(p.Barred) > 0 {
-		fmt.Fprintf(&b, "  3. A host with the old data of %s is refused once it reaches this cluster.\n", names(p.Barred))
+	fmt.Fprintf(&b, "PLAN %s %s:\n", p.ID, effects.Title)
+	for i, item := range effects.Items {
+		fmt.Fprintf(&b, "  %d. %s\n", i+1, item)
 	}
 	return b.String()
+}
+
+// Effects returns the parts of Consequences.
+func (p Plan) Effects(h Host) Section {
+	if h.Member != p.Chosen.Member {
+		return Section{fmt.Sprintf("on this host, whose member %s is left behind", h.Member), []string{
+			"Its data is renamed to member.removed-TIME. Nothing is deleted.",
+			"The next start of etcd joins the recovered cluster as a new member.",
+		}}
+	}
+
+	items := []string{
+		"Its data is copied to member.before-recovery-TIME.",
+		fmt.Sprintf("etcd starts as the only member, with all %d entries of its log.", p.Chosen.LastIndex),
+	}
+	if len(p.Barred) > 0 {
+		items = append(items, fmt.Sprintf("A host with the old data of %s is refused once it reaches this cluster.", names(p.Barred)))
+	}
+	return Section{fmt.Sprintf("on this host, whose member %s becomes the cluster", p.Chosen.displayName()), items}
 }

@@ -12,20 +12,74 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
+// Explanation has the parts of a text about a plan, for a caller that lays them out itself.
+type Explanation struct {
+	Summary  string
+	Members  []MemberRow
+	Sections []Section
+	Steps    []Instructions
+}
+
+// MemberRow says how new the data of a member is.
+type MemberRow struct{ Name, Host, LastEntry, Role string }
+
+// Section is a list with a title. It may be empty.
+type Section struct {
+	Title string
+	Items []string
+}
+
+// Instructions are the sentences of one step, at least one. Each may announce a command.
+type Instructions []struct{ Text, Command string }
+
+func (step Instructions) text() string {
+	var lines []string
+	for _, part := range step {
+		lines = append(lines, part.Text)
+		if part.Command != "" {
+			lines = append(lines, "  "+part.Command)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Explain returns the parts of Text.
+func (p Plan) Explain(file string) Explanation {
+	return Explanation{
+		Summary: p.Chosen.nameWithHost() + " has the newest data. The cluster starts again from it, with that one member.",
+		Members: p.memberRows(),
+		Sections: []Section{
+			{"Will be lost", p.lostWrites()},
+			{"May be lost", p.possiblyLostWrites()},
+			{"Will be committed", p.newlyCommitted()},
+			{"Excluded members", p.exclusionText()},
+			{"Note", p.notes()},
+		},
+		Steps: p.steps(file),
+	}
+}
+
 // Text explains the plan and lists the commands to run next, for an operator who has never done a recovery. The
 // parameter file is the path to which the plan is written.
 func (p Plan) Text(file string) string {
+	e := p.Explain(file)
 	var b strings.Builder
-	fmt.Fprintf(&b, "PLAN %s: %s has the newest data. The cluster starts again from it, with that one member.\n\n", p.ID, p.Chosen.nameWithHost())
-	p.writeSurvivors(&b)
-	writeList(&b, "WILL BE LOST", p.lostWrites())
-	writeList(&b, "MAY BE LOST", p.possiblyLostWrites())
-	writeList(&b, "WILL BE COMMITTED", p.newlyCommitted())
-	writeList(&b, "EXCLUDED MEMBERS", p.exclusionText())
-	writeList(&b, "NOTE", p.notes())
+	fmt.Fprintf(&b, "PLAN %s: %s\n\n", p.ID, e.Summary)
+
+	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "  MEMBER\tHOST\tLAST LOG ENTRY\tROLE")
+	for _, m := range e.Members {
+		fmt.Fprintf(t, "  %s\t%s\t%s\t%s\n", m.Name, m.Host, m.LastEntry, m.Role)
+	}
+	t.Flush()
+
+	for _, section := range e.Sections {
+		writeList(&b, strings.ToUpper(section.Title), section.Items)
+	}
+
 	b.WriteString("\nWHAT TO DO, in this order\n")
-	for i, step := range p.steps(file) {
-		fmt.Fprintf(&b, "  %d. %s\n", i+1, indented(step, "     "))
+	for i, step := range e.Steps {
+		fmt.Fprintf(&b, "  %d. %s\n", i+1, indented(step.text(), "     "))
 	}
 	return b.String()
 }
@@ -68,18 +122,16 @@ func wrapped(text string, width int) []string {
 	return lines
 }
 
-// writeSurvivors prints a table of all members. It shows no times, because raft entries have none, and file times
+// memberRows describes all members. It shows no times, because raft entries have none, and file times
 // mislead: etcd also writes to its log when it starts or votes, so old data can be in a recently modified file.
-func (p Plan) writeSurvivors(b *strings.Builder) {
-	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "  MEMBER\tHOST\tLAST LOG ENTRY\tROLE")
+func (p Plan) memberRows() (rows []MemberRow) {
 	for _, s := range p.Survivors {
-		fmt.Fprintf(t, "  %s\t%s\t%s\t%s\n", s.displayName(), s.hostName(), s.lastEntry(), p.role(s))
+		rows = append(rows, MemberRow{s.displayName(), s.hostName(), s.lastEntry(), p.role(s)})
 	}
 	for _, m := range p.membersWithoutFile() {
-		fmt.Fprintf(t, "  %s\t-\t-\tno data\n", m.displayName())
+		rows = append(rows, MemberRow{m.displayName(), "-", "-", "no data"})
 	}
-	t.Flush()
+	return rows
 }
 
 func (p Plan) role(s Survivor) string {
@@ -254,40 +306,42 @@ func (p Plan) survivorsWithOtherList() []string {
 }
 
 // steps returns the instructions that the operator follows next on each host.
-func (p Plan) steps(file string) []string {
+func (p Plan) steps(file string) []Instructions {
 	name := format.ShellWord(path.Base(file))
-	steps := []string{
-		"On every host but " + p.Chosen.hostName() + ", keep etcd stopped, because the old members could form the old cluster again." + p.stopCommands(),
-		fmt.Sprintf("Copy the plan to %s, if it is not there yet:\n  scp %s %s:", p.Chosen.hostName(), format.ShellWord(file), cmp.Or(plainOrEmpty(p.Chosen.Host), "HOST")),
-		fmt.Sprintf("On %s, run:\n  elastic-etcd recover apply %s --confirm %s", p.Chosen.hostName(), name, p.ID),
+	chosen := p.Chosen.hostName()
+	scp := fmt.Sprintf("scp %s %s:", format.ShellWord(file), cmp.Or(plainOrEmpty(p.Chosen.Host), "HOST"))
+	steps := []Instructions{
+		p.stopStep(),
+		{{"Copy the plan to " + chosen + ", if it is not there yet:", scp}},
+		{{"On " + chosen + ", run:", fmt.Sprintf("elastic-etcd recover apply %s --confirm %s", name, p.ID)}},
 	}
 	if p.Chosen.Group {
 		return p.stepsInGroup(steps, name)
 	}
-	steps = append(steps, fmt.Sprintf("On each other host without --hosts or --discovery, "+
-		"set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.lastMemberList())))
+
+	steps = append(steps, Instructions{{Text: fmt.Sprintf("On each other host without --hosts or --discovery, "+
+		"set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.lastMemberList()))}})
 	steps = append(steps, p.rejoinSteps()...)
 	if gone := p.membersWithoutFile(); len(gone) > 0 {
-		steps = append(steps, fmt.Sprintf("For each member without data (%s), boot a fresh host. It joins by itself.", names(gone)))
+		steps = append(steps, Instructions{{Text: fmt.Sprintf("For each member without data (%s), boot a fresh host. It joins by itself.", names(gone))}})
 	}
-	return append(steps, "When all have joined, check the result:\n  elastic-etcd recover verify "+name)
+	return append(steps, Instructions{{"When all have joined, check the result:", "elastic-etcd recover verify " + name}})
 }
 
 // stepsInGroup returns the instructions for an auto-scaling group, given the instructions up to and including recover
 // apply. The verification is not a separate step, because new hosts only appear once the group's replacements are
 // resumed.
-func (p Plan) stepsInGroup(untilApply []string, name string) []string {
-	return slices.Concat(
-		[]string{"Suspend the group's replacements, if you have not yet: " +
-			"its health check would replace the hosts whose etcd is stopped, and their data would be lost."},
-		untilApply, p.rejoinSteps(),
-		[]string{
-			"Resume the group's replacements. New hosts join by themselves. " +
-				"When all have joined, check the result:\n  elastic-etcd recover verify " + name,
-		})
+func (p Plan) stepsInGroup(untilApply []Instructions, name string) []Instructions {
+	suspend := Instructions{{Text: "Suspend the group's replacements, if you have not yet: " +
+		"its health check would replace the hosts whose etcd is stopped, and their data would be lost."}}
+	resume := Instructions{{
+		"Resume the group's replacements. New hosts join by themselves. When all have joined, check the result:",
+		"elastic-etcd recover verify " + name,
+	}}
+	return slices.Concat([]Instructions{suspend}, untilApply, p.rejoinSteps(), []Instructions{resume})
 }
 
-func (p Plan) rejoinSteps() (steps []string) {
+func (p Plan) rejoinSteps() (steps []Instructions) {
 	for _, s := range p.Survivors {
 		if s.Member != p.Chosen.Member {
 			steps = append(steps, s.rejoinStep())
@@ -297,27 +351,34 @@ func (p Plan) rejoinSteps() (steps []string) {
 }
 
 // rejoinStep returns the instruction that turns an excluded survivor into a new member.
-func (s Survivor) rejoinStep() string {
+func (s Survivor) rejoinStep() Instructions {
 	if s.Left != nil {
-		return fmt.Sprintf("Do nothing on %s: it has left, so it joins by itself while its unit runs.", s.hostName())
+		return Instructions{{Text: fmt.Sprintf("Do nothing on %s: it has left, so it joins by itself while its unit runs.", s.hostName())}}
 	}
+
+	const repair = "elastic-etcd repair --yes"
+	run := "When that is done, on " + s.hostName() + ", run"
 	if start := s.systemctl(" && ", "enable --now"); start != "" {
-		return fmt.Sprintf("When that is done, on %s, run:\n  elastic-etcd repair --yes%s", s.hostName(), start)
+		return Instructions{{run + ":", repair + start}}
 	}
-	return fmt.Sprintf("When that is done, on %s, run this with the flags of that host, and then start its etcd:\n  elastic-etcd repair --yes", s.hostName())
+	return Instructions{{run + " this with the flags of that host, and then start its etcd:", repair}}
 }
 
-// stopCommands returns the commands that stop etcd on the other survivors.
-func (p Plan) stopCommands() string {
-	var b strings.Builder
-	before := " "
+// stopStep returns the instructions that stop etcd on the other survivors.
+func (p Plan) stopStep() (step Instructions) {
 	for _, s := range p.Survivors {
-		if stop := s.systemctl(before+"On "+s.hostName()+":\n  ", "disable --now"); stop != "" && s.Member != p.Chosen.Member && s.Left == nil {
-			b.WriteString(stop)
-			before = "\n"
+		mustStop := s.Member != p.Chosen.Member && s.Left == nil
+		if stop := s.systemctl("", "disable --now"); stop != "" && mustStop {
+			step = append(step, Instructions{{"On " + s.hostName() + ":", stop}}...)
 		}
 	}
-	return b.String()
+
+	why := "On every host but " + p.Chosen.hostName() + ", keep etcd stopped, because the old members could form the old cluster again."
+	if len(step) == 0 {
+		return Instructions{{Text: why}}
+	}
+	step[0].Text = why + " " + step[0].Text
+	return step
 }
 
 // systemctl returns intro followed by a systemctl command for this survivor's unit, or "" if the unit is unknown. It

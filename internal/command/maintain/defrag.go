@@ -113,9 +113,9 @@ func (r *Run) reportPlanned(plans []joiner.Plan) error {
 		m := plan.Member
 		switch plan.Step {
 		case joiner.StepMoveLeader:
-			r.RecordAction("move the leadership to member %s (%q)", m.ID, m.Name)
+			r.RecordAction("move the leadership to %s", r.memberName(m.ID, m.Name))
 		case joiner.StepDefragment:
-			r.RecordAction("defragment member %s (%q): %s of %s are in use", m.ID, m.Name, format.Bytes(m.Details.DBInUse), format.Bytes(m.Details.DBSize))
+			r.RecordAction("defragment %s: %s of %s are in use", r.memberName(m.ID, m.Name), format.Bytes(m.Details.DBInUse), format.Bytes(m.Details.DBSize))
 			return nil
 		}
 	}
@@ -192,9 +192,9 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 	case err != nil && !shrunk: // if the database has shrunk, only the response was lost
 		return err
 	case after == 0:
-		r.RecordAction("defragment member %s (%q) in %s", m.ID, m.Name, took)
+		r.RecordAction("defragment %s in %s", r.memberName(m.ID, m.Name), took)
 	default:
-		r.RecordAction("defragment member %s (%q) from %s to %s in %s", m.ID, m.Name, format.Bytes(before), format.Bytes(after), took)
+		r.RecordAction("defragment %s from %s to %s in %s", r.memberName(m.ID, m.Name), format.Bytes(before), format.Bytes(after), took)
 	}
 	return nil
 }

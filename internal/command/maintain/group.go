@@ -140,7 +140,7 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 	due := joiner.DueForEviction(h.Settings.Policy, o)
 	if r.DryRun {
 		for _, m := range due {
-			r.RecordAction("evict member %s (%q), unless it proves to be alive", m.ID, m.Name)
+			r.RecordAction("evict %s, unless it proves to be alive", r.memberName(m.ID, m.Name))
 		}
 	}
 
@@ -158,7 +158,7 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 	})
 	for _, step := range h.CompletedSteps[before:] {
 		if step.Step == joiner.StepRemove {
-			r.RecordAction("evict the dead member %s (%q)", step.Member.ID, step.Member.Name)
+			r.RecordAction("evict the dead %s", r.memberName(step.Member.ID, step.Member.Name))
 		}
 	}
 

@@ -25,6 +25,8 @@ import (
 
 // Run is one run of all maintenance tasks.
 type Run struct {
+	OmitsIDs bool // the report is for a terminal, where members go by name
+
 	Host   *host.Host
 	DryRun bool
 	Defrag *joiner.Defrag // nil disables defragmentation
@@ -132,6 +134,14 @@ func (r *Run) Change(action string, write func() error) error {
 // member.pem".
 func (r *Run) RecordAction(format string, args ...any) {
 	r.report.Done = append(r.report.Done, Action{r.task, fmt.Sprintf(format, args...)})
+}
+
+// memberName names a member in an action.
+func (r *Run) memberName(id joiner.ID, name string) string {
+	if r.OmitsIDs && name != "" {
+		return "member " + format.ShellWord(name)
+	}
+	return nameOf(joiner.Member{ID: id, Name: name})
 }
 
 // Report is the output of maintain.

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -172,7 +173,7 @@ func (r spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members [
 	}
 
 	return r.Change(fmt.Sprintf("compact to revision %d", revision), func() error {
-		r.Host.Reporter.Log.Infof("compacting cluster %s to revision %d", cluster, revision)
+		logrole.Activity.In(r.Host.Reporter.Log).Infof("compacting cluster %s to revision %d", cluster, revision)
 		for _, m := range members {
 			limited, cancel := context.WithTimeout(ctx, memberTimeout)
 			err := r.api.Compact(limited, cluster, m, revision)
@@ -197,17 +198,17 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 	r.Host.AddElectionTimeouts(ctx, s.Cluster)
 	if next, found := nextLeader(s, m); found {
 		move := func() error { return r.api.MoveLeader(ctx, s.Cluster.ID, next) }
-		if err := r.Change("move the leadership to "+nameOf(next), move); err != nil {
+		if err := r.Change("move the leadership to "+r.memberName(next.ID, next.Name), move); err != nil {
 			return s, err
 		}
 	}
 
 	if r.DryRun {
-		r.RecordAction("defragment %s: %s", nameOf(m), describeSize(m))
+		r.RecordAction("defragment %s: %s", r.memberName(m.ID, m.Name), describeSize(m))
 		return s, nil
 	}
 
-	r.Host.Reporter.Log.Infof("defragmenting %s, %s: %s", nameOf(m), position, describeSize(m))
+	logrole.Activity.In(r.Host.Reporter.Log).Infof("defragmenting %s, %s: %s", r.memberName(m.ID, m.Name), position, describeSize(m))
 	err := r.api.Defragment(ctx, s.Cluster.ID, m)
 	if s.Data == joiner.OwnMember && m.ID == s.Self { // for the other members, see syncEarlierDefrag
 		r.syncDefrag(m)
@@ -223,7 +224,7 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 	after, err := r.awaitServing(ctx, s.Cluster.ID, m)
 	for _, now := range after.Cluster.Members {
 		if now.ID == m.ID {
-			r.RecordAction("defragment %s: from %s to %s", nameOf(m), format.Bytes(m.Details.DBSize), describeSize(now))
+			r.RecordAction("defragment %s: from %s to %s", r.memberName(m.ID, m.Name), format.Bytes(m.Details.DBSize), describeSize(now))
 		}
 	}
 	return after, err
@@ -287,7 +288,7 @@ func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full 
 	}
 
 	log := r.Host.Reporter.Log
-	log.Info("looking for the largest prefixes")
+	logrole.Activity.In(log).Info("looking for the largest prefixes")
 	ctx, cancel := context.WithTimeout(ctx, prefixScanTimeout)
 	defer cancel()
 

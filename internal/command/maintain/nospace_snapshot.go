@@ -9,7 +9,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -42,10 +41,7 @@ func (s *historySaver) keep(ctx context.Context, cluster joiner.ID, current int6
 	if err == nil || ctx.Err() != nil {
 		return revision, err
 	}
-	loss := fmt.Sprintf("No snapshot can be saved: %s\n\nWILL BE LOST\n"+
-		"  - All deleted and overwritten values before revision %d that no earlier snapshot has. The current keys stay.\n",
-		format.Printable(err.Error()), current)
-	return current, s.Consent(ctx, output.Paragraphs(loss), "Compact without a snapshot?")
+	return current, s.Consent(ctx, previewOfLoss(err, current), "Compact without a snapshot?")
 }
 
 // directoryTimeout keeps a dead network file system from blocking the rescue of a cluster.

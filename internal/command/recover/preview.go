@@ -3,6 +3,7 @@ package recover
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -75,29 +76,59 @@ func runningSurvivor(o joiner.Observation) recovery.Survivor {
 	return s
 }
 
-// previewText describes a provisional plan to the operator who has to agree to it.
-func previewText(p recovery.Plan) string {
-	var b strings.Builder
-	line := func(text string, args ...any) { b.WriteString(format.Printable(fmt.Sprintf(text, args...)) + "\n") }
-	line("PLAN: cluster %s starts again with %s, on this host, as its only member.", p.Cluster, cmp.Or(p.Chosen.Name, p.Chosen.Member.String()))
-	line("  1. etcd is stopped, and its data is copied to member.before-recovery-TIME.")
-	line("  2. etcd starts with its whole log, so a write that timed out may take effect.")
-	line("  3. These members are removed, and cannot return with their data:")
-	for _, m := range p.Barred {
-		line("       %s at %s", cmp.Or(m.Name, m.ID.String()), strings.Join(m.PeerURLs, ", "))
+// preview describes a provisional plan to the operator who has to agree to it.
+type preview struct{ recovery.Plan }
+
+var previewSteps = []string{
+	"etcd is stopped, and its data is copied to member.before-recovery-TIME.",
+	"etcd starts with its whole log, so a write that timed out may take effect.",
+	"These members are removed, and cannot return with their data:",
+}
+
+// WriteText implements output.Result.
+func (p preview) WriteText(w io.Writer) error {
+	lines := []string{fmt.Sprintf("PLAN: cluster %s %s.", p.Cluster, p.outcome())}
+	for i, step := range previewSteps {
+		lines = append(lines, fmt.Sprintf("  %d. %s", i+1, step))
 	}
+	for _, member := range p.removed() {
+		lines = append(lines, "       "+member)
+	}
+	lines = slices.Concat(lines, p.lossLines(), p.precautions())
+
+	_, err := fmt.Fprintln(w, format.Join(lines, "\n", format.Printable))
+	return err
+}
+
+func (p preview) outcome() string {
+	return fmt.Sprintf("starts again with %s, on this host, as its only member", cmp.Or(p.Chosen.Name, p.Chosen.Member.String()))
+}
+
+func (p preview) removed() (members []string) {
+	for _, m := range p.Barred {
+		members = append(members, cmp.Or(m.Name, m.ID.String())+" at "+strings.Join(m.PeerURLs, ", "))
+	}
+	return members
+}
+
+// lossLines returns the lines of one paragraph.
+func (p preview) lossLines() []string {
 	switch {
 	case p.Chosen.Left != nil:
-		line("This member left the cluster when its host powered off. All writes since then are lost.")
+		return []string{"This member left the cluster when its host powered off. All writes since then are lost."}
 	case p.MayLoseWrites():
-		line("Writes that they acknowledged without this member are lost. If it was down or cut off before")
-		line("they failed, look for a newer disk or snapshot first.")
-	default:
-		line("No acknowledged write is lost.")
+		return []string{
+			"Writes that they acknowledged without this member are lost. If it was down or cut off before",
+			"they failed, look for a newer disk or snapshot first.",
+		}
 	}
-	line("Make sure that their hosts are off. If they are only unreachable, there will be two clusters.")
+	return []string{"No acknowledged write is lost."}
+}
+
+func (p preview) precautions() []string {
+	all := []string{"Make sure that their hosts are off. If they are only unreachable, there will be two clusters."}
 	if p.Chosen.Group {
-		line("Suspend the group's replacements first, or its health check may destroy this host.")
+		all = append(all, "Suspend the group's replacements first, or its health check may destroy this host.")
 	}
-	return b.String()
+	return all
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
@@ -71,7 +72,7 @@ func (r *Recovery) Run(unlimited context.Context, confirmedID string) error {
 		var noAnswer notServingError
 		switch {
 		case errors.As(err, &noAnswer): // etcd may still be electing a leader
-			r.logOnce(recovery.Wait, "waiting until etcd serves: "+noAnswer.Error())
+			r.logOnce(logrole.Activity, recovery.Wait, "waiting until etcd serves: "+noAnswer.Error())
 		case err != nil || step == recovery.Done:
 			return err
 		case step == recovery.Prepare:
@@ -111,9 +112,9 @@ func (r *Recovery) nextStep(ctx context.Context, confirmedID string) (recovery.S
 }
 
 // logOnce logs text, unless it has been logged for this step before.
-func (r *Recovery) logOnce(step recovery.Step, text string) {
+func (r *Recovery) logOnce(role logrole.Role, step recovery.Step, text string) {
 	if what := string(step) + text; !r.logged[what] {
-		r.Reporter.Log.Info(text)
+		role.In(r.Reporter.Log).Info(text)
 		r.logged[what] = true
 	}
 }

@@ -91,7 +91,7 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	for _, dependents := range r.target.CheckDependents(ctx) {
 		r.Reporter.Log.Warn(dependents.Text)
 	}
-	if err := consent(ctx, output.Paragraphs(previewText(r.plan)), "Recover the cluster from this host?"); err != nil {
+	if err := consent(ctx, preview{r.plan}, "Recover the cluster from this host?"); err != nil {
 		return err
 	}
 	// The operator may have taken minutes to answer, and the other members may be back.

@@ -9,7 +9,9 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -30,12 +32,12 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 	case recovery.Start:
 		return r.start(ctx, step)
 	case recovery.Wait:
-		r.logOnce(step, "etcd is running: waiting until it serves as a single-member cluster")
+		r.logOnce(logrole.Activity, step, "etcd is running: waiting until it serves as a single-member cluster")
 	case recovery.Mark:
 		r.enable(ctx)
 		return r.writeMarker(ctx)
 	case recovery.GiveUp:
-		r.logOnce(step, "the members that the plan leaves behind have a quorum: the plan is abandoned, and the data of this host is unchanged")
+		r.logOnce(logrole.Message, step, "the members that the plan leaves behind have a quorum: the plan is abandoned, and the data of this host is unchanged")
 		return r.diskError(datadir.GiveUpRecovery(r.Settings.Policy.DataDir, r.Settings.Policy.WALDir, r.plan.ID))
 	case recovery.Done:
 		r.Reporter.Log.Info(r.plan.Ended(r.seen))
@@ -61,6 +63,7 @@ func (r *Recovery) checkWiring() error {
 // rewrites the data.
 func (r *Recovery) prepare() error {
 	p := r.Settings.Policy
+	logging.ConsoleOf(r.Reporter.Log).SetActivity("copying the data")
 	copies, err := datadir.Copy(p.DataDir, p.WALDir, r.plan.Chosen.Taken)
 	if err != nil {
 		return r.diskError(fmt.Errorf("%w: the data is unchanged; %s, then run the same command again", err, copyHint(err)))
@@ -86,10 +89,10 @@ func copyHint(err error) string {
 // start starts the unit of etcd. Without a unit, the operator or a script has to start etcd.
 func (r *Recovery) start(ctx context.Context, step recovery.Step) error {
 	if r.target.Manager == nil {
-		r.logOnce(step, "waiting for etcd: start it now in the usual way for this host, through elastic-etcd")
+		r.logOnce(logrole.Message, step, "waiting for etcd: start it now in the usual way for this host, through elastic-etcd")
 		return nil
 	}
-	r.logOnce(step, "starting "+r.target.Name)
+	r.logOnce(logrole.Activity, step, "starting "+r.target.Name)
 	if err := r.target.Manager.Start(ctx, r.target.Name); err != nil {
 		return exit.NotNow(fmt.Errorf("%w: run systemctl status %s to see why; then run the same command again", err, r.target.Name))
 	}

@@ -13,9 +13,11 @@ import (
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
@@ -160,11 +162,12 @@ func timeoutHint(r record) string {
 func (c Remote) show(ctx context.Context, plan rules.CommandPlan) {
 	switch log := c.Host.Reporter.Log; {
 	case plan.Text == "" || ctx.Err() != nil:
-	case plan.Step == rules.CommandWait:
+	case plan.Step == rules.CommandWait && plan.Hint == "":
+		logrole.Activity.In(log).Info("waiting: " + plan.Text)
+	case plan.Step == rules.CommandWait: // it stays on the screen, because the hint refers to it
 		log.Info("waiting: " + plan.Text)
-		if plan.Hint != "" {
-			log.Info(format.HintLabel + plan.Hint)
-		}
+		logrole.Hint.In(log).Info(format.HintLabel + plan.Hint)
+		logging.ConsoleOf(log).SetActivity("waiting")
 	default:
 		log.Info(format.Printable(plan.Text))
 	}

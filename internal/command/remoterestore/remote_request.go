@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"filippo.io/age"
@@ -46,8 +45,8 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 	if !c.Query.At.IsLatest() {
 		c.Host.Reporter.Log.Info(choice.DescribeMoment(c.Query.At))
 	}
-	text := describeRestore(choice, offer.Host, c.precautions(choice, offer, v.Life), time.Now())
-	if err := c.Consent(ctx, output.Paragraphs(text), "Restore this snapshot?"); err != nil {
+	shown := newPreview(choice, offer.Host.Name, c.precautions(choice, offer, v.Life), time.Now())
+	if err := c.Consent(ctx, shown, "Restore this snapshot?"); err != nil {
 		return err
 	}
 	err = c.Mailbox.replace(ctx, old, rules.Request{
@@ -73,32 +72,6 @@ func (c Remote) fileKeyOf(ctx context.Context, choice backup.Choice) ([]byte, er
 		return nil, exit.Refused(fmt.Errorf("%w %s: %w", errWrongIdentity, choice.Name, err))
 	}
 	return fileKey, nil
-}
-
-// describeRestore returns what the operator must know before a restore.
-func describeRestore(s backup.Choice, on rules.Host, precautions []string, now time.Time) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "SNAPSHOT  %s (%s)\n", s.Name, format.Bytes(s.Size))
-	fmt.Fprintf(&b, "TAKEN     %s, %s ago\n", s.Time.UTC().Format(time.DateTime+" UTC"), now.Sub(s.Time).Round(time.Second))
-	fmt.Fprintf(&b, "FROM      %s\n", s.Store.SignedAs())
-	fmt.Fprintf(&b, "REVISION  %d of cluster %s\n", revisionOf(s), s.Cluster)
-	if revisionOf(s) != s.Revision {
-		fmt.Fprintf(&b, "KEYS FROM %s\n", s.State().When(now))
-	}
-	fmt.Fprintf(&b, "HOST      %s\n\nWILL BE LOST\n", on.Name)
-	if revisionOf(s) == s.Revision {
-		fmt.Fprintf(&b, "  - Every write after revision %d, including changes to users and permissions.\n", s.Revision)
-	} else {
-		fmt.Fprintf(&b, "  - Every write after revision %d, and the changes to users and permissions after the snapshot.\n", revisionOf(s))
-	}
-	if !s.Quorum {
-		b.WriteString("  - The member had no quorum, so it may have lacked writes from long before that time.\n")
-	}
-	b.WriteString("\nMAKE SURE\n")
-	for _, text := range precautions {
-		b.WriteString("  - " + text + ".\n")
-	}
-	return format.PrintableLines(b.String())
 }
 
 // precautions returns what only the operator can make sure of.

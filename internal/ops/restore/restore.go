@@ -30,6 +30,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -156,7 +157,7 @@ type Built struct {
 // Build takes the result of Decide. If it succeeds, the caller must call Close.
 func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 	s, log := p.Host.Settings, p.Host.Reporter.Log
-	log.Info(plan.Text)
+	logrole.Activity.In(log).Info(plan.Text)
 	warnOfNewerEtcd(log, p.Host.Last.EtcdVersion, p.Snapshot)
 	warnOfLongRevision(log, p.Snapshot.Revision, p.skipped)
 

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -97,7 +99,11 @@ func (r Opened) settingsEdits(s settings.Settings, restored joiner.ID, log *logr
 		return nil
 	}
 	names := format.Join(r.record.Values.Known().Names(), ", ", func(name clusterconf.Name) string { return string(name) })
-	log.Infof("the cluster keeps generation %d of its settings, which the other hosts fetch when they join: %s", r.record.Generation, cmp.Or(names, "none is set"))
+	kept := "its settings, which the other hosts fetch when they join: " + cmp.Or(names, "none is set")
+	if logging.ConsoleOf(log) == nil {
+		kept = fmt.Sprintf("generation %d of %s", r.record.Generation, kept)
+	}
+	log.Info("the cluster keeps " + kept)
 	if len(s.Policy.Unrelated) > 0 {
 		log.Info("with --unrelated, those settings have no bucket and no keys for one, so that this cluster does not write to the bucket of the original")
 	}

@@ -94,12 +94,37 @@ type Step struct{ Text, Command string }
 // Steps prints a numbered list.
 func (p *Page) Steps(steps ...Step) {
 	for i, step := range steps {
-		number := fmt.Sprintf("%d. ", i+1)
-		p.paragraph(Cell{Text: number}, Cell{Text: step.Text}, len(number))
+		p.Step(i+1, step)
+	}
+}
 
-		p.margin += len(number)
-		p.Command(step.Command)
-		p.margin -= len(number)
+// Numbered is like Steps, for sentences.
+func (p *Page) Numbered(texts ...string) {
+	for i, text := range texts {
+		p.Step(i+1, Step{Text: text})
+	}
+}
+
+// Step prints one item of a numbered list.
+func (p *Page) Step(number int, parts ...Step) {
+	label := fmt.Sprintf("%d. ", number)
+	for _, part := range parts {
+		p.paragraph(Cell{Text: label}, Cell{Text: part.Text}, len(label))
+
+		p.margin += len(label)
+		p.Command(part.Command)
+		p.margin -= len(label)
+		label = pad("", len(label))
+	}
+}
+
+// Section prints a list below a heading, unless it is empty.
+func (p *Page) Section(heading string, items ...string) {
+	if len(items) > 0 {
+		p.Heading(heading)
+	}
+	for _, item := range items {
+		p.Labeled(Plain, "-", item)
 	}
 }
 

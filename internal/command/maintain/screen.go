@@ -1,0 +1,45 @@
+package maintain
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Draw implements screen.Drawer. It claims no success, because an error may follow.
+func (r Report) Draw(p *screen.Page) {
+	var actions []string
+	for _, action := range r.Done {
+		actions = append(actions, action.Text)
+	}
+
+	switch {
+	case len(actions) == 0:
+		p.Text("Nothing to do")
+	case r.DryRun:
+		p.Section("Nothing was changed. A real run would", actions...)
+	default:
+		p.Section("Steps taken", actions...)
+	}
+
+	if len(r.Largest) > 0 {
+		var tree strings.Builder
+		writePrefixes(&tree, r.Largest, "  ")
+		p.Heading("The largest prefixes")
+		p.Verbatim(tree.String())
+	}
+}
+
+// previewOfLoss says what a compaction destroys if no snapshot can be saved.
+func previewOfLoss(cause error, revision int64) output.Result {
+	why := "No snapshot can be saved: " + format.Printable(cause.Error())
+	loss := fmt.Sprintf("All deleted and overwritten values before revision %d that no earlier snapshot has. The current keys stay.", revision)
+
+	return output.Drawn(why+"\n\nWILL BE LOST\n  - "+loss+"\n", loss, func(p *screen.Page) {
+		p.Styled(screen.Caution, why)
+		p.Section("Will be lost", loss)
+	})
+}

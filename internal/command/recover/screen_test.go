@@ -1,0 +1,36 @@
+package recover
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/recovery"
+)
+
+func TestScreens(t *testing.T) {
+	var members []recovery.Member
+	for id := joiner.ID(1); id <= 3; id++ {
+		name := fmt.Sprint("n", id)
+		members = append(members, recovery.Member{ID: id, Name: name, PeerURLs: []string{"https://" + name + ":2380"}})
+	}
+
+	var survivors []recovery.Survivor
+	for _, m := range members {
+		survivors = append(survivors, recovery.Survivor{Member: m.ID, Name: m.Name, Host: m.Name, Unit: "etcd", Members: members, LastTerm: 2, LastIndex: 9})
+	}
+	plan := recovery.Plan{ID: "3f2a91c0", Chosen: survivors[0], Survivors: survivors, Barred: members[1:]}
+	sole := plan
+	sole.Survivors = survivors[:1]
+
+	screens := map[string]screen.Drawer{
+		"preview": preview{sole},
+		"plan":    DrawPlan(plan.Explain("plan.json")),
+	}
+	datadriven.RunTest(t, "testdata/screens.txt", func(_ *testing.T, d *datadriven.TestData) string {
+		return screen.Terminal{Width: 80}.Render(screens[d.Cmd])
+	})
+}

@@ -1,0 +1,65 @@
+package remoterestore
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// preview is what the operator must know before a restore.
+type preview struct {
+	facts               []screen.Fact
+	losses, precautions []string
+}
+
+func newPreview(s backup.Choice, host string, precautions []string, now time.Time) (p preview) {
+	p.facts = []screen.Fact{
+		{Name: "Snapshot", Value: fmt.Sprintf("%s (%s)", s.Name, format.Bytes(s.Size))},
+		{Name: "Taken", Value: fmt.Sprintf("%s, %s ago", s.Time.UTC().Format(time.DateTime+" UTC"), now.Sub(s.Time).Round(time.Second))},
+		{Name: "From", Value: s.Store.SignedAs()},
+		{Name: "Revision", Value: fmt.Sprintf("%d of cluster %s", revisionOf(s), s.Cluster)},
+	}
+	users := "including changes to users and permissions"
+	if isRewound := revisionOf(s) != s.Revision; isRewound {
+		p.facts = append(p.facts, screen.Fact{Name: "Keys from", Value: s.State().When(now)})
+		users = "and the changes to users and permissions after the snapshot"
+	}
+	p.facts = append(p.facts, screen.Fact{Name: "Host", Value: host})
+
+	p.losses = []string{fmt.Sprintf("Every write after revision %d, %s.", revisionOf(s), users)}
+	if !s.Quorum {
+		p.losses = append(p.losses, "The member had no quorum, so it may have lacked writes from long before that time.")
+	}
+
+	for _, text := range precautions {
+		p.precautions = append(p.precautions, text+".")
+	}
+	return p
+}
+
+// WriteText implements output.Result.
+func (p preview) WriteText(w io.Writer) error {
+	var b strings.Builder
+	for _, fact := range p.facts {
+		fmt.Fprintf(&b, "%-9s %s\n", strings.ToUpper(fact.Name), fact.Value)
+	}
+
+	item := func(text string) string { return "  - " + text + "\n" }
+	b.WriteString("\nWILL BE LOST\n" + format.Join(p.losses, "", item))
+	b.WriteString("\nMAKE SURE\n" + format.Join(p.precautions, "", item))
+
+	_, err := io.WriteString(w, format.PrintableLines(b.String()))
+	return err
+}
+
+// Draw implements screen.Drawer.
+func (p preview) Draw(page *screen.Page) {
+	page.Facts(p.facts...)
+	page.Section("Will be lost", p.losses...)
+	page.Section("Make sure", p.precautions...)
+}
