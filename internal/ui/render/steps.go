@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -21,6 +22,14 @@ func (s Steps) WriteText(w io.Writer) error {
 	writeNumbered(&b, s.Plans)
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// Draw implements screen.Drawer.
+func (s Steps) Draw(p *screen.Page) {
+	p.Heading("The plan")
+	for i, plan := range s.Plans {
+		p.Step(i+1, screen.Step{Text: plan.Text})
+	}
 }
 
 // Upgrade returns the result of upgrade-check. Its text has only a positive result, because the reason for a negative one
