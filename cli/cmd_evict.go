@@ -74,11 +74,16 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return exit.Unexpected(err)
 	}
-	if err := cmd.term.Result("the plan", render.Steps{Plans: plans}); err != nil {
+	return cmd.term.reportDryRun(h, render.RemovalDryRun{Plans: plans})
+}
+
+// reportDryRun prints the steps of a removal, and fails as the removal would.
+func (term *terminal) reportDryRun(h *host.Host, r render.RemovalDryRun) error {
+	if err := term.Result("the plan", r); err != nil {
 		return err
 	}
-	if last := plans[len(plans)-1]; last.Exit != joiner.ExitDone {
-		return h.Finish(last)
+	if r.Outcome().Exit != joiner.ExitDone {
+		return h.Finish(r.Outcome())
 	}
 	return nil
 }

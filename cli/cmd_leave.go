@@ -12,12 +12,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type leaveCmd struct {
 	*app
-	atPowerOff, ignorePatroni bool
+	atPowerOff, dryRun, ignorePatroni bool
 }
 
 func leaveCommand(a *app) *cli.Command {
@@ -25,7 +26,7 @@ func leaveCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "leave",
 		Usage:     "remove this host from its cluster permanently",
-		UsageText: "elastic-etcd leave [--at-poweroff] [--ignore-patroni] [-o text|json] [--unit UNIT]\n   " + help.GlobalOptions,
+		UsageText: "elastic-etcd leave [--dry-run|--at-poweroff] [--ignore-patroni] [-o text|json] [--unit UNIT]\n   " + help.GlobalOptions,
 		Description: `Transfers leadership if necessary, and removes this host's member from the cluster. It refuses
 to remove the last voter. It waits, for up to --timeout, as long as the removal would put the
 quorum at risk. etcd exits by itself once it has been removed. With --unit, the unit is stopped
@@ -42,10 +43,12 @@ removes dead voters first, and does not wait for other hosts that are restarting
 this host cannot leave, it stops etcd, and uploads a snapshot. Without systemd, it cannot
 distinguish a reboot from a power-off, and always leaves.
 
-EXAMPLE:
+EXAMPLES:
+   elastic-etcd leave --dry-run
    elastic-etcd leave && systemctl disable --now etcd`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "at-poweroff", Destination: &cmd.atPowerOff, Usage: "leave only if this host has --group and is powering off"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the steps, or why this host cannot leave now"},
 			&cli.BoolFlag{Name: "ignore-patroni", Destination: &cmd.ignorePatroni, Usage: "do not wait until Patroni knows the other members"},
 			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
@@ -54,13 +57,37 @@ EXAMPLE:
 }
 
 func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
-	if cmd.atPowerOff {
+	awaitsPatroni := !cmd.ignorePatroni && !cmd.in.options.Fleet.Group // a group terminates its host whether or not that has left
+	switch {
+	case cmd.dryRun && cmd.atPowerOff:
+		return exit.Usagef("--at-poweroff has no dry run: omit one of the two flags")
+	case cmd.dryRun:
+		return cmd.showDryRun(ctx, awaitsPatroni)
+	case cmd.atPowerOff:
 		return cmd.leaveAtPowerOff(ctx, c)
+	case awaitsPatroni:
+		return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave, leave.AwaitPatroni)
 	}
-	if cmd.ignorePatroni || cmd.in.options.Fleet.Group { // a group terminates its host whether or not that has left
-		return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave)
+	return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave)
+}
+
+func (cmd *leaveCmd) showDryRun(ctx context.Context, awaitsPatroni bool) error {
+	h, _, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMember(cmd.in.options))
+	if err != nil {
+		return err
 	}
-	return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave, leave.AwaitPatroni)
+	defer disconnect()
+
+	h.Reporter.History = nil // explain lists only real decisions
+	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
+		return err
+	}
+
+	report, err := leave.DryRun(ctx, h, awaitsPatroni)
+	if err != nil {
+		return err
+	}
+	return cmd.term.reportDryRun(h, report)
 }
 
 // leaveAtPowerOff is the ExecStop= of elastic-etcd-leave.service.

@@ -240,7 +240,8 @@ func (j joining) watchIfJoinPossible(m Member, why string) *Plan {
 }
 
 func watchMember(c Cluster, m Member, why string) *Plan {
-	plan := watch(fmt.Sprintf("watching whether member %s is dead (%s): %s", describe(m), why, evidenceText(c, m)))
+	plan := watch(fmt.Sprintf("watching whether member %s is dead (%s): %s", describe(m), why, evidenceText(c, m))).
+		summarized(fmt.Sprintf("watching whether %s is dead: no answer for %s", m.displayName(), m.Health.Silent.Round()))
 	if m.Health.IsDisplaced() {
 		plan.Text += "; another server has its address: " + m.Health.Stranger
 	}

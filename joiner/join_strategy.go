@@ -404,8 +404,9 @@ func (in inCluster) snapshotFirst(m Member) *Plan {
 	if keepsQuorum(in.c.healthyCountWithout(m)-1, in.c.voterCount()-1) { // the cluster survives one more failure
 		return nil
 	}
-	return &Plan{Step: StepSnapshot, Reason: SnapshotFirst, Cluster: in.c.ID, Member: &m,
+	plan := Plan{Step: StepSnapshot, Reason: SnapshotFirst, Cluster: in.c.ID, Member: &m,
 		Text: fmt.Sprintf("without %s, cluster %s loses its quorum if one more voter fails: saving a snapshot before the removal", m.shortName(), in.c.ID)}
+	return plan.summarized("saving a snapshot, because the cluster survives no failure without " + m.displayName())
 }
 
 // firstBoundedJoinWait is the first version that, while joining, times out on a member that hangs. Older versions wait

@@ -56,7 +56,7 @@ func leavingOf(p Policy, o Observation) (leaving, *Plan) {
 func (l leaving) checkNotLastVoter() *Plan {
 	if !l.m.Learner && l.c.voterCount() == 1 {
 		return refuse(LeaveLast, fmt.Sprintf("member %s is the last voter of cluster %s", describe(l.m), l.c.ID),
-			"to shut down the cluster, stop etcd and keep or archive its data directory")
+			"to shut down the cluster, stop etcd and keep or archive its data directory").summarized("this host cannot leave, because it is the last voter")
 	}
 	return nil
 }
@@ -108,13 +108,16 @@ func (c Cluster) handOver(m Member) *Plan {
 }
 
 func (c Cluster) leaderTransferStep(next Member) *Plan {
-	return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
+	plan := Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
 		Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next))}
+	return plan.summarized("moving the leadership to " + next.displayName())
 }
 
 func (l leaving) ownRemovalStep() *Plan {
-	return l.c.changeStep(l.p, StepRemove, LeaveMember, l.m,
-		fmt.Sprintf("removing this host, member %s, from cluster %s%s", describe(l.m), l.c.ID, l.c.network().warningWithout(l.m)))
+	warning := l.c.network().warningWithout(l.m)
+	plan := l.c.changeStep(l.p, StepRemove, LeaveMember, l.m,
+		fmt.Sprintf("removing this host, member %s, from cluster %s%s", describe(l.m), l.c.ID, warning))
+	return plan.summarized("removing " + l.m.displayName() + " (this host) from the cluster" + warning)
 }
 
 // SettleLeave is like Settle, but for a host that leaves. It also stores the name and the peer URLs of this host's
@@ -174,7 +177,17 @@ func finishLeave(p Policy, c Cluster) *Plan {
 	if plan := c.cleanUpAfterRemoval(p); plan != nil {
 		return plan
 	}
-	return finish(LeaveDone, fmt.Sprintf("this host is not a member of cluster %s; disable its etcd, or the next start joins again as a new member", c.ID))
+	return leaveDone(p, c.ID)
+}
+
+func leaveDone(p Policy, cluster ID) *Plan {
+	followUp := "Disable its etcd, or the next start joins again as a new member"
+	if p.Unit != "" {
+		followUp += ": systemctl disable --now " + p.unitName()
+	}
+
+	plan := finish(LeaveDone, fmt.Sprintf("this host is not a member of cluster %s; disable its etcd, or the next start joins again as a new member", cluster))
+	return plan.summarized("This host is not a member of the cluster any more.").followedBy(followUp)
 }
 
 // cleanUpAfterRemoval returns the cleanup step after the removals, or nil. The operator is shrinking the cluster, so no

@@ -58,7 +58,8 @@ func (e evicting) evictionCandidates() ([]Member, *Plan) {
 	switch len(some) {
 	case 0:
 		return nil, refuse(EvictUnknown, fmt.Sprintf("cluster %s has no member with the name or ID %q, only %s", e.c.ID, e.p.Evicts, describeAll(e.c.Members)),
-			"pass the name or the ID of a member, or --dead")
+			"pass the name or the ID of a member, or --dead").
+			summarized(fmt.Sprintf("the cluster has no member %q, only %s", e.p.Evicts, strings.Join(sorted(mapped(e.c.Members, Member.displayName)), ", ")))
 	case 1:
 		return some, nil
 	}
@@ -117,7 +118,10 @@ func (e evicting) evictDead(m Member) *Plan {
 	if plan := e.c.ensureLock(e.p, Intent{Purpose: ToEvict}); plan != nil {
 		return plan
 	}
-	return e.removalStep(m, EvictDead, deadText(m))
+	if plan := e.snapshotFirst(m); plan != nil {
+		return plan
+	}
+	return e.removalStep(m, EvictDead, deadText(m)).summarized("removing " + m.displayName() + ", which is dead")
 }
 
 // refuseEviction refuses to remove a member that is not dead.
@@ -130,7 +134,7 @@ func (e evicting) refuseEviction(m Member) *Plan {
 		life = "its etcd runs on this host"
 	}
 	return refuse(EvictAlive, fmt.Sprintf("member %s of cluster %s is not dead: %s", describe(m), e.c.ID, life),
-		"to remove a running member, run on its host: elastic-etcd leave")
+		"to remove a running member, run on its host: elastic-etcd leave").summarized(m.displayName() + " is not dead: " + life)
 }
 
 func signOfLife(m Member) string {
@@ -151,10 +155,13 @@ func (e evicting) evictionDone() *Plan {
 		return finish(EvictDone, fmt.Sprintf("no member of cluster %s is due for eviction", e.c.ID))
 	}
 	text := fmt.Sprintf("no member of cluster %s is dead", e.c.ID)
+	short := "The cluster has no dead member."
 	if e.p.Evicts != "" {
 		text = fmt.Sprintf("%q is not a member of cluster %s any more", e.p.Evicts, e.c.ID)
+		short = Member{Name: e.p.Evicts}.displayName() + " is not a member of the cluster any more."
 	}
-	return finish(EvictDone, text+"; disable the etcd of a host that you have evicted, or its next start joins again as a new member")
+	return finish(EvictDone, text+"; disable the etcd of a host that you have evicted, or its next start joins again as a new member").
+		summarized(short).followedBy("Disable etcd on an evicted host, or its next start joins again as a new member.")
 }
 
 // When a group shrinks by killing hosts, no new host arrives that would remove their members. A dead voter still counts

@@ -247,7 +247,8 @@ func (c Cluster) waitForLock() *Plan {
 			fmt.Sprintf("cannot determine whether another host is changing the membership of cluster %s: %s", c.ID, i.Unclear),
 			"let this host reach the client URLs of the members")
 	}
-	does := fmt.Sprintf("is changing the membership of cluster %s (%s)", c.ID, i.Purpose)
+
+	var does, detail string
 	switch i.Purpose {
 	case ToStop:
 		does = "is stopping its etcd temporarily, for example to reboot"
@@ -255,9 +256,13 @@ func (c Cluster) waitForLock() *Plan {
 		does = "is defragmenting its member"
 	case ToCompare:
 		does = "is comparing the hashes of the members"
+	default:
+		does = "is changing the membership"
+		detail = fmt.Sprintf(" of cluster %s (%s)", c.ID, i.Purpose)
 	}
 	return wait(JoinInFlight, fmt.Sprintf("host %q at %q %s: this host waits; unless that host renews its lock, the lock expires in %s",
-		i.Name, i.PeerURLs, does, i.Left.Round()), c.lockWaitHint())
+		i.Name, i.PeerURLs, does+detail, i.Left.Round()), c.lockWaitHint()).
+		summarized("waiting for " + Member{Name: i.Name}.displayName() + ", which " + does)
 }
 
 func (c Cluster) lockWaitHint() string {

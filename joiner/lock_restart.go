@@ -78,7 +78,11 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 	case c.NoIntent != "":
 		return refuse(HoldRefused, "the cluster cannot store the restart lock: "+c.NoIntent, "stop one host at a time, each after elastic-etcd status --can-stop")
 	}
-	return cmp.Or(c.takeRestartLock(p, m), mayStopNow(why+"; no other host may stop until this etcd has started again"))
+
+	held := mayStopNow(why + "; no other host may stop until this etcd has started again").
+		summarized("This host's etcd may stop now.").
+		followedBy("No other host may stop until it has started again. To cancel that, run: elastic-etcd hold --release")
+	return cmp.Or(c.takeRestartLock(p, m), held)
 }
 
 // hasJoinInProgress reports whether a join is in progress. Until it is complete, a cluster of three may have only two
@@ -145,7 +149,8 @@ func (c Cluster) awaitRestartLock(self Member) *Plan {
 		return nil
 	}
 	return wait(JoinInFlight, fmt.Sprintf("host %q at %q holds the restart lock, and its etcd has not stopped yet: this host waits", m.Name, m.PeerURLs),
-		"restart the etcd of that host; if the restart is no longer planned, run there: elastic-etcd hold --release")
+		"restart the etcd of that host; if the restart is no longer planned, run there: elastic-etcd hold --release").
+		summarized("waiting for " + m.displayName() + ", which is about to restart its etcd")
 }
 
 // takeRestartLock returns the step that takes the restart lock, with its full TTL and its record, or a wait. It
@@ -220,5 +225,6 @@ func (s Status) decideRelease(p Policy) *Plan {
 	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && !p.FleetLock { // an older elastic-etcd writes no record
 		return c.releaseStep(*i)
 	}
-	return finish(HoldDone, "this host does not hold the restart lock: take the lock again before you stop its etcd")
+	return finish(HoldDone, "this host does not hold the restart lock: take the lock again before you stop its etcd").
+		summarized("This host does not keep the others from stopping.").followedBy("Before you stop its etcd, run: elastic-etcd hold")
 }

@@ -69,6 +69,8 @@ type Plan struct {
 	Hint string `json:"hint,omitempty"`
 	// NextSteps is what an operator has to do after a restore, in order. See WithNextSteps.
 	NextSteps []string `json:"next_steps,omitempty"`
+	// summary is described at Summary.
+	summary summary
 	// hintFlags lists the flags that Hint mentions. See HintFlags.
 	hintFlags string
 	// hintToStart has the parts of Hint, if that advises starting members.

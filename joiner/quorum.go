@@ -63,15 +63,16 @@ func (c Cluster) participates(m Member) bool {
 // args, as by advise.
 func (c Cluster) waitQuorumAtRisk(change, format string, args ...any) *Plan {
 	hint := advise(format, args...)
-	text := fmt.Sprintf("with %d of %d voters healthy, %s would put the quorum of cluster %s at risk", c.healthyCount(), c.voterCount(), change, c.ID)
+	risk := fmt.Sprintf("with %d of %d voters healthy, %s would put the quorum", c.healthyCount(), c.voterCount(), change)
+	var caveat string
 	if c.ProgressUnknown != "" {
-		text += " (the leader's replication progress is unknown, so only members that answered with a quorum count as healthy: " + c.ProgressUnknown + ")"
+		caveat = " (the leader's replication progress is unknown, so only members that answered with a quorum count as healthy: " + c.ProgressUnknown + ")"
 		if c.mayBeForged() {
-			text += "; one of them is not counted, because without TLS another host could answer at the address of a dead member"
+			caveat += "; one of them is not counted, because without TLS another host could answer at the address of a dead member"
 		}
 		hint = advise("let this host %s, or %s", reachLeaderHint, hint)
 	}
-	return wait(QuorumAtRisk, text, hint)
+	return wait(QuorumAtRisk, fmt.Sprintf("%s of cluster %s at risk%s", risk, c.ID, caveat), hint).summarized(risk + " at risk" + caveat)
 }
 
 // safeToAdd reports whether one more voter leaves the quorum safe.

@@ -147,6 +147,18 @@ func RehearseEvict(ctx context.Context, p Policy, w World) ([]Plan, error) {
 	return plans, err
 }
 
+// RehearseLeave is a dry run of RunLeave. See Rehearse. It predicts no cleanup after the removal, because that depends on
+// answers that the other members have yet to give.
+func RehearseLeave(ctx context.Context, p Policy, w World) ([]Plan, error) {
+	plans, _, err := RulesLeave.dryRun(ctx, p, w)
+	for i, plan := range plans {
+		if plan.Reason == LeaveMember {
+			return append(plans[:i+1], *leaveDone(p, plan.Cluster)), err
+		}
+	}
+	return plans, err
+}
+
 func (r Rules) dryRun(ctx context.Context, p Policy, w World) ([]Plan, Observation, error) {
 	start, settled := time.Now(), p
 	plan, o, err := loop(ctx, &settled, readOnlyWorld{w}, r, func(plan Plan) bool {

@@ -43,6 +43,38 @@ func TestLeave(t *testing.T) {
 	}
 }
 
+// TestLeaveDryRun: the dry run has the exit status of the real run, and takes none of its steps.
+func TestLeaveDryRun(t *testing.T) {
+	slots.Parallel(t)
+	s := scenario.New(t, 3)
+	hosts := s.Lab.Hosts(3, etcds.Some(t.Name())[0])
+	s.Bootstrap(hosts...)
+	leader := s.Lab.WaitLeader(hosts...)
+	others := scenario.Without(hosts, leader)
+	revision := func() int64 {
+		answer, err := leader.Client().Get(t.Context(), "key")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return answer.Header.Revision
+	}
+
+	before := revision()
+	s.WantSameMembers(leader, func() {
+		s.WantInOrder(s.Leave(leader, "--dry-run"), 0, "would do", "leave-leader", "leave-member", "leave-done")
+		s.WantInOrder(s.Leave(others[0], "--dry-run", "-o", "json"), 0, `"plans"`, `"leave-member"`, `"leave-done"`)
+		s.WantInOrder(s.Leave(leader, "--dry-run", "--at-poweroff"), 2, "has no dry run")
+		s.WantExit(s.Leave(leader, "--dry-run", "-data-dir="+t.TempDir(), "-name=another"), 78, "leave-unclear")
+
+		others[1].Kill()
+		leader.Put("key", "the dead member falls behind")
+		s.WantExit(s.Leave(others[0], "--dry-run"), 75, "quorum-at-risk")
+	})
+	if after := revision(); after != before+1 {
+		t.Errorf("the revision went from %d to %d, want only the test's own write", before, after)
+	}
+}
+
 func riskyLeaveIsRefused(s *scenario.Scenario, hosts []*cluster.Host) []*cluster.Host {
 	s.Helper()
 	hosts[2].Kill()

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -21,10 +22,7 @@ import (
 // AwaitPatroni waits as long as this host's member may be the only one that a running Patroni knows. It holds no lock,
 // and does not use up --timeout, so the removal that follows has the same result as without it.
 func AwaitPatroni(ctx context.Context, h *host.Host, unit *etcdunit.Target) error {
-	delay, dir, err := patroniDelay(ctx, h)
-	if err != nil { // a wait needs evidence
-		h.Reporter.Log.Debugf("cannot tell which members Patroni knows: %v", err)
-	}
+	delay, dir := knownPatroniDelay(ctx, h)
 	if delay == 0 {
 		return nil
 	}
@@ -38,11 +36,21 @@ func AwaitPatroni(ctx context.Context, h *host.Host, unit *etcdunit.Target) erro
 		Hint: "nothing. If Patroni already knows the address of another member, you can interrupt this command, and run it with " + patroni.Override,
 	})
 
+	logging.ConsoleOf(h.Reporter.Log).SetActivity("waiting for Patroni")
 	sleep.For(ctx, delay)
 	if ctx.Err() != nil {
 		return exit.NotNow(errors.New("interrupted while waiting for Patroni: this host is still a member"))
 	}
 	return nil
+}
+
+// knownPatroniDelay ignores what cannot be read, because a wait needs evidence.
+func knownPatroniDelay(ctx context.Context, h *host.Host) (delay time.Duration, dir string) {
+	delay, dir, err := patroniDelay(ctx, h)
+	if err != nil {
+		h.Reporter.Log.Debugf("cannot tell which members Patroni knows: %v", err)
+	}
+	return delay, dir
 }
 
 // patroniDelay gathers the facts for patroni.Removal.Delay. After an error, the delay covers the clusters that were read.

@@ -1,5 +1,5 @@
 // Package leave implements leave --at-poweroff, with which a host of an auto-scaling group removes its member before it
-// is destroyed, and the wait for Patroni that precedes an ordinary leave.
+// is destroyed, the wait for Patroni that precedes an ordinary leave, and the dry run.
 package leave
 
 import (

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -132,6 +133,7 @@ func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decis
 		h.registerMember(ctx, plan)
 	}
 	if plan.Reason == joiner.LeaveDone && t.Name != "" {
+		logging.ConsoleOf(h.Reporter.Log).SetActivity("waiting for etcd to stop")
 		err := awaitRemoval(ctx, &h.Disk, h.Settings.Policy, t)
 		if err == nil {
 			err = t.Manager.Stop(ctx, t.Name)

@@ -64,6 +64,7 @@ func (r *Reporter) Step(plan joiner.Plan) {
 	}
 	if r.isRepeat(plan) {
 		entry.Trace(plan.Text)
+		r.refreshActivity(plan)
 		return
 	}
 	isLongWait := plan.Reason == r.reason
@@ -73,16 +74,36 @@ func (r *Reporter) Step(plan joiner.Plan) {
 			return
 		}
 	}
+	plan.Text, _ = r.wording(plan)
 	roleOf(plan).In(entry).Info(plan.Text)
 	r.logHint(plan, isLongWait)
 }
 
 // roleOf keeps only the steps with a lasting effect on the screen.
 func roleOf(plan joiner.Plan) logrole.Role {
-	if plan.Step.Lasting() {
+	switch {
+	case plan.Step.Lasting():
 		return logrole.Message
+	case plan.Step.IsBookkeeping():
+		return logrole.Detail
 	}
 	return logrole.Activity
+}
+
+// wording returns a plan's summary for a person at a terminal, and otherwise its whole text.
+func (r *Reporter) wording(plan joiner.Plan) (text, followUp string) {
+	if ConsoleOf(r.Log) == nil {
+		return plan.Text, ""
+	}
+	return plan.Summary()
+}
+
+// refreshActivity keeps a wait on the screen up to date between two entries of the log.
+func (r *Reporter) refreshActivity(plan joiner.Plan) {
+	if roleOf(plan) == logrole.Activity {
+		text, _ := r.wording(plan)
+		ConsoleOf(r.Log).SetActivity(text)
+	}
 }
 
 // Waiting reports a wait that no plan describes, in the log and to OnStep. An empty reason means that
@@ -172,12 +193,17 @@ func (r *Reporter) EndAs(success logrole.Role, plan joiner.Plan) {
 	if journaled && UnderJournal() {
 		return
 	}
+
+	text, followUp := r.wording(plan)
 	entry := r.Log.WithFields(planFields(plan))
 	if plan.Exit == joiner.ExitDone {
-		success.In(entry).Info(plan.Text)
+		success.In(entry).Info(text)
+		if success == logrole.Result {
+			ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Text(followUp) })
+		}
 		return
 	}
-	entry.WithField("exit", plan.Exit).Error(plan.Text)
+	entry.WithField("exit", plan.Exit).Error(text)
 	if plan.Hint != "" {
 		logrole.Hint.In(r.Log).Error(format.HintLabel + plan.Hint)
 	}

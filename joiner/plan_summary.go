@@ -1,0 +1,39 @@
+package joiner
+
+import (
+	"strings"
+)
+
+// summary is a rule's second wording of its plan.
+type summary struct {
+	replaces string // the first wording
+	text     string
+	followUp string
+}
+
+// Summary returns Text for a person at a terminal: without IDs and raft indexes, if the rule has such a wording. It keeps
+// whatever was added to the rule's text, such as the cause of a timeout. After a success, followUp says what remains to do.
+func (p Plan) Summary() (text, followUp string) {
+	return strings.Replace(p.Text, p.summary.replaces, p.summary.text, 1), p.summary.followUp
+}
+
+func (p *Plan) summarized(text string) *Plan {
+	p.summary = summary{replaces: p.Text, text: text}
+	return p
+}
+
+func (p *Plan) followedBy(followUp string) *Plan {
+	p.summary.followUp = followUp
+	return p
+}
+
+// IsBookkeeping reports whether a step only changes a lock or a join record.
+func (s Step) IsBookkeeping() bool { return s == StepClaim || s == StepRelease || s == StepForget }
+
+// displayName returns what a summary calls a member.
+func (m Member) displayName() string {
+	if isPlainName(m.Name) {
+		return m.Name
+	}
+	return m.shortName()
+}
