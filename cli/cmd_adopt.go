@@ -65,6 +65,7 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
 		Env:              cmd.in.env,
 		Checker:          configChecker(),
 	}
+	cmd.term.console.SetActivity("Checking etcd and its cluster")
 	report, err := run.Run(ctx, givenFlags(c))
 	if err != nil {
 		return err

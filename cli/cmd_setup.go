@@ -114,6 +114,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	run.Env = cmd.in.env
 	run.Printer = cmd.term.Printer
 	run.Stderr = cmd.term.stderr
+	run.Console = cmd.term.console
 	run.Standby = c.Bool("standby")
 	return run.Run(ctx, checker)
 }

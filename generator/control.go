@@ -27,6 +27,17 @@ type State struct {
 // Masked reports whether the unit is masked, either permanently or until the next boot.
 func (s State) Masked() bool { return s.Load == "masked" }
 
+// LoadText returns the load state in words that can follow "the unit is".
+func (s State) LoadText() string {
+	switch s.Load {
+	case "not-found":
+		return "not installed"
+	case "bad-setting", "error":
+		return "invalid"
+	}
+	return s.Load
+}
+
 // State returns the state of a unit of any type.
 func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)

@@ -161,7 +161,7 @@ func (r *Report) describeTimers(ctx context.Context, m etcdunit.Manager, all boo
 		state, err := m.State(ctx, timer)
 		if err == nil && state.Load != "loaded" {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("%s is %s, so it cannot be enabled: "+
-				"install the elastic-etcd package, and run this command again", timer, state.Load))
+				"install the elastic-etcd package, and run this command again", timer, state.LoadText()))
 			continue
 		}
 		if state.File != "enabled" || state.Active != "active" {

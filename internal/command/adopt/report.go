@@ -80,8 +80,7 @@ func (r Report) WriteText(w io.Writer) error {
 	}
 	b.WriteString("\n")
 	if r.Generator != nil {
-		fmt.Fprintf(&b, "elastic-etcd's systemd generator is not installed on this host, "+
-			"so the link that the file above mentions makes %s act as the generator.\n", *r.Generator)
+		b.WriteString(r.generatorText() + "\n")
 	}
 	b.WriteString(r.correctionText())
 	b.WriteString(r.featuresText())
@@ -93,11 +92,21 @@ func (r Report) WriteText(w io.Writer) error {
 	return err
 }
 
+func (r Report) generatorText() string {
+	return fmt.Sprintf("elastic-etcd's systemd generator is not installed on this host, "+
+		"so the link that the file above mentions makes %s act as the generator.", *r.Generator)
+}
+
+const featuresOff = "Maintenance, snapshots, the history of keys, restart --all, upgrade, resize and config set are off."
+
+func (r Report) secretText() string {
+	return fmt.Sprintf("The ID of the secret is %s, which must be the same on all hosts.", *r.Secret)
+}
+
 // featuresText says what --all adds, or what is off without it.
 func (r Report) featuresText() (text string) {
 	if r.lacksMaintenance {
-		return "Maintenance, snapshots, the history of keys, restart --all, upgrade, resize and config set are off. " +
-			"To turn them on, create one secret with elastic-etcd secret new >etcd.secret, " +
+		return featuresOff + " To turn them on, create one secret with elastic-etcd secret new >etcd.secret, " +
 			"and add --all --signing-secret-file etcd.secret to this command on each host.\n"
 	}
 	enable := "Enabled"
@@ -105,7 +114,7 @@ func (r Report) featuresText() (text string) {
 		enable = "Would enable"
 	}
 	if r.Secret != nil {
-		text = fmt.Sprintf("The ID of the secret is %s, which must be the same on all hosts.\n", *r.Secret)
+		text = r.secretText() + "\n"
 	}
 	if len(r.Timers) > 0 {
 		text += fmt.Sprintf("%s %s.\n", enable, strings.Join(r.Timers, " and "))

@@ -31,6 +31,7 @@ type Command struct {
 	Env        environ.Vars
 	Printer    output.Printer
 	Stderr     io.Writer
+	Console    *screen.Console // nil unless a person follows Stderr
 
 	checker Checker
 }
@@ -59,6 +60,7 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 		return exit.Refused(errors.New("setup changes this host's configuration: run it as root"))
 	}
 	c.checker = checker
+	c.Console.SetActivity("Setting up this host")
 	report, s, err := setUp(ctx, c.Request, checker)
 	if err != nil {
 		return err
@@ -76,8 +78,8 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	if !c.Printer.IsJSON() {
 		writeErr = c.Printer.Result("the report", report)
 	}
-	if starts && c.Standby && !c.Printer.IsJSON() {
-		fmt.Fprintln(c.Printer.Out, "As a spare, this host joins once the cluster has room. To see its state, run: systemctl status", format.ShellWord(report.Unit))
+	if starts && !waits {
+		c.printText(starting{unit: report.Unit, isSpare: c.Standby})
 	}
 	if waits {
 		err = c.awaitService(ctx, &report, s)
@@ -118,7 +120,7 @@ func (c *Command) readSecret() (secret.CAs, error) {
 		return nil, exit.Usagef("--secret-file: %w", err)
 	}
 	if err := secret.CheckPrivate(path); err != nil {
-		logging.PrintMessage(c.Stderr, fmt.Sprintf("warning: %v. The copy that setup installs is readable only by root", err))
+		c.printWarning(fmt.Sprintf("%v. The copy that setup installs is readable only by root", err))
 	}
 	return cas, nil
 }
@@ -127,7 +129,7 @@ func (c *Command) readSecret() (secret.CAs, error) {
 func (c *Command) awaitService(ctx context.Context, report *Report, s settings.Settings) error {
 	if c.Printer.IsJSON() { // warn now, because the JSON is printed only after the wait, and a closed port may be the reason for waiting
 		for _, warning := range report.Firewall {
-			logging.PrintMessage(c.Stderr, "warning: "+warning)
+			c.printWarning(warning)
 		}
 	}
 	if err := c.wait(ctx, *report, s); err != nil {
@@ -136,36 +138,46 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 	s = c.reread(ctx, s) // this host may have fetched the cluster's settings
 	report.Serves = true
 	report.ClusterSettings = takenFromCluster(s)
-	if !c.Printer.IsJSON() {
-		fmt.Fprint(c.Printer.Out, report.afterJoinText(s))
-	}
+	c.printText(output.Paragraphs(report.afterJoinText(s)))
+
+	c.Console.SetActivity("Checking the cluster")
 	for _, warning := range slices.Concat([]string{DroppedSecretWarning(s.Certs)}, provisionalWarnings(s), readCluster(ctx, s).warnings(s)) {
 		if warning != "" && !slices.Contains(report.Warnings, warning) {
 			report.Warnings = append(report.Warnings, warning)
-			logging.PrintMessage(c.Stderr, "warning: "+warning)
+			c.printWarning(warning)
 		}
 	}
-	switch cause := WhyUnreachable(ctx, s); {
-	case c.Printer.IsJSON() && cause != "" && !slices.Contains(report.Warnings, cause):
-		report.Warnings = append(report.Warnings, cause)
-	case c.Printer.IsJSON():
-	case cause != "":
-		fmt.Fprintln(c.Printer.Out, "etcd serves, but "+format.PrintableLines(cause))
-	default:
-		fmt.Fprintln(c.Printer.Out, "etcd serves clients. To see the cluster, run: elastic-etcd status")
+
+	cause := WhyUnreachable(ctx, s)
+	if cause != "" {
+		report.warn(cause)
 	}
+	c.printText(serving{whyUnreachable: cause, isNewCluster: c.New, canAddClients: s.IssuesCertificates()})
 	return nil
 }
 
+// printText adds to the report, unless that is JSON. The host is set up by now, so a failed write is no failure of setup.
+func (c *Command) printText(r output.Result) {
+	if !c.Printer.IsJSON() {
+		_ = c.Printer.Result("the report", r)
+	}
+}
+
+func (c *Command) printWarning(text string) {
+	if c.Console == nil {
+		logging.PrintMessage(c.Stderr, "warning: "+text)
+		return
+	}
+	c.Console.Print(func(p *screen.Page) { p.Warning(format.Warning{Text: text}) })
+}
+
 func (c *Command) wait(ctx context.Context, report Report, s settings.Settings) error {
-	terminal := screen.IsTerminal(c.Stderr)
 	w := Watch{
 		Unit:      report.Unit,
 		LacksNew:  report.LacksNew,
 		DeadAfter: time.Duration(s.Policy.DeadAfter),
 		Timeout:   s.Timeout,
-		Out:       c.Stderr,
-		Terminal:  terminal && c.Env.Get("TERM") != "dumb",
+		progress:  progress{out: c.Stderr, console: c.Console},
 	}
 	w.Obstacles = func(ctx context.Context) string { return Obstacles(ctx, c.withoutPlaceholders(ctx, s)) }
 	w.IsVoter = func(ctx context.Context) bool { return IsVoter(ctx, c.withoutPlaceholders(ctx, s)) }

@@ -97,7 +97,8 @@ type Report struct {
 	Stopped  bool     `json:"-"` // etcd was left stopped on a host that has no data
 	LacksNew bool     `json:"-"` // this host is in the list, and --new would make it an initial member
 
-	uploads string // what happens to the snapshots after they are saved
+	isUnitOnly bool
+	uploads    string // what happens to the snapshots after they are saved
 }
 
 func (r Report) hasAction(action Action) bool {
@@ -119,11 +120,7 @@ func (r Report) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "This host is %q at %s.\n", *r.Member, strings.Join(r.PeerURLs, ","))
 	}
 	for _, c := range r.Changes {
-		line := wording[c.Action][0]
-		if r.DryRun {
-			line = wording[c.Action][1]
-		}
-		fmt.Fprintf(&b, line+"\n", c.What)
+		b.WriteString(r.describe(c) + "\n")
 		if c.Action == ScheduleSnapshots && r.uploads != "" {
 			b.WriteString(r.uploads + "\n")
 		}
@@ -140,11 +137,23 @@ func (r Report) WriteText(w io.Writer) error {
 		b.WriteString("Nothing was changed.\n")
 	}
 	if r.Stopped && !r.DryRun {
-		fmt.Fprintf(&b, "etcd is enabled, but not started. To restore a snapshot on this host, run:\n"+
-			"    systemctl stop %s && elastic-etcd restore FILE && systemctl start %[1]s\n", format.ShellWord(r.Unit))
+		fmt.Fprintf(&b, "%s\n    %s\n", stoppedText, r.restoreCommand())
 	}
 	_, err := io.WriteString(w, format.PrintableLines(b.String()))
 	return err
+}
+
+func (r Report) describe(c Change) string {
+	if r.DryRun {
+		return fmt.Sprintf(wording[c.Action][1], c.What)
+	}
+	return fmt.Sprintf(wording[c.Action][0], c.What)
+}
+
+const stoppedText = "etcd is enabled, but not started. To restore a snapshot on this host, run:"
+
+func (r Report) restoreCommand() string {
+	return fmt.Sprintf("systemctl stop %s && elastic-etcd restore FILE && systemctl start %[1]s", format.ShellWord(r.Unit))
 }
 
 // recordChange adds a change to the report. The caller makes the change, unless this is a dry run.

@@ -115,6 +115,7 @@ func (r *run) setUp(ctx context.Context) (Report, error) {
 	if r.UnitOnly {
 		r.unit = cmp.Or(r.Flags["unit"], generator.DefaultUnit)
 		r.report.Unit, r.report.DryRun = r.unit, r.DryRun
+		r.report.isUnitOnly = true
 		err := r.withAnyUnit(ctx)
 		return r.report, err
 	}

@@ -97,7 +97,7 @@ func (r *run) start(ctx context.Context, d data) error {
 	}
 	if maintain.Load != "loaded" {
 		r.report.warnf("%s is %s, so the certificates are renewed only when etcd starts: "+
-			"install the elastic-etcd package, or run elastic-etcd maintain every day", timer, maintain.Load)
+			"install the elastic-etcd package, or run elastic-etcd maintain every day", timer, maintain.LoadText())
 	} else if maintain.Active != "active" {
 		err = u.restart(ctx, timer)
 	}
@@ -248,7 +248,7 @@ func (r *run) updateMetrics(ctx context.Context, u units) error {
 	case err != nil:
 		return err
 	case state.Load != "loaded":
-		r.report.warnf("%s is %s: install the elastic-etcd package, or run elastic-etcd metrics every minute", metricsTimer, state.Load)
+		r.report.warnf("%s is %s: install the elastic-etcd package, or run elastic-etcd metrics every minute", metricsTimer, state.LoadText())
 	case state.File != "enabled" || state.Active != "active":
 		r.report.recordChange(Enable, metricsTimer)
 		return u.switchTimer(ctx, metricsTimer, r.systemd.Enable, r.systemd.Restart)

@@ -26,8 +26,6 @@ import (
 
 const (
 	poll = 200 * time.Millisecond
-	// repeatInterval is how often an unchanged message is printed again if the line cannot be updated in place.
-	repeatInterval = 10 * time.Second
 	// electionTime is how long etcd may need to become ready even if all members are up.
 	electionTime = 3 * time.Second
 	// surveyPause is the interval between probes of the other members.
@@ -39,23 +37,19 @@ const (
 type Watch struct {
 	Unit               string
 	DeadAfter, Timeout time.Duration // from the host's configuration
-	Out                io.Writer
-	Terminal           bool // Out is a terminal, so a line can be updated in place
-	LacksNew           bool // see Report.LacksNew
+	LacksNew           bool          // see Report.LacksNew
 	// Obstacles says what a running etcd is waiting for. It may take several seconds.
 	Obstacles func(context.Context) string
 	// IsVoter reports whether this host's member is known to be a voter.
 	IsVoter func(context.Context) bool
 
-	topic, line string // what was printed last
-	at          time.Time
-	obstacles   string      // the last answer of Obstacles
-	pending     chan string // delivers the next answer; nil unless a call is pending
+	progress  progress
+	obstacles string      // the last answer of Obstacles
+	pending   chan string // delivers the next answer; nil unless a call is pending
 }
 
 // Wait returns nil once etcd serves, and its member is a voter.
 func (w *Watch) Wait(ctx context.Context) error {
-	defer w.printProgress("", "")
 	m, err := generator.Connect(ctx)
 	if err != nil {
 		return exit.Unexpected(err)
@@ -67,6 +61,7 @@ func (w *Watch) Wait(ctx context.Context) error {
 		state, err := m.State(ctx, w.Unit)
 		switch {
 		case ctx.Err() != nil || time.Now().After(end):
+			w.progress.keep()
 			return exit.NotNow(fmt.Errorf("etcd is not serving yet, but keeps trying: "+
 				"to see what it is waiting for, run: systemctl status %s", format.ShellWord(w.Unit)))
 		case err != nil: // systemd drops requests while it reloads
@@ -76,18 +71,18 @@ func (w *Watch) Wait(ctx context.Context) error {
 				return err
 			}
 		case isDown(state) && !staysDown(ctx, m, w.Unit):
-			w.printProgress("dead", waitsForHost)
+			w.progress.show(waitsForHost)
 		case isDown(state):
 			why := cmp.Or(state.Status, "it is "+state.Active)
 			return exit.Refused(errors.New("this host is set up, but etcd did not start: " + why + "; for the log, run: journalctl -u " + format.ShellWord(w.Unit)))
 		default:
 			w.refreshObstacles(ctx, state)
-			w.printProgress(w.describe(state, time.Now()))
+			w.progress.show(w.describe(state, time.Now()))
 		}
 	}
 }
 
-const waitsForHost = "Waiting for the network and the disks"
+var waitsForHost = phase{topic: "dead", text: "Waiting for the network and the disks", isRoutine: true}
 
 func isDown(s generator.State) bool {
 	stopped := s.Active == "failed" || s.Active == "inactive"
@@ -137,59 +132,36 @@ func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
 	}
 }
 
-// describe returns a line that says what the start is waiting for, and a topic that stays the same for the whole of
-// that wait.
-func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) {
+// describe says what the start is waiting for.
+func (w *Watch) describe(s generator.State, now time.Time) phase {
 	wait := logging.ParseWait(s.Status)
 	switch {
 	case s.Sub == "condition" && wait.Reason != "":
-		return string(wait.Reason), w.describeWait(wait, now.Sub(s.Since))
+		return w.describeWait(wait, now.Sub(s.Since))
 	case s.Sub == "start" && now.Sub(s.Since) > electionTime:
-		return s.Sub + w.obstacles, cmp.Or(w.obstacles, "etcd is starting.")
+		return phase{topic: s.Sub + w.obstacles, text: cmp.Or(w.obstacles, "etcd is starting."), isRoutine: w.obstacles == ""}
 	case strings.HasPrefix(s.Sub, "auto-restart"):
-		return s.Sub, "systemd is retrying: " + cmp.Or(s.Status, "etcd has exited; for the reason, run: journalctl -u "+format.ShellWord(w.Unit))
+		why := cmp.Or(s.Status, "etcd has exited; for the reason, run: journalctl -u "+format.ShellWord(w.Unit))
+		return phase{topic: s.Sub, text: "systemd is retrying: " + why}
 	case s.Sub == "dead":
-		return s.Sub, waitsForHost
+		return waitsForHost
 	}
-	return w.topic, w.line
+	return w.progress.current
 }
 
 // describeWait omits the time that is left, because that applies to a single attempt, and systemd retries.
-func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) string {
+func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) phase {
+	p := phase{topic: string(wait.Reason), text: "Waiting: " + wait.Text, hint: wait.Hint}
 	switch {
 	case wait.Reason == joiner.FounderWatch:
-		return fmt.Sprintf("Making sure that the cluster is new: bootstrapping it in %s or sooner", max(w.DeadAfter-waited, 0).Round(time.Second))
+		text := fmt.Sprintf("Making sure that the cluster is new: bootstrapping it in %s or sooner", max(w.DeadAfter-waited, 0).Round(time.Second))
+		return phase{topic: p.topic, text: text, isRoutine: true}
 	case wait.Reason == joiner.WatchMembers: // this wait needs no action
-		wait.Hint = ""
+		return phase{topic: p.topic, text: p.text, isRoutine: true}
 	case wait.Reason == joiner.ClusterUnreachable && w.LacksNew:
-		wait.Hint += "; only if this cluster has never run, press Ctrl-C and run setup again with --new"
+		p.hint += "; only if this cluster has never run, press Ctrl-C and run setup again with --new"
 	}
-	return "Waiting: " + format.WithHint(wait.Text, wait.Hint)
-}
-
-// terminalWidth is the length of a line that fits on any terminal. A longer line may wrap, and then cannot be updated
-// in place.
-const terminalWidth = 79
-
-// printProgress prints a new line if the topic has changed. Otherwise it updates the current line in place, or repeats it from
-// time to time if that is not possible.
-func (w *Watch) printProgress(topic, line string) {
-	line = format.Printable(line)
-	open := w.Terminal && w.line != "" && len(w.line) <= terminalWidth
-	switch same := topic == w.topic; {
-	case same && line == w.line, same && !open && time.Since(w.at) < repeatInterval:
-		return
-	case same && open:
-		fmt.Fprint(w.Out, "\r\x1b[K")
-	case open:
-		fmt.Fprintln(w.Out)
-	}
-	w.topic, w.line, w.at = topic, line, time.Now()
-	fmt.Fprint(w.Out, line)
-	canUpdate := w.Terminal && len(line) <= terminalWidth
-	if line != "" && !canUpdate {
-		fmt.Fprintln(w.Out)
-	}
+	return p
 }
 
 // promotionGrace is how long setup waits for the promotion unit to finish once the member is a voter. The unit still
@@ -228,7 +200,7 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 		case err != nil: // systemd drops requests while it reloads
 		case state.Masked():
 			why = unit + " is masked"
-			w.printProgress("masked", "etcd is running, but its member is not a voter yet: "+why)
+			w.progress.show(phase{topic: "masked", text: "etcd is running, but its member is not a voter yet: " + why})
 		case !started && !host.IsActiveOrStarting(state):
 			started = true
 			if err := m.StartPromotion(ctx, w.Unit); err != nil {
@@ -238,20 +210,22 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 			return exit.Refused(fmt.Errorf("etcd is running, but its member is not a voter: %s; for the log, run: journalctl -u %s",
 				cmp.Or(state.Status, "the promotion has failed"), format.ShellWord(unit)))
 		case time.Since(began) > time.Second:
-			w.printProgress("promote", "etcd is running, but its member is not a voter yet: "+why)
+			w.progress.show(phase{topic: "promote", text: "etcd is running, but its member is not a voter yet: " + why})
 		}
 	}
 }
 
 // awaitUnit waits for the promotion unit to finish, for up to promotionGrace.
 func (w *Watch) awaitUnit(ctx context.Context, m promoter, unit string) {
+	w.progress.console.SetActivity("Finishing the setup")
 	for start := time.Now(); time.Since(start) < promotionGrace; sleep.For(ctx, poll) {
 		state, err := m.State(ctx, unit)
 		if err != nil || !host.IsActiveOrStarting(state) {
 			return
 		}
 	}
-	w.printProgress("later", "The member is a voter, and "+unit+" finishes the remaining steps in the background.")
+	w.progress.show(phase{topic: "later", text: "The member is a voter, and " + unit + " finishes the remaining steps in the background."})
+	w.progress.keep()
 }
 
 // IsVoter reports whether this host's member is known to be a voter. It reads the data directory first, because that

@@ -15,22 +15,19 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestCountdown: a terminal shows one line that counts down, and a log is not flooded.
+// TestCountdown: a line that counts down does not flood a log.
 func TestCountdown(t *testing.T) {
 	const line = "Making sure that the cluster is new: bootstrapping it in "
 	state := generator.State{Sub: "condition", Since: time.Now(), Status: "waiting (founder-watch): watching, 4m59s left; what to do: wait"}
-	for terminal, want := range map[bool]string{
-		true:  line + "1m0s or sooner\r\x1b[K" + line + "59s or sooner\n",
-		false: line + "1m0s or sooner\n",
-	} {
-		var out strings.Builder
-		w := Watch{DeadAfter: time.Minute, Out: &out, Terminal: terminal}
-		for _, after := range []time.Duration{0, poll, time.Second} {
-			w.printProgress(w.describe(state, state.Since.Add(after)))
-		}
-		if w.printProgress("", ""); out.String() != want {
-			t.Errorf("terminal %v: got %q, want %q", terminal, out.String(), want)
-		}
+
+	var out strings.Builder
+	w := Watch{DeadAfter: time.Minute, progress: progress{out: &out}}
+	for _, after := range []time.Duration{0, poll, time.Second} {
+		w.progress.show(w.describe(state, state.Since.Add(after)))
+	}
+
+	if want := line + "1m0s or sooner\n"; out.String() != want {
+		t.Errorf("the log has %q, want %q", out.String(), want)
 	}
 }
 
@@ -48,7 +45,7 @@ func TestAdvice(t *testing.T) {
 		{"waiting (watch-members): watching n3, 4m left; what to do: try again", true, "watching n3"},
 	} {
 		w := Watch{LacksNew: c.lacksNew}
-		if _, line := w.describe(generator.State{Sub: "condition", Status: c.status}, time.Now()); !strings.HasSuffix(line, c.end) {
+		if line := w.describe(generator.State{Sub: "condition", Status: c.status}, time.Now()).String(); !strings.HasSuffix(line, c.end) {
 			t.Errorf("%+v: got %q", c, line)
 		}
 	}
@@ -89,7 +86,7 @@ func TestOnlyAVoterSucceeds(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			w := Watch{Unit: etcdUnit, Out: io.Discard, IsVoter: func(context.Context) bool { return time.Since(began) >= c.votesAfter }}
+			w := Watch{Unit: etcdUnit, progress: progress{out: io.Discard}, IsVoter: func(context.Context) bool { return time.Since(began) >= c.votesAfter }}
 			err := w.awaitVoter(t.Context(), &c.unit, began.Add(6*time.Minute))
 			if exit.Code(err) != c.code || c.unit.starts != c.starts || !strings.Contains(fmt.Sprint(err), c.says) {
 				t.Errorf("%s: exit code %d after %d starts: %v", name, exit.Code(err), c.unit.starts, err)

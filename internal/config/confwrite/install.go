@@ -54,10 +54,15 @@ func (h Host) Prepare(f File) (c Change, err error) {
 }
 
 // linkComment is added to the file to record that this change created the generator link, and not the administrator.
-const linkComment = "# It has also made the link " + etcdunit.GeneratorLink + ".\n"
+const linkComment = "# elastic-etcd created the link " + etcdunit.GeneratorLink + ", and detach removes it.\n"
+
+// formerLinkComment is what earlier releases wrote instead.
+const formerLinkComment = "# It has also made the link " + etcdunit.GeneratorLink + ".\n"
 
 // HasMadeLink reports whether the command that wrote this text to Path also created etcdunit.GeneratorLink.
-func HasMadeLink(text string) bool { return strings.Contains(text, linkComment) }
+func HasMadeLink(text string) bool {
+	return strings.Contains(text, linkComment) || strings.Contains(text, formerLinkComment)
+}
 
 func (h Host) hasGenerator() bool {
 	return slices.ContainsFunc([]string{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"}, func(dir string) bool {

@@ -1,0 +1,77 @@
+package setup
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// repeatInterval is how often a log repeats a wait, and how long a terminal withholds its hint. A shorter wait needs no advice.
+const repeatInterval = 10 * time.Second
+
+// phase is what the start of etcd is waiting for.
+type phase struct {
+	topic      string // stays the same for the whole wait
+	text, hint string
+	isRoutine  bool // it ends without the operator
+}
+
+func (p phase) String() string { return format.WithHint(p.text, p.hint) }
+
+// progress shows the phases on a console, or else as lines of a log.
+type progress struct {
+	out     io.Writer
+	console *screen.Console
+
+	current phase
+	since   time.Time // when the topic began, or when the log last got a line
+	kept    phase     // the last one that was printed on the console for good
+}
+
+func (pr *progress) show(p phase) {
+	if pr.console != nil {
+		pr.showOnConsole(p)
+		return
+	}
+
+	isRecent := p.topic == pr.current.topic && time.Since(pr.since) < repeatInterval
+	if p == pr.current || isRecent {
+		return
+	}
+	pr.current = p
+	pr.since = time.Now()
+	fmt.Fprintln(pr.out, format.Printable(p.String()))
+}
+
+func (pr *progress) showOnConsole(p phase) {
+	if p.topic != pr.current.topic {
+		pr.since = time.Now()
+	}
+	pr.current = p
+
+	if !p.isRoutine && time.Since(pr.since) >= repeatInterval {
+		pr.keep()
+	}
+
+	if p.text == pr.kept.text {
+		pr.console.SetActivity("Waiting for etcd. Ctrl-C stops only this wait")
+	} else {
+		pr.console.SetActivity(p.text)
+	}
+}
+
+// keep prints the current phase and its hint above the activity, where they stay and can be copied.
+func (pr *progress) keep() {
+	if pr.kept.topic == pr.current.topic {
+		return
+	}
+
+	pr.kept = pr.current
+	pr.console.Print(func(p *screen.Page) {
+		p.Text(pr.kept.text)
+		p.Hint(pr.kept.hint)
+	})
+}

@@ -1,0 +1,132 @@
+package setup
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// routineActions are part of any setup, so a terminal lists them only in a dry run.
+var routineActions = []Action{CreateUser, CreateDir, CreateUnit, UsePackages, AllowPackages, InstallSecret, Write, AllowBootstrap, Enable, Start}
+
+// Draw shows the changes that an operator might not expect, and the warnings.
+func (r Report) Draw(p *screen.Page) {
+	p.Styled(screen.Bold, r.headline())
+	for _, c := range r.Changes {
+		if r.DryRun || r.isUnitOnly || !slices.Contains(routineActions, c.Action) {
+			r.drawChange(p, c)
+		}
+	}
+	for _, warning := range r.Warnings {
+		p.Warning(format.Warning{Text: warning})
+	}
+
+	if r.DryRun || len(r.Changes) == 0 {
+		p.Text("Nothing was changed.")
+	}
+	if r.Stopped && !r.DryRun {
+		p.Gap()
+		p.Text(stoppedText)
+		p.Command(r.restoreCommand())
+	}
+}
+
+func (r Report) headline() string {
+	text := "This host is set up"
+	if r.DryRun {
+		text = "This host would be set up"
+	}
+
+	switch {
+	case r.isUnitOnly:
+		return ""
+	case r.Member == nil:
+		return text + "."
+	}
+	return fmt.Sprintf("%s as %s, at %s.", text, format.ShellWord(*r.Member), strings.Join(r.PeerURLs, ", "))
+}
+
+func (r Report) drawChange(p *screen.Page, c Change) {
+	p.Text(r.describe(c))
+	switch c.Action {
+	case ScheduleSnapshots:
+		p.Text(r.uploads)
+	case Write:
+		p.Indent(func() { p.Verbatim(r.Text) })
+	}
+}
+
+// starting is the last output of a setup that does not wait for etcd.
+type starting struct {
+	unit    string
+	isSpare bool
+}
+
+const spareText = "As a spare, this host joins once the cluster has room. To see its state, run:"
+
+func (s starting) command() string { return "systemctl status " + format.ShellWord(s.unit) }
+
+func (s starting) WriteText(w io.Writer) (err error) {
+	if s.isSpare {
+		_, err = fmt.Fprintln(w, spareText, s.command())
+	}
+	return err
+}
+
+func (s starting) Draw(p *screen.Page) {
+	p.Gap()
+	if s.isSpare {
+		p.Text(spareText)
+	} else {
+		p.Text("To see whether etcd has started, run:")
+	}
+	p.Command(s.command())
+}
+
+// serving is the last output of a setup that has waited for etcd.
+type serving struct {
+	whyUnreachable string
+	isNewCluster   bool
+	canAddClients  bool
+}
+
+func (s serving) WriteText(w io.Writer) error {
+	text := "etcd serves clients. To see the cluster, run: elastic-etcd status"
+	if s.whyUnreachable != "" {
+		text = "etcd serves, but " + format.PrintableLines(s.whyUnreachable)
+	}
+
+	_, err := fmt.Fprintln(w, text)
+	return err
+}
+
+func (s serving) Draw(p *screen.Page) {
+	if s.whyUnreachable != "" {
+		for line := range strings.SplitSeq("etcd serves, but "+s.whyUnreachable, "\n") {
+			p.Styled(screen.Caution, line)
+		}
+		return
+	}
+
+	p.Styled(screen.Good, "etcd serves clients.")
+	if !s.isNewCluster {
+		p.Text("To see the cluster, run:")
+		p.Command("elastic-etcd status")
+		return
+	}
+
+	steps := render.FirstSteps()
+	if s.canAddClients {
+		steps = append(steps, screen.Step{
+			Text:    "Give each application a login, for example Patroni:",
+			Command: "elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd",
+		})
+	}
+	p.Heading("Next steps, on any one host")
+	p.Steps(steps...)
+}
