@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -176,6 +177,7 @@ func (cmd *clientCmd) check(ctx context.Context, c *cli.Command) error {
 	if err := cmp.Or(err, cmd.checkPatroniVersion()); err != nil {
 		return err
 	}
+	cmd.term.console.SetActivity("Connecting as Patroni would")
 	report, err := clientcheck.Run(ctx, clientcheck.Options{Path: file, Env: cmd.in.env, Version: cmd.patroniVersion, User: cmd.runAs})
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return err
@@ -254,10 +256,11 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		issued.InstalledIn, issued.Balancer, issued.CurrentPatroni = installedIn, balancer, isVersion && !isOld
 		client.Complete(ctx, h, cluster, &issued)
 		doc := issued.JSON()
-		if err := cmd.term.Deliver("the client", output.Of(issued.Text(), doc)); err != nil {
+		if err := cmd.term.Deliver("the client", output.Drawn(issued.Text(), doc, client.DrawIssued(issued))); err != nil {
 			return err
 		}
 		if cmd.isForPatroni(name) && doc.Patroni != nil {
+			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim("\n") })
 			h.Reporter.Log.Info(patroni.HowToCheck(h.Root))
 		}
 		return nil
@@ -289,7 +292,7 @@ func (cmd *clientCmd) list(ctx context.Context, _ *cli.Command) error {
 		if !all.Auth && !cmd.term.IsJSON() {
 			h.Reporter.Log.Warn(etcdauth.AuthIsOff)
 		}
-		return cmd.term.deliverIfJSON("the clients", output.Of(string(client.Table(all)), all))
+		return cmd.term.deliverIfJSON("the clients", output.Drawn(string(client.Table(all)), all, client.DrawListing(all)))
 	})
 }
 

@@ -26,7 +26,7 @@ EXIT STATUS:
    78   etcd is not running, or a copy of its settings would not be enough; nothing was changed`,
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "yes", Destination: &yes, Usage: "make the changes, instead of only showing them"}},
 		Action: a.loader.withEnv(withoutArguments(func(ctx context.Context, _ *cli.Command) error {
-			return detach.Run(ctx, yes, a.term.log.Infof)
+			return detach.Run(ctx, yes, a.term.log)
 		})),
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -220,7 +221,12 @@ func (cmd *discoveryDeleteCmd) run(ctx context.Context, c *cli.Command) error {
 	if c.Args().Len() != 1 {
 		return exit.Usagef("%q: pass the URL of exactly one token", c.Args().Slice())
 	}
-	return tokens.Delete(ctx, c.Args().First(), cmd.secretFile, cmd.tls, cmd.in.env)
+	if err := tokens.Delete(ctx, c.Args().First(), cmd.secretFile, cmd.tls, cmd.in.env); err != nil {
+		return err
+	}
+
+	cmd.term.console.Print(func(p *screen.Page) { p.Styled(screen.Good, "The token is deleted.") })
+	return nil
 }
 
 // withTokenConfig wraps a command that inspects a token. If the command line names a token, the host's configuration

@@ -189,7 +189,7 @@ func (cmd *secretCmd) editSecrets(edit func(all secret.CAs, id string) (secret.C
 		if err != nil {
 			return err
 		}
-		return cmd.term.Deliver("the result", output.Verbatim(fmt.Sprintf("%s has the secret %s\n", file.Path, after)))
+		return cmd.term.Deliver("the result", output.Paragraphs(fmt.Sprintf("%s has the secret %s\n", file.Path, after)))
 	}
 }
 

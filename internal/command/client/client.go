@@ -28,6 +28,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -133,7 +134,7 @@ func Remove(ctx context.Context, log *logrus.Logger, cluster *etcdauth.Cluster, 
 	if err != nil {
 		return removal, err
 	}
-	log.Infof("client %s was removed, and the keys that it stored were kept. "+
+	logrole.Result.In(log).Infof("client %s was removed, and the keys that it stored were kept. "+
 		"Its certificate stays valid until the secret is rotated, but gives no access to any key while authentication is enabled", name)
 	for _, warning := range append(etcdauth.AfterRemoval(), cluster.Warnings(etcdauth.Auth{On: removal.Auth})...) {
 		log.Warn(warning)
@@ -190,7 +191,8 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 	}
 	auth, err := cluster.SettleAuth(ctx, admin.Of(h).Request(etcdauth.Request))
 	if err == nil && !auth.Switched {
-		h.Reporter.Log.Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
+		logrole.Detail.In(h.Reporter.Log).Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
+		logging.ConsoleOf(h.Reporter.Log).Print(func(p *screen.Page) { p.Styled(screen.Good, "Authentication is already enabled.") })
 	}
 	admin.Of(h).ReportAuth(cluster, auth)
 	if auth.Switched {

@@ -190,21 +190,30 @@ func (r Report) WriteText(w io.Writer) error {
 		finding("warning", warning)
 	}
 
-	version := *cmp.Or(r.Version, new("version unknown"))
-	switch {
-	case r.Problem != nil:
+	if r.Problem != nil {
 		finding("error", *r.Problem)
-	case r.Patronictl.Result == succeeded:
-		line(fmt.Sprintf("Patroni (%s) can use etcd as the Unix user %s", version, r.User))
-	default:
-		line(fmt.Sprintf("Patroni (%s) should be able to use etcd as the Unix user %s", version, r.User))
+	} else {
+		line(r.verdict())
 	}
 	if r.Problem == nil && r.Patronictl.Result == notTried {
-		line("Patroni itself was not tried, because " + r.Patronictl.Reason)
+		line(notTriedText + r.Patronictl.Reason)
 	}
 
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+const notTriedText = "Patroni itself was not tried, because "
+
+func (r Report) verdict() string {
+	can := "should be able to"
+	switch {
+	case r.Problem != nil:
+		can = "cannot"
+	case r.Patronictl.Result == succeeded:
+		can = "can"
+	}
+	return fmt.Sprintf("Patroni (%s) %s use etcd as the Unix user %s", *cmp.Or(r.Version, new("version unknown")), can, r.User)
 }
 
 // Err returns the error that gives the command its exit status, or nil.

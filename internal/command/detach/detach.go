@@ -12,18 +12,22 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
 // Run detaches etcd's unit, and logs each change. Unless yes is set, it only logs them.
-func Run(ctx context.Context, yes bool, logf func(string, ...any)) error {
+func Run(ctx context.Context, yes bool, log *logrus.Logger) error {
 	if os.Geteuid() != 0 {
 		return exit.Refused(errors.New("detach changes this host's configuration: run it as root"))
 	}
@@ -49,26 +53,33 @@ func Run(ctx context.Context, yes bool, logf func(string, ...any)) error {
 		return exit.Refused(err)
 	}
 
-	all := steps(ctx, t, copies, config.Files)
-	if !yes {
-		for _, s := range all {
-			logf("would %s", s.text)
+	r := report{unit: name, steps: steps(ctx, t, copies, config.Files), copies: copies, isDryRun: !yes}
+	err = r.takeSteps(logrole.Detail.In(log))
+	logging.ConsoleOf(log).Print(r.Draw)
+	return err
+}
+
+// takeSteps makes the changes, unless this is a dry run, and logs them.
+func (r *report) takeSteps(log logrus.FieldLogger) error {
+	if r.isDryRun {
+		for _, s := range r.steps {
+			log.Infof("would %s", s.text)
 		}
-		logf("nothing was changed. To make these changes, run: elastic-etcd detach --yes")
+		log.Info("nothing was changed. To make these changes, run: elastic-etcd detach --yes")
 		return nil
 	}
 
-	for _, s := range all {
+	for _, s := range r.steps {
 		if err := s.do(); err != nil {
 			return exit.Unexpected(fmt.Errorf("%s: %w", s.text, err))
 		}
-		logf("done: %s", s.text)
+		r.done++
+		log.Infof("done: %s", s.text)
 	}
 
-	logf("%s now starts without elastic-etcd. Nothing renews its certificates or saves snapshots on this host", name)
-	if len(copies) > 0 {
-		paths := format.Join(copies, ", ", func(c fileCopy) string { return c.to })
-		logf("to change a setting of etcd, edit these copies, because they take precedence over its original files: %s", paths)
+	log.Infof("%s now starts without elastic-etcd. %s", r.unit, noMaintenance)
+	if len(r.copies) > 0 {
+		log.Infof("to %s %s", editCopies, format.Join(r.copies, ", ", func(c fileCopy) string { return c.to }))
 	}
 	return nil
 }

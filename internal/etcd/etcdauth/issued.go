@@ -42,6 +42,20 @@ type Issued struct {
 	accessWithoutLogin string   // see accessWithoutLogin
 }
 
+// The notes on a client without a password, and on the flags for kube-apiserver.
+const (
+	GRPCOnlyNote   = "It needs no password, and works only over gRPC: the JSON gateway, which Patroni uses, refuses it."
+	CompactionNote = "Only root may compact, so etcd must do that itself: check-config on a member warns if it does not."
+)
+
+// PrefixNote returns lines of advice on a prefix that may be too narrow, unless a warning already says so.
+func (i Issued) PrefixNote() string {
+	if i.Client.traefikWarning().Text != "" {
+		return ""
+	}
+	return i.Client.slashNote()
+}
+
 // Text returns the configuration for Patroni or kube-apiserver and for etcdctl, or for Prometheus if the client is for metrics only.
 func (i Issued) Text() string {
 	if i.Client.MetricsOnly {
@@ -57,13 +71,13 @@ func (i Issued) Text() string {
 		b.WriteString("# and make the application's Unix user their owner.\n")
 	}
 	if i.Client.NoPassword {
-		b.WriteString("# It needs no password, and works only over gRPC: the JSON gateway, which Patroni uses, refuses it.\n")
+		b.WriteString("# " + GRPCOnlyNote + "\n")
 	}
 	if flags := i.kubeAPIServer(); flags != "" {
-		b.WriteString("\n# For kube-apiserver. Only root may compact, so etcd must do that itself: check-config on a member warns if it does not.\n" + flags)
+		b.WriteString("\n# For kube-apiserver. " + CompactionNote + "\n" + flags)
 	}
-	if note := i.Client.slashNote(); note != "" && i.Client.traefikWarning().Text == "" {
-		b.WriteString("\n" + note)
+	if note := i.PrefixNote(); note != "" {
+		b.WriteString("\n# " + strings.ReplaceAll(note, "\n", "\n# ") + "\n")
 	}
 	fmt.Fprintf(&b, "\n# For etcdctl:\n%s\n", i.etcdctl())
 	return b.String()

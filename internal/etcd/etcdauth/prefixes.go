@@ -18,7 +18,7 @@ func (c Client) covers(prefix string) bool {
 	return slices.ContainsFunc(c.Rights, func(r Right) bool { return r.Prefix && strings.HasPrefix(prefix, r.Key) })
 }
 
-// slashNote returns a comment about the first prefix that the client cannot request without its final slash, or "". Patroni
+// slashNote returns a note about the first prefix that the client cannot request without its final slash, or "". Patroni
 // and kube-apiserver always send the slash.
 func (c Client) slashNote() string {
 	if strings.Contains(c.Name, "patroni") {
@@ -28,8 +28,8 @@ func (c Client) slashNote() string {
 		bare := strings.TrimSuffix(r.Key, "/")
 		sendsSlash := strings.HasPrefix(r.Key, defaultNamespace) || r.Key == kubernetesPrefix
 		if r.Prefix && !sendsSlash && !c.covers(bare) && checkPrefix(bare) == nil {
-			return fmt.Sprintf("# If the application gets \"permission denied\", it may read or watch its prefix without the final slash. Then run\n"+
-				"# client add again with --replace and --prefix %s, which also covers keys such as %s.\n", format.ShellWord(bare), format.ShellWord(bare+"2"))
+			return fmt.Sprintf("If the application gets \"permission denied\", it may read or watch its prefix without the final slash. Then run\n"+
+				"client add again with --replace and --prefix %s, which also covers keys such as %s.", format.ShellWord(bare), format.ShellWord(bare+"2"))
 		}
 	}
 	return ""

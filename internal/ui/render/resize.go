@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -141,18 +142,17 @@ func removals(s joiner.Status, count int, unit string) (all []removal) {
 // WriteText prints the report as text, without its warnings.
 func (r Resize) WriteText(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\n", r.headline())
+	fmt.Fprintf(&b, "cluster %s %s\n\n", r.Cluster, r.sizeText())
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for _, h := range r.Hosts {
 		format.Row(t, fmt.Sprintf("  %q", h.Name), r.effectOn(h))
 	}
 	t.Flush()
 	if r.Setup != nil {
-		fmt.Fprintf(&b, "\nThere is room for %s. A host that is already waiting joins by itself. On a new host, run:\n  %s\n",
-			format.Count(*r.Size-len(r.Hosts), "more member", "more members"), format.Printable(*r.Setup))
+		fmt.Fprintf(&b, "\n%s\n  %s\n", r.roomText(), format.Printable(*r.Setup))
 	}
 	if len(r.Remove) > 0 {
-		fmt.Fprintf(&b, "\nNo member was removed. Remove %d of your choice, one at a time, for example:\n", len(r.Remove))
+		fmt.Fprintf(&b, "\n%s\n", r.surplusText())
 	}
 	for _, m := range r.Remove {
 		where := fmt.Sprintf("on %q", m.Name)
@@ -165,7 +165,53 @@ func (r Resize) WriteText(w io.Writer) error {
 	return err
 }
 
-func (r Resize) headline() string {
+// Draw lists the hosts only if one of them may not use the cluster-wide size.
+func (r Resize) Draw(p *screen.Page) {
+	p.Styled(screen.Bold, "The cluster "+r.sizeText()+".")
+
+	if r.Size == nil || slices.ContainsFunc(r.Hosts, func(h resizedHost) bool { return !h.SupportsResize }) {
+		table := screen.Table{Columns: make([]screen.Column, 2)}
+		for _, h := range r.Hosts {
+			table.Rows = append(table.Rows, []screen.Cell{{Text: cmp.Or(h.Name, h.ID.String())}, {Text: r.effectOn(h)}})
+		}
+		p.Table(table)
+	} else {
+		p.Text("That overrides the size in each host's configuration.")
+	}
+
+	p.Gap()
+	if r.Setup != nil {
+		p.Text(r.roomText())
+		p.Command(*r.Setup)
+	}
+	if len(r.Remove) > 0 {
+		p.Text(r.surplusText())
+		p.Steps(r.removalSteps()...)
+	}
+}
+
+func (r Resize) removalSteps() (steps []screen.Step) {
+	for _, m := range r.Remove {
+		name := format.ShellWord(cmp.Or(m.Name, m.ID.String()))
+		where := "On " + name + ":"
+		if !m.OnHost {
+			where = "Here, because " + name + " is down:"
+		}
+		steps = append(steps, screen.Step{Text: where, Command: m.Command})
+	}
+	return steps
+}
+
+func (r Resize) roomText() string {
+	return fmt.Sprintf("There is room for %s. A host that is already waiting joins by itself. On a new host, run:",
+		format.Count(*r.Size-len(r.Hosts), "more member", "more members"))
+}
+
+func (r Resize) surplusText() string {
+	return fmt.Sprintf("No member was removed. Remove %d of your choice, one at a time, for example:", len(r.Remove))
+}
+
+func (r Resize) sizeText() string {
 	has, size := "has", "no cluster-wide size"
 	if r.DryRun {
 		has = "would have"
@@ -177,7 +223,7 @@ func (r Resize) headline() string {
 	if r.Before != nil && !unchanged {
 		size += fmt.Sprintf(" (before: %d)", *r.Before)
 	}
-	return fmt.Sprintf("cluster %s %s %s, with %s", r.Cluster, has, size, format.Count(len(r.Hosts), "member", "members"))
+	return fmt.Sprintf("%s %s, with %s", has, size, format.Count(len(r.Hosts), "member", "members"))
 }
 
 func (r Resize) effectOn(h resizedHost) string {
