@@ -30,6 +30,7 @@ EXIT STATUS:
    78   the configuration has errors`,
 		Flags: []cli.Flag{a.flags.format()},
 		Action: withoutArguments(func(ctx context.Context, _ *cli.Command) error {
+			a.term.announce("checking the configuration")
 			return configChecker().Run(ctx, a.in.hostRoot, a.term.Printer)
 		}),
 	}

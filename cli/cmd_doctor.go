@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
@@ -76,6 +77,10 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
+
+	cmd.term.announce("checking the members and their history")
+	showWarnings := logging.Postpone(h.Reporter.Log)
+	defer showWarnings()
 	return run.Run(ctx, h, t, func(r doctor.Report) error { return cmd.term.Result("the report", r) })
 }
 

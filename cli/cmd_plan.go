@@ -100,6 +100,8 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
+
+	cmd.term.announce("asking the members")
 	plans, o, err := joiner.Rehearse(ctx, s.Policy, h)
 	if err != nil {
 		return decisionlog.Report{}, exit.Unexpected(err)

@@ -104,7 +104,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	if screen.IsTerminal(cmd.term.stderr) && cmd.term.logOptions.Dir == "" {
 		h.Reporter.Log.SetOutput(io.Discard) // log lines would garble the screen
 	}
-	return run.Watch(ctx, h.Settings.Policy, h.Observe, screen.OpenLive(cmd.term.Out, cmd.in.env))
+	return run.Watch(ctx, h.Settings.Policy, h.Observe, screen.OpenLive(cmd.term.Out, cmd.term.Env))
 }
 
 // restartReasons returns the reasons why this host's etcd needs a restart, and warns of a skipped start. It reads etcd's unit again,
@@ -123,11 +123,4 @@ func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string
 		h.Reporter.Log.Warn(err.Error())
 	}
 	return restart.Reasons(ctx, h, t)
-}
-
-// announce names what a command does until it prints its report. It shows nothing if the report goes to a pager.
-func (term *terminal) announce(activity string) {
-	if screen.IsTerminal(term.Out) {
-		term.console.SetActivity(activity)
-	}
 }

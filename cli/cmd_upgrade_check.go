@@ -60,6 +60,8 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer disconnect()
+
+	cmd.term.announce("checking the members and the settings")
 	plan, err := upgrade.CheckByHand(ctx, h, t, cmd.in.env)
 	if err != nil {
 		return err

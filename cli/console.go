@@ -68,6 +68,13 @@ func (term *terminal) helpWidth() int {
 	return help.Width
 }
 
+// announce names what a command does until it prints its report. It shows nothing if the report goes to a pager.
+func (term *terminal) announce(activity string) {
+	if screen.IsTerminal(term.Out) {
+		term.console.SetActivity(activity)
+	}
+}
+
 // shownFailure is the error with which a command exits.
 type shownFailure struct {
 	*exit.Error

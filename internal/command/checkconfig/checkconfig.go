@@ -47,7 +47,8 @@ func (c Checker) Run(ctx context.Context, hostRoot string, out output.Printer) e
 	all := slices.Concat(c.configFindings(ctx, conf, err), maintenanceFindings(conf, c.CheckMaintain), c.firewallFindings(ctx, conf))
 	all = append(all, skippedStartFindings(ctx, conf)...)
 
-	if err := out.Result("the findings", output.Of(conf.FindingsText(all), conf.FindingsJSON(all))); err != nil {
+	report := conf.FindingsJSON(all)
+	if err := out.Result("the findings", output.Drawn(conf.FindingsText(all), report, shownReport(report).Draw)); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(all, conffile.IsMistake) {

@@ -76,7 +76,7 @@ func historyOf(f Facts) History {
 		m.Remedy = f.Host.remedy()
 	}
 	if m.Since.After(f.Since) {
-		gap("The history of this host begins at %s.", formatTime(m.Since, f.Now))
+		gap("The history of this host begins at %s.", formatTime(m.Since, f.Now)) // last: see narrowedToHistory
 	}
 	return m
 }

@@ -13,6 +13,9 @@ import (
 // formatTime formats t to the second, in the time zone of now.
 func formatTime(t, now time.Time) string { return t.In(now.Location()).Format(time.DateTime) }
 
+const samplesPendingText = "Hosts upload their samples once a minute, and only while there is a quorum. " +
+	"To see the latest events, run doctor again in a minute or two."
+
 // summary returns the first lines of the report: whether there was an outage, whether Patroni failed over, and what the
 // history does not cover.
 func (r Report) summary() []string {
@@ -26,18 +29,22 @@ func (r Report) summary() []string {
 		lines = append(lines, r.stateText())
 	}
 	if r.SamplesPending {
-		lines = append(lines, "Hosts upload their samples once a minute, and only while there is a quorum. "+
-			"To see the latest events, run doctor again in a minute or two.")
+		lines = append(lines, samplesPendingText)
 	}
 	return slices.DeleteFunc(slices.Concat(lines, r.History.Gaps, []string{r.History.Remedy}), func(line string) bool { return line == "" })
 }
 
-func (r Report) outageSummary() string {
+func (r Report) periodText() string {
 	const layout = "2006-01-02 15:04 MST"
 	period := "since " + r.Since.In(r.Now.Location()).Format(layout)
 	if r.Until.Before(r.Now) {
 		period = "from" + strings.TrimPrefix(period, "since") + " to " + r.Until.In(r.Now.Location()).Format(layout)
 	}
+	return period
+}
+
+func (r Report) outageSummary() string {
+	period := r.periodText()
 	switch n := len(r.Outages); {
 	case n == 1:
 		return fmt.Sprintf("1 etcd outage %s: %s.", period, r.Outages[0].timeText(r.Now))

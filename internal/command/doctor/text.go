@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// WriteText prints a report for a terminal.
+// WriteText prints a report for a pipe or a file.
 func (r Report) WriteText(w io.Writer) error {
 	lines := r.summary()
 	for _, s := range r.sections() {

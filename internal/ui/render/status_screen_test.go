@@ -63,7 +63,7 @@ var statusScenes = map[string]func(*joiner.Cluster, *StatusScreen){
 	},
 	"election": func(_ *joiner.Cluster, v *StatusScreen) {
 		v.Extras.Elections = []patroni.Election{{
-			Cluster: patroni.Cluster{Dir: "/service/pg"}, State: patroni.Settling, Reason: "the positions are still changing",
+			Cluster: patroni.Cluster{Dir: "/service/pg", Scope: "pg"}, State: patroni.Settling, Reason: "the positions are still changing",
 			Nodes: []patroni.Contender{{Name: "pg1", State: "running", Timeline: 2, Position: 1 << 26}, {Name: "pg2", State: "missing"}},
 		}}
 	},

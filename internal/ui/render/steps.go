@@ -42,5 +42,5 @@ func Upgrade(plan joiner.Plan) output.Result {
 	if plan.Exit == joiner.ExitDone && plan.Hint != "" {
 		text += format.HintLabel + format.Printable(plan.Hint) + "\n"
 	}
-	return output.Of(text, Steps{Plans: []joiner.Plan{plan}})
+	return output.Drawn(text, Steps{Plans: []joiner.Plan{plan}}, upgradeVerdict(plan))
 }

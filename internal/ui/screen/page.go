@@ -134,6 +134,15 @@ type Fact struct {
 	Style       Style // of the value
 }
 
+// FactsOf lists several values under one name.
+func FactsOf(name string, values []string) (facts []Fact) {
+	for _, value := range values {
+		facts = append(facts, Fact{Name: name, Value: value})
+		name = ""
+	}
+	return facts
+}
+
 // Facts prints the values aligned, and wraps each one beside its name.
 func (p *Page) Facts(facts ...Fact) {
 	column := 0

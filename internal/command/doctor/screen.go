@@ -1,0 +1,144 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Draw shows the verdict, the current risks, the past, and finally what the history does not cover.
+func (r Report) Draw(p *screen.Page) {
+	r = r.narrowedToHistory()
+
+	p.Styled(r.verdict())
+	p.Text(r.stateText())
+	p.Text(r.briefOutageSummary())
+	p.Text(r.failoverSummary())
+	for _, line := range r.restoreSummary() {
+		p.Text(line)
+	}
+
+	r.drawRisks(p)
+	for _, s := range r.sections() {
+		s.draw(p)
+	}
+
+	p.Gap()
+	if r.SamplesPending {
+		p.Styled(screen.Faint, samplesPendingText)
+	}
+	for _, gap := range r.History.Gaps {
+		p.Styled(screen.Faint, gap)
+	}
+	p.Text(r.History.Remedy)
+}
+
+// narrowedToHistory lets an uneventful report begin where the history does. What it says about that period needs no
+// caveat, which every new cluster would get otherwise.
+func (r Report) narrowedToHistory() Report {
+	begins := r.History.Since
+	beginsWithin := begins.After(r.Since) && begins.Before(r.Until)
+	isEventful := len(r.Outages)+len(r.Incidents)+len(r.Failovers) > 0
+	if !beginsWithin || isEventful {
+		return r
+	}
+
+	r.Since = begins
+	r.History.Gaps = r.History.Gaps[:len(r.History.Gaps)-1] // the last gap is the time before the history
+	return r
+}
+
+func (r Report) verdict() (screen.Style, string) {
+	switch {
+	case r.QuorumLost:
+		return screen.Bad, "etcd is down: it has no quorum, so it accepts no writes"
+	case !r.Quorum:
+		return screen.Bad, "This host cannot reach a quorum"
+	case r.countRisks(risk.Now) > 0:
+		return screen.Bad, "Needs attention now: " + r.findingsText()
+	case r.NeedsAction():
+		return screen.Caution, "Needs attention: " + r.findingsText()
+	case r.Healthy < r.Voters:
+		return screen.Caution, "No problem found, but not all members could be checked"
+	}
+	return screen.Good, "No problem found"
+}
+
+func (r Report) countRisks(urgency risk.Urgency) (n int) {
+	for _, found := range r.Risks {
+		if found.Urgency == urgency {
+			n++
+		}
+	}
+	return n
+}
+
+// findingsText counts what needs action. The cause of an outage is not counted again as an incident.
+func (r Report) findingsText() string {
+	var parts []string
+	add := func(n int, noun string) {
+		if n > 0 {
+			parts = append(parts, format.Count(n, noun, noun+"s"))
+		}
+	}
+
+	add(len(r.Risks)-r.countRisks(risk.Advice), "risk")
+	add(len(r.Outages), "outage")
+	add(len(slices.Concat(r.incidentsByKind()...)), "incident")
+	return strings.Join(parts, ", ")
+}
+
+// briefOutageSummary leaves the limits of a healthy cluster's history to the end of the page.
+func (r Report) briefOutageSummary() string {
+	isHealthy := r.Quorum && r.Healthy == r.Voters
+	if isHealthy && len(r.Outages) == 0 {
+		return "No etcd outage was recorded " + r.periodText() + "."
+	}
+	return r.outageSummary()
+}
+
+var urgencyStyles = map[risk.Urgency]screen.Style{risk.Now: screen.Bad, risk.Soon: screen.Caution, risk.Advice: screen.Bold}
+
+func (r Report) drawRisks(p *screen.Page) {
+	if r.Until.Before(r.Now) {
+		p.Gap()
+		p.Text(r.riskHeading())
+	}
+
+	for _, found := range r.Risks {
+		p.Gap()
+		p.Labeled(urgencyStyles[found.Urgency], string(found.Urgency)+":", fmt.Sprintf("%s (%s)", found.Text, found.Code))
+		p.Indent(func() {
+			for _, step := range found.Remedy {
+				p.Text(step)
+			}
+		})
+	}
+}
+
+func (s section) draw(p *screen.Page) {
+	if len(s.Blocks) == 0 {
+		return
+	}
+
+	p.Heading(s.Title)
+	for i, b := range s.Blocks {
+		if i > 0 && len(b.Fields) > 1 {
+			p.Gap()
+		}
+		p.Text(b.Title)
+		p.Indent(func() { p.Facts(b.facts()...) })
+	}
+	p.Styled(screen.Faint, s.Note)
+}
+
+func (b block) facts() (facts []screen.Fact) {
+	for _, f := range b.Fields {
+		facts = append(facts, screen.FactsOf(f.Label, f.Lines)...)
+	}
+	return facts
+}

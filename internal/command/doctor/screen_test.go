@@ -1,0 +1,48 @@
+package doctor
+
+import (
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+var scenes = map[string]func(*Facts){
+	"new-cluster":   func(f *Facts) { f.Past.Since = now.Add(-3 * time.Minute) },
+	"timer-stopped": func(f *Facts) { f.Past.Last = night },
+	"before-the-history": func(f *Facts) {
+		f.Until = night
+		f.Past.Since = now.Add(-time.Hour)
+	},
+	"member-down": func(f *Facts) { stopMembers(&f.Present.Status, 1) },
+	"no-quorum":   func(f *Facts) { stopMembers(&f.Present.Status, 2) },
+}
+
+func stopMembers(s *joiner.Status, n int) {
+	s.Healthy -= n
+	s.Tolerance -= n
+	s.Quorum = s.Tolerance >= 0
+	for i := range s.Cluster.Members {
+		m := &s.Cluster.Members[i]
+		m.Health.Reached = m.ClientURLs[0]
+		if i >= s.Healthy {
+			m.Health = joiner.Health{Refused: true}
+		}
+	}
+}
+
+func TestScreen(t *testing.T) {
+	datadriven.RunTest(t, "testdata/screen", func(_ *testing.T, d *datadriven.TestData) string {
+		terminal := screen.Terminal{Width: 80}
+		if d.Cmd == "bad-night" {
+			return terminal.Render(badNight())
+		}
+
+		f := healthy()
+		scenes[d.Cmd](&f)
+		return terminal.Render(New(f))
+	})
+}

@@ -1,0 +1,51 @@
+package explain
+
+import "github.com/sttts/elastic-etcd/internal/ui/screen"
+
+// Draw implements screen.Drawer. It keeps the members' IDs, because a member and its replacement often have the same name.
+func (r Report) Draw(p *screen.Page) {
+	switch {
+	case len(r.Decisions) == 0:
+		p.Text(r.Query.notFoundText())
+	case r.Query.wantsEvidence():
+		r.drawEvidence(p)
+	default:
+		r.drawList(p)
+	}
+}
+
+func (r Report) drawList(p *screen.Page) {
+	t := screen.Table{Columns: []screen.Column{{Heading: "TIME"}, {Heading: "DECISION"}, {Heading: "REASON", IsOptional: true}}}
+	for _, d := range r.Decisions {
+		t.Rows = append(t.Rows, []screen.Cell{{Text: d.timeText()}, {Text: d.summary()}, {Text: string(d.Plans[0].Reason)}})
+	}
+	p.Table(t)
+
+	p.Gap()
+	p.Text("To see the evidence for a decision, run:")
+	p.Command("elastic-etcd explain --member=NAME")
+}
+
+func (r Report) drawEvidence(p *screen.Page) {
+	for _, d := range r.Decisions {
+		title := d.timeText() + ": " + d.summary()
+		if !r.Query.matches(d) {
+			p.Text(title)
+			continue
+		}
+
+		p.Heading(title)
+		p.Indent(func() { p.Facts(d.facts()...) })
+		p.Styled(screen.Faint, d.File)
+		p.Gap()
+	}
+}
+
+func (d Decision) facts() []screen.Fact {
+	plan := d.Plans[0]
+	facts := []screen.Fact{{Name: "why", Value: plan.Text}, {Name: "what to do", Value: plan.Hint}, {Name: "reason", Value: string(plan.Reason)}}
+	for _, s := range d.evidence() {
+		facts = append(facts, screen.FactsOf(s.Heading, s.Lines)...)
+	}
+	return facts
+}

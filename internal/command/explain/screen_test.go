@@ -1,0 +1,29 @@
+package explain
+
+import (
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestScreen(t *testing.T) {
+	removal := Decision{File: "/var/lib/elastic-etcd/removal.json", Replay: ReplaySame}
+	removal.Rules = "join"
+	removal.Policy.Name = "n4"
+	removal.Plans = []joiner.Plan{{
+		Step: joiner.StepRemove, Reason: joiner.FullDead, Member: &joiner.Member{ID: 3, Name: "n3"}, Text: "the cluster is full, and n3 is dead",
+		Word: joiner.Word{{Member: 1, URL: "http://10.0.0.1:2379"}, {Member: 2, URL: "http://10.0.0.2:2379"}},
+	}}
+	reports := map[string]Report{
+		"list":     {Decisions: []Decision{removal}},
+		"evidence": {Decisions: []Decision{removal}, Query: Query{Member: "n3"}},
+		"nothing":  {Query: Query{Member: "n3", Dir: "/var/lib/elastic-etcd"}},
+	}
+
+	datadriven.RunTest(t, "testdata/screen", func(_ *testing.T, d *datadriven.TestData) string {
+		return screen.Terminal{Width: 80}.Render(reports[d.Cmd])
+	})
+}

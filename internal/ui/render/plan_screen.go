@@ -1,0 +1,110 @@
+package render
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Draw shows the outcome and the steps, and then the observation from which they follow.
+func (r Plan) Draw(p *screen.Page) {
+	last := r.Plans[len(r.Plans)-1]
+	p.Styled(startVerdict(last))
+
+	var steps []screen.Step
+	for _, plan := range r.Plans {
+		steps = append(steps, screen.Step{Text: fmt.Sprintf("%s (%s)", plan.Text, plan.Reason)})
+	}
+	if len(steps) == 1 {
+		p.Text(steps[0].Text)
+	} else {
+		p.Steps(steps...)
+	}
+	p.Hint(last.Hint)
+
+	p.Gap()
+	for _, warning := range r.Warnings {
+		p.Warning(format.Warning{Text: warning})
+	}
+
+	p.Gap()
+	p.Facts(r.observedFacts()...)
+}
+
+func startVerdict(last joiner.Plan) (screen.Style, string) {
+	switch last.Exit {
+	case joiner.ExitDone:
+		return screen.Good, "etcd would start"
+	case joiner.ExitNotNow:
+		return screen.Caution, fmt.Sprintf("etcd would not start yet (exit status %d)", last.Exit)
+	}
+	return screen.Bad, fmt.Sprintf("etcd would not start (exit status %d)", last.Exit)
+}
+
+func (r Plan) observedFacts() []screen.Fact {
+	o := r.Observation
+	facts := []screen.Fact{
+		{Name: "This host", Value: fmt.Sprintf("%s at %s, etcd %s", onScreen.host(r.Policy.Name), strings.Join(r.Policy.PeerURLs, " "), o.EtcdVersion)},
+		{Name: "Data", Value: dataDirText(r.Report)},
+	}
+
+	var sources []string
+	if o.Discovery.Kind != "" {
+		sources = append(sources, discoveryText(o.Discovery))
+	}
+	for _, h := range o.Hints {
+		sources = append(sources, hintText(h))
+	}
+	facts = append(facts, screen.FactsOf("Discovery", sources)...)
+
+	for _, c := range o.Clusters {
+		facts = append(facts, screen.FactsOf("Cluster", observedCluster(c))...)
+	}
+	if len(o.Clusters) == 0 {
+		facts = append(facts, screen.Fact{Name: "Cluster", Value: "none with a quorum at " + format.Count(o.Contacts, "address", "addresses")})
+	}
+
+	var failures []string
+	for _, f := range o.Failures {
+		failures = append(failures, f.URL+": "+f.Error)
+	}
+	return append(facts, screen.FactsOf("No answer", failures)...)
+}
+
+// observedCluster returns a line for the cluster, and one for each member.
+func observedCluster(c joiner.Cluster) []string {
+	lines := []string{fmt.Sprintf("%s, etcd %s", c.ID, c.Version)}
+	if c.ProgressUnknown != "" {
+		lines = append(lines, "the leader's progress is not known: "+c.ProgressUnknown)
+	}
+
+	for _, m := range rollout.ByName(c.Members) {
+		health := HealthText(c, m)
+		if m.Health.Reached != "" && m.Health.Following {
+			health = role(c, m) + ", ok"
+		}
+		lines = append(lines, onScreen.member(c, m.ID)+": "+health)
+	}
+	return lines
+}
+
+// upgradeVerdict draws the result of upgrade-check. The reason for a negative one follows in the log.
+func upgradeVerdict(plan joiner.Plan) screen.DrawFunc {
+	return func(p *screen.Page) {
+		if plan.Exit != joiner.ExitDone {
+			p.Styled(screen.Bad, "This host cannot switch its etcd now")
+			return
+		}
+
+		if plan.Reason == joiner.UpgradeReady {
+			p.Styled(screen.Good, "This host can switch its etcd now")
+		}
+		p.Text(plan.Text)
+		p.Gap()
+		p.Hint(plan.Hint)
+	}
+}

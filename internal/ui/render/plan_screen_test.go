@@ -1,0 +1,34 @@
+package render
+
+import (
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestPlanScreen(t *testing.T) {
+	c := threeHosts()
+	c.Members[0].Health = joiner.Health{Silent: 60 * second, Stalled: 60 * second, Match: 90}
+	planOf := func(plans ...joiner.Plan) Plan {
+		return Plan{decisionlog.Report{
+			Policy:      joiner.Policy{Name: "n4", DataDir: "/var/lib/etcd", PeerURLs: []string{"https://10.0.0.4:2380"}},
+			Observation: joiner.Observation{EtcdVersion: c.Version, Disk: joiner.Disk{State: joiner.DiskFresh}, Clusters: []joiner.Cluster{c}},
+			Plans:       plans,
+		}}
+	}
+	refusal := joiner.Plan{Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: "this etcd is too new", Hint: "install an older one"}
+	results := map[string]screen.Drawer{
+		"replace":         planOf(joiner.Plan{Reason: joiner.FullDead, Text: "removing a dead member"}, joiner.Plan{Reason: joiner.JoinListed, Text: "joining"}),
+		"refuse":          planOf(refusal),
+		"upgrade-ready":   upgradeVerdict(joiner.Plan{Reason: joiner.UpgradeReady, Text: "all are healthy", Hint: "run: elastic-etcd upgrade --to=3.7"}),
+		"upgrade-refused": upgradeVerdict(refusal),
+	}
+
+	datadriven.RunTest(t, "testdata/plan-screen", func(_ *testing.T, d *datadriven.TestData) string {
+		return screen.Terminal{Width: 80}.Render(results[d.Cmd])
+	})
+}
