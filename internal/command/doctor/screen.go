@@ -35,6 +35,9 @@ func (r Report) Draw(p *screen.Page) {
 		p.Styled(screen.Faint, gap)
 	}
 	p.Text(r.History.Remedy)
+	if !r.Quorum {
+		p.EndWithGap()
+	}
 }
 
 // narrowedToHistory lets an uneventful report begin where the history does. What it says about that period needs no
@@ -64,6 +67,8 @@ func (r Report) verdict() (screen.Style, string) {
 		return screen.Caution, "Needs attention: " + r.findingsText()
 	case r.Healthy < r.Voters:
 		return screen.Caution, "No problem found, but not all members could be checked"
+	case len(r.History.Gaps) > 0:
+		return screen.Caution, "No problem found, but the history is incomplete"
 	}
 	return screen.Good, "No problem found"
 }

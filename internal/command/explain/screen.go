@@ -36,7 +36,6 @@ func (r Report) drawEvidence(p *screen.Page) {
 
 		p.Heading(title)
 		p.Indent(func() { p.Facts(d.facts()...) })
-		p.Styled(screen.Faint, d.File)
 		p.Gap()
 	}
 }

@@ -202,6 +202,11 @@ func (r report) Draw(p *screen.Page) {
 
 	p.Gap()
 	render.StatusScreen{Status: r.status, Extras: r.extras, Defects: r.withDefects, Now: time.Now()}.Draw(p)
+
+	mustNotStop := r.asksCanStop && !r.succeeds
+	if mustNotStop || !r.status.Quorum {
+		p.EndWithGap()
+	}
 }
 
 func (r report) WriteJSON(w io.Writer) error { return r.extras.StatusJSON(w, r.status, time.Now()) }

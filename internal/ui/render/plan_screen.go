@@ -36,10 +36,12 @@ func (r Plan) Draw(p *screen.Page) {
 }
 
 func startVerdict(last joiner.Plan) (screen.Style, string) {
-	switch last.Exit {
-	case joiner.ExitDone:
+	switch {
+	case last.Reason == joiner.ResumeRunning:
+		return screen.Good, "Nothing to do"
+	case last.Exit == joiner.ExitDone:
 		return screen.Good, "etcd would start"
-	case joiner.ExitNotNow:
+	case last.Exit == joiner.ExitNotNow:
 		return screen.Caution, fmt.Sprintf("etcd would not start yet (exit status %d)", last.Exit)
 	}
 	return screen.Bad, fmt.Sprintf("etcd would not start (exit status %d)", last.Exit)
@@ -62,7 +64,7 @@ func (r Plan) observedFacts() []screen.Fact {
 	facts = append(facts, screen.FactsOf("Discovery", sources)...)
 
 	for _, c := range o.Clusters {
-		facts = append(facts, screen.FactsOf("Cluster", observedCluster(c))...)
+		facts = append(facts, clusterFacts(c)...)
 	}
 	if len(o.Clusters) == 0 {
 		facts = append(facts, screen.Fact{Name: "Cluster", Value: "none with a quorum at " + format.Count(o.Contacts, "address", "addresses")})
@@ -75,13 +77,13 @@ func (r Plan) observedFacts() []screen.Fact {
 	return append(facts, screen.FactsOf("No answer", failures)...)
 }
 
-// observedCluster returns a line for the cluster, and one for each member.
-func observedCluster(c joiner.Cluster) []string {
-	lines := []string{fmt.Sprintf("%s, etcd %s", c.ID, c.Version)}
+func clusterFacts(c joiner.Cluster) []screen.Fact {
+	facts := []screen.Fact{{Name: "Cluster", Value: fmt.Sprintf("%s, etcd %s", c.ID, c.Version)}}
 	if c.ProgressUnknown != "" {
-		lines = append(lines, "the leader's progress is not known: "+c.ProgressUnknown)
+		facts = append(facts, screen.Fact{Value: "the leader's progress is not known: " + c.ProgressUnknown})
 	}
 
+	var lines []string
 	for _, m := range rollout.ByName(c.Members) {
 		health := HealthText(c, m)
 		if m.Health.Reached != "" && m.Health.Following {
@@ -89,7 +91,7 @@ func observedCluster(c joiner.Cluster) []string {
 		}
 		lines = append(lines, onScreen.member(c, m.ID)+": "+health)
 	}
-	return lines
+	return append(facts, screen.FactsOf("Members", lines)...)
 }
 
 // upgradeVerdict draws the result of upgrade-check. The reason for a negative one follows in the log.

@@ -51,6 +51,12 @@ func (p *Page) Heading(text string) {
 // Gap leaves one empty line, unless it would be the first or the last one.
 func (p *Page) Gap() { p.owesGap = p.out.Len() > 0 }
 
+// EndWithGap sets off what is printed after the page, such as an error.
+func (p *Page) EndWithGap() {
+	p.owesGap = false
+	p.line(0, "")
+}
+
 // Indent sets off what draw prints.
 func (p *Page) Indent(draw func()) {
 	p.margin += indentation
@@ -134,9 +140,12 @@ type Fact struct {
 	Style       Style // of the value
 }
 
-// FactsOf lists several values under one name.
+// FactsOf lists several values under one name. Dashes show where each one begins, in case it is wrapped.
 func FactsOf(name string, values []string) (facts []Fact) {
 	for _, value := range values {
+		if len(values) > 1 {
+			value = "- " + value
+		}
 		facts = append(facts, Fact{Name: name, Value: value})
 		name = ""
 	}
