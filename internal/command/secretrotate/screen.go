@@ -25,7 +25,7 @@ func (r report) Draw(p *screen.Page) {
 func (r Result) drawPlan(p *screen.Page) {
 	p.Styled(screen.Bold, fmt.Sprintf("Would rotate from the secret %s to %s.", r.Old, r.New))
 	for _, s := range r.Remaining {
-		p.Heading(capitalize(s.title))
+		p.Text(capitalize(s.title))
 		if s.question != nil {
 			p.Indent(func() {
 				p.Text(fmt.Sprintf("Waits for your confirmation, or for --clients-have=%s.", s.Needs))

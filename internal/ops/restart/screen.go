@@ -26,7 +26,9 @@ func (r Result) Draw(p *screen.Page) {
 		}
 		if r.DryRun {
 			for _, plan := range r.Plans {
-				p.Labeled(screen.Plain, "-", plan.Text)
+				if text, _ := plan.Summary(); !plan.Step.IsBookkeeping() {
+					p.Labeled(screen.Plain, "-", text)
+				}
 			}
 		}
 	})

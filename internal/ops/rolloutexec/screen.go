@@ -71,8 +71,18 @@ func (o Outcome) count(state rollout.State) (n int) {
 	return n
 }
 
+// rows begins with the hosts that need no step in this run. Otherwise they would move down whenever another host begins.
 func (o Outcome) rows(p phase) (rows []screen.HostRow) {
+	var idle, others []HostOutcome
 	for _, h := range o.Hosts {
+		if h.State.Finished() && h.Took == nil {
+			idle = append(idle, h)
+		} else {
+			others = append(others, h)
+		}
+	}
+
+	for _, h := range append(idle, others...) {
 		state, style := h.describe(o.Task, p)
 		rows = append(rows, screen.HostRow{Name: HostName(h.Name, h.ID), State: state, Style: style})
 	}
