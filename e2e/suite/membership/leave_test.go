@@ -45,7 +45,6 @@ func TestLeave(t *testing.T) {
 
 // TestLeaveDryRun: the dry run has the exit status of the real run, and takes none of its steps.
 func TestLeaveDryRun(t *testing.T) {
-	slots.Parallel(t)
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, etcds.Some(t.Name())[0])
 	s.Bootstrap(hosts...)
