@@ -53,6 +53,10 @@ func (o Overview) commonRow(name clusterconf.Name) (_ row, isCommon bool) {
 		if m.Settings == nil || ignoresCluster {
 			return row{}, false
 		}
+
+		if m.Report == clusterconf.MemberDown {
+			m.Report = "" // one warning covers all its values
+		}
 		rows = append(rows, m.rowOf(o.spellingOf(name), name))
 	}
 

@@ -117,7 +117,7 @@ func (h HostOutcome) describe(t rollout.Task, p phase) (string, screen.Style) {
 	case h.State == rollout.NoReport && p == running:
 		return "checking", screen.Plain
 	case h.State == rollout.NoReport:
-		return "has not answered", screen.Caution
+		return "had not answered yet", screen.Plain
 	case p == running:
 		return h.withRole("waiting"), screen.Faint
 	}

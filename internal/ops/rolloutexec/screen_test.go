@@ -17,7 +17,7 @@ func TestRowOfHost(t *testing.T) {
 		phase phase
 	}{
 		"checking":                {HostOutcome{State: rollout.NoReport}, running},
-		"has not answered":        {HostOutcome{State: rollout.NoReport}, ended},
+		"had not answered yet":    {HostOutcome{State: rollout.NoReport}, ended},
 		"its etcd is down":        {HostOutcome{State: rollout.Ready, isDown: true}, running},
 		"waiting (leader)":        {HostOutcome{State: rollout.Ready, isLeader: true}, running},
 		"restarting":              {HostOutcome{State: rollout.Acting, hasPermit: true, isDown: true}, running},
