@@ -56,7 +56,9 @@ func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
 	if plan.Reason != joiner.RepairUnasked {
 		return cmd.term.reportResult(h, plan)
 	}
-	if err := cmd.term.Result("the plan", render.Steps{Plans: joiner.RepairSteps(h.Settings.Policy, h.Last)}); err != nil {
+
+	steps := render.Steps{Plans: joiner.RepairSteps(h.Settings.Policy, h.Last)}
+	if err := cmd.term.Result("the plan", render.Repair{Steps: steps}); err != nil {
 		return err
 	}
 	return h.Finish(plan)

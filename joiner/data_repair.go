@@ -76,10 +76,19 @@ func (d Disk) archivedAs(token string) Disk {
 func (r repairing) archiveForRepair(c Cluster) *Plan {
 	text := fmt.Sprintf("%s; cluster %s has a quorum without this host (%s)", r.describeData(), c.ID, c.Word)
 	if !r.p.Consents {
-		return refuse(RepairUnasked, text+": nothing is changed without --yes", "to archive the data and join as a new member, run: elastic-etcd repair --yes")
+		return refuse(RepairUnasked, text+": nothing is changed without --yes", "to archive the data and join as a new member, run: elastic-etcd repair --yes").
+			summarized("nothing is changed without --yes")
 	}
-	return &Plan{Step: StepArchive, Reason: Repair, Cluster: c.ID, RecordRun: true,
+
+	short := fmt.Sprintf("archiving the data in %q", r.p.DataDir)
+	if r.o.Disk.State == DiskDamaged {
+		short += ", which is damaged: " + r.o.Disk.Detail
+	} else if r.startWithData().Reason == ResumeMember {
+		short += ", although its member could still resume"
+	}
+	plan := Plan{Step: StepArchive, Reason: Repair, Cluster: c.ID, RecordRun: true,
 		Text: text + ": archiving the data; the next start of etcd joins as a new member"}
+	return plan.summarized(short)
 }
 
 // alreadyArchived completes a repair whose data is already archived, possibly by an interrupted run.
@@ -88,8 +97,15 @@ func (r repairing) alreadyArchived() *Plan {
 	if len(r.o.Disk.Archives) > 0 {
 		plan.Text += ", and " + r.o.Disk.archivesText()
 	}
-	plan.Text += "; to join as a new member, start etcd with elastic-etcd" + r.p.systemctlHint("start")
-	return plan
+	start := "start etcd with elastic-etcd" + r.p.systemctlHint("start")
+	plan.Text += "; to join as a new member, " + start
+	return plan.summarized(fmt.Sprintf("The data directory %q is ready for a new member.", r.p.DataDir)).followedBy("To join, " + start)
+}
+
+// startWithData predicts a start of etcd without the repair.
+func (r repairing) startWithData() Plan {
+	r.o.Elapsed, r.o.Unwatched, r.o.Confirmed = max(r.o.Elapsed, resumeGrace), 0, 0
+	return Decide(r.p, r.o)
 }
 
 func (r repairing) describeData() string {
@@ -97,10 +113,9 @@ func (r repairing) describeData() string {
 	if r.o.Disk.ClusterID != 0 {
 		text += fmt.Sprintf(" holds member %s of cluster %s", r.o.Disk.MemberID, r.o.Disk.ClusterID)
 	}
-	r.o.Elapsed, r.o.Unwatched, r.o.Confirmed = max(r.o.Elapsed, resumeGrace), 0, 0
-	switch without := Decide(r.p, r.o); {
+	switch {
 	case r.o.Disk.State != DiskDamaged:
-		return fmt.Sprintf("%s; with this data, starting etcd results in %s", text, without.Reason)
+		return fmt.Sprintf("%s; with this data, starting etcd results in %s", text, r.startWithData().Reason)
 	case r.o.Disk.ClusterID != 0:
 		return fmt.Sprintf("%s and is damaged: %s", text, r.o.Disk.Detail)
 	}

@@ -218,8 +218,9 @@ func (d defragmenting) next() *Plan {
 		})
 		return c.leaderTransferStep(next)
 	}
-	return &Plan{Step: StepDefragment, Reason: HoldDone, Cluster: c.ID, Member: &d.own, Intent: c.ownLock(d.p),
+	plan := Plan{Step: StepDefragment, Reason: HoldDone, Cluster: c.ID, Member: &d.own, Intent: c.ownLock(d.p),
 		Text: fmt.Sprintf("defragmenting this host's member %s: %d of %d MB are in use", describe(d.own), db.DBInUse/1e6, db.DBSize/1e6)}
+	return plan.summarized("defragmenting " + d.own.displayName() + " (this host)")
 }
 
 // ForeseeDefrag is a dry run of RunDefrag: it predicts its steps.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"io"
 	"strings"
 
@@ -24,12 +25,27 @@ func (s Steps) WriteText(w io.Writer) error {
 	return err
 }
 
-// Draw implements screen.Drawer.
-func (s Steps) Draw(p *screen.Page) {
-	p.Heading("The plan")
-	for i, plan := range s.Plans {
-		p.Step(i+1, screen.Step{Text: plan.Text})
+// Repair is the output of repair without --yes.
+type Repair struct{ Steps }
+
+// Draw shows the steps that matter to an operator.
+func (r Repair) Draw(p *screen.Page) {
+	var steps []string
+	for _, plan := range r.Plans {
+		switch {
+		case plan.Step == joiner.StepEmit:
+			steps = append(steps, "joining as a new member")
+		case plan.Step == joiner.StepRemove:
+			steps = append(steps, "removing the old member "+format.ShellWord(cmp.Or(plan.Member.Name, plan.Member.ID.String())))
+		case plan.Step.Lasting() && plan.Step != joiner.StepAdd:
+			text, _ := plan.Summary()
+			steps = append(steps, text)
+		}
 	}
+
+	p.Styled(screen.Good, "This host can be repaired, because the cluster has a quorum without it.")
+	p.Text("The steps of the repair and of etcd's next start would be:")
+	p.Indent(func() { p.Numbered(steps...) })
 }
 
 // Upgrade returns the result of upgrade-check. Its text has only a positive result, because the reason for a negative one
