@@ -115,18 +115,18 @@ func (r List) Draw(p *screen.Page) {
 	}
 }
 
+// verdict has no count, because the tables omit most frequent snapshots.
 func (r List) verdict() string {
 	if len(r.Snapshots) == 0 {
 		return "" // the command has said why
 	}
 
-	count := format.Count(len(r.Snapshots), "snapshot", "snapshots")
 	for _, s := range r.Snapshots {
 		if r.Latest != nil && s.File == *r.Latest {
-			return count + ", the latest from " + format.State{Time: s.Time}.When(r.now)
+			return "The latest snapshot is from " + format.State{Time: s.Time}.When(r.now)
 		}
 	}
-	return count + ", but none that a restore would choose by itself"
+	return "A restore would choose none of these snapshots by itself"
 }
 
 func drawTimeline(p *screen.Page, rows []Snapshot, zone *time.Location) {
