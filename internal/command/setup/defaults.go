@@ -91,6 +91,19 @@ func snapshotDirOf(conf *conffile.Config) string {
 	return backup.ReadConfig(conf.Variables()).Directory()
 }
 
+// savesFrequently reports whether frequent snapshots are on. The draft lacks what chooseDefaults has added to the file.
+func (r *run) savesFrequently(draft *conffile.Config) bool {
+	config := backup.ReadConfig(draft.Variables())
+	for _, v := range r.file.Variables {
+		if v.Name == environ.OfFlag("snapshot-every") {
+			config.Every = cmp.Or(config.Every, v.Value)
+		}
+	}
+
+	_, isOn := config.Schedule()
+	return isOn
+}
+
 // describeUploads says how the daily snapshots get off the host.
 func describeUploads(vars environ.Vars) string {
 	to := backup.ReadConfig(vars)

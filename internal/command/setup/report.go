@@ -98,6 +98,7 @@ type Report struct {
 	LacksNew bool     `json:"-"` // this host is in the list, and --new would make it an initial member
 
 	isUnitOnly bool
+	isFrequent bool   // frequent snapshots are on
 	uploads    string // what happens to the snapshots after they are saved
 }
 

@@ -52,7 +52,15 @@ func (r Report) headline() string {
 }
 
 func (r Report) drawChange(p *screen.Page, c Change) {
-	p.Text(r.describe(c))
+	switch {
+	case c.Action != ScheduleSnapshots || !r.isFrequent:
+		p.Text(r.describe(c))
+	case r.DryRun:
+		p.Text("Would save frequent and daily snapshots in " + c.What + ".")
+	default:
+		p.Text("Frequent and daily snapshots go to " + c.What + ", readable only by root.")
+	}
+
 	switch c.Action {
 	case ScheduleSnapshots:
 		p.Text(r.uploads)

@@ -194,6 +194,7 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	r.settings, r.snapshotDir = s, snapshotDirOf(draft)
 	r.metricsDir = draft.Variables().Get(environ.OfFlag("metrics-dir"))
 	r.report.uploads = describeUploads(draft.Variables())
+	r.report.isFrequent = r.savesFrequently(draft)
 	r.reportHost(ctx, s, draft, d)
 	r.warnOfHealthCheck(s)
 	noUpload, err := checkUpload(s.Policy.Group, draft.Variables())

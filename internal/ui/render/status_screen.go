@@ -38,6 +38,7 @@ func (v StatusScreen) Draw(p *screen.Page) {
 	p.Facts(backupFact(v.Extras.Backup, v.Now), windowFact(v.Extras.Backup, v.Now), certificatesFact(s, v.Now), defectsFact(s, v.Defects))
 
 	drawNotes(p, s)
+	v.drawDownMembers(p)
 	drawStatusWarnings(p, s)
 	drawRestarts(p, s)
 	drawNoSpace(p, s)
@@ -177,6 +178,28 @@ func drawNotes(p *screen.Page, s joiner.Status) {
 	for _, note := range notes {
 		p.Labeled(screen.Bold, "note:", note)
 	}
+}
+
+// drawDownMembers gives the next step for members that are down. Without a quorum, the command's error gives it.
+func (v StatusScreen) drawDownMembers(p *screen.Page) {
+	s := v.Status
+	down := slices.DeleteFunc(rollout.ByName(s.Cluster.Members), func(m joiner.Member) bool {
+		return m.Learner || m.Health.Reached != "" || s.Takes(m)
+	})
+	mayBePlanned := v.Extras.Rollout != nil || lockLine(s.Cluster, onScreen) != ""
+	if len(down) == 0 || !s.Quorum || mayBePlanned {
+		return
+	}
+
+	step := "start etcd on "
+	if slices.ContainsFunc(down, func(m joiner.Member) bool { return !m.Health.Refused }) {
+		step = "check etcd and the network on "
+	}
+	names := format.Join(down, ", ", func(m joiner.Member) string { return onScreen.member(s.Cluster, m.ID) })
+
+	p.Gap()
+	p.Hint(step + names + ". To see what happened, run:")
+	p.Command("elastic-etcd doctor")
 }
 
 func drawStatusWarnings(p *screen.Page, s joiner.Status) {

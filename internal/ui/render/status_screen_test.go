@@ -39,6 +39,9 @@ var statusScenes = map[string]func(*joiner.Cluster, *StatusScreen){
 		c.Members[0].Health = joiner.Health{Refused: true, Stalled: second, Match: 90}
 		c.Members[0].Details = joiner.Details{}
 	},
+	"host-down": func(c *joiner.Cluster, _ *StatusScreen) {
+		c.Members[0].Health = joiner.Health{Stalled: second, Match: 90}
+	},
 	"no-quorum": func(c *joiner.Cluster, _ *StatusScreen) {
 		c.Leader = 0
 		c.Members[0].Health = joiner.Health{Refused: true}
