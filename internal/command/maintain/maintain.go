@@ -150,6 +150,8 @@ type Report struct {
 	Done   []Action `json:"done"`
 	// Largest are the prefixes that fill the quota, if --nospace cannot free it.
 	Largest []Prefix `json:"largest_prefixes,omitempty"`
+
+	acceptsWritesAgain bool // --nospace has cleared the last alarm, and the databases are known to be below their quotas
 }
 
 // Action is one thing that a maintenance task has done. Task is the name of that task.

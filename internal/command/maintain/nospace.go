@@ -266,8 +266,10 @@ func (r spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
 		return exit.Refused(r.stillFullError(ctx, s.Cluster.ID, full))
 	}
 
+	knowsQuotas := true
 	for _, m := range s.Cluster.Members {
 		if hasAnswered(m) && m.Details.DBQuota == 0 {
+			knowsQuotas = false
 			r.Host.Reporter.Log.Warnf("%s does not report its quota: if %s is above it, the alarm returns", nameOf(m), describeSize(m))
 		}
 	}
@@ -275,7 +277,11 @@ func (r spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
 	if !slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
 		return nil
 	}
-	return r.Change("clear the alarm NOSPACE", func() error { return r.api.ClearNoSpace(ctx, s.Cluster.ID) })
+
+	err := r.Change("clear the alarm NOSPACE", func() error { return r.api.ClearNoSpace(ctx, s.Cluster.ID) })
+	hasOtherAlarm := slices.ContainsFunc(s.Alarms(), func(alarm string) bool { return alarm != joiner.AlarmNoSpace })
+	r.report.acceptsWritesAgain = err == nil && knowsQuotas && !hasOtherAlarm
+	return err
 }
 
 // stillFullError explains why some members are still full after their defragmentation, and adds the largest prefixes to

@@ -116,6 +116,23 @@ func TestFreeSpace(t *testing.T) {
 	}
 }
 
+func TestFreeSpaceSaysWhetherWritesWorkAgain(t *testing.T) {
+	for name, change := range map[string]func(*fullCluster){
+		"freed":         func(*fullCluster) {},
+		"still full":    func(c *fullCluster) { c.liveBytes = 95 },
+		"no alarm":      func(c *fullCluster) { c.Members[0].Alarms = nil },
+		"unknown quota": func(c *fullCluster) { c.Members[1].Details.DBQuota = 0 },
+	} {
+		c := newFullCluster()
+		change(c)
+		r := spaceFreer{Run: newRun(), api: c, observe: c.Observe, history: c}
+		err := r.freeSpace(t.Context(), false)
+		if got := r.report.acceptsWritesAgain; got != (name == "freed") {
+			t.Errorf("%s: got %t, with the error %v", name, got, err)
+		}
+	}
+}
+
 func TestFreeSpaceInDryRun(t *testing.T) {
 	c := newFullCluster()
 	r := spaceFreer{Run: newRun(), api: c, observe: c.Observe, history: c}

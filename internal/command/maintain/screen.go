@@ -9,8 +9,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Draw implements screen.Drawer. It claims no success, because an error may follow.
+// Draw implements screen.Drawer. The steps alone are no success, because an error may follow.
 func (r Report) Draw(p *screen.Page) {
+	if r.acceptsWritesAgain {
+		p.Styled(screen.Good, "The cluster accepts writes again")
+	}
+
 	var actions []string
 	for _, action := range r.Done {
 		actions = append(actions, action.Text)

@@ -17,6 +17,7 @@ func TestScreens(t *testing.T) {
 		"idle":    Report{},
 		"dry-run": Report{DryRun: true, Done: done},
 		"full":    Report{Done: done, Largest: []Prefix{{Prefix: "/app/", Keys: 2, Bytes: 2e9}}},
+		"freed":   Report{Done: done[:1], acceptsWritesAgain: true},
 		"loss":    previewOfLoss(errors.New("the disk is full"), 7).(screen.Drawer),
 	}
 	datadriven.RunTest(t, "testdata/screens.txt", func(_ *testing.T, d *datadriven.TestData) string {
