@@ -137,7 +137,8 @@ func gapsInWindow(f Facts) []Risk {
 	cause, remedy := "the snapshots had paused, or a clock was wrong", "Their moments can still be restored by revision."
 	if !lastLoss.IsZero() {
 		cause = "revisions were compacted before a snapshot had them, or that snapshot was deleted"
-		remedy = "Let etcd keep its history for longer than ELASTIC_ETCD_SNAPSHOT_EVERY."
+		remedy = "If maintain --nospace compacted them, look for its snapshot on the host where it ran. " +
+			"Otherwise, let etcd keep its history for longer than ELASTIC_ETCD_SNAPSHOT_EVERY."
 	}
 	return aboutMembers(members, WindowHasGaps, soonIf(f.Now.Sub(lastLoss) < 24*time.Hour),
 		fmt.Sprintf("the restore window has gaps on %s, the last one %s ago: %s", joinNames(members), render.RoughAge(f.Now.Sub(lastGap)), cause),

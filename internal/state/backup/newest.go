@@ -31,14 +31,37 @@ func Newest(ctx context.Context, store Store, keys signed.Keys, t catalog.Timeli
 			if err := (Catalog{Keys: keys}).readManifest(ctx, &s); err != nil {
 				return Stored{}, err
 			}
-			isTrusted := s.Unverified == nil || len(keys) == 0
-			isWhole := s.hasItsSize || !store.NeedsSignature() // a hook may have compressed a local file
-			if isTrusted && isWhole && t.IsBackedUpBy(s.Entry()) {
+			if s.isUsable(keys) && t.IsBackedUpBy(s.Entry()) {
 				return s, nil
 			}
 		}
 	}
 	return Stored{}, nil
+}
+
+// DailySince returns the newest sound snapshots of a timeline outside of its ring, the newest first. It reads only the manifests of
+// those whose revision is wanted, and may omit those from before a time.
+func DailySince(ctx context.Context, store Store, keys signed.Keys, t catalog.Timeline, since time.Time, isWanted func(revision int64) bool) ([]Stored, error) {
+	files, err := store.listSince(ctx, since)
+	if err != nil {
+		return nil, err
+	}
+
+	all := slices.DeleteFunc(candidates(store, files, t.Cluster, time.Now()), func(s Stored) bool { return !isWanted(s.Revision) })
+	all = all[:min(len(all), maxManifests)]
+	if err := (Catalog{Keys: keys}).readManifests(ctx, all); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(all, func(s Stored) bool {
+		isSound := s.Quorum && !s.Corrupt
+		return !s.isUsable(keys) || !isSound || s.Timeline.ID != t.ID
+	}), nil
+}
+
+func (s Stored) isUsable(keys signed.Keys) bool {
+	isTrusted := s.Unverified == nil || len(keys) == 0
+	isWhole := s.hasItsSize || !s.Store.NeedsSignature() // a hook may have compressed a local file
+	return isTrusted && isWhole
 }
 
 func (d Directory) listSince(context.Context, time.Time) ([]File, error) { return d.filesBelow("") }

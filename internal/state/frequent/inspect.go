@@ -31,8 +31,34 @@ func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t catalog.Ti
 		return none, err
 	}
 	w := ring.WindowOf(index.Slots, index.Dropped, time.Now())
+	if !w.LastLoss.IsZero() {
+		slots := ring.Complete(index.Slots)
+		mayBridge := func(revision int64) bool { return isAroundLoss(slots, revision) }
+		daily, _ := backup.DailySince(ctx, s, keys, newest.Timeline, w.From, mayBridge) // without them, the loss is reported
+		w = ring.WindowOf(bridged(slots, daily), index.Dropped, time.Now())
+	}
 	w.Until = newest.Confirmed.Add(time.Second - 1).Truncate(time.Second)
 	return Summary{Newest: newest, Window: w}, nil
+}
+
+// isAroundLoss reports whether a revision lies between those of two slots that lack some revisions between them.
+func isAroundLoss(slots []ring.Slot, revision int64) bool {
+	i := slices.IndexFunc(slots, func(s ring.Slot) bool { return s.Revision >= revision })
+	return i > 0 && slots[i].Oldest > slots[i-1].Revision+1
+}
+
+// bridged extends each slot back over the revisions of adjoining snapshots outside of the ring, because a restore uses those too.
+// maintain --nospace saves one before it compacts. They must be ordered with the newest first.
+func bridged(slots []ring.Slot, daily []backup.Stored) []ring.Slot {
+	slots = slices.Clone(slots)
+	for i := range slots {
+		for _, d := range daily {
+			if adjoins := d.Oldest > 0 && d.Revision+1 >= slots[i].Oldest; adjoins {
+				slots[i].Oldest = min(slots[i].Oldest, d.Oldest)
+			}
+		}
+	}
+	return slots
 }
 
 // forgetDeleted drops the slots that someone else has deleted. In a bucket, that is usually a rule that expires objects, so
