@@ -59,6 +59,7 @@ func momentOf(c *cli.Command, flag string, now time.Time) (none catalog.Moment, 
 // snapshotQuery reads --timeline and --at.
 func snapshotQuery(c *cli.Command) (q catalog.Query, err error) {
 	q = catalog.Query{Timeline: catalog.TimelineID(strings.ToLower(c.String("timeline"))), Now: time.Now()}
+	q.OnlyKeys = c.Name == "get" || c.IsSet("keys") || c.Bool("all-keys")
 	if c.IsSet("timeline") && !q.Timeline.IsValid() {
 		return q, exit.Usagef("--timeline=%q is not the ID of a timeline, which has 16 hexadecimal digits: elastic-etcd snapshot list shows them", q.Timeline)
 	}

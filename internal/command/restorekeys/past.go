@@ -71,7 +71,7 @@ func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
 			p.state.Time = at.Time
 			choice := backup.Choice{At: at}
 			choice.Timeline = own
-			r.Log.Info(choice.DescribeMoment(q.At))
+			logrole.Detail.In(r.Log).Info(choice.DescribeMoment(q.At))
 			return p, nil
 		}
 	}

@@ -15,6 +15,8 @@ type Query struct {
 	At Moment
 	// OwnIsRunning means that Own is the timeline of a running cluster, which no other can have replaced.
 	OwnIsRunning bool
+	// OnlyKeys means that the snapshot's users and roles will not be used.
+	OnlyKeys bool
 }
 
 // Choice is the latest snapshot, or a question for the operator.

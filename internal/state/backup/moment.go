@@ -33,13 +33,19 @@ func (c Catalog) Lineage(ctx context.Context, q catalog.Query) (catalog.Lineage,
 	return lineage, l, nil
 }
 
-// find returns the snapshot that contains a moment.
-func (l Listing) find(lineage catalog.Lineage, m catalog.Moment) (Choice, error) {
+// find returns the snapshot that contains the moment of a query.
+func (l Listing) find(lineage catalog.Lineage, q catalog.Query) (Choice, error) {
+	m := q.At
 	e, at, found := lineage.Find(m)
 	if found {
 		s := l.SnapshotOf(e)
-		return Choice{Stored: s, At: at, Warnings: append(s.warnings(), usersWarnings(lineage, e, at.Revision)...)}, nil
+		c := Choice{Stored: s, At: at, Warnings: s.warnings()}
+		if !q.OnlyKeys {
+			c.Warnings = append(c.Warnings, usersWarnings(lineage, e, at.Revision)...)
+		}
+		return c, nil
 	}
+
 	zone := m.Time.Location()
 	err := fmt.Errorf("%w %s", ErrNotCovered, atFlag(m, zone))
 	before, after := lineage.Nearest(m)
@@ -90,8 +96,8 @@ func (l Listing) timelineCovering(m catalog.Moment) catalog.TimelineID {
 }
 
 // findInOne is like find, for a snapshot that the operator has named. Only its content says which revisions it has.
-func findInOne(c Choice, m catalog.Moment) (Choice, error) {
-	switch {
+func findInOne(c Choice, q catalog.Query) (Choice, error) {
+	switch m := q.At; {
 	case m.IsLatest():
 		return c, nil
 	case m.Time.IsZero():
@@ -100,7 +106,7 @@ func findInOne(c Choice, m catalog.Moment) (Choice, error) {
 	case c.Time.IsZero():
 		return Choice{}, ErrNoTimes
 	}
-	return Listing{Snapshots: []Stored{c.Stored}}.find(c.Lineage(), m)
+	return Listing{Snapshots: []Stored{c.Stored}}.find(c.Lineage(), q)
 }
 
 // Lineage returns the history of this snapshot alone.

@@ -131,6 +131,20 @@ func TestCheckpointsBetweenSnapshots(t *testing.T) {
 	}
 }
 
+func TestChangedUsersMatterOnlyToAFullRestore(t *testing.T) {
+	r, db := ringIn(backup.Directory(t.TempDir())), &counter{DatabaseState: DatabaseState{AuthRevision: 1}}
+	writeAndSave(t, r, db, 1)
+	db.DatabaseState = DatabaseState{Revision: 2, AuthRevision: 2, Fingerprint: "a new user"}
+	writeAndSave(t, r, db, 1)
+
+	for _, onlyKeys := range []bool{false, true} {
+		c := must(catalogOf(r.Store, r.Keys).Choose(t.Context(), "", catalog.Query{At: catalog.Moment{Revision: 2}, OnlyKeys: onlyKeys}))
+		if (len(c.Warnings) == 0) != onlyKeys {
+			t.Errorf("only keys: %t, got the warnings %q", onlyKeys, c.Warnings)
+		}
+	}
+}
+
 func TestTakeover(t *testing.T) {
 	dir, db := backup.Directory(t.TempDir()), &counter{}
 	one, two := ringIn(dir), ringIn(dir)
