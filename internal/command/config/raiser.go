@@ -82,6 +82,9 @@ func (q *raiser) awaitAllMembers(ctx context.Context) error {
 func (q *raiser) run(ctx context.Context) error {
 	defer q.console().KeepHosts()
 
+	q.Host.Reporter.ExpectsLongWaits = true // for the time slot
+	defer func() { q.Host.Reporter.ExpectsLongWaits = false }()
+
 	timeout := q.Host.Settings.Timeout + time.Duration(len(q.raise.Status.Cluster.Members))*timeoutPerMember
 	for began := time.Now(); ; sleep.For(ctx, raiseInterval) {
 		err := q.observe(ctx)

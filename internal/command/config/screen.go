@@ -107,7 +107,11 @@ func (r Result) Draw(p *screen.Page) {
 }
 
 func (r Result) drawEffects(p *screen.Page) {
-	exceptions := r.Effects.describe(shown, clusterconf.Unconfirmed, clusterconf.Pending, clusterconf.Inherited, clusterconf.Overridden)
+	exceptions := r.Effects.describe(shown, clusterconf.Unconfirmed, clusterconf.Inherited, clusterconf.Overridden)
+	if pending := r.Effects.only(clusterconf.Pending); len(pending) > 0 { // once for all settings
+		exceptions = append(exceptions, "not confirmed yet by "+pending.hosts(shown)+". A host takes the settings within a minute of its return")
+	}
+
 	if len(exceptions) == 0 && !r.hasSkippedHosts() {
 		p.Styled(screen.Good, "The settings are in effect on all hosts.")
 	} else {

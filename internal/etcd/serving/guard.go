@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -118,8 +119,12 @@ func (g Guard) Record(ctx context.Context, served []Endpoint) []Endpoint {
 	if g.Store == nil || len(r.Endpoints) == 0 {
 		return r.Endpoints
 	}
-	if err := g.Store.Put(ctx, g.key(r)); err != nil { // for example during the alarm NOSPACE
-		g.Log.Warnf("other hosts will not know if this member loses an endpoint: %v", err)
+	if err := g.Store.Put(ctx, g.key(r)); err != nil {
+		role := logrole.Message
+		if slices.Contains(g.Status.Alarms(), joiner.AlarmNoSpace) { // every write fails then
+			role = logrole.Detail
+		}
+		role.In(g.Log).Warnf("other hosts will not know if this member loses an endpoint: %v", err)
 	}
 	return r.Endpoints
 }

@@ -38,11 +38,14 @@ func GatherForChange(ctx context.Context, h *host.Host, s joiner.Status) Facts {
 }
 
 // AddedBy returns the risks that Find would report after a change, and does not report now. That includes a risk that
-// remains with other figures. For ofSetup, see clusterconf.Change.ReportAfter.
+// remains with other figures, or becomes more urgent. For ofSetup, see clusterconf.Change.ReportAfter.
 func AddedBy(f Facts, change clusterconf.Change, ofSetup clusterconf.Values) []Risk {
 	present := Find(f)
 	return slices.DeleteFunc(Find(f.after(change, ofSetup)), func(r Risk) bool {
-		return slices.ContainsFunc(present, func(p Risk) bool { return p.Urgency == r.Urgency && p.Text == r.Text })
+		return slices.ContainsFunc(present, func(p Risk) bool {
+			isNoWorse := r.Urgency == p.Urgency || r.Urgency == Advice || p.Urgency == Now
+			return p.Text == r.Text && isNoWorse
+		})
 	})
 }
 

@@ -69,6 +69,11 @@ func TestAddedBy(t *testing.T) {
 	t.Run("back to the line of setup", func(t *testing.T) {
 		wantAdded(t, f, "auto-compaction-retention", clusterconf.Values{clusterconf.CompactionRetention: "1h"}, "")
 	})
+	t.Run("a risk becomes less urgent", func(t *testing.T) {
+		f := servingPatroni(t).after(changeOf(t, "auto-compaction-retention=0"), nil)
+		member(&f, 1).Details.DBInUse = 3e9
+		wantAdded(t, f, "quota-backend-bytes=8GB", nil, "")
+	})
 	t.Run("a host keeps its own value", func(t *testing.T) {
 		f := servingPatroni(t)
 		withOwnValue(&f, nil, clusterconf.ElectionTimeout, "1000")
@@ -104,5 +109,13 @@ func TestExamplesAddNoRisk(t *testing.T) {
 
 	for _, match := range examples {
 		wantAdded(t, servingPatroni(t), match[1], nil, "")
+	}
+}
+
+func TestCompactionAdviceDuringAnAlarm(t *testing.T) {
+	f := servingPatroni(t).after(changeOf(t, "auto-compaction-retention=0"), nil)
+	member(&f, 1).Alarms = []string{joiner.AlarmNoSpace}
+	if got := neverCompacts(f)[0].Remedy.String(); !strings.HasPrefix(got, "Once the alarm is cleared, run: elastic-etcd config set") {
+		t.Errorf("the advice is %q", got)
 	}
 }

@@ -113,8 +113,12 @@ func neverCompacts(f Facts) []Risk {
 		urgency = Soon
 	}
 	remedy := "In etcd's settings on each host, set auto-compaction-mode to periodic and auto-compaction-retention to 1h. " + f.restartEachAdvice()
-	if f.canConfigureOn(members, clusterconf.CompactionRetention) {
-		remedy = "Run: " + clusterconf.Values{clusterconf.CompactionMode: "periodic", clusterconf.CompactionRetention: "1h"}.SetCommand()
+	command := clusterconf.Values{clusterconf.CompactionMode: "periodic", clusterconf.CompactionRetention: "1h"}.SetCommand()
+	switch {
+	case f.canConfigureOn(members, clusterconf.CompactionRetention):
+		remedy = "Run: " + command
+	case f.followCluster(members, clusterconf.CompactionRetention):
+		remedy = "Once the alarm is cleared, run: " + command
 	}
 	return aboutMembers(members, NeverCompacts, urgency, "etcd on "+joinNames(members)+" never compacts its history. "+
 		"Unless a client does that, old revisions will fill the quota, and the cluster will then accept no writes", remedy)

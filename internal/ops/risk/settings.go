@@ -85,8 +85,13 @@ func (f Facts) canConfigure() bool { return f.Settings.AllReport && len(f.Status
 
 // canConfigureOn reports whether config set would change a setting on all of these members.
 func (f Facts) canConfigureOn(members []incident.Member, name clusterconf.Name) bool {
+	return f.canConfigure() && f.followCluster(members, name)
+}
+
+// followCluster reports whether all of these members are known to take a setting from the cluster.
+func (f Facts) followCluster(members []incident.Member, name clusterconf.Name) bool {
 	overrides := func(m incident.Member) bool { return f.Settings.Reports[m.ID].Of(name).Source == clusterconf.FromHost }
-	return f.canConfigure() && !slices.ContainsFunc(members, overrides)
+	return f.Settings.AllReport && !slices.ContainsFunc(members, overrides)
 }
 
 // setAdvice returns how to set variables whose values the operator has to choose.

@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestRolesAtATerminal(t *testing.T) {
@@ -34,4 +35,18 @@ func TestRolesAtATerminal(t *testing.T) {
 		"  elastic-etcd doctor",
 		"error: cannot remove n3: timeout (no-quorum)",
 	)
+}
+
+func TestExpectedWaitShowsNoHint(t *testing.T) {
+	term := emulator.Open(t)
+	console := screen.Open(term.File, environ.Vars{"TERM=xterm"})
+	defer console.Close()
+	log, err := New(Options{}, console)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	(&Reporter{Log: log, ExpectsLongWaits: true}).logHint(joiner.Plan{Text: "no time slot", Hint: "allow more time"}, true)
+	NewReporter(log).logHint(joiner.Plan{Text: "no quorum", Hint: "start n2"}, true)
+	term.Await("no quorum", "what to do: start n2")
 }

@@ -29,6 +29,8 @@ type Reporter struct {
 	// Configured is true if this host has a configuration file. A hint that mentions a flag then also names the
 	// corresponding variable in that file.
 	Configured bool
+	// ExpectsLongWaits is true if long waits are part of the procedure. A terminal then shows a hint only if the run fails.
+	ExpectsLongWaits bool
 	// OnStep, if not nil, is called for each step and each wait, but not for the final result.
 	OnStep func(joiner.Plan)
 	// OnWarning, if not nil, is called by Warn.
@@ -128,6 +130,10 @@ func (r *Reporter) Warn(text, hint string) {
 
 // logHint logs the hint of a wait once, when the wait has lasted for repeatInterval. A shorter wait needs no advice.
 func (r *Reporter) logHint(plan joiner.Plan, isLongWait bool) {
+	if r.ExpectsLongWaits && ConsoleOf(r.Log) != nil {
+		return
+	}
+
 	if isLongWait && !r.hintLogged && plan.Hint != "" {
 		ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Text(plan.Text) }) // the hint would replace it as the activity
 		logrole.Hint.In(r.Log).Info(format.HintLabel + r.hint(plan))
