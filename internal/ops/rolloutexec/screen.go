@@ -92,11 +92,16 @@ func (o Outcome) rows(p phase) (rows []screen.HostRow) {
 // HostName returns how a terminal names the host of a member.
 func HostName(name string, id joiner.ID) string { return format.ShellWord(cmp.Or(name, id.String())) }
 
+// isDone includes a host that did the task in the run that this one resumes. Only such a host says why it has nothing to do.
+func (h HostOutcome) isDone() bool {
+	return h.State == rollout.Done || (h.State == rollout.Unchanged && h.Text != "")
+}
+
 func (h HostOutcome) describe(t rollout.Task, p phase) (string, screen.Style) {
 	switch {
 	case h.State == rollout.Done && h.Took != nil:
 		return fmt.Sprintf("done in %.1f s", time.Duration(*h.Took).Seconds()), screen.Good
-	case h.State == rollout.Done:
+	case h.isDone():
 		return "done earlier", screen.Good
 	case h.State == rollout.Failed:
 		return "failed", screen.Bad
@@ -189,7 +194,14 @@ func (r RestartResult) Draw(p *screen.Page) {
 	}
 
 	for _, o := range r.Orders {
-		if restarted := o.count(rollout.Done); restarted > 0 {
+		restarted := 0
+		for _, h := range o.Hosts {
+			if h.isDone() {
+				restarted++
+			}
+		}
+
+		if restarted > 0 {
 			p.Styled(screen.Good, fmt.Sprintf("Restarted %d of %s.", restarted, format.Count(len(o.Hosts), "member", "members")))
 		} else {
 			p.Styled(screen.Good, "No member needs a restart.")

@@ -58,3 +58,11 @@ func TestScreenAfterInterruption(t *testing.T) {
 		}
 	})
 }
+
+func TestScreenCountsTheResumedRun(t *testing.T) {
+	hosts := []HostOutcome{{Name: "a", State: rollout.Unchanged, Text: "it was already done"}, {Name: "b", State: rollout.Done}, {Name: "c", State: rollout.Unchanged}}
+	result := Result{Complete: true, Orders: []Outcome{{Task: restartTask, Hosts: hosts, wasShown: true}}}
+	if got := (screen.Terminal{Width: 80}).Render(RestartResult{result}); got != "Restarted 2 of 3 members.\n" {
+		t.Errorf("the screen is %q", got)
+	}
+}
