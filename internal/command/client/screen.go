@@ -27,7 +27,7 @@ func DrawIssued(i etcdauth.Issued) screen.DrawFunc {
 			p.Text(files + ":")
 			p.Command("chown -R postgres " + format.ShellWord(doc.InstalledIn))
 			p.Heading("For patroni.yml")
-			p.Verbatim(*doc.Patroni)
+			p.Verbatim(i.NarrowPatroni())
 		case doc.Prometheus != nil:
 			p.Text(files + ":")
 			p.Command("chown -R prometheus " + format.ShellWord(doc.InstalledIn))

@@ -17,6 +17,7 @@ func TestScreens(t *testing.T) {
 
 	screentest.Run(t, "testdata/screen.txt", map[string]screen.Drawer{
 		"password":    DrawIssued(etcdauth.Issued{Client: app, Out: "/etc/app", Endpoints: endpoints, Password: "example", CurrentPatroni: true}),
+		"old-patroni": DrawIssued(etcdauth.Issued{Client: app, Out: "/etc/app", Endpoints: endpoints, Password: "example"}),
 		"no-password": DrawIssued(etcdauth.Issued{Client: app.WithoutPassword(), Out: "/etc/app", Endpoints: endpoints}),
 		"list":        DrawListing(etcdauth.Listing{Clients: []etcdauth.Client{app}}),
 		"empty-list":  DrawListing(etcdauth.Listing{}),

@@ -88,7 +88,13 @@ func (i Issued) Text() string {
 // Without use_proxies, an old Patroni lists the members before it logs in, which etcd rejects since 3.4.42, 3.5.28 and
 // 3.6.9. The setting is printed for older versions of etcd too, because otherwise a later etcd update would break
 // Patroni.
-func (i Issued) patroni() string {
+func (i Issued) patroni() string { return i.patroniWith(" ") }
+
+// NarrowPatroni returns the lines for patroni.yml with comments that fit into 80 columns.
+func (i Issued) NarrowPatroni() string { return i.patroniWith("\n  # ") }
+
+// patroniWith puts fold between the halves of each long comment.
+func (i Issued) patroniWith(fold string) string {
 	if len(i.Client.writablePaths()) == 0 || i.Password == "" {
 		return ""
 	}
@@ -98,9 +104,9 @@ func (i Issued) patroni() string {
 	fmt.Fprintf(&b, "etcd3:\n  hosts: %s\n  protocol: https\n", yamlString(hosts))
 	switch {
 	case i.Balancer != "":
-		b.WriteString("  use_proxies: true  # every Patroni needs it behind a load balancer, or it connects to the members directly\n")
+		b.WriteString("  use_proxies: true  # every Patroni needs it behind a load balancer," + fold + "or it connects to the members directly\n")
 	case !i.CurrentPatroni:
-		b.WriteString("  use_proxies: true  # " + patroni.Old + " needs it, and then uses only these hosts; see --patroni-version\n")
+		b.WriteString("  use_proxies: true  # " + patroni.Old + fold + "needs it, and then uses only these hosts; see --patroni-version\n")
 	}
 	for _, line := range [][2]string{{"cacert", i.installDir().path(caFile)}, {"cert", i.installDir().path(certFile)}, {"key", i.installDir().path(keyFile)}} {
 		fmt.Fprintf(&b, "  %s: %s\n", line[0], yamlString(line[1]))
@@ -110,9 +116,9 @@ func (i Issued) patroni() string {
 	case i.Auth.On, i.CurrentPatroni:
 	case i.Etcd.Major == 3 && i.Etcd.Minor >= 6:
 		indent = "  # "
-		b.WriteString("  # Add the login when auth is switched on. Until then, " + patroni.Old + " does not start with it.\n")
+		b.WriteString("  # Add the login when auth is switched on. Until then," + fold + patroni.Old + " does not start with it.\n")
 	default:
-		b.WriteString("  # While auth is off, " + patroni.Old + " starts with this login only up to etcd 3.5.\n")
+		b.WriteString("  # While auth is off, " + patroni.Old + fold + "starts with this login only up to etcd 3.5.\n")
 	}
 	fmt.Fprintf(&b, "%susername: %s\n%[1]spassword: %[3]s\n", indent, yamlString(i.Client.Name), yamlString(i.Password))
 	return b.String()
