@@ -56,6 +56,7 @@ func TestWhatATerminalReceives(t *testing.T) {
 	for _, tc := range []struct{ name, env, line, want string }{
 		{"person", "TERM=xterm", "status", "\x1b[33mwarning: \x1b[0mslow\ndrawn\n"},
 		{"no color", plainTerminal, "status", "warning: slow\ndrawn\n"},
+		{"subcommand", plainTerminal, "config show", "warning: slow\ndrawn\n"},
 		{"dumb", "TERM=dumb", "status", "TIME warning slow\npiped\n"},
 		{"verbose", "TERM=xterm", "status -v", "TIME warning slow\npiped\n"},
 		{"JSON", "TERM=xterm", "status --json", "TIME warning slow\n1\n"},

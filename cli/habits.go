@@ -139,7 +139,7 @@ func (a *app) withAdvice(failed *exit.Error) *exit.Error {
 	if failed.Code != exit.CodeUsage {
 		return failed
 	}
-	if len(a.in.args) > 1 {
+	if len(a.in.args) > 1 && !lacksCommand(a.in.args[1:], failed) {
 		return cmp.Or(adviseOnHabit(blankApp().root(), a.in.args[1:]), failed)
 	}
 
@@ -150,5 +150,16 @@ func (a *app) withAdvice(failed *exit.Error) *exit.Error {
 	if !hasVariables {
 		failed = exit.Usagef("no command was given")
 	}
-	return failed.WithHint(cmp.Or(failed.Hint, "to list the commands, such as setup and status, run: elastic-etcd --help"))
+	return failed.WithHint(cmp.Or(failed.Hint, mainCommands+". To list all commands, run: elastic-etcd --help"))
+}
+
+// mainCommands is for somebody who types no command.
+const mainCommands = "begin with setup, or with adopt if etcd already runs. " +
+	"Then use status, doctor, config, client, snapshot, restore or upgrade"
+
+// lacksCommand reports whether a run has failed because its arguments only choose the form of the output.
+func lacksCommand(args []string, failed *exit.Error) bool {
+	tokens, _ := tokenize(blankApp().root(), args)
+	asksForMore := func(t token) bool { return !slices.Contains([]string{"v", "verbose", "json", "o", "output"}, t.flag) }
+	return slices.Contains(failed.Flags, "name") && !slices.ContainsFunc(tokens, asksForMore)
 }
