@@ -45,7 +45,7 @@ DOTS = while sleep 2; do printf .; done & trap "kill $$!" EXIT;
 GOFMT = test -z "$$(gofmt -l . | tee -a /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs patronis demo packages quick test guards test-all suite units provisioning othersuites tools endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group scale-to-zero chaos-doctor recover patroni verdicts defects fuzz tour life store ceph opentofu clean
+.PHONY: help build etcd rootfs patronis demo packages quick test guards test-all suite units provisioning othersuites tools endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group scale-to-zero chaos-doctor recover patroni verdicts defects fuzz tour life screenshot store ceph opentofu clean
 
 # Lists the targets marked "###" first, then those marked "##". docs/internals/verification.md describes the other long runs.
 help:
@@ -224,6 +224,10 @@ tour: build etcd tools ## install hosts in every way that the manual describes, 
 
 life: build etcd ## take each kind of cluster through a whole life (root, long; KIND=name, SEED=n and STEPS=a,b repeat one)
 	@$(SLACK) cd e2e && ELASTIC_ETCD_LIFE_SEEDS=$(filter-out 0,$(SEED)) ELASTIC_ETCD_LIFE_STEPS=$(STEPS) go test -tags=grpcnotrace,tour -count=1 -v -parallel $$((($(SLOTS) + 2) / 3)) -timeout $(TIMEOUT) -run '^TestSystemdWholeLife$$/$(KIND)' ./suite/systemd/life
+
+screenshot: build ## record the README's picture and the transcripts of the guide's commands on booted hosts (root; needs make rootfs)
+	@cd e2e && go run ./cmd/buildetcd 3.6 3.7
+	@cd e2e && go test -count=1 -v -timeout $(TIMEOUT) -run '^TestTranscripts$$' ./suite/systemd/transcripts -update
 
 store: ## test whether your S3 store can hold tokens and snapshots: BUCKET='s3://BUCKET/PREFIX?endpoint=URL' (without it, MinIO)
 	@cd e2e && go test -count=1 -v -timeout 1h ./suite/stores -bucket="$$BUCKET"

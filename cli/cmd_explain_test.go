@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/internal/command/explain"
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -27,9 +26,6 @@ func TestExplainRemoval(t *testing.T) {
 	if code != 0 || stderr != "" {
 		t.Fatalf("exit code %d, %s", code, stderr)
 	}
-	// The file has no result. TestExplain in e2e checks the words "done after".
-	done := strings.Replace(got, "not known: elastic-etcd exited before the step finished", "done after 62ms", 1)
-	page.Pasted(t, "docs/operations.md", "explain --member").Plain().Check(t, done)
 	got = clock.ReplaceAllString(got, "TIME")
 	const golden = "testdata/removal.txt"
 	if *update {

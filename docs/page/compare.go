@@ -18,14 +18,15 @@ var masks = []struct {
 }{
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d[ T][\d:]{8}(Z| [A-Z+\d-]+)|\d{8}T\d{6}Z`), "<date>"},
 	{regexp.MustCompile(`^[\d:]{8}\.\d{3} `), "<log> "},
+	{regexp.MustCompile(`\b(\d{4}-\d\d-\d\d |[A-Z][a-z]{2} \d\d? )?\d\d:\d\d(:\d\d(\.\d{3})?)?\b( UTC)?`), "<date>"},
 	{regexp.MustCompile(`\b\d+(\.\d+){3}\b|discovery\.example\.org`), "<address>"},
 	{regexp.MustCompile(`\b[0-9a-f]{8,32}\b`), "<id>"},
 	{regexp.MustCompile(`\bn\d\b`), "<name>"},
 	{regexp.MustCompile(`/var/lib/etcd(/default)?`), "<data>"},
-	{regexp.MustCompile(`\b(\d+m)?[\d.]+m?s\b`), "<duration>"},
+	{regexp.MustCompile(`\b(\d+m)?[\d.]+ ?m?s\b|\b(\d+|less than a) (second|minute)s?\b`), "<duration>"},
 	{regexp.MustCompile(`[\d.]+ [kMG]B`), "<size>"},
 	{regexp.MustCompile(`\b(3\.\d)\.\d+`), "$1.<patch>"},
-	{regexp.MustCompile(`\b(term |entry |match |revision )\d+`), "$1<number>"},
+	{regexp.MustCompile(`(\b(?:term|entry|match|[Rr]evision) |--at=)\d+`), "$1<number>"},
 	{regexp.MustCompile(`-r\d+\.db`), "-r<number>.db"},
 	{regexp.MustCompile(`(log stalled, )?\d+ entr(y|ies) behind`), "<number> entries behind"}, // depends on the number of observations
 	{regexp.MustCompile(`(member <id> at [^ ,]+)(, member <id> at [^ ,]+)+`), "$1"},           // the witnesses that answered in time
@@ -54,15 +55,21 @@ func (b Block) Compare(got string) error {
 	return nil
 }
 
+// Mask joins a text into one line, and hides what differs from run to run, such as IDs, times and sizes.
+func Mask(text string) string {
+	text = strings.Join(strings.Fields(text), " ")
+	for _, m := range masks {
+		text = m.what.ReplaceAllString(text, m.with)
+	}
+	return text
+}
+
 // masked returns the lines to compare. The last one marks the end.
 func masked(text string) []string {
 	var lines []string
 	table := 0 // where the current rows of members start
 	for line := range strings.Lines(strings.TrimSpace(text)) {
-		line = strings.Join(strings.Fields(line), " ")
-		for _, m := range masks {
-			line = m.what.ReplaceAllString(line, m.with)
-		}
+		line = Mask(line)
 		lines = append(lines, line)
 		if !memberRow.MatchString(line) {
 			table = len(lines)

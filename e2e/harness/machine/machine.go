@@ -30,6 +30,8 @@ var bootScript string
 type Site struct {
 	// SlowDHCP makes Boot give a machine its address only while its services start.
 	SlowDHCP bool
+	// Subnet is the beginning of each machine's address. A test can change it before it installs a machine.
+	Subnet string
 
 	t       testing.TB
 	dir     string
@@ -64,7 +66,7 @@ func New(t testing.TB, root string, binds ...string) *Site {
 	if root == "/" {
 		need.Programs(t, "a throw-away systemd", "systemctl", "dbus-daemon")
 	}
-	s := &Site{t: t, dir: t.TempDir(), lower: root, binds: binds}
+	s := &Site{Subnet: "10.99.0.", t: t, dir: t.TempDir(), lower: root, binds: binds}
 	// The upper layer of an overlay must not be on an overlay.
 	s.must(exec.Command("mount", "-t", "tmpfs", "-o", "mode=0755", "machines", s.dir).Run())
 	t.Cleanup(func() { _ = exec.Command("umount", "-l", s.dir).Run() })
@@ -104,10 +106,10 @@ func (s *Site) must(err error) {
 func (s *Site) Machine() *Machine {
 	s.t.Helper()
 	s.numbers++
-	m := &Machine{Name: fmt.Sprintf("m%d", s.numbers), Addr: fmt.Sprintf("10.99.0.%d", s.numbers), site: s, number: s.numbers}
+	m := &Machine{Name: fmt.Sprintf("m%d", s.numbers), Addr: fmt.Sprint(s.Subnet, s.numbers), site: s, number: s.numbers}
 	m.disk = filepath.Join(s.dir, m.Name)
 	s.must(os.Mkdir(m.disk, 0o755))
-	m.Write("/etc/hosts", netns.DebianHosts("m", "10.99.0.", m.number), 0o644)
+	m.Write("/etc/hosts", netns.DebianHosts("m", s.Subnet, m.number), 0o644)
 	s.t.Cleanup(func() { m.PowerOff() })
 	return m
 }

@@ -58,7 +58,7 @@ func (n *network) unplug(name string) {
 
 // lease returns the commands of ip(8) that do what a DHCP client does.
 func (m *Machine) lease() []string {
-	return []string{"addr add " + m.Addr + "/24 dev eth0", "route add default via 10.99.0.254"}
+	return []string{"addr add " + m.Addr + "/24 dev eth0", "route add default via " + m.site.Subnet + "254"}
 }
 
 // Lease gives a machine its address after PowerOn.

@@ -157,7 +157,6 @@ Planned events:
 // TestManual checks that the manual shows what doctor prints, and describes every JSON key.
 func TestManual(t *testing.T) {
 	r := badNight()
-	page.Pasted(t, "docs/operations.md", "# elastic-etcd doctor\n").Check(t, printed(t, Report.WriteText, r))
 	page.Block{Place: "badNightDetails", Output: badNightDetails}.Check(t, printed(t, Report.WriteText, r))
 	manual, err := os.ReadFile("../../../docs/reference/json.md")
 	if err != nil {

@@ -3,7 +3,6 @@ package operations
 import (
 	"fmt"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -41,10 +40,8 @@ func TestSystemdRecover(t *testing.T) {
 	const killAtStart = `coproc { exec %s --yes 2>&1; }; pid=$COPROC_PID; sed '/starting etcd/q' <&$COPROC; kill -KILL $pid; wait $pid`
 	said := f.Shell(survivor, fmt.Sprintf(killAtStart, command), "137")
 	f.WantContains(said, "copied the data")
-	said = said[strings.Index(said, "PLAN"):] + survivor.Shell(command+" 2>&1")
-	shown := page.Pasted(t, "docs/disaster.md", "# elastic-etcd recover --lost")
-	shown.Output = strings.Replace(shown.Output, "Recover the cluster from this host? [y/N] y\n", "", 1)
-	shown.Check(t, strings.Replace(said, "with "+survivor.Name, "with 10.0.0.1", 1))
+	f.WantContains(said, "starts again with "+survivor.Name+", on this host, as its only member.")
+	f.Shell(survivor, command, "0", "is recovered, and accepts writes")
 	f.Shell(survivor, "systemctl is-enabled etcd", "0")
 	f.WantKey(survivor)
 	members := []*machine.Machine{survivor}

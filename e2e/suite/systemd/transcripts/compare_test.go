@@ -1,0 +1,95 @@
+package transcripts
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/docs/page"
+)
+
+var (
+	// progress matches the lines with which a command tells a pipe how far it is. Their number depends on its speed.
+	progress = regexp.MustCompile(`(?m)^([\d:.]{12} info |Making sure that |Waiting: |etcd is (starting|running)).*\n?`)
+
+	// accidental matches what differs from run to run, and is not hidden by page.Mask.
+	accidental = regexp.MustCompile(strings.Join([]string{
+		`password: "\w+"`,
+		`(which was )?(less|more) than`, // an age
+		`(before |to )?<date>`,          // a period can be a single second
+		`revisions \d+ to \d+|--undo=\d+`,
+		`\b\d+ (put|delete|etcd-|<size>|<date>)`, // a column of revisions
+		`according to - member .*`,               // the evidence of explain depends on who has answered in time
+	}, "|"))
+
+	// rowsByID matches the rows of a table that is sorted by ID. The ID of a member that has joined is random.
+	rowsByID = regexp.MustCompile(`(?m)(^  [0-9a-f]{8,16} .*\n)+`)
+
+	// latestSnapshot matches how snapshot list marks it. Of two snapshots from the same second, it can be the frequent one.
+	latestSnapshot = regexp.MustCompile(`(?m)^  .*  frequent/.*\n| \(?latest\)?$`)
+
+	exitStatus = regexp.MustCompile(`\[exit status -?\d+\]$`)
+)
+
+// words returns the part of an output that is the same in each run. That excludes where its lines end, which depends on
+// the length of IDs, times and sizes.
+func words(output string) []string {
+	output = latestSnapshot.ReplaceAllString(output, "")
+	output = rowsByID.ReplaceAllStringFunc(output, sortRows)
+	output = page.Mask(progress.ReplaceAllString(output, ""))
+	return strings.Fields(accidental.ReplaceAllString(output, ""))
+}
+
+func sortRows(table string) string {
+	var rows []string
+	for row := range strings.Lines(table) {
+		rows = append(rows, page.Mask(row)+"\n")
+	}
+	slices.Sort(rows)
+	return strings.Join(rows, "")
+}
+
+// isSame reports whether two outputs have the same words. If not even a time or a size differs, their layout must match too.
+func isSame(want, got string) bool {
+	if slices.Equal(strings.Fields(want), strings.Fields(got)) {
+		return want == got
+	}
+	return slices.Equal(words(want), words(got))
+}
+
+// isContained reports whether got has the exit status of want, and all of its words in their order.
+func isContained(want, got string) bool {
+	missing := words(want)
+	for _, word := range words(got) {
+		if len(missing) > 0 && word == missing[0] {
+			missing = missing[1:]
+		}
+	}
+	return len(missing) == 0 && exitStatus.FindString(want) == exitStatus.FindString(got)
+}
+
+func TestComparisons(t *testing.T) {
+	for name, c := range map[string]struct {
+		want, got       string
+		same, contained bool
+	}{
+		"a longer time wraps": {"done in 9.9 s", "done in\n10.1 s", true, true},
+		"more progress":       {"done", "12:00:00.000 info    waiting\ndone", true, true},
+		"another revision":    {"9 delete /a (undo with --at=8)", "10 delete /a (undo with --at=9)", true, true},
+		"another layout":      {"n1  ok", "n1 ok", false, true},
+		"a warning":           {"done", "warning: slow\ndone", false, true},
+		"another count":       {"3 of 3 voters", "2 of 3 voters", false, false},
+		"another order":       {"healthy\ncluster", "cluster\nhealthy", false, false},
+		"a failure":           {"done", "done\n[exit status 1]", false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got := isSame(c.want, c.got); got != c.same {
+				t.Errorf("isSame = %t, want %t", got, c.same)
+			}
+			if got := isContained(c.want, c.got); got != c.contained {
+				t.Errorf("isContained = %t, want %t", got, c.contained)
+			}
+		})
+	}
+}
