@@ -67,7 +67,7 @@ func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string)
 		}
 	}
 	typed(rotate+" --dry-run", "0", "would run step 1 of 3", "would stop", renew)
-	typed(rotate, "78", odd.Addr, "not signed with the secret")
+	typed(rotate, "78", odd.Name, "not signed with the secret")
 	odd.Shell("echo " + next + " >>" + file)
 	both := odd.Run("cat", file)
 	typed(rotate+" --yes", "78", renew, "--clients-have=both-cas")
@@ -76,7 +76,7 @@ func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string)
 	byHand := nextStep(f, first, "rotation sign")
 	const dropIn = "/etc/systemd/system/elastic-etcd-secret@.service.d"
 	odd.Shell(fmt.Sprintf(`mkdir %s && printf '[Service]\nReadOnlyPaths=%s\n' >%[1]s/ro.conf && systemctl daemon-reload`, dropIn, file))
-	typed(rotate+" --clients-have=both-cas", "78", odd.Addr, "read-only file system", "elastic-etcd secret prefer ")
+	typed(rotate+" --clients-have=both-cas", "78", odd.Name, "read-only file system", "elastic-etcd secret prefer ")
 	if line := first.Shell("head -n 1 " + file); strings.Contains(line, next) {
 		f.Error("a host has acted before all had agreed")
 	}
