@@ -112,7 +112,7 @@ func (f facts) name(entry address.Host) string {
 }
 
 // ranUnderHostname reports whether the member at this entry got its name from ETCD_NAME=%H, before its peer URL was left to
-// elastic-etcd. Data with another address does not count, because it may come from a package or a cloned machine.
+// elastic-etcd. Data with another address is ignored, because it may come from a package or a cloned machine.
 func (f facts) ranUnderHostname(entry address.Host) bool {
 	host, err := os.Hostname()
 	unitUsesHostname := err == nil && currentHostname(f.etcd.Get("name")) == host
