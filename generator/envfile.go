@@ -16,6 +16,7 @@ import (
 // It skips files that cannot be read, and the file that the parameter except names.
 func (u Unit) environment(except string) map[string]string {
 	all := map[string]string{}
+	maps.Copy(all, u.directories)
 	maps.Copy(all, u.Environment)
 	for _, file := range u.files(except) {
 		maps.Copy(all, readEnvFile(file, u.joinsComments))
@@ -27,6 +28,7 @@ func (u Unit) environment(except string) map[string]string {
 func (u Unit) fromFiles(except string) map[string]string {
 	files := u
 	files.Environment = nil
+	files.directories = nil
 	return files.environment(except)
 }
 

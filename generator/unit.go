@@ -35,7 +35,8 @@ type Unit struct {
 	MainPID          uint32 // 0 if it does not run
 	Invocation       string // systemd's ID of its last start
 
-	joinsComments bool // read files as systemd before 254 does, see envParser
+	joinsComments bool              // read files as systemd before 254 does, see envParser
+	directories   map[string]string // see directoryVariables
 }
 
 // Generated reports whether the unit has the generator's drop-in.
@@ -78,6 +79,7 @@ func readUnit(name string, props map[string]any) Unit {
 	u.Groups, _ = props["SupplementaryGroups"].([]string)
 	u.DynamicUser, _ = props["DynamicUser"].(bool)
 	u.Execution = readExecution(props)
+	u.directories = directoryVariables(name, props)
 
 	u.Stale, _ = props["NeedDaemonReload"].(bool)
 	u.File, _ = props["FragmentPath"].(string)
@@ -176,6 +178,29 @@ type Execution struct {
 }
 
 var managedDirRoots = [][2]string{{"StateDirectory", "/var/lib"}, {"RuntimeDirectory", "/run"}, {"LogsDirectory", "/var/log"}, {"CacheDirectory", "/var/cache"}}
+
+var credentialProperties = []string{"LoadCredential", "LoadCredentialEncrypted", "SetCredential", "SetCredentialEncrypted", "ImportCredential"}
+
+// directoryVariables returns the variables in which systemd passes the unit's directories, such as STATE_DIRECTORY.
+func directoryVariables(unit string, props map[string]any) map[string]string {
+	variables := map[string]string{}
+	for _, kind := range append([][2]string{{"ConfigurationDirectory", "/etc"}}, managedDirRoots...) {
+		property, root := kind[0], kind[1]
+		var dirs []string
+		for _, name := range paths(props[property]) {
+			dirs = append(dirs, filepath.Join(root, name))
+		}
+		if len(dirs) > 0 {
+			variables[strings.ToUpper(strings.TrimSuffix(property, "Directory"))+"_DIRECTORY"] = strings.Join(dirs, ":")
+		}
+	}
+
+	hasEntries := func(property string) bool { return len(rows(props[property]))+len(paths(props[property])) > 0 }
+	if slices.ContainsFunc(credentialProperties, hasEntries) {
+		variables["CREDENTIALS_DIRECTORY"] = "/run/credentials/" + unit
+	}
+	return variables
+}
 
 var homeDirs = []string{"/home", "/root", "/run/user"}
 

@@ -236,3 +236,26 @@ func TestCheckUnit(t *testing.T) {
 		}
 	}
 }
+
+func TestDirectoryVariables(t *testing.T) {
+	type props = map[string]any
+	for name, c := range map[string]struct {
+		props      props
+		word, want string
+	}{
+		"state":               {props{"StateDirectory": []string{"etcd"}}, "${STATE_DIRECTORY}/data", "/var/lib/etcd/data"},
+		"configuration":       {props{"ConfigurationDirectory": []string{"etcd"}}, "$CONFIGURATION_DIRECTORY", "/etc/etcd"},
+		"two directories":     {props{"LogsDirectory": []string{"a", "b"}}, "${LOGS_DIRECTORY}", "/var/log/a:/var/log/b"},
+		"overridden":          {props{"StateDirectory": []string{"etcd"}, "Environment": []string{"STATE_DIRECTORY=/srv"}}, "${STATE_DIRECTORY}", "/srv"},
+		"loaded credential":   {props{"LoadCredential": [][]any{{"key", "/root/key"}}}, "${CREDENTIALS_DIRECTORY}/key", "/run/credentials/etcd.service/key"},
+		"imported credential": {props{"ImportCredential": []string{"key"}}, "${CREDENTIALS_DIRECTORY}/key", "/run/credentials/etcd.service/key"},
+		"no credential":       {props{}, "${CREDENTIALS_DIRECTORY}/key", "/key"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := readUnit("etcd.service", c.props).Process().Expand(c.word)
+			if !slices.Equal(got, []string{c.want}) {
+				t.Errorf("%s expands to %q, want %q", c.word, got, c.want)
+			}
+		})
+	}
+}

@@ -38,13 +38,7 @@ func (e Etcd) Outputs(version joiner.Version) (outputs []Output) {
 			}
 		}
 	}
-	return slices.DeleteFunc(outputs, func(o Output) bool { return e.process.hasDirectoryVariable(o.Flag) })
-}
-
-// hasDirectoryVariable reports whether the command gives a flag a value with a variable such as ${RUNTIME_DIRECTORY}.
-// systemd sets those only at the start, so the settings lack that part of the path.
-func (p process) hasDirectoryVariable(flag string) bool {
-	return regexp.MustCompile(`-` + flag + `[= ]\S*\$\{?[A-Z]+_DIRECTORY`).MatchString(strings.Join(p.command, " "))
+	return outputs
 }
 
 // outputs checks that etcd can create its log files and unix sockets.
