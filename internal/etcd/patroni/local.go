@@ -207,9 +207,10 @@ func readConfig(root, name string) (c Config, ok bool) {
 		files = yamlFiles(root, name)
 	}
 	var stored struct {
-		Name, Namespace, Scope string
-		Citus                  struct{ Group string }
-		Etcd3                  struct {
+		Name, Scope string
+		Namespace   *string
+		Citus       struct{ Group string }
+		Etcd3       struct {
 			Username, Password, URL, Proxy string
 			Cert, CACert                   string
 			UseProxies                     string `json:"use_proxies"`
@@ -221,10 +222,16 @@ func readConfig(root, name string) (c Config, ok bool) {
 			return Config{}, false
 		}
 	}
+
+	namespace := ""
+	if stored.Namespace != nil {
+		namespace = cmp.Or(*stored.Namespace, "/") // Patroni uses its default only if the setting is missing
+	}
+
 	etcd := stored.Etcd3
 	hasCredentials := etcd.Username != "" && etcd.Password != ""
 	return Config{
-		Name: stored.Name, Namespace: stored.Namespace, Scope: stored.Scope, CitusGroup: stored.Citus.Group,
+		Name: stored.Name, Namespace: namespace, Scope: stored.Scope, CitusGroup: stored.Citus.Group,
 		HasLogin:    hasCredentials || strings.Contains(etcd.URL+etcd.Proxy, "@"),
 		UsesProxies: isTrue(etcd.UseProxies) || etcd.Proxy != "",
 		Cert:        etcd.Cert, CA: etcd.CACert,

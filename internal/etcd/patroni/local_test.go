@@ -65,6 +65,7 @@ func TestLocate(t *testing.T) {
 		"Debian":                    {[]files{debian}, "/postgresql-common/15-main", Local{File: "/etc/patroni/15-main.yml", Units: []string{"patroni@15-main"}}},
 		"Debian's other cluster":    {[]files{debian}, "/postgresql-common/14-old", Local{File: "/etc/patroni/14-old.yml", Units: []string{"patroni@14-old"}}},
 		"another namespace":         {[]files{debian}, "/service/15-main", Local{}},
+		"an empty namespace":        {[]files{{"/etc/patroni/a.yml": pg1 + "namespace: ''\n"}}, "/pg1", Local{File: "/etc/patroni/a.yml"}},
 		"Debian's single unit":      {[]files{debian, {"/etc/patroni/config.yml": pg1}}, "/service/pg1", Local{File: "/etc/patroni/config.yml", Units: []string{"patroni"}}},
 		"a file that no unit reads": {[]files{debian, {"/etc/patroni/patroni.yml": pg1}}, "/service/pg1", Local{File: "/etc/patroni/patroni.yml"}},
 		"two files for one cluster": {[]files{debian, {"/etc/patroni/a.yml": pg1, "/etc/patroni/b.yml": pg1}}, "/service/pg1", Local{File: "/etc/patroni/a.yml"}},
