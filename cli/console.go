@@ -85,7 +85,7 @@ func (f shownFailure) Draw(p *screen.Page) {
 	for _, line := range f.Details {
 		p.Text(line)
 	}
-	p.Labeled(screen.Bad, "error:", strings.TrimSuffix(f.Message(), "\n"))
+	p.Labeled(screen.Bad, "error:", strings.TrimSuffix(f.Summary(), "\n"))
 	if !exit.IsResumable(f.Error) {
 		p.Hint(f.Hint)
 		return

@@ -82,9 +82,15 @@ func waitForQuorum(o Observation) *Plan {
 	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.Claims }); i >= 0 {
 		return waitForConfirmedQuorum(o, o.Views[i])
 	}
+
+	short := "the cluster has no quorum, so nothing is changed"
+	if o.quotedFailure().URL != v.From { // the failure of the member that answers only repeats that
+		short += o.failureRemark()
+	}
 	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s",
 		v.ClusterID, v.From, o.failureRemark()),
-		adviseStart("start its other members", "if most of them are lost for good, recover it on a host that has its data: elastic-etcd recover --help"))
+		adviseStart("start its other members", "if most of them are lost for good, recover it on a host that has its data: elastic-etcd recover --help")).
+		summarized(short)
 }
 
 // waitForConfirmedQuorum handles a member that claims to have a quorum, which too few other members confirm.
@@ -96,14 +102,21 @@ func waitForConfirmedQuorum(o Observation, v View) *Plan {
 			"or pass the CA of the cluster (%s)", flagClientPort, flagCACert))
 }
 
-// failureRemark quotes the error of one failed address. It prefers an address that denies access, because a server is
-// running there.
+// failureRemark quotes the error of one failed address.
 func (o Observation) failureRemark() string {
 	if len(o.Failures) == 0 {
 		return ""
 	}
-	i := max(0, slices.IndexFunc(o.Failures, func(f Failure) bool { return f.Denied != "" }))
-	return fmt.Sprintf(" (%s: %s)", o.Failures[i].URL, o.Failures[i].Error)
+	f := o.quotedFailure()
+	return fmt.Sprintf(" (%s: %s)", f.URL, f.Error)
+}
+
+// quotedFailure prefers an address that denies access, because a server is running there.
+func (o Observation) quotedFailure() Failure {
+	if len(o.Failures) == 0 {
+		return Failure{}
+	}
+	return o.Failures[max(0, slices.IndexFunc(o.Failures, func(f Failure) bool { return f.Denied != "" }))]
 }
 
 func (o Observation) failedSourcesRemark() string {

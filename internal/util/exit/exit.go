@@ -99,26 +99,6 @@ func Errorf(text string, args ...any) *Error {
 	return With(Code(err), err).WithHint(strings.Join(slices.Compact(hints), "; also: "), flags...)
 }
 
-// OfPlan returns the error for a plan that refuses or waits.
-func OfPlan(plan joiner.Plan) *Error {
-	return With(plan.Exit, errors.New(plan.Text)).WithHint(plan.Hint, plan.HintFlags()...)
-}
-
-// OfPlanWithReason is like OfPlan, and adds the reason code, which the operator can look up in the manual.
-func OfPlanWithReason(plan joiner.Plan) *Error {
-	plan.Text = fmt.Sprintf("%s (%s)", plan.Text, plan.Reason)
-	return OfPlan(plan)
-}
-
-// UnlessDone returns an error unless the plan's step is StepDone. A plan that is still waiting results in exit status 75.
-func UnlessDone(plan joiner.Plan) error {
-	if plan.Step == joiner.StepDone {
-		return nil
-	}
-	plan.Exit = max(plan.Exit, joiner.ExitNotNow)
-	return OfPlanWithReason(plan)
-}
-
 // Silently returns an exit code whose reason has been logged or printed.
 func Silently(code int) *Error { return With(code, nil) }
 
