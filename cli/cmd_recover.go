@@ -105,7 +105,7 @@ func (cmd *recoverCmd) fromThisHost(ctx context.Context, c *cli.Command) error {
 		if err != nil {
 			return err
 		}
-		return cmd.term.Deliver("the result", success(result))
+		return cmd.term.Deliver("the result", result)
 	})
 }
 

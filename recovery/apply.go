@@ -273,16 +273,19 @@ func checkUnchanged(h Host, then Survivor) *Refusal {
 
 // Ended returns a message that says what is left to do once the plan is complete on this host.
 func (p Plan) Ended(h Host) string {
-	if h.Member == p.Chosen.Member && p.Chosen.Group {
-		return fmt.Sprintf("cluster %s serves again, with this host as its only member (plan %s); now start etcd "+
-			"on the hosts where you stopped it, and resume the group's replacements: all join as new members", p.Cluster, p.ID)
-	}
 	if h.Member == p.Chosen.Member {
-		return fmt.Sprintf("cluster %s serves again, with this host as its only member (plan %s); "+
-			"now start etcd on the other hosts, without their old data: they join as new members", p.Cluster, p.ID)
+		return fmt.Sprintf("cluster %s serves again, with this host as its only member (plan %s); now %s", p.Cluster, p.ID, p.HowToRejoin())
 	}
 	return fmt.Sprintf("the data of this host has been archived; "+
 		"once the cluster serves again on %s, start etcd here: it joins as a new member", p.Chosen.hostName())
+}
+
+// HowToRejoin says how the other hosts become members of the recovered cluster.
+func (p Plan) HowToRejoin() string {
+	if p.Chosen.Group {
+		return "start etcd on the hosts where you stopped it, and resume the group's replacements: all join as new members"
+	}
+	return "start etcd on the other hosts, without their old data: they join as new members"
 }
 
 // Consequences describes what applying the plan does on this host.

@@ -77,7 +77,10 @@ func runningSurvivor(o joiner.Observation) recovery.Survivor {
 }
 
 // preview describes a provisional plan to the operator who has to agree to it.
-type preview struct{ recovery.Plan }
+type preview struct {
+	recovery.Plan
+	warnings []format.Warning // only drawn
+}
 
 var previewSteps = []string{
 	"etcd is stopped, and its data is copied to member.before-recovery-TIME.",

@@ -32,6 +32,7 @@ type Recovery struct {
 	seen    recovery.Host   // the latest observation
 	logged  map[string]bool // the messages that have been logged, so that they are not repeated
 	alarms  []string        // advice about the alarms of the recovered cluster
+	ending  logrole.Role    // of the log entry that says what is left to do
 }
 
 // markers reads and writes the recovery marker of a cluster.
@@ -105,8 +106,9 @@ func (r *Recovery) nextStep(ctx context.Context, confirmedID string) (recovery.S
 	var refused *recovery.Refusal
 	asksConsent := errors.As(err, &refused) && refused.Reason == recovery.NotConfirmed
 	if asksConsent || step == recovery.Prepare {
-		r.warnOfAuth()
-		r.warnOfPatroni()
+		for _, w := range r.dataWarnings() {
+			r.warnOnce(w)
+		}
 	}
 	return step, err
 }

@@ -21,8 +21,23 @@ func (p preview) Draw(page *screen.Page) {
 	page.Gap()
 	page.Text(strings.Join(p.lossLines(), " "))
 	page.Gap()
+	for _, w := range p.warnings {
+		page.Warning(w)
+	}
+
+	page.Gap()
 	for _, text := range p.precautions() {
 		page.Styled(screen.Caution, text)
+	}
+}
+
+// drawRecovered shows the result of a recovery from this host alone. If the command is repeated, others may have joined.
+func drawRecovered(plan recovery.Plan, othersHaveJoined bool) screen.DrawFunc {
+	return func(p *screen.Page) {
+		p.Styled(screen.Good, "The cluster is recovered, and accepts writes")
+		if !othersHaveJoined {
+			p.Text("This host is its only member. Now " + plan.HowToRejoin() + ".")
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -27,8 +28,10 @@ func TestScreens(t *testing.T) {
 	sole.Survivors = survivors[:1]
 
 	screens := map[string]screen.Drawer{
-		"preview": preview{sole},
-		"plan":    DrawPlan(plan.Explain("plan.json")),
+		"preview":   preview{sole, []format.Warning{{Text: "patroni.service stops with etcd"}}},
+		"recovered": drawRecovered(sole, false),
+		"repeated":  drawRecovered(sole, true),
+		"plan":      DrawPlan(plan.Explain("plan.json")),
 	}
 	datadriven.RunTest(t, "testdata/screens.txt", func(_ *testing.T, d *datadriven.TestData) string {
 		return screen.Terminal{Width: 80}.Render(screens[d.Cmd])

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -26,14 +27,17 @@ type Consent func(ctx context.Context, preview output.Result, question string) e
 var errInterrupted = exit.NotNow(errors.New("interrupted: the data is unchanged"))
 
 // RunAsSoleSurvivor makes a plan from the data of this host alone, and applies it. It continues a recovery that was
-// interrupted, and only checks one that is complete. On success it returns a sentence for the operator.
-func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Options, consent Consent) (string, error) {
+// interrupted, and only checks one that is complete.
+func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Options, consent Consent) (output.Result, error) {
+	r.ending = logrole.Detail // the result repeats it
 	r.ReadAhead(ctx)
 	_, o, err := host.AwaitStatus(ctx, r.Settings.Policy, r.Observe)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	switch c, hasQuorum := ownCluster(o); {
+
+	c, hasQuorum := ownCluster(o)
+	switch {
 	case o.Disk.Recovery != nil:
 		err = r.resume(ctx, o.Disk.Recovery.Plan, declared)
 	case hasQuorum:
@@ -42,12 +46,14 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 		err = r.begin(ctx, o, declared, consent)
 	}
 	if err != nil {
-		return "", err
+		return nil, err
 	}
+
 	if err := r.writeTestKey(ctx); err != nil {
-		return "", err
+		return nil, err
 	}
-	return fmt.Sprintf("cluster %s is recovered, and accepts writes", r.plan.Cluster), nil
+	text := fmt.Sprintf("cluster %s is recovered, and accepts writes", r.plan.Cluster)
+	return output.Drawn(text+"\n", text, drawRecovered(r.plan, len(c.Members) > 1)), nil
 }
 
 // resume continues the plan that is recorded in the data. The operator has already agreed to it.
@@ -86,14 +92,15 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	if err := r.preview(ctx, o, declared); err != nil {
 		return err
 	}
-	r.warnOfAuth()
-	r.warnOfPatroni()
+
+	warnings := r.dataWarnings()
 	for _, dependents := range r.target.CheckDependents(ctx) {
-		r.Reporter.Log.Warn(dependents.Text)
+		warnings = append(warnings, format.Warning{Text: dependents.Text})
 	}
-	if err := consent(ctx, preview{r.plan}, "Recover the cluster from this host?"); err != nil {
+	if err := consent(ctx, r.previewWith(warnings), "Recover the cluster from this host?"); err != nil {
 		return err
 	}
+
 	// The operator may have taken minutes to answer, and the other members may be back.
 	o, err := r.Observe(ctx)
 	if err != nil {
@@ -180,7 +187,7 @@ func (r *Recovery) stop(ctx context.Context) error {
 	if r.target.Manager == nil {
 		return nil
 	}
-	r.Reporter.Log.Info("stopping " + r.target.Name)
+	logrole.Activity.In(r.Reporter.Log).Info("stopping " + r.target.Name)
 	if err := r.target.Manager.StopAndWait(ctx, r.target.Name); err != nil {
 		return exit.NotNow(fmt.Errorf("%w: run the same command again", err))
 	}

@@ -8,24 +8,46 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// warnOfAuth warns that the lost members may have had newer users and rights. It logs only on the host that the plan
-// recovers from, and only if acknowledged writes may be lost.
-func (r *Recovery) warnOfAuth() {
-	if r.seen.Member != r.plan.Chosen.Member || !r.plan.MayLoseWrites() {
-		return
+// dataWarnings returns what the operator must know about this host's data before agreeing to recover from it.
+func (r *Recovery) dataWarnings() []format.Warning {
+	if r.seen.Member != r.plan.Chosen.Member {
+		return nil
+	}
+	return slices.Concat(r.authWarnings(), r.patroniWarnings())
+}
+
+// previewWith returns the preview of the plan. A terminal shows the warnings in it, and otherwise they are logged.
+func (r *Recovery) previewWith(warnings []format.Warning) preview {
+	isDrawn := logging.ConsoleOf(r.Reporter.Log) != nil
+	for _, w := range warnings {
+		if !isDrawn {
+			r.warnOnce(w)
+		}
+		r.logged[w.Text] = true
+	}
+	return preview{r.plan, warnings}
+}
+
+// authWarnings says that the lost members may have had newer users and rights, if acknowledged writes may be lost.
+func (r *Recovery) authWarnings() (warnings []format.Warning) {
+	if !r.plan.MayLoseWrites() {
+		return nil
 	}
 	own, err := datadir.ReadAuth(r.Settings.Policy.DataDir)
 	if err != nil {
-		return // etcd 2 has no database, and a damaged database makes the plan fail anyway
+		return nil // etcd 2 has no database, and a damaged database makes the plan fail anyway
 	}
+
 	for _, text := range admin.NewAdvice(r.Host.Settings, r.Host.Last, "its data", own.On).Warnings(own, nil) {
-		r.warnOnce(format.Warning{Text: "this member may be behind the lost ones: " + text})
+		warnings = append(warnings, format.Warning{Text: "this member may be behind the lost ones: " + text})
 	}
+	return warnings
 }
 
 // alarmAdvice returns what to do about each alarm that the cluster had when it was lost.
@@ -56,17 +78,12 @@ func (r *Recovery) warnOnce(w format.Warning) {
 	}
 }
 
-// warnOfPatroni shows what the recovery will write to Patroni's keys, according to the database. The start of etcd makes
+// patroniWarnings says what the recovery will write to Patroni's keys, according to the database. The start of etcd makes
 // the writes, for which it also reads the WAL, and logs them again.
-func (r *Recovery) warnOfPatroni() {
-	if r.seen.Member != r.plan.Chosen.Member {
-		return
-	}
+func (r *Recovery) patroniWarnings() []format.Warning {
 	plan := elections.Plan{Recovers: true, NoUnit: r.Settings.Policy.Unit == ""}
 	_ = datadir.EachDatabase(r.Settings.Policy.DataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
-	for _, warning := range plan.Warnings() {
-		r.warnOnce(warning)
-	}
+	return plan.Warnings()
 }
 
 // LeavesElectionHeld reports whether the recovery on this host holds an election of Patroni that no unit will release.
