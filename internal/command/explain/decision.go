@@ -151,15 +151,8 @@ type section struct {
 
 // evidence returns the facts behind a decision, and what would have changed it.
 func (d Decision) evidence() []section {
-	plan := d.Plans[0]
-	var outcome, then, witnesses, cluster, otherwise []string
-	if d.Rules != "" && plan.Step.Lasting() {
-		outcome = []string{d.outcome()}
-	}
-	for _, next := range d.Plans[1:] {
-		then = append(then, fmt.Sprintf("%s (%s): %s", next.Step, next.Reason, next.Text))
-	}
-	for _, witness := range plan.Word {
+	var witnesses, cluster []string
+	for _, witness := range d.Plans[0].Word {
 		witnesses = append(witnesses, witness.String())
 	}
 	if c, found := d.Decision().Cluster(); found {
@@ -168,9 +161,22 @@ func (d Decision) evidence() []section {
 			cluster = append(cluster, fmt.Sprintf("%s %q: %s", m.ID, m.Name, render.HealthText(c, m)))
 		}
 	}
+	return d.evidenceWith(witnesses, cluster)
+}
+
+func (d Decision) evidenceWith(witnesses, cluster []string) []section {
+	plan := d.Plans[0]
+	var outcome, then, otherwise []string
+	if d.Rules != "" && plan.Step.Lasting() {
+		outcome = []string{d.outcome()}
+	}
+	for _, next := range d.Plans[1:] {
+		then = append(then, fmt.Sprintf("%s (%s): %s", next.Step, next.Reason, next.Text))
+	}
 	for _, other := range d.Otherwise {
 		otherwise = append(otherwise, fmt.Sprintf("%s: %s (%s)", other.If, other.Plan.Step, other.Plan.Reason))
 	}
+
 	parts := []section{
 		{"result", outcome},
 		{"then", then},

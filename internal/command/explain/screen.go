@@ -1,8 +1,14 @@
 package explain
 
-import "github.com/sttts/elastic-etcd/internal/ui/screen"
+import (
+	"slices"
+	"strings"
 
-// Draw implements screen.Drawer. It keeps the members' IDs, because a member and its replacement often have the same name.
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+)
+
+// Draw implements screen.Drawer. A decision keeps its member's ID, because a member and its replacement often have the same name.
 func (r Report) Draw(p *screen.Page) {
 	switch {
 	case len(r.Decisions) == 0:
@@ -43,8 +49,32 @@ func (r Report) drawEvidence(p *screen.Page) {
 func (d Decision) facts() []screen.Fact {
 	plan := d.Plans[0]
 	facts := []screen.Fact{{Name: "why", Value: plan.Text}, {Name: "what to do", Value: plan.Hint}, {Name: "reason", Value: string(plan.Reason)}}
-	for _, s := range d.evidence() {
+	for _, s := range d.evidenceByName() {
 		facts = append(facts, screen.FactsOf(s.Heading, s.Lines)...)
 	}
 	return facts
+}
+
+// evidenceByName is like evidence, without the IDs and the addresses of healthy members.
+func (d Decision) evidenceByName() []section {
+	c, found := d.Decision().Cluster()
+	if !found {
+		return d.evidence()
+	}
+
+	var witnesses []string
+	for _, w := range d.Plans[0].Word {
+		name := w.String()
+		if w.Member != 0 {
+			name = render.MemberName(c, w.Member)
+		}
+		witnesses = append(witnesses, name)
+	}
+	slices.Sort(witnesses)
+
+	cluster := render.MemberLines(c)
+	if c.ProgressUnknown != "" {
+		cluster = append(cluster, "the leader's progress is not known: "+c.ProgressUnknown)
+	}
+	return d.evidenceWith([]string{strings.Join(witnesses, ", ")}, cluster)
 }

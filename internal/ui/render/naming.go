@@ -1,6 +1,7 @@
 package render
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -35,4 +36,16 @@ func (n naming) member(c joiner.Cluster, id joiner.ID) string {
 		return n.host(name) + " (" + id.String() + ")"
 	}
 	return n.host(name)
+}
+
+// MemberName returns what a terminal calls a member.
+func MemberName(c joiner.Cluster, id joiner.ID) string { return onScreen.member(c, id) }
+
+// dataOwner names the member whose data this host has. A screen omits its cluster if that is the only one found.
+func (n naming) dataOwner(o joiner.Observation) string {
+	isOnlyCluster := len(o.Clusters) == 1 && o.Clusters[0].ID == o.Disk.ClusterID
+	if n == onScreen && isOnlyCluster {
+		return "member " + n.member(o.Clusters[0], o.Disk.MemberID)
+	}
+	return fmt.Sprintf("member %s in cluster %s", o.Disk.MemberID, o.Disk.ClusterID)
 }

@@ -17,7 +17,8 @@ func (r Plan) Draw(p *screen.Page) {
 
 	var steps []screen.Step
 	for _, plan := range r.Plans {
-		steps = append(steps, screen.Step{Text: fmt.Sprintf("%s (%s)", plan.Text, plan.Reason)})
+		text, _ := plan.Summary()
+		steps = append(steps, screen.Step{Text: fmt.Sprintf("%s (%s)", text, plan.Reason)})
 	}
 	if len(steps) == 1 {
 		p.Text(steps[0].Text)
@@ -51,7 +52,7 @@ func (r Plan) observedFacts() []screen.Fact {
 	o := r.Observation
 	facts := []screen.Fact{
 		{Name: "This host", Value: fmt.Sprintf("%s at %s, etcd %s", onScreen.host(r.Policy.Name), strings.Join(r.Policy.PeerURLs, " "), o.EtcdVersion)},
-		{Name: "Data", Value: dataDirText(r.Report)},
+		{Name: "Data", Value: dataDirText(r.Report, onScreen)},
 	}
 
 	var sources []string
@@ -83,7 +84,11 @@ func clusterFacts(c joiner.Cluster) []screen.Fact {
 		facts = append(facts, screen.Fact{Value: "the leader's progress is not known: " + c.ProgressUnknown})
 	}
 
-	var lines []string
+	return append(facts, screen.FactsOf("Members", MemberLines(c))...)
+}
+
+// MemberLines describes each member for a terminal. Only one that is not healthy gets the evidence.
+func MemberLines(c joiner.Cluster) (lines []string) {
 	for _, m := range rollout.ByName(c.Members) {
 		health := HealthText(c, m)
 		if m.Health.Reached != "" && m.Health.Following {
@@ -91,7 +96,7 @@ func clusterFacts(c joiner.Cluster) []screen.Fact {
 		}
 		lines = append(lines, onScreen.member(c, m.ID)+": "+health)
 	}
-	return append(facts, screen.FactsOf("Members", lines)...)
+	return lines
 }
 
 // upgradeVerdict draws the result of upgrade-check. The reason for a negative one follows in the log.

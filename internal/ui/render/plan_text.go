@@ -31,7 +31,7 @@ func writeObservation(b *strings.Builder, r decisionlog.Report) {
 	fmt.Fprintln(b, "seen")
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	format.Row(t, "this host", fmt.Sprintf("%q at %s, etcd %s", r.Policy.Name, strings.Join(r.Policy.PeerURLs, " "), r.Observation.EtcdVersion))
-	format.Row(t, "data dir", dataDirText(r))
+	format.Row(t, "data dir", dataDirText(r, inPipe))
 	if d := r.Observation.Discovery; d.Kind != "" {
 		format.Row(t, "discovery", discoveryText(d))
 	}
@@ -53,11 +53,11 @@ func writeObservation(b *strings.Builder, r decisionlog.Report) {
 	t.Flush()
 }
 
-func dataDirText(r decisionlog.Report) string {
+func dataDirText(r decisionlog.Report, n naming) string {
 	d := r.Observation.Disk
 	text := fmt.Sprintf("%q: %s", r.Policy.DataDir, d.State)
 	if d.State == joiner.DiskData {
-		text += fmt.Sprintf(" of member %s in cluster %s", d.MemberID, d.ClusterID)
+		text += " of " + n.dataOwner(r.Observation)
 	}
 	if d.Detail != "" {
 		text += ", " + d.Detail

@@ -138,15 +138,19 @@ func (p *Page) Section(heading string, items ...string) {
 type Fact struct {
 	Name, Value string
 	Style       Style // of the value
+
+	bullet string
 }
 
 // FactsOf lists several values under one name. Dashes show where each one begins, in case it is wrapped.
 func FactsOf(name string, values []string) (facts []Fact) {
+	bullet := ""
+	if len(values) > 1 {
+		bullet = "- "
+	}
+
 	for _, value := range values {
-		if len(values) > 1 {
-			value = "- " + value
-		}
-		facts = append(facts, Fact{Name: name, Value: value})
+		facts = append(facts, Fact{Name: name, Value: value, bullet: bullet})
 		name = ""
 	}
 	return facts
@@ -162,7 +166,7 @@ func (p *Page) Facts(facts ...Fact) {
 	}
 
 	for _, f := range facts {
-		p.paragraph(Cell{pad(escape(f.Name), column), Bold}, Cell{f.Value, f.Style}, column)
+		p.paragraph(Cell{pad(escape(f.Name), column) + f.bullet, Bold}, Cell{f.Value, f.Style}, column+len(f.bullet))
 	}
 }
 

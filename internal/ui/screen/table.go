@@ -139,7 +139,7 @@ func (p *Page) rowsAsLists(columns []column) {
 	for i, name := range columns[0].cells {
 		var facts []Fact
 		for _, c := range columns[1:] {
-			facts = append(facts, Fact{strings.ToLower(c.Heading), c.cells[i].Text, c.cells[i].Style})
+			facts = append(facts, Fact{Name: strings.ToLower(c.Heading), Value: c.cells[i].Text, Style: c.cells[i].Style})
 		}
 
 		p.Styled(name.Style, name.Text)
