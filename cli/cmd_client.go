@@ -18,6 +18,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
 type clientCmd struct {
@@ -260,8 +262,12 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 			return err
 		}
 		if cmd.isForPatroni(name) && doc.Patroni != nil {
-			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim("\n") })
-			h.Reporter.Log.Info(patroni.HowToCheck(h.Root))
+			advice := patroni.HowToCheck(h.Root)
+			logrole.Detail.In(h.Reporter.Log).Info(advice)
+			cmd.term.console.Print(func(p *screen.Page) {
+				p.Verbatim("\n")
+				p.Text(format.Capitalize(advice))
+			})
 		}
 		return nil
 	})

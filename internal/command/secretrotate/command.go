@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
@@ -102,7 +103,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 
 func announceStep(log *logrus.Logger, title string) {
 	logrole.Detail.In(log).Info(title)
-	logging.ConsoleOf(log).Print(func(p *screen.Page) { p.Heading(capitalize(title)) })
+	logging.ConsoleOf(log).Print(func(p *screen.Page) { p.Heading(format.Capitalize(title)) })
 }
 
 func (c Command) askAboutFiles(ctx context.Context, console *screen.Console, q Question) bool {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Draw implements screen.Drawer.
@@ -25,7 +26,7 @@ func (r report) Draw(p *screen.Page) {
 func (r Result) drawPlan(p *screen.Page) {
 	p.Styled(screen.Bold, fmt.Sprintf("Would rotate from the secret %s to %s.", r.Old, r.New))
 	for _, s := range r.Remaining {
-		p.Text(capitalize(s.title))
+		p.Text(format.Capitalize(s.title))
 		if s.question != nil {
 			p.Indent(func() {
 				p.Text(fmt.Sprintf("Waits for your confirmation, or for --clients-have=%s.", s.Needs))
@@ -41,11 +42,11 @@ func (r Result) drawFinished(p *screen.Page) {
 
 	p.Gap()
 	r.ownCopyAdvice().Draw(p)
-	p.Text(capitalize(r.oldCopyAdvice()))
+	p.Text(format.Capitalize(r.oldCopyAdvice()))
 
 	if r.BucketAdvice != nil {
 		p.Gap()
-		p.Text(capitalize(*r.BucketAdvice))
+		p.Text(format.Capitalize(*r.BucketAdvice))
 	}
 	if r.FinalAdvice != nil {
 		p.Gap()
@@ -55,11 +56,8 @@ func (r Result) drawFinished(p *screen.Page) {
 
 // Draw implements screen.Drawer.
 func (q Question) Draw(p *screen.Page) {
-	p.Text(capitalize(strings.ReplaceAll(q.Text, "\n", " ")))
+	p.Text(format.Capitalize(strings.ReplaceAll(q.Text, "\n", " ")))
 	for _, command := range q.Commands {
 		p.Command(command)
 	}
 }
-
-// capitalize takes one of our own sentences, which begin with an ASCII letter.
-func capitalize(sentence string) string { return strings.ToUpper(sentence[:1]) + sentence[1:] }

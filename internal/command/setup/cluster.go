@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -124,9 +125,9 @@ func takenFromCluster(s settings.Settings) (names []string) {
 }
 
 // afterJoinText returns the lines that beforeJoin has left out, and the settings from the cluster.
-func (r Report) afterJoinText(s settings.Settings) (text string) {
+func (r Report) afterJoinText(s settings.Settings, spell func(name string) string) (text string) {
 	if len(r.ClusterSettings) > 0 {
-		text = "This host takes from the cluster's settings: " + strings.Join(r.ClusterSettings, ", ") + ".\n"
+		text = "This host takes from the cluster's settings: " + format.Join(r.ClusterSettings, ", ", spell) + ".\n"
 	}
 	if inherited := s.Cluster.Inherited; !inherited.IsEmpty() && !r.hasAction(Inherit) {
 		text += "This host has inherited from the members: " + strings.Join(inherited.Describe(), ", ") + ".\n"
@@ -136,4 +137,11 @@ func (r Report) afterJoinText(s settings.Settings) (text string) {
 		text += describeUploads(s.Bucket.Env) + "\n"
 	}
 	return format.PrintableLines(text)
+}
+
+// afterJoin is afterJoinText as a result. At a terminal, it spells the settings as config show does.
+func (r Report) afterJoin(s settings.Settings) output.Result {
+	asVariable := func(name string) string { return name }
+	asFlag := func(name string) string { return clusterconf.Name(name).Flag() }
+	return output.Drawn(r.afterJoinText(s, asVariable), r, output.Paragraphs(r.afterJoinText(s, asFlag)).Draw)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -17,8 +18,8 @@ func TestUploadsAreDescribedAfterTheJoin(t *testing.T) {
 		t.Errorf("without a wait: %+v", got)
 	}
 	r = r.beforeJoin(s, true)
-	if len(r.Warnings) != 1 || r.uploads != "" || !strings.Contains(r.afterJoinText(s), "off this host") {
-		t.Errorf("with a wait: %+v, and then %q", r, r.afterJoinText(s))
+	if len(r.Warnings) != 1 || r.uploads != "" || !strings.Contains(output.TextOf(r.afterJoin(s)), "off this host") {
+		t.Errorf("with a wait: %+v, and then %q", r, output.TextOf(r.afterJoin(s)))
 	}
 }
 

@@ -138,7 +138,7 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 	s = c.reread(ctx, s) // this host may have fetched the cluster's settings
 	report.Serves = true
 	report.ClusterSettings = takenFromCluster(s)
-	c.printText(output.Paragraphs(report.afterJoinText(s)))
+	c.printText(report.afterJoin(s))
 
 	c.Console.SetActivity("Checking the cluster")
 	for _, warning := range slices.Concat([]string{DroppedSecretWarning(s.Certs)}, provisionalWarnings(s), readCluster(ctx, s).warnings(s)) {

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -61,7 +61,7 @@ func (f Facts) predicted(code Code, urgency Urgency, what string, err error) []R
 	remedy := "Correct that, and then run: elastic-etcd check-config"
 	if e, ok := errors.AsType[*exit.Error](err); ok && e.Hint != "" {
 		why = e.Message()
-		remedy = environ.InFile(strings.ToUpper(e.Hint[:1])+e.Hint[1:], e.HintFlags)
+		remedy = environ.InFile(format.Capitalize(e.Hint), e.HintFlags)
 	}
 	return []Risk{aboutMember(f.Status.Own(), code, urgency, what+": "+why, remedy)}
 }

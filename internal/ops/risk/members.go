@@ -269,5 +269,5 @@ func token(f Facts) []Risk {
 	if f.Group && problem.Kind != joiner.TokenUnreachable {
 		urgency = Now
 	}
-	return aboutCluster(tokenCodes[problem.Kind], urgency, problem.Text, strings.ToUpper(problem.Hint[:1])+problem.Hint[1:])
+	return aboutCluster(tokenCodes[problem.Kind], urgency, problem.Text, format.Capitalize(problem.Hint))
 }

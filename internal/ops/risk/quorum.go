@@ -257,7 +257,7 @@ func (f Facts) unreachable(voters []liveness) (all []Risk) {
 // followed by the next one in the same step.
 func joinSteps(sentences ...string) (steps Remedy) {
 	for _, s := range slices.DeleteFunc(sentences, func(s string) bool { return s == "" }) {
-		s = strings.ToUpper(s[:1]) + s[1:]
+		s = format.Capitalize(s)
 		if last := len(steps) - 1; last >= 0 && strings.HasSuffix(steps[last], ".") {
 			steps[last] += " " + s
 		} else {

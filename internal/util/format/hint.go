@@ -1,5 +1,7 @@
 package format
 
+import "strings"
+
 // A hint tells the operator what to do about a message. It is kept apart from that message until it is printed, and it
 // ends with its command, if it has one, so that the command can be copied up to the end of the line.
 
@@ -23,3 +25,9 @@ func (w Warning) String() string { return WithHint(w.Text, w.Hint) }
 
 // MarshalText makes a warning a string in JSON.
 func (w Warning) MarshalText() ([]byte, error) { return []byte(w.String()), nil }
+
+// Capitalize begins one of our own sentences with a capital. They all begin with an ASCII character.
+func Capitalize(sentence string) string {
+	first := min(len(sentence), 1)
+	return strings.ToUpper(sentence[:first]) + sentence[first:]
+}
