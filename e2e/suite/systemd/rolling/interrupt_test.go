@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// rollingRestart runs restart --all in the background on the first host. The timers of all hosts must fire often.
+// rollingRestart runs restart --all in the background on the first host.
 type rollingRestart struct {
 	*systemd.Fleet
 	hosts []*machine.Machine

@@ -72,5 +72,8 @@ func (r rollingRestart) endRestartOfLeader(signal string) {
 	leader := leaderAmong(r.Fleet, r.hosts)
 	leader.Shell(": >/tmp/out; elastic-etcd restart >/tmp/out 2>&1 & while kill -0 $! && ! grep -q 'moving the leadership' /tmp/out; do sleep 0.05; done; " +
 		"kill -s " + signal[len("SIG"):] + " $!; wait $! || true")
+	if signal == "SIGKILL" { // the lock stays until the next run of maintain, whose timer is idle
+		systemd.RetryScript(leader, "systemctl start elastic-etcd-maintain.service")
+	}
 	r.await(leader, "elastic-etcd status >/tmp/status && ! grep 'holds the restart lock' /tmp/status")
 }
