@@ -50,7 +50,21 @@ func (c Cluster) healthyCount() int {
 // nor the leader's replication progress rules that out.
 func (c Cluster) mayBeForged() bool { return c.ProgressUnknown != "" && !c.isVerified() }
 
-func (c Cluster) isHealthy(m Member) bool { return m.Started() && c.participates(m) }
+func (c Cluster) isHealthy(m Member) bool { return c.hasPublished(m) && c.participates(m) }
+
+// hasPublished reports whether a member has published its client URLs, even if the member list lacks them. etcd 3.5
+// publishes them in an entry that 3.7 skips. Initial members can be that far apart, and the newer ones then need the
+// older one for the quorum while they restart with a compatible version.
+func (c Cluster) hasPublished(m Member) bool {
+	if m.Started() {
+		return true
+	}
+
+	writesOldEntries := m.Version.Known() && !m.Version.atLeast(Version{3, 6})
+	isRunning := m.Health.Reached != "" && c.ProgressUnknown == "" && m.Health.Following
+	skipsOldEntries := func(other Member) bool { return other.release().SkipsOldEntries() }
+	return writesOldEntries && isRunning && slices.ContainsFunc(c.Members, skipsOldEntries)
+}
 
 func (c Cluster) participates(m Member) bool {
 	if c.ProgressUnknown == "" {

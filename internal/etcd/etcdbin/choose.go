@@ -162,9 +162,9 @@ func (f Facts) shouldDowngrade(from joiner.Version) bool {
 // may not record the current cluster version yet.
 //
 // The versions of the running members are checked too, because initial members that start simultaneously cannot
-// agree on a version beforehand. If they are two minor versions apart, the newer member crashes on the first log
-// entry of the older member, and the cluster never gets a version. The newer member then restarts with an older
-// minor version that can read its data.
+// agree on a version beforehand. If they are two minor versions apart, the newer member may crash on the first log
+// entry of the older member, so that the cluster never gets a version. Whether it crashes or not, its next start uses
+// an older minor version that can read its data.
 func (f Facts) isCompatible(v joiner.Version) bool {
 	if slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return isOlder(nextMinor(other), v) }) {
 		return false

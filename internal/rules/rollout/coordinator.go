@@ -282,7 +282,7 @@ func CheckMembers(s joiner.Status) *Stop {
 	var all []string
 	for _, m := range Sequence(s) {
 		switch {
-		case !m.Started():
+		case !m.Started() && !s.Takes(m):
 			all = append(all, Name(m)+" has never started its etcd")
 		case !s.Takes(m) && m.Health.Reached != "":
 			all = append(all, "the etcd of "+Name(m)+" is not caught up with the leader")

@@ -39,11 +39,15 @@ func TestOperationsInitialMemberMinors(t *testing.T) {
 		for _, m := range hosts {
 			m.Shell("systemctl start --no-block etcd")
 		}
+		for _, m := range hosts {
+			systemd.WaitActive(m)
+			systemd.RetryScript(m, "elastic-etcd status")
+		}
+
+		// A host that has not seen the oldest member before its start runs 3.7 by now.
+		f.Shell(hosts[0], "elastic-etcd restart --all --if-changed", "0")
 		for i, minor := range []string{"3.5", "3.5", "3.6"} {
-			hosts[i].WaitFor("etcd "+minor, "etcd.service", func() error {
-				_, err := hosts[i].Try("sh", "-c", "systemctl is-active etcd && readlink /proc/$(systemctl show -P MainPID etcd)/exe | grep -F /"+minor+"/")
-				return err
-			})
+			waitForMinor(f, hosts[i], minor)
 		}
 		(&systemd.ReadmeFleet{Fleet: f}).WantVoters(hosts...)
 	})
