@@ -253,8 +253,10 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 		return r.archivePackagedCluster(ctx, data)
 	}
 	err = change.Install(ctx, func(ctx context.Context) error {
+		// The inherited settings are not saved yet, so only checkDraft knows whether a provisional warning is true.
+		isProvisional := func(warning string) bool { return slices.Contains(provisionalWarnings(r.settings), warning) }
 		warnings, err := r.check.CheckHost(ctx)
-		r.report.warn(warnings...)
+		r.report.warn(slices.DeleteFunc(warnings, isProvisional)...)
 		if err != nil {
 			return err
 		}
