@@ -137,7 +137,7 @@ func (l *life) replaceEveryHost() {
 	for i, old := range hosts {
 		fresh := l.newHosts(1)[0]
 		if i == 0 || i == len(hosts)-1 {
-			l.types(fresh, l.setupLine("docs/members.md", "### Keep a spare host", l.members))
+			l.addSpare(fresh)
 			l.leave(old)
 		} else {
 			line := l.setupLine("docs/members.md", "## Replace a host", l.members)
@@ -148,6 +148,19 @@ func (l *life) replaceEveryHost() {
 		l.members = append(l.members, fresh)
 		l.awaitHealthy()
 		l.updateApplications()
+	}
+
+	// A host records the other members once a minute, and the test can replace them all in less time.
+	for _, h := range l.members {
+		systemd.RetryScript(h.Machine, "systemctl start elastic-etcd-maintain.service")
+	}
+}
+
+func (l *life) addSpare(h *host) {
+	out := l.types(h, l.setupLine("docs/members.md", "### Keep a spare host", l.members))
+	inheritsCompaction := strings.Contains(out, "inherits from the members: ETCD_AUTO_COMPACTION")
+	if inheritsCompaction && strings.Contains(out, "never compacts") {
+		l.Errorf("setup on %s warns that etcd never compacts, although it inherits a compaction", h.Name)
 	}
 }
 
