@@ -220,7 +220,7 @@ TOUR_ENV = ELASTIC_ETCD_RESTARTS=5 ELASTIC_ETCD_CHAOS_SEED=1 ELASTIC_ETCD_CHAOS_
 tour: build etcd tools ## install hosts in every way that the manual describes, and run its other commands (root, long)
 	@$(if $(filter bootstrap,$(SUITES)),GOARCH=arm64 go build -o /dev/null .)
 	@$(if $(filter systemd/operations,$(SUITES)),go -C e2e/etcds/3.6 build -o /dev/null go.etcd.io/etcd/etcdctl/v3)
-	@export $(TOUR_ENV) TAGS=tour; $(REPORT) -slowest 10 suite/run.sh $$((($(SLOTS) + 2) / 3)) '$(SUITES)' -test.run='^($(TOUR))$$' -test.timeout=$(TIMEOUT)
+	@$(SLACK) export $(TOUR_ENV) TAGS=tour; $(REPORT) -slowest 10 suite/run.sh $$((($(SLOTS) + 2) / 3)) '$(SUITES)' -test.run='^($(TOUR))$$' -test.timeout=$(TIMEOUT)
 
 life: build etcd ## take each kind of cluster through a whole life (root, long; KIND=name, SEED=n and STEPS=a,b repeat one)
 	@$(SLACK) cd e2e && ELASTIC_ETCD_LIFE_SEEDS=$(filter-out 0,$(SEED)) ELASTIC_ETCD_LIFE_STEPS=$(STEPS) go test -tags=grpcnotrace,tour -count=1 -v -parallel $$((($(SLOTS) + 2) / 3)) -timeout $(TIMEOUT) -run '^TestSystemdWholeLife$$/$(KIND)' ./suite/systemd/life
