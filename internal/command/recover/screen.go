@@ -13,6 +13,11 @@ import (
 func (p preview) Draw(page *screen.Page) {
 	page.Styled(screen.Bold, "The cluster "+p.outcome())
 	page.Gap()
+	for _, w := range p.warnings {
+		page.Warning(w)
+	}
+
+	page.Gap()
 	page.Numbered(previewSteps...)
 	for _, member := range slices.Sorted(slices.Values(p.removed())) {
 		page.Labeled(screen.Plain, "   -", member)
@@ -20,11 +25,6 @@ func (p preview) Draw(page *screen.Page) {
 
 	page.Gap()
 	page.Text(strings.Join(p.lossLines(), " "))
-	page.Gap()
-	for _, w := range p.warnings {
-		page.Warning(w)
-	}
-
 	page.Gap()
 	for _, text := range p.precautions() {
 		page.Styled(screen.Caution, text)
