@@ -67,7 +67,12 @@ func (o *operator) getKeyBack() {
 	o.read("elastic-etcd snapshot log /app/")
 	o.read("elastic-etcd snapshot get --at=" + revision + " /app/")
 	o.change("elastic-etcd restore --keys=/app/ --at=" + revision)
-	o.changeOn(first, pipe, "elastic-etcd snapshot save")
+
+	for _, v := range []view{wide, pipe} {
+		first.Shell(asAdmin + "etcdctl del /app/city")
+		o.changeOn(first, v, "elastic-etcd restore --yes --keys=/app/ --at="+revision)
+		o.changeOn(first, v, "elastic-etcd snapshot save")
+	}
 }
 
 func (o *operator) upgrade() {
@@ -89,16 +94,14 @@ func (o *operator) operate() {
 	o.addToPicture(o.change, "elastic-etcd config set quota-backend-bytes=8GB")
 	o.read("elastic-etcd config show")
 	for _, v := range views {
-		o.settle()
-		o.changeOn(o.hosts[0], v, "elastic-etcd restart")
+		for _, command := range []string{"restart", "restart --all", "maintain --defrag=now", "resize 5", "resize 3"} {
+			o.settle()
+			o.changeOn(o.hosts[0], v, "elastic-etcd "+command)
+		}
 	}
 
-	o.settle()
-	o.change("elastic-etcd restart --all")
-	o.settle()
-	o.change("elastic-etcd maintain --defrag=now")
-	o.change("elastic-etcd resize 5")
-	o.change("elastic-etcd resize 3")
+	o.changeOn(o.hosts[0], wide, "elastic-etcd config set snapshot-keep=10")
+	o.changeOn(o.hosts[0], pipe, "elastic-etcd config unset --yes snapshot-keep")
 }
 
 func (o *operator) addToPicture(run func(command string) terminal.Stream, command string) {
@@ -135,7 +138,9 @@ func (o *operator) replaceMember() {
 	o.changeOn(fresh, narrow, setup+" --dead-after 4s")
 	o.hosts = append(o.hosts, fresh)
 	o.settle()
-	o.changeOn(fresh, narrow, "elastic-etcd explain --member=10.0.0.3")
+	for _, v := range views {
+		o.changeOn(fresh, v, "elastic-etcd explain --member=10.0.0.3")
+	}
 }
 
 func (o *operator) loseQuorum() {
@@ -146,6 +151,7 @@ func (o *operator) loseQuorum() {
 	o.read("elastic-etcd status")
 	o.askDoctor("no-quorum")
 	o.read("elastic-etcd config show --timeout=3s")
+	o.read("elastic-etcd recover --lost=10.0.0.2") // forgets a member
 }
 
 func (o *operator) recoverCluster() {
