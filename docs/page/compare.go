@@ -28,6 +28,7 @@ var masks = []struct {
 	{regexp.MustCompile(`\b(3\.\d)\.\d+`), "$1.<patch>"},
 	{regexp.MustCompile(`(\b(?:term|entry|match|[Rr]evision) |--at=)\d+`), "$1<number>"},
 	{regexp.MustCompile(`-r\d+\.db`), "-r<number>.db"},
+	{regexp.MustCompile(`\b\d+ (put|delete) `), "<number> $1 "},                               // a row of snapshot log
 	{regexp.MustCompile(`(log stalled, )?\d+ entr(y|ies) behind`), "<number> entries behind"}, // depends on the number of observations
 	{regexp.MustCompile(`(member <id> at [^ ,]+)(, member <id> at [^ ,]+)+`), "$1"},           // the witnesses that answered in time
 }

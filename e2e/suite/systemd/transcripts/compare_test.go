@@ -19,8 +19,8 @@ var (
 		`(which was )?(less|more) than`, // an age
 		`(before |to )?<date>`,          // a period can be a single second
 		`revisions \d+ to \d+|--undo=\d+`,
-		`\b\d+ (put|delete|etcd-|<size>|<date>)`, // a column of revisions
-		`according to:? (10\.|member ).*`,        // the evidence of explain depends on who has answered in time
+		`\b\d+ (etcd-|<size>|<date>)`,     // a column of revisions
+		`according to:? (10\.|member ).*`, // the evidence of explain depends on who has answered in time
 	}, "|"))
 
 	// rowsByID matches the rows of a table that is sorted by ID. The ID of a member that has joined is random.
