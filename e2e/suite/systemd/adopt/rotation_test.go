@@ -87,7 +87,7 @@ func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string)
 	// A host that has already dropped the old secret can still coordinate that step for the others. This run asks for
 	// confirmation on a terminal.
 	first.Shell(strings.Split(nextStep(f, first, "rotation drop"), "\n")[0])
-	typed("echo y | script -qec '"+rotate+"' /dev/null", "0", "[y/N]", "the rotation is finished")
+	typed("echo y | script -qec '"+rotate+"' /dev/null", "0", "[y/N]", "rotation is finished")
 	nextStep(f, first, "")
 	for _, h := range hosts {
 		if left := strings.TrimSpace(h.Run("cat", file)); left != next {
