@@ -43,21 +43,11 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 		return o, err
 	}
 
-	var restore joiner.Version
-	if r := h.Settings.Policy.Restore; r != nil {
-		restore = r.Version
-	}
-	before := h.Etcd.Binary
-	versions := h.nextVersion.amend(o.Versions(h.Settings.Policy))
-	h.Etcd.Choose(ctx, versions, restore)
-	h.Settings.Etcd = h.Etcd.Source
-	if h.Etcd.Binary != before {
-		if o, err = h.observe(ctx); err != nil {
-			return o, err
-		}
+	if o, err = settleChoice(ctx, o, h.chooseEtcd, h.observe); err != nil {
+		return o, err
 	}
 
-	isNewFault := h.nextVersion.recordFault(h.Etcd.Chosen, o, versions)
+	isNewFault := h.nextVersion.recordFault(h.Etcd.Chosen, o, h.versionsIn(o))
 	if isNewFault {
 		return h.Observe(ctx)
 	}
@@ -65,6 +55,43 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	o.EtcdLacks = h.Etcd.Lack(o.EtcdVersion)
 	h.Last = o
 	return o, nil
+}
+
+// maxChoices ends settleChoice if the cluster keeps appearing and disappearing.
+const maxChoices = 5
+
+// settleChoice observes until an observation confirms the etcd with which it was made. A single repetition is not enough:
+// an observation that misses the cluster selects the unit's own etcd, which the next one might refuse as too old.
+func settleChoice(ctx context.Context, o joiner.Observation, choose func(context.Context, joiner.Observation) bool, observe ObserveFunc) (joiner.Observation, error) {
+	for range maxChoices {
+		hasChanged := choose(ctx, o)
+		if !hasChanged {
+			break
+		}
+
+		var err error
+		if o, err = observe(ctx); err != nil {
+			return o, err
+		}
+	}
+	return o, nil
+}
+
+// chooseEtcd selects the etcd that fits an observation.
+func (h *Host) chooseEtcd(ctx context.Context, o joiner.Observation) (hasChanged bool) {
+	var restore joiner.Version
+	if r := h.Settings.Policy.Restore; r != nil {
+		restore = r.Version
+	}
+
+	before := h.Etcd.Binary
+	h.Etcd.Choose(ctx, h.versionsIn(o), restore)
+	h.Settings.Etcd = h.Etcd.Source
+	return h.Etcd.Binary != before
+}
+
+func (h *Host) versionsIn(o joiner.Observation) joiner.Versions {
+	return h.nextVersion.amend(o.Versions(h.Settings.Policy))
 }
 
 // observe makes one observation with the etcd binary that is currently selected.
