@@ -125,6 +125,10 @@ type replay struct {
 	sim     *simulator.Cluster
 	links   map[[2]string]time.Time // when a connection between two hosts was first seen
 	young   time.Time               // when connections may have been created; zero if all are old
+
+	// lostLink is set if etcd has noticed a frozen peer, although it should not. That is possible if the peer froze before
+	// all of its streams were established, because other requests do time out.
+	lostLink error
 }
 
 func newReplay(t cluster.T, version string) *replay {
@@ -140,6 +144,10 @@ func (r *replay) walk(walk simulator.Walk) (late bool) {
 		case m.Rests():
 			r.rest()
 			r.young = time.Time{}
+			if r.lostLink != nil {
+				r.Logf("%v", r.lostLink)
+				return true
+			}
 		case m.Step.Changes():
 			got := r.ask(m.Step)
 			if got != m.Verdict && !r.young.IsZero() && time.Since(r.young) >= simulator.HealthInterval {
@@ -360,7 +368,12 @@ func (r *replay) noteLink(at, m *simulator.Member, active bool) error {
 		r.links[link] = time.Now()
 		return fmt.Errorf("%s has just connected", link)
 	}
-	if want := r.sim.Active(at, m); want != active {
+
+	switch want := r.sim.Active(at, m); {
+	case want == active:
+	case want && m.State == simulator.Frozen:
+		r.lostLink = fmt.Errorf("%s is not connected, although the peer is only frozen", link)
+	default:
 		return fmt.Errorf("%s is connected: %v, want %v", link, active, want)
 	}
 	return nil
@@ -617,6 +630,10 @@ func (r *replay) random(rnd *rand.Rand, length int) {
 		} else if want, got := r.sim.Clone().Ask(s), r.ask(s); want != got {
 			r.Fatalf("%s is %q, simulated %q", s, got, want)
 		}
+
 		r.rest()
+		if r.lostLink != nil {
+			r.Fatalf("%v", r.lostLink)
+		}
 	}
 }
