@@ -45,7 +45,12 @@ func (l *life) setQuota(bytes int64) {
 	}
 
 	l.hasRemovedOwnQuotas = true
-	l.WantContains(out, l.kind.settingsFile)
+	place := l.kind.settingsFile
+	if strings.HasSuffix(place, ".service") {
+		place = "ExecStart= of etcd.service"
+	}
+	l.WantContains(out, place)
+
 	for _, h := range l.members {
 		if h.wasAdopted() {
 			l.types(h, "sed -i /quota.backend.bytes/Id "+l.kind.settingsFile)
