@@ -154,11 +154,6 @@ func (l *life) replaceEveryHost() {
 		l.awaitHealthy()
 		l.updateApplications()
 	}
-
-	// A host records the other members once a minute, and the test can replace them all in less time.
-	for _, h := range l.members {
-		systemd.RetryScript(h.Machine, "systemctl start elastic-etcd-maintain.service")
-	}
 }
 
 func (l *life) addSpare(h *host) {
@@ -219,6 +214,8 @@ func (l *life) restoreOnNewHosts() {
 	line := l.setupLine("docs/disaster.md", "### If all hosts are gone", fresh)
 	out = l.types(fresh[0], strings.Replace(line, " --identity etcd-backup.key", "", 1))
 	for _, advice := range regexp.MustCompile(`needs that too, run: (.*)`).FindAllStringSubmatch(out, -1) {
+		// The advice restarts the only member, which would fail the first snapshot if that were still being saved.
+		systemd.RetryScript(fresh[0].Machine, "systemctl start elastic-etcd-maintain.service && ! systemctl list-jobs | grep snapshot")
 		l.types(fresh[0], advice[1])
 	}
 	l.typesOnAll(fresh[1:], l.setupLine("docs/disaster.md", "Then set up the other hosts", fresh))
