@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/configure"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
@@ -79,6 +80,10 @@ func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *etc
 	cmd.restart.Confirmation = restart.Local()
 	cmd.restart.ProtectPatroni = !cmd.ignorePatroni
 	result, failed := restart.Run(ctx, h, t, cmd.restart)
+	if failed == nil && !cmd.restart.DryRun {
+		configure.Member{Host: h, Unit: t}.RefreshReport(ctx)
+	}
+
 	if failed != nil && !cmd.term.IsJSON() {
 		return failed
 	}

@@ -129,7 +129,31 @@ func (m Member) share(ctx context.Context, s joiner.Status, store confstore.Stor
 			return err
 		}
 	}
+	return m.publishReport(ctx, s, store, stored)
+}
 
+// RefreshReport publishes this host's report after a restart, so that a host that is set up next inherits an edited
+// setting. If that fails, the next run of maintain does it.
+func (m Member) RefreshReport(ctx context.Context) {
+	s, _ := joiner.StatusOf(m.Host.Settings.Policy, m.Host.Last)
+	canPublish := s.Quorum && s.Self != 0 && host.CanUseKeys(s.Cluster)
+	if !canPublish || !m.SharesSettings() {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, host.StatusTimeout)
+	defer cancel()
+	store := StoreOf(m.Host, s.Cluster)
+	stored, err := store.Read(ctx, m.Host.Settings.Cluster.Copy)
+	if err == nil {
+		err = m.publishReport(ctx, s, store, stored)
+	}
+	if err != nil {
+		m.Host.Reporter.Log.Debugf("the report of this host's settings was not updated: %v", err)
+	}
+}
+
+func (m Member) publishReport(ctx context.Context, s joiner.Status, store confstore.Store, stored confstore.Contents) error {
 	report, err := m.Report(ctx, s)
 	if err != nil { // check-config and status report why the next start would fail
 		m.Host.Reporter.Log.Debugf("the report of this host's settings was not updated: %v", err)
