@@ -311,7 +311,10 @@ func (c Config) PersistentSettings() map[string]string {
 		}
 	}
 	for name, text := range c.process.Environ { // such as GOMAXPROCS
-		if !strings.HasPrefix(name, "ETCD_") && !strings.HasPrefix(name, "ELASTIC_ETCD_") {
+		_, isInUnit := c.unit.Environment[name]
+		isConfigured := isInUnit || c.process.Files[name] != "" // unlike STATE_DIRECTORY, which systemd sets by itself
+		isFlag := strings.HasPrefix(name, "ETCD_") || strings.HasPrefix(name, "ELASTIC_ETCD_")
+		if isConfigured && !isFlag {
 			all[name] = text
 		}
 	}

@@ -165,7 +165,7 @@ func TestTrialStartAgreesWithUnit(t *testing.T) {
 		{key + "/mnt/key\nBindPaths=/srv:/mnt", ""},
 		{loadKey + ",ttl=never", exitsIn},
 		{"LoadCredential=key:/root/key\nExecStart=\nExecStart=/usr/bin/etcd --auth-token=jwt,sign-method=HS256,priv-key=${CREDENTIALS_DIRECTORY}/key", ""},
-		{"LogsDirectory=etcd\nExecStart=\nExecStart=/usr/bin/etcd --log-outputs=${LOGS_DIRECTORY}/sub/log", "no such file"},
+		{"LogsDirectory=etcd\nExecStart=\nExecStart=/usr/bin/etcd --log-outputs=${LOGS_DIRECTORY}/sub/log", "/var/log/etcd/sub/log"},
 		{"User=root\nReadWritePaths=/srv/out\n" + log + "/srv/out/log", "permission denied"}, // the unit has no capabilities
 		{dynamic + loadKey, ""},
 		{dynamic + socket + "/run/etcd/socket", ""},
