@@ -48,8 +48,12 @@ type tried struct {
 // passes runs a command that must succeed without a word about the trial.
 func (h tried) passes(command string) {
 	h.Helper()
-	if out := h.Shell(h.m, command, "0"); regexp.MustCompile("trial start|would exit|not checked").MatchString(out) {
+	out := h.Shell(h.m, command, "0")
+	if regexp.MustCompile("trial start|would exit|not checked").MatchString(out) {
 		h.Errorf("the trial has not passed: %s", out)
+	}
+	if regexp.MustCompile("have changed: .*_DIRECTORY").MatchString(out) {
+		h.Errorf("a variable that systemd sets counts as a changed setting: %s", out)
 	}
 }
 
