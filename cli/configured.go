@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -162,7 +163,7 @@ func (l *configLoader) isSet(c *cli.Command, flag string) bool {
 }
 
 func namesOfSet(flags []cli.Flag) []string {
-	return help.FlagNames(slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !f.IsSet() }))
+	return help.FlagNames(filter.Keep(flags, func(f cli.Flag) bool { return f.IsSet() }))
 }
 
 // reloadInUnit takes the place of useConfig for apply, which gets most of the configuration from systemd. A waiting host calls

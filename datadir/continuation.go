@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -333,7 +334,7 @@ func (s *continuation) removeOthers() error {
 // restore drops it, because nothing else would clear it.
 func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) revbump.FinalChanges {
 	barrier := revbump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: revbump.Corrupt}
-	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a revbump.Alarm) bool { return a == barrier || s.edits.Drops(a) || s.blamesLostMember(a) })
+	s.alarms = filter.Drop(state.Alarms, func(a revbump.Alarm) bool { return a == barrier || s.edits.Drops(a) || s.blamesLostMember(a) })
 	mark, alarms := s.value, s.alarms
 	if s.isRecovery {
 		alarms = append(slices.Clip(alarms), barrier)

@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -248,7 +249,7 @@ func (p *memberDirs) snapshots() ([]string, error) {
 		return nil, wrap("data directory", err)
 	}
 	slices.Reverse(list)
-	others := slices.DeleteFunc(slices.Clone(list), snapName.MatchString)
+	others := filter.Drop(list, snapName.MatchString)
 	return append(slices.DeleteFunc(list, func(name string) bool { return !snapName.MatchString(name) }), others...), nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -95,7 +96,7 @@ func (i *inspection) lastWALIndex() uint64 {
 // voters in the snapshot, because etcd 3.6 repairs their entries.
 func (i *inspection) lostPromotions() int {
 	snapshot := storeMembership(i.snap.Store)
-	return len(slices.DeleteFunc(slices.Clone(i.db.lostPromotions), func(id joiner.ID) bool {
+	return len(filter.Drop(i.db.lostPromotions, func(id joiner.ID) bool {
 		m, known := snapshot.members[id]
 		return known && !m.Learner
 	}))

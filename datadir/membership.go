@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -94,7 +95,7 @@ func (i *inspection) approximateMembership() membership {
 	case len(i.db.members) == 0:
 		return store
 	case i.db.usesV2Store(): // a removal in the database may stem from a former cluster
-		return newMembership(i.db.members, slices.DeleteFunc(slices.Clone(i.db.removed), store.has))
+		return newMembership(i.db.members, filter.Drop(i.db.removed, store.has))
 	}
 	return newMembership(i.db.members, i.db.removed)
 }

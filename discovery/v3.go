@@ -26,6 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/certfile"
 	"github.com/sttts/elastic-etcd/discovery/registry"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -164,7 +165,7 @@ func (v *V3) read(ctx context.Context, kv clientv3.KV, d *joiner.Discovery) erro
 // that etcd skips (clusterInfo.add), so that both agree on who the initial members are.
 func v3Entries(prefix string, found []*mvccpb.KeyValue) []joiner.Entry {
 	seen := map[string]bool{}
-	kept := slices.DeleteFunc(slices.Clone(found), func(kv *mvccpb.KeyValue) bool {
+	kept := filter.Drop(found, func(kv *mvccpb.KeyValue) bool {
 		key := strings.TrimSpace(string(kv.Key))
 		if seen[key] || !strings.Contains(string(kv.Value), "=") {
 			return true

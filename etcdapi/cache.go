@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -134,7 +135,7 @@ func (c *cache) forgetExcessClusters(f *findings) {
 	mustKeep := func(id joiner.ID) bool {
 		return id == f.where.Data || f.where.Discovery.Founded(id) || c.namedClusters[id]
 	}
-	others := slices.DeleteFunc(slices.Clone(ids), mustKeep)
+	others := filter.Drop(ids, mustKeep)
 	room := max(0, maxClusters-(len(ids)-len(others)))
 	for _, id := range others[min(len(others), room):] {
 		delete(c.knownEndpoints, id)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -119,7 +120,7 @@ func (pr *progressReader) awaitCatchUp(ctx context.Context, b acceptedList, extr
 // have started. Unless the poll is thorough, it leaves out this host's own member: either that member is
 // not running, as at boot, or it answers this host directly.
 func (pr *progressReader) membersToAwait(list []joiner.Member) []joiner.Member {
-	return slices.DeleteFunc(slices.Clone(list), func(m joiner.Member) bool {
+	return filter.Drop(list, func(m joiner.Member) bool {
 		own := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(pr.addrs.ownPeerURLs, u) })
 		skipOwn := own && !pr.thorough
 		return !m.Started() || skipOwn

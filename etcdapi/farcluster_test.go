@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -126,7 +127,7 @@ func (s *farServer) MemberList(_ context.Context, r *pb.MemberListRequest) (*pb.
 func (s *farServer) MemberRemove(_ context.Context, r *pb.MemberRemoveRequest) (*pb.MemberRemoveResponse, error) {
 	s.agree(1)
 	defer s.mu.Unlock()
-	s.members = slices.DeleteFunc(slices.Clone(s.members), func(m *pb.Member) bool { return m.ID == r.ID })
+	s.members = filter.Drop(s.members, func(m *pb.Member) bool { return m.ID == r.ID })
 	return &pb.MemberRemoveResponse{Header: s.header(), Members: s.members}, nil
 }
 

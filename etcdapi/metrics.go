@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -143,7 +144,7 @@ func parseQuota(metrics []byte, id joiner.ID) int64 {
 func (a *API) Logins(ctx context.Context, members []joiner.Member) (all []joiner.LoginCount) {
 	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
-	answering := slices.DeleteFunc(slices.Clone(members), func(m joiner.Member) bool { return m.Health.Reached == "" })
+	answering := filter.Keep(members, func(m joiner.Member) bool { return m.Health.Reached != "" })
 	for count := range askAll(ctx, answering, a.metrics.loginsOf) {
 		if count.Heap > 0 {
 			all = append(all, count)

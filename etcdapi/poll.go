@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -225,7 +226,7 @@ func (p *poll) seed() {
 // askKnownMembers asks the other members that this host's data directory lists. That finds the cluster even if no
 // discovery source is available.
 func (p *poll) askKnownMembers() {
-	others := slices.DeleteFunc(slices.Clone(p.where.Known), func(m joiner.Member) bool { return m.ID == p.where.Self })
+	others := filter.Drop(p.where.Known, func(m joiner.Member) bool { return m.ID == p.where.Self })
 	for _, c := range sortedFirstN(p.addrs.remoteEndpoints(others), maxRemembered) {
 		p.ask(c, 0)
 		if c.port == peerPort {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/certfile"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -222,7 +223,7 @@ func (rb *resultBuilder) addConnections(c *joiner.Cluster, reported connections)
 
 func (rb *resultBuilder) peerAnswers(m joiner.Member) []answer {
 	ports := parseEndpoints(peerPort, m.PeerURLs)
-	return slices.DeleteFunc(slices.Clone(rb.findings.answers), func(ans answer) bool { return !slices.Contains(ports, ans.endpoint) })
+	return filter.Keep(rb.findings.answers, func(ans answer) bool { return slices.Contains(ports, ans.endpoint) })
 }
 
 // countNamedAddresses counts the addresses given by the operator at which a cluster answers,

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/certfile"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -76,7 +77,7 @@ func (a *API) Knock(ctx context.Context, as PeerDialer, members []joiner.Member)
 		certificateUnknown := anyHTTPS([]string{c.url}) && as.Cert == "" && !as.AutoTLS && !as.Unsigned
 		return a.addrs.refusesPlain(c) || certificateUnknown
 	}
-	members = slices.DeleteFunc(slices.Clone(members), func(m joiner.Member) bool {
+	members = filter.Drop(members, func(m joiner.Member) bool {
 		ports := parseEndpoints(peerPort, m.PeerURLs)
 		return len(ports) == 0 || slices.ContainsFunc(ports, func(c endpoint) bool { return mustSkip(c) || a.addrs.isForeignLoopback(c, m) })
 	})

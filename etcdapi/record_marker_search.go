@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -78,7 +79,7 @@ func byWitness(a, b joiner.Recovery) int { return cmp.Compare(a.From.URL, b.From
 // unaskedKnownEndpoints returns the addresses of the other members in this host's data that the poll has not asked, or
 // whose answer it has ignored because the address was a guess.
 func (s *markerSearch) unaskedKnownEndpoints() (some []endpoint) {
-	others := slices.DeleteFunc(slices.Clone(s.where.Known), func(m joiner.Member) bool { return m.ID == s.where.Self && !s.where.Restores })
+	others := filter.Keep(s.where.Known, func(m joiner.Member) bool { return m.ID != s.where.Self || s.where.Restores })
 	for _, c := range s.addrs.remoteEndpoints(others) {
 		_, asked := s.targets.depths[c]
 		ignored := slices.ContainsFunc(s.findings.unconfirmed, func(ans answer) bool { return ans.endpoint == c })
@@ -105,7 +106,7 @@ func (s *markerSearch) unaskedKnownEndpoints() (some []endpoint) {
 func (s *markerSearch) unreadableMarkers(ctx context.Context, answers []answer) (all []answer, list []joiner.Recovery) {
 	locked := s.peersOfLockedPorts(answers)
 	all = s.askMore(ctx, answers, slices.Collect(maps.Keys(locked)))
-	suspects := slices.DeleteFunc(slices.Clone(all), func(ans answer) bool { return !s.mayHideMarker(ans, locked) })
+	suspects := filter.Keep(all, func(ans answer) bool { return s.mayHideMarker(ans, locked) })
 	all = s.askMore(ctx, all, s.clientPortsForMarkers(suspects, all))
 	listed := s.quorumListsOwnMember(all)
 	for _, ans := range suspects {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
@@ -328,7 +329,7 @@ type Process struct {
 // Process returns what systemd would start if the unit did not have the environment files in ownFiles, which are those
 // that elastic-etcd writes.
 func (u Unit) Process(ownFiles ...string) Process {
-	u.EnvironmentFiles = slices.DeleteFunc(slices.Clone(u.EnvironmentFiles), func(file string) bool { return slices.Contains(ownFiles, file) })
+	u.EnvironmentFiles = filter.Drop(u.EnvironmentFiles, func(file string) bool { return slices.Contains(ownFiles, file) })
 	p := Process{Environ: u.environment(""), Files: map[string]string{}}
 	for _, file := range u.files("") {
 		for name := range readEnvFile(file, u.joinsComments) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/unit"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
@@ -131,7 +132,7 @@ var onlyApply = []string{"runtime-dir", "root", "no-reload", "env-file", "standb
 // flagsForPromote removes the flags that only the command apply accepts. Given one of them, promote would exit immediately,
 // and this host would remain a learner.
 func flagsForPromote(flags []string) []string {
-	return slices.DeleteFunc(slices.Clone(flags), func(flag string) bool {
+	return filter.Drop(flags, func(flag string) bool {
 		name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
 		return slices.Contains(onlyApply, name)
 	})

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // The watch before a bootstrap gives a listed host that has data time to come back. If every address that the watch probes
@@ -47,7 +49,7 @@ func (d Decision) ProofExchange() (ProofExchange, bool) {
 	isOwn := func(e Entry) bool { return e == f.ownEntry }
 	return ProofExchange{
 		Own:    EmptyHost{Cluster: list.clusterID(), Member: FounderID(p.PeerURLs, list.token)},
-		Others: registeredURLs(except(o.Discovery.Entries, isOwn)),
+		Others: registeredURLs(filter.Drop(o.Discovery.Entries, isOwn)),
 	}, true
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // These rules apply to a host with data while no quorum of its cluster answers. The data may belong to a cluster
@@ -51,7 +53,7 @@ func (o Observation) tokenViewListingHost(p Policy) (View, bool) {
 
 // peerURLsInData returns the peer URLs of the other members as stored in the data.
 func (d Disk) peerURLsInData() []string {
-	return peerURLsOf(except(d.Members, func(m Member) bool { return m.ID == d.MemberID }))
+	return peerURLsOf(filter.Drop(d.Members, func(m Member) bool { return m.ID == d.MemberID }))
 }
 
 // Some packages start etcd during their installation. This leaves the data of a single-member cluster at etcd's
@@ -219,5 +221,5 @@ func (o Observation) AnsweringMembers(cluster ID) []Member {
 	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.ClusterID == cluster }); i >= 0 && !found {
 		c.Members = o.Views[i].Members
 	}
-	return except(c.Members, func(m Member) bool { return m.Health.Reached == "" })
+	return filter.Keep(c.Members, func(m Member) bool { return m.Health.Reached != "" })
 }

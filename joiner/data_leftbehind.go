@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -215,7 +216,7 @@ func (r Recovery) unreadableWarning() (text string, hint advice) {
 // BesideRestore returns the plan that keeps etcd from starting on this host's data because its cluster was, or may
 // have been, restored elsewhere. A recovery from that data would run into the same plan when etcd starts.
 func BesideRestore(p Policy, o Observation) (Plan, bool) {
-	o.Recoveries = except(o.Recoveries, func(r Recovery) bool { return r.Restored == 0 })
+	o.Recoveries = filter.Keep(o.Recoveries, func(r Recovery) bool { return r.Restored != 0 })
 	return planIfAny(resuming{inCluster: inCluster{p: p, o: o}}.checkNotLeftBehind())
 }
 

@@ -3,6 +3,8 @@ package joiner
 import (
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // The functions in this file predict whether a later operation would fail. Like RefusedAfterStop, they take the input of
@@ -19,7 +21,7 @@ func RefusedAfterDiskLoss(p Policy, o Observation, recorded []string) (Plan, boo
 	}
 
 	c := s.Cluster.withStopped(p, s.Own())
-	c.Word = except(c.Word, func(w Witness) bool { return w.Member == s.Self })
+	c.Word = filter.Drop(c.Word, func(w Witness) bool { return w.Member == s.Self })
 	c.Named = c.lists(recorded) || slices.ContainsFunc(c.Word, func(w Witness) bool { return w.Named })
 	if !c.Named && !o.Discovery.LeadsTo(c.ID) {
 		return *wait(ClusterUnreachable, "its configuration names none of the other members, and it has not recorded their addresses",

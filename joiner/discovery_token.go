@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // A token prevents a second bootstrap only because the slots of its initial members are taken. If the discovery service
@@ -138,7 +140,7 @@ func UpdateToken(p Policy, o Observation) (u TokenUpdate) {
 	if !p.Group || c.InFlight() || o.sharesToken(p, c) {
 		return u
 	}
-	u.Delete = except(d.Entries[d.Size:], c.hasMemberOf)
+	u.Delete = filter.Drop(d.Entries[d.Size:], c.hasMemberOf)
 	return u
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // FuzzChangedObservation is FuzzObservation with the observations of the cases. It
@@ -74,7 +76,7 @@ func change(tree any, program []byte) {
 		return
 	}
 	at := all[(int(program[0])<<8|int(program[1]))%len(all)]
-	same := slices.DeleteFunc(slices.Clone(all), func(p place) bool { return kindOf(p.node) != kindOf(at.node) })
+	same := filter.Keep(all, func(p place) bool { return kindOf(p.node) == kindOf(at.node) })
 	other := same[(int(program[2])<<8|int(program[3]))%len(same)].node
 	list, isList := at.node.([]any)
 	switch op := program[4] % 4; {

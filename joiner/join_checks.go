@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // admission checks whether the etcd of this host could start in a cluster, before anything is changed for it.
@@ -153,7 +155,7 @@ func (a admission) staysMember(m Member) bool {
 // checkAnyMemberDialable refuses to start with an existing entry if this host can reach no member.
 // etcd needs one member to start.
 func (a admission) checkAnyMemberDialable() *Plan {
-	others := except(a.c.Members, func(m Member) bool {
+	others := filter.Drop(a.c.Members, func(m Member) bool {
 		return !m.Started() || overlap(m.PeerURLs, a.p.PeerURLs)
 	})
 	if len(others) == 0 || slices.ContainsFunc(others, func(m Member) bool { return !a.hasUndialableAddress(m) }) {
@@ -239,10 +241,10 @@ func (a PeerAnswer) String() string {
 // not probed, because an unrelated server may answer at their address, and must not block their removal.
 func (o Observation) Peers(p Policy) []Member {
 	c, _ := o.targetCluster()
-	return except(c.Members, func(m Member) bool {
+	return filter.Keep(c.Members, func(m Member) bool {
 		isUnclearButCaughtUp := m.Health.Following && m.Health.Unclear != ""
 		runs := m.Health.Reached != "" || isUnclearButCaughtUp
-		return !runs || !m.Started() || m.ID == o.Disk.MemberID || overlap(m.PeerURLs, p.PeerURLs)
+		return runs && m.Started() && m.ID != o.Disk.MemberID && !overlap(m.PeerURLs, p.PeerURLs)
 	})
 }
 

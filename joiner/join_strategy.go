@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // applyStrategy applies the join strategy to a host that has no member entry and no conflict:
@@ -444,7 +446,7 @@ func (j joining) handleHangingMembers() *Plan {
 // hangingMembers returns the members that hang, except this host's own entry and the member with the excluded ID. A
 // member that is listed at a loopback address counts as well, because a joining etcd would connect to itself.
 func (j joining) hangingMembers(excluded ID) []Member {
-	return except(j.c.Members, func(m Member) bool {
+	return filter.Drop(j.c.Members, func(m Member) bool {
 		delaysJoin := j.c.hangs(m) || j.hasUndialableAddress(m)
 		return !delaysJoin || m.ID == excluded || sameURLs(m.PeerURLs, j.p.PeerURLs)
 	})
@@ -485,7 +487,7 @@ func (j joining) blockingVoters(excluded ID) []Member {
 	if _, refused := addsRefused().confirmedMember(j.c); !refused || j.c.ProgressUnknown != "" {
 		return nil
 	}
-	return except(j.c.Members, func(m Member) bool {
+	return filter.Drop(j.c.Members, func(m Member) bool {
 		return m.Learner || m.ID == excluded || presumedAlive(verdictOn(j.p, j.c, m)) || sameURLs(m.PeerURLs, j.p.PeerURLs)
 	})
 }

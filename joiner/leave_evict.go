@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // DecideEvict returns the next plan of a run that removes dead members without replacing them. It is a pure
@@ -52,7 +54,7 @@ func (e evicting) evictionCandidates() ([]Member, *Plan) {
 		return e.c.Members, nil
 	}
 	if e.p.EvictsID != 0 {
-		return except(e.c.Members, func(m Member) bool { return m.ID != e.p.EvictsID }), nil
+		return filter.Keep(e.c.Members, func(m Member) bool { return m.ID == e.p.EvictsID }), nil
 	}
 	some := e.c.membersCalled(e.p.Evicts)
 	switch len(some) {
@@ -70,9 +72,9 @@ func (e evicting) evictionCandidates() ([]Member, *Plan) {
 // membersCalled returns the members with this name or ID.
 func (c Cluster) membersCalled(who string) []Member {
 	id, err := ParseID(who)
-	return except(c.Members, func(m Member) bool {
+	return filter.Keep(c.Members, func(m Member) bool {
 		hasID := err == nil && m.ID == id
-		return m.Name != who && !hasID
+		return m.Name == who || hasID
 	})
 }
 
@@ -92,7 +94,7 @@ func (p Policy) settleEvict(o Observation) Policy {
 // evict removes a dead member, or watches one that may be dead. It returns nil if no particular member was named
 // and none is dead.
 func (e evicting) evict(some []Member) *Plan {
-	others := except(some, e.runsOnThisHost)
+	others := filter.Drop(some, e.runsOnThisHost)
 	m, v := e.removalCandidate(others)
 	switch v {
 	case dead:

@@ -13,9 +13,6 @@ func find[T any](list []T, so func(T) bool) (found T, ok bool) {
 	return found, false
 }
 
-// except returns a copy of a list without the elements that satisfy a condition.
-func except[T any](list []T, so func(T) bool) []T { return slices.DeleteFunc(slices.Clone(list), so) }
-
 func count[T any](list []T, so func(T) bool) (n int) {
 	for i := range list {
 		if so(list[i]) {

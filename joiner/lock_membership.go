@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Intent is the membership lock: a key in the cluster that says which host is changing the membership. The restart
@@ -415,7 +417,7 @@ func (c Cluster) membersBeforeJoin() []ID {
 	all := c.ids()
 	if b := c.ActivePendingJoin(); b != nil {
 		most := max(b.Size, len(all)+1) // at least one removed member marks the join as unfinished
-		gone := except(b.Of, func(id ID) bool { return slices.Contains(all, id) })
+		gone := filter.Drop(b.Of, func(id ID) bool { return slices.Contains(all, id) })
 		all = append(all, gone[:min(len(gone), most-len(all))]...)
 	}
 	slices.Sort(all)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Preflight holds the results of the checks of this host's own configuration: whether other members can reach and
@@ -155,7 +157,7 @@ func (p Policy) schemeHint(scheme string) advice {
 
 // checkCertificateUsable refuses a peer certificate that no member could accept.
 func (pre Preflight) checkCertificateUsable() *Plan {
-	return refuseCertificate(except(pre.Certificate, func(f Fault) bool { return f.Doubtful }))
+	return refuseCertificate(filter.Drop(pre.Certificate, func(f Fault) bool { return f.Doubtful }))
 }
 
 // checkCertificateFlawless also refuses a certificate that the members might accept. It applies before a change to a

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // quorum returns the majority of a number of voters.
@@ -33,7 +35,7 @@ func keepsQuorum(healthy, votersAfter int) bool {
 func (c Cluster) voterCount() int { return count(c.Members, func(m Member) bool { return !m.Learner }) }
 
 func (c Cluster) onlyVoters() []Member {
-	return except(c.Members, func(m Member) bool { return m.Learner })
+	return filter.Drop(c.Members, func(m Member) bool { return m.Learner })
 }
 
 // healthyCount counts the healthy voters, according to the leader's replication progress. If that is unknown, a voter
@@ -132,8 +134,8 @@ func (m Member) lacksConnectionTo(other Member) bool {
 // isDisconnectedFromAll reports whether at least one other healthy member has reported its connections, and none of
 // those that have is connected to m.
 func (n network) isDisconnectedFromAll(m Member) bool {
-	reporting := except(n.c.Members, func(by Member) bool {
-		return by.ID == m.ID || by.Connections == nil || !n.c.isHealthy(by)
+	reporting := filter.Keep(n.c.Members, func(by Member) bool {
+		return by.ID != m.ID && by.Connections != nil && n.c.isHealthy(by)
 	})
 	return len(reporting) > 0 && !slices.ContainsFunc(reporting, func(by Member) bool { return !by.lacksConnectionTo(m) })
 }
@@ -248,10 +250,10 @@ func (s Status) Closed() []Member {
 // closedMembers returns the running members whose peer port is closed. That includes a closed leader, although its
 // health cannot be read: a quorum has answered, so the leader must be running.
 func (n network) closedMembers() []Member {
-	return except(n.c.Members, func(m Member) bool {
+	return filter.Keep(n.c.Members, func(m Member) bool {
 		isClosedLeader := m.ID == n.c.Leader && n.hasClosedLeader()
 		runs := n.c.isHealthy(m) || isClosedLeader
-		return !runs || !n.isClosed(m)
+		return runs && n.isClosed(m)
 	})
 }
 

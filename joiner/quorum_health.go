@@ -3,6 +3,8 @@ package joiner
 import (
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // verdict is the conclusion about whether a member is alive or dead. See verdictOn.
@@ -117,7 +119,7 @@ func (h Health) mayHaveAnswered() bool { return h.Unclear != "" && !h.IsDisplace
 // hasReusedAddressesOf reports whether the configured addresses lead to c only because its hosts have received
 // addresses of members of another cluster, which still answers at more of the configured addresses than c does.
 func (c Cluster) hasReusedAddressesOf(other Cluster) bool {
-	reusing := except(c.Members, func(m Member) bool { return !overlap(m.PeerURLs, other.Reused) })
+	reusing := filter.Keep(c.Members, func(m Member) bool { return overlap(m.PeerURLs, other.Reused) })
 	return other.isCertain() && other.NamedAt > c.NamedAt && len(reusing) >= max(c.NamedAt, 1)
 }
 

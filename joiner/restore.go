@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -193,7 +194,7 @@ func (p Policy) FormerMembers(d Disk) []Member {
 	if p.copiesRunningCluster(d) {
 		return d.Members
 	}
-	return append(slices.Clip(d.Members), except(p.Former, p.isTrialAwayFrom)...)
+	return append(slices.Clip(d.Members), filter.Drop(p.Former, p.isTrialAwayFrom)...)
 }
 
 // isTrialAwayFrom reports whether this restore is a trial at localhost, and the member is on another host.
@@ -326,7 +327,7 @@ type Former struct {
 // MayRun returns a server that is a member of the former cluster or, if there is none, a server that may be one. In
 // the second case its Cluster is zero.
 func (f Former) MayRun(seen []Sighting) (Sighting, bool) {
-	seen = except(seen, f.dismisses)
+	seen = filter.Drop(seen, f.dismisses)
 	if s, runs := find(seen, f.runsAt); runs {
 		return s, true
 	}

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Recovered is the recovery marker: a key which records that a cluster lost its quorum and was started again from
@@ -151,7 +153,7 @@ func (r Recovery) sharesPast(d Disk) bool {
 		_, member := memberIn(d.Members, id)
 		return !member && !slices.Contains(d.Gone, id)
 	}
-	return len(except(r.Lists, unknown)) > 1
+	return len(filter.Drop(r.Lists, unknown)) > 1
 }
 
 // omitsQuorumOf reports whether the member list of the reporting server omits so many of the voters in the data that
@@ -197,7 +199,7 @@ func (d Disk) afterRecovery() Disk {
 	r := *d.Recovery
 	r.Listed, r.CarriedOut = nil, true
 	d.Recovery, d.Departure, d.Removed, d.RemovalLogged = &r, nil, false, false
-	d.Members = except(d.Members, func(m Member) bool { return m.ID != d.MemberID })
+	d.Members = filter.Keep(d.Members, func(m Member) bool { return m.ID == d.MemberID })
 	return d
 }
 

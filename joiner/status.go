@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Status summarizes the state of a cluster.
@@ -182,7 +184,7 @@ func (o Observation) sourceOfView(v View) source {
 
 // clusterWithoutQuorum returns a cluster without a quorum, as described by the view from the most trustworthy address.
 func (o Observation) clusterWithoutQuorum(id ID) (c Cluster, ok bool) {
-	views := except(o.Views, func(v View) bool { return v.ClusterID != id })
+	views := filter.Keep(o.Views, func(v View) bool { return v.ClusterID == id })
 	if len(views) == 0 {
 		return Cluster{}, false
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -82,7 +83,7 @@ func lostIfSoleSurvivor(d Disk, s Status) string {
 	if otherAnswers || !hasFormed || len(d.Members) < 2 {
 		return ""
 	}
-	others := except(d.Members, func(m Member) bool { return m.ID == d.MemberID })
+	others := filter.Drop(d.Members, func(m Member) bool { return m.ID == d.MemberID })
 	return strings.Join(sorted(mapped(others, func(m Member) string { return nameOrID(m, d.Members) })), ",")
 }
 

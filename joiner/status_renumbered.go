@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Renumbering is the evidence that a cluster has no quorum because its hosts have new IP addresses. etcd contacts its
@@ -32,10 +34,10 @@ func (o Observation) renumbering(p Policy, c Cluster) *Renumbering {
 	isListed := func(url string) bool {
 		return slices.ContainsFunc(d.Members, func(m Member) bool { return d.listsAt(m.ID, url) })
 	}
-	elsewhere := except(o.Views, func(v View) bool {
+	elsewhere := filter.Drop(o.Views, func(v View) bool {
 		return v.ClusterID != d.ClusterID || isListed(v.From) || onHosts(v.From, p.PeerURLs)
 	})
-	others := except(d.Members, func(m Member) bool { return m.ID == d.MemberID })
+	others := filter.Drop(d.Members, func(m Member) bool { return m.ID == d.MemberID })
 	r := Renumbering{
 		Peers:     unicastAddresses(peerURLsOf(others)),
 		Answering: unicastAddresses(mapped(elsewhere, func(v View) string { return v.From })),

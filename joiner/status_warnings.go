@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Warnings returns problems that do not stop the decision. A host with data resumes
@@ -203,7 +205,7 @@ func (w warner) quotaWarning() (text string, warn bool) {
 	if c == nil || own.Bytes == 0 {
 		return "", false
 	}
-	others := except(c.Members, func(m Member) bool { return m.ID == w.o.Disk.MemberID || m.Details.DBQuota == 0 })
+	others := filter.Drop(c.Members, func(m Member) bool { return m.ID == w.o.Disk.MemberID || m.Details.DBQuota == 0 })
 	if len(others) == 0 {
 		text = own.Warning("the database of cluster "+c.ID.String(), c.snapshotSender().Details.DBSize)
 		return text, text != "" && w.o.Disk.State == DiskFresh

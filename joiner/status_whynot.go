@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // WhyNot returns the plan that explains why no cluster of this host was found, with its
@@ -124,7 +126,7 @@ func (o Observation) failedSourcesRemark() string {
 }
 
 func (o Observation) hintErrors() []string {
-	failed := except(o.Hints, func(h Hint) bool { return h.Error == "" })
+	failed := filter.Keep(o.Hints, func(h Hint) bool { return h.Error != "" })
 	return mapped(failed, func(h Hint) string { return SourceName(h.Source) + ": " + h.Error })
 }
 
@@ -136,7 +138,7 @@ func (o Observation) hintErrors() []string {
 // unformedView returns the view of an initial member of this cluster, if initial members answer and none of them knows
 // of a member that has ever served clients.
 func (o Observation) unformedView(id ID) (View, bool) {
-	views := except(o.Views, func(v View) bool { return v.ClusterID != id })
+	views := filter.Keep(o.Views, func(v View) bool { return v.ClusterID == id })
 	if len(views) == 0 || (Observation{Views: views}).seesStartedMember() {
 		return View{}, false
 	}
@@ -171,7 +173,7 @@ func ForeignData(p Policy, o Observation, c Cluster) Plan {
 // other clusters that have a quorum, because they say nothing about this one.
 func (s searching) waitForOwnQuorum() *Plan {
 	if s.o.Disk.State == DiskData {
-		s.o.Views = except(s.o.Views, func(v View) bool {
+		s.o.Views = filter.Drop(s.o.Views, func(v View) bool {
 			_, quorate := s.o.cluster(v.ClusterID)
 			return quorate && v.ClusterID != s.o.Disk.ClusterID
 		})

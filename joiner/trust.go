@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // This file decides which member lists are accepted. docs/internals/strategies.md has the rules.
@@ -146,7 +148,7 @@ func withoutBarred(said []Testimony) []Testimony {
 	left := said
 	for _, by := range said {
 		if by.Verified && len(by.Bars) > 0 {
-			left = except(left, func(t Testimony) bool { return by.Cluster == t.Cluster && slices.Contains(by.Bars, t.Member) })
+			left = filter.Drop(left, func(t Testimony) bool { return by.Cluster == t.Cluster && slices.Contains(by.Bars, t.Member) })
 		}
 	}
 	return left

@@ -3,6 +3,8 @@ package joiner
 import (
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // mayJoin reports whether this host is allowed to join a cluster: the token's cluster, or a cluster at an address
@@ -139,8 +141,8 @@ func (o Observation) clusterToJoin() (c *Cluster, several bool) {
 // and its member list cannot have been forged, it ignores each cluster that is at no configured address and may have
 // been forged. Otherwise one unverified server could block the join by posing as a second cluster.
 func (o Observation) joinableClusters() []Cluster {
-	some := except(o.Clusters, func(c Cluster) bool { return !o.mayJoin(c) })
-	some = except(some, func(c Cluster) bool {
+	some := filter.Keep(o.Clusters, func(c Cluster) bool { return o.mayJoin(c) })
+	some = filter.Drop(some, func(c Cluster) bool {
 		return !o.Discovery.LeadsTo(c.ID) && slices.ContainsFunc(some, c.hasReusedAddressesOf)
 	})
 	if len(some) < 2 || !slices.ContainsFunc(some, func(c Cluster) bool { return c.Named && c.isCertain() }) {

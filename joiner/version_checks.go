@@ -3,6 +3,8 @@ package joiner
 import (
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // ownEtcd is the etcd that this host is about to start.
@@ -227,8 +229,8 @@ func (r resuming) checkVersionAgainstViews() *Plan {
 // checkVersionAgainst checks the members that answer at addresses listed in this host's data. A single credible member
 // is enough to refuse, because this host's etcd would crash it.
 func (r resuming) checkVersionAgainst(cluster ID, members []Member, verified bool) *Plan {
-	met := except(members, func(m Member) bool {
-		return cluster != r.o.Disk.ClusterID || !r.o.Disk.listsAt(m.ID, m.Health.Reached)
+	met := filter.Keep(members, func(m Member) bool {
+		return cluster == r.o.Disk.ClusterID && r.o.Disk.listsAt(m.ID, m.Health.Reached)
 	})
 	met = r.o.Disk.credibleMembers(met, verified)
 	if plan := r.o.etcd().refuseCrashingMembers(cluster, met); plan != nil {
@@ -240,7 +242,7 @@ func (r resuming) checkVersionAgainst(cluster ID, members []Member, verified boo
 // participatingMembers returns the members, except those that are known not to be caught up with the leader. An
 // unrelated server cannot be caught up.
 func (c Cluster) participatingMembers() []Member {
-	return except(c.Members, func(m Member) bool { return c.ProgressUnknown == "" && !m.Health.Following })
+	return filter.Keep(c.Members, func(m Member) bool { return c.ProgressUnknown != "" || m.Health.Following })
 }
 
 // credibleMembers drops the members that claim a version which this host's data refutes. The cluster may have been

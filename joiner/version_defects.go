@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Defect is a known bug of some etcd releases that affects membership changes, upgrades, maintenance or the
@@ -350,7 +352,7 @@ func (s Status) Exposures() []Exposure {
 }
 
 func (d Defect) affectedMembers(members []Member) []Member {
-	return except(members, func(m Member) bool { return !d.Affects(m.release()) })
+	return filter.Keep(members, func(m Member) bool { return d.Affects(m.release()) })
 }
 
 // confirmedMember returns a healthy member that has the defect. An unhealthy member may be another server at an old

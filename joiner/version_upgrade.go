@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // DecideUpgrade reports whether this host's etcd may be replaced now by the release in o.EtcdRelease. It is a pure
@@ -60,7 +62,7 @@ func (u upgrading) doneIfRunsAlready() *Plan {
 		return nil
 	}
 	text := fmt.Sprintf("this host's etcd runs %s already", u.o.etcd())
-	others := except(u.c.Members, func(m Member) bool { return m.release() == u.o.EtcdRelease })
+	others := filter.Drop(u.c.Members, func(m Member) bool { return m.release() == u.o.EtcdRelease })
 	if len(others) > 0 {
 		text += "; members with another release: " + describeAll(others)
 	}
@@ -311,7 +313,7 @@ func LeastBefore(to Version) Release {
 
 // UnmetConditions returns a warning for each condition that the members of an older minor version do not meet.
 func (c Cluster) UnmetConditions(to Version) (warnings []string) {
-	older := except(c.Members, func(m Member) bool { return !m.release().Known() || m.Version.atLeast(to) })
+	older := filter.Drop(c.Members, func(m Member) bool { return !m.release().Known() || m.Version.atLeast(to) })
 	for _, condition := range upgradeConditions {
 		if condition.to != to || len(older) == 0 {
 			continue
@@ -388,7 +390,7 @@ func waitForImage(text, hint string) *Plan {
 // membersNotUpgraded returns the members that may run the version of the cluster. It leaves out members that have never
 // started or are dead, because they cannot become the leader, and so cannot send their data to this host.
 func (u imageUpgrade) membersNotUpgraded() []Member {
-	return except(u.c.Members, func(m Member) bool {
+	return filter.Drop(u.c.Members, func(m Member) bool {
 		return m.Version == u.c.Version.Next() || !m.Started() || verdictOn(u.p, u.c, m) == dead
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -84,12 +85,12 @@ func (g input) excludedMembers() []Member {
 	for _, s := range g.survivors {
 		lists = append(lists, s.allMembers(), []Member{s.member()})
 	}
-	return without(union(lists...), func(m Member) bool { return m.ID == g.survivors[0].Member })
+	return filter.Drop(union(lists...), func(m Member) bool { return m.ID == g.survivors[0].Member })
 }
 
 // survivingMembers returns the members of a list that have a survivor file, and have not left the cluster.
 func (g input) survivingMembers(list []Member) []Member {
-	return without(list, func(m Member) bool { return !g.canVote(m) })
+	return filter.Keep(list, func(m Member) bool { return g.canVote(m) })
 }
 
 func (g input) hasFile(id joiner.ID) bool {

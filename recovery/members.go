@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -39,12 +40,8 @@ func has(list []Member, id joiner.ID) bool {
 	return slices.ContainsFunc(list, func(m Member) bool { return m.ID == id })
 }
 
-func without(list []Member, drop func(Member) bool) []Member {
-	return slices.DeleteFunc(slices.Clone(list), drop)
-}
-
 func voters(list []Member) []Member {
-	return without(list, func(m Member) bool { return m.Learner })
+	return filter.Drop(list, func(m Member) bool { return m.Learner })
 }
 
 func quorum(list []Member) int { return len(voters(list))/2 + 1 }

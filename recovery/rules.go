@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // rules are checked in this order. The first ones ensure that the later ones work with intact files from a single
@@ -133,7 +135,7 @@ func needNoQuorum(g input) *Refusal {
 
 // survivorsOf returns the survivors that belong to these members.
 func (g input) survivorsOf(list []Member) []Survivor {
-	return slices.DeleteFunc(slices.Clone(g.survivors), func(s Survivor) bool { return !has(list, s.Member) })
+	return filter.Keep(g.survivors, func(s Survivor) bool { return has(list, s.Member) })
 }
 
 // startHint names the host of a survivor, with the command that starts etcd there if the unit is known.
@@ -146,7 +148,7 @@ func (s Survivor) startHint() string {
 
 func needKnownNames(g input) *Refusal {
 	for _, name := range g.Lost {
-		found := without(g.listedMembers(), func(m Member) bool { return !m.hasNameOrID(name) })
+		found := filter.Keep(g.listedMembers(), func(m Member) bool { return m.hasNameOrID(name) })
 		switch {
 		case len(found) == 0:
 			return refusef(UnknownMember, "the members are "+names(g.listedMembers()), "--lost names %q, and there is no such member", name)
@@ -183,7 +185,7 @@ func (g input) valueForLostFlag(m Member) string {
 }
 
 func needEveryMember(g input) *Refusal {
-	missing := without(g.listedMembers(), func(m Member) bool {
+	missing := filter.Drop(g.listedMembers(), func(m Member) bool {
 		return g.hasFile(m.ID) || slices.ContainsFunc(g.Lost, m.hasNameOrID)
 	})
 	if len(missing) == 0 {

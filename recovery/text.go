@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -155,7 +156,7 @@ func (p Plan) role(s Survivor) string {
 // membersWithoutFile returns the excluded members that have no survivor file.
 func (p Plan) membersWithoutFile() []Member {
 	g := input{survivors: p.Survivors}
-	return without(p.Barred, func(m Member) bool { return g.hasFile(m.ID) })
+	return filter.Drop(p.Barred, func(m Member) bool { return g.hasFile(m.ID) })
 }
 
 func (s Survivor) lastEntry() string {
@@ -227,7 +228,7 @@ func (p Plan) possiblyLostWrites() []string {
 func (p Plan) lostQuorum() []Member {
 	g := input{survivors: p.Survivors}
 	for _, list := range p.Chosen.effectiveLists() {
-		gone := without(voters(list), g.canVote)
+		gone := filter.Drop(voters(list), g.canVote)
 		if len(gone) >= quorum(list) {
 			return gone
 		}

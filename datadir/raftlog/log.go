@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Etcd is a version of etcd. It selects the rules by which a log is read, because versions differ in which
@@ -233,7 +235,7 @@ func (l *Log) readSnapshotRecord(b []byte) error {
 // Valid returns the positions of the snapshots that etcd may load, oldest first: those that the log records,
 // and whose index is committed (wal.ValidSnapshotEntries).
 func (l *Log) Valid() []Mark {
-	return slices.DeleteFunc(slices.Clone(l.snapshots), func(m Mark) bool { return m.Index > l.Commit })
+	return filter.Drop(l.snapshots, func(m Mark) bool { return m.Index > l.Commit })
 }
 
 // Unread reports whether the log is too large for this package, so that a part of it was not read.

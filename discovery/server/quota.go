@@ -3,6 +3,8 @@ package server
 import (
 	"net/netip"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Quota limits the tokens that one address has created, so that a single client cannot fill the
@@ -76,7 +78,7 @@ func (d Directory) Grows(e Entry) int64 {
 // charge.
 func (d Directory) Shrinks(e Entry) int64 {
 	less := d
-	less.Entries = slices.DeleteFunc(slices.Clone(d.Entries), func(other Entry) bool { return other == e })
+	less.Entries = filter.Drop(d.Entries, func(other Entry) bool { return other == e })
 	return less.Charge() - d.Charge()
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
@@ -310,7 +311,7 @@ func (c *Cluster) loseDisk(url string) {
 func (c *Cluster) dropServer(url string) {
 	if s := c.serverAt(url); s != nil {
 		s.node = nil
-		c.servers = slices.DeleteFunc(slices.Clone(c.servers), func(o *server) bool { return o == s })
+		c.servers = filter.Drop(c.servers, func(o *server) bool { return o == s })
 	}
 }
 

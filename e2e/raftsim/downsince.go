@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -43,7 +44,7 @@ func (h *host) KeepSilences(_ context.Context, u joiner.SilenceUpkeep) {
 	}
 	for _, f := range u.Delete {
 		_ = h.writeKeys(at[0].from, probeTimeout, func(k *keys) error {
-			k.downSince = slices.DeleteFunc(slices.Clone(k.downSince), func(s downSinceRecord) bool { return s.Revision == f.Revision })
+			k.downSince = filter.Drop(k.downSince, func(s downSinceRecord) bool { return s.Revision == f.Revision })
 			return nil
 		})
 	}
@@ -78,7 +79,7 @@ func (k *keys) downSinceRevision(key string) int64 {
 func (k *keys) putDownSince(s downSinceRecord) {
 	k.revision++
 	s.Revision = k.revision
-	k.downSince = append(slices.DeleteFunc(slices.Clone(k.downSince), func(o downSinceRecord) bool { return o.Key == s.Key }), s)
+	k.downSince = append(filter.Drop(k.downSince, func(o downSinceRecord) bool { return o.Key == s.Key }), s)
 }
 
 // maintain is one run of the maintenance timer. It updates the down-since records and the discovery token, and evicts

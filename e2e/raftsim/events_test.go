@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/joiner/simulator"
 	"github.com/sttts/elastic-etcd/recovery"
@@ -136,7 +137,7 @@ func (s *server) maySpareOne() bool {
 	now, next := s.disk.memberLists()
 	for _, list := range [][]recovery.Member{now, next} {
 		list = slices.DeleteFunc(list, func(m recovery.Member) bool { return m.Learner })
-		left := slices.DeleteFunc(slices.Clone(list), func(m recovery.Member) bool { return s.c.byID(uint64(m.ID)) == nil })
+		left := filter.Keep(list, func(m recovery.Member) bool { return s.c.byID(uint64(m.ID)) != nil })
 		if len(list) < 3 || len(left)-1 < quorum(len(list)) {
 			return false
 		}
@@ -148,7 +149,7 @@ func (s *server) maySpareOne() bool {
 // voter was promoted, and then votes as one of two.
 func (c *Cluster) secondNewest() *server {
 	first := c.newest()
-	return slices.MaxFunc(slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return s == first }), compareLogs)
+	return slices.MaxFunc(filter.Drop(c.servers, func(s *server) bool { return s == first }), compareLogs)
 }
 
 // ruin destroys the disks of s and of all servers after it, regardless of the quorum, and no operator helps. The
@@ -386,7 +387,7 @@ func (h *history) split(s *server) {
 
 // unlink breaks the link between s and one other server. Both still reach all the others.
 func (h *history) unlink(s *server) {
-	others := slices.DeleteFunc(slices.Clone(h.c.servers), func(o *server) bool { return o == s })
+	others := filter.Drop(h.c.servers, func(o *server) bool { return o == s })
 	if len(others) > 0 {
 		other := others[h.event.at/len(h.c.servers)%len(others)]
 		h.logf("%s and %s do not reach each other", s.name, other.name)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
@@ -239,7 +240,7 @@ func (h *host) checkStartOnExcludedData(s *server) {
 	if h.observeEnd.Sub(h.c.lastEvent) < noticeDelay || strings.Contains(h.c.troubles[s.url].name, noReadPermission.name) {
 		return
 	}
-	witnesses := slices.DeleteFunc(slices.Clone(h.asked), func(o *server) bool {
+	witnesses := filter.Drop(h.asked, func(o *server) bool {
 		available := o.isAnswering() && h.reaches(o) && h.observeEnd.Sub(o.startedAt) > noticeDelay
 		return !available || !o.hasExcluded(joiner.ID(s.id), s.cluster) || o.disk.keys.alarm || s.sharesRecovery(o)
 	})
@@ -267,7 +268,7 @@ func (h *host) checkSplitBrain(s *server) {
 func (s *server) canSplitFrom(list []joiner.Member) bool {
 	listed := func(id uint64) bool { return memberIn(list, joiner.ID(id)) != nil }
 	all := voters(s)
-	return !listed(s.id) && len(slices.DeleteFunc(slices.Clone(all), listed)) >= quorum(len(all))
+	return !listed(s.id) && len(filter.Drop(all, listed)) >= quorum(len(all))
 }
 
 // trustsURL reports whether this host can trust a peer URL: because of TLS, because the URL is configured, or because

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -100,7 +101,7 @@ func (c *Cluster) checkStop(s *server, began time.Time) {
 		return
 	}
 	all := voters(leader)
-	without := slices.DeleteFunc(slices.Clone(all), func(id uint64) bool { return id == s.id })
+	without := filter.Drop(all, func(id uint64) bool { return id == s.id })
 	if c.countHealthy(all) >= quorum(len(all)) && c.countHealthy(without) < quorum(len(all)) {
 		c.violation("member %x is allowed to stop, which leaves %d healthy of %d voters", s.id, c.countHealthy(without), len(all))
 	}
@@ -112,9 +113,9 @@ func (c *Cluster) checkStop(s *server, began time.Time) {
 // canElect reports whether one of the healthy servers in ids reaches enough of them to form a quorum of the given
 // number of voters.
 func (c *Cluster) canElect(ids []uint64, voters int) bool {
-	some := slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return !s.isHealthy() || !slices.Contains(ids, s.id) })
+	some := filter.Keep(c.servers, func(s *server) bool { return s.isHealthy() && slices.Contains(ids, s.id) })
 	return slices.ContainsFunc(some, func(candidate *server) bool {
-		reached := slices.DeleteFunc(slices.Clone(some), func(s *server) bool { return !c.linked(candidate.url, s.url) })
+		reached := filter.Keep(some, func(s *server) bool { return c.linked(candidate.url, s.url) })
 		return len(reached) >= quorum(voters)
 	})
 }
@@ -131,7 +132,7 @@ func votersAfter(before []uint64, change etcd.ConfChange) []uint64 {
 	if change.Type == etcd.ConfChangeUpdateNode {
 		return before
 	}
-	after := slices.DeleteFunc(slices.Clone(before), func(id uint64) bool { return id == change.NodeID })
+	after := filter.Drop(before, func(id uint64) bool { return id == change.NodeID })
 	if change.Type == etcd.ConfChangeAddNode {
 		after = append(after, change.NodeID)
 	}
@@ -275,5 +276,5 @@ func (s *server) isHealthy() bool {
 
 // allHealthy returns the healthy servers.
 func (c *Cluster) allHealthy() []*server {
-	return slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return !s.isHealthy() })
+	return filter.Keep(c.servers, func(s *server) bool { return s.isHealthy() })
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -214,7 +215,7 @@ func (h *host) knownServers(o joiner.Observation) []*server {
 			}
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(h.c.servers), unknown)
+	return filter.Drop(h.c.servers, unknown)
 }
 
 // countConfigured returns the number of addresses that the administrator has configured.
@@ -564,7 +565,7 @@ func (h *host) disk() joiner.Disk {
 // addUnapplied adds the effect of the log entries that have not been applied, and the record of a recovery.
 func (s *server) addUnapplied(d *joiner.Disk) {
 	now, next := s.disk.memberLists()
-	d.Members = slices.DeleteFunc(slices.Clone(d.Members), func(m joiner.Member) bool { return !hasMember(now, uint64(m.ID)) })
+	d.Members = filter.Keep(d.Members, func(m joiner.Member) bool { return hasMember(now, uint64(m.ID)) })
 	d.RemovalLogged = !d.Removed && hasMember(now, s.id) && !hasMember(next, s.id)
 	d.Recovery = s.recoveryRecord(now, next)
 }

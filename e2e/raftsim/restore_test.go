@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
@@ -42,7 +43,7 @@ func (h *history) restoreFrom(o *host, s *server) {
 	h.lossAccepted = false
 	h.acceptLostWrites(h.c.serverAt(s.url))
 	h.mayRun = []string{s.url}
-	h.returnAll(o, slices.DeleteFunc(slices.Clone(all), func(old *server) bool { return len(voters(old)) == 1 }))
+	h.returnAll(o, filter.Drop(all, func(old *server) bool { return len(voters(old)) == 1 }))
 	h.mayRun = nil
 	for _, url := range h.hostURLs {
 		h.boot(url, "joins the restored cluster")

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -84,7 +85,7 @@ func (s *survey) add(h *history) {
 
 func (s *survey) print(t *testing.T) {
 	all := allReasons(t)
-	missing := slices.DeleteFunc(slices.Clone(all), func(r joiner.Reason) bool { return s.reasons[r] })
+	missing := filter.Drop(all, func(r joiner.Reason) bool { return s.reasons[r] })
 	t.Logf("%d histories, %.0f a second, with %d operations of clients and %d distinct states; %d broke a rule", s.histories, float64(s.histories)/time.Since(s.start).Seconds(), s.operations, len(s.states), s.broken)
 	t.Logf("they had %.1f events and %.1f decisions on average, and %d ended early, after a known state", s.each(s.events), s.each(s.decisions), s.endedEarly)
 	t.Logf("the longest took %s of virtual time: %s", s.longest.Round(time.Second), s.longestOf)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -129,7 +130,7 @@ func withName(name string) trouble {
 var registrationLost = trouble{name: "its registration is lost", observation: func(o *joiner.Observation) {
 	if r := o.Disk.Record; r != nil && r.Registered {
 		gone := func(e joiner.Entry) bool { return e.Key == r.MemberID.String() }
-		o.Discovery.Entries, o.Forgotten = slices.DeleteFunc(slices.Clone(o.Discovery.Entries), gone), o.Elapsed
+		o.Discovery.Entries, o.Forgotten = filter.Drop(o.Discovery.Entries, gone), o.Elapsed
 	}
 }}
 

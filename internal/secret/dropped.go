@@ -8,6 +8,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Revocation is a statement, signed with a secret, that this secret has been dropped. Only a holder of the secret can
@@ -86,4 +88,4 @@ func (d Dropped) With(more ...Revocation) Dropped {
 }
 
 // Except returns the secrets that are not dropped.
-func (all CAs) Except(d Dropped) CAs { return slices.DeleteFunc(slices.Clone(all), d.Has) }
+func (all CAs) Except(d Dropped) CAs { return filter.Drop(all, d.Has) }

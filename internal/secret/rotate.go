@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // IsID reports whether a text has the form of a secret's ID.
@@ -59,7 +60,7 @@ func (all CAs) Preferring(id string) (CAs, error) {
 	if first == nil {
 		return nil, fmt.Errorf("it contains the secret %s, but not %s: copy the file with both secrets to this host", all, id)
 	}
-	return append(CAs{first}, slices.DeleteFunc(slices.Clone(all), func(ca *CA) bool { return ca == first })...), nil
+	return append(CAs{first}, filter.Drop(all, func(ca *CA) bool { return ca == first })...), nil
 }
 
 // Without returns the secrets except for the one with this ID, which must not be the signing secret.
@@ -67,7 +68,7 @@ func (all CAs) Without(id string) (CAs, error) {
 	if all[0].ID == id {
 		return nil, fmt.Errorf("cannot drop secret %s: it is first in the file, so hosts sign with it; for the next step, run: elastic-etcd status", id)
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(ca *CA) bool { return ca.ID == id }), nil
+	return filter.Drop(all, func(ca *CA) bool { return ca.ID == id }), nil
 }
 
 // Rewrite replaces the content of a secret file atomically. It preserves the owner, the mode, and a symbolic link to the

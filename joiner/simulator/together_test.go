@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -17,7 +18,7 @@ func TestTogether(t *testing.T) {
 	t.Parallel()
 	some := begins
 	if !thorough() { // skip states that resemble others, to save time
-		some = slices.DeleteFunc(slices.Clone(begins), func(s string) bool { return s == "hidden" || s == "mute" || s == "cutoff" })
+		some = filter.Drop(begins, func(s string) bool { return s == "hidden" || s == "mute" || s == "cutoff" })
 	}
 	most, teams, versions := largest(t, 3), teams, versions[:2]
 	if testing.Short() {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -89,7 +90,7 @@ func (a *audit) facts() (list []fact) {
 			list = append(list, fact{call.Span, call.name() + " succeeded", func(c *Cluster) bool { return c.shows(call.Change) }})
 		}
 	}
-	for _, l := range slices.DeleteFunc(slices.Clone(a.Lists), a.isPredicted) {
+	for _, l := range filter.Drop(a.Lists, a.isPredicted) {
 		text := fmt.Sprintf("host %d got the members %s", l.Host, strings.Join(l.Members, " "))
 		list = append(list, fact{l.Span, text, func(c *Cluster) bool { return slices.Equal(c.listing(), l.Members) }})
 	}
@@ -109,7 +110,7 @@ func (a *audit) isPredicted(l MemberList) bool {
 }
 
 func (l MemberList) without(member int) []string {
-	return slices.DeleteFunc(slices.Clone(l.Members), func(m string) bool { return strings.TrimRight(m, "l*") == fmt.Sprint(member) })
+	return filter.Drop(l.Members, func(m string) bool { return strings.TrimRight(m, "l*") == fmt.Sprint(member) })
 }
 
 func (c Call) name() string {

@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // readList reads a list of end-to-end tests in the format of suite/mainpaths.txt.
@@ -25,7 +27,7 @@ func readList(file string) (tests []*test, err error) {
 // absent returns the required tests that neither ran nor were skipped. go test accepts a -run that matches nothing, so
 // a renamed test would otherwise drop out unnoticed.
 func (r *results) absent(required []*test) []*test {
-	return slices.DeleteFunc(slices.Clone(required), func(want *test) bool {
+	return filter.Drop(required, func(want *test) bool {
 		return slices.ContainsFunc(r.tests, func(t *test) bool {
 			isSkippedParent := t.name != "" && t.state == skipped && t.contains(want)
 			return want.contains(t) || isSkippedParent

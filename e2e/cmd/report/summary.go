@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // The failures together must fit into the end of a log, which is all that some CI systems show.
@@ -65,7 +67,7 @@ func (r *results) writeFailures(w io.Writer) {
 // failures returns the tests that have panicked, and the failed ones in which no subtest explains the failure.
 func (r *results) failures() []*test {
 	all := r.where(func(t *test) bool { return t.state == failed || t.panicked })
-	return slices.DeleteFunc(slices.Clone(all), func(t *test) bool {
+	return filter.Drop(all, func(t *test) bool {
 		hasFailedSubtest := slices.ContainsFunc(all, func(other *test) bool { return other != t && t.contains(other) })
 		return hasFailedSubtest && !t.panicked
 	})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // DoctorReport is the part of the output of "doctor -o json" that the tests check.
@@ -51,7 +52,7 @@ func LastDoctorEntry(entries []DoctorEntry, member, cause string) (DoctorEntry, 
 // Unexplained returns the incidents other than slow disks and paused processes, which a busy test machine can
 // cause by itself.
 func (r DoctorReport) Unexplained() []DoctorEntry {
-	return slices.DeleteFunc(slices.Clone(r.Incidents), func(e DoctorEntry) bool { return e.Cause == "slow-disk" || e.Cause == "paused" })
+	return filter.Drop(r.Incidents, func(e DoctorEntry) bool { return e.Cause == "slow-disk" || e.Cause == "paused" })
 }
 
 // risksOn returns each risk that doctor finds as "CODE URGENCY [MEMBERS]". It omits the risks that depend on

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // TestChaos lets hosts bootstrap a cluster, grow it and replace members during random faults. After the faults, the
@@ -246,7 +246,7 @@ func (c *chaos) check() error {
 // withoutLearners leaves out the learners, which answer no client. With auth they even
 // refuse the login.
 func withoutLearners(ctx context.Context, members []*cluster.Host) []*cluster.Host {
-	return slices.DeleteFunc(slices.Clone(members), func(h *cluster.Host) bool {
+	return filter.Drop(members, func(h *cluster.Host) bool {
 		status, err := h.TryStatus(ctx)
 		return err == nil && status.Learner || err != nil && strings.Contains(err.Error(), "not supported for learner")
 	})

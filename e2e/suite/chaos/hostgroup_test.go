@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -96,7 +97,7 @@ func (g *hostGroup) kill(nodes ...*node) {
 
 // retire takes a host out of the group, and stops all of its processes except etcd.
 func (g *hostGroup) retire(m *node, stop func(*cluster.Process) error) {
-	g.setNodes(slices.DeleteFunc(slices.Clone(g.nodes), func(other *node) bool { return other == m }))
+	g.setNodes(filter.Drop(g.nodes, func(other *node) bool { return other == m }))
 	runs := []*cluster.Running{m.run, m.promotion}
 	if g.timer.on == m {
 		runs, g.timer.run = append(runs, g.timer.run), nil
@@ -162,7 +163,7 @@ func (g *hostGroup) await(what string, check func() error) {
 }
 
 func (g *hostGroup) running() []*node {
-	return slices.DeleteFunc(slices.Clone(g.nodes), func(m *node) bool { return !m.h.Running() })
+	return filter.Keep(g.nodes, func(m *node) bool { return m.h.Running() })
 }
 
 // voters returns the hosts that run a voter, and the number of voters in the member list. Without a

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/tools/go/packages"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // names holds the names that scripts and other programs rely on, grouped by kind, such as "exit codes" or "flags of
@@ -77,5 +79,5 @@ func (n names) lostIn(today names) []change {
 }
 
 func without(words, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(words), func(word string) bool { return slices.Contains(others, word) })
+	return filter.Drop(words, func(word string) bool { return slices.Contains(others, word) })
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 const (
@@ -78,7 +79,7 @@ func (o reportedOutage) scoreCause(gap period, faults []injectedFault) outageSco
 			causes, members = append(causes, f.cause), append(members, f.members...)
 		}
 	}
-	named := slices.DeleteFunc(slices.Clone(o.Causes), func(cause string) bool { return cause == "unknown" })
+	named := filter.Drop(o.Causes, func(cause string) bool { return cause == "unknown" })
 	busyMachine := len(causes) == 0 && isSubset(named, []string{"paused", "slow-disk", "overload"})
 	membersRight := isSubset(o.Members, members) || slices.Contains(named, "lost-link") // a link has two ends
 	switch {

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // TestRecords deletes and restores each row of the table of records, and expects the fate that the row states. A record
@@ -51,7 +52,7 @@ func (c *recordsCluster) await(rows []*records.Record, write func()) {
 		}
 
 		found := c.read()
-		missing := slices.DeleteFunc(slices.Clone(rows), func(r *records.Record) bool { return len(found[r]) > 0 })
+		missing := filter.Drop(rows, func(r *records.Record) bool { return len(found[r]) > 0 })
 		if len(missing) > 0 {
 			return fmt.Errorf("%s are missing", missing)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
@@ -251,7 +252,7 @@ func stored(l *scenario.QuorumLoss, h *cluster.Host, pattern string) (keys []str
 		}
 		all = append(all, bytes.TrimRight(b, "\x00")...) // etcd allocates 64 MB at once
 	}
-	return slices.DeleteFunc(slices.Clone(l.Acked), func(key string) bool { return !bytes.Contains(all, []byte(key)) })
+	return filter.Keep(l.Acked, func(key string) bool { return bytes.Contains(all, []byte(key)) })
 }
 
 // missingWrites returns the acknowledged writes of the WALs that a host does not have.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -70,7 +71,7 @@ func works(h Host) bool { return h.Problem == nil }
 func (r *Report) judge(t *target, version string) {
 	r.Version = format.OrNull(strings.TrimPrefix(version, "patroni "))
 	configured, members := r.Hosts[:len(t.urls)], advertised(r.Hosts)
-	used := slices.DeleteFunc(slices.Clone(r.Hosts), func(h Host) bool { return !t.usesProxies && !slices.Contains(members, h.URL) })
+	used := filter.Keep(r.Hosts, func(h Host) bool { return t.usesProxies || slices.Contains(members, h.URL) })
 	switch {
 	case len(members) == 0:
 		r.Problem = cmp.Or(firstCause(configured), &Finding{noQuorum, t.hostsPlace, "no member has a client URL yet", "run elastic-etcd status on a member"})

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 const systemdTimeout = 2 * time.Second
@@ -122,8 +123,8 @@ func (o Options) patroniEnv() environ.Vars {
 		inherited = append(inherited, "PYTHONPATH=", "PYTHONHOME=", "SSL_CERT_")
 	}
 
-	env := slices.DeleteFunc(slices.Clone(o.Env), func(variable string) bool {
-		return !slices.ContainsFunc(inherited, func(prefix string) bool { return strings.HasPrefix(variable, prefix) })
+	env := filter.Keep(o.Env, func(variable string) bool {
+		return slices.ContainsFunc(inherited, func(prefix string) bool { return strings.HasPrefix(variable, prefix) })
 	})
 	for name, value := range o.unit.Process().Environ {
 		env = append(env, name+"="+value)

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -147,7 +148,7 @@ func (q *raiser) checkOwnHost(ctx context.Context) error {
 		return err
 	}
 	if !clusterconf.LeavesRoom(next.Quota, own.Details.DBSize) {
-		lines := slices.DeleteFunc(slices.Clone(q.result.LocalLines), func(l clusterconf.LocalLine) bool { return l.Name != clusterconf.Quota })
+		lines := filter.Keep(q.result.LocalLines, func(l clusterconf.LocalLine) bool { return l.Name == clusterconf.Quota })
 		return exit.Refused(fmt.Errorf("the database would stay full, because %s", format.Join(lines, "; ", piped.describeLine))).
 			WithHint("remove the quota from these files, run systemctl daemon-reload on their hosts, and then run this command again")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -160,13 +161,13 @@ func (r Result) WriteText(w io.Writer) error {
 
 	if r.FullCluster != nil && !r.DryRun {
 		r.FullCluster.writeText(&b)
-		r.Orders = slices.DeleteFunc(slices.Clone(r.Orders), changedNoHost) // it would seem that no member has restarted
+		r.Orders = filter.Drop(r.Orders, changedNoHost) // it would seem that no member has restarted
 	}
 
 	isDone := r.Complete && !r.DryRun
 	rolling := r.Result
 	if isDone { // the copies on the hosts are no news
-		rolling.Orders = slices.DeleteFunc(slices.Clone(r.Orders), func(o rolloutexec.Outcome) bool { return !o.Task.Restarts() })
+		rolling.Orders = filter.Keep(r.Orders, func(o rolloutexec.Outcome) bool { return o.Task.Restarts() })
 	}
 	_ = rolling.WriteText(&b) // a Builder does not fail
 

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -106,7 +107,7 @@ func (r *Run) observeEffects(ctx context.Context) (Effects, error) {
 }
 
 func (all Effects) only(kinds ...clusterconf.Effect) Effects {
-	return slices.DeleteFunc(slices.Clone(all), func(e HostEffect) bool { return !slices.Contains(kinds, e.Effect) })
+	return filter.Keep(all, func(e HostEffect) bool { return slices.Contains(kinds, e.Effect) })
 }
 
 func (all Effects) has(kinds ...clusterconf.Effect) bool { return len(all.only(kinds...)) > 0 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // section is a titled part of the report. The text output and the HTML page show the same sections.
@@ -33,7 +35,7 @@ const (
 )
 
 func newField(label string, lines ...string) field {
-	lines = slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return line == "" })
+	lines = filter.Keep(lines, func(line string) bool { return line != "" })
 	if hidden := len(lines) - maxLines; hidden > 0 {
 		lines = append(lines[:maxLines], omittedText(hidden))
 	}
@@ -76,7 +78,7 @@ func selectForDisplay[T any](all []T, weight func(T) time.Duration) []T {
 
 // sections returns the outages, the unexplained failovers, the other incidents, and the planned events.
 func (r Report) sections() []section {
-	unexplained := slices.DeleteFunc(slices.Clone(r.Failovers), Failover.IsExplained)
+	unexplained := filter.Drop(r.Failovers, Failover.IsExplained)
 	planned := func(e Entry) block { return block{e.headline(r.Now), []field{newField("Patroni", e.Patroni...)}} }
 	return []section{
 		newSection("Outages", r.Outages, Outage.weight, r.outageBlock),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // formatTime formats t to the second, in the time zone of now.
@@ -74,7 +75,7 @@ func (r Report) failoverSummary() string {
 	if slices.ContainsFunc(r.Failovers, func(f Failover) bool { return !f.IsExplained() }) {
 		verb = "failed over or was switched over"
 	}
-	failovers := slices.DeleteFunc(slices.Clone(r.Failovers), Failover.mayBeSamePrimary)
+	failovers := filter.Drop(r.Failovers, Failover.mayBeSamePrimary)
 	switch n := len(failovers); {
 	case n == 1:
 		return fmt.Sprintf("Patroni %s once, at %s.", verb, formatTime(failovers[0].Time, r.Now))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -88,7 +89,7 @@ func (c Comparison) limitedToVoters(members []joiner.Member) Comparison {
 }
 
 func votersOf(members []joiner.Member) []joiner.Member {
-	return slices.DeleteFunc(slices.Clone(members), func(m joiner.Member) bool { return m.Learner })
+	return filter.Drop(members, func(m joiner.Member) bool { return m.Learner })
 }
 
 // whyNotCompare returns why it is unsafe for a member to pause and compute a hash now, or "" if it is safe. The cluster

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -353,7 +354,7 @@ func (d disks) requireRoomForCopy(c joiner.Cluster) error {
 // member needs it if its database is near its quota. If the quota is unknown, the database is compared with
 // defragmentedSize instead, which is the size of a database that this run has defragmented, or zero.
 func (d disks) checkNoneLeft(c joiner.Cluster, defragmentedSize int64) error {
-	left := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
+	left := filter.Drop(c.Members, func(m joiner.Member) bool {
 		if m.Learner || !hasAnswered(m) || d.mayDefragment(m) {
 			return true
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -69,7 +70,7 @@ func planNoSpace(s joiner.Status) (p noSpacePlan, err error) {
 // During the alarm, a member that is down is no obstacle, because the cluster accepts no writes anyway, and that
 // member may never return.
 func checkSafeToDefragment(s joiner.Status, alarmed bool) error {
-	behind := slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m joiner.Member) bool { return !m.Started() || isCaughtUp(s, m) })
+	behind := filter.Drop(s.Cluster.Members, func(m joiner.Member) bool { return !m.Started() || isCaughtUp(s, m) })
 	defect := defragRisk(s.Cluster)
 	_, hasRestartLock := s.Cluster.Holder()
 	hasMembershipLock := s.Cluster.Intent != nil && s.Cluster.Intent.Left > 0
@@ -109,9 +110,9 @@ func nextLeader(s joiner.Status, m joiner.Member) (joiner.Member, bool) {
 
 // fullMembers returns the members that are known to be near their quota.
 func fullMembers(c joiner.Cluster) []joiner.Member {
-	return slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
+	return filter.Keep(c.Members, func(m joiner.Member) bool {
 		percent, known := m.Details.QuotaPercent()
-		return !known || percent < fullPercent
+		return known && percent >= fullPercent
 	})
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -110,7 +111,7 @@ func StartTransientUnit(ctx context.Context, t *etcdunit.Target, args, env []str
 
 // withRetry returns the command line with --retry instead of --no-block.
 func withRetry(args []string) []string {
-	return append(slices.DeleteFunc(slices.Clone(args), func(arg string) bool {
+	return append(filter.Drop(args, func(arg string) bool {
 		name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		isReplaced := strings.HasPrefix(arg, "-") && slices.Contains([]string{"no-block", "retry"}, name)
 		return arg == "--" || isReplaced
@@ -138,7 +139,7 @@ func FlagWithPassword(args []string) string {
 // user can read a unit's environment. The unit gets them from the EnvironmentFile= of etcd's unit, or
 // from --password-file.
 func envForUnit(env []string) []string {
-	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
+	return filter.Drop(env, func(kv string) bool {
 		name, value, _ := strings.Cut(kv, "=")
 		userWithPassword := strings.HasSuffix(name, "_USER") && strings.Contains(value, ":")
 		isOurs := strings.HasPrefix(name, environ.Prefix) || environ.IsBucketSetting(name)

@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -113,7 +113,7 @@ func (m *machine) disk() joiner.Disk {
 func (m *machine) Observe(context.Context, settings.Settings) (joiner.Observation, error) {
 	d := m.disk()
 	if m.marker != nil { // a real etcd would have replaced its database with the recovered one
-		d.Members = slices.DeleteFunc(slices.Clone(d.Members), func(other joiner.Member) bool { return m.marker.Bars(other.ID) })
+		d.Members = filter.Drop(d.Members, func(other joiner.Member) bool { return m.marker.Bars(other.ID) })
 	}
 	o := joiner.Observation{Disk: d, Contacts: 3}
 	switch {

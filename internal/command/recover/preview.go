@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
@@ -24,7 +25,7 @@ func ownCluster(o joiner.Observation) (joiner.Cluster, bool) {
 
 // ownViews returns the answers from members of this host's cluster that no quorum has confirmed.
 func ownViews(o joiner.Observation) []joiner.View {
-	return slices.DeleteFunc(slices.Clone(o.Views), func(v joiner.View) bool { return v.ClusterID != o.Disk.ClusterID })
+	return filter.Keep(o.Views, func(v joiner.View) bool { return v.ClusterID == o.Disk.ClusterID })
 }
 
 // checkMayStop refuses unless this host's etcd is stopped, or runs in its unit and is known to have no quorum.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -123,7 +124,7 @@ func patroniIn(all keys) *patroni.Data {
 
 // writes returns the changes that are not skipped.
 func writes(changes []*Change) []*Change {
-	return slices.DeleteFunc(slices.Clone(changes), func(c *Change) bool { return c.Action == skip })
+	return filter.Drop(changes, func(c *Change) bool { return c.Action == skip })
 }
 
 // sizeOf estimates the bytes of a transaction. A key appears in its comparison, in both branches, and in the journal.

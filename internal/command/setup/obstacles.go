@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -39,7 +40,7 @@ func Obstacles(ctx context.Context, s settings.Settings) string {
 		return ""
 	}
 	defer api.Close()
-	others := slices.DeleteFunc(slices.Clone(disk.Members), func(m joiner.Member) bool { return m.ID == disk.MemberID || len(m.PeerURLs) == 0 })
+	others := filter.Drop(disk.Members, func(m joiner.Member) bool { return m.ID == disk.MemberID || len(m.PeerURLs) == 0 })
 	// The client port shows whether a host is up. Initial members have not published their client URLs yet, so
 	// derive them from the peer URLs.
 	for i, m := range others {

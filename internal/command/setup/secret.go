@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -54,7 +55,7 @@ func (s *secrets) check(unit string, report *Report) error {
 	case err != nil:
 		return exit.Refused(fmt.Errorf("the installed secret cannot be read, and setup does not overwrite it: %w; move %s away", err, SecretPath))
 	}
-	unknown := slices.DeleteFunc(slices.Clone(s.given), func(ca *secret.CA) bool {
+	unknown := filter.Drop(s.given, func(ca *secret.CA) bool {
 		return slices.ContainsFunc(installed, func(have *secret.CA) bool { return have.ID == ca.ID })
 	})
 	if len(unknown) > 0 {
@@ -148,7 +149,7 @@ func (s *secrets) missedRotation(ctx context.Context, d data, installed secret.C
 	if s.other == nil || !d.isMember || d.isUnformed || s.other.ByID(d.certs.FormerSecretID()) != nil {
 		return false
 	}
-	others := slices.DeleteFunc(slices.Clone(d.disk.Members), func(m joiner.Member) bool { return m.ID == d.disk.MemberID })
+	others := filter.Drop(d.disk.Members, func(m joiner.Member) bool { return m.ID == d.disk.MemberID })
 	return s.probePorts(ctx, s.other, others).Replacement(s.other.IDs(), installed.IDs()) != ""
 }
 

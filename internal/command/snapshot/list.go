@@ -16,6 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -117,9 +118,9 @@ func (r List) notes() (notes []string) {
 
 // withoutOlderFrequent keeps a frequent snapshot only if it is the last one, or if a restore may choose it.
 func withoutOlderFrequent(rows []Snapshot) []Snapshot {
-	return slices.DeleteFunc(slices.Clone(rows), func(s Snapshot) bool {
+	return filter.Keep(rows, func(s Snapshot) bool {
 		mayBeChosen := slices.Contains(s.Notes, "latest") || slices.Contains(s.Notes, "candidate")
-		return s.Frequent && !mayBeChosen && s.File != rows[len(rows)-1].File
+		return !s.Frequent || mayBeChosen || s.File == rows[len(rows)-1].File
 	})
 }
 

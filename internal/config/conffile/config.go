@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Config is the configuration of this host, as the generator reads it. It supplies the values of
@@ -141,7 +142,7 @@ func (c *Config) Place(flag string) string { return c.location([]string{flag}) }
 
 // EtcdLines returns the lines of the configuration that set a variable of etcd.
 func (c *Config) EtcdLines() []generator.Assignment {
-	return slices.DeleteFunc(slices.Clone(c.files.Lines), func(l generator.Assignment) bool { return !strings.HasPrefix(l.Name, "ETCD_") })
+	return filter.Keep(c.files.Lines, func(l generator.Assignment) bool { return strings.HasPrefix(l.Name, "ETCD_") })
 }
 
 // LosesSettings reports whether systemd would drop settings, because it cannot read or parse a file.

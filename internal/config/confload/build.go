@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/sys/selinux"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -212,9 +213,9 @@ func OwnClientURLs(s settings.Settings, portGiven bool) []string {
 		return nil
 	}
 
-	here := slices.DeleteFunc(slices.Clone(s.Endpoints), func(raw string) bool {
+	here := filter.Keep(s.Endpoints, func(raw string) bool {
 		u, err := url.Parse(raw)
-		return err != nil || u.Hostname() != peer.Hostname()
+		return err == nil && u.Hostname() == peer.Hostname()
 	})
 	if len(here) == 1 { // more than one means several members on this machine
 		return here

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -54,7 +55,7 @@ func (c completed) deriving(name clusterconf.Name, value string) completed {
 
 	var used []joiner.Setting
 	c.conf, used = c.conf.With([]joiner.Setting{{Flag: name.Flag(), Value: value}})
-	others := slices.DeleteFunc(slices.Clone(c.derived), func(s joiner.Setting) bool { return s.Flag == name.Flag() })
+	others := filter.Drop(c.derived, func(s joiner.Setting) bool { return s.Flag == name.Flag() })
 	c.derived = append(others, used...)
 	return c
 }

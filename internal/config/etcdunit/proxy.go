@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -146,7 +147,7 @@ func restoreNoProxy(ctx context.Context, env environ.Vars, u generator.Unit) env
 	}
 	maps.Copy(original, u.OnlyRoots().Process(u.EnvironmentFiles[i]).Environ)
 	for _, name := range proxyenv.NoProxyNames {
-		env = slices.DeleteFunc(slices.Clone(env), func(kv string) bool { return strings.HasPrefix(kv, name+"=") })
+		env = filter.Drop(env, func(kv string) bool { return strings.HasPrefix(kv, name+"=") })
 		_ = os.Unsetenv(name) // net/http reads the environment of the process
 		if value, set := original[name]; set {
 			env = append(env, name+"="+value)

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // syntaxErrors returns the mistyped lines in the unit's files. It also checks the files of conf, even if they are read
@@ -23,7 +24,7 @@ func (t *Target) syntaxErrors(conf *conffile.Config) []generator.Slip {
 		u = conf.AddTo(u)
 	}
 	pointer := etcdconf.FilesOf("", u.Name).Pointer // it overrides the line with ETCD_CONFIG_FILE
-	u.EnvironmentFiles = slices.DeleteFunc(slices.Clone(u.EnvironmentFiles), func(file string) bool { return file == pointer })
+	u.EnvironmentFiles = filter.Drop(u.EnvironmentFiles, func(file string) bool { return file == pointer })
 
 	own := cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env") // our own file, which only repeats values from the others
 	all := u.Slips(own)

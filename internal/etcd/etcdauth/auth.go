@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -224,7 +225,7 @@ func (c *Cluster) Warnings(auth Auth) (all []string) {
 // Status.Exposures, it includes defects that are fixed only in a later minor version.
 func accessDefects(c joiner.Cluster) (all []joiner.Exposure) {
 	for _, d := range joiner.Defects() {
-		affected := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
+		affected := filter.Drop(c.Members, func(m joiner.Member) bool {
 			release, _ := joiner.ParseRelease(m.Details.Version) // an unknown release has no defect
 			return !d.Affects(release)
 		})

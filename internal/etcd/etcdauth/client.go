@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -133,5 +134,5 @@ func checkPrefix(p string) error {
 }
 
 func rightsNotIn(rights, others []Right) []Right {
-	return slices.DeleteFunc(slices.Clone(rights), func(r Right) bool { return slices.Contains(others, r) })
+	return filter.Drop(rights, func(r Right) bool { return slices.Contains(others, r) })
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -89,7 +90,7 @@ func voterURL(c joiner.Cluster) (url string) {
 }
 
 func secureURLs(m joiner.Member) []string {
-	return slices.DeleteFunc(slices.Clone(m.ClientURLs), func(url string) bool { return !strings.HasPrefix(url, "https://") })
+	return filter.Drop(m.ClientURLs, func(url string) bool { return !strings.HasPrefix(url, "https://") })
 }
 
 // Endpoints returns the https client URLs of the voters. Learners are omitted, because they do not serve applications.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -112,7 +113,7 @@ func (c Config) overridingFlags() []string {
 	if c.File != "" {
 		all = []string{"config-file"}
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(flag string) bool {
+	return filter.Drop(all, func(flag string) bool {
 		value, set := c.flags[flag]
 		fromVariable := c.Launch == Shell && value == c.process.Environ[unitfile.Variable(flag)] && strings.Contains(c.unit.Command[2], unitfile.Variable(flag))
 		return !set || fromVariable

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -25,7 +26,7 @@ func firstOf[T Cluster | Obstacle](all []T) []T { return all[:min(len(all), maxL
 // starting. The parameter resume lists the clusters that must be resumed after the change.
 func (v Verdict) Refusal(resume []Cluster) error {
 	var harms, remedies []string
-	for _, o := range firstOf(slices.DeleteFunc(slices.Clone(v.Obstacles), func(o Obstacle) bool { return !o.justifiesRefusal() })) {
+	for _, o := range firstOf(filter.Keep(v.Obstacles, func(o Obstacle) bool { return o.justifiesRefusal() })) {
 		harms, remedies = append(harms, o.Harm()), append(remedies, o.Remedy())
 	}
 	if len(v.Exposed) > 0 {
@@ -154,7 +155,7 @@ func (c Cluster) HowToUpgrade() string {
 // Pause returns the commands that make the exposed clusters safe.
 func Pause(exposed []Cluster) []string {
 	paused := func(c Cluster) bool { return c.Paused } // patronictl refuses to pause a paused cluster
-	return patronictl("pause --wait", slices.DeleteFunc(slices.Clone(exposed), paused))
+	return patronictl("pause --wait", filter.Drop(exposed, paused))
 }
 
 // Resume returns the commands that end the pause.

@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -103,7 +104,7 @@ func (pc Checker) judgeOwnRestart(ctx context.Context, goal joiner.Version) (s j
 
 func (pc Checker) changeOf(members []joiner.Member, c joiner.Cluster, goal joiner.Version) Change {
 	ch := Change{Running: Releases(c.Members), Replaced: Releases(members), Next: pc.NextEtcd()}
-	voters := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool { return m.Learner })
+	voters := filter.Drop(c.Members, func(m joiner.Member) bool { return m.Learner })
 	ch.Outage = len(voters) < 3 && slices.ContainsFunc(members, func(m joiner.Member) bool { return m.ID != 0 && !m.Learner })
 	if goal.Known() {
 		ch.Next = Latest(goal)

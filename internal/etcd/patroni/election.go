@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -202,7 +203,7 @@ func (e Election) judge(listed bool) (ElectionState, string) {
 }
 
 func (e Election) namesOf(match func(Contender) bool) string {
-	nodes := slices.DeleteFunc(slices.Clone(e.Nodes), func(c Contender) bool { return !match(c) })
+	nodes := filter.Keep(e.Nodes, func(c Contender) bool { return match(c) })
 	return format.Join(nodes, ", ", func(c Contender) string { return c.Name })
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Local describes the files, units and node of a cluster on this host. A field is empty if it cannot be determined
@@ -43,7 +44,7 @@ func Locate(root string, clusters []Cluster) []Cluster {
 	}
 	located, all := slices.Clone(clusters), instances(root)
 	for i := range located {
-		located[i].locate(slices.DeleteFunc(slices.Clone(all), func(in instance) bool { return in.dir() != located[i].Dir }))
+		located[i].locate(filter.Keep(all, func(in instance) bool { return in.dir() == located[i].Dir }))
 	}
 	return located
 }

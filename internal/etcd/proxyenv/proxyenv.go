@@ -14,6 +14,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpproxy"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Mode is the value of --peer-proxy.
@@ -57,7 +59,7 @@ func (v Vars) proxy(target string) *url.URL {
 
 // Proxied returns the URLs that a process with these variables dials through a proxy.
 func (v Vars) Proxied(urls []string) []string {
-	return slices.DeleteFunc(slices.Clone(urls), func(target string) bool { return v.proxy(target) == nil })
+	return filter.Keep(urls, func(target string) bool { return v.proxy(target) != nil })
 }
 
 // Describe names the proxy for a URL and its variable, without a password.

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -45,7 +46,7 @@ func ListOf(c joiner.Cluster, tls bool) (List, error) {
 			}
 		}
 		otherScheme := func(url string) bool { return strings.HasPrefix(url, "https:") != tls }
-		if withScheme := slices.DeleteFunc(slices.Clone(usable), otherScheme); len(withScheme) > 0 {
+		if withScheme := filter.Drop(usable, otherScheme); len(withScheme) > 0 {
 			usable = withScheme
 		}
 		l.URLs, l.members = append(l.URLs, usable...), append(l.members, m.ID)

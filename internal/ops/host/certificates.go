@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Certificate is a certificate on this host that nothing of ours renews.
@@ -54,7 +55,7 @@ func readChain(use, certFile, caFile string) (all []Certificate) {
 	chain, cas := parseCertificates(certFile), parseCertificates(caFile)
 	for i, cert := range chain {
 		all = append(all, Certificate{use, certFile, i > 0, cert.NotAfter})
-		issuers := slices.DeleteFunc(slices.Clone(cas), func(ca *x509.Certificate) bool { return cert.CheckSignatureFrom(ca) != nil })
+		issuers := filter.Keep(cas, func(ca *x509.Certificate) bool { return cert.CheckSignatureFrom(ca) == nil })
 		if len(issuers) > 0 {
 			cas = issuers
 			break

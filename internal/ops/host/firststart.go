@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/ops/firststart"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -94,7 +95,7 @@ func (h *Host) knowsOtherHosts(former []joiner.Member) bool {
 
 // rivalsAmong asks each unidentified server for its claim.
 func rivalsAmong(ctx context.Context, seen []joiner.Sighting, own firststart.Claim, unrelated []string) (rivals []firststart.Rival) {
-	identified := slices.DeleteFunc(slices.Clone(seen), func(s joiner.Sighting) bool { return s.Cluster == 0 })
+	identified := filter.Keep(seen, func(s joiner.Sighting) bool { return s.Cluster != 0 })
 	for _, s := range seen {
 		// The same rule as in the restore excuses a server: it is declared unrelated, or has answered at its other port.
 		_, isUnexplained := joiner.Former{Unrelated: unrelated}.MayRun(append(slices.Clip(identified), s))

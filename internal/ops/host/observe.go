@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
 )
@@ -364,7 +365,7 @@ type quotas map[joiner.ID]int64
 // addTo fills in the quotas of the members. It asks each member only once.
 func (q quotas) addTo(ctx context.Context, api Probes, clusters []joiner.Cluster) {
 	for _, c := range clusters {
-		unasked := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
+		unasked := filter.Drop(c.Members, func(m joiner.Member) bool {
 			_, asked := q[m.ID]
 			return asked || m.Details.DBSize == 0 || m.Details.DBQuota != 0
 		})

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -138,7 +139,7 @@ func (h *Host) CheckPeers(ctx context.Context) (failed []joiner.PeerAnswer, tole
 	if o.Preflight.Peers == nil {
 		o.Preflight.Peers = h.probePeerPorts(ctx, o)
 	}
-	failed = slices.DeleteFunc(slices.Clone(o.Preflight.Peers), func(a joiner.PeerAnswer) bool { return a.Error == "" })
+	failed = filter.Keep(o.Preflight.Peers, func(a joiner.PeerAnswer) bool { return a.Error != "" })
 	return failed, o.ToleratesRejections(h.Settings.Policy)
 }
 
@@ -176,5 +177,5 @@ func (h *Host) DryRunRestart(ctx context.Context) (refusal *joiner.Plan, rejecti
 	if o.ToleratesRejections(h.Settings.Policy) {
 		return nil, nil, nil
 	}
-	return nil, slices.DeleteFunc(slices.Clone(o.Preflight.Peers), func(a joiner.PeerAnswer) bool { return !a.Rejects || a.Dated }), nil
+	return nil, filter.Drop(o.Preflight.Peers, func(a joiner.PeerAnswer) bool { return !a.Rejects || a.Dated }), nil
 }

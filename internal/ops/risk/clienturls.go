@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -21,7 +22,7 @@ func wrongClientURLs(f Facts) (all []Risk) {
 // because the clients may all run on the members' hosts, or connect through a load balancer.
 func OfClientURLs(m joiner.Member, members []joiner.Member) (r Risk, isWrong bool) {
 	isRemote := func(url string) bool { return !joiner.Loopback(url) }
-	remoteURLs := slices.DeleteFunc(slices.Clone(m.ClientURLs), joiner.Loopback)
+	remoteURLs := filter.Drop(m.ClientURLs, joiner.Loopback)
 	hasSameURL := func(other joiner.Member) bool {
 		return other.ID != m.ID && slices.ContainsFunc(other.ClientURLs, func(url string) bool { return slices.Contains(remoteURLs, url) })
 	}

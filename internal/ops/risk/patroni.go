@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -77,7 +78,7 @@ func patroniUnread(f Facts) []Risk {
 
 // runningPatroni returns the clusters that have a node. The settings of the others have no effect.
 func (f Facts) runningPatroni() []patroni.Cluster {
-	return slices.DeleteFunc(slices.Clone(f.Patroni), func(c patroni.Cluster) bool { return !c.HasNodes() })
+	return filter.Keep(f.Patroni, func(c patroni.Cluster) bool { return c.HasNodes() })
 }
 
 // patroniWithoutNodes reports the clusters in which the keys of all nodes have expired. A cluster that was shut down for

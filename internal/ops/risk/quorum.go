@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -109,7 +110,7 @@ func quorum(f Facts) (all []Risk) {
 	}
 
 	s, voters := f.Status, f.voters()
-	down := slices.DeleteFunc(slices.Clone(voters), func(c liveness) bool { return !c.isDown })
+	down := filter.Keep(voters, func(c liveness) bool { return c.isDown })
 	oneAnswers := slices.ContainsFunc(voters, func(c liveness) bool { return c.answersClients })
 	tooManyDown := len(down) > 0 && 2*len(down) >= len(voters)
 	isUnexplained := f.NoMemberAnswers && !slices.ContainsFunc(voters, func(c liveness) bool { return c.Reason != "" })
@@ -211,7 +212,7 @@ func (f Facts) noQuorum(down []liveness) []Risk {
 		r.Text, r.Members = render.SummaryLine(f.Status), f.membersWhere(func(m joiner.Member) bool { return !m.Learner && !f.Status.Takes(m) })
 	}
 	var todo []string
-	if stopped := slices.DeleteFunc(slices.Clone(down), func(c liveness) bool { return !c.isStopped || f.keepsExiting(c) }); len(stopped) > 0 {
+	if stopped := filter.Drop(down, func(c liveness) bool { return !c.isStopped || f.keepsExiting(c) }); len(stopped) > 0 {
 		todo = append(todo, f.startAdvice(stopped...))
 	}
 	for _, c := range down {
@@ -238,7 +239,7 @@ func (f Facts) noQuorum(down []liveness) []Risk {
 
 // unreachable reports the voters whose client port this host cannot use, unless another risk already explains why.
 func (f Facts) unreachable(voters []liveness) (all []Risk) {
-	failing := slices.DeleteFunc(slices.Clone(voters), func(c liveness) bool { return c.Reason == "" })
+	failing := filter.Keep(voters, func(c liveness) bool { return c.Reason != "" })
 	urgency := Soon
 	if 2*len(failing) >= len(voters) {
 		urgency = Now

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -52,7 +53,7 @@ func judgeClock(behind []time.Duration) Clock {
 	all := append([]time.Duration{0}, behind...)
 	for _, candidate := range all {
 		differs := func(d time.Duration) bool { return d < candidate-secret.Backdate/2 || d > candidate+secret.Backdate/2 }
-		if agree := len(slices.DeleteFunc(slices.Clone(all), differs)); agree > 1 && 2*agree > len(all) {
+		if agree := len(filter.Drop(all, differs)); agree > 1 && 2*agree > len(all) {
 			return Clock{Known: true, Behind: candidate}
 		}
 	}

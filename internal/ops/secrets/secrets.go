@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -76,7 +77,7 @@ func (sm Manager) whoMustAccept(o joiner.Observation) (members []joiner.Member, 
 		isOwn := m.ID == self || slices.Equal(m.PeerURLs, sm.Settings.Policy.PeerURLs)
 		return sm.Starting && isOwn
 	}
-	return slices.DeleteFunc(slices.Clone(members), isAboutToStart), len(members)
+	return filter.Drop(members, isAboutToStart), len(members)
 }
 
 // ChooseForStart calls Choose for the etcd that is about to start. It records the choice, and the secret that etcd stops

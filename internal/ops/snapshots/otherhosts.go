@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -14,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -58,7 +58,7 @@ func (h OtherHost) String() string {
 
 // whereElse names the hosts that may have a moment, or is "".
 func whereElse(hosts []OtherHost, m catalog.Moment) string {
-	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h OtherHost) bool { return !m.Time.IsZero() && h.From.After(m.Time) })
+	hosts = filter.Drop(hosts, func(h OtherHost) bool { return !m.Time.IsZero() && h.From.After(m.Time) })
 	if len(hosts) == 0 {
 		return ""
 	}
@@ -67,7 +67,7 @@ func whereElse(hosts []OtherHost, m catalog.Moment) string {
 
 // LongerHistories names the hosts whose snapshots reach further back than this host's, or is "".
 func LongerHistories(hosts []OtherHost) string {
-	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h OtherHost) bool { return !h.IsLonger })
+	hosts = filter.Keep(hosts, func(h OtherHost) bool { return h.IsLonger })
 	if len(hosts) == 0 {
 		return ""
 	}

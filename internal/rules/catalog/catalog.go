@@ -112,10 +112,6 @@ func heads(entries []Entry) (all []Entry) {
 	return all
 }
 
-func filter[T any](all []T, keep func(T) bool) []T {
-	return slices.DeleteFunc(slices.Clone(all), func(v T) bool { return !keep(v) })
-}
-
 func contains(entries []Entry, e Entry) bool {
 	return slices.ContainsFunc(entries, func(other Entry) bool { return other.Location == e.Location })
 }

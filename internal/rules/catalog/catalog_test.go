@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 func day(n int) time.Time { return time.Date(2026, 12, n, 0, 0, 0, 0, time.UTC) }
@@ -88,10 +90,10 @@ func TestRetentionOfSnapshotsWithoutTimeline(t *testing.T) {
 func TestPassedOver(t *testing.T) {
 	all := []Entry{entry("restored", first, 10, 1), entry("passed", first, 15, 2), entry("since", first, 30, 4), entry("other", neighbour, 15, 2)}
 	inPlace, drill := Listing{Forks: []Timeline{restored(first, Data{first, 20})}}, Listing{Forks: []Timeline{restored(first, Data{})}}
-	if got := names(filter(all, inPlace.PassedOver)); got != "passed" {
+	if got := names(filter.Keep(all, inPlace.PassedOver)); got != "passed" {
 		t.Errorf("a restore has passed over %q", got)
 	}
-	if got := names(filter(all, drill.PassedOver)); got != "" {
+	if got := names(filter.Keep(all, drill.PassedOver)); got != "" {
 		t.Errorf("a drill has passed over %q", got)
 	}
 }

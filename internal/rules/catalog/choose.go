@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Query is what is known besides the listing.
@@ -60,18 +62,18 @@ func Choose(l Listing, q Query) Choice {
 }
 
 func (q Query) choose(l Listing) Choice {
-	all := newestFirst(filter(l.Entries, func(e Entry) bool { return !e.Damaged }))
+	all := newestFirst(filter.Keep(l.Entries, func(e Entry) bool { return !e.Damaged }))
 	if q.Timeline != "" {
 		all = ofTimeline(all, q.Timeline)
 		l.Forks, q.Own = nil, Timeline{}
 	}
-	c := q.chooseAmong(filter(all, Entry.isVerified), l.Forks)
+	c := q.chooseAmong(filter.Keep(all, Entry.isVerified), l.Forks)
 	latest, chosen := c.Latest()
 	if !chosen {
 		return c
 	}
 	// After a rotation, the operator's secret may not be the one that has signed the newest snapshots.
-	claimed := filter(all, func(e Entry) bool { return e.isVerified() || e.Timeline.sharesHistory(latest.Timeline) })
+	claimed := filter.Keep(all, func(e Entry) bool { return e.isVerified() || e.Timeline.sharesHistory(latest.Timeline) })
 	for _, e := range q.chooseAmong(claimed, l.Forks).Candidates {
 		if !e.isVerified() {
 			return Choice{Candidates: c.Candidates, Unclear: "another snapshot may be newer, but " + e.Unverified}
@@ -91,7 +93,7 @@ func ofTimeline(entries []Entry, id TimelineID) []Entry {
 	head := entries[i]
 	isLater := func(e Entry) bool { return e.Timeline.Cluster == head.Timeline.Cluster && !e.Time.Before(head.Time) }
 	isLastOfCluster := !slices.ContainsFunc(entries, func(e Entry) bool { return isLater(e) && e.Timeline.ID != "" && e.Timeline.ID != id })
-	return filter(entries, func(e Entry) bool {
+	return filter.Keep(entries, func(e Entry) bool {
 		continuesIt := isLastOfCluster && isLater(e) && e.Revision > head.Revision
 		return e.Timeline.ID == id || continuesIt
 	})
@@ -107,8 +109,8 @@ func (q Query) chooseAmong(entries []Entry, forks []Timeline) Choice {
 			return Choice{Candidates: heads(entries), Unclear: fmt.Sprintf("no snapshot is of cluster %s, whose data this host has", q.Own.Cluster)}
 		}
 		// A snapshot without a timeline does not name its ancestors, so it cannot be ruled out.
-		entries = filter(entries, func(e Entry) bool { return e.Timeline.ID == "" || q.isRelated(e) })
-		forks = append(filter(forks, q.Own.IsRelated), q.Own)
+		entries = filter.Keep(entries, func(e Entry) bool { return e.Timeline.ID == "" || q.isRelated(e) })
+		forks = append(filter.Keep(forks, q.Own.IsRelated), q.Own)
 	}
 	candidates, lacksBase := q.withForks(q.currentHeads(entries), entries, forks)
 	switch {
@@ -119,7 +121,7 @@ func (q Query) chooseAmong(entries []Entry, forks []Timeline) Choice {
 	case len(candidates) > 1:
 		return Choice{Candidates: candidates, Unclear: "there are several timelines, as after a drill, a restore on new hosts, or with several clusters"}
 	case candidates[0].Corrupt:
-		sound := heads(filter(filter(entries, Entry.isSound), candidates[0].hasSameTimeline))
+		sound := heads(filter.Keep(filter.Keep(entries, Entry.isSound), candidates[0].hasSameTimeline))
 		return Choice{Candidates: append(sound, candidates...), Unclear: "the newest snapshot is from a member that had the alarm CORRUPT"}
 	case candidates[0].Copied && q.Timeline == "":
 		return Choice{Candidates: candidates, Unclear: "the newest snapshot was signed for another bucket or directory, as in a replica"}
@@ -158,7 +160,7 @@ func (q Query) continues(next, e Entry, entries []Entry) bool {
 	if next.Timeline.Cluster == e.Timeline.Cluster {
 		return true
 	}
-	ofCluster := filter(entries, func(other Entry) bool { return other.Timeline.Cluster == next.Timeline.Cluster })
+	ofCluster := filter.Keep(entries, func(other Entry) bool { return other.Timeline.Cluster == next.Timeline.Cluster })
 	ranSideBySide := slices.ContainsFunc(ofCluster, func(other Entry) bool { return !other.follows(e) })
 	knowsItsOrigin := slices.ContainsFunc(ofCluster, func(other Entry) bool { return other.Timeline.Base.Revision != 0 })
 	mayBeNeighbour := q.isRelated(e) && !q.isRelated(next)
@@ -169,11 +171,11 @@ func (q Query) continues(next, e Entry, entries []Entry) bool {
 // withForks applies the restores whose timelines have no snapshot yet. The newest data of such a timeline is the snapshot
 // that it started from, and not one that the operator passed over.
 func (q Query) withForks(current, entries []Entry, forks []Timeline) (candidates []Entry, lacksBase bool) {
-	forks = filter(forks, func(fork Timeline) bool { return isPending(fork, current, entries) })
+	forks = filter.Keep(forks, func(fork Timeline) bool { return isPending(fork, current, entries) })
 	isReplaced := func(e Entry) bool {
 		return slices.ContainsFunc(forks, func(by Timeline) bool { return q.hasReplaced(by, e) })
 	}
-	candidates = slices.DeleteFunc(slices.Clone(current), isReplaced)
+	candidates = filter.Drop(current, isReplaced)
 	for _, fork := range forks {
 		base, found := baseOf(fork, entries)
 		switch {
@@ -202,7 +204,7 @@ func baseOf(fork Timeline, entries []Entry) (base Entry, found bool) {
 // timeline has saved a snapshot since, unless that is one which the restore should have ended.
 func isPending(fork Timeline, current, entries []Entry) bool {
 	hasSnapshot := slices.ContainsFunc(entries, func(e Entry) bool { return e.Timeline.ID == fork.ID })
-	related := filter(current, func(e Entry) bool { return e.Timeline.IsRelated(fork) })
+	related := filter.Keep(current, func(e Entry) bool { return e.Timeline.IsRelated(fork) })
 	isNews := func(e Entry) bool {
 		return !slices.ContainsFunc(fork.Earlier, func(p Position) bool { return p.covers(e) || (p.Replaced && e.isOn(p)) })
 	}
@@ -216,7 +218,7 @@ func warningsAbout(latest Entry, all []Entry) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("a snapshot that claims a higher revision than %d is ignored, because %s", latest.Revision, all[i].Unverified))
 	}
 	seemsNewer := func(e Entry) bool { return e.isVerified() && e.isSound() && !e.NoQuorum && e.Time.After(latest.Time) }
-	for _, e := range heads(filter(all, seemsNewer)) {
+	for _, e := range heads(filter.Keep(all, seemsNewer)) {
 		why := "it is of another timeline"
 		switch {
 		case e.hasSameTimeline(latest) && e.Revision > latest.Revision:

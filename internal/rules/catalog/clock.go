@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Times rise with revisions, so a checkpoint that is earlier than its predecessor proves that a clock was wrong. The rules in
@@ -17,7 +18,7 @@ const maxEpisode = 24 * time.Hour
 // withoutBackdated drops the readings that are earlier than the first one of their revision. It needs the order in which they
 // were recorded, because after sorting, they would claim that the revision was written earlier than it was.
 func (all Checkpoints) withoutBackdated() Checkpoints {
-	return filter(all, func(c Checkpoint) bool { return !c.Time.Before(all[all.countBelow(c.Revision)].Time) })
+	return filter.Keep(all, func(c Checkpoint) bool { return !c.Time.Before(all[all.countBelow(c.Revision)].Time) })
 }
 
 // plausible returns the checkpoints that the others do not contradict by more than a tolerance.
@@ -112,13 +113,13 @@ func (all Checkpoints) plausibleAmong(entries []Entry, head Entry) Checkpoints {
 	isBefore := func(c Checkpoint) bool { return c.Revision < all[0].Revision }
 	isAfter := func(c Checkpoint) bool { return c.Revision > all.Last().Revision }
 	merged := slices.Clone(all)
-	for _, e := range filter(entries, Entry.isVerified) {
+	for _, e := range filter.Keep(entries, Entry.isVerified) {
 		switch {
 		case Query{}.hasReplaced(head.Timeline, e):
-			merged = append(merged, filter(e.Checkpoints, isBefore)...)
+			merged = append(merged, filter.Keep(e.Checkpoints, isBefore)...)
 		case Query{}.hasReplaced(e.Timeline, head):
-			merged = append(merged, filter(e.Checkpoints, isAfter)...)
+			merged = append(merged, filter.Keep(e.Checkpoints, isAfter)...)
 		}
 	}
-	return filter(inOrder(merged).plausible(0), func(c Checkpoint) bool { return !isBefore(c) && !isAfter(c) })
+	return filter.Keep(inOrder(merged).plausible(0), func(c Checkpoint) bool { return !isBefore(c) && !isAfter(c) })
 }

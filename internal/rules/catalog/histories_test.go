@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -67,7 +68,7 @@ func (s *site) saveProduction() {
 
 // restore restores any snapshot of production.
 func (s *site) restore(r Restore) (restored *Data, from Entry) {
-	left := filter(s.ours, func(e Entry) bool { return contains(s.store.Entries, e) })
+	left := filter.Keep(s.ours, func(e Entry) bool { return contains(s.store.Entries, e) })
 	if len(left) == 0 {
 		return nil, from
 	}
@@ -153,7 +154,7 @@ func TestHistories(t *testing.T) {
 	for seed := range seeds {
 		s := &site{T: t, random: rand.New(rand.NewPCG(seed, 0)), isBucket: seed%2 == 0, now: day(1), log: []string{fmt.Sprint("seed ", seed)}}
 		s.production = &Data{Timeline: Timeline{}.Child(s.newID(), 1, "")}
-		possible := filter(events, func(e event) bool { return !e.mayAsk || s.random.IntN(2) == 0 })
+		possible := filter.Keep(events, func(e event) bool { return !e.mayAsk || s.random.IntN(2) == 0 })
 		for range 16 {
 			e := possible[s.random.IntN(len(possible))]
 			s.now, s.mayAsk, s.log = s.now.Add(time.Hour), s.mayAsk || e.mayAsk, append(s.log, e.name)

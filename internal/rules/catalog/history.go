@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // History is what the snapshots of one timeline can restore.
@@ -37,7 +38,7 @@ func HistoryOf(entries []Entry, t Timeline) History {
 	}
 	slices.SortStableFunc(h.Entries, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Revision, b.Revision), compareUsers(a, b)) })
 	h.frequent = inOrder(h.frequent).plausibleAmong(entries, h.head())
-	h.daily = inOrder(filter(h.daily, h.frequent.agreeWith)).plausible(ring.MaxCheckpointAge)
+	h.daily = inOrder(filter.Keep(h.daily, h.frequent.agreeWith)).plausible(ring.MaxCheckpointAge)
 	return h
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Moment is a revision or a time. The zero value means the latest state.
@@ -34,7 +36,7 @@ func LineageOf(l Listing, q Query) (Lineage, Choice) {
 		return nil, c
 	}
 	// If the latest snapshot is from a release that names no timeline, another host's snapshot may name it.
-	all := newestFirst(filter(l.Entries, Entry.isVerified))
+	all := newestFirst(filter.Keep(l.Entries, Entry.isVerified))
 	if i := slices.IndexFunc(all, func(e Entry) bool { return e.Timeline.ID != "" && e.Timeline.IsBackedUpBy(latest) }); i >= 0 {
 		latest = all[i]
 	}
@@ -57,7 +59,7 @@ func (q Query) ownLineage(l Listing) (own Lineage, isMeant bool) {
 // endsOf returns when restores and recoveries have replaced a timeline.
 func (l Listing) endsOf(p Position, current Timeline) (ends []time.Time) {
 	known := append([]Timeline{current}, l.Forks...)
-	for _, e := range heads(newestFirst(filter(l.Entries, Entry.isVerified))) {
+	for _, e := range heads(newestFirst(filter.Keep(l.Entries, Entry.isVerified))) {
 		known = append(known, e.Timeline)
 	}
 	for _, t := range known {
@@ -72,7 +74,7 @@ func (l Listing) endsOf(p Position, current Timeline) (ends []time.Time) {
 }
 
 func (l Listing) lineageFrom(t Timeline) (all Lineage) {
-	ancestors := filter(t.lineage(), func(p Position) bool {
+	ancestors := filter.Keep(t.lineage(), func(p Position) bool {
 		isParent := p.Timeline == t.Parent && p.Cluster == cmp.Or(t.Base.Cluster, p.Cluster)
 		return (p.Timeline == t.ID && p.Cluster == t.Cluster) || p.Replaced || isParent
 	})
@@ -82,13 +84,13 @@ func (l Listing) lineageFrom(t Timeline) (all Lineage) {
 		all = append(all, h)
 	}
 	if t.ID != "" { // the cluster's snapshots from before it had a timeline
-		all = append(all, HistoryOf(filter(l.Entries, t.IsBackedUpBy), Timeline{Cluster: t.Cluster}))
+		all = append(all, HistoryOf(filter.Keep(l.Entries, t.IsBackedUpBy), Timeline{Cluster: t.Cluster}))
 	}
 	// Snapshots without a timeline are judged by the timelines of their cluster.
 	for i, h := range all {
 		for _, witness := range all {
 			if h.Timeline.ID == "" && h.Timeline.Cluster == witness.Timeline.Cluster {
-				all[i].daily = filter(all[i].daily, witness.frequent.agreeWith)
+				all[i].daily = filter.Keep(all[i].daily, witness.frequent.agreeWith)
 				all[i].ends = slices.Concat(all[i].ends, witness.ends)
 			}
 		}
@@ -117,7 +119,7 @@ func (l Lineage) Find(m Moment) (best Entry, at Checkpoint, found bool) {
 // cluster, even if they have a checkpoint just before t, or have kept running. Snapshots without a timeline may be of any.
 func (l Lineage) inUseAt(t time.Time) Lineage {
 	hasBegun := func(h History) bool { return h.Timeline.ID != "" && !h.start().IsZero() && !h.start().After(t) }
-	begun := filter(l, hasBegun)
+	begun := filter.Keep(l, hasBegun)
 	if len(begun) == 0 {
 		return l
 	}
@@ -125,7 +127,7 @@ func (l Lineage) inUseAt(t time.Time) Lineage {
 	if !hasBegun(inUse) {
 		inUse = slices.MaxFunc(begun, func(a, b History) int { return a.start().Compare(b.start()) })
 	}
-	return filter(l, func(h History) bool { return h.Timeline.ID == inUse.Timeline.ID || !hasBegun(h) })
+	return filter.Keep(l, func(h History) bool { return h.Timeline.ID == inUse.Timeline.ID || !hasBegun(h) })
 }
 
 // Nearest returns the closest moments before and after m that Find accepts. Each is zero if there is none.

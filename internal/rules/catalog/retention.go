@@ -3,6 +3,8 @@ package catalog
 import (
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Retention says which snapshots stay after one has been saved.
@@ -18,10 +20,10 @@ type Retention struct {
 // from a sound member. Snapshots without a timeline expire too, except those that may be the last of another history.
 func (r Retention) Expired(entries []Entry) []Entry {
 	own := Position{Timeline: r.Saved.Timeline.ID, Cluster: r.Saved.Timeline.Cluster}
-	older := newestFirst(filter(entries, func(e Entry) bool {
+	older := newestFirst(filter.Keep(entries, func(e Entry) bool {
 		return e.isOn(own) && e.Revision <= r.Saved.Revision && e.Location != r.Saved.Location
 	}))
-	lastOnes := heads(filter(append([]Entry{r.Saved}, older...), Entry.isSound))
+	lastOnes := heads(filter.Keep(append([]Entry{r.Saved}, older...), Entry.isSound))
 	expired := slices.DeleteFunc(older[min(len(older), r.Keep-1):], func(e Entry) bool {
 		return contains(lastOnes, e) && !r.supersedes(e)
 	})
@@ -55,9 +57,9 @@ const abandonedAfter = 7 * 24 * time.Hour
 // Prunable returns the snapshots to delete: the surplus daily ones, and the frequent ones of dead timelines. It never returns
 // one that is unverified, that is the last of a history, or that a restore may choose.
 func (t Thinning) Prunable(l Listing, now time.Time) (prunable []Entry) {
-	all := newestFirst(filter(l.Entries, Entry.isVerified))
-	sound := filter(all, Entry.isSound)
-	needed := slices.Concat(heads(all), heads(sound), heads(filter(sound, func(e Entry) bool { return !e.NoQuorum })))
+	all := newestFirst(filter.Keep(l.Entries, Entry.isVerified))
+	sound := filter.Keep(all, Entry.isSound)
+	needed := slices.Concat(heads(all), heads(sound), heads(filter.Keep(sound, func(e Entry) bool { return !e.NoQuorum })))
 	for _, fork := range l.Forks {
 		hasSnapshot := slices.ContainsFunc(all, func(e Entry) bool { return e.Timeline.ID == fork.ID })
 		if base, found := baseOf(fork, all); found && !hasSnapshot {
@@ -66,22 +68,22 @@ func (t Thinning) Prunable(l Listing, now time.Time) (prunable []Entry) {
 	}
 	for rest := all; len(rest) > 0; {
 		head := rest[0]
-		own := filter(rest, head.hasSameTimeline)
-		prunable = append(prunable, t.surplus(filter(own, func(e Entry) bool { return !e.IsFrequent() }), now)...)
+		own := filter.Keep(rest, head.hasSameTimeline)
+		prunable = append(prunable, t.surplus(filter.Keep(own, func(e Entry) bool { return !e.IsFrequent() }), now)...)
 		if t.isDead(head, l.Entries, now) {
-			prunable = append(prunable, filter(own, Entry.IsFrequent)...)
+			prunable = append(prunable, filter.Keep(own, Entry.IsFrequent)...)
 		}
-		rest = filter(rest, func(e Entry) bool { return !head.hasSameTimeline(e) })
+		rest = filter.Keep(rest, func(e Entry) bool { return !head.hasSameTimeline(e) })
 	}
 	slices.Reverse(prunable)
-	return filter(prunable, func(e Entry) bool { return !contains(needed, e) })
+	return filter.Keep(prunable, func(e Entry) bool { return !contains(needed, e) })
 }
 
 // surplus thins the daily snapshots of one timeline, which must be newest first.
 func (t Thinning) surplus(daily []Entry, now time.Time) (surplus []Entry) {
 	const day = 24 * time.Hour
 	days, weeks, months := periods{limit: t.Days}, periods{limit: t.Weeks}, periods{limit: t.Months}
-	daily = filter(daily, func(e Entry) bool { return !e.Time.After(now) }) // one from a wrong clock must not displace others
+	daily = filter.Keep(daily, func(e Entry) bool { return !e.Time.After(now) }) // one from a wrong clock must not displace others
 	for _, e := range daily {
 		isKept := daily[0].Time.Sub(e.Time).Abs() < t.Within
 		if e.isSound() {
@@ -115,10 +117,10 @@ func (p *periods) fill(start time.Time) bool {
 // of life, because a newer secret may have signed them.
 func (t Thinning) isDead(head Entry, all []Entry, now time.Time) bool {
 	var lastSeen time.Time
-	for _, e := range filter(all, head.hasSameTimeline) {
+	for _, e := range filter.Keep(all, head.hasSameTimeline) {
 		lastSeen = slices.MaxFunc([]time.Time{lastSeen, e.Time, e.Checkpoints.Last().Time}, time.Time.Compare)
 	}
-	hasSuccessor := slices.ContainsFunc(filter(all, Entry.isVerified), func(e Entry) bool {
+	hasSuccessor := slices.ContainsFunc(filter.Keep(all, Entry.isVerified), func(e Entry) bool {
 		hasOutlivedIt := e.Timeline.IsRelated(head.Timeline) && e.Time.Sub(lastSeen) > abandonedAfter
 		return e.Timeline.ID != "" && (hasOutlivedIt || Query{}.hasReplaced(e.Timeline, head))
 	})

@@ -3,6 +3,8 @@ package catalog
 import (
 	"testing"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 func TestThinningCountsFromTheNewestSnapshot(t *testing.T) {
@@ -12,7 +14,7 @@ func TestThinningCountsFromTheNewestSnapshot(t *testing.T) {
 	}
 	for _, now := range []time.Time{day(31), day(9999)} {
 		prunable := Thinning{Days: 2, Weeks: 3, Months: 3}.Prunable(l, now)
-		kept := filter(l.Entries, func(e Entry) bool { return !contains(prunable, e) })
+		kept := filter.Keep(l.Entries, func(e Entry) bool { return !contains(prunable, e) })
 		if got := names(kept); got != "10-31 11-30 12-20 12-27 12-29 12-30 neighbour unverified" {
 			t.Errorf("on %s, it keeps %s", now, got)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -127,7 +128,7 @@ func (r Restore) Timeline() Timeline {
 	t.Base = Position{Timeline: from.ID, Cluster: from.Cluster, Revision: r.Snapshot.Revision}
 	replaced := append([]joiner.ID{r.OldData.Timeline.Cluster}, r.OfToken...)
 	known := []Data{r.Snapshot, r.OldData}
-	for _, e := range newestFirst(filter(r.Known.Entries, Entry.isVerified)) {
+	for _, e := range newestFirst(filter.Keep(r.Known.Entries, Entry.isVerified)) {
 		known = append(known, Data{e.Timeline, e.Revision})
 		if e.Origin != 0 && slices.Contains(r.OfToken, e.Origin) {
 			replaced = append(replaced, e.Timeline.Cluster)

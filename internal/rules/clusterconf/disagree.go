@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -83,7 +84,7 @@ func compare(names []Name, cluster Values, hosts []reportingHost) Disagreement {
 			d.Set[name] = wanted
 		}
 		if name == CompactionMode { // the retention of another mode has another unit
-			models = slices.DeleteFunc(slices.Clone(hosts), func(h reportingHost) bool { return h.value(name) != wanted })
+			models = filter.Keep(hosts, func(h reportingHost) bool { return h.value(name) == wanted })
 		}
 
 		differs := slices.ContainsFunc(hosts, func(h reportingHost) bool { return h.value(name) != hosts[0].value(name) })

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -88,7 +89,7 @@ func (r Raise) StateOf(m joiner.Member) QuotaState {
 
 // MembersIn returns the members that have ever run, and are in a state.
 func (r Raise) MembersIn(state QuotaState) []joiner.Member {
-	return slices.DeleteFunc(slices.Clone(r.Status.Cluster.Members), func(m joiner.Member) bool { return !m.Started() || r.StateOf(m) != state })
+	return filter.Keep(r.Status.Cluster.Members, func(m joiner.Member) bool { return m.Started() && r.StateOf(m) == state })
 }
 
 // QuotaBytes returns the quota, or zero if it is not set.

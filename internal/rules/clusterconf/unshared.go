@@ -3,6 +3,7 @@ package clusterconf
 import (
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -14,7 +15,7 @@ var unshared = []Name{
 
 // UnsharedIn returns the value of Report.Unshared for a host with these variables.
 func UnsharedIn(variable func(name string) string) []Name {
-	return slices.DeleteFunc(slices.Clone(unshared), func(name Name) bool { return variable(string(name)) == "" })
+	return filter.Keep(unshared, func(name Name) bool { return variable(string(name)) != "" })
 }
 
 // Lacks returns what other hosts have, and this one has neither itself nor from the cluster. That can be BucketCredentials too.

@@ -21,6 +21,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -127,7 +128,7 @@ const (
 
 func newAnalyzer(in Input) *analyzer {
 	a := &analyzer{Input: in, byMember: map[joiner.ID][]Span{}, names: map[joiner.ID]string{}, byHour: map[int64][]*finding{}}
-	spans := slices.DeleteFunc(slices.Clone(in.Spans), func(s Span) bool { return s.To.Before(in.Window.From.Add(-lookBack)) })
+	spans := filter.Drop(in.Spans, func(s Span) bool { return s.To.Before(in.Window.From.Add(-lookBack)) })
 	slices.SortStableFunc(spans, func(a, b Span) int { return cmp.Or(a.From.Compare(b.From), b.To.Compare(a.To)) })
 	for _, s := range spans {
 		switch own := a.byMember[s.Member]; {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -147,8 +148,8 @@ func TestMissingSpansCauseNoWrongDiagnosis(t *testing.T) {
 	for _, r := range readRecordings(t) {
 		for subset := range 1 << len(r.Members) {
 			part := r.Input
-			part.Spans = slices.DeleteFunc(slices.Clone(r.Spans), func(s Span) bool {
-				return subset&(1<<slices.IndexFunc(r.Members, func(m joiner.Member) bool { return m.ID == s.Member })) == 0
+			part.Spans = filter.Keep(r.Spans, func(s Span) bool {
+				return subset&(1<<slices.IndexFunc(r.Members, func(m joiner.Member) bool { return m.ID == s.Member })) != 0
 			})
 			if wrong := r.mistakes(Analyze(part)); len(wrong) > 0 {
 				t.Errorf("%s, hosts %03b: wrong findings: %q", r.path, subset, wrong)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -69,8 +70,8 @@ func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 	}
 	isUntimed := func(f *finding) bool { return !f.Exact && !f.exited }
 	isOfNetwork := func(f *finding) bool { return f.Cause == LostLink || f.memberID == 0 }
-	ofMembers := slices.DeleteFunc(slices.Clone(causes), isOfNetwork)
-	for _, fewer := range [][]*finding{slices.DeleteFunc(slices.Clone(ofMembers), isUntimed), ofMembers} {
+	ofMembers := filter.Drop(causes, isOfNetwork)
+	for _, fewer := range [][]*finding{filter.Drop(ofMembers, isUntimed), ofMembers} {
 		if faultsBreakQuorum(fewer, voters) {
 			return fewer
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -71,7 +72,7 @@ func (a *analyzer) stalledWithLeader(leader Span, stall interval) (found []inter
 	noticedIn := stall.certain.widened(0, -leader.electionTimeout()/2)
 	for _, id := range leader.Peers {
 		peer, reported := a.mergedSpan(id, stall.certain)
-		elected := slices.DeleteFunc(slices.Clone(peer.Events), func(l Line) bool { return l.Topic != LoggedLeader })
+		elected := filter.Keep(peer.Events, func(l Line) bool { return l.Topic == LoggedLeader })
 		noticed := slices.ContainsFunc(peer.Events, func(l Line) bool { return l.Took == 0 && noticedIn.Touches(moment(l.Time)) })
 		covered := reported && !peer.StillHung && peer.overlap(noticedIn).Length() == noticedIn.Length() && len(elected) >= peer.LeaderChanges
 		if covered && !noticed && stall.length > 3*leader.electionTimeout() {

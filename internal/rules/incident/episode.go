@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -84,7 +85,7 @@ func (a *analyzer) fillViews(e *episode) {
 	}
 	for _, id := range e.members {
 		view, reported := a.mergedSpan(id, e.Period)
-		view.Lost = slices.DeleteFunc(slices.Clone(view.Lost), func(l Disconnect) bool {
+		view.Lost = filter.Drop(view.Lost, func(l Disconnect) bool {
 			if e.absent[l.Peer] != nil {
 				return true
 			}
@@ -204,7 +205,7 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 			silent[id], rest = total-d, rest-(total-d)
 		}
 	}
-	uncounted := slices.DeleteFunc(slices.Clone(e.members), func(id joiner.ID) bool { _, has := missed[id]; return has })
+	uncounted := filter.Drop(e.members, func(id joiner.ID) bool { _, has := missed[id]; return has })
 	if len(uncounted) == 1 && rest > 0 {
 		silent[uncounted[0]] = rest
 	}

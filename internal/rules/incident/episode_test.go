@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -55,7 +56,7 @@ func TestHealedFaultIsNotOngoingAfterACrash(t *testing.T) {
 			continue
 		}
 		for _, m := range r.Members {
-			own := slices.DeleteFunc(slices.Clone(r.Spans), func(s Span) bool { return s.Member != m.ID })
+			own := filter.Keep(r.Spans, func(s Span) bool { return s.Member == m.ID })
 			if len(own) == 0 {
 				continue
 			}

@@ -1,9 +1,9 @@
 package incident
 
 import (
-	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -59,7 +59,7 @@ func (a *analyzer) isCrashing(id joiner.ID) bool {
 	}
 	crashes := 0
 	for _, span := range a.spansIn(id, last.Window.widened(crashLoopTime, 0)) {
-		logged := slices.DeleteFunc(slices.Clone(span.Events), func(l Line) bool { return l.Topic != LoggedSignal && l.Topic != LoggedFailure })
+		logged := filter.Keep(span.Events, func(l Line) bool { return l.Topic == LoggedSignal || l.Topic == LoggedFailure })
 		if span.Exit != nil && !span.Exit.Orderly {
 			crashes += max(len(logged), 1)
 		} else {

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -145,7 +146,7 @@ func quorumLost(active []*interval, voters []joiner.ID, at time.Time) (possible,
 
 // breaksQuorum reports whether the voters that are not down are too few for a quorum.
 func breaksQuorum(down, voters []joiner.ID) bool {
-	left := slices.DeleteFunc(slices.Clone(voters), func(id joiner.ID) bool { return slices.Contains(down, id) })
+	left := filter.Drop(voters, func(id joiner.ID) bool { return slices.Contains(down, id) })
 	return len(voters) > 0 && len(left) <= len(voters)/2
 }
 

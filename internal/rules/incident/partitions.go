@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -74,9 +75,9 @@ func (e *episode) separatedAlone(id joiner.ID) bool {
 // lostLinks returns the running peers that a member could not reach, and the evidence for that.
 func (e *episode) lostLinks(own Span) (peers []joiner.ID, evidence string) {
 	peersWhere := func(matches func(peer Span, reported bool, id joiner.ID) bool) []joiner.ID {
-		return slices.DeleteFunc(slices.Clone(own.Peers), func(id joiner.ID) bool {
+		return filter.Keep(own.Peers, func(id joiner.ID) bool {
 			peer, reported := e.views[id]
-			return e.absent[id] != nil || !matches(peer, reported, id)
+			return e.absent[id] == nil && matches(peer, reported, id)
 		})
 	}
 	// A host whose network interface is down sends no packets, just like a paused machine. The difference is that its

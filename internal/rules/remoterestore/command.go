@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // CommandView is what the operator's command knows. The fields are read in this order.
@@ -99,7 +101,7 @@ func (v CommandView) afterRestore() CommandPlan {
 
 // chooseHost picks the most capable host among those that have seen the current request.
 func (v CommandView) chooseHost() CommandPlan {
-	current := slices.DeleteFunc(slices.Clone(v.Offers), func(o Offer) bool { return o.After != v.Record.Digest })
+	current := filter.Keep(v.Offers, func(o Offer) bool { return o.After == v.Record.Digest })
 	if len(current) > 0 {
 		best := slices.MinFunc(current, func(a, b Offer) int { return cmp.Compare(a.Lacks(), b.Lacks()) })
 		if best.Lacks() > 0 && !v.TakesAnyHost {

@@ -3,6 +3,8 @@ package ring
 import (
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 const (
@@ -87,7 +89,7 @@ func MakeRoom(slots []Slot, d Demand) (kept, freed []Slot) {
 
 // Complete returns the slots that have a snapshot.
 func Complete(slots []Slot) []Slot {
-	return slices.DeleteFunc(slices.Clone(slots), func(s Slot) bool { return !s.IsComplete() })
+	return filter.Keep(slots, func(s Slot) bool { return s.IsComplete() })
 }
 
 // hasNoRevisionOfItsOwn reports whether the successor of a snapshot reaches back to its predecessor. If such snapshots are

@@ -7,6 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // DroppedKey is the key in which a cluster records the secrets that it has dropped.
@@ -49,7 +50,7 @@ func verifyEntries(cas secret.CAs, stored []byte, entriesOf func(record) secret.
 }
 
 func signedEntries(d secret.Dropped) secret.Dropped {
-	return slices.DeleteFunc(slices.Clone(d), func(r secret.Revocation) bool { return !r.HasValidSignature() })
+	return filter.Keep(d, func(r secret.Revocation) bool { return r.HasValidSignature() })
 }
 
 // SignDropped returns the signed value of DroppedKey. It includes only the entries that other hosts can verify, and
@@ -120,8 +121,8 @@ func (all Members) Replacement(candidates, current []string) string {
 func (all Members) WithDropped(dropped []string) Members {
 	all = slices.Clone(all)
 	for i, m := range all {
-		all[i].Dropped = slices.DeleteFunc(slices.Clone(dropped), func(id string) bool {
-			return !slices.Contains(m.Trusts, id) && !slices.Contains(m.Signs, id)
+		all[i].Dropped = filter.Keep(dropped, func(id string) bool {
+			return slices.Contains(m.Trusts, id) || slices.Contains(m.Signs, id)
 		})
 	}
 	return all

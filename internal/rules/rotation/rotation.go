@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -42,7 +43,7 @@ type Member struct {
 type Members []Member
 
 func (all Members) where(is func(Member) bool) Members {
-	return slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return !is(m) })
+	return filter.Keep(all, func(m Member) bool { return is(m) })
 }
 
 // rejecting returns the members that have not accepted a secret.

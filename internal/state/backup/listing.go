@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -167,7 +168,7 @@ func mostRecent(all []Stored) []Stored {
 			isRecent[s.Name] = isRecent[s.Name] || count[s.Cluster] <= maxPerCluster
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(s Stored) bool { return !isRecent[s.Name] })
+	return filter.Keep(all, func(s Stored) bool { return isRecent[s.Name] })
 }
 
 func (c Catalog) readManifests(ctx context.Context, all []Stored) error {

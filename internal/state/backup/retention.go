@@ -8,15 +8,16 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // prune deletes the snapshots that have expired, and returns their names. It deletes only files that still have the name
 // that Save gave them, and not those that a hook has compressed or an operator has downloaded.
 func prune(ctx context.Context, dir Store, l Listing, r catalog.Retention) (deleted []string, err error) {
-	l.Snapshots = slices.DeleteFunc(slices.Clone(l.Snapshots), func(s Stored) bool {
+	l.Snapshots = filter.Keep(l.Snapshots, func(s Stored) bool {
 		_, isUnchanged := snapshot.Parse(s.Name)
-		return !isUnchanged
+		return isUnchanged
 	})
 	for _, e := range r.Expired(l.ForRules().Entries) {
 		name := l.SnapshotOf(e).Name

@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Summary is the state of a ring. It is zero if the ring is empty.
@@ -78,6 +79,6 @@ func (x *ringIndex) forgetDeleted(ctx context.Context, newest backup.Manifest) e
 	x.Slots = slices.DeleteFunc(x.Slots, func(s ring.Slot) bool {
 		return !exists[s.Name] && backup.IsPlain(s.Name) && !backup.IsPlain(newest.Name)
 	})
-	x.setSlots(slices.DeleteFunc(slices.Clone(x.Slots), func(s ring.Slot) bool { return !exists[s.Name] }))
+	x.setSlots(filter.Keep(x.Slots, func(s ring.Slot) bool { return exists[s.Name] }))
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -37,7 +38,7 @@ func (s Source) spanBetween(last sample, now *sample) incident.Span {
 	if hold := s.Cluster.Hold; hold != nil {
 		span.LockHolder = hold.Member
 	}
-	span.NoSpace = slices.DeleteFunc(slices.Clone(now.NoSpace), func(id joiner.ID) bool { return slices.Contains(last.NoSpace, id) })
+	span.NoSpace = filter.Drop(now.NoSpace, func(id joiner.ID) bool { return slices.Contains(last.NoSpace, id) })
 	span.Disarmed = len(last.NoSpace) > 0 && len(now.NoSpace) == 0
 
 	same := now.sameProcess(last)

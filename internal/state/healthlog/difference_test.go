@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -15,7 +16,7 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 // syncs returns etcd's histogram of some durations, in seconds.
 func syncs(all ...float64) (h etcdapi.Histogram) {
 	for upTo := 0.001; upTo < 9; upTo *= 2 {
-		within := slices.DeleteFunc(slices.Clone(all), func(s float64) bool { return s > upTo })
+		within := filter.Drop(all, func(s float64) bool { return s > upTo })
 		h.Buckets = append(h.Buckets, etcdapi.Bucket{UpTo: upTo, Count: len(within)})
 	}
 	for _, s := range all {

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Prefix is the key prefix of the shared history in etcd. Each span has a key, in which its start time in milliseconds
@@ -102,7 +103,7 @@ func keysToDelete(keys []etcdapi.Key, n int) []etcdapi.Key {
 		return nil
 	}
 	keys = slices.SortedFunc(slices.Values(keys), func(a, b etcdapi.Key) int { return cmp.Compare(a.Revision, b.Revision) })
-	minor := slices.DeleteFunc(slices.Clone(keys), func(k etcdapi.Key) bool {
+	minor := filter.Drop(keys, func(k etcdapi.Key) bool {
 		span, valid := parseSpan(k.Value)
 		isMinor := span.IsEventful() && !span.IsSevere()
 		return valid && !isMinor

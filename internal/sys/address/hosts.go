@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
@@ -171,5 +172,5 @@ func (h Host) isOnlyAt(ip netip.Addr, port int) bool {
 
 // ofFirstFamily returns the IPv4 addresses of a sorted list, or all if it has none.
 func ofFirstFamily(addrs []netip.Addr) []netip.Addr {
-	return slices.DeleteFunc(slices.Clone(addrs), func(ip netip.Addr) bool { return ip.Is4() != addrs[0].Is4() })
+	return filter.Keep(addrs, func(ip netip.Addr) bool { return ip.Is4() == addrs[0].Is4() })
 }

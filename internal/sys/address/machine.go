@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
@@ -141,14 +142,14 @@ func (m Machine) isFloating(l Local) bool {
 // neighbours returns the other addresses of the same interface and family.
 func (m Machine) neighbours(l Local) []Local {
 	ip := l.Prefix.Addr()
-	return slices.DeleteFunc(slices.Clone(m.Locals), func(other Local) bool {
+	return filter.Drop(m.Locals, func(other Local) bool {
 		a := other.Prefix.Addr()
 		return other.Interface != l.Interface || a == ip || a.Is4() != ip.Is4() || a.IsLoopback()
 	})
 }
 
 func (m Machine) onlyStable(addrs []netip.Addr) []netip.Addr {
-	return slices.DeleteFunc(slices.Clone(addrs), func(ip netip.Addr) bool { return m.kindOf(ip) != stable })
+	return filter.Keep(addrs, func(ip netip.Addr) bool { return m.kindOf(ip) == stable })
 }
 
 // Describe lists addresses of this host, each with its interface and with the reason why it may be unsuitable.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 )
@@ -19,7 +20,7 @@ func (m Machine) Localize(hosts []Host) []Host {
 		if h.isAddress() || len(h.Addrs) == 0 {
 			continue
 		}
-		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.isHostLocal)
+		shared := filter.Drop(h.Addrs, m.isHostLocal)
 		if len(shared) > 0 {
 			all[i].Addrs = m.preferStable(shared)
 			namesOneHost := len(hosts) > 1 || m.isOwnName(h.Host)
@@ -43,7 +44,7 @@ func (m Machine) Localize(hosts []Host) []Host {
 func (m Machine) isListed(hosts []Host, port int) (listed bool) {
 	spansMachines := false
 	for _, h := range hosts {
-		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.isHostLocal)
+		shared := filter.Drop(h.Addrs, m.isHostLocal)
 		isOwn := m.isOwnName(h.Host) || len(intersect(shared, m.Addrs())) > 0
 		isOwnEntry := isOwn && h.Port == port
 		listed = listed || isOwnEntry
@@ -83,7 +84,7 @@ func (m Machine) isOwnName(name string) bool {
 // hosts or as one, because DNS may give them all of its addresses or only one.
 func (m Machine) AmbiguousEntry(hosts []Host) (Host, bool) {
 	for _, h := range hosts {
-		if shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.isHostLocal); h.OwnName && h.Name == "" && m.hasSeveral(shared) {
+		if shared := filter.Drop(h.Addrs, m.isHostLocal); h.OwnName && h.Name == "" && m.hasSeveral(shared) {
 			return h, true
 		}
 	}
@@ -94,7 +95,7 @@ func (m Machine) AmbiguousEntry(hosts []Host) (Host, bool) {
 // addresses. A name with one address may be a group whose other hosts have not booted yet. That is ruled out if the entry
 // starts with NAME=, or if the list contains this host's own name, because it is then a list of host names.
 func (m Machine) MayGrow(hosts []Host) bool {
-	bare := slices.DeleteFunc(slices.Clone(hosts), func(h Host) bool { return h.isAddress() || h.Name != "" || h.Host == "localhost" })
+	bare := filter.Drop(hosts, func(h Host) bool { return h.isAddress() || h.Name != "" || h.Host == "localhost" })
 	hasSeveral := slices.ContainsFunc(bare, Host.hasSeveralHosts)
 	listsHostNames := slices.ContainsFunc(bare, func(h Host) bool { return m.isOwnName(h.Host) })
 	mayBeGroup := len(bare) > 0 && !listsHostNames

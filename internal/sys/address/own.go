@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // ErrNone is wrapped by the error for a host that has no suitable address. The host may still get one, for example by
@@ -29,7 +31,7 @@ func (m Machine) ChooseAddress(selector string, hosts []Host, before netip.Addr)
 		return netip.Addr{}, fmt.Errorf("%w with a route to %s: it has %s: if one of them is meant, give it as --address", ErrNone, listed[0], m.Describe(allowed))
 	}
 	others := m.lastResort(allowed, selector)
-	ip4 := slices.DeleteFunc(slices.Clone(others), netip.Addr.Is6)
+	ip4 := filter.Drop(others, netip.Addr.Is6)
 	for _, preferred := range [][]netip.Addr{m.onlyStable(listed), listed, sources, intersect(others, []netip.Addr{before}), ip4, others} {
 		switch found := intersect(allowed, preferred); {
 		case len(found) == 1:
@@ -57,7 +59,7 @@ func (m Machine) lastResort(allowed []netip.Addr, selector string) []netip.Addr 
 	if len(found) > 0 || selector == "" {
 		return found
 	}
-	return slices.DeleteFunc(slices.Clone(allowed), func(ip netip.Addr) bool { return m.kindOf(ip) == temporary || m.kindOf(ip) == deprecated })
+	return filter.Drop(allowed, func(ip netip.Addr) bool { return m.kindOf(ip) == temporary || m.kindOf(ip) == deprecated })
 }
 
 // routes returns the addresses of the hosts, and the source addresses of this host's routes to them.

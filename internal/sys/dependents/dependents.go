@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -72,7 +73,7 @@ func remedy(root fs.FS, d generator.Dependents) string {
 	var files, commands []string
 	for _, c := range d.Causes {
 		links := linkCommands(root, c, d.Names)
-		found := slices.DeleteFunc(slices.Clone(c.Files), func(file string) bool { return editCommand(root, file, d) == "" })
+		found := filter.Keep(c.Files, func(file string) bool { return editCommand(root, file, d) != "" })
 		if len(links)+len(found) == 0 {
 			return fmt.Sprintf("Change %s=%s to Wants=%[2]s where %s is defined, and run: systemctl daemon-reload", c.Setting, d.Unit, c.Unit)
 		}
@@ -158,7 +159,7 @@ func padded(pattern, line string) string {
 // rewrite returns sed's replacement for a line with these units, and whether one is needed. The parameter head is the
 // start of the line, such as "Requires=", and is empty if the line continues the previous one.
 func rewrite(head, setting string, units []string, continued bool, d generator.Dependents) (replacement string, needed bool) {
-	kept := slices.DeleteFunc(slices.Clone(units), func(unit string) bool { return isCause(setting, unit, d) })
+	kept := filter.Drop(units, func(unit string) bool { return isCause(setting, unit, d) })
 	if len(kept) == len(units) {
 		return "", false
 	}

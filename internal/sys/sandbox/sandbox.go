@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/background"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Rights lists the access to files and the network that a command needs once it has read its
@@ -128,9 +129,9 @@ func Restrict(r Rights) error {
 
 // existingPaths returns the paths that exist and that this user can reach.
 func existingPaths(paths []string) []string {
-	return slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
+	return filter.Keep(paths, func(path string) bool {
 		_, err := os.Stat(path)
-		return !isDir(path) && err != nil
+		return isDir(path) || err == nil
 	})
 }
 

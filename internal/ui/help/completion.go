@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Scripts holds a completion script for each shell. Each script calls elastic-etcd complete. The flag
@@ -136,7 +138,7 @@ func flagsOf(root, cmd *cli.Command) []cli.Flag {
 	if cmd == root || !TakesGlobalOptions(cmd) {
 		return cmd.Flags
 	}
-	global := slices.DeleteFunc(slices.Clone(root.Flags), func(f cli.Flag) bool { return f.(cli.LocalFlag).IsLocal() })
+	global := filter.Drop(root.Flags, func(f cli.Flag) bool { return f.(cli.LocalFlag).IsLocal() })
 	return append(slices.Clone(cmd.Flags), global...)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 const (
@@ -51,7 +52,7 @@ func lazyPage(c *cli.Command, width int, layOut func(original *cli.Command) stri
 // DocumentedCommands returns the subcommands that are meant for people, which are those with a usage text.
 // The field Hidden cannot be used for that, because install sets it on all subcommands.
 func DocumentedCommands(c *cli.Command) []*cli.Command {
-	return slices.DeleteFunc(slices.Clone(c.Commands), func(sub *cli.Command) bool { return sub.Usage == "" })
+	return filter.Keep(c.Commands, func(sub *cli.Command) bool { return sub.Usage != "" })
 }
 
 // page lays out the usage, the description, the subcommands and the flags of a command.
@@ -288,7 +289,7 @@ func InstallAll(root *cli.Command, mainFlags []string, width int) {
 }
 
 func mainPage(root *cli.Command, mainFlags []string) string {
-	flags := slices.DeleteFunc(slices.Clone(root.Flags), func(f cli.Flag) bool { return !slices.Contains(mainFlags, f.Names()[0]) })
+	flags := filter.Keep(root.Flags, func(f cli.Flag) bool { return slices.Contains(mainFlags, f.Names()[0]) })
 	commands := append(DocumentedCommands(root), &cli.Command{Name: "help", Usage: "show the help for a command, or all global options"})
 
 	var b strings.Builder

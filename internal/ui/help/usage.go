@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/literal"
 )
@@ -88,7 +89,7 @@ func suggestFlag(c *cli.Command, err error) error {
 	if !unknown {
 		return err
 	}
-	known := slices.DeleteFunc(slices.Clone(flagsOf(c.Root(), c)), func(f cli.Flag) bool { return !f.(cli.VisibleFlag).IsVisible() })
+	known := filter.Keep(flagsOf(c.Root(), c), func(f cli.Flag) bool { return f.(cli.VisibleFlag).IsVisible() })
 	if meant := otherNames[name]; slices.Contains(FlagNames(known), meant) {
 		return fmt.Errorf("%w%s", err, ": did you mean "+Dashed(meant)+"?")
 	}
@@ -163,11 +164,11 @@ func exampleFlags(parentName string, parent, sub *cli.Command) []cli.Flag {
 // flagsMentionedIn returns those of the flags that occur in text.
 func flagsMentionedIn(text string, flags []cli.Flag) []cli.Flag {
 	words := longFlag.FindAllString(text, -1)
-	return slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !slices.Contains(words, Dashed(f.Names()[0])) })
+	return filter.Keep(flags, func(f cli.Flag) bool { return slices.Contains(words, Dashed(f.Names()[0])) })
 }
 
 // without returns the flags whose name is not that of an excluded flag.
 func without(flags, excluded []cli.Flag) []cli.Flag {
 	names := FlagNames(excluded)
-	return slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return slices.Contains(names, f.Names()[0]) })
+	return filter.Drop(flags, func(f cli.Flag) bool { return slices.Contains(names, f.Names()[0]) })
 }

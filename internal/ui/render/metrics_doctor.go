@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -25,7 +26,7 @@ const (
 // must be sorted by time. lastSample is zero on a host without a history, where reporting 0 incidents would be
 // misleading.
 func IncidentMetrics(cluster joiner.ID, incidents []incident.Incident, lastSample, now time.Time) (all []prometheus.Collector) {
-	incidents = slices.DeleteFunc(slices.Clone(incidents), func(i incident.Incident) bool { return i.Time.After(now.Add(maxAhead)) })
+	incidents = filter.Drop(incidents, func(i incident.Incident) bool { return i.Time.After(now.Add(maxAhead)) })
 	if !lastSample.IsZero() {
 		all = append(all, hostGauge("reading_timestamp_seconds", "Time at which maintain last read the counters of this host's member.", seconds(lastSample)))
 	}
@@ -66,7 +67,7 @@ func IncidentMetrics(cluster joiner.ID, incidents []incident.Incident, lastSampl
 // OutageMetrics returns the number of outages, and the start and the duration of the latest one. The outages must be
 // sorted by time.
 func OutageMetrics(cluster joiner.ID, outages []incident.Outage, lastSample, now time.Time) (all []prometheus.Collector) {
-	outages = slices.DeleteFunc(slices.Clone(outages), func(o incident.Outage) bool { return o.From.After(now.Add(maxAhead)) })
+	outages = filter.Drop(outages, func(o incident.Outage) bool { return o.From.After(now.Add(maxAhead)) })
 	labels := prometheus.Labels{"cluster_id": cluster.String()}
 	if !lastSample.IsZero() || len(outages) > 0 {
 		all = append(all, gauge("outages", "Intervals of the last 24 hours in which the cluster accepted no writes.", labels, float64(len(outages))))

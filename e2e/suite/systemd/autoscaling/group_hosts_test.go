@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // group is an auto-scaling group. Its hosts boot from one image, and cloud-init gives all of them the user
@@ -197,7 +198,7 @@ func (g *group) terminate(hosts ...*machine.Machine) {
 }
 
 func (g *group) forget(gone []*machine.Machine) {
-	g.setHosts(slices.DeleteFunc(slices.Clone(g.hosts), func(m *machine.Machine) bool { return slices.Contains(gone, m) }))
+	g.setHosts(filter.Drop(g.hosts, func(m *machine.Machine) bool { return slices.Contains(gone, m) }))
 }
 
 func (g *group) setHosts(hosts []*machine.Machine) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // risk is an entry of doctor's report.
@@ -53,7 +54,7 @@ func (l *life) isTrue(r risk, on *host) bool {
 // listsQuorum reports whether the --hosts of a host has most of the current members.
 func (l *life) listsQuorum(h *host) bool {
 	list := strings.Split(l.printed(h.Run("cat", systemd.ConfigFile), `ELASTIC_ETCD_HOSTS=(.*)`), ",")
-	listed := slices.DeleteFunc(slices.Clone(l.members), func(m *host) bool { return !slices.Contains(list, m.Addr) })
+	listed := filter.Keep(l.members, func(m *host) bool { return slices.Contains(list, m.Addr) })
 	return len(listed) > len(l.members)/2
 }
 

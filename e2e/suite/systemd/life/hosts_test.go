@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // host is a machine with the package elastic-etcd.
@@ -93,7 +94,7 @@ func (l *life) destroy(hosts ...*host) {
 }
 
 func without(hosts []*host, unwanted *host) []*host {
-	return slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool { return h == unwanted })
+	return filter.Drop(hosts, func(h *host) bool { return h == unwanted })
 }
 
 // addresses returns a list of the hosts' addresses, each followed by suffix.

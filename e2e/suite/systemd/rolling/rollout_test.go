@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 const restartAll = "elastic-etcd restart --all"
@@ -106,7 +107,7 @@ func TestSystemdRolloutFaults(t *testing.T) {
 	// looks like a healthy member.
 	timerEvery(c, "4s")
 	broken := leaderAmong(f, hosts)
-	others := slices.DeleteFunc(slices.Clone(hosts), func(m *machine.Machine) bool { return m == broken })
+	others := filter.Drop(hosts, func(m *machine.Machine) bool { return m == broken })
 	broken.Shell("echo ETCD_LISTEN_CLIENT_HTTP_URLS=https://" + occupyPort(broken) + " >>" + systemd.ConfigFile)
 	var failed struct {
 		Error  string

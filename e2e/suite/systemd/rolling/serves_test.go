@@ -6,6 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // TestSystemdServes checks that a rolling restart applies a harmful setting to at most one member, if that setting
@@ -30,7 +31,7 @@ func TestSystemdServes(t *testing.T) {
 	before := etcdRuns(hosts)
 	restarted := func() []*machine.Machine {
 		now := etcdRuns(hosts)
-		return slices.DeleteFunc(slices.Clone(hosts), func(m *machine.Machine) bool { i := slices.Index(hosts, m); return now[i] == before[i] })
+		return filter.Drop(hosts, func(m *machine.Machine) bool { i := slices.Index(hosts, m); return now[i] == before[i] })
 	}
 
 	setOnAll("ETCD_ENABLE_GRPC_GATEWAY=false")

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -101,7 +102,7 @@ func (e unreadableError) Error() string { return string(e) }
 // nil unless there is exactly one. The list can contain unrelated clusters, because a registered address may belong to
 // another cluster by now.
 func clusterOfToken(d joiner.Discovery, clusters []joiner.Cluster) *joiner.Cluster {
-	own := slices.DeleteFunc(slices.Clone(clusters), func(c joiner.Cluster) bool { return !d.LeadsTo(c.ID) })
+	own := filter.Keep(clusters, func(c joiner.Cluster) bool { return d.LeadsTo(c.ID) })
 	if len(own) == 0 || slices.ContainsFunc(own, func(c joiner.Cluster) bool { return c.ID != own[0].ID }) {
 		return nil
 	}
@@ -155,7 +156,7 @@ func (t Token) unregisteredMembers() []joiner.Member {
 	if t.cluster == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(t.cluster.Members), func(m joiner.Member) bool {
+	return filter.Drop(t.cluster.Members, func(m joiner.Member) bool {
 		return slices.ContainsFunc(t.entries, func(e registration) bool { return e.member != nil && e.member.ID == m.ID })
 	})
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // call simulates a simple command.
@@ -85,7 +87,7 @@ func (s *state) builtin(name string, args []string) (result status, isBuiltin bo
 	case "unset":
 		s.unsetAll(args)
 	case "read", "getopts":
-		for _, arg := range slices.DeleteFunc(slices.Clone(args), func(a string) bool { return !syntax.ValidName(a) }) {
+		for _, arg := range filter.Keep(args, func(a string) bool { return syntax.ValidName(a) }) {
 			_ = s.Set(arg, text(Unknown))
 		}
 		return unknownStatus, true
