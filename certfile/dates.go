@@ -33,7 +33,8 @@ func (d *Dates) Show(pair *tls.Certificate) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.why, d.at = why, time.Now()
+	d.why = why
+	d.at = time.Now()
 }
 
 // Wrong returns a message if a recently sent certificate was expired or not yet valid, and "" otherwise.

@@ -255,7 +255,9 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		if err != nil {
 			return err
 		}
-		issued.InstalledIn, issued.Balancer, issued.CurrentPatroni = installedIn, balancer, isVersion && !isOld
+		issued.InstalledIn = installedIn
+		issued.Balancer = balancer
+		issued.CurrentPatroni = isVersion && !isOld
 		client.Complete(ctx, h, cluster, &issued)
 		doc := issued.JSON()
 		if err := cmd.term.Deliver("the client", output.Drawn(issued.Text(), doc, client.DrawIssued(issued))); err != nil {

@@ -93,7 +93,8 @@ func (cmd *doctorCmd) describeHost(ctx context.Context, c *cli.Command, t *etcdu
 		ctx, cancel := context.WithTimeout(ctx, time.Second/2)
 		defer cancel()
 		timer, _ := t.Manager.State(ctx, doctor.Timer)
-		h.HasTimer, h.TimerRuns = timer.Load == "loaded", timer.Active == "active"
+		h.HasTimer = timer.Load == "loaded"
+		h.TimerRuns = timer.Active == "active"
 	}
 	return h
 }

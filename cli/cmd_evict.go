@@ -96,9 +96,11 @@ func (cmd *evictCmd) openToEvict(ctx context.Context, member string) (*host.Host
 	}
 	s.Etcd = etcdbin.Source{Given: true} // the version of this host's etcd does not matter
 	hostname, _ := os.Hostname()
-	s.Policy.Evicts, s.Policy.Name = member, cmp.Or(s.Policy.Name, hostname)
+	s.Policy.Evicts = member
+	s.Policy.Name = cmp.Or(s.Policy.Name, hostname)
 	// This run needs its own identity for the membership lock. This host's member may be holding that
 	// lock in order to join or to be promoted, and two runs must never share it.
-	s.Policy.Own, s.Policy.OwnName = []string{"evict-" + rand.Text()}, s.Policy.Name
+	s.Policy.Own = []string{"evict-" + rand.Text()}
+	s.Policy.OwnName = s.Policy.Name
 	return cmd.hosts.open(s)
 }

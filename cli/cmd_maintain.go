@@ -142,7 +142,8 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 	if defrag != nil {
 		defrag.Quota = maintain.QuotaOf(h.Settings.EtcdConf)
 	}
-	cmd.file.Env, cmd.file.Log = cmd.in.env, cmd.term.stderr
+	cmd.file.Env = cmd.in.env
+	cmd.file.Log = cmd.term.stderr
 	run := maintain.Run{
 		Host:      h,
 		Endpoints: cmd.file,

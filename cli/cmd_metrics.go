@@ -63,7 +63,8 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 		// Landlock can allow reading only in a directory that exists. If this fails, writing the file reports why.
 		_ = atomicfile.MakeDirs(cmd.dir)
 	}
-	needs, historyDir := rightsForMetrics(cmd.in.options, h.Settings, cmd.in.env, cmd.dir), h.Settings.HistoryDir
+	needs := rightsForMetrics(cmd.in.options, h.Settings, cmd.in.env, cmd.dir)
+	historyDir := h.Settings.HistoryDir
 	needs.Reads = append(needs.Reads, string(statedir.ComparisonsOf(historyDir)), statedir.SamplesDir(historyDir), h.Settings.Backup.Directory())
 	needs.Reads = sandbox.Distinct(append(needs.Reads, "/sys")...) // a health sample reads etcd's cgroup and disk
 	h.Certificates = host.ReadCertificates(h.Settings, h.Root)

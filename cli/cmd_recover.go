@@ -62,7 +62,8 @@ EXAMPLE, if n2 and n3 are permanently lost:
 
 // rejectFlagsBeforeSubcommand refuses "recover --unit=UNIT apply", where the default of apply would silently replace the unit.
 func rejectFlagsBeforeSubcommand(ctx context.Context, c *cli.Command) (context.Context, error) {
-	sub, args := c.Args().First(), c.Root().Args().Slice()
+	sub := c.Args().First()
+	args := c.Root().Args().Slice()
 	if c.Command(sub) == nil {
 		return ctx, nil
 	}

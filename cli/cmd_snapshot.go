@@ -133,7 +133,10 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
 // prepare completes the job, and checks it.
 func (cmd *snapshotSaveCmd) prepare() error {
 	save := &cmd.save
-	save.Token, save.Env, save.Stderr, save.Log = cmd.in.options.Sources.DiscoveryURL, cmd.in.env, cmd.term.stderr, cmd.term.log
+	save.Token = cmd.in.options.Sources.DiscoveryURL
+	save.Env = cmd.in.env
+	save.Stderr = cmd.term.stderr
+	save.Log = cmd.term.log
 	return save.Check()
 }
 
@@ -250,7 +253,9 @@ func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Sourc
 		return err
 	}
 	defer r.File.Close()
-	d.File, d.Snapshot, d.Etcdutl = r.File, r.Snapshot, r.Program
+	d.File = r.File
+	d.Snapshot = r.Snapshot
+	d.Etcdutl = r.Program
 	return d.Run(ctx, func(result snapshot.DrillResult) error {
 		cmd.term.console.Close() // with --serve, the silence that follows is no work
 		result.Etcdctl = etcdbin.Etcdctl(installed)

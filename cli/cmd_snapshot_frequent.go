@@ -75,7 +75,8 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 func withoutWarnings(resolve role) role {
 	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
 		s, err := resolve(ctx, t)
-		s.Warnings, s.IgnoredSecret.Warning = nil, ""
+		s.Warnings = nil
+		s.IgnoredSecret.Warning = ""
 		return s, err
 	}
 }

@@ -93,7 +93,8 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	run.Printer = cmd.term.Printer
 	run.Explain = remoterestore.ExplainRestore
-	run.IsConfigured, run.SecretFile = cmd.loader.hostConfig != nil, cmd.in.options.Fleet.SecretFile
+	run.IsConfigured = cmd.loader.hostConfig != nil
+	run.SecretFile = cmd.in.options.Fleet.SecretFile
 	if !cmd.watching {
 		return run.PrintOnce(ctx, h)
 	}

@@ -37,7 +37,8 @@ type terminal struct {
 // attach sets the output streams of a command and its subcommands, and keeps the flag library from printing the help
 // page after an error. It also wraps each action in classified and withLog.
 func (term *terminal) attach(c *cli.Command) {
-	c.Writer, c.ErrWriter = helpWriter{term.Out, &term.helpErr}, term.stderr
+	c.Writer = helpWriter{term.Out, &term.helpErr}
+	c.ErrWriter = term.stderr
 	c.ExitErrHandler = func(context.Context, *cli.Command, error) {}
 	c.OnUsageError = help.OnUsageError
 	if c.Action != nil {

@@ -450,7 +450,8 @@ func ReadLeftArchives(dataDir, walDir string) (a LeftArchives) {
 	dirs, _ := memberPaths(dataDir, walDir)
 	for _, dir := range dirs {
 		paths := archivesWithSuffix(dir, leftSuffix, time.Time{})
-		a.Count, a.Paths = max(a.Count, len(paths)), append(a.Paths, paths...)
+		a.Count = max(a.Count, len(paths))
+		a.Paths = append(a.Paths, paths...)
 	}
 	for _, path := range a.Paths {
 		a.Size += int64(diskUsage(path))

@@ -18,7 +18,8 @@ func CompareLogs(former *os.Root, walDir string) (isLonger, running bool) {
 	if sameDir(former, root) {
 		return false, false
 	}
-	before, now := &memberDirs{wal: former}, &memberDirs{wal: root}
+	before := &memberDirs{wal: former}
+	now := &memberDirs{wal: root}
 	a, b := before.logOwner(), now.logOwner()
 	isSameMember := a.State == joiner.DiskData && a.MemberID == b.MemberID && a.ClusterID == b.ClusterID
 	switch {

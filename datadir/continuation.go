@@ -86,7 +86,8 @@ func (r *Reader) newContinuation(p *memberDirs, key string, mark joiner.Recovere
 	if s.inspection, err = r.examine(p, segments, before); err != nil {
 		return s, err
 	}
-	s.reinstates, s.peerURLs = s.undoableDeparture(d) != nil, r.PeerURLs
+	s.reinstates = s.undoableDeparture(d) != nil
+	s.peerURLs = r.PeerURLs
 	return s, nil
 }
 
@@ -186,7 +187,8 @@ var errTooHigh = errors.New("its revision, index or term is higher than any that
 // newSnapshotPosition returns the index and term of the new snapshot.
 func (s *continuation) newSnapshotPosition(reached raftlog.Mark) (raftlog.Mark, error) {
 	end, err := s.lastEntry()
-	index, term := max(end.Index, s.last, reached.Index), max(end.Term, s.log.Term, reached.Term)
+	index := max(end.Index, s.last, reached.Index)
+	term := max(end.Term, s.log.Term, reached.Term)
 	if err == nil && max(index, term) > revbump.Limit {
 		err = errTooHigh
 	}

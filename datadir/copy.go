@@ -167,7 +167,8 @@ func copyFile(from *os.Root, name string, parent *os.Root, to string) error {
 // copySparse copies a file, and leaves a hole for each block of zeros. etcd allocates its WAL in files of 64
 // MB, which are mostly empty.
 func copySparse(out, in *os.File) error {
-	block, size := make([]byte, 1<<16), int64(0)
+	block := make([]byte, 1<<16)
+	size := int64(0)
 	for {
 		n, err := io.ReadFull(in, block)
 		if !isAllZeros(block[:n]) {

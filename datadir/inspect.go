@@ -176,7 +176,8 @@ func (i *inspection) findNewestSnapshot(matches func(snapFile) bool) error {
 	if err != nil {
 		return err
 	}
-	i.snap, i.skipReason = snapFile{}, ""
+	i.snap = snapFile{}
+	i.skipReason = ""
 	for _, name := range list {
 		s, err := i.p.readSnapshot(name)
 		switch {
@@ -185,7 +186,8 @@ func (i *inspection) findNewestSnapshot(matches func(snapFile) bool) error {
 		case s.whyUnreadable != "":
 			return unchecked(s.whyUnreadable)
 		case s.broken != nil && i.skipReason == "":
-			i.skipReason, i.skippedVersion = fmt.Sprintf(" (%q: %v)", s.path, s.broken), s.version
+			i.skipReason = fmt.Sprintf(" (%q: %v)", s.path, s.broken)
+			i.skippedVersion = s.version
 		case s.broken == nil && matches(s):
 			i.snap = s
 			return nil
@@ -326,7 +328,8 @@ func (p *memberDirs) readDB(d *joiner.Disk) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case errors.Is(err, errNotRegular):
-		d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("%q is not a regular file", path)
+		d.State = joiner.DiskDamaged
+		d.Detail = fmt.Sprintf("%q is not a regular file", path)
 		return nil
 	case err != nil:
 		return wrap("data directory", err)
@@ -341,9 +344,11 @@ func (p *memberDirs) readDB(d *joiner.Disk) error {
 	}
 	switch members, err := hasMembers(f, info.Size()); {
 	case err != nil:
-		d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("the WAL is missing, and %q cannot be read: %v", path, err)
+		d.State = joiner.DiskDamaged
+		d.Detail = fmt.Sprintf("the WAL is missing, and %q cannot be read: %v", path, err)
 	case members:
-		d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("the WAL is missing, but %q belongs to a member that ran", path)
+		d.State = joiner.DiskDamaged
+		d.Detail = fmt.Sprintf("the WAL is missing, but %q belongs to a member that ran", path)
 	}
 	return nil
 }

@@ -199,7 +199,9 @@ func (r membership) dropPendingRemovals(pending []raftlog.Change) {
 
 // describe fills in the fields of d that describe the member list and the removal of d's own member.
 func (r membership) describe(d *joiner.Disk) {
-	d.Members, d.Removed, d.RemovalLogged = r.list(), r.removed[d.MemberID], r.removalPending[d.MemberID]
+	d.Members = r.list()
+	d.Removed = r.removed[d.MemberID]
+	d.RemovalLogged = r.removalPending[d.MemberID]
 	if gone := slices.Sorted(maps.Keys(r.removed)); len(gone) > 0 {
 		d.Gone = gone[:min(len(gone), maxRemoved)]
 	}

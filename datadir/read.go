@@ -112,10 +112,15 @@ func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (j
 		if err != nil {
 			return d, err
 		}
-		r.files, r.result = files, found
+		r.files = files
+		r.result = found
 	}
-	d.Last, d.LostPromotions, d.Unused = r.result.last, r.result.lostPromotions, r.result.unused
-	d.StorageVersion, d.ClusterVersion, d.Downgrading = r.result.storageVersion, r.result.clusterVersion, r.result.downgrading
+	d.Last = r.result.last
+	d.LostPromotions = r.result.lostPromotions
+	d.Unused = r.result.unused
+	d.StorageVersion = r.result.storageVersion
+	d.ClusterVersion = r.result.clusterVersion
+	d.Downgrading = r.result.downgrading
 	if r.result.intact != nil {
 		d.V2 = r.result.intact.v2()
 	}
@@ -126,7 +131,8 @@ func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (j
 	}
 	again, err := p.readWAL(segments)
 	if again.Running || p.dbLocked() { // an etcd started meanwhile
-		d.Running, r.files = true, ""
+		d.Running = true
+		r.files = ""
 		return d, err
 	}
 	if r.Lenient || !isTestedVersion(r.Etcd) || !isTestedVersion(d.StorageVersion) {
@@ -196,7 +202,10 @@ func (p *memberDirs) readWAL(segments []string) (joiner.Disk, error) {
 		switch {
 		case d.State == joiner.DiskData:
 		case s.damage == "":
-			d.State, d.MemberID, d.ClusterID, d.Detail = joiner.DiskData, s.member, s.cluster, ""
+			d.State = joiner.DiskData
+			d.MemberID = s.member
+			d.ClusterID = s.cluster
+			d.Detail = ""
 		case d.Detail == "":
 			d.Detail = fmt.Sprintf("WAL segment %q: %s", filepath.Join(p.walDir, name), s.damage)
 		}

@@ -34,7 +34,9 @@ const (
 // (storage/wal/wal.go, renameWAL). So the missing marker shows that etcd has run, even if the WAL is lost
 // later and member/ still exists.
 func WriteRecord(dataDir, walDir string, r joiner.Record) error {
-	r.Nonce, r.Spent, r.Registered = rand.Text(), false, false
+	r.Nonce = rand.Text()
+	r.Spent = false
+	r.Registered = false
 	made, err := makeDir(dataDir)
 	if err != nil {
 		return wrap("create data directory", err)

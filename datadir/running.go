@@ -120,7 +120,8 @@ func (e *inspectionCache) inspect(p *memberDirs, segments []string) (found inspe
 	if found.intact == nil {
 		found, err = p.inspect(segments)
 	}
-	e.completeSegments, e.fingerprint = complete, files
+	e.completeSegments = complete
+	e.fingerprint = files
 	if found.intact == nil {
 		e.fingerprint = ""
 	}
@@ -135,7 +136,8 @@ func (e *inspectionCache) membershipWhileRunning(i *inspection, urlsOf joiner.ID
 	}
 	members, final := i.membershipWhileRunning(urlsOf)
 	if final {
-		e.dbMemberList, e.members = listed, members
+		e.dbMemberList = listed
+		e.members = members
 	}
 	return members
 }

@@ -56,7 +56,8 @@ func ReadSnapshotAt(f io.ReaderAt, total int64) (Snapshot, error) {
 
 // checkHash compares the SHA-256 of the first size bytes of a file with the hash that follows them.
 func checkHash(f io.ReaderAt, size int64) error {
-	h, want := sha256.New(), make([]byte, sha256.Size)
+	h := sha256.New()
+	want := make([]byte, sha256.Size)
 	if _, err := io.Copy(h, io.NewSectionReader(f, 0, size)); err != nil {
 		return err
 	}

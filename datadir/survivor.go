@@ -37,7 +37,8 @@ func (r *Reader) Survivor(dataDir, walDir string) (recovery.Survivor, error) {
 	if err != nil {
 		return s, fmt.Errorf("data directory %q: %w", dataDir, err)
 	}
-	s.Format, s.DataDir = recovery.Format, dataDir
+	s.Format = recovery.Format
+	s.DataDir = dataDir
 	return s, nil
 }
 

@@ -108,7 +108,8 @@ func (w *walk) follow(at int, name string, owner uint32) error {
 			return err
 		}
 		_ = unix.Close(w.dir)
-		w.dir, w.path = root, nil
+		w.dir = root
+		w.path = nil
 	}
 	w.rest = append(split(target), w.rest...)
 	return nil

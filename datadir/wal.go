@@ -99,7 +99,8 @@ func readFrame(r io.Reader) ([]byte, error) {
 		return nil, fmt.Errorf("it ends before its metadata: %w", err)
 	}
 	word := binary.LittleEndian.Uint64(head[:])
-	size, padding := word&(1<<56-1), uint64(0)
+	size := word & (1<<56 - 1)
+	padding := uint64(0)
 	if int64(word) < 0 {
 		padding = word >> 56 & 7
 	}

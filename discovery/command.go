@@ -136,7 +136,8 @@ type tailBuffer struct {
 func (t *tailBuffer) Write(p []byte) (int, error) {
 	t.kept = append(t.kept, p...)
 	if more := len(t.kept) - t.limit; more > 0 {
-		t.kept, t.truncated = slices.Delete(t.kept, 0, more), true
+		t.kept = slices.Delete(t.kept, 0, more)
+		t.truncated = true
 	}
 	return len(p), nil
 }
@@ -265,7 +266,8 @@ func (w *splitter) next(r rune) error {
 	case w.quote == '"':
 		w.add(r)
 	case r == '\'' || r == '"':
-		w.quote, w.inWord = r, true
+		w.quote = r
+		w.inWord = true
 	case strings.ContainsRune(" \t\n", r):
 		w.end()
 	default:

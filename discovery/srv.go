@@ -234,7 +234,8 @@ func (s *SRV) lookup(ctx context.Context, service, scheme string) ([]string, err
 	_, records, err := s.resolver.LookupSRV(ctx, s.service(service), "tcp", fullyQualified(s.c.Domain))
 	urls, bad := srvURLs(records, scheme)
 	if err != nil && records != nil { // the resolver drops targets that are not host names
-		err, bad = nil, cmp.Or(bad, errors.New("the target of a record is not a host name"))
+		err = nil
+		bad = cmp.Or(bad, errors.New("the target of a record is not a host name"))
 	}
 	switch {
 	case err != nil:

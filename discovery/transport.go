@@ -186,7 +186,8 @@ func (n NamesProxy) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := n.Transport.RoundTrip(req)
 	if err == nil && resp.StatusCode == http.StatusProxyAuthRequired {
 		resp.Body.Close()
-		resp, err = nil, errors.New("it requires a user and a password (HTTP 407)")
+		resp = nil
+		err = errors.New("it requires a user and a password (HTTP 407)")
 	}
 	return resp, n.Via(req.URL, err)
 }

@@ -107,7 +107,9 @@ func (v *V2) Look(ctx context.Context) joiner.Discovery {
 	if err == nil {
 		return d
 	}
-	d.Size, d.Entries, d.Invalid = 0, nil, ""
+	d.Size = 0
+	d.Entries = nil
+	d.Invalid = ""
 	d.Missing = hasCode(err, client.ErrorCodeKeyNotFound)
 	if !d.Missing {
 		d.Error, d.Refuses = v.service+": "+v.reason(err), hasCode(err, client.ErrorCodeUnauthorized) || isPermanentTLSError(cause(err))

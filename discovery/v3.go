@@ -131,7 +131,10 @@ func (v *V3) Look(ctx context.Context) joiner.Discovery {
 		return v.read(ctx, kv, &d)
 	})
 	if err != nil {
-		d.Size, d.Entries, d.Missing, d.Invalid = 0, nil, false, ""
+		d.Size = 0
+		d.Entries = nil
+		d.Missing = false
+		d.Invalid = ""
 		d.Error, d.Refuses = v.name+": "+v.reason(err), v.isPermanentDenial(err)
 	}
 	return d
@@ -259,7 +262,8 @@ func watchDates(config *tls.Config, file string) *certfile.Dates {
 	if config == nil || config.GetClientCertificate == nil {
 		return nil
 	}
-	dates, read := &certfile.Dates{File: file}, config.GetClientCertificate
+	dates := &certfile.Dates{File: file}
+	read := config.GetClientCertificate
 	config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		pair, err := read(request)
 		if err == nil && pair != nil {

@@ -189,7 +189,8 @@ type commonName struct{ sent atomic.Value }
 // trackCommonName hooks into a TLS configuration to record the common name of each certificate that it
 // sends. The name is not fixed, because the certificate may be renewed.
 func trackCommonName(c *tls.Config) *commonName {
-	n, choose := &commonName{}, c.GetClientCertificate
+	n := &commonName{}
+	choose := c.GetClientCertificate
 	if choose == nil {
 		return n
 	}

@@ -76,7 +76,8 @@ func (g *passwordGuard) recordOwn(where Where) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.ownPorts, g.ownRuns = ports, where.Running
+	g.ownPorts = ports
+	g.ownRuns = where.Running
 }
 
 func (g *passwordGuard) allow(ports []endpoint) {

@@ -92,7 +92,8 @@ type portState struct {
 }
 
 func (c *cache) recordMembers(f *findings) {
-	c.memberAt, c.ports = map[endpoint]joiner.ID{}, map[endpoint]portState{}
+	c.memberAt = map[endpoint]joiner.ID{}
+	c.ports = map[endpoint]portState{}
 	for _, ans := range f.answers {
 		state := c.ports[ans.endpoint]
 		state.closed = errors.Is(ans.err, syscall.ECONNREFUSED)

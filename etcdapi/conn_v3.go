@@ -116,7 +116,8 @@ func (p *grpcPool) closeAllExcept(urls map[string]bool) {
 func (p *grpcPool) close() {
 	p.mu.Lock()
 	open := p.open
-	p.open, p.closed = nil, true
+	p.open = nil
+	p.closed = true
 	p.mu.Unlock()
 	for _, known := range open {
 		known.client.Close()

@@ -65,7 +65,8 @@ func (er *evidenceReader) gather(ctx context.Context, b acceptedList, extraURLs 
 		e.linearizableReads = er.readLinearizable(ctx, b, true)
 	}
 	if lockDenial := er.authorizer.accessDenial(e.locks.err); lockDenial != nil { // this can also happen to a user that was authorized earlier
-		e.denial, lockDenial.Intent = lockDenial, true
+		e.denial = lockDenial
+		lockDenial.Intent = true
 	}
 	return e
 }
@@ -103,7 +104,8 @@ func (a alarmResult) addTo(ctx context.Context, ans *answer) error {
 	}
 	ans.alarms = map[joiner.ID][]string{}
 	for _, r := range a.Alarms {
-		id, kind := joiner.ID(r.MemberID), r.Alarm.String()
+		id := joiner.ID(r.MemberID)
+		kind := r.Alarm.String()
 		if id == joiner.RecoveryAlarm {
 			kind = joiner.AlarmRecovery
 		}
@@ -276,7 +278,8 @@ func (er *evidenceReader) readConnections(ctx context.Context, members []joiner.
 // returns nil if that etcd has never been connected to any member, or is too old to report connections.
 // Otherwise, a member that is missing from its metrics has never been connected.
 func connectionsOf(reporter joiner.ID, peers map[joiner.ID]PeerVitals, members []joiner.Member) map[joiner.ID]bool {
-	connected, everConnected := map[joiner.ID]bool{}, false
+	connected := map[joiner.ID]bool{}
+	everConnected := false
 	for _, m := range members {
 		if p := peers[m.ID]; m.ID != reporter {
 			connected[m.ID] = p.Connected

@@ -77,7 +77,9 @@ func (e *evidence) update(p progress, now time.Time) {
 			matched[id] = e.matchedAt[id]
 		}
 	}
-	e.progress, e.matchedAt, e.reportedAt = p, matched, now
+	e.progress = p
+	e.matchedAt = matched
+	e.reportedAt = now
 }
 
 // progressReader asks the leader how far the members have replicated the log.

@@ -228,8 +228,13 @@ func lockValue(i joiner.Intent) string {
 
 // storedFields returns a lock without the fields that are not part of its stored value.
 func storedFields(i joiner.Intent) joiner.Intent {
-	i.Lease, i.Revision, i.Left, i.Unclear = 0, 0, 0, ""
-	i.HoldRevision, i.Restarted, i.Record = 0, false, false
+	i.Lease = 0
+	i.Revision = 0
+	i.Left = 0
+	i.Unclear = ""
+	i.HoldRevision = 0
+	i.Restarted = false
+	i.Record = false
 	return i
 }
 

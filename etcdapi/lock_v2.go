@@ -43,7 +43,8 @@ func (c v2Client) lockAt(ctx context.Context, key string) (*joiner.Intent, error
 // writes is harmless, because the host has not changed the membership yet. If the second write fails, claim
 // deletes the first key.
 func (c v2Client) claim(ctx context.Context, i *joiner.Intent) error {
-	keys, value := clientv2.NewKeysAPI(c.Client), lockValue(*i)
+	keys := clientv2.NewKeysAPI(c.Client)
+	value := lockValue(*i)
 	options := ifRevision(i.Revision)
 	options.TTL = joiner.IntentTime
 	_, err := keys.Set(ctx, membershipLockKey, value, options)

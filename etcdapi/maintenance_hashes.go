@@ -213,7 +213,8 @@ func (v *voterCopy) hash(ctx context.Context, revision int64, limit time.Duratio
 	case request.Revision == 0 && res.Header.GetRevision() != revision:
 		return ErrCompacted
 	}
-	v.Hash, v.Compacted = res.Hash, res.CompactRevision
+	v.Hash = res.Hash
+	v.Compacted = res.CompactRevision
 	return v.readLatest(ctx)
 }
 

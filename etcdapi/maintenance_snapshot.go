@@ -149,7 +149,8 @@ func (s *Stream) begin() error {
 	if part.RemainingBytes > most {
 		return fmt.Errorf("it announces %d bytes", part.RemainingBytes)
 	}
-	s.first, s.Size = part.Blob, int64(len(part.Blob))+int64(part.RemainingBytes)+sha256.Size
+	s.first = part.Blob
+	s.Size = int64(len(part.Blob)) + int64(part.RemainingBytes) + sha256.Size
 	return nil
 }
 

@@ -393,7 +393,8 @@ func (p *poll) askGuessedPeers() {
 // request to the leader is pending.
 func (p *poll) evaluate() {
 	beliefs, disputes := joiner.Believe(p.findings.testimonies(), p.where.Known, p.where.Discovery)
-	p.findings.disputes, p.findings.acceptedLists = disputes, map[joiner.ID]acceptedList{}
+	p.findings.disputes = disputes
+	p.findings.acceptedLists = map[joiner.ID]acceptedList{}
 	for _, b := range beliefs {
 		found := p.findings.withAnswers(b)
 		p.findings.acceptedLists[b.Cluster] = found
@@ -482,7 +483,8 @@ const (
 // for a membership change. But timeouts do not help if this host is suspended or frozen during the poll, so
 // in that case the timestamp is the start.
 func timePoll(wallClock func() time.Time, run func()) time.Time {
-	start, ended := wallClock(), make(chan struct{})
+	start := wallClock()
+	ended := make(chan struct{})
 	timestamp := async(func() time.Time { return endUnlessInterrupted(wallClock, start, ended) })
 	run()
 	close(ended)

@@ -124,7 +124,8 @@ func (rb *resultBuilder) strangerAt(cluster joiner.ID, m joiner.Member) (found s
 		case why == "" && ans.accessDenied():
 			unexplained = append(unexplained, ans.endpoint)
 		case why != "" && ans.port == peerPort:
-			found, peerPorts = ans.url+" "+why, append(peerPorts, ans.endpoint)
+			found = ans.url + " " + why
+			peerPorts = append(peerPorts, ans.endpoint)
 		case why != "":
 			found = cmp.Or(found, ans.url+" "+why)
 		}

@@ -41,9 +41,13 @@ func (rb *resultBuilder) cluster(b acceptedList) joiner.Cluster {
 		Members: slices.Clone(b.Members), Named: rb.cache.isNamed(b.Cluster), NamedAt: rb.countNamedAddresses(b.Cluster),
 	}
 	e, _ := rb.findings.evidenceOn(c.ID)
-	c.Intent, c.PendingJoin, c.Hold, c.NoIntent = e.membershipLock, e.joinRecord, e.restartLock, e.whyNoLocks
+	c.Intent = e.membershipLock
+	c.PendingJoin = e.joinRecord
+	c.Hold = e.restartLock
+	c.NoIntent = e.whyNoLocks
 	c.Resized = e.verifiedSize
-	c.Silences, c.LeaderStarted = e.downSince.found, e.downSince.leaderStarted
+	c.Silences = e.downSince.found
+	c.LeaderStarted = e.downSince.leaderStarted
 	c.Denied, c.Downgrading = e.denial, e.downgrading
 	if e.err != nil {
 		c.ProgressUnknown = e.err.Error()
@@ -80,7 +84,8 @@ func (rb *resultBuilder) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
 	}
 	for _, ans := range rb.findings.answers {
 		if rb.targets.isFrom(ans, cluster, *m) && ans.server.Known() {
-			m.Version, m.AddsWhileDown = ans.server, ans.addsWhileDown
+			m.Version = ans.server
+			m.AddsWhileDown = ans.addsWhileDown
 			m.Details = ans.mergeDetails(m.Details)
 		}
 	}
@@ -148,7 +153,8 @@ func (rb *resultBuilder) failures(clusters []joiner.Cluster) []joiner.Failure {
 				Request: failedRequest(ans.err, rb.conns.dates[ans.port]),
 			}
 			noConnection := errors.As(ans.err, new(connectError))
-			f.Hangs, f.Unreached = ans.timedOut && !noConnection, noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
+			f.Hangs = ans.timedOut && !noConnection
+			f.Unreached = noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
 			if failedOnAutoTLS(err) {
 				f.AutoTLS = string(ans.port)
 			}

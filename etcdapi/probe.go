@@ -64,7 +64,10 @@ func (p *prober) askPeer(ctx context.Context, c endpoint) answer {
 		ans.err = requestError{where, err}
 		return ans
 	}
-	ans.cluster, ans.list, ans.certificateExpiry, ans.autoTLS = cluster, list, r.expiry, r.autoTLS
+	ans.cluster = cluster
+	ans.list = list
+	ans.certificateExpiry = r.expiry
+	ans.autoTLS = r.autoTLS
 	ans.secrets = r.secrets
 	p.cache.recordLateAnswer(ans) // record it now, because the server may freeze again before the next request
 	if r, err := get(ctx, p.conns.peer, c.url+"/version"); err == nil {
@@ -114,7 +117,8 @@ func (p *prober) askClient(ctx context.Context, c endpoint, listOnly bool) answe
 	switch {
 	case err == nil && v.server.Major == 2:
 		p.conns.grpc.drop(c.url)
-		ans.api, ans.versions = "v2", v
+		ans.api = "v2"
+		ans.versions = v
 		ans.err = p.askV2(ctx, &ans)
 	case err == nil:
 		ans = byGRPC()
@@ -125,7 +129,8 @@ func (p *prober) askClient(ctx context.Context, c endpoint, listOnly bool) answe
 	case !p.cache.lastState(c).speaksGRPC:
 		p.conns.grpc.drop(c.url) // otherwise gRPC would back off before it reconnects, and the next poll would fail
 	}
-	ans.certificateExpiry, ans.clusterVersion = expiry, v.clusterVersion
+	ans.certificateExpiry = expiry
+	ans.clusterVersion = v.clusterVersion
 	if !ans.server.Known() {
 		ans.versions = v
 	}
@@ -176,7 +181,8 @@ func (p *prober) askV3(ctx context.Context, ans *answer) error {
 		p.conns.grpc.dropIfBroken(ans.url, cause(ctx, err))
 		return fmt.Errorf("status of %s: %w", ans.url, cause(ctx, err))
 	}
-	ans.cluster, ans.member = joiner.ID(status.Header.ClusterId), joiner.ID(status.Header.MemberId)
+	ans.cluster = joiner.ID(status.Header.ClusterId)
+	ans.member = joiner.ID(status.Header.MemberId)
 	ans.leader, ans.term, ans.status = joiner.ID(status.Leader), status.RaftTerm, detailsOf((*pb.StatusResponse)(status))
 	if v, err := ParseVersion(status.Version); err == nil {
 		ans.server, ans.addsWhileDown, ans.serverText = v, addsWhileDown(status.Version), displayVersion(status.Version)
@@ -258,7 +264,10 @@ func (p *prober) askV2(ctx context.Context, ans *answer) error {
 	if err != nil {
 		return err
 	}
-	ans.cluster, ans.member, ans.leader, ans.list = cluster, member, leader, list
+	ans.cluster = cluster
+	ans.member = member
+	ans.leader = leader
+	ans.list = list
 	ans.quorumErr = p.confirmListV2(ctx, ans)
 	ans.quorumConfirmed = ans.quorumErr == nil
 	return nil

@@ -201,6 +201,7 @@ func (a answer) mergeDetails(known joiner.Details) joiner.Details {
 	if a.status != (joiner.Details{}) {
 		known = a.status
 	}
-	known.Version, known.CertificateEnds = version, ends
+	known.Version = version
+	known.CertificateEnds = ends
 	return known
 }

@@ -59,7 +59,8 @@ func (d PeerDialer) In(etcd joiner.Release) PeerDialer {
 	if etcd.Minor == 4 && d.ServerCert != "" {
 		d.Cert, d.Key = d.ServerCert, d.ServerKey
 	}
-	old34, old35 := etcd.Minor == 4 && etcd.Patch < 25, etcd.Minor == 5 && etcd.Patch < 8
+	old34 := etcd.Minor == 4 && etcd.Patch < 25
+	old35 := etcd.Minor == 5 && etcd.Patch < 8
 	if old34 || old35 { // these have no --tls-min-version and --tls-max-version
 		d.MinVersion, d.MaxVersion = 0, 0
 	}
@@ -188,7 +189,8 @@ func (k peerProber) request(ctx context.Context, c endpoint, alertWait time.Dura
 		if err := secure.HandshakeContext(ctx); err != nil {
 			return seen, err
 		}
-		conn, seen.handshakeDone = secure, true
+		conn = secure
+		seen.handshakeDone = true
 	}
 	return seen, exchange(conn, req, alertWait)
 }

@@ -226,7 +226,8 @@ func (w Where) restoredFromSameOrigin(cluster joiner.ID, mark joiner.Recovered) 
 // from the cluster that the discovery token bootstrapped. With a secret, only a server that TLS has verified is asked,
 // because any other could copy the ID and the marker of a real successor.
 func (mr *markerReader) withSuccession(ctx context.Context, ans answer) answer {
-	keys, token := mr.where.SuccessionKeys, mr.where.Discovery
+	keys := mr.where.SuccessionKeys
+	token := mr.where.Discovery
 	isV3Client := ans.port == clientPort && ans.api == "v3" && ans.isComplete()
 	isTrusted := mr.addrs.verifies(ans.endpoint)
 	if len(keys) == 0 {

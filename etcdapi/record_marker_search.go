@@ -60,7 +60,8 @@ func (s *markerSearch) markers(answers []answer) (list []joiner.Recovery) {
 		r := joiner.Recovery{Lists: idsOf(ans.list), Claims: ans.quorumConfirmed, From: s.targets.witness(ans)}
 		switch {
 		case ans.leftBehind:
-			r.Restored, r.Barred = ans.cluster, []joiner.ID{s.where.Self}
+			r.Restored = ans.cluster
+			r.Barred = []joiner.ID{s.where.Self}
 		case ans.marker != nil:
 			r.Recovered = *ans.marker
 		case ans.markerErr != nil && !s.where.isFromOtherCluster(ans):
@@ -242,7 +243,8 @@ func (w Where) knownPeers(of func(joiner.Member) bool) (peers []endpoint) {
 // server as its source, and not the client port, because the member list came from there.
 func (s *markerSearch) unreadableAt(server, client answer, answers []answer) joiner.Recovery {
 	r := joiner.Recovery{From: s.targets.witness(server), Lists: idsOf(server.list), Unread: whyUnreadable(server, client, answers)}
-	r.From.Peer, r.From.Named = server.port == peerPort, r.From.Named || s.targets.named[client.endpoint]
+	r.From.Peer = server.port == peerPort
+	r.From.Named = r.From.Named || s.targets.named[client.endpoint]
 	if m := server.memberAtOwnAddress(); m != nil && r.From.Peer {
 		r.From.Member = m.ID
 	}

@@ -237,7 +237,8 @@ func readOutcome(props map[string]any) (o Outcome) {
 	}
 	for _, kind := range []string{"Assert", "Condition"} { // systemd checks no assertion after a failed condition
 		if at := timeOf(props[kind+"Timestamp"]); props[kind+"Result"] == false && at.After(o.UnmetAt) {
-			o.Unmet, o.UnmetAt = firstUnmetCondition(kind, rows(props[kind+"s"])), at
+			o.Unmet = firstUnmetCondition(kind, rows(props[kind+"s"]))
+			o.UnmetAt = at
 		}
 	}
 	o.Needs = strings.Join(slices.Concat(unitsIn(props["Requires"]), unitsIn(props["Requisite"]), unitsIn(props["BindsTo"])), " ")

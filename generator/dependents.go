@@ -126,7 +126,8 @@ func (g *unitGraph) dependentsOf(unit string) Dependents {
 			if p.property == "PropagatesStopTo" { // either of the two units may declare this dependency
 				cause.Files = append(cause.Files, own.files()...)
 			}
-			d.Running, d.Causes = append(d.Running, running...), append(d.Causes, cause)
+			d.Running = append(d.Running, running...)
+			d.Causes = append(d.Causes, cause)
 		}
 	}
 	if len(d.Running) == 0 {

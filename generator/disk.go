@@ -64,7 +64,8 @@ func (m *Manager) StartOnceMounted(ctx context.Context, name string, logf func(f
 				logf("%s needs a disk that is not mounted (%s), and starts once it is; elastic-etcd plan says how to go on without it",
 					name, strings.Join(facts.missing, ", "))
 			}
-			logged, requested = true, false
+			logged = true
+			requested = false
 			for _, mount := range facts.missing {
 				_, _ = m.conn.StartUnitContext(ctx, mount, "fail", nil) // systemd logs mount errors to the journal
 			}

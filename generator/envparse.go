@@ -74,13 +74,15 @@ func (p *envParser) assign() envState {
 		name:  string(bytes.TrimRight(p.name, " \t")),
 		value: string(p.value[:len(p.value)-p.blanks]),
 	})
-	p.value, p.blanks = nil, 0
+	p.value = nil
+	p.blanks = 0
 	return beforeName
 }
 
 // keep appends bytes to the value. Any blanks before them become part of the value.
 func (p *envParser) keep(next envState, c ...byte) envState {
-	p.value, p.blanks = append(p.value, c...), 0
+	p.value = append(p.value, c...)
+	p.blanks = 0
 	return next
 }
 

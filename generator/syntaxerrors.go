@@ -118,7 +118,8 @@ func sourceLines(text string) []sourceLine {
 			all = append(all, sourceLine{line: line})
 			t = &all[len(all)-1]
 		case before == inName && p.state != inName:
-			t.name, t.assigns = strings.TrimRight(string(p.name), " \t"), p.state == beforeValue
+			t.name = strings.TrimRight(string(p.name), " \t")
+			t.assigns = p.state == beforeValue
 		case before != inName && p.state != beforeName && p.state != inComment && p.state != inCommentEscape:
 			t.add(text[i], before, p.state)
 		}
@@ -142,7 +143,8 @@ func (t *sourceLine) add(c byte, from, to envState) {
 		t.bare = append(t.bare, bare)
 		return
 	}
-	t.bare, t.expanded = append(t.bare, bare), append(t.expanded, expanded)
+	t.bare = append(t.bare, bare)
+	t.expanded = append(t.expanded, expanded)
 }
 
 // mistake is a common mistake in a value: syntax that systemd takes literally.

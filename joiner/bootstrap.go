@@ -39,7 +39,8 @@ func (s searching) decideAsInitialMember() *Plan {
 
 func (s searching) decideWithoutDiscovery() *Plan {
 	if !s.p.Endpoints && len(s.o.Hints) == 0 {
-		data, bySetup := "this host has no data", "run elastic-etcd setup --secret-file FILE --hosts LIST (the initial members of a new cluster add --new)"
+		data := "this host has no data"
+		bySetup := "run elastic-etcd setup --secret-file FILE --hosts LIST (the initial members of a new cluster add --new)"
 		if s.p.DataDir == "" { // status and evict need none
 			data = "no data directory is given"
 			bySetup = "run this as root on a host that was configured with elastic-etcd setup, or pass the same --hosts=LIST as there"

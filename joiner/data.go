@@ -428,7 +428,8 @@ func (u Unmounted) Text() string {
 func (u Unmounted) Hint() string {
 	var steps, commands []string
 	if u.HasUnit {
-		steps, commands = append(steps, "remove it from /etc/fstab, or delete its mount unit"), append(commands, "systemctl daemon-reload")
+		steps = append(steps, "remove it from /etc/fstab, or delete its mount unit")
+		commands = append(commands, "systemctl daemon-reload")
 	}
 	if u.File != "" {
 		commands = append(commands, "rm "+format.ShellWord(u.File))

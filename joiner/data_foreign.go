@@ -69,7 +69,8 @@ func (r resuming) checkNotPackageData() *Plan {
 	if !alone || r.o.Disk.bootstrappedWith(r.o.Discovery.Token) || isLocalOnPurpose || !r.expectsLargerCluster() {
 		return nil
 	}
-	own, host := "http://ADDRESS:2380", "this host, which was given no peer URL (--initial-advertise-peer-urls),"
+	own := "http://ADDRESS:2380"
+	host := "this host, which was given no peer URL (--initial-advertise-peer-urls),"
 	if reachable {
 		own, host = r.p.PeerURLs[0], fmt.Sprintf("this host at %q", r.p.PeerURLs)
 	}

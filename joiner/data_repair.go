@@ -104,7 +104,9 @@ func (r repairing) alreadyArchived() *Plan {
 
 // startWithData predicts a start of etcd without the repair.
 func (r repairing) startWithData() Plan {
-	r.o.Elapsed, r.o.Unwatched, r.o.Confirmed = max(r.o.Elapsed, resumeGrace), 0, 0
+	r.o.Elapsed = max(r.o.Elapsed, resumeGrace)
+	r.o.Unwatched = 0
+	r.o.Confirmed = 0
 	return Decide(r.p, r.o)
 }
 

@@ -72,7 +72,12 @@ func (d Decision) memberFacts(c Cluster, m Member, health func(*Observation) *He
 	}
 	if m.Health.Reached == "" && m.Started() {
 		set("had answered this host", func(h *Health) {
-			h.Reached, h.QuorumConfirmed, h.Silent, h.Unclear, h.Refused, h.Other = m.ClientURLs[0], true, 0, "", false, ""
+			h.Reached = m.ClientURLs[0]
+			h.QuorumConfirmed = true
+			h.Silent = 0
+			h.Unclear = ""
+			h.Refused = false
+			h.Other = ""
 		})
 	}
 	if c.ProgressUnknown == "" && !m.Health.Following {

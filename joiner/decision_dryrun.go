@@ -59,7 +59,8 @@ func (c Cluster) predictAfter(p Policy, plan Plan) Cluster {
 	switch plan.Step {
 	case StepClaim:
 		claimed := *plan.Intent
-		claimed.Left, claimed.Lease = Duration(IntentTime), max(claimed.Lease, 1)
+		claimed.Left = Duration(IntentTime)
+		claimed.Lease = max(claimed.Lease, 1)
 		c.Intent = &claimed
 		if claimed.Of != nil {
 			c.PendingJoin = &claimed

@@ -95,7 +95,9 @@ func (d Discovery) bootstrappedID() (cluster ID, known bool) {
 // while the discovery service is unreachable.
 func (d Discovery) After(before Discovery) Discovery {
 	if d.Error != "" && len(d.Entries) == 0 && d.Kind == before.Kind {
-		d.Token, d.Size, d.Entries = before.Token, before.Size, before.Entries
+		d.Token = before.Token
+		d.Size = before.Size
+		d.Entries = before.Entries
 	}
 	return d
 }
@@ -245,7 +247,8 @@ func (e Entry) Peer() (Peer, error) {
 		if p.Name != "" && p.Name != name {
 			return Peer{}, fmt.Errorf("%s has two names", quote(e.Value))
 		}
-		p.Name, p.URLs = name, append(p.URLs, url)
+		p.Name = name
+		p.URLs = append(p.URLs, url)
 	}
 	urls, err := PeerURLs(p.URLs)
 	p.URLs = urls

@@ -274,7 +274,8 @@ func (o Observation) ToleratesRejections(p Policy) bool {
 // them answers there. It only applies to a host that is about to join.
 func (a admission) checkPeerPorts() *Plan {
 	var silent []PeerAnswer
-	peers, tolerated := a.o.Peers(a.p), a.o.ToleratesRejections(a.p)
+	peers := a.o.Peers(a.p)
+	tolerated := a.o.ToleratesRejections(a.p)
 	for _, answer := range a.o.Preflight.Peers {
 		m, runs := memberIn(peers, answer.Member)
 		failed := runs && answer.Error != ""

@@ -299,7 +299,8 @@ func (j joining) remove(m Member, r Reason, why string) *Plan {
 // hasRoomWithout reports whether there would be a free slot after removing members with these verdicts: all learners
 // and unstarted entries, but at most one voter.
 func (j joining) hasRoomWithout(verdicts ...verdict) bool {
-	left, voter := len(j.c.Members), 0
+	left := len(j.c.Members)
+	voter := 0
 	for _, m := range j.c.Members {
 		switch {
 		case !slices.Contains(verdicts, verdictOn(j.p, j.c, m)):

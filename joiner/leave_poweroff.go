@@ -252,9 +252,11 @@ func (d departed) clusterToRejoin() (Cluster, bool) {
 // have left later, so this host cannot know which one is the last voter.
 func (d departed) awaitLastVoter() *Plan {
 	voters := d.o.Disk.remainingVoters()
-	whom, boot := "the last voter, which is among ", "boot the hosts of these members"
+	whom := "the last voter, which is among "
+	boot := "boot the hosts of these members"
 	if len(voters) == 1 {
-		whom, boot = "the last voter, ", "boot the host of that member"
+		whom = "the last voter, "
+		boot = "boot the host of that member"
 	}
 	reason := ClusterUnreachable
 	if d.o.clusterAnswers(d.o.Disk.ClusterID) {

@@ -54,7 +54,8 @@ func (d Defrag) isDue(db Details) bool {
 		return false
 	}
 	size := float64(db.DBSize)
-	free, ofQuota := 100*float64(db.unusedBytes())/size, 0.0
+	free := 100 * float64(db.unusedBytes()) / size
+	ofQuota := 0.0
 	if quota := cmp.Or(db.DBQuota, d.Quota); quota > 0 {
 		ofQuota = 100 * size / float64(quota)
 	}

@@ -195,6 +195,8 @@ func (c Cluster) withStopped(p Policy, stopped Member) Cluster {
 		c.Leader = next.ID
 	}
 	return c.withMember(stopped.ID, func(m *Member) {
-		m.Version, m.Details, m.Health = Version{}, Details{}, Health{Refused: true, Silent: p.DeadAfter, Stalled: p.DeadAfter}
+		m.Version = Version{}
+		m.Details = Details{}
+		m.Health = Health{Refused: true, Silent: p.DeadAfter, Stalled: p.DeadAfter}
 	})
 }

@@ -174,7 +174,8 @@ func (p Policy) updateCommand(m Member) string {
 // one.
 func (p Policy) MoveAway(suffix string) string {
 	const move = "mv -T --backup=numbered " // if the target exists from an earlier time, mv renames it, and does not move into it
-	member, wal := strings.TrimRight(p.DataDir, "/")+"/member", strings.TrimRight(p.WALDir, "/")
+	member := strings.TrimRight(p.DataDir, "/") + "/member"
+	wal := strings.TrimRight(p.WALDir, "/")
 	command := move + format.ShellWord(member) + " " + format.ShellWord(member+"."+suffix)
 	if wal != "" && !strings.HasPrefix(wal, member+"/") {
 		command += " && " + move + format.ShellWord(wal) + " " + format.ShellWord(wal+"."+suffix)

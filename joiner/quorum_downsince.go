@@ -25,7 +25,8 @@ func (p Policy) recheckDuration() Duration { return min(recheckTime, p.DeadAfter
 // not answer, and its log did not advance while the logs of a quorum grew.
 func (h Health) withRecord(p Policy) Health {
 	if min(h.Silent, h.Stalled) >= p.recheckDuration() {
-		h.Silent, h.Stalled = max(h.Silent, h.Recorded), max(h.Stalled, h.Recorded)
+		h.Silent = max(h.Silent, h.Recorded)
+		h.Stalled = max(h.Stalled, h.Recorded)
 	}
 	return h
 }

@@ -86,7 +86,9 @@ func (l *Ledger) Note(at Times, c *Cluster) {
 		}
 		m.Health.Recorded = t.downRecordAge(at, c, m.ID)
 	}
-	l.last, l.reportedBy, l.timers = now, src, next
+	l.last = now
+	l.reportedBy = src
+	l.timers = next
 }
 
 func (t memberTimers) advance(at Times, m Member, counts, starting bool) memberTimers {
@@ -112,7 +114,8 @@ func (t memberTimers) advance(at Times, m Member, counts, starting bool) memberT
 	if h.showsLife() {
 		t.lastSignOfLife = now
 	}
-	t.match, t.wasCaughtUp = h.Match, h.Following || h.Receiving
+	t.match = h.Match
+	t.wasCaughtUp = h.Following || h.Receiving
 	return t
 }
 

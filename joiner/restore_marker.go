@@ -197,8 +197,12 @@ func (r *RecoveryRecord) Open() bool {
 // afterRecovery returns the predicted state of the disk after StepRecover.
 func (d Disk) afterRecovery() Disk {
 	r := *d.Recovery
-	r.Listed, r.CarriedOut = nil, true
-	d.Recovery, d.Departure, d.Removed, d.RemovalLogged = &r, nil, false, false
+	r.Listed = nil
+	r.CarriedOut = true
+	d.Recovery = &r
+	d.Departure = nil
+	d.Removed = false
+	d.RemovalLogged = false
 	d.Members = filter.Keep(d.Members, func(m Member) bool { return m.ID == d.MemberID })
 	return d
 }

@@ -77,7 +77,8 @@ func (p Policy) copiesRunningCluster(d Disk) bool {
 // refuseUnidentified refuses because of a server that does not reveal its cluster. A host with another secret cannot identify
 // any member of the snapshot's cluster, so the hint begins with the flag that covers them all.
 func (r restoring) refuseUnidentified(s Sighting) *Plan {
-	plan, cluster := s.unidentifiedRefusal(), r.p.Restore.Cluster
+	plan := s.unidentifiedRefusal()
+	cluster := r.p.Restore.Cluster
 	isInSnapshot := slices.ContainsFunc(r.p.Former, func(m Member) bool { return overlap(m.PeerURLs, s.For) })
 	mayBeCopy := cluster != 0 && cluster != r.o.Disk.ClusterID && !r.p.isUnrelated(cluster)
 	if s.Denied == "" || !isInSnapshot || !mayBeCopy {

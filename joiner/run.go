@@ -160,7 +160,8 @@ func RehearseLeave(ctx context.Context, p Policy, w World) ([]Plan, error) {
 }
 
 func (r Rules) dryRun(ctx context.Context, p Policy, w World) ([]Plan, Observation, error) {
-	start, settled := time.Now(), p
+	start := time.Now()
+	settled := p
 	plan, o, err := loop(ctx, &settled, readOnlyWorld{w}, r, func(plan Plan) bool {
 		return plan.Step != StepWatch && !(plan.expectedWait == shortWait && time.Since(start) < electionGrace)
 	})
@@ -340,7 +341,8 @@ func (p Policy) Settle(o Observation) Policy {
 		return p
 	}
 	if _, known := knownSize(p, o, *c); !known {
-		p.Size, p.Settled = len(c.Members), true
+		p.Size = len(c.Members)
+		p.Settled = true
 	}
 	return p
 }
@@ -418,9 +420,11 @@ func (m *runHistory) settle(r Rules, p Policy, o Observation) Policy {
 func (l *clusterHistory) withFirstSeenSize(p Policy) Policy {
 	switch {
 	case l.size > 0:
-		p.Size, p.Settled = l.size, true
+		p.Size = l.size
+		p.Settled = true
 	case p.Settled:
-		p.Size, p.Settled = SizeOfDiscovery, false
+		p.Size = SizeOfDiscovery
+		p.Settled = false
 	}
 	return p
 }
@@ -474,7 +478,8 @@ func (m *runHistory) recordCluster(o Observation) {
 	}
 	known := m.ofCluster(c.ID)
 	if known != m.last {
-		m.last, known.progressMisses = known, 0
+		m.last = known
+		known.progressMisses = 0
 	}
 	if !known.progressSeen {
 		known.recordLeader(*c)
@@ -483,7 +488,8 @@ func (m *runHistory) recordCluster(o Observation) {
 
 func (l *clusterHistory) recordLeader(c Cluster) {
 	before := l.progressMisses
-	l.progressSeen, l.progressMisses = c.ProgressUnknown == "", 0
+	l.progressSeen = c.ProgressUnknown == ""
+	l.progressMisses = 0
 	if leader, _ := c.member(c.Leader); !l.progressSeen && leader.Health.Reached != "" {
 		l.progressMisses = before + 1
 	}
@@ -520,7 +526,8 @@ func (o Observation) pendingCondition() pendingCondition {
 // wait would delay every cold start of a whole cluster.
 func (m *runHistory) unwatched(d pendingCondition, now probeTimes) Duration {
 	if d != m.pending {
-		m.pending, m.first = d, now
+		m.pending = d
+		m.first = now
 	}
 	switch {
 	case d == pendingCondition{}:

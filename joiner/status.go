@@ -89,7 +89,9 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 		return Status{CertificateEnds: o.Preflight.CertificateEnds, Unmounted: o.Disk.Unmounted, Renumbered: o.renumbering(p, Cluster{})}, false
 	}
 	c := s.Cluster
-	s.Data, s.Unread, s.Unmounted = o.Disk.dataRelationTo(p, c, s.Quorum), o.Disk.Unread, o.Disk.Unmounted
+	s.Data = o.Disk.dataRelationTo(p, c, s.Quorum)
+	s.Unread = o.Disk.Unread
+	s.Unmounted = o.Disk.Unmounted
 	if s.Data == OwnCopy {
 		s.Original = o.Disk.MemberID
 	}
@@ -162,7 +164,8 @@ func (o Observation) clusterOfViews() ID {
 	for _, v := range o.Views {
 		switch of := o.sourceOfView(v); {
 		case id == 0 || of > best:
-			id, best = v.ClusterID, of
+			id = v.ClusterID
+			best = of
 		case of == best && v.ClusterID != id:
 			return 0
 		}
@@ -352,7 +355,8 @@ func (s Status) canStop() (may bool, why advice) {
 func (s Status) mayStop() (may bool, why advice) {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
-	left, needed := c.healthyCountWithout(m), quorum(s.Voters)
+	left := c.healthyCountWithout(m)
+	needed := quorum(s.Voters)
 	switch {
 	case !listed && !s.Identified:
 		return false, advise("it is not known which member belongs to this host (pass %s or %s, or --unit)", flagDataDir, flagPeerURLs)

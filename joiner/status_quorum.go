@@ -30,7 +30,8 @@ func WhyNoStatus(p Policy, o Observation, s Status) (Plan, bool) {
 // the command that recovers the cluster from it. If nothing shows that a member is stopped, the hint describes the obstacle to
 // reaching the members instead.
 func (s searching) refineStartAdvice(why Plan, status Status) Plan {
-	start, otherwise := why.hintToStart.start, why.hintToStart.otherwise
+	start := why.hintToStart.start
+	otherwise := why.hintToStart.otherwise
 	if start == "" {
 		return why
 	}
@@ -69,7 +70,8 @@ func (s searching) likeliestObstacle(status Status) (likeliest Obstacle, found b
 		case !obstacle.suggestsOutage():
 			return obstacle, true
 		case !found || f.Unreached:
-			likeliest, found = obstacle, true
+			likeliest = obstacle
+			found = true
 		}
 	}
 	return likeliest, found

@@ -157,7 +157,8 @@ func exchangedDisksText(p Policy, m, other Member) string {
 // movedAwayWarning warns if the configured addresses match none of the other members in the data. Host names are not
 // compared, because etcd resolves them again.
 func (w warner) movedAwayWarning() (text string, warn bool) {
-	known, given := w.o.Disk.peerURLsInData(), w.configuredPeerURLs()
+	known := w.o.Disk.peerURLsInData()
+	given := w.configuredPeerURLs()
 	areComparable := len(known) > 0 && len(given) > 0 && areAllIPAddresses(known, given)
 	if !w.isStoppedWithoutQuorum() || len(w.o.Disk.Members) < 2 || !areComparable || onSomeHost(known, given) {
 		return "", false

@@ -158,7 +158,8 @@ func withoutBarred(said []Testimony) []Testimony {
 // witness.
 func listsWithWitnesses(said []Testimony) []Belief {
 	var all []Belief
-	index, key := map[string]int{}, make([]byte, 0, 1024)
+	index := map[string]int{}
+	key := make([]byte, 0, 1024)
 	for _, t := range said {
 		if t.Peer {
 			continue
@@ -166,7 +167,8 @@ func listsWithWitnesses(said []Testimony) []Belief {
 		key = t.appendAgreementKey(key[:0])
 		i, known := index[string(key)]
 		if !known {
-			i, all = len(all), append(all, Belief{Cluster: t.Cluster, Leader: t.Leader, Term: t.Term, Members: t.Members, key: string(key)})
+			i = len(all)
+			all = append(all, Belief{Cluster: t.Cluster, Leader: t.Leader, Term: t.Term, Members: t.Members, key: string(key)})
 			index[all[i].key] = i
 		}
 		all[i].addWitness(t)
@@ -333,7 +335,8 @@ func strongestList(lists []Belief, known []Member, d Discovery) (best, other Bel
 		case n < 0:
 			return b, Belief{}, true
 		case len(best.Word) == 0:
-			best, other = b, rest[n]
+			best = b
+			other = rest[n]
 		}
 	}
 	return best, other, false
@@ -343,7 +346,8 @@ func strongestList(lists []Belief, known []Member, d Discovery) (best, other Bel
 // may simply come from a member that lags behind. It therefore only contradicts a list whose witnesses are all on
 // one host, and only if it comes from another host.
 func (b Belief) beats(o Belief, known []Member, d Discovery) bool {
-	s, other := b.strength(known, d), o.strength(known, d)
+	s := b.strength(known, d)
+	other := o.strength(known, d)
 	cannotContradict := s.onSeveralHosts || o.allWitnesses().onHostsOf(b.Word)
 	isMerelyBehind := !o.hasEnoughWitnesses() && cannotContradict && s.verified == other.verified
 	return s.beats(other) || isMerelyBehind
@@ -396,7 +400,8 @@ func (s strength) beats(o strength) bool {
 
 func (b Belief) strength(known []Member, d Discovery) strength {
 	s := strength{verified: b.isVerified()}
-	hosts, named := map[string]bool{}, map[source]map[string]bool{}
+	hosts := map[string]bool{}
+	named := map[source]map[string]bool{}
 	for _, w := range b.allWitnesses() {
 		from, host := w.source(known, d), w.host()
 		if named[from] == nil {
@@ -407,7 +412,8 @@ func (b Belief) strength(known []Member, d Discovery) strength {
 		}
 		s.source = max(s.source, from)
 	}
-	s.onSeveralHosts, s.sourceNamesSeveralHosts = len(hosts) > 1, len(named[s.source]) > 1
+	s.onSeveralHosts = len(hosts) > 1
+	s.sourceNamesSeveralHosts = len(named[s.source]) > 1
 	return s
 }
 

@@ -178,11 +178,13 @@ type Versions struct {
 func (o Observation) Versions(p Policy) Versions {
 	v := Versions{HasData: o.Disk.State != DiskFresh, Recovers: o.Disk.Recovery != nil, Format: o.Disk.StorageVersion, OldEntries: o.Disk.V2.OldEntries}
 	if (Cluster{Version: o.Disk.ClusterVersion}).hasAgreedVersion() {
-		v.Data, v.Downgrading = o.Disk.ClusterVersion, o.Disk.Downgrading
+		v.Data = o.Disk.ClusterVersion
+		v.Downgrading = o.Disk.Downgrading
 	}
 	c := o.clusterToRunIn()
 	if c.hasAgreedVersion() {
-		v.Cluster, v.Downgrading = c.Version, c.Downgrading
+		v.Cluster = c.Version
+		v.Downgrading = c.Downgrading
 	}
 	if p.Group && !v.HasData && c.hasAgreedVersion() {
 		v.JoinsGroup, v.NoUpgrade = true, imageUpgrade{inCluster{p, o, c}}.whyNoUpgrade()

@@ -323,7 +323,8 @@ func (r Release) defects() (names []string, fixed Release) {
 	for _, d := range Defects() {
 		for _, some := range d.Affected {
 			if some.has(r) && some.Fixed != notFixed {
-				names, fixed = append(names, d.Name), Release{r.Version, max(fixed.Patch, some.Fixed)}
+				names = append(names, d.Name)
+				fixed = Release{r.Version, max(fixed.Patch, some.Fixed)}
 			}
 		}
 	}

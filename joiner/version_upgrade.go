@@ -269,7 +269,8 @@ func (s Status) Rollout() (r Rollout, found bool) {
 			newest = m.Version
 		}
 	}
-	r.To, r.Back = newest, c.Downgrading
+	r.To = newest
+	r.Back = c.Downgrading
 	if r.Back {
 		r.To = c.Version
 	}
@@ -427,7 +428,8 @@ func (u imageUpgrade) upgradeObstacle() *Plan {
 
 // memberObstacle returns why an old member is not ready for the next minor version.
 func (u imageUpgrade) memberObstacle(m Member) *Plan {
-	to, who := u.c.Version.Next(), "member "+describe(m)
+	to := u.c.Version.Next()
+	who := "member " + describe(m)
 	least := LeastBefore(to) // this release has none of the defects that harm an upgrade
 	switch {
 	case verdictOn(u.p, u.c, m) == undecided:

@@ -57,7 +57,8 @@ func (p Plan) Verify(r Running) (string, error) {
 	if refused := p.checkSameData(r); refused != nil {
 		return "", refused
 	}
-	before, now := len(voters(p.Chosen.lastMemberList())), 0
+	before := len(voters(p.Chosen.lastMemberList()))
+	now := 0
 	for _, m := range r.Members {
 		if m.Learner {
 			return "", refusef(MembersMissing, "run on its host: elastic-etcd promote", "member %s (%q) is still a learner", m.ID, m.Name)

@@ -183,7 +183,8 @@ func Latest(path string, cluster joiner.ID) (n Name, found bool) {
 	}
 	for _, of := range all {
 		if of.Cluster == cluster {
-			n, found = of, true
+			n = of
+			found = true
 		}
 	}
 	return n, found

@@ -58,7 +58,8 @@ func higherRevision(all []Name, last Name) (n Name, found bool) {
 	n = last
 	for _, of := range all {
 		if of.Cluster == last.Cluster && of.Revision > n.Revision {
-			n, found = of, true
+			n = of
+			found = true
 		}
 	}
 	return n, found

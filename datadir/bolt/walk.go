@@ -40,7 +40,8 @@ func (w *walker) page(id uint64, depth int) (page, error) {
 		return page{}, err
 	}
 	for n := id; n < id+min(p.pageCount, uint64(max(w.budget, 0))/w.f.pageSize); n++ {
-		word, bit := w.seen[n/64], uint64(1)<<(n%64)
+		word := w.seen[n/64]
+		bit := uint64(1) << (n % 64)
 		if word&bit != 0 {
 			return page{}, fmt.Errorf("two pages refer to page %d", n)
 		}

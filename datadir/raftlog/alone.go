@@ -43,7 +43,8 @@ func (l *Log) Alone(last uint64, promotion []byte, others []uint64, requests ...
 	e := encoder{sum: l.Sum, unpadded: !l.padded}
 	term, vote := l.Term, l.vote
 	if l.lastEntry.Term > term { // the hard state of a new term was lost with the end of the log
-		term, vote = l.lastEntry.Term, 0
+		term = l.lastEntry.Term
+		vote = 0
 	}
 	if promotion != nil {
 		last++
@@ -96,7 +97,8 @@ func (e *encoder) record(kind uint64, data []byte) {
 	if data != nil {
 		r = append(r, bytesField(3, data)...)
 	}
-	word, padding := uint64(len(r)), (frameSize-len(r)%frameSize)%frameSize
+	word := uint64(len(r))
+	padding := (frameSize - len(r)%frameSize) % frameSize
 	if padding > 0 && !e.unpadded {
 		word |= uint64(0x80|padding) << 56
 		r = append(r, make([]byte, padding)...)

@@ -62,7 +62,8 @@ func (c *changes) dropRepeated(commit uint64) {
 func (c *changes) dropOldest() {
 	n := 0
 	for ; len(c.list)-n > maxChanges/8*7 || c.totalSize > maxTotalSize/8*7; n++ {
-		c.totalSize, c.lastDropped = c.totalSize-c.list[n].size(), max(c.lastDropped, c.list[n].Index)
+		c.totalSize = c.totalSize - c.list[n].size()
+		c.lastDropped = max(c.lastDropped, c.list[n].Index)
 	}
 	c.list = slices.Delete(c.list, 0, n)
 }
@@ -87,6 +88,7 @@ func (l *Log) Changes(after uint64) (committed, pending []Change, ok bool) {
 		}
 		return len(list)
 	}
-	from, to := upTo(after), upTo(max(after, l.Commit))
+	from := upTo(after)
+	to := upTo(max(after, l.Commit))
 	return slices.Clip(list[from:to]), slices.Clip(list[to:]), after >= l.changes.lastDropped && l.Whole()
 }

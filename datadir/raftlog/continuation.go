@@ -124,9 +124,11 @@ func (l *Log) each(snapshot Mark, do func(entry) error) error {
 		return err
 	}
 	from, _ := l.findSegment(snapshot.Index) // OpenAt has found it
-	d, next := &decoder{version: l.version}, snapshot.Index+1
+	d := &decoder{version: l.version}
+	next := snapshot.Index + 1
 	for i, ends := range l.replacedAt(from, snapshot.Index) {
-		run, previous := -1, uint64(0)
+		run := -1
+		previous := uint64(0)
 		err := l.entriesOf(d, from+i, func(e entry) error {
 			if run < 0 || e.index != previous+1 {
 				run++
@@ -151,7 +153,8 @@ func (l *Log) each(snapshot Mark, do func(entry) error) error {
 // replacedAt finds the entries that a later leader has replaced. For each segment that etcd reads, and each
 // range of consecutive entries in that segment, it returns the first index that a later range writes again.
 func (l *Log) replacedAt(from int, snapshot uint64) [][]uint64 {
-	all, least := make([][]uint64, len(l.segments)-from), uint64(math.MaxUint64)
+	all := make([][]uint64, len(l.segments)-from)
+	least := uint64(math.MaxUint64)
 	for i, s := range slices.Backward(l.segments[from:]) {
 		all[i] = make([]uint64, len(s.ranges))
 		for j, r := range slices.Backward(s.ranges) {

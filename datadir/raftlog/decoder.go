@@ -71,7 +71,9 @@ func (d *decoder) open(r io.Reader, size int64, last bool) {
 		d.r = bufio.NewReaderSize(nil, 1<<18)
 	}
 	d.r.Reset(r)
-	d.size, d.at, d.last = size, 0, last
+	d.size = size
+	d.at = 0
+	d.last = last
 }
 
 // next reads and checks a record. Its errors are:
@@ -176,7 +178,8 @@ func (d *decoder) isTorn(data []byte) bool {
 		if isAllZeros(data[:n]) {
 			return true
 		}
-		at, data = at+n, data[n:]
+		at = at + n
+		data = data[n:]
 	}
 	return false
 }

@@ -67,7 +67,8 @@ type Change struct {
 const maxPathOffset = 512
 
 func parseChange(e entry) (Change, bool) {
-	c, is := Change{}, false
+	c := Change{}
+	is := false
 	switch e.kind {
 	case entryConfChange:
 		c, is = confChange(e.data)

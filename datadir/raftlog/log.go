@@ -123,7 +123,9 @@ func (l *Log) readSegment(d *decoder, i int, budget int64) (read int64, err erro
 			err = ErrTooMuch
 		}
 		if err == nil {
-			l.Sum, l.end, l.padded = d.sum, end{i, d.at}, d.padded
+			l.Sum = d.sum
+			l.end = end{i, d.at}
+			l.padded = d.padded
 		}
 		switch {
 		case errors.Is(err, errEnd):
@@ -180,7 +182,10 @@ func (l *Log) addEntryIndex(s *segment, index uint64) error {
 }
 
 func (l *Log) readHardState(b []byte) error {
-	l.Term, l.vote, l.Commit, l.hasState = 0, 0, 0, false
+	l.Term = 0
+	l.vote = 0
+	l.Commit = 0
+	l.hasState = false
 	return fields(b, func(f field) {
 		l.hasState = l.hasState || f.value != 0
 		switch f.number {

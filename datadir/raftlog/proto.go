@@ -21,7 +21,8 @@ func nextField(b []byte) (f field, rest []byte, err error) {
 	if n <= 0 || key>>3 == 0 {
 		return field{}, nil, errMessage
 	}
-	f.number, b = key>>3, b[n:]
+	f.number = key >> 3
+	b = b[n:]
 	switch key & 7 {
 	case 0:
 		f.value, n = binary.Uvarint(b)

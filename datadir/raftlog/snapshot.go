@@ -186,7 +186,8 @@ func MoveSnapshot(w io.Writer, file *io.SectionReader, to Mark) (members []byte,
 		return nil, err
 	}
 	members = nestedMessage(nestedMessage(rest, 2), 1)
-	before, after := lengthOf(1, size), bytesField(2, slices.Concat(bytesField(1, members), varintField(2, to.Index), varintField(3, to.Term)))
+	before := lengthOf(1, size)
+	after := bytesField(2, slices.Concat(bytesField(1, members), varintField(2, to.Index), varintField(3, to.Term)))
 	snapshot := func() io.Reader {
 		return io.MultiReader(bytes.NewReader(before), io.NewSectionReader(file, at, size), bytes.NewReader(after))
 	}

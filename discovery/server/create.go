@@ -105,7 +105,8 @@ func (s *Server) baseURL(r *http.Request) (string, error) {
 func isHost(hostport string) bool {
 	host, port, err := net.SplitHostPort(hostport)
 	if err != nil {
-		host, port = hostport, "80"
+		host = hostport
+		port = "80"
 		if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
 			host = host[1 : len(host)-1]
 		}

@@ -84,7 +84,8 @@ func usages(root *bbolt.Bucket) (map[string]Usage, error) {
 // Totals implements Store. It skips unreadable tokens.
 func (f *FileStore) Totals(ctx context.Context) (t Totals, err error) {
 	err = f.db.View(func(tx *bbolt.Tx) error {
-		t.Bytes, t.Limit = f.usedBytes(tx), f.limit
+		t.Bytes = f.usedBytes(tx)
+		t.Limit = f.limit
 		root := tx.Bucket([]byte(rootBucket))
 		return root.ForEachBucket(func(token []byte) error {
 			b := root.Bucket(token)

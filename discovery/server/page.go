@@ -93,7 +93,8 @@ func (s *Server) browse(w http.ResponseWriter, r *http.Request, t target) {
 }
 
 func (s *Server) render(p *page, base string) []byte {
-	p.Base, p.Style = base, s.pages.style
+	p.Base = base
+	p.Style = s.pages.style
 	var b bytes.Buffer
 	if err := s.pages.templates.ExecuteTemplate(&b, p.kind, p); err != nil {
 		s.options.Report(err)
@@ -179,7 +180,8 @@ func (d Directory) page(at string) *page {
 		}
 	}
 	for i := taken; i < d.Size; i++ {
-		v.Free, v.Reload = append(v.Free, i+1), reloadTime
+		v.Free = append(v.Free, i+1)
+		v.Reload = reloadTime
 	}
 	v.Hidden = v.LaterCount - len(v.Later)
 	if !d.Used.IsZero() {

@@ -153,7 +153,8 @@ func (w *waiters) enter(token string, addr netip.Prefix, limits waiterLimits) (l
 		return nil, false
 	}
 	if w.byToken == nil {
-		w.byToken, w.byAddr = map[string]int{}, map[netip.Prefix]int{}
+		w.byToken = map[string]int{}
+		w.byAddr = map[netip.Prefix]int{}
 	}
 	w.all++
 	w.byToken[token]++

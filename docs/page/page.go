@@ -60,7 +60,10 @@ func root(t testing.TB) string {
 func parse(file, text string) []Block {
 	var blocks []Block
 	for _, at := range fenced.FindAllStringSubmatchIndex(text, -1) {
-		before, indent, language, body := text[:at[0]], text[at[2]:at[3]], text[at[4]:at[5]], text[at[6]:at[7]]
+		before := text[:at[0]]
+		indent := text[at[2]:at[3]]
+		language := text[at[4]:at[5]]
+		body := text[at[6]:at[7]]
 		body = strings.ReplaceAll("\n"+body, "\n"+indent, "\n")[1:]
 		place := fmt.Sprintf("%s:%d", file, strings.Count(before, "\n")+1)
 		b := Block{Place: place, Language: language, Text: body, Output: body, before: before}

@@ -27,7 +27,8 @@ func (c *Cluster) wakeState() wakeState {
 	f := c.facts()
 	now := wakeState{disturbed: c.lastEvent, leader: f.leader, changes: len(c.checkedChanges)}
 	if f.leader != nil {
-		now.running, now.locked = f.stamp.answering, f.leader.disk.keys.membershipLock != nil
+		now.running = f.stamp.answering
+		now.locked = f.leader.disk.keys.membershipLock != nil
 	}
 	now.allRegistered = c.registry != nil && len(c.registry.entries) >= c.registry.size
 	if c.registry != nil {

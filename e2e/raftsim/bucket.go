@@ -42,7 +42,8 @@ func (r *registry) store(t *buckettoken.Token) {
 
 // replaceObjects changes the bucket, and what hosts read from it.
 func (r *registry) replaceObjects(token, marker []byte) {
-	r.bucket.token, r.bucket.marker = token, marker
+	r.bucket.token = token
+	r.bucket.marker = marker
 	r.inBucket = r.bucket.state().Discovery()
 	r.entries = r.inBucket.Entries
 	r.writes++
@@ -102,7 +103,8 @@ func (h *host) writeRegistration(e joiner.Entry) error {
 		return r.register(e)
 	}
 	if t := r.bucket.ref.ParseToken(r.bucket.token); t != nil && (h.roundSeen.IsZero() || t.Round != h.round) {
-		h.round, h.roundSeen = t.Round, h.c.now
+		h.round = t.Round
+		h.roundSeen = h.c.now
 	}
 	return r.registerInBucket(e, h.discovery.Origin(), h.c.now.Sub(h.roundSeen) >= buckettoken.RoundTime)
 }

@@ -68,7 +68,8 @@ func growStack(i int) byte {
 // because it is often the next one to run, and then no switch is needed.
 func (c *clock) await(limit time.Duration, holds func() bool) {
 	t := c.current
-	t.wakesAt, t.condition = c.elapsed+limit, holds
+	t.wakesAt = c.elapsed + limit
+	t.condition = holds
 	c.schedule()
 	if c.current != t {
 		t.yield(struct{}{})
@@ -97,7 +98,9 @@ func (c *clock) run(work func() (idle bool)) {
 func (c *clock) schedule() {
 	t := c.next()
 	c.skew++
-	c.current, c.idle, t.condition = t, false, nil
+	c.current = t
+	c.idle = false
+	t.condition = nil
 }
 
 // next advances the time until a task can run, and returns that task.

@@ -108,7 +108,8 @@ func newCluster(random *rand.Rand, size int) *Cluster {
 
 // startCluster bootstraps a cluster of hosts 1 to n, without running elastic-etcd.
 func (c *Cluster) startCluster(n int) {
-	founders, id := make([]membership.Member, n), joiner.ID(clusterID)
+	founders := make([]membership.Member, n)
+	id := joiner.ID(clusterID)
 	for i := range founders {
 		founders[i] = c.initialMember(URL(i + 1))
 	}
@@ -280,7 +281,8 @@ func (c *Cluster) randomServer() *server {
 
 // archive moves the data of a host away. Its bootstrap record, if it has one, then says that etcd has run there.
 func (c *Cluster) archive(url string, plan joiner.Plan) {
-	s, r := c.serverAt(url), c.records[url]
+	s := c.serverAt(url)
+	r := c.records[url]
 	if s == nil {
 		return
 	}

@@ -118,7 +118,8 @@ func (s *server) makeSingleMember(mark joiner.Recovered) {
 	_, last := d.lastEntry()
 	add := func(e etcd.Entry) {
 		last++
-		e.Term, e.Index = state.Term, last
+		e.Term = state.Term
+		e.Index = last
 		must(d.Append([]etcd.Entry{e}))
 	}
 	_, next := d.memberLists()

@@ -65,7 +65,8 @@ func (k keys) excludedMembers() []joiner.ID {
 // hasExcluded reports whether a marker on this server says that a recovery or a restore has left the given member of
 // the given cluster behind.
 func (s *server) hasExcluded(member, cluster joiner.ID) bool {
-	mark, restored := s.disk.keys.marker, s.disk.keys.restored
+	mark := s.disk.keys.marker
+	restored := s.disk.keys.restored
 	if s.cluster == cluster {
 		return mark != nil && mark.Bars(member)
 	}

@@ -61,7 +61,8 @@ func (h *host) do(plan joiner.Plan) error {
 		s.makeSingleMember(s.disk.recovery.Mark(h.c.now))
 		done := *s.disk.recovery
 		done.CarriedOut = true
-		s.disk.recovery, s.disk.departure = &done, nil
+		s.disk.recovery = &done
+		s.disk.departure = nil
 		return nil
 	case joiner.StepRecord:
 		defer h.finishProofOffer()
@@ -196,8 +197,10 @@ func (h *host) claim(at *server, i *joiner.Intent) error {
 		}
 		k.revision++
 		stored := want
-		stored.Revision, stored.Lease = k.revision, k.revision
-		k.membershipLock, k.lockExpires = &stored, expires
+		stored.Revision = k.revision
+		stored.Lease = k.revision
+		k.membershipLock = &stored
+		k.lockExpires = expires
 		if want.Of != nil {
 			k.pendingJoin = &stored
 		}
@@ -207,7 +210,9 @@ func (h *host) claim(at *server, i *joiner.Intent) error {
 		return nil
 	})
 	if err == nil && at.disk.keys.membershipLock != nil {
-		i.Lease, i.Revision, i.Left = at.disk.keys.membershipLock.Lease, at.disk.keys.membershipLock.Revision, joiner.Duration(joiner.IntentTime)
+		i.Lease = at.disk.keys.membershipLock.Lease
+		i.Revision = at.disk.keys.membershipLock.Revision
+		i.Left = joiner.Duration(joiner.IntentTime)
 	}
 	return err
 }
@@ -233,7 +238,8 @@ func (h *host) renew(at *server, i *joiner.Intent) error {
 // releaseOrForget deletes the membership lock for StepRelease, and the pending join for StepForget. If the intent of
 // the plan is the record of a restart lock, it deletes that lock too.
 func (h *host) releaseOrForget(at *server, plan joiner.Plan) error {
-	revision, release := plan.Intent.Revision, plan.Step == joiner.StepRelease
+	revision := plan.Intent.Revision
+	release := plan.Step == joiner.StepRelease
 	record := plan.Intent.Record
 	return h.writeKeys(at, requestTimeout, func(k *keys) error {
 		if record && revisionOf(k.restartLock) == revision {

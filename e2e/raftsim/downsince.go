@@ -94,7 +94,8 @@ func (h *host) maintain() {
 		h.c.registry.update(joiner.UpdateToken(h.policy, o))
 	}
 	if len(joiner.DueForEviction(h.policy, o)) > 0 {
-		h.policy.Own, h.policy.OwnName = []string{"evict-" + h.policy.Name}, h.policy.Name
+		h.policy.Own = []string{"evict-" + h.policy.Name}
+		h.policy.OwnName = h.policy.Name
 		h.command(30*time.Second, joiner.TryEviction)
 	}
 }

@@ -126,7 +126,9 @@ func (h *host) runsEtcd() bool {
 // beginRun resets the state that lasts for one run of elastic-etcd.
 func (h *host) beginRun() {
 	h.c.syncTime()
-	h.ledger, h.started, h.heardMember = joiner.Ledger{}, h.c.now, false
+	h.ledger = joiner.Ledger{}
+	h.started = h.c.now
+	h.heardMember = false
 }
 
 // bootTwice starts a second etcd unit on the data directory of a running server.
@@ -169,7 +171,8 @@ func (h *host) evict() { h.command(30*time.Second, joiner.RunEvict) }
 // reboot takes the restart lock, stops etcd for two seconds, and boots again. It does nothing if it does not get the
 // lock.
 func (h *host) reboot() {
-	plan, s := h.command(time.Minute, joiner.RunHold), h.c.serverAt(h.policy.PeerURLs[0])
+	plan := h.command(time.Minute, joiner.RunHold)
+	s := h.c.serverAt(h.policy.PeerURLs[0])
 	if plan.Reason != joiner.HoldDone || s == nil {
 		return
 	}
@@ -279,7 +282,8 @@ func (h *host) trustsURL(url string, own *server) bool {
 
 // sharesRecovery reports whether two servers have the marker of the same recovery.
 func (s *server) sharesRecovery(o *server) bool {
-	own, other := s.disk.keys.marker, o.disk.keys.marker
+	own := s.disk.keys.marker
+	other := o.disk.keys.marker
 	return own != nil && other != nil && own.Plan == other.Plan
 }
 

@@ -90,7 +90,8 @@ func (c *Cluster) computeSettled() bool {
 			caughtUpVoters++
 		}
 	}
-	all, last := 0, leader.disk.applied
+	all := 0
+	last := leader.disk.applied
 	behind := false
 	leader.node.WithProgress(func(id uint64, kind etcd.ProgressType, p etcd.Progress) {
 		if kind == etcd.ProgressTypePeer {

@@ -144,7 +144,8 @@ func votersAfter(before []uint64, change etcd.ConfChange) []uint64 {
 // cannot notice a member that returns during or after it. A host that is leaving needs no evidence to remove its own
 // member.
 func (j *judge) checkRemoval(s *server, id uint64, by changer) {
-	m, own := s.listedMember(id), s.c.serverAt(by.host)
+	m := s.listedMember(id)
+	own := s.c.serverAt(by.host)
 	if m == nil {
 		return
 	}

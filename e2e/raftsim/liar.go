@@ -24,7 +24,8 @@ func (h *host) liarAnswers(real []answer, o joiner.Observation) (all []answer) {
 	}
 	asks := &simulator.Host{Policy: h.policy, Disk: o.Disk, Discovery: o.Discovery}
 	for _, t := range l.Testimonies(h.c.realCluster(), asks) {
-		t.Named, t.For = h.isConfigured(l.url), []string{l.url}
+		t.Named = h.isConfigured(l.url)
+		t.For = []string{l.url}
 		all = append(all, answer{Testimony: t})
 	}
 	return all
@@ -112,7 +113,9 @@ func (l *liar) addProgress(c *joiner.Cluster, newest uint64, now time.Time) stri
 // confirm acknowledges a request without making the change.
 func (l *liar) confirm(plan joiner.Plan) error {
 	if plan.Step == joiner.StepClaim {
-		plan.Intent.Lease, plan.Intent.Revision, plan.Intent.Left = 1, 1, joiner.Duration(joiner.IntentTime)
+		plan.Intent.Lease = 1
+		plan.Intent.Revision = 1
+		plan.Intent.Left = joiner.Duration(joiner.IntentTime)
 	}
 	return nil
 }

@@ -39,7 +39,8 @@ func (c *Cluster) deliver() {
 			c.reportDelivery(&m, c.handOver(&m))
 		}
 	}
-	c.inFlight, c.delayBuffer = append(c.inFlight, later...), later
+	c.inFlight = append(c.inFlight, later...)
+	c.delayBuffer = later
 }
 
 // isFrozen reports whether a member is frozen.

@@ -436,7 +436,9 @@ func (h *host) addHealth(m *joiner.Member, all []answer) {
 		m.Health.Refused = s == nil || isStoppedOnReachableHost
 		return
 	}
-	m.Health.Reached, m.Health.QuorumConfirmed, m.AddsWhileDown = a.URL, !a.Alone, true
+	m.Health.Reached = a.URL
+	m.Health.QuorumConfirmed = !a.Alone
+	m.AddsWhileDown = true
 	if h.policy.Group { // the simulated logs contain no requests of the v2 API
 		m.Readiness = joiner.Ready
 	}
@@ -461,7 +463,8 @@ func answerOf(m *joiner.Member, all []answer) *answer {
 func (s *server) details() joiner.Details {
 	d := joiner.Details{Version: s.release}
 	if s.isRunning() && s.disk.applied > s.replayed {
-		d.Committed, d.Applied = s.node.BasicStatus().Commit, s.disk.applied
+		d.Committed = s.node.BasicStatus().Commit
+		d.Applied = s.disk.applied
 	}
 	return d
 }
@@ -490,7 +493,9 @@ func (h *host) addProgress(c *joiner.Cluster, newest uint64) string {
 		if !known {
 			return "the leader reports other members"
 		}
-		m.Health.Match, m.Health.Following, m.Health.Receiving = p.match, p.match >= newest, p.receiving
+		m.Health.Match = p.match
+		m.Health.Following = p.match >= newest
+		m.Health.Receiving = p.receiving
 	}
 	return ""
 }
@@ -512,7 +517,8 @@ func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) 
 		case same && mark != nil:
 			r.Recovered = *mark
 		case !same && a.from != nil && a.from.hasExcluded(d.MemberID, d.ClusterID):
-			r.Restored, r.Barred = a.Cluster, []joiner.ID{d.MemberID}
+			r.Restored = a.Cluster
+			r.Barred = []joiner.ID{d.MemberID}
 		default:
 			continue
 		}
@@ -552,7 +558,8 @@ func (h *host) disk() joiner.Disk {
 		d.Gone = append(d.Gone, joiner.ID(id))
 	}
 	slices.Sort(d.Gone)
-	d.Removed, d.Departure = slices.Contains(d.Gone, d.MemberID), s.disk.departure
+	d.Removed = slices.Contains(d.Gone, d.MemberID)
+	d.Departure = s.disk.departure
 	if last > s.disk.applied || s.disk.recovery != nil {
 		s.addUnapplied(&d)
 	}

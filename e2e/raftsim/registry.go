@@ -94,13 +94,15 @@ func (h *host) discover() joiner.Discovery {
 	if r == nil || !r.dns {
 		return h.withSuccessors(d)
 	}
-	d.Source, d.FromDNS = joiner.SourceHosts, true
+	d.Source = joiner.SourceHosts
+	d.FromDNS = true
 	lag := time.Duration(h.policy.DeadAfter) / 2
 	if !r.unsized && h.policy.Size >= r.size {
 		lag *= 5
 	}
 	if isFirst := joiner.Registration(h.policy.Name, h.policy.PeerURLs, token) == r.entries[0]; isFirst && h.c.elapsed < lag {
-		d.Size, d.Entries = 1, r.entries[:1]
+		d.Size = 1
+		d.Entries = r.entries[:1]
 	}
 	return d
 }

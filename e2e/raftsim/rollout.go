@@ -36,7 +36,9 @@ type rolloutKeys struct {
 
 func (k *keys) putRequest(signed []byte, expires time.Time) {
 	k.revision++
-	k.rollout.current, k.rollout.revision, k.rollout.expires = signed, k.revision, expires
+	k.rollout.current = signed
+	k.rollout.revision = k.revision
+	k.rollout.expires = expires
 }
 
 // era identifies a cluster between two recoveries or restores. A recovery keeps the cluster ID, so the ID alone is
@@ -126,7 +128,8 @@ func (c *coordinator) run(outage bool) string {
 		}
 	}
 	o.Series = unfinished.Series
-	c.rule, c.revision = rollout.Coordinator{Order: o, Timeout: rolloutTimeout}, found.revision
+	c.rule = rollout.Coordinator{Order: o, Timeout: rolloutTimeout}
+	c.revision = found.revision
 	defer c.release()
 	c.c.Go(func() {
 		for ; c.isRunning(); c.pause(rollout.HeartbeatInterval) {
@@ -173,8 +176,10 @@ func (c *coordinator) publish() {
 	c.heartbeat++
 	o := c.rule.Order
 	o.Heartbeat = c.heartbeat
-	signed, expires := o.Sign(signingKeys), c.c.now.Add(c.lease)
-	c.judge.written, c.judge.lastWritten[o.Serial] = append(c.judge.written, signed), c.c.now
+	signed := o.Sign(signingKeys)
+	expires := c.c.now.Add(c.lease)
+	c.judge.written = append(c.judge.written, signed)
+	c.judge.lastWritten[o.Serial] = c.c.now
 	_ = c.write(func(k *keys) error {
 		if k.rollout.revision == found.revision {
 			k.putRequest(signed, expires)
@@ -198,7 +203,8 @@ func (c *coordinator) coordinate(unfinished rollout.Unfinished) string {
 			seen.Status = status
 			c.judge.noteEra(c.rule.Order, in)
 		}
-		c.rule, looked = c.rule.Update(seen), c.c.now
+		c.rule = c.rule.Update(seen)
+		looked = c.c.now
 		switch step := c.rule.Next(); {
 		case step.Stop != nil:
 			return step.Stop.Text
@@ -258,7 +264,9 @@ func (f *participant) run() {
 		return
 	}
 	f.rule = rollout.Host{Cluster: o.Disk.ClusterID, Member: o.Disk.MemberID, Record: f.records[f.policy.PeerURLs[0]]}
-	f.current, f.era, f.lastRead = found, in, f.c.now
+	f.current = found
+	f.era = in
+	f.lastRead = f.c.now
 	for began := f.c.now; ; f.rule.RunningFor = f.c.now.Sub(began) {
 		switch move := f.rule.Next(signingKeys, f.current.current); move.Action {
 		case rollout.Leave, rollout.Reject:
@@ -288,7 +296,9 @@ func (f *participant) pollAndReport() bool {
 		if found.revision != f.current.revision {
 			f.rule.UnchangedFor = 0
 		}
-		f.current, f.era, f.lastRead = found, in, f.c.now
+		f.current = found
+		f.era = in
+		f.lastRead = f.c.now
 		f.send(f.rule.Report)
 		return f.ctx.Err() == nil
 	}
@@ -296,7 +306,8 @@ func (f *participant) pollAndReport() bool {
 }
 
 func (f *participant) send(r rollout.Report) {
-	key, signed := rollout.ReportKey(r.Member), r.Sign(signingKeys)
+	key := rollout.ReportKey(r.Member)
+	signed := r.Sign(signingKeys)
 	if r.Serial == "" || f.current.current == nil || bytes.Equal(f.current.reports[key], signed) {
 		return
 	}
@@ -326,15 +337,18 @@ func (f *participant) execute(move rollout.Decision) {
 	switch {
 	case f.ctx.Err() != nil: // the host has lost power
 	case errors.Is(err, errCommandExited):
-		f.rule.Report, f.records[url] = f.rule.ReportOfCheck(move.Order, f.c.nonce(), true, nil), f.rule.Record
+		f.rule.Report = f.rule.ReportOfCheck(move.Order, f.c.nonce(), true, nil)
+		f.records[url] = f.rule.Record
 	default:
 		f.rule.Record = f.records[url].WithResult(err)
-		f.rule.Report, f.records[url] = f.rule.RecordedReport(), f.rule.Record
+		f.rule.Report = f.rule.RecordedReport()
+		f.records[url] = f.rule.Record
 	}
 }
 
 func (f *participant) withHeartbeats(o rollout.Order, work func() error) error {
-	acting, works := rollout.Report{Member: f.rule.Member, Serial: o.Serial, State: rollout.Acting}, true
+	acting := rollout.Report{Member: f.rule.Member, Serial: o.Serial, State: rollout.Acting}
+	works := true
 	defer func() { works = false }()
 	f.c.Go(func() {
 		for ; works && f.ctx.Err() == nil; f.pause(rollout.HeartbeatInterval) {
@@ -371,7 +385,8 @@ func (f *participant) confirmStop(o rollout.Order) bool {
 func (f *participant) restartEtcd(o rollout.Order) error {
 	t := o.Task
 	f.policy.Restart = &joiner.Restart{Outage: t.Outage}
-	plan, s := f.command(rolloutTimeout, joiner.RunRestart), f.c.serverAt(f.policy.PeerURLs[0])
+	plan := f.command(rolloutTimeout, joiner.RunRestart)
+	s := f.c.serverAt(f.policy.PeerURLs[0])
 	if plan.Step != joiner.StepDone || s == nil || f.ctx.Err() != nil {
 		return errUnreachable
 	}

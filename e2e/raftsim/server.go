@@ -43,9 +43,13 @@ func (s *server) boot() {
 	s.c.etcdHasRun[s.url] = true
 	node, err := etcd.NewNode(s.id, s.disk.Log, s.disk.conf, s.disk.applied)
 	must(err)
-	s.node, s.frozen, s.startedAt, s.nextPublish = node, false, s.c.now, s.c.now
+	s.node = node
+	s.frozen = false
+	s.startedAt = s.c.now
+	s.nextPublish = s.c.now
 	s.version, s.release = s.c.installedEtcd(s.url)
-	s.results, s.reads = map[uint64]*result{}, map[uint64]uint64{}
+	s.results = map[uint64]*result{}
+	s.reads = map[uint64]uint64{}
 	s.work()
 	s.replayed = s.disk.applied
 }
@@ -108,7 +112,8 @@ func (s *server) save(ready *etcd.Ready) {
 		must(s.disk.ApplySnapshot(ready.Snapshot))
 		from := s.c.snapshots[binary.BigEndian.Uint64(ready.Snapshot.Data)]
 		s.disk.members, s.disk.memberList, s.disk.keys = from.members.Clone(), from.listed, from.keys.clone()
-		s.disk.conf, s.disk.applied = ready.Snapshot.Metadata.ConfState, ready.Snapshot.Metadata.Index
+		s.disk.conf = ready.Snapshot.Metadata.ConfState
+		s.disk.applied = ready.Snapshot.Metadata.Index
 		s.load()
 	}
 	if !etcd.IsEmptyHardState(ready.HardState) {
@@ -229,7 +234,8 @@ func (s *server) publishIfDue() {
 		return
 	}
 	s.nextPublish = s.c.now.Add(time.Second)
-	id, as := types.ID(s.id), membership.Attributes{Name: s.name, ClientURLs: []string{clientURL(s.url)}}
+	id := types.ID(s.id)
+	as := membership.Attributes{Name: s.name, ClientURLs: []string{clientURL(s.url)}}
 	after := new(cachedMemberList)
 	_ = s.node.Propose(encodeNumber(s.c.newProposal(func(at *server) error {
 		at.members.UpdateAttributes(id, as, membership.ApplyBoth)

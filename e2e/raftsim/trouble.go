@@ -36,7 +36,8 @@ var troubles = []trouble{
 	{name: "its data is damaged, or its disk is not mounted", fatal: true, observation: func(o *joiner.Observation) {
 		switch o.Disk.State {
 		case joiner.DiskData:
-			o.Disk.State, o.Disk.Detail = joiner.DiskDamaged, "a record is torn"
+			o.Disk.State = joiner.DiskDamaged
+			o.Disk.Detail = "a record is torn"
 		case joiner.DiskFresh:
 			o.Disk.Unmounted = &joiner.Unmounted{Dir: "data", Point: "/disk", File: "record"}
 		}
@@ -83,7 +84,8 @@ var troubles = []trouble{
 	otherCA,
 	{name: "the discovery service rejects it", observation: func(o *joiner.Observation) {
 		if o.Discovery.Kind != "" {
-			o.Discovery.Error, o.Discovery.Refuses = "401 Unauthorized", true
+			o.Discovery.Error = "401 Unauthorized"
+			o.Discovery.Refuses = true
 		}
 	}},
 	{name: "another token", observation: func(o *joiner.Observation) {
@@ -107,7 +109,8 @@ var troubles = []trouble{
 var noReadPermission = trouble{name: "no permission to read keys", observation: func(o *joiner.Observation) {
 	for i, r := range o.Recoveries {
 		if r.Restored == 0 {
-			o.Recoveries[i].Recovered, o.Recoveries[i].Unread = joiner.Recovered{}, "permission denied"
+			o.Recoveries[i].Recovered = joiner.Recovered{}
+			o.Recoveries[i].Unread = "permission denied"
 		}
 	}
 }}
@@ -130,7 +133,8 @@ func withName(name string) trouble {
 var registrationLost = trouble{name: "its registration is lost", observation: func(o *joiner.Observation) {
 	if r := o.Disk.Record; r != nil && r.Registered {
 		gone := func(e joiner.Entry) bool { return e.Key == r.MemberID.String() }
-		o.Discovery.Entries, o.Forgotten = filter.Drop(o.Discovery.Entries, gone), o.Elapsed
+		o.Discovery.Entries = filter.Drop(o.Discovery.Entries, gone)
+		o.Forgotten = o.Elapsed
 	}
 }}
 
@@ -176,7 +180,8 @@ func setClusterVersion(o *joiner.Observation, v joiner.Version) {
 
 // troubleOf maps a number to one of the troubles, or to a combination of two.
 func troubleOf(n int) trouble {
-	one, more := troubles[n%len(troubles)], n/len(troubles)%(2*len(troubles))
+	one := troubles[n%len(troubles)]
+	more := n / len(troubles) % (2 * len(troubles))
 	if more >= len(troubles) {
 		return one
 	}

@@ -37,7 +37,8 @@ func (c *Cluster) version() joiner.Version {
 func (h *host) upgrade() {
 	o, err := h.Observe(h.ctx)
 	must(err)
-	o.EtcdVersion, o.EtcdRelease = nextMinor, joiner.Release{Version: nextMinor, Patch: 99}
+	o.EtcdVersion = nextMinor
+	o.EtcdRelease = joiner.Release{Version: nextMinor, Patch: 99}
 	plan := joiner.DecideUpgrade(h.policy, o)
 	h.logPlan(plan, nil)
 	h.onDecision(joiner.Decision{Plan: plan})

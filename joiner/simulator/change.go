@@ -189,7 +189,9 @@ func (c *Cluster) checkApplyAdd(p change) error {
 
 func (c *Cluster) depose() {
 	if c.Leader != 0 {
-		c.deposed, c.Leader, c.LeaderSince = c.Leader, 0, 0
+		c.deposed = c.Leader
+		c.Leader = 0
+		c.LeaderSince = 0
 	}
 }
 

@@ -102,8 +102,12 @@ func New(version Version, n int) *Cluster {
 	c := &Cluster{ID: 0xc1, Version: version, Strict: version.Strict(), MaxLearners: 1}
 	for i := 1; i <= n; i++ {
 		m := c.newMember(Name(i), []string{URL(i)})
-		m.Named, m.Published, m.State, m.Log = true, true, Healthy, CaughtUp
-		m.Since, m.Up = Horizon, HealthInterval
+		m.Named = true
+		m.Published = true
+		m.State = Healthy
+		m.Log = CaughtUp
+		m.Since = Horizon
+		m.Up = HealthInterval
 		c.Members = append(c.Members, m)
 	}
 	c.settle()

@@ -23,7 +23,8 @@ func (c *Cluster) setState(id joiner.ID, s State) {
 	if m == nil || m.State == Unstarted || m.State == s || m.State == Dead {
 		return
 	}
-	m.State, m.Since = s, 0
+	m.State = s
+	m.Since = 0
 	c.settle()
 }
 
@@ -40,7 +41,8 @@ func (c *Cluster) Thaw(id joiner.ID) {
 	if !c.Active(leader, m) {
 		m.Up = 0
 	}
-	m.State, m.Since = Healthy, 0
+	m.State = Healthy
+	m.Since = 0
 	c.settle()
 }
 
@@ -64,7 +66,9 @@ func (c *Cluster) Start(id joiner.ID) {
 	if m.Name == "" {
 		m.Name = Name(int(m.ID))
 	}
-	m.State, m.Since, m.Up = Healthy, 0, 0
+	m.State = Healthy
+	m.Since = 0
+	m.Up = 0
 	c.settle()
 }
 

@@ -82,7 +82,9 @@ func (l *Liar) answers(c *Cluster, h *Host) (list []answer) {
 		if !l.PeerOnly {
 			list = append(list, a)
 		}
-		a.URL, a.peer, a.claimsQuorum = m.PeerURLs[0], true, false
+		a.URL = m.PeerURLs[0]
+		a.peer = true
+		a.claimsQuorum = false
 		list = append(list, a)
 	}
 	return list
@@ -94,7 +96,10 @@ func (l *Liar) Testimonies(c *Cluster, h *Host) (said []joiner.Testimony) {
 	for _, a := range l.answers(c, h) {
 		a.Alone = !a.claimsQuorum
 		if a.peer {
-			a.Peer, a.Member, a.Leader, a.Term = true, 0, 0, 0
+			a.Peer = true
+			a.Member = 0
+			a.Leader = 0
+			a.Term = 0
 		}
 		if !a.deniesAccess {
 			said = append(said, a.Testimony)
@@ -126,7 +131,9 @@ func (l *Liar) after(plan joiner.Plan, h *Host) *Liar {
 	switch plan.Step {
 	case joiner.StepClaim:
 		i := *plan.Intent
-		i.Lease, i.Revision, i.Left = 1, 1, intentTime
+		i.Lease = 1
+		i.Revision = 1
+		i.Left = intentTime
 		later.claimed = &i
 		if i.Of != nil {
 			later.joinRecord = &i
@@ -264,10 +271,12 @@ func (l *Liar) progress(s hostView, b joiner.Belief) progress {
 		singledOut := l.Progress == ProgressButOne && m.ID == victim
 		stalled := l.Progress == ProgressOfNone || singledOut
 		if m.ID == l.As || !stalled {
-			m.Health.Match, m.Health.Following = Newest, true
+			m.Health.Match = Newest
+			m.Health.Following = true
 			return
 		}
-		m.Health.Match, m.Health.Stalled = matchOf(CaughtUp), joiner.Duration(s.h.Watched)
+		m.Health.Match = matchOf(CaughtUp)
+		m.Health.Stalled = joiner.Duration(s.h.Watched)
 	}}
 }
 

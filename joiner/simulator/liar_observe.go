@@ -32,7 +32,8 @@ type hostView struct {
 
 // observeAll is like Observe, but also handles a liar. Without a liar, both return the same.
 func (c *Cluster) observeAll(h *Host) joiner.Observation {
-	o, s := observer{c, h}.observation(), c.collectAnswers(h)
+	o := observer{c, h}.observation()
+	s := c.collectAnswers(h)
 	var beliefs []joiner.Belief
 	beliefs, o.Disputes = s.believe()
 	for _, b := range beliefs {
@@ -70,7 +71,9 @@ func (o observer) answers() (list []answer) {
 			Members: said, Named: o.host.isConfigured(m.ClientURLs[0]),
 		}
 		list = append(list, a)
-		a.URL, a.peer, a.claimsQuorum = m.PeerURLs[0], true, false
+		a.URL = m.PeerURLs[0]
+		a.peer = true
+		a.claimsQuorum = false
 		list = append(list, a)
 	}
 	return list
@@ -85,7 +88,10 @@ func (s hostView) testimonies() []joiner.Testimony {
 		case a.deniesAccess || learnerClientPort:
 			continue
 		case a.peer:
-			a.Peer, a.Member, a.Leader, a.Term = true, 0, 0, 0
+			a.Peer = true
+			a.Member = 0
+			a.Leader = 0
+			a.Term = 0
 		}
 		a.Alone = !a.claimsQuorum
 		said = append(said, a.Testimony)
@@ -239,10 +245,15 @@ func (s hostView) setKeys(c *joiner.Cluster, reporters []answer) {
 		}
 	}
 	first := all[0]
-	c.Intent, c.PendingJoin, c.NoIntent, c.Denied = first.intent, first.joinRecord, first.none, first.denied
+	c.Intent = first.intent
+	c.PendingJoin = first.joinRecord
+	c.NoIntent = first.none
+	c.Denied = first.denied
 	for _, k := range all[1:] {
 		if k.intent != first.intent || k.joinRecord != first.joinRecord || k.none != first.none {
-			c.Intent, c.PendingJoin, c.NoIntent = &joiner.Intent{Unclear: "the members disagree"}, nil, ""
+			c.Intent = &joiner.Intent{Unclear: "the members disagree"}
+			c.PendingJoin = nil
+			c.NoIntent = ""
 		}
 		if k.denied == nil {
 			c.Denied = nil

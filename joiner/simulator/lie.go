@@ -169,7 +169,8 @@ func (l Lie) Details() (all []Lie) {
 	for _, p := range []Progress{ProgressButOne, ProgressOfNone, ProgressUntold} {
 		for _, k := range []Keys{KeysAsAsked, KeysOfYours} {
 			l := l
-			l.Progress, l.Keys = p, k
+			l.Progress = p
+			l.Keys = k
 			all = append(all, l)
 		}
 	}

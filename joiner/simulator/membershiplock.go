@@ -20,7 +20,9 @@ func (c *Cluster) Claim(i joiner.Intent) error {
 		return ErrIntentLost
 	}
 	c.revision++
-	i.Revision, i.Lease, i.Left = c.revision, c.revision, intentTime
+	i.Revision = c.revision
+	i.Lease = c.revision
+	i.Left = intentTime
 	c.intent = &i
 	if i.Of != nil {
 		b := i

@@ -153,7 +153,8 @@ func refuses(h *Host, m *Member) bool {
 func (o observer) addProgress(health *joiner.Health, m *Member) {
 	switch {
 	case m.State == Healthy && m.Log == CaughtUp:
-		health.Match, health.Following = Newest, true
+		health.Match = Newest
+		health.Following = true
 	case m.State == Healthy: // its log is growing
 		health.Match = matchOf(m.Log)
 	default:
@@ -180,7 +181,8 @@ func (c *Cluster) lockedFor(m *Member) bool {
 }
 
 func (c *Cluster) age(m *Member, d time.Duration) {
-	m.Since, m.Up = min(m.Since+d, Horizon), min(m.Up+d, HealthInterval)
+	m.Since = min(m.Since+d, Horizon)
+	m.Up = min(m.Up+d, HealthInterval)
 	if c.lockedFor(m) {
 		m.Since = 0
 	}

@@ -66,7 +66,8 @@ func (c *Cluster) candidate() (id joiner.ID) {
 // Elect makes a healthy voter the leader in a new term.
 func (c *Cluster) Elect(id joiner.ID) {
 	if m := c.Member(id); c.Leader != id && m != nil && m.votes() && c.HasQuorum() {
-		c.Leader, c.LeaderSince = id, 0
+		c.Leader = id
+		c.LeaderSince = 0
 		c.Term++
 	}
 }

@@ -64,7 +64,8 @@ func ParseSteps(s string) (steps []Step, err error) {
 func ParseStep(text string) (s Step, err error) {
 	words := strings.Fields(text)
 	if len(words) > 0 && words[0] == "just" {
-		s.Just, words = true, words[1:]
+		s.Just = true
+		words = words[1:]
 	}
 	if n := len(words); n > 2 && words[n-2] == "via" {
 		s.Via, _ = strconv.Atoi(words[n-1])

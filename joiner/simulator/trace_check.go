@@ -49,7 +49,8 @@ func (a *audit) replay() {
 	c := New(a.Version, a.Log[0].N)
 	c.Leader = 0
 	for i := range c.Members {
-		c.Members[i].State, c.Members[i].Published = Unstarted, false
+		c.Members[i].State = Unstarted
+		c.Members[i].Published = false
 	}
 	a.states, a.failed = []*Cluster{c}, []error{nil}
 	for _, entry := range a.Log[1:] {
@@ -182,7 +183,8 @@ func (a *audit) statesDuring(s Span, holds func(*Cluster) bool) (possible []int)
 // notBefore records that state i and all later states did not begin before t. It reports whether that is new information.
 func (a *audit) notBefore(i int, t time.Duration) (news bool) {
 	for ; i < len(a.began) && a.began[i].From < t; i++ {
-		a.began[i].From, news = t, true
+		a.began[i].From = t
+		news = true
 	}
 	return news
 }
@@ -190,7 +192,8 @@ func (a *audit) notBefore(i int, t time.Duration) (news bool) {
 // notAfter records that state i and all earlier states did not begin after t. It reports whether that is new information.
 func (a *audit) notAfter(i int, t time.Duration) (news bool) {
 	for ; i >= 0 && a.began[i].To > t; i-- {
-		a.began[i].To, news = t, true
+		a.began[i].To = t
+		news = true
 	}
 	return news
 }
@@ -208,7 +211,8 @@ func (a *audit) callsFor(entry Change) (calls []Call) {
 
 // checkEntry rejects an entry of the log if no call explains it.
 func (a *audit) checkEntry(i int) {
-	entry, why := a.Log[i], "no host asked for it"
+	entry := a.Log[i]
+	why := "no host asked for it"
 	if entry.Verb == "publish" {
 		return
 	}

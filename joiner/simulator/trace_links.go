@@ -59,7 +59,8 @@ func (a *audit) canAnswerAt(now *Cluster, at Member, i int, c Call, s Span, want
 }
 
 func (m *Member) connect(l link) {
-	m.State, m.Up = Healthy, 0
+	m.State = Healthy
+	m.Up = 0
 	switch l {
 	case none:
 		m.State = Dead

@@ -112,7 +112,8 @@ func (w *walker) takeAcceptedRow(situation []Step, s Step) Move {
 		if r.Operation != s {
 			return false
 		}
-		move.Verdict, move.Line = r.Verdicts[w.version], r.Line
+		move.Verdict = r.Verdicts[w.version]
+		move.Line = r.Line
 		return true
 	})
 	return move

@@ -54,7 +54,8 @@ func loginError(user string, err error) error {
 func (l *login) set(client *clientv3.Client, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.client, l.err = client, err
+	l.client = client
+	l.err = err
 	close(l.changed)
 	l.changed = make(chan struct{})
 }

@@ -95,12 +95,17 @@ func decodeState(token string, tokenKV *mvccpb.KeyValue, members, owners []*mvcc
 	if st.record, err = parseTokenRecord(string(tokenKV.Value)); err != nil {
 		return st, err
 	}
-	st.Size, st.Index, st.Created = st.record.size, uint64(tokenKV.ModRevision), uint64(tokenKV.CreateRevision)
+	st.Size = st.record.size
+	st.Index = uint64(tokenKV.ModRevision)
+	st.Created = uint64(tokenKV.CreateRevision)
 	for _, kv := range owners { // at most one
 		if st.owner, err = parseOwner(string(kv.Value)); err != nil {
 			return st, err
 		}
-		st.By, st.Secret, st.Used, st.ownerMod = st.owner.by, st.owner.secret, st.owner.used, kv.ModRevision
+		st.By = st.owner.by
+		st.Secret = st.owner.secret
+		st.Used = st.owner.used
+		st.ownerMod = kv.ModRevision
 	}
 	st.nonces = map[string]string{}
 	for _, kv := range members {

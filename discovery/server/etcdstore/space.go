@@ -107,7 +107,8 @@ type spaceStatus struct {
 
 func (c *spaceChecker) evaluate(resp *clientv3.StatusResponse) spaceStatus {
 	const mb = 1 << 20
-	limit, why := c.limit, "the limit"
+	limit := c.limit
+	why := "the limit"
 	if resp.DbSizeQuota > 0 { // etcd 3.6 and later
 		limit, why = resp.DbSizeQuota*quotaPercent/100, fmt.Sprintf("%d%% of its quota", quotaPercent)
 	}

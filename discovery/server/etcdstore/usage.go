@@ -84,10 +84,14 @@ func (s *Store) partForAddress(by string, writes []write) (p part) {
 			continue
 		}
 		u.used = u.used.Plus(w.usageDelta)
-		p.cmps, p.ops, p.writes = append(p.cmps, w.cmps...), append(p.ops, w.ops...), append(p.writes, w)
+		p.cmps = append(p.cmps, w.cmps...)
+		p.ops = append(p.ops, w.ops...)
+		p.writes = append(p.writes, w)
 	}
 	c := u.change()
-	p.cmps, p.ops, p.usage = append(p.cmps, c.cmps...), append(p.ops, c.ops...), u
+	p.cmps = append(p.cmps, c.cmps...)
+	p.ops = append(p.ops, c.ops...)
+	p.usage = u
 	return p
 }
 

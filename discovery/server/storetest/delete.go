@@ -12,7 +12,8 @@ import (
 // deletes checks that a deleted token has no entries left, and no longer counts against the quota.
 // It also checks that the secret is stored unchanged.
 func deletes(s *suite) {
-	by, secret := s.unusedAddress(), bytes.Repeat([]byte{0, 'x', 0xff, '\n'}, 8)
+	by := s.unusedAddress()
+	secret := bytes.Repeat([]byte{0, 'x', 0xff, '\n'}, 8)
 	var list []string
 	for range Quota().Tokens {
 		token := s.unusedToken()

@@ -50,7 +50,9 @@ func idle(s *suite) {
 		}
 		list = append(list, token)
 	}
-	unused, used, open := list[0], list[1], list[2]
+	unused := list[0]
+	used := list[1]
+	open := list[2]
 	s.put(unused, "1")
 	s.put(unused, "2")
 	s.put(used, "1")

@@ -33,7 +33,8 @@ func build(ctx context.Context, versions []string, etcdutl bool, overlay string)
 		return err
 	}
 	if len(versions) == 0 {
-		versions, etcdutl = append(etcds.Versions(), etcds.WithDefects()...), true
+		versions = append(etcds.Versions(), etcds.WithDefects()...)
+		etcdutl = true
 	}
 	if err := etcds.Build(ctx, versions, os.Stderr); err != nil || !etcdutl {
 		return err

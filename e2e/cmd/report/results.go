@@ -78,7 +78,8 @@ func (r *results) add(e event) *test {
 	case started, paused, continued, failed, skipped:
 		t.state = e.Action
 	case passed:
-		t.state, t.output = passed, nil
+		t.state = passed
+		t.output = nil
 	default:
 		t.output = append(t.output, e.Output)
 	}

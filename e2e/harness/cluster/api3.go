@@ -37,7 +37,9 @@ func (h *Host) clientConfig() clientv3.Config {
 		config.DialOptions = []grpc.DialOption{grpc.WithContextDialer(h.lab.Dial)}
 	}
 	if root := h.lab.root; root != nil {
-		config.Username, config.Password, config.DialTimeout = root.Name, root.Password, tryTimeout
+		config.Username = root.Name
+		config.Password = root.Password
+		config.DialTimeout = tryTimeout
 	}
 	return config
 }

@@ -11,7 +11,8 @@ import (
 // costs reports how much processor time the programs of a Lab used, so that the log of a slow test shows why
 // it is slow.
 func costs(processes []*Process) string {
-	starts, used := map[string]int{}, map[string]time.Duration{}
+	starts := map[string]int{}
+	used := map[string]time.Duration{}
 	var names []string
 	for _, p := range processes {
 		name := filepath.Base(p.cmd.Path)

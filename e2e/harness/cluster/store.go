@@ -83,7 +83,8 @@ func (l *Lab) WaitSame(hosts ...*Host) {
 // checkSameData queries all hosts concurrently, because querying them in turn takes too long on a busy
 // machine.
 func checkSameData(ctx context.Context, hosts []*Host) error {
-	digests, errs := make([]string, len(hosts)), make([]error, len(hosts))
+	digests := make([]string, len(hosts))
+	errs := make([]error, len(hosts))
 	var asked sync.WaitGroup
 	for i, h := range hosts {
 		asked.Go(func() { digests[i], errs[i] = h.digest(ctx) })

@@ -26,7 +26,8 @@ func addUnitless(root, overlay string) error {
 	}
 	files.Replace[filepath.Join(root, "cli", "unitless.go")] = filepath.Join(root, "e2e", "harness", "cluster", "testdata", "unitless.go")
 	for _, p := range unitlessPatches {
-		source, patched := filepath.Join(root, "cli", p.file), filepath.Join(filepath.Dir(overlay), p.file)
+		source := filepath.Join(root, "cli", p.file)
+		patched := filepath.Join(filepath.Dir(overlay), p.file)
 		code, err := os.ReadFile(source)
 		if err != nil {
 			return err

@@ -67,7 +67,8 @@ func (l *Lab) WaitHealthy(members int, hosts ...*Host) {
 // CheckHealthy checks the condition of WaitHealthy once. It queries all hosts concurrently, because on a busy
 // machine one attempt is too short to query nine hosts in turn.
 func CheckHealthy(ctx context.Context, members int, hosts ...*Host) error {
-	lists, errs := make([]Membership, len(hosts)), make([]error, len(hosts))
+	lists := make([]Membership, len(hosts))
+	errs := make([]error, len(hosts))
 	var asked sync.WaitGroup
 	for i, h := range hosts {
 		asked.Go(func() { lists[i], errs[i] = h.serving(ctx) })

@@ -55,7 +55,8 @@ func Start(t testing.TB) *Server {
 	cmd.Env = []string{"HOME=" + dir, "MINIO_ROOT_USER=" + rootID, "MINIO_ROOT_PASSWORD=" + secret, "MINIO_UPDATE=off", "MINIO_BROWSER=off"}
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	started, exited := make(chan error), make(chan struct{})
+	started := make(chan error)
+	exited := make(chan struct{})
 	go func() {
 		defer close(exited)
 		runtime.LockOSThread() // Pdeathsig also fires when the starting thread ends, so no other goroutine may take it

@@ -17,7 +17,8 @@ import (
 
 // FillDatabase writes values of valueSize bytes until inUse bytes of the database are in use.
 func FillDatabase(b testing.TB, h *cluster.Host, valueSize int, inUse int64) {
-	c, value := h.Client(), strings.Repeat("x", valueSize)
+	c := h.Client()
+	value := strings.Repeat("x", valueSize)
 	for n := 0; ; n++ {
 		puts := make([]clientv3.Op, 128) // the most that etcd accepts in one transaction
 		for i := range puts {

@@ -107,7 +107,9 @@ func (s *Scenario) WantPostgresReadOnly(p *cluster.Patroni) {
 // newly elected etcd leader also renews the lease.
 func (s *SecretCluster) RenewedPatroniLease(at *cluster.Host) (lease clientv3.LeaseID) {
 	s.Helper()
-	admin, renewals, before := s.Admin(at), 0, int64(0)
+	admin := s.Admin(at)
+	renewals := 0
+	before := int64(0)
 	s.Lab.WaitFor("Patroni to renew its leader key", func(ctx context.Context) error {
 		found, err := admin.Get(ctx, "/service/test/leader")
 		if err != nil || len(found.Kvs) == 0 {

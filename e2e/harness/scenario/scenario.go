@@ -299,7 +299,8 @@ func (s *Scenario) WantExit(r cluster.Result, code int, reason string) {
 // WantInOrder checks the exit status of a run, and that its output contains these texts in this order.
 func (s *Scenario) WantInOrder(r cluster.Result, code int, texts ...string) {
 	s.Helper()
-	rest, found := r.Stdout+r.Stderr, true
+	rest := r.Stdout + r.Stderr
+	found := true
 	for _, text := range texts {
 		if _, rest, found = strings.Cut(rest, text); !found {
 			break

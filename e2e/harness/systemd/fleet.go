@@ -244,7 +244,8 @@ func (f *Fleet) StaticHosts(n int) (hosts []*machine.Machine) {
 	var list []string
 	for range n {
 		m := f.Install()
-		hosts, list = append(hosts, m), append(list, m.Name+"=http://"+m.Addr+":2380")
+		hosts = append(hosts, m)
+		list = append(list, m.Name+"=http://"+m.Addr+":2380")
 	}
 	for _, m := range hosts {
 		m.Write("/etc/default/etcd", fmt.Sprintf(`ETCD_LISTEN_PEER_URLS="http://%[1]s:2380"

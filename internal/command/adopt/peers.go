@@ -94,7 +94,8 @@ func otherCluster(seen []joiner.Sighting, own joiner.ID, ownURLs []string) (othe
 		if listsAny(s.Members, ownURLs) {
 			return s, true
 		}
-		other, found = s, true
+		other = s
+		found = true
 	}
 	return other, found
 }

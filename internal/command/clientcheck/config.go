@@ -140,7 +140,8 @@ func entries(file string, mapping *yaml.Node, seen map[*yaml.Node]bool) config {
 	}
 	seen[mapping] = true
 	for pair := range slices.Chunk(mapping.Content, 2) {
-		key, value := pair[0], cmp.Or(pair[1].Alias, pair[1])
+		key := pair[0]
+		value := cmp.Or(pair[1].Alias, pair[1])
 		if key.ShortTag() != "!!merge" {
 			own[key.Value] = setting{Node: *value, place: fmt.Sprintf("%s:%d", file, key.Line)}
 			continue

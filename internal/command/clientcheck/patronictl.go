@@ -162,7 +162,8 @@ func (l *patroniLog) Write(p []byte) (int, error) {
 // so that its children can be killed with it.
 func (o Options) run(ctx context.Context, stdout, stderr io.Writer, command ...string) error {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Stdout, cmd.Stderr = stdout, stderr
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
 	cmd.Dir = o.unit.WorkingDirectory
 	cmd.Env = append([]string{"PATRONI_LOG_LEVEL=INFO"}, o.Env...)
 	slices.Reverse(cmd.Env) // of two variables with one name, package exec takes the last

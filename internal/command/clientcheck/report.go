@@ -165,9 +165,11 @@ func (r *Report) addWarnings(t *target, isOld, isCurrent bool) {
 // clusters may share etcd, even with the same scope.
 func (t *target) newClusterWarning(otherDirs []string) Finding {
 	scope := t.config["scope"]
-	place, other := scope.place, otherDirs[0]
+	place := scope.place
+	other := otherDirs[0]
 	if i := slices.IndexFunc(otherDirs, func(dir string) bool { return strings.Contains(dir+"/", "/"+scope.Value+"/") }); i >= 0 {
-		place, other = cmp.Or(t.config["namespace"].place, place), otherDirs[i]
+		place = cmp.Or(t.config["namespace"].place, place)
+		other = otherDirs[i]
 	}
 	return Finding{newCluster, place, fmt.Sprintf("there are no keys below %q, so this node would become the primary of a new cluster, beside the one in %q", t.watchedDir, other+"/"),
 		"if it is to join an existing cluster, use the namespace and the scope of that cluster's nodes"}

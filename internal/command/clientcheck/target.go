@@ -38,7 +38,8 @@ func newTarget(ctx context.Context, file string, c config) (*target, *Finding) {
 	if c["etcd"].isSet() { // Patroni takes the first store in alphabetical order
 		t.section = "etcd"
 	}
-	hasSection, unindented := c[t.section].Kind == yaml.MappingNode, cmp.Or(c["hosts"].place, c["host"].place)
+	hasSection := c[t.section].Kind == yaml.MappingNode
+	unindented := cmp.Or(c["hosts"].place, c["host"].place)
 	switch {
 	case !hasSection && unindented != "":
 		return nil, &Finding{badConfig, unindented, "this setting is outside of the section etcd3", "indent the settings below etcd3:"}
@@ -72,7 +73,8 @@ func newTarget(ctx context.Context, file string, c config) (*target, *Finding) {
 
 // findURLs sets the URLs with which Patroni starts.
 func (t *target) findURLs(ctx context.Context) *Finding {
-	protocol, port := cmp.Or(t.get("protocol").Value, "http"), cmp.Or(t.get("port").Value, "2379")
+	protocol := cmp.Or(t.get("protocol").Value, "http")
+	port := cmp.Or(t.get("port").Value, "2379")
 	t.protocolPlace = t.place("protocol")
 	var hosts []string
 	switch list, host := t.get("hosts"), t.get("host"); {
@@ -87,14 +89,16 @@ func (t *target) findURLs(ctx context.Context) *Finding {
 	case list.isSet() && t.get("protocol").emptyPlace() != "":
 		return &Finding{wrongProtocol, t.get("protocol").emptyPlace(), "the protocol is empty", "set it to http or https"}
 	case list.isText():
-		t.hostsPlace, hosts = list.place, strings.Split(list.Value, ",")
+		t.hostsPlace = list.place
+		hosts = strings.Split(list.Value, ",")
 	case list.isSet():
 		t.hostsPlace = list.place
 		for _, item := range list.Content {
 			hosts = append(hosts, cmp.Or(item.Alias, item).Value)
 		}
 	case host.isSet():
-		t.hostsPlace, hosts = host.place, []string{host.Value}
+		t.hostsPlace = host.place
+		hosts = []string{host.Value}
 		if name, _ := splitHostPort(host.Value, port); t.get("port").isSet() {
 			hosts = []string{net.JoinHostPort(name, port)}
 		}

@@ -53,7 +53,8 @@ func (plan Plan) Draw(p *screen.Page) {
 
 func (d Difference) summary() string {
 	const unset = "not set"
-	from, to := d.hostsValue, ""
+	from := d.hostsValue
+	to := ""
 	if d.From != nil {
 		from = *d.From
 	}

@@ -45,7 +45,9 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 	if refused || !knowsCluster {
 		return statusErr
 	}
-	facts.Since, facts.Until, facts.Host = c.Since, c.Until, c.Host
+	facts.Since = c.Since
+	facts.Until = c.Until
+	facts.Host = c.Host
 	facts.Present.Proxy = c.Proxy
 	facts.Present.Outlook, _ = outlook.Await(limited)
 	report := New(facts)

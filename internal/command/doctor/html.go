@@ -29,14 +29,16 @@ func (r Report) WriteHTML(w io.Writer) error {
 // draw returns the timeline. An outage is a band across all rows, and any other event is a bar in its member's row.
 func (r Report) draw() *render.Picture {
 	entries := slices.Concat(r.Planned, r.Incidents) // incidents are drawn last, on top of planned events
-	from, layout := r.timelineStart(entries), "Jan 2 15:04"
+	from := r.timelineStart(entries)
+	layout := "Jan 2 15:04"
 	if r.Until.Sub(from) < 10*time.Minute { // without seconds, the labels of the axis would repeat
 		layout = time.TimeOnly
 	}
 	pic := render.NewPicture(from, r.Until.In(r.Now.Location()), layout, 4)
 	rows := r.addRows(pic, entries)
 	for _, e := range entries {
-		class, end := "stalled", r.barEnd(e.Time.Add(e.Lasted), e.Ongoing)
+		class := "stalled"
+		end := r.barEnd(e.Time.Add(e.Lasted), e.Ongoing)
 		if e.IsHarmless() {
 			class = "new"
 		}

@@ -93,7 +93,8 @@ func assemble(f Facts, a incident.Analysis) Report {
 	}
 	members := s.Cluster.Members
 	if len(members) == 0 {
-		r.Cluster, members = f.Disk.ClusterID, f.Disk.Members
+		r.Cluster = f.Disk.ClusterID
+		members = f.Disk.Members
 	}
 	for _, m := range members {
 		r.Members = append(r.Members, incident.Member{ID: m.ID, Name: m.Name})

@@ -139,7 +139,8 @@ func (r Report) incidentsByKind() (groups [][]Entry) {
 
 // incidentBlock shows the worst incident of a group, and says how often the incident occurred.
 func (r Report) incidentBlock(same []Entry) block {
-	e, repeated := worst(same), ""
+	e := worst(same)
+	repeated := ""
 	if len(same) > 1 {
 		repeated = fmt.Sprintf("%d times from %s to %s, of which this was the worst", len(same), same[0].timeText(r.Now), same[len(same)-1].timeText(r.Now))
 	}

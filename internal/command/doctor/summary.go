@@ -129,7 +129,8 @@ const noEnd = "with no end recorded yet"
 
 // timeText formats the time and the duration of an outage. If they are not known exactly, it gives their bounds.
 func (o Outage) timeText(now time.Time) string {
-	from, to := formatTime(o.From, now), formatTime(o.To, now)
+	from := formatTime(o.From, now)
+	to := formatTime(o.To, now)
 	to = strings.TrimPrefix(to, from[:len(time.DateOnly)+1])
 	length, known := o.Length()
 	lasted := fmt.Sprintf("%s to %s", o.AtLeast.Truncate(time.Second), (o.AtMost + time.Second - 1).Truncate(time.Second))

@@ -52,7 +52,8 @@ func (s section) lines() (lines []string) {
 func (f field) lines() (lines []string) {
 	label := f.Label + ":"
 	for _, text := range f.Lines {
-		lines, label = append(lines, fmt.Sprintf("  %-9s %s", label, text)), ""
+		lines = append(lines, fmt.Sprintf("  %-9s %s", label, text))
+		label = ""
 	}
 	return lines
 }

@@ -97,7 +97,8 @@ func (d Decision) summary() string {
 }
 
 func (d Decision) actionText() string {
-	plan, host := d.Plans[0], "host "+d.Policy.Name+" "
+	plan := d.Plans[0]
+	host := "host " + d.Policy.Name + " "
 	if d.Rules == "" {
 		return host + "would " + steps(d.Plans)
 	}

@@ -97,14 +97,16 @@ func membersOf(run []Decision) []joiner.Member {
 // addRow adds a row that shows when a member was in the member list, when it was unreachable, and when its log made no
 // progress.
 func addRow(pic *render.Picture, run []Decision, m joiner.Member) {
-	name, class := m.Name, "up"
+	name := m.Name
+	class := "up"
 	if !m.Started() {
 		class = "new"
 	}
 	if slices.Equal(m.PeerURLs, run[0].Policy.PeerURLs) {
 		name = run[0].Policy.Name
 	}
-	row, from := pic.AddRow(cmp.Or(name, m.ID.String())), run[0].Run
+	row := pic.AddRow(cmp.Or(name, m.ID.String()))
+	from := run[0].Run
 	for _, d := range run {
 		c, _ := d.Decision().Cluster()
 		for _, now := range c.Members {

@@ -63,7 +63,8 @@ func (d *departingHost) recordDeparture() {
 	if err := datadir.RecordDeparture(d.dataDir, c, d.unrecorded.Plan.Member.ID, time.Now()); err != nil {
 		d.log.Warnf("this host has left, but its next start will not know that: %v", err)
 	}
-	d.recorded, d.unrecorded = d.unrecorded, nil
+	d.recorded = d.unrecorded
+	d.unrecorded = nil
 }
 
 // leaveTimeout limits how long a host waits to leave while it powers off. Hosts that power off together leave one at a

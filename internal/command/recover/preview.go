@@ -58,7 +58,8 @@ func refuseQuorum(cluster joiner.ID) error {
 func runningSurvivor(o joiner.Observation) recovery.Survivor {
 	const firstElectedTerm = 2
 	s := recovery.Survivor{Format: recovery.Format, Cluster: o.Disk.ClusterID, Member: o.Disk.MemberID, LastTerm: firstElectedTerm}
-	members, names := o.Disk.Members, map[joiner.ID]string{}
+	members := o.Disk.Members
+	names := map[joiner.ID]string{}
 	for _, v := range ownViews(o) {
 		if len(members) == 0 { // etcd 2 has no database to read them from
 			members = v.Members

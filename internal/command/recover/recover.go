@@ -245,7 +245,8 @@ func (r *Recovery) observeRecovered(ctx context.Context) (found recovery.Running
 	if err != nil {
 		return found, err
 	}
-	found.Members, found.Revision = copies.Members, copies.Revision
+	found.Members = copies.Members
+	found.Revision = copies.Revision
 	for _, c := range copies.Of {
 		one := recovery.Copy{Member: c.Member, Hash: c.Hash}
 		if c.Err != nil {

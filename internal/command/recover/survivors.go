@@ -43,7 +43,9 @@ func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, log *l
 
 // onThisHost adds when and where the data was read.
 func onThisHost(s recovery.Survivor, unit string, inGroup bool) recovery.Survivor {
-	s.Taken, s.Unit, s.Group = time.Now().UTC().Truncate(time.Second), unit, inGroup
+	s.Taken = time.Now().UTC().Truncate(time.Second)
+	s.Unit = unit
+	s.Group = inGroup
 	s.Host, _ = os.Hostname()
 	if dir, err := filepath.Abs(s.DataDir); err == nil {
 		s.DataDir = dir
@@ -57,14 +59,18 @@ func WhyNoSurvivor(err error, unit string) recovery.Refusal {
 	r := recovery.Refusal{Text: err.Error()}
 	switch {
 	case errors.Is(err, datadir.ErrRunning):
-		r.Reason, r.Hint = recovery.EtcdRuns, fmt.Sprintf("run elastic-etcd status: if the cluster has a quorum, no recovery is needed. "+
+		r.Reason = recovery.EtcdRuns
+		r.Hint = fmt.Sprintf("run elastic-etcd status: if the cluster has a quorum, no recovery is needed. "+
 			"Otherwise, stop etcd first: systemctl stop %s", cmp.Or(unit, "etcd"))
 	case errors.Is(err, datadir.ErrNoData):
-		r.Reason, r.Hint = recovery.NoData, "if the data is in another directory, or on another disk, add --data-dir=DIR"
+		r.Reason = recovery.NoData
+		r.Hint = "if the data is in another directory, or on another disk, add --data-dir=DIR"
 	case errors.Is(err, os.ErrPermission):
-		r.Reason, r.Hint = recovery.DataUnreadable, "run this as root"
+		r.Reason = recovery.DataUnreadable
+		r.Hint = "run this as root"
 	default:
-		r.Reason, r.Hint = recovery.DataUnreadable, "keep this data, and look for the disks of the other members. If no disk is left, restore a snapshot"
+		r.Reason = recovery.DataUnreadable
+		r.Hint = "keep this data, and look for the disks of the other members. If no disk is left, restore a snapshot"
 	}
 	return r
 }

@@ -86,7 +86,8 @@ func (o *Offering) step(ctx context.Context) (step rules.HostStep, isActive bool
 	if err != nil {
 		return step, false, err
 	}
-	v.Record, v.Life = r.Record, life
+	v.Record = r.Record
+	v.Life = life
 	if v.Empty, err = o.isEmpty(); err != nil {
 		return step, false, err
 	}
@@ -108,7 +109,8 @@ func (o *Offering) step(ctx context.Context) (step rules.HostStep, isActive bool
 		if err = o.restore(ctx, v); err != nil {
 			o.failure = err.Error()
 		}
-		o.offer, o.identity = rules.Offer{}, nil
+		o.offer = rules.Offer{}
+		o.identity = nil
 	case rules.HostFail:
 		if err = o.Mailbox.replace(ctx, r, r.Ended(rules.Failed, cmp.Or(o.failure, reason))); err == nil {
 			o.failure = ""
@@ -144,7 +146,9 @@ func (o *Offering) publish(ctx context.Context, v rules.HostView) error {
 		if at, isSet := o.snapshotBucket(); isSet {
 			o.offer.SnapshotBucket = at.String()
 		}
-		o.identity, o.offeredAt, o.failure = identity, time.Time{}, ""
+		o.identity = identity
+		o.offeredAt = time.Time{}
+		o.failure = ""
 		o.Host.Reporter.Log.Info("the cluster of the token is gone: this host offers to restore a snapshot, and waits for elastic-etcd restore --remote")
 	}
 	err := o.Mailbox.writeOffer(ctx, o.offer)

@@ -28,7 +28,8 @@ import (
 
 // restore executes the request for this host's offer. It leaves etcd's unit stopped, and does not end the request.
 func (o *Offering) restore(ctx context.Context, v rules.HostView) error {
-	snap, log := v.Record.Snapshot, o.Host.Reporter.Log
+	snap := v.Record.Snapshot
+	log := o.Host.Reporter.Log
 	log.Infof("an operator has requested the restore of the snapshot %q", snap.Name)
 	fileKey, err := unwrapFileKey(snap.Key, o.identity)
 	if err != nil {
@@ -110,7 +111,8 @@ func decide(ctx context.Context, p *restore.Prepared) (joiner.Plan, error) {
 // commit runs when the restored data is ready in its temporary directory. It returns nil if that may be renamed into place.
 func (o *Offering) commit(ctx context.Context, prepared *restore.Prepared, plan joiner.Plan) error {
 	h := prepared.Host
-	p, m := h.Settings.Policy, o.Mailbox
+	p := h.Settings.Policy
+	m := o.Mailbox
 	if _, succeeds := joiner.SuccessionOf(p, h.Last, plan.Cluster); !succeeds {
 		return errors.New("the other hosts would not join the restored cluster, because this host has --unrelated, or the token names no cluster")
 	}
@@ -254,7 +256,8 @@ func (o *Offering) locate(ctx context.Context, snap rules.Snapshot) (backup.Buck
 		if at.Bucket != requested.Bucket {
 			at.Region = cmp.Or(requested.Region, at.Region)
 		}
-		at.Bucket, at.Prefix = requested.Bucket, requested.Prefix
+		at.Bucket = requested.Bucket
+		at.Prefix = requested.Prefix
 		objects, err := bucket.Open(at, o.Host.Settings.Bucket)
 		store := backup.Bucket{Objects: objects}
 		if err == nil {

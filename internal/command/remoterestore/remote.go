@@ -77,7 +77,8 @@ func (c Remote) Run(ctx context.Context) (string, error) {
 			return "", err
 		}
 		if plan.Text != shown.Text || plan.Step == rules.CommandRequest {
-			shown, shownAt = plan, time.Now()
+			shown = plan
+			shownAt = time.Now()
 			c.show(ctx, plan)
 		} else if time.Since(shownAt) > c.Host.Settings.Timeout {
 			return "", exit.NotNow(errors.New("nothing has changed within --timeout: " + format.Printable(shown.Text))).WithHint(timeoutHint(r))
@@ -180,7 +181,8 @@ func (c Remote) observe(ctx context.Context, first *rules.CommandView) (v rules.
 	}
 	v.First, v.Record, v.WantsOther = r.Digest, r.Record, c.wantsOther(r.Request)
 	if first != nil {
-		v.First, v.BeatsAgain = first.First, v.Life.Heartbeat.Counter > first.Life.Heartbeat.Counter
+		v.First = first.First
+		v.BeatsAgain = v.Life.Heartbeat.Counter > first.Life.Heartbeat.Counter
 	}
 	if mayRequest := !r.IsOpen() && r.Digest == v.First; mayRequest {
 		if v.Life.Answers, err = answeringMember(ctx, c.Host.Observe); err != nil {

@@ -32,7 +32,9 @@ func (c Remote) chooseFor(ctx context.Context, snapshots backup.Catalog, offer r
 			return choice, nil
 		}
 		source := choice.Source()
-		source.Identities, source.TempDir, source.Meter = c.Identities, c.TempDir, c.Meter
+		source.Identities = c.Identities
+		source.TempDir = c.TempDir
+		source.Meter = c.Meter
 		if _, err = source.Check(ctx); err == nil {
 			return choice, nil
 		}
@@ -112,7 +114,8 @@ func (c *Remote) SetArgument(text string) error {
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
-	c.from, c.name = &from, name
+	c.from = &from
+	c.name = name
 	return nil
 }
 

@@ -55,7 +55,9 @@ func (r *Restore) commit(ctx context.Context, changes []*Change, id, lease int64
 	err = errors.New("etcd has rejected a transaction although none of its keys has changed")
 	for _, c := range changes {
 		if revisions[string(c.key)] != c.revision {
-			c.Action, c.Reason, err = skip, changed, nil
+			c.Action = skip
+			c.Reason = changed
+			err = nil
 		}
 	}
 	return false, err

@@ -63,7 +63,8 @@ type comparison struct {
 func (c comparison) plan() []*Change {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(c.past)), maps.Keys(c.now))
 	slices.Sort(names)
-	patroniThen, patroniNow := patroniIn(c.past), patroniIn(c.now)
+	patroniThen := patroniIn(c.past)
+	patroniNow := patroniIn(c.now)
 	changes := []*Change{}
 	for _, key := range slices.Compact(names) {
 		if !c.isSelected(key) || strings.HasPrefix(key, journalPrefix) {
@@ -72,7 +73,8 @@ func (c comparison) plan() []*Change {
 		past, now := c.past[key], c.now[key]
 		change := &Change{Text: key, key: []byte(key), value: past.GetValue(), revision: now.GetModRevision()}
 		if !utf8.ValidString(key) {
-			change.Text, change.Binary = "", change.key
+			change.Text = ""
+			change.Binary = change.key
 		}
 		isPatroniState := patroniThen.Owns(key) || patroniNow.Owns(key)
 		if isPatroniState && patroni.IsConfig(key) && past != nil {

@@ -119,7 +119,9 @@ func (c *Cluster) HasChangedAnyHost() bool {
 func (c *Cluster) End(ctx context.Context, failed error) rolloutexec.Result {
 	if c.session != nil {
 		last := c.session.End(ctx, failed)
-		c.session, c.Result.Orders, c.Result.Patroni = nil, append(c.Result.Orders, last.Orders...), last.Patroni
+		c.session = nil
+		c.Result.Orders = append(c.Result.Orders, last.Orders...)
+		c.Result.Patroni = last.Patroni
 	}
 	c.Result.Complete = failed == nil
 	if failed != nil {

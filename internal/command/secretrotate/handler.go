@@ -64,7 +64,8 @@ func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error)
 	case dropsFirst && p.Dropped.Has(before[0]): // this host already ignores the secret, so a restart is enough
 		w.newContent = before
 	case dropsFirst && signsWithSecond: // the host has joined after the second step, with the file of the first
-		w.newContent, w.reordersFirst = before[1:], true
+		w.newContent = before[1:]
+		w.reordersFirst = true
 	default:
 		if w.newContent, err = (Edit{t.Verb, t.Secret}).result(before); err != nil {
 			return w, exit.Refused(fmt.Errorf("%s: %w", p.File, err))

@@ -42,7 +42,9 @@ type Question struct {
 }
 
 func (r *Result) setRoute(route rotation.Route, apps etcdauth.Applications) {
-	r.New, r.Old, r.Remaining = route.New, route.Old, nil
+	r.New = route.New
+	r.Old = route.Old
+	r.Remaining = nil
 	var asked rotation.Confirmation
 	for _, s := range route.Stages {
 		stage := Stage{Step: s.Step, title: route.Title(s.Step)}
@@ -54,7 +56,8 @@ func (r *Result) setRoute(route rotation.Route, apps etcdauth.Applications) {
 }
 
 func (r *Result) finish(apps etcdauth.Applications) {
-	r.Finished, r.Remaining = true, []Stage{}
+	r.Finished = true
+	r.Remaining = []Stage{}
 	if apps.Exist {
 		text := fmt.Sprintf("finally, remove the CA of %s from the applications, "+
 			"because anyone who knows that secret can impersonate a member to them.\nTo write their new ca.pem, run:", r.Old)
@@ -66,10 +69,12 @@ const writeCAs = "elastic-etcd secret ca >ca.pem"
 
 func questionOf(needs rotation.Confirmation, route rotation.Route, apps etcdauth.Applications) *Question {
 	q := &Question{Needs: needs}
-	files, fallback := "ca.pem", writeCAs
+	files := "ca.pem"
+	fallback := writeCAs
 	q.Text = fmt.Sprintf("every application needs both CAs, or it rejects the members once they sign with %s.\n", route.New)
 	if needs == rotation.NewCertificates {
-		files, fallback = "ca.pem, client.pem and client-key.pem", "elastic-etcd client add --help"
+		files = "ca.pem, client.pem and client-key.pem"
+		fallback = "elastic-etcd client add --help"
 		q.Text = fmt.Sprintf("every application needs a new certificate, because the certificates from %s will stop working.\n", route.Old)
 	}
 	if len(apps.Clients) == 0 {
@@ -88,7 +93,8 @@ func questionOf(needs rotation.Confirmation, route rotation.Route, apps etcdauth
 // renewCommand returns the command that renews a client's certificate. The name can be any text if the user was added with
 // etcdctl.
 func renewCommand(name string) string {
-	word, out := format.ShellWord(name), "--out "+format.ShellWord("etcd-"+url.PathEscape(name))
+	word := format.ShellWord(name)
+	out := "--out " + format.ShellWord("etcd-"+url.PathEscape(name))
 	if strings.HasPrefix(name, "-") {
 		return "elastic-etcd client renew " + out + " -- " + word
 	}

@@ -53,8 +53,11 @@ func (u units) scheduleSnapshots(ctx context.Context, daily, dir string) error {
 	if err != nil {
 		return exit.Unexpected(err)
 	}
-	wanted, enabled, active := daily == "yes", state.File == "enabled", state.Active == "active"
-	fullyOn, fullyOff := enabled && active, !enabled && !active
+	wanted := daily == "yes"
+	enabled := state.File == "enabled"
+	active := state.Active == "active"
+	fullyOn := enabled && active
+	fullyOff := !enabled && !active
 	switch {
 	case wanted && state.Load != "loaded":
 		u.report.warnf("%s is %s, so this host saves no snapshots: "+

@@ -188,7 +188,9 @@ func (r *run) draft(given *secret.Source) (*conffile.Config, error) {
 	if err != nil {
 		return nil, exit.Refused(errors.New(format.OneLine(err)))
 	}
-	conf.Secret, conf.PlannedUnit, conf.Provisional = given, r.plannedUnit, true
+	conf.Secret = given
+	conf.PlannedUnit = r.plannedUnit
+	conf.Provisional = true
 	return conf, nil
 }
 

@@ -41,7 +41,8 @@ func (r *run) checkKeepsMember(ctx context.Context, s settings.Settings) error {
 	if err != nil { // this run may be correcting them
 		return nil
 	}
-	was, p := former.Policy, s.Policy
+	was := former.Policy
+	p := s.Policy
 	if m := former.LastStart.Moved; m != nil { // the file was edited since the last start
 		was.DataDir = m.DataDir
 		was.WALDir = m.WALDir

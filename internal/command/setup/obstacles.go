@@ -105,7 +105,8 @@ func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, boo
 	dropped := peer != nil && peer.Unreached
 	etcdRuns := client != nil && !client.Unreached
 	hostIsUp := client == nil || etcdRuns
-	rejectedByFirewall, droppedByFirewall := refused && etcdRuns, dropped && hostIsUp
+	rejectedByFirewall := refused && etcdRuns
+	droppedByFirewall := dropped && hostIsUp
 	switch {
 	case rejectedByFirewall || droppedByFirewall:
 		return fmt.Sprintf("the host is up, but port %s is closed: open it in the firewall", port)

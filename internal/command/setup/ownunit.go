@@ -229,8 +229,10 @@ func (r *run) dryRunWith(program string) *run {
 		Environment: map[string]string{"ETCD_NAME": name, "ETCD_DATA_DIR": r.path(ownDataDir)},
 	}
 	trial := *r
-	trial.DryRun, trial.systemd = true, withUnit{r.systemd, r.root, unit}
-	trial.file.Variables, trial.report.Changes = slices.Clone(r.file.Variables), slices.Clone(r.report.Changes)
+	trial.DryRun = true
+	trial.systemd = withUnit{r.systemd, r.root, unit}
+	trial.file.Variables = slices.Clone(r.file.Variables)
+	trial.report.Changes = slices.Clone(r.report.Changes)
 	unit.Wired = true // as it will be once the configuration is installed
 	trial.plannedUnit = &unit
 	return &trial

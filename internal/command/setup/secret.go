@@ -59,7 +59,8 @@ func (s *secrets) check(unit string, report *Report) error {
 		return slices.ContainsFunc(installed, func(have *secret.CA) bool { return have.ID == ca.ID })
 	})
 	if len(unknown) > 0 {
-		s.other, s.includesInstalled = unknown, len(unknown) < len(s.given)
+		s.other = unknown
+		s.includesInstalled = len(unknown) < len(s.given)
 	}
 	s.given = nil
 	return nil

@@ -123,7 +123,9 @@ func (r *run) setUp(ctx context.Context) (Report, error) {
 	if err := r.composeFile(); err != nil {
 		return Report{}, err
 	}
-	r.report.Unit, r.report.File, r.report.DryRun = r.unit, confwrite.Path, r.DryRun
+	r.report.Unit = r.unit
+	r.report.File = confwrite.Path
+	r.report.DryRun = r.DryRun
 	err := r.withUnitUnmasked(ctx)
 	return r.report, err
 }
@@ -219,10 +221,12 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 // reportHost adds this host's name and peer URLs to the report, and warns of anything that the start of etcd will have
 // to wait for.
 func (r *run) reportHost(ctx context.Context, s settings.Settings, draft *conffile.Config, d data) {
-	listed, isKnown := listedURLs(ctx, s.Sources), s.PlaceholderReason == ""
+	listed := listedURLs(ctx, s.Sources)
+	isKnown := s.PlaceholderReason == ""
 	if isKnown {
 		r.report.LacksNew = !r.New && isListed(listed, s.Policy.PeerURLs)
-		r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs
+		r.report.Member = format.OrNull(s.Policy.Name)
+		r.report.PeerURLs = s.Policy.PeerURLs
 	} else {
 		r.report.warnf("%s. etcd will not start until that is resolved. If the setting is wrong, correct it and run setup again", s.PlaceholderReason)
 	}

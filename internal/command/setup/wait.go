@@ -112,7 +112,8 @@ func staysDown(ctx context.Context, m unitReader, unit string) bool {
 // refreshObstacles keeps w.obstacles up to date while etcd is running but not yet serving. It never blocks.
 func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
 	if s.Sub != "start" || w.Obstacles == nil {
-		w.obstacles, w.pending = "", nil
+		w.obstacles = ""
+		w.pending = nil
 		return
 	}
 	select {
@@ -184,7 +185,8 @@ func (m manager) StartPromotion(ctx context.Context, etcdUnit string) error {
 // because setup was run again on a learner, it starts the promotion unit, at most once.
 func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error {
 	unit := host.PromotionUnit(w.Unit)
-	started, why := false, "it is catching up"
+	started := false
+	why := "it is catching up"
 	for began := time.Now(); ; sleep.For(ctx, min(max(poll, time.Since(began)/10), surveyPause)) {
 		state, err := m.State(ctx, unit) // read before IsVoter, because the unit exits after the promotion
 		if w.IsVoter(ctx) {

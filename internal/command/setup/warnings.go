@@ -193,7 +193,8 @@ func lostBackupWarning(history catalog.BackupHistory, to backup.Config) string {
 	}
 	lacksBucket := to.Bucket == "" && !bucket.IsURL(to.Token)
 	if history.Upload == catalog.ToBucket && lacksBucket {
-		flags, credentials = append(flags, "snapshot-bucket"), ", and copy their "+bucket.DefaultCredentialsFile+", if they have one"
+		flags = append(flags, "snapshot-bucket")
+		credentials = ", and copy their " + bucket.DefaultCredentialsFile + ", if they have one"
 	}
 	if len(flags) == 0 {
 		return ""

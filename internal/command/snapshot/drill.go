@@ -219,13 +219,16 @@ const helperScript = `trap '' HUP INT TERM; read -r _; rm -rf -- "$1" || { sleep
 // startHelper ignores errors, so that a drill also works in a container that has no shell.
 func (d *tempDir) startHelper() {
 	cmd := exec.Command("/bin/sh", "-c", helperScript, "sh", d.path)
-	cmd.Dir, cmd.Env, cmd.SysProcAttr = "/", []string{"PATH=/usr/bin:/bin"}, &syscall.SysProcAttr{Setsid: true}
+	cmd.Dir = "/"
+	cmd.Env = []string{"PATH=/usr/bin:/bin"}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	alive, err := cmd.StdinPipe()
 	if err == nil {
 		err = cmd.Start()
 	}
 	if err == nil {
-		d.helper, d.alive = cmd, alive
+		d.helper = cmd
+		d.alive = alive
 	}
 }
 

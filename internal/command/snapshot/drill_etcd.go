@@ -69,7 +69,9 @@ func startEtcd(ctx context.Context, program Etcd, dir *tempDir) (*server, error)
 		"--listen-peer-urls="+peerURL, "--initial-advertise-peer-urls="+peerURL, "--initial-cluster="+memberName+"="+peerURL,
 		"--listen-client-urls=unix://"+clientSocket, "--advertise-client-urls=unix://"+clientSocket,
 		"--enable-grpc-gateway=false", "--quota-backend-bytes=-1", "--heartbeat-interval=20", "--election-timeout=200", "--logger=zap")
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir.path, log, log
+	cmd.Dir = dir.path
+	cmd.Stdout = log
+	cmd.Stderr = log
 	// A member's ETCD_* variables would point this etcd at the member's WAL and addresses.
 	cmd.Env = []string{"PATH=/usr/bin:/bin", "ETCD_UNSUPPORTED_ARCH=" + runtime.GOARCH}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}

@@ -30,7 +30,8 @@ func PlanPruning(l backup.Listing, prunable []backup.Stored, q catalog.Query) Pr
 	p := Pruning{Snapshots: []Snapshot{}, now: q.Now}
 	for _, s := range prunable {
 		if q.Timeline == "" || s.Timeline.ID == q.Timeline {
-			p.Snapshots, p.Size = append(p.Snapshots, rowOf(s)), p.Size+s.Size
+			p.Snapshots = append(p.Snapshots, rowOf(s))
+			p.Size = p.Size + s.Size
 		}
 	}
 	for _, s := range l.Snapshots {

@@ -149,7 +149,8 @@ func (c completed) withInMemoryCerts(s settings.TLS, cas secret.CAs) (settings.T
 // filesOfSecret returns the TLS files of the admin and of the member. On a host without such files, it returns the name of
 // the secret file instead, for use in messages.
 func (c completed) filesOfSecret() (admin, member etcdapi.TLSFiles) {
-	dir, file := c.self.certs, c.options.Fleet.SecretFile
+	dir := c.self.certs
+	file := c.options.Fleet.SecretFile
 	if dir == "" {
 		admin = etcdapi.TLSFiles{CA: file, Cert: file, Key: file}
 		return admin, admin

@@ -72,7 +72,8 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 	s.OwnCerts, s.Dialer = c.peerFilesToCheck(), dialer(c.conf, c.options, s.Policy.PeerURLs)
 	useEtcdCiphers(s.Dialer, c.confOrEnviron())
 	if s.Certs != nil && s.PeerTLS != nil && len(s.Certs.Due(time.Now())) > 0 { // the start replaces the files
-		s.OwnCerts, s.Dialer = preflight.Files{}, &etcdapi.PeerDialer{Unsigned: true, From: s.Dialer.From}
+		s.OwnCerts = preflight.Files{}
+		s.Dialer = &etcdapi.PeerDialer{Unsigned: true, From: s.Dialer.From}
 	}
 	return s, nil
 }
@@ -170,9 +171,11 @@ func (c completed) addFallbacks(s settings.TLS, id settings.Identity) {
 	o := c.options
 	admin, member := c.filesOfSecret()
 	if id.Certs == nil || len(id.Certs.Trusted()) == len(id.CAs) {
-		admin, member = etcdapi.TLSFiles{}, etcdapi.TLSFiles{}
+		admin = etcdapi.TLSFiles{}
+		member = etcdapi.TLSFiles{}
 	}
-	clients, peers := []etcdapi.TLSFiles{admin}, []etcdapi.TLSFiles{member, o.Peer, o.Client}
+	clients := []etcdapi.TLSFiles{admin}
+	peers := []etcdapi.TLSFiles{member, o.Peer, o.Client}
 	if m := c.migration; len(m.ownTLSFiles)+len(m.retained) > 0 {
 		peers = append(peers, dialFiles(c.conf, c.conf.Path))
 		clients = append(clients, ClientFilesOf(c.conf)) // first, because the others may be valid only for a server

@@ -29,7 +29,8 @@ type Change struct {
 
 // Prepare returns the change that configures the unit with a file. It changes nothing.
 func (h Host) Prepare(f File) (c Change, err error) {
-	c.host, c.earlier = h, f.Earlier
+	c.host = h
+	c.earlier = f.Earlier
 	if c.Text, err = f.Text(); err != nil {
 		return c, err
 	}
@@ -89,7 +90,8 @@ func checkOnlyRootCanChange(root, path string) error {
 // Install makes the change, reloads systemd and calls check. If anything fails, it rolls the change back, because a wrong
 // configuration would keep etcd down at its next start.
 func (c Change) Install(ctx context.Context, check func(context.Context) error) error {
-	file, link := c.host.path(Path), c.host.path(etcdunit.GeneratorLink)
+	file := c.host.path(Path)
+	link := c.host.path(etcdunit.GeneratorLink)
 	made := missingPaths(filepath.Dir(file), file, filepath.Dir(link), link)
 	err := c.write()
 	if err == nil {

@@ -18,7 +18,8 @@ const maxSecretInput = 64 << 10
 
 // ReadSecretOnce reads a secret from a file, which may be a pipe, or from standard input if path is "-".
 func ReadSecretOnce(path string) (secret.CAs, error) {
-	in, name := os.Stdin, "standard input"
+	in := os.Stdin
+	name := "standard input"
 	if path != "-" {
 		if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() || info.IsDir() {
 			return secret.ReadFile(path)
@@ -28,7 +29,8 @@ func ReadSecretOnce(path string) (secret.CAs, error) {
 			return nil, err
 		}
 		defer f.Close()
-		in, name = f, path
+		in = f
+		name = path
 	}
 
 	giveBack := tty.Borrow() // the operator may paste the secret, or answer the program that prints it

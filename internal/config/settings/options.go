@@ -143,11 +143,15 @@ func (o Options) WithoutDeadAfter() Options {
 // ForToken returns the options for inspecting a discovery token, on a host that need not be a
 // member. If url is not empty, it replaces the token that the flags give.
 func (o Options) ForToken(url string) Options {
-	o.Name, o.PeerURLs, o.EtcdVersion = "", DefaultPeerURL, "any"
+	o.Name = ""
+	o.PeerURLs = DefaultPeerURL
+	o.EtcdVersion = "any"
 	o.Given.Name, o.Given.PeerURLs = false, false
 	o.Sources.InitialClusterState = joiner.StateExisting
 	if url != "" {
-		o.Sources.DiscoveryURL, o.Sources.V3.Token, o.Sources.V3Endpoints = url, "", ""
+		o.Sources.DiscoveryURL = url
+		o.Sources.V3.Token = ""
+		o.Sources.V3Endpoints = ""
 	}
 	return o.WithoutDeadAfter()
 }

@@ -144,7 +144,8 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	if err := cmp.Or(CheckYesOrNo("auth", o.Auth), CheckYesOrNo("priority", o.Priority), CheckYesOrNo("pre-vote", o.PreVote)); err != nil {
 		return s, err
 	}
-	s.DeclinesAuth, s.Prioritized = o.Auth == "no", o.Priority == "yes"
+	s.DeclinesAuth = o.Auth == "no"
+	s.Prioritized = o.Priority == "yes"
 	s.OwnCerts = preflight.Files(o.Peer)
 	err := CheckLandlock(o.Landlock)
 	if err != nil {

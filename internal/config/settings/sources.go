@@ -252,7 +252,8 @@ func (h dnsHosts) Look(ctx context.Context) joiner.Discovery {
 	} else {
 		d = list.Look(ctx)
 	}
-	d.Source, d.FromDNS = joiner.SourceHosts, true
+	d.Source = joiner.SourceHosts
+	d.FromDNS = true
 	return d
 }
 
@@ -271,7 +272,8 @@ func readV3(o SourceOptions, _ Settings) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	conf.User, conf.Password = login.User, login.Password
+	conf.User = login.User
+	conf.Password = login.Password
 	open := func() (discovery.Source, error) { return discovery.NewV3(conf) }
 	return &source{BootstrapSource: BootstrapSource{Flag: "--discovery-token", Token: conf.Token, open: open}, bootstraps: true}, nil
 }

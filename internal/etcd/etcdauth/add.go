@@ -115,7 +115,8 @@ type existingClient struct {
 
 // whyCannotAdd returns the reason why a client cannot be added, or "" if it can be.
 func whyCannotAdd(a Addition, p existingClient) string {
-	name, current := a.Client.Name, Client{Rights: p.rights}
+	name := a.Client.Name
+	current := Client{Rights: p.rights}
 	foreignRole := func(role string) bool { return role != name && role != noPasswordRole(name) }
 	losesRights := len(rightsNotIn(p.rights, a.Client.Rights)) > 0
 	gainsRights := p.user != nil && len(rightsNotIn(a.Client.Rights, p.rights)) > 0

@@ -213,7 +213,8 @@ func (c *Cluster) Warnings(auth Auth) (all []string) {
 		all = append(all, AuthIsOff)
 	}
 	for _, e := range accessDefects(c.Status.Cluster) {
-		d, m := e.Defect, e.Members[0]
+		d := e.Defect
+		m := e.Members[0]
 		fixedIn := cmp.Or(strings.Join(d.Fixed(), ", "), d.FixedMinor.String())
 		all = append(all, fmt.Sprintf("etcd %s of member %q has a defect (%s): %s. It is fixed in %s",
 			m.Details.Version, m.Name, d.Reference(), d.Effect, fixedIn))

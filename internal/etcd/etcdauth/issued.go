@@ -206,7 +206,8 @@ func (c *Cluster) UseBalancer(i *Issued, names []string) bool {
 func (c *Cluster) BalancerURL(ctx context.Context, address string) (string, error) {
 	name, port, err := net.SplitHostPort(address)
 	if err != nil {
-		name, port = strings.Trim(address, "[]"), ""
+		name = strings.Trim(address, "[]")
+		port = ""
 	}
 	if _, err := strconv.ParseUint(port, 10, 16); port != "" && err != nil {
 		return "", exit.Usagef("--load-balancer=%s is not HOST or HOST:PORT", address)

@@ -106,7 +106,8 @@ func namespaceLines(prefixes []string, own, all patroniKeys) string {
 		}
 		others := all.scopes()
 		delete(others, guess)
-		namespaces, certain = []string{guess}, len(others) == 0 && !all.partial
+		namespaces = []string{guess}
+		certain = len(others) == 0 && !all.partial
 	}
 	if coversDefault && slices.Equal(namespaces, []string{defaultNamespace}) {
 		return ""

@@ -127,7 +127,8 @@ type Removal struct {
 
 // Remove deletes a user, and also its role unless another user has that role.
 func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
-	r, found := Removal{Name: name}, false
+	r := Removal{Name: name}
+	found := false
 	err := retry(ctx, "remove the client", func(ctx context.Context) (err error) {
 		if r.Auth, err = c.authIsOn(ctx); err != nil {
 			return err

@@ -196,7 +196,8 @@ func (f Facts) chooseForBootstrap() (Package, error) {
 	if named.Known() && fits(named) {
 		return f.requirePackage(named, "--etcd-version names etcd "+named.String())
 	}
-	wanted, why := Oldest, "this host is set up to run the etcd packages"
+	wanted := Oldest
+	why := "this host is set up to run the etcd packages"
 	if len(f.Servers) > 0 {
 		wanted = slices.MinFunc(f.Servers, compare)
 		why = "another member runs etcd " + wanted.String()

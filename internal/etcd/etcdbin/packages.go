@@ -46,12 +46,19 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 		f.OldEntries = !p.releaseOf(ctx, preferred).SkipsOldEntries()
 	}
 	chosen, err := p.choose(ctx, f)
-	s.Given, s.Version, s.Binary, s.Unit = false, joiner.Release{}, chosen.Etcd, ""
-	s.Chosen, s.Lacks = chosen, nil
+	s.Given = false
+	s.Version = joiner.Release{}
+	s.Binary = chosen.Etcd
+	s.Unit = ""
+	s.Chosen = chosen
+	s.Lacks = nil
 	if missing, is := errors.AsType[*MissingError](err); is {
 		s.Given, s.Lacks = true, &joiner.Lack{Text: missing.Error(), Hint: missing.Hint()}
 	} else if chosen.Etcd == "" {
-		s.Given, s.Version, s.Binary, s.Unit = p.Own.Given, p.Own.Version, p.Own.Binary, p.Own.Unit
+		s.Given = p.Own.Given
+		s.Version = p.Own.Version
+		s.Binary = p.Own.Binary
+		s.Unit = p.Own.Unit
 	}
 }
 

@@ -79,7 +79,8 @@ func (h Host) InUse() bool {
 // version bootstrapWith, or the newest version if that is zero.
 func (h Host) Use(bootstrapWith joiner.Version) error {
 	r, _ := h.Read()
-	r.InUse, r.BootstrapWith = true, bootstrapWith
+	r.InUse = true
+	r.BootstrapWith = bootstrapWith
 	return h.write(r)
 }
 
@@ -112,7 +113,8 @@ func (h Host) BeginUpgrade(from, to joiner.Version) error {
 	case earlier.To == from && earlier.Tried: // the earlier upgrade succeeded, but was never marked as finished
 		r.InUse = true
 	}
-	r.Minor, r.Upgrade = from, &begun
+	r.Minor = from
+	r.Upgrade = &begun
 	return h.write(r)
 }
 

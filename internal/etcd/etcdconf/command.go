@@ -84,7 +84,8 @@ func (c Config) withoutEtcdFlags(words, flags []string) []string {
 	var origin []int // for each expanded word, the index of the word that it came from
 	for i, word := range words {
 		for _, w := range c.process.Expand(word) {
-			expanded, origin = append(expanded, w), append(origin, i)
+			expanded = append(expanded, w)
+			origin = append(origin, i)
 		}
 	}
 	_, arguments := launchOf(c.unit, c.process)

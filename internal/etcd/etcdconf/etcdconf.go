@@ -99,7 +99,8 @@ func OfUnit(u generator.Unit, ownFile string) Config {
 			c.values[flag] = v
 		}
 	}
-	c.User, c.untrustedFiles = trusted.runsAs(), trusted.files.untrusted
+	c.User = trusted.runsAs()
+	c.untrustedFiles = trusted.files.untrusted
 	c.program, c.imageVersion = trusted.start.Program, trusted.start.Container.Version()
 	if file := c.values["config-file"]; file.Text != "" {
 		withFile := c
@@ -186,7 +187,8 @@ func parseFlags(words []string) []argument {
 		switch {
 		case assigned:
 		case i+1 < len(words) && !strings.HasPrefix(words[i+1], "-"):
-			a.value, a.words = words[i+1], 2
+			a.value = words[i+1]
+			a.words = 2
 		default:
 			a.value = "true"
 		}

@@ -111,7 +111,8 @@ func (c Config) possibleStarts(environ map[string]string, own []byte) []launch.S
 		if !s.Opaque {
 			continue
 		}
-		s.Dir, s.Env = service.Dir, map[string]launch.Value{}
+		s.Dir = service.Dir
+		s.Env = map[string]launch.Value{}
 		for name, text := range environ {
 			s.Env[name] = launch.Value{Text: text, Inherited: true}
 		}

@@ -255,7 +255,8 @@ type remedy struct {
 func (o *obstacles) add(sentence, word string) {
 	i := slices.IndexFunc(o.remedies, func(r remedy) bool { return r.sentence == sentence })
 	if i < 0 {
-		i, o.remedies = len(o.remedies), append(o.remedies, remedy{sentence: sentence})
+		i = len(o.remedies)
+		o.remedies = append(o.remedies, remedy{sentence: sentence})
 	}
 	if r := &o.remedies[i]; !slices.Contains(r.words, word) {
 		r.words = append(r.words, word)

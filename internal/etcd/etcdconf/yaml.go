@@ -57,7 +57,8 @@ var onlyFlags = []string{"config-file", "client-crl-file", "peer-crl-file"}
 // file or can replace it, the file is read with the permissions of etcd's user. elastic-etcd later writes a copy of
 // the file that etcd's user can read, so it must not be tricked into copying a file that only root may read.
 func (c *Config) readFile(path string, chosenByOther bool) {
-	c.File, c.values = path, nil
+	c.File = path
+	c.values = nil
 	untrusted := chosenByOther || boundedfile.OnlyRoot("/", path) != nil
 	var reader account.Account
 	if untrusted {
@@ -87,7 +88,8 @@ func (c *Config) parse(reader account.Account, untrusted bool) error {
 	if err != nil {
 		return fmt.Errorf("etcd's configuration file %s: %w", c.File, err)
 	}
-	c.document, c.values = doc, map[string]Value{"name": {Text: "default", Place: c.File, Untrusted: untrusted}}
+	c.document = doc
+	c.values = map[string]Value{"name": {Text: "default", Place: c.File, Untrusted: untrusted}}
 	for flag, text := range texts {
 		c.values[flag] = Value{Text: text, From: YAML, Place: c.File, Untrusted: untrusted}
 	}

@@ -121,9 +121,11 @@ func (v Verdict) harm() string {
 
 // Harm says why Patroni would not start.
 func (o Obstacle) Harm() string {
-	setting, etcd := "no use_proxies", "etcd 3.4.42, 3.5.28, 3.6.9 or later with authentication enabled"
+	setting := "no use_proxies"
+	etcd := "etcd 3.4.42, 3.5.28, 3.6.9 or later with authentication enabled"
 	if o.Login {
-		setting, etcd = "a username and a password", "etcd 3.6 or later with authentication disabled"
+		setting = "a username and a password"
+		etcd = "etcd 3.6 or later with authentication disabled"
 	}
 	condition := "if it has"
 	if o.Certain {

@@ -86,7 +86,8 @@ func ElectionIn(data *Data, dir string, all []string) (e Election, held bool) {
 	}
 	e = Election{Cluster: clusterAt(dir, all, config), Nodes: s.contenders(m.Nodes), isStandby: isStandby(config)}
 	if leader := string(s.keys["leader"]); leader != "" {
-		e.State, e.Reason = Elected, leader+" is the leader"
+		e.State = Elected
+		e.Reason = leader + " is the leader"
 		// Patroni before 2.1 never writes "status", so the marker would outlive the hold.
 		if node := parseContender(leader, s.keys["members/"+leader]); node.hasReported() && s.keys[legacyOptime] != nil {
 			e.Writes = s.writesFor(dir, node.Position, nil)
@@ -102,9 +103,12 @@ func ElectionIn(data *Data, dir string, all []string) (e Election, held bool) {
 	e.Release = s.writesFor(dir, e.Nodes[0].Position+m.MaxLag, &m)
 	switch {
 	case len(e.Release) == 0:
-		e.State, e.Reason, e.Writes = Released, "it is released, but no node has taken the leader key yet", nil
+		e.State = Released
+		e.Reason = "it is released, but no node has taken the leader key yet"
+		e.Writes = nil
 	case e.isStandby: // its nodes keep replicating from the source, so their positions never settle
-		e.Writes, e.Release = e.Release, nil
+		e.Writes = e.Release
+		e.Release = nil
 	}
 	return e, true
 }
@@ -133,7 +137,8 @@ func (s *stored) writesFor(dir string, optime int64, m *marker) []revbump.Edit {
 }
 
 func (s *stored) contenders(known []string) []Contender {
-	nodes, registered := []Contender{}, slices.Collect(maps.Keys(s.registered))
+	nodes := []Contender{}
+	registered := slices.Collect(maps.Keys(s.registered))
 	for _, name := range registered {
 		nodes = append(nodes, parseContender(name, s.keys["members/"+name]))
 	}

@@ -159,7 +159,8 @@ func markerOf(versions []*stored) *marker {
 // compareConfigs lets the dynamic configuration go back in time, unless that changes whether this is a standby cluster. A
 // promoted cluster would be rewound to its former source, and a demoted one would become a second primary.
 func (h *Hold) compareConfigs(restored, newest *stored) {
-	old, last := restored.keys["config"], newest.keys["config"]
+	old := restored.keys["config"]
+	last := newest.keys["config"]
 	isSameDatabase := bytes.Equal(restored.keys["initialize"], newest.keys["initialize"])
 	hasNewer := newest != restored && isSameDatabase && old != nil && last != nil
 	changed := changedSettings(old, last)

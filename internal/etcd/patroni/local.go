@@ -132,7 +132,8 @@ func runningInstance(root, pid string) (in instance, ok bool) {
 		in.file = path.Join("/", dir, in.file)
 	}
 	stored, ok := readConfig(root, in.file)
-	in.Config, in.isRunning = stored.withEnviron(env), true
+	in.Config = stored.withEnviron(env)
+	in.isRunning = true
 	if in.Namespace != stored.Namespace { // with this file, patronictl would look in the wrong namespace
 		in.file = ""
 	}

@@ -37,7 +37,8 @@ func (r Removal) Delay(clusters []Cluster) (delay time.Duration, dir string) {
 	for _, c := range clusters {
 		left := ttlsToLearn*c.Timeouts.TTL - max(slices.Max(r.Remaining), 0)
 		if c.HasNodes() && left > delay {
-			delay, dir = left, c.Dir
+			delay = left
+			dir = c.Dir
 		}
 	}
 	return delay, dir

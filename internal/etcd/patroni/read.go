@@ -123,7 +123,8 @@ func findKeys(ctx context.Context, store Store, etcd joiner.ID) (names []string,
 // ClusterDirs returns each DIR for which there is a key DIR/members/NAME or DIR/initialize, which never expires. Those
 // with nodes come first, so that a search that reaches a limit does not miss them for the sake of abandoned clusters.
 func ClusterDirs(names []string) []string {
-	withNodes, initialized := map[string]bool{}, map[string]bool{}
+	withNodes := map[string]bool{}
+	initialized := map[string]bool{}
 	for _, name := range names {
 		parent, _ := path.Split(name)
 		if dir, isNode := strings.CutSuffix(parent, "/members/"); isNode {

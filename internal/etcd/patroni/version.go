@@ -58,7 +58,8 @@ func (c Cluster) Lacks(f Fix) (lowest Version, lacks bool) {
 	for _, n := range c.Nodes {
 		isLowestSoFar := !lacks || n.Version.Before(lowest)
 		if _, needed := f.For(n.Version); needed && isLowestSoFar {
-			lowest, lacks = n.Version, true
+			lowest = n.Version
+			lacks = true
 		}
 	}
 	return lowest, lacks

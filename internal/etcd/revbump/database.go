@@ -103,7 +103,8 @@ func (d Database) Reinstate(id uint64, peerURLs []string) error {
 	if err != nil {
 		return err
 	}
-	tx, key := d.meta.Tx(), []byte(strconv.FormatUint(id, 16))
+	tx := d.meta.Tx()
+	key := []byte(strconv.FormatUint(id, 16))
 	members, err1 := tx.CreateBucketIfNotExists([]byte("members"))
 	removed, err2 := tx.CreateBucketIfNotExists([]byte("members_removed"))
 	if err := errors.Join(err1, err2); err != nil {

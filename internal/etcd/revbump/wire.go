@@ -54,7 +54,8 @@ func get(message []byte, number protowire.Number) (found field) {
 // rewrite applies change to each field of a message, and returns the result. An invalid remainder is copied
 // unchanged.
 func rewrite(message []byte, change func(*field)) []byte {
-	out, done := make([]byte, 0, len(message)), 0
+	out := make([]byte, 0, len(message))
+	done := 0
 	for f := range fields(message) {
 		done += len(f.raw)
 		change(&f)

@@ -272,6 +272,7 @@ func parseRecord(k etcdapi.Key) (r record) {
 	r.Endpoints = slices.DeleteFunc(r.Endpoints, func(e Endpoint) bool {
 		return apiNames[e.API] == "" || !slices.Equal(dialableURLs([]string{e.URL}), []string{e.URL})
 	})
-	r.Endpoints, r.revision = r.Endpoints[:min(len(r.Endpoints), 2*maxURLs*len(apiNames))], k.Revision
+	r.Endpoints = r.Endpoints[:min(len(r.Endpoints), 2*maxURLs*len(apiNames))]
+	r.revision = k.Revision
 	return r
 }

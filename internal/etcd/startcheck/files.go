@@ -96,7 +96,8 @@ func (c *check) failAt(flag, path, wrong string, transient bool) {
 // PATH, which ...".
 func (c *check) explainDenial(d account.Denial, configuredPath string) string {
 	u := c.process.user
-	at, who := format.ShellWord(d.Path), "user "+u.Name
+	at := format.ShellWord(d.Path)
+	who := "user " + u.Name
 	if d.Right == account.Search {
 		return fmt.Sprintf("%s cannot reach, because it may not enter %s (%s): move it, or run chmod a+x %s", who, d.Path, d, at)
 	}

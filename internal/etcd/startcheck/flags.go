@@ -81,7 +81,9 @@ func (c *check) runWithFlags(ctx context.Context, program string, flags []string
 	}
 	stderr := headbuffer.Buffer{Limit: 1 << 20}
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Env, cmd.Stderr, cmd.WaitDelay = []string{}, &stderr, time.Second
+	cmd.Env = []string{}
+	cmd.Stderr = &stderr
+	cmd.WaitDelay = time.Second
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: boundedfile.AsNobody(program)}
 	_ = cmd.Run() // any other failure says nothing about the flags
 	return string(stderr.Kept)
@@ -104,7 +106,10 @@ func (c *check) handleParseError(stderr string) string {
 	if m == nil {
 		return ""
 	}
-	isBool, quoted, flag, why := m[1] != "", m[2], m[3], m[4]
+	isBool := m[1] != ""
+	quoted := m[2]
+	flag := m[3]
+	why := m[4]
 	isNumber := !isBool && badNumber.MatchString(why)
 	switch {
 	case isBool:

@@ -29,7 +29,8 @@ func (p process) executedProgram(packaged string) string {
 // root can run them, because systemd switches to the unit's user first.
 func (c *check) programs(packaged string) {
 	p := c.process
-	executed, etcd := p.executedProgram(packaged), cmp.Or(packaged, p.etcd)
+	executed := p.executedProgram(packaged)
+	etcd := cmp.Or(packaged, p.etcd)
 	var user account.Account // root by default, who still needs at least one execute bit
 	if c.user != nil {
 		user = *c.user

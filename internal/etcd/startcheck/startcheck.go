@@ -187,7 +187,10 @@ func (c *check) report(flag string, p Problem) {
 	case c.fromFile:
 		name = flag
 	}
-	p.Flag, p.Place, p.Text, p.Uncertain = flag, s.Place, name+" "+p.Text, p.Uncertain || c.hasUnknownWrapper
+	p.Flag = flag
+	p.Place = s.Place
+	p.Text = name + " " + p.Text
+	p.Uncertain = p.Uncertain || c.hasUnknownWrapper
 	c.problems = append(c.problems, p)
 }
 
@@ -205,12 +208,16 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 		program:   conf.ExecutedProgram(),
 		files:     append([]string{u.File}, u.DropIns...),
 	}
-	e.process.etcd, e.process.startPre, e.process.switchesUser = conf.Program(), u.Execution.Before, conf.User.Name != u.User
+	e.process.etcd = conf.Program()
+	e.process.startPre = u.Execution.Before
+	e.process.switchesUser = conf.User.Name != u.User
 	program := filepath.Base(u.Command[0])
 	e.hasUnknownWrapper = !conf.IsFullyAnalyzed()
 	switch {
 	case conf.Launch == etcdconf.Container:
-		e.inContainer, e.process.OwnRoot, e.process.OwnNetwork = true, true, true
+		e.inContainer = true
+		e.process.OwnRoot = true
+		e.process.OwnNetwork = true
 	case conf.Launch != etcdconf.Script && !strings.HasPrefix(program, "etcd") && !slices.Contains(launchers, program):
 		e.hasUnknownWrapper = true
 	}

@@ -105,7 +105,8 @@ func (c *check) protocols() {
 			c.failf(flag, "is %q: write TLS1.2 or TLS1.3", c.text(flag))
 		}
 	}
-	least, most := versions["tls-min-version"], versions["tls-max-version"]
+	least := versions["tls-min-version"]
+	most := versions["tls-max-version"]
 	if most != 0 && least > most {
 		c.failf("tls-min-version", "is above tls-max-version")
 	}

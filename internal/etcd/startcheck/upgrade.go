@@ -115,7 +115,8 @@ func (c *check) remedy(r Retired, flag string, present *check) string {
 func (c *check) successor(r Retired) string {
 	flag, value := r.Successor, cmp.Or(r.Value, c.text(r.Flag))
 	if r.Gate != "" {
-		flag, value = "feature-gates", fmt.Sprintf("%s=%t", r.Gate, r.NoEffectAt != "true")
+		flag = "feature-gates"
+		value = fmt.Sprintf("%s=%t", r.Gate, r.NoEffectAt != "true")
 		if others := c.text(flag); others != "" {
 			value = others + "," + value
 		}

@@ -57,7 +57,8 @@ func probeMember(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, m joine
 	if !seen.Answers {
 		return seen
 	}
-	seen.PlainPeers, seen.PlainClients = peer.plain, client.plain
+	seen.PlainPeers = peer.plain
+	seen.PlainClients = client.plain
 	for _, p := range []port{peer, client} {
 		if p.cert != nil {
 			seen.Signs = append(seen.Signs, nameOf(secret.IssuerOf(p.cert)))

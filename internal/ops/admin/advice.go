@@ -34,7 +34,8 @@ func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []string
 	if newest != nil && newest.Revision < older.Revision {
 		newest = nil // this host's data is even older, so it shows no later changes
 	}
-	wasOn, shouldBeOn := newest != nil && newest.On, a.hasSecret && !a.declinesAuth
+	wasOn := newest != nil && newest.On
+	shouldBeOn := a.hasSecret && !a.declinesAuth
 	expectedOn := wasOn || shouldBeOn
 	switch {
 	case !older.On && expectedOn:
@@ -80,7 +81,8 @@ func (a Advice) userChanges(older, newest map[string]datadir.User) (all []string
 	}
 	add, replace := "add them again", "set them again"
 	if a.hasSecret {
-		add, replace = "repeat elastic-etcd client add for each", "repeat elastic-etcd client add for each, with --replace"
+		add = "repeat elastic-etcd client add for each"
+		replace = "repeat elastic-etcd client add for each, with --replace"
 	}
 	say(back, "brings back users that were removed, with their passwords", "remove them again: "+a.removeCommands(back))
 	say(gone, "lacks users that were added later", add)
@@ -144,7 +146,9 @@ func EtcdctlAccess(s settings.Settings, endpoint string, authEnabled bool) etcdc
 	a := etcdctl.Access{Endpoint: endpoint, User: s.Credentials.User, ByVariables: s.IssuesCertificates()}
 	a.Program = etcdbin.Etcdctl(etcdbin.Installed(sysroot.Path(etcdbin.Dir)))
 	if !strings.HasPrefix(endpoint, "http://") {
-		a.CA, a.Cert, a.Key = s.Client.CA, s.Client.Cert, s.Client.Key
+		a.CA = s.Client.CA
+		a.Cert = s.Client.Cert
+		a.Key = s.Client.Key
 	}
 	if authEnabled && a.User == "" && a.Cert == "" {
 		a.User = "root"

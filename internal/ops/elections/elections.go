@@ -202,7 +202,8 @@ func observe(ctx context.Context, store Store) (held []observed, indexed bool, f
 	for _, dir := range all.Dirs {
 		keys, err := store.List(ctx, dir+"/")
 		failed = errors.Join(failed, err)
-		data, revisions := &patroni.Data{}, map[string]int64{}
+		data := &patroni.Data{}
+		revisions := map[string]int64{}
 		for _, k := range keys {
 			data.Observe([]byte(k.Name), k.Value, false)
 			revisions[k.Name] = k.Revision
@@ -303,11 +304,13 @@ func (r *Releaser) step(ctx context.Context) (anyHeld bool, err error) {
 		if !slices.Equal(seen.nodes, e.Decisive()) {
 			seen = sighting{e.Decisive(), time.Now(), e.SettleTime()}
 		}
-		verb, writes := "update", e.Writes
+		verb := "update"
+		writes := e.Writes
 		switch {
 		case len(e.Release) == 0:
 		case r.DryRun || began.Sub(seen.since) >= e.SettleTime():
-			verb, writes = "release", e.Release
+			verb = "release"
+			writes = e.Release
 		default:
 			r.settling[e.Cluster.Dir] = seen
 		}

@@ -49,7 +49,8 @@ func ListOf(c joiner.Cluster, tls bool) (List, error) {
 		if withScheme := filter.Drop(usable, otherScheme); len(withScheme) > 0 {
 			usable = withScheme
 		}
-		l.URLs, l.members = append(l.URLs, usable...), append(l.members, m.ID)
+		l.URLs = append(l.URLs, usable...)
+		l.members = append(l.members, m.ID)
 	}
 	if len(l.URLs) == 0 {
 		why := cmp.Or(strings.Join(l.Omitted, "; "), "none has started")

@@ -48,7 +48,8 @@ type Contest struct {
 // Win reports whether this host may start etcd. Its claim is then still published.
 func (c Contest) Win(ctx context.Context) bool {
 	c.Publish()
-	isPublished, quietSince := true, time.Now()
+	isPublished := true
+	quietSince := time.Now()
 	for {
 		wasQuiet := time.Since(quietSince) >= QuietPeriod // before Look, whose answers may date from its beginning
 		rivals, givesUp := c.Look(ctx)
@@ -58,14 +59,16 @@ func (c Contest) Win(ctx context.Context) bool {
 			return false
 		case slices.ContainsFunc(rivals, func(r Rival) bool { return r.Claim.outranks(c.Own) }):
 			c.Withdraw()
-			isPublished, quietSince = false, time.Now()
+			isPublished = false
+			quietSince = time.Now()
 		case len(rivals) > 0:
 			quietSince = time.Now()
 		case wasQuiet && isPublished:
 			return true
 		case wasQuiet: // the better host has not started
 			c.Publish()
-			isPublished, quietSince = true, time.Now()
+			isPublished = true
+			quietSince = time.Now()
 		}
 		sleep.For(ctx, pollInterval)
 	}

@@ -52,7 +52,8 @@ func ReadCertificates(s settings.Settings, root string) (all []Certificate) {
 // readChain returns a certificate, its intermediates, and one CA. A file of CAs may still have one that was replaced, so
 // only the issuer counts, or else the CA that lasts longest.
 func readChain(use, certFile, caFile string) (all []Certificate) {
-	chain, cas := parseCertificates(certFile), parseCertificates(caFile)
+	chain := parseCertificates(certFile)
+	cas := parseCertificates(caFile)
 	for i, cert := range chain {
 		all = append(all, Certificate{use, certFile, i > 0, cert.NotAfter})
 		issuers := filter.Keep(cas, func(ca *x509.Certificate) bool { return cert.CheckSignatureFrom(ca) == nil })

@@ -81,7 +81,8 @@ func (h *Host) ConfirmUploads(ctx context.Context, wait time.Duration) error {
 		return nil
 	}
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
-	own, members := h.Settings.Cluster.Copy, h.Last.Disk.Members
+	own := h.Settings.Cluster.Copy
+	members := h.Last.Disk.Members
 	if s.Quorum {
 		members = s.Cluster.Members
 	}

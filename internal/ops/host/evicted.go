@@ -27,7 +27,8 @@ const (
 // recordEviction records the removal of a member that may only be paused: see joiner.ShouldRejoin. The record matters
 // only where systemd runs etcd, and not in a group, whose hosts always join again.
 func (h *Host) recordEviction(ctx context.Context, plan joiner.Plan) {
-	m, p := *plan.Member, h.Settings.Policy
+	m := *plan.Member
+	p := h.Settings.Policy
 	mayBePaused := m.Started() && !m.Health.Refused && plan.Reason != joiner.LeaveMember
 	if !mayBePaused || p.Unit == "" || p.Group {
 		return
@@ -52,7 +53,8 @@ func appendEvicted(ctx context.Context, store etcdapi.Store, member joiner.ID) e
 
 // addEviction sets Observation.Evicted.
 func (h *Host) addEviction(ctx context.Context, o *joiner.Observation) {
-	d, p := o.Disk, h.Settings.Policy
+	d := o.Disk
+	p := h.Settings.Policy
 	looksRetired := (d.Removed || d.RemovalLogged) && !d.Running
 	hasQuorum := slices.ContainsFunc(o.Clusters, func(c joiner.Cluster) bool { return c.ID == d.ClusterID })
 	if !looksRetired || !hasQuorum || p.Unit == "" || p.Group {

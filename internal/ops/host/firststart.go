@@ -40,7 +40,8 @@ func (h *Host) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joine
 	h.Reporter.Log.Info("this is the first start after a restore: checking that no other host starts a restored cluster too")
 	own := firststart.Claim{Cluster: h.Last.Disk.ClusterID, Revision: receipt.Revision}
 	h.registerMember(ctx, plan) // new hosts of a group know each other only through the token
-	deadline, sighted := time.Now().Add(h.Settings.Timeout), sightedClusters{}
+	deadline := time.Now().Add(h.Settings.Timeout)
+	sighted := sightedClusters{}
 	look := func(ctx context.Context) ([]firststart.Rival, bool) {
 		seen := h.Probes.Survey(ctx, receipt.Members, Where(h.Last.Discovery, h.Last.Hints, 0))
 		rivals := rivalsAmong(ctx, seen, own, h.Settings.Policy.Unrelated)

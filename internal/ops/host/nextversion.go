@@ -73,7 +73,8 @@ func (n *nextVersion) findPatroniObstacle(ctx context.Context, checker patroni.C
 	if err != nil {
 		return err.Error()
 	}
-	n.patroniObstacle, n.patroniAt = "", time.Now()
+	n.patroniObstacle = ""
+	n.patroniAt = time.Now()
 	if v.Refusal(nil) != nil {
 		n.patroniObstacle = fmt.Sprintf("%s uses it, and could lose its primary or fail to start, so upgrade Patroni first", patroni.Old)
 	}

@@ -116,7 +116,8 @@ func roundRobin(all [][]string, limit int) (urls []string) {
 		more = false
 		for _, ofHost := range all {
 			if i < len(ofHost) {
-				urls, more = append(urls, ofHost[i]), true
+				urls = append(urls, ofHost[i])
+				more = true
 			}
 		}
 	}

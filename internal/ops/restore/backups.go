@@ -61,7 +61,8 @@ func configuredBackupFlags(s settings.Settings) (setupFlags string) {
 // missingBackupFlags returns the settings that the command line implies, and that neither this host nor the restored
 // cluster has.
 func (r Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
-	flags, has := confwrite.Flags{}, backup.ReadConfig(s.Bucket.Env)
+	flags := confwrite.Flags{}
+	has := backup.ReadConfig(s.Bucket.Env)
 	if !has.Encrypts() && r.record.Values[clusterconf.Recipient] == "" {
 		recipients := publicKeys(r.Identities)
 		if recipients == "" {

@@ -44,7 +44,8 @@ func (r Opened) inheritance(s settings.Settings) clusterconf.Inheritance {
 
 // missingSecrets returns the IDs of the secrets that the members' reports claim to be signed with, if this host can verify none.
 func (r Opened) missingSecrets(s settings.Settings) (ids []string) {
-	keys, verified := r.verifyingKeys(s), r.heir(s).Reports
+	keys := r.verifyingKeys(s)
+	verified := r.heir(s).Reports
 	for _, m := range r.Snapshot.Listed {
 		if _, isVerified := verified[m.ID]; isVerified {
 			return nil

@@ -75,7 +75,8 @@ func (r Opened) Prepare(h *host.Host) (p *Prepared, err error) {
 
 // policy returns the host's policy with this restore in it, and picks a random token for the new cluster.
 func (r Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
-	p, snap := s.Policy, r.Snapshot
+	p := s.Policy
+	snap := r.Snapshot
 	p.Former = snap.Listed
 	p.Restore = &joiner.Restoring{
 		File:       snap.File,
@@ -266,7 +267,8 @@ func (r Opened) receipt(s settings.Settings, d joiner.Disk) datadir.Receipt {
 
 // digest identifies the snapshot, the moment, and all settings with which the restored data would differ.
 func (r Opened) digest(s settings.Settings) string {
-	p, sum := s.Policy, sha256.New()
+	p := s.Policy
+	sum := sha256.New()
 	fmt.Fprintln(sum, r.Snapshot.Checksum, r.Snapshot.Revision, r.AsIs, clusterOf(r.Snapshot),
 		p.Name, p.PeerURLs, p.Group, p.Unrelated, s.Sources.Bootstrap.Token, s.CAs.String(), r.quota(s).Bytes)
 	if r.Bump != nil {

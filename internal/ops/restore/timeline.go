@@ -47,7 +47,8 @@ type fork struct {
 
 // newFork starts the timeline of the restored cluster. It remembers the snapshots that the operator has passed over.
 func (r Opened) newFork(ctx context.Context, s settings.Settings, facts catalog.Restore, log *logrus.Logger) (f fork) {
-	facts.ID, facts.Now = backup.NewTimelineID(), time.Now()
+	facts.ID = backup.NewTimelineID()
+	facts.Now = time.Now()
 	facts.Snapshot = catalog.Data{Timeline: catalog.Timeline{Cluster: s.Policy.Restore.Cluster}, Revision: r.Snapshot.Revision}
 	if info, err := r.File.Stat(); err == nil {
 		facts.Snapshot.Timeline = backup.TimelineIn(r.File, info.Size(), s.Policy.Restore.Cluster)
@@ -66,7 +67,8 @@ func (r Opened) newFork(ctx context.Context, s settings.Settings, facts catalog.
 			warnNotRecorded(log, store, err)
 		}
 		known := listing.ForRules()
-		facts.Known.Entries, facts.Known.Forks = append(facts.Known.Entries, known.Entries...), append(facts.Known.Forks, known.Forks...)
+		facts.Known.Entries = append(facts.Known.Entries, known.Entries...)
+		facts.Known.Forks = append(facts.Known.Forks, known.Forks...)
 		if known.NeedsFork(facts.Snapshot) {
 			f.stores = append(f.stores, store)
 		}

@@ -134,7 +134,8 @@ func gapsInWindow(f Facts) []Risk {
 			lastLoss = slices.MaxFunc([]time.Time{lastLoss, w.LastLoss}, time.Time.Compare)
 		}
 	}
-	cause, remedy := "the snapshots had paused, or a clock was wrong", "Their moments can still be restored by revision."
+	cause := "the snapshots had paused, or a clock was wrong"
+	remedy := "Their moments can still be restored by revision."
 	if !lastLoss.IsZero() {
 		cause = "revisions were compacted before a snapshot had them, or that snapshot was deleted"
 		remedy = "If maintain --nospace compacted them, look for its snapshot on the host where it ran. " +
@@ -147,7 +148,8 @@ func gapsInWindow(f Facts) []Risk {
 
 func (f Facts) hasUncoveredGap(w ring.Window) bool {
 	return !w.LastGap.IsZero() && !slices.ContainsFunc(f.Status.Cluster.Members, func(m joiner.Member) bool {
-		other, r := f.windowOf(m), f.Backup.Hosts[m.ID]
+		other := f.windowOf(m)
+		r := f.Backup.Hosts[m.ID]
 		savesItsOwn := r.Kind != catalog.ToBucket && !r.Frequent.Stopped && !other.From.IsZero()
 		return savesItsOwn && other.LastGap.IsZero() && other.From.Before(w.LastGap)
 	})
@@ -187,7 +189,8 @@ func lostUpload(f Facts) []Risk {
 		r := f.Backup.Hosts[m.ID]
 		return history.LacksUpload(r) && (r.Scheduled || haveEnded)
 	})
-	urgency, remedy := Advice, Remedy{"In that host's configuration, set ELASTIC_ETCD_SNAPSHOT_RUN." + forgetHistory}
+	urgency := Advice
+	remedy := Remedy{"In that host's configuration, set ELASTIC_ETCD_SNAPSHOT_RUN." + forgetHistory}
 	if haveEnded {
 		urgency = Soon
 	}

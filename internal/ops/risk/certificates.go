@@ -17,13 +17,17 @@ const expiryNotice = 14 * 24 * time.Hour
 
 // certificates names the files on this host. Of another member, it knows only when the chain that it presents expires.
 func certificates(f Facts) (all []Risk) {
-	notice, what, remedy := expiryNotice, "the certificate of %s, or its CA", "Renew it. To see which file it is, run on its host: elastic-etcd doctor"
+	notice := expiryNotice
+	what := "the certificate of %s, or its CA"
+	remedy := "Renew it. To see which file it is, run on its host: elastic-etcd doctor"
 	if f.CertLifetime > 0 { // maintain renews a certificate after half of its lifetime
-		notice, what = min(notice, f.CertLifetime/3), "the certificate of %s"
+		notice = min(notice, f.CertLifetime/3)
+		what = "the certificate of %s"
 		remedy = "On its host, check that " + maintainTimer + " is active, and run: elastic-etcd maintain"
 	}
 	for _, m := range f.knownMembers() {
-		expiry, isNamed := m.Details.CertificateEnds, false
+		expiry := m.Details.CertificateEnds
+		isNamed := false
 		if m.ID == cmp.Or(f.Status.Self, f.Disk.MemberID) {
 			expiry = cmp.Or(expiry, f.Status.CertificateEnds)
 			for _, c := range f.Certificates {
@@ -39,7 +43,8 @@ func certificates(f Facts) (all []Risk) {
 }
 
 func (f Facts) expiringFile(m joiner.Member, c host.Certificate) []Risk {
-	kind, remedy := "certificate", "Renew it. etcd loads the new file without a restart."
+	kind := "certificate"
+	remedy := "Renew it. etcd loads the new file without a restart."
 	switch {
 	case c.IsCA:
 		kind, remedy = "CA", "Replace the CA on all members and clients. etcd loads its trusted CAs only at a start. "+f.restartEachAdvice()
@@ -80,7 +85,8 @@ func expiredClients(f Facts) []Risk {
 	if len(addresses) == 0 {
 		return nil
 	}
-	own, last := f.Status.Own(), f.ExpiredClients[len(f.ExpiredClients)-1].Time
+	own := f.Status.Own()
+	last := f.ExpiredClients[len(f.ExpiredClients)-1].Time
 	text := fmt.Sprintf("etcd on %s has rejected connections from %s, most recently %s ago, because the client's certificate or its CA "+
 		"has expired or is not valid yet", incidentMember(own), strings.Join(addresses, ", "), max(f.Now.Sub(last), time.Second).Round(time.Second))
 	remedy := "Renew the certificate of the application there, and make the application load it."

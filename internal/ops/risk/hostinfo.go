@@ -45,7 +45,8 @@ func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Tar
 }
 
 func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, on catalog.Timeline, previous hostinfo.Host) hostinfo.Host {
-	p, current := own.Policy, previous
+	p := own.Policy
+	current := previous
 	current.DeclinesAuth = own.DeclinesAuth
 	secretUnread := own.SecretMode == settings.SecretIssues && own.CAs == nil
 	if !secretUnread {
@@ -61,7 +62,8 @@ func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s 
 	if free, err := datadir.LeastFree(p.DataDir, p.WALDir); err == nil {
 		current.DiskNearlyFull = isNearlyFull(free, s.Own().Details, previous.DiskNearlyFull)
 		archives := datadir.ReadLeftArchives(p.DataDir, p.WALDir)
-		current.LeftArchives, current.ArchivesFillDisk = archives.Count, archives.Size > free
+		current.LeftArchives = archives.Count
+		current.ArchivesFillDisk = archives.Size > free
 	}
 	last, err := backup.Newest(ctx, backup.Directory(own.Backup.Directory()), nil, on, time.Now())
 	isKnown := err == nil && on.Cluster != 0

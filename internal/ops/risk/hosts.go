@@ -80,7 +80,8 @@ func (f Facts) ownTimers() (all []Risk) {
 	own := f.Status.Own()
 	for _, timer := range []string{maintainTimer, snapshotTimer} {
 		state := f.Units[timer]
-		text, remedy := fmt.Sprintf("%s is not active on %s", timer, incidentMember(own)), "Run: systemctl enable --now "+timer
+		text := fmt.Sprintf("%s is not active on %s", timer, incidentMember(own))
+		remedy := "Run: systemctl enable --now " + timer
 		switch {
 		case state.Load != "loaded", state.Active == "active", state.Queued:
 		case strings.HasPrefix(state.File, "enabled"):
@@ -206,7 +207,8 @@ func leftArchives(f Facts) (all []Risk) {
 		urgency := Advice
 		text := fmt.Sprintf("the host of %s still has archived data from %s", incidentMember(m), format.Count(h.LeftArchives, "power-off", "power-offs"))
 		if h.ArchivesFillDisk {
-			urgency, text = Soon, text+", which takes more space than is free on its disk"
+			urgency = Soon
+			text = text + ", which takes more space than is free on its disk"
 		}
 		remedy := "The cluster has newer copies of the data, so you can delete it. "
 		if !hasCopies {
@@ -282,7 +284,8 @@ func ReadProxy(s settings.Settings, t *etcdunit.Target) proxyenv.Facts {
 // proxied reports that this host's etcd connects through a proxy. A proxy between members may be intended, but one
 // between etcd and its own JSON gateway never is.
 func proxied(f Facts) []Risk {
-	own, vars := f.Status.Own(), f.Proxy.Vars
+	own := f.Status.Own()
+	vars := f.Proxy.Vars
 	var peers []string
 	for _, m := range f.Status.Cluster.Members {
 		if m.ID != own.ID {

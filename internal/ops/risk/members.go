@@ -195,7 +195,8 @@ func learners(f Facts) (all []Risk) {
 			continue
 		}
 		text := fmt.Sprintf("%s is a learner, so it does not count for the quorum and serves no writes; %s", incidentMember(m), render.SummaryLine(s))
-		urgency, remedy := Soon, Remedy{"To promote it to a voter, or to see why that fails, run on its host: elastic-etcd promote"}
+		urgency := Soon
+		remedy := Remedy{"To promote it to a voter, or to see why that fails, run on its host: elastic-etcd promote"}
 		switch {
 		case !m.Health.Following && m.Health.Reached == "":
 			remedy = f.downRemedy(f.liveness(m))

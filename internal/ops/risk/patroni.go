@@ -49,7 +49,8 @@ func (g *gathering) readPatroni(ctx context.Context, api patroniAPI, root string
 	if s.Cluster.API == "v3" {
 		found, err = patroni.Read(ctx, api, s.Cluster.ID)
 	}
-	clusters, unread := patroni.Locate(root, found.Clusters), ""
+	clusters := patroni.Locate(root, found.Clusters)
+	unread := ""
 	mayMissClusters := found.Partial && len(local)+len(clusters) > 0
 	if etcdapi.IsDenied(err) || mayMissClusters {
 		unread = cmp.Or(err, errors.New("etcd has too many keys and leases to search them all")).Error()

@@ -84,7 +84,8 @@ func (f Facts) HasLeader() bool {
 // quorum. A voter that is merely unreachable is not counted, because it may be part of a quorum on the other side of a
 // network partition.
 func (f Facts) QuorumLost() bool {
-	voters, unavailable := f.voters(), 0
+	voters := f.voters()
+	unavailable := 0
 	for _, c := range voters {
 		v, answered := f.Vitals[c.ID]
 		reportsNoLeader := answered && !v.HasLeader
@@ -274,7 +275,8 @@ func mountAdvice(u joiner.Unmounted) string { return "On this host, " + u.Text()
 // reach each other.
 func peersUnreachable(f Facts) []Risk {
 	s := f.Status
-	affected, urgency := s.Closed(), Soon
+	affected := s.Closed()
+	urgency := Soon
 	for _, p := range s.Partitions() {
 		affected = append(affected, p[:]...)
 		if s.Tolerance < 1 {

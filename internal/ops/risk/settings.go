@@ -143,7 +143,8 @@ func RemedyOf(s joiner.Status, d clusterconf.Disagreement) (steps Remedy) {
 // differences in compaction and backups that do harm.
 func settingsDiffer(f Facts) (all []Risk) {
 	for _, d := range f.Settings.Disagreements {
-		code, urgency := SettingsDiffer, Advice
+		code := SettingsDiffer
+		urgency := Advice
 		switch d.Names[0] {
 		case clusterconf.HeartbeatInterval, clusterconf.ElectionTimeout:
 			code = TimeoutsDiffer

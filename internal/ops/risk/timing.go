@@ -118,7 +118,8 @@ func timeoutsTooShort(f Facts) []Risk {
 		default:
 			continue
 		}
-		members, longest = append(members, incidentMember(m)), max(longest, trip)
+		members = append(members, incidentMember(m))
+		longest = max(longest, trip)
 	}
 	const step, longestHeartbeat = 50, 5000 // etcd accepts no election timeout above 50 s
 	heartbeat := min(max((longest.Milliseconds()/step+1)*step, defaultHeartbeat.Milliseconds()), longestHeartbeat)
@@ -143,14 +144,17 @@ func timeoutsDiffer(f Facts) []Risk {
 	}
 	for _, m := range f.Status.Cluster.Members {
 		if h := f.hostInfoOf(m.ID); h.HeartbeatMillis > 0 || h.ElectionMillis > 0 {
-			members, heartbeats, elections = append(members, incidentMember(m)), append(heartbeats, h.HeartbeatMillis), append(elections, h.ElectionMillis)
+			members = append(members, incidentMember(m))
+			heartbeats = append(heartbeats, h.HeartbeatMillis)
+			elections = append(elections, h.ElectionMillis)
 			texts = append(texts, fmt.Sprintf("%s has %s and %s", incidentMember(m), orUnknown(h.Heartbeat()), orUnknown(h.ElectionTimeout())))
 		}
 	}
 	if !knownValuesDiffer(heartbeats) && !knownValuesDiffer(elections) {
 		return nil
 	}
-	heartbeat, election := int64(slices.Max(heartbeats)), int64(slices.Max(elections))
+	heartbeat := int64(slices.Max(heartbeats))
+	election := int64(slices.Max(elections))
 	heartbeat = cmp.Or(heartbeat, election/10)
 	return aboutMembers(members, TimeoutsDiffer, Soon,
 		"the members have different heartbeat intervals or election timeouts, which causes unnecessary elections: "+strings.Join(texts, ", "),

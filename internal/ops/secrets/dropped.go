@@ -98,7 +98,8 @@ func (sm Manager) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool
 	if err != nil {
 		return nil, err
 	}
-	recorded, retiring := rotation.VerifyDropped(sm.Settings.CAs, key.Value), rotation.VerifyRetiring(sm.Settings.CAs, key.Value)
+	recorded := rotation.VerifyDropped(sm.Settings.CAs, key.Value)
+	retiring := rotation.VerifyRetiring(sm.Settings.CAs, key.Value)
 	certs.Ignore(recorded)
 	former := certs.Dir.FormerSecretID()
 	var missing secret.Dropped
@@ -123,7 +124,8 @@ func (sm Manager) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool
 	}
 	recorded = recorded.With(missing...)
 	if !dryRun {
-		key.Value, key.Lease = rotation.SignDropped(certs.CAs, recorded, rotation.Unrecorded(retiring, recorded)...), 0
+		key.Value = rotation.SignDropped(certs.CAs, recorded, rotation.Unrecorded(retiring, recorded)...)
+		key.Lease = 0
 		_, err = store.PutIf(ctx, key) // if another host was faster, the next run adds what is missing
 	}
 	return recorded.IDs(), err

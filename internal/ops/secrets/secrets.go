@@ -39,7 +39,9 @@ func (sm Manager) Choose(ctx context.Context, observe func() joiner.Observation)
 	if certs == nil {
 		return rotation.Choice{}
 	}
-	certs.Signer, certs.Drop, certs.After = nil, nil, ""
+	certs.Signer = nil
+	certs.Drop = nil
+	certs.After = ""
 	if state := stateOf(certs); state.HasSingleSecret() {
 		return rotation.Choice{Signs: state.Secrets[0]}
 	}
@@ -49,12 +51,14 @@ func (sm Manager) Choose(ctx context.Context, observe func() joiner.Observation)
 	seen, dropped := sm.ask(ctx, status, members, size)
 	sm.IgnoreDropped(dropped)
 	state := stateOf(certs)
-	state.KnowsNoMembers, state.InGroup = size == 0, sm.Settings.Policy.Group
+	state.KnowsNoMembers = size == 0
+	state.InGroup = sm.Settings.Policy.Group
 	if o.Disk.State == joiner.DiskFresh { // no etcd has ever used this host's certificate
 		state.Signs = ""
 	}
 	choice := rotation.Choose(state, seen)
-	certs.Signer, certs.After = certs.CAs.ByID(choice.Signs), choice.FormerSecret
+	certs.Signer = certs.CAs.ByID(choice.Signs)
+	certs.After = choice.FormerSecret
 	certs.Drop = slices.DeleteFunc(state.Trusts, func(id string) bool { return slices.Contains(choice.StillTrusted, id) })
 	return choice
 }

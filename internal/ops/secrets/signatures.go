@@ -48,7 +48,8 @@ func (sm Manager) ResignSuccession(ctx context.Context, cluster joiner.ID) error
 // rotation drops one of them. It writes nothing if there is no size, if the size is invalid, or if it already has all
 // the signatures.
 func (sm Manager) ResignSize(ctx context.Context, cluster joiner.ID) error {
-	store, keys := sm.Store(cluster), sm.Settings.SigningKeys()
+	store := sm.Store(cluster)
+	keys := sm.Settings.SigningKeys()
 	const tries = 3 // the other hosts sign it, too
 	for range tries {
 		key, err := store.Get(ctx, joiner.SizeKey)
@@ -59,7 +60,8 @@ func (sm Manager) ResignSize(ctx context.Context, cluster joiner.ID) error {
 		if !found.SizeLacksSignature {
 			return nil
 		}
-		key.Value, key.Lease = rollout.SignSize(keys, cluster, found.Size), 0
+		key.Value = rollout.SignSize(keys, cluster, found.Size)
+		key.Lease = 0
 		if revision, err := store.PutIf(ctx, key); err != nil || revision != 0 {
 			return err
 		}

@@ -112,7 +112,9 @@ func (o Observer) Inspect(ctx context.Context, to backup.Config, t catalog.Timel
 	case err != nil:
 		r.Error = format.OneLine(err)
 	case found.Name != "":
-		r.Newest, r.Timeline, r.LacksSignature = found.Time, t.ID, found.LacksSignature
+		r.Newest = found.Time
+		r.Timeline = t.ID
+		r.LacksSignature = found.LacksSignature
 	}
 	return r
 }

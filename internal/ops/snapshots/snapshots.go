@@ -43,7 +43,8 @@ func (r Recorder) Record(ctx context.Context, o joiner.Observation, triedUpload 
 	if s.Data != joiner.OwnMember {
 		return
 	}
-	store, now := r.Store(s.Cluster.ID), time.Now().UTC().Truncate(time.Second)
+	store := r.Store(s.Cluster.ID)
+	now := time.Now().UTC().Truncate(time.Second)
 	if uploadErr != nil {
 		if err := backup.RecordFailure(ctx, store, s.Self, backup.Failure{Cluster: s.Cluster.ID, Time: now, Reason: uploadErr.Error()}); err != nil {
 			r.Log.Warnf("status and doctor will not show that the upload failed: %v", err)

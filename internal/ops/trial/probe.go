@@ -73,7 +73,8 @@ func (s Start) writtenPaths() (paths []writtenPath) {
 		}
 	}
 
-	data, wal := s.Settings.Policy.DataDir, s.Settings.Policy.WALDir
+	data := s.Settings.Policy.DataDir
+	wal := s.Settings.Policy.WALDir
 	for _, name := range []string{".", "member", "member/snap"} {
 		add("data-dir", filepath.Join(data, name), storage)
 	}

@@ -44,7 +44,8 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 	if err != nil {
 		return joiner.Plan{}, err
 	}
-	conf, f := h.Settings.EtcdConf, Facts{Policy: h.Settings.Policy, Observation: o}
+	conf := h.Settings.EtcdConf
+	f := Facts{Policy: h.Settings.Policy, Observation: o}
 	if t.Name == "" && len(conf.Flags()) == 0 {
 		conf = etcdconf.OfEnviron(environ)
 	}

@@ -274,7 +274,8 @@ func (m Member) checkRollback(ctx context.Context, from joiner.Version) error {
 // await polls the cluster until the function condition returns nil or a permanent error, or until --timeout expires. In
 // a rolling operation, the coordinator displays this wait, and limits it by its own --timeout.
 func (m Member) await(ctx context.Context, condition func(joiner.Observation) error) error {
-	end, loggedReason := time.Now().Add(m.Host.Settings.Timeout), ""
+	end := time.Now().Add(m.Host.Settings.Timeout)
+	loggedReason := ""
 	reporter := m.Host.Reporter
 	defer reporter.Waiting("")
 	for {

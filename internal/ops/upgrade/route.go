@@ -152,7 +152,8 @@ func (f Facts) Route(firstStep joiner.Version, goal Goal) (r Route, err error) {
 		o = withMembersAt(o, r.From) // assume that the other members will complete the previous step
 	}
 	for _, step := range r.Steps {
-		o.EtcdRelease, o.EtcdVersion = step, step.Version
+		o.EtcdRelease = step
+		o.EtcdVersion = step.Version
 		if plan := joiner.DecideUpgrade(f.Policy, o); plan.Step == joiner.StepRefuse {
 			return r, exit.UnlessDone(plan)
 		}
@@ -213,7 +214,8 @@ func withMembersAt(o joiner.Observation, r joiner.Release) joiner.Observation {
 	o.Clusters = slices.Clone(o.Clusters)
 	for i := range o.Clusters {
 		c := &o.Clusters[i]
-		c.Version, c.Members = r.Version, slices.Clone(c.Members)
+		c.Version = r.Version
+		c.Members = slices.Clone(c.Members)
 		for j := range c.Members {
 			m := &c.Members[j]
 			running := releaseOf(*m)
@@ -245,7 +247,8 @@ func (f Facts) CheckReplacement(target joiner.Release) error {
 		}
 	}
 	o := f.Observation
-	o.EtcdRelease, o.EtcdVersion = target, target.Version
+	o.EtcdRelease = target
+	o.EtcdVersion = target.Version
 	return exit.UnlessDone(joiner.DecideUpgrade(f.Policy, o))
 }
 

@@ -52,10 +52,12 @@ func (r Ref) ParseMarker(keys signed.Keys, stored []byte, age time.Duration) Hea
 	}
 	if m.Token != r.URL {
 		// The registrations are valid only at the original URL, so in a replica, nothing else may name the origin.
-		h.Origin, h.IsReplica = m.Origin, true
+		h.Origin = m.Origin
+		h.IsReplica = true
 		return h
 	}
-	h.Marker, h.Verified = m, err == nil || len(keys) == 0
+	h.Marker = m
+	h.Verified = err == nil || len(keys) == 0
 	return h
 }
 

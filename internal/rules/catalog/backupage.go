@@ -151,7 +151,8 @@ func (f BackupFacts) backupIn(r BackupReport) Backup {
 // NewestIn returns the time of the newest daily snapshot at the destination of a report, or zero if there is none that counts.
 func (f BackupFacts) NewestIn(r BackupReport) time.Time {
 	if r.Kind == ToProgram {
-		r.Newest, r.Timeline = f.History.ProgramRan, f.History.Timeline
+		r.Newest = f.History.ProgramRan
+		r.Timeline = f.History.Timeline
 	}
 	if r.Timeline != f.Timeline.ID || r.Newest.Sub(f.Now) > MaxClockSkew {
 		return time.Time{}
@@ -173,7 +174,8 @@ func (h BackupHistory) After(r BackupReport, timeline TimelineID, now time.Time)
 		h.Upload = r.Kind
 	}
 	if r.Kind == ToProgram {
-		h.ProgramRan, h.Timeline = now, timeline
+		h.ProgramRan = now
+		h.Timeline = timeline
 	}
 	return h
 }

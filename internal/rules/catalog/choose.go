@@ -65,7 +65,8 @@ func (q Query) choose(l Listing) Choice {
 	all := newestFirst(filter.Keep(l.Entries, func(e Entry) bool { return !e.Damaged }))
 	if q.Timeline != "" {
 		all = ofTimeline(all, q.Timeline)
-		l.Forks, q.Own = nil, Timeline{}
+		l.Forks = nil
+		q.Own = Timeline{}
 	}
 	c := q.chooseAmong(filter.Keep(all, Entry.isVerified), l.Forks)
 	latest, chosen := c.Latest()

@@ -40,7 +40,8 @@ func (all Checkpoints) plausible(tolerance time.Duration) Checkpoints {
 // 10:00, 11:01, 11:02, 10:03, the clock was ahead for two readings. If there is such a jump on both sides, as in an idle
 // cluster, it blames both, unless one is much nearer.
 func (all Checkpoints) outliersAround(i int) (from, to int) {
-	ahead, behind := all.episode(i-1, -1), all.episode(i, 1)
+	ahead := all.episode(i-1, -1)
+	behind := all.episode(i, 1)
 	switch {
 	case ahead > 0 && behind > 4*ahead:
 		behind = 0
@@ -56,7 +57,8 @@ func (all Checkpoints) episode(first, direction int) (count int) {
 	step := distance(first, first-direction).Abs()
 	for i := first; i+direction >= 0 && i+direction < len(all); i += direction {
 		count++
-		length, jump := distance(first, i), distance(i, i+direction)
+		length := distance(first, i)
+		jump := distance(i, i+direction)
 		// The jump may be a little short, because the readings of one revision are sorted by their times.
 		isLarge := jump >= step/2
 		endsContradiction := length < step && length+jump >= step

@@ -153,7 +153,8 @@ func (h History) windowsOf(all Checkpoints) (windows []Window) {
 		if !c.continues(previous) || !h.hasAllBetween(previous.Revision, c.Revision) {
 			windows = append(windows, Window{From: typed})
 		}
-		windows[len(windows)-1].Until, previous = typed, c
+		windows[len(windows)-1].Until = typed
+		previous = c
 	}
 	return windows
 }

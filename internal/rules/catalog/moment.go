@@ -102,14 +102,17 @@ func (l Listing) lineageFrom(t Timeline) (all Lineage) {
 // time only if the moment has one. For the latest state, see Choose.
 func (l Lineage) Find(m Moment) (best Entry, at Checkpoint, found bool) {
 	for _, h := range l.inUseAt(m.Time) {
-		c, isKnown := Checkpoint{Revision: cmp.Or(m.Revision, h.head().Revision)}, true
+		c := Checkpoint{Revision: cmp.Or(m.Revision, h.head().Revision)}
+		isKnown := true
 		if !m.Time.IsZero() {
 			c, isKnown = h.At(m.Time)
 		}
 		e, isKept := h.snapshotAt(c.Revision, m.Time)
 		isCloser := !found || (c.Time.After(at.Time) && c.Revision > at.Revision) // a host of an older release may have saved it
 		if isKnown && isKept && isCloser {
-			best, at, found = e, c, true
+			best = e
+			at = c
+			found = true
 		}
 	}
 	return best, at, found

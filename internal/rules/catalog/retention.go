@@ -82,13 +82,17 @@ func (t Thinning) Prunable(l Listing, now time.Time) (prunable []Entry) {
 // surplus thins the daily snapshots of one timeline, which must be newest first.
 func (t Thinning) surplus(daily []Entry, now time.Time) (surplus []Entry) {
 	const day = 24 * time.Hour
-	days, weeks, months := periods{limit: t.Days}, periods{limit: t.Weeks}, periods{limit: t.Months}
+	days := periods{limit: t.Days}
+	weeks := periods{limit: t.Weeks}
+	months := periods{limit: t.Months}
 	daily = filter.Keep(daily, func(e Entry) bool { return !e.Time.After(now) }) // one from a wrong clock must not displace others
 	for _, e := range daily {
 		isKept := daily[0].Time.Sub(e.Time).Abs() < t.Within
 		if e.isSound() {
 			date := e.Time.UTC().Truncate(day)
-			forDay, forWeek, forMonth := days.fill(date), weeks.fill(date.Truncate(7*day)), months.fill(date.AddDate(0, 0, 1-date.Day()))
+			forDay := days.fill(date)
+			forWeek := weeks.fill(date.Truncate(7 * day))
+			forMonth := months.fill(date.AddDate(0, 0, 1-date.Day()))
 			isKept = isKept || forDay || forWeek || forMonth
 		}
 		if !isKept {

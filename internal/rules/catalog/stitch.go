@@ -18,8 +18,11 @@ func (l Lineage) Next(revision int64) (best Entry, until int64, found bool) {
 		e, has := h.next(revision)
 		start := max(revision, e.Oldest+1) // compaction has also removed the deletions of the revision Oldest
 		if has && start < bestStart {
-			best, until, found = e, min(e.Revision, limit), true
-			limit, bestStart = start-1, start
+			best = e
+			until = min(e.Revision, limit)
+			found = true
+			limit = start - 1
+			bestStart = start
 		}
 	}
 	return best, until, found
@@ -39,7 +42,8 @@ func (h History) next(revision int64) (best Entry, found bool) {
 	for _, e := range h.Entries {
 		hasThemToo := e.Oldest != 0 && e.Oldest <= max(best.Oldest, revision-1)
 		if e.Revision >= revision && (!found || hasThemToo) {
-			best, found = e, true
+			best = e
+			found = true
 		}
 	}
 	return best, found

@@ -166,7 +166,8 @@ func (t *Timeline) addEarlier(p Position) {
 		return
 	}
 	q := &t.Earlier[i]
-	q.Revision, q.Replaced = max(q.Revision, p.Revision), q.Replaced || p.Replaced
+	q.Revision = max(q.Revision, p.Revision)
+	q.Replaced = q.Replaced || p.Replaced
 	if p.Time.After(q.Time) {
 		q.Time = p.Time
 	}

@@ -274,7 +274,8 @@ func (f *finding) setLength(d time.Duration) {
 // setTime sets the exact start time, unless an earlier exact time is already known.
 func (f *finding) setTime(exact time.Time) {
 	if !f.Exact || exact.Before(f.Time) {
-		f.Time, f.Exact = exact, true
+		f.Time = exact
+		f.Exact = true
 	}
 }
 

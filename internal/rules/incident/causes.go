@@ -24,7 +24,9 @@ func (a *analyzer) explainOutage(o *Outage) {
 		if len(causes) > 0 {
 			f.Summary = "another member failed in a way that the history does not show"
 		}
-		f.Peers, f.Ongoing, f.Election = a.membersByName(voters), o.Ongoing, true
+		f.Peers = a.membersByName(voters)
+		f.Ongoing = o.Ongoing
+		f.Election = true
 		f.Time, f.Exact = o.From, o.Exact()
 		causes = append(causes, f)
 	}
@@ -150,13 +152,15 @@ func (a *analyzer) summarize(o *Outage, voters int) {
 		}
 		if len(members) > 1 {
 			first.Summary = fmt.Sprintf(pluralSummaries[first.Cause]+" at the same time", joinNames(members))
-			first.Member, first.Peers = Member{}, members
+			first.Member = Member{}
+			first.Peers = members
 		}
 		if len(members) > voters/2 && len(members) > 1 && !first.Cause.IsPlanned() && first.Cause != FullDatabase {
 			first.Remedy = sharedRemedy + " " + first.Remedy
 		}
 		if o.Exact() && !first.Cause.IsPlanned() {
-			first.Window, first.Exact = o.Period, false
+			first.Window = o.Period
+			first.Exact = false
 		}
 		clauses, o.Remedies = append(clauses, first.Summary), append(o.Remedies, a.withCommand(first).Remedy)
 	}

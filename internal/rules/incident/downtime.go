@@ -76,7 +76,8 @@ func (a *analyzer) stalledWithLeader(leader Span, stall interval) (found []inter
 		noticed := slices.ContainsFunc(peer.Events, func(l Line) bool { return l.Took == 0 && noticedIn.Touches(moment(l.Time)) })
 		covered := reported && !peer.StillHung && peer.overlap(noticedIn).Length() == noticedIn.Length() && len(elected) >= peer.LeaderChanges
 		if covered && !noticed && stall.length > 3*leader.electionTimeout() {
-			stall.member, stall.state = id, failed
+			stall.member = id
+			stall.state = failed
 			found = append(found, stall)
 		}
 	}
@@ -109,7 +110,8 @@ func (a *analyzer) unloggedDowntimes(f *finding) []interval {
 
 // downtimes returns the intervals in which a member was not serving, derived from its exits, starts and elections.
 func (a *analyzer) downtimes(id joiner.ID) (found []interval) {
-	last, spans := change{}, a.byMember[id]
+	last := change{}
+	spans := a.byMember[id]
 	changeTo := func(next change) {
 		if last.to != serving {
 			found = append(found, interval{member: id, state: last.to, possible: Period{last.From, next.To}, certain: Period{last.To, next.From}})
@@ -136,7 +138,8 @@ func (a *analyzer) downtimes(id joiner.ID) (found []interval) {
 // changes returns the state changes within a span. It takes them from etcd's log if the log shows as many elections as
 // the counters, and otherwise from the counters.
 func (s Span) changes(before state) (all []change) {
-	elected, exited := 0, false
+	elected := 0
+	exited := false
 	for i, l := range s.Events {
 		// A leader that shuts down first transfers its leadership and logs the new leader. That does not mean that it
 		// is serving again.
@@ -146,11 +149,13 @@ func (s Span) changes(before state) (all []change) {
 		switch {
 		case shuttingDown:
 		case l.Topic == LoggedLeader:
-			all, elected = append(all, change{moment(l.Time), serving}), elected+1
+			all = append(all, change{moment(l.Time), serving})
+			elected = elected + 1
 		case l.Topic == LoggedNoLeader: // a member notices this only after one to two election timeouts
 			all = append(all, change{moment(l.Time).widened(2*s.electionTimeout(), 0), leaderless})
 		case l.Topic.IsExit():
-			all, exited = append(all, change{moment(l.Time), failed}), true
+			all = append(all, change{moment(l.Time), failed})
+			exited = true
 		}
 	}
 	started := !s.Started.IsZero()
@@ -173,9 +178,11 @@ func (s Span) changes(before state) (all []change) {
 	}
 
 	// The state in the sample at the end of the span takes precedence.
-	reached, rest := before, s.Period
+	reached := before
+	rest := s.Period
 	if len(all) > 0 {
-		reached, rest.From = all[len(all)-1].to, all[len(all)-1].From
+		reached = all[len(all)-1].to
+		rest.From = all[len(all)-1].From
 	}
 	startedAndAnswers := started && !s.Hung
 	keptAnswering := !started && s.Exit == nil && !s.StillHung && len(s.Voters) > 0
@@ -196,7 +203,8 @@ func (s Span) leaderlessIn(p Period) (total time.Duration) {
 	var since time.Time
 	for _, l := range append(slices.Clip(s.Events), Line{Topic: LoggedLeader, Time: s.To}) {
 		if l.Topic == LoggedLeader && !since.IsZero() {
-			total, since = total+max(p.overlap(Period{since, l.Time}).Length(), 0), time.Time{}
+			total = total + max(p.overlap(Period{since, l.Time}).Length(), 0)
+			since = time.Time{}
 		} else if l.Topic == LoggedNoLeader {
 			since = l.Time
 		}

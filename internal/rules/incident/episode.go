@@ -41,7 +41,8 @@ func (a *analyzer) findSilences() {
 				continue
 			}
 			if f := a.findingOf(l.Peer, Period{l.Since, l.Since.Add(time.Minute)}, isAbsence); f != nil && !f.exited && span.From.After(f.scope.To) {
-				f.Ongoing, f.Window.To = false, span.To
+				f.Ongoing = false
+				f.Window.To = span.To
 				f.setLength(span.middle().Sub(f.Time))
 				a.extendScope(f, span.Period)
 			}
@@ -176,7 +177,8 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 		if id == e.isolatedMember() || id == e.frozenMember() { // their kernels did not buffer anything
 			missed[id] = 0
 		}
-		all, most = all+missed[id], max(most, missed[id])
+		all = all + missed[id]
+		most = max(most, missed[id])
 	}
 	total := most
 	if len(missed) == len(e.members) && len(missed) > 1 {
@@ -189,7 +191,8 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 	// If the counts add up in that way, none is incomplete, no matter when the spans end.
 	allMissedSome := len(missed) == len(e.members) && !slices.Contains(slices.Collect(maps.Values(missed)), 0)
 	countsAddUp := allMissedSome && (all-most*time.Duration(len(missed)-1)).Abs() <= keepaliveError
-	silent, rest := map[joiner.ID]time.Duration{}, total
+	silent := map[joiner.ID]time.Duration{}
+	rest := total
 	for id, d := range missed {
 		noise := keepaliveError
 		// A member may have missed less than another only because its spans end earlier.

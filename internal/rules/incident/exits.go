@@ -19,7 +19,9 @@ func (a *analyzer) findExits() {
 		for _, span := range a.byMember[id] {
 			if span.Exit != nil && !a.hasLeft(span) {
 				down = a.addFinding(id, span.Period)
-				down.Time, down.wasNotRunning, down.exited = span.exitBounds().middle(), true, true
+				down.Time = span.exitBounds().middle()
+				down.wasNotRunning = true
+				down.exited = true
 				a.explainExit(down, span, Period{later(lastExit, span.From.Add(-stopTime)), span.To})
 				lastExit = span.To
 			}

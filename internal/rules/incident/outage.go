@@ -23,7 +23,8 @@ func (a *analyzer) findOutages() (found []Outage) {
 		}
 	}
 	for _, f := range a.findings {
-		o, known := Outage{}, false
+		o := Outage{}
+		known := false
 		switch f.Cause {
 		case FullDatabase:
 			o, known = a.alarmOutage(f)
@@ -43,7 +44,8 @@ func (a *analyzer) findOutages() (found []Outage) {
 // closedPortsOutage returns the period in which the client ports of all voters were closed. The argument is the finding
 // for one of those ports.
 func (a *analyzer) closedPortsOutage(first *finding) (_ Outage, known bool) {
-	possible, certain := first.Window, first.portClosed
+	possible := first.Window
+	certain := first.portClosed
 	for _, id := range a.votersAt(certain.From) {
 		f := a.findingOf(id, first.Window, hasCause(Unreachable))
 		if f == nil {
@@ -132,7 +134,8 @@ func quorumLost(active []*interval, voters []joiner.ID, at time.Time) (possible,
 			maybeFailed = append(maybeFailed, i.member)
 		}
 		if i.state != serving && i.certain.Touches(moment(at)) {
-			down, withoutLeader = append(down, i.member), withoutLeader || i.state == leaderless
+			down = append(down, i.member)
+			withoutLeader = withoutLeader || i.state == leaderless
 		}
 	}
 	served := slices.ContainsFunc(active, func(i *interval) bool { return !slices.Contains(maybeDown, i.member) })
@@ -169,7 +172,8 @@ func (a *analyzer) votersAt(t time.Time) (voters []joiner.ID) {
 func (a *analyzer) outageOf(c *candidate) (_ Outage, proven bool) {
 	o := Outage{Period: c.Period, AtLeast: c.longest.Length(), AtMost: c.Length(), Ongoing: !c.To.Before(a.Now) && !a.hasQuorumNow()}
 	o.certainFrom = cmp.Or(c.longest.From, c.To)
-	lengths, election := map[joiner.ID]time.Duration{}, false
+	lengths := map[joiner.ID]time.Duration{}
+	election := false
 	for i := range c.intervals {
 		if i.state == failed {
 			lengths[i.member] = max(lengths[i.member], cmp.Or(i.length, i.possible.Length()))
@@ -183,9 +187,11 @@ func (a *analyzer) outageOf(c *candidate) (_ Outage, proven bool) {
 	// ran, or they would have elected a new one. So the faults overlapped, and their durations are bounds for the
 	// outage.
 	if !election && len(lengths) >= max(len(c.voters), 2) {
-		shortest, longest := slices.Min(slices.Collect(maps.Values(lengths))), slices.Max(slices.Collect(maps.Values(lengths)))
+		shortest := slices.Min(slices.Collect(maps.Values(lengths)))
+		longest := slices.Max(slices.Collect(maps.Values(lengths)))
 		if !o.Exact() && longest < c.Length() {
-			o.AtLeast, o.AtMost = max(shortest-keepaliveError/2, o.AtLeast), min(longest+keepaliveError/2, o.AtMost)
+			o.AtLeast = max(shortest-keepaliveError/2, o.AtLeast)
+			o.AtMost = min(longest+keepaliveError/2, o.AtMost)
 		}
 	}
 	if o.Ongoing {

@@ -28,7 +28,8 @@ func (a *analyzer) findPartitions(e *episode, silent map[joiner.ID]time.Duration
 		}
 		own, f := e.views[id], a.addFinding(id, cmp.Or(e.faultPeriods[id], e.Period))
 		a.extendScope(f, e.Period)
-		f.Peers, explained = a.membersByName(peers), append(append(explained, id), peers...)
+		f.Peers = a.membersByName(peers)
+		explained = append(append(explained, id), peers...)
 		a.concludePartition(e, f, id, peers)
 		f.addEvidence("%s", evidence)
 		if own.hasUnackedPackets() {

@@ -142,7 +142,8 @@ func (f *finding) concludePause(own Span) {
 	minDuration := max(f.Lasted/2, own.electionTimeout())
 	f.conclude(Paused, "etcd on %s, or its whole machine, was paused", f.Member)
 	if !own.Stopped && own.Starved.longest() >= minDuration {
-		f.Summary, f.Remedy = fmt.Sprintf("etcd on %s was starved of processor time or memory", f.Member), starvedRemedy
+		f.Summary = fmt.Sprintf("etcd on %s was starved of processor time or memory", f.Member)
+		f.Remedy = starvedRemedy
 	}
 	f.Evidence = append(f.Evidence, own.directPauseEvidence(minDuration)...)
 }

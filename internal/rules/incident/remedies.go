@@ -43,7 +43,8 @@ func (a *analyzer) withCommand(i Incident) Incident {
 			hosts = append(hosts, a.hostOf(m))
 		}
 	}
-	p, unit := i.Window, ""
+	p := i.Window
+	unit := ""
 	if i.Exact {
 		p = Period{i.Time, i.Time.Add(i.Lasted)}
 	}
@@ -69,7 +70,9 @@ func (a *analyzer) hostOf(m Member) string {
 
 // conclude sets the cause of a finding, its summary, and the default remedy for that cause.
 func (f *finding) conclude(c Cause, summary string, args ...any) {
-	f.Cause, f.Summary, f.Remedy = c, fmt.Sprintf(summary, args...), remedies[c]
+	f.Cause = c
+	f.Summary = fmt.Sprintf(summary, args...)
+	f.Remedy = remedies[c]
 }
 
 func (f *finding) addEvidence(evidence string, args ...any) {

@@ -180,7 +180,9 @@ func (s Span) Shifted(d time.Duration) Span {
 			*t = t.Add(d)
 		}
 	}
-	s.Lost, s.Journal, s.Events = slices.Clone(s.Lost), slices.Clone(s.Journal), slices.Clone(s.Events)
+	s.Lost = slices.Clone(s.Lost)
+	s.Journal = slices.Clone(s.Journal)
+	s.Events = slices.Clone(s.Events)
 	if s.Exit != nil {
 		s.Exit = new(*s.Exit)
 		shift(&s.Exit.Within.From)

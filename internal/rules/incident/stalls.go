@@ -57,7 +57,8 @@ func (a *analyzer) explainStall(run []Span) {
 		a.concludeOverload(own)
 		return
 	}
-	syncs, longest := time.Duration(own.Syncs.Total), time.Duration(own.Syncs.Longest)
+	syncs := time.Duration(own.Syncs.Total)
+	longest := time.Duration(own.Syncs.Longest)
 	f := a.addFinding(own.Member, run[0].widened(time.Duration(run[0].Syncs.Longest), 0)) // an fsync is counted when it completes
 	f.Window.To = own.To
 	a.extendScope(f, own.Period)

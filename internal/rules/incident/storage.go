@@ -28,7 +28,8 @@ func (a *analyzer) findStorageEvents() {
 		}
 		if span.Disarmed {
 			for _, f := range alarms {
-				f.Ongoing, f.alarmCleared = false, span.Period
+				f.Ongoing = false
+				f.alarmCleared = span.Period
 				if l, found := span.firstLogLine(LoggedDisarm); found {
 					f.alarmCleared = moment(l.Time)
 				}

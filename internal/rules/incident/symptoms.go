@@ -132,11 +132,19 @@ func merge(spans []Span) Span {
 	s := spans[0]
 	s.Lost, s.Journal, s.Events = slices.Clip(s.Lost), slices.Clip(s.Journal), slices.Clip(s.Events)
 	for _, next := range spans[1:] {
-		s.To, s.NextLeader, s.StillHung = next.To, next.NextLeader, next.StillHung
-		s.Hung, s.Stopped, s.Leaderless = s.Hung || next.Hung, s.Stopped || next.Stopped, s.Leaderless || next.Leaderless
-		s.LockHolder, s.Failure, s.Closed = cmp.Or(s.LockHolder, next.LockHolder), cmp.Or(s.Failure, next.Failure), cmp.Or(s.Closed, next.Closed)
+		s.To = next.To
+		s.NextLeader = next.NextLeader
+		s.StillHung = next.StillHung
+		s.Hung = s.Hung || next.Hung
+		s.Stopped = s.Stopped || next.Stopped
+		s.Leaderless = s.Leaderless || next.Leaderless
+		s.LockHolder = cmp.Or(s.LockHolder, next.LockHolder)
+		s.Failure = cmp.Or(s.Failure, next.Failure)
+		s.Closed = cmp.Or(s.Closed, next.Closed)
 		s.Counts.add(next.Counts)
-		s.Lost, s.Journal, s.Events = append(s.Lost, next.Lost...), append(s.Journal, next.Journal...), append(s.Events, next.Events...)
+		s.Lost = append(s.Lost, next.Lost...)
+		s.Journal = append(s.Journal, next.Journal...)
+		s.Events = append(s.Events, next.Events...)
 	}
 	return s
 }

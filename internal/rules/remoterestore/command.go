@@ -86,7 +86,8 @@ func DecideCommand(v CommandView) CommandPlan {
 // afterRestore decides while the cluster of an earlier restore has a recent heartbeat. That alone does not show that it
 // runs, because a heartbeat outlives its writer, and this may be the next disaster.
 func (v CommandView) afterRestore() CommandPlan {
-	r, answers := v.Record, v.Life.Answers != ""
+	r := v.Record
+	answers := v.Life.Answers != ""
 	restored := fmt.Sprintf("%s was restored on host %q as cluster %s", r.Snapshot.Describe(), r.Host.Name, r.Cluster)
 	isRepeated := !v.WantsOther && r.Age < repeatWindow
 	runs := v.Serves || (!answers && v.BeatsAgain)

@@ -161,7 +161,9 @@ func (s Snapshot) Describe() string {
 // Ended returns the request in a final state.
 func (r Request) Ended(state State, reason string) Request {
 	const maxReason = 1500 // even if JSON escapes every byte twice, the request stays below MaxSize
-	r.State, r.Reason, r.Snapshot.Key = state, reason[:min(len(reason), maxReason)], nil
+	r.State = state
+	r.Reason = reason[:min(len(reason), maxReason)]
+	r.Snapshot.Key = nil
 	return r
 }
 

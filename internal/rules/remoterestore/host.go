@@ -62,7 +62,8 @@ func Commit(r Record, nonce string, cluster joiner.ID) (Request, error) {
 	if !r.IsOpen() || r.Nonce != nonce {
 		return Request{}, errTakenAway
 	}
-	r.State, r.Cluster = Committed, cluster
+	r.State = Committed
+	r.Cluster = cluster
 	return r.Request, nil
 }
 

@@ -76,7 +76,8 @@ func (c Coordinator) Update(s Poll) Coordinator {
 	for _, m := range s.Status.Cluster.Members {
 		state, known := c.members[m.ID]
 		if known {
-			state.noReportFor, state.downFor = state.noReportFor+s.Elapsed, state.downFor+s.Elapsed
+			state.noReportFor = state.noReportFor + s.Elapsed
+			state.downFor = state.downFor + s.Elapsed
 		}
 		if state.report.IsBlocked() {
 			state.blockedFor += s.Elapsed
@@ -86,7 +87,8 @@ func (c Coordinator) Update(s Poll) Coordinator {
 			state.downFor = 0
 		}
 		if r, hasReport := s.Reports[m.ID]; hasReport && r != state.report && !state.report.State.Finished() {
-			state.report, state.noReportFor = r, 0
+			state.report = r
+			state.noReportFor = 0
 		}
 		c.members[m.ID] = state
 	}
@@ -97,7 +99,8 @@ func (c Coordinator) Update(s Poll) Coordinator {
 func (c Coordinator) Grant(permit Permit) Coordinator {
 	c.Order.Permit, c.members = permit, c.cloneMembers()
 	state := c.members[permit.Member]
-	state.noReportFor, state.permits = 0, state.permits+1
+	state.noReportFor = 0
+	state.permits = state.permits + 1
 	c.members[permit.Member] = state
 	return c
 }

@@ -74,13 +74,15 @@ func (h Host) Next(keys signed.Keys, stored []byte) Decision {
 	o, err := VerifyOrder(keys, stored)
 	decision := Decision{Action: Wait, Order: o, Task: h.taskOf(o)}
 	_, badSignature := errors.AsType[*signed.SignatureError](err)
-	claimsThisCluster, justBegun := badSignature && o.Cluster == h.Cluster, h.UnchangedFor <= OrderTTL && h.RunningFor <= OrderTTL
+	claimsThisCluster := badSignature && o.Cluster == h.Cluster
+	justBegun := h.UnchangedFor <= OrderTTL && h.RunningFor <= OrderTTL
 	switch {
 	case claimsThisCluster && o.Serial == "" && justBegun:
 		// The coordinator has different secrets, or the value is forged. This host should report that, but a report
 		// must refer to a task, and the Order has none yet. So wait for the first task.
 	case err != nil:
-		decision.Action, decision.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, because %v", CurrentKey, err)
+		decision.Action = Reject
+		decision.Why = fmt.Sprintf("the rolling operation in the key %s is ignored, because %v", CurrentKey, err)
 		if claimsThisCluster && o.Serial != "" && len(o.Serial) <= maxSerial {
 			decision.Report = Report{
 				Member: h.Member,
@@ -90,7 +92,8 @@ func (h Host) Next(keys signed.Keys, stored []byte) Decision {
 			}
 		}
 	case o.Cluster != h.Cluster:
-		decision.Action, decision.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, "+
+		decision.Action = Reject
+		decision.Why = fmt.Sprintf("the rolling operation in the key %s is ignored, "+
 			"because it is for cluster %s, which happens after a restore from a snapshot", CurrentKey, o.Cluster)
 	case h.UnchangedFor > OrderTTL || h.RunningFor > maxRunTime:
 		decision.Action = Leave
@@ -137,9 +140,11 @@ func (h Host) ReportOfCheck(o Order, nonce string, due bool, err error) Report {
 	case err != nil:
 		r.State, r.Why = Unable, err.Error()
 	case due:
-		r.State, r.Nonce = Ready, nonce
+		r.State = Ready
+		r.Nonce = nonce
 	case h.taskOf(o) != o.Task:
-		r.State, r.Why = Unchanged, "it was already done in the earlier, unfinished run"
+		r.State = Unchanged
+		r.Why = "it was already done in the earlier, unfinished run"
 	default:
 		r.State = Unchanged
 	}
@@ -165,7 +170,8 @@ func (r Record) WithResult(err error) Record {
 func (h Host) RecordedReport() Report {
 	r := Report{Member: h.Member, Serial: h.Record.Serial, State: h.Record.State, Why: h.Record.Why}
 	if r.State != Done && r.State != Failed {
-		r.State, r.Why = Failed, "it was interrupted during its step, for example by a power failure"
+		r.State = Failed
+		r.Why = "it was interrupted during its step, for example by a power failure"
 	}
 	return r
 }

@@ -67,7 +67,8 @@ var versionText = regexp.MustCompile(`^[0-9]{1,2}\.[0-9]{1,2}(\.[0-9]{1,3})?$`)
 
 // Validate returns an error unless the task has a known verb, and exactly the arguments that this verb takes.
 func (t Task) Validate() error {
-	hasVersion, valid := t.Version != "" || t.Goal != "", false
+	hasVersion := t.Version != "" || t.Goal != ""
+	valid := false
 	switch t.Verb {
 	case Restart, ApplySettings, StoreSettings:
 		valid = !hasVersion && t.Secret == ""

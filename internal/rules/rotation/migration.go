@@ -54,7 +54,8 @@ func (s Settings) only(flags []string) Settings {
 // RetainedSettings returns the removed settings that etcd must keep for now, because other members or the
 // applications need them. If the operator took a step too early, the second result is a message that explains it.
 func RetainedSettings(m Migration, others Members) (retained Settings, why string) {
-	lagging, needing := others.rejecting(m.Secrets[0]), others.possiblyNeeding(OwnCA)
+	lagging := others.rejecting(m.Secrets[0])
+	needing := others.possiblyNeeding(OwnCA)
 	allAccept := len(lagging) == 0 && !m.IsFirstStart
 	secretIsTrusted := allAccept || anyOnHTTPS(m.Secrets, others)
 	keepsPeerURLs := !secretIsTrusted && m.RemovedSettings.hasAny(PeerURLs)

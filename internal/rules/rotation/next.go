@@ -67,7 +67,10 @@ func missingFromFile(secrets []string, members Members) *Progress {
 			default: // a rotation that has not reached this host, or was abandoned
 				p.Next, p.New, p.Old, p.Remaining = Trust, id, secrets[0], members.where(func(m Member) bool { return !slices.Contains(m.Trusts, id) })
 				if len(p.Remaining) == 0 {
-					p.Next, p.New, p.Old, p.Remaining = Drop, secrets[0], id, members
+					p.Next = Drop
+					p.New = secrets[0]
+					p.Old = id
+					p.Remaining = members
 				}
 			}
 			return p
@@ -109,9 +112,11 @@ func rotationProgress(secrets []string, members Members) *Progress {
 	case allSignWithNew:
 		p.Next, p.Remaining = Drop, members.trusting(p.Old)
 	case trustIncomplete || seenToReject:
-		p.Next, p.Remaining = Trust, rejecting
+		p.Next = Trust
+		p.Remaining = rejecting
 	default:
-		p.Next, p.Remaining = Sign, behind
+		p.Next = Sign
+		p.Remaining = behind
 	}
 	return p
 }
@@ -123,7 +128,8 @@ func fromHTTPProgress(secrets []string, members Members) *Progress {
 	}
 	p := &Progress{Procedure: FromHTTP, New: secrets[0], Next: Sign, Remaining: plain}
 	if left := members.rejecting(p.New); len(left) > 0 && !anyOnHTTPS(secrets, members) {
-		p.Next, p.Remaining = Trust, left
+		p.Next = Trust
+		p.Remaining = left
 	}
 	return p
 }
@@ -139,16 +145,19 @@ func anyOnHTTPS(secrets []string, members Members) bool {
 func fromOwnCAProgress(secrets []string, members Members) *Progress {
 	p := &Progress{Procedure: FromOwnCA, New: secrets[0]}
 	ownPeer := func(m Member) bool { return m.Signs[0] == OwnCA }
-	signing, trusting := members.signing(OwnCA), members.trusting(OwnCA)
+	signing := members.signing(OwnCA)
+	trusting := members.trusting(OwnCA)
 	switch {
 	case len(trusting) == 0 && !slices.ContainsFunc(signing, ownPeer): // a member may keep such a certificate on its client port
 		return nil
 	case len(signing) > 0 && len(members.rejecting(p.New)) > 0:
 		p.Next, p.Remaining = Trust, members.rejecting(p.New)
 	case len(signing) > 0:
-		p.Next, p.Remaining = Sign, signing
+		p.Next = Sign
+		p.Remaining = signing
 	default:
-		p.Next, p.Remaining = Drop, trusting
+		p.Next = Drop
+		p.Remaining = trusting
 	}
 	return p
 }

@@ -57,7 +57,9 @@ func RouteOf(secrets []string, members Members, hasApplications bool) (Route, er
 			"give it the file with both secrets", p.Old, joinNames(p.Remaining))
 	}
 	stages := []Stage{{Step: Trust}, {Step: Sign}, {Step: Drop}}
-	trust, sign, drop := &stages[0], &stages[1], &stages[2]
+	trust := &stages[0]
+	sign := &stages[1]
+	drop := &stages[2]
 	if hasApplications && len(members.signing(p.Old)) > 0 {
 		sign.Needs = BothCAs
 	}

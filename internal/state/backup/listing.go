@@ -145,7 +145,8 @@ func (c Catalog) addStore(ctx context.Context, store Store, l *Listing) error {
 	}
 	recent = append(recent, slices.DeleteFunc(slots, func(s Stored) bool { return !s.IsFrequent() })...)
 	forks, err := c.readForks(ctx, store, files)
-	l.Snapshots, l.Forks = append(l.Snapshots, recent...), append(l.Forks, forks...)
+	l.Snapshots = append(l.Snapshots, recent...)
+	l.Forks = append(l.Forks, forks...)
 	return err
 }
 
@@ -259,5 +260,10 @@ func (s *Stored) addClaims(m Manifest) {
 	}
 	s.Timeline = catalog.ParseTimeline(m.Timeline.Value())
 	s.AuthRevision = m.AuthRevision
-	s.Members, s.Origin, s.Etcd, s.Quorum, s.Corrupt, s.Oldest = m.Members, m.Origin, m.Etcd, m.Quorum, m.Corrupt, m.Oldest
+	s.Members = m.Members
+	s.Origin = m.Origin
+	s.Etcd = m.Etcd
+	s.Quorum = m.Quorum
+	s.Corrupt = m.Corrupt
+	s.Oldest = m.Oldest
 }

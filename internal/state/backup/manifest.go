@@ -63,7 +63,9 @@ func (m Manifest) IsFrequent() bool { return len(m.Checkpoints) > 0 }
 
 // SetDigest describes the file that was written.
 func (m *Manifest) SetDigest(d snapfile.Digest) {
-	m.Size, m.SHA256, m.HeaderSHA256 = d.Size, d.SHA256, d.HeaderSHA256
+	m.Size = d.Size
+	m.SHA256 = d.SHA256
+	m.HeaderSHA256 = d.HeaderSHA256
 }
 
 // Sign returns the stored form.

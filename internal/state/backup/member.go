@@ -154,7 +154,8 @@ func asSnapshot(db *os.File) (w snapfile.Written, err error) {
 	if err != nil {
 		return w, err
 	}
-	pages, hash := io.NewSectionReader(db, 0, file.Used()), sha256.New()
+	pages := io.NewSectionReader(db, 0, file.Used())
+	hash := sha256.New()
 	if _, err := io.Copy(hash, pages); err != nil {
 		return w, err
 	}

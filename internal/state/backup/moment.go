@@ -82,7 +82,8 @@ func usersWarnings(lineage catalog.Lineage, chosen catalog.Entry, revision int64
 
 // timelineCovering helps after a client has deleted all keys, including the one that links the cluster to its snapshots.
 func (l Listing) timelineCovering(m catalog.Moment) catalog.TimelineID {
-	entries, tried := l.ForRules().Entries, map[catalog.TimelineID]bool{"": true}
+	entries := l.ForRules().Entries
+	tried := map[catalog.TimelineID]bool{"": true}
 	for _, e := range slices.Backward(entries) {
 		if tried[e.Timeline.ID] {
 			continue

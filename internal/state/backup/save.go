@@ -179,7 +179,8 @@ func (s *saving) write(ctx context.Context, plain content) (none Saved, err erro
 
 // keep gives a checked snapshot its manifest and its final name, and only then deletes older ones.
 func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Written, by joiner.ID) (saved Saved, err error) {
-	dir, m := Directory(s.Dir), Member{ID: by, Status: s.status, Timeline: s.timeline}.manifest(written)
+	dir := Directory(s.Dir)
+	m := Member{ID: by, Status: s.status, Timeline: s.timeline}.manifest(written)
 	name := m.fileName(len(s.to) > 0)
 	m.Name = name.String()
 	entry := Stored{Manifest: m, Store: dir}.Entry()

@@ -148,7 +148,8 @@ func splitLocation(at bucket.Location) (dir bucket.Location, name string) {
 		name = path.Join(RingDir, last)
 		at.Prefix = strings.TrimSuffix(strings.TrimSuffix(at.Prefix, name), "/")
 	case namesFile.MatchString(last):
-		at.Prefix, name = strings.TrimSuffix(parent, "/"), last
+		at.Prefix = strings.TrimSuffix(parent, "/")
+		name = last
 	case last != buckettoken.SnapshotsDir:
 		at = at.Join(buckettoken.SnapshotsDir)
 	}

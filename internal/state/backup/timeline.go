@@ -72,7 +72,8 @@ func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID,
 		if stored.Describes(cluster, plan) && stored.ID != broken {
 			return stored, nil
 		}
-		key.Value, key.Lease = stored.Child(NewTimelineID(), cluster, plan).Value(), 0
+		key.Value = stored.Child(NewTimelineID(), cluster, plan).Value()
+		key.Lease = 0
 		if _, err := store.PutIf(ctx, key); err != nil {
 			return none, err
 		}

@@ -39,7 +39,8 @@ func (b Bucket) Upload(ctx context.Context, s Saved, keys signed.Keys, meter *pr
 		return none, fmt.Errorf("read the header of %s: %w", s.File, err)
 	}
 	m := s.Manifest
-	m.Directory, m.HeaderSHA256 = b.SignedAs(), snapfile.Sum(header)
+	m.Directory = b.SignedAs()
+	m.HeaderSHA256 = snapfile.Sum(header)
 	m.Name = objectName(m.Name, m.HeaderSHA256)
 
 	var sent atomic.Int64

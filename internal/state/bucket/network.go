@@ -38,7 +38,8 @@ func newHTTPClient(env environ.Vars) *awshttp.BuildableClient {
 		t.TLSClientConfig.NextProtos = nil
 		t.DisableCompression = true
 		t.MaxIdleConnsPerHost = Connections
-		t.IdleConnTimeout, t.ResponseHeaderTimeout = time.Minute, time.Minute
+		t.IdleConnTimeout = time.Minute
+		t.ResponseHeaderTimeout = time.Minute
 	})
 }
 
@@ -81,7 +82,9 @@ func dial(ctx context.Context, network, hostPort string) (net.Conn, error) {
 // firstSuccess tries candidates until one succeeds, and passes later results to discard. It starts the next attempt after a
 // failure or after attemptDelay. If all fail, it returns the error of the first candidate.
 func firstSuccess[C, R any](candidates []C, try func(C) (R, error), discard func(R)) (none R, _ error) {
-	succeeded, failed, done := make(chan R), make(chan struct{}, len(candidates)), make(chan struct{})
+	succeeded := make(chan R)
+	failed := make(chan struct{}, len(candidates))
+	done := make(chan struct{})
 	defer close(done)
 	errs := make([]error, len(candidates))
 	attempt := func(i int) {

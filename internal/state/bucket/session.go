@@ -164,7 +164,8 @@ func (s *session) address(o *s3.Options) {
 	o.BaseEndpoint = &endpoint
 	o.Region = fallbackRegion // only the signer needs the real one
 	o.UsePathStyle = !s.refusesPathStyle.Load() && !strings.HasSuffix(endpoint, ".aliyuncs.com")
-	o.EndpointOptions.UseDualStackEndpoint, o.EndpointOptions.UseFIPSEndpoint = aws.DualStackEndpointStateDisabled, aws.FIPSEndpointStateDisabled
+	o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateDisabled
+	o.EndpointOptions.UseFIPSEndpoint = aws.FIPSEndpointStateDisabled
 }
 
 // regionSigner signs for a region exactly as it is spelled. MinIO and Ceph allow "_" and ":" in it, which the SDK rejects.
@@ -186,7 +187,8 @@ func regionOf(client *s3.Client) string { return string(client.Options().HTTPSig
 // newRetryer returns a policy whose attempts fit into requestTimeout.
 func newRetryer() aws.Retryer {
 	return retry.NewStandard(func(o *retry.StandardOptions) {
-		o.MaxAttempts, o.RateLimiter = attempts, ratelimit.None
+		o.MaxAttempts = attempts
+		o.RateLimiter = ratelimit.None
 		o.Backoff = retry.BackoffDelayerFunc(func(attempt int, err error) (time.Duration, error) {
 			delay := rand.N(100 * time.Millisecond << min(attempt, attempts))
 			if answerOf(err).status == http.StatusTooManyRequests { // R2 allows one write a second to an object

@@ -234,7 +234,8 @@ func (s *Store) list(ctx context.Context, c *s3.Client, after string, limit int)
 	prefix := strings.TrimPrefix(s.at.Prefix+"/", "/")
 	request := s3.ListObjectsV2Input{Bucket: &s.at.Bucket, Prefix: &prefix, MaxKeys: new(int32(min(limit, pageSize))), EncodingType: types.EncodingTypeUrl}
 	if after != "" {
-		request.StartAfter, request.Delimiter = new(prefix+after), new("/")
+		request.StartAfter = new(prefix + after)
+		request.Delimiter = new("/")
 	}
 	for {
 		page, err := c.ListObjectsV2(ctx, &request)
@@ -254,7 +255,8 @@ func (s *Store) list(ctx context.Context, c *s3.Client, after string, limit int)
 		case aws.ToString(page.NextContinuationToken) == "":
 			return nil, errors.New("the listing is incomplete, and names no next page")
 		}
-		request.ContinuationToken, request.StartAfter = page.NextContinuationToken, nil
+		request.ContinuationToken = page.NextContinuationToken
+		request.StartAfter = nil
 	}
 }
 

@@ -56,7 +56,8 @@ func (r *Recorder) SavePlan(part string, plan joiner.Plan) (path string) {
 	if r == nil || r.Dir == "" || r.last.Rules == "" { // without Rules, the run has not made any decision
 		return ""
 	}
-	now, d := time.Now(), r.last
+	now := time.Now()
+	d := r.last
 	d.Plan = plan
 	d = d.Discreet()
 	f := recordFile{in: ring(r.Dir, part), name: history.Name(now, label(plan))}
@@ -103,7 +104,8 @@ func (r *Recorder) write(f recordFile) (path string) {
 		r.warn(err)
 		return ""
 	}
-	before, written := r.written, make(chan struct{})
+	before := r.written
+	written := make(chan struct{})
 	r.written = written
 	go func() {
 		defer close(written)

@@ -101,13 +101,17 @@ func readIndex(ctx context.Context, s store, t catalog.TimelineID) (*ringIndex, 
 	if err != nil || index.Format != indexFormat || slices.ContainsFunc(index.Slots, isForeign) {
 		index = &ringIndex{}
 	}
-	index.store, index.timeline, index.version, index.age = s, t, stored.Version, stored.Age
+	index.store = s
+	index.timeline = t
+	index.version = stored.Version
+	index.age = stored.Age
 	return index, nil
 }
 
 // write returns bucket.ErrConflict if another member has written the index since it was read.
 func (x *ringIndex) write(ctx context.Context) error {
-	x.Format, x.Writes = indexFormat, x.Writes+1
+	x.Format = indexFormat
+	x.Writes = x.Writes + 1
 	content, err := json.Marshal(x)
 	if err != nil {
 		return err

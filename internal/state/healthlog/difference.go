@@ -48,7 +48,8 @@ func (s Source) spanBetween(last sample, now *sample) incident.Span {
 	full := 0 <= now.Free && now.Free < walFileSize
 	worthReporting := last.Free >= walFileSize || span.Exit != nil
 	if full && worthReporting {
-		span.DiskFull, span.Free = true, now.Free
+		span.DiskFull = true
+		span.Free = now.Free
 	}
 	answeredBefore := same && last.Etcd != nil
 	switch {
@@ -58,15 +59,20 @@ func (s Source) spanBetween(last sample, now *sample) incident.Span {
 		span.Lost, now.LostSince = s.disconnects(last, *now.Etcd, span.From)
 		addKernelCounts(&span.Counts, last.Kernel, now.Kernel, elapsed)
 	case answeredBefore:
-		span.Hung, span.StillHung, span.Stopped, span.Failure = true, true, now.Kernel.Stopped, now.failure
+		span.Hung = true
+		span.StillHung = true
+		span.Stopped = now.Kernel.Stopped
+		span.Failure = now.failure
 		if now.portClosed {
 			span.Closed = incident.Period{From: now.Time, To: now.Time}
 		}
 		addKernelCounts(&span.Counts, last.Kernel, now.Kernel, elapsed)
 	case now.Etcd != nil: // ignore the counters of a new process: it has just found its first leader, and startup is slow
-		span.Started, span.Leaderless = now.Etcd.Started, !now.Etcd.HasLeader
+		span.Started = now.Etcd.Started
+		span.Leaderless = !now.Etcd.HasLeader
 	case now.Running && !same: // etcd opens its client port only once it has a quorum
-		span.Started, span.Hung = now.processStart(), true
+		span.Started = now.processStart()
+		span.Hung = true
 	}
 	return span
 }
@@ -116,8 +122,10 @@ func etcdCounts(last, now etcdapi.Vitals) incident.Counts {
 		[]incident.Syncs{slowSyncs(last.WALSyncs, now.WALSyncs), slowSyncs(last.WALWrites, now.WALWrites), slowSyncs(last.Commits, now.Commits)},
 		func(a, b incident.Syncs) int { return cmp.Compare(a.Total, b.Total) })
 	if last.Requests > 0 { // the first releases did not store these counters
-		c.SlowApplies, c.Failed = now.SlowApplies-last.SlowApplies, now.FailedProposals-last.FailedProposals
-		c.Requests, c.Traffic = now.Requests-last.Requests, now.ClientBytes-last.ClientBytes
+		c.SlowApplies = now.SlowApplies - last.SlowApplies
+		c.Failed = now.FailedProposals - last.FailedProposals
+		c.Requests = now.Requests - last.Requests
+		c.Traffic = now.ClientBytes - last.ClientBytes
 	}
 	if now.Defrags.Count > last.Defrags.Count {
 		c.Defrag = max(seconds(now.Defrags.Sum-last.Defrags.Sum), joiner.Duration(time.Millisecond))
@@ -147,11 +155,14 @@ func slowSyncs(last, now etcdapi.Histogram) (slow incident.Syncs) {
 	if len(last.Buckets) != len(now.Buckets) {
 		return slow
 	}
-	rest, lower, counted := now.Sum-last.Sum, 0.0, 0
+	rest := now.Sum - last.Sum
+	lower := 0.0
+	counted := 0
 	for i := 0; i <= len(now.Buckets); i++ {
 		upTo, upper := now.Count-last.Count, rest+lower
 		if i < len(now.Buckets) {
-			upTo, upper = now.Buckets[i].Count-last.Buckets[i].Count, now.Buckets[i].UpTo
+			upTo = now.Buckets[i].Count - last.Buckets[i].Count
+			upper = now.Buckets[i].UpTo
 		}
 		if n := upTo - counted; n > 0 {
 			each := (lower + upper) / 2
@@ -163,7 +174,8 @@ func slowSyncs(last, now etcdapi.Histogram) (slow incident.Syncs) {
 				slow = incident.Syncs{Count: slow.Count + n, Total: slow.Total + seconds(each*float64(n)), Longest: seconds(each)}
 			}
 		}
-		lower, counted = upper, upTo
+		lower = upper
+		counted = upTo
 	}
 	return slow
 }
@@ -246,7 +258,8 @@ func addKernelCounts(c *incident.Counts, last, now kernel, elapsed time.Duration
 	c.Starved.Stolen, c.Starved.Memory = notable(now.Stolen-last.Stolen), notable(now.Memory-last.Memory)
 	// Count waits for a processor only if they are long on average. On a busy host, thousands of short waits add up to
 	// as much as one long wait, but do no harm.
-	queued, timeslices := now.Queued-last.Queued, max(now.Timeslices-last.Timeslices, 1)
+	queued := now.Queued - last.Queued
+	timeslices := max(now.Timeslices-last.Timeslices, 1)
 	if queued/time.Duration(timeslices) >= 20*time.Millisecond {
 		c.Starved.Queued = notable(queued)
 	}

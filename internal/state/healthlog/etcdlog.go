@@ -176,7 +176,8 @@ func withoutPrefix(line string) string {
 		if i < 0 {
 			continue
 		}
-		isJSON, afterQuote := prefix == `"msg":"`, strings.Contains(line[:i], `"`)
+		isJSON := prefix == `"msg":"`
+		afterQuote := strings.Contains(line[:i], `"`)
 		if isJSON || !afterQuote {
 			return line[i+len(prefix):]
 		}

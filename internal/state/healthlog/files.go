@@ -154,7 +154,8 @@ func (m Dir) Read(ctx context.Context, src Source) (r History) {
 	if src.Store != nil {
 		reads.Go(func() {
 			keys, err := src.Store.List(ctx, Prefix)
-			shared, r.ListErr = spansIn(keys, time.Time{}), err
+			shared = spansIn(keys, time.Time{})
+			r.ListErr = err
 		})
 	}
 	if m != "" {

@@ -88,7 +88,8 @@ func (k *kernel) addProcess(root procfs, process string) {
 	if started == "" {
 		return
 	}
-	k.Process, k.Stopped = filepath.Base(process)+"@"+started, state == "T"
+	k.Process = filepath.Base(process) + "@" + started
+	k.Stopped = state == "T"
 	threads, _ := os.ReadDir(filepath.Join(string(root), process, "task"))
 	for _, thread := range threads {
 		times := strings.Fields(root.text(process + "/task/" + thread.Name() + "/schedstat"))

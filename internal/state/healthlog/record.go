@@ -67,7 +67,10 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, is
 	}
 	span, before := src.spanBetween(s.Last, &now), s.Open
 	if before != nil {
-		span.From, span.Hung, span.Stopped, span.Failure = before.From, true, span.Stopped || before.Stopped, before.Failure
+		span.From = before.From
+		span.Hung = true
+		span.Stopped = span.Stopped || before.Stopped
+		span.Failure = before.Failure
 		span.Closed = incident.Period{From: cmp.Or(before.Closed.From, span.Closed.From), To: cmp.Or(span.Closed.To, before.Closed.To)}
 	}
 	withThisSpan := s.baseline.subtract(&span)
@@ -77,9 +80,11 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, is
 		s.Open = &span
 		return span, before == nil
 	}
-	s.Last, s.Open = now, nil
+	s.Last = now
+	s.Open = nil
 	if !span.IsEventful() && now.Etcd != nil {
-		s.Quiet, s.baseline = append(s.Quiet[max(len(s.Quiet)-maxQuiet+1, 0):], span), withThisSpan
+		s.Quiet = append(s.Quiet[max(len(s.Quiet)-maxQuiet+1, 0):], span)
+		s.baseline = withThisSpan
 	}
 	return span, span.IsEventful()
 }

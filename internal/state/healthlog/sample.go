@@ -175,7 +175,8 @@ func (r sample) processStart() time.Time {
 // sameBoot reports whether the host has not rebooted since an earlier sample. A different boot ID alone does not prove
 // a reboot: LXC and systemd-nspawn mount their own boot ID, which is not visible in the timer's sandbox.
 func (r sample) sameBoot(earlier sample) bool {
-	k, before := r.Kernel, earlier.Kernel
+	k := r.Kernel
+	before := earlier.Kernel
 	keptRunning := (k.Uptime - before.Uptime - r.Time.Sub(earlier.Time)).Abs() < 2*time.Second
 	sameInit := k.Init == before.Init || k.Init == "" || before.Init == ""
 	sameKernel := k.Boot == before.Boot || keptRunning

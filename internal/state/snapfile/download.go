@@ -117,7 +117,8 @@ func (in *input) spoolVerified(body io.Reader) error {
 	if _, err := age.DecryptHeader(header, in.Identities...); keyFault(err) != nil {
 		return in.refuse(keyFault(err))
 	}
-	m, hash := in.Object.Digest, sha256.New()
+	m := in.Object.Digest
+	hash := sha256.New()
 	if err := in.spool(io.TeeReader(io.LimitReader(io.MultiReader(&head, body), m.Size+1), hash), m.Size); err != nil {
 		return err
 	}

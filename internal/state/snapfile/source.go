@@ -56,7 +56,10 @@ type Source struct {
 
 // WithOptionsOf returns s with those fields of another Source that do not depend on the snapshot.
 func (s Source) WithOptionsOf(other Source) Source {
-	s.Stdin, s.Identities, s.TempDir, s.Meter = other.Stdin, other.Identities, other.TempDir, other.Meter
+	s.Stdin = other.Stdin
+	s.Identities = other.Identities
+	s.TempDir = other.TempDir
+	s.Meter = other.Meter
 	s.DuringCheck = other.DuringCheck
 	return s
 }
@@ -192,7 +195,8 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	s := Describe(in.Path, cmp.Or(in.Name, name), found, in.encrypted())
 	s.Size, s.Compression = in.size, string(in.compression())
 	if s.Compression != "" {
-		s.Size, s.CompressedSize = in.content.Size(), in.size
+		s.Size = in.content.Size()
+		s.CompressedSize = in.size
 	}
 	if _, err := in.content.ReadAt(s.Checksum[:], in.content.Size()-sha256.Size); err != nil && err != io.EOF {
 		return none, in.refuse(unreadable(err))

@@ -54,7 +54,9 @@ func (in *input) spool(r io.Reader, least int64) error {
 		return err
 	}
 	in.close()
-	in.file, in.content, in.isCopy = f, content, true
+	in.file = f
+	in.content = content
+	in.isCopy = true
 	return nil
 }
 

@@ -109,7 +109,8 @@ func (r MountRecord) save(table mounts.Table, written func(d etcdDir, last mount
 	if r.file == "" || len(table) == 0 {
 		return nil
 	}
-	stored, next := r.read(), map[string]mountedDir{}
+	stored := r.read()
+	next := map[string]mountedDir{}
 	for _, d := range r.dirs {
 		if points, last := table.Points(d.parts...), stored[d.path]; len(points) > 0 {
 			next[d.path] = mountedDir{points, written(d, last, slices.Equal(points, last.Points)).UTC()}

@@ -42,7 +42,8 @@ func Create(ctx context.Context, parent *bucket.Store, size int) (bucket.Locatio
 // race writes unused tokens that differ in their counters, all on the condition that the version is old. It returns the
 // version of the winner.
 func race(ctx context.Context, store *bucket.Store, old bucket.Version, firstCounter uint64) (bucket.Version, error) {
-	written, errs := make([][]byte, racers), make([]error, racers)
+	written := make([][]byte, racers)
+	errs := make([]error, racers)
 	var wg sync.WaitGroup
 	for i := range racers {
 		t := buckettoken.New()

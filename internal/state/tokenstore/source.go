@@ -103,7 +103,8 @@ func (s *Source) Register(ctx context.Context, e joiner.Entry) error {
 // waitedIn returns how long ago this host first tried to register in a round.
 func (s *Source) waitedIn(round uint64) time.Duration {
 	if s.waitingSince.IsZero() || round != s.round {
-		s.round, s.waitingSince = round, time.Now()
+		s.round = round
+		s.waitingSince = time.Now()
 	}
 	return time.Since(s.waitingSince)
 }

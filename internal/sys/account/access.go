@@ -35,7 +35,8 @@ const maxLinks = 40
 // process could not inspect the path, so fs.ErrPermission says nothing about the user. Unlike Do, Denied does not need
 // root, writes nothing, and names the directory that blocks the access.
 func (a Account) FindDenial(path string, want Right) (*Denial, error) {
-	at, rest := "/", strings.Split(path, "/")
+	at := "/"
+	rest := strings.Split(path, "/")
 	for links := 0; len(rest) > 0; {
 		name := rest[0]
 		if rest = rest[1:]; name == "" {
@@ -92,7 +93,9 @@ type aclEntry struct {
 // hasRight implements the access check of acl(5). If there is an access control list, the group bits of the mode are
 // its mask, and Linux ignores the list if they are all clear.
 func (a Account) hasRight(want Right, uid, gid uint32, mode fs.FileMode, acl []aclEntry) bool {
-	owner, mask, other := Right(mode>>6&7), Right(mode>>3&7), Right(mode&7)
+	owner := Right(mode >> 6 & 7)
+	mask := Right(mode >> 3 & 7)
+	other := Right(mode & 7)
 	if a.UID == int(uid) {
 		return owner&want == want
 	}

@@ -54,7 +54,8 @@ func ofUser(name string) (Account, error) {
 	}
 	if err != nil {
 		if fields := getent("passwd", name); len(fields) > 3 {
-			u, err = &user.User{Username: fields[0], Uid: fields[2], Gid: fields[3]}, nil
+			u = &user.User{Username: fields[0], Uid: fields[2], Gid: fields[3]}
+			err = nil
 		}
 	}
 	if err != nil {

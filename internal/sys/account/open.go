@@ -66,7 +66,8 @@ func openFollowingRootLinks(path string, flag int) (int, error) {
 		case err != nil:
 			return -1, err
 		case target != "":
-			rest, links = append(splitPath(target), rest...), links+1
+			rest = append(splitPath(target), rest...)
+			links = links + 1
 		case len(rest) == 0:
 			_ = unix.Close(next)
 			return openUnlessHardLink(dir, name, flag)

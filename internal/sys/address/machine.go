@@ -156,7 +156,8 @@ func (m Machine) onlyStable(addrs []netip.Addr) []netip.Addr {
 func (m Machine) Describe(addrs []netip.Addr) string {
 	var texts []string
 	for _, l := range m.Locals {
-		ip, where := l.Prefix.Addr(), l.Interface
+		ip := l.Prefix.Addr()
+		where := l.Interface
 		if !slices.Contains(addrs, ip) {
 			continue
 		}

@@ -77,7 +77,8 @@ func remedy(root fs.FS, d generator.Dependents) string {
 		if len(links)+len(found) == 0 {
 			return fmt.Sprintf("Change %s=%s to Wants=%[2]s where %s is defined, and run: systemctl daemon-reload", c.Setting, d.Unit, c.Unit)
 		}
-		files, commands = append(files, found...), append(commands, links...)
+		files = append(files, found...)
+		commands = append(commands, links...)
 	}
 	for _, file := range files {
 		commands = append(commands, editCommand(root, file, d))
@@ -127,7 +128,8 @@ func editCommand(root fs.FS, file string, d generator.Dependents) string {
 // sedScript returns a substitution for each line of a unit file that has one of the dependencies.
 func sedScript(content string, d generator.Dependents) string {
 	var script []string
-	setting, continued := "", false
+	setting := ""
+	continued := false
 	for line := range strings.SplitSeq(content, "\n") {
 		value := strings.TrimSpace(line)
 		if strings.HasPrefix(value, "#") || strings.HasPrefix(value, ";") {

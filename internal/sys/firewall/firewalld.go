@@ -35,7 +35,8 @@ func inspectFirewalld(ctx context.Context, run Runner, t Traffic) Finding {
 	for _, port := range t.Ports {
 		for _, source := range t.sources() {
 			c := connection{source, port, services}
-			now, later := runtime.judge(c, zoneNow, defaultZone), permanent.judge(c, zoneLater, defaultZone)
+			now := runtime.judge(c, zoneNow, defaultZone)
+			later := permanent.judge(c, zoneLater, defaultZone)
 			if !now.admitted {
 				f.Closed = appendNew(f.Closed, port)
 			} else if !later.admitted {
@@ -247,7 +248,8 @@ func parseRichRule(text string) (richRule, bool) {
 		if strings.Contains(word[0], "=") || word[1] == "NOT" {
 			r.values[element+" "+word[1]] = word[2]
 		} else {
-			element, r.values[word[1]] = word[1], ""
+			element = word[1]
+			r.values[word[1]] = ""
 		}
 	}
 	r.priority, _ = strconv.Atoi(r.values["rule priority"])

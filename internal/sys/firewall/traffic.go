@@ -22,7 +22,8 @@ func TrafficOf(ctx context.Context, listens, own, members []string) Traffic {
 	devices := localAddresses()
 	for _, addr := range resolve(ctx, own) {
 		if device, isLocal := devices[addr]; isLocal {
-			t.Address, t.Interface = addr, device
+			t.Address = addr
+			t.Interface = device
 			break
 		}
 	}

@@ -82,7 +82,8 @@ func parseUFWSide(text string) (s ufwSide) {
 	s.device = strings.TrimSpace(device)
 	for _, word := range strings.Fields(text) {
 		if found := ufwProtocol.FindStringSubmatch(word); found != nil {
-			word, s.protocol = found[1], found[2]
+			word = found[1]
+			s.protocol = found[2]
 		}
 		if _, isNetwork := inNetwork(word, netip.IPv6Loopback()); isNetwork {
 			s.network = word

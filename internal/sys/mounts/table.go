@@ -92,7 +92,8 @@ func (t Table) nextMount(parent mount, path string) (first mount, found bool) {
 		isChild := m.parent == parent.id || belowChroot
 		isOutermost := !found || len(m.point) <= len(first.point)
 		if m.id != parent.id && isChild && within(path, m.point) && isOutermost {
-			first, found = m, true
+			first = m
+			found = true
 		}
 	}
 	return first, found
@@ -108,7 +109,8 @@ func (t Table) sourceOf(m mount) (source mount, found bool) {
 	source = m
 	for _, other := range t {
 		if other.device == m.device && other.root != source.root && within(source.root, other.root) {
-			source, found = other, true
+			source = other
+			found = true
 		}
 	}
 	return source, found
@@ -171,7 +173,8 @@ const maxLinks = 40
 // followLinks returns the symbolic links in a path, followed by the resolved path. Unlike filepath.EvalSymlinks, it
 // follows a link whose target is missing, which is the case while the target's disk is not mounted.
 func followLinks(path string) (visited []string) {
-	done, rest := "/", strings.Split(path, "/")
+	done := "/"
+	rest := strings.Split(path, "/")
 	for len(rest) > 0 {
 		next := filepath.Join(done, rest[0])
 		rest = rest[1:]
@@ -180,7 +183,8 @@ func followLinks(path string) (visited []string) {
 			done = next
 			continue
 		}
-		visited, rest = append(visited, next), append(strings.Split(target, "/"), rest...)
+		visited = append(visited, next)
+		rest = append(strings.Split(target, "/"), rest...)
 		if filepath.IsAbs(target) {
 			done = "/"
 		}

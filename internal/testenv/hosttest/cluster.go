@@ -61,7 +61,8 @@ func (m members) Observe(_ context.Context, s settings.Settings) (joiner.Observa
 		o.Disk = joiner.Disk{State: joiner.DiskFresh}
 	}
 	if m.NoQuorum {
-		o.Clusters, o.Views = nil, []joiner.View{{ClusterID: c.ID, Members: c.Members}}
+		o.Clusters = nil
+		o.Views = []joiner.View{{ClusterID: c.ID, Members: c.Members}}
 	}
 	return o, nil
 }

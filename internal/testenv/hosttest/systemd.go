@@ -12,7 +12,9 @@ import (
 func (w *World) Started() {
 	n := w.State.MainStarted + 1
 	w.State = generator.State{Load: "loaded", Active: "active", Sub: "running", Invocation: fmt.Sprint("start-", n), MainStarted: n}
-	w.Loaded.Up, w.Loaded.Invocation, w.Disk.Running = true, w.State.Invocation, true
+	w.Loaded.Up = true
+	w.Loaded.Invocation = w.State.Invocation
+	w.Disk.Running = true
 	w.Up(1)
 }
 
@@ -20,12 +22,17 @@ func (w *World) Started() {
 func (w *World) Crashed() {
 	w.Started()
 	w.Stopped()
-	w.State.Active, w.State.Sub, w.State.MainStatus = "failed", "failed", 1
+	w.State.Active = "failed"
+	w.State.Sub = "failed"
+	w.State.MainStatus = 1
 }
 
 // Stopped simulates a stop of the unit.
 func (w *World) Stopped() {
-	w.State.Active, w.State.Sub, w.Loaded.Up, w.Disk.Running = "inactive", "dead", false, false
+	w.State.Active = "inactive"
+	w.State.Sub = "dead"
+	w.Loaded.Up = false
+	w.Disk.Running = false
 	w.Down(1)
 }
 

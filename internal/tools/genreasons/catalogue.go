@@ -88,11 +88,17 @@ func (p *parser) add(field, value string) error {
 	switch {
 	case field == "Situation":
 		key, title, _ := strings.Cut(value, " | ")
-		p.situation, p.family, p.reason = &situation{key: key, section: section{title: title}}, nil, nil
-		p.situations, p.section = append(p.situations, p.situation), &p.situation.section
+		p.situation = &situation{key: key, section: section{title: title}}
+		p.family = nil
+		p.reason = nil
+		p.situations = append(p.situations, p.situation)
+		p.section = &p.situation.section
 	case field == "Family":
-		p.situation, p.family, p.reason = nil, &family{section: section{title: value}}, nil
-		p.families, p.section = append(p.families, p.family), &p.family.section
+		p.situation = nil
+		p.family = &family{section: section{title: value}}
+		p.reason = nil
+		p.families = append(p.families, p.family)
+		p.section = &p.family.section
 	case field == "About" && p.section != nil:
 		p.section.about = append(p.section.about, value)
 	case field == "Cases" && p.situation != nil:
@@ -119,7 +125,8 @@ func (p *parser) addReason(value string) error {
 	if slices.ContainsFunc(p.reasons, func(r *reason) bool { return r.code == code }) {
 		return fmt.Errorf("%s has an entry already", code)
 	}
-	p.reason, p.section = &reason{code: code, constant: constant}, nil
+	p.reason = &reason{code: code, constant: constant}
+	p.section = nil
 	p.reasons = append(p.reasons, p.reason)
 	p.family.reasons = append(p.family.reasons, p.reason)
 	return nil

@@ -26,7 +26,8 @@ func Complete(root *cli.Command, words []string) []string {
 	if len(words) == 0 {
 		return nil
 	}
-	cmd, last := root, words[len(words)-1]
+	cmd := root
+	last := words[len(words)-1]
 	pendingFlag := "" // the flag whose value comes next
 	for _, word := range words[:len(words)-1] {
 		sub := cmd.Command(word)

@@ -158,7 +158,8 @@ func FlagGroups(flags []cli.Flag) []flagGroup {
 		title := cmp.Or(f.(cli.CategorizableFlag).GetCategory(), "Options")
 		i := slices.IndexFunc(groups, func(g flagGroup) bool { return g.Title == title })
 		if i < 0 {
-			i, groups = len(groups), append(groups, flagGroup{Title: title})
+			i = len(groups)
+			groups = append(groups, flagGroup{Title: title})
 		}
 		groups[i].Flags = append(groups[i].Flags, f)
 	}

@@ -70,7 +70,8 @@ func (r *Reporter) Step(plan joiner.Plan) {
 		return
 	}
 	isLongWait := plan.Reason == r.reason
-	r.reason, r.loggedAt = plan.Reason, time.Now()
+	r.reason = plan.Reason
+	r.loggedAt = time.Now()
 	if plan.Step.Lasting() {
 		if journaled := JournalDecision(plan, file); journaled && UnderJournal() {
 			return

@@ -106,7 +106,8 @@ func ClusterText(c joiner.Cluster) string {
 
 // HealthText describes a member in one cell, as this host and the leader see it.
 func HealthText(c joiner.Cluster, m joiner.Member) string {
-	h, parts := m.Health, []string{}
+	h := m.Health
+	parts := []string{}
 	if m.Learner {
 		parts = append(parts, "learner")
 	}

@@ -181,7 +181,9 @@ func newMemberJSON(s joiner.Status, m joiner.Member) memberJSON {
 	}
 	if lag, known := s.Lag(m); known {
 		stalled := max(h.Stalled, h.Recorded)
-		out.Following, out.Stalled, out.Lag = &h.Following, &stalled, &lag
+		out.Following = &h.Following
+		out.Stalled = &stalled
+		out.Lag = &lag
 	}
 	if n, known := d.Unapplied(); known {
 		out.Unapplied = &n

@@ -377,7 +377,8 @@ func upgradeLine(s joiner.Status) string {
 	if !found {
 		return ""
 	}
-	way, all := "upgrade", len(s.Cluster.Members)
+	way := "upgrade"
+	all := len(s.Cluster.Members)
 	if r.Back {
 		way = "downgrade"
 	}

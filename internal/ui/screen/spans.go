@@ -28,7 +28,8 @@ func spansOf(text string) (spans []span) {
 	isQuoted := false // such as a member's name, which must not pose as a command
 
 	for len(words) > 0 {
-		s, length := span{text: words[0]}, 1
+		s := span{text: words[0]}
+		length := 1
 		if !isQuoted && isAmong(programs, strings.TrimPrefix(words[0], "(")) {
 			s, length = commandAt(words, isAnnounced)
 		}

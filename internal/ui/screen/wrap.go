@@ -59,7 +59,8 @@ func clip(text string, width int) string {
 		return mark[:max(width, 0)]
 	}
 
-	end, used := 0, len(mark)
+	end := 0
+	used := len(mark)
 	for characters := uniseg.NewGraphemes(text); characters.Next(); {
 		used += characters.Width()
 		if used > width {

@@ -4,7 +4,8 @@ import "fmt"
 
 // Bytes formats a size in kB, MB or GB, with one decimal.
 func Bytes(bytes int64) string {
-	n, units := float64(bytes), []string{"kB", "MB", "GB"}
+	n := float64(bytes)
+	units := []string{"kB", "MB", "GB"}
 	for n /= 1000; n >= 1000 && len(units) > 1; n /= 1000 {
 		units = units[1:]
 	}

@@ -25,7 +25,8 @@ func (s State) Describe(now time.Time) string {
 
 // When is like Describe, without the revision.
 func (s State) When(now time.Time) string {
-	at, age := s.Time.In(now.Location()).Format(ZonedTime), now.Sub(s.Time).Truncate(time.Second)
+	at := s.Time.In(now.Location()).Format(ZonedTime)
+	age := now.Sub(s.Time).Truncate(time.Second)
 	ago := max(age, time.Second).String() + " ago"
 	if hours := int(age.Hours()); hours >= 24 {
 		ago = fmt.Sprintf("%s %dh ago", Count(hours/24, "day", "days"), hours%24)

@@ -6,14 +6,16 @@ import "strings"
 // or "" if none is close. The prefix, which all names share, is ignored in the comparison.
 func Suggestion(prefix, name string, known []string) string {
 	name = strings.TrimPrefix(name, prefix)
-	near, distance := "", min(len(name)/4+2, len(name))
+	near := ""
+	distance := min(len(name)/4+2, len(name))
 	for _, k := range known {
 		k = strings.TrimPrefix(k, prefix)
 		if len(name)-len(k) >= distance { // cannot be closer, and a huge name is slow to compare
 			continue
 		}
 		if d := editDistance(name, k); d < distance {
-			near, distance = k, d
+			near = k
+			distance = d
 		}
 	}
 	if near == "" {

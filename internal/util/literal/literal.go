@@ -41,7 +41,8 @@ func Size(text string, unit float64, name string) string {
 	if !valid || m == nil {
 		return whole(text, otherwise)
 	}
-	power, prefix := float64(strings.Index("_kmgt", m[1])), strings.ToUpper(m[1])
+	power := float64(strings.Index("_kmgt", m[1]))
+	prefix := strings.ToUpper(m[1])
 	binary, decimal := n*math.Pow(1024, power)/unit, n*math.Pow(1000, power)/unit
 	isAmbiguous := m[2] == "" && power > 0 && isWhole(decimal)
 	switch {

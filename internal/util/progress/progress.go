@@ -40,7 +40,8 @@ func (m *Meter) Start(t Task) (stop func()) {
 	if m == nil {
 		return func() {}
 	}
-	stopped, ended := make(chan struct{}), make(chan struct{})
+	stopped := make(chan struct{})
+	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		m.follow(t, stopped)

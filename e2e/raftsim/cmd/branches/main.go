@@ -30,7 +30,8 @@ func run(profiles []string) error {
 	if err != nil {
 		return err
 	}
-	decision, all := s.decisionFunctions(), branches{}
+	decision := s.decisionFunctions()
+	all := branches{}
 	for _, p := range profiles {
 		name, file, _ := strings.Cut(p, "=")
 		some, err := readProfile(file, decision)
@@ -63,7 +64,10 @@ func readProfile(file string, within []lineRange) (branches, error) {
 	all := branches{}
 	for _, line := range strings.Split(strings.TrimSpace(string(text)), "\n")[1:] {
 		name, rest, _ := strings.Cut(line, ":")
-		b, end, statements, runs := branch{file: path.Base(name)}, "", 0, 0
+		b := branch{file: path.Base(name)}
+		end := ""
+		statements := 0
+		runs := 0
 		if _, err := fmt.Sscanf(rest, "%d.%d,%s %d %d", &b.line, &b.column, &end, &statements, &runs); err != nil {
 			return nil, fmt.Errorf("%s: %q: %w", file, line, err)
 		}

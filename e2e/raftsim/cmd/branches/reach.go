@@ -67,7 +67,8 @@ func (s *source) decisionFunctions() (all []lineRange) {
 			}
 			return true
 		})
-		from, to := s.set.Position(found[i].Pos()), s.set.Position(found[i].End())
+		from := s.set.Position(found[i].Pos())
+		to := s.set.Position(found[i].End())
 		all = append(all, lineRange{filepath.Base(from.Filename), from.Line, to.Line})
 	}
 	return all

@@ -44,7 +44,8 @@ func (c change) overlay(dir string) (string, error) {
 	if n := strings.Count(string(source), c.old); n != 1 {
 		return "", fmt.Errorf("%s contains %q %d times, but must contain it once", c.file, c.old, n)
 	}
-	broken, overlay := filepath.Join(dir, filepath.Base(c.file)), filepath.Join(dir, "overlay.json")
+	broken := filepath.Join(dir, filepath.Base(c.file))
+	overlay := filepath.Join(dir, "overlay.json")
 	if err := os.WriteFile(broken, []byte(strings.Replace(string(source), c.old, c.new, 1)), 0o600); err != nil {
 		return "", err
 	}

@@ -61,7 +61,8 @@ func (l *layer) find(overlay string, f *finding) error {
 		return fmt.Errorf("the mutated source does not compile: %s", out)
 	}
 	if m := l.fails.FindStringSubmatch(out); err != nil && m != nil {
-		f.layer, f.proof = l.name, strings.TrimSpace(m[1])
+		f.layer = l.name
+		f.proof = strings.TrimSpace(m[1])
 	}
 	return nil
 }

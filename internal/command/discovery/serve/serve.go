@@ -218,7 +218,8 @@ func serverTLS(cert, key, ca string) (*tls.Config, error) {
 	if ca == "" {
 		return config, nil
 	}
-	config.ClientCAs, config.ClientAuth = x509.NewCertPool(), tls.RequireAndVerifyClientCert
+	config.ClientCAs = x509.NewCertPool()
+	config.ClientAuth = tls.RequireAndVerifyClientCert
 	if err := certfile.AddCAs(config.ClientCAs, ca); err != nil {
 		return nil, fmt.Errorf("read CA: %w", err)
 	}

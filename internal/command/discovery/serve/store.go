@@ -25,7 +25,8 @@ func storeName(o Options) string {
 
 // openStore opens the etcd at o.Endpoints or, if there are none, the file o.Data.
 func openStore(o Options, env environ.Vars) (server.Store, error) {
-	endpoints, limit := settings.SplitList(o.Endpoints), int64(o.DataLimit)<<20
+	endpoints := settings.SplitList(o.Endpoints)
+	limit := int64(o.DataLimit) << 20
 	if len(endpoints) == 0 {
 		store, err := server.Open(o.Data)
 		if errors.Is(err, server.ErrDamaged) || errors.Is(err, server.ErrForeign) {

@@ -25,9 +25,11 @@ func (t Token) WriteText(w io.Writer) error {
 	fmt.Fprintln(table)
 	format.Row(table, "SLOT", "KEY", "NAME", "PEER URLS", "STATE")
 	for i, e := range t.entries {
-		name, urls := fmt.Sprintf("%q", e.peer.Name), strings.Join(e.peer.URLs, " ")
+		name := fmt.Sprintf("%q", e.peer.Name)
+		urls := strings.Join(e.peer.URLs, " ")
 		if len(e.peer.URLs) == 0 {
-			name, urls = "", fmt.Sprintf("%.60q", e.Value)
+			name = ""
+			urls = fmt.Sprintf("%.60q", e.Value)
 		}
 		format.Row(table, position(i, e), fmt.Sprintf("%.40s", e.Key), name, urls, stateText(t, e))
 	}

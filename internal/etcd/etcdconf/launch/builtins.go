@@ -39,7 +39,8 @@ func (b block) call(s state, c *syntax.CallExpr) []state {
 
 // invoke simulates a call of a function, a builtin or a program.
 func (r *simulator) invoke(s state, words []string) []state {
-	name, args := words[0], words[1:]
+	name := words[0]
+	args := words[1:]
 	if f, defined := s.funcs[name]; defined {
 		return r.nested(s, args, func(s state) []state { return block{r, f.file}.stmt(s, f.body) })
 	}

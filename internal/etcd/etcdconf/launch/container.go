@@ -33,7 +33,8 @@ func (c *Container) HostPath(path string) (onHost string, visible bool) {
 	longest := -1
 	for _, m := range c.Mounts {
 		if below, err := filepath.Rel(m.Target, path); err == nil && filepath.IsLocal(below) && len(m.Target) > longest {
-			onHost, longest = filepath.Join(m.Source, below), len(m.Target)
+			onHost = filepath.Join(m.Source, below)
+			longest = len(m.Target)
 		}
 	}
 	return onHost, longest >= 0

@@ -77,7 +77,8 @@ func (e *expansion) Each(yield func(string, expand.Variable) bool) {
 // charge adds the size of a value to the budget. It panics if the budget is exhausted, because that is the only way
 // to stop the library in the middle of a word. The function guarded recovers from the panic.
 func (e *expansion) charge(size int) {
-	e.bytes, e.longest = e.bytes+size, max(e.longest, size)
+	e.bytes = e.bytes + size
+	e.longest = max(e.longest, size)
 	searchTooSlow := e.searches && e.longest > maxBytes/max(1, e.bytes)
 	if e.bytes > maxWord || searchTooSlow {
 		e.reader.giveUp()
@@ -131,7 +132,8 @@ func expandsTooMuch(word *syntax.Word) bool {
 			unquoted.WriteString(lit.Value)
 		}
 	}
-	braces, words := strings.Split(unquoted.String(), "{")[1:], 1
+	braces := strings.Split(unquoted.String(), "{")[1:]
+	words := 1
 	for _, list := range braces {
 		words *= 1 + strings.Count(list, ",")
 		if words > maxWords || words*length(word) > maxWord {

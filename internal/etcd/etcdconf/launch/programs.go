@@ -34,8 +34,11 @@ func (r *simulator) run(s state, words []string) []state {
 	}
 	defer r.leave()
 	r.spend(len(s.vars) * entryBytes)
-	s.vars, s.funcs, s.allExport = s.environ(), nil, false
-	name, args := filepath.Base(words[0]), words[1:]
+	s.vars = s.environ()
+	s.funcs = nil
+	s.allExport = false
+	name := filepath.Base(words[0])
+	args := words[1:]
 	switch {
 	case slices.Contains(shells, name):
 		return r.shell(s, words)
@@ -240,7 +243,8 @@ func (r *simulator) switchUser(s state, name string, args []string) []state {
 	}
 	s.user = options.last("-u", "--reuid")
 	if name != "setpriv" && name != "chpst" && len(args) > 0 {
-		s.user, args = args[0], args[1:]
+		s.user = args[0]
+		args = args[1:]
 	}
 	return r.run(s, s.commandIn(args))
 }
@@ -255,7 +259,8 @@ func (r *simulator) su(s state, name string, args []string) []state {
 	s.user = "root"
 	if len(args) > 0 {
 		more, _ := parseOptions(args[1:], valued)
-		s.user, options = args[0], append(options, more...)
+		s.user = args[0]
+		options = append(options, more...)
 	}
 	if options.has("-", "-l", "--login") {
 		s.drop(name+" with a login shell", "remove its option -, -l or --login", strings.Split(options.last("-w"), ",")...)
@@ -282,10 +287,13 @@ func parseOptions(args []string, valued func(name string) bool) (found options, 
 				found = append(found, option{name: word[:2]})
 			}
 			end := min(2, len(word))
-			name, value, assigned = word[:end], strings.TrimPrefix(word[end:], "="), len(word) > end
+			name = word[:end]
+			value = strings.TrimPrefix(word[end:], "=")
+			assigned = len(word) > end
 		}
 		if !assigned && valued(name) && len(args) > 0 {
-			value, args = args[0], args[1:]
+			value = args[0]
+			args = args[1:]
 		}
 		found = append(found, option{name, value})
 	}

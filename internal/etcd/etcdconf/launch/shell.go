@@ -61,7 +61,8 @@ func (b block) stmt(s state, stmt *syntax.Stmt) []state {
 
 // redirected simulates a command with its redirections, and keeps track of the files that it reads and writes.
 func (b block) redirected(s state, stmt *syntax.Stmt) []state {
-	outer, target := s, ""
+	outer := s
+	target := ""
 	for _, to := range stmt.Redirs {
 		if to.N != nil && to.N.Value != "0" && to.N.Value != "1" {
 			continue
@@ -76,9 +77,12 @@ func (b block) redirected(s state, stmt *syntax.Stmt) []state {
 		case syntax.AppOut, syntax.AppAll:
 			target, s.capture, s.out = s.abs(word), true, cmp.Or(s.written[s.abs(word)], Unknown+"\n")
 		case syntax.RdrOut, syntax.RdrAll, syntax.ClbOut:
-			target, s.capture, s.out = s.abs(word), true, ""
+			target = s.abs(word)
+			s.capture = true
+			s.out = ""
 		case syntax.DplOut:
-			target, s.capture = "/dev/null", true
+			target = "/dev/null"
+			s.capture = true
 		}
 	}
 	after := b.command(s, stmt.Cmd)
@@ -205,7 +209,8 @@ func matchesRegexp(word, expr string) status {
 }
 
 func (b block) forClause(s state, c *syntax.ForClause) []state {
-	name, items := "_", []string{Unknown}
+	name := "_"
+	items := []string{Unknown}
 	if loop, ok := c.Loop.(*syntax.WordIter); ok {
 		name, items = loop.Name.Value, s.Get("@").List
 		if loop.InPos.IsValid() {

@@ -145,7 +145,9 @@ func (s *state) Each(yield func(string, expand.Variable) bool) {
 // Set implements expand.WriteEnviron. A variable that came from the environment stays exported.
 func (s *state) Set(name string, v expand.Variable) error {
 	if len(v.Str) > maxValue || len(v.List) > maxWords {
-		v.Kind, v.Str, v.List = expand.String, Unknown, nil
+		v.Kind = expand.String
+		v.Str = Unknown
+		v.List = nil
 	}
 	v.Exported = v.Exported || s.allExport || s.vars[name].Exported
 	s.vars = with(s.vars, name, variable{Variable: v, at: s.at})

@@ -35,7 +35,8 @@ func (b block) output(s state, stmts []*syntax.Stmt) string {
 	if len(stmts) == 1 && stmts[0].Cmd == nil && len(stmts[0].Redirs) == 1 { // $(<file)
 		return b.content(&s, b.literal(&s, stmts[0].Redirs[0].Word))
 	}
-	s.capture, s.out = true, ""
+	s.capture = true
+	s.out = ""
 	after := b.list([]state{s}, stmts)
 	if len(after) == 0 || slices.ContainsFunc(after, func(a state) bool { return a.out != after[0].out }) {
 		return Unknown
