@@ -53,18 +53,27 @@ func (cmd *clientCmd) outFlag() cli.Flag {
 }
 
 func (cmd *clientCmd) installedInFlag() cli.Flag {
-	return &cli.StringFlag{Name: "installed-in", Destination: &cmd.installedIn,
-		Usage: "`directory` in which the application will find the files, for use in the printed settings (default: the same as --out)"}
+	return &cli.StringFlag{
+		Name:        "installed-in",
+		Destination: &cmd.installedIn,
+		Usage:       "`directory` in which the application will find the files, for use in the printed settings (default: the same as --out)",
+	}
 }
 
 func (cmd *clientCmd) balancerFlag() cli.Flag {
-	return &cli.StringFlag{Name: "load-balancer", Destination: &cmd.balancer,
-		Usage: "print this `HOST[:PORT]` instead of the members' addresses (default: in a group, the first of --cert-names)"}
+	return &cli.StringFlag{
+		Name:        "load-balancer",
+		Destination: &cmd.balancer,
+		Usage:       "print this `HOST[:PORT]` instead of the members' addresses (default: in a group, the first of --cert-names)",
+	}
 }
 
 func (cmd *clientCmd) patroniVersionFlag() cli.Flag {
-	return &cli.StringFlag{Name: "patroni-version", Destination: &cmd.patroniVersion,
-		Usage: "print the settings for this `version` of Patroni (default: the installed one, or else settings that work with every version, but do not discover new members)"}
+	return &cli.StringFlag{
+		Name:        "patroni-version",
+		Destination: &cmd.patroniVersion,
+		Usage:       "print the settings for this `version` of Patroni (default: the installed one, or else settings that work with every version, but do not discover new members)",
+	}
 }
 
 func (cmd *clientCmd) addCommand() *cli.Command {

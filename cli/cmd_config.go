@@ -55,8 +55,11 @@ EXAMPLE:
 }
 
 func configSetCommand(a *app, cmd *configCmd) *cli.Command {
-	credentials := &cli.StringFlag{Name: "bucket-credentials", Destination: &cmd.credentials,
-		Usage: "store the keys for the bucket from this `file` in the cluster, encrypted; it has the format of ~/.aws/credentials"}
+	credentials := &cli.StringFlag{
+		Name:        "bucket-credentials",
+		Destination: &cmd.credentials,
+		Usage:       "store the keys for the bucket from this `file` in the cluster, encrypted; it has the format of ~/.aws/credentials",
+	}
 	return help.WithArguments(settingNames("="), &cli.Command{
 		Name:      "set",
 		Usage:     "change settings on all hosts",

@@ -210,8 +210,12 @@ EXIT STATUS:
    75   the discovery service does not respond
    78   the secret is wrong, or the token does not exist`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "secret-file", Destination: &cmd.secretFile, Sources: a.flags.variable("discovery-secret-file"),
-				Usage: "`file` with the admin secret of the token (or set " + environ.DiscoverySecret + ")"},
+			&cli.StringFlag{
+				Name:        "secret-file",
+				Destination: &cmd.secretFile,
+				Sources:     a.flags.variable("discovery-secret-file"),
+				Usage:       "`file` with the admin secret of the token (or set " + environ.DiscoverySecret + ")",
+			},
 		}, a.flags.serviceTLS(&cmd.tls)...),
 		Action: a.loader.withEnv(cmd.run),
 	}
@@ -315,8 +319,13 @@ func (cmd *discoveryServeCmd) serviceFlags() []cli.Flag {
 func (cmd *discoveryServeCmd) storeFlags() []cli.Flag {
 	o, b := &cmd.service, cmd.flags.withPrefix("discovery-store-")
 	return help.Group("Store",
-		tracked(&o.Given.Data, &cli.StringFlag{Name: "data", Destination: &o.Data, Value: "elastic-etcd-discovery.db", Sources: cmd.flags.variable("discovery-data"),
-			Usage: "`file` in which to store the tokens"}),
+		tracked(&o.Given.Data, &cli.StringFlag{
+			Name:        "data",
+			Destination: &o.Data,
+			Value:       "elastic-etcd-discovery.db",
+			Sources:     cmd.flags.variable("discovery-data"),
+			Usage:       "`file` in which to store the tokens",
+		}),
 		tracked(&o.Given.Endpoints, b.string(&o.Endpoints, "endpoints", "",
 			"client `URLs` of an etcd 3 cluster in which to store the tokens instead of --data; "+
 				"any number of instances can share it")),
@@ -339,14 +348,28 @@ func (cmd *discoveryServeCmd) limitFlags() []cli.Flag {
 				"applies to --data, and to an etcd that reports no quota (0: no limit)"),
 		tracked(&o.Given.AddressTokens, b.int(&o.AddressTokens, "address-tokens", 2000,
 			"maximum `number` of tokens that one address (for IPv6, one /64) can create (0: no limit)")),
-		tracked(&o.Given.AddressLimit, &cli.IntFlag{Name: "address-limit", Destination: &o.AddressLimit, HideDefault: true,
-			Sources: b.variable("address-limit"),
+		tracked(&o.Given.AddressLimit, &cli.IntFlag{
+			Name:        "address-limit",
+			Destination: &o.AddressLimit,
+			HideDefault: true,
+			Sources:     b.variable("address-limit"),
 			Usage: "maximum `megabytes` that the tokens of one address and their registrations can use (default: " +
-				"an eighth of the store's limit; 0: no limit)"}),
-		&cli.FloatFlag{Name: "rate", Destination: &o.Rate, Value: 2000, Sources: b.variable("rate"),
-			Usage: "maximum `number` of requests per second from one address (0: no limit, for use behind a load balancer)"},
-		&cli.FloatFlag{Name: "new-rate", Destination: &o.NewRate, Value: 20, Sources: b.variable("new-rate"),
-			Usage: "maximum `number` of new tokens per second for one address (0: no limit)"},
+				"an eighth of the store's limit; 0: no limit)",
+		}),
+		&cli.FloatFlag{
+			Name:        "rate",
+			Destination: &o.Rate,
+			Value:       2000,
+			Sources:     b.variable("rate"),
+			Usage:       "maximum `number` of requests per second from one address (0: no limit, for use behind a load balancer)",
+		},
+		&cli.FloatFlag{
+			Name:        "new-rate",
+			Destination: &o.NewRate,
+			Value:       20,
+			Sources:     b.variable("new-rate"),
+			Usage:       "maximum `number` of new tokens per second for one address (0: no limit)",
+		},
 	)
 }
 

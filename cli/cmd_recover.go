@@ -84,8 +84,12 @@ func notInherited(f cli.Flag) cli.Flag {
 
 // lostFlag returns --lost. Subcommands do not inherit a local flag.
 func (cmd *recoverCmd) lostFlag(local bool) cli.Flag {
-	return &cli.StringFlag{Name: "lost", Destination: &cmd.lost, Local: local,
-		Usage: "comma-separated `names` or IDs of the members whose data is permanently lost"}
+	return &cli.StringFlag{
+		Name:        "lost",
+		Destination: &cmd.lost,
+		Local:       local,
+		Usage:       "comma-separated `names` or IDs of the members whose data is permanently lost",
+	}
 }
 
 func (cmd *recoverCmd) learnerFlag(local bool) cli.Flag {

@@ -94,8 +94,12 @@ func (cmd *restoreCmd) commonFlags() []cli.Flag {
 func (cmd *restoreCmd) clusterFlags() []cli.Flag {
 	return help.Group("Options to restore the cluster",
 		&cli.BoolFlag{Name: "as-is", Destination: &cmd.asIs, Usage: "do not change the keys of Patroni, which may then promote a stale node and lose rows"},
-		tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "raise the revision above any that clients have seen",
-			Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
+		tracked(&cmd.bumpGiven, &cli.IntFlag{
+			Name:        "bump-revision",
+			Destination: &cmd.bump,
+			DefaultText: "raise the revision above any that clients have seen",
+			Usage:       "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data",
+		}),
 		cmd.flags.string(&cmd.etcdutl, "etcdutl", "",
 			"executable `file` of etcdutl (default: one in PATH or in a package of etcd, otherwise built in)"),
 	)
@@ -245,7 +249,11 @@ func (cmd *restoreCmd) runOffer(ctx context.Context) error {
 	}
 	defer disconnect()
 	o := remoterestore.Offering{
-		Host: h, Connect: cmd.connectToRestore, SnapshotBucket: cmd.snapshotBucket, Options: cmd.restoreOptions(), TempDir: cmd.in.env.Get("TMPDIR"),
+		Host:           h,
+		Connect:        cmd.connectToRestore,
+		SnapshotBucket: cmd.snapshotBucket,
+		Options:        cmd.restoreOptions(),
+		TempDir:        cmd.in.env.Get("TMPDIR"),
 	}
 	return o.RunInUnit(ctx, t, cmd.in.inheritedEnv)
 }

@@ -90,10 +90,19 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 	}
 	defer h.Close()
 	r := restorekeys.Restore{
-		Query: query, OnlyMissing: c.Bool("only-missing"), ShowValues: c.Bool("show-values"), Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"),
-		Undo: int64(c.Int("undo")), Resume: int64(c.Int("resume")), Yes: cmd.yes,
-		Command: commandWithout(c, cmd.in.args, "at", "timeline", "delete", "only-missing", "undo", "resume", "yes"),
-		Consent: cmd.term.consent(cmd.yes), Stderr: cmd.term.stderr, Log: h.Reporter.Log, Meter: cmd.term.progressMeter(),
+		Query:       query,
+		OnlyMissing: c.Bool("only-missing"),
+		ShowValues:  c.Bool("show-values"),
+		Delete:      c.Bool("delete"),
+		DryRun:      c.Bool("dry-run"),
+		Undo:        int64(c.Int("undo")),
+		Resume:      int64(c.Int("resume")),
+		Yes:         cmd.yes,
+		Command:     commandWithout(c, cmd.in.args, "at", "timeline", "delete", "only-missing", "undo", "resume", "yes"),
+		Consent:     cmd.term.consent(cmd.yes),
+		Stderr:      cmd.term.stderr,
+		Log:         h.Reporter.Log,
+		Meter:       cmd.term.progressMeter(),
 	}
 	for _, key := range c.StringSlice("keys") {
 		r.Keys = append(r.Keys, keyhistory.Span{Key: key, IsPrefix: !c.Bool("exact")})

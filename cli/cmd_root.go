@@ -20,8 +20,14 @@ type printCmd struct {
 
 // outputFlags returns the flags of the root command that no other command inherits.
 func (cmd *printCmd) outputFlags() []cli.Flag {
-	format := &cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "env", Local: true, Category: string(settings.OutputSection),
-		Usage: "`env|dropin|flags|json|yaml`: format of etcd's configuration; yaml prints --config-file with the decision merged in"}
+	format := &cli.StringFlag{
+		Name:        "o",
+		Destination: &cmd.format,
+		Value:       "env",
+		Local:       true,
+		Category:    string(settings.OutputSection),
+		Usage:       "`env|dropin|flags|json|yaml`: format of etcd's configuration; yaml prints --config-file with the decision merged in",
+	}
 	return append([]cli.Flag{format}, cmd.flags.global(settings.OutputSection)...)
 }
 

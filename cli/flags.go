@@ -95,13 +95,18 @@ func (b flagBuilder) format(more ...output.Format) cli.Flag {
 		names = append(names, string(f))
 	}
 	last := len(names) - 1
-	return &cli.StringFlag{Name: "o", Destination: (*string)(&b.term.Format), Value: names[0], Usage: "`" + strings.Join(names, "|") + "`: output format",
+	return &cli.StringFlag{
+		Name:        "o",
+		Destination: (*string)(&b.term.Format),
+		Value:       names[0],
+		Usage:       "`" + strings.Join(names, "|") + "`: output format",
 		Action: func(_ context.Context, _ *cli.Command, chosen string) error {
 			if !slices.Contains(names, chosen) {
 				return exit.Usagef("-o=%s is not %s or %s", chosen, strings.Join(names[:last], ", "), names[last])
 			}
 			return nil
-		}}
+		},
+	}
 }
 
 // variable is a cli.ValueSource: one variable of an environment.
@@ -144,8 +149,11 @@ func readVariables(flags []cli.Flag) error {
 // ignorePatroniFlag returns --ignore-patroni, a flag of every command that restarts members or enables
 // authentication.
 func ignorePatroniFlag(to *bool) cli.Flag {
-	return &cli.BoolFlag{Name: "ignore-patroni", Destination: to,
-		Usage: "continue even if an old version of Patroni might demote its primary, or fail at its next start"}
+	return &cli.BoolFlag{
+		Name:        "ignore-patroni",
+		Destination: to,
+		Usage:       "continue even if an old version of Patroni might demote its primary, or fail at its next start",
+	}
 }
 
 // setDefaults gives the flags of a command that is not on the command line their default values.

@@ -22,8 +22,11 @@ func (b flagBuilder) decision() []cli.Flag {
 func (b flagBuilder) logging() []cli.Flag {
 	o := &b.term.logOptions
 	level := []cli.Flag{
-		&cli.IntFlag{Name: "v", Destination: &o.Verbosity,
-			Usage: "log `level`: 0 logs decisions, 2 also observations, 6 everything; -v alone shows the log and all details at a terminal"},
+		&cli.IntFlag{
+			Name:        "v",
+			Destination: &o.Verbosity,
+			Usage:       "log `level`: 0 logs decisions, 2 also observations, 6 everything; -v alone shows the log and all details at a terminal",
+		},
 	}
 	others := []cli.Flag{
 		&cli.StringFlag{Name: "log_dir", Destination: &o.Dir, Usage: "also write the log to elastic-etcd.log in this `directory`"},

@@ -263,6 +263,8 @@ func identityFlag() cli.Flag {
 }
 
 func formerSecretFlag() cli.Flag {
-	return &cli.StringFlag{Name: "former-secret-file",
-		Usage: "`file` with the secret from before a rotation, which verifies an older snapshot in a bucket, and the settings that restore takes from any older snapshot"}
+	return &cli.StringFlag{
+		Name:  "former-secret-file",
+		Usage: "`file` with the secret from before a rotation, which verifies an older snapshot in a bucket, and the settings that restore takes from any older snapshot",
+	}
 }

@@ -74,9 +74,12 @@ func NewSRV(c SRVConfig) (*SRV, error) {
 	if _, _, err := net.SplitHostPort(c.Server); err != nil {
 		return nil, fmt.Errorf("the DNS server %s is not host:port", quote(c.Server))
 	}
-	s.resolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, c.Server)
-	}}
+	s.resolver = &net.Resolver{
+		PreferGo: true,
+		Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, c.Server)
+		},
+	}
 	return s, nil
 }
 

@@ -46,13 +46,16 @@ func newTransport(c Config) (*transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &transport{dates: dates, base: NamesProxy{&http.Transport{
-		Proxy:                  http.ProxyFromEnvironment,
-		TLSClientConfig:        t,
-		MaxIdleConnsPerHost:    1,
-		IdleConnTimeout:        requestTimeout,
-		MaxResponseHeaderBytes: maxHeader,
-	}}}, nil
+	return &transport{
+		dates: dates,
+		base: NamesProxy{&http.Transport{
+			Proxy:                  http.ProxyFromEnvironment,
+			TLSClientConfig:        t,
+			MaxIdleConnsPerHost:    1,
+			IdleConnTimeout:        requestTimeout,
+			MaxResponseHeaderBytes: maxHeader,
+		}},
+	}, nil
 }
 
 func (c Config) tls() (*tls.Config, *certfile.Dates, error) {

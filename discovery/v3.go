@@ -63,9 +63,14 @@ func NewV3(c V3Config) (*V3, error) {
 		return nil, err
 	}
 	conf, err := clientv3.NewClientConfig(&clientv3.ConfigSpec{
-		Endpoints: c.Endpoints, DialTimeout: c.DialTimeout, RequestTimeout: c.RequestTimeout,
-		KeepAliveTime: c.KeepAliveTime, KeepAliveTimeout: c.KeepAliveTimeout,
-		MaxCallRecvMsgSize: maxBody, Secure: c.secure(), Auth: &clientv3.AuthConfig{Username: c.User, Password: c.Password},
+		Endpoints:          c.Endpoints,
+		DialTimeout:        c.DialTimeout,
+		RequestTimeout:     c.RequestTimeout,
+		KeepAliveTime:      c.KeepAliveTime,
+		KeepAliveTimeout:   c.KeepAliveTimeout,
+		MaxCallRecvMsgSize: maxBody,
+		Secure:             c.secure(),
+		Auth:               &clientv3.AuthConfig{Username: c.User, Password: c.Password},
 	}, zap.NewNop())
 	if err != nil {
 		return nil, fmt.Errorf("read the TLS files: %w", err)
@@ -90,8 +95,11 @@ func newV3(c V3Config, conf clientv3.Config) *V3 {
 
 func (c V3Config) secure() *clientv3.SecureConfig {
 	return &clientv3.SecureConfig{
-		Cacert: c.CA, Cert: c.Cert, Key: c.Key,
-		InsecureTransport: c.InsecureTransport, InsecureSkipVerify: c.InsecureSkipVerify,
+		Cacert:             c.CA,
+		Cert:               c.Cert,
+		Key:                c.Key,
+		InsecureTransport:  c.InsecureTransport,
+		InsecureSkipVerify: c.InsecureSkipVerify,
 	}
 }
 

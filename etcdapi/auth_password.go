@@ -22,8 +22,11 @@ type passwordGuard struct {
 }
 
 var (
-	errPlainHTTP = authError{reason: joiner.AuthFailed, err: errors.New("the password is not sent over plain http, " +
-		"because TLS files are given (to send it anyway, add the URL to --endpoints)")}
+	errPlainHTTP = authError{
+		reason: joiner.AuthFailed,
+		err: errors.New("the password is not sent over plain http, " +
+			"because TLS files are given (to send it anyway, add the URL to --endpoints)"),
+	}
 	// errUntrusted does not mean that access was denied: another answer may show that
 	// the server is a member.
 	errUntrusted = errors.New("it asks for the password, which is sent only to addresses in --endpoints or another source that you gave, " +

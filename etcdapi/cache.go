@@ -232,8 +232,11 @@ func (c *cache) updateLedgers(f *findings, clusters []joiner.Cluster) {
 		}
 		e, _ := f.evidenceOn(cluster.ID)
 		c.ledgers[cluster.ID].Note(joiner.Times{
-			Now: time.Now(), Asked: f.targets.askedAt(cluster.Members),
-			Matched: e.matchedAt, Read: e.reportedAt, Aged: e.downSince.agesMeasuredAt,
+			Now:     time.Now(),
+			Asked:   f.targets.askedAt(cluster.Members),
+			Matched: e.matchedAt,
+			Read:    e.reportedAt,
+			Aged:    e.downSince.agesMeasuredAt,
 		}, cluster)
 	}
 }

@@ -46,7 +46,11 @@ func (a *API) KeyValues(ctx context.Context, cluster joiner.ID, prefix string, l
 func (r *router) firstKeys(ctx context.Context, cluster joiner.ID, prefix string, limit int, keysOnly bool) (res *pb.RangeResponse, more bool, err error) {
 	err = r.withV3(ctx, cluster, func(ctx context.Context, c v3Client) (err error) {
 		res, err = c.keys.Range(ctx, &pb.RangeRequest{
-			Key: []byte(prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix)), Limit: int64(limit), KeysOnly: keysOnly, Serializable: true,
+			Key:          []byte(prefix),
+			RangeEnd:     []byte(clientv3.GetPrefixRangeEnd(prefix)),
+			Limit:        int64(limit),
+			KeysOnly:     keysOnly,
+			Serializable: true,
 		})
 		return err
 	})

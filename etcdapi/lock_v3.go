@@ -172,7 +172,9 @@ func put(r *pb.PutRequest) *pb.RequestOp {
 // keyModifiedAt compares the revision of a key. Revision 0 matches an absent key.
 func keyModifiedAt(key string, revision int64) *pb.Compare {
 	return &pb.Compare{
-		Key: []byte(key), Target: pb.Compare_MOD, Result: pb.Compare_EQUAL,
+		Key:         []byte(key),
+		Target:      pb.Compare_MOD,
+		Result:      pb.Compare_EQUAL,
 		TargetUnion: &pb.Compare_ModRevision{ModRevision: revision},
 	}
 }

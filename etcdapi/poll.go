@@ -106,8 +106,13 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 		return a.Look(ctx, where)
 	}
 	rb := &resultBuilder{
-		where: where, targets: p.targets, findings: p.findings,
-		addrs: a.addrs, cache: a.cache, conns: a.conns, authorizer: a.authorizer,
+		where:      where,
+		targets:    p.targets,
+		findings:   p.findings,
+		addrs:      a.addrs,
+		cache:      a.cache,
+		conns:      a.conns,
+		authorizer: a.authorizer,
 	}
 	s := Snapshot{
 		Clusters:   rb.clusters(),
@@ -172,14 +177,27 @@ func (a *API) newPoll(ctx context.Context, where Where) *poll {
 	f := &findings{where: where, targets: t, acceptedLists: map[joiner.ID]acceptedList{}, evidence: map[string]evidence{}}
 	ctx, cancel := context.WithCancel(ctx)
 	return &poll{
-		thorough: a.thorough, where: where, targets: t, findings: f, ctx: ctx, cancel: cancel,
-		addrs: a.addrs, cache: a.cache, conns: a.conns, prober: a.prober,
-		markers: &markerReader{where: where, addrs: a.addrs, conns: a.conns},
-		wait:    &waitRules{where: where, addrs: a.addrs, cache: a.cache, targets: t, findings: f},
+		thorough: a.thorough,
+		where:    where,
+		targets:  t,
+		findings: f,
+		ctx:      ctx,
+		cancel:   cancel,
+		addrs:    a.addrs,
+		cache:    a.cache,
+		conns:    a.conns,
+		prober:   a.prober,
+		markers:  &markerReader{where: where, addrs: a.addrs, conns: a.conns},
+		wait:     &waitRules{where: where, addrs: a.addrs, cache: a.cache, targets: t, findings: f},
 		evidence: &evidenceReader{
-			thorough: a.thorough, addrs: a.addrs, conns: a.conns,
-			authorizer: a.authorizer, metrics: a.metrics, locks: a.locks, downSince: a.downSince,
-			progress: &progressReader{thorough: a.thorough, addrs: a.addrs, cache: a.cache, conns: a.conns},
+			thorough:   a.thorough,
+			addrs:      a.addrs,
+			conns:      a.conns,
+			authorizer: a.authorizer,
+			metrics:    a.metrics,
+			locks:      a.locks,
+			downSince:  a.downSince,
+			progress:   &progressReader{thorough: a.thorough, addrs: a.addrs, cache: a.cache, conns: a.conns},
 		},
 		results:           make(chan answer, maxEndpoints),
 		evidenceResults:   make(chan evidenceResult, maxEndpoints),

@@ -46,9 +46,19 @@ func (f *findings) testimonies() []joiner.Testimony {
 		if len(ans.list) > 0 {
 			w := f.targets.witness(ans)
 			lists = append(lists, joiner.Testimony{
-				URL: w.URL, Member: w.Member, Verified: w.Verified, Named: w.Named, For: w.For, IP: w.IP,
-				Cluster: ans.cluster, Leader: ans.leader, Term: ans.term, Members: ans.list,
-				Bars: ans.leftBehindMembers(), Alone: !ans.quorumConfirmed, Peer: ans.port == peerPort,
+				URL:      w.URL,
+				Member:   w.Member,
+				Verified: w.Verified,
+				Named:    w.Named,
+				For:      w.For,
+				IP:       w.IP,
+				Cluster:  ans.cluster,
+				Leader:   ans.leader,
+				Term:     ans.term,
+				Members:  ans.list,
+				Bars:     ans.leftBehindMembers(),
+				Alone:    !ans.quorumConfirmed,
+				Peer:     ans.port == peerPort,
 			})
 		}
 	}

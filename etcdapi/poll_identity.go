@@ -173,8 +173,10 @@ func (rb *resultBuilder) isForeignChain(cluster joiner.ID, p port, chain []*x509
 		return false
 	}
 	options := x509.VerifyOptions{
-		Roots: rb.conns.roots(p), Intermediates: intermediatesOf(chain),
-		CurrentTime: chain[0].NotBefore, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+		Roots:         rb.conns.roots(p),
+		Intermediates: intermediatesOf(chain),
+		CurrentTime:   chain[0].NotBefore,
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	}
 	_, err := chain[0].Verify(options)
 	sharesSecret := func(ans answer) bool {

@@ -36,9 +36,16 @@ func (rb *resultBuilder) clusters() []joiner.Cluster {
 func (rb *resultBuilder) cluster(b acceptedList) joiner.Cluster {
 	best := b.reporters()[0]
 	c := joiner.Cluster{
-		ID: b.Cluster, From: best.url, API: best.api, Word: b.Word,
-		Leader: b.Leader, Term: b.Term, Version: rb.findings.clusterVersion(b),
-		Members: slices.Clone(b.Members), Named: rb.cache.isNamed(b.Cluster), NamedAt: rb.countNamedAddresses(b.Cluster),
+		ID:      b.Cluster,
+		From:    best.url,
+		API:     best.api,
+		Word:    b.Word,
+		Leader:  b.Leader,
+		Term:    b.Term,
+		Version: rb.findings.clusterVersion(b),
+		Members: slices.Clone(b.Members),
+		Named:   rb.cache.isNamed(b.Cluster),
+		NamedAt: rb.countNamedAddresses(b.Cluster),
 	}
 	e, _ := rb.findings.evidenceOn(c.ID)
 	c.Intent = e.membershipLock
@@ -125,8 +132,12 @@ func (rb *resultBuilder) views() []joiner.View {
 	for _, ans := range rb.findings.answers {
 		if ans.isComplete() && !rb.findings.supportsAcceptedList(ans) && len(ans.list) > 0 {
 			list = append(list, joiner.View{
-				From: ans.url, ClusterID: ans.cluster, Named: rb.cache.isNamed(ans.cluster), Members: rb.membersWithFindings(ans),
-				Claims: ans.quorumConfirmed, Verified: ans.port == clientPort && rb.addrs.verifies(ans.endpoint),
+				From:      ans.url,
+				ClusterID: ans.cluster,
+				Named:     rb.cache.isNamed(ans.cluster),
+				Members:   rb.membersWithFindings(ans),
+				Claims:    ans.quorumConfirmed,
+				Verified:  ans.port == clientPort && rb.addrs.verifies(ans.endpoint),
 			})
 		}
 	}
@@ -148,8 +159,11 @@ func (rb *resultBuilder) failures(clusters []joiner.Cluster) []joiner.Failure {
 	for _, ans := range rb.findings.answers {
 		if err := withValidityHint(rb.failure(ans, clusters), rb.conns.dates[ans.port]); err != nil {
 			f := joiner.Failure{
-				URL: ans.url, Error: err.Error(), Denied: rb.reportedDenial(ans, err),
-				Of: rb.clustersListing(ans.endpoint), For: rb.targets.guessOrigin(ans.endpoint),
+				URL:     ans.url,
+				Error:   err.Error(),
+				Denied:  rb.reportedDenial(ans, err),
+				Of:      rb.clustersListing(ans.endpoint),
+				For:     rb.targets.guessOrigin(ans.endpoint),
 				Request: failedRequest(ans.err, rb.conns.dates[ans.port]),
 			}
 			noConnection := errors.As(ans.err, new(connectError))
@@ -281,9 +295,12 @@ func (rb *resultBuilder) ignoredGuesses() []joiner.Failure {
 		if rb.isWrongGuess(ans.endpoint) || len(rb.targets.guesses[ans.endpoint]) == 0 {
 			continue
 		}
-		list = append(list, joiner.Failure{URL: ans.url, Error: fmt.Sprintf(
-			"ignored: an etcd of cluster %s answers, but that cluster has no member at %s (if its client port is not %d, set --client-port)",
-			ans.cluster, rb.targets.guesses[ans.endpoint][0].url, rb.addrs.clientPort)})
+		list = append(list, joiner.Failure{
+			URL: ans.url,
+			Error: fmt.Sprintf(
+				"ignored: an etcd of cluster %s answers, but that cluster has no member at %s (if its client port is not %d, set --client-port)",
+				ans.cluster, rb.targets.guesses[ans.endpoint][0].url, rb.addrs.clientPort),
+		})
 	}
 	return list
 }

@@ -26,7 +26,9 @@ type targets struct {
 
 func newTargets(thorough bool, addrs *addressRules, resolved *dialedIPs) *targets {
 	return &targets{
-		thorough: thorough, addrs: addrs, resolved: resolved,
+		thorough:         thorough,
+		addrs:            addrs,
+		resolved:         resolved,
 		explicit:         map[endpoint]bool{},
 		skippedPlainHTTP: map[endpoint]bool{},
 		named:            map[endpoint]bool{},
@@ -148,8 +150,12 @@ func (t *targets) mayAskListed(c endpoint, from answer) bool {
 
 func (t *targets) witness(ans answer) joiner.Witness {
 	return joiner.Witness{
-		URL: ans.url, Member: ans.member, Verified: t.addrs.verifies(ans.endpoint),
-		Named: t.isNamedOrGuessedFromNamed(ans.endpoint), For: t.guessOrigins(ans.endpoint), IP: t.resolved.ip(ans.url),
+		URL:      ans.url,
+		Member:   ans.member,
+		Verified: t.addrs.verifies(ans.endpoint),
+		Named:    t.isNamedOrGuessedFromNamed(ans.endpoint),
+		For:      t.guessOrigins(ans.endpoint),
+		IP:       t.resolved.ip(ans.url),
 	}
 }
 

@@ -188,8 +188,11 @@ func (a answer) foundPortClosed() bool {
 func detailsOf(s *pb.StatusResponse) joiner.Details {
 	storage, _ := ParseVersion(s.StorageVersion) // unknown before 3.6
 	return joiner.Details{
-		DBSize: max(s.DbSize, 0), DBInUse: max(s.DbSizeInUse, 0), DBQuota: s.DbSizeQuota,
-		Committed: s.RaftIndex, Applied: s.RaftAppliedIndex,
+		DBSize:         max(s.DbSize, 0),
+		DBInUse:        max(s.DbSizeInUse, 0),
+		DBQuota:        s.DbSizeQuota,
+		Committed:      s.RaftIndex,
+		Applied:        s.RaftAppliedIndex,
 		StorageVersion: storage,
 	}
 }

@@ -107,8 +107,13 @@ func (a *API) Rosters(ctx context.Context, urls []string) (lists []joiner.Testim
 			continue
 		}
 		lists = append(lists, joiner.Testimony{
-			URL: ans.url, Cluster: ans.cluster, Member: ans.member, Members: ans.list,
-			Verified: a.addrs.verifies(ans.endpoint), Named: slices.Contains(a.addrs.endpoints, ans.endpoint), IP: a.conns.resolved.ip(ans.url),
+			URL:      ans.url,
+			Cluster:  ans.cluster,
+			Member:   ans.member,
+			Members:  ans.list,
+			Verified: a.addrs.verifies(ans.endpoint),
+			Named:    slices.Contains(a.addrs.endpoints, ans.endpoint),
+			IP:       a.conns.resolved.ip(ans.url),
 		})
 	}
 	slices.SortFunc(failures, func(a, b joiner.Failure) int { return cmp.Compare(a.URL, b.URL) })

@@ -57,7 +57,10 @@ func (d *downSinceStore) readDownSince(ctx context.Context, b acceptedList) down
 		return downSinceRecords{}
 	}
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{
-		Key: []byte(joiner.SilenceKeys), RangeEnd: []byte(joiner.SilenceKeysEnd), Limit: maxMembers, Serializable: true,
+		Key:          []byte(joiner.SilenceKeys),
+		RangeEnd:     []byte(joiner.SilenceKeysEnd),
+		Limit:        maxMembers,
+		Serializable: true,
 	})
 	if err != nil || len(res.Kvs) == 0 {
 		return downSinceRecords{}
@@ -83,8 +86,12 @@ func (c v3Client) withLeases(ctx context.Context, kvs []*mvccpb.KeyValue) (all [
 	for i, kv := range kvs {
 		if lease := leases[i](); lease.err == nil {
 			all = append(all, joiner.StoredSilence{
-				Key: string(kv.Key), Value: kv.Value, Revision: kv.ModRevision,
-				Lease: kv.Lease, Granted: lease.GrantedTTL, Left: lease.TTL,
+				Key:      string(kv.Key),
+				Value:    kv.Value,
+				Revision: kv.ModRevision,
+				Lease:    kv.Lease,
+				Granted:  lease.GrantedTTL,
+				Left:     lease.TTL,
 			})
 		}
 	}

@@ -65,9 +65,12 @@ func (d Dependents) jobMode() string {
 func (m *Manager) Dependents(ctx context.Context, unit string) (Dependents, error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
-	units := unitGraph{known: map[string]properties{}, read: func(name string) (properties, error) {
-		return m.conn.GetUnitPropertiesContext(ctx, name)
-	}}
+	units := unitGraph{
+		known: map[string]properties{},
+		read: func(name string) (properties, error) {
+			return m.conn.GetUnitPropertiesContext(ctx, name)
+		},
+	}
 	d := units.dependentsOf(unit)
 	if units.err != nil {
 		return Dependents{}, fmt.Errorf("ask systemd which units depend on %s: %w", unit, units.err)

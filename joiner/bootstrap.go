@@ -45,8 +45,12 @@ func (s searching) decideWithoutDiscovery() *Plan {
 			data = "no data directory is given"
 			bySetup = "run this as root on a host that was configured with elastic-etcd setup, or pass the same --hosts=LIST as there"
 		}
-		plan := Plan{Step: StepRefuse, Reason: NotConfigured, Exit: ExitNotConfigured,
-			Text: "no source of members is configured, and " + data}
+		plan := Plan{
+			Step:   StepRefuse,
+			Reason: NotConfigured,
+			Exit:   ExitNotConfigured,
+			Text:   "no source of members is configured, and " + data,
+		}
 		return plan.withHint(advise("%s; or pass %s=URL, another source of members (elastic-etcd help options lists them), "+
 			"or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints))
 	}
@@ -146,13 +150,21 @@ func (f bootstrapping) takeSlot() *Plan {
 		return wait(FoundersMissing, fmt.Sprintf("%d of %d initial members registered (%s)%s", len(f.list.peers), f.list.size, f.list.names(), f.sizeNote()),
 			"start the other initial members with the same discovery URL")
 	case f.hasRecord():
-		return &Plan{Step: StepRegister, Reason: FounderRegister, Entry: &f.ownEntry,
-			Text: fmt.Sprintf("%d of %d initial members registered: registering this host%s", len(f.list.peers), f.list.size, f.sizeNote())}
+		return &Plan{
+			Step:   StepRegister,
+			Reason: FounderRegister,
+			Entry:  &f.ownEntry,
+			Text:   fmt.Sprintf("%d of %d initial members registered: registering this host%s", len(f.list.peers), f.list.size, f.sizeNote()),
+		}
 	case f.hasSpentRecord():
 		return f.waitAfterLostDisk()
 	}
-	return &Plan{Step: StepRecord, Reason: FounderRecord, Entry: &f.ownEntry,
-		Text: fmt.Sprintf("this host can be initial member %d of %d: recording that its etcd never ran%s", len(f.list.peers)+1, f.list.size, f.sizeNote())}
+	return &Plan{
+		Step:   StepRecord,
+		Reason: FounderRecord,
+		Entry:  &f.ownEntry,
+		Text:   fmt.Sprintf("this host can be initial member %d of %d: recording that its etcd never ran%s", len(f.list.peers)+1, f.list.size, f.sizeNote()),
+	}
 }
 
 // checkNotRenamed refuses an initial member whose name or address changed before its etcd first ran. A second
@@ -281,10 +293,13 @@ func (f bootstrapping) checkViewMatchesList(v View) *Plan {
 }
 
 func (f bootstrapping) emitBootstrap() *Plan {
-	return &Plan{Step: StepEmit, Reason: Found,
+	return &Plan{
+		Step:   StepEmit,
+		Reason: Found,
 		Text: fmt.Sprintf("all %d initial members %s (%s): bootstrapping cluster %s%s",
 			f.list.size, f.list.pluralVerb(), f.list.names(), f.list.clusterID(), f.sizeNote()),
-		Config: f.p.etcdConfig(StateNew, f.list.peers, f.list.token)}
+		Config: f.p.etcdConfig(StateNew, f.list.peers, f.list.token),
+	}
 }
 
 // waitAfterLostDisk handles an initial member that cannot prove that its etcd never ran. If it bootstrapped again, it

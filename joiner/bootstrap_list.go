@@ -64,9 +64,13 @@ func (f bootstrapping) watchForMembers() *Plan {
 	if text, unreached := (warner{f.p, f.o}).unreachedHostsWarning(); unreached {
 		seen = "; " + text
 	}
-	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
+	plan := Plan{
+		Step:   StepWatch,
+		Reason: FounderWatch,
+		Exit:   ExitNotNow,
 		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s",
-			f.list.source, f.list.roleText(), f.p.DeadAfter, seen)}
+			f.list.source, f.list.roleText(), f.p.DeadAfter, seen),
+	}
 	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; "+
 		"if it is new, try again, or allow more time (%s)", f.o.Discovery.howToDisableBootstrap("pass "), flagTimeout))
 }
@@ -153,9 +157,13 @@ func (f bootstrapping) awaitStableDNS() *Plan {
 	if !f.o.Discovery.dependsOnDNS() || f.o.watchedFor() >= f.p.DeadAfter {
 		return nil
 	}
-	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
+	plan := Plan{
+		Step:   StepWatch,
+		Reason: FounderWatch,
+		Exit:   ExitNotNow,
 		Text: fmt.Sprintf("%s: %s, but DNS may not list all hosts yet: waiting until its answer has stayed the same for %s",
-			f.list.source, f.list.roleText(), f.p.DeadAfter)}
+			f.list.source, f.list.roleText(), f.p.DeadAfter),
+	}
 	return plan.withHint(advise("try again, or allow more time (%s); "+
 		"if the answer keeps changing, use a discovery token: elastic-etcd discovery new", flagTimeout))
 }

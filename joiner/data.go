@@ -239,8 +239,13 @@ func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 	}
 	// A static list does not record which hosts have bootstrapped, so the host must record that itself. With a
 	// token that is unnecessary, because a registered host without a record never bootstraps.
-	return &Plan{Step: StepArchive, Reason: DataRemoved, Cluster: c.ID, RecordRun: o.Discovery.Listed(),
-		Text: text + ": archiving the data; this host joins as a new member"}
+	return &Plan{
+		Step:      StepArchive,
+		Reason:    DataRemoved,
+		Cluster:   c.ID,
+		RecordRun: o.Discovery.Listed(),
+		Text:      text + ": archiving the data; this host joins as a new member",
+	}
 }
 
 // handleMovedMember handles a member whose host has a new address. If the member still runs at the

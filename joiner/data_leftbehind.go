@@ -266,7 +266,11 @@ func (r resuming) handleRecovery() *Plan {
 				"its data may be newer", record.Plan, record.Cluster),
 			"stop etcd on all other old members (elastic-etcd plan shows their addresses), then start etcd here again")
 	}
-	return &Plan{Step: StepRecover, Reason: RecoveryForced, Cluster: record.Cluster,
+	return &Plan{
+		Step:    StepRecover,
+		Reason:  RecoveryForced,
+		Cluster: record.Cluster,
 		Text: fmt.Sprintf("recovery plan %s: making member %s the only member of cluster %s, with its whole log, "+
-			"in the data directory %q", record.Plan, record.Member, record.Cluster, r.p.DataDir)}
+			"in the data directory %q", record.Plan, record.Member, record.Cluster, r.p.DataDir),
+	}
 }

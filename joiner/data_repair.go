@@ -86,8 +86,13 @@ func (r repairing) archiveForRepair(c Cluster) *Plan {
 	} else if r.startWithData().Reason == ResumeMember {
 		short += ", although its member could still resume"
 	}
-	plan := Plan{Step: StepArchive, Reason: Repair, Cluster: c.ID, RecordRun: true,
-		Text: text + ": archiving the data; the next start of etcd joins as a new member"}
+	plan := Plan{
+		Step:      StepArchive,
+		Reason:    Repair,
+		Cluster:   c.ID,
+		RecordRun: true,
+		Text:      text + ": archiving the data; the next start of etcd joins as a new member",
+	}
 	return plan.summarized(short)
 }
 

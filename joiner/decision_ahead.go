@@ -46,8 +46,15 @@ func RefusedOnNewHost(p Policy, o Observation) (Plan, bool) {
 	const name = "new-host.invalid"
 	scheme, _, _ := strings.Cut(s.Own().PeerURLs[0], "://")
 	newHost := Policy{
-		Name: name, PeerURLs: []string{scheme + "://" + name + ":2380"}, Announces: true, Endpoints: true,
-		Strategy: Replace, DeadAfter: p.DeadAfter, Promotes: true, HasSecret: p.HasSecret, AnyVersion: true,
+		Name:       name,
+		PeerURLs:   []string{scheme + "://" + name + ":2380"},
+		Announces:  true,
+		Endpoints:  true,
+		Strategy:   Replace,
+		DeadAfter:  p.DeadAfter,
+		Promotes:   true,
+		HasSecret:  p.HasSecret,
+		AnyVersion: true,
 	}
 	return refusalToJoin(newHost, Observation{EtcdVersion: c.Version}, c)
 }

@@ -229,8 +229,12 @@ func (f initialMembers) roleText() string {
 }
 
 func (f initialMembers) recordStep(mine Entry) *Plan {
-	return &Plan{Step: StepRecord, Reason: FounderRecord, Entry: &mine,
-		Text: fmt.Sprintf("%s: %s: recording that its etcd never ran", f.source, f.roleText())}
+	return &Plan{
+		Step:   StepRecord,
+		Reason: FounderRecord,
+		Entry:  &mine,
+		Text:   fmt.Sprintf("%s: %s: recording that its etcd never ran", f.source, f.roleText()),
+	}
 }
 
 // Peer parses a registration as etcd does: name=url[,name=url], with one name. A placeholder is not a peer.

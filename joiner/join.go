@@ -133,9 +133,14 @@ func (j joining) awaitProofUnused(m Member) *Plan {
 
 // emitJoin emits the configuration of a member that has never run.
 func (j joining) emitJoin(m Member, text string) *Plan {
-	return &Plan{Step: StepEmit, Reason: JoinListed, Word: j.c.Word, Text: text,
+	return &Plan{
+		Step:   StepEmit,
+		Reason: JoinListed,
+		Word:   j.c.Word,
+		Text:   text,
 		Entry:  registrationAfterJoin(j.p, j.o),
-		Config: j.p.etcdConfig(StateExisting, memberList(j.p.Name, m.ID, j.c.Members), "")}
+		Config: j.p.etcdConfig(StateExisting, memberList(j.p.Name, m.ID, j.c.Members), ""),
+	}
 }
 
 // label names the member by its ID. A member that is added in a dry run has no ID.
@@ -151,10 +156,12 @@ func (m Member) label() string {
 func (j joining) handleFormerSelf(m Member) *Plan {
 	text := fmt.Sprintf("cluster %s lists this host as member %s, but its data directory %q is empty", j.c.ID, describe(m), j.p.DataDir)
 	return j.resolveURLConflict(m, urlConflict{
-		text: text, reasonIfRemoved: FormerSelf,
-		reasonIfAlive: OwnURLsInUse, hintIfAlive: advise("pass the data directory of the running etcd (%s), or give this host another peer URL", flagDataDir),
-		reasonIfKept: FormerSelfKept,
-		hintIfKept:   fmt.Sprintf("run: etcdctl member remove %s && etcdctl member add %s", m.ID, memberAddArguments(j.p)+j.learnerOption(m)),
+		text:            text,
+		reasonIfRemoved: FormerSelf,
+		reasonIfAlive:   OwnURLsInUse,
+		hintIfAlive:     advise("pass the data directory of the running etcd (%s), or give this host another peer URL", flagDataDir),
+		reasonIfKept:    FormerSelfKept,
+		hintIfKept:      fmt.Sprintf("run: etcdctl member remove %s && etcdctl member add %s", m.ID, memberAddArguments(j.p)+j.learnerOption(m)),
 	})
 }
 
@@ -168,8 +175,10 @@ func (j joining) handleOverlappingURLs(m Member) *Plan {
 	return j.resolveURLConflict(m, urlConflict{
 		text:            fmt.Sprintf("member %s has the peer URLs %q, which overlap with %q of this host", describe(m), m.PeerURLs, j.p.PeerURLs),
 		reasonIfRemoved: reason,
-		reasonIfAlive:   URLsInUse, hintIfAlive: advise("give every host unique peer URLs (%s)", flagPeerURLs),
-		reasonIfKept: URLsHeld, hintIfKept: fmt.Sprintf("run: elastic-etcd evict %s", m.ID),
+		reasonIfAlive:   URLsInUse,
+		hintIfAlive:     advise("give every host unique peer URLs (%s)", flagPeerURLs),
+		reasonIfKept:    URLsHeld,
+		hintIfKept:      fmt.Sprintf("run: elastic-etcd evict %s", m.ID),
 	})
 }
 
@@ -343,8 +352,14 @@ func (s searching) clusterOfOne() (j joining, one, mine Member, found bool) {
 		if one.isEntryOf(s.p) {
 			one, mine = mine, one
 		}
-		c := Cluster{ID: v.ClusterID, From: v.From, Named: v.Named, Version: one.Version, Members: v.Members,
-			Word: Word{{URL: one.Health.Reached, Member: one.ID, Verified: v.Verified, Named: v.Named}}}
+		c := Cluster{
+			ID:      v.ClusterID,
+			From:    v.From,
+			Named:   v.Named,
+			Version: one.Version,
+			Members: v.Members,
+			Word:    Word{{URL: one.Health.Reached, Member: one.ID, Verified: v.Verified, Named: v.Named}},
+		}
 		if mine.isEntryOf(s.p) && one.Started() && !one.Learner && one.Health.Reached != "" && s.o.mayJoin(c) {
 			return joining{inCluster{s.p, s.o, c}}, one, mine, true
 		}

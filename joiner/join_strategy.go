@@ -377,9 +377,16 @@ func (j joining) additionStep(learner bool, r Reason, why string) *Plan {
 	if learner {
 		as = "learner, which elastic-etcd promote later makes a voter"
 	}
-	return &Plan{Step: StepAdd, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.ownLock(j.p), Learner: learner,
+	return &Plan{
+		Step:      StepAdd,
+		Reason:    r,
+		Cluster:   j.c.ID,
+		Seen:      j.c.ids(),
+		Intent:    j.c.ownLock(j.p),
+		Learner:   learner,
 		RecordRun: slices.Contains(j.o.Discovery.Successors, j.c.ID),
-		Text:      fmt.Sprintf("%s: adding this host as a %s", why, as)}
+		Text:      fmt.Sprintf("%s: adding this host as a %s", why, as),
+	}
 }
 
 func (j joining) sizeText() string {
@@ -407,8 +414,13 @@ func (in inCluster) snapshotFirst(m Member) *Plan {
 	if keepsQuorum(in.c.healthyCountWithout(m)-1, in.c.voterCount()-1) { // the cluster survives one more failure
 		return nil
 	}
-	plan := Plan{Step: StepSnapshot, Reason: SnapshotFirst, Cluster: in.c.ID, Member: &m,
-		Text: fmt.Sprintf("without %s, cluster %s loses its quorum if one more voter fails: saving a snapshot before the removal", m.shortName(), in.c.ID)}
+	plan := Plan{
+		Step:    StepSnapshot,
+		Reason:  SnapshotFirst,
+		Cluster: in.c.ID,
+		Member:  &m,
+		Text:    fmt.Sprintf("without %s, cluster %s loses its quorum if one more voter fails: saving a snapshot before the removal", m.shortName(), in.c.ID),
+	}
 	return plan.summarized("saving a snapshot, because the cluster survives no failure without " + m.displayName())
 }
 

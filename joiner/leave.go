@@ -108,8 +108,13 @@ func (c Cluster) handOver(m Member) *Plan {
 }
 
 func (c Cluster) leaderTransferStep(next Member) *Plan {
-	plan := Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
-		Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next))}
+	plan := Plan{
+		Step:    StepMoveLeader,
+		Reason:  LeaveLeader,
+		Cluster: c.ID,
+		Member:  &next,
+		Text:    fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next)),
+	}
 	return plan.summarized("moving the leadership to " + next.displayName())
 }
 

@@ -336,8 +336,13 @@ func (c Cluster) releaseStep(i Intent) *Plan {
 	if i.Purpose == ToDefragment {
 		lock = ToDefragment.lockName()
 	}
-	return &Plan{Step: StepRelease, Reason: IntentRelease, Cluster: c.ID, Intent: &i,
-		Text: fmt.Sprintf("releasing the %s in cluster %s: this host no longer needs it", lock, c.ID)}
+	return &Plan{
+		Step:    StepRelease,
+		Reason:  IntentRelease,
+		Cluster: c.ID,
+		Intent:  &i,
+		Text:    fmt.Sprintf("releasing the %s in cluster %s: this host no longer needs it", lock, c.ID),
+	}
 }
 
 // PendingJoinKey is the key of the join record, which holds the size and the members of the cluster from before a
@@ -406,8 +411,13 @@ func (c Cluster) deleteJoinRecord(p Policy) *Plan {
 }
 
 func (c Cluster) joinRecordDeletion(begun *Intent) *Plan {
-	return &Plan{Step: StepForget, Reason: JoinOver, Cluster: c.ID, Intent: begun,
-		Text: fmt.Sprintf("clearing the join record of host %q in cluster %s: the join has ended", begun.Name, c.ID)}
+	return &Plan{
+		Step:    StepForget,
+		Reason:  JoinOver,
+		Cluster: c.ID,
+		Intent:  begun,
+		Text:    fmt.Sprintf("clearing the join record of host %q in cluster %s: the join has ended", begun.Name, c.ID),
+	}
 }
 
 // membersBeforeJoin returns the members at the beginning of a join. It includes members that an unfinished earlier join

@@ -200,8 +200,13 @@ func (c Cluster) releaseRestartLock(p Policy, self ID) *Plan {
 	}
 	record := *c.Hold
 	record.Record = true
-	return &Plan{Step: StepRelease, Reason: IntentRelease, Cluster: c.ID, Intent: &record,
-		Text: fmt.Sprintf("releasing the restart lock of this host in cluster %s: other hosts may stop again", c.ID)}
+	return &Plan{
+		Step:    StepRelease,
+		Reason:  IntentRelease,
+		Cluster: c.ID,
+		Intent:  &record,
+		Text:    fmt.Sprintf("releasing the restart lock of this host in cluster %s: other hosts may stop again", c.ID),
+	}
 }
 
 func (s Status) decideRelease(p Policy) *Plan {

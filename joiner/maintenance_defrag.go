@@ -219,8 +219,14 @@ func (d defragmenting) next() *Plan {
 		})
 		return c.leaderTransferStep(next)
 	}
-	plan := Plan{Step: StepDefragment, Reason: HoldDone, Cluster: c.ID, Member: &d.own, Intent: c.ownLock(d.p),
-		Text: fmt.Sprintf("defragmenting this host's member %s: %d of %d MB are in use", describe(d.own), db.DBInUse/1e6, db.DBSize/1e6)}
+	plan := Plan{
+		Step:    StepDefragment,
+		Reason:  HoldDone,
+		Cluster: c.ID,
+		Member:  &d.own,
+		Intent:  c.ownLock(d.p),
+		Text:    fmt.Sprintf("defragmenting this host's member %s: %d of %d MB are in use", describe(d.own), db.DBInUse/1e6, db.DBSize/1e6),
+	}
 	return plan.summarized("defragmenting " + d.own.displayName() + " (this host)")
 }
 

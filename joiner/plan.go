@@ -201,8 +201,13 @@ type EtcdConfig struct {
 // etcdConfig returns the configuration of this host's etcd.
 func (p Policy) etcdConfig(state string, cluster []Peer, token string) *EtcdConfig {
 	return &EtcdConfig{
-		Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir, InitialAdvertisePeerURLs: p.PeerURLs,
-		InitialCluster: cluster, InitialClusterState: state, InitialClusterToken: token,
+		Name:                     p.Name,
+		DataDir:                  p.DataDir,
+		WALDir:                   p.WALDir,
+		InitialAdvertisePeerURLs: p.PeerURLs,
+		InitialCluster:           cluster,
+		InitialClusterState:      state,
+		InitialClusterToken:      token,
 	}
 }
 

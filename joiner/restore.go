@@ -265,9 +265,13 @@ func (r restoring) restoreUnderToken() *Plan {
 }
 
 func (r restoring) emitRestore(token string) *Plan {
-	return &Plan{Step: StepEmit, Reason: Restore, Cluster: FoundingID([]ID{FounderID(r.p.PeerURLs, token)}),
-		Text:   fmt.Sprintf("restoring %s as a new cluster with this host as its only member", r.p.Restore.describe()),
-		Config: r.p.etcdConfig(StateNew, []Peer{{Name: r.p.Name, URLs: r.p.PeerURLs}}, token)}
+	return &Plan{
+		Step:    StepEmit,
+		Reason:  Restore,
+		Cluster: FoundingID([]ID{FounderID(r.p.PeerURLs, token)}),
+		Text:    fmt.Sprintf("restoring %s as a new cluster with this host as its only member", r.p.Restore.describe()),
+		Config:  r.p.etcdConfig(StateNew, []Peer{{Name: r.p.Name, URLs: r.p.PeerURLs}}, token),
+	}
 }
 
 // SnapshotSources returns the members from which a snapshot can be taken, the best first: this host's own member,

@@ -28,8 +28,13 @@ func (r resuming) yieldToOtherRestore(mark Recovery) *Plan {
 	case c == nil || c.ID != mark.Restored:
 		return nil
 	}
-	return &Plan{Step: StepArchive, Reason: Restore, Cluster: c.ID, RecordRun: true,
-		Text: text + ": archiving the data that was restored here, on which etcd has never run; this host joins as a new member"}
+	return &Plan{
+		Step:      StepArchive,
+		Reason:    Restore,
+		Cluster:   c.ID,
+		RecordRun: true,
+		Text:      text + ": archiving the data that was restored here, on which etcd has never run; this host joins as a new member",
+	}
 }
 
 // checkNoClusterSinceRestore refuses the first start on restored data if a cluster has appeared at this host's configured

@@ -35,12 +35,16 @@ func (f Failure) Obstacle(hasSecret bool) (Obstacle, bool) {
 	o := Obstacle{MayBeDown: true, Hangs: f.Hangs}
 	switch {
 	case isTLS && hasValidityError && hasSecret:
-		o = Obstacle{Reason: "a certificate has expired or is not yet valid",
-			Check: "compare the clocks (date -u), and then renew the certificates: on " + name + " and on this host, run: elastic-etcd maintain"}
+		o = Obstacle{
+			Reason: "a certificate has expired or is not yet valid",
+			Check:  "compare the clocks (date -u), and then renew the certificates: on " + name + " and on this host, run: elastic-etcd maintain",
+		}
 	case isTLS && hasValidityError:
-		o = Obstacle{Reason: "a certificate has expired or is not yet valid",
+		o = Obstacle{
+			Reason: "a certificate has expired or is not yet valid",
 			Check: "compare the clocks (date -u), and renew the certificate of this host or of " + name +
-				". To see the dates of that member's certificate, run: " + showCertificate}
+				". To see the dates of that member's certificate, run: " + showCertificate,
+		}
 	case isTLS:
 		o = Obstacle{Reason: "TLS fails", Check: "compare this host's CA and the address with the certificate of that member: " + showCertificate}
 	case f.Denied != "":

@@ -202,7 +202,8 @@ func Defects() []Defect {
 
 func promotionLost() Defect {
 	return Defect{
-		Name: "promotion-lost", During: []Operation{DuringAdd, DuringPromote, DuringUpgrade},
+		Name:       "promotion-lost",
+		During:     []Operation{DuringAdd, DuringPromote, DuringUpgrade},
 		Affected:   []Releases{{Version{3, 5}, 1, 20}},
 		Effect:     "the promotion of a learner is missing in the database: after a direct upgrade to 3.6, no member starts (too many learner members in cluster)",
 		Upstream:   []int{19557, 20793},
@@ -214,7 +215,8 @@ func promotionLost() Defect {
 
 func promotionReplayed() Defect {
 	return Defect{
-		Name: "promotion-replayed", During: []Operation{DuringAdd, DuringPromote, DuringResume},
+		Name:       "promotion-replayed",
+		During:     []Operation{DuringAdd, DuringPromote, DuringResume},
 		Affected:   []Releases{{Version{3, 6}, 0, 4}},
 		Effect:     "a member that replays several promotions from its WAL fails to start (too many learner members in cluster)",
 		Upstream:   []int{20340, 20387},
@@ -225,7 +227,8 @@ func promotionReplayed() Defect {
 
 func removedMembersReturn() Defect {
 	return Defect{
-		Name: "removed-members-return", During: []Operation{DuringAdd, DuringResume, DuringUpgrade},
+		Name:       "removed-members-return",
+		During:     []Operation{DuringAdd, DuringResume, DuringUpgrade},
 		Affected:   []Releases{{Version{3, 5}, 0, 26}},
 		Effect:     "removed members are listed again after the upgrade to 3.6",
 		Upstream:   []int{20967},
@@ -236,7 +239,8 @@ func removedMembersReturn() Defect {
 
 func updateForgetsLearner() Defect {
 	return Defect{
-		Name: "update-forgets-learner", During: []Operation{DuringUpdate},
+		Name:       "update-forgets-learner",
+		During:     []Operation{DuringUpdate},
 		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 31}, {Version{3, 6}, 0, 12}},
 		Effect:     "after an update of its peer URLs, a learner is listed as a voter but does not vote, and can never be promoted",
 		Upstream:   []int{21694},
@@ -247,7 +251,8 @@ func updateForgetsLearner() Defect {
 
 func addsRefused() Defect {
 	return Defect{
-		Name: "adds-refused", During: []Operation{DuringAdd},
+		Name:   "adds-refused",
+		During: []Operation{DuringAdd},
 		Affected: []Releases{
 			{Version{3, 1}, 0, notFixed}, {Version{3, 2}, 0, notFixed}, {Version{3, 3}, 0, notFixed}, {Version{3, 4}, 0, notFixed},
 			{Version{3, 5}, 0, 30}, {Version{3, 6}, 0, 11},
@@ -261,7 +266,8 @@ func addsRefused() Defect {
 
 func removalPanics() Defect {
 	return Defect{
-		Name: "removal-panics", During: []Operation{DuringRemove},
+		Name:       "removal-panics",
+		During:     []Operation{DuringRemove},
 		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}, {Version{3, 7}, 0, notFixed}},
 		Effect:     "an etcd that receives a status request during its removal can panic, and systemd restarts it",
 		Upstream:   []int{21966},
@@ -272,7 +278,8 @@ func removalPanics() Defect {
 
 func defragCorrupts() Defect {
 	return Defect{
-		Name: "defrag-corrupts", During: []Operation{DuringDefrag},
+		Name:       "defrag-corrupts",
+		During:     []Operation{DuringDefrag},
 		Affected:   []Releases{{Version{3, 4}, 0, 38}, {Version{3, 5}, 0, 23}, {Version{3, 6}, 0, 5}},
 		Effect:     "a member can corrupt its data if it receives a snapshot from the leader while it is defragmented",
 		Upstream:   []int{20650, 20653, 20659},
@@ -283,7 +290,8 @@ func defragCorrupts() Defect {
 
 func fullDiskPanics() Defect {
 	return Defect{
-		Name: "full-disk-panics", During: []Operation{DuringDefrag},
+		Name:       "full-disk-panics",
+		During:     []Operation{DuringDefrag},
 		Affected:   []Releases{{Version{3, 4}, 0, 35}, {Version{3, 5}, 0, 17}},
 		Effect:     "a member whose disk has no room for the copy of its database panics at its next write",
 		Upstream:   []int{18810},
@@ -294,7 +302,8 @@ func fullDiskPanics() Defect {
 
 func defragUnsynced() Defect {
 	return Defect{
-		Name: "defrag-unsynced", During: []Operation{DuringDefrag},
+		Name:       "defrag-unsynced",
+		During:     []Operation{DuringDefrag},
 		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 37}, {Version{3, 6}, 0, 18}, {Version{3, 7}, 0, 5}},
 		Effect:     "a power cut after a defragmentation can bring back the old database, on which the member may not start",
 		Upstream:   []int{},

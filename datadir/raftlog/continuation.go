@@ -45,7 +45,12 @@ func (l *Log) Sequel(w io.Writer, from, to Mark, members []byte) (*Sequel, error
 	s := &Sequel{
 		Name:     fmt.Sprintf("%016x-%016x.wal", previous.Number+1, to.Index),
 		Previous: Tail{Segment: previous.Name, At: l.end.at},
-		Last:     to.Index, log: l, from: from, to: to, w: w, e: encoder{sum: l.Sum},
+		Last:     to.Index,
+		log:      l,
+		from:     from,
+		to:       to,
+		w:        w,
+		e:        encoder{sum: l.Sum},
 	}
 	s.e.record(kindChecksum, nil)
 	s.e.record(kindMetadata, previous.metadata)

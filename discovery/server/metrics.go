@@ -24,17 +24,21 @@ type metrics struct {
 
 func newMetrics(s *Server) metrics {
 	r := prometheus.NewRegistry()
-	m := metrics{requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "elastic_etcd_discovery_requests_total",
-		Help: "Requests answered, by kind of path, method and status code.",
-	}, []string{"what", "method", "code"}), seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name:    "elastic_etcd_discovery_request_seconds",
-		Help:    "Duration of requests, excluding long polls.",
-		Buckets: prometheus.ExponentialBuckets(0.0005, 4, 8), // up to 8 s
-	}, []string{"what"}), expired: prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "elastic_etcd_discovery_expired_tokens_total",
-		Help: "Expired tokens that this instance deleted.",
-	})}
+	m := metrics{
+		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "elastic_etcd_discovery_requests_total",
+			Help: "Requests answered, by kind of path, method and status code.",
+		}, []string{"what", "method", "code"}),
+		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name:    "elastic_etcd_discovery_request_seconds",
+			Help:    "Duration of requests, excluding long polls.",
+			Buckets: prometheus.ExponentialBuckets(0.0005, 4, 8), // up to 8 s
+		}, []string{"what"}),
+		expired: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "elastic_etcd_discovery_expired_tokens_total",
+			Help: "Expired tokens that this instance deleted.",
+		}),
+	}
 	r.MustRegister(m.requests, m.seconds, m.expired, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		gauge("waiting_clients", "Number of open long polls.", nil, s.waiters.count),
 		constantGauge("build_info", "The version of the service. The value is 1.",

@@ -174,8 +174,11 @@ func checkValue(value string, limit int) (string, error) {
 	case value == "":
 		return "", &protocolError{status: http.StatusBadRequest, code: codeValueRequired, cause: "value is empty"}
 	case len(value) > limit:
-		return "", &protocolError{status: http.StatusRequestEntityTooLarge, code: codeInvalidForm,
-			cause: fmt.Sprintf("value is longer than %d bytes", limit)}
+		return "", &protocolError{
+			status: http.StatusRequestEntityTooLarge,
+			code:   codeInvalidForm,
+			cause:  fmt.Sprintf("value is longer than %d bytes", limit),
+		}
 	case !utf8.ValidString(value):
 		return "", badRegistration("not UTF-8")
 	}

@@ -204,8 +204,15 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	t, _ := parsePath(r.URL.EscapedPath())
 	out := &recorder{ResponseWriter: w}
 	s.answer(out, r, t)
-	done := Served{What: t.kind.String(), Method: knownMethod(r.Method), Code: out.status(), Token: t.tokenHash(), Remote: r.RemoteAddr,
-		Took: time.Since(start), Polled: out.polled}
+	done := Served{
+		What:   t.kind.String(),
+		Method: knownMethod(r.Method),
+		Code:   out.status(),
+		Token:  t.tokenHash(),
+		Remote: r.RemoteAddr,
+		Took:   time.Since(start),
+		Polled: out.polled,
+	}
 	s.metrics.count(done)
 	s.options.Served(done)
 }
@@ -269,8 +276,11 @@ func (s *Server) parseForm(w http.ResponseWriter, r *http.Request) (form, error)
 	err := r.ParseForm()
 	var tooLarge *http.MaxBytesError
 	if errors.As(err, &tooLarge) {
-		return form{}, &protocolError{status: http.StatusRequestEntityTooLarge, code: codeInvalidForm,
-			cause: fmt.Sprintf("the body is longer than %d bytes", tooLarge.Limit)}
+		return form{}, &protocolError{
+			status: http.StatusRequestEntityTooLarge,
+			code:   codeInvalidForm,
+			cause:  fmt.Sprintf("the body is longer than %d bytes", tooLarge.Limit),
+		}
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		w.Header().Set("Connection", "close")

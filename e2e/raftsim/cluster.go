@@ -102,7 +102,22 @@ func clientURL(peer string) string { return strings.TrimSuffix(peer, ":2380") + 
 func newCluster(random *rand.Rand, size int) *Cluster {
 	k := newClock()
 	return &Cluster{
-		clock: k, random: random, etcdHasRun: map[string]bool{}, progressBuffer: map[uint64]progress{}, isolated: map[string]time.Time{}, minoritySide: map[string]bool{}, hidden: map[link]bool{}, brokenLinks: map[link]bool{}, firewalled: map[string]time.Time{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, origins: map[joiner.ID]*origin{}, changes: map[string]*parsedChange{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
+		clock:          k,
+		random:         random,
+		etcdHasRun:     map[string]bool{},
+		progressBuffer: map[uint64]progress{},
+		isolated:       map[string]time.Time{},
+		minoritySide:   map[string]bool{},
+		hidden:         map[link]bool{},
+		brokenLinks:    map[link]bool{},
+		firewalled:     map[string]time.Time{},
+		records:        map[string]*joiner.Record{},
+		clientWrites:   map[uint64]int{},
+		origins:        map[joiner.ID]*origin{},
+		changes:        map[string]*parsedChange{},
+		troubles:       map[string]trouble{},
+		upgraded:       map[string]bool{},
+		judge:          newJudge(k, size),
 	}
 }
 

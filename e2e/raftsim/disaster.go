@@ -76,8 +76,18 @@ func (s *server) survivor() recovery.Survivor {
 	term, last := s.disk.lastEntry()
 	now, next := s.disk.memberLists()
 	found := recovery.Survivor{
-		Format: recovery.Format, Host: s.name, Unit: "etcd.service", DataDir: "data", Cluster: s.cluster, Member: joiner.ID(s.id), Name: s.name,
-		Members: now, LastTerm: term, LastIndex: last, Commit: max(state.Commit, s.disk.applied), Checksum: fmt.Sprint(state, last),
+		Format:    recovery.Format,
+		Host:      s.name,
+		Unit:      "etcd.service",
+		DataDir:   "data",
+		Cluster:   s.cluster,
+		Member:    joiner.ID(s.id),
+		Name:      s.name,
+		Members:   now,
+		LastTerm:  term,
+		LastIndex: last,
+		Commit:    max(state.Commit, s.disk.applied),
+		Checksum:  fmt.Sprint(state, last),
 	}
 	if len(s.disk.unapplied()) > 0 {
 		found.Next = next

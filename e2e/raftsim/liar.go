@@ -59,7 +59,13 @@ func (c *Cluster) realCluster() *simulator.Cluster {
 	real.Leader, real.Term = joiner.ID(s.id), s.term()
 	for _, m := range s.memberList() {
 		real.Members = append(real.Members, simulator.Member{
-			ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: []string{clientURL(m.PeerURLs[0])}, Learner: m.Learner, Named: m.Name != "", Published: m.Started(),
+			ID:         m.ID,
+			Name:       m.Name,
+			PeerURLs:   m.PeerURLs,
+			ClientURLs: []string{clientURL(m.PeerURLs[0])},
+			Learner:    m.Learner,
+			Named:      m.Name != "",
+			Published:  m.Started(),
 		})
 	}
 	return real

@@ -97,10 +97,23 @@ func (h *host) ask(some []*server) (all []answer) {
 	all = make([]answer, 0, len(asked))
 	for _, q := range asked {
 		s, status := q.server, q.node.BasicStatus()
-		all = append(all, answer{from: s, learner: s.isLearner(), Testimony: joiner.Testimony{
-			URL: addresses[hostNumber(q.url)].client, Cluster: s.cluster, Member: joiner.ID(s.id), Leader: joiner.ID(status.Lead), Term: status.Term,
-			Members: s.memberList(), Alone: !q.poll(), Verified: h.c.tls, Bars: s.disk.keys.excludedMembers(), Named: h.isConfigured(q.url), For: addresses[hostNumber(q.url)].peers,
-		}})
+		all = append(all, answer{
+			from:    s,
+			learner: s.isLearner(),
+			Testimony: joiner.Testimony{
+				URL:      addresses[hostNumber(q.url)].client,
+				Cluster:  s.cluster,
+				Member:   joiner.ID(s.id),
+				Leader:   joiner.ID(status.Lead),
+				Term:     status.Term,
+				Members:  s.memberList(),
+				Alone:    !q.poll(),
+				Verified: h.c.tls,
+				Bars:     s.disk.keys.excludedMembers(),
+				Named:    h.isConfigured(q.url),
+				For:      addresses[hostNumber(q.url)].peers,
+			},
+		})
 	}
 	return all
 }
@@ -307,8 +320,16 @@ func (h *host) observedCluster(b joiner.Belief, all []answer, newest uint64, ask
 		}
 	}
 	c := joiner.Cluster{
-		ID: b.Cluster, Word: b.Word, From: b.Word[0].URL, Named: named > 0, NamedAt: named, API: "v3", Version: h.c.version(),
-		Leader: b.Leader, Term: b.Term, Members: slices.Clone(b.Members),
+		ID:      b.Cluster,
+		Word:    b.Word,
+		From:    b.Word[0].URL,
+		Named:   named > 0,
+		NamedAt: named,
+		API:     "v3",
+		Version: h.c.version(),
+		Leader:  b.Leader,
+		Term:    b.Term,
+		Members: slices.Clone(b.Members),
 	}
 	h.addKeys(&c)
 	h.addDownSince(&c)

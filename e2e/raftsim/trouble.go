@@ -106,14 +106,17 @@ var troubles = []trouble{
 }
 
 // noReadPermission is the trouble of a host that has no permission to read the recovery marker.
-var noReadPermission = trouble{name: "no permission to read keys", observation: func(o *joiner.Observation) {
-	for i, r := range o.Recoveries {
-		if r.Restored == 0 {
-			o.Recoveries[i].Recovered = joiner.Recovered{}
-			o.Recoveries[i].Unread = "permission denied"
+var noReadPermission = trouble{
+	name: "no permission to read keys",
+	observation: func(o *joiner.Observation) {
+		for i, r := range o.Recoveries {
+			if r.Restored == 0 {
+				o.Recoveries[i].Recovered = joiner.Recovered{}
+				o.Recoveries[i].Unread = "permission denied"
+			}
 		}
-	}
-}}
+	},
+}
 
 // otherCA is the trouble of a host that cannot verify the certificate of any member.
 var otherCA = trouble{name: "another CA", observation: denied(joiner.TLSFailed)}
@@ -130,13 +133,16 @@ func withName(name string) trouble {
 }
 
 // registrationLost is the trouble of an initial member whose registration the discovery service has lost.
-var registrationLost = trouble{name: "its registration is lost", observation: func(o *joiner.Observation) {
-	if r := o.Disk.Record; r != nil && r.Registered {
-		gone := func(e joiner.Entry) bool { return e.Key == r.MemberID.String() }
-		o.Discovery.Entries = filter.Drop(o.Discovery.Entries, gone)
-		o.Forgotten = o.Elapsed
-	}
-}}
+var registrationLost = trouble{
+	name: "its registration is lost",
+	observation: func(o *joiner.Observation) {
+		if r := o.Disk.Record; r != nil && r.Registered {
+			gone := func(e joiner.Entry) bool { return e.Key == r.MemberID.String() }
+			o.Discovery.Entries = filter.Drop(o.Discovery.Entries, gone)
+			o.Forgotten = o.Elapsed
+		}
+	},
+}
 
 // withSecondPeerURL gives a host a second peer URL, which is the first one with part replaced by as.
 func withSecondPeerURL(part, as string) func(*joiner.Policy) {

@@ -54,7 +54,9 @@ func (s Secret) CA() (*CA, error) {
 		NotAfter:     time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC), // "no expiry" in RFC 5280
 		KeyUsage:     x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 
-		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
 	}
 	der, err := x509.CreateCertificate(nil, template, template, key.Public(), key)
 	if err != nil {

@@ -67,8 +67,13 @@ func (o observer) answers() (list []answer) {
 			release:       o.cluster.Version.String(),
 		}
 		a.Testimony = joiner.Testimony{
-			URL: m.ClientURLs[0], Cluster: o.cluster.ID, Member: m.ID, Leader: o.cluster.Leader, Term: o.cluster.Term,
-			Members: said, Named: o.host.isConfigured(m.ClientURLs[0]),
+			URL:     m.ClientURLs[0],
+			Cluster: o.cluster.ID,
+			Member:  m.ID,
+			Leader:  o.cluster.Leader,
+			Term:    o.cluster.Term,
+			Members: said,
+			Named:   o.host.isConfigured(m.ClientURLs[0]),
 		}
 		list = append(list, a)
 		a.URL = m.PeerURLs[0]
@@ -165,8 +170,15 @@ func (s hostView) countNamedOf(cluster joiner.ID) (n int) {
 func (s hostView) cluster(b joiner.Belief) joiner.Cluster {
 	reporters, leads := s.reporters(b)
 	c := joiner.Cluster{
-		ID: b.Cluster, Named: s.isNamed(b.Cluster), NamedAt: s.countNamedOf(b.Cluster), From: reporters[0].URL, API: s.api(),
-		Version: s.clusterVersion(b), Word: b.Word, Leader: b.Leader, Term: b.Term,
+		ID:      b.Cluster,
+		Named:   s.isNamed(b.Cluster),
+		NamedAt: s.countNamedOf(b.Cluster),
+		From:    reporters[0].URL,
+		API:     s.api(),
+		Version: s.clusterVersion(b),
+		Word:    b.Word,
+		Leader:  b.Leader,
+		Term:    b.Term,
 	}
 	p := s.progress(b, reporters, leads)
 	c.ProgressUnknown = p.unknown

@@ -35,17 +35,30 @@ type observer struct {
 // observation returns everything except the members.
 func (o observer) observation() joiner.Observation {
 	return joiner.Observation{
-		Disk: o.cluster.disk(o.host), Discovery: o.host.Discovery, EtcdVersion: o.host.Version,
-		Contacts: len(o.cluster.Members), Named: len(o.host.Named), Elapsed: joiner.Duration(o.host.Watched),
+		Disk:        o.cluster.disk(o.host),
+		Discovery:   o.host.Discovery,
+		EtcdVersion: o.host.Version,
+		Contacts:    len(o.cluster.Members),
+		Named:       len(o.host.Named),
+		Elapsed:     joiner.Duration(o.host.Watched),
 	}
 }
 
 func (o observer) observed(word joiner.Word) joiner.Cluster {
 	seen := joiner.Cluster{
-		ID: o.cluster.ID, Named: o.isNamed(), NamedAt: o.countNamedAddresses(), From: o.cluster.reporter(word).URL,
-		API: o.cluster.api(), Version: o.cluster.Version.minor(), Word: word,
-		Leader: o.cluster.Leader, Term: o.cluster.Term, ProgressUnknown: o.whyNoProgress(),
-		Intent: o.cluster.intent, PendingJoin: o.cluster.joinRecord, NoIntent: o.cluster.NoIntent,
+		ID:              o.cluster.ID,
+		Named:           o.isNamed(),
+		NamedAt:         o.countNamedAddresses(),
+		From:            o.cluster.reporter(word).URL,
+		API:             o.cluster.api(),
+		Version:         o.cluster.Version.minor(),
+		Word:            word,
+		Leader:          o.cluster.Leader,
+		Term:            o.cluster.Term,
+		ProgressUnknown: o.whyNoProgress(),
+		Intent:          o.cluster.intent,
+		PendingJoin:     o.cluster.joinRecord,
+		NoIntent:        o.cluster.NoIntent,
 	}
 	seen.Members = o.observedMembers(seen.ProgressUnknown)
 	return seen

@@ -85,9 +85,12 @@ type Store struct {
 // as soon as the cluster is up.
 func Open(c Config) (*Store, error) {
 	conf := clientv3.Config{
-		Endpoints: c.Endpoints, TLS: c.TLS,
-		DialTimeout: dialTimeout, DialKeepAliveTime: keepAliveTime, DialKeepAliveTimeout: keepAliveTime,
-		Logger: zap.NewNop(),
+		Endpoints:            c.Endpoints,
+		TLS:                  c.TLS,
+		DialTimeout:          dialTimeout,
+		DialKeepAliveTime:    keepAliveTime,
+		DialKeepAliveTimeout: keepAliveTime,
+		Logger:               zap.NewNop(),
 		// Reconnect to an etcd that was down within seconds, not minutes.
 		DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 200 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second},

@@ -34,9 +34,11 @@ func (s *stage) addClient() clientv3.Config {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)
 	return clientv3.Config{
-		TLS:      &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}},
-		Username: "patroni", Password: strings.TrimSpace(string(password)),
-		DialTimeout: 5 * time.Second, Logger: zap.NewNop(),
+		TLS:         &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}},
+		Username:    "patroni",
+		Password:    strings.TrimSpace(string(password)),
+		DialTimeout: 5 * time.Second,
+		Logger:      zap.NewNop(),
 	}
 }
 

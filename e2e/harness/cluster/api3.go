@@ -63,7 +63,11 @@ func (v *v3) membership(ctx context.Context) (Membership, error) {
 	list := Membership{ClusterID: r.Header.ClusterId}
 	for _, m := range r.Members {
 		list.Members = append(list.Members, Member{
-			ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: m.IsLearner,
+			ID:         m.ID,
+			Name:       m.Name,
+			PeerURLs:   m.PeerURLs,
+			ClientURLs: m.ClientURLs,
+			Learner:    m.IsLearner,
 		})
 	}
 	return list, nil

@@ -30,8 +30,13 @@ func (l *Lab) StartDiscovery() *Discovery {
 	l.t.Helper()
 	listen := net.JoinHostPort(l.Addr(), discoveryPort)
 	log := l.nextRun("discovery")
-	d := &Discovery{URL: "http://" + listen, lab: l, listen: listen, log: log,
-		file: strings.TrimSuffix(log, filepath.Ext(log)) + ".db"}
+	d := &Discovery{
+		URL:    "http://" + listen,
+		lab:    l,
+		listen: listen,
+		log:    log,
+		file:   strings.TrimSuffix(log, filepath.Ext(log)) + ".db",
+	}
 	d.Start()
 	return d
 }

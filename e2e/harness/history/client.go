@@ -181,6 +181,10 @@ func (c *Client) unanswered(process int, in input, call int64) {
 	defer c.mu.Unlock()
 	c.lost++
 	c.ops = append(c.ops, porcupine.Operation{
-		ClientId: process, Input: in, Call: call, Output: output{unknown: true}, Return: math.MaxInt64,
+		ClientId: process,
+		Input:    in,
+		Call:     call,
+		Output:   output{unknown: true},
+		Return:   math.MaxInt64,
 	})
 }

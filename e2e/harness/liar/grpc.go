@@ -64,8 +64,16 @@ func (v *v3) header() *pb.ResponseHeader {
 // Status reports the identity and the leader of the story.
 func (v *v3) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
 	commit, _ := v.store.progress(0)
-	return &pb.StatusResponse{Header: v.header(), Version: v.story.Version, Leader: v.story.Leader, RaftTerm: v.story.Term,
-		RaftIndex: commit, RaftAppliedIndex: commit, DbSize: 20480, DbSizeInUse: 20480}, nil
+	return &pb.StatusResponse{
+		Header:           v.header(),
+		Version:          v.story.Version,
+		Leader:           v.story.Leader,
+		RaftTerm:         v.story.Term,
+		RaftIndex:        commit,
+		RaftAppliedIndex: commit,
+		DbSize:           20480,
+		DbSizeInUse:      20480,
+	}, nil
 }
 
 // Alarm reports the alarms of the story.

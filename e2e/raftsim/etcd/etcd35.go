@@ -55,8 +55,16 @@ func (s logWithConf) InitialState() (HardState, ConfState, error) {
 // NewNode starts a node with its log.
 func NewNode(id uint64, log *Log, conf ConfState, applied uint64) (*Node, error) {
 	return raft.NewRawNode(&raft.Config{
-		ID: id, ElectionTick: 10, HeartbeatTick: 1, Storage: logWithConf{log, conf}, Applied: applied,
-		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 512, CheckQuorum: true, PreVote: true, Logger: quiet{},
+		ID:              id,
+		ElectionTick:    10,
+		HeartbeatTick:   1,
+		Storage:         logWithConf{log, conf},
+		Applied:         applied,
+		MaxSizePerMsg:   1 << 20,
+		MaxInflightMsgs: 512,
+		CheckQuorum:     true,
+		PreVote:         true,
+		Logger:          quiet{},
 	})
 }
 

@@ -154,8 +154,16 @@ type Node struct{ *raft.RawNode }
 // NewNode starts a node with its log.
 func NewNode(id uint64, log *Log, conf ConfState, applied uint64) (*Node, error) {
 	node, err := raft.NewRawNode(&raft.Config{
-		ID: id, ElectionTick: 10, HeartbeatTick: 1, Storage: logWithConf{log.MemoryStorage, conf}, Applied: applied,
-		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 512, CheckQuorum: true, PreVote: true, Logger: quiet{},
+		ID:              id,
+		ElectionTick:    10,
+		HeartbeatTick:   1,
+		Storage:         logWithConf{log.MemoryStorage, conf},
+		Applied:         applied,
+		MaxSizePerMsg:   1 << 20,
+		MaxInflightMsgs: 512,
+		CheckQuorum:     true,
+		PreVote:         true,
+		Logger:          quiet{},
 	})
 	return &Node{node}, err
 }

@@ -46,8 +46,13 @@ type Report struct {
 // Report returns the part of the report that describes the member.
 func (p Proposal) Report(unit string) Report {
 	return Report{
-		Unit: unit, File: confwrite.Path, Warnings: p.Warnings, NewPeerURLs: p.NewPeerURLs,
-		Cluster: &p.Cluster.ID, Member: &p.Self.Name, Size: format.OrNull(len(p.Cluster.Members)),
+		Unit:        unit,
+		File:        confwrite.Path,
+		Warnings:    p.Warnings,
+		NewPeerURLs: p.NewPeerURLs,
+		Cluster:     &p.Cluster.ID,
+		Member:      &p.Self.Name,
+		Size:        format.OrNull(len(p.Cluster.Members)),
 	}
 }
 

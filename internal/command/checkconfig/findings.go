@@ -49,8 +49,11 @@ func settingsFindings(s settings.Settings) []conffile.Finding {
 		all = append(all, conffile.Finding{Text: l.Text(s.Policy) + "; " + l.Hint()})
 	}
 	if s.Policy.Defaulted {
-		all = append(all, conffile.Finding{Text: "this host has no peer URL at which other hosts can reach it: " +
-			"set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380", Warning: true})
+		all = append(all, conffile.Finding{
+			Text: "this host has no peer URL at which other hosts can reach it: " +
+				"set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380",
+			Warning: true,
+		})
 	}
 	return all
 }

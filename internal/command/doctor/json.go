@@ -84,9 +84,16 @@ type (
 func (r Report) WriteJSON(w io.Writer) error {
 	m := r.History
 	out := reportJSON{
-		Since: utcSecond(r.Since), Until: utcSecond(r.Until), Cluster: r.Cluster, Quorum: r.Quorum,
+		Since:     utcSecond(r.Since),
+		Until:     utcSecond(r.Until),
+		Cluster:   r.Cluster,
+		Quorum:    r.Quorum,
 		History:   historyJSON{format.OrNull(utcSecond(m.Since)), format.OrNull(utcSecond(m.Last)), m.Recording, m.Shared, format.NotNull(m.Gaps), m.Remedy},
-		Incidents: entriesJSON(r.Incidents), Planned: entriesJSON(r.Planned), Outages: []outageJSON{}, Failovers: []failoverJSON{}, Risks: []riskJSON{},
+		Incidents: entriesJSON(r.Incidents),
+		Planned:   entriesJSON(r.Planned),
+		Outages:   []outageJSON{},
+		Failovers: []failoverJSON{},
+		Risks:     []riskJSON{},
 	}
 	for _, o := range r.Outages {
 		out.Outages = append(out.Outages, o.json())
@@ -102,8 +109,15 @@ func (r Report) WriteJSON(w io.Writer) error {
 
 func (o Outage) json() outageJSON {
 	out := outageJSON{
-		From: utcSecond(o.From), To: utcSecond(o.To), Exact: o.Exact(), Min: seconds(o.AtLeast), Max: seconds(o.AtMost), Ongoing: o.Ongoing,
-		Summary: o.Summary, Remedies: format.NotNull(o.Remedies), Patroni: format.NotNull(o.Patroni),
+		From:     utcSecond(o.From),
+		To:       utcSecond(o.To),
+		Exact:    o.Exact(),
+		Min:      seconds(o.AtLeast),
+		Max:      seconds(o.AtMost),
+		Ongoing:  o.Ongoing,
+		Summary:  o.Summary,
+		Remedies: format.NotNull(o.Remedies),
+		Patroni:  format.NotNull(o.Patroni),
 	}
 	if length, known := o.Length(); known {
 		out.Seconds = format.OrNull(seconds(length))
@@ -128,10 +142,21 @@ func entriesJSON(entries []Entry) []entryJSON {
 	list := []entryJSON{}
 	for _, e := range entries {
 		out := entryJSON{
-			Time: utcSecond(e.Time), Exact: e.Exact, From: utcSecond(e.Window.From), To: utcSecond(e.Window.To),
-			MemberID: format.OrNull(e.Member.ID), Peers: names(e.Peers), Cause: e.Cause,
-			Lasted: format.OrNull(seconds(e.Lasted)), Ongoing: e.Ongoing, Election: e.Election, Outage: e.InOutage,
-			Summary: e.Summary, Evidence: format.NotNull(e.Evidence), Remedy: e.Remedy, Patroni: format.NotNull(e.Patroni),
+			Time:     utcSecond(e.Time),
+			Exact:    e.Exact,
+			From:     utcSecond(e.Window.From),
+			To:       utcSecond(e.Window.To),
+			MemberID: format.OrNull(e.Member.ID),
+			Peers:    names(e.Peers),
+			Cause:    e.Cause,
+			Lasted:   format.OrNull(seconds(e.Lasted)),
+			Ongoing:  e.Ongoing,
+			Election: e.Election,
+			Outage:   e.InOutage,
+			Summary:  e.Summary,
+			Evidence: format.NotNull(e.Evidence),
+			Remedy:   e.Remedy,
+			Patroni:  format.NotNull(e.Patroni),
 		}
 		if e.Member.ID != 0 {
 			out.Member = format.OrNull(e.Member.String())

@@ -50,8 +50,11 @@ func failovers(clusters []patroni.Cluster, in incident.Period, a incident.Analys
 		for _, p := range c.Promotions {
 			if in.Touches(incident.Period{From: p.Time.Add(-clockTolerance), To: p.Time}) {
 				all = append(all, Failover{
-					Promotion: p, Cluster: c.Dir, precededBy: precedingEvent(p.Time, c.Timeouts, a),
-					followsRestore: markers.precede(p, previous), changesNode: previous.Node != "" && previous.Node != p.Node,
+					Promotion:      p,
+					Cluster:        c.Dir,
+					precededBy:     precedingEvent(p.Time, c.Timeouts, a),
+					followsRestore: markers.precede(p, previous),
+					changesNode:    previous.Node != "" && previous.Node != p.Node,
 				})
 			}
 			previous = p

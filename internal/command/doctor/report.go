@@ -79,8 +79,12 @@ func New(f Facts) Report {
 		recovery.Time = recovery.Time.Add(-ahead)
 	}
 	return assemble(f, incident.Analyze(incident.Input{
-		Spans: toLocalClock(f.Past.Spans, f.Present.ClockAhead), Members: f.Present.Status.Cluster.Members, Unit: f.Present.Unit,
-		Window: incident.Period{From: f.Since.Add(-leadTime), To: f.Until}, Now: f.Now, Recovery: recovery,
+		Spans:    toLocalClock(f.Past.Spans, f.Present.ClockAhead),
+		Members:  f.Present.Status.Cluster.Members,
+		Unit:     f.Present.Unit,
+		Window:   incident.Period{From: f.Since.Add(-leadTime), To: f.Until},
+		Now:      f.Now,
+		Recovery: recovery,
 	}))
 }
 
@@ -88,8 +92,17 @@ func assemble(f Facts, a incident.Analysis) Report {
 	s := f.Present.Status
 	f.Present.Crashing = a.Crashing
 	r := Report{
-		Since: f.Since, Until: cmp.Or(f.Until, f.Now), Now: f.Now, Cluster: s.Cluster.ID, Quorum: s.Quorum, Voters: s.Voters, Healthy: s.Healthy,
-		History: historyOf(f), Risks: risk.Find(f.Present), HasPatroni: len(f.Present.Patroni) > 0, PatroniUnread: f.Present.PatroniUnread != "",
+		Since:         f.Since,
+		Until:         cmp.Or(f.Until, f.Now),
+		Now:           f.Now,
+		Cluster:       s.Cluster.ID,
+		Quorum:        s.Quorum,
+		Voters:        s.Voters,
+		Healthy:       s.Healthy,
+		History:       historyOf(f),
+		Risks:         risk.Find(f.Present),
+		HasPatroni:    len(f.Present.Patroni) > 0,
+		PatroniUnread: f.Present.PatroniUnread != "",
 	}
 	members := s.Cluster.Members
 	if len(members) == 0 {

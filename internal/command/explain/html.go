@@ -55,8 +55,14 @@ func newTimelineRun(run []Decision) timelineRun {
 	for _, d := range run {
 		plan := d.Plans[0]
 		r.Decisions = append(r.Decisions, shownDecision{
-			Host: d.Policy.Name, Version: d.Version, When: d.timeText(), What: d.summary(),
-			Why: plan.Text, Hint: plan.Hint, Reason: string(plan.Reason), Evidence: d.evidence(),
+			Host:     d.Policy.Name,
+			Version:  d.Version,
+			When:     d.timeText(),
+			What:     d.summary(),
+			Why:      plan.Text,
+			Hint:     plan.Hint,
+			Reason:   string(plan.Reason),
+			Evidence: d.evidence(),
 		})
 	}
 	return r

@@ -48,9 +48,11 @@ func checkMayStop(o joiner.Observation, unitIsUp bool) error {
 }
 
 func refuseQuorum(cluster joiner.ID) error {
-	return &recovery.Refusal{Reason: recovery.QuorumAnswers,
-		Text: fmt.Sprintf("cluster %s has a quorum: no recovery is needed, and nothing was changed", cluster),
-		Hint: "run elastic-etcd status, and start or replace the members that are down"}
+	return &recovery.Refusal{
+		Reason: recovery.QuorumAnswers,
+		Text:   fmt.Sprintf("cluster %s has a quorum: no recovery is needed, and nothing was changed", cluster),
+		Hint:   "run elastic-etcd status, and start or replace the members that are down",
+	}
 }
 
 // runningSurvivor describes the data of a running etcd well enough to check --lost against its members. The log cannot

@@ -59,8 +59,11 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 // resume continues the plan that is recorded in the data. The operator has already agreed to it.
 func (r *Recovery) resume(ctx context.Context, id string, declared recovery.Options) (err error) {
 	if r.plan, err = ReadPlan(planFile(r.Settings.Policy.DataDir, id)); err != nil {
-		return &recovery.Refusal{Reason: recovery.OtherPlan, Text: fmt.Sprintf("plan %q is in progress on this host: %v", id, err),
-			Hint: "continue it with its file: elastic-etcd recover apply PLAN"}
+		return &recovery.Refusal{
+			Reason: recovery.OtherPlan,
+			Text:   fmt.Sprintf("plan %q is in progress on this host: %v", id, err),
+			Hint:   "continue it with its file: elastic-etcd recover apply PLAN",
+		}
 	}
 	if _, err := recovery.ChooseSole(r.plan.Chosen, declared); err != nil {
 		return err

@@ -72,7 +72,11 @@ func (r *Recovery) prepare() error {
 		r.Reporter.Log.Infof("copied the data to %s", path)
 	}
 	return r.diskError(datadir.BeginRecovery(p.DataDir, p.WALDir, joiner.RecoveryRecord{
-		Plan: r.plan.ID, Cluster: r.plan.Cluster, Member: r.plan.Chosen.Member, Barred: r.barredIDs()}))
+		Plan:    r.plan.ID,
+		Cluster: r.plan.Cluster,
+		Member:  r.plan.Chosen.Member,
+		Barred:  r.barredIDs(),
+	}))
 }
 
 // copyHint says what helps if the data cannot be copied.

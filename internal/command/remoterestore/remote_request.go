@@ -50,8 +50,13 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 		return err
 	}
 	err = c.Mailbox.replace(ctx, old, rules.Request{
-		State: rules.Requested, Host: offer.Host, Nonce: offer.Nonce, Snapshot: snap, AsIs: c.AsIs, Timeline: string(choice.Timeline.ID),
-		At: storedMoment(c.Query.At),
+		State:    rules.Requested,
+		Host:     offer.Host,
+		Nonce:    offer.Nonce,
+		Snapshot: snap,
+		AsIs:     c.AsIs,
+		Timeline: string(choice.Timeline.ID),
+		At:       storedMoment(c.Query.At),
 	})
 	if err != nil && !errors.Is(err, bucket.ErrConflict) {
 		return exit.NotNow(err).WithHint("run this command again, which follows the restore if the request has arrived after all")

@@ -225,7 +225,9 @@ func (r *run) offerPackages(d data) error {
 func (r *run) dryRunWith(program string) *run {
 	name, _ := os.Hostname() // stands in for %H; the start of etcd validates the name
 	unit := generator.Unit{
-		Name: r.unit, Loaded: true, Command: []string{program},
+		Name:        r.unit,
+		Loaded:      true,
+		Command:     []string{program},
 		Environment: map[string]string{"ETCD_NAME": name, "ETCD_DATA_DIR": r.path(ownDataDir)},
 	}
 	trial := *r

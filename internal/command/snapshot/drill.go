@@ -86,8 +86,11 @@ const reserve = 3 * 64 << 20
 // restore creates the data directory in the same way as the command restore. It skips no revisions, so old ones can be read.
 func (d Drill) restore(ctx context.Context, dir string) (none Restored, err error) {
 	config := joiner.EtcdConfig{
-		Name: memberName, DataDir: filepath.Join(dir, dataDir), InitialAdvertisePeerURLs: []string{peerURL},
-		InitialCluster: []joiner.Peer{{Name: memberName, URLs: []string{peerURL}}}, InitialClusterToken: filepath.Base(dir),
+		Name:                     memberName,
+		DataDir:                  filepath.Join(dir, dataDir),
+		InitialAdvertisePeerURLs: []string{peerURL},
+		InitialCluster:           []joiner.Peer{{Name: memberName, URLs: []string{peerURL}}},
+		InitialClusterToken:      filepath.Base(dir),
 	}
 	if err := datadir.Room(dir, "", d.Snapshot.Size+reserve); err != nil {
 		return none, fmt.Errorf("%w (set TMPDIR to use another directory)", err)

@@ -162,7 +162,10 @@ func readKeys(ctx context.Context, conn *grpc.ClientConn, revision int64) (keys 
 		return 0, "", err
 	}
 	own, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{
-		Key: []byte(etcdauth.ReservedPrefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(etcdauth.ReservedPrefix)), Revision: revision, CountOnly: true,
+		Key:       []byte(etcdauth.ReservedPrefix),
+		RangeEnd:  []byte(clientv3.GetPrefixRangeEnd(etcdauth.ReservedPrefix)),
+		Revision:  revision,
+		CountOnly: true,
 	})
 	if err != nil {
 		return 0, "", err

@@ -80,8 +80,17 @@ func NewList(l backup.Listing, q catalog.Query) List {
 
 func rowOf(s backup.Stored) Snapshot {
 	return Snapshot{
-		File: s.Location(), Name: s.Name, Time: s.Time, Cluster: s.Cluster, Revision: s.Revision, Size: s.Size, Frequent: s.IsFrequent(),
-		Timeline: format.OrNull(s.Timeline.ID), Parent: format.OrNull(s.Timeline.Parent), Notes: format.NotNull(s.Notes()), stored: s,
+		File:     s.Location(),
+		Name:     s.Name,
+		Time:     s.Time,
+		Cluster:  s.Cluster,
+		Revision: s.Revision,
+		Size:     s.Size,
+		Frequent: s.IsFrequent(),
+		Timeline: format.OrNull(s.Timeline.ID),
+		Parent:   format.OrNull(s.Timeline.Parent),
+		Notes:    format.NotNull(s.Notes()),
+		stored:   s,
 	}
 }
 

@@ -133,8 +133,12 @@ func disagreements(s joiner.Status, f risk.SettingsFacts) []render.Disagreement 
 	all := []render.Disagreement{}
 	for _, d := range f.Disagreements {
 		all = append(all, render.Disagreement{
-			Settings: d.Names, Members: append([]joiner.ID{}, d.Members...), Text: d.Text, Hint: risk.RemedyOf(s, d).String(),
-			Command: format.OrNull(d.Set.SetCommand()), Remove: append([]clusterconf.LocalLine{}, d.Remove...),
+			Settings: d.Names,
+			Members:  append([]joiner.ID{}, d.Members...),
+			Text:     d.Text,
+			Hint:     risk.RemedyOf(s, d).String(),
+			Command:  format.OrNull(d.Set.SetCommand()),
+			Remove:   append([]clusterconf.LocalLine{}, d.Remove...),
 		})
 	}
 	return all

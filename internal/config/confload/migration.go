@@ -102,8 +102,11 @@ func (f facts) checkMigration(ctx context.Context, self identity) migration {
 	unknown := m.mustStayUnset(m.retained)
 	maps.DeleteFunc(m.retained, func(flag, _ string) bool { _, is := unknown[flag]; return is })
 	m.retained, m.earlyWarning = rotation.RetainedSettings(rotation.Migration{
-		Secrets: f.secret.CAs.IDs(), RemovedSettings: m.retained, IsFirstStart: !started, ClosesHTTP: o.Fleet.CloseHTTP,
-		OwnCertificate: migration{ownTLSFiles: m.ownTLSFiles}.has(rotation.Certificates...),
+		Secrets:         f.secret.CAs.IDs(),
+		RemovedSettings: m.retained,
+		IsFirstStart:    !started,
+		ClosesHTTP:      o.Fleet.CloseHTTP,
+		OwnCertificate:  migration{ownTLSFiles: m.ownTLSFiles}.has(rotation.Certificates...),
 	}, others)
 	maps.Copy(m.retained, unknown)
 	return m

@@ -179,14 +179,18 @@ type Host struct {
 
 // ThisHost returns the host on which this process runs. t is the unit that runs its etcd.
 func ThisHost(t *etcdunit.Target) Host {
-	return Host{Target: t, Reload: t.Reload, ReconnectAndReload: func() error {
-		again, err := etcdunit.Named(context.Background(), t.Name)
-		if err != nil {
-			return err
-		}
-		defer again.Close()
-		return again.Reload(context.Background())
-	}}
+	return Host{
+		Target: t,
+		Reload: t.Reload,
+		ReconnectAndReload: func() error {
+			again, err := etcdunit.Named(context.Background(), t.Name)
+			if err != nil {
+				return err
+			}
+			defer again.Close()
+			return again.Reload(context.Background())
+		},
+	}
 }
 
 func (h Host) path(file string) string { return filepath.Join(h.Root, file) }

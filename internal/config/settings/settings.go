@@ -222,7 +222,9 @@ const SkipV2Check = "write-only-skip-check"
 func (s Settings) BootstrapConfig() joiner.EtcdConfig {
 	p := s.Policy
 	return joiner.EtcdConfig{
-		Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir,
+		Name:                     p.Name,
+		DataDir:                  p.DataDir,
+		WALDir:                   p.WALDir,
 		InitialAdvertisePeerURLs: p.PeerURLs,
 		InitialCluster:           []joiner.Peer{{Name: p.Name, URLs: p.PeerURLs}},
 		InitialClusterState:      joiner.StateNew,

@@ -198,8 +198,12 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 		return nil, err
 	}
 	records, err := discovery.NewSRV(discovery.SRVConfig{
-		Domain: o.SRVDomain, Service: o.SRVName, Server: o.SRVServer,
-		Token: token, Name: s.Policy.Name, PeerURLs: s.Policy.PeerURLs,
+		Domain:   o.SRVDomain,
+		Service:  o.SRVName,
+		Server:   o.SRVServer,
+		Token:    token,
+		Name:     s.Policy.Name,
+		PeerURLs: s.Policy.PeerURLs,
 	})
 	if err != nil {
 		return nil, exit.Usagef("--discovery-srv: %w", err).About("discovery-srv")

@@ -209,9 +209,17 @@ func (c *Cluster) issue(ctx context.Context, client Client, out Out, password st
 		return Issued{}, exit.WriteFailed(err)
 	}
 	return Issued{
-		Client: client, Out: out, Password: password, Endpoints: Endpoints(c.Status.Cluster),
-		Auth: auth, Etcd: c.Status.Cluster.Version, Secret: signer.ID, Expires: cert.NotAfter,
-		namespace: c.namespaceLines(ctx, client), targets: scrapeTargets(c.Status.Cluster), accessWithoutLogin: accessWithoutLogin(c.Status, auth),
+		Client:             client,
+		Out:                out,
+		Password:           password,
+		Endpoints:          Endpoints(c.Status.Cluster),
+		Auth:               auth,
+		Etcd:               c.Status.Cluster.Version,
+		Secret:             signer.ID,
+		Expires:            cert.NotAfter,
+		namespace:          c.namespaceLines(ctx, client),
+		targets:            scrapeTargets(c.Status.Cluster),
+		accessWithoutLogin: accessWithoutLogin(c.Status, auth),
 	}, nil
 }
 

@@ -174,10 +174,20 @@ type IssuedJSON struct {
 // JSON returns the same information as Text, for -o json.
 func (i Issued) JSON() IssuedJSON {
 	doc := IssuedJSON{
-		Client: i.Client, Auth: i.Auth.On, Endpoints: i.Endpoints, Balancer: format.OrNull(i.Balancer),
-		CA: i.Out.path(caFile), Cert: i.Out.path(certFile), Key: i.Out.path(keyFile),
-		InstalledIn: string(i.installDir()), Secret: i.Secret, Expires: i.Expires, Patroni: format.OrNull(i.patroni()), Etcdctl: i.etcdctl(),
-		Prometheus: format.OrNull(i.prometheus()), Kubernetes: format.OrNull(i.kubeAPIServer()),
+		Client:      i.Client,
+		Auth:        i.Auth.On,
+		Endpoints:   i.Endpoints,
+		Balancer:    format.OrNull(i.Balancer),
+		CA:          i.Out.path(caFile),
+		Cert:        i.Out.path(certFile),
+		Key:         i.Out.path(keyFile),
+		InstalledIn: string(i.installDir()),
+		Secret:      i.Secret,
+		Expires:     i.Expires,
+		Patroni:     format.OrNull(i.patroni()),
+		Etcdctl:     i.etcdctl(),
+		Prometheus:  format.OrNull(i.prometheus()),
+		Kubernetes:  format.OrNull(i.kubeAPIServer()),
 	}
 	if i.Password != "" {
 		doc.PasswordFile = new(i.Out.path(passwordFile))

@@ -47,7 +47,8 @@ type Host struct {
 // Of returns the Host of a unit, below a root directory.
 func Of(root, unit string) Host {
 	return Host{
-		Dir: filepath.Join("/", root, Dir), File: statedir.EtcdRecord(root, unit),
+		Dir:         filepath.Join("/", root, Dir),
+		File:        statedir.EtcdRecord(root, unit),
 		SystemEtcds: []string{filepath.Join("/", root, "usr/local/bin/etcd"), filepath.Join("/", root, "usr/bin/etcd")},
 	}
 }

@@ -151,10 +151,14 @@ func restoreTask(file, site *os.File) progress.Task {
 		return info.Size()
 	}
 	var copied int64
-	return progress.Task{What: "restoring the snapshot", Size: sizeOf(file, ""), Done: func() int64 {
-		copied = max(copied, sizeOf(site, "/data/member/snap/db"))
-		return copied
-	}}
+	return progress.Task{
+		What: "restoring the snapshot",
+		Size: sizeOf(file, ""),
+		Done: func() int64 {
+			copied = max(copied, sizeOf(site, "/data/member/snap/db"))
+			return copied
+		},
+	}
 }
 
 // arguments returns etcdutl's command line for a restore.

@@ -233,10 +233,14 @@ func readConfig(root, name string) (c Config, ok bool) {
 	etcd := stored.Etcd3
 	hasCredentials := etcd.Username != "" && etcd.Password != ""
 	return Config{
-		Name: stored.Name, Namespace: namespace, Scope: stored.Scope, CitusGroup: stored.Citus.Group,
+		Name:        stored.Name,
+		Namespace:   namespace,
+		Scope:       stored.Scope,
+		CitusGroup:  stored.Citus.Group,
 		HasLogin:    hasCredentials || strings.Contains(etcd.URL+etcd.Proxy, "@"),
 		UsesProxies: isTrue(etcd.UseProxies) || etcd.Proxy != "",
-		Cert:        etcd.Cert, CA: etcd.CACert,
+		Cert:        etcd.Cert,
+		CA:          etcd.CACert,
 	}, true
 }
 

@@ -165,8 +165,10 @@ func send(ctx context.Context, identity *tls.Config, method, url, body string) (
 		return answer{}, err
 	}
 	transport := &http.Transport{
-		TLSClientConfig: identity, DisableKeepAlives: true, MaxResponseHeaderBytes: maxAnswer,
-		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return connect(ctx, address) },
+		TLSClientConfig:        identity,
+		DisableKeepAlives:      true,
+		MaxResponseHeaderBytes: maxAnswer,
+		DialContext:            func(ctx context.Context, _, address string) (net.Conn, error) { return connect(ctx, address) },
 	}
 	response, err := transport.RoundTrip(request)
 	if err != nil {

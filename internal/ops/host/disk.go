@@ -55,7 +55,8 @@ func (h *Host) writeBootstrapRecord(e joiner.Entry) error {
 		return err
 	}
 	r := joiner.Record{
-		Token: h.Last.Discovery.Token, MemberID: id,
+		Token:     h.Last.Discovery.Token,
+		MemberID:  id,
 		WALMarker: h.Last.EtcdVersion.Major >= 3, // etcd 2 would mistake a marker file in the WAL directory for a WAL
 	}
 	if h.Last.Disk.Unused {

@@ -117,8 +117,13 @@ func awaitRival(r firststart.Rival) joiner.Plan {
 	if r.Claim.Cluster == 0 {
 		text = fmt.Sprintf("a server at %s does not answer, and may be an etcd that is starting another restored cluster", r.URL)
 	}
-	return joiner.Plan{Step: joiner.StepWait, Reason: joiner.RecoveryUnclear, Exit: joiner.ExitNotNow, Text: text,
-		Hint: "wait until it has started, or stop it; if it has nothing to do with this cluster, pass --unrelated=" + format.ShellWord(r.URL)}
+	return joiner.Plan{
+		Step:   joiner.StepWait,
+		Reason: joiner.RecoveryUnclear,
+		Exit:   joiner.ExitNotNow,
+		Text:   text,
+		Hint:   "wait until it has started, or stop it; if it has nothing to do with this cluster, pass --unrelated=" + format.ShellWord(r.URL),
+	}
 }
 
 // maxYield is how long a claim, which anyone at a member's address can forge, may delay a host that has a member's data.

@@ -296,7 +296,10 @@ func (h *Host) Secrets() secrets.Manager {
 // Patroni returns a checker for the Patroni clusters that use this host's etcd cluster.
 func (h *Host) Patroni() patroni.Checker {
 	return patroni.Checker{
-		API: h.PatroniKeys, Root: h.Root, Policy: h.Settings.Policy, Log: h.Reporter.Log,
+		API:      h.PatroniKeys,
+		Root:     h.Root,
+		Policy:   h.Settings.Policy,
+		Log:      h.Reporter.Log,
 		Observe:  h.Observe,
 		NextEtcd: func() joiner.Release { return h.Last.EtcdRelease },
 		WarnOnce: func(w format.Warning) { h.logChanged(w.Text, w) },

@@ -204,8 +204,12 @@ func (h *Host) targets(o joiner.Observation) etcdapi.Where {
 // OwnAddresses returns where etcdapi.API.ConnectOwn finds the member that runs on this host's data.
 func OwnAddresses(s settings.Settings, d joiner.Disk) etcdapi.Where {
 	return etcdapi.Where{
-		Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running,
-		OwnClients: s.OwnClientURLs, Plain: secrets.MigratesFromHTTP(s, d.Members),
+		Data:       d.ClusterID,
+		Self:       d.MemberID,
+		Known:      d.Members,
+		Running:    d.Running,
+		OwnClients: s.OwnClientURLs,
+		Plain:      secrets.MigratesFromHTTP(s, d.Members),
 	}
 }
 

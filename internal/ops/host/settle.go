@@ -188,7 +188,8 @@ func StartPromotion(ctx context.Context, m etcdunit.Manager, etcdUnit string, ar
 		return err
 	}
 	return m.StartBeside(ctx, generator.Beside{
-		Unit: etcdUnit, Name: PromotionUnit(etcdUnit),
+		Unit:        etcdUnit,
+		Name:        PromotionUnit(etcdUnit),
 		Description: "Make the etcd learner of " + etcdUnit + " a voter",
 		Command:     append([]string{binary}, args...),
 		Environment: env,

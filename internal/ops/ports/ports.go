@@ -70,8 +70,9 @@ func tryPort(ctx context.Context, dialer etcdconn.Dialer, urls []string, config 
 		return getCertificate(request)
 	}
 	transport := &http.Transport{
-		TLSClientConfig: config, DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return dialer.Dial(ctx, address) },
+		TLSClientConfig:   config,
+		DisableKeepAlives: true,
+		DialContext:       func(ctx context.Context, _, address string) (net.Conn, error) { return dialer.Dial(ctx, address) },
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, urls[i]+"/version", nil)
 	if err != nil {

@@ -25,8 +25,13 @@ func GatherForChange(ctx context.Context, h *host.Host, s joiner.Status) Facts {
 	defer cancel()
 
 	g := &gathering{facts: Facts{
-		Now: time.Now(), Status: s, Unit: h.Settings.Policy.Unit, Vitals: map[joiner.ID]etcdapi.Vitals{},
-		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{}, RoundTrip: map[joiner.ID]time.Duration{},
+		Now:        time.Now(),
+		Status:     s,
+		Unit:       h.Settings.Policy.Unit,
+		Vitals:     map[joiner.ID]etcdapi.Vitals{},
+		ClockAhead: map[joiner.ID]time.Duration{},
+		AnswerTime: map[joiner.ID]time.Duration{},
+		RoundTrip:  map[joiner.ID]time.Duration{},
 	}}
 	g.readMembers(ctx, h.Client, s)
 	g.reads.Go(func() { g.readPatroni(ctx, h.Client, h.Root, s) })

@@ -122,11 +122,23 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	s = host.KnownStatus(p, o, s)
 	_, denied := joiner.ShutOut(p, o)
 	g := &gathering{facts: Facts{
-		Now: time.Now(), Status: s, NoMemberAnswers: s.Voters == 0 && o.Disk.MemberID != 0 && !denied, Failures: o.Failures, Disk: o.Disk,
-		ElectionTimeout: host.ElectionTimeout(h.Settings.EtcdConf), Size: p.Size, Group: p.Group,
-		HasSecret: h.Settings.IssuesCertificates(), SignsOnly: h.Settings.SecretMode == settings.SecretSigns, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
-		Units: map[string]generator.State{}, Vitals: map[joiner.ID]etcdapi.Vitals{},
-		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{}, RoundTrip: map[joiner.ID]time.Duration{},
+		Now:             time.Now(),
+		Status:          s,
+		NoMemberAnswers: s.Voters == 0 && o.Disk.MemberID != 0 && !denied,
+		Failures:        o.Failures,
+		Disk:            o.Disk,
+		ElectionTimeout: host.ElectionTimeout(h.Settings.EtcdConf),
+		Size:            p.Size,
+		Group:           p.Group,
+		HasSecret:       h.Settings.IssuesCertificates(),
+		SignsOnly:       h.Settings.SecretMode == settings.SecretSigns,
+		DeclinesAuth:    h.Settings.DeclinesAuth,
+		Unit:            t.Name,
+		Units:           map[string]generator.State{},
+		Vitals:          map[joiner.ID]etcdapi.Vitals{},
+		ClockAhead:      map[joiner.ID]time.Duration{},
+		AnswerTime:      map[joiner.ID]time.Duration{},
+		RoundTrip:       map[joiner.ID]time.Duration{},
 	}}
 	if certs := h.Settings.Certs; certs != nil {
 		g.facts.CertLifetime = certs.Lifetime

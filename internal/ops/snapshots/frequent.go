@@ -107,8 +107,10 @@ func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember
 func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (r frequent.Ring, err error) {
 	version, _ := etcdapi.ParseVersion(cmp.Or(own.Status.StorageVersion, own.Status.Version)) // it is only a hint in the manifest
 	r = frequent.Ring{
-		Store: backup.Directory(t.Job.Dir), Keys: t.Settings.SigningKeys(),
-		Member: d.MemberID, Cluster: joiner.Cluster{ID: d.ClusterID, Members: d.Members, Version: version},
+		Store:   backup.Directory(t.Job.Dir),
+		Keys:    t.Settings.SigningKeys(),
+		Member:  d.MemberID,
+		Cluster: joiner.Cluster{ID: d.ClusterID, Members: d.Members, Version: version},
 	}
 	r.Warn = func(text string) { t.Job.Log.Warn(text) }
 	r.Schedule, _ = t.Job.Schedule()

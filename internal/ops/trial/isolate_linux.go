@@ -113,7 +113,9 @@ func addToLoopback(ip netip.Addr) error {
 		Attribute syscall.RtAttr
 	}
 	request.Header = syscall.NlMsghdr{
-		Len: uint32(binary.Size(request) + ip.BitLen()/8), Type: syscall.RTM_NEWADDR, Flags: syscall.NLM_F_REQUEST | syscall.NLM_F_CREATE | syscall.NLM_F_ACK,
+		Len:   uint32(binary.Size(request) + ip.BitLen()/8),
+		Type:  syscall.RTM_NEWADDR,
+		Flags: syscall.NLM_F_REQUEST | syscall.NLM_F_CREATE | syscall.NLM_F_ACK,
 	}
 	request.Address = syscall.IfAddrmsg{Family: syscall.AF_INET, Prefixlen: uint8(ip.BitLen()), Flags: syscall.IFA_F_NODAD, Index: loopbackIndex}
 	if ip.Is6() {

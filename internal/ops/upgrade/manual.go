@@ -69,8 +69,13 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 	}
 	plan.Text += strings.Join(warnings, "")
 	if !o.EtcdRelease.SkipsOldEntries() && crashesOnLog(f.Policy, o.EtcdVersion) {
-		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman,
-			Text: oldEntriesText(o.EtcdVersion), Hint: manualSnapshotHint(o.EtcdVersion)}
+		plan = joiner.Plan{
+			Step:   joiner.StepRefuse,
+			Reason: joiner.VersionSkew,
+			Exit:   joiner.ExitNeedsHuman,
+			Text:   oldEntriesText(o.EtcdVersion),
+			Hint:   manualSnapshotHint(o.EtcdVersion),
+		}
 	}
 	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && h.Settings.CheckPackages() == nil {
 		command := fmt.Sprintf("on all hosts, and run on one: elastic-etcd upgrade --to=%s", to)

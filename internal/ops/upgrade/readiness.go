@@ -114,8 +114,13 @@ func readinessOf(log datadir.V2Replay, v2 joiner.V2Data, to joiner.Version) join
 // write stores the statement under a lease, so that it disappears after its member has left.
 func (r Readiness) write(ctx context.Context, found joiner.Readiness) error {
 	own := r.status.Own()
-	s := rollout.Statement{Cluster: r.status.Cluster.ID, Member: own.ID, Etcd: own.Details.Version,
-		Readiness: found, Checked: time.Now().UTC().Truncate(time.Second)}
+	s := rollout.Statement{
+		Cluster:   r.status.Cluster.ID,
+		Member:    own.ID,
+		Etcd:      own.Details.Version,
+		Readiness: found,
+		Checked:   time.Now().UTC().Truncate(time.Second),
+	}
 	lease, err := r.store.Grant(ctx, rollout.StatementTTL)
 	if err != nil {
 		return err

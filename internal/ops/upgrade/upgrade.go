@@ -229,8 +229,12 @@ func (r *Run) thisHost(ctx context.Context) error {
 }
 
 func (r *Run) begin(title string) {
-	r.result = Result{Result: rolloutexec.Result{Command: title, DryRun: r.DryRun, Orders: []rolloutexec.Outcome{}},
-		From: []string{}, Route: []string{}, Warnings: []string{}}
+	r.result = Result{
+		Result:   rolloutexec.Result{Command: title, DryRun: r.DryRun, Orders: []rolloutexec.Outcome{}},
+		From:     []string{},
+		Route:    []string{},
+		Warnings: []string{},
+	}
 }
 
 // After an upgrade, etcd still uses the unit and the user from Debian's package, although that package's binary is

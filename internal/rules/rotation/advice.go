@@ -82,10 +82,13 @@ func (p Progress) rotationAdvice(at HostSetup) Advice {
 		return p.rollingAdvice(at, []string{fmt.Sprintf("next, step 1 of 3, trust both secrets: "+
 			"on every host, install the secret file that contains both %s and %s", p.Old, p.New)})
 	case Sign:
-		a := Advice{Text: []string{
-			fmt.Sprintf("next, step 2 of 3, sign with %s: first give every application both CAs, which this prints: elastic-etcd secret ca%s", p.New, at.Flags),
-			"then run on every host, without a restart (still to do: " + joinNames(p.Remaining) + "):",
-		}, Commands: []string{"elastic-etcd secret prefer " + p.New + at.Flags}}
+		a := Advice{
+			Text: []string{
+				fmt.Sprintf("next, step 2 of 3, sign with %s: first give every application both CAs, which this prints: elastic-etcd secret ca%s", p.New, at.Flags),
+				"then run on every host, without a restart (still to do: " + joinNames(p.Remaining) + "):",
+			},
+			Commands: []string{"elastic-etcd secret prefer " + p.New + at.Flags},
+		}
 		if at.Flags != "" {
 			a.Text[1] = "then run this on every host, and after it elastic-etcd maintain with the flags of that host (still to do: " + joinNames(p.Remaining) + "):"
 			return a

@@ -65,8 +65,19 @@ func (s Stored) IsCopy() bool { return s.Unverified == nil && !belongsIn(s.Store
 // Entry returns what the rules need to know.
 func (s Stored) Entry() catalog.Entry {
 	e := catalog.Entry{
-		Location: s.Location(), Timeline: s.Timeline, Revision: s.Revision, Time: s.Time, Origin: s.Origin, AuthRevision: s.AuthRevision, AuthChanged: s.AuthChanged,
-		NoQuorum: !s.Quorum, Corrupt: s.Corrupt, Copied: s.IsCopy(), Oldest: s.Oldest, Checkpoints: s.Checkpoints, Damaged: s.damaged,
+		Location:     s.Location(),
+		Timeline:     s.Timeline,
+		Revision:     s.Revision,
+		Time:         s.Time,
+		Origin:       s.Origin,
+		AuthRevision: s.AuthRevision,
+		AuthChanged:  s.AuthChanged,
+		NoQuorum:     !s.Quorum,
+		Corrupt:      s.Corrupt,
+		Copied:       s.IsCopy(),
+		Oldest:       s.Oldest,
+		Checkpoints:  s.Checkpoints,
+		Damaged:      s.damaged,
 	}
 	e.Timeline.Cluster = s.Cluster
 	if s.Unverified != nil {

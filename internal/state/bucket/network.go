@@ -52,13 +52,16 @@ func proxyOf(env environ.Vars) func(*url.URL) (*url.URL, error) {
 }
 
 // impatientResolver moves on to the next DNS server after half a second. The usual five seconds are all that a request has.
-var impatientResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, server string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, network, server)
-	if err == nil {
-		time.AfterFunc(2*attemptDelay, func() { conn.Close() })
-	}
-	return conn, err
-}}
+var impatientResolver = &net.Resolver{
+	PreferGo: true,
+	Dial: func(ctx context.Context, network, server string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, server)
+		if err == nil {
+			time.AfterFunc(2*attemptDelay, func() { conn.Close() })
+		}
+		return conn, err
+	},
+}
 
 // dial connects to whichever address of a host answers first. net.Dialer would wait for a dead one.
 func dial(ctx context.Context, network, hostPort string) (net.Conn, error) {

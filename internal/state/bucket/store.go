@@ -165,8 +165,13 @@ func (s *Store) put(ctx context.Context, name string, data []byte, when conditio
 	sum, _ := contentMD5(bytes.NewReader(data)) // reading memory cannot fail
 	return s.session.doSmall(ctx, func(ctx context.Context, c *s3.Client) error {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{
-			Bucket: &s.at.Bucket, Key: s.key(name), Body: bytes.NewReader(data), ContentMD5: sum, ContentType: new("application/json"),
-			IfMatch: when.ifMatch, IfNoneMatch: when.ifNoneMatch,
+			Bucket:      &s.at.Bucket,
+			Key:         s.key(name),
+			Body:        bytes.NewReader(data),
+			ContentMD5:  sum,
+			ContentType: new("application/json"),
+			IfMatch:     when.ifMatch,
+			IfNoneMatch: when.ifNoneMatch,
 		})
 		return err
 	})

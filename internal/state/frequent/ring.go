@@ -151,9 +151,21 @@ func (r Ring) describe(state DatabaseState, previous backup.Manifest) backup.Man
 		authChanged = state.Revision
 	}
 	return backup.Manifest{
-		Format: backup.ManifestFormat, Directory: r.Store.SignedAs(), Cluster: r.Timeline.Cluster, Origin: r.Origin, Timeline: r.Timeline,
-		Members: backup.MemberNames(r.Cluster.Members), Etcd: r.Cluster.Version, Quorum: true, AuthRevision: state.AuthRevision, AuthChanged: authChanged,
-		Revision: state.Revision, Time: now.Truncate(time.Second), Confirmed: now, Checkpoints: previous.Checkpoints, Fingerprint: state.Fingerprint,
+		Format:       backup.ManifestFormat,
+		Directory:    r.Store.SignedAs(),
+		Cluster:      r.Timeline.Cluster,
+		Origin:       r.Origin,
+		Timeline:     r.Timeline,
+		Members:      backup.MemberNames(r.Cluster.Members),
+		Etcd:         r.Cluster.Version,
+		Quorum:       true,
+		AuthRevision: state.AuthRevision,
+		AuthChanged:  authChanged,
+		Revision:     state.Revision,
+		Time:         now.Truncate(time.Second),
+		Confirmed:    now,
+		Checkpoints:  previous.Checkpoints,
+		Fingerprint:  state.Fingerprint,
 	}
 }
 

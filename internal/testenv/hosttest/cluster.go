@@ -19,8 +19,12 @@ func healthyCluster(voters int) joiner.Cluster {
 	c := joiner.Cluster{ID: 9, API: "v3", Version: joiner.Version{Major: 3, Minor: 6}, Leader: joiner.ID(voters), Named: true}
 	for n := 1; n <= voters; n++ {
 		m := joiner.Member{
-			ID: joiner.ID(n), Name: fmt.Sprint("n", n), Version: c.Version, Details: joiner.Details{Version: "3.6.16"},
-			PeerURLs: []string{fmt.Sprintf("http://192.0.2.%d:2380", n)}, ClientURLs: []string{fmt.Sprintf("http://192.0.2.%d:2379", n)},
+			ID:         joiner.ID(n),
+			Name:       fmt.Sprint("n", n),
+			Version:    c.Version,
+			Details:    joiner.Details{Version: "3.6.16"},
+			PeerURLs:   []string{fmt.Sprintf("http://192.0.2.%d:2380", n)},
+			ClientURLs: []string{fmt.Sprintf("http://192.0.2.%d:2379", n)},
 		}
 		m.Health = healthy(m)
 		c.Members = append(c.Members, m)

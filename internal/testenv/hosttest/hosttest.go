@@ -83,9 +83,10 @@ func New(t *testing.T, voters int) *World {
 	w.Disk = joiner.Disk{State: joiner.DiskData, ClusterID: w.Cluster.ID, MemberID: own.ID, Members: slices.Clone(w.Cluster.Members), Running: true}
 	w.Loaded = generator.Unit{Name: "etcd.service", Loaded: true, Wired: true}
 	w.Next = settings.Settings{
-		Policy:  joiner.Policy{Name: own.Name, PeerURLs: own.PeerURLs, DataDir: t.TempDir(), DeadAfter: joiner.Duration(time.Minute)},
-		Etcd:    etcdbin.Source{Given: true, Version: joiner.Release{Version: own.Version, Patch: 16}},
-		Timeout: time.Minute, ClientPort: 2379,
+		Policy:     joiner.Policy{Name: own.Name, PeerURLs: own.PeerURLs, DataDir: t.TempDir(), DeadAfter: joiner.Duration(time.Minute)},
+		Etcd:       etcdbin.Source{Given: true, Version: joiner.Release{Version: own.Version, Patch: 16}},
+		Timeout:    time.Minute,
+		ClientPort: 2379,
 	}
 	w.Boot = w.Started
 	w.Started()

@@ -306,8 +306,11 @@ func mainPage(root *cli.Command, mainFlags []string) string {
 func optionsCommand(root *cli.Command, width int) *cli.Command {
 	options := cli.Command{Usage: "the flags that describe this host and its cluster", UsageText: root.Name + " [options] [COMMAND [options]]", Flags: root.Flags}
 	c := &cli.Command{
-		Name: optionsTopic, Hidden: true, Writer: root.Writer, OnUsageError: root.OnUsageError,
-		Action: func(ctx context.Context, c *cli.Command) error { return cli.ShowCommandHelp(ctx, c.Root(), c.Name) },
+		Name:         optionsTopic,
+		Hidden:       true,
+		Writer:       root.Writer,
+		OnUsageError: root.OnUsageError,
+		Action:       func(ctx context.Context, c *cli.Command) error { return cli.ShowCommandHelp(ctx, c.Root(), c.Name) },
 	}
 	c.CustomHelpTemplate = lazyPage(c, width, func(*cli.Command) string { return page("global options", &options, nil) })
 	return c

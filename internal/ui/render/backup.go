@@ -133,8 +133,12 @@ func newBackupJSON(b catalog.Backup, now time.Time) *backupJSON {
 		return nil
 	}
 	doc := &backupJSON{
-		Kind: b.Kind, Place: format.OrNull(b.Place), MaxAge: int64(catalog.MaxBackupAge.Seconds()),
-		Overdue: b.IsOverdue(now), Direct: b.Direct, Error: format.OrNull(b.Error),
+		Kind:    b.Kind,
+		Place:   format.OrNull(b.Place),
+		MaxAge:  int64(catalog.MaxBackupAge.Seconds()),
+		Overdue: b.IsOverdue(now),
+		Direct:  b.Direct,
+		Error:   format.OrNull(b.Error),
 	}
 	if !b.Newest.IsZero() {
 		age := max(0, int64(now.Sub(b.Newest).Seconds()))

@@ -26,7 +26,8 @@ func DecisionMetrics(plan joiner.Plan, exit int, now time.Time) []prometheus.Col
 		return all
 	}
 	return append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "elastic_etcd_decision_info", Help: "Step and reason of the last decision. The value is 1.",
+		Name:        "elastic_etcd_decision_info",
+		Help:        "Step and reason of the last decision. The value is 1.",
 		ConstLabels: prometheus.Labels{"step": string(plan.Step), "reason": string(plan.Reason)},
 	}, func() float64 { return 1 }))
 }

@@ -119,11 +119,27 @@ func StatusJSON(w io.Writer, s joiner.Status, _ time.Time) error {
 func statusDocument(s joiner.Status) statusJSONDoc {
 	c := s.Cluster
 	out := statusJSONDoc{
-		Auth:    format.OrNull(s.Auth),
-		Cluster: c.ID, Quorum: s.Quorum, From: c.From, Leader: format.OrNull(c.Leader), Term: format.OrNull(c.Term),
-		Voters: s.Voters, Healthy: s.Healthy, Tolerance: s.Tolerance, Self: format.OrNull(s.Self), Data: s.Data, CertEnds: format.OrNull(s.CertificateEnds.UTC()),
-		Upgrade: newUpgradeJSON(s), Intent: newIntentJSON(c.Intent), Begun: newIntentJSON(c.ActivePendingJoin()), NoIntent: c.NoIntent, NoProof: c.ProgressUnknown,
-		Defects: []defectJSON{}, Size: newSizeJSON(s), StaleHosts: newStaleHostsJSON(s), Token: newTokenJSON(s),
+		Auth:       format.OrNull(s.Auth),
+		Cluster:    c.ID,
+		Quorum:     s.Quorum,
+		From:       c.From,
+		Leader:     format.OrNull(c.Leader),
+		Term:       format.OrNull(c.Term),
+		Voters:     s.Voters,
+		Healthy:    s.Healthy,
+		Tolerance:  s.Tolerance,
+		Self:       format.OrNull(s.Self),
+		Data:       s.Data,
+		CertEnds:   format.OrNull(s.CertificateEnds.UTC()),
+		Upgrade:    newUpgradeJSON(s),
+		Intent:     newIntentJSON(c.Intent),
+		Begun:      newIntentJSON(c.ActivePendingJoin()),
+		NoIntent:   c.NoIntent,
+		NoProof:    c.ProgressUnknown,
+		Defects:    []defectJSON{},
+		Size:       newSizeJSON(s),
+		StaleHosts: newStaleHostsJSON(s),
+		Token:      newTokenJSON(s),
 	}
 	if c.Version.Known() {
 		out.Version = format.OrNull(c.Version.String())
@@ -172,12 +188,25 @@ func newIntentJSON(i *joiner.Intent) *intentJSON {
 func newMemberJSON(s joiner.Status, m joiner.Member) memberJSON {
 	h, d := m.Health, m.Details
 	out := memberJSON{
-		ID: m.ID, Name: m.Name, PeerURLs: format.NotNull(m.PeerURLs), ClientURLs: format.NotNull(m.ClientURLs),
-		Role: role(s.Cluster, m), Started: m.Started(), Self: m.ID == s.Self, Healthy: s.Takes(m),
-		Reached: format.OrNull(h.Reached), Unclear: h.Unclear, Refused: h.Refused,
-		Closed: slices.Contains(idsOf(s.Closed()), m.ID), CannotReach: partitionedFrom(s, m),
-		Version: format.OrNull(d.Version), DBSize: format.OrNull(d.DBSize), DBInUse: format.OrNull(d.DBInUse), Alarms: m.Alarms,
-		DBQuota: format.OrNull(d.DBQuota), CertEnds: format.OrNull(d.CertificateEnds.UTC()),
+		ID:          m.ID,
+		Name:        m.Name,
+		PeerURLs:    format.NotNull(m.PeerURLs),
+		ClientURLs:  format.NotNull(m.ClientURLs),
+		Role:        role(s.Cluster, m),
+		Started:     m.Started(),
+		Self:        m.ID == s.Self,
+		Healthy:     s.Takes(m),
+		Reached:     format.OrNull(h.Reached),
+		Unclear:     h.Unclear,
+		Refused:     h.Refused,
+		Closed:      slices.Contains(idsOf(s.Closed()), m.ID),
+		CannotReach: partitionedFrom(s, m),
+		Version:     format.OrNull(d.Version),
+		DBSize:      format.OrNull(d.DBSize),
+		DBInUse:     format.OrNull(d.DBInUse),
+		Alarms:      m.Alarms,
+		DBQuota:     format.OrNull(d.DBQuota),
+		CertEnds:    format.OrNull(d.CertificateEnds.UTC()),
 	}
 	if lag, known := s.Lag(m); known {
 		stalled := max(h.Stalled, h.Recorded)

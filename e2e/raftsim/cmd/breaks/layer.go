@@ -35,8 +35,11 @@ func layers() []*layer {
 // historyOf returns the layer that runs the history which belongs to a break.
 func historyOf(c change) *layer {
 	return &layer{
-		name: "histories", dir: ".", fails: regexp.MustCompile(`(.*` + regexp.QuoteMeta(c.shows) + `.*)`),
-		args: []string{"-run=TestHistories", "."}, env: []string{"ELASTIC_ETCD_HISTORY=" + c.history, "ELASTIC_ETCD_TRIES=20"},
+		name:  "histories",
+		dir:   ".",
+		fails: regexp.MustCompile(`(.*` + regexp.QuoteMeta(c.shows) + `.*)`),
+		args:  []string{"-run=TestHistories", "."},
+		env:   []string{"ELASTIC_ETCD_HISTORY=" + c.history, "ELASTIC_ETCD_TRIES=20"},
 	}
 }
 
