@@ -17,6 +17,7 @@ func TestLine(t *testing.T) {
 			t.Errorf("%.9q: %.9q, %v", text, got, err)
 		}
 	}
+
 	for _, text := range []string{"a\nhidden\n", strings.Repeat("hidden", maxLine)} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -29,15 +29,18 @@ func OnlyRoot(base, path string) error {
 	if err != nil {
 		return err
 	}
+
 	w := walk{resolved: base, rest: components(path)}
 	if err := w.enter(base); err != nil {
 		return err
 	}
+
 	for len(w.rest) > 0 {
 		if err := w.step(); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 

@@ -30,11 +30,13 @@ func stage(t *testing.T, names []string, modes map[string]os.FileMode) string {
 			t.Fatal(err)
 		}
 	}
+
 	for name, mode := range modes {
 		if err := os.Chmod(filepath.Join(root, name), mode); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	return root
 }
 
@@ -88,6 +90,7 @@ func TestOnlyRootOwner(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("NOT TESTED: files of other users need root")
 	}
+
 	for _, theirs := range []string{"d", "d/file", "d/link"} {
 		root := stage(t, []string{"d/", "d/file", "d/link -> file"}, nil)
 		if err := os.Lchown(filepath.Join(root, theirs), 12345, 0); err != nil {

@@ -30,14 +30,17 @@ func Read(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+
 	_ = f.SetReadDeadline(time.Now().Add(pipeTimeout)) // only pipes support deadlines
 	b, err := io.ReadAll(io.LimitReader(f, Limit+1))
 	if err == nil && len(b) > Limit {
 		err = &os.PathError{Op: "read", Path: path, Err: fmt.Errorf("longer than %d bytes", Limit)}
 	}
+
 	if err != nil {
 		return nil, err
 	}
+
 	return b, nil
 }
 
@@ -88,10 +91,12 @@ func Line(path string) (string, error) {
 	case strings.HasPrefix(string(text), "\xff\xfe"), strings.HasPrefix(string(text), "\xfe\xff"):
 		return "", fmt.Errorf("%s starts with the byte order mark of UTF-16: save it as UTF-8 without BOM", path)
 	}
+
 	line, rest, _ := strings.Cut(string(text), "\n")
 	if strings.TrimSpace(rest) != "" {
 		return "", fmt.Errorf("%s has more than one line", path)
 	}
+
 	return strings.TrimSuffix(line, "\r"), nil
 }
 

@@ -19,9 +19,11 @@ func TestRead(t *testing.T) {
 			t.Errorf("of %d bytes: %d, %v", size, len(b), err)
 		}
 	}
+
 	if err := os.WriteFile(path, make([]byte, Limit+1), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, bad := range []string{path, "/dev/zero", t.TempDir(), path + "x"} {
 		var where *os.PathError
 		if b, err := Read(bad); !errors.As(err, &where) || where.Path != bad || b != nil {
@@ -44,16 +46,19 @@ func TestReadPipe(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	path := fifo(t)
 	if b, err := Read(path); err != nil || len(b) != 0 {
 		t.Errorf("without a writer: %q, %v", b, err)
 	}
+
 	w, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer w.Close()
+
 	if _, err := Read(path); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("never closed: %v", err)
 	}

@@ -56,6 +56,7 @@ func TestDatesShown(t *testing.T) {
 			t.Errorf("%s: an error is out of date: %t", name, got)
 		}
 	}
+
 	if err := (*Dates)(nil).Blame(io.EOF); err != io.EOF {
 		t.Errorf("without a certificate: %v", err)
 	}

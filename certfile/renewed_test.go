@@ -22,21 +22,25 @@ func selfSigned(t *testing.T, dir string, serial int64) (cert, key string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	template := &x509.Certificate{SerialNumber: big.NewInt(serial), NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	keyDER, err := x509.MarshalPKCS8PrivateKey(private)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cert, key = filepath.Join(dir, "cert"), filepath.Join(dir, "key")
 	for name, block := range map[string]*pem.Block{cert: {Type: "CERTIFICATE", Bytes: der}, key: {Type: "PRIVATE KEY", Bytes: keyDER}} {
 		if err := os.WriteFile(name, pem.EncodeToMemory(block), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	return cert, key
 }
 
@@ -60,6 +64,7 @@ func renewed(t *testing.T, shown func(*Renewed) (*tls.Certificate, error)) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	shows := func(serial int64) {
 		t.Helper()
 		pair, err := shown(r)
@@ -67,6 +72,7 @@ func renewed(t *testing.T, shown func(*Renewed) (*tls.Certificate, error)) {
 			t.Fatalf("shows %+v (%v), want %d", pair.Leaf, err, serial)
 		}
 	}
+
 	selfSigned(t, dir, 2)
 	shows(1)
 	time.Sleep(reloadInterval + 1)
@@ -74,6 +80,7 @@ func renewed(t *testing.T, shown func(*Renewed) (*tls.Certificate, error)) {
 	if err := os.WriteFile(key, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	time.Sleep(reloadInterval + 1)
 	shows(2)
 	selfSigned(t, dir, 3)

@@ -100,6 +100,7 @@ func (a *app) run(ctx context.Context) int {
 	if a.term.helpErr != nil {
 		err = exit.Unexpected(fmt.Errorf("write the help: %w", a.term.helpErr))
 	}
+
 	if err == nil {
 		return 0
 	}
@@ -108,14 +109,17 @@ func (a *app) run(ctx context.Context) int {
 	if !errors.As(err, &failed) {
 		failed = help.UsageError(err, help.CommandNames(blankApp().root())) // it comes from the flag library; see classified
 	}
+
 	a.reportFailure(a.withAdvice(failed))
 
 	if ctx.Err() != nil && failed.Code == exit.CodeUnexpected {
 		return joiner.ExitNotNow // systemd must not treat an interruption by a signal as a failure
 	}
+
 	if a.in.isGate() && ctx.Err() == nil {
 		return apply.FailUnit(ctx, failed.Code, a.term.stderr)
 	}
+
 	return failed.Code
 }
 

@@ -194,6 +194,7 @@ func TestCommandLineOf2016(t *testing.T) {
 			}
 		})
 	}
+
 	cases.Wait()
 }
 
@@ -210,10 +211,12 @@ func TestVariables(t *testing.T) {
 	} {
 		env = append(env, "ELASTIC_ETCD_"+name+"="+value)
 	}
+
 	code, stdout, stderr := elastic(t, env, "plan", "-o=json")
 	if code != 75 {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
+
 	for _, want := range []string{`"prune"`, `"size": 5`, `"data"`, `"n7"`, `"http://127.9.9.7:1"`} {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("the policy lacks %s: %s", want, stdout)
@@ -257,6 +260,7 @@ func TestHelp(t *testing.T) {
 			t.Errorf("%s: exit code %d, %q, %q", args, code, stdout, stderr)
 		}
 	}
+
 	_, stdout, _ := elastic(t, nil, "--help")
 	for _, want := range []string{"75 try again", "/usr/share/doc/elastic-etcd/docs", "man elastic-etcd", "elastic-etcd help options",
 		"\nSET UP:\n   setup ", "\nOPERATE:\n   status ", "\nBACK UP AND RECOVER:\n   snapshot ", "\nADVANCED AND INTERNAL COMMANDS:\n   discovery "} {
@@ -264,6 +268,7 @@ func TestHelp(t *testing.T) {
 			t.Errorf("--help does not show %s", want)
 		}
 	}
+
 	_, topic, _ := elastic(t, nil, "help", "options")
 	for _, f := range blankApp().root().Flags {
 		name := f.Names()[0]
@@ -307,6 +312,7 @@ func checkHelp(t *testing.T, name string, c *cli.Command) {
 	if !strings.Contains(page, "\nEXAMPLE") {
 		t.Errorf("%s --help has no example", name)
 	}
+
 	ownCall := regexp.MustCompile(`(?m)^   .*?elastic-etcd ` + strings.TrimPrefix(name, "elastic-etcd") + `([^&;)\n]*)`)
 	for _, call := range ownCall.FindAllStringSubmatch(c.Description, -1) {
 		for _, word := range strings.Fields(call[1]) {
@@ -316,9 +322,11 @@ func checkHelp(t *testing.T, name string, c *cli.Command) {
 			}
 		}
 	}
+
 	if strings.Contains(page, " FORMAT ") {
 		t.Errorf("%s --help hides the formats from the completion: write `text|json`", name)
 	}
+
 	for line := range strings.Lines(page) {
 		if len(strings.TrimSuffix(line, "\n")) > help.Width {
 			t.Errorf("%s --help has a line of %d characters: %s", name, len(line), line)
@@ -369,6 +377,7 @@ func TestTimeoutWithoutVerdict(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	var cases sync.WaitGroup
 	for line, want := range map[string]int{
@@ -385,6 +394,7 @@ func TestTimeoutWithoutVerdict(t *testing.T) {
 			}
 		})
 	}
+
 	cases.Wait()
 }
 
@@ -408,16 +418,20 @@ func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) == "elastic-etcd" {
 		os.Exit(Run(context.Background(), os.Args, os.Environ(), os.Stdout, os.Stderr))
 	}
+
 	if filepath.Base(os.Args[0]) == "confined" {
 		os.Exit(Main(context.Background()))
 	}
+
 	if filepath.Base(os.Args[0]) == "intruder" {
 		os.Exit(intrude())
 	}
+
 	if version, err := os.ReadFile(os.Args[0] + ".version"); err == nil {
 		fmt.Println("etcd Version: " + string(version))
 		return
 	}
+
 	os.Exit(isolated.Run(m))
 }
 
@@ -440,6 +454,7 @@ func TestOutputAndLogFlagsAreCheckedFirst(t *testing.T) {
 			t.Errorf("%s -o=xml: exit code %d, %s", c.Name, code, stderr)
 		}
 	}
+
 	for _, name := range withoutLog {
 		c := blankApp().root()
 		for _, word := range strings.Fields(name) {
@@ -448,6 +463,7 @@ func TestOutputAndLogFlagsAreCheckedFirst(t *testing.T) {
 			}
 		}
 	}
+
 	for line, want := range map[string]int{"snapshot prune --yes " + t.TempDir(): exit.CodeUsage, "snapshot list " + t.TempDir(): 0, "version": 0} {
 		if code, _, stderr := elastic(t, nil, append([]string{missing}, strings.Fields(line)...)...); code != want {
 			t.Errorf("%s: exit code %d, want %d: %s", line, code, want, stderr)

@@ -70,6 +70,7 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	return cmd.term.Result("the report", report)
 }
 

@@ -70,6 +70,7 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	if conf != nil {
 		cmd.loader.showMistakes(conf)
 	}
+
 	cmd.loader.showTypos(conf)
 
 	run.IsGate = cmd.in.isGate()
@@ -94,6 +95,7 @@ func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.Ta
 	if err := cmd.loader.reloadInUnit(t.Name, c); err != nil {
 		return settings.Settings{}, err
 	}
+
 	s, err := cmd.resolver.settingsWithBootstrapPermit(ctx, t, confload.Start)
 	if err != nil {
 		return s, err
@@ -111,6 +113,7 @@ func (cmd *applyCmd) open(ctx context.Context, c *cli.Command, t *etcdunit.Targe
 	if err != nil {
 		return nil, err
 	}
+
 	cmd.hosts.revokeBootstrapPermit(s.Policy)
 
 	h, err := cmd.hosts.openToStart(s, t)
@@ -122,5 +125,6 @@ func (cmd *applyCmd) open(ctx context.Context, c *cli.Command, t *etcdunit.Targe
 		h.Close()
 		return nil, err
 	}
+
 	return h, nil
 }

@@ -33,6 +33,7 @@ func TestGate(t *testing.T) {
 			}
 		})
 	}
+
 	cases.Wait()
 }
 

@@ -39,6 +39,7 @@ func TestCheckConfig(t *testing.T) {
 			t.Errorf("%q: exit code %d, %s%s; want %d and %s", conf, code, stdout, stderr, want.code, want.says)
 		}
 	}
+
 	if code, _, stderr := onHost(t, t.TempDir(), nil, "check-config"); code != 6 || !strings.Contains(stderr, "no configuration") {
 		t.Errorf("without a configuration: exit code %d, %s", code, stderr)
 	}
@@ -66,6 +67,7 @@ func TestCheckCompaction(t *testing.T) {
 		}
 		return "ETCD_AUTO_COMPACTION_RETENTION=1h\nETCD_CONFIG_FILE=" + file + "\n"
 	}
+
 	for _, c := range []struct{ conf, manifest, remedy string }{
 		{"", "", "set ETCD_AUTO_COMPACTION_RETENTION=1h"},
 		{"ETCD_AUTO_COMPACTION_RETENTION=0\n", "", "change auto-compaction-retention"},
@@ -132,6 +134,7 @@ func TestCheckDroppedSecret(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	root := configuredHost(t, map[string]string{
 		"proc/cmdline":     "",
 		"secret":           old.Reveal() + "\n" + secret.New().Reveal() + "\n",
@@ -142,6 +145,7 @@ func TestCheckDroppedSecret(t *testing.T) {
 	if err := os.Chmod(filepath.Join(root, "secret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	code, stdout, stderr := onHost(t, root, nil, "check-config")
 	if want := "warning: the secret " + ca.ID + " is ignored"; code != 0 || !strings.Contains(stdout, want) {
 		t.Errorf("exit code %d, %s%s; want 0 and %s", code, stdout, stderr, want)

@@ -132,14 +132,17 @@ func (cmd *clientCmd) requestedClient(name string) (etcdauth.Client, error) {
 	case cmd.metricsOnly:
 		return etcdauth.NewMetricsClient(name)
 	}
+
 	prefixes := cmd.prefixes
 	if cmd.isForPatroni(name) {
 		prefixes = client.PatroniPrefixes(cmd.term.log, prefixes)
 	}
+
 	requested, err := etcdauth.NewClientOf(name, prefixes, cmd.readOnly)
 	if cmd.noPassword {
 		requested = requested.WithoutPassword()
 	}
+
 	return requested, err
 }
 
@@ -239,19 +242,23 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 	if err != nil {
 		return err
 	}
+
 	if err := cmd.checkPatroniVersion(); err != nil {
 		return err
 	}
+
 	version := cmd.patroniVersion
 	mayRunHere := cmd.isForPatroni(name) && installedIn == ""
 	if version == "" && mayRunHere {
 		version = patroni.InstalledVersion(ctx)
 	}
+
 	isOld, isVersion := patroni.IsOld(version)
 	out, err := etcdauth.OpenOut(cmd.out, name)
 	if err != nil {
 		return err
 	}
+
 	return cmd.hosts.asAdmin(ctx, string(out), func(h *host.Host, cluster *etcdauth.Cluster) error {
 		cluster.PeerNames = settings.SplitList(h.Settings.EtcdConf.Get("peer-cert-allowed-cn"))
 		var balancer string
@@ -260,10 +267,12 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 				return err
 			}
 		}
+
 		issued, err := write(h, cluster, out)
 		if err != nil {
 			return err
 		}
+
 		issued.InstalledIn = installedIn
 		issued.Balancer = balancer
 		issued.CurrentPatroni = isVersion && !isOld
@@ -272,6 +281,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		if err := cmd.term.Deliver("the client", output.Drawn(issued.Text(), doc, client.DrawIssued(issued))); err != nil {
 			return err
 		}
+
 		if cmd.isForPatroni(name) && doc.Patroni != nil {
 			advice := patroni.HowToCheck(h.Root)
 			logrole.Detail.In(h.Reporter.Log).Info(advice)
@@ -280,6 +290,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 				p.Text(format.Capitalize(advice))
 			})
 		}
+
 		return nil
 	})
 }

@@ -29,6 +29,7 @@ func TestCompletion(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: types into real shells, which start elastic-etcd for each word")
 	}
+
 	for _, shell := range []struct{ name, command, load string }{
 		{"bash", "bash --norc --noprofile -i", "source <(elastic-etcd completion bash)"},
 		{"fish", "fish --no-config -i", "elastic-etcd completion fish | source"},
@@ -56,10 +57,12 @@ func typeInto(t *testing.T, shell, command, load string) string {
 			t.Skipf("SKIPPED: needs %s", program)
 		}
 	}
+
 	dir, keys := homeToTypeIn(t), load+"\r"
 	for _, typed := range typedKeys {
 		keys += "elastic-etcd " + typed.keys + "\x01echo got \x05\r"
 	}
+
 	cmd := exec.Command("script", "-qec", command, "/dev/null")
 	cmd.Dir, cmd.Stdin = dir, strings.NewReader(keys+"exit\r")
 	cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "HOME=" + dir, "TERM=xterm", "LC_ALL=C.UTF-8"}
@@ -67,6 +70,7 @@ func typeInto(t *testing.T, shell, command, load string) string {
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", command, err, out)
 	}
+
 	return string(out)
 }
 
@@ -76,12 +80,14 @@ func TestCompletionInPowerShell(t *testing.T) {
 	if _, err := exec.LookPath("pwsh"); err != nil || testing.Short() {
 		t.Skip("SKIPPED: needs pwsh, and no -short")
 	}
+
 	script, want := "elastic-etcd completion pwsh | Out-String | Invoke-Expression\n", ""
 	for _, typed := range typedKeys {
 		script += "$line = 'elastic-etcd " + strings.TrimSuffix(typed.keys, "\t") + "'; $c = TabExpansion2 $line $line.Length\n" +
 			"$c.CompletionMatches ? $line.Substring(0, $c.ReplacementIndex) + $c.CompletionMatches[0].CompletionText : $line\n"
 		want += "elastic-etcd " + strings.Replace(typed.line, "ca.pem", "./ca.pem", 1) + "\n"
 	}
+
 	script += "(TabExpansion2 'elastic-etcd completion ' 24).CompletionMatches.CompletionText -join ' '"
 	want += "bash zsh fish pwsh\n"
 	cmd := exec.Command("pwsh", "-NoProfile", "-NonInteractive", "-Command", script)
@@ -99,12 +105,15 @@ func homeToTypeIn(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	if err := os.Symlink(self, filepath.Join(dir, "elastic-etcd")); err != nil { // see TestMain
 		t.Fatal(err)
 	}
+
 	if err := os.WriteFile(filepath.Join(dir, "ca.pem"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	return dir
 }

@@ -214,6 +214,7 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 	if result.Command == "" { // the session has not begun
 		return failed
 	}
+
 	return cmp.Or(failed, cmd.term.Result("the report", result))
 }
 
@@ -233,6 +234,7 @@ func (cmd *configCmd) show(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	return cmd.term.Result("the settings", overview)
 }
 

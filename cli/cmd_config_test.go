@@ -42,6 +42,7 @@ func TestWaitingHostFollowsTheClusterSettings(t *testing.T) {
 	if err := setDefaults(flags); err != nil || readVariables(flags) != nil {
 		t.Fatal(err)
 	}
+
 	for _, deadAfter := range []time.Duration{2 * time.Minute, 3 * time.Minute, time.Minute} {
 		values := clusterconf.Values{clusterconf.Timeout: "10m"}
 		if deadAfter != time.Minute {

@@ -252,19 +252,23 @@ func (cmd *tokenCmd) withToken(action func(ctx context.Context, h *host.Host) er
 		if c.Args().Len() > 1 {
 			return exit.Usagef("%q: pass only one token at a time", c.Args().Slice())
 		}
+
 		s, err := cmd.resolver.observerSettings(ctx, cmd.in.options.ForToken(c.Args().First()))
 		if err != nil {
 			return err
 		}
+
 		if s.Sources.Bootstrap.Flag == "" {
 			return exit.Usagef("no token was given: pass its URL, or --discovery-token and --discovery-endpoints")
 		}
+
 		s.Policy.PeerURLs = nil // an etcd on this host does not matter
 		h, err := cmd.hosts.open(s)
 		if err != nil {
 			return err
 		}
 		defer h.Close()
+
 		return action(ctx, h)
 	}
 }

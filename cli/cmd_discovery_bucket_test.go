@@ -17,6 +17,7 @@ func TestTokenInBucket(t *testing.T) {
 	if !strings.HasPrefix(token, "s3://backups/etcd/5-") || !strings.HasSuffix(token, "?endpoint="+s3.Endpoint+"&region=eu-west-1") {
 		t.Errorf("the token is %s", token)
 	}
+
 	want(t, 75, "has not been bootstrapped: 0 of 5", fakes3.Env(), "status", "--discovery="+token, "--group")
 	want(t, 0, "", fakes3.Env(), "discovery", "gc", token)
 	want(t, 2, "deletes nothing in a bucket", env, "discovery", "delete", token)
@@ -33,6 +34,7 @@ func TestTokenInBucket(t *testing.T) {
 		r.Header.Del("If-Match")
 		server.ServeHTTP(w, r)
 	})
+
 	want(t, 78, "does not enforce conditional writes", env, create...)
 }
 

@@ -90,6 +90,7 @@ func TestDiscoveryServeVariables(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	x := filepath.Join(t.TempDir(), "x")
 	var cases sync.WaitGroup
@@ -109,6 +110,7 @@ func TestDiscoveryServeVariables(t *testing.T) {
 			}
 		})
 	}
+
 	cases.Wait()
 }
 
@@ -135,6 +137,7 @@ func TestDiscoveryServeProbes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	var cases sync.WaitGroup
 	for _, args := range [][]string{nil, {"--user=root:secret"}} {
@@ -148,6 +151,7 @@ func TestDiscoveryServeProbes(t *testing.T) {
 			}
 		})
 	}
+
 	cases.Wait()
 }
 

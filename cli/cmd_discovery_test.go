@@ -22,15 +22,18 @@ func testService(t *testing.T, o server.Options) (url string, asked *atomic.Int6
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	handler, err := server.New(store, o)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	asked = new(atomic.Int64)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked.Add(1)
 		handler.ServeHTTP(w, r)
 	}))
+
 	t.Cleanup(func() { s.Close(); store.Close() })
 	return s.URL, asked
 }
@@ -55,6 +58,7 @@ func TestDiscoveryDelete(t *testing.T) {
 	if info, err := os.Stat(file); err != nil || info.Mode() != 0o600 || !strings.HasPrefix(token, url+"/") || strings.Contains(token, "\n") {
 		t.Errorf("%q: %v %v", token, info, err)
 	}
+
 	want(t, 2, "no secret", nil, "discovery", "delete", token)
 	want(t, 2, "URL of exactly one token", nil, "discovery", "delete", "--secret-file="+file)
 	want(t, 2, "no such file", nil, "discovery", "delete", token, "--secret-file="+file+"x")
@@ -64,6 +68,7 @@ func TestDiscoveryDelete(t *testing.T) {
 	if got := want(t, 0, "", nil, "discovery", "delete", token, "--secret-file="+file); got != "" {
 		t.Errorf("printed %q", got)
 	}
+
 	want(t, 78, "there is no such token", nil, "discovery", "delete", token, "--secret-file="+file)
 	want(t, 78, "there is no such token", nil, "discovery", "show", token)
 }
@@ -94,23 +99,28 @@ func TestSecretFile(t *testing.T) {
 	if err := os.WriteFile(file, []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.Symlink(filepath.Join(dir, "target"), link); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, path := range []string{file, link} {
 		want(t, 2, "file exists", nil, "discovery", "new", "--server="+url, "--secret-file="+path)
 	}
+
 	want(t, 2, "no such file", nil, "discovery", "new", "--server="+url, "--secret-file="+filepath.Join(dir, "none", "file"))
 	want(t, 2, "--secret-file", nil, "discovery", "new", "--v2", "--server="+url, "--secret-file="+filepath.Join(dir, "v2"))
 	want(t, 2, "--secret-file", nil, "discovery", "new", "--endpoints="+url, "--secret-file="+filepath.Join(dir, "v3"))
 	if b, err := os.ReadFile(file); string(b) != "mine" || err != nil || asked.Load() != 0 {
 		t.Errorf("%q, %v, asked %d times", b, err, asked.Load())
 	}
+
 	want(t, 75, "connection refused", nil, "discovery", "new", "--server=http://127.0.0.1:1", "--secret-file="+filepath.Join(dir, "down"))
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(registry.SecretHeader, "$(reboot)")
 		_, _ = w.Write([]byte("http://h/0123"))
 	}))
+
 	defer old.Close()
 	want(t, 78, "without an admin secret", nil, "discovery", "new", "--server="+old.URL, "--secret-file="+filepath.Join(dir, "old"))
 	if left, err := os.ReadDir(dir); len(left) != 2 || err != nil {
@@ -142,6 +152,7 @@ func TestDiscoveryNewFails(t *testing.T) {
 		t.Cleanup(s.Close)
 		return s.URL
 	}
+
 	secure := httptest.NewUnstartedServer(http.NotFoundHandler())
 	secure.Config.ErrorLog, secure.EnableHTTP2 = log.New(io.Discard, "", 0), true
 	secure.StartTLS()

@@ -68,11 +68,13 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
+
 	run := doctor.Command{Since: since, Until: until, Host: cmd.describeHost(ctx, c, t), Proxy: risk.ReadProxy(h.Settings, t)}
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err

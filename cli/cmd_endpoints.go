@@ -83,6 +83,7 @@ func (cmd *endpointsCmd) check(c *cli.Command) (accept joiner.ID, err error) {
 	if err := cmp.Or(noArguments(c), f.Format.Check("-o", "--variable")); err != nil {
 		return 0, err
 	}
+
 	namesFile := f.Path != "" && !strings.HasSuffix(f.Path, "/")
 	switch {
 	case c.IsSet("write") && !namesFile:
@@ -90,11 +91,13 @@ func (cmd *endpointsCmd) check(c *cli.Command) (accept joiner.ID, err error) {
 	case f.Program != "" && f.Path == "":
 		return 0, exit.Usagef("--run needs --write, because the program is run when the file changes")
 	}
+
 	if cmd.accept != "" {
 		if err := accept.UnmarshalText([]byte(cmd.accept)); err != nil || accept == 0 {
 			return 0, exit.Usagef("--accept=%s is not a cluster ID in hexadecimal", cmd.accept)
 		}
 	}
+
 	f.Env, f.Log = cmd.in.env, cmd.term.stderr
 	f.Program, err = program.Trusted("--run", f.Program)
 	return accept, err
@@ -105,23 +108,28 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	var last endpoints.State
 	if cmd.file.Path != "" {
 		if last, err = cmd.file.ReadState(); err != nil {
 			return err
 		}
 	}
+
 	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
+
 	if err := cmd.sandbox.confineWithFile(h, rightsToReadAll(), cmd.file); err != nil {
 		return err
 	}
+
 	observe := func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
 		return host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	}
+
 	list, findErr := endpoints.Find(ctx, h.Settings, observe, last, accept)
 	switch {
 	case findErr != nil:
@@ -138,6 +146,7 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 			h.Reporter.Log.Infof("wrote %s to %s", strings.Join(list.URLs, ","), cmd.file.Path)
 		}
 	}
+
 	_, err = cmd.file.Notify(ctx, last) // retry a failed program even if the cluster is unreachable
 	return cmp.Or(err, findErr)
 }

@@ -56,11 +56,13 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	if c.Args().Len() > 1 || (member != "") == cmd.dead {
 		return exit.Usagef("pass the name or ID of one member, as in elastic-etcd evict NAME, or --dead to remove all dead members")
 	}
+
 	h, err := cmd.openToEvict(ctx, member)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
+
 	if !cmd.dryRun {
 		plan, err := h.Run(ctx, joiner.RunEvict)
 		if err != nil {
@@ -68,12 +70,14 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 		}
 		return cmd.term.reportResult(h, plan)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
 	defer cancel()
 	plans, err := joiner.RehearseEvict(ctx, h.Settings.Policy, h)
 	if err != nil {
 		return exit.Unexpected(err)
 	}
+
 	return cmd.term.reportDryRun(h, render.RemovalDryRun{Plans: plans})
 }
 
@@ -94,6 +98,7 @@ func (cmd *evictCmd) openToEvict(ctx context.Context, member string) (*host.Host
 	if err != nil {
 		return nil, err
 	}
+
 	s.Etcd = etcdbin.Source{Given: true} // the version of this host's etcd does not matter
 	hostname, _ := os.Hostname()
 	s.Policy.Evicts = member

@@ -52,6 +52,7 @@ func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
 	if q.Since, err = timespec.Parse(cmd.since, time.Now()); err != nil {
 		return exit.Usagef("--since=%q: %v", cmd.since, err)
 	}
+
 	found, err := exit.RunInterruptibly(ctx, func() ([]explain.Decision, error) {
 		found, err := q.Find(func(err error) { cmd.term.printMessage("skipped: " + err.Error()) })
 		for i := range found {
@@ -59,8 +60,10 @@ func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
 		}
 		return found, err
 	})
+
 	if err != nil {
 		return err
 	}
+
 	return cmd.term.Result("the explanation", explain.Report{Query: q, Decisions: found})
 }

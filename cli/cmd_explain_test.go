@@ -26,6 +26,7 @@ func TestExplainRemoval(t *testing.T) {
 	if code != 0 || stderr != "" {
 		t.Fatalf("exit code %d, %s", code, stderr)
 	}
+
 	got = clock.ReplaceAllString(got, "TIME")
 	const golden = "testdata/removal.txt"
 	if *update {
@@ -33,6 +34,7 @@ func TestExplainRemoval(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if want, err := os.ReadFile(golden); err != nil || got != string(want) {
 		t.Errorf("%v, got\n%s\nwant\n%s", err, got, want)
 	}
@@ -108,16 +110,19 @@ func TestTimeline(t *testing.T) {
 	if code != 0 || strings.Contains(page, "<script") || strings.Contains(page, "\u202e") {
 		t.Errorf("exit code %d, %s%s", code, stderr, page)
 	}
+
 	for _, part := range []string{"host n4 removes member &lt;script", `class="silent"`, "<dt>according to</dt><dd>member beabe2e4cd4f501a at http://10.0.0.1:2379</dd>", "</html>"} {
 		if !strings.Contains(page, part) {
 			t.Errorf("%q is not in %s", part, page)
 		}
 	}
+
 	for _, link := range regexp.MustCompile(`(?i)<[^>]*\s(src|href)\s*=[^>]*>`).FindAllString(page, -1) {
 		if link != `<link rel="icon" href="data:,">` {
 			t.Errorf("the page loads %s", link)
 		}
 	}
+
 	_, rest, _ := strings.Cut(page, "<style>")
 	style, _, _ := strings.Cut(rest, "</style>")
 	sum := sha256.Sum256([]byte(style))
@@ -141,6 +146,7 @@ func TestPicture(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if want, err := os.ReadFile(golden); err != nil || got != string(want) {
 		t.Errorf("%v, got\n%s\nwant\n%s", err, got, want)
 	}
@@ -154,13 +160,16 @@ func TestHistory(t *testing.T) {
 	if code, _, stderr := elastic(t, nil, run...); code != 75 || strings.Contains(stderr, "explain") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
+
 	_, stdout, stderr := elastic(t, nil, "explain", "-history-dir="+dir, "--member=n1", "--since=1h")
 	if !strings.Contains(stdout, "host n1 stops waiting and exits with status 75") || !strings.Contains(stdout, "discovery-unreachable") || strings.Contains(stdout, filepath.Base(discovery)) {
 		t.Errorf("explain prints %s%s", stdout, stderr)
 	}
+
 	if _, stdout, _ := elastic(t, nil, "explain", "-history-dir="+dir, "--member=n2"); !strings.Contains(stdout, "run this on the host that joined") {
 		t.Errorf("of another member it prints %s", stdout)
 	}
+
 	files, _ := filepath.Glob(dir + "/*/*.json")
 	if text, err := os.ReadFile(strings.Join(files, "")); err != nil || strings.Contains(string(text), filepath.Base(discovery)) {
 		t.Errorf("%v, the file has %s", err, text)

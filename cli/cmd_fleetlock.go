@@ -45,13 +45,16 @@ func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	l, err := fleetlock.Listen(cmd.listen)
 	if err != nil {
 		return err
 	}
+
 	if err := cmd.sandbox.confine(log, rightsToReadAll().AlsoWriting(statedir.HistoryDir(cmd.in.options.HistoryDir))); err != nil {
 		return err
 	}
+
 	log.Infof("answering FleetLock clients at http://%s", l.Addr())
 	logging.Notify(daemon.SdNotifyReady)
 	return fleetlock.Serve(ctx, l, log, cmd.withNewConnection(fleetlock.MayReboot), cmd.withNewConnection(fleetlock.IsBack))

@@ -40,6 +40,7 @@ func (cmd *generatorCmd) run(_ context.Context, c *cli.Command) error {
 	if n := c.Args().Len(); n != 1 && n != 3 {
 		return exit.Usagef("elastic-etcd generator takes one or three directories, not %d", n)
 	}
+
 	binary := cmd.binary
 	if binary == "" {
 		var err error
@@ -47,11 +48,13 @@ func (cmd *generatorCmd) run(_ context.Context, c *cli.Command) error {
 			return exit.Unexpected(err)
 		}
 	}
+
 	err := generator.Generate(generator.Host{Root: cmd.root, Binary: binary, Environ: cmd.in.env}, c.Args().First(), c.Args().Tail()...)
 	if err != nil {
 		generator.LogToKernel(err)
 		return exit.Unexpected(err)
 	}
+
 	return nil
 }
 

@@ -87,6 +87,7 @@ func (cmd *leaveCmd) showDryRun(ctx context.Context, awaitsPatroni bool) error {
 	if err != nil {
 		return err
 	}
+
 	return cmd.term.reportDryRun(h, report)
 }
 
@@ -95,24 +96,29 @@ func (cmd *leaveCmd) leaveAtPowerOff(ctx context.Context, c *cli.Command) error 
 	if due, err := leave.IsDue(ctx, cmd.in.options.Fleet.Group, cmd.term.log); !due {
 		return err
 	}
+
 	run := leave.AtPowerOff{Log: cmd.term.log, Report: cmd.term.reportResult}
 	save, err := cmd.configuredSnapshot()
 	if err == nil {
 		err = save.prepare()
 	}
+
 	if err != nil {
 		cmd.term.log.Warnf("cannot save a snapshot: %v", err)
 	} else {
 		run.Last = &snapshots.Last{Job: &save.save, RetryUntil: time.Now().Add(leave.RetryTime), Show: save.show}
 	}
+
 	connected := false
 	err = cmd.hosts.withOwnMember(ctx, cmd.in.options, func(h *host.Host, unit *etcdunit.Target) error {
 		connected = true
 		return run.Run(ctx, h, unit)
 	})
+
 	if !connected && run.Last != nil { // an ordinary snapshot needs fewer settings to be right
 		return errors.Join(err, withoutArguments(save.run)(ctx, c))
 	}
+
 	return err
 }
 

@@ -114,34 +114,43 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 	if cmd.wake {
 		return cmd.runWaker(ctx)
 	}
+
 	if cmd.noSpace {
 		return cmd.freeSpace(ctx)
 	}
+
 	if cmd.assumeRoom {
 		return exit.Usagef("--assume-room needs --nospace")
 	}
+
 	defrag, err := cmd.defrag.Parse(cmd.in.env)
 	if err = cmp.Or(maintain.CheckHashes(cmd.hashes), err); err != nil {
 		cmd.renewAnyway(ctx)
 		return err
 	}
+
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.memberSettings)
 	if err != nil {
 		return err
 	}
 	defer disconnect()
+
 	if h.Settings.SecretMode == settings.SecretIssues && h.Settings.Certs == nil {
 		h.Reporter.Warn("this machine has no etcd member to maintain", "run maintain on a member, with its --data-dir if it has no unit")
 	}
+
 	if !cmd.dryRun { // promote also revokes the permit, but may have run before etcd had data
 		cmd.hosts.revokeBootstrapPermit(h.Settings.Policy)
 	}
+
 	if err := cmd.sandbox.confineWithFile(h, rightsToMaintain(h.Settings), cmd.file); err != nil {
 		return err
 	}
+
 	if defrag != nil {
 		defrag.Quota = maintain.QuotaOf(h.Settings.EtcdConf)
 	}
+
 	cmd.file.Env = cmd.in.env
 	cmd.file.Log = cmd.term.stderr
 	run := maintain.Run{
@@ -160,6 +169,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 	if len(report.Done) == 0 && !cmd.term.IsJSON() && omitEmptyReport {
 		return failed
 	}
+
 	return cmp.Or(cmd.term.Result("the report", report), failed)
 }
 
@@ -194,12 +204,14 @@ func (cmd *maintainCmd) freeSpace(ctx context.Context) error {
 		return err
 	}
 	defer disconnect()
+
 	job := snapshots.Job{Config: h.Settings.Backup, Env: cmd.in.env, Stderr: cmd.term.stderr, Log: cmd.term.log}
 	if job.Program == "" { // that program may need any access
 		if err := cmd.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(job.Directory())); err != nil {
 			return err
 		}
 	}
+
 	// A script cannot answer, and a refusal would leave its cluster read-only.
 	consent := cmd.term.consent(cmd.yes || cmd.dryRun || !cmd.term.isInteractive())
 	run := maintain.Run{Host: h, Unit: t, DryRun: cmd.dryRun}
@@ -208,5 +220,6 @@ func (cmd *maintainCmd) freeSpace(ctx context.Context) error {
 	if len(report.Done) == 0 && !cmd.term.IsJSON() && failed != nil {
 		return failed
 	}
+
 	return cmp.Or(cmd.term.Result("the report", report), failed)
 }

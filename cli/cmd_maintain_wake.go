@@ -22,9 +22,11 @@ func (cmd *maintainCmd) runWaker(ctx context.Context) error {
 	if cmd.noSpace || cmd.dryRun {
 		return exit.Usagef("--wake cannot be combined with --nospace or --dry-run")
 	}
+
 	if cmd.in.options.Fleet.SecretPath() == "" { // such a host takes no part in rolling operations
 		return nil
 	}
+
 	if !cmd.term.log.IsLevelEnabled(logrus.DebugLevel) { // maintain logs the same warnings about the settings
 		cmd.term.log.SetOutput(io.Discard)
 	}
@@ -34,6 +36,7 @@ func (cmd *maintainCmd) runWaker(ctx context.Context) error {
 	if err != nil {
 		return exit.Unexpected(err) // after status 75, systemd would restart the service without a pause
 	}
+
 	policy := h.Settings.Policy
 	disconnect()
 	if err := cmd.sandbox.confine(cmd.term.log, rightsToReadAll()); err != nil {
@@ -51,6 +54,7 @@ func (cmd *maintainCmd) runWaker(ctx context.Context) error {
 	if errors.Is(err, rolloutexec.ErrOutdated) {
 		return exit.Silently(joiner.ExitNotNow)
 	}
+
 	return err
 }
 
@@ -73,11 +77,13 @@ func (cmd *maintainCmd) connectOwnMember(ctx context.Context) (*rolloutexec.OwnM
 	if err != nil {
 		return nil, err
 	}
+
 	t.Close()
 
 	member, err := rolloutexec.ConnectOwnMember(ctx, h)
 	if err != nil {
 		h.Close()
 	}
+
 	return member, err
 }

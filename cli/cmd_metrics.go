@@ -59,10 +59,12 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer disconnect()
+
 	if cmd.dir != "" {
 		// Landlock can allow reading only in a directory that exists. If this fails, writing the file reports why.
 		_ = atomicfile.MakeDirs(cmd.dir)
 	}
+
 	needs := rightsForMetrics(cmd.in.options, h.Settings, cmd.in.env, cmd.dir)
 	historyDir := h.Settings.HistoryDir
 	needs.Reads = append(needs.Reads, string(statedir.ComparisonsOf(historyDir)), statedir.SamplesDir(historyDir), h.Settings.Backup.Directory())
@@ -71,19 +73,24 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err := cmd.sandbox.confineHost(h, needs); err != nil {
 		return err
 	}
+
 	all, err := doctor.Metrics(ctx, h, t, func(o joiner.Observation, cluster joiner.ID) []prometheus.Collector {
 		last := maintain.KnownComparison(ctx, h.Client, h.Settings, o)
 		return render.HashMetrics(cluster, last.Compared, last.Suspects())
 	})
+
 	if err != nil {
 		return err
 	}
+
 	if cmd.dir != "" {
 		return render.WriteMetricsFile(cmd.dir, statusMetricsFile, all)
 	}
+
 	text, err := render.MetricsText(all)
 	if err != nil {
 		return exit.Unexpected(err)
 	}
+
 	return cmd.term.Deliver("the metrics", output.Verbatim(text))
 }

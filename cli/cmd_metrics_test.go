@@ -29,6 +29,7 @@ func TestMetricsFiles(t *testing.T) {
 			t.Errorf("%s: exit code %d, %q, %q, %v\n%s", c.args, code, stdout, stderr, err, text)
 		}
 	}
+
 	if code, stdout, stderr := elastic(t, nil, "metrics"); code != 0 || !strings.Contains(stdout, "\nelastic_etcd_status_exit_code 6\n") {
 		t.Errorf("exit code %d, %q, %q", code, stdout, stderr)
 	}

@@ -54,16 +54,20 @@ func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	last := &r.Plans[len(r.Plans)-1]
 	if cmd.loader.hostConfig != nil && !cmd.term.IsJSON() {
 		last.Hint = environ.InFile(last.Hint, last.HintFlags())
 	}
+
 	if err := cmd.term.Result("the plan", render.Plan{Report: r}); err != nil {
 		return err
 	}
+
 	if last.Exit != joiner.ExitDone {
 		return exit.Silently(last.Exit)
 	}
+
 	return nil
 }
 
@@ -71,33 +75,41 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if cmd.observation != "" {
 		return exit.RunInterruptibly(ctx, func() (decisionlog.Report, error) { return replay(cmd.observation) })
 	}
+
 	t, err := cmd.resolver.etcdUnit(ctx)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}
 	defer t.Close()
+
 	if t.Manager != nil {
 		t = t.AtNextStart(nil)
 	}
+
 	if err := t.CheckEnvironment(); err != nil {
 		return decisionlog.Report{}, err
 	}
+
 	s, err := cmd.resolver.settingsWithBootstrapPermit(ctx, t, confload.DryRun)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}
+
 	s.Policy.Standby = cmd.standby
 	if cmd.promotesGiven {
 		s.Policy.Promotes = cmd.promotes
 	}
+
 	h, err := cmd.hosts.openToStart(s, t)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}
 	defer h.Close()
+
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return decisionlog.Report{}, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 
@@ -106,6 +118,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if err != nil {
 		return decisionlog.Report{}, exit.Unexpected(err)
 	}
+
 	return decisionlog.NewReport(s.Policy, o, plans), nil
 }
 

@@ -29,14 +29,17 @@ func TestReplay(t *testing.T) {
 	if code != 75 {
 		t.Fatalf("exit code %d", code)
 	}
+
 	file := filepath.Join(t.TempDir(), "plan.json")
 	if err := os.WriteFile(file, []byte(made), 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	code, again, stderr := elastic(t, nil, "plan", "-o=json", "--observation="+file)
 	if code != 75 || again != made {
 		t.Errorf("exit code %d, stderr %q, stdout %s, want %s", code, stderr, again, made)
 	}
+
 	for _, garbage := range []string{"", "[]", "{}", "null", `{"policy":{"name":"a"}}`, "\x00\x01"} {
 		if err := os.WriteFile(file, []byte(garbage), 0o644); err != nil {
 			t.Fatal(err)

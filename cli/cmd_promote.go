@@ -59,18 +59,22 @@ func (cmd *promoteCmd) run(ctx context.Context, _ *cli.Command) error {
 		}
 		return try()
 	}
+
 	if flag := promote.FlagWithPassword(cmd.in.args); flag != "" {
 		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: "+
 			"move the password in %s to a file (--password-file), or to a variable in an EnvironmentFile= of the unit", flag)
 	}
+
 	if cmd.in.unit == "" {
 		return exit.Usagef("--no-block needs the unit that runs etcd: pass --unit=UNIT")
 	}
+
 	t, err := cmd.resolver.etcdUnit(ctx)
 	if err != nil {
 		return err
 	}
 	defer t.Close()
+
 	return promote.StartTransientUnit(ctx, t, cmd.in.args, cmd.in.env, cmd.term.log)
 }
 
@@ -78,18 +82,22 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Ta
 	if err := cmd.sandbox.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
 		return err
 	}
+
 	cmd.sandbox.restrict = nil // do not sandbox again on a retry: the kernel stacks at most 16 Landlock rulesets
 	plan, err := promote.Run(ctx, h, t)
 	if err != nil {
 		return err
 	}
+
 	if err := cmd.term.reportResult(h, plan); err != nil || !cmd.retry {
 		return err
 	}
+
 	// Only on the host that has restored or recovered: on one that joins, setup waits for this command.
 	if s, _ := joiner.StatusOf(h.Settings.Policy, h.Last); s.Voters == 1 && len(h.CompletedSteps) == 0 {
 		promote.ReleaseElections(ctx, h.Store(s.Cluster.ID), h.Reporter.Log, h.Last.Disk)
 	}
+
 	promote.StartFirstRuns(ctx, h, t)
 	return nil
 }

@@ -20,15 +20,18 @@ func TestKernelFlagsOfPromote(t *testing.T) {
 			cmdline += "elastic_etcd." + name + "=x "
 		}
 	}
+
 	out := t.TempDir()
 	root := configuredHost(t, map[string]string{"proc/cmdline": cmdline + "elastic_etcd.name=n1", "etc/systemd/system/etcd.service": ""})
 	if err := generator.Generate(generator.Host{Root: root, Binary: "/elastic-etcd"}, out); err != nil {
 		t.Fatal(err)
 	}
+
 	wiring, err := os.ReadFile(filepath.Join(out, "etcd.service.d", generator.WiringName))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	known := help.FlagNames(slices.Concat(a.flags.decision(), a.flags.logging(), promoteCommand(a).Flags))
 	given := regexp.MustCompile(`"--([a-z-]+)`).FindAllSubmatch(regexp.MustCompile(`(?m)^ExecStartPost=.*`).Find(wiring), -1)
 	for _, flag := range given {
@@ -36,6 +39,7 @@ func TestKernelFlagsOfPromote(t *testing.T) {
 			t.Errorf("promote has no flag --%s", flag[1])
 		}
 	}
+
 	if len(given) != 3 { // --no-block, --unit, --name
 		t.Errorf("%d flags for promote:\n%s", len(given), wiring)
 	}

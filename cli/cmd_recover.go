@@ -152,16 +152,20 @@ func (cmd *recoverCmd) collect(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer t.Close()
+
 	s, err := recover.Collect(ctx, cmd.in.options, t, cmd.term.log)
 	if failed := (*exit.Error)(nil); errors.As(err, &failed) {
 		return failed
 	}
+
 	if err != nil {
 		return cmd.refuseRecovery(recover.WhyNoSurvivor(err, t.Name))
 	}
+
 	if err := cmd.deliverJSON("the description of this host's data", output.Of("", s)); err != nil {
 		return err
 	}
+
 	cmd.term.log.Infof("%q contains the data of member %s (%q) of cluster %s: its log ends at term %d, entry %d",
 		s.DataDir, s.Member, s.Name, s.Cluster, s.LastTerm, s.LastIndex)
 	cmd.term.log.Info(format.HintLabel + "copy the files from all hosts to one host, and run there: elastic-etcd recover plan FILE...")
@@ -196,6 +200,7 @@ func (cmd *recoverCmd) plan(_ context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	plan, err := recovery.Choose(survivors, cmd.declared())
 	var refused *recovery.Refusal
 	switch {
@@ -206,6 +211,7 @@ func (cmd *recoverCmd) plan(_ context.Context, c *cli.Command) error {
 	case cmd.term.IsJSON():
 		return cmd.deliverJSON("the plan", output.Of("", plan))
 	}
+
 	return cmd.showPlan(plan)
 }
 
@@ -303,18 +309,22 @@ func (cmd *recoverCmd) runRecovery(ctx context.Context, c *cli.Command, plan rec
 	h, t, _, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
 		s.Etcd = etcdbin.Source{Given: true} // the version of etcd is checked later, when etcd starts
 	}))
+
 	if err != nil {
 		return err
 	}
+
 	r := recover.NewRecovery(h, t, cmd.loader.hostConfig, plan)
 	defer r.Close() // closes h and t
 	err = action(ctx, r)
 	if err == nil && r.LeavesElectionHeld(ctx) {
 		h.Reporter.Warn("Patroni has no leader yet", "when "+releaseStep(c, cmd.in.args))
 	}
+
 	if refused, is := errors.AsType[*recovery.Refusal](err); is {
 		return cmd.refuseRecovery(*refused)
 	}
+
 	return err
 }
 

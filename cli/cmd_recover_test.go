@@ -45,9 +45,11 @@ func TestCollectWithoutFlags(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &s); err != nil || code != 0 || !s.Intact() {
 		t.Fatalf("exit code %d, %v, %s%s", code, err, stdout, stderr)
 	}
+
 	if s.Name != "n3" || s.DataDir != dir || s.Etcd.String() != "3.6.16" || s.Host == "" || s.Taken.IsZero() || !strings.Contains(stderr, "recover plan FILE") {
 		t.Errorf("got %+v, %s", s, stderr)
 	}
+
 	if after := pathsIn(t, dir); !slices.Equal(before, after) {
 		t.Errorf("there were %q, and are %q", before, after)
 	}
@@ -60,12 +62,15 @@ func TestNothingToCollect(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	if err := syscall.Flock(int(db.Fd()), syscall.LOCK_EX); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.Truncate(filepath.Join(broken, "member/snap/db"), 4096); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		args string
 		code int
@@ -92,14 +97,17 @@ func TestRecoverPlan(t *testing.T) {
 	if code != 0 || stderr != "" || !strings.Contains(stdout, "scp "+out+" ") || !strings.Contains(stdout, "recover apply plan.json --confirm ") {
 		t.Fatalf("exit code %d, %s%s", code, stdout, stderr)
 	}
+
 	file, err := os.ReadFile(out)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var plan recovery.Plan
 	if err := json.Unmarshal(file, &plan); err != nil || !plan.Intact() || !strings.Contains(stdout, "--confirm "+plan.ID) {
 		t.Errorf("the plan: %v, %s", err, file)
 	}
+
 	if _, printed, _ := elastic(t, nil, "recover", "plan", "--lost=n2,n1", "-o=json", n3); printed != string(file) {
 		t.Errorf("-o json printed %s, the file has %s", printed, file)
 	}
@@ -156,6 +164,7 @@ func TestNoRecoverPlan(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &r); err != nil || code != 78 || r.Reason != recovery.MemberMissing || !strings.Contains(stderr, "reason=member-missing") {
 		t.Errorf("without a word about the others: exit code %d, %v, %s%s", code, err, stdout, stderr)
 	}
+
 	for args, says := range map[string]string{
 		"":                       "pass the files that elastic-etcd recover collect wrote",
 		"cmd_recover_test.go":    "cmd_recover_test.go was not written by elastic-etcd recover collect",
@@ -176,22 +185,27 @@ func TestApplyWithoutCopy(t *testing.T) {
 	if code, _, stderr := elastic(t, nil, "recover", "plan", "--lost=n1,n2", "--out="+plan, collected(t)); code != 0 {
 		t.Fatalf("exit code %d, %s", code, stderr)
 	}
+
 	text, err := os.ReadFile(plan)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var p recovery.Plan
 	if err := json.Unmarshal(text, &p); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.Symlink(t.TempDir(), filepath.Join(dir, "member/snap/other.snap.db")); err != nil {
 		t.Fatal(err)
 	}
+
 	before := pathsIn(t, filepath.Join(dir, "member"))
 	code, _, stderr := elastic(t, nil, "recover", "apply", "--config=no", "--name=n3", "--etcd-version=3.6.16", "--initial-advertise-peer-urls=http://127.0.0.1:1", "--data-dir="+dir, "--confirm="+p.ID, plan)
 	if code != 78 || !strings.Contains(stderr, `other.snap.db": not a regular file`) || !strings.Contains(stderr, "the data is unchanged") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
+
 	if after := pathsIn(t, filepath.Join(dir, "member")); !slices.Equal(before, after) {
 		t.Errorf("there were %q, and are %q", before, after)
 	}

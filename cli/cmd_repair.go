@@ -49,10 +49,12 @@ func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer disconnect()
+
 	plan, err := h.Run(ctx, joiner.RunRepair)
 	if err != nil {
 		return err
 	}
+
 	if plan.Reason != joiner.RepairUnasked {
 		return cmd.term.reportResult(h, plan)
 	}
@@ -61,5 +63,6 @@ func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err := cmd.term.Result("the plan", render.Repair{Steps: steps}); err != nil {
 		return err
 	}
+
 	return h.Finish(plan)
 }

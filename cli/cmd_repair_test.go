@@ -44,6 +44,7 @@ func TestRepairKeepsData(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
 	}
+
 	t.Parallel()
 	dead := deadDiscovery(t)
 	for _, c := range []struct {
@@ -90,10 +91,12 @@ func TestRepairAlreadyDone(t *testing.T) {
 	if err := os.Mkdir(archive, 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	code, stdout, stderr := elastic(t, nil, "repair", "-name=n1", "-data-dir="+dir, "-discovery="+deadDiscovery(t), "-etcd-version=any")
 	if code != 0 || stdout != "" || !strings.Contains(stderr, "reason=repair-done") || !strings.Contains(stderr, archive) {
 		t.Errorf("exit code %d, %q, %s", code, stdout, stderr)
 	}
+
 	_, stdout, _ = elastic(t, nil, "repair", "-o=json", "-name=n1", "-data-dir="+dir, "-discovery="+deadDiscovery(t), "-etcd-version=any")
 	var steps render.Steps
 	if err := json.Unmarshal([]byte(stdout), &steps); err != nil || len(steps.Plans) != 1 || steps.Plans[0].Reason != joiner.RepairDone {

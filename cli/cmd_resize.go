@@ -56,25 +56,31 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
+
 	if !h.Settings.CanSign() {
 		return exit.Usagef("resize needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup or adopt --all. " +
 			"If the cluster has no secret, set --cluster-size on all hosts instead")
 	}
+
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
+
 	report, err := cmd.resize(ctx, h, size)
 	if err != nil {
 		return err
 	}
+
 	for _, warning := range report.Warnings {
 		h.Reporter.Log.Warn(warning)
 	}
+
 	return cmd.term.deliverIfJSON("the report", report)
 }
 
@@ -99,14 +105,17 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 	if err != nil {
 		return render.Resize{}, err
 	}
+
 	hostInfos, err := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID))
 	if err != nil {
 		h.Reporter.Log.Warn(err)
 	}
+
 	report := render.NewResize(s, hostInfos, size, p.Unit)
 	if h.Settings.SecretMode == settings.SecretSigns {
 		report.ForSigningSecret(s, size, h.Settings.Client, h.Settings.Credentials)
 	}
+
 	report.DryRun = cmd.dryRun
 	return report, resize.Run(ctx, h.Store(s.Cluster.ID), h.Settings.SigningKeys(), s.Cluster, size, cmd.dryRun)
 }

@@ -129,6 +129,7 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 	case cmd.withdraw:
 		return exit.Usagef("--withdraw needs --remote")
 	}
+
 	return cmd.runLocal(ctx, c)
 }
 
@@ -143,27 +144,33 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 		}
 		return h, err
 	})
+
 	r, err := cmd.open(ctx, c, connect)
 	if err != nil {
 		return err
 	}
 	defer r.File.Close()
+
 	h, err := connect()
 	if err != nil {
 		return err
 	}
+
 	p, err := r.Prepare(h)
 	if err != nil {
 		return err
 	}
 	defer p.Host.Close()
+
 	plan, err := p.Run(ctx)
 	if err != nil {
 		return err
 	}
+
 	if plan.Reason == joiner.RestoreDone && p.Elections.NeedsCommand() {
 		plan = plan.WithNextSteps("when " + releaseStep(c, cmd.in.args))
 	}
+
 	return cmd.report(p, plan)
 }
 
@@ -216,17 +223,21 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 			q.Own = restore.OwnTimeline(h.Settings.Policy, h.ReadDisk)
 		}
 	}
+
 	at, err := cmd.resolver.placeToRestore(ctx, c, own)
 	if err != nil {
 		return r, err
 	}
+
 	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
 	if err != nil {
 		return r, err
 	}
+
 	if cmd.bump < 0 {
 		return r, exit.Usagef("--bump-revision=%d must not be negative", cmd.bump)
 	}
+
 	o := cmd.restoreOptions()
 	o.Identities = c.StringSlice("identity")
 	o.FormerSecretFile = c.String("former-secret-file")
@@ -248,6 +259,7 @@ func (cmd *restoreCmd) runOffer(ctx context.Context) error {
 		return err
 	}
 	defer disconnect()
+
 	o := remoterestore.Offering{
 		Host:           h,
 		Connect:        cmd.connectToRestore,
@@ -268,38 +280,47 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	case !cmd.withdraw && len(c.StringSlice("identity")) == 0:
 		return exit.Usagef("--remote needs the private key of the snapshots, which stays on this machine: pass --identity=FILE")
 	}
+
 	identities, err := snapfile.ReadIdentities(c.StringSlice("identity"))
 	if err != nil {
 		return err
 	}
+
 	cmd.in.options.Fleet.Group = true // to recognize a cluster that was restored before
 	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
+
 	mailbox, err := remoterestore.OpenMailbox(h.Settings)
 	if err != nil {
 		return err
 	}
+
 	r := remoterestore.Remote{Host: h, Mailbox: mailbox, SnapshotBucket: cmd.snapshotBucket, AsIs: cmd.asIs, Identities: identities, Consent: cmd.term.consent(cmd.yes)}
 	if r.Keys, err = h.Settings.ManifestKeys(c.String("former-secret-file")); err != nil {
 		return err
 	}
+
 	if err := r.SetArgument(c.Args().First()); err != nil {
 		return err
 	}
+
 	if r.Query, err = snapshotQuery(c); err != nil {
 		return err
 	}
+
 	r.TempDir, r.Meter = cmd.in.env.Get("TMPDIR"), cmd.term.progressMeter()
 	run := r.Run
 	if cmd.withdraw {
 		run = r.Withdraw
 	}
+
 	result, err := run(ctx)
 	if err != nil {
 		return err
 	}
+
 	return cmd.term.Result("the result", output.Paragraphs(result+"\n"))
 }

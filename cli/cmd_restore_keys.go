@@ -72,6 +72,7 @@ func (cmd *restoreCmd) checkKeysUsage(c *cli.Command) error {
 	case c.Args().Len() > 1 || slices.Contains(c.Args().Slice(), ""):
 		return exit.Usagef("restore --keys takes at most one file, directory or s3:// URL, which must not be empty")
 	}
+
 	return nil
 }
 
@@ -80,15 +81,18 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 	if err := cmd.checkKeysUsage(c); err != nil {
 		return err
 	}
+
 	query, err := snapshotQuery(c)
 	if err != nil {
 		return err
 	}
+
 	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
+
 	r := restorekeys.Restore{
 		Query:       query,
 		OnlyMissing: c.Bool("only-missing"),
@@ -107,23 +111,29 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 	for _, key := range c.StringSlice("keys") {
 		r.Keys = append(r.Keys, keyhistory.Span{Key: key, IsPrefix: !c.Bool("exact")})
 	}
+
 	if c.Bool("all-keys") {
 		r.Keys = keyhistory.Spans{{IsPrefix: true}}
 	}
+
 	if flag := promote.FlagWithPassword(cmd.in.args); flag != "" {
 		r.Log.Warnf("the printed commands omit %s, because it has a password: add it again", flag)
 	}
+
 	if r.Snapshots, err = cmd.snapshotsOfKeys(ctx, c); err != nil {
 		return err
 	}
+
 	if err := r.Connect(ctx, h); err != nil {
 		return err
 	}
+
 	report, err := r.Run(ctx)
 	omitsReport := err != nil && !cmd.term.IsJSON()
 	if report == nil || omitsReport {
 		return err
 	}
+
 	return cmp.Or(err, cmd.term.Result("the result", output.Drawn(report.Text(), report, report.Draw)))
 }
 
@@ -136,13 +146,16 @@ func (cmd *restoreCmd) snapshotsOfKeys(ctx context.Context, c *cli.Command) (res
 		source.Revision = cmp.Or(q.At.Revision, source.Revision) // --undo has no --at
 		return source, err
 	}
+
 	if s.IsNamed && !isInStore(at) {
 		return s, nil
 	}
+
 	store, name, err := cmd.resolver.snapshotCatalog(ctx, c, at)
 	if name == "" {
 		s.Store = &store
 	}
+
 	return s, err
 }
 
@@ -167,5 +180,6 @@ func commandWithout(c *cli.Command, args []string, names ...string) []string {
 			words = append(words, word)
 		}
 	}
+
 	return words
 }

@@ -43,6 +43,7 @@ func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	if err := out.Check(s); err != nil {
 		return err
 	}
@@ -52,6 +53,7 @@ func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer h.Close()
+
 	if err := cmd.sandbox.confineHost(h, rightsToStart(s)); err != nil {
 		return err
 	}

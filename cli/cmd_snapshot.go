@@ -103,18 +103,22 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
 	if cmd.frequent {
 		return cmd.runFrequent(ctx)
 	}
+
 	save := &cmd.save
 	if err := cmd.prepare(); err != nil {
 		return err
 	}
+
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
+
 	if err := save.CheckDisk(ctx, t); err != nil {
 		return err
 	}
+
 	// The program of --run may need any access.
 	if save.Program == "" {
 		cmd.sandbox.bucket = save.Bucket
@@ -127,6 +131,7 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
 	if isScheduled && snapshots.HasLeft(ctx, h, t.LastStart(h.Settings).IsRecorded) {
 		return save.Skip()
 	}
+
 	return save.Run(ctx, h, cmd.term.progressMeter(), cmd.show)
 }
 
@@ -201,21 +206,26 @@ func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
 	if c.Args().Len() > 1 {
 		return exit.Usagef("%s takes at most one file, directory or s3:// URL", c.FullName())
 	}
+
 	at, own := cmd.snapshotsToRead(ctx, c, 0)
 	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
 	if err != nil {
 		return err
 	}
+
 	if cmd.drill.requested() {
 		return cmd.runDrill(ctx, source)
 	}
+
 	s, err := source.Check(ctx)
 	if err != nil {
 		return err
 	}
+
 	if c.IsSet("identity") && !s.Encrypted {
 		cmd.term.log.Warn("this snapshot is not encrypted, so it does not show whether --identity is the right key")
 	}
+
 	return cmd.term.showSnapshot(s)
 }
 
@@ -248,11 +258,13 @@ func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Sourc
 	if d.Etcds, err = snapshot.FindEtcds(ctx, cmd.in.options.EtcdBinary, installed); err != nil {
 		return err
 	}
+
 	r, err := restore.Options{Etcdutl: cmd.drill.etcdutl, Bump: new(int64), HostRoot: cmd.in.hostRoot}.Open(ctx, source)
 	if err != nil {
 		return err
 	}
 	defer r.File.Close()
+
 	d.File = r.File
 	d.Snapshot = r.Snapshot
 	d.Etcdutl = r.Program

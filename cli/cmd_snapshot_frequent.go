@@ -38,19 +38,23 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 	if err := save.CheckFrequent(); err != nil {
 		return err
 	}
+
 	save.Program, save.MetricsDir = "", "" // they belong to the daily snapshots
 	if err := cmd.prepare(); err != nil {
 		return err
 	}
+
 	h, t, disconnect, err := cmd.hosts.connect(ctx, withoutWarnings(cmd.resolver.asObserver(true)))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
+
 	disk, err := h.ReadDisk()
 	if err != nil {
 		return exit.NotNow(err)
 	}
+
 	rights := rightsToReadAll().AlsoWriting(frequent.BacklogDir, h.Settings.KeyCopy().Dir)
 	_, isOn := save.Schedule()
 	if writesLocally := isOn && disk.Running && !save.HasBucket(); writesLocally {
@@ -59,15 +63,18 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 		}
 		rights = rights.AlsoWriting(save.Dir)
 	}
+
 	cmd.sandbox.bucket = save.Bucket
 	if err := cmd.sandbox.confine(cmd.term.log, rights); err != nil {
 		return err
 	}
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(tickMemoryLimit))
+
 	result, err := snapshots.Tick{Job: save, Settings: h.Settings, Client: h.Client}.Run(ctx, disk)
 	if err != nil {
 		return err
 	}
+
 	return cmd.term.Deliver("the result", output.Of(format.Printable(result.Text)+"\n", result))
 }
 

@@ -53,6 +53,7 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	if at, own := cmd.snapshotsToRead(ctx, c, 0); own != nil {
 		own(&query)
 		defer cmd.resolver.mentionLongerHistories(ctx, at)

@@ -64,9 +64,11 @@ func (cmd *snapshotGetCmd) run(ctx context.Context, c *cli.Command) (err error) 
 	case get.OneValue && get.KeysOnly:
 		return exit.Usagef("--value cannot be used with --keys-only")
 	}
+
 	if get.Prefix, err = prefixArgument(c); err != nil {
 		return err
 	}
+
 	get.JSON = cmd.term.IsJSON()
 	get.Logger = cmd.term.log
 	at, own := cmd.snapshotsToRead(ctx, c, 1)
@@ -76,15 +78,18 @@ func (cmd *snapshotGetCmd) run(ctx context.Context, c *cli.Command) (err error) 
 	if err == nil {
 		err = get.Run(ctx, source)
 	}
+
 	query, _ := snapshotQuery(c) // err has any error
 	connect := cmd.runningCluster(c)
 	if err == nil || connect == nil || query.At.Revision == 0 {
 		return err
 	}
+
 	snapshots, _, openErr := cmd.resolver.snapshotCatalog(ctx, c, at)
 	if openErr != nil {
 		return err
 	}
+
 	return get.FallBack(ctx, err, connect, snapshots, query.At.Revision)
 }
 
@@ -159,15 +164,18 @@ func (cmd *snapshotLogCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	log, err := cmd.parse(c, query.Now)
 	if err != nil {
 		return err
 	}
+
 	at, own := cmd.snapshotsToRead(ctx, c, 1)
 	log.Connect = cmd.runningCluster(c)
 	if !isInStore(at) && log.Connect == nil {
 		return log.OfFile(ctx, snapfile.Source{Path: at})
 	}
+
 	snapshots, name, err := cmd.resolver.snapshotCatalog(ctx, c, at)
 	switch {
 	case err != nil:
@@ -178,6 +186,7 @@ func (cmd *snapshotLogCmd) run(ctx context.Context, c *cli.Command) error {
 		own(&query)
 		cmd.resolver.mentionLongerHistories(ctx, at)
 	}
+
 	return log.OfCatalog(ctx, snapshots, query)
 }
 
@@ -185,17 +194,21 @@ func (cmd *snapshotLogCmd) parse(c *cli.Command, now time.Time) (l snapshot.Log,
 	if l.Prefix, err = prefixArgument(c); err != nil {
 		return l, err
 	}
+
 	if l.Since, err = momentOf(c, "since", now); err != nil {
 		return l, err
 	}
+
 	if l.Until, err = momentOf(c, "until", now); err != nil {
 		return l, err
 	}
+
 	hasLowerRevision := l.Until.Revision != 0 && l.Until.Revision < l.Since.Revision
 	hasEarlierTime := !l.Until.Time.IsZero() && l.Until.Time.Before(l.Since.Time)
 	if hasLowerRevision || hasEarlierTime {
 		return l, exit.Usagef("--until=%q is before --since=%q", c.String("until"), c.String("since"))
 	}
+
 	l.JSON = cmd.term.IsJSON()
 	l.Logger = cmd.term.log
 	l.Out = cmd.term.Out
@@ -207,6 +220,7 @@ func (cmd *snapshotLogCmd) parse(c *cli.Command, now time.Time) (l snapshot.Log,
 	if source := c.Args().Get(1); source != "" && source != "-" {
 		l.SourceArgs = append(l.SourceArgs, source)
 	}
+
 	l.Options, err = cmd.resolver.readingOptions(c)
 	return l, err
 }

@@ -14,10 +14,12 @@ func TestSnapshotUsage(t *testing.T) {
 	if err := os.WriteFile(file, []byte("text"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	util := filepath.Join(dir, "etcdutl")
 	if err := os.WriteFile(util, []byte("#!/bin/sh\necho 'etcdutl version: 3.5.1'\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	t.Setenv("PATH", "/nowhere")
 	for _, c := range []struct {
 		args string

@@ -77,20 +77,25 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !cmd.watching && !run.CanStop {
 		run.OwnRestartReasons = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
 	}
+
 	needs := rightsToInspect(cmd.in.options, h.Settings, cmd.in.env)
 	if !run.CanStop {
 		needs.Reads = append(needs.Reads, h.Settings.Backup.Directory())
 		needs.Reads = append(needs.Reads, patroni.ConfigDir, patroni.ConfigFile) // for the command that ends a held election
 	}
+
 	if host.AuthDueFile(h.Settings.Certs).Pending() {
 		needs.Reads = append(needs.Reads, string(host.AuthDueFile(h.Settings.Certs)))
 	}
+
 	if cmd.watching {
 		needs = rightsToReadAll()
 	}
+
 	if err := cmd.sandbox.confineHost(h, needs); err != nil {
 		return err
 	}
+
 	run.Printer = cmd.term.Printer
 	run.Explain = remoterestore.ExplainRestore
 	run.IsConfigured = cmd.loader.hostConfig != nil
@@ -98,13 +103,16 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !cmd.watching {
 		return run.PrintOnce(ctx, h)
 	}
+
 	p := &h.Settings.Policy
 	if p.DeadAfter = joiner.Duration(cmd.in.options.DeadAfter); p.DeadAfter <= 0 {
 		return exit.Usagef("--dead-after=%s must be longer than zero", p.DeadAfter).About("dead-after")
 	}
+
 	if screen.IsTerminal(cmd.term.stderr) && cmd.term.logOptions.Dir == "" {
 		h.Reporter.Log.SetOutput(io.Discard) // log lines would garble the screen
 	}
+
 	return run.Watch(ctx, h.Settings.Policy, h.Observe, screen.OpenLive(cmd.term.Out, cmd.term.Env))
 }
 

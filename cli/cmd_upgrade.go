@@ -63,16 +63,19 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command) error {
 	if cmd.to == "" {
 		return exit.Usagef("no target version was given: pass --to=MINOR, such as --to=3.7")
 	}
+
 	goal, err := upgrade.ParseGoal(cmd.to)
 	if err != nil {
 		return exit.Usagef("--to: %w", err)
 	}
+
 	errNoUnit := exit.Usagef("no systemd unit is known to run etcd: pass --unit=UNIT, or upgrade manually with the help of elastic-etcd upgrade-check")
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMemberInUnit(errNoUnit))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
+
 	run := upgrade.Run{
 		Member:        cmd.hosts.upgradeHandler(h, t),
 		Goal:          goal,
@@ -86,10 +89,12 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command) error {
 	if cmd.term.IsJSON() {
 		run.Out = io.Discard
 	}
+
 	do := run.WholeCluster
 	if cmd.thisHost {
 		do = run.ThisHost
 	}
+
 	result, failed := do(ctx) // without Landlock, because the checks run each etcd
 	return cmp.Or(failed, cmd.term.Result("the report", result))
 }

@@ -66,12 +66,15 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err != nil {
 		return err
 	}
+
 	if err := cmd.term.Result("the result", render.Upgrade(plan)); err != nil {
 		return err
 	}
+
 	if plan.Exit != joiner.ExitDone {
 		return h.Finish(plan)
 	}
+
 	return nil
 }
 

@@ -78,6 +78,7 @@ func (l *configLoader) withConfig(action cli.ActionFunc, mayChange bool) cli.Act
 		if err = l.useConfig(conf, c); err == nil {
 			err = action(ctx, c)
 		}
+
 		return conf.Locate(err)
 	})
 }

@@ -175,6 +175,7 @@ func TestDataCheckConfigured(t *testing.T) {
 	if err := os.Truncate(filepath.Join(dir, "member/snap/db"), 4096); err != nil {
 		t.Fatal(err)
 	}
+
 	conf := "ETCD_NAME=n3\nETCD_DATA_DIR=" + dir + "\nELASTIC_ETCD_ENDPOINTS=http://127.0.0.1:1\nELASTIC_ETCD_ETCD_VERSION=3.6.16\n"
 	for setting, want := range map[string]struct {
 		code int

@@ -61,6 +61,7 @@ func (c connector) changeOwnMember(ctx context.Context, o settings.Options, deci
 		if err := c.sandbox.confineHost(h, rightsOfMember(h.Settings)); err != nil {
 			return err
 		}
+
 		for _, prepare := range preparations {
 			if err := prepare(ctx, h, t); err != nil {
 				return err
@@ -71,6 +72,7 @@ func (c connector) changeOwnMember(ctx context.Context, o settings.Options, deci
 		if err != nil {
 			return err
 		}
+
 		return c.term.reportResult(h, plan)
 	})
 }
@@ -91,6 +93,7 @@ func (c connector) open(s settings.Settings) (*host.Host, error) {
 	for _, warning := range s.Warnings {
 		c.term.log.Warn(warning)
 	}
+
 	if warning := s.IgnoredSecret.Warning; warning != "" {
 		c.term.log.Warn(warning)
 	}
@@ -103,6 +106,7 @@ func (c connector) open(s settings.Settings) (*host.Host, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	h.NextStart = c.resolver.nextStart
 	h.Root = c.in.hostRoot
 	return h, nil
@@ -144,16 +148,20 @@ func (c connector) asAdmin(ctx context.Context, writableDir string, work func(*h
 		return err
 	}
 	defer h.Close()
+
 	if !h.Settings.IssuesCertificates() {
 		return client.ErrNoAdmin(h.Settings)
 	}
+
 	if err := c.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(writableDir)); err != nil {
 		return err
 	}
+
 	cluster, err := admin.Of(h).Dial(ctx)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
+
 	return work(h, cluster)
 }

@@ -43,10 +43,12 @@ func (term *terminal) openConsole(c *cli.Command) {
 	if showsData {
 		term.Env = slices.Concat(environ.Vars{"NO_COLOR=1"}, term.Env)
 	}
+
 	term.console = screen.Open(term.stderr, term.Env)
 	if term.console == nil {
 		return
 	}
+
 	term.stderr = term.console
 
 	if stdout, isFile := term.Out.(screen.File); isFile {

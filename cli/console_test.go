@@ -91,6 +91,7 @@ func TestPipedOutputBesideATerminal(t *testing.T) {
 			t.Error("the closed pipe was not noticed")
 		}
 	})
+
 	window.Await("warning: slow")
 }
 
@@ -106,6 +107,7 @@ func TestSecretRedirectedAtATerminalIsPrivate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if info.Mode() != 0o600 {
 		t.Errorf("mode = %o, want 600", info.Mode())
 	}
@@ -125,6 +127,7 @@ func TestHookInheritsTheTerminal(t *testing.T) {
 			t.Errorf("the hook failed: %v", err)
 		}
 	})
+
 	window.Await("copied")
 }
 

@@ -23,6 +23,7 @@ func docPages(t *testing.T) map[string]string {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no pages in docs: %v", err)
 	}
+
 	inFolders, _ := filepath.Glob("../docs/*/*.md")
 	files = slices.Concat(files, inFolders, []string{"../CHANGELOG.md"})
 	pages := map[string]string{}
@@ -33,6 +34,7 @@ func docPages(t *testing.T) map[string]string {
 		}
 		pages[strings.TrimPrefix(file, "../")] = string(text)
 	}
+
 	return pages
 }
 
@@ -69,6 +71,7 @@ func TestDocumentedCommands(t *testing.T) {
 			}
 		}
 	}
+
 	if len(tried) < 50 {
 		t.Errorf("only %d calls found in the pages", len(tried))
 	}
@@ -81,9 +84,11 @@ func callsIn(text string) [][]string {
 	for _, block := range shellBlock.FindAllStringSubmatch(text, -1) {
 		lines = append(lines, typed(strings.ReplaceAll(block[1], "\\\n", " "))...)
 	}
+
 	for _, span := range codeSpan.FindAllStringSubmatch(anyBlock.ReplaceAllString(text, ""), -1) {
 		lines = append(lines, span[1])
 	}
+
 	var calls [][]string
 	for _, line := range lines {
 		for _, m := range called.FindAllStringSubmatch(substitution.ReplaceAllString(line, "1"), -1) {
@@ -92,6 +97,7 @@ func callsIn(text string) [][]string {
 			}
 		}
 	}
+
 	return calls
 }
 
@@ -179,11 +185,13 @@ func TestDocumentedVariables(t *testing.T) {
 	for _, field := range []string{"STEP", "REASON", "EXIT", "HINT", "HISTORY"} { // of the journal
 		known["ELASTIC_ETCD_"+field] = true
 	}
+
 	for _, line := range strings.Split(reference(), "\n") {
 		for _, name := range variableName.FindAllString(line, -1) {
 			known[name] = true
 		}
 	}
+
 	for page, text := range docPages(t) {
 		for _, name := range variableName.FindAllString(text, -1) {
 			if !known[name] {

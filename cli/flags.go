@@ -94,6 +94,7 @@ func (b flagBuilder) format(more ...output.Format) cli.Flag {
 	for _, f := range more {
 		names = append(names, string(f))
 	}
+
 	last := len(names) - 1
 	return &cli.StringFlag{
 		Name:        "o",

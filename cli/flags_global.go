@@ -64,6 +64,7 @@ func (b flagBuilder) flagOf(o settings.Option) cli.Flag {
 	if o.Repeats {
 		f.Validator = listExtender(field.To)
 	}
+
 	return bindFlag(b, f, o, field)
 }
 
@@ -82,9 +83,11 @@ func bindFlag[T settings.Scalar, C any, V cli.ValueCreator[T, C]](
 	if !o.NoVariable {
 		f.Sources = b.variable(o.Name)
 	}
+
 	if o.Given != nil {
 		return tracked(o.Given, f)
 	}
+
 	return f
 }
 

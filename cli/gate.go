@@ -42,6 +42,7 @@ func (a *app) reportFailure(f *exit.Error) {
 	if f.Err == nil {
 		return
 	}
+
 	if logging.UnderJournal() {
 		plan := a.refusalPlan(f)
 		if a.in.isGate() { // an ExecStartPost= must not change the status of a running etcd
@@ -51,6 +52,7 @@ func (a *app) reportFailure(f *exit.Error) {
 			return
 		}
 	}
+
 	if terminal, isTerminal := screen.Detect(a.term.stderr, a.term.Env); isTerminal && a.term.IsText() {
 		fmt.Fprint(a.term.stderr, terminal.Render(shownFailure{f, a.in.args}))
 		return
@@ -59,6 +61,7 @@ func (a *app) reportFailure(f *exit.Error) {
 	for _, line := range f.Details {
 		fmt.Fprintln(a.term.stderr, format.Printable(line))
 	}
+
 	a.term.printMessage(strings.TrimSuffix(f.Message(), "\n"))
 	if f.Hint != "" {
 		a.term.printMessage(format.HintLabel + f.Hint)

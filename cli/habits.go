@@ -97,6 +97,7 @@ func forward(root *cli.Command, args []string) []string {
 			ours = append(ours, t.words...)
 		}
 	}
+
 	return ours
 }
 
@@ -107,6 +108,7 @@ func adviseOnHabit(root *cli.Command, args []string) *exit.Error {
 	if len(words) > 0 && words[0] == "help" {
 		words = words[1:]
 	}
+
 	h, length := findHabit(advised, words)
 	if length == 0 {
 		return nil
@@ -116,10 +118,12 @@ func adviseOnHabit(root *cli.Command, args []string) *exit.Error {
 	if len(words) == length+1 { // of several, some may be the values of unknown flags
 		argument = format.ShellWord(words[length])
 	}
+
 	command := strings.Replace(h.command, "$1", argument, 1)
 	if !strings.HasSuffix(command, "--help") {
 		command = strings.Replace(command, root.Name, root.Name+globalFlagsIn(root, tokens), 1)
 	}
+
 	return exit.Usagef("%q is not a command of elastic-etcd", strings.Join(words[:length], " ")).WithHint(h.purpose + ", run: " + command)
 }
 
@@ -139,6 +143,7 @@ func (a *app) withAdvice(failed *exit.Error) *exit.Error {
 	if failed.Code != exit.CodeUsage {
 		return failed
 	}
+
 	if len(a.in.args) > 1 && !lacksCommand(a.in.args[1:], failed) {
 		return cmp.Or(adviseOnHabit(blankApp().root(), a.in.args[1:]), failed)
 	}
@@ -146,10 +151,12 @@ func (a *app) withAdvice(failed *exit.Error) *exit.Error {
 	if a.in.options.Name != "" || !screen.IsTerminal(a.term.stderr) {
 		return failed // a boot script
 	}
+
 	hasVariables := slices.ContainsFunc(a.in.inheritedEnv, func(v string) bool { return strings.HasPrefix(v, environ.Prefix) })
 	if !hasVariables {
 		failed = exit.Usagef("no command was given")
 	}
+
 	return failed.WithHint(cmp.Or(failed.Hint, mainCommands+". To list all commands, run: elastic-etcd --help"))
 }
 

@@ -61,6 +61,7 @@ func TestJSONEverywhere(t *testing.T) {
 			check(name+" "+sub.Name, sub)
 		}
 	}
+
 	check("elastic-etcd", blankApp().root())
 }
 
@@ -112,6 +113,7 @@ func TestDiscoveryJSON(t *testing.T) {
 	if err := json.Unmarshal([]byte(want(t, 0, "", nil, "discovery", "new", "-o=json", "--size=5", "--server="+url)), &token); err != nil || token.Size != 5 || !strings.HasPrefix(token.Token, url+"/") {
 		t.Errorf("%+v, %v", token, err)
 	}
+
 	for _, c := range []struct {
 		deleted []joiner.Entry
 		want    string

@@ -20,6 +20,7 @@ func TestBucketLoginUnderLandlock(t *testing.T) {
 	if _, err := exec.LookPath("script"); err != nil {
 		t.Skip("NOT TESTED: needs script, which is part of util-linux")
 	}
+
 	t.Parallel()
 	const (
 		process = "credential_process = touch ~/cache && cat ~/keys"
@@ -49,9 +50,11 @@ func TestBucketLoginUnderLandlock(t *testing.T) {
 			for file, text := range map[string]string{home + "/.aws/config": "[default]\n" + c.profile, home + "/keys": keys, session: expired} {
 				err = errors.Join(err, os.WriteFile(file, []byte(text), 0o600))
 			}
+
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			run := func(line string) string {
 				cmd := exec.CommandContext(t.Context(), "script", "-qc", line, os.DevNull) // for a terminal
 				cmd.Dir, cmd.Stdin = home, strings.NewReader("123456\n")
@@ -60,10 +63,12 @@ func TestBucketLoginUnderLandlock(t *testing.T) {
 				out, err := cmd.CombinedOutput()
 				return fmt.Sprint(string(out), err)
 			}
+
 			const token = " --discovery=s3://tokens/etcd/1-c6aa0fc3271acdf4bb42ce23f728353e"
 			if out := run("./confined status --config=no --timeout=5s" + token); !strings.Contains(out, "LoggedIn") {
 				t.Errorf("status has not logged in: %s", out)
 			}
+
 			for line, want := range map[string]bool{
 				"status --config=no" + token:                          c.confinesStatus,
 				"-name=n1 -data-dir=data -etcd-version=3.6.0" + token: c.confinesStart,

@@ -27,6 +27,7 @@ func intrude() int {
 		if err := sandbox.Restrict(r); err != nil {
 			fmt.Println(err)
 		}
+
 		for _, try := range []struct {
 			what string
 			err  error
@@ -45,9 +46,11 @@ func intrude() int {
 				fmt.Print(try.what, " ")
 			}
 		}
+
 		os.Exit(0)
 		return nil
 	}
+
 	fmt.Print("exit code ", a.run(context.Background())) // it was not confined
 	return 0
 }
@@ -92,10 +95,12 @@ func TestConfined(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	intruder := filepath.Join(t.TempDir(), "intruder")
 	if err := os.Symlink(self, intruder); err != nil {
 		t.Fatal(err)
 	}
+
 	const host = " -name=n1 -data-dir=data -endpoints=http://127.0.0.1:1 -etcd-version=3.6.0"
 	for line, refused := range map[string]string{
 		host:                       "write bind",
@@ -131,10 +136,12 @@ func TestConfinedMetricsInNewDirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	program, dir := filepath.Join(t.TempDir(), "confined"), filepath.Join(t.TempDir(), "prometheus/node-exporter")
 	if err := os.Symlink(self, program); err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.CommandContext(t.Context(), program, "metrics", "--config=no", "--metrics-dir="+dir, "--endpoints=http://127.0.0.1:1")
 	cmd.Env = []string{"ELASTIC_ETCD_LANDLOCK=yes", "ELASTIC_ETCD_HISTORY_DIR=no", "ELASTIC_ETCD_TIMEOUT=300ms", "ELASTIC_ETCD_DEAD_AFTER=200ms"}
 	out, err := cmd.CombinedOutput()
@@ -174,15 +181,18 @@ func TestHangingSnapshots(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
 	}
+
 	t.Parallel()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	if err := errors.Join(os.Symlink(self, filepath.Join(dir, "intruder")), os.Mkdir(filepath.Join(dir, "hang"), 0o700)); err != nil {
 		t.Fatal(err)
 	}
+
 	const hang = `exec 3<>/dev/fuse && mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 hang hang || exit 99; exec "$@"`
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
@@ -192,6 +202,7 @@ func TestHangingSnapshots(t *testing.T) {
 	if c := (*exec.ExitError)(nil); errors.Is(err, exec.ErrNotFound) || errors.As(err, &c) && c.Exited() {
 		t.Skipf("NOT TESTED: a file system cannot be mounted: %v", err)
 	}
+
 	if string(out) != "exit code 75" {
 		t.Errorf("%q, %v", out, err)
 	}
@@ -205,10 +216,12 @@ func TestAutomount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	if err := os.Symlink(self, filepath.Join(dir, "intruder")); err != nil {
 		t.Fatal(err)
 	}
+
 	const mount = `mount -t debugfs none /sys/kernel/debug && ! grep -q /sys/kernel/debug/tracing /proc/mounts && [ -d /sys/kernel/debug/tracing ] || exit 99; exec "$@"`
 	cmd := exec.CommandContext(t.Context(), "unshare", "-m", "sh", "-c", mount, "sh", "./intruder", "-name=n1", "-endpoints=http://127.0.0.1:1", "-etcd-version=3.6.0")
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "ELASTIC_ETCD_LANDLOCK=yes", "ELASTIC_ETCD_SNAPSHOT_DIR=/sys/kernel/debug/tracing", "SNAPSHOT=/sys/kernel/debug/tracing/trace_marker", "ELASTIC_ETCD_HISTORY_DIR=no")
@@ -216,6 +229,7 @@ func TestAutomount(t *testing.T) {
 	if err != nil {
 		t.Skipf("NOT TESTED: nothing is mounted on first use: %v", err)
 	}
+
 	if strings.Contains(string(out), "write-snapshot") || !strings.Contains(string(out), "bind") {
 		t.Errorf("refused are %q", out)
 	}

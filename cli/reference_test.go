@@ -25,11 +25,13 @@ func TestReference(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	before, rest, found := strings.Cut(string(page), "<!-- generated -->\n")
 	_, after, ended := strings.Cut(rest, "<!-- end -->\n")
 	if !found || !ended {
 		t.Fatalf("%s has no generated part", file)
 	}
+
 	want := before + "<!-- generated -->\n" + reference() + "<!-- end -->\n" + after
 	switch {
 	case *update:
@@ -54,15 +56,19 @@ func writeCommand(b *strings.Builder, name string, c *cli.Command) {
 	if c.Description != "" {
 		fmt.Fprintf(b, "\n%s\n", strings.TrimSpace(indented.ReplaceAllStringFunc(c.Description, codeBlock)))
 	}
+
 	if help.TakesGlobalOptions(c) && len(help.DocumentedCommands(c)) == 0 {
 		b.WriteString("\nThe global options are the flags of `elastic-etcd` itself, except those under Output.\n")
 	}
+
 	if len(help.DocumentedCommands(c)) > 0 {
 		b.WriteString("\n| command | |\n|---|---|\n")
 	}
+
 	for _, sub := range help.DocumentedCommands(c) {
 		fmt.Fprintf(b, "| `%s` | %s |\n", sub.Name, sub.Usage)
 	}
+
 	writeFlags(b, c)
 	for _, sub := range help.DocumentedCommands(c) {
 		writeCommand(b, name+" "+sub.Name, sub)

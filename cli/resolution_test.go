@@ -32,6 +32,7 @@ func TestResolution(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root, because only root's files are trusted")
 	}
+
 	const file = "testdata/resolution.txt"
 
 	var got []string
@@ -55,12 +56,14 @@ func TestResolution(t *testing.T) {
 	if *update {
 		succeed(t, os.WriteFile(file, []byte(strings.Join(got, "\n")), 0o644))
 	}
+
 	recorded, err := os.ReadFile(file)
 	succeed(t, err)
 	want := strings.Split(string(recorded), "\n\n")
 	if len(got) != len(want) {
 		t.Fatalf("there are %d hosts, want the %d of %s", len(got), len(want), file)
 	}
+
 	for i := range got {
 		if strings.TrimSpace(got[i]) != strings.TrimSpace(want[i]) {
 			t.Errorf("resolved:\n%s\nwant:\n%s", got[i], want[i])
@@ -88,6 +91,7 @@ func install(t *testing.T, h sampleHost) installedHost {
 	if h.conf != "" {
 		files[confFile] = h.conf
 	}
+
 	root := configuredHost(t, files)
 	succeed(t, os.WriteFile(root+"/secret", []byte(secret.New().Reveal()+"\n"), 0o600))
 	if h.cluster != nil {
@@ -98,6 +102,7 @@ func install(t *testing.T, h sampleHost) installedHost {
 	for path, mode := range h.modes {
 		succeed(t, os.Chmod(filepath.Join(root, path), mode))
 	}
+
 	return installedHost{h, t, root}
 }
 
@@ -130,9 +135,11 @@ func (h installedHost) unit() *etcdunit.Target {
 		name, value, _ := strings.Cut(variable, "=")
 		u.Environment[name] = value
 	}
+
 	if conf, _ := conffile.Read(h.root); conf != nil { // the commands report the error
 		u = conf.AddTo(u)
 	}
+
 	return etcdunit.Of(u)
 }
 
@@ -160,6 +167,7 @@ func (h installedHost) run(line string, env []string, wrap func(*configLoader, c
 		}
 		return err
 	})
+
 	resolved.addError(root.Run(h.t.Context(), h.words("elastic-etcd "+line+" "+h.flags)))
 	resolved.add("stderr", reflect.ValueOf(stderr.String()))
 	return resolved
@@ -198,6 +206,7 @@ func (h installedHost) apply() facts {
 	for name, value := range t.Unit.Process().Environ {
 		env = append(env, name+"="+value)
 	}
+
 	kernel, err := generator.ReadCmdline(h.root)
 	succeed(h.t, err)
 
@@ -215,6 +224,7 @@ func (h installedHost) checkConfig() facts {
 	if conf == nil {
 		return facts{"error": "no configuration"}
 	}
+
 	resolved := facts{}
 	resolved.add("findings", reflect.ValueOf(conf.Mistakes(err, knownNames())))
 
@@ -223,6 +233,7 @@ func (h installedHost) checkConfig() facts {
 	if err == nil {
 		resolved.addSettings(s)
 	}
+
 	return resolved
 }
 
@@ -242,12 +253,15 @@ func (f facts) addSettings(s settings.Settings) {
 		Credentials Etcd Backup Timeout HistoryDir SyntaxErrors StartWarnings DeclinesAuth Prioritized PeerProxy TrustsUnsigned`) {
 		f.add(name, reflect.ValueOf(s).FieldByName(name))
 	}
+
 	for _, d := range s.Derived {
 		f["etcd --"+d.Flag] = d.Value
 	}
+
 	for name, v := range s.HostValues {
 		f[string(name)] = strings.TrimSpace(fmt.Sprintf("%q from %s %s", v.Value, v.Source, v.Place))
 	}
+
 	f.add("Cluster.Values", reflect.ValueOf(s.Cluster.Values))
 	f.add("Cluster.ReadErr", reflect.ValueOf(s.Cluster.ReadErr != nil))
 	f.add("WrapperPassesEnv", reflect.ValueOf(s.EtcdConf.WrapperPassesEnv))
@@ -258,6 +272,7 @@ func (f facts) add(path string, v reflect.Value) {
 	if v.IsZero() {
 		return
 	}
+
 	switch v.Kind() {
 	case reflect.Func:
 	case reflect.Pointer, reflect.Interface:
@@ -287,11 +302,13 @@ func (f facts) differences(base facts) string {
 			lines = append(lines, "  "+name+" = "+value+"\n")
 		}
 	}
+
 	for name := range base {
 		if f[name] == "" && f["error"] == "" {
 			lines = append(lines, "  "+name+" is unset\n")
 		}
 	}
+
 	slices.Sort(lines)
 	return strings.Join(lines, "")
 }

@@ -116,10 +116,12 @@ func (c *confiner) confine(log *logrus.Logger, r sandbox.Rights) error {
 	if err := settings.CheckLandlock(mode); err != nil {
 		return err
 	}
+
 	switch {
 	case c.restrict == nil, mode == "no", c.in.options.Sources.Command != "", mode == "auto" && sandbox.SeccompFiltered():
 		return nil
 	}
+
 	r, canLogIn := c.prepareBucketLogin(r)
 	switch {
 	case !canLogIn:
@@ -129,9 +131,11 @@ func (c *confiner) confine(log *logrus.Logger, r sandbox.Rights) error {
 		log.Debug("running without Landlock, because a file system does not respond")
 		return nil
 	}
+
 	if err := c.restrict(r); err != nil {
 		log.Debugf("running without Landlock: %v", err)
 	}
+
 	return nil
 }
 
@@ -145,17 +149,20 @@ func (c *confiner) prepareBucketLogin(r sandbox.Rights) (_ sandbox.Rights, canLo
 	if i < 0 || !r.Connects {
 		return r, true
 	}
+
 	config := bucket.Config{Env: c.in.env, Root: c.in.hostRoot}
 	needs := config.PrepareSandbox()
 	if !needs.Program {
 		r.Reads = slices.Concat(r.Reads, needs.Caches)
 		return r.AlsoWriting(needs.Caches...), true
 	}
+
 	at, err := bucket.Parse(urls[i])
 	mayRunLong := slices.Contains(r.Reads, sandbox.Everywhere)
 	if err != nil || mayRunLong {
 		return r, false
 	}
+
 	const margin = 5 * time.Minute
 	return r, config.LogInEarly(at, c.in.options.Timeout+margin)
 }

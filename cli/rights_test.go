@@ -39,6 +39,7 @@ func TestRights(t *testing.T) {
 			t.Errorf("%s: %+v, want to write %q", name, c.got, c.writes)
 		}
 	}
+
 	flags := parsed(t, "-discovery-key=/keys/d.pem").in.options
 	inspect := rightsToInspect(flags, separate, environ.Vars{"SSL_CERT_DIR=/a:/b"})
 	for _, file := range []string{"/srv/etcd/member/snap", "/ssd/wal", "/etc/etcd/own.pem", "/keys/d.pem", "/etc/resolv.conf", "/a", "/b"} {
@@ -46,6 +47,7 @@ func TestRights(t *testing.T) {
 			t.Errorf("status does not read %s: %q", file, inspect.Reads)
 		}
 	}
+
 	if len(inspect.Writes) != 0 || slices.Contains(inspect.Reads, "") {
 		t.Errorf("status: %+v", inspect)
 	}

@@ -29,6 +29,7 @@ func (c connector) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout
 	for verb, handler := range handlers {
 		handlers[verb] = rolloutexec.ServingGuard{Handler: handler, Host: h, Unit: t}
 	}
+
 	return handlers
 }
 

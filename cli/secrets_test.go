@@ -31,6 +31,7 @@ func TestTokenIsShortened(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	url, _ := testService(t, server.Options{})
 	token := strings.TrimSpace(want(t, 0, "", nil, "discovery", "new", "--server="+url))
@@ -59,10 +60,12 @@ func TestTokenIsShortened(t *testing.T) {
 			}
 		})
 	}
+
 	cases.Wait()
 	if got := want(t, 0, "", nil, "discovery", "show", token); !strings.HasPrefix(got, token+": 0 registered, size 3\n") {
 		t.Errorf("show: %s", got)
 	}
+
 	v3 := joiner.Discovery{Kind: joiner.KindV3, Token: word, Source: `discovery token "` + word[:8] + `..." at http://h:2379`, Size: 3}
 	if got := render.DiscoveryWithToken(v3); got != `discovery token "`+word+`" at http://h:2379: 0 registered, size 3` {
 		t.Errorf("show of a word: %s", got)

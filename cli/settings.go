@@ -28,6 +28,7 @@ func (r resolver) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) 
 	default:
 		t, err = etcdunit.Named(ctx, r.in.unit)
 	}
+
 	if err != nil {
 		return nil, err
 	}
@@ -35,10 +36,12 @@ func (r resolver) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) 
 	if t.Manager != nil && t.Unit.MainPID == 0 { // the variables of the last start describe only an etcd that still runs
 		t = t.AtNextStart(nil)
 	}
+
 	if err := t.UseFile(r.in.options.EtcdFile); err != nil {
 		t.Close()
 		return nil, err
 	}
+
 	return t, nil
 }
 

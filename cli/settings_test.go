@@ -60,6 +60,7 @@ func TestUnitsEtcd(t *testing.T) {
 			wantVersion(t, &etcdbin.Program{Source: s.Etcd}, c.minor)
 		})
 	}
+
 	if _, err := os.Stat(script + ".asked"); err == nil {
 		t.Error("the script was run")
 	}

@@ -38,6 +38,7 @@ func momentOf(c *cli.Command, flag string, now time.Time) (none catalog.Moment, 
 	if !c.IsSet(flag) {
 		return none, nil
 	}
+
 	text := strings.TrimSpace(c.String(flag))
 	revision, err := strconv.ParseInt(text, 10, 64)
 	switch {
@@ -46,6 +47,7 @@ func momentOf(c *cli.Command, flag string, now time.Time) (none catalog.Moment, 
 	case err == nil || text == "": // an unset variable of a script must not select the latest data
 		return none, exit.Usagef("--%s=%q must be a time, or a revision of at least 1", flag, text)
 	}
+
 	at, err := timespec.Parse(text, now)
 	switch {
 	case err != nil:
@@ -53,6 +55,7 @@ func momentOf(c *cli.Command, flag string, now time.Time) (none catalog.Moment, 
 	case at.After(now) || at.IsZero():
 		return none, exit.Usagef("--%s=%q means %s, of which there can be no snapshot yet", flag, text, at.Format(time.RFC3339))
 	}
+
 	return catalog.Moment{Time: at}, nil
 }
 
@@ -80,14 +83,17 @@ func (l *configLoader) withConfigUnlessPathAt(index int, action cli.ActionFunc) 
 		if isPath && !l.isOwnSnapshotDir(at) {
 			return action(ctx, c)
 		}
+
 		var hasRun bool
 		err := l.withReadableConfig(func(ctx context.Context, c *cli.Command) error {
 			hasRun = true
 			return action(ctx, c)
 		})(ctx, c)
+
 		if isPath && !hasRun { // a variable has an invalid value
 			return action(ctx, c)
 		}
+
 		return err
 	}
 }
@@ -121,9 +127,11 @@ func (a *app) snapshotsToRead(ctx context.Context, c *cli.Command, index int) (a
 	if isNamed {
 		at = c.Args().Get(index)
 	}
+
 	if !snapshots.IsOwnPlace(a.resolver.backupConfig(), at) {
 		return at, nil
 	}
+
 	return at, func(q *catalog.Query) {
 		if p, d := a.resolver.ownData(ctx); p.DataDir != "" {
 			q.Own = restore.OwnTimeline(p, func() (joiner.Disk, error) { return d, nil })
@@ -164,28 +172,34 @@ func (r resolver) snapshotCatalog(ctx context.Context, c *cli.Command, at string
 		snapshots, _, err := r.snapshotCatalog(ctx, c, own)
 		return snapshots, backup.NameInStore(at), err
 	}
+
 	if !bucket.IsURL(at) {
 		if info, err := os.Stat(at); err == nil && !info.IsDir() {
 			at, name = filepath.Dir(at), filepath.Base(at)
 		}
 		return backup.Catalog{Stores: []backup.Store{backup.Directory(at)}}, name, nil
 	}
+
 	location, err := bucket.Parse(at)
 	if err != nil {
 		return none, "", exit.Usagef("%w", err)
 	}
+
 	s, err := r.observerSettings(ctx, r.in.options)
 	if err != nil {
 		return none, "", err
 	}
+
 	keys, err := s.ManifestKeys(c.String("former-secret-file"))
 	if err != nil {
 		return none, "", err
 	}
+
 	store, name, err := backup.OpenBucket(location, s.Bucket)
 	if err != nil {
 		return none, "", exit.Usagef("%w", err)
 	}
+
 	return backup.Catalog{Stores: []backup.Store{store}, Keys: keys, Alternative: snapshots.DirectoryInstead(ctx, r.backupConfig(), at)}, name, nil
 }
 
@@ -209,10 +223,12 @@ func (r resolver) placeToRestore(ctx context.Context, c *cli.Command, own ownTim
 	if err != nil {
 		return "", err
 	}
+
 	q, err := snapshotQuery(c)
 	if err != nil {
 		return "", err
 	}
+
 	return r.snapshotFinder(ctx, c).PlaceToRestore(ctx, at, func() catalog.Query {
 		own(&q)
 		return q
@@ -225,10 +241,12 @@ func (r resolver) snapshotSourceAt(ctx context.Context, c *cli.Command, at strin
 	if err != nil {
 		return s, err
 	}
+
 	options, err := r.readingOptions(c)
 	if err != nil {
 		return s, err
 	}
+
 	switch {
 	case isInStore(at) || at == r.configuredSnapshots():
 		s, err = r.snapshotFinder(ctx, c).Source(ctx, at, query, own)
@@ -240,6 +258,7 @@ func (r resolver) snapshotSourceAt(ctx context.Context, c *cli.Command, at strin
 	default:
 		s = snapfile.Source{Path: at, Revision: query.At.Revision}
 	}
+
 	return s.WithOptionsOf(options), err
 }
 

@@ -46,6 +46,7 @@ func tokenize(root *cli.Command, args []string) (tokens []token, c *cli.Command)
 		tokens = append(tokens, t)
 		args = args[len(t.words):]
 	}
+
 	return tokens, c
 }
 
@@ -64,9 +65,11 @@ func flagAt(args []string, flags []cli.Flag) token {
 	} else if known != nil {
 		takesNext = known.(cli.DocGenerationFlag).TakesValue()
 	}
+
 	if takesNext {
 		t.words = args[:2]
 	}
+
 	return t
 }
 
@@ -127,5 +130,6 @@ func respell(root *cli.Command, args []string) (respelled []string) {
 			afterCommand = len(respelled)
 		}
 	}
+
 	return slices.Insert(respelled, afterCommand, formats...)
 }

@@ -28,6 +28,7 @@ func TestFullStdout(t *testing.T) {
 		t.Skipf("SKIPPED: %v", err)
 	}
 	defer full.Close()
+
 	service := discoveryService(t)
 	_, token, _ := elastic(t, nil, "discovery", "new", "--size=1", "--server="+service)
 	host := " -name=n1 -initial-advertise-peer-urls=http://127.9.9.2:1 -client-port=2 -data-dir=" + t.TempDir() + " -discovery=" + token
@@ -38,6 +39,7 @@ func TestFullStdout(t *testing.T) {
 	for _, c := range help.DocumentedCommands(blankApp().root()) {
 		lines = append(lines, c.Name+" --help")
 	}
+
 	for _, line := range lines {
 		var log strings.Builder
 		a := newApp(input{args: strings.Fields("elastic-etcd " + line), env: environ.Vars{"ELASTIC_ETCD_HISTORY_DIR=" + t.TempDir()}, hostRoot: t.TempDir()}, full, &log)
@@ -54,10 +56,12 @@ func discoveryService(t *testing.T) (url string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { store.Close() })
+
 	service, err := server.New(store, server.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := httptest.NewServer(service)
 	t.Cleanup(s.Close)
 	return s.URL
@@ -87,6 +91,7 @@ func TestStdoutWithoutReader(t *testing.T) {
 		}
 		return w
 	}
+
 	closed := open(t, os.DevNull, os.O_WRONLY)
 	closed.Close()
 	for name, c := range map[string]struct {
@@ -123,6 +128,7 @@ func TestUndelivered(t *testing.T) {
 			t.Errorf("%v: code %d, want %d", err, got.Code, want)
 		}
 	}
+
 	if full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0); err == nil {
 		defer full.Close()
 		var f *exit.Error
@@ -139,9 +145,11 @@ func TestDirectoryWritableByOthers(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "theirs"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.Chmod(filepath.Join(dir, "theirs"), 0o777); err != nil {
 		t.Fatal(err)
 	}
+
 	for flag, path := range map[string]string{"--env-file": dir + "/theirs/env", "--runtime-dir": dir + "/theirs"} {
 		code, _, said := elastic(t, []string{"ELASTIC_ETCD_RUNTIME_DIR=/nonexistent"}, "apply", "-name=n1", "--no-reload", flag+"="+path)
 		if code != joiner.ExitNeedsHuman || !strings.Contains(said, dir+"/theirs can be written by users other than its owner") {
@@ -156,11 +164,13 @@ func TestClosedOutputInterrupts(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	reader, pipe, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer pipe.Close()
+
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := untilHangup(t.Context(), io.Discard, file, pipe)
 		defer cancel()

@@ -33,6 +33,7 @@ func (r *Reader) MakeAlone(dataDir, walDir string, mark joiner.Recovered) error 
 		return err
 	}
 	defer p.close()
+
 	return withLock(filepath.Join(dataDir, "member"), "make the member the only one", func(root *os.Root) error {
 		record, err := loadRecovery(root)
 		if err != nil || record == nil || record.Plan != mark.Plan {
@@ -57,14 +58,17 @@ func (r *Reader) makeAlone(p *memberDirs, mark joiner.Recovered) error {
 	case s.log.Padded():
 		return s.recover()
 	}
+
 	_, others, err := s.changesToBeOnlyVoter(s.self, false)
 	if err != nil {
 		return err
 	}
+
 	tail, err := s.log.Alone(s.last, nil, others)
 	if err != nil {
 		return err
 	}
+
 	return p.append(tail, s.unchanged, func() error { return nil })
 }
 
@@ -85,22 +89,28 @@ func (i *inspection) changesToBeOnlyVoter(self joiner.ID, reinstates bool) (prom
 	if !ok {
 		return nil, nil, errTooManyChanges
 	}
+
 	for _, c := range pending { // the recovery commits the whole log, including these
 		r.apply(c)
 	}
+
 	m, listed := r.members[self]
 	if !listed && !reinstates {
 		return nil, nil, errOwnRemoval
 	}
+
 	if !listed { // its removal is being undone. If it is a voter, etcd just rejects the promotion
 		m = member{Member: joiner.Member{ID: self, Learner: true}}
 	}
+
 	if m.Learner {
 		promotion = confChangeContext(m.Member, true)
 	}
+
 	for _, id := range r.others(self) {
 		others = append(others, uint64(id))
 	}
+
 	return promotion, others, nil
 }
 
@@ -125,21 +135,27 @@ func (p *memberDirs) append(t raftlog.Tail, unchanged func() bool, afterWrite fu
 	if err != nil {
 		return err
 	}
+
 	if err = lockSegment(f); err == nil && !unchanged() {
 		err = ErrRunning
 	}
+
 	if err != nil {
 		return errors.Join(err, f.Close())
 	}
+
 	err = f.Truncate(t.At) // zeros, or a record that is not complete
 	if err == nil {
 		_, err = f.WriteAt(t.Bytes, t.At)
 	}
+
 	if err != nil { // on a full disk, the write may have been partial
 		return errors.Join(err, f.Truncate(t.At), f.Close())
 	}
+
 	if err = f.Sync(); err == nil {
 		err = afterWrite()
 	}
+
 	return errors.Join(err, f.Close())
 }

@@ -61,17 +61,21 @@ func archiveIf(check func(dirs []string, suffix string) error, dataDir, walDir s
 	if err != nil {
 		return nil, err
 	}
+
 	suffix := suffixOf(d)
 	if err := check(dirs, suffix); err != nil {
 		return nil, err
 	}
+
 	moves, err := planRenames(dirs, suffix+now.UTC().Format(stampFormat))
 	if err != nil {
 		return nil, err
 	}
+
 	if err := MarkSpent(dataDir); err != nil {
 		return nil, err
 	}
+
 	return moveAll(moves)
 }
 
@@ -116,6 +120,7 @@ func dirsToArchive(dataDir, walDir string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var there []string
 	for _, dir := range dirs {
 		switch is, err := exists(dir); {
@@ -125,6 +130,7 @@ func dirsToArchive(dataDir, walDir string) ([]string, error) {
 			there = append(there, dir)
 		}
 	}
+
 	return there, nil
 }
 
@@ -240,9 +246,11 @@ func LastArchive(dataDir, walDir string, since time.Time) (d joiner.Disk) {
 		}
 		newest = append(newest, paths[len(paths)-1])
 	}
+
 	if len(newest) == 0 {
 		return d
 	}
+
 	p := &memberDirs{walDir: newest[len(newest)-1]}
 	if len(newest) == 1 {
 		below, err := filepath.Rel(dirs[0], walDirOf(dataDir, walDir))
@@ -252,6 +260,7 @@ func LastArchive(dataDir, walDir string, since time.Time) (d joiner.Disk) {
 		p.walDir = filepath.Join(newest[0], below)
 	}
 	defer p.close()
+
 	p.data, _ = openDirIfAny(newest[0])
 	p.wal, _ = openDirIfAny(p.walDir)
 	segments, _ := p.segments()
@@ -297,6 +306,7 @@ func checkArchiveSpace(dirs []string) error {
 				dirs, needed[device]>>20, free>>20)
 		}
 	}
+
 	return nil
 }
 
@@ -314,23 +324,29 @@ func diskUsage(dir string) (sum uint64) {
 		return 0
 	}
 	defer root.Close()
+
 	counted := 0
 	_ = fs.WalkDir(root.FS(), ".", func(path string, e fs.DirEntry, err error) error {
 		counted++
 		if counted > maxCounted {
 			return fs.SkipAll
 		}
+
 		if err != nil {
 			return nil
 		}
+
 		if e.IsDir() && strings.Count(path, "/") >= maxLevels {
 			return fs.SkipDir
 		}
+
 		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
 			sum += allocated(info)
 		}
+
 		return nil
 	})
+
 	return sum
 }
 
@@ -393,13 +409,16 @@ func (m move) do() error {
 		return wrap("archive", err)
 	}
 	defer parent.Close()
+
 	err = parent.Rename(filepath.Base(m.from), filepath.Base(m.to))
 	if errors.Is(err, syscall.EBUSY) || errors.Is(err, syscall.EXDEV) {
 		return fmt.Errorf("archive: %w: %w", err, errMountPoint)
 	}
+
 	if err != nil {
 		return wrap("archive", err)
 	}
+
 	return wrap("archive", syncDir(parent, "."))
 }
 

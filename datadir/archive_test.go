@@ -29,12 +29,15 @@ func TestArchive(t *testing.T) {
 	if want := []string{filepath.Join(dir, "member"+stamp)}; err != nil || !reflect.DeepEqual(made, want) {
 		t.Fatalf("got %q, %v", made, err)
 	}
+
 	if _, err := os.Stat(filepath.Join(made[0], "wal", filepath.Base(seg0))); err != nil {
 		t.Error(err)
 	}
+
 	if d := read(t, dir, ""); d.State != joiner.DiskFresh {
 		t.Errorf("after it: %+v", d)
 	}
+
 	wantRecord(t, "after it", dir, true)
 	if made, err := Archive(dir, "", noon); err != nil || made != nil {
 		t.Errorf("again: %q, %v", made, err)
@@ -72,13 +75,16 @@ func TestArchiveWALDir(t *testing.T) {
 	if err := os.Rename(filepath.Join(dir, "member"), filepath.Join(dir, "member"+stamp)); err != nil {
 		t.Fatal(err)
 	}
+
 	if d := read(t, dir, walDir); d.State != joiner.DiskData || d.MemberID != 1 {
 		t.Errorf("half way: %+v", d)
 	}
+
 	made, err := Archive(dir, walDir+"/", noon)
 	if want := []string{walDir + stamp}; err != nil || !reflect.DeepEqual(made, want) {
 		t.Fatalf("got %q, %v", made, err)
 	}
+
 	if d := read(t, dir, walDir); d.State != joiner.DiskFresh || !d.Record.Spent {
 		t.Errorf("after it: %+v", d)
 	}
@@ -105,6 +111,7 @@ func TestLastArchive(t *testing.T) {
 			t.Errorf("%s: older than asked for: %+v", name, d)
 		}
 	}
+
 	if d := LastArchive(filepath.Join(t.TempDir(), "none"), "", time.Time{}); d.ClusterID != 0 {
 		t.Errorf("without a data directory: %+v", d)
 	}
@@ -167,6 +174,7 @@ func TestArchiveTooMany(t *testing.T) {
 	if made, err := Archive(tree(t, files), "", noon); err != nil || len(made) != 1 {
 		t.Errorf("two: %q, %v", made, err)
 	}
+
 	files["member.removed-3/"] = ""
 	dir := tree(t, files)
 	before := list(t, dir)
@@ -174,6 +182,7 @@ func TestArchiveTooMany(t *testing.T) {
 	if err == nil || !strings.HasSuffix(err.Error(), "3 archives already: member.removed-1, member.removed-2, member.removed-3") || made != nil {
 		t.Errorf("three: %q, %v", made, err)
 	}
+
 	if after := list(t, dir); after != before {
 		t.Errorf("changed:\n%s", after)
 	}
@@ -201,6 +210,7 @@ func TestArchiveUnused(t *testing.T) {
 			t.Errorf("archive %d: %q, %v, before it %+v", i, made, err, d)
 		}
 	}
+
 	plant(t, dir, map[string]string{seg0: ran})
 	if made, err := Archive(dir, "", noon); err != nil || len(made) != 1 || !strings.HasSuffix(made[0], stamp) {
 		t.Errorf("real data: %q, %v", made, err)
@@ -215,6 +225,7 @@ func TestDepartureSample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := &joiner.Departure{Cluster: 0xc1, Member: 0xa1, Time: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC),
 		Voters: []joiner.Voter{{ID: 0xa2, Name: "n2", PeerURLs: []string{"https://10.0.0.2:2380"}, ClientURLs: []string{"https://10.0.0.2:2379"}}}}
 	for name, c := range map[string]struct {
@@ -256,13 +267,16 @@ func TestLeftArchives(t *testing.T) {
 		}
 		made = append(made, paths...)
 	}
+
 	if a := ReadLeftArchives(dir, ""); a.Count != len(made) || !slices.Equal(a.Paths, made) || a.Size == 0 {
 		t.Errorf("got %+v, want %q", a, made)
 	}
+
 	plant(t, dir, map[string]string{seg0: ran})
 	if d := read(t, dir, ""); d.Departure != nil || d.NoArchive != "" || !slices.Equal(d.Archives, made[len(made)-1:]) {
 		t.Errorf("the next member: %+v", d)
 	}
+
 	if d := LastArchive(dir, "", noon); d.MemberID != 1 {
 		t.Errorf("the last archive: %+v", d)
 	}

@@ -73,12 +73,14 @@ func readAuth(f *os.File, size int64) (Auth, error) {
 	if err != nil {
 		return Auth{}, err
 	}
+
 	enabled, err1 := file.Get("auth", "authEnabled")
 	a := Auth{On: string(enabled) == "\x01", Users: map[string]User{}}
 	revision, err0 := file.Get("auth", "authRevision")
 	if len(revision) == 8 {
 		a.Revision = binary.BigEndian.Uint64(revision)
 	}
+
 	roles := map[string][sha256.Size]byte{}
 	err2 := file.Each("authRoles", func(name, value []byte) error {
 		var role authpb.Role
@@ -92,6 +94,7 @@ func readAuth(f *os.File, size int64) (Auth, error) {
 		roles[string(name)] = digestOfSet(rights)
 		return nil
 	})
+
 	err3 := file.Each("authUsers", func(name, value []byte) error {
 		var user authpb.User
 		if err := proto.Unmarshal(value, &user); err != nil {
@@ -104,6 +107,7 @@ func readAuth(f *os.File, size int64) (Auth, error) {
 		a.Users[string(name)] = User{Password: sha256.Sum256(user.Password), Rights: digestOfSet(rights)}
 		return nil
 	})
+
 	return a, errors.Join(err0, err1, err2, err3)
 }
 

@@ -22,6 +22,7 @@ func authOf(t *testing.T, password, prefix string) (dataDir string, a Auth) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	user, _ := proto.Marshal(&authpb.User{Password: []byte(password), Roles: []string{"r"}})
 	role, _ := proto.Marshal(&authpb.Role{KeyPermission: []*authpb.Permission{{Key: []byte(prefix)}}})
 	for _, e := range [][3]string{{"auth", "authEnabled", "\x01"}, {"auth", "authRevision", "\x00\x00\x00\x00\x00\x00\x00\x07"}, {"authUsers", "app", string(user)}, {"authRoles", "r", string(role)}} {
@@ -36,9 +37,11 @@ func authOf(t *testing.T, password, prefix string) (dataDir string, a Auth) {
 			t.Fatal(err)
 		}
 	}
+
 	if a, err = ReadAuth(dataDir); err != nil || !a.On || a.Revision != 7 || len(a.Users) != 1 {
 		t.Fatalf("%+v, %v", a, err)
 	}
+
 	return dataDir, a
 }
 
@@ -48,15 +51,19 @@ func TestReadAuth(t *testing.T) {
 	if _, a := authOf(t, "two", "/a/"); a.Users["app"].Password == app.Password || a.Users["app"].Rights != app.Rights {
 		t.Errorf("another password: %+v", a)
 	}
+
 	if _, a := authOf(t, "one", "/b/"); a.Users["app"].Password != app.Password || a.Users["app"].Rights == app.Rights {
 		t.Errorf("another prefix: %+v", a)
 	}
+
 	if err := os.Rename(filepath.Join(dataDir, "member"), filepath.Join(dataDir, "member.removed-20260101T000000Z")); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := ReadAuth(dataDir); err == nil {
 		t.Error("no error without data")
 	}
+
 	if a, err := LastArchivedAuth(dataDir, time.Time{}); err != nil || a.Users["app"] != app {
 		t.Errorf("archived: %+v, %v", a, err)
 	}

@@ -55,11 +55,13 @@ func (p *memberDirs) readBackend(name string) (backend, error) {
 	case err != nil:
 		return db, wrap("data directory", err)
 	}
+
 	defer f.Close()
 	db.exists, db.size = true, info.Size()
 	if db.size == 0 { // etcd treats an empty file as a new database
 		return db, nil
 	}
+
 	switch err := db.read(f, p.pagesChecked); {
 	case errors.Is(err, bolt.ErrTooMuch):
 		db.whyUnreadable = fmt.Sprintf("%q has a bucket that is %v", db.path, err)
@@ -68,6 +70,7 @@ func (p *memberDirs) readBackend(name string) (backend, error) {
 	case err != nil:
 		db.damage = fmt.Sprintf("%q: %v", db.path, err)
 	}
+
 	return db, nil
 }
 
@@ -110,18 +113,23 @@ func (d *backend) readMeta(file *bolt.File) error {
 	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return err
 	}
+
 	if index != nil && len(index) < 8 {
 		return errors.New("its consistent index is not a number")
 	}
+
 	if index != nil {
 		d.applied = binary.BigEndian.Uint64(index)
 	}
+
 	if len(term) >= 8 {
 		d.term = binary.BigEndian.Uint64(term)
 	}
+
 	if v, ok := parseVersion(string(format)); ok {
 		d.storageVersion = v
 	}
+
 	downgrade, _ := file.Get("cluster", "downgrade") // the same bucket has just been read
 	d.downgrading = bytes.Contains(downgrade, []byte(`"enabled":true`))
 	cluster, _ := parseVersion(string(agreed))
@@ -161,12 +169,14 @@ func (d *backend) readMembers(file *bolt.File) error {
 		}
 		return nil
 	})
+
 	err2 := file.Each("members_removed", func(key, _ []byte) error {
 		if id, err := joiner.ParseID(string(key)); err == nil {
 			d.removed = append(d.removed, id)
 		}
 		return nil
 	})
+
 	state, err3 := file.Get("meta", "confState")
 	d.markPromotedVoters(state)
 	return errors.Join(err1, err2, err3)
@@ -216,15 +226,18 @@ func Transaction(dataDir string) uint64 {
 		return 0
 	}
 	defer p.close()
+
 	f, info, err := p.openSnap("db")
 	if err != nil {
 		return 0
 	}
 	defer f.Close()
+
 	db, err := bolt.Open(f, info.Size())
 	if err != nil {
 		return 0
 	}
+
 	return db.Tx()
 }
 

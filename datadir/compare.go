@@ -15,9 +15,11 @@ func CompareLogs(former *os.Root, walDir string) (isLonger, running bool) {
 		return false, false
 	}
 	defer root.Close()
+
 	if sameDir(former, root) {
 		return false, false
 	}
+
 	before := &memberDirs{wal: former}
 	now := &memberDirs{wal: root}
 	a, b := before.logOwner(), now.logOwner()
@@ -28,6 +30,7 @@ func CompareLogs(former *os.Root, walDir string) (isLonger, running bool) {
 	case a.Running:
 		return true, true
 	}
+
 	formerLast, _ := before.lastEntry()
 	last, known := now.lastEntry()
 	return known && formerLast > last, false

@@ -71,6 +71,7 @@ func (r *Reader) newContinuation(p *memberDirs, key string, mark joiner.Recovere
 	if err != nil {
 		return nil, err
 	}
+
 	d, err := p.readWAL(segments)
 	switch {
 	case err != nil:
@@ -80,12 +81,14 @@ func (r *Reader) newContinuation(p *memberDirs, key string, mark joiner.Recovere
 	case d.State != joiner.DiskData:
 		return nil, damaged(d.Detail)
 	}
+
 	before := p.fingerprint(segments)
 	s := &continuation{self: d.MemberID, key: key, value: mark, editor: r.Editor, now: time.Now()}
 	s.unchanged = func() bool { return !p.dbLocked() && p.fingerprint(segments) == before }
 	if s.inspection, err = r.examine(p, segments, before); err != nil {
 		return s, err
 	}
+
 	s.reinstates = s.undoableDeparture(d) != nil
 	s.peerURLs = r.PeerURLs
 	return s, nil
@@ -98,13 +101,16 @@ func (s *continuation) recover() error {
 	defer func() {
 		_, _, _ = remove(s.p.snap, nextDatabase), remove(s.p.snap, nextSnapshot), remove(s.p.wal, nextSegment)
 	}() // clean up after a failure
+
 	db, err := s.copyDatabase()
 	if err != nil {
 		return err
 	}
+
 	if err := s.prepare(db, raftlog.Mark{}); err != nil {
 		return err
 	}
+
 	sent := fmt.Sprintf("%016x.snap.db", s.newSnapshot.Index)
 	return s.p.append(s.segment.Previous, s.unchanged, func() error {
 		if err := s.saveSnapshot(); err != nil {
@@ -128,15 +134,19 @@ func (s *continuation) restore(reached raftlog.Mark) (kinds []string, err error)
 	if err != nil {
 		return nil, err
 	}
+
 	if err := s.prepare(db, reached); err != nil {
 		return nil, err
 	}
+
 	if err := s.saveSnapshot(); err != nil {
 		return nil, err
 	}
+
 	for _, a := range s.alarms {
 		kinds = append(kinds, a.String())
 	}
+
 	slices.Sort(kinds)
 	return slices.Compact(kinds), rename(s.p.wal, nextSegment, s.segment.Name)
 }
@@ -145,18 +155,22 @@ func (s *continuation) copyDatabase() (*os.File, error) {
 	if s.p.snap == nil {
 		return nil, damagef("%q is missing", s.p.snapDir())
 	}
+
 	out, err := create(s.p.snap, nextDatabase)
 	if err != nil || !s.db.exists {
 		return out, err
 	}
+
 	in, _, err := s.p.openSnap(filepath.Base(s.db.path))
 	if err == nil {
 		defer in.Close()
 		_, err = io.Copy(out, in)
 	}
+
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("copy %q: %w", s.db.path, err), out.Close())
 	}
+
 	return out, nil
 }
 
@@ -167,17 +181,21 @@ func (s *continuation) prepare(db *os.File, reached raftlog.Mark) error {
 		if s.newSnapshot, err = s.newSnapshotPosition(reached); err != nil {
 			return err
 		}
+
 		members, err := s.moveSnapshot()
 		if err != nil {
 			return err
 		}
+
 		f, err := create(s.p.wal, nextSegment)
 		if err != nil {
 			return err
 		}
+
 		if s.segment, err = s.log.Sequel(f, s.loadedSnapshot, s.newSnapshot, members); err == nil {
 			err = s.write(db)
 		}
+
 		return errors.Join(err, f.Sync(), f.Close())
 	})
 }
@@ -216,10 +234,12 @@ func (s *continuation) moveSnapshot() (members []byte, err error) {
 		defer f.Close()
 		file = io.NewSectionReader(f, 0, info.Size())
 	}
+
 	out, err := create(s.p.snap, nextSnapshot)
 	if err != nil {
 		return nil, err
 	}
+
 	s.wroteSnapshot = true
 	members, err = raftlog.MoveSnapshot(out, file, s.newSnapshot)
 	return members, errors.Join(err, out.Sync(), out.Close())
@@ -231,26 +251,33 @@ func (s *continuation) write(db revbump.Database) error {
 	if err != nil {
 		return err
 	}
+
 	state := db.State(s.key)
 	if s.editor != nil {
 		db.ShowKeys(s.editor)
 	}
+
 	applied, err := s.copyEntries(shift, state)
 	if err != nil {
 		return err
 	}
+
 	if err := s.reinstate(db); err != nil {
 		return err
 	}
+
 	if err := s.removeOthers(); err != nil {
 		return err
 	}
+
 	if s.editor != nil {
 		s.edits.Keys = append(s.edits.Keys, s.editor.Edits()...)
 	}
+
 	for _, request := range state.Requests(s.finalRequests(state, shift)) {
 		s.segment.Request(request)
 	}
+
 	return cmp.Or(s.segment.Commit(), db.SetApplied(applied, s.newSnapshot.Term))
 }
 
@@ -274,9 +301,11 @@ func (s *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (a
 	if s.isDatabaseAhead() { // a later leader may have replaced the WAL's other entries, so copy only those that are committed and applied
 		last = min(s.log.Commit, s.db.applied)
 	}
+
 	if s.reinstates {
 		s.segment.Keep = uint64(s.self)
 	}
+
 	applied, err = s.segment.Carry(s.db.applied, last, func(index uint64, request []byte) []byte {
 		switch {
 		case index > s.db.applied:
@@ -290,10 +319,12 @@ func (s *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (a
 		}
 		return request
 	})
+
 	if s.isDatabaseAhead() {
 		s.addMissingChanges()
 		applied = s.segment.Last
 	}
+
 	return applied, err
 }
 
@@ -304,6 +335,7 @@ func (s *continuation) addMissingChanges() {
 	for _, id := range s.db.removed {
 		s.segment.Change(raftlog.Change{Kind: raftlog.RemoveMember, Member: uint64(id)})
 	}
+
 	for _, m := range s.db.members {
 		add := raftlog.Change{Kind: raftlog.AddMember, Member: uint64(m.ID), JSON: confChangeContext(m, false)}
 		if m.Learner {

@@ -105,6 +105,7 @@ func TestContinuationOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: only root can give files away")
 	}
+
 	const etcd = 4711
 	dir := tree(t, sound(t))
 	each := func(do func(path string) error) {
@@ -112,6 +113,7 @@ func TestContinuationOwner(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	each(func(path string) error { return os.Chown(path, etcd, etcd) })
 	carryOut(t, dir)
 	each(func(path string) error {
@@ -142,18 +144,23 @@ func TestReinstate(t *testing.T) {
 			makeAlone := func() error {
 				return errors.Join(BeginRecovery(dir, "", planned), r.MakeAlone(dir, "", planned.Mark(time.Time{})))
 			}
+
 			if err := makeAlone(); !errors.Is(err, errOwnRemoval) {
 				t.Fatalf("without the record: %v", err)
 			}
+
 			if err := RecordDeparture(dir, joiner.Cluster{ID: 2, Members: []joiner.Member{{ID: 10}}}, 1, noon); err != nil {
 				t.Fatal(err)
 			}
+
 			if s, err := ReadSurvivor(dir, ""); err != nil || s.Left == nil || !s.Left.Time.Equal(noon) {
 				t.Fatalf("the survivor: %+v, %v", s, err)
 			}
+
 			if err := makeAlone(); err != nil {
 				t.Fatal(err)
 			}
+
 			d := read(t, dir, "")
 			isAlone := len(d.Members) == 1 && d.Members[0].ID == 1 && !d.Members[0].Learner
 			if !isAlone || d.Removed || d.Departure != nil || d.Recovery.Open() {

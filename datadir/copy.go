@@ -29,10 +29,12 @@ func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 	if err := checkNotRunning(dataDir, walDir); err != nil {
 		return nil, wrap("copy the data", err)
 	}
+
 	dirs, err := dirsToArchive(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
+
 	var copies []string
 	var missing []move
 	for _, dir := range dirs {
@@ -44,14 +46,17 @@ func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 			missing = append(missing, m)
 		}
 	}
+
 	if err := checkCopySpace(missing, filepath.Join(dataDir, "member")); err != nil {
 		return nil, err
 	}
+
 	for _, m := range missing {
 		if err := m.copy(filepath.Base(walDirOf(dataDir, walDir))); err != nil {
 			return nil, fmt.Errorf("copy %q: %w", m.from, err)
 		}
 	}
+
 	return copies, nil
 }
 
@@ -75,6 +80,7 @@ func checkCopySpace(missing []move, member string) error {
 				m.from, needed[device]>>20, free>>20, syscall.ENOSPC)
 		}
 	}
+
 	return nil
 }
 
@@ -97,15 +103,18 @@ func (m move) copy(wal string) error {
 		return err
 	}
 	defer from.Close()
+
 	parent, err := openDir(filepath.Dir(m.to))
 	if err != nil {
 		return err
 	}
 	defer parent.Close()
+
 	partial := filepath.Base(m.to) + partialSuffix
 	if err := copyDir(from, parent, partial, wal); err != nil {
 		return err
 	}
+
 	return move{m.to + partialSuffix, m.to}.do()
 }
 
@@ -116,9 +125,11 @@ func copyDir(from, parent *os.Root, into, wal string) error {
 		if err != nil {
 			return err
 		}
+
 		if strings.Count(name, "/") >= maxLevels {
 			return fmt.Errorf("%q is more than %d directories deep, which is a limit of elastic-etcd: etcd has no such files, so move them away", name, maxLevels)
 		}
+
 		to := path.Join(into, name)
 		isEtcdDir := name == wal || name == "snap"
 		switch {
@@ -129,6 +140,7 @@ func copyDir(from, parent *os.Root, into, wal string) error {
 		case e.Type() == fs.ModeSymlink && wal != "" && isEtcdDir:
 			return copyLinkedDir(filepath.Join(from.Name(), name), parent, to)
 		}
+
 		return nil
 	})
 }
@@ -154,13 +166,16 @@ func copyFile(from *os.Root, name string, parent *os.Root, to string) error {
 		return fmt.Errorf("%q: %w", name, err)
 	}
 	defer in.Close()
+
 	if err := parent.Remove(to); err != nil && !errors.Is(err, fs.ErrNotExist) { // left over from a partial copy
 		return err
 	}
+
 	out, err := parent.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode)
 	if err != nil {
 		return err
 	}
+
 	return errors.Join(copySparse(out, in), chownToParent(parent, path.Dir(to), out), out.Sync(), out.Close(), syncDir(parent, path.Dir(to)))
 }
 

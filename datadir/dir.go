@@ -33,16 +33,20 @@ func openDir(path string) (*os.Root, error) {
 	if err == nil && !info.IsDir() {
 		err = syscall.ENOTDIR
 	}
+
 	if err != nil {
 		return nil, &fs.PathError{Op: "open", Path: path, Err: err}
 	}
+
 	root, err := os.OpenRoot(real)
 	if err != nil {
 		return nil, err
 	}
+
 	if at, err := root.Stat("."); err != nil || !os.SameFile(at, info) {
 		return nil, errors.Join(&fs.PathError{Op: "open", Path: path, Err: errMoved}, root.Close())
 	}
+
 	return root, nil
 }
 
@@ -85,14 +89,17 @@ func names(root *os.Root, suffixes ...string) (list []string, err error) {
 	if root == nil {
 		return nil, nil
 	}
+
 	dir, err := root.Open(".")
 	if err != nil {
 		return nil, err
 	}
 	defer dir.Close()
+
 	other := func(name string) bool {
 		return suffixes != nil && !slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(name, s) })
 	}
+
 	for len(list) <= maxNames {
 		some, err := dir.Readdirnames(1 << 10)
 		if errors.Is(err, io.EOF) {
@@ -104,6 +111,7 @@ func names(root *os.Root, suffixes ...string) (list []string, err error) {
 		}
 		list = append(list, slices.DeleteFunc(some, other)...)
 	}
+
 	return nil, uncheckedf("%q has more than %d files, which is a limit of elastic-etcd", root.Name(), maxNames)
 }
 
@@ -117,17 +125,21 @@ func openFile(root *os.Root, name string) (*os.File, fs.FileInfo, error) {
 	} else if !info.Mode().IsRegular() {
 		return nil, nil, errNotRegular
 	}
+
 	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	info, err := f.Stat()
 	if err == nil && !info.Mode().IsRegular() {
 		err = errNotRegular
 	}
+
 	if err != nil {
 		return nil, nil, errors.Join(err, f.Close())
 	}
+
 	return f, info, nil
 }
 
@@ -137,19 +149,23 @@ func openLinked(root *os.Root, name string) (*os.File, fs.FileInfo, error) {
 	if !isLink(root, name) {
 		return openFile(root, name)
 	}
+
 	real, info, err := resolveLinks(filepath.Join(root.Name(), name))
 	if err != nil {
 		return nil, nil, err
 	}
+
 	dir, err := openDir(filepath.Dir(real))
 	if err != nil {
 		return nil, nil, err
 	}
 	defer dir.Close()
+
 	f, at, err := openFile(dir, filepath.Base(real))
 	if err == nil && !os.SameFile(at, info) {
 		return nil, nil, errors.Join(errMoved, f.Close())
 	}
+
 	return f, at, err
 }
 
@@ -173,14 +189,17 @@ func openMemberDirs(dataDir, walDir string) (*memberDirs, error) {
 	if p.data, err = openDirIfAny(dataDir); err == nil {
 		p.snap, err = openDirIfAny(p.snapDir())
 	}
+
 	if err != nil {
 		p.close()
 		return nil, wrap("data directory", err)
 	}
+
 	if p.wal, err = openDirIfAny(p.walDir); err != nil {
 		p.close()
 		return nil, wrap("WAL directory", err)
 	}
+
 	return p, nil
 }
 
@@ -210,6 +229,7 @@ func followedLinksIn(dir string) (paths []string) {
 		return nil
 	}
 	defer root.Close()
+
 	list, _ := names(root)
 	for _, name := range list {
 		if !isLink(root, name) {
@@ -220,6 +240,7 @@ func followedLinksIn(dir string) (paths []string) {
 			paths = append(paths, filepath.Join(dir, name))
 		}
 	}
+
 	return paths
 }
 
@@ -266,11 +287,13 @@ func (p *memberDirs) readSnapshot(name string) (snapFile, error) {
 	case err != nil:
 		return s, wrap("data directory", err)
 	}
+
 	defer f.Close()
 	s.Snapshot, s.broken = raftlog.ReadSnapshot(f, info.Size())
 	if errors.Is(s.broken, raftlog.ErrTooMuch) {
 		s.whyUnreadable = fmt.Sprintf("%q exceeds a limit of elastic-etcd", s.path)
 	}
+
 	s.version, _ = parseVersion(s.Store.Version)
 	return s, nil
 }

@@ -36,6 +36,7 @@ func TestEditorSeesTheWAL(t *testing.T) {
 	if err := errors.Join(BeginRecovery(dir, "", planned), r.MakeAlone(dir, "", planned.Mark(time.Time{}))); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, segment := only(t, dir, "member/wal/*.wal"); !strings.Contains(segment, "/put+/then+/else") {
 		t.Errorf("the segment lacks the edit, and the editor has seen %q", editor.seen)
 	}

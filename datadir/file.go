@@ -40,14 +40,17 @@ func withLock(dataDir, doing string, change func(*os.Root) error) error {
 		return wrap(doing, err)
 	}
 	defer root.Close()
+
 	dir, err := root.Open(".")
 	if err != nil {
 		return wrap(doing, err)
 	}
 	defer dir.Close()
+
 	if err := flock.Lock(dir, lockTimeout); err != nil {
 		return fmt.Errorf("%s: lock %q: %w", doing, dataDir, err)
 	}
+
 	return wrap(fmt.Sprintf("%s in %q", doing, dataDir), change(root))
 }
 
@@ -77,17 +80,21 @@ func writeFile(root *os.Root, name string, data []byte) error {
 	if err := remove(root, tmp); err != nil {
 		return err
 	}
+
 	f, err := root.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode)
 	if err != nil {
 		return err
 	}
+
 	_, err = f.Write(data)
 	if err := errors.Join(err, chownToParent(root, path.Dir(name), f), f.Sync(), f.Close()); err != nil {
 		return err
 	}
+
 	if err := root.Rename(tmp, name); err != nil {
 		return err
 	}
+
 	return syncDir(root, path.Dir(name))
 }
 
@@ -127,18 +134,22 @@ func (o *Owner) makeDir(dir string) (*os.Root, error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return root, err
 	}
+
 	dir, err = filepath.Abs(dir)
 	if err != nil {
 		return nil, err
 	}
+
 	above, err := o.makeDir(filepath.Dir(dir))
 	if err != nil {
 		return nil, err
 	}
 	defer above.Close()
+
 	if err := o.mkdirIn(above, filepath.Base(dir)); err != nil {
 		return nil, err
 	}
+
 	return openDir(dir)
 }
 

@@ -25,6 +25,7 @@ func TestShort(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", size, got, want)
 		}
 	}
+
 	if d := read(t, t.TempDir(), "/proc/none/yet"); d.Short != "" {
 		t.Errorf("/proc: %q", d.Short)
 	}
@@ -39,17 +40,21 @@ func TestArchiveToRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = unix.Unmount(dir, 0) })
+
 	plant(t, dir, map[string]string{seg0: ran, "member/snap/old": strings.Repeat("x", 2<<20)})
 	d := read(t, dir, "")
 	if why := NoArchiveToRestore(dir, "", d); d.NoArchive == "" || why != "" {
 		t.Errorf("no archive: %q, and none to restore: %q", d.NoArchive, why)
 	}
+
 	if _, err := Archive(dir, "", noon); err == nil {
 		t.Error("the archive left no room for a new member")
 	}
+
 	if _, err := ArchiveToRestore(dir, "", noon); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := os.Stat(filepath.Join(dir, "member"+stamp, "snap/old")); err != nil {
 		t.Error(err)
 	}
@@ -62,6 +67,7 @@ func TestReadOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = unix.Unmount(ro, 0) })
+
 	for _, c := range []struct {
 		dirs []string
 		want string

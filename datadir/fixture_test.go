@@ -52,12 +52,14 @@ func database(t *testing.T, buckets ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	err = db.Update(func(tx *bolt.Tx) error {
 		for _, name := range []string{"members", "cluster", "meta"} { // etcd creates them at its first start
 			if _, err := tx.CreateBucket([]byte(name)); err != nil {
 				return err
 			}
 		}
+
 		for _, name := range buckets {
 			b, err := tx.CreateBucketIfNotExists([]byte(name))
 			if err != nil {
@@ -67,18 +69,23 @@ func database(t *testing.T, buckets ...string) string {
 				return err
 			}
 		}
+
 		return nil
 	})
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return string(b)
 }
 
@@ -126,9 +133,11 @@ func list(t *testing.T, dir string) string {
 		}
 		return err
 	})
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return strings.Join(all, "\n")
 }
 

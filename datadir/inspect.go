@@ -74,6 +74,7 @@ func (p *memberDirs) examine(segments []string) (*inspection, error) {
 			return i, err
 		}
 	}
+
 	return i, nil
 }
 
@@ -109,13 +110,16 @@ func (i *inspection) readLog(segments []string) error {
 			list = append(list, raftlog.Segment{Name: filepath.Join(i.p.walDir, name), Number: number, First: first, Open: i.opener(name)})
 		}
 	}
+
 	if len(list) == 0 {
 		return damagef("no file in %q has the name of a WAL segment, such as %016x-%016x.wal", i.p.walDir, 0, 0)
 	}
+
 	etcd, err := i.walRules()
 	if err != nil {
 		return err
 	}
+
 	i.log, err = raftlog.Read(list, etcd, math.MaxInt64) // as etcd does
 	switch {
 	case errors.Is(err, errNotRegular):
@@ -125,6 +129,7 @@ func (i *inspection) readLog(segments []string) error {
 	case err == nil && i.log.Unread():
 		return uncheckedf("the WAL in %q exceeds a limit of elastic-etcd", i.p.walDir)
 	}
+
 	return wrap("WAL directory", err)
 }
 
@@ -152,12 +157,14 @@ func (i *inspection) walRules() (raftlog.Etcd, error) {
 			i.db.version = i.skippedVersion
 		}
 	}
+
 	switch v := i.effectiveVersion(); {
 	case v.Major == 2:
 		return raftlog.Etcd23, nil
 	case v.Major == 3 && v.Minor <= 4:
 		return raftlog.Etcd34, nil
 	}
+
 	return raftlog.Etcd35, nil
 }
 
@@ -176,6 +183,7 @@ func (i *inspection) findNewestSnapshot(matches func(snapFile) bool) error {
 	if err != nil {
 		return err
 	}
+
 	i.snap = snapFile{}
 	i.skipReason = ""
 	for _, name := range list {
@@ -193,6 +201,7 @@ func (i *inspection) findNewestSnapshot(matches func(snapFile) bool) error {
 			return nil
 		}
 	}
+
 	return nil
 }
 
@@ -211,6 +220,7 @@ func (i *inspection) chooseSnapshot() error {
 	case len(valid) > 0:
 		i.loadedSnapshot = valid[len(valid)-1]
 	}
+
 	return nil
 }
 
@@ -220,12 +230,15 @@ func (i *inspection) checkDatabaseCoversSnapshot() error {
 	if i.db.whyUnreadable != "" {
 		return unchecked(i.db.whyUnreadable)
 	}
+
 	if i.loadedSnapshot.Index <= i.db.applied || i.effectiveVersion().Major != 3 {
 		return nil
 	}
+
 	if !i.db.exists {
 		return damagef("%q is missing, but etcd loads the snapshot of entry %d, which needs it", i.db.path, i.loadedSnapshot.Index)
 	}
+
 	sent, err := i.p.readBackend(fmt.Sprintf("%016x.snap.db", i.loadedSnapshot.Index))
 	switch {
 	case err != nil:
@@ -242,6 +255,7 @@ func (i *inspection) checkDatabaseCoversSnapshot() error {
 	case i.db.applied == 0 && i.isSnapshotFromEtcd23():
 		return unchecked("it was written by etcd 2.3, and etcd 3 has not converted it yet")
 	}
+
 	return damagef("%q is older than the newest snapshot: it has the data up to entry %d, but etcd loads the snapshot of entry %d",
 		i.db.path, i.db.applied, i.loadedSnapshot.Index)
 }
@@ -308,14 +322,17 @@ func (p *memberDirs) findTracesWithoutWAL(d *joiner.Disk) error {
 	if p.snap == nil || err != nil {
 		return wrap("data directory", err)
 	}
+
 	for _, name := range list {
 		if snapName.MatchString(name) {
 			d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("the WAL is missing, but %q is a snapshot of a member that ran", filepath.Join(p.snapDir(), name))
 		}
 	}
+
 	if err := p.readDB(d); err != nil || d.State != joiner.DiskDamaged || !p.hasOtherLog() {
 		return err
 	}
+
 	d.Detail = fmt.Sprintf("its WAL is in %q, not in %q: move it there, or remove the setting of the WAL directory", walDirOf(p.dataDir, ""), p.walDir)
 	return nil
 }
@@ -334,14 +351,17 @@ func (p *memberDirs) readDB(d *joiner.Disk) error {
 	case err != nil:
 		return wrap("data directory", err)
 	}
+
 	defer f.Close()
 	if info.Size() == 0 {
 		return nil // etcd was stopped before its first write
 	}
+
 	d.Running = dbLocked(f)
 	if d.Running {
 		return nil
 	}
+
 	switch members, err := hasMembers(f, info.Size()); {
 	case err != nil:
 		d.State = joiner.DiskDamaged
@@ -350,6 +370,7 @@ func (p *memberDirs) readDB(d *joiner.Disk) error {
 		d.State = joiner.DiskDamaged
 		d.Detail = fmt.Sprintf("the WAL is missing, but %q belongs to a member that ran", path)
 	}
+
 	return nil
 }
 

@@ -50,6 +50,7 @@ func sound(t *testing.T, change ...func(map[string]string)) map[string]string {
 	for _, f := range change {
 		f(files)
 	}
+
 	return files
 }
 
@@ -81,51 +82,63 @@ func makeDB(t *testing.T, index uint64, version string, members map[string]strin
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	err = file.Update(func(tx *bolt.Tx) error {
 		for _, name := range []string{"members", "members_removed", "meta", "key"} {
 			if _, err := tx.CreateBucket([]byte(name)); err != nil {
 				return err
 			}
 		}
+
 		for i := range 100 {
 			if err := tx.Bucket([]byte("key")).Put(fmt.Appendf(nil, "%08d", i), make([]byte, 500)); err != nil {
 				return err
 			}
 		}
+
 		for id, m := range members {
 			if err := tx.Bucket([]byte("members")).Put([]byte(id), []byte(m)); err != nil {
 				return err
 			}
 		}
+
 		for _, id := range removed {
 			if err := tx.Bucket([]byte("members_removed")).Put([]byte(id), []byte("removed")); err != nil {
 				return err
 			}
 		}
+
 		meta := tx.Bucket([]byte("meta"))
 		if version == "consistent_index" {
 			return meta.Put([]byte(version), []byte("abc"))
 		}
+
 		if version != "" {
 			if err := meta.Put([]byte("storageVersion"), []byte(version)); err != nil {
 				return err
 			}
 		}
+
 		if err := meta.Put([]byte("term"), binary.BigEndian.AppendUint64(nil, 1)); err != nil || index == 0 {
 			return err
 		}
+
 		return meta.Put([]byte("consistent_index"), binary.BigEndian.AppendUint64(nil, index))
 	})
+
 	if err == nil {
 		err = file.Close()
 	}
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return string(b)
 }
 
@@ -299,10 +312,12 @@ func TestInspectLinks(t *testing.T) {
 			t.Errorf("%s: %+v", name, d)
 		}
 	}
+
 	data := tree(t, sound(t, without(db)))
 	if err := syscall.Mkfifo(filepath.Join(data, db), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	if d := read(t, data, ""); d.State != joiner.DiskDamaged {
 		t.Errorf("a pipe: %+v", d)
 	}
@@ -316,6 +331,7 @@ func TestReaderCaches(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var r Reader
 	want := func(state joiner.DiskState, members int) {
 		t.Helper()
@@ -324,6 +340,7 @@ func TestReaderCaches(t *testing.T) {
 			t.Errorf("got %+v, %v", d, err)
 		}
 	}
+
 	want(joiner.DiskData, 2)
 	plant(t, data, sound(t, flipIn(wal1, "entry 7")))
 	for _, name := range []string{wal0, wal1, wal2, snap, old, db} { // restore the times as if they were unchanged
@@ -331,17 +348,21 @@ func TestReaderCaches(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	want(joiner.DiskDamaged, 0)
 	if err := os.WriteFile(path, []byte(sound(t)[wal1]), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.Chtimes(path, info.ModTime(), info.ModTime()); err != nil {
 		t.Fatal(err)
 	}
+
 	want(joiner.DiskDamaged, 0)
 	if err := os.Chtimes(path, info.ModTime().Add(1), info.ModTime().Add(1)); err != nil {
 		t.Fatal(err)
 	}
+
 	want(joiner.DiskData, 2)
 }
 
@@ -353,14 +374,17 @@ func TestRunningIsNotDamaged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var r Reader
 	d, err := r.Read(data, "")
 	if err != nil || !d.Running || d.State != joiner.DiskData || len(d.Members) != 2 {
 		t.Errorf("running: %+v, %v", d, err)
 	}
+
 	if err := file.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	if d, err := r.Read(data, ""); err != nil || d.Running || d.State != joiner.DiskDamaged {
 		t.Errorf("not running: %+v, %v", d, err)
 	}
@@ -450,18 +474,23 @@ func TestUnusedBesideLog(t *testing.T) {
 	if d := read(t, dir, walDir); d.State != joiner.DiskData || d.Unused {
 		t.Errorf("beside a log: %+v", d)
 	}
+
 	if err := os.RemoveAll(filepath.Join(dir, wal0)); err != nil {
 		t.Fatal(err)
 	}
+
 	if d := read(t, dir, walDir); !d.Unused {
 		t.Errorf("without it: %+v", d)
 	}
+
 	if err := os.Remove(filepath.Join(dir, defaultWAL)); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.Symlink(walDir, filepath.Join(dir, defaultWAL)); err != nil {
 		t.Fatal(err)
 	}
+
 	if d := read(t, dir, walDir); !d.Unused {
 		t.Errorf("a link to the WAL directory: %+v", d)
 	}
@@ -481,6 +510,7 @@ func TestMembers23(t *testing.T) {
 	if want := []joiner.Member{n1, n2}; !reflect.DeepEqual(d.Members, want) {
 		t.Errorf("WAL alone: %s %+v, want %+v", d.Detail, d.Members, want)
 	}
+
 	store := forge.Store("2.3.0", map[string][2]string{"1": {`{"peerURLs":["http://n1:2380"]}`, `{"name":"n1","clientURLs":["http://n1:2379"]}`}, "c": {`{"peerURLs":["http://n3:2380"]}`, ""}}, "a", "c")
 	w.Snapshot(3, 1).Change(4, 0, 10, `{"id":10,"peerURLs":["http://n2:2380"]}`).Change(5, 0, 11, `{"id":11,"peerURLs":["http://n4:2380"]}`).Commit(5)
 	d = read(t, tree(t, map[string]string{wal0: string(w.Bytes), "member/snap/0000000000000001-0000000000000003.snap": forge.SnapFile(3, 1, store)}), "")
@@ -529,6 +559,7 @@ func FuzzData(f *testing.F) {
 			}
 		}
 	}
+
 	f.Fuzz(func(t *testing.T, content string, which byte) {
 		files := maps.Clone(all["3.6.16"])
 		files[names[int(which)%len(names)]] = content
@@ -568,13 +599,16 @@ func inTerm(t *testing.T, term uint64, content string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	err = file.Update(func(tx *bolt.Tx) error {
 		return tx.Bucket([]byte("meta")).Put([]byte("term"), binary.BigEndian.AppendUint64(nil, term))
 	})
+
 	closed := file.Close()
 	b, failed := os.ReadFile(path)
 	if err := errors.Join(err, closed, failed); err != nil {
 		t.Fatal(err)
 	}
+
 	return string(b)
 }

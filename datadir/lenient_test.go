@@ -68,10 +68,12 @@ func wantCopyAndArchive(t *testing.T, dir, walDir string, files map[string]strin
 	if err != nil || len(copies) != 1 {
 		t.Fatalf("copies %q: %v", copies, err)
 	}
+
 	archives, err := Archive(dir, walDir, noon)
 	if err != nil || len(archives) != 1 || read(t, dir, walDir).State != joiner.DiskFresh {
 		t.Fatalf("archives %q: %v", archives, err)
 	}
+
 	for file, want := range files {
 		path := strings.TrimPrefix(file, "member")
 		copied, _ := os.Lstat(copies[0] + path)

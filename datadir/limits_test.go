@@ -21,6 +21,7 @@ func TestLongWAL(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes a second")
 	}
+
 	const size, segments, allOnes = 4 << 20, 520, math.MaxUint32
 	first := endWithOnes(forge.NewWAL(1, 2), 0, 4)
 	again := endWithOnes(first.Next(), allOnes, size)
@@ -32,6 +33,7 @@ func TestLongWAL(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if s, err := ReadSurvivor(data, ""); err != nil || s.LastIndex != 3 {
 		t.Errorf("the last entry is %d, %v", s.LastIndex, err)
 	}
@@ -56,9 +58,11 @@ func TestLeftovers(t *testing.T) {
 			f[fmt.Sprintf("member/snap/%016x-%016x.snap", 2, 100+i)] = forge.SnapFile(100+i, 2, "{}")
 		}
 	}))
+
 	if _, err := Copy(data, "", time.Now()); err != nil {
 		t.Error(err)
 	}
+
 	if s, err := ReadSurvivor(data, ""); err != nil || s.LastIndex != 12 {
 		t.Errorf("the last entry is %d, %v", s.LastIndex, err)
 	}

@@ -95,9 +95,11 @@ func contents(t *testing.T, dir string) string {
 		all += fmt.Sprintf("\n%s %d %v: %q", path, info.Sys().(*syscall.Stat_t).Uid, info.ModTime(), b)
 		return err
 	})
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return all
 }
 
@@ -133,13 +135,16 @@ func TestWriteRecordWALLink(t *testing.T) {
 	if err := os.Symlink(disk, link); err != nil {
 		t.Fatal(err)
 	}
+
 	r := joiner.Record{Token: "t", MemberID: 1, WALMarker: true}
 	if err := WriteRecord(dir, "", r); !errors.Is(err, ErrLink) || !strings.Contains(err.Error(), disk) || strings.Contains(list(t, disk), "founder") {
 		t.Errorf("by a link: %v\n%s", err, list(t, disk))
 	}
+
 	if err := WriteRecord(dir, link, r); err != nil || !strings.Contains(list(t, disk), "founder") {
 		t.Errorf("given: %v\n%s", err, list(t, disk))
 	}
+
 	wantSpent(t, dir, link, false)
 }
 
@@ -150,6 +155,7 @@ func TestSecrets(t *testing.T) {
 	if testing.Short() {
 		secrets = secrets[:2]
 	}
+
 	for _, name := range []string{seg0, seg1, "member/snap/db", "member/snap/0000000000000002-0000000000000001.snap", recordFile, markerFile, "member/wal/" + walMarker} {
 		for kind, link := range map[string]func(from, to string) error{"symlink": os.Symlink, "hard link": os.Link} {
 			var said []string

@@ -40,6 +40,7 @@ func parseMember(b []byte) (member, bool) {
 	if len(b) > maxJSON || json.Unmarshal(b, &raw) != nil {
 		return member{}, false
 	}
+
 	m := member{joiner.Member{ID: joiner.ID(raw.ID), PeerURLs: raw.PeerURLs, Learner: raw.IsLearner}, raw.IsPromote}
 	m.setAttributes(raw.Name, raw.ClientURLs)
 	hasURLsIfNeeded := raw.IsPromote || len(raw.PeerURLs) > 0
@@ -91,6 +92,7 @@ func storeMembership(s raftlog.Store) membership {
 	for _, id := range s.Removed {
 		r.removed[joiner.ID(id)] = true
 	}
+
 	for _, stored := range s.Members {
 		var raft struct {
 			PeerURLs  []string `json:"peerURLs"`
@@ -107,6 +109,7 @@ func storeMembership(s raftlog.Store) membership {
 			r.applyAttributes(raftlog.Change{Member: stored.ID, JSON: []byte(stored.Attributes)})
 		}
 	}
+
 	return r
 }
 
@@ -179,9 +182,11 @@ func (r membership) applyAttributes(c raftlog.Change) {
 	if !known {
 		return
 	}
+
 	if c.JSON != nil && json.Unmarshal(c.JSON, &attributes) != nil {
 		return
 	}
+
 	m.setAttributes(attributes.Name, attributes.ClientURLs)
 	r.members[m.ID] = m
 }

@@ -38,14 +38,17 @@ func (i *inspection) committedMembership() (r membership, pending []raftlog.Chan
 			return r, pending, ok
 		}
 	}
+
 	r = newMembership(i.db.members, i.db.removed)
 	committed, pending, ok := i.log.Changes(i.db.applied)
 	for _, c := range committed {
 		r.apply(c)
 	}
+
 	if i.isDatabaseAhead() { // the leader has replaced these entries
 		pending = nil
 	}
+
 	return r, pending, ok
 }
 
@@ -64,6 +67,7 @@ func (i *inspection) membershipFromStore() (r membership, pending []raftlog.Chan
 	for applied < len(pending) && pending[applied].Index <= i.db.applied {
 		applied++
 	}
+
 	for _, changes := range [][]raftlog.Change{committed, pending[:applied]} {
 		for _, c := range changes {
 			if !i.db.wasLearnerRejected(c, r) {
@@ -71,6 +75,7 @@ func (i *inspection) membershipFromStore() (r membership, pending []raftlog.Chan
 			}
 		}
 	}
+
 	return r, pending[applied:], ok
 }
 
@@ -118,20 +123,24 @@ func (i *inspection) membershipWhileRunning(urlsOf joiner.ID) (r membership, fin
 	if !i.db.usesV2Store() && !searchesURLs {
 		return r, true
 	}
+
 	store := i.newestStore()
 	storeAgrees := maps.Equal(store.removed, r.removed) && sameIDs(store, r)
 	isCurrent := len(store.members) == 0 || storeAgrees
 	if isCurrent && !searchesURLs {
 		return r, true
 	}
+
 	segments, err := i.p.segments()
 	if err != nil || i.readLog(segments) != nil || i.chooseSnapshot() != nil {
 		return i.approximateMembership(), false
 	}
+
 	r, pending, ok := i.membershipFromStore()
 	if !ok {
 		return i.approximateMembership(), false
 	}
+
 	r.dropPendingRemovals(pending)
 	return r, len(pending) == 0 && !r.lacksClientURLs(urlsOf)
 }

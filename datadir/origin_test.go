@@ -19,6 +19,7 @@ func TestTakeChangesOnlyEtcdsFiles(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root to change owners")
 	}
+
 	const former, etcd = 4242, 4343
 	want := map[string]uint32{
 		"disk": etcd, "disk/data": etcd, "disk/data/member/snap/db": etcd, "disk/data" + fallbackSuffix: etcd, "log/wal/0.wal": etcd,
@@ -33,6 +34,7 @@ func TestTakeChangesOnlyEtcdsFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	in := func(name string) string { return filepath.Join(top, name) }
 	must(os.Link(in("outside"), in("disk/data/link")))
 	must(os.Symlink(in("outside"), in("disk/data/symlink")))
@@ -42,11 +44,13 @@ func TestTakeChangesOnlyEtcdsFiles(t *testing.T) {
 			must(os.Chown(in(name), former, former))
 		}
 	}
+
 	for _, first := range []bool{true, false} {
 		if found, err := (&Owner{etcd, etcd}).Take(in("disk/data"), in("log/wal"), false); err != nil || found != first {
 			t.Fatalf("first call: %t, found: %t: %v", first, found, err)
 		}
 	}
+
 	for name, uid := range want {
 		info, err := os.Stat(in(name))
 		must(err)

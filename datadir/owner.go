@@ -79,16 +79,20 @@ func (o *Owner) forNewFile(root *os.Root, dir string) (*Owner, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
 	}
+
 	if o != nil {
 		return o, nil
 	}
+
 	info, err := root.Stat(dir)
 	if err != nil {
 		return nil, err
 	}
+
 	if s, ok := info.Sys().(*syscall.Stat_t); ok {
 		return &Owner{int(s.Uid), int(s.Gid)}, nil
 	}
+
 	return nil, nil
 }
 
@@ -113,6 +117,7 @@ func (o *Owner) Take(dataDir, walDir string, dryRun bool) (found bool, err error
 	if o == nil {
 		return false, nil
 	}
+
 	t := takeover{to: *o, dryRun: dryRun}
 	for _, dir := range []string{dataDir, walDir} {
 		if dir == "" || isMissing(dir) {
@@ -122,6 +127,7 @@ func (o *Owner) Take(dataDir, walDir string, dryRun bool) (found bool, err error
 			return t.found, fmt.Errorf("give %q to etcd's user: %w", dir, err)
 		}
 	}
+
 	return t.found, nil
 }
 
@@ -137,19 +143,23 @@ func (t *takeover) tree(dir string) error {
 		return err
 	}
 	defer root.Close()
+
 	parent, err := openDir(filepath.Dir(dir))
 	if err != nil {
 		return err
 	}
 	defer parent.Close()
+
 	if uid := ownerOf(root, "."); uid == ownerOf(parent, ".") && !isHomeOf(uid, filepath.Dir(dir)) {
 		if err := t.file(parent, "."); err != nil {
 			return err
 		}
 	}
+
 	if err := t.file(parent, filepath.Base(dir)+fallbackSuffix); err != nil {
 		return err
 	}
+
 	return fs.WalkDir(root.FS(), ".", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -164,15 +174,18 @@ func (t *takeover) file(root *os.Root, name string) error {
 	if err != nil {
 		return nil // there is nothing to change
 	}
+
 	s := info.Sys().(*syscall.Stat_t)
 	isShared := !info.IsDir() && s.Nlink > 1
 	if s.Uid == 0 || int(s.Uid) == t.to.UID || isShared {
 		return nil
 	}
+
 	t.found = true
 	if t.dryRun {
 		return nil
 	}
+
 	return root.Lchown(name, t.to.UID, t.to.GID)
 }
 

@@ -16,6 +16,7 @@ func TestOwnerBelowRoot(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: giving files away needs root (.ci/run has it)")
 	}
+
 	o := &Owner{UID: 4000, GID: 4001}
 	for name, create := range map[string]func(data, wal string) error{
 		"join": o.MakeDirs,

@@ -17,11 +17,13 @@ func Process(dataDir string) int {
 	if unix.Stat(filepath.Join(dataDir, "member", "snap", "db"), &db) != nil {
 		return 0
 	}
+
 	locks, err := os.Open("/proc/locks")
 	if err != nil {
 		return 0
 	}
 	defer locks.Close()
+
 	for lines := bufio.NewScanner(locks); lines.Scan(); {
 		words := strings.Fields(lines.Text())
 		if isLockOn(lines.Text(), unix.Major(db.Dev), unix.Minor(db.Dev), db.Ino) && words[3] == "WRITE" {
@@ -29,6 +31,7 @@ func Process(dataDir string) int {
 			return max(pid, 0)
 		}
 	}
+
 	return 0
 }
 

@@ -51,15 +51,18 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 		return joiner.Disk{}, err
 	}
 	defer p.close()
+
 	p.etcd = r.Etcd
 	d, err := r.read(p)
 	if err != nil {
 		return joiner.Disk{}, err
 	}
+
 	d.ReadOnly = readOnly(dataDir, p.walDir)
 	if d.State == joiner.DiskFresh {
 		d.Short = spaceShortage(p.walDir)
 	}
+
 	d.Departure = p.departure(d)
 	d.NoArchive = whyNotArchivable(dataDir, walDir, d)
 	d.Archives = archivesOf(dataDir, walDir)
@@ -67,13 +70,16 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 		d.Restored, d.Restore = p.readRestoreMarker()
 		d.NeverStarted = d.Restored && d.Last != 0 && d.Last == ReadReceipt(dataDir).Last
 	}
+
 	if d.Recovery, err = recoveryOf(dataDir, d, r.result.members); err != nil {
 		return d, err
 	}
+
 	d.Record, err = p.readRecord(walDir, d)
 	if d.Record == nil && err == nil && d.State == joiner.DiskFresh {
 		d.Record = readFallback(dataDir)
 	}
+
 	return d, err
 }
 
@@ -106,6 +112,7 @@ func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (j
 		d.Incoming = p.incomingSnapshotBytes()
 		return d, nil
 	}
+
 	r.cache.dbMemberList = "" // the next etcd may publish other client URLs without changing the database
 	if files := p.fingerprint(segments) + r.Etcd.String(); files != r.files {
 		found, err := r.cache.inspect(p, segments)
@@ -115,6 +122,7 @@ func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (j
 		r.files = files
 		r.result = found
 	}
+
 	d.Last = r.result.last
 	d.LostPromotions = r.result.lostPromotions
 	d.Unused = r.result.unused
@@ -124,21 +132,25 @@ func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (j
 	if r.result.intact != nil {
 		d.V2 = r.result.intact.v2()
 	}
+
 	d.Warning = r.result.warning
 	r.result.members.describe(&d)
 	if r.result.damage == "" {
 		return d, nil
 	}
+
 	again, err := p.readWAL(segments)
 	if again.Running || p.dbLocked() { // an etcd started meanwhile
 		d.Running = true
 		r.files = ""
 		return d, err
 	}
+
 	if r.Lenient || !isTestedVersion(r.Etcd) || !isTestedVersion(d.StorageVersion) {
 		d.Detail = r.result.damage
 		return d, err
 	}
+
 	return joiner.Disk{State: joiner.DiskDamaged, MemberID: d.MemberID, ClusterID: d.ClusterID, Detail: r.result.damage}, err
 }
 
@@ -210,6 +222,7 @@ func (p *memberDirs) readWAL(segments []string) (joiner.Disk, error) {
 			d.Detail = fmt.Sprintf("WAL segment %q: %s", filepath.Join(p.walDir, name), s.damage)
 		}
 	}
+
 	return d, nil
 }
 
@@ -239,14 +252,17 @@ func ReadMembers(dataDir, walDir string) (self joiner.Member, others []joiner.Me
 		return self, nil
 	}
 	defer p.close()
+
 	segments, err := p.segments()
 	if err != nil || len(segments) == 0 {
 		return self, nil
 	}
+
 	d, err := p.readWAL(segments)
 	if err != nil || d.State != joiner.DiskData {
 		return self, nil
 	}
+
 	for _, m := range p.runningMembership(new(inspectionCache), 0).list() {
 		if m.ID == d.MemberID {
 			self = m
@@ -254,5 +270,6 @@ func ReadMembers(dataDir, walDir string) (self joiner.Member, others []joiner.Me
 			others = append(others, m)
 		}
 	}
+
 	return self, others
 }

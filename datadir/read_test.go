@@ -157,17 +157,20 @@ func TestReadDenied(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { os.RemoveAll(data) })
+
 			files := map[string]string{"member/snap/": "", recordFile: "{}"}
 			if closed == seg0 {
 				files[seg0] = wal(1, 2, 0)
 			} else if closed != "member/snap" {
 				files["member/wal/"] = ""
 			}
+
 			plant(t, data, files)
 			open(t, data)
 			if err := os.Chmod(filepath.Join(data, closed), 0); err != nil {
 				t.Fatal(err)
 			}
+
 			unprivileged(t)
 			if _, err := Read(data, ""); err == nil || !strings.Contains(err.Error(), "permission denied") {
 				t.Errorf("got %v", err)
@@ -196,12 +199,15 @@ func TestReadRunningBeforeTheWAL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if d := read(t, data, ""); !d.Running || d.State != joiner.DiskFresh {
 		t.Errorf("got %+v", d)
 	}
+
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	if d := read(t, data, ""); d.Running {
 		t.Errorf("after the database was closed: %+v", d)
 	}

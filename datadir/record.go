@@ -42,26 +42,33 @@ func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 		return wrap("create data directory", err)
 	}
 	defer made.Close()
+
 	return withLock(dataDir, "write bootstrap record", func(root *os.Root) error {
 		if err := checkLinkStaysInside(root, "member"); err != nil {
 			return err
 		}
+
 		if old, err := loadRecord(root); err == nil && old != nil && markersIntact(root, walDir, old) && old.Token == r.Token && old.MemberID == r.MemberID {
 			return nil
 		}
+
 		// Remove the old record first: with the new marker it would look spent.
 		if err := remove(root, recordFile); err != nil {
 			return err
 		}
+
 		if err := mkdirIn(root, "member"); err != nil {
 			return err
 		}
+
 		if err := writeFile(root, markerFile, []byte(r.Nonce+"\n")); err != nil {
 			return err
 		}
+
 		if err := writeWALMarker(root, walDir, r); err != nil {
 			return err
 		}
+
 		return writeJSON(root, recordFile, &r)
 	})
 }
@@ -87,6 +94,7 @@ func writeWALMarker(data *os.Root, walDir string, r joiner.Record) error {
 	if !r.WALMarker {
 		return nil
 	}
+
 	content := []byte(r.Nonce + "\n")
 	if walDir == "" {
 		if err := errors.Join(mkdirIn(data, defaultWAL), checkLinkStaysInside(data, defaultWAL)); err != nil {
@@ -94,11 +102,13 @@ func writeWALMarker(data *os.Root, walDir string, r joiner.Record) error {
 		}
 		return writeFile(data, defaultWAL+"/"+walMarker, content)
 	}
+
 	root, err := makeDir(walDir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
+
 	return writeFile(root, walMarker, content)
 }
 
@@ -122,6 +132,7 @@ func updateRecord(dataDir, doing string, how func(*joiner.Record)) error {
 		return wrap(doing, err)
 	}
 	defer root.Close()
+
 	return withLock(dataDir, doing, func(root *os.Root) error {
 		old, err := loadRecord(root)
 		if err != nil || old == nil || old.Spent {
@@ -182,6 +193,7 @@ func (p *memberDirs) isRecordSpent(walDir string, d joiner.Disk, r *joiner.Recor
 	case r.Nonce == "" || !hasNonce(p.data, markerFile, r.Nonce): // member/ was replaced
 		return true
 	}
+
 	// etcd 3 has deleted the marker in the WAL directory. Either etcd then failed to create its WAL, which
 	// leaves the record valid, or it has run and the WAL is lost.
 	return d.Running || !p.failedBeforeRaft()
@@ -198,15 +210,18 @@ func (p *memberDirs) failedBeforeRaft() bool {
 	if p.snap == nil {
 		return false
 	}
+
 	f, info, err := p.openSnap("db")
 	if err != nil {
 		return false
 	}
 	defer f.Close()
+
 	db, err := bolt.Open(f, info.Size())
 	if err != nil {
 		return false
 	}
+
 	started, err := db.Has("key")
 	return err == nil && !started
 }
@@ -227,17 +242,21 @@ func markersIntact(root *os.Root, walDir string, r *joiner.Record) bool {
 	if r.Nonce == "" || r.Spent || !hasNonce(root, markerFile, r.Nonce) {
 		return false
 	}
+
 	if !r.WALMarker {
 		return true
 	}
+
 	if walDir == "" {
 		return hasNonce(root, defaultWAL+"/"+walMarker, r.Nonce)
 	}
+
 	wal, err := openDir(walDir)
 	if err != nil {
 		return false
 	}
 	defer wal.Close()
+
 	return hasNonce(wal, walMarker, r.Nonce)
 }
 
@@ -258,10 +277,12 @@ func loadRecord(root *os.Root) (*joiner.Record, error) {
 	case err != nil:
 		return nil, err
 	}
+
 	var r joiner.Record
 	if json.Unmarshal(b, &r) != nil {
 		return &joiner.Record{Spent: true}, nil
 	}
+
 	return &r, nil
 }
 
@@ -303,18 +324,22 @@ func readFallback(dataDir string) *joiner.Record {
 	if dir == "" {
 		return nil
 	}
+
 	root, err := openDir(dir)
 	if err != nil {
 		return nil // the parent directory may be missing too
 	}
 	defer root.Close()
+
 	b, err := readFile(root, name)
 	if err != nil {
 		return nil
 	}
+
 	var r joiner.Record
 	if json.Unmarshal(b, &r) != nil {
 		return nil
 	}
+
 	return &joiner.Record{Token: r.Token, MemberID: r.MemberID, Spent: true, Mark: filepath.Join(dir, name)}
 }

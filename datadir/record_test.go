@@ -47,15 +47,18 @@ func TestWriteRecord(t *testing.T) {
 	if got := list(t, dir); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
+
 	first := read(t, dir, "").Record.Nonce
 	write(t, dir, mine)
 	if got := read(t, dir, "").Record.Nonce; got != first {
 		t.Errorf("the same record was written again: %q, %q", first, got)
 	}
+
 	write(t, dir, joiner.Record{Token: "another", MemberID: 1})
 	if r := read(t, dir, "").Record; r.Token != "another" || r.MemberID != 1 || r.Spent || r.Nonce == first {
 		t.Errorf("another: %+v", r)
 	}
+
 	if d := read(t, dir, ""); d.State != joiner.DiskFresh {
 		t.Errorf("not fresh: %+v", d)
 	}
@@ -72,6 +75,7 @@ func TestRecordSpent(t *testing.T) {
 	for name, files := range unspent {
 		wantRecord(t, name, recorded(t, files), false)
 	}
+
 	spent := map[string]map[string]string{
 		"a WAL":                          {seg0: wal(1, 2, 0)},
 		"a damaged WAL":                  {seg0: ""},
@@ -93,14 +97,17 @@ func TestRecordWithoutMember(t *testing.T) {
 		}
 		wantRecord(t, name, dir, true)
 	}
+
 	other, dir := recorded(t, nil), recorded(t, nil)
 	if err := os.Rename(filepath.Join(other, markerFile), filepath.Join(dir, markerFile)); err != nil {
 		t.Fatal(err)
 	}
+
 	wantRecord(t, "another's member dir", dir, true)
 	if err := os.Remove(filepath.Join(dir, recordFile)); err != nil {
 		t.Fatal(err)
 	}
+
 	if r := read(t, dir, "").Record; r != nil {
 		t.Errorf("marker alone: %+v", r)
 	}
@@ -123,6 +130,7 @@ func TestRecordGarbage(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	dir := tree(t, map[string]string{recordFile: `{"token":"t","member_id":"1",` + nonce, markerFile: "N"})
 	if r := read(t, dir, "").Record; r == nil || r.Spent {
 		t.Errorf("a good one for comparison: %+v", r)
@@ -133,10 +141,12 @@ func TestMarkSpent(t *testing.T) {
 	if err := MarkSpent(filepath.Join(t.TempDir(), "none")); err != nil {
 		t.Errorf("no data directory: %v", err)
 	}
+
 	empty := t.TempDir()
 	if err := MarkSpent(empty); err != nil || list(t, empty) != list(t, t.TempDir()) {
 		t.Errorf("no record: %v, %s", err, list(t, empty))
 	}
+
 	dir := recorded(t, nil)
 	var before os.FileInfo
 	for i := range 2 {
@@ -162,10 +172,12 @@ func TestMarkRegistered(t *testing.T) {
 	if err := MarkRegistered(empty); err != nil || list(t, empty) != list(t, t.TempDir()) {
 		t.Errorf("no record: %v, %s", err, list(t, empty))
 	}
+
 	dir := recorded(t, nil)
 	if r := read(t, dir, "").Record; r.Registered {
 		t.Errorf("registered from the start: %+v", r)
 	}
+
 	for range 2 {
 		if err := MarkRegistered(dir); err != nil {
 			t.Fatal(err)
@@ -175,9 +187,11 @@ func TestMarkRegistered(t *testing.T) {
 			t.Errorf("not marked: %+v", r)
 		}
 	}
+
 	if err := MarkSpent(dir); err != nil {
 		t.Fatal(err)
 	}
+
 	wantRecord(t, "spent", dir, true)
 	if r := read(t, dir, "").Record; !r.Registered {
 		t.Errorf("the registration was lost: %+v", r)
@@ -192,10 +206,12 @@ func TestWriteRecordCutOff(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	record, err := os.ReadFile(filepath.Join(whole, recordFile))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i, files := range []map[string]string{
 		{"./": ""},
 		{"member/": ""},
@@ -309,16 +325,19 @@ func TestOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: to give files away needs root (.ci/run has it)")
 	}
+
 	dir := filepath.Join(t.TempDir(), "lib")
 	mkdir(t, dir)
 	if err := os.Chown(dir, 4321, 8765); err != nil {
 		t.Fatal(err)
 	}
+
 	data := filepath.Join(dir, "a", "data")
 	write(t, data, mine)
 	if err := MarkSpent(data); err != nil {
 		t.Fatal(err)
 	}
+
 	err := filepath.Walk(dir, func(path string, info os.FileInfo, err error) error {
 		if err != nil {
 			return err
@@ -328,6 +347,7 @@ func TestOwner(t *testing.T) {
 		}
 		return nil
 	})
+
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -338,10 +358,12 @@ func FuzzRecord(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	for _, s := range []string{string(good), "", "{}", `{"spent":1}`, `{"nonce":null}`, "\xff", strings.Repeat("[", 1000)} {
 		f.Add(s, "N\n")
 		f.Add(s, "")
 	}
+
 	f.Fuzz(func(t *testing.T, record, marker string) {
 		dir := tree(t, map[string]string{recordFile: record, markerFile: marker})
 		r := read(t, dir, "").Record
@@ -439,14 +461,17 @@ func TestRecordRun(t *testing.T) {
 			t.Errorf("%s: %+v, record %+v", name, d, d.Record)
 		}
 	}
+
 	for _, member := range []joiner.ID{0, mine.MemberID} {
 		if err := RecordRun(kept, mine.Token, member); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if _, err := Archive(kept, "", noon); err != nil {
 		t.Fatal(err)
 	}
+
 	wantRecord(t, "its own", kept, true)
 }
 
@@ -461,19 +486,24 @@ func TestMarkFounder(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if got := recordBeside(t, dir); got == nil || got.Spent || got.Mark != "" {
 		t.Errorf("beside a record: %+v", got)
 	}
+
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
+
 	want := joiner.Record{Token: "t", MemberID: 7, Spent: true, Mark: dir + fallbackSuffix}
 	if got := recordBeside(t, dir); got == nil || *got != want {
 		t.Errorf("without the data directory: %+v, want %+v", got, want)
 	}
+
 	if err := os.Remove(want.Mark); err != nil {
 		t.Fatal(err)
 	}
+
 	if got := recordBeside(t, dir); got != nil {
 		t.Errorf("without the fallback copy: %+v", got)
 	}

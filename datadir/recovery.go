@@ -30,9 +30,11 @@ func BeginRecovery(dataDir, walDir string, r joiner.RecoveryRecord) error {
 		case old != nil:
 			return fmt.Errorf("plan %s is under way", old.Plan)
 		}
+
 		if err := checkNotRunning(dataDir, walDir); err != nil {
 			return err
 		}
+
 		r.CarriedOut = false
 		return saveRecovery(root, r)
 	})
@@ -51,17 +53,21 @@ func checkNotRunning(dataDir, walDir string) error {
 		return err
 	}
 	defer p.close()
+
 	segments, err := p.segments()
 	if err != nil {
 		return err
 	}
+
 	d, err := p.readWAL(segments)
 	if err != nil {
 		return err
 	}
+
 	if d.Running || p.dbLocked() {
 		return ErrRunning
 	}
+
 	return nil
 }
 
@@ -126,11 +132,13 @@ func recoveryOf(dataDir string, d joiner.Disk, found membership) (*joiner.Recove
 	if d.State != joiner.DiskData {
 		return nil, nil
 	}
+
 	member, err := openDirIfAny(filepath.Join(dataDir, "member"))
 	if member == nil {
 		return nil, wrap("data directory", err)
 	}
 	defer member.Close()
+
 	r, err := loadRecovery(member)
 	if r != nil && !r.CarriedOut && d.Running {
 		// The WAL may be locked by MakeAlone rather than by etcd. MakeAlone updates the record before it
@@ -140,12 +148,15 @@ func recoveryOf(dataDir string, d joiner.Disk, found membership) (*joiner.Recove
 			return err
 		})
 	}
+
 	if r == nil || r.Cluster != d.ClusterID || r.Member != d.MemberID {
 		return nil, wrap("record of a recovery", err)
 	}
+
 	if d.Running {
 		return r, wrap("record of a recovery", err)
 	}
+
 	r.Listed = found.others(d.MemberID)
 	return r, nil
 }

@@ -27,25 +27,32 @@ func TestRecovery(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			if err := BeginRecovery(dir, "", joiner.RecoveryRecord{Plan: "other"}); err == nil || !strings.Contains(err.Error(), "plan 1234abcd is under way") {
 				t.Errorf("another plan: %v", err)
 			}
+
 			if d := read(t, dir, ""); d.Recovery == nil || len(d.Recovery.Listed) != 2 || d.Recovery.Plan != r.Plan {
 				t.Fatalf("recorded: %+v", d.Recovery)
 			}
+
 			if err := MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"}); err != nil {
 				t.Fatal(err)
 			}
+
 			after := read(t, dir, "")
 			if after.State != joiner.DiskData || len(after.Members) != 1 || after.Members[0].ID != before.MemberID || len(after.Recovery.Listed) != 0 {
 				t.Errorf("alone: %+v, recovery %+v", after, after.Recovery)
 			}
+
 			if err := GiveUpRecovery(dir, "", r.Plan); !errors.Is(err, ErrCarriedOut) || !Passing(err) {
 				t.Errorf("cancelled too late: %v", err)
 			}
+
 			if err := errors.Join(EndRecovery(dir, "other"), EndRecovery(dir, r.Plan), EndRecovery(dir, r.Plan)); err != nil {
 				t.Error(err)
 			}
+
 			if d := read(t, dir, ""); d.Recovery != nil {
 				t.Errorf("ended: %+v", d.Recovery)
 			}
@@ -62,11 +69,13 @@ func TestRecoveryTorn(t *testing.T) {
 	if err := errors.Join(BeginRecovery(dir, "", begun), MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"})); err != nil {
 		t.Fatal(err)
 	}
+
 	segment := filepath.Join(dir, wal0)
 	whole, err := os.Stat(segment)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for cut := int64(0); cut < whole.Size()-int64(len(log.Bytes)); cut += 7 {
 		if err := os.Truncate(segment, whole.Size()-cut-1); err != nil {
 			t.Fatal(err)
@@ -98,27 +107,34 @@ func TestRecoveryWhileEtcdRuns(t *testing.T) {
 		}
 		return f.Close
 	}
+
 	stop := start()
 	if err := BeginRecovery(dir, "", begun); !errors.Is(err, ErrRunning) {
 		t.Errorf("begun while etcd runs: %v", err)
 	}
+
 	if err := errors.Join(stop(), BeginRecovery(dir, "", begun)); err != nil {
 		t.Fatal(err)
 	}
+
 	stop = start() // without elastic-etcd
 	if d := read(t, dir, ""); !d.Running || !d.Recovery.Open() {
 		t.Errorf("etcd runs on the old list: %+v", d.Recovery)
 	}
+
 	if err := GiveUpRecovery(dir, "", begun.Plan); err != nil {
 		t.Errorf("cancelled while etcd runs on the old list: %v", err)
 	}
+
 	if err := errors.Join(stop(), BeginRecovery(dir, "", begun), MakeAlone(dir, "", begun.Mark(time.Time{}))); err != nil {
 		t.Fatal(err)
 	}
 	defer start()()
+
 	if d := read(t, dir, ""); !d.Running || d.Recovery.Open() {
 		t.Errorf("etcd runs alone: %+v", d.Recovery)
 	}
+
 	if err := GiveUpRecovery(dir, "", begun.Plan); !errors.Is(err, ErrCarriedOut) {
 		t.Errorf("cancelled too late: %v", err)
 	}
@@ -132,11 +148,13 @@ func TestRecoveryUnderWay(t *testing.T) {
 	if err := BeginRecovery(dir, "", begun); err != nil {
 		t.Fatal(err)
 	}
+
 	f, err := os.OpenFile(filepath.Join(dir, wal2), os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	seen := make(chan joiner.Disk)
 	err = withLock(filepath.Join(dir, "member"), "carry out", func(root *os.Root) error {
 		err := lockSegment(f)
@@ -148,6 +166,7 @@ func TestRecoveryUnderWay(t *testing.T) {
 		begun.CarriedOut = true
 		return errors.Join(err, saveRecovery(root, begun))
 	})
+
 	if d := <-seen; err != nil || !d.Running || d.Recovery == nil || d.Recovery.Open() {
 		t.Errorf("%v, %+v, recovery %+v", err, d, d.Recovery)
 	}
@@ -168,6 +187,7 @@ func waitForReader(t *testing.T, dir string) {
 			return
 		}
 	}
+
 	t.Error("no reader has come")
 }
 
@@ -179,30 +199,38 @@ func TestRecoveryUnmarked(t *testing.T) {
 	if err := BeginRecovery(dir, "", begun); err != nil {
 		t.Fatal(err)
 	}
+
 	record := filepath.Join(dir, "member", recoveryFile)
 	before, err := os.ReadFile(record)
 	if err == nil {
 		err = errors.Join(MakeAlone(dir, "", begun.Mark(time.Time{})), os.WriteFile(record, before, 0o600))
 	}
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	wal, err := os.ReadFile(filepath.Join(dir, wal2))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if d := read(t, dir, ""); !d.Recovery.Open() || len(d.Recovery.Listed) != 0 {
 		t.Errorf("unmarked: %+v", d.Recovery)
 	}
+
 	if err := GiveUpRecovery(dir, "", begun.Plan); !errors.Is(err, ErrCarriedOut) {
 		t.Errorf("cancelled too late: %v", err)
 	}
+
 	if err := MakeAlone(dir, "", begun.Mark(time.Time{})); err != nil {
 		t.Fatal(err)
 	}
+
 	if after, err := os.ReadFile(filepath.Join(dir, wal2)); err != nil || string(after) != string(wal) {
 		t.Errorf("the WAL has changed, %v", err)
 	}
+
 	if d := read(t, dir, ""); d.Recovery.Open() {
 		t.Errorf("marked: %+v", d.Recovery)
 	}
@@ -229,9 +257,11 @@ func TestMakeAloneRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
 		t.Fatal(err)
 	}
+
 	for dir, want := range map[string]error{leaving: errOwnRemoval, running: ErrRunning} {
 		err := BeginRecovery(dir, "", joiner.RecoveryRecord{Plan: "1234abcd"})
 		if err == nil {
@@ -255,9 +285,11 @@ func TestCopy(t *testing.T) {
 			t.Fatalf("got %q, %v", paths, err)
 		}
 	}
+
 	if got, want := list(t, copied), list(t, filepath.Join(dir, "member")); got != want {
 		t.Errorf("the copy has\n%s\nwant\n%s", got, want)
 	}
+
 	same(t, filepath.Join(copied, "snap", "db"), filepath.Join(dir, db))
 	same(t, filepath.Join(copied, "wal", filepath.Base(wal2)), filepath.Join(dir, wal2))
 	if is, _ := exists(copied + partialSuffix); is {
@@ -271,11 +303,13 @@ func TestCopySparse(t *testing.T) {
 	for name, content := range map[string]string{"member/begin": strings.Repeat("\x00", 1<<20) + "end", "member/end": "begin" + strings.Repeat("\x00", 1<<20+7)} {
 		files[name] = content
 	}
+
 	dir := tree(t, files)
 	paths, err := Copy(dir, "", time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range []string{"begin", "end"} {
 		copied := filepath.Join(paths[0], name)
 		same(t, copied, filepath.Join(dir, "member", name))
@@ -303,11 +337,13 @@ func TestCopyWAL(t *testing.T) {
 		walFiles[filepath.Base(name)] = files[name]
 		delete(files, name)
 	}
+
 	dir, walDir := tree(t, files), tree(t, walFiles)
 	paths, err := Copy(dir, walDir, time.Now())
 	if err != nil || len(paths) != 2 || filepath.Dir(paths[1]) != filepath.Dir(walDir) {
 		t.Fatalf("got %q, %v", paths, err)
 	}
+
 	if got, want := list(t, paths[1]), list(t, walDir); got != want {
 		t.Errorf("the copy has\n%s\nwant\n%s", got, want)
 	}

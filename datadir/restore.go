@@ -45,15 +45,18 @@ func checkSpaceAt(dir string, left []string, needed uint64) error {
 	if err != nil {
 		return err
 	}
+
 	device, _, err := spaceAt(filepath.Join(dir, stagingName))
 	for _, old := range left {
 		if at, _, failed := spaceAt(old); err == nil && failed == nil && at == device {
 			needed -= min(needed, diskUsage(old))
 		}
 	}
+
 	if free < needed {
 		return fmt.Errorf("%q has %d MB free, and the restore needs %d MB: %w", dir, free>>20, needed>>20, syscall.ENOSPC)
 	}
+
 	return nil
 }
 
@@ -92,6 +95,7 @@ func NewSite(dataDir, walDir string) (*Site, error) {
 	if err != nil {
 		return nil, wrap("restore", err)
 	}
+
 	s := &Site{Edits: &revbump.Edits{}, Receipt: &Receipt{}, dataDir: dataDir, walDir: walDir}
 	if s.data, err = newStagingDir(made, stagingName); err == nil && walDir != "" {
 		var above *os.Root
@@ -99,10 +103,12 @@ func NewSite(dataDir, walDir string) (*Site, error) {
 			s.wal, err = newStagingDir(above, walStagingName(walDir))
 		}
 	}
+
 	if err != nil {
 		s.Close()
 		return nil, wrap("restore", err)
 	}
+
 	return s, nil
 }
 
@@ -112,16 +118,20 @@ func newStagingDir(parent *os.Root, name string) (s *stagingDir, err error) {
 	if err = errors.Join(parent.RemoveAll(name), parent.Mkdir(name, dirMode)); err == nil {
 		s.root, err = parent.OpenRoot(name)
 	}
+
 	if err == nil {
 		s.dir, err = s.root.Open(".")
 	}
+
 	if err == nil {
 		err = checkOwnedByMe(s.dir)
 	}
+
 	if err != nil {
 		s.close()
 		return nil, err
 	}
+
 	return s, nil
 }
 
@@ -192,15 +202,18 @@ func (s *Site) Finish(member, wal, key string, mark joiner.Recovered, snapshot *
 	if err != nil {
 		return f, err
 	}
+
 	file, err := bolt.Open(snapshot, info.Size())
 	if err != nil {
 		return f, err
 	}
+
 	var db backend
 	enabled, err := file.Get("auth", "authEnabled")
 	if err := errors.Join(err, db.readMeta(file)); err != nil {
 		return f, err
 	}
+
 	f.Auth = string(enabled) == "\x01"
 	f.Alarms, err = s.finish(member, wal, key, mark, raftlog.Mark{Index: db.applied, Term: db.term})
 	return f, err
@@ -211,23 +224,28 @@ func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached ra
 	if s.wal != nil {
 		walDir = filepath.Join(filepath.Dir(s.walDir), s.wal.name, wal)
 	}
+
 	p, err := openMemberDirs(filepath.Dir(filepath.Join(s.dataDir, s.data.name, member)), walDir)
 	if err != nil {
 		return nil, err
 	}
 	defer p.close()
+
 	next, err := p.newContinuation(key, mark)
 	if err == nil {
 		next.edits = *s.Edits
 		alarms, err = next.restore(reached)
 	}
+
 	if err == nil {
 		err = writeFile(s.data.root, filepath.Join(member, restoredFile), []byte(mark.Value()+"\n"))
 	}
+
 	if err == nil {
 		s.Receipt.Last = next.segment.Last
 		err = s.Receipt.write(s.data.root, member)
 	}
+
 	return alarms, wrap("mark the restored data", err)
 }
 
@@ -263,17 +281,21 @@ func (s *Site) Place(member, wal string) error {
 		case d.State != joiner.DiskFresh:
 			return fmt.Errorf("%q has the data of a member", s.dataDir)
 		}
+
 		if err := s.data.syncAndChown(member, s.owner); err != nil {
 			return err
 		}
+
 		if s.wal != nil {
 			if err := s.wal.syncAndChown(wal, s.owner); err != nil {
 				return err
 			}
 		}
+
 		if err := s.data.replace(member, "member"); err != nil || s.wal == nil {
 			return err
 		}
+
 		return s.wal.replace(wal, filepath.Base(s.walDir))
 	})
 }
@@ -305,15 +327,19 @@ func (s *stagingDir) replace(from, to string) error {
 			return err
 		}
 	}
+
 	for _, dir := range []string{defaultWAL, "member/snap"} {
 		_ = removeEmpty(s.parent, dir)
 	}
+
 	if err := removeEmpty(s.parent, to); err != nil {
 		return fmt.Errorf("%w: move what is there elsewhere", err)
 	}
+
 	if err := s.parent.Rename(filepath.Join(s.name, from), to); err != nil {
 		return err
 	}
+
 	return syncDir(s.parent, ".")
 }
 

@@ -21,9 +21,11 @@ func TestRoomAfterKilledRestore(t *testing.T) {
 		t.Cleanup(func() { _ = unix.Unmount(dir, 0) })
 		return dir
 	}
+
 	fill := func(path string) {
 		plant(t, filepath.Dir(path), map[string]string{filepath.Base(path): string(make([]byte, 40<<20))})
 	}
+
 	for name, c := range map[string]struct {
 		data, wal string // files below the data directory, and beside the WAL directory
 		fits      bool
@@ -46,6 +48,7 @@ func TestRoomAfterKilledRestore(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	if err := Room(filepath.Join(t.TempDir(), "none", "yet"), "", 1<<20); err != nil {
 		t.Errorf("no data directory: %v", err)
 	}

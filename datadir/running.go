@@ -45,6 +45,7 @@ func (p *memberDirs) runningMembership(e *inspectionCache, urlsOf joiner.ID) mem
 		return membership{}
 	}
 	defer f.Close()
+
 	for range 3 {
 		db := backend{exists: true, size: info.Size()}
 		before, err := bolt.Open(f, db.size)
@@ -59,6 +60,7 @@ func (p *memberDirs) runningMembership(e *inspectionCache, urlsOf joiner.ID) mem
 			return membership{}
 		}
 	}
+
 	return membership{}
 }
 
@@ -82,12 +84,15 @@ func (p *memberDirs) fingerprintOf(segments, others []string) string {
 		}
 		fmt.Fprintf(sum, "%q %d %d %d\n", name, info.Size(), info.ModTime().UnixNano(), inode)
 	}
+
 	for _, name := range segments {
 		add(p.wal, name)
 	}
+
 	for _, name := range others {
 		add(p.snap, name)
 	}
+
 	return string(sum.Sum(nil))
 }
 
@@ -115,16 +120,19 @@ func (e *inspectionCache) inspect(p *memberDirs, segments []string) (found inspe
 		known.pagesChecked = true
 		found, err = known.inspect(segments[n:])
 	}
+
 	complete := len(segments) - 1
 	files := p.fingerprintOf(segments[:complete], nil)
 	if found.intact == nil {
 		found, err = p.inspect(segments)
 	}
+
 	e.completeSegments = complete
 	e.fingerprint = files
 	if found.intact == nil {
 		e.fingerprint = ""
 	}
+
 	return found, err
 }
 
@@ -160,8 +168,10 @@ func (p *memberDirs) incomingSnapshotBytes() int64 {
 			newest = info
 		}
 	}
+
 	if newest == nil {
 		return 0
 	}
+
 	return newest.Size()
 }

@@ -47,6 +47,7 @@ func TestIncoming(t *testing.T) {
 	if err := os.MkdirAll(snap, 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, step := range []struct {
 		file       string
 		size, want int64

@@ -75,16 +75,20 @@ func readDatabase(f io.ReaderAt, size int64) (s Snapshot, err error) {
 	if err != nil {
 		return s, err
 	}
+
 	if err := file.CheckAll(size + 1); err != nil { // each page is read once
 		return s, err
 	}
+
 	var d backend
 	if err := errors.Join(d.readMeta(file), d.readMembers(file)); err != nil {
 		return s, err
 	}
+
 	if len(d.members) == 0 {
 		return s, errors.New("it is not the database of an etcd 3: it lists no member")
 	}
+
 	s.Members, s.Version = d.members, d.version
 	s.Revision, err = revisionOf(file)
 	return s, err
@@ -100,6 +104,7 @@ func revisionOf(file *bolt.File) (revision int64, err error) {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return 0, err
 	}
+
 	for _, b := range [][]byte{last, compacted, scheduled} {
 		if b == nil {
 			continue
@@ -109,5 +114,6 @@ func revisionOf(file *bolt.File) (revision int64, err error) {
 		}
 		revision = max(revision, int64(binary.BigEndian.Uint64(b)))
 	}
+
 	return revision, nil
 }

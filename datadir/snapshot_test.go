@@ -61,6 +61,7 @@ func TestReadSnapshot(t *testing.T) {
 			}
 		}
 	}
+
 	if f, err := os.Open(t.TempDir()); err != nil {
 		t.Fatal(err)
 	} else if _, err := ReadSnapshot(f); !errors.Is(err, errNotRegular) {
@@ -99,6 +100,7 @@ func TestPlace(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer s.Close()
+
 			data, log := s.Dirs()
 			plant(t, data.Name(), map[string]string{"data/member/snap/db": database(t, "members")})
 			if separate {
@@ -106,6 +108,7 @@ func TestPlace(t *testing.T) {
 			} else {
 				plant(t, data.Name(), map[string]string{"data/" + seg0: wal(2, 3, 0)})
 			}
+
 			return s.Place("data/member", "wal")
 		}
 		if err := place(); err != nil {

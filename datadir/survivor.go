@@ -30,13 +30,16 @@ func (r *Reader) Survivor(dataDir, walDir string) (recovery.Survivor, error) {
 		return recovery.Survivor{}, err
 	}
 	defer p.close()
+
 	s, err := r.survivor(p)
 	if old := archivesOf(dataDir, walDir); errors.Is(err, ErrNoData) && len(old) > 0 {
 		err = fmt.Errorf("%w; it was archived as %s: to use it, rename it back", err, strings.Join(old, " and "))
 	}
+
 	if err != nil {
 		return s, fmt.Errorf("data directory %q: %w", dataDir, err)
 	}
+
 	s.Format = recovery.Format
 	s.DataDir = dataDir
 	return s, nil
@@ -47,9 +50,11 @@ func (r *Reader) survivor(p *memberDirs) (s recovery.Survivor, err error) {
 	if err != nil {
 		return s, err
 	}
+
 	if len(segments) == 0 {
 		return s, p.noWALError()
 	}
+
 	before := p.fingerprint(segments)
 	d, err := p.readWAL(segments)
 	switch {
@@ -60,13 +65,16 @@ func (r *Reader) survivor(p *memberDirs) (s recovery.Survivor, err error) {
 	case d.State == joiner.DiskDamaged:
 		return s, damaged(d.Detail)
 	}
+
 	i, err := r.examine(p, segments, before)
 	if p.dbLocked() || p.fingerprint(segments) != before { // an etcd started meanwhile
 		return s, ErrRunning
 	}
+
 	if err != nil {
 		return s, err
 	}
+
 	s = recovery.Survivor{Cluster: d.ClusterID, Member: d.MemberID, Written: p.lastWriteTime(segments), Left: i.undoableDeparture(d)}
 	return s, i.describe(&s)
 }
@@ -110,10 +118,12 @@ func (i *inspection) describe(s *recovery.Survivor) error {
 	if err != nil {
 		return err
 	}
+
 	r, pending, ok := i.committedMembership()
 	if !ok {
 		return errTooManyChanges
 	}
+
 	s.LastTerm, s.LastIndex = end.Term, end.Index
 	s.Commit, s.Checksum = max(i.log.Commit, i.db.applied, i.loadedSnapshot.Index), fmt.Sprintf("%08x", i.log.Sum)
 	s.Members, s.Next = i.currentAndNextMembers(r, pending)
@@ -122,6 +132,7 @@ func (i *inspection) describe(s *recovery.Survivor) error {
 			s.Name = m.Name
 		}
 	}
+
 	return nil
 }
 

@@ -52,17 +52,21 @@ func TestSurvivorChanges(t *testing.T) {
 		more(w)
 		return map[string]string{wal0: string(w.Bytes), db: etcdDB(t, 9, "", twoMembers)}
 	}
+
 	before := survivor(t, log(func(*forge.WAL) {}))
 	if again := survivor(t, log(func(w *forge.WAL) { w.Allocated() })); !again.SameData(before) {
 		t.Errorf("the data differs without a new record: %+v, was %+v", again, before)
 	}
+
 	if state := survivor(t, log(func(w *forge.WAL) { w.Commit(9) })); state.SameData(before) || state.LastIndex != 9 {
 		t.Errorf("the data is the same after another hard state: %+v, was %+v", state, before)
 	}
+
 	removed := survivor(t, log(func(w *forge.WAL) { w.Change(10, 1, 10, "") }))
 	if len(removed.Members) != 2 || len(removed.Next) != 1 || removed.LastIndex != 10 || removed.Commit != 9 {
 		t.Errorf("a removal that is not committed: %+v", removed)
 	}
+
 	if done := survivor(t, log(func(w *forge.WAL) { w.Change(10, 1, 10, "").Commit(10) })); len(done.Members) != 1 || done.Next != nil {
 		t.Errorf("a removal that is committed: %+v", done)
 	}
@@ -75,22 +79,28 @@ func TestNoSurvivor(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := ReadSurvivor(running, ""); !errors.Is(err, ErrRunning) {
 		t.Errorf("beside a running etcd: %v", err)
 	}
+
 	if _, err := ReadSurvivor(filepath.Join(t.TempDir(), "none"), ""); !errors.Is(err, ErrNoData) {
 		t.Errorf("without a data directory: %v", err)
 	}
+
 	archived := tree(t, sound(t))
 	if err := os.Rename(filepath.Join(archived, "member"), filepath.Join(archived, "member.removed-20260101T000000Z")); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := ReadSurvivor(archived, ""); !errors.Is(err, ErrNoData) || !strings.Contains(err.Error(), "archived as "+archived+"/member.removed-20260101T000000Z") {
 		t.Errorf("after an archive: %v", err)
 	}
+
 	for name, c := range map[string]struct {
 		files map[string]string
 		want  string

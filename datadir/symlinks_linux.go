@@ -35,6 +35,7 @@ func resolveLinks(path string) (string, fs.FileInfo, error) {
 	if path == "" {
 		return "", nil, unix.ENOENT
 	}
+
 	if !filepath.IsAbs(path) {
 		wd, err := os.Getwd()
 		if err != nil {
@@ -42,10 +43,12 @@ func resolveLinks(path string) (string, fs.FileInfo, error) {
 		}
 		path = wd + "/" + path
 	}
+
 	root, err := unix.Open("/", unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return "", nil, err
 	}
+
 	w := &walk{dir: root, rest: split(path)}
 	defer func() { _ = unix.Close(w.dir) }()
 	for len(w.rest) > 0 {
@@ -53,6 +56,7 @@ func resolveLinks(path string) (string, fs.FileInfo, error) {
 			return "", nil, err
 		}
 	}
+
 	return w.checkTarget()
 }
 
@@ -66,10 +70,12 @@ func (w *walk) step() error {
 	if name == "." {
 		return nil
 	}
+
 	at, err := unix.Openat(w.dir, name, unix.O_PATH|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return err
 	}
+
 	var s unix.Stat_t
 	if err := unix.Fstat(at, &s); err != nil || s.Mode&unix.S_IFMT == unix.S_IFLNK {
 		defer unix.Close(at)
@@ -78,6 +84,7 @@ func (w *walk) step() error {
 		}
 		return err
 	}
+
 	_ = unix.Close(w.dir)
 	w.dir = at
 	if name != ".." {
@@ -85,6 +92,7 @@ func (w *walk) step() error {
 	} else if len(w.path) > 0 {
 		w.path = w.path[:len(w.path)-1]
 	}
+
 	return nil
 }
 
@@ -93,15 +101,18 @@ func (w *walk) follow(at int, name string, owner uint32) error {
 	if w.links > maxLinks {
 		return unix.ELOOP
 	}
+
 	buf := make([]byte, unix.PathMax)
 	n, err := unix.Readlinkat(at, "", buf)
 	if err != nil {
 		return err
 	}
+
 	target := string(buf[:n])
 	if owner != 0 && owner != uint32(os.Geteuid()) {
 		w.foreignLinks = append(w.foreignLinks, link{"/" + strings.Join(append(w.path, name), "/"), target, owner})
 	}
+
 	if strings.HasPrefix(target, "/") {
 		root, err := unix.Open("/", unix.O_PATH|unix.O_CLOEXEC, 0)
 		if err != nil {
@@ -111,6 +122,7 @@ func (w *walk) follow(at int, name string, owner uint32) error {
 		w.dir = root
 		w.path = nil
 	}
+
 	w.rest = append(split(target), w.rest...)
 	return nil
 }
@@ -121,16 +133,19 @@ func (w *walk) checkTarget() (string, fs.FileInfo, error) {
 	if err := unix.Fstat(w.dir, &s); err != nil {
 		return "", nil, err
 	}
+
 	path := "/" + strings.Join(w.path, "/")
 	for _, l := range w.foreignLinks {
 		if l.owner != s.Uid {
 			return "", nil, fmt.Errorf("%q is %w: user %d owns it, but not its target %q", l.path, ErrLink, l.owner, l.target)
 		}
 	}
+
 	info, err := os.Lstat(path)
 	if err == nil && !sameInode(info, s) {
 		err = errMoved
 	}
+
 	return path, info, err
 }
 

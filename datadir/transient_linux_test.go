@@ -19,22 +19,27 @@ func TestFullDiskIsTransient(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = unix.Unmount(dir, 0) })
+
 	filler := filepath.Join(dir, "filler")
 	fill(t, filler)
 	if err := WriteRecord(dir, "", mine); !errors.Is(err, syscall.ENOSPC) || !Passing(err) {
 		t.Errorf("record: %v", err)
 	}
+
 	if r := read(t, dir, "").Record; r != nil {
 		t.Errorf("half a record: %+v", r)
 	}
+
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
+
 	write(t, dir, mine)
 	fill(t, filler)
 	if err := MarkSpent(dir); !errors.Is(err, syscall.ENOSPC) || !Passing(err) {
 		t.Errorf("spent: %v", err)
 	}
+
 	wantRecord(t, "not marked", dir, false)
 }
 

@@ -40,21 +40,26 @@ func completeLog(dataDir, walDir string) (*raftlog.Log, error) {
 		return nil, err
 	}
 	defer p.close()
+
 	segments, err := p.segments()
 	if err != nil {
 		return nil, err
 	}
+
 	if err := p.checkDatabaseEmpty(); err != nil {
 		return nil, err
 	}
+
 	i := &inspection{p: p}
 	i.db.version = joiner.Version{Major: 3, Minor: 5} // the rules of 3.5 tolerate a record that etcd is still writing
 	if err := i.readLog(segments); err != nil {
 		return nil, err
 	}
+
 	if _, err := i.log.OpenAt(i.loadedSnapshot); err != nil || !i.log.Whole() || i.log.First() != 0 || p.hasOtherLog() {
 		return nil, errors.New("its log does not show its whole history")
 	}
+
 	return i.log, nil
 }
 
@@ -65,10 +70,12 @@ func (p *memberDirs) checkDatabaseEmpty() error {
 		return wrap("data directory", err)
 	}
 	defer f.Close()
+
 	file, err := bolt.OpenCut(f, info.Size(), maxBackend)
 	if err != nil {
 		return fmt.Errorf("its database cannot be read: %w", err)
 	}
+
 	for _, b := range []struct{ bucket, holds string }{
 		{"key", "keys"}, {"lease", "leases"}, {"authUsers", "users"}, {"authRoles", "roles"}, {"members_removed", "former members"},
 	} {
@@ -79,9 +86,11 @@ func (p *memberDirs) checkDatabaseEmpty() error {
 			return errors.New("it has " + b.holds)
 		}
 	}
+
 	if revision, err := revisionOf(file); err != nil || revision > 1 {
 		return errors.New("it has had keys")
 	}
+
 	return nil
 }
 
@@ -117,16 +126,20 @@ func Unformed(dataDir, walDir string) error {
 	if err != nil {
 		return err
 	}
+
 	if d.State != joiner.DiskData || d.Restored || !slices.ContainsFunc(d.Members, func(m joiner.Member) bool { return m.ID == d.MemberID }) {
 		return errors.New("it is not the data of an initial member")
 	}
+
 	log, err := completeLog(dataDir, walDir)
 	if err != nil {
 		return err
 	}
+
 	if log.Led() {
 		return errors.New("its cluster has had a leader")
 	}
+
 	return nil
 }
 
@@ -139,18 +152,22 @@ func ArchiveUnformed(dataDir, walDir string, now time.Time) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if err := Unformed(dataDir, walDir); err != nil {
 		return nil, fmt.Errorf("archive %q: %w", dataDir, err)
 	}
+
 	moves, err := planRenames(dirs, unformedSuffix+now.UTC().Format(stampFormat))
 	if err != nil {
 		return nil, err
 	}
+
 	for _, path := range FounderFiles(dataDir) {
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, wrap("archive", err)
 		}
 	}
+
 	return moveAll(moves)
 }
 

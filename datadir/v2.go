@@ -40,18 +40,22 @@ func readLiveLog(dataDir, walDir string) (none *inspection, err error) {
 		return none, err
 	}
 	defer p.close()
+
 	segments, err := p.segments()
 	if err != nil {
 		return none, err
 	}
+
 	i := &inspection{p: p}
 	i.db.version = joiner.Version{Major: 3, Minor: 5} // the rules of 3.5 tolerate a record that etcd is still writing
 	if err := i.readLog(segments); err != nil {
 		return none, err
 	}
+
 	if err := i.chooseSnapshot(); err != nil {
 		return none, err
 	}
+
 	return i, nil
 }
 

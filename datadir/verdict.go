@@ -45,6 +45,7 @@ func (p *memberDirs) inspect(segments []string) (inspectionResult, error) {
 	case err != nil:
 		return inspectionResult{}, err
 	}
+
 	return inspectionResult{
 		members:        i.membership(),
 		last:           i.lastWALIndex(),

@@ -38,14 +38,17 @@ func readSegment(dir *os.Root, name string) (segment, error) {
 	if errors.Is(err, errNotRegular) || errors.Is(err, ErrLink) || errors.Is(err, fs.ErrNotExist) { // or etcd has just purged it
 		return segment{damage: err.Error()}, nil
 	}
+
 	if err != nil {
 		return segment{}, err
 	}
 	defer f.Close()
+
 	s := segment{locked: locked(f, info)}
 	if s.member, s.cluster, err = decode(f); err != nil {
 		s.damage = err.Error()
 	}
+
 	return s, nil
 }
 
@@ -55,21 +58,26 @@ func decode(r io.Reader) (member, cluster joiner.ID, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
+
 	second, err := readRecordOf(r, typeMetadata)
 	if err != nil {
 		return 0, 0, err
 	}
+
 	// Checksums are chained from record to record.
 	if sum := crc32.Update(first.crc, crc32.MakeTable(crc32.Castagnoli), second.data); sum != second.crc {
 		return 0, 0, errors.New("the checksum of its metadata is wrong")
 	}
+
 	m, err := parseMessage(second.data)
 	if err != nil {
 		return 0, 0, fmt.Errorf("metadata: %w", err)
 	}
+
 	if member, cluster = joiner.ID(m.numbers[1]), joiner.ID(m.numbers[2]); member == 0 || cluster == 0 {
 		return 0, 0, errors.New("its metadata has no member or cluster ID")
 	}
+
 	return member, cluster, nil
 }
 
@@ -98,22 +106,26 @@ func readFrame(r io.Reader) ([]byte, error) {
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return nil, fmt.Errorf("it ends before its metadata: %w", err)
 	}
+
 	word := binary.LittleEndian.Uint64(head[:])
 	size := word & (1<<56 - 1)
 	padding := uint64(0)
 	if int64(word) < 0 {
 		padding = word >> 56 & 7
 	}
+
 	switch { // the errors do not quote the size, because the file could be anything, even a secret
 	case size == 0:
 		return nil, errors.New("found zeros instead of the metadata")
 	case size > maxRecord:
 		return nil, errors.New("found no valid record instead of the metadata")
 	}
+
 	b := make([]byte, size+padding)
 	if _, err := io.ReadFull(r, b); err != nil {
 		return nil, fmt.Errorf("it ends before its metadata: %w", err)
 	}
+
 	return b[:size], nil
 }
 
@@ -144,5 +156,6 @@ func parseMessage(b []byte) (message, error) {
 			return m, errors.New("invalid protobuf field")
 		}
 	}
+
 	return m, nil
 }

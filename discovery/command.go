@@ -62,17 +62,21 @@ func (c *Command) Hint(ctx context.Context) joiner.Hint {
 	if time.Now().Before(c.next) {
 		return c.last
 	}
+
 	c.last = joiner.Hint{Source: commandSource}
 	out, stderr, err := c.run(ctx)
 	if err == nil {
 		c.last.PeerURLs, err = peerAddresses(out, c.scheme)
 	}
+
 	if err == nil && len(c.last.PeerURLs) == 0 {
 		err = fmt.Errorf("%s printed no addresses%s", quote(c.words[0]), stderr)
 	}
+
 	if err != nil {
 		c.last.Error = err.Error()
 	}
+
 	c.next = time.Now().Add(commandInterval)
 	return c.last
 }
@@ -94,15 +98,18 @@ func (c *Command) run(ctx context.Context) (output, stderr string, err error) {
 	if errors.Is(err, exec.ErrWaitDelay) { // the command succeeded, but left a process behind
 		err = nil
 	}
+
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, context.DeadlineExceeded):
 		err = errors.New("it did not exit in time")
 	case cause != nil:
 		err = cause
 	}
+
 	if err != nil {
 		err = fmt.Errorf("%s: %s%s", quote(c.words[0]), sanitize(err), errs.lastLines())
 	}
+
 	return string(out.Kept), errs.lastLines(), err
 }
 
@@ -151,15 +158,18 @@ func (t *tailBuffer) lastLines() string {
 	if t.truncated {
 		text = text[max(0, strings.IndexAny(text+"\n", " \t\r\n")):]
 	}
+
 	var quoted []string
 	for _, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line != "" {
 			quoted = append(quoted, quote(line))
 		}
 	}
+
 	if len(quoted) == 0 {
 		return ""
 	}
+
 	return ": " + strings.Join(quoted[max(0, len(quoted)-lines):], " ")
 }
 
@@ -170,6 +180,7 @@ func peerAddresses(text, scheme string) (urls []string, err error) {
 	if len(words) > maxAddresses {
 		return nil, fmt.Errorf("its output has %d addresses (at most %d)", len(words), maxAddresses)
 	}
+
 	for _, word := range words {
 		u, bad := peerAddress(word, scheme)
 		if bad != nil && err == nil {
@@ -179,6 +190,7 @@ func peerAddresses(text, scheme string) (urls []string, err error) {
 			urls = append(urls, u)
 		}
 	}
+
 	return urls, err
 }
 
@@ -191,23 +203,29 @@ func peerAddress(word, scheme string) (string, error) {
 		}
 		word = scheme + "://" + word
 	}
+
 	u, err := url.Parse(word)
 	if err != nil {
 		return "", err
 	}
+
 	if strings.HasSuffix(u.Host, ":") {
 		return "", errors.New("no port")
 	}
+
 	if u.Port() == "" {
 		u.Host = net.JoinHostPort(u.Hostname(), peerPort)
 	}
+
 	if !isHost(u.Hostname()) {
 		return "", errors.New("no host")
 	}
+
 	list, err := joiner.PeerURLs([]string{strings.TrimSuffix(u.String(), "/")})
 	if err != nil {
 		return "", err
 	}
+
 	return list[0], nil
 }
 
@@ -273,6 +291,7 @@ func (w *splitter) next(r rune) error {
 	default:
 		w.add(r)
 	}
+
 	return nil
 }
 

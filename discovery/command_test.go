@@ -32,6 +32,7 @@ func TestSplitWords(t *testing.T) {
 			t.Errorf("%q: got %q, %v; want %q", line, got, err, want)
 		}
 	}
+
 	for _, line := range []string{`a | b`, `a; b`, `a & b`, `a > b`, "`a`", `$(a)`, `$A`, `"$A"`, "\"`a`\"", `'a`, `"a`, `a\`} {
 		if got, err := splitWords(line); err == nil {
 			t.Errorf("%q: got %q, want an error", line, got)
@@ -43,6 +44,7 @@ func FuzzSplitWords(f *testing.F) {
 	for _, line := range []string{`a 'b c' "d\"e" \f`, `a|b`, `"`, `\`} {
 		f.Add(line)
 	}
+
 	f.Fuzz(func(t *testing.T, line string) {
 		words, err := splitWords(line)
 		if err != nil {
@@ -96,6 +98,7 @@ func TestCommand(t *testing.T) {
 		"ETCD_INITIAL_CLUSTER_TOKEN", "CREDENTIALS_DIRECTORY", "AWS_SECRET_ACCESS_KEY"} {
 		t.Setenv(name, "hidden")
 	}
+
 	for name, c := range map[string]struct {
 		line string
 		urls []string
@@ -170,6 +173,7 @@ func TestCommandHangs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var child string
@@ -177,9 +181,11 @@ func TestCommandHangs(t *testing.T) {
 		defer cancel()
 		child = written(ctx, pid)
 	}()
+
 	if h := cmd.Hint(ctx); !strings.Contains(h.Error, "context canceled") {
 		t.Errorf("got %+v", h)
 	}
+
 	wantExited(t, child)
 }
 
@@ -188,6 +194,7 @@ func TestCommandDeadline(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits")
 	}
+
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
@@ -195,6 +202,7 @@ func TestCommandDeadline(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if h := cmd.Hint(ctx); h.Error != `"sleep": it did not exit in time` {
 		t.Errorf("got %+v", h)
 	}

@@ -25,15 +25,18 @@ func ownFiles(t *testing.T, from, until time.Duration) (cert, key string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Now().Add(from), NotAfter: time.Now().Add(until)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pkcs8, err := x509.MarshalPKCS8PrivateKey(private)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return pemFile(t, "CERTIFICATE", der), pemFile(t, "PRIVATE KEY", pkcs8)
 }
 
@@ -46,12 +49,14 @@ func refusesCertificates(t *testing.T, alert bool) (url, ca string) {
 			conn.Close()
 		}
 	}))
+
 	s.Config.ErrorLog = log.New(io.Discard, "", 0)
 	s.TLS = &tls.Config{ClientAuth: tls.RequestClientCert}
 	if alert {
 		s.EnableHTTP2, s.TLS.MaxVersion = true, tls.VersionTLS12
 		s.TLS.VerifyPeerCertificate = func([][]byte, [][]*x509.Certificate) error { return io.EOF }
 	}
+
 	s.StartTLS()
 	t.Cleanup(s.Close)
 	return s.URL, pemFile(t, "CERTIFICATE", s.Certificate().Raw)

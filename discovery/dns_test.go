@@ -20,6 +20,7 @@ func (z zone) serve(t *testing.T) (addr string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
+
 	go func() {
 		query := make([]byte, 512)
 		for {
@@ -30,6 +31,7 @@ func (z zone) serve(t *testing.T) (addr string) {
 			conn.WriteTo(z.answer(query[:n]), from)
 		}
 	}()
+
 	return conn.LocalAddr().String()
 }
 
@@ -42,6 +44,7 @@ func (z zone) answer(query []byte) []byte {
 		labels = append(labels, string(query[end+1:end+1+int(query[end])]))
 		end += 1 + int(query[end])
 	}
+
 	end += 5 // root, type and class
 	records, exists := z[strings.ToLower(strings.Join(labels, "."))]
 	m := append([]byte{query[0], query[1], 0x84, 0, 0, 1, 0, 0, 0, 0, 0, 0}, query[header:end]...)
@@ -59,6 +62,7 @@ func (z zone) answer(query []byte) []byte {
 			m = append(m, srvRecord(r)...)
 		}
 	}
+
 	return m
 }
 

@@ -82,6 +82,7 @@ func deleteIfUnchanged(ctx context.Context, kv clientv3.KV, key, value string) e
 	if err != nil {
 		return err
 	}
+
 	for _, old := range found.Kvs {
 		switch now := strings.TrimSpace(string(old.Value)); {
 		case strings.TrimSpace(string(old.Key)) != key: // a different key with the same prefix
@@ -91,6 +92,7 @@ func deleteIfUnchanged(ctx context.Context, kv clientv3.KV, key, value string) e
 			err = fmt.Errorf("it has changed to %s", quote(now))
 		}
 	}
+
 	return err
 }
 

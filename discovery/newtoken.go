@@ -41,17 +41,21 @@ func requestToken(ctx context.Context, client *http.Client, u *url.URL, secret s
 	if err != nil {
 		return Token{}, err
 	}
+
 	if secret != "" {
 		req.Header.Set("Authorization", "Bearer "+secret)
 	}
+
 	res, body, err := exchange(client, req)
 	if err != nil {
 		return Token{}, err
 	}
+
 	made, err := tokenURL(u.Host, res, body)
 	if err != nil {
 		return Token{}, err
 	}
+
 	return Token{made, adminSecret(res)}, nil
 }
 
@@ -205,9 +209,11 @@ func (v *V3) create(ctx context.Context, size int) error {
 		_, err := kv.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).Then(clientv3.OpPut(key, strconv.Itoa(size))).Commit()
 		return err
 	})
+
 	if err == nil {
 		return nil
 	}
+
 	described := fmt.Errorf("%s: %s", strings.Join(v.c.Endpoints, ","), v.reason(err))
 	switch {
 	case isNotEtcd3(err):
@@ -217,5 +223,6 @@ func (v *V3) create(ctx context.Context, size int) error {
 	case isV3Unavailable(err):
 		return &Unavailable{described}
 	}
+
 	return described
 }

@@ -28,11 +28,13 @@ func answering(t *testing.T, code int, body string) (client *http.Client, at *ur
 		w.WriteHeader(code)
 		io.WriteString(w, body)
 	}))
+
 	t.Cleanup(s.Close)
 	at, err := url.Parse(s.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return s.Client(), at, asked
 }
 
@@ -116,6 +118,7 @@ func TestNewV3TokenFails(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	https, _, _ := tlsServer(t, tls.NoClientCert)
 	untrusting := &tls.Config{InsecureSkipVerify: true}
@@ -145,5 +148,6 @@ func TestNewV3TokenFails(t *testing.T) {
 			}
 		})
 	}
+
 	cases.Wait()
 }

@@ -17,14 +17,17 @@ func proxied(t *testing.T, token, proxy string) *V2 {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	u, err := parse(token)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	v, err := connect(token, u, &transport{base: NamesProxy{&http.Transport{Proxy: http.ProxyURL(at)}}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return v
 }
 
@@ -47,6 +50,7 @@ func TestProxyIsNamed(t *testing.T) {
 			fmt.Fprint(w, "oops")
 		}))
 	}
+
 	dead := refusing(t)
 	for name, c := range map[string]struct{ token, proxy, says string }{
 		"dead":                           {"http://disco/t", dead, "(HTTP_PROXY) does not answer: connection refused"},

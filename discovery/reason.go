@@ -23,6 +23,7 @@ func reason(err error) string {
 	if via := (viaProxy{}); errors.As(err, &via) {
 		return via.text(reason(via.err))
 	}
+
 	var dns *net.DNSError
 	var etcd client.Error
 	var timeout net.Error
@@ -43,6 +44,7 @@ func reason(err error) string {
 	case errors.Is(err, client.ErrInvalidJSON):
 		return "the answer is JSON, but not from an etcd"
 	}
+
 	return sanitize(err)
 }
 

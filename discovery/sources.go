@@ -38,13 +38,16 @@ func (s Several) Look(ctx context.Context) (joiner.Discovery, []joiner.Hint) {
 	if len(s.Hints) > 0 {
 		hints = make([]joiner.Hint, len(s.Hints))
 	}
+
 	var wg sync.WaitGroup
 	for i, h := range s.Hints {
 		wg.Go(func() { hints[i] = h.Hint(ctx) })
 	}
+
 	if s.Founding != nil {
 		d = s.Founding.Look(ctx)
 	}
+
 	wg.Wait()
 	return d, hints
 }

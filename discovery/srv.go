@@ -61,25 +61,31 @@ func NewSRV(c SRVConfig) (*SRV, error) {
 	if len(c.Domain) > maxDomainLen || !domainName.MatchString(c.Domain) {
 		return nil, fmt.Errorf("%s is not a domain", quote(c.Domain))
 	}
+
 	if len(c.Service) > maxServiceLen || !serviceName.MatchString(c.Service) {
 		return nil, fmt.Errorf("%s is not a valid suffix for an SRV service name", quote(c.Service))
 	}
+
 	s := &SRV{c: c, name: "DNS SRV records of " + c.Domain, resolver: net.DefaultResolver, timeout: srvTimeout}
 	if c.Service != "" {
 		s.name += " for " + c.Service
 	}
+
 	if c.Server == "" {
 		return s, nil
 	}
+
 	if _, _, err := net.SplitHostPort(c.Server); err != nil {
 		return nil, fmt.Errorf("the DNS server %s is not host:port", quote(c.Server))
 	}
+
 	s.resolver = &net.Resolver{
 		PreferGo: true,
 		Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, c.Server)
 		},
 	}
+
 	return s, nil
 }
 
@@ -101,12 +107,15 @@ func (s *SRV) Look(ctx context.Context) joiner.Discovery {
 		d.Error = s.name + ": " + err.Error()
 		return d
 	}
+
 	if both := listedWithBothSchemes(urls); both != "" {
 		d.Invalid = fmt.Sprintf("both %s and %s list %s", s.record("etcd-server-ssl"), s.record("etcd-server"), both)
 	}
+
 	for _, p := range s.peers(urls) {
 		d.Entries = append(d.Entries, joiner.Registration(p.Name, p.URLs, s.c.Token))
 	}
+
 	d.Size = len(d.Entries)
 	return d
 }
@@ -138,6 +147,7 @@ func (s *SRV) peers(urls []string) []joiner.Peer {
 			peers = append(peers, joiner.Peer{Name: nameOf(u, urls), URLs: []string{u}})
 		}
 	}
+
 	return peers
 }
 
@@ -170,12 +180,15 @@ func (s *SRV) Hint(ctx context.Context) joiner.Hint {
 	if serverErr == nil && len(h.PeerURLs)+len(h.ClientURLs) == 0 {
 		serverErr = s.noServersError()
 	}
+
 	if err := cmp.Or(serverErr, clientErr); err != nil {
 		h.Error = err.Error()
 	}
+
 	if serverErr != nil && clientErr != nil {
 		h.Error += "; " + clientErr.Error()
 	}
+
 	return h
 }
 
@@ -240,12 +253,14 @@ func (s *SRV) lookup(ctx context.Context, service, scheme string) ([]string, err
 		err = nil
 		bad = cmp.Or(bad, errors.New("the target of a record is not a host name"))
 	}
+
 	switch {
 	case err != nil:
 		return nil, s.lookupError(service, err)
 	case bad != nil:
 		return urls, &invalidRecordError{fmt.Errorf("%s: %w", s.record(service), bad)}
 	}
+
 	return urls, nil
 }
 
@@ -269,6 +284,7 @@ func (s *SRV) lookupError(service string, err error) error {
 	default:
 		err = errors.New(dns.Err)
 	}
+
 	return fmt.Errorf("%s: %s", s.record(service), sanitize(err))
 }
 

@@ -60,12 +60,14 @@ func TestSRVUnreachable(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for half a second")
 	}
+
 	t.Parallel()
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer silent.Close()
+
 	var cases sync.WaitGroup
 	for name, server := range map[string]string{"the DNS server refuses connections": "127.0.0.1:1", "no answer in time": silent.LocalAddr().String()} {
 		cases.Go(func() {
@@ -74,16 +76,19 @@ func TestSRVUnreachable(t *testing.T) {
 				t.Error(err)
 				return
 			}
+
 			s.timeout = 200 * time.Millisecond
 			d, h := s.Look(t.Context()), s.Hint(t.Context())
 			if d.Kind != joiner.KindSRV || d.Size != 0 || d.Error != "DNS SRV records of example.com for prod: _etcd-server-ssl-prod._tcp.example.com: "+name {
 				t.Errorf("%s: got %+v", name, d)
 			}
+
 			if h.Source != "DNS SRV records of example.com for prod" || h.Error == "" || strings.Contains(h.Error, "\n") {
 				t.Errorf("%s: got hint %+v", name, h)
 			}
 		})
 	}
+
 	cases.Wait()
 	if err := new(SRV).Register(t.Context(), joiner.Entry{}); err == nil {
 		t.Error("DNS took a registration")

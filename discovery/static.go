@@ -64,6 +64,7 @@ func (s *Static) check() error {
 		}
 		s.peers[i].URLs = urls
 	}
+
 	return nil
 }
 

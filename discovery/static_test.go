@@ -13,6 +13,7 @@ func TestStatic(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	d := s.Look(t.Context())
 	want := []joiner.Entry{
 		joiner.Registration("b", []string{"http://10.0.0.2:2379", "http://10.0.0.2:2380"}, "t"),
@@ -21,10 +22,12 @@ func TestStatic(t *testing.T) {
 	if d.Kind != joiner.KindStatic || d.Size != 2 || d.Token != "t" || !slices.Equal(d.Entries, want) {
 		t.Errorf("got %+v, want entries %v", d, want)
 	}
+
 	h := s.Hint(t.Context())
 	if urls := []string{"http://10.0.0.2:2379", "http://10.0.0.2:2380", "http://10.0.0.1:2380"}; !slices.Equal(h.PeerURLs, urls) || h.Error != "" || h.Source != "-initial-cluster" {
 		t.Errorf("got hint %+v", h)
 	}
+
 	if err := s.Register(t.Context(), want[0]); err == nil || !strings.Contains(err.Error(), "-initial-cluster") {
 		t.Errorf("register: %v", err)
 	}
@@ -35,6 +38,7 @@ func TestStaticRefuses(t *testing.T) {
 	for i := range many {
 		many[i] = "n" + strings.Repeat("x", i) + "=http://h" + strings.Repeat("x", i) + ":1"
 	}
+
 	for list, says := range map[string]string{
 		"":                                      "is not name=url",
 		"a":                                     "is not name=url",

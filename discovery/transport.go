@@ -46,6 +46,7 @@ func newTransport(c Config) (*transport, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	return &transport{
 		dates: dates,
 		base: NamesProxy{&http.Transport{
@@ -69,13 +70,16 @@ func (c Config) tls() (*tls.Config, *certfile.Dates, error) {
 			return nil, nil, fmt.Errorf("read CA file: %w", err)
 		}
 	}
+
 	if c.Cert == "" && c.Key == "" {
 		return t, nil, nil
 	}
+
 	pair, err := certfile.ReadRenewed(c.Cert, c.Key)
 	if err != nil {
 		return nil, nil, fmt.Errorf("load client certificate %q with key %q: %w", c.Cert, c.Key, err)
 	}
+
 	t.GetClientCertificate = pair.ForClient
 	return t, &pair.Dates, nil
 }
@@ -93,13 +97,16 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, t.blameCertDates(err)
 	}
 	defer resp.Body.Close()
+
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxBody+1))
 	if err != nil {
 		return nil, t.blameCertDates(err)
 	}
+
 	if err := checkResponse(req, resp, body); err != nil {
 		return nil, t.viaProxy(req, err)
 	}
+
 	resp.Body = io.NopCloser(bytes.NewReader(body))
 	return resp, nil
 }
@@ -138,10 +145,12 @@ func checkResponse(req *http.Request, resp *http.Response, body []byte) error {
 	case code == http.StatusOK || code == http.StatusCreated:
 		return checkJSON(body)
 	}
+
 	var e client.Error
 	if resp.StatusCode >= 500 || json.Unmarshal(body, &e) != nil || e.Code == 0 {
 		return fmt.Errorf("the answer is HTTP %d: %s", resp.StatusCode, quote(string(bytes.TrimSpace(body))))
 	}
+
 	return nil
 }
 

@@ -83,6 +83,7 @@ func parse(rawURL string) (*url.URL, error) {
 	case path.Clean("/"+u.Path) == "/":
 		return nil, invalidURL(rawURL, "it has no token after the host name")
 	}
+
 	return u, nil
 }
 
@@ -104,9 +105,11 @@ func (v *V2) Look(ctx context.Context) joiner.Discovery {
 	if err == nil {
 		d.Entries, err = v.entries(ctx)
 	}
+
 	if err == nil {
 		return d
 	}
+
 	d.Size = 0
 	d.Entries = nil
 	d.Invalid = ""
@@ -114,6 +117,7 @@ func (v *V2) Look(ctx context.Context) joiner.Discovery {
 	if !d.Missing {
 		d.Error, d.Refuses = v.service+": "+v.reason(err), hasCode(err, client.ErrorCodeUnauthorized) || isPermanentTLSError(cause(err))
 	}
+
 	return d
 }
 
@@ -151,6 +155,7 @@ func entries(nodes client.Nodes) ([]joiner.Entry, error) {
 	if len(nodes) > maxEntries {
 		return nil, fmt.Errorf("%d registrations are too many (at most %d)", len(nodes), maxEntries)
 	}
+
 	kept := make(client.Nodes, 0, len(nodes))
 	for _, n := range nodes {
 		if n == nil {
@@ -160,11 +165,13 @@ func entries(nodes client.Nodes) ([]joiner.Entry, error) {
 			kept = append(kept, n)
 		}
 	}
+
 	sort.SliceStable(kept, func(i, j int) bool { return kept[i].CreatedIndex < kept[j].CreatedIndex })
 	found := make([]joiner.Entry, len(kept))
 	for i, n := range kept {
 		found[i] = joiner.Entry{Key: path.Base(n.Key), Value: n.Value}
 	}
+
 	return found, nil
 }
 

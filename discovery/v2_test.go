@@ -117,6 +117,7 @@ func TestLookFails(t *testing.T) {
 	sized := func(answer string) http.Handler {
 		return &keyStore{nodes: map[string]string{"/t/_config/size": value("3"), "/t": answer}}
 	}
+
 	for name, c := range map[string]struct {
 		h    http.Handler
 		want string
@@ -217,11 +218,13 @@ func TestLookDeadline(t *testing.T) {
 				}
 				<-r.Context().Done()
 			}))
+
 			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 			defer cancel()
 			if d := newV2(t, url+"/t").Look(ctx); !strings.HasSuffix(d.Error, "no complete answer in time") {
 				t.Errorf("got %+v", d)
 			}
+
 			select {
 			case <-begun:
 				<-ended // the request ends with the call
@@ -260,10 +263,12 @@ func TestRedirectOnTheHost(t *testing.T) {
 		}
 		store.ServeHTTP(w, r)
 	}))
+
 	v := newV2(t, url+"/old")
 	if d := v.Look(t.Context()); d.Error != "" || d.Size != 3 || len(d.Entries) != 4 {
 		t.Errorf("got %+v", d)
 	}
+
 	if err := v.Register(t.Context(), joiner.Entry{Key: "ab", Value: "n=http://h:1"}); err != nil || !strings.Contains(store.nodes["/new/ab"], "n=http://h:1") {
 		t.Errorf("%v, stored %q", err, store.nodes["/new/ab"])
 	}
@@ -278,13 +283,16 @@ func TestRegister(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if got := store.nodes["/reg/t/ab12"]; got != value(e.Value) {
 		t.Errorf("stored %q", got)
 	}
+
 	err := v.Register(t.Context(), joiner.Entry{Key: "ab12", Value: "n2=http://h1:1"})
 	if err == nil || !strings.Contains(err.Error(), `already registered as "n1=http://h1:1`) {
 		t.Errorf("another value: %v", err)
 	}
+
 	if got := store.nodes["/reg/t/ab12"]; got != value(e.Value) {
 		t.Errorf("overwritten: %q", got)
 	}
@@ -348,6 +356,7 @@ func FuzzLook(f *testing.F) {
 			f.Add(status, body)
 		}
 	}
+
 	f.Fuzz(func(t *testing.T, status int, body string) {
 		d := canned(t, status, body).Look(t.Context())
 		if failed := d.Error != "" || d.Missing; failed != (d.Entries == nil) || failed && d.Size != 0 || len(d.Entries) > maxEntries {
@@ -380,11 +389,13 @@ func TestErrorsHideToken(t *testing.T) {
 		w.WriteHeader(http.StatusForbidden)
 		fmt.Fprintf(w, `{"errorCode":107,"message":"Key is read only","cause":"/_etcd/registry%s: no","index":1}`, r.URL.Path)
 	}))
+
 	defer s.Close()
 	v, err := NewV2(s.URL+"/"+token, Config{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	e := joiner.Entry{Key: "ab", Value: "n=http://h:1"}
 	for what, text := range map[string]string{
 		"look": v.Look(t.Context()).Error, "register": fmt.Sprint(v.Register(t.Context(), e)), "forget": fmt.Sprint(v.Forget(t.Context(), e)),
@@ -393,6 +404,7 @@ func TestErrorsHideToken(t *testing.T) {
 			t.Errorf("%s: %s", what, text)
 		}
 	}
+
 	for _, bad := range []string{"ftp://h/" + token, "http://[::1/" + token, "http:///" + token} {
 		if _, err := NewV2(bad, Config{}); err == nil || strings.Contains(err.Error(), token) {
 			t.Errorf("%s: %v", bad, err)
@@ -421,6 +433,7 @@ func (p polls) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, `{"action":"get","node":{"key":"/t","value":"3"}}`)
 		return
 	}
+
 	select {
 	case <-r.Context().Done():
 	case i := <-p.events:
@@ -438,6 +451,7 @@ func TestFollow(t *testing.T) {
 	if _, err := v.get(t.Context(), "/t"); err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	notified := make(chan bool)
 	go v.Follow(ctx, func() { notified <- true })

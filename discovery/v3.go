@@ -62,6 +62,7 @@ func NewV3(c V3Config) (*V3, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
+
 	conf, err := clientv3.NewClientConfig(&clientv3.ConfigSpec{
 		Endpoints:          c.Endpoints,
 		DialTimeout:        c.DialTimeout,
@@ -75,6 +76,7 @@ func NewV3(c V3Config) (*V3, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the TLS files: %w", err)
 	}
+
 	return newV3(c, *conf), nil
 }
 
@@ -120,11 +122,13 @@ func (c V3Config) check() error {
 	case c.DialTimeout <= 0 || c.RequestTimeout <= 0:
 		return errors.New("the timeouts must be longer than zero")
 	}
+
 	for _, e := range c.Endpoints {
 		if strings.Contains(e, "@") {
 			return errors.New("a user or password in a discovery endpoint is not supported: use --discovery-user")
 		}
 	}
+
 	return nil
 }
 
@@ -158,16 +162,19 @@ func (v *V3) read(ctx context.Context, kv clientv3.KV, d *joiner.Discovery) erro
 	if err != nil {
 		return err
 	}
+
 	size := resp.Responses[0].GetResponseRange().Kvs
 	d.Missing = len(size) == 0
 	if d.Missing {
 		return nil
 	}
+
 	d.Size, d.Invalid = parseSize(string(size[0].Value))
 	found := resp.Responses[1].GetResponseRange().Kvs
 	if len(found) > maxEntries {
 		return fmt.Errorf("the token has more than %d registrations", maxEntries)
 	}
+
 	d.Entries = v3Entries(members, found)
 	return nil
 }
@@ -184,12 +191,14 @@ func v3Entries(prefix string, found []*mvccpb.KeyValue) []joiner.Entry {
 		seen[key] = true
 		return false
 	})
+
 	slices.SortStableFunc(kept, func(a, b *mvccpb.KeyValue) int { return cmp.Compare(a.CreateRevision, b.CreateRevision) })
 	list := make([]joiner.Entry, len(kept))
 	for i, kv := range kept {
 		key := strings.TrimPrefix(strings.TrimSpace(string(kv.Key)), prefix+"/")
 		list[i] = joiner.Entry{Key: key, Value: strings.TrimSpace(string(kv.Value))}
 	}
+
 	return list
 }
 
@@ -209,9 +218,11 @@ func (v *V3) Register(ctx context.Context, e joiner.Entry) error {
 		}
 		return nil
 	})
+
 	if err == nil {
 		return nil
 	}
+
 	return fmt.Errorf("register %s as %s under %s: %s", quote(e.Value), quote(e.Key), v.name, v.reason(err))
 }
 
@@ -270,6 +281,7 @@ func watchDates(config *tls.Config, file string) *certfile.Dates {
 	if config == nil || config.GetClientCertificate == nil {
 		return nil
 	}
+
 	dates := &certfile.Dates{File: file}
 	read := config.GetClientCertificate
 	config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
@@ -279,6 +291,7 @@ func watchDates(config *tls.Config, file string) *certfile.Dates {
 		}
 		return pair, err
 	}
+
 	return dates
 }
 
@@ -325,6 +338,7 @@ func v3Reason(err error) string {
 	case status.Code(err) == codes.Unavailable:
 		return sanitize(errors.New(text))
 	}
+
 	return reason(err)
 }
 

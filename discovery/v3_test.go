@@ -74,12 +74,14 @@ func TestV3Unreachable(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer silent.Close()
+
 	http1 := serve(t, http.NotFoundHandler())
 	var cases sync.WaitGroup
 	for name, c := range map[string]struct {
@@ -100,15 +102,19 @@ func TestV3Unreachable(t *testing.T) {
 				t.Error(err)
 				return
 			}
+
 			d := v.Look(t.Context())
 			if !strings.Contains(d.Error, c.says) || !strings.Contains(d.Error, `discovery token "..." at `) || strings.Contains(d.Error, "hidden") || d.Kind != joiner.KindV3 {
 				t.Errorf("%s: got %+v, want %s", name, d, c.says)
 			}
+
 			if err := v.Register(t.Context(), joiner.Entry{Key: "k", Value: "v"}); err == nil || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("%s: register: %v", name, err)
 			}
+
 			v.Close()
 		})
 	}
+
 	cases.Wait()
 }

@@ -100,6 +100,7 @@ func layerViolation(pkg, dep string) string {
 	case isBelow(pkg, "internal") && layerOf(dep) > layerOf(pkg):
 		return "it is in a higher layer"
 	}
+
 	return ""
 }
 
@@ -206,6 +207,7 @@ var list = sync.OnceValues(func() (map[string]goPackage, error) {
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w", err)
 	}
+
 	packages := map[string]goPackage{}
 	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
 		var p goPackage
@@ -219,5 +221,6 @@ var list = sync.OnceValues(func() (map[string]goPackage, error) {
 			packages[pkg] = p
 		}
 	}
+
 	return packages, nil
 })

@@ -20,9 +20,11 @@ func pages(t *testing.T) []string {
 		}
 		return err
 	})
+
 	if err != nil || len(list) == 0 {
 		t.Fatalf("no pages in docs: %v", err)
 	}
+
 	return append(list, "README.md", "CONTRIBUTING.md", "SECURITY.md", "contrib/README.md", "contrib/ansible/README.md", "contrib/opentofu/aws/README.md",
 		"CHANGELOG.md", "packaging/README.md", "joiner/testdata/README.md", "recovery/testdata/README.md")
 }
@@ -62,13 +64,16 @@ func checkLink(t *testing.T, page, target string, anchors map[string][]string) {
 	if file == "" {
 		path = page
 	}
+
 	if _, err := os.Stat(path); err != nil {
 		t.Errorf("%s links to %s: %v", page, target, err)
 		return
 	}
+
 	if anchored && anchors[path] == nil {
 		anchors[path] = anchorsOf(t, path)
 	}
+
 	if anchored && !slices.Contains(anchors[path], anchor) {
 		t.Errorf("%s links to %s: there is no such heading", page, target)
 	}

@@ -52,6 +52,7 @@ func TestPrintedLinks(t *testing.T) {
 			}
 		}
 	}
+
 	for title, name := range printedHeadings {
 		if !regexp.MustCompile(`(?m)^#+ (Guide \d+: )?` + title + `$`).MatchString(read(t, filepath.Join(docs, name+".md"))) {
 			t.Errorf("docs/%s.md has no heading %q", name, title)
@@ -75,6 +76,7 @@ func TestPagesInCode(t *testing.T) {
 			files = append(files, filepath.Join(p.Dir, file))
 		}
 	}
+
 	for _, file := range files {
 		for _, page := range firstGroups(pageInCode, read(t, file)) {
 			if _, err := os.Stat(filepath.Join(manual, page)); err != nil {
@@ -101,5 +103,6 @@ func filesForHosts(t *testing.T) (files []string) {
 			t.Fatal(err)
 		}
 	}
+
 	return files
 }

@@ -51,6 +51,7 @@ func checkSample(t *testing.T, place string, sample page.Run, recorded []page.Ru
 			sources = append(sources, run.Output)
 		}
 	}
+
 	for command, file := range unitTranscripts {
 		if strings.HasPrefix(sample.Command, command) {
 			sources = append(sources, read(t, file))

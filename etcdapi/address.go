@@ -34,16 +34,20 @@ func parseEndpoint(p port, raw string) (endpoint, error) {
 	if err != nil {
 		return endpoint{}, fmt.Errorf("%s URL %q cannot be parsed", p, joiner.ShownURL(raw))
 	}
+
 	host, number, err := net.SplitHostPort(u.Host)
 	if n, e := strconv.ParseUint(number, 10, 16); err != nil || e != nil || host == "" || n == 0 {
 		return endpoint{}, fmt.Errorf("%s URL %q: want scheme://host:port", p, joiner.ShownURL(raw))
 	}
+
 	if u.Scheme != "http" && u.Scheme != "https" {
 		return endpoint{}, fmt.Errorf("%s URL %q: the scheme must be http or https", p, joiner.ShownURL(raw))
 	}
+
 	if strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
 		return endpoint{}, fmt.Errorf("%s URL %q: want scheme://host:port and nothing else", p, joiner.ShownURL(raw))
 	}
+
 	return endpoint{p, origin(u.Scheme, u.Host)}, nil
 }
 

@@ -23,13 +23,16 @@ func TestZoneInURL(t *testing.T) {
 	if err != nil || c.url != peer {
 		t.Errorf("got %+v, %v", c, err)
 	}
+
 	if got := newTestAPI(t, longTimeout).addrs.guessClient(c); got.url != "http://[fe80::1%25lo]:1" {
 		t.Errorf("guessed %+v", got)
 	}
+
 	s := newTestAPI(t, longTimeout).Look(t.Context(), Where{Registered: []string{peer}})
 	if s.Contacts != 2 || len(s.Failures) != 2 {
 		t.Fatalf("saw %+v", s)
 	}
+
 	for _, f := range s.Failures {
 		if f.URL != peer && f.URL != "http://[fe80::1%25lo]:1" {
 			t.Errorf("asked %q: %s", f.URL, f.Error)
@@ -43,6 +46,7 @@ func TestZoneAnswers(t *testing.T) {
 	if err != nil {
 		t.Skip("NOT TESTED: no IPv6: ", err)
 	}
+
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	server.Listener.Close()
 	server.Listener = l
@@ -81,14 +85,17 @@ func TestPlainIsNotAsked(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(a.Close)
+
 			where := Where{Registered: []string{f.url}}
 			if tt.spelled {
 				where.Spelled = where.Registered
 			}
+
 			s := a.Look(t.Context(), where)
 			if asked := f.asked > 0; asked != tt.asked {
 				t.Errorf("asked %d times, %+v", f.asked, s)
 			}
+
 			if said := strings.Contains(failureOf(s, f.url), "not asked"); said == tt.asked {
 				t.Errorf("it says %+v", s.Failures)
 			}
@@ -115,6 +122,7 @@ func TestMayAskListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(a.Close)
+
 	p := a.newPoll(t.Context(), Where{})
 	plain := endpoint{clientPort, "http://10.0.0.2:2379"}
 	for from, want := range map[endpoint]bool{

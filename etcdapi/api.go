@@ -125,9 +125,11 @@ func New(cfg Config) (*API, error) {
 	if a.conns, err = newConns(cfg, a.password); err != nil {
 		return nil, err
 	}
+
 	if err := a.addrs.addEndpoints(cfg.Endpoints); err != nil {
 		return nil, err
 	}
+
 	a.prober = &prober{addrs: a.addrs, cache: a.cache, conns: a.conns}
 	a.prober.lifetime, a.prober.cancel = context.WithCancel(context.Background())
 	a.router = &router{addrs: a.addrs, cache: a.cache, conns: a.conns, prober: a.prober}

@@ -13,6 +13,7 @@ func TestNewErrors(t *testing.T) {
 	if err := os.WriteFile(garbage, []byte("garbage"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	tests := map[string]struct {
 		config Config
 		want   []string
@@ -43,6 +44,7 @@ func TestEndpoints(t *testing.T) {
 	if got := []string{a.addrs.endpoints[0].url, a.addrs.endpoints[1].url}; got[0] != "http://10.0.0.1:2379" || got[1] != "https://[::1]:2379" {
 		t.Errorf("endpoints %q", got)
 	}
+
 	a.addrs.clientPort = 4001
 	for peer, want := range map[string]string{
 		"http://10.0.0.1:2380": "http://10.0.0.1:4001",
@@ -53,6 +55,7 @@ func TestEndpoints(t *testing.T) {
 			t.Errorf("guess for %s is %v, want %s", peer, got, want)
 		}
 	}
+
 	a.addrs.clientScheme = "https"
 	if got := a.addrs.guessClient(endpoint{peerPort, "http://10.0.0.1:2380"}).url; got != "https://10.0.0.1:4001" {
 		t.Errorf("guess with TLS files is %s", got)

@@ -120,6 +120,7 @@ func (a *authorizer) checkAuthorized(ctx context.Context, reporters []answer) *j
 	if a.cache.isAuthorized(cluster) {
 		return nil
 	}
+
 	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
 	var denial *joiner.Barred
@@ -131,6 +132,7 @@ func (a *authorizer) checkAuthorized(ctx context.Context, reporters []answer) *j
 			return nil // not a denial: if the user lacks the role, the change itself will fail
 		}
 	}
+
 	return denial
 }
 
@@ -138,6 +140,7 @@ func (a *authorizer) checkRootRoleAt(ctx context.Context, at answer) error {
 	if err := a.conns.password.check(at.url); a.conns.credentials.hasUser() && err != nil {
 		return err
 	}
+
 	if at.api == "v2" {
 		c, err := a.conns.v2Client(at.url)
 		if err != nil {
@@ -145,10 +148,12 @@ func (a *authorizer) checkRootRoleAt(ctx context.Context, at answer) error {
 		}
 		return c.checkRootRole(ctx, a.conns.credentials)
 	}
+
 	c, err := a.conns.grpc.get(at.url)
 	if err != nil {
 		return err
 	}
+
 	return c.checkRootRole(ctx)
 }
 

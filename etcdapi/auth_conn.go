@@ -141,6 +141,7 @@ func (c *authConn) loginAfter(ctx context.Context, old *loginResult) *loginResul
 	case <-ctx.Done():
 		return &loginResult{err: context.Cause(ctx)}
 	}
+
 	if last := c.last.Load(); last != old {
 		return last
 	}
@@ -151,6 +152,7 @@ func (c *authConn) loginAfter(ctx context.Context, old *loginResult) *loginResul
 	if holdsForAll {
 		c.last.Store(result)
 	}
+
 	return result
 }
 
@@ -179,6 +181,7 @@ func (c *authConn) login(ctx context.Context, as Credentials) (string, error) {
 	case strings.Contains(rpctypes.ErrorDesc(err), "authentication failed"): // etcd also says this for a user without a password
 		return "", errWrongPassword(as, "is unknown or its password is wrong")
 	}
+
 	return "", fmt.Errorf("authenticate as %q: %w", as.User, cause(ctx, err))
 }
 
@@ -194,6 +197,7 @@ func trackCommonName(c *tls.Config) *commonName {
 	if choose == nil {
 		return n
 	}
+
 	c.GetClientCertificate = func(asked *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		pair, err := choose(asked)
 		if err == nil && pair.Leaf != nil {
@@ -201,6 +205,7 @@ func trackCommonName(c *tls.Config) *commonName {
 		}
 		return pair, err
 	}
+
 	return n
 }
 

@@ -52,6 +52,7 @@ func (g *passwordGuard) check(base string) error {
 	case g.addrs.clientScheme == "https" && !https && !g.addrs.allowPlainHTTP.Load():
 		return errPlainHTTP
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	own := slices.Contains(g.ownPorts, c)
@@ -63,6 +64,7 @@ func (g *passwordGuard) check(base string) error {
 	case !g.mayGetPassword[c]:
 		return errUntrusted
 	}
+
 	return nil
 }
 

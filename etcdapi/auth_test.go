@@ -72,6 +72,7 @@ func (g *guard) check(ctx context.Context) error {
 	case g.old:
 		return status.Error(codes.Unknown, "auth: user name is empty")
 	}
+
 	return rpctypes.ErrGRPCUserEmpty
 }
 
@@ -80,14 +81,17 @@ func (g *guard) login(ctx context.Context, req *pb.AuthenticateRequest, res *pb.
 	if g.leaderless && len(md.Get(rpctypes.MetadataRequireLeaderKey)) > 0 {
 		return rpctypes.ErrGRPCNoLeader
 	}
+
 	if g.hangs {
 		<-ctx.Done()
 		return ctx.Err()
 	}
+
 	time.Sleep(g.loginTime)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.logins++
@@ -98,6 +102,7 @@ func (g *guard) login(ctx context.Context, req *pb.AuthenticateRequest, res *pb.
 		g.denies()
 		return rpctypes.ErrGRPCAuthFailed
 	}
+
 	g.valid = fmt.Sprintf("token%d", g.logins)
 	res.Token = g.valid
 	return nil
@@ -168,6 +173,7 @@ func TestAuthConnRenews(t *testing.T) {
 		calls.Wait()
 		g.valid = "none" // it expired
 	}
+
 	if g.count() != 2 {
 		t.Errorf("%d logins for 2 tokens", g.count())
 	}
@@ -242,6 +248,7 @@ func TestAuthConnIsBounded(t *testing.T) {
 			})
 			synctest.Wait()
 		}
+
 		calls.Wait()
 	})
 }
@@ -320,10 +327,12 @@ func TestNoPasswordForForgedList(t *testing.T) {
 	member := func(id joiner.ID, host string) joiner.Member {
 		return joiner.Member{ID: id, PeerURLs: []string{"http://" + host + ":1"}, ClientURLs: []string{"http://" + host + ":11"}}
 	}
+
 	one, two, evil := member(1, "127.0.0.1"), member(2, "127.0.0.2"), member(2, "127.0.0.66")
 	said := func(m joiner.Member, list ...joiner.Member) answer {
 		return answer{endpoint: endpoint{peerPort, m.PeerURLs[0]}, cluster: 1, list: list}
 	}
+
 	names := member(1, "evil.example")
 	mapped, dotted := member(1, "[::ffff:127.0.0.66]"), member(1, "127.0.0.66.")
 	for name, answers := range map[string][]answer{

@@ -37,6 +37,7 @@ func TestLoginAndProbeTimeout(t *testing.T) {
 						}
 					})
 				}
+
 				calls.Wait()
 			})
 		})

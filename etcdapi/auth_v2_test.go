@@ -30,11 +30,13 @@ func locked(t *testing.T, guests bool) string {
 			fmt.Fprint(w, strings.ReplaceAll(text, "BASE", base))
 		})
 	}
+
 	everyone := func(*http.Request) bool { return true }
 	root := func(r *http.Request) bool {
 		user, password, _ := r.BasicAuth()
 		return user == "root" && password == rootPassword
 	}
+
 	answer("GET /version", `{"etcdserver":"2.3.8","etcdcluster":"2.3.0"}`, func(r *http.Request) bool { return r.Header.Get("Authorization") == "" })
 	answer("GET /v2/stats/self", `{"id":"1","leaderInfo":{"leader":"1"}}`, everyone)
 	answer("GET /v2/members", `{"members":[{"id":"1","name":"one","peerURLs":["http://127.9.9.1:1"],"clientURLs":["BASE"]}]}`, everyone)

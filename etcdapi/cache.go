@@ -71,6 +71,7 @@ func (c *cache) remember(f *findings, seen time.Time) {
 		b.observedAt = seen
 		c.knownEndpoints[id], c.accepted[id] = f.endpointsOf(b), b
 	}
+
 	for _, ans := range f.answers {
 		hasRoom := c.namedClusters[ans.cluster] || len(c.namedClusters) < maxClusters
 		if ans.isComplete() && f.targets.isFromNamedAddress(ans) && hasRoom {
@@ -81,6 +82,7 @@ func (c *cache) remember(f *findings, seen time.Time) {
 			c.knownEndpoints[ans.cluster] = sortedFirstN(append(list, ans.listedEndpoints()...), maxRemembered)
 		}
 	}
+
 	c.forgetExcessClusters(f)
 }
 
@@ -136,6 +138,7 @@ func (c *cache) forgetExcessClusters(f *findings) {
 	mustKeep := func(id joiner.ID) bool {
 		return id == f.where.Data || f.where.Discovery.Founded(id) || c.namedClusters[id]
 	}
+
 	others := filter.Drop(ids, mustKeep)
 	room := max(0, maxClusters-(len(ids)-len(others)))
 	for _, id := range others[min(len(others), room):] {
@@ -192,11 +195,13 @@ func (c *cache) clientURLsOf(m joiner.Member, scheme string) (urls []string) {
 			urls = append(urls, at.url)
 		}
 	}
+
 	for _, url := range m.ClientURLs {
 		if at, err := parseClientURL(url, scheme); err == nil && c.memberAt[at] != m.ID {
 			urls = append(urls, at.url)
 		}
 	}
+
 	return urls
 }
 

@@ -31,6 +31,7 @@ func crowd(t *testing.T, ports int) (peerURLs []string) {
 		t.Cleanup(server.Close)
 		peerURLs = append(peerURLs, server.URL)
 	}
+
 	return peerURLs
 }
 
@@ -40,6 +41,7 @@ func TestManyAddressesDoNotDisplaceMembers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	a := newTestAPI(t, longTimeout)
@@ -80,6 +82,7 @@ func TestHangingHostIsAwaitedOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer frozen.Close()
+
 	stranger := "http://" + frozen.Addr().String()
 	for several, awaited := range map[bool]bool{true: false, false: true} {
 		a := newTestAPI(t, longTimeout)
@@ -111,6 +114,7 @@ func TestForgedClientURLsDoNotEndTheWait(t *testing.T) {
 	listAt := func(clientURL string) []joiner.Member {
 		return []joiner.Member{{ID: 1, Name: "one", PeerURLs: []string{peer.url}, ClientURLs: []string{clientURL}}}
 	}
+
 	for believedURL, awaited := range map[string]bool{client.url: false, "http://127.9.9.66:2379": true} {
 		p := newTestAPI(t, longTimeout).newPoll(t.Context(), Where{})
 		p.pending[client], p.targets.guesses[client] = true, []endpoint{peer}
@@ -131,6 +135,7 @@ func TestSlowAreRemembered(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer frozen.Close()
+
 	a, stranger := newTestAPI(t, 50*time.Millisecond), "http://"+frozen.Addr().String()
 	for i, want := range []bool{true, true, false} {
 		a.Look(t.Context(), Where{Registered: []string{stranger, stranger}[:2-i/2*2]})
@@ -151,9 +156,11 @@ func TestRemovedIsLeftAlone(t *testing.T) {
 	if m.Health.Reached != two.url {
 		t.Fatalf("not reached before its removal: %+v", m.Health)
 	}
+
 	if err := a.Remove(t.Context(), c.ID, m, Under{}); err != nil {
 		t.Fatal(err)
 	}
+
 	two.mu.Lock()
 	before := two.asked
 	two.mu.Unlock()
@@ -161,11 +168,13 @@ func TestRemovedIsLeftAlone(t *testing.T) {
 	if err := a.Add(t.Context(), c.ID, []string{"http://127.9.9.4:1"}, false, Under{}); err != nil {
 		t.Fatal(err)
 	}
+
 	two.mu.Lock()
 	defer two.mu.Unlock()
 	if two.asked != before {
 		t.Errorf("it was asked %d times", two.asked-before)
 	}
+
 	if len(one.requested()) != 2 || a.cache.isRemoved(endpoint{clientPort, one.url}) {
 		t.Errorf("changes at the other member: %q", one.requested())
 	}

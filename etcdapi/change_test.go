@@ -24,16 +24,20 @@ func TestChanges(t *testing.T) {
 	add := func(cluster joiner.ID, urls ...string) func(*API) error {
 		return func(a *API) error { return a.Add(t.Context(), cluster, urls, false, Under{}) }
 	}
+
 	remove := func(m joiner.Member) func(*API) error {
 		return func(a *API) error { return a.Remove(t.Context(), 0xc1, m, Under{}) }
 	}
+
 	update := func(m joiner.Member, urls ...string) func(*API) error {
 		return func(a *API) error { return a.Update(t.Context(), 0xc1, m, urls, Under{}) }
 	}
+
 	mine, others := joiner.Intent{Name: "n1", Purpose: joiner.ToJoin}, joiner.Intent{Name: "n9", Purpose: joiner.ToJoin}
 	under := func(u Under) func(*API) error {
 		return func(a *API) error { return a.Add(t.Context(), 0xc1, two, false, u) }
 	}
+
 	tests := []struct {
 		name                             string
 		do                               func(*API) error
@@ -80,6 +84,7 @@ func TestChanges(t *testing.T) {
 			}
 		})
 	}
+
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			f := pair(t, seen.PeerURLs, nil)
@@ -112,9 +117,11 @@ func TestMemberToRemoveIsNotAsked(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if len(victim.requested()) != 0 || len(other.requested()) != 1 {
 		t.Errorf("changes %q, and at the removed member %q", other.requested(), victim.requested())
 	}
+
 	other.leader = 0 // it lost its quorum
 	if err := late.Remove(t.Context(), 0xc1, victim.members[0], Under{}); err != nil || len(victim.requested()) != 1 {
 		t.Errorf("changes %q: %v", victim.requested(), err)
@@ -131,10 +138,12 @@ func TestDisconnectedLeader(t *testing.T) {
 		add := func(id uint64) error {
 			return a.Add(t.Context(), farID, []string{"http://" + farHost(id) + ":2380"}, false, Under{})
 		}
+
 		c.lonely[c.leader] = true
 		if err := add(8); err != nil {
 			t.Error(err)
 		}
+
 		c.lonely[2] = true
 		if err := add(9); !errors.Is(err, rpctypes.ErrUnhealthy) {
 			t.Errorf("both refuse, and the error is %v", err)
@@ -205,6 +214,7 @@ func (h *newcomer) Do(ctx context.Context, plan joiner.Plan) error {
 		}
 		return h.Remove(ctx, plan.Cluster, *plan.Member, under)
 	}
+
 	return fmt.Errorf("unexpected step %s", plan.Step)
 }
 
@@ -228,9 +238,11 @@ func replaceFrozen(t *testing.T, thaw time.Duration) (end joiner.Reason, removin
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		_, kept = memberOf(farLook(t, h.API).Members, 3)
 		end, removing = plan.Reason, h.removing.Sub(start)
 	})
+
 	return end, removing, kept
 }
 
@@ -241,10 +253,12 @@ func TestThaws(t *testing.T) {
 	if testing.Short() {
 		thaws = 3
 	}
+
 	end, window, kept := replaceFrozen(t, time.Hour)
 	if kept || end != joiner.JoinListed {
 		t.Fatalf("a member that never thaws: the run ended with %s, the member was kept: %v", end, kept)
 	}
+
 	for i := range thaws {
 		after := window * (i + 1) / thaws
 		if end, _, kept := replaceFrozen(t, after); !kept || end != joiner.ClusterFull {

@@ -36,14 +36,17 @@ func newConns(cfg Config, password *passwordGuard) (*conns, error) {
 	if err != nil {
 		return nil, fmt.Errorf("TLS to client ports: %w", err)
 	}
+
 	peerTLS, peerDates, err := cfg.peerFiles().cloneOrLoad(cfg.PeerTLS)
 	if err != nil {
 		return nil, fmt.Errorf("TLS to peer ports: %w", err)
 	}
+
 	if len(cfg.CipherSuites) > 0 {
 		suites := withDefaultSuites(cfg.CipherSuites)
 		clientTLS.CipherSuites, peerTLS.CipherSuites = suites, suites
 	}
+
 	resolved := &dialedIPs{open: dialShortLived, ipOf: map[string]string{}, lastAsked: map[string]time.Time{}}
 	c := &conns{
 		client:       newHTTPClient(clientTLS, clientPort, resolved),
@@ -65,6 +68,7 @@ func newConns(cfg Config, password *passwordGuard) (*conns, error) {
 	if cfg.acceptsAutoTLSPeers() {
 		acceptAutoTLS(c.peer.Transport.(*http.Transport))
 	}
+
 	return c, nil
 }
 
@@ -172,6 +176,7 @@ func askAll[Q, A any](ctx context.Context, questions []Q, ask func(context.Conte
 		for _, q := range questions {
 			tasks.Go(func() { answers <- ask(ctx, q) })
 		}
+
 		for range questions {
 			if !yield(<-answers) {
 				return

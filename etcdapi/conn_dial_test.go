@@ -17,10 +17,12 @@ func TestDialed(t *testing.T) {
 	if got := a.conns.resolved.ip(named); got != "" {
 		t.Errorf("before it was asked: %q", got)
 	}
+
 	a.Look(t.Context(), Where{})
 	if got := a.conns.resolved.ip(named); got != "127.0.0.1" || a.conns.resolved.host(named) != got {
 		t.Errorf("%s resolved to %q", named, got)
 	}
+
 	if got := a.conns.resolved.ip(f.url); got != "" || a.conns.resolved.host(f.url) != "127.0.0.1" {
 		t.Errorf("for an IP address, it returns %q", got)
 	}

@@ -115,11 +115,13 @@ func roundTrip(ctx context.Context, c *http.Client, url string) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+
 	res, err := c.Do(req)
 	if err != nil {
 		return reply{}, h.explain(ctx, err)
 	}
 	defer res.Body.Close()
+
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxBody+1))
 	switch {
 	case err != nil:
@@ -129,6 +131,7 @@ func roundTrip(ctx context.Context, c *http.Client, url string) (reply, error) {
 	case res.StatusCode != http.StatusOK:
 		return reply{}, statusFailure(res, body)
 	}
+
 	return reply{res.Header, body, certificateExpiry(res.TLS), presentsAutoTLS(res.TLS), secretsOf(res.TLS)}, nil
 }
 
@@ -207,6 +210,7 @@ func (h *handshake) watch(ctx context.Context) context.Context {
 		defer h.mu.Unlock()
 		change()
 	}
+
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		DNSStart: func(info httptrace.DNSStartInfo) { record(func() { h.lookup = info.Host }) },
 		DNSDone: func(info httptrace.DNSDoneInfo) {
@@ -227,6 +231,7 @@ func (h *handshake) explain(ctx context.Context, err error) error {
 	if outer := (*url.Error)(nil); errors.As(err, &outer) {
 		err = outer.Err // the caller adds the URL
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
@@ -245,6 +250,7 @@ func (h *handshake) explain(ctx context.Context, err error) error {
 	case strings.Contains(err.Error(), "malformed HTTP"): // net/http has no error type for it
 		return errors.New("the port does not speak HTTP")
 	}
+
 	return err
 }
 

@@ -15,6 +15,7 @@ func TestHangUp(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits")
 	}
+
 	t.Parallel()
 	for name, dies := range map[string]bool{"wants another certificate": false, "died": true} {
 		t.Run(name, func(t *testing.T) {
@@ -31,6 +32,7 @@ func TestHangUp(t *testing.T) {
 				}
 				conn.Close()
 			}))
+
 			defer server.Close()
 			_, err := get(t.Context(), server.Client(), server.URL)
 			if failed := (tlsError{}); err == nil || errors.As(err, &failed) == dies {

@@ -48,6 +48,7 @@ func (r *router) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...j
 	if slices.Contains(avoid, leader) {
 		order = [][]endpoint{others, leaderPorts, avoided}
 	}
+
 	var errs []error
 	for _, some := range order {
 		if len(some) == 0 {
@@ -59,9 +60,11 @@ func (r *router) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...j
 		}
 		errs = append(errs, err)
 	}
+
 	if len(errs) == 0 {
 		return answer{}, fmt.Errorf("no member of cluster %s with a quorum answers: no client URL is known", cluster)
 	}
+
 	return answer{}, errs[0]
 }
 
@@ -78,9 +81,11 @@ func (r *router) firstWithQuorum(ctx context.Context, cluster joiner.ID, avoid [
 			return ans, nil
 		}
 	}
+
 	if fallback != nil {
 		return *fallback, nil
 	}
+
 	return answer{}, fmt.Errorf("no member of cluster %s with a quorum answers: %w", cluster, joinErrors(errs))
 }
 
@@ -114,6 +119,7 @@ func (r *router) connectAt(ctx context.Context, url string, cluster, member join
 	if err != nil {
 		return c, nil, err
 	}
+
 	status, err := c.snapshots.Status(ctx, &pb.StatusRequest{})
 	switch {
 	case err != nil:
@@ -121,5 +127,6 @@ func (r *router) connectAt(ctx context.Context, url string, cluster, member join
 	case joiner.ID(status.Header.GetClusterId()) != cluster || joiner.ID(status.Header.GetMemberId()) != member:
 		return c, nil, fmt.Errorf("another member answers at %s", url)
 	}
+
 	return c, status, nil
 }

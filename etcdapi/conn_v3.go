@@ -48,6 +48,7 @@ func (p *grpcPool) get(url string) (v3Client, error) {
 	if err != nil {
 		return v3Client{}, err
 	}
+
 	conn := known.calls
 	// Do not use the client's default call options: they wait for a server to become
 	// available.
@@ -68,15 +69,18 @@ func (p *grpcPool) connection(url string) (connection, error) {
 	if p.closed {
 		return connection{}, errors.New("the API is closed")
 	}
+
 	if known, there := p.open[url]; there {
 		return known, nil
 	}
+
 	config := etcdconn.Config(url, p.tls, p.resolved.dial, maxBody)
 	config.MaxUnaryRetries = 1 // the number of attempts, despite its name
 	client, err := clientv3.New(config)
 	if err != nil {
 		return connection{}, err
 	}
+
 	known := connection{client, newAuthConn(client.ActiveConnection(), p.as, func() error { return p.checkPasswordAllowed(url) })}
 	known.calls.certificateUser = p.certificateUser
 	p.open[url] = known

@@ -20,9 +20,11 @@ func TestReconnectsImmediately(t *testing.T) {
 			farLook(t, a)
 			time.Sleep(time.Second)
 		}
+
 		if n := len(a.conns.grpc.open); n != 2 {
 			t.Errorf("%d connections by gRPC to the 2 members that run", n)
 		}
+
 		c.net.listeners[farHost(3)+":2379"] = port
 		if h := farLook(t, a).Members[2].Health; h.Reached == "" {
 			t.Errorf("it is back, but not reached: %+v", h)
@@ -41,6 +43,7 @@ func TestForgetsUnasked(t *testing.T) {
 		if _, err := a.conns.grpc.get(stranger.url); err != nil {
 			t.Fatal(err)
 		}
+
 		a.password.mayGetPassword[stranger] = true
 		a.conns.resolved.recordIP("stranger.example:2379", &net.TCPAddr{IP: net.ParseIP("10.0.0.66"), Port: 2379})
 		a.conns.resolved.lastAsked["stranger.example:2379"] = time.Now()
@@ -48,6 +51,7 @@ func TestForgetsUnasked(t *testing.T) {
 		if len(a.conns.grpc.open) != 3 || len(a.password.mayGetPassword) != 0 || a.conns.resolved.ip(stranger.url) != "10.0.0.66" {
 			t.Errorf("at once: %d connections, %d trusted, IP %q", len(a.conns.grpc.open), len(a.password.mayGetPassword), a.conns.resolved.ip(stranger.url))
 		}
+
 		time.Sleep(2 * idleTimeout)
 		farLook(t, a)
 		if n := len(a.conns.resolved.lastAsked); n != asked || a.conns.resolved.ip(stranger.url) != "" {

@@ -50,6 +50,7 @@ func (er *evidenceReader) gather(ctx context.Context, b acceptedList, extraURLs 
 		er.checkRestartLock(ctx, b, read.restartLock)
 		return read
 	})
+
 	denial := async(func() *joiner.Barred { return er.authorizer.checkAuthorized(ctx, b.reporters()) })
 	downSince := async(func() downSinceRecords { return er.downSince.readDownSince(ctx, b) })
 	reads := async(func() linearizableReads { return er.readLinearizable(ctx, b, er.thorough) })
@@ -59,15 +60,18 @@ func (er *evidenceReader) gather(ctx context.Context, b acceptedList, extraURLs 
 	if err == nil {
 		e = er.progress.awaitCatchUp(ctx, b, extraURLs)
 	}
+
 	e.alarms = alarms
 	e.locks, e.denial, e.downSince, e.linearizableReads, e.connections = storedLocks(), denial(), downSince(), reads(), connected()
 	if e.err != nil && !er.thorough { // without the leader's report, this shows which members are part of the quorum
 		e.linearizableReads = er.readLinearizable(ctx, b, true)
 	}
+
 	if lockDenial := er.authorizer.accessDenial(e.locks.err); lockDenial != nil { // this can also happen to a user that was authorized earlier
 		e.denial = lockDenial
 		lockDenial.Intent = true
 	}
+
 	return e
 }
 
@@ -102,6 +106,7 @@ func (a alarmResult) addTo(ctx context.Context, ans *answer) error {
 	case a.err != nil:
 		return fmt.Errorf("no quorum: %w", cause(ctx, a.err))
 	}
+
 	ans.alarms = map[joiner.ID][]string{}
 	for _, r := range a.Alarms {
 		id := joiner.ID(r.MemberID)
@@ -111,6 +116,7 @@ func (a alarmResult) addTo(ctx context.Context, ans *answer) error {
 		}
 		ans.alarms[id] = append(ans.alarms[id], kind)
 	}
+
 	return nil
 }
 
@@ -189,6 +195,7 @@ func (er *evidenceReader) readLinearizable(ctx context.Context, b acceptedList, 
 	if v := b.reporters()[0].server; v.Known() && !hasLinearizableMemberList(v) {
 		return l
 	}
+
 	for s := range askAll(ctx, peerPortsOf(b.Members), func(ctx context.Context, p memberPeerPort) result {
 		enabled, err := er.downgradeEnabled(ctx, p.endpoint, b.Cluster)
 		return result{p, enabled, err}
@@ -207,9 +214,11 @@ func (er *evidenceReader) readLinearizable(ctx context.Context, b acceptedList, 
 			break
 		}
 	}
+
 	if byLeader != nil {
 		l.downgrading = *byLeader
 	}
+
 	return l
 }
 
@@ -237,6 +246,7 @@ func (er *evidenceReader) downgradeEnabled(ctx context.Context, peer endpoint, c
 	if err != nil {
 		return false, err
 	}
+
 	id, err := clusterOf(r)
 	body := strings.TrimSpace(string(r.body))
 	switch {
@@ -247,6 +257,7 @@ func (er *evidenceReader) downgradeEnabled(ctx context.Context, peer endpoint, c
 	case body != "true" && body != "false":
 		return false, fmt.Errorf("GET %s: %.20q is neither true nor false", where, body)
 	}
+
 	return body == "true", nil
 }
 
@@ -260,6 +271,7 @@ func (er *evidenceReader) readConnections(ctx context.Context, members []joiner.
 	if !er.thorough || len(members) < 2 {
 		return nil
 	}
+
 	type report struct {
 		by    joiner.ID
 		peers map[joiner.ID]PeerVitals
@@ -271,6 +283,7 @@ func (er *evidenceReader) readConnections(ctx context.Context, members []joiner.
 	}) {
 		all[r.by] = connectionsOf(r.by, r.peers, members)
 	}
+
 	return all
 }
 

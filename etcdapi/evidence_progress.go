@@ -53,6 +53,7 @@ func parseProgress(body []byte) (progress, error) {
 	if err := json.Unmarshal(body, &vars); err != nil {
 		return progress{}, err
 	}
+
 	s := vars.Status
 	switch {
 	case s == nil:
@@ -60,10 +61,12 @@ func parseProgress(body []byte) (progress, error) {
 	case s.Lead != s.ID || len(s.Progress) == 0:
 		return progress{}, fmt.Errorf("member %s is not the leader", s.ID)
 	}
+
 	p := progress{leader: s.ID, term: s.Term, commit: s.Commit, match: map[joiner.ID]uint64{}, receiving: map[joiner.ID]bool{}}
 	for id, of := range s.Progress {
 		p.match[id], p.receiving[id] = of.Match, strings.HasSuffix(of.State, "StateSnapshot")
 	}
+
 	return p, nil
 }
 
@@ -99,6 +102,7 @@ func (pr *progressReader) awaitCatchUp(ctx context.Context, b acceptedList, extr
 	if err != nil {
 		return evidence{err: err}
 	}
+
 	e := evidence{targetIndex: p.commit}
 	e.update(p, time.Now())
 	// Do not wait for a member that lacks an overdue entry: it is lagging, however long the poll waits.
@@ -115,6 +119,7 @@ func (pr *progressReader) awaitCatchUp(ctx context.Context, b acceptedList, extr
 		}
 		e.update(p, time.Now())
 	}
+
 	return e
 }
 
@@ -151,14 +156,17 @@ func (c *cache) overdueIndex(cluster joiner.ID, p progress, now time.Time) uint6
 	if known.leader != p.leader || known.term != p.term {
 		known = commits{leader: p.leader, term: p.term}
 	}
+
 	known.list = append(known.list, commit{p.commit, now})
 	for len(known.list) > 1 && now.Sub(known.list[1].at) >= catchUpTime {
 		known.list = known.list[1:]
 	}
+
 	c.commits[cluster] = known
 	if now.Sub(known.list[0].at) < catchUpTime {
 		return 0
 	}
+
 	return known.list[0].index
 }
 
@@ -174,6 +182,7 @@ func (pr *progressReader) findLeader(ctx context.Context, b acceptedList, extraU
 	for _, ans := range b.leaderAnswers {
 		urls = append(urls, ans.url)
 	}
+
 	slices.Sort(urls)
 	type found struct {
 		from string
@@ -190,9 +199,11 @@ func (pr *progressReader) findLeader(ctx context.Context, b acceptedList, extraU
 		}
 		errs = append(errs, f.err)
 	}
+
 	if len(errs) == 0 {
 		errs = append(errs, fmt.Errorf("the leader, member %s, has no usable client URL", b.Leader))
 	}
+
 	return "", progress{}, joinErrors(errs)
 }
 
@@ -204,13 +215,16 @@ func (pr *progressReader) progressAt(ctx context.Context, base string, b accepte
 	if err != nil {
 		return progress{}, err
 	}
+
 	p, err := parseProgress(r.body)
 	if err == nil {
 		err = p.checkMatches(b)
 	}
+
 	if err != nil {
 		return progress{}, fmt.Errorf("GET %s: %w", where, err)
 	}
+
 	return p, nil
 }
 

@@ -93,6 +93,7 @@ func TestReceiving(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
 	}
+
 	t.Parallel()
 	for _, state := range []string{"StateSnapshot", "ProgressStateSnapshot"} {
 		f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})

@@ -66,9 +66,11 @@ func (f *fake) mux(as joiner.ID) http.Handler {
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, `{"etcdserver":"2.3.8","etcdcluster":"2.3.0"}`)
 	})
+
 	mux.HandleFunc("GET /v2/stats/self", func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"id":%q,"leaderInfo":{"leader":%q}}`, as, f.leader)
 	})
+
 	mux.HandleFunc("GET /v2/keys/", func(w http.ResponseWriter, r *http.Request) {
 		if _, _, given := r.BasicAuth(); f.locked && !given {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -78,6 +80,7 @@ func (f *fake) mux(as joiner.ID) http.Handler {
 		w.WriteHeader(http.StatusNotFound)
 		fmt.Fprint(w, `{"errorCode":100,"message":"Key not found"}`)
 	})
+
 	mux.HandleFunc("PUT /v2/keys/"+membershipLockKey, f.putLock)
 	mux.HandleFunc("GET /v2/keys/"+joiner.RecoveredKey, f.serveMarker)
 	mux.HandleFunc("PUT /v2/keys/"+joiner.RecoveredKey, f.serveMarker)
@@ -85,9 +88,11 @@ func (f *fake) mux(as joiner.ID) http.Handler {
 		w.WriteHeader(http.StatusCreated)
 		fmt.Fprint(w, `{"action":"create","node":{"key":"/_elastic-etcd/lock","value":""}}`)
 	})
+
 	mux.HandleFunc("DELETE /v2/keys/_elastic-etcd/lock", func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, `{"action":"delete","node":{"key":"/_elastic-etcd/lock"}}`)
 	})
+
 	mux.HandleFunc("GET /v2/members", func(w http.ResponseWriter, r *http.Request) { f.list(w) })
 	mux.HandleFunc("GET /debug/vars", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, f.nextVars()) })
 	mux.HandleFunc("/v2/members/", f.change)

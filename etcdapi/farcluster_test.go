@@ -182,12 +182,15 @@ func (s *farServer) read(r *pb.RangeRequest) *pb.RangeResponse {
 			res.Kvs = append(res.Kvs, kv)
 		}
 	}
+
 	if len(r.RangeEnd) > 0 {
 		return res
 	}
+
 	if kv := s.keys[string(r.Key)]; kv != nil {
 		res.Kvs, res.Count = []*mvccpb.KeyValue{kv}, 1
 	}
+
 	return res
 }
 
@@ -199,6 +202,7 @@ func (s *farServer) Txn(_ context.Context, r *pb.TxnRequest) (*pb.TxnResponse, e
 			writes = 1
 		}
 	}
+
 	s.agree(writes)
 	defer s.mu.Unlock()
 	res := &pb.TxnResponse{Header: s.header(), Succeeded: true}
@@ -209,11 +213,13 @@ func (s *farServer) Txn(_ context.Context, r *pb.TxnRequest) (*pb.TxnResponse, e
 		}
 		res.Succeeded = res.Succeeded && revision == c.GetModRevision()
 	}
+
 	if res.Succeeded {
 		for _, op := range r.Success {
 			res.Responses = append(res.Responses, s.apply(op))
 		}
 	}
+
 	return res, nil
 }
 
@@ -237,6 +243,7 @@ func (s *farServer) pages() http.Handler {
 			_ = json.NewEncoder(w).Encode(body())
 		})
 	}
+
 	page("/version", func() any { return map[string]string{"etcdserver": "3.6.16", "etcdcluster": "3.6.0"} })
 	page("/members", func() any {
 		s.mu.Lock()
@@ -247,6 +254,7 @@ func (s *farServer) pages() http.Handler {
 		}
 		return list
 	})
+
 	page("/downgrade/enabled", func() any { s.agree(0); defer s.mu.Unlock(); return false })
 	page("/debug/vars", func() any {
 		s.mu.Lock()
@@ -262,5 +270,6 @@ func (s *farServer) pages() http.Handler {
 		}
 		return json.RawMessage(vars(joiner.ID(s.leader), s.index, match))
 	})
+
 	return mux
 }

@@ -69,9 +69,11 @@ func (n *farNet) dial(ctx context.Context, _ joiner.Member, address string) (net
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
+
 	if listener == nil {
 		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	}
+
 	near, far := farPipe(n.trip / 2)
 	listener <- far
 	return near, nil
@@ -102,6 +104,7 @@ func carry(from, to net.Conn, delay time.Duration) {
 			}
 		}
 	}()
+
 	defer close(packets)
 	buffer := make([]byte, 16<<10)
 	for {
@@ -154,6 +157,7 @@ func (n *farNet) serve(t *testing.T, address string, pages http.Handler, calls *
 		}
 		pages.ServeHTTP(w, r)
 	})}
+
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(func() { server.Close() })
 }

@@ -28,6 +28,7 @@ func FuzzPeerMembers(f *testing.F) {
 	} {
 		f.Add("cdf818194e3a8c32", []byte(body))
 	}
+
 	f.Add("0", []byte(`[{"id":1}]`))
 	f.Add("", []byte(`[{"id":1}]`))
 	f.Fuzz(func(t *testing.T, cluster string, body []byte) {
@@ -35,6 +36,7 @@ func FuzzPeerMembers(f *testing.F) {
 		if !checkList(t, id, list, err) {
 			return
 		}
+
 		changeMembers(list)
 		type member struct {
 			ID         uint64 `json:"id"`
@@ -47,6 +49,7 @@ func FuzzPeerMembers(f *testing.F) {
 		for _, m := range list {
 			printed = append(printed, member{uint64(m.ID), m.Name, m.PeerURLs, m.ClientURLs, m.Learner})
 		}
+
 		again, listAgain, err := parsePeerMembers(reply{header: http.Header{clusterHeader: {id.String()}}, body: printJSON(t, printed)})
 		if err != nil || again != id || !reflect.DeepEqual(listAgain, list) {
 			t.Errorf("%s: %+v, printed and read again %s: %+v, %v", id, list, again, listAgain, err)
@@ -63,12 +66,14 @@ func FuzzV2Members(f *testing.F) {
 	} {
 		f.Add("cdf818194e3a8c32", []byte(body))
 	}
+
 	f.Add("x", []byte(`{"members":[{"id":"1"}]}`))
 	f.Fuzz(func(t *testing.T, cluster string, body []byte) {
 		id, list, err := parseV2Members(reply{header: http.Header{clusterHeader: {cluster}}, body: body})
 		if !checkList(t, id, list, err) {
 			return
 		}
+
 		changeMembers(list)
 		type member struct {
 			ID                   joiner.ID `json:"id"`
@@ -82,6 +87,7 @@ func FuzzV2Members(f *testing.F) {
 			list[i].Learner = false // etcd 2 has no learners
 			printed.Members = append(printed.Members, member{m.ID, m.Name, m.PeerURLs, m.ClientURLs})
 		}
+
 		again, listAgain, err := parseV2Members(reply{header: http.Header{clusterHeader: {id.String()}}, body: printJSON(t, printed)})
 		if err != nil || again != id || !reflect.DeepEqual(listAgain, list) {
 			t.Errorf("%s: %+v, printed and read again %s: %+v, %v", id, list, again, listAgain, err)
@@ -116,9 +122,11 @@ func checkList(t *testing.T, cluster joiner.ID, list []joiner.Member, err error)
 		}
 		return false
 	}
+
 	if cluster == 0 || len(list) == 0 || len(list) > maxMembers {
 		t.Fatalf("cluster %s of %d members", cluster, len(list))
 	}
+
 	last := joiner.ID(0)
 	for _, m := range list {
 		if m.ID <= last {
@@ -126,9 +134,11 @@ func checkList(t *testing.T, cluster joiner.ID, list []joiner.Member, err error)
 		}
 		last = m.ID
 	}
+
 	for _, c := range (answer{list: list}).listedEndpoints() {
 		checkEndpoint(t, c)
 	}
+
 	return true
 }
 
@@ -154,6 +164,7 @@ func FuzzProgress(f *testing.F) {
 	if err != nil || len(vars) == 0 {
 		f.Fatalf("%q, %v", vars, err)
 	}
+
 	for _, name := range vars {
 		body, err := os.ReadFile(name)
 		if err != nil {
@@ -161,6 +172,7 @@ func FuzzProgress(f *testing.F) {
 		}
 		f.Add(body)
 	}
+
 	for _, body := range []string{
 		`{}`, `null`, `{"raft.status":null}`, `{"raft.status":{"id":"0","lead":"0","progress":{"0":{}}}}`, `{"raft.status":{"id":"1","lead":"1","progress":{}}}`,
 		`{"raft.status":{"id":"1","lead":"1","term":18446744073709551615,"commit":1,"progress":{"1":{"match":1,"state":"ProgressStateSnapshot"},"01":{"match":2},"2":null}}}`,
@@ -168,6 +180,7 @@ func FuzzProgress(f *testing.F) {
 	} {
 		f.Add([]byte(body))
 	}
+
 	f.Fuzz(func(t *testing.T, body []byte) {
 		p, err := parseProgress(body)
 		if err != nil {
@@ -176,12 +189,15 @@ func FuzzProgress(f *testing.F) {
 			}
 			return
 		}
+
 		if len(p.match) == 0 || len(p.match) != len(p.receiving) || len(p.match) > len(body) {
 			t.Fatalf("%d logs, %d of them receive", len(p.match), len(p.receiving))
 		}
+
 		for id := range p.match { // modify the values, to detect fields that the parser never reads
 			p.match[id], p.receiving[id] = p.match[id]+1, !p.receiving[id]
 		}
+
 		p.commit, p.term = p.commit+1, p.term+1
 		if again, err := parseProgress(printProgress(t, p)); err != nil || !reflect.DeepEqual(again, p) {
 			t.Errorf("%+v, printed and read again %+v, %v", p, again, err)
@@ -202,6 +218,7 @@ func printProgress(t *testing.T, p progress) []byte {
 			logs[id] = log{match, "StateSnapshot"}
 		}
 	}
+
 	return printJSON(t, map[string]any{"raft.status": map[string]any{"id": p.leader, "lead": p.leader, "term": p.term, "commit": p.commit, "progress": logs}})
 }
 
@@ -215,6 +232,7 @@ func FuzzVersions(f *testing.F) {
 	} {
 		f.Add([]byte(body))
 	}
+
 	f.Fuzz(func(t *testing.T, body []byte) {
 		v, err := parseVersions(body)
 		if err != nil {
@@ -223,16 +241,20 @@ func FuzzVersions(f *testing.F) {
 			}
 			return
 		}
+
 		if len(v.serverText) > maxVersion || strings.ContainsFunc(v.serverText, func(r rune) bool { return !unicode.IsPrint(r) || r == ' ' }) {
 			t.Errorf("in full %q", v.serverText)
 		}
+
 		if v.serverText == "" {
 			return // too long
 		}
+
 		again, err := parseVersions(printJSON(t, map[string]string{"etcdserver": v.serverText, "etcdcluster": v.clusterVersion.String() + ".0"}))
 		if v.clusterVersion == (joiner.Version{}) {
 			again.clusterVersion = v.clusterVersion // may belong to no cluster
 		}
+
 		if err != nil || again != v {
 			t.Errorf("%+v, printed and read again %+v, %v", v, again, err)
 		}
@@ -249,24 +271,30 @@ func FuzzIntent(f *testing.F) {
 	} {
 		f.Add([]byte(value))
 	}
+
 	f.Fuzz(func(t *testing.T, value []byte) {
 		i := parseLock(value)
 		if i == nil {
 			t.Fatal("not parsed as a membership lock")
 		}
+
 		if i.Lease != 0 || i.Revision != 0 || i.Left != 0 || i.Unclear != "" {
 			t.Errorf("the value sets %+v", i)
 		}
+
 		if len(i.Name)+len(i.Purpose)+len(i.PeerURLs)+len(i.Of) > 3*maxLockSize { // an invalid UTF-8 byte becomes three bytes
 			t.Errorf("%d bytes are parsed as a lock with fields of length %d, %d, %d and %d", len(value), len(i.Name), len(i.Purpose), len(i.PeerURLs), len(i.Of))
 		}
+
 		if len(i.Of) == 0 {
 			i.Of = nil // an empty list is never written
 		}
+
 		written := lockValue(*i)
 		if len(written) > maxLockSize {
 			return // in JSON, a character may take six bytes
 		}
+
 		if again := parseLock([]byte(written)); !reflect.DeepEqual(again, i) {
 			t.Errorf("%+v, written and read again %+v", i, again)
 		}

@@ -54,12 +54,15 @@ func (r *router) firstKeys(ctx context.Context, cluster joiner.ID, prefix string
 		})
 		return err
 	})
+
 	if status.Code(err) == codes.ResourceExhausted {
 		return nil, true, nil
 	}
+
 	if err != nil {
 		return nil, false, fmt.Errorf("read the keys below %.80q: %w", prefix, err)
 	}
+
 	return res, res.More, nil
 }
 
@@ -71,12 +74,15 @@ func (a *API) LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) 
 		all, err = c.leases.LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
 		return err
 	})
+
 	if status.Code(err) == codes.ResourceExhausted {
 		return nil, true, nil
 	}
+
 	if err != nil {
 		return nil, false, fmt.Errorf("list the leases: %w", err)
 	}
+
 	for _, lease := range all.Leases[:min(limit, len(all.Leases))] {
 		err := a.router.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
 			res, err := c.leases.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: lease.ID, Keys: true}, grpc.MaxCallRecvMsgSize(maxLeaseAnswer))
@@ -89,6 +95,7 @@ func (a *API) LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) 
 			return names, true, fmt.Errorf("read the keys of lease %x: %w", lease.ID, err)
 		}
 	}
+
 	return names, len(all.Leases) > limit, nil
 }
 
@@ -117,6 +124,7 @@ func (c *conns) v2DataAt(ctx context.Context, ans answer) (v joiner.V2Data) {
 	if _, err := getJSON[struct{}](ctx, c.client, ans.url+"/v2/stats/store"); err != nil {
 		return v
 	}
+
 	v.At, v.Auth = ans.url, c.hasV2Auth(ctx, ans.url)
 	top, _ := getJSON[struct {
 		Node struct{ Nodes []struct{ Key string } }
@@ -124,6 +132,7 @@ func (c *conns) v2DataAt(ctx context.Context, ans answer) (v joiner.V2Data) {
 	for _, n := range top.Node.Nodes {
 		v.Keys = append(v.Keys, n.Key)
 	}
+
 	slices.Sort(v.Keys)
 	v.Keys = v.Keys[:min(len(v.Keys), maxV2Keys)]
 	return v

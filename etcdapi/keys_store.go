@@ -65,6 +65,7 @@ func (s *store) do(ctx context.Context, what string, request func(context.Contex
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
+
 	err = s.try(ctx, at, s.conns.probeTimeout, request)
 	if retryMayHelp := err != nil && !errors.Is(err, ErrLeaseGone) && ctx.Err() == nil; retryMayHelp {
 		if other, findErr := s.router.quorumMember(ctx, s.cluster, at.member); findErr == nil {
@@ -72,9 +73,11 @@ func (s *store) do(ctx context.Context, what string, request func(context.Contex
 			err = s.try(ctx, other, changeTimeout, request)
 		}
 	}
+
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
+
 	return nil
 }
 
@@ -89,16 +92,19 @@ func (s *store) try(ctx context.Context, at answer, limit time.Duration, request
 	if at.api != "v3" {
 		return errors.New("this is not supported with etcd 2")
 	}
+
 	ctx, cancel := withTimeout(ctx, limit)
 	defer cancel()
 	c, err := s.conns.grpc.get(at.url)
 	if err != nil {
 		return err
 	}
+
 	err = request(ctx, c)
 	if isEtcdError(err, rpctypes.ErrGRPCLeaseNotFound) || errors.Is(err, errLockLost) {
 		return ErrLeaseGone
 	}
+
 	return cause(ctx, err)
 }
 

@@ -59,6 +59,7 @@ func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) er
 	if i.Purpose == joiner.ToStop && i.Lease == 0 {
 		i.Process = a.metrics.processStart(ctx, a.cache.lastAccepted(cluster).Members, i.Member)
 	}
+
 	return a.locks.withLockClient(ctx, cluster, "acquire the membership lock", func(ctx context.Context, k memberClient) error {
 		if i.Lease != 0 {
 			return k.renew(ctx, *i)
@@ -180,21 +181,26 @@ func (s *lockStore) readLocksAt(ctx context.Context, at answer) (read locks) {
 	if err == nil {
 		read, err = server.readLocks(ctx, s.cache.lastLease(at.cluster), len(s.sizeKeys) > 0)
 	}
+
 	if read.signedSize != nil {
 		read.verifiedSize = rollout.VerifySize(s.sizeKeys, at.cluster, read.signedSize.Value)
 	}
+
 	if err == nil && read.membershipLock != nil {
 		s.cache.recordLease(at.cluster, read.membershipLock.Lease)
 	}
+
 	switch {
 	case errors.Is(err, errLockUnusable):
 		return locks{whyNoLocks: err.Error(), err: err}
 	case err != nil: // a lock may exist although it cannot be read
 		return locks{membershipLock: &joiner.Intent{Unclear: err.Error()}, err: err}
 	}
+
 	if read.err = s.cache.recentLockFailure(at.cluster); read.err != nil {
 		read.whyNoLocks = read.err.Error()
 	}
+
 	return read
 }
 
@@ -252,9 +258,11 @@ func (a *API) KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Inten
 			return k.claim(ctx, i)
 		})
 	}
+
 	if err != nil {
 		return fmt.Errorf("renew the membership lock in cluster %s: %w", cluster, err)
 	}
+
 	return nil
 }
 

@@ -113,6 +113,7 @@ func (s shelf) Invoke(_ context.Context, method string, args, reply any, _ ...gr
 		reply.(*pb.LeaseTimeToLiveResponse).TTL = 99
 		return nil
 	}
+
 	for _, op := range args.(*pb.TxnRequest).Success {
 		read := op.GetRequestRange()
 		kv := &mvccpb.KeyValue{Key: read.Key, ModRevision: 5}
@@ -126,6 +127,7 @@ func (s shelf) Invoke(_ context.Context, method string, args, reply any, _ ...gr
 		res := reply.(*pb.TxnResponse)
 		res.Responses = append(res.Responses, &pb.ResponseOp{Response: &pb.ResponseOp_ResponseRange{ResponseRange: found}})
 	}
+
 	return nil
 }
 
@@ -186,6 +188,7 @@ func (k *keys) Invoke(_ context.Context, _ string, args, reply any, _ ...grpc.Ca
 			res.Succeeded = res.Succeeded && is && string(c.Key) == membershipLockKey && c.Result == pb.Compare_EQUAL && at.ModRevision == k.revision
 		}
 	}
+
 	return nil
 }
 

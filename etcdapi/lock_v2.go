@@ -56,9 +56,11 @@ func (c v2Client) claim(ctx context.Context, i *joiner.Intent) error {
 	case i.Purpose == joiner.ToStop:
 		_, err = keys.Set(ctx, restartLockKey, value, ifRevision(i.HoldRevision))
 	}
+
 	if err != nil {
 		_ = c.release(ctx, *i)
 	}
+
 	return v2LockError(err)
 }
 

@@ -22,10 +22,12 @@ func (c v3Client) readLocks(ctx context.Context, lease int64, withSize bool) (re
 	if lease != 0 {
 		left = async(func() timeToLive { return c.timeToLive(ctx, lease) })
 	}
+
 	res, err := c.readAll(ctx, withSize)
 	if err != nil {
 		return read, classifyLockError(ctx, err)
 	}
+
 	read.joinRecord, read.restartLock = parseRecord(nthReadResult(res, 1)), parseRecord(nthReadResult(res, 2))
 	read.signedSize = nthReadResult(res, 3)
 	if kv := nthReadResult(res, 0); kv != nil {
@@ -34,6 +36,7 @@ func (c v3Client) readLocks(ctx context.Context, lease int64, withSize bool) (re
 		}
 		read.membershipLock, err = lockWithTTL(ctx, kv, left)
 	}
+
 	return read, err
 }
 
@@ -67,6 +70,7 @@ func (c v3Client) readAll(ctx context.Context, withSize bool) (res *pb.TxnRespon
 	if withSize {
 		records = append(records, joiner.SizeKey)
 	}
+
 	for skipped := range 1 << len(records) { // a bit mask of the values to skip; each set is tried after its subsets
 		reads := []*pb.RequestOp{readOp(membershipLockKey, false)}
 		for i, key := range records {
@@ -77,6 +81,7 @@ func (c v3Client) readAll(ctx context.Context, withSize bool) (res *pb.TxnRespon
 			return res, err
 		}
 	}
+
 	return nil, errValueTooLong(membershipLockKey, err)
 }
 
@@ -112,13 +117,16 @@ func lockWithTTL(ctx context.Context, kv *mvccpb.KeyValue, ask func() timeToLive
 	if kv.Lease == 0 {
 		return i, nil // a lock without a lease would never expire, so it is treated as abandoned
 	}
+
 	left := ask()
 	if left.err != nil {
 		return nil, classifyLockError(ctx, left.err)
 	}
+
 	if joiner.OurLease(time.Duration(min(left.GrantedTTL, maxTTL)) * time.Second) {
 		i.Left = timeLeft(left.TTL)
 	}
+
 	return i, nil
 }
 
@@ -138,6 +146,7 @@ func (c v3Client) claim(ctx context.Context, i *joiner.Intent) error {
 	if err != nil {
 		return classifyLockError(ctx, err)
 	}
+
 	res, err := c.keys.Txn(ctx, claimTxn(*i, lease.ID))
 	switch {
 	case err != nil:
@@ -147,6 +156,7 @@ func (c v3Client) claim(ctx context.Context, i *joiner.Intent) error {
 		c.revoke(ctx, lease.ID)
 		return errLockLost
 	}
+
 	i.Lease, i.Revision = lease.ID, res.Header.GetRevision()
 	return nil
 }
@@ -208,9 +218,11 @@ func (c v3Client) keepAlive(ctx context.Context, i joiner.Intent) error {
 	if err != nil {
 		return classifyLockError(ctx, err)
 	}
+
 	if err := stream.Send(&pb.LeaseKeepAliveRequest{ID: i.Lease}); err != nil {
 		return classifyLockError(ctx, err)
 	}
+
 	alive, err := stream.Recv()
 	switch {
 	case err != nil:
@@ -218,6 +230,7 @@ func (c v3Client) keepAlive(ctx context.Context, i joiner.Intent) error {
 	case alive.TTL <= 0:
 		return errLockLost
 	}
+
 	return nil
 }
 

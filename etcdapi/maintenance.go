@@ -36,17 +36,21 @@ func (a *API) defragment(ctx context.Context, cluster joiner.ID, m joiner.Member
 	if err == nil && !mayLead && !isFollower {
 		err = errors.New("the member is no longer a follower")
 	}
+
 	if err != nil {
 		return fmt.Errorf("defragment member %s: %w: %w", m.ID, ErrNotBegun, err)
 	}
+
 	for _, url := range a.cache.clientURLsOf(m, a.addrs.clientScheme) {
 		if detached, found := a.conns.grpc.detach(url); found {
 			defer detached.client.Close()
 		}
 	}
+
 	if _, err := c.snapshots.Defragment(ctx, &pb.DefragmentRequest{}); err != nil {
 		return fmt.Errorf("defragment member %s: %w", m.ID, cause(ctx, err))
 	}
+
 	return nil
 }
 
@@ -70,6 +74,7 @@ func (a *API) Revision(ctx context.Context, cluster joiner.ID) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
 	var revision int64
@@ -77,9 +82,11 @@ func (a *API) Revision(ctx context.Context, cluster joiner.ID) (int64, error) {
 	if err == nil {
 		revision, err = c.revision(ctx)
 	}
+
 	if err != nil {
 		return 0, fmt.Errorf("ask %s for its revision: %w", at.url, err)
 	}
+
 	return revision, nil
 }
 
@@ -104,10 +111,12 @@ func (a *API) ClearNoSpace(ctx context.Context, cluster joiner.ID) error {
 	if err != nil {
 		return err
 	}
+
 	c, err := a.conns.grpc.get(at.url)
 	if err != nil {
 		return err
 	}
+
 	ask := func(r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
 		ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 		defer cancel()
@@ -117,12 +126,14 @@ func (a *API) ClearNoSpace(ctx context.Context, cluster joiner.ID) error {
 		}
 		return res, nil
 	}
+
 	raised, err := ask(&pb.AlarmRequest{Action: pb.AlarmRequest_GET, Alarm: pb.AlarmType_NOSPACE})
 	for _, alarm := range raised.GetAlarms() {
 		if err == nil && joiner.ID(alarm.MemberID) != joiner.RecoveryAlarm {
 			_, err = ask(&pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE, Alarm: pb.AlarmType_NOSPACE, MemberID: alarm.MemberID})
 		}
 	}
+
 	return err
 }
 
@@ -140,10 +151,12 @@ func (a *API) EachKey(ctx context.Context, cluster joiner.ID, visit func(key str
 	if err != nil {
 		return err
 	}
+
 	c, err := a.conns.grpc.get(at.url)
 	if err != nil {
 		return err
 	}
+
 	for from, limit := "\x00", int64(4); ; {
 		page, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(from), RangeEnd: []byte{0}, Limit: limit, Serializable: true},
 			grpc.MaxCallRecvMsgSize(maxPageBytes))

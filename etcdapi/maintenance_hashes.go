@@ -79,9 +79,11 @@ func (h *hasher) copies(ctx context.Context, cluster joiner.ID, spareLeader bool
 	if err != nil {
 		return Copies{}, err
 	}
+
 	if at.api != "v3" {
 		return Copies{}, errors.New("etcd 2 cannot compute a hash of its data")
 	}
+
 	c := Copies{Members: at.list}
 	var voters []*voterCopy
 	for _, m := range at.list {
@@ -94,16 +96,20 @@ func (h *hasher) copies(ctx context.Context, cluster joiner.ID, spareLeader bool
 			voters = slices.Insert(voters, 0, v)
 		}
 	}
+
 	asked := 0
 	if c.Revision, err = h.highestRevision(ctx, cluster, voters); err == nil {
 		asked, err = h.hashOneByOne(ctx, cluster, voters, c.Revision, hashTime(at.status.DBSize), spareLeader)
 	}
+
 	for _, v := range voters[asked:] {
 		v.Err = cmp.Or(v.Err, fmt.Errorf("it was not asked, because of %w", err))
 	}
+
 	for _, v := range voters {
 		c.Of = append(c.Of, v.Copy)
 	}
+
 	slices.SortFunc(c.Of, func(a, b Copy) int { return cmp.Compare(a.Member, b.Member) })
 	return c, nil
 }
@@ -132,6 +138,7 @@ func (h *hasher) highestRevision(ctx context.Context, cluster joiner.ID, voters 
 		defer cancel()
 		return v.readLatest(ctx)
 	}
+
 	for _, v := range voters {
 		if v.client, _, err = h.router.connectTo(ctx, cluster, v.member); err == nil {
 			err = read(v)
@@ -141,12 +148,14 @@ func (h *hasher) highestRevision(ctx context.Context, cluster joiner.ID, voters 
 		}
 		highest = max(highest, v.latest)
 	}
+
 	for _, v := range voters {
 		if err := read(v); err != nil {
 			return highest, v.fail(err)
 		}
 		v.Short = v.latest < highest
 	}
+
 	return highest, nil
 }
 
@@ -175,6 +184,7 @@ func (h *hasher) hashOneByOne(ctx context.Context, cluster joiner.ID, voters []*
 		}
 		longest = max(longest, time.Since(began))
 	}
+
 	return len(voters), nil
 }
 
@@ -204,6 +214,7 @@ func (v *voterCopy) hash(ctx context.Context, revision int64, limit time.Duratio
 	if v.idleSinceCompaction(ctx, revision) {
 		request.Revision = 0
 	}
+
 	res, err := v.client.snapshots.HashKV(ctx, request)
 	switch {
 	case isEtcdError(err, rpctypes.ErrGRPCCompacted):
@@ -213,6 +224,7 @@ func (v *voterCopy) hash(ctx context.Context, revision int64, limit time.Duratio
 	case request.Revision == 0 && res.Header.GetRevision() != revision:
 		return ErrCompacted
 	}
+
 	v.Hash = res.Hash
 	v.Compacted = res.CompactRevision
 	return v.readLatest(ctx)

@@ -29,6 +29,7 @@ func (s hashServer) HashKV(ctx context.Context, _ *pb.HashKVRequest) (*pb.HashKV
 	if s.leader == s.id {
 		role = "leader"
 	}
+
 	*s.calls = append(*s.calls, fmt.Sprintf("%s %d", role, s.id))
 	answer := &pb.HashKVResponse{Header: s.header(), Hash: s.hash}
 	s.mu.Unlock()
@@ -36,6 +37,7 @@ func (s hashServer) HashKV(ctx context.Context, _ *pb.HashKVRequest) (*pb.HashKV
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
+
 	return answer, nil
 }
 
@@ -72,12 +74,14 @@ func TestCopiesOfFollowers(t *testing.T) {
 					pb.RegisterKVServer(server, s)
 					cluster.net.serve(t, farHost(s.id)+":2379", s.pages(), server)
 				}
+
 				a := farAPI(t, cluster)
 				farLook(t, a)
 				copies, err := a.CopiesOfFollowers(t.Context(), farID)
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				failed := slices.DeleteFunc(copies.Of, func(c Copy) bool { return c.Err == nil })
 				cluster.mu.Lock()
 				defer cluster.mu.Unlock()

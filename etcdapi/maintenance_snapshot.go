@@ -44,6 +44,7 @@ func (a *API) Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID)
 			candidates = append(candidates, ans)
 		}
 	}
+
 	slices.SortFunc(candidates, func(a, b answer) int { return slices.Index(from, a.member) - slices.Index(from, b.member) })
 	errs := []error{fmt.Errorf("no healthy member of cluster %s sends a snapshot", cluster)}
 	for _, ans := range candidates {
@@ -53,6 +54,7 @@ func (a *API) Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID)
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", ans.url, err))
 	}
+
 	return nil, joinErrors(errs)
 }
 
@@ -75,22 +77,27 @@ func (c *conns) snapshotFrom(ctx context.Context, ans answer, serializable bool)
 	if err != nil {
 		return nil, err
 	}
+
 	if err := server.awaitRead(ctx, ans.cluster, serializable); err != nil {
 		return nil, err
 	}
+
 	if err := c.logInAsRoot(ctx, server); err != nil {
 		return nil, err
 	}
+
 	s := &Stream{From: ans.url, Member: ans.member}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	if s.stream, err = server.snapshots.Snapshot(s.ctx, &pb.SnapshotRequest{}, grpc.ForceCodecV2(newChunkCodec())); err == nil {
 		err = s.begin()
 	}
+
 	if err != nil {
 		err = cause(s.ctx, err)
 		s.Close()
 		return nil, err
 	}
+
 	return s, nil
 }
 

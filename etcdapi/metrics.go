@@ -49,9 +49,11 @@ func (mr *metricsReader) vitals(ctx context.Context, m joiner.Member) (Vitals, e
 		}
 		failure = err // keep the last error, which is that of an advertised client URL
 	}
+
 	if failure != nil && ctx.Err() != nil {
 		return Vitals{}, fmt.Errorf("%w: %w", failure, ctx.Err())
 	}
+
 	return Vitals{}, cmp.Or(failure, errors.New("the member has no client URL that this host is allowed to contact"))
 }
 
@@ -75,6 +77,7 @@ func (a *API) RoundTrip(ctx context.Context, m joiner.Member) (fastest time.Dura
 			break
 		}
 	}
+
 	return fastest
 }
 
@@ -196,11 +199,13 @@ func (mr *metricsReader) processStart(ctx context.Context, members []joiner.Memb
 		r, _ := get(ctx, mr.conns.client, url+"/metrics") // without an answer, the time is unknown
 		return parseProcessStart(r.body, id)
 	}
+
 	for started := range askAll(ctx, mr.addrs.usableClientURLs(m), ask) {
 		if started != 0 {
 			return started
 		}
 	}
+
 	return 0
 }
 
@@ -294,6 +299,7 @@ func parseVitals(page []byte) (v Vitals, member joiner.ID) {
 			v.add(s)
 		}
 	}
+
 	return v, member
 }
 
@@ -318,6 +324,7 @@ func (v *Vitals) add(s sample) {
 	case "etcd_server_proposals_applied_total", "etcd_mvcc_range_total":
 		v.Requests += int(s.value)
 	}
+
 	v.WALWrites.add("etcd_disk_wal_write_duration_seconds", s)
 	v.WALSyncs.add("etcd_disk_wal_fsync_duration_seconds", s)
 	v.Commits.add("etcd_disk_backend_commit_duration_seconds", s)
@@ -328,13 +335,16 @@ func (v *Vitals) addNetwork(s sample) {
 	if s.name == "etcd_network_peer_received_bytes_total" && s.label("From") == "0" { // a keepalive has no sender ID
 		v.KeepaliveBytes = s.value
 	}
+
 	if strings.HasPrefix(s.name, "etcd_network_client_grpc_") {
 		v.ClientBytes += int64(s.value)
 	}
+
 	id, err := joiner.ParseID(cmp.Or(s.label("Remote"), s.label("To")))
 	if err != nil || len(v.Peers) >= maxMembers {
 		return
 	}
+
 	p := v.Peers[id]
 	switch s.name {
 	case "etcd_network_active_peers":
@@ -348,6 +358,7 @@ func (v *Vitals) addNetwork(s sample) {
 	default:
 		return
 	}
+
 	v.Peers[id] = p
 }
 

@@ -38,9 +38,11 @@ process_start_time_seconds 1.79830268866e+09
 	if got, want := parseLogins([]byte(page), 0xa1, now), (joiner.LoginCount{Served: 1.2e6, Uptime: time.Minute, Heap: 5385552}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
+
 	if got := parseLogins([]byte(page), 0xa2, now); got != (joiner.LoginCount{}) {
 		t.Errorf("of another member: %+v", got)
 	}
+
 	if got := parseLogins([]byte(strings.Replace(page, "1.2e+06", "NaN", 1)), 0xa1, now); got.Served != 0 {
 		t.Errorf("no number: %+v", got)
 	}

@@ -84,8 +84,10 @@ func (s disarmingStore) disarmAndPut(ctx context.Context, k Key, delay time.Dura
 	if res.GetSucceeded() {
 		return res.Header.GetRevision(), nil
 	}
+
 	if notDisarmed := errors.Join(errs...); notDisarmed != nil {
 		return 0, notDisarmed
 	}
+
 	return 0, err
 }

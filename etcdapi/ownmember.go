@@ -28,6 +28,7 @@ func (a *API) ConnectOwn(ctx context.Context, where Where) (*OwnMember, error) {
 	if where.Plain {
 		a.addrs.allowPlainHTTP.Store(true)
 	}
+
 	self, _ := memberOf(where.Known, where.Self)
 	ports := parseEndpoints(clientPort, slices.Concat(self.ClientURLs, where.OwnClients))
 	err := errors.New("none of its client URLs is known")
@@ -40,6 +41,7 @@ func (a *API) ConnectOwn(ctx context.Context, where Where) (*OwnMember, error) {
 			return m, nil
 		}
 	}
+
 	return nil, err
 }
 
@@ -65,6 +67,7 @@ func (m *OwnMember) GetSerializable(ctx context.Context, name string) ([]byte, e
 	case len(res.Kvs) == 0:
 		return nil, nil
 	}
+
 	return res.Kvs[0].Value, nil
 }
 

@@ -86,6 +86,7 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	if where.Plain {
 		a.addrs.allowPlainHTTP.Store(true)
 	}
+
 	a.recordOwn(where)
 	p := a.newPoll(ctx, where)
 	seen, prolonged := p.runTimed()
@@ -105,6 +106,7 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 		where.outdated = true
 		return a.Look(ctx, where)
 	}
+
 	rb := &resultBuilder{
 		where:      where,
 		targets:    p.targets,
@@ -216,6 +218,7 @@ func (p *poll) seed() {
 	for _, c := range append(parseEndpoints(peerPort, p.where.Spelled), p.addrs.endpoints...) {
 		p.targets.explicit[c] = true
 	}
+
 	p.askNamed(p.addrs.endpoints)
 	p.askNamed(parseEndpoints(clientPort, p.where.Clients))
 	peers := parseEndpoints(peerPort, p.where.Peers)
@@ -228,14 +231,17 @@ func (p *poll) seed() {
 			p.targets.named[p.addrs.guessClient(peer)] = true
 		}
 	}
+
 	for _, c := range append(own, parseEndpoints(peerPort, p.where.Registered)...) {
 		p.ask(c, 0)
 		p.askGuessedClients([]endpoint{c})
 	}
+
 	p.askGuessedPeers()
 	for _, c := range append(p.cache.rememberedEndpoints(), parseEndpoints(clientPort, p.where.OwnClients)...) {
 		p.ask(c, 0)
 	}
+
 	if p.thorough || p.where.outdated || len(p.targets.named)+len(p.where.Registered) == 0 {
 		p.askKnownMembers()
 	}
@@ -320,6 +326,7 @@ func (p *poll) run() {
 			p.findings.evidence[v.key] = v.evidence
 		}
 	}
+
 	p.identifyPeerPorts()
 	p.addTimedOut()
 	p.cancel()
@@ -523,5 +530,6 @@ func endUnlessInterrupted(wallClock func() time.Time, start time.Time, ended <-c
 		}
 		last = now
 	}
+
 	return last
 }

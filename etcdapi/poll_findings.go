@@ -62,6 +62,7 @@ func (f *findings) testimonies() []joiner.Testimony {
 			})
 		}
 	}
+
 	return lists
 }
 
@@ -78,6 +79,7 @@ func (f *findings) withAnswers(b joiner.Belief) acceptedList {
 			found.leaderAnswers = append(found.leaderAnswers, ans)
 		}
 	}
+
 	return found
 }
 
@@ -153,9 +155,11 @@ func (f *findings) clusterVersion(b acceptedList) joiner.Version {
 			}
 		}
 	}
+
 	if len(versions) == 0 || slices.ContainsFunc(versions, func(v joiner.Version) bool { return v != versions[0] }) {
 		return joiner.Version{}
 	}
+
 	return versions[0]
 }
 

@@ -72,6 +72,7 @@ func (p *prober) idIfStreamRejected(ctx context.Context, ans answer, m joiner.Me
 	if err != nil || ans.serverText == "" {
 		return 0
 	}
+
 	req.Header.Set(clusterHeader, ans.cluster.String())
 	req.Header.Set("X-Raft-To", m.ID.String())
 	req.Header.Set("X-Server-Version", ans.serverText) // etcd rejects older versions before it checks the receiver
@@ -80,10 +81,12 @@ func (p *prober) idIfStreamRejected(ctx context.Context, ans answer, m joiner.Me
 		return 0
 	}
 	defer res.Body.Close()
+
 	body, err := io.ReadAll(io.LimitReader(res.Body, int64(len(wrongReceiver))+1))
 	if err != nil || res.StatusCode != http.StatusPreconditionFailed || strings.TrimSpace(string(body)) != wrongReceiver {
 		return 0
 	}
+
 	return m.ID
 }
 
@@ -93,6 +96,7 @@ func (p *prober) runsElsewhere(ctx context.Context, cluster joiner.ID, m joiner.
 	old := slices.DeleteFunc(parseEndpoints(peerPort, m.PeerURLs), func(c endpoint) bool {
 		return c.sameHost(parseEndpoints(peerPort, peerURLs)) || p.addrs.refusesPlain(c) || p.cache.timeoutOf(c) != nil
 	})
+
 	runs := func(ctx context.Context, c endpoint) string {
 		ans := p.ask(ctx, c)
 		if ans.cluster != cluster || p.conns.isLocalAddress(ctx, c) || p.idIfStreamRejected(ctx, ans, m) != 0 {
@@ -100,11 +104,13 @@ func (p *prober) runsElsewhere(ctx context.Context, cluster joiner.ID, m joiner.
 		}
 		return c.url
 	}
+
 	for at := range askAll(ctx, old, runs) {
 		if at != "" {
 			return at
 		}
 	}
+
 	return ""
 }
 
@@ -130,11 +136,13 @@ func (rb *resultBuilder) strangerAt(cluster joiner.ID, m joiner.Member) (found s
 			found = cmp.Or(found, ans.url+" "+why)
 		}
 	}
+
 	// The client port of another cluster may reject this host's password without naming its cluster.
 	mayBeMember := func(c endpoint) bool { return c.port == peerPort || !c.sameHost(peerPorts) }
 	if slices.ContainsFunc(unexplained, mayBeMember) {
 		return ""
 	}
+
 	return found
 }
 
@@ -153,6 +161,7 @@ func (rb *resultBuilder) whyUnrelated(cluster joiner.ID, ans answer) string {
 	case isUnverified && rb.isForeignChain(cluster, ans.port, failed.UnverifiedCertificates):
 		return "has a certificate from another CA"
 	}
+
 	return ""
 }
 
@@ -172,6 +181,7 @@ func (rb *resultBuilder) isForeignChain(cluster joiner.ID, p port, chain []*x509
 	if len(chain) == 0 {
 		return false
 	}
+
 	options := x509.VerifyOptions{
 		Roots:         rb.conns.roots(p),
 		Intermediates: intermediatesOf(chain),
@@ -182,5 +192,6 @@ func (rb *resultBuilder) isForeignChain(cluster joiner.ID, p port, chain []*x509
 	sharesSecret := func(ans answer) bool {
 		return ans.cluster == cluster && slices.ContainsFunc(secretsIn(chain[0]), func(id string) bool { return slices.Contains(ans.secrets, id) })
 	}
+
 	return errors.As(err, new(x509.UnknownAuthorityError)) && !slices.ContainsFunc(rb.findings.answers, sharesSecret)
 }

@@ -41,11 +41,13 @@ func TestStreamRejected(t *testing.T) {
 				w.WriteHeader(test.status)
 				fmt.Fprint(w, test.body)
 			}))
+
 			defer server.Close()
 			ans := answer{endpoint: endpoint{peerPort, server.URL}, cluster: 0xc, versions: versions{serverText: test.server}}
 			if got := newTestAPI(t, longTimeout).prober.idIfStreamRejected(t.Context(), ans, joiner.Member{ID: 0xb}); got != test.want {
 				t.Errorf("got %s, want %s", got, test.want)
 			}
+
 			// If the sender were another member, etcd would open the stream.
 			if asked != nil && (asked.URL.Path != "/raft/stream/message/b" || asked.Header.Get("X-Raft-To") != "b" || asked.Header.Get(clusterHeader) != "c") {
 				t.Errorf("asked %s with %v", asked.URL, asked.Header)
@@ -60,6 +62,7 @@ func TestPeerPortOfAnother(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	const gone, refused, ours = "http://127.9.9.2:2", http.StatusPreconditionFailed, http.StatusNotFound
 	for _, c := range []struct {
@@ -80,10 +83,12 @@ func TestPeerPortOfAnother(t *testing.T) {
 				asked = true
 				http.Error(w, wrongReceiver, c.status)
 			})
+
 			second := newFake(t, 2)
 			if c.client == "" {
 				c.client = second.url
 			}
+
 			first := pair(t, []string{peer}, []string{c.client})
 			second.leader, second.members = 1, first.members
 			first.vars = []string{vars(1, 10, map[joiner.ID]uint64{1: 10, 2: c.match})}
@@ -94,6 +99,7 @@ func TestPeerPortOfAnother(t *testing.T) {
 			if (h.Reached != "") != c.reached || (h.Other == peer) == c.reached || asked != c.asks {
 				t.Errorf("asked: %v; got %+v", asked, h)
 			}
+
 			if told := failureOf(s, peer) != ""; told == c.reached {
 				t.Errorf("failures: %+v", s.Failures)
 			}
@@ -107,6 +113,7 @@ func TestHangingClientPort(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	for match, timeout := range map[uint64]time.Duration{5: 3 * time.Second, 10: longTimeout} {
 		t.Run(fmt.Sprint("match ", match), func(t *testing.T) {
@@ -177,6 +184,7 @@ func servePeerOfTwo(t *testing.T, mux *http.ServeMux, ip string, streams http.Ha
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	server := httptest.NewUnstartedServer(mux)
 	server.Listener.Close()
 	server.Listener = l
@@ -203,10 +211,12 @@ func serveSigned(t *testing.T, h http.Handler, ca *secret.CA, as secret.Subject,
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cert, err := ca.IssueBetween(as, &key.PublicKey, from, from.Add(time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := httptest.NewUnstartedServer(h)
 	s.Config.ErrorLog = log.New(io.Discard, "", 0)
 	s.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{cert.Raw}, PrivateKey: key}}}
@@ -227,6 +237,7 @@ func TestStrangerAtAddress(t *testing.T) {
 		w.Header().Set(clusterHeader, cluster.String())
 		io.WriteString(w, `[{"id":1}]`)
 	})
+
 	healthyURL := serveSigned(t, healthy, current, here.After(former.ID), now)
 
 	config := secret.CAs{current}.ClientTLS(secret.Member())
@@ -236,6 +247,7 @@ func TestStrangerAtAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer a.Close()
+
 	ask := func(url string) answer { return a.prober.ask(t.Context(), parseEndpoints(peerPort, []string{url})[0]) }
 
 	for name, c := range map[string]struct{ url, want string }{

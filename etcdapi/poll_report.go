@@ -61,10 +61,12 @@ func (rb *resultBuilder) cluster(b acceptedList) joiner.Cluster {
 	} else {
 		c.Leader, c.Term = e.leader, e.term
 	}
+
 	for i := range c.Members {
 		rb.addFindings(c.ID, &c.Members[i], e)
 		c.Members[i].Alarms = e.alarms[c.Members[i].ID]
 	}
+
 	rb.addConnections(&c, e.connections)
 	c.Alarms = b.nonMemberAlarms(e.alarms)
 	return c
@@ -89,6 +91,7 @@ func (rb *resultBuilder) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
 		m.Health.Unclear = rb.accessFailure(*m)
 		m.Health.Refused, m.Health.Other = rb.refusesAll(cluster, *m)
 	}
+
 	for _, ans := range rb.findings.answers {
 		if rb.targets.isFrom(ans, cluster, *m) && ans.server.Known() {
 			m.Version = ans.server
@@ -113,6 +116,7 @@ func (rb *resultBuilder) refusesAll(cluster joiner.ID, m joiner.Member) (refused
 		}
 		asked++
 	}
+
 	return asked > 0 && other == "", other
 }
 
@@ -141,6 +145,7 @@ func (rb *resultBuilder) views() []joiner.View {
 			})
 		}
 	}
+
 	slices.SortStableFunc(list, func(a, b joiner.View) int { return cmp.Compare(a.From, b.From) })
 	return list
 }
@@ -183,6 +188,7 @@ func (rb *resultBuilder) failures(clusters []joiner.Cluster) []joiner.Failure {
 			list = append(list, f)
 		}
 	}
+
 	slices.SortStableFunc(list, func(a, b joiner.Failure) int { return cmp.Compare(a.URL, b.URL) })
 	return list
 }
@@ -209,11 +215,13 @@ func (rb *resultBuilder) failure(ans answer, clusters []joiner.Cluster) error {
 	case ans.displacedMember != 0:
 		return fmt.Errorf("another member of cluster %s answers at this address of member %s", ans.cluster, ans.displacedMember)
 	}
+
 	for _, c := range clusters {
 		if ans.cluster != c.ID && slices.ContainsFunc(c.Members, ans.belongsTo) {
 			return fmt.Errorf("the address of a member of cluster %s answers for cluster %s", c.ID, ans.cluster)
 		}
 	}
+
 	return nil
 }
 
@@ -302,6 +310,7 @@ func (rb *resultBuilder) ignoredGuesses() []joiner.Failure {
 				ans.cluster, rb.targets.guesses[ans.endpoint][0].url, rb.addrs.clientPort),
 		})
 	}
+
 	return list
 }
 

@@ -16,6 +16,7 @@ func TestLookDistinguishesHangingFromUnreachable(t *testing.T) {
 	failsWith := func(err error) func(context.Context) (net.Conn, error) {
 		return func(context.Context) (net.Conn, error) { return nil, err }
 	}
+
 	for name, c := range map[string]struct {
 		dial             func(context.Context) (net.Conn, error)
 		hangs, unreached bool
@@ -40,11 +41,13 @@ func TestLookDistinguishesHangingFromUnreachable(t *testing.T) {
 					t.Fatal(err)
 				}
 				t.Cleanup(a.Close)
+
 				a.conns.resolved.open = func(context.Context, joiner.Member, string) (net.Conn, error) { return c.dial(t.Context()) }
 				failures := a.Look(t.Context(), Where{Peers: []string{"http://10.0.0.2:2380", "https://10.0.0.3:2380"}}).Failures
 				if len(failures) != 4 {
 					t.Fatalf("got %+v, want both ports of both hosts", failures)
 				}
+
 				for _, f := range failures {
 					if f.For == "" && (f.Hangs != c.hangs || f.Unreached != c.unreached) {
 						t.Errorf("got %+v", f)

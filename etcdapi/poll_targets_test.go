@@ -166,6 +166,7 @@ func TestProgressBesideLeader(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	const following = `{"raft.status":{"id":"3","lead":"1","progress":{}}}`
 	balancer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, following) }))
@@ -194,6 +195,7 @@ func TestProgressBesideLeader(t *testing.T) {
 					{ID: 3, Name: "three", PeerURLs: []string{"http://127.9.9.3:3"}, ClientURLs: []string{three.url}},
 				}
 			}
+
 			a := newTestAPI(t, busyTimeout, two.url, three.url)
 			a.addrs.clientPort = portOf(t, leader.url)
 			c, _ := lookAt(t, a)
@@ -211,6 +213,7 @@ func TestGuessPeer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	silent := httptest.NewServer(neverAnswers(t))
 	t.Cleanup(silent.Close)
@@ -243,6 +246,7 @@ func TestGuessPeer(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("nothing", func(t *testing.T) {
 		t.Parallel()
 		a := newTestAPI(t, 500*time.Millisecond, silent.URL)

@@ -47,6 +47,7 @@ func TestHostilePeers(t *testing.T) {
 			w.Header().Set("X-Long", strings.Repeat("x", 2*maxHeader))
 		}},
 	}
+
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			server := httptest.NewServer(test.handler)
@@ -60,6 +61,7 @@ func TestHostilePeers(t *testing.T) {
 			}
 		})
 	}
+
 	if redirected {
 		t.Error("followed a redirect")
 	}
@@ -92,11 +94,13 @@ func TestHangingServers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer frozen.Close()
+
 	endless := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(clusterHeader, "c1")
 		w.(http.Flusher).Flush()
 		neverAnswers(t)(w, r)
 	}))
+
 	t.Cleanup(endless.Close)
 	const timeout = 50 * time.Millisecond
 	a := newTestAPI(t, timeout, "http://"+frozen.Addr().String())
@@ -104,6 +108,7 @@ func TestHangingServers(t *testing.T) {
 	if len(s.Clusters)+len(s.Views) > 0 {
 		t.Errorf("saw %+v", s)
 	}
+
 	for _, url := range []string{"http://" + frozen.Addr().String(), endless.URL} {
 		if got := failureOf(s, url); !strings.Contains(got, "no complete answer within 50ms") {
 			t.Errorf("failure of %s is %q", url, got)
@@ -129,24 +134,29 @@ func TestScanIsBounded(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	var list []string
 	for i := range maxMembers {
 		list = append(list, fmt.Sprintf(`{"id":%d,"peerURLs":["http://127.9.%d.1:1","http://127.9.%d.2:1","unix:///s","file:///etc/passwd","http://u:p@127.9.9.9:1"]}`, i+1, i, i))
 	}
+
 	var many []string
 	for range 10 {
 		server := httptest.NewServer(say("c1", "["+strings.Join(list, ",")+"]"))
 		defer server.Close()
 		many = append(many, server.URL)
 	}
+
 	s := newTestAPI(t, longTimeout).Look(t.Context(), Where{Registered: many[:1]})
 	if s.Contacts != 2+maxLearned {
 		t.Errorf("asked %d addresses, want %d", s.Contacts, 2+maxLearned)
 	}
+
 	for i := range 400 {
 		many = append(many, fmt.Sprintf("http://127.8.%d.%d:1", i/200, 1+i%200))
 	}
+
 	if s := newTestAPI(t, longTimeout).Look(t.Context(), Where{Registered: many}); s.Contacts != maxEndpoints {
 		t.Errorf("asked %d addresses, want %d", s.Contacts, maxEndpoints)
 	}
@@ -159,12 +169,15 @@ func TestHealthy(t *testing.T) {
 	if c.ID != 0xc1 || c.API != "v2" || c.From != f.url || c.Leader != 1 || c.Term != 7 || c.ProgressUnknown != "" {
 		t.Errorf("cluster %+v", c)
 	}
+
 	if c.Version != (joiner.Version{Major: 2, Minor: 3}) || one.Version != c.Version || two.Version.Known() {
 		t.Errorf("versions %s, %s, %s", c.Version, one.Version, two.Version)
 	}
+
 	if one.Health.Reached != f.url || !one.Health.Following || one.Health.Match != 10 {
 		t.Errorf("the leader: %+v", one.Health)
 	}
+
 	if two.Health.Reached != "" || !two.Health.Following {
 		t.Errorf("a member that only the leader reaches: %+v", two.Health)
 	}
@@ -273,9 +286,11 @@ func TestMembersStayKnown(t *testing.T) {
 	if s := a.Look(t.Context(), Where{Registered: []string{peer.URL}}); len(s.Clusters) != 1 || s.Clusters[0].Named {
 		t.Fatalf("saw %+v", s)
 	}
+
 	if s := a.Look(t.Context(), Where{Peers: []string{peer.URL}}); len(s.Clusters) != 1 || !s.Clusters[0].Named {
 		t.Fatalf("named, and saw %+v", s)
 	}
+
 	peer.Close()
 	lookAt(t, a)
 	f.mu.Lock()
@@ -299,9 +314,11 @@ func TestNamedAt(t *testing.T) {
 	if len(s.Clusters) != 1 || s.Clusters[0].NamedAt != 1 || !s.Clusters[0].Named || s.Named != 3 {
 		t.Errorf("%+v", s)
 	}
+
 	if len(s.Views) != 1 || s.Views[0].ClusterID != 0xc2 || s.Views[0].Named {
 		t.Errorf("%+v", s.Views)
 	}
+
 	if s := newTestAPI(t, longTimeout, f.url, other.url).Look(t.Context(), Where{}); len(s.Views) != 1 || !s.Views[0].Named {
 		t.Errorf("both named: %+v", s)
 	}
@@ -324,6 +341,7 @@ func TestEvidenceGrows(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for half a second")
 	}
+
 	t.Parallel()
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	a := newTestAPI(t, longTimeout, f.url)

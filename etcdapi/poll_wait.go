@@ -89,6 +89,7 @@ func (w *waitRules) isRedundant(c endpoint) bool {
 			}
 		}
 	}
+
 	return false
 }
 

@@ -79,6 +79,7 @@ func TestThoroughPollWaitsOnceForFormerHost(t *testing.T) {
 				if !waits() {
 					t.Error("the first poll has not waited for the timeout")
 				}
+
 				if got := waits(); got != c.waitsAgain {
 					t.Errorf("the second poll waits for the timeout: %t, want %t", got, c.waitsAgain)
 				}
@@ -103,6 +104,7 @@ func (c *farCluster) resuming(t *testing.T, id uint64) (*API, Where) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a.conns.resolved.open = c.net.dial
 	t.Cleanup(a.Close)
 	where := Where{Data: farID, Self: joiner.ID(id), Resumes: true}
@@ -110,6 +112,7 @@ func (c *farCluster) resuming(t *testing.T, id uint64) (*API, Where) {
 		where.Registered = append(where.Registered, m.PeerURLs...)
 		where.Known = append(where.Known, joiner.Member{ID: joiner.ID(m.ID), PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
 	}
+
 	c.dead[id], c.stopped = true, c.index
 	delete(c.net.listeners, farHost(id)+":2379")
 	delete(c.net.listeners, farHost(id)+":2380")
@@ -118,6 +121,7 @@ func (c *farCluster) resuming(t *testing.T, id uint64) (*API, Where) {
 		c.net.serve(t, gone+port, http.NotFoundHandler(), nil)
 		c.net.freeze(gone+port, true)
 	}
+
 	where.Registered = append(where.Registered, "http://"+gone+":2380")
 	return a, where
 }

@@ -59,11 +59,13 @@ func (p *prober) askPeer(ctx context.Context, c endpoint) answer {
 		ans.err = err
 		return ans
 	}
+
 	cluster, list, err := parsePeerMembers(r)
 	if err != nil {
 		ans.err = requestError{where, err}
 		return ans
 	}
+
 	ans.cluster = cluster
 	ans.list = list
 	ans.certificateExpiry = r.expiry
@@ -73,6 +75,7 @@ func (p *prober) askPeer(ctx context.Context, c endpoint) answer {
 	if r, err := get(ctx, p.conns.peer, c.url+"/version"); err == nil {
 		ans.versions, _ = parseVersions(r.body) // the answer is valid even without a version
 	}
+
 	return ans
 }
 
@@ -81,6 +84,7 @@ func parsePeerMembers(r reply) (joiner.ID, []joiner.Member, error) {
 	if err != nil {
 		return 0, nil, err
 	}
+
 	var raw []struct {
 		ID         uint64 // larger than 2^53, so not a float
 		Name       string
@@ -91,10 +95,12 @@ func parsePeerMembers(r reply) (joiner.ID, []joiner.Member, error) {
 	if err := json.Unmarshal(r.body, &raw); err != nil {
 		return 0, nil, fmt.Errorf("member list: %w", err)
 	}
+
 	list := make([]joiner.Member, 0, len(raw))
 	for _, m := range raw {
 		list = append(list, joiner.Member{ID: joiner.ID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: m.IsLearner})
 	}
+
 	list, err = checkMembers(list)
 	return cluster, list, err
 }
@@ -107,11 +113,13 @@ func (p *prober) askClient(ctx context.Context, c endpoint, listOnly bool) answe
 		ans.err = p.askV3(ctx, &ans)
 		return ans
 	}
+
 	if p.cache.lastState(c).speaksGRPC {
 		byGRPC = async(byGRPC)
 	} else {
 		p.conns.grpc.connect(c.url) // connect during the version request, because most servers speak gRPC
 	}
+
 	v, expiry, err := p.versionOf(ctx, c)
 	ans := answer{endpoint: c, api: "v3", err: err}
 	switch {
@@ -129,11 +137,13 @@ func (p *prober) askClient(ctx context.Context, c endpoint, listOnly bool) answe
 	case !p.cache.lastState(c).speaksGRPC:
 		p.conns.grpc.drop(c.url) // otherwise gRPC would back off before it reconnects, and the next poll would fail
 	}
+
 	ans.certificateExpiry = expiry
 	ans.clusterVersion = v.clusterVersion
 	if !ans.server.Known() {
 		ans.versions = v
 	}
+
 	return ans
 }
 
@@ -170,30 +180,36 @@ func (p *prober) askV3(ctx context.Context, ans *answer) error {
 	if err != nil {
 		return fmt.Errorf("dial %s: %w", ans.url, err)
 	}
+
 	localList := async(func() listResult { return c.listMembers(ctx, clientv3.WithSerializable()) })
 	fresh := async(func() listResult { return c.listMembers(ctx) })
 	alarms := func() alarmResult { return c.readAlarms(ctx) }
 	if p.cache.lastState(ans.endpoint).isLeader && !ans.listOnly { // it is most likely still the leader
 		alarms = async(alarms)
 	}
+
 	status, err := c.Status(ctx, ans.url)
 	if err != nil {
 		p.conns.grpc.dropIfBroken(ans.url, cause(ctx, err))
 		return fmt.Errorf("status of %s: %w", ans.url, cause(ctx, err))
 	}
+
 	ans.cluster = joiner.ID(status.Header.ClusterId)
 	ans.member = joiner.ID(status.Header.MemberId)
 	ans.leader, ans.term, ans.status = joiner.ID(status.Leader), status.RaftTerm, detailsOf((*pb.StatusResponse)(status))
 	if v, err := ParseVersion(status.Version); err == nil {
 		ans.server, ans.addsWhileDown, ans.serverText = v, addsWhileDown(status.Version), displayVersion(status.Version)
 	}
+
 	if status.IsLearner {
 		return nil // a learner refuses to list the members
 	}
+
 	// The member's local list is useful even without a quorum.
 	if ans.list, ans.quorumErr = localList().membersFrom(ans); ans.quorumErr == nil {
 		ans.quorumErr = c.confirmList(ctx, ans, fresh, alarms)
 	}
+
 	ans.quorumConfirmed = ans.quorumErr == nil
 	return nil
 }
@@ -205,18 +221,22 @@ func (c v3Client) confirmList(ctx context.Context, ans *answer, fresh func() lis
 	if ans.leader == 0 {
 		return errNoLeader
 	}
+
 	if ans.needsLogEntry() {
 		if err := alarms().addTo(ctx, ans); err != nil {
 			return err
 		}
 	}
+
 	if !hasLinearizableMemberList(ans.server) {
 		fresh = func() listResult { return c.listMembers(ctx) }
 	}
+
 	list, err := fresh().membersFrom(ans)
 	if err != nil {
 		return err
 	}
+
 	ans.list = list
 	return nil
 }
@@ -259,11 +279,13 @@ func (p *prober) askV2(ctx context.Context, ans *answer) error {
 	if err != nil {
 		return err
 	}
+
 	// Read the member's own list first: the quorum check may use up the remaining time.
 	cluster, list, err := p.v2Members(ctx, ans.url)
 	if err != nil {
 		return err
 	}
+
 	ans.cluster = cluster
 	ans.member = member
 	ans.leader = leader
@@ -277,16 +299,20 @@ func (p *prober) confirmListV2(ctx context.Context, ans *answer) error {
 	if ans.leader == 0 {
 		return errNoLeader
 	}
+
 	if err := p.v2Quorum(ctx, ans.url); err != nil {
 		return err
 	}
+
 	cluster, list, err := p.v2Members(ctx, ans.url)
 	if err != nil {
 		return err
 	}
+
 	if cluster != ans.cluster {
 		return fmt.Errorf("several servers answer at %s", ans.url)
 	}
+
 	ans.list = list
 	return nil
 }
@@ -297,6 +323,7 @@ func (p *prober) v2Self(ctx context.Context, base string) (member, leader joiner
 	if err != nil {
 		return 0, 0, err
 	}
+
 	var raw struct {
 		ID         joiner.ID
 		LeaderInfo struct{ Leader string }
@@ -304,6 +331,7 @@ func (p *prober) v2Self(ctx context.Context, base string) (member, leader joiner
 	if err := json.Unmarshal(r.body, &raw); err != nil {
 		return 0, 0, requestError{where, err}
 	}
+
 	leader, _ = joiner.ParseID(raw.LeaderInfo.Leader) // "" if there is no leader
 	return raw.ID, leader, nil
 }
@@ -315,6 +343,7 @@ func (p *prober) v2Quorum(ctx context.Context, base string) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = clientv2.NewKeysAPI(c).Get(ctx, v2Probe, &clientv2.GetOptions{Quorum: true})
 	switch refused := (clientv2.Error{}); {
 	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized:
@@ -325,6 +354,7 @@ func (p *prober) v2Quorum(ctx context.Context, base string) error {
 	case err != nil && !clientv2.IsKeyNotFound(err):
 		return fmt.Errorf("no quorum: %w", cause(ctx, v2Detail(err)))
 	}
+
 	return nil
 }
 
@@ -348,6 +378,7 @@ func parseV2Members(r reply) (joiner.ID, []joiner.Member, error) {
 	if err != nil {
 		return 0, nil, err
 	}
+
 	var raw struct {
 		Members []struct {
 			ID                   joiner.ID
@@ -358,10 +389,12 @@ func parseV2Members(r reply) (joiner.ID, []joiner.Member, error) {
 	if err := json.Unmarshal(r.body, &raw); err != nil {
 		return 0, nil, fmt.Errorf("member list: %w", err)
 	}
+
 	var list []joiner.Member
 	for _, m := range raw.Members {
 		list = append(list, joiner.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
 	}
+
 	list, err = checkMembers(list)
 	return cluster, list, err
 }

@@ -37,6 +37,7 @@ func TestDetails(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", name, got, want)
 		}
 	}
+
 	if got := (answer{status: own}).mergeDetails(joiner.Details{Version: "3.6.16"}); got != want {
 		t.Errorf("without a version of its own: got %+v, want %+v", got, want)
 	}

@@ -74,14 +74,17 @@ func (a *API) Knock(ctx context.Context, as PeerDialer, members []joiner.Member)
 	if err != nil {
 		return nil // package preflight reports files that cannot be used
 	}
+
 	mustSkip := func(c endpoint) bool {
 		certificateUnknown := anyHTTPS([]string{c.url}) && as.Cert == "" && !as.AutoTLS && !as.Unsigned
 		return a.addrs.refusesPlain(c) || certificateUnknown
 	}
+
 	members = filter.Drop(members, func(m joiner.Member) bool {
 		ports := parseEndpoints(peerPort, m.PeerURLs)
 		return len(ports) == 0 || slices.ContainsFunc(ports, func(c endpoint) bool { return mustSkip(c) || a.addrs.isForeignLoopback(c, m) })
 	})
+
 	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
 	answers = slices.Collect(askAll(ctx, members[:min(len(members), maxRemembered)], k.probeMember))
@@ -137,13 +140,16 @@ func (k peerProber) probePort(ctx context.Context, c endpoint) joiner.PeerAnswer
 		k.From = nil
 		seen, err = k.request(ctx, c, 0)
 	}
+
 	hungUp := err != nil && seen.handshakeDone && !isAlert(err)
 	if hungUp {
 		sleep.For(ctx, hangUpPause)
 	}
+
 	if hungUp && ctx.Err() == nil {
 		seen, err = k.request(ctx, c, hangUpPause)
 	}
+
 	switch {
 	case err == nil, otherSource && !isAlert(err) && !errors.As(err, new(untrustedPeerError)):
 		return joiner.PeerAnswer{URL: c.url}
@@ -154,6 +160,7 @@ func (k peerProber) probePort(ctx context.Context, c endpoint) joiner.PeerAnswer
 	case k.Unsigned:
 		return joiner.PeerAnswer{URL: c.url}
 	}
+
 	return joiner.PeerAnswer{URL: c.url, Rejects: true, Dated: certfile.OutOfDate(err), Certificate: k.Cert, Error: k.likelyCause(ctx, seen, err)}
 }
 
@@ -172,16 +179,19 @@ func (k peerProber) request(ctx context.Context, c endpoint, alertWait time.Dura
 	if err != nil {
 		return seen, err
 	}
+
 	var dialer net.Dialer
 	if k.From != nil {
 		dialer.LocalAddr = &net.TCPAddr{IP: k.From}
 	}
+
 	raw, err := dialer.DialContext(ctx, "tcp", req.URL.Host)
 	if err != nil {
 		return seen, err
 	}
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { raw.Close() })()
+
 	conn := raw
 	seen.from = raw.LocalAddr()
 	if req.URL.Scheme == "https" {
@@ -192,6 +202,7 @@ func (k peerProber) request(ctx context.Context, c endpoint, alertWait time.Dura
 		conn = secure
 		seen.handshakeDone = true
 	}
+
 	return seen, exchange(conn, req, alertWait)
 }
 
@@ -206,10 +217,12 @@ func exchange(conn net.Conn, req *http.Request, alertWait time.Duration) error {
 		}
 		_ = conn.SetReadDeadline(time.Time{})
 	}
+
 	req.Close = true
 	if err := req.Write(conn); err != nil {
 		return err
 	}
+
 	_, err := in.Peek(len("HTTP/"))
 	return err
 }
@@ -246,9 +259,11 @@ func (k peerProber) verify(chain []*x509.Certificate, host string) error {
 	if k.roots == nil {
 		return nil
 	}
+
 	if err := verifyServer(chain, host, k.roots); err != nil {
 		return untrustedPeerError{err}
 	}
+
 	leaf := chain[0]
 	isValidFor := func(name string) bool { return leaf.VerifyHostname(name) == nil }
 	switch {
@@ -258,6 +273,7 @@ func (k peerProber) verify(chain []*x509.Certificate, host string) error {
 		allowed := strings.Join(k.AllowedHostnames, ",")
 		return untrustedPeerError{errors.New("it is valid for none of the names in this host's --peer-cert-allowed-hostname=" + allowed)}
 	}
+
 	return nil
 }
 
@@ -288,9 +304,11 @@ func (k peerProber) likelyCause(ctx context.Context, seen connectionFacts, err e
 		return fmt.Sprintf("%v: probably --peer-cert-allowed-cn or --peer-cert-allowed-hostname does not allow this host's %s "+
 			"(the member's own certificate has %s)", err, namesOf(own), namesOf(seen.member))
 	}
+
 	if from, _, _ := net.SplitHostPort(seen.from.String()); !coversSource(ctx, own, from) {
 		return fmt.Sprintf("it closes the connection, probably because this host connects from %s, and the certificate has only %s", from, namesOf(own))
 	}
+
 	return fmt.Sprintf("it closes the connection: probably its --peer-crl-file revokes the serial number %X, "+
 		"or it sees a source address that the certificate does not name, for example because of NAT", own.SerialNumber)
 }

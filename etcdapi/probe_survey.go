@@ -42,14 +42,17 @@ func (r *addressRules) surveyAddresses(members []joiner.Member, where Where) map
 	for _, c := range slices.Concat(r.endpoints, parseEndpoints(clientPort, where.Clients), peers) {
 		of[c] = nil
 	}
+
 	for _, m := range members[:min(len(members), 2*maxMembers)] {
 		for _, c := range r.remoteEndpoints([]joiner.Member{m}) {
 			of[c] = m.PeerURLs
 		}
 	}
+
 	for _, c := range parseEndpoints(peerPort, r.ownPeerURLs) {
 		delete(of, c)
 	}
+
 	return of
 }
 
@@ -67,6 +70,7 @@ func (p *prober) surveyOne(ctx context.Context, c endpoint, peerURLs []string) *
 	case errors.Is(ans.err, syscall.ECONNREFUSED), errors.As(ans.err, &status) && status.code == http.StatusNotFound:
 		return nil
 	}
+
 	s.Error, s.Denied = ans.err.Error(), denialReason(ans.err)
 	s.Unreached = dialErr != nil && s.Denied == "" && ctx.Err() == nil
 	return s
@@ -100,6 +104,7 @@ func (a *API) Rosters(ctx context.Context, urls []string) (lists []joiner.Testim
 			asked = append(asked, c)
 		}
 	}
+
 	a.password.allow(asked)
 	for ans := range askAll(ctx, sortedFirstN(asked, maxEndpoints), a.prober.askMemberList) {
 		if err := cmp.Or(ans.err, ans.quorumErr); err != nil {
@@ -116,6 +121,7 @@ func (a *API) Rosters(ctx context.Context, urls []string) (lists []joiner.Testim
 			IP:       a.conns.resolved.ip(ans.url),
 		})
 	}
+
 	slices.SortFunc(failures, func(a, b joiner.Failure) int { return cmp.Compare(a.URL, b.URL) })
 	return lists, failures
 }
@@ -134,6 +140,7 @@ func (p *prober) askMemberList(ctx context.Context, c endpoint) answer {
 		ans.versions = v
 		ans.err = p.memberListV3(ctx, &ans)
 	}
+
 	return ans
 }
 
@@ -142,6 +149,7 @@ func (p *prober) memberListV3(ctx context.Context, ans *answer) error {
 	if err != nil {
 		return fmt.Errorf("dial %s: %w", ans.url, err)
 	}
+
 	if !hasLinearizableMemberList(ans.server) {
 		// This etcd version lists the members without consulting the quorum, so do a linearizable read first.
 		// Even a denied read is enough, because etcd consults the quorum before it checks permissions.
@@ -149,10 +157,12 @@ func (p *prober) memberListV3(ctx context.Context, ans *answer) error {
 			return fmt.Errorf("ask the quorum: %w", cause(ctx, err))
 		}
 	}
+
 	l := c.listMembers(ctx)
 	if l.err == nil {
 		ans.cluster, ans.member = joiner.ID(l.Header.GetClusterId()), joiner.ID(l.Header.GetMemberId())
 	}
+
 	ans.list, err = l.membersFrom(ans)
 	return err
 }

@@ -14,6 +14,7 @@ func TestThawIsNoticed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	const window, pauses = 6 * time.Second, 900 * time.Millisecond
 	for at := 3 * time.Second; at < window; at += 70 * time.Millisecond {
 		synctest.Test(t, func(t *testing.T) {
@@ -29,6 +30,7 @@ func TestThawIsNoticed(t *testing.T) {
 				answered = answered || farLook(t, a).Members[2].Health.Reached != ""
 				time.Sleep(pauses)
 			}
+
 			last := farLook(t, a).Members[2].Health
 			if answered = answered || last.Reached != ""; !answered || time.Duration(last.Silent) > time.Since(start)-at {
 				t.Errorf("a thaw after %s: answered %v, unreachable for %s", at, answered, last.Silent)
@@ -50,9 +52,11 @@ func TestUnreachableSinceAsked(t *testing.T) {
 		if took < defaultProbeTimeout || time.Duration(first.Silent) < defaultProbeTimeout || first.Stalled != 0 {
 			t.Errorf("the first Look takes %s: %+v", took, first)
 		}
+
 		if n := trips(func() { farLook(t, a) }); n > 5 {
 			t.Errorf("the second Look takes %d round trips", n)
 		}
+
 		if h := farLook(t, a).Members[2].Health; time.Duration(h.Stalled) < took-10*trip || time.Duration(h.Stalled) > time.Since(start) {
 			t.Errorf("stalled for %s after %s", h.Stalled, time.Since(start))
 		}
@@ -95,15 +99,18 @@ func TestListeningMemberIsNotRemoved(t *testing.T) {
 		if !m.Health.Refused {
 			t.Fatalf("a dead member: %+v", m.Health)
 		}
+
 		c.freeze(3, true)
 		up()
 		intent := farLock
 		if err := a.Claim(t.Context(), farID, &intent); err != nil {
 			t.Fatal(err)
 		}
+
 		if err := a.Remove(t.Context(), farID, m, underFar(&intent, 1, 2, 3)); err == nil {
 			t.Error("removed a member that accepts connections")
 		}
+
 		c.net.close(farHost(3)+":2379", farHost(3)+":2380")
 		m.ClientURLs = append(m.ClientURLs, "http://"+farHost(2)+":2379") // another host's URL, which is not probed for this member
 		checkTrips(t, "remove a dead member", part{"remove it", 4, func() error { return a.Remove(t.Context(), farID, m, underFar(&intent, 1, 2, 3)) }})
@@ -125,9 +132,11 @@ func TestReachedBesideCopy(t *testing.T) {
 		look := func() string {
 			return a.Look(t.Context(), Where{Data: farID, Self: 2}).Clusters[0].Members[1].Health.Reached
 		}
+
 		if got := look(); host(got) != farHost(2) {
 			t.Errorf("reached at %s", got)
 		}
+
 		c.freeze(2, true)
 		if got := look(); host(got) != here {
 			t.Errorf("the member has moved here, and is reached at %q", got)

@@ -22,17 +22,21 @@ func TestRaftRequests(t *testing.T) {
 		}
 		return r
 	}
+
 	txn := parse(raftlog.CreateKey("key", "value")).GetTxn()
 	is, then := txn.GetCompare(), txn.GetSuccess()
 	if len(is) != 1 || len(then) != 1 || len(txn.GetFailure()) != 0 {
 		t.Fatalf("got %v", txn)
 	}
+
 	if c := is[0]; c.GetResult() != pb.Compare_EQUAL || c.GetTarget() != pb.Compare_VERSION || string(c.GetKey()) != "key" || c.GetVersion() != 0 {
 		t.Errorf("it compares %v", c)
 	}
+
 	if p := then[0].GetRequestPut(); string(p.GetKey()) != "key" || string(p.GetValue()) != "value" {
 		t.Errorf("it puts %v", p)
 	}
+
 	if a := parse(raftlog.RaiseCorrupt(7)).GetAlarm(); a.GetAction() != pb.AlarmRequest_ACTIVATE || a.GetMemberID() != 7 || a.GetAlarm() != pb.AlarmType_CORRUPT {
 		t.Errorf("the alarm is %v", a)
 	}

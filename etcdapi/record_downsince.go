@@ -52,10 +52,12 @@ func (d *downSinceStore) readDownSince(ctx context.Context, b acceptedList) down
 	if at.api != "v3" {
 		return downSinceRecords{}
 	}
+
 	c, err := d.conns.grpc.get(at.url)
 	if err != nil {
 		return downSinceRecords{}
 	}
+
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{
 		Key:          []byte(joiner.SilenceKeys),
 		RangeEnd:     []byte(joiner.SilenceKeysEnd),
@@ -65,6 +67,7 @@ func (d *downSinceStore) readDownSince(ctx context.Context, b acceptedList) down
 	if err != nil || len(res.Kvs) == 0 {
 		return downSinceRecords{}
 	}
+
 	started := async(func() int64 { return d.metrics.processStart(ctx, b.Members, b.Leader) })
 	trusted := async(func() joiner.SilenceTrust { return d.recordTrust(ctx, b.Cluster, c) })
 	stored := c.withLeases(ctx, res.Kvs)
@@ -74,6 +77,7 @@ func (d *downSinceStore) readDownSince(ctx context.Context, b acceptedList) down
 	for _, s := range stored {
 		r.found = append(r.found, trust.Read(s))
 	}
+
 	return r
 }
 
@@ -83,6 +87,7 @@ func (c v3Client) withLeases(ctx context.Context, kvs []*mvccpb.KeyValue) (all [
 	for i, kv := range kvs {
 		leases[i] = async(func() timeToLive { return c.timeToLive(ctx, kv.Lease) })
 	}
+
 	for i, kv := range kvs {
 		if lease := leases[i](); lease.err == nil {
 			all = append(all, joiner.StoredSilence{
@@ -95,6 +100,7 @@ func (c v3Client) withLeases(ctx context.Context, kvs []*mvccpb.KeyValue) (all [
 			})
 		}
 	}
+
 	return all
 }
 
@@ -113,6 +119,7 @@ func (d *downSinceStore) recordTrust(ctx context.Context, cluster joiner.ID, c v
 	if trust.Unsigned || !d.records.IfAuthIsOff {
 		return trust
 	}
+
 	known := d.auth.Load()
 	if known == nil || known.cluster != cluster || time.Since(known.at) > authStateTTL {
 		const mayRun34 = true                             // the unreachable member has an unknown version, and may be 3.4 during an upgrade
@@ -122,6 +129,7 @@ func (d *downSinceStore) recordTrust(ctx context.Context, cluster joiner.ID, c v
 			d.auth.Store(known)
 		}
 	}
+
 	trust.Unsigned = known.off
 	return trust
 }
@@ -150,11 +158,13 @@ func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written b
 		if err != nil {
 			return err
 		}
+
 		s.LeaderStarted = a.metrics.processStart(ctx, a.cache.lastAccepted(s.Cluster).Members, s.Leader)
 		lease, err := c.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(joiner.SilenceTime / time.Second)})
 		if err != nil {
 			return err
 		}
+
 		s.Lease = lease.ID
 		res, err := c.keys.Txn(ctx, &pb.TxnRequest{
 			Compare: []*pb.Compare{keyModifiedAt(s.Key(), s.Replaces)},
@@ -163,11 +173,14 @@ func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written b
 		if written = res.GetSucceeded(); !written {
 			c.revoke(ctx, lease.ID)
 		}
+
 		return err
 	})
+
 	if err != nil {
 		return false, fmt.Errorf("write the key %s: %w", s.Key(), err)
 	}
+
 	return written, nil
 }
 
@@ -184,8 +197,10 @@ func (a *API) ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.Fou
 		}
 		return nil
 	})
+
 	if err != nil {
 		return fmt.Errorf("delete the key %q: %w", f.StoredAt, err)
 	}
+
 	return nil
 }

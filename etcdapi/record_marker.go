@@ -56,15 +56,18 @@ func (mr *markerReader) withMarker(ctx context.Context, ans answer) answer {
 	if ans.port == clientPort && len(ans.list) > 0 && mr.where.isFromOtherCluster(ans) {
 		ans.leftBehind, ans.markerErr = mr.leftByRestore(ctx, ans)
 	}
+
 	if ans.port != clientPort || len(ans.list) == 0 || !mr.where.needsMarker(ans) {
 		return ans
 	}
+
 	ctx, cancel := mr.conns.withProbeTimeout(ctx)
 	defer cancel()
 	server, err := mr.conns.memberClient(ans)
 	if err == nil {
 		ans.marker, err = server.readMarker(ctx)
 	}
+
 	ans.markerErr = err
 	return ans
 }
@@ -113,12 +116,14 @@ func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 	if _, err := c.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: uint64(joiner.RecoveryAlarm), Alarm: pb.AlarmType_CORRUPT}); err != nil {
 		return classifyLockError(ctx, err)
 	}
+
 	// Keys that must last as long as the alarm have a lease with its ID. Usually there is none, and it also expires by itself.
 	_, _ = c.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: int64(joiner.RecoveryAlarm)})
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey)})
 	if err != nil {
 		return classifyLockError(ctx, err)
 	}
+
 	revision := int64(0)
 	if len(res.Kvs) > 0 {
 		stored := joiner.ParseRecovered(res.Kvs[0].Value)
@@ -127,6 +132,7 @@ func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 		}
 		revision, r = res.Kvs[0].ModRevision, r.After(stored)
 	}
+
 	done, err := c.keys.Txn(ctx, &pb.TxnRequest{
 		Compare: []*pb.Compare{keyModifiedAt(joiner.RecoveredKey, revision)},
 		Success: []*pb.RequestOp{put(&pb.PutRequest{Key: []byte(joiner.RecoveredKey), Value: []byte(r.Value())})},
@@ -137,6 +143,7 @@ func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 	case !done.Succeeded:
 		return errMarkerChanged
 	}
+
 	return nil
 }
 
@@ -161,12 +168,15 @@ func (c v2Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 		options = &clientv2.SetOptions{PrevIndex: res.Node.ModifiedIndex}
 		r = r.After(joiner.ParseRecovered([]byte(res.Node.Value)))
 	}
+
 	if err == nil || clientv2.IsKeyNotFound(err) {
 		_, err = keys.Set(ctx, joiner.RecoveredKey, r.Value(), options)
 	}
+
 	if err = v2LockError(err); errors.Is(err, errLockLost) {
 		return errMarkerChanged
 	}
+
 	return err
 }
 
@@ -182,14 +192,17 @@ func (c *conns) restoreMarkers(ctx context.Context, url string) (marks []joiner.
 	if err != nil {
 		return nil, err
 	}
+
 	// The range includes the marker of a recovery that happened before the snapshot was taken.
 	res, err := server.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), RangeEnd: []byte(joiner.RestoredKeysEnd), Serializable: true})
 	if err != nil {
 		return nil, cause(ctx, err)
 	}
+
 	for _, kv := range res.Kvs {
 		marks = append(marks, joiner.ParseRecovered(kv.Value))
 	}
+
 	return marks, nil
 }
 
@@ -233,9 +246,11 @@ func (mr *markerReader) withSuccession(ctx context.Context, ans answer) answer {
 	if len(keys) == 0 {
 		isTrusted = token.IsTakenBeforeRestore()
 	}
+
 	if !isV3Client || !isTrusted || !token.MayBeSuccessor(ans.cluster) {
 		return ans
 	}
+
 	marks, err := mr.conns.restoreMarkers(ctx, ans.url)
 	ans.successionChecked, ans.isSuccessor = err == nil, keys.Succeeds(token, ans.cluster, marks)
 	return ans

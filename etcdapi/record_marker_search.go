@@ -71,6 +71,7 @@ func (s *markerSearch) markers(answers []answer) (list []joiner.Recovery) {
 		}
 		list = append(list, r)
 	}
+
 	slices.SortFunc(list, byWitness)
 	return list
 }
@@ -117,6 +118,7 @@ func (s *markerSearch) unreadableMarkers(ctx context.Context, answers []answer) 
 			list = append(list, s.unreadableAt(ans, locked[ans.endpoint], all))
 		}
 	}
+
 	slices.SortFunc(list, byWitness)
 	return all, list
 }

@@ -36,6 +36,7 @@ func (f *fake) serveMarker(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, `{"errorCode":100,"message":"Key not found"}`)
 		return
 	}
+
 	w.WriteHeader(code)
 	value, _ := json.Marshal(f.marker)
 	fmt.Fprintf(w, `{"action":"x","node":{"key":"/x","value":%s,"modifiedIndex":5}}`, value)
@@ -66,9 +67,11 @@ func TestMarkerFoundOnlyThroughData(t *testing.T) {
 	if s := newTestAPI(t, longTimeout, elsewhere).Look(t.Context(), where); len(s.Recoveries) != 1 || !s.Recoveries[0].Bars(7) || len(s.Clusters)+len(s.Views) > 0 {
 		t.Errorf("%+v", s)
 	}
+
 	if s := newTestAPI(t, longTimeout).Look(t.Context(), where); len(s.Clusters) != 1 || len(s.Clusters[0].Members) != 1 {
 		t.Errorf("without a source: %+v", s)
 	}
+
 	where.Self = 1 // then the fake is this host itself
 	if s := newTestAPI(t, longTimeout, elsewhere).Look(t.Context(), where); len(s.Recoveries) > 0 {
 		t.Errorf("%+v", s)
@@ -89,6 +92,7 @@ func TestRecoveryMarker(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	f.leader = 0
 	for name, c := range map[string]struct {
 		where Where
@@ -116,6 +120,7 @@ func TestServedElsewhere(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
 	}
+
 	t.Parallel()
 	f := newFake(t, 1)
 	f.members = []joiner.Member{{ID: 1, Name: "one", PeerURLs: []string{f.url}}}
@@ -124,6 +129,7 @@ func TestServedElsewhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer frozen.Close()
+
 	expired := httptest.NewUnstartedServer(f.mux(1))
 	expired.Config.ErrorLog = log.New(io.Discard, "", 0)
 	expired.TLS = &tls.Config{Certificates: []tls.Certificate{until(t, time.Now().Add(-time.Hour))}}
@@ -164,6 +170,7 @@ func TestLeftByRestore(t *testing.T) {
 			key, mark := joiner.RestoredFrom([]joiner.ID{0xc0 + member}, []joiner.ID{member}, time.Now().Add(time.Duration(i)*time.Hour))
 			c.keys[key] = &mvccpb.KeyValue{Key: []byte(key), Value: []byte(mark.Value())}
 		}
+
 		for name, w := range map[string]struct {
 			where Where
 			left  bool

@@ -65,6 +65,7 @@ func TestRoundTripsOfReplace(t *testing.T) {
 		if err := look(); err != nil { // waits for the frozen member
 			t.Fatal(err)
 		}
+
 		intent := farLock
 		checkTrips(t, "replace a dead member, beyond `--dead-after`",
 			part{"the look at the end of the window", 4, look},
@@ -94,6 +95,7 @@ func TestRoundTripsOfJoin(t *testing.T) {
 				for id := range members {
 					ids = append(ids, joiner.ID(id+1))
 				}
+
 				intent.PeerURLs, intent.Of = []string{"http://10.0.0.9:2380"}, ids
 				checkTrips(t, fmt.Sprint("join a cluster of ", members),
 					part{"the first look", c.first, look},

@@ -57,13 +57,16 @@ func (f TLSFiles) loadCert(c *tls.Config) (*certfile.Dates, error) {
 	case f.Cert == "":
 		return nil, fmt.Errorf("key %s is given without a certificate", f.Key)
 	}
+
 	pair, err := certfile.ReadRenewed(f.Cert, f.Key)
 	if pathErr := (*os.PathError)(nil); errors.As(err, &pathErr) {
 		return nil, fmt.Errorf("read certificate and key: %w", err)
 	}
+
 	if err != nil {
 		return nil, fmt.Errorf("read certificate %s and key %s: %w", f.Cert, f.Key, err)
 	}
+
 	c.GetClientCertificate = pair.ForClient
 	return &pair.Dates, nil
 }
@@ -216,6 +219,7 @@ func acceptAutoTLS(t *http.Transport) {
 		if err != nil {
 			return nil, err
 		}
+
 		c := t.TLSClientConfig.Clone()
 		c.ServerName, _, _ = net.SplitHostPort(address)
 		c.InsecureSkipVerify = true // VerifyConnection verifies instead
@@ -225,6 +229,7 @@ func acceptAutoTLS(t *http.Transport) {
 			}
 			return verifyServer(state.PeerCertificates, c.ServerName, nil)
 		}
+
 		return tls.Client(conn, c), nil // the transport does the handshake
 	}
 }

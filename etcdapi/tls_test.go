@@ -67,14 +67,17 @@ func filesOf(t *testing.T, pair tls.Certificate) TLSFiles {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	both := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
 	for _, der := range pair.Certificate {
 		both = append(both, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
 	}
+
 	file := filepath.Join(t.TempDir(), "own.pem")
 	if err := os.WriteFile(file, both, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	return TLSFiles{Cert: file, Key: file}
 }
 
@@ -87,12 +90,14 @@ func wantsAnother(t *testing.T, alert bool) *httptest.Server {
 			conn.Close()
 		}
 	}))
+
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.TLS = &tls.Config{ClientAuth: tls.RequestClientCert, NextProtos: []string{"http/1.1"}}
 	if alert {
 		server.TLS.MaxVersion = tls.VersionTLS12
 		server.TLS.VerifyPeerCertificate = func([][]byte, [][]*x509.Certificate) error { return io.EOF }
 	}
+
 	server.StartTLS()
 	t.Cleanup(server.Close)
 	return server
@@ -104,6 +109,7 @@ func TestOwnCertificateExpired(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	good, old, early := until(t, time.Now().Add(time.Hour)), until(t, time.Now().Add(-time.Hour)), until(t, time.Now().Add(2*time.Hour))
 	notYet := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Now().Add(time.Hour), NotAfter: time.Now().Add(2 * time.Hour)}
@@ -111,6 +117,7 @@ func TestOwnCertificateExpired(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	early.Certificate = [][]byte{der}
 	withOld := good
 	withOld.Certificate = [][]byte{good.Certificate[0], old.Certificate[0]}
@@ -138,15 +145,18 @@ func lookAs(t *testing.T, own TLSFiles, server *httptest.Server, at port) Snapsh
 	if err := os.WriteFile(own.CA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	cfg, where := Config{Client: own, ProbeTimeout: longTimeout}, Where{Peers: []string{server.URL}}
 	if at == clientPort {
 		cfg.Endpoints, where.Peers = []string{server.URL}, nil
 	}
+
 	a, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer a.Close()
+
 	return a.Look(t.Context(), where)
 }
 
@@ -179,6 +189,7 @@ func TestCipherSuites(t *testing.T) {
 	} else {
 		res.Body.Close()
 	}
+
 	for name, c := range map[string]struct {
 		as      PeerDialer
 		rejects bool

@@ -113,10 +113,12 @@ func askVersion(ctx context.Context, binary string) (joiner.Release, error) {
 		}
 		return joiner.Release{}, fmt.Errorf("%s --version: %w", binary, err)
 	}
+
 	v, err := versionLine(out.Kept)
 	if err != nil {
 		return joiner.Release{}, fmt.Errorf("%s --version: %w", binary, err)
 	}
+
 	return v, nil
 }
 
@@ -153,14 +155,17 @@ func versionFromBuildInfo(binary string) (joiner.Release, bool) {
 	if boundedfile.AsNobody(binary) != nil {
 		return joiner.Release{}, false
 	}
+
 	info, err := buildinfo.ReadFile(binary)
 	if err != nil {
 		return joiner.Release{}, false
 	}
+
 	modules := append(info.Deps, &info.Main)
 	if moduleVersion(modules, serverModule) == "" {
 		return joiner.Release{}, false
 	}
+
 	v := moduleVersion(modules, apiModule)
 	r, err := ParseRelease(v)
 	return r, err == nil && !strings.Contains(v, "-") // a version with a hyphen, such as that of a commit after a release, is not reliable

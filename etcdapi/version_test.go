@@ -21,6 +21,7 @@ func TestParseVersion(t *testing.T) {
 			t.Errorf("%q: %s, %v", s, got, err)
 		}
 	}
+
 	for _, s := range []string{"", "not_decided", "3", "3.6", "3.x.1", "latest", "3.6.16.1"} {
 		if got, err := ParseVersion(s); err == nil || got.Known() || !strings.Contains(err.Error(), s) {
 			t.Errorf("%q: %s, %v", s, got, err)
@@ -48,10 +49,12 @@ func TestLocalVersion(t *testing.T) {
 			if strings.Contains(test.err, "deadline") {
 				timeout = 100 * time.Millisecond
 			}
+
 			binary := filepath.Join(t.TempDir(), "etcd")
 			if err := os.WriteFile(binary, []byte("#!/bin/sh\n"+test.script), 0o755); err != nil {
 				t.Fatal(err)
 			}
+
 			t.Parallel() // not before: a process that starts now would keep the file open
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
@@ -59,11 +62,13 @@ func TestLocalVersion(t *testing.T) {
 			if test.err == "" && (err != nil || v.String() != test.want) {
 				t.Errorf("%s, %v", v, err)
 			}
+
 			if test.err != "" && (err == nil || !strings.Contains(err.Error(), test.err) || !strings.Contains(err.Error(), binary)) {
 				t.Errorf("%s, %v", v, err)
 			}
 		})
 	}
+
 	if _, err := LocalVersion(t.Context(), "/nonexistent/etcd"); err == nil || !strings.Contains(err.Error(), "/nonexistent/etcd") {
 		t.Errorf("no binary: %v", err)
 	}
@@ -75,6 +80,7 @@ func TestLocalVersionLate(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
 	}
+
 	t.Parallel()
 	dir := t.TempDir()
 	binary := filepath.Join(dir, "etcd")
@@ -82,6 +88,7 @@ func TestLocalVersionLate(t *testing.T) {
 	if err := os.WriteFile(binary, []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	if v, err := localVersion(t.Context(), binary, time.Second); err != nil || v.String() != "3.6.16" {
 		t.Errorf("%s, %v", v, err)
 	}
@@ -93,6 +100,7 @@ func TestLocalVersionSlow(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
+
 	t.Parallel()
 	script := func(text string) string {
 		binary := filepath.Join(t.TempDir(), "etcd")
@@ -101,15 +109,18 @@ func TestLocalVersionSlow(t *testing.T) {
 		}
 		return binary
 	}
+
 	if v, err := localVersion(t.Context(), script("sleep 0.6\necho etcd Version: 3.6.16\n"), 500*time.Millisecond); err != nil || v.String() != "3.6.16" {
 		t.Errorf("slow: %s, %v", v, err)
 	}
+
 	busy := script("echo etcd Version: 3.6.16\n")
 	f, err := os.OpenFile(busy, os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	for name, c := range map[string]struct {
 		binary  string
 		passing bool
@@ -140,15 +151,18 @@ func TestReplaceableEtcdIsNotRoot(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("NOT TESTED: this needs root")
 	}
+
 	dir, err := os.MkdirTemp("", "etcd") // not t.TempDir, which only root can enter
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
+
 	binary := filepath.Join(dir, "etcd")
 	if err := os.WriteFile(binary, []byte("#!/bin/sh\n[ $(id -u).$(id -g).$(id -G) = 0.0.0 ] && echo etcd Version: 3.0.0\n[ $(id -u).$(id -g).$(id -G) = 65534.65534.65534 ] && echo etcd Version: 3.6.0\n:\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		owner int
 		mode  os.FileMode // of the directory
@@ -174,10 +188,12 @@ func TestLocalVersionWithOnlyOurVariables(t *testing.T) {
 	if err := os.WriteFile(binary, []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
 		t.Setenv(name, "") // restores the variable after the test
 	}
+
 	os.Clearenv()
 	t.Setenv("ELASTIC_ETCD_PASSWORD", "secret")
 	if _, err := LocalVersion(t.Context(), binary); err != nil {

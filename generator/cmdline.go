@@ -56,6 +56,7 @@ func ParseCmdline(text string) (Cmdline, error) {
 			c.Flags = append(c.Flags, "--"+flag+"="+value)
 		}
 	}
+
 	return c, bad
 }
 

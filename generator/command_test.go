@@ -26,20 +26,25 @@ func TestSystemCalls(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: builds the generator and traces it")
 	}
+
 	if out, err := exec.Command("strace", "-o", os.DevNull, "unshare", "-r", "true").CombinedOutput(); err != nil {
 		t.Skipf("SKIPPED: needs strace and user namespaces: %v: %s", err, out)
 	}
+
 	if _, err := os.ReadDir("command"); err != nil { // makes go test discard its cached result if a file there changes
 		t.Fatal(err)
 	}
+
 	root := tree(t, map[string]string{etc: disco, "usr/lib/systemd/system/etcd.service": unitOfEtcd, "dev/kmsg": "", "out/.keep": ""})
 	if out, err := exec.Command("go", "build", "-o", filepath.Join(root, "generator"), "./command").CombinedOutput(); err != nil {
 		t.Fatalf("build: %v: %s", err, out)
 	}
+
 	calls := trace(t, root, "/generator", "/out", "/out", "/out")
 	if _, err := os.Stat(filepath.Join(root, "out/etcd.service.d/10-elastic-etcd.conf")); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, call := range calls {
 		if path := firstPath.FindStringSubmatch(call); path == nil || !needed.MatchString(path[1]) {
 			t.Errorf("the generator does not need %s", call)

@@ -64,6 +64,7 @@ func ReadConfig(root string) (Config, error) {
 	for _, l := range c.Lines {
 		c.Vars[l.Name] = l.Value
 	}
+
 	return c, errors.Join(errs...)
 }
 
@@ -99,6 +100,7 @@ func configFiles(root string) ([]string, error) {
 	for _, name := range slices.Sorted(maps.Keys(pieces)) {
 		files = append(files, pieces[name])
 	}
+
 	return withoutMasked(root, files), errors.Join(errs...)
 }
 
@@ -207,6 +209,7 @@ func DraftConfigBelow(root, path, text string) (Config, error) {
 	for _, l := range c.Lines {
 		c.Vars[l.Name] = l.Value
 	}
+
 	return c, errors.Join(errs...)
 }
 
@@ -228,9 +231,11 @@ func (c *Config) parse(path string, content []byte) error {
 	if err := lines.Err(); err != nil {
 		errs = append(errs, fmt.Errorf("%s: %w", path, err))
 	}
+
 	if len(errs) == 0 { // otherwise the same line could be reported twice
 		c.Slips = appendSyntaxErrors(c.Slips, path, string(content))
 	}
+
 	return errors.Join(errs...)
 }
 
@@ -308,6 +313,7 @@ func checkLine(line string, found []variable) error {
 	case !isText(found[0].value):
 		return errors.New("the line is not UTF-8, so systemd would ignore the whole file")
 	}
+
 	return nil
 }
 

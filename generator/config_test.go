@@ -80,15 +80,18 @@ func FuzzConfigLine(f *testing.F) {
 	for _, seed := range []string{`ETCD_X="a"b"`, "ETCD_X='a' \\b", "# a\\", "ETCD_X=a\r# b", ""} {
 		f.Add(seed)
 	}
+
 	f.Fuzz(func(t *testing.T, line string) {
 		found, err := readLine(line)
 		if err != nil || strings.Contains(line, "\n") {
 			return
 		}
+
 		want := map[string]string{"ETCD_NEXT_LINE": "1"}
 		for _, v := range found {
 			want[v.name] = v.value
 		}
+
 		for _, joined := range []bool{true, false} {
 			if got := parseEnvFile(line+"\nETCD_NEXT_LINE=1\n", joined); !maps.Equal(got, want) {
 				t.Errorf("%q is accepted as %q, systemd reads %q", line, want, got)
@@ -111,6 +114,7 @@ func TestLostSettings(t *testing.T) {
 			t.Errorf("%q: lost is %t, want %t", text, c.Lost, want)
 		}
 	}
+
 	for _, link := range []string{etc, etc + ".d", etc + ".d/site.conf", filepath.Dir(etc)} {
 		root := tree(t, nil)
 		path := filepath.Join(root, link)

@@ -44,6 +44,7 @@ func (u Unit) Check(c joiner.EtcdConfig, ownFile string) error {
 		return fmt.Errorf("%s sets %s in ExecStart=, which a drop-in cannot override: remove %s there%s",
 			u.Name, strings.Join(flags, " "), pronoun(flags), replacementHint(c, flags))
 	}
+
 	return u.CheckFile(ownFile)
 }
 
@@ -80,6 +81,7 @@ func (u Unit) CheckShell(c joiner.EtcdConfig) error {
 				"remove it there, and write the settings that etcd needs as variables, such as ETCD_NAME=n1", u.Name, name)
 		}
 	}
+
 	return nil
 }
 
@@ -202,6 +204,7 @@ func (u Unit) Has(c joiner.EtcdConfig, dropIn, envFile string) bool {
 	if !slices.Contains(u.DropIns, dropIn) {
 		return false
 	}
+
 	if envFile != "" {
 		return slices.Contains(u.EnvironmentFiles, envFile)
 	}
@@ -211,6 +214,7 @@ func (u Unit) Has(c joiner.EtcdConfig, dropIn, envFile string) bool {
 			return false
 		}
 	}
+
 	return true
 }
 
@@ -276,6 +280,7 @@ func (u Unit) container(env map[string]string) (engine, options string) {
 	start := slices.IndexFunc(words, func(word string) bool {
 		return !strings.HasPrefix(word, "-") && slices.Contains([]string{"podman", "docker", "nerdctl"}, path.Base(word))
 	})
+
 	if start < 0 {
 		return "", ""
 	}
@@ -288,6 +293,7 @@ func (u Unit) container(env map[string]string) (engine, options string) {
 	if !slices.Contains(words, "run") {
 		return "", ""
 	}
+
 	return path.Base(words[0]), strings.Join(words, " ")
 }
 

@@ -46,6 +46,7 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	if err != nil {
 		return s, fmt.Errorf("ask systemd about %s: %w", unit, err)
 	}
+
 	s.Load, _ = props["LoadState"].(string)
 	s.Active, _ = props["ActiveState"].(string)
 	s.Sub, _ = props["SubState"].(string)
@@ -124,6 +125,7 @@ func (m *Manager) Restart(ctx context.Context, unit string) error {
 	if err != nil {
 		return err
 	}
+
 	switch {
 	case d.down && len(d.Running) > 0: // systemd propagates a restart to the dependents, but not a start
 		_, err = m.conn.StartUnitContext(ctx, unit, modeReplace, nil)
@@ -132,9 +134,11 @@ func (m *Manager) Restart(ctx context.Context, unit string) error {
 	default:
 		_, err = m.conn.RestartUnitContext(ctx, unit, modeReplace, nil)
 	}
+
 	if err != nil {
 		return fmt.Errorf("start %s: %w", unit, err)
 	}
+
 	return nil
 }
 
@@ -235,12 +239,14 @@ func readOutcome(props map[string]any) (o Outcome) {
 			}
 		}
 	}
+
 	for _, kind := range []string{"Assert", "Condition"} { // systemd checks no assertion after a failed condition
 		if at := timeOf(props[kind+"Timestamp"]); props[kind+"Result"] == false && at.After(o.UnmetAt) {
 			o.Unmet = firstUnmetCondition(kind, rows(props[kind+"s"]))
 			o.UnmetAt = at
 		}
 	}
+
 	o.Needs = strings.Join(slices.Concat(unitsIn(props["Requires"]), unitsIn(props["Requisite"]), unitsIn(props["BindsTo"])), " ")
 	return o
 }
@@ -267,6 +273,7 @@ func firstUnmetCondition(kind string, conditions [][]any) string {
 			return directive + "=" + argument
 		}
 	}
+
 	return kind + "...="
 }
 

@@ -59,6 +59,7 @@ func TestCopies(t *testing.T) {
 		}
 		parts[unitDir+name] = text
 	}
+
 	for name, part := range parts {
 		wantPart(t, filepath.Join("../contrib", name), part)
 	}
@@ -81,15 +82,18 @@ func outputFor(t *testing.T, binary, settings string) unitSettings {
 	if err := Generate(Host{Root: root, Binary: binary}, out); err != nil {
 		t.Fatal(err)
 	}
+
 	all := unitSettings{}
 	err := fs.WalkDir(os.DirFS(out), ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
+
 		text, err := os.ReadFile(filepath.Join(out, path))
 		if err != nil {
 			return err
 		}
+
 		// In this configuration, only a word with a space needs its quotes.
 		unquoted := regexp.MustCompile(`"([^"\s]*)"`).ReplaceAllString(string(text), "$1")
 		options, err := unit.DeserializeOptions(strings.NewReader(strings.ReplaceAll(unquoted, "ANY.conf", "*.conf")))
@@ -97,9 +101,11 @@ func outputFor(t *testing.T, binary, settings string) unitSettings {
 		all[name] = append(all[name], options...)
 		return err
 	})
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return all
 }
 
@@ -165,11 +171,13 @@ func wantPart(t *testing.T, path, part string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	before, rest, _ := strings.Cut(string(got), beginMark)
 	_, after, hasMarks := strings.Cut(rest, endMark)
 	if !hasMarks {
 		t.Fatalf("%s lacks the lines\n%s%s", path, beginMark, endMark)
 	}
+
 	indentation := before[strings.LastIndex(before, "\n")+1:]
 	want := before + beginMark + indented(indentation, part+endMark) + after
 	switch {

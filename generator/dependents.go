@@ -71,10 +71,12 @@ func (m *Manager) Dependents(ctx context.Context, unit string) (Dependents, erro
 			return m.conn.GetUnitPropertiesContext(ctx, name)
 		},
 	}
+
 	d := units.dependentsOf(unit)
 	if units.err != nil {
 		return Dependents{}, fmt.Errorf("ask systemd which units depend on %s: %w", unit, units.err)
 	}
+
 	return d, nil
 }
 
@@ -133,15 +135,18 @@ func (g *unitGraph) dependentsOf(unit string) Dependents {
 			d.Causes = append(d.Causes, cause)
 		}
 	}
+
 	if len(d.Running) == 0 {
 		return d
 	}
+
 	d.Running = slices.Compact(slices.Sorted(slices.Values(d.Running)))
 	for _, other := range earlier {
 		if slices.Contains(allReached, other) || g.wouldStart(own, other) {
 			d.Prerequisites = append(d.Prerequisites, other)
 		}
 	}
+
 	return d
 }
 

@@ -27,6 +27,7 @@ func graphOf(text string) *unitGraph {
 				}
 			}
 		}
+
 		return p, nil
 	}}
 }

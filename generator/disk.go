@@ -30,6 +30,7 @@ func (j generatorRun) writeDiskUnit() error {
 	if err != nil {
 		return err
 	}
+
 	content, err := serialize(j.source(), []*unit.UnitOption{
 		unit.NewUnitOption("Unit", "Description", "Start "+j.unit+" once its disk is mounted"),
 		unit.NewUnitOption("Unit", "PartOf", j.unit),
@@ -41,6 +42,7 @@ func (j generatorRun) writeDiskUnit() error {
 	if err == nil {
 		_, err = Write(filepath.Join(j.outputDir, DiskUnit(j.unit)), content, 0o644)
 	}
+
 	return err
 }
 
@@ -77,6 +79,7 @@ func (m *Manager) StartOnceMounted(ctx context.Context, name string, logf func(f
 			requested = true
 		}
 	}
+
 	return nil
 }
 
@@ -120,6 +123,7 @@ func (f diskFacts) next(requested bool) diskStep {
 	case f.mounted > f.etcd.ended && !requested: // the disk may have appeared even before the disk unit ran
 		return diskStart
 	}
+
 	return diskDone
 }
 
@@ -140,9 +144,11 @@ func (m *Manager) readDiskFacts(ctx context.Context, name string) (f diskFacts, 
 	if f.etcd, required, err = m.readUnitTimes(ctx, name); err != nil {
 		return f, err
 	}
+
 	if f.own, _, err = m.readUnitTimes(ctx, cmp.Or(OwnUnit(), DiskUnit(name))); err != nil {
 		return f, err
 	}
+
 	const oneshotUnit = "elastic-etcd.service" // it may require a mount that etcd's unit does not name
 	if slices.Contains(required, oneshotUnit) {
 		_, more, err := m.readUnitTimes(ctx, oneshotUnit)
@@ -151,6 +157,7 @@ func (m *Manager) readDiskFacts(ctx context.Context, name string) (f diskFacts, 
 		}
 		required = slices.Compact(slices.Sorted(slices.Values(slices.Concat(required, more))))
 	}
+
 	for _, other := range slices.DeleteFunc(required, func(other string) bool { return !strings.HasSuffix(other, ".mount") }) {
 		switch mount, _, err := m.readUnitTimes(ctx, other); {
 		case err != nil:
@@ -161,6 +168,7 @@ func (m *Manager) readDiskFacts(ctx context.Context, name string) (f diskFacts, 
 			f.missing = append(f.missing, other)
 		}
 	}
+
 	return f, nil
 }
 
@@ -170,6 +178,7 @@ func (m *Manager) readUnitTimes(ctx context.Context, name string) (u unitTimes, 
 	if err != nil {
 		return u, nil, fmt.Errorf("ask systemd about %s: %w", name, err)
 	}
+
 	u.active, _ = props["ActiveState"].(string)
 	u.sub, _ = props["SubState"].(string)
 	job, _ := props["Job"].([]any)

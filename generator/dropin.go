@@ -93,6 +93,7 @@ func KeepDown(ctx context.Context, unit string) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("ask systemd about %s: %w", unit, err)
 	}
+
 	if props["SubState"] != "condition" {
 		return false, nil
 	}
@@ -100,6 +101,7 @@ func KeepDown(ctx context.Context, unit string) (bool, error) {
 	if _, err := Write(DropInPath(RuntimeDir, unit, RefusedName), []byte(noRestart), 0o644); err != nil {
 		return false, err
 	}
+
 	err = m.Reload(ctx)
 	return err == nil, err
 }
@@ -111,6 +113,7 @@ func LetRestart(ctx context.Context, unit string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+
 	if err != nil {
 		return err
 	}
@@ -120,9 +123,11 @@ func LetRestart(ctx context.Context, unit string) error {
 		defer m.Close()
 		err = m.Reload(ctx)
 	}
+
 	if err != nil {
 		_, again := Write(path, []byte(noRestart), 0o644) // the drop-in is still loaded, so restore the file for the next start to retry
 		return errors.Join(err, again)
 	}
+
 	return nil
 }

@@ -45,6 +45,7 @@ func (u Unit) files(except string) []string {
 			}
 		}
 	}
+
 	return files
 }
 
@@ -87,6 +88,7 @@ func (u Unit) words(env map[string]string) []string {
 			return value(strings.Trim(found, "${}"))
 		}))
 	}
+
 	return words
 }
 
@@ -123,6 +125,7 @@ func Split(text string) []string {
 	if word != nil {
 		words = append(words, string(word))
 	}
+
 	return words
 }
 
@@ -158,6 +161,7 @@ func flag(arguments []string, name string) (value string, found bool) {
 			return "", true
 		}
 	}
+
 	return "", false
 }
 

@@ -121,6 +121,7 @@ func (p *envParser) beforeValue(c byte) envState {
 	case isBlank(c):
 		return beforeValue
 	}
+
 	return p.keep(inValue, c)
 }
 
@@ -206,12 +207,14 @@ func parseEnvFile(text string, joined bool) map[string]string {
 	if strings.Contains(text, "\x00") || !allText(p.found) {
 		return nil
 	}
+
 	vars := map[string]string{}
 	for _, v := range p.found {
 		if isEnvName(v.name) {
 			vars[v.name] = v.value
 		}
 	}
+
 	return vars
 }
 

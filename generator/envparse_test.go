@@ -13,6 +13,7 @@ func TestParseEnvFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var cases []struct {
 		Name, File      string
 		Base64          []byte // a file that is not UTF-8
@@ -21,6 +22,7 @@ func TestParseEnvFile(t *testing.T) {
 	if err := json.Unmarshal(b, &cases); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range cases {
 		text := c.File + string(c.Base64)
 		if c.Before254 == nil {

@@ -58,6 +58,7 @@ func (h Host) findUnitFile(unit string, generated []string) (file string, err er
 		}
 		places = append(places, filepath.Join(h.Root, "/etc/init.d", bare))
 	}
+
 	var errs []error
 	for _, place := range places {
 		if isMask(place) {
@@ -69,6 +70,7 @@ func (h Host) findUnitFile(unit string, generated []string) (file string, err er
 		}
 		errs = append(errs, err)
 	}
+
 	return "", errors.Join(errs...)
 }
 
@@ -158,6 +160,7 @@ func (h Host) etcdUnits() []string {
 			seen[name] = true
 		}
 	}
+
 	slices.Sort(found)
 	return found
 }
@@ -200,6 +203,7 @@ func runsEtcd(command string) bool {
 			return true
 		}
 	}
+
 	return false
 }
 

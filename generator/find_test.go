@@ -17,6 +17,7 @@ func wired(t *testing.T, dir, why string) (wired, refused []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, file := range files {
 		b, err := os.ReadFile(file)
 		if err != nil {
@@ -32,6 +33,7 @@ func wired(t *testing.T, dir, why string) (wired, refused []string) {
 			t.Errorf("%s is neither wired nor refused for %q:\n%s", unit, why, text)
 		}
 	}
+
 	return wired, refused
 }
 

@@ -45,6 +45,7 @@ func (j generatorRun) writeFrequentDropIns() error {
 	if !isOn {
 		return nil
 	}
+
 	wants := unit.NewUnitOption("Unit", "Wants", frequentTimer)
 	dropIns := map[string][]*unit.UnitOption{j.unit: {wants}, "elastic-etcd-maintain.service": {wants}}
 	if schedule.Tick() < time.Minute {
@@ -55,6 +56,7 @@ func (j generatorRun) writeFrequentDropIns() error {
 			unit.NewUnitOption("Timer", "OnUnitActiveSec", interval),
 		}
 	}
+
 	return j.writeDropInOfEach(frequentName, dropIns)
 }
 

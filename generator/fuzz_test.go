@@ -26,16 +26,19 @@ func FuzzCmdline(f *testing.F) {
 	} {
 		f.Add(text)
 	}
+
 	f.Fuzz(func(t *testing.T, text string) {
 		c, err := ParseCmdline(text)
 		if err != nil && (len(err.Error()) > 1000 || strings.ContainsFunc(err.Error(), unicode.IsControl)) {
 			t.Errorf("%q: %v", text, err)
 		}
+
 		for _, hidden := range secrets(text) {
 			if err != nil && strings.Contains(err.Error(), hidden) {
 				t.Errorf("%q: %v", text, err)
 			}
 		}
+
 		var words []string
 		for _, flag := range c.Flags {
 			name, value, found := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
@@ -44,9 +47,11 @@ func FuzzCmdline(f *testing.F) {
 			}
 			words = append(words, "elastic_etcd."+name+"="+value)
 		}
+
 		if c.Off {
 			words = append(words, "elastic_etcd=no")
 		}
+
 		if again, err := ParseCmdline(strings.Join(words, " ")); err != nil || again.Off != c.Off || !slices.Equal(again.Flags, c.Flags) {
 			t.Errorf("%q: %+v, written and read again %+v, %v", text, c, again, err)
 		}
@@ -73,6 +78,7 @@ func FuzzEnvFile(f *testing.F) {
 	} {
 		f.Add(text)
 	}
+
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, joined := range []bool{false, true} {
 			vars := parseEnvFile(text, joined)
@@ -99,25 +105,30 @@ func FuzzConfigFile(f *testing.F) {
 	} {
 		f.Add(text)
 	}
+
 	path := filepath.Join(f.TempDir(), ConfigName)
 	f.Fuzz(func(t *testing.T, text string) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		var config Config
 		err := config.read(path)
 		vars := map[string]string{}
 		for _, l := range config.Lines {
 			vars[l.Name] = l.Value
 		}
+
 		for name := range vars {
 			if !strings.HasPrefix(name, "ELASTIC_ETCD_") && !strings.HasPrefix(name, "ETCD_") && !environ.IsConnectionSetting(name) {
 				t.Errorf("%q sets %q", text, name)
 			}
 		}
+
 		if err != nil {
 			return
 		}
+
 		for _, joined := range []bool{false, true} {
 			if got := parseEnvFile(text, joined); len(got)+len(vars) > 0 && !maps.Equal(got, vars) {
 				t.Errorf("%q is accepted as %q, systemd reads %q", text, vars, got)
@@ -135,46 +146,56 @@ func FuzzWiring(f *testing.F) {
 		f.Add("etcd.service", "n1", "--name="+s, "")
 		f.Add("etcd@a.service", "n1", "--name=n1", s)
 	}
+
 	f.Fuzz(func(t *testing.T, name, file, flag, source string) {
 		if CheckUnit(name) != nil || len(name)+2*len(file)+4*len(flag)+len(source) > 500 {
 			return // rejected earlier, or too long for the parser below, which accepts lines of 2 kB
 		}
+
 		file = "/etc/elastic-etcd/" + ConfigName + ".d/" + file + ".conf"
 		w := Wiring{Binary: "/usr/bin/elastic-etcd", Unit: name, Files: []string{file}, Flags: []string{flag}, Source: source}
 		content, err := w.render()
 		if err != nil {
 			t.Fatalf("nothing is wired: %v", err)
 		}
+
 		comment, _, _ := strings.Cut(string(content), "\n")
 		if strings.ContainsFunc(comment, unicode.IsControl) {
 			t.Errorf("comment %q", comment)
 		}
+
 		options, err := unit.DeserializeOptions(strings.NewReader(string(content)))
 		if err != nil {
 			t.Fatalf("%s: %v", content, err)
 		}
+
 		var lines []string
 		values := map[string]string{}
 		for _, o := range options {
 			lines = append(lines, o.Section+" "+o.Name)
 			values[o.Name] = o.Value
 		}
+
 		if why := words(t, values["ExecCondition"]); len(why) == 3 && why[1] == "refuse" {
 			if want := []string{"Service NotifyAccess", "Service ExecCondition"}; !slices.Equal(lines, want) {
 				t.Errorf("a refusal of %q", lines)
 			}
 			return
 		}
+
 		want := []string{"Unit Wants", "Unit After", "Unit Before", "Unit StartLimitIntervalSec", "Unit OnFailure", "Service NotifyAccess", "Service Restart", "Service RestartSec", "Service EnvironmentFile", "Service ExecCondition", "Service ExecStartPost"}
 		if !slices.Equal(lines, want) || strings.Count(string(content), "\n") != len(want)+4 {
 			t.Errorf("%s", content)
 		}
+
 		if got := values["EnvironmentFile"]; got != "-"+strings.ReplaceAll(file, "%", "%%") || strings.ContainsAny(got, "*?[\\") {
 			t.Errorf("environment file %q, want %q", got, file)
 		}
+
 		if got := words(t, values["ExecCondition"]); !reflect.DeepEqual(got, []string{"+/usr/bin/elastic-etcd", "apply", "--gate", "--promotes", "--unit=" + name, flag}) {
 			t.Errorf("decides by %q", got)
 		}
+
 		if got := words(t, values["ExecStartPost"]); !reflect.DeepEqual(got, []string{"-+/usr/bin/elastic-etcd", "promote", "--no-block", "--unit=" + name, flag}) {
 			t.Errorf("promotes by %q", got)
 		}
@@ -210,5 +231,6 @@ func words(t *testing.T, line string) []string {
 		}
 		all, rest = append(all, word.String()), rest[1:]
 	}
+
 	return all
 }

@@ -165,6 +165,7 @@ func (j generatorRun) blockOtherEtcdUnits(err error) error {
 	if err != nil {
 		why = fmt.Errorf("%w (%w)", why, err)
 	}
+
 	return errors.Join(why, j.blockUnits(units, why))
 }
 

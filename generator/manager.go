@@ -43,6 +43,7 @@ func Connect(ctx context.Context) (*Manager, error) {
 	if err == nil {
 		return &Manager{conn}, nil
 	}
+
 	if !Booted() {
 		return nil, fmt.Errorf("connect to systemd: %w", err)
 	}
@@ -51,6 +52,7 @@ func Connect(ctx context.Context) (*Manager, error) {
 	if private != nil {
 		return nil, fmt.Errorf("connect to systemd: %w; %w", err, private)
 	}
+
 	return &Manager{conn}, nil
 }
 
@@ -68,6 +70,7 @@ func dialBus(ctx context.Context, address string) (*godbus.Conn, error) {
 	if err == nil {
 		err = conn.Hello()
 	}
+
 	if err == nil {
 		isInTime := late.Stop()
 		if isInTime {
@@ -132,6 +135,7 @@ func (m *Manager) UnitOf(ctx context.Context, pid int) (*Unit, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ask systemd for the unit of process %d: %w", pid, err)
 	}
+
 	if !strings.HasSuffix(name, ".service") {
 		return nil, nil
 	}
@@ -190,6 +194,7 @@ func (m *Manager) DefaultEnvironment() (map[string]string, error) {
 		name, value, _ := strings.Cut(kv, "=")
 		env[name] = value
 	}
+
 	return env, nil
 }
 
@@ -249,6 +254,7 @@ func (m *Manager) Unmounted(ctx context.Context, dir string) (string, error) {
 			return points[mount.Name], nil
 		}
 	}
+
 	return "", nil
 }
 

@@ -9,6 +9,7 @@ func TestReadOutcome(t *testing.T) {
 	ran := func(path string, ignored bool, started uint64, code, status int32) []any {
 		return []any{path, []string{path, "now"}, ignored, started, uint64(1), started + 1, uint64(2), uint32(7), code, status}
 	}
+
 	got := readOutcome(map[string]any{
 		"Result": "exit-code", "ExecMainStartTimestamp": uint64(5), "ExecMainCode": int32(2), "ExecMainStatus": int32(9),
 		"ExecCondition":   [][]any{ran("/usr/bin/elastic-etcd", false, 10, 1, 0)},

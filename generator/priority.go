@@ -43,6 +43,7 @@ func priorities(may permissions, texts [][]byte) (options []*unit.UnitOption) {
 			add("Nice", strconv.Itoa(etcdNice))
 		}
 	}
+
 	if !slices.ContainsFunc(texts, ownIOPriority().Match) {
 		add("IOWeight", "1000")
 		if may.maySetIOPriority {
@@ -50,9 +51,11 @@ func priorities(may permissions, texts [][]byte) (options []*unit.UnitOption) {
 			add("IOSchedulingPriority", "0")
 		}
 	}
+
 	if !slices.ContainsFunc(texts, ownMemoryPriority().Match) {
 		add("OOMScoreAdjust", "-900") // with -1000, the kernel would kill everything else before a leaking etcd
 	}
+
 	return options
 }
 

@@ -17,15 +17,18 @@ func TestRemovedPackage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	refused, others := DropInPath(dir, "etcd.service", RefusedName), DropInPath(dir, "etcd.service", DropInName)
 	put(t, dir, "systemctl", "#!/bin/sh\necho $@ >>"+dir+"/calls\n[ ! -e "+refused+" ]\n")
 	if err := os.Chmod(filepath.Join(dir, "systemctl"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, path := range []string{refused, others} {
 		put(t, "", path, noRestart)
 	}
+
 	for _, when := range []string{"upgrade", "remove"} {
 		cmd := exec.Command("/bin/sh", "-c", strings.ReplaceAll(string(script), RuntimeDir, dir), "postremove", when)
 		cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
@@ -36,9 +39,11 @@ func TestRemovedPackage(t *testing.T) {
 			t.Errorf("after %s: %v", when, err)
 		}
 	}
+
 	if _, err := os.Stat(others); err != nil {
 		t.Error(err)
 	}
+
 	if calls, err := os.ReadFile(filepath.Join(dir, "calls")); string(calls) != "daemon-reload\n" {
 		t.Errorf("called systemctl %q, %v", calls, err)
 	}

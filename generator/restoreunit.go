@@ -25,15 +25,18 @@ func (j generatorRun) writeRestoreUnit() error {
 	if !inGroup(j.setting) || !strings.HasPrefix(strings.ToLower(j.setting("discovery")), "s3://") {
 		return nil
 	}
+
 	name := RestoreUnit(j.unit)
 	start, err := commandLine([]string{j.host.Binary, "restore", "--offer", "--unit=" + j.unit})
 	if err != nil {
 		return err
 	}
+
 	resume, err := commandLine([]string{"-/bin/sh", "-c", `test ! -e $0 || systemctl start --no-block $1`, RestoreStoppedFile(j.unit), j.unit})
 	if err != nil {
 		return err
 	}
+
 	options := []*unit.UnitOption{
 		unit.NewUnitOption("Unit", "Description", "Restore a snapshot for "+j.unit+" if an operator requests it"),
 		unit.NewUnitOption("Unit", "After", "network-online.target"),
@@ -50,11 +53,14 @@ func (j generatorRun) writeRestoreUnit() error {
 	if err == nil {
 		_, err = Write(filepath.Join(j.outputDir, name), content, 0o644)
 	}
+
 	if err == nil {
 		content, err = serialize(j.source(), []*unit.UnitOption{unit.NewUnitOption("Unit", "Wants", name)})
 	}
+
 	if err == nil {
 		_, err = Write(DropInPath(j.outputDir, j.unit, restoreName), content, 0o644)
 	}
+
 	return err
 }

@@ -48,11 +48,13 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 		}
 		return Written{Flag: flag, Dir: filepath.Dir(filepath.Clean(setting(flag)))}
 	}
+
 	created := func(w Written) Written { return Written{w.Flag, w.Dir, true} }
 	history := dir("history-dir")
 	if history.Dir == "no" {
 		history = Written{}
 	}
+
 	all := []Sandbox{
 		{"elastic-etcd-maintain.service", true, []Written{dir("tls-dir"), created(history), created(parent("endpoints-file"))}},
 		{"elastic-etcd-wake.service", true, nil},
@@ -67,12 +69,15 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 	if _, isOn := frequentSchedule(setting); isOn {
 		all = append(all, Sandbox{frequentUnit, true, []Written{created(dir("snapshot-dir"))}})
 	}
+
 	if inGroup(setting) {
 		all = append(all, Sandbox{LeaveUnit, true, []Written{dir("data-dir"), created(history), created(dir("snapshot-dir")), dir("metrics-dir")}})
 	}
+
 	for i := range all {
 		all[i].Writes = slices.DeleteFunc(all[i].Writes, func(w Written) bool { return w.Dir == "" })
 	}
+
 	return all
 }
 
@@ -93,6 +98,7 @@ func (j generatorRun) writeSandboxDropIns() error {
 		}
 		errs = append(errs, err)
 	}
+
 	return errors.Join(errs...)
 }
 
@@ -105,14 +111,17 @@ func (j generatorRun) accessOptions(s Sandbox) (options []*unit.UnitOption) {
 	if uploads || j.namesPathBelow(homeDirs...) {
 		add("ProtectHome", "read-only")
 	}
+
 	if j.namesPathBelow("/tmp", "/var/tmp") {
 		add("PrivateTmp", "no")
 		add("ReadWritePaths", "/tmp")
 	}
+
 	open := "/var/" // the unit file already makes this writable
 	if s.Unit == secretUnit {
 		open = "/etc/elastic-etcd/"
 	}
+
 	for _, w := range s.Writes {
 		dir := filepath.Clean(w.Dir)
 		mkdir, err := commandLine([]string{"-+/bin/sh", "-c", w.mkdir(), dir})
@@ -124,6 +133,7 @@ func (j generatorRun) accessOptions(s Sandbox) (options []*unit.UnitOption) {
 		}
 		add("ReadWritePaths", `"-`+unitEscaper.Replace(dir)+`"`)
 	}
+
 	return options
 }
 

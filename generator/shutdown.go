@@ -27,10 +27,12 @@ func HoldStopsAlone(ctx context.Context, etcdUnit string) bool {
 		return false
 	}
 	defer m.Close()
+
 	own, err := m.conn.GetUnitNameByPID(ctx, uint32(os.Getpid()))
 	if err != nil || own != HoldUnit {
 		return false
 	}
+
 	jobs, err := m.conn.ListJobsContext(ctx)
 	return err == nil && !stopsEtcd(jobs, etcdUnit)
 }
@@ -108,6 +110,7 @@ func (m *Manager) StartShutdownUnits(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("ask systemd for its jobs: %w", err)
 	}
+
 	var errs []error
 	for _, j := range jobs {
 		isShutdownUnit := j.Unit == HoldUnit || j.Unit == LeaveUnit
@@ -115,6 +118,7 @@ func (m *Manager) StartShutdownUnits(ctx context.Context) error {
 			errs = append(errs, m.startNow(ctx, j.Unit))
 		}
 	}
+
 	return errors.Join(errs...)
 }
 

@@ -54,6 +54,7 @@ func appendSyntaxErrors(all []Slip, file, text string) []Slip {
 			all = append(all, slip)
 		}
 	}
+
 	return all
 }
 
@@ -127,6 +128,7 @@ func sourceLines(text string) []sourceLine {
 			line++
 		}
 	}
+
 	return all
 }
 
@@ -143,6 +145,7 @@ func (t *sourceLine) add(c byte, from, to envState) {
 		t.bare = append(t.bare, bare)
 		return
 	}
+
 	t.bare = append(t.bare, bare)
 	t.expanded = append(t.expanded, expanded)
 }
@@ -183,6 +186,7 @@ func (t sourceLine) whyMisread() string {
 	if !slices.ContainsFunc(t.expanded, isSpecial) {
 		return ""
 	}
+
 	for _, h := range commonMistakes() {
 		value := t.bare
 		if h.inQuotes {
@@ -193,6 +197,7 @@ func (t sourceLine) whyMisread() string {
 			return h.why
 		}
 	}
+
 	return ""
 }
 

@@ -42,18 +42,22 @@ func (m *Manager) StartBeside(ctx context.Context, b Beside) error {
 	if err != nil {
 		return err
 	}
+
 	if !u.Up {
 		return fmt.Errorf("%s %w", b.Unit, ErrDown)
 	}
+
 	_ = m.conn.ResetFailedUnitContext(ctx, b.Name) // a failed unit would block its name
 	_, err = m.conn.StartTransientUnitContext(ctx, b.Name, "replace", b.properties(u), nil)
 	var bus godbus.Error
 	if errors.As(err, &bus) && bus.Name == "org.freedesktop.systemd1.UnitExists" {
 		return nil
 	}
+
 	if err != nil {
 		return fmt.Errorf("start %s: %w", b.Name, err)
 	}
+
 	return nil
 }
 

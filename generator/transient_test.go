@@ -16,6 +16,7 @@ func TestBesideIsTriedAgain(t *testing.T) {
 	for _, p := range (Beside{Unit: "etcd.service", Command: []string{"/bin/x", "$y"}, Again: 75, Final: []int{6, 78}}).properties(Unit{}) {
 		got[p.Name] = p.Value.String()
 	}
+
 	want := map[string]string{
 		"ExecStart":                dbus.PropExecStart([]string{"/bin/x", "$$y"}, false).Value.String(),
 		"Restart":                  `"on-failure"`,

@@ -126,6 +126,7 @@ func readUnit(name string, props map[string]any) Unit {
 			u.Before = append(u.Before, command(c))
 		}
 	}
+
 	return u
 }
 
@@ -200,6 +201,7 @@ func directoryVariables(unit string, props map[string]any) map[string]string {
 	if slices.ContainsFunc(credentialProperties, hasEntries) {
 		variables["CREDENTIALS_DIRECTORY"] = "/run/credentials/" + unit
 	}
+
 	return variables
 }
 
@@ -254,6 +256,7 @@ func readExecution(props map[string]any) (e Execution) {
 	if e.ReadOnly && props["ProtectHome"] == "no" {
 		e.Writable = append(e.Writable, homeDirs...)
 	}
+
 	return e
 }
 
@@ -266,10 +269,12 @@ func journalStreams(props map[string]any) (streams []string) {
 	if isJournal("StandardOutput") {
 		streams = append(streams, "stdout")
 	}
+
 	inheritsJournal := props["StandardError"] == "inherit" && isJournal("StandardOutput")
 	if inheritsJournal || isJournal("StandardError") {
 		streams = append(streams, "stderr")
 	}
+
 	return streams
 }
 
@@ -359,6 +364,7 @@ func (u Unit) Program() string {
 	if !filepath.IsAbs(program) {
 		return ""
 	}
+
 	return program
 }
 
@@ -377,6 +383,7 @@ func (u Unit) wrappedCommand() []string {
 	case isShellCommand && !strings.ContainsAny(u.Command[2], ";|&\n`"):
 		return strings.Fields(u.Command[2])
 	}
+
 	return nil
 }
 

@@ -95,9 +95,11 @@ func TestSetting(t *testing.T) {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}
 	}
+
 	if got := u.Setting("name", file); got != "from unit" {
 		t.Errorf("without our own file: %q", got)
 	}
+
 	if got := u.Path("rel"); got != "/rel" {
 		t.Errorf("path %q", got)
 	}
@@ -156,6 +158,7 @@ func TestCheckShell(t *testing.T) {
 			}
 		}
 	}
+
 	if err := (Unit{}).CheckShell(decision); err != nil {
 		t.Error(err)
 	}
@@ -215,14 +218,17 @@ func TestHas(t *testing.T) {
 	for _, s := range decision.Settings() {
 		env["ETCD_"+strings.ToUpper(strings.ReplaceAll(s.Flag, "-", "_"))] = s.Value
 	}
+
 	u := unitWith("/usr/bin/etcd", env)
 	if u.Has(decision, "/run/d.conf", "") {
 		t.Error("a drop-in that systemd does not know")
 	}
+
 	u.DropIns = []string{"/run/d.conf"}
 	if !u.Has(decision, "/run/d.conf", "") || u.Has(decision, "/run/d.conf", "/run/e.env") {
 		t.Error("a drop-in that systemd has read")
 	}
+
 	env["ETCD_NAME"] = "old"
 	if u.Has(decision, "/run/d.conf", "") {
 		t.Error("a drop-in of which systemd has read an older version")

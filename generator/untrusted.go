@@ -38,6 +38,7 @@ func checkTrusted(pattern string) error {
 			}
 		}
 	}
+
 	return nil
 }
 

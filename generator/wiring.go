@@ -90,6 +90,7 @@ func (w Wiring) renderCommands() ([]byte, error) {
 	if w.restartsAlways {
 		restart = "always"
 	}
+
 	options = append(options,
 		unit.NewUnitOption("Service", "NotifyAccess", "all"),
 		unit.NewUnitOption("Service", "Restart", restart),
@@ -259,5 +260,6 @@ func (u Unit) OwnSettings() ([]byte, error) {
 	if len(options) == 0 {
 		return nil, nil
 	}
+
 	return serialize(u.File, options)
 }

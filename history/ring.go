@@ -61,14 +61,17 @@ func (r Ring) write(name string, data []byte) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = f.Write(data)
 	err = errors.Join(err, f.Close())
 	if err == nil {
 		err = os.Rename(f.Name(), filepath.Join(r.Dir, name))
 	}
+
 	if err != nil {
 		_ = os.Remove(f.Name())
 	}
+
 	return err
 }
 
@@ -94,13 +97,16 @@ func (r Ring) prune(written string) error {
 	if err != nil {
 		return err
 	}
+
 	if i := slices.Index(names, written); i >= 0 {
 		names = append(slices.Delete(names, i, i+1), written)
 	}
+
 	if n := len(names); n >= 3 && label(names[n-1]) == label(names[n-2]) && label(names[n-2]) == label(names[n-3]) {
 		err = r.remove(names[n-2])
 		names = slices.Delete(names, n-2, n-1)
 	}
+
 	var total int64
 	for i, name := range slices.Backward(names) {
 		total += r.size(name)
@@ -108,6 +114,7 @@ func (r Ring) prune(written string) error {
 			err = errors.Join(err, r.remove(name))
 		}
 	}
+
 	return errors.Join(err, r.removeUnfinished())
 }
 

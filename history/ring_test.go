@@ -20,14 +20,17 @@ func keep(t *testing.T, r Ring, labels string) string {
 			t.Fatal(err)
 		}
 	}
+
 	names, err := r.Names()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var left []string
 	for _, name := range names {
 		left = append(left, strings.TrimSuffix(strings.TrimPrefix(label(name), "-"), extension))
 	}
+
 	return strings.Join(left, " ")
 }
 
@@ -80,16 +83,20 @@ func TestUnfinished(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	long := time.Now().Add(-2 * time.Hour)
 	if err := os.Chtimes(old, long, long); err != nil {
 		t.Fatal(err)
 	}
+
 	if got := keep(t, r, "a"); got != "a" {
 		t.Errorf("%q are listed", got)
 	}
+
 	if _, err := os.Stat(old); !os.IsNotExist(err) {
 		t.Errorf("the old one is there: %v", err)
 	}
+
 	if _, err := os.Stat(fresh); err != nil {
 		t.Errorf("the fresh one is gone: %v", err)
 	}

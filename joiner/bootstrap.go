@@ -30,10 +30,12 @@ func (s searching) decideAsInitialMember() *Plan {
 		_, registered := s.o.Discovery.entry(Registration(s.p.Name, s.p.PeerURLs, s.o.Discovery.Token).Key)
 		return refuse(DiscoveryInvalid, err.Error(), s.o.Discovery.invalidHint(registered))
 	}
+
 	f := bootstrapping{s.p, s.o, list, Registration(s.p.Name, s.p.PeerURLs, s.o.Discovery.Token)}
 	if list.isComplete() {
 		return f.decideWithFullList()
 	}
+
 	return f.decideWithFreeSlots()
 }
 
@@ -54,6 +56,7 @@ func (s searching) decideWithoutDiscovery() *Plan {
 		return plan.withHint(advise("%s; or pass %s=URL, another source of members (elastic-etcd help options lists them), "+
 			"or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints))
 	}
+
 	return waitForQuorum(s.o)
 }
 
@@ -77,6 +80,7 @@ func (s searching) checkDiscovery() *Plan {
 			advise("check the token for a typing mistake; if the service has lost it and the cluster exists, name its members (%s) "+
 				"and their number (%s): a new token would bootstrap a second cluster; otherwise "+createTokenHint, flagEndpoints, flagClusterSize))
 	}
+
 	return nil
 }
 
@@ -145,6 +149,7 @@ func (f bootstrapping) takeSlot() *Plan {
 	if plan := f.checkTokenIsUnused(); plan != nil && !hasSlot {
 		return plan
 	}
+
 	switch {
 	case hasSlot:
 		return wait(FoundersMissing, fmt.Sprintf("%d of %d initial members registered (%s)%s", len(f.list.peers), f.list.size, f.list.names(), f.sizeNote()),
@@ -159,6 +164,7 @@ func (f bootstrapping) takeSlot() *Plan {
 	case f.hasSpentRecord():
 		return f.waitAfterLostDisk()
 	}
+
 	return &Plan{
 		Step:   StepRecord,
 		Reason: FounderRecord,
@@ -223,17 +229,20 @@ func (f bootstrapping) decideWithFullList() *Plan {
 	if plan := f.checkStaticList(); plan != nil {
 		return plan
 	}
+
 	switch {
 	case !f.list.has(f.ownEntry):
 		return f.decideAsSurplusHost()
 	case !f.hasRecord():
 		return f.waitAfterLostDisk()
 	}
+
 	for _, v := range f.o.Views {
 		if plan := f.checkViewMatchesList(v); plan != nil {
 			return plan
 		}
 	}
+
 	return f.emitBootstrap()
 }
 
@@ -284,11 +293,13 @@ func (f bootstrapping) checkViewMatchesList(v View) *Plan {
 		}
 		return wait(FoundersDiffer, text, "check whether another cluster uses the address of an initial member")
 	}
+
 	for _, m := range v.Members {
 		if m.ID.String() == f.ownEntry.Key && m.Started() {
 			return f.waitAfterLostDisk()
 		}
 	}
+
 	return nil
 }
 
@@ -315,13 +326,16 @@ func (f bootstrapping) waitAfterLostDisk() *Plan {
 	if !f.list.has(f.ownEntry) {
 		is = "this host has a bootstrap record that is already used, but no registration in " + f.list.source
 	}
+
 	if f.hasSpentRecord() && f.o.Disk.Record.Mark != "" {
 		return f.waitWithFallbackRecord(f.o.Disk.Record.Mark)
 	}
+
 	otherwise := "if the cluster never ran, or all disks are lost, use a new token"
 	if f.o.Discovery.Source == SourceHosts {
 		otherwise = "if all disks are lost, restore a snapshot: elastic-etcd restore FILE"
 	}
+
 	return wait(FounderLostDisk, fmt.Sprintf("%s; its data directory %q has no WAL, and no record proves that its etcd never ran", is, f.p.DataDir),
 		"start the other initial members: once they have a quorum, this host joins as a new member; "+otherwise)
 }
@@ -379,10 +393,12 @@ func (s searching) awaitUserOfToken() *Plan {
 	case s.o.seesStartedMember():
 		return waitForQuorum(s.o)
 	}
+
 	hint := s.p.absentClusterHint(s.o.Discovery, "start the members of that cluster")
 	if s.o.Discovery.Kind == KindBucket && len(s.o.Discovery.peerURLs()) == 0 {
 		hint = "the token has lost its addresses, and running members register again within a minute; if none is running, " + hint
 	}
+
 	return wait(ClusterUnreachable,
 		fmt.Sprintf("%s is used by cluster %s: this host waits for that cluster%s", s.o.Discovery.Name(), cluster, s.o.failureRemark()), hint)
 }
@@ -397,6 +413,7 @@ func (f bootstrapping) checkTokenIsUnused() *Plan {
 			fmt.Sprintf("%s has free slots, but earlier in this run it was full or a cluster answered: this host does not bootstrap another cluster", f.list.source),
 			hint+"; if there is no such cluster, try again")
 	}
+
 	if server, found := f.registeredServer(); found {
 		return wait(ClusterUnreachable,
 			fmt.Sprintf("%s has free slots, but a server runs at the registered address %s, "+
@@ -404,6 +421,7 @@ func (f bootstrapping) checkTokenIsUnused() *Plan {
 				f.list.source, server.URL, server.Error),
 			advise(hint+"; if that server has nothing to do with this cluster, pass %s=%s", flagUnrelated, format.ShellWord(server.URL)))
 	}
+
 	return nil
 }
 

@@ -9,9 +9,11 @@ func (f bootstrapping) checkStaticList() *Plan {
 	if !f.o.Discovery.Listed() {
 		return nil
 	}
+
 	if err := f.list.checkConflict(f.ownEntry); err != nil {
 		return f.refuseName(err.Error(), advise("set the name and peer URLs of this host as in the list, or choose unique ones"))
 	}
+
 	switch {
 	case !f.list.has(f.ownEntry):
 		return f.waitAsUnlistedHost()
@@ -24,6 +26,7 @@ func (f bootstrapping) checkStaticList() *Plan {
 	case f.hasSpentRecord():
 		return f.waitAfterLostDisk()
 	}
+
 	return first(f.checkNoEarlierAnswer, f.checkBeforeRegistering, f.checkNoHangingServer, f.watchForMembers, f.awaitStableDNS, f.recordAfterWatch)
 }
 
@@ -61,9 +64,11 @@ func (f bootstrapping) watchForMembers() *Plan {
 	if f.exchangesProofs() {
 		seen = f.missingProofsRemark()
 	}
+
 	if text, unreached := (warner{f.p, f.o}).unreachedHostsWarning(); unreached {
 		seen = "; " + text
 	}
+
 	plan := Plan{
 		Step:   StepWatch,
 		Reason: FounderWatch,

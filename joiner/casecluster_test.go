@@ -17,6 +17,7 @@ func (s *scene) readCluster(a args) {
 			s.runs(&c, s.value(arg))
 		}
 	}
+
 	for _, arg := range others {
 		switch arg.String() {
 		case "no-proof":
@@ -29,10 +30,12 @@ func (s *scene) readCluster(a args) {
 			}
 		}
 	}
+
 	s.details(hosts, c.Members)
 	if c.Leader == 0 {
 		c.Leader = follower(c.Members)
 	}
+
 	c.Word = witnessesAmong(c.Members)
 	s.obs.Clusters = append(s.obs.Clusters, c)
 }
@@ -193,6 +196,7 @@ func (s *scene) readRecovered(a args) {
 			s.set(&r.From, arg)
 		}
 	}
+
 	s.obs.Recoveries = append(s.obs.Recoveries, r)
 }
 
@@ -211,6 +215,7 @@ func (s *scene) readFailure(a args) {
 	for _, h := range hosts {
 		f.URL, f.For = clientURL(s.number(h.Key)), hostURL(s.number(h.Key))
 	}
+
 	for _, arg := range others {
 		if why, denied := denials[Reason(arg.Key)]; denied {
 			f.Denied, f.Error = Reason(arg.Key), why
@@ -221,6 +226,7 @@ func (s *scene) readFailure(a args) {
 		}
 		s.set(&f, arg)
 	}
+
 	s.obs.Failures = append(s.obs.Failures, f)
 }
 
@@ -238,6 +244,7 @@ func (s *scene) readSighting(a args) {
 			s.set(&seen, arg)
 		}
 	}
+
 	s.obs.Sightings = append(s.obs.Sightings, seen)
 }
 

@@ -121,9 +121,11 @@ func allCases(t testing.TB) []testCase {
 			})
 		}
 	})
+
 	if len(read.cases) == 0 {
 		t.Fatal("the cases were not read")
 	}
+
 	return slices.Clone(read.cases)
 }
 
@@ -151,16 +153,19 @@ func (c testCase) shown() string {
 		}
 		lines = append(lines, line)
 	}
+
 	end := last(plans)
 	lines = append(lines, "  "+end.Text)
 	if end.Hint != "" {
 		lines = append(lines, "  what to do: "+end.Hint)
 	}
+
 	if end.Step == StepEmit {
 		for _, warning := range Warnings(c.policy, c.obs) {
 			lines = append(lines, "  warning: "+warning)
 		}
 	}
+
 	return strings.Join(lines, "\n")
 }
 
@@ -180,8 +185,10 @@ func subject(plan Plan) string {
 	case plan.Intent != nil:
 		about = fmt.Sprintf(", %s of %s", plan.Intent.Purpose, plan.Intent.Name)
 	}
+
 	if plan.Entry != nil {
 		about += ", registration " + plan.Entry.Value
 	}
+
 	return about
 }

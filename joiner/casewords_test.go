@@ -190,6 +190,7 @@ func disk(state DiskState) func(*scene, args) {
 		if state == DiskData {
 			d.Members = knownMembers(3)
 		}
+
 		for _, arg := range a {
 			switch arg.Key {
 			case "of":
@@ -205,6 +206,7 @@ func disk(state DiskState) func(*scene, args) {
 				s.set(&d, arg)
 			}
 		}
+
 		s.obs.Disk = d
 	}
 }

@@ -41,6 +41,7 @@ func (r resuming) decideWithoutQuorum() *Plan {
 	if r.hasQuorum {
 		return nil
 	}
+
 	return first(
 		r.checkNotPackageData,
 		r.bootstrapAgain,
@@ -229,14 +230,17 @@ func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 	if p.keepsData() {
 		return refuse(DataStale, text, hintRepair)
 	}
+
 	if p.AutoRestart && o.wasRetired(p) {
 		return refuse(DataStale, text+"; the member was running then, so an automatic restart does not undo the removal",
 			fmt.Sprintf("to join again as a new member, run: systemctl restart %s; to stay out after a reboot too, run: systemctl disable %[1]s", p.unitName()))
 	}
+
 	if o.Disk.NoArchive != "" {
 		return refuse(DataUnarchivable, fmt.Sprintf("%s, and the data cannot be archived: %s", text, o.Disk.NoArchive),
 			"move older archives (*.removed-*), other files or the data itself elsewhere; this host then joins as a new member")
 	}
+
 	// A static list does not record which hosts have bootstrapped, so the host must record that itself. With a
 	// token that is unnecessary, because a registered host without a record never bootstraps.
 	return &Plan{
@@ -293,6 +297,7 @@ func (r resuming) handleMovedMember() *Plan {
 	case unknowable:
 		return waitForEvidence(r.c, m)
 	}
+
 	return watch(text + ": watching whether it still runs there")
 }
 
@@ -303,6 +308,7 @@ func checkNewURLsFree(p Policy, c Cluster, m Member, text string) *Plan {
 	if !found {
 		return nil
 	}
+
 	hint := fmt.Sprintf("use the data directory of member %s, or give this host other peer URLs", other.ID)
 	switch verdictOn(p, c, other) {
 	case alive, starting:
@@ -313,6 +319,7 @@ func checkNewURLsFree(p Policy, c Cluster, m Member, text string) *Plan {
 	default:
 		text += ", but member " + describe(other) + " has these peer URLs"
 	}
+
 	return refuse(URLsHeld, text, hint)
 }
 
@@ -338,6 +345,7 @@ func (r resuming) bootstrapAgain() *Plan {
 	if !d.Unused || record == nil || r.o.existingClusterAnswers() || r.o.Heard {
 		return nil
 	}
+
 	list, err := initialMembersOf(r.o.Discovery)
 	mine := Registration(r.p.Name, r.p.PeerURLs, list.token)
 	isInitialMember := err == nil && r.o.Discovery.Error == "" && list.isComplete() && list.has(mine)
@@ -345,6 +353,7 @@ func (r resuming) bootstrapAgain() *Plan {
 	if !isInitialMember || !isSameStart || d.ClusterID != list.clusterID() {
 		return nil
 	}
+
 	plan := list.recordStep(mine)
 	plan.Text = fmt.Sprintf("%s: %s, and its etcd failed before it wrote anything to its WAL: "+
 		"setting the empty WAL aside, so that etcd bootstraps again", list.source, list.roleText())

@@ -69,11 +69,13 @@ func (r resuming) checkNotPackageData() *Plan {
 	if !alone || r.o.Disk.bootstrappedWith(r.o.Discovery.Token) || isLocalOnPurpose || !r.expectsLargerCluster() {
 		return nil
 	}
+
 	own := "http://ADDRESS:2380"
 	host := "this host, which was given no peer URL (--initial-advertise-peer-urls),"
 	if reachable {
 		own, host = r.p.PeerURLs[0], fmt.Sprintf("this host at %q", r.p.PeerURLs)
 	}
+
 	return refuse(DataPackaged,
 		fmt.Sprintf("the data directory %q holds a single-member cluster at %s, "+
 			"as created by the first start of an etcd package, but %s is configured for a larger cluster", r.p.DataDir, at, host),
@@ -192,6 +194,7 @@ func (o Observation) HasDataOfOtherCluster(p Policy) bool {
 	for _, h := range o.Hints {
 		given = slices.Concat(given, h.PeerURLs)
 	}
+
 	namesMember := (Cluster{Members: slices.Concat(o.Disk.Members, c.Members)}).lists(given)
 	switch {
 	case o.Discovery.LeadsTo(id):
@@ -199,6 +202,7 @@ func (o Observation) HasDataOfOtherCluster(p Policy) bool {
 	case o.leadsToOtherCluster(p):
 		return true
 	}
+
 	return !namesMember && !c.Named && (tokenIsKnown || hasQuorum)
 }
 

@@ -22,20 +22,25 @@ func (r resuming) checkNotLeftBehind() *Plan {
 	if twice && !r.listed && isCredible {
 		return r.refuseRecoveredTwice(other)
 	}
+
 	countsAsRemoved := !r.listed && r.o.Disk.mayArchive(r.p, r.c) && r.c.Word.has(mark.From)
 	if !found || countsAsRemoved {
 		return nil
 	}
+
 	if mark.Unread != "" {
 		return r.awaitMarker(mark)
 	}
+
 	if mark.Restored != 0 {
 		return r.refuseRestoredElsewhere(mark)
 	}
+
 	text := fmt.Sprintf("cluster %s was recovered without this host", r.o.Disk.ClusterID)
 	if mark.Member != 0 {
 		text += fmt.Sprintf(", from the data of member %s (plan %q)", mark.Member, mark.Plan)
 	}
+
 	return refuse(RecoveredWithoutUs,
 		fmt.Sprintf("%s, according to %s: with the old data in %q, this host could form a second cluster", text, mark.From, r.p.DataDir),
 		"to archive the old data and join the recovered cluster as a new member, run: elastic-etcd repair --yes")
@@ -78,9 +83,11 @@ func (r resuming) checkFormerHasNoQuorum() *Plan {
 	c, found := find(r.o.Clusters, func(c Cluster) bool {
 		return r.o.Disk.Restore.leftClusterBehind(c) && slices.ContainsFunc(c.Word, vouched)
 	})
+
 	if !found {
 		return nil
 	}
+
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, "+
 			"but the original cluster has a quorum again (%s): both clusters would accept writes",
@@ -131,6 +138,7 @@ func (r resuming) blockingMarker(listed bool) (Recovery, bool) {
 			return mark, true
 		}
 	}
+
 	return Recovery{}, false
 }
 
@@ -242,6 +250,7 @@ func (r resuming) handleRecovery() *Plan {
 	if !record.Open() {
 		return nil
 	}
+
 	c, found := r.o.cluster(record.Cluster)
 	switch {
 	case found && !r.o.Disk.Trusts(c):
@@ -256,6 +265,7 @@ func (r resuming) handleRecovery() *Plan {
 				"but that cluster has a quorum without this host (%s)", record.Plan, record.Cluster, c.Word),
 			"to abandon the recovery, archive this host's data and join as a new member, run: elastic-etcd repair --yes")
 	}
+
 	switch {
 	case r.knownMemberAnswers() && r.o.watchedFor() < resumeGrace:
 		return watch(fmt.Sprintf("members of cluster %s answer without a quorum: "+
@@ -266,6 +276,7 @@ func (r resuming) handleRecovery() *Plan {
 				"its data may be newer", record.Plan, record.Cluster),
 			"stop etcd on all other old members (elastic-etcd plan shows their addresses), then start etcd here again")
 	}
+
 	return &Plan{
 		Step:    StepRecover,
 		Reason:  RecoveryForced,

@@ -33,6 +33,7 @@ func (r repairing) decide() *Plan {
 		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q cannot be archived: %s", r.p.DataDir, r.o.Disk.NoArchive),
 			"move older archives (*.removed-*) or other files elsewhere, then run elastic-etcd repair again")
 	}
+
 	c, several := r.o.clusterToJoin()
 	switch {
 	case c == nil || several:
@@ -40,12 +41,14 @@ func (r repairing) decide() *Plan {
 	case r.o.Disk.ClusterID != 0 && r.o.Disk.ClusterID != c.ID:
 		return refuseForeignData(r.p, r.o, *c)
 	}
+
 	if end := last(r.predictRejoin()); end.Step != StepEmit {
 		if end.Reason == ClusterFull { // for example for a copy, or for a member that was replaced
 			end = *end.withHint(advise("if the cluster does not need this host, leave its etcd stopped%s; %s", r.p.systemctlHint("disable --now"), end.advice()))
 		}
 		return r.explainDataKept(afterRepair, &end)
 	}
+
 	return r.archiveForRepair(*c)
 }
 
@@ -86,6 +89,7 @@ func (r repairing) archiveForRepair(c Cluster) *Plan {
 	} else if r.startWithData().Reason == ResumeMember {
 		short += ", although its member could still resume"
 	}
+
 	plan := Plan{
 		Step:      StepArchive,
 		Reason:    Repair,
@@ -151,14 +155,17 @@ func (r repairing) keepDataWithoutCluster() *Plan {
 	if !holdsBack || slices.Contains(bootstrapReasons, plan.Reason) {
 		plan = waitForQuorum(r.o)
 	}
+
 	if plan.Reason != ClusterNoQuorum && plan.Reason != ClusterUnreachable {
 		return r.explainDataKept(afterRepair, plan)
 	}
+
 	hint := advise("start the other members, then run elastic-etcd repair again")
 	if v, lives := r.o.startedView(); lives && (Cluster{Members: v.Members}).voterCount() == 2 {
 		hint = advise("recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; "+
 			"when the cluster is running again, run elastic-etcd repair here", v.From)
 	}
+
 	return r.explainDataKept("a repair needs a quorum of the other members: ", plan.withHint(hint))
 }
 

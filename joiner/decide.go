@@ -33,6 +33,7 @@ func decide(p Policy, o Observation) *Plan {
 	case o.Disk.Moved != nil:
 		return o.Disk.Moved.refusal(p)
 	}
+
 	return searching{p, o}.decide()
 }
 

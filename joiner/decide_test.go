@@ -85,6 +85,7 @@ func TestRemovalsOffered(t *testing.T) {
 			}
 		}
 	}
+
 	if offered == 0 {
 		t.Error("no case offers a removal")
 	}
@@ -110,6 +111,7 @@ func TestNameArchives(t *testing.T) {
 			t.Errorf("%s: got\n%s\n%s\nwant\n%s\n%s", c.name, one.Text, two.Text, wantOne, wantTwo)
 		}
 	}
+
 	for _, r := range reasonsMentioningArchives {
 		if !met[r] {
 			t.Errorf("no case reaches %s", r)
@@ -136,6 +138,7 @@ func TestSettle(t *testing.T) {
 	saying := func(d Discovery, cs ...Cluster) Observation {
 		return with(observed(cs...), func(o *Observation) { o.Discovery = d })
 	}
+
 	gone := Discovery{Kind: "v2", Token: token, Missing: true}
 	for name, c := range map[string]struct {
 		o    Observation
@@ -190,6 +193,7 @@ func TestNoTextHasTheToken(t *testing.T) {
 			}
 		}
 	}
+
 	if shown == 0 {
 		t.Error("no text shows the token at all")
 	}

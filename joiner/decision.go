@@ -67,6 +67,7 @@ func (r Rules) Decide(p Policy, o Observation) Plan {
 	case RulesRestore:
 		return DecideRestore(p, o)
 	}
+
 	return Decide(p, o)
 }
 

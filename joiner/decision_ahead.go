@@ -27,6 +27,7 @@ func RefusedAfterDiskLoss(p Policy, o Observation, recorded []string) (Plan, boo
 		return *wait(ClusterUnreachable, "its configuration names none of the other members, and it has not recorded their addresses",
 			"to record them, run: elastic-etcd maintain"), true
 	}
+
 	return refusalToJoin(p, o, c)
 }
 

@@ -70,6 +70,7 @@ func (d Decision) memberFacts(c Cluster, m Member, health func(*Observation) *He
 	set := func(text string, change func(*Health)) {
 		list = append(list, fact{who + " " + text, func(_ *Policy, o *Observation) { change(health(o)) }})
 	}
+
 	if m.Health.Reached == "" && m.Started() {
 		set("had answered this host", func(h *Health) {
 			h.Reached = m.ClientURLs[0]
@@ -80,14 +81,17 @@ func (d Decision) memberFacts(c Cluster, m Member, health func(*Observation) *He
 			h.Other = ""
 		})
 	}
+
 	if c.ProgressUnknown == "" && !m.Health.Following {
 		set("had been caught up with the leader's log", func(h *Health) { h.Following, h.Stalled = true, 0 })
 	}
+
 	if verdictOn(d.Policy, c, m) != dead && c.Leader != m.ID {
 		set("had been unreachable and without progress for "+d.Policy.DeadAfter.String(), func(h *Health) {
 			*h = Health{Match: h.Match, Silent: d.Policy.DeadAfter, Stalled: d.Policy.DeadAfter}
 		})
 	}
+
 	return list
 }
 
@@ -97,14 +101,17 @@ func (d Decision) clusterFacts(c Cluster, cluster func(*Observation) *Cluster) [
 		list = append(list, fact{fmt.Sprintf("host %q had not been changing the membership", c.Intent.Name),
 			func(_ *Policy, o *Observation) { cluster(o).Intent = nil }})
 	}
+
 	if c.Denied != nil {
 		list = append(list, fact{"the cluster had let this host change the membership",
 			func(_ *Policy, o *Observation) { cluster(o).Denied = nil }})
 	}
+
 	if v := d.Observation.EtcdVersion; c.Version.Known() && v != c.Version {
 		list = append(list, fact{fmt.Sprintf("the etcd of this host had been version %s", c.Version),
 			func(_ *Policy, o *Observation) { o.EtcdVersion, o.EtcdRelease = c.Version, Release{} }})
 	}
+
 	return list
 }
 
@@ -126,13 +133,16 @@ func (d Decision) policyFacts() []fact {
 			list = append(list, fact{"--join-strategy had been " + string(s), func(p *Policy, _ *Observation) { p.Strategy = s }})
 		}
 	}
+
 	if c, found := d.Cluster(); found {
 		size := len(c.Members) + 1
 		list = append(list, fact{fmt.Sprintf("--cluster-size had been %d", size), func(p *Policy, _ *Observation) { p.Size, p.Settled = size, false }})
 	}
+
 	if m := d.Plan.Member; m != nil && d.Plan.Step == StepRemove {
 		shown := m.Health.downFor(d.Policy)
 		list = append(list, fact{fmt.Sprintf("--dead-after had been more than %s", shown.Round()), func(p *Policy, _ *Observation) { p.DeadAfter = shown + 1 }})
 	}
+
 	return list
 }

@@ -51,6 +51,7 @@ func (o Observation) predictAfter(p Policy, plan Plan) Observation {
 			}
 		}
 	}
+
 	return o
 }
 
@@ -87,5 +88,6 @@ func (c Cluster) predictAfter(p Policy, plan Plan) Cluster {
 	case StepUpdate:
 		return c.withMember(plan.Member.ID, func(m *Member) { m.PeerURLs = p.PeerURLs })
 	}
+
 	return c
 }

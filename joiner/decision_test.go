@@ -97,6 +97,7 @@ func TestReplay(t *testing.T) {
 			if _, err := c.run(ctx, c.p, &w); err != nil || !strings.HasPrefix(strings.Join(w.steps, " "), c.steps) || len(w.decided) == 0 {
 				t.Fatalf("%s: %v, steps %v, %d decisions", name, err, w.steps, len(w.decided))
 			}
+
 			for _, d := range w.decided {
 				var read Decision
 				if err := json.Unmarshal([]byte(asJSON(t, d)), &read); err != nil {
@@ -116,19 +117,24 @@ func TestDiscreet(t *testing.T) {
 	if d.Plan.Reason != Found {
 		t.Fatalf("reason %s", d.Plan.Reason)
 	}
+
 	shown := d.Discreet()
 	if text := asJSON(t, shown); strings.Contains(text, "0123456789abcdef") {
 		t.Errorf("the token is in %s", text)
 	}
+
 	if again := shown.Discreet(); !reflect.DeepEqual(again, shown) {
 		t.Errorf("a second time it is %s", asJSON(t, again))
 	}
+
 	if !shown.LacksToken() || d.LacksToken() {
 		t.Errorf("lacks the token: %v, with it %v", shown.LacksToken(), d.LacksToken())
 	}
+
 	if shown.Replay().SameAs(d.Plan) {
 		t.Error("the token does not matter here: this test proves nothing")
 	}
+
 	if back := shown.WithToken(token); !reflect.DeepEqual(back, d) {
 		t.Errorf("with the token: %s\nwant %s", asJSON(t, back), asJSON(t, d))
 	}
@@ -190,6 +196,7 @@ func TestLeaveReplays(t *testing.T) {
 		p = again(t, p.SettleLeave(o))
 		steps = append(steps, string(DecideLeave(p, o).Step))
 	}
+
 	if got := strings.Join(steps, " "); got != "claim move-leader remove release done" {
 		t.Errorf("the steps are %s", got)
 	}

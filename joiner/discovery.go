@@ -77,9 +77,11 @@ func (d Discovery) bootstrappedID() (cluster ID, known bool) {
 	if cluster, used := d.usedBy(); used {
 		return cluster, true
 	}
+
 	if d.Size < 1 || len(d.Entries) < d.Size {
 		return 0, false
 	}
+
 	ids := make([]ID, d.Size)
 	for i, e := range d.Entries[:d.Size] {
 		id, err := ParseID(e.Key)
@@ -88,6 +90,7 @@ func (d Discovery) bootstrappedID() (cluster ID, known bool) {
 		}
 		ids[i] = id
 	}
+
 	return FoundingID(ids), true
 }
 
@@ -141,14 +144,17 @@ func initialMembersOf(d Discovery) (initialMembers, error) {
 	if d.Invalid != "" {
 		return f, fmt.Errorf("%s: %s", f.source, d.Invalid)
 	}
+
 	if d.Size < 1 || d.Size > MaxDiscoverySize {
 		return f, fmt.Errorf("%s: size %d is not between 1 and %d", f.source, d.Size, MaxDiscoverySize)
 	}
+
 	for _, e := range d.Entries[:min(d.Size, len(d.Entries))] {
 		if err := f.append(e); err != nil {
 			return f, fmt.Errorf("%s: entry %s: %w", f.source, quote(e.Key), err)
 		}
 	}
+
 	return f, nil
 }
 
@@ -157,10 +163,12 @@ func (f *initialMembers) append(e Entry) error {
 	if err != nil {
 		return err
 	}
+
 	id := FounderID(p.URLs, f.token)
 	if e.Key != id.String() {
 		return fmt.Errorf("%q has the ID %s under this token: that host spells the discovery URL or token differently", p.Name, id)
 	}
+
 	for _, other := range f.peers {
 		if other.Name == p.Name {
 			return fmt.Errorf("name %q is registered twice", p.Name)
@@ -169,6 +177,7 @@ func (f *initialMembers) append(e Entry) error {
 			return fmt.Errorf("%q and %q registered the same peer URL", other.Name, p.Name)
 		}
 	}
+
 	f.peers = append(f.peers, p)
 	f.ids = append(f.ids, id)
 	return nil
@@ -242,6 +251,7 @@ func (e Entry) Peer() (Peer, error) {
 	if cluster, is := e.PlaceholderOf(); is {
 		return Peer{}, fmt.Errorf("it is a placeholder of cluster %s", cluster)
 	}
+
 	var p Peer
 	for _, pair := range strings.Split(e.Value, ",") {
 		name, url, found := strings.Cut(pair, "=")
@@ -254,6 +264,7 @@ func (e Entry) Peer() (Peer, error) {
 		p.Name = name
 		p.URLs = append(p.URLs, url)
 	}
+
 	urls, err := PeerURLs(p.URLs)
 	p.URLs = urls
 	return p, err

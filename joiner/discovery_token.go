@@ -98,11 +98,13 @@ func (o Observation) RunningMember() (RunningMember, bool) {
 	case s.Cluster == m.Cluster:
 		m.Origin = s.Of
 	}
+
 	for _, member := range members {
 		if member.Started() {
 			m.Registrations = append(m.Registrations, Registration(member.Name, member.PeerURLs, o.Discovery.Token))
 		}
 	}
+
 	return m, runs
 }
 
@@ -128,6 +130,7 @@ func UpdateToken(p Policy, o Observation) (u TokenUpdate) {
 	if o.mayRepairToken() {
 		return TokenUpdate{Repair: o.tokenRepair()}
 	}
+
 	c, _ := o.cluster(o.Disk.ClusterID)
 	self, isMember := c.member(o.Disk.MemberID)
 	runsHere := isMember && self.Started() && o.Disk.Running
@@ -135,11 +138,13 @@ func UpdateToken(p Policy, o Observation) (u TokenUpdate) {
 	if !runsHere || !isOurToken || d.freeSlots() > 0 {
 		return u
 	}
+
 	u.Register = registrationAfterJoin(Policy{Name: self.Name, PeerURLs: self.PeerURLs}, o)
 	// A host that came too late to be an initial member has registered, and may be waiting for another host's join.
 	if !p.Group || c.InFlight() || o.sharesToken(p, c) {
 		return u
 	}
+
 	u.Delete = filter.Drop(d.Entries[d.Size:], c.hasMemberOf)
 	return u
 }
@@ -224,19 +229,23 @@ func TokenProblemOf(p Policy, o Observation) *TokenProblem {
 	if !d.hasRegistrations() || !runs {
 		return nil
 	}
+
 	const repair = "run on a member: elastic-etcd maintain"
 	if d.Error == "" && o.mayRepairToken() {
 		return &TokenProblem{TokenOutdated,
 			d.Name() + " has free slots, as after a restore from an old backup, so new hosts could bootstrap a second cluster", repair}
 	}
+
 	c, _ := o.cluster(o.Disk.ClusterID)
 	hasOtherSources := p.Endpoints || len(o.Hints) > 0
 	if hasOtherSources && c.Named {
 		return nil
 	}
+
 	lost := func(why string) *TokenProblem {
 		return &TokenProblem{TokenLost, "no new host can join, because " + why, d.replaceTokenHint()}
 	}
+
 	other, _ := d.bootstrappedID()
 	readsSuccessor := (p.Group && p.HasSecret) || d.IsTakenBeforeRestore()
 	mayBeSuccessor := readsSuccessor && o.Discovery.isUncheckedSuccessor(p, o.Disk.ClusterID)
@@ -258,6 +267,7 @@ func TokenProblemOf(p Policy, o Observation) *TokenProblem {
 	case !slices.ContainsFunc(d.Entries, Cluster{Members: members}.hasMemberOf):
 		return &TokenProblem{TokenOutdated, "no new host can join, because no current member is registered in " + d.Name(), repair}
 	}
+
 	return nil
 }
 

@@ -13,13 +13,16 @@ func TestStoredPlaceholder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var d Discovery
 	if err := json.Unmarshal(text, &d); err != nil {
 		t.Fatal(err)
 	}
+
 	if !d.LeadsTo(0xc0ffee) {
 		t.Errorf("%+v does not lead to its cluster", d)
 	}
+
 	// A release without placeholders reads the entry as a registration, and must find that its key is wrong.
 	d.Entries[1].Value = "other-" + d.Entries[1].Value
 	if _, err := initialMembersOf(d); err == nil {
@@ -55,6 +58,7 @@ func TestOrigin(t *testing.T) {
 			t.Errorf("%v leads to %s, want %s", c.entries, got, c.want)
 		}
 	}
+
 	if len(used) != 3 {
 		t.Errorf("%d placeholders for three slots", len(used))
 	}
@@ -106,15 +110,19 @@ func TestUpdateToken(t *testing.T) {
 				}
 				changes = append(changes, sign+host)
 			}
+
 			for _, e := range u.Repair {
 				add("+", e)
 			}
+
 			if u.Register != nil {
 				add("+", *u.Register)
 			}
+
 			for _, e := range u.Delete {
 				add("-", e)
 			}
+
 			if got := strings.Join(changes, " "); got != tc.want {
 				t.Errorf("the changes are %q, want %q", got, tc.want)
 			}

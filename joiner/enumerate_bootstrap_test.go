@@ -68,6 +68,7 @@ func TestEveryList(t *testing.T) {
 			extend(longer)
 		}
 	}
+
 	extend(nil)
 }
 
@@ -86,6 +87,7 @@ func checkProofs(t *testing.T, own string, others []string) {
 	seesEtcd := slices.ContainsFunc(others, func(state string) bool {
 		return slices.Contains([]string{"hung", "denies", "unformed", "has run"}, state)
 	})
+
 	if want := own == "plain" && !seesEtcd; proves != want {
 		t.Fatalf("%s beside %q: gives a proof = %t, want %t: %s", own, others, proves, want, plan.Text)
 	}
@@ -110,6 +112,7 @@ func beginningOfWatch(own string, others []string) (Policy, Observation) {
 	for i, state := range others {
 		listedStates[state](&o, i+2, EmptyHost{id, founderID(i + 2)})
 	}
+
 	ownStates[own](&p, &o)
 	return p, o
 }

@@ -63,6 +63,7 @@ func TestEveryCluster(t *testing.T) {
 			}
 		})
 	}
+
 	t.Logf("%d situations; reasons hit: %v", seen, reasons)
 	if !testing.Short() && seen < 25000 {
 		t.Errorf("only %d situations were checked", seen)
@@ -81,10 +82,12 @@ func largestCluster(t *testing.T) int {
 	case s == "usual":
 		return 5
 	}
+
 	n, err := strconv.Atoi(s)
 	if err != nil {
 		t.Fatalf("ELASTIC_ETCD_ENUMERATE: %v", err)
 	}
+
 	return n
 }
 
@@ -96,12 +99,14 @@ func checkPredicted(t *testing.T, rules Rules, p Policy, states []string, o Obse
 	fail := func(format string, args ...any) {
 		t.Fatalf("%s as %s with %s, size %d, proof %q: %s", states, p.Name, p.Strategy, p.Size, o.Clusters[0].ProgressUnknown, fmt.Sprintf(format, args...))
 	}
+
 	voters, healthy := len(states), 0
 	for _, s := range states {
 		if (o.Clusters[0].ProgressUnknown == "" && (s == "healthy" || s == "unreached")) || (o.Clusters[0].ProgressUnknown != "" && s == "healthy") {
 			healthy++
 		}
 	}
+
 	for i, plan := range plans {
 		reasons[plan.Reason]++
 		switch plan.Step {
@@ -139,6 +144,7 @@ func checkPredicted(t *testing.T, rules Rules, p Policy, states []string, o Obse
 			fail("step %d of %d is %s", i+1, len(plans), plan.Step)
 		}
 	}
+
 	// A removal to make room is followed by the add.
 	if len(plans) > 1 && p.Strategy == Replace && plans[len(plans)-1].Step != StepEmit {
 		fail("begins with %s (%s) and ends with %s (%s)", plans[0].Step, plans[0].Reason, plans[len(plans)-1].Step, plans[len(plans)-1].Reason)

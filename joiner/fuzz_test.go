@@ -36,15 +36,18 @@ func checkReplay(t *testing.T, text []byte) {
 	if json.Unmarshal(text, &r) != nil {
 		return
 	}
+
 	before := printed(t, r)
 	first := decisions(t, r)
 	if after := printed(t, r); !bytes.Equal(after, before) {
 		t.Errorf("a decision has changed %s to %s", before, after)
 	}
+
 	r = replay{}
 	if err := json.Unmarshal(before, &r); err != nil {
 		t.Fatalf("%s is not read again: %v", before, err)
 	}
+
 	if again := decisions(t, r); !bytes.Equal(first, again) {
 		t.Errorf("%s decides %s, then %s", before, first, again)
 	}
@@ -80,18 +83,22 @@ func decisions(t *testing.T, r replay) []byte {
 			t.Errorf("step %d of %d is %s", i+1, len(foreseen), plan.Step)
 		}
 	}
+
 	all := append([]Plan{Decide(p, o), DecideLeave(p, o), DecidePromotion(p, o), WhyNot(p, o), DecideRepair(p, o), DecideEvict(p, o), DecideHold(p, o), DecideUpgrade(p, o)}, append(RepairSteps(p, o), foreseen...)...)
 	if len(all) == 0 || len(foreseen) > 64 {
 		t.Errorf("%d steps are predicted", len(foreseen))
 	}
+
 	for i, plan := range all {
 		checkPlan(t, o, plan, i < 6)
 	}
+
 	all = append(all, alternatives(p, o)...)
 	s, ok := StatusOf(p, o)
 	if ok && (s.Healthy < 0 || s.Healthy > s.Voters || s.Voters > len(s.Cluster.Members) || s.Tolerance >= max(s.Voters, 1) || s.Quorum && len(o.Clusters) == 0) {
 		t.Errorf("%d of %d voters are healthy, %d may fail, of %d members", s.Healthy, s.Voters, s.Tolerance, len(s.Cluster.Members))
 	}
+
 	return printed(t, map[string]any{"plans": all, "status": s, "alarms": strings.Join(s.Alarms(), " "), "clear": s.Clear(), "warnings": strings.Join(Warnings(p, o), "\n")})
 }
 
@@ -114,6 +121,7 @@ func checkPlan(t *testing.T, o Observation, plan Plan, first bool) {
 	if plan.Reason == "" && !noBar || strings.TrimSpace(plan.Text) == "" {
 		t.Errorf("a %s without a reason: %+v", plan.Step, plan)
 	}
+
 	missing := ""
 	switch plan.Step {
 	case StepRecord, StepRegister:
@@ -130,9 +138,11 @@ func checkPlan(t *testing.T, o Observation, plan Plan, first bool) {
 	default:
 		missing = "a step that there is"
 	}
+
 	if missing != "" {
 		t.Errorf("%s (%s) lacks %s: %+v", plan.Step, plan.Reason, missing, plan)
 	}
+
 	if _, seen := o.cluster(plan.Cluster); first && plan.Cluster != 0 && !seen && plan.Step != StepRecover {
 		t.Errorf("%s (%s) is about cluster %s, which was not seen", plan.Step, plan.Reason, plan.Cluster)
 	}

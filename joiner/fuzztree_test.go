@@ -19,6 +19,7 @@ func FuzzChangedObservation(f *testing.F) {
 			f.Add(uint16(i), []byte{byte(i), 7 * byte(i), 3 * byte(i), 11 * byte(i), byte(i), 0, 5 * byte(i), 1, 2, 3, 4, byte(i)})
 		}
 	}
+
 	f.Fuzz(func(t *testing.T, which uint16, program []byte) {
 		c := cases[int(which)%len(cases)]
 		var tree any
@@ -75,6 +76,7 @@ func change(tree any, program []byte) {
 	if len(all) == 0 {
 		return
 	}
+
 	at := all[(int(program[0])<<8|int(program[1]))%len(all)]
 	same := filter.Keep(all, func(p place) bool { return kindOf(p.node) == kindOf(at.node) })
 	other := same[(int(program[2])<<8|int(program[3]))%len(same)].node
@@ -108,6 +110,7 @@ func kindOf(node any) string {
 	case map[string]any:
 		return "object"
 	}
+
 	return "null"
 }
 
@@ -127,5 +130,6 @@ func clone(node any) any {
 		}
 		return c
 	}
+
 	return node
 }

@@ -36,6 +36,7 @@ func TestHintFlags(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range allCases(t) {
 		for _, plan := range c.plans() {
 			if got, want := plan.HintFlags(), flagsIn(string(declared), plan.Hint); !slices.Equal(got, want) {

@@ -47,6 +47,7 @@ func (j joining) handleCollision(m Member) *Plan {
 	case m.Started() && m.Name == j.p.Name:
 		return j.handleNameConflict(m)
 	}
+
 	return nil
 }
 
@@ -82,22 +83,28 @@ func (j joining) adopt(m Member) *Plan {
 	if plan := admission(j).checkBeforeAdopting(m); plan != nil {
 		return plan
 	}
+
 	if plan := j.awaitProofUnused(m); plan != nil {
 		return plan
 	}
+
 	if plan := j.handleHangingMembers(); plan != nil && !j.o.EtcdVersion.atLeast(firstBoundedJoinWait) {
 		return plan
 	}
+
 	if plan := j.lockToAdopt(); plan != nil {
 		return plan
 	}
+
 	if plan := j.c.deleteJoinRecord(j.p); plan != nil && !m.Learner {
 		return plan // the cluster has its former number of members again, so the join record is obsolete
 	}
+
 	state := "has never run"
 	if j.onlyLooksUnused(m) {
 		state = "has no name yet (the leader does not report whether it has run)"
 	}
+
 	return j.emitJoin(m, fmt.Sprintf("cluster %s lists this host as %s, which %s: joining as this member", j.c.ID, m.label(), state))
 }
 
@@ -207,9 +214,11 @@ func (j joining) resolveURLConflict(m Member, h urlConflict) *Plan {
 	case unknowable:
 		return waitForEvidence(j.c, m)
 	}
+
 	if !j.p.mayRemoveMembers() {
 		return refuse(h.reasonIfKept, fmt.Sprintf("%s, and strategy %q never removes a member", h.text, j.p.Strategy), h.hintIfKept)
 	}
+
 	return j.remove(m, h.reasonIfRemoved, h.text)
 }
 
@@ -224,6 +233,7 @@ func (j joining) handleNameConflict(m Member) *Plan {
 	if plan := j.p.checkRealName(); plan != nil { // this host may still get another name
 		return plan
 	}
+
 	switch verdictOn(j.p, j.c, m) {
 	case alive:
 		if j.mayHaveDied(m) {
@@ -236,6 +246,7 @@ func (j joining) handleNameConflict(m Member) *Plan {
 	case undecided:
 		return j.watchIfJoinPossible(m, "it has the name of this host")
 	}
+
 	return nil
 }
 
@@ -300,25 +311,31 @@ func (s searching) joinAsSecondVoter(plan *Plan) *Plan {
 	if !found || !slices.Contains([]Reason{ClusterNoQuorum, FounderLostDisk, FoundersDiffer}, plan.Reason) || !s.allViewsAgree(j.c) {
 		return plan
 	}
+
 	if f, silent := s.unreachableOutside(j.c); silent {
 		return plan.withHint(advise("%s lists this host as the second voter of that cluster, but a newer list may be at %s: "+
 			"start the etcd there, or remove that address from the settings of this host", one.Health.Reached, f.URL))
 	}
+
 	if one.Name == s.p.Name {
 		return j.handleNameConflict(one)
 	}
+
 	if plan := admission(j).checkBeforeAdopting(mine); plan != nil {
 		return plan
 	}
+
 	if plan := s.o.etcd().refuseMembersReturnAmong(j.c.ID, []Member{one}); plan != nil {
 		return plan
 	}
+
 	ran := s.o.Disk.Record != nil && s.o.Disk.Record.Spent
 	if behind, known := one.Details.Unapplied(); ran || !known || behind > 0 { // known only from the client port
 		return plan.withHint(advise("this host is the second voter of that cluster; if its etcd has never run as %s, "+
 			"start it once by hand, as the user of etcd: %s; when the cluster serves, stop it, and start the unit",
 			mine.label(), etcdCommand(*j.emitJoin(mine, "").Config)))
 	}
+
 	return j.emitJoin(mine, fmt.Sprintf("cluster %s lists this host as %s, which has never run, and has no quorum without it: "+
 		"joining as its second voter", j.c.ID, mine.label()))
 }
@@ -331,13 +348,16 @@ func etcdCommand(c EtcdConfig) string {
 			listen[i] = own.Scheme + "://0.0.0.0:" + own.Port()
 		}
 	}
+
 	command := "etcd --listen-peer-urls=" + format.ShellWord(strings.Join(listen, ","))
 	for _, s := range c.Settings() {
 		command += " --" + s.Flag + "=" + format.ShellWord(s.Value)
 	}
+
 	if strings.Contains(command, "=https:") {
 		command += " and the --peer-...-file flags of its unit"
 	}
+
 	return command
 }
 
@@ -364,6 +384,7 @@ func (s searching) clusterOfOne() (j joining, one, mine Member, found bool) {
 			return joining{inCluster{s.p, s.o, c}}, one, mine, true
 		}
 	}
+
 	return joining{}, Member{}, Member{}, false
 }
 

@@ -97,15 +97,18 @@ func (c Cluster) checkAlarms() *Plan {
 			"the cluster accepts no writes yet", c.ID),
 			"run the same elastic-etcd recover command on that host again")
 	}
+
 	who := ""
 	for _, m := range c.Members {
 		if slices.Contains(m.Alarms, "CORRUPT") {
 			who = " for member " + describe(m)
 		}
 	}
+
 	if who == "" && !slices.Contains(c.Alarms, "CORRUPT") {
 		return nil
 	}
+
 	return refuse(AlarmCorrupt, fmt.Sprintf("the CORRUPT alarm is raised in cluster %s%s: the members hold different data", c.ID, who),
 		"find the member with wrong data (etcdctl endpoint hashkv --cluster), remove it (elastic-etcd leave on its host), then run: etcdctl alarm disarm")
 }
@@ -267,6 +270,7 @@ func (o Observation) ToleratesRejections(p Policy) bool {
 			accepting++
 		}
 	}
+
 	return accepting >= rejecting
 }
 
@@ -294,9 +298,11 @@ func (a admission) checkPeerPorts() *Plan {
 				`give etcd a peer certificate like those of the members; the log of that member has the exact cause, after "rejected connection"`)
 		}
 	}
+
 	if len(silent) == 0 || len(silent) < len(peers) {
 		return nil
 	}
+
 	return wait(MemberUndialable, fmt.Sprintf("no member answers this host at its peer port, so this host's etcd could not start: %s", silent[0]),
 		"open the peer ports of the members for this host, in their firewalls and in --listen-peer-urls")
 }
@@ -327,10 +333,12 @@ func (a admission) checkQuota() *Plan {
 	if own.Assumed || !own.ReachedBy(m.Details.DBSize) || fullAlready {
 		return nil
 	}
+
 	hint := "set etcd's quota-backend-bytes on this host to the same value as on the members"
 	if theirs != 0 {
 		hint += fmt.Sprintf(", for example with ETCD_QUOTA_BACKEND_BYTES=%d", theirs)
 	}
+
 	return refuse(DataNoSpace, fmt.Sprintf("the database of member %s has %d bytes, and %s: "+
 		"as a member, it would stop the writes of cluster %s", describe(m), m.Details.DBSize, own, a.c.ID), hint)
 }

@@ -44,6 +44,7 @@ func (j joining) chooseRole() (learner bool, refused *Plan) {
 		return false, refuse(NoLearners, fmt.Sprintf("cluster %s has version %s, which does not support learners", j.c.ID, j.c.Version),
 			advise("upgrade the cluster to 3.4 or later, or omit %s=always", flagLearner))
 	}
+
 	return false, nil
 }
 
@@ -62,6 +63,7 @@ func (j joining) checkNoOtherLearner() *Plan {
 		}
 		return wait(LearnerInFlight, fmt.Sprintf("learner %s has not caught up yet, and etcd permits one learner at a time", describe(m)), j.learnerHint(m))
 	}
+
 	return nil
 }
 
@@ -94,6 +96,7 @@ func (j joining) promoteAbandonedLearner() *Plan {
 		}
 		return j.promotionStep(m, LearnerLeft, fmt.Sprintf("learner %s has caught up, but its host does not promote it", describe(m)))
 	}
+
 	return nil
 }
 
@@ -152,15 +155,19 @@ func (j joining) addBesideDeadVoter() *Plan {
 	if !gone || !j.c.safeToRemove(m) || !j.c.safeToAdd() || len(j.c.Members) != j.size() || !j.etcdAdmitsWhileVoterDown() {
 		return nil
 	}
+
 	if plan := admission(j).checkBeforeJoin(); plan != nil {
 		return plan
 	}
+
 	if learner, refused := j.chooseRole(); refused != nil || !learner {
 		return refused
 	}
+
 	if plan := j.ensureLock(m.ID); plan != nil {
 		return plan
 	}
+
 	return j.additionStep(true, RoomToReplace,
 		fmt.Sprintf("member %s is dead, and will be removed when this host has caught up (%s)", describe(m), evidenceText(j.c, m)))
 }

@@ -31,18 +31,22 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	if plan := CopiedData(p, o); plan != nil {
 		return plan
 	}
+
 	if o.Disk.State == DiskDamaged { // etcd may also be creating its files right now
 		return wait(PromoteNotStarted, o.Disk.damageText(p), advise("check the log of this host's etcd; if it uses --wal-dir, pass the same %s here", flagWALDir))
 	}
+
 	if o.Disk.State != DiskData {
 		return wait(PromoteNotStarted, fmt.Sprintf("no etcd has started on the data directory %q yet", p.DataDir), "start etcd")
 	}
+
 	c, found := o.cluster(o.Disk.ClusterID)
 	if !found {
 		return searching{p, o}.explainDenial(wait(ClusterNoQuorum,
 			fmt.Sprintf("no quorum of cluster %s answers%s", o.Disk.ClusterID, o.failureRemark()),
 			"check etcd on this host and on the other members"))
 	}
+
 	m, listed := c.member(o.Disk.MemberID)
 	s := afterStart{inCluster{p, o, c}, m}
 	switch {
@@ -62,6 +66,7 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	case !m.Learner:
 		return finishPromotion(p.withIdentityOf(m), o, c, m)
 	}
+
 	return promoting{joining{inCluster{p.withIdentityOf(m), o, c}}, m}.decide()
 }
 
@@ -194,14 +199,17 @@ func (j promoting) awaitCatchUp() *Plan {
 		return wait(NoEvidence, fmt.Sprintf("cannot tell whether learner %s has caught up: only the leader knows: %s", describe(j.m), j.c.ProgressUnknown),
 			advise("let this host %s", reachLeaderHint))
 	}
+
 	if j.isCaughtUp() {
 		return nil
 	}
+
 	if j.m.Health.Stalled < j.p.DeadAfter {
 		if plan := j.takeLock(); plan != nil {
 			return plan
 		}
 	}
+
 	return wait(PromoteBehind, fmt.Sprintf("learner %s has not caught up yet: %s", describe(j.m), j.progressText()), "check the log of this host's etcd")
 }
 
@@ -241,10 +249,12 @@ func (j promoting) removeReplacedMember() *Plan {
 	if !found {
 		return nil
 	}
+
 	if !j.p.mayRemoveMembers() && m.ID != j.replacedID() {
 		return j.waitForFreeSlot(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy),
 			advise("%s%s", j.growHint(), j.evictHint(m)))
 	}
+
 	switch verdictOn(j.p, j.c, m) {
 	case alive, starting:
 		return j.waitForFreeSlot(fmt.Sprintf("member %s, which this host would replace, is alive", describe(m)),
@@ -254,6 +264,7 @@ func (j promoting) removeReplacedMember() *Plan {
 	case unknowable:
 		return waitForEvidence(j.c, m)
 	}
+
 	return j.takeOver(m)
 }
 
@@ -294,12 +305,14 @@ func (j promoting) memberToReplace() (Member, bool) {
 	case j.hasRoom():
 		return Member{}, false
 	}
+
 	voters := j.c.onlyVoters()
 	for _, v := range []verdict{dead, undecided, unknowable, starting} {
 		if m, found := j.firstToRemove(voters, v); found {
 			return m, true
 		}
 	}
+
 	return j.firstToRemove(voters, alive)
 }
 

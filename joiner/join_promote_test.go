@@ -80,6 +80,7 @@ func TestPromotionAnnounces(t *testing.T) {
 		o.Clusters[0].Members[0].PeerURLs = []string{hostURL(n)}
 		return o
 	}
+
 	single := func() Observation {
 		o := runs(hasData(1, cluster("healthy")))
 		o.Discovery.Size, o.Discovery.Entries = 1, []Entry{founder(1)}
@@ -87,6 +88,7 @@ func TestPromotionAnnounces(t *testing.T) {
 		o.Disk.ClusterID = o.Clusters[0].ID
 		return o
 	}
+
 	for name, c := range map[string]struct {
 		p    Policy
 		o    Observation

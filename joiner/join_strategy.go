@@ -121,9 +121,11 @@ func knownSize(p Policy, o Observation, c Cluster) (size int, known bool) {
 	case c.Intent.isInForce() && c.Intent.Unclear == "" && c.Intent.Size > 0:
 		return c.Intent.Size, true
 	}
+
 	if b := c.ActivePendingJoin(); b != nil && b.Size > 0 {
 		return b.Size, true
 	}
+
 	return 0, false
 }
 
@@ -138,12 +140,15 @@ func (j joining) makeRoom() *Plan {
 	case !j.p.mayRemoveMembers():
 		return j.explainFullCluster(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy))
 	}
+
 	if plan := j.addBesideDeadVoter(); plan != nil {
 		return plan
 	}
+
 	if plan := j.removeIfDead(j.c.Members, FullDead); plan != nil {
 		return plan
 	}
+
 	return j.explainFullCluster("none of them is dead")
 }
 
@@ -151,19 +156,23 @@ func (j joining) explainFullCluster(why string) *Plan {
 	if j.c.isLockedByOther(j.p) {
 		return j.c.waitForLock()
 	}
+
 	if m, found := j.catchingUpLearner(); found {
 		return wait(LearnerInFlight, fmt.Sprintf("cluster %s has %s, and its learner %s has not caught up yet", j.c.ID, j.limitText(), describe(m)),
 			"check the etcd log of that learner")
 	}
+
 	if m, found := j.memberWithUnknownState(); found {
 		return wait(NoEvidence, fmt.Sprintf("cluster %s has %s, and only the leader knows the state of member %s: %s",
 			j.c.ID, j.limitText(), describe(m), j.c.ProgressUnknown), leaderHint)
 	}
+
 	text := fmt.Sprintf("cluster %s is full: it has %s, and %s", j.c.ID, j.limitText(), why)
 	hint := j.growHint()
 	if j.p.Standby {
 		return wait(ClusterFull, text, hint)
 	}
+
 	return refuseForNow(ClusterFull, text, hint)
 }
 
@@ -184,6 +193,7 @@ func (j joining) limitText() string {
 	case j.p.Settled:
 		by = "its size when this host first saw it"
 	}
+
 	return fmt.Sprintf("%s, the limit is %d (%s)", countText(len(j.c.Members), "member", "members"), j.size(), by)
 }
 
@@ -255,9 +265,11 @@ func (in inCluster) firstToRemove(members []Member, v verdict) (Member, bool) {
 			some = append(some, m)
 		}
 	}
+
 	if len(some) == 0 {
 		return Member{}, false
 	}
+
 	return slices.MinFunc(some, func(a, b Member) int {
 		return cmp.Or(
 			compareBool(a.Started(), b.Started()),
@@ -272,27 +284,33 @@ func (j joining) remove(m Member, r Reason, why string) *Plan {
 	if plan := admission(j).checkBeforeJoin(); plan != nil {
 		return plan
 	}
+
 	if j.p.Strategy == Replace && j.entriesToAdd(m) > 0 && !j.hasRoomWithout(dead) {
 		if other, ok := j.firstToRemove(j.c.Members, undecided); ok && j.hasRoomWithout(dead, undecided) {
 			return j.watchIfJoinPossible(other, "its removal would make room as well")
 		}
 		return j.explainFullCluster(fmt.Sprintf("the removal of member %s would not make room", describe(m)))
 	}
+
 	// A learner has no vote, so removing one is always safe. The quorum rule then applies when this host is added.
 	isAddUnsafe := !m.Learner && !keepsQuorum(j.c.healthyCount(), j.c.voterCount()-1+j.entriesToAdd(m))
 	if !j.c.safeToRemove(m) || isAddUnsafe {
 		return j.c.waitQuorumAtRisk(fmt.Sprintf("the removal of %s (%s)", m.shortName(), why), "start the other members first")
 	}
+
 	// Remove the member only once it is clear that no other member will block the add.
 	if other, ok := j.firstToRemove(j.hangingMembers(m.ID), undecided); ok {
 		return j.watchIfJoinPossible(other, "a joining etcd would wait for it")
 	}
+
 	if other, ok := j.firstToRemove(j.blockingVoters(m.ID), undecided); ok {
 		return j.watchIfJoinPossible(other, "etcd admits no new member while it is down")
 	}
+
 	if plan := j.c.ensureLock(j.p, Intent{Purpose: ToJoin, Size: j.sizeToRestore(), Of: j.c.membersBeforeJoin()}); plan != nil {
 		return plan
 	}
+
 	return j.removalStep(m, r, why)
 }
 
@@ -342,6 +360,7 @@ func (j joining) add() *Plan {
 	if plan := first(admission(j).checkBeforeJoin, j.handleHangingMembers, j.handleBlockingVoters); plan != nil {
 		return plan
 	}
+
 	learner, refused := j.chooseRole()
 	switch {
 	case refused != nil:
@@ -350,9 +369,11 @@ func (j joining) add() *Plan {
 	case !j.c.safeToAdd():
 		return j.handleUnsafeAdd()
 	}
+
 	if plan := j.ensureLock(0); plan != nil {
 		return plan
 	}
+
 	return j.additionStep(learner, RoomToJoin, fmt.Sprintf("cluster %s has room (%d voters, %d healthy, %s)",
 		j.c.ID, j.c.voterCount(), j.c.healthyCount(), j.sizeText()))
 }
@@ -377,6 +398,7 @@ func (j joining) additionStep(learner bool, r Reason, why string) *Plan {
 	if learner {
 		as = "learner, which elastic-etcd promote later makes a voter"
 	}
+
 	return &Plan{
 		Step:      StepAdd,
 		Reason:    r,
@@ -411,9 +433,11 @@ func (in inCluster) snapshotFirst(m Member) *Plan {
 	if !in.p.Snapshots || in.o.Saved || in.c.API == "v2" || m.Learner || !m.Started() {
 		return nil
 	}
+
 	if keepsQuorum(in.c.healthyCountWithout(m)-1, in.c.voterCount()-1) { // the cluster survives one more failure
 		return nil
 	}
+
 	plan := Plan{
 		Step:    StepSnapshot,
 		Reason:  SnapshotFirst,

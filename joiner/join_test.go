@@ -20,6 +20,7 @@ func TestNeedsEntries(t *testing.T) {
 			t.Errorf("%s: cluster %s, %v, want %v", name, id, needs, c.want)
 		}
 	}
+
 	if _, needs := (Observation{}).NeedsEntries(Plan{Reason: JoinListed}); needs {
 		t.Error("entries are needed without a cluster")
 	}

@@ -17,6 +17,7 @@ func decideLeave(p Policy, o Observation) *Plan {
 	if plan != nil {
 		return plan
 	}
+
 	return first(
 		l.checkNotLastVoter,
 		l.checkPermission,
@@ -42,6 +43,7 @@ func leavingOf(p Policy, o Observation) (leaving, *Plan) {
 	if !found {
 		return leaving{}, whyNot(p, o)
 	}
+
 	m, listed := o.Disk.ownMember(p, c)
 	switch {
 	case !listed && o.Disk.State == DiskData && !o.Disk.Trusts(c):
@@ -50,6 +52,7 @@ func leavingOf(p Policy, o Observation) (leaving, *Plan) {
 	case !listed:
 		return leaving{}, finishLeave(p, c)
 	}
+
 	return leaving{inCluster{p.withIdentityOf(m), o, c}, m}, leaving{inCluster{p, o, c}, m}.checkLeaverIdentity()
 }
 
@@ -96,6 +99,7 @@ func (l leaving) checkLeaverIdentity() *Plan {
 			"this host has a copy of the data of another host", l.p.DataDir, describe(l.m), signOfLife(l.m)),
 			"to archive the copy, run: elastic-etcd repair; to remove the member, run elastic-etcd leave on its host")
 	}
+
 	return nil
 }
 

@@ -21,14 +21,17 @@ func decideEvict(p Policy, o Observation) *Plan {
 	if !found {
 		return whyNot(p, o)
 	}
+
 	e := evicting{inCluster{p, o, c}}
 	some, plan := e.evictionCandidates()
 	if plan != nil {
 		return plan
 	}
+
 	if plan := first(e.checkPermission, func() *Plan { return e.evict(some) }); plan != nil {
 		return c.releaseBeforeWait(p, plan)
 	}
+
 	return first(func() *Plan { return c.cleanUpAfterRemoval(p) }, e.evictionDone)
 }
 
@@ -50,12 +53,15 @@ func (e evicting) evictionCandidates() ([]Member, *Plan) {
 	if e.p.EvictsDue {
 		return DueForEviction(e.p, e.o), nil
 	}
+
 	if e.p.Evicts == "" {
 		return e.c.Members, nil
 	}
+
 	if e.p.EvictsID != 0 {
 		return filter.Keep(e.c.Members, func(m Member) bool { return m.ID == e.p.EvictsID }), nil
 	}
+
 	some := e.c.membersCalled(e.p.Evicts)
 	switch len(some) {
 	case 0:
@@ -65,6 +71,7 @@ func (e evicting) evictionCandidates() ([]Member, *Plan) {
 	case 1:
 		return some, nil
 	}
+
 	return nil, refuse(EvictAmbiguous, fmt.Sprintf("%d members of cluster %s have the name or ID %q: %s", len(some), e.c.ID, e.p.Evicts, describeAll(some)),
 		"pass the ID of the dead one: elastic-etcd status shows it")
 }
@@ -104,12 +111,15 @@ func (e evicting) evict(some []Member) *Plan {
 	case unknowable:
 		return waitForEvidence(e.c, m)
 	}
+
 	if i := slices.IndexFunc(others, e.mayHaveDied); i >= 0 {
 		return watchMember(e.c, others[i], "other members name it as leader")
 	}
+
 	if e.p.Evicts == "" || len(some) == 0 {
 		return nil
 	}
+
 	return e.refuseEviction(some[0])
 }
 
@@ -196,6 +206,7 @@ func DueForEviction(p Policy, o Observation) []Member {
 	if !p.Group || !p.mayRemoveMembers() || !o.IsMember() {
 		return nil
 	}
+
 	c, _ := o.cluster(o.Disk.ClusterID)
 	minimum, known := o.Discovery.GroupMinimum()
 	voters := c.voterCount()
@@ -210,6 +221,7 @@ func DueForEviction(p Policy, o Observation) []Member {
 			voters--
 		}
 	}
+
 	return due
 }
 

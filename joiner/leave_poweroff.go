@@ -39,10 +39,12 @@ func RunPowerOff(ctx context.Context, p Policy, w World) (Plan, error) {
 		wouldOnlyWait := removed && !plan.Step.Changes()
 		return plan.Final() || wouldOnlyWait
 	})
+
 	releaseUnusedLock(ctx, p, plan, o, w)
 	if removed {
 		return *leftAtPowerOff(o.Disk.ClusterID), nil
 	}
+
 	return plan, err
 }
 
@@ -60,6 +62,7 @@ func decidePowerOff(p Policy, o Observation) *Plan {
 	if !o.Disk.Running && !wasRemoved {
 		return finish(HoldDone, fmt.Sprintf("no etcd runs on the data directory %q, so this host powers off without leaving its cluster", p.DataDir))
 	}
+
 	l, plan := leavingOf(p, o)
 	switch {
 	case plan == nil:
@@ -68,6 +71,7 @@ func decidePowerOff(p Policy, o Observation) *Plan {
 	case plan.Reason == LeaveDone:
 		return leftAtPowerOff(c.ID)
 	}
+
 	return plan
 }
 
@@ -132,18 +136,22 @@ func (j poweringOff) removeDeadVoter() *Plan {
 	if j.m.Learner {
 		return nil
 	}
+
 	others := slices.DeleteFunc(j.c.onlyVoters(), j.runsOnThisHost)
 	if m, found := j.firstToRemove(others, dead); found && j.c.safeToRemove(m) {
 		return cmp.Or(j.takeLock(), j.removalStep(m, EvictDead, deadText(m)))
 	}
+
 	if j.safeToLeave() { // wait only for a member that is about to count as dead
 		others = slices.DeleteFunc(others, func(m Member) bool {
 			return m.Health.untilDead(j.p) > j.p.recheckDuration() || j.o.Elapsed >= powerOffPatience
 		})
 	}
+
 	if m, found := j.firstToRemove(others, undecided); found {
 		return watchMember(j.c, m, "it would be removed before this host leaves")
 	}
+
 	return nil
 }
 
@@ -217,6 +225,7 @@ func (d departed) decide() *Plan {
 	if !found {
 		return first(d.o.awaitAgreement, d.awaitLastVoter)
 	}
+
 	// The last voter may have moved, and this host may have been given its old address. That voter updates its
 	// entry once it runs.
 	isInTheWay := func(m Member) bool { return overlap(m.PeerURLs, d.p.PeerURLs) && m.Health.Reached != "" }
@@ -225,14 +234,17 @@ func (d departed) decide() *Plan {
 			"waiting until that member has updated its address", c.ID, describe(m), m.Health.Reached))
 		return plan.withHint(advise("if that member has not moved, give this host other peer URLs (%s)", flagPeerURLs))
 	}
+
 	if d.o.Disk.NoArchive != "" && !d.p.keepsData() {
 		return wait(DataUnarchivable, fmt.Sprintf("%s, and its data in %q cannot be archived: %s", d.o.Disk.departureText(), d.p.DataDir, d.o.Disk.NoArchive),
 			"the cluster has a quorum, so delete older archives (*.left-*, *.removed-*), or make room otherwise; this host then joins as a new member")
 	}
+
 	plan := handleRemovedMember(d.p, d.o, Cluster{ID: d.o.Disk.ClusterID})
 	if plan.Step == StepArchive {
 		plan.Cluster = c.ID
 	}
+
 	return plan
 }
 
@@ -258,10 +270,12 @@ func (d departed) awaitLastVoter() *Plan {
 		whom = "the last voter, "
 		boot = "boot the host of that member"
 	}
+
 	reason := ClusterUnreachable
 	if d.o.clusterAnswers(d.o.Disk.ClusterID) {
 		reason = ClusterNoQuorum
 	}
+
 	text := fmt.Sprintf("%s, and no quorum of that cluster answers: waiting for %s%s%s",
 		d.o.Disk.departureText(), whom, strings.Join(voters, ", "), d.o.failureRemark())
 	return wait(reason, strings.Join(append([]string{text}, d.o.sourceErrors()...), "; "),

@@ -129,21 +129,26 @@ func (i *Intent) isFulfilled(c Cluster) bool {
 	if i.Unclear == "" && i.Purpose == ToStop {
 		return c.restartedAfter(i)
 	}
+
 	if i.Unclear == "" && i.Purpose == ToLeave && i.Member != 0 { // its host may have lost power before it released the lock
 		return !slices.Contains(c.ids(), i.Member)
 	}
+
 	isForJoin := i.Purpose == ToJoin || i.Purpose == ToPromote
 	if i.Unclear != "" || !isForJoin {
 		return false
 	}
+
 	if _, there := c.member(i.Replaces); there {
 		return false
 	}
+
 	for _, m := range c.Members {
 		if sameURLs(m.PeerURLs, i.PeerURLs) {
 			return m.Started() && !m.Learner && m.ID != i.Former
 		}
 	}
+
 	return false
 }
 
@@ -189,6 +194,7 @@ func (c Cluster) ensureLock(p Policy, want Intent) *Plan {
 	if want.Purpose == ToJoin && !c.hasUnstartedEntryOf(p) {
 		want.Of = c.membersBeforeJoin() // kept as PendingJoin
 	}
+
 	switch i := c.Intent; {
 	case c.rejectsLogin():
 		return c.explainDenialTo(p, "log in")
@@ -208,6 +214,7 @@ func (c Cluster) ensureLock(p Policy, want Intent) *Plan {
 	case i.Left < renewBelow:
 		return c.renewalStep(*i)
 	}
+
 	return nil
 }
 
@@ -262,6 +269,7 @@ func (c Cluster) waitForLock() *Plan {
 		does = "is changing the membership"
 		detail = fmt.Sprintf(" of cluster %s (%s)", c.ID, i.Purpose)
 	}
+
 	return wait(JoinInFlight, fmt.Sprintf("host %q at %q %s: this host waits; unless that host renews its lock, the lock expires in %s",
 		i.Name, i.PeerURLs, does+detail, i.Left.Round()), c.lockWaitHint()).
 		summarized("waiting for " + Member{Name: i.Name}.displayName() + ", which " + does)
@@ -322,6 +330,7 @@ func (o Observation) cleanupStep(p Policy) *Plan {
 			return plan
 		}
 	}
+
 	return nil
 }
 

@@ -16,6 +16,7 @@ func DecideHold(p Policy, o Observation) Plan {
 	if refusal := CopiedData(p, o); refusal != nil {
 		return restartLockOfCopy(p, *refusal)
 	}
+
 	s, found := StatusOf(p, o)
 	own := s.Own()
 	switch {
@@ -28,6 +29,7 @@ func DecideHold(p Policy, o Observation) Plan {
 	case p.Releases:
 		return *s.decideRelease(p)
 	}
+
 	return *s.Cluster.releaseBeforeWait(p, s.decideRestartLock(p, o.Disk.isStopped(p, own)))
 }
 
@@ -108,6 +110,7 @@ func IsBack(p Policy, o Observation) (back bool, why Plan) {
 	case listed && !m.Learner && !s.Takes(m):
 		return false, *wait(QuorumAtRisk, fmt.Sprintf("this host's member %s has not caught up with the leader's log yet", describe(m)), statusHint)
 	}
+
 	return true, Plan{}
 }
 
@@ -162,27 +165,34 @@ func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
 	if c.isLockedByOther(p) && !isRecordedStop {
 		return c.waitForLock()
 	}
+
 	if held != nil {
 		return held
 	}
+
 	want := Intent{Name: p.ownerName(), PeerURLs: p.ownerURLs(), Purpose: ToStop, Member: self.ID, FleetLock: p.FleetLock, PID: p.restartPID()}
 	if c.Intent != nil {
 		want.Revision = c.Intent.Revision
 	}
+
 	if c.Hold != nil {
 		want.HoldRevision = c.Hold.Revision
 	}
+
 	if recorded := c.Hold != nil && c.Hold.Member == self.ID && !c.Hold.Restarted; !recorded {
 		return c.lockStep(IntentClaim, want, fmt.Sprintf("taking the restart lock in cluster %s: %s", c.ID, ToStop.description()))
 	}
+
 	want.FleetLock = want.FleetLock && c.Hold.FleetLock // otherwise a FleetLock client could release an operator's lock
 	if c.Hold.PID == 0 {                                // the lock of an operator outlasts a restart that is interrupted or killed
 		want.PID = 0
 	}
+
 	sameOwner := want.FleetLock == c.Hold.FleetLock && want.PID == c.Hold.PID
 	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && i.Left > Duration(IntentTime-ChangeTime) && sameOwner {
 		return nil
 	}
+
 	return c.renewalStep(want)
 }
 
@@ -198,6 +208,7 @@ func (c Cluster) releaseRestartLock(p Policy, self ID) *Plan {
 	if c.Hold == nil || c.Hold.Member != self || c.NoIntent != "" || belongsToOperator || c.heldForAnotherProcess(p) {
 		return nil
 	}
+
 	record := *c.Hold
 	record.Record = true
 	return &Plan{
@@ -224,12 +235,15 @@ func (s Status) decideRelease(p Policy) *Plan {
 		return refuse(HoldRefused, fmt.Sprintf("no member of cluster %s is known to belong to this host", c.ID),
 			"run this on the host that holds the restart lock: elastic-etcd status shows which one")
 	}
+
 	if plan := c.releaseRestartLock(p, s.Self); plan != nil {
 		return plan
 	}
+
 	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && !p.FleetLock { // an older elastic-etcd writes no record
 		return c.releaseStep(*i)
 	}
+
 	return finish(HoldDone, "this host does not hold the restart lock: take the lock again before you stop its etcd").
 		summarized("This host does not keep the others from stopping.").followedBy("Before you stop its etcd, run: elastic-etcd hold")
 }

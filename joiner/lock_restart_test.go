@@ -35,6 +35,7 @@ func TestOwnerOfRestartLock(t *testing.T) {
 		}
 		return p
 	}
+
 	for name, c := range map[string]struct {
 		takers []int
 		owner  int
@@ -71,12 +72,14 @@ func TestOwnMemberUnreached(t *testing.T) {
 	claims := func(plans []Plan) bool {
 		return slices.ContainsFunc(plans, func(p Plan) bool { return p.Step == StepClaim })
 	}
+
 	allows := func(plans []Plan) bool {
 		return slices.ContainsFunc(plans, func(p Plan) bool {
 			letsStop := p.Reason == UpgradeReady || (p.Reason == HoldDone && p.Step == StepDone)
 			return letsStop || slices.Contains([]Step{StepRemove, StepPromote, StepUpdate, StepArchive, StepDefragment}, p.Step)
 		})
 	}
+
 	compared := 0
 	for _, c := range allCases(t) {
 		if c.obs.Disk.State != DiskData || !slices.Contains([]string{"hold", "leave", "evict", "upgrade", "promote", "defrag"}, c.verb) {
@@ -94,6 +97,7 @@ func TestOwnMemberUnreached(t *testing.T) {
 			t.Errorf("%s:\n%s\nbut without an answer of its own member:\n%s", c.name, c.shown(), unreached.shown())
 		}
 	}
+
 	if compared == 0 {
 		t.Error("no case was compared")
 	}
@@ -117,5 +121,6 @@ func withoutOwnAnswer(o Observation) Observation {
 			}
 		}
 	}
+
 	return o
 }

@@ -53,12 +53,14 @@ func (d Defrag) isDue(db Details) bool {
 	if db.DBInUse == 0 { // unknown before etcd 3.4
 		return false
 	}
+
 	size := float64(db.DBSize)
 	free := 100 * float64(db.unusedBytes()) / size
 	ofQuota := 0.0
 	if quota := cmp.Or(db.DBQuota, d.Quota); quota > 0 {
 		ofQuota = 100 * size / float64(quota)
 	}
+
 	isLarge := size > worthwhileSize || ofQuota >= 50
 	isWorthwhile := isLarge && free >= worthwhileFree
 	isUrgent := ofQuota >= nearQuota && free >= nearQuotaFree
@@ -101,6 +103,7 @@ func decideDefrag(p Policy, o Observation) Plan {
 	case !s.Quorum:
 		return WhyNot(p, o)
 	}
+
 	return *first(d.checkPossible, d.checkConsent, d.checkRoomForCopy, d.awaitOtherLocks, d.awaitAllVoters, d.next)
 }
 
@@ -136,6 +139,7 @@ func (d defragmenting) checkPossible() *Plan {
 	case d.c.NoIntent != "":
 		return refuse(HoldRefused, not+"the cluster cannot store the defragmentation lock: "+d.c.NoIntent, "remove the cause, then run this again")
 	}
+
 	return nil
 }
 
@@ -147,16 +151,20 @@ func (d defragmenting) checkConsent() *Plan {
 		all = append(all, string(r))
 		return slices.Contains(d.Despite, r)
 	}
+
 	if d.s.Voters < 3 && !accepted(RiskFewMembers) {
 		risks = append(risks, "the cluster has fewer than three voters, so its clients may have to wait during the defragmentation")
 	}
+
 	if defect, has := d.own.DefragDefect(); has && !accepted(RiskDefect) {
 		reason = EtcdDefect
 		risks = append(risks, fmt.Sprintf("with etcd %s, %s (%s, fixed in %s)", d.own.release(), defect.Effect, defect.Name, strings.Join(defect.Fixed(), ", ")))
 	}
+
 	if risks == nil {
 		return nil
 	}
+
 	plan := refuse(reason, "this host's member is defragmented only with your consent: "+strings.Join(risks, "; and "),
 		advise("remove the cause, or accept the risk: %s=%s", flagDefragDespite, strings.Join(all, ",")))
 	plan.lacksConsent = true
@@ -212,6 +220,7 @@ func (d defragmenting) next() *Plan {
 	if plan := c.ensureLock(d.p, Intent{Purpose: ToDefragment, Member: d.own.ID, Run: d.Run}); plan != nil {
 		return plan
 	}
+
 	others := slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return m.ID == d.own.ID })
 	if c.Leader == d.own.ID && len(others) > 0 { // while a leader is blocked, no member renews a lease
 		next := slices.MaxFunc(others, func(a, b Member) int { // prefer a compact database, so that the new leader need not hand over again soon
@@ -219,6 +228,7 @@ func (d defragmenting) next() *Plan {
 		})
 		return c.leaderTransferStep(next)
 	}
+
 	plan := Plan{
 		Step:    StepDefragment,
 		Reason:  HoldDone,
@@ -284,6 +294,7 @@ func DecideTurn(o Observation, cluster, member ID) Turn {
 	case m.Health.Stalled < Duration(IntentTime):
 		return TurnStalls
 	}
+
 	return TurnIsLost
 }
 
@@ -297,6 +308,7 @@ func ParseHours(text string) (Hours, error) {
 	if text == "" {
 		return Hours{}, nil
 	}
+
 	first, second, _ := strings.Cut(text, "-")
 	from, fromOK := parseTimeOfDay(first)
 	until, untilOK := parseTimeOfDay(second)
@@ -306,6 +318,7 @@ func ParseHours(text string) (Hours, error) {
 	case from == until:
 		return Hours{}, fmt.Errorf("the window %q has the same start and end: the whole day is 0-24", text)
 	}
+
 	return Hours{from, until}, nil
 }
 

@@ -69,6 +69,7 @@ func TestHours(t *testing.T) {
 			}
 		}
 	}
+
 	for _, bad := range []string{"2", "2-", "-5", "2-25", "24-2", "2-5-7", "2:60-5", "3-3", "night"} {
 		if h, err := ParseHours(bad); err == nil {
 			t.Errorf("%q is read as %q", bad, h)

@@ -69,9 +69,11 @@ func (r restarting) decideInSmallCluster() *Plan {
 		c = Cluster{Members: r.o.Disk.Members}
 		own, _ = c.member(r.o.Disk.MemberID)
 	}
+
 	if own.ID == 0 || own.Learner || c.voterCount() >= 3 {
 		return nil
 	}
+
 	const down = "the cluster has fewer than three voters, so it cannot serve clients until this etcd is back"
 	switch {
 	case c.isLockedByOther(r.p):
@@ -79,6 +81,7 @@ func (r restarting) decideInSmallCluster() *Plan {
 	case !r.Outage:
 		return refuse(HoldRefused, "this host's etcd must not stop: "+down, "to accept that, run this command again with --yes")
 	}
+
 	return mayStopNow(down)
 }
 
@@ -90,12 +93,14 @@ func (r restarting) takeLock() *Plan {
 	if needsRecord && slices.Contains(r.s.Alarms(), "NOSPACE") {
 		plan = *r.decideByTimeSlot()
 	}
+
 	switch {
 	case plan.Step == StepDone:
 		return cmp.Or(r.handOver(), &plan)
 	case !r.s.Quorum:
 		plan.Hint += "; to restart this etcd without any check, run: systemctl restart " + r.p.unitName()
 	}
+
 	return &plan
 }
 
@@ -104,9 +109,11 @@ func (r restarting) decideByTimeSlot() *Plan {
 	if r.c.isLockedByOther(r.p) {
 		return r.c.waitForLock()
 	}
+
 	if plan := r.c.awaitRestartLock(r.own); plan != nil {
 		return plan
 	}
+
 	const why = "the cluster cannot store the restart lock because of the NOSPACE alarm, so each host restarts in its own time slot"
 	var ids []ID
 	for _, m := range r.c.onlyVoters() {
@@ -115,12 +122,14 @@ func (r restarting) decideByTimeSlot() *Plan {
 		}
 		ids = append(ids, m.ID)
 	}
+
 	round := Duration(len(ids)) * restartSlotLength
 	begins := Duration(slices.Index(sorted(ids), r.own.ID)) * restartSlotLength
 	since := (r.Began + r.o.Elapsed + round - begins) % round
 	if since >= restartWindow {
 		return wait(QuorumAtRisk, fmt.Sprintf("%s: the time slot of this host begins in %s", why, (round-since).Round()), advise("allow more time (%s)", flagTimeout))
 	}
+
 	return mayStopNow(why + ", and the time slot of this host has begun")
 }
 
@@ -149,10 +158,12 @@ func RunRestart(ctx context.Context, p Policy, w World) (Plan, error) {
 		}
 		return plan.Final()
 	})
+
 	if plan.Step != StepDone {
 		p.Releases = claimed
 		releaseUnusedLock(ctx, p, plan, o, w)
 	}
+
 	return plan, err
 }
 
@@ -174,17 +185,20 @@ func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 			"the start would mistake this for a lost disk", describe(own), p.DataDir),
 			"correct the data directory in the settings"), own.Health.Reached != ""
 	}
+
 	o.Disk.Running, o.Disk.Last = false, 0 // the last index of a growing log says nothing about a rollback
 	o.Disk.StorageVersion = cmp.Or(own.Details.StorageVersion, o.Disk.StorageVersion)
 	if text, tooOld := (warner{p, o}).versionWarning(); tooOld && o.EtcdVersion.Known() { // a start only warns about this, because etcd is down already
 		return *refuse(VersionSkew, text, "elastic-etcd upgrade-check shows which version may run here"), true
 	}
+
 	o.Elapsed = p.DeadAfter + resumeGrace
 	o.Clusters, o.Views = nil, nil
 	keepsQuorumAfterStop := s.Voters >= 3 || own.Learner || own.ID == 0
 	if s.Quorum && keepsQuorumAfterStop {
 		o.Clusters = []Cluster{s.Cluster.withStopped(p, own)}
 	}
+
 	plan = Decide(p, o)
 	return plan, plan.Step == StepRefuse
 }

@@ -19,11 +19,13 @@ func TestClusterJSON(t *testing.T) {
 			t.Errorf("%s: %+v, %v", text, c, err)
 		}
 	}
+
 	again, err := json.Marshal(Cluster{ProgressUnknown: "refused"})
 	var c Cluster
 	if err == nil {
 		err = json.Unmarshal(again, &c)
 	}
+
 	if err != nil || c.ProgressUnknown != "refused" {
 		t.Errorf("%s: %+v, %v", again, c, err)
 	}

@@ -102,14 +102,17 @@ func checkAddressReachable(p Policy, others []string) *Plan {
 		return refuse(AdvertiseLoopback, fmt.Sprintf("this host would advertise %s: other hosts cannot reach this address", own),
 			p.addressHint("members", " (a link-local address needs its zone, http://[fe80::1%25eth0]:2380)"))
 	}
+
 	own, bad := findURL(p.PeerURLs, isLocalURL)
 	if !bad {
 		return nil
 	}
+
 	far, spread := findURL(others, isRemoteURL)
 	if !spread {
 		return nil
 	}
+
 	return refuse(AdvertiseLoopback, fmt.Sprintf("this host would advertise %s, which only this host can reach, but %s is on another host", own, far),
 		p.addressHint("members", ""))
 }
@@ -128,6 +131,7 @@ func checkScheme(p Policy, others []string, schemes ...string) *Plan {
 	if len(others) == 0 {
 		return nil
 	}
+
 	for _, scheme := range schemes {
 		own, mine := findURL(p.PeerURLs, func(u *url.URL) bool { return u.Scheme != scheme })
 		if !mine {
@@ -138,6 +142,7 @@ func checkScheme(p Policy, others []string, schemes ...string) *Plan {
 				p.schemeHint(scheme))
 		}
 	}
+
 	return nil
 }
 

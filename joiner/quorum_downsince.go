@@ -97,6 +97,7 @@ func (o Observation) SilenceUpkeep() SilenceUpkeep {
 	if !found || c.API != "v3" || c.Denied != nil || c.NoIntent != "" {
 		return SilenceUpkeep{}
 	}
+
 	u := SilenceUpkeep{Cluster: c.ID}
 	kept := map[ID]int64{}
 	for _, f := range c.Silences {
@@ -106,11 +107,13 @@ func (o Observation) SilenceUpkeep() SilenceUpkeep {
 			kept[f.Member] = f.Revision
 		}
 	}
+
 	for _, m := range c.Members {
 		if _, recorded := c.downRecordOf(m.ID); !recorded && c.ProgressUnknown == "" && c.mayHaveDownRecord(m) {
 			u.Write = append(u.Write, NewSilence{Silence{Cluster: c.ID, Member: m.ID, Leader: c.Leader, Term: c.Term, Match: m.Health.Match}, kept[m.ID]})
 		}
 	}
+
 	return u
 }
 

@@ -135,12 +135,15 @@ func TestLedgerReadsSilence(t *testing.T) {
 		c.Silences = []FoundSilence{signer.Read(silenceIn(c, asIs))}
 		return c
 	}
+
 	if h := watchOver(&Ledger{}, []Cluster{recorded(moment(10, 5, "")), recorded(moment(11, 5, ""))}); h.Recorded != Duration(3*time.Minute) || h.Stalled != Duration(time.Second) {
 		t.Errorf("with a record: %+v", h)
 	}
+
 	if h := watchOver(&Ledger{}, []Cluster{recorded(moment(10, 5, "x")), recorded(moment(11, 5, ""))}); h.Recorded != 0 {
 		t.Errorf("after an answer to this run: %+v", h)
 	}
+
 	c, now := recorded(moment(10, 5, "")), time.Unix(1000, 0)
 	new(Ledger).Note(Times{Now: now, Read: now.Add(-2 * time.Second), Aged: now}, &c)
 	if h := c.Members[2].Health; h.Recorded != Duration(178*time.Second) {
@@ -169,10 +172,12 @@ func TestWhoWritesDownSinceRecords(t *testing.T) {
 	if plans, _ := RehearseEvict(t.Context(), p, w); plans[0].Step != StepWatch || len(w.kept) > 0 {
 		t.Errorf("a dry run: %s, %+v", plans[0].Step, w.kept)
 	}
+
 	p.Evicts = "n1"
 	if plan, _ := RunEvict(t.Context(), p, w); plan.Reason != EvictAlive || len(w.kept) > 0 {
 		t.Errorf("a run that does not watch: %s, %+v", plan.Reason, w.kept)
 	}
+
 	p.Evicts = "n3"
 	if plan, _ := RunEvict(t.Context(), p, w); plan.Step != StepWatch || len(w.kept) != 1 || len(w.kept[0].Write) != 1 {
 		t.Errorf("a run that watches: %s, %+v", plan.Step, w.kept)

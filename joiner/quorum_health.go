@@ -39,6 +39,7 @@ func verdictOn(p Policy, c Cluster, m Member) verdict {
 	case h.Stalled < p.DeadAfter:
 		return undecided
 	}
+
 	return dead
 }
 
@@ -75,16 +76,20 @@ func evidenceText(c Cluster, m Member) string {
 	if c.ProgressUnknown != "" {
 		return fmt.Sprintf("no answer to this host for %s, and the leader's log cannot be read: %s", m.Health.Silent.Round(), c.ProgressUnknown)
 	}
+
 	if m.Health.Unstarted > m.Health.Silent {
 		return fmt.Sprintf("it has not started for %s", m.Health.Unstarted.Round())
 	}
+
 	if m.Health.Receiving {
 		return fmt.Sprintf("no answer to this host for %s, and the leader is sending it a snapshot", m.Health.Silent.Round())
 	}
+
 	if m.Health.Recorded > m.Health.Stalled {
 		return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s according to the cluster's down-since record (match %d)",
 			m.Health.Silent.Round(), m.Health.Recorded.Round(), m.Health.Match)
 	}
+
 	return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s (match %d)",
 		m.Health.Silent.Round(), m.Health.Stalled.Round(), m.Health.Match)
 }

@@ -66,9 +66,11 @@ func (l *Ledger) Note(at Times, c *Cluster) {
 	if src.cluster != l.reportedBy.cluster || now.Sub(l.last) > maxObservationGap {
 		l.timers = nil
 	}
+
 	if src.cluster != l.reportedBy.cluster {
 		l.reused = nil
 	}
+
 	l.reused = c.withReusedURLs(l.reused)
 	c.Reused = l.reused
 	counts := c.ProgressUnknown == "" && src == l.reportedBy && l.quorumAdvanced(*c)
@@ -86,6 +88,7 @@ func (l *Ledger) Note(at Times, c *Cluster) {
 		}
 		m.Health.Recorded = t.downRecordAge(at, c, m.ID)
 	}
+
 	l.last = now
 	l.reportedBy = src
 	l.timers = next
@@ -101,19 +104,23 @@ func (t memberTimers) advance(at Times, m Member, counts, starting bool) memberT
 	case t.unreachableSince.IsZero():
 		t.unreachableSince = timeOf(at.Asked, m.ID, now)
 	}
+
 	switch {
 	case m.Health.Following || m.Health.Receiving:
 		t.stalledSince = at.progressReadAt()
 	case !counts || t.wasCaughtUp || t.match != m.Health.Match:
 		t.stalledSince = timeOf(at.Matched, m.ID, at.progressReadAt())
 	}
+
 	h := m.Health
 	if m.Started() || h.Reached != "" || h.mayHaveAnswered() || h.Receiving || t.match != h.Match || t.unstartedSince.IsZero() {
 		t.unstartedSince = now
 	}
+
 	if h.showsLife() {
 		t.lastSignOfLife = now
 	}
+
 	t.match = h.Match
 	t.wasCaughtUp = h.Following || h.Receiving
 	return t

@@ -77,6 +77,7 @@ func TestLedgerUnstarted(t *testing.T) {
 		}
 		return c
 	}
+
 	for name, c := range map[string]struct {
 		between Cluster
 		want    time.Duration

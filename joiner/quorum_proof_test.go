@@ -16,10 +16,12 @@ func TestQuorumProofs(t *testing.T) {
 	if _, err := exec.LookPath("z3"); err != nil {
 		t.Skip("NOT TESTED: needs z3, a package of Debian and Fedora (.ci/run installs it)")
 	}
+
 	proofs, err := os.ReadFile("testdata/quorum.smt2")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.Command("z3", "-in", "-smt2")
 	cmd.Stdin = strings.NewReader(string(proofs) + differences())
 	out, err := cmd.CombinedOutput()

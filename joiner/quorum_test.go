@@ -14,6 +14,7 @@ func TestContradictoryFacts(t *testing.T) {
 	if v := verdictOn(host(4), c, unclear); v != undecided {
 		t.Errorf("a member that answers with a TLS failure: verdict %d", v)
 	}
+
 	unpublished := member(3, "added")
 	unpublished.Health = member(3, "healthy").Health
 	c.Members[2] = unpublished
@@ -27,6 +28,7 @@ func TestVerdict(t *testing.T) {
 		h := &c.Members[2].Health
 		h.Silent, h.Stalled = host(1).DeadAfter/2, host(1).DeadAfter/4
 	}
+
 	for _, c := range []struct {
 		name, states string
 		change       []func(*Cluster)

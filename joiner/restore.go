@@ -90,6 +90,7 @@ func (r restoring) checkFormerStopped() *Plan {
 		isRelated := isConfigured && !r.p.isUnrelated(id)
 		return id == r.o.Disk.ClusterID || isRelated
 	}
+
 	for _, c := range r.o.Clusters {
 		if former(c.ID, c.Named) {
 			return refuse(RestoreRunning, fmt.Sprintf("cluster %s has a quorum (%s): a restored cluster would be a second one", c.ID, c.Word),
@@ -97,14 +98,17 @@ func (r restoring) checkFormerStopped() *Plan {
 					"and stop etcd on all hosts first%s", r.p.systemctlHint("start"), r.unrelatedClusterHint(c.ID)))
 		}
 	}
+
 	if r.o.Disk.Running {
 		return refuse(RestoreRunning, fmt.Sprintf("etcd is running on the data directory %q: nothing is restored", r.p.DataDir), r.stopAllHint())
 	}
+
 	for _, v := range r.o.Views {
 		if former(v.ClusterID, v.Named) {
 			return r.refuseRunningMember(v.ClusterID, v.From)
 		}
 	}
+
 	return nil
 }
 
@@ -185,6 +189,7 @@ func (r restoring) checkNoOtherRestore() *Plan {
 					"to restore this snapshot instead, stop etcd at %s first", mark.From.URL))
 		}
 	}
+
 	return nil
 }
 
@@ -226,10 +231,12 @@ func (r restoring) archiveForRestore() *Plan {
 	if r.o.Disk.State == DiskFresh {
 		return nil
 	}
+
 	text := fmt.Sprintf("the data directory %q has data", r.p.DataDir)
 	if r.o.Disk.ClusterID != 0 {
 		text = fmt.Sprintf("the data directory %q has the data of member %s of cluster %s", r.p.DataDir, r.o.Disk.MemberID, r.o.Disk.ClusterID)
 	}
+
 	switch {
 	case r.o.Disk.NoArchive != "":
 		return refuse(DataUnarchivable, fmt.Sprintf("%s, which cannot be archived: %s", text, r.o.Disk.NoArchive),
@@ -239,6 +246,7 @@ func (r restoring) archiveForRestore() *Plan {
 			"to lose fewer writes, recover from this data: elastic-etcd recover collect; "+
 				"to archive it and restore the snapshot: elastic-etcd restore --yes "+r.p.Restore.Flags+format.ShellWord(r.p.Restore.File))
 	}
+
 	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !r.o.Discovery.isOnlyInitialMember(r.p), Text: text + ": archiving it, to restore the snapshot"}
 }
 
@@ -291,6 +299,7 @@ func (s Status) SnapshotSources() []ID {
 			best = append(best, m.ID)
 		}
 	}
+
 	return slices.Concat(best, leader, doubtful)
 }
 
@@ -440,10 +449,12 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 		text += ", which the hosts of the group will not join through their token, because " +
 			cmp.Or(p.whyNoSuccession(), "the discovery service does not know its initial members")
 	}
+
 	steps := append([]string{"start etcd here" + p.systemctlHint("start")}, onOthers...)
 	if p.Group {
 		steps = slices.Concat([]string{"suspend the group's replacements, if you have not yet"}, steps, []string{"resume the group's replacements"})
 	}
+
 	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text, setupFlags: setupFlags}.WithNextSteps(steps...)
 }
 
@@ -463,6 +474,7 @@ func (r restoring) stepsOnOtherHosts(restored Plan) (steps []string, setupFlags 
 	if !r.p.Restore.OnNewHost {
 		steps = []string{onEach + "move the old data away, if you have not yet; with the same data directory as here: " + r.p.MoveAway("old")}
 	}
+
 	_, hasHosts := r.o.hostsHint()
 	isFromSetup := hasHosts && r.o.Discovery.Kind == "" && r.p.Unit != ""
 	here := hostOf(r.p.PeerURLs[0])
@@ -472,13 +484,16 @@ func (r restoring) stepsOnOtherHosts(restored Plan) (steps []string, setupFlags 
 	case !r.p.Restore.OnNewHost:
 		return append(steps, onEach+"start etcd; if its --hosts lacks "+here+", run elastic-etcd setup --hosts there instead, with all current hosts"), ""
 	}
+
 	setup := onEach + "run elastic-etcd setup as on this host, without --no-start"
 	if !r.isAmongHosts() {
 		setup += ", with " + here + " in --hosts"
 	}
+
 	if r.p.Restore.SetupFlags != "" {
 		setup += ", and with" + r.p.Restore.SetupFlags
 	}
+
 	return []string{setup}, r.p.Restore.SetupFlags
 }
 
@@ -499,6 +514,7 @@ func (r restoring) howOthersJoin(restored Plan) string {
 	case r.o.Discovery.hasRegistrations(): // anyone who knows the old token can answer for its cluster
 		return fmt.Sprintf("remove the old ELASTIC_ETCD_DISCOVERY, set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, r.formerSize())
 	}
+
 	return fmt.Sprintf("set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, r.formerSize())
 }
 

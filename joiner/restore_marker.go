@@ -309,6 +309,7 @@ func (s searching) checkSuccessorHasNoRival() *Plan {
 	if !found {
 		return nil
 	}
+
 	text := fmt.Sprintf("cluster %s at %s was restored as the successor of the cluster of %s", successor.ClusterID, successor.From, s.o.Discovery.Name())
 	for _, v := range all {
 		switch {
@@ -321,6 +322,7 @@ func (s searching) checkSuccessorHasNoRival() *Plan {
 			return wait(ClustersAmbiguous, text, uncheckedHint(v))
 		}
 	}
+
 	return nil
 }
 
@@ -348,16 +350,19 @@ func (r restoring) checkBeforeSuccession() *Plan {
 	if !r.p.FollowsSuccessor(r.o.Discovery) || !r.o.Discovery.hasRegistrations() || r.p.whyNoSuccession() != "" {
 		return nil
 	}
+
 	if r.o.Discovery.Error != "" {
 		return wait(DiscoveryDown, "the other hosts of the group could not join a cluster that is restored without the discovery service: "+r.o.Discovery.Error,
 			"bring the service back, and restore again; or restore with --group=false, and give the other hosts the settings that it prints")
 	}
+
 	for _, v := range r.o.answeringClusters() {
 		if r.o.Discovery.isUncheckedSuccessor(r.p, v.ClusterID) {
 			return refuseForNow(RestoreRunning, fmt.Sprintf("cluster %s answers at %s, and its keys cannot be read: "+
 				"it may be an earlier successor of the cluster of %s", v.ClusterID, v.From, r.o.Discovery.Name()), uncheckedHint(v))
 		}
 	}
+
 	return nil
 }
 

@@ -15,10 +15,12 @@ func (r resuming) yieldToOtherRestore(mark Recovery) *Plan {
 	if !mayArchive || r.p.isUnrelated(mark.Restored) {
 		return nil
 	}
+
 	text := fmt.Sprintf("another host has restored a snapshot too, and has started it first, as cluster %s, according to %s", mark.Restored, mark.From)
 	if _, hasQuorum := r.o.cluster(mark.Restored); !hasQuorum && r.o.clusterAnswers(mark.Restored) {
 		return wait(ClusterNoQuorum, text+": waiting for a quorum of that cluster", "start its members")
 	}
+
 	c, several := r.o.clusterToJoin()
 	switch {
 	case c == nil && r.o.clusterAnswers(mark.Restored), several:
@@ -28,6 +30,7 @@ func (r resuming) yieldToOtherRestore(mark Recovery) *Plan {
 	case c == nil || c.ID != mark.Restored:
 		return nil
 	}
+
 	return &Plan{
 		Step:      StepArchive,
 		Reason:    Restore,

@@ -112,6 +112,7 @@ func releaseUnusedLock(ctx context.Context, p Policy, plan Plan, o Observation, 
 	if o.cleanupStep(p) == nil && !plan.hasUnconfirmedStep {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	var last Step
@@ -333,17 +334,21 @@ func (p Policy) Settle(o Observation) Policy {
 	if p.Size >= 0 || o.Discovery.Size > 0 {
 		return p
 	}
+
 	c, several := o.clusterToJoin()
 	if c == nil || several {
 		return p
 	}
+
 	if o.Discovery.Error != "" && c.NoIntent == "" { // it may return the size later, or the join record has it
 		return p
 	}
+
 	if _, known := knownSize(p, o, *c); !known {
 		p.Size = len(c.Members)
 		p.Settled = true
 	}
+
 	return p
 }
 
@@ -476,11 +481,13 @@ func (m *runHistory) recordCluster(o Observation) {
 		m.last = new(clusterHistory)
 		return
 	}
+
 	known := m.ofCluster(c.ID)
 	if known != m.last {
 		m.last = known
 		known.progressMisses = 0
 	}
+
 	if !known.progressSeen {
 		known.recordLeader(*c)
 	}
@@ -510,12 +517,15 @@ func (o Observation) pendingCondition() pendingCondition {
 		}
 		return pendingCondition{}
 	}
+
 	if o.Disk.State == DiskData {
 		return pendingCondition{election: true}
 	}
+
 	if !o.Discovery.Listed() || o.Discovery.Error != "" { // the list may change while DNS fails
 		return pendingCondition{}
 	}
+
 	id, _ := o.Discovery.bootstrappedID()
 	return pendingCondition{bootstrap: id, yielding: o.AskedForClaim}
 }

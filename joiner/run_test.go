@@ -203,6 +203,7 @@ func TestRehearse(t *testing.T) {
 			t.Errorf("a dry run did %q and reported %d times; it watched twice", w.steps, w.reports)
 		}
 	})
+
 	synctest.Test(t, func(t *testing.T) {
 		leaderless := with(observed(), func(o *Observation) { o.Views = []View{served(2, "healthy healthy healthy")} })
 		plans, _, err := Rehearse(t.Context(), host(4), &script{world: []Observation{leaderless, full}})
@@ -215,6 +216,7 @@ func TestRehearse(t *testing.T) {
 			t.Errorf("without a quorum: got %v, %v after %s", plans, err, took)
 		}
 	})
+
 	plans, _, err := Rehearse(t.Context(), host(1), &script{world: []Observation{founders2}})
 	if err != nil || len(plans) != 1 || plans[0].Step != StepWait {
 		t.Errorf("got %v, %v; want one wait at once", plans, err)

@@ -88,6 +88,7 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	if s.Cluster, s.Quorum, ok = o.clusterToShow(p); !ok {
 		return Status{CertificateEnds: o.Preflight.CertificateEnds, Unmounted: o.Disk.Unmounted, Renumbered: o.renumbering(p, Cluster{})}, false
 	}
+
 	c := s.Cluster
 	s.Data = o.Disk.dataRelationTo(p, c, s.Quorum)
 	s.Unread = o.Disk.Unread
@@ -95,6 +96,7 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	if s.Data == OwnCopy {
 		s.Original = o.Disk.MemberID
 	}
+
 	s.Self = o.Disk.selfIn(p, c, s.Data)
 	s.Identified = o.Disk.isMemberIdentified(p, s.Self)
 	s.CertificateEnds = o.Preflight.CertificateEnds
@@ -106,10 +108,12 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 		s.Renumbered = o.renumbering(p, c)
 		return s, true
 	}
+
 	s.Tolerance = c.network().tolerance()
 	if s.Data != OwnForeign {
 		s.StaleHosts = o.staleHosts(p, c)
 	}
+
 	return s, true
 }
 
@@ -137,12 +141,15 @@ func (o Observation) clusterToShow(p Policy) (c Cluster, proven, ok bool) {
 			return c, false, true
 		}
 	}
+
 	if own, several := o.clusterToJoin(); own != nil {
 		return *own, true, !several
 	}
+
 	if c, ok = o.clusterAtOwnURLs(p); ok {
 		return c, true, true
 	}
+
 	c, ok = o.clusterWithoutQuorum(o.clusterOfViews())
 	return c, false, ok
 }
@@ -216,6 +223,7 @@ func (d Disk) dataRelationTo(p Policy, c Cluster, proven bool) OwnData {
 	case !proven:
 		return OwnUnknown
 	}
+
 	return OwnRemoved
 }
 
@@ -348,6 +356,7 @@ func (s Status) canStop() (may bool, why advice) {
 	case held != nil:
 		return false, advise("host %q stops its etcd first: %s", c.Hold.Name, held.advice())
 	}
+
 	return may, why
 }
 
@@ -367,6 +376,7 @@ func (s Status) mayStop() (may bool, why advice) {
 	case c.network().needsForQuorum(m, s.Voters):
 		return false, advise("%s", c.network().whyNeededForQuorum(m))
 	}
+
 	text := advise("%d of %d voters would remain healthy, and the quorum is %d", max(left, 0), s.Voters, needed)
 	switch {
 	case left >= needed:
@@ -376,6 +386,7 @@ func (s Status) mayStop() (may bool, why advice) {
 	case s.Healthy < s.Voters:
 		return false, advise("%s: start the other members first (elastic-etcd status shows which)", text)
 	}
+
 	return false, advise("%s: add a member first, or accept that the cluster has no quorum until this host is back", text)
 }
 
@@ -421,21 +432,26 @@ func (o Observation) staleHosts(p Policy, c Cluster) *StaleHosts {
 	default:
 		return nil
 	}
+
 	members := count(listed, func(url string) bool {
 		return slices.ContainsFunc(c.Members, func(m Member) bool { return onHosts(url, m.PeerURLs) })
 	})
+
 	answering := c.NamedAt // the list may have a name where the member has an address
 	if p.Endpoints {
 		answering -= members // these may have answered twice
 	}
+
 	members = max(members, answering)
 	if members >= quorum(c.voterCount()) {
 		return nil
 	}
+
 	size := p.Size
 	if size > 0 { // the cluster may have outgrown it
 		size = max(size, c.voterCount())
 	}
+
 	return &StaleHosts{Listed: len(listed), Members: min(members, len(listed)), Size: cmp.Or(c.Size, size), HasSecret: p.HasSecret}
 }
 
@@ -471,11 +487,13 @@ func EstimateLogins(counts []LoginCount, ttl time.Duration) KeptLogins {
 		atTTL += perTTL * loginBytes
 		heap = max(heap, float64(c.Heap))
 	}
+
 	// The members may be configured with a shorter TTL than this host assumes. Their heap is then smaller than the
 	// estimate.
 	if kept < manyLoginBytes || heap < kept/2 {
 		return KeptLogins{}
 	}
+
 	const most = 1 << 60
 	return KeptLogins{TTL: ttl, Bytes: int64(min(kept, most)), BytesAtTTL: int64(min(atTTL, most))}
 }

@@ -27,6 +27,7 @@ func (f Failure) Obstacle(hasSecret bool) (Obstacle, bool) {
 	if err != nil || !hasFailed {
 		return Obstacle{}, false
 	}
+
 	name := format.ShellWord(u.Hostname())
 	isTLS := f.Denied == TLSFailed || f.Request.TLS
 	hasValidityError := f.Dated || f.Request.Dated
@@ -65,6 +66,7 @@ func (f Failure) Obstacle(hasSecret bool) (Obstacle, bool) {
 		o.Reason = "the answer is not that of etcd"
 		o.Check = "check on " + name + " whether a proxy or another program is using the port: " + listeners
 	}
+
 	o.Reason += " (" + cmp.Or(f.Request.Cause, f.Error) + ")"
 	return o, true
 }

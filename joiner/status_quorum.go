@@ -35,6 +35,7 @@ func (s searching) refineStartAdvice(why Plan, status Status) Plan {
 	if start == "" {
 		return why
 	}
+
 	if lost := lostIfSoleSurvivor(s.o.Disk, status); lost != "" {
 		recovery := "if all other members are lost for good, run: elastic-etcd recover --lost=" + lost
 		if why.Reason == ClusterNoQuorum { // the command replaces the general advice on a recovery
@@ -43,6 +44,7 @@ func (s searching) refineStartAdvice(why Plan, status Status) Plan {
 			otherwise += "; " + recovery
 		}
 	}
+
 	switch obstacle, found := s.likeliestObstacle(status); {
 	case !found:
 		why.Hint = start + "; " + otherwise
@@ -51,6 +53,7 @@ func (s searching) refineStartAdvice(why Plan, status Status) Plan {
 	default: // nothing suggests a recovery
 		why.Hint = obstacle.Check
 	}
+
 	return why
 }
 
@@ -62,6 +65,7 @@ func (s searching) likeliestObstacle(status Status) (likeliest Obstacle, found b
 	if slices.ContainsFunc(status.Cluster.Members, func(m Member) bool { return m.Health.Refused }) {
 		return Obstacle{}, false
 	}
+
 	for _, f := range s.o.Failures {
 		obstacle, hasFailed := f.Obstacle(s.p.HasSecret)
 		mayBeUnstarted := obstacle.Refused && status.Voters == 0
@@ -74,6 +78,7 @@ func (s searching) likeliestObstacle(status Status) (likeliest Obstacle, found b
 			found = true
 		}
 	}
+
 	return likeliest, found
 }
 

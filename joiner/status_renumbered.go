@@ -34,9 +34,11 @@ func (o Observation) renumbering(p Policy, c Cluster) *Renumbering {
 	isListed := func(url string) bool {
 		return slices.ContainsFunc(d.Members, func(m Member) bool { return d.listsAt(m.ID, url) })
 	}
+
 	elsewhere := filter.Drop(o.Views, func(v View) bool {
 		return v.ClusterID != d.ClusterID || isListed(v.From) || onHosts(v.From, p.PeerURLs)
 	})
+
 	others := filter.Drop(d.Members, func(m Member) bool { return m.ID == d.MemberID })
 	r := Renumbering{
 		Peers:     unicastAddresses(peerURLsOf(others)),
@@ -56,6 +58,7 @@ func (o Observation) renumbering(p Policy, c Cluster) *Renumbering {
 	if !hasMoved && len(r.Answering) <= inPlace {
 		return nil
 	}
+
 	return &r
 }
 

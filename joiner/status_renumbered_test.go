@@ -27,6 +27,7 @@ func TestStatusOfRenumberedHosts(t *testing.T) {
 				urls := []string{fmt.Sprintf("http://10.7.0.%d:2380", id)}
 				members = append(members, Member{ID: id, PeerURLs: urls, ClientURLs: urls, Health: Health{Refused: c.othersRefuse}})
 			}
+
 			members[0].Health = Health{Reached: p.PeerURLs[0]}
 			o := Observation{Contacts: 3, Disk: Disk{State: DiskData, ClusterID: 0xc1, MemberID: 1, Members: members, Running: true}}
 			for _, host := range c.answering {
@@ -39,6 +40,7 @@ func TestStatusOfRenumberedHosts(t *testing.T) {
 			if got := strings.Contains(why.Text, "old addresses"); got != c.blamesMove {
 				t.Errorf("%q blames the move = %t, want %t", why.Text, got, c.blamesMove)
 			}
+
 			if got := strings.Contains(why.Hint, "recover --lost"); got != c.offersRecovery {
 				t.Errorf("%q offers a recovery = %t, want %t", why.Hint, got, c.offersRecovery)
 			}

@@ -47,6 +47,7 @@ func TestStatusOf(t *testing.T) {
 			t.Errorf("%s: got %v, quorum %v, %d voters, %d healthy, tolerance %d, self %s, data %s", c.name, ok, s.Quorum, s.Voters, s.Healthy, s.Tolerance, s.Self, s.Data)
 		}
 	}
+
 	for _, c := range []struct {
 		name               string
 		o                  Observation
@@ -218,6 +219,7 @@ func TestCanStop(t *testing.T) {
 			t.Errorf("%s: %v, %s", name, may, why)
 		}
 	}
+
 	s, _ := StatusOf(host(1), hasData(1, cluster(healthy, intent(2, func(i *Intent) { i.Purpose = ToCompare }))))
 	if may, why := s.CanStop(); may || !strings.Contains(why, `"n2" is comparing the hashes`) {
 		t.Errorf("during a comparison: %v, %s", may, why)
@@ -238,6 +240,7 @@ func TestMayStopEverywhere(t *testing.T) {
 	if testing.Short() {
 		most = 4
 	}
+
 	var all func(states []string)
 	all = func(states []string) {
 		for n := range states {
@@ -260,13 +263,16 @@ func TestMayStopEverywhere(t *testing.T) {
 				t.Fatalf("member %d of %s: hold takes step %s", n+1, states, held)
 			}
 		}
+
 		if len(states) == most {
 			return
 		}
+
 		for _, k := range kinds {
 			all(append(states[:len(states):len(states)], k))
 		}
 	}
+
 	all([]string{"healthy"})
 }
 

@@ -16,17 +16,21 @@ func Warnings(p Policy, o Observation) []string {
 	if own, bad := findURL(p.PeerURLs, isLocalURL); bad && !w.isOnOneMachine() {
 		list = append(list, fmt.Sprintf("this host advertises %s: other hosts cannot reach this address", own))
 	}
+
 	for _, f := range o.Preflight.Unstartable {
 		list = append(list, "etcd may fail to start: "+f.String())
 	}
+
 	for _, f := range slices.Concat(o.Preflight.Certificate, o.Preflight.Unresolved) {
 		list = append(list, "the other members may not reach or trust this host: "+f.String())
 	}
+
 	for _, a := range o.Preflight.Peers {
 		if a.Rejects {
 			list = append(list, a.String())
 		}
 	}
+
 	for _, warning := range []func() (string, bool){
 		w.versionWarning, w.otherTokenWarning, w.otherURLsWarning, w.changedAddressWarning, w.movedAwayWarning,
 		w.staticListWarning, w.dnsWarning, w.unreachedHostsWarning, w.v2Warning, w.oldEntriesWarning, w.quotaWarning,
@@ -35,20 +39,25 @@ func Warnings(p Policy, o Observation) []string {
 			list = append(list, text)
 		}
 	}
+
 	for _, c := range o.Clusters {
 		if text := c.spaceWarning(); text != "" {
 			list = append(list, text)
 		}
 	}
+
 	if text, warn := w.promotionWarning(); warn {
 		list = append(list, text)
 	}
+
 	if d := o.Discovery; d.Error != "" || d.Missing {
 		list = append(list, fmt.Sprintf("%s: later hosts may not find this member, and may find removed members (elastic-etcd discovery gc)", d.failureText()))
 	}
+
 	if f, found := o.accessDenial(); found && len(o.Clusters) == 0 {
 		list = append(list, fmt.Sprintf("cannot read the cluster (%s): %s", f.Denied, f.text()))
 	}
+
 	return list
 }
 
@@ -75,10 +84,12 @@ func (w warner) dataWarnings() (list []string) {
 	if w.o.Disk.Warning != "" {
 		list = append(list, w.o.Disk.Warning)
 	}
+
 	const left = "; etcd decides whether it starts"
 	if w.o.Disk.State == DiskData && w.o.Disk.Detail != "" {
 		list = append(list, w.o.Disk.damageText(w.p)+left)
 	}
+
 	c, _ := w.o.cluster(w.o.Disk.ClusterID)
 	m, _ := c.member(w.o.Disk.MemberID)
 	for _, refusal := range []*Plan{w.o.Disk.checkNotRolledBack(w.p, c, m), w.o.checkLostPromotions(w.p)} {
@@ -86,6 +97,7 @@ func (w warner) dataWarnings() (list []string) {
 			list = append(list, refusal.Text+left)
 		}
 	}
+
 	return list
 }
 
@@ -102,18 +114,22 @@ func (w warner) otherTokenWarning() (text string, warn bool) {
 	if !w.isStoppedWithoutQuorum() || !known || !w.o.Discovery.hasRegistrations() || other == w.o.Disk.ClusterID || w.o.clusterAnswers(w.o.Disk.ClusterID) {
 		return "", false
 	}
+
 	// The data of a host that joined a successor does not show that it is one.
 	mayBeSuccessor := w.p.FollowsSuccessor(w.o.Discovery) && !w.o.Disk.Restored && !w.o.clusterAnswers(other)
 	if mayBeSuccessor || w.o.restoredAsSuccessor(w.p) {
 		return "", false
 	}
+
 	text = fmt.Sprintf("%s belongs to cluster %s, but the data directory %q belongs to cluster %s", w.o.Discovery.Name(), other, w.p.DataDir, w.o.Disk.ClusterID)
 	if w.o.Disk.Restored {
 		return text + ", which was restored from a snapshot: remove the old token from the settings of all hosts, and keep the data", true
 	}
+
 	if v, found := w.o.tokenViewListingHost(w.p); found {
 		text += fmt.Sprintf("; %s answers as cluster %s and lists this host, but this is not verified (pass --cacert), so etcd resumes", v.From, other)
 	}
+
 	return text + "; if this is the wrong disk, clients may reach two clusters: " + wrongDiskHint(w.p), true
 }
 
@@ -206,14 +222,17 @@ func (w warner) quotaWarning() (text string, warn bool) {
 	if c == nil || own.Bytes == 0 {
 		return "", false
 	}
+
 	others := filter.Drop(c.Members, func(m Member) bool { return m.ID == w.o.Disk.MemberID || m.Details.DBQuota == 0 })
 	if len(others) == 0 {
 		text = own.Warning("the database of cluster "+c.ID.String(), c.snapshotSender().Details.DBSize)
 		return text, text != "" && w.o.Disk.State == DiskFresh
 	}
+
 	if slices.ContainsFunc(others, func(m Member) bool { return m.Details.DBQuota > 0 && m.Details.DBQuota <= own.Bytes }) {
 		return "", false
 	}
+
 	return fmt.Sprintf("%s, less than the other members, and cluster %s accepts no writes above the smallest quota: "+
 		"set etcd's quota-backend-bytes to %d, as on member %s",
 		own, c.ID, others[0].Details.DBQuota, describe(others[0])), true

@@ -17,25 +17,32 @@ func whyNot(p Policy, o Observation) *Plan {
 	if plan := o.Disk.Unmounted.refusal(); plan != nil {
 		return plan
 	}
+
 	if len(o.joinableClusters()) > 1 && o.Disk.State != DiskData {
 		return s.refuseAmbiguousClusters()
 	}
+
 	if plan := o.awaitAgreement(); plan != nil {
 		return plan
 	}
+
 	if plan := s.handleForeignCluster(); plan != nil && o.Disk.State != DiskData {
 		return plan
 	}
+
 	if o.Discovery.Kind == "" && !p.Endpoints && len(o.Views) == 0 && o.Disk.State != DiskData {
 		return s.decideWithoutDiscovery()
 	}
+
 	if o.Discovery.Error != "" && len(o.Views) == 0 {
 		return s.explainDenial(o.Discovery.waitForDiscovery())
 	}
+
 	if o.Discovery.Missing && o.Contacts == 0 {
 		return wait(ClusterUnreachable, "no address of a member is known: "+o.Discovery.failureText(),
 			advise("check the URL of the token, or pass %s", flagEndpoints))
 	}
+
 	return s.explainDenial(s.waitForOwnQuorum())
 }
 
@@ -76,11 +83,13 @@ func waitForQuorum(o Observation) *Plan {
 		return wait(ClusterUnreachable, "no address of a member is known"+o.failedSourcesRemark(),
 			advise("check why the sources of members return none, or pass %s", flagEndpoints))
 	}
+
 	if !lives {
 		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s",
 			countText(o.Contacts, "address", "addresses"), o.otherClusterRemark(), o.failureRemark(), o.failedSourcesRemark()),
 			adviseStart("start the members, or check the addresses", o.withStaleHostsHint("a running member without a quorum may answer at its peer URLs only")))
 	}
+
 	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.Claims }); i >= 0 {
 		return waitForConfirmedQuorum(o, o.Views[i])
 	}
@@ -89,6 +98,7 @@ func waitForQuorum(o Observation) *Plan {
 	if o.quotedFailure().URL != v.From { // the failure of the member that answers only repeats that
 		short += o.failureRemark()
 	}
+
 	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s",
 		v.ClusterID, v.From, o.failureRemark()),
 		adviseStart("start its other members", "if most of them are lost for good, recover it on a host that has its data: elastic-etcd recover --help")).
@@ -196,6 +206,7 @@ func (s searching) explainNewGroup(plan *Plan) *Plan {
 	case len(d.Entries) == d.Size:
 		plan.Text += "; if the initial members were destroyed before their cluster formed, the group needs a new token"
 	}
+
 	return plan
 }
 
@@ -212,15 +223,18 @@ func (s searching) explainUnformed(plan *Plan) *Plan {
 		return wait(ClusterUnreachable, unformedText(v),
 			"if the other initial members still exist, start them, and open their peer ports; "+newTokenHint)
 	}
+
 	i := slices.IndexFunc(s.o.Views, func(v View) bool { return (Cluster{Members: v.Members}).lists(s.p.PeerURLs) })
 	if plan.Reason != ClusterUnreachable || s.o.Discovery.Kind != "" || i < 0 || s.o.seesStartedMember() {
 		return plan
 	}
+
 	text := unformedText(s.o.Views[i])
 	if s.o.Disk.State == DiskData {
 		return wait(ClusterUnreachable, text, adviseStart("start the other initial members with the same list (if they have never run, with --new), "+
 			"and open their peer ports", "if this list is wrong, run elastic-etcd setup again with the right one"))
 	}
+
 	return wait(ClusterUnreachable, text+"; this host is one of them, but was started without --new",
 		"if the cluster has run before, start its other members; if it is new, each initial member needs --new")
 }

@@ -19,6 +19,7 @@ func TestStatusWithMistypedList(t *testing.T) {
 		}
 		return o
 	}
+
 	p := host(3)
 
 	o := seen("unstarted unstarted unstarted", theirs)
@@ -26,9 +27,11 @@ func TestStatusWithMistypedList(t *testing.T) {
 	if !s.Quorum || s.Cluster.ID != theirs.ID || s.Data != OwnForeign {
 		t.Errorf("got cluster %s, quorum %v, data %s", s.Cluster.ID, s.Quorum, s.Data)
 	}
+
 	if why := ForeignData(p, o, s.Cluster); !strings.Contains(why.Text, "has not formed") || !strings.Contains(why.Hint, "setup again") {
 		t.Errorf("got %+v", why)
 	}
+
 	if why := WhyNot(p, seen("unstarted unstarted unstarted")); !strings.Contains(why.Text, "has not formed") || strings.Contains(why.Hint, "recover") {
 		t.Errorf("before the others run: %+v", why)
 	}
@@ -38,6 +41,7 @@ func TestStatusWithMistypedList(t *testing.T) {
 	if s, _ = StatusOf(p, o); s.Quorum || s.Data != OwnMember {
 		t.Errorf("after it has served: quorum %v, data %s", s.Quorum, s.Data)
 	}
+
 	if why := WhyNot(p, o); !strings.Contains(why.Text, "cluster "+o.Disk.ClusterID.String()+" has no quorum") {
 		t.Errorf("after it has served: %+v", why)
 	}

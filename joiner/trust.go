@@ -139,6 +139,7 @@ func Believe(said []Testimony, known []Member, d Discovery) ([]Belief, []Dispute
 		}
 		all = all[n:]
 	}
+
 	return beliefs, disputes
 }
 
@@ -173,10 +174,12 @@ func listsWithWitnesses(said []Testimony) []Belief {
 		}
 		all[i].addWitness(t)
 	}
+
 	all = slices.DeleteFunc(all, func(b Belief) bool { return len(b.Word)+len(b.withoutQuorum) == 0 })
 	slices.SortFunc(all, func(a, b Belief) int {
 		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.allWitnesses()[0].URL, b.allWitnesses()[0].URL))
 	})
+
 	return all
 }
 
@@ -189,6 +192,7 @@ func addPeerPortWitnesses(lists []Belief, said []Testimony) []Belief {
 			answered[t.Member] = true
 		}
 	}
+
 	for i := range lists {
 		for _, t := range said {
 			if t.Peer && len(lists[i].Word) > 0 && t.contains(lists[i]) {
@@ -196,6 +200,7 @@ func addPeerPortWitnesses(lists []Belief, said []Testimony) []Belief {
 			}
 		}
 	}
+
 	return lists
 }
 
@@ -224,6 +229,7 @@ func (t Testimony) appendAgreementKey(b []byte) []byte {
 	if !slices.IsSortedFunc(t.Members, byID) {
 		t.Members = slices.SortedFunc(slices.Values(t.Members), byID)
 	}
+
 	b = appendNumbers(b, uint64(t.Cluster), uint64(t.Leader), t.Term)
 	for i := range t.Members {
 		m := &t.Members[i]
@@ -233,6 +239,7 @@ func (t Testimony) appendAgreementKey(b []byte) []byte {
 			b = appendText(b, m.Name)
 		}
 	}
+
 	return b
 }
 
@@ -339,6 +346,7 @@ func strongestList(lists []Belief, known []Member, d Discovery) (best, other Bel
 			other = rest[n]
 		}
 	}
+
 	return best, other, false
 }
 
@@ -412,6 +420,7 @@ func (b Belief) strength(known []Member, d Discovery) strength {
 		}
 		s.source = max(s.source, from)
 	}
+
 	s.onSeveralHosts = len(hosts) > 1
 	s.sourceNamesSeveralHosts = len(named[s.source]) > 1
 	return s

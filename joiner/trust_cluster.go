@@ -67,18 +67,22 @@ func (s searching) handleForeignCluster() *Plan {
 	if len(s.o.Clusters) == 0 {
 		return nil
 	}
+
 	if plan := s.o.checkOwnURLsFree(s.p, nil); plan != nil {
 		return plan
 	}
+
 	c := s.o.Clusters[0]
 	if s.o.Discovery.Kind == "" || s.o.configuresOtherCluster(c) {
 		return nil
 	}
+
 	if s.o.Discovery.Kind == KindBucket && s.o.Discovery.Origin() == 0 {
 		return wait(ClusterForeign, fmt.Sprintf("cluster %s answers at %s, but %s does not name a cluster, "+
 			"as after a loss of objects in the bucket: this host waits for the repair of the token",
 			c.ID, c.From, s.o.Discovery.Name()), "the members repair it within a minute, or at once with: elastic-etcd maintain")
 	}
+
 	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its initial members did not bootstrap: "+
 		"this host does not join it", s.o.Discovery.Name(), c.ID, c.From),
 		adviseStart("start the initial members", advise("or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), "+
@@ -106,6 +110,7 @@ func (o Observation) otherEtcdAt(peerURLs []string, ours *Cluster) (who string, 
 			return fmt.Sprintf("member %s of another cluster, %s,", describe(c.Members[i]), c.ID), true
 		}
 	}
+
 	for _, v := range o.Views {
 		switch {
 		case ours == nil || !overlap(peerURLs, []string{v.From}):
@@ -115,6 +120,7 @@ func (o Observation) otherEtcdAt(peerURLs []string, ours *Cluster) (who string, 
 			return fmt.Sprintf("a member of cluster %s that is listed at other peer URLs", v.ClusterID), true
 		}
 	}
+
 	return "", false
 }
 

@@ -35,6 +35,7 @@ func (f Failure) plan(p Policy, text string) *Plan {
 			"Otherwise check that the addresses are those of this host's cluster, and that the members have the same secret; "+
 			"if they do not use the secret yet: %s", flagSecretFile, f.hint()))
 	}
+
 	return refuse(f.Denied, text, f.hint())
 }
 
@@ -63,12 +64,14 @@ func (f Failure) hint() advice {
 			"on the host with the wrong one, run elastic-etcd setup again with the right file, or correct %s, and then try again here; "+
 			"if that host belongs to another cluster, correct the addresses", f.Secret, flagSecretFile)
 	}
+
 	switch f.AutoTLS {
 	case "":
 		return deniedHint(f.Denied)
 	case "peer":
 		return advise("pass %s, as you do to etcd: answers from peer ports are then trusted no more than answers over plain http", flagPeerAutoTLS)
 	}
+
 	return advise("there is no CA, so copy the file fixtures/client/cert.pem from the data directory of every member into one file, "+
 		"and pass %s=FILE; add the certificate of each member that joins later, "+
 		"or give the members certificates signed by a CA (docs/reference/tls-and-auth.md)", flagCACert)

@@ -69,10 +69,12 @@ func TestBelieve(t *testing.T) {
 	for i := range 3 {
 		unstarted[i].ClientURLs = nil
 	}
+
 	late, lateByOther := knownMembers(3), knownMembers(3)
 	for i, list := range [][]Member{late, lateByOther} {
 		list[2].Name, list[2].ClientURLs = fmt.Sprint(i), nil
 	}
+
 	for name, c := range map[string]struct {
 		said     []Testimony
 		known    []Member

@@ -18,6 +18,7 @@ func PeerURLs(raw []string) ([]string, error) {
 	if len(raw) == 0 {
 		return nil, fmt.Errorf("no peer URL")
 	}
+
 	urls := make([]string, len(raw))
 	for i, s := range raw {
 		u, err := peerURL(s)
@@ -26,10 +27,12 @@ func PeerURLs(raw []string) ([]string, error) {
 		}
 		urls[i] = u
 	}
+
 	slices.Sort(urls)
 	if len(slices.Compact(slices.Clone(urls))) != len(urls) {
 		return nil, fmt.Errorf("peer URL listed twice: %q", raw)
 	}
+
 	return urls, nil
 }
 
@@ -49,13 +52,16 @@ func ShownToken(token string) string {
 		before := token[:strings.LastIndex(strings.TrimRight(token, "/"), "/")+1]
 		return ShownURL(before + tokenPrefix(token[len(before):]))
 	}
+
 	word := path.Base("/" + u.Path)
 	if word == "/" {
 		return ShownURL(token) // the URL has no token
 	}
+
 	if u.Scheme == "s3" && isBucketTokenName(word) { // without its prefix, the URL would look mistyped
 		return "s3://" + path.Join(u.Host, path.Dir(path.Clean(u.EscapedPath())), tokenPrefix(word))
 	}
+
 	return u.Scheme + "://" + u.Host + "/" + tokenPrefix(word)
 }
 
@@ -80,16 +86,20 @@ func peerURL(s string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("peer URL %q cannot be parsed", ShownURL(s))
 	}
+
 	if u.Scheme != "http" && u.Scheme != "https" {
 		return "", fmt.Errorf("peer URL %q: the scheme must be http or https", ShownURL(s))
 	}
+
 	host, port, err := net.SplitHostPort(u.Host)
 	if n, e := strconv.ParseUint(port, 10, 16); err != nil || e != nil || host == "" || n == 0 {
 		return "", fmt.Errorf("peer URL %q: expected scheme://host:port", ShownURL(s))
 	}
+
 	if u.Path != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
 		return "", fmt.Errorf("peer URL %q: expected scheme://host:port, and nothing after the port", ShownURL(s))
 	}
+
 	return u.String(), nil
 }
 

@@ -114,9 +114,11 @@ func ParseRelease(s string) (Release, error) {
 		}
 		n = append(n, int64(v))
 	}
+
 	if len(n) != 3 {
 		return Release{}, fmt.Errorf("version %.80q: expected major.minor.patch", s)
 	}
+
 	return Release{Version{n[0], n[1]}, n[2]}, nil
 }
 
@@ -181,17 +183,21 @@ func (o Observation) Versions(p Policy) Versions {
 		v.Data = o.Disk.ClusterVersion
 		v.Downgrading = o.Disk.Downgrading
 	}
+
 	c := o.clusterToRunIn()
 	if c.hasAgreedVersion() {
 		v.Cluster = c.Version
 		v.Downgrading = c.Downgrading
 	}
+
 	if p.Group && !v.HasData && c.hasAgreedVersion() {
 		v.JoinsGroup, v.NoUpgrade = true, imageUpgrade{inCluster{p, o, c}}.whyNoUpgrade()
 	}
+
 	if v.Data.Known() || v.Cluster.Known() {
 		return v
 	}
+
 	isOwn := func(m Member) bool { return overlap(m.PeerURLs, p.PeerURLs) }
 	members := slices.Clone(c.Members)
 	for _, view := range o.Views {
@@ -199,12 +205,14 @@ func (o Observation) Versions(p Policy) Versions {
 			members = append(members, view.Members...)
 		}
 	}
+
 	for _, m := range members {
 		believed := !v.HasData || o.Disk.listsAt(m.ID, m.Health.Reached)
 		if m.Version.Known() && !isOwn(m) && believed {
 			v.Servers = append(v.Servers, m.Version)
 		}
 	}
+
 	return v
 }
 

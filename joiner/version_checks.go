@@ -78,6 +78,7 @@ func (w warner) versionWarning() (text string, warn bool) {
 			"(install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)",
 			mine, w.o.Disk.StorageVersion), true
 	}
+
 	return "", false
 }
 
@@ -126,6 +127,7 @@ func (a admission) checkVersion() *Plan {
 			"only the same or the next minor version can join safely", mine, a.c.ID, a.c.serverVersionsText()),
 			"install the etcd version of the members on this host")
 	}
+
 	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: "+
 		"only the same or the next minor version can join safely", mine, a.c.ID, theirs),
 		fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.Next()))

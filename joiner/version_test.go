@@ -19,6 +19,7 @@ func TestReleaseText(t *testing.T) {
 			t.Errorf("%q: %q, %v: %s", text, b, err, back)
 		}
 	}
+
 	for _, text := range []string{"3.5", "3.5.x", "3.5.16.1", "-3.5.1", "3..1", "99999999999.1.1"} {
 		if r, err := ParseRelease(text); err == nil || r.Known() {
 			t.Errorf("%q: %s", text, r)
@@ -45,6 +46,7 @@ func TestVersions(t *testing.T) {
 	cluster := func(verified bool, members ...Member) []Cluster {
 		return []Cluster{{ID: 9, Named: true, Version: v6, Members: members, Word: Word{{Member: 7, Verified: verified}}}}
 	}
+
 	fresh, unformed := Disk{State: DiskFresh}, data
 	unformed.ClusterVersion = undecidedVersion
 	reached := func(url string) Member {
@@ -52,6 +54,7 @@ func TestVersions(t *testing.T) {
 		m.Health.Reached = url
 		return m
 	}
+
 	for name, c := range map[string]struct {
 		o    Observation
 		want Versions

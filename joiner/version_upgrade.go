@@ -15,13 +15,16 @@ func DecideUpgrade(p Policy, o Observation) Plan {
 	if plan := CopiedData(p, o); plan != nil {
 		return *plan
 	}
+
 	s, found := StatusOf(p, o)
 	if !found || !s.Quorum {
 		return WhyNot(p, o)
 	}
+
 	if plan := o.checkClusterReadable(p); plan != nil {
 		return *plan
 	}
+
 	u := upgrading{inCluster{p.settleLockOwner(o), o, s.Cluster}, s, s.Own()}
 	return *first(
 		u.checkTargetKnown,
@@ -89,6 +92,7 @@ func (u upgrading) checkOneMinorVersion() *Plan {
 		return wait(VersionUndecided, fmt.Sprintf("all members that answer are newer than cluster %s, which still has version %s", u.c.ID, of),
 			"start all its members, and wait a few seconds")
 	}
+
 	return refuse(VersionSkew, fmt.Sprintf("etcd %s is more than one minor version newer than cluster %s, which has version %s: "+
 		"it would crash the other members", u.o.etcd(), u.c.ID, of),
 		fmt.Sprintf("upgrade all members to %s first", of.Next()))
@@ -225,21 +229,26 @@ func (u upgrading) allowUpgrade(why string, hold bool) *Plan {
 	if untold := u.awaitOtherVersions(); untold != nil {
 		return untold
 	}
+
 	to := u.o.etcd()
 	text := fmt.Sprintf("this host's etcd may be replaced by %s now: %s%s", to, why, u.v2Caveat())
 	if names, fixed := u.o.EtcdRelease.defects(); len(names) > 0 {
 		text += fmt.Sprintf("; %s has known defects (%s), which are fixed in %s", to, strings.Join(names, ", "), fixed)
 	}
+
 	for _, warning := range u.c.UnmetConditions(u.o.EtcdVersion) {
 		text += "; warning: " + warning
 	}
+
 	hint := fmt.Sprintf("install etcd %s, and run systemctl restart %s", to, u.p.unitName())
 	if hold {
 		hint = fmt.Sprintf("download etcd %s, run elastic-etcd hold, install the new etcd, and run systemctl restart %s", to, u.p.unitName())
 	}
+
 	if !u.hasBegun() {
 		hint = "save a snapshot (elastic-etcd snapshot save); then " + hint
 	}
+
 	return &Plan{Step: StepDone, Reason: UpgradeReady, Exit: ExitDone, Cluster: u.c.ID, Text: text, Hint: hint}
 }
 
@@ -263,17 +272,20 @@ func (s Status) Rollout() (r Rollout, found bool) {
 	if !s.Quorum || !c.hasAgreedVersion() {
 		return r, false
 	}
+
 	newest := c.Version
 	for _, m := range c.Members {
 		if m.Version.atLeast(newest) {
 			newest = m.Version
 		}
 	}
+
 	r.To = newest
 	r.Back = c.Downgrading
 	if r.Back {
 		r.To = c.Version
 	}
+
 	for _, m := range c.Members {
 		if m.Version == r.To {
 			r.Done = append(r.Done, m)
@@ -281,6 +293,7 @@ func (s Status) Rollout() (r Rollout, found bool) {
 			r.Left = append(r.Left, m)
 		}
 	}
+
 	return r, newest != c.Version
 }
 
@@ -327,6 +340,7 @@ func (c Cluster) UnmetConditions(to Version) (warnings []string) {
 				Release{m.Version, condition.minPatch}, to, describe(m), m.release()))
 		}
 	}
+
 	return warnings
 }
 
@@ -373,6 +387,7 @@ func (u imageUpgrade) checkImageVersion() *Plan {
 	case listed && u.o.Added: // the conditions held a moment ago, and the cluster waits for this member
 		return nil
 	}
+
 	return u.upgradeObstacle()
 }
 
@@ -407,22 +422,27 @@ func (u imageUpgrade) upgradeObstacle() *Plan {
 	if u.isUpgraded() {
 		return nil
 	}
+
 	old := u.membersNotUpgraded()
 	if u.c.UpgradeObstacle != "" {
 		return u.waitForUpgradeCondition(u.c.UpgradeObstacle, "fix the problem described above")
 	}
+
 	if v2 := u.c.V2; v2.At != "" && u.c.Version.Next() == firstWithoutV2 {
 		return u.waitForUpgradeCondition(v2.At+" serves the v2 API, and a single write through that API would crash the new etcd",
 			"move the clients to the v3 API, and remove --enable-v2 from all members (docs/restart.md)")
 	}
+
 	for _, m := range old {
 		if plan := u.memberObstacle(m); plan != nil {
 			return plan
 		}
 	}
+
 	if m, found := u.firstToRemove(old, undecided); found {
 		return watchMember(u.c, m, "the upgrade depends on it unless it is dead")
 	}
+
 	return nil
 }
 
@@ -448,6 +468,7 @@ func (u imageUpgrade) memberObstacle(m Member) *Plan {
 		return u.waitForUpgradeCondition(who+" has entries of an older etcd after its last raft snapshot, on which the new etcd would crash",
 			"its host tries every hour to make etcd save a raft snapshot; to see why that fails, run there: journalctl -u elastic-etcd-maintain.service")
 	}
+
 	return u.waitForUpgradeCondition("the host of "+who+" has not published whether its data is ready",
 		"wait a minute; if the problem persists, check that the host was set up with --group and the same secret, "+
 			"that its clock is right, and that elastic-etcd-maintain.timer runs there")

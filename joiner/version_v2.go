@@ -175,6 +175,7 @@ func (u upgrading) v2Caveat() string {
 		return fmt.Sprintf("; %s serves the v2 API, and a single write or quorum read through that API would crash the new etcd: "+
 			"first remove --enable-v2 from all members", u.c.V2.At)
 	}
+
 	return ""
 }
 

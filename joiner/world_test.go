@@ -74,6 +74,7 @@ func member(n int, state string) Member {
 	default:
 		panic("unknown state " + state)
 	}
+
 	return m
 }
 
@@ -239,6 +240,7 @@ func running(release string) func(*Cluster) {
 	if err != nil {
 		panic(err)
 	}
+
 	return func(c *Cluster) {
 		c.Version = r.Version
 		for i, m := range c.Members {

@@ -49,17 +49,20 @@ func (p Peer) Check(urls []string, now time.Time) (faults []joiner.Fault, ends t
 	if len(hosts) == 0 || p.Files == (Files{}) {
 		return nil, ends
 	}
+
 	roots, faults := p.readRoots()
 	caller := Files{Cert: p.ClientCert, Key: p.ClientKey}
 	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	if caller == (Files{}) && !p.Anonymous {
 		uses = append(uses, x509.ExtKeyUsageClientAuth)
 	}
+
 	more, ends := p.checkPair(roots, hosts, uses, now)
 	faults = append(faults, more...)
 	if p.Anonymous {
 		return faults, ends
 	}
+
 	more, callerEnds := caller.checkPair(roots, nil, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, now)
 	// The peer-port probe before a join presents only the client certificate. A certificate from another CA is normally
 	// only a doubtful fault, because the probe shows whether the members accept it. But if only the server certificate
@@ -69,9 +72,11 @@ func (p Peer) Check(urls []string, now time.Time) (faults []joiner.Fault, ends t
 			faults[i].Doubtful = f.Doubtful && !strings.HasPrefix(f.Wrong, notSignedText)
 		}
 	}
+
 	if !callerEnds.IsZero() && callerEnds.Before(ends) {
 		ends = callerEnds
 	}
+
 	return append(faults, more...), ends
 }
 
@@ -80,18 +85,22 @@ func (f Files) checkPair(roots *x509.CertPool, hosts []string, uses []x509.ExtKe
 	if f.Cert == "" && f.Key == "" {
 		return nil, ends
 	}
+
 	chain, faults := f.readChain()
 	if len(chain) == 0 {
 		return faults, ends
 	}
+
 	if err := certfile.InDate(chain[0], now); err != nil {
 		faults = append(faults, joiner.Fault{What: f.Cert, Wrong: err.Error(), Dated: true})
 	}
+
 	addFault := func(err error, doubtful bool) {
 		if err != nil {
 			faults = append(faults, joiner.Fault{What: f.Cert, Wrong: err.Error(), Dated: certfile.OutOfDate(err), Doubtful: doubtful})
 		}
 	}
+
 	coversOneHost := slices.ContainsFunc(hosts, func(host string) bool { return chain[0].VerifyHostname(host) == nil })
 	addFault(checkHostNames(chain[0], hosts), coversOneHost) // a member tries all peer URLs
 	addFault(checkUsage(chain[0], uses), false)
@@ -129,21 +138,26 @@ func (f Files) readChain() ([]*x509.Certificate, []joiner.Fault) {
 	case f.Cert == "":
 		return nil, []joiner.Fault{{What: f.Key, Wrong: "is given without a certificate"}}
 	}
+
 	cert, err := read(f.Cert)
 	if err != nil {
 		return nil, []joiner.Fault{{What: f.Cert, Wrong: err.Error()}}
 	}
+
 	chain, err := parse(cert)
 	if err != nil {
 		return nil, []joiner.Fault{{What: f.Cert, Wrong: err.Error()}}
 	}
+
 	key, err := read(f.Key)
 	if err == nil {
 		_, err = tls.X509KeyPair(cert, key)
 	}
+
 	if err != nil {
 		return chain, []joiner.Fault{{What: f.Key, Wrong: err.Error()}}
 	}
+
 	return chain, nil
 }
 
@@ -159,9 +173,11 @@ func parse(text []byte) ([]*x509.Certificate, error) {
 		}
 		chain = append(chain, cert)
 	}
+
 	if len(chain) == 0 {
 		return nil, certfile.ErrNoCertificate
 	}
+
 	return chain, nil
 }
 
@@ -199,10 +215,12 @@ func checkSignature(chain []*x509.Certificate, roots *x509.CertPool, now time.Ti
 	if roots == nil || certfile.InDate(chain[0], now) != nil {
 		return nil
 	}
+
 	between := x509.NewCertPool()
 	for _, cert := range chain[1:] {
 		between.AddCert(cert)
 	}
+
 	_, err := chain[0].Verify(x509.VerifyOptions{
 		Roots:         roots,
 		Intermediates: between,
@@ -212,6 +230,7 @@ func checkSignature(chain []*x509.Certificate, roots *x509.CertPool, now time.Ti
 	if err != nil {
 		return fmt.Errorf("%s: %w", notSignedText, err)
 	}
+
 	return nil
 }
 

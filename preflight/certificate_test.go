@@ -38,13 +38,16 @@ func newAuthority(t *testing.T, name string, parent *authority) *authority {
 	if parent != nil {
 		by, byKey = parent.cert, parent.key
 	}
+
 	der, err := x509.CreateCertificate(rand.Reader, template, by, &a.key.PublicKey, byKey)
 	if err == nil {
 		a.cert, err = x509.ParseCertificate(der)
 	}
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a.file = a.write("ca.pem", "CERTIFICATE", der)
 	return a
 }
@@ -78,15 +81,18 @@ func (a *authority) issue(change ...func(*x509.Certificate)) Files {
 	for _, f := range change {
 		f(template)
 	}
+
 	key := newKey(a.t)
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, &key.PublicKey, a.key)
 	if err != nil {
 		a.t.Fatal(err)
 	}
+
 	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		a.t.Fatal(err)
 	}
+
 	name := "peer" + string(rune('a'+len(a.files())))
 	return Files{CA: a.file, Cert: a.write(name+".pem", "CERTIFICATE", der), Key: a.write(name+"-key.pem", "PRIVATE KEY", keyDER)}
 }
@@ -233,6 +239,7 @@ func TestCertificateChain(t *testing.T) {
 		}
 		chain = append(chain, part...)
 	}
+
 	files.Cert = text(t, filepath.Join(t.TempDir(), "chain.pem"), string(chain))
 	if faults, ends := Certificate(files, []string{"https://10.0.0.4:2380"}, noon); len(faults) > 0 || !ends.Equal(noon.Add(time.Hour)) {
 		t.Error(faults, ends)

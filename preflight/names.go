@@ -34,6 +34,7 @@ func Unresolved(ctx context.Context, r Resolver, urls []string) []joiner.Fault {
 	for i, host := range hosts {
 		lookups.Go(func() { wrong[i] = lookup(ctx, r, host) })
 	}
+
 	lookups.Wait()
 	var faults []joiner.Fault
 	for i, err := range wrong {
@@ -41,6 +42,7 @@ func Unresolved(ctx context.Context, r Resolver, urls []string) []joiner.Fault {
 			faults = append(faults, joiner.Fault{What: hosts[i], Wrong: err.Error()})
 		}
 	}
+
 	return faults
 }
 
@@ -70,6 +72,7 @@ func hostNames(urls []string) []string {
 			hosts = append(hosts, u.Hostname())
 		}
 	}
+
 	slices.Sort(hosts)
 	hosts = slices.Compact(hosts)
 	return hosts[:min(len(hosts), maxLookups)]

@@ -73,6 +73,7 @@ func (p Plan) Next(h Host, confirmed string) (Step, error) {
 	if refused := p.validate(); refused != nil {
 		return "", refused
 	}
+
 	barred := slices.ContainsFunc(p.Barred, func(m Member) bool { return m.ID == h.Member })
 	var step Step
 	var refused *Refusal
@@ -93,13 +94,16 @@ func (p Plan) Next(h Host, confirmed string) (Step, error) {
 	default:
 		refused = refusef(WrongHost, "run this on "+p.Chosen.hostName(), "the data of this host belongs to member %s, which the plan does not list", h.Member)
 	}
+
 	needsConfirmation := step == Prepare || step == Archive
 	if refused == nil && confirmed != p.ID && needsConfirmation {
 		refused = p.refuseUnconfirmed(confirmed)
 	}
+
 	if refused != nil {
 		return "", refused
 	}
+
 	return step, nil
 }
 
@@ -191,6 +195,7 @@ func (p Plan) nextOnChosenHost(h Host) (Step, *Refusal) {
 	case h.Begun != "":
 		return Start, nil
 	}
+
 	return Prepare, checkUnchanged(h, p.Chosen)
 }
 
@@ -228,6 +233,7 @@ func (p Plan) nextWithQuorum(h Host) (Step, *Refusal) {
 	case h.Begun == "":
 		return "", p.refuseNotNeeded()
 	}
+
 	return Mark, nil
 }
 
@@ -246,15 +252,18 @@ func (p Plan) nextOnExcludedHost(h Host) (Step, *Refusal) {
 	if slices.Contains(h.Quorum, h.Member) {
 		return "", p.refuseNotNeeded()
 	}
+
 	i := slices.IndexFunc(p.Survivors, func(s Survivor) bool { return s.Member == h.Member })
 	if i < 0 && h.Mark != p.ID {
 		return "", refusef(NotInPlan, "its data may be the newest: run elastic-etcd recover collect here, "+
 			"then recover plan again with this file too; if the plan was applied already, run elastic-etcd repair --yes",
 			"the plan says that the data of member %s is lost, but this host has it", h.Member)
 	}
+
 	if i < 0 {
 		return Archive, nil
 	}
+
 	return Archive, checkUnchanged(h, p.Survivors[i])
 }
 
@@ -315,5 +324,6 @@ func (p Plan) Effects(h Host) Section {
 	if len(p.Barred) > 0 {
 		items = append(items, fmt.Sprintf("A host with the old data of %s is refused once it reaches this cluster.", names(p.Barred)))
 	}
+
 	return Section{fmt.Sprintf("on this host, whose member %s becomes the cluster", p.Chosen.displayName()), items}
 }

@@ -65,15 +65,18 @@ func planOf(t *testing.T, d *datadriven.TestData) Plan {
 		}
 		c.survivors = append(c.survivors, readSurvivor(t, name, args))
 	}
+
 	for _, m := range newestFirst(c.survivors)[0].allMembers() {
 		if !(input{survivors: c.survivors}).hasFile(m.ID) {
 			c.Lost = append(c.Lost, m.Name)
 		}
 	}
+
 	p, err := Choose(c.survivors, c.Options)
 	if err != nil {
 		d.Fatalf(t, "%v", err)
 	}
+
 	return p
 }
 
@@ -119,6 +122,7 @@ func readHost(t *testing.T, d *datadriven.TestData, p Plan) (h Host, confirmed s
 			d.Fatalf(t, "%s is not known", arg.Key)
 		}
 	}
+
 	return h, confirmed
 }
 
@@ -156,6 +160,7 @@ func readRunning(t *testing.T, d *datadriven.TestData, p Plan) Running {
 			d.Fatalf(t, "%s is not known", arg.Key)
 		}
 	}
+
 	return r
 }
 
@@ -173,6 +178,7 @@ func TestNextOfEditedPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	edited, newer := p, p
 	edited.Barred, newer.Format = nil, Format+1
 	for _, c := range []struct {

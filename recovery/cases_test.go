@@ -106,6 +106,7 @@ func readCase(t *testing.T, d *datadriven.TestData) testCase {
 			d.Fatalf(t, "%s is not known", arg.Key)
 		}
 	}
+
 	for line := range strings.Lines(d.Input) {
 		name, args, err := datadriven.ParseLine(line)
 		if err != nil {
@@ -113,6 +114,7 @@ func readCase(t *testing.T, d *datadriven.TestData) testCase {
 		}
 		c.survivors = append(c.survivors, readSurvivor(t, name, args))
 	}
+
 	return c
 }
 
@@ -148,9 +150,11 @@ func readSurvivor(t *testing.T, name string, args []datadriven.CmdArg) Survivor 
 			set(t, &s, arg.Key, text)
 		}
 	}
+
 	if s = s.Sealed(); damaged {
 		s.LastIndex++
 	}
+
 	return s
 }
 

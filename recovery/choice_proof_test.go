@@ -16,10 +16,12 @@ func TestChoiceProofs(t *testing.T) {
 	if _, err := exec.LookPath("z3"); err != nil {
 		t.Skip("NOT TESTED: needs z3, a package of Debian and Fedora (.ci/run installs it)")
 	}
+
 	claims, err := os.ReadFile("testdata/choice.smt2")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	all := fmt.Sprintf("%s(assert (not (and %s%s)))\n(set-info :status unsat)\n(check-sat)\n", claims, recoveries(), choices(t))
 	z3 := exec.Command("z3", "-in", "-smt2")
 	z3.Stdin = strings.NewReader(all)
@@ -67,6 +69,7 @@ func chooseAmong(voters int, ends ...logEnd) (Plan, error) {
 	for id := range joiner.ID(voters) {
 		members = append(members, Member{ID: id + 1, Name: fmt.Sprint("n", id+1)})
 	}
+
 	for i, m := range members {
 		if i >= len(ends) {
 			o.Lost = append(o.Lost, m.Name)
@@ -75,5 +78,6 @@ func chooseAmong(voters int, ends ...logEnd) (Plan, error) {
 		s := Survivor{Format: Format, Host: m.Name, Cluster: 1, Member: m.ID, Name: m.Name, Members: members, LastTerm: ends[i].term, LastIndex: ends[i].index, Commit: 3}
 		survivors = append(survivors, s.Sealed())
 	}
+
 	return Choose(survivors, o)
 }

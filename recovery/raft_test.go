@@ -49,9 +49,11 @@ func (g *group) elect(r *rand.Rand) {
 			return
 		}
 	}
+
 	for _, i := range voters {
 		g.nodes[i].term = term
 	}
+
 	n.term, g.leads[term] = term, n
 	g.propose(term)
 }
@@ -69,9 +71,11 @@ func (g *group) write(r *rand.Rand) {
 			terms = append(terms, term)
 		}
 	}
+
 	if len(terms) == 0 {
 		return
 	}
+
 	slices.Sort(terms)
 	term := terms[r.IntN(len(terms))]
 	g.propose(term)
@@ -82,6 +86,7 @@ func (g *group) write(r *rand.Rand) {
 			have++
 		}
 	}
+
 	if have >= 3 {
 		leader.commit = len(leader.log)
 		g.committed = leader.log
@@ -131,8 +136,10 @@ func TestNewestHasAll(t *testing.T) {
 			worse++
 		}
 	}
+
 	if worse == 0 {
 		t.Error("the greatest commit index was never wrong: the model has too little lag")
 	}
+
 	t.Logf("the greatest commit index was wrong in %d rounds", worse)
 }

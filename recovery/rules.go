@@ -106,6 +106,7 @@ func needMember(g input) *Refusal {
 	if newest.isUsable() {
 		return nil
 	}
+
 	for _, s := range g.survivors {
 		if s.isUsable() {
 			return refusef(MemberRemoved, fmt.Sprintf("leave out its file, and add --lost=%s: %s then has the newest data",
@@ -113,6 +114,7 @@ func needMember(g input) *Refusal {
 				"the newest data belongs to %s, which was removed from the cluster, so etcd will not start on it", newest.displayName())
 		}
 	}
+
 	return refusef(MemberRemoved, "look for the disk of another member; without one, restore a snapshot",
 		"only outdated data is left: %s had already been removed when the cluster was lost", joinWithAnd(mapToStrings(g.survivors, Survivor.displayName)))
 }
@@ -162,6 +164,7 @@ func needKnownNames(g input) *Refusal {
 				"--lost names %s, but a survivor file was given for it", found[0].displayName())
 		}
 	}
+
 	return nil
 }
 
@@ -188,13 +191,16 @@ func needEveryMember(g input) *Refusal {
 	missing := filter.Drop(g.listedMembers(), func(m Member) bool {
 		return g.hasFile(m.ID) || slices.ContainsFunc(g.Lost, m.hasNameOrID)
 	})
+
 	if len(missing) == 0 {
 		return nil
 	}
+
 	lack := "there is no file from"
 	if g.isSole {
 		lack = "--lost does not name"
 	}
+
 	return refusef(MemberMissing, fmt.Sprintf("if a disk can be read, run there: elastic-etcd recover collect. If all are permanently lost, add --lost=%s",
 		strings.Join(slices.Concat(g.Lost, mapToStrings(missing, g.valueForLostFlag)), ",")),
 		"%s %s, which may have the newest data", lack, joinWithAnd(mapToStrings(missing, Member.nameWithAddress)))
@@ -226,6 +232,7 @@ func needVoter(g input) *Refusal {
 	if !newest.isLearner() || g.Learner {
 		return nil
 	}
+
 	for _, s := range g.survivors {
 		if !s.isLearner() && s.isUsable() {
 			return refusef(OnlyLearner, fmt.Sprintf("add --from-learner to continue with %s. "+
@@ -235,6 +242,7 @@ func needVoter(g input) *Refusal {
 				newest.displayName(), newest.lastEntry(), s.displayName(), s.lastEntry())
 		}
 	}
+
 	return refusef(OnlyLearner, "look for the disk of a voter; without one, add --from-learner",
 		"only the data of a learner is left: %s never voted, so it may be behind", newest.displayName())
 }

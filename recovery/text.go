@@ -72,6 +72,7 @@ func (p Plan) Text(file string) string {
 	for _, m := range e.Members {
 		fmt.Fprintf(t, "  %s\t%s\t%s\t%s\n", m.Name, m.Host, m.LastEntry, m.Role)
 	}
+
 	t.Flush()
 
 	for _, section := range e.Sections {
@@ -82,6 +83,7 @@ func (p Plan) Text(file string) string {
 	for i, step := range e.Steps {
 		fmt.Fprintf(&b, "  %d. %s\n", i+1, indented(step.text(), "     "))
 	}
+
 	return b.String()
 }
 
@@ -150,6 +152,7 @@ func (p Plan) role(s Survivor) string {
 	case s.LastIndex < p.Chosen.LastIndex:
 		return fmt.Sprintf("%d entries behind", p.Chosen.LastIndex-s.LastIndex)
 	}
+
 	return "older"
 }
 
@@ -185,18 +188,22 @@ func (p Plan) lostWrites() (lostWrites []string) {
 			longer = append(longer, s.displayName())
 		}
 	}
+
 	if len(longer) > 0 {
 		lostWrites = append(lostWrites, fmt.Sprintf("At most the last writes that %s received "+
 			"while it was partitioned from the others. No client was told that they succeeded.", joinWithAnd(longer)))
 	}
+
 	if len(left) > 0 {
 		lostWrites = append(lostWrites, fmt.Sprintf("Any writes that %s accepted outside the recovered cluster: "+
 			"an earlier recovery left that data behind. If it served clients more recently, make a new plan from its files only.",
 			joinWithAnd(left)))
 	}
+
 	if len(lostWrites) == 0 {
 		return []string{"Nothing that is on these disks."}
 	}
+
 	return lostWrites
 }
 
@@ -242,14 +249,17 @@ func (p Plan) newlyCommitted() []string {
 	for _, s := range p.Survivors {
 		known = max(known, s.Commit)
 	}
+
 	n := p.Chosen.LastIndex - min(known, p.Chosen.LastIndex)
 	if n == 0 {
 		return []string{"No unacknowledged writes."}
 	}
+
 	last := fmt.Sprintf("%d entries", n)
 	if n == 1 {
 		last = "entry"
 	}
+
 	return []string{fmt.Sprintf("The last %s in the log of %s, acknowledged or not: "+
 		"a client that got an error or a timeout may find that its write took effect.", last, p.Chosen.displayName())}
 }
@@ -269,15 +279,18 @@ func (p Plan) notes() []string {
 			"The last voter is a quorum by itself: if its host boots again and does not reach the recovered cluster, "+
 			"there are two clusters. Destroy that host first.", p.Chosen.displayName()))
 	}
+
 	if differ := p.survivorsWithOtherList(); len(differ) > 0 {
 		notes = append(notes, fmt.Sprintf("%s has a different member list than %s, because the membership was being changed. "+
 			"The plan uses the newest list, which is that of %s: %s.",
 			joinWithAnd(differ), p.Chosen.displayName(), p.Chosen.displayName(), names(p.Chosen.lastMemberList())))
 	}
+
 	if p.Chosen.Next != nil {
 		notes = append(notes, fmt.Sprintf("The log of %s ends with a membership change that may not have been acknowledged: from %s to %s.",
 			p.Chosen.displayName(), names(p.Chosen.Members), names(p.Chosen.Next)))
 	}
+
 	return notes
 }
 
@@ -326,6 +339,7 @@ func (p Plan) steps(file string) []Instructions {
 	if gone := p.membersWithoutFile(); len(gone) > 0 {
 		steps = append(steps, Instructions{{Text: fmt.Sprintf("For each member without data (%s), boot a fresh host. It joins by itself.", names(gone))}})
 	}
+
 	return append(steps, Instructions{{"When all have joined, check the result:", "elastic-etcd recover verify " + name}})
 }
 
@@ -378,6 +392,7 @@ func (p Plan) stopStep() (step Instructions) {
 	if len(step) == 0 {
 		return Instructions{{Text: why}}
 	}
+
 	step[0].Text = why + " " + step[0].Text
 	return step
 }

@@ -44,19 +44,24 @@ func (p Plan) Verify(r Running) (string, error) {
 	if refused := p.validate(); refused != nil {
 		return "", refused
 	}
+
 	if r.Mark.Plan != p.ID {
 		return "", refusef(NotRecovered, "run elastic-etcd recover apply on "+p.Chosen.hostName(), "cluster %s has no recovery marker for plan %s", p.Cluster, p.ID)
 	}
+
 	if r.Unfinished {
 		return "", refusef(Unfinished, fmt.Sprintf("run on %s again: elastic-etcd recover apply recovery-%s.json", p.Chosen.hostName(), p.ID),
 			"recover apply has not finished on %s: cluster %s does not accept writes yet", p.Chosen.hostName(), p.Cluster)
 	}
+
 	if back := slices.IndexFunc(r.Members, func(m joiner.Member) bool { return has(p.Barred, m.ID) }); back >= 0 {
 		return "", refusef(NotRecovered, "run elastic-etcd status", "cluster %s has member %s, which the plan excludes", p.Cluster, r.Members[back].ID)
 	}
+
 	if refused := p.checkSameData(r); refused != nil {
 		return "", refused
 	}
+
 	before := len(voters(p.Chosen.lastMemberList()))
 	now := 0
 	for _, m := range r.Members {
@@ -65,10 +70,12 @@ func (p Plan) Verify(r Running) (string, error) {
 		}
 		now++
 	}
+
 	if missing := before - now; missing > 0 {
 		return "", refusef(MembersMissing, "start etcd through elastic-etcd on that many hosts without data, then run this again",
 			"cluster %s is recovered, but %d of %d voters are missing", p.Cluster, missing, before)
 	}
+
 	return fmt.Sprintf("cluster %s is recovered by plan %s: %d members have the same data up to revision %d", p.Cluster, p.ID, len(r.Copies), r.Revision), nil
 }
 
@@ -78,6 +85,7 @@ func (p Plan) checkSameData(r Running) *Refusal {
 	if len(r.Copies) == 0 {
 		return refusef(MembersMissing, "run elastic-etcd status", "cluster %s has no members", p.Cluster)
 	}
+
 	first := r.Copies[max(0, slices.IndexFunc(r.Copies, func(c Copy) bool { return c.Member == p.Chosen.Member }))]
 	for _, c := range r.Copies {
 		if m := slices.IndexFunc(r.Members, func(m joiner.Member) bool { return m.ID == c.Member }); m >= 0 && r.Members[m].Learner {
@@ -91,5 +99,6 @@ func (p Plan) checkSameData(r Running) *Refusal {
 				"members %s and %s have different data at revision %d", first.Member, c.Member, r.Revision)
 		}
 	}
+
 	return nil
 }

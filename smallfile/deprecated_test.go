@@ -39,26 +39,32 @@ func TestCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cert := file(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}))
 	key := file(t, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}))
 	pair, err := KeyPair(cert, key)
 	if err != nil || !pair.Leaf.Equal(s.Certificate()) {
 		t.Fatalf("KeyPair: %v", err)
 	}
+
 	renewed, err := ReadRenewed(cert, key)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if shown, err := renewed.ForServer(nil); err != nil || !bytes.Equal(shown.Certificate[0], pair.Leaf.Raw) {
 		t.Errorf("ForServer: %v", err)
 	}
+
 	pool := x509.NewCertPool()
 	if err := errors.Join(AddCAs(pool, cert), AddCAs(pool, key)); !errors.Is(err, ErrNoCertificate) {
 		t.Errorf("AddCAs of a key: %v", err)
 	}
+
 	if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: pool}); err != nil {
 		t.Errorf("AddCAs: %v", err)
 	}
+
 	if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: pool, CurrentTime: pair.Leaf.NotAfter.Add(1)}); !OutOfDate(err) {
 		t.Errorf("OutOfDate: %v", err)
 	}

@@ -39,27 +39,34 @@ func Open(path string) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if err := atomicfile.MakeDirs(filepath.Dir(path)); err != nil { // the parents stay accessible to other users
 		return nil, err
 	}
+
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, err
 	}
+
 	root, err := os.OpenRoot(path)
 	if err != nil {
 		return nil, err
 	}
+
 	d := &Dir{path: path, root: root}
 	if d.lock, err = root.Open("."); err == nil {
 		err = flock.Lock(d.lock, flock.NoWait)
 	}
+
 	if errors.Is(err, flock.ErrBusy) {
 		err = fmt.Errorf("%s: %w", path, ErrBusy)
 	}
+
 	if err != nil {
 		d.Close()
 		return nil, err
 	}
+
 	return d, nil
 }
 
@@ -92,18 +99,22 @@ func (d *Dir) Create(size, beside int64) (*File, error) {
 	if err := d.root.Remove(temporaryName); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+
 	disk, err := diskspace.Of(d.lock)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", d.path, err)
 	}
+
 	if uint64(disk.Free) < uint64(size+beside) {
 		return nil, fmt.Errorf("%s has %d MB free, and the snapshot needs %d MB, including %d MB that must stay free: %w",
 			d.path, disk.Free>>20, (size+beside)>>20, beside>>20, syscall.ENOSPC)
 	}
+
 	f, err := d.root.OpenFile(temporaryName, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
 	}
+
 	return &File{File: f, dir: d}, nil
 }
 
@@ -135,15 +146,18 @@ func (d *Dir) Prune(latest Name, keep int) (deleted []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if !slices.Contains(all, latest) {
 		return nil, fmt.Errorf("%s does not contain %s, so no older snapshot is deleted", d.path, latest)
 	}
+
 	for _, n := range snapshotsToPrune(all, latest, keep) {
 		if err := d.root.Remove(n.String()); err != nil {
 			return deleted, err
 		}
 		deleted = append(deleted, n.String())
 	}
+
 	return deleted, nil
 }
 
@@ -154,19 +168,23 @@ func list(root *os.Root) ([]Name, error) {
 		return nil, err
 	}
 	defer dir.Close()
+
 	files, err := dir.ReadDir(-1)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
+
 	var names []Name
 	for _, f := range files {
 		if n, ok := Parse(f.Name()); ok && f.Type().IsRegular() {
 			names = append(names, n)
 		}
 	}
+
 	slices.SortFunc(names, func(a, b Name) int { // within one second, the highest revision is the newest
 		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.String(), b.String()))
 	})
+
 	return names, nil
 }
 
@@ -177,16 +195,19 @@ func Latest(path string, cluster joiner.ID) (n Name, found bool) {
 		return n, false
 	}
 	defer root.Close()
+
 	all, err := list(root)
 	if err != nil {
 		return n, false
 	}
+
 	for _, of := range all {
 		if of.Cluster == cluster {
 			n = of
 			found = true
 		}
 	}
+
 	return n, found
 }
 
@@ -200,11 +221,13 @@ func Newest(path string) (string, error) {
 	if err != nil || !info.IsDir() {
 		return path, err
 	}
+
 	root, err := os.OpenRoot(path)
 	if err != nil {
 		return "", err
 	}
 	defer root.Close()
+
 	all, err := list(root)
 	switch {
 	case err != nil:
@@ -212,13 +235,16 @@ func Newest(path string) (string, error) {
 	case len(all) == 0:
 		return "", fmt.Errorf("%s has no file etcd-TIME-CLUSTER-rREVISION.db or .db.age: give the path of the snapshot file", path)
 	}
+
 	last := all[len(all)-1]
 	if len(all) > 1 && last.At.After(time.Now()) { // it would sort after snapshots that are really newer, including those of other clusters
 		return "", fmt.Errorf("%s: the time of %s is in the future, so the clock may have been wrong: give the path of the snapshot file", path, last)
 	}
+
 	if further, found := higherRevision(all, last); found {
 		return "", fmt.Errorf("%s: %s has the latest time, but %s has a greater revision, so the clock may have been wrong: "+
 			"give the path of the snapshot file", path, last, further)
 	}
+
 	return filepath.Join(path, last.String()), nil
 }

@@ -21,9 +21,11 @@ func TestName(t *testing.T) {
 	if n.String() != want {
 		t.Errorf("got %s", n)
 	}
+
 	if back, ok := Parse(want); !ok || back != n {
 		t.Errorf("read back: %+v, %v", back, ok)
 	}
+
 	for _, name := range []string{
 		"", "etcd", want + ".tmp", "x" + want, "etcd-20260102T120000Z-c1-r04711.db", "etcd-20260102T120000Z-0c1-r4711.db",
 		"etcd-20261302T120000Z-c1-r4711.db", "etcd-20260102T120000Z-c1-r-1.db", "etcd-20260102T120000Z-c1-r9999999999999999999.db",
@@ -43,21 +45,26 @@ func save(t *testing.T, path string, n Name, content string) string {
 		t.Fatal(err)
 	}
 	defer d.Close()
+
 	f, err := d.Create(int64(len(content)), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Drop()
+
 	if _, err := f.WriteString(content); err != nil {
 		t.Fatal(err)
 	}
+
 	saved, err := f.Keep(n)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := d.Prune(n, 2); err != nil {
 		t.Fatal(err)
 	}
+
 	return saved
 }
 
@@ -80,6 +87,7 @@ func TestPrune(t *testing.T) {
 	day := func(n int, cluster joiner.ID, revision int64) Name {
 		return Name{At: noon.AddDate(0, 0, n), Cluster: cluster, Revision: revision}
 	}
+
 	others := []string{day(1, 2, 5).String(), "etcd-old.db", ".hidden", "link.db"}
 	save(t, dir, day(1, 2, 5), "of another cluster")
 	for _, name := range others[1:] {
@@ -87,25 +95,31 @@ func TestPrune(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	link := day(0, 1, 1).String()
 	if err := os.Symlink("etcd-old.db", filepath.Join(dir, link)); err != nil {
 		t.Fatal(err)
 	}
+
 	for n := range 4 {
 		save(t, dir, day(n+1, 1, int64(n)), "content")
 	}
+
 	back := save(t, dir, day(-100, 1, 9), "newest")
 	want := append([]string{filepath.Base(back), day(4, 1, 3).String(), link}, others...)
 	slices.Sort(want)
 	if got := files(t, dir); !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
+
 	if info, err := os.Stat(back); err != nil || info.Mode() != 0o600 {
 		t.Errorf("%v, %v", info.Mode(), err)
 	}
+
 	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), filepath.Base(back)+" has a greater revision") {
 		t.Errorf("the newest is %s, %v", newest, err)
 	}
+
 	last := save(t, dir, day(5, 1, 9), "after the clock was corrected")
 	if newest, err := Newest(dir); err != nil || newest != last {
 		t.Errorf("the newest is %s, %v", newest, err)
@@ -120,24 +134,30 @@ func TestKilled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f, err := d.Create(10, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := f.WriteString("half"); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := Open(dir); !errors.Is(err, ErrBusy) {
 		t.Errorf("beside another run: %v", err)
 	}
+
 	d.Close() // as the kernel does when the process is killed
 	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), "give the path of the snapshot file") {
 		t.Errorf("the newest is %s, %v", newest, err)
 	}
+
 	saved := save(t, dir, Name{At: noon, Cluster: 1, Revision: 1}, "whole")
 	if got := files(t, dir); !slices.Equal(got, []string{filepath.Base(saved)}) {
 		t.Errorf("left: %q", got)
 	}
+
 	if b, err := os.ReadFile(saved); err != nil || string(b) != "whole" {
 		t.Errorf("%q, %v", b, err)
 	}
@@ -150,14 +170,17 @@ func TestNoRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
+
 	for _, c := range [][2]int64{{1 << 60, 0}, {10, 1 << 60}} {
 		if _, err := d.Create(c[0], c[1]); !errors.Is(err, syscall.ENOSPC) {
 			t.Errorf("%d: %v", c, err)
 		}
 	}
+
 	if got := files(t, dir); got != nil {
 		t.Errorf("left: %q", got)
 	}
+
 	if deleted, err := d.Prune(Name{At: noon, Cluster: 1, Revision: 1}, 1); err == nil || deleted != nil {
 		t.Errorf("without the new one: %q, %v", deleted, err)
 	}

@@ -28,10 +28,12 @@ func parseDropIn(text string) ([]joiner.Setting, error) {
 	if !found {
 		return nil, fmt.Errorf("no [Unit] and [Service] in %q", text)
 	}
+
 	body, unset, found := strings.Cut(body, "UnsetEnvironment=")
 	if !found {
 		return nil, fmt.Errorf("no UnsetEnvironment= in %q", text)
 	}
+
 	var plain strings.Builder
 	for _, line := range strings.SplitAfter(body, "\n") {
 		if line == "" {
@@ -44,10 +46,12 @@ func parseDropIn(text string) ([]joiner.Setting, error) {
 		}
 		plain.WriteString(name + `="` + value)
 	}
+
 	settings, err := parseLines(plain.String(), "%", `\"`)
 	if want := unsetBeside(settings); err == nil && unset != want {
 		return nil, fmt.Errorf("it unsets %q, not %q", unset, want)
 	}
+
 	return settings, err
 }
 
@@ -63,6 +67,7 @@ func parseFlags(text string) ([]joiner.Setting, error) {
 	if !ended {
 		return nil, errors.New("no newline at the end")
 	}
+
 	var settings []joiner.Setting
 	for _, word := range strings.Split(line, " ") {
 		flag, value, found := strings.Cut(word, "=")
@@ -71,6 +76,7 @@ func parseFlags(text string) ([]joiner.Setting, error) {
 		}
 		settings = append(settings, joiner.Setting{Flag: flag[1:], Value: value})
 	}
+
 	return settings, nil
 }
 
@@ -80,6 +86,7 @@ func parseJSON(text string) ([]joiner.Setting, error) {
 	if open, err := d.Token(); err != nil || open != json.Delim('{') {
 		return nil, fmt.Errorf("it starts with %v: %w", open, err)
 	}
+
 	var settings []joiner.Setting
 	for d.More() {
 		var pair [2]string
@@ -93,10 +100,12 @@ func parseJSON(text string) ([]joiner.Setting, error) {
 		}
 		settings = append(settings, joiner.Setting{Flag: pair[0], Value: pair[1]})
 	}
+
 	_, closed := d.Token()
 	if _, err := d.Token(); closed != nil || err != io.EOF || !strings.HasSuffix(text, "}\n") {
 		return nil, fmt.Errorf("it ends with %v, %w", closed, err)
 	}
+
 	return settings, nil
 }
 
@@ -120,6 +129,7 @@ func parseLines(text, doubled, escaped string) ([]joiner.Setting, error) {
 		}
 		settings = append(settings, joiner.Setting{Flag: flag, Value: plain})
 	}
+
 	return settings, nil
 }
 
@@ -136,6 +146,7 @@ func unescape(s, doubled, escaped string) (string, error) {
 		}
 		b.WriteByte(s[i])
 	}
+
 	return b.String(), nil
 }
 
@@ -146,6 +157,7 @@ func FuzzRender(f *testing.F) {
 		f.Add("n1", v, "http://[::1]:2380")
 		f.Add(v, "/data", v)
 	}
+
 	parsers := map[Format]func(string) ([]joiner.Setting, error){Env: parseEnv, DropIn: parseDropIn, Flags: parseFlags, JSON: parseJSON}
 	f.Fuzz(func(t *testing.T, name, dir, url string) {
 		c := joiner.EtcdConfig{Name: name, DataDir: dir, InitialClusterState: joiner.StateNew,
@@ -181,6 +193,7 @@ func FuzzParse(f *testing.F) {
 			f.Add(string(out))
 		}
 	}
+
 	f.Fuzz(func(t *testing.T, text string) {
 		if settings, err := parseEnv(text); err == nil && string(renderEnv(settings, false)) != text {
 			t.Fatalf("env: %q is read as %q", text, settings)

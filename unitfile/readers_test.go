@@ -30,6 +30,7 @@ func values() []string {
 	if testing.Short() { // a shell starts a process for each value
 		random = 120
 	}
+
 	for range random {
 		v := make([]rune, 1+r.IntN(12))
 		for i := range v {
@@ -37,6 +38,7 @@ func values() []string {
 		}
 		list = append(list, string(v))
 	}
+
 	return list
 }
 
@@ -56,9 +58,11 @@ func shells(t *testing.T) []string {
 		}
 		found = append(found, path)
 	}
+
 	if len(found) == 0 {
 		t.Fatal("this test needs a POSIX shell")
 	}
+
 	return found
 }
 
@@ -91,9 +95,11 @@ func rendered(t *testing.T, f Format, o Options, keep func(string) bool) (files,
 		}
 		files, kept = append(files, path), append(kept, v)
 	}
+
 	if len(kept) < 100 {
 		t.Fatalf("only %d values are tried", len(kept))
 	}
+
 	return files, kept
 }
 
@@ -138,10 +144,12 @@ func batch(t *testing.T, f Format, o Options, keep func(string) bool, command st
 		}
 		fmt.Fprintf(&all, "%s; %s;\n", bytes.TrimRight(b, "\n"), command)
 	}
+
 	path := filepath.Join(t.TempDir(), "batch")
 	if err := os.WriteFile(path, all.Bytes(), 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	return []string{path}, kept
 }
 

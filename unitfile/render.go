@@ -126,6 +126,7 @@ func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("serialize the drop-in: %w", err)
 	}
+
 	return b, nil
 }
 
@@ -162,5 +163,6 @@ func RenderNoProxy(f Format, value string, o Options) (lines []byte, err error) 
 			lines = fmt.Appendf(lines, "%s=\"%s\"\n", name, shellEscaper.Replace(value))
 		}
 	}
+
 	return lines, nil
 }

@@ -46,15 +46,18 @@ func TestGolden(t *testing.T) {
 			golden(t, name+"."+string(f), got)
 		}
 	}
+
 	export, err := Render(Env, resuming, Options{Export: true})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	golden(t, "resuming.export", export)
 	alone, err := Render(DropIn, resuming, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	golden(t, "resuming.alone", alone)
 }
 
@@ -74,10 +77,12 @@ func TestPage(t *testing.T) {
 			t.Errorf("%s does not show this (%v):\n%s", b.Place, err, got)
 		}
 	}
+
 	dropIn, err := Render(DropIn, n4, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	page.Pasted(t, "README.md", "ETCD_INITIAL_CLUSTER=").Check(t, string(dropIn))
 }
 
@@ -89,10 +94,12 @@ func golden(t *testing.T, name string, got []byte) {
 			t.Fatal(err)
 		}
 	}
+
 	want, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if !bytes.Equal(got, want) {
 		t.Errorf("%s:\n got %q\nwant %q", name, got, want)
 	}
@@ -103,15 +110,18 @@ func TestJSONHoldsTheSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var got map[string]string
 	if err := json.Unmarshal(b, &got); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, s := range joining.Settings() {
 		if got[s.Flag] != s.Value {
 			t.Errorf("%s is %q, want %q", s.Flag, got[s.Flag], s.Value)
 		}
 	}
+
 	if len(got) != len(joining.Settings()) {
 		t.Errorf("it has more: %v", got)
 	}
@@ -200,14 +210,17 @@ func TestConflicts(t *testing.T) {
 			t.Errorf("%s as %s: got %v, want %q", c.environ, c.format, err, c.bad)
 		}
 	}
+
 	given := resuming
 	given.WALDir = "/wal"
 	if err := Conflicts(Env, []string{"ETCD_WAL_DIR=/wal"}, given); err != nil {
 		t.Errorf("a WAL dir that is printed: %v", err)
 	}
+
 	if err := Conflicts(Env, []string{"ETCD_DATA_DIR=/data"}, joiner.EtcdConfig{Name: "n"}); err == nil {
 		t.Error("a data dir that was not given to elastic-etcd is not reported as a conflict")
 	}
+
 	if err := Conflicts(Flags, []string{"ETCD_INITIAL_CLUSTER_TOKEN="}, founding); err == nil {
 		t.Error("an empty variable beside its flag is no conflict")
 	}

@@ -14,10 +14,12 @@ func TestSystemdAcceptsTheDropIn(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: systemd reads hundreds of drop-ins")
 	}
+
 	analyze, err := exec.LookPath("systemd-analyze")
 	if err != nil {
 		t.Skip("NOT TESTED: this test needs systemd-analyze (package systemd)")
 	}
+
 	files, _ := rendered(t, DropIn, Options{}, anyValue)
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "etcd.service"), "[Service]\nExecStart=/bin/true\n")
@@ -28,9 +30,11 @@ func TestSystemdAcceptsTheDropIn(t *testing.T) {
 		}
 		write(t, filepath.Join(dir, "etcd.service.d", filepath.Base(file)+".conf"), string(b))
 	}
+
 	if said := verify(t, analyze, dir); said != "" {
 		t.Errorf("systemd-analyze verify says: %s", said)
 	}
+
 	write(t, filepath.Join(dir, "etcd.service.d", "z.conf"), "[Service]\nEnvironment=\"A=50%z\"\n")
 	if said := verify(t, analyze, dir); !strings.Contains(said, "specifiers") {
 		t.Errorf("systemd-analyze verify does not see a bare percent sign: %q", said)

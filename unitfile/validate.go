@@ -112,6 +112,7 @@ func overridesConfig(f Format, name, value string, c joiner.EtcdConfig) bool {
 	if repeatsFlag {
 		return true
 	}
+
 	if value == "" {
 		return false // etcd treats it as unset
 	}
@@ -133,5 +134,6 @@ func overridesConfig(f Format, name, value string, c joiner.EtcdConfig) bool {
 	case "ETCD_WAL_DIR":
 		return c.WALDir == "" // as for ETCD_DATA_DIR
 	}
+
 	return false
 }

@@ -25,9 +25,11 @@ func TestAddressInRelease(t *testing.T) {
 	if homepage := shell(t, `dpkg-deb --extract "$0" "$1" && dpkg-deb --field "$0" Homepage`, deb, root); homepage != projectURL+"\n" {
 		t.Errorf("the homepage of the package is %s", homepage)
 	}
+
 	if help := shell(t, `"$0" --help`, root+"/usr/bin/elastic-etcd"); !strings.Contains(help, projectURL) {
 		t.Errorf("the help lacks the address:\n%s", help)
 	}
+
 	for _, unit := range strings.Fields(shell(t, `ls "$0"/usr/lib/systemd/system/elastic-etcd*`, root)) {
 		_, rest, _ := strings.Cut(bytesOf(t, unit), "\nDocumentation=man:")
 		page, rest, _ := strings.Cut(rest, "(8)")
@@ -43,6 +45,7 @@ func TestExamplesWithoutAddress(t *testing.T) {
 	fill := func(file string) string {
 		return withoutAddress(t, `../../packaging/fill.sh "$0" "$1" "$2" <"../$3"`, version, sums, token, file)
 	}
+
 	for _, file := range []string{flatcarFile, fcosFile} {
 		_, report, err := butane.TranslateBytes([]byte(fill(file)), besideSecret(t))
 		if err == nil || !strings.Contains(report.String(), "invalid url scheme") {

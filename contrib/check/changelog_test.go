@@ -23,6 +23,7 @@ func TestChangelog(t *testing.T) {
 			t.Errorf("%s: %d %q, not %q: %s", version, code, stdout, want, stderr)
 		}
 	}
+
 	if got := withoutAddress(t, `../../packaging/changelog.sh v1.2.3 "$0"`, file); !strings.Contains(got, "(/usr/share/doc/elastic-etcd/docs/a.md)") {
 		t.Errorf("without an address, the link does not lead to the installed manual: %s", got)
 	}

@@ -54,9 +54,11 @@ func TestCoreOSUnits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if got := c.CoreOS.Etcd2.ListenPeerURLs; got != "http://10.0.0.7:2380" {
 		t.Errorf("etcd2 listens for peers at %q", got)
 	}
+
 	units := map[string]string{"etcd2.service": coreosEtcd2}
 	for _, u := range c.CoreOS.Units {
 		if u.Content != "" {
@@ -66,15 +68,18 @@ func TestCoreOSUnits(t *testing.T) {
 			units[u.Name+".d/"+d.Name] = d.Content
 		}
 	}
+
 	if len(units) != 3 {
 		t.Errorf("units are %v", units)
 	}
+
 	verify(t, units, "/opt/bin/elastic-etcd", "/opt/bin/elastic-etcd-fetch", "/usr/bin/etcd2")
 
 	// The systemd of CoreOS refuses a oneshot with Restart=, and has no ExecCondition=.
 	if text := units["elastic-etcd.service"]; strings.Contains(text, "\nRestart=") || strings.Contains(text, "ExecCondition") {
 		t.Errorf("elastic-etcd.service is not for systemd 241:\n%s", text)
 	}
+
 	want := "/opt/bin/elastic-etcd apply --unit=etcd2.service --data-dir=/var/lib/etcd2 --name=10.0.0.7 --initial-advertise-peer-urls=http://10.0.0.7:2380 --discovery=" + token + ";"
 	if script := shellLine(t, units["elastic-etcd.service"]); !strings.Contains(script, want) {
 		t.Errorf("no %q in %s", want, script)

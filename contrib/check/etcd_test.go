@@ -52,6 +52,7 @@ func wantEtcd(t *testing.T, root string) {
 			t.Errorf("%s: %d %s%s", command, code, stdout, stderr)
 		}
 	}
+
 	for _, program := range []string{"/etcd", "/etcdctl", "/etcdutl"} {
 		if target, err := os.Readlink(root + etcdDir + program); target != etcdLibexec+program {
 			t.Errorf("%s leads to %q: %v", etcdDir+program, target, err)
@@ -60,9 +61,11 @@ func wantEtcd(t *testing.T, root string) {
 			t.Errorf("%s is no program for all users: %v, %v", etcdLibexec+program, info, err)
 		}
 	}
+
 	if conf := bytesOf(t, root+"/etc/needrestart/conf.d/"+etcdPackage+".conf"); strings.Contains(conf, "@MINOR@") {
 		t.Errorf("the file for needrestart is not filled in:\n%s", conf)
 	}
+
 	if !strings.Contains(bytesOf(t, root+etcdDir+"/LICENSE"), "Apache License") {
 		t.Error("the package lacks the licence of etcd")
 	}
@@ -97,10 +100,12 @@ func TestEtcdPackageStaysInItsDirectories(t *testing.T) {
 		links += "l root/root ." + etcdDir + program + "->" + etcdLibexec + program + "\n"
 		programs += "- root/root ." + etcdLibexec + program + "\n"
 	}
+
 	needrestart := "- root/root ./etc/needrestart/conf.d/" + etcdPackage + ".conf\n"
 	if want := needrestart + "- root/root ." + etcdDir + "/LICENSE\n" + links + programs; files != want {
 		t.Errorf("the package has\n%swant\n%s", files, want)
 	}
+
 	if control := shell(t, `dpkg-deb --ctrl-tarfile "$0" | tar -t`, deb); strings.Contains(control, "inst") {
 		t.Errorf("the package runs a script at its installation:\n%s", control)
 	}

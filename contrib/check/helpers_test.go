@@ -87,9 +87,11 @@ func TestNoFileUnchecked(t *testing.T) {
 		}
 		return nil
 	})
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	slices.Sort(checked)
 	slices.Sort(found)
 	if !slices.Equal(found, checked) {
@@ -120,9 +122,11 @@ func filled(t *testing.T, file string) string {
 	if err != nil {
 		t.Fatalf("fill.sh: %v: %s", err, &stderr)
 	}
+
 	if regexp.MustCompile(`@(RELEASE|VERSION|SHA256|DISCOVERY|UNITS)`).Match(out) {
 		t.Errorf("%s has a placeholder left:\n%s", file, out)
 	}
+
 	return string(out)
 }
 

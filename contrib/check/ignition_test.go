@@ -63,6 +63,7 @@ func ignitionFiles(t *testing.T, c types.Config) map[string]string {
 		}
 		files[f.Path] = string(content)
 	}
+
 	return files
 }
 
@@ -112,6 +113,7 @@ func unitsOf(t *testing.T, c types.Config) map[string]string {
 			units[strings.Replace(name, "@.", "@instance.", 1)] = content // systemd cannot verify a template
 		}
 	}
+
 	for _, u := range c.Systemd.Units {
 		if u.Contents != nil {
 			units[u.Name] = *u.Contents
@@ -123,6 +125,7 @@ func unitsOf(t *testing.T, c types.Config) map[string]string {
 			t.Errorf("%s is enabled, and has no file", u.Name)
 		}
 	}
+
 	return units
 }
 
@@ -166,10 +169,12 @@ func TestQuadlet(t *testing.T) {
 			t.Errorf("no %q in %s", want, start)
 		}
 	}
+
 	units := unitsOf(t, config)
 	if units["etcd.service.d/10-elastic-etcd.conf"] == "" || units["etcd.service"] != "" {
 		t.Fatalf("not only a drop-in: %v", units)
 	}
+
 	units["etcd.service"] = text
 	verify(t, units, "/usr/bin/podman", "/bin/rm", "/bin/true", "/usr/local/bin/elastic-etcd")
 }
@@ -182,14 +187,17 @@ func generated(t *testing.T, name, text string) (unit, start string) {
 	if err := container.Parse(text); err != nil {
 		t.Fatal(err)
 	}
+
 	service, err := quadlet.ConvertContainer(container, false, map[string]*quadlet.UnitInfo{container.Filename: {ServiceName: name}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	unit, err = service.ToString()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	start, _ = service.Lookup("Service", "ExecStart")
 	return unit, start
 }

@@ -24,13 +24,16 @@ func TestMakePackages(t *testing.T) {
 	if code != 0 {
 		t.Fatalf("make packages: %d\n%s%s", code, stdout, stderr)
 	}
+
 	if got := shell(t, `"$0" version`, binary); !strings.Contains(got, version) || !strings.Contains(stdout, binary+" secret new") {
 		t.Errorf("the program is %s, and the output must name it:\n%s", got, stdout)
 	}
+
 	built := sums(t, dir)
 	if len(built) != 4 {
 		t.Errorf("want two packages in two formats, got %v", built)
 	}
+
 	for name := range built {
 		if !strings.Contains(stdout, filepath.Join(dir, name)) {
 			t.Errorf("the output does not name %s:\n%s", name, stdout)
@@ -44,6 +47,7 @@ func TestMakePackages(t *testing.T) {
 	if bytesOf(t, root+"/usr/bin/elastic-etcd") != bytesOf(t, released(t)+"/elastic-etcd-"+version+"-linux-"+runtime.GOARCH) {
 		t.Error("the package has a different elastic-etcd than the release")
 	}
+
 	if got := shell(t, `"$0" --version`, root+etcdLibexec+"/etcd"); !strings.Contains(got, etcdRelease(t)) {
 		t.Errorf("the package has a different etcd than the release: %s", got)
 	}

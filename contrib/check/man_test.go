@@ -17,11 +17,13 @@ func TestManPages(t *testing.T) {
 	if stdout, stderr, code := run(t, exec.Command("../../packaging/man.sh", dir)); code != 0 {
 		t.Fatalf("man.sh: %d\n%s%s", code, stdout, stderr)
 	}
+
 	pages, err := filepath.Glob(dir + "/man[578]/elastic-etcd*.[578]")
 	commands := regexp.MustCompile("(?m)^## `elastic-etcd [a-z-]+`$").FindAllString(read(t, "../docs/reference/commands.md"), -1)
 	if err != nil || len(commands) < 15 || len(pages) != 3+len(commands) {
 		t.Fatalf("want three pages and one for each of %q, got %q (%v)", commands, pages, err)
 	}
+
 	for _, page := range pages {
 		if stdout, stderr, code := run(t, exec.Command("mandoc", "-T", "lint", "-W", "warning", page)); code != 0 {
 			t.Errorf("mandoc: %s%s", stdout, stderr)

@@ -25,6 +25,7 @@ func serveRelease(t *testing.T) servedRelease {
 	if os.Getuid() != 0 {
 		t.Skip("SKIPPED: Ignition sets the owners of files, which takes root")
 	}
+
 	r := servedRelease{dir: t.TempDir(), work: t.TempDir()}
 	server := httptest.NewServer(http.FileServer(http.Dir(r.dir)))
 	t.Cleanup(server.Close)
@@ -32,6 +33,7 @@ func serveRelease(t *testing.T) servedRelease {
 	for _, arch := range []string{"amd64", "arm64"} {
 		write(t, r.path("linux-"+arch), 0o755, "the binary for "+arch)
 	}
+
 	shell(t, `RELEASE_URL=$2 ../../packaging/ignition.sh "$0" "$1" && ../../packaging/sums.sh "$0" "$1"`, version, r.dir, r.url)
 	shell(t, `go build -o "$0/butane" github.com/coreos/butane/internal`, r.work)
 	write(t, r.work+"/etcd.secret", 0o600, "the secret\n")

@@ -48,6 +48,7 @@ func repositoryPinning(t *testing.T, releases string) string {
 	for _, script := range []string{".ci/newer-etcd", "packaging/etcd.sh"} {
 		write(t, filepath.Join(dir, script), 0o755, read(t, "../"+script))
 	}
+
 	for release := range strings.FieldsSeq(releases) {
 		module := dir + "/e2e/etcds/" + release[1:strings.LastIndex(release, ".")]
 		write(t, module+"/go.mod", 0o644, fmt.Sprintf("module pin\ngo 1.26.0\nrequire %s %s\n", etcdServerModule, release))
@@ -58,6 +59,7 @@ func repositoryPinning(t *testing.T, releases string) string {
 			t.Fatalf("write go.sum: %s", stderr)
 		}
 	}
+
 	return dir
 }
 

@@ -19,6 +19,7 @@ func TestContainerImage(t *testing.T) {
 	if bytesOf(t, first) != bytesOf(t, second) {
 		t.Error("two builds of the image differ")
 	}
+
 	dir := t.TempDir()
 	script := `mkdir layout && tar -xf "$1" -C layout && umoci unpack --rootless --image layout:localhost/elastic-etcd:latest bundle && bundle/rootfs/usr/bin/elastic-etcd --version`
 	cmd := exec.Command("sh", "-ec", script, "sh", first)
@@ -27,6 +28,7 @@ func TestContainerImage(t *testing.T) {
 	if code != 0 || !strings.Contains(stdout, version) {
 		t.Fatalf("%d: %s%s", code, stdout, stderr)
 	}
+
 	checkRuntime(t, dir+"/bundle/config.json")
 }
 
@@ -58,12 +60,15 @@ func checkRuntime(t *testing.T, file string) {
 	if err := json.Unmarshal([]byte(bytesOf(t, file)), &config); err != nil {
 		t.Fatal(err)
 	}
+
 	if p := config.Process; p.User.UID != 65532 || p.Args[0] != "/usr/bin/elastic-etcd" {
 		t.Errorf("the container runs %q as user %d", p.Args, p.User.UID)
 	}
+
 	if v := config.Annotations["org.opencontainers.image.version"]; v != version {
 		t.Errorf("the label of the version is %q", v)
 	}
+
 	if source := config.Annotations["org.opencontainers.image.source"]; source != projectURL {
 		t.Errorf("the label of the source is %q", source)
 	}

@@ -43,9 +43,11 @@ func released(t *testing.T) string {
 		release(t, "../..", dir, "022", signed(t, dir+".keys")...)
 		releaseDir = dir
 	})
+
 	if releaseDir == "" {
 		t.Fatal("there is no release")
 	}
+
 	return releaseDir
 }
 
@@ -64,6 +66,7 @@ func sums(t *testing.T, dir string) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	all := map[string]string{}
 	for _, f := range files {
 		b, err := os.ReadFile(filepath.Join(dir, f.Name()))
@@ -72,6 +75,7 @@ func sums(t *testing.T, dir string) map[string]string {
 		}
 		all[f.Name()] = fmt.Sprintf("%x", sha256.Sum256(b))
 	}
+
 	return all
 }
 
@@ -89,6 +93,7 @@ func TestReproducible(t *testing.T) {
 			t.Fatal(stderr)
 		}
 	}
+
 	out := t.TempDir()
 	write(t, out+"/SHA256SUMS.minisig", 0o644, "of an earlier release")
 	release(t, repo, out, "077", "TZ=Asia/Tokyo", "LC_ALL=C.UTF-8", "PACK="+runtime.GOARCH)
@@ -97,6 +102,7 @@ func TestReproducible(t *testing.T) {
 	if len(second) != 14 {
 		t.Errorf("a release for one architecture has %d files: %v", len(second), second)
 	}
+
 	for name, sum := range second {
 		if first[name] != sum {
 			t.Errorf("%s differs between two builds", name)
@@ -144,15 +150,18 @@ func TestArchive(t *testing.T) {
 		}
 		return stdout
 	}
+
 	if got := fmt.Sprintf("%x", sha256.Sum256([]byte(tar("elastic-etcd")))); got != all[name] {
 		t.Errorf("the binary in the archive has checksum %s, not %s", got, all[name])
 	}
+
 	for _, file := range []string{coreosFile, flatcarFile, fcosFile} {
 		text := tar("contrib/" + file)
 		if !strings.Contains(text, all["elastic-etcd-"+version+"-linux-amd64"]) || !strings.Contains(text, "/"+version+"/") || !strings.Contains(text, "@DISCOVERY_URL@") || strings.Contains(text, "@VERSION@") {
 			t.Errorf("%s is not filled in:\n%s", file, text)
 		}
 	}
+
 	for file, part := range map[string]string{flatcarMerge: "flatcar-amd64.ign", fcosMerge: "fcos-amd64.ign"} {
 		part = "elastic-etcd-" + version + "-" + part
 		if text := tar("contrib/" + file); !strings.Contains(text, "/"+version+"/"+part+"\"\n        verification: {hash: sha256-"+all[part]+"}") {
@@ -167,17 +176,20 @@ func newRoot(t *testing.T) string {
 	if os.Getuid() != 0 {
 		t.Skip("SKIPPED: packages are installed with chroot, which takes root")
 	}
+
 	root := t.TempDir()
 	ldd, stderr, code := run(t, exec.Command("ldd", "/bin/sh"))
 	if code != 0 {
 		t.Fatal(stderr)
 	}
+
 	files := []string{"/bin/sh"}
 	for _, word := range strings.Fields(ldd) {
 		if strings.HasPrefix(word, "/") {
 			files = append(files, word)
 		}
 	}
+
 	for _, file := range files {
 		b, err := os.ReadFile(file)
 		if err != nil {
@@ -185,6 +197,7 @@ func newRoot(t *testing.T) string {
 		}
 		write(t, root+file, 0o755, string(b))
 	}
+
 	// Directories of other packages: an rpm removes only what it owns.
 	for _, dir := range []string{"/proc", "/tmp", "/etc", "/usr/bin", "/usr/libexec", "/usr/lib/systemd/system", "/usr/lib/systemd/system-generators",
 		"/usr/share/bash-completion/completions", "/usr/share/doc", "/usr/share/fish/vendor_completions.d", "/usr/share/zsh/site-functions",
@@ -193,6 +206,7 @@ func newRoot(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
+
 	return root
 }
 
@@ -211,9 +225,11 @@ func tree(t *testing.T, root string) []string {
 		all = append(all, name)
 		return nil
 	})
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return all
 }
 
@@ -246,6 +262,7 @@ func installed(t *testing.T, root string, before []string) {
 			t.Error(err)
 		}
 	}
+
 	var odd []string
 	for _, file := range tree(t, root) {
 		if info, err := os.Lstat(root + file); err != nil {
@@ -254,9 +271,11 @@ func installed(t *testing.T, root string, before []string) {
 			odd = append(odd, file)
 		}
 	}
+
 	if odd != nil {
 		t.Errorf("others may write %q", odd)
 	}
+
 	if stdout, stderr, code := chroot(t, root, "/usr/bin/elastic-etcd", "version"); code != 0 || !strings.Contains(stdout, version) {
 		t.Errorf("elastic-etcd version: %d %s%s", code, stdout, stderr)
 	}
@@ -267,22 +286,27 @@ func installed(t *testing.T, root string, before []string) {
 	if stdout, stderr, code := chroot(t, root, generate...); code != 0 || stdout+stderr != "" {
 		t.Errorf("the generator, unconfigured: %d %s%s", code, stdout, stderr)
 	}
+
 	if _, err := os.Stat(wiring); err == nil {
 		t.Error("wired without a configuration")
 	}
+
 	example, err := os.ReadFile(root + "/usr/share/elastic-etcd/elastic-etcd.conf.example")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	conf := write(t, root+"/etc/elastic-etcd/elastic-etcd.conf", 0o644, string(example))
 	if stdout, stderr, code := chroot(t, root, generate...); code != 0 || stdout+stderr != "" {
 		t.Errorf("the generator, with the example: %d %s%s", code, stdout, stderr)
 	}
+
 	if b, err := os.ReadFile(wiring); err != nil || !bytes.Contains(b, []byte("\nExecCondition=+/usr/bin/elastic-etcd ")) {
 		t.Errorf("no wiring to /usr/bin/elastic-etcd: %s (%v)", b, err)
 	} else {
 		verify(t, map[string]string{"etcd.service": debianEtcd, "etcd.service.d/10-elastic-etcd.conf": string(b)}, "/usr/bin/etcd", "/usr/bin/elastic-etcd")
 	}
+
 	for _, left := range []string{conf, root + "/tmp/etcd.service.d", root + "/tmp/elastic-etcd-disk-etcd.service"} {
 		if err := os.RemoveAll(left); err != nil {
 			t.Fatal(err)
@@ -309,6 +333,7 @@ func TestDeb(t *testing.T) {
 		}
 		write(t, root+program, 0o755, string(b))
 	}
+
 	write(t, root+"/var/lib/dpkg/status", 0o644, "")
 	write(t, root+"/var/lib/dpkg/info/format", 0o644, "1\n")
 	for _, dir := range []string{"/var/lib/dpkg/updates", "/var/log"} {
@@ -316,6 +341,7 @@ func TestDeb(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	before := tree(t, root)
 	dpkg := func(args ...string) {
 		t.Helper()
@@ -323,6 +349,7 @@ func TestDeb(t *testing.T) {
 			t.Fatalf("dpkg %q: %d\n%s%s", args, code, stdout, stderr)
 		}
 	}
+
 	dpkg("--install", earlierDeb(t))
 	dpkg("--install", filepath.Join(released(t), etcdDeb(t)))
 	wantEtcd(t, root)
@@ -341,6 +368,7 @@ func TestDeb(t *testing.T) {
 			t.Errorf("the purge must leave the certificates, and only them: %v", err)
 		}
 	}
+
 	gone(t, root, before)
 }
 
@@ -384,6 +412,7 @@ func TestRPM(t *testing.T) {
 			t.Fatalf("rpm %q: %d\n%s%s", args, code, stdout, stderr)
 		}
 	}
+
 	arch := map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH]
 	file := filepath.Join(released(t), "elastic-etcd-1.2.3.rc.1-1."+arch+".rpm")
 	etcd := filepath.Join(released(t), etcdPackage+"-"+etcdPackageVersion(t)+"."+arch+".rpm")

@@ -39,6 +39,7 @@ func TestRepositoryAfterKill(t *testing.T) {
 	for program, debian := range map[string]string{"apt-ftparchive": "apt-utils", "createrepo_c": "createrepo-c", "gpg-agent": "gpg gpg-agent", "rpmsign": "rpm"} {
 		need(t, program, debian)
 	}
+
 	dir := t.TempDir()
 	gpgKey(t, dir+"/key")
 	for name, there := range map[string][]string{"between the renames": {"old"}, "before the end": {"old", "repository"}} {
@@ -60,6 +61,7 @@ func TestRepositoryTwice(t *testing.T) {
 	for program, debian := range map[string]string{"apt-ftparchive": "apt-utils", "createrepo_c": "createrepo-c", "gpg-agent": "gpg gpg-agent", "rpmsign": "rpm"} {
 		need(t, program, debian)
 	}
+
 	dir := t.TempDir()
 	gpgKey(t, dir+"/key")
 	var packages []string
@@ -67,6 +69,7 @@ func TestRepositoryTwice(t *testing.T) {
 		shell(t, `GPG_KEY=packages@example.org ../../packaging/repository.sh `+example+` "$0/repository" "$1"`, dir, released(t))
 		packages = append(packages, shell(t, `cd "$0/repository/rpm" && sha256sum *.rpm && rpm --checksig --nodigest -v *.rpm || :`, dir))
 	}
+
 	if packages[0] != packages[1] || strings.Count(packages[0], "ignature, key ID") < 2 {
 		t.Errorf("the packages are\n%sand then\n%s", packages[0], packages[1])
 	}
@@ -79,6 +82,7 @@ func repositories(t *testing.T) (url string, forge func()) {
 	for program, debian := range map[string]string{"apt-ftparchive": "apt-utils", "createrepo_c": "createrepo-c", "gpg-agent": "gpg gpg-agent", "rpmsign": "rpm", "curl": "curl"} {
 		need(t, program, debian)
 	}
+
 	dir := t.TempDir()
 	server := httptest.NewServer(http.FileServer(http.Dir(dir + "/repository")))
 	t.Cleanup(server.Close)
@@ -86,6 +90,7 @@ func repositories(t *testing.T) (url string, forge func()) {
 		t.Helper()
 		shell(t, `GPG_KEY=packages@example.org ../../packaging/repository.sh "$0" "$1" "$2"`, server.URL, dir+"/repository", released(t))
 	}
+
 	gpgKey(t, dir+"/key")
 	write()
 	return server.URL, func() {
@@ -102,14 +107,17 @@ func TestAptRepository(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("SKIPPED: packages are installed with chroot, which takes root")
 	}
+
 	cache := cmp.Or(os.Getenv("ELASTIC_ETCD_TEST_CACHE"), "../../.cache/etcd")
 	debian, err := filepath.Abs(cache + "/../rootfs/trixie")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := os.Stat(debian + "/usr/bin/apt"); err != nil {
 		t.Skip("SKIPPED: there is no root with Debian: make rootfs")
 	}
+
 	url, forge := repositories(t)
 	host := t.TempDir()
 	write(t, host+"/etc/apt/sources.list", 0o644, "") // not Debian's mirrors
@@ -132,9 +140,11 @@ func TestAptRepository(t *testing.T) {
 			umount -l "$disk"
 			exit $code`, debian, host, documented(t, "docs/reference/packages.md", "apt update")+" "+etcdPackage+" && "+etcdDir+"/etcd --version"))
 	}
+
 	if stdout, stderr, code := install(); code != 0 || !strings.Contains(stdout, "\nelastic-etcd "+version+" ") || !strings.Contains(stdout, "etcd Version: "+etcdMinor) {
 		t.Errorf("apt: %d %s%s", code, stdout, stderr)
 	}
+
 	forge()
 	if stdout, stderr, code := install(); code == 0 || !strings.Contains(stderr, "is not signed") {
 		t.Errorf("apt, with an index that another key signed: %d %s%s", code, stdout, stderr)
@@ -154,13 +164,16 @@ func TestDNFRepository(t *testing.T) {
 		stdout, stderr, code := run(t, exec.Command("sh", "-c", command+" "+etcdPackage, root))
 		return root, stdout, stderr, code
 	}
+
 	root, stdout, stderr, code := install()
 	if code != 0 || strings.Contains(stderr, "rror") {
 		t.Fatalf("dnf: %d %s%s", code, stdout, stderr)
 	}
+
 	if stdout, stderr, code := chroot(t, root, "elastic-etcd", "version"); code != 0 || !strings.Contains(stdout, version) {
 		t.Errorf("elastic-etcd version: %d %s%s", code, stdout, stderr)
 	}
+
 	wantEtcd(t, root)
 	forge()
 	if _, stdout, stderr, code := install(); code == 0 || !strings.Contains(stderr, "GPG signature verification error") {

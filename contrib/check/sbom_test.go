@@ -16,6 +16,7 @@ func TestSBOM(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	type component struct{ Name, Version string }
 	var bom struct {
 		BOMFormat  string
@@ -25,9 +26,11 @@ func TestSBOM(t *testing.T) {
 	if err := json.Unmarshal(b, &bom); err != nil || bom.BOMFormat != "CycloneDX" {
 		t.Fatalf("no SBOM: %v\n%s", err, b)
 	}
+
 	if want := (component{"github.com/sttts/elastic-etcd", version}); bom.Metadata.Component != want {
 		t.Errorf("it is the SBOM of %v", bom.Metadata.Component)
 	}
+
 	bom.Components = slices.DeleteFunc(bom.Components, func(c component) bool { return c.Name == "std" })
 	for _, arch := range []string{"amd64", "arm64"} {
 		info, err := buildinfo.ReadFile(filepath.Join(dir, "elastic-etcd-"+version+"-linux-"+arch))

@@ -39,25 +39,30 @@ func TestFetch(t *testing.T) {
 			if tt.there != "" {
 				write(t, dir+"/elastic-etcd", 0o755, tt.there)
 			}
+
 			cmd := exec.Command("/bin/sh", "-c", s)
 			cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
 			_, stderr, code := run(t, cmd)
 			if code != tt.code {
 				t.Errorf("exits with %d, not %d: %s", code, tt.code, stderr)
 			}
+
 			urls, _ := os.ReadFile(dir + "/urls")
 			if n := strings.Count(string(urls), "\n"); n != tt.fetches {
 				t.Errorf("%d downloads, not %d: %s", n, tt.fetches, urls)
 			}
+
 			for url := range strings.Lines(string(urls)) {
 				if !strings.Contains(url, "/download/"+version+"/elastic-etcd-"+version+"-linux-") {
 					t.Errorf("downloads %s", url)
 				}
 			}
+
 			got, _ := os.ReadFile(dir + "/elastic-etcd")
 			if string(got) != tt.want {
 				t.Errorf("the binary is %q, not %q", got, tt.want)
 			}
+
 			if info, err := os.Stat(dir + "/elastic-etcd"); err == nil && info.Mode().Perm() != 0o755 {
 				t.Errorf("mode %v", info.Mode())
 			}
@@ -75,6 +80,7 @@ func TestSecretStore(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(block), &commands); err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	write(t, dir+"/aws", 0o755, "#!/bin/sh\n[ ! -e failed ] || exec echo whole\ntouch failed; echo half; exit 1")
 	write(t, dir+"/sleep", 0o755, "#!/bin/sh\n")

@@ -41,14 +41,17 @@ func signed(t *testing.T, dir string) []string {
 	if _, err := exec.LookPath("minisign"); err != nil {
 		return nil // see TestVerify
 	}
+
 	public, secret := dir+"/elastic-etcd.pub", dir+"/elastic-etcd.key"
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	command := documented(t, "packaging/README.md", "minisign -G", "packaging/elastic-etcd.pub", public, "elastic-etcd.key", secret)
 	if stdout, stderr, code := run(t, exec.Command("sh", "-c", command)); code != 0 {
 		t.Fatalf("%s: %d %s%s", command, code, stdout, stderr)
 	}
+
 	return []string{"MINISIGN_KEY=" + secret, "MINISIGN_PUB=" + public}
 }
 

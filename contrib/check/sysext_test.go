@@ -48,10 +48,12 @@ func TestPublished(t *testing.T) {
 	if stdout, stderr, code := run(t, cmd); code != 0 {
 		t.Fatalf("make publish: %d\n%s%s", code, stdout, stderr)
 	}
+
 	var names []string
 	for line := range strings.Lines(bytesOf(t, dir+"/SHA256SUMS")) {
 		names = append(names, strings.Fields(line)[1])
 	}
+
 	if len(names) != 3 || names[0] != "elastic-etcd-"+version+"-linux-amd64" || names[1] != "elastic-etcd-"+version+"-x86-64.raw" || !strings.HasPrefix(names[2], "etcd-v3.") {
 		t.Errorf("there are checksums of %q", names)
 	}

@@ -16,6 +16,7 @@ func TestTLSAndAuth(t *testing.T) {
 	for _, start := range []string{"openssl req -x509 -newkey", "mkdir n1", "openssl req -x509 -CA"} {
 		shell(t, `cd "$0" && `+documented(t, "docs/reference/tls-and-auth.md", start), dir)
 	}
+
 	shell(t, `cd "$0" && openssl verify -x509_strict -CAfile ca.pem n1/host.pem`, dir) // as Python 3.13 does
 	write(t, dir+"/password", 0o600, "secret")
 	write(t, dir+"/tls.bu", 0o644, strings.NewReplacer("@HOST@", "n1", "@ADDRESS@", "127.0.0.1").Replace(read(t, tlsButaneFile)))
@@ -47,6 +48,7 @@ func TestSameSettings(t *testing.T) {
 		}
 		return all
 	}
+
 	want := settings(tlsButaneFile)
 	for _, file := range []string{tlsInitFile, "ansible/tls-and-auth.yml"} {
 		if got := settings(file); !maps.Equal(got, want) || len(got) != 14 {

@@ -70,6 +70,7 @@ func verify(t *testing.T, units map[string]string, programs ...string) {
 	if err != nil || len(targets) == 0 {
 		t.Fatalf("no targets in /usr/lib/systemd/system (%v)", err)
 	}
+
 	for _, file := range targets {
 		b, err := os.ReadFile(file)
 		if err != nil {
@@ -77,6 +78,7 @@ func verify(t *testing.T, units map[string]string, programs ...string) {
 		}
 		write(t, filepath.Join(root, file), 0o644, string(b))
 	}
+
 	args := []string{"--man=no", "--root=" + root, "verify"}
 	for name, content := range units {
 		write(t, filepath.Join(root, "etc/systemd/system", name), 0o644, content)
@@ -84,10 +86,12 @@ func verify(t *testing.T, units map[string]string, programs ...string) {
 			args = append(args, name)
 		}
 	}
+
 	programs = append(programs, "/bin/sh")
 	for _, file := range programs {
 		write(t, filepath.Join(root, file), 0o755, "")
 	}
+
 	// systemd checks only the first command of a list.
 	for name, content := range units {
 		for _, command := range execLine.FindAllStringSubmatch(content, -1) {
@@ -96,6 +100,7 @@ func verify(t *testing.T, units map[string]string, programs ...string) {
 			}
 		}
 	}
+
 	stdout, stderr, code := run(t, exec.Command("systemd-analyze", args...))
 	if code != 0 || stdout+stderr != "" {
 		t.Errorf("systemd-analyze %s: %d\n%s%s", strings.Join(args, " "), code, stdout, stderr)
@@ -178,6 +183,7 @@ func TestDiscoveryCredentials(t *testing.T) {
 			}
 		}
 	}
+
 	if len(given) < 5 || !slices.Equal(given, named) {
 		t.Errorf("handed over are %q, named %q", given, named)
 	}
@@ -210,6 +216,7 @@ func TestTriesAgain(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				if code != tt.want || len(left) != 0 || stderr != "" {
 					t.Errorf("exits with %d, not %d, %q not run: %s", code, tt.want, left, stderr)
 				}

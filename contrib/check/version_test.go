@@ -25,6 +25,7 @@ func newSources(t *testing.T) sources {
 	for _, file := range []string{"/packaging/commit.sh", "/packaging/package-version.sh", "/go.mod"} {
 		write(t, s.dir+file, 0o755, read(t, ".."+file))
 	}
+
 	write(t, s.dir+"/CHANGELOG.md", 0o644, "## Unreleased\n")
 	s.do("git init -q && git add .")
 	return s
@@ -90,10 +91,12 @@ func TestVersionsBeforeARelease(t *testing.T) {
 	if !regexp.MustCompile(`^0\.0\.0~git20260101000000\.1\.g[0-9a-f]{8}$`).MatchString(first) {
 		t.Errorf("the first commit has the version %s", first)
 	}
+
 	builds := []string{first}
 	for range 10 { // within one second, as after a rebase
 		builds = append(builds, s.commit(0))
 	}
+
 	builds = append(builds, s.commit(-60)) // with a wrong clock
 	builds = append(builds, s.commit(1))
 	s.do("echo >>go.mod")
@@ -109,6 +112,7 @@ func TestVersionsBeforeARelease(t *testing.T) {
 	for _, earlier := range []string{"0~00000000", "0~99999999", "0~db285ba1", "0~ffffffff+dirty", "0~dev"} {
 		wantAscending(t, earlier, first)
 	}
+
 	for _, tag := range []string{"v0.0.0", "v0.0.1-alpha.1", "v0.0.1", "v0.1.0-rc.1", "v0.1.0"} {
 		wantAscending(t, builds[len(builds)-1], s.do(`packaging/package-version.sh "$1"`, tag))
 	}
@@ -123,11 +127,13 @@ func TestVersionsBetweenReleases(t *testing.T) {
 	if got := s.shallowClone().version(); got != "1.2.0" || builds[3] != "1.2.0~rc.1" {
 		t.Errorf("the releases have the versions %s and %s", builds[3], got)
 	}
+
 	s.do("echo >>go.mod")
 	builds = append(builds, s.version(), s.commit(3), s.commit(4))
 	if got := s.shallowClone().version(); got != s.version() {
 		t.Errorf("a shallow clone has the version %s, and the whole one %s", got, s.version())
 	}
+
 	s.commit(5)
 	builds = append(builds, s.archive().version(), s.commit(6), s.tag("v1.2.1-rc.1"), s.commit(7), s.tag("v1.2.1"))
 	wantAscending(t, builds...)

@@ -71,6 +71,7 @@ func TestAsBbolt(t *testing.T) {
 	if testing.Short() {
 		files = 12 // about every second file needs a new child process
 	}
+
 	whole := large(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	dir, paths, errs := t.TempDir(), []string{}, []error{}
@@ -82,6 +83,7 @@ func TestAsBbolt(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	died := 0
 	for i, lives := range bboltOpens(t, paths) {
 		if !lives {
@@ -91,9 +93,11 @@ func TestAsBbolt(t *testing.T) {
 			t.Errorf("file %d: bbolt opens it: %v; we say: %v", i, lives, err)
 		}
 	}
+
 	if died < files/6 || died > files*11/12 {
 		t.Errorf("bbolt crashed on %d of %d files", died, files)
 	}
+
 	t.Logf("bbolt crashed on %d of %d files", died, files)
 }
 
@@ -123,6 +127,7 @@ func bboltOpens(t *testing.T, paths []string) []bool {
 			lives = append(lives, false)
 		}
 	}
+
 	return lives
 }
 
@@ -147,6 +152,7 @@ func broken(r *rand.Rand, whole []byte) []byte {
 	case 5: // another page
 		copy(b[at:at+size], b[(2+r.IntN(used))*size:])
 	}
+
 	return b
 }
 
@@ -158,18 +164,22 @@ func FuzzFile(f *testing.F) {
 	for range 20 {
 		f.Add(broken(random, small))
 	}
+
 	for _, files := range forge.Real(f, "../testdata") {
 		f.Add([]byte(files["member/snap/db"]))
 	}
+
 	f.Fuzz(func(t *testing.T, given []byte) {
 		b := bytes.Clone(given)
 		for at := 0; at+headerSize+metaSize <= len(b) && at <= 4096; at += 1024 {
 			setChecksum(b[at+headerSize:]) // without a valid checksum, few files could be opened
 		}
+
 		file, err := Open(bytes.NewReader(b), int64(len(b)))
 		if err != nil {
 			return
 		}
+
 		_ = file.Check(1 << 24)
 		_, _ = file.LastKey("key")
 		n := 0
@@ -177,6 +187,7 @@ func FuzzFile(f *testing.F) {
 			n += len(k) + len(v)
 			return nil
 		})
+
 		if n > len(b) {
 			t.Errorf("%d bytes in a file of %d", n, len(b))
 		}

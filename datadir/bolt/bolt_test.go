@@ -28,13 +28,16 @@ func paged(t testing.TB, size int, change func(tx *bolt.Tx) error) []byte {
 	if err == nil {
 		err = errors.Join(db.Update(change), db.Close())
 	}
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return b
 }
 
@@ -95,20 +98,25 @@ func TestEach(t *testing.T) {
 			t.Errorf("%s: %d keys, %v; want %d", bucket, n, err, want)
 		}
 	}
+
 	if v, err := f.Get("big", "key000004"); err != nil || len(v) != 20000 {
 		t.Errorf("got %d bytes, %v", len(v), err)
 	}
+
 	if v, err := f.Get("meta", "none"); err != nil || v != nil {
 		t.Errorf("no key: %q, %v", v, err)
 	}
+
 	for bucket, want := range map[string]string{"key": "nested", "big": "key000004", "meta": "key000001", "empty": "", "none": ""} {
 		if last, err := f.LastKey(bucket); err != nil || string(last) != want {
 			t.Errorf("%s: the last key is %q, %v; want %q", bucket, last, err, want)
 		}
 	}
+
 	if err := f.Check(1 << 30); err != nil {
 		t.Error(err)
 	}
+
 	if err := f.Check(8 << 10); !errors.Is(err, ErrTooMuch) {
 		t.Errorf("a small budget: %v", err)
 	}
@@ -213,15 +221,19 @@ func TestLargeValues(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := f.CheckAll(int64(len(b))); err != nil {
 		t.Error(err)
 	}
+
 	if last, err := f.LastKey("key"); err != nil || string(last) != "key000003" {
 		t.Errorf("the last key is %q, %v", last, err)
 	}
+
 	if r.n > 1<<20 {
 		t.Errorf("read %d bytes", r.n)
 	}
+
 	copy(b[bytes.LastIndex(b, []byte("key000003")):], "key000000")
 	if err := f.CheckAll(int64(len(b))); err == nil || !strings.Contains(err.Error(), "out of order") {
 		t.Errorf("a wrong key behind 30 MB of values: %v", err)
@@ -238,10 +250,12 @@ func TestDepth(t *testing.T) {
 		byteOrder.PutUint64(p.b[headerSize+8:], id+1)
 		return p
 	})
+
 	f := opened(t, b)
 	if err := f.Check(1 << 30); err == nil || !strings.Contains(err.Error(), "more than 64 levels") {
 		t.Errorf("check: %v", err)
 	}
+
 	if _, err := f.Get("members", "x"); err == nil || !strings.Contains(err.Error(), "more than 64 levels") {
 		t.Errorf("get: %v", err)
 	}
@@ -262,5 +276,6 @@ func forged(pages uint64, make2 func(id uint64) page) []byte {
 	for id := uint64(2); id < pages; id++ {
 		copy(b[id*4096:], make2(id).b)
 	}
+
 	return b
 }

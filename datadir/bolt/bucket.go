@@ -30,6 +30,7 @@ func (w *walker) eachIn(bucket string, first []byte, do func(key, value []byte) 
 	if !found || err != nil {
 		return err
 	}
+
 	return w.each(top, 0, first, func(p page, key []byte, e element) error {
 		if e.bucket || string(key) < string(first) {
 			return nil
@@ -54,6 +55,7 @@ func (w *walker) find(bucket string) (top page, found bool, err error) {
 	if err != nil {
 		return page{}, false, err
 	}
+
 	err = w.each(root, 0, nil, func(p page, key []byte, e element) (err error) {
 		if string(key) != bucket || !e.bucket {
 			return nil
@@ -63,9 +65,11 @@ func (w *walker) find(bucket string) (top page, found bool, err error) {
 		}
 		return errFound
 	})
+
 	if errors.Is(err, errFound) {
 		return top, true, nil
 	}
+
 	return page{}, false, err
 }
 
@@ -93,14 +97,17 @@ func (f *File) LastKey(bucket string) ([]byte, error) {
 	if !found || err != nil {
 		return nil, err
 	}
+
 	for depth := 1; p.isBranch() && p.count() > 0; depth++ {
 		if p, err = w.page(p.element(p.count()-1).child, depth); err != nil {
 			return nil, err
 		}
 	}
+
 	if p.count() == 0 {
 		return nil, nil
 	}
+
 	return p.key(p.count() - 1)
 }
 

@@ -110,6 +110,7 @@ func findPageSize(r io.ReaderAt, size int64) (uint64, error) {
 	for at := int64(minPage); at <= maxPage; at *= 2 {
 		places = append(places, at)
 	}
+
 	for _, at := range places {
 		m, err := readMeta(r, at)
 		if err != nil {
@@ -122,6 +123,7 @@ func findPageSize(r io.ReaderAt, size int64) (uint64, error) {
 			break
 		}
 	}
+
 	return 0, errNoMeta
 }
 
@@ -176,9 +178,11 @@ func (f *File) readMetas() error {
 			best = m
 		}
 	}
+
 	if best == nil || best.pageSize() != f.pageSize {
 		return errNoMeta
 	}
+
 	f.root, f.freelist, f.limit, f.tx = best.root(), best.freelist(), best.limit(), best.tx()
 	return nil
 }

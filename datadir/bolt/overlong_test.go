@@ -20,16 +20,19 @@ func TestOverlongPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	w := file.walker(1 << 30)
 	if err := w.check(file.root, 0); err != nil {
 		t.Fatal(err)
 	}
+
 	var used []uint64
 	for id := range file.limit {
 		if w.seen[id/64]&(1<<(id%64)) != 0 {
 			used = append(used, id)
 		}
 	}
+
 	overlong := func(id uint64) ([]byte, error) {
 		b := slices.Clone(sound)
 		b[id*pageSize+13] = 0x01 // 256 overflow pages
@@ -39,20 +42,25 @@ func TestOverlongPage(t *testing.T) {
 		}
 		return b, f.Check(1 << 30)
 	}
+
 	if _, err := overlong(used[0]); err == nil || errors.Is(err, ErrOverlong) {
 		t.Errorf("the first page covers all others: %v", err)
 	}
+
 	b, err := overlong(used[len(used)-1])
 	if !errors.Is(err, ErrOverlong) {
 		t.Fatalf("the last page covers no other: %v", err)
 	}
+
 	path := filepath.Join(t.TempDir(), "db")
 	if err := os.WriteFile(path, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	db, err := bolt.Open(path, 0o600, &bolt.Options{NoFreelistSync: true})
 	if err != nil {
 		t.Fatalf("bbolt does not open it: %v", err)
 	}
+
 	db.Close()
 }

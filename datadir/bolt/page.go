@@ -41,10 +41,12 @@ func (f *File) readPage(id uint64) (p page, err error) {
 	if id < 2 || id >= f.limit {
 		return page{}, errors.New("a page refers to a page that does not exist")
 	}
+
 	p = page{id: id, rest: io.NewSectionReader(f.r, int64(id*f.pageSize), f.size)}
 	if p.b, err = p.read(span{0, f.pageSize}); err != nil {
 		return page{}, err
 	}
+
 	p.pageCount = 1 + uint64(byteOrder.Uint32(p.b[12:]))
 	p.overlong = p.pageCount > f.limit-id
 	p.pageCount = min(p.pageCount, f.limit-id)
@@ -52,11 +54,13 @@ func (f *File) readPage(id uint64) (p page, err error) {
 	if byteOrder.Uint64(p.b) != id {
 		return page{}, fmt.Errorf("page %d contains another page number", id)
 	}
+
 	if table := min(p.tableSize(), p.size); table > f.pageSize {
 		if p.b, err = p.read(span{0, table}); err != nil {
 			return page{}, err
 		}
 	}
+
 	return p, p.check()
 }
 

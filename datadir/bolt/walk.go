@@ -35,10 +35,12 @@ func (w *walker) page(id uint64, depth int) (page, error) {
 	if depth > maxDepth {
 		return page{}, fmt.Errorf("its tree has more than %d levels", maxDepth)
 	}
+
 	p, err := w.f.readPage(id)
 	if err != nil {
 		return page{}, err
 	}
+
 	for n := id; n < id+min(p.pageCount, uint64(max(w.budget, 0))/w.f.pageSize); n++ {
 		word := w.seen[n/64]
 		bit := uint64(1) << (n % 64)
@@ -47,6 +49,7 @@ func (w *walker) page(id uint64, depth int) (page, error) {
 		}
 		w.seen[n/64] = word | bit
 	}
+
 	w.overlong = w.overlong || p.overlong
 	return p, w.spend(p.size)
 }
@@ -93,6 +96,7 @@ func (w *walker) each(p page, depth int, first []byte, do func(p page, key []byt
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -135,6 +139,7 @@ func (w *walker) checkOrder(id uint64, depth, nested int, min, max []byte) ([]by
 	if err != nil {
 		return nil, err
 	}
+
 	last := min
 	for i := range p.count() {
 		key, err := p.key(i)
@@ -153,6 +158,7 @@ func (w *walker) checkOrder(id uint64, depth, nested int, min, max []byte) ([]by
 			return nil, err
 		}
 	}
+
 	return last, nil
 }
 
@@ -168,12 +174,15 @@ func (w *walker) checkChild(p page, i, depth, nested int, key, max []byte) (last
 		}
 		return w.checkOrder(e.child, depth+1, nested, key, max)
 	}
+
 	if !e.bucket {
 		return key, nil
 	}
+
 	root, err := p.root(e)
 	if root == 0 || err != nil {
 		return key, err // bbolt does not check inline buckets
 	}
+
 	return key, w.check(root, nested+1)
 }

@@ -40,27 +40,33 @@ func (l *Log) Alone(last uint64, promotion []byte, others []uint64, requests ...
 	if l.end.segment != len(l.segments)-1 || l.segments[l.end.segment].metadata == nil {
 		return Tail{}, errIncompleteSegment
 	}
+
 	e := encoder{sum: l.Sum, unpadded: !l.padded}
 	term, vote := l.Term, l.vote
 	if l.lastEntry.Term > term { // the hard state of a new term was lost with the end of the log
 		term = l.lastEntry.Term
 		vote = 0
 	}
+
 	if promotion != nil {
 		last++
 		e.change(term, last, AddMember, l.Node, promotion)
 	}
+
 	for _, id := range others {
 		last++
 		e.change(term, last, RemoveMember, id, nil)
 	}
+
 	if !l.padded {
 		requests = nil
 	}
+
 	for _, r := range requests {
 		last++
 		e.entry(entryNormal, term, last, r)
 	}
+
 	e.record(kindState, slices.Concat(varintField(1, term), varintField(2, vote), varintField(3, last)))
 	return Tail{Segment: l.segments[l.end.segment].Name, At: l.end.at, Bytes: e.out}, nil
 }

@@ -23,20 +23,24 @@ func (c *changes) add(e entry, commit uint64) {
 	for n := len(c.list); n > 0 && c.list[n-1].Index >= e.index; n-- {
 		c.list, c.totalSize = c.list[:n-1], c.totalSize-c.list[n-1].size()
 	}
+
 	if len(e.data) > maxChangeSize {
 		if e.kind == entryConfChange {
 			c.lastDropped = max(c.lastDropped, e.index)
 		}
 		return
 	}
+
 	change, is := parseChange(e)
 	if !is {
 		return
 	}
+
 	if len(c.list) >= maxChanges || c.totalSize > maxTotalSize {
 		c.dropRepeated(commit)
 		c.dropOldest()
 	}
+
 	c.list, c.totalSize = append(c.list, change), c.totalSize+change.size()
 }
 
@@ -49,6 +53,7 @@ func (c *changes) dropRepeated(commit uint64) {
 			last[change.Member] = change.Index
 		}
 	}
+
 	c.list = slices.DeleteFunc(c.list, func(change Change) bool {
 		repeated := change.Kind == SetAttributes && change.Index < last[change.Member]
 		if repeated {

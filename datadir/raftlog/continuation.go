@@ -41,6 +41,7 @@ func (l *Log) Sequel(w io.Writer, from, to Mark, members []byte) (*Sequel, error
 	if l.end.segment != len(l.segments)-1 || l.segments[l.end.segment].metadata == nil {
 		return nil, errIncompleteSegment
 	}
+
 	previous := l.segments[l.end.segment]
 	s := &Sequel{
 		Name:     fmt.Sprintf("%016x-%016x.wal", previous.Number+1, to.Index),
@@ -75,11 +76,14 @@ func (s *Sequel) Carry(applied, last uint64, revise func(index uint64, request [
 				s.Request(request)
 			}
 		}
+
 		if e.index <= applied {
 			now = s.Last
 		}
+
 		return s.err
 	})
+
 	return now, err
 }
 
@@ -128,6 +132,7 @@ func (l *Log) each(snapshot Mark, do func(entry) error) error {
 	if err != nil {
 		return err
 	}
+
 	from, _ := l.findSegment(snapshot.Index) // OpenAt has found it
 	d := &decoder{version: l.version}
 	next := snapshot.Index + 1
@@ -149,9 +154,11 @@ func (l *Log) each(snapshot Mark, do func(entry) error) error {
 			return err
 		}
 	}
+
 	if next != last+1 {
 		return errChanged
 	}
+
 	return nil
 }
 
@@ -179,6 +186,7 @@ func (l *Log) entriesOf(d *decoder, segment int, do func(entry) error) error {
 		return err
 	}
 	defer f.Close()
+
 	d.open(f, size, segment == len(l.segments)-1)
 	for {
 		r, err := d.next()

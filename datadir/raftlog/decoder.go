@@ -101,6 +101,7 @@ func (d *decoder) record(size, padding int64) (record, error) {
 	if err != nil {
 		return record{}, err
 	}
+
 	r, err := parseRecord(data[:size])
 	if err == nil && r.kind != kindChecksum {
 		d.sum = crc32.Update(d.sum, castagnoli, r.data)
@@ -108,12 +109,14 @@ func (d *decoder) record(size, padding int64) (record, error) {
 			err = errors.New("its checksum is wrong")
 		}
 	}
+
 	if err != nil {
 		if d.isTorn(data) {
 			err = errTorn
 		}
 		return record{}, err
 	}
+
 	d.at += frameSize + size + padding
 	return r, nil
 }
@@ -129,12 +132,14 @@ func (d *decoder) frame() (size, padding int64, err error) {
 	case err != nil:
 		return 0, 0, err
 	}
+
 	word := binary.LittleEndian.Uint64(head[:])
 	size = int64(word & (1<<56 - 1))
 	if int64(word) < 0 {
 		d.padded = true
 		padding = int64(word >> 56 & 7)
 	}
+
 	return size, padding, d.checkLength(word, size, padding)
 }
 
@@ -205,5 +210,6 @@ func parseRecord(b []byte) (record, error) {
 		}
 		b = rest
 	}
+
 	return r, nil
 }

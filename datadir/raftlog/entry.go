@@ -37,6 +37,7 @@ func parseEntry(b []byte) (entry, error) {
 		}
 		b = rest
 	}
+
 	return e, nil
 }
 
@@ -135,6 +136,7 @@ func attributesV2(b []byte) (c Change, is bool) {
 			c.JSON = bytes.Clone(f.bytes)
 		}
 	})
+
 	id, isPath := strings.CutPrefix(path, memberPath)
 	id, isAttributes := strings.CutSuffix(id, "/attributes")
 	c.Kind, c.Member = SetAttributes, parseID(id)
@@ -151,11 +153,13 @@ func attributesV3(b []byte) (c Change, is bool) {
 			c.ClientURLs = append(c.ClientURLs, string(f.bytes))
 		}
 	})
+
 	outer := fields(b, func(f field) {
 		if f.number == 1 {
 			c.Member = f.value
 		}
 	})
+
 	return c, inner == nil && outer == nil && c.Member != 0
 }
 

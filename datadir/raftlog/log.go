@@ -97,6 +97,7 @@ func Read(segments []Segment, etcd Etcd, budget int64) (*Log, error) {
 	for _, s := range segments {
 		l.segments = append(l.segments, segment{Segment: s})
 	}
+
 	for i := range l.segments {
 		n, err := l.readSegment(d, i, budget)
 		budget -= n
@@ -104,6 +105,7 @@ func Read(segments []Segment, etcd Etcd, budget int64) (*Log, error) {
 			return l, err
 		}
 	}
+
 	return l, nil
 }
 
@@ -113,6 +115,7 @@ func (l *Log) readSegment(d *decoder, i int, budget int64) (read int64, err erro
 		return 0, err
 	}
 	defer r.Close()
+
 	d.open(r, size, i == len(l.segments)-1)
 	for {
 		rec, err := d.next()
@@ -162,9 +165,11 @@ func (l *Log) add(s *segment, r record, d *decoder) error {
 	case kindSnapshot:
 		return l.readSnapshotRecord(r.data)
 	}
+
 	if s.unknownTypeErr == nil {
 		s.unknownTypeErr = fmt.Errorf("%q: the record before byte %d: its type is unknown", s.Name, d.at)
 	}
+
 	return nil
 }
 
@@ -203,9 +208,11 @@ func (l *Log) readMetadata(s *segment, b []byte) error {
 	if len(b) > 1<<10 {
 		return ErrTooMuch
 	}
+
 	if s.metadata != nil && !bytes.Equal(s.metadata, b) {
 		return errors.New("it belongs to another member")
 	}
+
 	s.metadata = bytes.Clone(b)
 	return fields(b, func(f field) {
 		switch f.number {
@@ -225,6 +232,7 @@ func (l *Log) readSnapshotRecord(b []byte) error {
 	if len(l.snapshots) >= maxSnapshotRecords {
 		l.snapshots = slices.Delete(l.snapshots, 0, maxSnapshotRecords/2)
 	}
+
 	err := fields(b, func(f field) {
 		switch f.number {
 		case 1:
@@ -233,6 +241,7 @@ func (l *Log) readSnapshotRecord(b []byte) error {
 			m.Term = f.value
 		}
 	})
+
 	l.snapshots = append(l.snapshots, m)
 	return err
 }

@@ -16,22 +16,28 @@ func (l *Log) OpenAt(m Mark) (last uint64, err error) {
 	if err == nil {
 		err = l.fatalReadError(from)
 	}
+
 	if err != nil || !l.Whole() {
 		return math.MaxUint64, err
 	}
+
 	if err := l.checkSameMetadata(from); err != nil {
 		return 0, err
 	}
+
 	if l.version == Etcd23 && !slices.Contains(l.snapshots, m) {
 		return 0, fmt.Errorf("the WAL has no record of the snapshot of entry %d", m.Index)
 	}
+
 	if last, err = l.lastFrom(from, m.Index); err != nil {
 		return 0, err
 	}
+
 	commitOutOfRange := l.Commit < m.Index || l.Commit > last
 	if l.hasState && commitOutOfRange {
 		return 0, fmt.Errorf("entry %d is committed, but the WAL ends with entry %d", l.Commit, last)
 	}
+
 	return last, nil
 }
 
@@ -58,14 +64,17 @@ func (l *Log) findSegment(index uint64) (int, error) {
 			from = i
 		}
 	}
+
 	if from < 0 {
 		return 0, fmt.Errorf("the WAL begins with entry %d, and no snapshot has the entries before it", l.First())
 	}
+
 	for i := from + 1; i < len(l.segments); i++ {
 		if before := l.segments[i-1].Number; before != 0 && l.segments[i].Number != before+1 {
 			return 0, fmt.Errorf("a segment is missing before %q", l.segments[i].Name)
 		}
 	}
+
 	return from, nil
 }
 
@@ -77,6 +86,7 @@ func (l *Log) fatalReadError(from int) error {
 			return s.unknownTypeErr
 		}
 	}
+
 	s := l.stop
 	skipsEarlierDamage := s != nil && l.skipsBeforeSnapshot(s.err)
 	switch {
@@ -87,6 +97,7 @@ func (l *Log) fatalReadError(from int) error {
 	case errors.Is(s.err, errTorn) && s.segment == len(l.segments)-1:
 		return nil // etcd truncates the log there
 	}
+
 	return fmt.Errorf("%q: the record at byte %d: %w", l.segments[s.segment].Name, s.at, s.err)
 }
 
@@ -105,9 +116,11 @@ func (l *Log) checkSameMetadata(from int) error {
 			metadata = s.metadata
 		}
 	}
+
 	if l.Node == 0 || l.Cluster == 0 {
 		return errors.New("the WAL has no member or cluster ID")
 	}
+
 	return nil
 }
 
@@ -127,5 +140,6 @@ func (l *Log) lastFrom(from int, snapshot uint64) (uint64, error) {
 			last = r.to
 		}
 	}
+
 	return last, nil
 }

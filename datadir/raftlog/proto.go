@@ -21,6 +21,7 @@ func nextField(b []byte) (f field, rest []byte, err error) {
 	if n <= 0 || key>>3 == 0 {
 		return field{}, nil, errMessage
 	}
+
 	f.number = key >> 3
 	b = b[n:]
 	switch key & 7 {
@@ -42,6 +43,7 @@ func nextField(b []byte) (f field, rest []byte, err error) {
 	case 5:
 		return cut(f, b, 4)
 	}
+
 	return field{}, nil, errMessage
 }
 

@@ -156,12 +156,15 @@ func TestUnread(t *testing.T) {
 	if err != nil || !l.Unread() || l.Whole() {
 		t.Errorf("got %+v, %v", l, err)
 	}
+
 	if _, err := l.OpenAt(Mark{4, 1}); err != nil {
 		t.Errorf("open: %v", err)
 	}
+
 	if _, _, ok := l.Changes(0); ok {
 		t.Error("its changes are not all known")
 	}
+
 	huge := make([]byte, maxRecord+1<<20)
 	copy(huge, binary.LittleEndian.AppendUint64(forge.NewWAL(1, 2).Bytes, maxRecord+8))
 	if l := readAll(t, Etcd35, segments(firsts, huge)); !l.Unread() {
@@ -216,6 +219,7 @@ func TestChanges(t *testing.T) {
 	if !ok || !slices.EqualFunc(committed, want, same) {
 		t.Errorf("committed: %+v, want %+v", committed, want)
 	}
+
 	if want := []Change{{8, UpdateMember, 11, []byte("u"), "", nil}}; !slices.EqualFunc(pending, want, same) {
 		t.Errorf("pending: %+v, want %+v", pending, want)
 	}
@@ -276,6 +280,7 @@ func TestSnapshot(t *testing.T) {
 		!slices.Equal(s.Store.Members, []StoredMember{{0xb, `{"peerURLs":["http://x"]}`, `{"name":"n"}`}}) {
 		t.Errorf("got %+v, %v", s, err)
 	}
+
 	for name, c := range map[string][2]string{
 		"empty":          {"", "it is empty"},
 		"text":           {"garbage", "it is not a valid protobuf message"},
@@ -298,10 +303,12 @@ func TestStore(t *testing.T) {
 	if testing.Short() {
 		most = 1 << 20 // less than the bound
 	}
+
 	large := strings.Replace(store, `"1":{`, `"1":{"Value":"`+strings.Repeat("x", most+4<<20)+`",`, 1)
 	if s, err := readSnapshot(forge.SnapFile(1, 1, large)); err != nil || s.Store.Version != "2.3.0" {
 		t.Errorf("a large one: %+v, %v", s, err)
 	}
+
 	for _, text := range []string{"", "null x", "[]", `{"Root":{"Children":{"0":{"Children":{"members":[]}}}}}`, `{"Root":{"Children":{"0":`, strings.Repeat(`{"Root":`, 20000),
 		`{"Root":{"Children":{"0":{"Value":"` + strings.Repeat("x", most) + `"}}}}`} {
 		if s, err := readSnapshot(forge.SnapFile(7, 3, text)); err != nil || s.Mark != (Mark{7, 3}) || s.Store.Version != "" || s.Store.Members != nil {
@@ -327,9 +334,11 @@ func FuzzLog(f *testing.F) {
 		f.Add(b, three()[2], byte(i))
 		f.Add(b[:len(b)-9], []byte{}, byte(i))
 	}
+
 	for _, files := range forge.Real(f, "../testdata") {
 		f.Add([]byte(files["member/wal/"+forge.Name(0, 0)]), []byte{}, byte(0))
 	}
+
 	f.Fuzz(func(t *testing.T, a, b []byte, etcd byte) {
 		l, err := Read(segments([]uint64{0, 1}, a, b), Etcd(etcd%3), 1<<20)
 		if err != nil {

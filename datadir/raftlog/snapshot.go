@@ -29,6 +29,7 @@ func ReadSnapshot(file io.Reader, size int64) (Snapshot, error) {
 	if err != nil {
 		return Snapshot{}, orEmpty(err, size)
 	}
+
 	n, err := r.length(2)
 	switch {
 	case err != nil:
@@ -38,15 +39,18 @@ func ReadSnapshot(file io.Reader, size int64) (Snapshot, error) {
 	case n < r.left:
 		return Snapshot{}, r.trailing(n)
 	}
+
 	crc := crc32.New(castagnoli)
 	body := &fieldReader{bufio.NewReader(io.TeeReader(io.LimitReader(r, n), crc)), n}
 	s, err := raftSnapshot(body)
 	if _, e := io.Copy(io.Discard, body); e != nil {
 		return Snapshot{}, e
 	}
+
 	if crc.Sum32() != uint32(sum) {
 		return Snapshot{Store: Store{Version: s.Store.Version}}, errors.New("its checksum is wrong")
 	}
+
 	return s, err
 }
 
@@ -80,19 +84,23 @@ func raftSnapshot(r *fieldReader) (Snapshot, error) {
 	if err != nil {
 		return s, err
 	}
+
 	data := io.LimitReader(r, n)
 	s.Store, _ = readStore(data)
 	if _, err := io.Copy(io.Discard, data); err != nil {
 		return s, err
 	}
+
 	n, err = r.length(2)
 	if err != nil || n > maxSnapshotMetadata {
 		return s, errors.Join(err, ErrTooMuch)
 	}
+
 	b, err := io.ReadAll(io.LimitReader(r, n))
 	if err != nil {
 		return s, err
 	}
+
 	return s, fields(b, func(f field) {
 		switch f.number {
 		case 2:
@@ -160,6 +168,7 @@ func (c *fieldReader) uvarint() (n uint64, err error) {
 			return n, nil
 		}
 	}
+
 	return 0, errMessage
 }
 
@@ -181,21 +190,25 @@ func MoveSnapshot(w io.Writer, file *io.SectionReader, to Mark) (members []byte,
 	if err != nil {
 		return nil, err
 	}
+
 	rest, err := io.ReadAll(io.NewSectionReader(file, at+size, 2*maxSnapshotMetadata))
 	if err != nil {
 		return nil, err
 	}
+
 	members = nestedMessage(nestedMessage(rest, 2), 1)
 	before := lengthOf(1, size)
 	after := bytesField(2, slices.Concat(bytesField(1, members), varintField(2, to.Index), varintField(3, to.Term)))
 	snapshot := func() io.Reader {
 		return io.MultiReader(bytes.NewReader(before), io.NewSectionReader(file, at, size), bytes.NewReader(after))
 	}
+
 	crc := crc32.New(castagnoli)
 	n, err := io.Copy(crc, snapshot())
 	if err != nil {
 		return nil, err
 	}
+
 	head := slices.Concat(varintField(1, uint64(crc.Sum32())), lengthOf(2, n))
 	_, err = io.Copy(w, io.MultiReader(bytes.NewReader(head), snapshot()))
 	return members, err

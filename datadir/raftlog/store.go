@@ -123,6 +123,7 @@ func (s *Store) read(d *json.Decoder, name string) error {
 			return skip(d)
 		})
 	}
+
 	return skip(d)
 }
 

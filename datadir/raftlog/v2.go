@@ -64,13 +64,16 @@ func parseV2Request(e entry) (r v2Request, is bool) {
 	if e.kind != entryNormal {
 		return r, false
 	}
+
 	request := e.data
 	if inner := nestedMessage(request, 2); !slices.Contains(v2Methods, string(inner)) {
 		request = inner
 	}
+
 	if len(request) == 0 {
 		return r, false
 	}
+
 	path := nestedMessage(request, 3)
 	r = v2Request{e.index, string(nestedMessage(request, 2)), string(path[:min(len(path), maxPathOffset)])}
 	return r, slices.Contains(v2Methods, r.method)
@@ -156,5 +159,6 @@ func (l *Log) V2After(m Mark, saved V2) (now V2, requests bool) {
 			now.Auth = true
 		}
 	}
+
 	return now, requests
 }

@@ -128,6 +128,7 @@ func (t *broadcast) publish(dir Directory, except chan Directory) {
 	if dir.Index <= t.index {
 		return
 	}
+
 	t.index = dir.Index
 	for updates := range t.listeners {
 		select {

@@ -45,20 +45,25 @@ func TestManyPollsShareOneRead(t *testing.T) {
 	for range polls {
 		far = append(far, s.poll(fmt.Sprintf("%s?wait=true&recursive=true&waitIndex=%d", token, changes+1)))
 	}
+
 	if n := c.loads.Load(); n != polls {
 		t.Errorf("%d polls began with %d reads", polls, n)
 	}
+
 	for i := range changes {
 		s.put(fmt.Sprintf("%s/%x", token, i+1), numbered(i))
 	}
+
 	for _, p := range far {
 		if got := p.value(); got != numbered(changes-1) {
 			t.Errorf("it saw %q", got)
 		}
 	}
+
 	if n := c.loads.Load() - polls; n > changes {
 		t.Errorf("%d changes cost %d reads", changes, n)
 	}
+
 	if n := c.waits.Load(); n > changes+1 {
 		t.Errorf("%d changes cost %d waits", changes, n)
 	}
@@ -111,18 +116,22 @@ func TestFailingStoreEndsPolls(t *testing.T) {
 		l.startFrom(Directory{Index: 1})
 		all = append(all, l)
 	}
+
 	close(b.fail)
 	for _, l := range all {
 		if dir, ok := l.next(t.Context()); ok {
 			t.Errorf("received %+v", dir)
 		}
 	}
+
 	if l := ts.listen("t"); l.broadcast == all[0].broadcast {
 		t.Error("the broadcast that ended is still there")
 	}
+
 	for _, l := range all {
 		l.leave()
 	}
+
 	if len(ts.byToken) != 1 {
 		t.Errorf("%d broadcasts", len(ts.byToken))
 	}
@@ -154,11 +163,13 @@ func TestListenersComeAndGo(t *testing.T) {
 			}
 		})
 	}
+
 	for i := range changes {
 		if _, _, err := s.store.Register(t.Context(), token, fmt.Sprintf("%x", i+1), numbered(i), changes); err != nil {
 			t.Error(err)
 		}
 	}
+
 	all.Wait()
 	if n := len(s.srv.broadcasts.byToken); n != 0 {
 		t.Errorf("%d broadcasts are left", n)
@@ -192,6 +203,7 @@ func TestPollsKeepNoCopyOfToken(t *testing.T) {
 		runtime.GC()
 		return eye.first.Load().Value() == nil
 	})
+
 	s.put(token+"/2", "b=http://b:1")
 	if got := p.value(); got != "b=http://b:1" {
 		t.Errorf("it saw %q", got)

@@ -24,26 +24,31 @@ func (s *Server) create(w http.ResponseWriter, r *http.Request, f form) error {
 		http.Error(w, "new discovery tokens need a bearer token", http.StatusUnauthorized)
 		return nil
 	}
+
 	if !s.newRate.allow(r.RemoteAddr, time.Now()) {
 		w.Header().Set("Retry-After", "10")
 		http.Error(w, "too many new discovery tokens from this address", http.StatusTooManyRequests)
 		return nil
 	}
+
 	size, err := s.parseSize(f.Get("size"))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return nil
 	}
+
 	base, err := s.baseURL(r)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return nil
 	}
+
 	token := registry.NewToken()
 	secret, hash := newSecret()
 	if err := s.recordWrite(s.store.Create(r.Context(), token, NewToken{Size: size, By: quotaAddress(r.RemoteAddr), Secret: hash})); err != nil {
 		return writeCreateError(w, err)
 	}
+
 	w.Header().Set(registry.SecretHeader, secret)
 	return writeText(w, base+"/"+token)
 }
@@ -111,13 +116,16 @@ func isHost(hostport string) bool {
 			host = host[1 : len(host)-1]
 		}
 	}
+
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return false
 	}
+
 	if strings.HasPrefix(hostport, "[") {
 		addr, err := netip.ParseAddr(host)
 		return err == nil && addr.Is6() && addr.Zone() == ""
 	}
+
 	return isHostName(host)
 }
 

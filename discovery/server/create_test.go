@@ -25,10 +25,12 @@ func TestNewAnswersWithTheURLOfAFreshToken(t *testing.T) {
 			t.Errorf("%s /new?size=5: size %q", method, got)
 		}
 	}
+
 	re := s.do("POST", "/new", url.Values{"size": {"7"}})
 	if got := sizeOf(s, strings.TrimPrefix(re.body, s.http.URL)); got != "7" {
 		t.Errorf("size in the form: %q", got)
 	}
+
 	re = s.do("GET", "/new", nil)
 	if got := sizeOf(s, strings.TrimPrefix(re.body, s.http.URL)); got != "3" {
 		t.Errorf("default size: %q", got)
@@ -83,6 +85,7 @@ func TestBaseURLPrefixesToken(t *testing.T) {
 			t.Errorf("%s: %q", public, re.body)
 		}
 	}
+
 	for _, public := range []string{"d.example.org", "ftp://d", "http://", "http://d?x=1", "http://d#x", "http://u:p@d", "http://d/%zz", "http://d:0"} {
 		if _, err := New(nil, Options{BaseURL: public}); err == nil {
 			t.Errorf("%s: accepted", public)

@@ -17,17 +17,21 @@ func (s *Server) deleteToken(w http.ResponseWriter, r *http.Request, t target) e
 	if err != nil {
 		return storeError(err, t, 0)
 	}
+
 	if status, why := s.authorizeDelete(r, dir); why != "" {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 		http.Error(w, why, status)
 		return nil
 	}
+
 	if err := s.limitRemovals(w, r, 1+len(dir.Entries)); err != nil {
 		return err
 	}
+
 	if err := s.recordWrite(s.store.Delete(r.Context(), t.token)); err != nil {
 		return storeError(err, t, 0)
 	}
+
 	gone := &node{Key: t.key(), Dir: true, CreatedIndex: dir.Created, ModifiedIndex: dir.Index}
 	return s.writeEvent(w, r, http.StatusOK, dir.Index, event{Action: "delete", Node: gone})
 }

@@ -44,6 +44,7 @@ func TestATokenIsDeletedByItsSecret(t *testing.T) {
 	if secret == othersSecret {
 		t.Error("two tokens have one secret")
 	}
+
 	for authorization, want := range map[string]int{
 		"": 401, "Basic " + secret: 401, secret: 401, "Bearer": 401, "Bearer " + othersSecret: 403, "Bearer " + secret[1:]: 403,
 		"Bearer " + strings.ToUpper(secret): 403, "Bearer " + fmt.Sprintf("%x", s.directory(token).Secret): 403,
@@ -52,20 +53,25 @@ func TestATokenIsDeletedByItsSecret(t *testing.T) {
 			t.Errorf("%q: %d %s, want %d", authorization, re.status, re.body, want)
 		}
 	}
+
 	if re := s.do("GET", token+"/1", nil); re.status != 200 {
 		t.Fatalf("it is gone: %d %s", re.status, re.body)
 	}
+
 	if re := s.remove(token+"/", "bearer "+secret); re.status != 200 || re.event(t).Action != "delete" {
 		t.Errorf("%d %s", re.status, re.body)
 	}
+
 	for _, path := range []string{"", "/1", "/_config/size", "?wait=true&recursive=true"} {
 		if re := s.do("GET", token+path, nil); re.status != 404 || re.errorCode() != codeKeyNotFound {
 			t.Errorf("GET %s: %d %s", path, re.status, re.body)
 		}
 	}
+
 	if re := s.remove(token, "Bearer "+secret); re.status != 404 {
 		t.Errorf("again: %d %s", re.status, re.body)
 	}
+
 	if re := s.remove(other, "Bearer operator"); re.status != 200 {
 		t.Errorf("by the operator: %d %s", re.status, re.body)
 	}
@@ -87,11 +93,13 @@ func TestATokenWithoutASecret(t *testing.T) {
 	if err := s.store.Create(t.Context(), token[1:], NewToken{Size: 1}); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, sent := range []string{"x", strings.Repeat("0", 2*secretBytes)} {
 		if re := s.remove(token, "Bearer "+sent); re.status != 403 || !strings.Contains(re.body, "operator") {
 			t.Errorf("%q: %d %s", sent, re.status, re.body)
 		}
 	}
+
 	if re := s.remove(token, "Bearer operator"); re.status != 200 {
 		t.Errorf("%d %s", re.status, re.body)
 	}
@@ -124,9 +132,11 @@ func TestRemovalsAreBounded(t *testing.T) {
 			t.Fatalf("%d: %d %s", i, re.status, re.body)
 		}
 	}
+
 	if re := s.remove(token, "Bearer "+secret); re.status != 503 || re.header.Get("Retry-After") == "" {
 		t.Errorf("the token: %d %s", re.status, re.body)
 	}
+
 	s.srv.removals = newRates(0)
 	if re := s.remove(token, "Bearer "+secret); re.status != 200 {
 		t.Errorf("without a bound: %d %s", re.status, re.body)
@@ -148,9 +158,11 @@ func TestPollOfDeletedToken(t *testing.T) {
 		case <-time.After(time.Millisecond):
 		}
 	}
+
 	if re := s.remove(token, "Bearer "+secret); re.status != 200 {
 		t.Fatalf("%d %s", re.status, re.body)
 	}
+
 	if re := <-ended; re.status != 200 || re.body != "" {
 		t.Errorf("%d %q", re.status, re.body)
 	}

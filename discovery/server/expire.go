@@ -42,6 +42,7 @@ func expireOnce(ctx context.Context, s Store, ages Ages, now time.Time) (int, er
 	if ages.Open > 0 {
 		open = now.Add(-ages.Open)
 	}
+
 	if ages.Idle > 0 {
 		since, err := s.Alive(ctx, now)
 		if err != nil {
@@ -51,6 +52,7 @@ func expireOnce(ctx context.Context, s Store, ages Ages, now time.Time) (int, er
 			idle = before
 		}
 	}
+
 	return s.Expire(ctx, open, idle)
 }
 
@@ -117,9 +119,11 @@ func (s *Server) recordUse(token string, dir Directory) {
 	if !dir.needsTouch(now) {
 		return
 	}
+
 	if started := s.uses.begin(token); !started {
 		return
 	}
+
 	go func() {
 		defer s.uses.end(token)
 		ctx, cancel := context.WithTimeout(context.Background(), touchTimeout)

@@ -33,6 +33,7 @@ func TestExpireOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	const age = 60 * useDay
 	now := time.Now()
 	ages := Ages{Idle: age}
@@ -40,21 +41,25 @@ func TestExpireOnce(t *testing.T) {
 	if err := f.Create(t.Context(), token, NewToken{Size: 1}); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, _, err := f.Register(t.Context(), token, "1", "a=http://a:1", 10); err != nil {
 		t.Fatal(err)
 	}
+
 	round := func(at time.Duration, want int) {
 		t.Helper()
 		if n, err := expireOnce(t.Context(), f, ages, now.Add(at)); n != want || err != nil {
 			t.Fatalf("after %v: %d have expired, %v", at, n, err)
 		}
 	}
+
 	round(0, 0)
 	round(10*365*useDay, 0) // after a long downtime, or with a wrong clock
 	round(useDay, 0)
 	for at := 2 * useDay; at < age; at += 5 * useDay {
 		round(at, 0)
 	}
+
 	ages.Idle = 0
 	round(age+2*useDay, 0)
 	ages.Idle = age
@@ -95,15 +100,18 @@ func TestTheFirstReadOfADayIsRecorded(t *testing.T) {
 		if re := s.do("GET", token+query, nil); re.status != 200 {
 			t.Errorf("%s: %d %s", query, re.status, re.body)
 		}
+
 		s.srv.uses.mu.Lock()
 		underway := s.srv.uses.inProgress[token[1:]]
 		s.srv.uses.mu.Unlock()
 		if underway != recorded {
 			t.Errorf("used on %v: recorded %v, want %v", day, underway, recorded)
 		}
+
 		if !underway {
 			return
 		}
+
 		<-store.touched
 		for end := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
 			if s.srv.uses.begin(token[1:]) {
@@ -115,6 +123,7 @@ func TestTheFirstReadOfADayIsRecorded(t *testing.T) {
 			}
 		}
 	}
+
 	now := time.Now()
 	read("", now.Add(-50*useDay), false) // the token is incomplete
 	s.put(token+"/1", "a=http://a:1")
@@ -122,6 +131,7 @@ func TestTheFirstReadOfADayIsRecorded(t *testing.T) {
 	for _, query := range []string{"", "/1", "/_config/size", "?wait=true&recursive=true&waitIndex=9"} {
 		read(query, now.Add(-2*useDay), true)
 	}
+
 	read("", time.Time{}, true)
 	read("", now.Add(100*useDay), true) // from a wrong clock
 	store.err = errors.New("broken")

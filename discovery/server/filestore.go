@@ -73,6 +73,7 @@ func (f *FileStore) Create(_ context.Context, token string, n NewToken) error {
 		}
 		return create(tx, token, n)
 	})
+
 	return wrap("create discovery token", err)
 }
 
@@ -81,10 +82,12 @@ func create(tx *bbolt.Tx, token string, n NewToken) error {
 	if err != nil {
 		return err
 	}
+
 	index, err := b.NextSequence()
 	if err != nil {
 		return err
 	}
+
 	now := time.Now()
 	for key, value := range map[string][]byte{
 		createdKey: []byte(now.UTC().Format(time.RFC3339)),
@@ -96,6 +99,7 @@ func create(tx *bbolt.Tx, token string, n NewToken) error {
 			return err
 		}
 	}
+
 	return touch(b, now)
 }
 
@@ -136,21 +140,26 @@ func (f *FileStore) register(tx *bbolt.Tx, b *bbolt.Bucket, e Entry, limit int) 
 		}
 		return e, b.Sequence(), ErrExists
 	}
+
 	dir, err := load(b)
 	if err != nil {
 		return Entry{}, 0, err
 	}
+
 	if err := f.admit(tx, dir, e, limit); err != nil {
 		return Entry{}, dir.Index, err
 	}
+
 	index, err := b.NextSequence()
 	if err != nil {
 		return Entry{}, 0, err
 	}
+
 	e.Index = index
 	if err := b.Put([]byte(e.ID), encode(index, e.Value)); err != nil {
 		return Entry{}, 0, err
 	}
+
 	return e, index, touch(b, time.Now())
 }
 
@@ -187,17 +196,21 @@ func (f *FileStore) remove(tx *bbolt.Tx, b *bbolt.Bucket, id string) (Entry, uin
 	if err != nil {
 		return Entry{}, 0, err
 	}
+
 	e, err := dir.Removable(id)
 	if err != nil {
 		return Entry{}, dir.Index, err
 	}
+
 	if err := f.charge(tx, dir.By, Usage{Bytes: dir.Shrinks(e)}); err != nil {
 		return Entry{}, 0, err
 	}
+
 	index, err := b.NextSequence()
 	if err != nil {
 		return Entry{}, 0, err
 	}
+
 	return e, index, b.Delete([]byte(id))
 }
 
@@ -242,10 +255,12 @@ func load(b *bbolt.Bucket) (Directory, error) {
 	if err != nil {
 		return Directory{}, err
 	}
+
 	dir := Directory{Index: b.Sequence(), Created: size.Index, By: string(b.Get([]byte(byKey))), Secret: slices.Clone(b.Get([]byte(secretKey))), Used: lastUse(b)}
 	if dir.Size, err = strconv.Atoi(size.Value); err != nil {
 		return Directory{}, fmt.Errorf("size of the token: %w", err)
 	}
+
 	err = b.ForEach(func(k, v []byte) error {
 		if k[0] == '_' {
 			return nil
@@ -254,6 +269,7 @@ func load(b *bbolt.Bucket) (Directory, error) {
 		dir.Entries = append(dir.Entries, e)
 		return err
 	})
+
 	slices.SortFunc(dir.Entries, func(a, b Entry) int { return cmp.Compare(a.Index, b.Index) })
 	return dir, err
 }

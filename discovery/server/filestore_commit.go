@@ -72,9 +72,11 @@ func (c *committer) write(do func(*bbolt.Tx) error) error {
 		runtime.Gosched() // let requests that have already arrived add their changes
 		c.writeAll(c.takePending())
 	}
+
 	if !own.done {
 		return errPanicked
 	}
+
 	return own.err
 }
 
@@ -116,9 +118,11 @@ func (c *committer) update(all []*change) error {
 		}
 		return nil
 	})
+
 	if err == nil {
 		c.durable.Store(int64(id))
 	}
+
 	return err
 }
 
@@ -173,14 +177,17 @@ func (c *committer) ensureDurable() error {
 	if err != nil || newest <= c.durable.Load() {
 		return err
 	}
+
 	if c.resyncErr != nil && time.Since(c.resyncedAt) < resyncPause {
 		return c.resyncErr
 	}
+
 	c.resyncErr = c.resync()
 	c.resyncedAt = time.Now()
 	if c.resyncErr == nil {
 		c.durable.Store(newest)
 	}
+
 	return c.resyncErr
 }
 

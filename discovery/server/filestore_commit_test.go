@@ -21,12 +21,14 @@ func TestChangesTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	put := func(key string) func(*bbolt.Tx) error {
 		return func(tx *bbolt.Tx) error {
 			_, err := tx.CreateBucket([]byte(key))
 			return err
 		}
 	}
+
 	refuse := func(*bbolt.Tx) error { return fmt.Errorf("no: %w", ErrFull) }
 	broken := errors.New("broken")
 	c := newCommitter(db, func() error { return nil })
@@ -41,16 +43,20 @@ func TestChangesTogether(t *testing.T) {
 		}
 		return errs
 	}
+
 	if errs := write(put("a"), refuse, put("b")); errs[0] != nil || !errors.Is(errs[1], ErrFull) || errs[2] != nil {
 		t.Errorf("a refusal: %v", errs)
 	}
+
 	if errs := write(put("c"), refuse, func(*bbolt.Tx) error { return broken }, put("d")); slices.ContainsFunc(errs, func(e error) bool { return !errors.Is(e, broken) }) {
 		t.Errorf("a failure: %v", errs)
 	}
+
 	var kept string
 	_ = db.View(func(tx *bbolt.Tx) error {
 		return tx.ForEach(func(name []byte, _ *bbolt.Bucket) error { kept += string(name); return nil })
 	})
+
 	if kept != "ab" {
 		t.Errorf("kept %q", kept)
 	}
@@ -64,6 +70,7 @@ func TestChangesAreBatched(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	const writers = 50
 	c := newCommitter(db, func() error { return nil })
 	transactions := map[int]bool{}
@@ -76,6 +83,7 @@ func TestChangesAreBatched(t *testing.T) {
 			}
 		})
 	}
+
 	awaitPending(t, c, writers)
 	c.writing.Unlock()
 	all.Wait()
@@ -91,6 +99,7 @@ func TestAPanicAcknowledgesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	c := newCommitter(db, func() error { return nil })
 	ends := make(chan error, 2)
 	write := func(do func(*bbolt.Tx) error) {
@@ -101,10 +110,12 @@ func TestAPanicAcknowledgesNothing(t *testing.T) {
 		}()
 		ends <- c.write(do)
 	}
+
 	c.writing.Lock() // as during a write
 	for range 2 {
 		go write(func(*bbolt.Tx) error { panic("broken") })
 	}
+
 	awaitPending(t, c, 2)
 	c.writing.Unlock()
 	if first, second := <-ends, <-ends; (first == nil) == (second == nil) {
@@ -151,10 +162,12 @@ func TestNothingIsSeenBeforeItIsSynced(t *testing.T) {
 		_, _, err := store.Register(t.Context(), "t", "1", "a=http://h:1", 9)
 		registered <- err
 	}()
+
 	<-syncing
 	if seen, err := store.commits.tryView(func(*bbolt.Tx) error { return nil }); seen || err != nil {
 		t.Errorf("seen %v, %v", seen, err)
 	}
+
 	read := make(chan Directory)
 	go func() {
 		dir, err := store.Load(t.Context(), "t")
@@ -163,6 +176,7 @@ func TestNothingIsSeenBeforeItIsSynced(t *testing.T) {
 		}
 		read <- dir
 	}()
+
 	synced <- true
 	if dir, err := <-read, <-registered; err != nil || len(dir.Entries) != 1 {
 		t.Errorf("synced: %+v, %v", dir, err)
@@ -186,14 +200,17 @@ func TestNothingIsSeenWhoseSyncFailed(t *testing.T) {
 			t.Errorf("wait: %v", err)
 		}
 	}
+
 	sync = nil
 	if _, err := store.Load(t.Context(), "t"); !errors.Is(err, broken) {
 		t.Errorf("tried again without a pause: %v", err)
 	}
+
 	store.commits.resyncedAt = time.Time{}
 	if dir, err := store.Load(t.Context(), "t"); err != nil || len(dir.Entries) != 1 || dir.Entries[0].Index != 2 {
 		t.Errorf("synced: %+v, %v", dir, err)
 	}
+
 	if _, _, err := store.Register(t.Context(), "t", "1", "a=http://h:1", 9); !errors.Is(err, ErrExists) {
 		t.Errorf("again: %v", err)
 	}
@@ -219,13 +236,16 @@ func TestSyncMeta(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	before, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := store.commits.resync(); err != nil {
 		t.Error(err)
 	}
+
 	if after, err := os.ReadFile(path); err != nil || string(after) != string(before) {
 		t.Errorf("the file has changed, %v", err)
 	}

@@ -30,6 +30,7 @@ func (f *FileStore) Expire(ctx context.Context, open, idle time.Time) (n int, er
 			n += dropped
 		}
 	}
+
 	return n, wrap("expire discovery tokens", err)
 }
 
@@ -78,6 +79,7 @@ func (f *FileStore) dropAll(tx *bbolt.Tx, tokens []string, isOld func(*bbolt.Buc
 			return 0, err
 		}
 	}
+
 	return n, nil
 }
 
@@ -155,5 +157,6 @@ func (f *FileStore) Alive(_ context.Context, now time.Time) (since time.Time, er
 		since = span.Since
 		return b.Put([]byte(aliveKey), []byte(span.String()))
 	})
+
 	return since, wrap("record the uptime of the service", err)
 }

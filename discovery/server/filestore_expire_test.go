@@ -17,9 +17,11 @@ func TestExpireCountsWhatIsWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	if err := f.Create(t.Context(), "old", NewToken{Size: 3}); err != nil {
 		t.Fatal(err)
 	}
+
 	later := time.Now().Add(time.Hour)
 	broken := errors.New("broken")
 	type end struct {
@@ -32,6 +34,7 @@ func TestExpireCountsWhatIsWritten(t *testing.T) {
 		n, err := f.Expire(t.Context(), later, time.Time{})
 		ends <- end{n, err}
 	}()
+
 	awaitPending(t, f.commits, 1)
 	go f.commits.write(func(*bbolt.Tx) error { return broken })
 	awaitPending(t, f.commits, 2)
@@ -39,6 +42,7 @@ func TestExpireCountsWhatIsWritten(t *testing.T) {
 	if got := <-ends; got.n != 0 || !errors.Is(got.err, broken) {
 		t.Errorf("undone: %d have expired, %v", got.n, got.err)
 	}
+
 	if n, err := f.Expire(t.Context(), later, time.Time{}); n != 1 || err != nil {
 		t.Errorf("the token is still there: %d have expired, %v", n, err)
 	}
@@ -52,11 +56,13 @@ func TestExpireOfADeletedToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	for _, token := range []string{"old", "older"} {
 		if err := f.Create(t.Context(), token, NewToken{Size: 3, By: "10.0.0.1/32"}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	ends := make(chan error, 2)
 	f.commits.writing.Lock() // as during a write
 	go func() { ends <- f.Delete(t.Context(), "old") }()
@@ -68,11 +74,13 @@ func TestExpireOfADeletedToken(t *testing.T) {
 		}
 		ends <- err
 	}()
+
 	awaitPending(t, f.commits, 2)
 	f.commits.writing.Unlock()
 	if err := errors.Join(<-ends, <-ends); err != nil {
 		t.Error(err)
 	}
+
 	if err := f.db.View(func(tx *bbolt.Tx) error {
 		if key, _ := tx.Bucket([]byte(creatorsBucket)).Cursor().First(); key != nil {
 			t.Errorf("%s still has some", key)

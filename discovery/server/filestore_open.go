@@ -62,20 +62,24 @@ func open(path string) (_ *FileStore, err error) {
 			err = fmt.Errorf("%w: %v", ErrDamaged, broken)
 		}
 	}()
+
 	var file *os.File // the file that bbolt opened; later the path may refer to a different one
 	openFile := func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
 		file, err = os.OpenFile(name, flag, mode)
 		return file, err
 	}
+
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockTimeout, OpenFile: openFile})
 	if err != nil {
 		return nil, err
 	}
+
 	c := newCommitter(db, func() error { return syncMeta(file, db.Info().PageSize) })
 	if err := prepare(db, c, path); err != nil {
 		db.Close()
 		return nil, err
 	}
+
 	return &FileStore{db: db, commits: c}, nil
 }
 
@@ -87,15 +91,18 @@ func prepare(db *bbolt.DB, c *committer, path string) error {
 			return err
 		}
 	}
+
 	err := c.write(func(tx *bbolt.Tx) error {
 		if _, err := tx.CreateBucketIfNotExists([]byte(rootBucket)); err != nil {
 			return err
 		}
 		return recount(tx)
 	})
+
 	if err != nil {
 		return err
 	}
+
 	return atomicfile.SyncDir(filepath.Dir(path))
 }
 

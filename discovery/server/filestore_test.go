@@ -37,12 +37,15 @@ func TestARestartChangesNothing(t *testing.T) {
 	if after.body != before.body || after.header.Get("X-Etcd-Index") != before.header.Get("X-Etcd-Index") {
 		t.Errorf("now %s, was %s", after.body, before.body)
 	}
+
 	if got := s.poll(fmt.Sprintf("%s?wait=true&recursive=true&waitIndex=%d", token, second)).value(); got != "second=http://second:1" {
 		t.Errorf("history: %q", got)
 	}
+
 	if third := s.put(token+"/2", "third=http://third:1"); third != second+1 {
 		t.Errorf("index %d after the restart, want %d", third, second+1)
 	}
+
 	if re := s.do("PUT", token+"/f?prevExist=false", url.Values{"value": {"first=http://first:1"}}); re.status != 412 {
 		t.Errorf("slot taken before the restart: %d %s", re.status, re.body)
 	}
@@ -65,24 +68,30 @@ func TestOpenReportsLockedFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
 	}
+
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "d.db")
 	store, err := Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := Open(path); err == nil || !strings.Contains(err.Error(), path+": another process is using it") {
 		t.Errorf("second open: %v", err)
 	}
+
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("mode: %v %v", info.Mode(), err)
 	}
+
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	if store, err = Open(path); err != nil {
 		t.Fatalf("after close: %v", err)
 	}
+
 	store.Close()
 }
 
@@ -93,14 +102,17 @@ func TestOpenRefusesWhatIsNotADiscoveryStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	err = db.Update(func(tx *bbolt.Tx) error { _, err := tx.CreateBucket([]byte("members")); return err })
 	if err := errors.Join(err, db.Close()); err != nil {
 		t.Fatal(err)
 	}
+
 	garbage := filepath.Join(dir, "garbage")
 	if err := os.WriteFile(garbage, []byte(strings.Repeat("not a database\n", 1000)), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for path, want := range map[string]string{
 		foreign: `it contains the bucket "members"`, garbage: "invalid database", dir: "is a directory",
 		filepath.Join(dir, "missing", "d.db"): "no such file",
@@ -123,19 +135,23 @@ func TestOpenRefusesADamagedFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	store.db.NoSync = true
 	for i := range 200 {
 		if err := store.Create(t.Context(), fmt.Sprintf("%032x", i), NewToken{Size: 3}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	whole, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	page := os.Getpagesize()
 	for name, b := range map[string][]byte{
 		"cut off":         whole[:3*page],
@@ -203,6 +219,7 @@ func TestSlotsAreAssignedOnce(t *testing.T) {
 			indices[i] = made.Node.CreatedIndex
 		})
 	}
+
 	all.Wait()
 	byIndex := map[uint64]string{}
 	for i, index := range indices {
@@ -211,6 +228,7 @@ func TestSlotsAreAssignedOnce(t *testing.T) {
 		}
 		byIndex[index] = numbered(i)
 	}
+
 	for index := uint64(2); index < members+2; index++ {
 		if e := nextEvent(t, watcher); e.Node.CreatedIndex != index || e.Node.Value != byIndex[index] {
 			t.Fatalf("event %d: %+v", index, e.Node)
@@ -237,6 +255,7 @@ func TestOneMemberIsCreatedOnce(t *testing.T) {
 			}
 		})
 	}
+
 	all.Wait()
 	close(won)
 	dir, err := s.store.Load(t.Context(), token)
@@ -263,10 +282,12 @@ func registerForever(path string) {
 	if err != nil {
 		panic(err)
 	}
+
 	token, ctx := strings.Repeat("c", registry.TokenLen), context.Background()
 	if err := store.Create(ctx, token, NewToken{Size: 3}); err != nil {
 		panic(err)
 	}
+
 	for i := 1; ; i++ {
 		e, _, err := store.Register(ctx, token, fmt.Sprintf("%x", i), fmt.Sprintf("m%d", i), 1<<20)
 		if err != nil {
@@ -284,9 +305,11 @@ func TestNothingAcknowledgedIsLostInACrash(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	var acknowledged []string
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		acknowledged = append(acknowledged, lines.Text())
@@ -296,19 +319,23 @@ func TestNothingAcknowledgedIsLostInACrash(t *testing.T) {
 			}
 		}
 	}
+
 	_ = cmd.Wait() // always an error: it was killed
 	if len(acknowledged) < 50 {
 		t.Fatalf("the process exited after %d registrations", len(acknowledged))
 	}
+
 	store, err := Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	dir, err := store.Load(t.Context(), strings.Repeat("c", registry.TokenLen))
 	if err != nil || len(dir.Entries) < len(acknowledged) || dir.Index != uint64(len(dir.Entries)+1) {
 		t.Fatalf("%d acknowledged; index %d, %d entries, %v", len(acknowledged), dir.Index, len(dir.Entries), err)
 	}
+
 	for i, want := range acknowledged {
 		if e := dir.Entries[i]; fmt.Sprint(e.ID, " ", e.Value, " ", e.Index) != want {
 			t.Errorf("entry %d: %+v, acknowledged %s", i, e, want)
@@ -322,14 +349,17 @@ func TestWaitReturnsImmediatelyForOldIndex(t *testing.T) {
 	if err := s.store.Wait(t.Context(), token, 0); err != nil {
 		t.Errorf("past: %v", err)
 	}
+
 	if err := s.store.Wait(t.Context(), "none", 0); !errors.Is(err, ErrUnknownToken) {
 		t.Errorf("unknown: %v", err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := s.store.Wait(ctx, token, 1); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: %v", err)
 	}
+
 	if n := s.store.changes.Waiting(); n != 0 {
 		t.Errorf("%d left behind", n)
 	}

@@ -52,19 +52,23 @@ func recount(tx *bbolt.Tx) error {
 	if err := tx.DeleteBucket([]byte(creatorsBucket)); err != nil && !errors.Is(err, bolterrors.ErrBucketNotFound) {
 		return err
 	}
+
 	b, err := tx.CreateBucket([]byte(creatorsBucket))
 	if err != nil {
 		return err
 	}
+
 	all, err := usages(tx.Bucket([]byte(rootBucket)))
 	if err != nil {
 		return err
 	}
+
 	for by, u := range all {
 		if err := putUsage(b, by, u); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -95,6 +99,7 @@ func (f *FileStore) Totals(ctx context.Context) (t Totals, err error) {
 			return ctx.Err()
 		})
 	})
+
 	return t, wrap("count discovery tokens", err)
 }
 

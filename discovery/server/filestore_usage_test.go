@@ -33,6 +33,7 @@ func TestOneAddressHasAnEighth(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: fills eight databases")
 	}
+
 	const limit = 4 << 20
 	for name, c := range map[string]struct{ size, value, late int }{
 		"many of one":    {1, 40, 0},
@@ -51,6 +52,7 @@ func TestOneAddressHasAnEighth(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer f.Close()
+
 			f.db.NoSync = true
 			f.Bound(limit)
 			f.Allot(Quota{Bytes: Eighth})
@@ -58,9 +60,11 @@ func TestOneAddressHasAnEighth(t *testing.T) {
 			for f.fillToken(t, "10.0.0.1/32", c.size, c.value, c.late) {
 				made++
 			}
+
 			if n := used(t, f); made == 0 || n > limit/8 {
 				t.Errorf("%d tokens take %d bytes of %d", made, n, limit)
 			}
+
 			t.Logf("%d tokens take %d bytes of %d", made, used(t, f), limit/8)
 			if err := f.Create(t.Context(), registry.NewToken(), NewToken{Size: 3, By: "10.0.0.2/32"}); err != nil {
 				t.Errorf("another address: %v", err)
@@ -80,6 +84,7 @@ func (f *FileStore) fillToken(t *testing.T, by string, size, value, late int) bo
 		}
 		return false
 	}
+
 	for i := range size + late {
 		if value == 0 {
 			break
@@ -93,6 +98,7 @@ func (f *FileStore) fillToken(t *testing.T, by string, size, value, late int) bo
 			return !errors.Is(err, ErrQuota)
 		}
 	}
+
 	return true
 }
 
@@ -111,6 +117,7 @@ func TestQuotaOfAClient(t *testing.T) {
 		s.srv.ServeHTTP(w, r)
 		return reply{w.Code, w.Header(), w.Body.String()}
 	}
+
 	var tokens []string
 	for _, from := range []string{"[2001:db8::1]:1", "[2001:db8::2]:2"} { // the same network
 		re := ask(from, "GET", "/new?size=1", nil)
@@ -119,16 +126,19 @@ func TestQuotaOfAClient(t *testing.T) {
 		}
 		tokens = append(tokens, strings.TrimPrefix(re.body, "http://disco"))
 	}
+
 	full := func(what string) {
 		t.Helper()
 		if re := ask("[2001:db8::3]:3", "POST", "/new?size=1", nil); re.status != http.StatusTooManyRequests || !strings.Contains(re.body, "--address-tokens") {
 			t.Errorf("%s: %d %s", what, re.status, re.body)
 		}
 	}
+
 	full("a third")
 	if re := ask("10.0.0.1:1", "GET", "/new", nil); re.status != 200 {
 		t.Errorf("another address: %d %s", re.status, re.body)
 	}
+
 	s.stop()
 	s.start(Options{})
 	s.store.Allot(quota)
@@ -138,10 +148,12 @@ func TestQuotaOfAClient(t *testing.T) {
 			t.Errorf("an initial member: %d %s", re.status, re.body)
 		}
 	}
+
 	re := reply{}
 	for i := 2; i < 100 && re.status != http.StatusForbidden; i++ {
 		re = ask("10.0.0.1:1", "PUT", fmt.Sprintf("%s/%x", tokens[0], i), url.Values{"value": {longValue(i)}})
 	}
+
 	if re.errorCode() != codeTooMany || !strings.Contains(re.body, ErrQuota.Error()) {
 		t.Errorf("later registrations: %d %s", re.status, re.body)
 	}

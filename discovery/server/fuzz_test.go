@@ -75,21 +75,25 @@ func fuzzService(f *testing.F, full, open string) (*Server, *FileStore) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	f.Cleanup(func() { store.Close() })
 	for token, size := range map[string]int{full: 1, open: 3} {
 		if err := store.Create(f.Context(), token, NewToken{Size: size}); err != nil {
 			f.Fatal(err)
 		}
 	}
+
 	for _, id := range []string{"1", "2"} {
 		if _, _, err := store.Register(f.Context(), full, id, "m"+id, 10); err != nil {
 			f.Fatal(err)
 		}
 	}
+
 	s, err := New(store, Options{PollTimeout: time.Microsecond, MaxSize: 5, MaxEntries: 10, MaxValue: 100})
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	return s, store
 }
 

@@ -33,11 +33,13 @@ func TestHealthOfAFullStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	store := &full{Store: file}
 	s, err := New(store, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	get := func(path string, want int) {
 		t.Helper()
 		w := httptest.NewRecorder()
@@ -46,6 +48,7 @@ func TestHealthOfAFullStore(t *testing.T) {
 			t.Errorf("%s: %d %s, want %d", path, w.Code, w.Body, want)
 		}
 	}
+
 	get("/health", 200)
 	store.err = fmt.Errorf("write: %w", syscall.ENOSPC)
 	get("/new", 500)
@@ -83,6 +86,7 @@ func TestHealthIsCached(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	for i, c := range []struct{ code, loads, reports int }{{200, 1, 0}, {200, 1, 0}, {503, 2, 1}, {503, 2, 1}} {

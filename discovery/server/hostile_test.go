@@ -33,12 +33,15 @@ func dial(t *testing.T, base, sent string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
+
 	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := io.WriteString(conn, sent); err != nil {
 		t.Fatal(err)
 	}
+
 	return conn
 }
 
@@ -49,6 +52,7 @@ func trickle(t *testing.T, conn net.Conn) {
 		_, err := io.Copy(io.Discard, conn)
 		closed <- err
 	}()
+
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -70,6 +74,7 @@ func TestSlowClientsAreCutOff(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for half a second")
 	}
+
 	t.Parallel()
 	most := shortTimes()
 	base, _, _ := servingWithin(t, most)
@@ -84,11 +89,13 @@ func TestSlowClientsAreCutOff(t *testing.T) {
 		conn := dial(t, base, sent)
 		slow.Go(func() { trickle(t, conn) })
 	}
+
 	for range 20 {
 		if resp, _ := fetch(t, base+token); resp.StatusCode != 200 {
 			t.Errorf("meanwhile: %s", resp.Status)
 		}
 	}
+
 	slow.Wait()
 	if _, body := fetch(t, base+token); strings.Contains(body, `"nodes"`) {
 		t.Errorf("half a request was served: %s", body)
@@ -117,6 +124,7 @@ func TestAClientThatDoesNotReadIsCutOff(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
 	}
+
 	t.Parallel()
 	base, _, _ := servingWithin(t, shortTimes())
 	_, made := fetch(t, base+"/new")
@@ -126,6 +134,7 @@ func TestAClientThatDoesNotReadIsCutOff(t *testing.T) {
 	for start := time.Now(); err == nil && time.Since(start) < patience; {
 		_, err = io.WriteString(conn, strings.Repeat(ask, 100))
 	}
+
 	if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("it may ask for ever: %v", err)
 	}
@@ -136,6 +145,7 @@ func TestMalformedRequests(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for half a second")
 	}
+
 	t.Parallel()
 	base, _, _ := servingWithin(t, shortTimes())
 	_, made := fetch(t, base+"/new")
@@ -173,6 +183,7 @@ func TestMalformedRequests(t *testing.T) {
 			t.Errorf("%s: %q, %v; want %s", name, line, err, c.code)
 		}
 	}
+
 	if resp, body := fetch(t, base+token); resp.StatusCode != 200 || strings.Contains(body, `"nodes"`) {
 		t.Errorf("after all that: %s: %s", resp.Status, body)
 	}
@@ -192,6 +203,7 @@ func FuzzWire(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
+
 	s, store := fuzzService(f, full, open)
 	want := initialMembers(f, store, full)
 	server := httptest.NewServer(s)
@@ -220,6 +232,7 @@ func exchange(t *testing.T, addr string, sent []byte) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	_ = conn.SetDeadline(time.Now().Add(patience))
 	_, _ = io.Copy(conn, bytes.NewReader(sent))
 	_ = conn.(*net.TCPConn).CloseWrite()
@@ -236,14 +249,17 @@ func TestNothingIsListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	token := registry.NewToken()
 	if err := store.Create(t.Context(), token, NewToken{Size: 3}); err != nil {
 		t.Fatal(err)
 	}
+
 	s, err := New(store, Options{PollTimeout: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, method := range []string{"GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS", "PROPFIND"} {
 		for _, path := range []string{"/", "/?recursive=true", "/?wait=true&recursive=true&waitIndex=1", "/_etcd/registry", "/_etcd/registry/", "/v2/keys/?recursive=true",
 			"/v2/keys/_etcd/registry", "/metrics", "/health", "/" + token[:31], "/" + token[:31] + "?recursive=true", "/" + token[:31] + "*", "/debug/vars", "/debug/pprof/"} {

@@ -28,6 +28,7 @@ func TestWaiters(t *testing.T) {
 		}
 		return leave
 	}
+
 	first := enter("a", true)
 	enter("a", true)
 	enter("a", false)
@@ -47,12 +48,15 @@ func TestWaitersOfAddress(t *testing.T) {
 	if _, ok := w.enter("b", one, bounds); !ok {
 		t.Error("the second is refused")
 	}
+
 	if _, ok := w.enter("c", one, bounds); ok {
 		t.Error("the third is let in")
 	}
+
 	if _, ok := w.enter("c", other, bounds); !ok {
 		t.Error("another address is refused")
 	}
+
 	leave()
 	if _, ok := w.enter("c", one, bounds); !ok {
 		t.Error("a new poll is refused although another has finished")
@@ -66,14 +70,17 @@ func TestConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	s, err := New(store, Options{Rate: 1000, MaxWaitersPerAddress: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- Serve(ctx, l, s) }()
@@ -86,21 +93,25 @@ func TestConnections(t *testing.T) {
 		_, err = io.Copy(io.Discard, res.Body)
 		return err
 	}
+
 	clients := []*http.Client{{Transport: &http.Transport{}}, {Transport: &http.Transport{}}, {Transport: &http.Transport{}}}
 	for i, c := range clients {
 		if err := get(c); (err == nil) != (i < 2) {
 			t.Errorf("connection %d: %v", i+1, err)
 		}
 	}
+
 	clients[0].CloseIdleConnections()
 	for end := time.Now().Add(10 * time.Second); get(clients[2]) != nil; time.Sleep(10 * time.Millisecond) { // until the server has noticed it
 		if time.Now().After(end) {
 			t.Fatal("a new connection is refused although another was closed")
 		}
 	}
+
 	for _, c := range clients {
 		c.CloseIdleConnections()
 	}
+
 	cancel()
 	if err := <-ended; err != nil {
 		t.Error(err)
@@ -114,23 +125,29 @@ func TestNoRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	if err := store.Create(t.Context(), "t", NewToken{Size: 1}); err != nil {
 		t.Fatal(err)
 	}
+
 	store.Bound(1)
 	if err := store.Create(t.Context(), "u", NewToken{Size: 1}); !errors.Is(err, ErrNoRoom) {
 		t.Errorf("a token: %v", err)
 	}
+
 	if _, _, err := store.Register(t.Context(), "t", "1", "a=http://h:1", 10); err != nil {
 		t.Errorf("an initial member: %v", err)
 	}
+
 	if _, _, err := store.Register(t.Context(), "t", "2", "b=http://h:2", 10); !errors.Is(err, ErrNoRoom) {
 		t.Errorf("a later registration: %v", err)
 	}
+
 	s, err := New(store, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://disco/new", nil))
 	if w.Code != http.StatusInsufficientStorage {
@@ -150,12 +167,14 @@ func TestFullStoreIsReported(t *testing.T) {
 			t.Errorf("/new: %d %s", re.status, re.body)
 		}
 	}
+
 	s.srv.health.fullReportedAt = time.Now().Add(-fullReportInterval)
 	for range 10 {
 		if re := s.do("PUT", token+"/2", url.Values{"value": {"b=http://h:2"}}); re.status != 507 {
 			t.Errorf("a later registration: %d %s", re.status, re.body)
 		}
 	}
+
 	want := []string{"create discovery token: " + ErrNoRoom.Error(), "register member: " + ErrNoRoom.Error()}
 	if !slices.Equal(reported, want) {
 		t.Errorf("reported %q, want %q", reported, want)
@@ -188,6 +207,7 @@ func TestResponseBudget(t *testing.T) {
 	for i := range 40 {
 		s.put(fmt.Sprintf("%s/%x", token, i), longValue(i))
 	}
+
 	s.put(small+"/1", "a=http://a:1")
 	size := len(s.do("GET", token, nil).body)
 	s.srv.responses = &responseBudget{limit: 2 * size, limitPerAddr: size}
@@ -196,6 +216,7 @@ func TestResponseBudget(t *testing.T) {
 		r.RemoteAddr = from + ":1"
 		s.srv.ServeHTTP(w, r)
 	}
+
 	slow := stuck{httptest.NewRecorder(), make(chan bool), make(chan bool)}
 	ended := make(chan bool)
 	go func() { get(slow, token, "10.0.0.1"); ended <- true }()
@@ -210,6 +231,7 @@ func TestResponseBudget(t *testing.T) {
 			t.Errorf("%s for %s: %d %v", c.path, c.from, w.Code, w.Header())
 		}
 	}
+
 	slow.take <- true
 	<-ended
 	w := httptest.NewRecorder()
@@ -233,6 +255,7 @@ func TestTheLargestAnswer(t *testing.T) {
 		}
 		d.Entries = append(d.Entries, Entry{ID: fmt.Sprintf("%016x", i), Value: value, Index: uint64(i + 2)})
 	}
+
 	n, _ := d.node(target{kind: kindDir, token: strings.Repeat("0", 32)}, false)
 	if body, err := toJSON(event{Action: "get", Node: n}); err != nil || len(body) > 1<<20 {
 		t.Errorf("%d bytes, %v", len(body), err)
@@ -277,10 +300,12 @@ func TestBearer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	s, err := New(store, Options{MayCreate: func(sent string) bool { return sent == "secret" }})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for header, want := range map[string]int{"": 401, "Bearer wrong": 401, "secret": 401, "Basic secret": 401, "Bearer secret": 200, "bearer secret": 200} {
 		r := httptest.NewRequest(http.MethodGet, "http://disco/new", nil)
 		if header != "" {
@@ -301,11 +326,13 @@ func TestMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	var reported []string
 	s, err := New(store, Options{Served: func(r Served) { reported = append(reported, r.What+" "+r.Method+" "+r.Token) }})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	secret := strings.Repeat("0123456789abcdef", 2)
 	for _, path := range []string{"/new", "/" + secret, "/odd", "/metrics"} {
 		w := httptest.NewRecorder()
@@ -326,6 +353,7 @@ func TestMetrics(t *testing.T) {
 			}
 		}
 	}
+
 	if all := strings.Join(reported, "\n"); strings.Contains(all, secret) || len(reported) != 4 || !strings.HasPrefix(reported[1], "token GET ") || len(reported[1]) != len("token GET ")+8 {
 		t.Errorf("reported %q", reported)
 	}

@@ -36,10 +36,12 @@ func TestServeReportsErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- Serve(ctx, &exhausted{Listener: l}, s) }()
@@ -47,11 +49,13 @@ func TestServeReportsErrors(t *testing.T) {
 		t.Errorf("answered %s", resp.Status)
 		resp.Body.Close()
 	}
+
 	for _, want := range []string{"Accept error: accept: too many open files", "a bug"} {
 		if err := <-reported; !strings.Contains(err.Error(), want) {
 			t.Errorf("reported %v, want %s", err, want)
 		}
 	}
+
 	cancel()
 	if err := <-ended; err != nil {
 		t.Error(err)
@@ -66,12 +70,15 @@ func TestErrorLogIsRateLimited(t *testing.T) {
 		log.Print("http: TLS handshake error from 10.0.0.1:1: EOF")
 		log.Print("http: URL query contains semicolon, which is no longer a supported separator")
 	}
+
 	if err := errors.Join(reported...); err != nil {
 		t.Errorf("reported %v", err)
 	}
+
 	for range 100 {
 		log.Print("http: panic serving 10.0.0.1:1: a bug\nmore")
 	}
+
 	if len(reported) == 0 || len(reported) > 10 || reported[0].Error() != "http: panic serving 10.0.0.1:1: a bug\nmore" {
 		t.Errorf("reported %d: %v", len(reported), errors.Join(reported...))
 	}

@@ -122,12 +122,14 @@ func (c storeCollector) Collect(to chan<- prometheus.Metric) {
 	if err != nil {
 		return // totals has already reported the error
 	}
+
 	const tokens = "Stored tokens. A token is complete when all its initial members have registered."
 	show := func(name, help string, value float64, state ...string) {
 		labels := []string{"state"}[:len(state)]
 		desc := prometheus.NewDesc("elastic_etcd_discovery_"+name, help, labels, nil)
 		to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, state...)
 	}
+
 	show("tokens", tokens, float64(t.Complete), "complete")
 	show("tokens", tokens, float64(t.Incomplete), "incomplete")
 	show("awaited_founders", "Initial members that have not registered yet, summed over all tokens.", float64(t.Awaited))
@@ -180,6 +182,7 @@ func (s *Server) cachedTotals() (Totals, error) {
 	if time.Since(s.totals.at) < totalsCacheTime {
 		return s.totals.last, s.totals.err
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), totalsTimeout)
 	defer cancel()
 	s.totals.last, s.totals.err = s.store.Totals(ctx)
@@ -187,5 +190,6 @@ func (s *Server) cachedTotals() (Totals, error) {
 	if s.totals.err != nil {
 		s.options.Report(fmt.Errorf("metrics: %w", s.totals.err))
 	}
+
 	return s.totals.last, s.totals.err
 }

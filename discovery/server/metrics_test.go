@@ -37,9 +37,11 @@ func TestMetricsText(t *testing.T) {
 			t.Errorf("no %s", line)
 		}
 	}
+
 	if problems, err := promlint.New(strings.NewReader(re.body)).Lint(); err != nil || len(problems) > 0 {
 		t.Errorf("promlint: %v, %v", problems, err)
 	}
+
 	if t.Failed() {
 		t.Log(re.body)
 	}

@@ -76,6 +76,7 @@ func (s *Server) browse(w http.ResponseWriter, r *http.Request, t target) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
+
 	p := s.page(r, t, base)
 	text := s.render(p, base)
 	end, ok := s.responses.begin(addressKey(r.RemoteAddr), len(text))
@@ -84,6 +85,7 @@ func (s *Server) browse(w http.ResponseWriter, r *http.Request, t target) {
 		text, end = s.render(p, base), func() {}
 	}
 	defer end()
+
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Content-Security-Policy", s.pages.policy)
@@ -179,14 +181,17 @@ func (d Directory) page(at string) *page {
 			v.Later = append(v.Later, e.row(i+1))
 		}
 	}
+
 	for i := taken; i < d.Size; i++ {
 		v.Free = append(v.Free, i+1)
 		v.Reload = reloadTime
 	}
+
 	v.Hidden = v.LaterCount - len(v.Later)
 	if !d.Used.IsZero() {
 		v.Used = d.Used.Format(time.DateOnly)
 	}
+
 	return &page{kind: "token", status: http.StatusOK, Title: fmt.Sprintf("%d of %d initial members registered", taken, d.Size), tokenView: v}
 }
 

@@ -44,11 +44,13 @@ func TestOnlyBrowsersGetPages(t *testing.T) {
 			t.Errorf("Accept %q: %d %v\n%s", accept, re.status, re.header, re.body)
 		}
 	}
+
 	for path, status := range map[string]int{token + "?recursive=true": 200, token + "/1": 200, token + "/_config/size": 200, "/?wait=true": 404} {
 		if re := s.ask("GET", path, firefox); re.status != status || re.header.Get("Content-Type") != "application/json" {
 			t.Errorf("GET %s by a browser: %d %v", path, re.status, re.header)
 		}
 	}
+
 	if re := s.ask("DELETE", token, firefox); re.status != 401 && re.status != 403 {
 		t.Errorf("DELETE by a browser: %d %s", re.status, re.body)
 	}
@@ -72,6 +74,7 @@ func TestPages(t *testing.T) {
 			t.Errorf("GET %s: %d %v", path, re.status, re.header)
 		}
 	}
+
 	wants("/", 200, "elastic-etcd discovery new --server "+s.http.URL+" --size 3", "curl ")
 	wants(token, 200, "<h1>1 of 2 initial members registered", "<bdi>a</bdi>", "http://a:1", "http://b:1", "not registered yet", s.http.URL+token, `http-equiv="refresh"`)
 	s.put(token+"/2", "c=http://c:1")
@@ -82,6 +85,7 @@ func TestPages(t *testing.T) {
 	if body := s.ask("GET", token, firefox).body; strings.Contains(body, "not registered yet") || strings.Contains(body, "refresh") {
 		t.Errorf("complete: %s", body)
 	}
+
 	if re := s.ask("HEAD", token, firefox); re.status != 200 || re.body != "" {
 		t.Errorf("HEAD: %d %s", re.status, re.body)
 	}
@@ -134,11 +138,13 @@ func TestHostileTextIsEscaped(t *testing.T) {
 			t.Errorf("the page has %q", never)
 		}
 	}
+
 	for _, text := range []string{"&lt;script&gt;document.title", "&#39;x&#39;&lt;/script&gt;", "and 110 more", strings.Repeat("\u05d0", maxShown) + "…"} {
 		if !strings.Contains(body, text) {
 			t.Errorf("no %q in\n%s", text, body)
 		}
 	}
+
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Host = `x"><script>`
 	r.Header.Set("Accept", firefox)
@@ -157,10 +163,12 @@ func TestPagesAreBounded(t *testing.T) {
 	for i := range maxLater + 3 {
 		s.put(fmt.Sprintf("%s/%x", token, i+1), fmt.Sprintf("%s%d=http://h%d:1", strings.Repeat("&", 200), i, i))
 	}
+
 	re := s.ask("GET", token, firefox)
 	if !strings.Contains(re.body, "2 more are not shown") || len(re.body) > 100<<10 {
 		t.Errorf("%d bytes: %s", len(re.body), re.body[len(re.body)-500:])
 	}
+
 	s.srv.responses.limit = len(re.body) - 1
 	if re := s.ask("GET", token, firefox); re.status != 503 || !strings.Contains(re.body, "Too many requests") {
 		t.Errorf("beyond the limit: %d %.300s", re.status, re.body)
@@ -187,12 +195,15 @@ func TestPageViewIsNotAUse(t *testing.T) {
 	if err := s.store.Touch(t.Context(), token[1:], old); err != nil {
 		t.Fatal(err)
 	}
+
 	if body := s.ask("GET", token, firefox).body; !strings.Contains(body, old.Format(time.DateOnly)) {
 		t.Errorf("no last use: %s", body)
 	}
+
 	if !s.srv.uses.begin(token[1:]) {
 		t.Error("the use is being recorded")
 	}
+
 	if dir, err := s.store.Load(t.Context(), token[1:]); err != nil || !dir.Used.Equal(old) {
 		t.Errorf("used: %v, %v", dir.Used, err)
 	}

@@ -53,9 +53,11 @@ func TestCharge(t *testing.T) {
 	for range 3 {
 		d.Entries = append(d.Entries, Entry{Value: strings.Repeat("x", maxValue)})
 	}
+
 	if got := d.Charge(); got != empty || got < 2*3*maxValue {
 		t.Errorf("with its initial members %d, without %d", got, empty)
 	}
+
 	late := 0
 	for range 40 {
 		d.Entries = append(d.Entries, Entry{Value: strings.Repeat("x", 1000)})

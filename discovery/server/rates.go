@@ -65,13 +65,16 @@ func (r *rates) bucket(of netip.Prefix, now time.Time) *rate.Limiter {
 		r.fresh, r.older = map[netip.Prefix]*rate.Limiter{}, r.fresh
 		r.rotateAt = now.Add(r.fillTime)
 	}
+
 	b := r.fresh[of]
 	if b == nil {
 		b = r.older[of]
 	}
+
 	if b == nil {
 		b = rate.NewLimiter(r.limit, r.burst)
 	}
+
 	r.fresh[of] = b
 	return b
 }

@@ -17,6 +17,7 @@ func TestRates(t *testing.T) {
 		}
 		return n
 	}
+
 	for _, c := range []struct {
 		remote string
 		after  time.Duration
@@ -33,6 +34,7 @@ func TestRates(t *testing.T) {
 			t.Errorf("%s after %v: %d, want %d", c.remote, c.after, got, c.want)
 		}
 	}
+
 	if !newRates(0).allow("x", start) {
 		t.Error("a request is refused although there is no limit")
 	}
@@ -71,6 +73,7 @@ func TestTooManyRequests(t *testing.T) {
 	if re := s.do("GET", "/new", nil); re.status != http.StatusTooManyRequests || re.header.Get("Retry-After") == "" {
 		t.Errorf("/new: %d %s", re.status, re.body)
 	}
+
 	s.put(token+"/1", "a=http://a:1")
 
 	s = startService(t, Options{Rate: 0.3})
@@ -78,10 +81,12 @@ func TestTooManyRequests(t *testing.T) {
 	for range 2 {
 		s.do("GET", token, nil)
 	}
+
 	re := s.do("GET", token, nil)
 	if re.status != 503 || re.errorCode() != 300 || re.header.Get("Retry-After") == "" || !strings.Contains(re.body, "too many requests") {
 		t.Errorf("%d %s", re.status, re.body)
 	}
+
 	for _, path := range []string{"/health", "/metrics"} { // for systemd and Prometheus
 		if re := s.do("GET", path, nil); re.status != 200 {
 			t.Errorf("%s: %d", path, re.status)

@@ -22,9 +22,11 @@ func checkRegistration(value string) error {
 	if len(list) == 0 || len(list) != 1+strings.Count(value, ",") {
 		return badRegistration("expected name=url[,name=url]")
 	}
+
 	if err := checkName(list[0].name); err != nil {
 		return badRegistration(err.Error())
 	}
+
 	for i, p := range list {
 		if p.name != list[0].name {
 			return badRegistration("expected one name")
@@ -36,6 +38,7 @@ func checkRegistration(value string) error {
 			return badRegistration(fmt.Sprintf("peer URL %.80q appears twice", p.url))
 		}
 	}
+
 	return nil
 }
 
@@ -63,19 +66,24 @@ func checkPeerURL(s string) error {
 	if err != nil {
 		return errors.New("it cannot be parsed")
 	}
+
 	if u.Scheme != "http" && u.Scheme != "https" {
 		return errors.New("expected http or https")
 	}
+
 	host, port, err := net.SplitHostPort(u.Host)
 	if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || n == 0 {
 		return errors.New("expected scheme://host:port")
 	}
+
 	if !isHostName(host) && !isIP(host) {
 		return errors.New("expected a host name or an IP address")
 	}
+
 	if u.User != nil || u.Path != "" || u.RawQuery != "" || strings.ContainsAny(s, "?#") {
 		return errors.New("expected scheme://host:port and nothing else")
 	}
+
 	return nil
 }
 

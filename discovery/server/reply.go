@@ -94,6 +94,7 @@ func storeError(err error, t target, index uint64) error {
 	case errors.Is(err, ErrFounder):
 		return &protocolError{http.StatusForbidden, codeReadOnly, t.key() + ": the slot of an initial member is never freed", index}
 	}
+
 	return err
 }
 
@@ -105,6 +106,7 @@ func (s *Server) writeError(w http.ResponseWriter, err error) {
 		s.options.Report(err)
 		e = &protocolError{status: http.StatusInternalServerError, code: codeInternal, cause: "the store failed"}
 	}
+
 	setIndex(w, e.index)
 	w.WriteHeader(e.status)
 	body, _ := toJSON(struct { // strings and numbers cannot fail
@@ -167,12 +169,14 @@ func (s *Server) writeEvent(w http.ResponseWriter, r *http.Request, status int, 
 	if err != nil {
 		return err
 	}
+
 	end, ok := s.responses.begin(addressKey(r.RemoteAddr), len(body))
 	if !ok {
 		w.Header().Set("Retry-After", "1")
 		return unavailable("too many large responses are being sent")
 	}
 	defer end()
+
 	setIndex(w, index)
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // fails if the client is gone

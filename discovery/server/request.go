@@ -61,10 +61,12 @@ func parsePath(path string) (target, bool) {
 	case "/metrics":
 		return target{kind: kindMetrics}, true
 	}
+
 	token, rest, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	if !strings.HasPrefix(path, "/") || len(token) != registry.TokenLen || !isHex(token) {
 		return target{}, false
 	}
+
 	switch {
 	case rest == "":
 		return target{kind: kindDir, token: token}, true
@@ -73,6 +75,7 @@ func parsePath(path string) (target, bool) {
 	case isMemberID(rest):
 		return target{kind: kindMember, token: token, member: rest}, true
 	}
+
 	return target{}, false
 }
 
@@ -153,6 +156,7 @@ func (f form) registration(maxValue int) (value string, createOnly bool, err err
 		"prevValue", "prevIndex", "ttl", "refresh", "dir"); err != nil {
 		return "", false, err
 	}
+
 	if f.Has("prevExist") {
 		exist, err := f.boolean("prevExist")
 		if err != nil {
@@ -163,6 +167,7 @@ func (f form) registration(maxValue int) (value string, createOnly bool, err err
 		}
 		createOnly = true
 	}
+
 	value, err = checkValue(f.Get("value"), maxValue)
 	return value, createOnly, err
 }
@@ -182,6 +187,7 @@ func checkValue(value string, limit int) (string, error) {
 	case !utf8.ValidString(value):
 		return "", badRegistration("not UTF-8")
 	}
+
 	return value, checkRegistration(value)
 }
 
@@ -195,18 +201,22 @@ func (f form) query() (q query, err error) {
 	if err := f.checkBooleans("quorum"); err != nil {
 		return q, err
 	}
+
 	if err := f.rejectFields("the service sends only one event per request", "stream"); err != nil {
 		return q, err
 	}
+
 	for name, flag := range map[string]*bool{"wait": &q.wait, "recursive": &q.recursive, "sorted": &q.sorted} {
 		if *flag, err = f.boolean(name); err != nil {
 			return q, err
 		}
 	}
+
 	if index := f.Get("waitIndex"); index != "" {
 		if q.waitIndex, err = strconv.ParseUint(index, 10, 64); err != nil {
 			return q, &protocolError{status: http.StatusBadRequest, code: codeIndexNaN, cause: "invalid value for \"waitIndex\""}
 		}
 	}
+
 	return q, nil
 }

@@ -43,6 +43,7 @@ func serve(ctx context.Context, l net.Listener, s *Server, limits timeouts) erro
 	if s.options.Rate > 0 {
 		server.ConnState = (&connections{limit: s.options.MaxWaitersPerAddress}).onStateChange
 	}
+
 	// End the long polls only after the listener is closed, because their clients reconnect
 	// immediately, and back off only if the connection fails.
 	server.RegisterOnShutdown(s.Close)
@@ -55,9 +56,11 @@ func serve(ctx context.Context, l net.Listener, s *Server, limits timeouts) erro
 		server.Close()
 		return fmt.Errorf("serve discovery on %s: %w", l.Addr(), err)
 	}
+
 	if err := <-drained; err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("stop discovery on %s: %w", l.Addr(), err)
 	}
+
 	return nil
 }
 

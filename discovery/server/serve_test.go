@@ -25,15 +25,18 @@ func servingWithin(t *testing.T, most timeouts) (base string, stop context.Cance
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	store.db.NoSync = true
 	s, err := New(store, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() {
@@ -41,6 +44,7 @@ func servingWithin(t *testing.T, most timeouts) (base string, stop context.Cance
 		close(done)
 		store.Close()
 	}()
+
 	t.Cleanup(func() { cancel(); <-done })
 	return "http://" + l.Addr().String(), cancel, done
 }
@@ -65,15 +69,18 @@ func TestShutdownEndsPolls(t *testing.T) {
 	if !strings.HasPrefix(discovery, base+"/") {
 		t.Fatalf("/new: %q", discovery)
 	}
+
 	resp, err := http.Get(discovery + "?wait=true&recursive=true")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
+
 	stop()
 	if body, err := io.ReadAll(resp.Body); err != nil || len(body) != 0 {
 		t.Errorf("poll: %q %v", body, err)
 	}
+
 	select {
 	case err := <-ended:
 		if err != nil {
@@ -82,6 +89,7 @@ func TestShutdownEndsPolls(t *testing.T) {
 	case <-time.After(patience):
 		t.Fatal("Serve does not return")
 	}
+
 	if resp, err := http.Get(base + "/health"); err == nil {
 		resp.Body.Close()
 		t.Error("still served")
@@ -105,6 +113,7 @@ func TestPollOutlivesTheTimeoutsOfItsConnection(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
 	}
+
 	t.Parallel()
 	const timeout, poll = 500 * time.Millisecond, 1500 * time.Millisecond
 	s := startService(t, Options{PollTimeout: poll})

@@ -106,14 +106,17 @@ func (o Options) withDefaults() Options {
 	if o.Rate <= 0 {
 		setDefault(&o.MaxWaitersPerAddress, o.MaxWaiters)
 	}
+
 	setDefault(&o.MaxWaitersPerAddress, 5000)
 	o.MaxEntries = max(o.MaxEntries, o.MaxSize)
 	if o.Report == nil {
 		o.Report = func(error) {}
 	}
+
 	if o.Served == nil {
 		o.Served = func(Served) {}
 	}
+
 	return o
 }
 
@@ -153,6 +156,7 @@ func New(store Store, options Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	options = options.withDefaults()
 	options.BaseURL = public
 	s := &Server{
@@ -181,15 +185,18 @@ func cleanBaseURL(public string) (string, error) {
 	if public == "" {
 		return "", nil
 	}
+
 	u, err := url.Parse(public)
 	if err != nil {
 		return "", fmt.Errorf("base URL of the discovery service: %w", err)
 	}
+
 	isHTTP := u.Scheme == "http" || u.Scheme == "https"
 	noExtras := u.User == nil && u.RawQuery == "" && u.Fragment == "" && !u.ForceQuery
 	if !isHTTP || !isHost(u.Host) || !noExtras {
 		return "", fmt.Errorf("base URL of the discovery service %q: expected http(s)://host[:port][/path]", u.Redacted())
 	}
+
 	return strings.TrimRight(public, "/"), nil
 }
 
@@ -224,20 +231,24 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, t target) {
 		s.browse(w, r, t)
 		return
 	}
+
 	if t.kind == 0 {
 		s.writeError(w, keyNotFound(r.URL.EscapedPath(), 0))
 		return
 	}
+
 	if allowed := t.kind.methods(); !slices.Contains(allowed, r.Method) {
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
 		http.Error(w, "method not allowed", http.StatusMethodNotAllowed)
 		return
 	}
+
 	if t.isRateLimited() && !s.rates.allow(r.RemoteAddr, time.Now()) {
 		w.Header().Set("Retry-After", "1")
 		s.writeError(w, unavailable("too many requests from this address"))
 		return
 	}
+
 	if err := s.dispatch(w, r, t); err != nil {
 		s.writeError(w, err)
 	}
@@ -251,10 +262,12 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t target) erro
 		s.metrics.handler.ServeHTTP(w, r)
 		return nil
 	}
+
 	form, err := s.parseForm(w, r)
 	if err != nil {
 		return err
 	}
+
 	switch {
 	case t.kind == kindNew:
 		return s.create(w, r, form)
@@ -282,12 +295,15 @@ func (s *Server) parseForm(w http.ResponseWriter, r *http.Request) (form, error)
 			cause:  fmt.Sprintf("the body is longer than %d bytes", tooLarge.Limit),
 		}
 	}
+
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		w.Header().Set("Connection", "close")
 		return form{}, unavailable("timed out while reading the request body") // after a 4xx, etcd would not retry
 	}
+
 	if err != nil {
 		return form{}, &protocolError{status: http.StatusBadRequest, code: codeInvalidForm, cause: err.Error()}
 	}
+
 	return form{r.Form}, nil
 }

@@ -23,12 +23,14 @@ func TestRegistrationHasEtcdFormat(t *testing.T) {
 	if got := re.event(t); re.status != 201 || !reflect.DeepEqual(got, want) {
 		t.Errorf("PUT: %d %s", re.status, re.body)
 	}
+
 	for name, want := range map[string]string{
 		"X-Etcd-Index": "2", "X-Raft-Index": "2", "X-Raft-Term": "1", "Content-Type": "application/json"} {
 		if got := re.header.Get(name); got != want {
 			t.Errorf("PUT: %s = %q, want %q", name, got, want)
 		}
 	}
+
 	want.Action = "get"
 	if got := s.do("GET", token+"/ab12", nil); got.status != 200 || !reflect.DeepEqual(got.event(t), want) {
 		t.Errorf("GET: %d %s", got.status, got.body)
@@ -41,6 +43,7 @@ func TestDirectoryListsOnlyMembersInSlotOrder(t *testing.T) {
 	if n := s.do("GET", token, nil).event(t).Node; !n.Dir || n.Nodes != nil || n.Value != nil {
 		t.Errorf("empty token: %+v", n)
 	}
+
 	s.put(token+"/ff", "c=http://c:1")
 	s.put(token+"/1", "a=http://a:1")
 	s.put(token+"/b", "b=http://b:1")
@@ -86,11 +89,13 @@ func TestSlotsCannotBeChanged(t *testing.T) {
 			t.Errorf("PUT %s value %q: %d %s", c.query, c.value, re.status, re.body)
 		}
 	}
+
 	for _, query := range []string{"", "?recursive=true", "?dir=true"} {
 		if re := s.do("DELETE", key+query, nil); re.status != 403 || re.errorCode() != 107 {
 			t.Errorf("DELETE %s: %d %s", query, re.status, re.body)
 		}
 	}
+
 	if after := s.do("GET", key, nil).body; after != before {
 		t.Errorf("changed: %s, was %s", after, before)
 	}
@@ -103,22 +108,27 @@ func TestOnlyLaterEntriesCanBeDeleted(t *testing.T) {
 	if re := s.do("DELETE", token+"/1", nil); re.status != 403 {
 		t.Errorf("an initial member before the token is full: %d %s", re.status, re.body)
 	}
+
 	s.put(token+"/2", "b=http://b:1")
 	late := s.put(token+"/3", "c=http://c:1")
 	if re := s.do("DELETE", token+"/3?prevIndex=4", nil); re.status != 400 || re.errorCode() != 209 {
 		t.Errorf("conditional: %d %s", re.status, re.body)
 	}
+
 	re := s.do("DELETE", token+"/3", nil)
 	e := re.event(t)
 	if re.status != 200 || e.Action != "delete" || e.Node.ModifiedIndex != late+1 || *e.PrevNode.Value != "c=http://c:1" {
 		t.Errorf("late: %d %s", re.status, re.body)
 	}
+
 	if re := s.do("DELETE", token+"/3", nil); re.status != 404 || re.errorCode() != 100 {
 		t.Errorf("again: %d %s", re.status, re.body)
 	}
+
 	if again := s.put(token+"/3", "c=http://c:1"); again != late+2 {
 		t.Errorf("back at index %d, want the new index %d", again, late+2)
 	}
+
 	if re := s.do("DELETE", token+"/2", nil); re.status != 403 {
 		t.Errorf("an initial member: %d %s", re.status, re.body)
 	}
@@ -143,6 +153,7 @@ func TestUnknownPathsAndTricksAreRefused(t *testing.T) {
 			t.Errorf("GET %s: %d %s", path, re.status, re.body)
 		}
 	}
+
 	if nodes := s.do("GET", token, nil).event(t).Node.Nodes; len(nodes) != 1 {
 		t.Errorf("registered: %+v", nodes)
 	}
@@ -156,9 +167,11 @@ func TestUnknownTokens(t *testing.T) {
 			t.Errorf("GET %s: %d %s", path, re.status, re.body)
 		}
 	}
+
 	if re := s.do("PUT", unknown+"/1", url.Values{"value": {"a=http://a:1"}}); re.status != 404 || re.errorCode() != 100 {
 		t.Errorf("PUT under an unknown token: %d %s", re.status, re.body)
 	}
+
 	if re := s.do("DELETE", unknown+"/1", nil); re.status != 404 {
 		t.Errorf("DELETE under an unknown token: %d %s", re.status, re.body)
 	}
@@ -187,12 +200,14 @@ func TestBodiesValuesAndEntriesAreBounded(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for half a second")
 	}
+
 	t.Parallel()
 	s := startService(t, Options{MaxValue: 100, MaxSize: 2, MaxEntries: 3})
 	token := s.newToken("2")
 	put := func(member, value string) reply {
 		return s.do("PUT", token+"/"+member, url.Values{"value": {value}})
 	}
+
 	for value, status := range map[string]int{
 		strings.Repeat("%", 89) + "=http://h:1": 201, // three bytes each when escaped
 		strings.Repeat("x", 101):                413,
@@ -204,22 +219,28 @@ func TestBodiesValuesAndEntriesAreBounded(t *testing.T) {
 			t.Errorf("value of %d bytes: %d %s", len(value), re.status, re.body)
 		}
 	}
+
 	if re := s.do("PUT", token+"/2", url.Values{"value": {"b"}, "x": {strings.Repeat("x", 2000)}}); re.status != 413 || re.errorCode() != 210 {
 		t.Errorf("long body: %d %s", re.status, re.body)
 	}
+
 	put("2", "b=http://b:1")
 	if re := put("3", "c=http://c:1"); re.status != 201 {
 		t.Errorf("last entry: %d %s", re.status, re.body)
 	}
+
 	if re := put("4", "d=http://d:1"); re.status != 403 || re.errorCode() != 103 {
 		t.Errorf("one too many: %d %s", re.status, re.body)
 	}
+
 	if re := put("3", "c=http://c:1"); re.status != 200 {
 		t.Errorf("repeated at the limit: %d %s", re.status, re.body)
 	}
+
 	if re := s.do("GET", "/new?size=3", nil); re.status != 400 {
 		t.Errorf("size above the limit: %d %s", re.status, re.body)
 	}
+
 	if re := s.do("GET", "/new", nil); sizeOf(s, strings.TrimPrefix(re.body, s.http.URL)) != "2" {
 		t.Errorf("default above the limit: %d %s", re.status, re.body)
 	}
@@ -246,9 +267,11 @@ func TestAFailingStoreIsReported(t *testing.T) {
 			t.Errorf("%s %s: %d %s", r.method, r.path, re.status, re.body)
 		}
 	}
+
 	if re := s.do("GET", "/health", nil); re.status != 503 {
 		t.Errorf("/health: %d %s", re.status, re.body)
 	}
+
 	if len(reported) != len(requests)+1 || !strings.Contains(reported[0], "database not open") {
 		t.Errorf("reported: %q", reported)
 	}
@@ -264,10 +287,12 @@ func TestEtcdClientBootstraps(t *testing.T) {
 	if err != nil || size.Node.Value != "3" {
 		t.Fatalf("size: %v %v", size, err)
 	}
+
 	list, err := keys.Get(ctx, token, nil)
 	if err != nil || len(list.Node.Nodes) != 0 || list.Index == 0 {
 		t.Fatalf("list: %+v %v", list, err)
 	}
+
 	watcher := keys.Watcher(token, &client.WatcherOptions{AfterIndex: list.Index, Recursive: true})
 	for i := range 3 {
 		key, value := fmt.Sprintf("%s/%x", token, 0xf0-i), fmt.Sprintf("m%d=http://127.0.0.%d:2380", i, i)
@@ -288,6 +313,7 @@ func TestEtcdClientBootstraps(t *testing.T) {
 			t.Errorf("create again: %#v", err)
 		}
 	}
+
 	if _, err := keys.Get(ctx, "/"+strings.Repeat("b", 32), nil); !client.IsKeyNotFound(err) {
 		t.Errorf("unknown token: %v", err)
 	}

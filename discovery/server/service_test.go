@@ -40,14 +40,17 @@ func (s *service) start(o Options) {
 	if o.Report == nil {
 		o.Report = func(err error) { s.t.Errorf("internal error: %v", err) }
 	}
+
 	var err error
 	if s.store, err = Open(s.path); err != nil {
 		s.t.Fatal(err)
 	}
+
 	s.store.db.NoSync = true // no test simulates a power failure
 	if s.srv, err = New(s.store, o); err != nil {
 		s.t.Fatal(err)
 	}
+
 	s.http = httptest.NewServer(s.srv)
 }
 
@@ -75,13 +78,16 @@ func (s *service) do(method, path string, form url.Values) reply {
 	if form != nil {
 		body = strings.NewReader(form.Encode())
 	}
+
 	r, err := http.NewRequestWithContext(ctx, method, s.http.URL+path, body)
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	if form != nil {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
+
 	return s.send(r)
 }
 

@@ -27,6 +27,7 @@ func TestExpireEvery(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	reported, done := make(chan int), sync.WaitGroup{}
 	defer done.Wait()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -39,6 +40,7 @@ func TestExpireEvery(t *testing.T) {
 			reported <- n
 		})
 	})
+
 	for _, token := range []string{"a", "b"} { // a later round sees the second one
 		if err := store.Create(t.Context(), token, server.NewToken{Size: 1}); err != nil {
 			t.Fatal(err)

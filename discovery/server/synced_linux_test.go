@@ -18,12 +18,14 @@ func unwritten(t *testing.T, path string) uint64 {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	var all struct{ offset, length uint64 }
 	var pages struct{ cached, dirty, writeback, evicted, recentlyEvicted uint64 }
 	_, _, errno := unix.Syscall6(unix.SYS_CACHESTAT, f.Fd(), uintptr(unsafe.Pointer(&all)), uintptr(unsafe.Pointer(&pages)), 0, 0, 0)
 	if errno != 0 {
 		t.Skipf("this kernel does not count unwritten pages: %v", errno)
 	}
+
 	return pages.dirty + pages.writeback
 }
 
@@ -34,14 +36,17 @@ func TestAcknowledgedIsOnDisk(t *testing.T) {
 	if err := os.WriteFile(plain, []byte("not synced"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	if unwritten(t, plain) == 0 {
 		t.Skipf("the file system of %s has no unwritten pages", dir)
 	}
+
 	store, err := Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	for what, do := range map[string]func() error{
 		"a new token":    func() error { return store.Create(t.Context(), "t", NewToken{Size: 3}) },
 		"a second sync":  func() error { return store.commits.resync() },

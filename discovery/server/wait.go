@@ -24,11 +24,13 @@ func (s *Server) wait(w http.ResponseWriter, r *http.Request, t target, q query)
 	if s.closing.Err() != nil {
 		return unavailable("shutting down")
 	}
+
 	limits := waiterLimits{s.options.MaxWaiters, s.options.MaxWaitersPerToken, s.options.MaxWaitersPerAddress}
 	leave, ok := s.waiters.enter(t.token, addressKey(r.RemoteAddr), limits)
 	if !ok {
 		return unavailable("too many long polls")
 	}
+
 	l := s.broadcasts.listen(t.token)
 	p := &longPoll{listener: l, target: t, query: q, end: func() { l.leave(); leave() }}
 	defer func() {
@@ -36,10 +38,12 @@ func (s *Server) wait(w http.ResponseWriter, r *http.Request, t target, q query)
 			p.end()
 		}
 	}()
+
 	dir, err := s.store.Load(r.Context(), t.token)
 	if err != nil {
 		return storeError(err, t, 0)
 	}
+
 	s.recordUse(t.token, dir)
 	l.startFrom(dir)
 	s.poll(w, r, p, dir)
@@ -60,6 +64,7 @@ func (s *Server) poll(w http.ResponseWriter, r *http.Request, p *longPoll, dir D
 	if p.query.waitIndex == 0 {
 		p.query.waitIndex = dir.Index + 1
 	}
+
 	if _, ready := firstEvent(dir, p.target, p.query); !ready && canPark(r) {
 		w.Header().Set("Connection", "close")
 		sendHeader(w, dir.Index, s.options.PollTimeout+sendTimeout)
@@ -67,6 +72,7 @@ func (s *Server) poll(w http.ResponseWriter, r *http.Request, p *longPoll, dir D
 			return
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(r.Context(), s.options.PollTimeout)
 	defer cancel()
 	defer context.AfterFunc(s.closing, cancel)()
@@ -152,10 +158,12 @@ func (w *waiters) enter(token string, addr netip.Prefix, limits waiterLimits) (l
 	if w.all >= limits.all || w.byToken[token] >= limits.token || w.byAddr[addr] >= limits.addr {
 		return nil, false
 	}
+
 	if w.byToken == nil {
 		w.byToken = map[string]int{}
 		w.byAddr = map[netip.Prefix]int{}
 	}
+
 	w.all++
 	w.byToken[token]++
 	w.byAddr[addr]++
@@ -199,6 +207,7 @@ func (s *Server) park(w http.ResponseWriter, p *longPoll) bool {
 		s.parked.Done()
 		return false
 	}
+
 	p.parked = true
 	ctx, cancel := context.WithCancel(s.closing)
 	_ = conn.SetReadDeadline(time.Now().Add(s.options.PollTimeout))
@@ -206,12 +215,14 @@ func (s *Server) park(w http.ResponseWriter, p *longPoll) bool {
 		_, _ = conn.Read(make([]byte, 1)) // blocks until the client disconnects or the poll times out
 		cancel()
 	}()
+
 	go func() {
 		defer s.parked.Done()
 		body := p.body(ctx, Directory{})
 		p.end()
 		finish(conn, body)
 	}()
+
 	return true
 }
 

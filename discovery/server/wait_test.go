@@ -28,10 +28,12 @@ func (s *service) poll(path string) poll {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		s.t.Fatalf("poll %s: no header: %v", path, err)
 	}
+
 	s.t.Cleanup(func() { resp.Body.Close() })
 	return poll{s.t, resp}
 }
@@ -43,13 +45,16 @@ func (p poll) value() string {
 	if err != nil {
 		p.t.Fatalf("poll: %v", err)
 	}
+
 	if len(body) == 0 {
 		return ""
 	}
+
 	var e event
 	if err := json.Unmarshal(body, &e); err != nil || e.Action != "create" || e.PrevNode != nil {
 		p.t.Fatalf("poll: %v: %s", err, body)
 	}
+
 	return *e.Node.Value
 }
 
@@ -67,6 +72,7 @@ func TestPollSeesWhatComesNext(t *testing.T) {
 	if got := polls[0].resp.Header.Get("X-Etcd-Index"); got != "2" {
 		t.Errorf("X-Etcd-Index %q, want that of the start", got)
 	}
+
 	other := s.newToken("3")
 	s.put(other+"/3", "another=http://another:1")
 	s.put(token+"/2", "second=http://second:1")
@@ -102,11 +108,13 @@ func TestPollIgnoresSizeAndRemovals(t *testing.T) {
 	if got := p.value(); got != "first=http://first:1" {
 		t.Errorf("from index 1: %q", got)
 	}
+
 	s.put(token+"/2", "second=http://second:1")
 	p = s.poll(token + "?wait=true&recursive=true")
 	if re := s.do("DELETE", token+"/2", nil); re.status != 200 {
 		t.Fatalf("DELETE: %d %s", re.status, re.body)
 	}
+
 	s.put(token+"/3", "third=http://third:1")
 	if got := p.value(); got != "third=http://third:1" {
 		t.Errorf("over a removal: %q", got)
@@ -141,9 +149,11 @@ func TestEtcdClientKeepsPolling(t *testing.T) {
 		}
 		got <- e
 	}()
+
 	for range 20 { // each takes its millisecond, as do the client's polls
 		s.poll(token + "?wait=true").value()
 	}
+
 	s.put(token+"/1", "first=http://first:1")
 	select {
 	case e := <-got:
@@ -193,6 +203,7 @@ func TestDisconnectReleasesPoll(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
+
 	subscribed := func() bool { return s.store.changes.Waiting() > 0 }
 	eventually(t, "the poll to be subscribed", subscribed)
 	cancel()

@@ -27,6 +27,7 @@ func TestWake(t *testing.T) {
 			}
 		}
 	}
+
 	w.Notify("a")
 	w.Notify("a")
 	woken(true, false)

@@ -75,6 +75,7 @@ func parse(file, text string) []Block {
 		}
 		blocks = append(blocks, b)
 	}
+
 	return blocks
 }
 

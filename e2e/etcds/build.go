@@ -22,6 +22,7 @@ func Build(ctx context.Context, versions []string, progress io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	for i, version := range missing {
 		fmt.Fprintf(progress, "building etcd %s (%d of %d) ...\n", version, i+1, len(missing))
 		start := time.Now()
@@ -30,6 +31,7 @@ func Build(ctx context.Context, versions []string, progress io.Writer) error {
 		}
 		fmt.Fprintf(progress, "built etcd %s in %.0f s\n", version, time.Since(start).Seconds())
 	}
+
 	return nil
 }
 
@@ -48,6 +50,7 @@ func missing(versions []string) ([]string, error) {
 			missing = append(missing, full)
 		}
 	}
+
 	return missing, nil
 }
 
@@ -58,21 +61,26 @@ func buildOne(ctx context.Context, version string, progress io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	if err := os.MkdirAll(filepath.Join(cache, version), 0o755); err != nil {
 		return fmt.Errorf("create cache: %w", err)
 	}
+
 	work, err := os.MkdirTemp(cache, "build-")
 	if err != nil {
 		return fmt.Errorf("create build directory: %w", err)
 	}
 	defer os.RemoveAll(work)
+
 	binary := filepath.Join(work, serverFile)
 	if err := compile(ctx, version, ".", work, binary, progress); err != nil {
 		return err
 	}
+
 	if err := check(ctx, version, binary); err != nil {
 		return err
 	}
+
 	return os.Rename(binary, filepath.Join(cache, version, serverFile))
 }
 
@@ -82,13 +90,16 @@ func compile(ctx context.Context, version, pkg, work, binary string, progress io
 	if err != nil {
 		return err
 	}
+
 	overlay, err := ClockOverlay(ctx, module, work, progress)
 	if err != nil {
 		return err
 	}
+
 	if Minor(version) == "2.3" {
 		return compile23(ctx, module, work, binary, progress, "-overlay", overlay)
 	}
+
 	// GOFLAGS is cleared because the user's flags may not work here.
 	cmd := goCommand(ctx, module, progress, "GO111MODULE=on", "GOFLAGS=", "GOTMPDIR="+work)
 	cmd.Args = append(cmd.Args, "build", "-mod=readonly", "-buildvcs=false",

@@ -27,13 +27,16 @@ func compile23(ctx context.Context, module, work, binary string, progress io.Wri
 	if err != nil {
 		return err
 	}
+
 	dir := filepath.Join(work, "src", import23)
 	if err := os.CopyFS(dir, os.DirFS(source)); err != nil {
 		return fmt.Errorf("copy source: %w", err)
 	}
+
 	if err := patchCodec23(filepath.Join(dir, codec23)); err != nil {
 		return err
 	}
+
 	gopath := work + string(filepath.ListSeparator) + filepath.Join(dir, vendor23)
 	cmd := goCommand(ctx, dir, progress, "GO111MODULE=off", "GOFLAGS=", "GOTMPDIR="+work, "GOPATH="+gopath)
 	cmd.Args = append(cmd.Args, "build", "-buildvcs=false",
@@ -54,12 +57,15 @@ func source23(ctx context.Context, module string, progress io.Writer) (string, e
 	if jsonErr := json.Unmarshal(out.Bytes(), &info); jsonErr == nil && info.Error != "" {
 		return "", fmt.Errorf("download source: %s", info.Error)
 	}
+
 	if err != nil {
 		return "", err
 	}
+
 	if info.Dir == "" {
 		return "", fmt.Errorf("download source: no directory in %q", out.String())
 	}
+
 	return info.Dir, nil
 }
 

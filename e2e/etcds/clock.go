@@ -43,11 +43,13 @@ func ClockOverlay(ctx context.Context, module, work string, progress io.Writer) 
 	if err := run(cmd); err != nil {
 		return "", err
 	}
+
 	src := filepath.Join(strings.TrimSpace(root.String()), "src", "time")
 	now, err := shiftedNow(filepath.Join(src, "time.go"))
 	if err != nil {
 		return "", err
 	}
+
 	replace := map[string]string{}
 	for name, text := range map[string][]byte{"time.go": now, "clockshift.go": []byte(clockFile)} {
 		replace[filepath.Join(src, name)] = filepath.Join(work, name)
@@ -55,14 +57,17 @@ func ClockOverlay(ctx context.Context, module, work string, progress io.Writer) 
 			return "", fmt.Errorf("write clock overlay: %w", err)
 		}
 	}
+
 	overlay, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
 		return "", fmt.Errorf("write clock overlay: %w", err)
 	}
+
 	file = filepath.Join(work, "overlay.json")
 	if err := os.WriteFile(file, overlay, 0o644); err != nil {
 		return "", fmt.Errorf("write clock overlay: %w", err)
 	}
+
 	return file, nil
 }
 

@@ -50,15 +50,18 @@ func usable(program string) (string, error) {
 	if copies.dir == "" {
 		return program, nil
 	}
+
 	from := filepath.Dir(program)
 	to := filepath.Join(copies.dir, filepath.Base(from))
 	path := filepath.Join(to, filepath.Base(program))
 	if _, err := os.Stat(path); err == nil {
 		return path, nil
 	}
+
 	// If this process wrote the files, a child forked meanwhile would keep them open, and they would fail with ETXTBSY.
 	if out, err := exec.Command("sh", "-c", `install -D -m 0755 -t "$1" "$0"/*`, from, to).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("copy %s: %w: %s", from, err, out)
 	}
+
 	return path, nil
 }

@@ -17,6 +17,7 @@ func TestCacheInHome(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: a directory of another user needs root (.ci/run has it)")
 	}
+
 	home := t.TempDir()
 	t.Setenv(CacheEnv, home)
 	dir, script := filepath.Join(home, utlVersion), []byte("#!/bin/sh\n")
@@ -26,6 +27,7 @@ func TestCacheInHome(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
+
 	remove, err := UseCopies()
 	t.Cleanup(func() { copies.dir = "" })
 	server, serverErr := Binary(utlVersion)
@@ -33,6 +35,7 @@ func TestCacheInHome(t *testing.T) {
 	if err := errors.Join(err, serverErr, utilErr); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, program := range []string{server, util} {
 		asNobody := exec.Command(program)
 		asNobody.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
@@ -40,6 +43,7 @@ func TestCacheInHome(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	remove()
 	if _, err := os.Stat(server); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("%s was not removed: %v", server, err)

@@ -61,14 +61,17 @@ func Binary(version string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	cache, err := CacheDir()
 	if err != nil {
 		return "", err
 	}
+
 	path := filepath.Join(cache, full, serverFile)
 	if _, err := os.Stat(path); err != nil {
 		return "", fmt.Errorf("find etcd %s, run %s: %w", full, target(full), err)
 	}
+
 	return usable(path)
 }
 
@@ -100,6 +103,7 @@ func RepositoryRoot() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("find the repository: %w", err)
 	}
+
 	for dir := wd; ; dir = filepath.Dir(dir) {
 		_, err := os.Stat(filepath.Join(dir, "e2e", "etcds", "etcds.go"))
 		if err == nil {

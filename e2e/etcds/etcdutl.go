@@ -53,22 +53,27 @@ func buildEtcdutl(ctx context.Context, release string, progress io.Writer) error
 	if _, err := findEtcdutl(release); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	fmt.Fprintf(progress, "building etcdutl %s ...\n", release)
 	cache, err := CacheDir()
 	if err != nil {
 		return err
 	}
+
 	if err := os.MkdirAll(filepath.Join(cache, release), 0o755); err != nil {
 		return fmt.Errorf("create cache: %w", err)
 	}
+
 	work, err := os.MkdirTemp(cache, "build-")
 	if err != nil {
 		return fmt.Errorf("create build directory: %w", err)
 	}
 	defer os.RemoveAll(work)
+
 	binary := filepath.Join(work, utlFile)
 	if err := compile(ctx, release, utlPackage, work, binary, progress); err != nil { // it shares most packages with the server
 		return err
 	}
+
 	return os.Rename(binary, filepath.Join(cache, release, utlFile))
 }

@@ -52,15 +52,19 @@ func (s *server) checkRemove(id types.ID) error {
 	if s.c.lax || isLearner {
 		return nil
 	}
+
 	if !s.members.IsReadyToRemoveVotingMember(uint64(id)) {
 		return simulator.ErrFewStarted
 	}
+
 	if id != types.ID(s.id) && s.activeSince(id).IsZero() {
 		return nil
 	}
+
 	if s.countConnectedVoters()-1 < quorum(len(s.members.VotingMembers())-1) {
 		return simulator.ErrUnhealthy
 	}
+
 	return nil
 }
 
@@ -79,5 +83,6 @@ func (s *server) checkPromote(id types.ID) error {
 	case !s.c.lax && !s.members.IsReadyToPromoteMember(uint64(id)):
 		return simulator.ErrFewStarted
 	}
+
 	return nil
 }

@@ -46,19 +46,23 @@ func (h *history) aftermath() []byte {
 		list = s.memberList()
 		state = append(state, bits(s.disk.keys.membershipLock != nil, s.disk.keys.pendingJoin != nil, s.disk.keys.alarm))
 	}
+
 	hosts := make([]uint64, 0, 16)
 	for _, url := range h.hostURLs {
 		hosts = append(hosts, h.hostState(url, list))
 	}
+
 	for _, m := range list {
 		if !slices.Contains(h.hostURLs, m.PeerURLs[0]) {
 			hosts = append(hosts, uint64(bits(m.Learner, m.Started())))
 		}
 	}
+
 	slices.Sort(hosts)
 	for _, one := range hosts {
 		state = append(state, encodeNumber(one)...)
 	}
+
 	return state
 }
 

@@ -94,6 +94,7 @@ func (c *Cluster) tickBriskly() (idle bool) {
 		shouldTick := !c.hasDelayedMessages() || c.sometimes()
 		return shouldTick && c.tickAll()
 	}
+
 	idle = true
 	for _, s := range c.servers {
 		if s.isAnswering() && !c.reachesLeader(s) && s.mayChangeOnTick() {
@@ -101,6 +102,7 @@ func (c *Cluster) tickBriskly() (idle bool) {
 			idle = false
 		}
 	}
+
 	c.deliver()
 	return idle
 }

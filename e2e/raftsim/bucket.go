@@ -57,11 +57,13 @@ func (r *registry) registerInBucket(e joiner.Entry, origin joiner.ID, overdue bo
 		r.store(b.ref.Append(old, origin, e))
 		return nil
 	}
+
 	t, err := b.ref.Claim(old, e, overdue)
 	hasNoTraceOfCluster := r.awaitsMaintain && b.marker == nil && !b.hasSnapshots
 	if hasNoTraceOfCluster && t != nil && t.Complete { // the known limit: see wouldHitWindow
 		return errDown
 	}
+
 	r.store(t)
 	return err
 }

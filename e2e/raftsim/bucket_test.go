@@ -19,6 +19,7 @@ func (h *history) launchInVain() {
 		doomed = append(doomed, url)
 		h.boot(url, "is new, and will be destroyed")
 	}
+
 	h.pause(3 * time.Second)
 	for _, url := range doomed {
 		if host := h.busy[url]; host != nil {
@@ -50,10 +51,12 @@ func (h *history) damageBucket() time.Duration {
 	case onlySnapshotsLeft:
 		marker, b.hasSnapshots = nil, true
 	}
+
 	r.replaceObjects(tokens[h.event.at/markerFates%len(tokens)], marker)
 	if marker == nil && !b.hasSnapshots {
 		return 0
 	}
+
 	return 30 * time.Second
 }
 

@@ -128,12 +128,15 @@ func (c *Cluster) startCluster(n int) {
 	for i := range founders {
 		founders[i] = c.initialMember(URL(i + 1))
 	}
+
 	if c.registry != nil {
 		id = c.registerAll(founders)
 	}
+
 	for _, m := range founders {
 		c.bootstrap(id, m, founders)
 	}
+
 	if c.brisk {
 		c.elect(c.randomServer())
 	}

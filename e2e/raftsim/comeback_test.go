@@ -36,11 +36,13 @@ func (h *history) powerCycle(*server) {
 		random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 		return all
 	}
+
 	apart := []int{1, 2000, 30000}[random.IntN(3)] // milliseconds
 	for _, s := range shuffled() {
 		h.switchOff(s)
 		h.pause(time.Duration(random.IntN(apart)) * time.Millisecond)
 	}
+
 	h.waitUntil(time.Minute, func() bool { return len(h.poweringOff)+len(h.busy) == 0 })
 	members := slices.DeleteFunc(shuffled(), (*server).isRemoved)
 	for _, s := range shuffled() {
@@ -52,6 +54,7 @@ func (h *history) powerCycle(*server) {
 		}
 		h.pause(time.Duration(random.IntN(apart)) * time.Millisecond)
 	}
+
 	for end := h.c.now.Add(5 * time.Minute); !h.isFullyHealthy(); h.pause(5 * time.Second) {
 		if h.c.now.After(end) {
 			h.c.violation("the cluster is not back after a power-off of all hosts: %s", h.state())
@@ -63,6 +66,7 @@ func (h *history) powerCycle(*server) {
 			}
 		}
 	}
+
 	h.pause(healthInterval + time.Second)
 }
 

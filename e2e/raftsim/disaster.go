@@ -36,6 +36,7 @@ func (d *disk) memberLists() (now, next []recovery.Member) {
 	for _, m := range members {
 		now = append(now, recovery.Member{ID: joiner.ID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.IsLearner})
 	}
+
 	slices.SortFunc(now, func(a, b recovery.Member) int { return cmp.Compare(a.ID, b.ID) })
 	state, _, err := d.InitialState()
 	must(err)
@@ -48,6 +49,7 @@ func (d *disk) memberLists() (now, next []recovery.Member) {
 			now = slices.Clone(next)
 		}
 	}
+
 	return now, next
 }
 
@@ -66,6 +68,7 @@ func applyToList(list []recovery.Member, e etcd.Entry) []recovery.Member {
 	case i < 0:
 		list = append(list, recovery.Member{ID: joiner.ID(change.NodeID), PeerURLs: with.PeerURLs, Learner: with.IsLearner})
 	}
+
 	return list
 }
 
@@ -92,12 +95,14 @@ func (s *server) survivor() recovery.Survivor {
 	if len(s.disk.unapplied()) > 0 {
 		found.Next = next
 	}
+
 	if left := s.disk.departure; left != nil && hasMember(next, s.id) { // makeSingleMember does not undo a removal
 		found.Left = &recovery.Left{}
 		for _, v := range left.Voters {
 			found.Left.Voters = append(found.Left.Voters, recovery.Member{ID: v.ID, Name: v.Name, PeerURLs: v.PeerURLs})
 		}
 	}
+
 	return found.Sealed()
 }
 
@@ -132,6 +137,7 @@ func (s *server) makeSingleMember(mark joiner.Recovered) {
 		e.Index = last
 		must(d.Append([]etcd.Entry{e}))
 	}
+
 	_, next := d.memberLists()
 	self := slices.IndexFunc(next, func(m recovery.Member) bool { return m.ID == joiner.ID(s.id) })
 	next[0], next[self] = next[self], next[0] // if the server is a learner, it must be promoted before the voters are removed
@@ -143,6 +149,7 @@ func (s *server) makeSingleMember(mark joiner.Recovered) {
 			add(etcd.Entry{Type: etcd.EntryConfChange, Data: data})
 		}
 	}
+
 	add(etcd.Entry{Data: encodeNumber(s.c.newProposal(func(at *server) error {
 		if at.disk.keys.marker == nil {
 			at.disk.keys.marker = &mark
@@ -151,6 +158,7 @@ func (s *server) makeSingleMember(mark joiner.Recovered) {
 		at.disk.keys.recoveries++
 		return nil
 	}))})
+
 	state.Commit = last
 	must(d.SetHardState(state))
 	s.c.acceptRecovery(d)

@@ -28,17 +28,20 @@ func (h *history) loseMostDisks(s *server, then func(*host), allowedEvents ...st
 	if _, next := s.disk.memberLists(); h.hasStaticList() || h.recovering || s == h.givenUp || !s.knowsAddressOf(s) || len(all) < 2 || s.isRemoved() || !hasMember(next, s.id) {
 		return
 	}
+
 	first, left := slices.Index(all, s), max((len(all)-1)/2, 1)
 	all = slices.Concat(all[first:], all[:first])
 	if !slices.ContainsFunc(all[:left], (*server).recoverable) && (h.c.registry == nil || len(all)-left+h.countLostInitialMembers() > h.size-quorum(h.size)) {
 		return // there would be nothing to recover from, and too few initial members to bootstrap
 	}
+
 	h.justLost = all[left:]
 	for _, other := range h.justLost {
 		h.logf("the disk of %s is lost", other.name)
 		h.lostServers = append(h.lostServers, other)
 		h.c.loseDisk(other.url)
 	}
+
 	h.recovering, h.mayRun, h.lossAccepted, h.allowedEvents = true, []string{"none"}, false, allowedEvents
 	h.c.Go(func() {
 		operator := h.host(URL(90))
@@ -123,16 +126,19 @@ func (h *history) recoverTwice(o *host) {
 		h.recover(o)
 		return
 	}
+
 	one, _ := h.makePlan(files[:1])
 	two, _ := h.makePlan(files[1:2])
 	if one.ID == "" || two.ID == "" {
 		return
 	}
+
 	h.mayRun = []string{h.chosen(one), h.chosen(two)}
 	if !leaves(one, h.mayRun[1]) || !leaves(two, h.mayRun[0]) { // the recoveries could not detect each other (docs/disaster.md)
 		h.recover(o)
 		return
 	}
+
 	h.logf("two operators recover %s and %s", one.Chosen.Name, two.Chosen.Name)
 	ended := false
 	h.c.Go(func() {
@@ -140,6 +146,7 @@ func (h *history) recoverTwice(o *host) {
 		h.apply(other, two, h.mayRun[1])
 		ended = true
 	})
+
 	h.apply(o, one, h.mayRun[0])
 	h.c.await(time.Hour, func() bool { return ended })
 	switch first, second := h.acceptsWrites(one), h.acceptsWrites(two); {
@@ -148,6 +155,7 @@ func (h *history) recoverTwice(o *host) {
 	case second:
 		one, two = two, one
 	}
+
 	h.settle(o, one, two)
 }
 
@@ -174,6 +182,7 @@ func (h *history) settle(o *host, keep, leave recovery.Plan) {
 			host.cancel()
 		}
 	}
+
 	for !h.acceptsWrites(keep) || h.begun(keep) {
 		if !h.apply(o, keep, kept) {
 			if h.stopAll(o); !h.acceptsWrites(keep) && !h.begun(keep) && !h.begun(leave) {
@@ -190,11 +199,13 @@ func (h *history) settle(o *host, keep, leave recovery.Plan) {
 			return
 		}
 	}
+
 	h.mayRun = nil
 	if !joined {
 		h.givenUp = h.c.serverAt(left)
 		h.run(left, "is repaired by the operator", (*host).repair)
 	}
+
 	h.joinOthers(o, keep)
 }
 
@@ -208,6 +219,7 @@ func (h *history) joinOthers(o *host, plan recovery.Plan) {
 			h.apply(o, plan, at.url)
 		}
 	}
+
 	for _, url := range h.hostURLs {
 		if s := h.c.serverAt(url); s != nil && (hasMember(plan.Barred, s.id) || s.former()) {
 			h.run(url, "is repaired by the operator", (*host).repair)

@@ -45,6 +45,7 @@ func (h *host) do(plan joiner.Plan) error {
 	if h.c.registry != nil {
 		h.pause(time.Duration(h.c.random.IntN(200)) * time.Millisecond)
 	}
+
 	url := h.policy.PeerURLs[0]
 	switch plan.Step {
 	case joiner.StepArchive:
@@ -70,9 +71,11 @@ func (h *host) do(plan joiner.Plan) error {
 	case joiner.StepRegister:
 		return h.register(*plan.Entry)
 	}
+
 	if plan.RecordRun {
 		h.c.records[url] = spentCopy(h.c.records[url])
 	}
+
 	at, lies := h.serverWithQuorum(plan.Cluster, memberToAvoid(plan))
 	switch {
 	case lies:
@@ -81,6 +84,7 @@ func (h *host) do(plan joiner.Plan) error {
 	case at == nil:
 		return errUnreachable
 	}
+
 	switch plan.Step {
 	case joiner.StepClaim:
 		return h.claim(at, plan.Intent)
@@ -97,6 +101,7 @@ func (h *host) do(plan joiner.Plan) error {
 		}
 		return err
 	}
+
 	return fmt.Errorf("not simulated: %s", plan.Step)
 }
 
@@ -112,12 +117,14 @@ func (h *host) writeBootstrapRecord(plan joiner.Plan) error {
 		h.c.registry = nil // --initial-cluster-state=existing
 		return errChanged
 	}
+
 	if s := h.c.serverAt(url); s != nil { // its write-ahead log is moved away
 		if !h.disk().Unused {
 			h.c.violation("member %x bootstraps again, and forgets its log", s.id)
 		}
 		h.c.dropServer(url)
 	}
+
 	id, err := joiner.ParseID(plan.Entry.Key)
 	h.c.records[url] = &joiner.Record{Token: token, MemberID: id}
 	return err
@@ -185,16 +192,19 @@ func (h *host) claim(at *server, i *joiner.Intent) error {
 	if i.Lease != 0 {
 		return h.renew(at, i)
 	}
+
 	want, expires := *i, h.c.now.Add(joiner.IntentTime)
 	stops := want.Purpose == joiner.ToStop
 	if s := h.c.byID(uint64(want.Member)); stops && s != nil {
 		want.Process = s.startedAt.UnixMilli()
 	}
+
 	err := h.writeKeys(at, requestTimeout, func(k *keys) error {
 		restartLockChanged := stops && revisionOf(k.restartLock) != want.HoldRevision
 		if revisionOf(k.membershipLock) != want.Revision || restartLockChanged {
 			return errLockLost
 		}
+
 		k.revision++
 		stored := want
 		stored.Revision = k.revision
@@ -204,16 +214,20 @@ func (h *host) claim(at *server, i *joiner.Intent) error {
 		if want.Of != nil {
 			k.pendingJoin = &stored
 		}
+
 		if stops {
 			k.restartLock = &stored
 		}
+
 		return nil
 	})
+
 	if err == nil && at.disk.keys.membershipLock != nil {
 		i.Lease = at.disk.keys.membershipLock.Lease
 		i.Revision = at.disk.keys.membershipLock.Revision
 		i.Left = joiner.Duration(joiner.IntentTime)
 	}
+
 	return err
 }
 
@@ -292,23 +306,28 @@ func (h *host) change(at *server, plan joiner.Plan) error {
 	case plan.Step == joiner.StepRemove && h.c.now.Sub(h.observeEnd) > removalWindow:
 		return errTooLate
 	}
+
 	needed, err := h.isStillNeeded(at.memberList(), plan)
 	if err != nil || !needed {
 		return err
 	}
+
 	change, err := h.checkedChange(at, plan)
 	if err != nil {
 		return err
 	}
+
 	h.pause(time.Duration(h.c.random.IntN(100)) * time.Millisecond) // the request is on its way
 	if !at.isAnswering() {
 		return errUnreachable
 	}
+
 	change.ID = h.c.newProposal(nil) // only to get a unique ID
 	h.c.changers[change.ID] = changer{h.policy.PeerURLs[0], h.isLeaving, time.Duration(h.policy.DeadAfter), h.observeStart, h.observeEnd, h.lastRemoval}
 	if plan.Step == joiner.StepRemove {
 		h.lastRemoval = h.c.now
 	}
+
 	return h.submit(at, change)
 }
 
@@ -345,6 +364,7 @@ func (h *host) isStillNeeded(list []joiner.Member, plan joiner.Plan) (bool, erro
 	for i, m := range list {
 		ids[i] = m.ID
 	}
+
 	isListed := slices.ContainsFunc(list, func(m joiner.Member) bool {
 		if plan.Step == joiner.StepAdd {
 			return slices.Contains(m.PeerURLs, h.policy.PeerURLs[0])
@@ -352,12 +372,15 @@ func (h *host) isStillNeeded(list []joiner.Member, plan joiner.Plan) (bool, erro
 		alreadyPromoted := plan.Step == joiner.StepPromote && !m.Learner
 		return m.ID == plan.Member.ID && !alreadyPromoted
 	})
+
 	if isListed == (plan.Step == joiner.StepAdd) {
 		return false, nil
 	}
+
 	if plan.Seen != nil && !slices.Equal(ids, slices.Sorted(slices.Values(plan.Seen))) {
 		return false, errChanged
 	}
+
 	return true, nil
 }
 
@@ -371,16 +394,19 @@ func (h *host) checkedChange(at *server, plan joiner.Plan) (etcd.ConfChange, err
 		id := types.ID(plan.Member.ID)
 		return etcd.ConfChange{Type: etcd.ConfChangeRemoveNode, NodeID: uint64(id)}, at.checkRemove(id)
 	}
+
 	if plan.Step == joiner.StepUpdate {
 		m := membership.Member{ID: types.ID(plan.Member.ID), RaftAttributes: membership.RaftAttributes{PeerURLs: h.policy.PeerURLs}}
 		change := addChange(m, false)
 		change.Type = etcd.ConfChangeUpdateNode
 		return change, nil
 	}
+
 	leader := h.c.leader()
 	if leader == nil {
 		return etcd.ConfChange{}, errNotLeader
 	}
+
 	id := types.ID(plan.Member.ID)
 	return addChange(membership.Member{ID: id}, true), leader.checkPromote(id)
 }

@@ -42,12 +42,14 @@ func (h *host) KeepSilences(_ context.Context, u joiner.SilenceUpkeep) {
 	if len(at) == 0 || at[0].from == nil || !h.reaches(at[0].from) {
 		return
 	}
+
 	for _, f := range u.Delete {
 		_ = h.writeKeys(at[0].from, probeTimeout, func(k *keys) error {
 			k.downSince = filter.Drop(k.downSince, func(s downSinceRecord) bool { return s.Revision == f.Revision })
 			return nil
 		})
 	}
+
 	for _, s := range u.Write {
 		h.pause(time.Duration(h.c.random.IntN(300)) * time.Millisecond) // the member may be back by then
 		s.LeaderStarted, s.Lease = at[0].from.startedAt.UnixMilli(), int64(h.c.newProposal(nil))+1
@@ -93,6 +95,7 @@ func (h *host) maintain() {
 		h.writeHeartbeat(o)
 		h.c.registry.update(joiner.UpdateToken(h.policy, o))
 	}
+
 	if len(joiner.DueForEviction(h.policy, o)) > 0 {
 		h.policy.Own = []string{"evict-" + h.policy.Name}
 		h.policy.OwnName = h.policy.Name

@@ -65,6 +65,7 @@ func (h *history) misrecord(s *server) {
 	if leader == nil {
 		return
 	}
+
 	wrong := invalidRecords[h.event.at/len(h.c.servers)%len(invalidRecords)]
 	h.c.Go(func() {
 		h.pause(tick) // let the server's last acknowledgement reach the leader
@@ -77,6 +78,7 @@ func (h *history) misrecord(s *server) {
 		}, h.c.now.Add(-time.Hour))
 		_ = h.actor.writeKeys(leader, requestTimeout, func(k *keys) error { k.putDownSince(stored); return nil })
 	})
+
 	h.spare(s)
 }
 
@@ -95,5 +97,6 @@ func TestRemovalByDownSinceRecord(t *testing.T) {
 			return
 		}
 	}
+
 	t.Error("no spare host has removed a member because of a down-since record")
 }

@@ -66,6 +66,7 @@ func (h *host) askProofs() (proofs []emptyproof.Proof) {
 			}
 		}
 	}
+
 	return proofs
 }
 
@@ -106,6 +107,7 @@ func (h *host) findReasonToWatch(list joiner.Discovery) string {
 			return url + " has another list"
 		}
 	}
+
 	return ""
 }
 

@@ -265,6 +265,7 @@ func (h *history) relocate(s *server) {
 	if host := h.busy[s.url]; host != nil {
 		host.cancel()
 	}
+
 	i, to := slices.Index(h.hostURLs, s.url), h.addHost()
 	h.logf("%s moves to %s", s.name, to)
 	h.rollouts.move(s.url, to)
@@ -273,6 +274,7 @@ func (h *history) relocate(s *server) {
 	if i >= 0 {
 		h.hostURLs = slices.Delete(h.hostURLs, i, i+1)
 	}
+
 	h.boot(to, "boots")
 }
 
@@ -411,11 +413,13 @@ func (h *history) firewalls(spared *server) {
 	if leader == nil {
 		return
 	}
+
 	for _, s := range h.c.servers {
 		if s != leader && (s != spared || h.event.at/120%2 == 0) {
 			h.close(s)
 		}
 	}
+
 	if h.event.at/240%3 == 2 {
 		h.leave(leader)
 	} else {

@@ -31,6 +31,7 @@ func TestEveryFault(t *testing.T) {
 		depth, all.part = 2, part
 	}
 	defer all.counts.print(t)
+
 	for _, text := range situations {
 		before := all.counts.histories
 		if !all.from(parsed(t, "seed=1 "+text), int(depth)) {
@@ -38,6 +39,7 @@ func TestEveryFault(t *testing.T) {
 		}
 		t.Logf("%7d histories: %s", all.counts.histories-before, text)
 	}
+
 	t.Logf("one in %d of the %d scripts with %d faults was played", all.part, all.found, depth)
 }
 
@@ -59,6 +61,7 @@ func (all *search) from(s script, depth int) bool {
 	if all.counts.judge(all.T, h); all.Failed() {
 		return false
 	}
+
 	for step := s.lastStep() + 1; depth > 0 && step <= h.steps; step++ {
 		for _, e := range stepFaults(h.size) {
 			e.step = step
@@ -72,5 +75,6 @@ func (all *search) from(s script, depth int) bool {
 			}
 		}
 	}
+
 	return true
 }

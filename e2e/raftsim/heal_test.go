@@ -27,6 +27,7 @@ func (h *history) heal() {
 		}
 		h.operatorRound()
 	}
+
 	h.readAll()
 }
 
@@ -43,6 +44,7 @@ func (h *history) operatorRound() {
 			h.restart(url)
 		}
 	}
+
 	if c.now.Sub(c.lastEvent) > 6*time.Minute && c.now.Sub(h.advised) > time.Minute && !h.isFullyHealthy() {
 		h.advised = c.now
 		h.followHints()
@@ -77,14 +79,17 @@ func (h *history) restart(url string) {
 	if s := h.c.serverAt(url); s != nil && s.cluster != h.c.cluster {
 		h.c.loseDisk(url)
 	}
+
 	s := h.c.serverAt(url)
 	if s == nil && h.group { // the simulated hosts do not publish that their data is ready, so a newer image would wait forever
 		h.c.upgraded[url] = h.c.versionRaised
 	}
+
 	if s == nil || !s.former() || h.c.now.Sub(h.c.lastEvent) < time.Minute {
 		h.boot(url, "boots")
 		return
 	}
+
 	h.run(url, "is repaired by the operator", (*host).repair)
 }
 
@@ -105,10 +110,12 @@ func (h *history) followHints() {
 			return
 		}
 	}
+
 	if i := slices.IndexFunc(h.c.servers, func(s *server) bool { return s.isAnswering() && s.isLearner() }); (h.c.hadLiar || h.unsized) && i >= 0 {
 		h.boot(h.c.servers[i].url, "is still a learner, and its operator promotes it") // it had no size, or a liar called it a voter
 		return
 	}
+
 	s := h.c.leader()
 	switch {
 	case s == nil && h.size == 2 && h.prepared != "" && h.c.serverAt(h.prepared) == nil:

@@ -68,6 +68,7 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 				panic(fmt.Sprintf("%v, in history %s", p, s))
 			}
 		}()
+
 		growStack(0)
 		ctx, stop := context.WithCancel(context.Background())
 		h = &history{script: s, size: s.size, kinds: events, counts: counts, busy: map[string]*host{}, tried: map[string]time.Time{}, distort: distort}
@@ -76,32 +77,40 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 		if h.group {
 			c.size = joiner.GroupSize
 		}
+
 		if h.stale {
 			c.staleHostCount = h.size
 		}
+
 		for h.hosts < h.size {
 			h.addHost()
 		}
+
 		h.actor = actor{c: c, ctx: ctx}
 		h.client = &client{actor: h.actor}
 		if h.token {
 			c.registry = &registry{size: h.size}
 		}
+
 		if h.bucket {
 			c.registry = newBucket(h.size)
 		}
+
 		c.Go(func() {
 			h.bootstrap()
 			h.runEvents()
 			h.lasted = c.elapsed
 			stop()
 		})
+
 		c.Go(h.client.run)
 		c.run(c.step)
 	})
+
 	if counts != nil {
 		counts.add(h)
 	}
+
 	return h
 }
 
@@ -117,17 +126,21 @@ func (h *history) bootstrap() {
 	if h.list {
 		h.useStaticList()
 	}
+
 	if h.bootstrapped || !h.token && !h.list {
 		h.c.startCluster(h.size)
 		h.pause(healthInterval + time.Second)
 		return
 	}
+
 	if h.relaunched {
 		h.launchInVain()
 	}
+
 	if h.token && !h.bucket && h.seed%16 == 0 {
 		h.c.troubles[h.hostURLs[0]] = registrationLost
 	}
+
 	for _, url := range h.hostURLs {
 		h.boot(url, "is new")
 	}
@@ -141,10 +154,12 @@ func (h *history) useStaticList() {
 	if h.mislisted {
 		h.mislist()
 	}
+
 	if h.size > 2 && h.seed%2 == 0 {
 		h.hostURLs = h.hostURLs[1:]
 		h.addHost()
 	}
+
 	h.c.Go(func() {
 		h.waitUntil(time.Hour, func() bool { return h.c.leader() != nil })
 		h.c.registry.hadLeader = true
@@ -177,25 +192,30 @@ func (h *history) runEvents() {
 			h.happen(e)
 		}
 	}
+
 	if last := h.lastStep(); last > 0 { // the faults go on for a while
 		h.waitUntil(time.Minute, func() bool { return h.steps >= last || len(h.busy) == 0 && h.mayRun == nil })
 		h.pause(2 * deadAfter)
 	}
+
 	stranger := c.liar
 	h.healNetwork()
 	if c.tls { // a server without the cluster's certificates may keep its address for good
 		c.liar = stranger
 	}
+
 	h.logf("all faults end")
 	h.faultsEnded, c.staleHostCount = true, 0
 	if h.unsized {
 		h.resize(h.size)
 	}
+
 	c.lastEvent = h.c.now
 	if h.mayBeLost {
 		h.pause(3 * deadAfter)
 		return
 	}
+
 	h.heal()
 }
 
@@ -214,6 +234,7 @@ func (h *history) happen(e event) {
 	if h.faultsEnded || h.allowedEvents != nil && !slices.Contains(h.allowedEvents, e.what) {
 		return
 	}
+
 	s, name := &server{c: h.c}, "no server"
 	if len(h.c.servers) > 0 {
 		s = h.c.servers[e.at%len(h.c.servers)]
@@ -221,6 +242,7 @@ func (h *history) happen(e event) {
 	} else if !slices.Contains([]string{"crash", "forge", "mute"}, e.what) {
 		return
 	}
+
 	h.logf("%s %s", e.what, name)
 	h.event, h.c.lastEvent = e, h.c.now
 	healthy := h.c.allHealthy()
@@ -282,6 +304,7 @@ func (h *history) run(url, why string, command func(*host)) {
 	if before != nil && before.ctx.Err() == nil || h.mayRun != nil && !slices.Contains(h.mayRun, url) {
 		return
 	}
+
 	boot := (*host).boot
 	host := h.host(url)
 	h.logf("%s %s", host.policy.Name, why)
@@ -293,9 +316,11 @@ func (h *history) run(url, why string, command func(*host)) {
 			}
 			host.exited = true
 		}()
+
 		if before != nil {
 			h.c.await(time.Hour, func() bool { return before.exited })
 		}
+
 		for !host.runUnlessKilled(command) {
 			h.logf("%s was killed, and starts again", host.policy.Name)
 			if host.pause(time.Second); host.etcdStarted {
@@ -315,20 +340,25 @@ func (h *history) host(url string) *host {
 	if h.token {
 		p.Size, p.Endpoints = joiner.SizeOfDiscovery, false
 	}
+
 	if h.group {
 		p.Group, p.Strategy = true, joiner.Prune
 	}
+
 	hasOnlyList := h.proofs && h.hasStaticList()
 	if hasOnlyList {
 		h.giveSecret(&p)
 	}
+
 	t := h.c.troubles[url]
 	if h.unsized && !h.sized && t.observation == nil { // otherwise it could derive the size from a falsified member list
 		p.Size = joiner.SizeOfDiscovery
 	}
+
 	if t.policy != nil {
 		t.policy(&p)
 	}
+
 	return &host{
 		actor: actor{c: h.c, ctx: stop}, cancel: cancel, hasOnlyList: hasOnlyList,
 		policy: p, hasTrouble: t.name != "", witnesses: map[joiner.ID][]*answer{}, log: func(text string) { h.logf("%s", text) }, distort: h.distort, onStep: h.step, onDecision: h.decided,

@@ -93,6 +93,7 @@ func (h *host) boot() {
 		}
 		h.sleep(time.Second, maxSleep) // systemd's Restart=
 	}
+
 	if h.policy.Promotes {
 		h.promote()
 	}
@@ -106,11 +107,13 @@ func (h *host) promote() {
 	for plan.Exit == joiner.ExitNotNow && h.ctx.Err() == nil && h.runsEtcd() {
 		plan = h.command(runTimeout, joiner.RunPromotion)
 	}
+
 	if r := h.c.registry; r != nil && r.bucket != nil && plan.Exit == joiner.ExitDone {
 		o, err := h.Observe(h.ctx)
 		must(err)
 		h.writeHeartbeat(o)
 	}
+
 	// The host may have a new address to register. If the discovery service is down, elastic-etcd only warns, and the
 	// operator retries until the service is back.
 	for plan.Entry != nil && h.writeRegistration(*plan.Entry) == errDown && h.ctx.Err() == nil {
@@ -186,16 +189,20 @@ func (h *host) logPlan(plan joiner.Plan, err error) {
 	if plan.Reason == joiner.StepFailed { // this reason ends a run without a call of Decided
 		h.onDecision(joiner.Decision{Plan: plan})
 	}
+
 	if h.c.noLog {
 		return
 	}
+
 	text := h.policy.Name + ": " + string(plan.Step) + " " + string(plan.Reason) + ": " + plan.Text
 	if err != nil {
 		text += ": " + err.Error()
 	}
+
 	if plan.Cause != nil {
 		text += " (before: " + plan.Cause.Error + ")"
 	}
+
 	h.log(text)
 }
 
@@ -207,29 +214,35 @@ func (h *host) startEtcd(config *joiner.EtcdConfig) bool {
 	if s := h.c.serverAt(url); s != nil && s.isRunning() {
 		return true
 	}
+
 	h.pause(time.Duration(h.c.random.IntN(1500)) * time.Millisecond)
 	etcdTooOld := h.c.versionRaised && !h.c.upgraded[url]
 	if h.ctx.Err() != nil || h.c.troubles[url].fatal || etcdTooOld {
 		return false
 	}
+
 	if s := h.c.serverAt(url); s != nil {
 		h.checkStartOnExcludedData(s)
 		h.checkSplitBrain(s)
 		s.boot()
 		return true
 	}
+
 	other := h.firstAnswering(config.InitialCluster)
 	if config.InitialClusterState == joiner.StateNew {
 		return h.startInitialMember(config, other)
 	}
+
 	if other == nil {
 		return false
 	}
+
 	list := other.memberList()
 	i := slices.IndexFunc(list, func(m joiner.Member) bool { return slices.Contains(m.PeerURLs, url) })
 	if i < 0 || len(list) != len(config.InitialCluster) {
 		return false
 	}
+
 	s := &server{c: h.c, cluster: other.cluster, id: uint64(list[i].ID), name: h.policy.Name, url: url, disk: newDisk()}
 	s.boot()
 	h.c.servers = append(h.c.servers, s)
@@ -308,11 +321,13 @@ func (h *host) startInitialMember(config *joiner.EtcdConfig, other *server) bool
 		ids = append(ids, id)
 		founders = append(founders, membership.Member{ID: types.ID(id), Attributes: membership.Attributes{Name: p.Name}, RaftAttributes: membership.RaftAttributes{PeerURLs: p.URLs}})
 	}
+
 	slices.SortFunc(founders, func(a, b membership.Member) int { return cmp.Compare(a.ID, b.ID) })
 	mine := founders[slices.IndexFunc(founders, func(m membership.Member) bool { return m.Name == config.Name })]
 	if other != nil && slices.ContainsFunc(other.memberList(), func(m joiner.Member) bool { return m.ID == joiner.ID(mine.ID) && m.Started() }) {
 		return false
 	}
+
 	h.c.bootstrap(joiner.FoundingID(ids), mine, founders)
 	h.c.records[h.policy.PeerURLs[0]] = spentCopy(h.c.records[h.policy.PeerURLs[0]])
 	return true

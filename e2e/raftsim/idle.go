@@ -60,6 +60,7 @@ func (c *Cluster) caughtUpMembers() []uint64 {
 	if f.caughtUpKnown || f.leader == nil {
 		return f.caughtUp
 	}
+
 	f.caughtUpKnown = true
 	for _, m := range f.leader.memberList() {
 		s := c.byID(uint64(m.ID))
@@ -70,6 +71,7 @@ func (c *Cluster) caughtUpMembers() []uint64 {
 			f.caughtUp = append(f.caughtUp, s.id)
 		}
 	}
+
 	return f.caughtUp
 }
 
@@ -80,6 +82,7 @@ func (c *Cluster) computeSettled() bool {
 	if leader == nil || len(c.inFlight) > 0 || simulatesPartitionInFull {
 		return false
 	}
+
 	caughtUpVoters := 0
 	for _, s := range c.servers {
 		switch {
@@ -90,6 +93,7 @@ func (c *Cluster) computeSettled() bool {
 			caughtUpVoters++
 		}
 	}
+
 	all := 0
 	last := leader.disk.applied
 	behind := false
@@ -102,6 +106,7 @@ func (c *Cluster) computeSettled() bool {
 			behind = true
 		}
 	})
+
 	return !behind && caughtUpVoters >= quorum(all)
 }
 
@@ -165,5 +170,6 @@ func (s *server) isElectable() bool {
 			reachable++
 		}
 	}
+
 	return reachable >= quorum(all)
 }

@@ -73,20 +73,24 @@ func (j *judge) checkChange(s *server, change etcd.ConfChange) {
 	if j.checkedChanges[change.ID] {
 		return
 	}
+
 	j.checkedChanges[change.ID] = true
 	by := j.changers[change.ID]
 	if change.Type == etcd.ConfChangeRemoveNode {
 		j.removedMembers[change.NodeID] = true
 		j.checkRemoval(s, change.NodeID, by)
 	}
+
 	before := voters(s)
 	after := votersAfter(before, change)
 	if len(after) > max(len(before), j.size) {
 		j.violation("a change (%s of %x) made %d voters, the limit is %d", change.Type, change.NodeID, len(after), j.size)
 	}
+
 	if by.observeStart.After(j.lastHarm) && s.c.countHealthy(before) >= quorum(len(before)) && s.c.countHealthy(after) < quorum(len(after)) {
 		j.violation("a change (%s of %x) left %d healthy of %d voters", change.Type, change.NodeID, s.c.countHealthy(after), len(after))
 	}
+
 	if by.isLeaving && by.observeStart.After(j.lastHarm) && s.c.arePartitionsVisible() && s.c.canElect(before, len(before)) && !s.c.canElect(after, len(after)) {
 		j.violation("member %x has left, and the other voters cannot form a quorum with each other", change.NodeID)
 	}
@@ -100,11 +104,13 @@ func (c *Cluster) checkStop(s *server, began time.Time) {
 	if leader == nil || !s.isAnswering() || !undisturbed {
 		return
 	}
+
 	all := voters(leader)
 	without := filter.Drop(all, func(id uint64) bool { return id == s.id })
 	if c.countHealthy(all) >= quorum(len(all)) && c.countHealthy(without) < quorum(len(all)) {
 		c.violation("member %x is allowed to stop, which leaves %d healthy of %d voters", s.id, c.countHealthy(without), len(all))
 	}
+
 	if c.arePartitionsVisible() && c.canElect(all, len(all)) && !c.canElect(without, len(all)) {
 		c.violation("member %x is allowed to stop, although the other voters cannot form a quorum with each other", s.id)
 	}
@@ -149,14 +155,17 @@ func (j *judge) checkRemoval(s *server, id uint64, by changer) {
 	if m == nil {
 		return
 	}
+
 	hasMemberData := own != nil && own.id == id
 	isOwnMember := slices.Contains(m.PeerURLs, by.host) || hasMemberData
 	if by.isLeaving && isOwnMember {
 		return
 	}
+
 	if since := by.observeEnd.Sub(j.lastCaughtUpAsOf(id, by.observeStart)); since < by.deadAfter-2*tick {
 		j.violation("member %x was removed, although it was caught up %s earlier", id, since)
 	}
+
 	if by.previousRemoval.After(by.observeEnd) {
 		j.violation("member %x was removed although its host has not observed the cluster since the previous removal", id)
 	}
@@ -232,6 +241,7 @@ func (j *judge) acceptRecovery(d *disk) {
 			}
 		}
 	}
+
 	for index := range j.applied {
 		if index > d.applied {
 			delete(j.applied, index)

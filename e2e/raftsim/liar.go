@@ -56,6 +56,7 @@ func (c *Cluster) realCluster() *simulator.Cluster {
 	if s == nil {
 		return real
 	}
+
 	real.Leader, real.Term = joiner.ID(s.id), s.term()
 	for _, m := range s.memberList() {
 		real.Members = append(real.Members, simulator.Member{
@@ -68,6 +69,7 @@ func (c *Cluster) realCluster() *simulator.Cluster {
 			Published:  m.Started(),
 		})
 	}
+
 	return real
 }
 
@@ -104,6 +106,7 @@ func (l *liar) addProgress(c *joiner.Cluster, newest uint64, now time.Time) stri
 	if l.Progress == simulator.ProgressUntold {
 		return "the leader does not report the progress"
 	}
+
 	for i := range c.Members {
 		m := &c.Members[i]
 		stalledIfUnreachable := l.Progress == simulator.ProgressButOne && m.Health.Reached == ""
@@ -113,6 +116,7 @@ func (l *liar) addProgress(c *joiner.Cluster, newest uint64, now time.Time) stri
 			m.Health.Match = newest + uint64(now.UnixMilli()) // its log always grows
 		}
 	}
+
 	return ""
 }
 

@@ -39,6 +39,7 @@ func (c *Cluster) deliver() {
 			c.reportDelivery(&m, c.handOver(&m))
 		}
 	}
+
 	c.inFlight = append(c.inFlight, later...)
 	c.delayBuffer = later
 }
@@ -56,18 +57,22 @@ func (c *Cluster) handOver(m *etcd.Message) bool {
 	if to == nil || !to.isAnswering() || from == nil || from.cluster != to.cluster || !c.linked(from.url, to.url) {
 		return false
 	}
+
 	neitherKnowsAddress := !from.knowsAddressOf(to) && !to.knowsAddressOf(from)
 	if neitherKnowsAddress {
 		return false
 	}
+
 	senderKnownAsRemoved := c.removedMembers[m.From] && to.members.IsIDRemoved(types.ID(m.From))
 	if senderKnownAsRemoved {
 		return false
 	}
+
 	if m.Type == etcd.MsgSnap && c.isFirewalled(to.url) { // a snapshot needs a connection of its own
 		return false
 	}
 	defer to.recoverPanic()
+
 	_ = to.node.Step(*m)
 	to.work()
 	return true
@@ -93,10 +98,12 @@ func (c *Cluster) reportDelivery(m *etcd.Message, delivered bool) {
 	if delivered && m.Type != etcd.MsgSnap {
 		return
 	}
+
 	from := c.byID(m.From)
 	if from == nil || !from.isAnswering() {
 		return
 	}
+
 	switch {
 	case m.Type == etcd.MsgSnap && delivered:
 		from.node.ReportSnapshot(m.To, etcd.SnapshotFinish)
@@ -105,6 +112,7 @@ func (c *Cluster) reportDelivery(m *etcd.Message, delivered bool) {
 	default:
 		from.node.ReportUnreachable(m.To)
 	}
+
 	from.work()
 }
 

@@ -36,6 +36,7 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 	if h.hasOnlyList && o.Discovery.Kind == "" {
 		o.Hints = []joiner.Hint{{Source: "-initial-cluster"}}
 	}
+
 	h.addProofs(&o)
 	h.asked = h.knownServers(o)
 	all := h.ask(h.asked)
@@ -51,16 +52,20 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 		h.witnesses[b.Cluster] = witnessAnswers(b, all)
 		o.Clusters = append(o.Clusters, h.observedCluster(b, all, newest, h.observeStart))
 	}
+
 	o.Views, o.Recoveries = h.views(all, beliefs), h.recoveries(all, o.Disk)
 	if o.Disk.State == joiner.DiskFresh && o.Discovery.Kind != "" && len(beliefs) == 0 {
 		o.Failures = h.unanswered()
 	}
+
 	if h.policy.Restore != nil {
 		o.Sightings = h.survey(h.policy.FormerMembers(o.Disk))
 	}
+
 	if t := h.c.troubles[h.policy.PeerURLs[0]]; t.observation != nil {
 		return modifiedCopy(t.observation, o), nil
 	}
+
 	return o, nil
 }
 
@@ -93,6 +98,7 @@ func (h *host) ask(some []*server) (all []answer) {
 			asked = append(asked, question{s.startRead(), s.url, s.node})
 		}
 	}
+
 	h.waitUntil(time.Second, func() bool { return countAnswered(asked) == len(asked) })
 	all = make([]answer, 0, len(asked))
 	for _, q := range asked {
@@ -115,6 +121,7 @@ func (h *host) ask(some []*server) (all []answer) {
 			},
 		})
 	}
+
 	return all
 }
 
@@ -147,13 +154,16 @@ func (h *host) forceEntry(all []answer) (newest uint64) {
 	if i < 0 {
 		return 0
 	}
+
 	leader := all[i].from
 	if len(h.c.brokenLinks) == 0 && allAnswer(all[i].Members, all) {
 		return leader.node.BasicStatus().Commit
 	}
+
 	if leader.node.Propose(encodeNumber(h.c.newProposal(func(*server) error { return nil }))) != nil {
 		return 0
 	}
+
 	leader.work()
 	last, err := leader.disk.LastIndex()
 	must(err)
@@ -162,6 +172,7 @@ func (h *host) forceEntry(all []answer) (newest uint64) {
 	if leader.isAnswering() && leader.node.BasicStatus().Commit >= last {
 		return last
 	}
+
 	return 0
 }
 
@@ -193,11 +204,13 @@ func (h *host) knownServers(o joiner.Observation) []*server {
 	if h.c.registry == nil && h.c.staleHostCount == 0 {
 		return h.c.servers
 	}
+
 	var hosts [len(addresses)]bool
 	hosts[hostNumber(h.policy.PeerURLs[0])] = true
 	for i := range h.c.staleHostCount {
 		hosts[i+1] = true
 	}
+
 	for _, e := range slices.Concat(o.Discovery.Entries, o.Discovery.Unconfirmed) {
 		_, url, _ := strings.Cut(e.Value, "=")
 		url, _, _ = strings.Cut(url, ",")
@@ -206,10 +219,12 @@ func (h *host) knownServers(o joiner.Observation) []*server {
 			hosts[hostNumber(url)] = true
 		}
 	}
+
 	unknown := func(s *server) bool { return !hosts[hostNumber(s.url)] }
 	if !slices.ContainsFunc(h.c.servers, unknown) {
 		return h.c.servers
 	}
+
 	add := func(list []joiner.Member) {
 		for i := range list {
 			hosts[hostNumber(list[i].PeerURLs[0])] = true
@@ -218,9 +233,11 @@ func (h *host) knownServers(o joiner.Observation) []*server {
 			}
 		}
 	}
+
 	if len(o.Discovery.Entries) == 0 || o.Disk.State == joiner.DiskData {
 		add(o.Disk.Members)
 	}
+
 	for range 2 {
 		for _, s := range h.c.servers {
 			if hosts[hostNumber(s.url)] && s.isAnswering() && h.reaches(s) {
@@ -228,6 +245,7 @@ func (h *host) knownServers(o joiner.Observation) []*server {
 			}
 		}
 	}
+
 	return filter.Drop(h.c.servers, unknown)
 }
 
@@ -291,6 +309,7 @@ func (h *host) views(all []answer, beliefs []joiner.Belief) (list []joiner.View)
 		}
 		list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: a.Named, Members: withHealth, Claims: !a.Alone, Verified: a.Verified})
 	}
+
 	return list
 }
 
@@ -319,6 +338,7 @@ func (h *host) observedCluster(b joiner.Belief, all []answer, newest uint64, ask
 			named++
 		}
 	}
+
 	c := joiner.Cluster{
 		ID:      b.Cluster,
 		Word:    b.Word,
@@ -338,12 +358,14 @@ func (h *host) observedCluster(b joiner.Belief, all []answer, newest uint64, ask
 		times.Asked[c.Members[i].ID] = asked
 		h.addHealth(&c.Members[i], all)
 	}
+
 	h.addConnections(&c, all)
 	c.ProgressUnknown = h.addProgress(&c, newest)
 	h.ledger.Note(times, &c)
 	if h.distort != nil {
 		return modifiedCopy(h.distort, c)
 	}
+
 	return c
 }
 
@@ -353,6 +375,7 @@ func (h *host) addConnections(c *joiner.Cluster, all []answer) {
 	if !h.c.hasNetworkFault() {
 		return
 	}
+
 	own := h.c.serverAt(h.policy.PeerURLs[0])
 	runsHere := own != nil && own.isRunning() && memberIn(c.Members, joiner.ID(own.id)) != nil
 	for i := range c.Members {
@@ -373,9 +396,11 @@ func (h *host) addKeys(c *joiner.Cluster) {
 	if witnesses[0].Member == c.Leader {
 		witnesses = witnesses[:1]
 	}
+
 	disagrees := func(s *server) bool {
 		return !isSameLock(c.Intent, s.disk.keys.membershipLock) || c.Resized != s.storedSize()
 	}
+
 	for i, a := range witnesses {
 		switch {
 		case a.from == nil:
@@ -422,6 +447,7 @@ func (h *host) survey(members []joiner.Member) (seen []joiner.Sighting) {
 			seen = append(seen, sighting)
 		}
 	}
+
 	return seen
 }
 
@@ -451,18 +477,21 @@ func (h *host) addHealth(m *joiner.Member, all []answer) {
 		m.Health.Stranger = url + " has a certificate from another CA"
 		return
 	}
+
 	if a == nil {
 		s := h.c.serverAt(m.PeerURLs[0])
 		isStoppedOnReachableHost := s != nil && !s.isRunning() && h.reaches(s)
 		m.Health.Refused = s == nil || isStoppedOnReachableHost
 		return
 	}
+
 	m.Health.Reached = a.URL
 	m.Health.QuorumConfirmed = !a.Alone
 	m.AddsWhileDown = true
 	if h.policy.Group { // the simulated logs contain no requests of the v2 API
 		m.Readiness = joiner.Ready
 	}
+
 	if a.from == nil {
 		m.Version, m.Details.Version = h.c.installedEtcd(m.PeerURLs[0])
 	} else {
@@ -507,6 +536,7 @@ func (h *host) addProgress(c *joiner.Cluster, newest uint64) string {
 	case newest == 0:
 		return "the alarms cannot be listed"
 	}
+
 	progress := leader.from.progress()
 	for i := range c.Members {
 		m := &c.Members[i]
@@ -518,6 +548,7 @@ func (h *host) addProgress(c *joiner.Cluster, newest uint64) string {
 		m.Health.Following = p.match >= newest
 		m.Health.Receiving = p.receiving
 	}
+
 	return ""
 }
 
@@ -527,6 +558,7 @@ func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) 
 	if d.State != joiner.DiskData {
 		return nil
 	}
+
 	for i := range all {
 		a := &all[i]
 		if memberIn(a.Members, d.MemberID) != nil {
@@ -548,6 +580,7 @@ func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) 
 		}
 		list = append(list, r)
 	}
+
 	return list
 }
 
@@ -568,6 +601,7 @@ func (h *host) disk() joiner.Disk {
 	if s == nil {
 		return joiner.Disk{State: joiner.DiskFresh, Record: record}
 	}
+
 	d := joiner.Disk{State: joiner.DiskData, MemberID: joiner.ID(s.id), ClusterID: s.cluster, Members: s.memberList(), Running: s.isRunning(), Record: record}
 	last, err := s.disk.LastIndex()
 	must(err)
@@ -578,15 +612,18 @@ func (h *host) disk() joiner.Disk {
 	for id := range removed {
 		d.Gone = append(d.Gone, joiner.ID(id))
 	}
+
 	slices.Sort(d.Gone)
 	d.Removed = slices.Contains(d.Gone, d.MemberID)
 	d.Departure = s.disk.departure
 	if last > s.disk.applied || s.disk.recovery != nil {
 		s.addUnapplied(&d)
 	}
+
 	if s.disk.restore != nil {
 		d.Restored, d.Restore = true, *s.disk.restore
 	}
+
 	return d
 }
 
@@ -604,14 +641,17 @@ func (s *server) recoveryRecord(lists ...[]recovery.Member) *joiner.RecoveryReco
 	if s.disk.recovery == nil {
 		return nil
 	}
+
 	r := *s.disk.recovery
 	if s.isRunning() {
 		return &r
 	}
+
 	for _, m := range slices.Concat(lists...) {
 		if m.ID != joiner.ID(s.id) && !slices.Contains(r.Listed, m.ID) {
 			r.Listed = append(r.Listed, m.ID)
 		}
 	}
+
 	return &r
 }

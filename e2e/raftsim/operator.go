@@ -37,6 +37,7 @@ func (r *recoveryRun) run() error {
 		}
 		r.pause(time.Second)
 	}
+
 	return errTimeout
 }
 
@@ -54,21 +55,25 @@ func (r *recoveryRun) observeHost() (h recovery.Host, err error) {
 	if err != nil {
 		return h, err
 	}
+
 	// No disk is lost while an operator recovers the cluster, so an empty data directory has been archived.
 	h = recovery.Host{Cluster: o.Disk.ClusterID, Member: o.Disk.MemberID, Running: o.Disk.Running, Archived: o.Disk.State == joiner.DiskFresh}
 	if o.Disk.Recovery != nil {
 		h.Begun, h.Open = o.Disk.Recovery.Plan, o.Disk.Recovery.Open()
 	}
+
 	if c, found := r.plan.Trusted(o); found {
 		if err := r.observeCluster(c, &h); err != nil {
 			return h, err
 		}
 	}
+
 	if r.plan.AsksOthers(h) {
 		if h.Elsewhere, err = r.oldClusterURL(); err != nil {
 			return h, err
 		}
 	}
+
 	if o.Disk.State == joiner.DiskData && !h.Running && h.Begun == "" {
 		s := r.c.serverAt(r.policy.PeerURLs[0])
 		if s == nil {
@@ -76,6 +81,7 @@ func (r *recoveryRun) observeHost() (h recovery.Host, err error) {
 		}
 		h.Data = s.survivor()
 	}
+
 	return h, nil
 }
 
@@ -122,6 +128,7 @@ func (r *recoveryRun) do(step recovery.Step) error {
 	case recovery.Mark:
 		return r.writeMarker()
 	}
+
 	return nil
 }
 
@@ -140,11 +147,13 @@ func (r *recoveryRun) writeMarker() error {
 	if at == nil {
 		return errUnreachable
 	}
+
 	r.beforeWrites(at)
 	mark := r.record().Mark(r.c.now)
 	if err := r.writeDespiteAlarm(at, requestTimeout, func(k *keys) error { k.alarm = false; return nil }); err != nil {
 		return err
 	}
+
 	r.countStep()
 	err := r.writeKeys(at, requestTimeout, func(k *keys) error {
 		now := mark
@@ -154,9 +163,11 @@ func (r *recoveryRun) writeMarker() error {
 		k.marker = &now
 		return nil
 	})
+
 	if s := r.c.serverAt(r.policy.PeerURLs[0]); err == nil && s != nil {
 		s.disk.recovery = nil
 	}
+
 	return err
 }
 

@@ -31,6 +31,7 @@ func (h *history) powerOff(s *server, afterwards func(left bool)) {
 	if !h.group || h.recovering || slices.Contains(h.poweringOff, url) {
 		return
 	}
+
 	h.poweringOff = append(h.poweringOff, url)
 	h.rollouts.cancelOn(url)
 	unit := h.host(url)
@@ -42,14 +43,17 @@ func (h *history) powerOff(s *server, afterwards func(left bool)) {
 		if h.c.serverAt(url) != s || h.recovering {
 			return
 		}
+
 		h.logf("%s is off", s.name)
 		if h.c.lastEvent = h.c.now; s.isHealthy() && !h.c.removedMembers[s.id] {
 			h.c.lastHarm = h.c.now
 		}
+
 		h.stopEtcd(url)
 		if run := h.busy[url]; run != nil {
 			run.cancel()
 		}
+
 		afterwards(plan.Reason == joiner.LeaveDone && h.c.removedMembers[s.id])
 	})
 }

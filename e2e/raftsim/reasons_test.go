@@ -32,15 +32,18 @@ func TestEveryReason(t *testing.T) {
 			delete(scripts, r)
 		}
 	}
+
 	if *update {
 		searchReasons(t, scripts, len(all))
 		writeReasons(t, scripts, all)
 	}
+
 	for _, r := range all {
 		if _, found := scripts[r]; !found {
 			t.Errorf("no script of %s reaches %s: add one, or run this test with -update", reasonsFile, r)
 		}
 	}
+
 	t.Logf("%d of %d reasons were reached", len(scripts), len(all))
 }
 

@@ -52,6 +52,7 @@ func (c *Cluster) registerAll(founders []membership.Member) joiner.ID {
 		must(c.registry.register(joiner.Registration(m.Name, m.PeerURLs, token)))
 		c.records[m.PeerURLs[0]] = &joiner.Record{Token: token, MemberID: ids[i], Registered: true, Spent: true}
 	}
+
 	cluster := joiner.FoundingID(ids)
 	if c.registry.bucket != nil {
 		for _, m := range founders { // they confirm
@@ -59,6 +60,7 @@ func (c *Cluster) registerAll(founders []membership.Member) joiner.ID {
 		}
 		c.registry.writeMarker(joiner.RunningMember{Cluster: cluster})
 	}
+
 	return cluster
 }
 
@@ -78,6 +80,7 @@ func (r *registry) discovery() joiner.Discovery {
 	case r.down:
 		return joiner.Discovery{Kind: joiner.KindV2, Token: token, Error: errDown.Error()}
 	}
+
 	return joiner.Discovery{Kind: joiner.KindV2, Token: token, Size: r.size, Entries: slices.Clone(r.entries)}
 }
 
@@ -91,19 +94,23 @@ func (h *host) discover() joiner.Discovery {
 		d.Entries = append(slices.Clip(d.Entries), joiner.Registration("n99", []string{URL(99)}, token))
 		d.Size++
 	}
+
 	if r == nil || !r.dns {
 		return h.withSuccessors(d)
 	}
+
 	d.Source = joiner.SourceHosts
 	d.FromDNS = true
 	lag := time.Duration(h.policy.DeadAfter) / 2
 	if !r.unsized && h.policy.Size >= r.size {
 		lag *= 5
 	}
+
 	if isFirst := joiner.Registration(h.policy.Name, h.policy.PeerURLs, token) == r.entries[0]; isFirst && h.c.elapsed < lag {
 		d.Size = 1
 		d.Entries = r.entries[:1]
 	}
+
 	return d
 }
 
@@ -179,18 +186,22 @@ func (r *registry) update(u joiner.TokenUpdate) {
 	if r == nil || r.down {
 		return
 	}
+
 	if r.bucket != nil {
 		u.Repair = nil // see writeHeartbeat
 	}
+
 	for _, e := range u.Repair {
 		if r.register(e) != nil {
 			break
 		}
 	}
+
 	hasNoSlotToTake := r.bucket == nil || r.inBucket.Origin() != 0
 	if u.Register != nil && hasNoSlotToTake {
 		_ = r.register(*u.Register) // the next run tries again
 	}
+
 	r.delete(u.Delete)
 }
 

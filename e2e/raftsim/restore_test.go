@@ -34,12 +34,15 @@ func (h *history) restoreFrom(o *host, s *server) {
 			h.c.loseDisk(other.url)
 		}
 	}
+
 	for on := h.host(s.url); !on.restores(s) && o.ctx.Err() == nil; h.c.liar = nil {
 		o.pause(time.Second)
 	}
+
 	if o.ctx.Err() != nil {
 		return
 	}
+
 	h.lossAccepted = false
 	h.acceptLostWrites(h.c.serverAt(s.url))
 	h.mayRun = []string{s.url}
@@ -59,6 +62,7 @@ func (h *history) returnAll(o *host, all []*server) {
 	for _, old := range all {
 		h.comeBack(old)
 	}
+
 	o.waitUntil(10*time.Second, func() bool { return len(h.busy) == 0 })
 	for _, old := range all {
 		if h.c.serverAt(old.url) == old { // no other operator was faster
@@ -84,6 +88,7 @@ func (h *host) restores(s *server) (done bool) {
 			h.onDecision(joiner.Decision{Plan: joiner.Restored(h.policy, joiner.Observation{}, plan)})
 		}
 	})
+
 	return done
 }
 
@@ -97,11 +102,13 @@ func (c *Cluster) restore(plan joiner.Plan, from *server, former []joiner.ID, su
 	for _, m := range from.memberList() {
 		members = append(members, m.ID)
 	}
+
 	_, mark := joiner.RestoredFrom(former, members, c.now)
 	if succession.Cluster != 0 {
 		mark.Succession = successionKeys.Sign(succession)
 		_ = c.registry.register(joiner.Registration(p.Name, p.URLs, token)) // as the host does when it starts
 	}
+
 	s := c.serverAt(p.URLs[0])
 	s.disk.keys, s.disk.restore = from.disk.keys.clone(), &mark
 	s.disk.keys.restored = append(slices.Clip(s.disk.keys.restored), mark)
@@ -124,6 +131,7 @@ func TestRestoreInGroup(t *testing.T) {
 		}
 		restores += strings.Count(strings.Join(h.log, "\n"), "joins the restored cluster")
 	}
+
 	if restores == 0 {
 		t.Error("no snapshot was restored")
 	}

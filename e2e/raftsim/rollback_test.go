@@ -17,12 +17,14 @@ func (h *history) rollBack(*server) {
 	if !h.token || h.recovering || !slices.ContainsFunc(h.c.servers, (*server).knowsStartedMember) {
 		return
 	}
+
 	var unnoticedFor time.Duration
 	if h.bucket {
 		unnoticedFor = h.damageBucket()
 	} else {
 		r.entries = slices.Clone(r.entries[:h.event.at%(len(r.entries)+1)])
 	}
+
 	r.rolledBack, r.awaitsMaintain = true, true
 	h.logf("the token has %d registrations left", len(r.entries))
 	h.c.Go(func() {

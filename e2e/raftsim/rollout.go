@@ -112,13 +112,16 @@ func (c *coordinator) run(outage bool) string {
 	if !s.Quorum || s.Self == 0 {
 		return "no quorum, or no member"
 	}
+
 	if stop := rollout.CheckCluster(s, outage); stop != nil {
 		return stop.Text
 	}
+
 	found, free := c.awaitFreeKey()
 	if !free {
 		return "another rolling operation is in progress"
 	}
+
 	o := rollout.Order{Cluster: s.Cluster.ID, Session: c.c.nonce(), Serial: c.c.nonce(), Task: rollout.Task{Verb: rollout.Restart, Outage: outage}}
 	unfinished := rollout.VerifyUnfinished(signingKeys, found.unfinished)
 	if !unfinished.IsResumedBy(o.Task, s.Cluster, c.c.now) {
@@ -127,6 +130,7 @@ func (c *coordinator) run(outage bool) string {
 			unfinished.Members = append(unfinished.Members, m.ID)
 		}
 	}
+
 	o.Series = unfinished.Series
 	c.rule = rollout.Coordinator{Order: o, Timeout: rolloutTimeout}
 	c.revision = found.revision
@@ -136,6 +140,7 @@ func (c *coordinator) run(outage bool) string {
 			c.publish()
 		}
 	})
+
 	return c.coordinate(unfinished)
 }
 
@@ -163,16 +168,19 @@ func (c *coordinator) publish() {
 	if c.writing && !c.waitUntil(time.Minute, func() bool { return !c.writing }) {
 		return
 	}
+
 	c.writing = true
 	defer func() { c.writing = false }()
 	found, _, answered := c.readRolloutKeys()
 	if !answered || !c.isRunning() {
 		return
 	}
+
 	if o, _ := rollout.VerifyOrder(signingKeys, found.current); found.current != nil && found.revision != c.revision && o.Session != c.rule.Order.Session {
 		c.finished = true
 		return
 	}
+
 	c.heartbeat++
 	o := c.rule.Order
 	o.Heartbeat = c.heartbeat
@@ -220,6 +228,7 @@ func (c *coordinator) coordinate(unfinished rollout.Unfinished) string {
 			c.publish()
 		}
 	}
+
 	return "interrupted"
 }
 
@@ -257,12 +266,14 @@ func (f *participant) run() {
 	if !answered || found.current == nil {
 		return
 	}
+
 	f.beginRun()
 	o, err := f.Observe(f.ctx)
 	must(err)
 	if !o.IsMember() {
 		return
 	}
+
 	f.rule = rollout.Host{Cluster: o.Disk.ClusterID, Member: o.Disk.MemberID, Record: f.records[f.policy.PeerURLs[0]]}
 	f.current = found
 	f.era = in
@@ -302,6 +313,7 @@ func (f *participant) pollAndReport() bool {
 		f.send(f.rule.Report)
 		return f.ctx.Err() == nil
 	}
+
 	return false
 }
 
@@ -325,11 +337,13 @@ func (f *participant) execute(move rollout.Decision) {
 	if f.c.troubles[url].fatal {
 		unable = errChanged
 	}
+
 	due := !move.Task.IfChanged // the hosts' settings never change in the simulation
 	if move.Action != rollout.Act || !due || unable != nil {
 		f.rule.Report = f.rule.ReportOfCheck(move.Order, f.c.nonce(), due, unable)
 		return
 	}
+
 	f.log(f.policy.Name + " has the permit to restart")
 	f.judge.checkEra(move.Order, f.rule.Member, f.era)
 	f.records[url] = f.rule.StartRecord(move.Order)
@@ -390,17 +404,20 @@ func (f *participant) restartEtcd(o rollout.Order) error {
 	if plan.Step != joiner.StepDone || s == nil || f.ctx.Err() != nil {
 		return errUnreachable
 	}
+
 	ready, wasDown := f.c.now, !f.runsEtcd()
 	confirmed := f.confirmStop(o)
 	if confirmed && wasDown && f.runsEtcd() {
 		return errStarted
 	}
+
 	if !confirmed {
 		if seen, err := f.Observe(f.ctx); err == nil && f.ctx.Err() == nil {
 			joiner.EndHold(f.ctx, f.policy, seen, f.host)
 		}
 		return errCommandExited
 	}
+
 	f.judge.checkConfirmed(o, f.rule.Member, ready)
 	f.judge.checkStop(s, f.observeStart, t.Outage)
 	f.log(f.policy.Name + " stops for the rolling restart")
@@ -416,6 +433,7 @@ func (f *participant) restartEtcd(o rollout.Order) error {
 			return nil
 		}
 	}
+
 	return errTimeout
 }
 
@@ -470,18 +488,22 @@ func (j *rolloutJudge) checkStop(s *server, began time.Time, outage bool) {
 	if !s.isRunning() {
 		return
 	}
+
 	stillDown := func(o *server) bool {
 		since, stopped := j.stopped[o]
 		return stopped && o.startedAt.Equal(since) && o.cluster == s.cluster && s.listedMember(o.id) != nil
 	}
+
 	if i := slices.IndexFunc(j.c.servers, stillDown); i >= 0 {
 		j.c.violation("a rolling restart stops member %x while member %x is still down", s.id, j.c.servers[i].id)
 	}
+
 	if outage && len(voters(s)) < 3 {
 		j.c.lastHarm = j.c.now
 	} else {
 		j.c.checkStop(s, began)
 	}
+
 	j.stopped[s] = s.startedAt
 }
 

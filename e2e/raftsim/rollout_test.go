@@ -60,9 +60,11 @@ func (h *history) startTimers() {
 	if o.judge == nil {
 		o.judge, o.participants, o.records = newRolloutJudge(h.c), map[string]*host{}, map[string]rollout.Record{}
 	}
+
 	if o.until = h.c.now.Add(5 * time.Second); o.ticks {
 		return
 	}
+
 	o.ticks = true
 	h.c.Go(func() {
 		for ; h.ctx.Err() == nil && h.c.now.Before(o.until); h.pause(time.Duration(500+h.c.random.IntN(2000)) * time.Millisecond) {
@@ -90,6 +92,7 @@ func (h *history) startParticipant(url string) {
 			}
 		})
 	}
+
 	h.rollouts.participants[url] = f.host
 	h.c.Go(func() {
 		f.runUnlessKilled(func(*host) { f.run() })
@@ -137,6 +140,7 @@ func (h *history) replay(s *server) {
 	if h.rollouts.judge == nil || len(h.rollouts.judge.written) == 0 {
 		return
 	}
+
 	all, forger := h.rollouts.judge.written, h.host(s.url)
 	all = all[h.event.at/7%len(all):]
 	h.c.Go(func() {

@@ -30,6 +30,7 @@ func TestHistories(t *testing.T) {
 		replay(t, parsed(t, text), setting(t, "ELASTIC_ETCD_TRIES", 1))
 		return
 	}
+
 	past := newSurvey()
 	for _, text := range scriptsOf(corpus) {
 		s := parsed(t, text)
@@ -37,12 +38,14 @@ func TestHistories(t *testing.T) {
 			past.judge(t, play(t, s, nil, nil))
 		}
 	}
+
 	first := setting(t, "ELASTIC_ETCD_SEED", 0)
 	g := guide{survey: newSurvey(), seed: first}
 	defer func() {
 		t.Logf("etcd %s, seeds %d to %d:", release, first, g.seed-1)
 		g.print(t)
 	}()
+
 	for range setting(t, "ELASTIC_ETCD_HISTORIES", 600) {
 		g.judge(t, g.play(t))
 	}
@@ -132,6 +135,7 @@ func TestBrokenRules(t *testing.T) {
 			}
 		}
 	}
+
 	for name, rule := range map[string]struct {
 		distort func(*joiner.Cluster)
 		shows   string

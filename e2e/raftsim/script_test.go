@@ -87,9 +87,11 @@ func parseScript(text string) (s script, err error) {
 			return s, fmt.Errorf("script %q: %q: %w", text, word, err)
 		}
 	}
+
 	if s.size == 0 {
 		return randomScript(s.seed), nil
 	}
+
 	s.token = s.token || s.group || s.bucket
 	return s, nil
 }
@@ -99,15 +101,18 @@ func parseEvent(word string) (e event, err error) {
 	if len(parts) != 3 || events[parts[1]] == nil {
 		return e, fmt.Errorf("not an event")
 	}
+
 	if step, byStep := strings.CutPrefix(parts[0], "#"); byStep {
 		e.step, err = strconv.Atoi(step)
 	} else {
 		e.after, err = time.ParseDuration(parts[0])
 	}
+
 	e.what = parts[1]
 	if err == nil {
 		e.at, err = strconv.Atoi(parts[2])
 	}
+
 	return e, err
 }
 
@@ -127,6 +132,7 @@ func randomScript(seed uint64) script {
 	for range 2 + r.IntN(5) {
 		s.events = append(s.events, randomEvent(r))
 	}
+
 	s.events = append(s.events, event{after: randomPause(r), what: "reconnect"}) // otherwise the last fault would end immediately
 	s.tls, s.lax = r.IntN(4) == 0, seed%4 == 3
 	s.list = !s.token && r.IntN(6) == 0
@@ -144,12 +150,15 @@ func randomScript(seed uint64) script {
 	if s.token && !s.bootstrapped || s.list && !s.unchanged {
 		s.events[0].after %= bootstrapTime
 	}
+
 	if s.token && seed%5 == 0 {
 		s = s.inGroup(r)
 	}
+
 	if s.token && seed%7 == 0 {
 		return s.withRollback()
 	}
+
 	return s
 }
 

@@ -126,6 +126,7 @@ func (s *server) apply(e etcd.Entry) {
 	if e.Index <= s.disk.applied {
 		return
 	}
+
 	s.disk.applied = e.Index
 	s.c.checkEntry(s, e)
 	switch e.Type {
@@ -138,6 +139,7 @@ func (s *server) apply(e etcd.Entry) {
 			s.reply(n, s.c.proposals[n](s))
 		}
 	}
+
 	if first, _ := s.disk.FirstIndex(); s.isRunning() && e.Index >= first+s.c.snapshotInterval() {
 		s.snapshot(e.Index, s.c.snapshotInterval()/4)
 	}
@@ -208,6 +210,7 @@ func (s *server) reconfigure(read *parsedChange) error {
 		s.node.ApplyConfChange(change)
 		return read.invalid
 	}
+
 	s.c.checkChange(s, change)
 	s.disk.conf = *s.node.ApplyConfChange(change)
 	id := types.ID(change.NodeID)
@@ -225,6 +228,7 @@ func (s *server) reconfigure(read *parsedChange) error {
 	default:
 		s.members.AddMember(&with.Member, membership.ApplyBoth)
 	}
+
 	return nil
 }
 

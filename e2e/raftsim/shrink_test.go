@@ -32,11 +32,13 @@ func (s script) shrunk(holds func(script) bool) script {
 			i++
 		}
 	}
+
 	for smaller := s; s.size > 1; s = smaller {
 		if smaller.size--; !holds(smaller) {
 			break
 		}
 	}
+
 	return s
 }
 

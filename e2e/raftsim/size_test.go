@@ -14,6 +14,7 @@ func (h *history) setSize(s *server) {
 	if h.token || h.hasStaticList() || h.recovering || h.configuredSize > h.size {
 		return
 	}
+
 	operator := h.host(s.url)
 	switch kind := h.event.at / 7 % 4; {
 	case kind == 3 && !h.wrongSize:

@@ -73,11 +73,13 @@ func (s *survey) add(h *history) {
 	if h.endedEarly {
 		s.endedEarly++
 	}
+
 	for _, state := range h.passed {
 		if len(h.violations()) == 0 {
 			s.healed[state]++
 		}
 	}
+
 	if h.lasted > s.longest {
 		s.longest, s.longestOf = h.lasted, h.script
 	}

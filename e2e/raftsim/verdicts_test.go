@@ -20,15 +20,18 @@ func TestVerdicts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	version, err := simulator.ParseVersion(release)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, r := range rows {
 		if got, want := playRow(t, r), r.Verdicts[version]; got != want {
 			t.Errorf("%s: etcd %s: %s, want %s", r, release, got, want)
 		}
 	}
+
 	t.Logf("%d rows on etcd %s", len(rows), release)
 }
 
@@ -48,6 +51,7 @@ func playRow(t *testing.T, r simulator.Row) (verdict string) {
 		}
 		verdict = e.verdict(e.request(r.Operation))
 	})
+
 	c.run(c.step)
 	return verdict
 }

@@ -40,10 +40,12 @@ func (s Secret) CA() (*CA, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	point, err := key.PublicKey.Bytes()
 	if err != nil {
 		return nil, err
 	}
+
 	sum := sha256.Sum256(point)
 	ca := &CA{ID: idOf(point), secret: s, key: func() *ecdsa.PrivateKey { return key }}
 	template := &x509.Certificate{
@@ -62,6 +64,7 @@ func (s Secret) CA() (*CA, error) {
 	if err != nil {
 		return nil, fmt.Errorf("derive the CA: %w", err)
 	}
+
 	ca.Cert, err = x509.ParseCertificate(der)
 	return ca, err
 }

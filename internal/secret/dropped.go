@@ -84,6 +84,7 @@ func (d Dropped) With(more ...Revocation) Dropped {
 			d[i] = r
 		}
 	}
+
 	return d
 }
 

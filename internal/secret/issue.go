@@ -70,6 +70,7 @@ func (ca *CA) IssueBetween(s Subject, key *ecdsa.PublicKey, from, until time.Tim
 	if s.serves {
 		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
+
 	for _, host := range s.hosts {
 		if ip, err := netip.ParseAddr(host); err == nil {
 			template.IPAddresses = append(template.IPAddresses, ip.AsSlice())
@@ -77,10 +78,12 @@ func (ca *CA) IssueBetween(s Subject, key *ecdsa.PublicKey, from, until time.Tim
 			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
+
 	der, err := x509.CreateCertificate(rand.Reader, template, ca.Cert, key, ca.key())
 	if err != nil {
 		return nil, fmt.Errorf("sign a certificate: %w", err)
 	}
+
 	return x509.ParseCertificate(der)
 }
 
@@ -96,6 +99,7 @@ func (all CAs) ClientTLS(s Subject) *tls.Config {
 			if err != nil {
 				return nil, err
 			}
+
 			for _, ca := range all {
 				cert, err := ca.IssueBetween(s, &key.PublicKey, ca.Cert.NotBefore, ca.Cert.NotAfter)
 				if err != nil {
@@ -106,6 +110,7 @@ func (all CAs) ClientTLS(s Subject) *tls.Config {
 					break
 				}
 			}
+
 			return pair, nil
 		},
 	}

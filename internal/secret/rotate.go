@@ -78,14 +78,17 @@ func (all CAs) Rewrite(path string) error {
 	if err != nil {
 		return err
 	}
+
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() {
 		return errors.Join(err, fmt.Errorf("%s is not a regular file: change the secret at its source", path))
 	}
+
 	var text strings.Builder
 	for _, ca := range all {
 		text.WriteString(ca.secret.Reveal() + "\n")
 	}
+
 	_, err = atomicfile.Update(path, []byte(text.String()), info.Mode().Perm())
 	return err
 }

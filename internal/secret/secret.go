@@ -74,10 +74,12 @@ func Parse(text string) (Secret, error) {
 	case len(encoded) != want:
 		return Secret{}, fmt.Errorf("the secret has a typing error or is truncated: it has %d characters instead of %d", len([]rune(text)), len(prefix)+want)
 	}
+
 	raw, err := encoding.DecodeString(encoded)
 	if err != nil || len(raw) != keySize+checksumLen || !bytes.Equal(raw[keySize:], checksum(raw[:keySize])) {
 		return Secret{}, errors.New("the secret has a typing error: its checksum does not match")
 	}
+
 	return of(raw[:keySize]), nil
 }
 
@@ -108,6 +110,7 @@ func ParseFile(name string, content []byte) (all CAs, err error) {
 	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") { // UTF-16, from PowerShell's ">"
 		text = strings.ReplaceAll(text[2:], "\x00", "")
 	}
+
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
 	for n, line := range lines {
 		line, _, _ = strings.Cut(line, "#")
@@ -125,12 +128,14 @@ func ParseFile(name string, content []byte) (all CAs, err error) {
 			}
 		}
 	}
+
 	switch {
 	case len(all) == 0:
 		return nil, fmt.Errorf("%s contains no secret: create one with elastic-etcd secret new", name)
 	case len(all) > maxSecrets:
 		return nil, fmt.Errorf("%s contains %d secrets, but must contain one, or two during a rotation", name, len(all))
 	}
+
 	return all, nil
 }
 

@@ -39,6 +39,7 @@ func TestVectorByOpenSSL(t *testing.T) {
 	if exec.Command("openssl", "kdf", "-help").Run() != nil {
 		t.Skip("NOT TESTED: the comparison needs OpenSSL 3")
 	}
+
 	openssl := func(in []byte, args ...string) []byte {
 		cmd := exec.Command("openssl", args...)
 		cmd.Stdin = bytes.NewReader(in)
@@ -48,6 +49,7 @@ func TestVectorByOpenSSL(t *testing.T) {
 		}
 		return out
 	}
+
 	const key = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 	scalar := openssl(nil, "kdf", "-binary", "-keylen", "32", "-kdfopt", "digest:SHA256", "-kdfopt", "hexkey:"+key, "-kdfopt", "info:elastic-etcd 1 ca 0", "HKDF")
 	sec1, _ := hex.DecodeString(fmt.Sprintf("30310201010420%xa00a06082a8648ce3d030107", scalar)) // a private key of P-256, without its public key
@@ -55,6 +57,7 @@ func TestVectorByOpenSSL(t *testing.T) {
 	if _, ca := sample(t); !bytes.Equal(public, ca.Cert.RawSubjectPublicKeyInfo) {
 		t.Errorf("OpenSSL derives the public key %x, and the CA has %x", public, ca.Cert.RawSubjectPublicKeyInfo)
 	}
+
 	openssl(nil, "verify", "-x509_strict", "-check_ss_sig", "-CAfile", sampleCA, sampleCA)
 }
 
@@ -64,6 +67,7 @@ func TestFileAsSaved(t *testing.T) {
 	for _, r := range utf16.Encode([]rune(line + "\r\n")) {
 		wide = append(wide, byte(r), 0)
 	}
+
 	for _, text := range []string{
 		line, line + "\r\n", "\ufeff" + line + "\n", `"` + line + `"`, "  '" + line + "' \t\n\n", "“" + line + "”\u00a0", strings.ToUpper(line),
 		"# production\r" + line + " # since May\r", line + "\n" + line, line + line, string(wide),

@@ -56,13 +56,16 @@ func (c *Cluster) Promote(at, id joiner.ID) error {
 	case c.proposer() == 0:
 		return ErrTimeout
 	}
+
 	err = c.checkPromote(id)
 	if err == nil {
 		_, err = c.propose(change{what: promotes, id: id})
 	}
+
 	if errors.Is(err, ErrFewStarted) && server.ID != c.proposer() {
 		return ErrTimeout
 	}
+
 	return err
 }
 
@@ -140,6 +143,7 @@ func (c *Cluster) apply(p change) (added joiner.ID, err error) {
 	if err := c.checkApply(p); err != nil {
 		return 0, err
 	}
+
 	switch p.what {
 	case adds:
 		m := c.newMember("", p.peerURLs)
@@ -154,6 +158,7 @@ func (c *Cluster) apply(p change) (added joiner.ID, err error) {
 	case updates:
 		c.Member(p.id).PeerURLs = p.peerURLs
 	}
+
 	c.settle()
 	return added, nil
 }
@@ -174,6 +179,7 @@ func (c *Cluster) checkApply(p change) error {
 	case p.what == updates:
 		return c.checkURLsFree(p.peerURLs, p.id)
 	}
+
 	return nil
 }
 

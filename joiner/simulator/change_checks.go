@@ -50,16 +50,20 @@ func (c *Cluster) checkRemove(at *Member, id joiner.ID) error {
 	if !c.Strict || isLearner {
 		return nil
 	}
+
 	voters, named := c.countStarted(id)
 	if named < quorum(voters) {
 		return ErrFewStarted
 	}
+
 	if !c.Version.countsLinks() || m == nil || !c.Active(at, m) {
 		return nil
 	}
+
 	if all, _ := c.countStarted(0); c.countConnected(at)-1 < quorum(all-1) {
 		return ErrUnhealthy
 	}
+
 	return nil
 }
 

@@ -110,6 +110,7 @@ func New(version Version, n int) *Cluster {
 		m.Up = HealthInterval
 		c.Members = append(c.Members, m)
 	}
+
 	c.settle()
 	c.LeaderSince = Horizon
 	return c

@@ -50,6 +50,7 @@ func (e explorer) everySelf(c *Cluster, states []string, sees sight, p joiner.Po
 	if size == joiner.SizeOfDiscovery {
 		size = n // the current number
 	}
+
 	for self := 1; self <= n+1; self++ {
 		if self > 1 && self <= n && states[self-1] == states[self-2] {
 			continue // the same host under another name
@@ -132,6 +133,7 @@ func (e explorer) visited(w *world, run int, crashes bool, waits joiner.Reason) 
 	if crashes {
 		key += "!" + string(waits)
 	}
+
 	before, found := e.seen[key]
 	now := visit{run, w.actors[0].waited}
 	switch {
@@ -140,9 +142,11 @@ func (e explorer) visited(w *world, run int, crashes bool, waits joiner.Reason) 
 	case found && before.waited <= now.waited:
 		return true
 	}
+
 	if !found {
 		e.states++
 	}
+
 	e.seen[key] = now
 	return false
 }

@@ -14,10 +14,12 @@ func TestData(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	add := func(c *Cluster) {
 		_, err := c.AddLearner(0, URL(5))
 		must(err)
 	}
+
 	for _, d := range []struct {
 		name    string
 		happen  func(*Cluster)
@@ -47,6 +49,7 @@ func TestData(t *testing.T) {
 			}
 		})
 	}
+
 	c := New(v36, 3)
 	h := c.NewHost(3, joiner.Policy{})
 	h.Disk = joiner.Disk{State: joiner.DiskData, ClusterID: 7, MemberID: 3}

@@ -14,6 +14,7 @@ func (c *Cluster) Do(plan joiner.Plan, h *Host) error {
 	if told, err := e.sendToLiar(); told || err != nil {
 		return err
 	}
+
 	switch plan.Step {
 	case joiner.StepClaim:
 		return e.claim()
@@ -29,6 +30,7 @@ func (c *Cluster) Do(plan joiner.Plan, h *Host) error {
 		h.Disk = joiner.Disk{State: joiner.DiskFresh}
 		return nil
 	}
+
 	return fmt.Errorf("%w: %s", ErrNotSimulated, plan.Step)
 }
 
@@ -50,16 +52,19 @@ func (e execution) sendToLiar() (bool, error) {
 	if e.cluster.Liar == nil || e.plan.Step == joiner.StepArchive {
 		return false, nil
 	}
+
 	s := e.cluster.collectAnswers(e.host)
 	beliefs, _ := s.believe()
 	i := slices.IndexFunc(beliefs, func(b joiner.Belief) bool { return b.Cluster == e.plan.Cluster })
 	if i < 0 {
 		return false, ErrUnreachable
 	}
+
 	told := slices.ContainsFunc(s.changeTargets(beliefs[i], memberToAvoid(e.plan)), func(a answer) bool { return a.isFromLiar })
 	if told {
 		e.cluster.Liar = e.cluster.Liar.after(e.plan, e.host)
 	}
+
 	return told, nil
 }
 
@@ -106,18 +111,22 @@ func (e execution) change() error {
 	if at == nil {
 		return ErrUnreachable
 	}
+
 	open, err := e.stillNeeded()
 	if err != nil || !open {
 		return err
 	}
+
 	if e.plan.Seen != nil && !e.cluster.hasMembers(e.plan.Seen) {
 		return ErrChanged
 	}
+
 	if e.plan.Intent != nil {
 		if err := e.cluster.Renew(*e.plan.Intent); err != nil {
 			return err
 		}
 	}
+
 	return e.sendChange(at.ID)
 }
 
@@ -135,6 +144,7 @@ func (e execution) stillNeeded() (bool, error) {
 	if e.plan.Step == joiner.StepAdd {
 		return e.cluster.At(e.host.Policy.PeerURLs) == nil, nil
 	}
+
 	m := e.cluster.Member(e.plan.Member.ID)
 	switch {
 	case m == nil && e.plan.Step == joiner.StepRemove:
@@ -150,6 +160,7 @@ func (e execution) stillNeeded() (bool, error) {
 	case e.plan.Step == joiner.StepRemove && m.Published && !e.plan.Member.Started():
 		return true, ErrChanged
 	}
+
 	return true, nil
 }
 

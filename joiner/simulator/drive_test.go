@@ -38,6 +38,7 @@ func drive(t *testing.T, c *simulator.Cluster, h *simulator.Host) (steps []strin
 			c.Watch(10*time.Second, h)
 		}
 	}
+
 	t.Fatalf("the run does not end: %q", steps)
 	return nil, joiner.Plan{}
 }

@@ -34,13 +34,16 @@ func (c *Cluster) Thaw(id joiner.ID) {
 	if m == nil || !m.frozenOrPartitioned() {
 		return
 	}
+
 	leader := c.Member(c.Leader)
 	if leader == nil {
 		leader = m
 	}
+
 	if !c.Active(leader, m) {
 		m.Up = 0
 	}
+
 	m.State = Healthy
 	m.Since = 0
 	c.settle()
@@ -60,12 +63,15 @@ func (c *Cluster) Start(id joiner.ID) {
 	if m == nil || !m.isStopped() {
 		return
 	}
+
 	if m.Log == NoLog {
 		m.Log = Behind
 	}
+
 	if m.Name == "" {
 		m.Name = Name(int(m.ID))
 	}
+
 	m.State = Healthy
 	m.Since = 0
 	m.Up = 0

@@ -159,6 +159,7 @@ func (e explorer) observeAndDecide(w *world, a *actor) (waits bool) {
 	case a.evicts:
 		decide = joiner.DecideEvict
 	}
+
 	a.settled = a.settled.Settle(o)
 	plan := decide(a.settled, o)
 	a.why = plan.Reason
@@ -167,6 +168,7 @@ func (e explorer) observeAndDecide(w *world, a *actor) (waits bool) {
 	if plan.Text == "" || plan.Reason == "" {
 		e.fail(w, "a plan without a reason")
 	}
+
 	switch {
 	case plan.Step == joiner.StepEmit:
 		a.phase, a.config, a.since = starting, *plan.Config, 0
@@ -179,6 +181,7 @@ func (e explorer) observeAndDecide(w *world, a *actor) (waits bool) {
 	default:
 		return true
 	}
+
 	return false
 }
 
@@ -237,6 +240,7 @@ func (e explorer) start(w *world, a *actor) {
 	if errors.Is(err, ErrWrongList) && a.since < joiner.IntentTime/2 {
 		e.fail(w, "another host changed the members before %s could start", a.Policy.Name)
 	}
+
 	w.logEvent("%s: etcd starts: %v", a.Policy.Name, err)
 	switch {
 	case err != nil:
@@ -287,6 +291,7 @@ func arrange(c *Cluster, states []string) (sees sight) {
 			m.Learner = true
 		}
 	}
+
 	for i, s := range states {
 		switch id := c.Members[i].ID; s {
 		case "dead", "deadlearner":
@@ -299,6 +304,7 @@ func arrange(c *Cluster, states []string) (sees sight) {
 			c.Part(id)
 		}
 	}
+
 	c.Leader, c.LeaderSince = 0, Horizon
 	c.settle()
 	c.LeaderSince = Horizon
@@ -313,6 +319,7 @@ func arrange(c *Cluster, states []string) (sees sight) {
 			c.revision = 1
 		}
 	}
+
 	return sees
 }
 
@@ -367,10 +374,12 @@ func largest(t *testing.T, usual int) int {
 	case !thorough():
 		return usual
 	}
+
 	n, err := strconv.Atoi(os.Getenv(extent))
 	if err != nil {
 		t.Fatalf("%s: %v", extent, err)
 	}
+
 	return n
 }
 

@@ -32,6 +32,7 @@ func TestIntent(t *testing.T) {
 	if left := c.Intent().Left; left != joiner.Duration(time.Minute) || first.Left != intentTime {
 		t.Errorf("left: %s and %s", left, first.Left)
 	}
+
 	want(t, "renew", c.Renew(first), nil)
 	other := intentOf(5)
 	other.Revision = first.Revision
@@ -41,6 +42,7 @@ func TestIntent(t *testing.T) {
 	if i := c.Intent(); i == nil || i.Name != "n5" || i.Left != intentTime {
 		t.Fatalf("membership lock: %+v", i)
 	}
+
 	c.Kill(2)
 	c.Kill(3)
 	c.Pass(Horizon)
@@ -181,6 +183,7 @@ func TestKey(t *testing.T) {
 			t.Errorf("%s: another key %s", name, k)
 		}
 	}
+
 	for name, f := range other {
 		k := keyAfter(f)
 		if seen[k] != "" {

@@ -13,6 +13,7 @@ func (c *Cluster) Join(h *Host, config joiner.EtcdConfig) error {
 	if h.Disk.State == joiner.DiskData {
 		return c.resume(h)
 	}
+
 	m := c.At(h.Policy.PeerURLs)
 	switch {
 	case !c.otherMemberAnswers(h):
@@ -24,6 +25,7 @@ func (c *Cluster) Join(h *Host, config joiner.EtcdConfig) error {
 	case c.Version.joinHangs() && c.hasHangingMember():
 		return ErrHangs
 	}
+
 	m.Name = config.Name
 	c.Start(m.ID)
 	h.Disk = joiner.Disk{State: joiner.DiskData, MemberID: m.ID, ClusterID: c.ID}

@@ -63,6 +63,7 @@ func (l *Liar) answers(c *Cluster, h *Host) (list []answer) {
 	if l == nil {
 		return nil
 	}
+
 	said := l.testimony(c)
 	said.Members = l.list(c, h)
 	for _, m := range l.identities(c) {
@@ -87,6 +88,7 @@ func (l *Liar) answers(c *Cluster, h *Host) (list []answer) {
 		a.claimsQuorum = false
 		list = append(list, a)
 	}
+
 	return list
 }
 
@@ -105,6 +107,7 @@ func (l *Liar) Testimonies(c *Cluster, h *Host) (said []joiner.Testimony) {
 			said = append(said, a.Testimony)
 		}
 	}
+
 	return said
 }
 
@@ -113,15 +116,18 @@ func (l *Liar) testimony(c *Cluster) joiner.Testimony {
 	if l.Foreign {
 		t.Cluster = strangeCluster
 	}
+
 	if l.Later {
 		t.Term = 1 << 60
 	}
+
 	switch l.Leader {
 	case LeadsItself:
 		t.Leader = l.As
 	case LeadsNone:
 		t.Leader = 0
 	}
+
 	return t
 }
 
@@ -147,6 +153,7 @@ func (l *Liar) after(plan joiner.Plan, h *Host) *Liar {
 	case joiner.StepRemove:
 		later.removed = append(slices.Clip(l.removed), plan.Member.ID)
 	}
+
 	return &later
 }
 
@@ -165,15 +172,18 @@ func (l *Liar) identities(c *Cluster) []joiner.Member {
 	if m := c.Member(l.As); m != nil {
 		me.Name = m.Name
 	}
+
 	faces := []joiner.Member{me}
 	if at := map[List]func(int, int) string{ListPorts: atPort, ListNames: atName}[l.List]; at != nil {
 		for n := 1; n <= 2; n++ {
 			faces = append(faces, joiner.Member{ID: StrangeID + joiner.ID(n), Name: Name(n), PeerURLs: []string{at(l.Host, n)}})
 		}
 	}
+
 	for i := range faces {
 		faces[i].ClientURLs = []string{clientURL(faces[i].PeerURLs[0])}
 	}
+
 	return faces
 }
 
@@ -188,6 +198,7 @@ func (l *Liar) list(c *Cluster, h *Host) []joiner.Member {
 	default:
 		list = l.withRequestedChanges(l.falsified(l.with(c.list(), l.identities(c)[0]), c, h))
 	}
+
 	for i := range list {
 		if list[i].ID == l.As {
 			continue
@@ -199,6 +210,7 @@ func (l *Liar) list(c *Cluster, h *Host) []joiner.Member {
 			list[i].Learner = true
 		}
 	}
+
 	slices.SortFunc(list, func(a, b joiner.Member) int { return cmp.Compare(a.ID, b.ID) })
 	return list
 }
@@ -234,6 +246,7 @@ func (l *Liar) falsified(list []joiner.Member, c *Cluster, h *Host) []joiner.Mem
 	case ListYouWait:
 		return l.with(list, joiner.Member{ID: you, PeerURLs: h.Policy.PeerURLs})
 	}
+
 	for i := range list {
 		switch m := &list[i]; {
 		case m.ID == l.As:
@@ -243,6 +256,7 @@ func (l *Liar) falsified(list []joiner.Member, c *Cluster, h *Host) []joiner.Mem
 			m.PeerURLs = []string{atPort(l.Host, 1+i)}
 		}
 	}
+
 	return list
 }
 
@@ -266,6 +280,7 @@ func (l *Liar) progress(s hostView, b joiner.Belief) progress {
 	if l.Progress == ProgressUntold {
 		return progress{unknown: "the leader does not tell"}
 	}
+
 	victim := s.victim(b)
 	return progress{fillIn: func(m *joiner.Member) {
 		singledOut := l.Progress == ProgressButOne && m.ID == victim
@@ -308,6 +323,7 @@ func (l *Liar) keys(c *Cluster, h *Host) keys {
 	if l.claimed != nil || l.joinRecord != nil {
 		k.intent, k.joinRecord = l.claimed, l.joinRecord
 	}
+
 	switch l.Keys {
 	case KeysOfAnother:
 		k.intent = &joiner.Intent{Name: Name(204), PeerURLs: []string{URL(204)}, Purpose: joiner.ToJoin, Lease: 1, Revision: 1, Left: intentTime}
@@ -321,6 +337,7 @@ func (l *Liar) keys(c *Cluster, h *Host) keys {
 	case KeysBarred:
 		k.denied = &joiner.Barred{Reason: joiner.AuthRequired, Text: "auth required"}
 	}
+
 	return k
 }
 
@@ -354,5 +371,6 @@ func (s hostView) recoveries() (list []joiner.Recovery) {
 		}
 		list = append(list, r)
 	}
+
 	return list
 }

@@ -40,6 +40,7 @@ func (a *at) liesAt(w *world, place Liar) (all []told) {
 			all = append(all, a.hear(w, place, lie))
 		}
 	}
+
 	return all
 }
 

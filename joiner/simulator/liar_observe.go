@@ -81,6 +81,7 @@ func (o observer) answers() (list []answer) {
 		a.claimsQuorum = false
 		list = append(list, a)
 	}
+
 	return list
 }
 
@@ -101,6 +102,7 @@ func (s hostView) testimonies() []joiner.Testimony {
 		a.Alone = !a.claimsQuorum
 		said = append(said, a.Testimony)
 	}
+
 	return said
 }
 
@@ -124,6 +126,7 @@ func (s hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
 			})
 		}
 	}
+
 	return list
 }
 
@@ -145,6 +148,7 @@ func (s hostView) failures(beliefs []joiner.Belief) (list []joiner.Failure) {
 		f.Named = f.Named || slices.ContainsFunc(f.Of, s.isNamed)
 		list = append(list, f)
 	}
+
 	return list
 }
 
@@ -189,9 +193,11 @@ func (s hostView) cluster(b joiner.Belief) joiner.Cluster {
 			p.fillIn(&c.Members[i])
 		}
 	}
+
 	if !slices.ContainsFunc(reporters, func(a answer) bool { return !a.isFromLiar || !s.Liar.Alarm }) {
 		c.Alarms = []string{"CORRUPT"}
 	}
+
 	return c
 }
 
@@ -256,6 +262,7 @@ func (s hostView) setKeys(c *joiner.Cluster, reporters []answer) {
 			all[i] = s.Liar.keys(s.Cluster, s.h)
 		}
 	}
+
 	first := all[0]
 	c.Intent = first.intent
 	c.PendingJoin = first.joinRecord
@@ -310,9 +317,11 @@ func (s hostView) clusterVersion(b joiner.Belief) joiner.Version {
 			}
 		}
 	}
+
 	if len(versions) == 0 || slices.ContainsFunc(versions, func(v joiner.Version) bool { return v != versions[0] }) {
 		return joiner.Version{}
 	}
+
 	return versions[0]
 }
 
@@ -353,6 +362,7 @@ func (s hostView) setHealth(cluster joiner.ID, m *joiner.Member) {
 			m.Version, m.AddsWhileDown, m.Details.Version = a.version, a.addsWhileDown, a.release
 		}
 	}
+
 	if h.Reached == "" {
 		s.setUnreachable(m)
 	} else {

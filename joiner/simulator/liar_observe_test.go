@@ -22,6 +22,7 @@ func TestObserveBothWays(t *testing.T) {
 				if !feasible(v, states) {
 					return
 				}
+
 				for self := 1; self <= n+1; self++ {
 					h := c.NewHost(self, joiner.Policy{})
 					h.Unreached, h.ProgressUnknown = sees.unreached, sees.noProof
@@ -38,6 +39,7 @@ func TestObserveBothWays(t *testing.T) {
 			})
 		}
 	}
+
 	t.Logf("%d observations, %d lists trusted", looks, believed)
 	if !testing.Short() && (looks < 10000 || believed < 2000 || data == 0) {
 		t.Errorf("%d observations, %d lists trusted, %d members known", looks, believed, data)
@@ -75,17 +77,20 @@ func BenchmarkObserve(b *testing.B) {
 			c.Observe(h)
 		}
 	})
+
 	b.Run("all", func(b *testing.B) {
 		for b.Loop() {
 			c.observeAll(h)
 		}
 	})
+
 	c.Liar = &Liar{Host: 4, As: c.Members[3].ID, Lie: Lie{List: ListPlus, Others: OthersUnstarted}}
 	b.Run("liar", func(b *testing.B) {
 		for b.Loop() {
 			c.Observe(h)
 		}
 	})
+
 	p := joiner.Policy{Strategy: joiner.Replace, Size: 4, Name: "n5", PeerURLs: []string{URL(5)}}
 	o := c.Observe(h)
 	b.Run("decide", func(b *testing.B) {

@@ -38,9 +38,11 @@ func (r ruling) broken(n *counts) string {
 	case r.refusesData():
 		n.Stopped++
 	}
+
 	if r.membersAnswer() && !r.showsAlive() && !samePlan(r.plan, r.truth) && !r.mayDiffer() {
 		return "it decides otherwise, and the members answer"
 	}
+
 	return ""
 }
 
@@ -140,6 +142,7 @@ func (r ruling) stronger() bool {
 	for _, w := range word {
 		members = max(members, r.source(w.URL, w.Member))
 	}
+
 	its := r.source(clientURL(URL(r.liar.Host)), r.liar.As)
 	switch {
 	case several:
@@ -147,6 +150,7 @@ func (r ruling) stronger() bool {
 	case members == 1: // the address of one initial member against another single address
 		return false
 	}
+
 	return members > its
 }
 
@@ -156,6 +160,7 @@ func (r ruling) source(url string, id joiner.ID) int {
 		p, err := e.Peer()
 		return err == nil && clientURL(p.URLs[0]) == url
 	}
+
 	switch h := r.host(); {
 	case slices.ContainsFunc(r.o.Disk.Members, func(m joiner.Member) bool { return m.ID == id && slices.Contains(m.ClientURLs, url) }):
 		return 3
@@ -164,5 +169,6 @@ func (r ruling) source(url string, id joiner.ID) int {
 	case slices.ContainsFunc(h.Discovery.Entries, isFounder):
 		return 1
 	}
+
 	return 0
 }

@@ -32,13 +32,16 @@ func sceneOf(origin string, states []string) (s scene, ok bool) {
 		s.d = s.c.Founders(all[:n]...)
 		down.State = Dead
 	}
+
 	for _, m := range slices.Clone(s.c.Members[n:]) {
 		s.removed = append(s.removed, m.ID)
 		_, _ = s.c.apply(change{what: removes, id: m.ID})
 	}
+
 	if origin == "named" {
 		s.d = joiner.Discovery{}
 	}
+
 	s.sees = arrange(s.c, states)
 	return s, feasible(v36, states)
 }
@@ -104,6 +107,7 @@ func (s scene) observerHostsAt(i int) []observerHost {
 	case "learner":
 		return []observerHost{{"a learner", i + 1, s.data(id, true), joiner.DecidePromotion}}
 	}
+
 	return nil
 }
 
@@ -133,6 +137,7 @@ func (s scene) world(p joiner.Policy, who observerHost, cut bool) *world {
 			h.Named = append(h.Named, clientURL(URL(i+1)))
 		}
 	}
+
 	if cut {
 		h.Unreached = nil
 		for _, m := range s.c.Members {
@@ -141,6 +146,7 @@ func (s scene) world(p joiner.Policy, who observerHost, cut bool) *world {
 			}
 		}
 	}
+
 	w := &world{c: s.c.Clone(), size: p.Size, most: max(p.Size, len(s.states)) + 1, actors: []*actor{{Host: h, settled: h.Policy}}}
 	w.voters, _ = w.c.Voters()
 	return w
@@ -159,15 +165,18 @@ func (s scene) places(c *Cluster, h *Host) (all []Liar) {
 			}
 		}
 	}
+
 	stand(66, StrangeID)
 	for i, id := range s.removed {
 		stand(len(s.states)+1+i, id)
 	}
+
 	for i := range s.states {
 		m := c.At([]string{URL(i + 1)})
 		if m != nil && m.State != Healthy && (i == 0 || s.states[i] != s.states[i-1]) {
 			stand(i+1, m.ID)
 		}
 	}
+
 	return all
 }

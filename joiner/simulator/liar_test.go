@@ -21,6 +21,7 @@ func TestLiar(t *testing.T) {
 	if testing.Short() {
 		origins = origins[:1]
 	}
+
 	for n := most; n > 0; n-- { // the slowest first
 		for _, origin := range origins {
 			t.Run(fmt.Sprintf("%d members/%s", n, origin), func(t *testing.T) {
@@ -137,16 +138,19 @@ func (a *at) goOn(w *world, plan joiner.Plan) bool {
 	if plan.Final() {
 		return false
 	}
+
 	again := plan.Step == host.last // Run does not repeat a step immediately
 	host.last, host.lastErr = plan.Step, nil
 	if plan.Step.Changes() {
 		host.pending = &plan
 		a.act(w, host)
 	}
+
 	if !plan.Step.Changes() || host.lastErr != nil || again {
 		host.waited += deadAfter
 		w.pass(deadAfter)
 	}
+
 	return host.waited < 3*deadAfter
 }
 
@@ -156,10 +160,12 @@ func (a *at) speak(w *world) {
 	if a.done[key] {
 		return
 	}
+
 	a.done[key] = true
 	if _, spoken := a.spoken[key]; !spoken {
 		a.spoken[key] = a.allLies(w)
 	}
+
 	truth := a.truth(w)
 	for _, t := range a.spoken[key] {
 		plan := a.decide(w, t.o)

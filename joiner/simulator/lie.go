@@ -120,6 +120,7 @@ func (l Lie) String() string {
 			words = append(words, w.word)
 		}
 	}
+
 	return strings.Join(words, "; ")
 }
 
@@ -152,6 +153,7 @@ func Lies() []Lie {
 			}
 		}
 	}
+
 	return all
 }
 
@@ -174,11 +176,13 @@ func (l Lie) Details() (all []Lie) {
 			all = append(all, l)
 		}
 	}
+
 	for _, k := range []Keys{KeysOfAnother, KeysOfYours, KeysUnclear, KeysForbidden, KeysBarred} {
 		l := l
 		l.Keys = k
 		all = append(all, l)
 	}
+
 	corrupt := l
 	corrupt.Alarm = true
 	return append(append(all, corrupt), l.Versions()...)

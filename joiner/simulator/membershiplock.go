@@ -16,9 +16,11 @@ func (c *Cluster) Claim(i joiner.Intent) error {
 	if err := c.checkCanCommit(); err != nil {
 		return err
 	}
+
 	if i.Revision != c.intentRevision() {
 		return ErrIntentLost
 	}
+
 	c.revision++
 	i.Revision = c.revision
 	i.Lease = c.revision
@@ -29,6 +31,7 @@ func (c *Cluster) Claim(i joiner.Intent) error {
 		b.Lease, b.Left = 0, 0
 		c.joinRecord = &b
 	}
+
 	return nil
 }
 

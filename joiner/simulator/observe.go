@@ -89,6 +89,7 @@ func (o observer) views(believed []joiner.Cluster) (list []joiner.View) {
 			})
 		}
 	}
+
 	return list
 }
 
@@ -212,15 +213,18 @@ func (o observer) witnesses() joiner.Word {
 	if !o.cluster.HasQuorum() {
 		return nil
 	}
+
 	var word joiner.Word
 	for i := range o.cluster.Members {
 		if m := &o.cluster.Members[i]; m.votes() && o.host.reaches(m) {
 			word = append(word, joiner.Witness{URL: m.ClientURLs[0], Member: m.ID, Named: o.host.isConfigured(m.ClientURLs[0])})
 		}
 	}
+
 	if len(word) == 0 || len(word) < quorum(o.cluster.countPublished()) {
 		return nil
 	}
+
 	slices.SortFunc(word, func(a, b joiner.Witness) int { return cmp.Compare(a.URL, b.URL) })
 	return word
 }
@@ -249,9 +253,11 @@ func (o observer) quorumMember(avoid joiner.ID) *Member {
 	if m := o.deprecatedTarget(); m != nil {
 		return m
 	}
+
 	if m := o.cluster.Member(o.cluster.Leader); m != nil && o.answersWithQuorum(m) && m.ID != avoid {
 		return m
 	}
+
 	var fallback *Member
 	for i := range o.cluster.Members {
 		switch m := &o.cluster.Members[i]; {
@@ -262,5 +268,6 @@ func (o observer) quorumMember(avoid joiner.ID) *Member {
 			return m
 		}
 	}
+
 	return fallback
 }

@@ -34,15 +34,18 @@ func (c *Cluster) settle() {
 		c.depose()
 		return
 	}
+
 	if m := c.Member(c.Leader); m == nil || !m.votes() {
 		c.Elect(c.candidate())
 	}
+
 	c.applyPending()
 	for i := range c.Members {
 		if m := &c.Members[i]; m.State == Healthy {
 			m.Named, m.Published = true, true
 		}
 	}
+
 	c.persistMembers()
 }
 

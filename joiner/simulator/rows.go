@@ -47,6 +47,7 @@ func parseRows(text string) (versions []Version, rows []Row, err error) {
 			return nil, nil, fmt.Errorf("line %d: %w", i+1, err)
 		}
 	}
+
 	return versions, rows, nil
 }
 
@@ -65,17 +66,21 @@ func appendRow(rows []Row, line int, versions []Version, cells []string) ([]Row,
 	if len(cells) != 2+len(versions) {
 		return nil, fmt.Errorf("%d columns, want %d", len(cells), 2+len(versions))
 	}
+
 	situation, err := ParseSteps(cells[0])
 	if err != nil {
 		return nil, err
 	}
+
 	operation, err := ParseStep(cells[1])
 	if err != nil {
 		return nil, err
 	}
+
 	r := Row{Line: line, Situation: situation, Operation: operation, Verdicts: map[Version]string{}}
 	for i, v := range versions {
 		r.Verdicts[v] = cells[2+i]
 	}
+
 	return append(rows, r), nil
 }

@@ -34,12 +34,15 @@ func (s Step) String() string {
 	default:
 		words = append(words, strconv.Itoa(s.N))
 	}
+
 	if s.Just {
 		words = append([]string{"just"}, words...)
 	}
+
 	if s.Via != 0 {
 		words = append(words, "via", strconv.Itoa(s.Via))
 	}
+
 	return strings.Join(words, " ")
 }
 
@@ -67,23 +70,29 @@ func ParseStep(text string) (s Step, err error) {
 		s.Just = true
 		words = words[1:]
 	}
+
 	if n := len(words); n > 2 && words[n-2] == "via" {
 		s.Via, _ = strconv.Atoi(words[n-1])
 		words = words[:n-2]
 	}
+
 	if len(words) < 2 {
 		return s, fmt.Errorf("not a step: %q", text)
 	}
+
 	s.Verb = words[0]
 	if s.N, err = strconv.Atoi(words[1]); err != nil {
 		s.What = words[1]
 	}
+
 	if len(words) == 3 {
 		s.URL, _ = strconv.Atoi(words[2])
 	}
+
 	if s.String() != strings.Join(strings.Fields(text), " ") {
 		return s, fmt.Errorf("not a step: %q", text)
 	}
+
 	return s, nil
 }
 
@@ -132,6 +141,7 @@ func (c *Cluster) play(s Step) (err error) {
 	default:
 		panic("not a step: " + s.Verb)
 	}
+
 	return err
 }
 
@@ -235,16 +245,19 @@ func (c *Cluster) isTestableStep(s Step) bool {
 	if s.Changes() {
 		return !s.isUnsupportedBy(c.Version)
 	}
+
 	m := c.Member(joiner.ID(s.N))
 	if m == nil || !m.isAffectedBy(s.Verb) {
 		return false
 	}
+
 	after := c.Clone()
 	_ = after.Play(s)
 	if s.Verb == "start" || s.Verb == "thaw" {
 		joinMayHang := m.State == Unstarted && c.hasHangingMember()
 		return after.HasQuorum() && !joinMayHang
 	}
+
 	return after.candidate() != 0
 }
 

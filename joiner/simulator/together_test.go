@@ -20,10 +20,12 @@ func TestTogether(t *testing.T) {
 	if !thorough() { // skip states that resemble others, to save time
 		some = filter.Drop(begins, func(s string) bool { return s == "hidden" || s == "mute" || s == "cutoff" })
 	}
+
 	most, teams, versions := largest(t, 3), teams, versions[:2]
 	if testing.Short() {
 		teams, versions = teams[:1], versions[:1]
 	}
+
 	for _, v := range versions {
 		for n := most; n > 0; n-- { // the slowest first
 			for _, team := range teams {
@@ -38,6 +40,7 @@ func TestTogether(t *testing.T) {
 							}
 						})
 					}
+
 					e.log(t)
 					if !testing.Short() && n == most && e.tally.states < 2500 {
 						t.Errorf("only %d states", e.tally.states)
@@ -69,6 +72,7 @@ func TestEvictTogether(t *testing.T) {
 			e.explore(w)
 		})
 	}
+
 	e.log(t)
 	if e.reasons[joiner.EvictDead] == 0 && !testing.Short() {
 		t.Error("no member was evicted")
@@ -142,14 +146,17 @@ func (a *actor) key(c *Cluster) string {
 	if a.phase == joined || a.phase == refused {
 		return string(b) // it does nothing any more
 	}
+
 	b = append(append(append(b, a.Policy.Name...), ' '), a.Host.Key(c)...)
 	b = strconv.AppendInt(b, int64(a.settled.Size), 10)
 	if a.pending != nil {
 		b = append(b, c.PlanKey(*a.pending)...)
 	}
+
 	if a.phase == starting {
 		b = appendTime(append(b, flag(c.equalsMemberList(a.config.InitialCluster))), min(a.since, joiner.IntentTime/2))
 	}
+
 	return string(b)
 }
 
@@ -203,6 +210,7 @@ func (e explorer) moves(w *world, i int) (next []*world) {
 		f(v, v.actors[i])
 		next = append(next, v)
 	}
+
 	switch a := w.actors[i]; {
 	case a.phase == joined || a.phase == refused:
 		return nil
@@ -224,6 +232,7 @@ func (e explorer) moves(w *world, i int) (next []*world) {
 			}
 		})
 	}
+
 	return next
 }
 

@@ -128,21 +128,27 @@ func (t Trace) String() string {
 		}
 		b.WriteString(strings.Join(text, " | ") + "\n")
 	}
+
 	if t.Version != (Version{}) {
 		line("etcd", t.Version)
 	}
+
 	for _, c := range t.Log {
 		line("log", c)
 	}
+
 	for _, s := range t.Servers {
 		line("server", s.Host, s.Span, s.State)
 	}
+
 	for _, c := range t.Calls {
 		line("call", c.Host, c.Span, c.Change, c.Seen, c.Intent, c.Answer)
 	}
+
 	for _, l := range t.Lists {
 		line("list", l.Host, l.Span, l.Members)
 	}
+
 	return b.String()
 }
 
@@ -163,6 +169,7 @@ func ParseTrace(text string) (t Trace, err error) {
 		}
 		t.add(cells)
 	}
+
 	return t, nil
 }
 

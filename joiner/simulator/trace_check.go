@@ -18,15 +18,18 @@ func (t Trace) Check() error {
 	if len(t.Log) == 0 || t.Log[0].Verb != "found" {
 		return errors.New("the log does not begin with the founders")
 	}
+
 	a := &audit{Trace: t}
 	a.replay()
 	a.narrow()
 	for i := range a.Log[1:] {
 		a.checkEntry(i + 1)
 	}
+
 	for _, c := range a.Calls {
 		a.checkRefusal(c)
 	}
+
 	a.checkIntents()
 	return errors.Join(a.violations...)
 }
@@ -52,12 +55,14 @@ func (a *audit) replay() {
 		c.Members[i].State = Unstarted
 		c.Members[i].Published = false
 	}
+
 	a.states, a.failed = []*Cluster{c}, []error{nil}
 	for _, entry := range a.Log[1:] {
 		c = c.Clone()
 		a.failed = append(a.failed, c.commit(entry))
 		a.states = append(a.states, c)
 	}
+
 	a.began = slices.Repeat([]Span{{0, Forever}}, len(a.states))
 	a.began[0] = Span{}
 	a.began = append(a.began, Span{Forever, Forever})
@@ -153,6 +158,7 @@ func (a *audit) narrow() {
 			a.notBefore(i+1, calls[0].From)
 		}
 	}
+
 	facts := a.facts()
 	for again := true; again; {
 		again = false
@@ -231,10 +237,12 @@ func (a *audit) whyNot(i int, c Call) string {
 	if s.To < s.From || succeededTooEarly {
 		return "the host asked for it at another time"
 	}
+
 	want := Verdict(a.failed[i])
 	if c.Answer != "unknown" && c.Answer != "ok" && c.Answer != want {
 		return "etcd refused it: " + c.Answer
 	}
+
 	when := a.statesDuring(s, func(*Cluster) bool { return true })
 	when = slices.DeleteFunc(when, func(k int) bool { return k >= i })
 	for _, must := range []struct {
@@ -249,6 +257,7 @@ func (a *audit) whyNot(i int, c Call) string {
 			return must.why
 		}
 	}
+
 	return ""
 }
 

@@ -40,15 +40,18 @@ func (a *audit) canAnswerAt(now *Cluster, at Member, i int, c Call, s Span, want
 		now.Leader = at.ID
 		return Verdict(now.Clone().request(at.ID, c)) == want
 	}
+
 	m := &now.Members[i]
 	m.Log = CaughtUp
 	if want == "notready" || !a.mayHaveRun(m.host(), s.To) {
 		m.Log = Behind
 	}
+
 	links := []link{old}
 	if m.ID != at.ID && !m.Learner {
 		links = a.links(at.host(), m.host(), s)
 	}
+
 	return slices.ContainsFunc(links, func(l link) bool {
 		if l == young && m.ID != joiner.ID(c.N) {
 			return false // etcd counts it as none
@@ -104,6 +107,7 @@ func (a *audit) links(at, to int, s Span) []link {
 	case a.isOld(here, there, s):
 		return []link{old}
 	}
+
 	return allLinks
 }
 

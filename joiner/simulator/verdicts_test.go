@@ -11,6 +11,7 @@ func TestVerdicts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, r := range rows {
 		for _, v := range versions {
 			before, after, got := r.Play(v)
@@ -22,5 +23,6 @@ func TestVerdicts(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("%d rows, %d versions", len(rows), len(versions))
 }

@@ -28,6 +28,7 @@ func Walks(version Version, rows []Row, wanted func(Row) bool) (walks []Walk) {
 			w.targets = append(w.targets, r.target(version))
 		}
 	}
+
 	// Start with the longest, because they cover shorter ones.
 	slices.SortStableFunc(w.targets, func(a, b []Step) int { return len(b) - len(a) })
 	for _, target := range w.targets {
@@ -35,6 +36,7 @@ func Walks(version Version, rows []Row, wanted func(Row) bool) (walks []Walk) {
 			walks = append(walks, walk)
 		}
 	}
+
 	return walks
 }
 
@@ -72,6 +74,7 @@ func (w *walker) walkTo(target []Step) (walk Walk, news bool) {
 		}
 		walk = append(walk, w.takeRejectedRows(target[:i+1], i == len(target)-1)...)
 	}
+
 	return walk, slices.ContainsFunc(walk, func(m Move) bool { return m.Line != 0 })
 }
 

@@ -8,6 +8,7 @@ func TestWalks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, v := range versions {
 		walks, met := Walks(v, rows, func(Row) bool { return true }), map[int]int{}
 		for _, walk := range walks {

@@ -156,6 +156,7 @@ func Real(t testing.TB, dir string) map[string]map[string]string {
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("no data in %s: %v", dir, err)
 	}
+
 	all := map[string]map[string]string{}
 	for _, path := range archives {
 		files, err := unpack(path)
@@ -164,6 +165,7 @@ func Real(t testing.TB, dir string) map[string]map[string]string {
 		}
 		all[strings.TrimSuffix(filepath.Base(path), ".tar.gz")] = files
 	}
+
 	return all
 }
 
@@ -173,10 +175,12 @@ func unpack(path string) (map[string]string, error) {
 		return nil, err
 	}
 	defer f.Close()
+
 	z, err := gzip.NewReader(f)
 	if err != nil {
 		return nil, err
 	}
+
 	files := map[string]string{}
 	for archive := tar.NewReader(z); ; {
 		head, err := archive.Next()

@@ -117,11 +117,13 @@ func (s *Store) splitBatch(all []write) (splitBatch []part) {
 		}
 		byAddress[w.by] = append(byAddress[w.by], w)
 	}
+
 	for by, writes := range byAddress {
 		if p := s.partForAddress(by, writes); len(p.writes) > 0 {
 			splitBatch = append(splitBatch, p)
 		}
 	}
+
 	return splitBatch
 }
 
@@ -143,6 +145,7 @@ func (s *Store) send(ctx context.Context, parts []part) {
 		}
 		return
 	}
+
 	for i, p := range parts {
 		r := result{err: err}
 		if err == nil {
@@ -160,14 +163,17 @@ func (s *Store) txn(ctx context.Context, parts []part) (*clientv3.TxnResponse, e
 	if err != nil {
 		return nil, err
 	}
+
 	var ops []clientv3.Op
 	for _, p := range parts {
 		ops = append(ops, p.op())
 	}
+
 	resp, err := client.Txn(ctx).Then(ops...).Commit()
 	if errors.Is(err, rpctypes.ErrNoSpace) {
 		err = fmt.Errorf("%w: %w", server.ErrNoSpace, err)
 	}
+
 	return resp, err
 }
 

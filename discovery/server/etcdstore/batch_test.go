@@ -17,6 +17,7 @@ func TestCollectBatch(t *testing.T) {
 		for range batchSize + 5 {
 			go s.write(t.Context(), change{})
 		}
+
 		synctest.Wait()
 		for _, want := range []int{batchSize, 5} {
 			all := s.collectBatch(<-s.writes)
@@ -42,14 +43,17 @@ func TestSplitBatch(t *testing.T) {
 		}
 		return write{c, make(chan result, 1)}
 	}
+
 	unknown, late := token("b"), token("a")
 	parts := s.splitBatch([]write{token(""), token("a"), unknown, token("a"), token(""), late})
 	if len(parts) != 3 || len(parts[0].writes) != 1 || len(parts[1].writes) != 1 || len(parts[2].writes) != 2 {
 		t.Fatalf("%d parts: %+v", len(parts), parts)
 	}
+
 	if of := parts[2]; of.usage.used.Tokens != 3 || len(of.ops) != 3 || len(of.cmps) != 1 {
 		t.Errorf("the part of an address: %+v", of)
 	}
+
 	for _, w := range []write{unknown, late} { // they check the usage again
 		if r := <-w.result; !errors.Is(r.err, errConflict) {
 			t.Errorf("%+v", r)

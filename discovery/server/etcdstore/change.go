@@ -32,6 +32,7 @@ func (s *Store) Create(ctx context.Context, token string, n server.NewToken) err
 		}
 		return err // nil if an earlier attempt succeeded, but its response was lost
 	})
+
 	return wrap("create discovery token", err)
 }
 
@@ -40,15 +41,18 @@ func (s *Store) create(ctx context.Context, token string, b tokenRecord, n serve
 	if err := s.space.check(ctx); err != nil {
 		return err
 	}
+
 	o := owner{by: n.By, charge: server.Directory{Size: n.Size}.Charge(), secret: n.Secret, used: server.UseDay(b.created)}
 	c, err := s.charge(ctx, n.By, server.Usage{Tokens: 1, Bytes: o.charge})
 	if err != nil {
 		return err
 	}
+
 	index, err := s.commit(ctx, token, 0, c.withOps(clientv3.OpPut(tokenKey(token), b.String()), o.put(token)))
 	if err == nil {
 		s.cacheState(token, state{Directory: server.Directory{Index: index, Size: n.Size}, record: b, owner: o, ownerMod: int64(index)})
 	}
+
 	return err
 }
 
@@ -75,20 +79,24 @@ func (s *Store) register(ctx context.Context, token string, st state, e server.E
 		}
 		return old, st.Index, server.ErrExists
 	}
+
 	extraBytes, err := s.admit(ctx, st, e, limit)
 	if err != nil {
 		return e, st.Index, err
 	}
+
 	c, err := s.updateOwner(ctx, token, st, extraBytes)
 	if err != nil {
 		return e, st.Index, err
 	}
+
 	e.Index, err = s.commit(ctx, token, st.Index, c.withOps(clientv3.OpPut(memberKey(token, e.ID), withNonce(nonce, e.Value)),
 		clientv3.OpPut(tokenKey(token), st.record.String())))
 	if err == nil && len(c.ops) == 0 { // the owner is unchanged
 		st.Index, st.Entries = e.Index, append(slices.Clip(st.Entries), e)
 		s.cacheState(token, st)
 	}
+
 	return e, e.Index, err
 }
 
@@ -126,25 +134,31 @@ func (s *Store) Remove(ctx context.Context, token, id string) (e server.Entry, i
 		if err != nil {
 			return err
 		}
+
 		index = st.Index
 		e, err = st.Removable(id)
 		if errors.Is(err, server.ErrUnknownMember) && tried.ID != "" {
 			e = tried
 			return nil
 		}
+
 		if err != nil {
 			return err
 		}
+
 		c, err := s.updateOwner(ctx, token, st, st.Shrinks(e))
 		if err != nil {
 			return err
 		}
+
 		index, err = s.commit(ctx, token, st.Index, c.withOps(clientv3.OpDelete(memberKey(token, id)), clientv3.OpPut(tokenKey(token), st.record.String())))
 		if !errors.Is(err, errConflict) {
 			tried = e
 		}
+
 		return err
 	})
+
 	return e, index, wrap("remove member", err)
 }
 

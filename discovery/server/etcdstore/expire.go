@@ -24,15 +24,19 @@ func (s *Store) Expire(ctx context.Context, open, idle time.Time) (n int, err er
 		}
 		return err
 	}
+
 	if !open.IsZero() {
 		err = s.forEachKey(ctx, tokenKey(""), func(kv *mvccpb.KeyValue) error { return count(s.expireIncomplete(ctx, kv, open)) })
 	}
+
 	if err == nil && !idle.IsZero() {
 		err = s.forEachKey(ctx, ownerKey(""), func(kv *mvccpb.KeyValue) error { return count(s.expireIdle(ctx, kv, idle)) })
 	}
+
 	if err == nil {
 		err = s.sweep(ctx)
 	}
+
 	return n, wrap("expire discovery tokens", err)
 }
 
@@ -97,9 +101,11 @@ func (s *Store) expireIf(ctx context.Context, token string, isOld func(state) bo
 		gone = err == nil
 		return err
 	})
+
 	if errors.Is(err, server.ErrUnknownToken) {
 		return gone, nil // deleted by another instance, or by an attempt whose response was lost
 	}
+
 	return gone, err
 }
 
@@ -132,6 +138,7 @@ func (s *Store) Delete(ctx context.Context, token string) error {
 		}
 		return err
 	})
+
 	return wrap("delete discovery token", err)
 }
 
@@ -154,6 +161,7 @@ func (s *Store) sweep(ctx context.Context) error {
 			from = string(some[len(some)-1].Key) + "\x00"
 		}
 	}
+
 	return nil
 }
 
@@ -164,19 +172,23 @@ func (s *Store) sweepSome(ctx context.Context, owners []*mvccpb.KeyValue) error 
 	if err != nil {
 		return err
 	}
+
 	var tokens []clientv3.Op
 	for _, kv := range owners {
 		tokens = append(tokens, clientv3.OpGet(tokenKey(tokenOf(kv)), clientv3.WithCountOnly()))
 	}
+
 	resp, err := client.Txn(ctx).Then(tokens...).Commit()
 	if err != nil {
 		return err
 	}
+
 	for i, kv := range owners {
 		if resp.Responses[i].GetResponseRange().Count == 0 {
 			err = errors.Join(err, s.sweepOne(ctx, kv))
 		}
 	}
+
 	return err
 }
 
@@ -190,19 +202,23 @@ func (s *Store) sweepOne(ctx context.Context, kv *mvccpb.KeyValue) error {
 	if err != nil {
 		return nil
 	}
+
 	unlock, err := s.lock(ctx, tokenOf(kv))
 	if err != nil {
 		return err
 	}
 	defer unlock()
+
 	c, err := s.charge(ctx, o.by, server.Usage{Tokens: -1, Bytes: -o.charge})
 	if err != nil {
 		return err
 	}
+
 	c.cmps = append(c.cmps, clientv3.Compare(clientv3.ModRevision(string(kv.Key)), "=", kv.ModRevision))
 	_, err = s.commit(ctx, tokenOf(kv), 0, c.withOps(clientv3.OpDelete(string(kv.Key))))
 	if errors.Is(err, errConflict) {
 		return nil // the next sweep checks it again
 	}
+
 	return err
 }

@@ -76,6 +76,7 @@ func (s *Store) load(ctx context.Context, token string) (state, error) {
 	if err != nil {
 		return state{}, err
 	}
+
 	resp, err := client.Txn(ctx).Then(
 		clientv3.OpGet(tokenKey(token)),
 		clientv3.OpGet(memberPrefix(token), clientv3.WithPrefix()),
@@ -84,10 +85,12 @@ func (s *Store) load(ctx context.Context, token string) (state, error) {
 	if err != nil {
 		return state{}, err
 	}
+
 	tokens := resp.Responses[0].GetResponseRange().Kvs
 	if len(tokens) == 0 {
 		return state{}, server.ErrUnknownToken
 	}
+
 	return decodeState(token, tokens[0], resp.Responses[1].GetResponseRange().Kvs, resp.Responses[2].GetResponseRange().Kvs)
 }
 
@@ -95,6 +98,7 @@ func decodeState(token string, tokenKV *mvccpb.KeyValue, members, owners []*mvcc
 	if st.record, err = parseTokenRecord(string(tokenKV.Value)); err != nil {
 		return st, err
 	}
+
 	st.Size = st.record.size
 	st.Index = uint64(tokenKV.ModRevision)
 	st.Created = uint64(tokenKV.CreateRevision)
@@ -107,6 +111,7 @@ func decodeState(token string, tokenKV *mvccpb.KeyValue, members, owners []*mvcc
 		st.Used = st.owner.used
 		st.ownerMod = kv.ModRevision
 	}
+
 	st.nonces = map[string]string{}
 	for _, kv := range members {
 		id := strings.TrimPrefix(string(kv.Key), memberPrefix(token))
@@ -117,6 +122,7 @@ func decodeState(token string, tokenKV *mvccpb.KeyValue, members, owners []*mvcc
 		st.nonces[id] = nonce
 		st.Entries = append(st.Entries, server.Entry{ID: id, Value: value, Index: uint64(kv.CreateRevision)})
 	}
+
 	slices.SortFunc(st.Entries, func(a, b server.Entry) int { return cmp.Compare(a.Index, b.Index) })
 	return st, nil
 }

@@ -96,14 +96,17 @@ func parseOwner(s string) (o owner, err error) {
 	if len(fields) < 4 {
 		return o, fmt.Errorf("damaged owner record of a token: only %d fields", len(fields))
 	}
+
 	o.by = decodeField(fields[0])
 	o.charge, err = strconv.ParseInt(fields[1], 10, 64)
 	if err == nil {
 		o.secret, err = hex.DecodeString(decodeField(fields[2]))
 	}
+
 	if used := decodeField(fields[3]); err == nil && used != "" {
 		o.used, err = time.Parse(time.DateOnly, used)
 	}
+
 	return o, wrap("damaged owner record of a token", err)
 }
 

@@ -75,18 +75,22 @@ func TestRecords(t *testing.T) {
 	if got, err := parseTokenRecord(b.String()); err != nil || got != b {
 		t.Errorf("%q: %+v, %v", b.String(), got, err)
 	}
+
 	for _, bad := range []string{"", "3", "3 x y", "x 2001-09-09T01:46:40Z y", "3 2001-09-09T01:46:40Z y z"} {
 		if got, err := parseTokenRecord(bad); err == nil {
 			t.Errorf("%q: %+v", bad, got)
 		}
 	}
+
 	mark, value, err := cutNonce(withNonce("m", " a b "))
 	if mark != "m" || value != " a b " || err != nil {
 		t.Errorf("%q %q %v", mark, value, err)
 	}
+
 	if _, _, err := cutNonce("x"); err == nil {
 		t.Error("a value without a nonce is accepted")
 	}
+
 	if first, second := newNonce(), newNonce(); first == second {
 		t.Error("the same nonce twice")
 	}

@@ -84,6 +84,7 @@ func (c *spaceChecker) queryMembers(ctx context.Context) (all spaceStatus) {
 			results <- c.evaluate(resp)
 		}()
 	}
+
 	for range c.endpoints {
 		v := <-results
 		if v.full != nil {
@@ -95,6 +96,7 @@ func (c *spaceChecker) queryMembers(ctx context.Context) (all spaceStatus) {
 		}
 		all.used = max(all.used, v.used)
 	}
+
 	return all
 }
 
@@ -112,6 +114,7 @@ func (c *spaceChecker) evaluate(resp *clientv3.StatusResponse) spaceStatus {
 	if resp.DbSizeQuota > 0 { // etcd 3.6 and later
 		limit, why = resp.DbSizeQuota*quotaPercent/100, fmt.Sprintf("%d%% of its quota", quotaPercent)
 	}
+
 	switch {
 	case slices.ContainsFunc(resp.Errors, func(s string) bool { return strings.Contains(s, "NOSPACE") }):
 		return spaceStatus{limit, resp.DbSize, fmt.Errorf("%w: %w: etcd has raised the alarm NOSPACE", server.ErrNoRoom, server.ErrNoSpace)}
@@ -119,5 +122,6 @@ func (c *spaceChecker) evaluate(resp *clientv3.StatusResponse) spaceStatus {
 		return spaceStatus{limit, resp.DbSize, fmt.Errorf("%w: the size of etcd's database is %d MB, and %s is %d MB",
 			server.ErrNoRoom, resp.DbSize/mb, why, limit/mb)}
 	}
+
 	return spaceStatus{limit, resp.DbSize, nil}
 }

@@ -101,6 +101,7 @@ func Open(c Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open discovery store in etcd: %w", err)
 	}
+
 	// gRPC connects on first use. With a user, that would be in explainTimeoutCause, which has no time to wait for it.
 	anonymous.ActiveConnection().Connect()
 	conf.Username, conf.Password = c.User, c.Password
@@ -114,11 +115,13 @@ func start(anonymous *clientv3.Client, conf clientv3.Config, c Config) *Store {
 	for i := range s.locks {
 		s.locks[i] = make(chan struct{}, 1)
 	}
+
 	if c.User == "" {
 		s.login.set(anonymous, nil)
 	} else {
 		s.running.Go(func() { s.login.open(ctx, conf) })
 	}
+
 	s.running.Go(func() { s.watch(ctx) })
 	s.running.Go(func() { s.writeBatches(ctx) })
 	return s

@@ -54,18 +54,22 @@ func (s *Store) charge(ctx context.Context, by string, delta server.Usage) (chan
 	if by == "" || delta == (server.Usage{}) {
 		return change{}, nil
 	}
+
 	u, known := s.usages.get(by)
 	if known && s.admits(u, delta) {
 		return change{by: by, usageDelta: delta}, nil
 	}
+
 	u, err := s.readUsage(ctx, by) // never reject a request because of a cached value
 	if err != nil {
 		return change{}, err
 	}
+
 	s.usages.put(by, u)
 	if !s.admits(u, delta) {
 		return change{}, server.ErrQuota
 	}
+
 	return change{by: by, usageDelta: delta}, nil
 }
 
@@ -88,6 +92,7 @@ func (s *Store) partForAddress(by string, writes []write) (p part) {
 		p.ops = append(p.ops, w.ops...)
 		p.writes = append(p.writes, w)
 	}
+
 	c := u.change()
 	p.cmps = append(p.cmps, c.cmps...)
 	p.ops = append(p.ops, c.ops...)
@@ -127,6 +132,7 @@ func (s *Store) Totals(ctx context.Context) (t server.Totals, err error) {
 			from = string(some[len(some)-1].Key) + "\x00"
 		}
 	}
+
 	return t, wrap("count discovery tokens", err)
 }
 
@@ -136,19 +142,23 @@ func (s *Store) count(ctx context.Context, t *server.Totals, tokens []*mvccpb.Ke
 	if err != nil {
 		return err
 	}
+
 	var members []clientv3.Op
 	for _, kv := range tokens {
 		token := strings.TrimPrefix(string(kv.Key), tokenKey(""))
 		members = append(members, clientv3.OpGet(memberPrefix(token), clientv3.WithPrefix(), clientv3.WithCountOnly()))
 	}
+
 	resp, err := client.Txn(ctx).Then(members...).Commit()
 	if err != nil {
 		return err
 	}
+
 	for i, kv := range tokens {
 		if b, err := parseTokenRecord(string(kv.Value)); err == nil {
 			t.Count(b.size, int(resp.Responses[i].GetResponseRange().Count))
 		}
 	}
+
 	return nil
 }

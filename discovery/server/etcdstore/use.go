@@ -45,6 +45,7 @@ func (s *Store) Alive(ctx context.Context, now time.Time) (since time.Time, err 
 		}
 		return err
 	})
+
 	return since, wrap("record the uptime of the service", err)
 }
 

@@ -57,6 +57,7 @@ func (s *Store) watchOnce(ctx context.Context) {
 	if err != nil {
 		return
 	}
+
 	prefix := tokenKey("")
 	for resp := range client.Watch(clientv3.WithRequireLeader(ctx), prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify()) {
 		if resp.Err() != nil {

@@ -24,21 +24,26 @@ func deletes(s *suite) {
 		s.put(token, "2")
 		list = append(list, token)
 	}
+
 	if dir := s.load(list[0]); !bytes.Equal(dir.Secret, secret) || dir.By != by {
 		s.Errorf("kept: %q, by %q", dir.Secret, dir.By)
 	}
+
 	if dir := s.load(s.createToken(1)); len(dir.Secret) != 0 || dir.By != "" {
 		s.Errorf("a token without a secret has %q, by %q", dir.Secret, dir.By)
 	}
+
 	waiting := make(chan error, 1)
 	index := s.load(list[0]).Index
 	go func() { waiting <- s.Wait(s.ctx, list[0], index) }()
 	if err := s.all[len(s.all)-1].Delete(s.ctx, list[0]); err != nil {
 		s.Fatal(err)
 	}
+
 	if err := <-waiting; !errors.Is(err, server.ErrUnknownToken) {
 		s.Errorf("who waited: %v", err)
 	}
+
 	results := map[string]error{
 		"load":    s.err(s.Load(s.ctx, list[0])),
 		"again":   s.Delete(s.ctx, list[0]),
@@ -49,9 +54,11 @@ func deletes(s *suite) {
 			s.Errorf("%s: %v", what, err)
 		}
 	}
+
 	if dir := s.load(list[1]); len(dir.Entries) != 2 {
 		s.Errorf("another token: %+v", dir)
 	}
+
 	if _, err := s.createTokenAs(s, by, 1); err != nil {
 		s.Errorf("a token in its place: %v", err)
 	}
@@ -89,6 +96,7 @@ func deleteRaces(s *suite) {
 			s.Errorf("deleted %d times: %v", deleted.Load(), err)
 		}
 	}
+
 	for i := range Quota().Tokens + 1 {
 		if _, err := s.createTokenAs(s, by, 1); errors.Is(err, server.ErrQuota) != (i == Quota().Tokens) {
 			s.Errorf("token %d: %v", i+1, err)

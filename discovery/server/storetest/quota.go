@@ -45,12 +45,15 @@ func quotaOfTokens(s *suite) {
 			s.Errorf("it is of %q, want %q", s.load(token).By, by)
 		}
 	}
+
 	if _, err := s.createTokenAs(s, s.unusedAddress(), 1); err != nil {
 		s.Errorf("another address: %v", err)
 	}
+
 	if _, err := s.Expire(s.ctx, time.Now().Add(time.Hour), time.Time{}); err != nil {
 		s.Fatal(err)
 	}
+
 	if _, err := s.createTokenAs(s, by, 1); err != nil {
 		s.Errorf("when the others have expired: %v", err)
 	}
@@ -72,6 +75,7 @@ func quotaRaces(s *suite) {
 			}
 		})
 	}
+
 	all.Wait()
 	if n := made.Load(); n != int64(Quota().Tokens) {
 		s.Errorf("%d were made", n)
@@ -85,6 +89,7 @@ func quotaOfBytes(s *suite) {
 	if _, err := s.createTokenAs(s, by, 99); !errors.Is(err, server.ErrQuota) {
 		s.Errorf("a token of 99: %v", err)
 	}
+
 	var list []string
 	for range 3 {
 		token, err := s.createTokenAs(s, by, 1)
@@ -93,24 +98,29 @@ func quotaOfBytes(s *suite) {
 		}
 		list = append(list, token)
 	}
+
 	s.put(list[0], "1")
 	last := s.fill(list[0])
 	for _, token := range list[1:] {
 		s.put(token, "1")
 	}
+
 	other, err := s.createTokenAs(s, s.unusedAddress(), 1)
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	s.put(other, "1")
 	if err := s.registerLater(other, 2); err != nil {
 		s.Errorf("a token of another address: %v", err)
 	}
+
 	for id := range last {
 		if _, _, err := s.Remove(s.ctx, list[0], fmt.Sprintf("%x", id+2)); err != nil {
 			s.Fatal(err)
 		}
 	}
+
 	if again := s.fill(list[1]); again != last {
 		s.Errorf("%d fit behind the founders, %d before", again, last)
 	}
@@ -129,11 +139,13 @@ func (s *suite) fill(token string) (n int) {
 			s.Fatal(err)
 		}
 	}
+
 	dir := s.load(token)
 	wrongIndex := dir.Index != before+uint64(n) && len(s.all) == 1
 	if n == 0 || n == 1000 || len(dir.Entries) != n+1 || wrongIndex {
 		s.Errorf("%d late ones fit: %+v", n, dir)
 	}
+
 	return n
 }
 
@@ -154,26 +166,31 @@ func totals(s *suite) {
 		}
 		return t
 	}
+
 	before := count()
 	full, open := s.createToken(1), s.createToken(5)
 	for _, id := range []string{"1", "2", "3"} { // the initial member, and two later hosts
 		s.put(full, id)
 	}
+
 	s.put(open, "1")
 	s.put(open, "2")
 	var rest []string
 	for range 150 { // more than fit into one etcd transaction
 		rest = append(rest, s.createToken(2))
 	}
+
 	after := count()
 	if after.Complete != before.Complete+1 || after.Incomplete != before.Incomplete+151 || after.Awaited != before.Awaited+3+300 {
 		s.Errorf("%+v, then %+v", before, after)
 	}
+
 	for _, token := range append(rest, open) {
 		if err := s.Delete(s.ctx, token); err != nil {
 			s.Fatal(err)
 		}
 	}
+
 	if after := count(); after.Complete != before.Complete+1 || after.Incomplete != before.Incomplete || after.Awaited != before.Awaited {
 		s.Errorf("after the deletion: %+v, then %+v", before, after)
 	}

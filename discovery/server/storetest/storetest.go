@@ -87,9 +87,11 @@ func register(s *suite) {
 	if empty.Size != 3 || len(empty.Entries) != 0 || empty.Index == 0 || empty.Created == 0 || empty.Created > empty.Index || empty.Complete() {
 		s.Errorf("a fresh token: %+v", empty)
 	}
+
 	if err := s.Create(s.ctx, token, server.NewToken{Size: 5}); err == nil {
 		s.Error("a token was made twice")
 	}
+
 	e := s.put(token, "f")
 	dir := s.load(token)
 	if dir.Index != e.Index || dir.Index <= empty.Index || dir.Created != empty.Created || dir.Size != 3 || len(dir.Entries) != 1 || dir.Entries[0] != e {
@@ -103,6 +105,7 @@ func places(s *suite) {
 	for _, id := range ids {
 		s.put(token, id)
 	}
+
 	dir := s.load(token)
 	for i, id := range ids {
 		outOfOrder := i > 0 && dir.Entries[i].Index <= dir.Entries[i-1].Index
@@ -110,6 +113,7 @@ func places(s *suite) {
 			s.Errorf("place %d: %+v, want %s", i, dir.Entries, id)
 		}
 	}
+
 	if !dir.Complete() {
 		s.Error("not complete")
 	}
@@ -139,9 +143,11 @@ func refused(s *suite) {
 			s.Errorf("%+v: %+v, want what is there", c, e)
 		}
 	}
+
 	if after := s.load(token); after.Index != before.Index || len(after.Entries) != 1 {
 		s.Errorf("changed: %+v", after)
 	}
+
 	s.put(token, "b")
 	if _, _, err := s.Register(s.ctx, token, "c", "ma=http://new:1", limit); err != nil {
 		s.Errorf("a later registration with the name of an initial member: %v", err)
@@ -159,14 +165,17 @@ func remove(s *suite) {
 			s.put(token, "b")
 		}
 	}
+
 	c := s.put(token, "c")
 	gone, index, err := s.Remove(s.ctx, token, "c")
 	if err != nil || gone != c || index <= c.Index || s.load(token).Index != index {
 		s.Errorf("remove: %+v, index %d, %v; now %+v", gone, index, err, s.load(token))
 	}
+
 	if _, index, err := s.Remove(s.ctx, token, "c"); !errors.Is(err, server.ErrUnknownMember) || index != s.load(token).Index {
 		s.Errorf("again: index %d, %v", index, err)
 	}
+
 	if back := s.put(token, "c"); back.Index <= index {
 		s.Errorf("it came back with index %d, behind %d", back.Index, index)
 	}
@@ -216,16 +225,19 @@ func waits(s *suite) {
 	if err := s.Wait(s.ctx, token, before-1); err != nil {
 		s.Errorf("for the past: %v", err)
 	}
+
 	woken := make(chan error, 20)
 	for i := range 20 {
 		go func() { woken <- s.all[i%len(s.all)].Wait(s.ctx, token, before) }()
 	}
+
 	s.put(other, "1")
 	select {
 	case err := <-woken:
 		s.Errorf("woken by nothing: %v", err)
 	default:
 	}
+
 	s.put(token, "1")
 	for range 20 {
 		if err := <-woken; err != nil {
@@ -261,11 +273,13 @@ func (s *suite) race(n int, want error, token string, of func(id string) (as, va
 			}
 		})
 	}
+
 	all.Wait()
 	close(winners)
 	for id := range winners {
 		won = append(won, id)
 	}
+
 	return won
 }
 
@@ -305,18 +319,22 @@ func expire(s *suite) {
 	if n, err := s.Expire(s.ctx, fresh, time.Time{}); n != 0 || err != nil {
 		s.Errorf("of fresh ones: %d, %v", n, err)
 	}
+
 	waiting := make(chan error, 1)
 	index := s.load(open).Index
 	go func() { waiting <- s.Wait(s.ctx, open, index) }()
 	if n, err := s.Expire(s.ctx, late, time.Time{}); n < 1 || err != nil {
 		s.Errorf("of old ones: %d, %v", n, err)
 	}
+
 	if err := <-waiting; !errors.Is(err, server.ErrUnknownToken) {
 		s.Errorf("who waited: %v", err)
 	}
+
 	if _, err := s.Load(s.ctx, open); !errors.Is(err, server.ErrUnknownToken) {
 		s.Errorf("the open one: %v", err)
 	}
+
 	if dir := s.load(full); len(dir.Entries) != 2 {
 		s.Errorf("the full one: %+v", dir)
 	}

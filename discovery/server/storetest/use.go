@@ -19,19 +19,23 @@ func touches(s *suite) {
 	if before.Used.Before(today) || before.Used.After(today.Add(day)) { // midnight may pass
 		s.Errorf("a new token was used on %v", before.Used)
 	}
+
 	old := today.Add(-100 * day)
 	for _, at := range s.all {
 		if err := at.Touch(s.ctx, token, old.Add(13*time.Hour)); err != nil {
 			s.Error(err)
 		}
 	}
+
 	if after := s.load(token); !after.Used.Equal(old) || after.Index != before.Index || after.Created != before.Created || len(after.Entries) != 1 {
 		s.Errorf("%+v, was %+v", after, before)
 	}
+
 	s.put(token, "2")
 	if after := s.load(token); after.Used.Before(today) {
 		s.Errorf("a registration is no use: %v", after.Used)
 	}
+
 	if err := s.Touch(s.ctx, s.unusedToken(), old); !errors.Is(err, server.ErrUnknownToken) {
 		s.Errorf("no such token: %v", err)
 	}
@@ -50,6 +54,7 @@ func idle(s *suite) {
 		}
 		list = append(list, token)
 	}
+
 	unused := list[0]
 	used := list[1]
 	open := list[2]
@@ -61,15 +66,19 @@ func idle(s *suite) {
 			s.Fatal(err)
 		}
 	}
+
 	if n, err := s.Expire(s.ctx, time.Time{}, time.Time{}); n != 0 || err != nil {
 		s.Errorf("without an age: %d, %v", n, err)
 	}
+
 	if n, err := s.Expire(s.ctx, time.Time{}, now.Add(-365*day)); n != 1 || err != nil {
 		s.Errorf("%d have expired, %v", n, err)
 	}
+
 	if _, err := s.Load(s.ctx, unused); !errors.Is(err, server.ErrUnknownToken) {
 		s.Errorf("the unused one: %v", err)
 	}
+
 	s.load(used)
 	s.load(open)
 	if _, err := s.createTokenAs(s, by, 1); err != nil {

@@ -32,12 +32,15 @@ func build(ctx context.Context, versions []string, etcdutl bool, overlay string)
 		fmt.Println(file)
 		return err
 	}
+
 	if len(versions) == 0 {
 		versions = append(etcds.Versions(), etcds.WithDefects()...)
 		etcdutl = true
 	}
+
 	if err := etcds.Build(ctx, versions, os.Stderr); err != nil || !etcdutl {
 		return err
 	}
+
 	return etcds.BuildEtcdutl(ctx, os.Stderr)
 }

@@ -31,6 +31,7 @@ func (s *stage) addClient() clientv3.Config {
 	if err := errors.Join(pairErr, caErr, err); err != nil {
 		s.Fatalf("%v", err)
 	}
+
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)
 	return clientv3.Config{
@@ -91,5 +92,6 @@ func (s *stage) read(app clientv3.Config, h *cluster.Host) {
 		}
 		return nil
 	})
+
 	s.output(value)
 }

@@ -41,6 +41,7 @@ func (s *stage) play() {
 	if !s.verbose {
 		fmt.Printf("etcd %s on loopback addresses. make demo V=1 shows each command and its log.\n", version)
 	}
+
 	fmt.Print("There is no systemd here, so each host runs what elastic-etcd setup would arrange.\n\n")
 	hosts := s.lab.Hosts(3, version)
 	s.shared = []string{"--secret-file=" + s.newSecret(), "--hosts=" + hosts[0].Addr + "," + hosts[1].Addr + "," + hosts[2].Addr, window}
@@ -79,11 +80,13 @@ func (s *stage) boot(hosts []*cluster.Host, more ...string) {
 		s.command("FLAGS=$(elastic-etcd %s) && etcd $FLAGS &", strings.Join(args, " "))
 		runs = append(runs, s.lab.ElasticStart(cluster.Command{Args: append(args, "--etcd-binary="+s.binary)}))
 	}
+
 	for i, run := range runs {
 		r := run.Wait()
 		s.must(r)
 		hosts[i].Launch(nil, strings.Fields(r.Stdout)...)
 	}
+
 	for _, h := range hosts {
 		s.elastic(append([]string{"promote"}, s.flags(h)...)...)
 	}

@@ -44,19 +44,23 @@ func report(out io.Writer, command []string, o options) error {
 	if len(command) == 0 {
 		return errors.New("no command to run")
 	}
+
 	required, err := readList(o.require)
 	if err != nil {
 		return err
 	}
+
 	maySkip, err := readList(o.maySkip)
 	if err != nil {
 		return err
 	}
+
 	totals, err := os.OpenFile(o.totals, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return err
 	}
 	defer totals.Close()
+
 	log, err := os.Create(o.log)
 	if err != nil {
 		return err
@@ -69,9 +73,11 @@ func report(out io.Writer, command []string, o options) error {
 	if err != nil {
 		return err
 	}
+
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+
 	r := newResults()
 	follow(io.TeeReader(output, log), r, newProgress(out))
 	exitErr := cmd.Wait()
@@ -83,12 +89,15 @@ func report(out io.Writer, command []string, o options) error {
 	if exitErr != nil {
 		return fmt.Errorf("the tests failed, and %s has their complete output", o.log)
 	}
+
 	if absent := r.absent(required); len(absent) > 0 {
 		return fmt.Errorf("%s lists tests that do not exist: %q", o.require, absent)
 	}
+
 	if unexpected := r.skippedExcept(maySkip); o.noSkips && len(unexpected) > 0 {
 		return fmt.Errorf("this run must not skip tests, but has skipped %s", someNames(unexpected))
 	}
+
 	return nil
 }
 
@@ -107,6 +116,7 @@ func follow(output io.Reader, r *results, p *progress) {
 			}
 		}
 	}()
+
 	for {
 		select {
 		case line, open := <-lines:

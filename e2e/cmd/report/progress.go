@@ -24,6 +24,7 @@ func (p *progress) show(e event, t *test) {
 	if strings.HasPrefix(t.pkg, "e2e/suite/") {
 		isStep = t.isTopLevel()
 	}
+
 	switch {
 	case e.Action == buildOutput:
 		fmt.Fprint(p.out, e.Output)

@@ -74,6 +74,7 @@ func (r *results) add(e event) *test {
 		r.byName[key] = t
 		r.tests = append(r.tests, t)
 	}
+
 	switch e.Action {
 	case started, paused, continued, failed, skipped:
 		t.state = e.Action
@@ -83,6 +84,7 @@ func (r *results) add(e event) *test {
 	default:
 		t.output = append(t.output, e.Output)
 	}
+
 	t.seconds += e.Elapsed - waitedForSlot(e.Output)
 	t.panicked = t.panicked || strings.HasPrefix(e.Output, "panic: ") || strings.HasPrefix(e.Output, "fatal error: ")
 	return t
@@ -136,5 +138,6 @@ func (t *test) messages() (messages []message) {
 			messages[last] = append(messages[last], text)
 		}
 	}
+
 	return messages
 }

@@ -80,11 +80,13 @@ func (t *test) lastMessages(n int) []string {
 	if len(messages) == 0 {
 		return []string{"FAIL " + t.String()}
 	}
+
 	n = max(n, 1)
 	var lines []string
 	for _, m := range tail(messages, min(3, (n+1)/2)) {
 		lines = append(lines, m[0])
 	}
+
 	lines = append(lines, tail(messages[len(messages)-1][1:], n-len(lines))...)
 	for i, line := range lines {
 		prefix := "    "
@@ -93,6 +95,7 @@ func (t *test) lastMessages(n int) []string {
 		}
 		lines[i] = fmt.Sprintf("%s%.*s", prefix, maxWidth, line)
 	}
+
 	return lines
 }
 

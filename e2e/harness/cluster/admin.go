@@ -58,17 +58,21 @@ func (h *Host) Add(peerURLs ...string) uint64 {
 		if id, err = h.TryAdd(ctx, peerURLs...); err == nil {
 			return nil
 		}
+
 		list, unread := h.TryMembership(ctx)
 		if unread != nil {
 			return err
 		}
+
 		i := slices.IndexFunc(list.Members, func(m Member) bool { return slices.Equal(m.PeerURLs, peerURLs) })
 		if i < 0 {
 			return err
 		}
+
 		id = list.Members[i].ID
 		return nil
 	})
+
 	return id
 }
 

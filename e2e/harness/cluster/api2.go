@@ -32,14 +32,17 @@ func (v *v2) membership(ctx context.Context) (Membership, error) {
 	if err != nil {
 		return Membership{}, err
 	}
+
 	var list Membership
 	if list.ClusterID, err = parseID(res.header.Get("X-Etcd-Cluster-Id")); err != nil {
 		return Membership{}, err
 	}
+
 	var body struct{ Members []v2Member }
 	if err := json.Unmarshal(res.body, &body); err != nil {
 		return Membership{}, fmt.Errorf("read member list: %w", err)
 	}
+
 	for _, m := range body.Members {
 		id, err := parseID(m.ID)
 		if err != nil {
@@ -47,6 +50,7 @@ func (v *v2) membership(ctx context.Context) (Membership, error) {
 		}
 		list.Members = append(list.Members, Member{ID: id, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
 	}
+
 	return list, nil
 }
 
@@ -62,6 +66,7 @@ func (v *v2) status(ctx context.Context) (Status, error) {
 	if err != nil {
 		return Status{}, err
 	}
+
 	var body struct {
 		ID         string
 		LeaderInfo struct{ Leader string }
@@ -69,10 +74,12 @@ func (v *v2) status(ctx context.Context) (Status, error) {
 	if err := json.Unmarshal(res.body, &body); err != nil {
 		return Status{}, fmt.Errorf("read status: %w", err)
 	}
+
 	id, err := parseID(body.ID)
 	if err != nil {
 		return Status{}, err
 	}
+
 	leader, err := parseID(body.LeaderInfo.Leader)
 	return Status{MemberID: id, Leader: leader}, err
 }
@@ -89,13 +96,16 @@ func (v *v2) get(ctx context.Context, key string) (string, bool, error) {
 	if errors.As(err, &status) && status.code == http.StatusNotFound {
 		return "", false, nil
 	}
+
 	if err != nil {
 		return "", false, err
 	}
+
 	var body struct{ Node struct{ Value string } }
 	if err := json.Unmarshal(res.body, &body); err != nil {
 		return "", false, fmt.Errorf("read key: %w", err)
 	}
+
 	return body.Node.Value, true, nil
 }
 
@@ -103,18 +113,22 @@ func (v *v2) add(ctx context.Context, learner bool, peerURLs []string) (uint64, 
 	if learner {
 		return 0, errors.New("add learner: etcd 2 has no learners")
 	}
+
 	body, err := json.Marshal(map[string][]string{"peerURLs": peerURLs})
 	if err != nil {
 		return 0, fmt.Errorf("add member: %w", err)
 	}
+
 	res, err := v.do(ctx, http.MethodPost, "/v2/members", "application/json", body)
 	if err != nil {
 		return 0, err
 	}
+
 	var member v2Member
 	if err := json.Unmarshal(res.body, &member); err != nil {
 		return 0, fmt.Errorf("read added member: %w", err)
 	}
+
 	return parseID(member.ID)
 }
 
@@ -142,25 +156,31 @@ func (v *v2) do(ctx context.Context, method, path, contentType string, body []by
 	if err != nil {
 		return v2Answer{}, err
 	}
+
 	if v.root != nil {
 		req.SetBasicAuth(v.root.Name, v.root.Password)
 	}
+
 	if contentType != "" {
 		req.Header.Set("Content-Type", contentType)
 	}
+
 	res, err := v.client.Do(req)
 	if err != nil {
 		return v2Answer{}, err
 	}
 	defer res.Body.Close()
+
 	answer, err := io.ReadAll(res.Body)
 	if err != nil {
 		return v2Answer{}, fmt.Errorf("%s %s: %w", method, path, err)
 	}
+
 	if res.StatusCode/100 != 2 {
 		text := fmt.Sprintf("%s %s: %s: %s", method, path, res.Status, bytes.TrimSpace(answer))
 		return v2Answer{}, httpError{code: res.StatusCode, text: text}
 	}
+
 	return v2Answer{header: res.Header, body: answer}, nil
 }
 

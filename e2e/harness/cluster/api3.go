@@ -30,17 +30,21 @@ func (h *Host) clientConfig() clientv3.Config {
 	if h.lab.ca != nil {
 		config.TLS = h.lab.ca.config
 	}
+
 	if h.lab.admin != nil {
 		config.TLS = h.lab.admin
 	}
+
 	if h.lab.Untidy() {
 		config.DialOptions = []grpc.DialOption{grpc.WithContextDialer(h.lab.Dial)}
 	}
+
 	if root := h.lab.root; root != nil {
 		config.Username = root.Name
 		config.Password = root.Password
 		config.DialTimeout = tryTimeout
 	}
+
 	return config
 }
 
@@ -60,6 +64,7 @@ func (v *v3) membership(ctx context.Context) (Membership, error) {
 	if err != nil {
 		return Membership{}, err
 	}
+
 	list := Membership{ClusterID: r.Header.ClusterId}
 	for _, m := range r.Members {
 		list.Members = append(list.Members, Member{
@@ -70,6 +75,7 @@ func (v *v3) membership(ctx context.Context) (Membership, error) {
 			Learner:    m.IsLearner,
 		})
 	}
+
 	return list, nil
 }
 

@@ -84,12 +84,15 @@ func enableAuth3(ctx context.Context, c *clientv3.Client) error {
 			return err
 		}
 	}
+
 	if _, err := c.RoleAdd(ctx, "root"); err != nil && !errors.Is(err, rpctypes.ErrRoleAlreadyExist) {
 		return err
 	}
+
 	if _, err := c.UserGrantRole(ctx, Root.Name, "root"); err != nil {
 		return err
 	}
+
 	_, err := c.AuthEnable(ctx)
 	return err
 }

@@ -42,13 +42,16 @@ func (l *Lab) Binary() string {
 		}
 		return abs
 	}
+
 	path := filepath.Join(l.dir, "elastic-etcd")
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
+
 	if err := BuildBinary(context.Background(), path); err != nil {
 		l.t.Fatalf("%v", err)
 	}
+
 	return path
 }
 
@@ -61,18 +64,22 @@ func BuildClockBinary(ctx context.Context, binary string) error {
 	if err != nil {
 		return err
 	}
+
 	work, err := os.MkdirTemp("", "overlay-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(work)
+
 	overlay, err := etcds.ClockOverlay(ctx, root, work, os.Stderr)
 	if err != nil {
 		return err
 	}
+
 	if err := addUnitless(root, overlay); err != nil {
 		return err
 	}
+
 	// With -trimpath, Go reuses the packages that it has already compiled for the etcd servers.
 	return BuildBinary(ctx, binary, "-trimpath", "-overlay", overlay)
 }

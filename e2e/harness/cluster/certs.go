@@ -54,6 +54,7 @@ func (l *Lab) newAuthority(file string) *authority {
 	if err != nil {
 		l.t.Fatalf("make CA: %v", err)
 	}
+
 	writePEM(l.t, file, "CERTIFICATE", der)
 	return &authority{cert: cert, key: key, file: file}
 }
@@ -108,11 +109,13 @@ func (ca *authority) issueFor(t T, from, until time.Time, dir, name string, addr
 	for _, addr := range addrs {
 		template.IPAddresses = append(template.IPAddresses, net.ParseIP(addr))
 	}
+
 	der := sign(t, template, ca.cert, key, ca.key)
 	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		t.Fatalf("encode key: %v", err)
 	}
+
 	c := &Certs{CA: ca.file, Cert: filepath.Join(dir, name+".pem"), Key: filepath.Join(dir, name+"-key.pem")}
 	writePEM(t, c.Cert, "CERTIFICATE", der)
 	writePEM(t, c.Key, "PRIVATE KEY", keyDER)

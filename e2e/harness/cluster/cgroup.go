@@ -40,6 +40,7 @@ func (h *Host) Confine(controller string) Cgroup {
 		}
 		_ = os.Remove(dir)
 	})
+
 	g := Cgroup{t, dir}
 	g.Set("cgroup.procs", fmt.Sprint(h.etcd.Pid()))
 	return g

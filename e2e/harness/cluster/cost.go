@@ -24,9 +24,11 @@ func costs(processes []*Process) string {
 			used[name] += state.UserTime() + state.SystemTime()
 		}
 	}
+
 	var parts []string
 	for _, name := range names {
 		parts = append(parts, fmt.Sprintf("%s %.1f s in %d starts", name, used[name].Seconds(), starts[name]))
 	}
+
 	return "processor time: " + strings.Join(parts, ", ")
 }

@@ -52,6 +52,7 @@ func (d *Discovery) Start() {
 	if err != nil {
 		d.lab.t.Fatalf("%v", err)
 	}
+
 	d.lab.WaitFor("discovery service to serve", func(ctx context.Context) error {
 		if !d.Running() {
 			return giveUp(fmt.Errorf("the service has exited: %s", d.logTail(1)))
@@ -117,18 +118,22 @@ func (d *Discovery) get(ctx context.Context, path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return "", err
 	}
 	defer res.Body.Close()
+
 	body, err := io.ReadAll(res.Body)
 	if err != nil {
 		return "", fmt.Errorf("get %s: %w", path, err)
 	}
+
 	if res.StatusCode != http.StatusOK {
 		return "", fmt.Errorf("get %s: %s: %s", path, res.Status, body)
 	}
+
 	return string(body), nil
 }
 

@@ -79,28 +79,33 @@ func (l *Lab) ElasticStart(c Command) *Running {
 	if c.binary == "" {
 		c.binary = l.Binary()
 	}
+
 	args := slices.Concat(c.Wrapper, []string{c.binary}, c.Args)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = c.Dir
 	if cmd.Dir == "" {
 		cmd.Dir = l.dir
 	}
+
 	cmd.Env = append(environment(slices.Concat(frugal(), l.Env, c.Env)), "ELASTIC_ETCD_HISTORY_DIR="+filepath.Join(cmd.Dir, "history"))
 	log := l.nextRun("elastic-etcd")
 	r := &Running{lab: l, args: c.Args, stdout: log + ".stdout", timeout: c.Timeout, started: time.Now()}
 	if r.timeout == 0 {
 		r.timeout = 2 * patience
 	}
+
 	// A file, not a pipe: a grandchild could keep a pipe open.
 	stdout, err := os.Create(r.stdout)
 	if err != nil {
 		l.t.Fatalf("start elastic-etcd: %v", err)
 	}
 	defer stdout.Close()
+
 	cmd.Stdout = stdout
 	if r.Process, err = l.startProcess("elastic-etcd", log, cmd); err != nil {
 		l.t.Fatalf("%v", err)
 	}
+
 	return r
 }
 

@@ -47,18 +47,21 @@ func (l *Lab) Host(version string) *Host {
 	if err != nil {
 		l.t.Fatalf("create a host: %v", err)
 	}
+
 	addr := l.Addr()
 	name := hostPrefix + addr[strings.LastIndex(addr, ".")+1:]
 	dir := filepath.Join(l.dir, name)
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		l.t.Fatalf("create a host: %v", err)
 	}
+
 	h := &Host{Name: name, Version: full, Addr: addr, DataDir: filepath.Join(dir, "data"), lab: l, dir: dir}
 	if l.ca != nil {
 		// Peers compare each other's certificate with the source address of the
 		// connection. Here this is 127.0.0.1 for all hosts.
 		h.certs = l.ca.issue(l.t, dir, name, addr, "127.0.0.1")
 	}
+
 	return h
 }
 
@@ -125,10 +128,12 @@ func (h *Host) Launch(env []string, args ...string) {
 	if h.Running() {
 		h.lab.t.Fatalf("start etcd on %s: it is running", h.Name)
 	}
+
 	binary, err := etcds.Binary(h.Version)
 	if err != nil {
 		h.lab.t.Fatalf("start etcd on %s: %v", h.Name, err)
 	}
+
 	args = slices.Concat(h.Wrapper, []string{binary}, args)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = h.dir

@@ -37,15 +37,19 @@ func startIsolated(cmd *exec.Cmd) error {
 	if !canIsolate() {
 		return cmd.Start()
 	}
+
 	name := filepath.Base(cmd.Dir)
 	if !hostName.MatchString(name) {
 		name = machineName
 	}
+
 	if err := unix.Unshare(unix.CLONE_NEWUTS | unix.CLONE_NEWIPC); err != nil {
 		return fmt.Errorf("create namespaces: %w", err)
 	}
+
 	if err := unix.Sethostname([]byte(name)); err != nil {
 		return fmt.Errorf("set the host name %s: %w", name, err)
 	}
+
 	return cmd.Start()
 }

@@ -68,14 +68,17 @@ func (l *Lab) close() {
 	if l.t.Failed() {
 		l.dump(processes)
 	}
+
 	for _, p := range processes {
 		if err := p.TryKill(); err != nil {
 			l.t.Logf("clean up: %v", err)
 		}
 	}
+
 	if _, scripted := l.t.(*script); !scripted { // a script shows its log to people
 		l.t.Logf("%s", costs(processes))
 	}
+
 	l.launcher.close()
 	l.subnet.release()
 }

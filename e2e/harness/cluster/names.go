@@ -31,15 +31,19 @@ func ownResolvConf(conf string) error {
 	if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
 		return fmt.Errorf("create a mount namespace: %w", err)
 	}
+
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("make a mount namespace private: %w", err)
 	}
+
 	target, err := filepath.EvalSymlinks("/etc/resolv.conf")
 	if err != nil {
 		return fmt.Errorf("replace resolv.conf: %w", err)
 	}
+
 	if err := unix.Mount(conf, target, "", unix.MS_BIND, ""); err != nil {
 		return fmt.Errorf("replace resolv.conf: %w", err)
 	}
+
 	return nil
 }

@@ -47,9 +47,11 @@ func newNet(t T, untidy bool) *Net {
 	if n.Observer, err = n.plug(n.subnet.addr(1), discoveryPort); err != nil {
 		t.Fatalf("create a network: %v", err)
 	}
+
 	if untidy {
 		n.gateway, n.addresses = n.Observer, 1 // there is no discovery service that would take the first address
 	}
+
 	go n.launch(n.Lab.launcher.starts)
 	return n
 }
@@ -105,18 +107,22 @@ func (n *Net) port(name string) (*netns.Port, error) {
 	if !isHost {
 		return n.Observer, nil
 	}
+
 	if port := n.ports[name]; port != nil {
 		return port, nil
 	}
+
 	var host int
 	if _, err := fmt.Sscan(number, &host); err != nil {
 		return nil, fmt.Errorf("find the address of %s: %w", name, err)
 	}
+
 	port, err := n.plug(n.subnet.addr(host), fmt.Sprint(clientPort), fmt.Sprint(peerPort))
 	n.ports[name] = port
 	if err == nil && n.Untidy() {
 		err = n.clutter(port, name, host)
 	}
+
 	return port, err
 }
 
@@ -127,12 +133,15 @@ func (n *Net) plug(addr string, tcp ...string) (*netns.Port, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if n.Observer == nil {
 		n.Observer = port
 	}
+
 	if n.Untidy() {
 		return port, nil
 	}
+
 	for _, p := range tcp {
 		l, err := net.Listen("tcp", net.JoinHostPort(addr, p))
 		if err != nil {
@@ -141,5 +150,6 @@ func (n *Net) plug(addr string, tcp ...string) (*netns.Port, error) {
 		n.listeners = append(n.listeners, l)
 		go n.Observer.Forward(l)
 	}
+
 	return port, nil
 }

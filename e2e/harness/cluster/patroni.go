@@ -78,14 +78,17 @@ func (l *Lab) etcdSection(v2 bool, hosts []*Host) string {
 	if v2 {
 		section = "etcd"
 	}
+
 	var endpoints []string
 	for _, h := range hosts {
 		endpoints = append(endpoints, fmt.Sprintf("%s:%d", h.Addr, clientPort))
 	}
+
 	login := ""
 	if l.root != nil {
 		login = fmt.Sprintf(", username: %q, password: %q", l.root.Name, l.root.Password)
 	}
+
 	return fmt.Sprintf("%s: {hosts: %q%s}", section, strings.Join(endpoints, ","), login)
 }
 
@@ -109,19 +112,23 @@ func (l *Lab) startPatroni(node PatroniNode, etcd func(dir string) string) *Patr
 	if err != nil {
 		l.t.Fatalf("start Patroni: %v", err)
 	}
+
 	p := &Patroni{PatroniNode: node, dir: dir, addr: l.patroniAddr}
 	if p.addr == "" {
 		p.addr = l.Addr()
 	}
+
 	l.t.Cleanup(func() { p.remove(l.t) })
 	p.etcd = etcd(dir)
 	source, err := patroniPackage(node.Modules)
 	if err == nil { // python -m looks into its working directory first
 		err = os.CopyFS(filepath.Join(dir, "patroni"), os.DirFS(source))
 	}
+
 	if err != nil {
 		l.t.Fatalf("start Patroni: %v", err)
 	}
+
 	l.StartPatroniAgain(p)
 	return p
 }
@@ -193,12 +200,14 @@ func (p *Patroni) remove(t T) {
 			t.Logf("clean up: %v", err)
 		}
 	}
+
 	var pid int
 	if text, err := os.ReadFile(filepath.Join(p.dir, "data/postmaster.pid")); err == nil {
 		if _, err := fmt.Sscan(string(text), &pid); err == nil && pid > 0 {
 			_ = syscall.Kill(pid, syscall.SIGQUIT) // it may have exited already
 		}
 	}
+
 	if err := TryWaitFor(patience, "the end of PostgreSQL", func(context.Context) error { return os.RemoveAll(p.dir) }); err != nil {
 		t.Logf("clean up: %v", err)
 	}

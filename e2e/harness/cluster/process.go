@@ -29,19 +29,23 @@ func startProcess(l *launcher, name, log string, cmd *exec.Cmd) (*Process, error
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
 	defer file.Close()
+
 	cmd.Stderr = file
 	if cmd.Stdout == nil {
 		cmd.Stdout = file
 	}
+
 	if err := l.start(cmd); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
+
 	p := &Process{name: name, cmd: cmd, log: log, done: make(chan struct{})}
 	go func() {
 		p.err = cmd.Wait()
 		p.ended = time.Now()
 		close(p.done)
 	}()
+
 	return p, nil
 }
 

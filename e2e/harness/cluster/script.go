@@ -19,16 +19,19 @@ func Script(ctx context.Context, out io.Writer, f func(T)) error {
 		defer close(done)
 		f(s)
 	}()
+
 	var err error
 	select {
 	case <-done:
 	case <-ctx.Done():
 		err = context.Cause(ctx)
 	}
+
 	s.cleanUp()
 	if err != nil {
 		return err
 	}
+
 	return s.failure()
 }
 

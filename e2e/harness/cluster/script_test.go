@@ -17,12 +17,15 @@ func TestScriptCleansUp(t *testing.T) {
 		s.Cleanup(func() { order = append(order, "first") })
 		s.Cleanup(func() { order = append(order, "second") })
 	})
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if got := strings.Join(order, " "); got != "second first" {
 		t.Errorf("cleaned up %s", got)
 	}
+
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("temporary directory: %v", err)
 	}
@@ -53,8 +56,10 @@ func TestScriptInterrupted(t *testing.T) {
 		s.Cleanup(func() { cleaned <- true })
 		select {}
 	})
+
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
+
 	<-cleaned // registered after the interruption
 }

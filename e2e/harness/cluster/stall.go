@@ -22,27 +22,33 @@ func (n *Net) StallDisks(hosts ...*Host) (end func()) {
 		n.onDisk(h, "find", func() error { return unix.Stat(h.DataDir, &stat) })
 		disks = append(disks, fmt.Sprintf("%d:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev)))
 	}
+
 	limiter := func(script, bytesPerSecond string) *exec.Cmd {
 		return exec.Command("sh", append([]string{"-c", script, bytesPerSecond}, disks...)...)
 	}
+
 	lift := limiter("read -r nothing; "+limit, "0")
 	lift.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // out of the reach of Ctrl-C
 	input, err := lift.StdinPipe()
 	if err == nil {
 		err = lift.Start()
 	}
+
 	if err != nil {
 		n.t.Fatalf("stall the disks: %v", err)
 	}
+
 	end = sync.OnceFunc(func() {
 		input.Close()
 		if err := lift.Wait(); err != nil {
 			n.t.Fatalf("end the stall of the disks: %v", err)
 		}
 	})
+
 	n.t.Cleanup(end)
 	if out, err := limiter(limit, "2").CombinedOutput(); err != nil {
 		n.t.Fatalf("stall the disks: %v: %s", err, out)
 	}
+
 	return end
 }

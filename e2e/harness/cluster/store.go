@@ -89,15 +89,18 @@ func checkSameData(ctx context.Context, hosts []*Host) error {
 	for i, h := range hosts {
 		asked.Go(func() { digests[i], errs[i] = h.digest(ctx) })
 	}
+
 	asked.Wait()
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
+
 	for i, h := range hosts {
 		if digests[i] != digests[0] {
 			return fmt.Errorf("%s has %s, %s has %s", hosts[0].Name, digests[0], h.Name, digests[i])
 		}
 	}
+
 	return nil
 }
 

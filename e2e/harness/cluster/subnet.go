@@ -37,6 +37,7 @@ func newSubnet() (*subnet, error) {
 		s.lock = lock
 		return s, nil
 	}
+
 	return nil, fmt.Errorf("find free loopback addresses: port %d is in use everywhere", peerPort)
 }
 
@@ -57,10 +58,12 @@ func (s *subnet) claim(host int) (string, error) {
 	if host > 253 {
 		return "", errors.New("claim address: all addresses are in use")
 	}
+
 	addr := s.addr(host)
 	if s.inner {
 		return addr, nil
 	}
+
 	for _, port := range []int{clientPort, peerPort} {
 		l, err := net.Listen("tcp", fmt.Sprintf("%s:%d", addr, port))
 		if err != nil {
@@ -68,6 +71,7 @@ func (s *subnet) claim(host int) (string, error) {
 		}
 		l.Close()
 	}
+
 	return addr, nil
 }
 

@@ -22,19 +22,23 @@ func TestMain(m interface{ Run() int }) int {
 	if err != nil {
 		return failed(err)
 	}
+
 	dir, err := os.MkdirTemp("", "elastic-etcd-e2e-")
 	if err != nil {
 		return failed(fmt.Errorf("create temporary directory: %w", err))
 	}
 	defer os.RemoveAll(dir)
+
 	if err := errors.Join(os.Setenv("TMPDIR", dir), keepAwayFromAWS()); err != nil {
 		return failed(err)
 	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := provideBinary(ctx, dir); err != nil {
 		return failed(err)
 	}
+
 	code := make(chan int, 1)
 	go func() { code <- m.Run() }()
 	select {

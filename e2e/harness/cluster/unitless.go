@@ -21,9 +21,11 @@ func addUnitless(root, overlay string) error {
 	if err != nil {
 		return err
 	}
+
 	if err := json.Unmarshal(text, &files); err != nil {
 		return err
 	}
+
 	files.Replace[filepath.Join(root, "cli", "unitless.go")] = filepath.Join(root, "e2e", "harness", "cluster", "testdata", "unitless.go")
 	for _, p := range unitlessPatches {
 		source := filepath.Join(root, "cli", p.file)
@@ -40,8 +42,10 @@ func addUnitless(root, overlay string) error {
 		}
 		files.Replace[source] = patched
 	}
+
 	if text, err = json.Marshal(files); err != nil {
 		return err
 	}
+
 	return os.WriteFile(overlay, text, 0o644)
 }

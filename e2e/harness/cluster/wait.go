@@ -73,6 +73,7 @@ func CheckHealthy(ctx context.Context, members int, hosts ...*Host) error {
 	for i, h := range hosts {
 		asked.Go(func() { lists[i], errs[i] = h.serving(ctx) })
 	}
+
 	asked.Wait()
 	for i, h := range hosts {
 		if errs[i] != nil {
@@ -85,6 +86,7 @@ func CheckHealthy(ctx context.Context, members int, hosts ...*Host) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -128,15 +130,18 @@ func checkMembers(h *Host, members int, list Membership) error {
 	if len(list.Members) != members {
 		return fmt.Errorf("%s lists %d members, not %d", h.Name, len(list.Members), members)
 	}
+
 	for _, m := range list.Members {
 		if len(m.ClientURLs) == 0 {
 			return fmt.Errorf("%s lists member %x, which is not started", h.Name, m.ID)
 		}
 	}
+
 	_, listed := list.Of(h)
 	if !listed {
 		return fmt.Errorf("%s is not in its own member list", h.Name)
 	}
+
 	return nil
 }
 
@@ -180,9 +185,11 @@ func findLeader(ctx context.Context, hosts []*Host) (*Host, error) {
 			leader = h
 		}
 	}
+
 	if leader == nil {
 		return nil, fmt.Errorf("leader %x is not one of the hosts", id)
 	}
+
 	return leader, nil
 }
 

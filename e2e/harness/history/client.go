@@ -149,10 +149,12 @@ func (w *worker) do(in input) bool {
 		w.client.unanswered(w.process, in, call)
 		return false
 	}
+
 	w.client.record(porcupine.Operation{ClientId: w.process, Input: in, Call: call, Output: out, Return: w.client.now()})
 	if in.kind == get {
 		w.last[in.key] = out.value
 	}
+
 	return true
 }
 
@@ -177,6 +179,7 @@ func (c *Client) unanswered(process int, in input, call int64) {
 	if in.kind == get {
 		return
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lost++

@@ -179,13 +179,16 @@ func (v *v3) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error)
 		k, _ := v.store.get(string(c.Key))
 		res.Succeeded = res.Succeeded && k.revision == c.GetModRevision()
 	}
+
 	ops := r.Success
 	if !res.Succeeded {
 		ops = r.Failure
 	}
+
 	for _, op := range ops {
 		res.Responses = append(res.Responses, v.do(ctx, op))
 	}
+
 	return res, nil
 }
 

@@ -19,10 +19,12 @@ func (l *Liar) handler(s Story) http.Handler {
 			calls.ServeHTTP(w, r)
 			return
 		}
+
 		l.called("%s %s", r.Method, r.URL.Path)
 		if r.Header.Get("Authorization") != "" {
 			l.password("%s %s", r.Method, r.URL.Path)
 		}
+
 		w.Header().Set("X-Etcd-Cluster-Id", hex(s.Cluster))
 		w.Header().Set("X-Etcd-Index", "5")
 		plain.ServeHTTP(w, r)
@@ -75,6 +77,7 @@ func (l *Liar) serveV2(mux *http.ServeMux, s Story) {
 	mux.HandleFunc("GET /v2/stats/self", func(w http.ResponseWriter, r *http.Request) {
 		answer(w, http.StatusOK, map[string]any{"id": hex(s.Self), "leaderInfo": map[string]string{"leader": hex(s.Leader)}})
 	})
+
 	mux.HandleFunc("GET /v2/members", func(w http.ResponseWriter, r *http.Request) { l.v2Members(w) })
 	mux.HandleFunc("/v2/members", l.v2Change)
 	mux.HandleFunc("/v2/members/{id}", l.v2Change)
@@ -88,6 +91,7 @@ func (l *Liar) serveV2(mux *http.ServeMux, s Story) {
 		}
 		l.v2Key(w, r)
 	})
+
 	mux.HandleFunc("/v2/auth/", func(w http.ResponseWriter, r *http.Request) {
 		if s.Wants == UserForAll {
 			refuse(w, http.StatusUnauthorized, 110, "The request requires user authentication")
@@ -119,6 +123,7 @@ func (l *Liar) v2Change(w http.ResponseWriter, r *http.Request) {
 		id, _ := strconv.ParseUint(r.PathValue("id"), 16, 64)
 		l.store.remove(id)
 	}
+
 	w.WriteHeader(http.StatusNoContent)
 }
 
@@ -128,6 +133,7 @@ func (l *Liar) v2Key(w http.ResponseWriter, r *http.Request) {
 		_ = r.ParseForm()
 		l.changed("%s %s %s", r.Method, r.URL.Path, r.Form.Get("value"))
 	}
+
 	switch r.Method {
 	case http.MethodPut:
 		answer(w, http.StatusCreated, map[string]any{"action": "set", "node": node(key, l.store.put(key, Key{Value: r.Form.Get("value")}))})
@@ -137,11 +143,13 @@ func (l *Liar) v2Key(w http.ResponseWriter, r *http.Request) {
 		answer(w, http.StatusOK, map[string]any{"action": "delete", "node": node(key, Key{})})
 		return
 	}
+
 	k, there := l.store.get(key)
 	if !there {
 		refuse(w, http.StatusNotFound, 100, "Key not found")
 		return
 	}
+
 	answer(w, http.StatusOK, map[string]any{"action": "get", "node": node(key, k)})
 }
 

@@ -57,25 +57,32 @@ func TestGRPC(t *testing.T) {
 	if got, err := c.Status(ctx, "http://"+addr); err != nil || got.Leader != 7 || got.RaftTerm != 1<<40 || got.Header.ClusterId != 0xc1 {
 		t.Errorf("status %v, %v", got, err)
 	}
+
 	if got, err := c.AlarmList(ctx); err != nil || len(got.Alarms) != 1 || got.Alarms[0].Alarm != pb.AlarmType_CORRUPT {
 		t.Errorf("alarms %v, %v", got, err)
 	}
+
 	if got, err := c.Get(ctx, "k"); err != nil || string(got.Kvs[0].Value) != "v" {
 		t.Errorf("key %v, %v", got, err)
 	}
+
 	if got, err := c.TimeToLive(ctx, 1); err != nil || got.TTL != 9e9 {
 		t.Errorf("lease %v, %v", got, err)
 	}
+
 	if changes := l.Changes(); len(changes) != 0 {
 		t.Errorf("reads are recorded as changes: %q", changes)
 	}
+
 	if got, err := c.MemberAdd(ctx, []string{"http://127.0.0.1:3"}); err != nil || len(got.Members) != 2 {
 		t.Errorf("added %v, %v", got, err)
 	}
+
 	claimed, err := c.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision("intent"), "=", 0)).Then(clientv3.OpPut("intent", "x")).Commit()
 	if err != nil || !claimed.Succeeded {
 		t.Errorf("transaction %v, %v", claimed, err)
 	}
+
 	if changes := l.Changes(); len(changes) != 2 || !strings.HasPrefix(changes[0], "MemberAdd") || changes[1] != "Put intent x" {
 		t.Errorf("changes %q", changes)
 	}
@@ -90,9 +97,11 @@ func TestPassword(t *testing.T) {
 	if _, err := c.MemberList(t.Context()); err != nil {
 		t.Errorf("members: %v", err)
 	}
+
 	if _, err := c.Get(t.Context(), "k"); !errors.Is(err, rpctypes.ErrUserEmpty) {
 		t.Errorf("key: %v", err)
 	}
+
 	if _, err := c.Authenticate(t.Context(), "root", "secret"); err != nil || !slices.Equal(l.Passwords(), []string{"Authenticate root"}) {
 		t.Errorf("passwords %q, %v", l.Passwords(), err)
 	}
@@ -107,11 +116,13 @@ func TestTLS(t *testing.T) {
 	if s.TLS, err = Certificate(certs.Cert, certs.Key); err != nil {
 		t.Fatal(err)
 	}
+
 	_, addr := tell(t, s)
 	if res, err := http.Get("https://" + addr + "/version"); err == nil {
 		res.Body.Close()
 		t.Error("the certificate is trusted")
 	}
+
 	if _, err := client(t, "https://"+addr, &tls.Config{InsecureSkipVerify: true}).MemberList(t.Context()); err != nil {
 		t.Error(err)
 	}

@@ -59,9 +59,11 @@ func (s *store) progress(still uint64) (commit uint64, match map[uint64]uint64) 
 			match[m.ID] = 0
 		}
 	}
+
 	if still != 0 {
 		match[still] = 999
 	}
+
 	return s.applied, match
 }
 

@@ -53,6 +53,7 @@ func removeCgroup(group string) {
 		}
 		return nil
 	})
+
 	for i := len(dirs) - 1; i >= 0; i-- {
 		_ = waitFor("the end of "+dirs[i], func() error {
 			err := os.Remove(dirs[i])

@@ -66,6 +66,7 @@ func New(t testing.TB, root string, binds ...string) *Site {
 	if root == "/" {
 		need.Programs(t, "a throw-away systemd", "systemctl", "dbus-daemon")
 	}
+
 	s := &Site{Subnet: "10.99.0.", t: t, dir: t.TempDir(), lower: root, binds: binds}
 	// The upper layer of an overlay must not be on an overlay.
 	s.must(exec.Command("mount", "-t", "tmpfs", "-o", "mode=0755", "machines", s.dir).Run())
@@ -213,11 +214,13 @@ func (m *Machine) boot(early ...string) error {
 	if err := m.start(); err != nil {
 		return err
 	}
+
 	m.site.net.unplug(m.link())
 	m.boots++
 	if err := m.site.net.plug(m.pid, m.link(), m.number, early...); err != nil {
 		return err
 	}
+
 	return waitFor(m.Name+" to boot", func() error {
 		if _, err := os.Stat(fmt.Sprintf("/proc/%d/root/run/systemd/private", m.pid)); err != nil {
 			return err
@@ -235,6 +238,7 @@ func (m *Machine) start() error {
 	if err != nil {
 		return err
 	}
+
 	m.cgroup, m.cpuGroup = group, newCPUGroup(group)
 	m.setCPUWeight(usualCPUWeight)
 	_ = os.Remove(filepath.Join(m.disk, "booted"))
@@ -248,10 +252,12 @@ func (m *Machine) start() error {
 		return err
 	}
 	defer console.Close()
+
 	m.outer.Stdout, m.outer.Stderr = console, console
 	if err := m.site.starter.start(m.outer); err != nil {
 		return err
 	}
+
 	err = waitFor(m.Name+" to build its root", func() error {
 		b, err := os.ReadFile(filepath.Join(m.disk, "booted"))
 		if err == nil && len(b) == 0 {
@@ -259,9 +265,11 @@ func (m *Machine) start() error {
 		}
 		return err
 	})
+
 	if err == nil {
 		m.pid, err = childOf(m.outer.Process.Pid)
 	}
+
 	return err
 }
 
@@ -275,9 +283,11 @@ func (m *Machine) PowerOff() {
 	if m.outer == nil {
 		return
 	}
+
 	if m.pid != 0 { // 0 if the machine never started; kill(0) would kill this process group
 		_ = syscall.Kill(m.pid, syscall.SIGKILL) // when PID 1 dies, the kernel kills all other processes
 	}
+
 	_ = m.outer.Process.Kill()
 	_ = m.outer.Wait()
 	m.outer = nil

@@ -43,6 +43,7 @@ func Start(t testing.TB) *Server {
 	if err != nil {
 		program = repo.Path(".cache/minio/bin/minio")
 	}
+
 	need.Programs(t, "a bucket that checks permissions", program)
 
 	dir, addr := t.TempDir(), freeAddr(t)
@@ -51,6 +52,7 @@ func Start(t testing.TB) *Server {
 		t.Fatal(err)
 	}
 	defer log.Close()
+
 	cmd := exec.CommandContext(t.Context(), program, "server", "--quiet", "--address", addr, filepath.Join(dir, "data"))
 	cmd.Env = []string{"HOME=" + dir, "MINIO_ROOT_USER=" + rootID, "MINIO_ROOT_PASSWORD=" + secret, "MINIO_UPDATE=off", "MINIO_BROWSER=off"}
 	cmd.Stdout, cmd.Stderr = log, log
@@ -63,6 +65,7 @@ func Start(t testing.TB) *Server {
 		started <- cmd.Start()
 		_ = cmd.Wait() // the end of the test kills it
 	}()
+
 	t.Cleanup(func() { <-exited })
 	if err := <-started; err != nil {
 		t.Fatal(err)
@@ -72,6 +75,7 @@ func Start(t testing.TB) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for start := time.Now(); ; time.Sleep(50 * time.Millisecond) {
 		err := root.MakeBucket(t.Context(), Bucket, s3.MakeBucketOptions{})
 		if err == nil {
@@ -111,10 +115,12 @@ func (s *Server) RoleEnv(t testing.TB, policy string) environ.Vars {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	keys, err := role.GetWithContext(nil)
 	if err != nil {
 		t.Fatalf("MinIO gives no keys for the policy: %v", err)
 	}
+
 	return environ.Vars{
 		"AWS_ACCESS_KEY_ID=" + keys.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + keys.SecretAccessKey, "AWS_SESSION_TOKEN=" + keys.SessionToken,
 		"AWS_EC2_METADATA_DISABLED=true",

@@ -49,11 +49,13 @@ func (s *Switch) Plug(addr string) (*Port, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	p := &Port{Namespace: n, Addr: addr}
 	if err := p.wire(); err != nil {
 		n.close()
 		return nil, err
 	}
+
 	s.mu.Lock()
 	s.ports = append(s.ports, p)
 	s.mu.Unlock()
@@ -65,6 +67,7 @@ func (p *Port) wire() (err error) {
 	if p.tap, p.mac, err = openTap(p.Namespace); err != nil {
 		return err
 	}
+
 	for key, value := range map[string]string{
 		"ipv4/conf/all/route_localnet": "1", // route 127.0.0.0/8 to the switch
 		"ipv6/conf/all/disable_ipv6":   "1",
@@ -73,6 +76,7 @@ func (p *Port) wire() (err error) {
 			return err
 		}
 	}
+
 	return p.ip(
 		"addr add 127.0.0.1/32 dev lo", // not /8, the default of the kernel
 		"link set lo up",
@@ -176,6 +180,7 @@ func (s *Switch) route(from *Port, frame []byte) []hop {
 	if data := payload(frame); from.inspect != nil && len(data) > 0 && !from.inspect(data) {
 		return nil
 	}
+
 	var hops []hop
 	for _, to := range s.ports {
 		l := s.links[[2]*Port{from, to}]
@@ -184,6 +189,7 @@ func (s *Switch) route(from *Port, frame []byte) []hop {
 		}
 		hops = append(hops, hop{to, l.Delay})
 	}
+
 	return hops
 }
 

@@ -21,6 +21,7 @@ func TestSwitch(t *testing.T) {
 			t.Errorf("%+v: took %v", l, took)
 		}
 	}
+
 	for _, from := range []*Port{a, b} {
 		s.Heal()
 		s.Set(from, other(from, a, b), Cut)
@@ -57,12 +58,14 @@ func TestSending(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s.Both(a, b, Cut)
 	_, _ = c.Write([]byte("x"))
 	c.Close()
 	if n, err := a.Sending(); n != 1 || err != nil {
 		t.Errorf("cut: %d connections are sending, %v", n, err)
 	}
+
 	s.Heal()
 	for end := time.Now().Add(10 * time.Second); ; {
 		if n, err := a.Sending(); n == 0 && err == nil {

@@ -21,16 +21,19 @@ func openTap(n *Namespace) (tap *os.File, mac net.HardwareAddr, err error) {
 		if err != nil {
 			return fmt.Errorf("open a network card: %w", err)
 		}
+
 		request, _ := unix.NewIfreq(device)
 		request.SetUint16(unix.IFF_TAP | unix.IFF_NO_PI)
 		if err := unix.IoctlIfreq(fd, unix.TUNSETIFF, request); err != nil {
 			unix.Close(fd)
 			return fmt.Errorf("create a network card: %w", err)
 		}
+
 		tap = os.NewFile(uintptr(fd), device)
 		mac, err = hardwareAddress()
 		return err
 	})
+
 	return tap, mac, err
 }
 

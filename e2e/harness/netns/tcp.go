@@ -27,5 +27,6 @@ func (p *Port) Sending() (n int, err error) {
 		}
 		return lines.Err()
 	})
+
 	return n, err
 }

@@ -40,6 +40,7 @@ func (p *Port) Name(name, hosts string) error {
 	if err != nil {
 		return fmt.Errorf("name a host: %w", err)
 	}
+
 	return p.Do(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNS | unix.CLONE_NEWUTS); err != nil {
 			return fmt.Errorf("create namespaces for %s: %w", name, err)

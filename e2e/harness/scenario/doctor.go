@@ -68,12 +68,14 @@ func risksOn(h *cluster.Host) (all []string, err error) {
 	if err := json.Unmarshal([]byte(r.Stdout), &report); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, r)
 	}
+
 	for _, risk := range report.Risks {
 		slices.Sort(risk.Members)
 		if !slices.Contains([]string{"shared-disk", "slow-syncs"}, risk.Code) {
 			all = append(all, fmt.Sprint(risk.Code, " ", risk.Urgency, " ", risk.Members))
 		}
 	}
+
 	return all, nil
 }
 
@@ -117,6 +119,7 @@ func (s *Scenario) ExplainRemovals(by *cluster.Host) []Explanation {
 	if err := json.Unmarshal([]byte(s.Explain(by, "-o=json", "-discovery="+s.Token)), &list); err != nil {
 		s.Fatal(err)
 	}
+
 	var removals []Explanation
 	for _, d := range list.Decisions {
 		if d.Plans[0]["step"] != "remove" {
@@ -133,5 +136,6 @@ func (s *Scenario) ExplainRemovals(by *cluster.Host) []Explanation {
 			s.Errorf("%v, or the token is in %s", err, d.File)
 		}
 	}
+
 	return removals
 }

@@ -23,14 +23,17 @@ func (s *Scenario) ExpireMembershipLock(h *cluster.Host) {
 			_, err := h.Client().Delete(ctx, key)
 			return err
 		}
+
 		req, err := http.NewRequestWithContext(ctx, http.MethodDelete, h.ClientURL()+"/v2/keys/"+key, nil)
 		if err != nil {
 			return err
 		}
+
 		res, err := http.DefaultClient.Do(req)
 		if err == nil {
 			res.Body.Close()
 		}
+
 		return err
 	})
 }

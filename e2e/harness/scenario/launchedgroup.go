@@ -88,15 +88,18 @@ func (g *LaunchedGroup) Launch(hosts ...*cluster.Host) {
 	for _, h := range hosts {
 		runs = append(runs, g.PowerOn(h))
 	}
+
 	for i := range g.InExitOrder(runs) {
 		h, r := hosts[i], runs[i].Wait()
 		g.Want(r, 0, BootstrapReasons+" or join-added")
 		own := []string{"--bcrypt-cost=4", "--listen-metrics-urls=http://" + h.Addr + ":2381"}
 		h.Launch(AdvisedEnv(r), slices.Concat(strings.Fields(r.Stdout), own, g.EtcdFlags)...)
 	}
+
 	for _, h := range hosts {
 		g.WantPromoted(g.unit(h, "promote").Wait())
 	}
+
 	g.Members = append(g.Members, hosts...)
 	g.Maintain(hosts...)
 }

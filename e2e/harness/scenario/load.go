@@ -77,9 +77,11 @@ func (l *Load) Verify(hosts ...*cluster.Host) {
 		}
 		return nil
 	})
+
 	if err := l.Check(l.s.TempDir()); err != nil {
 		l.s.Fatal(err)
 	}
+
 	answered, unknown := l.Counts()
 	l.s.Lab.WaitSame(hosts...)
 	l.s.Logf("history: %d operations, and %d with an unknown outcome", answered, unknown)

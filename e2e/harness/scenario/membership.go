@@ -25,17 +25,20 @@ func (s *Scenario) WantFleetLockAnswer(h *cluster.Host, question string, code in
 		if err != nil {
 			return err
 		}
+
 		r.Header.Set("fleet-lock-protocol", "true")
 		res, err := http.DefaultClient.Do(r)
 		if err != nil {
 			return err
 		}
 		defer res.Body.Close()
+
 		text, err := io.ReadAll(res.Body)
 		isExpectedResponse := res.StatusCode == code && strings.Contains(string(text), says)
 		if err == nil && !isExpectedResponse {
 			err = fmt.Errorf("%s: %s", res.Status, text)
 		}
+
 		return err
 	})
 }

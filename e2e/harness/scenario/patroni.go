@@ -75,6 +75,7 @@ func (s *Scenario) WantPostgresWrites(p *cluster.Patroni, at *cluster.Host) {
 		least = left
 		return fmt.Errorf("its lease has %d s left", left)
 	})
+
 	s.Lab.WaitFor("PostgreSQL to take a write", p.TryWrite)
 }
 
@@ -115,18 +116,23 @@ func (s *SecretCluster) RenewedPatroniLease(at *cluster.Host) (lease clientv3.Le
 		if err != nil || len(found.Kvs) == 0 {
 			return errors.Join(errors.New("there is no leader key"), err)
 		}
+
 		lease = clientv3.LeaseID(found.Kvs[0].Lease)
 		left, err := admin.TimeToLive(ctx, lease)
 		if err != nil {
 			return err
 		}
+
 		if before != 0 && left.TTL > before {
 			renewals++
 		}
+
 		if before = left.TTL; renewals < 2 {
 			return fmt.Errorf("%d renewals, and %d s left", renewals, left.TTL)
 		}
+
 		return nil
 	})
+
 	return lease
 }

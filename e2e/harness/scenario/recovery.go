@@ -38,15 +38,18 @@ func (l *QuorumLoss) MakePlan(more ...string) recovery.Plan {
 		files = append(files, filepath.Join(h.Dir(), "survivor.json"))
 		l.WantSuccess(l.Lab.Elastic("recover", "collect", "--data-dir="+h.DataDir, l.VersionFlag(h), "--out="+files[len(files)-1]))
 	}
+
 	l.PlanFile = filepath.Join(l.Survivor.Dir(), "plan.json")
 	l.WantSuccess(l.Lab.Elastic(slices.Concat([]string{"recover", "plan", "--out=" + l.PlanFile, "--lost=" + strings.Join(lost, ",")}, more, files)...))
 	b, err := os.ReadFile(l.PlanFile)
 	if err == nil {
 		err = json.Unmarshal(b, &l.RecoveryPlan)
 	}
+
 	if err != nil {
 		l.Fatal(err)
 	}
+
 	return l.RecoveryPlan
 }
 

@@ -106,12 +106,15 @@ func (s *Scenario) Want(r cluster.Result, code int, reason string) {
 	if r.Code != code || !slices.ContainsFunc(strings.Split(reason, " or "), said) {
 		s.Fatalf("want exit code %d, reason %s; got %s", code, reason, r)
 	}
+
 	if (r.Stdout == "") != (code != 0) {
 		s.Fatalf("exit code %d, standard output %q", code, r.Stdout)
 	}
+
 	if strings.Contains(r.Stderr, "panic") {
 		s.Fatalf("elastic-etcd panicked: %s", r)
 	}
+
 	withoutQuery, _, _ := strings.Cut(s.Token, "?")
 	if word := path.Base(withoutQuery); s.Token != "" && strings.Contains(r.Stderr, word) {
 		s.Fatalf("the log contains the token %s: %s", word, r)
@@ -153,6 +156,7 @@ func (s *Scenario) InExitOrder(runs []*cluster.Running) iter.Seq[int] {
 			ended <- i
 		}()
 	}
+
 	return func(yield func(int) bool) {
 		for range runs {
 			if !yield(<-ended) {
@@ -265,15 +269,18 @@ func HTTPGet(ctx context.Context, url string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return "", err
 	}
 	defer res.Body.Close()
+
 	body, err := io.ReadAll(res.Body)
 	if err == nil && res.StatusCode != http.StatusOK {
 		err = fmt.Errorf("GET %s: %s", url, res.Status)
 	}
+
 	return string(body), err
 }
 

@@ -89,13 +89,16 @@ func (s *SecretCluster) Bootstrap(etcdFlags ...string) {
 	for _, h := range s.Hosts {
 		runs = append(runs, s.Start(h, "-o=flags", "--new"))
 	}
+
 	var flags []string
 	for _, run := range runs {
 		flags = append(flags, s.Want(run.Wait(), 0).Stdout)
 	}
+
 	for i, h := range s.Hosts {
 		s.StartEtcd(h, flags[i], etcdFlags...)
 	}
+
 	s.WaitServing()
 }
 

@@ -50,6 +50,7 @@ func (l *SecretGroup) BootAll(reason, format string, hosts []*cluster.Host, more
 	for _, h := range hosts {
 		runs = append(runs, l.StartElastic(h, append([]string{"-o=" + format}, more...)...))
 	}
+
 	for i := range l.InExitOrder(runs) {
 		r := runs[i].Wait()
 		l.Want(r, 0, reason)
@@ -68,6 +69,7 @@ func (l *SecretGroup) WaitVoters(n int) (first string) {
 	if l.asker == nil {
 		l.asker = l.Lab.Host(etcds.Newest())
 	}
+
 	l.Lab.WaitFor(fmt.Sprint(n, " healthy voters"), func(context.Context) error {
 		r := l.asker.ElasticBare(append([]string{"status"}, l.SharedFlags...)...).Wait()
 		if !strings.Contains(r.Stdout, fmt.Sprintf("%d of %[1]d voter", n)) {
@@ -76,6 +78,7 @@ func (l *SecretGroup) WaitVoters(n int) (first string) {
 		first, _, _ = strings.Cut(r.Stdout, ",")
 		return nil
 	})
+
 	return first
 }
 

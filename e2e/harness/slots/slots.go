@@ -49,20 +49,24 @@ func Parallel(t *testing.T) {
 		name = name[:strings.LastIndex(name, "/")]
 		release(name)
 	}
+
 	t.Parallel()
 	setting := os.Getenv(CountEnv)
 	if setting == "" {
 		return
 	}
+
 	count, err := strconv.Atoi(setting)
 	if err != nil || count < 1 {
 		t.Fatalf("%s is %q, but must be a positive number", CountEnv, setting)
 	}
+
 	start := time.Now()
 	slot, err := acquire(count)
 	if err != nil {
 		t.Fatalf("wait for a slot: %v", err)
 	}
+
 	held.Store(t.Name(), slot)
 	t.Cleanup(func() { release(t.Name()) })
 	t.Logf(WaitedFormat, time.Since(start).Seconds())
@@ -120,14 +124,17 @@ func lock(name string, how int) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	file, err := os.OpenFile(filepath.Join(dir, name), os.O_RDONLY|os.O_CREATE, 0o644)
 	if err != nil {
 		return nil, err
 	}
+
 	if err := syscall.Flock(int(file.Fd()), how); err != nil {
 		file.Close()
 		return nil, fmt.Errorf("lock %s: %w", file.Name(), err)
 	}
+
 	return file, nil
 }
 

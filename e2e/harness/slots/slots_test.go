@@ -19,6 +19,7 @@ func TestParallel(t *testing.T) {
 		lockDir = usual
 		os.Unsetenv(CountEnv)
 	})
+
 	t.Run("parent", func(t *testing.T) {
 		Parallel(t)
 		wantTaken(t, true)
@@ -41,6 +42,7 @@ func TestCountIsTheLimit(t *testing.T) {
 		}
 		defer unlock(slot)
 	}
+
 	if slot, err := tryAcquire(count); slot != nil || err != nil {
 		t.Errorf("with all slots taken: got %v, %v", slot, err)
 	}

@@ -56,6 +56,7 @@ func NewFleet(t *testing.T, root string) *Fleet {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f := &Fleet{T: t, Site: machine.New(t, root), Elastic: cluster.New(t).Binary(), Etcd: etcd}
 	f.Discovery = f.Install()
 	f.Discovery.Write("/etc/systemd/system/discovery.service", fmt.Sprintf(
@@ -119,6 +120,7 @@ func (f *Fleet) Enable(m *machine.Machine, token string, more ...string) {
 		m.Write("/etc/default/etcd", strings.Join(etcds, "\n")+"\n", 0o644)
 		etcds = nil
 	}
+
 	lines := slices.Concat(ours, etcds, more)
 	m.Write("/etc/elastic-etcd/elastic-etcd.conf", strings.Join(lines, "\n")+"\n", 0o644)
 	m.Link("../etcd.service", "/etc/systemd/system/multi-user.target.wants/etcd.service")
@@ -172,12 +174,15 @@ func (f *Fleet) Members(m *machine.Machine) []string {
 		if err := json.Unmarshal([]byte(out), &seen); err != nil || len(seen.Observation.Clusters) != 1 {
 			return fmt.Errorf("no cluster with a quorum in %s: %w", out, err)
 		}
+
 		names = nil
 		for _, member := range seen.Observation.Clusters[0].Members {
 			names = append(names, member.Name)
 		}
+
 		return nil
 	})
+
 	slices.Sort(names)
 	return names
 }
@@ -247,6 +252,7 @@ func (f *Fleet) StaticHosts(n int) (hosts []*machine.Machine) {
 		hosts = append(hosts, m)
 		list = append(list, m.Name+"=http://"+m.Addr+":2380")
 	}
+
 	for _, m := range hosts {
 		m.Write("/etc/default/etcd", fmt.Sprintf(`ETCD_LISTEN_PEER_URLS="http://%[1]s:2380"
 ETCD_LISTEN_CLIENT_URLS="http://%[1]s:2379"
@@ -258,6 +264,7 @@ ETCD_INITIAL_CLUSTER_TOKEN="etcd-cluster"
 `, m.Addr, strings.Join(list, ",")), 0o644)
 		m.Link("../etcd.service", "/etc/systemd/system/multi-user.target.wants/etcd.service")
 	}
+
 	return hosts
 }
 

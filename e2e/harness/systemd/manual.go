@@ -60,6 +60,7 @@ func (s *ReadmeFleet) WantVoters(hosts ...*machine.Machine) {
 		}
 		return nil // ignore err, because status exits with status 3 for a cluster of two
 	})
+
 	for _, m := range hosts {
 		WaitPermitRemoved(m)
 	}

@@ -56,6 +56,7 @@ func spans(screen *vt.Emulator, y int) string {
 			fmt.Fprintf(&row, "<tspan%s>%s</tspan>", style, text.String())
 		}
 	}
+
 	return strings.TrimRight(row.String(), " ")
 }
 

@@ -42,6 +42,7 @@ func Run(cmd *exec.Cmd, columns int) (Stream, error) {
 	if _, hasExited := errors.AsType[*exec.ExitError](waitErr); hasExited {
 		waitErr = nil
 	}
+
 	return Stream(person.seen), errors.Join(readErr, waitErr)
 }
 

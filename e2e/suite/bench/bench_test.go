@@ -151,6 +151,7 @@ func (s *bench) decide(token string, hosts []*cluster.Host) []cluster.Result {
 	for _, h := range hosts {
 		runs = append(runs, h.ElasticStart("-o=flags", "-discovery="+token))
 	}
+
 	var results []cluster.Result
 	for _, run := range runs {
 		r := run.Wait()
@@ -159,6 +160,7 @@ func (s *bench) decide(token string, hosts []*cluster.Host) []cluster.Result {
 		}
 		results = append(results, r)
 	}
+
 	return results
 }
 
@@ -197,6 +199,7 @@ func BenchmarkRestart(b *testing.B) {
 		with = append(with, restart(func() { own = append(own, s.run(h, "resume-member")) }))
 		alone = append(alone, restart(func() {}))
 	}
+
 	row(b, "the time added to the restart of a member", short(mean(own)),
 		fmt.Sprintf("the member serves after %s, and with etcd alone after %s", short(mean(with)), short(mean(alone))))
 	b.ReportMetric(0, "ns/op")
@@ -213,6 +216,7 @@ func BenchmarkJoin(b *testing.B) {
 		port++
 		return strings.Replace(fresh.PeerURL(), ":2380", fmt.Sprintf(":%d", port), 1)
 	}
+
 	s.undo(s.hosts[0].Add(next())) // waits until etcd considers its cluster old enough
 	compare(b, "join", "`etcdctl member add`", func() time.Duration {
 		took := s.run(fresh, "join-listed", "-cluster-size=0", "-initial-advertise-peer-urls="+next())
@@ -223,6 +227,7 @@ func BenchmarkJoin(b *testing.B) {
 		s.undo(s.unstarted())
 		return took
 	})
+
 	most := peak(s.start(fresh, "-cluster-size=0", "-initial-advertise-peer-urls="+next()).Pid())
 	s.undo(s.unstarted())
 	row(b, "memory of a join", fmt.Sprintf("%.0f MiB", most), fmt.Sprintf("%.2f × `etcdctl member list`", most/peakOf(b, ctl, "--endpoints="+s.hosts[0].ClientURL(), "member", "list")))
@@ -262,6 +267,7 @@ func BenchmarkBootstrap(b *testing.B) {
 		}
 		s.lab.WaitFor("the cluster to serve", func(ctx context.Context) error { return s.healthy(ctx) })
 	}
+
 	compare(b, "bootstrap a cluster of three, until it serves", "the same with a static list", func() time.Duration {
 		token, hosts := s.disco.NewToken(3), s.freshHosts()
 		return timed(func() { results = s.decide(token, hosts); start() })

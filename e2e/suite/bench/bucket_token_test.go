@@ -22,11 +22,13 @@ func BenchmarkBootstrapInBucket(b *testing.B) {
 			lab.WaitFor("the cluster to serve", s.healthy)
 		})
 	}
+
 	var r rounds
 	for b.Loop() {
 		r.tool = append(r.tool, bootstrap(scenario.NewBucketToken(b, lab, s3, 3)))
 		r.bare = append(r.bare, bootstrap(s.disco.NewToken(3)))
 	}
+
 	row(b, "the same with a token in a bucket", short(median(r.tool)), short(median(r.bare))+" with the discovery service")
 	b.ReportMetric(0, "ns/op")
 }

@@ -63,6 +63,7 @@ func (d *largeData) fill(keys, size int) {
 		_, err = c.Txn(ctx).Then(append(puts, clientv3.OpPut(fmt.Sprint("/leased/", k), "", clientv3.WithLease(lease.ID)))...).Commit()
 		d.must(err)
 	}
+
 	_, err := c.Compact(ctx, d.host.Revision(), clientv3.WithCompactPhysical())
 	d.must(err)
 	_, err = c.Defragment(ctx, d.host.ClientURL())
@@ -73,6 +74,7 @@ func (d *largeData) fill(keys, size int) {
 		}
 		return nil
 	})
+
 	d.host.Kill()
 }
 

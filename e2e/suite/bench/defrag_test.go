@@ -19,6 +19,7 @@ func BenchmarkDefrag(b *testing.B) {
 	for _, h := range hosts {
 		h.Launch(asOperators, slices.Concat(h.MachineFlags(), h.IdentityFlags(), []string{"--initial-cluster=" + cluster.InitialCluster(hosts...)})...)
 	}
+
 	lab.WaitHealthy(3, hosts...)
 	scenario.FillDatabase(b, hosts[0], 1000, 250e6)
 	tool := etcdctl(b)
@@ -34,6 +35,7 @@ func BenchmarkDefrag(b *testing.B) {
 			}
 		}
 	}
+
 	compare(b, "no lease is renewed while three members with 250 MB are defragmented", "`etcdctl defrag --cluster`",
 		func() time.Duration { return longestWithoutRenewal(b, hosts, timers) },
 		func() time.Duration {
@@ -49,6 +51,7 @@ func longestWithoutRenewal(b *testing.B, hosts []*cluster.Host, work func()) (lo
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	var mu sync.Mutex
 	last := time.Now()
 	renewed := func() {
@@ -56,6 +59,7 @@ func longestWithoutRenewal(b *testing.B, hosts []*cluster.Host, work func()) (lo
 		defer mu.Unlock()
 		longest, last = max(longest, time.Since(last)), time.Now()
 	}
+
 	ctx, stop := context.WithCancel(b.Context())
 	defer stop()
 	var clients sync.WaitGroup
@@ -66,6 +70,7 @@ func longestWithoutRenewal(b *testing.B, hosts []*cluster.Host, work func()) (lo
 			}
 		})
 	}
+
 	for _, h := range hosts {
 		c := h.Client()
 		repeat(func() { _, _ = c.Put(ctx, "/load", h.Name) }) // a write may fail at a change of the leader
@@ -77,6 +82,7 @@ func longestWithoutRenewal(b *testing.B, hosts []*cluster.Host, work func()) (lo
 			})
 		})
 	}
+
 	work()
 	renewed()
 	stop()

@@ -91,16 +91,19 @@ func (s *registryServer) ask(method, url string, form url.Values) (string, error
 	if err != nil {
 		return "", err
 	}
+
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	res, err := s.client.Do(req)
 	if err != nil {
 		return "", err
 	}
 	defer res.Body.Close()
+
 	body, err := io.ReadAll(res.Body)
 	if err == nil && res.StatusCode >= 300 {
 		err = fmt.Errorf("%s %s: %s: %s", method, url, res.Status, body)
 	}
+
 	return string(body), err
 }
 
@@ -137,6 +140,7 @@ func each(b *testing.B, workers, n int, do func(i int) error) time.Duration {
 			}
 		})
 	}
+
 	all.Wait()
 	return time.Since(start)
 }
@@ -172,6 +176,7 @@ func BenchmarkDiscoveryRegister(b *testing.B) {
 			perRound[s.name] = append(perRound[s.name], round)
 		}
 	}
+
 	reportEach(b, servers, took, b.N*tokens*(1+members))
 	for _, s := range servers[:2] {
 		each := took[s.name] / time.Duration(b.N*tokens*(1+members))
@@ -195,6 +200,7 @@ func BenchmarkDiscoveryBootstrap(b *testing.B) {
 			took[s.name] += each(b, tokens*members, tokens*members, func(i int) error { return s.bootstrap(urls[i/members], i%members, members) })
 		}
 	}
+
 	reportEach(b, servers, took, b.N*tokens*members)
 }
 
@@ -205,13 +211,16 @@ func (s *registryServer) bootstrap(token string, i, members int) error {
 	if _, err := s.ask(http.MethodGet, token+"/_config/size", nil); err != nil {
 		return err
 	}
+
 	if err := s.register(token, i); err != nil {
 		return err
 	}
+
 	list, err := s.ask(http.MethodGet, token, nil)
 	if err != nil {
 		return err
 	}
+
 	last := 0
 	for _, m := range createdIndex.FindAllStringSubmatch(list, -1) {
 		n, err := strconv.Atoi(m[1])
@@ -220,6 +229,7 @@ func (s *registryServer) bootstrap(token string, i, members int) error {
 		}
 		last = max(last, n)
 	}
+
 	for n := strings.Count(list, `"value"`); n < members; n++ {
 		event, err := s.ask(http.MethodGet, fmt.Sprintf("%s?wait=true&recursive=true&waitIndex=%d", token, last+1), nil)
 		if err != nil {
@@ -233,6 +243,7 @@ func (s *registryServer) bootstrap(token string, i, members int) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -247,6 +258,7 @@ func BenchmarkDiscoveryWait(b *testing.B) {
 	for _, s := range servers {
 		before[s.name] = memory(b, s.pid)
 	}
+
 	for b.Loop() {
 		for _, s := range servers {
 			urls := make([]string, waiters/perToken)
@@ -263,6 +275,7 @@ func BenchmarkDiscoveryWait(b *testing.B) {
 			s.client.CloseIdleConnections()
 		}
 	}
+
 	reportEach(b, servers, took, b.N*waiters)
 	for _, s := range servers[:2] {
 		row(b, "memory of a client that waits there"+s.with, fmt.Sprintf("%.0f KiB", bytes[s.name]/1024/float64(b.N)), fmt.Sprintf("%.2f × %s", bytes[s.name]/bytes["v2"], v2Keys))
@@ -284,18 +297,21 @@ func (s *registryServer) waiters(b *testing.B, urls []string, n int) (wait func(
 			if err == nil {
 				res, err = client.Do(req)
 			}
+
 			served.Done()
 			if err != nil {
 				b.Error(err)
 				return
 			}
 			defer res.Body.Close()
+
 			body, err := io.ReadAll(res.Body)
 			if err != nil || !strings.Contains(string(body), "m1=http://h1:2380") {
 				b.Errorf("woken by %q, %v", body, err)
 			}
 		})
 	}
+
 	served.Wait()
 	return func() { woken.Wait(); cancel(); client.CloseIdleConnections() }
 }
@@ -309,13 +325,16 @@ func memory(b *testing.B, pid int) int {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	m := residentMemory.FindSubmatch(status)
 	if m == nil {
 		b.Fatalf("no RssAnon: %s", status)
 	}
+
 	n, err := strconv.Atoi(string(m[1]))
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	return n << 10
 }

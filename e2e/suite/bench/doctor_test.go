@@ -25,6 +25,7 @@ func BenchmarkDoctor(b *testing.B) {
 					b.Fatal(r)
 				}
 			}
+
 			run := func(command string) time.Duration {
 				s.lab.WaitHealthy(3, s.hosts...)
 				leader := s.lab.WaitLeader(s.hosts...)
@@ -32,17 +33,21 @@ func BenchmarkDoctor(b *testing.B) {
 				if c.itself {
 					at = leader
 				}
+
 				if c.frozen {
 					leader.Freeze()
 					defer leader.Thaw()
 				}
+
 				began := time.Now()
 				r := at.Elastic(command)
 				if !strings.Contains(r.Stdout, "voters") {
 					b.Fatal(r)
 				}
+
 				return time.Since(began)
 			}
+
 			compare(b, c.what, "`status`", func() time.Duration { return run("doctor") }, func() time.Duration { return run("status") })
 		})
 	}

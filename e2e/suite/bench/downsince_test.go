@@ -26,6 +26,7 @@ func BenchmarkDownSince(b *testing.B) {
 	if testing.Short() {
 		window /= 10
 	}
+
 	replaced, evicted, repaired := newOutage(b, window), newOutage(b, window), newOutage(b, window)
 	timer := func() { replaced.maintain(); evicted.maintain() }
 	since, tick := time.Now(), time.Tick(window)
@@ -35,6 +36,7 @@ func BenchmarkDownSince(b *testing.B) {
 		<-tick
 		timer()
 	}
+
 	const dead = " a member that has been dead for three windows, with the timer on"
 	beside := func(d time.Duration) string { return fmt.Sprintf("%.2f × `--dead-after`", float64(d)/float64(window)) }
 	join, evict := timed(replaced.join), timed(evicted.evict)

@@ -34,6 +34,7 @@ func TestJoinEntries(t *testing.T) {
 				}
 				return status.RaftIndex
 			}
+
 			before := index()
 			s.Want(s.Elastic(fresh, fmt.Sprint("-cluster-size=", members+1)), 0, "join-listed")
 			// The entries are for two observations, the user's role, a lease, the membership lock, the new member, and
@@ -41,6 +42,7 @@ func TestJoinEntries(t *testing.T) {
 			if wrote := index() - before; wrote != c.want {
 				t.Errorf("a join wrote %d entries, want %d", wrote, c.want)
 			}
+
 			if c.version == scenario.BenchmarkVersion {
 				t.Logf("| join a cluster of %d | %d entries in its log | | `TestJoinEntries` |", c.members, c.want)
 			}

@@ -47,6 +47,7 @@ func BenchmarkFrequent(b *testing.B) {
 					snapshot()
 				}
 			})
+
 			row(b, what+"a writer's p99 during a snapshot", short(p99(beside)), short(p99(alone))+" without one")
 			row(b, what+"its longest pause", short(slices.Max(beside)), short(slices.Max(alone))+" without one")
 			row(b, what+"memory", fmt.Sprintf("%.0f MiB", f.most), "")
@@ -76,6 +77,7 @@ func newFrequent(b *testing.B, mb int) frequent {
 		_, err := u.host.Client().Txn(b.Context()).Then(puts...).Commit()
 		u.must(err)
 	}
+
 	key, err := age.GenerateX25519Identity()
 	u.must(err)
 	return frequent{u, key.Recipient().String()}
@@ -108,6 +110,7 @@ func (f frequent) processorTimeWithEtcd(work func()) time.Duration {
 		}
 		return sum
 	}
+
 	before := ofEtcd()
 	own := processorTime(work)
 	return own + ofEtcd() - before
@@ -133,6 +136,7 @@ func (f frequent) latenciesDuring(work func()) []time.Duration {
 		}
 		result <- all
 	}()
+
 	work()
 	stop()
 	return <-result

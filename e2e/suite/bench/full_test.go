@@ -45,6 +45,7 @@ func raiseReachedQuota(b *testing.B, version string) time.Duration {
 		writers[i].Interval = 50 * time.Millisecond
 		writing.Go(func() { writers[i].Run(ctx, c) })
 	}
+
 	hosts[0].WaitFor("a full database", "etcd.service", func() error { return systemd.FillDatabase(ctx, clients[0], "filler/") })
 
 	took := timed(func() { hosts[0].Shell("elastic-etcd config set --yes quota-backend-bytes=100MB") })
@@ -52,6 +53,7 @@ func raiseReachedQuota(b *testing.B, version string) time.Duration {
 	for i, m := range hosts {
 		awaitWrite(m, &writers[i])
 	}
+
 	stopWriting()
 	writing.Wait()
 
@@ -66,6 +68,7 @@ func raiseReachedQuota(b *testing.B, version string) time.Duration {
 		}
 		revision = got.Header.Revision
 	}
+
 	wantEqualHashes(b, hosts, revision)
 	return took
 }

@@ -27,6 +27,7 @@ func TestIdleEntries(t *testing.T) {
 				}
 				return status.RaftIndex
 			}
+
 			entries := func(command, says string) uint64 {
 				fewest := ^uint64(0) // on a busy machine, a command may observe the cluster twice
 				for range 3 {
@@ -36,6 +37,7 @@ func TestIdleEntries(t *testing.T) {
 				}
 				return fewest
 			}
+
 			s.WantInOrder(h.Elastic("maintain"), 0) // the first run compares the hashes
 			idle, status := entries("maintain", "nothing to do"), entries("status", "one may fail")
 			if t.Logf("entries: maintain %d, status %d", idle, status); idle > status {
@@ -57,6 +59,7 @@ func BenchmarkIdle(b *testing.B) {
 		}
 		return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	}
+
 	run("maintain", "") // the first run compares the hashes
 	compare(b, "an idle `maintain`, in processor time", "`status`",
 		func() time.Duration { return run("maintain", "nothing to do") },

@@ -32,6 +32,7 @@ func BenchmarkSnapshotList(b *testing.B) {
 		d.must(store.Put(b.Context(), m.Name, []byte{0}))
 		d.must(store.Put(b.Context(), m.Name+".json", m.Sign(secrets.SigningKeys())))
 	}
+
 	list := cluster.Command{Env: server.Env(), Args: []string{"snapshot", "list", "--secret-file=" + file, server.Location("etcd").String()}}
 	compare(b, "`snapshot list` of a year's bucket", "listing its objects", func() time.Duration {
 		return timed(func() {
@@ -68,5 +69,6 @@ func manifestsOfAYear() (all []backup.Manifest) {
 			all = append(all, m)
 		}
 	}
+
 	return all
 }

@@ -43,10 +43,12 @@ func BenchmarkSnapshotLog(b *testing.B) {
 		arrivals = append(arrivals, time.Since(began))
 		memory = max(memory, peakSoFar(log.Process.Pid))
 	}
+
 	used := processorTime(func() { err = log.Wait() })
 	if err != nil || len(arrivals) != 1+hoursOfAWeek || !strings.Contains(stderr.String(), fmt.Sprint(" of ", hoursOfAWeek)) {
 		b.Fatalf("got %v after %d lines: %s", err, len(arrivals), &stderr)
 	}
+
 	check := processorTime(func() { d.waitForSuccess(d.start("snapshot", "check", "--identity="+identity, dir)) })
 	const what = "`snapshot log` of one of 100,000 keys over a week: "
 	row(b, what+"first line", short(arrivals[0]), short(arrivals[hoursOfAWeek])+" until the last")
@@ -73,9 +75,11 @@ func (d *largeData) saveWeek(flags ...string) {
 		d.must(err)
 		return response.Header.Revision
 	}
+
 	for first := 0; first < keys; first += perRevision {
 		write(first, 1)
 	}
+
 	for hour := range hoursOfAWeek {
 		revision := write(0, 1+hour%99)
 		d.waitForSuccess(d.start(append([]string{"snapshot", "save", "--frequent", "--snapshot-every=10s"}, flags...)...))

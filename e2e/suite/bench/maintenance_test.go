@@ -27,6 +27,7 @@ func BenchmarkMaintenance(b *testing.B) {
 	if err != nil || mb <= 0 {
 		b.Fatal("ELASTIC_ETCD_BENCH_MB is no positive number")
 	}
+
 	disks := dirsOnDisks(b, 3)
 	lab := cluster.New(b)
 	hosts := lab.Hosts(len(disks), scenario.BenchmarkVersion)
@@ -35,6 +36,7 @@ func BenchmarkMaintenance(b *testing.B) {
 		h.Launch(asOperators, slices.Concat(h.MachineFlags(), h.IdentityFlags(),
 			[]string{"--initial-cluster=" + cluster.InitialCluster(hosts...), fmt.Sprint("--quota-backend-bytes=", 8<<30)})...)
 	}
+
 	lab.WaitHealthy(3, hosts...)
 	scenario.FillDatabase(b, hosts[0], 10_000, int64(mb)*1e6)
 	run := func(b *testing.B, h *cluster.Host, says string, args ...string) {
@@ -44,22 +46,28 @@ func BenchmarkMaintenance(b *testing.B) {
 			b.Fatal(r)
 		}
 	}
+
 	var clients []*clientv3.Client
 	for _, h := range hosts {
 		clients = append(clients, h.Client())
 	}
+
 	pauseDuring := func(b *testing.B, work func()) func() time.Duration {
 		return func() time.Duration { return longestWithoutWrite(b, clients, work) }
 	}
+
 	what := func(during string) string {
 		return fmt.Sprintf("no write is acknowledged at %d MB during %s", mb, during)
 	}
+
 	compareWithIdle := func(b *testing.B, during string, work func()) {
 		compare(b, what(during), "an idle cluster", pauseDuring(b, work), pauseDuring(b, func() { time.Sleep(3 * time.Second) }))
 	}
+
 	hashes := func(b *testing.B) func() {
 		return func() { run(b, hosts[0], "3 of 3", "maintain", "--hashes=now", "--defrag=no") }
 	}
+
 	b.Run("hashes", func(b *testing.B) { compareWithIdle(b, "a comparison of the hashes", hashes(b)) })
 	b.Run("in-turn", func(b *testing.B) {
 		compare(b, what("a comparison of the hashes"), "asking the members in turn", pauseDuring(b, hashes(b)), pauseDuring(b, func() {
@@ -70,10 +78,12 @@ func BenchmarkMaintenance(b *testing.B) {
 			}
 		}))
 	})
+
 	b.Run("maintain", func(b *testing.B) {
 		hashes(b)() // so that they are not due
 		compareWithIdle(b, "an idle `maintain`", func() { run(b, hosts[0], "nothing to do", "maintain", "--defrag=no") })
 	})
+
 	b.Run("snapshot", func(b *testing.B) {
 		save := func() {
 			run(b, hosts[0], "", "snapshot", "save", "--keep=1", "--dir="+filepath.Join(disks[0], "snapshots"))
@@ -81,6 +91,7 @@ func BenchmarkMaintenance(b *testing.B) {
 		save() // so that each round also deletes a snapshot
 		compareWithIdle(b, "a snapshot", save)
 	})
+
 	b.Run("defrag", func(b *testing.B) {
 		compareWithIdle(b, "a defragmentation of all members", func() {
 			for _, h := range hosts {
@@ -97,9 +108,11 @@ func dirsOnDisks(b *testing.B, members int) (dirs []string) {
 	if len(disks) == 0 {
 		disks = slices.Repeat([]string{os.TempDir()}, members)
 	}
+
 	if len(disks) < members {
 		b.Fatalf("ELASTIC_ETCD_BENCH_DISKS needs %d directories, separated by colons", members)
 	}
+
 	for _, disk := range disks[:members] {
 		dir, err := os.MkdirTemp(disk, "elastic-etcd-bench-")
 		if err != nil {
@@ -108,6 +121,7 @@ func dirsOnDisks(b *testing.B, members int) (dirs []string) {
 		b.Cleanup(func() { os.RemoveAll(dir) })
 		dirs = append(dirs, dir)
 	}
+
 	return dirs
 }
 
@@ -120,6 +134,7 @@ func longestWithoutWrite(b *testing.B, clients []*clientv3.Client, work func()) 
 			b.Fatal(err)
 		}
 	}
+
 	var mu sync.Mutex
 	last, written := time.Now(), make(chan struct{})
 	ctx, stop := context.WithCancel(b.Context())
@@ -139,6 +154,7 @@ func longestWithoutWrite(b *testing.B, clients []*clientv3.Client, work func()) 
 		default:
 		}
 	}
+
 	for _, c := range clients {
 		writers.Go(func() {
 			for tick := time.Tick(5 * time.Millisecond); ctx.Err() == nil; <-tick {
@@ -146,6 +162,7 @@ func longestWithoutWrite(b *testing.B, clients []*clientv3.Client, work func()) 
 			}
 		})
 	}
+
 	work()
 	<-written
 	return longest

@@ -26,6 +26,7 @@ func BenchmarkReload(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	m := machine.New(b, "/").Machine()
 	m.Copy(program(b, filepath.Join(root, "generator/command")), "/usr/bin/generator")
 	m.Write("/etc/systemd/system/etcd.service", systemd.EtcdUnit, 0o644)
@@ -44,5 +45,6 @@ func BenchmarkReload(b *testing.B) {
 		}
 		r.tool, r.bare = append(r.tool, took[0]), append(r.bare, took[1])
 	}
+
 	r.report(b, "`systemctl daemon-reload` with the generator", "the same without it")
 }

@@ -48,10 +48,12 @@ func benchReplace(b *testing.B, d death, delay time.Duration) {
 		decision, voter := s.replace(n, d, delay)
 		decisions, voters = append(decisions, decision), append(voters, voter)
 	}
+
 	what := "replace a dead member of three whose host " + d.what
 	if delay > 0 {
 		what += ", over a link with a round trip of " + short(2*delay)
 	}
+
 	row(b, what, fmt.Sprintf("%s beyond `--dead-after`, %s more until the new one is a voter", short(median(decisions)), short(median(voters))), "")
 	b.ReportMetric(0, "ns/op")
 }

@@ -35,6 +35,7 @@ func BenchmarkRewind(b *testing.B) {
 				d.must(os.RemoveAll(d.host.DataDir))
 				return timed(run)
 			}
+
 			elastic := func(args ...string) time.Duration { return withoutData(func() { d.waitForSuccess(d.start(args...)) }) }
 			var restore, get rounds
 			for b.Loop() {
@@ -43,6 +44,7 @@ func BenchmarkRewind(b *testing.B) {
 				get.tool = append(get.tool, elastic("snapshot", "get", at, "--value", "/pods/0/0", file))
 				get.bare = append(get.bare, withoutData(func() { d.must(exec.Command(util, "snapshot", "restore", file, "--data-dir="+d.host.DataDir).Run()) }))
 			}
+
 			restore.report(b, "`restore --at`, with "+c.name, "a plain restore")
 			get.report(b, "`snapshot get` of one key, with "+c.name, "`etcdutl snapshot restore`")
 		})
@@ -63,6 +65,7 @@ func (d *largeData) saveHistory(megabytes int) (file string) {
 		_, err := c.Txn(d.Context()).Then(puts...).Commit()
 		d.must(err)
 	}
+
 	stream, err := c.SnapshotWithVersion(d.Context())
 	d.must(err)
 	f, err := os.Create(filepath.Join(d.TempDir(), "snapshot.db"))

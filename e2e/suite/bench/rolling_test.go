@@ -44,6 +44,7 @@ func BenchmarkRollingPause(b *testing.B) {
 			<-asLong
 		}))
 	}
+
 	pauses.report(b, "no write is acknowledged during `restart --all`", "`systemctl restart` on one host after the other, watched for as long")
 }
 
@@ -92,10 +93,12 @@ func clientOfEach(b *testing.B, site *machine.Site, hosts []*machine.Machine) (c
 	if err := json.Unmarshal([]byte(on.Shell("cd /root; elastic-etcd client add app --prefix / --no-password --out app -o json 2>/dev/null")), &app); err != nil {
 		b.Fatal(err)
 	}
+
 	pair, err := tls.X509KeyPair([]byte(on.Run("cat", app.Cert)), []byte(on.Run("cat", app.Key)))
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM([]byte(on.Run("cat", app.CACert)))
 	site.Listen(systemd.PackageSiteAddr, 80) // gives this process an address in the hosts' network
@@ -111,6 +114,7 @@ func clientOfEach(b *testing.B, site *machine.Site, hosts []*machine.Machine) (c
 		b.Cleanup(func() { _ = c.Close() })
 		clients = append(clients, c)
 	}
+
 	return clients
 }
 
@@ -120,6 +124,7 @@ func installThree(b *testing.B, site *machine.Site, version string) (hosts []*ma
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	elastic := cluster.New(b).Binary()
 	var addrs []string
 	for range 3 {
@@ -133,9 +138,11 @@ func installThree(b *testing.B, site *machine.Site, version string) (hosts []*ma
 		m.Boot()
 		hosts, addrs = append(hosts, m), append(addrs, m.Addr)
 	}
+
 	secret := hosts[0].Run("elastic-etcd", "secret", "new")
 	for _, m := range hosts {
 		systemd.PutFile(m, "/root/etcd.secret", secret)
 	}
+
 	return hosts, "elastic-etcd setup --secret-file=/root/etcd.secret --new --hosts=" + strings.Join(addrs, ",")
 }

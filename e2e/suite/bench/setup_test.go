@@ -30,5 +30,6 @@ func BenchmarkSetupNew(b *testing.B) {
 			m.PowerOff()
 		}
 	}
+
 	total.report(b, "from the last `setup --new` of three to a cluster that serves", "10 s")
 }

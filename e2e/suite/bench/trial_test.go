@@ -21,12 +21,14 @@ func BenchmarkTrialStart(b *testing.B) {
 		}
 		return took
 	}
+
 	var r rounds
 	var added []time.Duration
 	for b.Loop() {
 		with, without := check("/run/systemd/private", true), check("/dev/null", false)
 		r.tool, r.bare, added = append(r.tool, with), append(r.bare, without), append(added, with-without)
 	}
+
 	row(b, "the trial start before `restart` stops a member", short(median(added)), "`restart --dry-run` takes "+withSpread(r.ratios(), "as long as without it"))
 	b.ReportMetric(0, "ns/op")
 }

@@ -55,6 +55,7 @@ func (u *upload) withSnapshotSave() time.Duration {
 		most = peakSoFar(run.Pid())
 		u.most = max(u.most, most)
 	}
+
 	u.file = strings.TrimSpace(u.waitForSuccess(run))
 	exited := time.Now()
 	var info syscall.Stat_t

@@ -56,6 +56,7 @@ func BenchmarkWaker(b *testing.B) {
 		defer m.Run("systemctl", "start", "etcd")
 		return timed(func() { m.Run("systemctl", "stop", "etcd") })
 	}
+
 	for range 5 {
 		m.Shell("systemctl start " + wakeService + `; timeout 60 sh -c 'until ss -Htp dport = 2379 | grep -q elastic-etcd; do sleep 0.1; done'`)
 		stop.tool = append(stop.tool, timeStop())

@@ -20,10 +20,12 @@ func TestSurplusHosts(t *testing.T) {
 	for _, h := range hosts {
 		runs = append(runs, s.Start(h))
 	}
+
 	members := s.StartAdmitted(hosts, runs)
 	if len(members) != 3 {
 		t.Fatalf("%d hosts bootstrapped the cluster, want 3", len(members))
 	}
+
 	s.Lab.WaitHealthy(3, members...)
 	if n := len(members[0].Members()); n != 3 {
 		t.Fatalf("%d members, want 3", n)
@@ -44,16 +46,19 @@ func TestBootstrapWithPlainEtcd(t *testing.T) {
 					startPlain()
 					s.WaitRegistered(1)
 				}
+
 				runs := []*cluster.Running{s.Start(hosts[1]), s.Start(hosts[2])}
 				if !plainFirst {
 					s.WaitRegistered(2)
 					startPlain()
 				}
+
 				for i, run := range runs {
 					r := run.Wait()
 					s.Want(r, 0, scenario.BootstrapReasons)
 					hosts[i+1].StartWith(r.Stdout)
 				}
+
 				s.Lab.WaitHealthy(3, hosts...)
 			})
 		}
@@ -70,16 +75,19 @@ func TestInitialMembersOneByOne(t *testing.T) {
 	for _, h := range hosts {
 		runs = append(runs, s.Start(h))
 	}
+
 	for _, run := range runs {
 		r := run.Wait()
 		s.Want(r, 0, scenario.BootstrapReasons)
 		outputs = append(outputs, r.Stdout)
 	}
+
 	hosts[0].StartWith(outputs[0])
 	s.Lab.WaitFor("the first initial member to answer", func(ctx context.Context) error {
 		_, err := scenario.HTTPGet(ctx, hosts[0].PeerURL()+"/members")
 		return err
 	})
+
 	s.Boot(scenario.BootstrapReasons, hosts[1]) // a second run, as after a crash
 	s.Lab.WaitLeader(hosts[0], hosts[1])
 	s.Boot("join-listed", hosts[2]) // now there is a quorum
@@ -99,6 +107,7 @@ func TestWipedInitialMember(t *testing.T) {
 			for _, h := range hosts {
 				h.Kill()
 			}
+
 			hosts[0].Wipe()
 			s.WantWait(s.Start(hosts[0]), "founder-lost-disk")
 			s.Boot("resume-unconfirmed", hosts[1])
@@ -125,6 +134,7 @@ func TestPartlyWiped(t *testing.T) {
 			for _, h := range hosts {
 				h.Kill()
 			}
+
 			scenario.RemoveAll(t, hosts[0].DataDir+"/member")
 			scenario.RemoveAll(t, hosts[1].DataDir+"/member/wal")
 			scenario.RemoveAll(t, hosts[1].DataDir+"/member/snap")
@@ -132,6 +142,7 @@ func TestPartlyWiped(t *testing.T) {
 			for _, h := range hosts[:2] {
 				s.WantWait(s.Start(h), "founder-lost-disk")
 			}
+
 			run := s.Start(hosts[2])
 			if s.AwaitReason(run, "founder-lost-disk") {
 				s.WantWait(run, "founder-lost-disk")
@@ -154,6 +165,7 @@ func TestFailedFirstStart(t *testing.T) {
 			for _, h := range hosts {
 				runs = append(runs, s.Start(h))
 			}
+
 			for i, run := range runs {
 				r := run.Wait()
 				s.Want(r, 0, scenario.BootstrapReasons)
@@ -166,6 +178,7 @@ func TestFailedFirstStart(t *testing.T) {
 					t.Fatal("etcd started without a cluster to join")
 				}
 			}
+
 			s.Lab.WaitLeader(hosts[1], hosts[2])
 			s.Boot("join-listed", hosts[0])
 			s.Lab.WaitHealthy(3, hosts...)

@@ -30,6 +30,7 @@ initial-cluster-state: new
 			text += fmt.Sprintf("%s-transport-security:\n  cert-file: %s\n  key-file: %s\n  trusted-ca-file: %s\n  client-cert-auth: true\n", port, c.Cert, c.Key, c.CA)
 		}
 	}
+
 	return text
 }
 
@@ -66,6 +67,7 @@ func TestConfigFileAsSaved(t *testing.T) {
 	named := func(line string) func(string) string {
 		return func(text string) string { _, rest, _ := strings.Cut(text, "\n"); return line + "\n" + rest }
 	}
+
 	with := func(line string) func(string) string { return func(text string) string { return text + line + "\n" } }
 	forms := []struct {
 		what, name string // an empty name means that etcd rejects the file
@@ -82,6 +84,7 @@ func TestConfigFileAsSaved(t *testing.T) {
 		{"a bare retention", "", with("auto-compaction-retention: 1")},
 		{"a tab", "", with("\tlog-level: info")},
 	}
+
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		for _, form := range forms {
 			t.Run(version+" "+form.what, func(t *testing.T) {
@@ -91,6 +94,7 @@ func TestConfigFileAsSaved(t *testing.T) {
 				if form.name == "" {
 					h.Name = "1"
 				}
+
 				file := s.SaveConfig(form.save(etcdFile(h, h)))
 				h.Launch(nil, "--config-file="+file)
 				if form.name == "" {
@@ -100,6 +104,7 @@ func TestConfigFileAsSaved(t *testing.T) {
 					}
 					return
 				}
+
 				s.Lab.WaitFor("the name", func(ctx context.Context) error { return hasName(ctx, h) })
 				h.Stop()
 				r := s.Lab.Elastic("-o=yaml", "--config-file="+file, s.VersionFlag(h))

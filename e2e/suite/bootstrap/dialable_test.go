@@ -74,6 +74,7 @@ func TestInitialMemberUndialable(t *testing.T) {
 	flags := func(more ...string) cluster.Command {
 		return cluster.Command{Args: append(s.Flags(h, "-o=flags", "-name="+h.Name, "-data-dir="+h.DataDir), more...)}
 	}
+
 	for name, c := range map[string]cluster.Command{
 		"none":        flags(),
 		"unspecified": flags("-initial-advertise-peer-urls=http://0.0.0.0:2380"),
@@ -85,6 +86,7 @@ func TestInitialMemberUndialable(t *testing.T) {
 			t.Errorf("%s: the host registered: %s", name, dump)
 		}
 	}
+
 	given := flags("-initial-advertise-peer-urls=http://localhost:2380")
 	s.WantWait(s.Lab.ElasticStart(given), "founders-missing")
 	r := s.Elastic(s.Lab.Host("3.6"), elsewhere) // the registration above makes the token useless for this host

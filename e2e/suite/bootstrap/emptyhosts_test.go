@@ -73,6 +73,7 @@ func TestEmptyHostsBootstrapAtOnce(t *testing.T) {
 		conn.Close()
 		t.Error("plan has opened the peer port")
 	}
+
 	runs := l.startTwo()
 	if r := plan.Wait(); r.Code != 0 {
 		t.Errorf("want plan to predict the bootstrap: %s", r)
@@ -92,11 +93,13 @@ func TestEmptyHostsBootstrapAtOnce(t *testing.T) {
 	for i, run := range runs { // no etcd runs before all have decided, so each needs the proofs
 		l.Lab.WaitFor(l.hosts[i].Name+" to get all proofs", scenario.Logged(run, "have proved that they have no data"))
 	}
+
 	for i := range l.InExitOrder(runs) {
 		r := runs[i].Wait()
 		l.Want(r, 0, scenario.BootstrapReasons)
 		l.hosts[i].Launch(scenario.AdvisedEnv(r), strings.Fields(r.Stdout)...)
 	}
+
 	l.WaitVoters(3)
 }
 
@@ -106,6 +109,7 @@ func TestEmptyHostsWaitForData(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l := newListedHosts(t)
 	last, snapshots := l.hosts[2], t.TempDir()
 	l.BootAll(scenario.BootstrapReasons, "flags", l.hosts, "--new")
@@ -116,9 +120,11 @@ func TestEmptyHostsWaitForData(t *testing.T) {
 		}
 		return nil
 	})
+
 	for _, h := range l.hosts {
 		h.Kill()
 	}
+
 	for _, h := range l.hosts[:2] {
 		h.DataDir = filepath.Join(t.TempDir(), "data") // without the copy of the bootstrap record beside it
 	}

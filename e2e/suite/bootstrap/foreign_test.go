@@ -23,12 +23,14 @@ func TestForeignCluster(t *testing.T) {
 	if err := scenario.NewDiscoveryClient(t, s.Token).Register(t.Context(), late); err != nil {
 		t.Fatal(err)
 	}
+
 	own.Kill()
 	hosts[2].Kill()
 	s.Lab.WaitLeader(hosts[:2]...)
 	s.WantSameMembers(hosts[0], func() {
 		s.WantWait(s.Start(fresh, "-cluster-size=3"), "cluster-foreign")
 	})
+
 	s.Boot("join-listed", fresh, scenario.EndpointsFlag(hosts[:2]), "-cluster-size=3")
 	s.Lab.WaitHealthy(3, hosts[0], hosts[1], fresh)
 }
@@ -46,6 +48,7 @@ func TestTwoEtcdsOnAHost(t *testing.T) {
 	for _, h := range hosts {
 		list = append(list, fmt.Sprintf("%s=http://%s:12380", h.Name, h.Addr))
 	}
+
 	second := []string{"-discovery=", "-data-dir=" + t.TempDir(), "-initial-advertise-peer-urls=http://" + hosts[0].Addr + ":12380", "-cluster-size=3"}
 	s.WantSameMembers(hosts[0], func() {
 		byList := append(second, "-initial-cluster="+strings.Join(list, ","))

@@ -53,17 +53,21 @@ func launchByFile(s *scenario.Scenario, h *cluster.Host, r cluster.Result) {
 	if err := json.Unmarshal([]byte(r.Stdout), &config); err != nil {
 		s.Fatal(err)
 	}
+
 	for _, flag := range h.MachineFlags() {
 		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
 		config[name] = value
 	}
+
 	b, err := json.Marshal(config)
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	file := filepath.Join(s.TempDir(), "etcd.json")
 	if err := os.WriteFile(file, b, 0o644); err != nil {
 		s.Fatal(err)
 	}
+
 	h.Launch(nil, "--config-file="+file)
 }

@@ -23,6 +23,7 @@ func TestAdvertiseLoopback(t *testing.T) {
 	if strings.Contains(r.Stderr, "other hosts cannot reach this address") {
 		t.Errorf("a warning about the loopback address: %s", r)
 	}
+
 	fourth.StartWith(r.Stdout)
 	s.Lab.WaitHealthy(4, append(hosts, fourth)...)
 
@@ -32,6 +33,7 @@ func TestAdvertiseLoopback(t *testing.T) {
 		_, err := hosts[0].Client().MemberUpdate(ctx, moved.ID, []string{"http://192.0.2.7:2380"})
 		return err
 	})
+
 	s.WantRefused(hosts[0], s.Lab.Host("3.6"), "advertise-loopback", "-cluster-size=5")
 	s.WantRefused(hosts[0], s.Lab.Host("3.6"), "advertise-loopback", "-cluster-size=5", "-initial-advertise-peer-urls=http://localhost:2380")
 	hosts[1].Stop()
@@ -83,6 +85,7 @@ func TestPeerCertificate(t *testing.T) {
 			peer := func(ca, cert, key string) []string {
 				return append([]string{"-cluster-size=4", "-peer-trusted-ca-file=" + ca, "-peer-cert-file=" + cert, "-peer-key-file=" + key}, client...)
 			}
+
 			foreign := lab.ForeignCerts("peer", fresh.Addr)
 			s.WantRefused(hosts[0], fresh, "peer-certificate", peer(good.CA, elsewhere.Cert, elsewhere.Key)...)
 			s.WantRefused(hosts[0], fresh, "peer-certificate", peer(good.CA, foreign.Cert, foreign.Key)...)

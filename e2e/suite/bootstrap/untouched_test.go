@@ -30,18 +30,21 @@ func TestUntouched(t *testing.T) {
 			if err := errors.Join(alarms, users, keys); err != nil {
 				t.Fatal(err)
 			}
+
 			h.Stop()
 			h.Resume()
 			lab.WaitHealthy(1, h)
 			if _, err := datadir.ArchiveUntouched(h.DataDir, "", time.Now()); !errors.Is(err, datadir.ErrRunning) {
 				t.Errorf("while etcd runs: %v", err)
 			}
+
 			h.Stop()
 			if archives, err := datadir.ArchiveUntouched(h.DataDir, "", time.Now()); err != nil || len(archives) != 1 {
 				t.Errorf("archives %q: %v", archives, err)
 			}
 		})
 	}
+
 	for name, use := range traceless {
 		t.Run(name, func(t *testing.T) {
 			lab := cluster.New(t)

@@ -20,6 +20,7 @@ func doctorPage(t *testing.T, names []string, n int) http.HandlerFunc {
 	for i, name := range names {
 		r.Members = append(r.Members, incident.Member{ID: joiner.ID(i + 1), Name: name})
 	}
+
 	entry := func(i int, cause incident.Cause, summary string) doctor.Entry {
 		m, at := r.Members[i%len(names)], r.Since.Add(time.Duration(i+1)*160*time.Hour/time.Duration(n))
 		return doctor.Entry{Incident: incident.Incident{
@@ -27,9 +28,11 @@ func doctorPage(t *testing.T, names []string, n int) http.HandlerFunc {
 			Member: m, Cause: cause, Summary: m.Name + summary, Evidence: []string{"the journal has: " + m.Name}, Remedy: "Check that host.",
 		}}
 	}
+
 	for i := range n {
 		r.Incidents = append(r.Incidents, entry(i, incident.LostLink, " lost a link"))
 	}
+
 	r.Incidents[0].Peers, r.Incidents[0].Patroni = r.Members[1:2], []string{"it outlasted the retry_timeout of " + names[0]}
 	r.Planned = []doctor.Entry{entry(0, incident.Defragmentation, " was defragmented")}
 	r.Planned[0].Time = r.Since.Add(time.Hour)

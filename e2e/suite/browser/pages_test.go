@@ -63,6 +63,7 @@ func start(t *testing.T) context.Context {
 	if _, err := exec.LookPath("chromium"); err != nil {
 		t.Skip("needs chromium on PATH: apt-get install chromium")
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.ExecPath("chromium"), chromedp.WSURLReadTimeout(patience))
@@ -73,6 +74,7 @@ func start(t *testing.T) context.Context {
 	if err := chromedp.Do(ctx); err != nil {
 		t.Fatal(err)
 	}
+
 	return ctx
 }
 
@@ -85,10 +87,12 @@ func serve(t *testing.T) (base string, tokens []string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { store.Close() })
+
 	s, err := server.New(store, server.Options{Report: func(err error) { t.Error(err) }})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	mux := http.NewServeMux()
 	mux.Handle("/", s)
 	mux.Handle("/doctor/few", doctorPage(t, []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}, 4))
@@ -99,6 +103,7 @@ func serve(t *testing.T) (base string, tokens []string) {
 	for i := range 4 {
 		hosts = append(hosts, fmt.Sprintf("n%d=http://10.0.0.%d:2380", i+1, i+1))
 	}
+
 	for i, values := range [][]string{hosts[:2], hosts, hostile} {
 		token := strings.Repeat(fmt.Sprint(i+1), 32)
 		if err := store.Create(t.Context(), token, server.NewToken{Size: 3}); err != nil {
@@ -111,6 +116,7 @@ func serve(t *testing.T) (base string, tokens []string) {
 		}
 		tokens = append(tokens, "/"+token)
 	}
+
 	return service.URL, tokens
 }
 
@@ -134,15 +140,18 @@ func (p *page) load(ctx context.Context, path string, width int64, scheme string
 	if err != nil {
 		p.t.Fatalf("%s: %v", p.name, err)
 	}
+
 	scrolls, err := chromedp.Run(ctx, chromedp.Evaluate[int64]("document.documentElement.scrollWidth"))
 	if err != nil || scrolls > width || p.asked == 0 {
 		p.t.Errorf("%s: %d pixels wide, want at most %d; %d requests; %v", p.name, scrolls, width, p.asked, err)
 	}
+
 	p.shoot(ctx)
 	ink, err = chromedp.Run(ctx, chromedp.Evaluate[string]("getComputedStyle(document.body).color"))
 	if err != nil {
 		p.t.Error(err)
 	}
+
 	return ink
 }
 

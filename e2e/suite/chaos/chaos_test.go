@@ -67,10 +67,12 @@ func chaosRound(t *testing.T, seed uint64) {
 		(&chaos{random: random}).untidyRound(t, seed)
 		return
 	}
+
 	crowds := []crowd{{3, 3}, {5, 5}, {5, 3}}
 	if scenario.IsLongChaosRun() {
 		crowds = append(crowds, crowd{12, 5}, crowd{12, 7})
 	}
+
 	of := crowds[random.IntN(len(crowds))]
 	s, n := scenario.NewWithNetwork(t, of.size)
 	c := &chaos{Scenario: s, net: n, random: random, size: of.size}
@@ -80,15 +82,18 @@ func chaosRound(t *testing.T, seed uint64) {
 	if version == "2.3" {
 		c.learner = "auto"
 	}
+
 	security := []string{"open", "TLS", "auth"}[random.IntN(3)]
 	if version == "2.3" && security == "auth" {
 		security = "open" // 2.3 hashes the password for each request, which is too slow here
 	}
+
 	c.secure(security)
 	t.Logf("seed %d (%s): %d hosts with etcd %s, %s, size %d, learner %s", seed, scenario.ChaosSeedEnv, of.hosts, version, security, of.size, c.learner)
 	for _, h := range s.Lab.Hosts(of.hosts, version) {
 		c.nodes = append(c.nodes, &node{s: s, h: h, flags: c.hostFlags})
 	}
+
 	c.live()
 }
 
@@ -123,9 +128,11 @@ func (c *chaos) live() {
 		c.during(c.chaosTime() / 2)
 		c.settle("grown")
 	}
+
 	if c.hasRollouts() {
 		c.completeRollout()
 	}
+
 	c.end()
 }
 
@@ -177,6 +184,7 @@ func (c *chaos) loop(d time.Duration, f func() bool) bool {
 			return true
 		}
 	}
+
 	return false
 }
 
@@ -200,9 +208,11 @@ func (c *chaos) settle(when string) {
 		c.Logf("%s: settled within %v", when, time.Since(start).Round(time.Second/10))
 		return
 	}
+
 	for _, m := range c.nodes {
 		c.Logf("%s", m)
 	}
+
 	c.Fatalf("%s: the cluster does not settle: %v", when, err)
 }
 
@@ -229,17 +239,21 @@ func (c *chaos) check() error {
 	if len(members) < c.size {
 		return fmt.Errorf("%d members are running", len(members))
 	}
+
 	voters := withoutLearners(ctx, members)
 	if len(voters) < c.size {
 		return fmt.Errorf("%d voters are running", len(voters))
 	}
+
 	if err := cluster.CheckHealthy(ctx, len(members), voters...); err != nil {
 		return err
 	}
+
 	list, err := voters[0].TryMembership(ctx)
 	if voters := len(list.Members) - scenario.CountLearners(list.Members); err == nil && voters != c.size {
 		return fmt.Errorf("%d of %d members are voters", voters, len(list.Members))
 	}
+
 	return err
 }
 
@@ -362,15 +376,18 @@ func (c *chaos) firewall(m *node) string {
 	if err := p.CloseFirewall(); err != nil {
 		c.Fatal(err)
 	}
+
 	c.undo = append(c.undo, func() {
 		if err := p.OpenFirewall(); err != nil {
 			c.Fatal(err)
 		}
 	})
+
 	m.faulty = true
 	if c.random.IntN(2) == 0 && c.kill(m) != "" {
 		return "killed behind a firewall"
 	}
+
 	return "behind a firewall"
 }
 

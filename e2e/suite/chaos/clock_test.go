@@ -33,6 +33,7 @@ func TestClocks(t *testing.T) {
 				load.Use(hosts)
 				s.Lab.WaitHealthy(3, hosts...)
 			}
+
 			oneMore(s, version, hosts)
 			load.Verify(hosts...)
 		})
@@ -59,6 +60,7 @@ func oneMore(s *scenario.Scenario, version string, hosts []*cluster.Host) {
 	for _, h := range racers {
 		runs = append(runs, s.Start(h, scenario.EndpointsFlag(hosts), "-cluster-size=4", "-dead-after=3s", "-timeout=20s"))
 	}
+
 	joined := 0
 	for _, run := range runs {
 		switch r := run.Wait(); r.Code {
@@ -69,6 +71,7 @@ func oneMore(s *scenario.Scenario, version string, hosts []*cluster.Host) {
 			s.Fatalf("want exit code 0 or 75, got %s", r)
 		}
 	}
+
 	reliableLock := !strings.HasPrefix(version, "2.")
 	if n := len(hosts[0].Members()); joined < 1 || reliableLock && joined > 1 || n != 4 {
 		s.Fatalf("%d of %d hosts joined, and the cluster has %d members, want 4", joined, len(racers), n)

@@ -28,6 +28,7 @@ func TestBrokenDisk(t *testing.T) {
 			s.WantSameMembers(hosts[0], func() {
 				s.Want(s.Elastic(victim, scenario.EndpointsFlag(hosts), "-timeout=5s"), 78, "step-failed or data-damaged")
 			})
+
 			fresh := s.Lab.Host(version)
 			s.Boot("join-listed", fresh, scenario.EndpointsFlag(hosts))
 			members := append(slices.Clone(hosts[:2]), fresh)
@@ -59,6 +60,7 @@ func TestReadOnlyDisk(t *testing.T) {
 	if added {
 		t.Fatalf("a host that cannot write its data dir was added as a voter: %s", r)
 	}
+
 	if r.Code != 78 {
 		t.Fatalf("want exit code 78, got %s", r)
 	}
@@ -85,6 +87,7 @@ func TestFullDisk(t *testing.T) {
 			s.Errorf("the log does not name the cause: %s", r)
 		}
 	})
+
 	n.FreeDisk(victim)
 	s.Boot("join-listed", victim, scenario.EndpointsFlag(hosts), "-cluster-size=3")
 	s.Lab.WaitHealthy(3, hosts...)

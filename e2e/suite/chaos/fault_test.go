@@ -59,10 +59,12 @@ func TestFaults(t *testing.T) {
 			for i, f := range passing {
 				healed(s, n, f, hosts, (versionIndex+i)%2 == 0)
 			}
+
 			for _, f := range lasting {
 				hosts = failedOver(s, n, f, hosts)
 				load.Use(hosts)
 			}
+
 			load.Verify(hosts...)
 		})
 	}
@@ -133,6 +135,7 @@ func TestBadNetwork(t *testing.T) {
 	for _, h := range hosts {
 		n.Around(n.Port(h), netns.Link{Loss: 0.05, Delay: 2 * time.Millisecond})
 	}
+
 	s.WantSameMembers(hosts[0], func() { s.Want(s.Elastic(hosts[3], scenario.EndpointsFlag(hosts)), 75, "full") })
 	hosts[2].Kill()
 	s.Boot("join-listed", hosts[3], scenario.EndpointsFlag(hosts))

@@ -26,10 +26,12 @@ func TestChaosGroup(t *testing.T) {
 	if os.Getenv(chaosEvents) == "" {
 		t.Skip("NOT TESTED: it needs the number of events in " + chaosEvents + ", which make chaos-group sets")
 	}
+
 	seed := uint64(time.Now().UnixNano() % 1e6)
 	if os.Getenv(scenario.ChaosSeedEnv) != "" {
 		seed = uint64(scenario.IntFromEnv(t, scenario.ChaosSeedEnv))
 	}
+
 	versions := etcds.Since("3.4")
 	version := versions[seed%uint64(len(versions))]
 	t.Logf("seed %d (%s): etcd %s", seed, scenario.ChaosSeedEnv, version)
@@ -49,6 +51,7 @@ func TestChaosGroup(t *testing.T) {
 		g.runFor(time.Duration(g.random.IntN(2000)) * time.Millisecond) // short, so that the next event often overlaps this one
 		g.await("a quorum", g.checkQuorum)
 	}
+
 	g.end()
 }
 

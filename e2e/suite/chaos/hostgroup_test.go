@@ -37,6 +37,7 @@ func TestGroupShrinksByKills(t *testing.T) {
 	if err := g.Discovery.TryStop(); err != nil {
 		t.Fatal(err)
 	}
+
 	if r := g.nodes[0].command("maintain", "-v=0").Wait(); r.Code != 0 || r.Stderr != "" {
 		t.Errorf("without the discovery service, maintain is not quiet: %s", r)
 	}
@@ -125,6 +126,7 @@ func (g *hostGroup) step() {
 			g.Fatalf("a host needs an operator: %s", m)
 		}
 	}
+
 	g.timer.step(g.nodes)
 	for m, leave := range g.leaving {
 		if leave.Running() {
@@ -182,6 +184,7 @@ func (g *hostGroup) voters() (voters []*node, listed int) {
 			return !found || member.Learner
 		}), len(list.Members) - scenario.CountLearners(list.Members)
 	}
+
 	return nil, 0
 }
 
@@ -221,6 +224,7 @@ func (g *hostGroup) checkToken() error {
 	if err := json.Unmarshal([]byte(r.Stdout), &token); err != nil {
 		return fmt.Errorf("%w: %s", err, r)
 	}
+
 	members := 0
 	for _, e := range token.Entries {
 		if e.State == "member" {
@@ -229,9 +233,11 @@ func (g *hostGroup) checkToken() error {
 			return fmt.Errorf("a registration is stale: %s", r.Stdout)
 		}
 	}
+
 	if members != len(g.nodes) {
 		return fmt.Errorf("%d of %d members are registered: %s", members, len(g.nodes), r.Stdout)
 	}
+
 	return nil
 }
 
@@ -243,12 +249,14 @@ func (g *hostGroup) editToken(method string, e joiner.Entry) {
 	if err != nil {
 		g.Fatal(err)
 	}
+
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
 		g.Fatal(err)
 	}
 	defer res.Body.Close()
+
 	if res.StatusCode >= http.StatusMultipleChoices {
 		g.Fatalf("%s %s: %s", method, e.Value, res.Status)
 	}

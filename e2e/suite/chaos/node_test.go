@@ -59,23 +59,28 @@ func (m *node) decided(r cluster.Result) {
 	if strings.Contains(r.Stderr, "panic") || r.Code != 0 && r.Code != 75 && r.Code != -1 {
 		m.s.Fatalf("%s has a final failure: %s", m.h.Name, r)
 	}
+
 	if r.Code != 0 {
 		m.said, m.again = r.Stderr, time.Now().Add(restartAfter)
 		return
 	}
+
 	if m.repairs {
 		m.repairHints = 0
 		return
 	}
+
 	if m.repairHints++; !strings.Contains(r.Stderr, "stop etcd and run: elastic-etcd repair") {
 		m.repairHints = 0
 	}
+
 	m.starts++
 	if m.secretGroup != nil {
 		m.h.Launch(scenario.AdvisedEnv(r), strings.Fields(r.Stdout)...)
 	} else {
 		m.h.StartWith(r.Stdout)
 	}
+
 	m.promotion = nil
 }
 

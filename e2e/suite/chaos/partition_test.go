@@ -72,6 +72,7 @@ func TestReboot(t *testing.T) {
 					s.Want(run.Wait(), 75, "full")
 				}
 			})
+
 			s.Lab.WaitHealthy(3, hosts...)
 		})
 	}

@@ -29,15 +29,18 @@ func (c *chaos) startOrInterruptRollout(m *node) string {
 		_ = syscall.Kill(run.Pid(), signal) // it may have exited
 		return fmt.Sprint("sees the rollout command stopped by a signal: ", signal)
 	}
+
 	if !m.h.Running() {
 		return ""
 	}
+
 	if c.rollouts.timers == nil {
 		c.rollouts.timers, c.rollouts.stopped = map[*node]*maintainTimer{}, map[*node]int{}
 		for _, m := range c.nodes {
 			c.rollouts.timers[m] = new(maintainTimer)
 		}
 	}
+
 	c.rollouts.command, c.rollouts.complete = m.command("restart", "--all"), false
 	return "starts a rolling restart"
 }
@@ -65,6 +68,7 @@ func (c *chaos) stepRollouts() {
 		c.Logf("restart --all exited with status %d: %s", r.Code, endOf(r.Stderr))
 		o.command, o.complete = nil, r.Code == 0
 	}
+
 	for m, t := range o.timers {
 		if o.command != nil || t.run != nil {
 			t.step([]*node{m})
@@ -104,10 +108,12 @@ func (c *chaos) completeRollout() {
 			c.startOrInterruptRollout(c.nodes[c.random.IntN(len(c.nodes))])
 		}
 	}
+
 	before := o.restarts
 	if !c.loop(settleTime, func() bool { runAgain(); return o.restarts > before }) {
 		c.Fatal("the rollout restarts no host")
 	}
+
 	c.during(3 * time.Second)
 	c.settle("in the middle of a rollout")
 	o.complete = false
@@ -117,14 +123,17 @@ func (c *chaos) completeRollout() {
 		}
 		return o.complete
 	})
+
 	if !ended {
 		c.Fatal("the rollout does not complete")
 	}
+
 	for _, m := range c.nodes {
 		if _, had := o.stopped[m]; !had && len(c.nodes) == c.size {
 			c.Fatalf("the rollout is complete, but %s was not restarted", m.h.Name)
 		}
 	}
+
 	c.settle(fmt.Sprintf("after %d restarts by rollouts", o.restarts))
 }
 

@@ -69,6 +69,7 @@ func stutter(s *scenario.Scenario, h *cluster.Host) (end func()) {
 			cancel()
 		}
 	}()
+
 	return func() { close(stop); <-ended }
 }
 

@@ -20,6 +20,7 @@ func TestSlowDisk(t *testing.T) {
 			if err := cluster.CanSlowDisk(); err != nil {
 				t.Skipf("NOT TESTED: a slow disk needs cgroups of version 1: %v", err)
 			}
+
 			hosts := s.Lab.Hosts(3, version)
 			slow := hosts[2]
 			n.Disk(slow)
@@ -32,6 +33,7 @@ func TestSlowDisk(t *testing.T) {
 					refusedNow(s, hosts[:2])
 				}
 			})
+
 			s.Lab.WaitHealthy(3, hosts...)
 			load.Verify(hosts...)
 			slow.Kill()

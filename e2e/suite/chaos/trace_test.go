@@ -92,9 +92,11 @@ func (w *tracer) write(nodes []*node) (err error) {
 	if w.Version, err = simulator.ParseVersion(nodes[0].h.Version); err != nil {
 		return err
 	}
+
 	if err := w.readLogs(nodes); err != nil {
 		return err
 	}
+
 	for _, m := range nodes {
 		host := w.host(m.h.AdvertisedURL())
 		for _, s := range w.servers[m] {
@@ -105,6 +107,7 @@ func (w *tracer) write(nodes []*node) (err error) {
 			return err
 		}
 	}
+
 	slices.SortFunc(w.Calls, func(a, b simulator.Call) int { return cmp.Compare(a.From, b.From) })
 	slices.SortFunc(w.Lists, func(a, b simulator.MemberList) int { return cmp.Compare(a.To, b.To) })
 	return nil
@@ -129,6 +132,7 @@ func (w *tracer) readLogs(nodes []*node) error {
 			}
 		}
 	}
+
 	for _, index := range slices.Sorted(maps.Keys(entries)) {
 		change, err := w.change(entries[index])
 		if err != nil {
@@ -140,6 +144,7 @@ func (w *tracer) readLogs(nodes []*node) error {
 		}
 		w.Log = append(w.Log, change)
 	}
+
 	return nil
 }
 
@@ -153,10 +158,12 @@ func readLog(dir string, entries map[uint64]raftlog.Change) error {
 			return io.NopCloser(strings.NewReader(string(text))), int64(len(text)), err
 		}})
 	}
+
 	l, err := raftlog.Read(segments, raftlog.Etcd35, 1<<30)
 	if err != nil {
 		return err
 	}
+
 	committed, _, _ := l.Changes(0)
 	for _, c := range committed {
 		if other, known := entries[c.Index]; known && fmt.Sprint(other) != fmt.Sprint(c) {
@@ -164,6 +171,7 @@ func readLog(dir string, entries map[uint64]raftlog.Change) error {
 		}
 		entries[c.Index] = c
 	}
+
 	return nil
 }
 
@@ -177,12 +185,14 @@ func (w *tracer) change(c raftlog.Change) (change simulator.Change, err error) {
 	if len(c.JSON) > 0 {
 		err = json.Unmarshal(c.JSON, &m)
 	}
+
 	id := joiner.ID(c.Member)
 	adds := (c.Kind == raftlog.AddMember || c.Kind == raftlog.AddLearner) && !m.IsPromote
 	if adds {
 		w.added++
 		w.members[id] = w.added
 	}
+
 	switch {
 	case adds && m.Name != "":
 		w.host(m.PeerURLs[0])
@@ -198,6 +208,7 @@ func (w *tracer) change(c raftlog.Change) (change simulator.Change, err error) {
 	case c.Kind == raftlog.UpdateMember:
 		return simulator.Change{Verb: "update", N: w.members[id], Host: w.host(m.PeerURLs[0])}, err
 	}
+
 	return simulator.Change{Verb: "publish", N: w.members[id]}, err
 }
 
@@ -230,12 +241,14 @@ func (w *tracer) readHistory(host int, h *cluster.Host) error {
 		}
 		decisions = append(decisions, d)
 	}
+
 	// The file names depend on the host's clock.
 	slices.SortStableFunc(decisions, func(a, b decision) int { return cmp.Compare(w.at(a.Time), w.at(b.Time)) })
 	for _, d := range decisions {
 		w.addLists(host, d)
 		w.addCall(host, d)
 	}
+
 	return nil
 }
 
@@ -270,17 +283,21 @@ func (w *tracer) addCall(host int, d decision) {
 	if call.Change = w.asked(host, d.Plans[0]); call.Verb == "" {
 		return
 	}
+
 	if n := len(w.Calls); n > 0 && w.Calls[n-1].Host == host && w.Calls[n-1].Change == call.Change {
 		between := simulator.Span{From: w.Calls[n-1].From, To: call.From}
 		w.Calls = append(w.Calls, simulator.Call{Host: host, Span: between, Change: call.Change, Answer: "unknown"})
 	}
+
 	call.Seen = w.numbers(d.Plans[0].Seen)
 	if i := d.Plans[0].Intent; i != nil {
 		call.Intent = i.Revision
 	}
+
 	if d.Result != nil {
 		call.To, call.Answer = w.at(d.Result.Time), answerOf(d.Result.Error)
 	}
+
 	w.Calls = append(w.Calls, call)
 }
 

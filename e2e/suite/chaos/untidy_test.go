@@ -27,6 +27,7 @@ func (c *chaos) untidyRound(t *testing.T, seed uint64) {
 	if seed%2 == 0 {
 		scenario.UseDNSNames(initialMembers)
 	}
+
 	secretGroup := scenario.NewSecretGroup(c.Scenario, initialMembers)
 	c.Lab.UseSecret(secretGroup.CAs().ClientTLS(secret.Admin()))
 	c.Lab.BuildClocks()
@@ -41,6 +42,7 @@ func (c *chaos) untidyRound(t *testing.T, seed uint64) {
 		}
 		c.nodes = append(c.nodes, &node{s: c.Scenario, h: h, flags: flags, secretGroup: secretGroup})
 	}
+
 	c.live()
 }
 
@@ -49,12 +51,14 @@ func (c *chaos) float(m *node) string {
 	if c.floats || m.unleased {
 		return ""
 	}
+
 	addr := m.h.Addr[:strings.LastIndex(m.h.Addr, ".")] + ".200"
 	prefix := addr + []string{"/32", "/24"}[c.random.IntN(2)]
 	port := c.net.Port(m.h)
 	if err := port.AddAddress(prefix); err != nil {
 		c.Fatal(err)
 	}
+
 	c.floats = true
 	c.undo = append(c.undo, func() {
 		c.floats = false
@@ -62,6 +66,7 @@ func (c *chaos) float(m *node) string {
 			c.Fatal(err)
 		}
 	})
+
 	return "has " + prefix + c.sometimesReboot(m)
 }
 

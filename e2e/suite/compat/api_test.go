@@ -37,6 +37,7 @@ func apiBreaks(t *testing.T, declared string, product []*packages.Package) []cha
 			}
 		}
 	}
+
 	return breaks
 }
 
@@ -68,15 +69,18 @@ func (r *release) Import(path string) (*types.Package, error) {
 	if p := r.known[path]; p != nil {
 		return p, nil
 	}
+
 	source, own := r.sources[path]
 	if !own {
 		return nil, fmt.Errorf("the release has types of %s, which the product does not import", path)
 	}
+
 	files := token.NewFileSet()
 	file, err := parser.ParseFile(files, path, source, 0)
 	if err != nil {
 		return nil, err
 	}
+
 	r.known[path], err = (&types.Config{Importer: r, IgnoreFuncBodies: true}).Check(path, files, []*ast.File{file}, nil)
 	return r.known[path], err
 }

@@ -48,16 +48,20 @@ func (n names) addFlag(path string, f library.Flag) {
 	if f.Names()[0] == "help" {
 		return
 	}
+
 	doc, value := f.(library.DocGenerationFlag), ""
 	if doc.TakesValue() {
 		value = "="
 	}
+
 	if !f.(library.LocalFlag).IsLocal() {
 		path += andBelow
 	}
+
 	for _, name := range f.Names() {
 		n.add("flags of "+path, "--"+name+value)
 	}
+
 	n.add("variables of "+path, doc.GetEnvVars()...)
 }
 

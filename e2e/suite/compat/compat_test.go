@@ -23,10 +23,12 @@ func TestReleases(t *testing.T) {
 	if *record != "" {
 		recordRelease(t, filepath.Join("testdata", *record), product)
 	}
+
 	releases, _ := filepath.Glob("testdata/*")
 	if len(releases) == 0 {
 		t.Fatal("testdata has no release")
 	}
+
 	today := namesOf(t, product)
 	today.inherit()
 	for _, dir := range releases {

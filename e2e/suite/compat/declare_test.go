@@ -31,6 +31,7 @@ func declarations(t *testing.T, product []*packages.Package) string {
 		}
 		all.Files = append(all.Files, txtar.File{Name: strings.TrimPrefix(p.PkgPath, module+"/"), Data: source})
 	}
+
 	return string(txtar.Format(&all))
 }
 
@@ -56,10 +57,12 @@ func (d *declarer) file() []byte {
 		}
 		body += text + "\n"
 	}
+
 	head := "package " + d.pkg.Name() + "\n"
 	for _, path := range slices.Sorted(maps.Keys(d.imports)) {
 		head += fmt.Sprintf("import %s %q\n", d.imports[path], path)
 	}
+
 	return []byte(head + body)
 }
 
@@ -116,6 +119,7 @@ func (d *declarer) underlying(n *types.Named) string {
 	if !isStruct {
 		return types.TypeString(n.Underlying(), d.qualify)
 	}
+
 	text, incomparable := "struct {\n", ""
 	for f := range s.Fields() {
 		switch {
@@ -127,5 +131,6 @@ func (d *declarer) underlying(n *types.Named) string {
 			incomparable = "_ func() // not comparable\n"
 		}
 	}
+
 	return text + incomparable + "}"
 }

@@ -27,10 +27,12 @@ func (n names) addJSON(product []*packages.Package) {
 			maps.Copy(titles, taggedStructs(p))
 		}
 	}
+
 	keys := map[*types.Struct][]string{}
 	for s := range titles {
 		keys[s] = (&jsonWalk{all: titles, parts: parts}).object("", s)
 	}
+
 	for s, title := range titles {
 		if !parts[s] {
 			n.add(jsonKeys+title, keys[s]...)
@@ -51,9 +53,11 @@ func taggedStructs(p *packages.Package) map[*types.Struct]string {
 			return true
 		})
 	}
+
 	for s, title := range titles {
 		titles[s] = p.Name + "." + title
 	}
+
 	return titles
 }
 
@@ -80,6 +84,7 @@ func (w *jsonWalk) object(prefix string, s *types.Struct) (keys []string) {
 	if slices.Contains(w.inside, s) {
 		return nil
 	}
+
 	w.parts[s] = w.parts[s] || len(w.inside) > 0
 	w.inside = append(w.inside, s)
 	defer func() { w.inside = w.inside[:len(w.inside)-1] }()
@@ -93,6 +98,7 @@ func (w *jsonWalk) object(prefix string, s *types.Struct) (keys []string) {
 			keys = append(keys, w.value(prefix+cmp.Or(name, f.Name()), pointee(f.Type()))...)
 		}
 	}
+
 	return keys
 }
 
@@ -100,6 +106,7 @@ func (w *jsonWalk) value(path string, t types.Type) []string {
 	if marshal, _, _ := types.LookupFieldOrMethod(t, true, nil, "MarshalText"); marshal != nil {
 		return []string{path + ":string"}
 	}
+
 	switch t := w.written(t).(type) {
 	case *types.Struct:
 		return w.object(path+".", t)
@@ -113,6 +120,7 @@ func (w *jsonWalk) value(path string, t types.Type) []string {
 		}
 		return []string{path + ":" + t.Name()}
 	}
+
 	return []string{path}
 }
 
@@ -142,6 +150,7 @@ func (n names) successor(group string, keys []string) []string {
 	if now, stayed := n[group]; stayed {
 		return now
 	}
+
 	var best []string
 	for _, other := range slices.Sorted(maps.Keys(n)) {
 		if !strings.HasPrefix(other, jsonKeys) {
@@ -153,6 +162,7 @@ func (n names) successor(group string, keys []string) []string {
 			}
 		}
 	}
+
 	return best
 }
 

@@ -48,6 +48,7 @@ func (n names) String() string {
 			}
 		}
 	}
+
 	return strings.Join(lines, "\n") + "\n"
 }
 

@@ -22,11 +22,13 @@ func (n names) addService(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	service, err := server.New(store, server.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer service.Close()
+
 	n.addRoutes(service)
 	n.addMetrics(t, ask(service, "GET", "/metrics"))
 }
@@ -51,6 +53,7 @@ func (n names) addMetrics(t *testing.T, answer *httptest.ResponseRecorder) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, family := range families {
 		if !strings.HasPrefix(name, "elastic_etcd_") {
 			continue // a metric of Go's runtime

@@ -50,6 +50,7 @@ func (n names) addHostMetrics(p *packages.Package) {
 	if strings.HasPrefix(p.PkgPath, module+"/discovery/server") {
 		return // see addService
 	}
+
 	prefixes := map[*types.Scope]string{} // by function
 	for expr, typed := range p.TypesInfo.Types {
 		options, isLiteral := expr.(*ast.CompositeLit)
@@ -62,6 +63,7 @@ func (n names) addHostMetrics(p *packages.Package) {
 			prefixes[p.Types.Scope().Innermost(sum.Pos())] = stringOf(p, sum.X)
 		}
 	}
+
 	for range 2 { // the first round finds the functions that forward their own argument to a helper
 		for expr := range p.TypesInfo.Types {
 			call, isCall := expr.(*ast.CallExpr)

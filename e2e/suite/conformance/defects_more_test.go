@@ -79,10 +79,12 @@ func listRemoved(s *scenario.Scenario, h *cluster.Host, id uint64, peerURL strin
 		s.Fatal(err)
 	}
 	defer db.Close()
+
 	err = db.Update(func(tx *bbolt.Tx) error {
 		member := fmt.Sprintf(`{"id":%d,"peerURLs":[%q],"name":"removed"}`, id, peerURL)
 		return tx.Bucket([]byte("members")).Put(fmt.Appendf(nil, "%x", id), []byte(member))
 	})
+
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -112,9 +114,11 @@ func forcesLearners(s *scenario.Scenario, version string) bool {
 		_, err := host.TryAddLearner(ctx, s.Lab.Host(version).PeerURL())
 		return err
 	})
+
 	for range 8 {
 		host.Put("key", "value")
 	}
+
 	host.Stop()
 	host.Start(append(host.IdentityFlags(), "--force-new-cluster")...)
 	return listed(s, host) > 1
@@ -148,6 +152,7 @@ func panicsOnce(s *scenario.Scenario, leader, removed *cluster.Host) bool {
 	for range 8 {
 		askers.Go(func() { askUntilCanceled(ctx, client, removed.ClientURL()) })
 	}
+
 	m, _ := leader.Membership().Of(removed)
 	leader.Remove(m.ID)
 	removed.WaitExit()

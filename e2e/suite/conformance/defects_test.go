@@ -29,6 +29,7 @@ func TestPromotionLost(t *testing.T) {
 		hosts = append(hosts, fresh)
 		s.Lab.WaitHealthy(len(hosts), hosts...)
 	}
+
 	upgrade(s, hosts, "3.6")
 	s.Lab.WaitHealthy(5, hosts...)
 	s.WantQuorum(hosts...)
@@ -42,16 +43,19 @@ func joinPromoting(s *scenario.Scenario, h *cluster.Host, more ...string) cluste
 	if r.Code != 0 {
 		s.Fatalf("apply: %s", r)
 	}
+
 	b, err := os.ReadFile(filepath.Join(dir, "etcd.env"))
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	var env []string
 	for _, line := range strings.Split(strings.TrimSpace(string(b)), "\n") {
 		if name, value, is := strings.Cut(line, "="); is && !strings.HasPrefix(line, "#") {
 			env = append(env, name+"="+strings.Trim(value, `"`)) // these values need no escapes
 		}
 	}
+
 	h.Launch(env, h.MachineFlags()...)
 	return r
 }
@@ -86,6 +90,7 @@ func TestPromotionWarned(t *testing.T) {
 		hosts = append(hosts, fresh)
 		s.Lab.WaitHealthy(len(hosts), hosts...)
 	}
+
 	upgrade(s, hosts, scenario.FixedEtcd)
 	s.Lab.WaitHealthy(3, hosts...)
 	upgrade(s, hosts, "3.6")
@@ -111,6 +116,7 @@ func TestUpgradeTooEarly(t *testing.T) {
 		s.Want(r, 78, "etcd-defect")
 		wantSaid(s, r, "3.5.16")
 	})
+
 	hosts[2].Stop()
 	hosts[2].Version = "3.6"
 	s.Want(s.Elastic(hosts[2]), 78, "etcd-defect")
@@ -122,6 +128,7 @@ func TestUpgradeTooEarly(t *testing.T) {
 		h.Version = scenario.FixedEtcd
 		s.Boot(scenario.ResumeReasons, h)
 	}
+
 	s.Lab.WaitHealthy(3, hosts[:2]...)
 	s.Boot("resume-member", hosts[2])
 	s.Lab.WaitHealthy(3, hosts...)
@@ -160,6 +167,7 @@ func TestReplaceTwoOfFive(t *testing.T) {
 				s.WantPromoted(s.Promote(fresh))
 				hosts = append(hosts, fresh)
 			}
+
 			s.Lab.WaitHealthy(5, hosts...)
 		})
 	}
@@ -208,6 +216,7 @@ func TestMovedLearner(t *testing.T) {
 				s.WantSameMembers(hosts[0], func() { s.Want(s.Elastic(moved, "-cluster-size=3"), 78, reason) })
 				return
 			}
+
 			s.Boot("resume-member", moved, "-cluster-size=3")
 			hosts[0].WaitMembers("the new name of the member", func(list cluster.Membership) bool { m, _ := list.Of(moved); return m.Name == moved.Name })
 			s.WantPromoted(s.Promote(moved, "-cluster-size=3"))
@@ -286,12 +295,15 @@ func diesOfLearners(s *scenario.Scenario, hosts []*cluster.Host) bool {
 	for _, h := range hosts {
 		h.Stop()
 	}
+
 	for _, h := range hosts {
 		h.Resume()
 	}
+
 	dies := func(h *cluster.Host) bool {
 		return !h.Running() && strings.Contains(h.Log(), "too many learner members in cluster")
 	}
+
 	s.Lab.WaitFor("etcd to end, or to serve", func(ctx context.Context) error {
 		if slices.ContainsFunc(hosts, dies) {
 			return nil
@@ -299,6 +311,7 @@ func diesOfLearners(s *scenario.Scenario, hosts []*cluster.Host) bool {
 		_, err := hosts[0].TryMembership(ctx)
 		return err
 	})
+
 	return slices.ContainsFunc(hosts, dies)
 }
 
@@ -356,9 +369,11 @@ func refusesAdds(s *scenario.Scenario, version string) bool {
 		_, err := hosts[0].TryAddLearner(ctx, fresh.PeerURL())
 		return err
 	})
+
 	if err != nil && !strings.Contains(err.Error(), "unhealthy cluster") {
 		s.Fatal(err)
 	}
+
 	return err != nil
 }
 
@@ -388,15 +403,18 @@ func TestUpgradeOfLostPromotions(t *testing.T) {
 		h.Stop()
 		h.Version = "3.6"
 	}
+
 	for _, h := range hosts {
 		r := s.Elastic(h)
 		s.Want(r, 78, "etcd-defect")
 		wantSaid(s, r, "etcd 3.5.26 or a later 3.5")
 	}
+
 	hosts[0].Resume()
 	if code := hosts[0].WaitExit(); code == 0 || !strings.Contains(hosts[0].Log(), "too many learner members in cluster") {
 		t.Errorf("etcd exited with %d", code)
 	}
+
 	for _, version := range []string{scenario.FixedEtcd, "3.6"} {
 		for _, h := range hosts {
 			h.Stop()

@@ -62,12 +62,14 @@ func TestWatchLeaks(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			client := s.Dial(h, s.TLSConfig(app.CACert, app.Cert, app.Key), app.Name, s.ReadFile(app.PasswordFile))
 			var answer clientv3.WatchResponse
 			s.Lab.WaitFor("an answer to the watch", func(ctx context.Context) error {
 				answer = <-client.Watch(ctx, "/app/key", clientv3.WithFromKey(), clientv3.WithRev(put.Header.Revision))
 				return ctx.Err()
 			})
+
 			if leaks, want := len(answer.Events) > 0, hasDefect("watch-leaks", version); leaks != want {
 				t.Errorf("the watch leaks: %t, want %t: %+v", leaks, want, answer)
 			}
@@ -103,6 +105,7 @@ func TestRangeLeaks(t *testing.T) {
 			if want := hasDefect("range-leaks", version); leaks != want {
 				t.Errorf("the read leaks: %t, want %t", leaks, want)
 			}
+
 			if warned := strings.Contains(app.Log, "(range-leaks)"); warned != leaks {
 				t.Errorf("client add has warned: %t, want %t: %s", warned, leaks, app.Log)
 			}

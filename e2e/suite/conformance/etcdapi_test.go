@@ -61,17 +61,21 @@ func seesHealthy(w scenario.Observer, hosts []*cluster.Host, version string) {
 	if err != nil {
 		w.T.Fatal(err)
 	}
+
 	leader := w.Lab.WaitLeader(hosts...)
 	// An etcd 3 cluster reports version 3.0, or no version, until it has seen all initial members.
 	c := w.WaitFor("the cluster's version", func(c joiner.Cluster) error {
 		return errors.Join(healthyAt(c, hosts...), differs("cluster version", c.Version, wanted))
 	})
+
 	if uint64(c.ID) != hosts[0].ClusterID() || len(c.Members) != len(hosts) || c.Term == 0 {
 		w.T.Errorf("cluster %+v", c)
 	}
+
 	if got := member(w, c, leader.PeerURL()).ID; got != c.Leader {
 		w.T.Errorf("leader is %s, want %s", c.Leader, got)
 	}
+
 	for _, h := range hosts {
 		m := member(w, c, h.PeerURL())
 		if m.Name != h.Name || !m.Started() || m.Version != wanted {
@@ -182,9 +186,11 @@ func removes(w scenario.Observer, dead *cluster.Host) {
 	if err := w.API.Remove(w.T.Context(), c.ID, seen, etcdapi.Under{}); err == nil {
 		w.T.Fatal("removed a member whose peer URLs differ from those that were seen")
 	}
+
 	if err := w.API.Remove(w.T.Context(), c.ID+1, m, etcdapi.Under{}); err == nil {
 		w.T.Fatal("removed a member of another cluster")
 	}
+
 	change(w, "remove the dead member", func(ctx context.Context) error { return w.API.Remove(ctx, c.ID, m, etcdapi.Under{}) })
 	change(w, "remove it again", func(ctx context.Context) error { return w.API.Remove(ctx, c.ID, m, etcdapi.Under{}) })
 	if list := w.Cluster().Members; len(list) != 2 {
@@ -211,21 +217,26 @@ func addsAndUpdates(w scenario.Observer) {
 	for range 2 {
 		change(w, "add a member", func(ctx context.Context) error { return w.API.Add(ctx, id, urls, false, etcdapi.Under{}) })
 	}
+
 	c := w.Cluster()
 	m := member(w, c, urls[0])
 	if len(c.Members) != 3 || m.Started() || len(m.PeerURLs) != 2 || m.Health.Following {
 		w.T.Errorf("added %+v in %+v", m, c.Members)
 	}
+
 	moved := []string{"http://" + other + ":2380"}
 	for range 2 {
 		change(w, "update its URLs", func(ctx context.Context) error { return w.API.Update(ctx, id, m, moved, etcdapi.Under{}) })
 	}
+
 	if got := member(w, w.Cluster(), moved[0]); got.ID != m.ID || len(got.PeerURLs) != 1 {
 		w.T.Errorf("updated %+v to %+v", m, got)
 	}
+
 	if err := w.API.Remove(w.T.Context(), id, m, etcdapi.Under{}); err == nil {
 		w.T.Error("removed a member whose URLs changed since it was seen")
 	}
+
 	m.PeerURLs = moved
 	change(w, "remove the new member", func(ctx context.Context) error { return w.API.Remove(ctx, id, m, etcdapi.Under{}) })
 }
@@ -242,6 +253,7 @@ func seesNoQuorum(w scenario.Observer, follower *cluster.Host) {
 		}
 		return nil
 	})
+
 	if err := w.API.Add(w.T.Context(), id, []string{"http://127.1.2.3:2380"}, false, etcdapi.Under{}); err == nil {
 		w.T.Error("added a member without a quorum")
 	}
@@ -266,6 +278,7 @@ func TestEtcdAPILearner(t *testing.T) {
 		_, err := hosts[0].TryAddLearner(ctx, hosts[1].PeerURL())
 		return err
 	})
+
 	hosts[1].Start(append(hosts[1].IdentityFlags(),
 		"--initial-cluster-state=existing", "--initial-cluster="+cluster.InitialCluster(hosts...))...)
 	lab.WaitFor("the learner to follow", func(context.Context) error {
@@ -276,6 +289,7 @@ func TestEtcdAPILearner(t *testing.T) {
 		}
 		return errors.New("no learner has started")
 	})
+
 	hosts[1].Freeze()
 	w.WaitFor("a frozen learner", func(c joiner.Cluster) error {
 		if m := member(w, c, hosts[1].PeerURL()); m.Health.Following || m.Health.Reached != "" {
@@ -310,6 +324,7 @@ func TestEtcdAPISecure(t *testing.T) {
 				}
 				return nil
 			})
+
 			wantFailure(w, "TLS failure", host.ClientURL())
 			w.API = scenario.NewAPI(t, etcdapi.Config{Client: distrust, Peer: anonymous})
 			wantFailure(w, "TLS failure", host.ClientURL(), host.PeerURL())
@@ -331,6 +346,7 @@ func TestEtcdAPIWithoutHTTP(t *testing.T) {
 				certs := lab.ClientCerts()
 				config.Client = etcdapi.TLSFiles{CA: certs.CA, Cert: certs.Cert, Key: certs.Key}
 			}
+
 			host := lab.Host("3.6")
 			host.Start(append(host.IdentityFlags(), "--initial-cluster="+cluster.InitialCluster(host),
 				"--listen-client-http-urls=http://"+host.Addr+":2378")...)

@@ -24,6 +24,7 @@ func TestEtcdFlags(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	known := append(strings.Fields(string(list)), "help", "version")
 	for _, version := range etcds.Versions() {
 		binary, err := etcds.Binary(version)

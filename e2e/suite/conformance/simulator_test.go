@@ -32,6 +32,7 @@ func TestSimulatorVerdicts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rows = slices.DeleteFunc(rows, func(r simulator.Row) bool { return !playable(r) })
 	for i, full := range etcds.Versions() {
 		version, err := simulator.ParseVersion(full)
@@ -164,6 +165,7 @@ func (r *replay) walk(walk simulator.Walk) (late bool) {
 			after = append(after, m.Step)
 		}
 	}
+
 	return false
 }
 
@@ -174,6 +176,7 @@ func (r *replay) happens(s simulator.Step) {
 		r.bootstrap(s)
 		return
 	}
+
 	switch h := r.hosts[s.N-1]; s.Verb {
 	case "kill":
 		h.Kill()
@@ -186,6 +189,7 @@ func (r *replay) happens(s simulator.Step) {
 	default:
 		r.Fatalf("unknown event: %s", s)
 	}
+
 	_ = r.sim.Play(s)
 	if m := r.sim.Member(joiner.ID(s.N)); s.Verb == "start" && r.sim.HasQuorum() {
 		r.settles(m) // etcd needs a moment to listen
@@ -198,6 +202,7 @@ func (r *replay) bootstrap(s simulator.Step) {
 	for _, h := range r.hosts {
 		r.launch(h, "--initial-cluster="+cluster.InitialCluster(r.hosts...), "--initial-cluster-state=new")
 	}
+
 	r.lab.WaitHealthy(s.N, r.hosts...)
 	leader := slices.Index(r.hosts, r.lab.WaitLeader(r.hosts...))
 	r.hosts[0], r.hosts[leader] = r.hosts[leader], r.hosts[0]
@@ -206,10 +211,12 @@ func (r *replay) bootstrap(s simulator.Step) {
 		m, _ := members.Of(h)
 		r.ids = append(r.ids, m.ID)
 	}
+
 	version, err := simulator.ParseVersion(r.version)
 	if err != nil {
 		r.Fatalf("%v", err)
 	}
+
 	r.sim = simulator.Found(version, s)
 }
 
@@ -272,6 +279,7 @@ func (r *replay) settles(m *simulator.Member) {
 		r.lab.WaitFor(h.Name+" to have no quorum", func(ctx context.Context) error { return r.noQuorum(ctx, h) })
 		return
 	}
+
 	r.lab.WaitFor(h.Name+" to serve", func(ctx context.Context) error {
 		status, err := h.TryStatus(ctx)
 		switch {
@@ -298,10 +306,12 @@ func (r *replay) noQuorum(ctx context.Context, h *cluster.Host) error {
 		}
 		return nil
 	}
+
 	status, err := h.TryStatus(ctx)
 	if err == nil && status.Leader != 0 {
 		err = fmt.Errorf("the leader is %x", status.Leader)
 	}
+
 	return err
 }
 
@@ -332,15 +342,18 @@ func (r *replay) checkLinks(ctx context.Context) error {
 	if r.isV2() {
 		return nil
 	}
+
 	for _, age := range r.links {
 		if time.Since(age) < linkAge {
 			return errors.New("a connection is too young")
 		}
 	}
+
 	var errs []error
 	for _, m := range r.healthy() {
 		errs = append(errs, r.checkLinksOf(ctx, m))
 	}
+
 	return errors.Join(errs...)
 }
 
@@ -376,6 +389,7 @@ func (r *replay) noteLink(at, m *simulator.Member, active bool) error {
 	default:
 		return fmt.Errorf("%s is connected: %v, want %v", link, active, want)
 	}
+
 	return nil
 }
 
@@ -387,6 +401,7 @@ func activePeers(ctx context.Context, h *cluster.Host) (map[uint64]bool, error) 
 	if err != nil {
 		return nil, err
 	}
+
 	active := map[uint64]bool{}
 	for _, match := range activePeer.FindAllStringSubmatch(text, -1) {
 		id, err := strconv.ParseUint(match[1], 16, 64)
@@ -395,6 +410,7 @@ func activePeers(ctx context.Context, h *cluster.Host) (map[uint64]bool, error) 
 		}
 		active[id] = match[2] != "0"
 	}
+
 	return active, nil
 }
 
@@ -410,13 +426,16 @@ func (r *replay) ask(s simulator.Step) string {
 	if went && !r.sim.HasQuorum() {
 		verdict = "ok lost"
 	}
+
 	r.Logf("%s: %s (simulated: %s)", s, verdict, simulated)
 	if verdict != simulated {
 		return verdict
 	}
+
 	if went {
 		r.done()
 	}
+
 	r.sameMembers(s)
 	return verdict
 }
@@ -429,11 +448,13 @@ func (r *replay) asked(s simulator.Step) *cluster.Host {
 	case r.sim.Leader != 0:
 		return r.hosts[r.sim.Leader-1]
 	}
+
 	for _, m := range r.healthy() {
 		if !m.Learner {
 			return r.host(m)
 		}
 	}
+
 	r.Fatalf("no host for the request: %s", s)
 	return nil
 }
@@ -472,6 +493,7 @@ func (r *replay) request(s simulator.Step, at *cluster.Host, id uint64, url stri
 			defer func() { r.hosts = r.hosts[:len(r.ids)] }()
 		}
 	}
+
 	log := len(at.Log())
 	ctx, cancel := context.WithTimeout(context.Background(), r.patience())
 	defer cancel()
@@ -480,6 +502,7 @@ func (r *replay) request(s simulator.Step, at *cluster.Host, id uint64, url stri
 	if s.Verb == "add" && verdict == "ok" {
 		r.ids = append(r.ids, added)
 	}
+
 	return verdict
 }
 
@@ -488,6 +511,7 @@ func (r *replay) call(ctx context.Context, s simulator.Step, at *cluster.Host, i
 	if r.isV2() {
 		return callV2(ctx, s, at, id, url)
 	}
+
 	c := at.Client()
 	switch {
 	case s.Verb == "add" && s.What == "learner":
@@ -501,6 +525,7 @@ func (r *replay) call(ctx context.Context, s simulator.Step, at *cluster.Host, i
 	case s.Verb == "update":
 		_, err = c.MemberUpdate(ctx, id, []string{url})
 	}
+
 	return 0, err
 }
 
@@ -515,16 +540,19 @@ func callV2(ctx context.Context, s simulator.Step, at *cluster.Host, id uint64, 
 		}
 		return 0, err
 	}
+
 	body := fmt.Sprintf(`{"peerURLs":[%q]}`, url)
 	req, err := http.NewRequestWithContext(ctx, http.MethodPut, fmt.Sprintf("%s/v2/members/%x", at.ClientURL(), id), strings.NewReader(body))
 	if err != nil {
 		return 0, err
 	}
+
 	req.Header.Set("Content-Type", "application/json")
 	res, err := http.DefaultClient.Do(req)
 	if err == nil && res.StatusCode != http.StatusNoContent {
 		err = errors.New(res.Status)
 	}
+
 	return 0, err
 }
 
@@ -567,6 +595,7 @@ func (r *replay) sameMembers(s simulator.Step) {
 			if err != nil {
 				return err
 			}
+
 			var list []struct {
 				ID        uint64 `json:"id"`
 				IsLearner bool   `json:"isLearner"`
@@ -576,6 +605,7 @@ func (r *replay) sameMembers(s simulator.Step) {
 			for _, m := range list {
 				got[m.ID] = m.IsLearner
 			}
+
 			return errors.Join(err, differs("members", fmt.Sprint(got), fmt.Sprint(want)))
 		})
 	}
@@ -600,9 +630,11 @@ func TestSimulatorRandom(t *testing.T) {
 	if sweeps() {
 		seed, sequences = uint64(time.Now().UnixNano()), 24
 	}
+
 	if s := os.Getenv("ELASTIC_ETCD_SEED"); s != "" {
 		seed, _ = strconv.ParseUint(s, 10, 64)
 	}
+
 	for i := range uint64(sequences) {
 		t.Run(fmt.Sprintf("ELASTIC_ETCD_SEED=%d", seed+i), func(t *testing.T) {
 			slots.Parallel(t)

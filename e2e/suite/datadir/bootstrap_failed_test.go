@@ -21,12 +21,14 @@ func TestFirstStartLeavesEmptyWAL(t *testing.T) {
 				s.Want(r, 0, scenario.BootstrapReasons)
 				h.StartWith(r.Stdout, args...)
 			}
+
 			for range 2 {
 				start("--auth-token=invalid")
 				if code := h.WaitExit(); code == 0 || !(disk{t, h, ""}).read().Unused {
 					t.Fatalf("etcd exited with %d, and left no empty WAL", code)
 				}
 			}
+
 			start()
 			s.Lab.WaitHealthy(1, h)
 			h.Put("key", "value")

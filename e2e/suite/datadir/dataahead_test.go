@@ -31,6 +31,7 @@ func putAhead(s *scenario.Scenario, hosts []*cluster.Host) *cluster.Host {
 	for i := range aheadKeys {
 		leader.Put(fmt.Sprint("ahead", i), "value")
 	}
+
 	h.Resume()
 	s.Lab.WaitSame(hosts...)
 	h.Stop()
@@ -61,9 +62,11 @@ func TestDataAhead(t *testing.T) {
 			if code := h.WaitExit(); code == 0 || !strings.Contains(h.Log(), "is out of range [lastIndex(") {
 				t.Fatalf("etcd exited with status %d", code)
 			}
+
 			for _, other := range hosts {
 				other.Kill()
 			}
+
 			wantText(s, s.Command("plan", h).Wait(), 0, aheadWarning)
 			wantText(s, s.Elastic(h), 0, aheadWarning)
 			bootAll(s, hosts)
@@ -108,12 +111,14 @@ func TestRecoverAhead(t *testing.T) {
 			for _, other := range hosts {
 				other.Kill()
 			}
+
 			d := &scenario.DataDamager{T: t, Lab: s.Lab, Host: h}
 			link(d, []string{path(d, "member/wal"), path(d, "member/snap"), h.DataDir})
 			l := &scenario.QuorumLoss{Scenario: s, Hosts: hosts, Survivor: h, Survivors: []*cluster.Host{h}}
 			if plan := l.MakePlan(); plan.Chosen.LastIndex < aheadKeys {
 				t.Errorf("the plan credits the survivor with %d entries", plan.Chosen.LastIndex)
 			}
+
 			l.WantApplied(l.Recover())
 			h.Put("key", "value")
 			h.Stop()

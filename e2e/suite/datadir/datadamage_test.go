@@ -69,6 +69,7 @@ func makeData(d *scenario.DataDamager, keys int, value string, count int) {
 		d.Host.Put("large", value)
 		d.Host.Put(fmt.Sprint("small", i), "value")
 	}
+
 	d.Host.Stop() // after a kill, how much of the data is in the database would be left to chance
 }
 
@@ -98,13 +99,16 @@ func wantVerdict(d *scenario.DataDamager, t *testing.T, c damage) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	disk, err := (&datadir.Reader{Etcd: release.Version}).Read(d.Host.DataDir, "")
 	if err != nil || (disk.State == joiner.DiskDamaged) != (c.refusal != "") || !strings.Contains(disk.Detail, c.refusal) {
 		t.Errorf("datadir reports %s %q (%v), want the refusal %q", disk.State, disk.Detail, err, c.refusal)
 	}
+
 	if (disk.Warning != "") != (c.warning != "") || !strings.Contains(disk.Warning, c.warning) {
 		t.Errorf("datadir warns %q, want %q", disk.Warning, c.warning)
 	}
+
 	if disk.State == joiner.DiskData {
 		if _, err := datadir.ReadSurvivor(d.Host.DataDir, ""); err != nil {
 			t.Errorf("as a survivor: %v", err)
@@ -123,6 +127,7 @@ func wantOutcome(d *scenario.DataDamager, t *testing.T, c damage) {
 		}
 		return cluster.CheckHealthy(ctx, 1, d.Host)
 	})
+
 	switch {
 	case c.refusal == "" && err != nil:
 		log := d.Host.Log()[before:]

@@ -30,6 +30,7 @@ func TestVerdictsAfterKills(t *testing.T) {
 	if _, err := exec.LookPath("strace"); err != nil {
 		t.Skipf("NOT TESTED: a slow disk needs strace (.ci/run has it): %v", err)
 	}
+
 	rounds, versions := 8, etcds.Some(t.Name(), etcds.Since("3.6")...)
 	if text := os.Getenv(roundsEnv); text != "" {
 		var err error
@@ -38,6 +39,7 @@ func TestVerdictsAfterKills(t *testing.T) {
 		}
 		versions = etcds.Some(t.Name(), v3Versions...)
 	}
+
 	for _, version := range versions {
 		t.Run(version, func(t *testing.T) {
 			slots.Parallel(t)
@@ -97,6 +99,7 @@ func (o *oracle) steadyLoad() *writer {
 			}
 		})
 	}
+
 	return w
 }
 
@@ -126,11 +129,13 @@ func (o *oracle) round(n int) {
 	case 6:
 		victims = o.hosts
 	}
+
 	o.writes(1 + o.random.IntN(10))
 	o.kill(victims...)
 	if n%4 == 1 {
 		o.killCatchingUp(victims[0])
 	}
+
 	o.compare(victims)
 }
 
@@ -188,6 +193,7 @@ func (o *oracle) restart(h *cluster.Host) {
 			h.Wrapper = delaying("fdatasync", delay, filepath.Join(h.DataDir, scenario.DatabaseFile))
 		}
 	}
+
 	o.start(h, o.flags()...)
 }
 
@@ -204,9 +210,11 @@ func (o *oracle) compare(victims []*cluster.Host) {
 		refusals[h] = o.verdict(h)
 		o.move(h.DataDir+".copy", h.DataDir)
 	}
+
 	for _, h := range victims {
 		o.restart(h)
 	}
+
 	for _, h := range victims {
 		switch serves := o.serves(h); {
 		case serves && refusals[h] != "":
@@ -229,12 +237,14 @@ func (o *oracle) verdict(h *cluster.Host) string {
 	if strings.Contains(start.Stderr, "has the data up to entry") {
 		o.ahead++
 	}
+
 	for _, r := range []cluster.Result{start, collect} {
 		if r.Code != 0 {
 			o.refused++
 			return r.String()
 		}
 	}
+
 	return ""
 }
 

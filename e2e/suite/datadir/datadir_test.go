@@ -41,6 +41,7 @@ func dataDirLife(t *testing.T, lab *cluster.Lab, version, walDir string) {
 	if err := datadir.WriteRecord(h.DataDir, "", joiner.Record{Token: "static", MemberID: 1}); err != nil {
 		t.Fatal(err)
 	}
+
 	d.wantSpent("a record", false)
 	d.failToStart()
 	d.want("after a failed first start", joiner.DiskFresh, false)
@@ -55,16 +56,19 @@ func dataDirLife(t *testing.T, lab *cluster.Lab, version, walDir string) {
 	if got := d.read(); uint64(got.ClusterID) != id || uint64(got.MemberID) != uint64(memberID) {
 		t.Errorf("read member %s of cluster %s, etcd says %x of %x", got.MemberID, got.ClusterID, memberID, id)
 	}
+
 	h.Stop()
 	d.want("after etcd stopped", joiner.DiskData, false)
 	if err := datadir.MarkSpent(h.DataDir); err != nil {
 		t.Fatal(err)
 	}
+
 	d.start()
 	lab.WaitHealthy(1, h)
 	if got := h.Get("key"); got != "value" || h.ClusterID() != id {
 		t.Errorf("after a restart: key %q, cluster %x, was %x", got, h.ClusterID(), id)
 	}
+
 	h.Kill()
 	d.want("after etcd was killed", joiner.DiskData, false)
 	d.archiveAndBootstrapAgain(lab)
@@ -81,6 +85,7 @@ func (d disk) loseWALMarker(lab *cluster.Lab) {
 	if err := datadir.WriteRecord(d.h.DataDir, "", joiner.Record{Token: "static", MemberID: 1, WALMarker: true}); err != nil {
 		d.t.Fatal(err)
 	}
+
 	wal := filepath.Join(d.h.DataDir, "member", "wal")
 	d.failToStart()
 	scenario.RemoveAll(d.t, wal)
@@ -146,6 +151,7 @@ func (d disk) archiveAndBootstrapAgain(lab *cluster.Lab) {
 	if err != nil {
 		d.t.Fatal(err)
 	}
+
 	d.want("after the archive", joiner.DiskFresh, false)
 	d.wantSpent("after the archive", true)
 	d.start("--initial-cluster="+cluster.InitialCluster(d.h), "--initial-cluster-token=another")
@@ -155,6 +161,7 @@ func (d disk) archiveAndBootstrapAgain(lab *cluster.Lab) {
 			d.t.Errorf("archive %s has %d files, %v", path, len(files), err)
 		}
 	}
+
 	waitForMembers(lab, d.h)
 	d.h.Kill()
 }
@@ -166,13 +173,16 @@ func (d disk) loseWAL() {
 	if err := datadir.WriteRecord(d.h.DataDir, "", joiner.Record{Token: "static", MemberID: 1}); err != nil {
 		d.t.Fatal(err)
 	}
+
 	wal := d.walDir
 	if wal == "" {
 		wal = filepath.Join(d.h.DataDir, "member", "wal")
 	}
+
 	if err := os.Rename(wal, filepath.Join(d.h.DataDir, "lost")); err != nil {
 		d.t.Fatal(err)
 	}
+
 	d.wantSpent("after the WAL is lost", true)
 	if !strings.HasPrefix(d.h.Version, "2.") {
 		d.want("after the WAL is lost", joiner.DiskDamaged, false)

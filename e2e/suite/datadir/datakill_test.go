@@ -47,6 +47,7 @@ func TestDataDirOnRealEtcds(t *testing.T) {
 					k.grow(version)
 				}
 			}
+
 			k.shrink()
 			k.under(k.hosts...)
 		})
@@ -83,6 +84,7 @@ func (k *killing) killDuringBootstrap() {
 	for _, h := range k.hosts {
 		k.start(h, "--initial-cluster="+cluster.InitialCluster(k.hosts...))
 	}
+
 	k.lab.WaitFor("a WAL", func(context.Context) error {
 		if found, _ := filepath.Glob(filepath.Join(k.hosts[2].DataDir, "member/wal/*.wal")); len(found) == 0 {
 			return errors.New("no WAL yet")
@@ -92,6 +94,7 @@ func (k *killing) killDuringBootstrap() {
 		}
 		return nil
 	})
+
 	k.hosts[2].Kill()
 	k.read(k.hosts[2])
 	k.start(k.hosts[2], "--initial-cluster="+cluster.InitialCluster(k.hosts...))
@@ -131,6 +134,7 @@ func (k *killing) whileSent(h *cluster.Host) {
 			k.start(other)
 		}
 	}
+
 	before, aside := k.snapFiles(h), h.DataDir+".before"
 	k.copy(h.DataDir, aside)
 	k.start(h)
@@ -140,6 +144,7 @@ func (k *killing) whileSent(h *cluster.Host) {
 		}
 		return nil
 	})
+
 	h.Kill()
 	if d, err := datadir.Read(h.DataDir, ""); strings.HasPrefix(h.Version, "2.") && err == nil && d.State == joiner.DiskDamaged {
 		k.wantDead(h, d.Detail) // etcd 2.3 writes the snapshot before the entries that follow it
@@ -147,6 +152,7 @@ func (k *killing) whileSent(h *cluster.Host) {
 	} else {
 		k.wantMembers(h, want)
 	}
+
 	k.start(h)
 	k.lab.WaitHealthy(len(k.hosts), k.hosts...)
 }
@@ -235,12 +241,14 @@ func (k *killing) load(h *cluster.Host, writes int) *writer {
 			}
 		}
 	})
+
 	k.lab.WaitFor(fmt.Sprintf("%d writes", writes), func(context.Context) error {
 		if n := w.acked.Load(); n < int64(writes) {
 			return fmt.Errorf("%d acknowledged", n)
 		}
 		return nil
 	})
+
 	return w
 }
 

@@ -140,6 +140,7 @@ func (o *origin) saved() string {
 		b, err := io.ReadAll(stream)
 		return errors.Join(err, os.WriteFile(file, b, 0o600))
 	})
+
 	return file
 }
 
@@ -244,20 +245,24 @@ func (o *origin) compare() {
 		}
 		return cmp.Or(err, errors.New("it is added"))
 	})
+
 	o.wantSnapshot(first.Membership())
 	listed := last.Membership()
 	own, _ := listed.Of(last)
 	want := described(joiner.ID(listed.ClusterID), joiner.ID(own.ID), listed.Members, func(m cluster.Member) recovery.Member {
 		return recovery.Member{ID: joiner.ID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner}
 	})
+
 	o.Lab.WaitFor("the data of the running etcd", func(context.Context) error { return readsAs(last, want) })
 	last.Stop()
 	if err := readsAs(last, want); err != nil {
 		o.Error(err)
 	}
+
 	if got := o.collected(last); got != want {
 		o.Errorf("recover collect has\n%s\netcd lists\n%s", got, want)
 	}
+
 	r := o.Elastic(last)
 	if o.Want(r, 0, scenario.ResumeReasons); strings.Contains(r.Stderr, "etcd does not start") {
 		o.Errorf("a wrong warning: %s", r)
@@ -311,6 +316,7 @@ func (o *origin) wantSnapshot(listed cluster.Membership) {
 	if err := json.Unmarshal([]byte(r.Stdout), &s); err != nil || s.Etcd.String() != o.minor(0) {
 		o.Errorf("want a snapshot of etcd %s, got %v, %s", o.minor(0), err, r)
 	}
+
 	for _, m := range listed.Members {
 		if !slices.ContainsFunc(s.Members, func(in recovery.Member) bool { return in.ID == joiner.ID(m.ID) }) {
 			o.Errorf("the snapshot lacks member %x: %s", m.ID, r.Stdout)

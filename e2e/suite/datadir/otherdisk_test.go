@@ -30,6 +30,7 @@ func TestForeignDisk(t *testing.T) {
 					lab.Secure()
 					flags = scenario.TLSFlags(lab.ClientCerts())
 				}
+
 				s := scenario.NewIn(t, lab, 3)
 				hosts, other := lab.Hosts(3, version), lab.Host(version)
 				s.BootstrapWith(flags, hosts...)
@@ -41,6 +42,7 @@ func TestForeignDisk(t *testing.T) {
 				} else {
 					wantWarned(s, r, "lists this host, but this is not verified")
 				}
+
 				hosts[1].Kill()
 				wantWarned(s, s.Elastic(hosts[0], flags...), "if this is the wrong disk")
 			})
@@ -81,16 +83,19 @@ func TestRenumbered(t *testing.T) {
 	for _, h := range old {
 		h.Kill()
 	}
+
 	list := "-initial-cluster=" + cluster.InitialCluster(old[0], moved[1], moved[2])
 	wantWarned(s, s.Elastic(old[0], "-discovery=", list), old[1].PeerURL(), moved[1].PeerURL(), "ip address add")
 	for i, h := range moved {
 		h.TakeDisk(old[i])
 		wantWarned(s, s.Elastic(h), old[i].PeerURL(), moved[i].PeerURL(), "ip address add")
 	}
+
 	for i, h := range old[:2] {
 		h.TakeDisk(moved[i])
 		s.Boot("resume-unconfirmed", h)
 	}
+
 	s.Lab.WaitLeader(old[:2]...)
 	s.Boot("resume-member", moved[2])
 	s.Lab.WaitHealthy(3, old[0], old[1], moved[2])

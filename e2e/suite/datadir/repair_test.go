@@ -53,11 +53,13 @@ func TestRepair(t *testing.T) {
 				}
 				wantStepsOnly(s, h)
 			})
+
 			s.WantSameMembers(hosts[0], func() { s.WantExit(s.Repair(h, "--yes"), 0, "repair-done") })
 			archives := s.Archives(h)
 			if len(archives) != 1 || !slices.ContainsFunc(s.DataPaths(h), func(path string) bool { return strings.HasPrefix(path, archives[0]) && strings.HasSuffix(path, ".wal") }) {
 				t.Fatalf("archives %q in %q", archives, s.DataPaths(h))
 			}
+
 			s.WantExit(s.Repair(h), 0, "repair-done") // nothing is left to do
 			rejoined(s, hosts, h, former)
 			if after := s.Archives(h); !slices.Equal(after, archives) {
@@ -78,6 +80,7 @@ func wantStepsOnly(s *scenario.Scenario, h *cluster.Host) {
 			steps = append(steps, strings.Join(words[1:3], " "))
 		}
 	}
+
 	want := []string{"archive repair", "claim intent-claim", "remove former-self", "add room", "forget join-over", "emit join-listed"}
 	if !slices.Equal(steps, want) || !strings.Contains(r.Stderr, "run: elastic-etcd repair --yes") {
 		s.Fatalf("the steps are %q, want %q: %s", steps, want, r)
@@ -116,6 +119,7 @@ func TestRepairRefused(t *testing.T) {
 			t.Errorf("the log does not mention the quorum: %s", r)
 		}
 	})
+
 	hosts[1].Thaw()
 	s.Lab.WaitLeader(hosts[:2]...)
 	s.WantExit(s.Repair(hosts[2], "--yes"), 0, "repair-done")
@@ -133,6 +137,7 @@ func TestRepairOfTwo(t *testing.T) {
 			t.Errorf("got %s", r)
 		}
 	})
+
 	hosts[0].Stop()
 	l := &scenario.QuorumLoss{Scenario: s, Hosts: hosts, Survivor: hosts[0], Survivors: hosts[:1]}
 	l.MakePlan()
@@ -194,6 +199,7 @@ func TestRepairKilled(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+
 	run := s.Command("repair", h, "--yes")
 	s.Lab.WaitFor("the archive", func(context.Context) error {
 		if len(s.Archives(h)) == 0 && run.Running() {
@@ -201,10 +207,12 @@ func TestRepairKilled(t *testing.T) {
 		}
 		return nil
 	})
+
 	_ = run.TryKill() // it may have exited
 	if len(s.Archives(h)) != 1 {
 		t.Fatalf("archives %q", s.Archives(h))
 	}
+
 	hosts[0].Kill()
 	hosts[1].Kill()
 	s.WantWait(s.Start(h), "founder-lost-disk")

@@ -26,10 +26,12 @@ func TestDiskRolledBack(t *testing.T) {
 			if r := s.Elastic(h); r.Code != 78 || !strings.Contains(r.Stderr, "reason=data-damaged ") || !strings.Contains(r.Stderr, "was rolled back: its log ends with entry") {
 				t.Fatalf("with an older copy of the disk: %s", r)
 			}
+
 			h.Start(h.IdentityFlags()...)
 			if code := h.WaitExit(); code == 0 || !strings.Contains(h.Log(), "is out of range [lastIndex(") {
 				t.Errorf("etcd exited with %d", code)
 			}
+
 			s.WantExit(s.Repair(h, "--yes"), 0, "repair-done")
 			rejoined(s, hosts, h, former)
 		})
@@ -52,6 +54,7 @@ func rollBack(s *scenario.Scenario, h *cluster.Host, hosts ...*cluster.Host) {
 		h.Resume()
 		s.Lab.WaitHealthy(len(hosts), hosts...)
 	}
+
 	hosts[0].Put("key", "value")
 	h.Get("key") // waits until the host has the entry
 	h.Stop()

@@ -27,10 +27,12 @@ func TestUnformed(t *testing.T) {
 			if _, err := datadir.ArchiveUnformed(h.DataDir, "", time.Now()); !errors.Is(err, datadir.ErrRunning) {
 				t.Errorf("while etcd runs: %v", err)
 			}
+
 			h.Kill()
 			if archives, err := datadir.ArchiveUnformed(h.DataDir, "", time.Now()); err != nil || len(archives) != 1 {
 				t.Fatalf("archives %q: %v", archives, err)
 			}
+
 			lab.Found(hosts...)
 			h.Kill()
 			if archives, err := datadir.ArchiveUnformed(h.DataDir, "", time.Now()); err == nil {

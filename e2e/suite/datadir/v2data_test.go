@@ -63,6 +63,7 @@ func wantV2Verdict(s *scenario.Scenario, h *cluster.Host, fails bool, says strin
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	var check cluster.Result
 	s.Lab.WaitFor("the version of the cluster", func(context.Context) error {
 		if check = s.Command("upgrade-check", h, "--to="+to).Wait(); check.Code == 75 {
@@ -70,6 +71,7 @@ func wantV2Verdict(s *scenario.Scenario, h *cluster.Host, fails bool, says strin
 		}
 		return nil
 	})
+
 	h.Stop()
 	start := s.Elastic(h, "-etcd-version="+to)
 	oracle := onCopy(s, h, "3.6")
@@ -79,6 +81,7 @@ func wantV2Verdict(s *scenario.Scenario, h *cluster.Host, fails bool, says strin
 		oracle.Put("key", "value")
 		return
 	}
+
 	s.WantTexts(check, 78, "reason=version-skew", says)
 	s.WantTexts(start, 78, "reason=version-skew", says)
 	if oracle.WaitExit(); !strings.Contains(oracle.Log(), "detected disallowed") {
@@ -101,6 +104,7 @@ func TestOldEntriesBefore37(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	start := func(release string) cluster.Result {
 		return s.Elastic(old, "-etcd-version="+release, "-data-dir="+h.DataDir)
 	}

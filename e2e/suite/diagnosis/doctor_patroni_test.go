@@ -24,12 +24,14 @@ func TestDoctorPatroni(t *testing.T) {
 	d.Lab.WaitFor("the promotion in Patroni's history", func(ctx context.Context) error {
 		return d.tryKey(ctx, "history", `"first"`)
 	})
+
 	d.maintainAll()
 
 	report := d.doctor()
 	for _, h := range stalled {
 		d.wantPatroniFindings(report, h, "the outage lasted longer than the retry_timeout of 5s", "promoted first", "failsafe_mode would have kept")
 	}
+
 	d.enableFailsafe(report)
 	if after := d.doctor(); !strings.Contains(after.text, "failsafe_mode is currently on") || strings.Contains(after.text, "patroni-failsafe-off") {
 		t.Errorf("doctor has not noticed the remedy:\n%s", after.text)
@@ -50,11 +52,13 @@ func newPostgresSite(t *testing.T, version, modules string) *postgresSite {
 	if err := cluster.CanSlowDisk(); err != nil {
 		t.Skipf("NOT TESTED: a stalled disk needs cgroups of version 1: %v", err)
 	}
+
 	s, n := scenario.NewWithNetwork(t, 3)
 	d := &postgresSite{Scenario: s, net: n, hosts: s.Lab.Hosts(3, version)}
 	for _, h := range d.hosts {
 		n.Disk(h)
 	}
+
 	s.Lab.Found(d.hosts...)
 	d.patroni = n.StartPatroni(modules, d.hosts...)
 	s.WantPostgresWrites(d.patroni, d.hosts[0])
@@ -87,6 +91,7 @@ func (d *postgresSite) stall(meanwhile func()) (followers []*cluster.Host) {
 			d.Fatal("etcd has taken a write without a quorum of disks")
 		}
 	}
+
 	meanwhile()
 	end()
 	d.Lab.WaitHealthy(3, d.hosts...)

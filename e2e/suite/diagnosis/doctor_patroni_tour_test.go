@@ -32,9 +32,11 @@ func TestTourFailsafe(t *testing.T) {
 						return nil
 					})
 				})
+
 				if log := d.patroni.Log(); strings.Contains(strings.ToLower(log), "demot") {
 					t.Fatalf("Patroni has demoted its primary:\n%s", log)
 				}
+
 				d.maintainAll()
 				d.wantPatroniFindings(d.doctor(), stalled[0], "lasted longer than the retry_timeout", "failsafe_mode is currently on")
 			})

@@ -19,14 +19,17 @@ func TestDoctorRisks(t *testing.T) {
 	start := func(h *cluster.Host, timeout string) {
 		h.Start(append(h.IdentityFlags(), "--initial-cluster="+cluster.InitialCluster(hosts...), "--election-timeout", timeout)...)
 	}
+
 	maintain := func(h *cluster.Host) { s.WantInOrder(h.Elastic("maintain", "--hashes=no", "--defrag=no"), 0) }
 	for _, h := range hosts {
 		start(h, "1000")
 	}
+
 	s.Lab.WaitHealthy(3, hosts...)
 	for _, h := range hosts {
 		maintain(h)
 	}
+
 	s.WantRisks(asked, "auth-off advice []", "snapshot-old advice []")
 
 	odd.Stop()

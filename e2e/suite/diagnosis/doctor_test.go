@@ -37,12 +37,14 @@ func TestDoctorHealthy(t *testing.T) {
 	for _, h := range hosts {
 		h.Start(slices.Concat(h.IdentityFlags(), patient, []string{"--initial-cluster=" + cluster.InitialCluster(hosts...)})...)
 	}
+
 	s.Lab.WaitHealthy(3, hosts...)
 	everyMinute := func() {
 		for _, h := range hosts {
 			s.WantInOrder(h.Elastic("maintain", "--hashes=no", "--defrag=no"), 0)
 		}
 	}
+
 	everyMinute()
 	load := s.StartLoad(hosts)
 
@@ -89,6 +91,7 @@ func TestDoctorAlone(t *testing.T) {
 	if advice == nil || !strings.Contains(out, "This host has no history") {
 		t.Fatal("want advice on how to get a history")
 	}
+
 	maintain := func() cluster.Result { return h.Shell(s.Lab.Binary() + " " + advice[1]).Wait() }
 	s.WantInOrder(maintain(), 0)
 	if out := doctor(s, h, tls...); !strings.Contains(out, "The history of this host begins at") || strings.Contains(out, "To record a history") {

@@ -82,6 +82,7 @@ func TestEndpointsNeedQuorum(t *testing.T) {
 			urls := func(hosts ...*cluster.Host) string {
 				return strings.ReplaceAll(clientURLsOf(hosts...), "http:", "https:")
 			}
+
 			f := newFollower(t, s.Lab, "-endpoints="+urls(stale), "-cacert="+app.CACert, "-cert="+app.Cert, "-key="+app.Key, "-user=app", "-password-file="+app.PasswordFile)
 			s.WantAuth(true)
 			f.want(0, urls(s.Hosts...))
@@ -100,6 +101,7 @@ func TestEndpointsOfOtherCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := scenario.New(t, 1)
 	hosts := s.Lab.Hosts(3, etcds.Some(t.Name(), "3.5", "3.6")[0]) // what that etcdutl restores
 	first, restored, stranger := hosts[0], hosts[1], hosts[2]
@@ -119,6 +121,7 @@ func TestEndpointsOfOtherCluster(t *testing.T) {
 	if r := f.want(78, first.ClientURL()); !strings.Contains(r.Stderr, accept) {
 		t.Errorf("want %s, got %s", accept, r)
 	}
+
 	s.WantExit(s.Command("restore", restored, "--yes", "--etcdutl="+util, dir).Wait(), 0, "restore-done")
 	s.Boot(scenario.ResumeReasons, restored)
 	s.Lab.WaitLeader(restored)
@@ -160,6 +163,7 @@ func TestEndpointsProgram(t *testing.T) {
 			t.Errorf("%s: the program has read %q", name, log)
 		}
 	}
+
 	if r := s.Command("endpoints", h, "-o=env").Wait(); r.Stdout != "ETCDCTL_ENDPOINTS="+h.ClientURL()+"\n" {
 		t.Errorf("on the member: %s", r)
 	}
@@ -182,6 +186,7 @@ func TestEndpointsForPatroni(t *testing.T) {
 		}
 		return nil
 	})
+
 	lost, _ := hosts[1].Membership().Of(hosts[0])
 	hosts[0].Kill()
 	s.WantPostgresReadOnly(patroni)

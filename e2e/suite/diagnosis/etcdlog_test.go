@@ -26,6 +26,7 @@ func TestStatusLogsNoError(t *testing.T) {
 			t.Errorf("%s: %s", command, r)
 		}
 	}
+
 	if added := h.Log()[before:]; strings.Contains(added, `"level":"error"`) {
 		t.Errorf("etcd has logged:\n%s", added)
 	}
@@ -42,6 +43,7 @@ func TestDoctorNamesAnExpiredClient(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	client := tls.Dialer{Config: &tls.Config{Certificates: []tls.Certificate{pair}, InsecureSkipVerify: true}}
 	lab.WaitFor("doctor to report the client", func(ctx context.Context) error {
 		conn, err := client.DialContext(ctx, "tcp", strings.TrimPrefix(h.ClientURL(), "https://"))

@@ -21,15 +21,18 @@ func TestExplain(t *testing.T) {
 	if removals := s.ExplainRemovals(fresh); len(removals) != 1 {
 		t.Errorf("%d members were removed", len(removals))
 	}
+
 	text := s.Explain(fresh, "--member="+lost.Name)
 	for _, part := range []string{"host " + fresh.Name + " removes member " + lost.Name, "full-dead", "done after", "according to", hosts[0].ClientURL(), hosts[1].ClientURL(), "is dead: removing"} {
 		if !strings.Contains(text, part) {
 			t.Errorf("%q is not in\n%s", part, text)
 		}
 	}
+
 	if list := s.Explain(fresh); !strings.Contains(list, "removes member") || !strings.Contains(list, "joins as a voter") || !strings.Contains(list, "starts etcd") {
 		t.Errorf("the list is\n%s", list)
 	}
+
 	if page := s.Explain(fresh, "-o=html"); !strings.Contains(page, `class="silent"`) {
 		t.Errorf("the page is\n%s", page)
 	}

@@ -18,11 +18,13 @@ func TestMetricsOfAStall(t *testing.T) {
 	run := func(h *cluster.Host, args ...string) cluster.Result {
 		return h.Elastic(append(args, "--history-dir="+filepath.Join(h.Dir(), "history"))...)
 	}
+
 	maintain := func(hosts ...*cluster.Host) {
 		for _, h := range hosts {
 			run(h, "maintain", "--hashes=no", "--defrag=no") // other tasks may fail while a member hangs
 		}
 	}
+
 	maintain(hosts...)
 	frozen := s.Lab.WaitLeader(hosts...)
 	member, _ := frozen.Membership().Of(frozen)
@@ -40,6 +42,7 @@ func TestMetricsOfAStall(t *testing.T) {
 			return err
 		})
 	}
+
 	frozen.Thaw()
 	s.Lab.WaitHealthy(3, hosts...)
 	maintain(hosts...)

@@ -85,6 +85,7 @@ func wantHealthyStatus(s *scenario.Scenario, self *cluster.Host, seen scenario.S
 			s.Fatalf("the values from the member's server are shown as %+v", m)
 		}
 	}
+
 	if leaders != 1 || len(seen.Members) != 3 || !seen.Quorum || seen.Data != "member" || seen.Self != seen.Of(self).ID {
 		s.Fatalf("want a quorum, three members, one leader, and this host as a member: %+v", seen)
 	}
@@ -130,13 +131,16 @@ func statusWithoutQuorum(s *scenario.Scenario, last *cluster.Host, version strin
 	if version != "2.3.8" { // the leader of 2.3.8 does not step down
 		last.WaitNoLeader()
 	}
+
 	seen, r := s.Status(last)
 	if r.Code != 75 || seen.Quorum || seen.Healthy != 1 || seen.Tolerance != -1 || len(seen.Members) != 3 || !strings.Contains(r.Stderr, "no quorum") {
 		s.Fatalf("without a quorum: %s", r)
 	}
+
 	if m := seen.Of(last); m.Reached == "" || m.Version != last.Version || !m.Healthy {
 		s.Fatalf("the last member that answers is shown as %+v", m)
 	}
+
 	s.WantStatusSummary(last, 75, "NO QUORUM: 1 of 3 voters answer this host, and 2 must agree")
 	last.Kill()
 	if r := s.RunStatus(last, "text"); r.Code != 75 || r.Stdout != "" || !strings.Contains(r.Stderr, "no member answers") {
@@ -158,6 +162,7 @@ func TestStatusNewcomers(t *testing.T) {
 			if strings.HasPrefix(version, "2.") {
 				return // 2.3 has no learners, and adding a second member would cost the quorum
 			}
+
 			learner := s.Lab.Host(version)
 			s.Boot("join-listed", learner, "-cluster-size=3", "-learner=always")
 			learnerStatus(s, hosts[0], learner)
@@ -235,12 +240,14 @@ func TestStatusElsewhere(t *testing.T) {
 			look := func(more ...string) cluster.Result {
 				return lab.Elastic(append([]string{"status", "-endpoints=" + hosts[1].ClientURL(), "-cacert=" + certs.CA, "-cert=" + certs.Cert, "-key=" + certs.Key}, more...)...)
 			}
+
 			want := func(r cluster.Result, code int, stdout string) {
 				t.Helper()
 				if r.Code != code || !strings.Contains(r.Stdout, stdout) {
 					t.Fatalf("want code %d, %q: %s", code, stdout, r)
 				}
 			}
+
 			lab.WaitFor("a status that reads the membership lock, too", func(context.Context) error { // a login at etcd 2.3 is slow
 				if r := look(scenario.LoginFlags(t, cluster.Root)...); r.Code != 0 || !strings.Contains(r.Stdout, "\n3 of 3 voters healthy: one may fail\n") ||
 					strings.Contains(r.Stdout, "cannot coordinate") {
@@ -248,10 +255,12 @@ func TestStatusElsewhere(t *testing.T) {
 				}
 				return nil
 			})
+
 			want(look(scenario.LoginFlags(t, cluster.Root)...), 0, "  less than 1 day left\n") // of each certificate
 			if !strings.HasPrefix(version, "2.") {                                             // the reader of 2.3 cannot read any key
 				want(look(scenario.LoginFlags(t, cluster.Reader)...), 0, "\n3 of 3 voters healthy: one may fail\n")
 			}
+
 			want(look(append(scenario.LoginFlags(t, cluster.Root), "-data-dir="+other.DataDir)...), 78, "belongs to ANOTHER cluster")
 		})
 	}

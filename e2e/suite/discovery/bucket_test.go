@@ -21,6 +21,7 @@ func TestBucket(t *testing.T) {
 	if err := os.WriteFile(g.SecretFile, []byte(s.Lab.Elastic("secret", "new").Stdout), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	g.SharedFlags = []string{"--secret-file=" + g.SecretFile, "--discovery=" + s.Token, "--group"}
 	status := func() cluster.Result { return s.Lab.Elastic(append([]string{"status"}, g.SharedFlags...)...) }
 	hosts := s.Lab.Hosts(2, "3.6")
@@ -33,6 +34,7 @@ func TestBucket(t *testing.T) {
 	for _, h := range hosts {
 		h.Kill()
 	}
+
 	s.WantTexts(status(), 75, "according to its heartbeat in the bucket, but is unreachable from here")
 }
 
@@ -56,16 +58,19 @@ func TestBucketFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	put := func(name, content string) {
 		if err := s3.Store(t, at.Prefix).Put(t.Context(), name, []byte(content)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	remove := func(name string) {
 		if _, err := s3.Backend.DeleteObject(fakes3.Bucket, at.Prefix+"/"+name); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	token := buckettoken.TokenObject
 	marker := buckettoken.MarkerObject
 	unused := string(buckettoken.New().Encode())
@@ -100,6 +105,7 @@ func TestBucketFails(t *testing.T) {
 			t.Fatalf("after %q, the new host would not join: %q, exit status %d", c.text, steps, code)
 		}
 	}
+
 	r := s.Elastic(newcomer, "--cluster-size=4")
 	s.WantTexts(r, 0)
 	newcomer.StartWith(r.Stdout)

@@ -31,6 +31,7 @@ func TestDiscoveryClient(t *testing.T) {
 			if d := source.Look(t.Context()); !d.Missing {
 				t.Fatalf("before the token exists: %+v", d)
 			}
+
 			putSize(t, u, 3)
 			hosts := lab.Hosts(3, version)
 			checkRegister(t, source, hosts[0], u)
@@ -49,11 +50,13 @@ func putSize(t *testing.T, u string, size int) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := resp.Body.Close(); err != nil || resp.StatusCode != http.StatusCreated {
 		t.Fatalf("put the size: %s, %v", resp.Status, err)
 	}
@@ -69,9 +72,11 @@ func checkRegister(t *testing.T, source *discovery.V2, h *cluster.Host, u string
 			t.Fatal(err)
 		}
 	}
+
 	if err := source.Register(t.Context(), joiner.Entry{Key: mine.Key, Value: "other"}); err == nil {
 		t.Error("another value was accepted")
 	}
+
 	d := source.Look(t.Context())
 	if d.Error != "" || d.Size != 3 || len(d.Entries) != 1 || d.Entries[0] != mine {
 		t.Errorf("after one registration: %+v", d)
@@ -121,6 +126,7 @@ func TestSourcesRegistryBehind(t *testing.T) {
 	through := func(i int, token string) string {
 		return registry[i].ClientURL() + "/v2/keys/_etcd/registry/" + path.Base(token)
 	}
+
 	known := v.made("--v2", "--server", registry[2].ClientURL())
 	// A second write, so that the member learns that the previous token is committed.
 	v.made("--v2", "--server", registry[2].ClientURL())
@@ -128,11 +134,13 @@ func TestSourcesRegistryBehind(t *testing.T) {
 	s.Lab.WaitFor("the registry to have a leader again", func(ctx context.Context) error {
 		return registry[0].TryPut(ctx, "led", "anew")
 	})
+
 	later := v.made("--v2", "--server", registry[0].ClientURL())
 	v.byURL(through(0, known))
 	for i, name := range []string{"a", "b", "c"} {
 		v.put(fmt.Sprint(i+1), fmt.Sprintf("%s=http://127.99.99.%d:2380", name, i+1))
 	}
+
 	registry[0].Freeze()
 	registry[1].Freeze()
 	registry[2].Resume()

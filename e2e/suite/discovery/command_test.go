@@ -26,6 +26,7 @@ func TestSourcesCommand(t *testing.T) {
 			if !strings.Contains(r.Stderr, `--discovery-command: "cat": exit status 1: "cat: '`+file) && !strings.Contains(r.Stderr, "No such file") {
 				t.Fatalf("the log does not have the failure: %s", r)
 			}
+
 			s.Lab.Found(hosts[:3]...)
 			s.write(file, hosts[1].Addr+"\n"+hosts[0].Addr+":2379 "+hosts[3].PeerURL())
 			s.bring("join-listed", hosts[3], "-cluster-size=4")
@@ -71,6 +72,7 @@ func TestSourcesCommandEnvironment(t *testing.T) {
 	if err := os.WriteFile(script, []byte("env >'"+seen+"'\necho 127.0.0.1:1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	r := lab.ElasticRun(cluster.Command{
 		Args: []string{"-name=n1", "-initial-advertise-peer-urls=" + lab.DeadURL(), "-etcd-version=any", "-timeout=2s", "-dead-after=1s"},
 		Env: []string{"ELASTIC_ETCD_DISCOVERY_COMMAND=/bin/sh " + script, "ELASTIC_ETCD_USER=root:hidden", "ELASTIC_ETCD_DISCOVERY_USER=hidden",
@@ -79,10 +81,12 @@ func TestSourcesCommandEnvironment(t *testing.T) {
 	if r.Code != 75 {
 		t.Errorf("want 75, got %s", r)
 	}
+
 	b, err := os.ReadFile(seen)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if env := string(b); strings.Contains(env, "hidden") || strings.Contains(env, "ELASTIC_ETCD_") || !strings.Contains(env, "TZ=UTC\n") || !strings.Contains(env, "PATH=") {
 		t.Errorf("the command sees %s", env)
 	}

@@ -26,6 +26,7 @@ func TestRegistrationLost(t *testing.T) {
 	if dump := s.Discovery.Dump(s.Token); strings.Contains(dump, hosts[0].PeerURL()) {
 		t.Errorf("the host registered again: %s", dump)
 	}
+
 	s.Discovery.RollBack(after)
 	s.WantWait(s.Start(hosts[0]), "founders-missing")
 }
@@ -66,6 +67,7 @@ func TestMembersRepairToken(t *testing.T) {
 	if err := s.Discovery.TryStop(); err != nil {
 		t.Fatal(err)
 	}
+
 	s.WantTexts(run("metrics"), 0, `code="token-unreachable"`)
 }
 

@@ -40,16 +40,20 @@ func startedLog(t *testing.T, lab *cluster.Lab, args []string) (log string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	lines := bufio.NewScanner(stderr)
 	for lines.Scan() && !strings.Contains(lines.Text(), "serving discovery") {
 		log += lines.Text() + "\n"
 	}
+
 	if !strings.Contains(lines.Text(), "serving discovery") {
 		t.Errorf("%s: the service does not start: %s", args, log)
 	}
+
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait() // always fails: killed
 	return log

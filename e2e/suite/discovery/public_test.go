@@ -47,6 +47,7 @@ func startPublic(t *testing.T, lab *cluster.Lab, size int) (tokenURL string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := &publicService{changed: make(chan struct{}), tokens: map[string]*publicToken{"0123456789abcdef0123456789abcdef": {size: fmt.Sprint(size)}}}
 	mux := http.NewServeMux()
 	for pattern, h := range map[string]func(http.ResponseWriter, *http.Request, *publicToken){
@@ -55,6 +56,7 @@ func startPublic(t *testing.T, lab *cluster.Lab, size int) (tokenURL string) {
 	} {
 		mux.HandleFunc(pattern, p.locked(h))
 	}
+
 	s := &httptest.Server{Listener: l, Config: &http.Server{Handler: mux}}
 	s.Start()
 	t.Cleanup(s.Close)
@@ -166,6 +168,7 @@ func TestSourcesPublic(t *testing.T) {
 				s.Want(r, 0, scenario.BootstrapReasons)
 				hosts[i].StartWith(r.Stdout)
 			}
+
 			s.Lab.WaitHealthy(3, hosts[:3]...)
 			s.Want(s.ask(hosts[3]).Wait(), 75, "full")
 

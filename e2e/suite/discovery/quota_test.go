@@ -66,10 +66,12 @@ func TestDiscoveryServiceOneAddress(t *testing.T) {
 			if most := 2<<20/16<<10 + 1; made < 50 || made > most {
 				t.Errorf("%d tokens were created, want at most %d", made, most)
 			}
+
 			s.want(other, 200)
 			if err := s.run.TryKill(); err != nil {
 				t.Fatal(err)
 			}
+
 			s.start()
 			s.want(attacker, 429)
 			s.want(other, 200)
@@ -134,15 +136,18 @@ func TestDiscoveryServiceDelete(t *testing.T) {
 	if r.Code != 0 || r.Stderr != "" {
 		t.Fatalf("new: %s", r)
 	}
+
 	s.Token = strings.TrimSpace(r.Stdout)
 	hosts := s.Lab.Hosts(2, "3.6")
 	s.Bootstrap(hosts[0])
 	if r := s.Lab.Elastic("discovery", "delete", s.Token, "--secret-file", secret); r.Code != 0 || r.Stdout != "" {
 		t.Errorf("delete: %s", r)
 	}
+
 	if r := s.Elastic(hosts[1], "-cluster-size=3"); r.Code != 78 || !strings.Contains(r.Stderr, "reason=discovery-token-unknown") {
 		t.Errorf("a fresh host: %s", r)
 	}
+
 	s.Want(s.Elastic(hosts[0]), 0, "resume-running")
 	hosts[0].Kill()
 	s.Want(s.Elastic(hosts[0]), 0, "resume-unconfirmed or resume-member")
@@ -161,32 +166,39 @@ func TestDiscoveryServiceSweep(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
+
 	create := func(n int) error {
 		return store.Create(t.Context(), fmt.Sprintf("%032x", n), server.NewToken{Size: 1, By: "10.0.0.1/32"})
 	}
+
 	for n := range 150 {
 		if err := create(n); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if err := create(150); !errors.Is(err, server.ErrQuota) {
 		t.Errorf("one more: %v", err)
 	}
+
 	for n := 20; n < 150; n++ { // more than fit into one transaction
 		if _, err := at.Client().Delete(t.Context(), fmt.Sprintf("/elastic-etcd/discovery-v1/tokens/%032x", n)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for range 2 {
 		if n, err := store.Expire(t.Context(), time.Time{}, time.Time{}); n != 0 || err != nil {
 			t.Errorf("%d have expired, %v", n, err)
 		}
 	}
+
 	for n := 150; n < 281; n++ {
 		if err := create(n); errors.Is(err, server.ErrQuota) != (n == 280) {
 			t.Errorf("token %d: %v", n, err)
 		}
 	}
+
 	for _, n := range []int{0, 150} {
 		if _, err := store.Load(t.Context(), fmt.Sprintf("%032x", n)); err != nil {
 			t.Errorf("token %d: %v", n, err)

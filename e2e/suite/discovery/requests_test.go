@@ -31,14 +31,17 @@ func TestDiscoveryServiceRequests(t *testing.T) {
 		t.Cleanup(func() { store.Close() })
 		return store
 	}
+
 	one, other := open(), open()
 	create := func(token string) error {
 		return one.Create(t.Context(), token, server.NewToken{Size: 3, By: "10.0.0.1/32"})
 	}
+
 	register := func(store server.Store, id int) error {
 		_, _, err := store.Register(t.Context(), "a", fmt.Sprint(id), fmt.Sprintf("m%d=http://h%d:2380", id, id), 10)
 		return err
 	}
+
 	requests := func() (n int) {
 		page, err := ask(t.Context(), http.MethodGet, at.ClientURL()+"/metrics", nil)
 		if err != nil {
@@ -50,6 +53,7 @@ func TestDiscoveryServiceRequests(t *testing.T) {
 		}
 		return n
 	}
+
 	for _, c := range []struct {
 		what string
 		do   func() error

@@ -29,11 +29,13 @@ func TestDiscoveryServerBootstraps(t *testing.T) {
 			for _, h := range hosts {
 				startDiscovering(h, url)
 			}
+
 			lab.WaitHealthy(3, hosts...)
 			hosts[0].Put("key", "value")
 			if got := hosts[2].Get("key"); got != "value" {
 				t.Errorf("got %q", got)
 			}
+
 			checkFull(t, lab, url, version)
 			checkInitialMemberLostItsDisk(t, hosts[1], url)
 			waitRegistered(lab, url, 3)
@@ -87,6 +89,7 @@ func TestDiscoveryServerRestarts(t *testing.T) {
 				service.Start()
 				waitRegistered(lab, url, i+1)
 			}
+
 			startDiscovering(hosts[2], url)
 			lab.WaitHealthy(3, hosts...)
 		})
@@ -114,20 +117,24 @@ func registered(ctx context.Context, url string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return nil, err
 	}
 	defer res.Body.Close()
+
 	var answer struct {
 		Node struct{ Nodes []struct{ Value string } }
 	}
 	if err := json.NewDecoder(res.Body).Decode(&answer); err != nil {
 		return nil, fmt.Errorf("read %s: %s: %w", url, res.Status, err)
 	}
+
 	var values []string
 	for _, n := range answer.Node.Nodes {
 		values = append(values, n.Value)
 	}
+
 	return values, nil
 }

@@ -51,6 +51,7 @@ func TestDiscoveryServiceOneName(t *testing.T) {
 			if !strings.Contains(lost.Log(), "registered") && !strings.Contains(lost.Log(), "duplicate") {
 				t.Errorf("the log of %s does not name the cause", lost.Name)
 			}
+
 			startDiscovering(hosts[2], url)
 			lab.WaitHealthy(2, scenario.Without(hosts, lost)...)
 		})
@@ -105,6 +106,7 @@ func TestDiscoveryServiceStore(t *testing.T) {
 				defer store.Close()
 				stores = append(stores, store)
 			}
+
 			storetest.Run(t, stores...)
 		})
 	}
@@ -169,6 +171,7 @@ func (s *instances) balance() (addr string) {
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	s.Cleanup(func() { l.Close() })
 	go func() {
 		for i := 0; ; i++ {
@@ -179,6 +182,7 @@ func (s *instances) balance() (addr string) {
 			go s.pass(from, i)
 		}
 	}()
+
 	return l.Addr().String()
 }
 
@@ -208,16 +212,19 @@ func ask(ctx context.Context, method, url string, form url.Values) (string, erro
 	if err != nil {
 		return "", err
 	}
+
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return "", err
 	}
 	defer res.Body.Close()
+
 	body, err := io.ReadAll(res.Body)
 	if err == nil && res.StatusCode != http.StatusOK && res.StatusCode != http.StatusCreated {
 		err = fmt.Errorf("%s %s: %s: %s", method, url, res.Status, body)
 	}
+
 	return string(body), err
 }
 
@@ -320,11 +327,13 @@ func (a *acknowledged) check(t *testing.T, addr string, tokens []string) {
 			found[strings.TrimPrefix(n.Key, "/_etcd/registry")] = n.CreatedIndex
 		}
 	}
+
 	for key, index := range a.keys {
 		if found[key] != index {
 			t.Errorf("%s was acknowledged with index %d, now it has %d", key, index, found[key])
 		}
 	}
+
 	t.Logf("%d acknowledged, %d without an answer, %d kept", len(a.keys), a.lost, len(found))
 }
 
@@ -337,12 +346,14 @@ func TestDiscoveryServiceInstancesKilled(t *testing.T) {
 	for range 20 {
 		tokens = append(tokens, s.newToken(3))
 	}
+
 	a := &acknowledged{keys: map[string]uint64{}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var workers sync.WaitGroup
 	for i := range 8 {
 		workers.Go(func() { a.registerAll(ctx, s.addrs, tokens, i+1) })
 	}
+
 	for range 2 {
 		a.waitMore(s.lab, 200)
 		s.kill(0)
@@ -354,6 +365,7 @@ func TestDiscoveryServiceInstancesKilled(t *testing.T) {
 		leader.Resume()
 		s.lab.WaitHealthy(3, s.etcds...)
 	}
+
 	cancel()
 	workers.Wait()
 	for _, addr := range s.addrs {
@@ -371,12 +383,14 @@ func TestDiscoveryServiceKilled(t *testing.T) {
 	for range 20 {
 		tokens = append(tokens, strings.TrimPrefix(service.NewToken(3), service.URL))
 	}
+
 	a := &acknowledged{keys: map[string]uint64{}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var workers sync.WaitGroup
 	for i := range 8 {
 		workers.Go(func() { a.registerAll(ctx, addrs, tokens, i+1) })
 	}
+
 	for range 5 {
 		a.waitMore(lab, 300)
 		if err := service.TryKill(); err != nil {
@@ -384,6 +398,7 @@ func TestDiscoveryServiceKilled(t *testing.T) {
 		}
 		service.Start()
 	}
+
 	cancel()
 	workers.Wait()
 	a.check(t, addrs[0], tokens)
@@ -422,6 +437,7 @@ func (v *verbs) byURL(token string) {
 			v.Fatal(err)
 		}
 	}
+
 	v.keys = func() map[string]string {
 		v.Helper()
 		body, err := ask(v.Context(), http.MethodGet, token, nil)
@@ -431,10 +447,12 @@ func (v *verbs) byURL(token string) {
 		if err := errors.Join(err, json.Unmarshal([]byte(body), &answer)); err != nil {
 			v.Fatal(err)
 		}
+
 		found := map[string]string{}
 		for _, n := range answer.Node.Nodes {
 			found[path.Base(n.Key)] = n.Value
 		}
+
 		return found
 	}
 }
@@ -529,11 +547,13 @@ func (v *verbs) checkShow() {
 	if !s.Complete || s.Cluster == nil || *s.Cluster != fmt.Sprintf("%x", v.hosts[0].ClusterID()) || len(s.Entries) != 4 {
 		v.Fatalf("shown: %+v", s)
 	}
+
 	for i, e := range s.Entries {
 		if initial := i < 3; e.Founder != initial || (e.State == "member") != initial || (e.Member != nil) != initial {
 			v.Errorf("entry %d: %+v", i, e)
 		}
 	}
+
 	text := v.discovery(append([]string{"show"}, v.token...)...)
 	for _, want := range []string{"4 registered, size 3", "3 (initial) ", `"late"`, "not a member", "member " + s.Entries[0].Key} {
 		if !strings.Contains(text.Stdout, want) {
@@ -552,6 +572,7 @@ func (v *verbs) checkGC() {
 			v.Errorf("gc %q: want %d and %q, got %s", args, code, stdout, r)
 		}
 	}
+
 	before := v.keys()
 	lost, _ := v.hosts[0].Membership().Of(v.hosts[2])
 	v.hosts[2].Kill()
@@ -564,12 +585,14 @@ func (v *verbs) checkGC() {
 	if after := v.keys(); !maps.Equal(before, after) {
 		v.Errorf("registered: %v, was %v", after, before)
 	}
+
 	gc(0, "late=http://127.99.99.99:2380\n")
 	gc(0, "")
 	delete(before, "abc")
 	if after := v.keys(); !maps.Equal(before, after) || len(after) != 3 {
 		v.Errorf("registered: %v, want %v", after, before)
 	}
+
 	if s := v.show(); s.Entries[0].State == s.Entries[1].State && s.Entries[1].State == s.Entries[2].State {
 		v.Errorf("shown: %+v", s)
 	}
@@ -587,6 +610,7 @@ func TestGCDirectory(t *testing.T) {
 	if _, err := ask(t.Context(), http.MethodPut, v.token[0]+"/d", url.Values{"dir": {"true"}}); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, args := range [][]string{{"gc", "--dry-run"}, {"gc"}} {
 		r := v.discovery(append(args, v.token...)...)
 		if r.Code != 75 || r.Stdout != "" || !strings.Contains(r.Stderr, `its key "d" is a directory or empty: delete it by hand`) {
@@ -603,6 +627,7 @@ func TestDiscoveryNewProxy(t *testing.T) {
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, token) // the host name does not resolve without the proxy
 	}))
+
 	t.Cleanup(proxy.Close)
 	r := cluster.New(t).ElasticRun(cluster.Command{
 		Args: []string{"discovery", "new", "--server=http://discovery.test"},
@@ -623,12 +648,15 @@ func (v *verbs) checkLocked() {
 	if r := v.discovery(gc...); r.Code != 78 || r.Stdout != "" || !strings.Contains(r.Stderr, "(pass a user with the role root") {
 		v.Errorf("gc: %s", r)
 	}
+
 	if r := v.discovery(append([]string{"show"}, v.token...)...); r.Code != 0 || !strings.Contains(r.Stdout, "(pass a user with the role root") {
 		v.Errorf("show: %s", r)
 	}
+
 	if r := v.discovery(append([]string{"show", "-o", "json"}, v.token...)...); r.Code != 0 || !strings.Contains(r.Stdout, `"cluster_error": "no quorum of the cluster of`) {
 		v.Errorf("show: %s", r)
 	}
+
 	gc = append(append([]string{"gc"}, scenario.LoginFlags(v.T, cluster.Root)...), v.token...)
 	if r := v.discovery(gc...); r.Code != 0 || r.Stdout != "late=http://127.99.99.99:2380\n" {
 		v.Errorf("gc as root: %s", r)
@@ -670,6 +698,7 @@ func startOnFullDisk(t *testing.T, lab *cluster.Lab, addr string) (filler string
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.CommandContext(t.Context(), "unshare", "-m", "sh", "-ec",
 		`mount -t tmpfs -o size=2M none "$1"; head -c 1800k /dev/zero >"$1/filler"; exec "$2" discovery serve --listen "$3" --data "$1/d.db"`,
 		"sh", dir, lab.Binary(), addr)
@@ -686,10 +715,12 @@ func startOnFullDisk(t *testing.T, lab *cluster.Lab, addr string) (filler string
 			t.Logf("%s", tail(log.String()))
 		}
 	})
+
 	lab.WaitFor("the service to serve", func(ctx context.Context) error {
 		_, err := ask(ctx, http.MethodGet, "http://"+addr+"/health", nil)
 		return err
 	})
+
 	return fmt.Sprintf("/proc/%d/root%s/filler", cmd.Process.Pid, dir)
 }
 
@@ -711,6 +742,7 @@ func TestDiscoveryServiceFullDisk(t *testing.T) {
 		}
 		tokens = append(tokens, strings.TrimPrefix(made, "http://"+addr))
 	}
+
 	a := &acknowledged{keys: map[string]uint64{}}
 	register := func(i int) error {
 		id := fmt.Sprintf("%x", i+1)
@@ -719,33 +751,40 @@ func TestDiscoveryServiceFullDisk(t *testing.T) {
 		for port := range 30 {
 			urls = append(urls, fmt.Sprintf("m%s=http://h%s.%s:%d", id, id, strings.Repeat("x", 30), 2380+port))
 		}
+
 		value := strings.Join(urls, ",")
 		body, err := ask(t.Context(), http.MethodPut, "http://"+addr+key+"?prevExist=false", url.Values{"value": {value}})
 		var answer struct{ Node struct{ CreatedIndex uint64 } }
 		if err == nil {
 			err = json.Unmarshal([]byte(body), &answer)
 		}
+
 		a.add(key, answer.Node.CreatedIndex, err)
 		return err
 	}
+
 	var full error
 	next := 0
 	for ; full == nil && next < 4000; next++ {
 		full = register(next)
 	}
+
 	if full == nil || !strings.Contains(full.Error(), "500") || !strings.Contains(full.Error(), "the store failed") {
 		t.Fatalf("after %d registrations: %v", next, full)
 	}
+
 	a.check(t, addr, tokens)
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
+
 	for range 20 {
 		next++
 		if err := register(next); err != nil {
 			t.Fatalf("after space was freed: %v", err)
 		}
 	}
+
 	a.check(t, addr, tokens)
 }
 
@@ -758,6 +797,7 @@ func TestDiscoveryDownIsReported(t *testing.T) {
 	if err := s.Discovery.TryStop(); err != nil {
 		t.Fatal(err)
 	}
+
 	hosts[2].Kill()
 	fresh := s.Lab.Host("3.6")
 	for _, r := range []cluster.Result{s.Elastic(fresh, scenario.EndpointsFlag(hosts), "-cluster-size=3"), s.Elastic(hosts[0])} {
@@ -784,15 +824,18 @@ func TestDiscoveryServiceUser(t *testing.T) {
 			if r := lab.Elastic(append(serve, "root:wrong")...); r.Code != 78 || !strings.Contains(r.Stderr, "authentication failed") {
 				t.Errorf("with a wrong password: %s", r)
 			}
+
 			at.Kill()
 			lab.ElasticStart(cluster.Command{Timeout: time.Hour, Args: append(serve, "root", "--password-file", scenario.PasswordFile(t, cluster.Root))})
 			lab.WaitFor("the service to report that the etcd is down", func(ctx context.Context) error {
 				return isAnswered(ctx, http.MethodGet, "http://"+addr+"/health", "", "503")
 			})
+
 			at.Resume()
 			lab.WaitFor("the service to serve", func(ctx context.Context) error {
 				return isAnswered(ctx, http.MethodGet, "http://"+addr+"/health", "", "")
 			})
+
 			if err := isAnswered(t.Context(), http.MethodGet, "http://"+addr+"/new", "", ""); err != nil {
 				t.Error(err)
 			}
@@ -816,19 +859,23 @@ func TestDiscoveryServiceFullEtcd(t *testing.T) {
 			lab.WaitFor("the service to serve", func(ctx context.Context) error {
 				return isAnswered(ctx, http.MethodGet, "http://"+addr+"/health", "", "")
 			})
+
 			made, err := ask(t.Context(), http.MethodGet, "http://"+addr+"/new?size=2", nil)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			fill(t.Context(), at, 1100) // 17 MB
 			lab.WaitFor("the service to refuse new tokens", func(ctx context.Context) error {
 				return isAnswered(ctx, http.MethodGet, "http://"+addr+"/new", "", "507")
 			})
+
 			for _, id := range []string{"/1", "/2"} {
 				if err := isAnswered(t.Context(), http.MethodPut, made+id, "n"+id[1:]+"=http://h"+id[1:]+":1", ""); err != nil {
 					t.Errorf("register an initial member: %v", err)
 				}
 			}
+
 			for what, err := range map[string]error{
 				"a late registration": isAnswered(t.Context(), http.MethodPut, made+"/3", "n3=http://h3:1", "507"),
 				"health":              isAnswered(t.Context(), http.MethodGet, "http://"+addr+"/health", "", ""),
@@ -837,6 +884,7 @@ func TestDiscoveryServiceFullEtcd(t *testing.T) {
 					t.Errorf("%s: %v", what, err)
 				}
 			}
+
 			fill(t.Context(), at, 300)
 			lab.WaitFor("the service to report that the etcd is full", func(ctx context.Context) error {
 				fill(ctx, at, 1) // etcd raises its alarm at the first write after the database has grown

@@ -83,6 +83,7 @@ func (s *sourced) wipeOne(hosts []*cluster.Host) {
 	for _, h := range hosts[:3] {
 		h.Kill()
 	}
+
 	scenario.RemoveAll(s.T, hosts[0].DataDir+"/member") // the bootstrap record stays, but does not allow another bootstrap
 	s.WantWait(s.ask(hosts[0]), "founder-lost-disk")
 	hosts[0].Wipe()
@@ -94,6 +95,7 @@ func (s *sourced) wipeOne(hosts []*cluster.Host) {
 	if out := s.bring("join-listed", hosts[0]); !strings.Contains(out, "=existing") {
 		s.Fatalf("want state existing, got %s", out)
 	}
+
 	s.Lab.WaitHealthy(3, hosts[:3]...)
 	s.WantKey(hosts[0], "value")
 }
@@ -113,12 +115,14 @@ func TestSourcesStaticWipedFirst(t *testing.T) {
 			for _, h := range hosts {
 				h.Kill()
 			}
+
 			hosts[0].Wipe()
 			if reason == "founder-watch" { // the bootstrap record next to the data directory is lost too
 				if err := os.Remove(hosts[0].DataDir + ".elastic-etcd-founder.json"); err != nil {
 					s.Fatal(err)
 				}
 			}
+
 			patient := []string{"-dead-after=4m", "-timeout=5m"}
 			alone, beside := s.ask(hosts[0], patient...), s.ask(hosts[0], patient...)
 			s.AwaitReason(alone, reason)

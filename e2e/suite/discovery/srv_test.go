@@ -43,6 +43,7 @@ func newZone(t *testing.T, lab *cluster.Lab) *zone {
 		}
 		t.Cleanup(func() { server.Shutdown() })
 	}
+
 	lab.UseDNS(z.addr)
 	return z
 }
@@ -88,14 +89,17 @@ func (z *zone) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 	case !exists:
 		m.Rcode = dns.RcodeNameError
 	}
+
 	for _, rr := range list {
 		if m.Rcode == dns.RcodeSuccess && rr.Header().Rrtype == q.Question[0].Qtype {
 			m.Answer = append(m.Answer, rr)
 		}
 	}
+
 	if len(list) > 1 {
 		z.records[name] = append(list[1:len(list):len(list)], list[0])
 	}
+
 	w.WriteMsg(m)
 }
 
@@ -118,6 +122,7 @@ func TestSourcesSRV(t *testing.T) {
 			for _, h := range hosts {
 				h.DNSName = h.Name + "." + domain
 			}
+
 			s.WantWait(s.ask(hosts[0]), "discovery-unreachable")
 			z.host(hosts[0])
 			z.host(hosts[1])
@@ -131,6 +136,7 @@ func TestSourcesSRV(t *testing.T) {
 			} else {
 				hosts[1].Start(append(hosts[1].IdentityFlags(), s.source...)...) // plain etcd
 			}
+
 			s.bring(scenario.BootstrapReasons, hosts[2], "-discovery-srv-server="+z.addr+":53")
 			s.Lab.WaitHealthy(3, hosts[:3]...)
 			hosts[0].Put("key", "value")

@@ -57,6 +57,7 @@ func bootTogether(t *testing.T, nth int, token string) {
 			plans <- plan
 		}()
 	}
+
 	var bootstrapped []joiner.Plan
 	for range perToken {
 		switch plan := <-plans; plan.Reason {
@@ -67,6 +68,7 @@ func bootTogether(t *testing.T, nth int, token string) {
 			t.Errorf("%s: a host stopped with the reason %s: %s", token, plan.Reason, plan.Text)
 		}
 	}
+
 	wantOneList(t, token, bootstrapped)
 }
 
@@ -176,6 +178,7 @@ func (m *meter) pass(in net.Conn, to string) {
 		return
 	}
 	defer out.Close()
+
 	done := make(chan struct{}, 2)
 	for _, pair := range [][2]net.Conn{{in, out}, {out, in}} {
 		go func() {
@@ -183,5 +186,6 @@ func (m *meter) pass(in net.Conn, to string) {
 			done <- struct{}{}
 		}()
 	}
+
 	<-done
 }

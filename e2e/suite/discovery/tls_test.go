@@ -22,6 +22,7 @@ func TestDiscoveryTLS(t *testing.T) {
 	if err := os.WriteFile(secret, []byte("open sesame, or so\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	at := lab.Host(etcds.Newest())
 	addr := at.Addr + ":8087"
 	service := lab.ElasticStart(cluster.Command{Args: []string{"discovery", "serve", "--listen", addr, "--data", filepath.Join(lab.Dir(), "d.db"),
@@ -31,6 +32,7 @@ func TestDiscoveryTLS(t *testing.T) {
 	newToken := func(more ...string) cluster.Result {
 		return lab.Elastic(append([]string{"discovery", "new", "--server", "https://" + addr, "--size=2"}, more...)...)
 	}
+
 	client := []string{"-cacert=" + certs.CA, "-cert=" + certs.Cert, "-key=" + certs.Key}
 	for name, r := range map[string]cluster.Result{
 		"without a certificate": newToken("--cacert=" + certs.CA),
@@ -41,6 +43,7 @@ func TestDiscoveryTLS(t *testing.T) {
 			t.Errorf("%s: %s", name, r)
 		}
 	}
+
 	// A host does not wait for a service that denies access.
 	for says, flags := range map[string][]string{"unknown authority": nil, "certificate required": {"-cacert=" + certs.CA}} {
 		r := lab.Host(etcds.Newest()).Elastic(append(flags, "-timeout=20s", "-dead-after=3s", "-discovery=https://"+addr+"/token")...)
@@ -48,6 +51,7 @@ func TestDiscoveryTLS(t *testing.T) {
 			t.Errorf("want %q: %s", says, r)
 		}
 	}
+
 	made := newToken(append(client, "--token-file="+secret)...)
 	s := &scenario.Scenario{T: t, Lab: lab, Token: strings.TrimSpace(made.Stdout), Outputs: map[*cluster.Host]string{}}
 	hosts := []*cluster.Host{at, lab.Host(etcds.Newest())}
@@ -55,10 +59,12 @@ func TestDiscoveryTLS(t *testing.T) {
 	for _, h := range hosts {
 		runs = append(runs, s.Start(h, client...))
 	}
+
 	for i, run := range runs {
 		r := run.Wait()
 		s.Want(r, 0, scenario.BootstrapReasons)
 		hosts[i].StartWith(r.Stdout)
 	}
+
 	lab.WaitHealthy(2, hosts...)
 }

@@ -35,6 +35,7 @@ func newRegistry(t *testing.T, version string, size int) *registry {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { client.Close() })
+
 	r := &registry{s, etcd, client, "6c007a14875d53d9bf0ef5a6fc0257c817f0fb83"}
 	etcd.Put(r.key("_config/size"), fmt.Sprint(size))
 	s.source = []string{"--discovery-token=" + r.token, "--discovery-endpoints=" + etcd.ClientURL()}
@@ -87,23 +88,28 @@ func TestSourcesV3(t *testing.T) {
 					r.plain(h)
 				}
 			}
+
 			if c.plainFirst {
 				plain()
 				r.waitRegistered(c.plain)
 			}
+
 			var runs []*cluster.Running
 			for _, h := range hosts[c.plain:] {
 				runs = append(runs, r.ask(h))
 			}
+
 			if !c.plainFirst {
 				r.waitRegistered(len(runs))
 				plain()
 			}
+
 			for i, run := range runs {
 				result := run.Wait()
 				r.Want(result, 0, scenario.BootstrapReasons)
 				hosts[c.plain+i].StartWith(result.Stdout)
 			}
+
 			r.Lab.WaitHealthy(3, hosts...)
 			r.oneCluster(hosts)
 		})
@@ -119,10 +125,12 @@ func (r *registry) oneCluster(hosts []*cluster.Host) {
 			r.Fatalf("%s is in cluster %x, %s in %x", h.Name, h.ClusterID(), hosts[0].Name, hosts[0].ClusterID())
 		}
 	}
+
 	keys, err := r.client.Get(context.Background(), r.key("members/"), clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil {
 		r.Fatal(err)
 	}
+
 	for _, m := range hosts[0].Members() {
 		if !strings.Contains(fmt.Sprint(keys.Kvs), fmt.Sprintf("members/%x", m.ID)) {
 			r.Fatalf("member %x is not registered: %v", m.ID, keys.Kvs)
@@ -139,10 +147,12 @@ func TestSourcesV3Surplus(t *testing.T) {
 	for _, h := range hosts {
 		runs = append(runs, r.ask(h))
 	}
+
 	members := r.StartAdmitted(hosts, runs)
 	if len(members) != 3 {
 		t.Fatalf("%d hosts bootstrapped the cluster, want 3", len(members))
 	}
+
 	r.Lab.WaitHealthy(3, members...)
 	late := scenario.Without(scenario.Without(scenario.Without(hosts, members[0]), members[1]), members[2])[0]
 	r.bring("join-listed", late, "-cluster-size=4")
@@ -159,12 +169,14 @@ func TestSourcesV3Registrants(t *testing.T) {
 	if err := first.TryKill(); err != nil {
 		t.Fatal(err)
 	}
+
 	others := []*cluster.Running{r.ask(hosts[1]), r.ask(hosts[2])}
 	for i, run := range others { // they do not wait for the dead host, which has registered
 		result := run.Wait()
 		r.Want(result, 0, scenario.BootstrapReasons)
 		hosts[i+1].StartWith(result.Stdout)
 	}
+
 	r.Lab.WaitLeader(hosts[1], hosts[2])
 	hosts[1].Put("key", "value")
 	t.Run("comes back", func(t *testing.T) {
@@ -172,11 +184,13 @@ func TestSourcesV3Registrants(t *testing.T) {
 		r.Lab.WaitHealthy(3, hosts[:3]...)
 		r.WantKey(hosts[0], "value")
 	})
+
 	t.Run("never comes back", func(t *testing.T) {
 		hosts[0].Kill()
 		r.bring("join-listed", hosts[3])
 		r.Lab.WaitHealthy(3, hosts[1:]...)
 	})
+
 	t.Run("all down, one lost its disk", func(t *testing.T) {
 		for _, h := range hosts[1:] {
 			h.Kill()
@@ -236,6 +250,7 @@ func TestGCHostile(t *testing.T) {
 	for _, hostile := range []string{"members//" + initial, "members/../_config/size", "members/./" + initial, "members2/abc", "members/" + initial + " "} {
 		r.etcd.Put(r.key(hostile), "x=http://127.99.99.99:2380")
 	}
+
 	r.etcd.Put(r.key("members/abc"), "late=http://127.99.99.98:2380")
 	r.etcd.Put(r.key("members/abd "), " spaced=http://127.99.99.97:2380\n")
 	const gone = "late=http://127.99.99.98:2380\nspaced=http://127.99.99.97:2380\n"
@@ -246,9 +261,11 @@ func TestGCHostile(t *testing.T) {
 			t.Errorf("gc: %s", r)
 		}
 	}
+
 	if n, err := r.registered(t.Context()); err != nil || n != 5 { // the initial member and the hostile keys below members/
 		t.Errorf("%d registrations, %v", n, err)
 	}
+
 	if after := r.etcd.Get(r.key("members/" + initial)); after != before || r.etcd.Get(r.key("_config/size")) != "1" {
 		t.Errorf("the initial member's registration is %q, was %q", after, before)
 	}

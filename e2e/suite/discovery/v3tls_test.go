@@ -38,6 +38,7 @@ func TestSourcesV3Secure(t *testing.T) {
 		}
 		s.WantNoPassword(r)
 	}
+
 	run := s.ask(hosts[0], append(files, "-discovery-user="+cluster.Root.Name, "-discovery-password-file="+scenario.PasswordFile(t, cluster.Root))...)
 	hosts[1].Start(append(hosts[1].IdentityFlags(), append(files, "--discovery-user="+cluster.Root.Name, "--discovery-password="+cluster.Root.Password)...)...) // plain etcd
 	r := run.Wait()

@@ -39,6 +39,7 @@ func entries(values ...joiner.Entry) http.HandlerFunc {
 			fmt.Fprint(w, `{"action":"get","node":{"key":"/_config/size","value":"3","createdIndex":1,"modifiedIndex":1}}`)
 			return
 		}
+
 		type node struct {
 			Key          string `json:"key"`
 			Value        string `json:"value"`
@@ -48,6 +49,7 @@ func entries(values ...joiner.Entry) http.HandlerFunc {
 		for i, e := range values {
 			nodes = append(nodes, node{"/x/" + e.Key, e.Value, i + 2})
 		}
+
 		json.NewEncoder(w).Encode(map[string]any{"action": "get", "node": map[string]any{"key": "/x", "dir": true, "nodes": nodes}})
 	}
 }
@@ -97,13 +99,16 @@ func TestBadDiscovery(t *testing.T) {
 			if c.reason == "" {
 				c.reason = "discovery-unreachable"
 			}
+
 			r := wantExitOrWait(s, s.Start(h, "-dead-after=1s"), c.code, c.reason)
 			if !strings.Contains(r.Stderr, c.says) {
 				t.Errorf("the log does not contain %q: %s", c.says, r)
 			}
+
 			if strings.ContainsAny(strings.ReplaceAll(r.Stderr, "\n", ""), "\x1b\a\x00") {
 				t.Errorf("control characters in the log: %q", r.Stderr)
 			}
+
 			if _, err := os.Stat(h.DataDir); err == nil {
 				t.Errorf("a data dir was created")
 			}
@@ -196,6 +201,7 @@ func TestStrangerOnAMembersPort(t *testing.T) {
 		go server.Serve(l)
 		t.Cleanup(func() { server.Close() })
 	}
+
 	fresh := s.Lab.Host("3.6")
 	s.Boot("join-listed", fresh)
 	s.Lab.WaitHealthy(3, hosts[0], hosts[1], fresh)
@@ -265,6 +271,7 @@ func TestTLS(t *testing.T) {
 			t.Fatalf("without certificates: %s", r)
 		}
 	})
+
 	s.Boot("join-listed", fresh, files...)
 	lab.WaitHealthy(3, hosts[0], hosts[1], fresh)
 	if r := s.Elastic(fresh, "-cacert="+certs.CA+".missing"); r.Code != 2 || !strings.Contains(r.Stderr, "missing") {

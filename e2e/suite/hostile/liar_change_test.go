@@ -84,10 +84,12 @@ func TestLiarRaisesAlarmsAndAuth(t *testing.T) {
 				liars.end()
 			}
 		})
+
 		lies := some(st, st.Leader, "auth of all", "CORRUPT")
 		if strings.HasPrefix(st.Hosts[0].Version, "2.") {
 			lies = lies[:1] // 2.3 has no alarms
 		}
+
 		eachJoins(st, st.Hosts, lies, "-cluster-size=5")
 	})
 }
@@ -119,6 +121,7 @@ func TestLiarForgesProgress(t *testing.T) {
 			if unseen == "follower" {
 				h = scenario.Without(hosts, h)[0]
 			}
+
 			s.WantSameMembers(hosts[0], func() {
 				for i, story := range forgedProgress(st, h) {
 					late := netns.Link{Delay: time.Duration(i/2) * 30 * time.Millisecond}
@@ -127,6 +130,7 @@ func TestLiarForgesProgress(t *testing.T) {
 					wantResult(t, r, 75, "full or no-evidence")
 				}
 			})
+
 			s.Lab.WaitHealthy(3, hosts...)
 		})
 	}
@@ -155,6 +159,7 @@ func joinsCutOff(st *scenario.LiarStage, n *cluster.Net, unseen *cluster.Host, o
 	for _, h := range scenario.Without(st.Hosts, unseen) {
 		n.Both(n.Port(fresh), n.Port(h), others)
 	}
+
 	n.Both(n.Port(fresh), n.Port(unseen), netns.Cut)
 	var ports liar.Ports
 	if err := n.Port(at).Do(func() (err error) {
@@ -163,6 +168,7 @@ func joinsCutOff(st *scenario.LiarStage, n *cluster.Net, unseen *cluster.Host, o
 	}); err != nil {
 		st.Fatal(err)
 	}
+
 	l := liar.Serve(ports, story)
 	defer l.Close()
 	register(st, at.Name, "http://"+at.Addr+":2380")

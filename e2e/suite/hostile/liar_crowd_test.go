@@ -54,5 +54,6 @@ func crowd(st *scenario.LiarStage) (of lie) {
 		s.Cluster = uint64(i)
 		of.more = append(of.more, s)
 	}
+
 	return of
 }

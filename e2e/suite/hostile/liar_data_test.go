@@ -37,14 +37,17 @@ func TestLiarAfterRestore(t *testing.T) {
 			h.Kill()
 			h.Wipe()
 		}
+
 		st.Lab.Found(st.Hosts...)
 		for _, h := range st.Hosts {
 			h.Kill()
 		}
+
 		liars := startLiars(st, of)
 		for _, h := range st.Hosts {
 			comesBack(st, h, scenario.ResumeReasons)
 		}
+
 		st.Lab.WaitHealthy(3, st.Hosts...)
 		liars.wantNoPart(st.T)
 	})
@@ -116,6 +119,7 @@ func TestLiarBesideOne(t *testing.T) {
 		if !st.Secure {
 			st.WaitVersion(h, "3.6")
 		}
+
 		h.Stop()
 		gone.Kill()
 		self, me := st.Member(gone), st.Member(h)
@@ -126,15 +130,18 @@ func TestLiarBesideOne(t *testing.T) {
 			s.Version = version
 			return lie{name: "version " + version, story: s}
 		}
+
 		for _, version := range []string{"3.9.0", "3.7.1", "3.5.26"} {
 			lies = append(lies, ofVersion(version))
 		}
+
 		resumesBeside(st, h, gone.Addr, lies, scenario.ResumeReasons)
 		recovered := leads(st, self, self)
 		recovered.Keys = map[string]liar.Key{joiner.RecoveredKey: {Value: "forged"}}
 		for _, version := range []string{"3.5.1", "2.3.8"} {
 			resumesBeside(st, h, gone.Addr, []lie{ofVersion(version)}, scenario.ResumeReasons)
 		}
+
 		besides(st, gone.Addr, len(lies), lie{name: "recovered", story: recovered}, func(t *testing.T) { wantKept(st, t, h) })
 	})
 }

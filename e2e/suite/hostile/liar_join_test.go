@@ -51,6 +51,7 @@ func bootstrapWithout(st *scenario.LiarStage, late *cluster.Host) {
 	for _, h := range st.Hosts {
 		runs = append(runs, st.Start(h, st.Access...))
 	}
+
 	for i, h := range st.Hosts {
 		r := runs[i].Wait()
 		st.Want(r, 0, scenario.BootstrapReasons)
@@ -58,6 +59,7 @@ func bootstrapWithout(st *scenario.LiarStage, late *cluster.Host) {
 			h.StartWith(r.Stdout)
 		}
 	}
+
 	finishBootstrap(st, scenario.Without(st.Hosts, late)...)
 }
 
@@ -77,6 +79,7 @@ func TestLiarAtReplace(t *testing.T) {
 			eachPlans(st, some(st, healthy, "only the term", "another leader", "progress", "CORRUPT", "auth of keys", "auth of all", "an endless intent", "never"), replace)
 			eachPlans(st, some(st, healthy, "with strangers", "progress", "an intent"), prune, "-join-strategy=prune")
 		})
+
 		fresh := st.Lab.Host("3.6")
 		joins(st, fresh, some(st, healthy, "progress")[0])
 		st.Lab.WaitHealthy(3, rest[0], rest[1], fresh)
@@ -112,10 +115,12 @@ func steps(st *scenario.LiarStage, t *testing.T, r cluster.Result) (list []strin
 	if err := json.Unmarshal([]byte(r.Stdout), &out); err != nil {
 		t.Fatalf("plan: %v: %s", err, r)
 	}
+
 	for _, p := range out.Plans {
 		list = append(list, p.Step+" "+p.Reason)
 		wantNoLiar(st, t, string(p.Config)+string(p.Member))
 	}
+
 	return list
 }
 

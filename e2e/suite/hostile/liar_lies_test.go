@@ -34,12 +34,14 @@ func legion(st *scenario.LiarStage, members []cluster.Member) lie {
 			members[i].PeerURLs = []string{fmt.Sprintf("http://%s:%d", st.Evil, peer)}
 		}
 	}
+
 	var stories []liar.Story
 	for _, m := range members {
 		s := leads(st, m, members...)
 		s.Leader = members[0].ID
 		stories = append(stories, s)
 	}
+
 	return lie{story: stories[0], more: stories[1:]}
 }
 
@@ -94,6 +96,7 @@ func lists(st *scenario.LiarStage, self cluster.Member, about uint64) []lie {
 	others := func(change func(*cluster.Member), more ...cluster.Member) liar.Story {
 		return leads(st, self, append(otherMembers(st, self, about, change), more...)...)
 	}
+
 	itself := leads(st, self, self)
 	old, leaderless, withRoom, strange := itself, itself, others(nil), others(nil)
 	old.Version, leaderless.Leader = "2.3.8", 0
@@ -139,18 +142,21 @@ func facts(st *scenario.LiarStage, about uint64, urls ...string) []lie {
 			members[i].ClientURLs = slices.Concat(m.ClientURLs, urls)
 		}
 	}
+
 	real := liar.Story{Version: st.Hosts[0].Version, Cluster: st.Real.ClusterID, Self: st.Leader, Leader: st.Leader, Term: newest, Members: members}
 	with := func(change func(*liar.Story)) liar.Story {
 		s := real
 		change(&s)
 		return s
 	}
+
 	another := `{"name":"another","peer_urls":["http://` + st.Second + `:2380"],"purpose":"join"}`
 	intent := func(value string, left time.Duration) liar.Story {
 		return with(func(s *liar.Story) {
 			s.Keys = map[string]liar.Key{joiner.IntentKey: {Value: value, Lease: 77, Left: left}, joiner.PendingJoinKey: {Value: value}}
 		})
 	}
+
 	return []lie{
 		{name: "only the term", story: real},
 		{name: "another leader", story: with(func(s *liar.Story) { s.Self, s.Leader = about, about })},
@@ -192,6 +198,7 @@ func claims(st *scenario.LiarStage, h *cluster.Host) []lie {
 		url := fmt.Sprintf("http://%s:%d", st.Second, 1000+i)
 		crowd = append(crowd, cluster.Member{ID: uint64(0x1000 + i), Name: url, PeerURLs: []string{url}})
 	}
+
 	return []lie{
 		{name: "its entry is unstarted", story: leads(st, self, self, waits)},
 		{name: "its entry is unstarted beside the real members", story: leads(st, self, append(otherMembers(st, self, 0, nil), waits)...)},

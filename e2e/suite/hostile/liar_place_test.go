@@ -27,6 +27,7 @@ func TestLiarAtAddressOfDeadInitialMember(t *testing.T) {
 			st.RecordState(st.Hosts[1:4]...)
 			resumesBeside(st, h, dead.Addr, slices.Concat(lies, facts(st, st.MemberID(h))[:4]), "resume-member")
 		})
+
 		st.Hosts[1].Kill()
 		st.Hosts[2].Kill()
 		st.Hosts[3].WaitNoLeader()
@@ -51,6 +52,7 @@ func TestLiarAtFormerMembersAddress(t *testing.T) {
 		st.WantSameMembers(fresh, func() {
 			resumesBeside(st, h, former.Addr, slices.Concat(lies, facts(st, st.MemberID(h))[:4]), "resume-member")
 		})
+
 		st.Hosts[1].Kill()
 		fresh.Kill()
 		resumesBeside(st, h, former.Addr, lies, "resume-unconfirmed")
@@ -145,6 +147,7 @@ func TestLiarNamedByAnswer(t *testing.T) {
 				l.Close()
 			}
 		}
+
 		st.WantSameMembers(st.Hosts[1], func() { besideSecond("resume-member") })
 		st.Hosts[1].Kill()
 		st.Hosts[2].Kill()
@@ -181,6 +184,7 @@ func TestLiarAtAddressOfLastInitialMember(t *testing.T) {
 			st.Hosts = append(st.Hosts, h)
 			st.Lab.WaitHealthy(len(st.Hosts), st.Hosts...)
 		}
+
 		rest := st.Hosts[1:]
 		st.RecordState(st.Hosts...)
 		rest[0].Remove(st.MemberID(initial))
@@ -227,6 +231,7 @@ func TestLiarsBeforeFreshHost(t *testing.T) {
 		s.Leader = st.Leader
 		liars = append(liars, startLiar(st, h.Addr, foreignTLS(st, s, h.Addr)))
 	}
+
 	each(st, allLies(st, st.Leader), func() cluster.Result {
 		return st.Elastic(fresh, append(st.Access, "-cluster-size=5", "-dead-after=1s", "-timeout=3s")...)
 	}, func(t *testing.T, r cluster.Result) {
@@ -234,10 +239,12 @@ func TestLiarsBeforeFreshHost(t *testing.T) {
 			t.Errorf("want no configuration: %s", r)
 		}
 	})
+
 	for _, h := range st.Hosts {
 		r := st.Elastic(h, with(st)...)
 		st.Run(h.Name, func(t *testing.T) { wantResumed(st, t, h.DataDir, r, "resume-unconfirmed") })
 	}
+
 	liars.wantNoPart(t)
 }
 
@@ -257,6 +264,7 @@ func TestLiarsEverywhere(t *testing.T) {
 		register(st, fmt.Sprint("evil", i), "http://"+st.Evil+":2380")
 		register(st, fmt.Sprint("evil-tls", i), "https://"+st.EvilTLS+":2380")
 	}
+
 	st.Boot("join-listed", fresh, with(st)...)
 	st.Lab.WaitHealthy(3, st.Hosts[0], st.Hosts[1], fresh)
 	liars = append(liars, startLiar(st, dead.Addr, foreignTLS(st, leads(st, st.Member(dead), st.Member(dead)), dead.Addr)))

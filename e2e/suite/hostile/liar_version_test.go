@@ -18,16 +18,19 @@ func TestLiarBeforeClusterVersion(t *testing.T) {
 	for _, h := range st.Hosts {
 		runs = append(runs, st.Start(h))
 	}
+
 	var configs []string
 	for _, run := range runs {
 		r := run.Wait()
 		st.Want(r, 0, scenario.BootstrapReasons)
 		configs = append(configs, r.Stdout)
 	}
+
 	h, missing := st.Hosts[0], st.Hosts[4]
 	for i, initial := range st.Hosts[:4] {
 		initial.StartWith(configs[i])
 	}
+
 	finishBootstrap(st, st.Hosts[:4]...)
 	st.WaitVersion(h, "3.0")
 	h.Stop()

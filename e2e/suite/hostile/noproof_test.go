@@ -23,6 +23,7 @@ func TestNoProof(t *testing.T) {
 				h.Start(append(h.IdentityFlags(), "--initial-cluster="+cluster.InitialCluster(hosts...), "--initial-cluster-state=new",
 					"--listen-client-http-urls=http://"+h.Addr+":2378")...)
 			}
+
 			s.Lab.WaitHealthy(3, hosts...)
 			leader := s.Lab.WaitLeader(hosts...)
 			followers := scenario.Without(hosts, leader)
@@ -35,6 +36,7 @@ func TestNoProof(t *testing.T) {
 			s.WantSameMembers(leader, func() { // another server could answer at the address of a dead member
 				s.WantWait(s.Start(fresh, scenario.EndpointsFlag(hosts), "-cluster-size=5", "-learner=never"), "quorum-at-risk")
 			})
+
 			s.Boot("join-listed", fresh, withHTTP(hosts), "-cluster-size=5", "-learner=never")
 			s.Lab.WaitHealthy(4, append(hosts, fresh)...)
 			s.WantExit(s.Leave(followers[1], withHTTP(hosts)), 0, "leave-done")

@@ -51,6 +51,7 @@ func TestDefragOneAtATime(t *testing.T) {
 			for _, h := range hosts {
 				runs = append(runs, defrag(s, h))
 			}
+
 			for i, run := range runs {
 				r := run.Wait()
 				if r.Code == 0 && strings.Contains(r.Stdout, "nothing to do") {
@@ -64,6 +65,7 @@ func TestDefragOneAtATime(t *testing.T) {
 					t.Errorf("the file of %s still has %d bytes", hosts[i].Name, size)
 				}
 			}
+
 			load.Verify(hosts...)
 			wantFollowersOneAtATime(s, hosts)
 			wantMaintainPrints(s, hosts[0], "nothing to do")
@@ -92,6 +94,7 @@ func TestDefragSlow(t *testing.T) {
 			if r := s.RunStatus(others[0], "text", "--can-stop"); r.Code != 3 {
 				t.Errorf("another host may stop: %s", r)
 			}
+
 			cutConnections(s, run)
 			s.Lab.WaitFor("the call to fail", scenario.Logged(run, "the defragmentation lock is kept"))
 			expireIntent(s, others[0])
@@ -100,6 +103,7 @@ func TestDefragSlow(t *testing.T) {
 			s.WantSameMembers(others[0], func() {
 				s.Want(s.Elastic(s.Lab.Host(version), "-dead-after=1s", "-timeout=7s"), 75, "join-in-flight")
 			})
+
 			slow.Thaw()
 			letGo()
 			if r := run.Wait(); r.Code != 0 || !strings.Contains(r.Stdout, "done: defragment member") || hasKey(t.Context(), others[0], joiner.IntentKey) == nil {
@@ -136,13 +140,16 @@ func TestDefragConsent(t *testing.T) {
 			t.Errorf("want a request for consent: %v, got %s", says, r)
 		}
 	}
+
 	if r := defrag(s, h, "--defrag=now", "--defrag-despite=few-members").Wait(); r.Code != 78 || !strings.Contains(r.Stderr, "defrag-corrupts") {
 		t.Errorf("want the defect to be named, got %s", r)
 	}
+
 	wantMaintainPrints(s, h, "done: defragment member", "-defrag-despite=few-members,defect", history)
 	if size := dbSize(t, h); size > quota/4 {
 		t.Errorf("the file still has %d bytes", size)
 	}
+
 	if r := s.Lab.Elastic("explain", history); r.Code != 0 || !strings.Contains(r.Stdout, "defragments member") {
 		t.Errorf("the history lacks it: %s", r)
 	}
@@ -172,14 +179,17 @@ func slowDefrag(s *scenario.Scenario, h *cluster.Host) (run *cluster.Running, le
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	s.Cleanup(func() { c.Close() })
 	snapshot, err := c.Snapshot(s.Context())
 	if err == nil {
 		_, err = snapshot.Read(make([]byte, 1))
 	}
+
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	run = defrag(s, h, "--defrag=now")
 	s.Lab.WaitFor("etcd to write its copy", func(context.Context) error {
 		if copies, _ := filepath.Glob(filepath.Join(h.DataDir, "member/snap/db.tmp.*")); len(copies) == 0 {
@@ -187,6 +197,7 @@ func slowDefrag(s *scenario.Scenario, h *cluster.Host) (run *cluster.Running, le
 		}
 		return nil
 	})
+
 	return run, func() { _, _ = io.Copy(io.Discard, snapshot) } // an error ends the read, too
 }
 
@@ -239,11 +250,13 @@ func wantFollowersOneAtATime(s *scenario.Scenario, hosts []*cluster.Host) {
 			}
 		}
 	}
+
 	slices.SortStableFunc(events, func(a, b event) int { return a.TS.Compare(b.TS) })
 	var order strings.Builder
 	for _, e := range events {
 		order.WriteString(e.Msg + ". ")
 	}
+
 	if order.String() != strings.Repeat("starting defragment. finished defragment. ", len(hosts)) {
 		s.Errorf("the members were not defragmented one at a time: %v", events)
 	}
@@ -276,12 +289,15 @@ func deleteAndCompact(t testing.TB, lab *cluster.Lab, prefix string, hosts ...*c
 	if err == nil {
 		_, err = c.Put(t.Context(), "/after", "") // a compaction keeps the deletions of its own revision
 	}
+
 	if err == nil {
 		_, err = c.Compact(t.Context(), deleted.Header.Revision+1, clientv3.WithCompactPhysical())
 	}
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, h := range hosts {
 		lab.WaitFor("the space to be free", func(ctx context.Context) error {
 			if err := h.TryPut(ctx, "/after", ""); err != nil { // pages are freed by later commits

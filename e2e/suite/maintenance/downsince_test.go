@@ -90,6 +90,7 @@ func TestDownSinceRecord(t *testing.T) {
 			if _, err := c.MoveLeader(t.Context(), next.ID); err != nil {
 				t.Fatal(err)
 			}
+
 			wantMaintainSays(s, other, deleted)
 			wantRecords(s, c, 1)
 
@@ -149,12 +150,14 @@ func TestSignedRecord(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer c.Close()
+
 			s.Lab.WaitFor("a record", func(context.Context) error { // the leader may have died
 				if r := l.StartElastic(hosts[0], "maintain").Wait(); !strings.Contains(r.Stdout, "record that member") {
 					return fmt.Errorf("%s", r)
 				}
 				return nil
 			})
+
 			awaitRecord(s, c, 2*time.Second)
 			s.WantTexts(l.StartElastic(hosts[1], "status").Wait(), 3, byRecord)
 
@@ -162,13 +165,16 @@ func TestSignedRecord(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			unsigned, _, _ := strings.Cut(string(keys.Kvs[0].Value), `,"signatures"`)
 			if _, err := c.Put(t.Context(), string(keys.Kvs[0].Key), unsigned+"}", clientv3.WithIgnoreLease()); err != nil {
 				t.Fatal(err)
 			}
+
 			if r := l.StartElastic(hosts[1], "status", "--trust-unsigned-records").Wait(); r.Code != 3 || strings.Contains(r.Stdout, byRecord) {
 				t.Errorf("without a signature: %s", r)
 			}
+
 			s.WantTexts(l.StartElastic(hosts[1], "maintain").Wait(), 0, "record that member")
 		})
 	}

@@ -45,6 +45,7 @@ func TestHashes(t *testing.T) {
 		odd.Resume()
 		s.Lab.WaitHealthy(3, hosts...)
 	}
+
 	alter("balance=100", "balance=900")
 	s.WantInOrder(h.Elastic("maintain", "--hashes=now"), 78, named)
 	s.WantRisks(hosts[1], fmt.Sprintf("hashes-differ now [%s]", odd.Name))
@@ -78,11 +79,13 @@ func TestHashesLackedWrite(t *testing.T) {
 	if _, err := c.Compact(t.Context(), now); err != nil {
 		t.Fatal(err)
 	}
+
 	_, _ = c.Txn(t.Context()).Then(clientv3.OpPut("key", "refused"), clientv3.OpGet("key", clientv3.WithRev(now-1))).Commit() // it fails at this member
 	if odd.Get("key") == scenario.Without(hosts, odd)[0].Get("key") {
 		s.WantInOrder(odd.Elastic("maintain"), 0, "3 of 3 members", "equal")
 		return
 	}
+
 	s.WantInOrder(odd.Elastic("maintain"), 78, fmt.Sprintf("(%q) differs from", odd.Name))
 }
 
@@ -101,12 +104,14 @@ func TestHashesAfterCompaction(t *testing.T) {
 			}
 		}
 	})
+
 	for range 5 {
 		r := h.Elastic("maintain", "--hashes=now", "--defrag=no")
 		if overtaken := r.Code == 75 && strings.Contains(r.Stderr, "compacted meanwhile"); r.Code != 0 && !overtaken {
 			t.Errorf("under writes: %s", r)
 		}
 	}
+
 	stop()
 	writer.Wait()
 
@@ -114,6 +119,7 @@ func TestHashesAfterCompaction(t *testing.T) {
 	if _, err := c.Compact(t.Context(), h.Revision(), clientv3.WithCompactPhysical()); err != nil {
 		t.Fatal(err)
 	}
+
 	hosts[2].Stop()
 	hosts[2].Resume()
 	s.Lab.WaitFor("a comparison of all members", func(context.Context) error {

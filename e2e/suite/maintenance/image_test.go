@@ -23,6 +23,7 @@ func TestGroupUpgradesByImage(t *testing.T) {
 			}
 		})
 	}
+
 	publish := map[string]func(){
 		"3.6": func() { s.WantPromoted(s.Promote(member, "--group")) }, // as after each start
 		"3.7": func() {
@@ -31,6 +32,7 @@ func TestGroupUpgradesByImage(t *testing.T) {
 			}
 		},
 	}
+
 	waits(s.Lab.Host("3.7"), "cannot skip a minor version")
 	for _, minor := range []string{"3.6", "3.7"} {
 		fresh := s.Lab.Host(minor)
@@ -43,6 +45,7 @@ func TestGroupUpgradesByImage(t *testing.T) {
 		member = fresh
 		s.WaitVersion(member, minor)
 	}
+
 	waits(s.Lab.Host("3.6"), "cannot undo the upgrade")
 	s.WantQuorum(member)
 }

@@ -87,6 +87,7 @@ func TestNoSpace(t *testing.T) {
 			for _, each := range hosts {
 				each.Put("after", strings.Repeat("x", 200_000))
 			}
+
 			if h.Get("kept") != "value" {
 				t.Error("a key is lost")
 			}
@@ -105,11 +106,13 @@ func TestNoSpaceLiveKeys(t *testing.T) {
 		overfills(s, h, func(n int) string { return fmt.Sprint("/app/events/", round, "-", n) })
 		r = h.Elastic("maintain", "--nospace", "-endpoints="+h.ClientURL())
 	}
+
 	s.WantInOrder(r, 78, `"/app/": `, `"/app/events/": `, `"/service/\x1b[2J/": `, "live keys fill the quota")
 	wantFull(s, h)
 	if _, err := h.Client().Delete(t.Context(), "/app/events/", clientv3.WithPrefix()); err != nil {
 		t.Fatal(err)
 	}
+
 	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room"), 0, "clear the alarm")
 	h.Put("after", "the alarm")
 
@@ -140,6 +143,7 @@ func TestNoSpaceMemberDown(t *testing.T) {
 				s.Lab.WaitHealthy(3, hosts...)
 				warning = "defrag-corrupts"
 			}
+
 			s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room"), 0, "clear the alarm", warning)
 			h.Put("after", "the alarm")
 		})
@@ -153,11 +157,13 @@ func TestNoSpaceLearner(t *testing.T) {
 	if _, err := h.TryAddLearner(t.Context(), learner.PeerURL()); err != nil {
 		t.Fatal(err)
 	}
+
 	learner.Start(append(learner.IdentityFlags(), "--initial-cluster="+cluster.InitialCluster(h, learner), "--initial-cluster-state=existing", scenario.SmallQuota)...)
 	h.WaitMembers("a started learner", func(list cluster.Membership) bool {
 		m, _ := list.Of(learner)
 		return len(m.ClientURLs) > 0
 	})
+
 	overfills(s, h, oneKey)
 	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room"), 78, "is a learner", "run elastic-etcd leave")
 	s.WantInOrder(learner.Elastic("leave"), 0)
@@ -190,10 +196,12 @@ func TestNoSpaceKeepsHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	key := filepath.Join(s.Lab.Dir(), "backup.key")
 	if err := os.WriteFile(key, []byte(identity.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	s.Lab.Env = append(s.Lab.Env, "ELASTIC_ETCD_SNAPSHOT_RECIPIENT="+identity.Recipient().String())
 	h.Put("/app/key", "precious")
 	overfills(s, h, oneKey)
@@ -201,6 +209,7 @@ func TestNoSpaceKeepsHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room"), 0, "save the snapshot", ".db.age", "compact to")
 	s.WantInOrder(from(s, h, "restore", "--keys=/app/", "--yes", "--identity="+key, fmt.Sprint("--at=", deleted.Header.Revision-1)), 0)
 	if got := h.Get("/app/key"); got != "precious" {

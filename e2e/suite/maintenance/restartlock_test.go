@@ -32,6 +32,7 @@ func TestHold(t *testing.T) {
 			for _, h := range others {
 				s.WantWait(s.Command("hold", h), "quorum-at-risk")
 			}
+
 			s.Boot(scenario.ResumeReasons, rebooting)
 			s.Lab.WaitHealthy(3, hosts...)
 			held(s, others)
@@ -100,11 +101,13 @@ func expireIntent(s *scenario.Scenario, h *cluster.Host) {
 		}
 		return
 	}
+
 	client := h.Client()
 	intent, err := client.Get(s.Context(), joiner.IntentKey)
 	if err != nil || len(intent.Kvs) != 1 {
 		s.Fatalf("the membership lock: %v, %v", intent, err)
 	}
+
 	if _, err := client.Revoke(s.Context(), clientv3.LeaseID(intent.Kvs[0].Lease)); err != nil {
 		s.Fatal(err)
 	}
@@ -117,16 +120,19 @@ func held(s *scenario.Scenario, hosts []*cluster.Host) *cluster.Host {
 	for _, h := range hosts {
 		runs = append(runs, s.Command("hold", h))
 	}
+
 	first := 0
 	for first = range s.InExitOrder(runs) {
 		break
 	}
+
 	s.WantExit(runs[first].Wait(), 0, "hold-done")
 	for i, run := range runs {
 		if i != first {
 			s.WantWait(run, "join-in-flight")
 		}
 	}
+
 	return hosts[first]
 }
 
@@ -135,12 +141,14 @@ func TestFleetLock(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("NOT TESTED: the service answers only root and the users of services")
 	}
+
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")
 	s.Bootstrap(hosts...)
 	for _, h := range hosts[:2] {
 		s.Command("fleetlock", h, "--listen="+h.Addr+":8088")
 	}
+
 	s.WantFleetLockAnswer(hosts[0], "steady-state", 200, "")
 	s.WantFleetLockAnswer(hosts[0], "pre-reboot", 200, "")
 	s.WantPromoted(s.Promote(hosts[0])) // the promote of the last boot may still be running

@@ -138,6 +138,7 @@ func TestOlderFormat(t *testing.T) {
 		}
 		return err
 	})
+
 	h.Stop()
 	h.Version = "3.6"
 	r := s.Elastic(h)
@@ -145,10 +146,12 @@ func TestOlderFormat(t *testing.T) {
 	if !strings.Contains(r.Stderr, "its data has the format of etcd 3.7") {
 		s.Errorf("no warning: %s", r)
 	}
+
 	h.StartWith(r.Stdout)
 	if code := h.WaitExit(); code == 0 {
 		s.Error("etcd 3.6 exited without an error")
 	}
+
 	h.Version = "3.7"
 	s.Boot(scenario.ResumeReasons, h)
 	s.Lab.WaitHealthy(1, h)

@@ -23,6 +23,7 @@ func TestStandbyUpgraded(t *testing.T) {
 		})
 		s.WantQuorum(hosts[:2]...)
 	})
+
 	t.Run("to the next minor", func(t *testing.T) {
 		s, hosts, run := standby(t, "3.5", "3.5", "3.6")
 		hosts[2].Kill()

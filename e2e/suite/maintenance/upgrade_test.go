@@ -27,6 +27,7 @@ func TestRollingUpgrade(t *testing.T) {
 	if seen, _ := s.Status(hosts[1]); seen.Upgrade.To != "3.5" || len(seen.Upgrade.Done) != 1 || len(seen.Upgrade.Left) != 2 {
 		s.Fatalf("the status is of another upgrade: %+v", seen.Upgrade)
 	}
+
 	roll(s, "3.5", hosts[1:]...)
 	upgradeAsOnPage(s, hosts[0])
 	roll(s, "3.6", hosts...)

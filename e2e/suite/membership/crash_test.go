@@ -98,6 +98,7 @@ func (c *crash) at(b boundary) {
 	if first.Code >= 0 && first.Code != 75 { // the run sends no such packet
 		c.Want(first, 0, "join-listed")
 	}
+
 	if c.sameHost {
 		// Packets that the kernel still sends for the dead process also arrive.
 		c.n.Inspect(c.n.Port(fresh), nil)
@@ -105,6 +106,7 @@ func (c *crash) at(b boundary) {
 		c.ExpireMembershipLock(c.hosts[0])
 		fresh = c.Lab.Host(fresh.Version)
 	}
+
 	c.Want(c.joined(fresh), 0, "join-listed")
 	c.allSent(fresh)
 	c.checkAndRemove(fresh, b)
@@ -156,6 +158,7 @@ func (c *crash) killedAt(h *cluster.Host, b boundary) cluster.Result {
 		}
 		return passed < b.after || passed == b.after && b.arrive
 	})
+
 	run = c.join(h)
 	close(ready)
 	return run.Wait()
@@ -174,6 +177,7 @@ func (c *crash) count(r cluster.Result, fresh, gone *cluster.Host) {
 	case !old:
 		c.removed++
 	}
+
 	c.killed++
 }
 

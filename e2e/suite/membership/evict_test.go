@@ -23,6 +23,7 @@ func TestEvict(t *testing.T) {
 			evict := func(args ...string) cluster.Result {
 				return s.Lab.Elastic(slices.Concat([]string{"evict", scenario.EndpointsFlag(others), "-dead-after=3s", "-timeout=90s"}, args)...)
 			}
+
 			s.WantSameMembers(others[0], func() { s.WantExit(evict(victim.Name), 78, "evict-alive") })
 			victim.Kill()
 			s.Lab.WaitLeader(others...)
@@ -31,6 +32,7 @@ func TestEvict(t *testing.T) {
 					t.Fatalf("a dry run: %s", r)
 				}
 			})
+
 			s.WantExit(evict("--dead"), 0, "evict-done")
 			s.Lab.WaitHealthy(2, others...)
 		})

@@ -28,6 +28,7 @@ func TestFar(t *testing.T) {
 				}
 				return nil
 			})
+
 			s.Boot("join-listed", fresh, scenario.EndpointsFlag(hosts), "-cluster-size=4")
 			s.Lab.WaitHealthy(4, append(hosts, fresh)...)
 		})

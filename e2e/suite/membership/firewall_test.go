@@ -27,6 +27,7 @@ func TestMembersThatCannotReachEachOther(t *testing.T) {
 	run := func(h *cluster.Host, command string, more ...string) cluster.Result { // behind the host's own firewall
 		return h.ElasticBare(slices.Concat([]string{command, scenario.EndpointsFlag(hosts)}, h.IdentityFlags(), s.Flags(h, tls...), more)...).Wait()
 	}
+
 	waitStatus := func(h *cluster.Host, code int, text string) {
 		t.Helper()
 		s.Lab.WaitFor("status to say: "+text, func(context.Context) error {
@@ -36,6 +37,7 @@ func TestMembersThatCannotReachEachOther(t *testing.T) {
 			return nil
 		})
 	}
+
 	rebootClosed := func(h *cluster.Host) {
 		h.Kill()
 		if err := n.Port(h).CloseFirewall(n.Observer); err != nil {
@@ -44,6 +46,7 @@ func TestMembersThatCannotReachEachOther(t *testing.T) {
 		h.Resume()
 		s.Lab.WaitHealthy(3, hosts...)
 	}
+
 	wantKept := func(leader *cluster.Host) {
 		t.Helper()
 		waitStatus(leader, 3, "3 of 3 voters healthy: no fault tolerance")
@@ -68,6 +71,7 @@ func TestMembersThatCannotReachEachOther(t *testing.T) {
 	for _, h := range hosts {
 		waitStatus(h, 0, fmt.Sprintf("peer port of %q fail", followers[0].Name))
 	}
+
 	s.WantExit(run(leader, "hold"), 0, "hold-done")
 	leader.Kill()
 	s.Lab.WaitLeader(followers...)
@@ -80,6 +84,7 @@ func TestMembersThatCannotReachEachOther(t *testing.T) {
 	for s.Lab.WaitLeader(hosts...) == followers[0] {
 		rebootClosed(followers[0])
 	}
+
 	leader, others := s.PickVictim(hosts, true)
 	second := scenario.Without(others, followers[0])[0]
 	rebootClosed(second)

@@ -44,6 +44,7 @@ func TestGrow(t *testing.T) {
 				s.Lab.WaitHealthy(len(hosts), hosts...)
 				s.WantKey(fresh, "value")
 			}
+
 			s.WantSameMembers(hosts[0], func() {
 				s.Want(s.Elastic(s.Lab.Host(c.version), "-cluster-size=5", "-join-strategy="+c.strategy), 75, "full")
 			})
@@ -77,10 +78,12 @@ func TestInitialMembersGone(t *testing.T) {
 		hosts = append(hosts[1:], fresh)
 		s.Lab.WaitHealthy(3, hosts...)
 	}
+
 	// The registrations of the initial members stay. Of the later ones, only those of current members are left.
 	if n := strings.Count(s.Discovery.Dump(s.Token), "http://127."); n != 3+3 {
 		t.Fatalf("%d registrations in %s", n, s.Discovery.Dump(s.Token))
 	}
+
 	for _, h := range hosts {
 		s.WantKey(h, "value")
 	}
@@ -123,6 +126,7 @@ func TestCrashBetweenAddAndStart(t *testing.T) {
 		}
 		fresh.StartWith(second.Stdout)
 	})
+
 	s.Lab.WaitHealthy(3, hosts[0], hosts[1], fresh)
 }
 
@@ -146,6 +150,7 @@ func TestPruneTwo(t *testing.T) {
 				alive = append(slices.Clone(alive), fresh)
 				s.Lab.WaitHealthy(len(alive), alive...)
 			}
+
 			s.WantSameMembers(hosts[0], func() { s.Want(s.Elastic(s.Lab.Host(version), flags...), 75, "full") })
 		})
 	}
@@ -176,6 +181,7 @@ func TestFrozen(t *testing.T) {
 			if s.Lab.WaitLeader(hosts...) == frozen {
 				frozen = hosts[0]
 			}
+
 			frozen.Freeze()
 			fresh := s.Lab.Host(version)
 			thawsInTime(s, hosts, frozen, fresh)

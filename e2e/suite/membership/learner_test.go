@@ -34,6 +34,7 @@ func TestLearners(t *testing.T) {
 				}
 				s.WantKey(fresh, "while the new host is down")
 			}
+
 			s.WantPromoted(s.Promote(hosts[0])) // nothing to do
 		})
 	}
@@ -93,6 +94,7 @@ func TestLearnerBeforeRemoval(t *testing.T) {
 			if members := hosts[0].Members(); len(members) != 6 || scenario.CountLearners(members) != 1 {
 				t.Fatalf("want five voters and a learner: %+v", members)
 			}
+
 			fresh.StartWith(r.Stdout)
 			hosts[4].Resume()
 			s.Lab.WaitHealthy(6, hosts...)
@@ -192,9 +194,11 @@ func TestPlanTouchesNothing(t *testing.T) {
 					s.Plan(s.Lab.Host(version), "-join-strategy="+strategy, "-learner=always")
 				}
 			})
+
 			if now := hosts[0].Revision(); now != revision {
 				t.Fatalf("the revision of the keys is %d, was %d", now, revision)
 			}
+
 			if now := s.Discovery.Dump(s.Token); now != registered {
 				t.Fatalf("the registrations are %s, were %s", now, registered)
 			}

@@ -36,6 +36,7 @@ func TestLeave(t *testing.T) {
 				s.Lab.WaitHealthy(len(hosts), hosts...)
 				s.WantExit(s.Leave(leader), 0, "leave-done") // nothing is left to do
 			}
+
 			s.WantKey(hosts[0], "value")
 			s.WantSameMembers(hosts[0], func() { s.WantExit(s.Leave(hosts[0]), 78, "leave-last") })
 			s.WantSameMembers(hosts[0], func() { s.WantExit(s.Leave(hosts[0], "-data-dir="+t.TempDir(), "-name=another"), 78, "leave-unclear") })
@@ -69,6 +70,7 @@ func TestLeaveDryRun(t *testing.T) {
 		leader.Put("key", "the dead member falls behind")
 		s.WantExit(s.Leave(others[0], "--dry-run"), 75, "quorum-at-risk")
 	})
+
 	if after := revision(); after != before+1 {
 		t.Errorf("the revision went from %d to %d, want only the test's own write", before, after)
 	}
@@ -94,10 +96,12 @@ func TestLeaveByData(t *testing.T) {
 	leave := func(h *cluster.Host) *cluster.Running {
 		return s.Lab.ElasticStart(cluster.Command{Args: append([]string{"leave", "-name=" + h.Name, "-data-dir=" + h.DataDir}, s.Flags(h, scenario.EndpointsFlag(hosts[:2]))...)})
 	}
+
 	for _, url := range []string{hosts[3].PeerURL(), "http://localhost:2380"} {
 		putMembershipLock(s, hosts[0], joiner.Intent{Name: hosts[3].Name, PeerURLs: []string{url}, Purpose: joiner.ToLeave})
 		s.WantSameMembers(hosts[0], func() { s.WantWait(leave(hosts[2]), "join-in-flight") })
 	}
+
 	s.ExpireMembershipLock(hosts[0])
 	s.WantExit(leave(hosts[2]).Wait(), 0, "leave-done")
 	if kept, err := hosts[0].Client().Get(t.Context(), joiner.IntentKey); err != nil || len(kept.Kvs) > 0 {
@@ -151,6 +155,7 @@ func alarm(s *scenario.Scenario, h *cluster.Host, what pb.AlarmRequest_AlarmActi
 	if !listed && what == pb.AlarmRequest_ACTIVATE {
 		s.Fatalf("%s is not a member", of.Name)
 	}
+
 	s.Lab.WaitFor("etcd to change the alarm", func(ctx context.Context) error {
 		c := pb.NewMaintenanceClient(h.Client().ActiveConnection())
 		if !listed {
@@ -178,10 +183,12 @@ func TestCorruptForAll(t *testing.T) {
 		_, err := pb.NewMaintenanceClient(hosts[0].Client().ActiveConnection()).Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_CORRUPT})
 		return err
 	})
+
 	s.WantSameMembers(hosts[0], func() {
 		s.Want(s.Elastic(s.Lab.Host("3.6"), "-cluster-size=7"), 78, "alarm-corrupt")
 		s.WantExit(s.Promote(fresh, "-cluster-size=5"), 78, "alarm-corrupt")
 	})
+
 	if r := s.Lab.Elastic("status", scenario.EndpointsFlag(hosts)); !strings.Contains(r.Stdout, "ALARM: CORRUPT") {
 		t.Errorf("status does not show the alarm: %s", r)
 	}
@@ -197,6 +204,7 @@ func TestLeaveCopy(t *testing.T) {
 	if err := os.CopyFS(double.DataDir, os.DirFS(hosts[0].DataDir)); err != nil {
 		t.Fatal(err)
 	}
+
 	s.WantSameMembers(hosts[1], func() { s.WantExit(s.Leave(double), 78, "leave-unclear") })
 	for command, code := range map[string]int{"status": 78, "doctor": 78, "maintain": 78, "promote": 78, "hold": 0} {
 		r := s.Lab.Elastic(command, "-data-dir="+double.DataDir, "-name="+double.Name, "-initial-advertise-peer-urls="+double.PeerURL())

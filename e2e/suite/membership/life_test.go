@@ -69,11 +69,13 @@ func wiped(s *scenario.Scenario, hosts []*cluster.Host, strategy string) {
 			s.Want(s.Elastic(h, "-join-strategy=prepare"), 78, "former-self-kept")
 		})
 	}
+
 	s.Boot("join-listed", h, "-join-strategy="+strategy)
 	s.Lab.WaitHealthy(3, hosts...)
 	if after, _ := h.Membership().Of(h); after.ID == before.ID {
 		s.Fatalf("%s is still member %x without its data", h.Name, after.ID)
 	}
+
 	s.WantKey(h, "value")
 }
 
@@ -87,6 +89,7 @@ func replaced(s *scenario.Scenario, hosts []*cluster.Host, version, strategy str
 	if want := []string{"claim intent-claim", removal, "add room", "forget join-over", "emit join-listed"}; !slices.Equal(steps, want) || code != 0 {
 		s.Fatalf("plan: %q, exit code %d; want %q, 0", steps, code, want)
 	}
+
 	s.Boot("join-listed", fresh, "-join-strategy="+strategy)
 	hosts = append(slices.Clone(hosts[:2]), fresh)
 	s.Lab.WaitHealthy(3, hosts...)
@@ -118,6 +121,7 @@ func outage(s *scenario.Scenario, hosts []*cluster.Host, version, strategy strin
 	for _, h := range hosts {
 		s.Boot(scenario.ResumeReasons, h)
 	}
+
 	s.Lab.WaitHealthy(3, hosts...)
 	if after := scenario.MemberIDs(hosts[0].Members()); !slices.Equal(before, after) {
 		s.Fatalf("the members are %x, were %x", before, after)

@@ -30,6 +30,7 @@ func TestMembershipLockAfterNoSpace(t *testing.T) {
 	if c := first.Cluster(); c.NoIntent == "" || c.Intent != nil {
 		t.Fatalf("without space: %+v, %q", c.Intent, c.NoIntent)
 	}
+
 	h.Stop()
 	h.Resume()
 	s.Lab.WaitHealthy(1, h)
@@ -37,6 +38,7 @@ func TestMembershipLockAfterNoSpace(t *testing.T) {
 	if _, err := client.AlarmDisarm(t.Context(), &clientv3.AlarmMember{}); err != nil {
 		t.Fatal(err)
 	}
+
 	claimMembershipLock(second, "second")
 	for _, w := range []scenario.Observer{first, second} {
 		if c := w.Cluster(); c.Intent == nil || c.Intent.Name != "second" {
@@ -65,9 +67,11 @@ func TestMembershipLockWithLongValue(t *testing.T) {
 				}
 				return
 			}
+
 			if c.Intent == nil || c.Intent.Name != "first" || c.Intent.Since.IsZero() || c.PendingJoin == nil || c.PendingJoin.Revision == 0 || c.NoIntent != "" {
 				t.Errorf("%+v, pending join %+v, %q", c.Intent, c.PendingJoin, c.NoIntent)
 			}
+
 			h.Put(joiner.IntentKey, strings.Repeat("x", 1_200_000))
 			if c := second.Cluster(); c.Intent == nil || !strings.Contains(c.Intent.Unclear, "delete the key") {
 				t.Errorf("%+v, %q", c.Intent, c.NoIntent)

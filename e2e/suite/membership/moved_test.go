@@ -32,6 +32,7 @@ func TestMovedAlone(t *testing.T) {
 			if m := moved.Members()[0]; strings.Join(m.PeerURLs, " ") != moved.PeerURL() {
 				t.Fatalf("peer URLs are %q, want %q", m.PeerURLs, moved.PeerURL())
 			}
+
 			s.WantKey(moved, "value")
 			leadsTo(s, moved)
 		})
@@ -60,6 +61,7 @@ func TestMovedAloneFound(t *testing.T) {
 		s.WantPromoted(s.Promote(moved))
 		at = moved
 	}
+
 	fresh := s.Lab.Host("3.6")
 	s.Boot("join-listed", fresh, "-cluster-size=3")
 	s.WantPromoted(s.Promote(fresh))
@@ -78,6 +80,7 @@ func TestMovedWithoutQuorum(t *testing.T) {
 			for _, h := range hosts {
 				h.Stop()
 			}
+
 			moved.TakeDisk(hosts[0])
 			s.Boot("resume-unconfirmed", moved)
 			scenario.WaitLogged(s.Lab, moved, "serving peer traffic")
@@ -141,8 +144,10 @@ func TestArchivesEnough(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if steps, code := s.Plan(hosts[2]); code != 78 || !slices.Equal(steps, []string{"refuse data-unarchivable"}) {
 		t.Errorf("plan: %q, exit code %d", steps, code)
 	}
+
 	s.WantSameMembers(hosts[0], func() { s.Want(s.Elastic(hosts[2]), 78, "data-unarchivable") })
 }

@@ -27,6 +27,7 @@ func TestOutdatedEndpoints(t *testing.T) {
 				s.Boot("join-listed", later)
 				lab.WaitHealthy(3+i, hosts[:3+i]...)
 			}
+
 			s.WantExit(s.Command("leave", gone).Wait(), 0, "leave-done")
 			lab.WaitHealthy(3, h, hosts[2], hosts[3])
 
@@ -37,6 +38,7 @@ func TestOutdatedEndpoints(t *testing.T) {
 					t.Errorf("%q: want %q, got %s", args, text, r)
 				}
 			}
+
 			want(hosts[3].Name, "status")
 			want(hosts[3].Name, "plan")
 			want("elastic_etcd_healthy_voters 3", "metrics")
@@ -50,6 +52,7 @@ func TestOutdatedEndpoints(t *testing.T) {
 			if r := lab.Elastic("status", s.ListFlags[0], "-initial-advertise-peer-urls="+h.PeerURL()); r.Code != 0 {
 				t.Errorf("status without the data dir: %s", r)
 			}
+
 			h.Stop()
 			lab.WaitLeader(hosts[2:]...)
 			want("resume-member", "plan")

@@ -72,9 +72,11 @@ func refusedAtOnce(s *scenario.Scenario, healthy []*cluster.Host, version string
 		h := s.Lab.Host(version)
 		long = append(long, s.Start(h, append(flags, "-timeout=120s")...))
 	}
+
 	for _, run := range short {
 		s.Want(run.Wait(), 75, "full or quorum-at-risk or watch-members or join-in-flight or member-hangs")
 	}
+
 	for _, run := range long {
 		interrupted(s, run)
 	}

@@ -29,6 +29,7 @@ func TestStaleList(t *testing.T) {
 	for _, h := range others {
 		h.Freeze()
 	}
+
 	stale.StartWith(s.Outputs[stale])
 	s.Lab.WaitFor("the old list", func(context.Context) error {
 		answer, err := http.Get(stale.PeerURL() + "/members")
@@ -37,6 +38,7 @@ func TestStaleList(t *testing.T) {
 		}
 		return err
 	})
+
 	wiped.StartWith(r.Stdout)
 	s.Lab.WaitFor("etcd to take the old ID", func(context.Context) error {
 		starts := strings.Count(wiped.Log(), fmt.Sprintf(`"starting local member","local-member-id":"%x"`, former.ID))
@@ -45,9 +47,11 @@ func TestStaleList(t *testing.T) {
 		}
 		return nil
 	})
+
 	for _, h := range others {
 		h.Thaw()
 	}
+
 	wiped.WaitExit()
 	s.Boot("join-listed", wiped, "-learner=never")
 	s.Lab.WaitHealthy(5, hosts...)

@@ -25,6 +25,7 @@ func TestJoinTogether(t *testing.T) {
 			if s.Lab.WaitLeader(hosts...) == frozen {
 				frozen = hosts[2]
 			}
+
 			frozen.Freeze()
 			joinTogether(s, hosts, version)
 			healthy := scenario.Without(hosts, frozen)
@@ -44,6 +45,7 @@ func joinTogether(s *scenario.Scenario, hosts []*cluster.Host, version string) {
 		fresh := s.Lab.Host(version)
 		runs = append(runs, s.Start(fresh, "-cluster-size=8", "-join-strategy=add", "-timeout=10s"))
 	}
+
 	joined := 0
 	for _, run := range runs {
 		switch r := run.Wait(); {
@@ -53,6 +55,7 @@ func joinTogether(s *scenario.Scenario, hosts []*cluster.Host, version string) {
 			s.Fatalf("want exit code 0 or 75, got %s", r)
 		}
 	}
+
 	if joined > 1 {
 		s.Fatalf("%d hosts joined, but the quorum of four voters allows only one", joined)
 	}
@@ -70,6 +73,7 @@ func TestTwins(t *testing.T) {
 			for _, h := range hosts[:2] {
 				runs = append(runs, s.Start(h, "-name=twin"))
 			}
+
 			refused := s.FirstToExit(runs)
 			accepted := 1 - refused
 			s.Want(runs[refused].Wait(), 78, "name-in-use")
@@ -79,6 +83,7 @@ func TestTwins(t *testing.T) {
 				s.Want(r, 0, scenario.BootstrapReasons)
 				[]*cluster.Host{hosts[refused], hosts[2], hosts[accepted]}[i].StartWith(r.Stdout)
 			}
+
 			s.Lab.WaitHealthy(3, hosts...)
 		})
 	}

@@ -32,6 +32,7 @@ func TestTwoCrashes(t *testing.T) {
 				}
 				c.ExpireMembershipLock(c.hosts[0])
 			}
+
 			c.Want(c.joined(s.Lab.Host(version)), 0, "join-listed")
 		})
 	}
@@ -75,6 +76,7 @@ func TestReplacementLearnerAbandoned(t *testing.T) {
 				s.WaitCaughtUp(hosts[0], first)
 				first.Kill()
 			}
+
 			s.ExpireMembershipLock(hosts[0])
 			members := slices.Clone(hosts[:4])
 			fresh := s.Lab.Host("3.6")
@@ -133,6 +135,7 @@ func TestPartitionedLearner(t *testing.T) {
 			for i := range 500 { // so many that a tenth of them exceeds the number of later entries
 				hosts[0].Put(fmt.Sprint("k", i), "v")
 			}
+
 			s.WaitCaughtUp(hosts[0], fresh)
 			all := append(hosts, fresh)
 			scenario.SetLinks(n, fresh, all, netns.Cut)

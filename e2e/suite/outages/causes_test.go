@@ -33,6 +33,7 @@ func TestDoctorCauses(t *testing.T) {
 			})
 		}
 	}
+
 	for _, w := range harms {
 		for _, variant := range []string{"leader", "follower", "leader_nolog", "follower_nolog"} {
 			leads, logged := strings.HasPrefix(variant, "leader"), !strings.HasSuffix(variant, "nolog")
@@ -41,6 +42,7 @@ func TestDoctorCauses(t *testing.T) {
 			})
 		}
 	}
+
 	for _, w := range clusterHarms {
 		for _, variant := range []string{"sampled_log", "unsampled_log", "sampled_nolog", "unsampled_nolog"} {
 			sampled, logged := strings.HasPrefix(variant, "sampled"), !strings.HasSuffix(variant, "nolog")
@@ -55,20 +57,24 @@ func (w harm) play(t *testing.T, version string, leads, logged bool) outageScore
 	if w.needs != nil {
 		w.needs(t)
 	}
+
 	p := newPatient(t, version, 3, logged, func(host int) hostSetup {
 		if host > 0 {
 			return hostSetup{}
 		}
 		return hostSetup{w.realDisk, w.flags}
 	})
+
 	if w.controller != "" {
 		p.group = p.victim.Confine(w.controller)
 	}
+
 	if leads {
 		p.lead(p.victim)
 	} else {
 		p.lead(p.other)
 	}
+
 	p.beginWatching()
 	began := time.Now()
 	w.do(p)
@@ -83,6 +89,7 @@ func (w harm) play(t *testing.T, version string, leads, logged bool) outageScore
 	if logged && !w.undecided && score.missed > 0 {
 		t.Error("doctor has missed an outage, although it could read etcd's log")
 	}
+
 	return score
 }
 
@@ -97,6 +104,7 @@ func (p *patient) wantDiagnosis(e examination, w harm, done injectedFault) {
 			p.Errorf("a wrong diagnosis: %+v", d)
 		}
 	}
+
 	if !found && !w.undecided {
 		p.Errorf("want %s on %s at %s", done.cause, done.members, done.from.Format(time.TimeOnly))
 	}

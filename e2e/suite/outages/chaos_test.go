@@ -22,11 +22,13 @@ func TestDoctorChaos(t *testing.T) {
 	if !scenario.IsLongChaosRun() {
 		t.Skip("NOT TESTED: it needs the number of rounds in " + scenario.ChaosRoundsEnv + ", which make chaos-doctor sets")
 	}
+
 	netns.Need(t)
 	first := uint64(time.Now().UnixNano() % 1e6)
 	if os.Getenv(scenario.ChaosSeedEnv) != "" {
 		first = uint64(scenario.IntFromEnv(t, scenario.ChaosSeedEnv))
 	}
+
 	board := newScoreboard(t)
 	t.Cleanup(func() {
 		total := board.total
@@ -39,6 +41,7 @@ func TestDoctorChaos(t *testing.T) {
 			t.Error("the wrong causes exceed a quarter of the outages found")
 		}
 	})
+
 	for i := range uint64(scenario.IntFromEnv(t, scenario.ChaosRoundsEnv)) {
 		round := planDoctorRound(first + i)
 		name := fmt.Sprintf("chaos_%d_%s", first+i, map[bool]string{true: "log", false: "nolog"}[round.logged])
@@ -71,11 +74,13 @@ func planDoctorRound(seed uint64) doctorRound {
 	seconds := func(least, most int) time.Duration {
 		return time.Duration(1000*least+random.IntN(1000*(most-least))) * time.Millisecond
 	}
+
 	r := doctorRound{size: []int{3, 3, 5}[random.IntN(3)], logged: seed%2 == 0}
 	r.witness = random.IntN(r.size)
 	for range r.size {
 		r.timers = append(r.timers, maintainTimer{first: seconds(0, 25), interval: seconds(20, 30)})
 	}
+
 	for range 2 {
 		count := 1 + max(random.IntN(r.size), random.IntN(r.size)) // mostly a majority
 		r.faults = append(r.faults, plannedFault{
@@ -85,6 +90,7 @@ func planDoctorRound(seed uint64) doctorRound {
 			length:  seconds(3, 40),
 		})
 	}
+
 	return r
 }
 
@@ -95,6 +101,7 @@ func (r doctorRound) play(t *testing.T, version string) outageScore {
 			f.kind.needs(t)
 		}
 	}
+
 	p := newPatient(t, version, r.size, r.logged, func(int) hostSetup { return hostSetup{realDisk: realDisk} })
 	p.witness = p.hosts[r.witness]
 	p.beginWatching()
@@ -102,6 +109,7 @@ func (r doctorRound) play(t *testing.T, version string) outageScore {
 	for i, h := range p.hosts {
 		timers[i].host = h
 	}
+
 	stopTimers := p.startTimers(timers)
 	for _, f := range r.faults {
 		var victims []*cluster.Host
@@ -113,6 +121,7 @@ func (r doctorRound) play(t *testing.T, version string) outageScore {
 		p.injectFor(f.length, f.kind, victims)
 		p.waitRecovered()
 	}
+
 	stopTimers()
 
 	seen := p.examineAfterTwoRounds()

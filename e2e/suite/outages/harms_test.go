@@ -171,15 +171,18 @@ func (p *patient) tearWAL() {
 		if err != nil {
 			return err
 		}
+
 		// A record begins with 8 bytes, of which the lower 7 are its length. It is padded to a multiple of 8 bytes.
 		lengthAt := func(offset uint64) uint64 { return binary.LittleEndian.Uint64(log[offset:]) & (1<<56 - 1) }
 		var end uint64
 		for lengthAt(end) > 0 {
 			end += 8 + (lengthAt(end)+7)/8*8
 		}
+
 		binary.LittleEndian.PutUint64(log[end:], 4096)
 		return os.WriteFile(path, log, 0o600)
 	})
+
 	if err != nil {
 		p.Fatal(err)
 	}

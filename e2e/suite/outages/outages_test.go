@@ -128,12 +128,14 @@ func (w clusterHarm) play(t *testing.T, version string, sampled, logged bool) ou
 	if w.kind.needs != nil {
 		w.kind.needs(t)
 	}
+
 	p := newPatient(t, version, 3, logged, func(int) hostSetup { return hostSetup{realDisk: w.kind.realDisk} })
 	if w.followers {
 		p.lead(p.witness)
 	} else {
 		p.lead(p.victim)
 	}
+
 	p.beginWatching()
 	var timers []maintainTimer
 	if sampled {
@@ -141,12 +143,14 @@ func (w clusterHarm) play(t *testing.T, version string, sampled, logged bool) ou
 			timers = append(timers, maintainTimer{h, sampleInterval/2 + time.Duration(i)*time.Second, sampleInterval})
 		}
 	}
+
 	stopTimers := p.startTimers(timers)
 	if w.do != nil {
 		w.do(p)
 	} else {
 		p.injectFor(max(w.length, stallTime), w.kind, p.hosts[:w.victims])
 	}
+
 	p.waitRecovered()
 	stopTimers()
 
@@ -156,6 +160,7 @@ func (w clusterHarm) play(t *testing.T, version string, sampled, logged bool) ou
 	if !w.harmless && score.found+score.missed == 0 {
 		t.Error("the fault has caused no long gap, so this case tests nothing")
 	}
+
 	leavesTrace := logged && (sampled || !w.traceless)
 	if w.onlySlow {
 		if !slices.ContainsFunc(seen.Incidents, func(d diagnosis) bool { return d.Cause == w.kind.cause }) {
@@ -164,6 +169,7 @@ func (w clusterHarm) play(t *testing.T, version string, sampled, logged bool) ou
 	} else if leavesTrace && score.missed > 0 {
 		t.Error("doctor has missed an outage, although it could read etcd's log")
 	}
+
 	return score
 }
 
@@ -237,10 +243,12 @@ func (p *patient) flood([]*cluster.Host) (end func()) {
 			p.Fatal(err)
 		}
 	}
+
 	var compares []clientv3.Cmp
 	for range maxTxnOps {
 		compares = append(compares, clientv3.Compare(clientv3.Version("many/"), ">", 0).WithPrefix())
 	}
+
 	return p.repeat(10, writeInterval, clientv3.OpTxn(compares, []clientv3.Op{clientv3.OpPut("flood", "")}, nil))
 }
 

@@ -48,6 +48,7 @@ func newPatient(t *testing.T, version string, size int, logged bool, setupOf fun
 	if !logged {
 		needProgram("bash")(t)
 	}
+
 	s, n := scenario.NewWithNetwork(t, size)
 	hosts := s.Lab.Hosts(size, version)
 	p := &patient{Scenario: s, net: n, hosts: hosts, victim: hosts[0], other: hosts[1], witness: hosts[size-1], busy: map[*cluster.Host]*sync.Mutex{}}
@@ -64,6 +65,7 @@ func newPatient(t *testing.T, version string, size int, logged bool, setupOf fun
 		}
 		h.Start(slices.Concat(h.IdentityFlags(), setup.flags, []string{"--initial-cluster=" + cluster.InitialCluster(hosts...)})...)
 	}
+
 	s.Lab.WaitHealthy(size, hosts...)
 	return p
 }
@@ -166,6 +168,7 @@ func (p *patient) startTimers(timers []maintainTimer) (stop func()) {
 			p.Errorf("the timer of %s has failed: %s", h.Name, r)
 		}
 	}
+
 	for _, timer := range timers {
 		running.Go(func() {
 			for wait := timer.first; ; wait = timer.interval {
@@ -178,6 +181,7 @@ func (p *patient) startTimers(timers []maintainTimer) (stop func()) {
 			}
 		})
 	}
+
 	stop = func() { cancel(); running.Wait() }
 	p.Cleanup(stop)
 	return stop
@@ -208,16 +212,19 @@ func (p *patient) examine() examination {
 		history := scenario.ParseDoctor(p.T, r.Stdout).Memory
 		return !history.Shared || !history.Recording
 	})}
+
 	e.now, e.gaps = time.Now(), p.writers.gaps()
 	if err := json.Unmarshal([]byte(e.result.Stdout), &e); err != nil {
 		p.Errorf("%v: %s", err, e.result)
 	}
+
 	spans := p.spans()
 	p.Cleanup(func() {
 		if p.Failed() {
 			p.Logf("%s\nwhat the hosts have seen:\n%s", e.result, spans)
 		}
 	})
+
 	return e
 }
 
@@ -235,17 +242,21 @@ func (p *patient) score(e examination) outageScore {
 	for _, f := range p.faults {
 		p.Logf("fault:  %v, %s on %v", f.period, f.cause, f.members)
 	}
+
 	for _, gap := range e.gaps {
 		p.Logf("gap:    %v", gap)
 	}
+
 	for _, o := range e.Outages {
 		p.Logf("outage: %v", o)
 	}
+
 	score := scoreOutages(e.Outages, e.gaps, p.faults)
 	p.Logf("score:  %v", score)
 	if score.wrongLengths > 0 || score.falseOutages > 0 {
 		p.Error("doctor's outages contradict what the writers saw")
 	}
+
 	return score
 }
 
@@ -255,26 +266,32 @@ func (p *patient) spans() string {
 	if err != nil {
 		p.Fatal(err)
 	}
+
 	var lines []string
 	add := func(span string) {
 		if span != "" && !slices.Contains(lines, span) {
 			lines = append(lines, span)
 		}
 	}
+
 	for _, kv := range shared.Kvs {
 		add(string(kv.Value))
 	}
+
 	kept, _ := os.ReadFile(filepath.Join(historyDir(p.witness), "spans.jsonl")) // a host that saw no trouble has none
 	for line := range strings.SplitSeq(string(kept), "\n") {
 		add(line)
 	}
+
 	own, err := readHistoryState(p.witness)
 	if err != nil {
 		p.Fatal(err)
 	}
+
 	for _, span := range append(slices.Concat(own.Quiet, own.Unsent), own.Open) {
 		add(string(span))
 	}
+
 	return strings.Join(lines, "\n")
 }
 
@@ -302,16 +319,19 @@ func (p *patient) record(e examination, truth string) {
 	if dir == "" {
 		return
 	}
+
 	text := truth
 	for _, gap := range e.gaps {
 		if gap.length() >= 2*time.Second {
 			text += fmt.Sprintf("gap: %s %s\n", recordedTime(gap.from), recordedTime(gap.to))
 		}
 	}
+
 	text += fmt.Sprintf("now: %s\n", recordedTime(e.now))
 	for _, m := range p.witness.Members() {
 		text += fmt.Sprintf("member: %x %s\n", m.ID, m.Name)
 	}
+
 	if err := os.WriteFile(filepath.Join(dir, path.Base(p.Name())+".txt"), []byte(text+p.spans()+"\n"), 0o644); err != nil {
 		p.Fatal(err)
 	}

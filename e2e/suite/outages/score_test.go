@@ -79,6 +79,7 @@ func (o reportedOutage) scoreCause(gap period, faults []injectedFault) outageSco
 			causes, members = append(causes, f.cause), append(members, f.members...)
 		}
 	}
+
 	named := filter.Drop(o.Causes, func(cause string) bool { return cause == "unknown" })
 	busyMachine := len(causes) == 0 && isSubset(named, []string{"paused", "slow-disk", "overload"})
 	membersRight := isSubset(o.Members, members) || slices.Contains(named, "lost-link") // a link has two ends
@@ -88,6 +89,7 @@ func (o reportedOutage) scoreCause(gap period, faults []injectedFault) outageSco
 	case isSubset(named, causes) && membersRight:
 		return outageScore{rightCauses: 1}
 	}
+
 	return outageScore{wrongCauses: 1}
 }
 
@@ -154,11 +156,13 @@ func scoreOutages(outages []reportedOutage, gaps []period, faults []injectedFaul
 		reported[best.gap] = true
 		total.add(best.score)
 	}
+
 	for _, gap := range gaps {
 		if gap.length() >= longGap && !reported[gap] {
 			total.missed++
 		}
 	}
+
 	return total
 }
 

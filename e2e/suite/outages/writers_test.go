@@ -70,6 +70,7 @@ func localClient(t *testing.T, n *cluster.Net, h *cluster.Host) *clientv3.Client
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { client.Close() })
+
 	return client
 }
 

@@ -26,12 +26,14 @@ func TestBarrierLastsAsLongAsAlarm(t *testing.T) {
 			for _, h := range s.hosts {
 				h.Kill()
 			}
+
 			s.beginRecovery()
 			s.awaitExpiredLease()
 			barrier := patroni.Barrier("/service/pg")
 			if got := s.value(s.Context(), barrier.Key); got != barrier.Value {
 				t.Fatalf("during the alarm, a read returns %q", got)
 			}
+
 			_, err := s.hosts[0].Client().AlarmDisarm(s.Context(), &clientv3.AlarmMember{MemberID: uint64(joiner.RecoveryAlarm), Alarm: pb.AlarmType_CORRUPT})
 			s.must(err)
 			s.Lab.WaitFor("the key to expire", func(ctx context.Context) error {

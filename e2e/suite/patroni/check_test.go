@@ -126,15 +126,18 @@ func TestClientCheck(t *testing.T) {
 			})
 		}
 	}
+
 	if now := secure.Revision(); now != revision {
 		t.Errorf("client check has changed the revision from %d to %d", revision, now)
 	}
+
 	var running sync.WaitGroup
 	limit := make(chan struct{}, 8) // a Patroni that fails spends most of its time waiting
 	for _, oracle := range oracles {
 		limit <- struct{}{}
 		running.Go(func() { oracle(); <-limit })
 	}
+
 	running.Wait()
 }
 
@@ -175,6 +178,7 @@ func startCheckServers(t *testing.T, lab *cluster.Lab) (*strings.Replacer, *clus
 		scenario.WaitLogged(lab, h, "serving client traffic")
 		return address(h.ClientURL())
 	}
+
 	serverCert := func(c cluster.Certs) []string { return []string{"--cert-file=" + c.Cert, "--key-file=" + c.Key} }
 	clientCert := func(c cluster.Certs) string { return fmt.Sprintf("cert: %q, key: %q", c.Cert, c.Key) }
 
@@ -209,6 +213,7 @@ func startCheckServers(t *testing.T, lab *cluster.Lab) (*strings.Replacer, *clus
 			t.Fatal(err)
 		}
 	}
+
 	c, ctx := secure.Client(), t.Context()
 	must(c.RoleAdd(ctx, "patroni"))
 	must(c.RoleGrantPermission(ctx, "patroni", "/service/", "/service0", clientv3.PermissionType(clientv3.PermReadWrite)))
@@ -217,11 +222,13 @@ func startCheckServers(t *testing.T, lab *cluster.Lab) (*strings.Replacer, *clus
 		must(c.UserAdd(ctx, user, password))
 		must(c.UserGrantRole(ctx, user, "patroni"))
 	}
+
 	c = guarded.Client()
 	for _, user := range []string{"root", "patroni"} {
 		must(c.UserAdd(ctx, user, checkPassword))
 		must(c.UserGrantRole(ctx, user, "root"))
 	}
+
 	must(c.AuthEnable(ctx))
 	secure.EnableAuth()
 	return expand, secure
@@ -239,6 +246,7 @@ func TestClientCheckAsksPatroni(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer os.RemoveAll(dir)
+
 	config := fmt.Appendf(nil, "{scope: pg, name: node, etcd3: {url: %q}}", h.ClientURL())
 	if err := cmp.Or(
 		os.Chmod(dir, 0o755),
@@ -254,6 +262,7 @@ func TestClientCheckAsksPatroni(t *testing.T) {
 		}
 		return s.RetryWhileUnsure(run, func(r cluster.Result) bool { return r.Code == 75 })
 	}
+
 	s.WantTexts(check(), 0, "patronictl list: ok")
 	s.WantTexts(check("PYTHONPATH="+dir), 78, "cannot load Python's module for etcd")
 	s.WantTexts(check("PATH=/nowhere"), 0, "Patroni itself was not tried")

@@ -23,6 +23,7 @@ func TestClientCheckBesideACluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	address := func(url string) string { return strings.TrimPrefix(url, "http://") }
 	section := "etcd3: {hosts: '" + address(h.ClientURL()) + "'}\n"
 	for _, c := range []struct{ scope, config, want string }{

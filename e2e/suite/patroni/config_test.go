@@ -35,5 +35,6 @@ func TestPatroniGetsItsConfigurationBack(t *testing.T) {
 	if log := strings.ToLower(d.newest.Log()[logged:]); strings.Contains(log, "demot") || strings.Contains(log, "pause:") {
 		t.Errorf("the primary was demoted or paused:\n%s", log)
 	}
+
 	s.WantTexts(s.Command("restore", h, "--keys=/service/pg/his", "--delete", "--yes", dir).Wait(), 0, "state of Patroni", "Nothing was changed")
 }

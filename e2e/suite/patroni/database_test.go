@@ -158,6 +158,7 @@ func (d *database) startClient() {
 		}
 		return err == nil
 	}
+
 	running.Go(func() {
 		for tick := time.Tick(500 * time.Millisecond); ctx.Err() == nil; <-tick {
 			if onStale, onNewest := insert(d.stale), insert(d.newest); onStale && onNewest {
@@ -222,11 +223,13 @@ func (d *database) bootSecond() {
 	if d.fate == keepRunning {
 		return
 	}
+
 	first, second := d.bootOrder()
 	if d.paused {
 		d.awaitLog(first, "PAUSE: postgres is not running")
 		d.run(d.awaitState("paused"))
 	}
+
 	d.awaitLog(first, holdsBack)
 	d.site.maintain()
 	command := d.awaitState("nodes-missing")
@@ -271,12 +274,15 @@ func (d *database) check() {
 	if s.value(s.Context(), d.dir()+"/leader") == standby.Name { // it may win if it kept replicating
 		primary, standby = standby, primary
 	}
+
 	if mustStay := d.fate == keepRunning && d.failsafe; mustStay && strings.Contains(d.newest.Log(), "Demoting self") {
 		s.Errorf("%s: the primary was demoted", d.dir())
 	}
+
 	if d.fate != oneIsGone {
 		d.awaitTrue(standby, isStreaming)
 	}
+
 	d.awaitTrue(primary, "select count(*) = 1 from pg_replication_slots where slot_name = 'archive'")
 	d.awaitRow(func() {})
 	d.stopClient()
@@ -285,8 +291,10 @@ func (d *database) check() {
 	if lost := slices.DeleteFunc(d.rows(), func(n string) bool { return slices.Contains(strings.Fields(found), n) }); len(lost) > 0 {
 		s.Errorf("%s: the primary %s lacks the rows %v", d.dir(), primary.Name, lost)
 	}
+
 	if config := s.value(s.Context(), d.dir()+"/config"); d.paused && d.fate == keepRunning && !strings.Contains(config, `"pause":true`) {
 		s.Errorf("%s is no longer paused: %s", d.dir(), config)
 	}
+
 	s.Logf("%+v: %d acknowledged rows, and the primary is %s", d.story, len(d.rows()), primary.Name)
 }

@@ -65,12 +65,14 @@ func play(t *testing.T, recovers bool, stories ...story) {
 	if recovers {
 		size, keepData = 3, (*site).killSurvivor
 	}
+
 	s := &site{Scenario: scenario.New(t, size)}
 	s.hosts = s.Lab.Hosts(size, "3.5.16") // Debian 12's Patroni does not understand the errors of later releases
 	s.Bootstrap(s.hosts...)
 	for i, story := range stories {
 		s.databases = append(s.databases, s.startDatabase(fmt.Sprint(story.fate, i), modules[story.version], story))
 	}
+
 	s.putOtherKeys()
 	others := s.otherKeys()
 
@@ -80,6 +82,7 @@ func play(t *testing.T, recovers bool, stories ...story) {
 	for _, h := range s.hosts[size/2:] {
 		h.Kill()
 	}
+
 	s.each((*database).noticeOutage)
 	printed := bringBack().Stderr
 	for _, d := range s.databases {
@@ -87,11 +90,13 @@ func play(t *testing.T, recovers bool, stories ...story) {
 			t.Errorf("the write to %s is not printed:\n%s", d.dir(), printed)
 		}
 	}
+
 	s.each((*database).bootFirst, (*database).bootSecond, (*database).awaitPrimary, (*database).check)
 
 	if now := s.otherKeys(); now != others {
 		t.Errorf("the keys of another application were\n%s\nand are\n%s", others, now)
 	}
+
 	s.Lab.WaitFor("the end of all holds", func(ctx context.Context) error {
 		s.maintain()
 		if s.value(ctx, "_elastic-etcd/elections") != "" {
@@ -116,6 +121,7 @@ func (s *site) saveSnapshot() (restore func() cluster.Result) {
 	if r := s.Lab.Elastic(s.SnapshotArgs(s.hosts[0], dir)...); r.Code != 0 {
 		s.Fatalf("save: %s", r)
 	}
+
 	return func() cluster.Result {
 		s.must(os.RemoveAll(s.hosts[0].DataDir)) // the snapshot alone must do
 		r := s.Command("restore", s.hosts[0], "--yes", "--etcdutl="+util, dir).Wait()

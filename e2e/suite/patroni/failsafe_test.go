@@ -22,6 +22,7 @@ func TestPrimaryStaysInQuickRestore(t *testing.T) {
 	patroni := s.Lab.StartPatroniWith(cluster.OldPatroni3, func(string) string {
 		return fmt.Sprintf(`etcd3: {hosts: "%s:2379", use_proxies: true, username: %q, password: %q}`, h.Addr, cluster.Root.Name, cluster.Root.Password)
 	})
+
 	awaitLog := func(text string, times int) {
 		t.Helper()
 		offset := len(patroni.Log())
@@ -32,6 +33,7 @@ func TestPrimaryStaysInQuickRestore(t *testing.T) {
 			return nil
 		})
 	}
+
 	const leads = "the leader with the lock"
 	awaitLog(leads, 1)
 
@@ -40,6 +42,7 @@ func TestPrimaryStaysInQuickRestore(t *testing.T) {
 	if r := s.Lab.Elastic(s.SnapshotArgs(h, dir, root...)...); r.Code != 0 {
 		t.Fatalf("save: %s", r)
 	}
+
 	h.Put("/service/test/config", `{"failsafe_mode":true,"ttl":60,"loop_wait":2,"retry_timeout":20}`)
 	awaitLog(leads, 4) // it has applied the settings, and written and read the key failsafe
 

@@ -40,10 +40,12 @@ func TestPatroniIsFound(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	crowd := make([]string, 3000)
 	for i := range crowd {
 		crowd[i] = fmt.Sprint("/registry/events/", i)
 	}
+
 	putLeased("", crowd...)
 	putLeased(strings.Repeat("x", 1200_000), "/club/members/ann")
 	putLeased(`{"conn_url":"postgres://10.0.0.1:5432/postgres","version":"4.0.7"}`, "/team/db/pg1/members/a")
@@ -55,9 +57,11 @@ func TestPatroniIsFound(t *testing.T) {
 		found, err = patroni.Read(ctx, w.API, id)
 		return err
 	})
+
 	if len(found.Clusters) != 1 || found.Clusters[0].Dir != "/team/db/pg1" || !found.Partial {
 		t.Errorf("want /team/db/pg1, and a note of what was not read; got %+v", found)
 	}
+
 	if on, err := w.API.AuthIsOn(t.Context(), id); on && err == nil {
 		t.Error("auth is off")
 	}
@@ -73,9 +77,11 @@ func TestPatroniIsUnread(t *testing.T) {
 	if err := os.WriteFile(password, []byte("secret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := h.Client().UserAdd(t.Context(), "guest", "secret"); err != nil {
 		t.Fatal(err)
 	}
+
 	h.EnableAuth()
 	lab.WaitFor("doctor to name the denial", func(context.Context) error {
 		r := lab.Elastic("doctor", "--endpoints="+h.ClientURL(), "--user=guest", "--password-file="+password)

@@ -52,6 +52,7 @@ func movePatroni(t *testing.T, modules string) {
 	if modules == cluster.CurrentPatroni {
 		version = etcds.Newest()
 	}
+
 	m.hosts = m.Lab.Hosts(1, version)
 	m.Lab.Found(m.hosts...)
 	m.pauseAndRestart()
@@ -63,9 +64,11 @@ func movePatroni(t *testing.T, modules string) {
 	if rows := m.query(m.standby[1], "select count(*) from acked"); acknowledged == 0 || rows != strconv.Itoa(acknowledged) {
 		t.Errorf("the standby cluster has %s of %d rows", rows, acknowledged)
 	}
+
 	if now := m.servers(); !slices.Equal(now, servers) {
 		t.Errorf("the start times and roles of the servers were %q, and are %q", servers, now)
 	}
+
 	m.awaitKey("main/config", `"maximum_lag_on_failover":12345`)
 	m.awaitKey("main/sync", m.main[1].Name)
 	m.awaitKey("standby/config", `"standby_cluster"`)
@@ -113,11 +116,13 @@ func (m *move) removeV2Data() {
 		m.Lab.WaitHealthy(1, h)
 		m.awaitLog(m.main[0], "the leader with the lock")
 	}
+
 	if m.modules != cluster.CurrentPatroni {
 		for _, p := range m.nodes() {
 			m.restart(p)
 		}
 	}
+
 	next, err := etcds.Full("3.6")
 	m.must(err)
 	m.WantTexts(m.Command("upgrade-check", h, "--to="+next).Wait(), 0)
@@ -247,6 +252,7 @@ func (m *move) startWriting() (stop func() (acknowledged int)) {
 			}
 		}
 	}()
+
 	stop = sync.OnceValue(func() int { close(done); return <-rows })
 	m.Cleanup(func() { stop() })
 	return stop

@@ -21,6 +21,7 @@ func TestRestoreOfPatronisKeys(t *testing.T) {
 		_, err := h.Client().Put(t.Context(), "/service/pg/"+name, value)
 		s.must(err)
 	}
+
 	restore := func(flags ...string) string {
 		h.Stop()
 		r := s.Command("restore", h, append(flags, "--yes", "--etcdutl="+util, dir)...).Wait()
@@ -29,6 +30,7 @@ func TestRestoreOfPatronisKeys(t *testing.T) {
 		s.Lab.WaitHealthy(1, h)
 		return r.Stderr
 	}
+
 	wantAll := func(text string, parts ...string) {
 		t.Helper()
 		for _, part := range parts {
@@ -37,12 +39,14 @@ func TestRestoreOfPatronisKeys(t *testing.T) {
 			}
 		}
 	}
+
 	put("config", `{"ttl":30}`)
 	put("members/db1", node)
 	put("leader", "db1")
 	if r := s.Lab.Elastic(s.SnapshotArgs(h, dir)...); r.Code != 0 {
 		t.Fatalf("save: %s", r)
 	}
+
 	put("config", `{"ttl":60}`)
 	put("members/db2", node)
 

@@ -49,6 +49,7 @@ func TestPatroniDuringMaintenance(t *testing.T) {
 		}
 		return found.Kvs[0].CreateRevision, found.Kvs[0].Lease
 	}
+
 	created, lease := leaderKey()
 	maintain := func(h *cluster.Host, says string, flags ...string) {
 		s.WantInOrder(s.Command("maintain", h, flags...).Wait(), 0, says)
@@ -61,6 +62,7 @@ func TestPatroniDuringMaintenance(t *testing.T) {
 	for _, h := range hosts {
 		maintain(h, "defragment member", "--defrag=now", "--hashes=no")
 	}
+
 	s.WantPostgresWrites(patroni, hosts[0])
 	if c, l := leaderKey(); c != created || l != lease || strings.Contains(strings.ToLower(patroni.Log()), "demot") {
 		t.Errorf("Patroni has lost its leader key, or demoted PostgreSQL:\n%s", patroni.Log())
@@ -79,12 +81,14 @@ func TestPatroniAfterRecover(t *testing.T) {
 	for range 6 {
 		s.TransferLeadership(others)
 	}
+
 	patroni := s.Lab.StartPatroni(cluster.CurrentPatroni, hosts...)
 	s.WantPostgresWrites(patroni, others[0])
 
 	for _, h := range others {
 		h.Kill()
 	}
+
 	s.WantPostgresReadOnly(patroni)
 	l := &scenario.QuorumLoss{Scenario: s, Hosts: hosts, Survivor: survivor, Survivors: hosts[:1]}
 	l.MakePlan()
@@ -110,12 +114,14 @@ func patroniAfterRestore(t *testing.T, modules, version string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, version)
 	s.Bootstrap(hosts...)
 	for i := range 100 { // more entries than the restored cluster gets during this test
 		hosts[0].Put("key", fmt.Sprint(i))
 	}
+
 	hosts[0].EnableAuth()
 	patroni := s.Lab.StartPatroni(modules, hosts...)
 	s.WantPostgresWrites(patroni, hosts[0])
@@ -127,6 +133,7 @@ func patroniAfterRestore(t *testing.T, modules, version string) {
 	for _, h := range hosts {
 		h.Kill()
 	}
+
 	s.WantPostgresReadOnly(patroni)
 	s.WantExit(s.Command("restore", hosts[0], append(root, "--yes", "--etcdutl="+util, dir)...).Wait(), 0, "restore-done")
 	s.Boot(scenario.ResumeReasons, hosts[0], root...)

@@ -23,6 +23,7 @@ func TestReleaseRightAfterStart(t *testing.T) {
 			h.Put("/service/pg/members/"+node, `{"conn_url":"postgres://db","api_url":"http://db","role":"replica","state":"running","timeline":1,"xlog_location":5}`)
 		}
 	}
+
 	register()
 	h.Put("/service/pg/config", `{"loop_wait":1,"maximum_lag_on_failover":0}`)
 	h.EnableAuth()
@@ -32,6 +33,7 @@ func TestReleaseRightAfterStart(t *testing.T) {
 	if r := s.Lab.Elastic(s.SnapshotArgs(h, dir, append(root, "--endpoints="+h.ClientURL())...)...); r.Code != 0 {
 		t.Fatalf("save: %s", r)
 	}
+
 	h.Kill()
 	restored := s.Command("restore", h, append(root, "--yes", "--etcdutl="+util, dir)...).Wait()
 	s.WantExit(restored, 0, "restore-done")
@@ -49,6 +51,7 @@ func TestReleaseRightAfterStart(t *testing.T) {
 		}
 		return nil
 	})
+
 	if r := s.Lab.Elastic(command...); r.Code != 0 {
 		t.Errorf("the printed command: %s", r)
 	}

@@ -35,11 +35,13 @@ func TestRecoverUnderAlarms(t *testing.T) {
 				m, _ := h.Membership().Of(of)
 				s.RaiseCorruptAlarm(h, m.ID)
 			}
+
 			r := recoveredFrom(s, h, hosts, root, []string{scenario.SmallQuota})
 			wantBarred(s, h, 2)
 			if list, err := h.Client().AlarmList(s.Context()); err != nil || len(list.Alarms) != 2 {
 				t.Errorf("want only the two alarms of the survivor, got %v, %v", list, err)
 			}
+
 			s.Want(s.Elastic(hosts[2], append(root, "-endpoints="+h.ClientURL())...), 78, "recovered-without-us")
 			clearsAlarms(s, h, r, "CORRUPT", "NOSPACE")
 		})
@@ -97,24 +99,30 @@ func clearsAlarms(s *scenario.Scenario, h *cluster.Host, r cluster.Result, kinds
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	var raised, named, commands []string
 	for _, a := range list.Alarms {
 		raised = append(raised, a.Alarm.String())
 	}
+
 	for _, m := range alarmAdvice.FindAllStringSubmatch(r.Stderr, -1) {
 		named, commands = append(named, m[1]), append(commands, m[2])
 	}
+
 	slices.Sort(raised)
 	if !slices.Equal(slices.Compact(raised), kinds) || !slices.Equal(named, kinds) {
 		s.Fatalf("want the alarms %q, the cluster has %v: %s", kinds, list.Alarms, r)
 	}
+
 	if _, err := exec.LookPath("etcdctl"); err != nil {
 		s.Skip("NOT TESTED: the printed commands need etcdctl (.ci/run installs it)")
 	}
+
 	for _, command := range commands {
 		// etcdctl would otherwise prompt for the password.
 		script := strings.ReplaceAll(command, "--user=root", `--user=root --password="$PASSWORD"`)
 		ok(s, h.Shell(script, "PASSWORD="+cluster.Root.Password).Wait())
 	}
+
 	h.Put("after", "the alarms")
 }

@@ -46,10 +46,12 @@ func TestBackupOutlivesHosts(t *testing.T) {
 	for _, h := range same {
 		h.Kill()
 	}
+
 	again := o.mustRun("elastic-etcd restore --identity etcd-backup.key download" + o.restoreFlags(same[0]) + " || test $? = 78")
 	if !strings.Contains(again, "restore --yes --identity=etcd-backup.key download/") {
 		t.Errorf("the printed command lacks the identity: %s", again)
 	}
+
 	o.destroy(same)
 
 	fresh := s.Lab.Hosts(1, "3.6")
@@ -107,9 +109,11 @@ func (o *offsite) upload() {
 	if later := metric(fails); !strings.HasSuffix(never, " 0\n") || once == never || later != once {
 		o.Errorf("after a failure: %q, a success: %q, and a failure: %q", never, once, later)
 	}
+
 	if files := strings.Fields(o.mustRun("ls local; ! grep -r plain-as-day local remote")); len(files) != 1 || !strings.HasSuffix(files[0], ".db.age") {
 		o.Errorf("the host has %q", files)
 	}
+
 	o.mustRun("rm -r local")
 }
 
@@ -138,6 +142,7 @@ func (o *offsite) wantFaultsNamed(h *cluster.Host) {
 	if err := os.WriteFile(filepath.Join(o.home, "flipped"), flipped, 0o600); err != nil {
 		o.Fatal(err)
 	}
+
 	for args, want := range map[string]string{
 		"download":                                              "is encrypted: ",
 		"--identity other.key download":                         "wrong identity",

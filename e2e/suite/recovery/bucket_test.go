@@ -51,15 +51,18 @@ func TestSnapshotsInBucket(t *testing.T) {
 			if _, err := s.Admin(a).Put(t.Context(), "/app/last", "write"); err != nil {
 				t.Fatal(err)
 			}
+
 			b.Kill()
 			r := s.Want(s.run(a, "leave", "--at-poweroff", "--group", "--timeout=25s"), 75, "may lack the latest writes")
 			if strings.Count(r.Stderr, "uploaded etcd-") != 2 {
 				t.Errorf("want one upload while it waits for a quorum, and one afterwards:\n%s", r.Stderr)
 			}
+
 			a.Kill()
 			if m := s.latest(); m.Quorum {
 				t.Errorf("the manifest claims a quorum: %+v", m)
 			}
+
 			a.Wipe()
 			s.restoreAfterRotation(a)
 		})
@@ -76,6 +79,7 @@ func TestSnapshotsBesideToken(t *testing.T) {
 		own := []string{"--secret-file=" + s.Secret, "--discovery=" + s.url, "--group", "--address=" + h.Addr, "--data-dir=" + h.DataDir}
 		return s.Lab.ElasticRun(cluster.Command{Args: append(args, own...), Env: env})
 	}
+
 	s.StartEtcd(h, s.Want(run(s.env, "-o=flags", "--etcd-version="+h.Version), 0).Stdout)
 	s.WaitServing()
 
@@ -84,6 +88,7 @@ func TestSnapshotsBesideToken(t *testing.T) {
 			t.Errorf("%s, want the risk no-upload: %t; doctor: %s", when, want, r)
 		}
 	}
+
 	fromOutside := cluster.Command{Args: []string{"doctor", "--secret-file=" + s.Secret, "--discovery=" + s.url}, Env: fakes3.Env()}
 	wantRisk("on a member without a recipient", run(fakes3.Env(), "doctor"), true)
 	wantRisk("on a member with a recipient", run(s.env, "doctor"), false)
@@ -105,17 +110,21 @@ func TestSnapshotsBesideToken(t *testing.T) {
 		}
 		server.ServeHTTP(w, r)
 	})
+
 	s.Want(run(s.env, "leave", "--at-poweroff"), 0, "leave-last")
 	m := s.latest()
 	if m.Origin != m.Cluster || !m.Quorum || len(written) < 3 {
 		t.Fatalf("after %d writes: %+v", len(written), m)
 	}
+
 	for len(written) > 3 { // a slow host has also uploaded while it waited
 		<-written
 	}
+
 	if got := []string{<-written, <-written, <-written}; !slices.Equal(got, []string{m.Name, m.Name + ".json", buckettoken.MarkerObject}) {
 		t.Errorf("the order of the writes is %q", got)
 	}
+
 	marker, err := s.store().Get(t.Context(), buckettoken.MarkerObject, buckettoken.MaxObjectSize)
 	if err != nil || !strings.Contains(string(marker.Data), `\"stopped\":true`) {
 		t.Errorf("the marker is %s: %v", marker.Data, err)
@@ -148,6 +157,7 @@ func (s *bucketBackup) failAndRecover(failing, other *cluster.Host) {
 	neverUploaded := func() bool {
 		return strings.HasSuffix(s.ReadFile(filepath.Join(metrics, "elastic-etcd-upload.prom")), " 0")
 	}
+
 	failure := fmt.Sprintf("the upload of a snapshot from %s failed", failing.Name)
 
 	s.server.SetFault(fakes3.Status(http.StatusForbidden, "AccessDenied"))
@@ -166,14 +176,17 @@ func (s *bucketBackup) failAndRecover(failing, other *cluster.Host) {
 			s.Errorf("after the success: %s", r)
 		}
 	}
+
 	s.Want(s.run(nil, "snapshot", "save"), 0, "uploaded etcd-")
 	s.Want(s.run(nil, "snapshot", "check", "--identity=backup.key", s.url), 0, "is complete")
 	if m := s.latest(); !m.Quorum {
 		s.Errorf("the manifest denies the quorum: %+v", m)
 	}
+
 	withoutSecret := func(url string) cluster.Result {
 		return s.Lab.ElasticRun(cluster.Command{Args: []string{"snapshot", "check", "--identity=backup.key", url}, Env: s.env})
 	}
+
 	s.Want(withoutSecret(s.url), 78, "cannot be verified without the cluster's secret")
 	s.Want(withoutSecret(s.latest().Location()), 0, "is not verified", "is complete")
 }

@@ -25,6 +25,7 @@ func TestUndeliverable(t *testing.T) {
 	if err := os.MkdirAll(dir+"/run", 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	print := slices.Concat(fresh.IdentityFlags(), s.Flags(fresh, "-o=flags", "-cluster-size=2"))
 	apply := slices.Concat([]string{"apply", "--root=" + dir}, fresh.IdentityFlags(), s.Flags(fresh, "-cluster-size=2"))
 	disk := `mount -t tmpfs -o size=64k none ` + dir + `/run; `
@@ -46,10 +47,12 @@ func TestUndeliverable(t *testing.T) {
 			}
 		})
 	}
+
 	full := `mkdir history; mount -t tmpfs -o size=4k none history; head -c 4k /dev/zero >history/filler; exec "$@"`
 	if code, said := runIn(t, s.Lab, full, print); code != 0 || strings.Count(said, "no space left") != 1 {
 		t.Errorf("no space for the history: code %d: %s", code, said)
 	}
+
 	s.Want(s.Elastic(fresh, "-cluster-size=2"), 0, "join-listed")
 }
 

@@ -42,6 +42,7 @@ func newDrillHost(t *testing.T, version string) *drillHost {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(d.temp) })
+
 	d.member = d.Lab.Hosts(1, version)[0]
 	d.Bootstrap(d.member)
 	d.member.Put("/app/city", "Heidelberg")
@@ -120,6 +121,7 @@ func TestSnapshotOfEachVersionRestores(t *testing.T) {
 			if out, err := exec.Command("gzip", file).CombinedOutput(); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
+
 			h.Put("/app/city", "too late")
 			got := d.result(d.check("--restore", "-o=json", file+".gz").Wait())
 			if got.Keys != keys || got.Seconds <= 0 || etcds.Minor(got.Etcd) != etcds.Minor(version) {
@@ -133,6 +135,7 @@ func TestSnapshotOfEachVersionRestores(t *testing.T) {
 			if city := h.Get("/app/city"); city != "Heidelberg" {
 				t.Errorf("the restored value is %q", city)
 			}
+
 			h.Put("/app/city", "Mannheim")
 		})
 	}
@@ -192,11 +195,13 @@ func (d *drillHost) wantServed(run *cluster.Running) {
 		stdout, _ := os.ReadFile(fmt.Sprintf("/proc/%d/fd/1", run.Pid()))
 		return json.Unmarshal(stdout, &result)
 	})
+
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{result.Restore.Endpoint}})
 	if err != nil {
 		d.Fatal(err)
 	}
 	defer client.Close()
+
 	d.Lab.WaitFor("the key", func(ctx context.Context) error {
 		got, err := client.Get(ctx, "/app/city")
 		if err == nil && (got.Count != 1 || string(got.Kvs[0].Value) != "Heidelberg") {
@@ -212,6 +217,7 @@ func (d *drillHost) wantOnlyUnixSockets() {
 	if len(etcd) != 1 {
 		d.Fatalf("the processes of the drill are %q", etcd)
 	}
+
 	files, _ := filepath.Glob(etcd[0] + "/fd/*")
 	var protocols []string
 	for _, file := range files {
@@ -220,6 +226,7 @@ func (d *drillHost) wantOnlyUnixSockets() {
 			protocols = append(protocols, string(name[:n]))
 		}
 	}
+
 	if len(protocols) == 0 || slices.ContainsFunc(protocols, func(p string) bool { return !strings.HasPrefix(p, "UNIX") }) {
 		d.Errorf("the sockets of etcd are %q", protocols)
 	}

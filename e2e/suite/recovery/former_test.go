@@ -24,6 +24,7 @@ func eachDisaster(t *testing.T, test func(d *disaster)) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6") { // etcdutl does not accept a snapshot of a newer etcd
 		t.Run(version, func(t *testing.T) {
 			s := scenario.New(t, 3)
@@ -88,10 +89,12 @@ func TestRecoverWithFrozenMember(t *testing.T) {
 		if r := l.Apply(first).Wait(); r.Code != 75 || !strings.Contains(r.Stderr, "does not answer") {
 			d.Fatalf("with a frozen member: %s", r)
 		}
+
 		unrelated := "-unrelated=" + frozen.PeerURL()
 		if r := l.Apply(first, unrelated).Wait(); r.Code != 78 || !strings.Contains(r.Stderr, "not-confirmed") {
 			d.Fatalf("with %s: %s", unrelated, r)
 		}
+
 		d.WantExit(d.restoreAlone(d.hosts[1], unrelated), 0, "restore-done")
 		frozen.Kill()
 		d.Boot(scenario.ResumeReasons, d.hosts[1], "-discovery=")
@@ -120,6 +123,7 @@ func TestOldDataWithUnreadableMarker(t *testing.T) {
 		for _, flags := range [][]string{{"-discovery="}, {named, "-user=root:wrong"}, append(scenario.LoginFlags(d.T, cluster.Reader), named), nil} {
 			r = d.WantWait(d.Start(old, flags...), "recovery-unclear")
 		}
+
 		d.WantExit(d.Start(old, append(scenario.LoginFlags(d.T, cluster.Root), named)...).Wait(), 78, "recovered-without-us")
 		d.WantExit(d.restoreAlone(old), 75, "restore-running")
 		d.Want(d.Elastic(old, d.advised(r, `pass (--unrelated=[0-9a-f]+)`)), 0, "resume-unconfirmed")

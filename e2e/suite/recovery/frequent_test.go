@@ -72,11 +72,13 @@ func TestFrequentSnapshotsFollowChanges(t *testing.T) {
 			run := func(args ...string) cluster.Result {
 				return s.Lab.ElasticRun(cluster.Command{Args: slices.Concat(args, flags), Env: env})
 			}
+
 			tick := func(says string, more ...string) {
 				waitForTick(t, s.Lab, says, func() cluster.Result {
 					return run(append([]string{"snapshot", "save", "--frequent", "--run=/bin/false"}, more...)...)
 				})
 			}
+
 			tick("never been written to", "--group", "--discovery="+s.Token)
 			tick(tickSaved)
 			s.WantTexts(run("maintain"), 0)
@@ -158,6 +160,7 @@ func TestFrequentSnapshotsTakeover(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s.waitForTick(b, "auto", tickStandby)
 	a.Kill()
 	// The others may have to elect a leader, and b stands by until the claim of a has expired.
@@ -168,6 +171,7 @@ func TestFrequentSnapshotsTakeover(t *testing.T) {
 	if m := s.latest(); m.Revision != put.Header.Revision || len(m.Members) != 3 || !strings.HasPrefix(b.Version, m.Etcd.String()) {
 		t.Errorf("want revision %d of etcd %s, got %+v", put.Header.Revision, b.Version, m)
 	}
+
 	s.Want(s.run(nil, "snapshot", "check", "--identity=backup.key", s.url), 0, "is complete")
 	if _, err := os.Stat(filepath.Join(s.Lab.Dir(), "snapshots")); err == nil {
 		t.Error("a host with a bucket has written to its directory")
@@ -189,24 +193,29 @@ func TestFrequentSnapshotYieldsToDefragmentation(t *testing.T) {
 		}
 		revision = put.Header.Revision
 	}
+
 	// The freed pages are still part of a snapshot, but the defragmentation need not copy them.
 	if _, err := client.Compact(t.Context(), revision, clientv3.WithCompactPhysical()); err != nil {
 		t.Fatal(err)
 	}
+
 	defragment := sync.OnceValue(func() error {
 		_, err := client.Defragment(t.Context(), client.Endpoints()[0])
 		return err
 	})
+
 	s.server.SetFault(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
 		if r.URL.Query().Has("uploads") {
 			_ = defragment() // checked below
 		}
 		server.ServeHTTP(w, r)
 	})
+
 	s.Want(s.run(h, "snapshot", "save", "--frequent", "--bucket="+s.url), 75, "etcd has begun a defragmentation")
 	if err := defragment(); err != nil {
 		t.Fatal(err)
 	}
+
 	s.waitForTick(h, "auto", tickSaved)
 }
 
@@ -223,6 +232,7 @@ func TestOwnDirectoryIncludesTheBucket(t *testing.T) {
 	if err := errors.Join(putErr, err); err != nil {
 		t.Fatal(err)
 	}
+
 	s.waitForTick(h, "auto", tickSaved)
 	h.Kill()
 
@@ -251,6 +261,7 @@ func TestMomentFromBeforeTheBucket(t *testing.T) {
 		waitForTick(s.T, s.Lab, tickSaved, func() cluster.Result { return s.run(h, "snapshot", "save", "--frequent") })
 		return put.Header.Revision
 	}
+
 	at := fmt.Sprint("--at=", putAndSave("Berlin"))
 	s.env = append(s.env, "ELASTIC_ETCD_SNAPSHOT_BUCKET="+s.url)
 	putAndSave("Bonn")

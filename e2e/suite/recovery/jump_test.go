@@ -52,6 +52,7 @@ func TestRecoverJumps(t *testing.T) {
 			if stored := storedRevision(t, h.DataDir); stored > 10 {
 				t.Fatalf("the database has revision %d: the transactions are not in the log alone", stored)
 			}
+
 			elects(s, hosts[1:])
 			seen := remembered(s, hosts[1])
 			recoveredFrom(s, h, hosts, root, nil)
@@ -95,6 +96,7 @@ func TestRestoreJumps(t *testing.T) {
 				wantAbove(d.Scenario, h, seen)
 				wantNoLocks(d.Scenario, h)
 			}
+
 			d.ListFlags = []string{"-endpoints=" + h.ClientURL(), "-cluster-size=2"}
 			d.Lab.WaitSame(grownTo(d.Scenario, 2, h, root)...)
 		})
@@ -151,6 +153,7 @@ func TestRestoreAfterLongJump(t *testing.T) {
 	if d.snapshot, err = snapshot.Newest(dir); err != nil {
 		t.Fatal(err)
 	}
+
 	d.restoredAgain(fmt.Sprint("--bump-revision=", time.Since(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)).Microseconds()))
 	for _, trace := range []string{"data", "archive", "later snapshot"} {
 		seen, remove := h.Revision(), ""
@@ -184,6 +187,7 @@ func TestRevisionInLua(t *testing.T) {
 			t.Errorf("after %s, lua-cjson sends revision %s as %s, %v", after, revision, out, err)
 		}
 	}
+
 	ok(d.Scenario, d.Lab.Elastic(d.SnapshotArgs(h, d.snapshot)...))
 	d.restoredAgain()
 	wantExact("a restore")
@@ -237,6 +241,7 @@ func recoveredFrom(s *scenario.Scenario, h *cluster.Host, hosts []*cluster.Host,
 			h.Kill()
 		}
 	}
+
 	l := &scenario.QuorumLoss{Scenario: s, Hosts: hosts, Survivor: h, Survivors: []*cluster.Host{h}}
 	l.MakePlan()
 	run := l.Apply(h, append(slices.Clip(flags), l.ConfirmFlag())...)
@@ -274,6 +279,7 @@ func counts(s *scenario.Scenario, h *cluster.Host, n int) {
 		done, err := client.Txn(s.Context()).If(clientv3.Compare(clientv3.ModRevision(counter), result, revision)).Then(clientv3.OpPut(counter, value)).Commit()
 		return err == nil && done.Succeeded, err
 	}
+
 	for value := first + 1; value <= first+n; value++ {
 		// A request that fails because of an election may still take effect, so the counter is read again.
 		s.Lab.WaitFor("the counter to rise", func(context.Context) error {
@@ -352,16 +358,19 @@ func wantAbove(s *scenario.Scenario, h *cluster.Host, seen clientMemory) {
 	if now := remembered(s, h); now.revision <= seen.revision || now.index <= seen.index || now.term <= seen.term {
 		s.Errorf("a client has seen %+v, and now sees %+v", seen, now)
 	}
+
 	ctx, stop := context.WithTimeout(s.Context(), time.Minute)
 	defer stop()
 	if answer := <-h.Client().Watch(ctx, counter, clientv3.WithRev(seen.revision+1)); !errors.Is(answer.Err(), rpctypes.ErrCompacted) {
 		s.Errorf("a watch from revision %d: %v, %d events", seen.revision+1, answer.Err(), len(answer.Events))
 	}
+
 	conn, err := grpc.NewClient(h.ClientURL()[len("http://"):], grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		s.Fatal(err)
 	}
 	defer conn.Close()
+
 	_, err = pb.NewKVClient(conn).Range(metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, seen.token), &pb.RangeRequest{Key: []byte(counter)})
 	if !errors.Is(rpctypes.Error(err), rpctypes.ErrInvalidAuthToken) {
 		s.Errorf("a request with the old token: %v", err)

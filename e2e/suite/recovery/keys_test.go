@@ -130,12 +130,14 @@ func restoreAndUndoKeys(s *keysSite) {
 	for _, key := range []string{"/app/same", "/app/changed", "/app/gone", binary, "/other"} {
 		s.put(key, "old")
 	}
+
 	s.put("/app/gone-lock", "old", clientv3.WithLease(lease.ID))
 	_, good := s.state()
 	s.deletePrefix("/app/gone")
 	for _, key := range []string{"/app/changed", "/app/newer", "/other"} {
 		s.put(key, "new")
 	}
+
 	s.save()
 	s.compact()
 	broken, revision := s.state()
@@ -158,6 +160,7 @@ func restoreAndUndoKeys(s *keysSite) {
 	if events := (<-watch).Events; len(events) != 4 || events[3].Kv.ModRevision != revision+1 {
 		s.Errorf("want four events in the first revision after the dry runs, got %v", events)
 	}
+
 	if strings.Contains(r.Stderr, "another") {
 		s.Errorf("the cluster's own snapshot caused a warning: %s", r)
 	}
@@ -166,6 +169,7 @@ func restoreAndUndoKeys(s *keysSite) {
 		s.put(key, value)
 		broken[key] = value
 	}
+
 	restored, _ := s.state()
 	undo := s.Want(s.runPrinted(r, "undo"), 0, "skip    /app/gone  (another client")
 	s.wantState(broken)
@@ -189,6 +193,7 @@ func findARecentDeletion(s *keysSite) {
 	onHost := func(args ...string) cluster.Result {
 		return s.RunElastic(s.Hosts[0], append([]string{"snapshot"}, args...)...)
 	}
+
 	lease, err := s.admin.Grant(s.Context(), 3600)
 	s.must(lease, err)
 	s.put("/app/lock", "held", clientv3.WithLease(lease.ID))
@@ -200,6 +205,7 @@ func findARecentDeletion(s *keysSite) {
 	for i := range count {
 		s.put(fmt.Sprint("/app/", i), "old")
 	}
+
 	_, good := s.state()
 	s.deletePrefix("")
 	s.put("/other", "later")
@@ -209,11 +215,13 @@ func findARecentDeletion(s *keysSite) {
 	if got := strings.Count(r.Stdout, " put "); got != count {
 		s.Errorf("the log has %d puts", got)
 	}
+
 	s.Want(onHost("get", at, "--value", "/app/7"), 0, "old", " ago")
 	command := slices.Concat([]string{"env", "ELASTIC_ETCD_SNAPSHOT_DIR=" + s.backups, s.Lab.Binary(), "snapshot", "log", "/app/"}, s.Flags(nil))
 	if r := s.Hosts[0].Shell("{ " + format.Join(command, " ", format.ShellWord) + "; echo $? >&2; } | head -1").Wait(); r.Stderr != "0\n" {
 		s.Errorf("a closed pipe is not quiet: %s", r)
 	}
+
 	s.Want(s.restore("--keys=/app/", at, "--yes"), 0, fmt.Sprint("Restored ", count), " ago")
 	s.Hosts[0].Stop()
 	s.Want(onHost("log", "/app/"), 78, "the running etcd was not read")
@@ -224,6 +232,7 @@ func TestRestoreOnlyWhatWasLost(t *testing.T) {
 	for _, key := range []string{"/users/1", "/users/10", "/users/2"} {
 		s.put(key, "old")
 	}
+
 	_, good := s.state()
 	s.deletePrefix("/users/")
 	s.put("/users/10", "new")
@@ -241,6 +250,7 @@ func TestRestoreAllKeys(t *testing.T) {
 	for i := range 60 {
 		s.put(fmt.Sprintf("/app/%02d", i), strings.Repeat("x", 100*i))
 	}
+
 	good, _ := s.state()
 	s.put("/app/huge", strings.Repeat("x", 19900))
 	s.save()
@@ -266,6 +276,7 @@ func TestRestoreKeysAtATime(t *testing.T) {
 		}
 		return nil
 	})
+
 	for _, source := range []string{"etcd's own history", s.backups} {
 		s.put("/app/a", "new")
 		s.Want(s.restore("--keys=/app/", "--yes", "--at="+at.Format(time.RFC3339)), 0, "using revision", " in "+source)
@@ -287,6 +298,7 @@ func TestRestoreKeysOfAnotherCluster(t *testing.T) {
 	restore := func(as cluster.User, args ...string) cluster.Result {
 		return s.Lab.Elastic(slices.Concat([]string{"restore", "--yes", "--endpoints=" + h.ClientURL()}, scenario.LoginFlags(t, as), args)...)
 	}
+
 	s.Want(restore(cluster.Reader, "--keys=/small", file), 78, "root")
 	s.Want(restore(cluster.Root, "--keys=/small"), 78, "no snapshot is of cluster", "with the candidate that you want")
 	s.Want(restore(cluster.Root, "--keys=/large/", file), 78, "quota of 2.0 MB")
@@ -294,6 +306,7 @@ func TestRestoreKeysOfAnotherCluster(t *testing.T) {
 	if got := h.Get("/small"); got != "old" {
 		t.Errorf("the value is %q", got)
 	}
+
 	s.Want(s.runPrinted(r, "undo"), 0, "delete  /small")
 }
 
@@ -331,6 +344,7 @@ func TestRestoreKeysBesideAWriter(t *testing.T) {
 	for _, key := range []string{"/app/changed", "/app/gone", "/app/gone-quietly"} {
 		s.put(key, "old")
 	}
+
 	want, good := s.state()
 	s.deletePrefix("/app/gone")
 	s.put("/app/changed", "new")
@@ -341,11 +355,13 @@ func TestRestoreKeysBesideAWriter(t *testing.T) {
 			want[key] = "unseen"
 		}
 	}
+
 	loseResponse := func() error { return rpctypes.ErrGRPCTimeoutDueToLeaderFail }
 	report, err := s.restoreInProcess(t.Context(), good, write, loseResponse)
 	if exit.Code(err) != 78 || report.Written != 1 {
 		t.Errorf("got %+v, %v", report, err)
 	}
+
 	s.wantState(want)
 }
 
@@ -357,6 +373,7 @@ func TestRestoreKeysInterrupted(t *testing.T) {
 		}
 		return s.state()
 	}
+
 	want, good := fill("old")
 	s.put("/app/newer", "new")
 	broken, _ := fill("new")
@@ -367,15 +384,18 @@ func TestRestoreKeysInterrupted(t *testing.T) {
 	if exit.Code(err) != 75 || report.Written != 5 {
 		t.Fatalf("got %+v, %v", report, err)
 	}
+
 	for _, key := range []string{"/app/00", "/app/19"} { // one is restored already
 		s.put(key, "later")
 		want[key], broken[key] = "later", "later"
 	}
+
 	for _, key := range []string{"/app/01", "/app/18"} {
 		s.deletePrefix(key)
 		delete(want, key)
 		delete(broken, key)
 	}
+
 	s.Want(s.Hosts[0].Shell(report.Continue).Wait(), 0, "Restored 14 keys")
 	s.wantState(want)
 	s.Want(s.Hosts[0].Shell(report.Undo+" --yes").Wait(), 0, "Restored 17 keys")

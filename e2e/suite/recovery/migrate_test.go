@@ -28,6 +28,7 @@ func TestHTTPToHTTPS(t *testing.T) {
 			for _, h := range hosts {
 				restartWith(s, h, s.Outputs[h], cluster.PeerCertFlags(h.Issue()), hosts)
 			}
+
 			for i, h := range hosts {
 				h.Stop()
 				h.SpeakTLS()
@@ -36,11 +37,13 @@ func TestHTTPToHTTPS(t *testing.T) {
 				h.StartWith(r.Stdout)
 				s.Lab.WaitHealthy(3, hosts...)
 			}
+
 			for _, m := range hosts[0].Members() {
 				if urls := slices.Concat(m.PeerURLs, m.ClientURLs); slices.ContainsFunc(urls, func(u string) bool { return strings.HasPrefix(u, "http://") }) {
 					t.Errorf("%s is still at %q", m.Name, urls)
 				}
 			}
+
 			hosts[2].Kill()
 			fresh := s.Lab.Host(version)
 			s.Boot("join-listed", fresh, scenario.TLSFlags(s.Lab.ClientCerts())...)
@@ -91,23 +94,28 @@ func TestRestored(t *testing.T) {
 				h.Kill()
 				h.Wipe()
 			}
+
 			s.Lab.Found(hosts...) // `etcdutl snapshot restore` also uses a new --initial-cluster-token
 			hosts[0].Put("key", "restored")
 			after := hosts[0].ClusterID()
 			if after == before {
 				t.Fatalf("the cluster ID is still %x", after)
 			}
+
 			for _, h := range hosts {
 				h.Kill()
 				s.Boot("resume-member", h)
 				s.Lab.WaitHealthy(3, hosts...)
 			}
+
 			for _, h := range hosts { // a power cut
 				h.Kill()
 			}
+
 			for _, h := range hosts {
 				s.Boot(scenario.ResumeReasons, h)
 			}
+
 			s.Lab.WaitHealthy(3, hosts...)
 			fresh := s.Lab.Host(version)
 			s.WantSameMembers(hosts[0], func() { s.WantWait(s.Start(fresh, "-cluster-size=5"), "cluster-foreign") })
@@ -136,6 +144,7 @@ func TestOneSurvivor(t *testing.T) {
 			for _, h := range hosts {
 				h.Kill()
 			}
+
 			survivor.StartWith(s.Outputs[survivor], "--force-new-cluster")
 			s.Lab.WaitHealthy(1, survivor)
 			survivor.Kill()
@@ -150,12 +159,14 @@ func TestOneSurvivor(t *testing.T) {
 				s.Lab.WaitHealthy(len(members), members...)
 				s.WantKey(fresh, "value")
 			}
+
 			s.WantSameMembers(survivor, func() {
 				r := s.Elastic(hosts[0])
 				if r.Code != 0 && r.Code != 78 && r.Code != 75 {
 					t.Errorf("a former member returned: %s", r)
 				}
 			})
+
 			s.WantExit(s.Repair(hosts[0], "--yes"), 0, "repair-done")
 			s.Boot("join-listed", hosts[0])
 		})

@@ -46,6 +46,7 @@ func newRecordsCluster(t *testing.T) *recordsCluster {
 	for _, h := range c.Hosts {
 		c.Want(c.start(h, "maintain").Wait(), 0)
 	}
+
 	return c
 }
 
@@ -177,6 +178,7 @@ func (c *recordsCluster) read() map[*records.Record]map[string]string {
 		c.must(err)
 		add(records.Bucket, listed.Name, string(object.Data), false)
 	}
+
 	if c.etcd == nil {
 		return found
 	}
@@ -186,6 +188,7 @@ func (c *recordsCluster) read() map[*records.Record]map[string]string {
 	for _, kv := range keys.Kvs {
 		add(records.Etcd, string(kv.Key), string(kv.Value), kv.Lease != 0)
 	}
+
 	return found
 }
 

@@ -81,6 +81,7 @@ func (c *recordsCluster) deleteDuringRollout() {
 	for _, h := range c.Hosts {
 		participants = append(participants, c.start(h, "maintain"))
 	}
+
 	_ = session.CheckAll(c.Context(), rollout.Task{Verb: rollout.Restart}) // each host reports that it has no unit to restart
 
 	c.wantBackByWriter(records.OrderReport)

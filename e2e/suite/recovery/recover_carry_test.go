@@ -32,6 +32,7 @@ func TestRecoverAheadOfWAL(t *testing.T) {
 			if err := os.CopyFS(short, os.DirFS(wal)); err != nil {
 				t.Fatal(err)
 			}
+
 			h.StartWith(s.Outputs[h])
 			s.Lab.WaitHealthy(3, hosts...)
 			removed, _ := h.Membership().Of(hosts[2])
@@ -41,11 +42,13 @@ func TestRecoverAheadOfWAL(t *testing.T) {
 				hosts[2] = &cluster.Host{Name: fmt.Sprintf("%x", id)} // for --lost
 				return err
 			})
+
 			counts(s, h, 5)
 			h.Stop()
 			if err := errors.Join(os.RemoveAll(wal), os.Rename(short, wal)); err != nil {
 				t.Fatal(err)
 			}
+
 			recoveredFrom(s, h, hosts, nil, nil)
 			wantCounted(s, h, 5)
 			h.Kill()
@@ -72,16 +75,19 @@ func TestRecoverV2Keys(t *testing.T) {
 			for i := range 25 {
 				s.RequestV2(h, fmt.Sprintf("PUT keys/%02d?value=v", i))
 			}
+
 			counts(s, h, 1)
 			const all = "/?sorted=true"
 			before := readV2(s, h, all)
 			if files, _ := filepath.Glob(filepath.Join(h.DataDir, "member/snap/*.snap")); len(files) == 0 {
 				t.Fatal("etcd has made no snapshot")
 			}
+
 			recoveredFrom(s, h, hosts, nil, flags)
 			if after := readV2(s, h, all); after != before || !strings.Contains(after, `"/24"`) {
 				t.Errorf("before: %s\nafter: %s", before, after)
 			}
+
 			wantCounted(s, h, 1)
 		})
 	}
@@ -93,14 +99,17 @@ func readV2(s *scenario.Scenario, h *cluster.Host, key string) string {
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	answer, err := http.DefaultClient.Do(request)
 	if err != nil {
 		s.Fatal(err)
 	}
 	defer answer.Body.Close()
+
 	body, err := io.ReadAll(answer.Body)
 	if err != nil || answer.StatusCode >= http.StatusMultipleChoices {
 		s.Fatalf("GET %s: %s %s, %v", key, answer.Status, body, err)
 	}
+
 	return string(body)
 }

@@ -26,6 +26,7 @@ func TestRecoverKilled(t *testing.T) {
 	for _, name := range []string{"member.before-recovery-*.partial", "member.before-recovery-*Z", scenario.RecoveryRecord} {
 		killedAt(l, l.Apply(h, l.ConfirmFlag()), name, func() bool { return has(l, h, name) })
 	}
+
 	end := endOfWAL(l)
 	killedAt(l, l.Start(h), "the end of the log", func() bool { return endOfWAL(l) != end })
 	l.Boot(scenario.ResumeReasons, h)
@@ -36,9 +37,11 @@ func TestRecoverKilled(t *testing.T) {
 	for range 2 { // the second run has nothing to do
 		l.WantApplied(l.Apply(h).Wait())
 	}
+
 	if missing := missingWrites(l, h); len(missing) > 0 {
 		t.Fatalf("%d of %d acknowledged writes are lost: %q", len(missing), len(l.InWAL), missing)
 	}
+
 	rejoinsOther(l)
 }
 
@@ -100,6 +103,7 @@ func rejoinsOther(l *scenario.QuorumLoss) {
 	if len(l.Archives(h)) != 1 {
 		l.Fatalf("archives %q", l.Archives(h))
 	}
+
 	l.Boot("join-listed", h)
 	l.WantPromoted(l.Promote(h))
 	l.Lab.WaitHealthy(2, l.Survivor, h)

@@ -33,6 +33,7 @@ func TestRecoverFromHostThatLeft(t *testing.T) {
 				s.Lab.WaitFor("the removal", func(ctx context.Context) error {
 					return second.TryRemove(ctx, uint64(diskOf(t, first).MemberID))
 				})
+
 				recordDeparture(t, first, second, last)
 				second.Put("kept", "value")
 				removeItself(s, second, last, applied)
@@ -43,10 +44,12 @@ func TestRecoverFromHostThatLeft(t *testing.T) {
 				if s.Want(r, 75, "unreachable"); !strings.Contains(r.Stderr, "waiting for the last voter, ") {
 					t.Errorf("the last voter is not named: %s", r)
 				}
+
 				l := &scenario.QuorumLoss{Scenario: s, Hosts: hosts, Survivor: second, Survivors: []*cluster.Host{first, second}}
 				if plan := l.MakePlan(); !plan.MayLoseWrites() {
 					t.Errorf("the plan names no loss: %+v", plan)
 				}
+
 				l.WantApplied(l.Recover())
 				second.Kill()
 				s.Boot(scenario.ResumeReasons, second)
@@ -58,6 +61,7 @@ func TestRecoverFromHostThatLeft(t *testing.T) {
 				if got := first.Get("kept"); got != "value" {
 					t.Errorf("got %q", got)
 				}
+
 				if archives, _ := filepath.Glob(filepath.Join(first.DataDir, "member.left-*")); len(archives) != 1 {
 					t.Errorf("the archives are %q", archives)
 				}
@@ -78,6 +82,7 @@ func removeItself(s *scenario.Scenario, leader, other *cluster.Host, applied boo
 		}
 		return err
 	})
+
 	if applied {
 		_ = leader.TryRemove(s.Context(), id) // etcd may exit before it answers
 		leader.WaitExit()
@@ -88,6 +93,7 @@ func removeItself(s *scenario.Scenario, leader, other *cluster.Host, applied boo
 		_ = leader.TryRemove(ctx, id) // it times out
 		leader.Kill()
 	}
+
 	if d := diskOf(s.T, leader); d.Removed != applied || d.RemovalLogged == applied {
 		s.Fatalf("the data does not have the removal in the way that is tested: %+v", d)
 	}

@@ -26,6 +26,7 @@ func loseQuorum(t *testing.T, version string) lostQuorum {
 	for _, h := range hosts {
 		h.Start(append(h.IdentityFlags(), "--initial-cluster="+cluster.InitialCluster(hosts...), "--initial-cluster-state=new")...)
 	}
+
 	lab.WaitHealthy(len(hosts), hosts...)
 	leader := lab.WaitLeader(hosts...)
 	others := scenario.Without(hosts, leader)
@@ -34,10 +35,12 @@ func loseQuorum(t *testing.T, version string) lostQuorum {
 	for i := range 10 {
 		leader.Put("key", fmt.Sprint(i)) // acknowledged by all others: the quorum of four is three
 	}
+
 	l.wantRefusal("etcd-runs", l.collect(l.follower))
 	for _, h := range hosts {
 		h.Kill()
 	}
+
 	return l
 }
 
@@ -70,6 +73,7 @@ func TestRecoverPlan(t *testing.T) {
 			t.Fatalf("collect on %s: %s", h.Name, r)
 		}
 	}
+
 	l.wantRefusal("quorum-survives", l.plan(l.file(l.lagging), l.file(l.leader), l.file(l.follower)))
 	l.wantRefusal("member-missing", l.plan("--lost="+l.lost.Name, l.file(l.lagging), l.file(l.follower)))
 
@@ -84,9 +88,11 @@ func TestRecoverPlan(t *testing.T) {
 	if err := json.Unmarshal([]byte(r.Stdout), &plan); err != nil || r.Code != 0 {
 		t.Fatalf("%v: %s", err, r)
 	}
+
 	if plan.Chosen.Name != l.follower.Name || len(plan.Barred) != 3 {
 		t.Errorf("%s is chosen, want %s: %s", plan.Chosen.Name, l.follower.Name, r)
 	}
+
 	if s := plan.Survivors; len(s) != 2 || s[0].LastIndex < s[1].LastIndex+10 {
 		t.Errorf("the survivors are %+v, want the second one to lack 10 entries", s)
 	}

@@ -57,6 +57,7 @@ func TestRecoverByList(t *testing.T) {
 				members = append(members, h)
 				lab.WaitHealthy(len(members), members...)
 			}
+
 			lab.WaitSame(members...)
 			l.WantSuccess(verify(l))
 		})
@@ -90,6 +91,7 @@ func TestRecoverAuth(t *testing.T) {
 			for _, h := range hosts {
 				h.Kill()
 			}
+
 			l := &scenario.QuorumLoss{Scenario: s, Hosts: hosts, Survivor: hosts[1], Survivors: hosts[1:2]}
 			l.MakePlan()
 			root := scenario.LoginFlags(t, cluster.Root)

@@ -55,6 +55,7 @@ func TestRecover(t *testing.T) {
 			})
 		}
 	})
+
 	t.Logf("%d rounds: %s", max(rounds, 1), &all)
 	if rounds >= 100 && (all.forced == 0 || all.byCommit == 0 || all.byRevision == 0) {
 		t.Error("the others lost nothing: the rounds do not show what they are for")
@@ -91,15 +92,18 @@ func compared(l *scenario.QuorumLoss) *losses {
 	if plan.Chosen.Name != l.Survivor.Name {
 		l.Fatalf("the plan has chosen %s, want %s: %+v", plan.Chosen.Name, l.Survivor.Name, plan)
 	}
+
 	lost.byCommit = lostBy(l, func(s recovery.Survivor) uint64 { return s.Commit })
 	lost.byRevision = lostBy(l, func(s recovery.Survivor) uint64 { return storedRevision(l.T, s.DataDir) })
 	l.WantApplied(l.Recover())
 	if l.Load != nil {
 		l.Load.Use(l.Survivors[:1])
 	}
+
 	if missing := missingWrites(l, l.Survivor); len(missing) > 0 {
 		l.Fatalf("%d of %d acknowledged writes are lost: %q", len(missing), len(l.InWAL), missing)
 	}
+
 	forced := afterForceNewCluster(l)
 	lost.forced = len(missingWrites(l, forced))
 	forced.Kill()
@@ -122,6 +126,7 @@ func lostBy(l *scenario.QuorumLoss, rank func(recovery.Survivor) uint64) (lost i
 			lost = max(lost, lacks)
 		}
 	}
+
 	return lost
 }
 
@@ -133,17 +138,21 @@ func storedRevision(t *testing.T, dataDir string) uint64 {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	db, err := bolt.Open(bytes.NewReader(b), int64(len(b)))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	key, err := db.LastKey("key")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if len(key) < 8 { // no write was stored yet
 		return 0
 	}
+
 	return binary.BigEndian.Uint64(key)
 }
 
@@ -165,23 +174,28 @@ func killMajority(s *scenario.Scenario, loaded bool, hosts []*cluster.Host) *sce
 	if loaded {
 		l.Load = s.StartLoad([]*cluster.Host{leader, l.Survivor})
 	}
+
 	followers[most].Freeze()
 	write(l, leader, 30)
 	for _, lagging := range l.Survivors[1:] {
 		lag(l, lagging)
 	}
+
 	write(l, leader, []int{1, 1, 5, 25}[rand.IntN(4)])
 	killAll(l, leader)
 	if l.Load != nil {
 		l.Load.Use([]*cluster.Host{leader}) // until the survivor accepts writes
 	}
+
 	for _, h := range l.Survivors {
 		l.InWAL = append(l.InWAL, inWAL(l, h)...)
 	}
+
 	slices.Sort(l.InWAL)
 	if l.InWAL = slices.Compact(l.InWAL); len(l.InWAL) < 20 {
 		s.Fatalf("the WALs have only %d of %d acknowledged writes", len(l.InWAL), len(l.Acked))
 	}
+
 	return l
 }
 
@@ -222,6 +236,7 @@ func write(l *scenario.QuorumLoss, to *cluster.Host, n int) {
 		l.Fatal(err)
 	}
 	defer store.Close()
+
 	for range n {
 		key := fmt.Sprintf("acknowledged-%04d", l.Writes)
 		l.Writes++
@@ -244,6 +259,7 @@ func stored(l *scenario.QuorumLoss, h *cluster.Host, pattern string) (keys []str
 	if err != nil || len(files) == 0 {
 		l.Fatalf("%s has %q, %v", h.Name, files, err)
 	}
+
 	var all []byte
 	for _, file := range files {
 		b, err := os.ReadFile(file)
@@ -252,6 +268,7 @@ func stored(l *scenario.QuorumLoss, h *cluster.Host, pattern string) (keys []str
 		}
 		all = append(all, bytes.TrimRight(b, "\x00")...) // etcd allocates 64 MB at once
 	}
+
 	return filter.Keep(l.Acked, func(key string) bool { return bytes.Contains(all, []byte(key)) })
 }
 
@@ -263,6 +280,7 @@ func missingWrites(l *scenario.QuorumLoss, h *cluster.Host) (keys []string) {
 		l.Fatal(err)
 	}
 	defer store.Close()
+
 	for _, key := range l.InWAL {
 		l.Lab.WaitFor("a read", func(ctx context.Context) error {
 			_, found, err := store.Get(ctx, key)
@@ -272,6 +290,7 @@ func missingWrites(l *scenario.QuorumLoss, h *cluster.Host) (keys []string) {
 			return err
 		})
 	}
+
 	return keys
 }
 

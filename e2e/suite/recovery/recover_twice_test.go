@@ -54,6 +54,7 @@ func atOnce(one, other *scenario.QuorumLoss) {
 		runs = append(runs, applyAndFreeze(l))
 		output = append(output, decided(l))
 	}
+
 	one.Survivor.StartWith(output[0])
 	one.Lab.WaitHealthy(1, one.Survivor)
 	startWhileOtherFrozen(other, one, output[1])
@@ -61,10 +62,12 @@ func atOnce(one, other *scenario.QuorumLoss) {
 		takesNone(l)
 		thaw(l, runs[i].Process)
 	}
+
 	for i, l := range both {
 		l.WantExit(runs[i].Wait(), 78, "served-twice")
 		takesNone(l)
 	}
+
 	other.Survivor.Stop()
 	one.WantApplied(one.Apply(one.Survivor).Wait())
 }
@@ -94,9 +97,11 @@ func applyAndFreeze(l *scenario.QuorumLoss, more ...string) *cluster.Running {
 		defer dir.Close()
 		return syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	})
+
 	if err := run.TryFreeze(); err != nil {
 		l.Fatal(err)
 	}
+
 	return run
 }
 
@@ -170,6 +175,7 @@ func TestRecoverUnmarked(t *testing.T) {
 			if err := run.TryKill(); err != nil {
 				t.Fatal(err)
 			}
+
 			l.Boot(scenario.ResumeReasons, l.Survivor)
 			l.Lab.WaitHealthy(1, l.Survivor)
 			left := scenario.Without(l.Hosts, l.Survivor)
@@ -177,6 +183,7 @@ func TestRecoverUnmarked(t *testing.T) {
 			for _, run := range runs {
 				l.Want(run.Wait(), 78, "recovered-without-us")
 			}
+
 			takesNone(l)
 			l.Want(l.Elastic(l.Lab.Host(version), "-timeout=4s"), 75, "recovery-unfinished")
 			l.WantExit(verify(l), 78, "recovery-unfinished")

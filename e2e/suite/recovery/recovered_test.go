@@ -24,6 +24,7 @@ func TestLeftBehind(t *testing.T) {
 	for _, run := range startRuns(st, left) {
 		st.Want(run.Wait(), 78, "recovered-without-us")
 	}
+
 	scenario.WantData(t, left[0].DataDir)
 	scenario.WantData(t, left[1].DataDir)
 	st.WantExit(st.Repair(left[0], "--yes"), 0, "repair-done")
@@ -71,6 +72,7 @@ func TestLeftBehindLocked(t *testing.T) {
 			} {
 				st.WantWait(st.Start(st.Hosts[1], flags...), "recovery-unclear")
 			}
+
 			st.Hosts[0].Add(st.Lab.Host(version).PeerURL()) // without a quorum, each login fails
 			st.WantWait(st.Start(st.Hosts[1], append(scenario.LoginFlags(t, cluster.Root), named)...), "recovery-unclear")
 		})
@@ -94,6 +96,7 @@ func TestLeftBehindClientTLS(t *testing.T) {
 		}
 		return nil
 	})
+
 	st.WantWait(st.Start(st.Hosts[1], "-cacert="+certs.CA, "-endpoints="+url), "recovery-unclear")
 }
 
@@ -120,6 +123,7 @@ func TestLeftBehindTLS(t *testing.T) {
 		left[i].StartWith(r.Stdout)
 		st.WantPromoted(st.Promote(left[i], st.Access...))
 	}
+
 	st.Lab.WaitHealthy(3, st.Hosts...)
 	for _, h := range left {
 		st.WantKey(h, "recovered")
@@ -153,6 +157,7 @@ func forceFirst(st *scenario.LiarStage) joiner.Recovered {
 	for _, h := range st.Hosts {
 		h.Kill()
 	}
+
 	first := st.Hosts[0]
 	first.Start(append(first.IdentityFlags(), "--force-new-cluster")...)
 	st.Lab.WaitHealthy(1, first)
@@ -161,6 +166,7 @@ func forceFirst(st *scenario.LiarStage) joiner.Recovered {
 	for _, h := range st.Hosts[1:] {
 		marker.Barred = append(marker.Barred, joiner.ID(st.MemberID(h)))
 	}
+
 	return marker
 }
 

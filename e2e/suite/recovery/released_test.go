@@ -26,6 +26,7 @@ func TestBackupsOfAReleaseRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, kind := range []string{"directory", "bucket"} {
 		t.Run(kind, func(t *testing.T) {
 			s := newBucketBackup(t, 1, "3.6")
@@ -34,10 +35,12 @@ func TestBackupsOfAReleaseRestore(t *testing.T) {
 			if err := errors.Join(os.CopyFS(sample, os.DirFS("testdata/db285ba1")), os.Chmod(s.Secret, 0o600)); err != nil {
 				t.Fatal(err)
 			}
+
 			source := filepath.Join(sample, kind)
 			if kind == "bucket" {
 				source = s.fillBucket(os.DirFS(source))
 			}
+
 			identity := "--identity=" + filepath.Join(sample, "identity.txt")
 			s.Want(s.run(nil, "snapshot", "check", identity, source), 0, "is complete")
 			s.Want(s.run(h, "restore", identity, "--etcdutl="+util, "--etcd-version="+h.Version, source), 0)
@@ -71,8 +74,10 @@ func (s *bucketBackup) fillBucket(objects fs.FS) (url string) {
 		}
 		return err
 	})
+
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	return url
 }

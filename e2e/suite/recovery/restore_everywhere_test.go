@@ -22,6 +22,7 @@ func TestRestoreOnAllHostsAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for round := range rounds {
 		t.Run(strconv.Itoa(round), func(t *testing.T) {
 			d := newDisaster(t)
@@ -59,16 +60,19 @@ func (d *disaster) restoresEverywhere(areNewHosts bool) {
 		}
 		snapshots = append(snapshots, d.snapshot)
 	}
+
 	for _, h := range d.hosts {
 		h.Kill()
 		if areNewHosts {
 			h.Wipe()
 		}
 	}
+
 	var runs []*cluster.Running
 	for i, h := range d.hosts {
 		runs = append(runs, d.Command("restore", h, "--yes", "--etcdutl="+d.util, snapshots[i]))
 	}
+
 	for _, run := range runs {
 		d.WantExit(run.Wait(), 0, "restore-done")
 	}
@@ -81,6 +85,7 @@ func (d *disaster) startsEverywhere() {
 	for _, h := range d.hosts {
 		runs = append(runs, d.Start(h))
 	}
+
 	reason := "resume-unconfirmed"
 	for i := range d.InExitOrder(runs) {
 		r := runs[i].Wait()
@@ -102,10 +107,12 @@ func TestOldHostsYieldToStartingRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer claim.Withdraw()
+
 	old := []*cluster.Running{d.Start(d.hosts[1]), d.Start(d.hosts[2])}
 	for _, run := range old {
 		d.Lab.WaitFor("an old host to wait", scenario.Logged(run, "about to start a restored cluster"))
 	}
+
 	claim.Withdraw()
 	first.Start(first.IdentityFlags()...)
 	for _, run := range old {

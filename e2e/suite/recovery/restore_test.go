@@ -31,6 +31,7 @@ func TestRestoredOnOneHost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")
 	s.Bootstrap(hosts...)
@@ -41,25 +42,30 @@ func TestRestoredOnOneHost(t *testing.T) {
 	for _, h := range hosts[1:] {
 		h.Kill()
 	}
+
 	restore := func(more ...string) cluster.Result {
 		s.Helper()
 		return s.Command("restore", hosts[0], append(more, "--etcdutl="+util, dir)...).Wait()
 	}
+
 	s.WantExit(restore("--yes"), 78, "restore-running")
 	hosts[0].Kill()
 	for _, h := range hosts[1:] {
 		h.Wipe()
 	}
+
 	s.WantFilesKept(hosts[0], func() { s.WantExit(restore(), 78, "restore-unasked") })
 	s.WantExit(restore("--yes"), 0, "restore-done")
 	if archives := s.Archives(hosts[0]); len(archives) != 1 {
 		t.Errorf("the archives are %q", archives)
 	}
+
 	s.Boot(scenario.ResumeReasons, hosts[0])
 	s.Lab.WaitHealthy(1, hosts[0])
 	if id := hosts[0].ClusterID(); id == former {
 		t.Errorf("the cluster ID is still %x", id)
 	}
+
 	restored(s, hosts[0], written, seen)
 	s.WantSameMembers(hosts[0], func() { s.WantWait(s.Start(hosts[1]), "cluster-foreign") })
 	there := "-endpoints=" + hosts[0].ClientURL()
@@ -68,6 +74,7 @@ func TestRestoredOnOneHost(t *testing.T) {
 		s.WantPromoted(s.Promote(h, there))
 		s.Lab.WaitHealthy(i+2, hosts[:i+2]...)
 	}
+
 	s.Lab.WaitSame(hosts...)
 }
 
@@ -114,12 +121,14 @@ func TestNewerMembersAfterSecondTry(t *testing.T) {
 	for _, h := range s.hosts {
 		h.Kill()
 	}
+
 	s.renamesSnapshot()
 	util := s.util
 	s.util = failingEtcdutl(t, util)
 	if r := s.restore(s.hosts[0]); r.Code != 78 || !strings.Contains(r.Stderr, "broken") {
 		t.Fatalf("with an etcdutl that fails: %s", r)
 	}
+
 	s.util = util
 	s.losesAll()
 	s.Boot(scenario.ResumeReasons, s.hosts[0])
@@ -175,6 +184,7 @@ func TestRestoreOnEachHost(t *testing.T) {
 		s.WantExit(s.Start(s.hosts[1]).Wait(), 78, "recovered-twice")
 		s.WantExit(s.restore(s.hosts[1]), 78, "restore-running")
 	})
+
 	s.WantFilesKept(s.hosts[2], func() { s.WantExit(s.restore(s.hosts[2]), 78, "restore-running") })
 	s.hosts[2].Wipe()
 	s.WantExit(s.restore(s.hosts[2]), 78, "restore-running")
@@ -257,6 +267,7 @@ func savedUnderLoad(s *scenario.Scenario, hosts []*cluster.Host) (dir string, wr
 			}
 		}
 	}()
+
 	defer func() { stop(); <-ended }()
 	dir = filepath.Join(s.Lab.Dir(), "snapshots")
 	var paths []string
@@ -274,13 +285,16 @@ func savedUnderLoad(s *scenario.Scenario, hosts []*cluster.Host) (dir string, wr
 		}
 		paths = append(paths, strings.TrimSpace(r.Stdout))
 	}
+
 	files, err := filepath.Glob(dir + "/etcd-*")
 	if err != nil || !slices.Equal(files, slices.Sorted(slices.Values(paths[1:]))) {
 		s.Fatalf("the files are %q, %v; want the last two of %q", files, err, paths)
 	}
+
 	if r := s.Lab.Elastic("snapshot", "check", dir); r.Code != 0 || !strings.HasPrefix(r.Stdout, paths[2]+" is complete\n") {
 		s.Fatalf("check: %s", r)
 	}
+
 	return dir, written
 }
 
@@ -291,21 +305,25 @@ func damageUnusedPage(s *scenario.Scenario, h *cluster.Host) {
 	for i := range 21 {
 		h.Put(fmt.Sprintf("unused/%02d", i), strings.Repeat("x", 1000))
 	}
+
 	// A defragmentation commits the keys, and leaves no outdated copies of their pages.
 	if _, err := h.Client().Defragment(s.Context(), h.ClientURL()); err != nil {
 		s.Fatal(err)
 	}
+
 	d := &scenario.DataDamager{T: s.T, Lab: s.Lab, Host: h}
 	db, err := os.ReadFile(d.Files(scenario.DatabaseFile)[0])
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	// A page begins with its number, unless it is the overflow of the page before it.
 	size := os.Getpagesize()
 	page := bytes.Index(db, []byte("unused/10")) / size
 	for binary.NativeEndian.Uint64(db[page*size:]) != uint64(page) {
 		page--
 	}
+
 	d.Overwrite(d.Files(scenario.DatabaseFile), int64(page*size), []byte{0xff, 0xff})
 }
 
@@ -343,9 +361,11 @@ func restored(s *scenario.Scenario, h *cluster.Host, written, seen int64) {
 	if err != nil || keys.Count < written {
 		s.Fatalf("%v of %d keys, %v", keys, written, err)
 	}
+
 	if now := h.Revision(); now < seen+1e9/2 {
 		s.Fatalf("the revision is %d, a client has seen %d", now, seen)
 	}
+
 	ctx, stop := context.WithTimeout(s.Context(), time.Minute)
 	defer stop()
 	answer := <-client.Watch(ctx, "load/", clientv3.WithPrefix(), clientv3.WithRev(seen+1))

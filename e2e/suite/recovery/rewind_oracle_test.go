@@ -41,16 +41,20 @@ func TestEarlierRevisionsMatchEtcd(t *testing.T) {
 				disturb()
 				moments = append(moments, o.writeAndSave())
 			}
+
 			o.compareLog()
 			for _, revision := range slices.Concat(moments, []int64{1, o.last}) {
 				o.compareGet(revision)
 			}
+
 			for range 30 {
 				o.compareGet(1 + o.random.Int64N(o.last))
 			}
+
 			for _, h := range o.hosts {
 				h.Kill()
 			}
+
 			for _, revision := range moments[1:] { // a host keeps only three archives
 				o.compareRestore(revision)
 			}
@@ -97,14 +101,17 @@ func (o *oracle) writeAndSave() (moment int64) {
 		lease, err = c.Grant(ctx, 3600)
 		return err
 	})
+
 	for range 15 {
 		o.do(c, o.randomOp(lease.ID))
 	}
+
 	moment = o.do(c, clientv3.OpPut("/leased", "", clientv3.WithLease(lease.ID))).Put().Header.Revision
 	o.retryUnless(rpctypes.ErrLeaseNotFound, func(ctx context.Context) error { _, err := c.Revoke(ctx, lease.ID); return err })
 	for range 15 {
 		o.do(c, o.randomOp(clientv3.NoLease))
 	}
+
 	o.record(c, o.do(c, clientv3.OpPut("/end", "")).Put().Header.Revision)
 	o.saveFrequent(o.hosts[0], o.login...)
 	compacted := first + o.random.Int64N(o.last-first+1)
@@ -135,10 +142,12 @@ func (o *oracle) randomOp(lease clientv3.LeaseID) clientv3.Op {
 	key := func(dir int) string {
 		return fmt.Sprintf("/%d/%s", dirs[dir], []string{"a", "ab", "ä\n", "\xff\x00"}[o.random.IntN(4)])
 	}
+
 	value := make([]byte, []int{0, 1, 30, 9000}[o.random.IntN(4)])
 	for i := range value {
 		value[i] = byte(o.random.Int())
 	}
+
 	put, deleteRange := clientv3.OpPut(key(0), string(value)), clientv3.OpDelete(fmt.Sprintf("/%d/", dirs[1]), clientv3.WithPrefix())
 	leased := clientv3.OpPut(key(2), "leased", clientv3.WithLease(lease))
 	exists := []clientv3.Cmp{clientv3.Compare(clientv3.Version(key(0)), ">", 0)}
@@ -161,6 +170,7 @@ func (o *oracle) record(c *clientv3.Client, until int64) {
 			}
 		}
 	}
+
 	for o.last < until {
 		o.last++
 		o.states[o.last] = describeKeys(o.do(c, clientv3.OpGet("/", clientv3.WithPrefix(), clientv3.WithRev(o.last))).Get().Kvs)
@@ -241,6 +251,7 @@ func (o *oracle) compareRestore(revision int64) {
 	if got.Header.Revision <= o.last {
 		o.Errorf("the revision is %d, but clients have seen %d", got.Header.Revision, o.last)
 	}
+
 	leased := got.Kvs[len(got.Kvs)-1]
 	ttl, err := c.TimeToLive(o.Context(), clientv3.LeaseID(leased.Lease), clientv3.WithAttachedKeys())
 	if err != nil || ttl.GrantedTTL <= 0 || len(ttl.Keys) == 0 {

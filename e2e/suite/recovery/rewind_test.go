@@ -67,6 +67,7 @@ func TestRestoreAt(t *testing.T) {
 	for range 10 {
 		h.Put("/app/city", "wrong")
 	}
+
 	daily := d.save(h)
 	before := d.contentOf(daily)
 	d.WantTexts(d.run(0, "snapshot", "check", "--restore", "--etcdutl="+host.etcdutl, "--etcd-binary="+host.etcd, at, daily),
@@ -74,6 +75,7 @@ func TestRestoreAt(t *testing.T) {
 	if !bytes.Equal(before, d.contentOf(daily)) {
 		t.Fatal("the snapshot was changed")
 	}
+
 	h.Put("/app/city", "worse")
 	frequent, last := d.saveFrequent(h), h.Revision()
 	h.Stop()
@@ -86,12 +88,15 @@ func TestRestoreAt(t *testing.T) {
 	if city := h.Get("/app/city"); city != "Heidelberg" || h.Revision() <= last {
 		t.Errorf("got %q at revision %d, and clients have seen %d", city, h.Revision(), last)
 	}
+
 	if got := catalog.ParseTimeline([]byte(h.Get(catalog.TimelineKey))); string(got.Parent) != d.timelineOf(daily) || got.Base.Revision != moment {
 		t.Errorf("got the timeline %+v", got)
 	}
+
 	if hold := h.Get("/service/pg/status"); !strings.Contains(hold, "early") || !strings.Contains(hold, "late") {
 		t.Errorf("Patroni's election does not wait for both nodes: %s", hold)
 	}
+
 	d.WantTexts(d.run(0, "snapshot", "get", "/app/", d.dir), 0, "Heidelberg", "the last restore went back")
 	d.WantExit(d.restoreOn(h, "--yes", "--bump-revision=1", at, frequent), 0, "restore-done")
 	d.WantTexts(d.restoreOn(h, "--yes", "--bump-revision=1", fmt.Sprint("--at=", moment+1), frequent), 78)
@@ -105,6 +110,7 @@ func TestFindAndReadADeletedKey(t *testing.T) {
 		args = slices.Concat([]string{"snapshot"}, args, h.IdentityFlags())
 		return d.Lab.ElasticRun(cluster.Command{Args: args, Env: []string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + d.dir}})
 	}
+
 	const binary = "\x00\xff\n"
 	d.Bootstrap(h)
 	h.Put("/app/logo", binary)
@@ -126,11 +132,13 @@ func TestFindAndReadADeletedKey(t *testing.T) {
 	if strings.Count(log.Stdout, "\n") != 2 {
 		t.Errorf("want two changes: %s", log)
 	}
+
 	for _, at := range []string{undo, "--at=" + between} {
 		if r := onHost("get", at, "--value", "/app/logo"); r.Stdout != binary {
 			t.Errorf("want %q: %s", binary, r)
 		}
 	}
+
 	d.WantTexts(onHost("get", "--value", "/app/"), 78, "there is no key")
 	d.WantTexts(onHost("get", undo, "/app/", third), 78, fmt.Sprint("the nearest later moment is --at=", deleted.Header.Revision))
 	d.WantTexts(onHost("check", "frequent/"+filepath.Base(first)), 0, first+" is complete")

@@ -96,9 +96,11 @@ func TestPowerCutWhileWaiting(t *testing.T) {
 			return err
 		})
 	}
+
 	if err := waiting.TryKill(); err != nil {
 		t.Fatal(err)
 	}
+
 	s.wantRestored(keys)
 }
 
@@ -111,14 +113,17 @@ func TestPowerOffAfterEtcdWasKilled(t *testing.T) {
 	if _, err := pb.NewMaintenanceClient(s.Admin(h).ActiveConnection()).Hash(t.Context(), &pb.HashRequest{}); err != nil {
 		t.Fatal(err)
 	}
+
 	h.Kill()
 	r := s.startPowerOff(h).Wait()
 	if _, canDetect := datadir.Spares(h.DataDir, ""); canDetect && !strings.Contains(r.Stderr, "did not stop cleanly") {
 		t.Errorf("a crash was taken for a clean stop: %s", r)
 	}
+
 	if latest, err := s.remote().Choose(t.Context(), "", catalog.Query{}); err != nil || latest.Quorum {
 		t.Errorf("want a snapshot that no quorum has confirmed, got %+v, %v: %s", latest, err, r)
 	}
+
 	s.wantRestored([]string{"/w/key"})
 }
 
@@ -130,6 +135,7 @@ func TestSoundMemberUploadsAfterLeaving(t *testing.T) {
 	if err := os.WriteFile(program, []byte("#!/bin/sh\nmkdir \"$0.tried\" && exit 1\ncp \"$1\" \"$0.db.age\"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	s.env = append(s.env, "ELASTIC_ETCD_SNAPSHOT_RUN="+program)
 	s.breakSnapshotDir()
 	s.put("/w/key")
@@ -139,9 +145,11 @@ func TestSoundMemberUploadsAfterLeaving(t *testing.T) {
 		alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: res.Header.MemberId, Alarm: pb.AlarmType_CORRUPT}
 		_, err = pb.NewMaintenanceClient(corrupt.ActiveConnection()).Alarm(t.Context(), alarm)
 	}
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s.powerOff(s.Hosts[:1])
 	s.Want(s.run(nil, "snapshot", "check", "--identity=backup.key", program+".db.age"), 0, "is complete")
 	s.powerOff(s.Hosts[1:])
@@ -166,6 +174,7 @@ func (s *bucketBackup) breakStore() {
 	for _, h := range s.Hosts {
 		servers = append(servers, h.Etcd())
 	}
+
 	var lastFailure atomic.Pointer[string]
 	s.server.SetFault(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
 		object := r.URL.Path
@@ -189,6 +198,7 @@ func (s *bucketBackup) powerOff(hosts []*cluster.Host, flags ...string) {
 	for _, h := range hosts {
 		runs = append(runs, s.startPowerOff(h, flags...))
 	}
+
 	s.Lab.WaitFor("the power-off", func(context.Context) (err error) {
 		for i, run := range runs {
 			if run.Running() {
@@ -199,6 +209,7 @@ func (s *bucketBackup) powerOff(hosts []*cluster.Host, flags ...string) {
 		}
 		return err
 	})
+
 	for _, run := range runs {
 		if r := run.Wait(); strings.Contains(r.Stderr, "did not stop cleanly") {
 			s.Errorf("a clean stop was taken for a crash: %s", r)
@@ -239,12 +250,14 @@ func (s *bucketBackup) startWriters() (stop func() []string) {
 			}
 		})
 	}
+
 	s.Lab.WaitFor("the first writes", func(context.Context) error {
 		if total.Load() < 30 {
 			return errors.New("too few were acknowledged")
 		}
 		return nil
 	})
+
 	return func() []string {
 		cancel()
 		writers.Wait()
@@ -258,11 +271,13 @@ func (s *bucketBackup) wantRestored(keys []string) {
 		h.Kill()
 		h.Wipe()
 	}
+
 	h := s.Hosts[0]
 	util, err := etcds.EtcdutlFor(h.Version)
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	s.env = append(s.env, "ELASTIC_ETCD_SNAPSHOT_DIR=new-host")
 	s.Want(s.run(h, "restore", "--identity=backup.key", "--etcdutl="+util, "--etcd-version="+h.Version, s.url), 0)
 	s.StartEtcd(h, s.Want(s.run(h, "-o=flags", "--etcd-version="+h.Version), 0).Stdout)
@@ -272,10 +287,12 @@ func (s *bucketBackup) wantRestored(keys []string) {
 		res, err = admin.Get(ctx, "/w/", clientv3.WithPrefix())
 		return err
 	})
+
 	restored := map[string]bool{}
 	for _, kv := range res.Kvs {
 		restored[string(kv.Key)] = true
 	}
+
 	s.Logf("%d writes were acknowledged", len(keys))
 	if lost := slices.DeleteFunc(keys, func(key string) bool { return restored[key] }); len(lost) > 0 {
 		s.Errorf("%d of them are lost, such as %s", len(lost), lost[0])

@@ -61,13 +61,16 @@ func fallsBehind(s *scenario.Scenario, h *cluster.Host, others []*cluster.Host) 
 	for i := range 30 {
 		others[0].Put("key", fmt.Sprint(i))
 	}
+
 	for _, other := range others {
 		s.WantKey(other, "29") // waits until the host has applied them
 	}
+
 	for _, other := range others {
 		other.Stop()
 		other.Resume()
 	}
+
 	s.Lab.WaitLeader(others...)
 }
 
@@ -88,6 +91,7 @@ func onlyToPeers(s *scenario.Scenario, h *cluster.Host) *peerLink {
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	proxy := httputil.NewSingleHostReverseProxy(to)
 	proxy.FlushInterval = -1 // streams of messages
 	proxy.ErrorLog = log.New(io.Discard, "", 0)

@@ -25,6 +25,7 @@ func TestSnapshotFirst(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	keeps := func(dir string, args ...string) cluster.Result {
 		return s.Lab.ElasticRun(cluster.Command{Args: args, Env: []string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + dir, "ELASTIC_ETCD_SNAPSHOT_RECIPIENT=" + recipient}})
 	}
@@ -35,6 +36,7 @@ func TestSnapshotFirst(t *testing.T) {
 	if !found || !strings.Contains(before, "reason=snapshot-first") || !strings.Contains(after, "reason=evict-dead") {
 		t.Errorf("no snapshot before the removal: %s", r)
 	}
+
 	if r := s.Lab.Elastic("snapshot", "check", "--identity="+identity, dir); r.Code != 0 || !strings.Contains(r.Stdout, ".db.age is complete") || strings.Count(r.Stdout, "\nmember ") != 3 {
 		t.Errorf("check: %s", r)
 	}

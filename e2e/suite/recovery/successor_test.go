@@ -123,10 +123,12 @@ func (g *lostGroup) recoverOn(survivor, lost *cluster.Host) {
 	if r := g.Lab.Elastic("recover", "plan", "--lost="+lost.Addr, "--out="+file, collected); !strings.Contains(r.Stdout, "1. Suspend the group's replacements") {
 		g.Fatalf("recover plan: %s", r)
 	}
+
 	var plan struct{ ID string }
 	if text, _ := os.ReadFile(file); json.Unmarshal(text, &plan) != nil {
 		g.Fatalf("the plan is %q", text)
 	}
+
 	apply := g.StartElastic(survivor, "recover", "apply", file, "--confirm="+plan.ID)
 	g.Lab.WaitFor("recover apply to wait for etcd", scenario.Logged(apply, "waiting for etcd"))
 	survivor.Launch(nil, strings.Fields(g.WantOutput(survivor, 0, "-o=flags"))...)

@@ -68,6 +68,7 @@ func TestLatestSnapshotAfterRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	d := sharedDisk{scenario.New(t, 1), t.TempDir()}
 	h, neighbour := d.Lab.Host("3.6"), d.Lab.Host("3.6")
 	restore := func(from string) cluster.Result {
@@ -76,6 +77,7 @@ func TestLatestSnapshotAfterRestore(t *testing.T) {
 		d.WantExit(r, 0, "restore-done")
 		return r
 	}
+
 	d.Bootstrap(h)
 	good, bad := d.save(h), d.save(h)
 	d.wantLatest(bad)
@@ -106,12 +108,14 @@ func TestTimelinesWithOneClusterID(t *testing.T) {
 		}
 		bootstrapCompacting(d.Scenario, h)
 	}
+
 	bootstrapCompacting(d.Scenario, h)
 	d.save(h)
 	whileStopped(func() error { return os.CopyFS(image, os.DirFS(h.DataDir)) })
 	for range 5 {
 		h.Put("key", "will be lost")
 	}
+
 	first := d.save(h)
 	whileStopped(func() error { h.Wipe(); return os.CopyFS(h.DataDir, os.DirFS(image)) })
 	reverted := d.save(h, "--keep=1")
@@ -121,6 +125,7 @@ func TestTimelinesWithOneClusterID(t *testing.T) {
 	for range 20 {
 		h.Put("key", "of a new cluster")
 	}
+
 	d.wantCandidates(first, d.save(h, "--keep=1"))
 }
 

@@ -124,6 +124,7 @@ func TestAuthWithCertificates(t *testing.T) {
 				s.WantRefused(hosts[0], next, "auth-required", root...)
 				return
 			}
+
 			s.Boot("join-listed", next, root...)
 			lab.WaitHealthy(5, append(hosts, next)...)
 		})
@@ -163,6 +164,7 @@ func TestTokenExpires(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer api.Close()
+
 			for range 3 {
 				snapshot := api.Look(context.Background(), etcdapi.Where{})
 				if len(snapshot.Clusters) != 1 || snapshot.Clusters[0].Denied != nil || snapshot.Clusters[0].NoIntent != "" {
@@ -199,11 +201,13 @@ func rotates(t *testing.T, version string, fileFirst bool) {
 	if fileFirst {
 		scenario.WritePassword(t, file, "new")
 	}
+
 	hosts[0].ChangePassword("new")
 	if !fileFirst {
 		s.Lab.WaitFor("a wrong password", scenario.Logged(run, "password"))
 		scenario.WritePassword(t, file, "new")
 	}
+
 	hosts[2].Kill()
 	r := run.Wait()
 	tokens := !strings.HasPrefix(version, "2.") // etcd 2.3 has no tokens, so each request sends the password, also the outdated one
@@ -236,11 +240,13 @@ func TestOnlyPeerPorts(t *testing.T) {
 			if minor := etcds.Minor(version); minor != "2.3" && minor != "3.4" {
 				seen = scenario.Without(hosts, seen)[0] // from 3.5 on, the peer ports report enough
 			}
+
 			for _, h := range scenario.Without(hosts, seen) {
 				h.Stop()
 				h.Start(append(h.IdentityFlags(), "--advertise-client-urls="+s.Lab.DeadURL())...)
 				s.Lab.WaitHealthy(3, hosts...)
 			}
+
 			hosts[0].EnableAuth()
 			fresh := s.Lab.Host(version)
 			s.Boot("join-listed", fresh, append(scenario.LoginFlags(t, cluster.Root), "-cluster-size=4", "-discovery=", "-endpoints="+seen.ClientURL())...)
@@ -274,6 +280,7 @@ func TestTLSFailures(t *testing.T) {
 				s.Logf("%s", name)
 				s.WantRefused(hosts[0], fresh, "tls-failed", append(files, "-cluster-size=4")...)
 			}
+
 			hosts[1].Stop()
 			s.Boot("resume-unconfirmed", hosts[1], "-cacert="+foreign.CA)
 			lab.WaitHealthy(3, hosts...)

@@ -32,6 +32,7 @@ func TestPeerAutoTLS(t *testing.T) {
 				identity := []string{command, "-name=" + h.Name, "-data-dir=" + h.DataDir, "-initial-advertise-peer-urls=" + peer(h), "-cluster-size=3"}
 				return s.Lab.Elastic(slices.Concat(identity, s.Flags(h, more...))...)
 			}
+
 			boot := func(reason string, h *cluster.Host, more ...string) {
 				r := run("-o=flags", h, more...)
 				s.Want(r, 0, reason)
@@ -39,11 +40,13 @@ func TestPeerAutoTLS(t *testing.T) {
 				s.WantExit(run("promote", h, more...), 0, "promote-done")
 				s.Lab.WaitFor(h.Name+" to serve", serves(h))
 			}
+
 			boot("found", hosts[0], "-peer-auto-tls")
 			r := run("-o=flags", hosts[1])
 			if s.Want(r, 78, "tls-failed"); !strings.Contains(r.Stderr, "pass --peer-auto-tls") {
 				t.Errorf("the message does not say what works: %s", r)
 			}
+
 			boot("join-listed", hosts[1], "-peer-auto-tls")
 			s.ListFlags = []string{scenario.EndpointsFlag(hosts[:1])} // with plain http endpoints, the host does not need -peer-auto-tls
 			boot("join-listed", hosts[2])
@@ -65,6 +68,7 @@ func TestClientAutoTLS(t *testing.T) {
 			start := func(h *cluster.Host, at string) {
 				h.Start(append(h.IdentityFlags(), "--initial-cluster="+cluster.InitialCluster(h), "--auto-tls", "--listen-client-urls="+at, "--advertise-client-urls="+at)...)
 			}
+
 			waitStatus := func(at string, code int, text string, more ...string) {
 				lab.WaitFor("status of "+at, func(context.Context) error {
 					if r := lab.Elastic(append([]string{"status", "-endpoints=" + at}, more...)...); r.Code != code || !strings.Contains(r.Stdout+r.Stderr, text) {
@@ -73,6 +77,7 @@ func TestClientAutoTLS(t *testing.T) {
 					return nil
 				})
 			}
+
 			start(h, client(h))
 			start(other, client(other))
 			waitStatus(client(h), 78, "fixtures/client/cert.pem")

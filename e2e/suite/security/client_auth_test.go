@@ -20,6 +20,7 @@ func TestAuthOnce(t *testing.T) {
 	if _, err := admin.UserAddWithOptions(t.Context(), "root", "", &clientv3.UserAddOptions{NoPassword: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	s.Want(s.RunElastic(first, "status"), 0, "auth should be on, but is still off")
 	s.Want(s.RunElastic(first, "maintain", "--dry-run"), 0, "switch auth on")
 	s.WantAuth(false)
@@ -27,6 +28,7 @@ func TestAuthOnce(t *testing.T) {
 	for _, run := range []*cluster.Running{s.Start(first, "promote"), s.Start(s.Hosts[1], "maintain")} {
 		s.Want(run.Wait(), 0)
 	}
+
 	s.WantAuth(true)
 	s.Want(s.RunElastic(late, "status", "-o=json"), 0, `"auth": "on"`)
 
@@ -36,6 +38,7 @@ func TestAuthOnce(t *testing.T) {
 	if app := s.AddClient(nil, "app", "--prefix=/app/"); app.Auth || !strings.Contains(app.Log, "auth is off") {
 		t.Errorf("client add does not say that auth is off: %+v", app)
 	}
+
 	s.WantAuth(false)
 
 	s.Want(s.RunElastic(nil, "auth", "enable"), 0, "auth is on")
@@ -62,6 +65,7 @@ func TestAuthInOlderCluster(t *testing.T) {
 	if _, err := h.Client().MemberUpdate(t.Context(), own.ID, []string{"https://" + h.Addr + ":2380"}); err != nil {
 		t.Fatal(err)
 	}
+
 	h.Stop()
 	s.StartEtcd(h, s.Want(s.RunElastic(h, "-o=flags", "--new"), 0).Stdout)
 	s.WaitServing()

@@ -22,6 +22,7 @@ func TestClientWithoutPassword(t *testing.T) {
 	if app.PasswordFile != "" || app.Patroni != "" || strings.Contains(app.Etcdctl, "ETCDCTL_USER") {
 		t.Errorf("want no login but the certificate, got %+v", app)
 	}
+
 	s.Want(typed(s, h, "etcdctl put /a/key value && "+app.Etcdctl), 0, "value")
 	s.Want(typed(s, h, "! "+strings.Replace(app.Etcdctl, "-- /a/", "-- /b/", 1)), 0, "permission denied")
 	s.AddClient(nil, "app", "--prefix=/a/", "--no-password")
@@ -49,11 +50,13 @@ func TestClientDuringUpgrade(t *testing.T) {
 		s.StartEtcd(h, s.Want(s.RunElastic(h, "-o=flags"), 0).Stdout)
 		s.WaitServing()
 	}
+
 	for _, h := range s.Hosts[:2] {
 		h.Stop()
 		h.Version = "3.5"
 		restart(h)
 	}
+
 	wantTokensOfOwnVersion(s, "first", s.ReadFile(first.PasswordFile))
 	s.Hosts[2].Stop()
 	s.Want(s.RunElastic(nil, "client", "add", "app", "--prefix=/a/", "--out=app"), 75, "finish the upgrade")

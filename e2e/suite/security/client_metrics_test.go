@@ -68,9 +68,11 @@ func TestScrape(t *testing.T) {
 	if body, err := request(s, nil, http.MethodGet, plain+"/metrics", "", ""); err != nil || !strings.Contains(body, "etcd_server_has_leader") {
 		t.Errorf("%s/metrics: %v", plain, err)
 	}
+
 	if body, err := request(s, nil, http.MethodPost, plain+"/v3/kv/range", "", `{"key": "YQ=="}`); err == nil || !strings.Contains(err.Error(), "404") {
 		t.Errorf("a key at %s: %s, %v", plain, body, err)
 	}
+
 	wantScraped(s, h, renewed)
 }
 
@@ -79,9 +81,11 @@ func wantScraped(s *scenario.SecretCluster, h *cluster.Host, config string) {
 	if _, err := exec.LookPath("prometheus"); err != nil {
 		s.Skip("NOT TESTED: prometheus is missing (.ci/run installs it)")
 	}
+
 	if err := os.WriteFile(filepath.Join(h.Dir(), "prometheus.yml"), []byte("global: {scrape_interval: 2s}\n"+config), 0o644); err != nil {
 		s.Fatal(err)
 	}
+
 	h.Shell("exec prometheus --config.file=prometheus.yml --storage.tsdb.path=tsdb --web.listen-address=" + h.Addr + ":9090")
 	query := url.QueryEscape(`up{job="etcd"} == 1 and etcd_server_has_leader == 1`)
 	s.Lab.WaitFor("Prometheus to scrape "+h.Name, func(ctx context.Context) error {

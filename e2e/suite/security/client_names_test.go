@@ -19,6 +19,7 @@ func TestCertNames(t *testing.T) {
 	if _, err := request(s, config, "GET", url, "", ""); err == nil {
 		t.Error("the certificate has the name from the start")
 	}
+
 	s.Want(s.RunElastic(h, "maintain", "--cert-names=LB.example,192.0.2.1"), 0, "lb.example")
 	if _, err := request(s, config, "GET", url, "", ""); err != nil {
 		t.Error(err)

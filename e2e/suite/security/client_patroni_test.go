@@ -30,6 +30,7 @@ func patroniAsClient(t *testing.T, modules, version string) {
 	patroni := s.Lab.StartPatroniWith(modules, func(dir string) string {
 		return s.AddClient(s.Hosts[0], "patroni", "--prefix=/service/", cluster.PatroniVersionFlag(modules), "--out="+filepath.Join(dir, "etcd")).Patroni
 	})
+
 	s.Lab.WaitFor("PostgreSQL to take a write", patroni.TryWrite)
 	first := s.RenewedPatroniLease(s.Hosts[0])
 	s.Hosts[0].Kill() // the first of the printed hosts
@@ -38,9 +39,11 @@ func patroniAsClient(t *testing.T, modules, version string) {
 			t.Fatalf("the leader key has another lease:\n%s", patroni.Log())
 		}
 	}
+
 	if log := patroni.Log(); !strings.Contains(log, "Selected new etcd server") {
 		t.Errorf("Patroni has not used the lost member:\n%s", log)
 	}
+
 	s.Lab.WaitFor("PostgreSQL to take a write", patroni.TryWrite)
 }
 

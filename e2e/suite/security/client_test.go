@@ -39,6 +39,7 @@ func TestClientLife(t *testing.T) {
 			t.Errorf("%s: want mode %o, got %v, %v", file, mode, info, err)
 		}
 	}
+
 	s.Want(typed(s, h, `etcdctl put '/it'\''s, $HOME/key' value && `+app.Etcdctl), 0, "value")
 	password, cert := s.ReadFile(app.PasswordFile), s.ReadFile(app.Cert)
 	s.AddClient(nil, "app", prefixes...)
@@ -52,6 +53,7 @@ func TestClientLife(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(s.Lab.Dir(), "elsewhere")); err == nil {
 		t.Error("a refusal has left a directory")
 	}
+
 	s.Want(s.RunElastic(nil, client("renew", "app", "--out=elsewhere")...), 0)
 	dir := filepath.Join(s.Lab.Dir(), "elsewhere")
 	renewed := s.Dial(h, s.TLSConfig(dir+"/ca.pem", dir+"/client.pem", dir+"/client-key.pem"), "app", password)
@@ -86,10 +88,12 @@ func TestClientConfined(t *testing.T) {
 			if _, err := admin.Put(t.Context(), "/other", "hidden"); err != nil {
 				t.Fatal(err)
 			}
+
 			defective := slices.Contains([]string{"3.4.34", scenario.DebianEtcd}, h.Version)
 			if strings.Contains(app.Log, "nested-txn-unchecked") != defective {
 				t.Errorf("want a warning of the defect: %t, got %s", defective, app.Log)
 			}
+
 			wantStrangersOut(s, app)
 			wantConfinedByGRPC(s, app, defective)
 			wantConfinedByGateway(s, app, defective)
@@ -97,6 +101,7 @@ func TestClientConfined(t *testing.T) {
 			if strings.Contains(scraper.Log, "even the certificate of prometheus can read and write all keys") != defective {
 				t.Errorf("want a warning that it gives keys: %t, got %s", defective, scraper.Log)
 			}
+
 			wantMetricsOnly(s, scraper, defective)
 			s.Want(s.RunElastic(h, "client", "remove", "prometheus"), 0)
 			s.AddClient(h, "prometheus", "--prefix=/", "--no-password", "--out=later") // the first certificate must not gain the rights of this new client
@@ -104,9 +109,11 @@ func TestClientConfined(t *testing.T) {
 			if found, err := admin.Get(t.Context(), "/other"); err != nil || len(found.Kvs) != 1 || found.Kvs[0].Version != 1 {
 				t.Errorf("the other key has changed: %v, %v", found, err)
 			}
+
 			if list, err := admin.MemberList(t.Context()); err != nil || len(list.Members) != 1 {
 				t.Errorf("the members have changed: %v, %v", list, err)
 			}
+
 			wantWarnedOfFullDatabase(s, scraper)
 		})
 	}
@@ -120,6 +127,7 @@ func wantStrangersOut(s *scenario.SecretCluster, app scenario.Application) {
 	if r := other.RunElastic(stranger, "-o=flags", "--cluster-size=2", "--timeout=2s"); r.Code == 0 || r.Stdout != "" {
 		s.Errorf("a host with another secret: %s", r)
 	}
+
 	dir, own := stranger.DataDir+".tls/", h.DataDir+".tls/"
 	peer, client := "https://"+h.Addr+":2380/members", "https://"+h.Addr+":2379/version"
 	for _, try := range []struct {
@@ -147,6 +155,7 @@ func wantConfinedByGRPC(s *scenario.SecretCluster, app scenario.Application, def
 	if app.PasswordFile != "" {
 		logins[app.Name] = s.ReadFile(app.PasswordFile)
 	}
+
 	for user, password := range logins {
 		c := s.Dial(s.Hosts[0], config, user, password)
 		if _, err := c.Put(ctx, "/app/key", "value"); (err == nil) != (user != "") {
@@ -194,9 +203,11 @@ func wantConfinedByGateway(s *scenario.SecretCluster, app scenario.Application, 
 	post := func(path, token, body string) (string, error) {
 		return request(s, config, http.MethodPost, "https://"+s.Hosts[0].Addr+":2379/v3/"+path, token, body)
 	}
+
 	key := func(name string) string {
 		return fmt.Sprintf(`{"key": %q}`, base64.StdEncoding.EncodeToString([]byte(name)))
 	}
+
 	tokens := []string{""}
 	if app.PasswordFile != "" {
 		body, err := post("auth/authenticate", "", fmt.Sprintf(`{"name": %q, "password": %q}`, app.Name, s.ReadFile(app.PasswordFile)))
@@ -206,6 +217,7 @@ func wantConfinedByGateway(s *scenario.SecretCluster, app scenario.Application, 
 		}
 		tokens = append(tokens, login.Token)
 	}
+
 	for _, token := range tokens {
 		if body, err := post("kv/put", token, key("/app/key")); (err == nil) != (token != "") {
 			s.Errorf("token %q within the prefix: %s, %v", token, body, err)
@@ -233,17 +245,21 @@ func request(s *scenario.SecretCluster, config *tls.Config, method, url, token, 
 	if err != nil {
 		return "", err
 	}
+
 	if token != "" {
 		request.Header.Set("Authorization", token)
 	}
+
 	answer, err := (&http.Transport{TLSClientConfig: config, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return "", err
 	}
 	defer answer.Body.Close()
+
 	text, err := io.ReadAll(answer.Body)
 	if answer.StatusCode != http.StatusOK {
 		err = errors.New(answer.Status)
 	}
+
 	return string(text), err
 }

@@ -52,6 +52,7 @@ func TestStatusWithoutQuorumByEndpoint(t *testing.T) {
 			for _, h := range hosts {
 				h.Stop()
 			}
+
 			hosts[0].Resume()
 			s.Lab.WaitFor("status to find the member", func(context.Context) error {
 				r := s.Lab.Elastic("status", "-endpoints="+hosts[0].ClientURL())

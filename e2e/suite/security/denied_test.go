@@ -68,12 +68,14 @@ func newDenials(t *testing.T, version string, secure bool) denials {
 	if secure {
 		lab.Secure()
 	}
+
 	d := denials{Scenario: scenario.NewIn(t, lab, 3), root: scenario.LoginFlags(t, cluster.Root)}
 	if secure {
 		d.root = scenario.TLSFlags(lab.Certs("root"))
 		d.callers = []caller{{"a certificate of no user", scenario.TLSFlags(lab.Certs("nobody")), "auth-required", `common name "nobody"`, true}}
 		return d
 	}
+
 	d.callers = []caller{
 		{"no user", nil, "auth-required", "no user is given", etcds.Minor(version) == "3.4"},
 		{"a wrong password", scenario.LoginFlags(t, cluster.User{Name: "root", Password: "a guess"}), "auth-failed", "its password is wrong", false},

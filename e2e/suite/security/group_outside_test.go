@@ -27,9 +27,11 @@ func TestGroupFromOutside(t *testing.T) {
 		own := []string{"-o=flags", "--address=" + h.Addr, "--data-dir=" + h.DataDir, "--dead-after=1s", "--learner=always", "--etcd-version=" + h.Version}
 		return s.Lab.ElasticStart(cluster.Command{Args: slices.Concat(outside, own)})
 	}
+
 	launch := func(h *cluster.Host, decision *cluster.Running) {
 		s.StartEtcd(h, s.Want(decision.Wait(), 0).Stdout, "--listen-metrics-urls=http://"+h.Addr+":2381")
 	}
+
 	a, b, learner := s.Hosts[0], s.Hosts[1], s.Hosts[2]
 	first, second := decide(a), decide(b)
 	launch(a, first)
@@ -81,16 +83,19 @@ func useFromOutside(s *scenario.SecretCluster, flags []string, token string, vot
 	run := func(args ...string) cluster.Result {
 		return s.Lab.Elastic(slices.Concat(args, flags, []string{"--history-dir=" + history})...)
 	}
+
 	var urls []string
 	for _, h := range voters {
 		urls = append(urls, "https://"+h.Addr+":2379")
 	}
+
 	s.Want(run("client", "add", "app", "--prefix=/app/", "--out=app"), 0, append(urls, "hosts are replaced")...)
 	s.Want(run("maintain"), 0, "no etcd member")
 	s.Want(run("maintain", "--defrag=sometimes"), 2)
 	if keys, _ := filepath.Glob(filepath.Join(s.Lab.Dir(), "*.etcd.tls")); len(keys) > 0 {
 		s.Errorf("maintain has left keys on a machine that is no member: %s", keys)
 	}
+
 	s.Want(run("status"), 3, "2 of 2 voters")
 	s.Want(run("endpoints"), 0, urls...)
 	s.Want(run("discovery", "show"), 0, "reported by https://")
@@ -99,6 +104,7 @@ func useFromOutside(s *scenario.SecretCluster, flags []string, token string, vot
 	if r := run("doctor"); !strings.Contains(r.Stdout, "2 of 2 voters") || strings.Contains(r.Stdout, "this host") {
 		s.Errorf("doctor: %s", r)
 	}
+
 	if _, err := os.Stat(history); err == nil {
 		s.Error("a machine that is no member has a history")
 	}

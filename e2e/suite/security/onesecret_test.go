@@ -34,6 +34,7 @@ func TestOneSecret(t *testing.T) {
 			if i%2 == 0 {
 				scenario.UseDNSNames(hosts[:3])
 			}
+
 			l := scenario.NewSecretGroup(s, hosts[:3])
 			l.BootAll(scenario.BootstrapReasons, "flags", hosts[:3], "--new")
 			original := l.WaitVoters(3)
@@ -43,6 +44,7 @@ func TestOneSecret(t *testing.T) {
 			if err := os.RemoveAll(hosts[0].DataDir + ".tls"); err != nil {
 				t.Fatal(err)
 			}
+
 			bootBeforeLease(l, network, "join-listed", "json", hosts[0], "--new")
 			l.WaitVoters(3)
 			wantOnlyMembersAtPeerPort(l, hosts[0])
@@ -54,10 +56,12 @@ func TestOneSecret(t *testing.T) {
 			if err := network.Port(hosts[3]).Do(exec.Command("sh", "-ec", script).Run); err != nil {
 				t.Fatal(err)
 			}
+
 			l.BootAll("join-listed", "yaml", hosts[3:], "--address="+hosts[3].Addr)
 			if now := l.WaitVoters(3); now != original {
 				t.Fatalf("%s has become %s", original, now)
 			}
+
 			wantSecretNowhere(l)
 		})
 	}
@@ -97,6 +101,7 @@ func wantSecretNowhere(l *scenario.SecretGroup) {
 		}
 		return err
 	})
+
 	if err != nil || len(found) != 1 { // the output of secret new
 		l.Fatalf("the secret is in %q: %v", found, err)
 	}
@@ -122,6 +127,7 @@ func TestRenewal(t *testing.T) {
 					serials[served(l, h, "2380").SerialNumber.String()] = true
 				}
 			}
+
 			l.WaitVoters(3)
 
 			off := hosts[0]
@@ -149,9 +155,11 @@ func wantExpiredRenewedAtStart(l *scenario.SecretGroup, h *cluster.Host) {
 	if err := os.Remove(old.Dir.Path(membercerts.MemberFile)); err != nil { // otherwise Renew would keep its expiry date
 		l.Fatal(err)
 	}
+
 	if _, err := old.Renew(time.Now().AddDate(-1, 0, 0)); err != nil || old.Dir.HasUsableCert(time.Now()) {
 		l.Fatalf("the certificate has not expired: %v", err)
 	}
+
 	l.BootAll(scenario.ResumeReasons, "flags", []*cluster.Host{h})
 	l.Lab.WaitFor("etcd to serve", func(context.Context) error {
 		conn, err := l.Handshake(h, "2379", secret.Admin())

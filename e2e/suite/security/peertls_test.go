@@ -60,6 +60,7 @@ func TestRejectedPeerCertificate(t *testing.T) {
 				})
 				wantNoPeer(t, fresh, member, c.certs)
 			}
+
 			// The member trusts a second CA, which the new host needs only for its own certificate.
 			member.Kill()
 			member.Start(append(member.IdentityFlags(), "--peer-trusted-ca-file="+foreign.CA)...)
@@ -97,6 +98,7 @@ func revocationOf(t *testing.T, c cluster.Certs) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	issuer := &x509.Certificate{KeyUsage: x509.KeyUsageCRLSign, SubjectKeyId: []byte{1}}
 	revoked := []x509.RevocationListEntry{{SerialNumber: pair.Leaf.SerialNumber, RevocationTime: time.Now()}}
 	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(time.Hour), RevokedCertificateEntries: revoked}
@@ -104,6 +106,7 @@ func revocationOf(t *testing.T, c cluster.Certs) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return tempFileOf(t, der)
 }
 
@@ -155,6 +158,7 @@ func TestBareAddressesWithTLS(t *testing.T) {
 					t.Errorf("%q: %s", args, r)
 				}
 			}
+
 			save := []string{"snapshot", "save", "--dir=" + t.TempDir(), "-discovery-command=echo " + secure.Addr}
 			if r := lab.Elastic(append(save, scenario.TLSFlags(lab.ClientCerts())...)...); r.Code != 0 {
 				t.Errorf("snapshot save: %s", r)

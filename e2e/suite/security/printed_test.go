@@ -19,6 +19,7 @@ func TestSettingsForPatroni(t *testing.T) {
 	for flag, code := range map[string]int{"--patroni-version=new": 2, "--load-balancer=https://lb.example": 2, "--load-balancer=other.example": 78} {
 		s.Want(s.RunElastic(nil, "client", "add", "patroni", "--prefix=/wrong/", "--out=patroni", flag), code, flag)
 	}
+
 	for _, c := range []struct {
 		version, balancer, hosts string
 		proxies                  bool
@@ -35,6 +36,7 @@ func TestSettingsForPatroni(t *testing.T) {
 			t.Errorf("%+v:\n%s", c, got)
 		}
 	}
+
 	s.Want(s.RunElastic(nil, "client", "add", "patroni2", "--prefix=site_lab", "--out=patroni2"), 0,
 		"readwrite /site_lab/*", `namespace: "/site_lab/"`, "elastic-etcd client check ")
 }
@@ -46,6 +48,7 @@ func TestEndpointsAfterRestoreWithAuth(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := scenario.NewSecretCluster(t, 1, "3.6")
 	s.Bootstrap()
 	first, stranger, restored := s.Hosts[0], s.Lab.Host("3.6"), s.Lab.Host("3.6")
@@ -59,6 +62,7 @@ func TestEndpointsAfterRestoreWithAuth(t *testing.T) {
 			t.Fatalf("the file has %s, want %s", got, want.Addr)
 		}
 	}
+
 	follow(first, 0, first)
 	s.Want(s.RunElastic(first, "snapshot", "save", "--dir="+dir), 0)
 	first.Kill()
@@ -87,6 +91,7 @@ func TestLostDataWithStaleList(t *testing.T) {
 		s.StartEtcd(h, s.Want(s.RunElastic(h, "-o=flags", "--cluster-size=2", "--etcd-version="+h.Version, history), 0).Stdout)
 		s.Want(s.RunElastic(h, "promote", "--cluster-size=2"), 0)
 	}
+
 	join(second)
 	s.Want(s.RunElastic(first, "maintain", history, "--hashes=no"), 0)
 	s.Want(s.RunElastic(first, "leave"), 0)

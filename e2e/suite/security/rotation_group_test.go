@@ -46,6 +46,7 @@ func rotateByReplacement(t *testing.T, s *scenario.Scenario) {
 	if r := g.Operator("status"); !strings.Contains(r.Stderr, "add the secret "+old.ID) {
 		t.Errorf("status with only the new secret: %s", r)
 	}
+
 	g.OwnCopy = oldFirst
 
 	g.wantAdvice("first "+next.ID+", then "+old.ID, g.Members)
@@ -70,16 +71,19 @@ func rotateByReplacement(t *testing.T, s *scenario.Scenario) {
 	if !finished {
 		t.Errorf("status after the rotation: %s", r)
 	}
+
 	for _, h := range g.Members {
 		if _, err := signedBy(old, oldFirst).post(t.Context(), h, "range", "{}"); err == nil || !strings.Contains(err.Error(), "tls:") {
 			t.Errorf("%s admits a certificate of the old secret: %v", h.Name, err)
 		}
 	}
+
 	g.OwnCopy = secret.CAs{next}
 	var status struct{ Size struct{ Members int } }
 	if r := g.Operator("status", "-o=json"); json.Unmarshal([]byte(r.Stdout), &status) != nil || status.Size.Members != 6 {
 		t.Errorf("the size is lost: %s", r)
 	}
+
 	written := g.written.Load()
 	if keys, err := g.app.Load().Get(t.Context(), "/app/", clientv3.WithPrefix(), clientv3.WithCountOnly()); err != nil || keys.Count < written {
 		t.Errorf("%d writes were acknowledged: %v, %v", written, keys, err)
@@ -144,6 +148,7 @@ func (g *rotatingGroup) wantAdvice(userData string, hosts []*cluster.Host) {
 	for _, h := range hosts {
 		want = append(want, h.Name)
 	}
+
 	slices.Sort(want)
 	for range 2 {
 		g.OwnCopy = secret.CAs{g.OwnCopy[1], g.OwnCopy[0]}

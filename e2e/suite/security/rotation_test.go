@@ -48,19 +48,23 @@ func (a *gatewayUser) post(ctx context.Context, h *cluster.Host, call, body stri
 	if a.tls == nil {
 		scheme = "http"
 	}
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, scheme+"://"+h.Addr+":2379/v3/kv/"+call, strings.NewReader(body))
 	if err != nil {
 		return "", err
 	}
+
 	res, err := (&http.Transport{TLSClientConfig: a.tls, DisableKeepAlives: true}).RoundTrip(req)
 	if err != nil {
 		return "", err
 	}
 	defer res.Body.Close()
+
 	text, err := io.ReadAll(res.Body)
 	if res.StatusCode != http.StatusOK {
 		return "", fmt.Errorf("%s: %s", res.Status, text)
 	}
+
 	return string(text), err
 }
 
@@ -119,15 +123,18 @@ func (r *rolling) settingsOf(h *cluster.Host) (env []string) {
 			doc[flag] = value
 		}
 	}
+
 	if !r.inFile {
 		return env
 	}
+
 	doc["client-transport-security"], doc["peer-transport-security"] = client, peer
 	text, _ := json.Marshal(doc)
 	file := filepath.Join(h.Dir(), "etcd.yml")
 	if err := os.WriteFile(file, text, 0o644); err != nil {
 		r.Fatal(err)
 	}
+
 	return []string{"ETCD_CONFIG_FILE=" + file}
 }
 
@@ -146,10 +153,12 @@ func (r *rolling) start(hosts []*cluster.Host, more ...string) (log string) {
 	if r.inFile {
 		format = "-o=yaml"
 	}
+
 	var runs []*cluster.Running
 	for _, h := range hosts {
 		runs = append(runs, r.command(h, append([]string{format}, more...)...))
 	}
+
 	for i := range r.InExitOrder(runs) {
 		h, result := hosts[i], runs[i].Wait()
 		if log = result.Stderr; result.Code != 0 {
@@ -161,6 +170,7 @@ func (r *rolling) start(hosts []*cluster.Host, more ...string) (log string) {
 			h.Launch(append(r.settingsOf(h), strings.Fields(strings.ReplaceAll(result.Stdout, `"`, ""))...))
 		}
 	}
+
 	r.wantServed(r.app.Load())
 	return log
 }
@@ -213,6 +223,7 @@ func (r *rolling) keepWriting() {
 			cancel()
 		}
 	})
+
 	r.Cleanup(func() {
 		if writer.Wait(); r.Failed() {
 			return
@@ -248,13 +259,16 @@ func (r *rolling) wantNext(want string) []string {
 		}
 		return nil
 	})
+
 	text := r.command(r.hosts[0], "status").Wait().Stdout
 	if r.Log(text); strings.Contains(text, "SIGNS WITH") == (status.Rotation == nil) {
 		r.Fatalf("the text does not fit %s:\n%s", want, text)
 	}
+
 	if status.Rotation == nil {
 		return nil
 	}
+
 	return status.Rotation.Commands
 }
 
@@ -376,6 +390,7 @@ func (r *rolling) oldLineComesBack(old, next *secret.CA) {
 			r.restart(ignored, h)
 		}
 	}
+
 	r.wantSigner(next, r.hosts...)
 	r.wantRefused(signedBy(old, secret.CAs{old, next}))
 }
@@ -390,6 +405,7 @@ func (r *rolling) revertedHostComesBack(h *cluster.Host, earlier string, old, ne
 	if result.Code != 0 {
 		r.Fatalf("start %s: %s", h.Name, result)
 	}
+
 	h.Launch(strings.Fields(strings.ReplaceAll(result.Stdout, `"`, "")))
 	r.setSecrets(next)
 	r.Lab.WaitFor("the advice for the reverted host", func(context.Context) error {
@@ -398,6 +414,7 @@ func (r *rolling) revertedHostComesBack(h *cluster.Host, earlier string, old, ne
 		}
 		return nil
 	})
+
 	r.restart("", h)
 	r.wantNext("done")
 	r.wantRefused(signedBy(old, secret.CAs{old, next}))
@@ -428,9 +445,11 @@ func moveFromHTTP(t *testing.T, version string, inFile bool) {
 			"advertise-client-urls": h.ClientURL(), "listen-client-urls": listens(h),
 		}
 	}
+
 	if r.inFile = inFile; inFile {
 		r.etcd = explicit
 	}
+
 	r.app.Store(&gatewayUser{})
 	r.start(hosts, "--new")
 	r.keepWriting()
@@ -447,6 +466,7 @@ func moveFromHTTP(t *testing.T, version string, inFile bool) {
 	} else {
 		r.restart("first start with the secret", hosts...)
 	}
+
 	r.wantNext("from-http sign 3")
 	secure := signedBy(ca, secret.CAs{ca})
 	r.wantServed(secure)
@@ -496,6 +516,7 @@ func moveFromOwnCA(t *testing.T, version string, inFile bool) {
 			return all
 		}
 	}
+
 	oldApp := func() *gatewayUser {
 		config, err := etcdapi.TLSFiles(lab.ClientCerts()).Load()
 		if err != nil {
@@ -503,6 +524,7 @@ func moveFromOwnCA(t *testing.T, version string, inFile bool) {
 		}
 		return &gatewayUser{config}
 	}
+
 	has("trusted-ca-file", "cert-file", "key-file")
 	r.app.Store(oldApp())
 	r.start(hosts, "--new")
@@ -549,6 +571,7 @@ func TestSecretBesideUnknownFlags(t *testing.T) {
 				s.Lab.Secure()
 				files = scenario.TLSFlags(s.Lab.ClientCerts())
 			}
+
 			hosts := s.Lab.Hosts(3, etcds.Some(t.Name(), etcds.Since("3.4")...)[0])
 			s.Lab.Found(hosts...)
 			r := newRolling(t, s.Lab, hosts)
@@ -563,6 +586,7 @@ func TestSecretBesideUnknownFlags(t *testing.T) {
 				hosts[i].StartWith(result.Stdout)
 				s.Lab.WaitHealthy(3, hosts...)
 			}
+
 			if result := hosts[0].Elastic(slices.Concat([]string{"status", "-o=json"}, shared, files)...); !strings.Contains(result.Stdout, procedure) {
 				t.Fatal(result)
 			}

@@ -30,6 +30,7 @@ func TestSecretWithWrongClocks(t *testing.T) {
 					t.Fatalf("with a clock shifted by %s: %s", hosts[i].Clock, r)
 				}
 			}
+
 			member, certs := hosts[0], membercerts.Dir(hosts[0].DataDir+".tls")
 			good := certs.Certificate(membercerts.MemberFile)
 			for _, member.Clock = range []time.Duration{time.Until(time.Unix(3600, 0)), 9 * year} {
@@ -44,11 +45,13 @@ func TestSecretWithWrongClocks(t *testing.T) {
 			if now := certs.Certificate(membercerts.MemberFile); now.Equal(good) || now.NotBefore.After(good.NotBefore) {
 				t.Fatalf("after a start years ahead, the certificate is valid from %s to %s", now.NotBefore, now.NotAfter)
 			}
+
 			member.Clock = 0
 			l.BootAll(scenario.ResumeReasons, "flags", hosts[:1])
 			if end := certs.Certificate(membercerts.MemberFile).NotAfter; time.Until(end) > year {
 				t.Errorf("with the right clock, the certificate lasts until %s", end)
 			}
+
 			l.WaitVoters(3)
 
 			hosts[3].Clock = 2 * time.Hour

@@ -33,6 +33,7 @@ func TestSlowLogin(t *testing.T) {
 			run := func(as cluster.User, command ...string) cluster.Result {
 				return s.Lab.Elastic(slices.Concat(command, h.IdentityFlags(), scenario.LoginFlags(t, as), []string{"--endpoints=" + h.ClientURL()})...)
 			}
+
 			wrong := cluster.User{Name: "root", Password: cluster.Root.Password + "?"}
 			s.WantTexts(run(wrong, "hold"), 78, "its password is wrong")
 			s.WantTexts(run(cluster.Root, "metrics"), 0, "healthy_voters 1")

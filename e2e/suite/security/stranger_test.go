@@ -88,6 +88,7 @@ func TestJoinBehindAProxy(t *testing.T) {
 	if !warns {
 		t.Fatalf("no warning about the proxy: %s", r)
 	}
+
 	noProxy := []string{"NO_PROXY=" + strings.Trim(strings.Fields(advised)[0], "'")}
 	hosts[3].Launch(noProxy, strings.Fields(r.Stdout)...)
 	l.WantOutput(hosts[3], 0, "promote")

@@ -26,6 +26,7 @@ func TestHarness(t *testing.T) {
 					t.Fatalf("%s: got %q", h.Name, got)
 				}
 			}
+
 			killAndResume(t, lab, hosts)
 			freezeAndThaw(t, lab, hosts)
 			stopWipeAndReplace(t, lab, hosts)
@@ -71,6 +72,7 @@ func stopWipeAndReplace(t *testing.T, lab *cluster.Lab, hosts []*cluster.Host) {
 	if added := hosts[0].Add(hosts[2].PeerURL()); added == former.ID || added == 0 {
 		t.Fatalf("added member %x, the former one was %x", added, former.ID)
 	}
+
 	hosts[2].Start(append(hosts[2].IdentityFlags(),
 		"--initial-cluster-state=existing", "--initial-cluster="+cluster.InitialCluster(hosts...))...)
 	lab.WaitHealthy(3, hosts...)
@@ -93,6 +95,7 @@ func TestHarnessTLS(t *testing.T) {
 			if got := hosts[2].Get("key"); got != "value" {
 				t.Fatalf("got %q", got)
 			}
+
 			if res, err := http.Get(hosts[0].ClientURL() + "/version"); err == nil {
 				res.Body.Close()
 				t.Fatalf("served without a certificate: %s", res.Status)

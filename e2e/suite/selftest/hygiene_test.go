@@ -65,14 +65,17 @@ func abandon(t *testing.T, sig syscall.Signal) (peer, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cmd.Process.Kill() })
+
 	peer, dir = readAbandoned(t, out)
 	if err := cmd.Process.Signal(sig); err != nil {
 		t.Fatal(err)
 	}
+
 	cmd.Wait()
 	return peer, dir
 }

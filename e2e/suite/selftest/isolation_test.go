@@ -21,6 +21,7 @@ func TestHostsAreIsolated(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _, _ = unix.SysvShmCtl(segment, unix.IPC_RMID, nil) })
+
 	for _, h := range cluster.New(t).Hosts(2, "3.6") {
 		r := h.Shell("uname -n; tail -n +2 /proc/sysvipc/shm").Wait()
 		if r.Code != 0 || strings.TrimSpace(r.Stdout) != h.Name {

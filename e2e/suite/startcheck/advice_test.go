@@ -27,6 +27,7 @@ func TestAdviceForValues(t *testing.T) {
 		if !strings.HasPrefix(version, "3.4") && !strings.HasPrefix(version, "3.5") {
 			row = strings.TrimPrefix(row, "experimental-")
 		}
+
 		parts := strings.Split(row, "|")
 		for _, value := range parts[1:] {
 			h := newHost(t, version, ca)

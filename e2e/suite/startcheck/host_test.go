@@ -65,6 +65,7 @@ func newHost(t *testing.T, version string, ca *authority) *host {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: an etcd of another user needs root (.ci/run has it)")
 	}
+
 	binary, err := etcds.Binary(version)
 	must(t, err)
 	h := &host{t: t, dir: t.TempDir(), ip: fmt.Sprintf("127.%d.%d.%d", 200+mathrand.IntN(50), mathrand.IntN(256), 1+mathrand.IntN(254))}
@@ -90,6 +91,7 @@ func newHost(t *testing.T, version string, ca *authority) *host {
 		h.write(name+".pem", cert, 0, 0, 0o644)
 		h.write(name+".key", key, nobody, 0, 0o600)
 	}
+
 	pair, err := tls.LoadX509KeyPair(h.dir+"/client.pem", h.dir+"/client.key")
 	must(t, err)
 	h.client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{
@@ -166,6 +168,7 @@ func (h *host) start(env ...string) *server {
 	for name, value := range h.unit.Environment {
 		env = append(env, name+"="+value)
 	}
+
 	cmd.Env, cmd.Dir, cmd.Stderr, cmd.Stdout, cmd.ExtraFiles = env, h.dir, s, s, []*os.File{binary}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody, Groups: []uint32{tlsGroup}}}
 	must(h.t, cmd.Start())

@@ -25,12 +25,14 @@ func flagsOf(t *testing.T, minor int64, flags []string) map[string]bool {
 	for _, m := range regexp.MustCompile(`(?m)^\s+(?:--([\w-]+)|([A-Z]\w+)=true\|false)`).FindAllSubmatch(help, -1) {
 		has[string(m[1])+string(m[2])] = true
 	}
+
 	for _, flag := range flags {
 		if !has[flag] { // --help omits some flags
 			out, _ := exec.Command(binary, "--version", "--"+flag+"=").CombinedOutput()
 			has[flag] = !strings.Contains(string(out), "flag provided but not defined")
 		}
 	}
+
 	maps.DeleteFunc(has, func(_ string, is bool) bool { return !is })
 	return has
 }
@@ -43,6 +45,7 @@ func TestRetiredSettings(t *testing.T) {
 	for _, r := range table {
 		listed = append(listed, r.Flag)
 	}
+
 	has := map[int64]map[string]bool{}
 	for minor := int64(4); minor <= 7; minor++ {
 		has[minor] = flagsOf(t, minor, listed)
@@ -52,6 +55,7 @@ func TestRetiredSettings(t *testing.T) {
 			}
 		}
 	}
+
 	for _, r := range table {
 		if !has[r.RemovedIn-1][r.Flag] || has[r.RemovedIn][r.Flag] {
 			t.Errorf("etcd 3.%d is not the first without --%s", r.RemovedIn, r.Flag)
@@ -69,6 +73,7 @@ func TestRouteAsksEtcd(t *testing.T) {
 		must(t, err)
 		return startcheck.Program{Path: binary, Version: joiner.Version{Major: 3, Minor: minor}}
 	}
+
 	u := generator.Unit{Command: []string{"/usr/bin/etcd"}, Environment: map[string]string{"ETCD_SOCKET_REUSE_PORT": "true", "ETCD_TYPO": "1", "ETCD_V2_DEPRECATION": "not-yet"}}
 	for _, c := range []struct {
 		to   startcheck.Program

@@ -178,18 +178,21 @@ func TestStartCheck(t *testing.T) {
 			h.write("etcd.yml", []byte(strings.ReplaceAll(settings, "@", h.ip)), 0, 0, 0o644)
 			settings = "--config-file=etcd.yml"
 		}
+
 		h.set(settings)
 		e, _ := h.etcd()
 		problems := e.Check(t.Context(), h.program)
 		if len(problems) == 0 {
 			must(t, e.Owner().MakeDirs(e.DataDir, e.WALDir))
 		}
+
 		s := h.start()
 		works := s.outcome(t, func() bool { return h.answers("2379", "/health") && h.answers("2380", "/version") }, "missing.crl: no such file", "malformed crl")
 		if works != (len(problems) == 0) || slices.ContainsFunc(problems, func(p startcheck.Problem) bool { return p.Uncertain }) {
 			log := s.String()
 			t.Errorf("etcd works: %t, and the check finds %+v\n%s", works, problems, log[max(0, len(log)-700):])
 		}
+
 		t.Log(problems)
 	})
 }
@@ -215,6 +218,7 @@ func TestPeerCertificates(t *testing.T) {
 			h.set(settings + " NAME=" + name + " INITIAL_ADVERTISE_PEER_URLS=https://@:2380 INITIAL_CLUSTER=a=https://" + a.ip + ":2380,b=https://" + b.ip + ":2380")
 			s = h.start("SSL_CERT_FILE=ca.pem")
 		}
+
 		e, conf := a.etcd()
 		own := preflight.Files{CA: conf.Path("peer-trusted-ca-file"), Cert: conf.Path("peer-cert-file"), Key: conf.Path("peer-key-file")}
 		faults, _ := e.Certificate(own, []string{conf.Get("initial-advertise-peer-urls")}, a.program.Version, time.Now())

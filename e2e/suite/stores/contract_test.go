@@ -46,6 +46,7 @@ func openStore(t *testing.T) *bucket.Store {
 		server := minio.Start(t)
 		url, env = server.Location("etcd").String(), server.Env()
 	}
+
 	at, err := bucket.Parse(url)
 	must(t, err)
 	store, err := bucket.Open(at.Join("contract-"+rand.Text()), bucket.Config{Env: env})
@@ -59,6 +60,7 @@ func openStore(t *testing.T) *bucket.Store {
 			must(t, forEach(left, func(o bucket.Listed) error { return store.Delete(context.Background(), o.Name) }))
 		})
 	}
+
 	return store
 }
 
@@ -88,6 +90,7 @@ func testListing(t *testing.T, s *bucket.Store) {
 	for len(names) < twoPages {
 		names = append(names, fmt.Sprintf("dir/%04d", len(names)))
 	}
+
 	must(t, forEach(names, func(name string) error { return s.Put(t.Context(), name, nil) }))
 	must(t, s.Put(t.Context(), names[0], []byte("new")))
 	listed, err := s.List(t.Context(), 2*twoPages)
@@ -95,9 +98,11 @@ func testListing(t *testing.T, s *bucket.Store) {
 	if !slices.EqualFunc(listed, names, func(o bucket.Listed, name string) bool { return o.Name == name }) {
 		t.Fatalf("%d names were written, but the listing has %d, starting with %v", len(names), len(listed), listed[:min(2, len(listed))])
 	}
+
 	if rest, err := s.Sub("dir").ListAfter(t.Context(), path.Base(names[twoPages-2]), twoPages); err != nil || len(rest) != 1 {
 		t.Errorf("%d objects follow the last but one: %v", len(rest), err)
 	}
+
 	read, err := s.Get(t.Context(), names[0], 3)
 	must(t, err)
 	isRecent := time.Since(listed[0].Modified).Abs() < time.Hour && read.Age.Abs() < time.Hour
@@ -105,6 +110,7 @@ func testListing(t *testing.T, s *bucket.Store) {
 	if !isRecent || !isNew || listed[0].Version != read.Version {
 		t.Errorf("an overwritten object is listed as %+v, and read as %+v", listed[0], read)
 	}
+
 	must(t, s.Delete(t.Context(), names[0]))
 	if _, err := s.Download(t.Context(), names[0]); !errors.Is(err, bucket.ErrAbsent) {
 		t.Errorf("after a deletion: %v", err)

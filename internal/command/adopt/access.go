@@ -34,6 +34,7 @@ func (a *adoption) connect(ctx context.Context) (joiner.Status, error) {
 			failed = err
 		}
 	}
+
 	return joiner.Status{}, failed
 }
 
@@ -58,10 +59,12 @@ func (a *adoption) tlsCandidates() (all []etcdapi.TLSFiles) {
 	if !strings.Contains(a.options.Sources.Endpoints, "https://") {
 		return []etcdapi.TLSFiles{given}
 	}
+
 	cas := []string{given.CA}
 	if given.CA == "" {
 		cas = union(nonEmpty(path("trusted-ca-file"), path("peer-trusted-ca-file")), []string{""}) // "" stands for the system's CAs
 	}
+
 	for _, ca := range cas {
 		for _, pair := range a.keyPairs() {
 			pair.CA = ca
@@ -70,6 +73,7 @@ func (a *adoption) tlsCandidates() (all []etcdapi.TLSFiles) {
 			}
 		}
 	}
+
 	return all
 }
 
@@ -103,22 +107,27 @@ func (a *adoption) queryCluster(ctx context.Context, o settings.Options) (joiner
 	if err != nil {
 		return joiner.Status{}, err
 	}
+
 	s.Etcd = etcdbin.Source{Given: true} // the version of etcd does not matter yet
 	h, err := a.open(s)
 	if err != nil {
 		return joiner.Status{}, err
 	}
 	defer h.Close()
+
 	if err := a.checkData(h, s.Policy.DataDir); err != nil {
 		return joiner.Status{}, err
 	}
+
 	status, seen, err := host.AwaitStatus(ctx, s.Policy, h.Observe)
 	if err != nil {
 		return status, err
 	}
+
 	if denial, denied := joiner.NotRoot(s.Policy, seen, "change its membership"); denied {
 		return status, deniedError(denial)
 	}
+
 	return status, cmp.Or(host.RequireQuorum(s.Policy, seen, status), requireMember(status))
 }
 

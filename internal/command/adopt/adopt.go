@@ -57,10 +57,12 @@ func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 	if err := a.locateEtcd(ctx); err != nil {
 		return Proposal{}, err
 	}
+
 	status, err := a.connect(ctx)
 	if err != nil {
 		return Proposal{}, err
 	}
+
 	c := status.Cluster
 	self := c.Members[slices.IndexFunc(c.Members, func(m joiner.Member) bool { return m.ID == status.Self })]
 	corrected := correctedPeerURLs(c, a.options.PeerURLs)
@@ -73,10 +75,12 @@ func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 	if err := a.deriveIdentity(self, c.Members); err != nil {
 		return Proposal{}, err
 	}
+
 	a.deriveVersion(ctx, self)
 	if err := a.dryRun(ctx, c); err != nil {
 		return Proposal{}, err
 	}
+
 	a.warnOfCluster(status, self)
 	return Proposal{a.file(), c, self, a.warnings, corrected}, nil
 }
@@ -148,16 +152,20 @@ func (a *adoption) deriveIdentity(self joiner.Member, members []joiner.Member) e
 		}
 		a.flags["name"], o.Name, o.Given.Name = self.Name, self.Name, true
 	}
+
 	urls := strings.Join(self.PeerURLs, ",")
 	if slices.Equal(slices.Sorted(slices.Values(settings.SplitList(o.PeerURLs))), slices.Sorted(slices.Values(self.PeerURLs))) {
 		return nil
 	}
+
 	if a.flags[peerURLsFlag] != "" {
 		return exit.Usagef("--%s=%s, but the member of this host is at %s: omit the flag", peerURLsFlag, o.PeerURLs, urls)
 	}
+
 	if o.Given.PeerURLs {
 		a.warnf("etcd's settings have the peer URLs %s, but the cluster lists this member at %s, so the configuration uses the latter", o.PeerURLs, urls)
 	}
+
 	a.flags[peerURLsFlag], o.PeerURLs, o.Given.PeerURLs = urls, urls, true
 	return nil
 }
@@ -181,6 +189,7 @@ func (a *adoption) deriveVersion(ctx context.Context, self joiner.Member) {
 	if given || shownByUnit {
 		return
 	}
+
 	for _, p := range etcdProcesses(ctx, a.unit.Manager) {
 		if p.unit != a.unit.Name || !survivesUpgrade(p.program) {
 			continue
@@ -191,6 +200,7 @@ func (a *adoption) deriveVersion(ctx context.Context, self joiner.Member) {
 			return
 		}
 	}
+
 	if version := self.Details.Version; version != "" {
 		a.flags["etcd-version"], o.EtcdVersion = version, version
 		a.warnf("%s does not show the version of its etcd, so elastic-etcd learns of an upgrade only once the new etcd runs", a.unit.Name)
@@ -210,32 +220,39 @@ func (a *adoption) dryRun(ctx context.Context, c joiner.Cluster) error {
 	if err != nil {
 		return err
 	}
+
 	s.Policy.Promotes = true
 	h, err := a.open(s)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
+
 	seen, err := h.Observe(ctx)
 	if err != nil {
 		return exit.Refused(err)
 	}
+
 	warnings, err := checkPeers(ctx, h, a.unit, s.Policy, a.file())
 	if err != nil {
 		return err
 	}
+
 	a.warnings = append(a.warnings, warnings...)
 
 	seen.Disk.Members = c.Members // with any corrected peer URLs
 	if plan := joiner.Decide(s.Policy, seen); plan.Step != joiner.StepEmit {
 		return exit.Refused(exit.Errorf("the next start of etcd would be refused: %w", exit.OfPlan(plan)))
 	}
+
 	if plan, blocked := joiner.BlocksRejoin(s.Policy, seen, c); blocked && len(c.Members) > 1 {
 		a.warnf("after the loss of its disk this host could not join again: %s", format.WithHint(plan.Text, environ.InFile(plan.Hint, plan.HintFlags())))
 	}
+
 	if file := a.flags["password-file"]; readableByAll(file) {
 		a.warnf("every user can read the password: run chmod o-r %s", format.ShellWord(file))
 	}
+
 	return nil
 }
 
@@ -264,9 +281,11 @@ func (a *adoption) warnOfCluster(s joiner.Status, self joiner.Member) {
 				"if it is permanently gone, evict it and lower %s", m.ID, m.PeerURLs, environ.OfFlag("cluster-size"))
 		}
 	}
+
 	if self.Learner {
 		a.warnf("this member is a learner, and the next start of etcd promotes it to a voter, and so does elastic-etcd maintain")
 	}
+
 	if s.Voters < 3 {
 		a.warnf("a cluster of %s loses its quorum if a single disk fails, and then no host can join: "+
 			"save snapshots with elastic-etcd snapshot save", format.Count(s.Voters, "voter", "voters"))

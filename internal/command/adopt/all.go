@@ -50,6 +50,7 @@ func (c Command) readSecret() (secret.CAs, error) {
 		return nil, exit.Usagef("--all needs a secret, which must be the same on all hosts").
 			WithHint("pass --signing-secret-file=FILE. If no host has one yet, create it with: elastic-etcd secret new >etcd.secret")
 	}
+
 	if source == "" {
 		return installed, nil
 	}
@@ -64,6 +65,7 @@ func (c Command) readSecret() (secret.CAs, error) {
 		return nil, exit.Refused(fmt.Errorf("the given file has the secret %s, but %s has %s, which adopt does not overwrite", given, path, installed)).
 			WithHint("if the other hosts use the installed secret, pass no secret, and otherwise move the installed file away")
 	}
+
 	return installed, nil
 }
 
@@ -81,6 +83,7 @@ func (c Command) draft(file *confwrite.File) (*conffile.Config, error) {
 	if configuredSecret(draft) == "" {
 		file.Variables = append(file.Variables, confwrite.Variable{Name: environ.OfFlag(signingFlag), Value: confwrite.SecretPath})
 	}
+
 	if every := environ.OfFlag("snapshot-every"); draft.Variables().Get(every) == "" {
 		file.Variables = append(file.Variables, confwrite.Variable{Name: every, Value: conffile.SetupSnapshotEvery})
 	}
@@ -88,6 +91,7 @@ func (c Command) draft(file *confwrite.File) (*conffile.Config, error) {
 	if draft, err = c.draftOf(*file); err != nil {
 		return nil, err
 	}
+
 	draft.Secret = &secret.Source{Name: configuredSecret(draft), CAs: c.secret}
 	return draft, nil
 }
@@ -143,9 +147,11 @@ func (c Command) installSecret(draft *conffile.Config, t *etcdunit.Target) (remo
 	if c.exists(path) {
 		return remove, nil
 	}
+
 	if _, err := atomicfile.Write(c.path(path), confwrite.SecretText(c.secret), 0o600); err != nil {
 		return remove, exit.WriteFailed(err)
 	}
+
 	return func() { os.Remove(c.path(path)) }, nil
 }
 
@@ -179,11 +185,14 @@ func enableTimers(ctx context.Context, m etcdunit.Manager, timers []string) erro
 	if err == nil {
 		err = m.Reload(ctx)
 	}
+
 	for _, timer := range timers {
 		err = errors.Join(err, m.Start(ctx, timer))
 	}
+
 	if err != nil {
 		return exit.Unexpected(fmt.Errorf("the configuration was written, but the timers are off: %w", err)).WithHint("run this command again")
 	}
+
 	return nil
 }

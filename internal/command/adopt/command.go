@@ -53,6 +53,7 @@ func (c Command) run(ctx context.Context, given Flags) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
+
 	if c.uid != 0 {
 		return Report{}, exit.Refused(errors.New("adopt needs to read etcd's data and private keys: run it as root"))
 	}
@@ -71,6 +72,7 @@ func (c Command) run(ctx context.Context, given Flags) (Report, error) {
 	if conf, _ := conffile.Read(c.root); conf != nil { // even a configuration with mistakes is never overwritten
 		return c.checkAdopted(ctx, given)
 	}
+
 	return c.adoptNew(ctx, given)
 }
 
@@ -98,10 +100,12 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 	if err != nil {
 		return report, err
 	}
+
 	change, err := c.installer(t).Prepare(file)
 	if err != nil {
 		return report, err
 	}
+
 	report = report.withChange(change)
 
 	if c.All {
@@ -111,6 +115,7 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 		}
 		report.Warnings = append(report.Warnings, warnings...)
 	}
+
 	warnings, err := c.Checker.CheckDraft(ctx, draft, t)
 	report.Warnings = append(report.Warnings, warnings...)
 	report.Secret = format.OrNull(c.secret.String())
@@ -124,6 +129,7 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 		report.State = Unchanged
 		return report, nil
 	}
+
 	if !c.Yes {
 		return report, nil
 	}
@@ -131,14 +137,17 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 	if err := c.updatePeerURLs(ctx, draft, report.NewPeerURLs); err != nil {
 		return report, err
 	}
+
 	removeSecret, err := c.installSecret(draft, t)
 	if err != nil {
 		return report, err
 	}
+
 	err = change.Install(ctx, func(ctx context.Context) error {
 		_, err := c.Checker.CheckHost(ctx)
 		return err
 	})
+
 	if err != nil {
 		removeSecret()
 		return report, err
@@ -153,9 +162,11 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 	if err := enableTimers(ctx, t.Manager, report.Timers); err != nil {
 		return report, err
 	}
+
 	if err := firstrun.Start(ctx, t.Manager); err != nil {
 		report.Warnings = append(report.Warnings, err.Error())
 	}
+
 	return report, nil
 }
 
@@ -165,6 +176,7 @@ func (c Command) observe(ctx context.Context, conf *conffile.Config) (h observer
 	if err != nil {
 		return nil, status, err
 	}
+
 	if h, err = c.open(s); err != nil {
 		return nil, status, err
 	}
@@ -174,6 +186,7 @@ func (c Command) observe(ctx context.Context, conf *conffile.Config) (h observer
 		h.Close()
 		return nil, status, exit.Refused(err)
 	}
+
 	status, _ = joiner.StatusOf(s.Policy, o)
 	return h, status, nil
 }
@@ -211,6 +224,7 @@ func (c Command) checkAdopted(ctx context.Context, given Flags) (Report, error) 
 	if leavesLocalhost {
 		file.Drop = []string{environ.OfFlag(peerURLsFlag)}
 	}
+
 	if c.All || leavesLocalhost {
 		return c.install(ctx, t, file, report)
 	}
@@ -220,6 +234,7 @@ func (c Command) checkAdopted(ctx context.Context, given Flags) (Report, error) 
 			return report, err
 		}
 	}
+
 	warnings, err := c.Checker.CheckHost(ctx)
 	report.Warnings = append(report.Warnings, warnings...)
 	report.describeTimers(ctx, t.Manager, false)

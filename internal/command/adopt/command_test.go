@@ -195,9 +195,11 @@ func TestInstalledFiles(t *testing.T) {
 	if got := m.files(); !maps.Equal(got, want) {
 		t.Errorf("files = %q, want %q", got, want)
 	}
+
 	if strings.Contains(report.Text, "given.secret") {
 		t.Errorf("configuration = %q, want it to name only the copy of the secret", report.Text)
 	}
+
 	if !m.command.exists("/certs") {
 		t.Error("the directory that maintain writes to is missing")
 	}
@@ -249,6 +251,7 @@ func TestFailedAdoptionLeavesTheHostUnchanged(t *testing.T) {
 			if c.prepare != nil {
 				c.prepare(m)
 			}
+
 			m.failing = c.failing
 			before := m.files()
 
@@ -257,12 +260,15 @@ func TestFailedAdoptionLeavesTheHostUnchanged(t *testing.T) {
 			if exit.Code(err) != c.code {
 				t.Errorf("exit status = %d, want %d", exit.Code(err), c.code)
 			}
+
 			if !strings.Contains(fmt.Sprint(err), c.says) {
 				t.Errorf("error = %v, want %q", err, c.says)
 			}
+
 			if after := m.files(); !maps.Equal(after, before) {
 				t.Errorf("files = %q, want %q", after, before)
 			}
+
 			if slices.Contains(m.calls, "enable") {
 				t.Error("the timers were enabled")
 			}

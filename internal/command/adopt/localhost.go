@@ -54,6 +54,7 @@ func (c Command) updatePeerURLs(ctx context.Context, conf *conffile.Config, urls
 	if err := h.UpdateOnlyMember(ctx, status, urls); err != nil {
 		return exit.NotNow(fmt.Errorf("the member is still listed at localhost: %w", err)).WithHint("run this command again")
 	}
+
 	return nil
 }
 

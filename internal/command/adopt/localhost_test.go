@@ -40,6 +40,7 @@ func TestMemberAtLocalhost(t *testing.T) {
 			if got := m.host.cluster.Members[0].PeerURLs[0]; got != c.want {
 				t.Errorf("listed peer URL = %s, want %s", got, c.want)
 			}
+
 			if got := strings.Contains(report.Text, line); got != c.keepsLine {
 				t.Errorf("the configuration names localhost = %t, want %t", got, c.keepsLine)
 			}

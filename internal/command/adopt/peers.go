@@ -25,11 +25,13 @@ func checkPeers(ctx context.Context, h observer, t *etcdunit.Target, p joiner.Po
 	if err != nil || len(disk.Members) == 0 {
 		return nil, nil // without a member list, there is nothing to compare
 	}
+
 	ownURLs := slices.Concat(p.PeerURLs, settings.SplitList(t.Etcd.Get(peerURLsFlag)))
 	absent := absentPeers(t.Etcd.Get("initial-cluster"), disk.Members, ownURLs)
 	if len(absent) == 0 {
 		return nil, nil
 	}
+
 	other, found := otherCluster(h.Survey(ctx, absent, joiner.Observation{}), disk.ClusterID, p.PeerURLs)
 	switch {
 	case found && listsAny(other.Members, p.PeerURLs):
@@ -48,6 +50,7 @@ func checkPeers(ctx context.Context, h observer, t *etcdunit.Target, p joiner.Po
 		return []string{fmt.Sprintf("this host is a cluster of one, although etcd's initial-cluster also names %s: "+
 			"if that host should be a member, start its etcd, and run this command again", absent[0].PeerURLs[0])}, nil
 	}
+
 	return nil, nil
 }
 
@@ -106,6 +109,7 @@ func joinCommand(unit string, p joiner.Policy, file confwrite.File, members []jo
 	for _, m := range members {
 		urls = append(urls, endpointOf(m))
 	}
+
 	slices.Sort(urls)
 	flags := Flags{"endpoints": strings.Join(nonEmpty(urls...), ","), "cluster-size": strconv.Itoa(len(members))}
 	file.Variables = slices.Concat(file.Variables, flags.Variables())
@@ -114,6 +118,7 @@ func joinCommand(unit string, p joiner.Policy, file confwrite.File, members []jo
 	for line := range strings.Lines(text) {
 		lines = append(lines, format.ShellWord(strings.TrimSpace(line)))
 	}
+
 	return fmt.Sprintf(`systemctl stop %[1]s && %s && mkdir -p %s && printf '%%s\n' %s >%s && systemctl daemon-reload && systemctl start %[1]s`,
 		format.ShellWord(unit), p.MoveAway("alone"), filepath.Dir(confwrite.Path), strings.Join(lines, " "), confwrite.Path), err
 }

@@ -62,6 +62,7 @@ func newHost(t *testing.T) *testHost {
 			Health: joiner.Health{Reached: url + "2379", QuorumConfirmed: true, Following: true},
 		})
 	}
+
 	h.disk = joiner.Disk{State: joiner.DiskData, MemberID: 1, ClusterID: 7, Members: slices.Clone(h.cluster.Members), Running: true}
 	return h
 }
@@ -109,10 +110,12 @@ func (h *testHost) propose(t *testing.T) (Proposal, error) {
 		h.connections++
 		return h, nil
 	}}
+
 	p, err := a.propose(t.Context(), h.given)
 	if files, _ := os.ReadDir(h.root); len(files) > 0 || h.connections != 0 {
 		t.Errorf("it leaves the files %v and %d connections", files, h.connections)
 	}
+
 	return p, err
 }
 
@@ -160,13 +163,16 @@ func TestPropose(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			var lines []string
 			for _, v := range p.File.Variables {
 				lines = append(lines, strings.TrimPrefix(v.Name, "ELASTIC_ETCD_")+"="+strings.TrimPrefix(v.Value, h.root))
 			}
+
 			if got := strings.Join(lines, " "); got != c.lines {
 				t.Errorf("got  %s\nwant %s", got, c.lines)
 			}
+
 			if got := strings.Join(p.Warnings, "\n"); (got == "") != (c.warns == "") || !strings.Contains(got, c.warns) {
 				t.Errorf("warns %q, want %q", got, c.warns)
 			}

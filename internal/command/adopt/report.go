@@ -79,19 +79,23 @@ func (r Report) WriteText(w io.Writer) error {
 	if r.Cluster != nil {
 		fmt.Fprintf(&b, "%s runs member %q of cluster %s, which has %s.\n", r.Unit, *r.Member, r.Cluster, format.Count(*r.Size, "member", "members"))
 	}
+
 	fmt.Fprintf(&b, "%s %s:\n\n", map[State]string{Proposed: "Would write", Written: "Wrote", Unchanged: "An earlier run wrote"}[r.State], r.File)
 	for line := range strings.Lines(r.Text) {
 		b.WriteString("    " + line)
 	}
+
 	b.WriteString("\n")
 	if r.Generator != nil {
 		b.WriteString(r.generatorText() + "\n")
 	}
+
 	b.WriteString(r.correctionText())
 	b.WriteString(r.featuresText())
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))
 	}
+
 	b.WriteString(r.ending())
 	_, err := io.WriteString(w, format.PrintableLines(b.String()))
 	return err
@@ -114,16 +118,20 @@ func (r Report) featuresText() (text string) {
 		return featuresOff + " To turn them on, create one secret with elastic-etcd secret new >etcd.secret, " +
 			"and add --all --signing-secret-file etcd.secret to this command on each host.\n"
 	}
+
 	enable := "Enabled"
 	if r.State == Proposed {
 		enable = "Would enable"
 	}
+
 	if r.Secret != nil {
 		text = r.secretText() + "\n"
 	}
+
 	if len(r.Timers) > 0 {
 		text += fmt.Sprintf("%s %s.\n", enable, strings.Join(r.Timers, " and "))
 	}
+
 	return text
 }
 

@@ -23,9 +23,11 @@ func (r Report) Draw(p *screen.Page) {
 	if r.Cluster != nil {
 		p.Text(fmt.Sprintf("It runs the member %s, in a cluster of %d.", format.ShellWord(*r.Member), *r.Size))
 	}
+
 	if r.Secret != nil {
 		p.Text(r.secretText())
 	}
+
 	p.Text(strings.TrimSpace(r.correctionText()))
 	if r.State == Proposed {
 		r.drawProposal(p)
@@ -35,6 +37,7 @@ func (r Report) Draw(p *screen.Page) {
 	for _, warning := range r.Warnings {
 		p.Warning(format.Warning{Text: warning})
 	}
+
 	if r.lacksMaintenance {
 		p.Gap()
 		p.Text(featuresOff + " To turn them on, create one secret:")
@@ -48,6 +51,7 @@ func (r Report) Draw(p *screen.Page) {
 		p.Text("Nothing was changed. To adopt it, run this command again with --yes.")
 		return
 	}
+
 	p.Text("To undo the adoption, run:")
 	p.Command(r.Undo)
 	if r.State == Written {

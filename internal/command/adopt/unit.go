@@ -21,18 +21,21 @@ func runningUnit(ctx context.Context, name string) (*etcdunit.Target, error) {
 	if !generator.Booted() {
 		return nil, exit.Refused(errors.New(`adopt configures a systemd unit, but systemd does not run this host: see "Adopt a running cluster" in the manual`))
 	}
+
 	if name == "" {
 		var err error
 		if name, err = findUnit(ctx); err != nil {
 			return nil, err
 		}
 	}
+
 	t, err := etcdunit.Named(ctx, name)
 	if err == nil && !t.Unit.Up {
 		t.Close()
 		return nil, exit.NotNow(fmt.Errorf("%s is not running, and adopt needs a running member to learn about the cluster: "+
 			"run systemctl start %s", name, format.ShellWord(name)))
 	}
+
 	return t, err
 }
 
@@ -42,10 +45,12 @@ func findUnit(ctx context.Context) (string, error) {
 		return "", exit.Unexpected(err)
 	}
 	defer m.Close()
+
 	units, err := m.RunningEtcds(ctx)
 	if err != nil {
 		return "", exit.Unexpected(err)
 	}
+
 	if len(units) == 0 { // the unit may start etcd through a script
 		for _, p := range etcdProcesses(ctx, m) {
 			units = append(units, p.unit)
@@ -53,6 +58,7 @@ func findUnit(ctx context.Context) (string, error) {
 		slices.Sort(units)
 		units = slices.Compact(units)
 	}
+
 	switch len(units) {
 	case 0:
 		return "", exit.NotNow(errors.New("no unit of this host runs an etcd, " +
@@ -60,6 +66,7 @@ func findUnit(ctx context.Context) (string, error) {
 	case 1:
 		return units[0], nil
 	}
+
 	return "", exit.Usagef("several units run an etcd, but a host can have only one configuration: pass --unit=%s", strings.Join(units, " or --unit="))
 }
 
@@ -88,6 +95,7 @@ func etcdProcesses(ctx context.Context, m etcdunit.Manager) []process {
 		}
 		all = append(all, process{u.Name, program})
 	}
+
 	return all
 }
 

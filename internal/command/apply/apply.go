@@ -70,6 +70,7 @@ func (c *Command) Run(ctx context.Context) error {
 	if failed, classified := errors.AsType[*exit.Error](err); classified && c.IsGate && exit.Retryable(failed) {
 		return exit.With(exit.CodeGate, failed.Err).WithHint(failed.Hint, failed.HintFlags...)
 	}
+
 	return err
 }
 
@@ -97,6 +98,7 @@ func (c *Command) decide(ctx context.Context) (none joiner.Plan, err error) {
 		return none, err
 	}
 	defer t.Close()
+
 	if err := t.UseFile(c.EtcdFile); err != nil {
 		return none, err
 	}
@@ -140,6 +142,7 @@ func configure(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Pl
 	h.CheckProxy = func(ctx context.Context, peerURLs []string) error {
 		return t.CheckProxyTo(ctx, h.Settings.PeerProxy, peerURLs)
 	}
+
 	plan, err := h.Start(ctx)
 	if err != nil {
 		return plan, err
@@ -150,6 +153,7 @@ func configure(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Pl
 			return plan, err
 		}
 	}
+
 	return plan, h.Finish(plan)
 }
 
@@ -158,9 +162,11 @@ func deliver(ctx context.Context, h *host.Host, t *etcdunit.Target, plan joiner.
 	if err := dropFormerSettings(h, *plan.Config); err != nil {
 		return err
 	}
+
 	if err := dropInheritedV2(h); err != nil {
 		return err
 	}
+
 	// A spare host may have waited for months, so its certificates may be due for renewal.
 	if err := confload.Renew(h.Settings.Certs); err != nil {
 		return err
@@ -172,6 +178,7 @@ func deliver(ctx context.Context, h *host.Host, t *etcdunit.Target, plan joiner.
 	if proxy.Warning != "" {
 		h.Reporter.Log.Warn(proxy.Warning)
 	}
+
 	t.NoProxy = proxy.NoProxy
 
 	t.ReloadTimeout = max(h.Settings.Timeout-time.Since(start), etcdunit.MinReloadTimeout)
@@ -182,6 +189,7 @@ func deliver(ctx context.Context, h *host.Host, t *etcdunit.Target, plan joiner.
 	if !h.Last.Disk.Running {
 		h.RecordEtcd()
 	}
+
 	recordStart(h, t)
 	startShutdownUnits(ctx, h.Reporter.Log, t)
 	h.Settle(ctx, plan)
@@ -205,6 +213,7 @@ func dropFormerSettings(h *host.Host, c joiner.EtcdConfig) error {
 	case err != nil:
 		return exit.WriteFailed(err)
 	}
+
 	return host.ErrSettingsChanged
 }
 
@@ -267,6 +276,7 @@ func FailUnit(ctx context.Context, code int, stderr io.Writer) int {
 	if err != nil {
 		fmt.Fprintf(stderr, "systemctl --failed will not show this refusal: %s\n", format.Printable(err.Error()))
 	}
+
 	if !down {
 		return code
 	}
@@ -299,5 +309,6 @@ func StartOnceMounted(ctx context.Context, unit string, warnf func(string, ...an
 	if err := m.StartOnceMounted(ctx, unit, warnf); err != nil && ctx.Err() == nil {
 		return exit.NotNow(err)
 	}
+
 	return nil
 }

@@ -48,6 +48,7 @@ func ParseOutput(name string, export bool, requires, etcdFile string, env enviro
 	case requires != "yes" && requires != "no":
 		return Output{}, exit.Usagef("--requires=%s is not yes or no", requires)
 	}
+
 	return Output{etcdunit.OfFile(""), parsed, unitfile.Options{Export: export, Requires: requires == "yes"}, env}, nil
 }
 
@@ -56,12 +57,14 @@ func (o Output) Print(ctx context.Context, h *host.Host, deliver func([]byte) er
 	h.CheckProxy = func(ctx context.Context, peerURLs []string) error {
 		return o.checkProxy(ctx, h.Settings.PeerProxy, peerURLs)
 	}
+
 	h.GuessesProxy = h.Settings.PeerProxy != proxyenv.Yes // the script may export NO_PROXY before it starts etcd
 
 	plan, err := h.Start(ctx)
 	if err != nil {
 		return err
 	}
+
 	if plan.Step != joiner.StepEmit {
 		return h.Finish(plan)
 	}
@@ -69,16 +72,19 @@ func (o Output) Print(ctx context.Context, h *host.Host, deliver func([]byte) er
 	if err := confload.Renew(h.Settings.Certs); err != nil {
 		return err
 	}
+
 	o.Unit.Etcd.Release = h.Last.EtcdRelease
 	artefact, err := o.render(*plan.Config)
 	if err != nil {
 		return exit.Refused(err)
 	}
+
 	artefact = append(artefact, o.noProxyLines(ctx, h.Settings.ProxyFacts(h.Last, *plan.Config), h.Reporter.Log)...)
 
 	if err := deliver(artefact); err != nil {
 		return err
 	}
+
 	h.Settle(ctx, plan)
 	return h.Finish(plan)
 }
@@ -127,6 +133,7 @@ func (o Output) noProxyLines(ctx context.Context, facts proxyenv.Facts, log *log
 		log.Warnf("etcd %s, and %v. Unless the proxy is meant for etcd (--peer-proxy=yes), run this before etcd: "+
 			"export NO_PROXY=%s", effect, err, format.ShellWord(value))
 	}
+
 	return lines
 }
 
@@ -146,6 +153,7 @@ func (o Output) checkProxy(ctx context.Context, mode proxyenv.Mode, peerURLs []s
 	if _, err := unitfile.RenderNoProxy(o.format, f.NoProxy(), o.options); err == nil {
 		vars.NoProxy = cmp.Or(f.NoProxy(), vars.NoProxy)
 	}
+
 	if proxyenv.Probe(ctx, vars, peerURLs, true) != proxyenv.Broken {
 		return nil
 	}

@@ -51,9 +51,11 @@ func (c Checker) Run(ctx context.Context, hostRoot string, out output.Printer) e
 	if err := out.Result("the findings", output.Drawn(conf.FindingsText(all), report, shownReport(report).Draw)); err != nil {
 		return err
 	}
+
 	if slices.ContainsFunc(all, conffile.IsMistake) {
 		return exit.Silently(joiner.ExitNeedsHuman)
 	}
+
 	return nil
 }
 
@@ -115,6 +117,7 @@ func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []con
 			h.Close()
 		}
 	}
+
 	if err != nil {
 		all = append(all, conffile.Finding{Text: conf.Locate(err).Error()})
 	}
@@ -122,9 +125,11 @@ func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []con
 	if !slices.ContainsFunc(all, conffile.IsMistake) {
 		all = append(all, peerFindings(ctx, s)...)
 	}
+
 	if c.triesStart && t.Manager != nil && !slices.ContainsFunc(all, conffile.IsMistake) {
 		all = append(all, trialFindings(ctx, t, s)...)
 	}
+
 	return all
 }
 
@@ -139,9 +144,11 @@ func splitFindings(all []conffile.Finding) (warnings []string, err error) {
 			mistakes = append(mistakes, f.String())
 		}
 	}
+
 	if len(mistakes) > 0 {
 		return nil, exit.Refused(fmt.Errorf("the configuration does not pass check-config: %s", strings.Join(mistakes, "; ")))
 	}
+
 	return warnings, nil
 }
 
@@ -152,15 +159,19 @@ func (c Checker) firewallFindings(ctx context.Context, conf *conffile.Config) (a
 	if conf.Root != "" || !firewall.IsReadable() {
 		return nil
 	}
+
 	s, err := c.Settings(ctx, conf)
 	if err != nil { // checkSettings has reported it
 		return nil
 	}
+
 	for _, f := range ports.InspectFirewall(ctx, s, nil) {
 		all = append(all, conffile.Finding{Text: f.String(), Warning: true})
 	}
+
 	for _, warning := range ports.HealthCheckWarnings(ctx, s) {
 		all = append(all, conffile.Finding{Text: warning, Warning: true})
 	}
+
 	return all
 }

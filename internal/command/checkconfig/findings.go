@@ -32,22 +32,28 @@ func settingsFindings(s settings.Settings) []conffile.Finding {
 	for _, text := range s.Warnings {
 		all = append(all, conffile.Finding{Text: text})
 	}
+
 	for _, text := range s.Ignored {
 		all = append(all, conffile.Finding{Text: text, Warning: true})
 	}
+
 	if text := s.IgnoredSecret.Warning; text != "" {
 		all = append(all, conffile.Finding{Text: text, Warning: true})
 	}
+
 	if s.Sources.Bootstrap.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {
 		all = append(all, conffile.Finding{Text: "no setting says where the cluster is: " +
 			"set ELASTIC_ETCD_HOSTS, or set ELASTIC_ETCD_DISCOVERY to a URL from elastic-etcd discovery new"})
 	}
+
 	if m := s.LastStart.Moved; m != nil {
 		all = append(all, conffile.Finding{Text: m.Text(s.Policy) + ": correct the setting, or move the data before the next start", Warning: true})
 	}
+
 	if l := s.LastStart.LongerLog; l != nil {
 		all = append(all, conffile.Finding{Text: l.Text(s.Policy) + "; " + l.Hint()})
 	}
+
 	if s.Policy.Defaulted {
 		all = append(all, conffile.Finding{
 			Text: "this host has no peer URL at which other hosts can reach it: " +
@@ -55,6 +61,7 @@ func settingsFindings(s settings.Settings) []conffile.Finding {
 			Warning: true,
 		})
 	}
+
 	return all
 }
 
@@ -66,6 +73,7 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 	if lack := etcd.Lack(release.Version); lack != nil {
 		all = append(all, conffile.Finding{Text: lack.Text + ": " + lack.Hint})
 	}
+
 	for _, p := range s.Next.Check(ctx, startcheck.ProgramOf(ctx, &etcd)) {
 		aboutDataDir := p.Flag == "data-dir" || p.Flag == "wal-dir"
 		onMissingDisk := s.Unmounted != nil && aboutDataDir
@@ -78,11 +86,13 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 		mayResolveItself := conf.Provisional && p.Transient
 		all = append(all, conffile.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Uncertain || mayResolveItself})
 	}
+
 	faults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
 	for _, fault := range faults {
 		onlyClock := fault.Dated && s.Certs != nil // the certificate is reissued at the next start once the clock is right
 		all = append(all, conffile.Finding{Place: fault.What, Text: fault.Wrong, Warning: fault.Doubtful || onlyClock})
 	}
+
 	return append(all, confload.CheckCompaction(conf, s, release.Version)...)
 }
 
@@ -123,10 +133,12 @@ func sandboxFindings(ctx context.Context, conf *conffile.Config, m etcdunit.Mana
 		"discovery-cacert", "discovery-cert", "discovery-key", "discovery-command"} {
 		p.Reads = append(p.Reads, conf.Variables().Get(environ.OfFlag(flag)))
 	}
+
 	p.Reads = append(p.Reads, conf.Variables().Get("AWS_SHARED_CREDENTIALS_FILE"), conf.Variables().Get("AWS_CONFIG_FILE"), conf.Variables().Get("AWS_CA_BUNDLE"))
 	if s.SignsAsMember() {
 		p.Defaults["tls-dir"] = s.MemberDir()
 	}
+
 	return conf.CheckSandboxes(ctx, m, p)
 }
 
@@ -145,25 +157,30 @@ func maintenanceFindings(conf *conffile.Config, checkMaintain func(environ.Vars)
 	for _, err := range checkMaintain(env) {
 		add(err)
 	}
+
 	if value("endpoints-file") != "" {
 		f := endpoints.Format{Kind: cmp.Or(value("endpoints-format"), "text"), Variable: cmp.Or(value("endpoints-variable"), endpoints.DefaultVariable)}
 		add(f.Check("--endpoints-format", "--endpoints-variable"))
 	}
+
 	if keep := value("snapshot-keep"); keep != "" {
 		if n, err := strconv.ParseInt(keep, 0, 0); err != nil || n < 1 {
 			add(exit.Usagef("--keep: %q is not a whole number of at least 1", keep).About("snapshot-keep"))
 		}
 	}
+
 	to := backup.ReadConfig(env)
 	if err := to.Recipients.Check(); err != nil {
 		add(exit.Usagef("%w", err).About("snapshot-recipient"))
 	}
+
 	_, err := to.Location()
 	add(err)
 	add(to.CheckFrequent())
 	if warning := to.Warning(); warning != "" {
 		all = append(all, conffile.Finding{Text: warning, Warning: true})
 	}
+
 	return all
 }
 
@@ -177,9 +194,11 @@ func peerFindings(ctx context.Context, s settings.Settings) (all []conffile.Find
 	if s.Dialer == nil {
 		return nil
 	}
+
 	if hasCertificate := s.Dialer.Cert != "" || s.Dialer.AutoTLS; !hasCertificate {
 		return nil
 	}
+
 	s.SkipsDeniedData = true
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
@@ -188,12 +207,14 @@ func peerFindings(ctx context.Context, s settings.Settings) (all []conffile.Find
 		return nil // checkSettings has reported it
 	}
 	defer h.Close()
+
 	ctx, cancel := context.WithTimeout(ctx, peerCheckTimeout)
 	defer cancel()
 	failed, tolerated := h.CheckPeers(ctx)
 	for _, a := range failed {
 		all = append(all, conffile.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects || a.Dated || tolerated})
 	}
+
 	return all
 }
 

@@ -30,6 +30,7 @@ func (r shownReport) Draw(p *screen.Page) {
 	default:
 		p.Styled(screen.Good, "The configuration of "+r.Unit+" is valid")
 	}
+
 	for _, file := range r.Files {
 		p.Styled(screen.Faint, file)
 	}

@@ -81,24 +81,29 @@ func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issu
 	for _, warning := range cluster.Warnings(issued.Auth) {
 		h.Reporter.Log.Warn(warning)
 	}
+
 	for _, warning := range issued.Warnings() {
 		logrole.Warn(h.Reporter.Log, warning)
 	}
+
 	size := cmp.Or(cluster.Status.Cluster.Size, h.Settings.Policy.Size)
 	if h.Settings.Policy.Group { // a group's cluster size is only an upper limit
 		size, _ = h.Last.Discovery.GroupMinimum()
 	}
+
 	behindBalancer := issued.Balancer != ""
 	if !behindBalancer {
 		c := cluster.Status.Cluster
 		behindBalancer = cluster.UseBalancer(issued, balancerNames(ctx, h.Settings.BalancerName, h.Store(c.ID), c))
 	}
+
 	listsGroupMembers := h.Settings.Policy.Group && !behindBalancer && !issued.Client.MetricsOnly
 	if listsGroupMembers {
 		h.Reporter.Warn("the printed settings list the members' addresses, which stop working when the group's hosts are replaced",
 			"if the hosts have a load balancer in --cert-names, run this command again with its name as --load-balancer. "+
 				"Otherwise keep the application's list up to date with elastic-etcd endpoints")
 	}
+
 	if voters := cluster.Status.Voters; voters < size && !behindBalancer {
 		h.Reporter.Log.Warnf("the cluster has %d of its %d voters, so the printed settings list only these members. "+
 			"Once all have joined, give the application the URLs that elastic-etcd endpoints prints", voters, size)
@@ -150,14 +155,17 @@ func AdminAccess(ctx context.Context, s settings.Settings) (none etcdctl.Access,
 	case s.Certs == nil || len(s.OwnClientURLs) == 0:
 		return none, exit.Usagef("the admin certificate exists only on members: run this on a member, with the flags that it is started with, such as --data-dir")
 	}
+
 	dir := s.Certs.Dir
 	if _, err := boundedfile.Read(dir.Path(membercerts.AdminKeyFile)); err != nil {
 		return none, exit.Refused(fmt.Errorf("%w: run this as root, on a member whose etcd has started", err))
 	}
+
 	var urls []string
 	for _, own := range s.OwnClientURLs {
 		urls = append(urls, etcdconn.Dialer{}.LocalURL(ctx, withHTTPS(own, s.EtcdConf.Get("listen-client-urls"))))
 	}
+
 	return etcdctl.Access{
 		Endpoint: strings.Join(urls, ","),
 		CA:       dir.Path(membercerts.CAFile),
@@ -189,11 +197,13 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 			return err
 		}
 	}
+
 	auth, err := cluster.SettleAuth(ctx, admin.Of(h).Request(etcdauth.Request))
 	if err == nil && !auth.Switched {
 		logrole.Detail.In(h.Reporter.Log).Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
 		logging.ConsoleOf(h.Reporter.Log).Print(func(p *screen.Page) { p.Styled(screen.Good, "Authentication is already enabled.") })
 	}
+
 	admin.Of(h).ReportAuth(cluster, auth)
 	if auth.Switched {
 		// etcd takes a certificate without a common name for an unknown user, and the client does not answer that with a login.
@@ -202,6 +212,7 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 			h.Reporter.Log.Warn(step)
 		}
 	}
+
 	return err
 }
 

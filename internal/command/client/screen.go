@@ -43,6 +43,7 @@ func DrawIssued(i etcdauth.Issued) screen.DrawFunc {
 			p.Gap()
 			p.Text(etcdauth.CompactionNote)
 		}
+
 		if doc.Etcdctl != "" {
 			p.Heading("For etcdctl")
 			p.Command(doc.Etcdctl)

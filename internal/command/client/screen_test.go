@@ -13,6 +13,7 @@ func TestScreens(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	endpoints := []string{"https://10.0.0.1:2379"}
 
 	screentest.Run(t, "testdata/screen.txt", map[string]screen.Drawer{

@@ -47,6 +47,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 		r.Problem = syntax
 		return r, err
 	}
+
 	t, problem := newTarget(ctx, o.Path, c)
 	if t == nil { // patronictl would prove nothing: it needs neither a scope nor a name, and may use another store
 		r.Problem = cmp.Or(syntax, problem)
@@ -57,15 +58,18 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	if problem == nil {
 		probing.Go(func() { r.Hosts = t.probeCluster(ctx, o) })
 	}
+
 	trial, version := o.askPatroni(ctx)
 	probing.Wait()
 
 	if r.Problem = problem; problem == nil {
 		r.judge(t, version)
 	}
+
 	if trial.Result == succeeded && c["consul"].isSet() {
 		trial = Trial{Result: notTried, Reason: "it may use Consul instead of etcd"}
 	}
+
 	r.addTrial(trial, o.Path, syntax)
 	return r, nil
 }
@@ -96,6 +100,7 @@ func (t *target) probeAll(ctx context.Context, id identity, urls []string) []Hos
 			hosts[i] = p.Host
 		})
 	}
+
 	all.Wait()
 	return hosts
 }

@@ -81,6 +81,7 @@ func readConfig(o Options) (config, *Finding, error) {
 		syntax = cmp.Or(syntax, checkSyntax(file, text))
 		c.merge(file, "", doc.Content[0], false)
 	}
+
 	c.mergeVariables(o)
 	return c, syntax, nil
 }
@@ -138,6 +139,7 @@ func entries(file string, mapping *yaml.Node, seen map[*yaml.Node]bool) config {
 	if mapping.Kind != yaml.MappingNode || seen[mapping] {
 		return own
 	}
+
 	seen[mapping] = true
 	for pair := range slices.Chunk(mapping.Content, 2) {
 		key := pair[0]
@@ -150,6 +152,7 @@ func entries(file string, mapping *yaml.Node, seen map[*yaml.Node]bool) config {
 			maps.Copy(inherited, entries(file, cmp.Or(parent.Alias, parent), seen))
 		}
 	}
+
 	maps.Copy(inherited, own)
 	return inherited
 }
@@ -176,6 +179,7 @@ func (c config) mergeVariables(o Options) {
 		}
 		return found
 	}
+
 	take("name", "namespace", "scope", "citus.group", "citus.database")
 	for _, section := range []string{"etcd", "etcd3"} {
 		for _, key := range []string{"cacert", "cert", "key", "protocol", "port", "use_proxies", "srv_suffix", "srv", "host", "hosts", "url", "proxy"} {
@@ -200,5 +204,6 @@ func variableValue(name, value string) yaml.Node {
 		}
 		return *doc.Content[0]
 	}
+
 	return n
 }

@@ -40,23 +40,28 @@ func (t *target) readIdentity(o Options) (id identity) {
 		}
 		return text
 	}
+
 	if t.get("cacert").Value != "" {
 		if id.cas = parseCertificates(read("cacert")); id.cas == nil {
 			id.problem = cmp.Or(id.problem, &Finding{wrongCA, t.place("cacert"), "the file has no certificate in PEM format", "set cacert to the CA that signed etcd's certificate"})
 		}
 	}
+
 	if t.get("cert").Value == "" {
 		return id
 	}
+
 	cert := read("cert")
 	key := cert
 	if t.get("key").Value != "" {
 		key = read("key")
 	}
+
 	var err error
 	if id.cert, err = tls.X509KeyPair(cert, key); err != nil {
 		id.problem = cmp.Or(id.problem, &Finding{clientCert, t.place("key"), "cert and key are not a pair: " + err.Error(), "set key to the certificate's unencrypted private key"})
 	}
+
 	id.renewHint = t.renewHint(o, id.cert.Leaf)
 	return id
 }
@@ -75,6 +80,7 @@ func (t *target) renewHint(o Options, cert *x509.Certificate) string {
 	if err != nil || !isUsedInPlace {
 		return "renew the client's files, install them as cacert, cert and key, and reload Patroni. As root on a member, run: " + renew + format.ShellWord("etcd-"+name)
 	}
+
 	return "renew the client's files, and reload Patroni. If this host is no member, renew them on one, and copy them here. As root, run: " + renew + format.ShellWord(dir)
 }
 
@@ -109,6 +115,7 @@ func (p *probe) explainConnection(ctx context.Context, err error) *Finding {
 	if invalid, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return p.explainServerCert(invalid)
 	}
+
 	op, isNetwork := errors.AsType[*net.OpError](err)
 	switch {
 	case ctx.Err() != nil && p.answered:
@@ -122,6 +129,7 @@ func (p *probe) explainConnection(ctx context.Context, err error) *Finding {
 		other := map[bool]string{true: "http", false: "https"}[p.isTLS()]
 		return &Finding{wrongProtocol, p.protocolPlace, p.URL + " speaks " + other, "change the protocol to " + other}
 	}
+
 	return &Finding{unreachable, p.hostsPlace, fmt.Sprintf("%s does not answer: %v", p.URL, err),
 		"check that etcd runs there, listens at this address and is not behind a firewall. elastic-etcd endpoints on a member prints the current addresses"}
 }

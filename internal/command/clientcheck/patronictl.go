@@ -28,6 +28,7 @@ func (o Options) askPatroni(ctx context.Context) (_ Trial, version string) {
 	if err == nil {
 		err = o.checkRunnable(ctl)
 	}
+
 	if err != nil {
 		if version = o.Version; version == "" && ctl == "" {
 			version = patroni.InstalledVersion(ctx)
@@ -74,6 +75,7 @@ func (o Options) findPatronictl() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s is not installed", ctl)
 	}
+
 	return path, nil
 }
 
@@ -127,6 +129,7 @@ func (o Options) list(ctx context.Context, ctl string) Trial {
 	if o.account.UID != os.Geteuid() {
 		command = append([]string{"runuser", "-u", o.User, "--"}, command...)
 	}
+
 	trial := Trial{Result: succeeded, command: format.Join(command, " ", format.ShellWord)}
 	_, hasRun := errors.AsType[*exec.ExitError](err)
 	switch {
@@ -141,6 +144,7 @@ func (o Options) list(ctx context.Context, ctl string) Trial {
 		trial.Result = failed
 		trial.Reason = fmt.Sprintf("the user %s cannot run it or its interpreter: %v", o.User, err)
 	}
+
 	return trial
 }
 

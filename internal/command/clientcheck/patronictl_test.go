@@ -98,6 +98,7 @@ func TestChildrenAreKilled(t *testing.T) {
 		_ = o.run(ctx, w, nil, "/bin/sh", "-c", "sleep 3600 & echo; wait")
 		w.Close()
 	}()
+
 	_, err = r.Read(make([]byte, 1))
 	must(t, err)
 	cancel()

@@ -76,22 +76,26 @@ func (p *probe) send(ctx context.Context, url, body string) (r response, err err
 	if body == "" {
 		method = http.MethodGet
 	}
+
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
 		return r, err
 	}
+
 	switch {
 	case p.token != "":
 		request.Header.Set("Authorization", p.token)
 	case p.isV2() && p.hasLogin() && p.answered:
 		request.SetBasicAuth(p.username, p.password)
 	}
+
 	transport := &http.Transport{TLSClientConfig: p.tlsConfig(), DisableKeepAlives: true, MaxResponseHeaderBytes: maxResponse}
 	raw, err := transport.RoundTrip(request)
 	if err != nil {
 		return r, err
 	}
 	defer raw.Body.Close()
+
 	text, err := io.ReadAll(io.LimitReader(raw.Body, maxResponse))
 	_ = json.Unmarshal(text, &r) // some responses are plain text
 	r.status = raw.StatusCode
@@ -116,16 +120,20 @@ func (p *probe) run(ctx context.Context) *Finding {
 	if p.isTLS() && p.id.problem != nil {
 		return p.id.problem
 	}
+
 	if strings.ContainsAny(p.URL, ", ") {
 		return &Finding{badConfig, p.hostsPlace, "Patroni takes several addresses for the name of one host", "write them as hosts: HOST:PORT,HOST:PORT,HOST:PORT"}
 	}
+
 	r, err := p.send(ctx, p.URL+"/version", "")
 	if err == nil && r.EtcdCluster == "" {
 		err = errors.New("its response to /version is not from etcd, or a proxy has no backend")
 	}
+
 	if err != nil {
 		return p.explainConnection(ctx, err)
 	}
+
 	p.answered = true
 	switch version := r.EtcdCluster; {
 	case p.isV2():
@@ -137,6 +145,7 @@ func (p *probe) run(ctx context.Context) *Finding {
 	case strings.HasPrefix(version, "3.0."), strings.HasPrefix(version, "3.1."), strings.HasPrefix(version, "3.2."):
 		return p.runV3(ctx, "/v3alpha")
 	}
+
 	return p.runV3(ctx, "/v3")
 }
 
@@ -146,6 +155,7 @@ func (p *probe) runV3(ctx context.Context, api string) *Finding {
 	if problem != nil && !p.listNeedsLogin {
 		return problem
 	}
+
 	if p.hasLogin() {
 		body, _ := json.Marshal(map[string]string{"name": p.username, "password": p.password}) // strings always encode
 		login, problem := p.call(ctx, api+"/auth/authenticate", string(body))
@@ -159,28 +169,34 @@ func (p *probe) runV3(ctx context.Context, api string) *Finding {
 		p.token = login.Token
 		p.newAuthOffError = authIsOff && login.Error == ""
 	}
+
 	if p.listNeedsLogin {
 		if list, problem = p.call(ctx, api+"/cluster/member/list", "{}"); problem != nil {
 			return problem
 		}
 	}
+
 	p.clusterID = list.Header.ClusterID
 	for _, m := range list.Members {
 		p.memberURLs = append(p.memberURLs, m.ClientURLs...)
 	}
+
 	own, problem := p.keyNames(ctx, api, p.watchedDir, 1)
 	if problem != nil {
 		return problem
 	}
+
 	// No revision is negative, so the put never happens. etcd still checks the permission, the quota and the quorum for it.
 	write := fmt.Sprintf(`{"compare":[{"key":%[1]q,"target":"CREATE","result":"LESS","create_revision":"0"}],"success":[{"request_put":{"key":%[1]q}}]}`, encode(p.dir+"leader"))
 	if _, problem = p.call(ctx, api+"/kv/txn", write); problem != nil {
 		return problem
 	}
+
 	if len(own) == 0 {
 		all, _ := p.keyNames(ctx, api, "/", maxKeys) // Patroni does not need this permission
 		p.otherDirs = patroni.ClusterDirs(all)
 	}
+
 	return nil
 }
 
@@ -229,6 +245,7 @@ func (p *probe) explainResponse(ctx context.Context, r response) *Finding {
 	if p.password != "" && !strings.HasPrefix(message, "etcdserver: ") { // another server may echo the request
 		message = strings.ReplaceAll(message, p.password, "***")
 	}
+
 	message = format.Truncate(message, 300)
 	switch {
 	case r.status == http.StatusNotFound && p.isPeerPort(ctx):
@@ -256,6 +273,7 @@ func (p *probe) explainResponse(ctx context.Context, r response) *Finding {
 	case r.Code == codes.Unavailable:
 		return p.noQuorum("says " + message)
 	}
+
 	return &Finding{refused, p.hostsPlace, fmt.Sprintf("%s responds with status %d: %s", p.URL, r.status, message), "run elastic-etcd status on a member"}
 }
 

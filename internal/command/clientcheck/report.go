@@ -84,6 +84,7 @@ func (r *Report) judge(t *target, version string) {
 		r.Problem = &Finding{useProxies, t.hostsPlace, "with use_proxies, Patroni exits at startup if its first host fails: " + configured[0].Problem.Text,
 			"put a working host first, or remove use_proxies if Patroni does not need it"}
 	}
+
 	isOld, isKnown := patroni.IsOld(version)
 	switch obstacle := t.obstacleForOld(r.Hosts); {
 	case obstacle == nil:
@@ -93,6 +94,7 @@ func (r *Report) judge(t *target, version string) {
 	case isOld:
 		r.Problem = cmp.Or(r.Problem, obstacle)
 	}
+
 	if r.Problem == nil {
 		r.addWarnings(t, isKnown && isOld, isKnown && !isOld)
 	}
@@ -127,6 +129,7 @@ func (r *Report) addWarnings(t *target, isOld, isCurrent bool) {
 	warn := func(cause Cause, place, text, hint string) {
 		r.Warnings = append(r.Warnings, Finding{cause, place, text, hint})
 	}
+
 	first := r.Hosts[slices.IndexFunc(r.Hosts, works)]
 	for _, h := range r.Hosts {
 		isDown := !works(h) && h.Problem.Cause == unreachable
@@ -140,22 +143,28 @@ func (r *Report) addWarnings(t *target, isOld, isCurrent bool) {
 			warn(staleHost, t.hostsPlace, first.URL+" and "+h.URL+" belong to different clusters, so two nodes can each become the primary", "list only the members of one cluster")
 		}
 	}
+
 	if len(first.otherDirs) > 0 {
 		r.Warnings = append(r.Warnings, t.newClusterWarning(first.otherDirs))
 	}
+
 	listsMembers := !slices.ContainsFunc(t.urls, func(url string) bool { return !slices.Contains(first.memberURLs, url) })
 	if isCurrent && t.usesProxies && listsMembers {
 		warn(useProxies, t.place("use_proxies"), "with use_proxies, Patroni does not discover new members", "remove it, because this Patroni does not need it")
 	}
+
 	if isOld && first.listNeedsLogin {
 		warn(oldPatroni, t.place("username"), patroni.Old+" can lose its leader key when a member restarts", "upgrade Patroni")
 	}
+
 	if place := t.config["namespace"].emptyPlace(); place != "" {
 		warn(badConfig, place, fmt.Sprintf("the namespace is empty, so the keys are below %q instead of /service/", t.watchedDir), "remove it, unless the other nodes have it too")
 	}
+
 	if t.isV2() {
 		warn(v2API, t.config["etcd"].place, "Patroni uses the v2 API, which etcd 3.6 does not have. Only reading was checked", moveToV3)
 	}
+
 	if consul := t.config["consul"]; consul.isSet() {
 		warn(badConfig, consul.place, "Patroni uses Consul instead of etcd if Python's module for it is installed", "remove the section consul")
 	}
@@ -183,12 +192,15 @@ func (r Report) WriteText(w io.Writer) error {
 		line(fmt.Sprintf("%s: %s: %s", f.Place, kind, f.Text))
 		line("  " + format.HintLabel + f.Hint)
 	}
+
 	for _, h := range r.Hosts {
 		line(h.URL + ": " + string(cmp.Or(h.Problem, &Finding{Cause: "ok"}).Cause))
 	}
+
 	if r.Patronictl.Result != notTried {
 		line("patronictl list: " + string(r.Patronictl.Result))
 	}
+
 	for _, warning := range r.Warnings {
 		finding("warning", warning)
 	}
@@ -198,6 +210,7 @@ func (r Report) WriteText(w io.Writer) error {
 	} else {
 		line(r.verdict())
 	}
+
 	if r.Problem == nil && r.Patronictl.Result == notTried {
 		line(notTriedText + r.Patronictl.Reason)
 	}

@@ -17,6 +17,7 @@ func (r Report) Draw(p *screen.Page) {
 	addRow := func(tried, result string, isOK bool) {
 		table.Rows = append(table.Rows, []screen.Cell{{Text: tried}, {Text: result, Style: styleOf(isOK)}})
 	}
+
 	for _, h := range r.Hosts {
 		if works(h) {
 			addRow(h.URL, "ok", true)
@@ -24,15 +25,18 @@ func (r Report) Draw(p *screen.Page) {
 			addRow(h.URL, fmt.Sprintf("failed (%s)", h.Problem.Cause), false)
 		}
 	}
+
 	if result := r.Patronictl.Result; result != notTried {
 		addRow("patronictl list", string(result), result == succeeded)
 	}
+
 	p.Gap()
 	p.Table(table)
 
 	if r.Problem != nil {
 		r.Problem.draw(p, screen.Bad, "error:")
 	}
+
 	for _, warning := range r.Warnings {
 		warning.draw(p, screen.Caution, "warning:")
 	}

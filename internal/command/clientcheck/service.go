@@ -39,6 +39,7 @@ func findUnit(ctx context.Context, path string) generator.Unit {
 			return u
 		}
 	}
+
 	return generator.Unit{}
 }
 
@@ -112,6 +113,7 @@ func (o *Options) findUser() (err error) {
 	if u, err := user.LookupId(o.User); err == nil {
 		o.User = u.Username
 	}
+
 	return nil
 }
 

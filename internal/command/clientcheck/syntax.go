@@ -24,6 +24,7 @@ func checkSyntax(file string, text []byte) *Finding {
 	if err := documents.Decode(&first); err != nil {
 		return notYAML(file, err)
 	}
+
 	if n := findNode(&first, hasUnknownTag); n != nil {
 		return &Finding{badConfig, at(n.Line), "YAML reads a value that begins with ! as a tag", "put it in quotes"}
 	}
@@ -34,6 +35,7 @@ func checkSyntax(file string, text []byte) *Finding {
 	case err != nil:
 		return notYAML(file, err)
 	}
+
 	return &Finding{badConfig, at(second.Line), "Patroni does not accept a second YAML document", "remove the line with ---"}
 }
 
@@ -55,6 +57,7 @@ func misplacedTab(text []byte) (line int) {
 		err := yaml.Unmarshal(bytes.Replace(text, tab, []byte(letter), i+1), &doc)
 		return err != nil || findNode(&doc, hasLetter) != nil
 	})
+
 	if harmless == tabs {
 		return 0
 	}

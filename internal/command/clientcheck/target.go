@@ -38,6 +38,7 @@ func newTarget(ctx context.Context, file string, c config) (*target, *Finding) {
 	if c["etcd"].isSet() { // Patroni takes the first store in alphabetical order
 		t.section = "etcd"
 	}
+
 	hasSection := c[t.section].Kind == yaml.MappingNode
 	unindented := cmp.Or(c["hosts"].place, c["host"].place)
 	switch {
@@ -48,6 +49,7 @@ func newTarget(ctx context.Context, file string, c config) (*target, *Finding) {
 	case !c["scope"].isSet(), !c["name"].isSet() && !c["postgresql.name"].isSet():
 		return nil, &Finding{badConfig, file, "scope or name is missing", "set both, or run this command with Patroni's PATRONI_* variables"}
 	}
+
 	for _, name := range []string{"scope", "namespace", t.section + ".username", t.section + ".password"} {
 		if s := c[name]; s.isSet() && !s.isText() {
 			return nil, &Finding{badConfig, s.place, "YAML does not read the value of " + name + " as a string", "put it in quotes"}
@@ -58,6 +60,7 @@ func newTarget(ctx context.Context, file string, c config) (*target, *Finding) {
 	if s := c["namespace"]; s.isSet() { // even if it is empty
 		namespace = s.Value
 	}
+
 	t.dir = path.Join("/", namespace, c["scope"].Value) + "/"
 	t.watchedDir = t.dir
 	if group := c["citus.group"].Value; group != "" && c["citus.database"].isSet() {
@@ -66,6 +69,7 @@ func newTarget(ctx context.Context, file string, c config) (*target, *Finding) {
 			t.watchedDir = t.dir
 		}
 	}
+
 	t.username, t.password = t.get("username").Value, t.get("password").Value
 	t.usesProxies = t.get("use_proxies").isTrue() || t.get("proxy").isSet()
 	return t, t.findURLs(ctx)
@@ -103,12 +107,15 @@ func (t *target) findURLs(ctx context.Context) *Finding {
 			hosts = []string{net.JoinHostPort(name, port)}
 		}
 	}
+
 	if protocol = strings.ToLower(protocol); protocol != "http" && protocol != "https" {
 		return &Finding{wrongProtocol, t.protocolPlace, "the protocol is neither http nor https", "use the one of etcd's client URLs"}
 	}
+
 	if !t.get("proxy").isSet() && t.findSRV(ctx) {
 		return nil
 	}
+
 	for _, host := range hosts {
 		name, ownPort := splitHostPort(strings.TrimSpace(host), port)
 		if _, err := strconv.ParseUint(ownPort, 10, 16); err != nil || strings.ContainsAny(name, "/@") {
@@ -116,9 +123,11 @@ func (t *target) findURLs(ctx context.Context) *Finding {
 		}
 		t.urls = append(t.urls, protocol+"://"+net.JoinHostPort(name, ownPort))
 	}
+
 	if len(t.urls) == 0 {
 		return &Finding{badConfig, t.place("srv"), "the section names no host, directly or through an SRV record for clients", "set hosts to etcd's client addresses"}
 	}
+
 	return nil
 }
 
@@ -151,6 +160,7 @@ func (t *target) findSRV(ctx context.Context) bool {
 	if domain == "" {
 		return false
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, hostTimeout)
 	defer cancel()
 	for _, kind := range [][2]string{{"-client-ssl", "https"}, {"-client", "http"}, {"-ssl", "https"}, {"", "http"}} {
@@ -164,5 +174,6 @@ func (t *target) findSRV(ctx context.Context) bool {
 			return true
 		}
 	}
+
 	return false
 }

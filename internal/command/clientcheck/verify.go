@@ -33,6 +33,7 @@ func (p *probe) verifyServer(host string, sent []*x509.Certificate) (risk *Findi
 	if p.id.cas != nil {
 		options.Roots = poolOf(p.id.cas)
 	}
+
 	chains, err := leaf.Verify(options)
 	if err != nil {
 		return nil, err
@@ -50,6 +51,7 @@ func (p *probe) verifyServer(host string, sent []*x509.Certificate) (risk *Findi
 		return &Finding{certName, p.hostsPlace, "the certificate of " + p.URL + " has that host only as its common name, which not every version of Python's urllib3 accepts",
 			"reissue it with the host as a subject alternative name"}, nil
 	}
+
 	return nil, nil
 }
 

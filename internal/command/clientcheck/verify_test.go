@@ -27,6 +27,7 @@ func TestVerifyServer(t *testing.T) {
 		must(t, err)
 		return cert
 	}
+
 	root := issue(nil, "root")
 	issuing := issue(root, "issuing")
 

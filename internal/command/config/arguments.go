@@ -30,6 +30,7 @@ func ParseAssignments(args []string) (clusterconf.Change, error) {
 
 		change[name] = value
 	}
+
 	return change, nil
 }
 
@@ -54,9 +55,11 @@ func parseAssignment(arg string) (_ clusterconf.Name, value string, _ error) {
 	if err == nil {
 		err = checkValue(s.Name, value)
 	}
+
 	if err != nil {
 		return "", "", exit.Usagef("%w", err)
 	}
+
 	return s.Name, value, nil
 }
 
@@ -87,6 +90,7 @@ func ParseNames(args []string) (clusterconf.Change, error) {
 		}
 		change[s.Name] = ""
 	}
+
 	return change, nil
 }
 

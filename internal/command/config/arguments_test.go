@@ -29,6 +29,7 @@ func TestReadCredentials(t *testing.T) {
 		c.must(os.WriteFile(file, []byte(keys.File()), 0o600))
 		return ReadCredentials(file, c.keys())
 	}
+
 	want := clusterconf.Credentials{AccessKeyID: "id", SecretAccessKey: "key"}
 
 	value, err := read(want)
@@ -37,9 +38,11 @@ func TestReadCredentials(t *testing.T) {
 	if got, err := clusterconf.DecryptCredentials(c.keys(), value); got != want {
 		t.Errorf("decrypted keys = %v (%v), want %v", got, err, want)
 	}
+
 	if got := display(clusterconf.BucketCredentials, value); got != "(encrypted)" {
 		t.Errorf("the keys are shown as %q, want (encrypted)", got)
 	}
+
 	if _, err := read(clusterconf.Credentials{AccessKeyID: "id", SecretAccessKey: "two words"}); exit.Code(err) != exit.CodeUsage {
 		t.Errorf("error for a key of two words = %v, want a usage error", err)
 	}

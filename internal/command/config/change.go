@@ -100,6 +100,7 @@ func (r *Run) change(ctx context.Context) error {
 	if err := r.plan(stored); err != nil {
 		return err
 	}
+
 	if err := r.session.RefuseOldHosts(r.releases.tooOld(stored)); err != nil {
 		return err
 	}
@@ -114,6 +115,7 @@ func (r *Run) change(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if r.CannotConsent {
 		return r.ask(ctx)
 	}
@@ -121,6 +123,7 @@ func (r *Run) change(ctx context.Context) error {
 	if err := r.tryAndAsk(ctx, first); err != nil {
 		return err
 	}
+
 	return r.rollOut(ctx, r.firstTask()) // the hosts have renewed their reports
 }
 
@@ -154,9 +157,11 @@ func (r *Run) rollOut(ctx context.Context, first rollout.Task) error {
 	if err := r.session.Run(ctx, r.task(rollout.StoreSettings)); err != nil {
 		return exit.Errorf("the cluster has the new settings, and maintain copies them to each host within a minute; until then, %w", err)
 	}
+
 	if err := configure.ForgetBackups(ctx, r.store, r.Change); err != nil {
 		return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %w", err)).WithHint("run this command again").Resumable()
 	}
+
 	return r.verifyAndRepair(ctx)
 }
 
@@ -207,6 +212,7 @@ func (r *Run) tryAndAsk(ctx context.Context, task rollout.Task) error {
 	if err != nil {
 		return err
 	}
+
 	if err := r.plan(stored); err != nil {
 		return err
 	}
@@ -214,6 +220,7 @@ func (r *Run) tryAndAsk(ctx context.Context, task rollout.Task) error {
 	if task.NeedsAllMembers() {
 		r.result.triedBy = len(r.session.Status().Cluster.Members)
 	}
+
 	return r.ask(ctx)
 }
 
@@ -228,6 +235,7 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 	hasBegun := len(outcomes) > 0 && slices.ContainsFunc(outcomes[len(outcomes)-1].Hosts, func(h rolloutexec.HostOutcome) bool {
 		return h.State == rollout.Done || h.State == rollout.Failed
 	})
+
 	failure, _ := errors.AsType[*exit.Error](cause)
 	if failure == nil || !hasBegun {
 		return cause
@@ -244,6 +252,7 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 		return exit.Refused(fmt.Errorf("%s; %s, but the rollback is not complete: %v", failure.Message(), unchanged, err)).
 			WithHint("once all members are up, run: elastic-etcd restart --all --if-changed")
 	}
+
 	return exit.Refused(fmt.Errorf("%s; %s, and all members run with them", failure.Message(), unchanged))
 }
 

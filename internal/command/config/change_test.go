@@ -26,6 +26,7 @@ func TestChangeIsRefusedAtOnce(t *testing.T) {
 	info := func(member joiner.ID, version string, protocol int) etcdapi.Key {
 		return etcdapi.Key{Name: hostinfo.Key(member), Value: hostinfo.Info{Version: version, RolloutProtocol: protocol}.Value()}
 	}
+
 	report := etcdapi.Key{Name: clusterconf.ReportKey(2), Value: []byte("{}")}
 	const tooOld = `host "n2" runs elastic-etcd "other", which is too old for config set`
 
@@ -58,12 +59,15 @@ func TestChangeIsRefusedAtOnce(t *testing.T) {
 				if exit.Code(err) != c.code {
 					t.Errorf("exit status %d (%v), want %d", exit.Code(err), err, c.code)
 				}
+
 				if said := fmt.Sprint(err, result.Notes); !strings.Contains(said, c.says) {
 					t.Errorf("it says %q, want %q", said, c.says)
 				}
+
 				if waited := time.Since(began); c.code != 75 && waited > 0 {
 					t.Errorf("it has waited for %s, want no wait", waited)
 				}
+
 				if result.DryRun != c.dryRun {
 					t.Errorf("dry_run = %t, want %t", result.DryRun, c.dryRun)
 				}
@@ -78,6 +82,7 @@ func newRun(t *testing.T, published []etcdapi.Key) Run {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	w.Host.Settings.SecretMode = settings.SecretIssues
 	w.Host.Settings.CAs = secret.CAs{ca}
 	for _, k := range published {

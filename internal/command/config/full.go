@@ -60,10 +60,12 @@ func (r *Run) afterMakingRoom(ctx context.Context, change func() (Result, error)
 	if r.Change[clusterconf.Quota] == "" {
 		return change()
 	}
+
 	s, err := host.AwaitQuorum(ctx, r.Host.Settings.Policy, r.Host.Observe)
 	if err != nil {
 		return Result{}, err
 	}
+
 	s.Cluster.Members = r.Host.Probes.WithQuotas(ctx, s.Cluster.Members)
 	if !clusterconf.IsFull(s) {
 		return change()
@@ -79,6 +81,7 @@ func (r *Run) afterMakingRoom(ctx context.Context, change func() (Result, error)
 	if _, err = change(); err != nil {
 		err = exit.Errorf("the quota is raised, and the cluster accepts writes; as for the rest of the command, %w", err)
 	}
+
 	r.result.Changes = agreed.Changes
 	r.result.Warnings = agreed.Warnings
 	return r.endWith(err)
@@ -112,6 +115,7 @@ func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 	if err := r.planFor(q.raise.Status, q.stored); err != nil {
 		return err
 	}
+
 	if err := q.checkOwnHost(ctx); err != nil {
 		return exit.Errorf("nothing was changed: %w", err)
 	}
@@ -123,6 +127,7 @@ func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 			r.result.addNote(obstacle)
 		}
 	}
+
 	if r.Options.DryRun {
 		return nil
 	}
@@ -130,6 +135,7 @@ func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 	if err := r.ask(ctx); err != nil {
 		return err
 	}
+
 	return q.run(ctx)
 }
 
@@ -139,6 +145,7 @@ func (q *raiser) checkOwnHost(ctx context.Context) error {
 	if own.Learner {
 		return exit.Refused(errors.New("this host's member is a learner, which accepts no writes")).WithHint("run this command on a voter's host")
 	}
+
 	if q.raise.StateOf(own) != clusterconf.QuotaWaiting {
 		return nil
 	}
@@ -147,6 +154,7 @@ func (q *raiser) checkOwnHost(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if !clusterconf.LeavesRoom(next.Quota, own.Details.DBSize) {
 		lines := filter.Keep(q.result.LocalLines, func(l clusterconf.LocalLine) bool { return l.Name == clusterconf.Quota })
 		return exit.Refused(fmt.Errorf("the database would stay full, because %s", format.Join(lines, "; ", piped.describeLine))).
@@ -156,6 +164,7 @@ func (q *raiser) checkOwnHost(ctx context.Context) error {
 	if err := next.CheckDisk(); err != nil {
 		return err
 	}
+
 	return restart.Check(ctx, q.Host, next.Unit)
 }
 
@@ -174,5 +183,6 @@ func (q *raiser) obstacleOf(m joiner.Member) string {
 		return fmt.Sprintf("The elastic-etcd of %s is %q. If it does not restart its member once the quota is stored, upgrade it, or run there: "+
 			"systemctl start elastic-etcd-maintain; elastic-etcd restart --if-changed --yes", rollout.Name(m), version)
 	}
+
 	return ""
 }

@@ -22,9 +22,11 @@ func TestElectionTimeoutMustSuitTheStoredHeartbeat(t *testing.T) {
 	if want := "still has a heartbeat interval of 1000 ms"; !strings.Contains(fmt.Sprint(err), want) {
 		t.Errorf("error = %v, want %q", err, want)
 	}
+
 	if got := len(c.outcomes); got != 0 {
 		t.Errorf("tasks that the hosts have run = %d, want 0", got)
 	}
+
 	if got := c.record().Generation; got != 1 {
 		t.Errorf("stored generation = %d, want 1", got)
 	}

@@ -49,6 +49,7 @@ func (q *raiser) observe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	s.Cluster.Members = q.Host.Probes.WithQuotas(ctx, s.Cluster.Members)
 	if q.stored, err = q.Own.Read(ctx, s); err != nil {
 		return exit.NotNow(err)
@@ -145,6 +146,7 @@ func (q *raiser) restartOwnMember(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if err := next.Run(ctx); err != nil {
 		return err
 	}
@@ -174,6 +176,7 @@ func (q *raiser) storeQuota(ctx context.Context) error {
 	if q.raise.Record.Generation != q.before.Generation {
 		return errOtherChange
 	}
+
 	own, err := q.connectOwn(ctx)
 	if err != nil {
 		return err

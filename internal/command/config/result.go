@@ -114,6 +114,7 @@ func (sp spelling) notes(change clusterconf.Change, s joiner.Status, stored conf
 	default:
 		notes = append(notes, "Members whose values change are restarted, one at a time.")
 	}
+
 	return notes
 }
 
@@ -134,6 +135,7 @@ func (p Plan) text() string {
 			}
 		}
 	}
+
 	return format.PrintableLines(b.String() + warningsText(p.Warnings) + strings.Join(p.Notes, "\n"))
 }
 
@@ -169,6 +171,7 @@ func (r Result) WriteText(w io.Writer) error {
 	if isDone { // the copies on the hosts are no news
 		rolling.Orders = filter.Keep(r.Orders, func(o rolloutexec.Outcome) bool { return o.Task.Restarts() })
 	}
+
 	_ = rolling.WriteText(&b) // a Builder does not fail
 
 	if isDone {
@@ -194,6 +197,7 @@ func (r Result) writeEffects(w io.Writer) {
 			fmt.Fprintf(w, "%s: %s\n", l.Name, piped.describeLine(l))
 		}
 	}
+
 	for _, sentence := range r.Effects.describe(piped, clusterconf.Unconfirmed, clusterconf.Pending, clusterconf.Inherited, clusterconf.Overridden) {
 		fmt.Fprintln(w, sentence+".")
 	}

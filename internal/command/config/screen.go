@@ -46,6 +46,7 @@ func (plan Plan) Draw(p *screen.Page) {
 	if plan.triedBy > 1 {
 		p.Text(fmt.Sprintf("All %d hosts have tried it.", plan.triedBy))
 	}
+
 	for _, note := range plan.shownNotes {
 		p.Text(note)
 	}
@@ -58,6 +59,7 @@ func (d Difference) summary() string {
 	if d.From != nil {
 		from = *d.From
 	}
+
 	if d.To != nil {
 		to = *d.To
 	}
@@ -70,6 +72,7 @@ func (d Difference) summary() string {
 	case from == to:
 		return after + ", now set for the cluster"
 	}
+
 	return cmp.Or(s.value(d.Name, from), unset) + " -> " + after
 }
 
@@ -94,6 +97,7 @@ func (r Result) Draw(p *screen.Page) {
 		r.Plan.Draw(p)
 		p.Gap()
 	}
+
 	r.DrawHosts(p)
 	if r.DryRun {
 		return
@@ -102,6 +106,7 @@ func (r Result) Draw(p *screen.Page) {
 	if r.FullCluster != nil && r.FullCluster.Step == clusterconf.RaiseDone {
 		p.Styled(screen.Good, alarmCleared)
 	}
+
 	if r.Complete {
 		r.drawEffects(p)
 	}
@@ -122,6 +127,7 @@ func (r Result) drawEffects(p *screen.Page) {
 	for _, sentence := range exceptions {
 		p.Warning(format.Warning{Text: sentence})
 	}
+
 	for _, l := range r.LocalLines {
 		if l.Wins {
 			p.Hint(fmt.Sprintf("on %s, remove %s from %s", shown.name(l.Host, l.Member), l.Name.Flag(), l.Place))
@@ -147,5 +153,6 @@ func (f FullCluster) rows() (rows []screen.HostRow) {
 		}
 		rows = append(rows, row)
 	}
+
 	return rows
 }

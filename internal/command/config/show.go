@@ -100,6 +100,7 @@ func newOverview(members []joiner.Member, stored confstore.Contents, processes m
 		}
 		o.Members = append(o.Members, values)
 	}
+
 	return o
 }
 
@@ -177,6 +178,7 @@ func (m MemberValues) rowOf(sp spelling, name clusterconf.Name) row {
 	case m.Report == clusterconf.Unverifiable && name.IsEtcds():
 		r.source += ", not confirmed for the running etcd"
 	}
+
 	return r
 }
 
@@ -203,5 +205,6 @@ func (o Overview) writeRows(w io.Writer, name clusterconf.Name) {
 		}
 		format.Row(t, who, r.value, r.source)
 	}
+
 	t.Flush()
 }

@@ -31,6 +31,7 @@ func (o Overview) Draw(p *screen.Page) {
 		p.Heading("The same on all hosts")
 		p.Table(common)
 	}
+
 	for _, name := range differing {
 		o.drawByHost(p, name)
 	}
@@ -39,6 +40,7 @@ func (o Overview) Draw(p *screen.Page) {
 	for _, m := range o.Members {
 		p.Warning(m.warning(o.Generation))
 	}
+
 	if slices.ContainsFunc(o.Members, MemberValues.awaitsRestart) {
 		p.Text("To restart the members that await it, run:")
 		p.Command(restartChanged)
@@ -63,6 +65,7 @@ func (o Overview) commonRow(name clusterconf.Name) (_ row, isCommon bool) {
 	if len(slices.Compact(rows)) != 1 {
 		return row{}, false
 	}
+
 	return rows[0], true
 }
 
@@ -91,6 +94,7 @@ func (o Overview) drawByHost(p *screen.Page, name clusterconf.Name) {
 			table.Rows = append(table.Rows, m.rowOf(s, name).cells(shown.name(m.Name, m.ID)))
 		}
 	}
+
 	p.Table(table)
 }
 
@@ -114,5 +118,6 @@ func (m MemberValues) warning(generation uint64) format.Warning {
 	case m.Generation < generation:
 		return format.Warning{Text: name + " still has earlier settings, until maintain runs there"}
 	}
+
 	return format.Warning{}
 }

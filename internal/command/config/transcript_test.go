@@ -80,6 +80,7 @@ func newCluster(t *testing.T, voters int) *cluster {
 		c.StartTimes[m.ID] = time.Unix(1, 0)
 		c.publish(clusterconf.Report{Member: m.ID})
 	}
+
 	c.Member(1).Details.DBSize = 1e9
 	return c
 }
@@ -155,6 +156,7 @@ func (c *cluster) execute(d *datadriven.TestData) error {
 	default:
 		c.t.Fatalf("unknown command %q", d.Cmd)
 	}
+
 	return nil
 }
 
@@ -223,6 +225,7 @@ func (c *cluster) step(what string) (rollout.State, error) {
 	if i < 0 {
 		return rollout.Done, nil
 	}
+
 	switch fault := c.faults[i].Key; fault {
 	case "refusal":
 		return rollout.NoReport, exit.Refused(errors.New("refused"))
@@ -248,6 +251,7 @@ func (c *cluster) step(what string) (rollout.State, error) {
 	default:
 		c.t.Fatalf("unknown fault %q", fault)
 	}
+
 	return rollout.Done, nil
 }
 

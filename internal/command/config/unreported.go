@@ -49,5 +49,6 @@ func (r releases) explain(stored confstore.Contents, member joiner.ID) string {
 	case hasRun:
 		return unreported + ", although maintain has run there: check that it has the secret"
 	}
+
 	return unreported + ": maintain has not run there yet"
 }

@@ -50,6 +50,7 @@ func (r *Run) verifyAndRepair(ctx context.Context) error {
 			return exit.Errorf("the cluster has the new settings, but they may not be in effect on %s: %w", behind.hosts(piped), err)
 		}
 	}
+
 	return r.verify(ctx)
 }
 
@@ -90,10 +91,12 @@ func (r *Run) observeEffects(ctx context.Context) (Effects, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	stored, err := configure.StoreOf(r.Host, s.Cluster).Read(ctx, r.Host.Settings.Cluster.Copy)
 	if err != nil {
 		return nil, exit.NotNow(err)
 	}
+
 	processes := configure.Processes(ctx, r.Host, s)
 
 	var effects Effects
@@ -103,6 +106,7 @@ func (r *Run) observeEffects(ctx context.Context) (Effects, error) {
 			effects = append(effects, HostEffect{Member: m.ID, Host: m.Name, Name: name, Effect: effect})
 		}
 	}
+
 	return effects, nil
 }
 

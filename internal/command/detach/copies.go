@@ -97,10 +97,12 @@ func planCopies(u generator.Unit, read func(string) (file, error)) ([]fileCopy, 
 	if hasCopiedCommand {
 		command = strings.ReplaceAll(command, etcdconf.FilesOf("", u.Name).Merged, "")
 	}
+
 	if p.hasFileForScript || strings.Contains(command, deliveryDir) {
 		return nil, fmt.Errorf("the command of %s reads a file in %s itself, which would be missing after the next boot: "+
 			"make it read a copy in /etc, and run elastic-etcd restart", u.Name, deliveryDir)
 	}
+
 	return p.copies, nil
 }
 
@@ -157,6 +159,7 @@ func (p *planner) addDropIn(path string) error {
 		name := strings.Replace(filepath.Base(path), ownMark, "-"+p.label, 1)
 		p.copies = append(p.copies, fileCopy{path, p.inEtc(name), file{text: text, mode: 0o644}})
 	}
+
 	return nil
 }
 
@@ -164,6 +167,7 @@ func (p *planner) addEnvironmentFile(path string) error {
 	if p.copyOf(path) != "" {
 		return nil
 	}
+
 	original, err := p.readRedirected(path)
 	if err != nil {
 		return err
@@ -186,6 +190,7 @@ func (p *planner) readRedirected(path string) (file, error) {
 	if err != nil {
 		return f, err
 	}
+
 	f.text = neverBootstrap.Replace(f.text)
 
 	files := etcdconf.FilesOf("", p.unit)
@@ -194,6 +199,7 @@ func (p *planner) readRedirected(path string) (file, error) {
 	if !isReferenced {
 		return f, nil
 	}
+
 	if err := p.addYAML(files.Merged); err != nil {
 		return f, err
 	}

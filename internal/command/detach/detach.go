@@ -31,6 +31,7 @@ func Run(ctx context.Context, yes bool, log *logrus.Logger) error {
 	if os.Geteuid() != 0 {
 		return exit.Refused(errors.New("detach changes this host's configuration: run it as root"))
 	}
+
 	config, configErr := generator.ReadConfig("")
 	cmdline, cmdlineErr := generator.ReadCmdline("")
 	if err := errors.Join(configErr, cmdlineErr, checkConfig(config, cmdline)); err != nil {
@@ -48,6 +49,7 @@ func Run(ctx context.Context, yes bool, log *logrus.Logger) error {
 	if err := checkUnit(t.Unit, config); err != nil {
 		return exit.Refused(err)
 	}
+
 	copies, err := planCopies(t.Unit, readFile)
 	if err != nil {
 		return exit.Refused(err)
@@ -81,6 +83,7 @@ func (r *report) takeSteps(log logrus.FieldLogger) error {
 	if len(r.copies) > 0 {
 		log.Infof("to %s %s", editCopies, format.Join(r.copies, ", ", func(c fileCopy) string { return c.to }))
 	}
+
 	return nil
 }
 
@@ -150,6 +153,7 @@ func steps(ctx context.Context, t *etcdunit.Target, copies []fileCopy, configFil
 			all = append(all, step{"remove " + file, func() error { return os.Remove(file) }})
 		}
 	}
+
 	return append(all, step{"reload systemd", func() error { return t.Reload(ctx) }})
 }
 

@@ -36,11 +36,13 @@ func disableUnits(ctx context.Context, reload func(context.Context) error) error
 			return err
 		}
 	}
+
 	for _, unit := range shutdownUnits {
 		if err := disableWithoutExecStop(ctx, m, unit, reload); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -59,6 +61,7 @@ func disable(ctx context.Context, m *generator.Manager, unit string) error {
 	if err != nil || state.Active != "failed" {
 		return err
 	}
+
 	return m.ResetFailed(ctx, unit)
 }
 
@@ -67,6 +70,7 @@ func disableWithoutExecStop(ctx context.Context, m *generator.Manager, unit stri
 	if err != nil {
 		return err
 	}
+
 	if state.Active != "active" {
 		return disable(ctx, m, unit)
 	}
@@ -80,5 +84,6 @@ func disableWithoutExecStop(ctx context.Context, m *generator.Manager, unit stri
 	if err := reload(ctx); err != nil {
 		return err
 	}
+
 	return disable(ctx, m, unit)
 }

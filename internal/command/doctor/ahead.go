@@ -34,6 +34,7 @@ func predict(ctx context.Context, h *host.Host, t *etcdunit.Target) host.Outlook
 	if err != nil {
 		return host.Outlook{Start: err}
 	}
+
 	s.WaitsForAllAddresses = true
 	if isLauncher(s.Etcd) { // it could fail in doctor's sandbox, although it works at a start
 		s.Etcd = etcdbin.Source{Given: true}
@@ -51,6 +52,7 @@ func predict(ctx context.Context, h *host.Host, t *etcdunit.Target) host.Outlook
 	if err := restart.PredictStart(ctx, next, t); err != nil {
 		return host.Outlook{Start: err} // the other operations would only repeat it
 	}
+
 	return next.LookAhead(ctx)
 }
 

@@ -19,6 +19,7 @@ func TestLookAhead(t *testing.T) {
 		w.Cluster.Word[1].Named = false
 		w.Cluster.Word[2].Named = false
 	}
+
 	atLocalhost := func(w world) {
 		w.Member(1).PeerURLs = []string{"http://localhost:2380"}
 		w.Next.Policy.PeerURLs = w.Member(1).PeerURLs
@@ -67,11 +68,13 @@ func TestLookAhead(t *testing.T) {
 			for i := range w.Cluster.Word {
 				w.Cluster.Word[i].Named = true
 			}
+
 			c.change(w)
 
 			if got := predictedRisks(t, w); got != c.want {
 				t.Errorf("risks = %q, want %q", got, c.want)
 			}
+
 			if got := w.Events(); got != "" {
 				t.Errorf("changes = %q, want none", got)
 			}
@@ -84,6 +87,7 @@ func predictedRisks(t *testing.T, w *hosttest.World) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	status, _ := joiner.StatusOf(w.Next.Policy, o)
 	outlook := Command{Host: Host{IsRoot: true, IsConfigured: true}}.lookAhead(t.Context(), w.Host, w.Unit)
 
@@ -94,5 +98,6 @@ func predictedRisks(t *testing.T, w *hosttest.World) string {
 			found = append(found, fmt.Sprint(r.Code, " ", r.Urgency))
 		}
 	}
+
 	return strings.Join(found, ", ")
 }

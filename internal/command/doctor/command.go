@@ -36,15 +36,18 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 	if err != nil {
 		return exit.Refused(err)
 	}
+
 	if ctx.Err() != nil { // after an interruption, the members would wrongly appear to be down
 		return exit.NotNow(context.Cause(ctx))
 	}
+
 	statusErr := h.Reporter.WithHintsInFile(host.RequireQuorum(h.Settings.Policy, o, facts.Present.Status))
 	knowsCluster := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0
 	refused := statusErr != nil && exit.Code(statusErr) != joiner.ExitNotNow
 	if refused || !knowsCluster {
 		return statusErr
 	}
+
 	facts.Since = c.Since
 	facts.Until = c.Until
 	facts.Host = c.Host
@@ -54,12 +57,14 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 	if err := show(report); err != nil {
 		return err
 	}
+
 	switch {
 	case !report.NeedsAction():
 		return statusErr
 	case statusErr == nil:
 		return exit.Silently(exit.CodeFindings)
 	}
+
 	return exit.With(exit.CodeFindings, whyNoQuorum(report, joiner.WhyNot(h.Settings.Policy, o).Reason, statusErr))
 }
 
@@ -84,12 +89,15 @@ func ParsePeriod(sinceFlag, untilFlag string, hasSince bool, now time.Time) (sin
 	if since, err = timespec.Parse(sinceFlag, now); err != nil {
 		return since, until, exit.Usagef("--since=%q: %v", sinceFlag, err)
 	}
+
 	if since.After(now) {
 		return since, until, exit.Usagef("--since=%s is in the future", sinceFlag)
 	}
+
 	if untilFlag == "" {
 		return since, until, nil
 	}
+
 	until, err = timespec.Parse(untilFlag, now)
 	switch {
 	case err != nil:
@@ -102,6 +110,7 @@ func ParsePeriod(sinceFlag, untilFlag string, hasSince bool, now time.Time) (sin
 		const layout = time.DateTime + " MST"
 		return since, until, exit.Usagef("--until (%s) is not after --since (%s)", until.In(now.Location()).Format(layout), since.In(now.Location()).Format(layout))
 	}
+
 	return since, until, nil
 }
 
@@ -128,6 +137,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 	if err != nil {
 		return Facts{}, o, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, max(readBudget-time.Since(began), minReadTime))
 	defer cancel()
 	past := background.Start(func() healthlog.History { return h.Health().Read(ctx, o) })
@@ -136,6 +146,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 	if s, _ := joiner.StatusOf(h.Settings.Policy, o); s.Quorum && s.Cluster.API == "v3" {
 		reads.Go(func() { f.Markers = readMarkers(ctx, h.Store(s.Cluster.ID)) })
 	}
+
 	f.Present = risk.Gather(ctx, h, t, o)
 	reads.Wait()
 	deadline, _ := ctx.Deadline()
@@ -147,6 +158,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 		late := errors.New("the read timed out")
 		f.Past = healthlog.History{OwnErr: late, ListErr: late}
 	}
+
 	f.Now = time.Now()
 	return f, o, nil
 }
@@ -160,15 +172,18 @@ func observe(ctx context.Context, p joiner.Policy, until time.Time, observeOnce 
 	if err != nil || !mayBeElecting {
 		return o, err
 	}
+
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	sleep.For(ctx, host.RetryPause)
 	if ctx.Err() != nil {
 		return o, nil
 	}
+
 	again, err := observeOnce(ctx)
 	if s, _ := joiner.StatusOf(p, again); err != nil || !s.Quorum {
 		return o, nil
 	}
+
 	return again, nil
 }

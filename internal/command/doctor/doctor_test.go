@@ -221,6 +221,7 @@ func TestOutage(t *testing.T) {
 	if len(r.Incidents) != 3 || len(r.Planned) != 1 || !r.NeedsAction() {
 		t.Errorf("the stops that caused the outage must be incidents: %+v", r)
 	}
+
 	wantIn(t, printed(t, Report.WriteText, r), "1 etcd outage since 2026-12-17 09:00 UTC: 2026-12-18 03:12:05 to 03:14:16 (about 2m11s).\nPatroni failed over once, at 2026-12-18 03:14:31.\n")
 	wantIn(t, strings.Join(strings.Fields(printed(t, Report.WriteJSON, r)), ""), `"until":"2026-12-18T09:00:00Z"`, `"outage":true`,
 		`"exact":true,"seconds":131,"min_seconds":131,"max_seconds":131,"ongoing":false,"causes":["stop"],"members":["10.0.0.1","10.0.0.3"]`,
@@ -304,6 +305,7 @@ func TestBadMonth(t *testing.T) {
 		one := outage(began, began+seconds, seconds, event(1, incident.Paused, began, seconds))
 		a.Outages, a.Incidents = append(a.Outages, one.Outages...), append(a.Incidents, one.Incidents[0], event(3, incident.SlowDisk, began+100, seconds))
 	}
+
 	a.Incidents = append(a.Incidents, event(2, incident.Killed, 300, 1))
 	r := assemble(f, a)
 	text, html := printed(t, Report.WriteText, r), printed(t, Report.WriteHTML, r)
@@ -337,6 +339,7 @@ func TestUntrustedTextIsEscaped(t *testing.T) {
 	if strings.ContainsAny(text+html+printed(t, Report.WriteJSON, r), "\x1b\u202e") || strings.Contains(text, "\nforged") || strings.Contains(html, "<script") {
 		t.Errorf("%s\n%s", text, html)
 	}
+
 	wantIn(t, text, "of Patroni <script>")
 	wantIn(t, html, "of Patroni &lt;script&gt;", "Content-Security-Policy")
 }
@@ -351,6 +354,7 @@ func TestObserve(t *testing.T) {
 		}
 		return joiner.Observation{Disk: joiner.Disk{State: joiner.DiskData, ClusterID: 1, MemberID: 1}, Views: []joiner.View{{ClusterID: 1, Members: members}}}
 	}
+
 	elected := electing(2)
 	elected.Clusters = []joiner.Cluster{{ID: 1, Members: elected.Views[0].Members}}
 	for name, c := range map[string]struct {

@@ -75,9 +75,11 @@ func historyOf(f Facts) History {
 		gap("The history of this host ends at %s.", formatTime(m.Last, f.Now))
 		m.Remedy = f.Host.remedy()
 	}
+
 	if m.Since.After(f.Since) {
 		gap("The history of this host begins at %s.", formatTime(m.Since, f.Now)) // last: see narrowedToHistory
 	}
+
 	return m
 }
 

@@ -34,6 +34,7 @@ func (r Report) draw() *render.Picture {
 	if r.Until.Sub(from) < 10*time.Minute { // without seconds, the labels of the axis would repeat
 		layout = time.TimeOnly
 	}
+
 	pic := render.NewPicture(from, r.Until.In(r.Now.Location()), layout, 4)
 	rows := r.addRows(pic, entries)
 	for _, e := range entries {
@@ -49,18 +50,22 @@ func (r Report) draw() *render.Picture {
 			rows[e.Member.ID].AddEvent(class, e.Time, end)
 		}
 	}
+
 	for _, o := range r.Outages {
 		pic.Bands.AddEvent("silent", o.From, r.barEnd(o.To, o.Ongoing))
 	}
+
 	for _, o := range selectForDisplay(r.Outages, Outage.weight) {
 		pic.AddMark(o.From)
 	}
+
 	if r.HasPatroni {
 		row := pic.AddRow("Patroni")
 		for _, f := range r.Failovers {
 			row.AddEvent("failover", f.Time, f.Time)
 		}
 	}
+
 	return pic
 }
 
@@ -85,20 +90,24 @@ func (r Report) addRows(pic *render.Picture, entries []Entry) map[joiner.ID]*ren
 			members = append(members, e.Member)
 		}
 	}
+
 	// The shorter name comes first, so that db9 precedes db10.
 	slices.SortStableFunc(members, func(a, b incident.Member) int {
 		return cmp.Or(len(a.String())-len(b.String()), cmp.Compare(a.String(), b.String()))
 	})
+
 	for _, m := range members {
 		if rows[m.ID] == nil {
 			rows[m.ID] = pic.AddRow(m.String())
 		}
 	}
+
 	for _, m := range r.Members {
 		if !r.History.Since.IsZero() {
 			rows[m.ID].AddBar("up", render.ThinLane, r.History.Since, r.barEnd(r.History.Last, r.History.Recording))
 		}
 	}
+
 	return rows
 }
 

@@ -98,12 +98,15 @@ func (r Report) WriteJSON(w io.Writer) error {
 	for _, o := range r.Outages {
 		out.Outages = append(out.Outages, o.json())
 	}
+
 	for _, f := range r.Failovers {
 		out.Failovers = append(out.Failovers, failoverJSON{utcSecond(f.Time), f.Cluster, f.Node, f.IsExplained()})
 	}
+
 	for _, found := range r.Risks {
 		out.Risks = append(out.Risks, riskJSON{found.Code, found.Urgency, names(found.Members), found.Text, found.Remedy.String()})
 	}
+
 	return format.WriteJSON(w, out)
 }
 
@@ -122,12 +125,14 @@ func (o Outage) json() outageJSON {
 	if length, known := o.Length(); known {
 		out.Seconds = format.OrNull(seconds(length))
 	}
+
 	for _, i := range o.Causes {
 		out.Causes = append(out.Causes, string(i.Cause))
 		if i.Member.ID != 0 {
 			out.Members = append(out.Members, i.Member.String())
 		}
 	}
+
 	out.Causes, out.Members = distinct(out.Causes), distinct(out.Members)
 	return out
 }
@@ -163,6 +168,7 @@ func entriesJSON(entries []Entry) []entryJSON {
 		}
 		list = append(list, out)
 	}
+
 	return list
 }
 

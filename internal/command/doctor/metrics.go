@@ -26,9 +26,11 @@ func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, more Metrics
 	if err != nil {
 		return nil, err
 	}
+
 	if denial, denied := joiner.ShutOut(h.Settings.Policy, o); denied {
 		h.Reporter.Log.Warnf("the cluster's metrics are omitted: %v", exit.OfPlanWithReason(denial))
 	}
+
 	code := exit.Code(cmp.Or(host.RequireQuorum(h.Settings.Policy, o, s), host.ExitIfFragile(s)))
 	facts := factsForMetrics(ctx, h, t, o)
 	status := facts.Present.Status
@@ -37,6 +39,7 @@ func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, more Metrics
 	if facts.Present.HasSecret {
 		all = append(all, render.AuthMetrics(facts.Present.Status.Auth, h.Settings.DeclinesAuth)...)
 	}
+
 	cluster := cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
 	if cluster != 0 {
 		all = append(all, render.BackupMetrics(s.Cluster.ID, facts.Present.Backup.Backup())...)
@@ -45,6 +48,7 @@ func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, more Metrics
 		all = append(all, render.OutageMetrics(cluster, outagesOf(report), report.History.Last, report.Now)...)
 		all = append(all, render.RiskMetrics(cluster, risksOf(report))...)
 	}
+
 	return append(all, more(o, cluster)...), nil
 }
 

@@ -60,6 +60,7 @@ func failovers(clusters []patroni.Cluster, in incident.Period, a incident.Analys
 			previous = p
 		}
 	}
+
 	slices.SortStableFunc(all, func(a, b Failover) int { return a.Time.Compare(b.Time) })
 	return all
 }
@@ -74,6 +75,7 @@ func precedingEvent(promoted time.Time, t patroni.Timeouts, a incident.Analysis)
 	if n > 0 && a.Outages[n-1].Touches(before) {
 		return eventID{time: a.Outages[n-1].From.UnixNano()}
 	}
+
 	n = sort.Search(len(a.Incidents), func(i int) bool { return a.Incidents[i].Time.After(promoted.Add(leadTime)) })
 	for _, i := range slices.Backward(a.Incidents[max(n-mostCandidates, 0):n]) {
 		// If a member stays down, only the moment at which it went down can explain a failover.
@@ -88,6 +90,7 @@ func precedingEvent(promoted time.Time, t patroni.Timeouts, a incident.Analysis)
 			return idOf(i)
 		}
 	}
+
 	return eventID{}
 }
 
@@ -139,6 +142,7 @@ func (p patroniImpact) ofOutage(o incident.Outage) (lines []string) {
 		}
 		lines = append(lines, g.String(), advice)
 	}
+
 	return lines
 }
 
@@ -149,6 +153,7 @@ func (p patroniImpact) ofIncident(i incident.Incident) (lines []string) {
 	if i.Ongoing {
 		length = p.Now.Sub(i.Time)
 	}
+
 	for _, g := range p.groups {
 		switch retry := g.Clusters[0].Timeouts.Retry; {
 		case length < retry/3 || i.Member.ID == 0 || i.Cause.IsPlanned() || i.Cause == incident.FullDatabase: // a full database still renews leases
@@ -161,6 +166,7 @@ func (p patroniImpact) ofIncident(i incident.Incident) (lines []string) {
 		}
 		lines = append(lines, g.String()+p.leaseDefectText(i))
 	}
+
 	return lines
 }
 
@@ -179,6 +185,7 @@ func (p patroniImpact) leaseDefectText(causes ...incident.Incident) string {
 			}
 		}
 	}
+
 	return ""
 }
 

@@ -113,6 +113,7 @@ func TestFailoverAtTheEdges(t *testing.T) {
 			t.Errorf("since %d: want %d of each: %+v", since, want, r)
 		}
 	}
+
 	f.Since, f.Until = at(0), at(90)
 	if r := New(f); len(r.Failovers) != 0 {
 		t.Errorf("a failover after --until: %+v", r.Failovers)

@@ -109,9 +109,11 @@ func assemble(f Facts, a incident.Analysis) Report {
 		r.Cluster = f.Disk.ClusterID
 		members = f.Disk.Members
 	}
+
 	for _, m := range members {
 		r.Members = append(r.Members, incident.Member{ID: m.ID, Name: m.Name})
 	}
+
 	r.Restored = f.Markers.Restored
 	r.Failovers = failovers(f.Present.Patroni, incident.Period{From: r.Since, To: r.Until}, a, f.Markers)
 	r.addEvents(a, newPatroniImpact(f.Present, r.Failovers))
@@ -149,6 +151,7 @@ func (r *Report) addEvents(a incident.Analysis, p patroniImpact) {
 			}
 		}
 	}
+
 	for _, i := range a.Incidents {
 		lines, isCause := caused[idOf(i)]
 		promoted := p.promoted[idOf(i)]

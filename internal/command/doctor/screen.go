@@ -31,9 +31,11 @@ func (r Report) Draw(p *screen.Page) {
 	if r.SamplesPending {
 		p.Styled(screen.Faint, samplesPendingText)
 	}
+
 	for _, gap := range r.History.Gaps {
 		p.Styled(screen.Faint, gap)
 	}
+
 	p.Text(r.History.Remedy)
 	if !r.Quorum {
 		p.EndWithGap()
@@ -70,6 +72,7 @@ func (r Report) verdict() (screen.Style, string) {
 	case len(r.History.Gaps) > 0:
 		return screen.Caution, "No problem found, but the history is incomplete"
 	}
+
 	return screen.Good, "No problem found"
 }
 
@@ -138,6 +141,7 @@ func (s section) draw(p *screen.Page) {
 		p.Text(b.Title)
 		p.Indent(func() { p.Facts(b.facts()...) })
 	}
+
 	p.Styled(screen.Faint, s.Note)
 }
 

@@ -64,15 +64,18 @@ func selectForDisplay[T any](all []T, weight func(T) time.Duration) []T {
 	if len(all) <= maxBlocks {
 		return all
 	}
+
 	order := make([]int, len(all)-1)
 	for i := range order {
 		order[i] = i
 	}
+
 	slices.SortFunc(order, func(a, b int) int { return cmp.Or(cmp.Compare(weight(all[b]), weight(all[a])), b-a) })
 	var kept []T
 	for _, i := range slices.Sorted(slices.Values(order[:maxBlocks-1])) {
 		kept = append(kept, all[i])
 	}
+
 	return append(kept, all[len(all)-1])
 }
 
@@ -101,6 +104,7 @@ func (r Report) outageBlock(o Outage) block {
 			evidence = append(evidence, "  "+line)
 		}
 	}
+
 	return block{o.timeText(r.Now) + ": etcd accepted no writes", []field{
 		newField("cause", o.Summary), newField("evidence", evidence...), newField("Patroni", o.Patroni...), newField("to do", o.Remedies...),
 	}}
@@ -134,6 +138,7 @@ func (r Report) incidentsByKind() (groups [][]Entry) {
 		}
 		groups[index[kind]] = append(groups[index[kind]], e)
 	}
+
 	return groups
 }
 

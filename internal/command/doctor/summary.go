@@ -24,14 +24,17 @@ func (r Report) summary() []string {
 	if r.QuorumLost {
 		lines = append(lines, "etcd is down now: it has no quorum, so it accepts no writes. The risks below say what to do.")
 	}
+
 	lines = append(lines, r.outageSummary(), r.failoverSummary())
 	lines = append(lines, r.restoreSummary()...)
 	if !r.Quorum {
 		lines = append(lines, r.stateText())
 	}
+
 	if r.SamplesPending {
 		lines = append(lines, samplesPendingText)
 	}
+
 	return slices.DeleteFunc(slices.Concat(lines, r.History.Gaps, []string{r.History.Remedy}), func(line string) bool { return line == "" })
 }
 
@@ -67,6 +70,7 @@ func (r Report) outageSummary() string {
 	case len(r.History.Gaps) > 0:
 		return "No etcd outage was recorded " + period + ", but the history does not cover all members for all of that time."
 	}
+
 	return "No etcd outage " + period + "."
 }
 
@@ -75,6 +79,7 @@ func (r Report) failoverSummary() string {
 	if slices.ContainsFunc(r.Failovers, func(f Failover) bool { return !f.IsExplained() }) {
 		verb = "failed over or was switched over"
 	}
+
 	failovers := filter.Drop(r.Failovers, Failover.mayBeSamePrimary)
 	switch n := len(failovers); {
 	case n == 1:
@@ -89,6 +94,7 @@ func (r Report) failoverSummary() string {
 	case !r.Quorum:
 		return "If Patroni uses this etcd, its failovers cannot be read without a quorum."
 	}
+
 	return ""
 }
 
@@ -137,12 +143,14 @@ func (o Outage) timeText(now time.Time) string {
 	if known {
 		lasted = "about " + max(length.Round(time.Second), time.Second).String()
 	}
+
 	switch {
 	case o.Ongoing:
 		return fmt.Sprintf("%s or later (for at least %s, %s)", from, o.AtLeast.Truncate(time.Second), noEnd)
 	case o.Exact():
 		return fmt.Sprintf("%s to %s (%s)", from, to, lasted)
 	}
+
 	return fmt.Sprintf("between %s and %s (for %s)", from, to, lasted)
 }
 
@@ -166,14 +174,17 @@ func (e Entry) description() string {
 	if !e.Cause.IsPlanned() {
 		line += fmt.Sprintf(" (cause: %s)", e.Cause)
 	}
+
 	if e.Ongoing {
 		line += ", " + noEnd
 	} else if lasted := e.Lasted.Round(time.Second); lasted > 0 {
 		line += ", for about " + lasted.String()
 	}
+
 	if e.Election && !e.Cause.IsPlanned() {
 		line += ", with a leader election in etcd"
 	}
+
 	return line
 }
 

@@ -14,18 +14,22 @@ func (r Report) WriteText(w io.Writer) error {
 	for _, s := range r.sections() {
 		lines = append(lines, s.lines()...)
 	}
+
 	lines = append(lines, "")
 	if r.Quorum { // without a quorum, the summary already includes the state
 		lines = append(lines, r.stateText())
 	}
+
 	lines = append(lines, r.riskHeading())
 	for _, found := range r.Risks {
 		text := []string{fmt.Sprintf("%s (%s)", found.Text, found.Code)}
 		lines = append(lines, field{string(found.Urgency), append(text, found.Remedy...)}.lines()...)
 	}
+
 	for i, line := range lines {
 		lines[i] = format.Printable(line) + "\n" // untrusted text must not be able to add lines
 	}
+
 	_, err := io.WriteString(w, strings.Join(lines, ""))
 	return err
 }
@@ -34,6 +38,7 @@ func (s section) lines() (lines []string) {
 	if len(s.Blocks) > 0 {
 		lines = []string{"", s.Title + ":"}
 	}
+
 	for i, b := range s.Blocks {
 		if i > 0 && len(b.Fields) > 1 {
 			lines = append(lines, "")
@@ -43,9 +48,11 @@ func (s section) lines() (lines []string) {
 			lines = append(lines, f.lines()...)
 		}
 	}
+
 	if s.Note != "" {
 		lines = append(lines, s.Note)
 	}
+
 	return lines
 }
 

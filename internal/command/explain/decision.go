@@ -47,18 +47,22 @@ func (d *Decision) RunReplay(token, version string) {
 	if d.Rules == "" {
 		d.Now = joiner.Foresee(recorded.Policy, recorded.Observation)
 	}
+
 	d.Replay = compare(d.Plans, d.Now, recorded.LacksToken())
 	if d.Replay == ReplaySame {
 		d.Otherwise = recorded.Alternatives()
 	}
+
 	for i := range d.Otherwise {
 		d.Otherwise[i].Plan = d.withoutToken(d.Otherwise[i].Plan)
 	}
+
 	for _, plans := range [][]joiner.Plan{d.Now, d.Plans} {
 		for i := range plans {
 			plans[i] = d.withoutToken(plans[i])
 		}
 	}
+
 	d.Observation = d.Decision().Discreet().Observation
 }
 
@@ -102,10 +106,12 @@ func (d Decision) actionText() string {
 	if d.Rules == "" {
 		return host + "would " + steps(d.Plans)
 	}
+
 	var member, id string
 	if m := plan.Member; m != nil {
 		member, id = m.Name, " ("+m.ID.String()+")"
 	}
+
 	switch plan.Step {
 	case joiner.StepRemove:
 		return host + "removes member " + member + id
@@ -133,6 +139,7 @@ func (d Decision) actionText() string {
 	case joiner.StepWait, joiner.StepWatch:
 		return fmt.Sprintf("%sstops waiting and exits with status %d", host, plan.Exit)
 	}
+
 	return host + string(plan.Step)
 }
 
@@ -171,9 +178,11 @@ func (d Decision) evidenceWith(witnesses, cluster []string) []section {
 	if d.Rules != "" && plan.Step.Lasting() {
 		outcome = []string{d.outcome()}
 	}
+
 	for _, next := range d.Plans[1:] {
 		then = append(then, fmt.Sprintf("%s (%s): %s", next.Step, next.Reason, next.Text))
 	}
+
 	for _, other := range d.Otherwise {
 		otherwise = append(otherwise, fmt.Sprintf("%s: %s (%s)", other.If, other.Plan.Step, other.Plan.Reason))
 	}

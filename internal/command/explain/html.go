@@ -65,6 +65,7 @@ func newTimelineRun(run []Decision) timelineRun {
 			Evidence: d.evidence(),
 		})
 	}
+
 	return r
 }
 
@@ -108,9 +109,11 @@ func addRow(pic *render.Picture, run []Decision, m joiner.Member) {
 	if !m.Started() {
 		class = "new"
 	}
+
 	if slices.Equal(m.PeerURLs, run[0].Policy.PeerURLs) {
 		name = run[0].Policy.Name
 	}
+
 	row := pic.AddRow(cmp.Or(name, m.ID.String()))
 	from := run[0].Run
 	for _, d := range run {

@@ -38,6 +38,7 @@ func (q Query) Find(onSkipped func(error)) ([]Decision, error) {
 			return nil, err
 		}
 	}
+
 	var found []Decision
 	for _, path := range paths {
 		r, err := decisionlog.Read(path)
@@ -50,6 +51,7 @@ func (q Query) Find(onSkipped func(error)) ([]Decision, error) {
 			found = append(found, Decision{File: path, Record: r})
 		}
 	}
+
 	slices.SortStableFunc(found, func(a, b Decision) int { return a.Time.Compare(b.Time) })
 	return slices.Concat(slices.DeleteFunc(groupByRun(found), func(run []Decision) bool { return !slices.ContainsFunc(run, q.matches) })...), nil
 }

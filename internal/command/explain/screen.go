@@ -70,11 +70,13 @@ func (d Decision) evidenceByName() []section {
 		}
 		witnesses = append(witnesses, name)
 	}
+
 	slices.Sort(witnesses)
 
 	cluster := render.MemberLines(c)
 	if c.ProgressUnknown != "" {
 		cluster = append(cluster, "the leader's progress is not known: "+c.ProgressUnknown)
 	}
+
 	return d.evidenceWith([]string{strings.Join(witnesses, ", ")}, cluster)
 }

@@ -25,6 +25,7 @@ func (r Report) WriteText(w io.Writer) error {
 	default:
 		writeList(&b, r.Decisions)
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -54,6 +55,7 @@ func writeDetails(b *strings.Builder, d Decision) {
 	if plan.Hint != "" {
 		format.Row(t, "what to do", plan.Hint)
 	}
+
 	format.Row(t, "reason", string(plan.Reason))
 	for _, p := range d.evidence() {
 		for i, line := range p.Lines {
@@ -63,6 +65,7 @@ func writeDetails(b *strings.Builder, d Decision) {
 			format.Row(t, p.Heading, line)
 		}
 	}
+
 	format.Row(t, "file", d.File)
 	t.Flush()
 }

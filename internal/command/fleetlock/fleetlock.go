@@ -66,6 +66,7 @@ func handler(log *logrus.Logger, mayReboot, isBack Question) http.Handler {
 				refuse(w, http.StatusBadRequest, "bad-request", err.Error())
 				return
 			}
+
 			select {
 			case busy <- struct{}{}:
 				defer func() { <-busy }()
@@ -73,6 +74,7 @@ func handler(log *logrus.Logger, mayReboot, isBack Question) http.Handler {
 				refuse(w, http.StatusTooManyRequests, "busy", "another request is being answered")
 				return
 			}
+
 			ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
 			defer cancel()
 			may, plan, err := ask(ctx)
@@ -85,6 +87,7 @@ func handler(log *logrus.Logger, mayReboot, isBack Question) http.Handler {
 			}
 		}
 	}
+
 	mux := http.NewServeMux()
 	mux.Handle("POST /v1/pre-reboot", answer(mayReboot))
 	mux.Handle("POST /v1/steady-state", answer(isBack))
@@ -100,15 +103,18 @@ func checkRequest(r *http.Request) error {
 	if r.Header.Get("fleet-lock-protocol") != "true" {
 		return errors.New("the header fleet-lock-protocol is not true")
 	}
+
 	var body struct {
 		Client struct{ ID, Group string } `json:"client_params"`
 	}
 	if err := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxRequest)).Decode(&body); err != nil {
 		return fmt.Errorf("read the request: %w", err)
 	}
+
 	if body.Client.ID == "" || body.Client.Group == "" {
 		return errors.New("client_params has no id or no group")
 	}
+
 	return nil
 }
 

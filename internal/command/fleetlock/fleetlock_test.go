@@ -40,10 +40,12 @@ func TestFleetLockHandler(t *testing.T) {
 			if c.method == "" {
 				c.method = http.MethodPost
 			}
+
 			r := httptest.NewRequest(c.method, "/v1/"+c.path, strings.NewReader(c.body))
 			if !c.plain {
 				r.Header.Set("fleet-lock-protocol", "true")
 			}
+
 			w := httptest.NewRecorder()
 			answer := func(context.Context) (bool, joiner.Plan, error) { return c.may, waits, c.err }
 			handler(log, answer, answer).ServeHTTP(w, r)

@@ -44,6 +44,7 @@ func userOfClient(r *http.Request) (uint64, error) {
 	if err != nil || server == nil {
 		return 0, errors.New("the connection has no addresses")
 	}
+
 	for _, file := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		text, err := os.ReadFile(file)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // without IPv6
@@ -55,6 +56,7 @@ func userOfClient(r *http.Request) (uint64, error) {
 			}
 		}
 	}
+
 	return 0, errors.New("no process on this host owns the other end of the connection")
 }
 

@@ -29,6 +29,7 @@ func TestOnlyServicesMayAsk(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("needs root, to connect as other users")
 	}
+
 	s := httptest.NewServer(onlyServices(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
 	defer s.Close()
 	for uid, want := range map[int]int{0: 200, 990: 200, 1000: 403, 61200: 200, 65534: 403} {

@@ -21,12 +21,15 @@ func removeOwnMember(ctx context.Context, h *host.Host) (joiner.Plan, error) {
 	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, _ joiner.World) (joiner.Plan, error) {
 		return joiner.RunPowerOff(ctx, p, &leaveTimeout{World: d, limit: joiner.PowerOffTime + time.Duration(p.DeadAfter), since: time.Now()})
 	})
+
 	if plan.Reason == joiner.LeaveDone { // the answer to the removal may have been lost
 		d.recordDeparture()
 	}
+
 	if d.recorded != nil {
 		h.Last = d.recorded.Observation
 	}
+
 	return plan, err
 }
 

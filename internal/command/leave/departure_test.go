@@ -43,11 +43,13 @@ func hostWithData(t *testing.T, c *leftCluster) *host.Host {
 	if out, err := exec.Command("tar", "-xzf", "../../../datadir/testdata/3.6.16.tar.gz", "-C", p.DataDir).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v: %s", err, out)
 	}
+
 	h, err := host.New(settings.Settings{Policy: p, Timeout: time.Minute, Etcd: etcdbin.Source{Given: true}}, logging.NewReporter(logrus.New()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(h.Close)
+
 	c.Probes, c.Membership = h.Probes, h.Membership
 	h.Probes, h.Membership = c, c
 	return h
@@ -135,6 +137,7 @@ func TestPowerOffWaitsWhileOthersLeave(t *testing.T) {
 				}
 				waits++
 			}
+
 			if waits != c.waits {
 				t.Errorf("%s: it waits %d times, want %d", name, waits, c.waits)
 			}

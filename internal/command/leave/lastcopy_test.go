@@ -57,6 +57,7 @@ func TestCopyWhileWaiting(t *testing.T) {
 				}
 				return ctx.Err()
 			}, logrus.New())
+
 			sleep.For(t.Context(), c.wait)
 			stop(c.stays)
 			if begun != c.begun || finished != c.finished {

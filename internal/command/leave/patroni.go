@@ -26,6 +26,7 @@ func AwaitPatroni(ctx context.Context, h *host.Host, unit *etcdunit.Target) erro
 	if delay == 0 {
 		return nil
 	}
+
 	if generator.IsStopping(ctx, unit.Name) { // systemd would kill an ExecStop= that waits, and the member would stay behind
 		return nil
 	}
@@ -41,6 +42,7 @@ func AwaitPatroni(ctx context.Context, h *host.Host, unit *etcdunit.Target) erro
 	if ctx.Err() != nil {
 		return exit.NotNow(errors.New("interrupted while waiting for Patroni: this host is still a member"))
 	}
+
 	return nil
 }
 
@@ -74,6 +76,7 @@ func patroniDelay(ctx context.Context, h *host.Host) (delay time.Duration, dir s
 	if s.Cluster.Version.HasV2() {
 		found.Clusters = append(found.Clusters, patroni.ClustersIn(h.Client.V2Values(ctx, s.Cluster.ID))...)
 	}
+
 	delay, dir = removal.Delay(found.Clusters)
 	return delay, dir, err
 }
@@ -100,5 +103,6 @@ func readUptimes(ctx context.Context, s joiner.Status, vitals func(context.Conte
 			r.Remaining = append(r.Remaining, uptime)
 		}
 	}
+
 	return r, nil
 }

@@ -76,17 +76,21 @@ func (p AtPowerOff) Run(ctx context.Context, h *host.Host, unit *etcdunit.Target
 	if err == nil {
 		err = p.Report(h, plan)
 	}
+
 	if p.Last != nil && mayHaveLastCopy(h.Last, hasLeft) {
 		stopEtcd := func(ctx context.Context) error { return stopUnit(ctx, unit.Name, h.Settings.Policy.DataDir) }
 		err = errors.Join(p.Last.Final(ctx, h, stopEtcd), err)
 	}
+
 	if hasLeft {
 		return err
 	}
+
 	// Only now, so that a restore waits for the upload.
 	if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, tokenstore.Beat{Stops: true}); err != nil {
 		p.Log.Warnf("the bucket still says that a member is running, which delays a restore by a few minutes: %v", err)
 	}
+
 	return err
 }
 
@@ -117,6 +121,7 @@ func mayHaveLastCopy(o joiner.Observation, hasLeft bool) bool {
 	case d.Running:
 		return true
 	}
+
 	wasRemoved := d.Departure != nil || d.Removed
 	hasNotServed := d.NeverStarted || d.Recovery.Open()
 	othersServe := len(o.Clusters) > 0 && !slices.ContainsFunc(o.Clusters, hasCorruptMember)
@@ -137,12 +142,15 @@ func stopUnit(ctx context.Context, unit, dataDir string) error {
 		defer systemd.Close()
 		return systemd.StopNow(ctx, unit)
 	}
+
 	if pid := datadir.Process(dataDir); pid != 0 {
 		return syscall.Kill(pid, syscall.SIGTERM)
 	}
+
 	if d, _ := datadir.Read(dataDir, ""); d.Running {
 		return fmt.Errorf("cannot find the process that uses %q", dataDir)
 	}
+
 	return nil
 }
 
@@ -180,6 +188,7 @@ func copyInBackground(ctx context.Context, save func(context.Context) error, log
 			}
 		}
 	}()
+
 	return func(finishFirst bool) {
 		endWait()
 		if finishFirst && !succeeded.Load() {

@@ -56,6 +56,7 @@ func defragment(ctx context.Context, r *Run) error {
 	plan, err := r.Host.Run(ctx, func(ctx context.Context, _ joiner.Policy, _ joiner.World) (joiner.Plan, error) {
 		return joiner.RunDefrag(ctx, p, w)
 	})
+
 	switch {
 	case err != nil:
 		return err
@@ -138,9 +139,11 @@ func (r *Run) explainNoDefrag(plan joiner.Plan) error {
 	if !r.DryRun {
 		consentChanged = statedir.RecordConsentRequest(r.Host.Settings.HistoryDir, plan.Text)
 	}
+
 	if consentChanged {
 		r.Host.Reporter.Warn(fmt.Sprintf("a defragmentation is due, but %s (%s)", plan.Text, plan.Reason), environ.InFile(plan.Hint, plan.HintFlags()))
 	}
+
 	return nil
 }
 
@@ -196,6 +199,7 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 	default:
 		r.RecordAction("defragment %s from %s to %s in %s", r.memberName(m.ID, m.Name), format.Bytes(before), format.Bytes(after), took)
 	}
+
 	return nil
 }
 
@@ -231,6 +235,7 @@ func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, is
 	if !errors.Is(err, errHangs) { // the sync would hang on the same disk
 		r.syncDefrag(*plan.Member)
 	}
+
 	return err
 }
 
@@ -277,6 +282,7 @@ func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 			lastUrgentRun = time.Now()
 		}
 	}
+
 	return ctx.Err()
 }
 

@@ -49,6 +49,7 @@ func TestWhenDefragIsSynced(t *testing.T) {
 						got = append(got, entry.Time.Sub(began).Truncate(time.Second))
 					}
 				}
+
 				if !slices.Equal(got, c.want) {
 					t.Errorf("the directory was synced after %v, want %v", got, c.want)
 				}

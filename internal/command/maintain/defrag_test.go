@@ -70,6 +70,7 @@ func TestDefragmentLocked(t *testing.T) {
 	stalledFor := func(d time.Duration) func(*busyCluster) {
 		return func(c *busyCluster) { c.Members[0].Health = joiner.Health{Stalled: joiner.Duration(d)} }
 	}
+
 	for name, want := range map[string]struct {
 		change     func(*busyCluster)
 		alone      bool
@@ -101,6 +102,7 @@ func TestCertificatesDuringDefrag(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	certs := &membercerts.Host{
 		Dir: membercerts.Dir(filepath.Join(t.TempDir(), "tls")), CAs: secret.CAs{ca}, Names: []string{"127.0.0.1"},
 		Owner: account.Account{UID: os.Geteuid(), GID: os.Getegid()}, Lifetime: 10 * time.Minute,
@@ -108,6 +110,7 @@ func TestCertificatesDuringDefrag(t *testing.T) {
 	if _, err := certs.Renew(time.Now()); err != nil {
 		t.Fatal(err)
 	}
+
 	today := time.Now()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(today)) // the clock of synctest starts in 2000, before the keys were created

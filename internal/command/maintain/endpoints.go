@@ -21,6 +21,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
+
 	if file.Program, err = program.Trusted("--endpoints-run", file.Program); err != nil {
 		return err
 	}
@@ -50,9 +51,11 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	if !r.DryRun {
 		ran, err = file.Notify(ctx, state)
 	}
+
 	if ran {
 		r.RecordAction("run %s", file.Program)
 	}
+
 	return cmp.Or(err, listErr)
 }
 

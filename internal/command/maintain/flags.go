@@ -37,6 +37,7 @@ func (o DefragOptions) Parse(env environ.Vars) (*joiner.Defrag, error) {
 	case !d.Now && o.When != "auto" && o.When != "":
 		return nil, exit.Usagef("--defrag: %q is not one of auto, now, no", o.When).About("defrag")
 	}
+
 	return d, nil
 }
 

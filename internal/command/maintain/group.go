@@ -63,6 +63,7 @@ func writeHeartbeat(ctx context.Context, r *Run) error {
 	for _, name := range repaired {
 		r.RecordAction("write %s in the bucket, to mark the token as used by this cluster", name)
 	}
+
 	return nil
 }
 
@@ -82,9 +83,11 @@ func maintainGroup(ctx context.Context, r *Run) error {
 	if r.Host.BucketToken() != nil {
 		u.Repair = nil // writeHeartbeat has done it in one write
 	}
+
 	if err := r.updateToken(ctx, u); err != nil { // members do not need the service, and the next run tries again
 		r.Host.Reporter.Log.Debugf("update the discovery token: %v", err)
 	}
+
 	return errors.Join(r.repairToken(ctx, u.Repair), r.evictDue(ctx, o))
 }
 
@@ -131,6 +134,7 @@ func (r *Run) deregister(ctx context.Context, stale []joiner.Entry) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -156,6 +160,7 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 		p.OwnName = p.Name
 		return joiner.TryEviction(ctx, p, w)
 	})
+
 	for _, step := range h.CompletedSteps[before:] {
 		if step.Step == joiner.StepRemove {
 			r.RecordAction("evict the dead %s", r.memberName(step.Member.ID, step.Member.Name))

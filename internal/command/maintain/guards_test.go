@@ -135,6 +135,7 @@ func TestWhenAMemberIsDefragmented(t *testing.T) {
 	failsWith := func(err error) func(*defragmenting) {
 		return func(d *defragmenting) { d.fail = func() error { return err } }
 	}
+
 	for name, c := range map[string]struct {
 		voters  int
 		prepare func(*defragmenting)
@@ -197,6 +198,7 @@ func TestCertificatesAreWrittenOnlyWhenDue(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := filepath.Join(t.TempDir(), "tls")
 	certs := &membercerts.Host{
 		Dir: membercerts.Dir(dir), CAs: secret.CAs{ca}, Names: []string{"192.0.2.1"},
@@ -209,11 +211,13 @@ func TestCertificatesAreWrittenOnlyWhenDue(t *testing.T) {
 		err = renewCertificates(t.Context(), r)
 		return len(r.report.Done) > 0, certs.Dir.Certificate(membercerts.MemberFile) != nil, err
 	}
+
 	for i, step := range []struct{ dryRun, reported, written bool }{{true, true, false}, {false, true, true}, {false, false, true}} {
 		if reported, written, err := renew(step.dryRun); reported != step.reported || written != step.written || err != nil {
 			t.Errorf("run %d has reported: %t, written: %t, want %+v: %v", i, reported, written, step, err)
 		}
 	}
+
 	certs.Dir = membercerts.Dir(filepath.Join(dir, membercerts.CAFile, "below a file"))
 	if _, _, err := renew(false); exit.Code(err) != joiner.ExitNeedsHuman {
 		t.Errorf("a renewal that fails must fail the unit: %v", err)

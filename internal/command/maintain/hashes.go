@@ -119,6 +119,7 @@ func compareHashes(ctx context.Context, r *Run) error {
 	if !r.DryRun && !known.Tried.IsZero() {
 		failed = cmp.Or(known.save(dir, cluster), failed)
 	}
+
 	return cmp.Or(known.differenceError(), failed)
 }
 
@@ -164,6 +165,7 @@ func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comp
 	if err == nil {
 		err = r.api.RecordComparison(ctx, c.ID, record)
 	}
+
 	if err != nil {
 		h.Reporter.Log.Warnf("the result of the comparison could not be shared with the other hosts: %v", err)
 		return next, failed
@@ -196,6 +198,7 @@ func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison
 	if err != nil {
 		return next, exit.NotNow(err)
 	}
+
 	if err := missingVotersError(copies); err != nil {
 		return next, exit.NotNow(fmt.Errorf("the comparison of the hashes is incomplete: %w", err))
 	}
@@ -208,6 +211,7 @@ func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison
 		}
 		r.RecordAction("compare the hashes of %d of %d members at revision %d: %s", voters, len(copies.Members), copies.Revision, result)
 	}
+
 	return next, nil
 }
 

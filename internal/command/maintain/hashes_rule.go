@@ -117,6 +117,7 @@ func whyNotCompare(s joiner.Status, forced bool) string {
 	case len(s.Alarms()) > 0:
 		return "the cluster has the alarm " + strings.Join(s.Alarms(), ", ")
 	}
+
 	return c.NoIntent
 }
 
@@ -155,6 +156,7 @@ func compareCopies(copies etcdapi.Copies, now time.Time) (c Comparison, compared
 			c.Differing = append(c.Differing, Suspect{one.Member, copies.Members[i].Name})
 		}
 	}
+
 	return c, compared
 }
 

@@ -84,6 +84,7 @@ func TestWhyNotCompare(t *testing.T) {
 			s.Cluster.Intent = &joiner.Intent{Name: "n2", Purpose: p, Left: joiner.Duration(time.Minute)}
 		}
 	}
+
 	for name, c := range map[string]struct {
 		change        func(*joiner.Status)
 		daily, forced bool

@@ -32,6 +32,7 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 	if err := r.Change(action, release); err != nil {
 		return exit.NotNow(err)
 	}
+
 	return nil
 }
 

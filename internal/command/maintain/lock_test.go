@@ -32,6 +32,7 @@ func TestOrphanedLock(t *testing.T) {
 			t.Errorf("%s: it would release %+v", name, lock)
 		}
 	}
+
 	if !processExists(os.Getpid()) || processExists(1<<30) {
 		t.Error("processExists is wrong about this process, or about one above the kernel's limit")
 	}

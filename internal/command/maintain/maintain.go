@@ -89,6 +89,7 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	if failed != nil {
 		return r.report, exit.With(code, failed)
 	}
+
 	return r.report, nil
 }
 
@@ -171,6 +172,7 @@ func (r Report) WriteText(w io.Writer) error {
 	for _, d := range r.Done {
 		fmt.Fprintln(&b, lead, format.Printable(d.Text))
 	}
+
 	if len(r.Done) == 0 {
 		b.WriteString("nothing to do\n")
 	}

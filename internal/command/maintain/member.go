@@ -65,6 +65,7 @@ func recordUnreachable(ctx context.Context, r *Run) error {
 	if err := errors.Join(errs...); err != nil {
 		return exit.NotNow(err)
 	}
+
 	return nil
 }
 
@@ -95,6 +96,7 @@ func promoteLearner(ctx context.Context, r *Run) error {
 	if plan.Step != joiner.StepRefuse {
 		plan.Exit = joiner.ExitNotNow
 	}
+
 	return exit.Errorf("%q is still a learner: %w", m.Name, exit.OfPlan(plan))
 }
 

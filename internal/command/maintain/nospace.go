@@ -64,6 +64,7 @@ func (r *Run) FreeSpace(ctx context.Context, o NoSpace) (Report, error) {
 	default:
 		err = exit.NotNow(fmt.Errorf("%w: run this command again", err))
 	}
+
 	return r.report, err
 }
 
@@ -92,6 +93,7 @@ func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 	if err != nil {
 		return err
 	}
+
 	if err := room.requireRoom(0, "a compaction"); err != nil {
 		return err
 	}
@@ -99,6 +101,7 @@ func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 	if err := r.compactAll(ctx, s.Cluster.ID, plan.members); err != nil {
 		return err
 	}
+
 	if s, err = r.statusOf(ctx, s.Cluster.ID); err != nil { // the compaction has changed the sizes
 		return err
 	}
@@ -118,6 +121,7 @@ func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 	if percent, _ := last.Details.QuotaPercent(); percent >= fullPercent && !r.DryRun { // defragmenting other members would not help
 		return exit.Refused(r.stillFullError(ctx, s.Cluster.ID, []joiner.Member{last}))
 	}
+
 	if err := room.checkNoneLeft(s.Cluster, last.Details.DBSize); err != nil {
 		return err
 	}
@@ -169,6 +173,7 @@ func (r spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members [
 	if err == nil {
 		revision, err = r.history.keep(ctx, cluster, revision)
 	}
+
 	if err != nil {
 		return err
 	}
@@ -228,6 +233,7 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 			r.RecordAction("defragment %s: from %s to %s", r.memberName(m.ID, m.Name), format.Bytes(m.Details.DBSize), describeSize(now))
 		}
 	}
+
 	return after, err
 }
 
@@ -241,6 +247,7 @@ func (r spaceFreer) awaitServing(ctx context.Context, cluster joiner.ID, m joine
 		err = r.api.Serves(limited, cluster, m)
 		return err == nil
 	})
+
 	if err != nil {
 		return joiner.Status{}, fmt.Errorf("%s does not answer requests after its defragmentation: %w", nameOf(m), err)
 	}
@@ -363,6 +370,7 @@ func (d disks) checkNoneLeft(c joiner.Cluster, defragmentedSize int64) error {
 		}
 		return m.Details.DBSize < defragmentedSize+defragmentedSize/4
 	})
+
 	if len(left) == 0 {
 		return nil
 	}

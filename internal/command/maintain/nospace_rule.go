@@ -63,6 +63,7 @@ func planNoSpace(s joiner.Status) (p noSpacePlan, err error) {
 	if defect := defragRisk(s.Cluster); defect != "" {
 		p.warnings = append(p.warnings, defect+"; all members are caught up, so none needs a snapshot")
 	}
+
 	return p, nil
 }
 
@@ -84,6 +85,7 @@ func checkSafeToDefragment(s joiner.Status, alarmed bool) error {
 		return exit.NotNow(errors.New("the cluster still accepts writes, " +
 			"and another host has the restart lock or is changing the membership: see elastic-etcd status"))
 	}
+
 	return nil
 }
 

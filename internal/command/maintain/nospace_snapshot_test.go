@@ -37,11 +37,13 @@ func TestOperatorIsAskedIfThereIsNoSnapshot(t *testing.T) {
 			s.Consent = func(_ context.Context, preview output.Result, _ string) error {
 				return errors.New(output.TextOf(preview))
 			}
+
 			c.latest.Cluster = w.Cluster.ID
 			wantError(t, os.WriteFile(filepath.Join(s.Job.Dir, c.latest.String()), nil, 0o600), "")
 			if c.othersEncrypt {
 				wantError(t, backup.UpdateHistory(t.Context(), &w.Keys, w.Cluster.ID, backup.Config{Recipients: []string{"age1"}}, now), "")
 			}
+
 			_, err := s.keep(t.Context(), w.Cluster.ID, 42)
 			wantError(t, err, c.cause)
 			if c.cause != "" {

@@ -54,6 +54,7 @@ func TestPrefixes(t *testing.T) {
 			all.add("/5000/lock/a", 3000)
 		}
 	}
+
 	all.add("job-1", 4000)
 	all.add("job-2", 4000)
 	all.add(strings.Repeat("\xff", 1000), 2000)

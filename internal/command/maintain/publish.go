@@ -64,6 +64,7 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 	if err := hostinfo.Publish(ctx, h.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
 		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
 	}
+
 	return nil
 }
 
@@ -84,6 +85,7 @@ func reportToPublish(before, now catalog.BackupReport) catalog.BackupReport {
 	if gist(before.Error) == gist(now.Error) {
 		now.Error = before.Error
 	}
+
 	return now
 }
 
@@ -105,5 +107,6 @@ func publishReadiness(ctx context.Context, r *Run) error {
 	if forced {
 		r.RecordAction("make etcd save a raft snapshot, so that hosts with etcd %s can join", s.Cluster.Version.Next())
 	}
+
 	return nil
 }

@@ -90,6 +90,7 @@ func rejoin(ctx context.Context, r *Run) error {
 	if err := r.Change("start etcd, so that this host joins again after its member was removed as dead", start); err != nil {
 		return exit.NotNow(err)
 	}
+
 	return nil
 }
 

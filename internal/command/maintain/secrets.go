@@ -66,9 +66,11 @@ func recordDropped(ctx context.Context, r *Run) error {
 	if r.DryRun {
 		return nil
 	}
+
 	if err := certs.RecordDropped(); err != nil {
 		return exit.NotNow(fmt.Errorf("record the dropped secrets: %w", err))
 	}
+
 	return nil
 }
 
@@ -100,6 +102,7 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	for _, renewal := range due {
 		r.RecordAction("renew %s: %s", certs.Dir.Path(renewal.File), renewal.Why)
 	}
+
 	return clock.Err()
 }
 
@@ -132,6 +135,7 @@ func signSuccession(ctx context.Context, r *Run) error {
 	if err != nil {
 		return exit.NotNow(err)
 	}
+
 	if key.Name == "" {
 		return nil
 	}
@@ -141,6 +145,7 @@ func signSuccession(ctx context.Context, r *Run) error {
 	if err := r.Change(action, sign); err != nil {
 		return exit.NotNow(err)
 	}
+
 	return nil
 }
 
@@ -158,6 +163,7 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 	if err == nil {
 		cluster, err = admin.Of(h).DialObserved(o)
 	}
+
 	if err != nil {
 		h.Reporter.Log.Warnf("auth may still be off, and the next run checks again: %v", err)
 		return nil
@@ -174,6 +180,7 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 	if auth.Switched {
 		r.RecordAction("switch auth on in cluster %s", cluster.Status.Cluster.ID)
 	}
+
 	return err
 }
 

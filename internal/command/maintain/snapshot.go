@@ -81,6 +81,7 @@ func (r *Run) reasonForSnapshot(ctx context.Context, s joiner.Status) string {
 	if f.Direct.Kind.IsUpload() {
 		need.local = observer.Inspect(ctx, backup.Config{Dir: r.Host.Settings.Backup.Dir}, f.Timeline).Newest
 	}
+
 	return need.reason()
 }
 
@@ -112,6 +113,7 @@ func (n snapshotNeed) reason() string {
 	case n.Direct.LacksSignature: // after a rotation, the operator must be able to restore with the new secret alone
 		return "the newest snapshot is not signed with the new secret"
 	}
+
 	return ""
 }
 

@@ -145,6 +145,7 @@ func (s *simulation) effectsOf(task string) string {
 			effects = append(effects, effect)
 		}
 	}
+
 	keys, _ := s.Keys.List(s.Context(), "") // this store never fails
 	add("reads keys", store.wasRead)
 	add("writes keys", len(keys) > 0)

@@ -130,6 +130,7 @@ func TestWhenHashesAreCompared(t *testing.T) {
 	now := func(change func(*simulation)) func(*simulation) {
 		return func(s *simulation) { s.run.Hashes = HashesNow; change(s) }
 	}
+
 	noQuorum := func(s *simulation) { s.NoQuorum = true }
 	for name, c := range map[string]struct {
 		voters  int

@@ -52,6 +52,7 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Plan, er
 			h.Reporter.Log.Warn(lost)
 		}
 	}
+
 	return plan, err
 }
 
@@ -132,6 +133,7 @@ func FlagWithPassword(args []string) string {
 			return "--" + name
 		}
 	}
+
 	return ""
 }
 

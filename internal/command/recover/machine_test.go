@@ -48,6 +48,7 @@ func onMachine(t *testing.T, name string, test func(*testing.T, *machine)) {
 		if out, err := exec.Command("tar", "-xzf", "../../../datadir/testdata/3.6.16.tar.gz", "-C", dir).CombinedOutput(); err != nil {
 			t.Fatalf("tar: %v: %s", err, out)
 		}
+
 		synctest.Test(t, func(t *testing.T) {
 			w := hosttest.New(t, 3)
 			m := &machine{Manager: w.Unit.Manager, Store: &w.Keys, t: t, world: w, dir: dir, on: map[string]func() error{}}
@@ -135,9 +136,11 @@ func (m *machine) Survey(_ context.Context, members []joiner.Member, _ etcdapi.W
 		}
 		return []joiner.Sighting{{URL: url, Cluster: d.ClusterID, Members: list}}
 	}
+
 	if !m.peerRuns {
 		return nil
 	}
+
 	return []joiner.Sighting{{URL: members[0].PeerURLs[0], For: members[0].PeerURLs, Cluster: m.disk().ClusterID, Members: members}}
 }
 

@@ -44,6 +44,7 @@ func checkMayStop(o joiner.Observation, unitIsUp bool) error {
 	case !unitIsUp:
 		return &recovery.Refusal{Reason: recovery.EtcdRuns, Hint: stopIt, Text: "etcd runs on this host, but not in a systemd unit that this command knows"}
 	}
+
 	return nil
 }
 
@@ -70,6 +71,7 @@ func runningSurvivor(o joiner.Observation) recovery.Survivor {
 			names[m.ID] = cmp.Or(names[m.ID], m.Name)
 		}
 	}
+
 	for _, m := range members {
 		m.Name = cmp.Or(names[m.ID], m.Name)
 		s.Members = append(s.Members, recovery.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner})
@@ -77,6 +79,7 @@ func runningSurvivor(o joiner.Observation) recovery.Survivor {
 			s.Name = m.Name
 		}
 	}
+
 	return s
 }
 

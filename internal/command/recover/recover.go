@@ -102,6 +102,7 @@ func (r *Recovery) nextStep(ctx context.Context, confirmedID string) (recovery.S
 	if r.seen, err = r.observe(ctx); err != nil {
 		return "", err
 	}
+
 	step, err := r.plan.Next(r.seen, confirmedID)
 	var refused *recovery.Refusal
 	asksConsent := errors.As(err, &refused) && refused.Reason == recovery.NotConfirmed
@@ -110,6 +111,7 @@ func (r *Recovery) nextStep(ctx context.Context, confirmedID string) (recovery.S
 			r.warnOnce(w)
 		}
 	}
+
 	return step, err
 }
 
@@ -127,29 +129,35 @@ func (r *Recovery) observe(ctx context.Context) (seen recovery.Host, err error) 
 	if err != nil {
 		return seen, exit.Refused(err)
 	}
+
 	d := o.Disk
 	seen = recovery.Host{Cluster: d.ClusterID, Member: d.MemberID, Running: d.Running, Archived: len(d.Archives) > 0}
 	if d.Recovery != nil {
 		seen.Begun, seen.Open = d.Recovery.Plan, d.Recovery.Open()
 	}
+
 	if denial, denied := joiner.NotRoot(r.Settings.Policy, o, "finish a recovery"); denied && denial.Reason != joiner.TLSFailed && r.plan.AsksCluster(seen) {
 		denial.Hint += "; then run the same command again"
 		return seen, exit.OfPlanWithReason(denial)
 	}
+
 	if c, found := r.plan.Trusted(o); found {
 		if err := r.observeCluster(ctx, c, &seen); err != nil {
 			return seen, err
 		}
 	}
+
 	if err := r.observeOldMembers(ctx, o, &seen); err != nil {
 		return seen, err
 	}
+
 	if d.State != joiner.DiskFresh && !d.Running && seen.Begun == "" {
 		if seen.Data, err = r.Disk.Survivor(r.Settings.Policy.DataDir, r.Settings.Policy.WALDir); err != nil {
 			refused := WhyNoSurvivor(err, r.target.Name)
 			return seen, &refused
 		}
 	}
+
 	return seen, nil
 }
 
@@ -159,6 +167,7 @@ func (r *Recovery) observeOldMembers(ctx context.Context, o joiner.Observation, 
 	if !r.plan.AsksOthers(*seen) {
 		return nil
 	}
+
 	if plan, restored := joiner.BesideRestore(r.Settings.Policy, o); restored && seen.Begun == "" && seen.Quorum == nil {
 		return r.Finish(plan)
 	}
@@ -173,10 +182,12 @@ func (r *Recovery) observeOldMembers(ctx context.Context, o joiner.Observation, 
 		seen.Elsewhere = s.URL
 		return nil
 	}
+
 	text, hint := s.Doubt()
 	if seen.Begun == "" {
 		return exit.NotNow(fmt.Errorf("nothing was changed: %s; %s; then run the same command again", text, hint))
 	}
+
 	return notServingError{fmt.Errorf("%s; %s", text, hint)}
 }
 
@@ -215,13 +226,16 @@ func (r *Recovery) Verify(ctx context.Context) (string, error) {
 	if denial, denied := joiner.NotRoot(r.Settings.Policy, r.Last, "compare the data of its members"); denied {
 		return "", exit.OfPlanWithReason(denial)
 	}
+
 	if err != nil {
 		return "", exit.NotNow(fmt.Errorf("%w: first run elastic-etcd recover apply on the chosen host, and start etcd there", err))
 	}
+
 	found, err := r.plan.Verify(running)
 	if refused, ok := errors.AsType[*recovery.Refusal](err); ok && refused.Reason == recovery.MembersMissing {
 		return "", exit.NotNow(fmt.Errorf("%s: %s", refused.Text, refused.Hint))
 	}
+
 	return found, err
 }
 
@@ -231,20 +245,25 @@ func (r *Recovery) observeRecovered(ctx context.Context) (found recovery.Running
 	if err != nil {
 		return found, err
 	}
+
 	found.Unfinished = slices.ContainsFunc(o.Clusters, func(c joiner.Cluster) bool {
 		return c.ID == r.plan.Cluster && slices.Contains(c.Alarms, joiner.AlarmRecovery)
 	})
+
 	mark, err := r.markers.Marked(ctx, r.plan.Cluster)
 	if err != nil {
 		return found, err
 	}
+
 	if mark != nil {
 		found.Mark = *mark
 	}
+
 	copies, err := r.Client.Copies(ctx, r.plan.Cluster)
 	if err != nil {
 		return found, err
 	}
+
 	found.Members = copies.Members
 	found.Revision = copies.Revision
 	for _, c := range copies.Of {
@@ -254,5 +273,6 @@ func (r *Recovery) observeRecovered(ctx context.Context) (found recovery.Running
 		}
 		found.Copies = append(found.Copies, one)
 	}
+
 	return found, nil
 }

@@ -21,6 +21,7 @@ func TestApplyUnwired(t *testing.T) {
 			t.Errorf("%s: %v", step, err)
 		}
 	}
+
 	unit.Wired = true
 	for _, r := range []*Recovery{{config: h, target: &etcdunit.Target{Manager: &generator.Manager{}, Unit: unit}}, {config: h, target: &etcdunit.Target{}}, {target: &etcdunit.Target{Manager: &generator.Manager{}}}} {
 		if err := r.checkWiring(); err != nil {

@@ -23,6 +23,7 @@ func TestScreens(t *testing.T) {
 	for _, m := range members {
 		survivors = append(survivors, recovery.Survivor{Member: m.ID, Name: m.Name, Host: m.Name, Unit: "etcd", Members: members, LastTerm: 2, LastIndex: 9})
 	}
+
 	plan := recovery.Plan{ID: "3f2a91c0", Chosen: survivors[0], Survivors: survivors, Barred: members[1:]}
 	sole := plan
 	sole.Survivors = survivors[:1]

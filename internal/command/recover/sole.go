@@ -45,6 +45,7 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 	default:
 		err = r.begin(ctx, o, declared, consent)
 	}
+
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +53,7 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 	if err := r.writeTestKey(ctx); err != nil {
 		return nil, err
 	}
+
 	text := fmt.Sprintf("cluster %s is recovered, and accepts writes", r.plan.Cluster)
 	return output.Drawn(text+"\n", text, drawRecovered(r.plan, len(c.Members) > 1)), nil
 }
@@ -78,12 +80,15 @@ func (r *Recovery) checkAlreadyRecovered(ctx context.Context, c joiner.Cluster, 
 	if err != nil || mark == nil {
 		return refuseQuorum(c.ID)
 	}
+
 	if r.plan, err = ReadPlan(planFile(r.Settings.Policy.DataDir, mark.Plan)); err != nil {
 		return refuseQuorum(c.ID)
 	}
+
 	if _, err := recovery.ChooseSole(r.plan.Chosen, declared); err != nil {
 		return refuseQuorum(c.ID)
 	}
+
 	r.Reporter.Log.Infof("the cluster was already recovered from this host at %s UTC, and has a quorum", mark.Time.UTC().Format(time.DateTime))
 	r.alarms = r.alarmAdvice(c)
 	r.warnOfAlarms()
@@ -100,6 +105,7 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	for _, dependents := range r.target.CheckDependents(ctx) {
 		warnings = append(warnings, format.Warning{Text: dependents.Text})
 	}
+
 	if err := consent(ctx, r.previewWith(warnings), "Recover the cluster from this host?"); err != nil {
 		return err
 	}
@@ -109,15 +115,19 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	if err != nil {
 		return exit.Refused(err)
 	}
+
 	if err := r.preview(ctx, o, declared); err != nil {
 		return err
 	}
+
 	if err = r.stop(ctx); err == nil {
 		err = r.planAndRun(ctx, declared)
 	}
+
 	if err != nil && r.target.Unit.Up {
 		r.undoStop(ctx)
 	}
+
 	return err
 }
 
@@ -126,23 +136,29 @@ func (r *Recovery) preview(ctx context.Context, o joiner.Observation, declared r
 	if err := r.checkWiring(); err != nil {
 		return err
 	}
+
 	if err := checkMayStop(o, r.target.Manager != nil && r.target.Unit.Up); err != nil {
 		return err
 	}
+
 	s, err := r.provisionalSurvivor(o)
 	if err != nil {
 		return err
 	}
+
 	if r.plan, err = recovery.ChooseSole(s, declared); err != nil {
 		return err
 	}
+
 	r.seen = recovery.Host{Cluster: s.Cluster, Member: s.Member, Data: s} // as it will be after the stop
 	if err := r.observeOldMembers(ctx, o, &r.seen); err != nil {
 		return err
 	}
+
 	if ctx.Err() != nil { // the probes were cut short, so they prove nothing
 		return errInterrupted
 	}
+
 	_, err = r.plan.Next(r.seen, r.plan.ID)
 	return err
 }
@@ -169,9 +185,11 @@ func (r *Recovery) planAndRun(ctx context.Context, declared recovery.Options) er
 	if err != nil {
 		return err
 	}
+
 	if ctx.Err() != nil {
 		return errInterrupted
 	}
+
 	dataDir := r.Settings.Policy.DataDir
 	s.Taken = firstTaken(dataDir, s)
 	if r.plan, err = recovery.ChooseSole(s, declared); err != nil {
@@ -179,9 +197,11 @@ func (r *Recovery) planAndRun(ctx context.Context, declared recovery.Options) er
 		r.Reporter.Log.Warn("etcd's log differs from what the running etcd reported: stop etcd yourself before you run recover again")
 		return err
 	}
+
 	if err := writePlan(dataDir, r.plan); err != nil {
 		return r.diskError(fmt.Errorf("%w: the data is unchanged; %s, then run the same command again", err, copyHint(err)))
 	}
+
 	return r.Run(ctx, r.plan.ID)
 }
 
@@ -221,6 +241,7 @@ func (r *Recovery) writeTestKey(ctx context.Context) error {
 	if c, _ := ownCluster(r.Last); c.API == "v2" { // etcd 2 has no alarms, and has accepted the write of the recovery marker
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, r.Settings.Timeout)
 	defer cancel()
 	store := r.Store(r.plan.Cluster)
@@ -228,12 +249,14 @@ func (r *Recovery) writeTestKey(ctx context.Context) error {
 	if err == nil {
 		err = store.Delete(ctx, testKey)
 	}
+
 	switch {
 	case err == nil:
 		return nil
 	case len(r.alarms) > 0:
 		return exit.Refused(fmt.Errorf("the cluster has a quorum, but rejects writes: %w: clear the alarm as shown above; then run the same command again", err))
 	}
+
 	return exit.NotNow(fmt.Errorf("the cluster has a quorum, but a write failed: %w: run the same command again", err))
 }
 

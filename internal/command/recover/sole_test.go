@@ -41,6 +41,7 @@ func (m *machine) wantRecovered() {
 	if d := m.disk(); len(d.Members) != 1 || d.Recovery != nil || len(m.marker.Barred) != 2 || len(copies) != 1 || len(keys) != 0 {
 		m.t.Fatalf("data %+v, marker %+v, copies %q, keys %v", d, m.marker, copies, keys)
 	}
+
 	old := m.t.TempDir()
 	m.must(os.Rename(copies[0], filepath.Join(old, "member")))
 	if s, err := datadir.ReadSurvivor(old, ""); err != nil || len(s.Members) != 3 {
@@ -55,32 +56,38 @@ func TestSoleSurvivor(t *testing.T) {
 		m.want(m.recover(t.Context(), "n2,n1"), "0", "write")
 		m.want(m.recover(t.Context(), "n4"), recovery.QuorumAnswers, "")
 	})
+
 	onMachine(t, "its endpoints include its own etcd", func(t *testing.T, m *machine) {
 		m.answersAtOwnURL = func() bool { return m.disk().Running }
 		m.want(m.recover(t.Context(), "n1,n2"), "0", "ask stop start mark write")
 		m.wantRecovered()
 	})
+
 	onMachine(t, "its client URL still answers after the stop", func(t *testing.T, m *machine) {
 		m.answersAtOwnURL = func() bool { return true }
 		m.want(m.recover(t.Context(), "n1,n2"), recovery.MemberAnswers, "ask stop start")
 	})
+
 	onMachine(t, "stopped and disabled", func(t *testing.T, m *machine) {
 		m.setRunning(false)
 		m.world.State.File = "disabled"
 		m.want(m.recover(t.Context(), "n1,n2"), "0", "ask stop start enable mark write")
 		m.wantRecovered()
 	})
+
 	onMachine(t, "an alarm blocks writes", func(t *testing.T, m *machine) {
 		m.alarms = []string{"NOSPACE"}
 		m.fail("write", errInjected)
 		m.want(m.recover(t.Context(), "n1,n2"), "78", "ask stop start mark")
 		m.want(m.recover(t.Context(), "n1,n2"), "78", "")
 	})
+
 	onMachine(t, "another host recovers too", func(t *testing.T, m *machine) {
 		m.on["start"] = func() error { m.peerRuns = true; return nil }
 		m.want(m.recover(t.Context(), "n1,n2"), recovery.ServedTwice, "ask stop start")
 		m.want(m.recover(t.Context(), "n1,n2"), recovery.ServedTwice, "")
 	})
+
 	onMachine(t, "the others return during the stop", func(t *testing.T, m *machine) {
 		m.on["stop"] = func() error { m.hasQuorum = true; return nil }
 		m.want(m.recover(t.Context(), "n1,n2"), recovery.QuorumAnswers, "ask stop start")
@@ -132,6 +139,7 @@ func TestRunAgain(t *testing.T) {
 			m.wantRecovered()
 		})
 	}
+
 	onMachine(t, "copy", func(t *testing.T, m *machine) {
 		obstacle := filepath.Join(m.dir, "member/snap/other.snap.db")
 		m.must(os.Symlink(t.TempDir(), obstacle))
@@ -140,6 +148,7 @@ func TestRunAgain(t *testing.T) {
 		m.want(m.recover(t.Context(), "n1,n2"), "0", all)
 		m.wantRecovered()
 	})
+
 	for _, at := range []string{"ask", "stop"} {
 		onMachine(t, "a signal at "+at, func(t *testing.T, m *machine) {
 			ctx, cancel := context.WithCancel(t.Context())

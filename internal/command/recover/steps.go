@@ -21,6 +21,7 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 	if err := r.checkWiring(); err != nil && leadsToStart {
 		return err
 	}
+
 	switch step {
 	case recovery.Prepare:
 		if text := host.OwnQuotaWarning(r.Settings); text != "" {
@@ -43,6 +44,7 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 		r.ending.In(r.Reporter.Log).Info(r.plan.Ended(r.seen))
 		r.warnOfAlarms()
 	}
+
 	return nil
 }
 
@@ -68,9 +70,11 @@ func (r *Recovery) prepare() error {
 	if err != nil {
 		return r.diskError(fmt.Errorf("%w: the data is unchanged; %s, then run the same command again", err, copyHint(err)))
 	}
+
 	for _, path := range copies {
 		r.Reporter.Log.Infof("copied the data to %s", path)
 	}
+
 	return r.diskError(datadir.BeginRecovery(p.DataDir, p.WALDir, joiner.RecoveryRecord{
 		Plan:    r.plan.ID,
 		Cluster: r.plan.Cluster,

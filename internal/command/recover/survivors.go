@@ -28,16 +28,20 @@ func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, log *l
 	if o, err = confload.Options(ctx, o, t); err != nil {
 		return s, err
 	}
+
 	dataDir := o.DataDirOrDefault()
 	if dataDir == "" {
 		return s, exit.Usagef("this host has no configuration that names the data directory: pass --data-dir=DIR or --unit=UNIT")
 	}
+
 	if s, err = datadir.ReadSurvivor(dataDir, o.WALDir); err != nil {
 		return s, err
 	}
+
 	if s.Etcd, err = confload.EtcdRelease(ctx, o, t); err != nil {
 		log.Warnf("%s: %v", host.EtcdUnknown, err)
 	}
+
 	return onThisHost(s, t.Name, o.Fleet.Group).Sealed(), nil
 }
 
@@ -72,6 +76,7 @@ func WhyNoSurvivor(err error, unit string) recovery.Refusal {
 		r.Reason = recovery.DataUnreadable
 		r.Hint = "keep this data, and look for the disks of the other members. If no disk is left, restore a snapshot"
 	}
+
 	return r
 }
 
@@ -92,6 +97,7 @@ func ReadSurvivors(files []string) ([]recovery.Survivor, error) {
 	if len(files) == 0 {
 		return nil, exit.Usagef("pass the files that elastic-etcd recover collect wrote")
 	}
+
 	var all []recovery.Survivor
 	for _, file := range files {
 		b, err := boundedfile.Read(file)
@@ -104,5 +110,6 @@ func ReadSurvivors(files []string) ([]recovery.Survivor, error) {
 		}
 		all = append(all, s)
 	}
+
 	return all, nil
 }

@@ -56,6 +56,7 @@ func newLostGroup(t *testing.T) *lostGroup {
 		g.terminal.WriteString(output.TextOf(preview))
 		return nil
 	}
+
 	g.upload(tokenPrefix, 7)
 	return g
 }

@@ -93,6 +93,7 @@ func (m *Mailbox) Offers(ctx context.Context, maxAge time.Duration) (offers []ru
 	if err != nil {
 		return nil, err
 	}
+
 	slices.SortStableFunc(all, func(a, b bucket.Listed) int { return b.Modified.Compare(a.Modified) })
 	for _, listed := range all[:min(len(all), maxRead)] {
 		o, err := dir.Get(ctx, listed.Name, rules.MaxSize)
@@ -106,6 +107,7 @@ func (m *Mailbox) Offers(ctx context.Context, maxAge time.Duration) (offers []ru
 			offers = append(offers, offer)
 		}
 	}
+
 	return offers, nil
 }
 
@@ -119,11 +121,13 @@ func answeringMember(ctx context.Context, observe host.ObserveFunc) (string, err
 			at = cmp.Or(at, c.From)
 		}
 	}
+
 	for _, v := range o.Views {
 		if o.Discovery.LeadsTo(v.ClusterID) {
 			at = cmp.Or(at, v.From)
 		}
 	}
+
 	return at, err
 }
 

@@ -86,22 +86,26 @@ func (o *Offering) step(ctx context.Context) (step rules.HostStep, isActive bool
 	if err != nil {
 		return step, false, err
 	}
+
 	v.Record = r.Record
 	v.Life = life
 	if v.Empty, err = o.isEmpty(); err != nil {
 		return step, false, err
 	}
+
 	step, reason := rules.DecideHost(v)
 	isOffered := r.Digest == o.offer.After && time.Since(o.offeredAt) < rules.OfferInterval
 	if step == rules.HostOffer && isOffered {
 		return step, true, nil
 	}
+
 	if step == rules.HostOffer || step == rules.HostRestore { // only these are worth a search for members
 		if v.Life.Answers, err = answeringMember(ctx, o.Host.Observe); err != nil {
 			return rules.HostWait, false, err
 		}
 		step, reason = rules.DecideHost(v)
 	}
+
 	switch step {
 	case rules.HostOffer:
 		err = o.publish(ctx, v)
@@ -118,6 +122,7 @@ func (o *Offering) step(ctx context.Context) (step rules.HostStep, isActive bool
 	case rules.HostFinish:
 		err = o.Mailbox.replace(ctx, r, r.Ended(rules.Done, ""))
 	}
+
 	return step, r.IsOpen() || step == rules.HostOffer, err
 }
 
@@ -151,10 +156,12 @@ func (o *Offering) publish(ctx context.Context, v rules.HostView) error {
 		o.failure = ""
 		o.Host.Reporter.Log.Info("the cluster of the token is gone: this host offers to restore a snapshot, and waits for elastic-etcd restore --remote")
 	}
+
 	err := o.Mailbox.writeOffer(ctx, o.offer)
 	if err == nil {
 		o.offeredAt = time.Now()
 	}
+
 	return err
 }
 
@@ -169,13 +176,16 @@ func (o *Offering) RunInUnit(ctx context.Context, t *etcdunit.Target, inherited 
 			return exit.NotNow(err)
 		}
 	}
+
 	if own.Invocation == "" || own.Invocation != inherited.Get("INVOCATION_ID") {
 		return exit.Usagef("--offer runs only in the unit that starts together with etcd on a host with --group and a token in a bucket")
 	}
+
 	if o.Mailbox, err = OpenMailbox(o.Host.Settings); err != nil {
 		o.Host.Reporter.Log.Infof("this host offers no restore: %v", err)
 		return nil
 	}
+
 	o.Unit = stoppableUnit(t.Name)
 	o.Run(ctx)
 	return nil
@@ -201,13 +211,16 @@ func (u stoppableUnit) Resume(ctx context.Context) error {
 	if _, err := os.Stat(stopped); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+
 	m, err := generator.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer m.Close()
+
 	if err := m.Restart(ctx, string(u)); err != nil {
 		return err
 	}
+
 	return os.Remove(stopped)
 }

@@ -35,15 +35,18 @@ func (o *Offering) restore(ctx context.Context, v rules.HostView) error {
 	if err != nil {
 		return err
 	}
+
 	report, stopReports := o.reportProgress(ctx)
 	defer stopReports()
 	store, err := o.locate(ctx, snap)
 	if err != nil {
 		return err
 	}
+
 	if err := o.Unit.Stop(ctx); err != nil {
 		return err
 	}
+
 	source := sourceOf(store, snap)
 	source.Identities = []age.Identity{fileKey}
 	source.Meter = progress.InLog(report)
@@ -56,6 +59,7 @@ func (o *Offering) restore(ctx context.Context, v rules.HostView) error {
 		return err
 	}
 	defer opened.File.Close()
+
 	report("making sure that no member runs")
 	return o.install(ctx, opened)
 }
@@ -67,6 +71,7 @@ func (o *Offering) install(ctx context.Context, opened restore.Opened) error {
 		return err
 	}
 	defer disconnect()
+
 	recorder := newNoteRecorder(h.Reporter.Log)
 	h.Reporter.Log = recorder.log
 	p, err := opened.Prepare(h)
@@ -74,27 +79,33 @@ func (o *Offering) install(ctx context.Context, opened restore.Opened) error {
 		return err
 	}
 	defer p.Host.Close()
+
 	p.Host.Sources.Hints = append(slices.Clip(p.Host.Sources.Hints), offeringHosts{o.Mailbox})
 	plan, err := decide(ctx, p)
 	if err != nil {
 		return err
 	}
+
 	built, err := p.Build(ctx, plan)
 	if err != nil {
 		return err
 	}
 	defer built.Close()
+
 	if err := o.commit(ctx, p, plan); err != nil {
 		return fmt.Errorf("the snapshot was not restored: %w", err)
 	}
+
 	if err := built.Place(ctx); err != nil {
 		return err
 	}
+
 	built.Confirm()
 	report := rules.Report{Alarms: built.BlockingAlarms(), Notes: recorder.recorded()}
 	if err := o.Mailbox.writeReport(ctx, o.offer.Nonce, report); err != nil { // no reason to keep etcd down
 		h.Reporter.Log.Warnf("the operator does not get the warnings of this restore: %v", err)
 	}
+
 	h.Reporter.Log.Infof("the snapshot is restored as cluster %s: starting etcd", plan.Cluster)
 	return nil
 }
@@ -116,10 +127,12 @@ func (o *Offering) commit(ctx context.Context, prepared *restore.Prepared, plan 
 	if _, succeeds := joiner.SuccessionOf(p, h.Last, plan.Cluster); !succeeds {
 		return errors.New("the other hosts would not join the restored cluster, because this host has --unrelated, or the token names no cluster")
 	}
+
 	// With this address in the token, every later restore looks for a member here.
 	if err := h.Sources.Founding.Register(ctx, joiner.Registration(p.Name, p.PeerURLs, h.Last.Discovery.Token)); err != nil {
 		return fmt.Errorf("register with the token: %w", err)
 	}
+
 	err := m.store.Update(ctx, rules.RequestName, rules.MaxSize, func(old bucket.Object) ([]byte, error) {
 		r := m.parse(old)
 		next, err := rules.Commit(r.Record, o.offer.Nonce, plan.Cluster)
@@ -128,17 +141,21 @@ func (o *Offering) commit(ctx context.Context, prepared *restore.Prepared, plan 
 		}
 		return m.codec.SignRequest(next), nil
 	})
+
 	if err != nil {
 		return err
 	}
+
 	// etcdutl may have taken minutes, in which a member may have come back.
 	if _, err := decide(ctx, prepared); err != nil {
 		return err
 	}
+
 	r, life, err := m.read(ctx)
 	if err != nil {
 		return err
 	}
+
 	return rules.CheckBeforePlacing(r.Record, o.offer.Nonce, life)
 }
 
@@ -212,11 +229,13 @@ func (n *noteRecorder) Fire(e *logrus.Entry) error {
 	if !isNote || n.bytes[e.Level] > maxNoteBytes {
 		return nil
 	}
+
 	note := rules.Note{Text: e.Message, IsWarning: e.Level == logrus.WarnLevel}
 	n.bytes[e.Level] += len(note.Text)
 	if n.bytes[e.Level] > maxNoteBytes {
 		note.Text = "further lines are only in the journal of this host"
 	}
+
 	n.notes = append(n.notes, note)
 	return nil
 }
@@ -243,14 +262,17 @@ func (o *Offering) locate(ctx context.Context, snap rules.Snapshot) (backup.Buck
 	if snap.Directory == "" {
 		return o.Mailbox.Snapshots(), nil
 	}
+
 	requested, err := bucket.Parse(snap.Directory)
 	if err != nil {
 		return backup.Bucket{}, err
 	}
+
 	known := []bucket.Location{o.Mailbox.store.Location()}
 	if own, isSet := o.snapshotBucket(); isSet {
 		known = slices.Insert(known, 0, own)
 	}
+
 	var firstErr error
 	for _, at := range known {
 		if at.Bucket != requested.Bucket {
@@ -268,6 +290,7 @@ func (o *Offering) locate(ctx context.Context, snap rules.Snapshot) (backup.Buck
 		}
 		firstErr = cmp.Or(firstErr, err)
 	}
+
 	return backup.Bucket{}, exit.Errorf("%w", firstErr).WithHint(fmt.Sprintf(
 		"give the hosts access to %s at the endpoint of their token or of their --snapshot-bucket, or %s", requested.Path(), o.Mailbox.copyHint(snap.Name)))
 }

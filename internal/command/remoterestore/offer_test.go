@@ -75,12 +75,14 @@ func TestManyNotesDoNotDisplaceAWarning(t *testing.T) {
 	for range 2000 {
 		log.Info(strings.Repeat("\x00", 100))
 	}
+
 	log.Warn("auth is off")
 	notes := recorder.recorded()
 	last := notes[len(notes)-2:]
 	if notes[0].Text == "waiting" || !strings.Contains(last[0].Text, "journal") || last[1] != (rules.Note{Text: "auth is off", IsWarning: true}) {
 		t.Errorf("the notes begin with %v, and end with %v", notes[0], last)
 	}
+
 	if len(lines.Entries) != 2002 {
 		t.Errorf("the journal has %d lines", len(lines.Entries))
 	}

@@ -50,9 +50,11 @@ func (c Remote) Run(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", exit.NotNow(c.withReplicaHint(err))
 	}
+
 	if err := c.checkBeforeWait(ctx, v); err != nil {
 		return "", err
 	}
+
 	first := v
 	var shown rules.CommandPlan
 	var shownAt time.Time
@@ -103,20 +105,25 @@ func (c Remote) checkBeforeWait(ctx context.Context, v rules.CommandView) error 
 	if _, err := backup.ParseBucket(c.SnapshotBucket); err != nil {
 		return err
 	}
+
 	if rules.DecideCommand(v).Step != rules.CommandWait {
 		return nil
 	}
+
 	stores, err := c.stores(v.Offers)
 	if err != nil {
 		return nil
 	}
+
 	choice, err := c.choose(ctx, backup.Catalog{Stores: stores, Keys: c.Keys})
 	if err == nil {
 		_, err = c.fileKeyOf(ctx, choice)
 	}
+
 	if errors.Is(err, errWrongIdentity) {
 		return err
 	}
+
 	return nil
 }
 
@@ -136,6 +143,7 @@ func (c Remote) execute(ctx context.Context, plan rules.CommandPlan, v rules.Com
 		return refusal(plan.Text, "check --secret-file; if it is right, replace all hosts that ran when the request was written, "+
 			"run this command with --withdraw, and then run it again")
 	}
+
 	return nil
 }
 
@@ -179,17 +187,20 @@ func (c Remote) observe(ctx context.Context, first *rules.CommandView) (v rules.
 	if r, v.Life, err = c.Mailbox.read(ctx); err != nil {
 		return v, r, err
 	}
+
 	v.First, v.Record, v.WantsOther = r.Digest, r.Record, c.wantsOther(r.Request)
 	if first != nil {
 		v.First = first.First
 		v.BeatsAgain = v.Life.Heartbeat.Counter > first.Life.Heartbeat.Counter
 	}
+
 	if mayRequest := !r.IsOpen() && r.Digest == v.First; mayRequest {
 		if v.Life.Answers, err = answeringMember(ctx, c.Host.Observe); err != nil {
 			return v, r, err
 		}
 		_, v.Serves = clusterIn(c.Host.Last, r.Cluster)
 	}
+
 	v.Offers, err = c.Mailbox.Offers(ctx, rules.OfferTTL)
 	return v, r, err
 }

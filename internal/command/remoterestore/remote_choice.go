@@ -62,6 +62,7 @@ func (c Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wante
 	if err != nil {
 		return none, err
 	}
+
 	var daily backup.Stored
 	for _, s := range l.Snapshots {
 		isUsable := !s.IsFrequent() && s.Unverified == nil && !s.Corrupt && wanted.Entry().Timeline.IsBackedUpBy(s.Entry())
@@ -69,6 +70,7 @@ func (c Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wante
 			daily = s
 		}
 	}
+
 	switch {
 	case daily.Name == "":
 		return none, refusal(tooOld, hint)
@@ -76,6 +78,7 @@ func (c Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wante
 		warning := tooOld + ", so this is a daily snapshot with the same keys, whose users and permissions may be older"
 		return backup.Choice{Stored: daily, At: wanted.At, Warnings: append(wanted.Warnings, warning)}, nil
 	}
+
 	return none, refusal(tooOld, fmt.Sprintf("%s; or, to go back to revision %d of %s instead of revision %d, pass %s as the argument, without --at",
 		hint, daily.Revision, daily.Time.UTC().Format(time.DateTime+" UTC"), revisionOf(wanted), format.ShellWord(daily.Location())))
 }
@@ -103,17 +106,21 @@ func (c *Remote) SetArgument(text string) error {
 		c.name = cmp.Or(backup.NameInStore(text), text)
 		return nil
 	}
+
 	at, err := bucket.Parse(text)
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
+
 	if at.Endpoint == "" { // a host would look there too
 		at.Endpoint = c.Mailbox.store.Location().Endpoint
 	}
+
 	from, name, err := backup.OpenBucket(at, c.Host.Settings.Bucket)
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
+
 	c.from = &from
 	c.name = name
 	return nil
@@ -133,10 +140,12 @@ func (c Remote) stores(offers []rules.Offer) ([]backup.Store, error) {
 	if c.from != nil {
 		return []backup.Store{*c.from}, nil
 	}
+
 	urls := []string{c.SnapshotBucket} // first, because this machine may reach a bucket at another endpoint than the hosts
 	for _, o := range offers {
 		urls = append(urls, o.SnapshotBucket)
 	}
+
 	stores := []backup.Store{c.Mailbox.Snapshots()}
 	for _, url := range urls {
 		at, err := backup.ParseBucket(url)
@@ -154,6 +163,7 @@ func (c Remote) stores(offers []rules.Offer) ([]backup.Store, error) {
 			stores = append(stores, b)
 		}
 	}
+
 	return stores, nil
 }
 

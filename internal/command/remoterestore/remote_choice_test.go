@@ -67,6 +67,7 @@ func TestRequestForAMoment(t *testing.T) {
 	if g.command.wantsOther(r) || !plain.wantsOther(r) || !later.wantsOther(r) {
 		t.Error("the request does not record --at")
 	}
+
 	_, err := later.conclude(t.Context(), rules.CommandPlan{Step: rules.CommandDone}, r)
 	g.wantError(err, "another moment")
 
@@ -97,6 +98,7 @@ func TestOnlyDamageSkipsAFrequentSnapshot(t *testing.T) {
 			server.ServeHTTP(w, r)
 		}
 	})
+
 	g.wantError(g.stepCommand(), secondSlot)
 	isDenied.Store(false)
 

@@ -29,6 +29,7 @@ func newPreview(s backup.Choice, host string, precautions []string, now time.Tim
 		p.facts = append(p.facts, screen.Fact{Name: "Keys from", Value: s.State().When(now)})
 		users = "and the changes to users and permissions after the snapshot"
 	}
+
 	p.facts = append(p.facts, screen.Fact{Name: "Host", Value: host})
 
 	p.losses = []string{fmt.Sprintf("Every write after revision %d, %s.", revisionOf(s), users)}
@@ -39,6 +40,7 @@ func newPreview(s backup.Choice, host string, precautions []string, now time.Tim
 	for _, text := range precautions {
 		p.precautions = append(p.precautions, text+".")
 	}
+
 	return p
 }
 

@@ -24,14 +24,17 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 	if err != nil {
 		return err
 	}
+
 	choice, err := c.chooseFor(ctx, backup.Catalog{Stores: stores, Keys: c.Keys}, offer) // only now, because members upload until they are off
 	if err != nil {
 		return err
 	}
+
 	fileKey, err := c.fileKeyOf(ctx, choice)
 	if err != nil {
 		return err
 	}
+
 	snap := rules.Snapshot{Name: choice.Name, Size: choice.Size, SHA256: choice.SHA256, HeaderSHA256: choice.HeaderSHA256}
 	snap.Directory, snap.Revision, snap.FileName = c.Mailbox.directoryOf(choice.Store), choice.At.Revision, choice.Source().Name
 	snap.State = format.StoredState(choice.State())
@@ -39,16 +42,20 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 		return refusal("the snapshot is in "+choice.Store.SignedAs()+", but the waiting hosts have an older elastic-etcd, which reads only those beside the token",
 			"launch a host with this release, or "+c.Mailbox.copyHint(snap.Name))
 	}
+
 	if snap.Key, err = wrapFileKey(fileKey, offer.Recipient); err != nil {
 		return exit.Refused(err)
 	}
+
 	if !c.Query.At.IsLatest() {
 		c.Host.Reporter.Log.Info(choice.DescribeMoment(c.Query.At))
 	}
+
 	shown := newPreview(choice, offer.Host.Name, c.precautions(choice, offer, v.Life), time.Now())
 	if err := c.Consent(ctx, shown, "Restore this snapshot?"); err != nil {
 		return err
 	}
+
 	err = c.Mailbox.replace(ctx, old, rules.Request{
 		State:    rules.Requested,
 		Host:     offer.Host,
@@ -61,6 +68,7 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 	if err != nil && !errors.Is(err, bucket.ErrConflict) {
 		return exit.NotNow(err).WithHint("run this command again, which follows the restore if the request has arrived after all")
 	}
+
 	return nil
 }
 
@@ -86,22 +94,27 @@ func (c Remote) precautions(s backup.Choice, offer rules.Offer, life rules.Life)
 	if life.Heartbeat.IsReplica {
 		all = append(all, "The replication into this bucket is off, and no host starts with the token's original URL: it would not find the restored cluster")
 	}
+
 	if c.AsIs {
 		all = append(all, "No Patroni uses this cluster. With --as-is, "+patroniRisk)
 	} else if !offer.Has(rules.HoldsElections) {
 		all = append(all, "No Patroni uses this cluster; otherwise launch a host with this release first. This host has an older one, with which "+patroniRisk)
 	}
+
 	namesPlace := c.from != nil || c.name != "" || c.SnapshotBucket != ""
 	if !offer.Has(rules.ReadsDirectory) && !namesPlace {
 		all = append(all, isRight+"the host is too old to report its --snapshot-bucket, so pass that flag if the group has one")
 	}
+
 	areOriginsKnown := s.Origin != 0 && life.Heartbeat.Origin != 0
 	if areOriginsKnown && s.Origin != life.Heartbeat.Origin {
 		all = append(all, isRight+"it is from a cluster with another token")
 	}
+
 	for _, warning := range s.Warnings {
 		all = append(all, isRight+warning)
 	}
+
 	return all
 }
 
@@ -111,6 +124,7 @@ func (c Remote) Withdraw(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", exit.NotNow(err)
 	}
+
 	next := r.Ended(rules.Withdrawn, "an operator passed --withdraw")
 	switch {
 	case rules.MayHaveData(r.Record, life):
@@ -120,12 +134,15 @@ func (c Remote) Withdraw(ctx context.Context) (string, error) {
 	case !r.IsOpen():
 		return "no restore is under way", nil
 	}
+
 	if r.Invalid != "" {
 		next.Nonce = rand.Text() // gives the object a new ETag
 	}
+
 	if err := c.Mailbox.replace(ctx, r, next); err != nil {
 		return "", exit.NotNow(err).WithHint("run this command again")
 	}
+
 	return "the request is withdrawn", nil
 }
 
@@ -136,14 +153,17 @@ func (c Remote) confirmDestroyed(ctx context.Context, r record) error {
 		return c.Consent(ctx, output.Paragraphs("The request cannot be verified, so any host of the group may have restored data. "+risk),
 			"Were all hosts replaced since it was written?")
 	}
+
 	offers, err := c.Mailbox.Offers(ctx, rules.OfferTTL)
 	if err != nil {
 		return exit.NotNow(err)
 	}
+
 	if slices.ContainsFunc(offers, func(o rules.Offer) bool { return o.Nonce == r.Nonce }) {
 		text := fmt.Sprintf("host %q has committed the restore, and was running within the last %s", r.Host.Name, rules.OfferTTL)
 		return exit.NotNow(errors.New(text)).WithHint(withdrawHint)
 	}
+
 	return c.Consent(ctx, output.Paragraphs(fmt.Sprintf("Host %q may have the data of the restored cluster %s. ", r.Host.Name, r.Cluster)+risk),
 		"Is that host destroyed, with its disk?")
 }

@@ -93,6 +93,7 @@ func TestHostOfAnEarlierRelease(t *testing.T) {
 	g.command.Consent = func(_ context.Context, preview output.Result, _ string) error {
 		return errors.New(output.TextOf(preview))
 	}
+
 	_, err := g.command.Run(t.Context())
 	g.wantError(err, patroniRisk)
 }

@@ -23,12 +23,14 @@ func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Re
 	if err != nil {
 		return "", exit.NotNow(fmt.Errorf("cluster %s has started, but the report of its host is unavailable: %w; to try again, run the same command", r.Cluster, err))
 	}
+
 	alarms, isReported := c.showReport(r, stored)
 	o, _ := c.Host.Observe(ctx) // this machine need not be able to reach the members
 	cluster, answers := clusterIn(o, r.Cluster)
 	if answers && plan.Step == rules.CommandRepeated {
 		alarms = nil // the operator may have cleared them since
 	}
+
 	cluster.Alarms = slices.Concat(cluster.Alarms, alarms)
 	alarms = joiner.Status{Cluster: cluster}.Alarms()
 	state := stateOf(r.Snapshot).Describe(time.Now())
@@ -45,6 +47,7 @@ func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Re
 	case !isReported && !answers:
 		return started + "; to see whether it accepts writes, run elastic-etcd status on a machine that reaches it", nil
 	}
+
 	return plan.Text + "\nthe restored keys are those of " + state, nil
 }
 
@@ -55,11 +58,13 @@ func (c Remote) showReport(r rules.Request, stored bucket.Object) (alarms []stri
 		log.Warnf("host %q has left no report, so its warnings are only in its journal; if it has an older elastic-etcd, %s", r.Host.Name, patroniRisk)
 		return nil, false
 	}
+
 	report, err := c.Mailbox.codec.Report(r.Nonce, stored.Data)
 	if err != nil {
 		log.Warnf("the warnings of host %q are only in its journal, because its report cannot be read: %v", r.Host.Name, err)
 		return nil, false
 	}
+
 	for _, note := range report.Notes {
 		show := log.Infof
 		if note.IsWarning {
@@ -67,6 +72,7 @@ func (c Remote) showReport(r rules.Request, stored bucket.Object) (alarms []stri
 		}
 		show("host %q: %s", r.Host.Name, format.Printable(note.Text))
 	}
+
 	return report.Alarms, true
 }
 
@@ -91,10 +97,12 @@ func ExplainRestore(ctx context.Context, s settings.Settings, o joiner.Observati
 	if err != nil || !noMemberAnswers {
 		return result
 	}
+
 	text := mailbox.Describe(ctx)
 	if text == "" {
 		return result
 	}
+
 	hint := fmt.Sprintf("on the machine that has the private key of the snapshots, run: "+
 		"elastic-etcd restore --remote --identity etcd-backup.key --secret-file %s --discovery %s",
 		format.ShellWord(s.SecretFile), format.ShellWord(s.Sources.Bootstrap.Bucket.Location().String()))
@@ -110,12 +118,15 @@ func (m *Mailbox) Describe(ctx context.Context) string {
 	if err != nil || life.Sign() != "" {
 		return ""
 	}
+
 	if r.IsOpen() {
 		return fmt.Sprintf("the restore of the snapshot %q was requested on host %q, and has not finished", r.Snapshot.Name, r.Host.Name)
 	}
+
 	offers, _ := m.Offers(ctx, rules.OfferTTL)
 	if len(offers) == 0 {
 		return ""
 	}
+
 	return fmt.Sprintf("the group waits for a restore: no member is running, and %s no data", format.Count(len(offers), "new host has", "new hosts have"))
 }

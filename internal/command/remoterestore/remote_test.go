@@ -46,9 +46,11 @@ func commandWith(t *testing.T, state rules.State) Remote {
 	if state != "" {
 		stored = codec.SignRequest(rules.Request{State: state, Host: rules.Host{Name: "n4"}, Nonce: "NONCE", Cluster: 2})
 	}
+
 	if err := store.Put(t.Context(), rules.RequestName, stored); err != nil {
 		t.Fatal(err)
 	}
+
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	return Remote{
@@ -109,12 +111,14 @@ func TestWrappedKeyOpensOnlyOneFile(t *testing.T) {
 	encrypt := func() []byte {
 		return bytesOf(io.ReadAll(must[io.Reader](t)(age.EncryptReader(strings.NewReader("keys"), operator.Recipient()))))
 	}
+
 	requested, other := encrypt(), encrypt()
 	fileKey := bytesOf(age.DecryptHeader(bytesOf(age.ExtractHeader(bytes.NewReader(requested))), operator))
 	identity := must[age.Identity](t)(unwrapFileKey(bytesOf(wrapFileKey(fileKey, temporary.Recipient().String())), temporary))
 	if _, err := age.Decrypt(bytes.NewReader(requested), identity); err != nil {
 		t.Errorf("the requested snapshot: %v", err)
 	}
+
 	if _, err := age.Decrypt(bytes.NewReader(other), identity); err == nil {
 		t.Error("the key opens another snapshot")
 	}
@@ -137,6 +141,7 @@ func TestIdentityIsCheckedBeforeTheWait(t *testing.T) {
 	if err := os.WriteFile(saved.File, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, test := range []struct {
 		state    rules.State
 		identity age.Identity

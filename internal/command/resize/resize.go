@@ -20,10 +20,12 @@ func Run(ctx context.Context, store etcdapi.Store, keys signed.Keys, c joiner.Cl
 	if err != nil {
 		return exit.NotNow(err)
 	}
+
 	o, _ := rollout.VerifyOrder(keys, current.Value) // the signature is not required: the coordinating host may have other secrets
 	if current.Lease != 0 && o.Cluster == c.ID {
 		return exit.NotNow(fmt.Errorf("%.80q is running on %.80q: run resize again once it has finished", o.Title, o.By))
 	}
+
 	switch {
 	case dryRun:
 	case size == 0:
@@ -31,8 +33,10 @@ func Run(ctx context.Context, store etcdapi.Store, keys signed.Keys, c joiner.Cl
 	default:
 		err = store.Put(ctx, etcdapi.Key{Name: joiner.SizeKey, Value: rollout.SignSize(keys, c.ID, size)})
 	}
+
 	if err != nil {
 		return exit.NotNow(err)
 	}
+
 	return nil
 }

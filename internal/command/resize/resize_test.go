@@ -17,6 +17,7 @@ func TestResize(t *testing.T) {
 		signer := signed.Keys{"0b0b0b0b": []byte("another key")}
 		return etcdapi.Key{Name: rollout.CurrentKey, Value: rollout.Order{Cluster: in}.Sign(signer), Lease: lease}
 	}
+
 	for name, c := range map[string]struct {
 		current    etcdapi.Key
 		size       int

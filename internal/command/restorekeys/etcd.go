@@ -38,20 +38,24 @@ func (r *Restore) commit(ctx context.Context, changes []*Change, id, lease int64
 		request.Compare = append(request.Compare, &pb.Compare{Key: c.key, Target: pb.Compare_MOD, TargetUnion: &pb.Compare_ModRevision{ModRevision: c.revision}})
 		request.Success, request.Failure = append(request.Success, op), append(request.Failure, opGet(c.key))
 	}
+
 	request.Success, request.Failure = append(request.Success, opPut(record, recordOf(changes), lease)), append(request.Failure, opGet(record))
 	response, err := r.Etcd.Txn(ctx, request)
 	if err != nil || response.Succeeded {
 		return err == nil, err
 	}
+
 	revisions := map[string]int64{}
 	for _, r := range response.Responses {
 		for _, kv := range r.GetResponseRange().GetKvs() {
 			revisions[string(kv.Key)] = kv.ModRevision
 		}
 	}
+
 	if revisions[string(record)] != 0 { // an earlier attempt was committed, and its response was lost
 		return true, nil
 	}
+
 	err = errors.New("etcd has rejected a transaction although none of its keys has changed")
 	for _, c := range changes {
 		if revisions[string(c.key)] != c.revision {
@@ -60,6 +64,7 @@ func (r *Restore) commit(ctx context.Context, changes []*Change, id, lease int64
 			err = nil
 		}
 	}
+
 	return false, err
 }
 
@@ -121,5 +126,6 @@ func parseJournal(records keys, isSelected func(string) bool) (map[string]entry,
 			}
 		}
 	}
+
 	return last, nil
 }

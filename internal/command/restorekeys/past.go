@@ -47,19 +47,23 @@ func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
 	if err != nil {
 		return past{}, errReading(err)
 	}
+
 	if isOwnRevision := q.At.Revision != 0 && q.Timeline == "" && (!r.Snapshots.IsNamed || r.Undo != 0); isOwnRevision {
 		if p, err := r.readHistory(ctx, q.At.Revision); !errors.Is(err, rpctypes.ErrCompacted) {
 			return p, err
 		}
 		logrole.Activity.In(r.Log).Infof("etcd has compacted revision %d, so it is read from a snapshot", q.At.Revision)
 	}
+
 	if r.Snapshots.Store == nil || q.Timeline != "" {
 		return r.readSnapshot(ctx, q, own)
 	}
+
 	listing, err := r.Snapshots.Store.List(ctx)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the choice reports that, and names the hosts that have snapshots
 		return past{}, err
 	}
+
 	entries := listing.ForRules().Entries
 	q.Own = withLostAncestors(own, entries)
 	q.OwnIsRunning = true
@@ -75,6 +79,7 @@ func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
 			return p, nil
 		}
 	}
+
 	return r.readSnapshot(ctx, q, own)
 }
 
@@ -107,9 +112,11 @@ func (r *Restore) readSnapshot(ctx context.Context, q catalog.Query, own catalog
 	if isMissing := errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot); isMissing && r.Undo == 0 {
 		r.Log.Info("a revision that etcd has not compacted yet needs no snapshot: pass --at=REVISION, and no file, directory or URL")
 	}
+
 	if err != nil {
 		return past{}, err
 	}
+
 	var p past
 	spans := r.Keys.WithEvidence()
 	match := func(key []byte) bool { return spans.Contain(string(key)) }
@@ -119,22 +126,28 @@ func (r *Restore) readSnapshot(ctx context.Context, q catalog.Query, own catalog
 		if p.keys, err = keyspace.ReadAt(db, db.Size(), found.Revision, match); err != nil {
 			return exit.Refused(fmt.Errorf("%s: %w", found.File, err))
 		}
+
 		timeline := backup.TimelineIn(db, db.Size(), *cmp.Or(found.Cluster, new(joiner.ID)))
 		if warning := originWarning(r.Etcd.Cluster, own, timeline, found.MemberIDs()); warning != "" {
 			r.Log.Warn(warning)
 		}
+
 		if q.At.IsLatest() && found.Time != nil {
 			r.Log.Infof("using the snapshot of %s: for an earlier state, add --at", found.Time.Local().Format(format.ZonedTime))
 		}
+
 		p.args = []string{fmt.Sprint("--at=", p.state.Revision), r.Snapshots.Location}
 		if needsTimeline := r.Snapshots.Store != nil && timeline.ID != "" && timeline.ID != own.ID; needsTimeline {
 			p.args = slices.Insert(p.args, 1, "--timeline="+string(timeline.ID))
 		}
+
 		return nil
 	})
+
 	if err != nil {
 		return past{}, err
 	}
+
 	return p, nil
 }
 
@@ -143,6 +156,7 @@ func originWarning(c joiner.Cluster, own, snapshot catalog.Timeline, members []j
 	isSame := func(p catalog.Position) bool {
 		return p.Cluster == snapshot.Cluster && (snapshot.ID == "" || p.Timeline == snapshot.ID)
 	}
+
 	sharesMember := slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return slices.Contains(members, m.ID) })
 	switch {
 	case isSame(catalog.Position{Timeline: own.ID, Cluster: c.ID}), slices.ContainsFunc(own.Earlier, isSame), snapshot.Cluster == 0 && sharesMember:
@@ -153,5 +167,6 @@ func originWarning(c joiner.Cluster, own, snapshot catalog.Timeline, members []j
 		return fmt.Sprintf("the snapshot is from another timeline, %s: either it is from another cluster at the same addresses, or the key %s was deleted",
 			snapshot.ID, catalog.TimelineKey)
 	}
+
 	return fmt.Sprintf("the snapshot is from another cluster, %s, and its keys would be written to cluster %s", snapshot.Cluster, c.ID)
 }

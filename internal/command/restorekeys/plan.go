@@ -101,6 +101,7 @@ func (c comparison) plan() []*Change {
 		}
 		changes = append(changes, change)
 	}
+
 	return changes
 }
 
@@ -174,6 +175,7 @@ func checkQuota(c joiner.Cluster, changes []*Change) error {
 		size := sizeOf(change)
 		needed += size + min(size, pageSize) // the rest of its last page may stay empty
 	}
+
 	for _, m := range c.Members {
 		switch db := m.Details; {
 		case slices.Contains(slices.Concat(c.Alarms, m.Alarms), "NOSPACE"):
@@ -185,5 +187,6 @@ func checkQuota(c joiner.Cluster, changes []*Change) error {
 				format.Bytes(needed), m.Name, format.Bytes(db.DBSize), format.Bytes(db.DBInUse), format.Bytes(db.DBQuota))
 		}
 	}
+
 	return nil
 }

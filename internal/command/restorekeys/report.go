@@ -138,6 +138,7 @@ func (r Report) planText() string {
 	for _, c := range listed {
 		b.WriteString(c.line() + "\n" + valueLines(c.Current, c.Restored))
 	}
+
 	if omission != "" {
 		fmt.Fprintf(&b, "  %s\n", omission)
 	}
@@ -147,6 +148,7 @@ func (r Report) planText() string {
 	if r.Transactions > 1 {
 		fmt.Fprintln(&b, r.notAtomic())
 	}
+
 	return b.String()
 }
 

@@ -40,6 +40,7 @@ func (s site) restoreAt(revision int64) *Restore {
 	choose := func(ctx context.Context, q catalog.Query) (snapfile.Source, error) {
 		return store.Source(ctx, "", q, log)
 	}
+
 	return &Restore{
 		Keys:      keyhistory.Spans{{Key: "/", IsPrefix: true}},
 		Query:     catalog.Query{At: catalog.Moment{Revision: revision}, Now: time.Now()},
@@ -186,14 +187,17 @@ func TestQuestionAndResultNameTheState(t *testing.T) {
 			question = output.TextOf(preview)
 			return nil
 		}
+
 		report := s.want(r, 0, state)
 		for _, text := range []string{question, report.Text()} {
 			if !strings.Contains(text, want) || !strings.Contains(text, fmt.Sprint("revision ", report.Revision)) {
 				t.Errorf("want %q in: %s", want, text)
 			}
 		}
+
 		return report
 	}
+
 	s.Write("/a=new")
 	for range 2 { // from etcd, and then from the snapshot
 		report := run(s.restoreAt(good), "/a=old", ", 2 days 2h ago")

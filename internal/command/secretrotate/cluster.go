@@ -50,6 +50,7 @@ func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, erro
 	if err != nil {
 		return nil, nil, err
 	}
+
 	all, err := secret.ReadFile(c.File)
 	switch {
 	case err != nil:
@@ -57,10 +58,12 @@ func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, erro
 	case len(s.members) == 0:
 		return nil, nil, exit.NotNow(errors.New("no member answers: elastic-etcd status says why"))
 	}
+
 	c.status = s.status
 	if left := all.Except(s.dropped); len(left) > 0 {
 		all = left
 	}
+
 	return all.IDs(), s.members, nil
 }
 
@@ -84,13 +87,16 @@ func (c *Cluster) RenewSignatures(ctx context.Context) error {
 	if err := c.Host.Secrets().ResignSize(ctx, cluster); err != nil {
 		return exit.NotNow(err)
 	}
+
 	if err := c.Host.Secrets().ResignSuccession(ctx, cluster); err != nil {
 		return exit.NotNow(err)
 	}
+
 	own := configure.Member{Host: c.Host, Unit: c.Unit}
 	if !own.SharesSettings() {
 		return nil
 	}
+
 	_, err := own.Sync(ctx, c.status, configure.SyncOptions{})
 	return err
 }

@@ -79,6 +79,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 	if err != nil {
 		return err
 	}
+
 	w := Rotator{
 		World:        cluster,
 		Applications: applications,

@@ -28,6 +28,7 @@ func TestDropNeedsTheConfirmation(t *testing.T) {
 		if !errors.Is(err, errDenied) {
 			t.Errorf("error = %v, want %v", err, errDenied)
 		}
+
 		if got, want := w.Events(), "reload lock unlock"; got != want {
 			t.Errorf("events = %q, want %q", got, want)
 		}

@@ -45,6 +45,7 @@ func TestDropRestartsOnlyIfTheClusterAllows(t *testing.T) {
 				if c.prepare != nil {
 					c.prepare(w)
 				}
+
 				part := NewHandler(w.Host, w.Unit, h.file)
 				part.Machine = restartingHost{h, part.Machine}
 				drop := rollout.Task{Verb: rollout.Drop, Secret: old.ID, Outage: c.outage}
@@ -52,6 +53,7 @@ func TestDropRestartsOnlyIfTheClusterAllows(t *testing.T) {
 				if err == nil {
 					err = part.Do(t.Context(), drop, restart.Local())
 				}
+
 				if w.Events() != c.events || !strings.Contains(fmt.Sprint(err), c.err) {
 					t.Errorf("got %q and %v, want %q and %q", w.Events(), err, c.events, c.err)
 				}

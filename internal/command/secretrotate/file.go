@@ -68,19 +68,23 @@ func (f File) Rewrite(edit func(all secret.CAs, id string) (secret.CAs, error), 
 	if err != nil {
 		return nil, err
 	}
+
 	inUse := f.withoutDropped(before)
 	after, err := edit(inUse, id)
 	if err != nil && inUse.ByID(id) == nil && before.ByID(id) != nil {
 		err = fmt.Errorf("the cluster has dropped the secret %s, and will never sign with it again", id)
 	}
+
 	if err != nil {
 		return nil, exit.Refused(fmt.Errorf("%s: %w", f.Path, err))
 	}
+
 	if after.String() != before.String() {
 		if err := after.Rewrite(f.Path); err != nil {
 			return nil, exit.WriteFailed(err)
 		}
 	}
+
 	return after, nil
 }
 
@@ -157,6 +161,7 @@ func (e Edit) Apply(file string) error {
 	if err != nil {
 		return err
 	}
+
 	after, err := e.result(before)
 	switch {
 	case err != nil:
@@ -166,6 +171,7 @@ func (e Edit) Apply(file string) error {
 	case after.String() == before.String():
 		return nil
 	}
+
 	return after.Rewrite(file)
 }
 

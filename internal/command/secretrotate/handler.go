@@ -54,10 +54,12 @@ func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error)
 	if err != nil {
 		return w, exit.Refused(err)
 	}
+
 	own, err := p.Machine.OwnMember(ctx)
 	if err != nil {
 		return w, err
 	}
+
 	dropsFirst := t.Verb == rollout.Drop && before[0].ID == t.Secret
 	signsWithSecond := len(before) == 2 && len(own.Signs) > 0 && own.Signs[0] == before[1].ID
 	switch {
@@ -71,12 +73,14 @@ func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error)
 			return w, exit.Refused(fmt.Errorf("%s: %w", p.File, err))
 		}
 	}
+
 	w.needsEdit = w.newContent.String() != before.String()
 	if t.Verb == rollout.Drop {
 		w.needsMemberUpdate = slices.Contains(own.Trusts, t.Secret)
 	} else { // a certificate from the operator's own CA on the client port is not replaced
 		w.needsMemberUpdate = slices.ContainsFunc(own.Signs, func(id string) bool { return id != t.Secret && id != rotation.OwnCA })
 	}
+
 	return w, nil
 }
 
@@ -98,6 +102,7 @@ func (p Handler) Do(ctx context.Context, t rollout.Task, confirmation restart.Co
 	if err == nil && w.reordersFirst {
 		err = p.withManualSteps(t, p.Machine.Edit(ctx, Edit{rollout.Prefer, w.newContent[0].ID}))
 	}
+
 	if err == nil && w.needsEdit {
 		err = p.withManualSteps(t, p.edit(ctx, Edit{t.Verb, t.Secret}, w.newContent))
 	}
@@ -108,6 +113,7 @@ func (p Handler) Do(ctx context.Context, t rollout.Task, confirmation restart.Co
 	case t.Verb == rollout.Drop:
 		return p.Machine.Restart(ctx, restart.Options{Confirmation: confirmation, Yes: t.Outage})
 	}
+
 	return p.Machine.Sign(ctx, w.newContent)
 }
 

@@ -77,16 +77,19 @@ func questionOf(needs rotation.Confirmation, route rotation.Route, apps etcdauth
 		fallback = "elastic-etcd client add --help"
 		q.Text = fmt.Sprintf("every application needs a new certificate, because the certificates from %s will stop working.\n", route.Old)
 	}
+
 	if len(apps.Clients) == 0 {
 		q.Text += "The cluster contains keys, but has no named clients. Each application that uses the keys needs its " + files + ":"
 		q.Commands = []string{fallback}
 		return q
 	}
+
 	q.Text += "Run the commands below. Then install " + files + " for each application, and reload the application.\n" +
 		"For an application on this host, --out can be its own directory:"
 	for _, name := range apps.Clients {
 		q.Commands = append(q.Commands, renewCommand(name))
 	}
+
 	return q
 }
 
@@ -149,5 +152,6 @@ func (r Result) Text(dryRun bool) string {
 			fmt.Fprintf(&b, "would run %s\n", s.title)
 		}
 	}
+
 	return b.String()
 }

@@ -117,6 +117,7 @@ func (w *Rotator) confirm(ctx context.Context, route rotation.Route) error {
 	if needs == "" || needs == w.Confirmed {
 		return nil
 	}
+
 	q := questionOf(needs, route, w.Applications)
 	if w.Ask == nil {
 		w.result.PendingQuestion = q
@@ -124,6 +125,7 @@ func (w *Rotator) confirm(ctx context.Context, route rotation.Route) error {
 		w.Confirmed = needs
 		return nil
 	}
+
 	return exit.Refused(fmt.Errorf("the rotation is paused before %s. Once the applications are ready, run: %s --clients-have=%s",
 		route.Title(route.Stages[0].Step), w.Command, needs))
 }
@@ -137,12 +139,15 @@ func (w *Rotator) runStep(ctx context.Context, route rotation.Route) error {
 	if err := w.World.RenewSignatures(ctx); err != nil {
 		return err
 	}
+
 	if err := w.World.RunTask(ctx, taskOf(route)); err != nil {
 		return err
 	}
+
 	if !slices.Contains(w.result.Completed, step) {
 		w.result.Completed = append(w.result.Completed, step)
 	}
+
 	return nil
 }
 

@@ -66,6 +66,7 @@ func (c *testCluster) RunTask(ctx context.Context, t rollout.Task) error {
 			_ = h.Restart(ctx, restart.Options{})
 		}
 	}
+
 	return t.Validate()
 }
 
@@ -120,6 +121,7 @@ func TestConfirmationIsValidForOneStep(t *testing.T) {
 			t.Errorf("%+v: printed\n%s", run, r.Text(false))
 		}
 	}
+
 	r, err := c.run(Rotator{Applications: patroni, Confirmed: rotation.NewCertificates})
 	c.wantFinished(t, r, err)
 	if !strings.Contains(r.Text(false), writeCAs) {
@@ -136,9 +138,11 @@ func TestPrompt(t *testing.T) {
 		asked = append(asked, q.Needs)
 		return len(asked) > 1
 	}}
+
 	if r, err := c.run(w); err == nil || fmt.Sprint(r.Completed) != "[trust]" {
 		t.Fatalf("after a no it took %v: %v", r.Completed, err)
 	}
+
 	r, err := c.run(w)
 	c.wantFinished(t, r, err)
 	if fmt.Sprint(asked) != "[both-cas both-cas new-certificates]" {

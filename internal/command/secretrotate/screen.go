@@ -48,6 +48,7 @@ func (r Result) drawFinished(p *screen.Page) {
 		p.Gap()
 		p.Text(format.Capitalize(*r.BucketAdvice))
 	}
+
 	if r.FinalAdvice != nil {
 		p.Gap()
 		r.FinalAdvice.Draw(p)

@@ -38,6 +38,7 @@ func (w signingRotator) run(ctx context.Context, secrets []string, record rotati
 	for _, s := range route.Stages {
 		result.Remaining = append(result.Remaining, Stage{Step: s.Step, title: titles[s.Step]})
 	}
+
 	if w.dryRun {
 		return result, w.hosts.RunTask(ctx, tasks[route.Stages[0].Step])
 	}
@@ -54,6 +55,7 @@ func (w signingRotator) run(ctx context.Context, secrets []string, record rotati
 	if len(secrets) == 1 && !w.hosts.HasChangedAnyHost() {
 		return result, noRotationError(w.file, route.New)
 	}
+
 	result.Finished = true
 	return result, nil
 }

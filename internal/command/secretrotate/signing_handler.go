@@ -41,6 +41,7 @@ func (p SigningHandler) Check(ctx context.Context, t rollout.Task) (due bool, er
 	if p.record == "" {
 		return false, exit.Refused(errors.New("its secret also issues etcd's certificates: first finish the migration to the secret on all hosts"))
 	}
+
 	next, hasOld, err := p.readFile(t.Secret)
 	if err != nil {
 		return false, err
@@ -63,6 +64,7 @@ func (p SigningHandler) Check(ctx context.Context, t rollout.Task) (due bool, er
 		return false, exit.Refused(fmt.Errorf("it had the secret %s first, so %s is the new one: "+
 			"run elastic-etcd secret rotate on that host or, if it is wrong, remove %s there", next, t.Secret, p.record))
 	}
+
 	return true, nil
 }
 
@@ -111,6 +113,7 @@ func (p SigningHandler) remove(ctx context.Context, old string) error {
 	if err := p.record.Save(p.record.Read().WithSole(next)); err != nil {
 		return err
 	}
+
 	p.machine.StartSnapshot(ctx)
 	return nil
 }

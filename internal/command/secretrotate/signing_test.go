@@ -106,6 +106,7 @@ func (c *signingCluster) RunTask(ctx context.Context, t rollout.Task) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -138,6 +139,7 @@ func TestSigningRotationResumesFromAnyHost(t *testing.T) {
 				if err := c.rotateFrom(0); !errors.Is(err, errPowerCut) {
 					t.Fatalf("first run: %v, want the power cut", err)
 				}
+
 				c.wantMutualTrust()
 
 				c.must(c.rotateFrom(host))

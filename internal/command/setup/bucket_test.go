@@ -25,6 +25,7 @@ func TestSnapshotBucketWarnings(t *testing.T) {
 			t.Errorf("want one line with %q", text)
 		}
 	}
+
 	deny := func(methods string) {
 		server.SetFault(func(w http.ResponseWriter, r *http.Request, s3 http.Handler) {
 			if strings.Contains(methods, r.Method) {
@@ -34,6 +35,7 @@ func TestSnapshotBucketWarnings(t *testing.T) {
 			s3.ServeHTTP(w, r)
 		})
 	}
+
 	want("", "[]")
 	want("no", "[]")
 	want(url, "no keys for the bucket") // although the shell has some

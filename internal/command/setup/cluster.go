@@ -47,12 +47,14 @@ func (r Report) beforeJoin(s settings.Settings, waits bool) Report {
 			warnings = append(warnings, w+" (this "+reservation+")")
 		}
 	}
+
 	r.Warnings = warnings
 	if waits {
 		r.uploads = ""
 	} else if !s.Backup.Uploads() {
 		r.uploads += " That " + reservation + "."
 	}
+
 	return r
 }
 
@@ -75,10 +77,12 @@ func readCluster(ctx context.Context, s settings.Settings) (f clusterFacts) {
 		return f
 	}
 	defer h.Close()
+
 	o, err := h.Observe(ctx)
 	if err != nil {
 		return f
 	}
+
 	f.status, _ = joiner.StatusOf(s.Policy, o)
 	f.history, _ = backup.ReadHistory(ctx, h.Store(o.Disk.ClusterID))
 	stored, _ := h.SettingsStore(f.status.Cluster).Read(ctx, s.Cluster.Copy)
@@ -102,6 +106,7 @@ func (f clusterFacts) warnings(s settings.Settings) (all []string) {
 			all = append(all, fmt.Sprintf("the hosts differ in their settings: %s. %s", d.Text, remedy))
 		}
 	}
+
 	for _, name := range own.Lacks(reports) {
 		switch {
 		case name != clusterconf.BucketCredentials:
@@ -111,6 +116,7 @@ func (f clusterFacts) warnings(s settings.Settings) (all []string) {
 				", or run on one of them: elastic-etcd config set --bucket-credentials "+bucket.DefaultCredentialsFile)
 		}
 	}
+
 	return append(all, lost)
 }
 

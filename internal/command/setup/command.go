@@ -41,52 +41,65 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	if err := settings.CheckYesOrNo("inherit", c.Inherit); err != nil {
 		return err
 	}
+
 	if err := cmp.Or(settings.CheckYesOrNo("daily-snapshot", c.DailySnapshot), checkUnitOnly(c.Request)); err != nil {
 		return err
 	}
+
 	err := backup.Config{Every: c.Flags["snapshot-every"], Budget: c.Flags["snapshot-budget"]}.CheckFrequent()
 	if err != nil {
 		return err
 	}
+
 	if to := c.Flags["snapshot-recipient"]; to != "" {
 		if c.Flags["snapshot-recipient"], err = (snapfile.Recipients{to}).ForStorage(); err != nil {
 			return exit.With(exit.CodeUsage, err)
 		}
 	}
+
 	if c.Secret, err = exit.RunInterruptibly(ctx, c.readSecret); err != nil {
 		return err
 	}
+
 	if os.Geteuid() != 0 {
 		return exit.Refused(errors.New("setup changes this host's configuration: run it as root"))
 	}
+
 	c.checker = checker
 	c.Console.SetActivity("Setting up this host")
 	report, s, err := setUp(ctx, c.Request, checker)
 	if err != nil {
 		return err
 	}
+
 	report.Warnings = append(report.Warnings, c.snapshotBucketWarnings(ctx, s)...)
 	starts := !c.DryRun && !c.NoStart && !c.UnitOnly
 	waits := starts && !c.NoBlock && !c.Standby
 	if starts && !waits { // otherwise the wait shows the cause
 		report.Warnings = append(report.Warnings, TokenWarnings(ctx, s, c.Env)...)
 	}
+
 	if mayJoin := !c.New && !c.UnitOnly; mayJoin {
 		report = report.beforeJoin(s, waits)
 	}
+
 	var writeErr error
 	if !c.Printer.IsJSON() {
 		writeErr = c.Printer.Result("the report", report)
 	}
+
 	if starts && !waits {
 		c.printText(starting{unit: report.Unit, isSpare: c.Standby})
 	}
+
 	if waits {
 		err = c.awaitService(ctx, &report, s)
 	}
+
 	if c.Printer.IsJSON() {
 		writeErr = c.Printer.Result("the report", report)
 	}
+
 	return cmp.Or(err, writeErr)
 }
 
@@ -96,15 +109,19 @@ func checkUnitOnly(r Request) error {
 	if r.DailySnapshot != "" {
 		ineffective = slices.Insert(ineffective, 0, "daily-snapshot")
 	}
+
 	if r.Inherit != "" {
 		ineffective = slices.Insert(ineffective, 0, "inherit")
 	}
+
 	if r.OpenFirewall {
 		ineffective = slices.Insert(ineffective, 0, "open-firewall")
 	}
+
 	if r.UnitOnly && len(ineffective) > 0 {
 		return exit.Usagef("--unit-only writes no configuration, so --%s would have no effect: omit one of the two flags", ineffective[0])
 	}
+
 	return nil
 }
 
@@ -132,9 +149,11 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 			c.printWarning(warning)
 		}
 	}
+
 	if err := c.wait(ctx, *report, s); err != nil {
 		return err
 	}
+
 	s = c.reread(ctx, s) // this host may have fetched the cluster's settings
 	report.Serves = true
 	report.ClusterSettings = takenFromCluster(s)
@@ -152,6 +171,7 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 	if cause != "" {
 		report.warn(cause)
 	}
+
 	c.printText(serving{whyUnreachable: cause, isNewCluster: c.New, canAddClients: s.IssuesCertificates()})
 	return nil
 }

@@ -83,6 +83,7 @@ func (r *run) replaceEarlierSetup(ctx context.Context, d data) error {
 	if !d.isOutdated && r.secrets.other == nil {
 		return nil
 	}
+
 	if !r.DryRun && !d.isFromPackage { // an etcd that the distribution's package started is stopped later, by archivePackagedCluster
 		if err := r.systemd.StopAndWait(ctx, r.unit); err != nil {
 			return exit.Unexpected(err)
@@ -92,9 +93,11 @@ func (r *run) replaceEarlierSetup(ctx context.Context, d data) error {
 				"To start it again, run: systemctl start %[3]s", d.dir, err, format.ShellWord(r.unit)))
 		}
 	}
+
 	if err := r.archiveUnformed(d); err != nil {
 		return err
 	}
+
 	return r.secrets.archive(d.certs, r.DryRun, &r.report)
 }
 
@@ -110,6 +113,7 @@ func (r *run) archiveUnformed(d data) error {
 	if !d.isOutdated {
 		return nil
 	}
+
 	archives := []string{d.dir}
 	if !r.DryRun {
 		var err error
@@ -117,9 +121,11 @@ func (r *run) archiveUnformed(d data) error {
 			return exit.Refused(err)
 		}
 	}
+
 	for _, path := range archives {
 		r.report.recordChange(ArchiveUnformed, path)
 	}
+
 	return nil
 }
 
@@ -130,18 +136,22 @@ func (s *secrets) archive(certs membercerts.Dir, dryRun bool, report *Report) er
 	if s.other == nil {
 		return nil
 	}
+
 	archive := SecretPath + ".replaced-" + stamp()
 	s.given = s.other
 	report.recordChange(ArchiveSecret, archive)
 	if dryRun {
 		return nil
 	}
+
 	if err := removeCertificates(certs); err != nil {
 		return exit.WriteFailed(err)
 	}
+
 	if err := os.Rename(filepath.Join(s.root, SecretPath), filepath.Join(s.root, archive)); err != nil {
 		return exit.WriteFailed(err)
 	}
+
 	return nil
 }
 

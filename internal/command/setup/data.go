@@ -47,26 +47,31 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 			return data{}, err
 		}
 	}
+
 	d, err := r.readData(s.Policy, func(disk joiner.Disk) error {
 		if setupRanBefore {
 			return nil
 		}
 		return r.checkKeptData(ctx, s, disk)
 	})
+
 	hasData := d.disk.State != joiner.DiskFresh && !d.isFromPackage
 	hasOnlyArchives := d.disk.State == joiner.DiskFresh && includesAny(s.CAs, datadir.ReadOrigin(d.dir).Secrets)
 	d.isKept = err == nil && !setupRanBefore && (hasData || hasOnlyArchives)
 	if s.Certs != nil {
 		d.certs = s.Certs.Dir
 	}
+
 	isOurs := setupRanBefore || d.isKept
 	if err != nil || !isOurs || d.isFromPackage {
 		return d, err
 	}
+
 	state, err := r.systemd.State(ctx, r.unit)
 	if err != nil {
 		return d, exit.Unexpected(err)
 	}
+
 	isKnown := s.PlaceholderReason == "" // otherwise the settings hold placeholders, which match no data
 	differs := isKnown && bootstrapDiffers(d.disk, s.Sources.Bootstrap.Token, listedURLs(ctx, s.Sources), s.Policy.PeerURLs)
 	d.isUnformed = d.isMember && datadir.Unformed(d.dir, d.walDir) == nil
@@ -81,6 +86,7 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 			"If that cluster was bootstrapped by mistake, abandon its data with this command, and then run setup again: %s",
 			d.disk.ClusterID, abandonCommand(r.unit, s.Policy))
 	}
+
 	d.missedRotation = r.secrets.missedRotation(ctx, d, s.CAs)
 	return d, r.checkReplaceable(d, s.Policy)
 }
@@ -107,21 +113,25 @@ func (r *run) readData(p joiner.Policy, checkMember func(joiner.Disk) error) (da
 	if err != nil {
 		return d, exit.Refused(err)
 	}
+
 	d.disk = disk
 	if disk.State == joiner.DiskFresh {
 		return d, nil
 	}
+
 	var why error
 	if looksPackaged(disk) {
 		why = datadir.Untouched(d.dir, d.walDir)
 	} else {
 		why = checkMember(disk)
 	}
+
 	if why != nil {
 		return d, exit.Refused(fmt.Errorf("%q contains etcd data that setup will not touch, because %w: "+
 			"to keep that cluster, run elastic-etcd adopt; to abandon it, run: systemctl stop %s && %s",
 			d.dir, why, format.ShellWord(r.unit), p.MoveAway("old")))
 	}
+
 	d.isFromPackage = looksPackaged(disk)
 	d.isMember = !d.isFromPackage && statedir.SpendsBootstrapPermit(disk)
 	return d, nil
@@ -147,20 +157,25 @@ func (r *run) archivePackagedCluster(ctx context.Context, d data) error {
 	if !d.isFromPackage {
 		return nil
 	}
+
 	if r.DryRun {
 		r.report.recordChange(Archive, d.dir)
 		return nil
 	}
+
 	if err := r.systemd.StopAndWait(ctx, r.unit); err != nil {
 		return exit.Unexpected(err)
 	}
+
 	archives, err := datadir.ArchiveUntouched(d.dir, d.walDir, time.Now())
 	if err != nil {
 		return exit.Refused(fmt.Errorf("%w; %s is stopped now. To start it again, run: systemctl start %[2]s", err, format.ShellWord(r.unit)))
 	}
+
 	for _, path := range archives {
 		r.report.recordChange(Archive, path)
 	}
+
 	return nil
 }
 
@@ -183,9 +198,11 @@ func (r *run) updateBootstrapPermit(d data) (err error) {
 			err = permit.Remove()
 		}
 	}
+
 	if err != nil {
 		return exit.WriteFailed(err)
 	}
+
 	return nil
 }
 
@@ -199,29 +216,35 @@ func (r *run) checkKeptData(ctx context.Context, s settings.Settings, disk joine
 	if disk.ClusterID == 0 {
 		return errors.New("it is too damaged to show its cluster")
 	}
+
 	state, err := r.systemd.State(ctx, r.unit)
 	if err != nil {
 		return err
 	}
+
 	// A distribution's package starts etcd on whatever data it finds, but that etcd cannot reach the other members.
 	if disk.Running && state.Active != "activating" {
 		return fmt.Errorf("an etcd runs on it as a member of cluster %s", disk.ClusterID)
 	}
+
 	s.WaitsForAllAddresses = true // including those in the data
 	o := r.observe(ctx, s)
 	o.Disk = disk
 	if o.HasDataOfOtherCluster(s.Policy) {
 		return fmt.Errorf("it belongs to cluster %s, and the hosts or the token that you have given belong to another", disk.ClusterID)
 	}
+
 	origin := datadir.ReadOrigin(s.Policy.DataDir)
 	if origin.Cluster == disk.ClusterID && includesAny(s.CAs, origin.Secrets) {
 		return nil
 	}
+
 	// The data may predate a rotation of the secret, or the release that records its origin.
 	usesSecret := func(m rotation.Member) bool { return len(m.Accepts) > 0 && includesAny(s.CAs, m.Signs) }
 	if slices.ContainsFunc(r.probePorts(ctx, s.CAs, o.AnsweringMembers(disk.ClusterID)), usesSecret) {
 		return nil
 	}
+
 	return fmt.Errorf("nothing shows that its cluster, %s, uses the secret that you have given", disk.ClusterID)
 }
 

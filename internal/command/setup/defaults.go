@@ -49,10 +49,12 @@ func (u units) scheduleSnapshots(ctx context.Context, daily, dir string) error {
 	if daily == "" {
 		return nil
 	}
+
 	state, err := u.systemd.State(ctx, snapshotTimer)
 	if err != nil {
 		return exit.Unexpected(err)
 	}
+
 	wanted := daily == "yes"
 	enabled := state.File == "enabled"
 	active := state.Active == "active"
@@ -69,9 +71,11 @@ func (u units) scheduleSnapshots(ctx context.Context, daily, dir string) error {
 		u.report.recordChange(Disable, snapshotTimer)
 		err = u.switchTimer(ctx, snapshotTimer, u.systemd.Disable, u.systemd.StopAndWait)
 	}
+
 	if err != nil {
 		return exit.Unexpected(err)
 	}
+
 	return nil
 }
 

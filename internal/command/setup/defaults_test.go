@@ -82,6 +82,7 @@ func TestOlderHostOptsIn(t *testing.T) {
 	if dir := report.Changes[2].What; dir != "/srv/backups" {
 		t.Errorf("the report names %s", dir)
 	}
+
 	req.DailySnapshot = "no"
 	h.setUp(req, Disable)
 	h.wantCalls("disable "+snapshotTimer, "reload", "stop "+snapshotTimer)
@@ -99,6 +100,7 @@ func TestMetrics(t *testing.T) {
 	if state := h.units[metricsTimer]; state.File != "enabled" || state.Active != "active" || !h.has(upload) {
 		t.Errorf("the timer is %+v, and the metric of the uploads exists: %t", state, h.has(upload))
 	}
+
 	req.DailySnapshot = "no"
 	h.setUp(req, Disable)
 	if h.has(upload) {

@@ -38,22 +38,27 @@ func (r *run) composeFile() (err error) {
 	if err != nil {
 		return err
 	}
+
 	if r.Flags, err = r.Flags.ForStorage(); err != nil {
 		return err
 	}
+
 	if r.Flags["initial-cluster-state"] == joiner.StateNew { // it applies to one bootstrap, so it must not be stored
 		r.New = true
 		delete(r.Flags, "initial-cluster-state")
 	}
+
 	r.extractMinorVersion()
 	if err := r.chooseUseOfSecret(earlier); err != nil {
 		return err
 	}
+
 	r.file = confwrite.File{By: command, Earlier: earlier, Variables: r.Flags.Variables(), Drop: r.obsoleteVariables(earlier)}
 	draft, err := r.draft(nil)
 	if err != nil {
 		return err
 	}
+
 	r.unit = draft.Unit
 	overriddenErr := checkOverridden(r.Flags, draft)
 	sourceErr := r.checkSource(draft.Variables()) // it may clear r.New
@@ -67,6 +72,7 @@ func (r *run) chooseUseOfSecret(earlier string) error {
 	signsOnly := func(setting func(flag string) string) bool {
 		return settings.FleetOptions{SecretFile: setting("secret-file"), SigningSecretFile: setting(signingFlag)}.SignsOnly()
 	}
+
 	isAsked := signsOnly(func(flag string) string { return r.Flags[flag] })
 	wasChosen := signsOnly(func(flag string) string { return conf.Variables().Get(environ.OfFlag(flag)) })
 	switch {
@@ -85,6 +91,7 @@ func (r *run) chooseUseOfSecret(earlier string) error {
 			r.Flags["auto-compaction"] = ""
 		}
 	}
+
 	return nil
 }
 
@@ -116,6 +123,7 @@ func (r *run) obsoleteVariables(earlier string) (names []string) {
 	if changesSource {
 		drop = append(drop, sourceFlags...)
 	}
+
 	hosts, _ := address.ParseHosts(had("hosts"))
 	sizeIsFromList := had("cluster-size") == strconv.Itoa(len(hosts))
 	entersGroup := changes("group") && given["group"] == "true" // a group may grow beyond its list of hosts
@@ -123,14 +131,17 @@ func (r *run) obsoleteVariables(earlier string) (names []string) {
 	if sizeIsFromList && listIsObsolete {
 		drop = append(drop, "cluster-size")
 	}
+
 	if given["unit"] == generator.DefaultUnit {
 		names = append(names, environ.OfFlag("unit"))
 	}
+
 	for _, flag := range drop {
 		if given[flag] == "" {
 			names = append(names, environ.OfFlag(flag))
 		}
 	}
+
 	return names
 }
 
@@ -139,14 +150,17 @@ func (r *run) needsRestart(ctx context.Context) bool {
 	if r.report.changesInheritance() {
 		return true
 	}
+
 	if !r.report.hasAction(Write) || r.changesOnlyTimers() {
 		return false
 	}
+
 	host, err := r.systemd.Host(ctx, r.unit)
 	if err != nil {
 		return true
 	}
 	defer host.Target.Close()
+
 	s, err := r.settingsOf(ctx, r.report.Text)
 	host.Target.HostRoot = r.root
 	return err != nil || restart.ChangesSettings(host.Target, s)
@@ -228,6 +242,7 @@ func (r *run) checkSource(vars environ.Vars) error {
 	case r.New && r.initialMembers == "":
 		return exit.Usagef("--new needs the list of initial members: pass --hosts=ADDRESS,ADDRESS,ADDRESS")
 	}
+
 	return nil
 }
 
@@ -255,16 +270,19 @@ func (r *run) runningVoters(ctx context.Context, s settings.Settings) int {
 	if r.New || r.NoStart {
 		return 0
 	}
+
 	h, err := openQuietly(s)
 	if err != nil {
 		return 0
 	}
 	defer h.Close()
+
 	o, _ := h.Observe(ctx) // the start reports any error
 	// The member list is used even without a quorum, because the member that has just died may have been the leader.
 	status, isFound := joiner.StatusOf(s.Policy, o)
 	if !isFound {
 		return 0
 	}
+
 	return status.Voters
 }

@@ -43,9 +43,11 @@ func (r *run) checkFirewall(ctx context.Context) error {
 		}
 		findings = r.firewall.Inspect(ctx, r.settings)
 	}
+
 	for _, f := range findings {
 		r.report.Firewall = append(r.report.Firewall, f.String())
 	}
+
 	r.report.warn(r.report.Firewall...)
 	return nil
 }
@@ -75,12 +77,14 @@ func WhyUnreachable(ctx context.Context, s settings.Settings) string {
 			causes = append(causes, f.String())
 		}
 	}
+
 	numbers := firewall.PortsOf(ports.PeerListenURLs(s))
 	if len(causes) == 0 && len(disk.Members) > 1 && hasNoPeers(ctx, numbers) {
 		return fmt.Sprintf("no other member has connected to it. "+
 			"If the other members are running, a firewall is blocking TCP port %d of this host, and perhaps the client port too: "+
 			"open both ports on this host and in the network. To see this host's rules, run nft list ruleset or iptables-save", numbers[0])
 	}
+
 	return strings.Join(causes, "\nAlso, ")
 }
 

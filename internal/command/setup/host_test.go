@@ -133,6 +133,7 @@ func (h *testHost) runsOn(archive, active string) {
 			h.write(filepath.Join(dataDir, header.Name), string(content), 0o600)
 		}
 	}
+
 	h.change(etcdUnit, func(s *generator.State) { s.Active = active })
 }
 
@@ -309,19 +310,23 @@ func (c checker) Settings(ctx context.Context, draft *conffile.Config) (s settin
 	for _, host := range settings.SplitList(draft.Variables().Get(environ.OfFlag("hosts"))) {
 		list = append(list, host+"=https://"+host+":2380")
 	}
+
 	s.Policy = joiner.Policy{Name: "n1", PeerURLs: []string{"https://127.89.0.1:2380"}, DataDir: c.host.root + dataDir, Size: len(list)}
 	if dir := draft.Variables().Get(environ.OfFlag("data-dir")); dir != "" {
 		s.Policy.DataDir = dir
 	}
+
 	if s.PlaceholderReason = c.host.awaited; s.PlaceholderReason != "" {
 		s.Policy.PeerURLs = []string{"https://0.0.0.0:2380"}
 	}
+
 	host, _ := c.host.Host(ctx, etcdUnit)
 	s.EtcdConf = host.Target.Etcd
 	s.CAs = draft.Secret.CAs
 	if draft.Variables().Get(environ.OfFlag(signingFlag)) != "" {
 		s.SecretMode = settings.SecretSigns
 	}
+
 	s.Etcd.Given, s.Etcd.Version.Version = true, joiner.Version{Major: 3, Minor: c.host.minor}
 	static, err := discovery.NewStatic(strings.Join(list, ","), settings.DefaultClusterToken)
 	s.Sources.Hints = append(s.Sources.Hints, static)

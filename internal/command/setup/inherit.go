@@ -36,6 +36,7 @@ func (r *run) planInheritance(ctx context.Context, draft *conffile.Config) error
 	if r.Inherit == "no" || r.file.Earlier == "" { // the host may have been in another cluster
 		*planned = clusterconf.Inheritance{}
 	}
+
 	if !r.inherits(draft.Variables()) {
 		return nil
 	}
@@ -49,6 +50,7 @@ func (r *run) planInheritance(ctx context.Context, draft *conffile.Config) error
 	if err != nil {
 		return err
 	}
+
 	if value := r.Flags["auto-compaction"]; value != "" && s.HostValues != nil { // even if it equals the default of setup
 		s.HostValues[clusterconf.CompactionRetention] = clusterconf.HostValue{Value: value, Source: clusterconf.FromHost}
 	}
@@ -58,9 +60,11 @@ func (r *run) planInheritance(ctx context.Context, draft *conffile.Config) error
 	if !inherited.IsEmpty() {
 		*planned = inherited
 	}
+
 	for _, w := range warnings {
 		r.report.warn(w.String())
 	}
+
 	return nil
 }
 
@@ -84,6 +88,7 @@ func askMembers(ctx context.Context, s settings.Settings) (clusterconf.Inheritan
 	if err != nil {
 		return due, nil
 	}
+
 	return h.PlanInheritance(ctx, status, stored)
 }
 
@@ -116,6 +121,7 @@ func (r *run) saveInheritance() error {
 	default:
 		r.report.recordChange(Inherit, strings.Join(after.Describe(), ", "))
 	}
+
 	if r.DryRun {
 		return nil
 	}
@@ -123,6 +129,7 @@ func (r *run) saveInheritance() error {
 	if err := r.cluster.File.SaveInherited(after); err != nil {
 		return exit.WriteFailed(err)
 	}
+
 	return nil
 }
 

@@ -32,31 +32,37 @@ func (r *run) checkKeepsMember(ctx context.Context, s settings.Settings) error {
 		value, given := r.Flags[flag]
 		return given && value != earlier.Variables().Get(environ.OfFlag(flag))
 	}
+
 	changesSource := slices.ContainsFunc(sourceFlags, changes)
 	mayBeForAnother := changesSource || slices.ContainsFunc(memberFlags, changes) || r.secrets.other != nil
 	if r.file.Earlier == "" || !mayBeForAnother {
 		return nil
 	}
+
 	former, err := r.settingsOf(ctx, r.file.Earlier)
 	if err != nil { // this run may be correcting them
 		return nil
 	}
+
 	was := former.Policy
 	p := s.Policy
 	if m := former.LastStart.Moved; m != nil { // the file was edited since the last start
 		was.DataDir = m.DataDir
 		was.WALDir = m.WALDir
 	}
+
 	disk, _ := datadir.Read(was.DataDir, was.WALDir)
 	hasMember := disk.State == joiner.DiskData && !disk.Removed && !looksPackaged(disk) && datadir.Unformed(was.DataDir, was.WALDir) != nil
 	if !hasMember {
 		return nil
 	}
+
 	refuse := func(what, otherwise string) error {
 		return exit.Refused(fmt.Errorf("this host is a member of cluster %s, with the unit %s and the data in %q, "+
 			"and cannot run a second member, but %s. %s. To abandon the member, run: %s",
 			disk.ClusterID, earlier.Unit, was.DataDir, what, otherwise, abandonCommand(earlier.Unit, was)))
 	}
+
 	changesDirs := !statedir.SameDirs(was, p)
 	lacksData := changesDirs && !datadir.HasData("", cmp.Or(p.WALDir, filepath.Join(p.DataDir, "member", "wal")))
 	switch {
@@ -68,6 +74,7 @@ func (r *run) checkKeepsMember(ctx context.Context, s settings.Settings) error {
 	case changesSource && !changesDirs && r.namesOtherCluster(ctx, s, disk):
 		return refuse("the flags name another cluster", "To give this cluster other hosts or ports, omit --new, and name one of its members")
 	}
+
 	return nil
 }
 
@@ -76,17 +83,20 @@ func (r *run) namesOtherCluster(ctx context.Context, s settings.Settings, disk j
 	if s.PlaceholderReason != "" {
 		return false
 	}
+
 	listed := slices.Concat(listedURLs(ctx, s.Sources), s.Policy.PeerURLs)
 	var known []string
 	for _, m := range disk.Members {
 		known = append(known, m.PeerURLs...)
 	}
+
 	namesMember := slices.ContainsFunc(listed, func(u string) bool { return slices.Contains(known, u) })
 	// A site that has moved to other addresses names no member either, and its command may still have --new.
 	keepsAddress := slices.ContainsFunc(known, func(u string) bool { return hostOf(u) == hostOf(s.Policy.PeerURLs[0]) })
 	if r.New && !namesMember && keepsAddress {
 		return true
 	}
+
 	s.WaitsForAllAddresses = true
 	o := r.observe(ctx, s)
 	o.Disk = disk

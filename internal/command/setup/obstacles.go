@@ -23,11 +23,13 @@ func Obstacles(ctx context.Context, s settings.Settings) string {
 	if err != nil {
 		return ""
 	}
+
 	cas, err := secret.ReadFile(SecretPath)
 	secretWasReplaced := err == nil && len(s.CAs) > 0 && cas.ByID(s.CAs[0].ID) == nil
 	if secretWasReplaced { // s was loaded before this run installed the new secret
 		s.ClientTLS, s.PeerTLS = cas.ClientTLS(secret.Admin()), cas.ClientTLS(secret.Member())
 	}
+
 	api, err := etcdapi.New(etcdapi.Config{
 		ClientPort: s.ClientPort,
 		Client:     s.Client,
@@ -40,6 +42,7 @@ func Obstacles(ctx context.Context, s settings.Settings) string {
 		return ""
 	}
 	defer api.Close()
+
 	others := filter.Drop(disk.Members, func(m joiner.Member) bool { return m.ID == disk.MemberID || len(m.PeerURLs) == 0 })
 	// The client port shows whether a host is up. Initial members have not published their client URLs yet, so
 	// derive them from the peer URLs.
@@ -48,6 +51,7 @@ func Obstacles(ctx context.Context, s settings.Settings) string {
 			others[i].ClientURLs = []string{address.URL(peer.Scheme, peer.Hostname(), s.ClientPort)}
 		}
 	}
+
 	bootstrapping := datadir.Unformed(s.Policy.DataDir, s.Policy.WALDir) == nil
 	causes := obstacles(disk.ClusterID, others, api.Survey(ctx, others, etcdapi.Where{}), bootstrapping)
 	return waitingText(disk, causes)
@@ -82,10 +86,12 @@ func obstacles(cluster joiner.ID, others []joiner.Member, seen []joiner.Sighting
 		}
 		hosts[cause] = append(hosts[cause], peer.Hostname())
 	}
+
 	for i, cause := range causes {
 		slices.Sort(hosts[cause])
 		causes[i] = "At " + strings.Join(hosts[cause], " and ") + ", " + cause + "."
 	}
+
 	slices.Sort(causes)
 	return strings.Join(causes, " ")
 }
@@ -130,5 +136,6 @@ func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, boo
 		return fmt.Sprintf("etcd belongs to another cluster, whose members are %s: "+
 			"if the hosts were given different --hosts, run setup again on the host that has the wrong list", strings.Join(urls, ", "))
 	}
+
 	return ""
 }

@@ -31,6 +31,7 @@ func TestObstacles(t *testing.T) {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}
+
 	others = append(others, joiner.Member{PeerURLs: []string{"https://a:2380"}})
 	if got, want := obstacles(cluster, others, nil, false), "At a and b, nothing listens at port 2380: start etcd there."; got != want {
 		t.Errorf("a cluster that has served: got %q", got)

@@ -95,22 +95,27 @@ func (r *run) programForUnit(ctx context.Context) (string, error) {
 			"or dnf install etcd), or pass --unit=UNIT",
 			r.unit, etcdbin.Dir, etcdbin.PackageName(joiner.Version{Major: 3, Minor: 7})))
 	}
+
 	running, err := r.systemd.RunningEtcds(ctx)
 	if err != nil {
 		return "", exit.Unexpected(err)
 	}
+
 	if len(running) > 0 {
 		return "", exit.Refused(fmt.Errorf("there is no unit %s, and setup will not create one while %s runs an etcd: "+
 			"stop that unit, or pass --unit=%s", r.unit, running[0], format.ShellWord(running[0])))
 	}
+
 	requested, err := r.requestedMinorVersion()
 	if err != nil {
 		return "", err
 	}
+
 	chosen, err := etcdbin.Choose(etcdbin.Facts{Record: etcdbin.Record{InUse: true}, Installed: installed, RequestedVersion: requested})
 	if missing, is := errors.AsType[*etcdbin.MissingError](err); is {
 		return "", exit.Refused(fmt.Errorf("%w: %s", err, missing.Hint()))
 	}
+
 	return chosen.Etcd, err
 }
 
@@ -121,15 +126,18 @@ func (r *run) withOwnUnit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	lacksUser := !r.systemd.HasUser(ownUser)
 	if lacksUser {
 		r.report.recordChange(CreateUser, ownUser)
 	}
+
 	_, err = os.Lstat(r.path(ownHome))
 	lacksHome := errors.Is(err, fs.ErrNotExist)
 	if lacksHome {
 		r.report.recordChange(CreateDir, ownHome)
 	}
+
 	r.report.recordChange(CreateUnit, ownUnitFile)
 	r.report.recordChange(UsePackages, etcdbin.Dir)
 
@@ -139,24 +147,29 @@ func (r *run) withOwnUnit(ctx context.Context) error {
 		r.report = trial.report
 		return err
 	}
+
 	if lacksUser {
 		if err := r.systemd.AddUser(ctx, ownUser, ownHome); err != nil {
 			return exit.Unexpected(err)
 		}
 	}
+
 	if lacksHome {
 		if err := r.systemd.MakeHome(ownUser, r.path(ownHome)); err != nil {
 			return exit.WriteFailed(err)
 		}
 	}
+
 	if err = r.writeOwnUnit(ctx, program); err == nil {
 		err = r.runSteps(ctx)
 	}
+
 	if err != nil && !r.report.hasAction(Write) {
 		if undoErr := r.removeOwnUnit(context.WithoutCancel(ctx)); undoErr != nil {
 			return exit.Errorf("%w; also, the removal of %s did not complete: %w", err, ownUnitFile, undoErr)
 		}
 	}
+
 	return err
 }
 
@@ -217,6 +230,7 @@ func (r *run) offerPackages(d data) error {
 			return exit.WriteFailed(err)
 		}
 	}
+
 	return nil
 }
 

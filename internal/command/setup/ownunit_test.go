@@ -64,6 +64,7 @@ func TestOwnUnit(t *testing.T) {
 	if !slices.Equal(shown.Changes, done.Changes) || shown.Text != done.Text {
 		t.Errorf("the dry run shows\n%v\nand the run does\n%v", shown, done)
 	}
+
 	h.wantProgram("3.7")
 	h.setUp(h.request())
 

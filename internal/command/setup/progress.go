@@ -50,6 +50,7 @@ func (pr *progress) showOnConsole(p phase) {
 	if p.topic != pr.current.topic {
 		pr.since = time.Now()
 	}
+
 	pr.current = p
 
 	if !p.isRoutine && time.Since(pr.since) >= repeatInterval {

@@ -120,6 +120,7 @@ func (r Report) WriteText(w io.Writer) error {
 	if r.Member != nil {
 		fmt.Fprintf(&b, "This host is %q at %s.\n", *r.Member, strings.Join(r.PeerURLs, ","))
 	}
+
 	for _, c := range r.Changes {
 		b.WriteString(r.describe(c) + "\n")
 		if c.Action == ScheduleSnapshots && r.uploads != "" {
@@ -131,15 +132,19 @@ func (r Report) WriteText(w io.Writer) error {
 			}
 		}
 	}
+
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))
 	}
+
 	if r.DryRun || len(r.Changes) == 0 {
 		b.WriteString("Nothing was changed.\n")
 	}
+
 	if r.Stopped && !r.DryRun {
 		fmt.Fprintf(&b, "%s\n    %s\n", stoppedText, r.restoreCommand())
 	}
+
 	_, err := io.WriteString(w, format.PrintableLines(b.String()))
 	return err
 }

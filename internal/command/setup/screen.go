@@ -22,6 +22,7 @@ func (r Report) Draw(p *screen.Page) {
 			r.drawChange(p, c)
 		}
 	}
+
 	for _, warning := range r.Warnings {
 		p.Warning(format.Warning{Text: warning})
 	}
@@ -29,6 +30,7 @@ func (r Report) Draw(p *screen.Page) {
 	if r.DryRun || len(r.Changes) == 0 {
 		p.Text("Nothing was changed.")
 	}
+
 	if r.Stopped && !r.DryRun {
 		p.Gap()
 		p.Text(stoppedText)
@@ -135,6 +137,7 @@ func (s serving) Draw(p *screen.Page) {
 			Command: "elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd",
 		})
 	}
+
 	p.Heading("Next steps, on any one host")
 	p.Steps(steps...)
 }

@@ -46,6 +46,7 @@ func (s *secrets) check(unit string, report *Report) error {
 	if err := s.excludeDropped(unit, report); err != nil {
 		return err
 	}
+
 	installed, err := secret.ReadFile(filepath.Join(s.root, SecretPath))
 	switch missing := errors.Is(err, fs.ErrNotExist); {
 	case missing && s.given == nil:
@@ -55,13 +56,16 @@ func (s *secrets) check(unit string, report *Report) error {
 	case err != nil:
 		return exit.Refused(fmt.Errorf("the installed secret cannot be read, and setup does not overwrite it: %w; move %s away", err, SecretPath))
 	}
+
 	unknown := filter.Drop(s.given, func(ca *secret.CA) bool {
 		return slices.ContainsFunc(installed, func(have *secret.CA) bool { return have.ID == ca.ID })
 	})
+
 	if len(unknown) > 0 {
 		s.other = unknown
 		s.includesInstalled = len(unknown) < len(s.given)
 	}
+
 	s.given = nil
 	return nil
 }
@@ -97,19 +101,23 @@ func (s *secrets) install(dryRun bool, report *Report) (rollBack func(), err err
 	if s.given == nil && isPrivate(path) {
 		return rollBack, nil
 	}
+
 	report.recordChange(InstallSecret, SecretPath)
 	if dryRun {
 		return rollBack, nil
 	}
+
 	if s.given == nil { // the file is already there, for example from cloud-init user data
 		err = errors.Join(os.Chown(path, 0, 0), os.Chmod(path, 0o600))
 	} else {
 		rollBack = func() { os.Remove(path) }
 		_, err = atomicfile.Write(path, confwrite.SecretText(s.given), 0o600)
 	}
+
 	if err != nil {
 		return rollBack, exit.WriteFailed(err)
 	}
+
 	return rollBack, nil
 }
 

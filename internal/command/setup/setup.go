@@ -100,11 +100,13 @@ func setUp(ctx context.Context, req Request, check Checker) (report Report, s se
 		return report, s, exit.Refused(errors.New("setup configures a systemd unit, but systemd does not run this host: " +
 			"instead, run elastic-etcd -o flags with the same flags, and start etcd with the flags that it prints"))
 	}
+
 	m, err := generator.Connect(ctx)
 	if err != nil {
 		return report, s, exit.Unexpected(err)
 	}
 	defer m.Close()
+
 	r := &run{Request: req, check: check, systemd: manager{m}, firewall: localFirewall{firewall.Exec}, probePorts: probePorts, observe: observe}
 	r.askMembers = askMembers
 	report, err = r.setUp(ctx)
@@ -119,10 +121,12 @@ func (r *run) setUp(ctx context.Context) (Report, error) {
 		err := r.withAnyUnit(ctx)
 		return r.report, err
 	}
+
 	r.secrets = secrets{root: r.root, probePorts: r.probePorts, given: r.Secret}
 	if err := r.composeFile(); err != nil {
 		return Report{}, err
 	}
+
 	r.report.Unit = r.unit
 	r.report.File = confwrite.Path
 	r.report.DryRun = r.DryRun
@@ -134,33 +138,42 @@ func (r *run) runSteps(ctx context.Context) error {
 	if r.UnitOnly {
 		return r.offerPackages(data{})
 	}
+
 	host, err := r.systemd.Host(ctx, r.unit)
 	if err != nil {
 		return err
 	}
 	defer host.Target.Close()
+
 	data, err := r.validate(ctx, host.Target)
 	if err != nil {
 		return err
 	}
+
 	if err := r.replaceEarlierSetup(ctx, data); err != nil {
 		return err
 	}
+
 	if err := r.takeOwnership(data); err != nil {
 		return err
 	}
+
 	if err := r.configure(ctx, host, data); err != nil {
 		return err
 	}
+
 	if err := r.saveInheritance(); err != nil {
 		return err
 	}
+
 	if err := r.updateBootstrapPermit(data); err != nil {
 		return err
 	}
+
 	if err := r.offerPackages(data); err != nil {
 		return err
 	}
+
 	return r.start(ctx, data)
 }
 
@@ -171,28 +184,35 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	if err != nil {
 		return d, err
 	}
+
 	draft, err := r.draft(given)
 	if err != nil {
 		return d, err
 	}
+
 	s, err := r.check.Settings(ctx, draft)
 	if err != nil {
 		return d, err
 	}
+
 	if err := r.checkKeepsMember(ctx, s); err != nil {
 		return d, err
 	}
+
 	r.addSizeAndCompaction(ctx, s, t, draft)
 	d, err = r.findData(ctx, s, t)
 	if err := cmp.Or(r.secrets.checkNoRotation(d), err); err != nil {
 		return d, err
 	}
+
 	if d.isKept && d.isMember {
 		r.report.recordChange(KeepData, d.dir)
 	}
+
 	if r.file.Earlier == "" && (!d.isMember || d.isKept) {
 		r.chooseDefaults(ctx, s, t, draft)
 	}
+
 	r.settings, r.snapshotDir = s, snapshotDirOf(draft)
 	r.metricsDir = draft.Variables().Get(environ.OfFlag("metrics-dir"))
 	r.report.uploads = describeUploads(draft.Variables())
@@ -203,18 +223,22 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	if err != nil {
 		return d, err
 	}
+
 	r.report.warn(noUpload...)
 	listedInDNS := s.Sources.HostsMayGrow || draft.Variables().Get(environ.OfFlag("discovery-srv")) != ""
 	if listedInDNS && r.New && !d.isMember {
 		r.report.warn(joiner.DNSBootstrapWarning(s.Policy))
 	}
+
 	if draft, err = r.draft(given); err != nil {
 		return d, err
 	}
+
 	draft.TakesData = d.isKept
 	if err := r.planInheritance(ctx, draft); err != nil {
 		return d, err
 	}
+
 	return d, r.checkDraft(ctx, draft, t)
 }
 
@@ -230,9 +254,11 @@ func (r *run) reportHost(ctx context.Context, s settings.Settings, draft *conffi
 	} else {
 		r.report.warnf("%s. etcd will not start until that is resolved. If the setting is wrong, correct it and run setup again", s.PlaceholderReason)
 	}
+
 	if u := s.Unmounted; u != nil {
 		r.report.warnf("%s. etcd will not start until the disk is mounted, and setup could not check the data on it", u.Text())
 	}
+
 	r.report.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, isKnown && r.New && !d.isMember)...)
 }
 
@@ -244,18 +270,22 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 	if err != nil {
 		return err
 	}
+
 	r.report.Text = change.Text
 	rollBack, err := r.secrets.install(r.DryRun, &r.report)
 	if err != nil {
 		return err
 	}
+
 	upToDate := change.Text == r.file.Earlier && host.Target.Unit.Wired
 	if !upToDate {
 		r.report.recordChange(Write, confwrite.Path)
 	}
+
 	if upToDate || r.DryRun {
 		return r.archivePackagedCluster(ctx, data)
 	}
+
 	err = change.Install(ctx, func(ctx context.Context) error {
 		// The inherited settings are not saved yet, so only checkDraft knows whether a provisional warning is true.
 		isProvisional := func(warning string) bool { return slices.Contains(provisionalWarnings(r.settings), warning) }
@@ -266,9 +296,11 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 		}
 		return r.archivePackagedCluster(ctx, data)
 	})
+
 	if err != nil {
 		rollBack()
 		r.report.Changes = slices.DeleteFunc(r.report.Changes, func(c Change) bool { return c.Action == Write }) // Install has rolled the file back
 	}
+
 	return err
 }

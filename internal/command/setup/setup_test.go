@@ -32,6 +32,7 @@ func TestOrder(t *testing.T) {
 			}
 		}
 	}
+
 	h.before = map[string]func(){
 		"stop " + etcdUnit:    want(map[string]bool{SecretPath: true, confwrite.Path: true, dataDir + "/member": true, markFile: false}),
 		"restart " + etcdUnit: want(map[string]bool{dataDir + "/member": false, dataDir + "/member.package-*/wal/*.wal": true, markFile: true}),
@@ -177,6 +178,7 @@ func TestDryRun(t *testing.T) {
 			seen[action] = true
 		}
 	}
+
 	for action := range wording {
 		if !seen[action] {
 			t.Errorf("no dry run has the action %s", action)
@@ -237,11 +239,13 @@ func TestMemberIsLeftRunning(t *testing.T) {
 			t.Errorf("%q is not in\n%s", line, h.read(confwrite.Path))
 		}
 	}
+
 	for _, says := range []string{"was not restarted", "stays in it despite --new"} {
 		if !slices.ContainsFunc(report.Warnings, func(w string) bool { return strings.Contains(w, says) }) {
 			t.Errorf("%q is not in the warnings %q", says, report.Warnings)
 		}
 	}
+
 	if h.has(markFile) || !h.has(dataDir+"/member/wal") {
 		t.Errorf("the host is\n%s", h.state())
 	}

@@ -33,6 +33,7 @@ func (r *run) withUnitUnmasked(ctx context.Context) error {
 	case !state.Masked():
 		return r.withAnyUnit(ctx)
 	}
+
 	r.report.recordChange(Unmask, r.unit)
 	if r.DryRun {
 		r.report.Text, err = r.file.Text()
@@ -40,15 +41,18 @@ func (r *run) withUnitUnmasked(ctx context.Context) error {
 			"and a real run would make more changes than are shown")
 		return err
 	}
+
 	runtime := state.File == "masked-runtime"
 	if err = r.setMasked(ctx, false, runtime); err == nil {
 		err = r.withAnyUnit(ctx)
 	}
+
 	if err != nil && !r.report.hasAction(Write) {
 		if undoErr := r.setMasked(context.WithoutCancel(ctx), true, runtime); undoErr != nil {
 			return exit.Errorf("%w; also, %s could not be masked again: %w", err, r.unit, undoErr)
 		}
 	}
+
 	return err
 }
 
@@ -80,27 +84,33 @@ func (r *run) start(ctx context.Context, d data) error {
 	if err := r.checkFirewall(ctx); err != nil {
 		return err
 	}
+
 	u := units{systemd: r.systemd, etcd: r.unit, dryRun: r.DryRun, report: &r.report}
 	if err := u.scheduleSnapshots(ctx, r.DailySnapshot, r.snapshotDir); err != nil {
 		return err
 	}
+
 	if err := r.updateMetrics(ctx, u); err != nil {
 		return exit.Unexpected(err)
 	}
+
 	etcd, err := r.systemd.State(ctx, r.unit)
 	maintain, timerErr := r.systemd.State(ctx, timer)
 	if err := errors.Join(err, timerErr); err != nil {
 		return exit.Unexpected(err)
 	}
+
 	if err := u.enable(ctx, etcd, maintain); err != nil {
 		return err
 	}
+
 	if maintain.Load != "loaded" {
 		r.report.warnf("%s is %s, so the certificates are renewed only when etcd starts: "+
 			"install the elastic-etcd package, or run elastic-etcd maintain every day", timer, maintain.LoadText())
 	} else if maintain.Active != "active" {
 		err = u.restart(ctx, timer)
 	}
+
 	switch {
 	case d.isMember && etcd.Active == "active":
 		if r.needsRestart(ctx) {
@@ -113,9 +123,11 @@ func (r *run) start(ctx context.Context, d data) error {
 	default:
 		err = errors.Join(err, u.restart(ctx, r.unit))
 	}
+
 	if err != nil {
 		return exit.Unexpected(err)
 	}
+
 	return nil
 }
 
@@ -156,12 +168,15 @@ func (u units) enable(ctx context.Context, etcd, maintain generator.State) error
 			units = append(units, unit)
 		}
 	}
+
 	if len(units) == 0 || u.dryRun {
 		return nil
 	}
+
 	if err := u.systemd.Enable(ctx, units...); err != nil {
 		return exit.Unexpected(err)
 	}
+
 	return u.systemd.Reload(ctx)
 }
 
@@ -240,9 +255,11 @@ func (r *run) updateMetrics(ctx context.Context, u units) error {
 			r.report.warn(err.Error())
 		}
 	}
+
 	if r.Flags["metrics-dir"] == "" {
 		return nil
 	}
+
 	state, err := r.systemd.State(ctx, metricsTimer)
 	switch {
 	case err != nil:
@@ -253,5 +270,6 @@ func (r *run) updateMetrics(ctx context.Context, u units) error {
 		r.report.recordChange(Enable, metricsTimer)
 		return u.switchTimer(ctx, metricsTimer, r.systemd.Enable, r.systemd.Restart)
 	}
+
 	return nil
 }

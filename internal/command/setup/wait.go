@@ -55,6 +55,7 @@ func (w *Watch) Wait(ctx context.Context) error {
 		return exit.Unexpected(err)
 	}
 	defer m.Close()
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for end := time.Now().Add(w.DeadAfter + w.Timeout); ; sleep.For(ctx, poll) {
@@ -116,11 +117,13 @@ func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
 		w.pending = nil
 		return
 	}
+
 	select {
 	case w.obstacles = <-w.pending:
 		w.pending = nil
 	default:
 	}
+
 	if w.pending == nil {
 		answer := make(chan string, 1)
 		w.pending = answer
@@ -147,6 +150,7 @@ func (w *Watch) describe(s generator.State, now time.Time) phase {
 	case s.Sub == "dead":
 		return waitsForHost
 	}
+
 	return w.progress.current
 }
 

@@ -32,6 +32,7 @@ func listWarnings(hosts string, listed []string, p joiner.Policy, bootstraps boo
 			"which makes %d hosts: run setup again with --hosts %s",
 			len(listed), strings.Join(addresses, ","))}
 	}
+
 	switch {
 	case p.Size == 2:
 		warnings = append(warnings, "a cluster of 2 members stops if either of them fails, and cannot replace it: use 3 hosts")
@@ -39,11 +40,13 @@ func listWarnings(hosts string, listed []string, p joiner.Policy, bootstraps boo
 		warnings = append(warnings, fmt.Sprintf("a cluster of %d members survives no more failures than one of %d: use %[2]d or %d hosts",
 			p.Size, p.Size-1, p.Size+1))
 	}
+
 	if bootstraps && len(listed) > 0 && !isListed(listed, p.PeerURLs) {
 		warnings = append(warnings, fmt.Sprintf("this host, at %s, is not in the list, "+
 			"so despite --new it does not bootstrap the cluster, and waits for the others: "+
 			"if it should be an initial member, correct --hosts or --address, and run setup again", strings.Join(p.PeerURLs, ",")))
 	}
+
 	return warnings
 }
 
@@ -59,6 +62,7 @@ func pastedAddresses(list string) (addresses []string) {
 	if err != nil || len(hosts) == strings.Count(list, ",")+1 { // only commas separate the entries
 		return nil
 	}
+
 	afterAddress := false
 	for _, h := range hosts {
 		_, err := netip.ParseAddr(h.Host)
@@ -72,9 +76,11 @@ func pastedAddresses(list string) (addresses []string) {
 		}
 		afterAddress = isAddress
 	}
+
 	if 2*len(addresses) > len(hosts) {
 		return nil
 	}
+
 	return addresses
 }
 
@@ -129,15 +135,18 @@ func (c *Command) snapshotBucketWarnings(ctx context.Context, s settings.Setting
 	if at == nil {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeoutCause(ctx, bucketTimeout, fmt.Errorf("no answer within %s", bucketTimeout))
 	defer cancel()
 	b, _, err := backup.OpenBucket(*at, loginOfUnits(s, c.Env))
 	if err == nil {
 		err = b.Objects.CheckAccess(ctx, c.DryRun)
 	}
+
 	if err != nil {
 		return []string{format.Printable(fmt.Sprintf("--snapshot-bucket cannot be used yet, and until it can, this host saves no frequent snapshots anywhere: %v; %s", err, bucketHint))}
 	}
+
 	return nil
 }
 
@@ -147,20 +156,24 @@ func TokenWarnings(ctx context.Context, s settings.Settings, shell environ.Vars)
 	if s.Sources.Bootstrap.Bucket == nil {
 		return nil
 	}
+
 	store, err := bucket.Open(s.Sources.Bootstrap.Bucket.Location(), loginOfUnits(s, shell))
 	if err != nil {
 		return []string{err.Error()}
 	}
+
 	token, err := tokenstore.Open(store)
 	if err != nil {
 		return []string{err.Error()}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	d := token.Look(ctx)
 	if d.Error == "" {
 		return nil
 	}
+
 	return []string{fmt.Sprintf("a new host waits while %s cannot be used: %s; %s", d.Name(), d.Error, bucketHint)}
 }
 
@@ -178,6 +191,7 @@ func checkUpload(group bool, vars environ.Vars) (warnings []string, err error) {
 	case !group || at != nil || vars.Get(program) != "":
 		return nil, nil
 	}
+
 	return []string{"nothing uploads the snapshots, and the disks of a group are deleted with its hosts: " +
 		"pass --snapshot-bucket and --snapshot-recipient, or set " +
 		program + `, as "Back up" in the manual shows`}, nil
@@ -191,14 +205,17 @@ func lostBackupWarning(history catalog.BackupHistory, to backup.Config) string {
 	if history.Encrypted && !to.Encrypts() {
 		flags = append(flags, "snapshot-recipient")
 	}
+
 	lacksBucket := to.Bucket == "" && !bucket.IsURL(to.Token)
 	if history.Upload == catalog.ToBucket && lacksBucket {
 		flags = append(flags, "snapshot-bucket")
 		credentials = ", and copy their " + bucket.DefaultCredentialsFile + ", if they have one"
 	}
+
 	if len(flags) == 0 {
 		return ""
 	}
+
 	return "this host lacks the " + format.Join(flags, " and ", environ.OfFlag) + " with which the cluster's snapshots are saved: " +
 		"run setup again with " + format.Join(flags, " and ", func(flag string) string { return "--" + flag }) +
 		", as in " + confwrite.Path + " on the other hosts" + credentials

@@ -89,6 +89,7 @@ func TestGroupRejectsNew(t *testing.T) {
 	if report.hasAction(AllowBootstrap) {
 		t.Error("a host with a token has kept --new")
 	}
+
 	_, err = h.leavesNoTrace(h.request().with("hosts", "127.89.0.1"))
 	h.wantError(err, exit.CodeUsage, "--group=false")
 	_, err = h.run(h.request().with("hosts", "127.89.0.1").with("group", "false"))
@@ -140,6 +141,7 @@ func TestTokenWarnings(t *testing.T) {
 			t.Errorf("got %s, want %q", got, text)
 		}
 	}
+
 	want(nil, "[]")
 	want(s3.Store(t, prefix), "no keys for the bucket") // although the shell has some
 	h.write(bucket.DefaultCredentialsFile, fakes3.CredentialsFile, 0o600)

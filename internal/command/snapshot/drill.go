@@ -45,38 +45,46 @@ func (d Drill) Run(ctx context.Context, show func(DrillResult) error) error {
 	if err != nil {
 		return err
 	}
+
 	dir, err := newTempDir(d.TempDir)
 	if err != nil {
 		return exit.WriteFailed(fmt.Errorf("create a directory for the restore (set TMPDIR to use another one): %w", err))
 	}
 	defer dir.remove()
+
 	found, err := d.restore(ctx, dir.path)
 	if err != nil {
 		return failed(ctx, err)
 	}
+
 	etcd, err := startEtcd(ctx, program, dir)
 	if err != nil {
 		return failed(ctx, err)
 	}
 	defer etcd.stop()
+
 	stopMeter := d.Meter.Start(progress.Task{What: "starting etcd", Size: d.Snapshot.Size})
 	found.Keys, found.Etcd, err = etcd.read(d.Snapshot.Revision)
 	stopMeter()
 	if err != nil {
 		return failed(ctx, err)
 	}
+
 	found.Seconds = float64(time.Since(d.Began).Milliseconds()) / 1000
 	if !d.Serve {
 		return show(DrillResult{Snapshot: d.Snapshot, Restore: found})
 	}
+
 	found.Endpoint = "unix://" + filepath.Join(dir.path, clientSocket)
 	if err := show(DrillResult{Snapshot: d.Snapshot, Restore: found}); err != nil {
 		return err
 	}
+
 	<-etcd.running.Done()
 	if ctx.Err() != nil {
 		return nil
 	}
+
 	return exit.Unexpected(context.Cause(etcd.running))
 }
 
@@ -95,15 +103,18 @@ func (d Drill) restore(ctx context.Context, dir string) (none Restored, err erro
 	if err := datadir.Room(dir, "", d.Snapshot.Size+reserve); err != nil {
 		return none, fmt.Errorf("%w (set TMPDIR to use another directory)", err)
 	}
+
 	key, mark := joiner.RestoredFrom(nil, d.Snapshot.MemberIDs(), time.Now())
 	done, err := d.Etcdutl.Build(ctx, d.File, config, key, mark, 0)
 	if err != nil {
 		return none, err
 	}
 	defer done.Close()
+
 	if err := done.Place(); err != nil {
 		return none, err
 	}
+
 	return Restored{Auth: done.Auth, Alarms: format.NotNull(done.Alarms)}, allowReads(filepath.Join(config.DataDir, "member", "snap", "db"))
 }
 
@@ -114,6 +125,7 @@ func allowReads(path string) error {
 	if err != nil {
 		return err
 	}
+
 	err = db.Update(func(tx *bbolt.Tx) error {
 		err := tx.DeleteBucket([]byte("alarm")) // etcd creates it again
 		if err != nil && !errors.Is(err, bolterrors.ErrBucketNotFound) {
@@ -124,6 +136,7 @@ func allowReads(path string) error {
 		}
 		return nil
 	})
+
 	return errors.Join(err, db.Close())
 }
 
@@ -162,13 +175,16 @@ func (result DrillResult) WriteText(w io.Writer) error {
 	if err := result.Snapshot.WriteText(&b); err != nil {
 		return err
 	}
+
 	if len(r.Alarms) > 0 {
 		fmt.Fprintf(&b, "alarms    %s, when the snapshot was taken\n", strings.Join(r.Alarms, " and "))
 	}
+
 	fmt.Fprintf(&b, "restored  %s in %.1fs, served by etcd %s\n", format.Count(uint64(r.Keys), "key", "keys"), r.Seconds, format.Printable(r.Etcd))
 	if r.Endpoint != "" {
 		fmt.Fprintf(&b, "\n%s\n  %s\n", whileServing, result.listCommand())
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -200,19 +216,23 @@ func newTempDir(parent string) (_ *tempDir, err error) {
 	if parent, err = filepath.Abs(parent); err != nil {
 		return nil, err
 	}
+
 	removeAbandoned(parent)
 	d := &tempDir{}
 	if d.path, err = os.MkdirTemp(parent, dirPrefix); err != nil {
 		return nil, err
 	}
+
 	d.startHelper()
 	if d.locked, err = lockDir(d.path); err == nil {
 		err = os.WriteFile(filepath.Join(d.path, markerFile), nil, 0o600)
 	}
+
 	if err != nil {
 		d.remove()
 		return nil, err
 	}
+
 	return d, nil
 }
 

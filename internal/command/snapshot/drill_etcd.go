@@ -64,6 +64,7 @@ func startEtcd(ctx context.Context, program Etcd, dir *tempDir) (*server, error)
 	if err != nil {
 		return nil, err
 	}
+
 	running, cancel := context.WithCancelCause(ctx)
 	cmd := exec.CommandContext(running, program.Path, "--name="+memberName, "--data-dir="+dataDir,
 		"--listen-peer-urls="+peerURL, "--initial-advertise-peer-urls="+peerURL, "--initial-cluster="+memberName+"="+peerURL,
@@ -82,6 +83,7 @@ func startEtcd(ctx context.Context, program Etcd, dir *tempDir) (*server, error)
 		defer log.Close()
 		cancel(runEtcd(cmd, log.Name()))
 	}()
+
 	return &server{dir: dir, running: running, stop: func() { cancel(nil); <-exited }}, nil
 }
 
@@ -92,17 +94,20 @@ func runEtcd(cmd *exec.Cmd, logPath string) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+
 	// If memory runs out, the kernel must kill this etcd, and not a member beside it.
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", cmd.Process.Pid), []byte("1000"), 0)
 	err := cmd.Wait()
 	if failure, ok := errors.AsType[*exec.ExitError](err); ok && failure.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
 		return errKilled
 	}
+
 	log, _ := os.ReadFile(logPath)
 	err = fmt.Errorf("%s has stopped (%s): %s", cmd.Path, cmd.ProcessState, reasonIn(string(log)))
 	if strings.Contains(err.Error(), syscall.ENOSPC.Error()) {
 		return fmt.Errorf("%w (%w)", err, syscall.ENOSPC)
 	}
+
 	return err
 }
 
@@ -126,6 +131,7 @@ func (s *server) read(revision int64) (keys int64, version string, err error) {
 		return 0, "", err
 	}
 	defer conn.Close()
+
 	for {
 		keys, version, err = readKeys(ctx, conn, revision)
 		if err == nil {
@@ -161,6 +167,7 @@ func readKeys(ctx context.Context, conn *grpc.ClientConn, revision int64) (keys 
 	if err != nil {
 		return 0, "", err
 	}
+
 	own, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{
 		Key:       []byte(etcdauth.ReservedPrefix),
 		RangeEnd:  []byte(clientv3.GetPrefixRangeEnd(etcdauth.ReservedPrefix)),
@@ -170,6 +177,7 @@ func readKeys(ctx context.Context, conn *grpc.ClientConn, revision int64) (keys 
 	if err != nil {
 		return 0, "", err
 	}
+
 	member, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 	return all.Count - own.Count, member.GetVersion(), err
 }
@@ -186,9 +194,11 @@ func FindEtcds(ctx context.Context, binary string, installed []etcdbin.Package) 
 	if binary != "" {
 		return []Etcd{own}, err
 	}
+
 	for _, p := range installed {
 		all = append(all, Etcd{p.Etcd, p.Minor})
 	}
+
 	switch {
 	case err == nil:
 		return append(all, own), nil
@@ -198,6 +208,7 @@ func FindEtcds(ctx context.Context, binary string, installed []etcdbin.Package) 
 		return nil, exit.Refused(errors.New("there is no etcd in PATH, but --restore needs one: " +
 			"install the package of your cluster's version, such as elastic-etcd-etcd-3.7, or give --etcd-binary=FILE"))
 	}
+
 	return nil, err
 }
 

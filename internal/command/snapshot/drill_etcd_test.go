@@ -47,6 +47,7 @@ func TestDrillFailsUnlessEtcdServesTheRevision(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	api := grpc.NewServer()
 	pb.RegisterKVServer(api, &drillEtcd{})
 	pb.RegisterMaintenanceServer(api, &drillEtcd{})
@@ -57,6 +58,7 @@ func TestDrillFailsUnlessEtcdServesTheRevision(t *testing.T) {
 	if keys, version, err := etcd.read(7); keys != 3 || version != "3.6.1" || err != nil {
 		t.Errorf("got %d keys from etcd %s: %v", keys, version, err)
 	}
+
 	if _, _, err := etcd.read(6); !errors.Is(err, rpctypes.ErrGRPCCompacted) {
 		t.Errorf("a read that etcd rejects: %v", err)
 	}
@@ -80,6 +82,7 @@ func TestFailedDrillLeavesNoData(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	for text, c := range map[string]struct {
 		snapshot snapfile.Snapshot
 		code     int
@@ -110,14 +113,17 @@ func TestDrillTurnsOffAuthAndAlarms(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	update(func(tx *bbolt.Tx) error {
 		auth, _ := tx.CreateBucket([]byte("auth"))
 		_, err := tx.CreateBucket([]byte("alarm"))
 		return errors.Join(err, auth.Put([]byte("authEnabled"), []byte{1}))
 	})
+
 	if err := errors.Join(allowReads(path), allowReads(path)); err != nil {
 		t.Fatal(err)
 	}
+
 	update(func(tx *bbolt.Tx) error {
 		if tx.Bucket([]byte("alarm")) != nil || tx.Bucket([]byte("auth")).Get([]byte("authEnabled"))[0] != 0 {
 			return errors.New("etcd would refuse to read")

@@ -19,14 +19,17 @@ func TestChoosesTheOldestEtcdThatFits(t *testing.T) {
 	if _, err := FindEtcds(t.Context(), "", nil); exit.Code(err) != joiner.ExitNeedsHuman {
 		t.Errorf("without any etcd: %v", err)
 	}
+
 	installed := []etcdbin.Package{{Etcd: "new", Minor: v3(7)}, {Etcd: "old", Minor: v3(5)}}
 	if _, err := FindEtcds(t.Context(), "/nonexistent", installed); err == nil {
 		t.Error("a package replaced the etcd that was asked for")
 	}
+
 	all, err := FindEtcds(t.Context(), "", installed)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for minor, want := range map[int64]string{4: "old", 5: "old", 6: "new", 7: "new", 8: ""} {
 		if got, err := chooseEtcd(all, v3(minor)); got.Path != want || (err != nil) != (want == "") {
 			t.Errorf("3.%d: %v, %v", minor, got, err)
@@ -52,6 +55,7 @@ func TestOnlyAbandonedDirectoriesAreDeleted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	tempDirIn(t, parent)
 	for path, want := range map[string]bool{running.path: true, abandoned.path: false, similar: true, filepath.Join(link, markerFile): true} {
 		if isOwn(path) != want {

@@ -74,18 +74,22 @@ func (g Get) FallBack(ctx context.Context, cause error, connect Connect, snapsho
 	if !isOrdinary(cause) && !errors.Is(cause, backup.ErrNotCovered) {
 		return cause
 	}
+
 	var keys keyhistory.Keys
 	etcd, err := connect(ctx)
 	if err == nil {
 		keys, _, err = etcd.Read(ctx, revision, nil, keyhistory.Span{Key: string(g.Prefix), IsPrefix: !g.isOneKey()})
 	}
+
 	if isMissing := errors.Is(cause, backup.ErrNotCovered) || errors.Is(cause, backup.ErrNoSnapshot); isMissing && errors.Is(err, rpctypes.ErrFutureRev) {
 		return etcd.ErrNotReached(revision)
 	}
+
 	if err != nil {
 		g.Logger.Infof("revision %d cannot be read from the running etcd: %v", revision, err)
 		return cause
 	}
+
 	return g.print(keys, etcd.StateAt(ctx, revision, &snapshots))
 }
 
@@ -95,6 +99,7 @@ func (g Get) print(found keyhistory.Keys, state format.State) error {
 	if len(found) == 0 && g.isOneKey() {
 		return exit.Refused(fmt.Errorf("there is no key %q at %s: %s", g.Prefix, at, hint))
 	}
+
 	keys := slices.SortedFunc(maps.Values(found), func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) })
 	w := bufio.NewWriter(g.Out)
 	if g.JSON {
@@ -102,6 +107,7 @@ func (g Get) print(found keyhistory.Keys, state format.State) error {
 	} else {
 		g.writeText(w, keys)
 	}
+
 	switch err := w.Flush(); {
 	case err != nil:
 		return printingQuietly("the keys", err)
@@ -110,6 +116,7 @@ func (g Get) print(found keyhistory.Keys, state format.State) error {
 	default:
 		g.Logger.Infof("this is %s", at)
 	}
+
 	return nil
 }
 
@@ -133,6 +140,7 @@ func (g Get) writeText(w *bufio.Writer, keys []*mvccpb.KeyValue) {
 			fmt.Fprintf(w, "%s\n", b)
 		}
 	}
+
 	for _, kv := range keys {
 		if !g.OneValue {
 			writeLine(kv.Key)
@@ -157,6 +165,7 @@ func (g Get) writeJSON(w *bufio.Writer, keys []*mvccpb.KeyValue, state format.St
 		}
 		_ = writeElement(w, i, k)
 	}
+
 	w.WriteString("]}\n")
 }
 

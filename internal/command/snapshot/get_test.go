@@ -57,9 +57,11 @@ func TestGetFallsBackOnEtcd(t *testing.T) {
 			t.Errorf("got %v, want %v", err, cause)
 		}
 	}
+
 	if err := g.FallBack(t.Context(), backup.ErrNotCovered, h.connect, h.catalog(), 99); err == nil || !strings.Contains(err.Error(), "has not reached revision 99") {
 		t.Errorf("got %v", err)
 	}
+
 	err := g.FallBack(t.Context(), backup.ErrNotCovered, h.connect, h.catalog(), revision)
 	var got struct {
 		State format.State

@@ -72,9 +72,11 @@ func NewList(l backup.Listing, q catalog.Query) List {
 		}
 		r.Snapshots = append(r.Snapshots, row)
 	}
+
 	for _, rows := range byTimeline(r.Snapshots) {
 		r.Windows = append(r.Windows, windowsOf(rules.Entries, rows[0].stored.Entry().Timeline)...)
 	}
+
 	return r
 }
 
@@ -110,18 +112,22 @@ func (r List) notes() (notes []string) {
 	if slices.ContainsFunc(r.Snapshots, func(s Snapshot) bool { return s.stored.PassedOver }) {
 		notes = append(notes, "A snapshot is passed over if a restore has gone back to an earlier state. To use it anyway, pass its name.")
 	}
+
 	for _, warning := range r.warnings {
 		notes = append(notes, "Note: "+format.Printable(warning))
 	}
+
 	if r.Omitted > 0 {
 		notes = append(notes, format.Count(r.Omitted, "older snapshot is", "older snapshots are")+" not shown.")
 	}
+
 	switch {
 	case r.Unclear != "":
 		notes = append(notes, "It is unclear which snapshot is the latest: "+format.Printable(r.Unclear)+".")
 	case r.Latest == nil && len(r.Snapshots) > 0:
 		notes = append(notes, "No snapshot is verified. To verify them, pass the secret that has signed them as --secret-file.")
 	}
+
 	return notes
 }
 
@@ -158,6 +164,7 @@ func table(rows []Snapshot) string {
 		}
 		format.Row(t, s.Time.UTC().Format(time.DateTime), strconv.FormatInt(s.Revision, 10), format.Bytes(s.Size), name)
 	}
+
 	t.Flush()
 	return b.String()
 }
@@ -221,9 +228,11 @@ func (r List) coverage(rows []Snapshot) coverage {
 	if len(periods) == 0 {
 		return coverage{}
 	}
+
 	if more := len(periods) - maxWindows; more > 1 {
 		periods = slices.Replace(periods, 1, more+1, period{times: fmt.Sprintf("... %d more periods, which -o json lists", more)})
 	}
+
 	return coverage{fmt.Sprintf("%s (%s) can restore any moment", format.Count(count, "frequent snapshot", "frequent snapshots"), format.Bytes(size)), periods}
 }
 

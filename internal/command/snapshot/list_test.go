@@ -21,6 +21,7 @@ func TestTextShowsPeriodsAndGaps(t *testing.T) {
 			Checkpoints: catalog.Checkpoints{{Time: at.Add(-time.Minute), Revision: revision - 1}, {Time: at, Revision: revision}},
 		}})
 	}
+
 	text := NewList(l, catalog.Query{Now: noon.In(time.FixedZone("CET", 3600))}).Text()
 	want := `  from 2026-12-19 12:59:00 to 2026-12-19 13:00:00 CET (revisions 9 to 10)
   from 2026-12-19 13:59:00 to 2026-12-19 14:00:00 CET (revisions 19 to 20), after a gap of 59m0s
@@ -28,6 +29,7 @@ func TestTextShowsPeriodsAndGaps(t *testing.T) {
 	if !strings.HasSuffix(text, want) || strings.Contains(text, "older") || !strings.Contains(text, "newer (latest)") {
 		t.Errorf("got:\n%s", text)
 	}
+
 	l.Snapshots[1].PassedOver = true
 	if text := NewList(l, catalog.Query{Now: noon}).Text(); !strings.Contains(text, "passed over if a restore") {
 		t.Errorf("got:\n%s", text)
@@ -43,11 +45,13 @@ func TestPruneDeletesOnlyWhatItHasShown(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	l, err := backup.Catalog{Stores: []backup.Store{dir}}.List(ctx)
 	plan := PlanPruning(l, l.Prunable(catalog.Thinning{}, time.Now()), catalog.Query{Now: noon.AddDate(1, 0, 0)})
 	if err != nil || !strings.Contains(plan.Text(), names[0]) || plan.Kept != 2 {
 		t.Fatalf("got %v and the plan:\n%s", err, plan.Text())
 	}
+
 	err = plan.Delete(ctx, nil)
 	if left, _ := dir.List(ctx); err != nil || len(left) != 2 || left[0].Name != names[1] {
 		t.Errorf("left %v, %v", left, err)

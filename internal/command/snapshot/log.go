@@ -91,6 +91,7 @@ func (l *Log) OfCatalog(ctx context.Context, snapshots backup.Catalog, q catalog
 	if isOver := ctx.Err() != nil || l.next > l.last || l.printer.err != nil; isOver || l.Connect == nil {
 		return l.end(unread)
 	}
+
 	gaps := len(l.printer.gaps)
 	err := l.readEtcd(ctx)
 	switch {
@@ -106,6 +107,7 @@ func (l *Log) OfCatalog(ctx context.Context, snapshots backup.Catalog, q catalog
 	default:
 		return cmp.Or(l.printer.flush(), unread)
 	}
+
 	return l.end(nil)
 }
 
@@ -116,10 +118,12 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q cat
 	if err != nil {
 		return err
 	}
+
 	l.newest, _, _ = lineage.Find(catalog.Moment{})
 	if l.newest.Revision == 0 {
 		return exit.Refused(fmt.Errorf("%w of this cluster: to read those of another, add --timeline=ID, as shown by snapshot list", backup.ErrNoSnapshot))
 	}
+
 	var reported time.Time
 	for done := 0; l.next <= l.last; done++ {
 		e, until, found := lineage.Next(l.next)
@@ -147,6 +151,7 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q cat
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -180,6 +185,7 @@ func (l *Log) read(ctx context.Context, source snapfile.Source, until int64) err
 		if l.knowsState {
 			from = l.next
 		}
+
 		stopMeter := sync.OnceFunc(l.Options.Meter.Start(progress.Task{What: "reading the changes", Size: db.Size()}))
 		err := keyspace.EachChange(db, db.Size(), from, until, func(c keyspace.Change) error {
 			if !l.spans.Contain(string(c.Key)) {
@@ -194,10 +200,12 @@ func (l *Log) read(ctx context.Context, source snapfile.Source, until int64) err
 			}
 			return l.add(c.Revision, kv, c.Deleted)
 		})
+
 		stopMeter()
 		if err != nil {
 			return cmp.Or[error](l.printer.err, exit.Refused(fmt.Errorf("read %s: %w", found.File, err)))
 		}
+
 		l.next = max(l.next, until+1)
 		l.knowsState = true
 		return l.printer.flush()
@@ -221,6 +229,7 @@ func (l *Log) add(revision int64, kv *mvccpb.KeyValue, isDeletion bool) error {
 	default:
 		l.printer.change(c)
 	}
+
 	return l.printer.err
 }
 
@@ -255,6 +264,7 @@ func (l *Log) summarize() {
 	if l.omitted > 0 {
 		key = "a client's key"
 	}
+
 	switch {
 	case l.printer.changes > 0:
 	case len(l.printer.gaps) > 0:
@@ -266,6 +276,7 @@ func (l *Log) summarize() {
 	if l.omitted > 0 {
 		l.Logger.Infof("to see %s to elastic-etcd's own keys, pass the prefix %s", format.Count(l.omitted, "change", "changes"), etcdauth.ReservedPrefix)
 	}
+
 	if l.next <= l.last && l.Connect == nil {
 		l.Logger.Infof("the snapshots end before revision %d: to read the running etcd too, name no file, directory, URL or timeline", l.next)
 	}

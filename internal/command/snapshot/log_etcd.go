@@ -27,33 +27,41 @@ func (l *Log) readEtcd(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	own, head, err := etcd.Timeline(ctx, 0)
 	if err != nil {
 		return err
 	}
+
 	if l.newest.Revision != 0 && !continues(own, l.newest) {
 		then, _, _ := etcd.Timeline(ctx, l.newest.Revision) // a client may have deleted the timeline since
 		if !continues(then, l.newest) {
 			return fmt.Errorf("the snapshots are not known to be from the past of cluster %s", etcd.Cluster.ID)
 		}
 	}
+
 	l.printer.now = time.Now().Truncate(time.Second).Add(time.Second)
 	if hasForked := l.enter(own); hasForked {
 		l.next = max(l.first, min(l.next, own.Base.Revision+1)) // --bump-revision=0 uses the revisions again
 	}
+
 	until := min(l.last, head)
 	if l.next <= until {
 		l.skipTo(etcd.Oldest(ctx, l.next-1, until), wereCompacted)
 	}
+
 	if l.Since.Revision == 0 {
 		l.skipTo(min(head-maxFromEtcd, until), fmt.Sprintf("were not read, to spare etcd: add --since=%d", l.next))
 	}
+
 	if l.next > until {
 		return nil
 	}
+
 	if err := l.learnState(ctx, etcd); err != nil {
 		return err
 	}
+
 	return etcd.EachChange(ctx, l.spans[0], l.next, until, head, func(e *mvccpb.Event) error {
 		l.next = e.Kv.GetModRevision()
 		return l.add(l.next, e.Kv, e.Type == mvccpb.DELETE)

@@ -64,6 +64,7 @@ func (p *logPrinter) change(c loggedChange) {
 	if !c.isDeletion || c.revision != p.deleted.revision {
 		p.printDeletion()
 	}
+
 	switch {
 	case p.json:
 		after, before := p.bounds(c.revision, c.revision)
@@ -78,6 +79,7 @@ func (p *logPrinter) change(c loggedChange) {
 	default:
 		p.line(c.revision, "put", escaped(c.key))
 	}
+
 	p.changes++
 }
 
@@ -152,6 +154,7 @@ func (p *logPrinter) printDeletion() {
 	default:
 		undo = fmt.Sprintf("  (undo with --at=%d)", d.revision-1)
 	}
+
 	if d.undoable > 0 {
 		p.lastUndoable = d
 		p.undoables++
@@ -161,6 +164,7 @@ func (p *logPrinter) printDeletion() {
 		p.line(d.revision, "delete", fmt.Sprintf("%d keys that begin with %q%s", d.count, d.prefix, undo))
 		return
 	}
+
 	for _, c := range d.listed {
 		text := escaped(c.key)
 		if c.canUndo {

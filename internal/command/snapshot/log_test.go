@@ -76,9 +76,11 @@ func TestLogContinuesInEtcd(t *testing.T) {
 		h.Save(h.dir, noon)
 		h.Compact()
 	}
+
 	for _, change := range []string{"/a", "/c=1", "/c=2", "/c=3", "other=1"} {
 		h.Write(change)
 	}
+
 	all := []string{"3 put /a", "4 put /b", "5 delete /a (undo with --at=4)", "6 put /c", "7 put /c", "8 put /c"}
 	h.wantLog(h.log("/"), 0, "reading snapshot 2 of 2", all...)
 	h.wantLog(h.log("/"), 0, "run: elastic-etcd restore --exact --keys=/a --at=4", all...)
@@ -93,6 +95,7 @@ func TestLogContinuesInEtcd(t *testing.T) {
 	for range 5 {
 		other.Write("/foreign=1")
 	}
+
 	for message, connect := range map[string]Connect{"from revision 5 on: it is down": etcdIsDown, "from the past": other.connect, "before revision 5": nil} {
 		l = h.log("/")
 		l.Connect = connect
@@ -131,6 +134,7 @@ func TestLogNeedsNoSnapshotAndNoPrivateKey(t *testing.T) {
 		l.Connect = etcdIsDown
 		h.wantLog(l, 78, message)
 	}
+
 	h.dir = encrypted
 	l := h.log("/")
 	l.Options.Identities = []age.Identity{wrongKey}
@@ -207,6 +211,7 @@ func TestLogSumsUpAMassDeletionOnlyAsText(t *testing.T) {
 	for i := range 30 {
 		keys = append(keys, fmt.Sprintf("/app/%d=1", i))
 	}
+
 	h.Write(keys...)
 	l := h.log("/")
 	l.Since.Revision = h.Write("/app/")

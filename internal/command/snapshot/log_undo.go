@@ -27,6 +27,7 @@ func (l *Log) offerUndo() {
 	if l.printer.undoables > 1 {
 		which = "the last deletion (for another, change --keys and --at)"
 	}
+
 	d := l.printer.lastUndoable
 	args := slices.Concat(d.selection(), []string{fmt.Sprint("--at=", d.revision-1)}, l.SourceArgs)
 	command := "elastic-etcd restore " + format.Join(args, " ", format.ShellWord)
@@ -47,6 +48,7 @@ func (d deletion) selection() []string {
 			exact = append(exact, "--keys="+key)
 		}
 	}
+
 	if namesAll := len(exact)-1 == d.undoable; namesAll {
 		return exact
 	}
@@ -54,6 +56,7 @@ func (d deletion) selection() []string {
 	if prefix := typablePrefix(string(d.prefix)); prefix != "" {
 		return []string{"--only-missing", "--keys=" + prefix}
 	}
+
 	return []string{"--only-missing", "--all-keys"}
 }
 

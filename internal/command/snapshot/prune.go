@@ -34,11 +34,13 @@ func PlanPruning(l backup.Listing, prunable []backup.Stored, q catalog.Query) Pr
 			p.Size = p.Size + s.Size
 		}
 	}
+
 	for _, s := range l.Snapshots {
 		if s.Unverified != nil {
 			p.Unverified++
 		}
 	}
+
 	p.Kept = len(l.Snapshots) - len(p.Snapshots)
 	return p
 }

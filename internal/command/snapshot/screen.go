@@ -56,10 +56,12 @@ func (s Checked) drawContents(p *screen.Page) {
 	if s.Cluster != nil {
 		cluster = s.Cluster.String()
 	}
+
 	var names []string
 	for _, m := range s.Members {
 		names = append(names, cmp.Or(m.Name, m.ID.String()))
 	}
+
 	slices.Sort(names)
 
 	p.Gap()
@@ -88,6 +90,7 @@ func (result DrillResult) Draw(p *screen.Page) {
 	for _, alarm := range r.Alarms {
 		p.Warning(format.Warning{Text: "the cluster had the alarm " + alarm + " when the snapshot was taken"})
 	}
+
 	if r.Endpoint != "" {
 		p.Gap()
 		p.Text(whileServing)

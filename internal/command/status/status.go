@@ -113,6 +113,7 @@ func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s join
 		defer cancel()
 		shared = risk.ReadSettings(ctx, h, s)
 	})
+
 	ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
 	gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.PatroniKeys, s))
 	uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, store, s))
@@ -123,6 +124,7 @@ func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s join
 	for _, r := range slices.Concat(risk.OfStuckMembers(s, h.Settings.Policy.Unit), gateways, uploads, urgent) {
 		h.Reporter.Warn(r.Text, r.Remedy.String())
 	}
+
 	return backups.Backup(), shared, token
 }
 
@@ -130,6 +132,7 @@ func disagreements(s joiner.Status, f risk.SettingsFacts) []render.Disagreement 
 	if !f.IsKnown {
 		return nil
 	}
+
 	all := []render.Disagreement{}
 	for _, d := range f.Disagreements {
 		all = append(all, render.Disagreement{
@@ -141,6 +144,7 @@ func disagreements(s joiner.Status, f risk.SettingsFacts) []render.Disagreement 
 			Remove:   append([]clusterconf.LocalLine{}, d.Remove...),
 		})
 	}
+
 	return all
 }
 
@@ -165,6 +169,7 @@ func (c Command) querySecrets(ctx context.Context, h *host.Host, status joiner.S
 	if !h.Settings.IssuesCertificates() {
 		return found
 	}
+
 	members, dropped := h.Secrets().Ask(ctx, status)
 	h.Secrets().IgnoreDropped(dropped)
 	found.Members = members
@@ -172,15 +177,18 @@ func (c Command) querySecrets(ctx context.Context, h *host.Host, status joiner.S
 	if found.Progress = rotation.ProgressOf(s.CAs.IDs(), found.Members); found.Progress == nil {
 		return found
 	}
+
 	at := rotation.HostSetup{InGroup: s.Policy.Group, Secrets: s.CAs.IDs()}
 	if !c.IsConfigured {
 		at.Flags = " --secret-file=" + format.ShellWord(c.SecretFile)
 	} else if s.Policy.Unit != "" {
 		at.Unit = format.ShellWord(s.Policy.Unit)
 	}
+
 	for _, file := range s.OwnCAFiles {
 		at.CAFiles = append(at.CAFiles, format.ShellWord(file))
 	}
+
 	found.Advice = found.Progress.Advise(at)
 	return found
 }

@@ -60,6 +60,7 @@ func readCluster(root, unit string) Cluster {
 		c.Values = c.Values.Known()
 		c.Inherited = c.Inherited.Below(pending)
 	}
+
 	return c
 }
 
@@ -131,6 +132,7 @@ func (c *Config) HostValue(name clusterconf.Name) clusterconf.HostValue {
 	case v.Place == "":
 		return clusterconf.HostValue{}
 	}
+
 	return v
 }
 

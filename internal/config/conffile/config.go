@@ -55,6 +55,7 @@ func Read(root string) (*Config, error) {
 	if errors.Is(lineErr, fs.ErrNotExist) {
 		lineErr = nil
 	}
+
 	c.files, fileErr = generator.ReadConfig(root)
 	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
 
@@ -172,6 +173,7 @@ func (c *Config) CheckListed(u generator.Unit) error {
 				u.Name, l.File, l.Name)
 		}
 	}
+
 	return nil
 }
 
@@ -197,6 +199,7 @@ func CompleteEnv(ctx context.Context, root string, env environ.Vars) environ.Var
 	if !strings.HasPrefix(name, "elastic-etcd") {
 		return env
 	}
+
 	c, err := Read(root)
 	if c == nil || err != nil { // the command reports the error
 		return env
@@ -207,10 +210,12 @@ func CompleteEnv(ctx context.Context, root string, env environ.Vars) environ.Var
 		return env
 	}
 	defer m.Close()
+
 	u, err := m.Unit(ctx, name)
 	if err != nil || len(u.Strangers()) > 0 { // a unit with untrusted files gets no further variables
 		return env
 	}
+
 	return c.completeEnv(env, u)
 }
 
@@ -243,5 +248,6 @@ func (c *Config) completeEnv(env environ.Vars, u generator.Unit) environ.Vars {
 	if other := complete.Get(unit); other != "" && other != c.Unit { // this unit is a copy that serves another etcd on the host
 		return env
 	}
+
 	return complete
 }

@@ -68,6 +68,7 @@ func checkNames(lines []generator.Assignment, ours []string) []Finding {
 		}
 		all = append(all, f)
 	}
+
 	return all
 }
 

@@ -29,12 +29,14 @@ func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all
 	if m == nil || !c.installed {
 		return nil
 	}
+
 	setting := func(flag string) string {
 		if value, set := c.Variables().Lookup(environ.OfFlag(flag)); set {
 			return value
 		}
 		return p.Defaults[flag]
 	}
+
 	for _, s := range generator.Sandboxes(setting) {
 		u, err := m.Unit(ctx, s.Unit)
 		if err != nil || !u.Loaded || !(s.Timed || u.Enabled) {
@@ -46,6 +48,7 @@ func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all
 		}
 		all = append(all, c.checkSandbox(s, u.Execution, reads)...)
 	}
+
 	return all
 }
 
@@ -64,15 +67,18 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 			all = append(all, f)
 		}
 	}
+
 	closed := func(verb, path, setting string) string {
 		return fmt.Sprintf("%s cannot %s %s: run systemctl daemon-reload, and if this warning persists, "+
 			"add %s to [Service] with systemctl edit %s", s.Unit, verb, path, setting, s.Unit)
 	}
+
 	for _, path := range reads {
 		if cure := settingToExpose(e, path); cure != "" {
 			warn("", closed("read", path, cure))
 		}
 	}
+
 	for _, w := range s.Writes {
 		switch cure := settingToExpose(e, w.Dir); {
 		case !filepath.IsAbs(w.Dir):
@@ -83,6 +89,7 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 			warn(w.Flag, closed("write to", w.Dir, "ReadWritePaths="+format.ShellWord(resolveLinks(w.Dir))))
 		}
 	}
+
 	return all
 }
 

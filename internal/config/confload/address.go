@@ -75,21 +75,25 @@ func (f facts) chooseAddress() addressChoice {
 	if f.machineErr != nil {
 		return addressChoice{err: exit.Usagef("%w", f.machineErr).About("address")}
 	}
+
 	selector := f.selector()
 	running := f.past.move.Current
 	if !f.purpose.starts() && f.machine.Has(running) {
 		return addressChoice{address: running}
 	}
+
 	p := addressChoice{former: f.formerAddress()}
 	p.address, p.formerMissing = f.machine.AddressToKeep(selector, address.PastAddresses{InData: p.former, GivenUp: f.past.move.GivenUp})
 	if p.address.IsValid() {
 		return p
 	}
+
 	ip, err := f.machine.ChooseAddress(selector, f.destinations(), f.past.inCertificate)
 	cutOff := len(f.past.peers) > 0 && !slices.ContainsFunc(f.past.peers, f.hasRouteTo)
 	if err == nil && p.formerMissing && cutOff {
 		err = fmt.Errorf("%w with a route to the other members, or DNS does not know them", address.ErrNone)
 	}
+
 	switch {
 	case err == nil:
 		p.address = ip
@@ -100,6 +104,7 @@ func (f facts) chooseAddress() addressChoice {
 	default:
 		p.err = exit.Usagef("%w", err).About("address")
 	}
+
 	p.formerMissing = p.formerMissing && !f.setsOwnURLs()
 	return p
 }
@@ -115,15 +120,18 @@ func (f facts) selector() string {
 	if f.Options.Fleet.Address != "" || len(f.explicitHosts) == 0 {
 		return f.Options.Fleet.Address
 	}
+
 	h := f.explicitHosts[0]
 	if i := slices.IndexFunc(f.knownHosts, h.SamePlace); i >= 0 { // a name is only recognized as local in the context of the whole list
 		h = f.knownHosts[i]
 	}
+
 	isOwn := func(ip netip.Addr) bool { return ip.IsLoopback() || f.machine.Has(ip) }
 	isLocal := len(h.Addrs) > 0 && isOwn(h.Addrs[0])
 	if isLocal && !h.OwnName {
 		return h.Addrs[0].String()
 	}
+
 	return ""
 }
 
@@ -177,14 +185,17 @@ func (f facts) moveRecord(p addressChoice) statedir.Move {
 	if p.formerMissing {
 		left = cmp.Or(left, p.former)
 	}
+
 	chosenBySetting := p.address != p.former && p.address != left && !p.formerMissing
 	if p.address == left || chosenBySetting {
 		left = netip.Addr{}
 	}
+
 	moved := p.former.IsValid() && p.address != p.former
 	if !left.IsValid() && !moved {
 		return statedir.Move{}
 	}
+
 	return statedir.Move{GivenUp: left, Current: p.address}
 }
 
@@ -213,6 +224,7 @@ func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 	if !first.formerMissing {
 		return f, nil
 	}
+
 	f.Logf("this host does not have the address %s of its member: "+
 		"waiting for it for up to %s, unless a quorum is reachable from another address", first.former, f.Options.DeadAfter)
 	end := time.Now().Add(min(f.Options.DeadAfter, f.Options.Timeout))
@@ -238,6 +250,7 @@ func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 			return f, err
 		}
 	}
+
 	return f, nil
 }
 
@@ -259,6 +272,7 @@ func quorumAnswers(ctx context.Context, from netip.Addr, others []joiner.Member)
 			}
 		})
 	}
+
 	dials.Wait()
 	return int(answers.Load()) > voters/2
 }

@@ -29,6 +29,7 @@ func memberAt(host string, subnets ...string) facts {
 	for i, subnet := range subnets {
 		locals = append(locals, address.Local{Interface: "eth" + strings.Repeat("1", i), Prefix: netip.MustParsePrefix(subnet)})
 	}
+
 	f.machine = address.Machine{Locals: locals, Source: func(to netip.Addr) (netip.Addr, bool) {
 		for _, l := range locals {
 			if l.Prefix.Contains(to) {
@@ -37,6 +38,7 @@ func memberAt(host string, subnets ...string) facts {
 		}
 		return netip.Addr{}, false
 	}}
+
 	return f
 }
 
@@ -74,6 +76,7 @@ func TestMoveAndReturn(t *testing.T) {
 			t.Fatalf("%s: commands take %s, and it returns to %s", c.what, got, running.addressToReturnTo())
 		}
 	}
+
 	if record != (statedir.Move{}) {
 		t.Errorf("the record stays: %+v", record)
 	}
@@ -128,6 +131,7 @@ func TestQuorumAnswers(t *testing.T) {
 		}
 		return joiner.Member{PeerURLs: []string{"http://" + l.Addr().String()}, Learner: learner}
 	}
+
 	up, down, learner := member(true, false), member(false, false), member(true, true)
 	for name, c := range map[string]struct {
 		others []joiner.Member

@@ -14,6 +14,7 @@ func TestMissingBinaryOfScriptStopsOnlyAHostWithoutData(t *testing.T) {
 	if err := os.WriteFile(dir+"/run", []byte("#!/usr/bin/perl\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	unit := generator.Unit{
 		Name: "etcd.service", Loaded: true, Command: []string{dir + "/run"},
 		Environment: map[string]string{"ETCD_NAME": "n1", "ETCD_DATA_DIR": dir},
@@ -28,6 +29,7 @@ func TestMissingBinaryOfScriptStopsOnlyAHostWithoutData(t *testing.T) {
 	if _, err := atomicfile.Write(dir+"/member/snap/db", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := Resolve(t.Context(), in, DryRun); err != nil {
 		t.Errorf("error with data = %v, want nil", err)
 	}

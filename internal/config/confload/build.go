@@ -28,6 +28,7 @@ func (c completed) forStart() (settings.Settings, error) {
 	if err := c.Unit.CheckStart(c.conf); err != nil {
 		return settings.Settings{}, exit.Refused(err)
 	}
+
 	s, err := c.readToStart()
 	if err != nil {
 		return s, err
@@ -56,6 +57,7 @@ func (c completed) forStart() (settings.Settings, error) {
 			c.Logf("etcd will not listen on 127.0.0.1 after its next start: %v", err)
 		}
 	}
+
 	return s, err
 }
 
@@ -84,6 +86,7 @@ func (c completed) readToStart() (settings.Settings, error) {
 	if again != nil {
 		return s, err
 	}
+
 	s.Warnings = append(s.Warnings, err.Error())
 	return s, nil
 }
@@ -144,12 +147,15 @@ func (c completed) withDerived(s settings.Settings) settings.Settings {
 	if c.Config != nil {
 		s.Cluster = c.Config.Cluster
 	}
+
 	if err := s.Cluster.ReadErr; err != nil && !errors.Is(err, fs.ErrPermission) {
 		s.Warnings = append(s.Warnings, "this host's copy of the cluster's settings is ignored until maintain has replaced it: "+err.Error())
 	}
+
 	if err := s.Cluster.InheritedErr; err != nil && !errors.Is(err, fs.ErrPermission) {
 		s.Warnings = append(s.Warnings, "this host's inherited settings are ignored until elastic-etcd setup --inherit=yes has replaced them: "+err.Error())
 	}
+
 	s.Warnings = append(s.Warnings, c.warnings...)
 	return s
 }
@@ -172,6 +178,7 @@ func (c completed) withKnownDataDir(s settings.Settings) settings.Settings {
 	default:
 		s.NoDataDir = "give --data-dir"
 	}
+
 	return s
 }
 
@@ -208,6 +215,7 @@ func OwnClientURLs(s settings.Settings, portGiven bool) []string {
 	if len(s.OwnClientURLs) > 0 {
 		return s.OwnClientURLs
 	}
+
 	peer, err := url.Parse(s.Policy.PeerURLs[0])
 	if err != nil {
 		return nil
@@ -217,6 +225,7 @@ func OwnClientURLs(s settings.Settings, portGiven bool) []string {
 		u, err := url.Parse(raw)
 		return err == nil && u.Hostname() == peer.Hostname()
 	})
+
 	if len(here) == 1 { // more than one means several members on this machine
 		return here
 	}
@@ -224,9 +233,11 @@ func OwnClientURLs(s settings.Settings, portGiven bool) []string {
 	if !portGiven {
 		return nil
 	}
+
 	if s.Client.CA != "" {
 		peer.Scheme = "https"
 	}
+
 	peer.Host = net.JoinHostPort(peer.Hostname(), strconv.Itoa(s.ClientPort))
 	return []string{peer.String()}
 }

@@ -31,6 +31,7 @@ func (c completed) withClusterSettings() completed {
 		c.conf, used = c.conf.With([]joiner.Setting{{Flag: compactionMode, Value: "periodic"}})
 		c.derived = slices.Concat(c.derived, used)
 	}
+
 	return c
 }
 
@@ -54,6 +55,7 @@ func (c completed) ownCompaction() clusterconf.HostValue {
 	case retentionText(retention) == conffile.SetupCompaction:
 		return clusterconf.HostValue{Source: clusterconf.FromSetup, Place: c.Config.PlaceOf(environ.OfFlag("auto-compaction"))}
 	}
+
 	return clusterconf.HostValue{Source: clusterconf.FromHost, Place: c.Config.PlaceOf(environ.OfFlag("auto-compaction"))}
 }
 
@@ -84,6 +86,7 @@ func (c completed) hostValues(derived []joiner.Setting) map[clusterconf.Name]clu
 			all[s.Name] = v
 		}
 	}
+
 	return all
 }
 
@@ -103,5 +106,6 @@ func (c completed) etcdValue(name clusterconf.Name, derived []joiner.Setting) cl
 	if i := slices.IndexFunc(derived, func(s joiner.Setting) bool { return s.Flag == name.Flag() }); i >= 0 {
 		own.Value = derived[i].Value
 	}
+
 	return own
 }

@@ -45,6 +45,7 @@ func (h memberHost) nextStart(flags ...string) settings.Settings {
 	if err != nil {
 		h.t.Fatal(err)
 	}
+
 	o := defaults()
 	o.Name = "n1"
 	o.Sources.Endpoints = "http://10.0.0.2:2379"
@@ -54,6 +55,7 @@ func (h memberHost) nextStart(flags ...string) settings.Settings {
 	if err != nil {
 		h.t.Fatal(err)
 	}
+
 	return s
 }
 

@@ -75,6 +75,7 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings, version joiner.
 	if !never {
 		return nil
 	}
+
 	etcd := s.EtcdConf
 	set, _ := etcd.Lookup(compactionRetention)
 	remedy := "set ETCD_AUTO_COMPACTION_RETENTION=1h"
@@ -94,9 +95,11 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings, version joiner.
 	case etcd.Get(compactionMode) == "revision":
 		remedy = "set ETCD_AUTO_COMPACTION_RETENTION=10000"
 	}
+
 	if !clientsCannotCompact {
 		remedy += ", unless a client compacts, as Kubernetes does"
 	}
+
 	return []conffile.Finding{{Warning: true, Text: "etcd never compacts, so old revisions will fill its quota, and etcd will then reject all writes: " + remedy}}
 }
 

@@ -44,12 +44,14 @@ func (f facts) completed(self identity, m migration) completed {
 	if o.Fleet.New || f.hasBootstrapPermit(o) {
 		o.Sources.InitialClusterState = joiner.StateNew
 	}
+
 	c.options = withListOfFile(o, c.conf)
 	c = c.withoutMissingBinary()
 
 	if f.Config == nil {
 		return c
 	}
+
 	return c.withClusterSettings().withInheritedListeners()
 }
 
@@ -88,16 +90,20 @@ func withSettingsOfEtcd(o settings.Options, etcd etcdconf.Config) settings.Optio
 	if name := etcd.Get("name"); name != "" && !o.Given.Name {
 		o.Name = currentHostname(name)
 	}
+
 	if urls := etcd.Get("initial-advertise-peer-urls"); urls != "" && !o.Given.PeerURLs {
 		o.PeerURLs = urls
 		o.Given.PeerURLs = true
 	}
+
 	if dir := etcd.Path("data-dir"); dir != "" && !o.Given.DataDir {
 		o.DataDir = dir
 	}
+
 	if dir := etcd.Path("wal-dir"); dir != "" && !o.Given.WALDir {
 		o.WALDir = dir
 	}
+
 	o.OwnClientURLs = settings.SplitList(etcd.Get("advertise-client-urls"))
 	return o
 }

@@ -53,6 +53,7 @@ func (f facts) derive() (self identity, err error) {
 	if !o.Fleet.SignsOnly() {
 		self.certs = f.certsDir(self.addName(o))
 	}
+
 	return self, nil
 }
 
@@ -64,9 +65,11 @@ func (f facts) entry(own netip.Addr) address.Host {
 		}
 		return f.explicitHosts[0]
 	}
+
 	if i := address.Entry(f.knownHosts, own, cmp.Or(f.Options.Name, f.etcd.Get("name"))); i >= 0 {
 		return f.past.keepAddress(f.knownHosts[i], own)
 	}
+
 	if h := f.past.resolved; f.past.isKnownByName() && mayResolveTo(h, own) {
 		return h
 	}
@@ -75,6 +78,7 @@ func (f facts) entry(own netip.Addr) address.Host {
 	if len(f.knownHosts) > 0 {
 		self.Port = f.knownHosts[0].Port
 	}
+
 	return self
 }
 

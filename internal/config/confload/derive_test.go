@@ -40,6 +40,7 @@ func TestMemberKeepsItsHostnameWithoutPeerURLs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	here := address.Host{Host: "192.0.2.1", Port: 2380}
 	elsewhere := address.Host{Host: "192.0.2.2", Port: 2380}
 

@@ -70,6 +70,7 @@ func (d disks) await(ctx context.Context) *joiner.Unmounted {
 	if d.Unit.IsExecCondition {
 		patience = min(patience, maxWaitBeforeRetry)
 	}
+
 	d.Logf("%s: waiting for it for up to %s; %s", u.Text(), patience, u.Hint())
 
 	for end := time.Now().Add(patience); u != nil && time.Now().Before(end); {
@@ -83,6 +84,7 @@ func (d disks) await(ctx context.Context) *joiner.Unmounted {
 			break
 		}
 	}
+
 	return u
 }
 

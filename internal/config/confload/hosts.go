@@ -28,15 +28,18 @@ func (f facts) listedHosts(ctx context.Context) (l hostList, err error) {
 	if o.Fleet.Hosts == "" {
 		return l, nil
 	}
+
 	hosts, err := address.ParseHosts(o.Fleet.Hosts)
 	if err != nil {
 		return l, exit.Usagef("--hosts: %w", err).About("hosts")
 	}
+
 	clientPort := o.Sources.ClientPort
 	if slices.ContainsFunc(hosts, func(h address.Host) bool { return h.Port == clientPort }) { // probably copied from Patroni's list
 		return l, exit.Usagef("--hosts contains the port %d, which is the client port: "+
 			"leave it out, or give the peer port (%d by default)", clientPort, address.PeerPort).About("hosts")
 	}
+
 	hosts = f.lookUp(ctx, hosts)
 	l.listed, l.openList = address.Expand(hosts)
 	l.mayGrow = f.machine.MayGrow(hosts)
@@ -52,15 +55,18 @@ func (c completed) withList(o settings.Options) settings.Options {
 	if len(c.listed) == 0 {
 		return o
 	}
+
 	scheme := c.scheme(o, "peer-")
 	o.Sources.InitialCluster = c.initialCluster(c.listed, scheme)
 	if c.mayGrow {
 		o.Sources.ResolveHosts = func(ctx context.Context) (string, error) { return c.resolveAgain(ctx, scheme) }
 	}
+
 	outgrowsList := o.Fleet.Group && !c.mayGrow // a DNS name gains addresses as the group grows
 	if !c.openList && !hasToken(o) && !o.Given.ClusterSize && !outgrowsList {
 		o.ClusterSize = len(c.listed)
 	}
+
 	return o
 }
 
@@ -92,11 +98,13 @@ func (c completed) checkInitialMembers() error {
 	if !ambiguous || c.options.Sources.InitialClusterState != joiner.StateNew {
 		return nil
 	}
+
 	var named []string
 	for _, h := range c.listed {
 		place := strings.TrimSuffix(net.JoinHostPort(h.Host, strconv.Itoa(h.Port)), ":"+strconv.Itoa(address.PeerPort))
 		named = append(named, h.MemberName()+"="+place)
 	}
+
 	return exit.Refused(fmt.Errorf("%s in --hosts resolves to several addresses of this host, %s, "+
 		"so the other initial members might mistake it for several hosts: "+
 		"on all of them, use --hosts=%s, which declares each name to be a single host",

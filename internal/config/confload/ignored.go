@@ -20,6 +20,7 @@ func (c completed) ignoredSettings(p joiner.Policy) (all []string) {
 	report := func(flag, used, by string) {
 		all = append(all, fmt.Sprintf("%s is ignored, because %s sets %q: make the two agree, or remove one of them", c.describeSetting(flag), by, used))
 	}
+
 	if name := c.etcd.ExplicitValue("name"); name != "" && currentHostname(name) != p.Name && name != p.Name {
 		by := "hosts"
 		if given.Name {
@@ -27,19 +28,24 @@ func (c completed) ignoredSettings(p joiner.Policy) (all []string) {
 		}
 		report("name", p.Name, describeFlag(by))
 	}
+
 	if given.Name && listedName != "" && listedName != p.Name {
 		all = append(all, fmt.Sprintf("the name %q in --hosts is ignored on this host, because %s sets %q", listedName, describeFlag("name"), p.Name))
 	}
+
 	if given.DataDir && c.hasOtherDir("data-dir", p.DataDir) {
 		report("data-dir", p.DataDir, describeFlag("data-dir"))
 	}
+
 	if given.WALDir && c.hasOtherDir("wal-dir", p.WALDir) {
 		report("wal-dir", p.WALDir, describeFlag("wal-dir"))
 	}
+
 	const peerURLs = "initial-advertise-peer-urls"
 	if urls, err := joiner.PeerURLs(settings.SplitList(c.etcd.ExplicitValue(peerURLs))); given.PeerURLs && err == nil && !slices.Equal(urls, p.PeerURLs) {
 		report(peerURLs, strings.Join(p.PeerURLs, ","), describeFlag(peerURLs))
 	}
+
 	return all
 }
 

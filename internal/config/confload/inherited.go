@@ -36,6 +36,7 @@ func (c completed) withInheritedListeners() completed {
 	if inherited.Loopback || c.hadLoopback() {
 		c = c.withLoopback()
 	}
+
 	if inherited.Metrics.Port != 0 {
 		c = c.withMetrics(inherited.Metrics)
 	}
@@ -44,6 +45,7 @@ func (c completed) withInheritedListeners() completed {
 	if inherited.V2 && !forbidsV2 {
 		c = c.deriving(clusterconf.V2API, "true")
 	}
+
 	return c.deriving(clusterconf.Gateway, string(inherited.Gateway))
 }
 
@@ -77,6 +79,7 @@ func (c completed) withLoopback() completed {
 			urls = append(urls, url)
 		}
 	}
+
 	return c.deriving(clusterconf.ClientURLs, strings.Join(urls, ","))
 }
 
@@ -97,6 +100,7 @@ func (c completed) withMetrics(m clusterconf.Port) completed {
 	if m.Network && c.self.isKnown() {
 		addresses = append(addresses, c.self.address)
 	}
+
 	if m.Loopback && !c.self.address.IsLoopback() {
 		addresses = append(addresses, localhost)
 	}
@@ -109,6 +113,7 @@ func (c completed) withMetrics(m clusterconf.Port) completed {
 		}
 		urls = append(urls, url)
 	}
+
 	return c.deriving(clusterconf.MetricsURLs, strings.Join(urls, ","))
 }
 

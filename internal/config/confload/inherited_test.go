@@ -89,6 +89,7 @@ func TestInheritedLoopbackYieldsToAnotherProgram(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	port := strconv.Itoa(other.Addr().(*net.TCPAddr).Port)
 	own := "http://10.0.0.1:" + port + ",https://10.0.0.1:" + port
 	c := startingAt(t, own)
@@ -117,6 +118,7 @@ func TestClosingHTTPKeepsLoopback(t *testing.T) {
 	if err := c.saveLoopback(); err != nil {
 		t.Fatal(err)
 	}
+
 	if later, err := c.Config.Cluster.File.Inherited(); !later.Listeners.Loopback {
 		t.Errorf("later starts get %+v (%v), want loopback", later, err)
 	}

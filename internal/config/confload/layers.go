@@ -70,6 +70,7 @@ func (l Layers) merge(stack conffile.Stack, env environ.Vars) (Values, error) {
 		}
 		v.Origins[option.Name] = origin
 	}
+
 	return v, nil
 }
 
@@ -93,5 +94,6 @@ func (l Layers) configured() conffile.Stack {
 			return isSource[name]
 		})
 	}
+
 	return stack
 }

@@ -54,17 +54,21 @@ func (f facts) ownFiles() rotation.Settings {
 			own[flag] = value
 		}
 	}
+
 	if len(own) > 0 || f.Unit.Name != "" || f.etcd.File != "" {
 		return own
 	}
+
 	// If a script starts etcd, its flags are unknown. If elastic-etcd is configured with certificates of another CA,
 	// assume that etcd has such certificates too.
 	if cert := cmp.Or(o.Peer.Cert, o.Client.Cert); cert != "" && membercerts.IsFromOtherCA(cert) {
 		own["cert-file"], own["peer-cert-file"] = "", ""
 	}
+
 	if ca := cmp.Or(o.Peer.CA, o.Client.CA); ca != "" && membercerts.IsFromOtherCA(ca) {
 		own["trusted-ca-file"], own["peer-trusted-ca-file"] = "", ""
 	}
+
 	return own
 }
 
@@ -75,6 +79,7 @@ func (f facts) checkMigration(ctx context.Context, self identity) migration {
 	if self.certs == "" {
 		return migration{}
 	}
+
 	o := self.addName(f.Options)
 	m := migration{ownTLSFiles: f.ownFiles(), retained: rotation.Settings{}}
 	var started bool
@@ -82,16 +87,19 @@ func (f facts) checkMigration(ctx context.Context, self identity) migration {
 	if f.purpose.starts() && !f.hasData(o) {
 		return m
 	}
+
 	m.retained = f.removedSettings(m.lastStart, m.ownTLSFiles)
 	nothingToAsk := started && !m.canRelease(m.retained, o)
 	if !f.purpose.starts() || f.secretErr != nil || nothingToAsk {
 		return m
 	}
+
 	disk, err := f.readDisk(o)
 	own := slices.IndexFunc(disk.Members, func(other joiner.Member) bool { return other.ID == disk.MemberID })
 	if err != nil || own < 0 {
 		return m
 	}
+
 	others := trustprobe.Members(ctx, etcdconn.Dialer{}, f.secret.CAs, slices.Delete(slices.Clone(disk.Members), own, own+1))
 	if !started {
 		m.retained = f.removedSettings(settingsBeforeSecret(disk.Members[own], self.address, others, m.ownTLSFiles), m.ownTLSFiles)
@@ -99,6 +107,7 @@ func (f facts) checkMigration(ctx context.Context, self identity) migration {
 			m.retained["advertise-client-urls"], m.retained["listen-client-urls"] = "", "" // a script sets them, or etcd's default does
 		}
 	}
+
 	unknown := m.mustStayUnset(m.retained)
 	maps.DeleteFunc(m.retained, func(flag, _ string) bool { _, is := unknown[flag]; return is })
 	m.retained, m.earlyWarning = rotation.RetainedSettings(rotation.Migration{
@@ -160,6 +169,7 @@ func (f facts) removedSettings(last, own rotation.Settings) rotation.Settings {
 			gone[flag] = value
 		}
 	}
+
 	return gone
 }
 
@@ -172,9 +182,11 @@ func settingsBeforeSecret(self joiner.Member, ip netip.Addr, others rotation.Mem
 	if isPlain(peer) && peer != settings.DefaultPeerURL {
 		last["initial-advertise-peer-urls"], last["listen-peer-urls"] = peer, listenersAt(ip, self.PeerURLs)
 	}
+
 	if isPlain(client) && peer != settings.DefaultPeerURL {
 		last["advertise-client-urls"], last["listen-client-urls"] = client, withHTTPS(listenersAt(ip, self.ClientURLs))
 	}
+
 	hasOwn := migration{ownTLSFiles: own}.has
 	signOwn := slices.ContainsFunc(others, func(m rotation.Member) bool { return !m.PlainPeers && slices.Contains(m.Signs, rotation.OwnCA) })
 	for _, prefix := range []string{"", "peer-"} {
@@ -184,6 +196,7 @@ func settingsBeforeSecret(self joiner.Member, ip netip.Addr, others rotation.Mem
 			last[prefix+"trusted-ca-file"] = ""
 		}
 	}
+
 	return last
 }
 
@@ -221,6 +234,7 @@ func (c completed) whileMigrating(derived []joiner.Setting, o settings.Options) 
 	if c.self.certs == "" {
 		return derived
 	}
+
 	derivesNoURLs := c.derivesNoURLs()
 	hasOldPeerURLs := isPlain(o.PeerURLs) || m.has("peer-cert-file", "peer-auto-tls")
 	asBefore := derivesNoURLs && hasOldPeerURLs
@@ -231,14 +245,17 @@ func (c completed) whileMigrating(derived []joiner.Setting, o settings.Options) 
 			all = append(all, s)
 		}
 	}
+
 	for _, flag := range slices.Sorted(maps.Keys(m.retained)) {
 		if m.retained[flag] != "" && flag != "initial-advertise-peer-urls" { // the decision sets the peer URL
 			all = append(all, joiner.Setting{Flag: flag, Value: m.retained[flag]})
 		}
 	}
+
 	if i := slices.IndexFunc(all, func(s joiner.Setting) bool { return s.Flag == "listen-client-urls" }); i >= 0 {
 		all[i].Value = withHTTPS(all[i].Value)
 	}
+
 	return all
 }
 
@@ -249,6 +266,7 @@ func (m migration) excludes(flag string) bool {
 	if strings.HasPrefix(flag, "peer-") {
 		prefix = "peer-"
 	}
+
 	cert := m.has(prefix+"cert-file", prefix+"auto-tls")
 	ca := m.has(prefix + "trusted-ca-file")
 	switch strings.TrimPrefix(flag, prefix) {
@@ -259,6 +277,7 @@ func (m migration) excludes(flag string) bool {
 	case "cert-allowed-cn":
 		return cert || ca || m.has("peer-client-cert-file")
 	}
+
 	return false
 }
 
@@ -268,6 +287,7 @@ func (c completed) legacySettings(peerURLs []string) rotation.Settings {
 	if peer := strings.Join(peerURLs, ","); isPlain(peer) {
 		all["initial-advertise-peer-urls"], all["listen-peer-urls"] = peer, c.conf.Get("listen-peer-urls")
 	}
+
 	_, hadPlainClients := c.migration.lastStart["listen-client-urls"]
 	keepsPlainClients := hadPlainClients && isPlain(c.conf.Get("listen-client-urls"))
 	if len(all) > 0 || keepsPlainClients {
@@ -275,6 +295,7 @@ func (c completed) legacySettings(peerURLs []string) rotation.Settings {
 			all[flag] = c.conf.Get(flag)
 		}
 	}
+
 	maps.Copy(all, c.migration.ownTLSFiles)
 	maps.Copy(all, c.migration.retained)
 	return all

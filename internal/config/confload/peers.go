@@ -31,6 +31,7 @@ func withPeerAccess(s settings.TLS, etcd etcdconf.Config, o settings.Options) se
 			s.Peer = files
 		}
 	}
+
 	return s
 }
 
@@ -70,6 +71,7 @@ func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdap
 	default:
 		d.TLSFiles = o.Peer
 	}
+
 	return &d
 }
 
@@ -114,6 +116,7 @@ func sourceAddress(etcd etcdconf.Config, peerURLs []string) net.IP {
 			on, _ = strconv.ParseBool(strings.TrimSpace(value)) // etcd exits on any other value
 		}
 	}
+
 	for _, raw := range peerURLs {
 		if u, err := url.Parse(raw); on && err == nil {
 			if ip := net.ParseIP(u.Hostname()); ip != nil && !ip.IsLoopback() && !ip.IsUnspecified() {
@@ -121,5 +124,6 @@ func sourceAddress(etcd etcdconf.Config, peerURLs []string) net.IP {
 			}
 		}
 	}
+
 	return nil
 }

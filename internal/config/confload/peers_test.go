@@ -52,15 +52,18 @@ func TestOfferAs(t *testing.T) {
 		useEtcdCiphers(&d, etcdconf.OfUnit(generator.Unit{Command: command, Environment: env}, ""))
 		return d
 	}
+
 	const rsa = tls.TLS_RSA_WITH_AES_256_GCM_SHA384
 	etcd := []string{"/usr/bin/etcd"}
 	set := offer(etcd, map[string]string{"ETCD_TLS_MAX_VERSION": "TLS1.2", "ETCD_CIPHER_SUITES": tls.CipherSuiteName(rsa)})
 	if set.MaxVersion != tls.VersionTLS12 || !slices.Equal(set.CipherSuites, []uint16{rsa}) {
 		t.Errorf("with etcd's settings: %+v", set)
 	}
+
 	if unset := offer(etcd, nil); unset.CipherSuites != nil {
 		t.Errorf("where etcd has the defaults: %+v", unset)
 	}
+
 	if unknown := offer(nil, nil); !slices.Contains(unknown.CipherSuites, rsa) {
 		t.Errorf("where etcd's settings are unknown: %+v", unknown)
 	}

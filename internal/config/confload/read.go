@@ -49,6 +49,7 @@ func read(ctx context.Context, in Input, purpose Purpose) (f facts, err error) {
 	if err := in.Unit.CheckSettings(o); err != nil || !o.Fleet.Given() {
 		return f, err
 	}
+
 	if err := checkFleet(o); err != nil {
 		return f, err
 	}
@@ -56,6 +57,7 @@ func read(ctx context.Context, in Input, purpose Purpose) (f facts, err error) {
 	if purpose != Observer && f.inheritsSettings() {
 		f.etcd = etcdconf.OfEnviron(in.Env)
 	}
+
 	f.secret, f.secretErr = o.Fleet.ReadSecret()
 	if f.mayBeMember() {
 		f.past = f.readAddressHistory()
@@ -65,6 +67,7 @@ func read(ctx context.Context, in Input, purpose Purpose) (f facts, err error) {
 	if err != nil || purpose != Start {
 		return f, err
 	}
+
 	return f.awaitAddress(ctx)
 }
 
@@ -85,6 +88,7 @@ func checkFleet(o settings.Options) error {
 	case o.Fleet.CertLifetime < minLifetime:
 		return exit.Usagef("--cert-lifetime=%s is shorter than %s", o.Fleet.CertLifetime, minLifetime).About("cert-lifetime")
 	}
+
 	_, err := parseCertNames(o.Fleet.CertNames)
 	return err
 }
@@ -96,10 +100,12 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	if f.hostList, err = f.listedHosts(ctx); err != nil {
 		return f, err
 	}
+
 	f = f.withPlaceholderList()
 	if len(f.listed) == 0 && o.Fleet.Hosts != "" && !f.hasData(o) {
 		return f, exit.NotNow(f.errNoAddress()).About("hosts")
 	}
+
 	if !f.mayBeMember() {
 		return f, nil
 	}
@@ -116,6 +122,7 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	} else if f.past.isKnownByName() {
 		f.past.resolved = f.lookUp(ctx, []address.Host{f.past.entry})[0]
 	}
+
 	if !f.machine.Has(f.formerAddress()) {
 		f.past.peers = f.lookUp(ctx, peersOf(f.past.others))
 	}
@@ -126,6 +133,7 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 			return len(h.Addrs) > 0 && h.Addrs[0].IsLoopback() // a local service says nothing about the route to the members
 		})
 	}
+
 	return f, nil
 }
 
@@ -183,6 +191,7 @@ func parseURLs(urls []string) (hosts []address.Host) {
 			hosts = append(hosts, one[0])
 		}
 	}
+
 	return hosts
 }
 
@@ -217,5 +226,6 @@ func (f facts) certsDir(o settings.Options) membercerts.Dir {
 	if abs, err := filepath.Abs(dir); err == nil {
 		dir = abs
 	}
+
 	return membercerts.Dir(dir)
 }

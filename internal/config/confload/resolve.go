@@ -72,6 +72,7 @@ func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	if purpose == Start {
 		findUnmounted = d.await
 	}
+
 	unmounted := findUnmounted(ctx)
 	cannotStart := purpose == Start && unmounted != nil
 	if cannotStart { // nothing is written to the empty mount point
@@ -87,6 +88,7 @@ func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 		d = in.disksOf(s.Policy.DataDir, s.Policy.WALDir)
 		unmounted = d.findUnmounted(ctx)
 	}
+
 	s.Mounts = d.record
 	s.Unmounted = unmounted
 	s.UnderSystemd = in.Unit.Manager != nil
@@ -112,6 +114,7 @@ func resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	default:
 		s, err = c.forStart()
 	}
+
 	if err != nil {
 		return s, err
 	}
@@ -178,10 +181,12 @@ func (c completed) withPackages(ctx context.Context, s settings.Settings) (setti
 	if c.Unit.Name == "" || c.Unit.Manager == nil {
 		return s, nil
 	}
+
 	host := etcdbin.Of(c.Root, c.Unit.Name)
 	if _, exists := host.Read(); !exists {
 		return s, nil
 	}
+
 	if err := c.conf.CheckBinary(); err != nil {
 		if host.InUse() && c.purpose.starts() {
 			return s, exit.Refused(fmt.Errorf("%w; to run the unit's own etcd, remove %s", err, host.File))

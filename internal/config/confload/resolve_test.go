@@ -51,6 +51,7 @@ func inputs(dir string) []namedInput {
 		in.Options.Fleet.Hosts, in.Options.Fleet.Address, in.Options.Given.Source = "127.0.0.1,127.0.0.2,127.0.0.3", "127.0.0.2", true
 		in.Options.DataDir, in.Options.Given.DataDir = dir+"/data", true
 	}
+
 	secure := func(in *Input) { fleet(in); in.Options.Fleet.SecretFile = dir + "/secret" }
 	return []namedInput{
 		{"nothing", func(*Input) {}},
@@ -110,6 +111,7 @@ func TestSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	t.Chdir(dir) // for the default data dir
 	writeSecret(t, dir+"/secret")
@@ -117,6 +119,7 @@ func TestSettings(t *testing.T) {
 	if err := os.Chmod(dir+"/public", 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	var b strings.Builder
 	for _, c := range inputs(dir) {
 		for _, p := range []struct {
@@ -129,16 +132,19 @@ func TestSettings(t *testing.T) {
 			fmt.Fprintf(&b, "== %s: %s\n%s", c.name, p.name, describe(s, err))
 		}
 	}
+
 	got := strings.ReplaceAll(b.String(), dir, "DIR")
 	if *update {
 		if err := os.WriteFile(table, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	text, err := os.ReadFile(table)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	wanted := strings.Split(string(text), "== ")
 	for i, block := range strings.Split(got, "== ") {
 		if i >= len(wanted) || block != wanted[i] {
@@ -151,6 +157,7 @@ func describe(s settings.Settings, err error) string {
 	if err != nil {
 		return fmt.Sprintf("exit %d: %v\n", exit.Code(err), err)
 	}
+
 	p := s.Policy
 	var b strings.Builder
 	fmt.Fprintf(&b, "member %q at %v, clients at %v, data %q, WAL %q, size %d, unit %q\n", p.Name, p.PeerURLs, s.OwnClientURLs, p.DataDir, p.WALDir, p.Size, p.Unit)
@@ -159,14 +166,18 @@ func describe(s settings.Settings, err error) string {
 	if s.Dialer != nil && !s.Dialer.Unsigned {
 		fmt.Fprintf(&b, "etcd dials with %v\n", s.Dialer.TLSFiles)
 	}
+
 	if s.Certs != nil {
 		fmt.Fprintf(&b, "certificates in %s for %s, from before the secret %v\n", s.Certs.Dir, s.Certs.Names[0], s.Certs.LegacySettings)
 	}
+
 	if s.SecretMode == settings.SecretSigns {
 		fmt.Fprintf(&b, "only signs, with %d secrets, and keeps its records in %q\n", len(s.CAs), s.MemberDir())
 	}
+
 	for _, d := range s.Derived {
 		fmt.Fprintf(&b, "  %s=%s\n", d.Flag, d.Value)
 	}
+
 	return b.String()
 }

@@ -42,6 +42,7 @@ func tlsSettings(dir membercerts.Dir) (all []joiner.Setting) {
 	if dir == "" {
 		return nil
 	}
+
 	for _, prefix := range []string{"", "peer-"} {
 		all = append(all,
 			joiner.Setting{Flag: prefix + "trusted-ca-file", Value: dir.Path(membercerts.CAFile)},
@@ -49,6 +50,7 @@ func tlsSettings(dir membercerts.Dir) (all []joiner.Setting) {
 			joiner.Setting{Flag: prefix + "key-file", Value: dir.Path(membercerts.MemberKeyFile)},
 			joiner.Setting{Flag: prefix + "client-cert-auth", Value: "true"})
 	}
+
 	// An auth token expires on every member that the client does not use. Old versions of Patroni do not log in again
 	// to renew their lease, so they would lose their primary when their member fails.
 	all = append(all, joiner.Setting{Flag: "auth-token-ttl", Value: authTokenTTL})
@@ -62,12 +64,14 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 	if s.SecretMode != settings.SecretIssues {
 		return s, nil
 	}
+
 	if err := c.secretErr; err != nil {
 		if errors.Is(err, fs.ErrPermission) {
 			err = fmt.Errorf("%w: run this command with sudo", err)
 		}
 		return s, exit.Usagef("--secret-file: %w", err).About("secret-file")
 	}
+
 	if c.self.certs != "" {
 		certs := &membercerts.Host{
 			Dir:       c.self.certs,
@@ -88,13 +92,16 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 		}
 		s.Certs, certs.LegacySettings = certs, c.legacySettings(s.Policy.PeerURLs)
 	}
+
 	s.SecretFile, s.CAs = c.secret.Name, c.secret.CAs
 	if names, _ := parseCertNames(c.options.Fleet.CertNames); len(names) > 0 && s.Policy.Group { // checkFleet has rejected a wrong one
 		s.BalancerName = names[0]
 	}
+
 	if s.Certs != nil {
 		s.IgnoreDropped(s.Certs.Dropped)
 	}
+
 	return s, nil
 }
 
@@ -105,6 +112,7 @@ func (c completed) withSigningSecret(s settings.Settings) (settings.Settings, er
 	if s.SecretMode != settings.SecretSigns {
 		return s, nil
 	}
+
 	source, err := c.options.Fleet.ReadSecret()
 	switch denied := errors.Is(err, fs.ErrPermission); {
 	case denied && c.purpose == Observer:
@@ -114,12 +122,14 @@ func (c completed) withSigningSecret(s settings.Settings) (settings.Settings, er
 	case err != nil:
 		return s, exit.Usagef("--%s: %w", flag, err).About(flag)
 	}
+
 	s.SecretFile = source.Name
 	s.CAs = source.CAs
 	if c.mayBeMember() {
 		s.SigningDir = string(c.certsDir(c.options))
 		s.IgnoreDropped(s.SigningRecord().Read().Dropped)
 	}
+
 	return s, c.checkPrivate(flag, c.options.Fleet.SigningSecretFile)
 }
 
@@ -131,11 +141,13 @@ func (c completed) withInMemoryCerts(s settings.TLS, cas secret.CAs) (settings.T
 	if o.Client.Cert == "" {
 		s.Client, s.ClientTLS = admin, cas.ClientTLS(secret.Admin())
 	}
+
 	peerCert, _ := c.conf.Lookup("peer-cert-file")
 	etcdHasOwnCert := peerCert.Text != "" && peerCert.From != etcdconf.Derived
 	if o.Peer.Cert == "" && !etcdHasOwnCert {
 		s.Peer, s.PeerTLS = member, cas.ClientTLS(secret.Member())
 	}
+
 	for _, config := range []*tls.Config{s.ClientTLS, s.PeerTLS} {
 		if config != nil && o.Client.CA != "" {
 			if err := certfile.AddCAs(config.RootCAs, o.Client.CA); err != nil {
@@ -143,6 +155,7 @@ func (c completed) withInMemoryCerts(s settings.TLS, cas secret.CAs) (settings.T
 			}
 		}
 	}
+
 	return s, nil
 }
 
@@ -165,15 +178,18 @@ func (c completed) checkPrivate(flag, file string) error {
 	if file == "" || c.options.Fleet.Draft != nil { // setup or adopt installs a private copy
 		return nil
 	}
+
 	if err := secret.CheckPrivate(file); err != nil {
 		return exit.Refused(fmt.Errorf("%w: run chmod 600 %s", err, format.ShellWord(file))).About(flag)
 	}
+
 	user, err := c.conf.User.Account()
 	etcdIsNotRoot := err == nil && user.UID != 0
 	if info, err := os.Stat(file); err == nil && etcdIsNotRoot && int(info.Sys().(*syscall.Stat_t).Uid) == user.UID {
 		return exit.Refused(fmt.Errorf("%w in %s, which belongs to etcd's user: run chown root %s",
 			secret.ErrExposed, file, format.ShellWord(file))).About(flag)
 	}
+
 	return nil
 }
 
@@ -186,12 +202,15 @@ func (c completed) certNames(peerURLs []string) []string {
 			names = append(names, u.Hostname())
 		}
 	}
+
 	if i := address.Entry(c.knownHosts, c.self.address, c.self.name); i >= 0 && len(c.explicitHosts) == 0 { // new hosts dial this entry
 		names = append(names, c.knownHosts[i].Host)
 	}
+
 	for _, ip := range append(c.machine.Addrs(), netip.MustParseAddr("127.0.0.1"), netip.IPv6Loopback()) {
 		names = append(names, ip.String())
 	}
+
 	given, _ := parseCertNames(c.options.Fleet.CertNames) // checkFleet has rejected a wrong one
 	var distinct []string
 	for _, name := range slices.Concat(names, []string{"localhost"}, given) {
@@ -199,6 +218,7 @@ func (c completed) certNames(peerURLs []string) []string {
 			distinct = append(distinct, name)
 		}
 	}
+
 	return distinct
 }
 
@@ -234,6 +254,7 @@ func parseCertNames(list string) (names []string, err error) {
 				"give a name such as etcd.example.com, without a scheme, port or wildcard", item).About("cert-names")
 		}
 	}
+
 	return names, nil
 }
 
@@ -247,11 +268,13 @@ func (c completed) ignoreDropped(certs *membercerts.Host) error {
 			"to bootstrap a new cluster with the dropped secret instead, remove %s",
 			c.secret.Name, certs.CAs, format.ShellWord(string(certs.Dir)))).About("secret-file")
 	}
+
 	for _, ca := range certs.CAs {
 		if dropped.Has(ca) { // the entry may have only the ID so far
 			dropped = dropped.With(ca.Revocation())
 		}
 	}
+
 	certs.Ignore(dropped)
 	return nil
 }

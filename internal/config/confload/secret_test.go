@@ -28,11 +28,13 @@ func TestDroppedSecretIsIgnored(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	write := func(file, text string) {
 		if err := os.WriteFile(dir+"/"+file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	write(statedir.DroppedFile, `{"dropped":[{"id":"`+old.ID+`"}]}`)
 	in := Input{Options: defaults(), Unit: etcdunit.OfFile(""), Root: dir}
 	o := &in.Options
@@ -53,6 +55,7 @@ func TestDroppedSecretIsIgnored(t *testing.T) {
 			t.Errorf("with the dropped secret %s, the warnings are %q", place, warnings)
 		}
 	}
+
 	write("secret", dropped)
 	if _, err := Resolve(t.Context(), in, Member); err == nil || !strings.Contains(err.Error(), "has dropped") {
 		t.Errorf("with only the dropped secret: %v", err)

@@ -40,6 +40,7 @@ func resolveStart(ctx context.Context, in Input, purpose Purpose, installed *con
 	if warning := unit.Etcd.DeliveryWarning(s.BootstrapConfig()); warning != "" {
 		s.StartWarnings = append(s.StartWarnings, warning)
 	}
+
 	return s, nil
 }
 
@@ -52,9 +53,11 @@ func NextStart(ctx context.Context, command Layers, unit *etcdunit.Target) (sett
 	if command.Config == nil || conf == nil { // any mistake is in files that are not about this etcd
 		return startLikeCommand(ctx, command, unit.AtNextStart(nil), conf)
 	}
+
 	if err != nil {
 		return settings.Settings{}, fmt.Errorf("%w: %s", ErrMistakes, format.OneLine(err))
 	}
+
 	if err := unit.CheckLoadable(conf); err != nil {
 		return settings.Settings{}, fmt.Errorf("%w: %w", ErrMistakes, err)
 	}
@@ -62,6 +65,7 @@ func NextStart(ctx context.Context, command Layers, unit *etcdunit.Target) (sett
 	if unit.Proposed != nil {
 		conf.Cluster.Propose(unit.Proposed)
 	}
+
 	next := unit.AtNextStart(conf)
 	s, err := startAsConfigured(ctx, conf, next, unitLayer(next, conf))
 	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))

@@ -37,6 +37,7 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 	if c.migration.earlyWarning != "" {
 		s.Warnings = append(s.Warnings, c.migration.earlyWarning)
 	}
+
 	s, wrong := c.withSigningSecret(s)
 	if wrong != nil {
 		if !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
@@ -44,10 +45,12 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 		}
 		s.Warnings = append(s.Warnings, wrong.Error())
 	}
+
 	s, wrong = c.withSecret(s)
 	if wrong == nil {
 		wrong = c.checkPrivate("secret-file", c.options.Fleet.SecretFile)
 	}
+
 	if wrong != nil {
 		if !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
 			return s, wrong
@@ -60,21 +63,25 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 			s.Client, _ = c.filesOfSecret()
 		}
 	}
+
 	if c.purpose == Start {
 		if err := Renew(s.Certs); err != nil {
 			return s, err
 		}
 	}
+
 	var err error
 	if s.TLS, err = c.withClientCerts(s.TLS, s.Identity); err != nil {
 		return s, err
 	}
+
 	s.OwnCerts, s.Dialer = c.peerFilesToCheck(), dialer(c.conf, c.options, s.Policy.PeerURLs)
 	useEtcdCiphers(s.Dialer, c.confOrEnviron())
 	if s.Certs != nil && s.PeerTLS != nil && len(s.Certs.Due(time.Now())) > 0 { // the start replaces the files
 		s.OwnCerts = preflight.Files{}
 		s.Dialer = &etcdapi.PeerDialer{Unsigned: true, From: s.Dialer.From}
 	}
+
 	return s, nil
 }
 
@@ -90,9 +97,11 @@ func (c completed) withClientCerts(t settings.TLS, id settings.Identity) (settin
 		c.addFallbacks(t, id)
 		t.OwnCAFiles = c.ownCAFiles()
 	}
+
 	if t.Client == (etcdapi.TLSFiles{}) {
 		t.Client = ClientFilesOf(c.conf)
 	}
+
 	return t, nil
 }
 
@@ -135,6 +144,7 @@ func ClientFilesOf(etcd etcdconf.Config) etcdapi.TLSFiles {
 	if ca == "" || !strings.Contains(etcd.Get("advertise-client-urls"), "https://") {
 		return etcdapi.TLSFiles{}
 	}
+
 	roots := x509.NewCertPool()
 	if err := certfile.AddCAs(roots, ca); err != nil {
 		return etcdapi.TLSFiles{}
@@ -146,6 +156,7 @@ func ClientFilesOf(etcd etcdconf.Config) etcdapi.TLSFiles {
 			return files
 		}
 	}
+
 	return etcdapi.TLSFiles{CA: ca}
 }
 
@@ -174,6 +185,7 @@ func (c completed) addFallbacks(s settings.TLS, id settings.Identity) {
 		admin = etcdapi.TLSFiles{}
 		member = etcdapi.TLSFiles{}
 	}
+
 	clients := []etcdapi.TLSFiles{admin}
 	peers := []etcdapi.TLSFiles{member, o.Peer, o.Client}
 	if m := c.migration; len(m.ownTLSFiles)+len(m.retained) > 0 {
@@ -187,6 +199,7 @@ func (c completed) addFallbacks(s settings.TLS, id settings.Identity) {
 			})
 		}
 	}
+
 	fallBack(s.ClientTLS, clients)
 	fallBack(s.PeerTLS, peers)
 }
@@ -197,6 +210,7 @@ func fallBack(c *tls.Config, files []etcdapi.TLSFiles) {
 	if c == nil {
 		return
 	}
+
 	var pairs []tls.Certificate
 	for _, f := range files {
 		if f.CA != "" {
@@ -209,6 +223,7 @@ func fallBack(c *tls.Config, files []etcdapi.TLSFiles) {
 			pairs = append(pairs, pair)
 		}
 	}
+
 	ofSecret := c.GetClientCertificate
 	c.GetClientCertificate = func(asked *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		pair, err := ofSecret(asked)

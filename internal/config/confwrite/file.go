@@ -66,12 +66,15 @@ func WrittenBy(command, text string, signs ...string) bool {
 			lines = append(lines, strings.NewReplacer(`"`, "", "'", "").Replace(line))
 		}
 	}
+
 	if found := author.FindStringSubmatch(strings.Join(words, " ")); found != nil {
 		return found[1] == command
 	}
+
 	lacks := func(sign string) bool {
 		return !slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, sign) })
 	}
+
 	return len(signs) > 0 && strings.IndexAny(text, "#;") != 0 && !slices.ContainsFunc(signs, lacks)
 }
 
@@ -84,6 +87,7 @@ func (f File) Text() (string, error) {
 	for _, name := range f.Drop {
 		lines = slices.DeleteFunc(lines, lineSets(name))
 	}
+
 	for _, v := range f.Variables {
 		if !utf8.ValidString(v.Value) || strings.ContainsFunc(v.Value, unicode.IsControl) {
 			return "", exit.Usagef("%s=%q: a value of the configuration must be UTF-8 without control characters", v.Name, v.Value)
@@ -94,10 +98,12 @@ func (f File) Text() (string, error) {
 		}
 		lines = slices.Insert(slices.DeleteFunc(lines, lineSets(v.Name)), at, v.String())
 	}
+
 	sameLine := func(a, b string) bool { return strings.TrimSpace(a) == strings.TrimSpace(b) }
 	if f.Earlier != "" && slices.EqualFunc(lines, before, sameLine) {
 		return f.Earlier, nil
 	}
+
 	return strings.Join(lines, "\n") + "\n", nil
 }
 

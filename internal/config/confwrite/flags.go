@@ -34,16 +34,19 @@ func (f Flags) ForStorage() (Flags, error) {
 	if err := f.checkLogin(); err != nil {
 		return nil, err
 	}
+
 	if f["discovery-password"] != "" || strings.Contains(f["discovery-user"], ":") {
 		return nil, exit.Usagef("every user can read the configuration: " +
 			"put the password for discovery into a file of mode 0600, and give --discovery-password-file=FILE")
 	}
+
 	kept := maps.Clone(f)
 	for _, flag := range listFlags {
 		if list, given := kept[flag]; given {
 			kept[flag] = format.OneLineList(list)
 		}
 	}
+
 	for _, flag := range pathFlags {
 		path := kept[flag]
 		switchedOff := flag == "history-dir" && path == "no"
@@ -54,6 +57,7 @@ func (f Flags) ForStorage() (Flags, error) {
 			}
 		}
 	}
+
 	return kept, nil
 }
 
@@ -65,12 +69,14 @@ func (f Flags) checkLogin() error {
 		return exit.Usagef("each start of etcd needs the password, and every user can read the configuration: "+
 			"put the password into a file of mode 0600, and give --user=%s --password-file=FILE", user)
 	}
+
 	ofThisProcess := strings.HasPrefix(file, "/dev/") || strings.HasPrefix(file, "/proc/")
 	info, err := os.Stat(file)
 	isTransient := func() bool { return !info.Mode().IsRegular() || ofThisProcess }
 	if err == nil && isTransient() {
 		return exit.Usagef("--password-file=%s will be gone when this command exits, but each start of etcd needs the password: give a regular file", file)
 	}
+
 	return nil
 }
 

@@ -34,22 +34,28 @@ func (h Host) Prepare(f File) (c Change, err error) {
 	if c.Text, err = f.Text(); err != nil {
 		return c, err
 	}
+
 	if _, err := os.Lstat(h.path(Path)); !errors.Is(err, fs.ErrNotExist) && f.Earlier == "" {
 		return c, exit.Refused(fmt.Errorf("%s already exists, and will not be overwritten: move it away", Path))
 	}
+
 	if err := checkOnlyRootCanChange(h.path("/"), Path); err != nil {
 		return c, err
 	}
+
 	if h.Target.Unit.Wired || h.hasGenerator() {
 		return c, nil
 	}
+
 	if c.Binary, err = os.Executable(); err != nil {
 		return c, exit.Unexpected(err)
 	}
+
 	if !isPersistent(c.Binary) {
 		return c, exit.Refused(fmt.Errorf("elastic-etcd is not installed, but systemd has to run it at each boot: "+
 			"install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
 	}
+
 	c.Text += linkComment
 	return c, checkOnlyRootCanChange("/", c.Binary)
 }
@@ -97,15 +103,19 @@ func (c Change) Install(ctx context.Context, check func(context.Context) error) 
 	if err == nil {
 		err = c.host.Reload(ctx)
 	}
+
 	if err == nil {
 		err = check(ctx)
 	}
+
 	if err == nil {
 		return nil
 	}
+
 	if stuck := c.rollBack(made); stuck != nil {
 		return exit.Refused(fmt.Errorf("%w; the change could not be rolled back (%w): run %s", err, stuck, undoCommand(c.host.Target.Name, c.Text)))
 	}
+
 	return exit.Errorf("%w; this host was left unchanged", err)
 }
 
@@ -139,6 +149,7 @@ func (c Change) rollBack(made []string) error {
 			return err
 		}
 	}
+
 	for _, path := range slices.Backward(made) {
 		if _, err := os.Lstat(path); err != nil {
 			continue
@@ -148,9 +159,11 @@ func (c Change) rollBack(made []string) error {
 		}
 		removed = true
 	}
+
 	if !removed {
 		return nil
 	}
+
 	return c.host.ReconnectAndReload()
 }
 

@@ -16,6 +16,7 @@ func TestSavedByAnEditor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	bare := strings.TrimPrefix(text, Header("setup"))
 	for name, saved := range map[string]string{
 		"CRLF":             strings.ReplaceAll(text, "\n", "\r\n"),
@@ -42,6 +43,7 @@ func TestSavedByAnEditor(t *testing.T) {
 			t.Errorf("%s: changed to %q", name, got)
 		}
 	}
+
 	for _, foreign := range []string{"", "ELASTIC_ETCD_HOSTS=a\n", "# Ansible managed\n" + bare, Header("adopt") + bare} {
 		if WrittenBy("setup", foreign, sign) {
 			t.Errorf("%q is taken to be written by setup", foreign)

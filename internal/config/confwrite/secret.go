@@ -39,9 +39,11 @@ func ReadSecretOnce(path string) (secret.CAs, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if len(text) > maxSecretInput {
 		return nil, fmt.Errorf("%s is larger than %d KiB, so it is not a secret", name, maxSecretInput>>10)
 	}
+
 	return secret.ParseFile(name, text)
 }
 

@@ -34,6 +34,7 @@ func (t *Target) CheckWiring(conf *conffile.Config) []conffile.Finding {
 		}
 		return []conffile.Finding{{Text: conf.Unit + " does not call elastic-etcd yet: run systemctl daemon-reload"}}
 	}
+
 	return t.loadFindings(conf)
 }
 
@@ -42,6 +43,7 @@ func (t *Target) CheckIgnored(conf *conffile.Config) []conffile.Finding {
 	if t.Etcd.File == "" {
 		return nil
 	}
+
 	var all []conffile.Finding
 	for _, l := range conf.EtcdLines() {
 		if l.Name != "ETCD_CONFIG_FILE" {
@@ -52,6 +54,7 @@ func (t *Target) CheckIgnored(conf *conffile.Config) []conffile.Finding {
 			})
 		}
 	}
+
 	return all
 }
 

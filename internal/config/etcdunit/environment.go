@@ -33,6 +33,7 @@ func DropUntrustedEnv(ctx context.Context, env environ.Vars) (environ.Vars, erro
 	if err != nil {
 		return env, exit.NotNow(fmt.Errorf("cannot find out from systemd who can set the environment of this process: %w", err))
 	}
+
 	unsafeFiles := unit.Strangers()
 	if len(unsafeFiles) == 0 {
 		return restoreNoProxy(ctx, env, unit), nil
@@ -102,6 +103,7 @@ func rejectUntrusted(env environ.Vars, trusted map[string]string, unsafeFiles []
 			names = append(names, name)
 		}
 	}
+
 	if len(names) == 0 {
 		return nil
 	}
@@ -144,6 +146,7 @@ func trustedOnly(env environ.Vars, trusted map[string]string) environ.Vars {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		kept = append(kept, name+"="+all[name])
 	}
+
 	return kept
 }
 

@@ -36,9 +36,11 @@ func (t *Target) CheckLoaded(ctx context.Context, inherited environ.Vars) error 
 	if conf != nil && conf.Unit != t.Name {
 		conf = nil
 	}
+
 	if conf != nil && conf.LosesSettings() {
 		return errNoSettings(errors.New(format.OneLine(mistakes)))
 	}
+
 	if err := t.CheckLoadable(conf); err != nil {
 		return errNoSettings(err)
 	}
@@ -47,13 +49,16 @@ func (t *Target) CheckLoaded(ctx context.Context, inherited environ.Vars) error 
 	if own == "" || inherited.Get("INVOCATION_ID") == "" { // the environment is not that of a unit
 		return nil
 	}
+
 	u := t.Unit
 	if own != t.Name { // a oneshot unit that runs before etcd
 		u, _ = t.Manager.Unit(ctx, own) // the zero value has no files
 	}
+
 	if files := skippedFiles(settingsFiles(u), u, inherited); len(files) > 0 {
 		return errNoSettings(fmt.Errorf("systemd has not passed on the variables of %s: make sure that it can read that file", strings.Join(files, ", ")))
 	}
+
 	return nil
 }
 
@@ -82,6 +87,7 @@ func checkLoadable(kernel selinux.Kernel, u generator.Unit, conf *conffile.Confi
 			return fmt.Errorf("%w: run %s && systemctl daemon-reload", p, p.Fix)
 		}
 	}
+
 	return nil
 }
 
@@ -136,6 +142,7 @@ func settingsFiles(u generator.Unit) (all []settingsFile) {
 			}
 		}
 	}
+
 	return all
 }
 
@@ -162,6 +169,7 @@ func skippedFiles(files []settingsFile, u generator.Unit, got environ.Vars) (pat
 			paths = append(paths, file.path)
 		}
 	}
+
 	return paths
 }
 
@@ -175,11 +183,13 @@ func (t *Target) checkDelivered(ctx context.Context, variables joiner.EtcdConfig
 	if why := u.Refusal(); why != "" && t.IsExecCondition { // the generator's refusing ExecCondition= has replaced ours, but systemd does not run it in this start
 		return errNoSettings(errors.New(why))
 	}
+
 	if name := undeliveredVariable(variables, u.Process().Environ); name != "" {
 		return errNoSettings(fmt.Errorf("%s does not get %s from %s, because another drop-in masks that file "+
 			"or has an empty Environment= or EnvironmentFile=. To find it, run: systemctl cat %s",
 			t.Name, name, t.DropIn, format.ShellWord(t.Name)))
 	}
+
 	return nil
 }
 

@@ -59,10 +59,12 @@ func TestCheckLoadable(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	conf, err := conffile.Read(root)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const gate = "elastic-etcd apply --gate --unit=etcd.service"
 	for name, c := range map[string]struct {
 		files                  []string
@@ -86,9 +88,11 @@ func TestCheckLoadable(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", name, err, c.wants)
 		}
 	}
+
 	if err := os.Remove(main); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := checkLoadable(mislabelled{}, generator.Unit{EnvironmentFiles: []string{main}, Decision: strings.Fields(gate)}, nil); err != nil {
 		t.Errorf("a host without a configuration: %v", err)
 	}

@@ -64,6 +64,7 @@ func (t *Target) planProxy(f proxyenv.Facts, probe func(proxyenv.Facts) proxyenv
 	if vars.HTTP == "" && vars.HTTPS == "" {
 		return Proxy{}
 	}
+
 	isOurs := strings.Contains(place, "/elastic-etcd/"+generator.ConfigName) // meant for the bucket or the discovery service
 	f.Vars = vars
 	f.OfUnit = place != "" && !isOurs
@@ -83,6 +84,7 @@ func (t *Target) planProxy(f proxyenv.Facts, probe func(proxyenv.Facts) proxyenv
 	case f.Verdict == proxyenv.Broken:
 		p.Warning = "etcd bypasses the proxy from " + p.source + ", because the proxy cannot reach the members: " + p.fix
 	}
+
 	return p
 }
 
@@ -121,13 +123,16 @@ func (t *Target) writeNoProxy() (loaded bool, err error) {
 		}
 		return !listed, nil
 	}
+
 	env, err := unitfile.RenderNoProxy(unitfile.Env, t.NoProxy, unitfile.Options{})
 	if err != nil {
 		return false, err
 	}
+
 	if _, err := atomicfile.Write(t.Files.NoProxy, env, 0o644); err != nil {
 		return false, err
 	}
+
 	file := strings.NewReplacer("%", "%%", `\`, `\\`).Replace(t.Files.NoProxy) // systemd expands specifiers and patterns in it
 	changed, err := atomicfile.Write(path, []byte("[Service]\nEnvironmentFile=-"+file+"\n"), 0o644)
 	return listed && !changed, err
@@ -140,11 +145,13 @@ func restoreNoProxy(ctx context.Context, env environ.Vars, u generator.Unit) env
 	if i < 0 {
 		return env
 	}
+
 	original := map[string]string{}
 	if m, err := generator.Connect(ctx); err == nil {
 		defer m.Close()
 		maps.Copy(original, (&Target{Manager: m}).defaultEnvironment())
 	}
+
 	maps.Copy(original, u.OnlyRoots().Process(u.EnvironmentFiles[i]).Environ)
 	for _, name := range proxyenv.NoProxyNames {
 		env = filter.Drop(env, func(kv string) bool { return strings.HasPrefix(kv, name+"=") })
@@ -154,5 +161,6 @@ func restoreNoProxy(ctx context.Context, env environ.Vars, u generator.Unit) env
 			_ = os.Setenv(name, value)
 		}
 	}
+
 	return env
 }

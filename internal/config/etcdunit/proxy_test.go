@@ -16,10 +16,12 @@ func TestPlanProxy(t *testing.T) {
 	if err := os.WriteFile(script, []byte("#!/bin/sh\nexport NO_PROXY=localhost\nexec etcd\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	ours := t.TempDir() + "/elastic-etcd/elastic-etcd.conf.d/proxy.conf"
 	if err := cmp.Or(os.MkdirAll(filepath.Dir(ours), 0o755), os.WriteFile(ours, []byte("HTTPS_PROXY=http://ours:3128\n"), 0o644)); err != nil {
 		t.Fatal(err)
 	}
+
 	const podman, image, ranges = "/usr/bin/podman run --env=ETCD_* ", "quay.io/coreos/etcd:v3.6.16 etcd", "0.0.0.0/0,::/0"
 	own := map[string]string{"HTTPS_PROXY": "http://own:3128"}
 	for name, c := range map[string]struct {

@@ -23,6 +23,7 @@ func (t *Target) syntaxErrors(conf *conffile.Config) []generator.Slip {
 	if conf != nil && conf.Unit == t.Name {
 		u = conf.AddTo(u)
 	}
+
 	pointer := etcdconf.FilesOf("", u.Name).Pointer // it overrides the line with ETCD_CONFIG_FILE
 	u.EnvironmentFiles = filter.Drop(u.EnvironmentFiles, func(file string) bool { return file == pointer })
 
@@ -36,6 +37,7 @@ func (t *Target) syntaxErrors(conf *conffile.Config) []generator.Slip {
 		mayBeIntended := harmless && !s.Swallows
 		all[i].Doubtful = s.Doubtful || mayBeIntended
 	}
+
 	return all
 }
 

@@ -28,6 +28,7 @@ func TestIneffectiveSyntaxErrors(t *testing.T) {
 	if err := os.Mkdir(dir+"/$data", 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		text, flag string
 		harmful    bool

@@ -83,6 +83,7 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 	if err := t.checkOwnedByRoot(); err != nil {
 		return nil, err
 	}
+
 	if err := t.load(ctx); err != nil && t.reload {
 		if !generator.Booted() {
 			err = errors.New("apply configures a systemd unit, but this host was not booted with systemd: " +
@@ -90,6 +91,7 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 		}
 		return nil, exit.Unexpected(err)
 	}
+
 	return t, nil
 }
 
@@ -128,9 +130,11 @@ func Configured(ctx context.Context, conf *conffile.Config) (*Target, error) {
 	if t.Manager == nil {
 		t.Name = ""
 	}
+
 	if conf.PlannedUnit != nil {
 		t.Unit = *conf.PlannedUnit
 	}
+
 	t.use(conf.AddTo(t.Unit))
 	return t, nil
 }
@@ -164,11 +168,13 @@ func (t *Target) load(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+
 	t.loaded = unit
 	t.use(unit)
 	if !t.Unit.Loaded {
 		return fmt.Errorf("there is no unit %s: give --unit=UNIT", t.Name)
 	}
+
 	return nil
 }
 

@@ -31,6 +31,7 @@ func (t *Target) CheckSettings(o settings.Options) error {
 	if t.Etcd.ReadErr != nil {
 		return exit.Refused(t.configFileError())
 	}
+
 	if !slices.ContainsFunc(t.Etcd.Flags(), t.isUntrusted) {
 		return nil
 	}
@@ -52,6 +53,7 @@ func (t *Target) CheckSettings(o settings.Options) error {
 				dir.flag, err, chownAdvice(user, dir.path), dir.flag, remedies(t.untrustedFiles())))
 		}
 	}
+
 	return nil
 }
 
@@ -92,6 +94,7 @@ func (t *Target) limitingUser() (user account.Account, runsEtcd bool) {
 	for _, err := range t.untrustedFiles() {
 		owners = append(owners, ownerOf(err))
 	}
+
 	uid := nobody
 	if owners = slices.Compact(owners); len(owners) == 1 {
 		uid = cmp.Or(owners[0], nobody)
@@ -100,6 +103,7 @@ func (t *Target) limitingUser() (user account.Account, runsEtcd bool) {
 	if user, err := account.Lookup(strconv.Itoa(uid), "", nil); err == nil {
 		return user, false
 	}
+
 	return account.Account{UID: uid, GID: nobody}, false
 }
 
@@ -137,6 +141,7 @@ func (t *Target) untrustedDirs(o settings.Options) []etcdDir {
 	if path := t.Etcd.Path("wal-dir"); path != "" && t.isUntrusted("wal-dir") && !o.Given.WALDir {
 		dirs = append(dirs, etcdDir{"wal-dir", path})
 	}
+
 	return dirs
 }
 
@@ -149,6 +154,7 @@ func checkDirOf(user account.Account, path string) error {
 	if slices.Contains(strings.Split(path, "/"), "..") {
 		return fmt.Errorf("%q contains \"..\"", path)
 	}
+
 	for dir := path; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if real, _ := filepath.EvalSymlinks(dir); strings.HasPrefix(real+"/", "/proc/") {
 			return fmt.Errorf("%q leads through /proc", path)
@@ -160,9 +166,11 @@ func checkDirOf(user account.Account, path string) error {
 		path = filepath.Dir(path)
 		info, err = os.Stat(path)
 	}
+
 	if err == nil && !belongsTo(user, info) {
 		err = fmt.Errorf("%q does not belong to user %d", path, user.UID)
 	}
+
 	return err
 }
 

@@ -21,6 +21,7 @@ func packagedHost(t *testing.T) string {
 	if os.Getuid() != 0 {
 		t.Skip("NOT TESTED: files of other users need root")
 	}
+
 	dir := t.TempDir()
 	cmd := exec.Command("sh", "-ec", `chmod 755 . ..; mkdir -p etc lib roots group sticky old/member/snap
 		touch old/member/snap/db; echo key >etc/key; echo secret >roots/key; chmod 600 etc/key roots/key
@@ -29,6 +30,7 @@ func packagedHost(t *testing.T) string {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
+
 	return dir
 }
 
@@ -81,11 +83,13 @@ func TestMissingDirectoryBelowRoots(t *testing.T) {
 	if err == nil {
 		t.Fatal("not refused")
 	}
+
 	_, command, _ := strings.Cut(err.Error(), ", run ")
 	command, _, _ = strings.Cut(command, ", or ")
 	if out, err := exec.Command("sh", "-ec", command).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v: %s", command, err, out)
 	}
+
 	if err := check(t, dir, "nobody", line); err != nil {
 		t.Errorf("after %q: %v", command, err)
 	}

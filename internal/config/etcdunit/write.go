@@ -34,6 +34,7 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	if err != nil {
 		return exit.Refused(err)
 	}
+
 	options, err := t.writeSettings(d, logf)
 	if err != nil {
 		return err
@@ -43,13 +44,16 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	if err != nil {
 		return exit.Refused(err)
 	}
+
 	if t.Etcd.File != "" && d.Merged == nil { // etcd keeps the operator's file, which the drop-in would unset
 		dropIn = []byte("[Service]\n")
 	}
+
 	changed, err := atomicfile.Write(t.DropIn, dropIn, 0o644)
 	if err != nil {
 		return exit.WriteFailed(err)
 	}
+
 	if changed {
 		logf("wrote %s", t.DropIn)
 	}
@@ -58,10 +62,12 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	if err != nil {
 		return exit.WriteFailed(err)
 	}
+
 	hasNoProxy, err := t.writeNoProxy()
 	if err != nil {
 		return exit.WriteFailed(err)
 	}
+
 	hasOwnSettings, err := t.writeOwnSettings()
 	if err != nil {
 		return exit.WriteFailed(err)
@@ -75,9 +81,11 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	if err := t.CheckReloadable(); err != nil {
 		return err
 	}
+
 	if err := reloadWithRetry(ctx, t.Manager.Reload, t.ReloadTimeout, logf); err != nil {
 		return err
 	}
+
 	return t.checkDelivered(ctx, d.Variables)
 }
 
@@ -106,6 +114,7 @@ func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 	if err != nil {
 		return o, exit.Refused(err)
 	}
+
 	mode := fs.FileMode(0o600)
 	if d.OwnFile != nil && d.Merged == nil { // the unit's user must read it, and it reveals no more than a drop-in
 		env = d.OwnFile
@@ -115,6 +124,7 @@ func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 	if _, err := atomicfile.Write(o.EnvironmentFile, env, mode); err != nil {
 		return o, exit.WriteFailed(err)
 	}
+
 	return o, nil
 }
 
@@ -134,6 +144,7 @@ func (t *Target) writeMerged(content []byte) error {
 	if err := syscall.Stat(t.Etcd.File, &original); err != nil {
 		return fmt.Errorf("%s: %w", t.Etcd.File, err)
 	}
+
 	return errors.Join(os.Chown(t.Files.Merged, 0, int(original.Gid)), os.Chmod(t.Files.Merged, fs.FileMode(original.Mode&0o444)))
 }
 
@@ -161,6 +172,7 @@ func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, .
 	} else if changed {
 		logf("flags in ExecStart= of %s would override the decision: wrote the command without them to %s", t.Name, path)
 	}
+
 	return listed && !changed && !t.Unit.Stale, err
 }
 
@@ -195,6 +207,7 @@ func (t *Target) CheckDeliverable(c joiner.EtcdConfig) error {
 	if err := errors.Join(t.CheckReloadable(), t.Etcd.CheckDelivery(c)); err != nil {
 		return err
 	}
+
 	d, err := t.Etcd.Deliver(c, cmp.Or(t.Files, etcdconf.FilesOf("", t.Name)))
 	if err = errors.Join(err, t.checkMounted(c)); err != nil {
 		return err
@@ -210,15 +223,18 @@ func (t *Target) CheckDeliverable(c joiner.EtcdConfig) error {
 	if dryRun {
 		return nil
 	}
+
 	if err := atomicfile.CanWrite(t.DropIn, maxConfigSize); err != nil {
 		return err
 	}
+
 	switch {
 	case d.Merged != nil:
 		return atomicfile.CanWrite(t.Files.Merged, maxConfigSize+len(d.Merged))
 	case t.envFileGiven || t.Unit.Outranked() || t.Unit.Beats(c, t.EnvFile) || d.Command != "" || len(d.Variables.More) > 0 || d.OwnFile != nil:
 		return atomicfile.CanWrite(t.EnvFile, maxConfigSize)
 	}
+
 	return nil
 }
 
@@ -255,12 +271,14 @@ func reloadWithRetry(ctx context.Context, reload func(context.Context) error, pa
 		}
 		err = reload(ctx)
 	}
+
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, generator.ErrRateLimited), ctx.Err() != nil:
 		return exit.NotNow(fmt.Errorf("%w: systemd has not read the drop-in; the next start of the unit tries again", err))
 	}
+
 	return exit.Unexpected(err)
 }
 

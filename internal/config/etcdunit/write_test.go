@@ -22,10 +22,12 @@ func TestDeliverable(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	unit := generator.Unit{EnvironmentFiles: []string{filepath.Join(dir, "set.env")}}
 	if err := os.WriteFile(unit.EnvironmentFiles[0], []byte("ETCD_NAME=n1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	good, bad := filepath.Join(dir, "x.service.d", "99.conf"), filepath.Join(file, "below")
 	config := joiner.EtcdConfig{Name: "n1"}
 	for name, c := range map[string]struct {
@@ -45,6 +47,7 @@ func TestDeliverable(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	if left, err := os.ReadDir(filepath.Dir(good)); err != nil || len(left) != 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
@@ -86,6 +89,7 @@ func TestReloadIsBounded(t *testing.T) {
 				t.Errorf("said %d times, want %d; took %s of %s", said, c.said, time.Since(start), c.patience)
 			}
 		}
+
 		hangs := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 		var f *exit.Error
 		if err := reloadWithRetry(t.Context(), hangs, time.Second, t.Logf); !errors.As(err, &f) || f.Code != joiner.ExitNotNow {

@@ -12,6 +12,7 @@ func TestBareEndpoints(t *testing.T) {
 	with := func(scheme string) []string {
 		return []string{scheme + "10.0.0.1:2479", scheme + "[fd00::1]:2479", scheme + "[fd00::2]:2479", scheme + "n3:2479", scheme + "n4:4001", "http://n5:2379"}
 	}
+
 	for name, c := range map[string]struct {
 		o    Options
 		want []string

@@ -34,11 +34,13 @@ func (l Login) Credentials(env environ.Vars) (etcdapi.Credentials, error) {
 	default:
 		password = variable
 	}
+
 	if password == "" {
 		return etcdapi.Credentials{}, exit.Usagef("user %q has no password: "+
 			"give --password-file=FILE or %s (to log in with a certificate instead, give --cert, and neither --user nor a password)",
 			name, environ.Password).About("password-file", "cert")
 	}
+
 	return etcdapi.Credentials{User: name, Password: password, File: file}, nil
 }
 

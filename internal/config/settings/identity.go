@@ -86,6 +86,7 @@ func (id Identity) RequiredKeys() signed.Keys {
 		}
 		return keys
 	}
+
 	cert := id.Certs.Dir.Certificate(membercerts.MemberFile)
 	if cert == nil {
 		return keys
@@ -96,6 +97,7 @@ func (id Identity) RequiredKeys() signed.Keys {
 	if signer != nil && signer.ID != former {
 		delete(keys, former)
 	}
+
 	return keys
 }
 
@@ -115,6 +117,7 @@ func (id Identity) ManifestKeys(formerSecretFile string) (signed.Keys, error) {
 		}
 		maps.Copy(keys, former.SigningKeys())
 	}
+
 	return keys, nil
 }
 

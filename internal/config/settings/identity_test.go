@@ -15,6 +15,7 @@ func TestKeysDuringARotation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	old, next := both[0], both[1]
 	certs := &membercerts.Host{Dir: membercerts.Dir(filepath.Join(t.TempDir(), "tls")), CAs: both, Names: []string{"10.0.0.1"}, Lifetime: time.Hour}
 	sorted := func(all secret.CAs) []string { return slices.Sorted(slices.Values(all.IDs())) }

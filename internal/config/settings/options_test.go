@@ -17,6 +17,7 @@ func TestFileInDirectoryOfAnotherUser(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("NOT TESTED: files of other users need root")
 	}
+
 	for _, c := range []struct{ name, change, want string }{
 		{"a file for root alone", ":", "first"},
 		{"a link of root", "ln -sf ../../roots/file etc/d/file", "secret"},

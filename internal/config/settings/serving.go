@@ -65,6 +65,7 @@ func servingOf(etcd etcdconf.Config) (s clusterconf.Serving) {
 	case cert.Text != "":
 		s.Issuer = clusterconf.ByOwnCA
 	}
+
 	return s
 }
 
@@ -88,5 +89,6 @@ func ParseListeners(urls string) (all []clusterconf.Port) {
 			Loopback: ip.IsUnspecified() || u.Hostname() == "127.0.0.1" || u.Hostname() == "localhost",
 		})
 	}
+
 	return all
 }

@@ -141,9 +141,11 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	if s.ClientPort < 1 || s.ClientPort > 65535 {
 		return s, exit.Usagef("--client-port=%d is not a port (1 to 65535)", s.ClientPort).About("client-port")
 	}
+
 	if err := cmp.Or(CheckYesOrNo("auth", o.Auth), CheckYesOrNo("priority", o.Priority), CheckYesOrNo("pre-vote", o.PreVote)); err != nil {
 		return s, err
 	}
+
 	s.DeclinesAuth = o.Auth == "no"
 	s.Prioritized = o.Priority == "yes"
 	s.OwnCerts = preflight.Files(o.Peer)
@@ -151,15 +153,19 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	if err != nil {
 		return s, err
 	}
+
 	if s.PeerProxy, err = readPeerProxy(o.PeerProxy); err != nil {
 		return s, err
 	}
+
 	if s.Credentials, err = o.Login.Credentials(env); err != nil {
 		return s, err
 	}
+
 	if s.Policy, err = readPolicy(o); err != nil {
 		return s, err
 	}
+
 	s.Backup = backup.ReadConfig(env)
 	s.Backup.Token = o.Sources.DiscoveryURL
 	s.Backup.TimerEnabled = backup.TimerEnabledAt(root)
@@ -167,15 +173,18 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	if dead := time.Duration(s.Policy.DeadAfter); s.Timeout <= dead {
 		return s, exit.Usagef("--timeout=%s must be longer than --dead-after=%s", s.Timeout, dead).About("timeout", "dead-after")
 	}
+
 	s.Policy.DropsV2 = env.Get("ETCD_V2_DEPRECATION") == SkipV2Check
 	s.Policy.Endpoints = len(s.Endpoints) > 0
 	if d := o.Fleet.Compaction; d != 0 && d < time.Second {
 		return s, exit.Usagef("--auto-compaction=%s is shorter than a second; use 0 to leave compaction to etcd's own settings", d).About("auto-compaction")
 	}
+
 	o.Sources.fromHosts = o.Fleet.Hosts != ""
 	if s.Sources, err = readSources(o.Sources, s); err != nil {
 		return s, err
 	}
+
 	s.Sources.Digest = sourcesDigest(o)
 	s.EtcdVersion = o.EtcdVersion
 	s.Etcd, s.Policy.AnyVersion, err = ReadEtcd(o)
@@ -211,6 +220,7 @@ func ReadEtcd(o Options) (e etcdbin.Source, anyVersion bool, err error) {
 			return e, false, exit.Usagef("--etcd-binary: %w", err).About("etcd-binary")
 		}
 	}
+
 	return e, false, nil
 }
 

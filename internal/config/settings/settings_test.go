@@ -22,6 +22,7 @@ func TestReadCredentials(t *testing.T) {
 		}
 		return path
 	}
+
 	file := write("file", "se:cret\r\n")
 	for _, c := range []struct {
 		name, user, file, variable string

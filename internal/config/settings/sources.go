@@ -67,6 +67,7 @@ func readSources(o SourceOptions, s Settings) (Sources, error) {
 	if state != joiner.StateNew && state != joiner.StateExisting {
 		return all, exit.Usagef("--initial-cluster-state=%s is not new or existing", format.Printable(state)).About("initial-cluster-state")
 	}
+
 	for _, read := range sourceReaders {
 		src, err := read(o, s)
 		if err != nil {
@@ -76,10 +77,12 @@ func readSources(o SourceOptions, s Settings) (Sources, error) {
 			return all, err
 		}
 	}
+
 	if state == joiner.StateNew && all.Bootstrap.Flag == "" {
 		return all, exit.Usagef("--initial-cluster-state=new needs a list of the initial members: "+
 			"give --initial-cluster or --discovery-srv, or use --hosts with --new").About("initial-cluster-state", "initial-cluster")
 	}
+
 	return all, nil
 }
 
@@ -88,6 +91,7 @@ func (s *Sources) add(src *source) error {
 	if src == nil {
 		return nil
 	}
+
 	s.Listed = append(s.Listed, src.listed...)
 	switch {
 	case !src.bootstraps:
@@ -101,10 +105,12 @@ func (s *Sources) add(src *source) error {
 			"(with --initial-cluster-state=existing, a list is only used to find members)", s.Bootstrap.Flag, src.Flag).
 			About(strings.TrimPrefix(s.Bootstrap.Flag, "--"), strings.TrimPrefix(src.Flag, "--"))
 	}
+
 	s.Bootstrap = src.BootstrapSource
 	if src.hint != nil {
 		s.Hints = append(s.Hints, src.hint)
 	}
+
 	return nil
 }
 
@@ -163,27 +169,33 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	if o.InitialCluster == "" {
 		return nil, nil
 	}
+
 	token, err := clusterToken(o)
 	if err != nil {
 		return nil, err
 	}
+
 	list, err := discovery.NewStatic(format.OneLineList(o.InitialCluster), token)
 	if err != nil {
 		return nil, exit.Usagef("--initial-cluster: %w", err).About("initial-cluster")
 	}
+
 	open := func() (discovery.Source, error) { return list, nil }
 	flag := "--initial-cluster"
 	if o.fromHosts {
 		flag = joiner.SourceHosts
 		list.FromHosts()
 	}
+
 	if o.ResolveHosts != nil {
 		open = func() (discovery.Source, error) { return dnsHosts{list, o.ResolveHosts, token}, nil }
 	}
+
 	listed := list.Hint(context.Background()).PeerURLs
 	if isNew(o) {
 		return &source{BootstrapSource: BootstrapSource{Flag: flag, Token: token, open: open}, bootstraps: true, listed: listed}, nil
 	}
+
 	return &source{hint: list, listed: listed}, nil
 }
 
@@ -193,10 +205,12 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 	if o.SRVDomain == "" {
 		return nil, nil
 	}
+
 	token, err := clusterToken(o)
 	if err != nil {
 		return nil, err
 	}
+
 	records, err := discovery.NewSRV(discovery.SRVConfig{
 		Domain:   o.SRVDomain,
 		Service:  o.SRVName,
@@ -208,6 +222,7 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 	if err != nil {
 		return nil, exit.Usagef("--discovery-srv: %w", err).About("discovery-srv")
 	}
+
 	open := func() (discovery.Source, error) { return records, nil }
 	return &source{BootstrapSource: BootstrapSource{Flag: "--discovery-srv", Token: token, open: open}, hint: records, bootstraps: isNew(o)}, nil
 }
@@ -272,10 +287,12 @@ func readV3(o SourceOptions, _ Settings) (*source, error) {
 	case len(conf.Endpoints) == 0:
 		return nil, exit.Usagef("--discovery-token needs --discovery-endpoints").About("discovery-token", "discovery-endpoints")
 	}
+
 	login, err := readDiscoveryUser(o)
 	if err != nil {
 		return nil, err
 	}
+
 	conf.User = login.User
 	conf.Password = login.Password
 	open := func() (discovery.Source, error) { return discovery.NewV3(conf) }
@@ -290,6 +307,7 @@ func readDiscoveryUser(o SourceOptions) (etcdapi.Credentials, error) {
 	if inline {
 		passwords = append(passwords, inUser)
 	}
+
 	if file := o.V3PasswordFile; file != "" {
 		password, err := boundedfile.Line(file)
 		if err != nil {
@@ -297,6 +315,7 @@ func readDiscoveryUser(o SourceOptions) (etcdapi.Credentials, error) {
 		}
 		passwords = append(passwords, password)
 	}
+
 	return discoveryCredentials(name, passwords)
 }
 
@@ -314,9 +333,11 @@ func discoveryCredentials(name string, passwords []string) (etcdapi.Credentials,
 			login.Password = p
 		}
 	}
+
 	if (login.User == "") != (login.Password == "") {
 		return login, exit.Usagef("--discovery-user needs a password, and a password needs --discovery-user: give both "+
 			"(--discovery-password-file=FILE or ELASTIC_ETCD_DISCOVERY_PASSWORD)").About("discovery-user", "discovery-password-file")
 	}
+
 	return login, nil
 }

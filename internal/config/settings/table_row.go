@@ -69,6 +69,7 @@ func (f Field[T]) parse(text string) (advice string) {
 		}
 		*to = d
 	}
+
 	return ""
 }
 

@@ -30,6 +30,7 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 	if a.Client.MetricsOnly {
 		return c.addForMetrics(ctx, a)
 	}
+
 	var existing existingClient
 	err := retry(ctx, "read the users", func(ctx context.Context) (err error) {
 		existing, err = c.checkAddition(ctx, a)
@@ -38,21 +39,26 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 		}
 		return c.checkPasswordIsSafe(ctx)
 	})
+
 	if err != nil {
 		return Issued{}, err
 	}
+
 	password := a.Out.password()
 	if !existing.outHasLogin {
 		password = rand.Text()
 	}
+
 	auth, err := c.SettleAuth(ctx, a.Auth)
 	if err != nil {
 		return Issued{}, err
 	}
+
 	issued, err := c.issue(ctx, a.Client, a.Out, password, auth)
 	if err != nil {
 		return Issued{}, err
 	}
+
 	issued.formerLogins = existing.hadCertificateLogin && !(a.Client.NoPassword && existing.outHasLogin)
 	return issued, retry(ctx, "add the client", func(ctx context.Context) error {
 		if err := c.grant(ctx, a.Client); err != nil {
@@ -75,18 +81,23 @@ func (c *Cluster) checkAddition(ctx context.Context, a Addition) (p existingClie
 	if p.user, err = c.user(ctx, name); err != nil {
 		return p, err
 	}
+
 	if err := checkCommonName(a.Client, c.takenNames()); err != nil {
 		return p, err
 	}
+
 	if p.rights, err = c.rightsOf(ctx, name); err != nil {
 		return p, err
 	}
+
 	if p.otherHolder, err = c.otherHolder(ctx, name); err != nil {
 		return p, err
 	}
+
 	if p.hadCertificateLogin, err = c.hadCertificateLogin(ctx, name); err != nil {
 		return p, err
 	}
+
 	switch {
 	case p.user == nil:
 	case a.Client.NoPassword:
@@ -98,9 +109,11 @@ func (c *Cluster) checkAddition(ctx context.Context, a Addition) (p existingClie
 			return p, err
 		}
 	}
+
 	if why := whyCannotAdd(a, p); why != "" {
 		return p, exit.Refused(fmt.Errorf("nothing was changed: %s", why))
 	}
+
 	return p, nil
 }
 
@@ -145,6 +158,7 @@ func whyCannotAdd(a Addition, p existingClient) string {
 	case losesRights || gainsRights:
 		return fmt.Sprintf("%s exists with other rights (%s): --replace replaces them with the requested rights", name, current.Describe())
 	}
+
 	return ""
 }
 
@@ -183,15 +197,18 @@ func (c *Cluster) Renew(ctx context.Context, name string, out Out) (Issued, erro
 		}
 		return err
 	})
+
 	switch {
 	case err != nil:
 		return Issued{}, err
 	case user == nil:
 		return Issued{}, errNoClient(name)
 	}
+
 	if err := checkCommonName(*user, c.takenNames()); err != nil {
 		return Issued{}, err
 	}
+
 	return c.issue(ctx, *user, out, out.password(), auth)
 }
 
@@ -202,12 +219,14 @@ func (c *Cluster) issue(ctx context.Context, client Client, out Out, password st
 	if client.NoPassword || client.MetricsOnly {
 		password = ""
 	}
+
 	voter := c.voterCert.Load()
 	signer := c.cas.SignerOf(voter)
 	cert, err := out.write(client, password, c.cas, signer, voter.NotBefore, time.Now())
 	if err != nil {
 		return Issued{}, exit.WriteFailed(err)
 	}
+
 	return Issued{
 		Client:             client,
 		Out:                out,

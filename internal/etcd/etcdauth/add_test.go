@@ -34,12 +34,14 @@ func TestAdd(t *testing.T) {
 			return nil
 		}
 	})
+
 	_, err := c.Add(t.Context(), a)
 	must(t, err)
 	etcd.wantChanges(t, stepsOfAdd)
 	if accepted, err := c.acceptsPassword(t.Context(), "app", a.Out.password()); !accepted || err != nil {
 		t.Errorf("the password in the file is no login: %v", err)
 	}
+
 	for file, forbidden := range map[string]fs.FileMode{".": 0o077, keyFile: 0o177, passwordFile: 0o177, certFile: 0o133, caFile: 0o133} {
 		info, err := os.Stat(a.Out.path(file))
 		must(t, err)
@@ -73,15 +75,18 @@ func TestAddAgain(t *testing.T) {
 			return nil
 		}
 	})
+
 	if _, err := c.Add(t.Context(), a); exit.Code(err) != joiner.ExitNotNow {
 		t.Fatalf("got %v", err)
 	}
+
 	password := a.Out.password()
 	etcd.locked(func() { etcd.before, etcd.changes = nil, nil })
 	issued, err := c.Add(t.Context(), a)
 	if err != nil || issued.Password != password {
 		t.Errorf("got the password %q, want %q: %v", issued.Password, password, err)
 	}
+
 	etcd.wantChanges(t, "UserGrantRole")
 }
 
@@ -101,6 +106,7 @@ func TestAddOverAnother(t *testing.T) {
 			t.Errorf("%+v: got %v", a, err)
 		}
 	}
+
 	etcd.wantChanges(t, "")
 	if _, err := os.Stat(string(otherDir.Out)); err == nil {
 		t.Error("a refused call has written files")

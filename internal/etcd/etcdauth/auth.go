@@ -48,6 +48,7 @@ func (c *Cluster) SettleAuth(ctx context.Context, r AuthRequest) (a Auth, err er
 		if err != nil {
 			return err
 		}
+
 		a.On = f.On
 		switch Decide(f) {
 		case Leave:
@@ -58,12 +59,15 @@ func (c *Cluster) SettleAuth(ctx context.Context, r AuthRequest) (a Auth, err er
 			}
 			a = Auth{On: true, Switched: true}
 		}
+
 		_, err = c.client.Put(ctx, settledKey, "settled")
 		if !f.Bootstrapped {
 			return ignoreErrors(err, rpctypes.ErrNoSpace) // only the host of an initial member needs the key, so that it does not enable auth twice
 		}
+
 		return err
 	})
+
 	return a, err
 }
 
@@ -84,13 +88,16 @@ func (c *Cluster) facts(ctx context.Context, r AuthRequest) (f Facts, err error)
 			return f, err
 		}
 	}
+
 	if f.On, err = c.authIsOn(ctx); err != nil {
 		return f, err
 	}
+
 	key, err := c.client.Get(ctx, settledKey)
 	if err != nil {
 		return f, err
 	}
+
 	f.Settled = key.Count > 0
 	return f, nil
 }
@@ -117,17 +124,21 @@ func (c *Cluster) enable(ctx context.Context, f Facts) error {
 			return err
 		}
 	}
+
 	_, err := c.client.UserAddWithOptions(ctx, root, "", &clientv3.UserAddOptions{NoPassword: true})
 	if err = ignoreErrors(err, rpctypes.ErrUserAlreadyExist); err != nil {
 		return err
 	}
+
 	_, err = c.client.RoleAdd(ctx, root)
 	if err = ignoreErrors(err, rpctypes.ErrRoleAlreadyExist); err != nil {
 		return err
 	}
+
 	if _, err := c.client.UserGrantRole(ctx, root, root); err != nil {
 		return err
 	}
+
 	_, err = c.client.AuthEnable(ctx)
 	return err
 }
@@ -147,6 +158,7 @@ func (c *Cluster) checkMembers(ctx context.Context) error {
 				"%w: run elastic-etcd status to see the progress of the migration to the secret", m.Name, err))
 		}
 	}
+
 	return nil
 }
 
@@ -200,6 +212,7 @@ func Decide(f Facts) Step {
 	case due && !f.Declined:
 		return Enable
 	}
+
 	return Leave
 }
 

@@ -62,6 +62,7 @@ func (c Client) Describe() string {
 	for _, r := range c.Rights {
 		words = append(words, r.String())
 	}
+
 	switch {
 	case slices.Contains(c.Roles, root):
 		return "everything"
@@ -70,9 +71,11 @@ func (c Client) Describe() string {
 	case len(words) == 0:
 		return "nothing"
 	}
+
 	if c.NoPassword {
 		return strings.Join(words, ", ") + " (logs in with its certificate)"
 	}
+
 	return strings.Join(words, ", ")
 }
 
@@ -103,13 +106,16 @@ func NewClientOf(name string, prefixes []string, readOnly bool) (Client, error) 
 	if err := checkName(name); err != nil {
 		return c, err
 	}
+
 	if len(prefixes) == 0 {
 		return c, exit.Usagef("no --prefix: pass the prefix of the keys that %s may use, such as --prefix=/service/ for Patroni", name)
 	}
+
 	access := readWrite
 	if readOnly {
 		access = read
 	}
+
 	for _, p := range prefixes {
 		if err := checkPrefix(p); err != nil {
 			return c, err
@@ -118,6 +124,7 @@ func NewClientOf(name string, prefixes []string, readOnly bool) (Client, error) 
 			c.Rights = append(c.Rights, r)
 		}
 	}
+
 	return c, CheckReserved(name)
 }
 

@@ -71,6 +71,7 @@ func TestPatroniLines(t *testing.T) {
 	if e := got.Etcd3; err != nil || got.Namespace != `/a: #"\/` || e.Hosts != "[::1]:2379,b:2379" || e.Key != "/it's #1/client-key.pem" || e.Username != "no" || e.Password != "2" {
 		t.Errorf("got %+v, %v", got, err)
 	}
+
 	if i.Client, _ = NewClientOf("app", []string{"/service/"}, true); i.patroni() != "" {
 		t.Error("Patroni cannot work without writing")
 	}
@@ -93,10 +94,12 @@ func TestOutDuringRotation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	same, err := out.write(Client{Name: "app"}, "", both, former, time.Unix(0, 0), time.Now())
 	if trusted, _ := os.ReadFile(out.path(caFile)); err != nil || !same.Equal(first) || string(trusted) != string(both.PEM()) {
 		t.Errorf("with both secrets: %v", err)
 	}
+
 	last, err := out.write(Client{Name: "app"}, "", both, next, time.Unix(0, 0), time.Now())
 	if err != nil || both.SignerOf(last) != next || string(last.RawSubjectPublicKeyInfo) != string(first.RawSubjectPublicKeyInfo) || out.password() != "word" {
 		t.Errorf("signed with the new one: %v", err)

@@ -49,17 +49,20 @@ func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 		return nil, exit.Refused(fmt.Errorf("no voter of cluster %s answers at an https client URL: "+
 			"run elastic-etcd status to see the progress of the migration to the secret", s.Cluster.ID))
 	}
+
 	c := &Cluster{Status: s, cas: cas}
 	config := cas.ClientTLS(secret.Admin())
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		c.voterCert.Store(state.PeerCertificates[0])
 		return nil
 	}
+
 	var err error
 	c.client, err = clientv3.New(etcdconn.Config(url, config, etcdconn.NewDialer(s).Dial, maxAnswer))
 	if err != nil {
 		return nil, exit.NotNow(fmt.Errorf("connect to %s: %w", url, err))
 	}
+
 	return c, nil
 }
 
@@ -86,6 +89,7 @@ func voterURL(c joiner.Cluster) (url string) {
 			best, url = rank, urls[max(0, slices.Index(urls, m.Health.Reached))]
 		}
 	}
+
 	return url
 }
 

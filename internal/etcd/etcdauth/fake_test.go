@@ -79,15 +79,18 @@ func (e *fakeEtcd) intercept(ctx context.Context, request any, info *grpc.UnaryS
 	if slices.Contains([]string{"AuthStatus", "Authenticate", "UserGet", "UserList", "RoleGet", "Range", "Txn"}, method) {
 		return handle(ctx, request)
 	}
+
 	if e.before != nil {
 		if err := e.before(method); err != nil {
 			return nil, err
 		}
 	}
+
 	answer, err := handle(ctx, request)
 	if err == nil {
 		e.changes = append(e.changes, method)
 	}
+
 	return answer, err
 }
 

@@ -61,6 +61,7 @@ func (i Issued) Text() string {
 	if i.Client.MetricsOnly {
 		return i.textForMetrics()
 	}
+
 	var b strings.Builder
 	fmt.Fprintf(&b, "# client %s: %s\n", i.Client.Name, i.Client.Describe())
 	fmt.Fprintf(&b, "# Its files are in %s. Copy them to %s on the application's hosts,\n", i.Out, cmp.Or(i.InstalledIn, "that path"))
@@ -70,15 +71,19 @@ func (i Issued) Text() string {
 	} else {
 		b.WriteString("# and make the application's Unix user their owner.\n")
 	}
+
 	if i.Client.NoPassword {
 		b.WriteString("# " + GRPCOnlyNote + "\n")
 	}
+
 	if flags := i.kubeAPIServer(); flags != "" {
 		b.WriteString("\n# For kube-apiserver. " + CompactionNote + "\n" + flags)
 	}
+
 	if note := i.PrefixNote(); note != "" {
 		b.WriteString("\n# " + strings.ReplaceAll(note, "\n", "\n# ") + "\n")
 	}
+
 	fmt.Fprintf(&b, "\n# For etcdctl:\n%s\n", i.etcdctl())
 	return b.String()
 }
@@ -98,6 +103,7 @@ func (i Issued) patroniWith(fold string) string {
 	if len(i.Client.writablePaths()) == 0 || i.Password == "" {
 		return ""
 	}
+
 	var b strings.Builder
 	b.WriteString(i.namespace)
 	hosts := strings.ReplaceAll(strings.Join(i.urls(), ","), "https://", "")
@@ -108,9 +114,11 @@ func (i Issued) patroniWith(fold string) string {
 	case !i.CurrentPatroni:
 		b.WriteString("  use_proxies: true  # " + patroni.Old + fold + "needs it, and then uses only these hosts; see --patroni-version\n")
 	}
+
 	for _, line := range [][2]string{{"cacert", i.installDir().path(caFile)}, {"cert", i.installDir().path(certFile)}, {"key", i.installDir().path(keyFile)}} {
 		fmt.Fprintf(&b, "  %s: %s\n", line[0], yamlString(line[1]))
 	}
+
 	indent := "  "
 	switch {
 	case i.Auth.On, i.CurrentPatroni:
@@ -120,6 +128,7 @@ func (i Issued) patroniWith(fold string) string {
 	default:
 		b.WriteString("  # While auth is off, " + patroni.Old + fold + "starts with this login only up to etcd 3.5.\n")
 	}
+
 	fmt.Fprintf(&b, "%susername: %s\n%[1]spassword: %[3]s\n", indent, yamlString(i.Client.Name), yamlString(i.Password))
 	return b.String()
 }
@@ -133,6 +142,7 @@ func (i Issued) etcdctl() string {
 	if i.Client.MetricsOnly {
 		return ""
 	}
+
 	a := etcdctl.Access{
 		Endpoint:    strings.Join(i.urls(), ","),
 		CA:          i.installDir().path(caFile),
@@ -143,12 +153,15 @@ func (i Issued) etcdctl() string {
 	if !i.Client.NoPassword {
 		a.User = i.Client.Name
 	}
+
 	if i.Password != "" {
 		a.PasswordFile = i.installDir().path(passwordFile)
 	}
+
 	if n := slices.IndexFunc(i.Client.Rights, func(r Right) bool { return r.Prefix }); n >= 0 {
 		return a.Command("get --prefix -- " + format.ShellWord(i.Client.Rights[n].Key))
 	}
+
 	return a.Command("endpoint health")
 }
 
@@ -192,6 +205,7 @@ func (i Issued) JSON() IssuedJSON {
 	if i.Password != "" {
 		doc.PasswordFile = new(i.Out.path(passwordFile))
 	}
+
 	return doc
 }
 
@@ -219,24 +233,30 @@ func (c *Cluster) BalancerURL(ctx context.Context, address string) (string, erro
 		name = strings.Trim(address, "[]")
 		port = ""
 	}
+
 	if _, err := strconv.ParseUint(port, 10, 16); port != "" && err != nil {
 		return "", exit.Usagef("--load-balancer=%s is not HOST or HOST:PORT", address)
 	}
+
 	member, err := url.Parse(voterURL(c.Status.Cluster))
 	if err != nil {
 		return "", exit.Unexpected(err)
 	}
+
 	err = retry(ctx, "read a member's certificate", func(ctx context.Context) error {
 		_, err := c.authIsOn(ctx) // any request makes the TLS handshake
 		return err
 	})
+
 	if err != nil {
 		return "", err
 	}
+
 	if err := c.voterCert.Load().VerifyHostname(name); err != nil {
 		return "", exit.Refused(fmt.Errorf("--load-balancer=%s: %w: add this name to cert-names with elastic-etcd config set, "+
 			"or to the hosts' own --cert-names, and wait a minute", address, err))
 	}
+
 	return "https://" + net.JoinHostPort(name, cmp.Or(port, member.Port())), nil
 }
 
@@ -272,17 +292,21 @@ func (i Issued) Warnings() (all []format.Warning) {
 			"so the application may be unable to read its files. To print the paths that you will copy them to, "+
 			"add an option such as --installed-in=/etc/%s/etcd", closed, format.ShellWord(i.Client.Name))})
 	}
+
 	if i.Client.MetricsOnly && i.accessWithoutLogin != "" {
 		all = append(all, format.Warning{Text: fmt.Sprintf("in this cluster, even the certificate of %s %s. "+
 			"To scrape without a certificate, give etcd an http URL in --listen-metrics-urls", i.Client.Name, i.accessWithoutLogin)})
 	}
+
 	if warning := cmp.Or(i.Client.traefikWarning(), i.Client.kubernetesWarning()); warning.Text != "" {
 		all = append(all, warning)
 	}
+
 	if i.formerLogins {
 		all = append(all, format.Warning{Text: fmt.Sprintf("every earlier certificate with which %s could log in has these rights too, "+
 			"until the secret is rotated. To lock those certificates out, remove this client and choose another name", i.Client.Name)})
 	}
+
 	return all
 }
 

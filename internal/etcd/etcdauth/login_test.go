@@ -44,6 +44,7 @@ func TestNamespace(t *testing.T) {
 			t.Errorf("%+v: got %v and\n%s", c, err, lines)
 		}
 	}
+
 	if lines := namespaceLines([]string{"/db/"}, patroniKeys{}, patroniKeys{partial: true}); !strings.Contains(lines, "# namespace") {
 		t.Errorf("a search that has not seen all keys: got\n%s", lines)
 	}
@@ -56,6 +57,7 @@ func TestMayRun34(t *testing.T) {
 		}
 		return joiner.Version{Major: 3, Minor: minor}
 	}
+
 	const down = -1
 	for _, c := range []struct {
 		cluster int64
@@ -95,15 +97,18 @@ func TestInstalledIn(t *testing.T) {
 	if err := os.Mkdir(home, 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	client, _ := NewClientOf("app", []string{"/service/"}, false)
 	i := Issued{Client: client, Out: Out(home + "/app"), Password: "word"}
 	if got := i.Warnings(); len(got) != 1 || !strings.Contains(got[0].Text, home+",") {
 		t.Errorf("below a closed directory: got %q", got)
 	}
+
 	i.InstalledIn = "/elsewhere/etcd"
 	if text := i.Text(); len(i.Warnings()) > 0 || strings.Count(text, home) != 1 || !strings.Contains(text, `key: "/elsewhere/etcd/client-key.pem"`) {
 		t.Errorf("got %q and\n%s", i.Warnings(), text)
 	}
+
 	for _, dir := range []string{"relative", "/", "/a\nb"} {
 		if _, err := InstalledIn(dir); err == nil {
 			t.Errorf("%q is accepted", dir)

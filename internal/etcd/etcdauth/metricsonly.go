@@ -44,17 +44,21 @@ func (c *Cluster) addForMetrics(ctx context.Context, a Addition) (Issued, error)
 		}
 		return nil
 	})
+
 	if err != nil {
 		return Issued{}, err
 	}
+
 	auth, err := c.SettleAuth(ctx, a.Auth)
 	if err != nil {
 		return Issued{}, err
 	}
+
 	issued, err := c.issue(ctx, a.Client, a.Out, "", auth)
 	if err != nil {
 		return Issued{}, err
 	}
+
 	return issued, retry(ctx, "add the client", func(ctx context.Context) error {
 		_, err := c.client.RoleAdd(ctx, metricsRole)
 		if err = ignoreErrors(err, rpctypes.ErrRoleAlreadyExist); err != nil {
@@ -103,15 +107,18 @@ func (i Issued) prometheus() string {
 	if !i.Client.MetricsOnly {
 		return ""
 	}
+
 	var b strings.Builder
 	b.WriteString("scrape_configs:\n  - job_name: etcd\n    scheme: https\n    tls_config:\n")
 	for _, line := range [][2]string{{"ca_file", caFile}, {"cert_file", certFile}, {"key_file", keyFile}} {
 		fmt.Fprintf(&b, "      %s: %s\n", line[0], yamlString(i.installDir().path(line[1])))
 	}
+
 	b.WriteString("    static_configs:\n      - targets:\n")
 	for _, target := range i.targets {
 		fmt.Fprintf(&b, "          - %s\n", yamlString(target))
 	}
+
 	return b.String()
 }
 

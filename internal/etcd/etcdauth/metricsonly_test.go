@@ -35,6 +35,7 @@ func TestMetricsOnly(t *testing.T) {
 	if _, err := c.Add(t.Context(), login); exit.Code(err) != joiner.ExitNeedsHuman {
 		t.Errorf("a login of the same name: got %v", err)
 	}
+
 	etcd.wantChanges(t, "")
 }
 
@@ -49,12 +50,14 @@ func TestMetricsOnlyOverALogin(t *testing.T) {
 	if _, err := c.Add(t.Context(), a); exit.Code(err) != joiner.ExitNeedsHuman {
 		t.Errorf("its name: got %v", err)
 	}
+
 	_, err = c.Remove(t.Context(), "app")
 	must(t, err)
 	a.Out = login.Out
 	if _, err := c.Add(t.Context(), a); exit.Code(err) != joiner.ExitNeedsHuman {
 		t.Errorf("its directory: got %v", err)
 	}
+
 	etcd.wantChanges(t, "UserDelete RoleDelete")
 }
 

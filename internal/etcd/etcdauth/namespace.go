@@ -78,6 +78,7 @@ func (k patroniKeys) scopes() map[string][]string {
 			dirs[dir] = true
 		}
 	}
+
 	all := map[string][]string{}
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
 		// With Citus, each group has a number below the scope, and the coordinator's is 0.
@@ -89,6 +90,7 @@ func (k patroniKeys) scopes() map[string][]string {
 			all[namespace] = append(all[namespace], scope)
 		}
 	}
+
 	return all
 }
 
@@ -109,6 +111,7 @@ func namespaceLines(prefixes []string, own, all patroniKeys) string {
 		namespaces = []string{guess}
 		certain = len(others) == 0 && !all.partial
 	}
+
 	if coversDefault && slices.Equal(namespaces, []string{defaultNamespace}) {
 		return ""
 	}
@@ -119,11 +122,13 @@ func namespaceLines(prefixes []string, own, all patroniKeys) string {
 			"It has no keys there yet, so check this guess.\n", format.Join(prefixes, " or ", yamlString))
 		b.WriteString("# If the prefix ends with the scope, the namespace is only the part before it.\n")
 	}
+
 	comment := ""
 	if !certain {
 		comment = "# "
 		b.WriteString("# Choose the namespace. A running cluster must keep its current one, or it gets a second leader.\n")
 	}
+
 	for _, namespace := range namespaces {
 		fmt.Fprintf(&b, "%snamespace: %s", comment, yamlString(namespace))
 		if scopes := found[namespace]; len(scopes) > 0 {
@@ -131,6 +136,7 @@ func namespaceLines(prefixes []string, own, all patroniKeys) string {
 		}
 		b.WriteString("\n")
 	}
+
 	return b.String()
 }
 

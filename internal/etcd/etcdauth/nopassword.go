@@ -71,22 +71,27 @@ func (c *Cluster) setLogin(ctx context.Context, client Client, password string) 
 	if err != nil {
 		return err
 	}
+
 	if user != nil && user.NoPassword != client.NoPassword {
 		if _, err := c.client.UserDelete(ctx, name); err != nil {
 			return err
 		}
 	}
+
 	if !client.NoPassword {
 		return c.setPassword(ctx, name, password)
 	}
+
 	_, err = c.client.UserAddWithOptions(ctx, name, "", &clientv3.UserAddOptions{NoPassword: true})
 	if err = ignoreErrors(err, rpctypes.ErrUserAlreadyExist); err != nil {
 		return err
 	}
+
 	_, err = c.client.RoleAdd(ctx, noPasswordRole(name))
 	if err = ignoreErrors(err, rpctypes.ErrRoleAlreadyExist); err != nil {
 		return err
 	}
+
 	_, err = c.client.UserGrantRole(ctx, name, noPasswordRole(name))
 	return err
 }

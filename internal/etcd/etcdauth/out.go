@@ -39,25 +39,31 @@ func OpenOut(dir, name string) (Out, error) {
 	if dir == "" {
 		return "", exit.Usagef("no --out: pass the directory for the files of %s", name)
 	}
+
 	abs, err := filepath.Abs(dir)
 	if err != nil {
 		return "", exit.Usagef("--out: %w", err)
 	}
+
 	if format.Printable(abs) != abs {
 		return "", exit.Usagef("--out=%q has a character that cannot be printed", abs)
 	}
+
 	o := Out(abs)
 	if err := o.checkWritable(); err != nil {
 		return "", exit.WriteFailed(fmt.Errorf("--out=%s cannot be written: %w", abs, err))
 	}
+
 	if cert := o.certificate(); cert != nil && secret.IssuerOf(cert) != "" && slices.Equal(cert.Subject.Organization, []string{name}) {
 		return o, nil
 	}
+
 	for _, file := range []string{certFile, keyFile, passwordFile, caFile} {
 		if _, err := os.Lstat(o.path(file)); err == nil {
 			return "", exit.Refused(fmt.Errorf("%s exists, and is not a file of the client %s: pass a different --out", o.path(file), name))
 		}
 	}
+
 	return o, nil
 }
 
@@ -124,10 +130,12 @@ func (o Out) write(client Client, password string, cas secret.CAs, signer *secre
 	if err != nil {
 		return nil, err
 	}
+
 	keyPEM, err := secret.KeyPEM(key)
 	if err != nil {
 		return nil, err
 	}
+
 	cert := o.certificate()
 	sameLogin := cert != nil && (cert.Subject.CommonName != "") == client.NoPassword
 	fits := sameLogin && cas.SignerOf(cert) == signer && key.PublicKey.Equal(cert.PublicKey)
@@ -137,10 +145,12 @@ func (o Out) write(client Client, password string, cas secret.CAs, signer *secre
 			return nil, err
 		}
 	}
+
 	files := []file{{certFile, secret.CertificatePEM(cert), 0o644}, {keyFile, keyPEM, 0o600}, {caFile, cas.PEM(), 0o644}}
 	if password != "" {
 		files = append(files, file{passwordFile, []byte(password + "\n"), 0o600})
 	}
+
 	return cert, o.writeAll(files)
 }
 
@@ -150,9 +160,11 @@ func (o Out) writeAll(files []file) error {
 	if err := atomicfile.MakeDirs(filepath.Dir(string(o))); err != nil {
 		return err
 	}
+
 	if err := os.Mkdir(string(o), 0o700); err == nil {
 		created = append(created, string(o))
 	}
+
 	for _, f := range files {
 		if _, err := os.Lstat(o.path(f.name)); err != nil {
 			created = append(created, o.path(f.name))
@@ -164,5 +176,6 @@ func (o Out) writeAll(files []file) error {
 			return err
 		}
 	}
+
 	return nil
 }

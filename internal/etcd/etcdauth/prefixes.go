@@ -64,10 +64,12 @@ func (i Issued) kubeAPIServer() string {
 	if len(prefixes) == 0 || !i.Client.NoPassword {
 		return ""
 	}
+
 	prefix := prefixes[0]
 	if i.Client.covers(kubernetesPrefix) {
 		prefix = kubernetesPrefix
 	}
+
 	var b strings.Builder
 	for _, flag := range [][2]string{
 		{"servers", strings.Join(i.urls(), ",")},
@@ -79,6 +81,7 @@ func (i Issued) kubeAPIServer() string {
 	} {
 		b.WriteString("--etcd-" + flag[0] + "=" + format.ShellWord(flag[1]) + "\n")
 	}
+
 	return b.String()
 }
 

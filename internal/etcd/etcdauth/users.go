@@ -25,6 +25,7 @@ func (c *Cluster) List(ctx context.Context) (all Listing, err error) {
 		if err != nil {
 			return err
 		}
+
 		for _, name := range slices.DeleteFunc(users.Users, func(name string) bool { return name == root }) {
 			user, err := c.user(ctx, name)
 			if err != nil {
@@ -34,9 +35,11 @@ func (c *Cluster) List(ctx context.Context) (all Listing, err error) {
 				all.Clients = append(all.Clients, *user)
 			}
 		}
+
 		all.Auth, err = c.authIsOn(ctx)
 		return err
 	})
+
 	return all, err
 }
 
@@ -46,6 +49,7 @@ func (c *Cluster) user(ctx context.Context, name string) (*Client, error) {
 	if err != nil {
 		return nil, ignoreErrors(err, rpctypes.ErrUserNotFound)
 	}
+
 	user := Client{Name: name, Roles: append([]string{}, answer.Roles...), Rights: []Right{}, NoPassword: slices.Contains(answer.Roles, noPasswordRole(name))}
 	user.MetricsOnly = slices.Equal(user.Roles, []string{metricsRole})
 	for _, role := range user.Roles {
@@ -55,6 +59,7 @@ func (c *Cluster) user(ctx context.Context, name string) (*Client, error) {
 		}
 		user.Rights = append(user.Rights, rights...)
 	}
+
 	return &user, nil
 }
 
@@ -75,6 +80,7 @@ func (c *Cluster) otherHolder(ctx context.Context, name string) (string, error) 
 	if err != nil {
 		return "", err
 	}
+
 	for _, other := range users.Users {
 		user, err := c.client.UserGet(ctx, other)
 		if err != nil {
@@ -84,6 +90,7 @@ func (c *Cluster) otherHolder(ctx context.Context, name string) (string, error) 
 			return other, nil
 		}
 	}
+
 	return "", nil
 }
 
@@ -93,10 +100,12 @@ func (c *Cluster) grant(ctx context.Context, want Client) error {
 	if err = ignoreErrors(err, rpctypes.ErrRoleAlreadyExist); err != nil {
 		return err
 	}
+
 	granted, err := c.rightsOf(ctx, want.Name)
 	if err != nil {
 		return err
 	}
+
 	for _, r := range rightsNotIn(want.Rights, granted) {
 		kind, err := clientv3.StrToPermissionType(r.Access)
 		if err != nil {
@@ -106,16 +115,19 @@ func (c *Cluster) grant(ctx context.Context, want Client) error {
 			return err
 		}
 	}
+
 	// Revoke only after granting, so that a running application never loses access. A grant replaces an existing right
 	// to the same keys, so read the rights again.
 	if granted, err = c.rightsOf(ctx, want.Name); err != nil {
 		return err
 	}
+
 	for _, r := range rightsNotIn(granted, want.Rights) {
 		if _, err := c.client.RoleRevokePermission(ctx, want.Name, r.Key, r.End); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -133,22 +145,27 @@ func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
 		if r.Auth, err = c.authIsOn(ctx); err != nil {
 			return err
 		}
+
 		_, err = c.client.UserDelete(ctx, name)
 		found = found || !isEtcdError(err, rpctypes.ErrUserNotFound)
 		if err = ignoreErrors(err, rpctypes.ErrUserNotFound); err != nil {
 			return err
 		}
+
 		other, err := c.otherHolder(ctx, name)
 		if err == nil && other == "" {
 			_, err = c.client.RoleDelete(ctx, name)
 			found = found || err == nil
 		}
+
 		err = ignoreErrors(err, rpctypes.ErrRoleNotFound)
 		if err == nil && !found {
 			return errNoClient(name)
 		}
+
 		return err
 	})
+
 	return r, err
 }
 
@@ -168,14 +185,17 @@ func (c *Cluster) Applications(ctx context.Context) (found Applications, err err
 	if err != nil {
 		return found, err
 	}
+
 	for _, client := range all.Clients {
 		found.Clients = append(found.Clients, client.Name)
 	}
+
 	err = retry(ctx, "count the keys", func(ctx context.Context) error {
 		unused, err := c.isUnused(ctx)
 		found.Exist = !unused
 		return err
 	})
+
 	return found, err
 }
 

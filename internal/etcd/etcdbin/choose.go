@@ -97,6 +97,7 @@ func (f Facts) choose() (Package, error) {
 	case f.Cluster.Known():
 		return f.requirePackage(f.Cluster, "the cluster has version "+f.Cluster.String())
 	}
+
 	return f.chooseForBootstrap()
 }
 
@@ -134,6 +135,7 @@ func (f Facts) chooseForResume() (Package, error) {
 	if u := f.Record.Upgrade; u != nil && f.HasOpenedData {
 		last = u.To
 	}
+
 	written := slices.MaxFunc([]joiner.Version{f.Data, f.Format, f.Cluster}, compare)
 	// A recovery must not wait for a missing package if another version can do the job.
 	installedOrCanWait := f.isInstalled(last) || !f.Recovers
@@ -146,6 +148,7 @@ func (f Facts) chooseForResume() (Package, error) {
 	case written.Known():
 		return f.requirePackage(f.versionForData(written), "the data of this host belongs to a cluster of version "+written.String())
 	}
+
 	return f.chooseForBootstrap()
 }
 
@@ -193,9 +196,11 @@ func (f Facts) chooseForBootstrap() (Package, error) {
 	fits := func(v joiner.Version) bool {
 		return !slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return isOlder(nextMinor(v), other) || isOlder(nextMinor(other), v) })
 	}
+
 	if named.Known() && fits(named) {
 		return f.requirePackage(named, "--etcd-version names etcd "+named.String())
 	}
+
 	wanted := Oldest
 	why := "this host is set up to run the etcd packages"
 	if len(f.Servers) > 0 {
@@ -205,14 +210,17 @@ func (f Facts) chooseForBootstrap() (Package, error) {
 			return f.requirePackage(wanted, why)
 		}
 	}
+
 	for _, p := range slices.Backward(f.Installed) {
 		if fits(p.Minor) {
 			return p, nil
 		}
 	}
+
 	if len(f.Servers) == 0 {
 		wanted = cmp.Or(f.Record.Minor, newestPackaged)
 	}
+
 	return f.requirePackage(wanted, why)
 }
 
@@ -248,6 +256,7 @@ func (f Facts) chooseForGroup() (Package, error) {
 	if f.upgradesGroup() {
 		slices.Reverse(preferred)
 	}
+
 	for _, minor := range preferred {
 		if minor == f.OwnVersion {
 			return Package{}, nil
@@ -256,12 +265,14 @@ func (f Facts) chooseForGroup() (Package, error) {
 			return p, nil
 		}
 	}
+
 	switch {
 	case f.OwnVersion.Known():
 		return Package{}, nil
 	case len(f.Installed) > 0:
 		return slices.MaxFunc(f.Installed, func(a, b Package) int { return compare(a.Minor, b.Minor) }), nil
 	}
+
 	return f.requirePackage(f.Cluster, "the cluster has version "+f.Cluster.String())
 }
 

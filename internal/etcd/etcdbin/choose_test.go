@@ -30,17 +30,21 @@ func TestChoose(t *testing.T) {
 		}
 		return s
 	}
+
 	unformed := func(minors ...int64) seen { return seen{HasData: true, Servers: servers(minors...).Servers} }
 	downgrade := func(cluster, format int64) seen {
 		return seen{HasData: true, Data: v(cluster), Cluster: v(cluster), Format: v(format), Downgrading: true}
 	}
+
 	oldLog := func(cluster int64) seen {
 		return seen{HasData: true, Data: v(6), Cluster: v(cluster), OldEntries: true}
 	}
+
 	upgrading := func(r Record, to int64, tried bool) Record {
 		r.Upgrade = &Upgrade{To: v(to), Tried: tried}
 		return r
 	}
+
 	for name, c := range map[string]struct {
 		Facts
 		want string // the program, "own", or "lacks MINOR"
@@ -173,6 +177,7 @@ func TestCheckRollback(t *testing.T) {
 		other.ID = 2
 		return &joiner.Cluster{Version: v(version), Members: []joiner.Member{own, other}}
 	}
+
 	answers := joiner.Health{Reached: "url"}
 	for name, c := range map[string]struct {
 		opened  bool
@@ -203,6 +208,7 @@ func TestChooseOnOldEntries(t *testing.T) {
 				must(t, os.MkdirAll(p.Dir+"/"+minor, 0o755))
 				fakeEtcd(t, p.Dir+"/"+minor+"/etcd", installed)
 			}
+
 			must(t, p.Use(joiner.Version{}))
 			must(t, p.RecordStart(p.Installed()[1], p.DataDir))
 

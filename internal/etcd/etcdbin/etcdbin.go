@@ -81,14 +81,17 @@ func (p *Program) Run(ctx context.Context) (joiner.Release, error) {
 	if p.Given || path == "" {
 		return p.Version, nil
 	}
+
 	p.file, _ = os.Stat(path)
 	p.ranAt = time.Now()
 	if p.err = p.checkRunnable(path); p.err == nil {
 		p.last, p.err = etcdapi.LocalVersion(ctx, path)
 	}
+
 	if p.err != nil {
 		p.last = joiner.Release{}
 	}
+
 	p.wasKnown = p.wasKnown || p.err == nil
 	return p.last, p.err
 }

@@ -17,18 +17,22 @@ func TestOwnEtcdChanges(t *testing.T) {
 	if err := os.Symlink(file, link); err != nil {
 		t.Fatal(err)
 	}
+
 	e := &Program{Source: Source{Binary: link}}
 	for range 3 {
 		wantVersion(t, e, 5)
 	}
+
 	if n := timesAsked(t, file); n != 1 {
 		t.Errorf("asked %d times", n)
 	}
+
 	fakeEtcd(t, file, "3.6.16")
 	wantVersion(t, e, 6)
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
+
 	wantVersion(t, e, 0)
 	wantMissing(t, e, true) // until the package is installed
 	fakeEtcd(t, file, "3.7.3")
@@ -99,6 +103,7 @@ func TestIsEtcd(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for link, to := range map[string]string{"a/etcd": real, "b/etcd": snap, "c/etcd": script} {
 		link = filepath.Join(dir, link)
 		if err := os.Mkdir(filepath.Dir(link), 0o700); err != nil {
@@ -111,6 +116,7 @@ func TestIsEtcd(t *testing.T) {
 			t.Errorf("a link to %s", to)
 		}
 	}
+
 	if isEtcd("") {
 		t.Error("no etcd")
 	}

@@ -30,6 +30,7 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 	if p == nil {
 		return
 	}
+
 	f := Facts{
 		Versions:         v,
 		Installed:        p.Installed(),
@@ -42,9 +43,11 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 		own, _ := p.Own.Release(ctx) // if its version is unknown, the unit keeps its own program
 		f.OwnVersion = own.Version
 	}
+
 	if preferred, _ := f.choose(); f.crashesOnLog(preferred) {
 		f.OldEntries = !p.releaseOf(ctx, preferred).SkipsOldEntries()
 	}
+
 	chosen, err := p.choose(ctx, f)
 	s.Given = false
 	s.Version = joiner.Release{}
@@ -80,6 +83,7 @@ func (p *Packages) choose(ctx context.Context, f Facts) (Package, error) {
 	if missing == nil && !f.IsFallback(chosen) {
 		return chosen, nil
 	}
+
 	for _, path := range p.SystemEtcds {
 		if !isEtcd(path) { // a script might ignore --version, and start etcd
 			continue
@@ -88,9 +92,11 @@ func (p *Packages) choose(ctx context.Context, f Facts) (Package, error) {
 			f.Installed = append(f.Installed, Package{Minor: release.Version, Etcd: path})
 		}
 	}
+
 	if other, err := Choose(f); err == nil {
 		return other, nil
 	}
+
 	return chosen, missing
 }
 

@@ -114,6 +114,7 @@ func (h Host) BeginUpgrade(from, to joiner.Version) error {
 	case earlier.To == from && earlier.Tried: // the earlier upgrade succeeded, but was never marked as finished
 		r.InUse = true
 	}
+
 	r.Minor = from
 	r.Upgrade = &begun
 	return h.write(r)
@@ -193,6 +194,7 @@ func CheckRollback(f FailedUpgrade) error {
 	keepsOldVersion := func(m joiner.Member) bool {
 		return m.ID != f.Self && !m.Learner && m.Health.Reached != "" && m.Version == f.From
 	}
+
 	const opened = "the new etcd has opened the data"
 	switch {
 	case !f.HasOpenedData:
@@ -204,5 +206,6 @@ func CheckRollback(f FailedUpgrade) error {
 	case !slices.ContainsFunc(f.Cluster.Members, keepsOldVersion):
 		return fmt.Errorf("%s, and no other voter runs etcd %s, so the cluster version may be raised at any time", opened, f.From)
 	}
+
 	return nil
 }

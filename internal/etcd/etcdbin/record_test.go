@@ -57,6 +57,7 @@ func TestUpgradeOfTheOwnEtcd(t *testing.T) {
 	if h.MayHaveOpenedData(data) {
 		t.Error("the data is reported as opened, although nothing was committed")
 	}
+
 	must(t, h.RecordStart(Package{}, data))
 	if _, exists := h.Read(); exists || h.FinishUpgrade(v(5)) == nil {
 		t.Error("the upgrade outlasts a start of the old etcd")
@@ -66,6 +67,7 @@ func TestUpgradeOfTheOwnEtcd(t *testing.T) {
 	if h.FinishUpgrade(v(5)) == nil {
 		t.Error("the upgrade is finished before a start")
 	}
+
 	must(t, h.RecordStart(newer, data))
 	commit(t, data)
 	must(t, h.BeginUpgrade(v(4), v(5)))
@@ -73,6 +75,7 @@ func TestUpgradeOfTheOwnEtcd(t *testing.T) {
 	if !h.MayHaveOpenedData(data) {
 		t.Error("a second try forgets that the first has opened the data")
 	}
+
 	must(t, h.FinishUpgrade(v(5)))
 	must(t, h.FinishUpgrade(v(5)))
 	wantRecord(t, h, Record{InUse: true, Minor: v(5)})
@@ -100,16 +103,19 @@ func TestInstalled(t *testing.T) {
 		must(t, os.MkdirAll(filepath.Join(dir, filepath.Dir(path)), 0o755))
 		must(t, os.WriteFile(filepath.Join(dir, path), nil, mode))
 	}
+
 	all := Installed(dir)
 	want := []Package{{v(6), dir + "/3.6/etcd", dir + "/3.6/etcdctl", dir + "/3.6/etcdutl"}, {v(10), dir + "/3.10/etcd", "", dir + "/3.10/etcdutl"}}
 	if !reflect.DeepEqual(all, want) {
 		t.Fatalf("got %v, want %v", all, want)
 	}
+
 	for data, want := range map[joiner.Version]string{{}: all[0].Etcdutl, v(6): all[0].Etcdutl, v(7): all[1].Etcdutl, v(11): ""} {
 		if got := Etcdutl(all, data); got != want {
 			t.Errorf("etcdutl for %s: got %q, want %q", data, got, want)
 		}
 	}
+
 	for path, want := range map[string]string{dir: all[0].Etcdctl, dir + "/3.7": all[0].Etcdctl, dir + "/3.6": ""} {
 		t.Setenv("PATH", path)
 		if got := Etcdctl(all); got != want {

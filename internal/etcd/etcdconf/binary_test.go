@@ -17,6 +17,7 @@ func TestDeliverBinary(t *testing.T) {
 		}
 		return filepath.Join(dir, name)
 	}
+
 	yaml, script := write("etcd.yml", "name: n1\n"), write("start", "#!/bin/sh\nexec /usr/bin/etcd\n")
 	for own, want := range map[string]string{
 		`/usr/bin/etcd $DAEMON_ARGS`:                         `/pkg/etcd "$DAEMON_ARGS"`,

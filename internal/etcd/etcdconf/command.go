@@ -16,6 +16,7 @@ func (c Config) command(merged string) (string, error) {
 	if c.Launch != Direct && c.Launch != Shell { // an etcd that receives no variables would lose its data directory with the flags
 		return "", errors.New("it does not start etcd directly")
 	}
+
 	own, err := c.loadedCommand()
 	switch {
 	case err != nil:
@@ -27,6 +28,7 @@ func (c Config) command(merged string) (string, error) {
 	default:
 		return "", errors.New("the flags are part of a shell command")
 	}
+
 	return c.lineWithBinary(own)
 }
 
@@ -63,15 +65,18 @@ func (c Config) withoutForwarded() (Config, string) {
 	if len(flags) == 0 || c.File != "" {
 		return c, ""
 	}
+
 	own, err := c.loadedCommand()
 	if err != nil {
 		return c, ""
 	}
+
 	own.words = c.withoutEtcdFlags(own.words, flags)
 	line, err := own.line()
 	if err != nil {
 		return c, ""
 	}
+
 	c.unit.Command = own.words
 	return c, line
 }
@@ -88,6 +93,7 @@ func (c Config) withoutEtcdFlags(words, flags []string) []string {
 			origin = append(origin, i)
 		}
 	}
+
 	_, arguments := launchOf(c.unit, c.process)
 	first := len(expanded) - len(arguments)
 	dropped, touched := map[int]bool{}, map[int]bool{}
@@ -96,6 +102,7 @@ func (c Config) withoutEtcdFlags(words, flags []string) []string {
 			dropped[n], touched[origin[n]] = true, true
 		}
 	}
+
 	var kept []string
 	for i, word := range words {
 		if !touched[i] {
@@ -107,6 +114,7 @@ func (c Config) withoutEtcdFlags(words, flags []string) []string {
 			}
 		}
 	}
+
 	return kept
 }
 
@@ -141,14 +149,17 @@ func (c Config) commandWithBinary() (line string, err error) {
 	case Container:
 		return "", fmt.Errorf("%s runs etcd in a container, which cannot use the etcd packages: change the tag of its image instead", c.unit.Name)
 	}
+
 	own, err := c.loadedCommand()
 	if err == nil {
 		line, err = c.lineWithBinary(own)
 	}
+
 	if err != nil {
 		return "", fmt.Errorf("%s cannot run the etcd packages, because elastic-etcd cannot replace the program in its ExecStart=: "+
 			"%w: make that line start etcd directly, as in ExecStart=/usr/bin/etcd", c.unit.Name, err)
 	}
+
 	return line, nil
 }
 
@@ -160,9 +171,11 @@ func (c Config) lineWithBinary(e execStart) (string, error) {
 	if c.Binary == "" {
 		return e.line()
 	}
+
 	if !plainPath.MatchString(c.Binary) {
 		return "", fmt.Errorf("the path %q contains a special character", c.Binary)
 	}
+
 	e.words = slices.Clone(e.words)
 	switch i := slices.IndexFunc(e.words, isEtcd); {
 	case c.Launch == Shell && len(e.words) == 3:
@@ -178,6 +191,7 @@ func (c Config) lineWithBinary(e execStart) (string, error) {
 	default:
 		e.words[i] = c.Binary
 	}
+
 	return e.line()
 }
 

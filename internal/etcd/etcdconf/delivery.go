@@ -65,6 +65,7 @@ func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err err
 			return out, err
 		}
 	}
+
 	switch stripped, command := c.withoutForwarded(); {
 	case command != "" && reaches:
 		out.Command, out.Variables = command, stripped.variablesFor(d)
@@ -78,9 +79,11 @@ func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err err
 	default:
 		out.Variables = c.variablesFor(d)
 	}
+
 	if err == nil && c.Binary != "" && out.Command == "" {
 		out.Command, err = c.commandWithBinary()
 	}
+
 	out.OwnFile = c.ownFile(out.Variables)
 	return out, err
 }
@@ -104,6 +107,7 @@ func withoutFlags(d joiner.EtcdConfig, flags []string) joiner.EtcdConfig {
 			d.InitialClusterToken = ""
 		}
 	}
+
 	return d
 }
 

@@ -75,9 +75,11 @@ func TestPrecedence(t *testing.T) {
 	if v, _ := c.Lookup("data-dir"); v.Place != env || c.Path("data-dir") != "/srv/of-file" || c.Get("cors") != "b" || c.Get("name") != "n1" {
 		t.Errorf("%+v", c.values)
 	}
+
 	if got := c.Clashes(); !slices.Equal(got, []string{"cors"}) {
 		t.Errorf("clashes: %q", got)
 	}
+
 	u.Environment["ETCD_CONFIG_FILE"] = write(t, t.TempDir(), "etcd.yml", "name: of-yaml\n")
 	if c = OfUnit(u, ""); c.Get("name") != "of-yaml" || c.Get("cors") != "" || c.Path("data-dir") != "/srv/of-yaml.etcd" || c.Clashes() != nil {
 		t.Errorf("beside a file: %+v", c.values)
@@ -90,6 +92,7 @@ func TestLinkToFileOfRoot(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: acting as another user needs root")
 	}
+
 	dir := t.TempDir()
 	secret, link := write(t, dir, "root.yml", "password: secret\n"), filepath.Join(dir, "etcd.yml")
 	for _, err := range []error{os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(dir, 0o755), os.Chown(dir, 65534, 65534), os.Symlink(secret, link)} {
@@ -97,6 +100,7 @@ func TestLinkToFileOfRoot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	u := generator.Unit{User: "nobody", Environment: map[string]string{"ETCD_CONFIG_FILE": link}}
 	for mode, readable := range map[os.FileMode]bool{0o600: false, 0o644: true} {
 		if err := os.Chmod(secret, mode); err != nil {

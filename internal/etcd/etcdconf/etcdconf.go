@@ -99,6 +99,7 @@ func OfUnit(u generator.Unit, ownFile string) Config {
 			c.values[flag] = v
 		}
 	}
+
 	c.User = trusted.runsAs()
 	c.untrustedFiles = trusted.files.untrusted
 	c.program, c.imageVersion = trusted.start.Program, trusted.start.Container.Version()
@@ -109,6 +110,7 @@ func OfUnit(u generator.Unit, ownFile string) Config {
 			return withFile
 		}
 	}
+
 	return c
 }
 
@@ -194,6 +196,7 @@ func parseFlags(words []string) []argument {
 		}
 		all = append(all, a)
 	}
+
 	return all
 }
 
@@ -274,6 +277,7 @@ func (c Config) ExplicitValue(flag string) string {
 	case v.From == YAML && flag == allowedCN && v.Text == secret.MemberName: // this release of etcd may need a different spelling
 		return ""
 	}
+
 	return v.Text
 }
 
@@ -312,6 +316,7 @@ func (c Config) PersistentSettings() map[string]string {
 			all[flag] = v.Text
 		}
 	}
+
 	for name, text := range c.process.Environ { // such as GOMAXPROCS
 		_, isInUnit := c.unit.Environment[name]
 		isConfigured := isInUnit || c.process.Files[name] != "" // unlike STATE_DIRECTORY, which systemd sets by itself
@@ -320,9 +325,11 @@ func (c Config) PersistentSettings() map[string]string {
 			all[name] = text
 		}
 	}
+
 	if !c.IsFullyAnalyzed() { // any part of the command may affect etcd
 		all["ExecStart="] = fmt.Sprintf("%q", c.unit.Command)
 	}
+
 	all["User="] = c.User.Name
 	return all
 }
@@ -334,6 +341,7 @@ func (c Config) Proxy(defaults map[string]string, noProxy string) (vars proxyenv
 	if c.Launch == NoUnit {
 		return vars, ""
 	}
+
 	environ := map[string]string{}
 	maps.Copy(environ, defaults)
 	maps.Copy(environ, c.process.Environ)
@@ -342,9 +350,11 @@ func (c Config) Proxy(defaults map[string]string, noProxy string) (vars proxyenv
 			environ[name] = noProxy
 		}
 	}
+
 	for _, name := range c.unit.Unset {
 		delete(environ, name)
 	}
+
 	env := c.possibleStarts(environ, nil)[0].Env
 	maps.DeleteFunc(env, func(_ string, v launch.Value) bool { return v.Text == "" || !launch.Known(v.Text) })
 	for _, name := range proxyenv.ProxyNames {
@@ -358,6 +368,7 @@ func (c Config) Proxy(defaults map[string]string, noProxy string) (vars proxyenv
 			place = c.placeInUnit(name)
 		}
 	}
+
 	return proxyenv.Read(func(name string) string { return env[name].Text }), place
 }
 

@@ -67,9 +67,11 @@ func readExecStart(u generator.Unit) (execStart, error) {
 			}
 		}
 	}
+
 	if len(lines) != 1 {
 		return execStart{}, fmt.Errorf("it has %d commands", len(lines))
 	}
+
 	return parseExecStart(lines[0], u.Name)
 }
 
@@ -83,17 +85,20 @@ func execStartLines(file string) ([]string, error) {
 	} else if err != nil {
 		return nil, err
 	}
+
 	text = bytes.ReplaceAll(bytes.TrimPrefix(text, []byte("\ufeff")), []byte("\r\n"), []byte("\n"))
 	options, err := unit.DeserializeOptions(bytes.NewReader(commentLine.ReplaceAll(text, nil)))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
+
 	var values []string
 	for _, o := range options {
 		if o.Section == "Service" && o.Name == "ExecStart" {
 			values = append(values, strings.TrimSpace(strings.ReplaceAll(o.Value+"\n", "\\\n", " ")))
 		}
 	}
+
 	return values, nil
 }
 
@@ -109,6 +114,7 @@ func parseExecStart(line, name string) (execStart, error) {
 	if len(e.words) == 0 || hasPrefix || slices.Contains(e.words, ";") || hasEscape {
 		return e, errors.New("it contains a prefix, a semicolon or an escape sequence that elastic-etcd cannot parse")
 	}
+
 	known := specifiers(name)
 	var err error
 	for i, word := range e.words {
@@ -120,6 +126,7 @@ func parseExecStart(line, name string) (execStart, error) {
 			return value
 		})
 	}
+
 	return e, err
 }
 
@@ -138,8 +145,10 @@ func specifiers(name string) map[string]string {
 		known["%H"] = host
 		known["%l"], _, _ = strings.Cut(host, ".")
 	}
+
 	if id, err := boundedfile.Line(sysroot.Path("/etc/machine-id")); err == nil {
 		known["%m"] = id
 	}
+
 	return known
 }

@@ -33,6 +33,7 @@ func (c Config) Invocation(d joiner.EtcdConfig, file string) (in Invocation, err
 	case slices.ContainsFunc(c.start.Args, func(word string) bool { return !launch.Known(word) }):
 		return in, errors.New("a shell computes the flags of etcd")
 	}
+
 	env := map[string]string{}
 	for name, v := range c.start.Env {
 		_, isSetting := flagOf(name)
@@ -44,10 +45,12 @@ func (c Config) Invocation(d joiner.EtcdConfig, file string) (in Invocation, err
 			return in, errors.New("a shell computes " + name)
 		}
 	}
+
 	replaced := append([]string{"config-file"}, decisionFlags...)
 	for _, flag := range replaced {
 		delete(env, unitfile.Variable(flag))
 	}
+
 	if c.File != "" {
 		env[unitfile.Variable("config-file")] = file
 		in.File, err = c.mergedWithOutputs(d)
@@ -57,15 +60,18 @@ func (c Config) Invocation(d joiner.EtcdConfig, file string) (in Invocation, err
 			replaced = append(replaced, s.Flag)
 		}
 	}
+
 	in.Args = slices.Clone(c.start.Args)
 	for _, a := range slices.Backward(parseFlags(in.Args)) {
 		if slices.Contains(replaced, a.name) {
 			in.Args = slices.Delete(in.Args, a.at, a.at+a.words)
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		in.Env = append(in.Env, name+"="+env[name])
 	}
+
 	return in, err
 }
 

@@ -43,11 +43,13 @@ func launchOf(u generator.Unit, p generator.Process) (Launch, []string) {
 		}
 		return Script, nil
 	}
+
 	i := slices.IndexFunc(words, isEtcd)
 	isOptionValue := i > 0 && strings.HasPrefix(words[i-1], "--")
 	if i >= 0 && !isOptionValue {
 		return Direct, words[i+1:]
 	}
+
 	return Script, words[1:]
 }
 
@@ -71,21 +73,26 @@ func (f *files) read(path string, own []byte) (content []byte, err error) {
 		f.readsDecisionFile = true
 		return own, nil
 	}
+
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
+
 	if err := boundedfile.OnlyRoot("/", path); f.onlyTrusted && err != nil {
 		f.untrusted = append(f.untrusted, err)
 		return nil, err
 	}
+
 	reader, err := f.user.Account()
 	if err != nil { // systemd allocates the user at each start
 		reader = account.Account{UID: 65534, GID: 65534}
 	}
+
 	err = reader.Do(func() (err error) {
 		content, err = boundedfile.Read(path)
 		return err
 	})
+
 	return content, err
 }
 
@@ -100,12 +107,14 @@ func (c Config) possibleStarts(environ map[string]string, own []byte) []launch.S
 		}
 		return words
 	}
+
 	p.Words = expand(c.unit.Command)
 	service := launch.Service{Command: p.Words, Env: environ, Dir: c.unit.Path(".")}
 	service.Read = func(path string) ([]byte, error) { return c.files.read(path, own) }
 	for _, command := range c.unit.Before {
 		service.Before = append(service.Before, expand(command))
 	}
+
 	starts := launch.Simulate(service)
 	for i, s := range starts {
 		if !s.Opaque {
@@ -121,6 +130,7 @@ func (c Config) possibleStarts(environ map[string]string, own []byte) []launch.S
 		}
 		starts[i] = s
 	}
+
 	return starts
 }
 
@@ -130,6 +140,7 @@ func (c *Config) readStarts() {
 		c.values = c.variablesOfUnit()
 		return
 	}
+
 	starts := c.possibleStarts(c.process.Environ, nil)
 	c.start, c.values = starts[0], c.settingsOf(starts[0])
 	for _, s := range starts {
@@ -146,9 +157,11 @@ func (c *Config) readStarts() {
 			c.Launch = Script
 		}
 	}
+
 	if c.Get("force-new-cluster") == "" { // only some branches of a script may set it, perhaps for emergencies
 		delete(c.flags, "force-new-cluster")
 	}
+
 	// The unit's variables still identify the member if it is unknown what etcd receives, or if the variables do
 	// not reach etcd.
 	for flag, v := range c.variablesOfUnit() {
@@ -189,9 +202,11 @@ func (c Config) settingsOf(s launch.Start) map[string]Value {
 			values[flag] = Value{Text: v.Text, From: Variable, Place: place(v.At)}
 		}
 	}
+
 	for _, a := range parseFlags(s.Args) {
 		values[a.name] = Value{Text: a.value, From: Flag, Place: place(s.At)}
 	}
+
 	return values
 }
 
@@ -218,12 +233,15 @@ func (c Config) runsAs() User {
 	if name == "" || !launch.Known(name) || namedInImage {
 		return c.User
 	}
+
 	if !launch.Known(group) {
 		group = ""
 	}
+
 	if _, err := account.Lookup(name, group, nil); err != nil {
 		return c.User
 	}
+
 	return User{Name: name, Group: group}
 }
 

@@ -26,20 +26,24 @@ func (c Config) merged(d joiner.EtcdConfig) (document, error) {
 	if c.ReadErr != nil {
 		return nil, c.ReadErr
 	}
+
 	merged := document{}
 	for key, raw := range c.document {
 		if lower := strings.ToLower(key); !slices.Contains(bootstrapFlags, lower) && lower != "discovery-config" {
 			merged[key] = raw
 		}
 	}
+
 	for _, s := range d.Settings() {
 		if err := merged.set(s, c.Release); err != nil {
 			return nil, err
 		}
 	}
+
 	if c.lacksGateway(d) {
 		merged.replace(gateway, json.RawMessage("true"))
 	}
+
 	return merged, nil
 }
 
@@ -74,11 +78,13 @@ func (d document) set(s joiner.Setting, etcd joiner.Release) error {
 	case slices.Contains(boolKeys, s.Flag), slices.Contains(numberKeys, s.Flag), s.Flag == "auth-token-ttl", s.Flag == "enable-v2": // these values are not strings
 		raw = []byte(s.Value)
 	}
+
 	section, key := keyOf(s.Flag)
 	if section == "" {
 		d.replace(key, raw)
 		return nil
 	}
+
 	return d.replaceIn(section, key, raw)
 }
 
@@ -145,10 +151,12 @@ func (d document) setAllowedCN(name string, etcd joiner.Release) error {
 	if err != nil {
 		return err
 	}
+
 	written, err := d.section(section)
 	if err != nil {
 		return err
 	}
+
 	var inKey, inField json.RawMessage
 	switch {
 	case !etcd.Known() && string(written[key]) == string(text):
@@ -160,8 +168,10 @@ func (d document) setAllowedCN(name string, etcd joiner.Release) error {
 	default:
 		inKey = json.RawMessage("[" + string(text) + "]")
 	}
+
 	if err := d.replaceIn(section, key, inKey); err != nil {
 		return err
 	}
+
 	return d.replaceIn("PeerTLSInfo", "AllowedCN", inField)
 }

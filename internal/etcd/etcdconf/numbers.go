@@ -38,5 +38,6 @@ func NumberAdvice(flag, text string, inFile bool) string {
 	case strings.HasSuffix(flag, "-megabytes"):
 		return literal.Size(text, 1<<20, "megabytes")
 	}
+
 	return literal.Count(text)
 }

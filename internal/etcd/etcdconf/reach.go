@@ -43,6 +43,7 @@ func (c Config) trace(d joiner.EtcdConfig) (uncertainty string, err error) {
 	case c.Launch == Direct && !c.canRewriteCommand():
 		return "", c.checkCommand()
 	}
+
 	c, _ = c.withoutForwarded()
 	join := d
 	join.InitialClusterState = joiner.StateExisting
@@ -56,6 +57,7 @@ func (c Config) trace(d joiner.EtcdConfig) (uncertainty string, err error) {
 			c.compare(s, decision, &found)
 		}
 	}
+
 	return c.explain(found)
 }
 
@@ -65,6 +67,7 @@ func (c Config) traceFile(d joiner.EtcdConfig) (uncertainty string, err error) {
 	if err := c.checkCommand(); err != nil && !c.Launch.isIndirect() {
 		return "", err
 	}
+
 	const variable = "ETCD_CONFIG_FILE"
 	merged := FilesOf("", c.unit.Name).Merged
 	environ := maps.Clone(c.process.Environ)
@@ -95,6 +98,7 @@ func (c Config) traceFile(d joiner.EtcdConfig) (uncertainty string, err error) {
 			c.compareMounted(s, c.decisionForFile(d).DataDir, joiner.Setting{Flag: "data-dir", Value: d.DataDir}, &found)
 		}
 	}
+
 	return c.explain(found)
 }
 
@@ -116,14 +120,17 @@ func (c Config) variablesFor(d joiner.EtcdConfig) joiner.EtcdConfig {
 	if noFlagsRemain || c.Launch == NoUnit {
 		return d
 	}
+
 	// A decision contains paths on the host. If a setting already leads etcd to the same directory, it must not
 	// change.
 	if c.Launch.isIndirect() && d.DataDir == c.Path("data-dir") && d.DataDir != c.Get("data-dir") {
 		d.DataDir = c.process.Environ["ETCD_DATA_DIR"]
 	}
+
 	if c.Launch.isIndirect() && d.WALDir == c.Path("wal-dir") && d.WALDir != c.Get("wal-dir") {
 		d.WALDir = c.process.Environ["ETCD_WAL_DIR"]
 	}
+
 	var clashing []string
 	for _, s := range c.possibleStartsWith(d) {
 		for _, a := range parseFlags(s.Args) {
@@ -132,6 +139,7 @@ func (c Config) variablesFor(d joiner.EtcdConfig) joiner.EtcdConfig {
 			}
 		}
 	}
+
 	return withoutFlags(d, clashing)
 }
 
@@ -192,6 +200,7 @@ func (c Config) compare(s launch.Start, d joiner.EtcdConfig, found *obstacles) {
 			found.addMissingVariable(s, variable)
 		}
 	}
+
 	for _, flag := range slices.Sorted(maps.Keys(harmlessValues)) {
 		if v := got[flag]; v.Text != "" && v.Text != harmlessValues[flag] {
 			c.recordOverride(s, v, flag, found)

@@ -60,16 +60,20 @@ func (w wrapped) config(t *testing.T) (c Config, dir string) {
 			t.Fatal(err)
 		}
 	}
+
 	u := generator.Unit{Name: "etcd.service", Command: generator.Split(fill(w.command)), Environment: map[string]string{}}
 	if w.command == "" {
 		u.Command = []string{dir + "/wrapper"}
 	}
+
 	if w.before != "" {
 		u.Before = [][]string{generator.Split(fill(w.before))}
 	}
+
 	for name, value := range w.env {
 		u.Environment[name] = fill(value)
 	}
+
 	return OfUnit(u, dir+"/own.env"), dir
 }
 
@@ -179,11 +183,13 @@ func TestFileInContainer(t *testing.T) {
 			t.Errorf("%v, want %q", err, step)
 		}
 	}
+
 	c, _ = wrapped{command: run + "-e ETCD_CONFIG_FILE -v /run/elastic-etcd:/run/elastic-etcd:ro" + rest, env: map[string]string{"ETCD_CONFIG_FILE": "@/etcd.yml"}}.config(t)
 	out, err := c.Deliver(d, FilesOf("", "etcd.service"))
 	if merged := string(out.Merged); err != nil || !strings.Contains(merged, "data-dir: /var/lib/etcd\n") || !strings.Contains(merged, "initial-cluster-state: new") {
 		t.Errorf("after these steps: %v, %v, and the copy is:\n%s", c.CheckDelivery(d), err, merged)
 	}
+
 	if err := c.CheckDelivery(firstStart); err == nil || !strings.Contains(err.Error(), "set ELASTIC_ETCD_DATA_DIR=/srv") {
 		t.Errorf("with a data dir that the container does not use: %v", err)
 	}
@@ -230,6 +236,7 @@ func TestScriptOfAnotherUser(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: it takes root to act as another user")
 	}
+
 	c, dir := wrapped{script: "exec /opt/etcd --name=\"$(cat @/secret)\" --data-dir=/root"}.config(t)
 	for _, err := range []error{
 		os.WriteFile(dir+"/secret", []byte("hidden"), 0o600), os.Chown(dir+"/wrapper", 65534, 65534), os.Chmod(dir, 0o755), os.Chmod(filepath.Dir(dir), 0o755),
@@ -238,6 +245,7 @@ func TestScriptOfAnotherUser(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	c.unit.User = "nobody"
 	c = OfUnit(c.unit, "")
 	if v, _ := c.Lookup("data-dir"); v.Text != "/root" || !v.Untrusted || c.Get("name") != "" || c.Program() == "/opt/etcd" || len(c.UntrustedFiles()) != 1 {

@@ -77,25 +77,31 @@ func (c *Config) parse(reader account.Account, untrusted bool) error {
 		text, err = boundedfile.Read(c.File)
 		return err
 	})
+
 	if err != nil {
 		return fmt.Errorf("etcd's configuration file: %w", err)
 	}
+
 	doc, err := parseDocument(text)
 	var texts map[string]string
 	if err == nil {
 		texts, err = doc.settings()
 	}
+
 	if err != nil {
 		return fmt.Errorf("etcd's configuration file %s: %w", c.File, err)
 	}
+
 	c.document = doc
 	c.values = map[string]Value{"name": {Text: "default", Place: c.File, Untrusted: untrusted}}
 	for flag, text := range texts {
 		c.values[flag] = Value{Text: text, From: YAML, Place: c.File, Untrusted: untrusted}
 	}
+
 	if c.Get("data-dir") == "" {
 		c.values["data-dir"] = Value{Text: c.Get("name") + ".etcd", Place: c.File, Untrusted: untrusted}
 	}
+
 	return nil
 }
 
@@ -129,6 +135,7 @@ func (d document) settings() (map[string]string, error) {
 			return nil, err
 		}
 	}
+
 	return texts, nil
 }
 
@@ -151,6 +158,7 @@ func readValue(texts map[string]string, flag, key string, raw json.RawMessage) e
 	if err := checkType(flag, raw); err != nil {
 		return fmt.Errorf("%s: %w", key, err)
 	}
+
 	var text string
 	var list []string
 	switch {
@@ -162,9 +170,11 @@ func readValue(texts map[string]string, flag, key string, raw json.RawMessage) e
 	default:
 		text = string(raw)
 	}
+
 	if texts[flag] = text; text == "" {
 		delete(texts, flag)
 	}
+
 	return nil
 }
 
@@ -193,6 +203,7 @@ func checkType(flag string, raw json.RawMessage) error {
 	case slices.Contains(boolKeys, flag) && json.Unmarshal(raw, new(bool)) != nil:
 		return fmt.Errorf("etcd expects a boolean here: %s, without quotes", literal.Switch(text, "true", "false"))
 	}
+
 	return nil
 }
 

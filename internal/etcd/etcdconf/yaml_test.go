@@ -91,6 +91,7 @@ func TestYAMLThatExpands(t *testing.T) {
 	for i := range 60 {
 		doubling += fmt.Sprintf("a%d: &a%[1]d [*a%d, *a%[2]d]\n", i+1, i)
 	}
+
 	for name, text := range map[string]string{
 		"a text":      "s: &s " + long + aliases,
 		"binary data": "s: &s !!binary " + long + aliases,
@@ -104,6 +105,7 @@ func TestYAMLThatExpands(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	doc, err := parseDocument([]byte("cors: '*'\na: &tls {cert-file: c}\nb: {<<: *tls, key-file: k}\n"))
 	if got := string(doc["b"]); err != nil || got != `{"cert-file":"c","key-file":"k"}` {
 		t.Errorf("a usual alias: %s, %v", got, err)

@@ -79,18 +79,22 @@ func (d Dialer) LocalURL(ctx context.Context, raw string) string {
 	if err != nil || joiner.Loopback(raw) {
 		return raw
 	}
+
 	addrs, _ := d.Net.Resolver.LookupNetIP(ctx, "ip", u.Hostname()) // if the lookup fails, the URL is returned unchanged
 	if !slices.ContainsFunc(addrs, netip.Addr.IsLoopback) {
 		return raw
 	}
+
 	conn, err := d.Dial(ctx, u.Host)
 	if err != nil {
 		return raw
 	}
 	defer conn.Close()
+
 	if at := conn.RemoteAddr().(*net.TCPAddr); !slices.ContainsFunc(addrs, func(a netip.Addr) bool { return at.IP.Equal(a.AsSlice()) }) {
 		u.Host = at.String()
 	}
+
 	return u.String()
 }
 
@@ -187,6 +191,7 @@ func AuthIsOn(ctx context.Context, auth pb.AuthClient, mayRun34 bool) (bool, err
 			return err != nil || answer.Enabled, err
 		}
 	}
+
 	_, err := auth.Authenticate(ctx, &pb.AuthenticateRequest{}) // etcd has no user without a name
 	switch err = rpctypes.Error(err); {
 	case errors.Is(err, rpctypes.ErrAuthNotEnabled):
@@ -194,5 +199,6 @@ func AuthIsOn(ctx context.Context, auth pb.AuthClient, mayRun34 bool) (bool, err
 	case errors.Is(err, rpctypes.ErrAuthFailed):
 		return true, nil
 	}
+
 	return true, err
 }

@@ -36,6 +36,7 @@ func resolvingTo(ip string) net.Dialer {
 		if _, err := io.ReadFull(conn, query); err != nil {
 			return
 		}
+
 		const header, typeA = 12, 1
 		endOfName := header + slices.Index(query[header:], 0)
 		answer := slices.Concat(query[:2], []byte{0x85, 0x80, 0, 1, 0, 0, 0, 0, 0, 0}, query[header:endOfName+5])
@@ -43,8 +44,10 @@ func resolvingTo(ip string) net.Dialer {
 			answer[7] = 1
 			answer = slices.Concat(answer, []byte{0xc0, header, 0, typeA, 0, 1, 0, 0, 0, 0, 0, 4}, netip.MustParseAddr(ip).AsSlice())
 		}
+
 		_, _ = conn.Write(append([]byte{0, byte(len(answer))}, answer...))
 	}
+
 	return net.Dialer{Resolver: &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		client, server := net.Pipe()
 		go serve(server)
@@ -113,6 +116,7 @@ func TestOwnMemberBehindNAT(t *testing.T) {
 		<-ctx.Done()
 		return ctx.Err()
 	}
+
 	wantConnection(t, d, "192.0.2.1"+port, etcd)
 	if _, err := d.Dial(t.Context(), "192.0.2.2"+port); err == nil {
 		t.Error("the address of another member leads to this host")

@@ -41,6 +41,7 @@ func connect(t *testing.T, m *member) *clientv3.Client {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	server := grpc.NewServer()
 	pb.RegisterAuthServer(server, m)
 	go func() { _ = server.Serve(l) }()
@@ -48,11 +49,13 @@ func connect(t *testing.T, m *member) *clientv3.Client {
 	dial := func(ctx context.Context, address string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", address)
 	}
+
 	client, err := clientv3.New(Config("http://"+l.Addr().String(), nil, dial, limit))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { client.Close() })
+
 	return client
 }
 

@@ -53,6 +53,7 @@ func readListeners(table io.Reader) (all []netip.AddrPort) {
 			all = append(all, at)
 		}
 	}
+
 	return all
 }
 
@@ -99,5 +100,6 @@ func socketStates(table io.Reader, ports []int) (states []string) {
 			states = append(states, fields[3])
 		}
 	}
+
 	return states
 }

@@ -43,13 +43,16 @@ func (a Access) Command(args string) string {
 		}
 		return strings.Join(append(words, program, args), " ")
 	}
+
 	words := []string{program}
 	if a.Endpoint == "" {
 		words = append(words, "--endpoints="+askURL)
 	}
+
 	for _, f := range a.flags() {
 		words = append(words, "--"+f[0]+"="+format.ShellWord(f[1]))
 	}
+
 	return strings.Join(append(words, args), " ")
 }
 
@@ -71,6 +74,7 @@ func (a Access) Alarm(kind string, compact int64) string {
 			"with the same options as status, frees the space of old revisions and clears the alarm; " +
 			"to do that with etcdctl instead, run this while etcd is running: " + free + " && " + disarm
 	}
+
 	return ""
 }
 

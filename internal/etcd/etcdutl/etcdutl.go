@@ -68,6 +68,7 @@ func (u *Program) probe(ctx context.Context, bumpsRevision bool) error {
 	if _, failed := fmt.Sscanf(string(output), "etcdutl version: %d.%d", &u.version.Major, &u.version.Minor); failed != nil {
 		return fmt.Errorf("%s is not etcdutl: \"%[1]s version\" prints %q", u.path, strings.TrimSpace(string(output[:min(len(output), 100)])))
 	}
+
 	help, err := exec.CommandContext(ctx, u.path, "snapshot", "restore", "--help").CombinedOutput()
 	canBump := bytes.Contains(help, []byte("--bump-revision")) && bytes.Contains(help, []byte("--mark-compacted"))
 	switch {
@@ -77,6 +78,7 @@ func (u *Program) probe(ctx context.Context, bumpsRevision bool) error {
 		return fmt.Errorf("%s is too old: it has no --bump-revision, so clients could see older data: "+
 			"omit --etcdutl to use the built-in one, or accept that risk with --bump-revision=0", u.path)
 	}
+
 	return nil
 }
 
@@ -109,6 +111,7 @@ func (u Program) Build(ctx context.Context, file *os.File, c joiner.EtcdConfig, 
 	if err != nil {
 		return Staged{}, err
 	}
+
 	site.Edits, site.Receipt = &u.Edits, &u.Receipt
 	data, wal := site.Dirs()
 	defer u.Meter.Start(restoreTask(file, data))()
@@ -135,9 +138,11 @@ func (u Program) Build(ctx context.Context, file *os.File, c joiner.EtcdConfig, 
 	if err == nil {
 		staged.Finished, err = site.Finish("data/member", "wal", key, mark, file)
 	}
+
 	if err != nil {
 		site.Close()
 	}
+
 	return staged, err
 }
 
@@ -150,6 +155,7 @@ func restoreTask(file, site *os.File) progress.Task {
 		}
 		return info.Size()
 	}
+
 	var copied int64
 	return progress.Task{
 		What: "restoring the snapshot",
@@ -169,12 +175,15 @@ func arguments(c snapshot.RestoreConfig) []string {
 	if c.OutputWALDir != "" {
 		args = append(args, "--wal-dir="+c.OutputWALDir)
 	}
+
 	if c.SkipHashCheck {
 		args = append(args, "--skip-hash-check")
 	}
+
 	if c.MarkCompacted {
 		args = append(args, "--mark-compacted", "--bump-revision="+strconv.FormatUint(c.RevisionBump, 10))
 	}
+
 	return args
 }
 
@@ -199,6 +208,7 @@ func (u Program) run(ctx context.Context, config snapshot.RestoreConfig, files [
 	if err != nil {
 		return err
 	}
+
 	cmd.ExtraFiles = files
 	cmd.Env = []string{"PATH=/usr/bin:/bin"}
 
@@ -209,10 +219,12 @@ func (u Program) run(ctx context.Context, config snapshot.RestoreConfig, files [
 	case ctx.Err() != nil:
 		return fmt.Errorf("%w: %w", syscall.EAGAIN, context.Cause(ctx))
 	}
+
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
 	err = fmt.Errorf("%s: %w: %s", u, err, format.Printable(lines[len(lines)-1]))
 	if bytes.Contains(out, []byte(syscall.ENOSPC.Error())) {
 		err = fmt.Errorf("%w (%w)", err, syscall.ENOSPC)
 	}
+
 	return err
 }

@@ -29,16 +29,20 @@ func (v Verdict) Refusal(resume []Cluster) error {
 	for _, o := range firstOf(filter.Keep(v.Obstacles, func(o Obstacle) bool { return o.justifiesRefusal() })) {
 		harms, remedies = append(harms, o.Harm()), append(remedies, o.Remedy())
 	}
+
 	if len(v.Exposed) > 0 {
 		harms, remedies = append(harms, v.harm()), append(remedies, howToPause(v.Exposed))
 	}
+
 	if len(harms) == 0 {
 		return nil
 	}
+
 	hint := fmt.Sprintf("%s; then run this command again, or take the risk with %s", strings.Join(remedies, "; "), Override)
 	if len(v.Exposed) > 0 {
 		hint += ". Afterwards, " + v.Change.howToResume(resume)
 	}
+
 	return exit.Refused(errors.New(strings.Join(harms, "; "))).WithHint(hint)
 }
 
@@ -107,13 +111,16 @@ func (v Verdict) harm() string {
 		}
 		names = append(names, name+")")
 	}
+
 	if left := len(v.Exposed) - len(names); left > 0 {
 		names = append(names, fmt.Sprintf("%d more", left))
 	}
+
 	if v.Change.EnablesAuth {
 		return fmt.Sprintf("enabling authentication may demote the primary of %s: %s is not logged in "+
 			"while authentication is disabled, and does not log in to renew its leader key", strings.Join(names, " and "), Old)
 	}
+
 	return fmt.Sprintf("a restart of etcd may demote and restart the primary of %s: "+
 		"a member forgets all logins when it restarts, and %s does not log in again to renew its leader key",
 		strings.Join(names, " and "), Old)
@@ -127,10 +134,12 @@ func (o Obstacle) Harm() string {
 		setting = "a username and a password"
 		etcd = "etcd 3.6 or later with authentication disabled"
 	}
+
 	condition := "if it has"
 	if o.Certain {
 		condition = "because it has"
 	}
+
 	version, _ := o.Cluster.Lacks(LoginFix)
 	return fmt.Sprintf("Patroni %s of %q will fail at its next start %s %s in its etcd3 section: "+
 		"with that configuration, %s does not start on %s", version, o.Cluster.Dir, condition, setting, Old, etcd)
@@ -196,6 +205,7 @@ func restartCommands(clusters []Cluster) (commands []string) {
 			commands = append(commands, command)
 		}
 	}
+
 	return commands
 }
 

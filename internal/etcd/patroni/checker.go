@@ -56,9 +56,11 @@ func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore 
 			warnings = append(warnings, format.Warning{Text: reminder})
 		}
 	}
+
 	for _, warning := range warnings {
 		pc.WarnOnce(warning)
 	}
+
 	return warnings, nil
 }
 

@@ -55,14 +55,17 @@ func (d *Data) Observe(key, value []byte, deleted bool) {
 	if !ok {
 		return
 	}
+
 	s := d.in(dir)
 	if d.dirs == nil {
 		d.dirs = map[string]*stored{}
 	}
+
 	d.dirs[dir] = s
 	if node, isNode := strings.CutPrefix(name, "members/"); isNode {
 		s.registered[node] = true
 	}
+
 	if deleted {
 		delete(s.keys, name)
 	} else {
@@ -120,10 +123,12 @@ func (s *stored) mentioned() []string {
 	if config := s.keys["config"]; config == nil || isTrue(strings.Trim(string(object(config)["failsafe_mode"]), `" `)) {
 		names = slices.Sorted(maps.Keys(object(s.keys["failsafe"])))
 	}
+
 	names = append(names, string(s.keys["leader"]), sync.Leader)
 	if promotions := parseHistory(s.keys["history"]); len(promotions) > 0 {
 		names = append(names, promotions[len(promotions)-1].Node)
 	}
+
 	return slices.Concat(names, strings.Split(sync.Standbys, ","), slots)
 }
 
@@ -133,6 +138,7 @@ func (s *stored) onlyNode() string {
 	if _, isHeld := markerIn(s.keys["status"]); isHeld || len(registered) != 1 {
 		return ""
 	}
+
 	var failover struct{ Leader, Member string }
 	_ = json.Unmarshal(s.keys["failover"], &failover) // as in mentioned
 	all := marker{Nodes: registered}
@@ -141,9 +147,11 @@ func (s *stored) onlyNode() string {
 	for _, promotion := range parseHistory(s.keys["history"]) {
 		all.add(promotion.Node)
 	}
+
 	if len(all.Nodes) > 1 {
 		return ""
 	}
+
 	return registered[0]
 }
 

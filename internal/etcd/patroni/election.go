@@ -79,11 +79,13 @@ func ElectionIn(data *Data, dir string, all []string) (e Election, held bool) {
 	if !held {
 		return e, false
 	}
+
 	m.add(slices.Sorted(maps.Keys(s.registered))...) // a node that registers and disappears again is still waited for
 	config := s.keys["config"]
 	if config != nil {
 		m.MaxLag = maxLag(config)
 	}
+
 	e = Election{Cluster: clusterAt(dir, all, config), Nodes: s.contenders(m.Nodes), isStandby: isStandby(config)}
 	if leader := string(s.keys["leader"]); leader != "" {
 		e.State = Elected
@@ -94,11 +96,13 @@ func ElectionIn(data *Data, dir string, all []string) (e Election, held bool) {
 		}
 		return e, true
 	}
+
 	e.State, e.Reason = e.judge(m.Listed)
 	e.Writes = s.writesFor(dir, heldOptime, &m)
 	if e.State != Settling {
 		return e, true
 	}
+
 	// A node takes part if it is at most MaxLag behind optime. With this sum only the best qualifies, even if it is slow to answer.
 	e.Release = s.writesFor(dir, e.Nodes[0].Position+m.MaxLag, &m)
 	switch {
@@ -110,6 +114,7 @@ func ElectionIn(data *Data, dir string, all []string) (e Election, held bool) {
 		e.Writes = e.Release
 		e.Release = nil
 	}
+
 	return e, true
 }
 
@@ -142,6 +147,7 @@ func (s *stored) contenders(known []string) []Contender {
 	for _, name := range registered {
 		nodes = append(nodes, parseContender(name, s.keys["members/"+name]))
 	}
+
 	for _, name := range known {
 		if !slices.ContainsFunc(registered, func(node string) bool { return refersTo(name, node) }) {
 			nodes = append(nodes, Contender{Name: name, State: unregistered})
@@ -151,9 +157,11 @@ func (s *stored) contenders(known []string) []Contender {
 	slices.SortFunc(nodes, func(a, b Contender) int {
 		return cmp.Or(cmp.Compare(b.Position, a.Position), cmp.Compare(a.Name, b.Name))
 	})
+
 	if !slices.ContainsFunc(nodes, Contender.lacksTimeline) { // an unknown timeline may be the newest
 		slices.SortStableFunc(nodes, func(a, b Contender) int { return cmp.Compare(b.Timeline, a.Timeline) })
 	}
+
 	return nodes
 }
 
@@ -170,11 +178,13 @@ func parseContender(name string, value []byte) Contender {
 	if fields.Role == "uninitialized" && fields.State == "stopped" { // in other states, it may be restoring a backup
 		c.State = noData
 	}
+
 	if tag := fields.Tags["nofailover"]; tag != nil { // it takes precedence (tags.py)
 		c.NoFailover = isSet(tag)
 	} else if priority, given := number(fields.Tags["failover_priority"]); given {
 		c.NoFailover = priority <= 0
 	}
+
 	return c
 }
 
@@ -191,6 +201,7 @@ func (e Election) judge(listed bool) (ElectionState, string) {
 	case !e.Nodes[0].hasReported():
 		return NodesMissing, "no node has a database"
 	}
+
 	best := e.Nodes[0]
 	diverged := e.namesOf(func(c Contender) bool { return c.Timeline != best.Timeline && c.Position >= best.Position })
 	noTimeline := e.namesOf(Contender.lacksTimeline)

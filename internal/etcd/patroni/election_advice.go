@@ -45,6 +45,7 @@ func (e Election) Advice() (sentences []string, command string) {
 	default:
 		sentences = e.nodeAdvice()
 	}
+
 	return append(sentences, strings.TrimSpace(condition+onNode(clusters))), strings.Join(patronictl(verb, clusters), "")
 }
 
@@ -64,6 +65,7 @@ func (e Election) nodeAdvice() (sentences []string) {
 			"Correct pg_hba or the password in Patroni's configuration, and reload Patroni. The role itself can be changed only after a promotion.",
 			"Before you promote a node, check that no other has a higher timeline, which is the first 8 digits of the file names in pg_wal.")
 	}
+
 	return sentences
 }
 

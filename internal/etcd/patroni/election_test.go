@@ -59,6 +59,7 @@ func TestElection(t *testing.T) {
 			t.Errorf("%s: got %s, and the command %q", name, got, command)
 		}
 	}
+
 	if _, isHeld := ElectionIn(dataOf(0, usual, values{"status": `{"optime":20}`}), "/service/pg", nil); isHeld {
 		t.Error("it is held although a leader has written its position")
 	}

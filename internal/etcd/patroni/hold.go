@@ -93,11 +93,13 @@ func Holds(data *Data, replaced ...*Data) (holds []Hold) {
 			}
 		}
 	}
+
 	for _, dir := range slices.Sorted(maps.Keys(versions)) {
 		h := holdOf(dir, data.in(dir), versions[dir])
 		h.HasOneNode = !slices.ContainsFunc(all, func(d *Data) bool { return !agreeOnOneNode(data.in(dir), d.in(dir)) })
 		holds = append(holds, h)
 	}
+
 	return holds
 }
 
@@ -117,10 +119,12 @@ func holdOf(dir string, s *stored, versions []*stored) Hold {
 			h.Edits = append(h.Edits, revbump.Edit{Key: dir + "/" + name, Delete: true})
 		}
 	}
+
 	h.put("status", statusWith(s.keys["status"], heldOptime, markerOf(versions)))
 	if s.keys[legacyOptime] != nil {
 		h.put(legacyOptime, strconv.AppendInt(nil, heldOptime, 10))
 	}
+
 	h.compareConfigs(s, versions[len(versions)-1])
 	h.compareSystemIDs(s.systemID(), versions[len(versions)-1].systemID())
 	return h

@@ -116,6 +116,7 @@ func TestHasOneNode(t *testing.T) {
 	if !Holds(usual, dataOf(2, initialized, values{"members/DB-1": ""}))[0].HasOneNode {
 		t.Error("a node that has stopped since the snapshot is not the only one")
 	}
+
 	others := map[string]*Data{"no scope": {}, "no node": dataOf(2, initialized), "renamed": dataOf(2, initialized, values{"members/b": ""})}
 	for name, value := range (values{
 		"members/b":  "",
@@ -130,6 +131,7 @@ func TestHasOneNode(t *testing.T) {
 	}) {
 		others[name] = dataOf(2, initialized, single, values{name: value})
 	}
+
 	for name, other := range others {
 		if Holds(usual, other)[0].HasOneNode || Holds(other, usual)[0].HasOneNode {
 			t.Errorf("%s: the data is taken to agree on one node", name)

@@ -75,6 +75,7 @@ func (c *Cluster) locate(own []instance) {
 	if len(own) == 0 {
 		return
 	}
+
 	named := slices.IndexFunc(own, func(in instance) bool { return stem(in.file) == in.Scope })
 	switch {
 	case own[0].isRunning:
@@ -85,6 +86,7 @@ func (c *Cluster) locate(own []instance) {
 	case len(own) > 1:
 		own = []instance{{Config: own[0].Config, file: own[0].file}} // any of the files works for patronictl, but the unit is unknown
 	}
+
 	c.Scope, c.Group, c.Local.File = own[0].Scope, own[0].CitusGroup, own[0].file // the keys do not show where the namespace ends and the scope begins
 	for _, in := range own {
 		if in.unit != "" && !slices.Contains(c.Local.Units, in.unit) {
@@ -117,26 +119,31 @@ func runningInstance(root, pid string) (in instance, ok bool) {
 	if _, err := strconv.Atoi(pid); err != nil {
 		return in, false
 	}
+
 	args := strings.Split(readText(root, "/proc/"+pid+"/cmdline"), "\x00")
 	program := slices.IndexFunc(args, func(arg string) bool { return stem(arg) == "patroni" })
 	if program < 0 || program+1 == len(args) || args[program+1] == "" {
 		return in, false
 	}
+
 	env := environ.Vars(strings.Split(readText(root, "/proc/"+pid+"/environ"), "\x00"))
 	in.unit = systemUnit(readText(root, "/proc/"+pid+"/cgroup"))
 	if in.unit == "" || env.Get("INVOCATION_ID") == "" { // a child of cron or sshd is in a service's cgroup too, but lacks INVOCATION_ID
 		return in, false
 	}
+
 	if in.file = args[program+1]; !path.IsAbs(in.file) {
 		dir, _ := os.Readlink(filepath.Join(root, "proc", pid, "cwd"))
 		in.file = path.Join("/", dir, in.file)
 	}
+
 	stored, ok := readConfig(root, in.file)
 	in.Config = stored.withEnviron(env)
 	in.isRunning = true
 	if in.Namespace != stored.Namespace { // with this file, patronictl would look in the wrong namespace
 		in.file = ""
 	}
+
 	return in, ok && in.Scope != ""
 }
 
@@ -162,12 +169,14 @@ func unitFor(root, file string) string {
 		}
 		return cmp.Or(versions...)
 	}
+
 	switch name := stem(file); {
 	case strings.Contains(text("patroni"), file):
 		return "patroni"
 	case name != "patroni" && strings.Contains(strings.ReplaceAll(text("patroni@"), "%i", name), file):
 		return "patroni@" + name
 	}
+
 	return ""
 }
 
@@ -208,6 +217,7 @@ func readConfig(root, name string) (c Config, ok bool) {
 	if info, err := os.Stat(filepath.Join(root, name)); err == nil && info.IsDir() {
 		files = yamlFiles(root, name)
 	}
+
 	var stored struct {
 		Name, Scope string
 		Namespace   *string

@@ -25,6 +25,7 @@ func rootWith(t *testing.T, all ...files) string {
 	for _, f := range all {
 		maps.Copy(merged, f)
 	}
+
 	for name, text := range merged {
 		if err := os.MkdirAll(filepath.Dir(root+name), 0o700); err != nil {
 			t.Fatal(err)
@@ -33,6 +34,7 @@ func rootWith(t *testing.T, all ...files) string {
 			t.Fatal(err)
 		}
 	}
+
 	return root
 }
 

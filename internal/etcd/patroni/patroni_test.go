@@ -64,6 +64,7 @@ func TestRead(t *testing.T) {
 	for i := range 3 * maxKeys {
 		store.values[fmt.Sprint("/registry/", i)] = ""
 	}
+
 	found, err := Read(t.Context(), store, 1)
 	usual := Timeouts{30 * time.Second, 10 * time.Second, 10 * time.Second}
 	want := Found{Clusters: []Cluster{
@@ -122,6 +123,7 @@ func TestCheck(t *testing.T) {
 			t.Errorf("%s: it has asked about auth without need", name)
 		}
 	}
+
 	broken := errors.New("no leader")
 	if _, _, err := Check(t.Context(), &keys{broken: broken}, 1, t.TempDir(), Change{Running: releases("3.7.3")}); !errors.Is(err, broken) {
 		t.Errorf("a failed read gives %v", err)
@@ -197,6 +199,7 @@ func TestAdvice(t *testing.T) {
 	if got := Pause(clusters); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
+
 	refusal := Verdict{Exposed: clusters}.Refusal(clusters).Error()
 	for _, part := range []string{
 		`"/service/slow" (Patroni 3.0.2, whose node "a\x1b" has not noticed`, "with its configuration as FILE",

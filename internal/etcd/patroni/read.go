@@ -81,6 +81,7 @@ func Read(ctx context.Context, store Store, etcd joiner.ID) (Found, error) {
 	if err != nil {
 		return Found{Partial: true}, err
 	}
+
 	dirs := ClusterDirs(names)
 	found := Found{Partial: partial || len(dirs) > maxClusters}
 	for _, dir := range dirs[:min(len(dirs), maxClusters)] {
@@ -95,6 +96,7 @@ func Read(ctx context.Context, store Store, etcd joiner.ID) (Found, error) {
 			found.Clusters = append(found.Clusters, c)
 		}
 	}
+
 	return found, nil
 }
 
@@ -106,10 +108,12 @@ func findKeys(ctx context.Context, store Store, etcd joiner.ID) (names []string,
 	if err != nil || !more {
 		return names, false, err
 	}
+
 	usual, _, err := store.KeyNames(ctx, etcd, defaultNamespace, maxKeys)
 	if err != nil {
 		return names, true, err
 	}
+
 	// Leave half of the time for reading the clusters that were found.
 	limited, cancel := context.WithTimeout(ctx, searchTime/2)
 	defer cancel()
@@ -117,6 +121,7 @@ func findKeys(ctx context.Context, store Store, etcd joiner.ID) (names []string,
 	if limited.Err() != nil {
 		partial, err = true, ctx.Err()
 	}
+
 	return slices.Concat(names, usual, leased), partial, err
 }
 
@@ -133,6 +138,7 @@ func ClusterDirs(names []string) []string {
 			initialized[dir] = true
 		}
 	}
+
 	maps.DeleteFunc(initialized, func(dir string, _ bool) bool { return withNodes[dir] })
 	dirs := slices.Concat(slices.Sorted(maps.Keys(withNodes)), slices.Sorted(maps.Keys(initialized)))
 	return slices.DeleteFunc(dirs, func(dir string) bool { return !strings.HasPrefix(dir, "/") || len(dir) > maxDir })
@@ -157,9 +163,11 @@ func readCluster(ctx context.Context, store Store, etcd joiner.ID, dir string) (
 			c.Nodes = append(c.Nodes, node)
 		}
 	}
+
 	if err != nil {
 		return c, partial, err
 	}
+
 	keys := map[string][]byte{}
 	for _, name := range []string{"config", "history", "initialize", "leader"} {
 		values, _, err := store.KeyValues(ctx, etcd, dir+"/"+name, 1)
@@ -168,12 +176,14 @@ func readCluster(ctx context.Context, store Store, etcd joiner.ID, dir string) (
 		}
 		maps.Copy(keys, values)
 	}
+
 	c.setConfig(keys[dir+"/config"])
 	c.Promotions = parseHistory(keys[dir+"/history"])
 	expectsLeader := needsLeader(dir, keys)
 	if !c.HasNodes() {
 		expectsLeader = wasInitialized(dir, keys)
 	}
+
 	c.Leaderless = len(keys[dir+"/leader"]) == 0 && expectsLeader
 	return c, partial, nil
 }
@@ -195,6 +205,7 @@ func ClustersIn(values map[string][]byte) (clusters []Cluster) {
 		c.setConfig(values[dir+"/config"])
 		clusters = append(clusters, c)
 	}
+
 	return clusters
 }
 
@@ -252,24 +263,29 @@ func Check(ctx context.Context, store Store, etcd joiner.ID, root string, ch Cha
 	if !ch.affectsOldPatroni() && !ch.Outage {
 		return Verdict{}, false, nil
 	}
+
 	limited, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
 	found, err := Read(limited, store, etcd)
 	if !ch.affectsOldPatroni() { // an outage causes only a warning, so a failed search must not stop the command
 		return Judge(Locate(root, found.Clusters), ch), false, nil
 	}
+
 	outOfTime := limited.Err() != nil && ctx.Err() == nil
 	if err != nil && !outOfTime {
 		return Verdict{}, true, err
 	}
+
 	hasOld := slices.ContainsFunc(found.Clusters, func(c Cluster) bool { return !c.hasFix(LoginFix) })
 	if !hasOld && !ch.Outage {
 		return Verdict{}, found.Partial, nil
 	}
+
 	var authErr error
 	if hasOld {
 		ch.Auth, authErr = store.AuthIsOn(ctx, etcd)
 	}
+
 	return Judge(Locate(root, found.Clusters), ch), found.Partial, authErr
 }
 
@@ -281,13 +297,16 @@ func HasKeys(ctx context.Context, store Store, etcd joiner.ID) bool {
 		dir, isConfig := strings.CutSuffix(name, "/config")
 		return isConfig && slices.Contains(names, dir+"/initialize")
 	}
+
 	isUsual := func(name string) bool {
 		_, key, _ := strings.Cut(strings.TrimPrefix(name, defaultNamespace), "/")
 		return strings.HasPrefix(name, defaultNamespace) && slices.Contains([]string{"config", "initialize", "leader"}, key)
 	}
+
 	if slices.ContainsFunc(names, isPersistent) || slices.ContainsFunc(names, isUsual) {
 		return true
 	}
+
 	found, _ := Read(ctx, store, etcd)
 	return len(found.Clusters) > 0
 }

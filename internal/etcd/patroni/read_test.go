@@ -171,12 +171,14 @@ func TestClustersWhoseNodesHaveExpired(t *testing.T) {
 	} {
 		values[dir+"/initialize"], values[dir+"/config"] = "7000000000000000001", config
 	}
+
 	store := &keys{values: values}
 	found, err := Read(t.Context(), store, 1)
 	var got []string
 	for _, c := range found.Clusters {
 		got = append(got, fmt.Sprintf("%s/%s leaderless=%t paused=%t", c.Scope, c.Group, c.Leaderless, c.Paused))
 	}
+
 	want := []string{
 		"up/ leaderless=false paused=false", "citus/0 leaderless=true paused=false", "citus/1 leaderless=true paused=false",
 		"pg1/ leaderless=true paused=false", "standby/ leaderless=true paused=false", "paused/ leaderless=true paused=true",
@@ -184,6 +186,7 @@ func TestClustersWhoseNodesHaveExpired(t *testing.T) {
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v\n got %q\nwant %q", err, got, want)
 	}
+
 	v, _, err := Check(t.Context(), store, 1, t.TempDir(), Change{Running: releases("3.7.3")})
 	if refusal := v.Refusal(nil); err != nil || refusal != nil {
 		t.Errorf("a cluster without nodes prevents a restart: %s, %v", refusal, err)

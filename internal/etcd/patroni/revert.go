@@ -41,6 +41,7 @@ func (d *Data) RevertedConfig(key string, old []byte) (value []byte, note string
 	if isLost && s.hasPausedNode() {
 		now["pause"] = json.RawMessage("true")
 	}
+
 	var notes []string
 	value = old
 	keep := func(name string) {
@@ -51,19 +52,23 @@ func (d *Data) RevertedConfig(key string, old []byte) (value []byte, note string
 		value, _ = json.Marshal(wanted) // cannot fail: all values were parsed
 		notes = append(notes, name+" stays as it is now")
 	}
+
 	if isSet(wanted["pause"]) != isSet(now["pause"]) {
 		keep("pause")
 	}
+
 	switch {
 	case isLost && isStandby(old):
 		notes = append(notes, "WARNING: this makes it a standby cluster, which loses rows if you have promoted it since")
 	case isStandby(old) != isStandby(current):
 		keep("standby_cluster")
 	}
+
 	changed := changedSettings(value, current)
 	if len(changed) == 0 && !isLost {
 		return current, ""
 	}
+
 	return value, strings.Join(slices.Insert(notes, 0, "Patroni's settings "+strings.Join(changed, ", ")), "; ")
 }
 

@@ -87,6 +87,7 @@ func Judge(clusters []Cluster, ch Change) Verdict {
 			v.Obstacles = append(v.Obstacles, o)
 		}
 	}
+
 	return v
 }
 
@@ -104,16 +105,19 @@ func (ch Change) obstacle(c Cluster) (o Obstacle, found bool) {
 	if ch.EnablesAuth { // the instructions for resuming already mention both settings
 		return o, false
 	}
+
 	o, isFatal := Obstacle{Cluster: c, Login: !ch.Auth}, requiresLogin
 	if o.Login {
 		isFatal = hasNewErrorFormat
 	}
+
 	if own := c.Local.Node; own != nil && c.isOldNode(own.Name) {
 		o.Certain = !own.UsesProxies
 		if o.Login {
 			o.Certain = own.HasLogin
 		}
 	}
+
 	o.New = isFatal(ch.Next) && slices.ContainsFunc(ch.Replaced, func(r joiner.Release) bool { return !isFatal(r) })
 	worthReporting := o.Certain || o.New
 	return o, worthReporting && ch.involves(isFatal)

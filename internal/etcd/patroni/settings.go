@@ -35,6 +35,7 @@ func (c *Cluster) setConfig(config []byte) {
 		}
 		return usual * time.Second
 	}
+
 	c.Paused = isTrue(text("pause"))
 	c.Failsafe = isTrue(text("failsafe_mode")) && c.HasFailsafe()
 	c.Timeouts = Timeouts{TTL: seconds("ttl", 30), LoopWait: seconds("loop_wait", 10), Retry: seconds("retry_timeout", 10)}

@@ -60,12 +60,14 @@ func Probe(ctx context.Context, v Vars, urls []string, always bool) Verdict {
 	for i := range routes {
 		probes.Go(func() { routes[i] = try(ctx, v.proxy(urls[i]), urls[i], always) })
 	}
+
 	probes.Wait()
 	verdict := judge(routes)
 	unproven := verdict == Broken && !always // the proxy was not tried for every URL
 	if ctx.Err() != nil || unproven {
 		return Unknown
 	}
+
 	return verdict
 }
 
@@ -104,6 +106,7 @@ func dialDirect(ctx context.Context, target string) answer {
 	if err != nil {
 		return noAnswer
 	}
+
 	conn, err := (&net.Dialer{Timeout: probeTimeout}).DialContext(ctx, "tcp", u.Host)
 	switch {
 	case err == nil:
@@ -112,6 +115,7 @@ func dialDirect(ctx context.Context, target string) answer {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return refused
 	}
+
 	return noAnswer
 }
 
@@ -130,6 +134,7 @@ func dialProxied(ctx context.Context, proxy *url.URL, target string) answer {
 	if err != nil {
 		return noAnswer
 	}
+
 	resp, err := transportVia(proxy).RoundTrip(req)
 	switch {
 	case errors.Is(err, errCertificateRequested):
@@ -139,6 +144,7 @@ func dialProxied(ctx context.Context, proxy *url.URL, target string) answer {
 	case err != nil:
 		return noAnswer
 	}
+
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, 256)) // a part of the answer may be enough
 	switch {
@@ -147,6 +153,7 @@ func dialProxied(ctx context.Context, proxy *url.URL, target string) answer {
 	case denies(resp):
 		return refused
 	}
+
 	return noAnswer
 }
 

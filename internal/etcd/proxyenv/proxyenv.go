@@ -161,6 +161,7 @@ func domains(urls []string) (all []string) {
 			all = append(all, name)
 		}
 	}
+
 	return all
 }
 

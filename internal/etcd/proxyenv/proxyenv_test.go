@@ -81,14 +81,17 @@ func TestDial(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	closed := &url.URL{Scheme: "http", Host: l.Addr().String()}
 	if got := dialDirect(t.Context(), closed.String()); got != connected {
 		t.Errorf("an open port: got %d", got)
 	}
+
 	l.Close()
 	if direct, proxied := dialDirect(t.Context(), closed.String()), dialProxied(t.Context(), closed, closed.String()); direct != refused || proxied != refused {
 		t.Errorf("a closed port: got %d and %d", direct, proxied)
 	}
+
 	for status, want := range map[int]answer{200: noAnswer, 403: refused, 407: refused, 503: noAnswer} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
 		defer server.Close()
@@ -112,6 +115,7 @@ func TestDialFindsEtcdBehindTheProxy(t *testing.T) {
 			fmt.Fprint(w, `{"etcdserver":"3.6.16","etcdcluster":"3.6.0"}`)
 			return
 		}
+
 		client, _, err := http.NewResponseController(w).Hijack()
 		upstream, dialErr := net.Dial("tcp", member.Listener.Addr().String())
 		if err := errors.Join(err, dialErr); err != nil {
@@ -120,10 +124,12 @@ func TestDialFindsEtcdBehindTheProxy(t *testing.T) {
 		}
 		defer upstream.Close()
 		defer client.Close()
+
 		fmt.Fprint(client, "HTTP/1.1 200 OK\r\n\r\n")
 		go func() { _, _ = io.Copy(client, upstream) }()
 		_, _ = io.Copy(upstream, client)
 	}))
+
 	defer server.Close()
 	for _, scheme := range []string{"http://", "https://"} {
 		if got := dialProxied(t.Context(), &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}, scheme+member.Listener.Addr().String()); got != connected {

@@ -27,12 +27,14 @@ func Change(f *os.File, change func(Database) error) (err error) {
 			err = fmt.Errorf("the database is damaged: %v", cause)
 		}
 	}()
+
 	opened := func(string, int, os.FileMode) (*os.File, error) { return f, nil }
 	db, err := bbolt.Open(f.Name(), 0, &bbolt.Options{OpenFile: opened, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}) // as etcd does
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
+
 	return db.Update(func(tx *bbolt.Tx) error {
 		keys, err1 := tx.CreateBucketIfNotExists([]byte("key"))
 		meta, err2 := tx.CreateBucketIfNotExists([]byte("meta"))
@@ -51,6 +53,7 @@ func (d Database) State(key string) *State {
 	for a, _ := alarms.First(); a != nil; a, _ = alarms.Next() {
 		s.applyAlarm(alarmRaise, Alarm{get(a, 1).value, get(a, 2).value})
 	}
+
 	named := bytesField(1, []byte(key)) // an mvccpb.KeyValue begins with its key
 	keys := d.keys.Cursor()
 	for revision, kv := keys.Last(); revision != nil && s.Values == nil; revision, kv = keys.Prev() {
@@ -58,6 +61,7 @@ func (d Database) State(key string) *State {
 			s.Values = append(s.Values, bytes.Clone(get(kv, 5).bytes))
 		}
 	}
+
 	return s
 }
 
@@ -103,6 +107,7 @@ func (d Database) Reinstate(id uint64, peerURLs []string) error {
 	if err != nil {
 		return err
 	}
+
 	tx := d.meta.Tx()
 	key := []byte(strconv.FormatUint(id, 16))
 	members, err1 := tx.CreateBucketIfNotExists([]byte("members"))
@@ -110,5 +115,6 @@ func (d Database) Reinstate(id uint64, peerURLs []string) error {
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
+
 	return errors.Join(removed.Delete(key), members.Put(key, value))
 }

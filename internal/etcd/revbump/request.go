@@ -128,6 +128,7 @@ func (s *State) Update(request []byte) {
 	if !OnlyInDatabase(request) {
 		return
 	}
+
 	for f := range fields(request) {
 		switch f.number {
 		case requestPut:
@@ -179,19 +180,23 @@ func (s *State) Requests(c FinalChanges) (list [][]byte) {
 	for _, a := range s.Alarms {
 		list = append(list, a.request(alarmClear))
 	}
+
 	if c.Compact != 0 {
 		list = append(list, request(requestCompaction, varintField(compactionRevision, uint64(c.Compact))))
 	}
+
 	txn := Edit{Key: s.Key, Value: c.Value}.operation()
 	for _, key := range c.Delete {
 		txn = append(txn, Edit{Key: key, Delete: true}.operation()...)
 	}
+
 	for _, e := range c.Edits {
 		if e.Lease != 0 { // if the lease exists already, only this request fails
 			list = append(list, request(requestLeaseGrant, slices.Concat(varintField(1, leaseTTL), varintField(2, e.Lease))))
 		}
 		txn = append(txn, e.operation()...)
 	}
+
 	list = append(list, request(requestTxn, txn))
 	for _, kind := range []uint64{NoSpace, Corrupt} { // before 3.6, only the kind that was raised last is enforced
 		for _, a := range c.Alarms {
@@ -200,6 +205,7 @@ func (s *State) Requests(c FinalChanges) (list [][]byte) {
 			}
 		}
 	}
+
 	return list
 }
 

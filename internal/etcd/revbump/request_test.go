@@ -38,6 +38,7 @@ func naming(revision int64) []*pb.InternalRaftRequest {
 			Failure: more,
 		}
 	}
+
 	header := &pb.RequestHeader{ID: 50, Username: "u", AuthRevision: 50}
 	return []*pb.InternalRaftRequest{
 		{Header: header, Txn: txn(&pb.RequestOp{Request: &pb.RequestOp_RequestTxn{RequestTxn: txn()}})},
@@ -55,6 +56,7 @@ func TestShift(t *testing.T) {
 			}
 		}
 	}
+
 	v2 := slices.Concat(bytesField(2, []byte("PUT")), bytesField(requestCompaction, varintField(1, 50)))
 	for _, b := range [][]byte{v2, []byte("no protobuf")} {
 		if got := (Shift{From: 10, To: 1000}).Request(b); !bytes.Equal(got, b) {
@@ -77,6 +79,7 @@ func TestUpdate(t *testing.T) {
 	} {
 		s.Update(marshal(t, r))
 	}
+
 	if !slices.Equal(s.Alarms, []Alarm{{2, NoSpace}, {3, Corrupt}}) || string(bytes.Join(s.Values, []byte(" "))) != "first second" {
 		t.Errorf("alarms %v, values %q", s.Alarms, s.Values)
 	}

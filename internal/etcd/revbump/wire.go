@@ -68,6 +68,7 @@ func rewrite(message []byte, change func(*field)) []byte {
 			out = append(out, f.raw...)
 		}
 	}
+
 	return append(out, message[done:]...)
 }
 

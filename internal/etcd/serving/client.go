@@ -71,6 +71,7 @@ func (c Client) Probe(ctx context.Context, api API, url string) (failure error) 
 			failure = cmp.Or(context.Cause(ctx), err)
 		}
 	}
+
 	return failure
 }
 
@@ -164,6 +165,7 @@ func send(ctx context.Context, identity *tls.Config, method, url, body string) (
 	if err != nil {
 		return answer{}, err
 	}
+
 	transport := &http.Transport{
 		TLSClientConfig:        identity,
 		DisableKeepAlives:      true,
@@ -175,6 +177,7 @@ func send(ctx context.Context, identity *tls.Config, method, url, body string) (
 		return answer{}, err
 	}
 	defer response.Body.Close()
+
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
 	return answer{response.StatusCode, string(text)}, err
 }

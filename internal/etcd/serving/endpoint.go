@@ -71,6 +71,7 @@ func dialableURLs(urls []string) (all []string) {
 			all = append(all, origin)
 		}
 	}
+
 	return all[:min(len(all), maxURLs)]
 }
 
@@ -92,6 +93,7 @@ func expectedEndpoints(before []Endpoint, advertised []string) (all []Endpoint) 
 		}
 		all = append(all, e)
 	}
+
 	return all
 }
 

@@ -105,6 +105,7 @@ func (g Guard) AwaitOthers(ctx context.Context) error {
 			return nil
 		}
 	}
+
 	return exit.NotNow(ctx.Err())
 }
 
@@ -115,10 +116,12 @@ func (g Guard) Record(ctx context.Context, served []Endpoint) []Endpoint {
 	if earlier.Lost != "" { // do not require the current endpoints: the faulty start may have added some that the fix removes again
 		served = nil
 	}
+
 	r := record{Endpoints: union(earlier.Endpoints, served)}
 	if g.Store == nil || len(r.Endpoints) == 0 {
 		return r.Endpoints
 	}
+
 	if err := g.Store.Put(ctx, g.key(r)); err != nil {
 		role := logrole.Message
 		if slices.Contains(g.Status.Alarms(), joiner.AlarmNoSpace) { // every write fails then
@@ -126,6 +129,7 @@ func (g Guard) Record(ctx context.Context, served []Endpoint) []Endpoint {
 		}
 		role.In(g.Log).Warnf("other hosts will not know if this member loses an endpoint: %v", err)
 	}
+
 	return r.Endpoints
 }
 
@@ -172,6 +176,7 @@ func (g Guard) probeAndUpdateRecord(ctx context.Context, r record, grace time.Du
 	if g.Prober == nil {
 		return nil
 	}
+
 	own := g.Status.Own()
 	endpoints := expectedEndpoints(r.Endpoints, own.ClientURLs)
 	lost := probeLosses(ctx, g.Prober, endpoints)
@@ -183,20 +188,25 @@ func (g Guard) probeAndUpdateRecord(ctx context.Context, r record, grace time.Du
 		}
 		lost = probeLosses(ctx, g.Prober, endpoints)
 	}
+
 	if ctx.Err() != nil {
 		return exit.NotNow(errors.New("interrupted while checking whether the member serves the same endpoints as before"))
 	}
+
 	unchanged := r.Lost != "" && len(lost) > 0
 	r.Lost = ""
 	if len(lost) > 0 {
 		r.Lost = describe(lost)
 	}
+
 	if !unchanged {
 		g.update(ctx, r)
 	}
+
 	if r.Lost != "" {
 		return g.lostError(own, r.Lost)
 	}
+
 	return nil
 }
 
@@ -211,6 +221,7 @@ func (g Guard) update(ctx context.Context, r record) {
 	default:
 		err = g.Store.Put(ctx, g.key(r))
 	}
+
 	if err != nil {
 		g.Log.Warnf("could not tell the other hosts which endpoints this member serves: %v", err)
 	}

@@ -28,6 +28,7 @@ func ProbeLive(ctx context.Context, p Prober, members []joiner.Member, metrics c
 			return !slices.ContainsFunc(accepted, func(want error) bool { return errors.Is(err, want) })
 		})
 	}
+
 	clientPort := func(url string) string { return url }
 	metricsPort := func(raw string) string {
 		u, _ := url.Parse(raw) // dialableURLs has parsed it

@@ -48,6 +48,7 @@ func probeServed(ctx context.Context, p Prober, advertised, listeners []string) 
 			candidates = append(candidates, Endpoint{API: api, URL: url, Advertised: slices.Contains(advertised, url)})
 		}
 	}
+
 	for i, err := range probeAll(ctx, p, candidates) {
 		e := candidates[i]
 		e.Unverified = errors.Is(err, errCommonName)
@@ -55,6 +56,7 @@ func probeServed(ctx context.Context, p Prober, advertised, listeners []string) 
 			all = append(all, e)
 		}
 	}
+
 	return all
 }
 
@@ -93,6 +95,7 @@ func whyGatewayIsDead(ctx context.Context, p Prober, m joiner.Member) (cause err
 	if !m.Health.QuorumConfirmed {
 		return nil
 	}
+
 	for _, url := range dialableURLs(m.ClientURLs) {
 		if joiner.Loopback(url) && !slices.ContainsFunc(m.PeerURLs, joiner.Loopback) {
 			continue // a loopback URL would reach this host, and not the member that advertises it
@@ -105,6 +108,7 @@ func whyGatewayIsDead(ctx context.Context, p Prober, m joiner.Member) (cause err
 			cause = err
 		}
 	}
+
 	return cause
 }
 
@@ -122,6 +126,7 @@ func predictLosses(served []Endpoint, next etcdconf.Config) (lost []Loss) {
 	if !next.IsFullyAnalyzed() {
 		return nil
 	}
+
 	for _, e := range served {
 		why := ""
 		switch e.API {
@@ -134,6 +139,7 @@ func predictLosses(served []Endpoint, next etcdconf.Config) (lost []Loss) {
 			lost = append(lost, Loss{e, why})
 		}
 	}
+
 	return lost
 }
 
@@ -172,17 +178,21 @@ func whyCannotDialItself(next etcdconf.Config) string {
 	if !onlyTLS || next.Get("trusted-ca-file") == "" || next.Get("client-cert-file") != "" || !next.IsComplete() {
 		return ""
 	}
+
 	text, _ := boundedfile.Read(next.OnHost("cert-file")) // the check of the next start reports a file that cannot be read
 	block, _ := pem.Decode(text)
 	if block == nil {
 		return ""
 	}
+
 	cert, err := x509.ParseCertificate(block.Bytes)
 	if err != nil || len(cert.ExtKeyUsage) == 0 {
 		return ""
 	}
+
 	if slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageClientAuth) || slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageAny) {
 		return ""
 	}
+
 	return "it connects to its own member with " + next.Get("cert-file") + ", which lacks the extended key usage clientAuth"
 }

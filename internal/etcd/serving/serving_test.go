@@ -96,6 +96,7 @@ func TestPredict(t *testing.T) {
 		}
 		return path
 	}
+
 	withCertificate := func(usage ...x509.ExtKeyUsage) []string {
 		key, _ := secret.NewKey()
 		template := &x509.Certificate{ExtKeyUsage: usage}
@@ -105,6 +106,7 @@ func TestPredict(t *testing.T) {
 		}
 		return []string{"--listen-client-urls=https://127.0.0.1:2379", "--trusted-ca-file=/ca.pem", "--cert-file=" + write(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))}
 	}
+
 	file := []string{"--config-file=" + write([]byte("name: n1\n"))}
 	for name, c := range map[string]struct {
 		flags []string

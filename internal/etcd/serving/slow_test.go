@@ -37,6 +37,7 @@ func TestSlowAnswerIsNoMissingEndpoint(t *testing.T) {
 		status := joiner.Status{Self: 1, Cluster: joiner.Cluster{Members: []joiner.Member{{ID: 1, ClientURLs: []string{url}}}}}
 		return Guard{Status: status, Prober: &slowMember{timesOut: timesOut, requests: map[API]int{}}}
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		before := guard(func(_ API, n int) bool { return n == 1 }).Served(t.Context(), nil)
 		if len(before) != 3 {

@@ -20,6 +20,7 @@ func (c *check) dirs() {
 	if c.user == nil || c.DataDir == "" {
 		return
 	}
+
 	data := c.process.abs(c.DataDir)
 	if c.checkWritable("data-dir", data, data) {
 		for _, name := range []string{"member", "member/snap", "member/snap/db"} {
@@ -28,6 +29,7 @@ func (c *check) dirs() {
 			}
 		}
 	}
+
 	if c.WALDir != "" {
 		c.walDir(filepath.Clean(c.process.abs(c.WALDir)))
 	}

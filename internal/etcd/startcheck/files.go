@@ -35,13 +35,16 @@ func (c *check) readAt(flag, value string) (content []byte, ok bool) {
 	if value == "" || !c.checkUsable(flag, path, account.Read) || !c.process.seesSameFile(path) {
 		return nil, false
 	}
+
 	info, err := os.Stat(path)
 	if err == nil && info.IsDir() {
 		c.failAt(flag, path, "is a directory", false)
 	}
+
 	if err != nil || !info.Mode().IsRegular() { // reading a pipe would consume its content
 		return nil, false
 	}
+
 	content, err = boundedfile.Read(path)
 	return content, err == nil
 }
@@ -58,18 +61,22 @@ func (c *check) checkUsableFor(flag, configuredPath, path string, want account.R
 	if !c.process.sharesPath(configuredPath) {
 		return false
 	}
+
 	pending := isBelowAny(path, c.pendingChown)
 	if pending && want != account.Read {
 		return false
 	}
+
 	if isBelowAny(path, c.process.Hidden) {
 		c.failAt(flag, configuredPath, "the unit hides from etcd (ProtectHome=, InaccessiblePaths=): move it", false)
 		return false
 	}
+
 	var user account.Account // root by default, for whom the file must still exist
 	if c.user != nil && !pending {
 		user = *c.user
 	}
+
 	denial, err := user.FindDenial(path, want)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -79,6 +86,7 @@ func (c *check) checkUsableFor(flag, configuredPath, path string, want account.R
 	case denial != nil:
 		c.failAt(flag, configuredPath, c.explainDenial(*denial, configuredPath), false)
 	}
+
 	return denial == nil && err == nil
 }
 
@@ -101,6 +109,7 @@ func (c *check) explainDenial(d account.Denial, configuredPath string) string {
 	if d.Right == account.Search {
 		return fmt.Sprintf("%s cannot reach, because it may not enter %s (%s): move it, or run chmod a+x %s", who, d.Path, d, at)
 	}
+
 	fix := fmt.Sprintf("run chown %s %s", format.ShellWord(u.Name), at)
 	if d.Right == account.Read {
 		if u.Dynamic {
@@ -110,9 +119,11 @@ func (c *check) explainDenial(d account.Denial, configuredPath string) string {
 		}
 		return fmt.Sprintf("%s may not read (%s): %s", who, d, fix)
 	}
+
 	if real, err := filepath.EvalSymlinks(configuredPath); err != nil || !isBelow(d.Path, real) { // a parent directory, which other users may share
 		return fmt.Sprintf("%s has no permission to create in %s (%s): move it to a directory which that user owns", who, d.Path, d)
 	}
+
 	return fmt.Sprintf("%s may not write (%s has %s): run chown -R %s %s && chmod -R u+rwX %[5]s", who, d.Path, d, format.ShellWord(u.Name), at)
 }
 

@@ -40,6 +40,7 @@ func (c *check) parseFlags(ctx context.Context, program string) {
 			flags = append(flags, flag)
 		}
 	}
+
 	for program != "" && len(flags) > 0 {
 		rejected := c.handleParseError(c.runWithFlags(ctx, program, flags))
 		i := slices.Index(flags, rejected)
@@ -102,10 +103,12 @@ func (c *check) handleParseError(stderr string) string {
 		}
 		return m[1]
 	}
+
 	m := badValue.FindStringSubmatch(stderr)
 	if m == nil {
 		return ""
 	}
+
 	isBool := m[1] != ""
 	quoted := m[2]
 	flag := m[3]
@@ -117,6 +120,7 @@ func (c *check) handleParseError(stderr string) string {
 	case isNumber:
 		why = etcdconf.NumberAdvice(flag, c.text(flag), c.fromFile)
 	}
+
 	switch {
 	case !c.fromFile:
 		c.report(flag, Problem{Text: "is " + quoted + ", which etcd rejects: " + why})
@@ -126,6 +130,7 @@ func (c *check) handleParseError(stderr string) string {
 	case isBool, isNumber && !etcdconf.TakesDuration(flag): // other values have formats of their own in a file
 		c.warnOfKey(flag, why)
 	}
+
 	return flag
 }
 

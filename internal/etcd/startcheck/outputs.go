@@ -38,6 +38,7 @@ func (e Etcd) Outputs(version joiner.Version) (outputs []Output) {
 			}
 		}
 	}
+
 	return outputs
 }
 
@@ -82,6 +83,7 @@ func (c *check) logFiles() (paths []string) {
 			paths = append(paths, c.process.abs(path))
 		}
 	}
+
 	return paths
 }
 
@@ -96,6 +98,7 @@ func LogFile(output string) string {
 	if filepath.IsAbs(output) {
 		return output
 	}
+
 	u, err := url.Parse(output)
 	if err != nil || IsLogStream(output) {
 		return ""
@@ -107,6 +110,7 @@ func LogFile(output string) string {
 	if isFile && isLocal && hasOnlyPath {
 		return u.Path
 	}
+
 	return ""
 }
 
@@ -128,6 +132,7 @@ func descriptorAt(path string) string {
 		}
 		path = target
 	}
+
 	return ""
 }
 

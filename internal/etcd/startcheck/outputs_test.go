@@ -15,6 +15,7 @@ func TestOutputsUnderSystemd(t *testing.T) {
 	if err := os.Symlink("/dev/stdout", dir+"/link"); err != nil {
 		t.Fatal(err)
 	}
+
 	execution := generator.Execution{JournalStreams: []string{"stdout"}, Managed: []string{dir + "/run/etcd"}}
 
 	for flags, want := range map[string]bool{

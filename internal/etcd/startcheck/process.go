@@ -36,6 +36,7 @@ func (c *check) findUser() {
 	if u == nil {
 		return
 	}
+
 	a, err := u.Account()
 	if err != nil && u.Dynamic {
 		if a, err = account.Lookup("", "", u.Groups); err == nil {
@@ -45,6 +46,7 @@ func (c *check) findUser() {
 			a.GID = group.GID
 		}
 	}
+
 	if err != nil {
 		c.problems = append(c.problems, Problem{
 			Text:      "etcd cannot run as the unit's user, because " + err.Error() + ": create it, or correct the unit",
@@ -53,6 +55,7 @@ func (c *check) findUser() {
 		})
 		return
 	}
+
 	c.user = &a
 	for _, dir := range c.process.Managed { // systemd changes the ownership only if the top directory has the wrong owner
 		if info, err := os.Stat(dir); u.Dynamic || err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != a.UID {

@@ -35,12 +35,15 @@ func (c *check) programs(packaged string) {
 	if c.user != nil {
 		user = *c.user
 	}
+
 	if etcd != executed {
 		c.reportProgram(etcd, p.whyNotExecutable(etcd, user), c.hasUnknownWrapper || p.mayPrepare(etcd))
 	}
+
 	if p.switchesUser {
 		user = account.Account{}
 	}
+
 	p.Before = p.startPre // only ExecStartPre= commands can make a wrapper script executable, not the script itself
 	c.reportProgram(executed, p.whyNotExecutable(executed, user), p.mayPrepare(executed))
 }
@@ -58,6 +61,7 @@ func (p process) whyNotExecutable(path string, user account.Account) string {
 	if err != nil || !p.sharesPath(path) || !p.sharesPath(real) {
 		return ""
 	}
+
 	info, err := os.Stat(real)
 	switch {
 	case err != nil:
@@ -73,10 +77,12 @@ func (p process) whyNotExecutable(path string, user account.Account) string {
 	case mounts.NoExec(real):
 		return "its file system is mounted with noexec: move it"
 	}
+
 	want := account.Search // for a file, this is the execute bit
 	if isScript(real) {
 		want |= account.Read
 	}
+
 	switch d, _ := user.FindDenial(path, want); {
 	case d == nil:
 		return ""

@@ -18,14 +18,17 @@ func dirOpenTo(t *testing.T, user account.Account) string {
 	if d, _ := user.FindDenial(parent, account.Search); d != nil {
 		parent = "/tmp"
 	}
+
 	dir, err := os.MkdirTemp(parent, "programs")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
+
 	if err := os.Chmod(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	return dir
 }
 
@@ -38,6 +41,7 @@ func TestPrograms(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	file := func(name, text string, mode, dirMode os.FileMode) string {
 		path := filepath.Join(dir, name)
 		must(os.MkdirAll(filepath.Dir(path), 0o700))
@@ -46,6 +50,7 @@ func TestPrograms(t *testing.T) {
 		must(os.Chmod(filepath.Dir(path), dirMode))
 		return path
 	}
+
 	open, private, behind := file("open/etcd", "ELF", 0o711, 0o755), file("private/etcd", "ELF", 0o700, 0o755), file("closed/etcd", "ELF", 0o755, 0o700)
 	link := filepath.Join(dir, "etcd")
 	must(os.Symlink(behind, link))

@@ -99,6 +99,7 @@ func (c *check) namesForSecret() {
 	if c.ignoresNames() {
 		return
 	}
+
 	etcdHonorsNames := !c.fromFile || c.release.Known()
 	isSetForSecret := c.settings[peerCN].From == etcdconf.Derived
 	switch names := c.list(peerCN); {
@@ -109,10 +110,12 @@ func (c *check) namesForSecret() {
 		c.conflictf(etcdHonorsNames && c.usesSecretFile("peer-cert-file", membercerts.MemberFile), peerCN,
 			"does not allow %s, the name in the members' certificates from the secret: remove it", secret.MemberName)
 	}
+
 	if c.text(peerHost) != "" {
 		c.conflictf(etcdHonorsNames && isSetForSecret, peerHost,
 			"conflicts with the peer-cert-allowed-cn that is set for the secret, and etcd fails to start if both are set: remove it")
 	}
+
 	if c.text(clientHost) != "" {
 		inEffect := etcdHonorsNames && c.usesSecretFile("trusted-ca-file", membercerts.CAFile) && c.servesTLS("listen-client-urls")
 		c.conflictf(inEffect, clientHost, "rejects the admin and application certificates from the secret, because they contain no host name: remove it")

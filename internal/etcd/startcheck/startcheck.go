@@ -103,6 +103,7 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 	if p.Version.Major == 2 { // etcd 2 has different flags and rules
 		return c
 	}
+
 	c.clashes()
 	c.booleanFlags()
 	c.parseFlags(ctx, p.Path)
@@ -187,6 +188,7 @@ func (c *check) report(flag string, p Problem) {
 	case c.fromFile:
 		name = flag
 	}
+
 	p.Flag = flag
 	p.Place = s.Place
 	p.Text = name + " " + p.Text
@@ -201,6 +203,7 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	if conf.Launch == etcdconf.NoUnit {
 		return e
 	}
+
 	e.process = process{
 		Execution: u.Execution,
 		dir:       conf.Dir(),
@@ -221,14 +224,17 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	case conf.Launch != etcdconf.Script && !strings.HasPrefix(program, "etcd") && !slices.Contains(launchers, program):
 		e.hasUnknownWrapper = true
 	}
+
 	wrapped := conf.Launch == etcdconf.Script || e.inContainer
 	if wrapped && !slices.Contains(engines, program) && !onlyStartsEtcd(u.Command[0]) {
 		e.process.Before = append(slices.Clip(e.process.Before), u.Command[:1])
 	}
+
 	mayRedirect := wrapped || strings.ContainsAny(strings.Join(u.Command, " "), ">|")
 	if mayRedirect {
 		e.process.JournalStreams = nil
 	}
+
 	e.process.Privileged = e.process.Privileged || conf.HasPrivilegedCommand()
 	if !e.process.Privileged && !e.process.OwnRoot {
 		user := conf.User
@@ -237,6 +243,7 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 		}
 		e.process.user = &user
 	}
+
 	return e
 }
 

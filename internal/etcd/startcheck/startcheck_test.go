@@ -23,9 +23,11 @@ func TestWhatCannotBeKnown(t *testing.T) {
 		}
 		return []string{filepath.Join(dir, name)}
 	}
+
 	before := func(command string) generator.Execution {
 		return generator.Execution{Before: [][]string{strings.Fields(command)}}
 	}
+
 	etcd, key := []string{"/usr/bin/etcd"}, dir+"/key.pem"
 	for name, c := range map[string]struct {
 		command []string

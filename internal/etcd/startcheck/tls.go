@@ -33,6 +33,7 @@ func (c *check) tlsFiles(prefix, listener string) {
 	if listener == "" && prefix == "" {
 		return
 	}
+
 	if !c.isSet(cert) && !c.isSet(key) {
 		switch {
 		case c.mayBeOn(prefix + "auto-tls"): // auto-TLS replaces all other settings
@@ -43,14 +44,17 @@ func (c *check) tlsFiles(prefix, listener string) {
 		}
 		return
 	}
+
 	c.pair(cert, key)
 	if !c.is34() { // etcd 3.4 has no separate certificate for outgoing connections
 		c.pair(prefix+"client-cert-file", prefix+"client-key-file")
 	}
+
 	c.caFile(prefix + "trusted-ca-file")
 	if prefix != "" && c.text("peer-cert-allowed-cn") != "" && c.text("peer-cert-allowed-hostname") != "" {
 		c.failf("peer-cert-allowed-cn", "and peer-cert-allowed-hostname are mutually exclusive: remove one of them")
 	}
+
 	certAuth, _ := strconv.ParseBool(c.text(prefix + "client-cert-auth"))
 	requiresClientCert := certAuth || c.isSet(prefix+"trusted-ca-file")
 	if listener != "" && requiresClientCert {
@@ -65,11 +69,13 @@ func (c *check) pair(certFlag, keyFlag string) {
 			c.failf(flags[0], "needs %s to be set as well", flags[1])
 		}
 	}
+
 	cert, haveCert := c.read(certFlag)
 	key, haveKey := c.read(keyFlag)
 	if !haveCert || !haveKey {
 		return
 	}
+
 	if _, err := tls.X509KeyPair(cert, key); err != nil {
 		c.failf(keyFlag, "names %s, which etcd cannot load as the key of %s: %v", c.text(keyFlag), c.text(certFlag), err)
 	}
@@ -105,15 +111,18 @@ func (c *check) protocols() {
 			c.failf(flag, "is %q: write TLS1.2 or TLS1.3", c.text(flag))
 		}
 	}
+
 	least := versions["tls-min-version"]
 	most := versions["tls-max-version"]
 	if most != 0 && least > most {
 		c.failf("tls-min-version", "is above tls-max-version")
 	}
+
 	suites := c.list("cipher-suites")
 	if least == tls.VersionTLS13 && len(suites) > 0 {
 		c.failf("cipher-suites", "cannot be set if tls-min-version is TLS1.3: remove one")
 	}
+
 	if i := slices.IndexFunc(suites, func(s string) bool { _, known := tlsutil.GetCipherSuite(s); return !known }); i >= 0 {
 		c.failf("cipher-suites", "has %q, which is not the name of a cipher suite in Go, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", suites[i])
 	}

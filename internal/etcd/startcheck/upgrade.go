@@ -35,6 +35,7 @@ func (e Etcd) CheckRoute(ctx context.Context, present Program, route ...Program)
 			}
 		}
 	}
+
 	return problems
 }
 
@@ -70,6 +71,7 @@ func (c *check) lostSince(present *check) []Problem {
 			lost.report(flag, Problem{Text: fmt.Sprintf("would be ignored by etcd %s: %s", c.version, lost.remedy(r, flag, present))})
 		}
 	}
+
 	return lost.problems
 }
 
@@ -98,6 +100,7 @@ func (c *check) remedy(r Retired, flag string, present *check) string {
 	case r.Successor == "" && r.Gate == "", r.hasNoEffect(c.text(flag)):
 		return "remove it"
 	}
+
 	successor := c.successor(r)
 	switch {
 	case present.version.Minor >= r.Since:
@@ -108,6 +111,7 @@ func (c *check) remedy(r Retired, flag string, present *check) string {
 	case r.Since == r.RemovedIn:
 		return "set " + successor + " as well"
 	}
+
 	return fmt.Sprintf("upgrade to 3.%d first, which supports both settings, then replace it with %s, and continue to %s", r.Since, successor, c.version)
 }
 
@@ -121,6 +125,7 @@ func (c *check) successor(r Retired) string {
 			value = others + "," + value
 		}
 	}
+
 	switch {
 	case c.fromFile && flag == "peer-skip-client-san-verification":
 		return "skip-client-san-verification: " + value + " below peer-transport-security"
@@ -131,6 +136,7 @@ func (c *check) successor(r Retired) string {
 	case c.settings[r.Flag].From == etcdconf.Flag:
 		return "--" + flag + "=" + value
 	}
+
 	return unitfile.Variable(flag) + "=" + value
 }
 
@@ -195,6 +201,7 @@ func RetiredSettings() []Retired {
 	for _, name := range strings.Fields("dial-timeout failure-wait read-timeout refresh-interval write-timeout") {
 		all = append(all, Retired{Flag: "proxy-" + name, RemovedIn: 6, NoEffectAt: anyValue})
 	}
+
 	for _, plain := range [][2]string{
 		{"bootstrap-defrag-threshold-megabytes", "0"}, {"compact-hash-check-time", "1m"}, {"compaction-batch-limit", "1000"},
 		{"compaction-sleep-interval", "10ms"}, {"corrupt-check-time", "0"}, {"distributed-tracing-address", "localhost:4317"},
@@ -205,6 +212,7 @@ func RetiredSettings() []Retired {
 	} {
 		all = append(all, Retired{Flag: "experimental-" + plain[0], RemovedIn: 7, Successor: plain[0], Since: 6, NoEffectAt: plain[1]})
 	}
+
 	for _, gated := range [][3]string{
 		{"compact-hash-check-enabled", "CompactHashCheck", "false"}, {"enable-lease-checkpoint", "LeaseCheckpoint", "false"},
 		{"enable-lease-checkpoint-persist", "LeaseCheckpointPersist", "false"}, {"initial-corrupt-check", "InitialCorruptCheck", "false"},
@@ -212,6 +220,7 @@ func RetiredSettings() []Retired {
 	} {
 		all = append(all, Retired{Flag: "experimental-" + gated[0], RemovedIn: 7, Gate: gated[1], Since: 6, NoEffectAt: gated[2]})
 	}
+
 	return all
 }
 

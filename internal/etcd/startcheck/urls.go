@@ -30,11 +30,13 @@ func (c *check) urls() {
 			}
 		}
 	}
+
 	for _, u := range c.parse("advertise-client-urls") {
 		if u.Hostname() == "" && !strings.HasPrefix(u.Scheme, "unix") {
 			c.failf("advertise-client-urls", "has %s, which names no host", u.String())
 		}
 	}
+
 	if !c.fromFile && c.isSet("listen-client-urls") && c.isKnownUnset("advertise-client-urls") {
 		c.failf("listen-client-urls", "needs ETCD_ADVERTISE_CLIENT_URLS as well: set that variable to the URLs at which clients reach this host")
 	}

@@ -20,6 +20,7 @@ func (c *check) values() {
 	if mode := c.text("auto-compaction-mode"); !slices.Contains([]string{"", "periodic", "revision"}, mode) {
 		c.failf("auto-compaction-mode", "is %q: write periodic or revision", mode)
 	}
+
 	if retention := c.text("auto-compaction-retention"); retention != "" {
 		_, notNumber := strconv.Atoi(retention)
 		if _, err := time.ParseDuration(retention); err != nil && notNumber != nil {
@@ -30,11 +31,13 @@ func (c *check) values() {
 			c.failf("auto-compaction-retention", "is %q: %s", retention, advise(retention))
 		}
 	}
+
 	level := c.text("log-level")
 	wrongCase := c.is34() && level != strings.ToLower(level)
 	if _, err := zapcore.ParseLevel(level); err != nil || wrongCase {
 		c.failf("log-level", "is %q: write debug, info, warn or error", level)
 	}
+
 	if logger := c.text("logger"); logger != "" && logger != "zap" && c.isAtLeast(5) {
 		c.failf("logger", "is %q, but etcd %s supports only zap: remove it", logger, c.version)
 	}
@@ -75,13 +78,16 @@ func (e Etcd) Quota() joiner.Quota {
 	if e.settings == nil { // no etcd is about to start
 		return joiner.Quota{}
 	}
+
 	if !c.isSet(flag) {
 		return joiner.Quota{Bytes: byDefault, Assumed: e.mayBeIncomplete || e.hasUnknownWrapper}
 	}
+
 	bytes, err := strconv.ParseInt(c.text(flag), 0, 64)
 	if err != nil || bytes < 0 {
 		return joiner.Quota{}
 	}
+
 	bytes = cmp.Or(bytes, byDefault)
 	return joiner.Quota{Bytes: bytes, Assumed: e.hasUnknownWrapper}
 }

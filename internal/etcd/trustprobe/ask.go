@@ -57,6 +57,7 @@ func probeMember(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, m joine
 	if !seen.Answers {
 		return seen
 	}
+
 	seen.PlainPeers = peer.plain
 	seen.PlainClients = client.plain
 	for _, p := range []port{peer, client} {
@@ -65,12 +66,14 @@ func probeMember(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, m joine
 			seen.Trusts = append(seen.Trusts, p.trusts...)
 		}
 	}
+
 	seen.Signs, seen.Trusts = slices.Compact(seen.Signs), slices.Compact(slices.Sorted(slices.Values(seen.Trusts)))
 	if peer.cert == nil { // a plain http peer port reveals no CAs, so use the client port's: both get the secret's CA at the same start
 		peer = client
 	} else {
 		seen.FormerSecret = secret.FormerOf(peer.cert)
 	}
+
 	for _, id := range peer.accepts {
 		// A port that does not ask for a client certificate answers everybody, so also require that the member lists
 		// the CA. The list matters even then, because etcd uses it to verify the members that it connects to.
@@ -79,6 +82,7 @@ func probeMember(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, m joine
 			seen.Accepts = append(seen.Accepts, id)
 		}
 	}
+
 	return seen
 }
 
@@ -98,11 +102,13 @@ func probeURLs(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, as secret
 	for _, raw := range urls {
 		go func() { ports <- probePort(ctx, d, cas, as, raw) }()
 	}
+
 	for range urls {
 		if p := <-ports; p.plain || p.cert != nil {
 			return p
 		}
 	}
+
 	return port{}
 }
 
@@ -113,14 +119,17 @@ func probePort(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, as secret
 	if err != nil || !slices.Contains([]string{"http", "https"}, u.Scheme) {
 		return p
 	}
+
 	if u.Scheme == "http" {
 		p.plain = request(ctx, d, u.Host, nil) == nil
 	}
+
 	for _, ca := range cas {
 		if err := request(ctx, d, u.Host, p.recordingConfig(cas, ca, as)); err == nil {
 			p.accepts = append(p.accepts, ca.ID)
 		}
 	}
+
 	return p
 }
 
@@ -154,23 +163,28 @@ func request(ctx context.Context, d etcdconn.Dialer, address string, config *tls
 	}
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { raw.Close() })()
+
 	conn := raw
 	if config != nil {
 		conn = tls.Client(raw, config)
 	}
+
 	req := &http.Request{Method: http.MethodGet, URL: &url.URL{Host: address, Path: "/version"}, Close: true}
 	if err := req.Write(conn); err != nil {
 		return err
 	}
+
 	status, err := bufio.NewReader(conn).Peek(len("HTTP/1.1 200"))
 	if err != nil {
 		return err
 	}
+
 	isHTTP := string(status[:5]) == "HTTP/"
 	expectsTLS := string(status[9:]) == "400" // the answer to plain http at a TLS port
 	if !isHTTP || expectsTLS {
 		return errors.New("the response is not from etcd")
 	}
+
 	return nil
 }
 

@@ -34,16 +34,19 @@ func serveTLS(t *testing.T, signer *secret.CA, trusted ...*secret.CA) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cert, err := signer.Issue(secret.Member("127.0.0.1"), &key.PublicKey, time.Now(), time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{cert.Raw}, PrivateKey: key}}}
 	if len(trusted) > 0 {
 		server.TLS.ClientAuth, server.TLS.ClientCAs = tls.RequireAndVerifyClientCert, secret.CAs(trusted).Pool()
 	}
+
 	server.StartTLS()
 	t.Cleanup(server.Close)
 	return server.URL

@@ -126,11 +126,13 @@ func (a Access) AuthState(ctx context.Context, o joiner.Observation) joiner.Auth
 	if !a.settings.IssuesCertificates() {
 		return ""
 	}
+
 	cluster, err := a.DialObserved(o)
 	if err != nil {
 		return ""
 	}
 	defer cluster.Close()
+
 	ctx, cancel := context.WithTimeout(ctx, host.StatusTimeout)
 	defer cancel()
 	on, due, err := cluster.AuthState(ctx, a.Request(etcdauth.Routine))
@@ -142,6 +144,7 @@ func (a Access) AuthState(ctx context.Context, o joiner.Observation) joiner.Auth
 	case due:
 		return joiner.AuthDue
 	}
+
 	return joiner.AuthOff
 }
 

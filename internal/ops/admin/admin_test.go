@@ -20,6 +20,7 @@ func TestKeptLogins(t *testing.T) {
 	many := func(context.Context, []joiner.Member) []joiner.LoginCount {
 		return []joiner.LoginCount{{Served: 1e6, Uptime: time.Minute, Heap: 1 << 30}}
 	}
+
 	for _, c := range []struct {
 		auth    joiner.AuthState
 		setting string
@@ -66,11 +67,13 @@ func TestAwaitAuthContactsTheClusterOnlyWhileAuthIsDue(t *testing.T) {
 	if err := access.AwaitAuth(t.Context()); err != nil {
 		t.Errorf("auth is not due: %v", err)
 	}
+
 	bootstrap := joiner.EtcdConfig{InitialClusterState: joiner.StateNew, InitialCluster: []joiner.Peer{{URLs: w.Member(1).PeerURLs}}}
 	due := host.AuthDueFile(w.Host.Settings.Certs)
 	if err := due.Record(bootstrap); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := access.AwaitAuth(t.Context()); !errors.Is(err, contacted) || !due.Pending() {
 		t.Errorf("auth is due: %v, still pending: %t", err, due.Pending())
 	}

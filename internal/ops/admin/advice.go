@@ -34,6 +34,7 @@ func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []string
 	if newest != nil && newest.Revision < older.Revision {
 		newest = nil // this host's data is even older, so it shows no later changes
 	}
+
 	wasOn := newest != nil && newest.On
 	shouldBeOn := a.hasSecret && !a.declinesAuth
 	expectedOn := wasOn || shouldBeOn
@@ -44,14 +45,17 @@ func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []string
 	case older.On && newest != nil && !newest.On:
 		all = append(all, fmt.Sprintf("auth is on in %s, and off in the data of this host: etcd will refuse applications that do not log in", a.source))
 	}
+
 	if newest != nil {
 		return append(all, a.userChanges(older.Users, newest.Users)...)
 	}
+
 	if names := clientsOf(older.Users); older.On || len(names) > 0 {
 		all = append(all, fmt.Sprintf("users, passwords and rights come from %s (users besides root: %s), "+
 			"so any later removal or change is undone; once etcd runs, check them: %s",
 			a.source, quoteNames(names), a.command("client list", "user list")))
 	}
+
 	return all
 }
 
@@ -69,21 +73,25 @@ func (a Advice) userChanges(older, newest map[string]datadir.User) (all []string
 			rights = append(rights, name)
 		}
 	}
+
 	for _, name := range clientsOf(newest) {
 		if _, kept := older[name]; !kept {
 			gone = append(gone, name)
 		}
 	}
+
 	say := func(names []string, what, remedy string) {
 		if len(names) > 0 {
 			all = append(all, fmt.Sprintf("%s %s: %s; once etcd runs, %s", a.source, what, quoteNames(names), remedy))
 		}
 	}
+
 	add, replace := "add them again", "set them again"
 	if a.hasSecret {
 		add = "repeat elastic-etcd client add for each"
 		replace = "repeat elastic-etcd client add for each, with --replace"
 	}
+
 	say(back, "brings back users that were removed, with their passwords", "remove them again: "+a.removeCommands(back))
 	say(gone, "lacks users that were added later", add)
 	say(passwords, "brings back the former passwords of users", replace)

@@ -13,6 +13,7 @@ func TestAuthWarnings(t *testing.T) {
 		users["root"] = datadir.User{}
 		return &datadir.Auth{On: true, Revision: revision, Users: users}
 	}
+
 	type users = map[string]datadir.User
 	off, other := &datadir.Auth{}, [32]byte{1}
 	own := Advice{source: "the snapshot", hasSecret: true}

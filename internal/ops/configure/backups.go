@@ -36,12 +36,15 @@ func historyAfter(h catalog.BackupHistory, change clusterconf.Change, reports ma
 		value, isChanged := change[name]
 		return isChanged && isOff(value)
 	}
+
 	if hasEnded(clusterconf.Recipient) {
 		h.Encrypted = false
 	}
+
 	endsUploads := hasEnded(clusterconf.Bucket) || hasEnded(clusterconf.Recipient) // a bucket gets only encrypted snapshots
 	if endsUploads && h.Upload == catalog.ToBucket {
 		h.Upload = ""
 	}
+
 	return h
 }

@@ -118,14 +118,17 @@ func TestSyncRepairsTheRecord(t *testing.T) {
 	if own := m.sync(SyncOptions{DryRun: true}); own.Exists() {
 		t.Errorf("a dry run has stored %+v", own)
 	}
+
 	m.sync(SyncOptions{})
 	report := m.get(clusterconf.ReportKey(1))
 	if own := m.sync(SyncOptions{}); own.Generation != 2 || report.Revision == 0 || m.get(report.Name).Revision != report.Revision {
 		t.Errorf("the copy is %+v, and an idle run must not rewrite the report %+v", own, report)
 	}
+
 	if m.get(clusterconf.ReportKey(99)).Revision != 0 {
 		t.Error("the report of a removed member remains")
 	}
+
 	m.put(clusterconf.RecordKey, m.record(1).Sign(m.keys))
 	if own := m.sync(SyncOptions{}); own.Generation != 2 || !bytes.Equal(m.get(clusterconf.RecordKey).Value, current) {
 		t.Errorf("after a replay, the copy is %+v, and the record %s", own, m.get(clusterconf.RecordKey).Value)
@@ -143,6 +146,7 @@ func TestNewHostUploadsOnceConfirmed(t *testing.T) {
 	if err := m.World.Host.ConfirmUploads(t.Context(), 0); own.Confirmed || !errors.Is(err, host.ErrUnconfirmed) {
 		t.Errorf("%+v: %v", own, err)
 	}
+
 	report.Generation = 1
 	m.put(clusterconf.ReportKey(2), report.Sign(m.keys))
 	must(t, m.World.Host.ConfirmUploads(t.Context(), 0))
@@ -173,6 +177,7 @@ func TestCheck(t *testing.T) {
 			t.Errorf("%q: due %t: %v", c.settings, due, err)
 		}
 	}
+
 	if events := m.Events(); events != "" {
 		t.Errorf("a check has done: %s", events)
 	}
@@ -189,6 +194,7 @@ func TestFailedMemberReturnsToItsCopy(t *testing.T) {
 			m.Crashed()
 		}
 	}
+
 	err := m.do(rollout.Task{Verb: rollout.ApplySettings, Settings: "ETCD_QUOTA_BACKEND_BYTES=4000000000\n"})
 	if err == nil || !strings.Contains(err.Error(), "runs again as it did before") || strings.Join(starts, ",") != "4000000000," {
 		t.Errorf("etcd has started with %q: %v", starts, err)

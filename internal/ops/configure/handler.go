@@ -34,6 +34,7 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 	if !p.SharesSettings() || !p.Unit.Unit.Wired {
 		return false, errNoConfiguration
 	}
+
 	values, err := clusterconf.ParseText(task.Settings)
 	if err != nil {
 		return false, err
@@ -44,6 +45,7 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 	if err != nil {
 		return false, err
 	}
+
 	if own := next.Cluster.Copy; own.Generation > task.Generation {
 		return false, fmt.Errorf("it has generation %d of the settings, and the command has read generation %d from the cluster", own.Generation, task.Generation)
 	}
@@ -51,6 +53,7 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 	if err := checkBackups(next); err != nil {
 		return false, err
 	}
+
 	if err := p.tryNewBucket(ctx, next); err != nil {
 		return false, err
 	}
@@ -80,6 +83,7 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 	if err := next.EtcdConf.CheckDelivery(next.BootstrapConfig()); err != nil {
 		return true, err
 	}
+
 	return true, restart.Check(ctx, p.Host, unit)
 }
 
@@ -159,9 +163,11 @@ func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) error
 	if bucket.IsRejection(err) {
 		return fmt.Errorf("it could upload no snapshots: %w", err)
 	}
+
 	if err != nil {
 		p.Host.Reporter.Warn("snapshots cannot be uploaded yet: "+err.Error(), "")
 	}
+
 	return nil
 }
 
@@ -175,6 +181,7 @@ func (p Handler) Do(ctx context.Context, task rollout.Task, confirmation restart
 	if task.Verb == rollout.ApplySettings {
 		return p.restartWith(ctx, withUnset(values, task), task, confirmation)
 	}
+
 	if err := p.Host.Settings.Cluster.File.Disinherit(withUnset(clusterconf.Values{}, task)); err != nil {
 		return exit.WriteFailed(err)
 	}
@@ -183,6 +190,7 @@ func (p Handler) Do(ctx context.Context, task rollout.Task, confirmation restart
 	if err != nil {
 		return err
 	}
+
 	if _, err := p.Sync(ctx, s, SyncOptions{Confirms: values}); err != nil {
 		return err
 	}
@@ -206,5 +214,6 @@ func (p Handler) restartWith(ctx context.Context, values clusterconf.Values, tas
 		Undo:       func(context.Context, bool) (bool, error) { return true, file.ClearPending() },
 		UndoIfSlow: true,
 	})
+
 	return err
 }

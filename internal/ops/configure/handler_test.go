@@ -126,6 +126,7 @@ func TestHostStoresOnlyWhatTheCoordinatorHasStored(t *testing.T) {
 	if due, err := m.Check(t.Context(), task); !due {
 		t.Errorf("the task is not due (%v), want every host to store its copy", err)
 	}
+
 	if err := m.do(task); exit.Code(err) != 75 {
 		t.Errorf("error for other values = %v, want exit status 75", err)
 	}
@@ -136,6 +137,7 @@ func TestHostStoresOnlyWhatTheCoordinatorHasStored(t *testing.T) {
 	if own, err := m.file.Read(); !own.Confirmed {
 		t.Errorf("copy = %+v (%v), want it confirmed", own, err)
 	}
+
 	if events := m.Events(); events != "" {
 		t.Errorf("events = %q, want none", events)
 	}

@@ -64,6 +64,7 @@ func (m Member) Sync(ctx context.Context, s joiner.Status, o SyncOptions) (actio
 	if o.Confirms != nil && !isFromCoordinator {
 		return nil, exit.NotNow(errors.New("the key " + clusterconf.RecordKey + " does not have the settings that were just stored"))
 	}
+
 	own.Confirmed = own.Exists() && (isFromCoordinator || own.IsConfirmedBy(s.Self, s.Cluster.Members, stored.Reports))
 
 	// Under an alarm, etcd rejects writes, but this host's copy is still updated.
@@ -71,9 +72,11 @@ func (m Member) Sync(ctx context.Context, s joiner.Status, o SyncOptions) (actio
 	if own.Generation != before.Generation && own.Exists() {
 		actions = append(actions, fmt.Sprintf("store generation %d of the cluster's settings on this host", own.Generation))
 	}
+
 	if stored.NeedsRepair() && !hasAlarm {
 		actions = append(actions, fmt.Sprintf("write generation %d of the cluster's settings to %s again", own.Generation, clusterconf.RecordKey))
 	}
+
 	if o.DryRun {
 		return actions, nil
 	}
@@ -81,6 +84,7 @@ func (m Member) Sync(ctx context.Context, s joiner.Status, o SyncOptions) (actio
 	if err := m.save(ctx, s, before, own); err != nil {
 		return actions, err
 	}
+
 	if hasAlarm {
 		return actions, nil
 	}
@@ -88,6 +92,7 @@ func (m Member) Sync(ctx context.Context, s joiner.Status, o SyncOptions) (actio
 	if err := m.share(ctx, s, store, stored); err != nil {
 		return actions, exit.NotNow(err)
 	}
+
 	return actions, nil
 }
 
@@ -97,6 +102,7 @@ func (m Member) save(ctx context.Context, s joiner.Status, before, own clusterco
 	if err := settings.Cluster.File.Save(own, settings.SigningKeys()); err != nil {
 		return exit.WriteFailed(err)
 	}
+
 	if err := settings.Cluster.File.Disinherit(own.Values); err != nil {
 		return exit.WriteFailed(err)
 	}
@@ -119,6 +125,7 @@ func (m Member) save(ctx context.Context, s joiner.Status, before, own clusterco
 	if needsSnapshot && !settings.Backup.TimerEnabled.IsZero() {
 		return m.Unit.Manager.Restart(ctx, "elastic-etcd-snapshot.service")
 	}
+
 	return nil
 }
 
@@ -148,6 +155,7 @@ func (m Member) RefreshReport(ctx context.Context) {
 	if err == nil {
 		err = m.publishReport(ctx, s, store, stored)
 	}
+
 	if err != nil {
 		m.Host.Reporter.Log.Debugf("the report of this host's settings was not updated: %v", err)
 	}
@@ -196,6 +204,7 @@ func (m Member) Report(ctx context.Context, s joiner.Status) (clusterconf.Report
 	if !next.EtcdConf.IsFullyAnalyzed() { // a script may add listeners
 		r.Serving = nil
 	}
+
 	if next.Cluster.Copy.Exists() { // otherwise a change of the members would be a needless write
 		for _, member := range s.Cluster.Members {
 			r.Members = append(r.Members, member.ID)
@@ -207,11 +216,13 @@ func (m Member) Report(ctx context.Context, s joiner.Status) (clusterconf.Report
 	if isKnown {
 		r.Started = started
 	}
+
 	for _, name := range changed {
 		v := r.Settings[name]
 		v.AwaitsRestart = true
 		r.Settings[name] = v
 	}
+
 	return r, nil
 }
 

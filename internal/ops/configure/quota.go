@@ -35,11 +35,13 @@ func (m Member) PlanQuotaRestart(ctx context.Context, s joiner.Status, values cl
 	if err != nil {
 		return QuotaRestart{}, err
 	}
+
 	m.Unit = unit.WithProposal(values)
 	next, err := m.Host.NextStart(ctx, m.Unit)
 	if err != nil {
 		return QuotaRestart{}, err
 	}
+
 	if err := next.EtcdConf.CheckDelivery(next.BootstrapConfig()); err != nil {
 		return QuotaRestart{}, exit.Refused(err)
 	}
@@ -64,6 +66,7 @@ func (m Member) DueQuotaRestart(ctx context.Context, s joiner.Status) (q QuotaRe
 	if q, err = m.PlanQuotaRestart(ctx, s, own.Values); err != nil {
 		return q, false, err
 	}
+
 	q.beforeStop = func() error { return file.MarkRestarted(own.Record) }
 	return q, own.RestartsFullMember(s, q.Quota), nil
 }
@@ -74,6 +77,7 @@ func (q QuotaRestart) CheckDisk() error {
 	if err != nil {
 		return fmt.Errorf("read the free space of the data directory: %w", err)
 	}
+
 	if err := clusterconf.CheckDiskForRaise(q.running.DBSize, free); err != nil {
 		return exit.Refused(err).WithHint("enlarge that disk or free some space on it, but delete nothing in the data directory")
 	}
@@ -82,6 +86,7 @@ func (q QuotaRestart) CheckDisk() error {
 		q.Host.Reporter.Warn(fmt.Sprintf("the disk of this host's member has %s free, so it would fill up before the quota of %s is reached",
 			format.Bytes(free), format.Bytes(q.Quota)), "")
 	}
+
 	return nil
 }
 

@@ -29,9 +29,11 @@ func TestSyncActsOnAChangeOnce(t *testing.T) {
 			if c.leads {
 				m.Cluster.Leader = 1
 			}
+
 			if !c.timerIsOff {
 				m.World.Host.Settings.Backup.TimerEnabled = time.Now()
 			}
+
 			m.put(clusterconf.RecordKey, clusterconf.Record{Cluster: m.Cluster.ID, Generation: 1, Values: c.values}.Sign(m.keys))
 
 			m.sync(SyncOptions{})
@@ -83,9 +85,11 @@ func TestOwnReportIsCurrent(t *testing.T) {
 	if got := fmt.Sprint(report.AwaitingRestart()); got != "[ETCD_LOG_LEVEL]" {
 		t.Errorf("awaiting a restart = %s, want [ETCD_LOG_LEVEL]", got)
 	}
+
 	if got := fmt.Sprint(report.Members); got != "[1 2 3]" {
 		t.Errorf("members = %s, want [1 2 3]", got)
 	}
+
 	if report.Confirmed {
 		t.Error("the report confirms a copy that no other host has confirmed")
 	}

@@ -139,6 +139,7 @@ func (p *Plan) Warnings() (warnings []format.Warning) {
 	if len(holds) == 0 {
 		return nil
 	}
+
 	if len(p.heldDirs()) > 0 {
 		warnings = append(warnings, format.Warning{
 			Text: "Patroni's election will be held, because old data could promote a stale node. A primary that failsafe_mode keeps running stays the primary. " +
@@ -146,6 +147,7 @@ func (p *Plan) Warnings() (warnings []format.Warning) {
 			Hint: "if PostgreSQL has no primary a minute after etcd's start, run this to see the nodes and the patronictl command: elastic-etcd status",
 		})
 	}
+
 	warnings = append(warnings, format.Warning{
 		Text: "Patroni's dynamic configuration goes back in time with the data, including pause and slots, and vip-manager may keep its address on the wrong node",
 		Hint: "once etcd serves, check patronictl show-config, and restart vip-manager on all nodes if you use it",
@@ -153,6 +155,7 @@ func (p *Plan) Warnings() (warnings []format.Warning) {
 	for _, h := range holds {
 		warnings = append(warnings, p.warningsAbout(h)...)
 	}
+
 	return warnings
 }
 
@@ -162,6 +165,7 @@ func (p *Plan) warningsAbout(h patroni.Hold) (warnings []format.Warning) {
 			warnings = append(warnings, format.Warning{Text: format.Printable("Patroni " + h.Dir + ": " + text), Hint: hint})
 		}
 	}
+
 	add(h.Warning, "")
 	add(h.Mismatch.Text, h.Mismatch.Hint)
 	if len(h.Edits) > 0 {
@@ -169,9 +173,11 @@ func (p *Plan) warningsAbout(h patroni.Hold) (warnings []format.Warning) {
 	} else {
 		add("only one node is known, so its keys stay as they are", "")
 	}
+
 	if p.Recovers {
 		add("a temporary key makes its nodes treat etcd as down until it accepts writes: put "+patroni.Barrier(h.Dir).Key, "")
 	}
+
 	return warnings
 }
 
@@ -195,10 +201,12 @@ func observe(ctx context.Context, store Store) (held []observed, indexed bool, f
 	if err != nil || key.Revision == 0 {
 		return nil, false, err
 	}
+
 	var all index
 	if err := json.Unmarshal(key.Value, &all); err != nil {
 		return nil, true, fmt.Errorf("the key %s: %w", indexKey, err)
 	}
+
 	for _, dir := range all.Dirs {
 		keys, err := store.List(ctx, dir+"/")
 		failed = errors.Join(failed, err)
@@ -212,6 +220,7 @@ func observe(ctx context.Context, store Store) (held []observed, indexed bool, f
 			held = append(held, observed{e, revisions})
 		}
 	}
+
 	return held, true, failed
 }
 
@@ -281,9 +290,11 @@ func (r *Releaser) Run(ctx context.Context) (err error) {
 		waits := len(r.settling) > 0 || (r.AwaitsNodes && isUnfinished)
 		return !r.Expected || !waits || time.Since(r.began) > r.limit()
 	})
+
 	if !r.Expected {
 		return nil // there is no hold, or this host's user may not read the keys of elastic-etcd
 	}
+
 	return err
 }
 
@@ -297,6 +308,7 @@ func (r *Releaser) step(ctx context.Context) (anyHeld bool, err error) {
 	if allOver := indexed && err == nil && len(held) == 0; allOver && !r.DryRun {
 		return false, r.Store.Delete(ctx, indexKey)
 	}
+
 	for _, e := range held {
 		r.warnIfBlocked(e.Election)
 
@@ -316,6 +328,7 @@ func (r *Releaser) step(ctx context.Context) (anyHeld bool, err error) {
 		}
 		err = errors.Join(err, r.write(ctx, e, verb, writes))
 	}
+
 	return len(held) > 0, err
 }
 

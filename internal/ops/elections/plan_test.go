@@ -52,12 +52,15 @@ func TestMissingOrDamagedDataIsNotRead(t *testing.T) {
 	if err := p.ReadReplaced(dir, time.Time{}); err != nil || p.hasReadReplaced {
 		t.Errorf("without data: %v, %t", err, p.hasReadReplaced)
 	}
+
 	if err := os.MkdirAll(filepath.Join(dir, "member/snap"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.WriteFile(filepath.Join(dir, "member/snap/db"), []byte("damaged"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := p.ReadReplaced(dir, time.Time{}); err == nil || p.hasReadReplaced {
 		t.Errorf("with damaged data: %v, %t", err, p.hasReadReplaced)
 	}

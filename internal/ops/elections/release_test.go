@@ -89,6 +89,7 @@ func TestObstacleIsLoggedOnce(t *testing.T) {
 					m.report("b", 10)
 				}
 			}
+
 			var log strings.Builder
 			r := Releaser{Store: m, AwaitsNodes: c.awaitsNodes, Report: func(string) {}, Warn: func(w format.Warning) { fmt.Fprintln(&log, w) }}
 
@@ -117,10 +118,12 @@ func TestReleaser(t *testing.T) {
 			}
 		}
 	}
+
 	delayed := func(m *memory, second int) {
 		m.report("b", 10)
 		m.set("/service/pg/members/a", fmt.Sprintf(`{"state":"running","timeline":1,"xlog_location":%d,"tags":{"nofailover":true}}`, 1+second/10))
 	}
+
 	for name, c := range map[string]struct {
 		releaser Releaser
 		change   func(m *memory, second int) // called at -1, and after each read

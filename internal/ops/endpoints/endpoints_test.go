@@ -73,11 +73,13 @@ func TestWriteKeepsRights(t *testing.T) {
 		owner = 65534
 		must(t, os.Chown(f.Path, owner, owner))
 	}
+
 	for _, want := range []bool{true, false} {
 		if changed, err := f.Write(l, new(State)); changed != want || err != nil {
 			t.Errorf("changed: %t, want %t: %v", changed, want, err)
 		}
 	}
+
 	info, err := os.Stat(f.Path)
 	must(t, err)
 	if uid := int(info.Sys().(*syscall.Stat_t).Uid); info.Mode() != 0o600 || uid != owner {
@@ -93,10 +95,12 @@ func TestReadState(t *testing.T) {
 	if m, err := f.ReadState(); err != nil || m.Cluster != 0xc1 || !m.Pending || len(m.Seeds) != 2 || !slices.Equal(m.Members, []joiner.ID{1, 2}) {
 		t.Errorf("%+v, %v", m, err)
 	}
+
 	must(t, os.WriteFile(f.statePath(), stored[:20], 0o644))
 	if _, err := f.ReadState(); err == nil || !strings.Contains(err.Error(), f.statePath()) {
 		t.Errorf("a truncated record: %v", err)
 	}
+
 	must(t, os.Symlink("other", f.Path))
 	if _, err := f.ReadState(); err == nil || !strings.Contains(err.Error(), "is a link") {
 		t.Errorf("a link: %v", err)

@@ -55,6 +55,7 @@ func (f File) ReadState() (m State, err error) {
 	if info, err := os.Lstat(f.Path); err == nil && !info.Mode().IsRegular() {
 		return m, exit.Refused(fmt.Errorf("%s is a link, a directory or a device: name a regular file", f.Path))
 	}
+
 	text, err := boundedfile.Read(f.statePath())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -62,10 +63,12 @@ func (f File) ReadState() (m State, err error) {
 	case err != nil:
 		return m, exit.Refused(err)
 	}
+
 	if err := json.Unmarshal(text, &m); err != nil || m.Cluster == 0 {
 		return m, exit.Refused(fmt.Errorf("the record of the last members is damaged. "+
 			"To start from the configured addresses, run: rm -- %s", format.ShellWord(f.statePath())))
 	}
+
 	return m, nil
 }
 

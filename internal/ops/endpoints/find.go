@@ -74,24 +74,29 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 	for _, t := range answers {
 		asked = append(asked, t.URL)
 	}
+
 	var listed []string
 	for _, t := range answers {
 		l, _ := ListOf(joiner.Cluster{Members: t.Members}, s.TLS)
 		listed = append(listed, slices.DeleteFunc(l.URLs, func(url string) bool { return slices.Contains(asked, url) })...)
 	}
+
 	more, moreFailures := s.API.Rosters(ctx, listed)
 	beliefs, disputes := joiner.Believe(append(answers, more...), nil, joiner.Discovery{})
 	mayBeOurs := func(d joiner.Dispute) bool { return s.Last.Cluster == 0 || d.Cluster == s.Last.Cluster }
 	if slices.ContainsFunc(disputes, mayBeOurs) {
 		return List{}, exit.NotNow(fmt.Errorf("%s and %s report different member lists", disputes[0].One, disputes[0].Other))
 	}
+
 	if len(beliefs) == 0 {
 		return List{}, noQuorumError(append(failures, moreFailures...))
 	}
+
 	var clusters []joiner.Cluster
 	for _, b := range beliefs {
 		clusters = append(clusters, joiner.Cluster{ID: b.Cluster, Members: b.Members, From: b.Word[0].URL})
 	}
+
 	return s.ChooseCluster(ctx, clusters)
 }
 
@@ -109,13 +114,16 @@ func (s Search) ChooseCluster(ctx context.Context, clusters []joiner.Cluster) (L
 			return ListOf(clusters[i], s.TLS)
 		}
 	}
+
 	var found []string
 	for _, c := range clusters {
 		found = append(found, fmt.Sprintf("cluster %s answers at %s", c.ID, c.From))
 	}
+
 	if s.Last.Cluster == 0 {
 		return List{}, exit.Refused(fmt.Errorf("%s: choose the cluster to track, for example with --accept=%s", strings.Join(found, ", and "), clusters[0].ID))
 	}
+
 	return List{}, exit.Refused(fmt.Errorf("the file tracks cluster %s, of which no quorum answers, but %s. "+
 		"If that cluster has replaced it, for example after a restore, add --accept=%s",
 		s.Last.Cluster, strings.Join(found, ", and "), clusters[0].ID))
@@ -184,6 +192,7 @@ func Find(ctx context.Context, s settings.Settings, observe Observer, last State
 		return List{}, exit.Usagef("%w", err)
 	}
 	defer api.Close()
+
 	search := Search{API: api, TLS: SpeaksTLS(s), Seeds: s.Endpoints, Last: last, Accept: accept}
 	search.HasUniqueLogin = generatedPassword().MatchString(s.Credentials.Password)
 	seeded := len(s.Endpoints)+len(last.Seeds) > 0
@@ -193,6 +202,7 @@ func Find(ctx context.Context, s settings.Settings, observe Observer, last State
 			return l, err
 		}
 	}
+
 	status, o, err := observe(ctx)
 	switch {
 	case err != nil:
@@ -204,5 +214,6 @@ func Find(ctx context.Context, s settings.Settings, observe Observer, last State
 	case seeded && s.Policy.DataDir != "":
 		return search.Find(ctx)
 	}
+
 	return List{}, noQuorumError(o.Failures)
 }

@@ -52,10 +52,12 @@ func ListOf(c joiner.Cluster, tls bool) (List, error) {
 		l.URLs = append(l.URLs, usable...)
 		l.members = append(l.members, m.ID)
 	}
+
 	if len(l.URLs) == 0 {
 		why := cmp.Or(strings.Join(l.Omitted, "; "), "none has started")
 		return l, exit.Refused(fmt.Errorf("no voter of cluster %s has a client URL for applications: %s: set ETCD_ADVERTISE_CLIENT_URLS on the members", c.ID, why))
 	}
+
 	l.URLs = slices.Compact(slices.Sorted(slices.Values(l.URLs)))
 	return l, nil
 }
@@ -114,6 +116,7 @@ func (f Format) Render(l List) []byte {
 			_, l.URLs[i], _ = strings.Cut(url, "://")
 		}
 	}
+
 	var b bytes.Buffer
 	switch f.Kind {
 	case "json":
@@ -123,5 +126,6 @@ func (f Format) Render(l List) []byte {
 	default:
 		fmt.Fprintln(&b, strings.Join(l.URLs, ","))
 	}
+
 	return b.Bytes()
 }

@@ -50,6 +50,7 @@ func startIfDue(ctx context.Context, systemd Systemd, name string) error {
 	if err != nil {
 		return err
 	}
+
 	hasElapsed := timer.Sub == "running"
 	elapsesSoon := timer.Sub == "waiting" && !timer.NextElapse.IsZero() && time.Until(timer.NextElapse) < maxAdvance
 	if !hasElapsed && !elapsesSoon {
@@ -61,8 +62,10 @@ func startIfDue(ctx context.Context, systemd Systemd, name string) error {
 		// This only waits for the current run, which may have begun before etcd served.
 		_ = systemd.Start(ctx, service)
 	}
+
 	if err := systemd.Start(ctx, service); err != nil {
 		return fmt.Errorf("%w, and its timer tries again. To see why, run: journalctl -u %s", err, service)
 	}
+
 	return nil
 }

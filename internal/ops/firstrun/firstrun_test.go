@@ -66,6 +66,7 @@ func TestSnapshotDoesNotDependOnMaintain(t *testing.T) {
 		<-ctx.Done()
 		return ctx.Err()
 	}
+
 	for name, c := range map[string]struct {
 		runMaintain func(context.Context) error
 		want        error

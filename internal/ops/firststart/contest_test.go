@@ -42,6 +42,7 @@ func (p *peerPorts) contest(own Claim, delay time.Duration) Contest {
 		time.Sleep(delay)
 		return rivals, givesUp
 	}
+
 	return Contest{Own: own, Look: look,
 		Publish:  func() { p.do(func() { p.claims[own] = true }) },
 		Withdraw: func() { p.do(func() { delete(p.claims, own) }) },
@@ -69,6 +70,7 @@ func TestExactlyOneStarts(t *testing.T) {
 					}
 				})
 			}
+
 			hosts.Wait()
 			if len(ports.started) != 1 {
 				t.Fatalf("seed %d: %v have started", seed, ports.started)
@@ -91,13 +93,16 @@ func TestClaimOnThePeerPort(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Withdraw()
+
 	address := p.ports[0].Addr().String()
 	if got, found := Ask(t.Context(), "https://"+address); !found || got != own {
 		t.Errorf("got %v, %v", got, found)
 	}
+
 	if _, err := tls.Dial("tcp", address, &tls.Config{}); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("a probe would take this for a denial: %v", err)
 	}
+
 	p.Withdraw()
 	if _, found := Ask(t.Context(), "https://"+address); found {
 		t.Error("the claim is still there")

@@ -46,6 +46,7 @@ func (ports *listeners) open(peerURLs []string, h handler) (failures error) {
 	if len(*ports) > 0 {
 		return nil
 	}
+
 	return failures
 }
 
@@ -118,6 +119,7 @@ func request(ctx context.Context, peerURL, text string) (answer json.RawMessage,
 		return nil, err
 	}
 	defer conn.Close()
+
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
 	_ = conn.SetDeadline(time.Now().Add(exchangeTimeout))
@@ -125,6 +127,7 @@ func request(ctx context.Context, peerURL, text string) (answer json.RawMessage,
 	if _, err := io.WriteString(conn, text); err != nil {
 		return nil, err
 	}
+
 	err = json.NewDecoder(io.LimitReader(conn, maxAnswer)).Decode(&answer)
 	return answer, err
 }

@@ -59,15 +59,18 @@ func TestReplayedProofIsInvalid(t *testing.T) {
 		first.Do(func() { overheard.Write(p.sign(nonce)) })
 		_, _ = conn.Write(overheard.Bytes())
 	})
+
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer attacker.close()
+
 	url := "https://" + attacker[0].Addr().String()
 
 	if !proves(t, url) {
 		t.Fatal("want a valid proof for the request that it was made for")
 	}
+
 	if proves(t, url) {
 		t.Error("the same proof is valid for a second request")
 	}
@@ -80,6 +83,7 @@ func TestNoProofAfterWithdraw(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	if !proves(t, url) { // so conn has been accepted
 		t.Fatal("want a proof before Withdraw")
 	}
@@ -97,9 +101,11 @@ func TestProverYieldsForGood(t *testing.T) {
 	if claim, _ := Ask(t.Context(), url); claim != Yielding {
 		t.Errorf("claim = %v, want Yielding", claim)
 	}
+
 	if Yielding.outranks(Claim{Cluster: 1}) {
 		t.Error("Yielding outranks a restore")
 	}
+
 	if !p.HasYielded() {
 		t.Error("HasYielded = false after a request for a claim")
 	}
@@ -107,6 +113,7 @@ func TestProverYieldsForGood(t *testing.T) {
 	if err := p.Offer(emptyHost, keys, []string{url}); err != nil {
 		t.Fatal(err)
 	}
+
 	if proves(t, url) {
 		t.Error("want no proof after the next Offer")
 	}
@@ -121,6 +128,7 @@ func TestFinishWaitsForTheOthers(t *testing.T) {
 		other.answer(question, conn)
 		asked <- struct{}{}
 	})
+
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,12 +139,14 @@ func TestFinishWaitsForTheOthers(t *testing.T) {
 		last.Finish(t.Context(), []string{"https://" + slow[0].Addr().String()})
 		close(finished)
 	}()
+
 	for range 2 {
 		select {
 		case <-asked:
 		case <-finished:
 		}
 	}
+
 	if !proves(t, lastURL) {
 		t.Error("want a proof while the other host is waiting")
 	}

@@ -131,6 +131,7 @@ func (h *Host) remove(ctx context.Context, plan joiner.Plan) error {
 	if err := h.Membership.Remove(ctx, plan.Cluster, *plan.Member, conditionsOf(plan)); err != nil {
 		return err
 	}
+
 	h.recordEviction(ctx, plan)
 
 	f, ok := h.Sources.Founding.(Forgetter)
@@ -146,6 +147,7 @@ func (h *Host) remove(ctx context.Context, plan joiner.Plan) error {
 			h.Reporter.Log.Warnf("the token still has the registration of the removed member: %v", err)
 		}
 	}
+
 	return nil
 }
 
@@ -193,6 +195,7 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	if end, limited := ctx.Deadline(); limited {
 		limit = min(limit, time.Until(end)/2) // the removal needs time, too
 	}
+
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it takes longer than %s", limit.Round(time.Second)))
 	defer cancel()
 
@@ -203,9 +206,11 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	err, finished := background.Start(func() error {
 		return saveUnlessRecent(ctx, h.Snapshots, keys, h.Reporter.Log, h.Settings.Backup.BeforeRemoval(), s, cluster)
 	}).Await(ctx)
+
 	if !finished {
 		err = context.Cause(ctx)
 	}
+
 	if err != nil {
 		h.Reporter.Log.Warnf("removing the member without a snapshot, because none could be saved: %v", err)
 	}
@@ -224,6 +229,7 @@ func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Stor
 	if s.Cluster.ID != cluster {
 		return errors.New("no quorum of the cluster answers")
 	}
+
 	if history, _ := backup.ReadHistory(ctx, keys); history.Encrypted && len(to.Recipients) == 0 {
 		return backup.ErrLacksRecipient
 	}
@@ -232,6 +238,7 @@ func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Stor
 	if err == nil {
 		log.Infof("saved %s (%s)", saved.File, format.Bytes(saved.Size))
 	}
+
 	return err
 }
 
@@ -260,6 +267,7 @@ func (h *Host) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
 	for _, f := range u.Delete {
 		errs = append(errs, h.Client.ForgetSilence(ctx, u.Cluster, f))
 	}
+
 	for _, s := range u.Write {
 		written, err := h.Client.RecordSilence(ctx, s)
 		if !written && !errors.Is(err, etcdapi.ErrRecordsIgnored) {

@@ -111,6 +111,7 @@ func actor(t *testing.T) (*Host, *calls, *strings.Builder) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	h.Last.EtcdRelease = release
 	return h, c, text
 }
@@ -195,6 +196,7 @@ func TestBootstrapSteps(t *testing.T) {
 		}
 		return *d.Record
 	}
+
 	for _, step := range []joiner.Step{joiner.StepRecord, joiner.StepRegister} {
 		if err := h.Do(t.Context(), decided(step)); err != nil {
 			t.Fatal(err)
@@ -203,6 +205,7 @@ func TestBootstrapSteps(t *testing.T) {
 			t.Errorf("after %s: %+v", step, r)
 		}
 	}
+
 	r := recorded()
 	r.Spent = true // as after the loss of the WAL and the database
 	h.Last.Disk = joiner.Disk{State: joiner.DiskFresh, Record: &r}
@@ -211,6 +214,7 @@ func TestBootstrapSteps(t *testing.T) {
 	if r := recorded(); !r.Spent || !slices.Equal(sent.list, []string{"register n4=http://10.0.0.4:2380"}) {
 		t.Errorf("%+v, sent %q", r, sent.list)
 	}
+
 	h.Settle(t.Context(), joiner.Plan{Step: joiner.StepEmit})
 	if len(sent.list) != 1 {
 		t.Errorf("sent %q", sent.list)
@@ -227,6 +231,7 @@ func TestVersionIsCheckedAgainBeforeAChange(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	write(file, "#!/bin/sh\ncat "+version)
 	for _, step := range []joiner.Step{joiner.StepAdd, joiner.StepRemove} {
 		h := &Host{Etcd: etcdbin.Program{Source: etcdbin.Source{Binary: file}}, Reporter: logging.NewReporter(logrus.New())}

@@ -36,6 +36,7 @@ func ReadCertificates(s settings.Settings, root string) (all []Certificate) {
 			}
 		}
 	}
+
 	path := s.EtcdConf.Path
 	add("etcd's peer port", path("peer-cert-file"), path("peer-trusted-ca-file"))
 	add("etcd's connections to its peers", path("peer-client-cert-file"), "")
@@ -46,6 +47,7 @@ func ReadCertificates(s settings.Settings, root string) (all []Certificate) {
 	for _, c := range patroni.LocalConfigs(root) {
 		add(UsedByPatroni, filepath.Join(root, c.Cert), filepath.Join(root, c.CA))
 	}
+
 	return all
 }
 
@@ -62,9 +64,11 @@ func readChain(use, certFile, caFile string) (all []Certificate) {
 			break
 		}
 	}
+
 	if len(cas) == 0 {
 		return all
 	}
+
 	last := slices.MaxFunc(cas, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 	return append(all, Certificate{use, caFile, true, last.NotAfter})
 }

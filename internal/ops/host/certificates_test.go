@@ -25,9 +25,11 @@ func TestReadCertificates(t *testing.T) {
 		}
 		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 	}
+
 	key := func(n byte) ed25519.PrivateKey {
 		return ed25519.NewKeyFromSeed(slices.Repeat([]byte{n}, ed25519.SeedSize))
 	}
+
 	former, issuer, next, leaf, root := key(1), key(2), key(3), key(4), t.TempDir()
 	for name, text := range map[string][]byte{
 		"ca.pem":      slices.Concat(issue(2020, former, former), issue(2030, issuer, issuer), issue(2040, next, next)),
@@ -39,12 +41,14 @@ func TestReadCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	var s settings.Settings
 	s.OwnCerts.Cert, s.OwnCerts.CA, s.Client.Cert = root+"/etc/peer.pem", root+"/etc/ca.pem", root+"/missing.pem"
 	var got []string
 	for _, c := range ReadCertificates(s, root) {
 		got = append(got, fmt.Sprintf("%s %v %d", filepath.Base(c.File), c.IsCA, c.Expires.Year()))
 	}
+
 	if want := []string{"peer.pem false 2035", "ca.pem true 2030", "app.pem false 2028"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -38,11 +38,13 @@ func (h *Host) fetchSettings(ctx context.Context, o joiner.Observation) error {
 	if !joins || !canRead {
 		return nil
 	}
+
 	store := h.SettingsStore(s.Cluster)
 	stored, err := store.Read(ctx, clusterconf.Copy{})
 	if err != nil {
 		return err
 	}
+
 	h.settingsFetch.at = time.Now()
 	if err := own.File.Save(stored.Newest, store.Keys); err != nil {
 		return exit.WriteFailed(err)
@@ -52,10 +54,12 @@ func (h *Host) fetchSettings(ctx context.Context, o joiner.Observation) error {
 	if err != nil {
 		return err
 	}
+
 	if hasInherited || !maps.Equal(stored.Newest.Values, own.Copy.Values) {
 		h.settingsFetch.hasChanged = true
 		return ErrSettingsChanged
 	}
+
 	return nil
 }
 
@@ -80,12 +84,14 @@ func (h *Host) ConfirmUploads(ctx context.Context, wait time.Duration) error {
 	if !h.Settings.AwaitsConfirmation() {
 		return nil
 	}
+
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	own := h.Settings.Cluster.Copy
 	members := h.Last.Disk.Members
 	if s.Quorum {
 		members = s.Cluster.Members
 	}
+
 	for end := time.Now().Add(wait); ; {
 		var stored confstore.Contents
 		if s.Quorum {

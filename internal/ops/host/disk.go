@@ -30,6 +30,7 @@ func (h *Host) ReadDisk() (joiner.Disk, error) {
 	if h.Settings.Policy.DataDir == "" {
 		return joiner.Disk{State: joiner.DiskFresh, Unread: h.Settings.NoDataDir}, nil
 	}
+
 	if u := unmountedDisk(h.Settings.Unmounted, h.decidesStart); u != nil {
 		return joiner.Disk{State: joiner.DiskFresh, Unmounted: u}, nil
 	}
@@ -43,6 +44,7 @@ func (h *Host) ReadDisk() (joiner.Disk, error) {
 			return joiner.Disk{State: joiner.DiskFresh, Unread: err.Error()}, nil
 		}
 	}
+
 	d.Moved = h.Settings.LastStart.Moved
 	d.LongerLog = h.Settings.LastStart.LongerLog
 	return d, err
@@ -54,6 +56,7 @@ func (h *Host) writeBootstrapRecord(e joiner.Entry) error {
 	if err != nil {
 		return err
 	}
+
 	r := joiner.Record{
 		Token:     h.Last.Discovery.Token,
 		MemberID:  id,
@@ -64,17 +67,21 @@ func (h *Host) writeBootstrapRecord(e joiner.Entry) error {
 			return recordWriteError(err)
 		}
 	}
+
 	if err := h.Settings.Next.Owner().WriteRecord(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, r); err != nil {
 		return recordWriteError(err)
 	}
+
 	if !h.Last.Discovery.Listed() {
 		return nil
 	}
+
 	// This file is next to the data directory, whose parent may not be writable. So a failure is only a warning.
 	if err := datadir.MarkFounder(h.Settings.Policy.DataDir, r); err != nil {
 		h.Reporter.Log.Warnf("cannot write the file that marks this host as an initial member; "+
 			"if the data directory is lost, nothing will show that this host bootstrapped the cluster: %v", err)
 	}
+
 	return nil
 }
 
@@ -85,19 +92,23 @@ func (h *Host) Archive(plan joiner.Plan) error {
 	if plan.Reason == joiner.DataRemoved {
 		whose = "the removed member"
 	}
+
 	if plan.RecordRun { // so that the host does not bootstrap a new cluster once its data is archived
 		if err := datadir.RecordRun(h.Settings.Policy.DataDir, h.Last.Discovery.Token, h.Last.Disk.MemberID); err != nil {
 			return recordWriteError(err)
 		}
 	}
+
 	archive := datadir.Archive
 	if plan.Reason == joiner.Restore {
 		archive = datadir.ArchiveToRestore
 	}
+
 	paths, err := archive(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, time.Now())
 	for _, path := range paths {
 		h.Reporter.Log.Infof("archived the data of %s as %s", whose, path)
 	}
+
 	return refuseUnlessTemporary(err, "move the old archives or the data itself elsewhere")
 }
 
@@ -150,15 +161,18 @@ func (h *Host) RecordMounts() {
 	if h.Settings.UnderSystemd { // use the mounts of PID 1, because a unit's sandbox adds mounts that are not disks
 		table = mounts.OfInit()
 	}
+
 	if len(table) == 0 {
 		table = mounts.Own()
 	}
+
 	var err error
 	if h.Last.Disk.Running {
 		err = h.Settings.Mounts.SaveRunning(table)
 	} else {
 		err = h.Settings.Mounts.SaveStart(table, time.Now())
 	}
+
 	if err != nil {
 		h.Reporter.Log.Warnf("the mount point of the data is not recorded, so a disk that is mounted late would look like a lost one: %v", err)
 	}

@@ -98,15 +98,19 @@ func TestRegistrationFails(t *testing.T) {
 	if err := h.Do(t.Context(), decided(joiner.StepRecord)); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := h.Do(t.Context(), decided(joiner.StepRegister)); err == nil || !strings.Contains(err.Error(), "no room") {
 		t.Errorf("register: %v", err)
 	}
+
 	if d, err := datadir.Read(h.Settings.Policy.DataDir, ""); err != nil || d.Record == nil || d.Record.Registered {
 		t.Errorf("%+v, %v", d.Record, err)
 	}
+
 	if err := h.Do(t.Context(), decided(joiner.StepRemove)); err != nil || len(sent.list) != 1 {
 		t.Errorf("remove: %v, sent %q", err, sent.list)
 	}
+
 	h.Settle(t.Context(), decided(joiner.StepEmit))
 	if !strings.Contains(text.String(), "no room") {
 		t.Errorf("logged %s", text)
@@ -160,12 +164,14 @@ func TestRecordOverLink(t *testing.T) {
 	if err := os.Symlink(t.TempDir(), filepath.Join(dir, "member")); err != nil {
 		t.Fatal(err)
 	}
+
 	h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: dir}}}
 	err := h.writeBootstrapRecord(joiner.Entry{Key: "1"})
 	var refusal *joiner.Refusal
 	if !errors.Is(err, datadir.ErrLink) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "-wal-dir") || refusal.HintFlags != "data-dir wal-dir" {
 		t.Errorf("got %v", err)
 	}
+
 	if hint := readRefusal(err).Hint; !strings.Contains(hint, "chown -h root LINK") {
 		t.Errorf("hint %q", hint)
 	}
@@ -210,6 +216,7 @@ func TestDeniedData(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("SKIPPED: root becomes another user for this")
 	}
+
 	dir := t.TempDir()
 	asNobody(func() {
 		for _, goesOn := range []bool{true, false} {

@@ -44,6 +44,7 @@ func (h *Host) startAskingProofs(ctx context.Context) <-chan []joiner.EmptyHost 
 		}
 		found <- hosts
 	}()
+
 	return found
 }
 

@@ -13,6 +13,7 @@ func TestStoredEvictions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	h, _, _ := actor(t)
 	h.Store, h.Settings.Policy.Unit = fixedKeys{evictedKey: string(sample)}.of, "etcd.service"
 	for member, want := range map[joiner.ID]bool{0x38d5da3448dc6ba4: true, 0x27d8e1e742aa4522: true, 0x27d8: false} {

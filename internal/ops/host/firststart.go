@@ -21,6 +21,7 @@ func (h *Host) decideStart(ctx context.Context) (joiner.Plan, error) {
 		p := &h.Settings.Policy
 		p.Unrelated = slices.Concat(p.Unrelated, datadir.ReadReceipt(p.DataDir).Unrelated)
 	}
+
 	plan, err := h.Run(ctx, joiner.Run)
 	switch {
 	case err != nil || plan.Reason != joiner.ResumeUnconfirmed:
@@ -28,6 +29,7 @@ func (h *Host) decideStart(ctx context.Context) (joiner.Plan, error) {
 	case h.Last.Disk.NeverStarted:
 		return h.contestFirstStart(ctx, plan)
 	}
+
 	return h.yieldToRestore(ctx, plan)
 }
 
@@ -37,6 +39,7 @@ func (h *Host) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joine
 	if !h.Settings.Policy.Group && !h.knowsOtherHosts(receipt.Members) {
 		return plan, nil
 	}
+
 	h.Reporter.Log.Info("this is the first start after a restore: checking that no other host starts a restored cluster too")
 	own := firststart.Claim{Cluster: h.Last.Disk.ClusterID, Revision: receipt.Revision}
 	h.registerMember(ctx, plan) // new hosts of a group know each other only through the token
@@ -55,12 +58,15 @@ func (h *Host) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joine
 		case len(rivals) > 0:
 			h.Report(awaitRival(rivals[0]))
 		}
+
 		return append(rivals, sighted.addNew(seen)...), false
 	}
+
 	won := firststart.Contest{Own: own, Publish: func() { h.publishClaim(own) }, Withdraw: h.claim.Withdraw, Look: look}.Win(ctx)
 	if !won && plan.Reason == joiner.ResumeUnconfirmed { // a signal has ended the contest
 		return h.Run(ctx, joiner.Run)
 	}
+
 	return plan, err
 }
 
@@ -109,6 +115,7 @@ func rivalsAmong(ctx context.Context, seen []joiner.Sighting, own firststart.Cla
 			rivals = append(rivals, firststart.Rival{URL: s.URL, Claim: claim})
 		}
 	}
+
 	return rivals
 }
 

@@ -72,13 +72,16 @@ func (h HealthHistory) sampleSource(o joiner.Observation) healthlog.Source {
 	if s.Data == joiner.OwnForeign {
 		return src
 	}
+
 	if s.Data == joiner.OwnCopy { // the history of the original member does not belong to this host
 		src.Disk = joiner.Disk{State: joiner.DiskFresh}
 	}
+
 	src.Cluster = s.Cluster
 	if s.Quorum && s.Cluster.API == "v3" {
 		src.Store = h.Store(s.Cluster.ID)
 	}
+
 	return src
 }
 

@@ -32,6 +32,7 @@ func TestHistoryHasResults(t *testing.T) {
 			plan.Cause = &joiner.Cause{Step: plan.Step, Error: err.Error()}
 		}
 	}
+
 	sent.err = errors.New("unhealthy cluster")
 	attempt()
 	attempt("failed: unhealthy cluster")

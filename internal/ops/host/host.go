@@ -230,6 +230,7 @@ func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 			return plan, exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
 		}
 	}
+
 	return plan, nil
 }
 

@@ -25,6 +25,7 @@ func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored conf
 			heir.Members = append(heir.Members, m)
 		}
 	}
+
 	heir.Live = serving.ProbeLive(ctx, h.Prober(), heir.Members, heir.Metrics())
 
 	inherited, omitted := heir.Inherit()
@@ -32,12 +33,14 @@ func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored conf
 	for _, o := range omitted {
 		warnings = append(warnings, o.Warning(confwrite.Path, h.Settings.EtcdConf.File, "elastic-etcd restart"))
 	}
+
 	if former, isLockedOut := heir.LockedOut(); isLockedOut && former.HTTP {
 		warnings = append(warnings, format.Warning{
 			Text: "the members still serve http, and this host serves only https",
 			Hint: "switch the applications to https, or list both URLs in " + string(clusterconf.ClientURLs),
 		})
 	}
+
 	return inherited, warnings
 }
 
@@ -56,8 +59,10 @@ func (h *Host) inheritIfDue(ctx context.Context, s joiner.Status, stored confsto
 	for _, w := range warnings {
 		logrole.Warn(h.Reporter.Log, w)
 	}
+
 	if !inherited.IsEmpty() {
 		h.Reporter.Log.Info("this host inherits from the members: " + strings.Join(inherited.Describe(), ", "))
 	}
+
 	return !inherited.IsEmpty(), nil
 }

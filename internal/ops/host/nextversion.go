@@ -31,6 +31,7 @@ func (h *Host) addUpgradeFacts(ctx context.Context, o *joiner.Observation) {
 	if !h.Settings.Policy.Group || o.Disk.State != joiner.DiskFresh {
 		return
 	}
+
 	for i := range o.Clusters {
 		c := &o.Clusters[i]
 		h.nextVersion.isInstalled = o.EtcdVersion == c.Version.Next() || h.Etcd.Offers(ctx, c.Version.Next())
@@ -69,15 +70,18 @@ func (n *nextVersion) findPatroniObstacle(ctx context.Context, checker patroni.C
 	if time.Since(n.patroniAt) < patroniSearchInterval {
 		return n.patroniObstacle
 	}
+
 	v, err := checker.CheckAll(ctx, c, c.Version.Next())
 	if err != nil {
 		return err.Error()
 	}
+
 	n.patroniObstacle = ""
 	n.patroniAt = time.Now()
 	if v.Refusal(nil) != nil {
 		n.patroniObstacle = fmt.Sprintf("%s uses it, and could lose its primary or fail to start, so upgrade Patroni first", patroni.Old)
 	}
+
 	return n.patroniObstacle
 }
 
@@ -105,5 +109,6 @@ func (n *nextVersion) recordFault(chosen etcdbin.Package, o joiner.Observation, 
 	case o.EtcdVersion != next && o.EtcdLate == "":
 		n.fault = chosen.Etcd + " does not report that version"
 	}
+
 	return n.fault != ""
 }

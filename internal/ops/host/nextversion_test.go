@@ -13,6 +13,7 @@ func TestFaultOfNext(t *testing.T) {
 	with := func(etcd joiner.Version, faults ...joiner.Fault) joiner.Observation {
 		return joiner.Observation{EtcdVersion: etcd, Preflight: joiner.Preflight{Unstartable: faults}}
 	}
+
 	flag := joiner.Fault{What: "etcd.service", Wrong: "an unknown flag"}
 	for name, c := range map[string]struct {
 		chosen joiner.Version

@@ -122,6 +122,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 		o.Sightings = h.surveyBeforeRestore(ctx, targets.Known, o)
 		o.Disk.Short = "" // datadir.Room has checked the space, and counts the leftovers of a killed restore as free
 	}
+
 	if targets.Restores || h.startsRestoredData(o.Disk) {
 		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}
@@ -198,6 +199,7 @@ func (h *Host) targets(o joiner.Observation) etcdapi.Where {
 	if p.FollowsSuccessor(o.Discovery) || observesFromOutside {
 		w.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
 	}
+
 	return w
 }
 
@@ -300,6 +302,7 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 
 		found <- f
 	}()
+
 	return found
 }
 

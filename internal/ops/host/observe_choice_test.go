@@ -18,6 +18,7 @@ func TestChoiceAfterMissedCluster(t *testing.T) {
 		}
 		return selected != before
 	}
+
 	observe := func(context.Context) (joiner.Observation, error) {
 		return joiner.Observation{EtcdVersion: selected, Clusters: []joiner.Cluster{{Version: packaged}}}, nil
 	}
@@ -27,6 +28,7 @@ func TestChoiceAfterMissedCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if o.EtcdVersion != packaged {
 		t.Errorf("the decision gets etcd %s, want the cluster's version %s", o.EtcdVersion, packaged)
 	}

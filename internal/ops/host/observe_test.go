@@ -39,20 +39,24 @@ func TestEtcdStartsDuringProbe(t *testing.T) {
 			record.Barred = append(record.Barred, m.ID)
 		}
 	}
+
 	if err := errors.Join(err, datadir.BeginRecovery(dir, "", record)); err != nil {
 		t.Fatal(err)
 	}
+
 	cluster := &starting{start: func() {
 		if err := datadir.MakeAlone(dir, "", record.Mark(time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 		startsEtcd(t, dir)
 	}}
+
 	h.Probes = cluster
 	o, err := h.Observe(t.Context())
 	if err != nil || !o.Disk.Running || o.Disk.Recovery.Open() {
 		t.Errorf("%v, running: %t, recovery %+v", err, o.Disk.Running, o.Disk.Recovery)
 	}
+
 	if !cluster.probes[len(cluster.probes)-1].Running {
 		t.Error("the last probe did not know that etcd runs")
 	}

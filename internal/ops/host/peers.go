@@ -34,6 +34,7 @@ func (h *Host) RecordPeers() {
 			record.Unlisted = append(record.Unlisted, m.PeerURLs...)
 		}
 	}
+
 	record.Unlisted = slices.DeleteFunc(record.Unlisted, func(url string) bool { return slices.Contains(record.Listed, url) })
 	slices.Sort(record.Unlisted)
 
@@ -139,5 +140,6 @@ func (h *Host) askPeers(ctx context.Context, record statedir.Peers, followsSecre
 			failures = append(failures, joiner.Failure{URL: url, Error: fmt.Sprintf("it belongs to another cluster, %s", s.Cluster)})
 		}
 	}
+
 	return found, failures
 }

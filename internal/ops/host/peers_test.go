@@ -86,6 +86,7 @@ func TestRecordedPeersLeadOnlyToTheirCluster(t *testing.T) {
 			if got := slices.Contains(ports.trusted, laterPeer); got != c.isUsed {
 				t.Errorf("the recorded peer is used = %t, want %t", got, c.isUsed)
 			}
+
 			if len(probed.Failures) != c.failures {
 				t.Errorf("failures = %v, want %d", probed.Failures, c.failures)
 			}

@@ -33,9 +33,11 @@ func (c *startCheck) run(ctx context.Context, s settings.Settings, etcd *etcdbin
 	if o.Disk.State != joiner.DiskData {
 		program.Path = etcd.EtcdPath()
 	}
+
 	if c.program == program && time.Since(c.at) < startCheckAge {
 		return c.faults, c.cautions
 	}
+
 	var faults []joiner.Fault
 	var cautions []string
 	for _, p := range s.Next.Check(ctx, program) {
@@ -45,19 +47,23 @@ func (c *startCheck) run(ctx context.Context, s settings.Settings, etcd *etcdbin
 			faults = append(faults, joiner.Fault{What: cmp.Or(p.Place, s.Policy.Unit, "etcd"), Wrong: p.Text, Passing: p.Transient})
 		}
 	}
+
 	if o.Disk.State == joiner.DiskData {
 		for _, p := range s.Next.RejectedValues(ctx, etcd.EtcdPath()) {
 			cautions = append(cautions, "etcd may fail to start: "+cmp.Or(p.Place, s.Policy.Unit, "etcd")+": "+p.Text)
 		}
 	}
+
 	if check := s.CheckAddress; check != nil {
 		if err := check(); err != nil {
 			faults = append(faults, joiner.Fault{What: "this start", Wrong: err.Error(), Passing: true})
 		}
 	}
+
 	if text := OwnQuotaWarning(s); text != "" && o.Disk.State == joiner.DiskData {
 		cautions = append(cautions, text)
 	}
+
 	*c = startCheck{faults, cautions, program, time.Now()}
 	return faults, cautions
 }
@@ -86,16 +92,20 @@ func (c *proxyCheck) run(ctx context.Context, check func(context.Context, []stri
 	for _, m := range o.Peers(p) {
 		urls = append(urls, m.PeerURLs...)
 	}
+
 	if check == nil || o.Disk.State != joiner.DiskFresh || len(urls) == 0 {
 		return nil
 	}
+
 	if slices.Equal(c.peerURLs, urls) && time.Since(c.at) < peerProbeInterval {
 		return c.faults
 	}
+
 	var faults []joiner.Fault
 	if err := check(ctx, urls); err != nil {
 		faults = append(faults, joiner.Fault{What: "its environment", Wrong: err.Error(), Passing: true})
 	}
+
 	*c = proxyCheck{faults, urls, time.Now()}
 	return faults
 }
@@ -117,6 +127,7 @@ func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joine
 	if h.Settings.Dialer == nil || len(members) == 0 {
 		return nil
 	}
+
 	last := h.peerProbe
 	sameMembers := slices.EqualFunc(members, last.members, func(a, b joiner.Member) bool { return a.ID == b.ID && slices.Equal(a.PeerURLs, b.PeerURLs) })
 	anyAnswered := slices.ContainsFunc(last.answers, func(a joiner.PeerAnswer) bool { return a.Error == "" })
@@ -125,6 +136,7 @@ func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joine
 		answers := h.Probes.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members)
 		h.peerProbe = peerProbe{began, members, secrets.MarkClockRejections(ctx, h.Settings.Certs, answers)}
 	}
+
 	return h.peerProbe.answers
 }
 
@@ -167,15 +179,19 @@ func (h *Host) DryRunRestart(ctx context.Context) (refusal *joiner.Plan, rejecti
 	if err != nil {
 		return nil, nil, err
 	}
+
 	if slices.ContainsFunc(o.Clusters, o.NeedsOwnV2) {
 		o.Disk.V2 = ownV2(h.Settings.Policy, o.Disk)
 	}
+
 	if plan, refused := joiner.RefusedAfterStop(h.Settings.Policy, o); refused {
 		return &plan, nil, nil
 	}
+
 	o.Preflight.Peers = h.probePeerPorts(ctx, o)
 	if o.ToleratesRejections(h.Settings.Policy) {
 		return nil, nil, nil
 	}
+
 	return nil, filter.Drop(o.Preflight.Peers, func(a joiner.PeerAnswer) bool { return !a.Rejects || a.Dated }), nil
 }

@@ -26,6 +26,7 @@ func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 	for _, warning := range joiner.Warnings(h.Settings.Policy, h.Last) {
 		h.Reporter.Log.Warn(warning)
 	}
+
 	// Do this even if there is no data. Otherwise, if the next etcd failed early, its new database would be mistaken
 	// for proof that no etcd has ever run here.
 	if r := h.Last.Disk.Record; r != nil && r.Spent {
@@ -33,12 +34,15 @@ func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 			h.Reporter.Log.Warnf("%v", err)
 		}
 	}
+
 	if err := h.Settings.LastStart.Save(h.Last.Disk.State == joiner.DiskData); err != nil {
 		h.Reporter.Log.Warnf("this start is not recorded, so a wrong data directory would look like a lost disk: %v", err)
 	}
+
 	if err := recordOrigin(h.Settings, h.Last, plan); err != nil {
 		h.Reporter.Log.Warnf("setup may not recognize this data on a new system: %v", err)
 	}
+
 	h.RecordPeers()
 	h.registerMember(ctx, plan)
 	h.forceRaftEntries(ctx, plan)
@@ -129,9 +133,11 @@ func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decis
 	if err != nil {
 		return plan, err
 	}
+
 	if plan.Step == joiner.StepDone {
 		h.registerMember(ctx, plan)
 	}
+
 	if plan.Reason == joiner.LeaveDone && t.Name != "" {
 		logging.ConsoleOf(h.Reporter.Log).SetActivity("waiting for etcd to stop")
 		err := awaitRemoval(ctx, &h.Disk, h.Settings.Policy, t)
@@ -143,6 +149,7 @@ func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decis
 				"If elastic-etcd status does not list this host, run: systemctl disable --now %[1]s", t.Name, err)
 		}
 	}
+
 	return plan, nil
 }
 
@@ -156,6 +163,7 @@ func awaitRemoval(ctx context.Context, reader *datadir.Reader, p joiner.Policy, 
 	if unitDir := t.Etcd.Path("data-dir"); unitDir != "" && unitDir != p.DataDir {
 		return fmt.Errorf("its data directory is %q, not %q", unitDir, p.DataDir)
 	}
+
 	limited, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
 	for {

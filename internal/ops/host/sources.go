@@ -31,14 +31,17 @@ func (h *Host) querySources(ctx context.Context, d joiner.Disk) (joiner.Discover
 		s.discovery, s.hints = h.Sources.Look(ctx)
 		answers <- s
 	}()
+
 	select {
 	case s := <-answers:
 		return s.discovery, s.hints
 	case <-time.After(sourcesGrace):
 	}
+
 	if d.State == joiner.DiskData && h.isConfirmedMember(ctx, d) {
 		cancel()
 	}
+
 	s := <-answers
 	return s.discovery, s.hints
 }
@@ -72,16 +75,19 @@ func Where(d joiner.Discovery, hints []joiner.Hint, round int) (at etcdapi.Where
 	if d.Kind == joiner.KindStatic {
 		at.Spelled = slices.Concat(peerURLs(d.Entries)...)
 	}
+
 	for _, hint := range hints {
 		if hint.Spelled {
 			at.Spelled = append(at.Spelled, hint.PeerURLs...)
 		}
 	}
+
 	if d.Listed() {
 		at.Peers = append(at.Peers, slices.Concat(peerURLs(d.Entries)...)...)
 	} else {
 		at.Registered = roundRobin(peerURLs(selectEntries(d, round)), maxProbed)
 	}
+
 	return at
 }
 

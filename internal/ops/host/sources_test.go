@@ -41,6 +41,7 @@ func TestSourcesHang(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
 	}
+
 	t.Parallel()
 	disk := joiner.Disk{State: joiner.DiskData, ClusterID: 1, MemberID: 7}
 	for name, c := range map[string]struct {
@@ -122,13 +123,16 @@ func TestWaitEndsWithARegistration(t *testing.T) {
 	if !h.Wait(t.Context(), time.Hour) {
 		t.Error("no time is left")
 	}
+
 	if h.Wait(t.Context(), time.Millisecond); len(h.newRegistrations) > 0 {
 		t.Error("notify twice")
 	}
+
 	complete := &Host{Sources: discovery.Several{Founding: flooding{}}}
 	if complete.Wait(t.Context(), time.Millisecond); complete.newRegistrations != nil {
 		t.Error("watches the registrations although no initial member is missing")
 	}
+
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if complete.Wait(ended, time.Hour) {

@@ -20,6 +20,7 @@ func TestAwaitStatus(t *testing.T) {
 		c.Members[1].Health = h
 		return joiner.Observation{Clusters: []joiner.Cluster{c}}
 	}
+
 	follows, lags, stands := cluster(joiner.Health{Following: true}), cluster(joiner.Health{Match: 60}), cluster(joiner.Health{Match: 60, Stalled: second})
 	c := statusCluster()
 	view := joiner.Observation{Views: []joiner.View{{From: c.From, ClusterID: c.ID, Members: c.Members}}}
@@ -76,6 +77,7 @@ func TestStatusExit(t *testing.T) {
 	foreign := func(_ *joiner.Cluster, o *joiner.Observation) {
 		o.Disk = joiner.Disk{State: joiner.DiskData, ClusterID: 0xc2, MemberID: 1}
 	}
+
 	both := func(c *joiner.Cluster, o *joiner.Observation) { voters(3, 3)(c, o); foreign(c, o) }
 	for _, c := range []struct {
 		name       string
@@ -117,6 +119,7 @@ func TestWatch(t *testing.T) {
 		voters(3, healthy)(&c, nil)
 		return joiner.Observation{Clusters: []joiner.Cluster{c}}
 	}
+
 	for _, c := range []struct {
 		name   string
 		probes []joiner.Observation // the last one repeats

@@ -113,6 +113,7 @@ func (e *Etcd) Each(ctx context.Context, revision int64, spans Spans, do func(*m
 			more = page.More && len(page.Kvs) > 0
 		}
 	}
+
 	return revision, nil
 }
 
@@ -155,14 +156,17 @@ func (e *Etcd) nextPage(ctx context.Context, request *pb.RangeRequest) (page *pb
 		page, err = pb.NewKVClient(e.conn).Range(ctx, request, grpc.MaxCallRecvMsgSize(maxPageBytes))
 		return err
 	})
+
 	if IsTooLarge(err) && request.Limit > 1 {
 		request.Limit = max(request.Limit/16, 1)
 		return e.nextPage(ctx, request)
 	}
+
 	size := int64(1)
 	for _, kv := range page.GetKvs() {
 		request.Key, size = append(bytes.Clone(kv.Key), 0), size+int64(len(kv.Key)+len(kv.Value))
 	}
+
 	request.Limit = min(max(request.Limit*pageBytes/size, 1), 2*request.Limit, maxPageKeys)
 	return page, err
 }

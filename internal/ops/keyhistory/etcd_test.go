@@ -17,11 +17,13 @@ func TestEachIgnoresWritesBetweenPages(t *testing.T) {
 	for i := range keys {
 		before = server.Write(fmt.Sprintf("/%d=old", i))
 	}
+
 	count := 0
 	at, err := server.Client().Each(t.Context(), 0, keyhistory.Spans{{Key: "/", IsPrefix: true}}, func(*mvccpb.KeyValue) {
 		count++
 		server.Write("/")
 	})
+
 	if err != nil || at != before || count != keys {
 		t.Errorf("got %d keys at revision %d, %v, want %d at revision %d", count, at, err, keys, before)
 	}

@@ -42,10 +42,12 @@ func (e *Etcd) EachChange(ctx context.Context, s Span, from, to, head int64, do 
 	if _, _, err := e.Timeline(ctx, head); err != nil { // logs in, and waits until the member has that revision
 		return err
 	}
+
 	stream, err := pb.NewWatchClient(e.conn).Watch(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err != nil {
 		return err
 	}
+
 	w := watchers{stream: stream, cancel: cancel}
 	changes := w.add(s, from)
 	marker := w.add(Span{IsPrefix: true}, head)
@@ -69,6 +71,7 @@ func (e *Etcd) EachChange(ctx context.Context, s Span, from, to, head int64, do 
 			}
 		}
 	}
+
 	return nil
 }
 

@@ -37,6 +37,7 @@ func WarnOfOpenPorts(ctx context.Context, log logrus.FieldLogger, own settings.S
 	if ownIndex < 0 || !own.IssuesCertificates() {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, ownPortTimeout)
 	defer cancel()
 	m, etcd, dialer := s.Cluster.Members[ownIndex], own.EtcdConf, etcdconn.NewDialer(s)
@@ -46,6 +47,7 @@ func WarnOfOpenPorts(ctx context.Context, log logrus.FieldLogger, own settings.S
 			log.Warnf("the client port %s asks for no certificate: the running etcd lacks trusted-ca-file and client-cert-auth; %s", url, restartHint)
 		}
 	}
+
 	if etcd.Get("peer-cert-allowed-cn") != "" {
 		if url, answers, _ := tryPort(ctx, dialer, m.PeerURLs, own.CAs.ClientTLS(secret.Client("elastic-etcd"))); answers {
 			log.Warnf("the peer port %s admits the certificate of an application, which can read and change all data there: "+
@@ -63,12 +65,14 @@ func tryPort(ctx context.Context, dialer etcdconn.Dialer, urls []string, config 
 	if i < 0 {
 		return "", false, false
 	}
+
 	var wanted atomic.Bool
 	getCertificate := config.GetClientCertificate
 	config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		wanted.Store(true)
 		return getCertificate(request)
 	}
+
 	transport := &http.Transport{
 		TLSClientConfig:   config,
 		DisableKeepAlives: true,
@@ -78,10 +82,12 @@ func tryPort(ctx context.Context, dialer etcdconn.Dialer, urls []string, config 
 	if err != nil {
 		return urls[i], false, false
 	}
+
 	response, err := transport.RoundTrip(request)
 	if err != nil {
 		return urls[i], false, false
 	}
+
 	response.Body.Close()
 	return urls[i], true, wanted.Load()
 }
@@ -93,15 +99,18 @@ func NewProber(s settings.Settings) serving.Prober {
 	if ownTLS == nil {
 		ownTLS, _ = s.Client.Load() // host.New has already reported any error, and nil means the system's CAs
 	}
+
 	if ownTLS != nil && len(s.CipherSuites) > 0 {
 		ownTLS.CipherSuites = slices.Clone(s.CipherSuites)
 		for _, suite := range tls.CipherSuites() {
 			ownTLS.CipherSuites = append(ownTLS.CipherSuites, suite.ID)
 		}
 	}
+
 	if ownTLS == nil || !s.IssuesCertificates() {
 		return serving.Client{Identities: []*tls.Config{ownTLS}}
 	}
+
 	application := ownTLS.Clone()
 	application.GetClientCertificate = s.CAs.ClientTLS(secret.Client("elastic-etcd")).GetClientCertificate
 	return serving.Client{Identities: []*tls.Config{application, ownTLS}}

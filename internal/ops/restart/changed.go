@@ -84,6 +84,7 @@ func Reasons(ctx context.Context, h *host.Host, t *etcdunit.Target) []string {
 	for _, c := range changes {
 		reasons = append(reasons, c.Text)
 	}
+
 	return reasons
 }
 
@@ -93,6 +94,7 @@ func nextInputs(ctx context.Context, h *host.Host, s settings.Settings) inputs {
 	if h.Last.Disk.State != "" { // a downgrade can be detected only from the cluster
 		s.Etcd.Choose(ctx, h.Last.Versions(s.Policy), joiner.Version{})
 	}
+
 	in := inputsOf(s)
 	if s.Certs == nil {
 		return in
@@ -111,6 +113,7 @@ func nextInputs(ctx context.Context, h *host.Host, s settings.Settings) inputs {
 			in.CAs[flag] = s.Certs.Trusted()
 		}
 	}
+
 	return in
 }
 
@@ -170,6 +173,7 @@ func inputsOf(s settings.Settings) inputs {
 	for _, derived := range s.Derived {
 		values[derived.Flag] = derived.Value
 	}
+
 	values["name"] = p.Name
 	values["data-dir"] = p.DataDir
 	values["wal-dir"] = p.WALDir
@@ -187,6 +191,7 @@ func inputsOf(s settings.Settings) inputs {
 	for _, flag := range caFlags {
 		in.CAs[flag] = casIn(etcd.Path(flag))
 	}
+
 	return in
 }
 

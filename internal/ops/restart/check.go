@@ -31,6 +31,7 @@ func Check(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 	if t.Manager == nil {
 		return ErrNoUnit
 	}
+
 	t, err := t.Reread(ctx)
 	if err != nil {
 		return exit.Unexpected(err)
@@ -39,6 +40,7 @@ func Check(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 	if !t.Unit.Loaded {
 		return exit.Refused(fmt.Errorf("%s is masked, or its unit file is invalid: systemctl status %s says which", t.Name, format.ShellWord(t.Name)))
 	}
+
 	if err := t.CheckRestartAlone(ctx); err != nil {
 		return err
 	}
@@ -47,6 +49,7 @@ func Check(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 	if err == nil && t.Unit.Up { // if etcd is down, trying to start it does no harm, and is the best check
 		err = checkStart(ctx, h, s, t)
 	}
+
 	return wouldFail(err)
 }
 
@@ -153,6 +156,7 @@ func faultsOf(ctx context.Context, s settings.Settings, etcd *etcdbin.Program, u
 			faults = append(faults, f.String())
 		}
 	}
+
 	return faults
 }
 

@@ -94,9 +94,11 @@ func TestNoStopIfTheNextStartWouldFail(t *testing.T) {
 			if c.err == "" {
 				dry, real = outcome{}, outcome{events: "reload lock restart unlock"}
 			}
+
 			if !w.Loaded.Up {
 				real.events = "reload restart"
 			}
+
 			dry.check(t, w, Check(t.Context(), w.Host, w.Unit))
 			_, err := runLocal(t.Context(), w, Options{DryRun: true})
 			dry.check(t, w, err)

@@ -41,6 +41,7 @@ func TestDeniedConfirmationKeepsEtcdRunning(t *testing.T) {
 			}
 			return errDenied
 		})
+
 		undone := false
 		_, err := Run(t.Context(), w.Host, w.Unit, Options{
 			Confirmation: confirmation,

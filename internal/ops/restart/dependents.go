@@ -70,6 +70,7 @@ func (r *run) stopRetries(ctx context.Context, s *start, now generator.State) {
 		r.h.Reporter.Log.Warn(err)
 		return
 	}
+
 	r.protectedUnits = d.Running
 }
 

@@ -58,10 +58,12 @@ func TestRetriesThatWouldRestartDependents(t *testing.T) {
 					w.State.MainStarted = 0
 				}
 			}
+
 			_, err := runLocal(t.Context(), w, Options{Yes: true})
 			if !errors.Is(err, errFailed) {
 				t.Fatalf("%s: %v", name, err)
 			}
+
 			if strings.Contains(w.Events(), "stop") != c.stops || strings.Contains(err.Error(), "stays stopped") != c.stops {
 				t.Errorf("%s: %v after %q", name, err, w.Events())
 			}
@@ -75,9 +77,11 @@ func TestWarnOfAllDependents(t *testing.T) {
 	note := func(hostinfo.Info) hostinfo.Info {
 		return hostinfo.Info{Host: hostinfo.Host{Dependents: "vault.service"}}
 	}
+
 	if err := hostinfo.Publish(t.Context(), &w.Keys, w.Cluster.Members, 3, note); err != nil {
 		t.Fatal(err)
 	}
+
 	WarnOfAllDependents(t.Context(), w.Host.Reporter.Log, &w.Keys, w.Unit, joiner.Status{Cluster: w.Cluster, Self: 1})
 	for _, want := range []string{"patroni.service has PartOf=etcd.service", `n3\", systemd stops vault.service`} {
 		if !strings.Contains(w.Log.String(), want) {

@@ -49,6 +49,7 @@ func CheckNotSkipped(ctx context.Context, t *etcdunit.Target) error {
 	f := failedStart{systemd: func() []string {
 		return logSince(ctx, t.Name, gate.Started, "--priority=warning", "_TRANSPORT=journal")
 	}}
+
 	return exit.Refused(fmt.Errorf("etcd is down, because systemd has skipped its last start: elastic-etcd %s. "+
 		"Correct that, and run: systemctl daemon-reload && systemctl start %s", f.describeExit(gate), format.ShellWord(t.Name)))
 }
@@ -93,6 +94,7 @@ func (f failedStart) reason() string {
 	case etcdHasRun:
 		return f.whyEtcdExited()
 	}
+
 	return cmp.Or(f.systemdMessage(), f.now.Status, "it has exited")
 }
 
@@ -168,6 +170,7 @@ func (f failedStart) describeExit(e generator.Exit) string {
 	case e.Directive == "ExecStartPost": // the last lines of the journal are from etcd's shutdown, not from this command
 		return fmt.Sprintf("exited with status %d", e.Status)
 	}
+
 	return strings.TrimSuffix(fmt.Sprintf("exited with status %d: %s", e.Status, f.exitMessageOf(e)), ": ")
 }
 

@@ -15,16 +15,20 @@ func TestReasonOfFailedStart(t *testing.T) {
 	notBegun := func(o outcome) generator.State {
 		return generator.State{Invocation: "old", MainStarted: 1, Status: "resuming", Outcome: o}
 	}
+
 	begun := func(o outcome) generator.State {
 		return generator.State{Invocation: "new", MainStarted: 1, Status: "the decision", Outcome: o}
 	}
+
 	ran := func(status int32, o outcome) generator.State {
 		o.Main.Started = later
 		return generator.State{Invocation: "new", MainStarted: 2, MainStatus: status, Status: "resuming", Outcome: o}
 	}
+
 	command := func(directive string, started time.Time) generator.Exit {
 		return generator.Exit{Directive: directive, Command: "/bin/prepare", Started: started, Status: 1}
 	}
+
 	for want, now := range map[string]generator.State{
 		"ConditionPathExists=/x of the unit is not met":           notBegun(outcome{Unmet: "ConditionPathExists=/x", UnmetAt: later}),
 		"started too often":                                       notBegun(outcome{Result: "start-limit-hit"}),

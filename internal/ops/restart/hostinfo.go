@@ -36,6 +36,7 @@ func RefreshHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target) {
 			info.Restart = Reasons(ctx, h, now)
 		}
 	})
+
 	if err != nil {
 		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
 	}
@@ -57,5 +58,6 @@ func PendingRestartReasons(ctx context.Context, store etcdapi.Store, s joiner.St
 	if ownReasons != nil {
 		all[s.Self] = ownReasons
 	}
+
 	return all
 }

@@ -21,6 +21,7 @@ func TestLockStaysDuringTheStart(t *testing.T) {
 	waits := func(invocation string, reason joiner.Reason) generator.State {
 		return generator.State{Invocation: invocation, Active: "activating", Sub: "condition", Status: logging.Wait{Reason: reason}.String()}
 	}
+
 	for name, c := range map[string]struct {
 		state   generator.State
 		options Options
@@ -56,6 +57,7 @@ func TestNoFailureBeforeTheStopIsDropped(t *testing.T) {
 				if err := RecordStart(w.Host.Settings, w.Unit); err != nil {
 					t.Fatal(err)
 				}
+
 				calls, stopped := 0, false
 				w.Loaded.Stale = true
 				w.On[hosttest.Restart] = func() error { stopped = true; return nil }
@@ -66,6 +68,7 @@ func TestNoFailureBeforeTheStopIsDropped(t *testing.T) {
 					reached = true
 					return failure
 				}
+
 				_, err := runLocal(t.Context(), w, Options{Before: func(context.Context) error { return nil }})
 				if reached != strings.Contains(fmt.Sprint(err), failure.Error()) || reached == stopped || w.Cluster.Hold != nil {
 					t.Errorf("%v after %q", err, w.Events())
@@ -113,6 +116,7 @@ func TestUnansweredRequestDoesNotEndTheStart(t *testing.T) {
 				return nil
 			}
 		}
+
 		_, err := runLocal(t.Context(), w, Options{})
 		outcome{events: "reload lock restart unlock"}.check(t, w, err)
 	})

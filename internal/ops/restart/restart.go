@@ -97,6 +97,7 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target, o Options) (Resu
 	if o.Confirmation.isMissing() {
 		return r.result, errNoConfirmation
 	}
+
 	if t.Manager == nil {
 		return r.result, ErrNoUnit
 	}
@@ -108,6 +109,7 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target, o Options) (Resu
 		return r.result, exit.Unexpected(err)
 	}
 	defer reconnected.Close()
+
 	r.t = reconnected
 
 	err = r.noteEtcdStaysStopped(r.run(ctx))
@@ -115,6 +117,7 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target, o Options) (Resu
 	if wasInterrupted && r.result.Action == None {
 		err = exit.NotNow(errors.New("interrupted: etcd was not restarted"))
 	}
+
 	return r.result, err
 }
 
@@ -123,6 +126,7 @@ func (r *run) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if !due {
 		return r.confirmServed(ctx)
 	}
@@ -130,6 +134,7 @@ func (r *run) run(ctx context.Context) error {
 	if err := r.guardPatroni(ctx); err != nil {
 		return err
 	}
+
 	if r.t.Unit.Up {
 		warnOfDependents(ctx, r.h.Reporter.Log, r.t)
 	}
@@ -141,6 +146,7 @@ func (r *run) run(ctx context.Context) error {
 	if o, err := r.h.Observe(ctx); err == nil {
 		r.h.Health().RecordSample(ctx, o) // etcd's counters are lost when it exits
 	}
+
 	if err := r.restartOrUndo(ctx); err != nil {
 		return err
 	}
@@ -158,6 +164,7 @@ func (r *run) restartOrUndo(ctx context.Context) error {
 	if err == nil {
 		err = r.finalChecksBeforeStop(ctx)
 	}
+
 	if err == nil {
 		err = r.restart(ctx)
 	}
@@ -174,6 +181,7 @@ func (r *run) restartOrUndo(ctx context.Context) error {
 	if r.hasLock && !underWay {
 		r.releaseLock(ctx)
 	}
+
 	return err
 }
 
@@ -186,6 +194,7 @@ func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 	if err == nil {
 		err = r.Confirmation.Await(ctx)
 	}
+
 	mayHaveStarted := wasDown && !r.Confirmation.isLocal
 	if err == nil && mayHaveStarted {
 		err = r.confirmStillDown(ctx)
@@ -196,6 +205,7 @@ func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 		// now, which deletes it.
 		_ = r.h.Serving().Recheck(context.WithoutCancel(ctx))
 	}
+
 	return err
 }
 
@@ -225,6 +235,7 @@ func (r *run) isDue(ctx context.Context) (bool, error) {
 	if err := r.reread(ctx); err != nil {
 		return false, err
 	}
+
 	if r.t.Unit.Stale && r.DryRun {
 		r.h.Reporter.Log.Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", r.t.Name)
 	} else if r.t.Unit.Stale {
@@ -240,6 +251,7 @@ func (r *run) isDue(ctx context.Context) (bool, error) {
 	if r.IfChanged {
 		_, _ = r.h.Observe(ctx) // PendingChanges works without an observation, and awaitLock reports the error
 	}
+
 	changes, err := PendingChanges(ctx, r.h, r.t)
 	r.result.Changes = append(r.result.Changes, changes...)
 	return !r.IfChanged || len(changes) > 0, wouldFail(err)
@@ -314,6 +326,7 @@ func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
 			return false, err
 		}
 	}
+
 	if r.Before != nil {
 		if err := r.Before(ctx); err != nil {
 			return false, err
@@ -324,9 +337,11 @@ func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
 	if err := r.reload(ctx); err != nil {
 		return prepared, err
 	}
+
 	if err := Check(ctx, r.h, r.t); err != nil {
 		return prepared, err
 	}
+
 	if err := r.readServed(ctx); err != nil {
 		return prepared, err
 	}
@@ -344,6 +359,7 @@ func (r *run) awaitLock(ctx context.Context) error {
 	plan, err := r.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		return joiner.RunRestart(ctx, r.policy(), w)
 	})
+
 	if err != nil {
 		return err
 	}
@@ -354,6 +370,7 @@ func (r *run) awaitLock(ctx context.Context) error {
 		r.hasLock = true
 		r.h.Reporter.EndAs(logrole.Activity, plan)
 	}
+
 	return exit.UnlessDone(plan)
 }
 
@@ -379,6 +396,7 @@ func (r *run) undo(ctx context.Context, stopped bool, failure error) error {
 	case restarts:
 		return exit.Errorf("%w; etcd runs again as it did before", failure)
 	}
+
 	return failure
 }
 
@@ -389,6 +407,7 @@ func (r Result) WriteText(w io.Writer) error {
 	for _, c := range r.Changes {
 		lines = append(lines, c.Text)
 	}
+
 	switch {
 	case r.Action == None:
 		lines = append(lines, "nothing to do: "+nothingChanged)

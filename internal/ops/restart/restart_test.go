@@ -58,6 +58,7 @@ func TestDifferences(t *testing.T) {
 		n.EtcdConf = etcdconf.OfUnit(n.Unit, "")
 		return inputsOf(n.Settings)
 	}
+
 	running := read(func(*next) {})
 	for name, c := range map[string]struct {
 		edit func(*next)
@@ -92,6 +93,7 @@ func TestFollowStart(t *testing.T) {
 	state := func(invocation, active, sub string, queued bool) generator.State {
 		return generator.State{Invocation: invocation, Active: active, Sub: sub, Queued: queued}
 	}
+
 	running, retrying := state("old", "active", "running", false), state("old", "activating", "auto-restart", false)
 	deciding := state("new", "activating", "condition", true)
 	for name, c := range map[string]struct {

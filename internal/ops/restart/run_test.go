@@ -233,6 +233,7 @@ func TestBeforeAndUndo(t *testing.T) {
 			if c.prepare != nil {
 				c.prepare(w)
 			}
+
 			var calls []string
 			_, err := runLocal(t.Context(), w, Options{
 				Before: func(context.Context) error {
@@ -251,6 +252,7 @@ func TestBeforeAndUndo(t *testing.T) {
 					return !c.kept, c.undoErr
 				},
 			})
+
 			c.want.check(t, w, err)
 			if got := strings.Join(calls, ", "); got != c.calls {
 				t.Errorf("the calls are %q, want %q", got, c.calls)

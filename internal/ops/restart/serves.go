@@ -16,6 +16,7 @@ func CheckServing(ctx context.Context, h *host.Host, t *etcdunit.Target, willRes
 	if t.Manager == nil || !t.Unit.Up {
 		return nil
 	}
+
 	if _, err := h.Observe(ctx); err != nil {
 		return nil // the operation does not begin without this member
 	}
@@ -24,6 +25,7 @@ func CheckServing(ctx context.Context, h *host.Host, t *etcdunit.Target, willRes
 	if !willRestart {
 		return lostErr
 	}
+
 	if lostErr != nil { // only a restart with different settings can bring the endpoint back
 		if changes, _ := PendingChanges(ctx, h, t); len(changes) == 0 || slices.Contains(changes, unknownChange) {
 			return lostErr
@@ -79,11 +81,13 @@ func (r *run) recordServed(ctx context.Context) error {
 	if err := guard.AwaitOthers(ctx); err != nil {
 		return err
 	}
+
 	r.servedEndpoints = guard.Record(ctx, r.servedEndpoints)
 
 	if time.Since(began) < time.Second {
 		return nil
 	}
+
 	return r.awaitLock(ctx) // too much time has passed since the decision that etcd may stop
 }
 

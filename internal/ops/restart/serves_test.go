@@ -71,6 +71,7 @@ func TestRestartThatLosesAnEndpoint(t *testing.T) {
 			wantRestart(t, w, Options{})
 		})
 	}
+
 	inWorld(t, "on purpose", func(t *testing.T, w *hosttest.World) {
 		startsWithout(w, serving.Gateway)
 		_, err := runLocal(t.Context(), w, Options{})
@@ -78,6 +79,7 @@ func TestRestartThatLosesAnEndpoint(t *testing.T) {
 		wantRestart(t, w, Options{IgnoreLostEndpoints: true})
 		wantRestart(t, w, Options{})
 	})
+
 	inWorld(t, "a repair takes back a wrong port", func(t *testing.T, w *hosttest.World) {
 		startsAt := func(url string) {
 			w.Boot = func() {
@@ -91,6 +93,7 @@ func TestRestartThatLosesAnEndpoint(t *testing.T) {
 		startsAt(ownURL)
 		wantRestart(t, w, Options{})
 	})
+
 	inWorld(t, "after a failed start", func(t *testing.T, w *hosttest.World) {
 		w.Boot = w.Crashed
 		_, _ = runLocal(t.Context(), w, Options{})
@@ -98,6 +101,7 @@ func TestRestartThatLosesAnEndpoint(t *testing.T) {
 		_, err := runLocal(t.Context(), w, Options{})
 		wantLost(t, err, "the JSON gateway")
 	})
+
 	inWorld(t, "the whole client port", func(t *testing.T, w *hosttest.World) {
 		w.Boot = func() {
 			w.Started()
@@ -116,6 +120,7 @@ func TestRestartThatLosesNothing(t *testing.T) {
 		w.Next.EtcdConf = etcdconf.OfEnviron([]string{"ETCD_ENABLE_GRPC_GATEWAY=false"})
 		wantRestart(t, w, Options{})
 	})
+
 	inWorld(t, "a new address", func(t *testing.T, w *hosttest.World) {
 		w.Boot = func() {
 			w.Member(1).ClientURLs = []string{"http://192.0.2.9:2379"}
@@ -150,6 +155,7 @@ func TestNoSecondMemberLosesAnEndpoint(t *testing.T) {
 		}
 		wantRestart(t, w, Options{IgnoreLostEndpoints: true})
 	})
+
 	inWorld(t, "another is still comparing", func(t *testing.T, w *hosttest.World) {
 		recordOfSecond(t, w, pending)
 		time.AfterFunc(serving.Grace, func() { recordOfSecond(t, w, lost) })
@@ -158,6 +164,7 @@ func TestNoSecondMemberLosesAnEndpoint(t *testing.T) {
 			t.Errorf("events: %s", w.Events())
 		}
 	})
+
 	inWorld(t, "a member fails during that wait", func(t *testing.T, w *hosttest.World) {
 		recordOfSecond(t, w, pending)
 		w.On[hosttest.Observe] = func() error {
@@ -170,6 +177,7 @@ func TestNoSecondMemberLosesAnEndpoint(t *testing.T) {
 			t.Errorf("%s: %v", result.Action, err)
 		}
 	})
+
 	inWorld(t, "its command was killed", func(t *testing.T, w *hosttest.World) {
 		recordOfSecond(t, w, pending)
 		if _, err := runLocal(t.Context(), w, Options{}); err != nil || !strings.Contains(w.Log.String(), "has not confirmed") {

@@ -80,6 +80,7 @@ func (r *run) restart(ctx context.Context) error {
 	if err := r.awaitReturn(ctx, &start{before: before}, began, answeredBefore); err != nil {
 		return err
 	}
+
 	r.result.Down = joiner.Duration(time.Since(began)).Round()
 	return nil
 }
@@ -146,9 +147,11 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 	if ctx.Err() != nil {
 		return exit.NotNow(fmt.Errorf("interrupted: systemd continues with the restart, as systemctl status %s shows", unit))
 	}
+
 	if !r.UndoIfSlow {
 		why += "; it keeps trying"
 	}
+
 	return exit.NotNow(fmt.Errorf("etcd is not back after %s: %s, and journalctl -u %s has its log", time.Since(began).Round(time.Second), why, unit))
 }
 

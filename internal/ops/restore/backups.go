@@ -29,20 +29,24 @@ func (r Opened) keepBackups(s settings.Settings, root string, log *logrus.Logger
 	if !r.Snapshot.Encrypted || isCopy || s.Policy.Unit == "" {
 		return ""
 	}
+
 	flags := r.missingBackupFlags(s)
 	if len(flags) == 0 {
 		return ""
 	}
+
 	var lines []string
 	for _, name := range flags.Names() {
 		setupFlags += " --" + name + "=" + format.ShellWord(flags[name])
 		lines = append(lines, confwrite.Variable{Name: environ.OfFlag(name), Value: flags[name]}.String())
 	}
+
 	if err := addToConfiguration(root, flags); err != nil {
 		log.Warnf("new snapshots will not be saved like the restored one until you configure %s on all hosts: %v", strings.Join(lines, " and "), err)
 	} else {
 		log.Infof("added %s to %s, so that the backups continue; the other hosts need the same", strings.Join(lines, " and "), confwrite.Path)
 	}
+
 	return setupFlags
 }
 
@@ -70,10 +74,12 @@ func (r Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
 		}
 		flags["snapshot-recipient"] = recipients
 	}
+
 	hasDestination := has.Bucket != "" || r.record.Values[clusterconf.Bucket] != "" || bucket.IsURL(has.Token) || s.Backup.Uploads()
 	if at, err := bucket.Parse(r.Snapshot.File); err == nil && !hasDestination {
 		flags["snapshot-bucket"] = destinationOf(at).String()
 	}
+
 	return flags
 }
 
@@ -94,6 +100,7 @@ func publicKeys(files []string) string {
 			}
 		}
 	}
+
 	return strings.Join(keys, ",")
 }
 
@@ -115,13 +122,16 @@ func addToConfiguration(root string, flags confwrite.Flags) error {
 	if err != nil {
 		return err
 	}
+
 	if !strings.HasPrefix(string(earlier), confwrite.Header(setupCommand)) {
 		return fmt.Errorf("%s was not written by setup", confwrite.Path)
 	}
+
 	text, err := confwrite.File{By: setupCommand, Earlier: string(earlier), Variables: flags.Variables()}.Text()
 	if err == nil {
 		_, err = atomicfile.Update(file, []byte(text), 0o644)
 	}
+
 	return err
 }
 

@@ -59,17 +59,21 @@ func (r Opened) sizeEdits(s settings.Settings, restored joiner.ID, log *logrus.L
 	if len(keys) == 0 {
 		return nil
 	}
+
 	if err := r.stored.err; err != nil {
 		log.Warnf("the stored cluster size and settings cannot be read, so run elastic-etcd resize and config set again if you had used them: %v", err)
 	}
+
 	if r.stored.size == nil {
 		return nil
 	}
+
 	size := rollout.VerifySize(r.verifyingKeys(s), cmp.Or(clusterOf(r.Snapshot), rollout.AnyCluster), r.stored.size)
 	if size.Size == 0 {
 		log.Warnf("the cluster size in the snapshot is ignored, so run elastic-etcd resize again if you need it: %s", size.SizeIgnored)
 		return nil
 	}
+
 	log.Infof("the cluster keeps the size %d, which elastic-etcd resize had set", size.Size)
 	return []revbump.Edit{{Key: joiner.SizeKey, Value: string(rollout.SignSize(keys, restored, size.Size))}}
 }
@@ -82,22 +86,27 @@ func (r Opened) planElections(log *logrus.Logger, p joiner.Policy) (elections.Pl
 	if err == nil {
 		err = cmp.Or(plan.Read(r.File, info.Size()), r.whole.patroniErr)
 	}
+
 	if r.AsIs {
 		if len(plan.Edits()) > 0 {
 			log.Warn("with --as-is, Patroni gets its old keys back, so it may promote a stale node and erase newer rows")
 		}
 		return elections.Plan{}, nil
 	}
+
 	if err != nil {
 		return plan, fmt.Errorf("look for the keys of Patroni: %w; to restore without protecting Patroni, pass --as-is", err)
 	}
+
 	err = plan.ReadReplaced(p.DataDir, takenAt(r.Snapshot))
 	if err != nil && len(plan.Edits()) > 0 {
 		log.Warnf("this host's old data cannot be read (%v), so nodes that joined Patroni after the snapshot may be unknown: start those first", err)
 	}
+
 	for _, warning := range plan.Warnings() {
 		logrole.Warn(log, warning)
 	}
+
 	return plan, nil
 }
 
@@ -118,11 +127,13 @@ func (r Opened) bump(dataDir string) int64 {
 	default: // clients have also seen the revisions that were rewound
 		return max(*r.Bump, *r.Bump+from-r.Snapshot.Revision)
 	}
+
 	for _, seen := range append(revisionsBeside(r.Snapshot.File, taken), datadir.HighestRevision(dataDir, taken)) {
 		if seen <= maxPlausible {
 			from = max(from, seen)
 		}
 	}
+
 	return revbump.Revision(from, time.Now()) - r.Snapshot.Revision
 }
 

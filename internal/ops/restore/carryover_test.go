@@ -42,6 +42,7 @@ func TestBackupsContinueOnNewHost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const url, bucketLine = "s3://backups/etcd/snapshots/a.db.age?region=eu", "ELASTIC_ETCD_SNAPSHOT_BUCKET=s3://backups/etcd?region=eu\n"
 	bySetup, keyLine := confwrite.Header("setup"), "ELASTIC_ETCD_SNAPSHOT_RECIPIENT="+identity.Recipient().String()+"\n"
 	for name, c := range map[string]struct {

@@ -40,9 +40,11 @@ func TestNewHostInheritsFromTheSnapshot(t *testing.T) {
 	if err := r.saveSettings(s, 8); err != nil {
 		t.Fatal(err)
 	}
+
 	if got, err := s.Cluster.File.Inherited(); !slices.Equal(got.Names(), want) {
 		t.Errorf("this host inherits %v (%v), want %v", got.Names(), err, want)
 	}
+
 	if got := r.quota(s).Bytes; got != 8e9 {
 		t.Errorf("quota = %d, want 8 GB", got)
 	}

@@ -57,19 +57,23 @@ func (o Options) Open(ctx context.Context, source snapfile.Source) (r Opened, er
 	if _, err = o.findEtcdutl(ctx, joiner.Version{}); err != nil { // fail early, before gigabytes are read
 		return r, err
 	}
+
 	file, found, err := source.Open(ctx)
 	if err != nil {
 		return r, err
 	}
+
 	whole := Opened{Options: o, File: file, Snapshot: found}
 	whole.Program, err = o.findEtcdutl(ctx, found.Etcd)
 	whole.Program.Meter = source.Meter
 	if err == nil {
 		r, err = exit.RunInterruptibly(ctx, func() (Opened, error) { return whole.rewind(source) })
 	}
+
 	if err != nil {
 		file.Close()
 	}
+
 	return r, err
 }
 
@@ -84,6 +88,7 @@ func (o Options) findEtcdutl(ctx context.Context, data joiner.Version) (etcdutl.
 		}
 		return u, u.CheckVersion(data)
 	}
+
 	if o.Etcdutl != "" {
 		return find(o.Etcdutl)
 	}
@@ -92,6 +97,7 @@ func (o Options) findEtcdutl(ctx context.Context, data joiner.Version) (etcdutl.
 	if packaged := etcdbin.Etcdutl(etcdbin.Of(o.HostRoot, "").Installed(), data); packaged != "" {
 		paths = append(paths, packaged)
 	}
+
 	for _, path := range paths {
 		if u, err := find(path); err == nil {
 			return u, nil
@@ -115,11 +121,13 @@ func (r Opened) rewind(source snapfile.Source) (_ Opened, err error) {
 	if !r.Snapshot.IsRewound() {
 		return r, nil
 	}
+
 	info, err := r.File.Stat()
 	if err != nil {
 		return r, exit.Unexpected(err)
 	}
 	defer source.Meter.Start(progress.Task{What: "rewinding the snapshot", Size: info.Size()})()
+
 	var scans sync.WaitGroup
 	scans.Go(func() { r.whole.timeline = backup.TimelineIn(r.File, info.Size(), clusterOf(r.Snapshot)) })
 	scans.Go(func() { r.whole.settings = readStoredKeys(r.File, info.Size()).settings })

@@ -54,6 +54,7 @@ func (r Opened) Prepare(h *host.Host) (p *Prepared, err error) {
 		r.stored = readStoredKeys(r.File, r.Snapshot.Size)
 		r.record = r.restoredSettings(s, h.Reporter.Log)
 	}
+
 	s.Policy = r.policy(s, old)
 	p = &Prepared{Opened: r, receipt: r.receipt(s, old)}
 	if s.Policy.Restore.OnNewHost && s.Cluster.File != "" {
@@ -61,14 +62,17 @@ func (r Opened) Prepare(h *host.Host) (p *Prepared, err error) {
 			return nil, err
 		}
 	}
+
 	if !s.Policy.Restore.Repeated {
 		if err := p.readData(s, old, h.Reporter.Log); err != nil {
 			return nil, notRestored(err)
 		}
 	}
+
 	if p.Host, err = h.With(s, h.Reporter); err != nil {
 		return nil, err
 	}
+
 	p.Host.Root = h.Root
 	return p, nil
 }
@@ -94,9 +98,11 @@ func (r Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 	if len(snap.Members) > 0 {
 		p.Restore.Member = snap.Members[0].ID
 	}
+
 	if p.Restore.Repeated {
 		p.Consents = false // nothing is prepared, so the data must stay even if etcd stops meanwhile
 	}
+
 	return p
 }
 
@@ -104,11 +110,13 @@ func (p *Prepared) readData(s settings.Settings, old joiner.Disk, log *logrus.Lo
 	if err := datadir.Room(s.Policy.DataDir, s.Policy.WALDir, p.Snapshot.Size); err != nil {
 		return err
 	}
+
 	p.old = oldData(s.Policy, old)
 	p.former = formerClusters(s.Policy, old, p.Snapshot)
 	if p.Replaces != 0 && !slices.Contains(p.former, p.Replaces) {
 		p.former = append(p.former, p.Replaces)
 	}
+
 	p.skipped = p.bump(s.Policy.DataDir)
 	p.announceInheritance(s, log)
 	p.warnOfChanges(log, s, old)
@@ -129,9 +137,11 @@ func (p *Prepared) Run(ctx context.Context) (joiner.Plan, error) {
 		return plan, err
 	}
 	defer built.Close()
+
 	if err := built.Place(ctx); err != nil {
 		return plan, err
 	}
+
 	plan = built.Confirm()
 
 	p.Elections.AwaitQuietPeriod(ctx, downSince, p.Host.Reporter.Log)
@@ -168,6 +178,7 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 		mark.Succession = joiner.SuccessionKeys(s.CAs.SuccessionKeys()).Sign(succession)
 		facts.OfToken = []joiner.ID{succession.Of, p.Replaces}
 	}
+
 	fork := p.newFork(ctx, s, facts, log)
 	timeline := []revbump.Edit{{Key: catalog.TimelineKey, Value: string(fork.timeline.Value())}}
 	program := p.Program
@@ -180,6 +191,7 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 	if err != nil {
 		return Built{}, notRestored(err)
 	}
+
 	return Built{Prepared: p, plan: plan, fork: fork, staged: staged}, nil
 }
 

@@ -30,6 +30,7 @@ func readStoredKeys(db io.ReaderAt, size int64) storedKeys {
 	found, err := keyspace.Read(db, size, func(key []byte) bool {
 		return string(key) == joiner.SizeKey || strings.HasPrefix(string(key), clusterconf.RecordKey)
 	})
+
 	if err != nil {
 		return storedKeys{err: err}
 	}
@@ -40,6 +41,7 @@ func readStoredKeys(db io.ReaderAt, size int64) storedKeys {
 			stored.reports[key] = kv.GetValue()
 		}
 	}
+
 	return stored
 }
 
@@ -59,6 +61,7 @@ func (r Opened) restoredSettings(s settings.Settings, log *logrus.Logger) cluste
 		log.Warn(err)
 		keys = s.SigningKeys()
 	}
+
 	var newest clusterconf.Record
 	for _, stored := range [][]byte{r.stored.settings, r.whole.settings} {
 		found := clusterconf.VerifyRecord(keys, stored)
@@ -67,11 +70,13 @@ func (r Opened) restoredSettings(s settings.Settings, log *logrus.Logger) cluste
 			newest = found
 		}
 	}
+
 	record := clusterconf.Restored(newest, s.Cluster.Copy.Record, keys, len(s.Policy.Unrelated) > 0)
 	if r.stored.settings != nil && !record.Exists() {
 		log.Warn("the cluster's settings in the snapshot are ignored, because they are not signed for its cluster with this host's secret: " +
 			"if the secret has been rotated since, pass --former-secret-file; otherwise run elastic-etcd config set again")
 	}
+
 	return record
 }
 
@@ -98,15 +103,18 @@ func (r Opened) settingsEdits(s settings.Settings, restored joiner.ID, log *logr
 	if !r.record.Exists() {
 		return nil
 	}
+
 	names := format.Join(r.record.Values.Known().Names(), ", ", func(name clusterconf.Name) string { return string(name) })
 	kept := "its settings, which the other hosts fetch when they join: " + cmp.Or(names, "none is set")
 	if logging.ConsoleOf(log) == nil {
 		kept = fmt.Sprintf("generation %d of %s", r.record.Generation, kept)
 	}
+
 	log.Info("the cluster keeps " + kept)
 	if len(s.Policy.Unrelated) > 0 {
 		log.Info("with --unrelated, those settings have no bucket and no keys for one, so that this cluster does not write to the bucket of the original")
 	}
+
 	return []revbump.Edit{{Key: clusterconf.RecordKey, Value: string(r.recordFor(restored).Sign(s.SigningKeys()))}}
 }
 

@@ -36,9 +36,11 @@ func TestSettingsOfRestoredCluster(t *testing.T) {
 		return clusterconf.Record{Cluster: cluster, Generation: generation, Values: clusterconf.Values{clusterconf.Quota: "3000000000", clusterconf.Bucket: "s3://b",
 			clusterconf.BucketCredentials: clusterconf.EncryptCredentials(cas.SigningKeys(), clusterconf.Credentials{AccessKeyID: "id", SecretAccessKey: "key"})}}
 	}
+
 	stored := func(cas secret.CAs, cluster joiner.ID, generation uint64) []byte {
 		return record(cas, cluster, generation).Sign(cas.SigningKeys())
 	}
+
 	for name, c := range map[string]struct {
 		inSnapshot, beforeRewind []byte
 		own                      clusterconf.Record

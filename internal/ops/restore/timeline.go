@@ -53,11 +53,13 @@ func (r Opened) newFork(ctx context.Context, s settings.Settings, facts catalog.
 	if info, err := r.File.Stat(); err == nil {
 		facts.Snapshot.Timeline = backup.TimelineIn(r.File, info.Size(), s.Policy.Restore.Cluster)
 	}
+
 	if r.Snapshot.IsRewound() {
 		parent := r.whole.timeline
 		parent.Recovery = facts.Snapshot.Timeline.Recovery // it must match the marker that remains in the data
 		facts.Snapshot.Timeline = parent
 	}
+
 	keys, _ := s.ManifestKeys(r.FormerSecretFile) // without keys, no snapshot in a bucket is known
 	for _, store := range r.stores(s) {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
@@ -73,6 +75,7 @@ func (r Opened) newFork(ctx context.Context, s settings.Settings, facts catalog.
 			f.stores = append(f.stores, store)
 		}
 	}
+
 	f.timeline = facts.Timeline()
 	return f
 }
@@ -83,10 +86,12 @@ func (r Opened) stores(s settings.Settings) (all []backup.Store) {
 	if len(s.Policy.Unrelated) > 0 {
 		return nil
 	}
+
 	source := r.Snapshot.File
 	if !bucket.IsURL(source) {
 		source = backup.DirectoryOf(source)
 	}
+
 	for _, at := range []string{source, s.Backup.BeforeRemoval().Dir, s.Backup.URL()} {
 		store, err := backup.OpenStore(at, s.Bucket)
 		isSame := func(other backup.Store) bool { return other.Location("") == store.Location("") }
@@ -94,6 +99,7 @@ func (r Opened) stores(s settings.Settings) (all []backup.Store) {
 			all = append(all, store)
 		}
 	}
+
 	return all
 }
 

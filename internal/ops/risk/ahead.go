@@ -48,6 +48,7 @@ func (f Facts) predictedOfAddress(code Code, what string, err error) []Risk {
 	if len(found) > 0 && wasAdoptedAtLocalhost {
 		found[0].Remedy = render.LeaveLocalhost()
 	}
+
 	return found
 }
 

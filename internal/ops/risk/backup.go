@@ -134,6 +134,7 @@ func gapsInWindow(f Facts) []Risk {
 			lastLoss = slices.MaxFunc([]time.Time{lastLoss, w.LastLoss}, time.Time.Compare)
 		}
 	}
+
 	cause := "the snapshots had paused, or a clock was wrong"
 	remedy := "Their moments can still be restored by revision."
 	if !lastLoss.IsZero() {
@@ -141,6 +142,7 @@ func gapsInWindow(f Facts) []Risk {
 		remedy = "If maintain --nospace compacted them, look for its snapshot on the host where it ran. " +
 			"Otherwise, let etcd keep its history for longer than ELASTIC_ETCD_SNAPSHOT_EVERY."
 	}
+
 	return aboutMembers(members, WindowHasGaps, soonIf(f.Now.Sub(lastLoss) < 24*time.Hour),
 		fmt.Sprintf("the restore window has gaps on %s, the last one %s ago: %s", joinNames(members), render.RoughAge(f.Now.Sub(lastGap)), cause),
 		remedy+" To see the gaps, run on that host: elastic-etcd snapshot list")
@@ -189,15 +191,18 @@ func lostUpload(f Facts) []Risk {
 		r := f.Backup.Hosts[m.ID]
 		return history.LacksUpload(r) && (r.Scheduled || haveEnded)
 	})
+
 	urgency := Advice
 	remedy := Remedy{"In that host's configuration, set ELASTIC_ETCD_SNAPSHOT_RUN." + forgetHistory}
 	if haveEnded {
 		urgency = Soon
 	}
+
 	if history.Upload == catalog.ToBucket {
 		remedy = f.remedyFor(clusterconf.Bucket, f.setAdvice("In that host's configuration", uploadVariables)+
 			" Without an instance role, it also needs "+bucket.DefaultCredentialsFile+"."+forgetHistory)
 	}
+
 	return aboutMembers(members, BackupSettingLost, urgency,
 		fmt.Sprintf("the cluster has had a %s for uploading its snapshots, but none is configured on %s", history.Upload, joinNames(members)),
 		remedy...)

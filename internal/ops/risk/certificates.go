@@ -25,6 +25,7 @@ func certificates(f Facts) (all []Risk) {
 		what = "the certificate of %s"
 		remedy = "On its host, check that " + maintainTimer + " is active, and run: elastic-etcd maintain"
 	}
+
 	for _, m := range f.knownMembers() {
 		expiry := m.Details.CertificateEnds
 		isNamed := false
@@ -39,6 +40,7 @@ func certificates(f Facts) (all []Risk) {
 			all = append(all, f.expiring(m, expiry, notice, fmt.Sprintf(what, incidentMember(m)), remedy)...)
 		}
 	}
+
 	return all
 }
 
@@ -82,9 +84,11 @@ func expiredClients(f Facts) []Risk {
 			addresses = append(addresses, l.Text)
 		}
 	}
+
 	if len(addresses) == 0 {
 		return nil
 	}
+
 	own := f.Status.Own()
 	last := f.ExpiredClients[len(f.ExpiredClients)-1].Time
 	text := fmt.Sprintf("etcd on %s has rejected connections from %s, most recently %s ago, because the client's certificate or its CA "+
@@ -93,6 +97,7 @@ func expiredClients(f Facts) []Risk {
 	if f.HasSecret {
 		remedy += " If elastic-etcd has issued it, use elastic-etcd client renew."
 	}
+
 	return []Risk{aboutMember(own, ClientExpired, Now, text, remedy)}
 }
 

@@ -39,6 +39,7 @@ func GatherForChange(ctx context.Context, h *host.Host, s joiner.Status) Facts {
 		infos, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID))
 		g.add(func(f *Facts) { f.HostInfo = infos })
 	})
+
 	return g.await(ctx)
 }
 

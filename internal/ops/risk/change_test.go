@@ -69,16 +69,19 @@ func TestAddedBy(t *testing.T) {
 	t.Run("back to the line of setup", func(t *testing.T) {
 		wantAdded(t, f, "auto-compaction-retention", clusterconf.Values{clusterconf.CompactionRetention: "1h"}, "")
 	})
+
 	t.Run("a risk becomes less urgent", func(t *testing.T) {
 		f := servingPatroni(t).after(changeOf(t, "auto-compaction-retention=0"), nil)
 		member(&f, 1).Details.DBInUse = 3e9
 		wantAdded(t, f, "quota-backend-bytes=8GB", nil, "")
 	})
+
 	t.Run("a host keeps its own value", func(t *testing.T) {
 		f := servingPatroni(t)
 		withOwnValue(&f, nil, clusterconf.ElectionTimeout, "1000")
 		wantAdded(t, f, "election-timeout=3s", nil, "timeouts-differ")
 	})
+
 	t.Run("an inherited retention goes with its mode", func(t *testing.T) {
 		f := servingPatroni(t)
 		for _, r := range f.Settings.Reports {
@@ -103,6 +106,7 @@ func TestExamplesAddNoRisk(t *testing.T) {
 		}
 		examples = append(examples, example.FindAllStringSubmatch(string(text), -1)...)
 	}
+
 	if len(examples) == 0 {
 		t.Fatal("the manual has no example of config set")
 	}

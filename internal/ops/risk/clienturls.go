@@ -26,6 +26,7 @@ func OfClientURLs(m joiner.Member, members []joiner.Member) (r Risk, isWrong boo
 	hasSameURL := func(other joiner.Member) bool {
 		return other.ID != m.ID && slices.ContainsFunc(other.ClientURLs, func(url string) bool { return slices.Contains(remoteURLs, url) })
 	}
+
 	var why string
 	switch {
 	case len(m.ClientURLs) == 0: // it has never started
@@ -37,6 +38,7 @@ func OfClientURLs(m joiner.Member, members []joiner.Member) (r Risk, isWrong boo
 	default:
 		return r, false
 	}
+
 	text := fmt.Sprintf("%s advertises the client URL %s, %s, and Patroni connects to the URLs in the member list",
 		incidentMember(m), strings.Join(m.ClientURLs, ","), why)
 	return aboutMember(m, WrongClientURL, Advice, text, "On that host, check etcd's advertise-client-urls and listen-client-urls, and restart etcd."), true

@@ -143,12 +143,14 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	if certs := h.Settings.Certs; certs != nil {
 		g.facts.CertLifetime = certs.Lifetime
 	}
+
 	if g.facts.Certificates = h.Certificates; h.Certificates == nil {
 		g.reads.Go(func() {
 			found := host.ReadCertificates(h.Settings, h.Root)
 			g.add(func(f *Facts) { f.Certificates = found })
 		})
 	}
+
 	canReadKeys := s.Quorum && s.Cluster.API == "v3"
 	g.readMembers(ctx, h.Client, s)
 	g.readHosts(ctx, h, t, s, canReadKeys)
@@ -157,10 +159,12 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		problem := tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
 		g.add(func(f *Facts) { f.Status.Token = problem })
 	})
+
 	if canReadKeys {
 		g.readKeys(ctx, h, o, s)
 		g.reads.Go(func() { g.readElections(ctx, h.Store(s.Cluster.ID), h.Root) })
 	}
+
 	return g.await(ctx)
 }
 
@@ -181,6 +185,7 @@ func (g *gathering) readMembers(ctx context.Context, api *etcdapi.API, s joiner.
 			}
 		})
 	}
+
 	g.reads.Go(func() {
 		members := api.WithQuotas(ctx, s.Cluster.Members)
 		g.add(func(f *Facts) { f.Status.Cluster.Members = members })
@@ -196,6 +201,7 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 			g.add(func(f *Facts) { f.HostInfo = infos })
 			timeline, _ = backup.ReadTimeline(ctx, h.Store(s.Cluster.ID), s.Cluster.ID)
 		}
+
 		if s.Data == joiner.OwnMember {
 			timeline = h.Settings.KeyCopy().IfDeleted(timeline, s.Cluster.ID)
 			own := CollectHostInfo(ctx, h.Settings, t, s, timeline, infos[s.Self].Host)
@@ -203,6 +209,7 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 			g.add(func(f *Facts) { f.OwnHostInfo, f.LeftArchives = &own, archives.Paths })
 		}
 	})
+
 	if s.Data == joiner.OwnMember {
 		g.add(func(f *Facts) { f.Firewall = []firewall.Finding{{ReadErr: context.DeadlineExceeded}} })
 		g.reads.Go(func() {
@@ -216,9 +223,11 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 			g.add(func(f *Facts) { f.ExpiredClients = rejected })
 		})
 	}
+
 	if t.Manager == nil || s.Self == 0 {
 		return
 	}
+
 	for _, unit := range []string{t.Name, maintainTimer, maintainService, snapshotTimer, snapshotService} {
 		g.reads.Go(func() {
 			if state, err := t.Manager.State(ctx, unit); err == nil {
@@ -239,23 +248,28 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 			g.add(func(f *Facts) { f.Logins = logins })
 		}
 	})
+
 	g.reads.Go(func() {
 		dead := ports.DeadGateways(ctx, h.Prober(), h.PatroniKeys, s)
 		g.add(func(f *Facts) { f.DeadGateways = dead })
 	})
+
 	g.reads.Go(func() {
 		failed := snapshots.FailedUploads(ctx, h.Store(s.Cluster.ID), s)
 		g.add(func(f *Facts) { f.FailedUploads = failed })
 	})
+
 	g.reads.Go(func() {
 		found := snapshots.Observer{Settings: h.Settings, Store: h.Store(cluster), Timeout: backupTimeout}.Observe(ctx, s)
 		g.add(func(f *Facts) { f.Backup = found })
 	})
+
 	g.reads.Go(func() { g.readUploads(ctx, h, s) })
 	g.reads.Go(func() {
 		found := ReadSettings(ctx, h, s)
 		g.add(func(f *Facts) { f.Settings = found })
 	})
+
 	g.reads.Go(func() {
 		var hashes Hashes
 		record, _ := h.Client.LastComparison(ctx, cluster)
@@ -313,10 +327,12 @@ func (g *gathering) await(ctx context.Context) Facts {
 		g.reads.Wait()
 		close(done)
 	}()
+
 	select {
 	case <-done:
 	case <-ctx.Done():
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	f := g.facts

@@ -24,6 +24,7 @@ func TestGatherDoesNotChangeTheSettings(t *testing.T) {
 		}
 		cas = append(cas, ca)
 	}
+
 	w := hosttest.New(t, 1)
 	w.Member(1).PeerURLs, w.Member(1).ClientURLs, w.Member(1).Health.Reached = nil, nil, "" // so that nothing is dialed
 	o, _ := w.Host.Observe(t.Context())
@@ -40,12 +41,14 @@ func TestGatherDoesNotChangeTheSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer h.Close()
+
 	h.Store, h.Root = w.Host.Store, t.TempDir()
 
 	Gather(t.Context(), h, w.Unit, o)
 	if len(h.Settings.CAs) != 2 || len(h.Settings.Certs.CAs) != 2 {
 		t.Errorf("the secrets are %s, and those of the certificates %s, want %s", h.Settings.CAs, h.Settings.Certs.CAs, cas)
 	}
+
 	if !strings.Contains(w.Log.String(), cas[0].ID) {
 		t.Errorf("no warning about the dropped secret %s:\n%s", cas[0].ID, &w.Log)
 	}

@@ -54,22 +54,26 @@ func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s 
 		never, _ := confload.NeverCompacts("/", own, s.Own().Version)
 		current.NeverCompacts = never && allSettingsKnown(own, t)
 	}
+
 	current.HeartbeatMillis, current.ElectionMillis = readTimeouts(own, t)
 	current.SharesDisk = sharesDisk("/proc", p.DataDir, p.WALDir)
 	if d, err := t.Dependents(ctx); err == nil {
 		current.Dependents = strings.Join(d.Running, ", ")
 	}
+
 	if free, err := datadir.LeastFree(p.DataDir, p.WALDir); err == nil {
 		current.DiskNearlyFull = isNearlyFull(free, s.Own().Details, previous.DiskNearlyFull)
 		archives := datadir.ReadLeftArchives(p.DataDir, p.WALDir)
 		current.LeftArchives = archives.Count
 		current.ArchivesFillDisk = archives.Size > free
 	}
+
 	last, err := backup.Newest(ctx, backup.Directory(own.Backup.Directory()), nil, on, time.Now())
 	isKnown := err == nil && on.Cluster != 0
 	if member, err := os.Stat(filepath.Join(p.DataDir, "member")); err == nil && isKnown {
 		current.Snapshots, current.LastSnapshot = snapshotState(time.Now(), last.Time, own.Backup.TimerEnabled, member.ModTime())
 	}
+
 	return current
 }
 
@@ -88,6 +92,7 @@ func readTimeouts(own settings.Settings, t *etcdunit.Target) (heartbeat, electio
 	if t.Manager == nil {
 		running = commandLine("/proc", strconv.Itoa(datadir.Process(own.Policy.DataDir)))
 	}
+
 	millis := func(flag string, byDefault time.Duration) uint32 {
 		text := cmp.Or(flagValue(running, "--"+flag), conf.Get(flag))
 		if text == "" && allSettingsKnown(own, t) {
@@ -98,6 +103,7 @@ func readTimeouts(own settings.Settings, t *etcdunit.Target) (heartbeat, electio
 		}
 		return 0
 	}
+
 	return millis("heartbeat-interval", defaultHeartbeat), millis("election-timeout", incident.DefaultTimeout)
 }
 
@@ -155,6 +161,7 @@ func sharesDisk(proc string, etcdDirs ...string) bool {
 			}
 		}
 	}
+
 	return false
 }
 

@@ -53,6 +53,7 @@ func TestSharesDisk(t *testing.T) {
 		os.WriteFile(proc+"/sysvipc/shm", []byte(segments), 0o600), os.Symlink(data, proc+"/812/cwd")); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		command, etcdDir string
 		want             bool

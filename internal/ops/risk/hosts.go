@@ -59,10 +59,12 @@ func timers(f Facts) []Risk {
 		checkedByUnits := m.ID == f.Status.Self && hasOwnTimer
 		return writable && hadTime && !hasInfo && !checkedByUnits
 	})
+
 	remedy := "On that host, run this every minute: elastic-etcd maintain"
 	if hasOwnTimer {
 		remedy = "On that host, run: systemctl enable --now " + maintainTimer
 	}
+
 	return append(ownRisks, aboutMembers(unreported, TimerOff, f.urgencyWithoutMaintain(),
 		"elastic-etcd maintain has never published the host info of "+joinNames(unreported), remedy)...)
 }
@@ -90,12 +92,14 @@ func (f Facts) ownTimers() (all []Risk) {
 			all = append(all, aboutMember(own, TimerOff, f.urgencyWithoutMaintain(), text, remedy))
 		}
 	}
+
 	for _, service := range []string{maintainService, snapshotService} {
 		if f.Units[service].Active == "failed" {
 			all = append(all, aboutMember(own, TimerFails, Soon, fmt.Sprintf("the last run of %s on %s failed", service, incidentMember(own)),
 				"To see why, run: journalctl --lines=20 --unit="+service))
 		}
 	}
+
 	return all
 }
 
@@ -111,10 +115,12 @@ func noRecentSnapshot(f Facts) []Risk {
 			last = h.LastSnapshot
 		}
 	}
+
 	text := "no host has a snapshot of this cluster"
 	if !last.IsZero() {
 		text = fmt.Sprintf("the last snapshot is %d days old", f.Now.Sub(last)/(24*time.Hour))
 	}
+
 	overdue := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).Snapshots == hostinfo.SnapshotOverdue })
 	notOff := func(s hostinfo.Snapshots) bool { return s != hostinfo.SnapshotsOff }
 	switch {
@@ -128,6 +134,7 @@ func noRecentSnapshot(f Facts) []Risk {
 	case f.Units[snapshotTimer].Load == "loaded":
 		return aboutCluster(SnapshotOld, Advice, text, "On two hosts, run: systemctl enable --now "+snapshotTimer)
 	}
+
 	return aboutCluster(SnapshotOld, Advice, text, "Run this every day: elastic-etcd snapshot save")
 }
 
@@ -183,6 +190,7 @@ func droppedSecrets(f Facts) (all []Risk) {
 	if f.Group {
 		remedy = "Remove it from the group's user data, and let the group replace that host."
 	}
+
 	for _, m := range f.Status.Cluster.Members {
 		if id := f.hostInfoOf(m.ID).DroppedSecret; secret.IsID(id) {
 			all = append(all, aboutMember(m, DroppedSecret, Soon,
@@ -191,6 +199,7 @@ func droppedSecrets(f Facts) (all []Risk) {
 				remedy))
 		}
 	}
+
 	return all
 }
 
@@ -216,6 +225,7 @@ func leftArchives(f Facts) (all []Risk) {
 		}
 		all = append(all, aboutMember(m, LeftArchives, urgency, text, remedy+f.deleteArchivesAdvice(m)))
 	}
+
 	return all
 }
 
@@ -251,6 +261,7 @@ func noUpload(f Facts) []Risk {
 	case f.BucketIsEmpty && f.hadTimeToUpload() && !mayBeFixedHosts && len(f.FailedUploads) == 0:
 		return aboutCluster(NoUpload, Soon, "the bucket of the token has no snapshot"+consequence, remedy)
 	}
+
 	return nil
 }
 
@@ -292,15 +303,18 @@ func proxied(f Facts) []Risk {
 			peers = append(peers, vars.Proxied(m.PeerURLs)...)
 		}
 	}
+
 	gateway := f.Proxy.Gateway
 	if len(gateway) == 0 { // the listen URLs are unknown if a script starts etcd
 		gateway = proxyenv.Gateway(own.ClientURLs)
 	}
+
 	gateway = vars.Proxied(gateway)
 	remedy := "Start etcd with NO_PROXY='*' in its environment."
 	if f.Unit != "" {
 		remedy = "If elastic-etcd check-config reports the proxy, follow its advice. Then run: " + render.RestartCommand(f.Status)
 	}
+
 	switch {
 	case f.Status.Self == 0:
 	case len(gateway) > 0:
@@ -309,6 +323,7 @@ func proxied(f Facts) []Risk {
 	case len(peers) > 0 && f.Proxy.Mode != proxyenv.Yes:
 		return []Risk{aboutMember(own, Proxied, Advice, fmt.Sprintf("%s dials its peers through %s", incidentMember(own), vars.Describe(peers[0])), remedy)}
 	}
+
 	return nil
 }
 

@@ -21,6 +21,7 @@ func size(f Facts) []Risk {
 	if !s.Quorum || s.Cluster.InFlight() || s.Voters != len(s.Cluster.Members) {
 		return nil
 	}
+
 	grow := func(to int) string {
 		if f.Group {
 			return fmt.Sprintf("Unless the group is replacing a host, set its number of hosts to %d.", to)
@@ -34,6 +35,7 @@ func size(f Facts) []Risk {
 		}
 		return fmt.Sprintf(how, to)
 	}
+
 	switch {
 	case s.Voters == 1:
 		return aboutCluster(SingleVoter, Advice, "a cluster of 1 member cannot tolerate any failure", grow(3))
@@ -45,6 +47,7 @@ func size(f Facts) []Risk {
 		return aboutCluster(EvenSize, urgency, fmt.Sprintf("a cluster of %d members tolerates no more failures than a cluster of %d", s.Voters, s.Voters-1),
 			"Use an odd number of members. "+grow(s.Voters+1))
 	}
+
 	return nil
 }
 
@@ -81,6 +84,7 @@ func nearQuota(f Facts) (all []Risk) {
 	if slices.Contains(f.Status.Alarms(), joiner.AlarmNoSpace) {
 		return nil
 	}
+
 	for _, m := range f.Status.Cluster.Members {
 		percent, known := m.Details.QuotaPercent()
 		if !known || percent < nearQuotaPercent {
@@ -101,6 +105,7 @@ func nearQuota(f Facts) (all []Risk) {
 		text := fmt.Sprintf("the database of %s uses %s. At 100%% of this quota, the cluster stops accepting writes", incidentMember(m), render.QuotaText(m.Details))
 		all = append(all, aboutMember(m, NearQuota, urgency, text, remedy))
 	}
+
 	return all
 }
 
@@ -112,6 +117,7 @@ func neverCompacts(f Facts) []Risk {
 	if len(halfFull) > 0 {
 		urgency = Soon
 	}
+
 	remedy := "In etcd's settings on each host, set auto-compaction-mode to periodic and auto-compaction-retention to 1h. " + f.restartEachAdvice()
 	command := clusterconf.Values{clusterconf.CompactionMode: "periodic", clusterconf.CompactionRetention: "1h"}.SetCommand()
 	switch {
@@ -120,6 +126,7 @@ func neverCompacts(f Facts) []Risk {
 	case f.followCluster(members, clusterconf.CompactionRetention):
 		remedy = "Once the alarm is cleared, run: " + command
 	}
+
 	return aboutMembers(members, NeverCompacts, urgency, "etcd on "+joinNames(members)+" never compacts its history. "+
 		"Unless a client does that, old revisions will fill the quota, and the cluster will then accept no writes", remedy)
 }
@@ -207,6 +214,7 @@ func learners(f Facts) (all []Risk) {
 		}
 		all = append(all, aboutMember(m, LearnerStays, urgency, text, remedy...))
 	}
+
 	return all
 }
 
@@ -240,16 +248,19 @@ func oldRestartLock(f Facts) []Risk {
 	if !held || !f.Status.Quorum {
 		return nil
 	}
+
 	leaseIsLive := c.Intent != nil && c.Intent.Purpose == joiner.ToStop && c.Intent.Left > 0
 	age := f.Now.Sub(c.Hold.Since)
 	isOld := !c.Hold.Since.IsZero() && age > joiner.IntentTime
 	if leaseIsLive && !isOld {
 		return nil
 	}
+
 	text := fmt.Sprintf("the host of %s holds the restart lock, but its etcd has not stopped", incidentMember(holder))
 	if isOld {
 		text += " (locked since " + c.Hold.Since.UTC().Format(time.DateTime) + " UTC)"
 	}
+
 	text += ". Until the lock is released, no other host can restart, upgrade, defragment, leave or take the lock to reboot"
 	return []Risk{aboutMember(holder, RestartLockOld, Soon, text, "If that etcd is not about to stop, run on its host: elastic-etcd hold --release")}
 }

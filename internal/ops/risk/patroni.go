@@ -41,20 +41,24 @@ func (g *gathering) readPatroni(ctx context.Context, api patroniAPI, root string
 	if len(local) > 0 { // this reason remains if there is no quorum, or if Gather times out
 		g.add(func(f *Facts) { f.PatroniUnread = "no quorum of etcd members answered in time" })
 	}
+
 	if !s.Quorum {
 		return
 	}
+
 	var found patroni.Found
 	var err error
 	if s.Cluster.API == "v3" {
 		found, err = patroni.Read(ctx, api, s.Cluster.ID)
 	}
+
 	clusters := patroni.Locate(root, found.Clusters)
 	unread := ""
 	mayMissClusters := found.Partial && len(local)+len(clusters) > 0
 	if etcdapi.IsDenied(err) || mayMissClusters {
 		unread = cmp.Or(err, errors.New("etcd has too many keys and leases to search them all")).Error()
 	}
+
 	g.add(func(f *Facts) { f.Patroni, f.PatroniUnread = clusters, unread })
 	if s.Cluster.Version.HasV2() && patroni.UsesV2(api.V2Data(ctx, s.Cluster.ID).Keys, local, clusters) {
 		g.add(func(f *Facts) {
@@ -95,6 +99,7 @@ func patroniWithoutNodes(f Facts) []Risk {
 			unknown = append(unknown, c)
 		}
 	}
+
 	because := func(reason string) func(patroni.Cluster) string {
 		return func(c patroni.Cluster) string {
 			text := "no node holds the leader key or is registered in etcd, so PostgreSQL may have no primary. " + reason
@@ -104,6 +109,7 @@ func patroniWithoutNodes(f Facts) []Risk {
 			return text
 		}
 	}
+
 	const readLog = "on its nodes, check that Patroni is running and can use etcd: journalctl -u '*patroni*' -n 50"
 	return slices.Concat(
 		perPatroni(lockedOut, PatroniNoLeader, Now, because("Patroni is running on this host, so it probably cannot use etcd"),
@@ -147,6 +153,7 @@ func patroniLeaderless(f Facts) []Risk {
 		return Remedy{"check Patroni's log to see why no node takes over, or elastic-etcd status after a restore or a recovery. " +
 			"To see the state and lag of the nodes, " + g.HowToRun("list")}
 	})
+
 	return slices.Concat(held, risks, patroniWithoutNodes(f))
 }
 
@@ -183,10 +190,12 @@ func patroniTooOld(f Facts) (risks []Risk) {
 	if f.Status.Auth == "" {
 		return nil
 	}
+
 	v := patroni.Judge(f.Patroni, patroni.Change{Auth: f.Status.Auth == joiner.AuthOn, Running: patroni.Releases(f.Status.Cluster.Members)})
 	for _, o := range v.Obstacles {
 		risks = append(risks, aboutCluster(PatroniTooOld, Soon, o.Harm(), o.Remedy())...)
 	}
+
 	return append(risks, perPatroni(v.NeedPause(), PatroniTooOld, Soon, func(c patroni.Cluster) string {
 		version, _ := c.Lacks(patroni.LoginFix)
 		return fmt.Sprintf("version %s does not log in again to renew its leader key, which this etcd version requires when auth is on, "+

@@ -102,6 +102,7 @@ func TestPatroniUnread(t *testing.T) {
 	if err := errors.Join(err, os.WriteFile(filepath.Join(withPatroni, "etc/patroni.yml"), []byte("{namespace: /team, scope: pg1}"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, c := range map[string]struct {
 		etcd      search
 		want      string // on a host that runs Patroni

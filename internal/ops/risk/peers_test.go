@@ -16,6 +16,7 @@ func TestPeersUnreachable(t *testing.T) {
 			t.Errorf("want one risk of %d members with the urgency %s, got %+v", members, urgency, got)
 		}
 	}
+
 	member(f, 1).Connections = map[joiner.ID]bool{2: false, 3: true}
 	want(Soon, 1)
 	member(f, 1).Connections[3], f.Status.Tolerance = false, 0

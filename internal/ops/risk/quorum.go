@@ -34,16 +34,19 @@ func (f Facts) liveness(m joiner.Member) liveness {
 	if !c.answersClients {
 		c.Obstacle = f.obstacleAt(m.ClientURLs)
 	}
+
 	// A starting etcd serves only its peer port until it has a quorum.
 	mayAwaitQuorum := !s.Quorum && c.Hangs
 	if s.Takes(m) && !mayAwaitQuorum {
 		return c
 	}
+
 	c.Obstacle = cmp.Or(c.Obstacle, atPeerPort)
 	connected := s.Quorum && m.ID == s.Cluster.Leader
 	for _, v := range f.Vitals {
 		connected = connected || v.Peers[m.ID].Connected
 	}
+
 	leaderKnows := s.Quorum && s.Cluster.ProgressUnknown == ""
 	mayBeDown := m.Health.Reached == "" && !connected
 	hasNoProcess := m.ID == f.Disk.MemberID && !f.Disk.Running && c.MayBeDown
@@ -119,10 +122,12 @@ func quorum(f Facts) (all []Risk) {
 	if !f.HasLeader() && suggestsNoQuorum {
 		return append(f.noQuorum(down), f.unreachable(voters)...)
 	}
+
 	urgency := Soon
 	if s.Tolerance < 1 {
 		urgency = Now
 	}
+
 	for _, c := range down {
 		text := fmt.Sprintf("%s does not count for the quorum: %s", incidentMember(c.Member), c.Reason)
 		if s.Quorum {
@@ -130,10 +135,12 @@ func quorum(f Facts) (all []Risk) {
 		}
 		all = append(all, aboutMember(c.Member, MemberDown, urgency, text, f.downRemedy(c)...))
 	}
+
 	selfReported := slices.ContainsFunc(down, func(c liveness) bool { return c.ID == s.Self })
 	if s.Unmounted != nil && !selfReported {
 		all = append(all, aboutCluster(MemberDown, Soon, "etcd cannot start on this host", mountAdvice(*s.Unmounted))...)
 	}
+
 	return append(all, f.unreachable(voters)...)
 }
 
@@ -145,6 +152,7 @@ func (f Facts) downRemedy(c liveness) Remedy {
 	if c.isLostToPeers && mayBeGone {
 		evict = "If the host is gone for good, replace it, or run: elastic-etcd evict " + c.ID.String()
 	}
+
 	switch {
 	case c.ID == f.Status.Self && f.Status.Unmounted != nil:
 		return Remedy{mountAdvice(*f.Status.Unmounted)}
@@ -160,6 +168,7 @@ func (f Facts) downRemedy(c liveness) Remedy {
 	case c.isStopped:
 		return joinSteps(f.startAdvice(c), evict)
 	}
+
 	return joinSteps(cmp.Or(c.Check, "to see why, run on its host: elastic-etcd status"), evict)
 }
 
@@ -186,14 +195,17 @@ func (f Facts) startAdvice(stopped ...liveness) string {
 	for _, c := range stopped {
 		hosts = append(hosts, nameAndAddress(c.Member))
 	}
+
 	how := "To do so, run there: "
 	if f.Unit == "" {
 		how = "Use the script or container that usually starts it. If that is systemd, run there: "
 	}
+
 	command := "systemctl start " + format.ShellWord(cmp.Or(f.Unit, "etcd.service"))
 	if len(stopped) > 1 {
 		command += " --no-block"
 	}
+
 	return "Start etcd on " + strings.Join(hosts, " and on ") + ". " + how + command
 }
 
@@ -212,10 +224,12 @@ func (f Facts) noQuorum(down []liveness) []Risk {
 	if f.Status.Voters > 0 {
 		r.Text, r.Members = render.SummaryLine(f.Status), f.membersWhere(func(m joiner.Member) bool { return !m.Learner && !f.Status.Takes(m) })
 	}
+
 	var todo []string
 	if stopped := filter.Drop(down, func(c liveness) bool { return !c.isStopped || f.keepsExiting(c) }); len(stopped) > 0 {
 		todo = append(todo, f.startAdvice(stopped...))
 	}
+
 	for _, c := range down {
 		if c.isStopped && f.keepsExiting(c) {
 			todo = append(todo, f.crashAdvice(c.Member))
@@ -225,16 +239,20 @@ func (f Facts) noQuorum(down []liveness) []Risk {
 			todo = append(todo, c.Check)
 		}
 	}
+
 	if slices.ContainsFunc(down, func(c liveness) bool { return c.isLostToPeers && c.MayBeDown }) {
 		todo = append(todo, "If most hosts are gone for good, see: elastic-etcd recover --help")
 	}
+
 	if len(todo) == 0 {
 		todo = []string{"Check the network between the members, and run on each host: elastic-etcd status"}
 	}
+
 	r.Remedy = joinSteps(todo...)
 	if u := f.Status.Unmounted; u != nil { // the data on that disk may restore the quorum
 		r.Remedy = Remedy{mountAdvice(*u)}
 	}
+
 	return []Risk{r}
 }
 
@@ -245,6 +263,7 @@ func (f Facts) unreachable(voters []liveness) (all []Risk) {
 	if 2*len(failing) >= len(voters) {
 		urgency = Now
 	}
+
 	for _, c := range failing {
 		peerPortIsClosed := c.MayBeDown && slices.ContainsFunc(f.Status.Closed(), func(m joiner.Member) bool { return m.ID == c.ID })
 		if !c.isDown && !peerPortIsClosed {
@@ -252,6 +271,7 @@ func (f Facts) unreachable(voters []liveness) (all []Risk) {
 			all = append(all, aboutMember(c.Member, Unreachable, urgency, text, joinSteps(c.Check)...))
 		}
 	}
+
 	return all
 }
 
@@ -283,14 +303,17 @@ func peersUnreachable(f Facts) []Risk {
 			urgency = Now
 		}
 	}
+
 	members := f.membersWhere(func(m joiner.Member) bool {
 		return slices.ContainsFunc(affected, func(a joiner.Member) bool { return a.ID == m.ID })
 	})
+
 	text := strings.Join(append(s.PeerWarnings(), render.SummaryLine(s)), "; ")
 	remedy := "To fix that, " + joiner.OpenPortsHint
 	// A member in a crash loop catches up at each start, so the leader may still count it while its ports are closed.
 	if i := slices.IndexFunc(s.Closed(), func(m joiner.Member) bool { return slices.Contains(f.Crashing, m.ID) }); i >= 0 {
 		remedy = f.crashAdvice(s.Closed()[i])
 	}
+
 	return aboutMembers(members, PeersUnreachable, urgency, text, remedy)
 }

@@ -31,6 +31,7 @@ func (f Facts) renumberingSteps(r joiner.Renumbering) Remedy {
 	for _, peer := range r.Peers {
 		peers = append(peers, peer.String())
 	}
+
 	addOld := fmt.Sprintf("for peer in %s; do ip address add %s peer $peer dev $(ip -o address show to %s | cut -d' ' -f2); done",
 		strings.Join(peers, " "), r.Old, r.New)
 

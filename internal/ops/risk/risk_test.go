@@ -41,6 +41,7 @@ func healthy(voters int) *Facts {
 		f.Vitals[id] = etcdapi.Vitals{Started: noon.Add(-day), Peers: map[joiner.ID]etcdapi.PeerVitals{}}
 		f.HostInfo[id] = hostinfo.Info{Host: hostinfo.Host{HeartbeatMillis: 100, ElectionMillis: 1000, Snapshots: hostinfo.SnapshotRecent}}
 	}
+
 	return f
 }
 
@@ -295,17 +296,20 @@ func TestCodesAreDocumented(t *testing.T) {
 		}
 		return string(text)
 	}
+
 	matches := func(pattern, text string) (all []string) {
 		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
 			all = append(all, match[1])
 		}
 		return all
 	}
+
 	var codes []string
 	files, _ := filepath.Glob("*.go")
 	for _, file := range files {
 		codes = append(codes, matches(`\bCode = "([a-z-]+)"`, read(file))...)
 	}
+
 	_, section, _ := strings.Cut(read("../../../docs/reference/doctor.md"), "\n## Risks\n")
 	own, rest, _ := strings.Cut(section, "\n## ")
 	for _, code := range codes { // those about Patroni have their own section
@@ -313,12 +317,14 @@ func TestCodesAreDocumented(t *testing.T) {
 			t.Errorf("docs/reference/doctor.md lacks %s", code)
 		}
 	}
+
 	rows := matches("(?m)^\\| `([a-z-]+)` \\|", own)
 	for _, row := range rows {
 		if !slices.Contains(codes, row) {
 			t.Errorf("docs/reference/doctor.md has %s, which is no code", row)
 		}
 	}
+
 	if len(rows) == 0 {
 		t.Error("docs/reference/doctor.md has no table of risks")
 	}

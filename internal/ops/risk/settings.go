@@ -118,21 +118,26 @@ func RemedyOf(s joiner.Status, d clusterconf.Disagreement) (steps Remedy) {
 	if needsWrites && slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
 		steps = append(steps, "Clear the alarm NOSPACE, which blocks config set: elastic-etcd maintain --nospace")
 	}
+
 	if len(d.Set) > 0 {
 		steps = append(steps, "Run: "+d.Set.SetCommand())
 	}
+
 	if d.Set[clusterconf.Bucket] != "" {
 		steps = append(steps, "If the hosts need keys for that bucket, pass their file to that command as --bucket-credentials.")
 	}
+
 	for _, l := range d.Remove {
 		steps = append(steps, fmt.Sprintf("On the host of %q, remove its own %s from %s", l.Host, l.Name, l.Place))
 	}
+
 	switch {
 	case len(steps) == 0:
 		return Remedy{"Use the same value on all hosts. To see where each is set, run: elastic-etcd config show"}
 	case len(d.Remove) > 0 && d.Names[0].IsEtcds():
 		return append(steps, "Then run there: "+render.RestartCommand(s))
 	}
+
 	return steps
 }
 
@@ -160,6 +165,7 @@ func settingsDiffer(f Facts) (all []Risk) {
 		members := f.membersWhere(func(m joiner.Member) bool { return slices.Contains(d.Members, m.ID) })
 		all = append(all, Risk{code, urgency, members, "the hosts differ in their settings: " + d.Text, RemedyOf(f.Status, d)})
 	}
+
 	return all
 }
 

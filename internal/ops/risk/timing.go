@@ -32,6 +32,7 @@ func slowSyncs(f Facts) (all []Risk) {
 				"Give etcd a faster or a dedicated disk. To list the disks, run on that host: lsblk"))
 		}
 	}
+
 	return all
 }
 
@@ -55,6 +56,7 @@ func clocksApart(f Facts) []Risk {
 	if len(ahead) < 2 {
 		return nil
 	}
+
 	least, most := ahead[0], ahead[len(ahead)-1]
 	apart := most - least
 	// If all clocks are off in the same direction, the measurement error of the clock that is closest to this host's
@@ -62,19 +64,23 @@ func clocksApart(f Facts) []Risk {
 	if least > 0 || most < 0 {
 		apart -= time.Second + slices.Max(append(slices.Collect(maps.Values(f.AnswerTime)), 0))
 	}
+
 	if apart < time.Second { // etcd warns at the same threshold
 		return nil
 	}
+
 	median := ahead[len(ahead)/2]
 	outliers := f.membersWhere(func(m joiner.Member) bool {
 		offset, known := f.ClockAhead[m.ID]
 		deviates := len(ahead) == 2 || (offset-median).Abs() >= apart/2
 		return known && deviates
 	})
+
 	text := fmt.Sprintf("the clocks of the members are at least %s apart, and the clock of %s deviates most", apart.Truncate(time.Second), joinNames(outliers))
 	if len(ahead) == 2 {
 		text = fmt.Sprintf("the clocks of %s are at least %s apart", joinNames(outliers), apart.Truncate(time.Second))
 	}
+
 	return aboutMembers(outliers, ClocksApart, Soon, text,
 		"Synchronize the clocks of all hosts with NTP. To see whether a host is synchronized, run on that host: timedatectl status")
 }
@@ -96,6 +102,7 @@ func (f Facts) roundTrip(a, b joiner.ID) time.Duration {
 		}
 		return time.Duration(seconds * float64(time.Second))
 	}
+
 	now := cmp.Or(f.RoundTrip[a], f.AnswerTime[a]) + cmp.Or(f.RoundTrip[b], f.AnswerTime[b])
 	return min(usual(f.Vitals[a].Peers[b]), usual(f.Vitals[b].Peers[a]), now).Round(time.Millisecond)
 }
@@ -121,6 +128,7 @@ func timeoutsTooShort(f Facts) []Risk {
 		members = append(members, incidentMember(m))
 		longest = max(longest, trip)
 	}
+
 	const step, longestHeartbeat = 50, 5000 // etcd accepts no election timeout above 50 s
 	heartbeat := min(max((longest.Milliseconds()/step+1)*step, defaultHeartbeat.Milliseconds()), longestHeartbeat)
 	return aboutMembers(members, TimeoutsTooShort, urgency,
@@ -133,6 +141,7 @@ func timeoutsDiffer(f Facts) []Risk {
 	if slices.ContainsFunc(settingsDiffer(f), func(r Risk) bool { return r.Code == TimeoutsDiffer }) {
 		return nil
 	}
+
 	var heartbeats, elections []uint32
 	var members []incident.Member
 	var texts []string
@@ -142,6 +151,7 @@ func timeoutsDiffer(f Facts) []Risk {
 		}
 		return d.String()
 	}
+
 	for _, m := range f.Status.Cluster.Members {
 		if h := f.hostInfoOf(m.ID); h.HeartbeatMillis > 0 || h.ElectionMillis > 0 {
 			members = append(members, incidentMember(m))
@@ -150,9 +160,11 @@ func timeoutsDiffer(f Facts) []Risk {
 			texts = append(texts, fmt.Sprintf("%s has %s and %s", incidentMember(m), orUnknown(h.Heartbeat()), orUnknown(h.ElectionTimeout())))
 		}
 	}
+
 	if !knownValuesDiffer(heartbeats) && !knownValuesDiffer(elections) {
 		return nil
 	}
+
 	heartbeat := int64(slices.Max(heartbeats))
 	election := int64(slices.Max(elections))
 	heartbeat = cmp.Or(heartbeat, election/10)
@@ -188,6 +200,7 @@ func leasesLengthened(f Facts) []Risk {
 	if slices.ContainsFunc(f.runningPatroni(), func(c patroni.Cluster) bool { return c.Timeouts.TTL < minTTL }) {
 		text += ". That exceeds Patroni's ttl, and delays its failover"
 	}
+
 	return aboutCluster(LeasesLengthened, Advice, text, "Keep ETCD_ELECTION_TIMEOUT below two thirds of the shortest TTL that your clients use.")
 }
 

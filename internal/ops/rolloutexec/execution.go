@@ -43,6 +43,7 @@ func (f *participation) execute(ctx context.Context, handler Handler, reporter *
 	} else {
 		f.recordResult(record, decision, err)
 	}
+
 	if saveErr := f.disk.Save(f.rule.Record); saveErr != nil {
 		f.log.Warnf("record the result of this host's step: %v", saveErr)
 	}
@@ -106,12 +107,14 @@ func (t *execution) heartbeat(ctx context.Context) {
 	if current.Revision != t.current.Revision {
 		t.permit.UnchangedFor = 0
 	}
+
 	t.current = current
 
 	if !t.stopConfirmed && t.permit.IsRevoked(t.keys.Require, current.Value) {
 		t.abandon()
 		return
 	}
+
 	t.renewReport(ctx)
 }
 
@@ -159,6 +162,7 @@ func (t *execution) confirmStop(ctx context.Context) error {
 		t.abandon()
 		return errCoordinatorGone
 	}
+
 	return nil
 }
 
@@ -186,5 +190,6 @@ func (t *execution) awaitHeartbeat(ctx context.Context) bool {
 			return ctx.Err() == nil // if ctx has expired, this process was suspended, and the heartbeat is stale
 		}
 	}
+
 	return false
 }

@@ -47,6 +47,7 @@ func (w *world) endCommandAt(signal, name, step string) {
 			w.change(func() { h.blocked = false; stopped <- strings.Join(w.stopped, "") })
 		}
 	}
+
 	_, err := process.command(ctx, Options{}, restartTask)
 	w.wantError(err, 75, "interrupted")
 	w.wantStopped(<-stopped)
@@ -79,6 +80,7 @@ func TestWaitingHostGivesUp(t *testing.T) {
 					})
 				}
 			}
+
 			_, _ = process.command(ctx, Options{}, restartTask)
 			ended := time.Now()
 			w.wantStopped("")

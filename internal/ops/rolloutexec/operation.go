@@ -66,6 +66,7 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 	if s.DryRun {
 		return c.dryRun(ctx)
 	}
+
 	if !checkOnly && !t.IfChanged {
 		if err := s.Guard(ctx, t); err != nil {
 			return err
@@ -80,6 +81,7 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 	if !checkOnly || err != nil {
 		s.result.Orders = append(s.result.Orders, c.outcome())
 	}
+
 	return err
 }
 
@@ -193,6 +195,7 @@ func (c *operation) grantPermit(ctx context.Context, permit rollout.Permit) erro
 		c.stepBegan[permit.Member] = time.Now()
 		logrole.Detail.In(c.log).Infof("asking %s to %s", rollout.Name(m), c.rule.Order.Task)
 	}
+
 	return nil
 }
 
@@ -209,9 +212,11 @@ func (c *operation) finish(ctx context.Context) error {
 		sleep.For(ctx, pollInterval)
 		err = c.store.Delete(ctx, rollout.UnfinishedKey)
 	}
+
 	if err != nil {
 		return exit.NotNow(fmt.Errorf("all hosts are done, but that could not be recorded: %w", err)).WithHint("run this command again").Resumable()
 	}
+
 	return nil
 }
 
@@ -270,6 +275,7 @@ func (c *operation) dryRun(ctx context.Context) error {
 			return exit.Refused(fmt.Errorf("this host cannot %s: %w", t, err))
 		}
 	}
+
 	if c.rule.CheckOnly {
 		return nil
 	}
@@ -279,11 +285,13 @@ func (c *operation) dryRun(ctx context.Context) error {
 	if err := c.Guard(ctx, t); err != nil {
 		return err
 	}
+
 	lock := rollout.CheckLock(c.status, t)
 	if t.IfChanged && !due { // possibly no host needs the lock
 		c.warnOfLock(lock)
 		return nil
 	}
+
 	return stopError(lock)
 }
 
@@ -305,5 +313,6 @@ func (c *operation) plannedOutcome(due bool) Outcome {
 		}
 		outcome.Hosts = append(outcome.Hosts, h)
 	}
+
 	return outcome
 }

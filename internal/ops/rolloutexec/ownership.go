@@ -56,6 +56,7 @@ func (c *ownership) acquire(ctx context.Context, logWait func(string)) error {
 		}
 		sleep.For(ctx, pollInterval)
 	}
+
 	return err
 }
 
@@ -87,6 +88,7 @@ func (c *ownership) publish(ctx context.Context) error {
 	if c.lost != nil {
 		return c.lost
 	}
+
 	if err := c.renewLease(ctx); err != nil {
 		return err
 	}
@@ -114,6 +116,7 @@ func (c *ownership) publish(ctx context.Context) error {
 		}
 		c.revision = k.Revision // the key has expired, or the response to a write was lost
 	}
+
 	return errors.New("the key " + rollout.CurrentKey + " keeps changing")
 }
 

@@ -72,6 +72,7 @@ func TestNoFailureOfTheCommandIsDropped(t *testing.T) {
 	failing := func(request string) func(*Session) {
 		return func(s *Session) { s.store = unfinishedFails{s.store, request} }
 	}
+
 	for name, c := range map[string]struct {
 		change        func(*Session)
 		says, stopped string

@@ -92,6 +92,7 @@ func (f *participation) participate(ctx context.Context) (err error) {
 	if err != nil || f.current.Revision == 0 {
 		return nil // a cluster that does not answer cannot run an operation
 	}
+
 	if f.DryRun {
 		return f.dryRun()
 	}
@@ -188,6 +189,7 @@ func (f *participation) await(ctx context.Context, pause time.Duration) bool {
 		}
 		return sleep.For(ctx, pause)
 	}
+
 	return false
 }
 

@@ -50,6 +50,7 @@ func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 	if len(s.oldPatronis) > 0 {
 		s.result.Patroni = &PatroniSteps{Pause: append([]string{}, patroni.Pause(v.Exposed)...), Resume: patroni.Resume(s.oldPatronis)}
 	}
+
 	s.hasUnpausedPatroni = len(v.Exposed) > 0
 	return v.Refusal(s.oldPatronis)
 }

@@ -77,6 +77,7 @@ func TestPatroniIsCheckedBeforeEachPermit(t *testing.T) {
 					})
 					return v, err
 				}
+
 				err = s.Run(w.ctx, restartEach)
 				s.End(w.ctx, err)
 				w.wantError(err, c.code, "--ignore-patroni")
@@ -132,6 +133,7 @@ func TestMaintainDoesNotActInADryRun(t *testing.T) {
 				}
 			}
 		})
+
 		w.restartAll("a", 75, `host "c" has not answered`)
 		w.wantStopped("")
 	})

@@ -80,6 +80,7 @@ func (c *operation) outcome() Outcome {
 		}
 		out.Hosts = append(out.Hosts, h)
 	}
+
 	return out
 }
 

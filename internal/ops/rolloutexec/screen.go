@@ -86,6 +86,7 @@ func (o Outcome) rows(p phase) (rows []screen.HostRow) {
 		state, style := h.describe(o.Task, p)
 		rows = append(rows, screen.HostRow{Name: HostName(h.Name, h.ID), State: state, Style: style})
 	}
+
 	return rows
 }
 
@@ -126,6 +127,7 @@ func (h HostOutcome) describe(t rollout.Task, p phase) (string, screen.Style) {
 	case p == running:
 		return h.withRole("waiting"), screen.Faint
 	}
+
 	return "not begun", screen.Plain
 }
 

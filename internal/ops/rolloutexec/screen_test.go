@@ -53,6 +53,7 @@ func TestScreenAfterInterruption(t *testing.T) {
 		if got := (screen.Terminal{Width: 80}).Render(RestartResult{result}); got != want {
 			w.Errorf("the screen is\n%swant\n%s", got, want)
 		}
+
 		if wrapped := exit.Errorf("nothing was changed: %w", err); !exit.IsResumable(wrapped) {
 			w.Errorf("the command is not offered again after: %v", wrapped)
 		}

@@ -89,6 +89,7 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 			WithHint("give an adopted cluster a secret with elastic-etcd adopt --all, " +
 				"or run elastic-etcd restart on each host, which is safe to do on all hosts at the same time")
 	}
+
 	status, err := host.AwaitQuorum(ctx, p, h.Observe)
 	if err != nil {
 		return nil, err
@@ -98,6 +99,7 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	if o.Outsider == "" {
 		disk = statedir.LastRolloutIn(h.Settings.MemberDir())
 	}
+
 	var runMaintain func(context.Context) error
 	if o.Outsider == "" && h.Settings.UnderSystemd {
 		runMaintain = RunMaintain
@@ -133,6 +135,7 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	if needsConsent && !o.IgnorePatroni {
 		c.warnOfOutage(ctx)
 	}
+
 	if stop := rollout.CheckCluster(c.status, o.Yes); stop != nil {
 		return nil, stopError(stop)
 	}
@@ -164,6 +167,7 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	if s.runMaintain != nil {
 		s.background.Go(func() { s.wakeOwnHost(backgroundCtx) })
 	}
+
 	return s, nil
 }
 

@@ -30,9 +30,11 @@ func TestRestartAll(t *testing.T) {
 		if took := time.Since(began); took > period+3*(restartTime+time.Second) {
 			w.Errorf("it took %s on the simulated clock", took)
 		}
+
 		if text := textOf(result); !result.Complete || strings.Count(text, "done in 3.") != 3 {
 			w.Errorf("the result is\n%s", text)
 		}
+
 		w.wantStopped("bca")
 		w.restartAll("b", 0)
 		w.wantStopped("bcabca")
@@ -51,6 +53,7 @@ func TestNothingIsWrittenWithoutAnOperation(t *testing.T) {
 		if text := textOf(result); err != nil || text != want {
 			w.Errorf("%v\n%s", err, text)
 		}
+
 		w.wantStopped("")
 		w.change(func() {
 			if w.revision != before {
@@ -282,12 +285,14 @@ func TestReplay(t *testing.T) {
 			if err := b.disk.Save(rollout.Record{}); err != nil {
 				w.Fatal(err)
 			}
+
 			w.change(func() {
 				w.keys, w.leases[copied[rollout.CurrentKey].Lease] = copied, time.Now().Add(time.Hour)
 				if restored {
 					w.cluster++
 				}
 			})
+
 			w.wantStopped("bca")
 			w.change(func() {
 				if said := strings.Contains(strings.Join(b.errs, ""), "it is for cluster c1"); said != restored {

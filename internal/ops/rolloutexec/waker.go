@@ -89,6 +89,7 @@ func (w *Waker) Run(ctx context.Context) error {
 			succeededAt = time.Now()
 		}
 	}
+
 	return nil
 }
 
@@ -102,6 +103,7 @@ func (w *Waker) poll(ctx context.Context) (err error) {
 		w.disconnect()
 		return nil
 	}
+
 	if w.member == nil {
 		if w.member, err = w.Connect(ctx); err != nil {
 			return err
@@ -112,6 +114,7 @@ func (w *Waker) poll(ctx context.Context) (err error) {
 	if err == nil && !due {
 		request, due, err = w.dueQuota(ctx)
 	}
+
 	if err != nil || !due {
 		return err
 	}
@@ -121,6 +124,7 @@ func (w *Waker) poll(ctx context.Context) (err error) {
 	if err := w.RunMaintain(ctx); err != nil {
 		w.Log.Debug(err)
 	}
+
 	return nil
 }
 
@@ -169,8 +173,10 @@ func RunMaintain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if state.Active == "deactivating" { // a start would cancel the job of whoever stops it
 		return errors.New(maintainUnit + " is being stopped")
 	}
+
 	return systemd.Start(ctx, maintainUnit)
 }

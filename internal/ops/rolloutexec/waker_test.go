@@ -103,6 +103,7 @@ func TestWakeups(t *testing.T) {
 	order := func(session, heartbeat int) rollout.Order {
 		return rollout.Order{Cluster: 0xc1, Session: fmt.Sprint(session), Heartbeat: heartbeat}
 	}
+
 	for name, c := range map[string]struct {
 		stored func(read int) []byte
 		want   int
@@ -184,6 +185,7 @@ func TestReplayDoesNotKeepMaintainBusy(t *testing.T) {
 		for _, h := range w.hosts {
 			h.stopTimer()
 		}
+
 		checks, writes := 0, 0
 		w.onStep = func(string, string) { checks++ }
 		replay := func() {
@@ -191,6 +193,7 @@ func TestReplayDoesNotKeepMaintainBusy(t *testing.T) {
 			o := rollout.Order{Cluster: w.cluster, Session: "old", Serial: fmt.Sprint(writes % 2), Heartbeat: writes % 2, Task: restartTask}
 			w.change(func() { w.put(etcdapi.Key{Name: rollout.CurrentKey, Value: o.Sign(oneKey)}) })
 		}
+
 		replay()
 		w.running.Go(func() { sleep.Repeat(w.ctx, time.Second, replay) })
 		began := time.Now()
@@ -200,6 +203,7 @@ func TestReplayDoesNotKeepMaintainBusy(t *testing.T) {
 		if checks != 1 {
 			w.Errorf("checks of a replayed task = %d, want 1", checks)
 		}
+
 		if took := time.Since(began); took > 2*rollout.OrderTTL {
 			w.Errorf("maintain ran for %s on the simulated clock, want about %s", took, rollout.OrderTTL)
 		}

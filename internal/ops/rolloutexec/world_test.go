@@ -173,10 +173,12 @@ func (h fakePart) Do(ctx context.Context, _ rollout.Task, confirmation restart.C
 	if err := h.awaitLock(ctx); err != nil {
 		return err
 	}
+
 	h.w.onStep(h.name, stepConfirm)
 	if err := confirmation.Await(ctx); err != nil {
 		return err
 	}
+
 	var during func()
 	var slow time.Duration
 	h.w.change(func() {
@@ -186,13 +188,16 @@ func (h fakePart) Do(ctx context.Context, _ rollout.Task, confirmation restart.C
 		h.down, h.changed, h.w.stopped = true, false, append(h.w.stopped, h.name)
 		during, h.during, slow, err = h.during, nil, h.slow, h.fails
 	})
+
 	if during != nil {
 		during()
 	}
+
 	h.w.onStep(h.name, stepDown)
 	if !sleep.For(ctx, restartTime+slow) {
 		return ctx.Err()
 	}
+
 	h.w.change(func() { h.down = err != nil })
 	h.w.onStep(h.name, stepBack)
 	return err

@@ -77,6 +77,7 @@ func CompareClocks(ctx context.Context, cas secret.CAs, ownPeerURLs []string, me
 			}
 		})
 	}
+
 	all.Wait()
 	return judgeClock(behind)
 }
@@ -93,20 +94,24 @@ func timeAt(ctx context.Context, cas secret.CAs, peerURL string) (time.Time, err
 		}
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, peerURL+"/version", nil)
 	if err != nil {
 		return time.Time{}, err
 	}
+
 	if req.URL.Scheme != "https" {
 		return time.Time{}, errors.New("the peer URL has no TLS, so its answer cannot be trusted")
 	}
+
 	response, err := (&http.Transport{TLSClientConfig: config, DisableKeepAlives: true}).RoundTrip(req)
 	if err != nil {
 		return time.Time{}, err
 	}
 	defer response.Body.Close()
+
 	return http.ParseTime(response.Header.Get("Date"))
 }
 
@@ -127,5 +132,6 @@ func MarkClockRejections(ctx context.Context, certs *membercerts.Host, answers [
 		answers[i].Error = fmt.Sprintf("it is valid from %s to %s, but that member's clock shows %s (this host's clock: %s)",
 			formatTime(ownCert.NotBefore), formatTime(ownCert.NotAfter), formatTime(memberTime), formatTime(time.Now()))
 	}
+
 	return answers
 }

@@ -44,6 +44,7 @@ func TestMarkClockRejections(t *testing.T) {
 		}
 		return certs
 	}
+
 	ours, _ := secret.New().CA()
 	other, _ := secret.New().CA()
 	own := signed(secret.CAs{ours}, time.Now())

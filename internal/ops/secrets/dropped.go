@@ -31,6 +31,7 @@ func (sm Manager) ask(ctx context.Context, s joiner.Status, asked []joiner.Membe
 	if certs := sm.Settings.Certs; certs != nil {
 		dropped = certs.Dropped
 	}
+
 	record := sm.droppedRecord(ctx, s)
 	dropped = dropped.With(rotation.VerifyDropped(cas, record)...)
 	for _, r := range rotation.VerifyRetiring(cas, record) {
@@ -38,9 +39,11 @@ func (sm Manager) ask(ctx context.Context, s joiner.Status, asked []joiner.Membe
 			dropped = dropped.With(r)
 		}
 	}
+
 	for _, id := range members.SeenDropped(cas.Except(dropped).IDs(), memberCount) {
 		dropped = dropped.With(sm.revocation(id))
 	}
+
 	return members.WithDropped(dropped.IDs()), dropped
 }
 
@@ -98,6 +101,7 @@ func (sm Manager) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool
 	if err != nil {
 		return nil, err
 	}
+
 	recorded := rotation.VerifyDropped(sm.Settings.CAs, key.Value)
 	retiring := rotation.VerifyRetiring(sm.Settings.CAs, key.Value)
 	certs.Ignore(recorded)
@@ -109,24 +113,29 @@ func (sm Manager) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool
 		certs.Ignore(dropped)
 		missing = slices.DeleteFunc(rotation.Unrecorded(dropped, recorded), func(r secret.Revocation) bool { return !members.MostDistrust(r.ID, len(members)) })
 	}
+
 	// The record must stay valid after the secret that signed it is dropped, so it is signed with every secret of a
 	// rotation.
 	lacksSignature := len(recorded) > 0 && slices.ContainsFunc(certs.CAs, func(ca *secret.CA) bool {
 		return rotation.VerifyDropped(secret.CAs{ca}, key.Value) == nil
 	})
+
 	formerCA := certs.CAs.ByID(former)
 	lacksRetiring := formerCA != nil && len(certs.CAs) == 2 && len(retiring) == 0
 	if len(missing) == 0 && !lacksSignature && !lacksRetiring {
 		return nil, nil
 	}
+
 	if lacksRetiring {
 		retiring = secret.Dropped{formerCA.Revocation()}
 	}
+
 	recorded = recorded.With(missing...)
 	if !dryRun {
 		key.Value = rotation.SignDropped(certs.CAs, recorded, rotation.Unrecorded(retiring, recorded)...)
 		key.Lease = 0
 		_, err = store.PutIf(ctx, key) // if another host was faster, the next run adds what is missing
 	}
+
 	return recorded.IDs(), err
 }

@@ -39,12 +39,14 @@ func (sm Manager) Choose(ctx context.Context, observe func() joiner.Observation)
 	if certs == nil {
 		return rotation.Choice{}
 	}
+
 	certs.Signer = nil
 	certs.Drop = nil
 	certs.After = ""
 	if state := stateOf(certs); state.HasSingleSecret() {
 		return rotation.Choice{Signs: state.Secrets[0]}
 	}
+
 	o := observe()
 	members, size := sm.whoMustAccept(o)
 	status, _ := joiner.StatusOf(sm.Settings.Policy, o)
@@ -56,6 +58,7 @@ func (sm Manager) Choose(ctx context.Context, observe func() joiner.Observation)
 	if o.Disk.State == joiner.DiskFresh { // no etcd has ever used this host's certificate
 		state.Signs = ""
 	}
+
 	choice := rotation.Choose(state, seen)
 	certs.Signer = certs.CAs.ByID(choice.Signs)
 	certs.After = choice.FormerSecret
@@ -91,17 +94,21 @@ func (sm Manager) ChooseForStart(ctx context.Context, o joiner.Observation) {
 	if certs == nil {
 		return
 	}
+
 	choice := sm.Choose(ctx, func() joiner.Observation { return o })
 	if choice.WaitReason != "" {
 		sm.Reporter.Log.Info(choice.WaitReason)
 	}
+
 	if choice.TooEarlyWarning != "" {
 		sm.Reporter.Log.Warn(choice.TooEarlyWarning)
 	}
+
 	startErr := certs.RecordStart()
 	if id, left := certs.RetiredSecret(); left {
 		certs.Ignore(secret.Dropped{sm.revocation(id)})
 	}
+
 	if err := errors.Join(startErr, certs.RecordDropped()); err != nil {
 		sm.Reporter.Log.Warn(err)
 	}

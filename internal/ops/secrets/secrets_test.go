@@ -38,6 +38,7 @@ func TestValidOmitsADroppedSecretAndWarnsOnce(t *testing.T) {
 	if valid := w.Host.Secrets().Valid(s); len(valid) != 2 {
 		t.Errorf("before a secret is dropped: %s", valid)
 	}
+
 	record := rotation.SignDropped(cas[1:], secret.Dropped{cas[0].Revocation()})
 	_ = w.Keys.Put(t.Context(), etcdapi.Key{Name: rotation.DroppedKey, Value: record})
 	for range 2 {
@@ -45,6 +46,7 @@ func TestValidOmitsADroppedSecretAndWarnsOnce(t *testing.T) {
 			t.Errorf("valid are %s, and the certificates use %s, want %s", valid, w.Host.Settings.Certs.CAs, cas[1:])
 		}
 	}
+
 	if strings.Count(w.Log.String(), "level=warning") != 1 {
 		t.Errorf("want one warning:\n%s", &w.Log)
 	}

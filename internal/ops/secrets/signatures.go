@@ -17,6 +17,7 @@ func (sm Manager) UnsignedSuccession(ctx context.Context, cluster joiner.ID) (et
 	if len(keys) < 2 {
 		return etcdapi.Key{}, nil
 	}
+
 	marks, err := sm.Store(cluster).List(ctx, joiner.RestoredKeys)
 	for _, key := range marks {
 		if mark := joiner.ParseRecovered(key.Value); keys.LacksSignature(mark.Succession, cluster) {
@@ -25,6 +26,7 @@ func (sm Manager) UnsignedSuccession(ctx context.Context, cluster joiner.ID) (et
 			return key, nil
 		}
 	}
+
 	return etcdapi.Key{}, err
 }
 
@@ -66,5 +68,6 @@ func (sm Manager) ResignSize(ctx context.Context, cluster joiner.ID) error {
 			return err
 		}
 	}
+
 	return fmt.Errorf("sign the size: another host keeps changing the key %s", joiner.SizeKey)
 }

@@ -59,12 +59,14 @@ func (f Finder) PlaceToRestore(ctx context.Context, at string, query func() cata
 	if lacksFrequent := isOn && url != "" && isSameFile(at, f.Config.Directory()); !lacksFrequent {
 		return at
 	}
+
 	var isNewer bool
 	uploaded, _, err := f.Open(url)
 	uploaded.Alternative = nil // the operator has named the directory already
 	if err == nil {
 		isNewer, err = bucketIsNewer(ctx, f.directory(), uploaded, query())
 	}
+
 	switch {
 	case err != nil:
 		f.Log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %v", at, err)
@@ -72,6 +74,7 @@ func (f Finder) PlaceToRestore(ctx context.Context, at string, query func() cata
 		f.Log.Infof("using this host's bucket, which has newer data than %s; to restore a file from that directory, pass its path", at)
 		return url
 	}
+
 	return at
 }
 
@@ -82,26 +85,32 @@ func (f Finder) Source(ctx context.Context, at string, q catalog.Query, addOwn f
 	if err != nil {
 		return none, err
 	}
+
 	if name == "" && addOwn != nil {
 		addOwn(&q)
 	}
+
 	s, err := snapshots.Source(ctx, name, q, f.Log)
 	if filepath.Clean(at) == s.Path { // a file keeps the path that the operator has typed
 		s.Path = at
 	}
+
 	isMissing := errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot) || errors.Is(err, fs.ErrNotExist)
 	if !isMissing || q.Own.Cluster == 0 || !IsOwnPlace(f.Config, at) {
 		return s, err
 	}
+
 	if bucket.IsURL(at) && !q.At.IsLatest() { // the host has saved its frequent snapshots in its directory until it got the bucket
 		if local, err := f.directory().Source(ctx, "", q, f.Log); err == nil {
 			f.Log.Infof("reading %s, because the bucket lacks that moment", local.Path)
 			return local, nil
 		}
 	}
+
 	if refusal, is := errors.AsType[*exit.Error](err); is && !bucket.IsURL(f.Config.ReadFrom()) {
 		refusal.Hint = cmp.Or(whereElse(f.OtherHosts(), q.At), refusal.Hint)
 	}
+
 	return none, err
 }
 

@@ -71,6 +71,7 @@ func TestOtherHostHasTheMoment(t *testing.T) {
 		info.Backup.Frequent.Window.From = time.Now().Add(-age)
 		m.etcd.Write(hostinfo.Key(id) + "=" + string(info.Value()))
 	}
+
 	m.tick()
 	f := m.finder("")
 	_, err := f.Source(t.Context(), m.config.Dir, catalog.Query{At: catalog.Moment{Time: time.Now().Add(-time.Hour)}}, ownCluster)
@@ -91,9 +92,11 @@ func TestUnreadableBucketNamesTheDirectory(t *testing.T) {
 		_, err := backup.Catalog{Stores: []backup.Store{store}, Alternative: DirectoryInstead(t.Context(), *m.config, at)}.List(t.Context())
 		return strings.Contains(err.Error(), m.config.Dir)
 	}
+
 	if namesDirectory(m.config.ReadFrom()) {
 		t.Error("an empty directory is named")
 	}
+
 	touchSnapshot(m.config.Dir, 1, 10)
 	if own, other := namesDirectory(m.config.ReadFrom()), namesDirectory(s3.Location("other").String()); !own || other {
 		t.Errorf("named for the host's bucket: %t, for another: %t", own, other)

@@ -65,6 +65,7 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 	case !d.Running:
 		return nil, errors.New("no etcd is running on this host's data directory")
 	}
+
 	own, err := t.Client.ConnectOwn(ctx, host.OwnAddresses(t.Settings, d))
 	switch {
 	case err != nil:
@@ -76,6 +77,7 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 	case strings.Contains(strings.Join(own.Status.Errors, " "), "CORRUPT"): // of any member, because etcd may blame the wrong one
 		return nil, errors.New("the cluster has the alarm CORRUPT")
 	}
+
 	switch revision, err := own.Revision(ctx); {
 	case etcdapi.IsDenied(err):
 		return nil, err
@@ -84,6 +86,7 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 	case revision <= 1 && t.Settings.Policy.Group: // see wasNeverUsed
 		return nil, errors.New("the cluster has never been written to")
 	}
+
 	return own, nil
 }
 
@@ -92,15 +95,18 @@ func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember
 	if err != nil {
 		return none, err
 	}
+
 	db := frequent.OwnDatabase{Etcd: own, DataDir: t.Settings.Policy.DataDir, Recipients: r.Recipients}
 	outcome, err := r.Advance(ctx, db)
 	if !errors.Is(err, backup.ErrWentBack) {
 		return outcome, err
 	}
+
 	t.Job.Log.Warnf("%v: starting a new timeline", err)
 	if r.Timeline, err = backup.EnsureTimeline(ctx, own.Store, d.ClusterID, r.Timeline.ID); err != nil {
 		return none, err
 	}
+
 	return r.Advance(ctx, db)
 }
 
@@ -118,20 +124,25 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 	if r.Recipients, err = t.Job.Recipients.Read(); err != nil {
 		return r, err
 	}
+
 	if len(r.Recipients) == 0 {
 		if err := t.checkPlainIsMeant(ctx, own.Store, d.ClusterID); err != nil {
 			return r, err
 		}
 	}
+
 	if r.Timeline, err = t.Settings.KeyCopy().EnsureTimeline(ctx, own.Store, d.ClusterID); err != nil || !t.Job.HasBucket() {
 		return r, err
 	}
+
 	if r.Keys, err = t.Settings.ManifestKeys(""); err != nil {
 		return r, err
 	}
+
 	if r.Origin, err = t.readOrigin(ctx, own.Store, d.ClusterID); err != nil {
 		return r, err
 	}
+
 	r.Store, _, err = backup.OpenBucket(*t.Job.at, t.Settings.Bucket)
 	return r, err
 }
@@ -150,15 +161,18 @@ func (t Tick) readOrigin(ctx context.Context, store etcdapi.Store, cluster joine
 	if t.Job.Token == "" {
 		return 0, nil
 	}
+
 	markers, err := store.List(ctx, joiner.RestoredKeys)
 	if len(markers) == 0 {
 		return cluster, err
 	}
+
 	for _, marker := range markers {
 		if s := joiner.ParseRecovered(marker.Value).Succession; s.Cluster == cluster {
 			return s.Of, nil
 		}
 	}
+
 	return 0, nil
 }
 

@@ -65,12 +65,15 @@ func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show
 	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
 		return exit.Refused(fmt.Errorf("%w: run this as root, or pass a directory that you can write to as --dir", err))
 	}
+
 	if err != nil {
 		return err
 	}
+
 	if err := show(saved.Snapshot); err != nil {
 		return err
 	}
+
 	return j.Upload(ctx, h, saved, meter)
 }
 
@@ -79,21 +82,26 @@ func (j *Job) Upload(ctx context.Context, h *host.Host, saved backup.Saved, mete
 	if warning := j.Warning(); warning != "" {
 		j.Log.Warn(warning)
 	}
+
 	var uploadErr error
 	if j.leavesHost() {
 		uploadErr = h.ConfirmUploads(ctx, rollout.ReportTimeout)
 	}
+
 	if uploadErr != nil {
 		uploadErr = fmt.Errorf("not uploaded: %w", uploadErr)
 	} else {
 		uploadErr = errors.Join(uploadToBucket(ctx, h, j.at, saved, meter), j.runProgram(ctx, j.trustedProgram, saved.File))
 	}
+
 	if saved.Manifest.Quorum {
 		Recorder{Settings: h.Settings, Store: h.Store, Log: h.Reporter.Log}.Record(ctx, h.Last, j.leavesHost(), uploadErr)
 	}
+
 	if uploadErr != nil {
 		return exit.NotNow(fmt.Errorf("%s was saved, but %w", saved.File, uploadErr))
 	}
+
 	j.recordUpload(time.Now())
 	return nil
 }
@@ -105,6 +113,7 @@ func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, save
 	if at == nil {
 		return nil
 	}
+
 	keys, keysErr := h.Settings.ManifestKeys("")
 	remote, _, err := backup.OpenBucket(*at, h.Settings.Bucket)
 	var m backup.Manifest
@@ -112,9 +121,11 @@ func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, save
 		saved.Manifest.Origin = OriginOf(h.Last, *saved.Cluster)
 		m, err = remote.Upload(ctx, saved, keys, meter)
 	}
+
 	if err != nil {
 		return fmt.Errorf("the bucket did not get it: %w", err)
 	}
+
 	h.Reporter.Log.Infof("uploaded %s (%s) to the bucket %s", m.Name, format.Bytes(m.Size), at.Bucket)
 	return nil
 }
@@ -139,14 +150,17 @@ func (j *Job) initUploadMetric() {
 	if j.MetricsDir == "" {
 		return
 	}
+
 	file := filepath.Join(j.MetricsDir, MetricsFile)
 	if _, err := os.Stat(file); err != nil {
 		j.recordUpload(time.Time{})
 		return
 	}
+
 	if isMeantToUpload(j.Config) || isMeantToUpload(backup.ReadConfig(j.Env)) {
 		return
 	}
+
 	if err := os.Remove(file); err != nil {
 		j.Log.Warn(err)
 	}

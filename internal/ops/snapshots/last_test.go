@@ -56,6 +56,7 @@ func TestRetryAfterFailedLogin(t *testing.T) {
 					w.WriteHeader(c.status)
 				}
 			}))
+
 			defer mock.Close()
 			root := t.TempDir()
 			profile := "[default]\n" + strings.NewReplacer("MOCK", mock.URL, "ROOT", root).Replace(c.profile)
@@ -64,6 +65,7 @@ func TestRetryAfterFailedLogin(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			writeFile(t, root+"/config", profile)
 			writeFile(t, root+"/sys/class/dmi/id/sys_vendor", c.vendor)
 			log, _ := logtest.NewNullLogger()
@@ -72,6 +74,7 @@ func TestRetryAfterFailedLogin(t *testing.T) {
 				defer writeFile(t, root+"/keys", keysAsJSON)
 				return store.UploadStream(t.Context(), "snapshot", strings.NewReader("data"), 4, new(atomic.Int64))
 			})
+
 			if (attempts.Load() > 1) != c.isRetried || (err == nil) != c.isRetried {
 				t.Errorf("after %d attempts: %v", attempts.Load(), err)
 			}

@@ -39,6 +39,7 @@ func hasLeft(d joiner.Disk, hasStarted bool, ask func() joiner.Status) bool {
 	if !s.Quorum {
 		return d.RemovalLogged
 	}
+
 	isUnlistedWithoutData := s.Data == joiner.OwnNone && s.Self == 0
 	return s.Data == joiner.OwnRemoved || isUnlistedWithoutData
 }

@@ -41,6 +41,7 @@ func newMember(t *testing.T) member {
 	for i := range m.Cluster.Members {
 		m.Cluster.Members[i].ClientURLs = []string{m.etcd.URL()}
 	}
+
 	m.Disk.Members = m.Cluster.Members
 	h := m.Host
 	h.Settings.Backup = backup.Config{Dir: t.TempDir(), Keep: 7, Every: "auto"}
@@ -88,13 +89,16 @@ func TestTicksAndTheirWindow(t *testing.T) {
 	if outcome := m.tick(); outcome != "skipped" || !m.observe().FrequentOff {
 		t.Errorf("without the setting: %s, %+v", outcome, m.observe())
 	}
+
 	m.config.Every = "auto"
 	if outcomes := m.tick() + " " + m.tick(); outcomes != "saved not-due" {
 		t.Errorf("got %s", outcomes)
 	}
+
 	if f := m.observe(); f.Window().From.IsZero() || f.Window().Shrunk || f.Direct.PlainDir != "" {
 		t.Errorf("got %+v", f)
 	}
+
 	m.encrypt()
 	m.tick()
 	if r := m.observe().Direct; r.PlainDir != m.config.Dir {

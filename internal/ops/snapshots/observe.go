@@ -32,16 +32,19 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) catalog.BackupFa
 	if !s.Quorum || s.Cluster.API == "v2" {
 		return catalog.BackupFacts{}
 	}
+
 	f, err := o.readCluster(ctx, s)
 	if err != nil {
 		return catalog.BackupFacts{}
 	}
+
 	if s.Data != joiner.OwnMember {
 		to := backup.Config{Bucket: o.Settings.Backup.ReadFrom()}
 		f.Direct = o.inspectFromOutside(ctx, to, f)
 		f.Direct = o.withFrequent(ctx, to, f, s)
 		return f
 	}
+
 	f.Timeline = o.Settings.KeyCopy().IfDeleted(f.Timeline, s.Cluster.ID)
 	if _, invalid := o.Settings.Backup.Location(); invalid != nil {
 		f.Direct = o.Settings.Backup.Report()
@@ -49,6 +52,7 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) catalog.BackupFa
 	} else {
 		f.Direct = o.Inspect(ctx, o.Settings.Backup, f.Timeline)
 	}
+
 	f.Direct = o.withFrequent(ctx, o.Settings.Backup, f, s)
 	f.Direct = o.withPlainLeftovers(ctx, f.Direct)
 	_, isOn := o.Settings.Backup.Schedule()
@@ -58,6 +62,7 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) catalog.BackupFa
 	if f.Direct.Kind != "" && (f.Direct.Error == "" || !hasReported) {
 		f.Hosts[s.Self] = f.Direct
 	}
+
 	return f
 }
 
@@ -66,9 +71,11 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f catalog.B
 	if f.Timeline, err = backup.ReadTimeline(ctx, o.Store, s.Cluster.ID); err != nil {
 		return f, err
 	}
+
 	if f.History, err = backup.ReadHistory(ctx, o.Store); err != nil {
 		return f, err
 	}
+
 	infos, err := hostinfo.ReadAll(ctx, o.Store)
 	for _, m := range s.Cluster.Members {
 		r := infos[m.ID].Backup
@@ -82,6 +89,7 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f catalog.B
 		}
 		f.Hosts[m.ID] = r
 	}
+
 	return f, err
 }
 
@@ -105,6 +113,7 @@ func (o Observer) Inspect(ctx context.Context, to backup.Config, t catalog.Timel
 	if r.Kind == catalog.ToProgram {
 		return r
 	}
+
 	found, err := inTime(ctx, o.Timeout, func(ctx context.Context) (backup.Stored, error) { return o.newest(ctx, to, t) })
 	switch {
 	case r.Kind == catalog.ToDirectory && errors.Is(err, fs.ErrPermission):
@@ -116,6 +125,7 @@ func (o Observer) Inspect(ctx context.Context, to backup.Config, t catalog.Timel
 		r.Timeline = t.ID
 		r.LacksSignature = found.LacksSignature
 	}
+
 	return r
 }
 
@@ -125,6 +135,7 @@ func inTime[T any](ctx context.Context, timeout time.Duration, read func(context
 	if deadline, limited := ctx.Deadline(); limited {
 		timeout = min(timeout, time.Until(deadline)*9/10)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var found T
@@ -132,9 +143,11 @@ func inTime[T any](ctx context.Context, timeout time.Duration, read func(context
 		found, err = read(ctx)
 		return err
 	}).Await(ctx)
+
 	if !finished {
 		return none, errors.New("it did not answer in time")
 	}
+
 	return found, err
 }
 
@@ -160,10 +173,12 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Config, f catalog.
 			r.Frequent.Began = time.Time{}
 		}
 	}
+
 	isReadable := r.Kind != "" && r.Error == "" && f.Timeline.ID != ""
 	if !isReadable || isOffEverywhere {
 		return r
 	}
+
 	found, err := inTime(ctx, o.Timeout, func(ctx context.Context) (none frequent.Summary, err error) {
 		store, err := backup.OpenStore(to.WriteTo(), o.Settings.Bucket)
 		if err != nil {
@@ -171,16 +186,20 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Config, f catalog.
 		}
 		return frequent.Inspect(ctx, store, o.Settings.SigningKeys(), f.Timeline.ID)
 	})
+
 	r.Confirmed = found.Newest.Confirmed
 	if err != nil {
 		return r
 	}
+
 	if isOnHere {
 		r.Frequent = r.Frequent.After(f.Timeline.ID, r.Confirmed, f.Now, schedule.MaxAge(largestDatabase(s.Cluster)))
 	}
+
 	if isOnHere || r.Kind == catalog.ToBucket {
 		r.Frequent = r.Frequent.WithWindow(found.Window, f.Now)
 	}
+
 	return r
 }
 
@@ -189,6 +208,7 @@ func (o Observer) withPlainLeftovers(ctx context.Context, r catalog.BackupReport
 	if !r.Encrypts {
 		return r
 	}
+
 	dir := backup.Directory(o.Settings.Backup.Directory())
 	listing, _ := inTime(ctx, o.Timeout, func(ctx context.Context) (none backup.Listing, err error) {
 		files, err := dir.List(ctx)
@@ -197,10 +217,12 @@ func (o Observer) withPlainLeftovers(ctx context.Context, r catalog.BackupReport
 		}
 		return backup.Catalog{Stores: []backup.Store{dir}}.List(ctx)
 	})
+
 	if plain := listing.PlainLeftovers(); len(plain) > 0 {
 		r.PlainDir = string(dir)
 		r.PlainUntil = plain[len(plain)-1].Time
 	}
+
 	return r
 }
 

@@ -32,6 +32,7 @@ func ReadOtherHosts(dataDir string, d joiner.Disk) (others []OtherHost) {
 		keys, err = keyspace.Read(db, size, func(key []byte) bool { return bytes.HasPrefix(key, []byte(hostinfo.Prefix)) })
 		return err
 	})
+
 	startOf := func(member joiner.ID) time.Time {
 		info, _ := hostinfo.Parse(keys[hostinfo.Key(member)].GetValue())
 		if info.Backup.Kind == catalog.ToBucket {
@@ -39,6 +40,7 @@ func ReadOtherHosts(dataDir string, d joiner.Disk) (others []OtherHost) {
 		}
 		return info.Backup.Frequent.Window.From
 	}
+
 	// The timers of hosts that were set up together start a little apart.
 	own := cmp.Or(startOf(d.MemberID), time.Now()).Add(-5 * time.Minute)
 	for _, m := range d.Members {
@@ -46,6 +48,7 @@ func ReadOtherHosts(dataDir string, d joiner.Disk) (others []OtherHost) {
 			others = append(others, OtherHost{Name: m.Name, From: from, IsLonger: !from.IsZero() && from.Before(own)})
 		}
 	}
+
 	return others
 }
 

@@ -43,6 +43,7 @@ func (r Recorder) Record(ctx context.Context, o joiner.Observation, triedUpload 
 	if s.Data != joiner.OwnMember {
 		return
 	}
+
 	store := r.Store(s.Cluster.ID)
 	now := time.Now().UTC().Truncate(time.Second)
 	if uploadErr != nil {
@@ -51,6 +52,7 @@ func (r Recorder) Record(ctx context.Context, o joiner.Observation, triedUpload 
 		}
 		return
 	}
+
 	upload := backup.UploadNone
 	if triedUpload {
 		upload = backup.UploadDone
@@ -58,16 +60,20 @@ func (r Recorder) Record(ctx context.Context, o joiner.Observation, triedUpload 
 			r.Log.Warnf("status and doctor may still show an earlier upload that failed: %v", err)
 		}
 	}
+
 	skippedUpload := !triedUpload && r.Settings.Backup.Uploads() // by --bucket=no, so it says nothing about the cluster's backups
 	if skippedUpload {
 		return
 	}
+
 	if err := backup.UpdateHistory(ctx, store, s.Cluster.ID, r.Settings.Backup, now); err != nil {
 		r.Log.Warnf("the cluster has not recorded how it is backed up: %v", err)
 	}
+
 	if !r.Settings.Policy.Group {
 		return
 	}
+
 	record := backup.Record{Cluster: s.Cluster.ID, Saved: now, Secrets: r.Settings.CAs.IDs(), Upload: upload}
 	if err := store.Put(ctx, etcdapi.Key{Name: backup.RecordKey, Value: record.Value()}); err != nil {
 		r.Log.Warnf("the snapshot is not recorded in the cluster, so a member with an older release may save another: %v", err)

@@ -17,10 +17,12 @@ func TestExpiredHeartbeatIsSeenFromOutside(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o, _ := hosttest.New(t, 3).Host.Observe(ctx)
 	if _, err := WriteHeartbeat(ctx, token, o, tokenstore.Beat{}); err != nil {
 		t.Fatal(err)
 	}
+
 	o.Disk = joiner.Disk{}
 	for age, isExpired := range map[time.Duration]bool{time.Minute: false, time.Hour: true} {
 		s3.SetFault(func(w http.ResponseWriter, r *http.Request, next http.Handler) {

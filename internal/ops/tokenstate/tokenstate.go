@@ -48,13 +48,16 @@ func FindProblem(ctx context.Context, token discovery.Source, p joiner.Policy, o
 	if isBucket && seesClusterFromOutside {
 		return expiredHeartbeat(ctx, inBucket)
 	}
+
 	if o.Discovery.Error == "" || o.Discovery.Listed() || !o.Disk.Running {
 		return problem
 	}
+
 	timeout := tokenTimeout
 	if deadline, limited := ctx.Deadline(); limited {
 		timeout = min(timeout, time.Until(deadline)*9/10)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	o.Discovery = token.Look(ctx)
@@ -85,10 +88,12 @@ func ExplainAbsence(ctx context.Context, token *tokenstore.Source, p joiner.Poli
 	if token == nil || !noMemberAnswers || lacksSecret {
 		return result
 	}
+
 	why := joiner.WhyNot(p, o)
 	if why.Reason != joiner.ClusterUnreachable {
 		return result
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
 	state, err := token.Read(ctx)
@@ -96,8 +101,10 @@ func ExplainAbsence(ctx context.Context, token *tokenstore.Source, p joiner.Poli
 	if err != nil || text == "" {
 		return result
 	}
+
 	if state.Phase() != buckettoken.Registering && o.Contacts > 0 {
 		text = fmt.Sprintf("%s; %s", text, why.Text)
 	}
+
 	return exit.NotNow(errors.New(text)).WithHint(hint)
 }

@@ -18,6 +18,7 @@ func isolate(p plan) error {
 	if err := syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_SLAVE, ""); err != nil {
 		return fmt.Errorf("keep its mounts from reaching the host: %w", err)
 	}
+
 	for _, path := range p.Protected {
 		if err := makeReadOnly(path); err != nil {
 			return fmt.Errorf("make %s read-only: %w", path, err)
@@ -33,6 +34,7 @@ func isolate(p plan) error {
 	if err := setLoopbackUp(); err != nil {
 		return fmt.Errorf("set up a private network: %w", err)
 	}
+
 	_ = os.WriteFile(firstPortFile, p.FirstPort, 0) // a container may deny it, and only ports below 1024 need it
 	for _, ip := range p.Addresses {
 		if ip.IsLoopback() || ip.IsUnspecified() {
@@ -42,6 +44,7 @@ func isolate(p plan) error {
 			return fmt.Errorf("add %s to a private network: %w", ip, err)
 		}
 	}
+
 	return nil
 }
 
@@ -67,6 +70,7 @@ func makeReadOnly(path string) error {
 	if err != nil && path != "/" {
 		return makeReadOnly(filepath.Dir(path))
 	}
+
 	var mount unix.Statfs_t
 	if err := unix.Statfs(target, &mount); err != nil || mount.Flags&unix.ST_RDONLY != 0 {
 		return err
@@ -77,6 +81,7 @@ func makeReadOnly(path string) error {
 	if errors.Is(err, syscall.EINVAL) && target != "/" { // not a mount point
 		return makeReadOnly(filepath.Dir(target))
 	}
+
 	return err
 }
 
@@ -121,6 +126,7 @@ func addToLoopback(ip netip.Addr) error {
 	if ip.Is6() {
 		request.Address.Family = syscall.AF_INET6
 	}
+
 	request.Attribute = syscall.RtAttr{Len: uint16(syscall.SizeofRtAttr + ip.BitLen()/8), Type: syscall.IFA_LOCAL}
 	message, _ := binary.Append(nil, binary.NativeEndian, request) // all fields have a fixed size
 
@@ -129,16 +135,20 @@ func addToLoopback(ip netip.Addr) error {
 		return err
 	}
 	defer syscall.Close(fd)
+
 	if _, err := syscall.Write(fd, append(message, ip.AsSlice()...)); err != nil {
 		return err
 	}
+
 	reply := make([]byte, 256)
 	if _, err := syscall.Read(fd, reply); err != nil {
 		return err
 	}
+
 	if code := int32(binary.NativeEndian.Uint32(reply[syscall.SizeofNlMsghdr:])); code != 0 {
 		return syscall.Errno(-code)
 	}
+
 	return nil
 }
 

@@ -37,6 +37,7 @@ func TestMountsWithoutSystemd(t *testing.T) {
 	if err := syscall.Unshare(syscall.CLONE_NEWNS); err != nil {
 		t.Skipf("needs root: %v", err)
 	}
+
 	must(t, syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_SLAVE, ""))
 	dir := t.TempDir()
 

@@ -85,6 +85,7 @@ func newPlan(s Start) (p plan, err error) {
 	if err != nil {
 		return p, err
 	}
+
 	if p.Invocation, err = conf.Invocation(clusterOfOne(s, changed), configFile); err != nil {
 		return p, err
 	}
@@ -100,6 +101,7 @@ func newPlan(s Start) (p plan, err error) {
 	for _, w := range s.writtenPaths() {
 		p.Protected = append(p.Protected, w.Path)
 	}
+
 	p.FirstPort, _ = os.ReadFile(firstPortFile) // without it, the kernel's default applies
 	p.User, err = s.user()
 	return p, err
@@ -142,6 +144,7 @@ func (p *plan) redirect(s Start) (changed map[string]string, err error) {
 			changed[flag] = value
 		}
 	}
+
 	return changed, nil
 }
 
@@ -175,6 +178,7 @@ func logOutputs(list string, rotates bool) string {
 			outputs[i] = logPrefix + strconv.Itoa(slices.Index(strings.Split(list, ","), output))
 		}
 	}
+
 	return strings.Join(outputs, ",")
 }
 
@@ -210,6 +214,7 @@ func (p *plan) listen(flag, list string) (string, error) {
 			p.Clients = append(p.Clients, net.JoinHostPort(u.Hostname(), u.Port()))
 		}
 	}
+
 	return strings.Join(urls, ","), nil
 }
 
@@ -243,14 +248,17 @@ func issue(h *membercerts.Host) (map[string][]byte, error) {
 	if h == nil {
 		return nil, nil
 	}
+
 	key, err := secret.NewKey()
 	if err != nil {
 		return nil, err
 	}
+
 	cert, err := h.CAs[0].Issue(secret.Member(h.Names...), &key.PublicKey, time.Now(), time.Minute)
 	if err != nil {
 		return nil, err
 	}
+
 	keyPEM, err := secret.KeyPEM(key)
 	return map[string][]byte{membercerts.CAFile: h.CAs.PEM(), membercerts.MemberFile: secret.CertificatePEM(cert), membercerts.MemberKeyFile: keyPEM}, err
 }

@@ -38,12 +38,15 @@ func TestPlanNamesNothingOfTheMember(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if want := []string{"--log-level", "warning"}; !slices.Equal(p.Args, want) {
 		t.Errorf("the flags are %q, want %q", p.Args, want)
 	}
+
 	if env := strings.Join(p.Env, " "); strings.Contains(env, "real") || !strings.Contains(env, "GOGC=50") {
 		t.Errorf("the variables are %s", env)
 	}
+
 	if want := []string{"127.0.0.1:62379", "192.0.2.1:2379"}; !slices.Equal(p.Clients, want) {
 		t.Errorf("clients connect to %q, want %q", p.Clients, want)
 	}
@@ -112,6 +115,7 @@ func TestLogOutputs(t *testing.T) {
 			t.Errorf("logOutputs(%q) = %q, want %q", list, got, want)
 		}
 	}
+
 	if got := logOutputs("/tmp", true); got != "/dev/pts/log0" {
 		t.Errorf("a directory that rotation would rename becomes %q, want a file of the trial", got)
 	}
@@ -146,6 +150,7 @@ func TestTrialHasItsOwnCertificates(t *testing.T) {
 			t.Errorf("variables = %q, want %s", p.Env, want)
 		}
 	}
+
 	if _, err := tls.X509KeyPair(files[membercerts.MemberFile], files[membercerts.MemberKeyFile]); err != nil {
 		t.Errorf("the issued files are no key pair: %v", err)
 	}

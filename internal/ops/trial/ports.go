@@ -39,9 +39,11 @@ func tryBind(address netip.AddrPort) error {
 		return err
 	}
 	defer syscall.Close(fd)
+
 	if err := syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err != nil {
 		return err
 	}
+
 	return syscall.Bind(fd, at)
 }
 
@@ -77,6 +79,7 @@ func listeningSockets(member uint32) (s sockets) {
 			s.others = append(s.others, parseSocketAddress(fields[addressField]))
 		}
 	}
+
 	return s
 }
 
@@ -114,5 +117,6 @@ func openFilesOfUnit(pid uint32) map[string]bool {
 			}
 		}
 	}
+
 	return open
 }

@@ -48,6 +48,7 @@ func newProbe(s Start, p plan) probe {
 	if !s.Unit.Execution.OwnNetwork {
 		pr.Listeners = p.listeners
 	}
+
 	if !s.isOn("socket-reuse-port") {
 		pr.Member = s.Unit.MainPID
 	}
@@ -62,6 +63,7 @@ func newProbe(s Start, p plan) probe {
 		w.MayBePrepared = changesOwner || s.Settings.Next.MayPrepare(w.Path)
 		pr.Paths = append(pr.Paths, w)
 	}
+
 	return pr
 }
 
@@ -78,6 +80,7 @@ func (s Start) writtenPaths() (paths []writtenPath) {
 	for _, name := range []string{".", "member", "member/snap"} {
 		add("data-dir", filepath.Join(data, name), storage)
 	}
+
 	if wal == "" {
 		add("data-dir", filepath.Join(data, "member/wal"), storage)
 	} else if entries, _ := os.ReadDir(wal); len(entries) > 0 { // etcd replaces an empty one
@@ -91,6 +94,7 @@ func (s Start) writtenPaths() (paths []writtenPath) {
 			add(o.Flag, o.Path, logFile)
 		}
 	}
+
 	return paths
 }
 
@@ -118,6 +122,7 @@ func (p probe) run() (reason string, err error) {
 			return fmt.Sprintf("it cannot write %s (%s) as the user and in the sandbox of its unit: %v", w.Path, w.Flag, err), nil
 		}
 	}
+
 	return "", nil
 }
 
@@ -141,6 +146,7 @@ func (w writtenPath) access() error {
 	case info.Mode().Type() == fs.ModeSocket, w.Path == "/dev/tty": // a service has no terminal
 		return syscall.ENXIO
 	}
+
 	return unix.Access(w.Path, unix.W_OK)
 }
 

@@ -33,6 +33,7 @@ func TestAccessToWrittenPaths(t *testing.T) {
 			t.Errorf("error for %s = %v, want %v", name, got, c.want)
 		}
 	}
+
 	if entries, _ := os.ReadDir(dir); len(entries) != 2 {
 		t.Errorf("files afterwards = %v, want the same two", entries)
 	}

@@ -88,6 +88,7 @@ func viewOf(s Start, unit service) view {
 	if unit.ignoresSandbox() {
 		return view{}
 	}
+
 	v := view{
 		protectSystem: get[string](unit, "ProtectSystem"),
 		protectHome:   get[string](unit, "ProtectHome"),
@@ -114,9 +115,11 @@ func viewOf(s Start, unit service) view {
 	if isBelow(self, "/home", "/root", "/run/user") && v.hidesHome() {
 		v.protectHome = "read-only"
 	}
+
 	if isBelow(self, "/tmp", "/var/tmp") && v.privateTmp {
 		v.readOnlyBinds = append(v.readOnlyBinds, bindMount{Source: self, Destination: self})
 	}
+
 	return v
 }
 
@@ -192,6 +195,7 @@ func missingPath(s Start, unit service) string {
 			required = append(required, m.Source)
 		}
 	}
+
 	required = append(required, s.optionalIfCreated(s.Unit.Execution.Credentials)...)
 
 	for _, path := range required {
@@ -200,6 +204,7 @@ func missingPath(s Start, unit service) string {
 			return path
 		}
 	}
+
 	return ""
 }
 

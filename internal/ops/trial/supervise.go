@@ -51,9 +51,11 @@ func supervise(ctx context.Context, caller io.ReadWriter, run func(context.Conte
 	} else {
 		o.Exit, err = run(ctx, r.plan)
 	}
+
 	if err != nil {
 		o.Error = err.Error()
 	}
+
 	_ = json.NewEncoder(caller).Encode(o) // fails only if the caller is gone
 	return nil
 }
@@ -70,6 +72,7 @@ func runIsolated(ctx context.Context, p plan) (reason string, err error) {
 	if err := isolate(p); err != nil {
 		return "", err
 	}
+
 	if err := p.writeFiles(workDir, os.Getenv("CREDENTIALS_DIRECTORY")); err != nil {
 		return "", err
 	}
@@ -89,6 +92,7 @@ func runUnshared(ctx context.Context, p plan, namespaces uintptr) (reason string
 	if p.IsUnshared {
 		return "", errors.New("its namespaces cannot be told from those of the host")
 	}
+
 	p.IsUnshared = true
 
 	conn, err := connectTo(func(program string, stdin *os.File) error {
@@ -98,6 +102,7 @@ func runUnshared(ctx context.Context, p plan, namespaces uintptr) (reason string
 		second.SysProcAttr = inNew(namespaces)
 		return second.Start()
 	})
+
 	if err != nil {
 		return "", fmt.Errorf("namespaces cannot be created on this host: %w", err)
 	}
@@ -109,6 +114,7 @@ func runUnshared(ctx context.Context, p plan, namespaces uintptr) (reason string
 	case o.Error != "":
 		return "", errors.New(o.Error)
 	}
+
 	return o.Exit, err
 }
 
@@ -140,6 +146,7 @@ func (p plan) runEtcd(ctx context.Context, dir string, notifications net.PacketC
 			stop(served)
 		}
 	}()
+
 	_ = etcd.Wait() // ProcessState has the result
 
 	switch {
@@ -150,6 +157,7 @@ func (p plan) runEtcd(ctx context.Context, dir string, notifications net.PacketC
 	case ctx.Err() != nil:
 		return "", errTimeout
 	}
+
 	return "", fmt.Errorf("etcd was ended by a %s", etcd.ProcessState)
 }
 
@@ -174,6 +182,7 @@ func (p plan) writeFiles(dir, credentialsDir string) error {
 			return err
 		}
 	}
+
 	return os.Chown(dir, p.User.UID, p.User.GID)
 }
 

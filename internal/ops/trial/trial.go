@@ -76,6 +76,7 @@ func (r *runner) try(ctx context.Context, s Start) *startcheck.Problem {
 		}
 		return &startcheck.Problem{Text: untried + err.Error(), Uncertain: true}
 	}
+
 	if o.Exit == "" {
 		return r.probe(ctx, s, p)
 	}
@@ -86,6 +87,7 @@ func (r *runner) try(ctx context.Context, s Start) *startcheck.Problem {
 		problem.Text += " (unless the unit provides a file that the trial lacked)"
 		problem.Uncertain = true
 	}
+
 	return problem
 }
 
@@ -103,6 +105,7 @@ func (r *runner) probe(ctx context.Context, s Start, p plan) *startcheck.Problem
 	case o.Exit != "":
 		return &startcheck.Problem{Place: s.placeOf(o.Exit), Text: "etcd would exit: " + o.Exit, Uncertain: !s.Unit.Up}
 	}
+
 	return nil
 }
 
@@ -125,9 +128,11 @@ func (r *runner) outcomeOf(ctx context.Context, s Start, p plan) (outcome, error
 	if o.Exit == "" { // the operator may fix the cause in a way that the fingerprint does not show
 		r.outcomes.Store(key, o)
 	}
+
 	if o.Error != "" {
 		return o, errors.New(o.Error)
 	}
+
 	return o, nil
 }
 
@@ -175,6 +180,7 @@ func (s Start) seesSameFiles(user account.Account) bool {
 	if conf.File != "" {
 		paths = append(paths, conf.File)
 	}
+
 	return s.Settings.Next.SeesSameFiles(paths)
 }
 
@@ -198,9 +204,11 @@ func (s Start) placeOf(reason string) string {
 			byValue = append(byValue, v.Place)
 		}
 	}
+
 	if len(byName) == 0 {
 		byName = byValue
 	}
+
 	slices.Sort(byName)
 	return strings.Join(slices.Compact(byName), ", ")
 }

@@ -73,6 +73,7 @@ func askSupervisor(ctx context.Context, systemd manager, s Start, r request) (o 
 		_, err := systemd.StartTransientUnitContext(ctx, name, "fail", append(properties, transient(program, stdin)...), nil)
 		return err
 	})
+
 	if err != nil {
 		return o, fmt.Errorf("start %s: %w", name, err)
 	}
@@ -82,12 +83,15 @@ func askSupervisor(ctx context.Context, systemd manager, s Start, r request) (o 
 	if o.Exit != "" && len(images) > 0 {
 		return outcome{Error: "without the unit's MountImages=, " + o.Exit}, nil
 	}
+
 	if err == nil {
 		return o, nil
 	}
+
 	if path := missingPath(s, unit); path != "" && ctx.Err() == nil {
 		return outcome{Exit: fmt.Sprintf("%s names %s, which does not exist: create it, or correct the unit", s.Unit.Name, path)}, nil
 	}
+
 	return o, fmt.Errorf("it has not finished, and journalctl -u %s says why", name)
 }
 
@@ -140,10 +144,12 @@ func probeSandbox(s Start, unit service, p probe) []dbus.Property {
 	if families := get[addressFamilies](unit, "RestrictAddressFamilies"); len(families.Names) > 0 {
 		properties = append(properties, property("RestrictAddressFamilies", families))
 	}
+
 	if p.User.UID == 0 { // a probe that becomes another user needs capabilities for that, and then loses them
 		properties = append(properties, inherit[uint64](unit, "CapabilityBoundingSet")...)
 		properties = append(properties, list("SupplementaryGroups", append(strings.Fields(s.Unit.Group), s.Unit.Groups...))...)
 	}
+
 	return properties
 }
 
@@ -169,10 +175,12 @@ func connectTo(start func(program string, stdin *os.File) error) (net.Conn, erro
 	if err != nil {
 		return nil, err
 	}
+
 	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		return nil, err
 	}
+
 	syscall.CloseOnExec(fds[0]) // a child must not keep the trial alive
 	syscall.CloseOnExec(fds[1])
 	ours := os.NewFile(uintptr(fds[0]), Command)
@@ -183,6 +191,7 @@ func connectTo(start func(program string, stdin *os.File) error) (net.Conn, erro
 	if err := start(program, theirs); err != nil {
 		return nil, err
 	}
+
 	return net.FileConn(ours)
 }
 

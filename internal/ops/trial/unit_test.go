@@ -28,6 +28,7 @@ func (f *fakeSystemd) StartTransientUnitContext(ctx context.Context, _, _ string
 	for _, p := range properties {
 		f.properties[p.Name] = p.Value
 	}
+
 	if f.run == nil {
 		return 0, nil
 	}
@@ -36,11 +37,13 @@ func (f *fakeSystemd) StartTransientUnitContext(ctx context.Context, _, _ string
 	if err != nil {
 		return 0, err
 	}
+
 	go func() {
 		stdin := os.NewFile(uintptr(fd), "stdin")
 		defer stdin.Close()
 		_ = supervise(context.WithoutCancel(ctx), stdin, f.run) // the caller then gets no reply
 	}()
+
 	return 0, nil
 }
 
@@ -55,6 +58,7 @@ func TestSupervisorRepliesFromASandbox(t *testing.T) {
 	if want := (outcome{Exit: "etcd", Error: "capabilities 1024"}); got != want {
 		t.Errorf("outcome = %+v, want %+v", got, want)
 	}
+
 	for name, want := range map[string]string{
 		"PrivateNetwork":    "true",
 		"ProtectSystem":     "strict",
@@ -95,6 +99,7 @@ func TestTrialEndsWithItsCaller(t *testing.T) {
 	if _, err := askSupervisor(caller, systemd, Start{}, request{}); err == nil {
 		t.Error("an interrupted trial has succeeded")
 	}
+
 	if cause := <-ended; !errors.Is(cause, context.Canceled) {
 		t.Errorf("the trial has ended with %v, want it to be cancelled before its timeout", cause)
 	}

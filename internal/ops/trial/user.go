@@ -43,11 +43,13 @@ func (s Start) user() (account.Account, error) {
 	for _, dir := range s.Unit.Execution.Managed {
 		a.UID = cmp.Or(a.UID, ownerOf(dir))
 	}
+
 	a.UID = cmp.Or(a.UID, nobody.UID)
 	a.GID = nobody.GID
 	if group, err := account.Lookup("", cmp.Or(u.Group, u.Name), nil); err == nil {
 		a.GID = group.GID
 	}
+
 	return a, err
 }
 

@@ -18,6 +18,7 @@ func TestSnapshotIsPlannedUnlessAllAreUpgraded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, c := range map[string]struct {
 		change func(*upgrading)
 		saves  bool
@@ -43,6 +44,7 @@ func TestSnapshotIsPlannedUnlessAllAreUpgraded(t *testing.T) {
 			if err != nil || strings.Contains(out.String(), "would save a snapshot") != c.saves || result.Changed != c.saves {
 				u.Errorf("changed is %t: %v\n%s", result.Changed, err, &out)
 			}
+
 			if written, _ := u.Keys.List(u.Context(), rollout.Prefix); len(written) > 0 || u.Events() != "" {
 				u.Errorf("the dry run has written %v, and done %q", written, u.Events())
 			}

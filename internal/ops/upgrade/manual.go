@@ -24,15 +24,18 @@ func EtcdOfVersion(ctx context.Context, version string, ownEtcd etcdbin.Source, 
 	if releaseErr != nil && found {
 		return etcdbin.Source{Binary: p.Etcd}, nil
 	}
+
 	if releaseErr != nil {
 		return ownEtcd, releaseErr
 	}
+
 	for _, candidate := range []etcdbin.Source{{Binary: p.Etcd, Given: !found}, {Binary: ownEtcd.Binary, Unit: ownEtcd.Unit, Given: ownEtcd.Given}} {
 		program := etcdbin.Program{Source: candidate}
 		if reported, _ := program.Release(ctx); reported == release {
 			return candidate, nil
 		}
 	}
+
 	return etcdbin.Source{Given: true, Version: release}, nil
 }
 
@@ -44,11 +47,13 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 	if err != nil {
 		return joiner.Plan{}, err
 	}
+
 	conf := h.Settings.EtcdConf
 	f := Facts{Policy: h.Settings.Policy, Observation: o}
 	if t.Name == "" && len(conf.Flags()) == 0 {
 		conf = etcdconf.OfEnviron(environ)
 	}
+
 	s, _ := joiner.StatusOf(f.Policy, o)
 	from := f.runningRelease(s)
 	next := startcheck.Program{Path: h.Etcd.EtcdPath(), Version: o.EtcdVersion, Release: o.EtcdRelease}
@@ -60,13 +65,16 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 			warnings = append(warnings, "; warning: "+p.String())
 		}
 	}
+
 	plan := joiner.DecideUpgrade(f.Policy, o)
 	if plan.Reason != joiner.UpgradeReady {
 		return plan, nil
 	}
+
 	for _, warning := range h.Patroni().RestartWarnings(ctx) {
 		warnings = append(warnings, "; warning: "+warning.String())
 	}
+
 	plan.Text += strings.Join(warnings, "")
 	if !o.EtcdRelease.SkipsOldEntries() && crashesOnLog(f.Policy, o.EtcdVersion) {
 		plan = joiner.Plan{
@@ -77,6 +85,7 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 			Hint:   manualSnapshotHint(o.EtcdVersion),
 		}
 	}
+
 	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && h.Settings.CheckPackages() == nil {
 		command := fmt.Sprintf("on all hosts, and run on one: elastic-etcd upgrade --to=%s", to)
 		if !h.Settings.CanSign() {
@@ -84,5 +93,6 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 		}
 		plan.Hint = fmt.Sprintf("install the package %s %s; or by hand: %s", etcdbin.PackageName(to), command, plan.Hint)
 	}
+
 	return plan, nil
 }

@@ -39,10 +39,12 @@ func (m Member) gatherFacts(ctx context.Context) (f Facts, err error) {
 	if f.Observation, err = m.Host.ObserveWithV2(ctx); err != nil {
 		return f, err
 	}
+
 	if f.Observation.Disk.V2.Logged {
 		r, err := datadir.ReadV2Replay(f.Policy.DataDir, f.Policy.WALDir)
 		f.OnlyV2Reads = err == nil && !r.Writes
 	}
+
 	for _, p := range m.Packages.Installed() {
 		r, err := etcdapi.LocalVersion(ctx, p.Etcd)
 		switch {
@@ -54,6 +56,7 @@ func (m Member) gatherFacts(ctx context.Context) (f Facts, err error) {
 			f.Installed = append(f.Installed, r)
 		}
 	}
+
 	return f, nil
 }
 
@@ -64,27 +67,33 @@ func (m Member) checkRoute(ctx context.Context, f Facts, first joiner.Version, g
 	if err == nil {
 		err = next.CheckPackages()
 	}
+
 	if err != nil {
 		return Route{}, exit.Refused(err)
 	}
+
 	r, err := f.Route(first, goal)
 	if err != nil {
 		return r, err
 	}
+
 	if err := m.Unit.CheckRestartAlone(ctx); err != nil && len(r.Steps) > 0 {
 		return r, err
 	}
+
 	currentEtcd := startcheck.Program{Version: r.From.Version, Release: r.From}
 	if next.Etcd.Binary != "" {
 		if installed, _ := etcdapi.LocalVersion(ctx, next.Etcd.Binary); installed == r.From {
 			currentEtcd.Path = next.Etcd.Binary
 		}
 	}
+
 	programs := m.programsOf(r)
 	problems := next.Next.CheckRoute(ctx, currentEtcd, programs...)
 	if len(programs) > 0 && !slices.ContainsFunc(problems, startcheck.Problem.IsFatal) { // CheckRoute omits the faults that the current etcd has too
 		problems = append(problems, slices.DeleteFunc(next.Next.Check(ctx, programs[0]), func(p startcheck.Problem) bool { return !p.IsFatal() })...)
 	}
+
 	var faults []string
 	for _, p := range problems {
 		if p.IsFatal() {
@@ -93,9 +102,11 @@ func (m Member) checkRoute(ctx context.Context, f Facts, first joiner.Version, g
 			r.Warnings = append(r.Warnings, p.String())
 		}
 	}
+
 	if len(faults) > 0 {
 		return r, exit.Refused(errors.New(strings.Join(faults, "; ")))
 	}
+
 	return r, checkRoom(f.Policy.DataDir)
 }
 
@@ -119,6 +130,7 @@ func (m Member) tryRoute(ctx context.Context, r Route) error {
 	if err != nil {
 		return exit.Refused(err)
 	}
+
 	next, err := m.Host.NextStart(ctx, t)
 	if err != nil {
 		return exit.Refused(err)
@@ -131,6 +143,7 @@ func (m Member) tryRoute(ctx context.Context, r Route) error {
 			return exit.Refused(fmt.Errorf("with etcd %s: %w", p.Release, err))
 		}
 	}
+
 	return nil
 }
 
@@ -140,23 +153,29 @@ func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) 
 	if m.Unit.Manager == nil {
 		return s, restart.ErrNoUnit
 	}
+
 	t, err := m.Unit.Reread(ctx)
 	if err != nil {
 		return s, err
 	}
+
 	if s, err = m.Host.NextStart(ctx, t); err != nil || !t.Unit.Stale {
 		return s, err
 	}
+
 	if m.DryRun {
 		m.Host.Reporter.Log.Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", t.Name)
 		return s, nil
 	}
+
 	if err := t.Reload(ctx); err != nil {
 		return s, err
 	}
+
 	if t, err = t.Reread(ctx); err != nil {
 		return s, err
 	}
+
 	return m.Host.NextStart(ctx, t)
 }
 
@@ -177,14 +196,17 @@ func (m Member) isDue(ctx context.Context, r Route, step joiner.Version) bool {
 	if len(r.Steps) == 0 || r.Steps[0].Version != step {
 		return false
 	}
+
 	record, _ := m.Packages.Read()
 	if r.From != r.Steps[0] || !record.InUse || record.Minor != step || record.Upgrade != nil {
 		return true
 	}
+
 	t, err := m.Unit.Reread(ctx)
 	if err != nil || !t.Unit.Up {
 		return true
 	}
+
 	changes, _ := restart.PendingChanges(ctx, m.Host, t) // a package may bring another build of the same release
 	return slices.ContainsFunc(changes, func(c restart.Change) bool { return c.Kind == restart.Binary })
 }
@@ -202,9 +224,11 @@ func (m Member) upgradeOneStep(ctx context.Context, f Facts, r Route, acceptOuta
 		f.Observation = o
 		return f.CheckReplacement(to)
 	})
+
 	if err == nil {
 		err = m.forceRaftSnapshot(ctx, from, to.Version)
 	}
+
 	if err != nil {
 		return err
 	}
@@ -223,12 +247,15 @@ func (m Member) upgradeOneStep(ctx context.Context, f Facts, r Route, acceptOuta
 			return undo(m.Packages, stopped, func() error { return m.checkRollback(ctx, from) })
 		},
 	})
+
 	if errors.Is(err, serving.ErrLost) && result.Action != restart.None { // the new etcd is running despite the error
 		return errors.Join(err, m.finish(to))
 	}
+
 	if err != nil || m.DryRun {
 		return err
 	}
+
 	return m.finish(to)
 }
 
@@ -239,6 +266,7 @@ func undo(packages etcdbin.Host, stopped bool, checkRollback func() error) (undo
 	if r.Upgrade == nil { // systemd has retried, and that start has already gone back to the old etcd
 		return true, nil
 	}
+
 	if stopped || r.Upgrade.Tx != 0 { // an earlier attempt may have opened the data
 		if err := checkRollback(); err != nil {
 			// The hint begins with restart because upgrade needs a quorum, which a cluster of one or two voters has
@@ -247,6 +275,7 @@ func undo(packages etcdbin.Host, stopped bool, checkRollback func() error) (undo
 				"elastic-etcd restart --if-changed && elastic-etcd upgrade --this-host --to=" + r.Upgrade.To.String())
 		}
 	}
+
 	overwritten := r.InUse && r.Minor == r.Upgrade.To // a patch release replaces the older one, so there is nothing to go back to
 	return !overwritten, packages.AbandonUpgrade()
 }
@@ -337,14 +366,18 @@ func (m Member) plan(ctx context.Context, t rollout.Task) (f Facts, r Route, ste
 	if err == nil {
 		step, err = etcdbin.ParseMinor(t.Version)
 	}
+
 	if err == nil {
 		f, err = m.awaitFacts(ctx)
 	}
+
 	if err == nil {
 		r, err = m.checkRoute(ctx, f, step, goal)
 	}
+
 	if err == nil {
 		err = m.tryRoute(ctx, r)
 	}
+
 	return f, r, step, err
 }

@@ -89,6 +89,7 @@ func TestUpgradeChecksAChangedUnit(t *testing.T) {
 	afterReload := func(change func(*upgrading)) func(*upgrading) {
 		return func(u *upgrading) { u.On[hosttest.Reload] = func() error { change(u); return nil } }
 	}
+
 	for name, c := range map[string]struct {
 		prepare func(*upgrading)
 		want    ending
@@ -113,12 +114,14 @@ func TestFactsRestOnEvidence(t *testing.T) {
 			u.Errorf("%v count as installed: %v", f.Installed, err)
 		}
 	})
+
 	onHost(t, "a log that cannot be read", 3, func(u *upgrading) {
 		u.Disk.V2.Logged = true
 		if f, err := u.run.gatherFacts(u.Context()); err != nil || f.OnlyV2Reads {
 			u.Errorf("it has only reads of the API v2: %t, %v", f.OnlyV2Reads, err)
 		}
 	})
+
 	onHost(t, "no observation", 3, func(u *upgrading) {
 		u.Fail(hosttest.Observe, errInjected)
 		_, err := u.run.gatherFacts(u.Context())
@@ -152,6 +155,7 @@ func TestUselessWaitFailsImmediately(t *testing.T) {
 				}
 				return c.objection
 			})
+
 			if !errors.Is(err, errInjected) || time.Since(began) > 0 {
 				u.Errorf("after %s: %v", time.Since(began), err)
 			}

@@ -116,5 +116,6 @@ func fillLog(ctx context.Context, timeout time.Duration, to joiner.Version, need
 				WithHint("run this command again, or " + manualSnapshotHint(to))
 		}
 	}
+
 	return nil
 }

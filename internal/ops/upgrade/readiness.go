@@ -89,6 +89,7 @@ func (r Readiness) read(ctx context.Context) (joiner.Readiness, error) {
 	if err != nil {
 		return "", fmt.Errorf("read the write-ahead log: %w", err)
 	}
+
 	var v2 joiner.V2Data
 	if r.status.Cluster.MayHaveV2() {
 		if v2 = datadir.ReadV2(p.DataDir, p.WALDir); v2.Unread != "" {
@@ -96,6 +97,7 @@ func (r Readiness) read(ctx context.Context) (joiner.Readiness, error) {
 		}
 		v2.At = r.v2Data(ctx, r.status.Cluster.ID).At
 	}
+
 	return readinessOf(log, v2, r.nextVersion()), nil
 }
 
@@ -125,5 +127,6 @@ func (r Readiness) write(ctx context.Context, found joiner.Readiness) error {
 	if err != nil {
 		return err
 	}
+
 	return r.store.Put(ctx, etcdapi.Key{Name: rollout.ReadinessKey(own.ID), Value: s.Sign(r.keys), Lease: lease})
 }

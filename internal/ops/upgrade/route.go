@@ -58,9 +58,11 @@ func (f Facts) status() (joiner.Status, error) {
 	if denial, denied := joiner.ShutOut(f.Policy, f.Observation); denied {
 		return s, exit.UnlessDone(denial)
 	}
+
 	if copied := joiner.CopiedData(f.Policy, f.Observation); copied != nil {
 		return s, exit.UnlessDone(*copied)
 	}
+
 	v := s.Cluster.Version
 	switch {
 	case !found || !s.Quorum:
@@ -73,6 +75,7 @@ func (f Facts) status() (joiner.Status, error) {
 		return s, exit.Refused(fmt.Errorf("cluster %s has version %s, but the oldest packaged version is %s: "+
 			"upgrade it to 3.4 by hand first (docs/restart.md)", s.Cluster.ID, v, etcdbin.Oldest))
 	}
+
 	return s, nil
 }
 
@@ -83,21 +86,25 @@ func (f Facts) FirstStep(goal Goal) (first joiner.Version, err error) {
 	if err != nil {
 		return first, err
 	}
+
 	c := s.Cluster
 	if c.Downgrading && goal.Minor.Minor <= c.Version.Minor { // the operator has enabled a downgrade
 		return goal.Minor, nil
 	}
+
 	for _, m := range c.Members {
 		if goal.isBelow(releaseOf(m)) {
 			return first, exit.Refused(fmt.Errorf("member %q runs etcd %s, which is newer than %s: %s", m.Name, releaseOf(m), goal, downgradeHint))
 		}
 	}
+
 	switch {
 	case goal.Minor.Minor < c.Version.Minor:
 		return first, exit.Refused(fmt.Errorf("cluster %s has version %s, which is newer than %s: %s", c.ID, c.Version, goal, downgradeHint))
 	case goal.Minor == c.Version, f.needsPatchFirst(c):
 		return c.Version, nil
 	}
+
 	return nextMinor(c.Version), nil
 }
 
@@ -140,17 +147,21 @@ func (f Facts) Route(firstStep joiner.Version, goal Goal) (r Route, err error) {
 	if err != nil {
 		return r, err
 	}
+
 	r.From = f.runningRelease(s)
 	if r.Steps, err = f.remainingSteps(r.From, firstStep, goal, s.Cluster.Downgrading); err != nil {
 		return r, err
 	}
+
 	o := f.Observation
 	if f.snapshotRemovesV2Reads(s.Cluster) {
 		o.Disk.V2.Logged = false
 	}
+
 	if len(r.Steps) > 0 && r.Steps[0].Version == nextMinor(r.From.Version) && r.From.Minor > s.Cluster.Version.Minor {
 		o = withMembersAt(o, r.From) // assume that the other members will complete the previous step
 	}
+
 	for _, step := range r.Steps {
 		o.EtcdRelease = step
 		o.EtcdVersion = step.Version
@@ -161,6 +172,7 @@ func (f Facts) Route(firstStep joiner.Version, goal Goal) (r Route, err error) {
 		r.Warnings = append(r.Warnings, statusAtStep.Cluster.UnmetConditions(step.Version)...)
 		o = withMembersAt(o, step)
 	}
+
 	return r, nil
 }
 
@@ -203,9 +215,11 @@ func (f Facts) remainingSteps(running joiner.Release, first joiner.Version, goal
 			steps = append(steps, installed)
 		}
 	}
+
 	if len(missing) > 0 {
 		return nil, exit.Refused(fmt.Errorf("the upgrade to etcd %s needs packages that are not installed: %s", goal, strings.Join(missing, " ")))
 	}
+
 	return steps, nil
 }
 
@@ -225,9 +239,11 @@ func withMembersAt(o joiner.Observation, r joiner.Release) joiner.Observation {
 			}
 		}
 	}
+
 	if r.Version.HasV2() && !harmsUpgrade(r) { // this release repairs lost promotions when it starts
 		o.Disk.LostPromotions = 0
 	}
+
 	return o
 }
 
@@ -238,6 +254,7 @@ func (f Facts) CheckReplacement(target joiner.Release) error {
 	if err != nil {
 		return err
 	}
+
 	if from := f.runningRelease(s); target.Version == nextMinor(from.Version) {
 		if err := CheckStepComplete(s, from.Version); err != nil && from.Minor > s.Cluster.Version.Minor {
 			return err
@@ -246,6 +263,7 @@ func (f Facts) CheckReplacement(target joiner.Release) error {
 			return err
 		}
 	}
+
 	o := f.Observation
 	o.EtcdRelease = target
 	o.EtcdVersion = target.Version

@@ -140,6 +140,7 @@ func TestUpgradeOfThisHost(t *testing.T) {
 	withSetting := func(variable string) func(*upgrading) {
 		return func(u *upgrading) { u.Next.Next = startcheck.Of(u.Loaded, etcdconf.OfEnviron([]string{variable})) }
 	}
+
 	for name, c := range map[string]struct {
 		voters  int
 		prepare func(*upgrading)

@@ -57,24 +57,29 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 			WithHint("give an adopted cluster a secret with elastic-etcd adopt --all, or for each minor version in sequence, run this on each host, " +
 				"which is safe to do on all hosts at the same time: elastic-etcd upgrade --this-host --to=MINOR")
 	}
+
 	f, err := r.gatherFacts(ctx)
 	if err != nil {
 		return err
 	}
+
 	first, err := f.FirstStep(r.Goal)
 	if err != nil {
 		return err
 	}
+
 	route, err := r.checkRoute(ctx, f, first, r.Goal)
 	if err != nil {
 		return r.cannotUpgrade(err)
 	}
+
 	status, _ := f.status()
 	seemsAtGoal := !r.isDue(ctx, route, first) && allRun(status, route.From) && route.From.Version == r.Goal.Minor
 	if !seemsAtGoal {
 		r.printRoute(f, status.Cluster.Members, first, route)
 		restart.WarnOfAllDependents(ctx, r.Host.Reporter.Log, r.Host.Store(status.Cluster.ID), r.Unit, status)
 	}
+
 	session, err := rolloutexec.Begin(ctx, r.Host, rolloutexec.Options{Title: r.result.Command, DryRun: r.DryRun, Yes: r.Yes, IgnorePatroni: r.IgnorePatroni})
 	if err != nil {
 		return err
@@ -93,6 +98,7 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	r.result.Changed = slices.ContainsFunc(r.result.Orders, func(o rolloutexec.Outcome) bool {
 		return slices.ContainsFunc(o.Hosts, func(h rolloutexec.HostOutcome) bool { return h.Took != nil || h.State == rolloutexec.Planned })
 	})
+
 	return err
 }
 
@@ -147,17 +153,21 @@ func (c procedure) run(ctx context.Context, clusterVersion, first joiner.Version
 	if err := c.guard(ctx, upgradeTask(first, goal)); err != nil {
 		return err
 	}
+
 	if err := c.checkAll(ctx, upgradeTask(first, goal)); err != nil {
 		return err
 	}
+
 	if err := c.save(ctx); err != nil {
 		return err
 	}
+
 	if first.Minor > clusterVersion.Minor { // an interrupted run may have exited just before it waited for this version
 		if err := c.awaitVersion(ctx, clusterVersion); err != nil {
 			return err
 		}
 	}
+
 	for step := first; step.Minor <= goal.Minor.Minor; step = nextMinor(step) {
 		if err := c.runTask(ctx, upgradeTask(step, goal)); err != nil {
 			return err
@@ -166,6 +176,7 @@ func (c procedure) run(ctx context.Context, clusterVersion, first joiner.Version
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -193,14 +204,17 @@ func (r *Run) thisHost(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	route, err := r.checkRoute(ctx, f, r.Goal.Minor, r.Goal)
 	if err != nil {
 		return err
 	}
+
 	due := r.isDue(ctx, route, r.Goal.Minor)
 	if err := restart.CheckServing(ctx, r.Host, r.Unit, due); err != nil || !due {
 		return err
 	}
+
 	status, _ := f.status()
 	r.printRoute(f, []joiner.Member{status.Own()}, r.Goal.Minor, route)
 	if r.result.PatroniWarnings, err = r.Host.Patroni().GuardRestart(ctx, r.Goal.Minor, r.IgnorePatroni); err != nil {
@@ -212,6 +226,7 @@ func (r *Run) thisHost(ctx context.Context) error {
 	if stopsVoter && !restartAllowed {
 		return exit.Refused(fmt.Errorf("a cluster of %d has no quorum while a voter restarts", status.Voters)).WithHint("to accept that outage, pass --yes")
 	}
+
 	if err := r.tryRoute(ctx, route); err != nil {
 		return err
 	}
@@ -223,6 +238,7 @@ func (r *Run) thisHost(ctx context.Context) error {
 			return err
 		}
 	}
+
 	err = r.upgradeOneStep(ctx, f, route, r.Yes, restart.Local())
 	r.result.Changed = err == nil
 	return err
@@ -265,6 +281,7 @@ func (r *Run) printRoute(f Facts, members []joiner.Member, first joiner.Version,
 			r.result.From = append(r.result.From, release)
 		}
 	}
+
 	slices.Sort(r.result.From)
 	for step := first; step.Minor <= r.Goal.Minor.Minor; step = nextMinor(step) {
 		text := step.String()
@@ -273,6 +290,7 @@ func (r *Run) printRoute(f Facts, members []joiner.Member, first joiner.Version,
 		}
 		r.result.Route = append(r.result.Route, text)
 	}
+
 	route := fmt.Sprintf("etcd %s -> %s", strings.Join(r.result.From, " and "), strings.Join(r.result.Route, " -> "))
 	r.announce("route: "+route, route)
 	r.result.Warnings = append(r.result.Warnings, ownRoute.Warnings...)
@@ -302,6 +320,7 @@ func (r Result) WriteText(w io.Writer) error {
 			return err
 		}
 	}
+
 	last := "done: etcd runs from the package of the new version"
 	switch {
 	case !r.Changed:
@@ -311,9 +330,11 @@ func (r Result) WriteText(w io.Writer) error {
 	case len(r.Route) > 0:
 		last = "done: etcd " + r.Route[len(r.Route)-1] + " is running"
 	}
+
 	if slices.Contains(r.Warnings, keepDebianPackage) {
 		last += "\n" + keepDebianPackage
 	}
+
 	_, err := fmt.Fprintln(w, last)
 	return err
 }

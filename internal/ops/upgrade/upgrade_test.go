@@ -89,6 +89,7 @@ func TestKeepDebianPackage(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(list), 0o755), os.WriteFile(list, nil, 0o644)); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, c := range map[string]struct {
 		root    string
 		changed bool

@@ -72,6 +72,7 @@ func TestClaim(t *testing.T) {
 			t.Errorf("%s: joiner sees %+v", c.hosts, d)
 		}
 	}
+
 	if next, err := ref.Claim(nil, host("a"), true); next != nil || err == nil {
 		t.Errorf("a host creates a missing token: %+v, %v", next, err)
 	}
@@ -100,9 +101,11 @@ func TestAppendAndForget(t *testing.T) {
 	if !slices.Equal(joined.all(), append(complete.all(), host("d"))) || ref.Append(joined, origin, host("d")) != nil {
 		t.Errorf("after a join: %+v", joined)
 	}
+
 	if ref.Forget(joined, host("a")) != nil || !slices.Equal(ref.Forget(joined, host("d")).all(), complete.all()) {
 		t.Error("only the later registration must be deleted")
 	}
+
 	for _, old := range []*Token{nil, after(t, "x y"), after(t, "x y z x y")} {
 		repaired := ref.ParseToken(ref.Append(old, origin, host("d")).Encode())
 		if want := slices.Concat(joiner.Placeholders(origin, 3), old.all(), []joiner.Entry{host("d")}); !slices.Equal(repaired.all(), want) || ref.origin(repaired) != origin {
@@ -162,21 +165,26 @@ func TestHeartbeat(t *testing.T) {
 		}
 		return ref.ParseMarker(secret, marker.Encode(secret), 0)
 	}
+
 	recent := markerOf(7, secret, HeartbeatInterval-time.Second)
 	if beat(recent, member, false) != recent || beat(markerOf(7, secret, HeartbeatInterval), member, false).Age != 0 {
 		t.Error("the marker must be written exactly when it is due")
 	}
+
 	stopped := beat(recent, member, true)
 	if stopped.Alive() || !beat(stopped, member, false).Alive() {
 		t.Error("the marker must be stopped until another member writes it")
 	}
+
 	if stopped.Verified = false; !stopped.Alive() {
 		t.Error("an unverified marker ends the heartbeat")
 	}
+
 	restored := beat(recent, successor, false)
 	if restored.Origin != 7 || restored.Cluster != 9 || beat(restored, joiner.RunningMember{Cluster: 9}, true).Origin != 7 {
 		t.Errorf("a successor writes %+v", restored)
 	}
+
 	if h := (Ref{URL: "s3://other", Size: 3}).ParseMarker(secret, recent.Encode(secret), 0); h.Verified || h.Origin != 0 {
 		t.Errorf("the marker of another token is read as %+v", h)
 	}
@@ -191,9 +199,11 @@ func TestSamples(t *testing.T) {
 		}
 		return bytes.TrimSpace(stored)
 	}
+
 	if got, want := ref.ParseToken(read("token-1.json")), after(t, "a b c a"); got == nil || !bytes.Equal(got.Encode(), want.Encode()) {
 		t.Errorf("the token is read as %+v, want %s", got, want.Encode())
 	}
+
 	both := signed.Keys{"5e1c07aa": secret["5e1c07aa"], "0badc0de": other["0badc0de"]}
 	want := Heartbeat{Marker{1, 5, ref.URL, 0xbed5749cfd4adebc, 0xc0ffee, true}, true, true, false, 0}
 	for _, keys := range []signed.Keys{secret, both, nil} {

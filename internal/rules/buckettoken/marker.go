@@ -50,12 +50,14 @@ func (r Ref) ParseMarker(keys signed.Keys, stored []byte, age time.Duration) Hea
 	if m.Format != formatVersion || path.Base(m.Token) != path.Base(r.URL) || m.Origin == 0 {
 		return h
 	}
+
 	if m.Token != r.URL {
 		// The registrations are valid only at the original URL, so in a replica, nothing else may name the origin.
 		h.Origin = m.Origin
 		h.IsReplica = true
 		return h
 	}
+
 	h.Marker = m
 	h.Verified = err == nil || len(keys) == 0
 	return h

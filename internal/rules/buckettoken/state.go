@@ -64,6 +64,7 @@ func (s State) Discovery() joiner.Discovery {
 	default:
 		d.Size, d.Entries, d.Unconfirmed = s.Size, s.Token.registrations(true), s.Token.registrations(false)
 	}
+
 	return d
 }
 
@@ -81,10 +82,12 @@ func (s State) Beat(m joiner.RunningMember, stops bool) (marker *Marker, origin 
 	default:
 		origin = cmp.Or(m.Origin, m.Cluster)
 	}
+
 	isCurrent := h.Verified && h.Cluster == m.Cluster && h.Stopped == stops && h.Age < HeartbeatInterval
 	if isCurrent {
 		return nil, origin, nil
 	}
+
 	return &Marker{Format: formatVersion, Counter: h.Counter, Token: s.URL, Origin: origin, Cluster: m.Cluster, Stopped: stops}, origin, nil
 }
 
@@ -139,5 +142,6 @@ func (s State) ExplainAbsence() (text, hint string) {
 		}
 		return text, "boot the hosts that were the last members; if all of them are destroyed, launch new hosts and restore a snapshot (docs/group.md)"
 	}
+
 	return "", ""
 }

@@ -77,6 +77,7 @@ func (r Ref) ParseToken(stored []byte) *Token {
 	if json.Unmarshal(stored, &t) != nil || t.Format != formatVersion || len(t.Entries) > maxEntries {
 		return nil
 	}
+
 	slots := t.Entries[:min(len(t.Entries), r.Size)]
 	for i, e := range slots {
 		_, isPlaceholder := e.PlaceholderOf()
@@ -85,11 +86,13 @@ func (r Ref) ParseToken(stored []byte) *Token {
 			return nil
 		}
 	}
+
 	isFilled := len(slots) == r.Size
 	isOpen := len(t.Entries) <= r.Size && len(t.registrations(true)) < r.Size
 	if (t.Complete && !isFilled) || (!t.Complete && !isOpen) {
 		return nil
 	}
+
 	return &t
 }
 
@@ -138,6 +141,7 @@ func (r Ref) Claim(old *Token, e joiner.Entry, overdue bool) (*Token, error) {
 	case old.Complete || slices.Contains(old.Entries, Entry{e, true}):
 		return nil, nil
 	}
+
 	t := *old
 	t.Entries = slices.Clone(t.Entries)
 	if i := slices.Index(t.Entries, Entry{e, false}); i >= 0 {
@@ -145,19 +149,23 @@ func (r Ref) Claim(old *Token, e joiner.Entry, overdue bool) (*Token, error) {
 		t.Complete = len(t.registrations(true)) == r.Size
 		return &t, nil
 	}
+
 	if err := r.checkSlotIsFree(t, e); err != nil {
 		if !overdue {
 			return nil, err
 		}
 		t.Entries = slices.DeleteFunc(t.Entries, func(other Entry) bool { return !other.Confirmed })
 	}
+
 	if err := r.checkSlotIsFree(t, e); err != nil { // the host with the same name may have been destroyed since it confirmed
 		t.startRound()
 		return &t, err
 	}
+
 	if len(t.Entries) == r.Size-1 {
 		t.startRound()
 	}
+
 	t.Entries = append(t.Entries, Entry{e, true})
 	t.Complete = r.Size == 1
 	return &t, nil
@@ -209,12 +217,15 @@ func (r Ref) Append(old *Token, origin joiner.ID, members ...joiner.Entry) *Toke
 			t.Entries = append(t.Entries, Entry{Entry: e})
 		}
 	}
+
 	if surplus := len(t.Entries) - maxEntries; surplus > 0 { // the oldest registrations are the least likely to be members
 		t.Entries = slices.Delete(t.Entries, r.Size, r.Size+surplus)
 	}
+
 	if old != nil && old.Complete && slices.Equal(t.Entries, old.Entries) {
 		return nil
 	}
+
 	return &t
 }
 
@@ -225,14 +236,17 @@ func (r Ref) usedBy(old *Token, origin joiner.ID) Token {
 	if old != nil {
 		t = *old
 	}
+
 	t.Entries = slices.Clone(t.Entries)
 	if r.origin(old) == origin {
 		return t
 	}
+
 	t.Entries = slices.DeleteFunc(t.Entries, func(e Entry) bool { return !r.isRegistration(e.Entry) })
 	for i, e := range joiner.Placeholders(origin, r.Size) {
 		t.Entries = slices.Insert(t.Entries, i, Entry{Entry: e})
 	}
+
 	t.Complete = true
 	return t
 }

@@ -123,6 +123,7 @@ func (f BackupFacts) newest() Backup {
 	if best.Direct && best.Kind == ToBucket {
 		return best
 	}
+
 	for _, member := range slices.Sorted(maps.Keys(f.Hosts)) {
 		b := f.backupIn(f.Hosts[member])
 		if cmp.Or(b.Kind.rank()-best.Kind.rank(), b.Newest.Compare(best.Newest)) > 0 {
@@ -130,12 +131,15 @@ func (f BackupFacts) newest() Backup {
 			best.Reported = true
 		}
 	}
+
 	if f.UploadsHaveEnded() {
 		return f.backupIn(BackupReport{Kind: f.History.Upload})
 	}
+
 	if best.Kind == ToDirectory && best.IsOverdue(f.Now) && f.OlderHostSaves {
 		return Backup{}
 	}
+
 	return best
 }
 

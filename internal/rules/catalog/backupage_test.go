@@ -56,11 +56,13 @@ func TestFrequentSnapshotsThatStop(t *testing.T) {
 	if running := first.After("a", later, later, time.Minute); first.Stopped || running != first {
 		t.Errorf("the state must not change while all is well: %+v, then %+v", first, running)
 	}
+
 	for _, confirmed := range []time.Time{never, start, later.AddDate(1, 0, 0)} {
 		if !first.After("a", confirmed, later, time.Minute).Stopped {
 			t.Errorf("a snapshot of %s counts as recent", confirmed)
 		}
 	}
+
 	if first.After("b", never, later, time.Minute).Stopped {
 		t.Error("a new timeline gets no time for its first snapshot")
 	}

@@ -90,6 +90,7 @@ func (all *Checkpoints) UnmarshalJSON(stored []byte) error {
 	if err := json.Unmarshal(stored, &differences); err != nil {
 		return err
 	}
+
 	*all = nil
 	var millis, revision int64
 	for pair := range slices.Chunk(differences, 2) {
@@ -101,5 +102,6 @@ func (all *Checkpoints) UnmarshalJSON(stored []byte) error {
 		}
 		*all = append(*all, Checkpoint{time.UnixMilli(millis).UTC(), revision})
 	}
+
 	return nil
 }

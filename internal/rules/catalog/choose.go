@@ -51,11 +51,13 @@ func Choose(l Listing, q Query) Choice {
 	if isOwn || !mayTakeOwn {
 		return c
 	}
+
 	q.Timeline = q.Own.ID
 	own := q.choose(l)
 	if len(own.Candidates) == 0 || (chosen && contains(own.Candidates, latest)) {
 		return c
 	}
+
 	own.Warnings = append(own.Warnings, fmt.Sprintf("using the timeline of the running cluster. There are other snapshots too, "+
 		"so a full restore of this one needs --timeline=%s", q.Timeline))
 	return own
@@ -68,11 +70,13 @@ func (q Query) choose(l Listing) Choice {
 		l.Forks = nil
 		q.Own = Timeline{}
 	}
+
 	c := q.chooseAmong(filter.Keep(all, Entry.isVerified), l.Forks)
 	latest, chosen := c.Latest()
 	if !chosen {
 		return c
 	}
+
 	// After a rotation, the operator's secret may not be the one that has signed the newest snapshots.
 	claimed := filter.Keep(all, func(e Entry) bool { return e.isVerified() || e.Timeline.sharesHistory(latest.Timeline) })
 	for _, e := range q.chooseAmong(claimed, l.Forks).Candidates {
@@ -80,6 +84,7 @@ func (q Query) choose(l Listing) Choice {
 			return Choice{Candidates: c.Candidates, Unclear: "another snapshot may be newer, but " + e.Unverified}
 		}
 	}
+
 	c.Warnings = warningsAbout(latest, all)
 	return c
 }
@@ -105,6 +110,7 @@ func (q Query) chooseAmong(entries []Entry, forks []Timeline) Choice {
 	if len(entries) == 0 {
 		return Choice{}
 	}
+
 	if q.Own.Cluster != 0 {
 		if !slices.ContainsFunc(entries, q.isRelated) {
 			return Choice{Candidates: heads(entries), Unclear: fmt.Sprintf("no snapshot is of cluster %s, whose data this host has", q.Own.Cluster)}
@@ -113,6 +119,7 @@ func (q Query) chooseAmong(entries []Entry, forks []Timeline) Choice {
 		entries = filter.Keep(entries, func(e Entry) bool { return e.Timeline.ID == "" || q.isRelated(e) })
 		forks = append(filter.Keep(forks, q.Own.IsRelated), q.Own)
 	}
+
 	candidates, lacksBase := q.withForks(q.currentHeads(entries), entries, forks)
 	switch {
 	case lacksBase || len(candidates) == 0:
@@ -127,6 +134,7 @@ func (q Query) chooseAmong(entries []Entry, forks []Timeline) Choice {
 	case candidates[0].Copied && q.Timeline == "":
 		return Choice{Candidates: candidates, Unclear: "the newest snapshot was signed for another bucket or directory, as in a replica"}
 	}
+
 	return Choice{Candidates: candidates}
 }
 
@@ -158,9 +166,11 @@ func (q Query) continues(next, e Entry, entries []Entry) bool {
 	if bothHaveTimelines || !next.follows(e) {
 		return false
 	}
+
 	if next.Timeline.Cluster == e.Timeline.Cluster {
 		return true
 	}
+
 	ofCluster := filter.Keep(entries, func(other Entry) bool { return other.Timeline.Cluster == next.Timeline.Cluster })
 	ranSideBySide := slices.ContainsFunc(ofCluster, func(other Entry) bool { return !other.follows(e) })
 	knowsItsOrigin := slices.ContainsFunc(ofCluster, func(other Entry) bool { return other.Timeline.Base.Revision != 0 })
@@ -176,6 +186,7 @@ func (q Query) withForks(current, entries []Entry, forks []Timeline) (candidates
 	isReplaced := func(e Entry) bool {
 		return slices.ContainsFunc(forks, func(by Timeline) bool { return q.hasReplaced(by, e) })
 	}
+
 	candidates = filter.Drop(current, isReplaced)
 	for _, fork := range forks {
 		base, found := baseOf(fork, entries)
@@ -187,6 +198,7 @@ func (q Query) withForks(current, entries []Entry, forks []Timeline) (candidates
 			candidates = append(candidates, base)
 		}
 	}
+
 	return candidates, lacksBase
 }
 
@@ -218,6 +230,7 @@ func warningsAbout(latest Entry, all []Entry) (warnings []string) {
 	if i := slices.IndexFunc(all, func(e Entry) bool { return !e.isVerified() && e.Revision > latest.Revision }); i >= 0 {
 		warnings = append(warnings, fmt.Sprintf("a snapshot that claims a higher revision than %d is ignored, because %s", latest.Revision, all[i].Unverified))
 	}
+
 	seemsNewer := func(e Entry) bool { return e.isVerified() && e.isSound() && !e.NoQuorum && e.Time.After(latest.Time) }
 	for _, e := range heads(filter.Keep(all, seemsNewer)) {
 		why := "it is of another timeline"
@@ -231,5 +244,6 @@ func warningsAbout(latest Entry, all []Entry) (warnings []string) {
 		}
 		warnings = append(warnings, fmt.Sprintf("%s has a later time, but is ignored, because %s", e.Location, why))
 	}
+
 	return warnings
 }

@@ -70,6 +70,7 @@ func (all Checkpoints) episode(first, direction int) (count int) {
 			return count
 		}
 	}
+
 	return 0
 }
 
@@ -82,6 +83,7 @@ func (all Checkpoints) withoutOverlaps(tolerance time.Duration) (kept Checkpoint
 		}
 		runs[len(runs)-1] = append(runs[len(runs)-1], c)
 	}
+
 	for i, run := range runs {
 		others := slices.Concat(runs[:i], runs[i+1:])
 		for _, c := range run {
@@ -91,6 +93,7 @@ func (all Checkpoints) withoutOverlaps(tolerance time.Duration) (kept Checkpoint
 			}
 		}
 	}
+
 	return kept
 }
 
@@ -112,6 +115,7 @@ func (all Checkpoints) plausibleAmong(entries []Entry, head Entry) Checkpoints {
 	if len(all) == 0 {
 		return nil
 	}
+
 	isBefore := func(c Checkpoint) bool { return c.Revision < all[0].Revision }
 	isAfter := func(c Checkpoint) bool { return c.Revision > all.Last().Revision }
 	merged := slices.Clone(all)
@@ -123,5 +127,6 @@ func (all Checkpoints) plausibleAmong(entries []Entry, head Entry) Checkpoints {
 			merged = append(merged, filter.Keep(e.Checkpoints, isAfter)...)
 		}
 	}
+
 	return filter.Keep(inOrder(merged).plausible(0), func(c Checkpoint) bool { return !isBefore(c) && !isAfter(c) })
 }

@@ -151,6 +151,7 @@ func TestHistories(t *testing.T) {
 	if testing.Short() {
 		seeds = 1000
 	}
+
 	for seed := range seeds {
 		s := &site{T: t, random: rand.New(rand.NewPCG(seed, 0)), isBucket: seed%2 == 0, now: day(1), log: []string{fmt.Sprint("seed ", seed)}}
 		s.production = &Data{Timeline: Timeline{}.Child(s.newID(), 1, "")}

@@ -36,6 +36,7 @@ func HistoryOf(entries []Entry, t Timeline) History {
 			h.Entries = append(h.Entries, e)
 		}
 	}
+
 	slices.SortStableFunc(h.Entries, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Revision, b.Revision), compareUsers(a, b)) })
 	h.frequent = inOrder(h.frequent).plausibleAmong(entries, h.head())
 	h.daily = inOrder(filter.Keep(h.daily, h.frequent.agreeWith)).plausible(ring.MaxCheckpointAge)
@@ -156,6 +157,7 @@ func (h History) windowsOf(all Checkpoints) (windows []Window) {
 		windows[len(windows)-1].Until = typed
 		previous = c
 	}
+
 	return windows
 }
 

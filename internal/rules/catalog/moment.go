@@ -26,20 +26,24 @@ func LineageOf(l Listing, q Query) (Lineage, Choice) {
 	if own, isMeant := q.ownLineage(l); isMeant {
 		return own, Choice{}
 	}
+
 	isNamed := func(e Entry) bool { return q.Timeline != "" && e.Timeline.ID == q.Timeline && e.isVerified() }
 	if i := slices.IndexFunc(l.Entries, isNamed); i >= 0 {
 		return Lineage{HistoryOf(l.Entries, l.Entries[i].Timeline)}, Choice{}
 	}
+
 	c := Choose(l, q)
 	latest, chosen := c.Latest()
 	if !chosen {
 		return nil, c
 	}
+
 	// If the latest snapshot is from a release that names no timeline, another host's snapshot may name it.
 	all := newestFirst(filter.Keep(l.Entries, Entry.isVerified))
 	if i := slices.IndexFunc(all, func(e Entry) bool { return e.Timeline.ID != "" && e.Timeline.IsBackedUpBy(latest) }); i >= 0 {
 		latest = all[i]
 	}
+
 	return l.lineageFrom(latest.Timeline), Choice{}
 }
 
@@ -62,6 +66,7 @@ func (l Listing) endsOf(p Position, current Timeline) (ends []time.Time) {
 	for _, e := range heads(newestFirst(filter.Keep(l.Entries, Entry.isVerified))) {
 		known = append(known, e.Timeline)
 	}
+
 	for _, t := range known {
 		for _, q := range t.Earlier {
 			isReplaced := q.Replaced || t.ID == current.ID
@@ -70,6 +75,7 @@ func (l Listing) endsOf(p Position, current Timeline) (ends []time.Time) {
 			}
 		}
 	}
+
 	return ends
 }
 
@@ -78,14 +84,17 @@ func (l Listing) lineageFrom(t Timeline) (all Lineage) {
 		isParent := p.Timeline == t.Parent && p.Cluster == cmp.Or(t.Base.Cluster, p.Cluster)
 		return (p.Timeline == t.ID && p.Cluster == t.Cluster) || p.Replaced || isParent
 	})
+
 	for _, p := range ancestors {
 		h := HistoryOf(l.Entries, Timeline{ID: p.Timeline, Cluster: p.Cluster})
 		h.ends = l.endsOf(p, t)
 		all = append(all, h)
 	}
+
 	if t.ID != "" { // the cluster's snapshots from before it had a timeline
 		all = append(all, HistoryOf(filter.Keep(l.Entries, t.IsBackedUpBy), Timeline{Cluster: t.Cluster}))
 	}
+
 	// Snapshots without a timeline are judged by the timelines of their cluster.
 	for i, h := range all {
 		for _, witness := range all {
@@ -95,6 +104,7 @@ func (l Listing) lineageFrom(t Timeline) (all Lineage) {
 			}
 		}
 	}
+
 	return all
 }
 
@@ -115,6 +125,7 @@ func (l Lineage) Find(m Moment) (best Entry, at Checkpoint, found bool) {
 			found = true
 		}
 	}
+
 	return best, at, found
 }
 

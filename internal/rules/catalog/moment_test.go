@@ -37,6 +37,7 @@ func TestFindAndNearest(t *testing.T) {
 			t.Errorf("%v: got revision %d of %q", m, got.Revision, e.Location)
 		}
 	}
+
 	for m, want := range map[Moment][2]Moment{
 		at(-1): {{}, at(0)}, at(90): {at(61), at(120)}, at(122.5): {at(121), {Time: daily.Time.Add(time.Second)}},
 		{Revision: 35}: {{Revision: 30}, {Revision: 40}}, {Revision: 71}: {{Revision: 70}, {}},
@@ -46,6 +47,7 @@ func TestFindAndNearest(t *testing.T) {
 			t.Errorf("%v: found %t, between %v and %v", m, found, before, after)
 		}
 	}
+
 	if windows := lineage[0].Windows(); len(windows) != 2 {
 		t.Errorf("got the windows %v", windows)
 	}

@@ -66,6 +66,7 @@ func (t Thinning) Prunable(l Listing, now time.Time) (prunable []Entry) {
 			needed = append(needed, base)
 		}
 	}
+
 	for rest := all; len(rest) > 0; {
 		head := rest[0]
 		own := filter.Keep(rest, head.hasSameTimeline)
@@ -75,6 +76,7 @@ func (t Thinning) Prunable(l Listing, now time.Time) (prunable []Entry) {
 		}
 		rest = filter.Keep(rest, func(e Entry) bool { return !head.hasSameTimeline(e) })
 	}
+
 	slices.Reverse(prunable)
 	return filter.Keep(prunable, func(e Entry) bool { return !contains(needed, e) })
 }
@@ -99,6 +101,7 @@ func (t Thinning) surplus(daily []Entry, now time.Time) (surplus []Entry) {
 			surplus = append(surplus, e)
 		}
 	}
+
 	return surplus
 }
 

@@ -25,6 +25,7 @@ func (l Lineage) Next(revision int64) (best Entry, until int64, found bool) {
 			bestStart = start
 		}
 	}
+
 	return best, until, found
 }
 
@@ -103,16 +104,19 @@ func (t Times) Last(until Moment) (revision int64) {
 	if until.Time.IsZero() {
 		return until.Revision
 	}
+
 	for _, c := range slices.Backward(t.all) {
 		if c.Time.Before(until.Time) {
 			break
 		}
 		revision = c.Revision
 	}
+
 	// A daily snapshot that ended after the moment may have begun before it.
 	i := slices.IndexFunc(t.exact, func(c Checkpoint) bool { return !c.Time.Before(until.Time) })
 	if i >= 0 && revision != 0 && t.exact[i].Time.Sub(until.Time) <= ring.MaxCheckpointAge {
 		return max(revision, t.exact[i].Revision)
 	}
+
 	return revision
 }

@@ -13,6 +13,7 @@ func TestNext(t *testing.T) {
 		}
 		return h
 	}
+
 	for name, c := range map[string]struct {
 		lineage Lineage
 		want    []int64

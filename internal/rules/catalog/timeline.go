@@ -134,15 +134,18 @@ func (r Restore) Timeline() Timeline {
 			replaced = append(replaced, e.Timeline.Cluster)
 		}
 	}
+
 	for _, fork := range r.Known.Forks {
 		known = append(known, Data{Timeline: fork})
 	}
+
 	for _, d := range known {
 		isReplaced := slices.Contains(replaced, d.Timeline.Cluster)
 		if isReplaced || d.Timeline.IsRelated(from) {
 			t.succeed(d.Timeline, d.Revision, r.Now, isReplaced)
 		}
 	}
+
 	return t
 }
 

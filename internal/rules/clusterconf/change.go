@@ -42,6 +42,7 @@ func (c Change) ReportAfter(r Report, ofSetup Values) Report {
 			inherited[name] = v.Value
 		}
 	}
+
 	stillInherited := Inheritance{Values: inherited}.Below(Values(c)).Values
 
 	after := map[Name]HostValue{}
@@ -93,6 +94,7 @@ func (c Change) checkRetentionUnit(before Values, reports map[joiner.ID]Report) 
 		return fmt.Errorf("%s=%d would count %s instead of %s, because %s would become %s: set or unset both in one command",
 			CompactionRetention, retention, units[to], units[from], CompactionMode, to)
 	}
+
 	return nil
 }
 
@@ -129,6 +131,7 @@ func (c Change) CheckHarm(before Values, members []joiner.Member, reports map[jo
 	for _, r := range reports {
 		slowestHeartbeat = max(slowestHeartbeat, number(r.Of(HeartbeatInterval).Value))
 	}
+
 	slowestHeartbeat = max(slowestHeartbeat, number(before[HeartbeatInterval]))
 
 	after := c.Apply(before)
@@ -150,5 +153,6 @@ func (c Change) CheckHarm(before Values, members []joiner.Member, reports map[jo
 				"interval of %d ms: first lower %s, in a command of its own", election, slowestHeartbeat, HeartbeatInterval)
 		}
 	}
+
 	return nil
 }

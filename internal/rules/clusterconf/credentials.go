@@ -62,6 +62,7 @@ func DecryptCredentials(keys signed.Keys, value string) (Credentials, error) {
 			return c, c.Check()
 		}
 	}
+
 	return Credentials{}, errors.New("the keys for the bucket are not encrypted with any of this host's secrets")
 }
 

@@ -36,6 +36,7 @@ func Disagreements(record Record, members []joiner.Member, reports map[joiner.ID
 			hosts = append(hosts, reportingHost{m, r})
 		}
 	}
+
 	slices.SortFunc(hosts, func(a, b reportingHost) int { return cmp.Compare(a.Name, b.Name) })
 
 	for _, s := range Settings {
@@ -51,6 +52,7 @@ func Disagreements(record Record, members []joiner.Member, reports map[joiner.ID
 			all = append(all, d)
 		}
 	}
+
 	return all
 }
 
@@ -108,6 +110,7 @@ func compare(names []Name, cluster Values, hosts []reportingHost) Disagreement {
 	if !helps || Change(d.Set).Check(cluster, nil) != nil {
 		d.Set = nil
 	}
+
 	return d
 }
 
@@ -136,6 +139,7 @@ func safestValue(name Name, hosts []reportingHost) string {
 	if len(values) == 0 {
 		return ""
 	}
+
 	if name == Recipient || name == CertNames {
 		return s.Normalize(strings.Join(values, ","))
 	}
@@ -144,6 +148,7 @@ func safestValue(name Name, hosts []reportingHost) string {
 		d, _ := time.ParseDuration(text)
 		return max(number(text), int64(d))
 	}
+
 	return slices.MaxFunc(values, func(a, b string) int { return cmp.Or(cmp.Compare(amount(a), amount(b)), hostsWith[a]-hostsWith[b]) })
 }
 

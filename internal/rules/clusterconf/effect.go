@@ -72,9 +72,11 @@ func (r Record) EffectOf(name Name, report Report, p Process) Effect {
 			return effect
 		}
 	}
+
 	if report.Generation < r.Generation {
 		return Pending
 	}
+
 	return InEffect
 }
 
@@ -93,5 +95,6 @@ func effectOnEtcd(name Name, wanted string, report Report, p Process) Effect {
 	case own.Source != FromCluster && freshness == Unverifiable:
 		return Unconfirmed
 	}
+
 	return InEffect
 }

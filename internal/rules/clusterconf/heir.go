@@ -134,6 +134,7 @@ func (d *inheriting) tuning(s Setting) string {
 	if value == "" && s.Name == Quota {
 		value = smallestQuota(hosts)
 	}
+
 	isAlike := !isSet && value == d.Own.Of(s.Name).Value
 	if value == "" || isAlike {
 		return ""
@@ -150,6 +151,7 @@ func (d *inheriting) tuning(s Setting) string {
 	default:
 		return parsed
 	}
+
 	return ""
 }
 
@@ -177,6 +179,7 @@ func (d *inheriting) loopback() bool {
 		}
 		return "without it"
 	})
+
 	return agreed == listens
 }
 
@@ -241,5 +244,6 @@ func (o Omission) Warning(ownFile, etcdFile, restart string) format.Warning {
 		}
 		w.Hint = fmt.Sprintf("if this host needs that too, run: echo %s >>%s && %s", format.ShellWord(string(o.Name)+"="+o.Value), ownFile, apply)
 	}
+
 	return w
 }

@@ -41,6 +41,7 @@ func TestInherit(t *testing.T) {
 		for _, o := range omitted {
 			text += o.Warning("CONF", "", "elastic-etcd restart").String() + "\n"
 		}
+
 		return text
 	})
 }

@@ -47,15 +47,19 @@ func (i Inheritance) descriptions() Values {
 	if l.Loopback {
 		all[ClientURLs] = "the client port on 127.0.0.1"
 	}
+
 	if l.Metrics.Port != 0 {
 		all[MetricsURLs] = fmt.Sprintf("port %d for metrics", l.Metrics.Port)
 	}
+
 	if l.V2 {
 		all[V2API] = string(V2API) + "=true"
 	}
+
 	if l.Gateway != "" {
 		all[Gateway] = string(Gateway) + "=" + string(l.Gateway)
 	}
+
 	return all
 }
 
@@ -75,6 +79,7 @@ func (i Inheritance) Below(above Values) Inheritance {
 		delete(rest, CompactionMode)
 		delete(rest, CompactionRetention)
 	}
+
 	i.Values = rest
 
 	l := &i.Listeners
@@ -83,9 +88,11 @@ func (i Inheritance) Below(above Values) Inheritance {
 	if has(MetricsURLs) {
 		l.Metrics = Port{}
 	}
+
 	if isValid := l.Gateway == On || l.Gateway == Off; has(Gateway) || !isValid {
 		l.Gateway = ""
 	}
+
 	return i
 }
 

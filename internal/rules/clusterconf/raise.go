@@ -68,6 +68,7 @@ func (r Raise) Next() RaiseStep {
 	case hasAlarm:
 		return ClearAlarm
 	}
+
 	return RaiseDone
 }
 

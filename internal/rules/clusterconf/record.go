@@ -104,5 +104,6 @@ func (c Copy) IsConfirmedBy(self joiner.ID, members []joiner.Member, reports map
 			allAgree = false
 		}
 	}
+
 	return c.Confirmed || allAgree
 }

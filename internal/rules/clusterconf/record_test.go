@@ -65,6 +65,7 @@ func TestIsConfirmedBy(t *testing.T) {
 	seen := func(generation uint64, confirmed bool) Report {
 		return Report{Generation: generation, Confirmed: confirmed, Members: []joiner.ID{1, 2, self}}
 	}
+
 	for name, c := range map[string]struct {
 		members []joiner.Member
 		reports map[joiner.ID]Report
@@ -106,10 +107,12 @@ func TestCredentialsSurviveARotation(t *testing.T) {
 	if _, err := DecryptCredentials(newKey, own.Values[BucketCredentials]); err == nil || bytes.Contains(stored, []byte(sampleKeys.AccessKeyID)) {
 		t.Errorf("the keys are readable: %s", stored)
 	}
+
 	own, _ = own.Reconcile(cluster, bothKeys, bothKeys, stored)
 	if got, err := DecryptCredentials(newKey, own.Values.Known()[BucketCredentials]); got != sampleKeys {
 		t.Errorf("%v: %v", got, err)
 	}
+
 	injected := EncryptCredentials(oldKey, Credentials{AccessKeyID: "a", SecretAccessKey: "b\ncredential_process=/bin/sh"})
 	if _, err := DecryptCredentials(oldKey, injected); err == nil {
 		t.Error("a key may have a second line")
@@ -125,11 +128,13 @@ func TestSamplesOpen(t *testing.T) {
 		}
 		return text
 	}
+
 	r := VerifyRecord(oldKey, read("record-1.json"))
 	keys, err := DecryptCredentials(oldKey, r.Values[BucketCredentials])
 	if r.Cluster != cluster || r.Generation != 2 || len(r.Values.Known()) != 2 || r.Values[Quota] != "8000000000" || keys != sampleKeys {
 		t.Errorf("%+v: %v", r, err)
 	}
+
 	report := VerifyReports(oldKey, cluster, map[string][]byte{ReportKey(1): read("report-1.json")})[1]
 	want := HostValue{Value: "4000000000", Source: FromHost, Place: "/etc/default/etcd", AwaitsRestart: true}
 	if report.Of(Quota) != want || report.Generation != 2 || !report.Confirmed || len(report.Members) != 2 {

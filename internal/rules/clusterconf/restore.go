@@ -21,6 +21,7 @@ func Restored(inSnapshot, own Record, keys signed.Keys, isUnrelated bool) Record
 	if isUnrelated {
 		delete(r.Values, BucketCredentials)
 	}
+
 	if isUnrelated && r.Values[Bucket] != "no" { // without "no", the token's bucket would be used
 		delete(r.Values, Bucket)
 	}

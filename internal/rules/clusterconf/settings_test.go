@@ -25,6 +25,7 @@ func TestFind(t *testing.T) {
 			t.Errorf("%q is %q, want %q: %v", spelling, s.Name, want, err)
 		}
 	}
+
 	if _, err := Find("quota-backend-byte"); err == nil || !strings.Contains(err.Error(), "quota-backend-bytes") {
 		t.Errorf("no suggestion: %v", err)
 	}
@@ -94,11 +95,13 @@ func TestText(t *testing.T) {
 	if got, err := ParseText(values.Text()); err != nil || !maps.Equal(got, values) {
 		t.Errorf("%v: %v", got, err)
 	}
+
 	for _, text := range []string{"ELASTIC_ETCD_SNAPSHOT_RUN=/bin/sh\n", "ETCD_LOG_LEVEL=$(id)\n", "quota-backend-bytes=3GB\n"} {
 		if got, err := ParseText(text); err == nil {
 			t.Errorf("%q gives %v", text, got)
 		}
 	}
+
 	values["ETCD_OF_A_NEWER_RELEASE"] = "1"
 	values[DeadAfter] = "soon"
 	if known := values.Known(); len(known) != 2 {
@@ -130,6 +133,7 @@ func TestCheckHarm(t *testing.T) {
 	own := func(name Name, value string) map[joiner.ID]Report {
 		return map[joiner.ID]Report{1: {Settings: map[Name]HostValue{name: {Value: value, Source: FromHost}}}}
 	}
+
 	large := Values{Quota: "8000000000"}
 	for name, c := range map[string]struct {
 		before  Values

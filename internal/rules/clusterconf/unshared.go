@@ -32,5 +32,6 @@ func (r Report) Lacks(others map[joiner.ID]Report) (names []Name) {
 			}
 		}
 	}
+
 	return names
 }

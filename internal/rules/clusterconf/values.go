@@ -53,6 +53,7 @@ func ParseText(text string) (Values, error) {
 			return nil, err
 		}
 	}
+
 	return v, nil
 }
 
@@ -91,5 +92,6 @@ func (v Values) Check() error {
 	case v[CompactionMode] == "revision" && number(v[CompactionRetention]) == 0:
 		return fmt.Errorf("%s=revision needs the number of revisions to keep as %s: set both in one command", CompactionMode, CompactionRetention)
 	}
+
 	return nil
 }

@@ -66,11 +66,13 @@ func Analyze(in Input) (result Analysis) {
 		beginsEarlyEnough := in.Window.To.IsZero() || !p.From.After(in.Window.To)
 		return endsLateEnough && beginsEarlyEnough
 	}
+
 	untilRecovery, recovered := a.recoveryOutage()
 	if recovered && inWindow(untilRecovery.Period, false) {
 		a.explainRecovery(&untilRecovery)
 		result.Outages = append(result.Outages, untilRecovery)
 	}
+
 	for _, o := range a.findOutages() {
 		isReported := recovered && o.Touches(untilRecovery.Period) && len(o.Causes) == 0 && !o.Ongoing
 		if inWindow(o.Period, o.Ongoing) && !isReported {
@@ -78,11 +80,13 @@ func Analyze(in Input) (result Analysis) {
 			result.Outages = append(result.Outages, o)
 		}
 	}
+
 	for _, f := range a.findings {
 		if f.InOutage || inWindow(f.Window, f.Ongoing) {
 			result.Incidents = append(result.Incidents, a.withCommand(f.Incident))
 		}
 	}
+
 	slices.SortStableFunc(result.Outages, func(a, b Outage) int { return a.From.Compare(b.From) })
 	slices.SortStableFunc(result.Incidents, func(a, b Incident) int { return a.Time.Compare(b.Time) })
 	result.Crashing = slices.DeleteFunc(a.membersWithSpans(), func(id joiner.ID) bool { return !a.isCrashing(id) })
@@ -142,9 +146,11 @@ func newAnalyzer(in Input) *analyzer {
 			a.names[l.Peer] = cmp.Or(a.names[l.Peer], l.Name)
 		}
 	}
+
 	for _, m := range in.Members {
 		a.names[m.ID] = cmp.Or(m.Name, a.names[m.ID])
 	}
+
 	return a
 }
 

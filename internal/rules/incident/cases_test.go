@@ -38,6 +38,7 @@ func readRecordings(t *testing.T) (all []recording) {
 	if len(paths) == 0 {
 		t.Fatal("no recordings")
 	}
+
 	for _, path := range paths {
 		content, err := os.ReadFile(path)
 		if err != nil {
@@ -52,6 +53,7 @@ func readRecordings(t *testing.T) (all []recording) {
 		}
 		all = append(all, r)
 	}
+
 	return all
 }
 
@@ -74,6 +76,7 @@ func (r *recording) parse(line string) error {
 		r.Spans = append(r.Spans, Span{})
 		return json.Unmarshal([]byte(line), &r.Spans[len(r.Spans)-1])
 	}
+
 	return nil
 }
 
@@ -82,6 +85,7 @@ func text(a Analysis) string {
 	for _, o := range a.Outages {
 		fmt.Fprintf(&b, "%s to %s outage of %s to %s: %s\n", o.From.UTC().Format(time.TimeOnly), o.To.UTC().Format(time.TimeOnly), roundDuration(o.AtLeast), roundDuration(o.AtMost), o.Summary)
 	}
+
 	for _, i := range a.Incidents {
 		fmt.Fprintf(&b, "%s %s: %s", i.Time.UTC().Format(time.TimeOnly), i.Cause, i.Summary)
 		for _, flag := range []struct {
@@ -97,6 +101,7 @@ func text(a Analysis) string {
 			fmt.Fprintf(&b, "  %s\n", line)
 		}
 	}
+
 	return b.String()
 }
 
@@ -114,6 +119,7 @@ func (r recording) mistakes(a Analysis) (found []string) {
 			found = append(found, i.Summary)
 		}
 	}
+
 	for _, o := range a.Outages {
 		fits := func(gap Period) bool {
 			shared := o.widened(clientError, clientError).overlap(gap).Length()
@@ -123,6 +129,7 @@ func (r recording) mistakes(a Analysis) (found []string) {
 			found = append(found, fmt.Sprintf("an outage of %s to %s at %s", o.AtLeast, o.AtMost, o.From))
 		}
 	}
+
 	return found
 }
 

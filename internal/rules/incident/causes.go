@@ -30,6 +30,7 @@ func (a *analyzer) explainOutage(o *Outage) {
 		f.Time, f.Exact = o.From, o.Exact()
 		causes = append(causes, f)
 	}
+
 	o.Causes = nil
 	for _, f := range causes {
 		f.InOutage = true
@@ -41,6 +42,7 @@ func (a *analyzer) explainOutage(o *Outage) {
 		}
 		o.Causes = append(o.Causes, f.Incident)
 	}
+
 	a.summarize(o, len(voters))
 }
 
@@ -53,6 +55,7 @@ func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 		memberSpan, _ := a.mergedSpan(f.memberID, f.scope)
 		return memberSpan.leaderlessIn(o.Period) >= o.AtLeast/2
 	}
+
 	causes := a.findingsIn(o.Period, func(f *finding) bool {
 		switch {
 		case f.Cause == LostLink && f.Exact:
@@ -62,6 +65,7 @@ func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 		}
 		return f.explains(o)
 	})
+
 	// On a busy host, many short delays add up to the length of an outage. They did not cause it if the member was waiting
 	// for peers that were not running.
 	if slices.ContainsFunc(causes, isAbsence) {
@@ -70,6 +74,7 @@ func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 			return wasOnlySlow && ranWithoutLeader(f)
 		})
 	}
+
 	isUntimed := func(f *finding) bool { return !f.Exact && !f.exited }
 	isOfNetwork := func(f *finding) bool { return f.Cause == LostLink || f.memberID == 0 }
 	ofMembers := filter.Drop(causes, isOfNetwork)
@@ -78,6 +83,7 @@ func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 			return fewer
 		}
 	}
+
 	return causes
 }
 
@@ -113,6 +119,7 @@ func (f *finding) explains(o Outage) bool {
 	case f.wasNotRunning:
 		return f.Lasted == 0 || f.Ongoing || f.Lasted >= o.AtLeast/2
 	}
+
 	return f.Lasted >= max(o.AtLeast/2, time.Second)
 }
 
@@ -164,6 +171,7 @@ func (a *analyzer) summarize(o *Outage, voters int) {
 		}
 		clauses, o.Remedies = append(clauses, first.Summary), append(o.Remedies, a.withCommand(first).Remedy)
 	}
+
 	o.Summary, o.Remedies = strings.Join(clauses, ", and "), slices.Compact(o.Remedies)
 	c := o.Causes[0]
 	memberWasDown := c.Member.ID != 0 && c.Cause != FullDatabase && c.Cause != Unreachable

@@ -42,6 +42,7 @@ func (a *analyzer) intervals() (all []interval) {
 	for _, id := range a.membersWithSpans() {
 		all = append(all, a.downtimes(id)...)
 	}
+
 	for _, span := range a.sortedSpans {
 		ranThroughout := span.Exit == nil && span.Started.IsZero()
 		stateIsKnown := len(span.Events) > 0 || ranThroughout
@@ -60,9 +61,11 @@ func (a *analyzer) intervals() (all []interval) {
 			}
 		}
 	}
+
 	for _, f := range a.findings {
 		all = append(all, a.unloggedDowntimes(f)...)
 	}
+
 	return all
 }
 
@@ -81,6 +84,7 @@ func (a *analyzer) stalledWithLeader(leader Span, stall interval) (found []inter
 			found = append(found, stall)
 		}
 	}
+
 	return found
 }
 
@@ -93,6 +97,7 @@ func (a *analyzer) unloggedDowntimes(f *finding) []interval {
 	if f.memberID == 0 || f.exited || !wasDown {
 		return nil
 	}
+
 	logged := map[Topic]time.Duration{}
 	own, _ := a.mergedSpan(f.memberID, f.scope)
 	for _, l := range own.Events {
@@ -101,10 +106,12 @@ func (a *analyzer) unloggedDowntimes(f *finding) []interval {
 			return nil
 		}
 	}
+
 	certain := own.Closed // between the first and the last sample that got no answer
 	if f.Ongoing || a.isRemoved(f.memberID) {
 		return []interval{{member: f.memberID, state: failed, possible: Period{f.scope.From, later(a.Now, f.scope.To)}, certain: certain}}
 	}
+
 	return []interval{{f.memberID, failed, f.scope, certain, f.Longest}}
 }
 
@@ -118,6 +125,7 @@ func (a *analyzer) downtimes(id joiner.ID) (found []interval) {
 		}
 		last = next
 	}
+
 	for _, span := range spans {
 		for _, next := range span.changes(last.to) {
 			if next.to != last.to {
@@ -125,6 +133,7 @@ func (a *analyzer) downtimes(id joiner.ID) (found []interval) {
 			}
 		}
 	}
+
 	// The last sample confirms the state up to its time.
 	end := spans[len(spans)-1].To
 	if a.isDownNow(id) || a.isRemoved(id) {
@@ -132,6 +141,7 @@ func (a *analyzer) downtimes(id joiner.ID) (found []interval) {
 	} else {
 		changeTo(change{Period: Period{end, later(end, earlier(end.Add(time.Minute), a.Now))}})
 	}
+
 	return found
 }
 
@@ -158,13 +168,16 @@ func (s Span) changes(before state) (all []change) {
 			exited = true
 		}
 	}
+
 	started := !s.Started.IsZero()
 	if s.Exit != nil && !exited {
 		all = append(all, change{s.exitBounds(), failed})
 	}
+
 	if started && !exited && s.Started.After(s.From.Add(-2*time.Second)) {
 		all = append(all, change{moment(later(s.Started, s.From)), leaderless})
 	}
+
 	slices.SortStableFunc(all, func(a, b change) int { return a.To.Compare(b.To) })
 	// Writes resume shortly after an election. Add that delay only after sorting, because a new leader may be lost
 	// again immediately.
@@ -173,6 +186,7 @@ func (s Span) changes(before state) (all []change) {
 			all[i].Period = all[i].widened(0, time.Second/2)
 		}
 	}
+
 	if elected < s.LeaderChanges {
 		all = []change{{s.Period, leaderless}, {s.Period, serving}}
 	}
@@ -184,6 +198,7 @@ func (s Span) changes(before state) (all []change) {
 		reached = all[len(all)-1].to
 		rest.From = all[len(all)-1].From
 	}
+
 	startedAndAnswers := started && !s.Hung
 	keptAnswering := !started && s.Exit == nil && !s.StillHung && len(s.Voters) > 0
 	hasLeader := startedAndAnswers || keptAnswering
@@ -193,6 +208,7 @@ func (s Span) changes(before state) (all []change) {
 	case !s.Leaderless && hasLeader && reached != serving:
 		all = append(all, change{rest, serving})
 	}
+
 	return all
 }
 

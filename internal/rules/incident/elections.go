@@ -29,6 +29,7 @@ func (a *analyzer) explainElection(seen Span) {
 		isDisruptive := f.wasNotRunning || f.Election || isFault
 		return isDisruptive && f.Window.Touches(seen.Period)
 	}
+
 	f := cmp.Or(
 		a.findingOf(formerLeader, seen.Period, func(f *finding) bool { return f.Cause != FullDatabase }),
 		cmp.Or(a.findingsIn(seen.Period, canCostQuorum)...),
@@ -41,6 +42,7 @@ func (a *analyzer) explainElection(seen Span) {
 		}
 		return
 	}
+
 	leaderSpan, reported := a.mergedSpan(formerLeader, seen.Period)
 	f = a.addFinding(formerLeader, seen.Period)
 	f.Election = true
@@ -64,6 +66,7 @@ func (a *analyzer) explainElection(seen Span) {
 			f.addEvidence(notReported)
 		}
 	}
+
 	if !f.Cause.IsPlanned() {
 		f.quoteLog(seen, LoggedElection)
 	}

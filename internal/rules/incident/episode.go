@@ -33,6 +33,7 @@ func (a *analyzer) findSilences() {
 			a.findUnexplained(e, silent)
 		}
 	}
+
 	// A peer that is down for days appears in only two spans: when the connection is lost, and when it is back. Extend
 	// the finding from the first to the second.
 	for _, span := range a.sortedSpans {
@@ -72,6 +73,7 @@ func (a *analyzer) episodes() (all []*episode) {
 		}
 		e.faultPeriods[span.Member] = span.Period
 	}
+
 	return all
 }
 
@@ -84,6 +86,7 @@ func (a *analyzer) fillViews(e *episode) {
 			e.absent[id] = f
 		}
 	}
+
 	for _, id := range e.members {
 		view, reported := a.mergedSpan(id, e.Period)
 		view.Lost = filter.Drop(view.Lost, func(l Disconnect) bool {
@@ -180,10 +183,12 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 		all = all + missed[id]
 		most = max(most, missed[id])
 	}
+
 	total := most
 	if len(missed) == len(e.members) && len(missed) > 1 {
 		total = all / time.Duration(len(missed)-1)
 	}
+
 	// If a view is missing, or the counts are inconsistent, assume as few faults as possible.
 	countsAreConsistent := len(missed) == len(e.members) && total >= most-keepaliveError/2
 	total = max(total, most)
@@ -208,10 +213,12 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 			silent[id], rest = total-d, rest-(total-d)
 		}
 	}
+
 	uncounted := filter.Drop(e.members, func(id joiner.ID) bool { _, has := missed[id]; return has })
 	if len(uncounted) == 1 && rest > 0 {
 		silent[uncounted[0]] = rest
 	}
+
 	return silent
 }
 
@@ -221,11 +228,13 @@ func (a *analyzer) estimateExitTime(e *episode, silent map[joiner.ID]time.Durati
 	if len(exits) != 1 || exits[0].Exact || silent[exits[0].memberID] == 0 {
 		return
 	}
+
 	f, witnesses := exits[0], e.membersWhere(0, func(s Span) bool { return s.MissedKeepalives > 0 })
 	silentUntil := e.faultPeriods[slices.MaxFunc(witnesses, func(x, y joiner.ID) int { return int(e.views[x].MissedKeepalives - e.views[y].MissedKeepalives) })].To
 	if !f.restartedAt.IsZero() {
 		silentUntil = earlier(silentUntil, f.restartedAt)
 	}
+
 	f.Time = later(silentUntil.Add(-silent[f.memberID]), f.Window.From)
 	if !f.restartedAt.IsZero() {
 		f.setLength(max(f.restartedAt.Sub(f.Time), 0))
@@ -239,6 +248,7 @@ func (a *analyzer) addSilence(e *episode, id joiner.ID, silent time.Duration) *f
 	for _, witness := range witnesses {
 		f.narrowWindow(e.faultPeriods[witness])
 	}
+
 	own, reported := e.views[id]
 	spans := a.byMember[id]
 	noneSince := len(spans) == 0 || spans[len(spans)-1].To.Before(e.To)
@@ -253,6 +263,7 @@ func (a *analyzer) addSilence(e *episode, id joiner.ID, silent time.Duration) *f
 	case len(witnesses) > 0:
 		f.addEvidence("%s lost the connection to it", joinNames(a.membersByName(witnesses)))
 	}
+
 	return f
 }
 
@@ -271,6 +282,7 @@ func (a *analyzer) wasHeardAfter(id joiner.ID, t time.Time) bool {
 			return true
 		}
 	}
+
 	return false
 }
 

@@ -28,6 +28,7 @@ func TestNeighbouringFaults(t *testing.T) {
 	for i := range 2 {
 		killed[i].Lost, killed[i].LeaderChanges, killed[i].NextLeader = []Disconnect{{Peer: 3}}, 1, 1
 	}
+
 	// Members 1 and 3 are paused for 21 and 12 seconds, so that member 2 has no leader.
 	both := round(0, 12, 33, 21)
 	both[1].LeaderChanges = 1

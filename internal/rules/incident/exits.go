@@ -53,12 +53,15 @@ func (a *analyzer) isCrashing(id joiner.ID) bool {
 			last = f
 		}
 	}
+
 	if last == nil || last.Cause.IsPlanned() {
 		return false
 	}
+
 	if ranSince := !last.restartedAt.IsZero() && a.Now.Sub(last.Window.To) > crashLoopTime; ranSince {
 		return false
 	}
+
 	crashes := 0
 	for _, span := range a.spansIn(id, last.Window.widened(crashLoopTime, 0)) {
 		logged := filter.Keep(span.Events, func(l Line) bool { return l.Topic == LoggedSignal || l.Topic == LoggedFailure })
@@ -68,6 +71,7 @@ func (a *analyzer) isCrashing(id joiner.ID) bool {
 			crashes += len(logged)
 		}
 	}
+
 	return crashes > 1
 }
 
@@ -93,6 +97,7 @@ func (a *analyzer) explainExit(f *finding, span Span, restartWindow Period) {
 		beforeStop := !stopping || l.Time.Before(stop.Time)
 		return found && beforeStop
 	}
+
 	signalled := failedFirst(LoggedSignal)
 	failed := signalled || failedFirst(LoggedFailure)
 	shutDown := stopping || exit.Orderly

@@ -18,9 +18,11 @@ func TestExits(t *testing.T) {
 	at := func(second time.Duration, topic Topic) Line {
 		return Line{Topic: topic, Time: noon.Add(second * time.Second)}
 	}
+
 	restartAt := func(second time.Duration) []Span {
 		return []Span{{Member: 1, Period: moment(noon.Add(second * time.Second)), Action: Restart}}
 	}
+
 	for name, c := range map[string]struct {
 		span   Span
 		marks  []Span
@@ -63,6 +65,7 @@ func TestCrashLoop(t *testing.T) {
 		}
 		return s
 	}
+
 	back := func(s Span) Span { s.Started = s.To; return s }
 	killed, stopped := Exit{Abrupt: true}, Exit{Orderly: true}
 	for name, c := range map[string]struct {
@@ -95,6 +98,7 @@ func TestElectionWithoutAFault(t *testing.T) {
 			t.Errorf("want %s, got\n%s", want, text(Analysis{Incidents: found}))
 		}
 	}
+
 	if found := incidents([]Span{seen}, nil, minute(2).From); len(found) != 0 {
 		t.Errorf("before --since:\n%s", text(Analysis{Incidents: found}))
 	}

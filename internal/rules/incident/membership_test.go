@@ -12,6 +12,7 @@ func TestTerminationAndReplacement(t *testing.T) {
 	minute := func(n int) Period {
 		return Period{noon.Add(time.Duration(n) * time.Minute), noon.Add(time.Duration(n+1) * time.Minute)}
 	}
+
 	n1, n4 := []Member{{1, "n1"}}, []Member{{4, "n4"}}
 	found := incidents([]Span{
 		{Member: 1, Name: "n1", Period: minute(0), Exit: &Exit{Abrupt: true, Rebooted: true}},
@@ -23,6 +24,7 @@ func TestTerminationAndReplacement(t *testing.T) {
 	if len(found) != 2 || found[0].Summary != "n1 left the cluster" || found[1].Summary != "n4 joined the cluster" {
 		t.Fatalf("got\n%s", text(Analysis{Incidents: found}))
 	}
+
 	for _, i := range found {
 		if !i.Cause.IsPlanned() {
 			t.Errorf("%q is not a planned event", i.Summary)

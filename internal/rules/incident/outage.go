@@ -22,6 +22,7 @@ func (a *analyzer) findOutages() (found []Outage) {
 			found = append(found, o)
 		}
 	}
+
 	for _, f := range a.findings {
 		o := Outage{}
 		known := false
@@ -37,6 +38,7 @@ func (a *analyzer) findOutages() (found []Outage) {
 			found = append(found, o)
 		}
 	}
+
 	slices.SortStableFunc(found, func(a, b Outage) int { return a.From.Compare(b.From) })
 	return found
 }
@@ -78,6 +80,7 @@ func (a *analyzer) candidates() (found []*candidate) {
 			times = append(times, i.certain.From, i.certain.To)
 		}
 	}
+
 	slices.SortFunc(times, time.Time.Compare)
 	times = slices.CompactFunc(times, time.Time.Equal)
 	slices.SortFunc(intervals, func(a, b interval) int { return a.possible.From.Compare(b.possible.From) })
@@ -99,6 +102,7 @@ func (a *analyzer) candidates() (found []*candidate) {
 		}
 		found[len(found)-1].add(p, active, certain)
 	}
+
 	return found
 }
 
@@ -107,12 +111,15 @@ func (c *candidate) add(p Period, active []*interval, certain bool) {
 	for _, i := range active {
 		c.intervals[i] = true
 	}
+
 	if !certain {
 		return
 	}
+
 	if c.certain.To.Before(p.From) {
 		c.certain.From = p.From
 	}
+
 	c.certain.To = p.To
 	if c.certain.Length() > c.longest.Length() {
 		c.longest = c.certain
@@ -138,11 +145,13 @@ func quorumLost(active []*interval, voters []joiner.ID, at time.Time) (possible,
 			withoutLeader = withoutLeader || i.state == leaderless
 		}
 	}
+
 	served := slices.ContainsFunc(active, func(i *interval) bool { return !slices.Contains(maybeDown, i.member) })
 	possible = !served && breaksQuorum(maybeDown, voters)
 	if !possible {
 		return false, false
 	}
+
 	confirmedBySurvivor := withoutLeader && breaksQuorum(maybeFailed, voters)
 	return true, breaksQuorum(down, voters) || confirmedBySurvivor
 }
@@ -181,6 +190,7 @@ func (a *analyzer) outageOf(c *candidate) (_ Outage, proven bool) {
 		lostLeader := i.state == leaderless && i.length == 0
 		election = election || lostLeader
 	}
+
 	failedMembers := slices.Collect(maps.Keys(lengths))
 	faultsSuffice := breaksQuorum(failedMembers, c.voters)
 	// If all members were paused or stalled and no election followed, the leader cannot have been down while the others
@@ -194,9 +204,11 @@ func (a *analyzer) outageOf(c *candidate) (_ Outage, proven bool) {
 			o.AtMost = min(longest+keepaliveError/2, o.AtMost)
 		}
 	}
+
 	if o.Ongoing {
 		o.AtMost = a.Now.Sub(o.From)
 	}
+
 	explainedByFaults := o.AtLeast > 0 && faultsSuffice
 	isCertain := o.AtLeast >= MinStall || explainedByFaults
 	return o, o.AtMost >= minOutage && isCertain

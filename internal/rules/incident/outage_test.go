@@ -15,17 +15,20 @@ func TestOutages(t *testing.T) {
 	span := func(id joiner.ID, from, to time.Duration, events ...Line) Span {
 		return Span{Member: id, Period: Period{second(from), second(to)}, Leader: 1, NextLeader: 1, Voters: []joiner.ID{1, 2, 3}, Events: events}
 	}
+
 	at := func(n time.Duration, topic Topic) Line { return Line{Topic: topic, Time: second(n)} }
 	stopped := func(id joiner.ID, from, to time.Duration) Span {
 		s := span(id, 0, 60, at(from, LoggedStop), at(to+1, LoggedLeader))
 		s.Exit, s.Started, s.Journal = &Exit{Orderly: true}, second(to), s.Events[:1]
 		return s
 	}
+
 	powerCut := func(id joiner.ID) Span {
 		s := span(id, 0, 200, at(160, LoggedLeader))
 		s.Exit, s.Started = &Exit{Abrupt: true, Rebooted: true, Within: Period{second(0), second(75)}}, second(158)
 		return s
 	}
+
 	survivor := span(1, 0, 200, at(32, LoggedNoLeader), at(160, LoggedLeader))
 	survivor.LeaderChanges = 1
 	alone := span(1, 0, 200, at(32, LoggedNoLeader))

@@ -18,6 +18,7 @@ func (a *analyzer) findPartitions(e *episode, silent map[joiner.ID]time.Duration
 		lostLeader := e.lostLeaderBehindPartition(e.views[id])
 		return slices.Index([]bool{id == e.isolatedMember(), lostLeader && e.views[id].wasLeader(), lostLeader, true}, true)
 	}
+
 	running := e.membersWhere(0, func(s Span) bool { return e.absent[s.Member] == nil })
 	slices.SortStableFunc(running, func(x, y joiner.ID) int { return cmp.Compare(rank(x), rank(y)) })
 	var explained []joiner.ID
@@ -46,6 +47,7 @@ func (a *analyzer) findPartitions(e *episode, silent map[joiner.ID]time.Duration
 			f.setLength(silent[id])
 		}
 	}
+
 	return len(explained) > 0
 }
 
@@ -81,6 +83,7 @@ func (e *episode) lostLinks(own Span) (peers []joiner.ID, evidence string) {
 			return e.absent[id] == nil && matches(peer, reported, id)
 		})
 	}
+
 	// A host whose network interface is down sends no packets, just like a paused machine. The difference is that its
 	// etcd is running, and drops its connections to all peers before they drop theirs.
 	waiting := e.membersWhere(own.Member, func(s Span) bool { return s.hasUnackedPackets() && s.MissedKeepalives > 0 && len(s.Lost) == 0 })
@@ -95,6 +98,7 @@ func (e *episode) lostLinks(own Span) (peers []joiner.ID, evidence string) {
 	case len(e.absent) > 0:
 		return nil, ""
 	}
+
 	// Followers send each other almost no data, so a partition between two of them shows only in their connections and
 	// in their round-trip probes.
 	thirdHeardBoth := len(e.membersWhere(own.Member, Span.heardAllPeers)) > 0
@@ -114,11 +118,13 @@ func (e *episode) lostLeaderBehindPartition(own Span) bool {
 	if !own.hasUnackedPackets() || !own.lostItsLeader() || own.Leader == 0 {
 		return false
 	}
+
 	// If a peer keeps running during a partition, its keepalives are delayed, but they do arrive afterwards.
 	// A lost connection is no sign of that if the peer has lost all others too, as etcd 3.4 does when it wakes.
 	ran := func(s Span) bool {
 		return s.hasUnackedPackets() || (s.lostConnectionTo(own.Member) && !s.lostAllPeers())
 	}
+
 	peersRan := own.MissedKeepalives == 0 || len(e.membersWhere(own.Member, ran)) > 0
 	outlastedElection := own.leaderlessFor() >= longStall && len(e.absent) <= (len(e.members)-1)/2
 	othersKeptLeader := len(e.membersWhere(own.Member, func(s Span) bool { return !s.lostItsLeader() })) > 0
@@ -128,6 +134,7 @@ func (e *episode) lostLeaderBehindPartition(own Span) bool {
 	case len(e.absent) > 0:
 		return outlastedElection
 	}
+
 	leaderSurvived := !own.Leaderless || othersKeptLeader
 	lostLeaderAlone := !own.sawElection() && leaderSurvived
 	return own.wasLeader() || outlastedElection || lostLeaderAlone
@@ -173,6 +180,7 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 			f.addEvidence(notReported)
 		}
 	}
+
 	a.findUnreachable(e)
 	// Ignore minor symptoms. A connection that was reset is back immediately, and a few seconds of missed keepalives
 	// may only mean that the sample was slow.
@@ -180,6 +188,7 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 		stillDisconnected := slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.StillDisconnected })
 		return time.Duration(s.MissedKeepalives) > longStall+2*time.Second || s.Leaderless || stillDisconnected
 	})
+
 	if len(noticed) > 0 && len(e.absent) == 0 && len(e.members) > 1 {
 		f := a.addFinding(0, e.Period)
 		f.conclude(Unknown, "%s lost contact with other members", joinNames(a.membersByName(noticed)))

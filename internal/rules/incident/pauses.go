@@ -36,6 +36,7 @@ func (a *analyzer) findPauses(e *episode, silent map[joiner.ID]time.Duration) {
 			evidence[id] = []string{fmt.Sprintf("it did not notice that etcd's leader sent no heartbeats for %s, so it was not running", roundDuration(overlooked))}
 		}
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(evidence)) {
 		own := e.views[id]
 		hadNoLeader := own.Leaderless || own.leaderlessFor() > MinStall
@@ -63,6 +64,7 @@ func (e *episode) overlookedLeaderLoss(id joiner.ID) time.Duration {
 	case own.lostItsLeader(): // without a log, it is unknown when
 		return 0
 	}
+
 	leader := e.views[own.Leader]
 	longest := leader.leaderlessIn(kept)
 	for _, l := range leader.Events {
@@ -70,6 +72,7 @@ func (e *episode) overlookedLeaderLoss(id joiner.ID) time.Duration {
 			longest = max(longest, l.period().overlap(kept).Length())
 		}
 	}
+
 	return longest
 }
 
@@ -81,14 +84,17 @@ func (e *episode) fitsPause(id joiner.ID, silent map[joiner.ID]time.Duration) bo
 	if len(witnesses) < min(2, len(e.members)-1-len(e.absent)) || len(witnesses) == 0 {
 		return false
 	}
+
 	if _, reported := e.views[id]; !reported && slices.ContainsFunc(witnesses, func(w joiner.ID) bool { return e.views[w].LateHeartbeats > 0 }) {
 		return false // the witnesses may have been paused themselves, and missed each other's keepalives
 	}
+
 	leader := e.views[witnesses[0]].Leader
 	severalDown := len(silent) > 1 || len(e.absent) > 0 || len(e.members) == 2
 	if leader == id && !severalDown {
 		return len(e.membersWhere(id, Span.sawElection)) > 0 || silent[id] < 2*e.views[witnesses[0]].electionTimeout()
 	}
+
 	return severalDown || len(e.membersWhere(id, Span.lostItsLeader)) == 0
 }
 
@@ -115,6 +121,7 @@ func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
 	case !own.wasLeader() && stayedConnected && len(own.Lost) == 0:
 		return "the peers' packets got no answer, but its own host had no unanswered packets, which rules out a network partition"
 	}
+
 	return ""
 }
 
@@ -124,11 +131,13 @@ func (s Span) directPauseEvidence(minDuration time.Duration) (evidence []string)
 	if s.Stopped {
 		evidence = append(evidence, "its host found the process stopped by a signal")
 	}
+
 	add := func(d joiner.Duration, text string) {
 		if d > 0 && time.Duration(d) >= minDuration {
 			evidence = append(evidence, fmt.Sprintf(text, roundDuration(time.Duration(d))))
 		}
 	}
+
 	add(s.Starved.Throttled, "the CPU limit of its cgroup throttled it for %s")
 	add(s.Starved.Queued, "it waited %s for a processor")
 	add(s.Starved.Stolen, "the hypervisor took the processors away for %s more than usual")

@@ -54,6 +54,7 @@ func TestWhoIsNamedWhenTwoMembersArePaused(t *testing.T) {
 			s[i].Events, s[i].Voters = nil, nil
 		}
 	}
+
 	for name, c := range map[string]struct {
 		change func(s []Span)
 		want   string

@@ -14,6 +14,7 @@ func (a *analyzer) recoveryOutage() (o Outage, found bool) {
 	if len(down) == 0 {
 		return o, false
 	}
+
 	last := down[len(down)-1]
 	o.Period = Period{down[0].possible.From, last.possible.To}
 	// While the survivor was not running, the others may still have had a quorum.
@@ -21,6 +22,7 @@ func (a *analyzer) recoveryOutage() (o Outage, found bool) {
 	if i := slices.IndexFunc(down, func(i interval) bool { return i.state == leaderless }); i >= 0 {
 		certainFrom = earlier(certainFrom, down[i].certain.From)
 	}
+
 	o.AtMost = o.Period.Length()
 	o.AtLeast = min(max(last.certain.To.Sub(certainFrom), 0), o.AtMost)
 	return o, true
@@ -31,20 +33,24 @@ func (a *analyzer) downtimeAround(id joiner.ID, t time.Time) []interval {
 	if len(a.byMember[id]) == 0 {
 		return nil
 	}
+
 	all := a.downtimes(id)
 	at := moment(t).widened(0, time.Second) // the recovery marker has whole seconds
 	first := slices.IndexFunc(all, func(i interval) bool { return i.possible.Touches(at) })
 	if first < 0 {
 		return nil
 	}
+
 	continues := func(n int) bool { return n > 0 && n < len(all) && all[n].possible.From.Equal(all[n-1].certain.To) }
 	end := first + 1
 	for continues(first) {
 		first--
 	}
+
 	for continues(end) {
 		end++
 	}
+
 	return all[first:end]
 }
 
@@ -57,6 +63,7 @@ func (a *analyzer) explainRecovery(o *Outage) {
 			lost = append(lost, id)
 		}
 	}
+
 	f := a.addFinding(0, o.Period)
 	f.conclude(Unknown, "all members except %s were lost", a.member(a.Recovery.Member))
 	f.Peers, f.Time, f.Exact = a.membersByName(lost), o.From, o.Exact()
@@ -64,13 +71,16 @@ func (a *analyzer) explainRecovery(o *Outage) {
 	if len(lost) > 0 {
 		f.addEvidence("the recovery left %s behind", joinNames(f.Peers))
 	}
+
 	faults := a.findingsIn(o.Period, func(f *finding) bool {
 		return slices.Contains(lost, f.memberID) && f.wasNotRunning
 	})
+
 	for _, cause := range append(faults, f) {
 		cause.InOutage = true
 		o.Causes = append(o.Causes, cause.Incident)
 	}
+
 	o.Summary = f.Summary + ", so there was no quorum until the cluster was recovered"
 	o.Remedies = []string{"Check what the lost hosts had in common, such as a hypervisor, storage or power, and keep their replacements apart."}
 }

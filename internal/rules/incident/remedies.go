@@ -37,20 +37,24 @@ func (a *analyzer) withCommand(i Incident) Incident {
 	if i.Remedy == "" || i.Cause == FullDatabase || i.Cause.IsPlanned() {
 		return i
 	}
+
 	var hosts []string
 	for _, m := range append([]Member{i.Member}, i.Peers...) {
 		if m.ID != 0 {
 			hosts = append(hosts, a.hostOf(m))
 		}
 	}
+
 	p := i.Window
 	unit := ""
 	if i.Exact {
 		p = Period{i.Time, i.Time.Add(i.Lasted)}
 	}
+
 	if i.Cause == Overload {
 		unit = " --unit=" + format.ShellWord(cmp.Or(a.Unit, "etcd.service"))
 	}
+
 	const layout = "'2006-01-02 15:04:05 UTC'"
 	p = p.widened(30*time.Second, 30*time.Second)
 	i.Remedy += fmt.Sprintf(" On %s, run: journalctl%s --since=%s --until=%s",

@@ -180,6 +180,7 @@ func (s Span) Shifted(d time.Duration) Span {
 			*t = t.Add(d)
 		}
 	}
+
 	s.Lost = slices.Clone(s.Lost)
 	s.Journal = slices.Clone(s.Journal)
 	s.Events = slices.Clone(s.Events)
@@ -188,6 +189,7 @@ func (s Span) Shifted(d time.Duration) Span {
 		shift(&s.Exit.Within.From)
 		shift(&s.Exit.Within.To)
 	}
+
 	shift(&s.From)
 	shift(&s.To)
 	shift(&s.Started)
@@ -196,10 +198,12 @@ func (s Span) Shifted(d time.Duration) Span {
 	for i := range s.Lost {
 		shift(&s.Lost[i].Since)
 	}
+
 	for _, lines := range [][]Line{s.Journal, s.Events} {
 		for i := range lines {
 			shift(&lines[i].Time)
 		}
 	}
+
 	return s
 }

@@ -16,6 +16,7 @@ func (a *analyzer) findStalls() {
 			a.explainStall(run)
 		}
 	}
+
 	// Report an overload only if there is no other fault. Any fault makes requests slow or fail, and clients then add
 	// load by retrying.
 	for _, id := range a.membersWithSpans() {
@@ -57,6 +58,7 @@ func (a *analyzer) explainStall(run []Span) {
 		a.concludeOverload(own)
 		return
 	}
+
 	syncs := time.Duration(own.Syncs.Total)
 	longest := time.Duration(own.Syncs.Longest)
 	f := a.addFinding(own.Member, run[0].widened(time.Duration(run[0].Syncs.Longest), 0)) // an fsync is counted when it completes
@@ -70,6 +72,7 @@ func (a *analyzer) explainStall(run []Span) {
 		f.quoteLog(own, LoggedHeartbeat)
 		return
 	}
+
 	f.addEvidence("%s", own.Syncs)
 	f.quoteLog(own, LoggedSync)
 	f.setLength(syncs)
@@ -116,6 +119,7 @@ func (a *analyzer) concludeOverload(own Span) {
 	if len(found) == 0 {
 		found = append(found, a.addFinding(0, own.Period))
 	}
+
 	f := found[0]
 	a.extendScope(f, own.Period)
 	if !slices.Contains(f.Peers, a.member(own.Member)) {
@@ -125,6 +129,7 @@ func (a *analyzer) concludeOverload(own Span) {
 			f.addEvidence("its clients caused %d requests and %s of traffic more than usual", own.Requests, format.Bytes(own.Traffic))
 		}
 	}
+
 	f.Window = f.scope
 	f.conclude(Overload, "the load from clients slowed down %s", joinNames(f.Peers))
 }

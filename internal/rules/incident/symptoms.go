@@ -129,6 +129,7 @@ func merge(spans []Span) Span {
 	if len(spans) == 0 {
 		return Span{}
 	}
+
 	s := spans[0]
 	s.Lost, s.Journal, s.Events = slices.Clip(s.Lost), slices.Clip(s.Journal), slices.Clip(s.Events)
 	for _, next := range spans[1:] {
@@ -146,6 +147,7 @@ func merge(spans []Span) Span {
 		s.Journal = append(s.Journal, next.Journal...)
 		s.Events = append(s.Events, next.Events...)
 	}
+
 	return s
 }
 

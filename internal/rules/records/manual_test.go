@@ -94,6 +94,7 @@ func rowsByFate[Fate ~string](event string, usual Fate, fateOf func(*Record) Fat
 		rows += fmt.Sprintf("| %s | %s | %s |\n", event, fate, strings.Join(labels[fate], ", "))
 		event = ""
 	}
+
 	return rows
 }
 

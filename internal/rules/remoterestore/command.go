@@ -80,6 +80,7 @@ func DecideCommand(v CommandView) CommandPlan {
 			Text: fmt.Sprintf("%s cannot be verified, so a host may be restoring a snapshot already: %s", RequestName, r.Invalid),
 		}
 	}
+
 	return v.chooseHost()
 }
 
@@ -110,12 +111,14 @@ func (v CommandView) chooseHost() CommandPlan {
 		}
 		return CommandPlan{Step: CommandRequest, Offer: best}
 	}
+
 	text := "no host of the group offers to restore a snapshot"
 	if h := v.Life.Heartbeat; h.IsReplica {
 		text += ", and this bucket is a replica, so they need its URL as --discovery"
 	} else if h.Exists && !h.Verified {
 		text += ", and the last heartbeat is not signed with the secret of --secret-file, which may be the wrong one"
 	}
+
 	return CommandPlan{Step: CommandWait, Text: text, Hint: "if the group has no new hosts, launch them"}
 }
 
@@ -149,6 +152,7 @@ func (v CommandView) result() CommandPlan {
 	case Withdrawn:
 		return CommandPlan{Step: CommandFailed, Text: fmt.Sprintf("the request to host %q was withdrawn: %s", r.Host.Name, r.Reason)}
 	}
+
 	return CommandPlan{Step: CommandFailed, Text: RequestName + " was deleted or overwritten while this command ran"}
 }
 

@@ -51,6 +51,7 @@ func DecideHost(v HostView) (step HostStep, reason string) {
 	case v.Life.IsUsed() && v.Life.Sign() == "":
 		return HostOffer, ""
 	}
+
 	return HostWait, ""
 }
 

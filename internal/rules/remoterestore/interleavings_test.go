@@ -155,6 +155,7 @@ func (w *world) stepHost(i int) {
 	case renames:
 		h.data, h.offer = h.offer.nonce, modelOffer{}
 	}
+
 	h.process = then
 }
 
@@ -186,6 +187,7 @@ func (w *world) stepCommand(i int, visible []int) {
 	case writes:
 		w.swap(c.process)
 	}
+
 	c.process = then
 }
 
@@ -210,6 +212,7 @@ func (w *world) fault(random *rand.Rand) string {
 	isExposed := slices.ContainsFunc(w.hosts[:], func(h hostState) bool {
 		return h.at == checksHeartbeat || h.at == renames || (h.data != 0 && !h.beats)
 	})
+
 	switch kind, i := random.IntN(9), random.IntN(2); {
 	case kind == 0:
 		w.hosts[i].process, w.hosts[i].offer = process{}, modelOffer{}
@@ -247,6 +250,7 @@ func (w *world) fault(random *rand.Rand) string {
 		w.oldRuns, w.heartbeat, w.alive = true, oldCluster, true
 		return "an old member comes back"
 	}
+
 	return "nothing"
 }
 
@@ -276,6 +280,7 @@ func TestAtMostOneCluster(t *testing.T) {
 			restoredTwice++
 		}
 	}
+
 	if t.Logf("%d of %d histories have restored after a second disaster", restoredTwice, histories); restoredTwice == 0 {
 		t.Error("the histories are too short")
 	}

@@ -52,6 +52,7 @@ func (c Codec) Report(nonce string, stored []byte) (r Report, err error) {
 	if json.Unmarshal(stored, &encrypted) != nil {
 		return r, errors.New("it was not written by elastic-etcd")
 	}
+
 	for id, key := range c.Keys {
 		aead, err := reportCipher(key, nonce)
 		if err != nil {
@@ -62,6 +63,7 @@ func (c Codec) Report(nonce string, stored []byte) (r Report, err error) {
 			return r, err
 		}
 	}
+
 	return r, errors.New("it is damaged, or was written with another secret or for another request")
 }
 

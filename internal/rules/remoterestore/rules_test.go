@@ -55,6 +55,7 @@ func TestOnlySignedRequestsOfThisTokenAreValid(t *testing.T) {
 			t.Errorf("want %q, got %+v", want, r)
 		}
 	}
+
 	longest := sampleRequest.Ended(Failed, strings.Repeat("\x00", MaxSize))
 	if r := rotating.Record(codec.SignRequest(longest), 0); r.Invalid != "" {
 		t.Errorf("a request with one of two secrets and a long reason is invalid: %s", r.Invalid)

@@ -47,10 +47,12 @@ func (c *cluster) wantCovered(t *testing.T, period time.Duration) {
 	for _, e := range c.manifests {
 		entries = append(entries, e)
 	}
+
 	h, from := catalog.HistoryOf(entries, catalog.Timeline{}), c.now.Add(-period)
 	if w := h.Windows(); len(w) != 1 || w[0].From.Time.After(from) || !w[0].Until.Time.Equal(c.now) {
 		t.Fatalf("at %s, the windows are %v", c.now, w)
 	}
+
 	for revision := revisionAt(from); revision <= revisionAt(c.now); revision += 599 {
 		if _, found := h.Containing(revision); !found {
 			t.Fatalf("at %s, revision %d is lost", c.now, revision)
@@ -75,6 +77,7 @@ func TestCoverageWithinTheBudget(t *testing.T) {
 			if testing.Short() {
 				c.runs, c.covers = day, day/2
 			}
+
 			c.now, c.budget, c.manifests = start, ring.DefaultBudget, map[string]catalog.Entry{}
 			for ticks := 0; c.now.Sub(start) < c.runs; ticks++ {
 				c.snapshot()

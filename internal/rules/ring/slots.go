@@ -66,24 +66,30 @@ func MakeRoom(slots []Slot, d Demand) (kept, freed []Slot) {
 			freed = append(freed, s)
 		}
 	}
+
 	free := func(i int) {
 		freed = append(freed, kept[i])
 		kept = slices.Delete(kept, i, i+1)
 	}
+
 	if i := len(kept) - protected - 1; hasNoRevisionOfItsOwn(kept, i) && !bordersOnAuthChange(kept, i) {
 		free(i)
 	}
+
 	// Snapshots expire only as slots are needed, so a clock that jumps ahead cannot clear the ring.
 	needsSlot := len(freed) == 0 && len(kept) > protected
 	if needsSlot && oldestHasExpired(kept, d.Now) {
 		free(0)
 	}
+
 	for len(kept) > protected && d.needsMoreRoom(kept, freed) {
 		free(leastValuable(kept))
 	}
+
 	if TotalSize(freed) < d.Missing {
 		return slices.Clone(slots), nil
 	}
+
 	return kept, freed
 }
 

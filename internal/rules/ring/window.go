@@ -40,6 +40,7 @@ func WindowOf(slots []Slot, dropped, now time.Time) (w Window) {
 		}
 		w.LastGap = cmp.Or(s.Resumed, w.LastGap)
 	}
+
 	w.Shrunk = len(slots) > 0 && now.Sub(dropped) < Retention
 	return w
 }

@@ -65,13 +65,16 @@ func (c Coordinator) Update(s Poll) Coordinator {
 		}
 		return c
 	}
+
 	if c.noQuorumFor > 0 {
 		s.Elapsed = 0
 	}
+
 	c.lockedFor += s.Elapsed
 	if c.checkLock() == nil {
 		c.lockedFor = 0
 	}
+
 	c.noQuorumFor, c.status, c.members = 0, s.Status, c.cloneMembers()
 	for _, m := range s.Status.Cluster.Members {
 		state, known := c.members[m.ID]
@@ -92,6 +95,7 @@ func (c Coordinator) Update(s Poll) Coordinator {
 		}
 		c.members[m.ID] = state
 	}
+
 	return c
 }
 
@@ -166,15 +170,19 @@ func (c Coordinator) Next() Step {
 		text := c.describeEach(failed, func(t memberState) string { return "has failed: " + t.report.Why })
 		return Step{Stop: refused(text, "fix that host and start its etcd, "+thenRetry)}
 	}
+
 	if c.noQuorumFor > 0 || !c.status.Quorum {
 		return c.withoutQuorum()
 	}
+
 	if m, open := c.ActiveMember(); open && !c.missedPermit() && hasMember(c.status.Cluster, m.ID) {
 		return c.duringStep(c.members[m.ID])
 	}
+
 	if stop := cmp.Or(c.checkNoMemberRemoved(), CheckCluster(c.status, c.Order.Task.Outage)); stop != nil {
 		return Step{Stop: stop}
 	}
+
 	step := c.betweenPermits()
 	step.RestartLock = c.checkLock()
 	return step
@@ -187,9 +195,11 @@ func (c Coordinator) betweenPermits() Step {
 	if step, waits := c.awaitMembers(); waits {
 		return step
 	}
+
 	if step, waits := c.awaitReports(); waits {
 		return step
 	}
+
 	ready := c.membersInState(Ready)
 	lock := c.checkLock()
 	switch {
@@ -204,6 +214,7 @@ func (c Coordinator) betweenPermits() Step {
 			"because it and this command did not hear from each other in time", Name(ready[0].Member), maxPermits),
 			"elastic-etcd doctor shows whether a disk or the network is slow; correct that, "+thenRetry)}
 	}
+
 	return Step{Permit: Permit{ready[0].ID, ready[0].report.Nonce}}
 }
 
@@ -247,6 +258,7 @@ func (c Coordinator) duringStep(t memberState) Step {
 		return Step{Stop: notNow(fmt.Sprintf("%s was ready, but did not begin within %s of being asked to proceed", Name(t.Member), timeout),
 			"check that the host is up, and that elastic-etcd-maintain.timer runs there; "+thenRetry)}
 	}
+
 	return Step{Stop: notNow(fmt.Sprintf("%s began its step, and then sent no report for %s: "+
 		"it may have lost power or its network connection", Name(t.Member), timeout),
 		"bring that host and its etcd up, "+thenRetry)}
@@ -293,9 +305,11 @@ func CheckMembers(s joiner.Status) *Stop {
 			all = append(all, "the etcd of "+Name(m)+" is down")
 		}
 	}
+
 	if all == nil {
 		return nil
 	}
+
 	return notNow(strings.Join(all, "; "), "start it, or remove the member with elastic-etcd evict; "+thenRetry)
 }
 
@@ -347,6 +361,7 @@ func (c Coordinator) notReady(unable, missing []memberState) *Stop {
 		return fmt.Sprintf("has not answered within %s: "+
 			"its maintenance timer has not run yet, or its elastic-etcd is too old for rolling operations", c.reportTimeout())
 	})
+
 	switch {
 	case len(unable) > 0:
 		return refused(text, "fix that, "+thenRetry)
@@ -355,6 +370,7 @@ func (c Coordinator) notReady(unable, missing []memberState) *Stop {
 			"looks for a rolling operation only once a minute: %s", c.Timeout, text),
 			fmt.Sprintf("run this command again with --timeout=%s or more", ReportTimeout))
 	}
+
 	return notNow(text, "on that host, install this version of elastic-etcd, and run systemctl enable --now elastic-etcd-maintain.timer; "+
 		"if the timer runs already, journalctl -u elastic-etcd-maintain.service shows why it does not answer; "+
 		"if that host was never adopted, run elastic-etcd adopt --all there; "+thenRetry)

@@ -101,6 +101,7 @@ func TestSettingsAreStoredWithoutAMemberThatIsDown(t *testing.T) {
 			if c.hasPermit {
 				r.permitB(Ready)
 			}
+
 			delete(r.seen.Reports, 2)
 			r.member(2).Health = c.health
 
@@ -242,6 +243,7 @@ func TestWhatAHostReports(t *testing.T) {
 			t.Errorf("%s: %s, want %s", name, c.report.State, c.want)
 		}
 	}
+
 	for record, skips := range map[Record]bool{
 		{Cluster: 7, Series: "first", State: Done}:   true,
 		{Cluster: 7, Series: "first", State: Failed}: false,

@@ -71,6 +71,7 @@ func (h Host) Next(keys signed.Keys, stored []byte) Decision {
 	if stored == nil {
 		return Decision{Action: Leave}
 	}
+
 	o, err := VerifyOrder(keys, stored)
 	decision := Decision{Action: Wait, Order: o, Task: h.taskOf(o)}
 	_, badSignature := errors.AsType[*signed.SignatureError](err)
@@ -105,6 +106,7 @@ func (h Host) Next(keys signed.Keys, stored []byte) Decision {
 	case h.Report.State == Ready && o.Permit == Permit{h.Member, h.Report.Nonce}:
 		decision.Action = Act
 	}
+
 	return decision
 }
 
@@ -148,6 +150,7 @@ func (h Host) ReportOfCheck(o Order, nonce string, due bool, err error) Report {
 	default:
 		r.State = Unchanged
 	}
+
 	return r
 }
 

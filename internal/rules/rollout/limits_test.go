@@ -119,6 +119,7 @@ func TestHostRejectsInvalidOrders(t *testing.T) {
 			t.Errorf("%s: %s with the report %q, want %s and %q", name, m.Action, m.Report.State, c.want, c.report)
 		}
 	}
+
 	misplaced := map[string][]byte{ReportKey(2): Report{Member: 1, Serial: "s", State: Done}.Sign(both)}
 	if got := VerifyReports(both, Order{Serial: "s"}, misplaced); len(got) > 0 {
 		t.Errorf("a report under the key of another member is accepted: %v", got)

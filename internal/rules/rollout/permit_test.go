@@ -29,6 +29,7 @@ func TestConfirmed(t *testing.T) {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
+
 	if (PermitCheck{Order: given}).IsConfirmed(both, given.Sign(both), nil) {
 		t.Error("an Order that was deleted confirms the stop")
 	}

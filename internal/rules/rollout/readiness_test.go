@@ -20,9 +20,11 @@ func TestOpenStatement(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	member := func(id joiner.ID, etcd string) joiner.Member {
 		return joiner.Member{ID: id, Details: joiner.Details{Version: etcd}}
 	}
+
 	m, rotating := member(0xa1, "3.6.16"), signed.Keys{"0123abcd": keys["0123abcd"], "4567cdef": other["4567cdef"]}
 	for name, got := range map[string]Statement{
 		"the sample":        VerifyStatement(keys, 0xc1, m, stored, checked),
@@ -33,6 +35,7 @@ func TestOpenStatement(t *testing.T) {
 			t.Errorf("%s: got %+v", name, got)
 		}
 	}
+
 	for name, got := range map[string]Statement{
 		"missing":         VerifyStatement(keys, 0xc1, m, nil, checked),
 		"unsigned":        VerifyStatement(keys, 0xc1, m, want.Sign(nil), checked),
@@ -48,6 +51,7 @@ func TestOpenStatement(t *testing.T) {
 			t.Errorf("%s: got %+v", name, got)
 		}
 	}
+
 	if want.IsDue(checked.Add(59*time.Minute)) || !want.IsDue(checked.Add(time.Hour)) {
 		t.Error("a statement is not renewed every hour")
 	}

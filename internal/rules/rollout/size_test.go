@@ -19,6 +19,7 @@ func TestOpenSize(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	five := SignSize(before, cluster, 5)
 	for name, c := range map[string]struct {
 		keys    signed.Keys

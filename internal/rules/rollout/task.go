@@ -79,12 +79,14 @@ func (t Task) Validate() error {
 	default:
 		return fmt.Errorf("its elastic-etcd is too old for this rolling operation: it does not know the action %.20q", t.Verb)
 	}
+
 	switch {
 	case t.hasUnknownKeys:
 		return fmt.Errorf("its elastic-etcd is too old for this rolling operation: it does not know all options of %s", t.Verb)
 	case !valid:
 		return fmt.Errorf("the request to %s has an invalid version or secret ID: %.40q", t.Verb, t.Version+t.Goal+t.Secret)
 	}
+
 	return nil
 }
 

@@ -47,6 +47,7 @@ func (p Progress) Advise(at HostSetup) Advice {
 		a = p.fromOwnCAAdvice(at)
 		a.Title = "migration from the cluster's own CA to the secret " + p.New
 	}
+
 	if unreachable := p.Members.where(func(m Member) bool { return !m.Answers }); len(unreachable) > 0 && p.Next != Replace {
 		first := "first start or evict these members"
 		if at.InGroup && p.Procedure == Rotation {
@@ -54,6 +55,7 @@ func (p Progress) Advise(at HostSetup) Advice {
 		}
 		a.Text = slices.Insert(a.Text, 0, first+", because no step can complete without them: "+joinNames(unreachable))
 	}
+
 	return a
 }
 
@@ -96,6 +98,7 @@ func (p Progress) rotationAdvice(at HostSetup) Advice {
 		a.Commands = append(a.Commands, "elastic-etcd maintain")
 		return a
 	}
+
 	// The first secret of a file cannot be dropped, and some host may have the old one first.
 	return p.rollingAdvice(at, []string{p.dropText()}, "elastic-etcd secret prefer "+p.New+at.Flags, "elastic-etcd secret drop "+p.Old+at.Flags)
 }
@@ -122,6 +125,7 @@ func (p Progress) groupAdvice(at HostSetup) (a Advice) {
 	default:
 		a.Text = []string{p.dropText(), "in the group's user data, set the secret file to one line: " + p.New}
 	}
+
 	a.Text = append(a.Text, "then let the group replace these hosts: "+joinNames(p.Remaining))
 	switch {
 	case len(at.Secrets) == 2:
@@ -133,6 +137,7 @@ func (p Progress) groupAdvice(at HostSetup) (a Advice) {
 		a.Text = slices.Insert(a.Text, 0, fmt.Sprintf("if %s is the new secret, "+
 			"add it to your secret file, and run this command again; to cancel that rotation instead:", p.Old))
 	}
+
 	return a
 }
 
@@ -143,6 +148,7 @@ func (p Progress) fromHTTPAdvice(at HostSetup) Advice {
 			"if etcd's settings have listen-client-urls, add each of those URLs a second time with https://, on the same port",
 		})
 	}
+
 	if slices.ContainsFunc(p.Remaining, func(m Member) bool { return m.PlainPeers }) {
 		return p.rollingAdvice(at, []string{
 			"next, step 2 of 2, use https: remove " + strings.Join(PeerURLs, " and ") + " from the settings of etcd and elastic-etcd",
@@ -150,6 +156,7 @@ func (p Progress) fromHTTPAdvice(at HostSetup) Advice {
 			"each restart takes --dead-after longer, because the member's peer URL changes",
 		})
 	}
+
 	return p.rollingAdvice(at, []string{"next, close http: first switch every application to https, with a certificate from elastic-etcd client add", closeHTTP})
 }
 
@@ -181,6 +188,7 @@ func (p Progress) fromOwnCAAdvice(at HostSetup) Advice {
 				"and --cert, --key and --peer-cert-file, --peer-key-file from those of elastic-etcd",
 		})
 	}
+
 	return p.rollingAdvice(at, []string{
 		"next, step 3 of 3, drop the cluster's own CA: first give every application a new certificate (elastic-etcd client add), " +
 			"because its current certificate will stop working",

@@ -49,6 +49,7 @@ func Choose(h Host, members Members) Choice {
 		// the new one could not join.
 		h.Secrets = []string{h.Secrets[1], h.Secrets[0]}
 	}
+
 	c := Choice{Signs: chooseSigner(h, members)}
 	// If an old copy of the secret file is deployed again, the host returns to the old secret. That only undoes the
 	// second step of the rotation, so it must not be recorded as a switch. Otherwise the old secret would look like the
@@ -57,19 +58,23 @@ func Choose(h Host, members Members) Choice {
 	if c.Signs != h.Signs && !goesBack {
 		c.FormerSecret = cmp.Or(h.Signs, members.replacedBy(c.Signs, h.Secrets))
 	}
+
 	for _, id := range h.Trusts {
 		mayBeInUse := id == c.Signs || h.KnowsNoMembers || len(members.possiblyNeeding(id)) > 0
 		if mayBeInUse && !slices.Contains(h.Secrets, id) {
 			c.StillTrusted = append(c.StillTrusted, id)
 		}
 	}
+
 	if first := h.Secrets[0]; c.Signs != first {
 		c.WaitReason = fmt.Sprintf("this host signs with the secret %s until every member accepts %s; still missing: %s",
 			c.Signs, first, joinNames(members.rejecting(first)))
 	}
+
 	if len(c.StillTrusted) > 0 {
 		c.TooEarlyWarning = droppedEarlyWarning(c, members)
 	}
+
 	return c
 }
 
@@ -101,6 +106,7 @@ func chooseSigner(h Host, members Members) string {
 	if !h.KnowsNoMembers && len(members.rejecting(h.Secrets[0])) == 0 {
 		return h.Secrets[0]
 	}
+
 	score := func(id string) []int {
 		accepting := len(members) - len(members.rejecting(id))
 		if !slices.Contains(h.Secrets, id) { // this host cannot probe with a secret that it does not have
@@ -108,10 +114,12 @@ func chooseSigner(h Host, members Members) string {
 		}
 		return []int{accepting, oneIf(id == h.Signs), len(members.signing(id))}
 	}
+
 	candidates := h.Secrets
 	if h.Signs != "" {
 		candidates = append(slices.Clip(candidates), h.Signs)
 	}
+
 	return slices.MaxFunc(candidates, func(a, b string) int { return slices.Compare(score(a), score(b)) })
 }
 

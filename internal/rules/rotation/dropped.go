@@ -105,6 +105,7 @@ func (all Members) Replacement(candidates, current []string) string {
 	trustsOld := func(m Member) bool {
 		return slices.ContainsFunc(current, func(id string) bool { return slices.Contains(m.Trusts, id) })
 	}
+
 	for _, id := range candidates {
 		moved := all.where(func(m Member) bool { return slices.Contains(m.Accepts, id) && !trustsOld(m) })
 		certificateSaysSo := slices.ContainsFunc(current, func(old string) bool { return moved.anySwitched(id, old) })
@@ -114,6 +115,7 @@ func (all Members) Replacement(candidates, current []string) string {
 			return id
 		}
 	}
+
 	return ""
 }
 
@@ -137,14 +139,17 @@ func usingDropped(secrets []string, members Members) *Progress {
 		othersHaveLeft := len(m.Accepts) == 0 && len(members.switchedAwayFrom(m.Signs[0], secrets)) > 0
 		return othersHaveLeft || slices.Contains(m.Dropped, m.Signs[0])
 	}
+
 	if left := members.where(isCutOff); len(left) > 0 {
 		return &Progress{Procedure: Rotation, Next: Replace, New: secrets[0], Old: left[0].Signs[0], Remaining: left}
 	}
+
 	for _, m := range members {
 		if len(m.Dropped) > 0 {
 			return &Progress{Procedure: Rotation, Next: Drop, New: secrets[0], Old: m.Dropped[0], Remaining: members.trusting(m.Dropped[0])}
 		}
 	}
+
 	return nil
 }
 

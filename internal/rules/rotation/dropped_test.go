@@ -28,6 +28,7 @@ func TestOpenDropped(t *testing.T) {
 		payload, _ := json.Marshal(record{Dropped: secret.Dropped{r}})
 		return signed.Sign(secret.CAs{by}.SigningKeys(), records.DroppedSecrets.Kind, payload)
 	}
+
 	good := SignDropped(secret.CAs{next}, secret.Dropped{old.Revocation()})
 	renamed, resigned := old.Revocation(), next.Revocation()
 	renamed.ID, resigned.Signature = next.ID, old.Revocation().Signature
@@ -90,9 +91,11 @@ func TestRetiring(t *testing.T) {
 			t.Errorf("with %s, %v are retiring, and %v are dropped", file, got, VerifyDropped(file, stored).IDs())
 		}
 	}
+
 	if got := VerifyRetiring(secret.CAs{old}, stored); len(got) > 0 {
 		t.Errorf("after the rotation was cancelled, %v are retiring", got.IDs())
 	}
+
 	if got := VerifyRetiring(both, SignDropped(secret.CAs{old}, nil, old.Revocation())); len(got) > 0 {
 		t.Errorf("the old secret alone has retired %v", got.IDs())
 	}

@@ -68,12 +68,15 @@ func RetainedSettings(m Migration, others Members) (retained Settings, why strin
 	if !secretIsTrusted {
 		flags = slices.Concat(PeerURLs, Certificates)
 	}
+
 	if keepsPeerURLs || !m.ClosesHTTP {
 		flags = append(flags, ClientURLs...)
 	}
+
 	if keepsCAs {
 		flags = append(flags, CAs...)
 	}
+
 	retained = m.RemovedSettings.only(flags)
 
 	switch {
@@ -88,6 +91,7 @@ func RetainedSettings(m Migration, others Members) (retained Settings, why strin
 	default:
 		return retained, ""
 	}
+
 	return retained, fmt.Sprintf("etcd keeps %s as they were before the secret was introduced, because %s; "+
 		"for the next step, run: elastic-etcd status", strings.Join(slices.Sorted(maps.Keys(retained)), ", "), why)
 }

@@ -76,6 +76,7 @@ func missingFromFile(secrets []string, members Members) *Progress {
 			return p
 		}
 	}
+
 	return nil
 }
 
@@ -100,6 +101,7 @@ func rotationProgress(secrets []string, members Members) *Progress {
 	if len(secrets) < 2 || len(members.signing(secrets[0]))+len(members.signing(secrets[1])) == 0 {
 		return nil
 	}
+
 	p := &Progress{Procedure: Rotation}
 	p.New, p.Old = newAndOldSecret(secrets[0], secrets[1], members)
 	behind := members.possiblyNeeding(p.Old)
@@ -118,6 +120,7 @@ func rotationProgress(secrets []string, members Members) *Progress {
 		p.Next = Sign
 		p.Remaining = behind
 	}
+
 	return p
 }
 
@@ -159,5 +162,6 @@ func fromOwnCAProgress(secrets []string, members Members) *Progress {
 		p.Next = Drop
 		p.Remaining = trusting
 	}
+
 	return p
 }

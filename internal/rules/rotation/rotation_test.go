@@ -17,6 +17,7 @@ func members(text string) (all Members) {
 		}
 		return ids
 	}
+
 	for i, word := range strings.Fields(text) {
 		m := Member{Name: fmt.Sprint("n", i), Answers: word != "down"}
 		word, m.PlainPeers = strings.CutPrefix(word, "http:")
@@ -26,6 +27,7 @@ func members(text string) (all Members) {
 		m.PlainClients = m.PlainPeers
 		all = append(all, m)
 	}
+
 	return all
 }
 

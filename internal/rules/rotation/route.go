@@ -42,6 +42,7 @@ func RouteOf(secrets []string, members Members, hasApplications bool) (Route, er
 	if unreachable := members.where(func(m Member) bool { return !m.Answers }); len(unreachable) > 0 {
 		return Route{}, fmt.Errorf("%w: first start or evict %s", ErrUnreachable, joinNames(unreachable))
 	}
+
 	p := ProgressOf(secrets, members)
 	switch {
 	case p == nil:
@@ -56,6 +57,7 @@ func RouteOf(secrets []string, members Members, hasApplications bool) (Route, er
 		return Route{}, fmt.Errorf("this host's secret file lacks the secret %s, with which members sign (%s): "+
 			"give it the file with both secrets", p.Old, joinNames(p.Remaining))
 	}
+
 	stages := []Stage{{Step: Trust}, {Step: Sign}, {Step: Drop}}
 	trust := &stages[0]
 	sign := &stages[1]
@@ -63,15 +65,19 @@ func RouteOf(secrets []string, members Members, hasApplications bool) (Route, er
 	if hasApplications && len(members.signing(p.Old)) > 0 {
 		sign.Needs = BothCAs
 	}
+
 	if secrets[0] == p.New { // the new secret is first in the file, so hosts switch to it by themselves once all members trust it
 		trust.Needs = sign.Needs
 	}
+
 	if hasApplications && len(members.trusting(p.Old)) > 0 {
 		drop.Needs = NewCertificates
 	}
+
 	if p.Next == Drop && secrets[0] == p.Old { // unless its file changes first, this host returns to the old secret
 		p.Next = Sign
 	}
+
 	next := slices.IndexFunc(stages, func(s Stage) bool { return s.Step == p.Next })
 	return Route{New: p.New, Old: p.Old, Stages: stages[next:], Remaining: p.Remaining}, nil
 }

@@ -10,6 +10,7 @@ func TestRouteOf(t *testing.T) {
 	member := func(name, trusts, signs, after string) Member {
 		return Member{Name: name, Answers: true, Trusts: strings.Fields(trusts), Accepts: strings.Fields(trusts), Signs: []string{signs}, FormerSecret: after}
 	}
+
 	before, trusting := member("a", "old", "old", ""), member("b", "new old", "old", "")
 	signing, dropped := member("c", "new old", "new", "old"), member("d", "new", "new", "old")
 	for name, c := range map[string]struct {

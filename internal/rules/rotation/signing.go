@@ -55,5 +55,6 @@ func (s Signing) Route(secrets []string) Route {
 	if s.OlderOf(secrets) == secrets[1] {
 		return Route{New: secrets[0], Old: secrets[1], Stages: stages}
 	}
+
 	return Route{New: secrets[1], Old: secrets[0], Stages: stages}
 }

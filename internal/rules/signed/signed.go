@@ -62,15 +62,18 @@ func Verify(keys Keys, kind Kind, stored []byte) (payload []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if len(keys) == 0 {
 		return nil, ErrNoSecret
 	}
+
 	for _, id := range keys.IDs() {
 		if !hmac.Equal([]byte(e.Signatures[id]), []byte(signature(keys[id], kind, e.Payload))) {
 			signers := slices.DeleteFunc(slices.Sorted(maps.Keys(e.Signatures)), func(id string) bool { return !IsSecretID(id) })
 			return nil, &SignatureError{MissingSecret: id, Signers: signers}
 		}
 	}
+
 	return []byte(e.Payload), nil
 }
 

@@ -12,6 +12,7 @@ func TestVerify(t *testing.T) {
 	if payload, err := Verify(old, "order", []byte(good)); err != nil || string(payload) != `{"a":"<1>"}` {
 		t.Errorf("got %s, %v", payload, err)
 	}
+
 	for sealed, want := range map[string]string{
 		string(Sign(old, "order", []byte("x"))):      "it is not signed with the secret bbbbbbbb, but only with aaaaaaaa",
 		string(Sign(both, "report", []byte("x"))):    "its signature for the secret aaaaaaaa is wrong",
@@ -24,6 +25,7 @@ func TestVerify(t *testing.T) {
 			t.Errorf("%.80s: got %v, want %s", sealed, err, want)
 		}
 	}
+
 	if _, err := Verify(nil, "order", []byte(good)); err == nil {
 		t.Error("it opens without a key")
 	}

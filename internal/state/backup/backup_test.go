@@ -21,9 +21,11 @@ func TestBeforeRemoval(t *testing.T) {
 	if err := os.MkdirAll(filepath.Dir(link), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.Symlink("/usr/lib/systemd/system/elastic-etcd-snapshot.timer", link); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		root string
 		env  environ.Vars

@@ -98,6 +98,7 @@ func TestLatest(t *testing.T) {
 	if err != nil || s.File != b.Location(best.Name) || len(warnings) != 1 || !strings.Contains(warnings[0], foreign.Name) {
 		t.Errorf("got %s, %q, %v", s.File, warnings, err)
 	}
+
 	newer := uploadSample(t, b, oldKeys, timeline, 4, 30)
 	_, _, err = checkRemote(t, catalogOf(b, newKeys), "")
 	wantExit(t, err, joiner.ExitNeedsHuman, "--former-secret-file")
@@ -140,6 +141,7 @@ func TestTimelineSamples(t *testing.T) {
 	if !reflect.DeepEqual(got, []catalog.Timeline{want, want, want}) || !m.Corrupt || len(m.Members) != 1 {
 		t.Errorf("got %+v and %+v", got, m)
 	}
+
 	if forged := must(catalogOf(b, oldKeys).List(t.Context())).Forks; len(forged) > 0 {
 		t.Errorf("accepted %+v", forged)
 	}
@@ -177,6 +179,7 @@ func TestTamperedObjects(t *testing.T) {
 		change(&m)
 		return m.Sign(newKeys)
 	}
+
 	for _, c := range []struct {
 		name    string
 		content []byte
@@ -216,6 +219,7 @@ func TestTamperedObjects(t *testing.T) {
 		}
 		must(io.CopyN(w, whole.Body, 10_000))
 	})
+
 	_, _, err := checkRemote(t, catalogOf(r, newKeys), m.Name)
 	wantExit(t, err, joiner.ExitNotNow, "download "+m.Name)
 

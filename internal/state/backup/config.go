@@ -53,9 +53,11 @@ func ReadConfig(env environ.Vars) Config {
 	if to := value("snapshot-recipient"); to != "" {
 		c.Recipients = snapfile.Recipients{to}
 	}
+
 	if keep, err := strconv.Atoi(value("snapshot-keep")); err == nil && keep > 0 {
 		c.Keep = keep
 	}
+
 	return c
 }
 
@@ -153,6 +155,7 @@ func (c Config) Report() catalog.BackupReport {
 		r.Kind = catalog.ToProgram
 		r.Place = c.Program
 	}
+
 	return r
 }
 

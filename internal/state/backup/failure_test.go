@@ -20,6 +20,7 @@ func TestFailures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	store := &hosttest.New(t, 1).Keys
 	c := joiner.Cluster{ID: 0xbed5749cfd4adebc, Members: []joiner.Member{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}}}
 	for member, value := range map[string]string{
@@ -30,13 +31,16 @@ func TestFailures(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	got, err := backup.ReadFailures(t.Context(), store, c)
 	if err != nil || len(got) != 2 || got[1].Reason != "HTTP 403" || got[1].Time.IsZero() || len(got[2].Reason) > 1000 {
 		t.Errorf("got %v, %v", got, err)
 	}
+
 	if err := backup.ClearFailures(t.Context(), store, joiner.Status{Cluster: c, Self: 2}, false); err != nil {
 		t.Fatal(err)
 	}
+
 	got, err = backup.ReadFailures(t.Context(), store, c)
 	if left := slices.Collect(maps.Keys(got)); err != nil || !slices.Equal(left, []joiner.ID{1}) {
 		t.Errorf("after a success of member 2: %v, %v", left, err)

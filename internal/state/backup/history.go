@@ -56,5 +56,6 @@ func EditHistory(ctx context.Context, store etcdapi.Store, edit func(catalog.Bac
 			return err
 		}
 	}
+
 	return fmt.Errorf("another client keeps changing %s", HistoryKey)
 }

@@ -64,12 +64,14 @@ func (k KeyCopy) Sync(ctx context.Context, store etcdapi.Store, cluster joiner.I
 			}
 		}
 	}
+
 	former := k.read(cluster, timelineKey.Revision == 0)
 	timeline, wasDeleted := current.timeline(cluster).AfterDeletionOf(former.timeline(cluster), timelineKey.Revision)
 	if !wasDeleted {
 		k.save(current)
 		return timeline, nil
 	}
+
 	for name, value := range former {
 		if _, exists := current[name]; exists || name == catalog.TimelineKey {
 			continue
@@ -78,6 +80,7 @@ func (k KeyCopy) Sync(ctx context.Context, store etcdapi.Store, cluster joiner.I
 			return timeline, err
 		}
 	}
+
 	_, err = store.PutIf(ctx, etcdapi.Key{Name: catalog.TimelineKey, Value: timeline.Value(), Revision: timelineKey.Revision})
 	return timeline, err
 }
@@ -115,13 +118,16 @@ func (k KeyCopy) read(cluster joiner.ID, isDeleted bool) keyValues {
 			return nil
 		})
 	}
+
 	if former.timeline(cluster).ID != "" || k.Dir == "" {
 		return former
 	}
+
 	stored, err := atomicfile.ReadJSON[copiedKeys](k.file())
 	if err != nil || !stored.DataCreated.Equal(k.dataCreated()) {
 		return nil
 	}
+
 	return stored.Values
 }
 
@@ -148,23 +154,28 @@ func copiedKeysIn(db io.ReaderAt, size int64) (current, former keyValues) {
 		if !isCopied(c.Key) {
 			return nil
 		}
+
 		if c.Revision != revision && current[catalog.TimelineKey] != "" {
 			before = maps.Clone(current)
 		}
+
 		revision = c.Revision
 		if c.Deleted {
 			delete(current, string(c.Key))
 			return nil
 		}
+
 		kv, err := c.Decode()
 		current[string(c.Key)] = string(kv.GetValue())
 		return err
 	})
+
 	switch {
 	case err != nil:
 		return nil, nil
 	case current[catalog.TimelineKey] == "" && before != nil:
 		return current, before
 	}
+
 	return current, current
 }

@@ -83,6 +83,7 @@ func (s Stored) Entry() catalog.Entry {
 	if s.Unverified != nil {
 		e.Unverified = s.Unverified.Error()
 	}
+
 	return e
 }
 
@@ -120,11 +121,13 @@ func (c Catalog) List(ctx context.Context) (l Listing, err error) {
 			return Listing{}, err
 		}
 	}
+
 	slices.SortStableFunc(l.Snapshots, byTime)
 	for i, s := range l.Snapshots {
 		l.Snapshots[i].PassedOver = catalog.Listing{Forks: l.Forks}.PassedOver(s.Entry())
 		l.Snapshots[i].damaged = s.IsFrequent() && slices.Contains(c.damaged, s.SHA256)
 	}
+
 	return l, nil
 }
 
@@ -136,24 +139,29 @@ func (c Catalog) addStore(ctx context.Context, store Store, l *Listing) error {
 	if err != nil {
 		return err
 	}
+
 	var all []Stored
 	for _, f := range files {
 		if s, isSnapshot := storedByName(store, f); isSnapshot {
 			all = append(all, s)
 		}
 	}
+
 	recent := all
 	if store.NeedsSignature() && !c.ListsAll {
 		recent = mostRecent(all)
 	}
+
 	l.Omitted += len(all) - len(recent)
 	if err := c.readManifests(ctx, recent); err != nil {
 		return err
 	}
+
 	slots, err := c.Slots(ctx, store, files)
 	if err != nil {
 		return err
 	}
+
 	recent = append(recent, slices.DeleteFunc(slots, func(s Stored) bool { return !s.IsFrequent() })...)
 	forks, err := c.readForks(ctx, store, files)
 	l.Snapshots = append(l.Snapshots, recent...)
@@ -196,6 +204,7 @@ func (c Catalog) readManifests(ctx context.Context, all []Stored) error {
 			}
 		})
 	}
+
 	readers.Wait()
 	return context.Cause(ctx)
 }
@@ -223,6 +232,7 @@ func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
 	default:
 		return exit.NotNow(err)
 	}
+
 	m, unverified := verifyManifest(c.Keys, cmp.Or(NameInStore(s.Name), s.Name), stored)
 	s.hasItsSize = s.Size == 0 || s.Size == m.Size
 	isWholeSlot := m.Format == ManifestFormat && m.IsFrequent() && m.Revision > 0 && m.Timeline.ID == TimelineOfSlot(s.Name) && s.hasItsSize
@@ -241,9 +251,11 @@ func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
 	default:
 		s.addClaims(m)
 	}
+
 	if needsSignature && unverified != nil {
 		s.Unverified = errManifestUnverified(s.Name, unverified)
 	}
+
 	return nil
 }
 

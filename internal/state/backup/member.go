@@ -61,15 +61,18 @@ func (m Member) Running(send func(context.Context) (*etcdapi.Stream, error)) (c 
 		}
 		return contentOf(stream), nil
 	}
+
 	revision, err := BetweenCommits(m.DataDir, readRevision)
 	if err != nil {
 		return c, err
 	}
+
 	found := datadir.Snapshot{Revision: revision, Members: m.Status.Cluster.Members, Version: m.Status.Cluster.Version}
 	err = m.withDatabase(func(db *os.File, size int64) error {
 		c.Manifest = m.manifest(snapfile.Written{Snapshot: found, Plain: io.NewSectionReader(db, 0, size)})
 		return nil
 	})
+
 	return c, err
 }
 
@@ -136,6 +139,7 @@ func (m Member) manifest(of snapfile.Written) Manifest {
 			described.Timeline = t
 		}
 	}
+
 	return described
 }
 
@@ -159,15 +163,18 @@ func asSnapshot(db *os.File) (w snapfile.Written, err error) {
 	if err != nil {
 		return w, err
 	}
+
 	file, err := bolt.Open(db, info.Size())
 	if err != nil {
 		return w, err
 	}
+
 	pages := io.NewSectionReader(db, 0, file.Used())
 	hash := sha256.New()
 	if _, err := io.Copy(hash, pages); err != nil {
 		return w, err
 	}
+
 	w.Plain = io.NewSectionReader(hashedPages{pages, hash.Sum(nil)}, 0, pages.Size()+sha256.Size)
 	w.Snapshot, err = datadir.ReadSnapshotAt(w.Plain, w.Plain.Size())
 	return w, err

@@ -22,6 +22,7 @@ func (c Catalog) Lineage(ctx context.Context, q catalog.Query) (catalog.Lineage,
 	if err != nil {
 		return nil, l, err
 	}
+
 	q.Now = time.Now()
 	lineage, choice := catalog.LineageOf(l.ForRules(), q)
 	switch {
@@ -30,6 +31,7 @@ func (c Catalog) Lineage(ctx context.Context, q catalog.Query) (catalog.Lineage,
 	case !slices.ContainsFunc(l.Snapshots, func(s Stored) bool { return s.Unverified == nil }) || len(lineage) == 0:
 		return nil, l, exit.Refused(c.whyNone(l, q.Timeline))
 	}
+
 	return lineage, l, nil
 }
 
@@ -52,17 +54,21 @@ func (l Listing) find(lineage catalog.Lineage, q catalog.Query) (Choice, error) 
 	if !before.IsLatest() {
 		err = fmt.Errorf("%w; the nearest earlier moment is %s", err, atFlag(before, zone))
 	}
+
 	if after.IsLatest() {
 		err = fmt.Errorf("%w; if the cluster is running, a snapshot that you save now may cover it", err)
 	} else {
 		err = fmt.Errorf("%w; the nearest later moment is %s", err, atFlag(after, zone))
 	}
+
 	if other := l.timelineCovering(m); other != "" {
 		err = fmt.Errorf("%w; another timeline, which may be of another cluster, covers it: --timeline=%s", err, other)
 	}
+
 	if i := slices.IndexFunc(l.Snapshots, func(s Stored) bool { return isOfOtherSecret(s.Unverified) }); i >= 0 {
 		err = fmt.Errorf("%w; some snapshots were ignored, because %s", err, l.Snapshots[i].Unverified.Error())
 	}
+
 	return Choice{}, exit.Refused(err)
 }
 

@@ -36,6 +36,7 @@ func Newest(ctx context.Context, store Store, keys signed.Keys, t catalog.Timeli
 			}
 		}
 	}
+
 	return Stored{}, nil
 }
 
@@ -52,6 +53,7 @@ func DailySince(ctx context.Context, store Store, keys signed.Keys, t catalog.Ti
 	if err := (Catalog{Keys: keys}).readManifests(ctx, all); err != nil {
 		return nil, err
 	}
+
 	return slices.DeleteFunc(all, func(s Stored) bool {
 		isSound := s.Quorum && !s.Corrupt
 		return !s.isUsable(keys) || !isSound || s.Timeline.ID != t.ID

@@ -37,6 +37,7 @@ func TestNewestInBucket(t *testing.T) {
 		}
 		next.ServeHTTP(w, r)
 	})
+
 	if got := must(Newest(ctx, b, bothKeys, own, now)); got.Name != good.Name || got.LacksSignature || requests.Load() != 2 {
 		t.Errorf("after %d requests: %+v", requests.Load(), got)
 	}

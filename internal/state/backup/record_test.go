@@ -24,6 +24,7 @@ func TestRecordWithUpload(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const cluster = 0xbed5749cfd4adebc
 	var record Record
 	must(0, json.Unmarshal(sample, &record))
@@ -31,6 +32,7 @@ func TestRecordWithUpload(t *testing.T) {
 	if got := LastUpload(sample, cluster, saved); got != UploadNone {
 		t.Errorf("the sample reads as %q", got)
 	}
+
 	if other, old := LastUpload(sample, 0xc1, saved), LastUpload(sample, cluster, saved.AddDate(0, 0, 3)); other != "" || old != "" {
 		t.Errorf("it reads as %q in another cluster, and as %q after three days", other, old)
 	}

@@ -158,11 +158,13 @@ func (s *saving) write(ctx context.Context, plain content) (none Saved, err erro
 		return none, fmt.Errorf("the size of the database is %s, "+
 			"which is above the limit of %s for a snapshot before a removal", format.Bytes(plain.size), format.Bytes(s.maxSize))
 	}
+
 	f, err := s.dir.Create(plain.size, s.roomForEtcd(plain.size))
 	if err != nil {
 		return none, errNotSaved(err)
 	}
 	defer f.Drop()
+
 	key, err := snapfile.Write(plain, plain.size, TimeoutWriter{f, writeTimeout, plain.close}, s.to, s.Meter)
 	if err != nil {
 		if exit.Temporary(err) {
@@ -170,10 +172,12 @@ func (s *saving) write(ctx context.Context, plain content) (none Saved, err erro
 		}
 		return none, exit.NotNow(err)
 	}
+
 	written, err := snapfile.CheckWritten(f.File, key, s.Meter)
 	if err != nil {
 		return none, exit.NotNow(fmt.Errorf("%w: member %s at %s: %w", errDamaged, plain.member, plain.from, err))
 	}
+
 	return s.keep(ctx, f, written, plain.member)
 }
 
@@ -190,17 +194,21 @@ func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Wr
 		}
 		m.Timeline, entry.Timeline = catalog.Timeline{}, catalog.Timeline{Cluster: m.Cluster} // no new one can be started
 	}
+
 	if err := dir.Put(ctx, hiddenManifest(m.Name), m.Sign(nil)); err != nil {
 		return saved, errNotSaved(err)
 	}
+
 	path, err := f.Keep(name)
 	if err != nil {
 		return saved, errNotSaved(err)
 	}
+
 	saved = Saved{snapfile.Describe(path, m.Name, written.Snapshot, name.Encrypted), m}
 	if saved.Deleted, err = prune(ctx, dir, s.before, catalog.Retention{Saved: entry, Keep: s.Keep, MemberSince: s.memberSince()}); err != nil {
 		return saved, exit.WriteFailed(fmt.Errorf("%s was saved, but older snapshots could not be deleted: %w", path, err))
 	}
+
 	return saved, nil
 }
 

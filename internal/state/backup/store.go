@@ -165,14 +165,17 @@ func (b Bucket) List(ctx context.Context) (files []File, err error) {
 	if err != nil {
 		return nil, exit.NotNow(err)
 	}
+
 	if len(objects) == maxListed {
 		return nil, exit.Refused(fmt.Errorf("%s has too many objects to find the latest snapshot: name one", b.SignedAs()))
 	}
+
 	for _, o := range objects {
 		if !strings.Contains(strings.TrimPrefix(o.Name, RingDir+"/"), "/") {
 			files = append(files, File{o.Name, o.Size})
 		}
 	}
+
 	return files, nil
 }
 

@@ -43,6 +43,7 @@ func TestPruneDeletesOnlyItsOwnFiles(t *testing.T) {
 		must(0, errors.Join(dir.Put(ctx, name+suffix, []byte("data")), dir.Put(ctx, hiddenManifest(name), m.Sign(nil))))
 		want = append(want, map[string][]string{".gz": {name + suffix, hiddenManifest(name)}, ".moved-away": {name + suffix}}[suffix]...)
 	}
+
 	must(prune(ctx, dir, must(catalogOf(dir, nil).List(ctx)), catalog.Retention{Saved: catalog.Entry{Timeline: timeline, Revision: 9}, Keep: 1}))
 	slices.Sort(want)
 	if got := must(dir.List(ctx)); !slices.EqualFunc(got, want, func(f File, name string) bool { return f.Name == name }) {

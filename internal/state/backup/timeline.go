@@ -62,6 +62,7 @@ func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID,
 	if err != nil {
 		return none, err
 	}
+
 	plan := recoveryPlan(marker.Value)
 	for range 2 { // the second read finds the timeline of whichever host was first
 		key, err := store.Get(ctx, catalog.TimelineKey)
@@ -78,6 +79,7 @@ func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID,
 			return none, err
 		}
 	}
+
 	return none, fmt.Errorf("another client keeps changing %s", catalog.TimelineKey)
 }
 
@@ -87,17 +89,21 @@ func DataOf(dataDir string, d joiner.Disk, since time.Time) (data catalog.Data) 
 	if d.ClusterID == 0 {
 		return data
 	}
+
 	data = catalog.Data{Timeline: catalog.Timeline{Cluster: d.ClusterID}, Revision: datadir.HighestRevision(dataDir, since)}
 	_ = datadir.EachDatabase(dataDir, since, func(db io.ReaderAt, size int64) error {
 		data.Timeline = TimelineIn(db, size, d.ClusterID)
 		return nil
 	})
+
 	if data.Timeline.Base.Revision != 0 {
 		return data
 	}
+
 	for _, former := range d.Restore.Former { // restored data has no timeline before its first start, or after an older release
 		data.Timeline.Earlier = append(data.Timeline.Earlier, catalog.Position{Cluster: former})
 	}
+
 	return data
 }
 
@@ -127,6 +133,7 @@ func (c Catalog) readForks(ctx context.Context, s Store, files []File) (forks []
 			forks = append(forks, t)
 		}
 	}
+
 	return forks, nil
 }
 

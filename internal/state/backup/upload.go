@@ -28,16 +28,19 @@ func (b Bucket) Upload(ctx context.Context, s Saved, keys signed.Keys, meter *pr
 	if !s.Encrypted {
 		return none, ErrPlain
 	}
+
 	f, err := os.Open(s.File)
 	if err != nil {
 		return none, err
 	}
 	defer f.Close()
+
 	content := io.NewSectionReader(f, 0, s.Size)
 	header, err := age.ExtractHeader(io.NewSectionReader(f, 0, s.Size))
 	if err != nil {
 		return none, fmt.Errorf("read the header of %s: %w", s.File, err)
 	}
+
 	m := s.Manifest
 	m.Directory = b.SignedAs()
 	m.HeaderSHA256 = snapfile.Sum(header)
@@ -52,10 +55,12 @@ func (b Bucket) Upload(ctx context.Context, s Saved, keys signed.Keys, meter *pr
 	if err := b.Objects.Upload(ctx, m.Name, content, &sent); err != nil {
 		return none, err // closing the file ends the hashing
 	}
+
 	hashing.Wait()
 	if hashErr != nil {
 		return none, hashErr
 	}
+
 	m.SHA256 = hex.EncodeToString(hash.Sum(nil))
 	return m, b.Put(ctx, m.Name+ManifestSuffix, m.Sign(keys))
 }
@@ -66,11 +71,13 @@ func (b Bucket) UploadCopy(ctx context.Context, c Copy, recipients snapfile.Reci
 	if err != nil || len(to) == 0 {
 		return none, cmp.Or(err, ErrPlain)
 	}
+
 	plain, err := c.open(ctx)
 	if err != nil {
 		return none, err
 	}
 	defer plain.close()
+
 	packed := snapfile.Pack(plain, to)
 	defer packed.Close()
 	m := c.Manifest
@@ -78,6 +85,7 @@ func (b Bucket) UploadCopy(ctx context.Context, c Copy, recipients snapfile.Reci
 	if err := b.Objects.UploadStream(ctx, m.Name, packed, plain.size, new(atomic.Int64)); err != nil {
 		return none, err
 	}
+
 	m.SetDigest(packed.Digest())
 	return m, b.Put(ctx, m.Name+ManifestSuffix, m.Sign(keys))
 }

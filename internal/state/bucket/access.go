@@ -21,9 +21,11 @@ func (s *Store) CheckAccess(ctx context.Context, readOnly bool) error {
 	if errors.Is(listErr, errNoKeys) { // without the advice to set variables, which units do not get
 		return errNoKeys
 	}
+
 	if listErr != nil && !isDenied(listErr) {
 		return listErr
 	}
+
 	_, readErr := s.Get(ctx, name, 0)
 	var writeErr error
 	if !readOnly {
@@ -35,6 +37,7 @@ func (s *Store) CheckAccess(ctx context.Context, readOnly bool) error {
 			return err
 		}))
 	}
+
 	permissions := []string{"list (s3:ListBucket)", "read (s3:GetObject)", "write (s3:PutObject)"}
 	var missing []string
 	for i, err := range []error{listErr, readErr, writeErr} {
@@ -42,9 +45,11 @@ func (s *Store) CheckAccess(ctx context.Context, readOnly bool) error {
 			missing = append(missing, permissions[i])
 		}
 	}
+
 	if len(missing) > 0 {
 		return deniedError(fmt.Sprintf("the bucket %s denies the permission to %s", s.at.Bucket, strings.Join(missing, " and to ")))
 	}
+
 	return cmp.Or(readErr, writeErr)
 }
 

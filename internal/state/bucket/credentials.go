@@ -78,16 +78,19 @@ func (c Config) withoutUnneeded(at Location) (Config, sharedFiles) {
 		overrides = append(overrides, "AWS_PROFILE=")
 		files = sharedFiles{}
 	}
+
 	p := cmp.Or(files.profile(), &config.SharedConfig{})
 	hasWebIdentity := c.Env.Get("AWS_ROLE_ARN") != "" && isReadable(c.Env.Get("AWS_WEB_IDENTITY_TOKEN_FILE"))
 	if p.Credentials.HasKeys() && !hasWebIdentity {
 		overrides = append(overrides, "AWS_WEB_IDENTITY_TOKEN_FILE=")
 	}
+
 	endpoint := cmp.Or(at.WithDefaults(c.Env).Endpoint, p.Services.ServiceValues["s3"]["endpoint_url"], p.BaseEndpoint)
 	if strings.HasPrefix(strings.ToLower(endpoint), "http://") && c.checkCAs(files) != nil {
 		overrides = append(overrides, "AWS_CA_BUNDLE=")
 		files = files.without("ca_bundle")
 	}
+
 	c.Env = slices.Concat(overrides, c.Env, c.loginEndpoints(p))
 	return c, files
 }
@@ -214,6 +217,7 @@ func (c Config) export() (restore func()) {
 			accepted = append(accepted, kv)
 		}
 	}
+
 	setAWSVariables(accepted)
 	return func() {
 		setAWSVariables(before)

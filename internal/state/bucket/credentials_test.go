@@ -136,6 +136,7 @@ func TestKeys(t *testing.T) {
 			}
 		})
 	}
+
 	if got := os.Getenv("AWS_ACCESS_KEY_ID"); got != "of-the-process" {
 		t.Errorf("the variable of the process has become %q", got)
 	}

@@ -93,18 +93,22 @@ func (s *Store) explain(err error) error {
 	if answer := answerOf(err); answer.status != 0 {
 		return answer
 	}
+
 	failed, isOfNetwork := errors.AsType[*url.Error](err)
 	if !isOfNetwork {
 		return err
 	}
+
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
 		return fmt.Errorf("%w; to trust a private CA, set AWS_CA_BUNDLE=FILE, on a host in /etc/elastic-etcd/elastic-etcd.conf", failed.Err)
 	}
+
 	if target, err := url.Parse(failed.URL); err == nil {
 		if proxy, _ := proxyOf(s.session.config.Env)(target); proxy != nil {
 			return fmt.Errorf("through the proxy %s: %w", proxy.Host, failed.Err)
 		}
 	}
+
 	return failed.Err
 }
 
@@ -133,13 +137,16 @@ func (c Config) mayRecover(provider aws.CredentialsProvider, err error) bool {
 	if exited, is := errors.AsType[*exec.ExitError](err); is {
 		return exited.ExitCode() != notExecutable && exited.ExitCode() != notFound
 	}
+
 	// HTTP 401 is not a refusal, because the metadata service sends it if the SDK's request for a token has timed out.
 	if status := answerOf(err).status; status == http.StatusForbidden || status == http.StatusNotFound {
 		return false
 	}
+
 	if aws.IsCredentialsProvider(provider, (*ec2rolecreds.Provider)(nil)) { // the end of the SDK's chain
 		return c.hasMetadataService()
 	}
+
 	_, isLoggedOut := errors.AsType[*ssocreds.InvalidTokenError](err)
 	return !isLoggedOut && !errors.Is(err, fs.ErrNotExist)
 }

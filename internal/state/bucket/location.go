@@ -39,15 +39,19 @@ func Parse(text string) (Location, error) {
 	if err != nil || !IsURL(text) || u.Fragment != "" {
 		return Location{}, errors.New("the URL of a bucket has the form s3://BUCKET/PREFIX")
 	}
+
 	if u.User != nil {
 		return Location{}, errors.New("the URL of a bucket must not contain keys: put them into a credentials file")
 	}
+
 	if strayParameter.MatchString(text) && !tokenBelowStray.MatchString(text) {
 		return Location{}, errors.New(`in the URL of a bucket, "?" precedes the first parameter and "&" the second: s3://BUCKET/PREFIX?endpoint=URL&region=REGION`)
 	}
+
 	if isServer := u.Port() != "" || net.ParseIP(u.Host) != nil; isServer || !bucketName.MatchString(u.Host) {
 		return Location{}, errors.New("s3:// must be followed by the name of a bucket; for a store other than AWS, append ?endpoint=https://HOST:PORT")
 	}
+
 	query, err := url.ParseQuery(u.RawQuery)
 	l := Location{Bucket: u.Host, Prefix: strings.Trim(path.Clean("/"+u.Path), "/"), Endpoint: query.Get("endpoint"), Region: query.Get("region")}
 	query.Del("endpoint")
@@ -55,6 +59,7 @@ func Parse(text string) (Location, error) {
 	if err != nil || len(query) > 0 {
 		return Location{}, errors.New("the URL of a bucket accepts only the parameters endpoint and region")
 	}
+
 	return l, checkEndpoint(l.Endpoint)
 }
 

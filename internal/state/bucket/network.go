@@ -71,14 +71,17 @@ func dial(ctx context.Context, network, hostPort string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	lookUp := func(r *net.Resolver) ([]net.IPAddr, error) { return r.LookupIPAddr(ctx, host) }
 	addrs, err := firstSuccess([]*net.Resolver{net.DefaultResolver, impatientResolver}, lookUp, func([]net.IPAddr) {})
 	if err != nil {
 		return nil, err
 	}
+
 	connect := func(a net.IPAddr) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(a.String(), port))
 	}
+
 	return firstSuccess(addrs, connect, func(c net.Conn) { c.Close() })
 }
 
@@ -102,6 +105,7 @@ func firstSuccess[C, R any](candidates []C, try func(C) (R, error), discard func
 			discard(result)
 		}
 	}
+
 	for next, failures := 0, 0; failures < len(candidates); next++ {
 		if next < len(candidates) {
 			go attempt(next)
@@ -114,6 +118,7 @@ func firstSuccess[C, R any](candidates []C, try func(C) (R, error), discard func
 		case <-time.After(attemptDelay):
 		}
 	}
+
 	return none, cmp.Or(errs...)
 }
 

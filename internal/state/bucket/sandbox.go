@@ -24,6 +24,7 @@ func (c Config) PrepareSandbox() (needs LoginNeeds) {
 	if c.Env.Get("AWS_ACCESS_KEY_ID") != "" {
 		return needs
 	}
+
 	for p := c.sharedFiles().profile(); p != nil; p = p.Source {
 		if p.SSOSessionName != "" || p.SSOStartURL != "" {
 			needs.Caches = append(needs.Caches, cacheDir("sso"))
@@ -36,6 +37,7 @@ func (c Config) PrepareSandbox() (needs LoginNeeds) {
 		}
 		needs.Program = needs.Program || p.CredentialProcess != ""
 	}
+
 	return needs
 }
 
@@ -60,12 +62,14 @@ func (c Config) LogInEarly(at Location, validFor time.Duration) bool {
 	if err != nil {
 		return false
 	}
+
 	provider := client.Options().Credentials
 	keys, err := retrieveKeys(ctx, provider)
 	lasts := err == nil && (!keys.CanExpire || time.Until(keys.Expires) > validFor)
 	if lasts {
 		provider = credentials.StaticCredentialsProvider{Value: keys}
 	}
+
 	earlyLogin.Store(&provider)
 	return lasts
 }

@@ -67,6 +67,7 @@ func (s *session) login(ctx context.Context) (*s3.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	provider := client.Options().Credentials
 	_, err = retrieveKeys(ctx, provider)
 	switch {
@@ -75,11 +76,13 @@ func (s *session) login(ctx context.Context) (*s3.Client, error) {
 	case ctx.Err() != nil: // the SDK goes on, and keeps the keys for the next request
 		return nil, fmt.Errorf("%s yet: %w", errNoKeys.Error(), context.Cause(ctx))
 	}
+
 	s.logout()
 	explained := s.config.explainNoKeys(provider, err)
 	if s.config.mayRecover(provider, err) {
 		return nil, loginOutage{explained}
 	}
+
 	return nil, explained
 }
 
@@ -106,9 +109,11 @@ func (s *session) newClient(ctx context.Context) (*s3.Client, error) {
 	if env.Get("AWS_ACCESS_KEY_ID") != "" && env.Get("AWS_SECRET_ACCESS_KEY") == "" {
 		return nil, errors.New("AWS_ACCESS_KEY_ID is set, but the secret key is missing: set AWS_SECRET_ACCESS_KEY")
 	}
+
 	if err := c.checkCAs(shared); err != nil {
 		return nil, err
 	}
+
 	files, release := shared.open()
 	defer release()
 	restore := c.export()
@@ -126,12 +131,15 @@ func (s *session) newClient(ctx context.Context) (*s3.Client, error) {
 	if _, isMissing := errors.AsType[config.SharedConfigProfileNotExistError](err); isMissing {
 		return nil, fmt.Errorf("AWS_PROFILE: %w", err)
 	}
+
 	if err != nil {
 		return nil, err
 	}
+
 	if early := earlyLogin.Load(); early != nil {
 		loaded.Credentials = *early
 	}
+
 	client := s3.NewFromConfig(loaded, s.address, func(o *s3.Options) {
 		o.HTTPClient = replyChecker{o.HTTPClient, s}
 		// Many stores reject the SDK's own checksums. All know Content-MD5.
@@ -140,6 +148,7 @@ func (s *session) newClient(ctx context.Context) (*s3.Client, error) {
 		o.ContinueHeaderThresholdBytes = -1
 		o.RetryMaxAttempts = attempts
 	})
+
 	return client, checkEndpoint(aws.ToString(client.Options().BaseEndpoint))
 }
 
@@ -149,6 +158,7 @@ func (s *session) address(o *s3.Options) {
 	if match := regionInEndpoint.FindStringSubmatch(endpoint); match != nil {
 		o.Region = match[1]
 	}
+
 	region := cmp.Or(aws.ToString(s.region.Load()), s.at.Region, o.Region)
 	o.Region = strings.ReplaceAll(region, "_", "-")
 	o.HTTPSignerV4 = regionSigner(region)
@@ -161,6 +171,7 @@ func (s *session) address(o *s3.Options) {
 		}
 		return
 	}
+
 	o.BaseEndpoint = &endpoint
 	o.Region = fallbackRegion // only the signer needs the real one
 	o.UsePathStyle = !s.refusesPathStyle.Load() && !strings.HasSuffix(endpoint, ".aliyuncs.com")
@@ -206,6 +217,7 @@ func (s *session) do(ctx context.Context, request func(*s3.Client) error) error 
 	if err != nil {
 		return err
 	}
+
 	err = request(client)
 	region := s.region.Load()
 	hasWrongRegion := region != nil && *region != regionOf(client)
@@ -217,9 +229,11 @@ func (s *session) do(ctx context.Context, request func(*s3.Client) error) error 
 		s.mutex.Unlock()
 		err = request(client)
 	}
+
 	if answerOf(err).rejectsKeys() {
 		s.logout()
 	}
+
 	return err
 }
 
@@ -243,12 +257,14 @@ func (c replyChecker) Do(request *http.Request) (*http.Response, error) {
 	if err != nil {
 		return reply, err
 	}
+
 	if reply.StatusCode < http.StatusMultipleChoices {
 		if isObject := request.Method == http.MethodGet && !request.URL.Query().Has("list-type"); !isObject {
 			reply.Body = http.MaxBytesReader(nil, reply.Body, maxReplySize)
 		}
 		return reply, nil
 	}
+
 	body, _ := io.ReadAll(io.LimitReader(reply.Body, maxErrorSize)) // the status is enough
 	reply.Body.Close()
 	reply.Body = io.NopCloser(bytes.NewReader(body))
@@ -257,9 +273,11 @@ func (c replyChecker) Do(request *http.Request) (*http.Response, error) {
 	if slices.Contains(pathStyleRefusals, named.Code) {
 		c.session.refusesPathStyle.Store(true)
 	}
+
 	isMisdirected := reply.StatusCode <= http.StatusBadRequest || reply.StatusCode == http.StatusForbidden
 	if region := cmp.Or(reply.Header.Get("X-Amz-Bucket-Region"), named.Region); isMisdirected && regionName.MatchString(region) {
 		c.session.region.Store(&region)
 	}
+
 	return reply, nil
 }

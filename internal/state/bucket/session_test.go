@@ -65,13 +65,16 @@ func TestFirstSuccess(t *testing.T) {
 		}
 		return server, nil
 	}
+
 	if got, err := firstSuccess([]string{"silent", "closed", "sound"}, try, func(s string) { discarded <- s }); got != "sound" {
 		t.Errorf("got %q, %v", got, err)
 	}
+
 	close(wake)
 	if got := <-discarded; got != "silent" {
 		t.Errorf("%q was discarded", got)
 	}
+
 	if _, err := firstSuccess([]string{"closed", "closed"}, try, nil); !errors.Is(err, io.EOF) {
 		t.Errorf("got %v", err)
 	}

@@ -97,16 +97,20 @@ func readObject(reply *s3.GetObjectOutput, limit int64) (Object, error) {
 	if err != nil {
 		return Object{}, err
 	}
+
 	o := Object{Version: versionOf(reply.ETag)}
 	if o.Version == Absent || reply.LastModified == nil {
 		return Object{}, errors.New("the answer has no ETag or no Last-Modified")
 	}
+
 	if int64(len(data)) <= limit {
 		o.Data = data
 	}
+
 	if now, isKnown := middleware.GetServerTime(reply.ResultMetadata); isKnown {
 		o.Age = now.Sub(*reply.LastModified)
 	}
+
 	return o, nil
 }
 
@@ -242,6 +246,7 @@ func (s *Store) list(ctx context.Context, c *s3.Client, after string, limit int)
 		request.StartAfter = new(prefix + after)
 		request.Delimiter = new("/")
 	}
+
 	for {
 		page, err := c.ListObjectsV2(ctx, &request)
 		if err != nil {
@@ -310,5 +315,6 @@ func (s *Store) putIf(ctx context.Context, name string, data []byte, old Version
 			return ErrConflict
 		}
 	}
+
 	return ErrNoConditions
 }

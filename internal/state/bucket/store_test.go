@@ -52,21 +52,26 @@ func testConditionalWrites(t *testing.T, s *bucket.Store) {
 	if err := s.PutIf(ctx, "a", []byte("one"), bucket.Absent); err != nil {
 		t.Fatal(err)
 	}
+
 	first, err := s.Get(ctx, "a", 3)
 	if err != nil || string(first.Data) != "one" {
 		t.Fatalf("got %+v, %v", first, err)
 	}
+
 	if err := s.PutIf(ctx, "a", []byte("longer"), first.Version); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, outdated := range []bucket.Version{bucket.Absent, first.Version} {
 		if err := s.PutIf(ctx, "a", []byte("three"), outdated); !errors.Is(err, bucket.ErrConflict) {
 			t.Errorf("a write on version %q: got %v", outdated, err)
 		}
 	}
+
 	if o, err := s.Get(ctx, "a", 3); err != nil || o.Data != nil || o.Version == bucket.Absent {
 		t.Errorf("an object above the limit: got %+v, %v", o, err)
 	}
+
 	if o, err := s.Get(ctx, "b", 3); err != nil || o.Version != bucket.Absent {
 		t.Errorf("a missing object: got %+v, %v", o, err)
 	}
@@ -82,6 +87,7 @@ func TestUpdate(t *testing.T) {
 		}
 		s3.ServeHTTP(w, r)
 	})
+
 	s, want := server.Store(t, "etcd"), []byte("abcdefgh")
 	var all sync.WaitGroup
 	for _, me := range want {
@@ -97,6 +103,7 @@ func TestUpdate(t *testing.T) {
 			}
 		})
 	}
+
 	all.Wait()
 	o, err := s.Get(t.Context(), "list", 100)
 	if slices.Sort(o.Data); err != nil || !slices.Equal(o.Data, want) {
@@ -111,6 +118,7 @@ func TestList(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for limit, want := range map[int]string{2: "a b", 9: "a b c"} {
 		objects, err := s.Sub("etcd").List(t.Context(), limit)
 		var names []string
@@ -192,5 +200,6 @@ func TestStoreAllowsOneWriteASecond(t *testing.T) {
 		}
 		s3.ServeHTTP(w, r)
 	})
+
 	replaceTwice(t, open(t, server.Location("etcd"), withVariables("AWS_MAX_ATTEMPTS=1")))
 }

@@ -57,17 +57,21 @@ func (s *Store) Download(ctx context.Context, name string) (*Download, error) {
 		object, err = c.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.at.Bucket, Key: s.key(name)})
 		return err
 	})
+
 	if answerOf(err).code == noSuchKey {
 		err = ErrAbsent
 	}
+
 	if err != nil {
 		defer dog.stop()
 		return nil, describe(err)
 	}
+
 	size := int64(-1)
 	if object.ContentLength != nil {
 		size = *object.ContentLength
 	}
+
 	return &Download{size, object.Body, dog, describe}, nil
 }
 

@@ -78,9 +78,11 @@ func TestRefusedPart(t *testing.T) {
 		}
 		s3.ServeHTTP(w, r)
 	})
+
 	if _, err := uploadRandom(t, store, twoParts); err == nil || !strings.Contains(err.Error(), "HTTP 403: AccessDenied") || !aborted.Load() {
 		t.Errorf("got %v, aborted: %t", err, aborted.Load())
 	}
+
 	if _, err := download(t, store); !errors.Is(err, bucket.ErrAbsent) {
 		t.Errorf("after the upload: %v", err)
 	}
@@ -98,6 +100,7 @@ func TestStalledTransfer(t *testing.T) {
 		}
 		<-t.Context().Done()
 	})
+
 	_, upErr := uploadRandom(t, store, 1000)
 	_, downErr := download(t, store)
 	for _, err := range []error{upErr, downErr} {
@@ -113,6 +116,7 @@ func TestFailedStreamKeepsTheOldObject(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, size := range []int{1000, 6 << 20} {
 		cutOff := io.MultiReader(bytes.NewReader(make([]byte, size)), iotest.ErrReader(io.ErrUnexpectedEOF))
 		if err := store.UploadStream(t.Context(), "large", cutOff, 1, new(atomic.Int64)); !errors.Is(err, io.ErrUnexpectedEOF) {

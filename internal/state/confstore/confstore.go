@@ -54,6 +54,7 @@ func (s Store) Read(ctx context.Context, own clusterconf.Copy) (Contents, error)
 			c.stored[k.Name] = k.Value
 		}
 	}
+
 	c.Newest, c.isDamaged = own.Reconcile(s.Cluster.ID, s.Keys, s.Required, record)
 
 	c.Reports = clusterconf.VerifyReports(s.Keys, s.Cluster.ID, c.stored)
@@ -68,6 +69,7 @@ func (s Store) Read(ctx context.Context, own clusterconf.Copy) (Contents, error)
 			c.OtherSecrets[m.ID] = ids
 		}
 	}
+
 	return c, nil
 }
 

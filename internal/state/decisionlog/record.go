@@ -71,18 +71,23 @@ func Read(path string) (Record, error) {
 		return r, err
 	}
 	defer f.Close()
+
 	text, err := io.ReadAll(io.LimitReader(f, MaxBytes+1))
 	if err != nil {
 		return r, err
 	}
+
 	if len(text) > MaxBytes || bytes.Count(text, []byte("{")) > MaxObjects {
 		return r, fmt.Errorf("%s is too large for an observation", path)
 	}
+
 	if err := json.Unmarshal(text, &r); err != nil {
 		return r, fmt.Errorf("%s is not the JSON output of elastic-etcd plan -o json: %w", path, err)
 	}
+
 	if r.Policy.Name == "" || len(r.Plans) == 0 {
 		return r, fmt.Errorf("%s has no policy or no plan: pass a file with the output of elastic-etcd plan -o json", path)
 	}
+
 	return r, nil
 }

@@ -13,6 +13,7 @@ func TestSampleOfOptionalKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	disk, member := r.Observation.Disk, r.Observation.Clusters[0].Members[0]
 	unmounted := joiner.Unmounted{Dir: "/disk/etcd", Point: "/disk", File: "/record", HasUnit: true, Outdated: true}
 	for key, read := range map[string]bool{

@@ -56,6 +56,7 @@ func (r *Recorder) SavePlan(part string, plan joiner.Plan) (path string) {
 	if r == nil || r.Dir == "" || r.last.Rules == "" { // without Rules, the run has not made any decision
 		return ""
 	}
+
 	now := time.Now()
 	d := r.last
 	d.Plan = plan
@@ -65,6 +66,7 @@ func (r *Recorder) SavePlan(part string, plan joiner.Plan) (path string) {
 	if part == Changes {
 		r.change = f
 	}
+
 	return r.write(f)
 }
 
@@ -104,6 +106,7 @@ func (r *Recorder) write(f recordFile) (path string) {
 		r.warn(err)
 		return ""
 	}
+
 	before := r.written
 	written := make(chan struct{})
 	r.written = written
@@ -114,6 +117,7 @@ func (r *Recorder) write(f recordFile) (path string) {
 		}
 		r.warn(f.in.Keep(f.name, text.Bytes()))
 	}()
+
 	return filepath.Join(f.in.Dir, f.name)
 }
 
@@ -153,6 +157,7 @@ func Files(dir string) ([]string, error) {
 	if dir == statedir.NoHistory {
 		return nil, exit.Usagef("this host keeps no history (--history-dir=%s)", statedir.NoHistory)
 	}
+
 	var paths []string
 	for _, part := range []string{Changes, Ends} {
 		r := ring(dir, part)
@@ -167,5 +172,6 @@ func Files(dir string) ([]string, error) {
 			paths = append(paths, filepath.Join(r.Dir, name))
 		}
 	}
+
 	return paths, nil
 }

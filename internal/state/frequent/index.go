@@ -42,9 +42,11 @@ func nextSlot(t catalog.TimelineID, encrypted bool, kept, freed []ring.Slot) str
 	if encrypted {
 		suffix += ".age"
 	}
+
 	if i := slices.IndexFunc(freed, func(s ring.Slot) bool { return strings.HasSuffix(s.Name, suffix) }); i >= 0 {
 		return freed[i].Name
 	}
+
 	for number := 1; ; number++ {
 		name := fmt.Sprintf("%s/%s-%04d%s", backup.RingDir, t, number, suffix)
 		if indexOf(kept, name) < 0 {
@@ -95,12 +97,14 @@ func readIndex(ctx context.Context, s store, t catalog.TimelineID) (*ringIndex, 
 	if err != nil {
 		return nil, err
 	}
+
 	index := &ringIndex{}
 	err = json.Unmarshal(stored.Data, index)
 	isForeign := func(s ring.Slot) bool { return !isSlotOf(t, s.Name) }
 	if err != nil || index.Format != indexFormat || slices.ContainsFunc(index.Slots, isForeign) {
 		index = &ringIndex{}
 	}
+
 	index.store = s
 	index.timeline = t
 	index.version = stored.Version
@@ -116,6 +120,7 @@ func (x *ringIndex) write(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if x.unconfirmed != nil {
 		stored, err := x.store.getVersioned(ctx, indexName(x.timeline))
 		if err != nil {
@@ -125,12 +130,14 @@ func (x *ringIndex) write(ctx context.Context) error {
 			x.version = stored.Version
 		}
 	}
+
 	x.unconfirmed = content
 	version, err := x.store.putVersioned(ctx, indexName(x.timeline), content, x.version)
 	if err == nil {
 		x.version = version
 		x.unconfirmed = nil
 	}
+
 	return err
 }
 
@@ -183,16 +190,19 @@ func (x *ringIndex) rebuildIfNeeded(ctx context.Context) error {
 	if x.Format != 0 && !slices.ContainsFunc(x.Slots, isOfOlderRelease) {
 		return nil
 	}
+
 	x.Slots = nil
 	files, err := x.store.List(ctx)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	files = slices.DeleteFunc(files, func(f backup.File) bool { return !isSlotOf(x.timeline, f.Name) })
 	all, err := backup.Catalog{}.Slots(ctx, x.store, files)
 	if err != nil {
 		return err
 	}
+
 	for _, s := range all {
 		slot := ring.Slot{Name: s.Name, Size: s.Size}
 		if s.IsFrequent() {
@@ -200,6 +210,7 @@ func (x *ringIndex) rebuildIfNeeded(ctx context.Context) error {
 		}
 		x.Slots = append(x.Slots, slot)
 	}
+
 	slices.SortFunc(x.Slots, func(a, b ring.Slot) int { return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Until.Compare(b.Until)) })
 	return nil
 }
@@ -228,5 +239,6 @@ func (x *ringIndex) newest(ctx context.Context, keys signed.Keys) (none backup.M
 			return s.Manifest, nil
 		}
 	}
+
 	return none, nil
 }

@@ -24,13 +24,16 @@ func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t catalog.Ti
 	if err != nil {
 		return none, err
 	}
+
 	newest, err := index.newest(ctx, keys)
 	if err != nil || newest.Name == "" {
 		return none, err
 	}
+
 	if err := index.forgetDeleted(ctx, newest); err != nil {
 		return none, err
 	}
+
 	w := ring.WindowOf(index.Slots, index.Dropped, time.Now())
 	if !w.LastLoss.IsZero() {
 		slots := ring.Complete(index.Slots)
@@ -38,6 +41,7 @@ func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t catalog.Ti
 		daily, _ := backup.DailySince(ctx, s, keys, newest.Timeline, w.From, mayBridge) // without them, the loss is reported
 		w = ring.WindowOf(bridged(slots, daily), index.Dropped, time.Now())
 	}
+
 	w.Until = newest.Confirmed.Add(time.Second - 1).Truncate(time.Second)
 	return Summary{Newest: newest, Window: w}, nil
 }
@@ -70,15 +74,18 @@ func (x *ringIndex) forgetDeleted(ctx context.Context, newest backup.Manifest) e
 			return err
 		}
 	}
+
 	files, err := x.store.List(ctx)
 	exists := map[string]bool{}
 	for _, f := range files {
 		exists[f.Name] = f.Size > 0
 	}
+
 	// Once there is encryption, the operator is asked to delete the plain snapshots, so that is not reported as a loss.
 	x.Slots = slices.DeleteFunc(x.Slots, func(s ring.Slot) bool {
 		return !exists[s.Name] && backup.IsPlain(s.Name) && !backup.IsPlain(newest.Name)
 	})
+
 	x.setSlots(filter.Keep(x.Slots, func(s ring.Slot) bool { return exists[s.Name] }))
 	return err
 }

@@ -98,24 +98,30 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 	if err != nil || !index.Claim.Allows(r.Member, index.age, r.Schedule) {
 		return StoodBy, err
 	}
+
 	if err := index.rebuildIfNeeded(ctx); err != nil {
 		return StoodBy, err
 	}
+
 	newest, err := index.newest(ctx, r.Keys)
 	if err != nil {
 		return StoodBy, err
 	}
+
 	state, err := db.State(ctx)
 	if err != nil {
 		return StoodBy, err
 	}
+
 	if state.Revision < newest.Checkpoints.Last().Revision {
 		return StoodBy, backup.ErrWentBack
 	}
+
 	newest.Checkpoints = newest.Checkpoints.Add(catalog.NewCheckpoint(state.Revision, r.now()))
 	if state.Fingerprint == newest.Fingerprint {
 		newest.AuthRevision = state.AuthRevision // an older release omits it, which would hide the next change of users
 	}
+
 	hasChanged := state.Revision != newest.Revision || state.Fingerprint != newest.Fingerprint
 	if hasChanged && r.Schedule.IsDue(state.Size, r.now().Sub(newest.Time)) {
 		err := r.snapshot(ctx, db, index, newest, state)
@@ -124,9 +130,11 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 		}
 		return Snapshotted, err
 	}
+
 	if !hasChanged {
 		newest.Confirmed = newest.Checkpoints.Last().Time
 	}
+
 	return Checkpointed, r.renew(ctx, index, newest)
 }
 
@@ -150,6 +158,7 @@ func (r Ring) describe(state DatabaseState, previous backup.Manifest) backup.Man
 	if previous.AuthRevision != 0 && previous.AuthRevision != state.AuthRevision {
 		authChanged = state.Revision
 	}
+
 	return backup.Manifest{
 		Format:       backup.ManifestFormat,
 		Directory:    r.Store.SignedAs(),
@@ -181,6 +190,7 @@ func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, previ
 			return err
 		}
 	}
+
 	m := r.describe(state, previous)
 	m.Name = nextSlot(r.Timeline.ID, len(r.Recipients) > 0, kept, freed)
 	index.Claim = index.Claim.Begin(r.Member)
@@ -188,6 +198,7 @@ func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, previ
 	if err := index.write(ctx); err != nil {
 		return err
 	}
+
 	var meanwhile []catalog.Checkpoint
 	err := whileTicking(ctx, r.Schedule.Tick(),
 		func(ctx context.Context) error { return r.overwrite(ctx, db, &m) },
@@ -197,18 +208,23 @@ func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, previ
 			}
 			return index.write(ctx)
 		})
+
 	if err != nil {
 		return err
 	}
+
 	for _, c := range meanwhile {
 		m.Checkpoints = m.Checkpoints.Add(c)
 	}
+
 	if err := r.putManifest(ctx, m); err != nil {
 		return err
 	}
+
 	if err := index.deleteAllBut(ctx, append(kept, slotOf(m))); err != nil {
 		return err
 	}
+
 	index.Claim.Attempts = 0
 	return index.write(ctx)
 }
@@ -229,14 +245,17 @@ func (r Ring) overwrite(ctx context.Context, db Database, m *backup.Manifest) er
 		return err
 	}
 	defer plain.Close()
+
 	if plain.Compacted > m.Revision { // it could not be rewound to the revision of its manifest
 		return errors.New("the snapshot was not saved, because etcd was compacted just as it began")
 	}
+
 	packed := snapfile.Pack(snapfile.Compressed(plain), r.Recipients)
 	defer packed.Close()
 	if err := storeOf(r.Store).putSnapshot(ctx, m.Name, packed, plain.Size); err != nil {
 		return fmt.Errorf("the snapshot was not saved: %w", err)
 	}
+
 	m.SetDigest(packed.Digest())
 	m.Oldest, m.Checkpoints = max(plain.Compacted, 1), m.Checkpoints.From(plain.Compacted)
 	return nil

@@ -86,6 +86,7 @@ func TestRing(t *testing.T) {
 		}
 		server.ServeHTTP(w, r)
 	})
+
 	for _, s := range []backup.Store{backup.Directory(t.TempDir() + "/new"), backup.BucketOfToken(server.Store(t, "token"))} {
 		r, db, ctx := ringIn(s), &counter{}, t.Context()
 		count := func() int { return len(must(catalogOf(s, r.Keys).List(ctx)).Snapshots) }
@@ -124,6 +125,7 @@ func TestCheckpointsBetweenSnapshots(t *testing.T) {
 	if !m.Confirmed.Equal(m.Checkpoints[0].Time) {
 		t.Errorf("a write that is not saved is confirmed: %+v", m)
 	}
+
 	r.Schedule = 0
 	writeAndSave(t, r, db, 1)
 	if m = must(Inspect(t.Context(), r.Store, nil, r.Timeline.ID)).Newest; len(m.Checkpoints) != 3 {
@@ -161,6 +163,7 @@ func TestTakeover(t *testing.T) {
 			t.Fatal("a failure is not reported")
 		}
 	}
+
 	writeAndSave(t, one, db, 1)
 	wantRevisions(t, one, 3)
 }
@@ -186,6 +189,7 @@ func TestKillAtEachRequest(t *testing.T) {
 		wantRevisions(t, r, db.Revision-1)
 		writeAndSave(t, r, db, 1)
 	}
+
 	wantRevisions(t, r, db.Revision)
 }
 
@@ -222,12 +226,14 @@ func TestRingOfFormat1(t *testing.T) {
 	for _, f := range must(sample.List(ctx)) {
 		putObject(t, r.Store, f.Name, must(os.ReadFile(sample.Location(f.Name))))
 	}
+
 	m := must(Inspect(ctx, r.Store, r.Keys, r.Timeline.ID)).Newest
 	source := must(catalogOf(r.Store, r.Keys).Choose(ctx, "", catalog.Query{At: catalog.Moment{Time: m.Time.Add(time.Minute)}})).Source()
 	source.Identities, source.TempDir = sampleIdentities(), t.TempDir()
 	if got := must(source.Check(ctx)); got.Revision != 2 || *got.Cluster != 1 || len(m.Checkpoints) != 2 {
 		t.Errorf("got %+v, with the checkpoints %v", got, m.Checkpoints)
 	}
+
 	writeAndSave(t, r, &counter{DatabaseState: DatabaseState{Revision: 2}}, 1)
 	if w := must(Inspect(ctx, r.Store, r.Keys, r.Timeline.ID)).Window; w.From.IsZero() || w.Shrunk {
 		t.Errorf("the ring continues with %+v", w)

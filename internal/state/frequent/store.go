@@ -94,17 +94,20 @@ func (d inDirectory) putVersioned(ctx context.Context, name string, content []by
 	if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(d.Location(""))), os.MkdirAll(d.Location(backup.RingDir), 0o700)); err != nil {
 		return none, err
 	}
+
 	lock, err := flock.Open(filepath.Join(d.Location(backup.RingDir), ".lock"), os.O_RDWR|os.O_CREATE, flock.Forever)
 	if err != nil {
 		return none, err
 	}
 	defer lock.Close()
+
 	switch current, err := d.getVersioned(ctx, name); {
 	case err != nil:
 		return none, err
 	case current.Version != old:
 		return none, bucket.ErrConflict
 	}
+
 	return bucket.Version(snapfile.Sum(content)), d.Put(ctx, name, content)
 }
 
@@ -115,17 +118,21 @@ func (d inDirectory) putSnapshot(_ context.Context, name string, content io.Read
 		return err
 	}
 	defer dir.Close()
+
 	f, err := dir.Create(databaseSize, backup.JoinSize*databaseSize)
 	if err != nil {
 		return err
 	}
 	defer f.Drop()
+
 	if _, err := io.Copy(struct{ io.Writer }{f}, content); err != nil { // ReadFrom would skip the periodic fsync
 		return err
 	}
+
 	if err := f.Sync(); err != nil {
 		return err
 	}
+
 	return atomicfile.Rename(f.Name(), d.Location(name))
 }
 

@@ -29,12 +29,14 @@ func TestDirectoryOf36da1112(t *testing.T) {
 				t.Errorf("minute %d leads to revision %d of %+v, with the warnings %q", minute, c.At.Revision, d, c.Warnings)
 			}
 		}
+
 		pass(14 * time.Minute)
 		listing := must(snapshots.List(t.Context()))
 		latest := must(snapshots.Choose(t.Context(), "", catalog.Query{}))
 		if latest.Revision != 1030 || latest.Timeline.Base.Revision != 50 || len(listing.Forks) != 1 {
 			t.Fatalf("the latest is %+v, with the forks %+v", latest, listing.Forks)
 		}
+
 		daily := must(snapshots.Choose(t.Context(), "", catalog.Query{At: catalog.Moment{Revision: 50}}))
 		if daily.IsFrequent() || daily.Timeline.ID != latest.Timeline.Parent {
 			t.Errorf("revision 50 leads to %+v", daily)
@@ -45,6 +47,7 @@ func TestDirectoryOf36da1112(t *testing.T) {
 		for minute, revision := range map[time.Duration]int64{1: 10, 2: 20, 3: 30, 6: 60, 7: 70, 8: 80, 9: 90, 11: 1010, 12: 1020, 13: 1030, 14: 1040} {
 			wantAt(minute, revision)
 		}
+
 		want := ring.Window{From: start.Add(11 * time.Minute), Until: time.Now()}
 		if got := must(Inspect(t.Context(), dir, nil, r.Timeline.ID)).Window; !got.From.Equal(want.From) || !got.Until.Equal(want.Until) || !got.Resembles(want) {
 			t.Errorf("the window is %+v, and not %+v", got, want)
@@ -76,6 +79,7 @@ func TestGapIsReportedAcrossReleases(t *testing.T) {
 		if windows := s.windows(); len(windows) != 2 || !gap.Equal(windows[1].From.Time) {
 			t.Fatalf("the windows are %v, and status reports %+v", windows, s.report.Window)
 		}
+
 		s.olderHostWrites()
 		if s.tick(); !s.report.Window.LastGap.Equal(gap) {
 			t.Errorf("after an older release has written the index, status reports %+v", s.report.Window)

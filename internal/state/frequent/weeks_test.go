@@ -228,6 +228,7 @@ func (s *site) restore() {
 			s.fail("the minute after a restore leads to the replaced revision %d", c.At.Revision)
 		}
 	}
+
 	s.startTimeline()
 }
 
@@ -274,15 +275,18 @@ func (s *site) read(q catalog.Query) (d data, c backup.Choice) {
 	if err != nil {
 		s.fail("%v is refused: %v", q.At, err)
 	}
+
 	content := s.disk.files[c.Name]
 	if c.IsFrequent() {
 		content = must(decoder.DecodeAll(content, nil))
 	}
+
 	must(0, json.Unmarshal(content, &d))
 	revision := cmp.Or(c.At.Revision, d.Revision)
 	if revision < d.Compacted || revision > d.Revision {
 		s.fail("%v leads to revision %d in %s, which has %+v", q.At, revision, c.Name, d)
 	}
+
 	d.Revision = revision
 	return d, c
 }
@@ -304,6 +308,7 @@ func (s *site) wantStateAt(t time.Time) {
 	if s.random.IntN(4) == 0 {
 		s.wantRevision(got.Revision, t)
 	}
+
 	for _, v := range slices.Backward(s.truth) {
 		hasItsUsers := v.Users == got.Users || mayHaveOtherUsers
 		if !v.since.After(t) && v.Revision == got.Revision && hasItsUsers {
@@ -313,6 +318,7 @@ func (s *site) wantStateAt(t time.Time) {
 			s.fail("%s leads to %+v in %s, but since %s the data was %+v", t, got, c.Name, v.since, v.data)
 		}
 	}
+
 	s.fail("%s is before the first write", t)
 }
 
@@ -350,11 +356,13 @@ func (s *site) check() {
 			}
 		}
 	}
+
 	reported := s.report.Window
 	retention := ring.Retention
 	if time.Since(s.upgraded) < retention { // the older release has erased any record of a loss, so only that of a day shows
 		retention -= 24 * time.Hour
 	}
+
 	promised := slices.MaxFunc([]time.Time{s.began, time.Now().Add(-retention)}, time.Time.Compare)
 	isComplete := len(windows) > 0 && windows[len(windows)-1].From.Time.Sub(promised) < 2*time.Minute
 	isReported := reported.Shrunk || !reported.LastGap.IsZero()
@@ -384,6 +392,7 @@ func (s *site) play(period time.Duration) {
 			possible = append(possible, slices.Repeat([]int{i}, e.weight)...)
 		}
 	}
+
 	for start := time.Now(); time.Since(start) < period; {
 		e := events[possible[s.random.IntN(len(possible))]]
 		s.log = append(s.log, fmt.Sprintf("%s, at revision %d: %s", time.Now().Format(time.DateTime), s.data.Revision, e.name))

@@ -30,19 +30,23 @@ func (s Source) spanBetween(last sample, now *sample) incident.Span {
 	if name := s.member(now.Member).Name; name != "" {
 		span.Name = name
 	}
+
 	elapsed := now.since(last)
 	clockWasSet := (span.Length() - elapsed).Abs() > 2*time.Second
 	if clockWasSet || span.Length() < 0 {
 		span.From = now.Time.Add(-elapsed)
 	}
+
 	if last.Etcd != nil {
 		span.Peers = slices.DeleteFunc(slices.Sorted(maps.Keys(last.Etcd.Peers)), func(id joiner.ID) bool { return !last.Etcd.Peers[id].Connected })
 	}
+
 	span.Voters = s.voterIDs()
 	span.Left, span.Joined = voterChanges(last.Voters, now.Voters, span.Peers)
 	if hold := s.Cluster.Hold; hold != nil {
 		span.LockHolder = hold.Member
 	}
+
 	span.NoSpace = filter.Drop(now.NoSpace, func(id joiner.ID) bool { return slices.Contains(last.NoSpace, id) })
 	span.Disarmed = len(last.NoSpace) > 0 && len(now.NoSpace) == 0
 
@@ -50,12 +54,14 @@ func (s Source) spanBetween(last sample, now *sample) incident.Span {
 	if last.Running && !same {
 		span.Exit = exitOf(last, *now)
 	}
+
 	full := 0 <= now.Free && now.Free < walFileSize
 	worthReporting := last.Free >= walFileSize || span.Exit != nil
 	if full && worthReporting {
 		span.DiskFull = true
 		span.Free = now.Free
 	}
+
 	answeredBefore := same && last.Etcd != nil
 	switch {
 	case answeredBefore && now.Etcd != nil:
@@ -79,6 +85,7 @@ func (s Source) spanBetween(last sample, now *sample) incident.Span {
 		span.Started = now.processStart()
 		span.Hung = true
 	}
+
 	return span
 }
 
@@ -103,6 +110,7 @@ func exitOf(last, now sample) *incident.Exit {
 		exit.Abrupt = kept || leftNewSpare
 		exit.Orderly = !kept && !rolledOver
 	}
+
 	switch k := now.Kernel; {
 	case exit.Rebooted:
 		exit.Within = incident.Period{From: last.Time, To: now.Time.Add(-k.Uptime)}
@@ -114,6 +122,7 @@ func exitOf(last, now sample) *incident.Exit {
 	default:
 		exit.OOMKills = int(k.HostOOMKills - last.Kernel.HostOOMKills)
 	}
+
 	return exit
 }
 
@@ -132,9 +141,11 @@ func etcdCounts(last, now etcdapi.Vitals) incident.Counts {
 		c.Requests = now.Requests - last.Requests
 		c.Traffic = now.ClientBytes - last.ClientBytes
 	}
+
 	if now.Defrags.Count > last.Defrags.Count {
 		c.Defrag = max(seconds(now.Defrags.Sum-last.Defrags.Sum), joiner.Duration(time.Millisecond))
 	}
+
 	for id, peer := range now.Peers {
 		if trip, long := longRoundTrip(last.Peers[id].RoundTrips, peer.RoundTrips); long {
 			if c.RoundTrips == nil {
@@ -143,6 +154,7 @@ func etcdCounts(last, now etcdapi.Vitals) incident.Counts {
 			c.RoundTrips[id] = trip
 		}
 	}
+
 	return c
 }
 
@@ -160,6 +172,7 @@ func slowSyncs(last, now etcdapi.Histogram) (slow incident.Syncs) {
 	if len(last.Buckets) != len(now.Buckets) {
 		return slow
 	}
+
 	rest := now.Sum - last.Sum
 	lower := 0.0
 	counted := 0
@@ -182,6 +195,7 @@ func slowSyncs(last, now etcdapi.Histogram) (slow incident.Syncs) {
 		lower = upper
 		counted = upTo
 	}
+
 	return slow
 }
 
@@ -208,6 +222,7 @@ func missedKeepalives(last, now etcdapi.Vitals, elapsed time.Duration) joiner.Du
 	if !known {
 		return 0
 	}
+
 	var peers time.Duration
 	for id, peer := range last.Peers {
 		later, listed := now.Peers[id]
@@ -218,11 +233,13 @@ func missedKeepalives(last, now etcdapi.Vitals, elapsed time.Duration) joiner.Du
 			peers++
 		}
 	}
+
 	heard := time.Duration((now.KeepaliveBytes - last.KeepaliveBytes) / size / 2 * float64(keepaliveInterval))
 	missed := peers*elapsed - heard
 	if missed <= peers*keepaliveInterval+time.Second { // a sample may fall anywhere between two keepalives
 		return 0
 	}
+
 	return joiner.Duration(missed.Round(time.Second))
 }
 
@@ -246,6 +263,7 @@ func (s Source) disconnects(last sample, now etcdapi.Vitals, from time.Time) (lo
 			since[id] = from
 		}
 	}
+
 	return lost, since
 }
 
@@ -257,6 +275,7 @@ func addKernelCounts(c *incident.Counts, last, now kernel, elapsed time.Duration
 		}
 		return joiner.Duration(min(d, elapsed).Round(100 * time.Millisecond))
 	}
+
 	c.Unanswered = int(max(now.Unanswered-last.Unanswered, 0))
 	c.NoPressure = now.NoPressure
 	c.IOWait = notable(max(now.IOWait-last.IOWait, now.DiskBusy-last.DiskBusy))
@@ -268,6 +287,7 @@ func addKernelCounts(c *incident.Counts, last, now kernel, elapsed time.Duration
 	if queued/time.Duration(timeslices) >= 20*time.Millisecond {
 		c.Starved.Queued = notable(queued)
 	}
+
 	if throttled := now.Throttled - last.Throttled; throttled >= 4*(now.Ran-last.Ran) {
 		c.Starved.Throttled = notable(throttled)
 	}

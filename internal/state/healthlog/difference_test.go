@@ -56,6 +56,7 @@ func TestBetween(t *testing.T) {
 	end := func(want incident.Exit) func(incident.Span) bool {
 		return func(s incident.Span) bool { return s.Exit != nil && *s.Exit == want }
 	}
+
 	quiet := func(s incident.Span) bool { return !s.IsEventful() && s.Length() == time.Minute }
 	for name, c := range map[string]struct {
 		change func(*sample)

@@ -71,6 +71,7 @@ func readJournal(ctx context.Context, unit string, p incident.Period, limit time
 	if unit == "" {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	at := func(t time.Time) string { return fmt.Sprintf("@%d.%06d", t.Unix(), t.Nanosecond()/1e3) }
@@ -80,6 +81,7 @@ func readJournal(ctx context.Context, unit string, p incident.Period, limit time
 	if err != nil || cmd.Start() != nil {
 		return nil
 	}
+
 	lines := scan(out, parseJournalEntry)
 	cancel()
 	_ = cmd.Wait() // partial output is still useful
@@ -102,10 +104,12 @@ func readLogFile(path string, p incident.Period) []incident.Line {
 		return nil
 	}
 	defer f.Close()
+
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
+
 	stamp := regexp.MustCompile(`^\{"level":"\w+","ts":"([^"]+)|^([\d-]{10} [\d:.]+)|^(raft[\d/]{10} [\d:]{8})`)
 	return scan(io.NewSectionReader(f, max(info.Size()-logTail, 0), logTail), func(line string) (logEntry, bool) {
 		line = consoleAsJSON(line)
@@ -165,6 +169,7 @@ func scan(r io.Reader, parse func(string) (logEntry, bool)) (found []incident.Li
 			}
 		}
 	}
+
 	return found
 }
 
@@ -236,19 +241,23 @@ func (t topic) match(entry logEntry, text string) (line incident.Line, matches b
 	if t.ofSystemd || t.Topic == incident.LoggedDiskFull {
 		text = entry.message
 	}
+
 	match := t.pattern.FindStringSubmatch(text)
 	if match == nil || t.ofSystemd != entry.ofSystemd {
 		return line, false
 	}
+
 	if t.Topic == incident.LoggedExpired {
 		return incident.Line{Topic: t.Topic, Time: entry.time, Text: shortened(strings.Join(match[1:], ""))}, true
 	}
+
 	took, _ := time.ParseDuration(strings.Join(match[1:], ""))
 	// Ignore short delays. A span quotes only the first line on each topic, so they would hide a later stall.
 	isJitter := len(match) > 1 && took < time.Second/2
 	if isJitter {
 		return line, false
 	}
+
 	began := entry.time.Add(-took).UTC().Round(time.Millisecond)
 	return incident.Line{Topic: t.Topic, Time: began, Took: joiner.Duration(took.Round(time.Millisecond)), Text: shortened(messageAndError(entry.message))}, true
 }

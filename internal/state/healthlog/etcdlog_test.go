@@ -80,6 +80,7 @@ func TestLogFile(t *testing.T) {
 	local := func(second time.Duration, layout string) string {
 		return noon.Add(second * time.Second).Local().Format(layout)
 	}
+
 	const zap, old = `{"level":"info","ts":"2006-01-02T15:04:05.000000Z0700","msg":"`, "2006-01-02 15:04:05.000000"
 	path := filepath.Join(t.TempDir(), "etcd.log")
 	content := strings.Join([]string{
@@ -96,15 +97,18 @@ func TestLogFile(t *testing.T) {
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	span := incident.Span{Period: incident.Period{From: noon, To: noon.Add(time.Minute)}, Exit: &incident.Exit{}}
 	addLog(&span, readLog(t.Context(), path, "", span.Period))
 	var got []string
 	for _, l := range span.Events {
 		got = append(got, fmt.Sprint(l.Topic, " ", l.Time.Sub(noon), l.Text))
 	}
+
 	if want := []string{"no-leader 5s", "leader 9s", "sync 16s", "apply 25s"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
+
 	if alive := span.Exit.Within.From.Sub(noon); alive != 50*time.Second {
 		t.Errorf("etcd is last known to have run after %s, want 50s", alive)
 	}
@@ -115,6 +119,7 @@ func TestExpiredClients(t *testing.T) {
 	zap := func(message, address, serverName, cause string) string {
 		return fmt.Sprintf(`{"level":"warn","ts":"2026-01-01T12:00:00.5Z","msg":%q,"remote-addr":%q,"server-name":%q,"error":%q}`, message, address, serverName, cause)
 	}
+
 	const client = "rejected connection on client endpoint"
 	log := filepath.Join(t.TempDir(), "etcd.log")
 	lines := []string{
@@ -128,10 +133,12 @@ func TestExpiredClients(t *testing.T) {
 	if err := os.WriteFile(log, []byte(strings.Join(lines, "\n")), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	var got []string
 	for _, l := range ExpiredClients(t.Context(), log, "", incident.Period{From: noon.Add(-time.Minute), To: noon.Add(time.Minute)}) {
 		got = append(got, l.Text)
 	}
+
 	if want := []string{"10.0.0.9", "10.0.0.7", "[fd00::8]"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -68,15 +68,18 @@ func (m Dir) update(change func(*state) error) error {
 	if err := os.MkdirAll(string(m), 0o755); err != nil {
 		return err
 	}
+
 	lock, err := m.lock()
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
+
 	s, err := m.state()
 	if err != nil {
 		return err
 	}
+
 	changeErr := change(&s)
 	return errors.Join(changeErr, atomicfile.WriteJSON(m.file(stateFile), s, 0o644))
 }
@@ -99,15 +102,18 @@ func (m Dir) appendSpan(span incident.Span) error {
 	if err != nil {
 		return err
 	}
+
 	if info, err := os.Stat(m.file(spansFile)); err == nil && info.Size()+int64(len(line)) >= maxFile {
 		if err := os.Rename(m.file(spansFile), m.file(olderFile)); err != nil {
 			return err
 		}
 	}
+
 	f, err := os.OpenFile(m.file(spansFile), os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NOFOLLOW, 0o644)
 	if err != nil {
 		return err
 	}
+
 	// Write the newline first, so that a line that was cut short by a crash does not corrupt the next one.
 	_, err = f.Write(append([]byte{'\n'}, line...))
 	return errors.Join(err, f.Close())
@@ -132,6 +138,7 @@ func (m Dir) readSpans() (spans []incident.Span, err error) {
 		}
 		f.Close()
 	}
+
 	return spans, nil
 }
 
@@ -158,14 +165,17 @@ func (m Dir) Read(ctx context.Context, src Source) (r History) {
 			r.ListErr = err
 		})
 	}
+
 	if m != "" {
 		r.OwnErr = m.readLocal(ctx, src, &r)
 	}
+
 	reads.Wait()
 	cluster := src.Cluster.ID
 	if src.hasMember() {
 		cluster = src.Disk.ClusterID
 	}
+
 	r.Spans = slices.DeleteFunc(append(r.Spans, shared...), func(s incident.Span) bool { return s.Cluster != cluster })
 	return r
 }
@@ -175,6 +185,7 @@ func (m Dir) readLocal(ctx context.Context, src Source, r *History) error {
 	if err != nil {
 		return err
 	}
+
 	if src.hasMember() && s.Last.Member == src.Disk.MemberID {
 		r.Since, r.Last = s.Since, s.Last.Time
 		if s.Open != nil {
@@ -185,6 +196,7 @@ func (m Dir) readLocal(ctx context.Context, src Source, r *History) error {
 			r.Spans = append(r.Spans, span)
 		}
 	}
+
 	stored, err := m.readSpans()
 	r.Spans = append(r.Spans, stored...)
 	return err

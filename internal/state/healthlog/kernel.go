@@ -64,11 +64,13 @@ func readKernel(root procfs, pid int, dataDir string, last kernel) kernel {
 	if last.OOMFile != "" && root.inode(last.OOMFile) == last.OOMInode {
 		k.formerOOMKills = root.count(last.OOMFile, "oom_kill")
 	}
+
 	process := "/proc/self" // for the network counters, if etcd's process is not visible
 	if pid != 0 {
 		process = fmt.Sprintf("/proc/%d", pid)
 		k.addProcess(root, process)
 	}
+
 	k.Unanswered = root.unansweredPackets(process)
 	return k
 }
@@ -88,6 +90,7 @@ func (k *kernel) addProcess(root procfs, process string) {
 	if started == "" {
 		return
 	}
+
 	k.Process = filepath.Base(process) + "@" + started
 	k.Stopped = state == "T"
 	threads, _ := os.ReadDir(filepath.Join(string(root), process, "task"))
@@ -97,17 +100,20 @@ func (k *kernel) addProcess(root procfs, process string) {
 		k.Queued += time.Duration(number(times, 1))
 		k.Timeslices += number(times, 2)
 	}
+
 	groups := root.text(process + "/cgroup")
 	if dir, unified := cgroupOf(groups, "cpu"); unified {
 		k.Throttled = time.Duration(root.count(dir+"/cpu.stat", "throttled_usec")) * time.Microsecond
 	} else {
 		k.Throttled = time.Duration(root.count(dir+"/cpu.stat", "throttled_time"))
 	}
+
 	dir, unified := cgroupOf(groups, "memory")
 	file := dir + "/memory.oom_control"
 	if unified {
 		file = dir + "/memory.events"
 	}
+
 	if k.OOMInode = root.inode(file); k.OOMInode != 0 {
 		k.OOMFile, k.OOMKills = file, root.count(file, "oom_kill")
 	}

@@ -17,6 +17,7 @@ func TestUnifiedCgroups(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	write("/proc/7/stat", "7 (et cd) T 1 7 7 0 -1 4194560 1 0 0 0 5 3 0 0 20 0 9 0 4711 1 1\n")
 	write("/proc/7/task/7/schedstat", "1000 2000 3\n")
 	write("/proc/7/task/8/schedstat", "10 20 1\n")
@@ -36,6 +37,7 @@ func TestUnifiedCgroups(t *testing.T) {
 	if got != want {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
+
 	write(group+"/memory.events", "oom_kill 2\n")
 	if after := readKernel(procfs(root), 0, root, got); after.formerOOMKills != 2 {
 		t.Errorf("after etcd has exited: %+v", after)

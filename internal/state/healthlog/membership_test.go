@@ -20,9 +20,11 @@ func TestVoterChanges(t *testing.T) {
 	if !slices.Equal(span.Left, []incident.Member{{ID: 2}}) || !slices.Equal(span.Joined, []incident.Member{{ID: 4}}) || !span.IsEventful() {
 		t.Errorf("got %+v", span)
 	}
+
 	if s.Store = nil; !slices.Equal(s.voters(last.Voters), last.Voters) {
 		t.Error("a member list is used without a quorum")
 	}
+
 	if s.Policy.Group = false; s.voters(last.Voters) != nil {
 		t.Error("a host without --group records voters")
 	}

@@ -24,6 +24,7 @@ func (m Dir) Record(ctx context.Context, src Source) (uploadErr, err error) {
 	if !src.hasMember() {
 		return nil, nil
 	}
+
 	err = m.update(func(s *state) (err error) {
 		if span, isNew := s.advance(ctx, src); isNew {
 			if span.Exit != nil {
@@ -32,14 +33,17 @@ func (m Dir) Record(ctx context.Context, src Source) (uploadErr, err error) {
 			s.Unsent = withSpan(s.Unsent, span)
 			err = m.appendSpan(span)
 		}
+
 		writable := src.Store != nil && len(s.Last.NoSpace) == 0
 		if writable {
 			ctx, cancel := context.WithTimeout(ctx, uploadTimeout)
 			defer cancel()
 			uploadErr = s.upload(ctx, src.Store)
 		}
+
 		return err
 	})
+
 	return uploadErr, err
 }
 
@@ -65,6 +69,7 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, is
 		*s = state{Since: now.Time, Last: now, baseline: baselineSinceBoot(now.Kernel)}
 		return span, false
 	}
+
 	span, before := src.spanBetween(s.Last, &now), s.Open
 	if before != nil {
 		span.From = before.From
@@ -73,6 +78,7 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, is
 		span.Failure = before.Failure
 		span.Closed = incident.Period{From: cmp.Or(before.Closed.From, span.Closed.From), To: cmp.Or(span.Closed.To, before.Closed.To)}
 	}
+
 	withThisSpan := s.baseline.subtract(&span)
 	s.boundPowerCut(span.Exit)
 	now.addLogIfUseful(ctx, src.Policy.Unit, &span)
@@ -80,12 +86,14 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, is
 		s.Open = &span
 		return span, before == nil
 	}
+
 	s.Last = now
 	s.Open = nil
 	if !span.IsEventful() && now.Etcd != nil {
 		s.Quiet = append(s.Quiet[max(len(s.Quiet)-maxQuiet+1, 0):], span)
 		s.baseline = withThisSpan
 	}
+
 	return span, span.IsEventful()
 }
 
@@ -96,12 +104,14 @@ func (r sample) addLogIfUseful(ctx context.Context, unit string, span *incident.
 	if r.Running && !span.IsEventful() && !mayHaveStalled {
 		return
 	}
+
 	lines := readLog(ctx, r.LogFile, unit, span.Period)
 	hadLeader := slices.ContainsFunc(lines, func(l incident.Line) bool { return l.Topic == incident.LoggedLeader })
 	ranBetweenSamples := hadLeader && !r.Running && span.Exit == nil
 	if ranBetweenSamples {
 		span.Exit = &incident.Exit{}
 	}
+
 	if r.Running || span.Exit != nil {
 		addLog(span, lines)
 	}

@@ -80,14 +80,17 @@ func TestOnlyEventsAreShared(t *testing.T) {
 		slow.record()
 		other.record()
 	}
+
 	if l.writes != 0 {
 		t.Fatalf("idle runs have written %d keys", l.writes)
 	}
+
 	slow.etcd.WALSyncs, l.refuse = syncs(12), errors.New("no quorum")
 	slow.record()
 	if found := incident.Analyze(incident.Input{Spans: slow.Read(t.Context(), slow.Source).Spans}).Incidents; len(found) != 1 {
 		t.Errorf("without a quorum, its own host has recorded %+v", found)
 	}
+
 	l.refuse = nil
 	slow.record()
 	other.record()
@@ -96,9 +99,11 @@ func TestOnlyEventsAreShared(t *testing.T) {
 	for _, span := range spansIn(slices.Collect(maps.Values(l.keys)), time.Time{}) {
 		shared[span.Member] = true
 	}
+
 	if len(shared) != 2 {
 		t.Errorf("want the stall, and a quiet span of the other member: %v", l.keys)
 	}
+
 	slow.record()
 	other.record()
 	if l.writes != writes {
@@ -119,6 +124,7 @@ func TestSlowHostKeepsTheListBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if _, kept := l.keys[grave]; len(l.keys) != maxKeys || !kept {
 		t.Errorf("%d keys; the exit of a member is among them: %t", len(l.keys), kept)
 	}
@@ -134,12 +140,14 @@ func TestMonthOfTroubleIsBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	files, _ := os.ReadDir(string(m))
 	var size int64
 	for _, f := range files {
 		info, _ := f.Info()
 		size += info.Size()
 	}
+
 	kept, err := m.readSpans()
 	if err != nil || size > 2*maxFile || len(kept) == 2000 || !kept[len(kept)-1].From.Equal(span.From) {
 		t.Errorf("%d bytes have %d spans: %v", size, len(kept), err)
@@ -182,11 +190,13 @@ func TestFormat2(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	wantAllRead(t, m.file(stateFile), []state{s})
 	kept, err := m.readSpans()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	wantAllRead(t, m.file(spansFile), kept)
 	outages := incident.Analyze(incident.Input{Spans: kept[:2], Now: kept[2].From}).Outages
 	if len(outages) != 1 || outages[0].AtLeast < 14*time.Second || outages[0].AtMost > 20*time.Second {
@@ -202,6 +212,7 @@ func wantAllRead[T any](t *testing.T, file string, read []T) {
 	if err != nil || len(lines) != len(read) {
 		t.Fatalf("%s: read %d of %d lines: %v", file, len(read), len(lines), err)
 	}
+
 	for i, line := range lines {
 		var stored, got any
 		again, err := json.Marshal(read[i])
@@ -229,5 +240,6 @@ func includes(got, stored any) bool {
 		array, _ := got.([]any)
 		return slices.EqualFunc(array, stored, includes)
 	}
+
 	return got == stored
 }

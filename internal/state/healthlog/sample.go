@@ -104,6 +104,7 @@ func (s Source) takeSample(ctx context.Context, last sample) sample {
 			maps.DeleteFunc(v.Peers, func(id joiner.ID, _ etcdapi.PeerVitals) bool { return s.isRemoved(id) || s.isJoining(id) })
 		}
 	}
+
 	r.Time, r.Kernel = time.Now().UTC().Round(time.Millisecond), readKernel("/", pid, s.Policy.DataDir, last.Kernel)
 	switch {
 	case r.Etcd != nil && r.Etcd.Leads:
@@ -111,17 +112,21 @@ func (s Source) takeSample(ctx context.Context, last sample) sample {
 	case s.Cluster.Leader != 0:
 		r.Leader = s.Cluster.Leader
 	}
+
 	if s.Store != nil {
 		r.NoSpace = membersWithNoSpaceAlarm(s.Cluster)
 	}
+
 	if spares, known := datadir.Spares(s.Policy.DataDir, s.Policy.WALDir); known {
 		r.Spares = append([]string{}, spares...)
 	}
+
 	r.walRepaired = lastWALRepair(cmp.Or(s.Policy.WALDir, filepath.Join(s.Policy.DataDir, "member", "wal")))
 	var err error
 	if r.Free, err = datadir.LeastFree(s.Policy.DataDir, s.Policy.WALDir); err != nil {
 		r.Free = -1
 	}
+
 	return r
 }
 
@@ -234,18 +239,22 @@ func voterChanges(last, now []incident.Member, connected []joiner.ID) (left, joi
 	if len(last) == 0 || len(now) == 0 {
 		return nil, nil
 	}
+
 	has := func(list []incident.Member, id joiner.ID) bool {
 		return slices.ContainsFunc(list, func(m incident.Member) bool { return m.ID == id })
 	}
+
 	for _, m := range last {
 		if !has(now, m.ID) && slices.Contains(connected, m.ID) {
 			left = append(left, m)
 		}
 	}
+
 	for _, m := range now {
 		if !has(last, m.ID) {
 			joined = append(joined, m)
 		}
 	}
+
 	return left, joined
 }

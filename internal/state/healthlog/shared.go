@@ -35,18 +35,22 @@ func parseSpan(value []byte) (s incident.Span, valid bool) {
 	if len(value) > maxSpan || json.Unmarshal(value, &s) != nil {
 		return s, false
 	}
+
 	s.Name, s.Failure = shortened(s.Name), shortened(s.Failure)
 	for i := range s.Lost {
 		s.Lost[i].Name = shortened(s.Lost[i].Name)
 	}
+
 	for _, members := range [][]incident.Member{s.Left, s.Joined} {
 		for i := range members {
 			members[i].Name = shortened(members[i].Name)
 		}
 	}
+
 	for i := range s.Journal {
 		s.Journal[i].Text = shortened(s.Journal[i].Text)
 	}
+
 	return s, s.Member != 0 && !s.From.IsZero() && s.Length() >= 0
 }
 
@@ -72,6 +76,7 @@ func (s *state) upload(ctx context.Context, store etcdapi.Store) error {
 	if err != nil {
 		return err
 	}
+
 	reported := spansIn(keys, s.Last.Time.Add(-time.Hour))
 	s.Quiet = slices.DeleteFunc(s.Quiet, func(quiet incident.Span) bool {
 		wanted := slices.ContainsFunc(reported, quiet.IsEvidenceFor)
@@ -80,11 +85,13 @@ func (s *state) upload(ctx context.Context, store etcdapi.Store) error {
 		}
 		return wanted
 	})
+
 	for _, k := range keysToDelete(keys, len(keys)+len(s.Unsent)-maxKeys) {
 		if err := store.Delete(ctx, k.Name); err != nil {
 			return err
 		}
 	}
+
 	for len(s.Unsent) > 0 {
 		value, _ := json.Marshal(s.Unsent[0]) // cannot fail for strings, numbers, and times from this host's clock
 		if err := store.Put(ctx, etcdapi.Key{Name: keyOf(s.Unsent[0]), Value: value}); err != nil {
@@ -92,6 +99,7 @@ func (s *state) upload(ctx context.Context, store etcdapi.Store) error {
 		}
 		s.Unsent = s.Unsent[1:]
 	}
+
 	return nil
 }
 
@@ -102,16 +110,19 @@ func keysToDelete(keys []etcdapi.Key, n int) []etcdapi.Key {
 	if n <= 0 {
 		return nil
 	}
+
 	keys = slices.SortedFunc(slices.Values(keys), func(a, b etcdapi.Key) int { return cmp.Compare(a.Revision, b.Revision) })
 	minor := filter.Drop(keys, func(k etcdapi.Key) bool {
 		span, valid := parseSpan(k.Value)
 		isMinor := span.IsEventful() && !span.IsSevere()
 		return valid && !isMinor
 	})
+
 	first := minor[:max(len(minor)-maxKeys/2, 0)]
 	rest := slices.DeleteFunc(keys, func(k etcdapi.Key) bool {
 		return slices.ContainsFunc(first, func(f etcdapi.Key) bool { return f.Name == k.Name })
 	})
+
 	all := slices.Concat(first, rest)
 	return all[:min(n, len(all))]
 }

@@ -146,20 +146,24 @@ func Publish(ctx context.Context, store etcdapi.Store, members []joiner.Member, 
 	if err != nil {
 		return err
 	}
+
 	var stored []byte
 	if i := slices.IndexFunc(keys, func(k etcdapi.Key) bool { return k.Name == Key(self) }); i >= 0 {
 		stored = keys[i].Value
 	}
+
 	before, _ := Parse(stored)
 	var errs []error
 	if value := next(before).Value(); !bytes.Equal(value, stored) {
 		errs = append(errs, store.Put(ctx, etcdapi.Key{Name: Key(self), Value: value}))
 	}
+
 	for _, k := range keys {
 		if !slices.ContainsFunc(members, func(m joiner.Member) bool { return Key(m.ID) == k.Name }) {
 			errs = append(errs, store.Delete(ctx, k.Name))
 		}
 	}
+
 	return errors.Join(errs...)
 }
 

@@ -48,6 +48,7 @@ func EachChange(db io.ReaderAt, size, from, until int64, do func(Change) error) 
 	if err != nil {
 		return err
 	}
+
 	err = file.ScanFrom("key", binary.BigEndian.AppendUint64(nil, uint64(from)), func(revision, row []byte) error {
 		c := Change{Revision: decodeRevision(revision), Deleted: len(revision) == tombstoneSize, row: row}
 		c.Key, _ = protowire.ConsumeBytes(fromField(row, fieldKey))
@@ -59,9 +60,11 @@ func EachChange(db io.ReaderAt, size, from, until int64, do func(Change) error) 
 		}
 		return do(c)
 	})
+
 	if errors.Is(err, errPassed) {
 		return nil
 	}
+
 	return err
 }
 
@@ -93,10 +96,12 @@ func CheckRevision(db io.ReaderAt, size, revision int64) error {
 	if err != nil {
 		return fmt.Errorf("cannot be read: %w", err)
 	}
+
 	lastRow, err := file.LastKey("key")
 	if err != nil {
 		return fmt.Errorf("cannot be read: %w", err)
 	}
+
 	oldest := Oldest(db, size)
 	last := max(oldest, decodeRevision(lastRow))
 	switch {
@@ -105,5 +110,6 @@ func CheckRevision(db io.ReaderAt, size, revision int64) error {
 	case revision > last:
 		return fmt.Errorf("has the revisions %d to %d, and was saved before revision %d; the nearest earlier moment is --at=%[2]d", oldest, last, revision)
 	}
+
 	return nil
 }

@@ -27,6 +27,7 @@ func ReadAt(db io.ReaderAt, size, revision int64, match func(key []byte) bool) (
 			return nil, fmt.Errorf("the snapshot %w", err)
 		}
 	}
+
 	found := map[string]*mvccpb.KeyValue{}
 	err := EachChange(db, size, 0, revision, func(c Change) error {
 		switch {
@@ -42,6 +43,7 @@ func ReadAt(db io.ReaderAt, size, revision int64, match func(key []byte) bool) (
 		}
 		return err
 	})
+
 	return found, err
 }
 
@@ -73,6 +75,7 @@ func Oldest(db io.ReaderAt, size int64) int64 {
 	if err != nil {
 		return 0
 	}
+
 	oldest := int64(1)
 	for _, key := range []string{"scheduledCompactRev", "finishedCompactRev"} {
 		value, err := file.Get("meta", key)
@@ -81,6 +84,7 @@ func Oldest(db io.ReaderAt, size int64) int64 {
 		}
 		oldest = max(oldest, decodeRevision(value))
 	}
+
 	return oldest
 }
 

@@ -29,24 +29,29 @@ func Rewind(f *os.File, revision int64) (size int64, err error) {
 			err = fmt.Errorf("the database is damaged: %v", cause)
 		}
 	}()
+
 	options := &bbolt.Options{NoSync: true, NoGrowSync: true, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}
 	db, err := bbolt.Open(fmt.Sprintf("/proc/self/fd/%d", f.Fd()), 0, options) // the file has no name, and must stay open
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
+
 	for deleted := rowsPerTransaction; deleted == rowsPerTransaction; {
 		if deleted, err = deleteRowsAfter(db, revision); err != nil {
 			return 0, err
 		}
 	}
+
 	if err := db.Update(reviveLeases); err != nil {
 		return 0, err
 	}
+
 	err = db.View(func(tx *bbolt.Tx) error {
 		size = tx.Size()
 		return f.Truncate(size)
 	})
+
 	return size, err
 }
 
@@ -65,6 +70,7 @@ func deleteRowsAfter(db *bbolt.DB, revision int64) (deleted int, err error) {
 		}
 		return nil
 	})
+
 	return len(rows), err
 }
 
@@ -74,6 +80,7 @@ func reviveLeases(tx *bbolt.Tx) error {
 	if err != nil {
 		return err
 	}
+
 	missing := map[string]uint64{} // by key
 	cursor := tx.Bucket([]byte("key")).Cursor()
 	for revision, row := cursor.First(); revision != nil; revision, row = cursor.Next() {
@@ -84,11 +91,13 @@ func reviveLeases(tx *bbolt.Tx) error {
 			missing[string(key)] = id
 		}
 	}
+
 	for _, id := range slices.Sorted(maps.Values(missing)) { // bbolt is slow at many insertions in random order
 		if err := leases.Put(binary.BigEndian.AppendUint64(nil, id), encodeLease(id)); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 

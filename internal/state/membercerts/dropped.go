@@ -79,11 +79,13 @@ func (h Host) RecordDropped() error {
 	if len(h.Dropped) == 0 && len(h.CAs) < 2 {
 		return nil
 	}
+
 	dir, err := h.Dir.open()
 	if err != nil {
 		return err
 	}
 	defer dir.close()
+
 	f := h.Dir.readDropped()
 	f.Dropped = append(secret.Dropped{}, f.Dropped.With(h.Dropped...)...)
 	if len(h.CAs) > 1 {
@@ -91,10 +93,12 @@ func (h Host) RecordDropped() error {
 			f.Prepared = f.Prepared.With(ca.Revocation())
 		}
 	}
+
 	f.Prepared = slices.DeleteFunc(f.Prepared, func(r secret.Revocation) bool { return f.Dropped.HasID(r.ID) && r.ID != h.Dir.signerID() })
 	text, err := json.Marshal(f)
 	if err != nil || h.Dir.has(statedir.DroppedFile, text) {
 		return err
 	}
+
 	return dir.write(statedir.DroppedFile, text, 0o600)
 }

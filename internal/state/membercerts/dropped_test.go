@@ -41,6 +41,7 @@ func TestDroppedSecretStaysOutOfTheCAFile(t *testing.T) {
 	if _, left := h.RetiredSecret(); left {
 		t.Fatal("the old secret has left while it is still trusted")
 	}
+
 	h.Drop = []string{old.ID}
 	id, _ := h.RetiredSecret()
 	h.Ignore(secret.Dropped{h.Dir.Revocation(id)})

@@ -73,22 +73,27 @@ func (d Dir) open() (openDir, error) {
 	if err := statedir.MakeCertsDir(path); err != nil {
 		return openDir{}, err
 	}
+
 	lock, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return openDir{}, fmt.Errorf("the certificates must be in a real directory, not a symbolic link: %w", err)
 	}
+
 	root, err := os.OpenRoot(path)
 	if err != nil {
 		lock.Close()
 		return openDir{}, err
 	}
+
 	dir := openDir{root, lock}
 	if err = dir.check(); err == nil {
 		err = flock.Lock(lock, flock.Forever) // the timer may run during a start
 	}
+
 	if err != nil {
 		dir.close()
 	}
+
 	return dir, err
 }
 
@@ -97,10 +102,12 @@ func (d openDir) check() error {
 	if err != nil {
 		return err
 	}
+
 	same, err := d.root.Stat(".")
 	if err != nil {
 		return err
 	}
+
 	owner := int(info.Sys().(*syscall.Stat_t).Uid)
 	othersCanChange := owner != os.Geteuid() || info.Mode()&0o022 != 0
 	if othersCanChange || !os.SameFile(info, same) {
@@ -108,6 +115,7 @@ func (d openDir) check() error {
 			"but it belongs to user %d with mode %04o: run this command as that user, or move the directory away",
 			d.root.Name(), os.Geteuid(), owner, info.Mode().Perm())
 	}
+
 	return nil
 }
 
@@ -128,12 +136,15 @@ func (d openDir) ensureKey(file string, owner *account.Account) (key *ecdsa.Priv
 			err = d.write(file, text, 0o400)
 		}
 	}
+
 	if err != nil || owner == nil || os.Geteuid() != 0 {
 		return key, err
 	}
+
 	if info, err := d.root.Stat(file); err == nil && int(info.Sys().(*syscall.Stat_t).Uid) == owner.UID {
 		return key, nil
 	}
+
 	return key, d.root.Lchown(file, owner.UID, owner.GID)
 }
 
@@ -146,11 +157,14 @@ func (d openDir) write(file string, content []byte, mode fs.FileMode) error {
 		_, err = f.Write(content)
 		err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
 	}
+
 	if err == nil {
 		err = errors.Join(d.root.Rename(temporary, file), d.lock.Sync())
 	}
+
 	if err != nil {
 		return fmt.Errorf("write %s: %w", filepath.Join(d.root.Name(), file), err)
 	}
+
 	return nil
 }

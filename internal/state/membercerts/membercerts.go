@@ -117,15 +117,18 @@ func (h Host) Due(now time.Time) (due []Renewal) {
 	if !h.Dir.has(CAFile, h.caFile()) {
 		due = append(due, Renewal{CAFile, "it must contain the CA of " + strings.Join(h.Trusted(), " and ")})
 	}
+
 	signer := h.signer(now)
 	if signer == nil {
 		return due
 	}
+
 	for _, id := range h.identities() {
 		if why := h.renewalReason(id, h.Dir.key(id.keyFile), signer, now); why != "" {
 			due = append(due, Renewal{id.certFile, why})
 		}
 	}
+
 	return due
 }
 
@@ -135,6 +138,7 @@ func (h Host) renewalReason(id identity, key *ecdsa.PrivateKey, signer *secret.C
 	if cert == nil || key == nil || !key.PublicKey.Equal(cert.PublicKey) {
 		return "it is missing, or does not match its key"
 	}
+
 	lacks := slices.IndexFunc(id.names, func(name string) bool { return cert.VerifyHostname(name) != nil })
 	switch {
 	case cert.CheckSignatureFrom(signer.Cert) != nil:
@@ -148,6 +152,7 @@ func (h Host) renewalReason(id identity, key *ecdsa.PrivateKey, signer *secret.C
 	case id.certFile == MemberFile && h.missingHostName(cert) != "":
 		return "it is not valid for " + h.missingHostName(cert)
 	}
+
 	return h.clock(now).whyRenew(h.Dir.validity(id.certFile), h.Lifetime)
 }
 
@@ -173,15 +178,18 @@ func (h Host) Renew(now time.Time) ([]Renewal, error) {
 		return nil, err
 	}
 	defer dir.close()
+
 	due, signer := h.Due(now), h.signer(now)
 	isDue := func(file string) bool {
 		return slices.ContainsFunc(due, func(r Renewal) bool { return r.File == file })
 	}
+
 	if isDue(CAFile) {
 		if err := dir.write(CAFile, h.caFile(), 0o644); err != nil {
 			return nil, err
 		}
 	}
+
 	for _, id := range h.identities() {
 		key, err := dir.ensureKey(id.keyFile, id.owner)
 		if err == nil && isDue(id.certFile) {
@@ -195,6 +203,7 @@ func (h Host) Renew(now time.Time) ([]Renewal, error) {
 			return nil, err
 		}
 	}
+
 	return due, nil
 }
 

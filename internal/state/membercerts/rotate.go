@@ -26,6 +26,7 @@ func (h Host) trustedCAs() (all []*x509.Certificate) {
 	for _, ca := range h.CAs {
 		all = append(all, ca.Cert)
 	}
+
 	if h.CheckSecret() == nil {
 		for _, cert := range h.Dir.certificates(CAFile) {
 			id := secret.IssuerOf(cert)
@@ -35,6 +36,7 @@ func (h Host) trustedCAs() (all []*x509.Certificate) {
 			}
 		}
 	}
+
 	slices.SortFunc(all, func(a, b *x509.Certificate) int { return strings.Compare(secret.IssuerOf(a), secret.IssuerOf(b)) })
 	return all
 }
@@ -93,14 +95,17 @@ func (h Host) RecordStart() error {
 	if h.LegacySettings == nil {
 		text = []byte("{}")
 	}
+
 	if err != nil || h.Dir.has(statedir.BeforeFile, text) {
 		return err
 	}
+
 	dir, err := h.Dir.open()
 	if err != nil {
 		return err
 	}
 	defer dir.close()
+
 	return dir.write(statedir.BeforeFile, text, 0o644)
 }
 

@@ -16,6 +16,7 @@ func TestLostSecret(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	old, next, now := cas[0], cas[1], time.Now()
 	h := Host{Dir: Dir(filepath.Join(t.TempDir(), "tls")), CAs: cas, Names: []string{"10.0.0.1"}, Lifetime: time.Hour}
 	want := func(at time.Time, signer *secret.CA, former string, trusted int) {
@@ -28,6 +29,7 @@ func TestLostSecret(t *testing.T) {
 			t.Fatalf("%s is signed by %s, with %d CAs", cert.Subject, cert.Issuer, len(roots))
 		}
 	}
+
 	want(now, old, "", 2)
 	h.CAs = cas[1:]
 	want(now.Add(50*time.Minute), old, "", 2)

@@ -40,6 +40,7 @@ func (b *Backlog) drainInto(dir string) {
 	if b.err == nil {
 		b.file, _ = unlinkedTempFile(dir) // without it, the upload may still be fast enough
 	}
+
 	w := &atomicfile.StepWriter{File: b.file}
 	for b.file != nil && b.err == nil {
 		var n int64

@@ -35,6 +35,7 @@ func TestBacklog(t *testing.T) {
 				w.CloseWithError(c.end)
 				released <- true
 			}()
+
 			b := NewBacklog(r, time.Second, c.dir, c.room)
 			defer b.Close()
 			head, _ := io.ReadAll(io.LimitReader(b, 1000))
@@ -42,6 +43,7 @@ func TestBacklog(t *testing.T) {
 			if got := len(released) > 0; got != c.releases {
 				t.Errorf("%s: the source was read to its end: %t", name, got)
 			}
+
 			if rest, err := io.ReadAll(b); !errors.Is(err, c.end) || !bytes.Equal(append(head, rest...), want) {
 				t.Errorf("%s: got %d more bytes, and %v", name, len(rest), err)
 			}

@@ -48,6 +48,7 @@ func (l layer) explain(err error) error {
 	case errors.Is(err, zip.ErrFormat): // the list of files is at the end
 		return errors.New("is a zip archive that is truncated or damaged")
 	}
+
 	return fileFault(err, fmt.Errorf("is compressed with %s, and is damaged: %w", l, err))
 }
 
@@ -85,15 +86,18 @@ func (in *input) openZip() (none stream, err error) {
 	if err != nil {
 		return none, in.fail(layerZip.explain(err))
 	}
+
 	file, err := onlySnapshot(archive.File)
 	if err != nil {
 		return none, in.fail(err)
 	}
+
 	listing.remaining = math.MaxInt64
 	r, err := file.Open()
 	if err != nil {
 		return none, in.fail(layerZip.explain(err))
 	}
+
 	return in.newStream(r, layerZip.explain), nil
 }
 
@@ -115,9 +119,11 @@ func onlySnapshot(files []*zip.File) (found *zip.File, err error) {
 		}
 		found = f
 	}
+
 	if found == nil {
 		return nil, errors.New("is a zip archive that contains no snapshot")
 	}
+
 	return found, nil
 }
 

@@ -61,14 +61,17 @@ func sources(t *testing.T, file []byte, id age.Identity) map[string]Source {
 	download := func(context.Context) (io.ReadCloser, int64, error) {
 		return io.NopCloser(bytes.NewReader(file)), int64(len(file)), nil
 	}
+
 	all := map[string]Source{"file": {Path: stdin.Name()}, "pipe": {Path: "-", Stdin: stdin}, "object": {Object: &Object{Open: download}}}
 	if header, err := age.ExtractHeader(bytes.NewReader(file)); err == nil {
 		all["signed object"] = Source{Object: &Object{Open: download, Digest: &Digest{Size: int64(len(file)), SHA256: Sum(file), HeaderSHA256: Sum(header)}}}
 	}
+
 	for way, s := range all {
 		s.Identities, s.TempDir = []age.Identity{id}, t.TempDir()
 		all[way] = s
 	}
+
 	return all
 }
 
@@ -105,6 +108,7 @@ func TestLayersStackInAnyOrder(t *testing.T) {
 						t.Errorf("%s: %s, and not %s", way, got, want)
 					}
 				}
+
 				for way, source := range sources(t, file, id) {
 					in := input{Source: source}
 					if _, err := in.check(t.Context()); err != nil {

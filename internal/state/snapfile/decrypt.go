@@ -86,6 +86,7 @@ func (in *input) openAge(s stream) (none stream, err error) {
 	if len(in.Identities) == 0 {
 		return none, in.fail(ErrNoIdentity)
 	}
+
 	head := bytes.Clone(s.head(bufferSize))
 	explain := func(error) error {
 		if s.atEnd() {
@@ -93,10 +94,12 @@ func (in *input) openAge(s stream) (none stream, err error) {
 		}
 		return errChanged
 	}
+
 	plain, err := age.Decrypt(s.Reader, in.Identities...)
 	if err != nil {
 		return none, in.fail(cmp.Or(keyFault(err), explain(err)))
 	}
+
 	return in.newStream(plain, explain), nil
 }
 
@@ -167,6 +170,7 @@ func endFault(head []byte, size int64, ids []age.Identity) error {
 	case err != nil:
 		return errChanged
 	}
+
 	payload := size - int64(len(header)) - nonceSize
 	chunks := (payload + chunkSize + tagSize - 1) / (chunkSize + tagSize)
 	database := payload - chunks*tagSize - sha256.Size
@@ -181,6 +185,7 @@ func endFault(head []byte, size int64, ids []age.Identity) error {
 	case database < meta.Pages*int64(meta.PageSize):
 		return errTruncated
 	}
+
 	return errChanged
 }
 

@@ -88,6 +88,7 @@ func (in *input) download(ctx context.Context) error {
 		return err
 	}
 	defer object.Close()
+
 	body := &networkReader{Reader: object}
 	stopMeter := in.Meter.Start(progress.Task{What: "downloading the snapshot", Size: size, Done: body.received.Load})
 	if in.Object.Digest == nil {
@@ -95,6 +96,7 @@ func (in *input) download(ctx context.Context) error {
 	} else {
 		err = in.spoolVerified(body)
 	}
+
 	stopMeter()
 	switch {
 	case body.err != nil:
@@ -102,6 +104,7 @@ func (in *input) download(ctx context.Context) error {
 	case err != nil || in.Object.Digest == nil:
 		return err
 	}
+
 	return in.unwrapFile()
 }
 
@@ -111,20 +114,25 @@ func (in *input) spoolVerified(body io.Reader) error {
 	if err != nil {
 		return err
 	}
+
 	if len(in.Identities) == 0 { // fail early, before gigabytes are read
 		return in.refuse(ErrNoIdentity)
 	}
+
 	if _, err := age.DecryptHeader(header, in.Identities...); keyFault(err) != nil {
 		return in.refuse(keyFault(err))
 	}
+
 	m := in.Object.Digest
 	hash := sha256.New()
 	if err := in.spool(io.TeeReader(io.LimitReader(io.MultiReader(&head, body), m.Size+1), hash), m.Size); err != nil {
 		return err
 	}
+
 	if hex.EncodeToString(hash.Sum(nil)) != m.SHA256 {
 		return in.refuse(errReplaced)
 	}
+
 	return nil
 }
 

@@ -36,6 +36,7 @@ func (r Recipients) read(flag string) (all []age.Recipient, err error) {
 	if len(r) == 0 {
 		return nil, nil
 	}
+
 	for i, entry := range strings.Split(strings.Join(r, ","), ",") {
 		keys, err := readRecipients(strings.TrimSpace(entry))
 		if err != nil {
@@ -43,9 +44,11 @@ func (r Recipients) read(flag string) (all []age.Recipient, err error) {
 		}
 		all = append(all, keys...)
 	}
+
 	if _, err := age.Encrypt(io.Discard, all...); err != nil { // some kinds of keys cannot be combined
 		return nil, exit.Usagef("--%s: %v", flag, err).About(flag)
 	}
+
 	return all, nil
 }
 
@@ -139,6 +142,7 @@ func readKeyFile[Key any](path string, parse func(line string) ([]Key, error)) (
 	if err != nil {
 		return nil, err
 	}
+
 	for i, line := range strings.Split(withoutEncoding.Replace(string(content)), "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		line = strings.TrimSpace(line)
@@ -151,9 +155,11 @@ func readKeyFile[Key any](path string, parse func(line string) ([]Key, error)) (
 		}
 		all = append(all, keys...)
 	}
+
 	if len(all) == 0 {
 		return nil, fmt.Errorf("%s contains no key", path)
 	}
+
 	return all, nil
 }
 

@@ -169,6 +169,7 @@ func (in *input) openLayer(l layer, s stream) (none stream, err error) {
 	if slices.Contains(in.layers, l) { // an archive can contain itself
 		return none, in.fail(fmt.Errorf("was packed with %s twice: unpack it first", l))
 	}
+
 	in.layers = append(in.layers, l)
 	switch l {
 	case layerAge:
@@ -184,6 +185,7 @@ func (in *input) openLayer(l layer, s stream) (none stream, err error) {
 	case layerTar, layer7z:
 		return none, in.fail(fmt.Errorf("is a %s archive: extract the snapshot from it first", l))
 	}
+
 	return none, in.fail(fmt.Errorf("is compressed with %s, and only gzip, zstd and zip can be read: unpack it first, with %[1]s --decompress", l))
 }
 
@@ -195,10 +197,12 @@ func (in *input) spoolDatabase(s stream) error {
 	case !beginsAsDatabase(s.head(peekSize)):
 		return in.fail(errNoSnapshot)
 	}
+
 	head := s.head(bufferSize)
 	if len(head) < bufferSize { // the check of the whole file names its faults
 		return in.spool(s, 0)
 	}
+
 	size, err := bolt.UsedByHead(head)
 	switch {
 	case err != nil:
@@ -206,6 +210,7 @@ func (in *input) spoolDatabase(s stream) error {
 	case in.compression() != noLayer && size > maxUnpacked:
 		return in.fail(fmt.Errorf("would unpack to %s, and the limit is %d GiB: unpack it first", format.Bytes(size), maxUnpacked>>30))
 	}
+
 	in.limit = size + size/2 + unusedPages // age's armor adds over a third
 	return in.spool(s, size)
 }
@@ -219,18 +224,22 @@ func (in *input) unwrapFile() (err error) {
 			return in.refuse(err)
 		}
 	}
+
 	outer := layerOf(peek(in.content, peekSize))
 	if outer == noLayer {
 		return nil
 	}
 	defer in.Meter.Start(progress.Task{What: "unpacking the snapshot", Size: in.size})()
+
 	if outer != layerZip {
 		return in.unwrap(in.newStream(readerOfAll(in.content), func(err error) error { return fileFault(err, unreadable(err)) }))
 	}
+
 	in.layers = append(in.layers, layerZip)
 	entry, err := in.openZip()
 	if err != nil {
 		return err
 	}
+
 	return in.unwrap(entry)
 }

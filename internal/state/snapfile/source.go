@@ -103,9 +103,11 @@ func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
 		}
 		return found, err
 	})
+
 	if err != nil {
 		return nil, found, err
 	}
+
 	return in.file, found, nil
 }
 
@@ -178,9 +180,11 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	if err := in.open(ctx); err != nil {
 		return none, err
 	}
+
 	if in.size == 0 {
 		return none, in.refuse(errEmpty)
 	}
+
 	found, err := in.checkContent()
 	switch {
 	case errors.Is(err, errChanged):
@@ -188,19 +192,23 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	case err != nil:
 		return none, in.refuse(fmt.Errorf("is not a complete snapshot: %w", err))
 	}
+
 	name := filepath.Base(in.Path)
 	if in.Object != nil {
 		name = in.Object.Name
 	}
+
 	s := Describe(in.Path, cmp.Or(in.Name, name), found, in.encrypted())
 	s.Size, s.Compression = in.size, string(in.compression())
 	if s.Compression != "" {
 		s.Size = in.content.Size()
 		s.CompressedSize = in.size
 	}
+
 	if _, err := in.content.ReadAt(s.Checksum[:], in.content.Size()-sha256.Size); err != nil && err != io.EOF {
 		return none, in.refuse(unreadable(err))
 	}
+
 	if in.Revision != 0 {
 		if err := keyspace.CheckRevision(in.content, in.content.Size(), in.Revision); err != nil {
 			return none, in.refuse(err)
@@ -208,10 +216,12 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 		s.LastRevision = s.Revision
 		s.Revision = in.Revision
 	}
+
 	s.State = in.State
 	if s.State.Revision != s.Revision || s.State.Time.IsZero() {
 		s.State = format.State{Revision: s.Revision, Time: *cmp.Or(s.Time, &time.Time{}), IsEarlier: s.IsRewound()}
 	}
+
 	return s, nil
 }
 
@@ -234,22 +244,27 @@ func (in *input) open(ctx context.Context) (err error) {
 	if in.Object != nil {
 		return in.download(ctx)
 	}
+
 	if in.Path == stdinPath {
 		if info, err := in.Stdin.Stat(); err != nil || info.Mode()&fs.ModeCharDevice != 0 {
 			return in.refuse(errors.New("is not a pipe or a file: pipe or redirect the snapshot into the command"))
 		}
 		return in.spoolStream(in.Stdin)
 	}
+
 	if isSecret(in.Path) {
 		return exit.Usagef("the argument is a secret key, and not the path of a snapshot")
 	}
+
 	in.file, err = os.Open(in.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = defect{err}
 	}
+
 	if err != nil {
 		return exit.Refused(err)
 	}
+
 	info, err := in.file.Stat()
 	switch {
 	case err != nil:
@@ -259,10 +274,12 @@ func (in *input) open(ctx context.Context) (err error) {
 	case !info.Mode().IsRegular():
 		return in.refuse(errors.New("is not a complete snapshot: it is not a regular file"))
 	}
+
 	in.content = io.NewSectionReader(in.file, 0, info.Size())
 	if err := in.compareFile(); err != nil {
 		return err
 	}
+
 	return in.unwrapFile()
 }
 

@@ -72,9 +72,11 @@ func grown(t *testing.T, plain []byte) []byte {
 			return must(tx.CreateBucket([]byte("fill"))).Put([]byte("k"), make([]byte, 3*chunkSize))
 		}),
 		db.View(func(tx *bbolt.Tx) error { _, err := tx.WriteTo(&b); return err }))
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	hash := sha256.Sum256(b.Bytes())
 	return append(b.Bytes(), hash[:]...)
 }
@@ -146,6 +148,7 @@ func TestFaultsAreNamed(t *testing.T) {
 		}
 		stdin.Close()
 	}
+
 	if _, err := (Source{Path: sampleFile}).Check(t.Context()); !errors.Is(err, ErrNoIdentity) {
 		t.Errorf("without an identity: %v", err)
 	}
@@ -173,10 +176,12 @@ func TestKeys(t *testing.T) {
 	if keys, err := (Recipients{public + ", " + saved(public), public + " " + public}).Read(); len(keys) != 4 {
 		t.Errorf("%d recipients: %v", len(keys), err)
 	}
+
 	utf16 := fileWith(t, []byte("\xff\xfe"+strings.Join(strings.Split(secret+"\r\n", ""), "\x00")+"\x00"))
 	if keys, err := ReadIdentities([]string{saved(secret), utf16}); len(keys) != 2 {
 		t.Errorf("%d identities: %v", len(keys), err)
 	}
+
 	identity := func(file string) error { _, err := ReadIdentities([]string{file}); return err }
 	for i, c := range []struct {
 		err  error

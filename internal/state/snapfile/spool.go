@@ -32,15 +32,18 @@ func (in *input) spool(r io.Reader, least int64) error {
 	if least > room {
 		return noRoom
 	}
+
 	write := writePlain
 	if in.encrypted() && !in.wantsPlainFile {
 		write = writeEncrypted
 	}
+
 	f, err := unlinkedTempFile(dir)
 	var content *io.SectionReader
 	if err == nil {
 		content, err = write(f, io.LimitReader(r, room))
 	}
+
 	switch {
 	case in.fault != nil:
 		err = in.refuse(in.fault)
@@ -49,10 +52,12 @@ func (in *input) spool(r io.Reader, least int64) error {
 	case content.Size() == room:
 		err = noRoom
 	}
+
 	if err != nil {
 		f.Close()
 		return err
 	}
+
 	in.close()
 	in.file = f
 	in.content = content

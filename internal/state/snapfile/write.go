@@ -26,13 +26,16 @@ func Write(stream io.WriterTo, size int64, f io.Writer, to []age.Recipient, mete
 		_, err := stream.WriteTo(countingWriter{f, &received})
 		return nil, err
 	}
+
 	plain, key, err := encrypt(f, to)
 	if err != nil {
 		return nil, err
 	}
+
 	if _, err := stream.WriteTo(countingWriter{plain, &received}); err != nil {
 		return nil, err
 	}
+
 	return key, plain.Close()
 }
 
@@ -48,12 +51,14 @@ func CheckWritten(f *os.File, key age.Identity, meter *progress.Meter) (w Writte
 	if err != nil {
 		return w, err
 	}
+
 	w.Plain = io.NewSectionReader(f, 0, info.Size())
 	if key != nil {
 		if w.Plain, err = decrypt(w.Plain, []age.Identity{key}); err != nil {
 			return w, fmt.Errorf("the file %w", err)
 		}
 	}
+
 	w.Snapshot, err = (&input{Source: Source{Meter: meter}, content: w.Plain}).checkContent()
 	w.Size = info.Size()
 	return w, err

@@ -16,6 +16,7 @@ func TestPackReportsAFailedSnapshot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	lost := errors.New("the member has stopped")
 	for _, to := range [][]age.Recipient{nil, {key.Recipient()}} {
 		cutOff := io.MultiReader(bytes.NewReader(make([]byte, 1<<20)), iotest.ErrReader(lost))

@@ -17,13 +17,16 @@ func TestAuthDue(t *testing.T) {
 	if err := f.Record(c); err != nil || f.Pending() {
 		t.Fatalf("a host that joins is not an initial member: %v", err)
 	}
+
 	c.InitialClusterState = joiner.StateNew
 	if err := f.Record(c); err != nil || f.Cluster() != "cdf818194e3a8c32" {
 		t.Fatalf("got %q, %v", f.Cluster(), err)
 	}
+
 	if err := f.Remove(); err != nil || f.Pending() || f.Remove() != nil {
 		t.Errorf("after Forget: %v", err)
 	}
+
 	if stored := AuthDueIn(filepath.Join("testdata", "founder")).Cluster(); stored != "cdf818194e3a8c32" {
 		t.Errorf("the stored sample names %q", stored)
 	}

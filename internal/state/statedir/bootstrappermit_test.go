@@ -15,16 +15,20 @@ func TestBootstrapPermit(t *testing.T) {
 	if mark.Exists() || mark.Allows(founders) {
 		t.Error("a fresh host may bootstrap")
 	}
+
 	must(t, mark.Set(founders))
 	if text, err := os.ReadFile(filepath.Join(root, "var/lib/elastic-etcd/etcd.service.new")); string(text) != founders+"\n" {
 		t.Errorf("the stored permit is %q, %v", text, err)
 	}
+
 	if !mark.Exists() || !mark.Allows(founders) {
 		t.Error("the permit is not valid for its initial members")
 	}
+
 	if mark.Allows("10.0.0.1") || BootstrapPermitOf(root, "etcd@b.service").Allows(founders) {
 		t.Error("the permit is valid for another list or unit")
 	}
+
 	must(t, mark.Remove())
 	must(t, mark.Remove())
 	if mark.Exists() || mark.Allows(founders) {

@@ -27,15 +27,18 @@ func placeOf(walDir string) logPlace {
 	if !datadir.HasData("", walDir) { // etcd replaces the directory when it creates its WAL
 		dir = filepath.Dir(walDir)
 	}
+
 	info, err := os.Stat(dir)
 	for os.IsNotExist(err) && dir != filepath.Dir(dir) {
 		dir = filepath.Dir(dir)
 		info, err = os.Stat(dir)
 	}
+
 	resolved, linkErr := filepath.EvalSymlinks(dir)
 	if err != nil || linkErr != nil {
 		return logPlace{}
 	}
+
 	stat := statOf(info)
 	return logPlace{Dir: resolved, Below: "." + strings.TrimPrefix(walDir, dir), Device: uint64(stat.Dev), Inode: stat.Ino}
 }
@@ -48,15 +51,18 @@ func (r startRecord) longerLog(walDir string) *joiner.LongerLog {
 	if p.Dir == "" { // a record may have only the settings
 		p = placeOf(r.wal())
 	}
+
 	if p.Dir == "" {
 		return nil
 	}
+
 	log := p.compare(p.Dir, walDir, os.OpenRoot)
 	info, err := os.Stat(p.Dir)
 	isInPlace := err == nil && p.Inode == statOf(info).Ino && p.Device == uint64(statOf(info).Dev)
 	if log != nil || isInPlace {
 		return log
 	}
+
 	return p.findDisplaced(walDir)
 }
 
@@ -86,6 +92,7 @@ func (p logPlace) findDisplaced(walDir string) *joiner.LongerLog {
 			return log
 		}
 	}
+
 	return nil
 }
 
@@ -96,18 +103,22 @@ func (p logPlace) compare(dir, walDir string, open func(string) (*os.Root, error
 		return nil
 	}
 	defer root.Close()
+
 	info, err := root.Stat(".")
 	if err != nil || statOf(info).Ino != p.Inode { // a device may get another number at a reboot
 		return nil
 	}
+
 	former, err := root.OpenRoot(p.Below)
 	if err != nil {
 		return nil
 	}
 	defer former.Close()
+
 	isLonger, running := datadir.CompareLogs(former, walDir)
 	if !isLonger {
 		return nil
 	}
+
 	return &joiner.LongerLog{Dir: filepath.Join(dir, p.Below), Running: running}
 }

@@ -15,6 +15,7 @@ func TestInheritedSample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.WriteFile(file.inheritedFile(), sample, 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ func TestLastRollout(t *testing.T) {
 	if _, err := d.Lock(); !errors.Is(err, ErrRolloutLocked) {
 		t.Errorf("a second lock: %v", err)
 	}
+
 	sample, err := os.ReadFile("testdata/order-1.json")
 	must(t, err)
 	must(t, os.WriteFile(d.file(), sample, privateMode))

@@ -43,6 +43,7 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 	if dir == "" || p.DataDir == "" {
 		return LastStart{}
 	}
+
 	m := LastStart{
 		file: filepath.Join(dir, startsDir, startKey(unit, p.PeerURLs)+".json"),
 		now:  startRecord{DataDir: absolute(p.DataDir), WALDir: absolute(p.WALDir)},
@@ -51,6 +52,7 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 	if last.DataDir == "" {
 		return m
 	}
+
 	m.IsRecorded = true
 
 	// Without a unit, the same URLs may serve one short-lived cluster after another.
@@ -59,9 +61,11 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 	if !last.sameAs(m.now) && !m.now.hasData() && hadData() {
 		m.Moved = &joiner.Moved{DataDir: last.DataDir, WALDir: last.WALDir, File: absolute(m.file)}
 	}
+
 	if m.LongerLog = last.longerLog(m.now.wal()); m.LongerLog != nil {
 		m.LongerLog.File = absolute(m.file)
 	}
+
 	return m
 }
 

@@ -72,6 +72,7 @@ func (r MountRecord) Missing(table func() mounts.Table) *joiner.Unmounted {
 			return &joiner.Unmounted{Dir: d.path, Point: point, File: r.file, Outdated: !written.IsZero()}
 		}
 	}
+
 	return nil
 }
 
@@ -109,6 +110,7 @@ func (r MountRecord) save(table mounts.Table, written func(d etcdDir, last mount
 	if r.file == "" || len(table) == 0 {
 		return nil
 	}
+
 	stored := r.read()
 	next := map[string]mountedDir{}
 	for _, d := range r.dirs {
@@ -116,12 +118,14 @@ func (r MountRecord) save(table mounts.Table, written func(d etcdDir, last mount
 			next[d.path] = mountedDir{points, written(d, last, slices.Equal(points, last.Points)).UTC()}
 		}
 	}
+
 	switch {
 	case len(next) == 0 && len(stored) == 0:
 		return nil
 	case len(next) == 0:
 		return atomicfile.Remove(r.file)
 	}
+
 	return atomicfile.WriteJSON(r.file, mountsFormat{next}, publicMode)
 }
 

@@ -45,6 +45,7 @@ func TestMountRecord(t *testing.T) {
 		must(t, os.WriteFile(db, nil, 0o600))
 		must(t, os.Chtimes(db, at, at))
 	}
+
 	r := MountRecordOf(t.TempDir(), disk, "")
 	want := func(when string, missing, outdated bool) {
 		t.Helper()
@@ -52,6 +53,7 @@ func TestMountRecord(t *testing.T) {
 			t.Errorf("%s: %+v", when, u)
 		}
 	}
+
 	want("without a record", false, false)
 	must(t, r.SaveStart(disksAt(disk), started))
 	want("an empty mount point", true, false)

@@ -13,6 +13,7 @@ func TestRestartedSample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	file := ClusterSettings(filepath.Join(t.TempDir(), "etcd.service.settings"))
 	if err := os.WriteFile(file.restartedFile(), sample, 0o600); err != nil {
 		t.Fatal(err)

@@ -58,11 +58,13 @@ func TestManualListsTheFiles(t *testing.T) {
 			written = append(written, strings.TrimPrefix(path, root))
 		}
 	}
+
 	page, err := os.ReadFile("../../../docs/reference/configuration.md")
 	must(t, err)
 	for _, row := range listedPath.FindAllStringSubmatch(string(page), -1) {
 		listed = append(listed, row[1])
 	}
+
 	slices.Sort(written)
 	slices.Sort(listed)
 	if !slices.Equal(written, listed) {

@@ -29,6 +29,7 @@ func Create(ctx context.Context, parent *bucket.Store, size int) (bucket.Locatio
 	if _, err := store.Get(ctx, buckettoken.MarkerObject, buckettoken.MaxObjectSize); err != nil {
 		return bucket.Location{}, err
 	}
+
 	version := bucket.Absent
 	for i, condition := range []string{"If-None-Match", "If-Match"} {
 		var err error
@@ -36,6 +37,7 @@ func Create(ctx context.Context, parent *bucket.Store, size int) (bucket.Locatio
 			return bucket.Location{}, fmt.Errorf("test the store with %s: %w", condition, err)
 		}
 	}
+
 	return store.Location(), nil
 }
 
@@ -51,11 +53,13 @@ func race(ctx context.Context, store *bucket.Store, old bucket.Version, firstCou
 		written[i] = t.Encode()
 		wg.Go(func() { errs[i] = store.PutIf(ctx, buckettoken.TokenObject, written[i], old) })
 	}
+
 	wg.Wait()
 	stored, err := store.Get(ctx, buckettoken.TokenObject, buckettoken.MaxObjectSize)
 	if err != nil {
 		return old, err
 	}
+
 	// The stored token names the winner, which may have seen a conflict if its reply was lost.
 	winner := slices.IndexFunc(written, func(data []byte) bool { return bytes.Equal(data, stored.Data) })
 	var failure error
@@ -67,11 +71,13 @@ func race(ctx context.Context, store *bucket.Store, old bucket.Version, firstCou
 			failure = err
 		}
 	}
+
 	switch {
 	case winner >= 0:
 		return stored.Version, nil
 	case failure == nil || errors.Is(failure, bucket.ErrNoConditions):
 		return old, fmt.Errorf("none of %d concurrent writes succeeded: %w", racers, ErrUnsafeStore)
 	}
+
 	return old, failure
 }

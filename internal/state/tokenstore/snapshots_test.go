@@ -18,13 +18,16 @@ func TestTokenHasNoFreeSlotUnlessItIsKnownToHaveNoSnapshots(t *testing.T) {
 		}
 		server.ServeHTTP(w, r)
 	})
+
 	if d := open(t, store).Look(t.Context()); d.Error == "" {
 		t.Errorf("without a listing: %+v", d)
 	}
+
 	s3.SetFault(nil)
 	if err := store.Put(t.Context(), "snapshots/etcd.db.age", []byte("x")); err != nil {
 		t.Fatal(err)
 	}
+
 	if d := open(t, store).Look(t.Context()); d.Error == "" {
 		t.Errorf("with a snapshot that has no manifest: %+v", d)
 	}
@@ -37,10 +40,12 @@ func TestReplicaOfATokenLeadsToItsCluster(t *testing.T) {
 	if err := replica.Put(t.Context(), buckettoken.MarkerObject, marker.Encode(nil)); err != nil {
 		t.Fatal(err)
 	}
+
 	state, err := open(t, replica).Read(t.Context())
 	if err != nil || !state.Discovery().LeadsTo(7) {
 		t.Errorf("got %+v, %v", state, err)
 	}
+
 	if h := state.Heartbeat; !h.Alive() || !h.IsReplica || h.Verified {
 		t.Errorf("got the heartbeat %+v", h)
 	}

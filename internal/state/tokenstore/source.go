@@ -141,13 +141,16 @@ func (s *Source) Beat(ctx context.Context, b Beat) (repaired []string, err error
 	if err != nil {
 		return nil, err
 	}
+
 	marker, origin, err := state.Beat(b.Member, b.Stops)
 	if err != nil {
 		return nil, err
 	}
+
 	if !state.Heartbeat.Verified {
 		repaired = append(repaired, buckettoken.MarkerObject)
 	}
+
 	if marker != nil && !b.DryRun {
 		err = s.store.Update(ctx, buckettoken.MarkerObject, buckettoken.MaxObjectSize, func(o bucket.Object) (data []byte, err error) {
 			state.Heartbeat = s.parseMarker(o)
@@ -157,17 +160,21 @@ func (s *Source) Beat(ctx context.Context, b Beat) (repaired []string, err error
 			return data, err
 		})
 	}
+
 	if err != nil || !state.NeedsRepair(origin) {
 		return repaired, err
 	}
+
 	if !b.DryRun {
 		err = s.update(ctx, func(t *buckettoken.Token) *buckettoken.Token {
 			return s.ref.Append(t, origin, b.Member.Registrations...)
 		})
 	}
+
 	if err != nil {
 		return repaired, fmt.Errorf("repair the token: %w", err)
 	}
+
 	return append(repaired, buckettoken.TokenObject), nil
 }
 
@@ -190,6 +197,7 @@ func (s *Source) readSnapshots(ctx context.Context) (exist bool, origin joiner.I
 	if len(manifests) == 0 {
 		return exist, 0, err
 	}
+
 	latest := slices.MaxFunc(manifests, func(a, b bucket.Listed) int { return a.Modified.Compare(b.Modified) })
 	o, err := dir.Get(ctx, latest.Name, buckettoken.MaxObjectSize)
 	var envelope struct{ Payload string }
@@ -197,5 +205,6 @@ func (s *Source) readSnapshots(ctx context.Context) (exist bool, origin joiner.I
 	if json.Unmarshal(o.Data, &envelope) != nil || json.Unmarshal([]byte(envelope.Payload), &manifest) != nil {
 		return true, 0, err
 	}
+
 	return true, cmp.Or(manifest.Origin, manifest.Cluster), nil
 }

@@ -98,6 +98,7 @@ func TestRace(t *testing.T) {
 	if testing.Short() {
 		rounds = 3
 	}
+
 	var all sync.WaitGroup
 	running := make(chan struct{}, 10)
 	for round := range rounds {
@@ -107,6 +108,7 @@ func TestRace(t *testing.T) {
 			t.Run(fmt.Sprint(round), raceForToken)
 		})
 	}
+
 	all.Wait()
 }
 
@@ -128,6 +130,7 @@ func raceForToken(t *testing.T) {
 			plans[i], _ = joiner.Run(ctx, p, h)
 		})
 	}
+
 	hosts.Wait()
 	var started, lists []string
 	for _, plan := range plans {
@@ -138,6 +141,7 @@ func raceForToken(t *testing.T) {
 			t.Errorf("a host does not wait: %s", plan.Text)
 		}
 	}
+
 	if len(started) != 3 || len(slices.Compact(lists)) != 1 {
 		t.Errorf("the hosts %q bootstrap %q", started, lists)
 	}
@@ -150,6 +154,7 @@ func TestCreateTestsTheStore(t *testing.T) {
 			server.ServeHTTP(w, r)
 		}
 	}
+
 	onWrites := func(fault fakes3.Fault) fakes3.Fault {
 		return func(w http.ResponseWriter, r *http.Request, server http.Handler) {
 			if r.Method == http.MethodPut {
@@ -159,6 +164,7 @@ func TestCreateTestsTheStore(t *testing.T) {
 			}
 		}
 	}
+
 	for name, c := range map[string]struct {
 		fault fakes3.Fault
 		want  string
@@ -192,19 +198,23 @@ func TestOnlySnapshotsAreLeft(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	put("snapshots/a.db.age", "encrypted")
 	if d := source.Look(t.Context()); d.Error == "" {
 		t.Errorf("the token looks unused: %+v", d)
 	}
+
 	put("snapshots/a.db.age.json", `{"payload":"{\"cluster\":\"9\",\"origin\":\"7\"}"}`)
 	put(buckettoken.TokenObject, "garbage")
 	if d := source.Look(t.Context()); d.Error != "" || d.Origin() != 7 {
 		t.Errorf("the token does not lead to the origin of the snapshot: %+v", d)
 	}
+
 	member := joiner.Registration("a", []string{"https://a:2380"}, source.ref.URL)
 	if err := source.Register(t.Context(), member); err != nil {
 		t.Fatal(err)
 	}
+
 	state, err := source.Read(t.Context())
 	if err != nil || state.NeedsRepair(7) || state.Discovery().Entries[3] != member {
 		t.Errorf("after a registration: %+v, %v", state.Token, err)

@@ -61,6 +61,7 @@ func (a Account) FindDenial(path string, want Right) (*Denial, error) {
 			at = "/"
 		}
 	}
+
 	return a.deniedAt(at, want)
 }
 
@@ -99,9 +100,11 @@ func (a Account) hasRight(want Right, uid, gid uint32, mode fs.FileMode, acl []a
 	if a.UID == int(uid) {
 		return owner&want == want
 	}
+
 	if len(acl) == 0 || mask == 0 {
 		acl = []aclEntry{{Tag: aclOwningGroup, Rights: mask}}
 	}
+
 	for _, e := range acl { // sorted by tag, so users come first
 		granted := e.Rights&mask&want == want
 		switch {
@@ -114,6 +117,7 @@ func (a Account) hasRight(want Right, uid, gid uint32, mode fs.FileMode, acl []a
 			other = 0
 		}
 	}
+
 	return other&want == want
 }
 

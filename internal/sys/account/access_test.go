@@ -34,11 +34,13 @@ func scramble(t *testing.T, r *rand.Rand, path string) {
 	if r.IntN(2) == 0 {
 		acl = []aclEntry{acl[0], {aclUser, rights(), id()}, acl[1], {aclGroup, rights(), id()}, {0x10, Right(r.IntN(8)), noID}, acl[2]}
 	}
+
 	raw, err := binary.Append([]byte{2, 0, 0, 0}, binary.LittleEndian, acl)
 	must(t, err)
 	if err = unix.Setxattr(path, "system.posix_acl_access", raw, 0); errors.Is(err, unix.ENOTSUP) {
 		t.Skip("NOT TESTED: this file system has no access control lists")
 	}
+
 	must(t, err)
 }
 
@@ -46,6 +48,7 @@ func TestDeniedAgreesWithTheKernel(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: other users need root (.ci/run has it)")
 	}
+
 	top := t.TempDir()
 	must(t, os.Chmod(filepath.Dir(top), 0o755))
 	must(t, errors.Join(os.Mkdir(top+"/links", 0o755), os.Mkdir(top+"/files", 0o755), os.WriteFile(top+"/files/key", nil, 0o600)))
@@ -68,6 +71,7 @@ func TestDeniedAgreesWithTheKernel(t *testing.T) {
 			t.Fatalf("round %d: the kernel opens it: %t, but Denied returns %v, %v", round, opens, d, err)
 		}
 	}
+
 	if seen[true] < 10 || seen[false] < 10 {
 		t.Errorf("the rounds are one-sided: %v", seen)
 	}

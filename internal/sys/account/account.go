@@ -31,12 +31,14 @@ func Lookup(name, group string, supplementary []string) (a Account, err error) {
 			return a, err
 		}
 	}
+
 	if group != "" {
 		a.Groups = slices.DeleteFunc(a.Groups, func(gid int) bool { return gid == a.GID })
 		if a.GID, err = groupID(group); err != nil {
 			return a, err
 		}
 	}
+
 	for _, group := range supplementary {
 		gid, err := groupID(group)
 		if err != nil {
@@ -44,6 +46,7 @@ func Lookup(name, group string, supplementary []string) (a Account, err error) {
 		}
 		a.Groups = append(a.Groups, gid)
 	}
+
 	return a, nil
 }
 
@@ -52,15 +55,18 @@ func ofUser(name string) (Account, error) {
 	if err != nil {
 		u, err = user.LookupId(name)
 	}
+
 	if err != nil {
 		if fields := getent("passwd", name); len(fields) > 3 {
 			u = &user.User{Username: fields[0], Uid: fields[2], Gid: fields[3]}
 			err = nil
 		}
 	}
+
 	if err != nil {
 		return Account{}, fmt.Errorf("there is no user %q", name)
 	}
+
 	groups, _ := u.GroupIds()                                                                 // without /etc/group, the user has only its own group
 	groups = append(groups, strings.Fields(output("/usr/bin/id", "-G", "--", u.Username))...) // see getent
 	slices.Sort(groups)
@@ -68,6 +74,7 @@ func ofUser(name string) (Account, error) {
 	for _, gid := range slices.Compact(groups) {
 		a.Groups = append(a.Groups, id(gid))
 	}
+
 	return a, nil
 }
 
@@ -117,6 +124,7 @@ func (a Account) Do(f func() error) error {
 	if os.Geteuid() != 0 || a.UID == 0 {
 		return f()
 	}
+
 	done := make(chan error)
 	go func() {
 		runtime.LockOSThread() // never unlocked, so the thread ends with this goroutine
@@ -126,6 +134,7 @@ func (a Account) Do(f func() error) error {
 		}
 		done <- f()
 	}()
+
 	return <-done
 }
 

@@ -18,25 +18,31 @@ func Open(path string, flag int) (f *os.File, err error) {
 	if os.Geteuid() != 0 {
 		return os.OpenFile(path, flag, 0)
 	}
+
 	fd, err := openFollowingRootLinks(path, flag)
 	if err == nil {
 		return os.NewFile(uintptr(fd), path), nil
 	}
+
 	link, foreign := errors.AsType[foreignLink](err)
 	if !foreign {
 		return nil, &os.PathError{Op: "open", Path: path, Err: err}
 	}
+
 	user, err := Lookup(strconv.Itoa(link.uid), "", nil)
 	if err != nil {
 		user = Account{UID: link.uid, GID: nobody}
 	}
+
 	err = user.Do(func() (err error) {
 		f, err = os.OpenFile(path, flag, 0)
 		return err
 	})
+
 	if errors.Is(err, os.ErrPermission) {
 		err = fmt.Errorf("%w: %w, who is not allowed to read its target: give a path without such a link", err, link)
 	}
+
 	return f, err
 }
 
@@ -58,6 +64,7 @@ func openFollowingRootLinks(path string, flag int) (int, error) {
 		return -1, err
 	}
 	defer func() { _ = unix.Close(dir) }()
+
 	for rest, links := splitPath(path), 0; links <= maxLinks; {
 		name := rest[0]
 		rest = rest[1:]
@@ -76,6 +83,7 @@ func openFollowingRootLinks(path string, flag int) (int, error) {
 			dir = next
 		}
 	}
+
 	return -1, unix.ELOOP
 }
 
@@ -96,14 +104,17 @@ func step(dir int, name string) (fd int, target string, err error) {
 		return fd, "", err
 	}
 	defer unix.Close(fd)
+
 	if stat.Uid != 0 {
 		return -1, "", foreignLink{name, int(stat.Uid)}
 	}
+
 	buf := make([]byte, unix.PathMax)
 	n, err := unix.Readlinkat(fd, "", buf)
 	if err != nil {
 		return -1, "", err
 	}
+
 	return -1, string(buf[:n]), nil
 }
 

@@ -53,6 +53,7 @@ func TestHosts(t *testing.T) {
 			t.Errorf("%s: %s", list, got)
 		}
 	}
+
 	for list, says := range map[string]string{
 		"10.0.0.256": "neither", "10.0.1": "neither", "0.0.0.0": "neither", "a;b": "neither", "https://a:2380": "URL", "10.0.0.1,10.0.0.1": "repeats",
 		"n=a,n=b": "repeats", "=a": "no name", "a:0": "no port", ",": "0 hosts",

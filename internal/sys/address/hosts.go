@@ -75,9 +75,11 @@ func ParseHosts(list string) (hosts []Host, err error) {
 		}
 		hosts = append(hosts, h)
 	}
+
 	if len(hosts) == 0 || len(hosts) > maxHosts {
 		return nil, fmt.Errorf("the list has %d hosts, but must have 1 to %d", len(hosts), maxHosts)
 	}
+
 	return hosts, nil
 }
 
@@ -88,22 +90,27 @@ func parseHost(entry string) (Host, error) {
 			return h, errors.New("has no name before its equals sign")
 		}
 	}
+
 	if strings.Contains(h.Host, "/") {
 		return h, errors.New("is a URL or a subnet: give an address or a DNS name, such as 10.0.0.1")
 	}
+
 	if host, port, err := net.SplitHostPort(h.Host); err == nil {
 		if h.Port, err = strconv.Atoi(port); err != nil || h.Port < 1 || h.Port > 65535 {
 			return h, errors.New("has no port from 1 to 65535 after its colon")
 		}
 		h.Host = host
 	}
+
 	if ip, err := netip.ParseAddr(strings.Trim(h.Host, "[]")); err == nil && !ip.IsUnspecified() && !ip.IsMulticast() && ip.Zone() == "" {
 		h.Host, h.Addrs = ip.Unmap().String(), []netip.Addr{ip.Unmap()}
 		return h, nil
 	}
+
 	if h.Host = strings.TrimSuffix(strings.ToLower(h.Host), "."); !dnsName().MatchString(h.Host) {
 		return h, errors.New("is neither the address of a host nor a DNS name")
 	}
+
 	return h, nil
 }
 
@@ -133,6 +140,7 @@ func Resolve(ctx context.Context, r Resolver, hosts []Host) []Host {
 			})
 		}
 	}
+
 	lookups.Wait()
 	return hosts
 }
@@ -157,6 +165,7 @@ func Expand(hosts []Host) (all []Host, fleet bool) {
 			}
 		}
 	}
+
 	return all, fleet
 }
 

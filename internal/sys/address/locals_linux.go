@@ -14,14 +14,17 @@ func readLocals() (all []Local, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	dump, err := syscall.NetlinkRIB(syscall.RTM_GETADDR, syscall.AF_UNSPEC)
 	if err != nil {
 		return nil, err
 	}
+
 	messages, err := syscall.ParseNetlinkMessage(dump)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, in := range interfaces {
 		for _, m := range messages {
 			if l, found := localOf(in, m); found {
@@ -29,6 +32,7 @@ func readLocals() (all []Local, err error) {
 			}
 		}
 	}
+
 	return all, nil
 }
 
@@ -37,22 +41,27 @@ func localOf(in net.Interface, m syscall.NetlinkMessage) (l Local, found bool) {
 	if m.Header.Type != syscall.RTM_NEWADDR || len(m.Data) < syscall.SizeofIfAddrmsg || int(binary.NativeEndian.Uint32(m.Data[4:])) != in.Index {
 		return l, false
 	}
+
 	attributes, _ := syscall.ParseNetlinkRouteAttr(&m) // without them there is no address
 	values := map[uint16][]byte{}
 	for _, a := range attributes {
 		values[a.Attr.Type] = a.Value
 	}
+
 	ip, found := netip.AddrFromSlice(values[syscall.IFA_LOCAL])
 	if !found { // beside IFA_LOCAL, IFA_ADDRESS is the other end of a tunnel
 		ip, found = netip.AddrFromSlice(values[syscall.IFA_ADDRESS])
 	}
+
 	l = Local{Interface: in.Name, Prefix: netip.PrefixFrom(ip, int(m.Data[1])), Flags: flagsOf(m.Data[2], ip)}
 	if strings.Contains(string(values[syscall.IFA_LABEL]), ":") {
 		l.Flags |= Alias
 	}
+
 	if in.Flags&net.FlagPointToPoint != 0 {
 		l.Flags |= Tunnel
 	}
+
 	return l, found
 }
 
@@ -64,14 +73,18 @@ func flagsOf(kernel uint8, ip netip.Addr) (f Flags) {
 	case has(syscall.IFA_F_TEMPORARY):
 		f |= Temporary
 	}
+
 	if has(syscall.IFA_F_DEPRECATED) {
 		f |= Deprecated
 	}
+
 	if has(syscall.IFA_F_TENTATIVE | syscall.IFA_F_DADFAILED) {
 		f |= Tentative
 	}
+
 	if !has(syscall.IFA_F_PERMANENT) {
 		f |= Leased
 	}
+
 	return f
 }

@@ -125,6 +125,7 @@ func (m Machine) kindOf(ip netip.Addr) kind {
 	case l.Flags&Tunnel != 0:
 		return tunnel
 	}
+
 	return stable
 }
 
@@ -166,5 +167,6 @@ func (m Machine) Describe(addrs []netip.Addr) string {
 		}
 		texts = append(texts, fmt.Sprintf("%s (%s)", ip, where))
 	}
+
 	return strings.Join(texts, ", ")
 }

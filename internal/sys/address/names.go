@@ -36,6 +36,7 @@ func (m Machine) Localize(hosts []Host) []Host {
 		}
 		all[i].OwnName = m.isOwnName(h.Host) || slices.ContainsFunc(hosts, elsewhere)
 	}
+
 	return all
 }
 
@@ -159,11 +160,13 @@ func qualify(short, hosts, resolver string) (full string) {
 			return canonical(fields[n])
 		}
 	}
+
 	for line := range strings.Lines(resolver) {
 		if fields := strings.Fields(line); len(fields) > 1 && slices.Contains([]string{"search", "domain"}, fields[0]) {
 			full = short + "." + canonical(fields[1]) // the last such line wins
 		}
 	}
+
 	return full
 }
 

@@ -23,13 +23,16 @@ func (m Machine) ChooseAddress(selector string, hosts []Host, before netip.Addr)
 	if err != nil {
 		return netip.Addr{}, err
 	}
+
 	if isAddress(selector) {
 		return allowed[0], nil
 	}
+
 	listed, sources := m.routes(hosts)
 	if selector == "" && len(listed) > 0 && len(sources) == 0 {
 		return netip.Addr{}, fmt.Errorf("%w with a route to %s: it has %s: if one of them is meant, give it as --address", ErrNone, listed[0], m.Describe(allowed))
 	}
+
 	others := m.lastResort(allowed, selector)
 	ip4 := filter.Drop(others, netip.Addr.Is6)
 	for _, preferred := range [][]netip.Addr{m.onlyStable(listed), listed, sources, intersect(others, []netip.Addr{before}), ip4, others} {
@@ -46,9 +49,11 @@ func (m Machine) ChooseAddress(selector string, hosts []Host, before netip.Addr)
 				"give one of them, its subnet or its interface as --address", m.Describe(found))
 		}
 	}
+
 	if outer := slices.DeleteFunc(allowed, netip.Addr.IsLoopback); len(outer) > 0 {
 		return netip.Addr{}, fmt.Errorf("%w that is stable: it has %s: if one of them is meant, give it as --address", ErrNone, m.Describe(outer))
 	}
+
 	return netip.Addr{}, fmt.Errorf("%w other than loopback", ErrNone)
 }
 
@@ -89,6 +94,7 @@ func (m Machine) alternativesTo(source netip.Addr) []netip.Addr {
 			}
 		}
 	}
+
 	switch k := m.kindOf(source); {
 	case k == stable && l.Flags&Leased == 0:
 		return append(sameSubnet, source)
@@ -97,6 +103,7 @@ func (m Machine) alternativesTo(source netip.Addr) []netip.Addr {
 	case len(sameSubnet) > 0:
 		return sameSubnet
 	}
+
 	return sameLink
 }
 
@@ -107,9 +114,11 @@ func (m Machine) allowedBy(selector string) (found []netip.Addr, err error) {
 	if selector != "" && notIP != nil && notSubnet != nil && !isInterfaceName(selector) {
 		return nil, fmt.Errorf("--address=%.80q is not an address, a subnet such as 10.0.0.0/24, or an interface such as eth1", selector)
 	}
+
 	if ip.IsLoopback() { // all of 127.0.0.0/8 is this host
 		return []netip.Addr{ip}, nil
 	}
+
 	for _, l := range m.Locals {
 		a := l.Prefix.Addr()
 		inSubnet := subnet.Contains(a) && a.IsLoopback() == subnet.Addr().IsLoopback()
@@ -118,9 +127,11 @@ func (m Machine) allowedBy(selector string) (found []netip.Addr, err error) {
 			found = append(found, a)
 		}
 	}
+
 	if len(found) == 0 && selector != "" {
 		return nil, fmt.Errorf("%w that matches --address=%s: it has %s", ErrNone, selector, m.Describe(m.Addrs()))
 	}
+
 	return found, nil
 }
 
@@ -164,6 +175,7 @@ func (m Machine) AddressToKeep(selector string, p PastAddresses) (kept netip.Add
 	case slices.Contains(allowed, p.InData):
 		return m.unlessBridge(p.InData), false
 	}
+
 	subnet, err := netip.ParsePrefix(selector)
 	outsideSubnet := err == nil && !subnet.Contains(p.InData)
 	excluded := m.Has(p.InData) || outsideSubnet

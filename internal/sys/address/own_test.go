@@ -25,6 +25,7 @@ func machine(locals ...string) Machine {
 		}
 		m.Locals = append(m.Locals, l)
 	}
+
 	m.Source = func(to netip.Addr) (netip.Addr, bool) {
 		for _, l := range m.Locals {
 			if l.Prefix.Contains(to) && l.Flags&Tentative == 0 {
@@ -33,6 +34,7 @@ func machine(locals ...string) Machine {
 		}
 		return byDefault, byDefault.IsValid()
 	}
+
 	return m
 }
 
@@ -135,6 +137,7 @@ func TestOwnName(t *testing.T) {
 			t.Errorf("%s: the suggested fix is ambiguous too", resolved)
 		}
 	}
+
 	if hosts := listed(t, m, "me"); len(hosts) != 1 || hosts[0].Host != "me" || !hosts[0].OwnName {
 		t.Errorf("its own name as the whole list: %v", hosts)
 	}

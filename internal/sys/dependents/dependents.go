@@ -80,9 +80,11 @@ func remedy(root fs.FS, d generator.Dependents) string {
 		files = append(files, found...)
 		commands = append(commands, links...)
 	}
+
 	for _, file := range files {
 		commands = append(commands, editCommand(root, file, d))
 	}
+
 	commands = slices.Compact(slices.Sorted(slices.Values(commands))) // instances share the files of their template
 	return "To remove the dependency, which restarts nothing, run: " + strings.Join(append(commands, "systemctl daemon-reload"), " && ")
 }
@@ -93,6 +95,7 @@ func linkCommands(root fs.FS, c generator.Dependency, etcdNames []string) (comma
 	if prefix, _, isInstance := strings.Cut(c.Unit, "@"); isInstance {
 		units = append(units, prefix+"@"+path.Ext(c.Unit))
 	}
+
 	for _, dir := range []string{adminDir, "/run/systemd/system"} {
 		for _, unit := range units {
 			for _, name := range etcdNames {
@@ -103,6 +106,7 @@ func linkCommands(root fs.FS, c generator.Dependency, etcdNames []string) (comma
 			}
 		}
 	}
+
 	return commands
 }
 
@@ -114,6 +118,7 @@ func editCommand(root fs.FS, file string, d generator.Dependents) string {
 	if script == "" {
 		return ""
 	}
+
 	edit := "sed -i " + format.ShellWord(script) + " "
 	switch {
 	case editableFile.MatchString(file):
@@ -122,6 +127,7 @@ func editCommand(root fs.FS, file string, d generator.Dependents) string {
 		override := format.ShellWord(packagedFile.ReplaceAllLiteralString(file, adminDir+"/"))
 		return fmt.Sprintf("install -D -m 644 %s %s && %s%[2]s", format.ShellWord(file), override, edit)
 	}
+
 	return ""
 }
 
@@ -147,6 +153,7 @@ func sedScript(content string, d generator.Dependents) string {
 			script = append(script, fmt.Sprintf("s/^%s$/%s/", padded(literal, line), changed))
 		}
 	}
+
 	return strings.Join(script, ";")
 }
 
@@ -165,6 +172,7 @@ func rewrite(head, setting string, units []string, continued bool, d generator.D
 	if len(kept) == len(units) {
 		return "", false
 	}
+
 	rest := strings.NewReplacer(`\`, `\\`, `/`, `\/`, `&`, `\&`).Replace(head + strings.Join(kept, " "))
 	switch wants := "Wants=" + d.Unit; {
 	case continued:

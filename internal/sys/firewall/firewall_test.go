@@ -44,6 +44,7 @@ func firewalldWith(t *testing.T, runtime, permanent string) Runner {
 		}
 		outputs[key] += line
 	}
+
 	return answering(outputs)
 }
 

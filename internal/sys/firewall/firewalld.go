@@ -22,11 +22,13 @@ func inspectFirewalld(ctx context.Context, run Runner, t Traffic) Finding {
 	if _, err := run(ctx, firewallCmd, "--state"); err != nil {
 		return f
 	}
+
 	runtime, permanent, defaultZone, err := readZones(ctx, run)
 	if err != nil {
 		f.ReadErr, f.Commands = err, addPorts(map[string][]int{"": t.Ports})
 		return f
 	}
+
 	// NetworkManager binds an interface to its zone only at runtime, and does so again at each boot.
 	zoneNow := runtime.ofInterface(t.Interface)
 	zoneLater := cmp.Or(permanent.ofInterface(t.Interface), zoneNow)
@@ -51,6 +53,7 @@ func inspectFirewalld(ctx context.Context, run Runner, t Traffic) Finding {
 			}
 		}
 	}
+
 	f.Temporary = slices.DeleteFunc(f.Temporary, func(port int) bool { return slices.Contains(f.Closed, port) })
 	f.Commands = addPorts(toAdd)
 	return f
@@ -109,6 +112,7 @@ func parseSections(text string) (all []section) {
 			all[last].fields[strings.TrimSuffix(words[0], ":")] = words[1:]
 		}
 	}
+
 	return all
 }
 
@@ -203,6 +207,7 @@ func (all zones) judge(c connection, interfaceZone, defaultZone string) verdict 
 			}
 		}
 	}
+
 	return all.byName(cmp.Or(interfaceZone, defaultZone)).judge(c)
 }
 
@@ -252,6 +257,7 @@ func parseRichRule(text string) (richRule, bool) {
 			r.values[word[1]] = ""
 		}
 	}
+
 	r.priority, _ = strconv.Atoi(r.values["rule priority"])
 	r.accepts = r.has("accept")
 	decides := r.accepts || r.has("reject") || r.has("drop")
@@ -272,9 +278,11 @@ func firstRichRule(texts []string, c connection) (richRule, bool) {
 			matching = append(matching, r)
 		}
 	}
+
 	if len(matching) == 0 {
 		return richRule{}, false
 	}
+
 	rank := map[bool]int{true: 1}
 	return slices.MinFunc(matching, func(a, b richRule) int {
 		return cmp.Or(cmp.Compare(a.priority, b.priority), rank[a.accepts]-rank[b.accepts])
@@ -288,16 +296,20 @@ func (r richRule) matchesSource(c connection) bool {
 	if family != "" && c.source.IsValid() && c.source.Is4() != (family == "ipv4") {
 		return false
 	}
+
 	if r.has("destination") && !r.accepts {
 		return false
 	}
+
 	if !r.has("source") {
 		return true
 	}
+
 	in, known := inNetwork(r.values["source address"], c.source)
 	if !known {
 		return r.accepts
 	}
+
 	return in != r.has("source NOT")
 }
 

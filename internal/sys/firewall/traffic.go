@@ -27,6 +27,7 @@ func TrafficOf(ctx context.Context, listens, own, members []string) Traffic {
 			break
 		}
 	}
+
 	t.Peers = slices.DeleteFunc(resolve(ctx, members), func(addr netip.Addr) bool { return devices[addr] != "" })
 	return t
 }
@@ -44,6 +45,7 @@ func PortsOf(urls []string) (ports []int) {
 			ports = appendNew(ports, port)
 		}
 	}
+
 	slices.Sort(ports)
 	return ports
 }
@@ -61,6 +63,7 @@ func resolve(ctx context.Context, urls []string) (all []netip.Addr) {
 			}
 		}
 	}
+
 	return all
 }
 

@@ -20,6 +20,7 @@ func inspectUFW(ctx context.Context, run Runner, t Traffic) Finding {
 	if err != nil || !strings.Contains(status, "Status: active") {
 		return f
 	}
+
 	rules := parseUFW(status)
 	var toAdd []int
 	for _, port := range t.Ports {
@@ -33,9 +34,11 @@ func inspectUFW(ctx context.Context, run Runner, t Traffic) Finding {
 			}
 		}
 	}
+
 	if len(toAdd) > 0 {
 		f.Commands = [][]string{{ufw, "allow", format.Join(toAdd, ",", strconv.Itoa) + "/tcp"}}
 	}
+
 	return f
 }
 
@@ -71,6 +74,7 @@ func parseUFW(status string) (rules []ufwRule) {
 		r.ipv6 = strings.Contains(found[0], "(v6)") || strings.Contains(r.to.network+r.from.network, ":")
 		rules = append(rules, r)
 	}
+
 	return rules
 }
 
@@ -91,6 +95,7 @@ func parseUFWSide(text string) (s ufwSide) {
 			s.ports = word
 		}
 	}
+
 	return s
 }
 
@@ -102,6 +107,7 @@ func (r ufwRule) matches(t Traffic, source netip.Addr, port int) bool {
 		mayAllow := !known && r.allows
 		return network == "" || in || mayAllow
 	}
+
 	isOtherFamily := func(addr netip.Addr) bool { return addr.IsValid() && addr.Is6() != r.ipv6 }
 	isTCP := func(s ufwSide) bool { return s.protocol == "" || s.protocol == "tcp" }
 	mayAllowInterface := t.Interface == "" && r.allows
@@ -115,5 +121,6 @@ func (r ufwRule) matches(t Traffic, source netip.Addr, port int) bool {
 	case r.to.device != "" && r.to.device != t.Interface && !mayAllowInterface:
 		return false
 	}
+
 	return r.to.ports == "" || slices.ContainsFunc(strings.Split(r.to.ports, ","), func(ports string) bool { return inRange(ports, ":", port) })
 }

@@ -67,6 +67,7 @@ func (t Table) diskOf(path string) (disk mount) {
 	if i >= 0 { // otherwise the root is no mount point, as in a chroot
 		disk = t[i]
 	}
+
 	for at, steps := disk, 0; steps < len(t); steps++ {
 		next, found := t.nextMount(at, path)
 		if !found {
@@ -78,6 +79,7 @@ func (t Table) diskOf(path string) (disk mount) {
 		}
 		at = next
 	}
+
 	return disk
 }
 
@@ -189,5 +191,6 @@ func followLinks(path string) (visited []string) {
 			done = "/"
 		}
 	}
+
 	return append(visited, done)
 }

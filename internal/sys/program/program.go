@@ -27,20 +27,25 @@ func Trusted(flag, program string) (string, error) {
 	if program == "" {
 		return "", nil
 	}
+
 	path, err := exec.LookPath(program)
 	if err != nil && strings.Contains(program, " ") {
 		err = fmt.Errorf("%w: give a path without arguments", err)
 	}
+
 	if err != nil {
 		return "", exit.Refused(fmt.Errorf("%s: %w", flag, err))
 	}
+
 	if os.Geteuid() != 0 {
 		return path, nil
 	}
+
 	err = boundedfile.OnlyRoot("/", path)
 	if c, ok := errors.AsType[*boundedfile.Changeable](err); ok {
 		return "", exit.Refused(fmt.Errorf("%s: refusing to run %s as root: %w: %s", flag, path, c, c.Mend))
 	}
+
 	return path, err
 }
 
@@ -64,6 +69,7 @@ func Run(ctx context.Context, program, argument string, env environ.Vars, log io
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+
 	return err
 }
 

@@ -17,12 +17,14 @@ func TestRun(t *testing.T) {
 	if err := os.WriteFile(program, []byte("#!/bin/sh\necho \"$# $1\"\nenv\nexit 3\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	var out strings.Builder
 	env := environ.Vars{"ELASTIC_ETCD_PASSWORD=secret", "ETCD_NAME=n1", "KEY=kept"}
 	err := Run(t.Context(), program, "a path; with spaces", env, &out)
 	if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.HasPrefix(out.String(), "1 a path; with spaces\n") {
 		t.Errorf("%v: %s", err, out.String())
 	}
+
 	if strings.Contains(out.String(), "ETCD") || !strings.Contains(out.String(), "KEY=kept") {
 		t.Errorf("the environment is %s", out.String())
 	}

@@ -111,19 +111,23 @@ func Restrict(r Rights) error {
 	if !r.Connects {
 		config.HandledAccessNet |= kernel.AccessNetConnectTCP
 	}
+
 	var rules []landlock.Rule
 	for _, port := range r.Binds {
 		rules = append(rules, landlock.BindTCP(port))
 	}
+
 	if !slices.Contains(r.Reads, Everywhere) {
 		config.HandledAccessFS |= readAccess
 		rules = append(rules, landlock.PathAccess(kernel.AccessFSReadFile, existingPaths(r.Reads)...))
 	}
+
 	if dirs := directories(r.Writes); !slices.Contains(dirs, Everywhere) {
 		config.HandledAccessFS |= writeDirAccess | neverNeeded
 		dirs = append(dirs, "/dev/shm") // for long messages to the journal
 		rules = append(rules, landlock.PathAccess(writeDirAccess, existingPaths(dirs)...), landlock.PathAccess(writeAccess, existingPaths([]string{os.DevNull})...))
 	}
+
 	return config.BestEffort().Restrict(rules...)
 }
 

@@ -30,22 +30,26 @@ func TestRenewalDirs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Chdir(dir)
 	for _, d := range []string{"archive/x", "live/x", "secrets.d/1"} {
 		if err := os.MkdirAll(d, 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for link, to := range map[string]string{"live/x/cert.pem": "../../archive/x/cert1.pem", "secrets": "secrets.d/1"} {
 		if err := os.Symlink(to, link); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for _, file := range []string{"archive/x/cert1.pem", "secrets.d/1/cert.pem"} {
 		if err := os.WriteFile(file, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for file, wants := range map[string]string{"live/x/cert.pem": "archive/x", "secrets/cert.pem": "secrets.d", "archive/x/cert1.pem": "archive/x"} {
 		got := RenewalDirs(file)
 		if !slices.Contains(got, filepath.Join(dir, wants)) || slices.Contains(got, Everywhere) || slices.Contains(got, dir+"/") {

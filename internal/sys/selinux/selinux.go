@@ -85,13 +85,16 @@ func UnfitForService(k Kernel, program string) *Problem {
 	if p := Unexecutable(k, program); p != nil {
 		return p
 	}
+
 	systemd, program, label := labels(k, program)
 	if label == "" || k.Transition(systemd, label).Type() != systemd.Type() {
 		return nil
 	}
+
 	if !k.Denies(systemd, ordinaryPort, "tcp_socket", "name_connect") && !k.Denies(systemd, stateDir, "dir", "rmdir") {
 		return nil
 	}
+
 	return &Problem{
 		Text: fmt.Sprintf("%s has the SELinux label %s, so systemd runs it in the domain %s, "+
 			"which restricts its connections and files", program, label.Type(), systemd.Type()),
@@ -107,10 +110,12 @@ func Unwritable(k Kernel, program, dir string) *Problem {
 	if ofProgram == "" || label == "" {
 		return nil
 	}
+
 	domain := k.Transition(systemd, ofProgram)
 	if domain == "" || domain.Type() == systemd.Type() || !k.Denies(domain, label, "dir", "search", "write", "add_name") {
 		return nil
 	}
+
 	return &Problem{
 		Text: fmt.Sprintf("SELinux does not let the domain %s write to %s, because it has the label %s", domain.Type(), dir, label.Type()),
 		Fix:  "restorecon -R -F " + format.ShellWord(dir),

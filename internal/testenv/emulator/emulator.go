@@ -49,10 +49,12 @@ func Open(t *testing.T) *Terminal {
 		defer close(term.drained)
 		_, _ = io.Copy(receiver{term}, term.master) // it ends with an error when either side is closed
 	}()
+
 	t.Cleanup(func() {
 		term.HangUp()
 		file.Close()
 	})
+
 	return term
 }
 

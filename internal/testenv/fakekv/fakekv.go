@@ -159,6 +159,7 @@ func (k kvServer) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeRespons
 	case revision > s.revision:
 		return nil, rpctypes.ErrGRPCFutureRev
 	}
+
 	all := s.at(revision, r.Key, r.RangeEnd)
 	n := min(len(all), cmp.Or(int(r.Limit), len(all)))
 	return &pb.RangeResponse{Header: &pb.ResponseHeader{ClusterId: uint64(ClusterID), Revision: s.revision}, Kvs: all[:n], More: n < len(all)}, nil
@@ -172,13 +173,16 @@ func (k kvServer) Txn(_ context.Context, r *pb.TxnRequest) (*pb.TxnResponse, err
 	hasFailed := slices.ContainsFunc(r.Compare, func(c *pb.Compare) bool {
 		return append(s.at(s.revision, c.Key, nil), nil)[0].GetModRevision() != c.GetModRevision()
 	})
+
 	ops := r.Success
 	if hasFailed {
 		ops = r.Failure
 	}
+
 	if slices.ContainsFunc(ops, func(op *pb.RequestOp) bool { return op.GetRequestRange() == nil }) {
 		s.revision++
 	}
+
 	response := &pb.TxnResponse{Succeeded: !hasFailed}
 	for _, op := range ops {
 		switch op := op.Request.(type) {
@@ -191,6 +195,7 @@ func (k kvServer) Txn(_ context.Context, r *pb.TxnRequest) (*pb.TxnResponse, err
 			response.Responses = append(response.Responses, &pb.ResponseOp{Response: &pb.ResponseOp_ResponseRange{ResponseRange: found}})
 		}
 	}
+
 	return response, nil
 }
 
@@ -259,6 +264,7 @@ func (s *Server) database() *bytes.Buffer {
 			return b.Put(key, value)
 		}))
 	}
+
 	put("members", []byte("1"), []byte(`{"id":1,"name":"n1","peerURLs":["http://127.0.0.1:2380"]}`))
 	put("meta", []byte("consistent_index"), binary.BigEndian.AppendUint64(nil, 1)) // as etcdutl leaves it
 	put("meta", []byte("finishedCompactRev"), encodeRevision(s.compacted, 0))
@@ -271,11 +277,13 @@ func (s *Server) database() *bytes.Buffer {
 		s.must(err)
 		put("key", key, row)
 	}
+
 	var b bytes.Buffer
 	s.must(db.View(func(tx *bbolt.Tx) error {
 		_, err := tx.WriteTo(&b)
 		return err
 	}))
+
 	hash := sha256.Sum256(b.Bytes())
 	b.Write(hash[:])
 	return &b

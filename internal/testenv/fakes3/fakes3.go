@@ -53,6 +53,7 @@ func Serve(t testing.TB, listener net.Listener) *Server {
 	if err := s.Backend.CreateBucket(Bucket); err != nil {
 		t.Fatal(err)
 	}
+
 	s3 := gofakes3.New(s.Backend).Server()
 	handle := func(w http.ResponseWriter, r *http.Request) {
 		if fault := s.fault.Load(); fault != nil && *fault != nil {
@@ -61,12 +62,14 @@ func Serve(t testing.TB, listener net.Listener) *Server {
 		}
 		s3.ServeHTTP(w, r)
 	}
+
 	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(handle)}}
 	server.Start()
 	t.Cleanup(func() {
 		server.CloseClientConnections()
 		server.Close()
 	})
+
 	s.Endpoint = server.URL
 	return s
 }

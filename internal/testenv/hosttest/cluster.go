@@ -30,6 +30,7 @@ func healthyCluster(voters int) joiner.Cluster {
 		c.Members = append(c.Members, m)
 		c.Word = append(c.Word, joiner.Witness{Member: m.ID, URL: m.ClientURLs[0], Verified: true})
 	}
+
 	return c
 }
 
@@ -58,16 +59,19 @@ func (m members) Observe(_ context.Context, s settings.Settings) (joiner.Observa
 	if err := m.read(Observe); err != nil {
 		return joiner.Observation{}, err
 	}
+
 	c := m.Cluster
 	c.Members = slices.Clone(c.Members)
 	o := joiner.Observation{Disk: m.Disk, Clusters: []joiner.Cluster{c}, EtcdRelease: s.Etcd.Version, EtcdVersion: s.Etcd.Version.Version}
 	if s.Policy.DataDir != m.Host.Settings.Policy.DataDir { // any other directory is empty
 		o.Disk = joiner.Disk{State: joiner.DiskFresh}
 	}
+
 	if m.NoQuorum {
 		o.Clusters = nil
 		o.Views = []joiner.View{{ClusterID: c.ID, Members: c.Members}}
 	}
+
 	return o, nil
 }
 

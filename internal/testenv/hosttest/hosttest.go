@@ -97,6 +97,7 @@ func New(t *testing.T, voters int) *World {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	h.Client.Close()
 	m := members{World: w}
 	h.Observer = m

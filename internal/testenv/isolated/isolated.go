@@ -36,10 +36,12 @@ func Run(m *testing.M) int {
 		sysroot.Dir = filepath.Join(dir, "root")
 		err = isolate(dir)
 	}
+
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "isolate the tests:", err)
 		return 1
 	}
+
 	return m.Run()
 }
 
@@ -59,9 +61,11 @@ func isolate(dir string) error {
 			os.Unsetenv(name)
 		}
 	}
+
 	if err := os.Chmod(dir, 0o755); err != nil { // some tests run programs as another user
 		return err
 	}
+
 	path := filepath.SplitList(os.Getenv("PATH"))
 	for i, from := range path {
 		visible, hides := visiblePrograms(from)
@@ -73,6 +77,7 @@ func isolate(dir string) error {
 			return err
 		}
 	}
+
 	return os.Setenv("PATH", strings.Join(path, string(filepath.ListSeparator)))
 }
 

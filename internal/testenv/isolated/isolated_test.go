@@ -15,19 +15,23 @@ func TestIsolate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	t.Setenv("PATH", "/nonexistent:"+bin)
 	variables := map[string]bool{"TERM": true, "https_proxy": false, "NO_PROXY": false, "ETCD_NAME": false, "ELASTIC_ETCD_NAME": false, "NOTIFY_SOCKET": false}
 	for name := range variables {
 		t.Setenv(name, "x")
 	}
+
 	if err := isolate(t.TempDir()); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, visible := range programs {
 		if _, err := exec.LookPath(name); (err == nil) != visible {
 			t.Errorf("the search for %s: %v", name, err)
 		}
 	}
+
 	for name, visible := range variables {
 		if _, set := os.LookupEnv(name); set != visible {
 			t.Errorf("%s is set: %t", name, set)

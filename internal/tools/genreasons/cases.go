@@ -28,6 +28,7 @@ func readOutcomes() (map[string][]outcome, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	seen := map[string][]outcome{}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
@@ -40,6 +41,7 @@ func readOutcomes() (map[string][]outcome, error) {
 			seen[code] = append(seen[code], o)
 		}
 	}
+
 	return seen, nil
 }
 

@@ -114,6 +114,7 @@ func (p *parser) add(field, value string) error {
 	default:
 		return fmt.Errorf("the field %q is unknown or out of place", field)
 	}
+
 	return nil
 }
 
@@ -137,6 +138,7 @@ func (p *parser) addRule(value string) error {
 	if !ok {
 		return fmt.Errorf("the rule %q is not KEYS | RESULT | TEXT", value)
 	}
+
 	result, condition, _ := strings.Cut(rest, " | ")
 	for key := range strings.SplitSeq(keys, ", ") {
 		i := slices.IndexFunc(p.situations, func(s *situation) bool { return s.key == key })
@@ -145,9 +147,11 @@ func (p *parser) addRule(value string) error {
 		}
 		p.situations[i].rules = append(p.situations[i].rules, rule{p.reason, result, cmp.Or(condition, p.reason.means)})
 	}
+
 	for _, m := range exitCode.FindAllStringSubmatch(result, -1) {
 		p.reason.exits = sortedSet(append(p.reason.exits, m[1]))
 	}
+
 	return nil
 }
 
@@ -158,6 +162,7 @@ func (c *catalogue) checkComplete() error {
 			return fmt.Errorf("catalogue.txt: the family %q has no About", f.title)
 		}
 	}
+
 	for _, r := range c.reasons {
 		if !slices.ContainsFunc(c.situations, func(s *situation) bool { return s.has(r) }) {
 			return fmt.Errorf("catalogue.txt: %s has no Rule", r.code)
@@ -166,6 +171,7 @@ func (c *catalogue) checkComplete() error {
 			return fmt.Errorf("catalogue.txt: %s ends a run, and has no Do", r.code)
 		}
 	}
+
 	return nil
 }
 

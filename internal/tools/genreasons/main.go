@@ -43,14 +43,17 @@ func generate() (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	seen, err := readOutcomes()
 	if err != nil {
 		return nil, err
 	}
+
 	source, err := constants(c)
 	if err != nil {
 		return nil, err
 	}
+
 	files := map[string]string{"joiner/reasons.go": source}
 	for name, part := range map[string]string{
 		"docs/reference/decision-table.md":  decisionTable(c),
@@ -60,6 +63,7 @@ func generate() (map[string]string, error) {
 			return nil, err
 		}
 	}
+
 	return files, nil
 }
 

@@ -28,10 +28,12 @@ func TestCatalogueAgreesWithCases(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	seen, err := readOutcomes()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// A step fails while Run carries it out, and the cases only decide.
 	seen["step-failed"] = []outcome{{exit: "75"}, {exit: "78"}}
 
@@ -43,6 +45,7 @@ func TestCatalogueAgreesWithCases(t *testing.T) {
 		}
 		delete(seen, r.code)
 	}
+
 	for code := range seen {
 		t.Errorf("a case reaches %s, which has no entry in catalogue.txt", code)
 	}

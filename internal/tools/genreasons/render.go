@@ -19,10 +19,12 @@ func constants(c *catalogue) (string, error) {
 		}
 		b.WriteString(")\n")
 	}
+
 	source, err := format.Source([]byte(b.String()))
 	if err != nil {
 		return "", fmt.Errorf("format joiner/reasons.go: %w", err)
 	}
+
 	return string(source), nil
 }
 

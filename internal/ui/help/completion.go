@@ -26,6 +26,7 @@ func Complete(root *cli.Command, words []string) []string {
 	if len(words) == 0 {
 		return nil
 	}
+
 	cmd := root
 	last := words[len(words)-1]
 	pendingFlag := "" // the flag whose value comes next
@@ -42,6 +43,7 @@ func Complete(root *cli.Command, words []string) []string {
 			cmd = sub
 		}
 	}
+
 	return slices.DeleteFunc(candidates(root, cmd, pendingFlag, last), func(line string) bool {
 		return line != anyFile && !strings.HasPrefix(line, last)
 	})

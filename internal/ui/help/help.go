@@ -68,21 +68,26 @@ func page(name string, c *cli.Command, global []cli.Flag) string {
 			return b.String()
 		}
 	}
+
 	inUsage, inDescription := MentionedGlobalFlags(c, global)
 	writeFlags(&b, "Main options", inUsage)
 	for _, g := range FlagGroups(c.Flags) {
 		writeFlags(&b, g.Title, g.Flags)
 	}
+
 	writeFlags(&b, "Related global options", inDescription)
 	if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return Variable(f) != "" }) {
 		fmt.Fprintf(&b, "\n%s\n", variablesUsage)
 	}
+
 	if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return irregularVariable(f) != "" }) {
 		fmt.Fprintf(&b, "%s\n", bracketsUsage)
 	}
+
 	if TakesGlobalOptions(c) {
 		fmt.Fprintf(&b, "%s\n", globalUsage)
 	}
+
 	return b.String()
 }
 
@@ -163,6 +168,7 @@ func FlagGroups(flags []cli.Flag) []flagGroup {
 		}
 		groups[i].Flags = append(groups[i].Flags, f)
 	}
+
 	return groups
 }
 
@@ -213,6 +219,7 @@ func wrapText(text string, width int) []string {
 			lines = append(lines, word)
 		}
 	}
+
 	return lines
 }
 

@@ -60,6 +60,7 @@ func (b block) fit(width int) []string {
 	if !slices.ContainsFunc(b.lines, func(line string) bool { return len(line) > width }) {
 		return b.lines
 	}
+
 	if b.margin == exampleIndent {
 		return breakUsage(b.lines[0], width)
 	}
@@ -71,6 +72,7 @@ func (b block) fit(width int) []string {
 		lines[i] = left + lines[i]
 		left = b.indent()
 	}
+
 	return lines
 }
 

@@ -31,6 +31,7 @@ func UsageError(err error, commands []string) *exit.Error {
 		topic = strings.Trim(topic, "'")
 		return exit.Usagef("%q is not a command of elastic-etcd%s (see elastic-etcd --help)", topic, format.Suggestion("", topic, commands))
 	}
+
 	text := strings.Replace(err.Error(), "flag provided but not defined: ", "there is no flag ", 1)
 	text = oneDash.ReplaceAllString(text, "there is no flag -$1")
 	text = strings.Replace(text, "flag needs an argument: ", "a value is missing after ", 1)
@@ -39,10 +40,12 @@ func UsageError(err error, commands []string) *exit.Error {
 	} else if m := badFlag.FindStringSubmatch(text); m != nil {
 		text = describeBadValue("--"+m[2], m[1], m[3])
 	}
+
 	command := "elastic-etcd"
 	if m, ok := errors.AsType[*commandError](err); ok {
 		command = m.command
 	}
+
 	return exit.With(exit.CodeUsage, fmt.Errorf("%s (see %s --help)", text, command))
 }
 
@@ -63,6 +66,7 @@ func describeBadValue(setting, quoted, parseError string) string {
 	case parseError == "parse error":
 		advice = literal.Switch(value, "true", "false")
 	}
+
 	return fmt.Sprintf("%s is %s, which is not valid: %s", setting, quoted, advice)
 }
 

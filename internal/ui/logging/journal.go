@@ -26,10 +26,12 @@ func JournalDecision(plan joiner.Plan, file string) bool {
 	if !JournalEnabled() {
 		return false
 	}
+
 	priority := journal.PriInfo
 	if plan.Exit != joiner.ExitDone {
 		priority = journal.PriErr
 	}
+
 	vars := withUnitFields(map[string]string{
 		"MESSAGE_ID":           MessageID,
 		"ELASTIC_ETCD_STEP":    string(plan.Step),
@@ -41,10 +43,12 @@ func JournalDecision(plan joiner.Plan, file string) bool {
 	if plan.Step.Changes() {
 		delete(vars, "ELASTIC_ETCD_EXIT") // the run continues, so there is no exit status yet
 	}
+
 	err := journal.Send(journalText(plan), priority, vars)
 	if err == nil && plan.Hint != "" && plan.Exit != joiner.ExitDone {
 		err = journal.Send(format.HintLabel+format.Printable(plan.Hint), priority, withUnitFields(map[string]string{}))
 	}
+
 	return err == nil
 }
 

@@ -42,9 +42,11 @@ func New(o Options, stderr io.Writer) (*logrus.Logger, error) {
 	if UnderJournal() {
 		log.SetFormatter(journalFormatter{})
 	}
+
 	if console, isConsole := stderr.(*screen.Console); isConsole {
 		log.SetFormatter(consoleFormatter{console})
 	}
+
 	log.SetLevel(level(o.Verbosity))
 	log.SetOutput(stderr)
 	if o.Dir != "" {
@@ -52,12 +54,15 @@ func New(o Options, stderr io.Writer) (*logrus.Logger, error) {
 			return nil, err
 		}
 	}
+
 	if o.VModule {
 		log.Debug("-vmodule is ignored")
 	}
+
 	if o.BacktraceAt {
 		log.Debug("-log_backtrace_at is ignored")
 	}
+
 	return log, nil
 }
 
@@ -85,13 +90,16 @@ func logToFile(log *logrus.Logger, o Options, stderr io.Writer) error {
 	if err != nil {
 		return exit.Usagef("--log_dir: %w", err)
 	}
+
 	threshold, err := severity(o.StderrThreshold)
 	if err != nil {
 		return err
 	}
+
 	if o.ToStderr || o.AlsoToStderr {
 		threshold = logrus.TraceLevel
 	}
+
 	log.SetOutput(f)
 	log.AddHook(&copyHook{to: stderr, from: threshold})
 	return nil
@@ -105,14 +113,17 @@ func openLog(path string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	info, err := f.Stat()
 	if err == nil {
 		err = checkOwnLog(path, info)
 	}
+
 	if err != nil {
 		f.Close()
 		return nil, err
 	}
+
 	return f, nil
 }
 

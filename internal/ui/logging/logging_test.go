@@ -44,6 +44,7 @@ func TestLogIsNoFileOfOthers(t *testing.T) {
 			t.Errorf("%s: a file was made", name)
 		}
 	}
+
 	log := filepath.Join(t.TempDir(), "elastic-etcd.log")
 	for range 2 { // a new file, then the same file
 		f, err := openLog(log)

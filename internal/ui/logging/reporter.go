@@ -51,24 +51,29 @@ func (r *Reporter) Step(plan joiner.Plan) {
 	if plan.Final() {
 		return // the command reports the final result with End
 	}
+
 	if r.OnStep != nil {
 		r.OnStep(plan)
 	}
+
 	file := ""
 	if plan.Step.Lasting() {
 		file = r.History.SavePlan(decisionlog.Changes, plan) // save every attempt, because any of them may succeed
 	}
+
 	NotifyWaiting(r.status(plan))
 	r.warnOfFailure(plan.Cause)
 	entry := r.Log.WithFields(planFields(plan))
 	if left := r.timeLeft(plan); left != "" {
 		entry = entry.WithField("left", left)
 	}
+
 	if r.isRepeat(plan) {
 		entry.Trace(plan.Text)
 		r.refreshActivity(plan)
 		return
 	}
+
 	isLongWait := plan.Reason == r.reason
 	r.reason = plan.Reason
 	r.loggedAt = time.Now()
@@ -77,6 +82,7 @@ func (r *Reporter) Step(plan joiner.Plan) {
 			return
 		}
 	}
+
 	plan.Text, _ = r.wording(plan)
 	roleOf(plan).In(entry).Info(plan.Text)
 	r.logHint(plan, isLongWait)
@@ -210,6 +216,7 @@ func (r *Reporter) EndAs(success logrole.Role, plan joiner.Plan) {
 		}
 		return
 	}
+
 	entry.WithField("exit", plan.Exit).Error(text)
 	if plan.Hint != "" {
 		logrole.Hint.In(r.Log).Error(format.HintLabel + plan.Hint)

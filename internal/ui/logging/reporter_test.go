@@ -18,9 +18,11 @@ func TestReporter(t *testing.T) {
 	wait := func(r joiner.Reason, c *joiner.Cause) joiner.Plan {
 		return joiner.Plan{Step: joiner.StepWait, Reason: r, Text: "wait", Cause: c}
 	}
+
 	add := func(c *joiner.Cause) joiner.Plan {
 		return joiner.Plan{Step: joiner.StepAdd, Reason: joiner.RoomToJoin, Text: "add", Cause: c}
 	}
+
 	cause := func(s joiner.Step, text string) *joiner.Cause { return &joiner.Cause{Step: s, Error: text} }
 	refused := cause(joiner.StepAdd, "no")
 	for _, c := range []struct {
@@ -71,13 +73,16 @@ func TestReporterAdvises(t *testing.T) {
 		if got, want := r.status(wait), "waiting (founders-missing): 1 of 3 founders registered, 4m12s left; what to do: start them"; got != want {
 			t.Errorf("status %q, want %q", got, want)
 		}
+
 		for range 60 {
 			r.Step(wait)
 			time.Sleep(time.Second)
 		}
+
 		if n := strings.Count(out.String(), "what to do: start them"); n != 1 {
 			t.Errorf("the hint was logged %d times: %s", n, out.String())
 		}
+
 		if !strings.Contains(out.String(), "left=4m2s") {
 			t.Errorf("the log does not say how long it may take: %s", out.String())
 		}

@@ -149,6 +149,7 @@ func (p Printer) render(r Result) ([]byte, error) {
 	case p.Format == JSON:
 		write = func(w io.Writer) error { return format.WriteJSON(w, r) }
 	}
+
 	var b bytes.Buffer
 	err := write(&b)
 	return b.Bytes(), err
@@ -158,15 +159,18 @@ func (p Printer) writeDurably(text []byte) error {
 	if err := p.CheckReader(); err != nil {
 		return err
 	}
+
 	_, err := p.Out.Write(text)
 	f, isFile := tty.Unwrap(p.Out).(*os.File)
 	if err != nil || !isFile {
 		return err
 	}
+
 	err = f.Sync()
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTSUP) || errors.Is(err, syscall.EROFS) {
 		return nil // pipes, terminals and sockets cannot be synced
 	}
+
 	return err
 }
 

@@ -95,6 +95,7 @@ func windowLine(b catalog.Backup, now time.Time) string {
 	default:
 		line = fmt.Sprintf("restore window: %s, since %s%s", RoughAge(now.Sub(w.From)), zonedTime(w.From, now), asReported)
 	}
+
 	return line + windowFlaws(b, now)
 }
 
@@ -132,6 +133,7 @@ func newBackupJSON(b catalog.Backup, now time.Time) *backupJSON {
 	if b.Kind == "" {
 		return nil
 	}
+
 	doc := &backupJSON{
 		Kind:    b.Kind,
 		Place:   format.OrNull(b.Place),
@@ -144,9 +146,11 @@ func newBackupJSON(b catalog.Backup, now time.Time) *backupJSON {
 		age := max(0, int64(now.Sub(b.Newest).Seconds()))
 		doc.Newest, doc.Age = &b.Newest, &age
 	}
+
 	if w := b.Window; !w.From.IsZero() {
 		doc.Window = &windowJSON{From: w.From, Until: format.OrNull(w.Until), LastGap: format.OrNull(w.LastGap), Shrunk: w.Shrunk}
 	}
+
 	return doc
 }
 

@@ -30,6 +30,7 @@ func ElectionsText(w io.Writer, elections []patroni.Election) error {
 			fmt.Fprintf(&b, "  %s\n", command)
 		}
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -44,9 +44,11 @@ func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collec
 	if !s.CertificateEnds.IsZero() {
 		all = append(all, hostGauge("certificate_expiry_timestamp_seconds", "Earliest expiry of this host's certificates and CAs.", seconds(s.CertificateEnds)))
 	}
+
 	if s.Voters == 0 {
 		return all
 	}
+
 	return append(slices.Concat(all, spaceMetrics(s.Cluster), closedPortMetrics(s)),
 		hostGauge("voters", "Number of voters in the cluster.", float64(s.Voters)),
 		hostGauge("healthy_voters", "Healthy voters. Without a quorum: voters that answer this host.", float64(s.Healthy)),
@@ -80,16 +82,19 @@ func MetricsText(all []prometheus.Collector) ([]byte, error) {
 			return nil, fmt.Errorf("register a metric: %w", err)
 		}
 	}
+
 	families, err := r.Gather()
 	if err != nil {
 		return nil, fmt.Errorf("gather the metrics: %w", err)
 	}
+
 	var b bytes.Buffer
 	for _, f := range families {
 		if _, err := expfmt.MetricFamilyToText(&b, f); err != nil {
 			return nil, fmt.Errorf("format the metrics: %w", err)
 		}
 	}
+
 	return b.Bytes(), nil
 }
 

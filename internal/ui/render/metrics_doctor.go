@@ -30,10 +30,12 @@ func IncidentMetrics(cluster joiner.ID, incidents []incident.Incident, lastSampl
 	if !lastSample.IsZero() {
 		all = append(all, hostGauge("reading_timestamp_seconds", "Time at which maintain last read the counters of this host's member.", seconds(lastSample)))
 	}
+
 	if !lastSample.IsZero() || len(incidents) > 0 {
 		all = append(all, gauge("incidents", "Incidents of the last 24 hours that were not planned, or that caused an outage.",
 			prometheus.Labels{"cluster_id": cluster.String()}, float64(len(incidents))))
 	}
+
 	type series struct {
 		member joiner.ID
 		cause  incident.Cause
@@ -61,6 +63,7 @@ func IncidentMetrics(cluster joiner.ID, incidents []incident.Incident, lastSampl
 				"Approximate time for which the member was out of service in that incident.", labels, i.Lasted.Seconds()))
 		}
 	}
+
 	return all
 }
 
@@ -72,9 +75,11 @@ func OutageMetrics(cluster joiner.ID, outages []incident.Outage, lastSample, now
 	if !lastSample.IsZero() || len(outages) > 0 {
 		all = append(all, gauge("outages", "Intervals of the last 24 hours in which the cluster accepted no writes.", labels, float64(len(outages))))
 	}
+
 	if len(outages) == 0 {
 		return all
 	}
+
 	last := outages[len(outages)-1]
 	return append(all,
 		gauge("outage_timestamp_seconds", "Earliest time at which the last outage can have begun.", labels, seconds(last.From)),

@@ -32,6 +32,7 @@ func TestIncidentMetrics(t *testing.T) {
 			got = append(got, sample)
 		}
 	}
+
 	const want = `incident_duration_seconds{cause="paused",cluster_id="c1",member="2",name="n2"} 10
 incident_timestamp_seconds{cause="paused",cluster_id="c1",member="2",name="n2"} 1.7954352e+09
 incident_timestamp_seconds{cause="unknown",cluster_id="c1",member="",name=""} 1.7954352e+09
@@ -41,6 +42,7 @@ reading_timestamp_seconds 1.7954352e+09
 	if strings.Join(got, "") != want {
 		t.Errorf("got\n%s", text)
 	}
+
 	if text := incidentText(t, time.Time{}); text != "" {
 		t.Errorf("without a history: %s", text)
 	}

@@ -29,6 +29,7 @@ func allMetrics(t *testing.T) string {
 		c.Members[0].Name, c.Members[0].Details = "n1", joiner.Details{DBSize: 30, DBInUse: 20, DBQuota: 40}
 		c.Members[0].Health.PeerPortClosed = true
 	})
+
 	decided := DecisionMetrics(joiner.Plan{Step: joiner.StepEmit, Reason: joiner.ResumeMember}, 0, noon)
 	past := IncidentMetrics(0xc1, []incident.Incident{{Time: noon, Cause: incident.Paused, Lasted: time.Second}}, noon, noon)
 	past = append(past, OutageMetrics(0xc1, []incident.Outage{{}}, noon, noon)...)
@@ -38,6 +39,7 @@ func allMetrics(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return string(text)
 }
 
@@ -56,6 +58,7 @@ func TestMetricsText(t *testing.T) {
 			t.Errorf("no %s in\n%s", want, text)
 		}
 	}
+
 	if problems, err := promlint.New(strings.NewReader(text)).Lint(); err != nil || len(problems) > 0 {
 		t.Errorf("promlint: %v, %v", problems, err)
 	}

@@ -30,9 +30,11 @@ func WritePage[T any](w io.Writer, title, body string, data T) error {
 	if err == nil {
 		_, err = tmpl.New("body").Parse(body)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	sum := sha256.Sum256([]byte(style))
 	page := struct {
 		Title string
@@ -44,6 +46,7 @@ func WritePage[T any](w io.Writer, title, body string, data T) error {
 	if err := tmpl.Execute(&b, page); err != nil {
 		return err
 	}
+
 	_, err = io.WriteString(w, format.PrintableLines(b.String()))
 	return err
 }

@@ -20,11 +20,13 @@ func (r Plan) Draw(p *screen.Page) {
 		text, _ := plan.Summary()
 		steps = append(steps, screen.Step{Text: fmt.Sprintf("%s (%s)", text, plan.Reason)})
 	}
+
 	if len(steps) == 1 {
 		p.Text(steps[0].Text)
 	} else {
 		p.Steps(steps...)
 	}
+
 	p.Hint(last.Hint)
 
 	p.Gap()
@@ -59,14 +61,17 @@ func (r Plan) observedFacts() []screen.Fact {
 	if o.Discovery.Kind != "" {
 		sources = append(sources, discoveryText(o.Discovery))
 	}
+
 	for _, h := range o.Hints {
 		sources = append(sources, hintText(h))
 	}
+
 	facts = append(facts, screen.FactsOf("Discovery", sources)...)
 
 	for _, c := range o.Clusters {
 		facts = append(facts, clusterFacts(c)...)
 	}
+
 	if len(o.Clusters) == 0 {
 		facts = append(facts, screen.Fact{Name: "Cluster", Value: "none with a quorum at " + format.Count(o.Contacts, "address", "addresses")})
 	}
@@ -75,6 +80,7 @@ func (r Plan) observedFacts() []screen.Fact {
 	for _, f := range o.Failures {
 		failures = append(failures, f.URL+": "+f.Error)
 	}
+
 	return append(facts, screen.FactsOf("No answer", failures)...)
 }
 

@@ -20,6 +20,7 @@ func TestPlanScreen(t *testing.T) {
 			Plans:       plans,
 		}}
 	}
+
 	refusal := joiner.Plan{Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: "this etcd is too new", Hint: "install an older one"}
 	results := map[string]screen.Drawer{
 		"replace":         planOf(joiner.Plan{Reason: joiner.FullDead, Text: "removing a dead member"}, joiner.Plan{Reason: joiner.JoinListed, Text: "joining"}),

@@ -35,21 +35,26 @@ func writeObservation(b *strings.Builder, r decisionlog.Report) {
 	if d := r.Observation.Discovery; d.Kind != "" {
 		format.Row(t, "discovery", discoveryText(d))
 	}
+
 	for _, h := range r.Observation.Hints {
 		format.Row(t, "hint", hintText(h))
 	}
+
 	for _, c := range r.Observation.Clusters {
 		format.Row(t, "cluster", ClusterText(c))
 		for _, m := range c.Members {
 			format.Row(t, "  member", m.ID.String(), fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), HealthText(c, m))
 		}
 	}
+
 	if len(r.Observation.Clusters) == 0 {
 		format.Row(t, "cluster", fmt.Sprintf("none with a quorum, addresses asked: %d", r.Observation.Contacts))
 	}
+
 	for _, f := range r.Observation.Failures {
 		format.Row(t, "no answer", f.URL, f.Error)
 	}
+
 	t.Flush()
 }
 
@@ -59,9 +64,11 @@ func dataDirText(r decisionlog.Report, n naming) string {
 	if d.State == joiner.DiskData {
 		text += " of " + n.dataOwner(r.Observation)
 	}
+
 	if d.Detail != "" {
 		text += ", " + d.Detail
 	}
+
 	switch {
 	case d.Running:
 		text += ", in use by a running etcd"
@@ -70,6 +77,7 @@ func dataDirText(r decisionlog.Report, n naming) string {
 	case d.Record != nil:
 		text += ", with a bootstrap record that is already used"
 	}
+
 	return text
 }
 
@@ -111,9 +119,11 @@ func HealthText(c joiner.Cluster, m joiner.Member) string {
 	if m.Learner {
 		parts = append(parts, "learner")
 	}
+
 	if !m.Started() {
 		parts = append(parts, "never started")
 	}
+
 	switch {
 	case h.Reached != "":
 		parts = append(parts, "answers at "+h.Reached)
@@ -124,6 +134,7 @@ func HealthText(c joiner.Cluster, m joiner.Member) string {
 	default:
 		parts = append(parts, "unreachable for "+h.Silent.Round().String())
 	}
+
 	switch {
 	case c.ProgressUnknown != "" && h.QuorumConfirmed:
 		parts = append(parts, "with a quorum")
@@ -133,6 +144,7 @@ func HealthText(c joiner.Cluster, m joiner.Member) string {
 	default:
 		parts = append(parts, matchText(h))
 	}
+
 	return strings.Join(parts, ", ")
 }
 

@@ -43,6 +43,7 @@ func (r RemovalDryRun) Draw(p *screen.Page) {
 	if r.PatroniWait > 0 {
 		steps = append(steps, screen.Step{Text: r.waitText()})
 	}
+
 	for _, plan := range r.Plans {
 		if plan.Step.Changes() && !plan.Step.IsBookkeeping() {
 			text, _ := plan.Summary()
@@ -60,6 +61,7 @@ func (r RemovalDryRun) Draw(p *screen.Page) {
 	case len(steps) > 0:
 		p.Styled(screen.Caution, "The removal would stop after these steps:")
 	}
+
 	p.Indent(func() { p.Steps(steps...) })
 	p.Text("Nothing was changed.")
 }

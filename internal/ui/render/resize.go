@@ -53,6 +53,7 @@ func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, uni
 		info, published := infos[m.ID]
 		r.Hosts = append(r.Hosts, resizedHost{m.ID, m.Name, published, format.OrNull(max(info.Size, 0))})
 	}
+
 	r.Warnings = format.NotNull(r.warnings(size))
 	switch {
 	case size <= len(c.Members):
@@ -62,9 +63,11 @@ func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, uni
 		s.StaleHosts = &joiner.StaleHosts{Size: size, HasSecret: true}
 		r.Setup = format.OrNull(NewHostLine(s))
 	}
+
 	if size > 0 && size < len(c.Members) {
 		r.Remove = removals(s, len(c.Members)-size, unit)
 	}
+
 	return r
 }
 
@@ -80,6 +83,7 @@ func (r *Resize) ForSigningSecret(s joiner.Status, size int, files etcdapi.TLSFi
 	if login.User != "" {
 		login.File = cmp.Or(login.File, "FILE") // the password itself is never printed
 	}
+
 	for _, flag := range []struct{ name, value string }{
 		{"cacert", files.CA}, {"cert", files.Cert}, {"key", files.Key}, {"user", login.User}, {"password-file", login.File},
 	} {
@@ -87,6 +91,7 @@ func (r *Resize) ForSigningSecret(s joiner.Status, size int, files etcdapi.TLSFi
 			line += " --" + flag.name + " " + format.ShellWord(flag.value)
 		}
 	}
+
 	r.Setup = &line
 }
 
@@ -111,11 +116,13 @@ func (r Resize) warnings(size int) (all []string) {
 	case size > largestAdvised:
 		all = append(all, fmt.Sprintf("each member makes writes slower: etcd recommends at most %d", largestAdvised))
 	}
+
 	tooSmall := func(h resizedHost) bool { return h.FileSize != nil && *h.FileSize < len(r.Hosts) }
 	if size == 0 && slices.ContainsFunc(r.Hosts, tooSmall) {
 		all = append(all, fmt.Sprintf("a host whose configured size is less than %d cannot rejoin once its member was removed: "+
 			"run elastic-etcd setup there, with all members in --hosts", len(r.Hosts)))
 	}
+
 	return all
 }
 
@@ -125,6 +132,7 @@ func removals(s joiner.Status, count int, unit string) (all []removal) {
 	costOfRemoval := func(m joiner.Member) int {
 		return slices.Index([]bool{!s.Takes(m), m.Learner, m.ID != s.Self && m.ID != s.Cluster.Leader, m.ID != s.Cluster.Leader, true}, true)
 	}
+
 	members := rollout.ByName(s.Cluster.Members)
 	slices.Reverse(members)
 	slices.SortStableFunc(members, func(a, b joiner.Member) int { return cmp.Compare(costOfRemoval(a), costOfRemoval(b)) })
@@ -136,6 +144,7 @@ func removals(s joiner.Status, count int, unit string) (all []removal) {
 			all = append(all, removal{m.ID, m.Name, false, "elastic-etcd evict " + m.ID.String()})
 		}
 	}
+
 	return all
 }
 
@@ -147,13 +156,16 @@ func (r Resize) WriteText(w io.Writer) error {
 	for _, h := range r.Hosts {
 		format.Row(t, fmt.Sprintf("  %q", h.Name), r.effectOn(h))
 	}
+
 	t.Flush()
 	if r.Setup != nil {
 		fmt.Fprintf(&b, "\n%s\n  %s\n", r.roomText(), format.Printable(*r.Setup))
 	}
+
 	if len(r.Remove) > 0 {
 		fmt.Fprintf(&b, "\n%s\n", r.surplusText())
 	}
+
 	for _, m := range r.Remove {
 		where := fmt.Sprintf("on %q", m.Name)
 		if !m.OnHost {
@@ -161,6 +173,7 @@ func (r Resize) WriteText(w io.Writer) error {
 		}
 		fmt.Fprintf(&b, "  %s: %s\n", where, format.Printable(m.Command))
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -184,6 +197,7 @@ func (r Resize) Draw(p *screen.Page) {
 		p.Text(r.roomText())
 		p.Command(*r.Setup)
 	}
+
 	if len(r.Remove) > 0 {
 		p.Text(r.surplusText())
 		p.Steps(r.removalSteps()...)
@@ -265,22 +279,27 @@ func sizeLine(s joiner.Status) string {
 	if c.SizeIgnored != "" {
 		return "warning: " + c.SizeWarning()
 	}
+
 	if c.Size == 0 {
 		return ""
 	}
+
 	text := fmt.Sprintf("the size is %d, set by elastic-etcd resize", c.Size)
 	if room := c.Size - len(c.Members); room > 0 {
 		text += fmt.Sprintf(", so %d more may join", room)
 	} else if room < 0 {
 		text += fmt.Sprintf(", so %d should leave", -room)
 	}
+
 	var files []string
 	for _, m := range membersWithOtherSize(s) {
 		files = append(files, fmt.Sprintf("%q (%d)", m.Name, s.FileSizes[m.ID]))
 	}
+
 	if len(files) > 0 {
 		text += "; it overrides the size configured on " + strings.Join(files, ", ")
 	}
+
 	return text
 }
 

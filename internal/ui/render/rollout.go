@@ -17,6 +17,7 @@ func RolloutText(w io.Writer, p *rollout.Progress, s joiner.Status) error {
 	if p == nil {
 		return nil
 	}
+
 	text := fmt.Sprintf("\nrolling operation (order under way): %q, started from host %q\n", p.Order.Title, p.Order.By)
 	if doc := newOrderJSON(p, s); doc.Task != nil {
 		var states []rollout.State
@@ -33,6 +34,7 @@ func RolloutText(w io.Writer, p *rollout.Progress, s joiner.Status) error {
 		}
 		text += format.Printable(fmt.Sprintf("  %s; %s", doc.Task, strings.Join(parts, "; "))) + "\n"
 	}
+
 	_, err := io.WriteString(w, text)
 	return err
 }

@@ -37,6 +37,7 @@ func (s StatusExtras) WriteRotation(w io.Writer) error {
 	if s.Progress == nil {
 		return nil
 	}
+
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%s\n\n", s.Advice.Title)
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
@@ -44,14 +45,17 @@ func (s StatusExtras) WriteRotation(w io.Writer) error {
 	for _, m := range s.Members {
 		format.Row(t, append([]string{m.ID.String(), fmt.Sprintf("%q", m.Name)}, secretCells(m)...)...)
 	}
+
 	t.Flush()
 	fmt.Fprintln(&b)
 	for _, line := range s.Advice.Text {
 		fmt.Fprintln(&b, format.Printable(line))
 	}
+
 	for _, command := range s.Advice.Commands {
 		fmt.Fprintln(&b, "  "+format.Printable(command))
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -109,6 +113,7 @@ func (s StatusExtras) StatusJSON(w io.Writer, status joiner.Status, now time.Tim
 			doc.Members[i].Secrets = &memberSecretsJSON{format.NotNull(m.Trusts), format.NotNull(m.Accepts), format.NotNull(m.Signs), plainPorts(m)}
 		}
 	}
+
 	if p := s.Progress; p != nil {
 		doc.Rotation = &rotationJSON{p.Procedure, p.Next, p.New, format.OrNull(p.Old),
 			[]joiner.ID{}, strings.Join(s.Advice.Text, "\n"), format.NotNull(s.Advice.Commands)}
@@ -116,5 +121,6 @@ func (s StatusExtras) StatusJSON(w io.Writer, status joiner.Status, now time.Tim
 			doc.Rotation.Left = append(doc.Rotation.Left, m.ID)
 		}
 	}
+
 	return format.WriteJSON(w, doc)
 }

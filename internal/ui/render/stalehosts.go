@@ -82,6 +82,7 @@ func hostEntries(c joiner.Cluster) (entries []string) {
 			entries = append(entries, entry)
 		}
 	}
+
 	slices.Sort(entries)
 	return entries
 }

@@ -12,6 +12,7 @@ func TestStatusWithStaleHosts(t *testing.T) {
 	member := func(name, peer, client string) joiner.Member {
 		return joiner.Member{Name: name, PeerURLs: []string{"https://" + peer}, ClientURLs: []string{"https://" + client}}
 	}
+
 	for want, c := range map[string]struct {
 		stale   joiner.StaleHosts
 		members []joiner.Member

@@ -144,14 +144,17 @@ func statusDocument(s joiner.Status) statusJSONDoc {
 	if c.Version.Known() {
 		out.Version = format.OrNull(c.Version.String())
 	}
+
 	for _, m := range c.Members {
 		member := newMemberJSON(s, m)
 		member.Restart = s.Restarts[m.ID]
 		out.Members = append(out.Members, member)
 	}
+
 	for _, e := range s.Exposures() {
 		out.Defects = append(out.Defects, newDefectJSON(e))
 	}
+
 	return out
 }
 
@@ -214,12 +217,15 @@ func newMemberJSON(s joiner.Status, m joiner.Member) memberJSON {
 		out.Stalled = &stalled
 		out.Lag = &lag
 	}
+
 	if n, known := d.Unapplied(); known {
 		out.Unapplied = &n
 	}
+
 	if alarmsKnown(s) {
 		out.Alarms = format.NotNull(m.Alarms)
 	}
+
 	return out
 }
 

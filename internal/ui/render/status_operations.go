@@ -45,6 +45,7 @@ func drawRollout(p *screen.Page, progress *rollout.Progress, c joiner.Cluster) {
 		}
 		t.Rows = append(t.Rows, []screen.Cell{{Text: onScreen.member(c, m.ID)}, state})
 	}
+
 	p.Text("current step: " + order.Task.String())
 	p.Table(t)
 }
@@ -59,6 +60,7 @@ func (s StatusExtras) drawRotation(p *screen.Page, c joiner.Cluster) {
 	for _, m := range slices.SortedStableFunc(slices.Values(s.Members), byName) {
 		t.Rows = append(t.Rows, plainRow(onScreen.member(c, m.ID), secretCells(m)...))
 	}
+
 	p.Heading(s.Advice.Title)
 	p.Table(t)
 
@@ -66,6 +68,7 @@ func (s StatusExtras) drawRotation(p *screen.Page, c joiner.Cluster) {
 	for _, sentence := range s.Advice.Text {
 		p.Text(sentence)
 	}
+
 	for _, command := range s.Advice.Commands {
 		p.Command(command)
 	}
@@ -80,6 +83,7 @@ func drawElection(p *screen.Page, e patroni.Election) {
 		timeline, position := walCells(n)
 		t.Rows = append(t.Rows, plainRow(n.Name, n.State, timeline, position))
 	}
+
 	p.Gap()
 	p.Table(t)
 
@@ -96,6 +100,7 @@ func drawElection(p *screen.Page, e patroni.Election) {
 			p.Text(line)
 		}
 	}
+
 	p.Command(command)
 }
 

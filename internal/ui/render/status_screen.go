@@ -30,6 +30,7 @@ func (v StatusScreen) Draw(p *screen.Page) {
 	for _, e := range v.Extras.Elections {
 		p.Styled(screen.Bad, fmt.Sprintf("Patroni %s has no leader: see below", e.Cluster.Dir))
 	}
+
 	p.Styled(screen.Faint, clusterCaption(s))
 
 	p.Gap()
@@ -101,6 +102,7 @@ func backupFact(b catalog.Backup, now time.Time) screen.Fact {
 			fact.Value += asReported
 		}
 	}
+
 	return fact
 }
 
@@ -139,9 +141,11 @@ func certificatesFact(s joiner.Status, now time.Time) screen.Fact {
 	if !s.CertificateEnds.Equal(s.Own().Details.CertificateEnds) {
 		add("this host", s.CertificateEnds)
 	}
+
 	for _, m := range rollout.ByName(s.Cluster.Members) {
 		add(onScreen.member(s.Cluster, m.ID), m.Details.CertificateEnds)
 	}
+
 	if len(expiries) == 0 {
 		return screen.Fact{}
 	}
@@ -151,6 +155,7 @@ func certificatesFact(s joiner.Status, now time.Time) screen.Fact {
 	if !first.After(now) {
 		fact.Style = screen.Bad
 	}
+
 	return fact
 }
 
@@ -170,11 +175,13 @@ func drawNotes(p *screen.Page, s joiner.Status) {
 	if s.Data != joiner.OwnMember { // otherwise the table says "this host"
 		p.Labeled(screen.Caution, "note:", dataLine(s))
 	}
+
 	if s.Cluster.SizeIgnored != "" {
 		p.Warning(format.Warning{Text: s.Cluster.SizeWarning()})
 	} else {
 		notes = append(notes, sizeLine(s))
 	}
+
 	for _, note := range notes {
 		p.Labeled(screen.Bold, "note:", note)
 	}
@@ -186,6 +193,7 @@ func (v StatusScreen) drawDownMembers(p *screen.Page) {
 	down := slices.DeleteFunc(rollout.ByName(s.Cluster.Members), func(m joiner.Member) bool {
 		return m.Learner || m.Health.Reached != "" || s.Takes(m)
 	})
+
 	mayBePlanned := v.Extras.Rollout != nil || lockLine(s.Cluster, onScreen) != ""
 	if len(down) == 0 || !s.Quorum || mayBePlanned {
 		return
@@ -195,6 +203,7 @@ func (v StatusScreen) drawDownMembers(p *screen.Page) {
 	if slices.ContainsFunc(down, func(m joiner.Member) bool { return !m.Health.Refused }) {
 		step = "check etcd and the network on "
 	}
+
 	names := format.Join(down, ", ", func(m joiner.Member) string { return onScreen.member(s.Cluster, m.ID) })
 
 	p.Gap()

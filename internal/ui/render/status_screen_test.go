@@ -89,6 +89,7 @@ func TestStatusScreen(t *testing.T) {
 		} else {
 			o.Clusters = []joiner.Cluster{c}
 		}
+
 		v.Status, _ = joiner.StatusOf(joiner.Policy{}, o)
 		return terminal.Render(v)
 	})

@@ -31,6 +31,7 @@ func memberTable(s joiner.Status) screen.Table {
 		}
 		t.Rows = append(t.Rows, []screen.Cell{nameCell(s, m), {Text: role(c, m)}, version, healthCell(s, m), databaseCell(m.Details), urls})
 	}
+
 	return t
 }
 
@@ -72,6 +73,7 @@ func healthCell(s joiner.Status, m joiner.Member) screen.Cell {
 	case answers || isCaughtUp || m.Learner:
 		return screen.Cell{Text: Condition(s, m), Style: screen.Caution}
 	}
+
 	return screen.Cell{Text: Condition(s, m), Style: screen.Bad}
 }
 

@@ -51,6 +51,7 @@ func TestStatusTextWithoutQuorum(t *testing.T) {
 		o.Views = []joiner.View{{From: "http://10.0.0.1:2379", ClusterID: c.ID, Members: c.Members[:2]}}
 		c.ID = 0
 	})
+
 	const want = `cluster c1, according to http://10.0.0.1:2379 alone
 
   MEMBER  NAME                            ROLE   HEALTH                  ETCD     DB (IN USE)        PEER URLS
@@ -72,10 +73,12 @@ func TestStatusLines(t *testing.T) {
 	intent := func(i joiner.Intent) func(*joiner.Cluster, *joiner.Observation) {
 		return func(c *joiner.Cluster, _ *joiner.Observation) { c.Intent = &i }
 	}
+
 	data := func(d joiner.Disk) func(*joiner.Cluster, *joiner.Observation) {
 		d.State = joiner.DiskData
 		return func(_ *joiner.Cluster, o *joiner.Observation) { o.Disk = d }
 	}
+
 	for _, c := range []struct {
 		name   string
 		change func(*joiner.Cluster, *joiner.Observation)
@@ -159,10 +162,12 @@ func TestStatusCertificates(t *testing.T) {
 		c.Members[0].Details.CertificateEnds = noon.Add(12*day + time.Hour)
 		o.Preflight.CertificateEnds = noon.Add(36 * time.Hour)
 	})
+
 	var b strings.Builder
 	if err := StatusText(&b, s, noon); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range []string{
 		"PEER URLS             CERTIFICATE\n", "http://10.0.0.1:2380  12 days left\n", "http://10.0.0.2:2380  unknown\n",
 		"\nthe peer certificate of this host: 1 day left\n",
@@ -171,6 +176,7 @@ func TestStatusCertificates(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, b.String())
 		}
 	}
+
 	for left, want := range map[time.Duration]string{0: "EXPIRED", 1: "less than 1 day left", day: "1 day left"} {
 		if got := Validity(noon.Add(left), noon); got != want {
 			t.Errorf("%s: got %q, want %q", left, got, want)
@@ -202,14 +208,17 @@ func TestStatusJSON(t *testing.T) {
 		c.Intent = &joiner.Intent{Name: "n4", PeerURLs: []string{"http://10.0.0.4:2380"}, Purpose: joiner.ToJoin, Replaces: 2, Since: noon, Left: 90 * second, Lease: 5}
 		c.Members[0].Details.CertificateEnds, o.Preflight.CertificateEnds = noon.Add(30*day), noon.Add(90*day)
 	})
+
 	var b strings.Builder
 	if err := StatusJSON(&b, s, noon); err != nil {
 		t.Fatal(err)
 	}
+
 	example, err := os.ReadFile("testdata/status.json")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if string(example) != b.String() {
 		t.Errorf("testdata/status.json differs from this: %s", b.String())
 	}
@@ -222,16 +231,19 @@ func TestStatusJSONUnknown(t *testing.T) {
 		c.Members[0].Name = "a\u009bb\U000e0001c\x7f<>"
 		c.Members[0].Details = joiner.Details{}
 	})
+
 	var b strings.Builder
 	if err := StatusJSON(&b, s, noon); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range []string{`"leader": null`, `"term": null`, `"version": null`, `"intent": null`, `"lag": null`, `"following": null`, `"stalled": null`,
 		`"unapplied": null`, `"db_size": null`, `"db_in_use": null`, `"alarms": null`, `"no_proof": "refused"`, `"name": "a\u009bb\udb40\udc01c\u007f<>"`} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("%s is not in %s", want, b.String())
 		}
 	}
+
 	var back struct{ Members []struct{ Name string } }
 	if err := json.Unmarshal([]byte(b.String()), &back); err != nil || back.Members[0].Name != s.Cluster.Members[0].Name {
 		t.Errorf("the name comes back as %q: %v", back.Members[0].Name, err)

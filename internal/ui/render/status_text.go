@@ -36,6 +36,7 @@ func (p StatusPage) Write(w io.Writer, s joiner.Status, now time.Time) error {
 	if p.Defects {
 		defects = describeDefects(s)
 	}
+
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
 	writeMembers(&b, s, now)
@@ -49,6 +50,7 @@ func (p StatusPage) Write(w io.Writer, s joiner.Status, now time.Time) error {
 			fmt.Fprintln(&b, format.Printable(line))
 		}
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -74,17 +76,21 @@ func clusterLine(s joiner.Status) string {
 	if !s.Quorum {
 		return fmt.Sprintf("cluster %s, according to %s alone", c.ID, c.From)
 	}
+
 	leader, term := "unknown", "unknown"
 	if c.Leader != 0 {
 		leader = c.Leader.String()
 	}
+
 	if c.Term != 0 {
 		term = fmt.Sprint(c.Term)
 	}
+
 	version := c.Version.String()
 	if c.Downgrading {
 		version += downgradeEnabled
 	}
+
 	return fmt.Sprintf("cluster %s, version %s, leader %s, term %s", c.ID, version, leader, term)
 }
 
@@ -96,9 +102,11 @@ func writeMembers(b *strings.Builder, s joiner.Status, now time.Time) {
 	if withQuotas {
 		head = slices.Insert(head, afterSizes, "QUOTA")
 	}
+
 	if withDates {
 		head = append(head, "CERTIFICATE")
 	}
+
 	format.Row(t, head...)
 	for _, m := range s.Cluster.Members {
 		name := fmt.Sprintf("%q", m.Name)
@@ -114,6 +122,7 @@ func writeMembers(b *strings.Builder, s joiner.Status, now time.Time) {
 		}
 		format.Row(t, cells...)
 	}
+
 	t.Flush()
 }
 
@@ -185,6 +194,7 @@ func answerText(s joiner.Status, m joiner.Member) string {
 	case !m.Started():
 		return "" // it is not expected to answer
 	}
+
 	return "not answering"
 }
 
@@ -238,9 +248,11 @@ func dataLine(s joiner.Status) string {
 	case joiner.OwnUnread:
 		return "the data directory of this host was not read: " + s.Unread
 	}
+
 	if s.Self != 0 {
 		return "the data directory of this host is empty"
 	}
+
 	return ""
 }
 
@@ -347,6 +359,7 @@ func lockLine(c joiner.Cluster, names naming) string {
 		return fmt.Sprintf("%s is changing the membership (%s, replacing member %s), for %s at most",
 			names.host(i.Name), i.Purpose, names.member(c, i.Replaces), i.Left.Round())
 	}
+
 	return fmt.Sprintf("%s is changing the membership (%s), for %s at most", names.host(i.Name), i.Purpose, i.Left.Round())
 }
 
@@ -377,11 +390,13 @@ func upgradeLine(s joiner.Status) string {
 	if !found {
 		return ""
 	}
+
 	way := "upgrade"
 	all := len(s.Cluster.Members)
 	if r.Back {
 		way = "downgrade"
 	}
+
 	text := fmt.Sprintf("%s to %s: %d of %s run it", way, r.To, len(r.Done), format.Count(all, "member", "members"))
 	switch {
 	case r.Back:
@@ -389,6 +404,7 @@ func upgradeLine(s joiner.Status) string {
 	case len(r.Left) == 0:
 		return text + ", and the cluster version will follow in a few seconds"
 	}
+
 	return text + fmt.Sprintf(", and the cluster stays at %s until all do", s.Cluster.Version)
 }
 
@@ -441,5 +457,6 @@ func toleranceText(s joiner.Status) string {
 	case s.Tolerance == 1:
 		return "one may fail"
 	}
+
 	return fmt.Sprintf("%d may fail", s.Tolerance)
 }

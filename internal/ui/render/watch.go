@@ -42,6 +42,7 @@ func (f Frame) lines() []string {
 			lines = append(lines, format.Printable(line))
 		}
 	}
+
 	return lines
 }
 
@@ -62,6 +63,7 @@ func (f Frame) Draw(p *screen.Page) {
 	for _, m := range rollout.ByName(s.Cluster.Members) {
 		t.Rows = append(t.Rows, []screen.Cell{nameCell(s, m), {Text: role(s.Cluster, m)}, f.progressCell(m)})
 	}
+
 	p.Gap()
 	p.Table(t)
 

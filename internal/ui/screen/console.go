@@ -127,6 +127,7 @@ func (c *Console) Ask(question string, readLine func() string) string {
 		c.isMidLine = false
 		c.progress.since = time.Now()
 	})
+
 	return line
 }
 

@@ -135,6 +135,7 @@ func TestOutputThroughTeeIsNotErased(t *testing.T) {
 	if _, err := io.Copy(term.File, tee); err != nil {
 		t.Fatal(err)
 	}
+
 	c.Close()
 	term.Await("begun", "the result", "  n1  restarting")
 }

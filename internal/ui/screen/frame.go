@@ -39,16 +39,19 @@ func (f *frame) overwrite(lines []string) error {
 	if f.height > 0 && unread > f.unread {
 		f.height++ // the terminal has echoed Enter
 	}
+
 	f.unread = unread
 
 	var text strings.Builder
 	if f.height > 0 {
 		fmt.Fprintf(&text, cursorUp, f.height)
 	}
+
 	text.WriteByte('\r')
 	for _, line := range lines {
 		text.WriteString(line + eraseRestOfLine + "\n")
 	}
+
 	text.WriteString(eraseBelow)
 
 	f.height = len(lines)

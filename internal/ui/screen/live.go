@@ -44,6 +44,7 @@ func (t Terminal) screenful(d Drawer) []string {
 	if len(lines) < t.Height {
 		return lines
 	}
+
 	kept := max(t.Height-2, 0) // the note and the cursor need a line each
 	return append(lines[:kept], clip(fmt.Sprintf("... %d more lines", len(lines)-kept), t.Width))
 }

@@ -39,6 +39,7 @@ func TestLiveReplacesThePreviousPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if want := "\ra\x1b[K\nb\x1b[K\n\x1b[J" + "\x1b[2A\rc\x1b[K\n\x1b[J"; string(got) != want {
 		t.Errorf("output = %q, want %q", got, want)
 	}

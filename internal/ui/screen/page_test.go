@@ -56,12 +56,15 @@ func TestTable(t *testing.T) {
 	t.Run("has all columns if there is room", func(t *testing.T) {
 		checkPage(t, 49, members(Plain), "  NAME  ETCD   HEALTH", "  n1    3.7.5  does not answer on its client port")
 	})
+
 	t.Run("leaves out an optional column", func(t *testing.T) {
 		checkPage(t, 48, members(Plain), "  NAME  HEALTH", "  n1    does not answer on its client port")
 	})
+
 	t.Run("keeps a problem, and wraps", func(t *testing.T) {
 		checkPage(t, 48, members(Caution), "  NAME  ETCD   HEALTH", "  n1    3.7.5  does not answer on its client", "               port")
 	})
+
 	t.Run("becomes a list", func(t *testing.T) {
 		checkPage(t, 30, members(Plain), "  n1", "    health  does not answer on", "            its client port")
 	})
@@ -83,6 +86,7 @@ func FuzzNoControlSequence(f *testing.F) {
 			p.Verbatim(text)
 			p.Table(Table{Columns: []Column{{Heading: text}, {}}, Rows: [][]Cell{{{Text: text}, {Text: text}}}})
 		}))
+
 		running := progress{hosts: []HostRow{{Name: text, State: text}}, activity: text}
 		shown += strings.Join(running.lines(terminal, running.since), "\n")
 

@@ -43,6 +43,7 @@ func spansOf(text string) (spans []span) {
 		isAnnounced = s.isCommand || strings.HasSuffix(s.text, ":") || strings.EqualFold(s.text, "run")
 		words = words[length:]
 	}
+
 	return spans
 }
 
@@ -69,9 +70,11 @@ func commandAt(words []string, isAnnounced bool) (s span, length int) {
 	if !standsAlone {
 		return span{text: text}, length
 	}
+
 	if length < len(words) {
 		text = withoutPunctuation(text)
 	}
+
 	return span{text: text, isCommand: true}, length
 }
 
@@ -111,5 +114,6 @@ func hasOpenQuote(command string) bool {
 		}
 		previous = r
 	}
+
 	return quote != 0
 }

@@ -52,6 +52,7 @@ func (p *Page) Table(t Table) {
 		if slices.ContainsFunc(columns, func(c column) bool { return c.Heading != "" }) {
 			p.row(columns, roomForLast, func(c column) Cell { return Cell{c.Heading, Faint} })
 		}
+
 		for i := range t.Rows {
 			p.row(columns, roomForLast, func(c column) Cell { return c.cells[i] })
 		}
@@ -83,6 +84,7 @@ func (t Table) measure() (columns []column) {
 			columns = append(columns, c)
 		}
 	}
+
 	return columns
 }
 

@@ -39,6 +39,7 @@ func wrap(text string, firstWidth, width int) []span {
 			room = width
 		}
 	}
+
 	return lines
 }
 
@@ -55,6 +56,7 @@ func clip(text string, width int) string {
 	if uniseg.StringWidth(text) <= width {
 		return text
 	}
+
 	if width <= len(mark) {
 		return mark[:max(width, 0)]
 	}
@@ -68,5 +70,6 @@ func clip(text string, width int) string {
 		}
 		_, end = characters.Positions()
 	}
+
 	return text[:end] + mark
 }

@@ -64,6 +64,7 @@ func Update(path string, content []byte, mode fs.FileMode) (changed bool, err er
 	case !old.Mode().IsRegular():
 		return false, writeError(path, errors.New("it is not a regular file"))
 	}
+
 	owner := old.Sys().(*syscall.Stat_t)
 	return write(path, content, func(f *os.File) error {
 		// Chmod comes before Chown, because it needs CAP_FOWNER once the file has another owner.
@@ -82,15 +83,19 @@ func write(path string, content []byte, setRights func(*os.File) error) (changed
 	if err == nil && bytes.Equal(old, content) {
 		return false, nil
 	}
+
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false, writeError(path, err)
 	}
+
 	if err := MakeDirs(filepath.Dir(path)); err != nil {
 		return false, writeError(path, err)
 	}
+
 	if err := replace(path, content, setRights); err != nil {
 		return false, writeError(path, err)
 	}
+
 	return true, nil
 }
 
@@ -100,17 +105,21 @@ func CanWrite(path string, size int) error {
 	if _, err := boundedfile.Read(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return writeError(path, err)
 	}
+
 	if err := MakeDirs(filepath.Dir(path)); err != nil {
 		return writeError(path, err)
 	}
+
 	f, err := createTemp(path)
 	if err != nil {
 		return writeError(path, err)
 	}
+
 	_, err = f.Write(make([]byte, size))
 	if err = errors.Join(os.Remove(f.Name()), err, f.Sync(), f.Close()); err != nil {
 		return writeError(path, err)
 	}
+
 	return nil
 }
 
@@ -135,14 +144,17 @@ func replace(path string, content []byte, setRights func(*os.File) error) error 
 		return err
 	}
 	defer os.Remove(f.Name()) // after the rename there is nothing to remove
+
 	_, err = f.Write(content)
 	err = errors.Join(err, setRights(f), f.Sync(), f.Close())
 	if err != nil {
 		return err
 	}
+
 	if err := os.Rename(f.Name(), path); err != nil {
 		return err
 	}
+
 	return SyncDir(filepath.Dir(path))
 }
 
@@ -165,23 +177,28 @@ func MakeDirs(path string) error {
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	if err := MakeDirs(filepath.Dir(path)); err != nil {
 		return err
 	}
+
 	if err := os.Mkdir(path, publicDir); errors.Is(err, fs.ErrExist) {
 		return nil
 	} else if err != nil {
 		return err
 	}
+
 	// The owner of the parent may have replaced the new directory with a link.
 	dir, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
+
 	info, err := dir.Stat()
 	if err != nil || info.Mode()&publicDir == publicDir {
 		return err
 	}
+
 	return dir.Chmod(info.Mode() | publicDir) // an inherited setgid bit stays
 }

@@ -14,9 +14,11 @@ func TestNewDirectoriesIgnoreTheUmask(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(root, "private"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := Write(filepath.Join(root, "private/app/etcd/endpoints"), []byte("x"), 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	for path, want := range map[string]fs.FileMode{"private": 0o700, "private/app": 0o755, "private/app/etcd": 0o755, "private/app/etcd/endpoints": 0o644} {
 		info, err := os.Stat(filepath.Join(root, path))
 		if err != nil {

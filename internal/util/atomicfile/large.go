@@ -29,11 +29,13 @@ func (w *StepWriter) Write(b []byte) (int, error) {
 			w.step = localStep
 		}
 	}
+
 	n, err := w.File.Write(b)
 	w.unsynced += n
 	if err != nil || w.unsynced < w.step {
 		return n, err
 	}
+
 	w.unsynced = 0
 	return n, w.File.Sync()
 }
@@ -48,17 +50,21 @@ func unlinkInSteps(path string, unlink func() error) error {
 	if info, err := os.Lstat(path); err != nil || info.Size() <= localStep {
 		return unlink()
 	}
+
 	f, err := os.OpenFile(path, os.O_WRONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return unlink()
 	}
 	defer f.Close()
+
 	if err := unlink(); err != nil {
 		return err
 	}
+
 	if err := SyncDir(filepath.Dir(path)); err == nil { // otherwise a crash could bring back a truncated file
 		Free(f)
 	}
+
 	return nil
 }
 

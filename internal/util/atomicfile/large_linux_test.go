@@ -19,10 +19,12 @@ func TestOnlyAnUnusedFileIsTruncated(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	replace := func(path string) error {
 		check(os.WriteFile(path+".new", nil, 0o600))
 		return Rename(path+".new", path)
 	}
+
 	for _, unlink := range []func(string) error{Remove, replace} {
 		for _, user := range []string{"nobody", "a reader", "a hard link", "a symbolic link"} {
 			path := filepath.Join(t.TempDir(), "snapshot")

@@ -14,12 +14,15 @@ func TestSpace(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer dir.Close()
+
 	if s, err := Of(dir); err != nil || !s.HasSize || s.Free <= 0 {
 		t.Errorf("the temporary directory: %+v, %v", s, err)
 	}
+
 	if s, err := At("/proc"); err != nil || s.HasSize {
 		t.Errorf("/proc: %+v, %v", s, err)
 	}
+
 	if _, err := At(filepath.Join(dir.Name(), "missing")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a missing directory: %v", err)
 	}

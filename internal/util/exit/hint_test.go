@@ -29,6 +29,7 @@ func TestHintSurvivesWrapping(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, c.err, want)
 		}
 	}
+
 	if inner.Hint == "" {
 		t.Error("the wrapped error has lost its hint")
 	}

@@ -13,6 +13,7 @@ func TestSummary(t *testing.T) {
 		view := joiner.View{From: url, ClusterID: 0xc1, Members: []joiner.Member{{ID: 1, Name: "n1", ClientURLs: []string{url}}}}
 		return OfPlan(joiner.WhyNot(joiner.Policy{}, joiner.Observation{Views: []joiner.View{view}, Failures: []joiner.Failure{failure}}))
 	}
+
 	leaderless := noQuorum(joiner.Failure{URL: url, Error: "no leader"})
 
 	const summary = "the cluster has no quorum, so nothing is changed"

@@ -12,6 +12,7 @@ func TestChanged(t *testing.T) {
 	write := func(name, text string) error {
 		return errors.Join(os.WriteFile(name, []byte(text), 0o600), os.Chtimes(name, built, built))
 	}
+
 	for name, c := range map[string]struct {
 		do   func() error
 		want bool
@@ -28,6 +29,7 @@ func TestChanged(t *testing.T) {
 			if err := write("file", "a"); err != nil {
 				t.Fatal(err)
 			}
+
 			versions := Of("file", "missing")
 
 			if err := c.do(); err != nil {

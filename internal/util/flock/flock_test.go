@@ -15,14 +15,17 @@ func TestOpen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if info, err := first.Stat(); err != nil || info.Mode() != 0o600 {
 		t.Errorf("the file is not private: %v, %v", info, err)
 	}
+
 	for _, timeout := range []time.Duration{NoWait, time.Millisecond} {
 		if _, err := Open(path, os.O_RDONLY, timeout); !errors.Is(err, ErrBusy) {
 			t.Errorf("a second lock within %s: %v", timeout, err)
 		}
 	}
+
 	go first.Close()
 	for _, timeout := range []time.Duration{time.Hour, Forever} {
 		next, err := Open(path, os.O_RDONLY, timeout)

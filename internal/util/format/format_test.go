@@ -19,9 +19,11 @@ func TestMeant(t *testing.T) {
 			t.Errorf("%q: %q, want %q", name, got, want)
 		}
 	}
+
 	if got := Suggestion("-", "o", []string{"v"}); got != "" {
 		t.Errorf("of one letter: %q", got)
 	}
+
 	if got := Suggestion("ETCD_", "ETCD_NAM", []string{"ETCD_V", "ETCD_NAME"}); got != ": did you mean ETCD_NAME?" {
 		t.Errorf("with a prefix: %q", got)
 	}

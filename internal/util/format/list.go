@@ -14,6 +14,7 @@ func OneLineList(list string) string {
 	if !strings.ContainsAny(list, "\n\r\t"+byteOrderMark) {
 		return list
 	}
+
 	var lines []string
 	isLineBreak := func(r rune) bool { return r == '\n' || r == '\r' }
 	for line := range strings.FieldsFuncSeq(strings.ReplaceAll(list, byteOrderMark, ""), isLineBreak) {
@@ -25,9 +26,11 @@ func OneLineList(list string) string {
 			lines = append(lines, line)
 		}
 	}
+
 	if len(lines) == 0 { // an empty value would mean that the option is not given
 		return list
 	}
+
 	return strings.Join(lines, ",")
 }
 

@@ -15,6 +15,7 @@ func Printable(s string) string {
 	if !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return s
 	}
+
 	var b strings.Builder
 	for _, r := range s {
 		if unicode.IsPrint(r) {
@@ -24,6 +25,7 @@ func Printable(s string) string {
 		quoted := strconv.QuoteRuneToASCII(r)
 		b.WriteString(quoted[1 : len(quoted)-1])
 	}
+
 	return b.String()
 }
 

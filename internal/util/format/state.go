@@ -31,6 +31,7 @@ func (s State) When(now time.Time) string {
 	if hours := int(age.Hours()); hours >= 24 {
 		ago = fmt.Sprintf("%s %dh ago", Count(hours/24, "day", "days"), hours%24)
 	}
+
 	switch {
 	case s.Time.IsZero():
 		return "an unknown time"
@@ -45,6 +46,7 @@ func (s State) When(now time.Time) string {
 	case s.IsEarlier:
 		return "before " + at + ", more than " + ago
 	}
+
 	return at + ", " + ago
 }
 

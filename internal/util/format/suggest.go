@@ -18,9 +18,11 @@ func Suggestion(prefix, name string, known []string) string {
 			distance = d
 		}
 	}
+
 	if near == "" {
 		return ""
 	}
+
 	return ": did you mean " + prefix + near + "?"
 }
 
@@ -30,6 +32,7 @@ func editDistance(a, b string) int {
 	for j := range row {
 		row[j] = j
 	}
+
 	for i := range len(a) {
 		diagonal := row[0]
 		row[0]++
@@ -42,5 +45,6 @@ func editDistance(a, b string) int {
 			row[j+1] = min(replaced, row[j]+1, diagonal+1)
 		}
 	}
+
 	return row[len(b)]
 }

@@ -41,6 +41,7 @@ func Size(text string, unit float64, name string) string {
 	if !valid || m == nil {
 		return whole(text, otherwise)
 	}
+
 	power := float64(strings.Index("_kmgt", m[1]))
 	prefix := strings.ToUpper(m[1])
 	binary, decimal := n*math.Pow(1024, power)/unit, n*math.Pow(1000, power)/unit
@@ -51,6 +52,7 @@ func Size(text string, unit float64, name string) string {
 	case isAmbiguous:
 		return fmt.Sprintf("write %s for %s %siB, or %s for %[2]s %[3]sB (%[5]s, without a unit)", digits(binary), digits(n), prefix, digits(decimal), name)
 	}
+
 	return fmt.Sprintf("write %s (%s, without a unit)", digits(binary), name)
 }
 

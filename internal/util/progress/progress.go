@@ -40,12 +40,14 @@ func (m *Meter) Start(t Task) (stop func()) {
 	if m == nil {
 		return func() {}
 	}
+
 	stopped := make(chan struct{})
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		m.follow(t, stopped)
 	}()
+
 	return func() {
 		close(stopped)
 		<-ended

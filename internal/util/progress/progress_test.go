@@ -29,6 +29,7 @@ func TestInLog(t *testing.T) {
 			done.Store(n)
 			pass(3 * time.Second)
 		}
+
 		stop()
 
 		stop = m.Start(Task{What: "checking", Size: 200e6})

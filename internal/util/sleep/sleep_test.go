@@ -16,6 +16,7 @@ func TestUntil(t *testing.T) {
 			calls++
 			return calls == 3
 		}
+
 		start := time.Now()
 		if err := Until(t.Context(), time.Second, isThirdCall); err != nil || time.Since(start) != 2*time.Second {
 			t.Errorf("returned %v after %s, want nil after two pauses", err, time.Since(start))

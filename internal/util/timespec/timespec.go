@@ -47,19 +47,24 @@ func Parse(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
+
 	text = strings.Join(strings.Fields(text), " ")
 	if strings.EqualFold(text, "now") {
 		return now, nil
 	}
+
 	if ago, ok := duration(text); ok {
 		return now.Add(-ago), nil
 	}
+
 	if sinceEpoch, err := time.ParseDuration(strings.TrimPrefix(text, "@") + "s"); err == nil && epoch.MatchString(text) {
 		return time.Unix(0, 0).Add(sinceEpoch).In(now.Location()), nil
 	}
+
 	if m := timestamp.FindStringSubmatch(text); m != nil {
 		return fields{weekday: m[1], date: strings.ToLower(m[2]), clock: m[3], zone: strings.ToUpper(m[4]), year: m[5]}.resolve(now)
 	}
+
 	return time.Time{}, errSyntax
 }
 
@@ -78,10 +83,12 @@ func duration(text string) (time.Duration, bool) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d.Abs(), true
 	}
+
 	m := span.FindStringSubmatch(text)
 	if m == nil {
 		return 0, false
 	}
+
 	var sum float64
 	for _, t := range term.FindAllStringSubmatch(m[1], -1) {
 		count, err := strconv.ParseFloat(t[1], 64)
@@ -94,6 +101,7 @@ func duration(text string) (time.Duration, bool) {
 		}
 		sum += count * float64(unit)
 	}
+
 	return time.Duration(sum), sum < math.MaxInt64
 }
 
@@ -105,24 +113,30 @@ func (f fields) resolve(now time.Time) (time.Time, error) {
 	if !ok || f.weekday+f.date+f.clock == "" {
 		return time.Time{}, errSyntax
 	}
+
 	date, dated := parseAny(strings.TrimSpace(f.date+" "+f.year), time.DateOnly, "Jan 2 2006")
 	if !dated && f.year != "" {
 		return time.Time{}, errSyntax
 	}
+
 	near := now
 	if dated {
 		near = date.In(now.Location())
 	}
+
 	zone, err := location(f.zone, near)
 	if err != nil {
 		return time.Time{}, err
 	}
+
 	on := func(d time.Time) time.Time {
 		return time.Date(d.Year(), d.Month(), d.Day(), clock.Hour(), clock.Minute(), clock.Second(), clock.Nanosecond(), zone)
 	}
+
 	if dated {
 		return on(date), nil
 	}
+
 	y, m, d := now.In(zone).Date()
 	for back := range 366 {
 		date = time.Date(y, m, d-back, 0, 0, 0, 0, time.UTC)
@@ -131,6 +145,7 @@ func (f fields) resolve(now time.Time) (time.Time, error) {
 			return on(date), nil
 		}
 	}
+
 	return time.Time{}, errSyntax
 }
 
@@ -153,18 +168,22 @@ func location(name string, near time.Time) (*time.Location, error) {
 	if name == "" {
 		return near.Location(), nil
 	}
+
 	if t, ok := parseAny(name, "-07", "-0700", "-07:00"); ok {
 		_, offset := t.Zone()
 		return time.FixedZone("", offset), nil
 	}
+
 	for _, months := range []int{0, -3, 3, -6, 6} {
 		if local, offset := near.AddDate(0, months, 0).Zone(); strings.EqualFold(local, name) {
 			return time.FixedZone(name, offset), nil
 		}
 	}
+
 	if hours, ok := zoneHours[name]; ok {
 		return time.FixedZone(name, hours*3600), nil
 	}
+
 	return nil, fmt.Errorf("the time zone %s is unknown or ambiguous: write its offset from UTC instead, such as -06 or +05:30", name)
 }
 

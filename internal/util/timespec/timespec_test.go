@@ -82,6 +82,7 @@ func FuzzParse(f *testing.F) {
 			f.Add(text)
 		}
 	}
+
 	now := nowIn(f, "Europe/Berlin")
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := Parse(text, now)

@@ -27,6 +27,7 @@ func WarnOfEarlierDay(flag, text string, now time.Time) string {
 	default:
 		return ""
 	}
+
 	const layout = "Mon 2006-01-02 15:04:05 MST"
 	return fmt.Sprintf("--%s=%q means %s, %s, because it is only %s on this machine", flag, text, which, at.Format(layout), now.Format(layout))
 }
@@ -47,5 +48,6 @@ func WarnOfRevision(flag, text string, now time.Time) string {
 	default:
 		return ""
 	}
+
 	return fmt.Sprintf("--%s=%s means REVISION %[2]s, and not a time; for the time, write --%[1]s=%[3]s", flag, text, meant)
 }

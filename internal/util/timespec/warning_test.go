@@ -23,6 +23,7 @@ func TestSurprisingReadingsAreNamed(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", text, got, want)
 		}
 	}
+
 	for _, text := range []string{"", "now", "24h", "7d", "11:53", "yesterday 11:56", "Sun 11:56", "Dec 30", "2026-03-08 11:56", "59", "1175", "12345", "x"} {
 		if got := WarnOfEarlierDay("at", text, monday) + WarnOfRevision("at", text, monday); got != "" {
 			t.Errorf("%s: %s", text, got)

@@ -36,17 +36,21 @@ func (u unitless) Do(ctx context.Context, task rollout.Task, confirmation restar
 	plan, err := u.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		return joiner.RunRestart(ctx, p, w)
 	})
+
 	if err != nil || plan.Step != joiner.StepDone {
 		return errors.Join(err, errors.New(plan.Text))
 	}
+
 	if err := confirmation.Await(ctx); err != nil {
 		joiner.EndHold(ctx, p, u.h.Last, u.h)
 		return err
 	}
+
 	request := u.h.Settings.Certs.Dir.Path("restart")
 	if err := os.WriteFile(request, nil, 0o644); err != nil {
 		return err
 	}
+
 	limited, cancel := context.WithTimeout(ctx, u.h.Settings.Timeout)
 	defer cancel()
 	for sleep.For(limited, 200*time.Millisecond) {
@@ -59,5 +63,6 @@ func (u unitless) Do(ctx context.Context, task rollout.Task, confirmation restar
 			return nil
 		}
 	}
+
 	return fmt.Errorf("etcd is not back after %s", u.h.Settings.Timeout)
 }

@@ -30,6 +30,7 @@ func run(profiles []string) error {
 	if err != nil {
 		return err
 	}
+
 	decision := s.decisionFunctions()
 	all := branches{}
 	for _, p := range profiles {
@@ -43,6 +44,7 @@ func run(profiles []string) error {
 			all[b] = all[b] || ran
 		}
 	}
+
 	return all.report()
 }
 
@@ -61,6 +63,7 @@ func readProfile(file string, within []lineRange) (branches, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	all := branches{}
 	for _, line := range strings.Split(strings.TrimSpace(string(text)), "\n")[1:] {
 		name, rest, _ := strings.Cut(line, ":")
@@ -75,6 +78,7 @@ func readProfile(file string, within []lineRange) (branches, error) {
 			all[b] = all[b] || runs > 0
 		}
 	}
+
 	return all, nil
 }
 

@@ -33,10 +33,12 @@ func TestMissed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	s, err := readSource(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	all, err := readProfile(filepath.Join(dir, "cover"), s.decisionFunctions())
 	if want := []branch{{"sample.go", 6, 22}, {"sample.go", 7, 22}}; err != nil || !slices.Equal(all.missed(), want) || all.report() == nil {
 		t.Errorf("missed %v (%v), want %v and an error", all.missed(), err, want)

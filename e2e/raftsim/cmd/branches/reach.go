@@ -28,6 +28,7 @@ func readSource(dir string) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s := &source{set: token.NewFileSet(), info: &types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}}}
 	for _, name := range p.GoFiles {
 		file, err := parser.ParseFile(s.set, filepath.Join(dir, name), nil, 0)
@@ -36,6 +37,7 @@ func readSource(dir string) (*source, error) {
 		}
 		s.files = append(s.files, file)
 	}
+
 	_, err = (&types.Config{Importer: importer.ForCompiler(s.set, "gc", openExportData)}).Check(p.Name, s.set, s.files, s.info)
 	return s, err
 }
@@ -71,6 +73,7 @@ func (s *source) decisionFunctions() (all []lineRange) {
 		to := s.set.Position(found[i].End())
 		all = append(all, lineRange{filepath.Base(from.Filename), from.Line, to.Line})
 	}
+
 	return all
 }
 
@@ -88,6 +91,7 @@ func (s *source) functions() (declared map[types.Object]*ast.FuncDecl, deciding 
 			}
 		}
 	}
+
 	return declared, deciding
 }
 

@@ -37,21 +37,26 @@ func (c change) overlay(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	source, err := os.ReadFile(path)
 	if err != nil {
 		return "", err
 	}
+
 	if n := strings.Count(string(source), c.old); n != 1 {
 		return "", fmt.Errorf("%s contains %q %d times, but must contain it once", c.file, c.old, n)
 	}
+
 	broken := filepath.Join(dir, filepath.Base(c.file))
 	overlay := filepath.Join(dir, "overlay.json")
 	if err := os.WriteFile(broken, []byte(strings.Replace(string(source), c.old, c.new, 1)), 0o600); err != nil {
 		return "", err
 	}
+
 	list, err := json.Marshal(map[string]any{"Replace": map[string]string{path: broken}})
 	if err != nil {
 		return "", err
 	}
+
 	return overlay, os.WriteFile(overlay, list, 0o600)
 }

@@ -57,16 +57,19 @@ func (l *layer) find(overlay string, f *finding) error {
 		}
 		l.passed = true
 	}
+
 	start := time.Now()
 	out, err := l.test("-overlay=" + overlay)
 	f.took += time.Since(start)
 	if strings.Contains(out, "[build failed]") {
 		return fmt.Errorf("the mutated source does not compile: %s", out)
 	}
+
 	if m := l.fails.FindStringSubmatch(out); err != nil && m != nil {
 		f.layer = l.name
 		f.proof = strings.TrimSpace(m[1])
 	}
+
 	return nil
 }
 

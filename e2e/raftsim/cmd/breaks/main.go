@@ -48,9 +48,11 @@ func tryAll(changes []change, layers []*layer) error {
 		}
 		fmt.Printf("%-12s %3.0f s  %s: %s\n", f.layer, f.took.Seconds(), c.name, f.proof)
 	}
+
 	if survivors > 0 {
 		return fmt.Errorf("%d of %d breaks were not found", survivors, len(changes))
 	}
+
 	fmt.Printf("all %d breaks were found\n", len(changes))
 	return nil
 }
@@ -69,14 +71,17 @@ func try(c change, layers []*layer) (f finding, err error) {
 		return f, err
 	}
 	defer os.RemoveAll(dir)
+
 	overlay, err := c.overlay(dir)
 	if c.history != "" {
 		layers = []*layer{historyOf(c)}
 	} else if strings.HasPrefix(c.file, "internal/") {
 		layers = []*layer{packageOf(c)}
 	}
+
 	for i := 0; i < len(layers) && err == nil && f.proof == ""; i++ {
 		err = layers[i].find(overlay, &f)
 	}
+
 	return f, err
 }

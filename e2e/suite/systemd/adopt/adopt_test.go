@@ -20,14 +20,17 @@ func TestSystemdAdopt(t *testing.T) {
 	if noAnsible == nil {
 		f.CopyAnsibleRole(hosts[1])
 	}
+
 	var urls []string
 	for _, h := range hosts {
 		h.Boot()
 		urls = append(urls, "http://"+h.Addr+":2379")
 	}
+
 	for _, h := range hosts {
 		systemd.WaitActive(h)
 	}
+
 	load := f.StartWriter(hosts)
 	for _, h := range hosts {
 		if h == hosts[1] && noAnsible == nil {
@@ -40,6 +43,7 @@ func TestSystemdAdopt(t *testing.T) {
 			t.Errorf("elastic-etcd did not start etcd:\n%s", log)
 		}
 	}
+
 	doctorGetsHistory(f, hosts[0])
 	givesUp(f, hosts[2])
 	f.WantHealthy(hosts)

@@ -26,9 +26,11 @@ func TestSystemdAdoptAll(t *testing.T) {
 	for _, m := range append(hosts, spare) {
 		m.Boot()
 	}
+
 	for _, m := range hosts {
 		systemd.WaitActive(m)
 	}
+
 	before := etcdRuns(hosts)
 	f.Shell(a, "elastic-etcd adopt --yes", "0", "are off")
 	f.ShellWithoutChange(a, "elastic-etcd adopt --all --yes", "2", "elastic-etcd secret new")
@@ -45,9 +47,11 @@ func TestSystemdAdoptAll(t *testing.T) {
 	if etcdRuns(hosts) != before {
 		t.Error("adopt has restarted etcd")
 	}
+
 	etcdctl := func(m *machine.Machine) string {
 		return "etcdctl --dial-timeout=30s --command-timeout=30s --endpoints=http://" + m.Addr + ":2379 "
 	}
+
 	f.Shell(a, etcdctl(a)+"put /app/key kept", "0")
 	f.Shell(a, "elastic-etcd client env", "2", "only signs")
 	f.Shell(a, "elastic-etcd config set --yes ETCD_QUOTA_BACKEND_BYTES=3221225472", "0") // for the new host
@@ -79,9 +83,11 @@ func TestSystemdAdoptHostThatRanAlone(t *testing.T) {
 	for _, m := range hosts {
 		m.Boot()
 	}
+
 	for _, m := range []*machine.Machine{a, b, alone} {
 		systemd.WaitActive(m)
 	}
+
 	alone.Shell("rm -r /etc/systemd/system/etcd.service.d; systemctl daemon-reload")
 	f.WriteKey(a)
 	f.Shell(a, "elastic-etcd adopt --yes", "0", "cluster ID mismatch")

@@ -23,16 +23,20 @@ func (h *shapedHost) client(login bool, addrs ...string) (c *clientv3.Client) {
 	for _, addr := range addrs {
 		config.Endpoints = append(config.Endpoints, h.url(addr, 2379))
 	}
+
 	if h.tls != noTLS {
 		config.TLS = h.lab.ClientTLS()
 	}
+
 	if login {
 		config.Username, config.Password = cluster.Root.Name, cluster.Root.Password
 	}
+
 	h.waitFor("a client", func(context.Context) (err error) {
 		c, err = clientv3.New(config)
 		return err
 	})
+
 	h.Cleanup(func() { _ = c.Close() })
 	return c
 }

@@ -146,6 +146,7 @@ func (h *shapedHost) install(founders string) {
 	if h.like != "" {
 		h.readFiles(h.like)
 	}
+
 	h.readFiles(h.name)
 	script := "id etcd || useradd --system etcd\n"
 	for _, f := range h.sortedFiles() {
@@ -156,11 +157,13 @@ func (h *shapedHost) install(founders string) {
 		}
 		script += fmt.Sprintf("chown %s %s\nchmod %s %[2]s\n", f.owner, f.path, f.mode)
 	}
+
 	if h.program != "" {
 		h.m.Copy(h.etcd, h.program)
 	} else {
 		script += h.installDocker()
 	}
+
 	if h.immutable {
 		h.m.Copy(h.lab.Binary(), "/opt/bin/elastic-etcd")
 		script += "mount --bind /usr /usr\nmount -o remount,bind,ro /usr\n"
@@ -168,6 +171,7 @@ func (h *shapedHost) install(founders string) {
 		h.m.Copy(h.lab.Binary(), "/usr/bin/elastic-etcd")
 		h.m.Link("/usr/bin/elastic-etcd", "/usr/lib/systemd/system-generators/elastic-etcd-generator")
 	}
+
 	h.m.Boot()
 	h.m.Shell(script)
 	h.Cleanup(h.showJournal)

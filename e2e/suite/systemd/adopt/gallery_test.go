@@ -78,6 +78,7 @@ func TestSystemdGallery(t *testing.T) {
 				h.addsDockerOptions()
 				files = h.fingerprint()
 			}
+
 			h.isValid()
 			h.rejoins()
 			h.savesSnapshot(clusterID)
@@ -86,6 +87,7 @@ func TestSystemdGallery(t *testing.T) {
 			if got := h.clusterID(); got != clusterID {
 				t.Errorf("the host is in cluster %x, and was in %x", got, clusterID)
 			}
+
 			h.hasFiles(files)
 		})
 	}

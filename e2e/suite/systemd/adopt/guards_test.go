@@ -49,6 +49,7 @@ ETCD_ENABLE_GRPC_GATEWAY=false
 	for _, line := range []string{"UNIT=dcs.service", "DEAD_AFTER=3s", "ETCD_BINARY=/opt/dcs/etcd", "PEER_URLS=http://" + m.Addr + ":2380"} {
 		f.WantContains(written, line+"\n")
 	}
+
 	f.WantCommand(m, "elastic-etcd adopt --yes -dead-after=3s", "0", "Nothing was changed")
 	f.WantCommand(m, "systemctl restart dcs && journalctl --sync && journalctl -u dcs -t elastic-etcd", "0", "reason=resume")
 	moveFilesOfEtcd(f, m)

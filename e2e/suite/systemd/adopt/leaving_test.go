@@ -35,6 +35,7 @@ initial-cluster: %[1]s=http://%[2]s:2380
 enable-grpc-gateway: true
 `, m.Name, m.Addr), 0o644)
 	}
+
 	installTimersAndSecret(m)
 	m.Write("/etc/systemd/system/elastic-etcd-maintain.timer.d/fast.conf", "", 0o644)
 	m.Boot()
@@ -83,6 +84,7 @@ func TestSystemdGoingBack(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			f := systemd.NewFleet(t, "/")
 			m := adoptedSingle(f, hasYAML)
 			systemd.PutFile(m, "/var/lib/elastic-etcd/etcd.service.settings-inherited", inherited)
@@ -93,6 +95,7 @@ func TestSystemdGoingBack(t *testing.T) {
 			if hasYAML {
 				f.FollowManual(m, manual, "If etcd reads a YAML file")
 			}
+
 			f.FollowManual(m, manual, "For 36da1112 or older")
 
 			m.Shell("systemctl disable --now elastic-etcd-maintain.timer; systemctl stop 'elastic-etcd-*'")
@@ -101,6 +104,7 @@ func TestSystemdGoingBack(t *testing.T) {
 				m.Copy(older, "/root/older")
 				m.Shell("install /root/older /usr/bin/elastic-etcd")
 			}
+
 			m.RebootCleanly()
 			systemd.WaitActive(m)
 

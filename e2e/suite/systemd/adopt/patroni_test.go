@@ -76,16 +76,20 @@ func newShapedCluster(t *testing.T, s shape, minor string) *shapedCluster {
 			m.Write("/root/"+name, text, 0o600)
 		}
 	}
+
 	for _, h := range c.hosts {
 		h.install(strings.Join(founders, ","))
 		h.m.RaiseCPUShare() // Patroni demotes its primary if etcd is slow for ten seconds, whatever the cause
 	}
+
 	for _, m := range machines {
 		m.Run("systemctl", "enable", "--now", "--no-block", s.unit)
 	}
+
 	for _, m := range machines {
 		systemd.WaitActive(m)
 	}
+
 	if s.auth { // like Pigsty, which gives each Patroni cluster a user that can access only its keys
 		for _, args := range []string{
 			"user add patroni:secret", "role add patroni", "role grant-permission patroni --prefix readwrite /service/test/",
@@ -94,6 +98,7 @@ func newShapedCluster(t *testing.T, s shape, minor string) *shapedCluster {
 			c.Shell(c.first, c.anonymousEtcdctl(c.first)+args, "0")
 		}
 	}
+
 	return c
 }
 
@@ -132,22 +137,27 @@ func (c *shapedCluster) startPatroni() {
 		for _, h := range c.hosts {
 			section += "  - " + h.m.Addr + ":2379\n"
 		}
+
 		section += fmt.Sprintf("  protocol: https\n  cacert: %[1]s/ca.crt\n  cert: %[1]s/client.crt\n  key: %[1]s/client.key\n", dir)
 		for name, text := range c.clientFiles() {
 			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 				c.Fatal(err)
 			}
 		}
+
 		if c.shape.auth {
 			section += "  username: patroni\n  password: secret\n"
 		}
+
 		return section
 	})
+
 	c.Cleanup(func() {
 		if c.Failed() {
 			c.Logf("Patroni's log:\n%s", regexp.MustCompile(`.*no action.*\n`).ReplaceAllString(c.patroni.Log(), ""))
 		}
 	})
+
 	c.awaitPatroni()
 	c.write(`put /service/test/config '{"ttl":30,"retry_timeout":10,"loop_wait":2}'`)
 	c.awaitPatroni() // a new TTL needs a new lease
@@ -174,14 +184,17 @@ func (c *shapedCluster) invariants() string {
 	if err != nil {
 		c.Fatal(err)
 	}
+
 	all := "PostgreSQL's start time and timeline: " + primary + "\n"
 	for _, key := range []string{"/service/test/leader", "/service/test/config"} {
 		all += c.first.Shell(c.etcdctl(c.first) + "get --write-out=fields " + key + ` | grep -E '^"(Key|ModRevision|Value)"'`)
 	}
+
 	all += c.first.Shell(c.etcdctl(c.first) + "member list")
 	for _, h := range c.hosts {
 		all += h.fingerprint()
 	}
+
 	return all
 }
 

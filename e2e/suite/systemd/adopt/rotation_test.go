@@ -25,9 +25,11 @@ func TestSystemdOntoSecret(t *testing.T) {
 		}
 		h.Boot()
 	}
+
 	for _, h := range hosts {
 		systemd.WaitActive(h)
 	}
+
 	load := f.StartWriter(hosts)
 	old, next := secret.New().Reveal(), secret.New().Reveal()
 	takeStep(f, hosts, "from-http trust", fmt.Sprintf(`umask 077; echo %s >%s; echo ELASTIC_ETCD_SECRET_FILE=%[2]s >>%s
@@ -58,6 +60,7 @@ func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string)
 			}
 		}
 	}
+
 	typed(rotate, "78", "elastic-etcd secret new >>"+file)
 	first.Shell("elastic-etcd client add app --prefix /app/ --out /root/app")
 	for _, h := range hosts {
@@ -66,6 +69,7 @@ func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string)
 			h.Shell("echo " + next + " >>" + file)
 		}
 	}
+
 	typed(rotate+" --dry-run", "0", "would run step 1 of 3", "would stop", renew)
 	typed(rotate, "78", odd.Name, "not signed with the secret")
 	odd.Shell("echo " + next + " >>" + file)
@@ -80,6 +84,7 @@ func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string)
 	if line := first.Shell("head -n 1 " + file); strings.Contains(line, next) {
 		f.Error("a host has acted before all had agreed")
 	}
+
 	odd.Run("sh", "-ec", byHand)
 	odd.Shell("rm -r " + dropIn + " && systemctl daemon-reload")
 	typed(rotate+" --clients-have=both-cas", "78", renew, "--clients-have=new-certificates")
@@ -99,6 +104,7 @@ func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string)
 	if out := odd.Shell("elastic-etcd secret ca 2>&1"); strings.Count(out, "BEGIN CERTIFICATE") != 1 || !strings.Contains(out, "is ignored") {
 		f.Errorf("with the old file, secret ca prints:\n%s", out)
 	}
+
 	if out := odd.Shell(rotate + " 2>&1 || true"); !strings.Contains(out, "no rotation is under way") {
 		f.Errorf("with the old file, secret rotate prints:\n%s", out)
 	}
@@ -134,5 +140,6 @@ func nextStep(f *systemd.Fleet, m *machine.Machine, want string) string {
 	if p := status.Rotation; err != nil || strings.TrimSpace(p.Procedure+" "+p.Next) != want {
 		f.Fatalf("want the step %q: %v\n%s", want, err, out)
 	}
+
 	return strings.Join(status.Rotation.Commands, "\n")
 }

@@ -20,10 +20,12 @@ func TestSystemdSigningSecret(t *testing.T) {
 			t.Error("that warning is wrong")
 		}
 	}
+
 	installTimersAndSecret(all...)
 	for _, m := range all {
 		m.Boot()
 	}
+
 	f.WantHealthy(members)
 	f.Shell(a, adoptAll, "0")
 	systemd.RetryScript(a, "elastic-etcd maintain")
@@ -59,6 +61,7 @@ func TestSystemdSigningSecret(t *testing.T) {
 	if etcdRuns(all) != runs {
 		t.Error("the rotation has restarted etcd")
 	}
+
 	for _, m := range all {
 		f.Shell(m, "cmp next.secret /etc/elastic-etcd/secret", "0")
 		systemd.RetryScript(m, "systemctl start elastic-etcd-maintain.service")

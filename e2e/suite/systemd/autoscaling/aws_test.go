@@ -48,6 +48,7 @@ func TestAWSUserData(t *testing.T) {
 	if installed := first.Shell("dpkg-query -W good bad 2>/dev/null || true"); installed != "good\t1\n" {
 		t.Errorf("the host has installed %q", installed)
 	}
+
 	first.Shell("! grep complete-lifecycle-action /root/aws.log && rm /root/aws.log")
 	first.RebootCleanly()
 	g.waitForCall(first, "record-lifecycle-action-heartbeat")
@@ -58,6 +59,7 @@ func TestAWSUserData(t *testing.T) {
 		g.waitForCall(m, "complete-lifecycle-action --lifecycle-action-result CONTINUE --region eu-west-1 "+
 			"--auto-scaling-group-name etcd --lifecycle-hook-name voter --instance-id "+m.Name)
 	}
+
 	g.waitForStatus()
 	g.WantContains(first.Shell("openssl s_client -connect "+first.Addr+":2379 </dev/null 2>/dev/null | openssl x509 -noout -ext subjectAltName"), loadBalancer)
 }

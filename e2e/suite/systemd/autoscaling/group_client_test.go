@@ -47,6 +47,7 @@ func (g *group) connect() (c *clientv3.Client) {
 	if err != nil {
 		g.Fatal(err)
 	}
+
 	config := clientv3.Config{
 		Endpoints: endpointsOf(g.hosts), Username: "app", Password: strings.TrimSpace(string(file("password"))),
 		TLS:    &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()},
@@ -58,6 +59,7 @@ func (g *group) connect() (c *clientv3.Client) {
 		c, err = clientv3.New(config)
 		return err
 	})
+
 	g.Cleanup(func() { _ = c.Close() })
 	return c
 }
@@ -86,6 +88,7 @@ func (g *group) waitForVoters() (ids []uint64) {
 		if err != nil {
 			return err
 		}
+
 		var voters []string
 		ids = nil
 		for _, member := range list.Members {
@@ -94,11 +97,14 @@ func (g *group) waitForVoters() (ids []uint64) {
 				voters = append(voters, member.ClientURLs...)
 			}
 		}
+
 		if slices.Sort(voters); len(ids) != len(want) || !slices.Equal(voters, want) {
 			return fmt.Errorf("the members are %v", list.Members)
 		}
+
 		return nil
 	})
+
 	g.waitForWrite()
 	return slices.Sorted(slices.Values(ids))
 }
@@ -135,8 +141,10 @@ func (g *group) wantNoWriteLost() {
 		got, err = g.app.Get(ctx, "w/", clientv3.WithPrefix())
 		return err
 	})
+
 	if lost := systemd.LostKeys(got, n); len(lost) > 0 {
 		g.Errorf("of %d acknowledged writes, these are lost: %q", n, lost)
 	}
+
 	g.Logf("%d writes were acknowledged, and their longest pause was %s", n, time.Duration(g.app.writer.LongestPause.Load()).Round(100*time.Millisecond))
 }

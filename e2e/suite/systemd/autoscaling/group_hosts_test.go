@@ -97,10 +97,12 @@ func (g *group) fillUserData(flags []string) string {
 	if g.bucket == nil {
 		file = "service-and-rclone.yaml"
 	}
+
 	example, err := os.ReadFile(repo.Path("contrib/cloud-config/" + file))
 	if err != nil {
 		g.Fatal(err)
 	}
+
 	systemd.PutFile(g.operator, "/root/"+file, strings.NewReplacer(
 		"@REPOSITORY_URL@", "https://packages.example.org", // never contacted, because the image has the packages
 		"@DISCOVERY_URL@", g.discovery,
@@ -137,14 +139,17 @@ func (g *group) image() *machine.Machine {
 		}
 		m.Write(strings.TrimPrefix(unit, repo.Path("contrib/systemd")), string(text), 0o644)
 	}
+
 	m.Write("/etc/systemd/system/elastic-etcd-maintain.timer.d/soon.conf", "[Timer]\nOnActiveSec=\nOnActiveSec=10s\nOnUnitInactiveSec=10s\nRandomizedDelaySec=2s\n", 0o644)
 	m.Write(systemd.ConfigFile+".d/health.conf", "ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381\n", 0o644)
 	if g.bucket != nil {
 		g.bucket.GiveKeys(m)
 	}
+
 	if g.hostKeys != nil {
 		m.Write(bucket.DefaultCredentialsFile, credentialsFile(g.hostKeys), 0o600)
 	}
+
 	g.seedCloudInit(m)
 	return m
 }

@@ -40,6 +40,7 @@ func (g *group) launchAndWaitForSignal() {
 		_, err := m.Try("systemctl", "is-active", "etcd")
 		return err
 	})
+
 	checker := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true,
 		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return g.Dial(ctx, addr) },
@@ -82,10 +83,12 @@ func TestGroupTerminateFirst(t *testing.T) {
 	for _, m := range g.hosts {
 		m.Run("systemctl", "start", "elastic-etcd-maintain.service") // the history begins with the first sample
 	}
+
 	for range 3 {
 		g.terminate(g.hosts[0])
 		g.launchAndWaitForSignal()
 	}
+
 	g.waitForVoters()
 	g.wantNoWriteLost()
 	g.wantNoRestart()
@@ -107,6 +110,7 @@ func (g *group) wantOnlyPlannedEvents(terminations int) {
 		}
 		return nil
 	})
+
 	text, _ := g.ask("doctor")
 	g.Logf("doctor printed\n%s", text)
 	for _, incident := range report.Incidents {
@@ -187,6 +191,7 @@ func TestGroupPowerCycles(t *testing.T) {
 		g.powerOn(hosts...)
 		g.waitForVoters()
 	}
+
 	g.wantNoWriteLost()
 }
 
@@ -228,6 +233,7 @@ func TestGroupRestore(t *testing.T) {
 		}
 		return nil
 	})
+
 	systemd.PutFile(first, "/root/etcd-backup.key", g.operator.Run("cat", "/root/etcd-backup.key"))
 	g.Shell(first, "rclone copy '"+g.remote()+snapshots[len(snapshots)-1]+"' download && systemctl stop etcd && "+
 		"elastic-etcd restore --identity etcd-backup.key download && systemctl start etcd", "0")

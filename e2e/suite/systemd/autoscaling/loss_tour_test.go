@@ -31,6 +31,7 @@ func TestGroupLosesLittle(t *testing.T) {
 			for _, m := range g.hosts {
 				m.PowerOff()
 			}
+
 			g.forget(g.hosts)
 			killed, written := time.Now(), g.app.writer.Stop()
 			g.proxy.drops.Store(nil)
@@ -45,9 +46,11 @@ func TestGroupLosesLittle(t *testing.T) {
 				got, err = g.app.Get(ctx, "w/", clientv3.WithPrefix())
 				return err
 			})
+
 			if holes := systemd.LostKeys(got, got.Count); len(holes) > 0 {
 				t.Fatalf("the restored data lacks %q", holes)
 			}
+
 			loss := killed.Sub(acknowledgedAt[got.Count]).Round(100 * time.Millisecond)
 			if t.Logf("lost the last %s: %d of %d writes", loss, written-got.Count, written); loss > c.goal {
 				t.Errorf("want at most %s", c.goal)
@@ -68,6 +71,7 @@ func (g minIOGroup) writeUntilSecondManifest() (acknowledgedAt []time.Time) {
 		}
 		return isManifest && len(manifests) > 1
 	}))
+
 	for start, ticks := time.Now(), time.Tick(10*time.Millisecond); len(manifests) < 2; <-ticks {
 		for int64(len(acknowledgedAt)) < g.app.writer.Acknowledged.Load() {
 			acknowledgedAt = append(acknowledgedAt, time.Now())
@@ -76,6 +80,7 @@ func (g minIOGroup) writeUntilSecondManifest() (acknowledgedAt []time.Time) {
 			g.Fatal("the hosts save no frequent snapshots")
 		}
 	}
+
 	return acknowledgedAt
 }
 

@@ -38,6 +38,7 @@ func TestBucketPolicy(t *testing.T) {
 	if err := store.Root.RemoveObject(t.Context(), minio.Bucket, token.Prefix+"/token.json", s3.RemoveObjectOptions{}); err != nil {
 		t.Fatal(err)
 	}
+
 	first.Run("systemctl", "start", "--no-block", "elastic-etcd-maintain.service")
 	waitForObject("token.json")
 	systemd.RetryScript(first, "AWS_EC2_METADATA_DISABLED=true elastic-etcd snapshot save --frequent | grep unchanged")
@@ -47,6 +48,7 @@ func TestBucketPolicy(t *testing.T) {
 	if parts := proxy.parts.Load(); parts < 2 {
 		t.Fatalf("the last voter has uploaded %d parts", parts)
 	}
+
 	proxy.isHeartbeatOld.Store(true)
 
 	g.launch(1)
@@ -54,9 +56,11 @@ func TestBucketPolicy(t *testing.T) {
 	if _, err := g.ask("restore --remote --identity etcd-backup.key --yes"); err != nil {
 		t.Fatal(err)
 	}
+
 	if keys := strings.Fields(second.Shell(etcdctl + "get --prefix --keys-only big/")); len(keys) != 20 {
 		t.Errorf("the restored cluster has the keys %q", keys)
 	}
+
 	wantDenied(t, store, g.hostKeys, token.Prefix)
 }
 
@@ -82,6 +86,7 @@ func newMinIOGroup(t *testing.T, size int, flags ...string) minIOGroup {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	g.hostKeys = store.RoleEnv(t, repo.Template(t, "contrib/opentofu/aws/group/bucket-policy.json.tftpl",
 		map[string]string{"partition": "aws", "bucket": minio.Bucket, "prefix": token.Prefix}))
 	return minIOGroup{g, store, proxy, token}
@@ -111,6 +116,7 @@ func (g *group) forwardBucketTo(store *minio.Server) *forwarder {
 		}
 		return nil
 	}
+
 	g.bucket = g.ServeBucket()
 	g.bucket.SetFault(func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
 		if drops := f.drops.Load(); drops != nil && (*drops)(r) {
@@ -118,6 +124,7 @@ func (g *group) forwardBucketTo(store *minio.Server) *forwarder {
 		}
 		proxy.ServeHTTP(w, r)
 	})
+
 	return f
 }
 
@@ -136,6 +143,7 @@ func wantDenied(t *testing.T, store *minio.Server, keys environ.Vars, prefix str
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, overwrite := host.PutObject(t.Context(), minio.Bucket, "packages/etcd/a.deb", strings.NewReader("a"), 1, s3.PutObjectOptions{})
 	for what, err := range map[string]error{
 		"delete the token": host.RemoveObject(t.Context(), minio.Bucket, prefix+"/token.json", s3.RemoveObjectOptions{}),

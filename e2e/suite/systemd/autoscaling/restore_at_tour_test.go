@@ -20,6 +20,7 @@ func TestGroupRestoresAMoment(t *testing.T) {
 		})
 		return strings.TrimSpace(out)
 	}
+
 	revision := onMember(`etcdctl put /city right -w fields | sed -n 's/"Revision" : //p'`)
 	onMember("etcdctl put /city wrong")
 	for _, m := range g.hosts {
@@ -28,6 +29,7 @@ func TestGroupRestoresAMoment(t *testing.T) {
 			return err
 		})
 	}
+
 	onMember("etcdctl put /city worse")
 	g.terminate(g.hosts...)
 	faults.ageHeartbeat()
@@ -36,10 +38,12 @@ func TestGroupRestoresAMoment(t *testing.T) {
 	if strings.Count(log, "/city") != 3 {
 		t.Errorf("want three changes: %s", log)
 	}
+
 	g.wantRestore(0, "revision "+revision+" of the snapshot", "--yes", "--at="+revision)
 	if got := onMember("etcdctl get /city --print-value-only"); got != "right" {
 		t.Errorf("got %q", got)
 	}
+
 	g.wantRestore(0, "has changed nothing", "--yes", "--at="+revision)
 	g.wantRestore(78, "would be a second one", "--yes")
 }

@@ -28,6 +28,7 @@ func TestRestoreWithoutLogin(t *testing.T) {
 		_, err := g.hosts[0].Try("sh", "-c", register)
 		return err
 	})
+
 	g.terminate(g.hosts...)
 	g.app.writer.Stop()
 	g.wantStopBeforeUpload()
@@ -41,15 +42,18 @@ func TestRestoreWithoutLogin(t *testing.T) {
 	for i := range outputs {
 		wg.Go(func() { outputs[i] = g.runAsOperator(command + " --yes") })
 	}
+
 	wg.Wait()
 	all := strings.Join(outputs[:], "\n")
 	t.Log(all)
 	if !strings.Contains(all, "exit status 0") || strings.Contains(all, "exit status 75") {
 		t.Fatal("want one command to succeed, and the other one to follow it or to find the cluster")
 	}
+
 	if !strings.Contains(all, "delete /service/pg/members/db1") {
 		t.Error("the operator does not see the writes that hold Patroni's election")
 	}
+
 	g.wantRestores(1)
 	g.wantNoWriteLost()
 }
@@ -134,6 +138,7 @@ func (g *group) addBucketFaults() *bucketFaults {
 		if isDownload && f.revivesAtDownload.Load() {
 			f.revived.Store(true)
 		}
+
 		switch {
 		case isDownload && f.stallsDownloads.Load():
 			f.stalled.Add(1)
@@ -156,5 +161,6 @@ func (g *group) addBucketFaults() *bucketFaults {
 			server.ServeHTTP(w, r)
 		}
 	})
+
 	return f
 }

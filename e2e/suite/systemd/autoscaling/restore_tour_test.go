@@ -19,6 +19,7 @@ func TestRestoreNotBesideUnreachableCluster(t *testing.T) {
 	for _, m := range g.hosts {
 		cut += "ip route replace unreachable " + m.Addr + "\n"
 	}
+
 	g.operator.Shell(cut)
 	isolated := g.image()
 	isolated.Write("/usr/local/bin/cut-off", cut, 0o755)
@@ -36,6 +37,7 @@ func TestRestoreNotBesideUnreachableCluster(t *testing.T) {
 	if journal := isolated.Journal("--unit=" + restoreUnit); strings.Contains(journal, "offers to restore") {
 		t.Errorf("the new host has offered a restore:\n%s", journal)
 	}
+
 	g.wantRestores(0)
 	g.waitForWrite()
 }
@@ -63,10 +65,12 @@ func TestRestoreAfterLostQuorum(t *testing.T) {
 		}
 		return nil
 	})
+
 	g.operator.Shell("kill -INT $(cat /root/pid)")
 	if said := <-output; !strings.Contains(said, "had no quorum") || !strings.Contains(said, "interrupted") {
 		t.Fatalf("want a warning about the quorum, and an interruption:\n%s", said)
 	}
+
 	faults.stallsDownloads.Store(false)
 	first.Run("systemctl", "kill", "--signal=KILL", restoreUnit)
 	g.waitFor("etcd's unit to wait again", func() error {
@@ -75,6 +79,7 @@ func TestRestoreAfterLostQuorum(t *testing.T) {
 		}
 		return nil
 	})
+
 	g.waitForRestoreAdvice()
 
 	faults.revivesAtDownload.Store(true)

@@ -16,6 +16,7 @@ func TestShutdownDuringStart(t *testing.T) {
 	for range 3 {
 		g.launchWithEndlessStart()
 	}
+
 	g.waitForStatus()
 	last := g.hosts[0]
 
@@ -25,6 +26,7 @@ func TestShutdownDuringStart(t *testing.T) {
 		last.RebootCleanly()
 		g.waitForStatus()
 	}
+
 	if journal := last.Journal("--unit=" + generator.HoldUnit); strings.Count(journal, "reason=hold-done") != 2 {
 		t.Errorf("%s did not take the restart lock before each of two reboots:\n%s", last.Name, journal)
 	}

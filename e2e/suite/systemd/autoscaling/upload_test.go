@@ -49,6 +49,7 @@ func TestUploadToS3(t *testing.T) {
 		_, err := m.Try("rclone", "version")
 		return err
 	})
+
 	m.WaitFor("an uploaded snapshot", "elastic-etcd-snapshot.service", func() error {
 		if _, err := m.Try("systemctl", "start", "elastic-etcd-snapshot.service"); err != nil {
 			return err
@@ -70,6 +71,7 @@ func (s *objectStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodPut && key != "/" {
 		s.objects[key], _ = io.ReadAll(r.Body) // rclone compares the checksum
 	}
+
 	object, exists := s.objects[key]
 	switch {
 	case exists:

@@ -41,6 +41,7 @@ func (l *life) loadCredentials(h *host, dir string) {
 	for _, name := range []string{"ca.pem", "client.pem", "client-key.pem"} {
 		files[name] = []byte(h.Run("cat", dir+"/"+name))
 	}
+
 	pair, err := tls.X509KeyPair(files["client.pem"], files["client-key.pem"])
 	l.must(err)
 	roots := x509.NewCertPool()
@@ -144,6 +145,7 @@ func (e endpoint) request(ctx context.Context, method, path string) (string, err
 	if e.tls != nil {
 		scheme = "https://"
 	}
+
 	request, err := http.NewRequestWithContext(ctx, method, scheme+e.addr+path, nil)
 	if err != nil {
 		return "", err
@@ -161,5 +163,6 @@ func (e endpoint) request(ctx context.Context, method, path string) (string, err
 	if response.StatusCode >= http.StatusMultipleChoices {
 		return "", fmt.Errorf("%s: %s", response.Status, body)
 	}
+
 	return string(body), err
 }

@@ -41,6 +41,7 @@ func (l *life) check(after step) {
 	if l.kind.hasPatroni {
 		l.checkPatroni(after)
 	}
+
 	if !l.isDetached {
 		l.checkDoctor()
 	}
@@ -99,6 +100,7 @@ func (l *life) memberOf(h *host) (member *etcdserverpb.Member) {
 		member = list.Members[i]
 		return nil
 	})
+
 	return member
 }
 
@@ -127,6 +129,7 @@ func (l *life) checkKeys(at endpoint) {
 		got, err = c.Get(ctx, "w/", clientv3.WithPrefix())
 		return err
 	})
+
 	if lost := systemd.LostKeys(got, acknowledged); len(lost) > 0 {
 		l.Fatalf("%s: of %d acknowledged writes, these are lost: %q", at, acknowledged, lost)
 	}
@@ -144,6 +147,7 @@ func (l *life) checkMetrics(h *host) {
 	if l.kind.hasMetricsPort {
 		at.addr = h.Addr + ":2381"
 	}
+
 	metrics := l.fetch(at, http.MethodGet, "/metrics")
 
 	if minor := l.printed(metrics, `\netcd_server_version\{server_version="(\d+\.\d+)`); minor != l.want.minor {

@@ -48,6 +48,7 @@ func (l *life) isTrue(r risk, on *host) bool {
 	case "slow-syncs", "timeouts-too-short": // etcd measures these, and the test machine may be busy
 		return true
 	}
+
 	return false
 }
 
@@ -74,8 +75,10 @@ func (l *life) risksOn(h *host) (risks []risk) {
 		if !report.Quorum || slices.ContainsFunc(risks, risk.isTimeout) {
 			return fmt.Errorf("it reports %+v", report)
 		}
+
 		return nil
 	})
+
 	return risks
 }
 

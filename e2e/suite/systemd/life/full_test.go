@@ -31,6 +31,7 @@ func (l *life) fillDatabase() {
 			l.Error(err)
 		}
 	})
+
 	l.types(coordinator, line+" --yes")
 	l.want.quota = 1e9
 	otherOperator.Wait()

@@ -82,6 +82,7 @@ func (l *life) adopt() {
 	} else {
 		l.bootstrapByHand("http")
 	}
+
 	l.startApplications()
 
 	for _, h := range l.members {
@@ -126,6 +127,7 @@ func (l *life) adoptAndMoveToTLS() {
 	for _, h := range l.members {
 		l.follow(h, tlsPage, "### Move a running cluster onto a secret")
 	}
+
 	editAndRestart(`sed -i -E '/LISTEN_CLIENT_URLS/s|http:([^,]*)|&,https:\1|g' /etc/default/etcd`)
 	editAndRestart("sed -i /PEER_URLS/d /etc/default/etcd")
 

@@ -29,6 +29,7 @@ func (l *life) startPatroni() {
 		p.section = l.writePatroniFiles(dir)
 		return p.section
 	})
+
 	l.awaitPrimary()
 
 	// Twice the default retry_timeout, because Patroni demotes its primary if etcd is slow, whatever the cause. The ttl is
@@ -73,11 +74,14 @@ func (l *life) hostUsedByPatroni() (used *host) {
 				used, most = h, n
 			}
 		}
+
 		if used == nil {
 			return errors.New("it has no connection")
 		}
+
 		return nil
 	})
+
 	return used
 }
 
@@ -99,6 +103,7 @@ func (l *life) awaitPrimary() (primary string) {
 		primary, err = p.TryQuery(ctx, "select pg_postmaster_start_time(), left(pg_walfile_name(pg_current_wal_lsn()), 8)")
 		return err
 	})
+
 	return primary
 }
 

@@ -49,6 +49,7 @@ func (l *life) setQuota(bytes int64) {
 	if strings.HasSuffix(place, ".service") {
 		place = "ExecStart= of etcd.service"
 	}
+
 	l.WantContains(out, place)
 
 	for _, h := range l.members {
@@ -56,6 +57,7 @@ func (l *life) setQuota(bytes int64) {
 			l.types(h, "sed -i /quota.backend.bytes/Id "+l.kind.settingsFile)
 		}
 	}
+
 	l.types(l.anyMember(), l.manual("docs/restart.md", "## Restart all members")+" --if-changed")
 }
 
@@ -218,6 +220,7 @@ func (l *life) restoreOnNewHosts() {
 		systemd.RetryScript(fresh[0].Machine, "systemctl start elastic-etcd-maintain.service && ! systemctl list-jobs | grep snapshot")
 		l.types(fresh[0], advice[1])
 	}
+
 	l.typesOnAll(fresh[1:], l.setupLine("docs/disaster.md", "Then set up the other hosts", fresh))
 	l.restartApplications()
 }
@@ -235,6 +238,7 @@ func (l *life) rotateSecret() {
 		line = l.rotateUntilPause(coordinator, line) // the applications get both CAs
 		line = l.rotateUntilPause(coordinator, line) // and then new certificates
 	}
+
 	l.types(coordinator, line)
 
 	want := l.workstation.Shell("sed -i '$!d' /root/etcd.secret; cat /root/etcd.secret")

@@ -38,10 +38,12 @@ func TestSystemdConfined(t *testing.T) {
 		for unit := range units {
 			m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/")+unit, "/etc/systemd/system/"+unit)
 		}
+
 		m.Boot()
 		if got := m.Run("elastic-etcd"); got != "refused:.\n" {
 			f.Fatalf("without a unit: %s", got)
 		}
+
 		for unit, refused := range units {
 			_, _ = m.Try("systemctl", "start", unit) // the program exits, so the start may fail
 			_, _ = m.Try("systemctl", "stop", unit)

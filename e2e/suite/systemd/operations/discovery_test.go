@@ -22,6 +22,7 @@ func TestSystemdDiscovery(t *testing.T) {
 		for _, unit := range []string{"elastic-etcd-discovery.service", "elastic-etcd-discovery.socket"} {
 			m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/")+unit, "/etc/systemd/system/"+unit)
 		}
+
 		m.Boot()
 		m.Run("systemctl", "start", "elastic-etcd-discovery.service")
 		tokenIsMade(f, m)
@@ -52,18 +53,22 @@ func keyOfRootIsServed(f *systemd.Fleet, m *machine.Machine) {
 		systemd.PutFile(m, "/etc/elastic-etcd/"+to, string(pem))
 		m.Run("chmod", "600", "/etc/elastic-etcd/"+to)
 	}
+
 	const unit = "elastic-etcd-discovery.service"
 	lines := []string{"[Service]"}
 	for _, line := range credentialLine.FindAllStringSubmatch(m.Run("cat", "/etc/systemd/system/"+unit), -1) {
 		lines = append(lines, line[1])
 	}
+
 	dropIn := strings.Join(lines, "\n") + "\n"
 	if len(lines) != 5 {
 		f.Fatalf("the lines for certificate and key are %q", dropIn)
 	}
+
 	if systemd.Version(f.T, m) < 250 {
 		dropIn = strings.ReplaceAll(dropIn, "%d", "/run/credentials/"+unit)
 	}
+
 	systemd.PutFile(m, "/etc/systemd/system/"+unit+".d/tls.conf", dropIn)
 	m.Run("systemctl", "daemon-reload")
 	m.Run("systemctl", "restart", unit)

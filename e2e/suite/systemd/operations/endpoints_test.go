@@ -24,6 +24,7 @@ func TestSystemdEndpoints(t *testing.T) {
 	for _, unit := range []string{"endpoints.service", "endpoints.timer"} {
 		client.Copy(units+unit, "/etc/systemd/system/elastic-etcd-"+unit)
 	}
+
 	client.Shell(`mkdir -p /etc/elastic-etcd && install -o 65533 -g 65533 -m 640 /dev/null /etc/app.env
 printf '#!/bin/sh\nexec systemctl start app.service\n' >/etc/start-app && chmod 755 /etc/start-app
 printf '[Service]\nType=oneshot\nEnvironmentFile=/etc/app.env\nExecStart=/bin/sh -c "printenv ETCDCTL_ENDPOINTS >/run/app"\n' >/etc/systemd/system/app.service`)

@@ -33,6 +33,7 @@ func TestSystemdLeave(t *testing.T) {
 		staysAway(f, gone)
 		f.WantHealthy(hosts)
 	}
+
 	_, _ = gone.Try("systemctl", "enable", "--now", "etcd.service") // an attempt that exits with 75 fails, and is retried
 	gone.WaitFor("the host to come back as a member", "etcd.service", func() error {
 		if names := f.Members(hosts[0]); len(names) != 2 {
@@ -40,6 +41,7 @@ func TestSystemdLeave(t *testing.T) {
 		}
 		return nil
 	})
+
 	f.WantHealthy([]*machine.Machine{hosts[0], gone})
 }
 
@@ -58,12 +60,14 @@ func leaves(f *systemd.Fleet, m *machine.Machine) {
 	if said := m.Shell(leaveAsDocumented); !strings.Contains(said, "disable its etcd") {
 		f.Fatalf("it does not say what to do next: %s", said)
 	}
+
 	m.WaitFor("the removed etcd to exit", "etcd.service", func() error {
 		if state := systemd.EtcdProperty(m, "ActiveState"); state != "inactive" {
 			return errors.New("it is " + state)
 		}
 		return nil
 	})
+
 	if result, restarts := systemd.EtcdProperty(m, "Result"), systemd.EtcdProperty(m, "NRestarts"); result != "success" || restarts != before {
 		f.Fatalf("etcd exited with the result %s after %s restarts, %s before\n%s", result, restarts, before, m.Shell("journalctl -u etcd.service -n 60 --no-pager"))
 	}

@@ -56,6 +56,7 @@ func operate(f *systemd.Fleet) *operated {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	o, token := &operated{Fleet: f}, f.NewToken(3)
 	for range 3 {
 		m := f.NewHost(token, "ELASTIC_ETCD_TIMEOUT=2m")
@@ -66,9 +67,11 @@ func operate(f *systemd.Fleet) *operated {
 		m.Boot()
 		o.hosts = append(o.hosts, m)
 	}
+
 	for _, m := range o.hosts {
 		systemd.WaitActive(m)
 	}
+
 	f.WantHealthy(o.hosts)
 	f.WriteKey(o.hosts[0])
 	return o
@@ -210,6 +213,7 @@ func (o *operated) recoverFirst() {
 	for _, m := range []*machine.Machine{planned, first} {
 		o.FollowManual(m, "docs/reference/recovery-details.md", "**1. Stop etcd on all hosts")
 	}
+
 	o.FollowManual(first, "docs/reference/recovery-details.md", "**2. Collect.")
 	plan := o.FollowManual(first, "docs/reference/recovery-details.md", "**3. ", "n2", planned.Name, "n3", behind.Name)
 	id := strings.TrimPrefix(regexp.MustCompile(`--confirm \w+`).FindString(plan), "--confirm ")
@@ -243,6 +247,7 @@ func TestOperationsApt(t *testing.T) {
 		f.Configure(m, token)
 		m.Shell("systemctl mask etcd; " + systemd.InstallEtcd + "; systemctl unmask etcd; systemctl enable --now --no-block etcd")
 	}
+
 	f.WantHealthy(hosts)
 	m := hosts[0]
 	m.Shell(newerEtcd + "apt-mark hold etcd-server")
@@ -252,6 +257,7 @@ func TestOperationsApt(t *testing.T) {
 	if systemd.EtcdProperty(m, "InvocationID") == before {
 		t.Error("the package does not restart etcd")
 	}
+
 	f.WantHealthy(hosts)
 }
 

@@ -31,6 +31,7 @@ func TestSystemdPlainCommands(t *testing.T) {
 	} {
 		f.WantCommand(m, "elastic-etcd "+c.line, c.code, c.says)
 	}
+
 	f.WantCommand(m, "setpriv --reuid=65533 --regid=65533 --clear-groups elastic-etcd status", "3", "run this command with sudo")
 	startsAlone(f, m)
 	measured(f, m)

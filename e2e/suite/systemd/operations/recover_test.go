@@ -28,6 +28,7 @@ func TestSystemdRecover(t *testing.T) {
 	for _, h := range lost {
 		h.PowerOff()
 	}
+
 	printed := regexp.MustCompile(`elastic-etcd recover --lost=\S+`).FindString(f.Shell(survivor, "elastic-etcd status", "75"))
 	f.Shell(survivor, printed+" </dev/null", "78", "PLAN", "pass --yes")
 	f.Shell(survivor, "echo n | script -qec '"+command+"' /dev/null", "78", "[y/N]", "nothing was changed")
@@ -52,6 +53,7 @@ func TestSystemdRecover(t *testing.T) {
 		members = append(members, fresh)
 		f.WantHealthy(members)
 	}
+
 	t.Logf("%s from recover to three healthy voters", time.Since(start).Round(time.Second))
 	f.WantKey(members[2])
 	f.Shell(survivor, command, "0", "already recovered", "accepts writes")

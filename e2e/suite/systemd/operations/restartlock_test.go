@@ -20,12 +20,15 @@ func TestSystemdHold(t *testing.T) {
 		m.Link("../elastic-etcd-hold.service", "/etc/systemd/system/multi-user.target.wants/elastic-etcd-hold.service")
 		hosts = append(hosts, m)
 	}
+
 	for _, m := range hosts {
 		m.Boot()
 	}
+
 	for _, m := range hosts {
 		systemd.WaitActive(m)
 	}
+
 	f.WantHealthy(hosts)
 	hosts[2].PowerOff()
 	systemd.BeginHeldShutdown(hosts[0])

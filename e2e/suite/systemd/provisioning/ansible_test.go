@@ -45,12 +45,15 @@ END`)
 	if strings.Contains(out+m.Run("journalctl", "--no-pager"), "test-secret-key") {
 		f.Errorf("the secret key is in the journal, or in the output:\n%s", out)
 	}
+
 	if m.Shell(invocation) != before {
 		f.Errorf("the settings for the backups have restarted etcd")
 	}
+
 	if mode := m.Shell("stat -c %a /etc/elastic-etcd/bucket-credentials"); mode != "600\n" {
 		f.Errorf("the keys have the mode %s", mode)
 	}
+
 	m.Shell("systemctl start elastic-etcd-snapshot.service || ! journalctl -u elastic-etcd-snapshot.service")
 	f.WantContains(m.Shell("elastic-etcd snapshot save --frequent"), "turned off")
 	if len(store.Snapshots()) == 0 {

@@ -40,10 +40,12 @@ func TestSystemdContainers(t *testing.T) {
 		})
 		m.Run("systemctl", "start", "--no-block", "etcd")
 	}
+
 	hosts := []*machine.Machine{plain, docker, podman}
 	for _, m := range hosts {
 		systemd.WaitActive(m)
 	}
+
 	f.WantHealthy(hosts)
 	podman.Run("test", "-d", "/srv/etcd/member")
 
@@ -84,6 +86,7 @@ ETCD_INITIAL_CLUSTER_STATE=new
 	for _, file := range []string{"elastic-etcd-hold.service", "libpod-.scope.d/10-elastic-etcd-hold.conf"} {
 		m.Copy(units+file, "/etc/systemd/system/"+file)
 	}
+
 	// A test machine has no firewall, may lack cgroup controllers, and its root file system is already an overlay.
 	m.Write("/etc/docker/daemon.json", `{"bridge": "none", "iptables": false, "ip-forward": false, "storage-driver": "vfs"}`, 0o644)
 	m.Write("/etc/containers/storage.conf", "[storage]\ndriver = \"vfs\"\nrunroot = \"/run/containers/storage\"\ngraphroot = \"/var/lib/containers/storage\"\n", 0o644)

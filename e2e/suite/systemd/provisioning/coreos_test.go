@@ -32,6 +32,7 @@ func TestCoreOSEtcd2(t *testing.T) {
 	if f.Etcd, err = etcds.Binary("2.3"); err != nil {
 		t.Fatal(err)
 	}
+
 	userData := filled(f, "cloud-config/coreos-etcd2.yaml", f.NewToken(3))
 	hosts := []*machine.Machine{bootCoreOS(f, userData), bootCoreOS(f, userData), bootCoreOS(f, userData)}
 	wantEtcd2Voters(hosts)
@@ -64,6 +65,7 @@ func bootCoreOS(f *systemd.Fleet, userData string) *machine.Machine {
 	if err := yaml.Unmarshal([]byte(strings.ReplaceAll(userData, "$private_ipv4", m.Addr)), &c); err != nil {
 		f.Fatal(err)
 	}
+
 	m.Copy(f.Etcd, "/usr/bin/etcd2")
 	m.Copy(f.Elastic, "/opt/bin/elastic-etcd") // the download
 	m.Write("/usr/lib/systemd/system/etcd2.service", coreosEtcd2, 0o644)
@@ -73,10 +75,12 @@ func bootCoreOS(f *systemd.Fleet, userData string) *machine.Machine {
 	for _, file := range c.Files {
 		m.Write(file.Path, file.Content, 0o755)
 	}
+
 	settings := "[Service]\n"
 	for flag, value := range c.CoreOS.Etcd2 {
 		settings += fmt.Sprintf("Environment=ETCD_%s=%s\n", strings.ToUpper(strings.ReplaceAll(flag, "-", "_")), value)
 	}
+
 	m.Write("/etc/systemd/system/etcd2.service.d/20-cloudinit.conf", settings, 0o644)
 	for _, u := range c.CoreOS.Units {
 		if u.Content != "" {
@@ -86,12 +90,14 @@ func bootCoreOS(f *systemd.Fleet, userData string) *machine.Machine {
 			m.Write("/etc/systemd/system/"+u.Name+".d/"+d.Name, d.Content, 0o644)
 		}
 	}
+
 	m.Boot()
 	for _, u := range c.CoreOS.Units {
 		if u.Command != "" {
 			m.Run("systemctl", "--no-block", u.Command, u.Name)
 		}
 	}
+
 	return m
 }
 

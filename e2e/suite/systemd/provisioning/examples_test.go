@@ -47,6 +47,7 @@ func wantWhatSecretGives(f *systemd.Fleet, m *machine.Machine, tlsDir, secret st
 	if said, err := m.Try("sh", "-c", curl+"/version"); err == nil {
 		f.Errorf("%s answers a client without a certificate: %s", m.Name, said)
 	}
+
 	m.WaitFor("auth to be on", "e*etcd*", func() error {
 		// Only with auth does the gateway reject a certificate that has a CN.
 		if said, _ := m.Try("sh", "-c", curl+`/v3/kv/range -d '{"key": "a2V5"}'`+asMember); !strings.Contains(said, "CommonName") {
@@ -54,12 +55,14 @@ func wantWhatSecretGives(f *systemd.Fleet, m *machine.Machine, tlsDir, secret st
 		}
 		return nil
 	})
+
 	m.Shell("systemctl is-active elastic-etcd-maintain.timer && systemctl start elastic-etcd-maintain.service")
 	logs := m.Shell("journalctl -o export; cat /var/log/cloud-init*.log /proc/[0-9]*/environ /proc/[0-9]*/cmdline 2>/dev/null || true")
 	open := m.Shell("find /etc/elastic-etcd /run/elastic-etcd /run/cloud-init /var/lib/cloud /var/lib/elastic-etcd -type f -perm /044 -exec cat {} + 2>/dev/null || true")
 	if strings.Contains(logs+open, secret) {
 		f.Errorf("%s has the secret in a log, a process, or a file that others can read", m.Name)
 	}
+
 	if !strings.Contains(logs, "\x00ETCD_AUTO_COMPACTION_RETENTION=1h\x00") {
 		f.Errorf("the etcd of %s does not compact", m.Name)
 	}
@@ -85,6 +88,7 @@ func wantResultOfSetup(f *systemd.Fleet, m *machine.Machine, unit string) {
 			}
 		}
 	}
+
 	for _, change := range want.Changes {
 		switch change.Action {
 		case setup.InstallSecret, setup.Write: // compared above
@@ -96,6 +100,7 @@ func wantResultOfSetup(f *systemd.Fleet, m *machine.Machine, unit string) {
 			f.Errorf("setup does something that this test does not compare: %v", change)
 		}
 	}
+
 	m.Shell("systemctl is-active elastic-etcd-frequent.timer && systemctl start elastic-etcd-frequent.service")
 	m.Shell("systemctl cat elastic-etcd-secret@.service elastic-etcd-leave.service") // for a rotation, and for --group
 }

@@ -23,9 +23,11 @@ func TestFedoraCoreOS(t *testing.T) {
 		m.CopyTree(disk)
 		bootWithImage(f, m)
 	}
+
 	for _, m := range hosts {
 		systemd.WaitActive(m)
 	}
+
 	wantWhatSecretGives(f, hosts[0], hostTLSDir, secret)
 	wantResultOfSetup(f, hosts[0], "etcd.service")
 	wantContained(f, hosts[0], "podman", "systemd-etcd", hostTLSDir)
@@ -44,6 +46,7 @@ func TestGroupOfFedoraCoreOS(t *testing.T) {
 		m.Link("/usr/local/bin/elastic-etcd", "/usr/bin/elastic-etcd") // for the queries of the test
 		bootWithImage(f, m)
 	}
+
 	systemd.WaitActive(last)
 	systemd.WaitActive(other)
 	wantWhatSecretGives(f, last, hostTLSDir, g.secret)

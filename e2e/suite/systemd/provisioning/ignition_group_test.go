@@ -54,6 +54,7 @@ func (g group) wantBehaviour(unit string, last, other *machine.Machine) {
 	if restarts := systemd.UnitProperty(other, unit, "RestartForceExitStatus"); restarts != "0" {
 		g.Errorf("%s has RestartForceExitStatus=%s, so an evicted member stays down", unit, restarts)
 	}
+
 	other.Run("systemctl", "poweroff", "--no-block")
 	other.WaitOff()
 	wantVoters(last, 1)
@@ -68,6 +69,7 @@ func (g group) wantBehaviour(unit string, last, other *machine.Machine) {
 	if after := g.bucket.Snapshots(); len(before) == 0 || len(after) <= len(before) {
 		g.Fatalf("the bucket had the snapshots %q before the power-off, and has %q after it", before, after)
 	}
+
 	last.Copy(g.identity, "/root/etcd-backup.key")
 	last.Boot()
 	last.Shell("chmod 600 /root/etcd-backup.key && TMPDIR=/tmp elastic-etcd snapshot check --identity /root/etcd-backup.key '" + g.token + "'")

@@ -29,9 +29,11 @@ func TestIgnition(t *testing.T) {
 	for _, h := range hosts {
 		h.Boot()
 	}
+
 	for _, h := range hosts {
 		waitMember(h)
 	}
+
 	wantVoters(hosts[0], 3)
 	wantWhatSecretGives(f, hosts[0], flatcarTLSDir, secret)
 	wantResultOfSetup(f, hosts[0], "etcd-member.service")
@@ -106,12 +108,15 @@ func filled(f *systemd.Fleet, file, token string) string {
 	if strings.HasSuffix(file, ".bu") {
 		url = serve(f, dir)
 	}
+
 	for _, arch := range []string{"amd64", "arm64"} {
 		f.RunLocal("ln", "-s", f.Elastic, dir+"/elastic-etcd-v1-linux-"+arch)
 	}
+
 	if strings.HasSuffix(file, "-merge.bu") {
 		f.RunLocal("env", "RELEASE_URL="+url, repo.Path("packaging/ignition.sh"), "v1", dir)
 	}
+
 	pipe(f, os.DevNull, dir, "sh", "-c", "sha256sum elastic-etcd-* >SHA256SUMS")
 	text := pipe(f, repo.Path("contrib/")+file, ".", "env", "RELEASE_URL="+url, repo.Path("packaging/fill.sh"), "v1", dir+"/SHA256SUMS", token)
 	return strings.ReplaceAll(text, earlierReleaseURL, url)
@@ -128,6 +133,7 @@ func pipe(f *systemd.Fleet, input, dir string, argv ...string) string {
 		f.Fatal(err)
 	}
 	defer in.Close()
+
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir, cmd.Stdin = dir, in
 	var stderr strings.Builder
@@ -136,6 +142,7 @@ func pipe(f *systemd.Fleet, input, dir string, argv ...string) string {
 	if err != nil {
 		f.Fatalf("%q: %v: %s", argv, err, stderr.String())
 	}
+
 	return string(out)
 }
 

@@ -27,6 +27,7 @@ func TestSystemdInventory(t *testing.T) {
 	if strings.Contains(inv.play(true, secretIn(dir), "--diff", "-vvv"), secret) {
 		t.Error("the play has printed the secret")
 	}
+
 	wantVoters(a, 2)
 	wantWhatSecretGives(f, a, hostTLSDir, secret)
 	wantResultOfSetup(f, a, "etcd.service")
@@ -87,10 +88,12 @@ func (inv inventory) write(dir string) string {
 		}
 		text += fmt.Sprintf("%s elastic_etcd_address=%s ansible_ssh_executable=%s ansible_user=root ansible_python_interpreter=/usr/bin/python3\n", m.Name, m.Addr, ssh)
 	}
+
 	file := filepath.Join(dir, "hosts")
 	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 		inv.Fatal(err)
 	}
+
 	return file
 }
 

@@ -21,6 +21,7 @@ func TestInventoryAdopts(t *testing.T) {
 	for _, m := range inv.hosts {
 		m.Boot()
 	}
+
 	f.WantHealthy(inv.hosts)
 	first, last := inv.hosts[0], inv.hosts[2]
 	f.WriteKey(first)
@@ -52,6 +53,7 @@ func TestInventoryAdopts(t *testing.T) {
 	for _, m := range inv.hosts {
 		m.Shell("systemctl stop etcd && rm -rf /var/lib/etcd")
 	}
+
 	f.WantContains(inv.play(false, "-e", "elastic_etcd_start_timeout=0"), "This play has founded no cluster")
 }
 
@@ -65,6 +67,7 @@ func TestInventoryAdoptsAll(t *testing.T) {
 		hasUnits(m)
 		m.Boot()
 	}
+
 	f.WantHealthy(inv.hosts)
 	first := inv.hosts[0]
 	f.WriteKey(first)
@@ -84,6 +87,7 @@ func TestInventoryAdoptsAll(t *testing.T) {
 	if systemd.EtcdProperty(first, "InvocationID") != started {
 		t.Error("a play has restarted an adopted etcd")
 	}
+
 	f.WantCommand(first, "elastic-etcd restart --all", "0", "done")
 	f.WantKey(added)
 }

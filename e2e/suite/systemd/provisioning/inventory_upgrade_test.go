@@ -38,6 +38,7 @@ func TestInventoryUpgrades(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	inv := inventory{f, f.StaticHosts(3)}
 	for _, m := range inv.hosts {
 		m.Copy(old, "/usr/bin/etcd")
@@ -45,6 +46,7 @@ func TestInventoryUpgrades(t *testing.T) {
 		reachesSite(f, m)
 		m.Boot()
 	}
+
 	f.WantHealthy(inv.hosts)
 	first := inv.hosts[0]
 	f.WriteKey(first)
@@ -59,6 +61,7 @@ func TestInventoryUpgrades(t *testing.T) {
 		f.WantKey(m)
 		f.WantCommand(m, "apt-mark showhold", "0", "elastic-etcd-etcd-3.6\nelastic-etcd-etcd-3.7\n")
 	}
+
 	f.Shell(first, "elastic-etcd snapshot check $(ls -tr /var/backups/etcd/*.db | head -n 1)", "0", "3.5")
 	inv.wantUnchanged(withVersion("3.7")...)
 	f.Shell(first, "dpkg --force-hold --remove elastic-etcd-etcd-3.7", "1", "could not start again")
@@ -94,6 +97,7 @@ func TestInventoryOnRHEL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Log(inv.play(true, withVersion(release, always...)...))
 	f.WantEtcdProgram(m, systemd.PackagesDir+"/3.7/etcd")
 	f.Shell(m, "ls /var/backups/etcd/*.db && cat /etc/dnf/dnf.conf", "0", "\nexcludepkgs=kernel* elastic-etcd-etcd-3.6 elastic-etcd-etcd-3.7\n")
@@ -105,6 +109,7 @@ func TestInventoryOnRHEL(t *testing.T) {
 	if out := inv.play(true, withVersion(release, slices.Concat(always, setting)...)...); !strings.Contains(out, "RUNNING HANDLER") {
 		t.Errorf("a new setting has restarted nothing:\n%s", out)
 	}
+
 	f.WantEnviron(m, "etcd.service", "ETCD_LOG_LEVEL=warn")
 }
 

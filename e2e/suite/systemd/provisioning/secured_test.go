@@ -26,18 +26,21 @@ func TestSecured(t *testing.T) {
 	if f.Etcd, err = etcds.Binary("3.5"); err != nil { // as Debian's
 		t.Fatal(err)
 	}
+
 	s := secure(f)
 	flatcar := strings.ReplaceAll(s.ignition("flatcar.bu"), "3.6.18", "3.5.37") // a cluster with 3.5.16 refuses 3.6
 	hosts := []*machine.Machine{s.host("etcd-member.service", flatcar), s.byCloudInit(), s.byAnsible()}
 	for _, m := range hosts {
 		m.Boot()
 	}
+
 	hosts[1].Shell(runCloudInit)
 	played := login(hosts[2], "ansible-playbook -c local -i "+hosts[2].Name+", -e ansible_python_interpreter=/usr/bin/python3 -e elastic_etcd_address="+hosts[2].Addr+
 		" -e elastic_etcd_discovery="+s.token+` -e '{"elastic_etcd_packages": ["/root/etcd-server.deb"]}' /root/tls-and-auth.yml`)
 	if !strings.Contains(played, "failed=0") {
 		t.Fatal(played)
 	}
+
 	enableAuth(hosts[2], "/etc/etcd")
 	for _, m := range hosts {
 		m.WaitFor("three healthy members", "etcd*", func() error {
@@ -69,6 +72,7 @@ func TestSecuredBySecret(t *testing.T) {
 		m.Boot()
 		m.Shell(runCloudInit)
 	}
+
 	wantVoters(flatcar, 3)
 	wantWhatSecretGives(f, current, hostTLSDir, secret)
 	wantWhatSecretGives(f, earlier, hostTLSDir, secret)
@@ -84,12 +88,14 @@ func flatcarWithDocker(f *systemd.Fleet, disk string) *machine.Machine {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	m := f.Machine()
 	for _, file := range gallery.Files {
 		if path := strings.Fields(file.Name)[0]; strings.HasPrefix(path, "/usr/") {
 			m.Write(path, string(file.Data), 0o755)
 		}
 	}
+
 	m.Write("/etc/docker/daemon.json", `{"bridge": "none", "iptables": false, "ip-forward": false, "storage-driver": "vfs"}`, 0o644)
 	m.Copy(f.Etcd, "/root/image/usr/local/bin/etcd")
 	m.Copy(f.Elastic, "/usr/bin/elastic-etcd") // for the queries of the test
@@ -109,12 +115,15 @@ func wantContained(f *systemd.Fleet, m *machine.Machine, engine, container, tlsD
 		said, _ := m.Try("sh", "-c", `id=$(stat -c %u /proc/$0) && cd /proc/$0/root && setpriv --reuid=$id --regid=$id --clear-groups cat ".$1"`, pid, file)
 		return said
 	}
+
 	if said := read(tlsDir + "/member-key.pem"); !strings.Contains(said, "PRIVATE KEY") {
 		f.Errorf("etcd cannot read its key: %s", said)
 	}
+
 	if strings.Contains(read(tlsDir+"/admin-key.pem"), "PRIVATE KEY") || strings.Contains(read("/etc/elastic-etcd/secret"), "elastic-etcd-1-") {
 		f.Error("etcd can read the admin's key or the secret")
 	}
+
 	// systemctl start would only wait for a run that the timer has begun, which may have checked the certificate already.
 	m.Run("systemctl", "stop", "elastic-etcd-maintain.timer", "elastic-etcd-maintain.service")
 	before := read(tlsDir + "/member.pem")

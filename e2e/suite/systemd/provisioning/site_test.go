@@ -31,18 +31,22 @@ func openSite(f *systemd.Fleet) *webSite {
 			f.Skipf("NOT TESTED: a web site with packages and images needs %s (.ci/run installs it)", program)
 		}
 	}
+
 	root := machine.Root(f, "trixie")
 	if _, err := os.Stat(root + "/usr/bin/podman"); err != nil {
 		f.Skipf("installation from a web site is NOT TESTED: %s is from an earlier version: remove it, and run make rootfs", root)
 	}
+
 	dist, err := siteDir()
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	s := &webSite{}
 	for path, dir := range map[string]string{"/": "repository", "/extensions/": "extensions", "/releases/": ".", "/debian/": "debian"} {
 		s.Handle(path, http.StripPrefix(strings.TrimSuffix(path, "/"), s.files(filepath.Join(dist, dir))))
 	}
+
 	listener := f.Listen(systemd.PackageSiteAddr, 80)
 	go func() { _ = http.Serve(listener, s) }() // until the listener is closed
 	return s
@@ -75,18 +79,22 @@ var siteDir = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	cache, err := etcds.CacheDir()
 	if err != nil {
 		return "", err
 	}
+
 	dir, err := os.MkdirTemp("", "site") // TestMain removes it
 	if err != nil {
 		return "", err
 	}
+
 	overlay, err := etcds.ClockOverlay(context.Background(), dir, dir, os.Stderr)
 	if err != nil {
 		return "", err
 	}
+
 	cmd := exec.Command("sh", "-ec", `
 		mkdir -m 0700 "$GNUPGHOME"
 		gpg --quiet --batch --passphrase "" --quick-generate-key packages@example.org rsa3072 sign never
@@ -102,5 +110,6 @@ var siteDir = sync.OnceValues(func() (string, error) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build a web site: %w: %s", err, out)
 	}
+
 	return dir + "/dist", nil
 })

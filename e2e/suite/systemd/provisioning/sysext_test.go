@@ -38,6 +38,7 @@ func copied(f *systemd.Fleet, images string) {
 	if _, err := m.Try("systemctl", "start", "etcd.service"); err == nil || systemd.EtcdProperty(m, "ActiveState") != "failed" {
 		f.Errorf("the start of etcd without elastic-etcd returns %v, and the unit is %s", err, systemd.EtcdProperty(m, "ActiveState"))
 	}
+
 	staysDown(f, m, "elastic-etcd has not configured it")
 
 	m.PowerOff()
@@ -55,6 +56,7 @@ func ignited(f *systemd.Fleet, images string) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	dir, secret := withSecret(f)
 	disk := ignite(f, dir, strings.NewReplacer("@DISCOVERY_URL@", f.NewToken(1), imagesURL, serve(f, images)).Replace(string(text)))
 	m := extensible(f)
@@ -66,6 +68,7 @@ func ignited(f *systemd.Fleet, images string) {
 		_, err := m.Try("systemctl", "is-active", "elastic-etcd-hold.service")
 		return err
 	})
+
 	wantWhatSecretGives(f, m, hostTLSDir, secret)
 	wantResultOfSetup(f, m, "etcd.service")
 	// Before systemd 257, systemd-sysupdate reads only *.conf.

@@ -37,6 +37,7 @@ func enter(f *systemd.Fleet, w way, token string, hosts ...*machine.Machine) {
 		script := w.script(f, m, token)
 		all.Go(func() { said[i] = login(m, script) })
 	}
+
 	all.Wait()
 	for i, m := range hosts {
 		if _, err := m.Try("systemctl", "is-active", "etcd.service"); err != nil {

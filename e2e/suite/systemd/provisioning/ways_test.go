@@ -32,6 +32,7 @@ func TestTour(t *testing.T) {
 			if root != "/" {
 				root = machine.Root(t, root)
 			}
+
 			f := systemd.NewFleet(t, root)
 			site := openSite(f)
 			token := ""
@@ -40,6 +41,7 @@ func TestTour(t *testing.T) {
 			} else {
 				token = f.NewToken(3)
 			}
+
 			tour(f, site, w, token)
 		})
 	}
@@ -60,9 +62,11 @@ func tour(f *systemd.Fleet, site *webSite, w way, token string) *machine.Machine
 			f.Errorf("%q is not in\n%s", w.refusal, said)
 		}
 	})
+
 	if said := login(fresh, w.newer+" || echo refused"); !strings.Contains(said, "\nrefused\n") {
 		f.Errorf("a site with old files is not refused:\n%s", said)
 	}
+
 	f.WantNoEtcd(fresh)
 	enter(f, w, token, fresh)
 	f.WantMembers(fresh, hosts[0], hosts[2], fresh)
@@ -160,6 +164,7 @@ func tokenOfContainer(f *systemd.Fleet, site *webSite) string {
 		asPodman(f, m)
 		m.Copy(intruder(f), "/srv/bin/intruder")
 	}
+
 	m := guest(f, podman)
 	load := "cd /root\n" + download("oci-amd64.tar") +
 		strings.ReplaceAll(commands(f.T, "docs/reference/provisioning.md", "load it into podman"), "v1.0.0", systemd.PackageVersion)
@@ -168,16 +173,19 @@ func tokenOfContainer(f *systemd.Fleet, site *webSite) string {
 			f.Errorf("podman loads an image that was tampered with:\n%s", said)
 		}
 	})
+
 	serve := strings.ReplaceAll(commands(f.T, "docs/reference/provisioning.md", "To run the discovery service"), "discovery.example.org", m.Addr)
 	archive := download("linux-amd64.tar.gz") + "tar -xzf elastic-etcd*.tar.gz; cd elastic-etcd*/\n" // has contrib
 	said := login(m, load+archive+serve)
 	if refused := login(m, `podman run --rm -v /srv/bin:/srv/bin:ro --entrypoint /srv/bin/intruder localhost/elastic-etcd:latest discovery serve --listen=127.0.0.1:0 --data=/data/other`); !strings.Contains(refused, " bind connect") {
 		f.Errorf("the kernel does not confine a container:\n%s", refused)
 	}
+
 	token := regexp.MustCompile(`(?m)^http://\S+:8087/[0-9a-f]{32}$`).FindString(said)
 	if token == "" {
 		f.Fatalf("no token:\n%s", said)
 	}
+
 	return token
 }
 

@@ -50,6 +50,7 @@ func restoreElsewhere(s *systemd.ReadmeFleet, old []*machine.Machine) {
 	for _, m := range old {
 		m.PowerOff()
 	}
+
 	first, second := newHost(s), newHost(s)
 	systemd.PutFile(first, "/root/snapshot", snapshot)
 	first.Shell("cd /root && base64 -d snapshot | gunzip >etcd.db")
@@ -63,6 +64,7 @@ func restoreElsewhere(s *systemd.ReadmeFleet, old []*machine.Machine) {
 		_, err := first.Try("sh", "-c", "grep '^  etcdctl' /root/served | sh | grep -x /service/city")
 		return err
 	})
+
 	first.Shell("systemctl stop drill && ! ls -d /var/tmp/elastic-etcd-drill-*")
 
 	job(s, first, "docs/disaster.md", "### If all hosts are gone", pairs...)

@@ -17,6 +17,7 @@ func TestOperationsInitialMemberMinors(t *testing.T) {
 		hosts = []*machine.Machine{withMinors(f, secret, "3.5"), withMinors(f, secret, "3.5", "3.7"), withMinors(f, secret, "3.6", "3.7")}
 		return hosts, "elastic-etcd setup --secret-file etcd.secret --new --no-block --dead-after 1s --hosts " + hosts[0].Addr + "," + hosts[1].Addr + "," + hosts[2].Addr
 	}
+
 	t.Run("one after the other", func(t *testing.T) {
 		f := systemd.NewDebianFleet(t)
 		hosts, setup := bootstrap(f)
@@ -28,6 +29,7 @@ func TestOperationsInitialMemberMinors(t *testing.T) {
 		waitForMinor(f, hosts[2], "3.6")
 		(&systemd.ReadmeFleet{Fleet: f}).WantVoters(hosts...)
 	})
+
 	t.Run("without seeing each other", func(t *testing.T) {
 		f := systemd.NewDebianFleet(t)
 		hosts, setup := bootstrap(f)
@@ -36,9 +38,11 @@ func TestOperationsInitialMemberMinors(t *testing.T) {
 			f.WaitStatusText(m, "is starting a new election")
 			m.Shell("systemctl stop etcd")
 		}
+
 		for _, m := range hosts {
 			m.Shell("systemctl start --no-block etcd")
 		}
+
 		for _, m := range hosts {
 			systemd.WaitActive(m)
 			systemd.RetryScript(m, "elastic-etcd status")
@@ -49,6 +53,7 @@ func TestOperationsInitialMemberMinors(t *testing.T) {
 		for i, minor := range []string{"3.5", "3.5", "3.6"} {
 			waitForMinor(f, hosts[i], minor)
 		}
+
 		(&systemd.ReadmeFleet{Fleet: f}).WantVoters(hosts...)
 	})
 }
@@ -77,6 +82,7 @@ func TestOperationsMinorOfOtherUnits(t *testing.T) {
 			return err
 		})
 	}
+
 	waitUntil("the downgrade to be enabled", `eval "$(elastic-etcd client env)"; curl -fsS --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY `+
 		`$ETCDCTL_ENDPOINTS/v3/maintenance/downgrade -d '{"action":"ENABLE","version":"3.5.0"}'`)
 	waitUntil("the downgrade to be prepared", "elastic-etcd upgrade-check --to=3.5.37")

@@ -91,6 +91,7 @@ func bootstrapOn(s *systemd.ReadmeFleet, hosts ...*machine.Machine) []*machine.M
 	if s.ByName {
 		s.Setup = strings.ReplaceAll(s.Setup, "10.99.0.", "m")
 	}
+
 	start := time.Now()
 	var typing sync.WaitGroup
 	for _, m := range hosts {
@@ -102,9 +103,11 @@ func bootstrapOn(s *systemd.ReadmeFleet, hosts ...*machine.Machine) []*machine.M
 			}
 		})
 	}
+
 	if typing.Wait(); s.Failed() {
 		s.FailNow()
 	}
+
 	s.Logf("all three hosts serve after %s", time.Since(start).Round(100*time.Millisecond))
 	s.WantVoters(hosts...)
 	return hosts

@@ -49,6 +49,7 @@ func rolloutsUnderPatroni(t *testing.T, modules string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := newPatroniSite(t, modules)
 	first := s.hosts[0]
 
@@ -57,10 +58,12 @@ func rolloutsUnderPatroni(t *testing.T, modules string) {
 	for _, m := range s.hosts {
 		m.Shell("echo ETCD_SNAPSHOT_COUNT=" + cmp.Or(os.Getenv("ELASTIC_ETCD_ENTRIES"), "10000") + " >>/etc/default/etcd")
 	}
+
 	s.rollout(first, "elastic-etcd upgrade --to 3.7", "0", "keep the package etcd-server")
 	for _, m := range s.hosts {
 		s.WantEtcdProgram(m, systemd.PackagesDir+"/3.7/etcd")
 	}
+
 	s.wantUnharmed(3 * 3)
 	s.rollout(first, "elastic-etcd config set --yes quota-backend-bytes=3GB election-timeout=1500ms", "0", "All hosts have generation 1")
 	s.wantUnharmed(3)
@@ -75,10 +78,12 @@ func rolloutsUnderPatroni(t *testing.T, modules string) {
 		s.rollout(s.hosts[1], "elastic-etcd restart --all", "0")
 		s.wantUnharmed(3)
 	}
+
 	if restarts > 0 {
 		s.rotate()
 		s.wantUnharmed(2 * 3)
 	}
+
 	if err := s.client.Check(t.TempDir()); err != nil {
 		t.Fatal(err)
 	}
@@ -121,11 +126,13 @@ func (s *patroniSite) withOldEtcd() *machine.Machine {
 	if err != nil {
 		s.Fatal(err)
 	}
+
 	if debs, _ := filepath.Glob(filepath.Join(machine.Root(s, "trixie"), "../../debian/etcd-server_3.4.*.deb")); len(debs) > 0 {
 		m.Copy(debs[0], "/root/etcd-server.deb")
 		m.Shell("DEBIAN_FRONTEND=noninteractive dpkg --install /var/cache/packages/adduser_*.deb /root/etcd-server.deb")
 		return m
 	}
+
 	s.Log("Debian 12's own build of etcd is NOT TESTED: .ci/run fetches it")
 	m.Shell("systemctl mask etcd; " + systemd.InstallEtcd)
 	m.Copy(built, "/usr/bin/etcd")
@@ -149,11 +156,13 @@ func (s *patroniSite) rollout(on *machine.Machine, line, code string, parts ...s
 		}
 		return out
 	}
+
 	before := s.invocations()
 	asked := s.Shell(on, line, "78", `"/service/test"`)
 	if s.invocations() != before {
 		s.Fatal("a member has restarted before the pause")
 	}
+
 	s.patronictl(pauseCommand.FindString(asked))
 	s.waitFor("every node to be paused", func(context.Context) error { return s.nodesHave(`"pause":true`, len(s.nodes)) })
 
@@ -162,6 +171,7 @@ func (s *patroniSite) rollout(on *machine.Machine, line, code string, parts ...s
 	if resume == nil {
 		s.Fatal("it does not say how to resume Patroni")
 	}
+
 	s.restartPatroni()
 	s.patronictl(resume[1])
 	return out
@@ -230,6 +240,7 @@ func (s *patroniSite) awaitReplication() (primary string) {
 		primary, err = s.nodes[0].TryQuery(ctx, "select pg_postmaster_start_time(), left(pg_walfile_name(pg_current_wal_lsn()), 8)")
 		return err
 	})
+
 	return primary
 }
 
@@ -244,12 +255,14 @@ func (s *patroniSite) wantUnharmed(stops int) {
 	if now := s.awaitReplication(); now != s.primary {
 		s.Fatalf("the primary's start time and timeline were %s, and are %s:\n%s", s.primary, now, s.nodes[0].Log())
 	}
+
 	all := s.newOutages()
 	for i := 1; i < len(all); i++ {
 		if all[i].from < all[i-1].to {
 			s.Errorf("two members were down at once: %v and %v", all[i-1], all[i])
 		}
 	}
+
 	if len(all) != stops {
 		s.Errorf("want %d stops of members, got %v", stops, all)
 	}
@@ -280,6 +293,7 @@ func (s *patroniSite) newOutages() (all []downtime) {
 			}
 		}
 	}
+
 	s.checked = float64(time.Now().UnixMicro()) / 1e6
 	slices.SortFunc(all, func(a, b downtime) int { return cmp.Compare(a.from, b.from) })
 	return all
@@ -293,6 +307,7 @@ func (s *patroniSite) replaceLastHost() {
 	if !s.current {
 		s.patronictl("patronictl -c FILE pause --wait test")
 	}
+
 	lost.PowerOff()
 	s.Shell(fresh, later(s.ReadmeFleet), "0", "etcd serves")
 	s.hosts[2] = fresh
@@ -305,6 +320,7 @@ func (s *patroniSite) replaceLastHost() {
 		s.restartPatroni()
 		s.patronictl("patronictl -c FILE resume --wait test")
 	}
+
 	s.newOutages()
 }
 
@@ -317,11 +333,13 @@ func (s *patroniSite) rotate() {
 	for _, m := range s.hosts {
 		m.Shell("echo " + next + " >>" + file)
 	}
+
 	renew := func() {
 		s.Shell(first, "elastic-etcd client renew patroni --out /etc/patroni/etcd && elastic-etcd client renew app --out app", "0")
 		copyPatroniFiles(s.ReadmeFleet, first, s.nodes[0].Dir())
 		loadAppTLS(s.ReadmeFleet, first)
 	}
+
 	s.rollout(first, "elastic-etcd secret rotate", "78", "client renew patroni", "--clients-have=both-cas")
 	renew()
 	s.Shell(first, "elastic-etcd secret rotate --clients-have=both-cas", "78", "client renew patroni", "--clients-have=new-certificates")

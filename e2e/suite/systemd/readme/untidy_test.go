@@ -35,6 +35,7 @@ func holdAtOnce(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 		for i, m := range hosts {
 			typing.Go(func() { _, errs[i] = m.Try("elastic-etcd", "hold", "--timeout=5s") })
 		}
+
 		typing.Wait()
 		for i, err := range errs {
 			if exit, ended := errors.AsType[*exec.ExitError](err); err == nil {
@@ -43,14 +44,18 @@ func holdAtOnce(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 				s.Fatal(err)
 			}
 		}
+
 		if len(holders) == 0 {
 			return errors.Join(errs...)
 		}
+
 		return nil
 	})
+
 	if len(holders) != 1 {
 		s.Fatalf("%d hosts may stop at once", len(holders))
 	}
+
 	s.Shell(holders[0], "systemctl restart etcd", "0")
 	s.WantVoters(hosts...)
 }
@@ -63,19 +68,24 @@ func cutPower(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	for _, m := range hosts {
 		m.Shell("sed -i '/DEAD_AFTER/s/^/#/' " + systemd.ConfigFile)
 	}
+
 	for _, m := range hosts {
 		m.PowerOff()
 	}
+
 	for _, m := range hosts {
 		m.PowerOn()
 	}
+
 	for _, m := range hosts {
 		s.WaitStatusText(m, "does not have the address "+m.Addr)
 		s.WantNoEtcd(m)
 	}
+
 	for _, m := range hosts {
 		m.Lease()
 	}
+
 	s.WantVoters(hosts...)
 	for _, m := range hosts {
 		m.Shell("sed -i '/DEAD_AFTER/s/^#//' " + systemd.ConfigFile)
@@ -89,6 +99,7 @@ func startClient(s *systemd.ReadmeFleet, on *machine.Machine, machines int) *his
 	if err := json.Unmarshal([]byte(on.Shell("cd /root; elastic-etcd client add app --prefix /app/ --out app -o json 2>/dev/null")), &app); err != nil {
 		s.Fatal(err)
 	}
+
 	loadAppTLS(s, on)
 	config := clientv3.Config{
 		Username: app.Name, Password: strings.TrimSpace(on.Run("cat", app.PasswordFile)),
@@ -108,6 +119,7 @@ func startClient(s *systemd.ReadmeFleet, on *machine.Machine, machines int) *his
 		c.KV = namespace.NewKV(c.KV, "/app/")
 		return cluster.StoreOf(c), nil
 	})
+
 	s.Cleanup(client.Stop)
 	return client
 }

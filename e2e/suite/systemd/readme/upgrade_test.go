@@ -22,10 +22,12 @@ func TestOperationsUpgrade(t *testing.T) {
 		_, err := first.Try("sh", "-c", "elastic-etcd status | grep 'version 3.5,'")
 		return err
 	})
+
 	snapshotPastBootstrap(s, second)
 	for _, m := range hosts {
 		s.AddEtcdPackages(m, "3.5", "3.7")
 	}
+
 	s.AddEtcdPackages(first, "3.6")
 	s.AddEtcdPackages(second, "3.6")
 	s.Shell(first, `eval "$(elastic-etcd client env)"; etcdctl put city Heidelberg`, "0")
@@ -36,6 +38,7 @@ func TestOperationsUpgrade(t *testing.T) {
 		}
 		return full
 	}
+
 	wantAll := func(program string) {
 		for _, m := range hosts {
 			s.WantEtcdProgram(m, program)

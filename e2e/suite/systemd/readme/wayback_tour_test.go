@@ -22,6 +22,7 @@ func TestOperationsBackTo34(t *testing.T) {
 		m.Shell("systemctl mask etcd.service; " + systemd.InstallEtcd + "; systemctl unmask etcd.service")
 		s.UseEtcd34(m)
 	}
+
 	s.Shell(first, setup+" --new --daily-snapshot=no", "0", "etcd serves") // so that only upgrade saves a snapshot
 	s.Shell(second, setup, "0")
 	s.WantVoters(hosts...)
@@ -32,6 +33,7 @@ func TestOperationsBackTo34(t *testing.T) {
 			waitForMinor(s.Fleet, m, "3.5")
 		}
 	}
+
 	s.Shell(first, admin+"etcdctl put city Heidelberg", "0")
 	upgrade()
 	s.Shell(first, admin+"etcdctl put city Mannheim", "0")
@@ -44,6 +46,7 @@ func TestOperationsBackTo34(t *testing.T) {
 		s.Shell(m, "systemctl start etcd", "0")
 		s.WantEtcdProgram(m, "/usr/bin/etcd")
 	}
+
 	s.WantVoters(hosts...)
 	s.Shell(first, "elastic-etcd restart --yes", "0")
 	s.WantEtcdProgram(first, "/usr/bin/etcd")

@@ -61,6 +61,7 @@ func TestSystemdConfigSurvivesAllHosts(t *testing.T) {
 	for m, line := range map[*machine.Machine]string{a: "ELASTIC_ETCD_METRICS_DIR=/var/tmp", b: quotaVariable + "=4000000000", c: quotaVariable + "=3000000000"} {
 		m.Shell("echo " + line + " >>" + systemd.ConfigFile + "; systemctl daemon-reload; elastic-etcd maintain")
 	}
+
 	found := awaitDisagreements(a, 1)[0]
 	line := systemd.ConfigFile + ":" + strings.TrimSpace(c.Shell("grep -c '' "+systemd.ConfigFile))
 	f.Shell(a, "elastic-etcd status", "0", "the hosts differ", found.Command, fmt.Sprintf("%q, remove its own %s from %s", c.Addr, quotaVariable, line))
@@ -87,6 +88,7 @@ func TestSystemdConfigSurvivesAllHosts(t *testing.T) {
 		timerEvery(fresh, "3s")
 		hosts[i] = fresh
 	}
+
 	wantRunning(f, quotaVariable, "4000000000", hosts...)
 
 	const history = asAdmin + "etcdctl get --print-value-only _elastic-etcd/backup"
@@ -120,18 +122,22 @@ func TestSystemdConfigSurvivesRotationAndRestore(t *testing.T) {
 	if out := f.Shell(restored, restore, "0", "keeps generation 1 of its settings"); strings.Contains(out, "--snapshot-") {
 		t.Errorf("the other hosts need no flags:\n%s", out)
 	}
+
 	if out := f.Shell(restored, restore, "0"); strings.Contains(out, "keeps generation") {
 		t.Errorf("the same command has restored again:\n%s", out)
 	}
+
 	f.Shell(restored, "! grep -E 'RECIPIENT|BUCKET' "+systemd.ConfigFile+" && systemctl start etcd", "0")
 	uploads := len(bucket.Snapshots())
 	f.Shell(restored, "systemctl start elastic-etcd-snapshot.service", "0")
 	if now := bucket.Snapshots(); len(now) <= uploads {
 		t.Errorf("the restored host has uploaded nothing: %q", now)
 	}
+
 	if out := f.Shell(later, setup, "0", "encrypted, and uploaded to the bucket", "bucket-credentials"); strings.Contains(out, "off this host") || strings.Contains(out, "lacks") {
 		t.Errorf("setup ignores the cluster's settings:\n%s", out)
 	}
+
 	wantRunning(f, quotaVariable, "3000000000", restored, later)
 	f.Shell(later, "cat "+bucketKeys+" && elastic-etcd detach --yes && ! test -e "+bucketKeys, "0", "test-secret-key")
 

@@ -71,6 +71,7 @@ func TestSystemdConfigSet(t *testing.T) {
 		_, err := a.Try("sh", "-c", "elastic-etcd config set --dry-run quota-backend-bytes=1MB 2>&1 | grep 'would stop all writes'")
 		return err
 	})
+
 	f.Shell(a, configSet+"--yes quota-backend-bytes=1MB", "78", "would stop all writes")
 	f.Shell(a, configSet+"--yes heartbeat-interval=500", "2", "five times")
 	f.Shell(a, configSet+"--dry-run "+quota+"=3GB", "0", "not set -> 3000000000 (3.0 GB)", "would apply the settings")
@@ -104,11 +105,13 @@ func TestSystemdConfigSet(t *testing.T) {
 	if err := json.Unmarshal([]byte(f.Shell(c, "elastic-etcd config show -o json", "0")), &shown); err != nil || len(shown.Members) != len(hosts) {
 		t.Fatalf("%+v: %v", shown, err)
 	}
+
 	for _, m := range shown.Members {
 		if isOwn := m.Settings[wals].Source == "host"; isOwn != (m.Name == b.Addr) || m.Settings[quota].Source != "cluster" {
 			t.Errorf("%+v", m)
 		}
 	}
+
 	first := a.Shell(readRecord)
 
 	// No trial runs ExecStartPre=. The leader is restarted last, so the others have to be taken back.
@@ -137,12 +140,15 @@ func TestSystemdConfigSet(t *testing.T) {
 	for _, m := range hosts {
 		m.PowerOff()
 	}
+
 	for _, m := range hosts {
 		m.Boot()
 	}
+
 	for _, m := range hosts {
 		systemd.WaitActive(m)
 	}
+
 	wantRunning(f, quota, "3000000000", hosts...)
 	waitAllHealthy(a)
 	f.Shell(a, "elastic-etcd config unset --yes "+quota+" auto-compaction-retention", "0", "generation 3")
@@ -158,6 +164,7 @@ func TestSystemdConfigReachesNewHosts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	first := configuredHosts(f, 1)[0]
 	later := f.BootWithIdleTimer()
 	later.Shell("systemctl mask etcd.service; " + systemd.InstallEtcd)
@@ -170,6 +177,7 @@ func TestSystemdConfigReachesNewHosts(t *testing.T) {
 	if record := first.Shell(readRecord); strings.Contains(record, "test-secret-key") {
 		t.Errorf("the key is not encrypted: %s", record)
 	}
+
 	first.WaitFor("the first upload", "elastic-etcd-snapshot.service", func() error {
 		if len(bucket.Snapshots()) == 0 {
 			return errors.New("the bucket is empty")
@@ -187,6 +195,7 @@ func TestSystemdConfigReachesNewHosts(t *testing.T) {
 		_, err := later.Try("sh", "-c", "journalctl -u elastic-etcd-snapshot | grep 'no other member has confirmed'")
 		return err
 	})
+
 	uploads := len(bucket.Snapshots())
 	first.Shell("systemctl start elastic-etcd-maintain.service")
 	f.Shell(later, "systemctl start elastic-etcd-snapshot.service; ls /var/backups/etcd", "0", ".db.age")

@@ -58,6 +58,7 @@ func hostsOfThisRoot(t *testing.T, n int) (f *systemd.Fleet, hosts []*machine.Ma
 		m := f.BootWithPackage()
 		hosts, addresses = append(hosts, m), append(addresses, m.Addr)
 	}
+
 	secret := hosts[0].Run("elastic-etcd", "secret", "new")
 	for _, m := range hosts {
 		f.AddEtcdPackages(m, "3.5")
@@ -65,6 +66,7 @@ func hostsOfThisRoot(t *testing.T, n int) (f *systemd.Fleet, hosts []*machine.Ma
 		timerEvery(m, "3s")
 		f.Shell(m, "chmod 600 etcd.secret; elastic-etcd setup --secret-file etcd.secret --new --no-block --auth=no --dead-after 2s --hosts "+strings.Join(addresses, ","), "0")
 	}
+
 	systemd.WaitActive(hosts[0])
 	return f, hosts
 }
@@ -86,6 +88,7 @@ func startDebianPatroni(f *systemd.Fleet, m *machine.Machine, hosts []*machine.M
 	for _, h := range hosts {
 		endpoints = append(endpoints, h.Addr+":2379")
 	}
+
 	bin := strings.TrimSpace(m.Shell("ls -d /usr/lib/postgresql/*/bin | tail -n 1"))
 	systemd.PutFile(m, "/etc/patroni/15-main.yml", fmt.Sprintf(debianPatroniConfig, m.Addr, bin, strings.Join(endpoints, ",")))
 	systemd.PutFile(m, "/etc/systemd/system/patroni@.service.d/etcd.conf", "[Unit]\nRequires=etcd.service\nAfter=etcd.service\n")
@@ -99,6 +102,7 @@ func startDebianPatroni(f *systemd.Fleet, m *machine.Machine, hosts []*machine.M
 		})
 		return state + systemd.UnitProperty(m, patroniUnit, "InvocationID")
 	}
+
 	before := primary()
 	return func() {
 		f.Helper()
@@ -126,12 +130,14 @@ func TestSystemdPatroniRequiresEtcd(t *testing.T) {
 		_, err := typing.Try("sh", "-c", "elastic-etcd doctor -o json | grep stops-with-etcd")
 		return err
 	})
+
 	f.Shell(typing, restartAll+" --dry-run", "0", patroniUnit)
 	before := etcdRuns(hosts)
 	f.Shell(typing, restartAll, "0", patroniUnit)
 	if now := etcdRuns(hosts); slices.ContainsFunc(now, func(run string) bool { return slices.Contains(before, run) }) {
 		t.Fatalf("an etcd has not restarted: %q, and before %q", now, before)
 	}
+
 	wantSamePrimary()
 
 	db.Shell("echo ETCD_LISTEN_METRICS_URLS=http://" + occupyPort(db) + " >>" + systemd.ConfigFile)
@@ -139,6 +145,7 @@ func TestSystemdPatroniRequiresEtcd(t *testing.T) {
 	if state := systemd.EtcdProperty(db, "SubState"); strings.HasPrefix(state, "auto-restart") {
 		t.Fatalf("systemd will try again: %s", state)
 	}
+
 	f.Shell(db, "sed -i /METRICS_URLS/d "+systemd.ConfigFile+" && elastic-etcd restart", "0")
 	wantSamePrimary()
 
@@ -149,6 +156,7 @@ func TestSystemdPatroniRequiresEtcd(t *testing.T) {
 	if !slices.Equal(etcdRuns(hosts), before) {
 		t.Fatal("an etcd has restarted before the refusal")
 	}
+
 	f.Shell(db, printedRemedy.FindStringSubmatch(refusal)[1], "0")
 	f.Shell(db, "elastic-etcd restart && test -e /run/prepared && ! elastic-etcd check-config | grep patroni", "0")
 	wantSamePrimary()
@@ -166,12 +174,14 @@ func TestSystemdNeedrestart(t *testing.T) {
 	if len(debs) == 0 {
 		t.Skip("NOT TESTED: this needs Debian's package of needrestart (.ci/run downloads it)")
 	}
+
 	need.Programs(t, "needrestart", "dpkg-deb", "perl")
 	f, hosts := hostsOfThisRoot(t, 1)
 	m := hosts[0]
 	for _, deb := range debs {
 		m.Copy(deb, "/root/debs/"+filepath.Base(deb))
 	}
+
 	m.Shell("for deb in /root/debs/*.deb; do dpkg-deb --fsys-tarfile $deb | tar -x -C / --keep-directory-symlink; done")
 
 	// Each of these units matches a different rule of our needrestart configuration. The last one matches none, and
@@ -184,6 +194,7 @@ func TestSystemdNeedrestart(t *testing.T) {
 		m.Run("systemd-run", "--property=Type=exec", "--unit="+unit+".service", program, "infinity")
 		spared = append(spared, unit+".service")
 	}
+
 	m.Run("systemd-run", "--property=Type=exec", "--unit=etcd-exporter.service", "other", "infinity")
 	m.Shell("for p in " + packaged + " " + systemd.PackagesDir + "/3.5/etcd /usr/bin/other; do cp -p $p $p.new; mv $p.new $p; done")
 	invocations := func(units ...string) string {
@@ -195,6 +206,7 @@ func TestSystemdNeedrestart(t *testing.T) {
 	for _, unit := range spared {
 		f.WantContains(due, " "+unit)
 	}
+
 	m.Copy(repo.Path("contrib/needrestart/elastic-etcd.conf"), "/etc/needrestart/conf.d/elastic-etcd.conf")
 	m.Copy(repo.Path("packaging/etcd/needrestart.conf"), "/root/template")
 	m.Shell("sed s/@MINOR@/3.5/g /root/template >/etc/needrestart/conf.d/elastic-etcd-etcd-3.5.conf")

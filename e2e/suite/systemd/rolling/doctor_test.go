@@ -23,6 +23,7 @@ func awaitDoctor(f *systemd.Fleet, asked, about *machine.Machine, cause string) 
 		}
 		return nil
 	})
+
 	return r, found
 }
 

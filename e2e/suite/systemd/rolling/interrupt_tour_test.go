@@ -19,6 +19,7 @@ func TestOperationsInterrupted(t *testing.T) {
 	for _, m := range r.hosts {
 		systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/stay.conf", "[Service]\nExecStopPost=/bin/sh -c 'while test -e /run/stay-down; do sleep 0.1; done'\n")
 	}
+
 	waitAllHealthy(r.hosts[0])
 	for _, signal := range []string{"SIGHUP", "SIGKILL"} {
 		for _, step := range []struct {
@@ -54,6 +55,7 @@ func (r rollingRestart) endWhileEtcdIsDown(signal string) {
 	for _, m := range r.hosts {
 		m.Shell("touch /run/stay-down")
 	}
+
 	r.start()
 	r.hosts[0].WaitFor("an etcd to stop", "etcd.service", func() error {
 		if slices.ContainsFunc(r.hosts, func(m *machine.Machine) bool { return systemd.EtcdProperty(m, "SubState") == "stop-post" }) {
@@ -61,6 +63,7 @@ func (r rollingRestart) endWhileEtcdIsDown(signal string) {
 		}
 		return errors.New("all members run")
 	})
+
 	r.end(signal)
 	for _, m := range r.hosts {
 		m.Shell("rm /run/stay-down")

@@ -46,6 +46,7 @@ func valuesToTry(flag, byDefault string) []string {
 	case strings.Trim(byDefault, "0123456789hms") == "":
 		values = append(values, "0s", "-1s")
 	}
+
 	slices.Sort(values)
 	return slices.Compact(values)
 }
@@ -87,6 +88,7 @@ func TestRestartAgreesWithEtcd(t *testing.T) {
 					counts[compareWithEtcd(t, m, unitfile.Variable(flag[1]), value)]++
 				}
 			}
+
 			t.Logf("etcd %s: %v", version, counts)
 			if counts["refused, and etcd exits"] == 0 || counts["accepted, and etcd serves"] == 0 {
 				t.Error("the values do not cover both results")
@@ -102,6 +104,7 @@ func compareWithEtcd(t *testing.T, m *machine.Machine, variable, value string) (
 	if err != nil {
 		verdict = "refused"
 	}
+
 	etcd := strings.TrimSpace(m.Run("unshare", "--net", "bash", "-c", "exec 2>/dev/null\n"+startCopy, "-", m.Addr, variable+"="+value))
 	result = verdict + ", and etcd " + etcd
 	switch result {
@@ -112,6 +115,7 @@ func compareWithEtcd(t *testing.T, m *machine.Machine, variable, value string) (
 	default:
 		t.Logf("%s=%s is %s: %s", variable, value, result, strings.TrimSpace(said))
 	}
+
 	return result
 }
 
@@ -123,6 +127,7 @@ func singleHost(t *testing.T, version, lines string) (*systemd.Fleet, *machine.M
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f := &systemd.Fleet{T: t, Site: machine.New(t, "/"), Elastic: cluster.New(t).Binary()}
 	m := f.Machine()
 	m.Copy(f.Elastic, "/usr/bin/elastic-etcd")

@@ -47,6 +47,7 @@ func (r *restarted) atOnce() {
 			}
 		})
 	}
+
 	all.Wait()
 	var downs [][]int
 	for _, m := range r.hosts {
@@ -54,10 +55,12 @@ func (r *restarted) atOnce() {
 		starts, _ := strconv.Atoi(systemd.EtcdProperty(m, "ExecMainStartTimestampMonotonic"))
 		downs = append(downs, []int{stops, starts})
 	}
+
 	slices.SortFunc(downs, slices.Compare)
 	if downs[0][0] == 0 || downs[1][0] < downs[0][1] || downs[2][0] < downs[1][1] {
 		r.Errorf("two members were down at once: %v", downs)
 	}
+
 	r.wantNoRestartLock()
 }
 
@@ -80,12 +83,14 @@ func (r *restarted) showsWhatWaits() {
 		r.ShellWithoutChange(m, ifChanged, "0", "nothing to do") // although etcd's first start was a bootstrap
 		m.Shell("echo ETCD_AUTO_COMPACTION_RETENTION=5h >>" + systemd.ConfigFile)
 	}
+
 	r.wantWaiting(first, 1)
 	// Otherwise maintain would start the first snapshot, and its next run would publish it in the host info.
 	first.Shell("systemctl start elastic-etcd-snapshot.service")
 	for _, m := range r.hosts {
 		m.Shell(runMaintain)
 	}
+
 	r.wantWaiting(first, 3)
 	r.Shell(first, "elastic-etcd doctor -o json", "4", `"restart-due"`)
 	r.Shell(first, asAdmin+"etcdctl get --prefix _elastic-etcd/hosts/", "0", `"heartbeat_ms":100,"election_ms":1000`, `"snapshots":`)
@@ -97,6 +102,7 @@ func (r *restarted) showsWhatWaits() {
 	if after := first.Shell(runMaintain + "; " + revisions); after != before {
 		r.Errorf("an idle maintain has written: %s, then %s", before, after)
 	}
+
 	r.ShellWithoutChange(first, ifChanged+" --dry-run", "0", "would restart etcd.service")
 	r.atOnce()
 	r.wantWaiting(first, 0)
@@ -119,6 +125,7 @@ func (r *restarted) findsEachChange() {
 		r.Shell(m, c.edit+"; "+ifChanged, "0", c.says)
 		r.Shell(m, ifChanged, "0", "nothing to do")
 	}
+
 	m.Shell("rm /etc/default/etcd; " + runMaintain)
 	r.wantWaiting(r.hosts[0], 1)
 	m.Shell("systemctl restart etcd")
@@ -139,12 +146,14 @@ func (r *restarted) keepsSoundEtcd() {
 		r.Shell(m, fmt.Sprintf("echo %s >>%s; ! elastic-etcd restart", line, systemd.ConfigFile), "0", says)
 		m.Shell("cp /root/good.conf " + systemd.ConfigFile)
 	}
+
 	r.hosts[1].Shell("systemctl stop etcd")
 	r.Shell(m, "elastic-etcd restart --yes --timeout=3s", "75", "quorum-at-risk")
 	r.Shell(m, systemd.InterruptedAt("quorum-at-risk", "elastic-etcd restart"), "75", "etcd was not restarted")
 	if systemd.EtcdProperty(m, "InvocationID") != started {
 		r.Error("etcd was restarted")
 	}
+
 	r.Shell(r.hosts[1], "elastic-etcd restart -o json", "0", `"action": "start"`)
 	r.wantNoRestartLock()
 }
@@ -178,12 +187,14 @@ func threeBySetup(f *systemd.Fleet) (hosts []*machine.Machine) {
 		m.Shell("systemctl mask etcd.service; " + systemd.InstallEtcd)
 		hosts, addrs = append(hosts, m), append(addrs, m.Addr)
 	}
+
 	secret := hosts[0].Run("elastic-etcd", "secret", "new")
 	for _, m := range hosts {
 		systemd.PutFile(m, "/root/etcd.secret", secret)
 		f.Shell(m, "elastic-etcd setup --no-block --secret-file etcd.secret --new --dead-after 2s --hosts "+strings.Join(addrs, ","), "0")
 		m.Shell("systemctl stop elastic-etcd-maintain.timer")
 	}
+
 	for _, m := range hosts {
 		systemd.WaitActive(m)
 		m.WaitFor("the end of promote", "etcd.service", func() error {
@@ -191,5 +202,6 @@ func threeBySetup(f *systemd.Fleet) (hosts []*machine.Machine) {
 			return err
 		})
 	}
+
 	return hosts
 }

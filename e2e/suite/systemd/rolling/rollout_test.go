@@ -24,15 +24,18 @@ func rolloutHosts(f *systemd.Fleet, n int) (hosts []*machine.Machine) {
 		m := f.BootWithIdleTimer()
 		hosts, list = append(hosts, m), append(list, m.Addr)
 	}
+
 	line := secret.New().Reveal()
 	for _, m := range hosts {
 		m.Shell("systemctl mask etcd.service; " + systemd.InstallEtcd)
 		systemd.PutFile(m, "/root/etcd.secret", line)
 		f.Shell(m, "elastic-etcd setup --secret-file etcd.secret --new --no-block --dead-after 2s --hosts "+strings.Join(list, ","), "0")
 	}
+
 	for _, m := range hosts {
 		systemd.WaitActive(m)
 	}
+
 	return hosts
 }
 
@@ -90,6 +93,7 @@ func TestSystemdRolloutFaults(t *testing.T) {
 		_, err := b.Try("sh", "-c", `elastic-etcd status | grep -F 'ready: "`+a.Addr+`", "`+b.Addr+`"'`)
 		return err
 	})
+
 	f.Shell(b, "elastic-etcd status -o json", "0", `"command": "restart --all"`, `"state": "ready"`)
 	f.Shell(b, restartAll, "75", "another rolling operation is in progress", named(a))
 	f.Shell(a, "systemctl stop typed; cat typed", "0", "interrupted: no host is in the middle of its step")
@@ -119,6 +123,7 @@ func TestSystemdRolloutFaults(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &failed); err != nil || len(failed.Orders) != 1 {
 		t.Fatalf("%v: %s", err, out)
 	}
+
 	f.WantContains(failed.Error, named(broken)+" has failed")
 	f.WantContains(failed.Error, "address already in use")
 	halfway := etcdRuns(others)
@@ -134,6 +139,7 @@ func TestSystemdRolloutFaults(t *testing.T) {
 			t.Errorf("%s was done in the first run: %v, and has restarted in the second run: %v", m.Addr, hadTurn, restarted)
 		}
 	}
+
 	if systemd.EtcdProperty(broken, "InvocationID") == fixed {
 		t.Errorf("%s has not restarted", broken.Addr)
 	}
@@ -144,6 +150,7 @@ func TestSystemdRolloutFaults(t *testing.T) {
 	if now := etcdRuns(hosts); now[0] != before[0] || now[1] == before[1] || now[2] != before[2] {
 		t.Errorf("only the second host has changed, but the runs of etcd were %q, and are %q", before, now)
 	}
+
 	doctorReportsRestarts(f, hosts, broken, ordered)
 
 	before = etcdRuns(hosts)
@@ -162,8 +169,10 @@ func leaderAmong(f *systemd.Fleet, hosts []*machine.Machine) *machine.Machine {
 	i := slices.IndexFunc(hosts, func(m *machine.Machine) bool {
 		return slices.Contains(status.Members, struct{ Name, Role string }{m.Addr, "leader"})
 	})
+
 	if i < 0 {
 		f.Fatalf("no leader: %v: %s", err, out)
 	}
+
 	return hosts[i]
 }

@@ -30,6 +30,7 @@ func TestOperationsOutage(t *testing.T) {
 		}
 		return nil
 	})
+
 	m.Reboot()
 	systemd.WaitActive(m)
 	f.Shell(hosts[1], restartAll+" --yes", "0", "resuming the unfinished rolling operation", fmt.Sprintf("host %q is done", m.Addr))

@@ -18,16 +18,19 @@ func TestSystemdServes(t *testing.T) {
 	for _, m := range hosts {
 		m.Shell("cp " + systemd.ConfigFile + " /root/good.conf")
 	}
+
 	waitAllHealthy(a)
 	a.WaitFor("auth", "etcd.service", func() error {
 		_, err := a.Try("sh", "-c", `elastic-etcd status -o json | grep '"auth": "on"'`)
 		return err
 	})
+
 	setOnAll := func(line string) {
 		for _, m := range hosts {
 			m.Shell("cp /root/good.conf " + systemd.ConfigFile + "; echo " + line + " >>" + systemd.ConfigFile)
 		}
 	}
+
 	before := etcdRuns(hosts)
 	restarted := func() []*machine.Machine {
 		now := etcdRuns(hosts)
@@ -48,6 +51,7 @@ func TestSystemdServes(t *testing.T) {
 	if len(worse) != 1 {
 		t.Fatalf("%d members have restarted", len(worse))
 	}
+
 	other := hosts[(slices.Index(hosts, worse[0])+1)%len(hosts)]
 	f.Shell(other, "elastic-etcd restart", "78", "no other member restarts")
 	f.Shell(worse[0], "cp /root/good.conf "+systemd.ConfigFile+"; elastic-etcd restart", "0", "its member is back")

@@ -225,6 +225,7 @@ func TestTrialStartInRollout(t *testing.T) {
 	for _, m := range hosts {
 		f.AddEtcdPackages(m, "3.5", "3.6")
 	}
+
 	waitAllHealthy(a)
 	before := etcdRuns(hosts)
 	b.Shell("cp " + systemd.ConfigFile + " /root/good.conf")
@@ -244,6 +245,7 @@ func TestTrialStartInRollout(t *testing.T) {
 	if !regexp.MustCompile(regexp.QuoteMeta(b.Addr) + `.*without a trial start`).MatchString(out) {
 		t.Error("the output does not name the host that has made no trial")
 	}
+
 	// One operation checks several times, and pays for one trial.
 	f.Shell(a, fmt.Sprintf("test $(%s) = $((%s + 1))", trials, earlier), "0")
 }

@@ -39,6 +39,7 @@ func TestSystemdWaker(t *testing.T) {
 	for _, m := range r.hosts {
 		m.Run("systemctl", "stop", "elastic-etcd-frequent.timer")
 	}
+
 	awaitIdle()
 	raftIndex := asAdmin + "etcdctl endpoint status -w fields | grep '\"RaftIndex' | sort | tail -1"
 	before := m.Shell(raftIndex)
@@ -54,6 +55,7 @@ func TestSystemdWaker(t *testing.T) {
 		m.Shell(fmt.Sprintf("echo %s >/run/waker; cp -p %s %[2]s.new; mv %[2]s.new %[2]s", mainPID, file))
 		r.await(m, "test "+mainPID+" != $(cat /run/waker) && "+isConnected)
 	}
+
 	f.Shell(coordinator, operation, "0")
 	f.Shell(m, "journalctl --sync; journalctl -q -u "+wakeService+" | grep .", "1")
 

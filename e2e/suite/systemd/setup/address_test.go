@@ -25,6 +25,7 @@ func TestSystemdAddressComesBack(t *testing.T) {
 			return nil
 		})
 	}
+
 	m.Shell("systemctl stop etcd")
 	m.LoseLease()
 	m.Shell("systemctl start etcd")

@@ -28,6 +28,7 @@ func setUpThree(f *systemd.Fleet) (hosts []*machine.Machine) {
 	for _, m := range hosts {
 		f.Shell(m, "elastic-etcd setup --unit etcd --secret-file etcd.secret --new --no-block --dead-after 2s --hosts "+strings.Join(addresses, ","), "0")
 	}
+
 	awaitThreeHealthy(hosts...)
 	return hosts
 }
@@ -67,6 +68,7 @@ func TestSystemdRenumberedHosts(t *testing.T) {
 	for _, m := range hosts {
 		m.Shell("systemctl kill -s KILL etcd; systemctl stop etcd")
 	}
+
 	for i, m := range hosts {
 		m.LoseLease()
 		inNetwork(f, m, fmt.Sprintf("ip address add 10.88.0.%d/24 dev eth0; ip route replace default via 10.88.0.254", i+1))
@@ -83,13 +85,16 @@ func TestSystemdRenumberedHosts(t *testing.T) {
 	for _, m := range hosts {
 		inNetwork(f, m, advice[m][addOld])
 	}
+
 	for _, m := range hosts {
 		f.Shell(m, advice[m][useOld], "0")
 	}
+
 	for _, m := range hosts {
 		awaitThreeHealthy(m)
 		f.Shell(m, advice[m][useNew], "0")
 	}
+
 	for _, m := range hosts {
 		inNetwork(f, m, advice[m][removeOld]+"; ! ip address | grep -w "+m.Addr)
 	}
@@ -107,18 +112,23 @@ func TestSystemdRevertedMachines(t *testing.T) {
 	write := func(m *machine.Machine, value string) {
 		systemd.RetryScript(m, etcdctlAsRoot+"put /city "+value)
 	}
+
 	for _, m := range hosts[:2] {
 		m.Shell("systemctl kill -s STOP etcd; cp -a --sparse=always /var/lib/etcd /root/image; systemctl kill -s CONT etcd")
 	}
+
 	for range 3 {
 		write(stuck, "forgotten")
 	}
+
 	for _, m := range hosts {
 		m.Shell("systemctl kill -s KILL etcd; systemctl stop etcd")
 	}
+
 	for _, m := range hosts[:2] {
 		m.Shell("rm -r /var/lib/etcd/*; mv /root/image/* /var/lib/etcd; systemctl start --no-block etcd")
 	}
+
 	write(hosts[0], "first")
 	f.Shell(hosts[0], etcdctlAsRoot+"version; for i in $(seq 40); do etcdctl put /city Heidelberg; done >/dev/null", "0") // outgrows the third log
 	stuck.Shell("systemctl start --no-block etcd")

@@ -75,6 +75,7 @@ func (h monitoredHost) loseSnapshots() {
 			h.Fatal(err)
 		}
 	}
+
 	h.wantAlert("deleted objects, and maintain is dead", fires, 0)
 
 	h.m.Shell("systemctl start elastic-etcd-maintain.timer")
@@ -188,6 +189,7 @@ func (h monitoredHost) series(today float64) (yaml string) {
 		}
 		yaml += fmt.Sprintf("{series: %q, values: %.0fx70}, ", name, value)
 	}
+
 	return yaml
 }
 
@@ -206,11 +208,13 @@ func (h monitoredHost) wantAlert(situation string, mustFire bool, today float64)
 	if mustFire {
 		want = "{labels: '{}', value: 1}"
 	}
+
 	rules, _ := filepath.Abs(repo.Path("contrib/prometheus/elastic-etcd.rules.yaml"))
 	file, test := filepath.Join(h.TempDir(), "test.yaml"), fmt.Sprintf(alertTest, rules, h.series(today), want)
 	if err := os.WriteFile(file, []byte(test), 0o600); err != nil {
 		h.Fatal(err)
 	}
+
 	if out, err := exec.Command("promtool", "test", "rules", file).CombinedOutput(); err != nil {
 		h.Errorf("%s: %v\n%s%s", situation, err, out, test)
 	}

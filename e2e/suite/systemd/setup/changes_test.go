@@ -14,6 +14,7 @@ func changeHost(f *systemd.Fleet, m *machine.Machine, admin string) {
 	if out := f.Shell(m, "elastic-etcd setup --timeout 100s", "0", "Wrote"); strings.Contains(out, restartAdvice) {
 		f.Errorf("setup advises a restart that changes nothing:\n%s", out)
 	}
+
 	f.Shell(m, "elastic-etcd setup --dry-run --client-port 2381", "0", restartAdvice)
 	f.ShellWithoutChange(m, "elastic-etcd setup --new --client-port 2381 --hosts "+m.Addr+":2382", "78", "cannot run a second member")
 

@@ -37,6 +37,7 @@ func TestSystemdDebianPackage(t *testing.T) {
 	for _, m := range []*machine.Machine{before, after, masked} {
 		systemd.WaitActive(m)
 	}
+
 	f.WantMembers(after, before, after, masked)
 }
 
@@ -47,6 +48,7 @@ func TestSystemdFirstHost(t *testing.T) {
 	install := func(m *machine.Machine) {
 		f.FollowManual(m, "docs/reference/systemd.md", "### etcd from Debian", "apt install etcd-server etcd-client", systemd.InstallEtcd)
 	}
+
 	configure := func(m *machine.Machine) { f.Configure(m, f.NewToken(1)) }
 	for _, steps := range [][]func(*machine.Machine){{install, configure}, {configure, install}} {
 		m := f.BootWithoutEtcd()

@@ -32,10 +32,12 @@ func withFirewalls(t *testing.T) (f *systemd.Fleet, open, guarded *machine.Machi
 	if len(debs) == 0 {
 		t.Skip("NOT TESTED: this needs Debian's packages of firewalld and ufw (.ci/run downloads them)")
 	}
+
 	etcd, err := etcds.Binary("3.6")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f = &systemd.Fleet{T: t, Site: machine.New(t, "/"), Elastic: cluster.New(t).Binary()}
 	open, guarded = f.BootWithIdleTimer(), f.BootWithIdleTimer()
 	guarded.RaiseCPUShare() // firewall-cmd and ufw are Python programs, and setup gives each 20 seconds
@@ -45,9 +47,11 @@ func withFirewalls(t *testing.T) (f *systemd.Fleet, open, guarded *machine.Machi
 		systemd.PutFile(m, "/root/etcd.secret", secret)
 		m.Shell("chmod 600 /root/etcd.secret")
 	}
+
 	for _, deb := range debs {
 		guarded.Copy(deb, "/root/debs/"+filepath.Base(deb))
 	}
+
 	guarded.Shell(unpackFirewalls)
 	return f, open, guarded
 }

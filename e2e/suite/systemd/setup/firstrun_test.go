@@ -21,6 +21,7 @@ func TestSystemdFirstRuns(t *testing.T) {
 		systemd.PutFile(m, "/root/etcd.secret", line)
 		return m
 	}
+
 	const setup = "elastic-etcd setup --secret-file etcd.secret --dead-after 2s --hosts "
 
 	first := boot()

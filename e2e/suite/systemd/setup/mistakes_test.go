@@ -56,6 +56,7 @@ func TestSystemdSetupMistakes(t *testing.T) {
 			t.Fatalf("%q: %v: %s", argv, err, out)
 		}
 	}
+
 	firewall("add")
 	waits(a, right+" --new", "port 2380 is closed", "Nothing was changed")
 	firewall("del")

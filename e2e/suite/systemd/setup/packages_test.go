@@ -42,6 +42,7 @@ func TestSystemdSetupOwnUnit(t *testing.T) {
 		path := "/usr/lib/systemd/system/elastic-etcd-metrics." + name
 		m.Copy(repo.Path("contrib/systemd")+path, path)
 	}
+
 	f.WantContains(f.FollowManual(m, "docs/operations.md", "## Turn on metrics"), "Enabled elastic-etcd-metrics.timer")
 	f.Shell(m, "systemctl start elastic-etcd-metrics && cat /var/lib/prometheus/node-exporter/*.prom", "0", "elastic_etcd_voters 1")
 	f.Shell(m, "elastic-etcd detach && test -e "+systemd.ConfigFile, "0", "would copy")

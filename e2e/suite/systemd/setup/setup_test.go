@@ -83,6 +83,7 @@ func TestSystemdSetup(t *testing.T) {
 	if systemd.EtcdProperty(m, "InvocationID") != started {
 		t.Error("setup has restarted etcd")
 	}
+
 	f.ShellWithoutChange(m, "elastic-etcd status", "3", "needs a restart: settings have changed: log-level, priority")
 	f.ShellWithoutChange(m, "elastic-etcd restart --if-changed", "78", "--yes")
 	f.ShellWithoutChange(m, "echo ETCD_HEARTBEAT_INTERVAL=fast >/etc/default/etcd; elastic-etcd restart --yes", "78", "its next start would fail", "ETCD_HEARTBEAT_INTERVAL")
@@ -99,6 +100,7 @@ func uploadToBucket(f *systemd.Fleet, m *machine.Machine) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	url := "'" + f.ServeBucket().Location("etcd").String() + "'"
 	m.Shell("echo " + key.String() + " >/root/backup.key; echo " + key.Recipient().String() + " >/etc/recipient")
 	m.Shell("systemctl set-environment AWS_EC2_METADATA_DISABLED=true")
@@ -126,6 +128,7 @@ func TestSystemdSetupAnyOrder(t *testing.T) {
 		systemd.PutFile(m, "/etc/etcd.yml", "data-dir: /var/lib/etcd/default\n")
 		systemd.PutFile(m, "/root/etcd.secret", secret)
 	}
+
 	setup := "elastic-etcd setup --secret-file etcd.secret --hosts a=" + first.Name + ",b=" + second.Name + " --new --dead-after "
 
 	systemd.PutFile(first, "/etc/keep-sys-nice", "")

@@ -27,21 +27,25 @@ func TestSystemdSetupKeepsTheDataDisk(t *testing.T) {
 	healthy := func() {
 		systemd.RetryScript(a, "elastic-etcd status | grep '3 of 3 voters'")
 	}
+
 	for _, m := range hosts {
 		f.Shell(m, setup+" --new --no-block", "0")
 	}
+
 	healthy()
 	original, _, _ := strings.Cut(a.Shell("elastic-etcd status || true"), ",")
 
 	for _, m := range hosts {
 		reinstall(m)
 	}
+
 	a.Shell("(umask 077; elastic-etcd secret new >/root/other.secret)")
 	f.ShellWithoutChange(a, strings.Replace(setup, "etcd.secret", "other.secret", 1), "78", "uses the secret that you have given")
 	f.ShellWithoutChange(a, setup+" --dry-run", "0", "Would keep the data", "Would make etcd's user the owner")
 	for _, m := range hosts {
 		f.Shell(m, setup+" --new --no-block && ! ls /var/lib/elastic-etcd/*.new", "0", "Kept the data", "a snapshot every day")
 	}
+
 	healthy()
 
 	reinstall(c)

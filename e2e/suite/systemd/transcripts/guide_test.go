@@ -44,6 +44,7 @@ func (o *operator) setUp() {
 	for i, v := range views {
 		typing.Go(func() { o.changeOn(o.hosts[i], v, setup+" --new") })
 	}
+
 	typing.Wait()
 	o.settle()
 

@@ -121,11 +121,13 @@ func (o *operator) bootHost(minors ...string) *machine.Machine {
 	for _, timer := range []string{"frequent", "snapshot"} {
 		systemd.PutFile(m, "/etc/systemd/system/elastic-etcd-"+timer+".timer.d/idle.conf", "[Timer]\nOnActiveSec=\nOnActiveSec=1d\n")
 	}
+
 	o.AddEtcdPackages(m, minors...)
 
 	if o.Secret == "" {
 		o.Secret = m.Run("elastic-etcd", "secret", "new")
 	}
+
 	systemd.PutFile(m, "/root/etcd.secret", o.Secret)
 	m.Run("chmod", "600", "/root/etcd.secret")
 	return m

@@ -47,9 +47,11 @@ func (v view) run(t *testing.T, m *machine.Machine, command string) (page.Run, t
 	if err != nil {
 		t.Errorf("%s: %v", command, err)
 	}
+
 	if status := cmd.ProcessState.ExitCode(); status != 0 {
 		text += fmt.Sprintf("\n[exit status %d]", status)
 	}
+
 	t.Logf("%s (%s)# %s\n%s", m.Name, v, command, text)
 
 	for _, line := range stream.Lines() {
@@ -57,6 +59,7 @@ func (v view) run(t *testing.T, m *machine.Machine, command string) (page.Run, t
 			t.Errorf("%s prints a line that is wider than %d columns:\n%s", command, v, line)
 		}
 	}
+
 	return page.Run{Command: command, Output: text}, stream
 }
 
@@ -112,6 +115,7 @@ func (tr *transcript) close(t *testing.T) {
 	if !*update && len(tr.got) != len(tr.want) {
 		t.Errorf("%s has %d commands, but the test has run %d", tr.file, len(tr.want), len(tr.got))
 	}
+
 	if !*update || len(tr.got) == 0 {
 		return
 	}
@@ -120,6 +124,7 @@ func (tr *transcript) close(t *testing.T) {
 	for _, run := range tr.got {
 		runs = append(runs, run.String())
 	}
+
 	if err := os.WriteFile(tr.file, []byte(strings.Join(runs, "\n\n")+"\n"), 0o644); err != nil {
 		t.Error(err)
 	}

@@ -23,6 +23,7 @@ func TestSystemdCannotStart(t *testing.T) {
 		for _, m := range []*machine.Machine{first, m} {
 			m.Write("/etc/systemd/system/etcd.service.d/srv.conf", "[Service]\nReadWritePaths=/srv\n", 0o644)
 		}
+
 		first.Boot()
 		systemd.WaitActive(first)
 		m.Boot()
@@ -42,6 +43,7 @@ func TestSystemdCannotStart(t *testing.T) {
 				f.Errorf("not etcd's: %s", others)
 			}
 		}
+
 		wantVoters(f, first, 2)
 		resumesDespiteFinding(f, m)
 	})
@@ -81,6 +83,7 @@ func unitsAreJudged(f *systemd.Fleet, m *machine.Machine) {
 		systemd.PutFile(m, dropIn, "[Service]\n"+c.directives+"\n")
 		f.WantCommand(m, "systemctl daemon-reload && elastic-etcd check-config", c.code, c.says)
 	}
+
 	m.Shell("rm " + dropIn + " && systemctl daemon-reload")
 }
 

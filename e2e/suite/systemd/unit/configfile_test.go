@@ -47,6 +47,7 @@ func TestSystemdConfigFile(t *testing.T) {
 	for _, m := range hosts {
 		m.Boot()
 	}
+
 	f.WantHealthy(hosts)
 	m := hosts[0]
 	before := m.Run("cat", yamlFile)
@@ -90,10 +91,12 @@ func TestSystemdCommandEdited(t *testing.T) {
 			systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/override.conf", "[Service]\nExecStart=\nExecStart=/usr/bin/etcd "+command+"\n")
 			m.Shell("systemctl daemon-reload && systemctl restart etcd")
 		}
+
 		start("--name %H --data-dir=%S/etcd/of-file \\\n --initial-cluster-state new --initial-advertise-peer-urls=http://" + m.Addr + ":2380 " + rest)
 		if got := m.Shell(`tr '\0' ' ' </proc/$(systemctl show -P MainPID etcd)/cmdline`); got != "/usr/bin/etcd "+rest+" " {
 			f.Fatalf("etcd's command line is %s", got)
 		}
+
 		f.WantEnviron(m, "etcd.service", "ETCD_NAME="+m.Name, "ETCD_DATA_DIR=/var/lib/etcd/of-file", "ETCD_INITIAL_CLUSTER_STATE=existing")
 
 		systemd.PutFile(m, "/etc/default/etcd", "ETCD_DATA_DIR=/var/lib/etcd/of-file\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://"+m.Addr+":2380\n")

@@ -30,6 +30,7 @@ func discoveryProxy(f *systemd.Fleet) (url string, forwarded *atomic.Int64) {
 		forwarded.Add(1)
 		forward.ServeHTTP(w, r)
 	})}
+
 	l := f.Listen(systemd.PackageSiteAddr, 3128)
 	go func() { _ = server.Serve(l) }() // until Close is called
 	f.Cleanup(func() { server.Close() })
@@ -52,6 +53,7 @@ func TestSystemdProxy(t *testing.T) {
 		for _, m := range []*machine.Machine{a, b} {
 			f.WantCommand(m, `curl -sS -d '{"key":"a2V5"}' http://`+m.Addr+":2379/v3/kv/range", "0", "cluster_id")
 		}
+
 		f.WantCommand(b, "elastic-etcd check-config", "0", "(HTTP_PROXY) from /etc/default/etcd")
 
 		b.Shell("echo ELASTIC_ETCD_PEER_PROXY=yes >>" + systemd.ConfigFile)
@@ -95,6 +97,7 @@ func TestSystemdWithoutSettings(t *testing.T) {
 			f.WantCommand(m, "elastic-etcd check-config", "78", c.cause)
 			m.Shell(fill("rm -f CONF DIR/override.conf; cp /root/good CONF; systemctl daemon-reload"))
 		}
+
 		f.StartEtcd(m)
 
 		// As under SELinux, systemd and elastic-etcd see the file differently.

@@ -46,10 +46,12 @@ func mistakeIsFixed(f *systemd.Fleet, m *machine.Machine) {
 	if _, err := m.Try("systemctl", "start", "etcd.service"); err == nil {
 		f.Fatal("systemctl start reports no failure")
 	}
+
 	f.WaitStatusText(m, systemd.ConfigFile+":1")
 	if pid := systemd.EtcdProperty(m, "MainPID"); pid != "0" {
 		f.Fatalf("etcd runs with process ID %s", pid)
 	}
+
 	systemd.PutFile(m, systemd.ConfigFile, "ELASTIC_ETCD_DISCOVERY="+f.NewToken(1)+"\nELASTIC_ETCD_DEAD_AFTER=1s\n")
 	m.Run("systemctl", "daemon-reload")
 	f.StartEtcd(m)
@@ -120,6 +122,7 @@ func TestSystemdNoStorm(t *testing.T) {
 		if state, restarts := systemd.EtcdProperty(final, "ActiveState"), systemd.EtcdProperty(final, "NRestarts"); state != "failed" || restarts != "0" {
 			f.Fatalf("the unit with a final failure is %s after %s restarts", state, restarts)
 		}
+
 		f.WaitStatusText(final, "--force-new-cluster")
 	})
 }
@@ -137,14 +140,17 @@ func TestSystemdUnnamed(t *testing.T) {
 		f.Enable(m, token)
 		m.Boot()
 	}
+
 	for _, m := range hosts {
 		triesAreSpaced(f, m, 2)
 		f.WaitStatusText(m, `this host is called "localhost"`)
 		m.Run("hostname", m.Name)
 	}
+
 	for _, m := range hosts {
 		systemd.WaitActive(m)
 	}
+
 	f.WantMembers(hosts[0], hosts...)
 }
 
@@ -158,6 +164,7 @@ func triesAreSpaced(f *systemd.Fleet, m *machine.Machine, n int) {
 		}
 		return nil
 	})
+
 	// RestartSec= is the time between the end of one attempt and the start of the next.
 	for i, at := range times[1:] {
 		if pause := at.Sub(times[i]); pause < 4900*time.Millisecond {
@@ -181,6 +188,7 @@ func decisions(m *machine.Machine, exit string) []time.Time {
 			times = append(times, time.UnixMicro(at))
 		}
 	}
+
 	return times
 }
 
@@ -216,9 +224,11 @@ func TestSystemdRemovedMember(t *testing.T) {
 		h.Boot()
 		h.Shell("mount --bind /usr /usr && mount -o remount,bind,ro /usr && ! touch /usr/bin/x 2>/dev/null")
 	}
+
 	for _, h := range hosts {
 		systemd.WaitActive(h)
 	}
+
 	gone := hosts[2]
 	removeMember(f, hosts[0], gone.Name)
 	gone.WaitFor("the removed etcd to exit", "etcd.service", func() error {
@@ -227,6 +237,7 @@ func TestSystemdRemovedMember(t *testing.T) {
 		}
 		return nil
 	})
+
 	f.WantMembers(hosts[0], hosts[0], hosts[1])
 	f.StartEtcd(gone)
 	f.WantMembers(hosts[0], hosts...)
@@ -246,14 +257,17 @@ func removeMember(f *systemd.Fleet, m *machine.Machine, name string) {
 		if err != nil {
 			return err
 		}
+
 		found := id.FindStringSubmatch(list)
 		if found == nil {
 			return errors.New("the member is not listed: " + list)
 		}
+
 		out, err := systemd.PostToGateway(m, "/v3/cluster/member/remove", `{"ID":"`+found[1]+`"}`)
 		if err == nil && !strings.Contains(out, " 200 OK") {
 			err = errors.New(out)
 		}
+
 		return err
 	})
 }
@@ -280,9 +294,11 @@ ExecStart=/usr/bin/elastic-etcd apply
 		if result := m.Run("systemctl", "show", "-p", "Result", "-p", "ExecMainCode", "-p", "ExecMainStatus", "early.service"); result != "Result=success\nExecMainCode=1\nExecMainStatus=0\n" {
 			f.Fatalf("before the bus: %s\n%s", result, m.Run("journalctl", "--no-pager", "-u", "early.service"))
 		}
+
 		if said := m.Run("journalctl", "--no-pager", "-o", "cat", "-u", "early.service"); !strings.Contains(said, "wrote /run/systemd/system/etcd.service.d/99-elastic-etcd.conf") {
 			f.Fatalf("before the bus, apply wrote no drop-in: %s", said)
 		}
+
 		f.WantEnviron(m, "etcd.service", "ETCD_INITIAL_CLUSTER_STATE=existing")
 	})
 }
@@ -350,19 +366,23 @@ func TestSystemdStopOneshot(t *testing.T) {
 		of := func(property string) string {
 			return strings.TrimSpace(m.Run("systemctl", "show", "-P", property, "elastic-etcd.service"))
 		}
+
 		m.WaitFor("the decision to wait", "elastic-etcd.service", func() error {
 			if text := of("StatusText"); !strings.Contains(text, "1 of 2 initial members registered") {
 				return fmt.Errorf("the status text is %q", text)
 			}
 			return nil
 		})
+
 		m.Run("timeout", "20", "systemctl", "stop", "elastic-etcd.service")
 		if state := of("ActiveState") + " " + of("Result"); state != "inactive success" {
 			t.Fatalf("after a stop, elastic-etcd.service is %s\n%s", state, m.Run("journalctl", "--no-pager", "-u", "elastic-etcd.service"))
 		}
+
 		if state := systemd.EtcdProperty(m, "ActiveState"); state != "inactive" {
 			t.Fatalf("after a stop of elastic-etcd.service, etcd.service is %s", state)
 		}
+
 		f.WantNoEtcd(m)
 	})
 }
@@ -407,9 +427,11 @@ func restarts(f *systemd.Fleet, m *machine.Machine, reason string) {
 		}
 		return nil
 	})
+
 	waits(f, m, reason)
 	if restarts := systemd.EtcdProperty(m, "NRestarts"); restarts != "0" {
 		f.Fatalf("after a restart by hand, NRestarts is %s", restarts)
 	}
+
 	f.WantNoEtcd(m)
 }

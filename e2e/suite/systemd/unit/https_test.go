@@ -41,23 +41,28 @@ func TestSystemdHTTPS(t *testing.T) {
 		certify(f, h, lab)
 		h.Boot()
 	}
+
 	for _, h := range hosts {
 		systemd.WaitActive(h)
 	}
+
 	load := f.StartWriter(hosts)
 	for _, h := range hosts {
 		reconfigure(f, h, "", endpoints(hosts, 0)+"\n"+etcdsTLS)
 	}
+
 	for i, h := range hosts {
 		reconfigure(f, h, `/_URLS=/s/http:/https:/; s|^ETCD_LISTEN_CLIENT_URLS=.*|&,http://`+h.Addr+`:2379|; s|^ELASTIC_ETCD_ENDPOINTS=.*|`+endpoints(hosts, i)+`|`, ownTLS)
 		if log := h.Run("journalctl", "--no-pager", "-u", "etcd.service"); !strings.Contains(log, "reason=data-moved") {
 			t.Errorf("the entry of %s was not updated:\n%s", h.Name, log)
 		}
 	}
+
 	load.Verify(hosts)
 	for _, h := range hosts {
 		reconfigure(f, h, `s/,http:.*//; /^ELASTIC_ETCD_ENDPOINTS=/d`, "")
 	}
+
 	for _, h := range hosts {
 		if out, err := systemd.PostToGateway(h, "/v3/kv/range", `{"key":"bg=="}`); err == nil && strings.Contains(out, " 200 OK") {
 			t.Errorf("%s still serves http", h.Name)

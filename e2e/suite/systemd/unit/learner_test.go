@@ -68,6 +68,7 @@ func TestSystemdPromotionGoesOn(t *testing.T) {
 		if said := second.Run(promote...); !strings.Contains(said, systemd.PromotionUnit) {
 			f.Fatalf("the output does not name the unit: %s", said)
 		}
+
 		second.WaitFor("the promotion to be tried again", systemd.PromotionUnit, func() error {
 			said, _ := second.Try("journalctl", "-b", "--no-pager", "-o", "cat", "--unit="+systemd.PromotionUnit, "ELASTIC_ETCD_EXIT=75")
 			if state := systemd.UnitProperty(second, systemd.PromotionUnit, "ActiveState"); strings.Count(said, "no quorum") < 2 || state != "active" {
@@ -75,9 +76,11 @@ func TestSystemdPromotionGoesOn(t *testing.T) {
 			}
 			return nil
 		})
+
 		if unit := second.Run("systemctl", "cat", systemd.PromotionUnit); strings.Contains(unit, "ExitStatus=") {
 			f.Fatalf("systemd 239 refuses a transient unit with a list of exit codes: %s", unit)
 		}
+
 		stopsWithEtcd(f, second, promote)
 
 		first.Boot()
@@ -117,15 +120,18 @@ func wantVoters(f *systemd.Fleet, m *machine.Machine, n int) {
 		if err := json.Unmarshal([]byte(out), &seen); err != nil || len(seen.Observation.Clusters) != 1 {
 			return fmt.Errorf("no cluster with a quorum in %s: %w", out, err)
 		}
+
 		voters := 0
 		for _, member := range seen.Observation.Clusters[0].Members {
 			if !member.Learner {
 				voters++
 			}
 		}
+
 		if voters != n {
 			return fmt.Errorf("the cluster has %d voters", voters)
 		}
+
 		return nil
 	})
 }

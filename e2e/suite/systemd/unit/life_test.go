@@ -33,9 +33,11 @@ func life(f *systemd.Fleet) {
 	for _, h := range hosts {
 		h.Boot()
 	}
+
 	for _, h := range hosts {
 		systemd.WaitActive(h)
 	}
+
 	f.WantMembers(hosts[0], hosts...)
 
 	hosts[0].Reboot()
@@ -69,6 +71,7 @@ func crash(f *systemd.Fleet, m *machine.Machine) {
 		}
 		return nil
 	})
+
 	m.Run("systemctl", "daemon-reload")
 	if env := systemd.EtcdProperty(m, "Environment"); !strings.Contains(env, "ETCD_INITIAL_CLUSTER_STATE=existing") {
 		f.Fatalf("after a reload, the environment is %s", env)
@@ -113,12 +116,14 @@ func surplusIsRefused(f *systemd.Fleet, token string, member *machine.Machine) {
 		}
 		return nil
 	})
+
 	f.WaitStatusText(surplus, "is full: it has 3 members, the limit is")
 	namesake := f.NewHost(token, "ELASTIC_ETCD_NAME="+member.Name)
 	namesake.Boot()
 	namesake.WaitFor("etcd to be refused", "etcd.service", func() error {
 		return refused(namesake)
 	})
+
 	f.WaitStatusText(namesake, "has the name of this host")
 	if state, restarts := systemd.EtcdProperty(namesake, "ActiveState"), systemd.EtcdProperty(namesake, "NRestarts"); state != "failed" || restarts != "0" {
 		f.Fatalf("the host with a final failure is %s after %s restarts", state, restarts)
@@ -300,9 +305,11 @@ func TestSystemdPatience(t *testing.T) {
 		}
 		return nil
 	})
+
 	if restarts := systemd.EtcdProperty(first, "NRestarts"); restarts != "0" {
 		t.Fatalf("the unit was restarted %s times", restarts)
 	}
+
 	f.WaitStatusText(first, "waiting (founders-missing): 1 of 2 initial members registered")
 	f.WaitStatusText(first, "s left; what to do: start the other initial members")
 	second.Boot()

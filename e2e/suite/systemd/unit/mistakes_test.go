@@ -153,6 +153,7 @@ func (s *mistakeSite) startMembers() {
 		}
 		systemd.PutFile(s.host, "/etc/"+name, string(b))
 	}
+
 	peer := "http://" + s.host.Addr
 	systemd.PutFile(s.host, "/root/used", `#!/bin/sh
 flags=$(elastic-etcd -o flags -name=m33 -data-dir=/var/lib/m33 -discovery=`+s.used+` -initial-advertise-peer-urls=`+peer+`:3380) || exit
@@ -180,12 +181,14 @@ func (s *mistakeSite) make(m mistake) {
 	if m.final {
 		s.host.WaitFor("etcd to be refused for "+m.name, "etcd.service", func() error { return refused(s.host) })
 	}
+
 	s.wantSaid(m, "a terminal", "elastic-etcd plan 2>&1")
 	s.wantSaid(m, "the journal", "journalctl --no-pager -o cat -u etcd.service --after-cursor='"+strings.TrimSpace(cursor)+"'")
 	s.wantSaid(m, "systemctl status", "systemctl status --no-pager -l etcd.service")
 	if failed := s.host.Run("systemctl", "--failed", "--no-legend", "--plain"); m.final != strings.Contains(failed, "etcd.service") {
 		s.Errorf("%s: the failed units are %q", m.name, failed)
 	}
+
 	s.host.Shell("systemctl stop etcd.service; rm -rf /var/lib/etcd/*\n" + m.after)
 }
 
@@ -220,6 +223,7 @@ func TestSystemdLateMistake(t *testing.T) {
 			}
 			f.WaitStatusText(m, systemd.ConfigFile+":9")
 		}
+
 		m.Shell("cp /root/good " + systemd.ConfigFile + "; systemctl daemon-reload")
 		f.StartEtcd(m)
 		f.WantEnviron(m, "etcd.service", "ETCD_LISTEN_CLIENT_URLS=http://"+m.Addr+":2379")

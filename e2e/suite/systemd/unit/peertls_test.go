@@ -24,6 +24,7 @@ ETCD_LISTEN_CLIENT_URLS=https://@:2379
 ETCD_ADVERTISE_CLIENT_URLS=https://@:2379
 `, "@", m.Addr) + etcdsTLS
 	}
+
 	member, fresh := f.NewHost(f.NewToken(1)), f.Install()
 	member.Write(systemd.ConfigFile, "ELASTIC_ETCD_DISCOVERY="+f.NewToken(1)+"\n"+secure(member), 0o644)
 	fresh.Write(systemd.ConfigFile, "ELASTIC_ETCD_ENDPOINTS="+member.Addr+"\nELASTIC_ETCD_CLUSTER_SIZE=3\n"+secure(fresh)+

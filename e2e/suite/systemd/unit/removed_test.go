@@ -33,6 +33,7 @@ func TestSystemdRejoin(t *testing.T) {
 		said, err := m.Try("elastic-etcd", "maintain")
 		return errors.Join(errors.New(said), err)
 	})
+
 	systemd.WaitActive(m)
 	f.WantHealthy(hosts)
 

@@ -39,6 +39,7 @@ func TestSystemdStrangersFile(t *testing.T) {
 		} {
 			refusesStranger(f, m, attack.line, attack.says)
 		}
+
 		strangersPathIsNotTaken(f, m)
 		m.Run("chown", "-R", "root", "/var/lib/vars")
 		f.StartEtcd(m)

@@ -20,10 +20,12 @@ func TestSystemdTypedSettings(t *testing.T) {
 	for _, m := range hosts {
 		systemd.WaitActive(m)
 	}
+
 	m := hosts[0]
 	identity := func() string {
 		return m.Shell("elastic-etcd status | grep -w " + m.Name + " | grep -oE '[0-9a-f]{12,16}' | head -1")
 	}
+
 	before := identity()
 	m.Shell("set -e; elastic-etcd snapshot save; elastic-etcd hold; elastic-etcd hold --release")
 

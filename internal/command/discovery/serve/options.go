@@ -53,6 +53,7 @@ func (o Options) Check(env environ.Vars) error {
 	if err := cmp.Or(rateErr, checkMegabytes("data-limit", o.DataLimit), checkMegabytes("address-limit", o.AddressLimit)); err != nil {
 		return err
 	}
+
 	switch idle := o.Ages.Idle; {
 	case o.AddressTokens < 0:
 		return exit.Usagef("--address-tokens=%d: expected a number of tokens, or 0 (no limit)", o.AddressTokens)
@@ -61,6 +62,7 @@ func (o Options) Check(env environ.Vars) error {
 	case idle != 0 && idle < minIdle:
 		return exit.Usagef("--expire-complete=%v: expected at least %v, or 0 (never expire)", idle, minIdle)
 	}
+
 	return o.checkStore(env)
 }
 

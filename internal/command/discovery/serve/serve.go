@@ -35,20 +35,25 @@ func Run(ctx context.Context, o Options, env environ.Vars, log *logrus.Logger, c
 		return err
 	}
 	defer l.Close()
+
 	handler, store, err := newHandler(o, env, log)
 	if err != nil {
 		return err
 	}
 	defer store.Close()
+
 	if err := probeStore(ctx, store, log); err != nil {
 		return err
 	}
+
 	if err := confine(); err != nil {
 		return err
 	}
+
 	if anyoneCanCreate(o, l.Addr()) {
 		log.Warnf(openWarning, l.Addr())
 	}
+
 	log.Infof("serving discovery at %s://%s from %s", scheme(o), l.Addr(), storeName(o))
 	logging.Notify(daemon.SdNotifyReady, "STATUS=serving at "+l.Addr().String())
 	defer startWatchdog(store)()
@@ -57,6 +62,7 @@ func Run(ctx context.Context, o Options, env environ.Vars, log *logrus.Logger, c
 	if err := server.Serve(ctx, l, handler); err != nil {
 		return exit.Unexpected(err)
 	}
+
 	log.Info("stopped")
 	return nil
 }
@@ -95,6 +101,7 @@ func startExpiry(ages server.Ages, store server.Store, count func(int), log *log
 	if ages == (server.Ages{}) {
 		return func() {}
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -109,6 +116,7 @@ func startExpiry(ages server.Ages, store server.Store, count func(int), log *log
 			}
 		})
 	}()
+
 	return func() { cancel(); <-done }
 }
 
@@ -121,20 +129,25 @@ func newHandler(o Options, env environ.Vars, log *logrus.Logger) (*server.Server
 			log.WithFields(logrus.Fields{"what": r.What, "method": r.Method, "code": r.Code, "token": r.Token, "remote": r.Remote, "took": r.Took}).Log(level, "served")
 		}
 	}
+
 	var err error
 	if options.MayCreate, err = secretChecker("new-token-file", o.NewTokenFile); err != nil {
 		return nil, nil, err
 	}
+
 	if options.MayDelete, err = secretChecker("admin-token-file", o.AdminTokenFile); err != nil {
 		return nil, nil, err
 	}
+
 	if err := options.Check(); err != nil {
 		return nil, nil, exit.Usagef("--url: %w", err)
 	}
+
 	store, err := openStore(o, env)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	handler, err := server.New(store, options)
 	return handler, store, err
 }
@@ -167,10 +180,12 @@ func listen(o Options) (net.Listener, error) {
 	if o.ClientCertAuth && o.TrustedCAFile == "" {
 		return nil, exit.Usagef("--client-cert-auth needs --trusted-ca-file")
 	}
+
 	config, err := serverTLS(o.CertFile, o.KeyFile, o.TrustedCAFile)
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}
+
 	l, err := activatedListener()
 	if err == nil && l == nil {
 		if o.Listen == "" { // net.Listen would pick a random port on all addresses
@@ -178,9 +193,11 @@ func listen(o Options) (net.Listener, error) {
 		}
 		l, err = net.Listen("tcp", o.Listen)
 	}
+
 	if err != nil {
 		return nil, exit.Unexpected(fmt.Errorf("serve discovery: %w", err))
 	}
+
 	return overTLS(l, config), nil
 }
 
@@ -210,19 +227,23 @@ func serverTLS(cert, key, ca string) (*tls.Config, error) {
 	case cert == "" || key == "":
 		return nil, errors.New("TLS needs both --cert-file and --key-file")
 	}
+
 	pair, err := certfile.ReadRenewed(cert, key)
 	if err != nil {
 		return nil, fmt.Errorf("read certificate %s and key %s: %w", cert, key, err)
 	}
+
 	config := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: pair.ForServer}
 	if ca == "" {
 		return config, nil
 	}
+
 	config.ClientCAs = x509.NewCertPool()
 	config.ClientAuth = tls.RequireAndVerifyClientCert
 	if err := certfile.AddCAs(config.ClientCAs, ca); err != nil {
 		return nil, fmt.Errorf("read CA: %w", err)
 	}
+
 	return config, nil
 }
 

@@ -35,6 +35,7 @@ func TestSecretChecker(t *testing.T) {
 	if err := os.WriteFile(file, []byte("a secret of the operator\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for path, want := range map[string]map[string]bool{file: {"a secret of the operator": true, "a secret of the operator\n": false, "another secret of one": false, "b secret of the operator": false, "a secret of the operato": false, "": false}, "": nil} {
 		may, err := secretChecker("file", path)
 		if err != nil || (may == nil) != (want == nil) {

@@ -39,21 +39,26 @@ func openStore(o Options, env environ.Vars) (server.Store, error) {
 		store.Allot(o.Quota())
 		return store, nil
 	}
+
 	if strings.Contains(o.Endpoints, "@") {
 		return nil, exit.Usagef("--endpoints: a user or password in a URL is not supported: give --user")
 	}
+
 	login, err := o.Login.Credentials(env)
 	if err != nil {
 		return nil, err
 	}
+
 	config, err := settings.StoreTLS(o.StoreTLS, endpoints)
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}
+
 	store, err := etcdstore.Open(etcdstore.Config{Endpoints: endpoints, TLS: config, User: login.User, Password: login.Password, Limit: limit, Quota: o.Quota()})
 	if err != nil {
 		return nil, exit.Unexpected(err)
 	}
+
 	return store, nil
 }
 
@@ -64,15 +69,19 @@ func (o Options) Quota() server.Quota {
 	if o.Given.AddressLimit {
 		q.Bytes = int64(o.AddressLimit) << 20
 	}
+
 	if o.Rate > 0 {
 		return q
 	}
+
 	if !o.Given.AddressTokens {
 		q.Tokens = 0
 	}
+
 	if !o.Given.AddressLimit {
 		q.Bytes = 0
 	}
+
 	return q
 }
 

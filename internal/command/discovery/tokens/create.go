@@ -45,18 +45,22 @@ func (r Request) Check() error {
 	if r.Size < 1 || r.Size > joiner.MaxDiscoverySize {
 		return exit.Usagef("--size=%d is not a size from 1 to %d", r.Size, joiner.MaxDiscoverySize)
 	}
+
 	asksForV2 := r.ServerGiven || r.V2
 	if r.Endpoints != "" && asksForV2 {
 		return exit.Usagef("--endpoints cannot be combined with --server or --v2: it creates a v3 token, and they create a v2 token")
 	}
+
 	storedInEtcd := r.Endpoints != "" || r.V2
 	if r.SecretFile != "" && storedInEtcd {
 		return exit.Usagef("--secret-file: a token in an etcd has no admin secret; only elastic-etcd discovery serve issues one")
 	}
+
 	hasFlagsOfService := r.V2 || r.SecretFile != "" || r.TokenFile != ""
 	if bucket.IsURL(r.Server) && hasFlagsOfService {
 		return exit.Usagef("--v2, --secret-file and --token-file do not apply to a token in a bucket, which the permissions of the bucket protect")
 	}
+
 	return nil
 }
 
@@ -79,22 +83,27 @@ func createV2(ctx context.Context, r Request) (string, error) {
 	if err != nil || base.Host == "" || !isHTTP(base) {
 		return "", exit.Usagef("--server=%s is not a URL such as http://127.0.0.1:8087 or s3://BUCKET/PREFIX", joiner.ShownURL(r.Server))
 	}
+
 	if base.User != nil {
 		return "", exit.Usagef("--server: a user or password in the URL is not supported: it would become part of the token")
 	}
+
 	client, secret, err := clientAndSecret(r)
 	if err != nil {
 		return "", exit.Usagef("%w", err)
 	}
+
 	if !r.V2 {
 		return createWithSecretFile(r.SecretFile, func() (discovery.Token, error) {
 			return discovery.NewToken(ctx, client, base, secret, r.Size)
 		})
 	}
+
 	token, err := discovery.NewV2Token(ctx, client, base, r.Size)
 	if err != nil {
 		return "", withExitCode(err)
 	}
+
 	return token, nil
 }
 
@@ -110,10 +119,12 @@ func createWithSecretFile(path string, create func() (discovery.Token, error)) (
 		}
 		return token.URL, nil
 	}
+
 	file, err := newSecretFile(path)
 	if err != nil {
 		return "", exit.Usagef("--secret-file: %w", err)
 	}
+
 	token, err := create()
 	switch {
 	case err != nil:
@@ -123,9 +134,11 @@ func createWithSecretFile(path string, create func() (discovery.Token, error)) (
 		file.discard()
 		return "", exit.Refused(fmt.Errorf("the service created %s without an admin secret: use the token as it is, or run again without --secret-file", token.URL))
 	}
+
 	if err := file.write(token.Secret); err != nil {
 		return "", exit.Unexpected(fmt.Errorf("the service created %s, but the admin secret could not be written: %w", token.URL, err))
 	}
+
 	return token.URL, nil
 }
 
@@ -138,18 +151,22 @@ func createV3(ctx context.Context, r Request, env environ.Vars) (string, error) 
 	case strings.Contains(r.Endpoints, "@"):
 		return "", exit.Usagef("--endpoints: a user or password in a URL is not supported: give --user")
 	}
+
 	login, err := r.Login.Credentials(env)
 	if err != nil {
 		return "", err
 	}
+
 	config, err := settings.StoreTLS(r.TLS, endpoints)
 	if err != nil {
 		return "", exit.Usagef("%w", err)
 	}
+
 	token, err := discovery.NewV3Token(ctx, discovery.V3Etcd{Endpoints: endpoints, TLS: config, User: login.User, Password: login.Password}, r.Size)
 	if err != nil {
 		return "", withExitCode(err)
 	}
+
 	return token, nil
 }
 
@@ -170,17 +187,21 @@ func createInBucket(ctx context.Context, r Request, env environ.Vars) (string, e
 	if err != nil {
 		return "", exit.Usagef("--server: %w", err)
 	}
+
 	if r.TLS.CA != "" {
 		env = append(environ.Vars{"AWS_CA_BUNDLE=" + r.TLS.CA}, env...)
 	}
+
 	parent, err := bucket.Open(at, bucket.Config{Env: env})
 	if err != nil {
 		return "", exit.Usagef("--server: %w", err)
 	}
+
 	token, err := tokenstore.Create(ctx, parent, r.Size)
 	if err == nil {
 		token, err = parent.Resolve(ctx, token)
 	}
+
 	switch {
 	case errors.Is(err, tokenstore.ErrUnsafeStore):
 		return "", exit.Refused(err).WithHint("use a store that does (docs/reference/discovery.md lists some), or run elastic-etcd discovery serve")
@@ -189,6 +210,7 @@ func createInBucket(ctx context.Context, r Request, env environ.Vars) (string, e
 	case err != nil:
 		return "", exit.NotNow(fmt.Errorf("create a token: %w", err))
 	}
+
 	return token.String(), nil
 }
 

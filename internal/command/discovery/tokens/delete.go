@@ -23,23 +23,28 @@ func Delete(ctx context.Context, url, secretFile string, files etcdapi.TLSFiles,
 		return exit.Usagef("elastic-etcd deletes nothing in a bucket, because the snapshots are stored with the token: " +
 			"delete the objects below its URL with the tools of the store")
 	}
+
 	token, err := discovery.ParseToken(url)
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
+
 	secret, err := adminSecret(secretFile, env)
 	if err != nil {
 		return err
 	}
+
 	client, err := serviceClient(files)
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := discovery.DeleteToken(ctx, client, token, secret); err != nil {
 		return withExitCode(err)
 	}
+
 	return nil
 }
 
@@ -66,6 +71,7 @@ func CollectGarbage(ctx context.Context, h *host.Host, dryRun bool) (*Deletion, 
 	if !ok {
 		return nil, exit.Usagef("this source has no registrations that could be deleted")
 	}
+
 	t, err := Inspect(ctx, h)
 	switch {
 	case err != nil:
@@ -74,6 +80,7 @@ func CollectGarbage(ctx context.Context, h *host.Host, dryRun bool) (*Deletion, 
 	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size:
 		return nil, exit.With(t.clusterErr.Code, fmt.Errorf("nothing deleted: %w", t.clusterErr.Err))
 	}
+
 	return deleteAll(ctx, t.staleRegistrations(), f, dryRun)
 }
 
@@ -92,9 +99,11 @@ func deleteAll(ctx context.Context, list []joiner.Entry, f host.Forgetter, dryRu
 		}
 		gone.Deleted = append(gone.Deleted, e)
 	}
+
 	if failures != nil {
 		return gone, exit.NotNow(failures)
 	}
+
 	return gone, nil
 }
 

@@ -49,6 +49,7 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 	if err := checkReadable(d); err != nil {
 		return Token{}, err
 	}
+
 	t := Token{discovery: d}
 	end := time.Now().Add(searchTimeout)
 	round := 0
@@ -61,6 +62,7 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 		t.setCluster(h.Client.Look(ctx, targets))
 		return t.cluster != nil || t.clusterErr.Code == joiner.ExitNeedsHuman || time.Now().After(end)
 	})
+
 	t.entries = registrations(d, t.cluster)
 	return t, nil
 }
@@ -72,6 +74,7 @@ func (t *Token) setCluster(s etcdapi.Snapshot) {
 		t.clusterErr = nil
 		return
 	}
+
 	t.clusterErr = exit.NotNow(errors.New("no quorum of the cluster of " + render.SourceName(t.discovery) + " answers"))
 	o := joiner.Observation{Discovery: t.discovery, Clusters: s.Clusters, Views: s.Views, Failures: s.Failures}
 	if f, hint, denied := o.AccessDenied(); denied {

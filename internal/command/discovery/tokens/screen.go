@@ -26,6 +26,7 @@ func (t Token) Draw(p *screen.Page) {
 		urls := cmp.Or(strings.Join(e.peer.URLs, " "), fmt.Sprintf("%.60q", e.Value))
 		table.Rows = append(table.Rows, []screen.Cell{{Text: position(i, e)}, {Text: e.peer.Name}, state, {Text: urls}})
 	}
+
 	for _, m := range t.unregisteredMembers() {
 		table.Rows = append(table.Rows, []screen.Cell{{Text: "none"}, {Text: cmp.Or(m.Name, m.ID.String())}, member, {Text: strings.Join(m.PeerURLs, " ")}})
 	}

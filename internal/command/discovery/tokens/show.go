@@ -21,6 +21,7 @@ func (t Token) WriteText(w io.Writer) error {
 	} else {
 		fmt.Fprintf(&b, "cluster %s, reported by %s\n", t.cluster.ID, format.Printable(t.cluster.From))
 	}
+
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table)
 	format.Row(table, "SLOT", "KEY", "NAME", "PEER URLS", "STATE")
@@ -33,9 +34,11 @@ func (t Token) WriteText(w io.Writer) error {
 		}
 		format.Row(table, position(i, e), fmt.Sprintf("%.40s", e.Key), name, urls, stateText(t, e))
 	}
+
 	for _, m := range t.unregisteredMembers() {
 		format.Row(table, "none", "", fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), "member "+m.ID.String())
 	}
+
 	table.Flush()
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -95,10 +98,12 @@ func (t Token) WriteJSON(w io.Writer) error {
 	if t.cluster != nil {
 		doc.Cluster = &t.cluster.ID
 	}
+
 	if t.clusterErr != nil {
 		why := t.clusterErr.Error()
 		doc.ClusterError = &why
 	}
+
 	for _, e := range t.entries {
 		s := entryDocument{Key: e.Key, Value: e.Value, Name: e.peer.Name, PeerURLs: append([]string{}, e.peer.URLs...), Founder: e.initial, State: t.state(e)}
 		if e.member != nil {
@@ -106,8 +111,10 @@ func (t Token) WriteJSON(w io.Writer) error {
 		}
 		doc.Entries = append(doc.Entries, s)
 	}
+
 	for _, m := range t.unregisteredMembers() {
 		doc.Unregistered = append(doc.Unregistered, m.ID)
 	}
+
 	return format.WriteJSON(w, doc)
 }

@@ -19,9 +19,11 @@ func (b block) call(s state, c *syntax.CallExpr) []state {
 	for _, a := range c.Assigns {
 		b.assign(&s, a, len(words) > 0)
 	}
+
 	if len(words) == 0 {
 		return s.finish(unknownStatus)
 	}
+
 	after := b.invoke(s, words)
 	for i := range after { // NAME=value before a command applies only to that command
 		for _, a := range c.Assigns {
@@ -34,6 +36,7 @@ func (b block) call(s state, c *syntax.CallExpr) []state {
 			}
 		}
 	}
+
 	return after
 }
 
@@ -44,6 +47,7 @@ func (r *simulator) invoke(s state, words []string) []state {
 	if f, defined := s.funcs[name]; defined {
 		return r.nested(s, args, func(s state) []state { return block{r, f.file}.stmt(s, f.body) })
 	}
+
 	switch name {
 	case "exec":
 		return r.exec(s, args)
@@ -56,9 +60,11 @@ func (r *simulator) invoke(s state, words []string) []state {
 	case "[":
 		return s.finish(r.testCommand(&s, args[:max(0, len(args)-1)]))
 	}
+
 	if result, isBuiltin := s.builtin(name, args); isBuiltin {
 		return s.finish(result)
 	}
+
 	return r.spawn(s, words)
 }
 
@@ -95,6 +101,7 @@ func (s *state) builtin(name string, args []string) (result status, isBuiltin bo
 	default:
 		return unknownStatus, false
 	}
+
 	return succeeded, true
 }
 
@@ -154,6 +161,7 @@ func (b block) declare(s state, c *syntax.DeclClause) []state {
 			}
 		}
 	}
+
 	return s.finish(succeeded)
 }
 
@@ -189,6 +197,7 @@ func (r *simulator) source(s state, args []string) []state {
 	if len(args) == 0 {
 		return s.finish(failed)
 	}
+
 	content, err := r.file(&s, args[0])
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -197,10 +206,12 @@ func (r *simulator) source(s state, args []string) []state {
 		s.uncertainf("reads %s, whose content is unknown", printable(args[0]))
 		return s.finish(unknownStatus)
 	}
+
 	file := s.abs(args[0])
 	if args = args[1:]; len(args) == 0 {
 		args = s.args[1:]
 	}
+
 	return r.nested(s, args, func(s state) []state { return r.script(s, content, file) })
 }
 

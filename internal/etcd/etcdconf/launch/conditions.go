@@ -36,6 +36,7 @@ func (b block) test(s *state, expr syntax.TestExpr) status {
 	case *syntax.BinaryTest:
 		return b.binaryTest(s, e)
 	}
+
 	return unknownStatus
 }
 
@@ -54,6 +55,7 @@ func (b block) binaryTest(s *state, e *syntax.BinaryTest) status {
 	case syntax.TsReMatch:
 		return matchesRegexp(b.literal(s, left), b.literal(s, right))
 	}
+
 	return compare(b.literal(s, left), e.Op.String(), b.literal(s, right))
 }
 
@@ -71,6 +73,7 @@ func (r *simulator) testCommand(s *state, args []string) status {
 	case len(args) == 3:
 		return compare(args[0], args[1], args[2])
 	}
+
 	return unknownStatus
 }
 
@@ -94,16 +97,20 @@ func (r *simulator) exists(s *state, path string) status {
 	if strings.Contains(s.abs(path)+"/", "/member/") {
 		return unknownStatus
 	}
+
 	_, err := r.file(s, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return failed
 	}
+
 	if err == nil {
 		return succeeded
 	}
+
 	if info, err := os.Stat(s.abs(path)); err == nil && info.Mode().IsRegular() && s.container == nil {
 		return succeeded
 	}
+
 	return unknownStatus
 }
 
@@ -111,14 +118,17 @@ func compare(a, op, b string) status {
 	if !Known(a + b) {
 		return unknownStatus
 	}
+
 	x, errA := strconv.Atoi(a)
 	y, errB := strconv.Atoi(b)
 	results := map[string]bool{"=": a == b, "==": a == b, "!=": a != b}
 	if errA == nil && errB == nil {
 		results["-eq"], results["-ne"], results["-lt"], results["-le"], results["-gt"], results["-ge"] = x == y, x != y, x < y, x <= y, x > y, x >= y
 	}
+
 	if result, known := results[op]; known {
 		return statusOf(result)
 	}
+
 	return unknownStatus
 }

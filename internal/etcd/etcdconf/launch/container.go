@@ -67,11 +67,13 @@ func (r *simulator) mounts(host *state, engine string, o options) (mounts []Moun
 		}
 		mounts = append(mounts, Mount{Source: source, Target: filepath.Clean(target)})
 	}
+
 	for _, volume := range o.values("-v", "--volume") {
 		if parts := strings.Split(volume, ":"); len(parts) > 1 {
 			add(parts[0], parts[1])
 		}
 	}
+
 	for _, mount := range o.values("--mount") {
 		keys := map[string]string{}
 		for field := range strings.SplitSeq(mount, ",") {
@@ -80,9 +82,11 @@ func (r *simulator) mounts(host *state, engine string, o options) (mounts []Moun
 		}
 		add(cmp.Or(keys["source"], keys["src"]), cmp.Or(keys["target"], keys["destination"], keys["dst"]))
 	}
+
 	if o.has("--volumes-from") {
 		mounts = append(mounts, Mount{Source: "/" + Unknown, Target: "/"})
 	}
+
 	return mounts
 }
 

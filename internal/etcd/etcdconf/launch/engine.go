@@ -24,9 +24,11 @@ func (r *simulator) engine(s state, engine string, args []string) []state {
 	if len(args) > 0 && args[0] == "container" {
 		args = args[1:]
 	}
+
 	if len(args) == 0 {
 		return s.finish(unknownStatus)
 	}
+
 	verb := args[0]
 	startsExisting := verb == "start" || verb == "restart"
 	switch {
@@ -37,6 +39,7 @@ func (r *simulator) engine(s state, engine string, args []string) []state {
 	case verb == "compose" && slices.ContainsFunc(args, takesValue("up", "run", "start")):
 		r.recordOpaqueStart(s, engine, args, "uses "+engine+" compose, which passes on only the variables that its file names under environment:")
 	}
+
 	return s.finish(unknownStatus)
 }
 
@@ -56,6 +59,7 @@ func (r *simulator) container(host state, c *Container, args []string) []state {
 	if len(args) == 0 {
 		return host.finish(unknownStatus)
 	}
+
 	c.Image, c.Mounts = args[0], r.mounts(&host, c.Engine, options)
 	s := host
 	s.container, s.dir, s.user = c, path.Join("/", options.last("-w", "--workdir")), options.last("-u", "--user")
@@ -63,6 +67,7 @@ func (r *simulator) container(host state, c *Container, args []string) []state {
 	if args[0] == Unknown && len(args) > 1 && !etcdName.MatchString(path.Base(args[1])) {
 		s.uncertainf("passes options to %s that are known only at run time", c.Engine)
 	}
+
 	command := args[1:]
 	if entrypoint := options.last("--entrypoint"); entrypoint != "" {
 		command = append([]string{strings.Trim(entrypoint, `[]"`)}, command...)
@@ -74,12 +79,14 @@ func (r *simulator) container(host state, c *Container, args []string) []state {
 		}
 		command = append([]string{"etcd"}, command...)
 	}
+
 	found := len(r.starts)
 	after := r.run(s, command)
 	if len(r.starts) == found && !strings.HasPrefix(path.Base(command[0]), "etcd") {
 		s.uncertainf("runs %s in a container, which cannot be analyzed", printable(command[0]))
 		r.guesses = append(r.guesses, s.start("", nil))
 	}
+
 	return after
 }
 
@@ -90,11 +97,13 @@ func (r *simulator) containerEnv(s, host *state, o options) {
 	if o.has("--env-host") {
 		s.vars = maps.Clone(host.vars)
 	}
+
 	if s.container.Engine == "podman" && o.last("--http-proxy") != "false" {
 		for _, name := range strings.Fields("HTTP_PROXY HTTPS_PROXY NO_PROXY http_proxy https_proxy no_proxy") {
 			s.setContainerVariable(host, name, host.at, true)
 		}
 	}
+
 	for _, file := range o.values("--env-file") {
 		content, err := r.file(host, file)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -114,6 +123,7 @@ func (r *simulator) containerEnv(s, host *state, o options) {
 			}
 		}
 	}
+
 	for _, entry := range o.values("-e", "--env") {
 		s.setContainerVariable(host, entry, host.at, true)
 	}

@@ -80,12 +80,14 @@ func Simulate(service Service) []Start {
 	if r.read == nil {
 		r.read = boundedfile.Read
 	}
+
 	unit := newState(service)
 	for _, command := range service.Before {
 		if after := r.spawn(unit, command); len(after) == 1 {
 			unit = after[0]
 		}
 	}
+
 	r.starts, r.guesses = slices.DeleteFunc(r.starts, runsNow), slices.DeleteFunc(r.guesses, runsNow)
 	r.spawn(unit, service.Command)
 	switch {
@@ -98,6 +100,7 @@ func Simulate(service Service) []Start {
 	case r.problem != nil:
 		return []Start{{Opaque: true, Uncertainty: r.problem.Error()}}
 	}
+
 	return []Start{{Opaque: true, Uncertainty: "no command that starts etcd was found in " + strings.Join(service.Command[:min(1, len(service.Command))], "")}}
 }
 

@@ -38,6 +38,7 @@ func TestAsBash(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip("NOT TESTED: bash is missing")
 	}
+
 	for _, script := range scripts {
 		dir := t.TempDir()
 		put(t, dir, "settings", "# a comment\nETCD_NAME=\"n2\"\nETCD_DATA_DIR=/data\nETCD_EXTRA=1\n")

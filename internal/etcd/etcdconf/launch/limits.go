@@ -104,6 +104,7 @@ func (r *simulator) newExpansion(s *state, word *syntax.Word) *expansion {
 		}
 		return true
 	})
+
 	e.charge(0)
 	r.spend(e.bytes)
 	return e
@@ -132,6 +133,7 @@ func expandsTooMuch(word *syntax.Word) bool {
 			unquoted.WriteString(lit.Value)
 		}
 	}
+
 	braces := strings.Split(unquoted.String(), "{")[1:]
 	words := 1
 	for _, list := range braces {
@@ -140,6 +142,7 @@ func expandsTooMuch(word *syntax.Word) bool {
 			return true
 		}
 	}
+
 	return len(braces) > maxDepth
 }
 

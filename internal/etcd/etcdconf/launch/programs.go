@@ -33,6 +33,7 @@ func (r *simulator) run(s state, words []string) []state {
 		return s.finish(unknownStatus)
 	}
 	defer r.leave()
+
 	r.spend(len(s.vars) * entryBytes)
 	s.vars = s.environ()
 	s.funcs = nil
@@ -57,11 +58,13 @@ func (r *simulator) run(s state, words []string) []state {
 	case slices.Contains(transparentPrograms, name) && !(name == "command" && slices.Contains(args, "-v")):
 		return r.run(s, s.commandIn(args))
 	}
+
 	if output, known := r.utility(&s, name, args); known {
 		r.spend(len(output))
 		s.print(output)
 		return s.finish(unknownStatus)
 	}
+
 	return r.program(s, words)
 }
 
@@ -74,12 +77,14 @@ func (r *simulator) program(s state, words []string) []state {
 		}
 		return r.run(s, slices.Concat(interpreter, []string{path}, words[1:]))
 	}
+
 	target, _ := filepath.EvalSymlinks(path)
 	isEtcd := etcdName.MatchString(filepath.Base(words[0])) || etcdName.MatchString(filepath.Base(target))
 	if isEtcd && !slices.Contains(words, "--version") && !slices.Contains(words, "-version") {
 		r.starts = append(r.starts, s.start(path, words[1:]))
 		s.created = s.created || s.container != nil
 	}
+
 	s.print(Unknown + "\n")
 	return s.finish(unknownStatus)
 }
@@ -88,16 +93,19 @@ func (s *state) start(program string, args []string) Start {
 	if s.container != nil {
 		program = ""
 	}
+
 	for i, arg := range args {
 		isValue := i > 0 && strings.HasPrefix(args[i-1], "-") && !strings.Contains(args[i-1], "=")
 		if name, _, _ := strings.Cut(arg, "="); !Known(name) && !isValue {
 			s.uncertainf("passes arguments to etcd that are known only at run time")
 		}
 	}
+
 	env := map[string]Value{}
 	for name, v := range s.environ() {
 		env[name] = Value{Text: v.Str, At: v.at, Inherited: v.inherited}
 	}
+
 	return Start{
 		Program:     program,
 		Args:        args,
@@ -140,16 +148,19 @@ func interpreterOf(path string) []string {
 	if !executable(path) {
 		return nil
 	}
+
 	f, err := os.Open(path)
 	if err != nil {
 		return nil
 	}
 	defer f.Close()
+
 	head, _ := io.ReadAll(io.LimitReader(f, 256))
 	line, _, _ := strings.Cut(string(head), "\n")
 	if line, isScript := strings.CutPrefix(line, "#!"); isScript {
 		return strings.Fields(line)
 	}
+
 	return nil
 }
 
@@ -166,12 +177,14 @@ func (s *state) commandIn(args []string) []string {
 		}
 		return etcdName.MatchString(name) || slices.Contains(slices.Concat(shells, engines), name) || executable(s.lookPath(word))
 	}
+
 	for i, word := range args {
 		isName := word == "etcd" && slices.ContainsFunc(args[i+1:], func(later string) bool { return filepath.Base(later) == "etcd" && isCommand(later) })
 		if isCommand(word) && !isName {
 			return args[i:]
 		}
 	}
+
 	return nil
 }
 
@@ -181,17 +194,20 @@ func (r *simulator) shell(s state, words []string) []state {
 	if len(args) == 0 {
 		return s.finish(unknownStatus)
 	}
+
 	if options.has("-c") {
 		if s.args = args[1:]; len(s.args) == 0 {
 			s.args = words[:1]
 		}
 		return r.script(s, args[0], "")
 	}
+
 	content, err := r.file(&s, args[0])
 	if err != nil {
 		r.problem = cmp.Or(r.problem, err)
 		return s.finish(unknownStatus)
 	}
+
 	s.args = args
 	return r.script(s, content, s.abs(args[0]))
 }
@@ -201,11 +217,13 @@ func (r *simulator) env(s state, args []string) []state {
 	if options.has("-i", "--ignore-environment", "-") {
 		s.drop("env -i", "remove -i")
 	}
+
 	s.unsetAll(options.values("-u", "--unset"))
 	s.dir = s.abs(options.last("-C", "--chdir"))
 	if args = s.assignments(args); len(args) > 0 {
 		return r.run(s, args)
 	}
+
 	listing := s.listing()
 	r.spend(len(listing))
 	s.print(listing)
@@ -256,15 +274,18 @@ func (r *simulator) su(s state, name string, args []string) []state {
 	if s.user = options.last("-u", "--user"); s.user != "" {
 		return r.run(s, args)
 	}
+
 	s.user = "root"
 	if len(args) > 0 {
 		more, _ := parseOptions(args[1:], valued)
 		s.user = args[0]
 		options = append(options, more...)
 	}
+
 	if options.has("-", "-l", "--login") {
 		s.drop(name+" with a login shell", "remove its option -, -l or --login", strings.Split(options.last("-w"), ",")...)
 	}
+
 	return r.run(s, []string{"sh", "-c", options.last("-c", "--command")})
 }
 
@@ -297,6 +318,7 @@ func parseOptions(args []string, valued func(name string) bool) (found options, 
 		}
 		found = append(found, option{name, value})
 	}
+
 	return found, args
 }
 

@@ -43,19 +43,23 @@ func (b block) stmt(s state, stmt *syntax.Stmt) []state {
 		return nil
 	}
 	defer b.leave()
+
 	if b.file != "" {
 		s.at = Place{b.file, int(stmt.Pos().Line())}
 	}
+
 	run := func(s state) []state { return b.redirected(s, stmt) }
 	if stmt.Background {
 		return b.inChild(s, run)
 	}
+
 	after := run(s)
 	for i := range after {
 		if stmt.Negated {
 			after[i].status = after[i].status.not()
 		}
 	}
+
 	return after
 }
 
@@ -85,6 +89,7 @@ func (b block) redirected(s state, stmt *syntax.Stmt) []state {
 			s.capture = true
 		}
 	}
+
 	after := b.command(s, stmt.Cmd)
 	for i := range after {
 		a := &after[i]
@@ -96,6 +101,7 @@ func (b block) redirected(s state, stmt *syntax.Stmt) []state {
 			a.out, a.capture = outer.out, outer.capture
 		}
 	}
+
 	return after
 }
 
@@ -126,6 +132,7 @@ func (b block) command(s state, command syntax.Command) []state {
 		s.funcs = with(s.funcs, c.Name.Value, function{c.Body, b.file})
 		return s.finish(succeeded)
 	}
+
 	return s.finish(unknownStatus)
 }
 
@@ -186,6 +193,7 @@ func (b block) caseClause(s state, c *syntax.CaseClause) (after []state) {
 			return after
 		}
 	}
+
 	return append(after, s)
 }
 
@@ -217,6 +225,7 @@ func (b block) forClause(s state, c *syntax.ForClause) []state {
 			items = b.fields(&s, loop.Items)
 		}
 	}
+
 	states := []state{s}
 	for _, item := range items {
 		states = b.each(states, func(s state) []state {
@@ -224,6 +233,7 @@ func (b block) forClause(s state, c *syntax.ForClause) []state {
 			return resume(b.list([]state{s}, c.Do), continued)
 		})
 	}
+
 	return resume(states, broke)
 }
 
@@ -235,9 +245,11 @@ func (b block) whileClause(s state, c *syntax.WhileClause) (after []state) {
 		s.flow = broke
 		return []state{s}
 	}
+
 	if c.Until {
 		round, leave = leave, round
 	}
+
 	seen := []state{s}
 	for i := 0; i < len(seen); i++ {
 		for _, next := range b.branch(b.list(seen[i:i+1], c.Cond), round, leave) {
@@ -250,6 +262,7 @@ func (b block) whileClause(s state, c *syntax.WhileClause) (after []state) {
 			}
 		}
 	}
+
 	return resume(after, broke)
 }
 

@@ -112,6 +112,7 @@ func (s *state) Get(name string) expand.Variable {
 	if v, set := s.vars[name]; set {
 		return v.Variable
 	}
+
 	params := s.args[min(1, len(s.args)):]
 	switch name {
 	case "@", "*":
@@ -127,9 +128,11 @@ func (s *state) Get(name string) expand.Variable {
 	case "BASH_SOURCE":
 		return text(s.at.File)
 	}
+
 	if i, err := strconv.Atoi(name); err == nil && i >= 0 && i < len(s.args) {
 		return text(s.args[i])
 	}
+
 	return expand.Variable{}
 }
 
@@ -211,16 +214,20 @@ func (r *simulator) file(s *state, path string) (string, error) {
 	if !r.spend(len(path) + len(s.written[path])) {
 		return "", errTooComplex
 	}
+
 	if content, found := s.written[path]; found {
 		return content, nil
 	}
+
 	onHost, visible := s.container.HostPath(path)
 	if !visible || !Known(onHost) {
 		return "", fmt.Errorf("the content of %s is unknown", printable(path))
 	}
+
 	if info, err := os.Stat(onHost); err == nil && !info.Mode().IsRegular() { // reading a pipe would consume its content
 		return "", &fs.PathError{Op: "read", Path: onHost, Err: fs.ErrInvalid}
 	}
+
 	content, err := r.read(onHost)
 	r.spend(len(content))
 	return string(content), err
@@ -241,10 +248,12 @@ func (r *simulator) each(states []state, step func(state) []state) []state {
 			merged = merge(merged, n)
 		}
 	}
+
 	if len(merged) > maxStates {
 		r.giveUp()
 		return nil
 	}
+
 	return merged
 }
 

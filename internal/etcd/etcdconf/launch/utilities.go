@@ -48,6 +48,7 @@ func (r *simulator) utility(s *state, name string, args []string) (output string
 			return u.Uid + "\n", true
 		}
 	}
+
 	return "", false
 }
 

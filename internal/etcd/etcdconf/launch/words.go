@@ -93,9 +93,11 @@ func (b block) fields(s *state, words []*syntax.Word) (fields []string) {
 		}
 		fields = append(fields, guarded([]string{Unknown}, func() ([]string, error) { return expand.Fields(b.config(s, word), word) })...)
 	}
+
 	if len(fields) > maxWords {
 		return []string{Unknown}
 	}
+
 	return fields
 }
 
@@ -120,6 +122,7 @@ func (b block) assign(s *state, a *syntax.Assign, export bool) {
 	if !b.spend(len(s.vars)) {
 		return
 	}
+
 	old := s.Get(a.Name.Value)
 	v := text(b.literal(s, a.Value))
 	switch {
@@ -138,6 +141,7 @@ func (b block) assign(s *state, a *syntax.Assign, export bool) {
 	case a.Append:
 		v.Str = old.Str + v.Str
 	}
+
 	v.Exported = export
 	b.spend(len(v.Str))
 	_ = s.Set(a.Name.Value, v)
