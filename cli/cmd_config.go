@@ -13,7 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/config"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
@@ -189,7 +189,7 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 	}
 
 	cmd.options.Title = title
-	var member *configure.Member
+	var member *clusterconfexec.Member
 	if own := cmd.hosts.settingsHandler(h, t); own.SharesSettings() {
 		cmd.options.OwnHandler = own
 		member = &own.Member
@@ -230,7 +230,7 @@ func (cmd *configCmd) show(ctx context.Context, c *cli.Command) error {
 	}
 	defer disconnect()
 
-	overview, err := config.Show(ctx, configure.Member{Host: h, Unit: t}, version(), names.Names())
+	overview, err := config.Show(ctx, clusterconfexec.Member{Host: h, Unit: t}, version(), names.Names())
 	if err != nil {
 		return err
 	}

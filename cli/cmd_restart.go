@@ -7,7 +7,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
@@ -81,7 +81,7 @@ func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *etc
 	cmd.restart.ProtectPatroni = !cmd.ignorePatroni
 	result, failed := restart.Run(ctx, h, t, cmd.restart)
 	if failed == nil && !cmd.restart.DryRun {
-		configure.Member{Host: h, Unit: t}.RefreshReport(ctx)
+		clusterconfexec.Member{Host: h, Unit: t}.RefreshReport(ctx)
 	}
 
 	if failed != nil && !cmd.term.IsJSON() {

@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -218,7 +218,7 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context) (h *host.Host, disc
 
 // open checks the arguments, etcdutl and the snapshot.
 func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() (*host.Host, error)) (r restore.Opened, err error) {
-	own := func(q *catalog.Query) {
+	own := func(q *snapcatalog.Query) {
 		if h, err := connect(); err == nil { // otherwise the restore fails with that error
 			q.Own = restore.OwnTimeline(h.Settings.Policy, h.ReadDisk)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/promote"
 	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -141,8 +141,8 @@ func (cmd *restoreCmd) snapshotsOfKeys(ctx context.Context, c *cli.Command) (res
 	at := cmp.Or(c.Args().First(), cmd.snapshotBucket, cmd.resolver.configuredSnapshots())
 	s := restorekeys.Snapshots{Location: at, IsNamed: c.Args().Present()}
 	s.LacksIdentity = backup.ReadConfig(cmd.in.env).Encrypts() && !c.IsSet("identity")
-	s.Choose = func(ctx context.Context, q catalog.Query) (snapfile.Source, error) {
-		source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, func(typed *catalog.Query) { *typed = q })
+	s.Choose = func(ctx context.Context, q snapcatalog.Query) (snapfile.Source, error) {
+		source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, func(typed *snapcatalog.Query) { *typed = q })
 		source.Revision = cmp.Or(q.At.Revision, source.Revision) // --undo has no --at
 		return source, err
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/snapshot"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -77,7 +77,7 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 }
 
 // catalogOfArgument opens the directory or the bucket that the argument names, or else that of this host.
-func (r resolver) catalogOfArgument(ctx context.Context, c *cli.Command) (none backup.Catalog, q catalog.Query, err error) {
+func (r resolver) catalogOfArgument(ctx context.Context, c *cli.Command) (none backup.Catalog, q snapcatalog.Query, err error) {
 	isEmpty := c.Args().Present() && c.Args().First() == ""
 	if c.Args().Len() > 1 || isEmpty {
 		return none, q, exit.Usagef("%s takes at most one directory or s3:// URL, which must not be empty", c.FullName())

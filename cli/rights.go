@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
-	"github.com/sttts/elastic-etcd/internal/ops/firststart"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -50,7 +50,7 @@ func rightsToMaintain(s settings.Settings) sandbox.Rights {
 // rightsToStart returns the rights for deciding how etcd starts.
 func rightsToStart(s settings.Settings) sandbox.Rights {
 	r := rightsToMaintain(s).AlsoWriting(datadir.Paths(s.Policy.DataDir, s.Policy.WALDir)...)
-	r.Binds = firststart.Ports(s.Policy.PeerURLs)
+	r.Binds = peerport.Ports(s.Policy.PeerURLs)
 	if s.Policy.WALDir != "" {
 		r = r.AlsoWriting(filepath.Dir(s.Policy.WALDir)) // to archive the WAL directory
 	}

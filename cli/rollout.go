@@ -6,7 +6,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/secretrotate"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
@@ -48,6 +48,6 @@ func (c connector) upgradeHandler(h *host.Host, t *etcdunit.Target) upgrade.Memb
 }
 
 // settingsHandler returns the handler that changes this host's share of the cluster's settings.
-func (c connector) settingsHandler(h *host.Host, t *etcdunit.Target) configure.Handler {
-	return configure.Handler{Member: configure.Member{Host: h, Unit: t}}
+func (c connector) settingsHandler(h *host.Host, t *etcdunit.Target) clusterconfexec.Handler {
+	return clusterconfexec.Handler{Member: clusterconfexec.Member{Host: h, Unit: t}}
 }

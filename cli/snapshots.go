@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -34,7 +34,7 @@ func atFlag() cli.Flag {
 }
 
 // momentOf parses a flag that takes a revision or a time.
-func momentOf(c *cli.Command, flag string, now time.Time) (none catalog.Moment, err error) {
+func momentOf(c *cli.Command, flag string, now time.Time) (none snapcatalog.Moment, err error) {
 	if !c.IsSet(flag) {
 		return none, nil
 	}
@@ -43,7 +43,7 @@ func momentOf(c *cli.Command, flag string, now time.Time) (none catalog.Moment, 
 	revision, err := strconv.ParseInt(text, 10, 64)
 	switch {
 	case err == nil && revision > 0:
-		return catalog.Moment{Revision: revision}, nil
+		return snapcatalog.Moment{Revision: revision}, nil
 	case err == nil || text == "": // an unset variable of a script must not select the latest data
 		return none, exit.Usagef("--%s=%q must be a time, or a revision of at least 1", flag, text)
 	}
@@ -56,12 +56,12 @@ func momentOf(c *cli.Command, flag string, now time.Time) (none catalog.Moment, 
 		return none, exit.Usagef("--%s=%q means %s, of which there can be no snapshot yet", flag, text, at.Format(time.RFC3339))
 	}
 
-	return catalog.Moment{Time: at}, nil
+	return snapcatalog.Moment{Time: at}, nil
 }
 
 // snapshotQuery reads --timeline and --at.
-func snapshotQuery(c *cli.Command) (q catalog.Query, err error) {
-	q = catalog.Query{Timeline: catalog.TimelineID(strings.ToLower(c.String("timeline"))), Now: time.Now()}
+func snapshotQuery(c *cli.Command) (q snapcatalog.Query, err error) {
+	q = snapcatalog.Query{Timeline: snapcatalog.TimelineID(strings.ToLower(c.String("timeline"))), Now: time.Now()}
 	q.OnlyKeys = c.Name == "get" || c.IsSet("keys") || c.Bool("all-keys")
 	if c.IsSet("timeline") && !q.Timeline.IsValid() {
 		return q, exit.Usagef("--timeline=%q is not the ID of a timeline, which has 16 hexadecimal digits: elastic-etcd snapshot list shows them", q.Timeline)
@@ -132,7 +132,7 @@ func (a *app) snapshotsToRead(ctx context.Context, c *cli.Command, index int) (a
 		return at, nil
 	}
 
-	return at, func(q *catalog.Query) {
+	return at, func(q *snapcatalog.Query) {
 		if p, d := a.resolver.ownData(ctx); p.DataDir != "" {
 			q.Own = restore.OwnTimeline(p, func() (joiner.Disk, error) { return d, nil })
 			q.OwnIsRunning = d.Running && q.Own.ID != "" && !isNamed
@@ -205,7 +205,7 @@ func (r resolver) snapshotCatalog(ctx context.Context, c *cli.Command, at string
 
 // ownTimeline adds the timeline of this host's data, or of the running cluster, to a query. It is called only if a snapshot
 // has to be chosen.
-type ownTimeline func(*catalog.Query)
+type ownTimeline func(*snapcatalog.Query)
 
 func (r resolver) snapshotFinder(ctx context.Context, c *cli.Command) snapshots.Finder {
 	return snapshots.Finder{
@@ -229,7 +229,7 @@ func (r resolver) placeToRestore(ctx context.Context, c *cli.Command, own ownTim
 		return "", err
 	}
 
-	return r.snapshotFinder(ctx, c).PlaceToRestore(ctx, at, func() catalog.Query {
+	return r.snapshotFinder(ctx, c).PlaceToRestore(ctx, at, func() snapcatalog.Query {
 		own(&q)
 		return q
 	}), nil

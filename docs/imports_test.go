@@ -55,7 +55,7 @@ var notReached = map[string]map[string]string{
 // and log nothing. From the standard library they import only harmless packages, and from net they use only addresses.
 var (
 	decisions = []string{"joiner", "recovery", "internal/rules/rollout", "internal/rules/signed", "internal/rules/buckettoken", "internal/rules/remoterestore",
-		"internal/rules/catalog", "internal/rules/clusterconf", "internal/rules/records", "internal/rules/ring", "internal/util/filter", "internal/util/format", "internal/util/lazyregexp", "internal/util/timespec"}
+		"internal/rules/snapcatalog", "internal/rules/clusterconf", "internal/rules/records", "internal/rules/snapring", "internal/util/filter", "internal/util/format", "internal/util/lazyregexp", "internal/util/timespec"}
 	harmless = strings.Fields(`bytes cmp context crypto/aes crypto/cipher crypto/hkdf crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
 		errors fmt io maps math net net/netip net/url path regexp slices strconv strings sync text/tabwriter time unicode unicode/utf16 unicode/utf8`)
 	addresses = []string{"JoinHostPort", "SplitHostPort"}
@@ -76,7 +76,7 @@ func TestImports(t *testing.T) {
 var layers = []string{"util", "sys", "secret", "rules", "state", "etcd", "ui", "config", "ops", "command", "tools", "testenv"}
 
 // forPublic lists everything below internal/ that a public package other than cli may import.
-var forPublic = []string{"util", "rules/records", "rules/ring", "rules/rollout", "secret", "etcd/etcdconn", "etcd/revbump"}
+var forPublic = []string{"util", "rules/records", "rules/snapring", "rules/rollout", "secret", "etcd/etcdconn", "etcd/revbump"}
 
 // layerOf returns the index of a package's layer, or -1.
 func layerOf(pkg string) int {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/unit"
 
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
@@ -21,8 +21,8 @@ const (
 )
 
 // frequentSchedule treats an invalid value as off, because it must not keep etcd down. check-config reports it.
-func frequentSchedule(setting func(flag string) string) (s ring.Schedule, isOn bool) {
-	s, isOn, _ = ring.ParseSchedule(setting("snapshot-every"))
+func frequentSchedule(setting func(flag string) string) (s snapring.Schedule, isOn bool) {
+	s, isOn, _ = snapring.ParseSchedule(setting("snapshot-every"))
 	return s, isOn
 }
 

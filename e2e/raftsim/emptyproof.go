@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// proofPort is the peer port of a host while no etcd has it (firststart.Prover).
+// proofPort is the peer port of a host while no etcd has it (peerport.Prover).
 type proofPort struct {
 	offer      *emptyproof.Proof // nil while the port is closed
 	hasYielded bool

@@ -18,7 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/minio"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 )
 
 // BenchmarkFrequent measures the cost of frequent snapshots to MinIO, with data that cannot be compressed. Instead of waiting
@@ -29,7 +29,7 @@ func BenchmarkFrequent(b *testing.B) {
 	for _, mb := range []int{10, 200, 2000} {
 		b.Run(fmt.Sprint(mb, "MB"), func(b *testing.B) {
 			f := newFrequent(b, mb)
-			interval := ring.Schedule(0).Interval(int64(mb) * 1e6)
+			interval := snapring.Schedule(0).Interval(int64(mb) * 1e6)
 			checkpoints := int(interval/time.Minute) - 1
 			snapshot, checkpoint := func() { f.tick("10s", "saved a") }, func() { f.tick("1h", "recorded") }
 			what := fmt.Sprintf("frequent snapshots of %d MB, every %s: ", mb, interval)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/minio"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -51,8 +51,8 @@ func BenchmarkSnapshotList(b *testing.B) {
 // manifestsOfAYear describes a cluster that gets one write a minute.
 func manifestsOfAYear() (all []backup.Manifest) {
 	const hour, year, week = 60, 365 * 24 * 60, 7 * 24 * 60
-	start, timeline := time.Now().AddDate(-1, 0, -1).UTC().Truncate(time.Second), catalog.Timeline{ID: backup.NewTimelineID(), Cluster: 1}
-	var checkpoints catalog.Checkpoints
+	start, timeline := time.Now().AddDate(-1, 0, -1).UTC().Truncate(time.Second), snapcatalog.Timeline{ID: backup.NewTimelineID(), Cluster: 1}
+	var checkpoints snapcatalog.Checkpoints
 	for minute := int64(1); minute <= year; minute++ {
 		at := start.Add(time.Duration(minute) * time.Minute)
 		m := backup.Manifest{Format: 1, Size: 1, Cluster: 1, Timeline: timeline, Quorum: true, Time: at, Revision: minute, Oldest: minute - 2*hour}
@@ -63,7 +63,7 @@ func manifestsOfAYear() (all []backup.Manifest) {
 		if minute <= year-week {
 			continue
 		}
-		checkpoints = checkpoints.Add(catalog.NewCheckpoint(minute, at)).From(m.Oldest)
+		checkpoints = checkpoints.Add(snapcatalog.NewCheckpoint(minute, at)).From(m.Oldest)
 		if minute%hour == 0 {
 			m.Name, m.Checkpoints = fmt.Sprintf("frequent/%s-%04d.db.zst.age", timeline.ID, minute/hour), checkpoints
 			all = append(all, m)

@@ -19,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -95,7 +95,7 @@ func TestSnapshotsBesideToken(t *testing.T) {
 	s.Want(run(fakes3.Env(), "snapshot", "save", "--dir=plain"), 0, "not uploaded to the bucket of the token, because they are not encrypted")
 	wantRisk("from outside", s.Lab.ElasticRun(fromOutside), true)
 	s.Want(run(s.env, "snapshot", "save", "--bucket=no"), 0)
-	if _, err := s.remote().Choose(t.Context(), "", catalog.Query{}); !errors.Is(err, backup.ErrNoSnapshot) {
+	if _, err := s.remote().Choose(t.Context(), "", snapcatalog.Query{}); !errors.Is(err, backup.ErrNoSnapshot) {
 		t.Errorf("want no snapshot in the bucket, got %v", err)
 	}
 
@@ -209,7 +209,7 @@ func (s *bucketBackup) remote() backup.Catalog {
 
 func (s *bucketBackup) latest() backup.Choice {
 	s.Helper()
-	latest, err := s.remote().Choose(s.Context(), "", catalog.Query{})
+	latest, err := s.remote().Choose(s.Context(), "", snapcatalog.Query{})
 	if err != nil {
 		s.Fatal(err)
 	}

@@ -25,7 +25,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -327,7 +327,7 @@ func (a afterCommit) Invoke(ctx context.Context, method string, request, respons
 // restoreInProcess lets a test act at exact points of a restore. The commands in the report run the real program.
 func (s *keysSite) restoreInProcess(ctx context.Context, revision int64, atQuestion func(), atCommit func() error) (*restorekeys.Report, error) {
 	r := restorekeys.Restore{
-		Keys: keyhistory.Spans{{Key: "/app/", IsPrefix: true}}, Delete: true, Query: catalog.Query{At: catalog.Moment{Revision: revision}},
+		Keys: keyhistory.Spans{{Key: "/app/", IsPrefix: true}}, Delete: true, Query: snapcatalog.Query{At: snapcatalog.Moment{Revision: revision}},
 		Command: append([]string{"elastic-etcd", "restore", "--keys=/app/", "--yes"}, s.Flags(nil)...),
 		Stderr:  io.Discard, Log: &logrus.Logger{},
 		Consent: func(context.Context, output.Result, string) error { atQuestion(); return nil },

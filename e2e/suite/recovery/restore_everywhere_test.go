@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
-	"github.com/sttts/elastic-etcd/internal/ops/firststart"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 )
 
 // TestRestoreOnAllHostsAtOnce follows the habit from etcd's own manual. In every second round, the hosts have no old data,
@@ -102,8 +102,8 @@ func TestOldHostsYieldToStartingRestore(t *testing.T) {
 	d.saves()
 	d.losesAll()
 	first := d.hosts[0]
-	var claim firststart.Publisher // in place of a start, whose claim could end before a slow host has seen it
-	if err := claim.Publish(firststart.Claim{Cluster: 1}, []string{first.PeerURL()}); err != nil {
+	var claim peerport.Publisher // in place of a start, whose claim could end before a slow host has seen it
+	if err := claim.Publish(peerport.Claim{Cluster: 1}, []string{first.PeerURL()}); err != nil {
 		t.Fatal(err)
 	}
 	defer claim.Withdraw()

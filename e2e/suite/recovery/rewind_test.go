@@ -16,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
 
@@ -89,7 +89,7 @@ func TestRestoreAt(t *testing.T) {
 		t.Errorf("got %q at revision %d, and clients have seen %d", city, h.Revision(), last)
 	}
 
-	if got := catalog.ParseTimeline([]byte(h.Get(catalog.TimelineKey))); string(got.Parent) != d.timelineOf(daily) || got.Base.Revision != moment {
+	if got := snapcatalog.ParseTimeline([]byte(h.Get(snapcatalog.TimelineKey))); string(got.Parent) != d.timelineOf(daily) || got.Base.Revision != moment {
 		t.Errorf("got the timeline %+v", got)
 	}
 

@@ -23,7 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 )
 
 // scalesToZero are the ways in which three hosts power off.
@@ -89,7 +89,7 @@ func TestPowerCutWhileWaiting(t *testing.T) {
 	for _, key := range keys {
 		revision := s.put(key)
 		s.Lab.WaitFor("a snapshot with "+key, func(ctx context.Context) error {
-			latest, err := s.remote().Choose(ctx, "", catalog.Query{})
+			latest, err := s.remote().Choose(ctx, "", snapcatalog.Query{})
 			if err == nil && latest.Revision < revision {
 				err = fmt.Errorf("the latest is %s", latest.Name)
 			}
@@ -120,7 +120,7 @@ func TestPowerOffAfterEtcdWasKilled(t *testing.T) {
 		t.Errorf("a crash was taken for a clean stop: %s", r)
 	}
 
-	if latest, err := s.remote().Choose(t.Context(), "", catalog.Query{}); err != nil || latest.Quorum {
+	if latest, err := s.remote().Choose(t.Context(), "", snapcatalog.Query{}); err != nil || latest.Quorum {
 		t.Errorf("want a snapshot that no quorum has confirmed, got %+v, %v: %s", latest, err, r)
 	}
 

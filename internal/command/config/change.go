@@ -1,5 +1,5 @@
 // Package config implements config set, config unset and config show, which change and print the cluster's settings. Package
-// clusterconf has the rules, and package configure is the side of each host.
+// clusterconf has the rules, and package clusterconfexec is the side of each host.
 package config
 
 import (
@@ -9,13 +9,13 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
-	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -27,7 +27,7 @@ import (
 // Run is one run of config set or config unset.
 type Run struct {
 	Host   *host.Host
-	Own    *configure.Member // nil on a machine that is no member
+	Own    *clusterconfexec.Member // nil on a machine that is no member
 	Change clusterconf.Change
 	// Options are those of the session, except for Yes: Consent covers an outage too.
 	Options rolloutexec.Options
@@ -43,7 +43,7 @@ type Run struct {
 	facts         risk.Facts
 	releases      releases
 	session       session
-	store         confstore.Store
+	store         clusterconfstore.Store
 	before, after clusterconf.Record
 	disinherited  []clusterconf.Name
 	result        Result
@@ -79,7 +79,7 @@ func (r *Run) inSession(ctx context.Context, begin func(rolloutexec.Options) (se
 		return Result{}, err
 	}
 
-	r.store = configure.StoreOf(r.Host, r.session.Status().Cluster)
+	r.store = clusterconfexec.StoreOf(r.Host, r.session.Status().Cluster)
 	r.gatherFacts(ctx, r.session.Status())
 	r.releases = readReleases(ctx, r.store, r.Version)
 	err = r.change(ctx)
@@ -158,7 +158,7 @@ func (r *Run) rollOut(ctx context.Context, first rollout.Task) error {
 		return exit.Errorf("the cluster has the new settings, and maintain copies them to each host within a minute; until then, %w", err)
 	}
 
-	if err := configure.ForgetBackups(ctx, r.store, r.Change); err != nil {
+	if err := clusterconfexec.ForgetBackups(ctx, r.store, r.Change); err != nil {
 		return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %w", err)).WithHint("run this command again").Resumable()
 	}
 
@@ -176,7 +176,7 @@ func taskFor(verb rollout.Verb, r clusterconf.Record) rollout.Task {
 	return rollout.Task{Verb: verb, Settings: r.Values.Text(), Generation: r.Generation, IfChanged: verb == rollout.ApplySettings}
 }
 
-func (r *Run) read(ctx context.Context) (confstore.Contents, error) {
+func (r *Run) read(ctx context.Context) (clusterconfstore.Contents, error) {
 	stored, err := r.store.Read(ctx, r.Host.Settings.Cluster.Copy)
 	if err != nil {
 		return stored, exit.NotNow(err)
@@ -185,9 +185,11 @@ func (r *Run) read(ctx context.Context) (confstore.Contents, error) {
 }
 
 // plan checks the change against what the hosts have reported, and describes it in the result.
-func (r *Run) plan(stored confstore.Contents) error { return r.planFor(r.session.Status(), stored) }
+func (r *Run) plan(stored clusterconfstore.Contents) error {
+	return r.planFor(r.session.Status(), stored)
+}
 
-func (r *Run) planFor(s joiner.Status, stored confstore.Contents) error {
+func (r *Run) planFor(s joiner.Status, stored clusterconfstore.Contents) error {
 	r.disinherited = r.Change.Disinherits(slices.Collect(maps.Values(stored.Reports)))
 	r.result.Plan = newPlan(r.Change, r.before.Values, s, stored, r.releases)
 	r.result.Warnings = r.warnings(stored)
@@ -279,7 +281,7 @@ func (r *Run) writeRecord(ctx context.Context) error {
 		return err
 	}
 	if stored.Newest.Generation != r.before.Generation {
-		return confstore.ErrConflict
+		return clusterconfstore.ErrConflict
 	}
 
 	return r.store.Write(ctx, stored, r.after)

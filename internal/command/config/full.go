@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
@@ -102,7 +102,7 @@ func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 			WithHint("run this command as root on a member's host")
 	}
 
-	r.store = configure.StoreOf(r.Host, s.Cluster)
+	r.store = clusterconfexec.StoreOf(r.Host, s.Cluster)
 	r.releases = readReleases(ctx, r.store, r.Version)
 	q := &raiser{Run: r, raise: clusterconf.Raise{Quota: clusterconf.Values(r.Change).QuotaBytes()}}
 	if err := q.awaitAllMembers(ctx); err != nil {

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
-	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -34,7 +34,7 @@ const (
 type raiser struct {
 	*Run
 	raise      clusterconf.Raise
-	stored     confstore.Contents
+	stored     clusterconfstore.Contents
 	observedAt time.Time // when the last observation began
 
 	ownRestarts int
@@ -189,7 +189,7 @@ func (q *raiser) storeQuota(ctx context.Context) error {
 		return err
 	}
 
-	_, err = q.Own.Sync(ctx, q.raise.Status, configure.SyncOptions{Confirms: record.Values})
+	_, err = q.Own.Sync(ctx, q.raise.Status, clusterconfexec.SyncOptions{Confirms: record.Values})
 	return err
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
-	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -55,7 +55,7 @@ func (d Difference) isUnchanged() bool {
 	return *d.From == *d.To
 }
 
-func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Status, stored confstore.Contents, releases releases) Plan {
+func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Status, stored clusterconfstore.Contents, releases releases) Plan {
 	members := rollout.ByName(s.Cluster.Members)
 	p := Plan{LocalLines: change.LocalLines(members, stored.Reports)}
 	for _, name := range change.Names() {
@@ -77,7 +77,7 @@ func (p *Plan) addNote(note string) {
 	p.shownNotes = append(p.shownNotes, note)
 }
 
-func (sp spelling) notes(change clusterconf.Change, s joiner.Status, stored confstore.Contents, releases releases) (notes []string) {
+func (sp spelling) notes(change clusterconf.Change, s joiner.Status, stored clusterconfstore.Contents, releases releases) (notes []string) {
 	for _, m := range rollout.ByName(s.Cluster.Members) {
 		report, hasReported := stored.Reports[m.ID]
 		for _, name := range change.Names() {

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
-	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -54,22 +54,22 @@ type MemberValues struct {
 // Show returns the named settings or, without names, all that the cluster or a host sets. This host's values are read
 // from its files, and the others' from their reports, which are compared with the running members.
 // version is that of this program.
-func Show(ctx context.Context, own configure.Member, version string, names []clusterconf.Name) (Overview, error) {
+func Show(ctx context.Context, own clusterconfexec.Member, version string, names []clusterconf.Name) (Overview, error) {
 	h := own.Host
 	s, err := host.AwaitQuorum(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
 		return Overview{}, err
 	}
 
-	releases := readReleases(ctx, configure.StoreOf(h, s.Cluster), version)
+	releases := readReleases(ctx, clusterconfexec.StoreOf(h, s.Cluster), version)
 	stored, err := own.Read(ctx, s)
 	if err != nil {
 		return Overview{}, exit.NotNow(err)
 	}
-	return newOverview(s.Cluster.Members, stored, configure.Processes(ctx, h, s), releases, names), nil
+	return newOverview(s.Cluster.Members, stored, clusterconfexec.Processes(ctx, h, s), releases, names), nil
 }
 
-func newOverview(members []joiner.Member, stored confstore.Contents, processes map[joiner.ID]clusterconf.Process,
+func newOverview(members []joiner.Member, stored clusterconfstore.Contents, processes map[joiner.ID]clusterconf.Process,
 	releases releases, names []clusterconf.Name,
 ) Overview {
 	record := stored.Newest.Record

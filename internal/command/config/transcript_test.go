@@ -15,7 +15,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -130,7 +130,7 @@ func (c *cluster) execute(d *datadriven.TestData) error {
 	case "show":
 		names, err := ParseNames(strings.Fields(d.Input))
 		c.must(err)
-		overview, err := Show(c.t.Context(), configure.Member{Host: c.Host, Unit: c.Unit}, "own", names.Names())
+		overview, err := Show(c.t.Context(), clusterconfexec.Member{Host: c.Host, Unit: c.Unit}, "own", names.Names())
 		c.must(err)
 		c.out.WriteString(c.render(overview))
 	case "terminal":

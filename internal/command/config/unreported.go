@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -17,14 +17,14 @@ type releases struct {
 
 // readReleases must be called before the reports are read. maintain publishes its report before its host info, so a host
 // that is in its first run then never appears to have only the latter.
-func readReleases(ctx context.Context, store confstore.Store, own string) releases {
+func readReleases(ctx context.Context, store clusterconfstore.Store, own string) releases {
 	hosts, _ := hostinfo.ReadAll(ctx, store.Etcd) // without them, no host is known to be too old
 	return releases{own: own, hosts: hosts}
 }
 
 // tooOld returns the versions of the hosts on which maintain of another release has run, and has published no report.
 // Versions have no order, because most are the names of commits.
-func (r releases) tooOld(stored confstore.Contents) map[joiner.ID]string {
+func (r releases) tooOld(stored clusterconfstore.Contents) map[joiner.ID]string {
 	versions := map[joiner.ID]string{}
 	for member, info := range r.hosts {
 		isOtherRelease := info.Version != "" && info.Version != r.own
@@ -36,7 +36,7 @@ func (r releases) tooOld(stored confstore.Contents) map[joiner.ID]string {
 }
 
 // explain says why a host has no valid report, as the rest of a sentence that begins with the host.
-func (r releases) explain(stored confstore.Contents, member joiner.ID) string {
+func (r releases) explain(stored clusterconfstore.Contents, member joiner.ID) string {
 	const unreported = "has not reported its settings"
 	version, isTooOld := r.tooOld(stored)[member]
 	_, hasRun := r.hosts[member]

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -92,12 +92,12 @@ func (r *Run) observeEffects(ctx context.Context) (Effects, error) {
 		return nil, err
 	}
 
-	stored, err := configure.StoreOf(r.Host, s.Cluster).Read(ctx, r.Host.Settings.Cluster.Copy)
+	stored, err := clusterconfexec.StoreOf(r.Host, s.Cluster).Read(ctx, r.Host.Settings.Cluster.Copy)
 	if err != nil {
 		return nil, exit.NotNow(err)
 	}
 
-	processes := configure.Processes(ctx, r.Host, s)
+	processes := clusterconfexec.Processes(ctx, r.Host, s)
 
 	var effects Effects
 	for _, name := range r.Change.Names() {

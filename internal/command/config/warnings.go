@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
-	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -33,7 +33,7 @@ func (r *Run) gatherFacts(ctx context.Context, s joiner.Status) {
 }
 
 // warnings returns the risks that the change adds.
-func (r *Run) warnings(stored confstore.Contents) []Warning {
+func (r *Run) warnings(stored clusterconfstore.Contents) []Warning {
 	f := r.facts
 	f.Settings = risk.NewSettingsFacts(r.before, f.Status.Cluster.Members, stored.Reports)
 

@@ -17,7 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -47,7 +47,7 @@ type Run struct {
 	hasCopiedData bool   // this host has a copy of another member's data; see checkData
 	// observation returns the observation that all tasks share. The first call observes the cluster.
 	observation func() (joiner.Observation, error)
-	backups     *catalog.BackupFacts // nil until observeBackups is called
+	backups     *snapcatalog.BackupFacts // nil until observeBackups is called
 
 	// The parts of etcdapi.API for the tasks that send requests of their own.
 	defragAPI    defragAPI

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -29,11 +29,11 @@ func recordPeers(_ context.Context, r *Run) error {
 
 // syncSettings keeps this host's copy of the cluster's settings, and its report of them, up to date.
 func syncSettings(ctx context.Context, r *Run) error {
-	member := configure.Member{Host: r.Host, Unit: r.Unit}
+	member := clusterconfexec.Member{Host: r.Host, Unit: r.Unit}
 	if !member.SharesSettings() {
 		return nil
 	}
-	actions, err := member.Sync(ctx, r.status(), configure.SyncOptions{DryRun: r.DryRun})
+	actions, err := member.Sync(ctx, r.status(), clusterconfexec.SyncOptions{DryRun: r.DryRun})
 	for _, action := range actions {
 		r.RecordAction("%s", action)
 	}
@@ -72,7 +72,7 @@ var numbers = regexp.MustCompile(`[0-9]+`)
 
 // reportToPublish avoids a write every minute: it keeps a window that has hardly moved, and the text of an error in which only
 // numbers such as ports have changed.
-func reportToPublish(before, now catalog.BackupReport) catalog.BackupReport {
+func reportToPublish(before, now snapcatalog.BackupReport) snapcatalog.BackupReport {
 	if now.Kind == "" {
 		return before
 	}

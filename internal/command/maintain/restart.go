@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -60,7 +60,7 @@ func returnNeedsLock(d joiner.Disk, s joiner.Status, runsAt []string) bool {
 
 // raiseQuota is this host's share of a config set that raises the quota of a full cluster.
 func raiseQuota(ctx context.Context, r *Run) error {
-	q, isDue, err := configure.Member{Host: r.Host, Unit: r.Unit}.DueQuotaRestart(ctx, r.status())
+	q, isDue, err := clusterconfexec.Member{Host: r.Host, Unit: r.Unit}.DueQuotaRestart(ctx, r.status())
 	if !isDue {
 		return err
 	}

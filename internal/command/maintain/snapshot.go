@@ -8,7 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -52,7 +52,7 @@ func (r *Run) backupObserver(s joiner.Status) snapshots.Observer {
 }
 
 // observeBackups reads the destination once for all tasks.
-func (r *Run) observeBackups(ctx context.Context, s joiner.Status) catalog.BackupFacts {
+func (r *Run) observeBackups(ctx context.Context, s joiner.Status) snapcatalog.BackupFacts {
 	if r.backups == nil {
 		found := r.backupObserver(s).Observe(ctx, s)
 		r.backups = &found
@@ -87,7 +87,7 @@ func (r *Run) reasonForSnapshot(ctx context.Context, s joiner.Status) string {
 
 // snapshotNeed has the facts that decide whether a snapshot is due.
 type snapshotNeed struct {
-	catalog.BackupFacts
+	snapcatalog.BackupFacts
 	group                bool
 	alarms               []string
 	anyFailed, ownFailed bool      // the last upload of any host, and of this one

@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -122,20 +122,20 @@ func TestStartSnapshot(t *testing.T) {
 
 func TestSnapshotForBucket(t *testing.T) {
 	now := time.Now()
-	for found, isDue := range map[catalog.BackupReport]bool{
+	for found, isDue := range map[snapcatalog.BackupReport]bool{
 		{}: true, {Newest: now}: false, {Newest: now, LacksSignature: true}: true, {Error: "HTTP 403"}: false,
 	} {
-		found.Kind = catalog.ToBucket
-		if reason := (snapshotNeed{BackupFacts: catalog.BackupFacts{Now: now, Direct: found}, local: now}).reason(); (reason != "") != isDue {
+		found.Kind = snapcatalog.ToBucket
+		if reason := (snapshotNeed{BackupFacts: snapcatalog.BackupFacts{Now: now, Direct: found}, local: now}).reason(); (reason != "") != isDue {
 			t.Errorf("%+v: the reason is %q", found, reason)
 		}
 	}
 }
 
 func TestLastingErrorIsPublishedOnce(t *testing.T) {
-	before := catalog.BackupReport{Kind: catalog.ToBucket, Error: "read tcp 10.0.0.1:40001: connection reset"}
+	before := snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, Error: "read tcp 10.0.0.1:40001: connection reset"}
 	for text, changes := range map[string]bool{"read tcp 10.0.0.1:40002: connection reset": false, "HTTP 403": true, "": true} {
-		if got := reportToPublish(before, catalog.BackupReport{Kind: catalog.ToBucket, Error: text}); (got != before) != changes {
+		if got := reportToPublish(before, snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, Error: text}); (got != before) != changes {
 			t.Errorf("%q is published as %q", text, got.Error)
 		}
 	}

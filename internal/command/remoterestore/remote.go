@@ -9,9 +9,9 @@ import (
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -28,7 +28,7 @@ type Remote struct {
 	Mailbox        *Mailbox
 	Keys           signed.Keys // verify manifests, and may include a former secret
 	SnapshotBucket string      // --snapshot-bucket
-	Query          catalog.Query
+	Query          snapcatalog.Query
 	AsIs           bool // see restore.Options
 	Identities     []age.Identity
 	TempDir        string // see snapfile.Source

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -84,7 +84,7 @@ func (c Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wante
 }
 
 // storedMoment returns the value of rules.Request.At.
-func storedMoment(m catalog.Moment) string {
+func storedMoment(m snapcatalog.Moment) string {
 	switch {
 	case m.IsLatest():
 		return ""

@@ -12,9 +12,9 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
@@ -49,7 +49,7 @@ const firstSlot, secondSlot = "frequent/0123456789abcdef-0001.db.zst.age", "freq
 func newGroupWithRing(t *testing.T, revisions ...sampleAt) (*lostGroup, backup.Store) {
 	g := newLostGroup(t)
 	r := frequent.Ring{Store: backup.BucketOfToken(g.s3.Store(t, "other")), Keys: g.command.Keys, Recipients: []age.Recipient{g.key.Recipient()},
-		Budget: ring.DefaultBudget, Member: 1, Timeline: catalog.Timeline{ID: "0123456789abcdef", Cluster: 1}}
+		Budget: snapring.DefaultBudget, Member: 1, Timeline: snapcatalog.Timeline{ID: "0123456789abcdef", Cluster: 1}}
 	for _, db := range revisions {
 		must[frequent.Outcome](t)(r.Advance(t.Context(), db))
 	}

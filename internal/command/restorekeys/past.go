@@ -11,7 +11,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -30,7 +30,7 @@ type Snapshots struct {
 	// Store is nil if the location is a single snapshot.
 	Store *backup.Catalog
 	// Choose returns the snapshot for a query.
-	Choose func(context.Context, catalog.Query) (snapfile.Source, error)
+	Choose func(context.Context, snapcatalog.Query) (snapfile.Source, error)
 }
 
 // past is the state to which the keys return.
@@ -42,7 +42,7 @@ type past struct {
 }
 
 // readPast prefers etcd's own history, which needs no private key, and has the revisions since the last snapshot.
-func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
+func (r *Restore) readPast(ctx context.Context, q snapcatalog.Query) (past, error) {
 	own, _, err := r.Etcd.Timeline(ctx, 0)
 	if err != nil {
 		return past{}, errReading(err)
@@ -67,7 +67,7 @@ func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
 	entries := listing.ForRules().Entries
 	q.Own = withLostAncestors(own, entries)
 	q.OwnIsRunning = true
-	lineage, _ := catalog.LineageOf(listing.ForRules(), q)
+	lineage, _ := snapcatalog.LineageOf(listing.ForRules(), q)
 	_, saved, _ := lineage.Find(q.At)
 	at, found := lineage[0].At(q.At.Time)
 	if isClosest := found && at.Revision >= saved.Revision; isClosest && own.ID != "" {
@@ -85,12 +85,12 @@ func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
 
 // withLostAncestors lets a timeline without a parent fall back on the other timelines of its cluster ID, the newest first. A
 // client that deletes all keys also deletes the one that links the cluster to its snapshots.
-func withLostAncestors(own catalog.Timeline, entries []catalog.Entry) catalog.Timeline {
+func withLostAncestors(own snapcatalog.Timeline, entries []snapcatalog.Entry) snapcatalog.Timeline {
 	if own.Parent != "" {
 		return own
 	}
-	for _, e := range slices.SortedFunc(slices.Values(entries), func(a, b catalog.Entry) int { return b.Time.Compare(a.Time) }) {
-		p := catalog.Position{Timeline: e.Timeline.ID, Cluster: e.Timeline.Cluster, Replaced: true}
+	for _, e := range slices.SortedFunc(slices.Values(entries), func(a, b snapcatalog.Entry) int { return b.Time.Compare(a.Time) }) {
+		p := snapcatalog.Position{Timeline: e.Timeline.ID, Cluster: e.Timeline.Cluster, Replaced: true}
 		isOther := p.Timeline != "" && p.Timeline != own.ID && p.Cluster == own.Cluster
 		if isOther && !slices.Contains(own.Earlier, p) {
 			own.Earlier = append(slices.Clip(own.Earlier), p)
@@ -107,7 +107,7 @@ func (r *Restore) readHistory(ctx context.Context, revision int64) (past, error)
 	return past{keys: found, state: format.State{Revision: revision}, args: []string{fmt.Sprint("--at=", revision)}}, err
 }
 
-func (r *Restore) readSnapshot(ctx context.Context, q catalog.Query, own catalog.Timeline) (past, error) {
+func (r *Restore) readSnapshot(ctx context.Context, q snapcatalog.Query, own snapcatalog.Timeline) (past, error) {
 	source, err := r.Snapshots.Choose(ctx, q)
 	if isMissing := errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot); isMissing && r.Undo == 0 {
 		r.Log.Info("a revision that etcd has not compacted yet needs no snapshot: pass --at=REVISION, and no file, directory or URL")
@@ -152,20 +152,20 @@ func (r *Restore) readSnapshot(ctx context.Context, q catalog.Query, own catalog
 }
 
 // originWarning returns "" if a snapshot with this timeline and these members is from the past of the cluster.
-func originWarning(c joiner.Cluster, own, snapshot catalog.Timeline, members []joiner.ID) string {
-	isSame := func(p catalog.Position) bool {
+func originWarning(c joiner.Cluster, own, snapshot snapcatalog.Timeline, members []joiner.ID) string {
+	isSame := func(p snapcatalog.Position) bool {
 		return p.Cluster == snapshot.Cluster && (snapshot.ID == "" || p.Timeline == snapshot.ID)
 	}
 
 	sharesMember := slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return slices.Contains(members, m.ID) })
 	switch {
-	case isSame(catalog.Position{Timeline: own.ID, Cluster: c.ID}), slices.ContainsFunc(own.Earlier, isSame), snapshot.Cluster == 0 && sharesMember:
+	case isSame(snapcatalog.Position{Timeline: own.ID, Cluster: c.ID}), slices.ContainsFunc(own.Earlier, isSame), snapshot.Cluster == 0 && sharesMember:
 		return ""
 	case snapshot.Cluster == 0:
 		return fmt.Sprintf("the snapshot seems to be from another cluster, because it has no member of cluster %s", c.ID)
 	case snapshot.Cluster == c.ID:
 		return fmt.Sprintf("the snapshot is from another timeline, %s: either it is from another cluster at the same addresses, or the key %s was deleted",
-			snapshot.ID, catalog.TimelineKey)
+			snapshot.ID, snapcatalog.TimelineKey)
 	}
 
 	return fmt.Sprintf("the snapshot is from another cluster, %s, and its keys would be written to cluster %s", snapshot.Cluster, c.ID)

@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -76,15 +76,15 @@ func TestStoredJournal(t *testing.T) {
 
 func TestOriginWarning(t *testing.T) {
 	cluster := joiner.Cluster{ID: 2, Members: []joiner.Member{{ID: 20}}}
-	parent := catalog.Timeline{ID: "a", Cluster: 1}
+	parent := snapcatalog.Timeline{ID: "a", Cluster: 1}
 	own := parent.Child("b", 2, "")
 	for _, c := range []struct {
-		snapshot catalog.Timeline
+		snapshot snapcatalog.Timeline
 		member   joiner.ID
 		warns    bool
 	}{
-		{own, 9, false}, {parent, 9, false}, {catalog.Timeline{Cluster: 2}, 9, false}, {catalog.Timeline{}, 20, false},
-		{catalog.Timeline{}, 9, true}, {catalog.Timeline{Cluster: 3}, 20, true}, {catalog.Timeline{ID: "c", Cluster: 2}, 20, true},
+		{own, 9, false}, {parent, 9, false}, {snapcatalog.Timeline{Cluster: 2}, 9, false}, {snapcatalog.Timeline{}, 20, false},
+		{snapcatalog.Timeline{}, 9, true}, {snapcatalog.Timeline{Cluster: 3}, 20, true}, {snapcatalog.Timeline{ID: "c", Cluster: 2}, 20, true},
 	} {
 		if got := originWarning(cluster, own, c.snapshot, []joiner.ID{c.member}); (got != "") != c.warns {
 			t.Errorf("%+v: got %q", c, got)

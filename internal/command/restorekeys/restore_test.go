@@ -12,7 +12,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
@@ -30,20 +30,20 @@ type site struct {
 
 func newSite(t *testing.T) site {
 	s := site{fakekv.Start(t), t, t.TempDir()}
-	s.Write(catalog.TimelineKey + "=" + string(catalog.Timeline{ID: "000000000000000a", Cluster: fakekv.ClusterID}.Value()))
+	s.Write(snapcatalog.TimelineKey + "=" + string(snapcatalog.Timeline{ID: "000000000000000a", Cluster: fakekv.ClusterID}.Value()))
 	return s
 }
 
 // restoreAt selects all keys that begin with a slash.
 func (s site) restoreAt(revision int64) *Restore {
 	store, log := backup.Catalog{Stores: []backup.Store{backup.Directory(s.dir)}}, &logrus.Logger{}
-	choose := func(ctx context.Context, q catalog.Query) (snapfile.Source, error) {
+	choose := func(ctx context.Context, q snapcatalog.Query) (snapfile.Source, error) {
 		return store.Source(ctx, "", q, log)
 	}
 
 	return &Restore{
 		Keys:      keyhistory.Spans{{Key: "/", IsPrefix: true}},
-		Query:     catalog.Query{At: catalog.Moment{Revision: revision}, Now: time.Now()},
+		Query:     snapcatalog.Query{At: snapcatalog.Moment{Revision: revision}, Now: time.Now()},
 		Snapshots: Snapshots{Location: s.dir, Store: &store, Choose: choose},
 		Consent:   func(context.Context, output.Result, string) error { return nil },
 		Grant:     func(context.Context, time.Duration) (int64, error) { return 0, nil },

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
-	"github.com/sttts/elastic-etcd/internal/ops/configure"
+	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -92,12 +92,12 @@ func (c *Cluster) RenewSignatures(ctx context.Context) error {
 		return exit.NotNow(err)
 	}
 
-	own := configure.Member{Host: c.Host, Unit: c.Unit}
+	own := clusterconfexec.Member{Host: c.Host, Unit: c.Unit}
 	if !own.SharesSettings() {
 		return nil
 	}
 
-	_, err := own.Sync(ctx, c.status, configure.SyncOptions{})
+	_, err := own.Sync(ctx, c.status, clusterconfexec.SyncOptions{})
 	return err
 }
 

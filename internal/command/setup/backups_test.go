@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 )
 
 func TestLostBackupWarning(t *testing.T) {
-	uploads := catalog.BackupHistory{Upload: catalog.ToBucket, Encrypted: true}
+	uploads := snapcatalog.BackupHistory{Upload: snapcatalog.ToBucket, Encrypted: true}
 	for to, want := range map[*backup.Config]string{
 		{}:                             "--snapshot-recipient --snapshot-bucket",
 		{Recipients: []string{"age1"}}: "--snapshot-bucket",
@@ -22,7 +22,7 @@ func TestLostBackupWarning(t *testing.T) {
 		if got := regexp.MustCompile(`--[a-z-]+`).FindAllString(warning, -1); strings.Join(got, " ") != want {
 			t.Errorf("%+v: got %q, want the flags %q", to, warning, want)
 		}
-		if warning := lostBackupWarning(catalog.BackupHistory{}, *to); warning != "" {
+		if warning := lostBackupWarning(snapcatalog.BackupHistory{}, *to); warning != "" {
 			t.Errorf("%+v in a new cluster: got %q", to, warning)
 		}
 	}

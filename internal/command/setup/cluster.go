@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -61,7 +61,7 @@ func (r Report) beforeJoin(s settings.Settings, waits bool) Report {
 // clusterFacts is what the cluster knows about the settings of its hosts.
 type clusterFacts struct {
 	status  joiner.Status
-	history catalog.BackupHistory
+	history snapcatalog.BackupHistory
 	reports map[joiner.ID]clusterconf.Report
 }
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -24,7 +24,7 @@ func TestUploadsAreDescribedAfterTheJoin(t *testing.T) {
 }
 
 func TestWarningsCompareWithOtherHosts(t *testing.T) {
-	f := clusterFacts{history: catalog.BackupHistory{Encrypted: true}, reports: map[joiner.ID]clusterconf.Report{2: {
+	f := clusterFacts{history: snapcatalog.BackupHistory{Encrypted: true}, reports: map[joiner.ID]clusterconf.Report{2: {
 		Unshared: []clusterconf.Name{"ELASTIC_ETCD_METRICS_DIR"},
 		Settings: map[clusterconf.Name]clusterconf.HostValue{
 			clusterconf.Quota:             {Value: "8000000000", Source: clusterconf.FromHost},

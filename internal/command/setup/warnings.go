@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
@@ -199,7 +199,7 @@ func checkUpload(group bool, vars environ.Vars) (warnings []string, err error) {
 
 // lostBackupWarning returns "" unless this host lacks settings with which the cluster's snapshots have been saved. The
 // values must come from the operator, because whoever could forge them in etcd would receive the backups.
-func lostBackupWarning(history catalog.BackupHistory, to backup.Config) string {
+func lostBackupWarning(history snapcatalog.BackupHistory, to backup.Config) string {
 	var flags []string
 	var credentials string
 	if history.Encrypted && !to.Encrypts() {
@@ -207,7 +207,7 @@ func lostBackupWarning(history catalog.BackupHistory, to backup.Config) string {
 	}
 
 	lacksBucket := to.Bucket == "" && !bucket.IsURL(to.Token)
-	if history.Upload == catalog.ToBucket && lacksBucket {
+	if history.Upload == snapcatalog.ToBucket && lacksBucket {
 		flags = append(flags, "snapshot-bucket")
 		credentials = ", and copy their " + bucket.DefaultCredentialsFile + ", if they have one"
 	}

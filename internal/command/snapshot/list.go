@@ -14,7 +14,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -36,24 +36,24 @@ type List struct {
 
 // Snapshot is one row of a Report.
 type Snapshot struct {
-	File     string              `json:"file"`
-	Name     string              `json:"name"`
-	Time     time.Time           `json:"time"`
-	Cluster  joiner.ID           `json:"cluster"`
-	Timeline *catalog.TimelineID `json:"timeline"`
-	Parent   *catalog.TimelineID `json:"parent"`
-	Revision int64               `json:"revision"`
-	Size     int64               `json:"size"`
-	Frequent bool                `json:"frequent"`
-	Notes    []string            `json:"notes"`
+	File     string                  `json:"file"`
+	Name     string                  `json:"name"`
+	Time     time.Time               `json:"time"`
+	Cluster  joiner.ID               `json:"cluster"`
+	Timeline *snapcatalog.TimelineID `json:"timeline"`
+	Parent   *snapcatalog.TimelineID `json:"parent"`
+	Revision int64                   `json:"revision"`
+	Size     int64                   `json:"size"`
+	Frequent bool                    `json:"frequent"`
+	Notes    []string                `json:"notes"`
 
 	stored backup.Stored
 }
 
 // NewList describes a listing.
-func NewList(l backup.Listing, q catalog.Query) List {
+func NewList(l backup.Listing, q snapcatalog.Query) List {
 	rules := l.ForRules()
-	choice := catalog.Choose(rules, q)
+	choice := snapcatalog.Choose(rules, q)
 	latest, chosen := choice.Latest()
 	r := List{Snapshots: []Snapshot{}, Latest: format.OrNull(latest.Location), Unclear: choice.Unclear, Omitted: l.Omitted}
 	r.warnings = choice.Warnings
@@ -67,7 +67,7 @@ func NewList(l backup.Listing, q catalog.Query) List {
 		switch {
 		case chosen && row.File == latest.Location:
 			row.Notes = append(row.Notes, "latest")
-		case slices.ContainsFunc(choice.Candidates, func(e catalog.Entry) bool { return e.Location == row.File }):
+		case slices.ContainsFunc(choice.Candidates, func(e snapcatalog.Entry) bool { return e.Location == row.File }):
 			row.Notes = append(row.Notes, "candidate")
 		}
 		r.Snapshots = append(r.Snapshots, row)
@@ -171,15 +171,15 @@ func table(rows []Snapshot) string {
 
 // Window is a period in which --at accepts every time.
 type Window struct {
-	Timeline      catalog.TimelineID `json:"timeline"`
-	From          time.Time          `json:"from"`
-	Until         time.Time          `json:"until"`
-	FromRevision  int64              `json:"from_revision"`
-	UntilRevision int64              `json:"until_revision"`
+	Timeline      snapcatalog.TimelineID `json:"timeline"`
+	From          time.Time              `json:"from"`
+	Until         time.Time              `json:"until"`
+	FromRevision  int64                  `json:"from_revision"`
+	UntilRevision int64                  `json:"until_revision"`
 }
 
-func windowsOf(entries []catalog.Entry, t catalog.Timeline) (all []Window) {
-	for _, w := range catalog.HistoryOf(entries, t).Windows() {
+func windowsOf(entries []snapcatalog.Entry, t snapcatalog.Timeline) (all []Window) {
+	for _, w := range snapcatalog.HistoryOf(entries, t).Windows() {
 		all = append(all, Window{t.ID, w.From.Time, w.Until.Time, w.From.Revision, w.Until.Revision})
 	}
 	return all

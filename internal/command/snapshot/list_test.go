@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -17,12 +17,12 @@ func TestTextShowsPeriodsAndGaps(t *testing.T) {
 	for hour, name := range []string{"older", "newer"} {
 		at, revision := noon.Add(time.Duration(hour)*time.Hour), int64(10+10*hour)
 		l.Snapshots = append(l.Snapshots, backup.Stored{Store: backup.Directory("/d"), Manifest: backup.Manifest{
-			Name: name, Size: 1000, Cluster: 1, Timeline: catalog.Timeline{ID: "t", Cluster: 1}, Quorum: true, Time: at, Revision: revision,
-			Checkpoints: catalog.Checkpoints{{Time: at.Add(-time.Minute), Revision: revision - 1}, {Time: at, Revision: revision}},
+			Name: name, Size: 1000, Cluster: 1, Timeline: snapcatalog.Timeline{ID: "t", Cluster: 1}, Quorum: true, Time: at, Revision: revision,
+			Checkpoints: snapcatalog.Checkpoints{{Time: at.Add(-time.Minute), Revision: revision - 1}, {Time: at, Revision: revision}},
 		}})
 	}
 
-	text := NewList(l, catalog.Query{Now: noon.In(time.FixedZone("CET", 3600))}).Text()
+	text := NewList(l, snapcatalog.Query{Now: noon.In(time.FixedZone("CET", 3600))}).Text()
 	want := `  from 2026-12-19 12:59:00 to 2026-12-19 13:00:00 CET (revisions 9 to 10)
   from 2026-12-19 13:59:00 to 2026-12-19 14:00:00 CET (revisions 19 to 20), after a gap of 59m0s
 `
@@ -31,7 +31,7 @@ func TestTextShowsPeriodsAndGaps(t *testing.T) {
 	}
 
 	l.Snapshots[1].PassedOver = true
-	if text := NewList(l, catalog.Query{Now: noon}).Text(); !strings.Contains(text, "passed over if a restore") {
+	if text := NewList(l, snapcatalog.Query{Now: noon}).Text(); !strings.Contains(text, "passed over if a restore") {
 		t.Errorf("got:\n%s", text)
 	}
 }
@@ -47,7 +47,7 @@ func TestPruneDeletesOnlyWhatItHasShown(t *testing.T) {
 	}
 
 	l, err := backup.Catalog{Stores: []backup.Store{dir}}.List(ctx)
-	plan := PlanPruning(l, l.Prunable(catalog.Thinning{}, time.Now()), catalog.Query{Now: noon.AddDate(1, 0, 0)})
+	plan := PlanPruning(l, l.Prunable(snapcatalog.Thinning{}, time.Now()), snapcatalog.Query{Now: noon.AddDate(1, 0, 0)})
 	if err != nil || !strings.Contains(plan.Text(), names[0]) || plan.Kept != 2 {
 		t.Fatalf("got %v and the plan:\n%s", err, plan.Text())
 	}

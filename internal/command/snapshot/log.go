@@ -16,7 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -36,7 +36,7 @@ const progressInterval = 2 * time.Second
 // Without a prefix, the text omits the keys of elastic-etcd itself, whose many changes would hide those of the clients.
 type Log struct {
 	Prefix       []byte
-	Since, Until catalog.Moment
+	Since, Until snapcatalog.Moment
 	JSON         bool
 	Out          io.Writer
 	Logger       *logrus.Logger
@@ -47,10 +47,10 @@ type Log struct {
 	SourceArgs []string
 
 	first      int64
-	next, last int64              // the revisions that remain to be read
-	spans      keyhistory.Spans   // the prefix, followed by what undo needs
-	timeline   catalog.TimelineID // of the last change that was read
-	newest     catalog.Entry      // the snapshot that the running cluster must continue
+	next, last int64                  // the revisions that remain to be read
+	spans      keyhistory.Spans       // the prefix, followed by what undo needs
+	timeline   snapcatalog.TimelineID // of the last change that was read
+	newest     snapcatalog.Entry      // the snapshot that the running cluster must continue
 	undo       undoable
 	knowsState bool // undo has seen the keys as they were just before next
 	omitted    int  // the number of changes to the keys of elastic-etcd that were not printed
@@ -62,11 +62,11 @@ func (l *Log) OfFile(ctx context.Context, source snapfile.Source) error {
 	if !l.Since.Time.IsZero() || !l.Until.Time.IsZero() {
 		return backup.ErrNoTimes
 	}
-	return l.ofOne(ctx, source, catalog.Times{})
+	return l.ofOne(ctx, source, snapcatalog.Times{})
 }
 
 // OfNamed reads one snapshot of a catalog.
-func (l *Log) OfNamed(ctx context.Context, snapshots backup.Catalog, name string, q catalog.Query) error {
+func (l *Log) OfNamed(ctx context.Context, snapshots backup.Catalog, name string, q snapcatalog.Query) error {
 	choice, err := snapshots.Choose(ctx, name, q)
 	if err != nil {
 		return err
@@ -80,13 +80,13 @@ func (l *Log) OfNamed(ctx context.Context, snapshots backup.Catalog, name string
 	return l.ofOne(ctx, choice.Source(), choice.Lineage().Times())
 }
 
-func (l *Log) ofOne(ctx context.Context, source snapfile.Source, times catalog.Times) error {
+func (l *Log) ofOne(ctx context.Context, source snapfile.Source, times snapcatalog.Times) error {
 	l.begin(times)
 	return l.end(l.read(ctx, source, l.last))
 }
 
 // OfCatalog reads the snapshots, and then the running cluster. One of the two is enough.
-func (l *Log) OfCatalog(ctx context.Context, snapshots backup.Catalog, q catalog.Query) error {
+func (l *Log) OfCatalog(ctx context.Context, snapshots backup.Catalog, q snapcatalog.Query) error {
 	unread := l.readSnapshots(ctx, snapshots, q)
 	if isOver := ctx.Err() != nil || l.next > l.last || l.printer.err != nil; isOver || l.Connect == nil {
 		return l.end(unread)
@@ -112,14 +112,14 @@ func (l *Log) OfCatalog(ctx context.Context, snapshots backup.Catalog, q catalog
 }
 
 // readSnapshots reads as many as are needed, one at a time.
-func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q catalog.Query) error {
+func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q snapcatalog.Query) error {
 	lineage, listing, err := snapshots.Lineage(ctx, q)
 	l.begin(lineage.Times())
 	if err != nil {
 		return err
 	}
 
-	l.newest, _, _ = lineage.Find(catalog.Moment{})
+	l.newest, _, _ = lineage.Find(snapcatalog.Moment{})
 	if l.newest.Revision == 0 {
 		return exit.Refused(fmt.Errorf("%w of this cluster: to read those of another, add --timeline=ID, as shown by snapshot list", backup.ErrNoSnapshot))
 	}
@@ -155,7 +155,7 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q cat
 	return nil
 }
 
-func (l *Log) begin(times catalog.Times) {
+func (l *Log) begin(times snapcatalog.Times) {
 	l.first = max(times.First(l.Since), firstChange)
 	l.next = l.first
 	l.last = cmp.Or(times.Last(l.Until), math.MaxInt64)
@@ -166,7 +166,7 @@ func (l *Log) begin(times catalog.Times) {
 }
 
 // enter records the timeline of the changes that follow, and reports whether a restore has started it since the last change.
-func (l *Log) enter(t catalog.Timeline) (hasForked bool) {
+func (l *Log) enter(t snapcatalog.Timeline) (hasForked bool) {
 	hasForked = l.timeline != "" && l.timeline != t.ID && t.Base.Revision != 0
 	if hasForked {
 		l.Logger.Infof("the cluster was restored from revision %d at this point, which has undone any later change above", t.Base.Revision)

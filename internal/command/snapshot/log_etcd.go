@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
@@ -69,8 +69,8 @@ func (l *Log) readEtcd(ctx context.Context) error {
 }
 
 // continues reports whether a snapshot is from the past of a timeline.
-func continues(own catalog.Timeline, e catalog.Entry) bool {
-	lineage, _ := catalog.LineageOf(catalog.Listing{Entries: []catalog.Entry{e}}, catalog.Query{Own: own, OwnIsRunning: true})
+func continues(own snapcatalog.Timeline, e snapcatalog.Entry) bool {
+	lineage, _ := snapcatalog.LineageOf(snapcatalog.Listing{Entries: []snapcatalog.Entry{e}}, snapcatalog.Query{Own: own, OwnIsRunning: true})
 	_, _, found := lineage.Next(1)
 	return found
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -33,7 +33,7 @@ type Gap struct {
 type logPrinter struct {
 	w     *bufio.Writer
 	json  bool
-	times catalog.Times
+	times snapcatalog.Times
 	now   time.Time // when etcd was read
 
 	terminal *screen.Terminal // nil for a pipe

@@ -15,7 +15,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
@@ -30,9 +30,9 @@ type history struct {
 	stdout, stderr strings.Builder
 }
 
-func newHistory(t *testing.T, id catalog.TimelineID) *history {
+func newHistory(t *testing.T, id snapcatalog.TimelineID) *history {
 	h := &history{Server: fakekv.Start(t), t: t, dir: t.TempDir()}
-	h.Write(catalog.TimelineKey + "=" + string(catalog.Timeline{ID: id, Cluster: fakekv.ClusterID}.Value()))
+	h.Write(snapcatalog.TimelineKey + "=" + string(snapcatalog.Timeline{ID: id, Cluster: fakekv.ClusterID}.Value()))
 	return h
 }
 
@@ -62,7 +62,7 @@ var columnOfTimes = regexp.MustCompile(` +(before +\S+ \S+ \S+ +)?`)
 
 func (h *history) wantLog(l *Log, code int, message string, lines ...string) {
 	h.t.Helper()
-	err := l.OfCatalog(h.t.Context(), h.catalog(), catalog.Query{})
+	err := l.OfCatalog(h.t.Context(), h.catalog(), snapcatalog.Query{})
 	got, want := strings.TrimSpace(columnOfTimes.ReplaceAllString(h.stdout.String(), " ")), strings.Join(lines, "\n")
 	if exit.Code(err) != code || got != want || !strings.Contains(fmt.Sprint(&h.stderr, err), message) {
 		h.t.Errorf("got %v, %s\n%s\nwant %d, %s\n%s", err, &h.stderr, got, code, message, want)
@@ -111,8 +111,8 @@ func TestLogFollowsARestoreThatReusesRevisions(t *testing.T) {
 	h.Write("/a=1")
 	h.Write("/a=2")
 	h.Save(restored.dir, noon)
-	base := catalog.Data{Timeline: catalog.Timeline{ID: ownID, Cluster: fakekv.ClusterID}, Revision: 2}
-	restored.Write(catalog.TimelineKey + "=" + string(catalog.Restore{ID: otherID, Cluster: fakekv.ClusterID, Snapshot: base}.Timeline().Value()))
+	base := snapcatalog.Data{Timeline: snapcatalog.Timeline{ID: ownID, Cluster: fakekv.ClusterID}, Revision: 2}
+	restored.Write(snapcatalog.TimelineKey + "=" + string(snapcatalog.Restore{ID: otherID, Cluster: fakekv.ClusterID, Snapshot: base}.Timeline().Value()))
 	restored.Write("/b=1")
 	restored.wantLog(restored.log("/"), 0, "restored from revision 2", "3 put /a", "4 put /a", "4 put /b")
 }
@@ -180,11 +180,11 @@ func TestLogKeepsOwnKeysInJSON(t *testing.T) {
 
 	l := h.log("")
 	l.JSON = true
-	if err := l.OfCatalog(t.Context(), h.catalog(), catalog.Query{}); err != nil {
+	if err := l.OfCatalog(t.Context(), h.catalog(), snapcatalog.Query{}); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(h.stdout.String(), catalog.TimelineKey) {
-		t.Errorf("the JSON lacks %s: %s", catalog.TimelineKey, &h.stdout)
+	if !strings.Contains(h.stdout.String(), snapcatalog.TimelineKey) {
+		t.Errorf("the JSON lacks %s: %s", snapcatalog.TimelineKey, &h.stdout)
 	}
 }
 
@@ -220,7 +220,7 @@ func TestLogSumsUpAMassDeletionOnlyAsText(t *testing.T) {
 
 	l = h.log("/")
 	l.JSON = true
-	err := l.OfNamed(t.Context(), h.catalog(), filepath.Base(h.Save(h.dir, noon)), catalog.Query{})
+	err := l.OfNamed(t.Context(), h.catalog(), filepath.Base(h.Save(h.dir, noon)), snapcatalog.Query{})
 	var got struct{ Changes []Change }
 	if err := errors.Join(err, json.Unmarshal([]byte(h.stdout.String()), &got)); err != nil || len(got.Changes) != 63 || got.Changes[31].Type != "delete" {
 		t.Errorf("got %v: %s", err, &h.stdout)
@@ -240,7 +240,7 @@ func TestOnlyAClosedPipeIsQuiet(t *testing.T) {
 		get := Get{Out: failingOutput{cause}, Logger: h.logger()}
 		ofEtcd.Out = get.Out
 		ofFile.Out = get.Out
-		for i, err := range []error{ofEtcd.OfCatalog(t.Context(), h.catalog(), catalog.Query{}), ofFile.OfFile(t.Context(), source), get.Run(t.Context(), source)} {
+		for i, err := range []error{ofEtcd.OfCatalog(t.Context(), h.catalog(), snapcatalog.Query{}), ofFile.OfFile(t.Context(), source), get.Run(t.Context(), source)} {
 			if exit.Code(err) != code || h.stderr.Len() > 0 {
 				t.Errorf("%d, %v: got %v, %s", i, cause, err, &h.stderr)
 			}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -26,7 +26,7 @@ type Pruning struct {
 }
 
 // PlanPruning plans to delete those of the prunable snapshots that the query selects.
-func PlanPruning(l backup.Listing, prunable []backup.Stored, q catalog.Query) Pruning {
+func PlanPruning(l backup.Listing, prunable []backup.Stored, q snapcatalog.Query) Pruning {
 	p := Pruning{Snapshots: []Snapshot{}, now: q.Now}
 	for _, s := range prunable {
 		if q.Timeline == "" || s.Timeline.ID == q.Timeline {

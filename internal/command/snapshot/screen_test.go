@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -19,14 +19,14 @@ func TestScreens(t *testing.T) {
 	const cluster = 0x7bf295af7743bf71
 	name := snapshot.Name{At: noon, Cluster: cluster, Revision: 4711}.String()
 	stored := backup.Stored{Store: backup.Directory("/d"), Manifest: backup.Manifest{
-		Name: name, Size: 33000, Cluster: cluster, Timeline: catalog.Timeline{ID: ownID, Cluster: cluster}, Quorum: true, Time: noon, Revision: 4711,
-		Members: []string{"", "n1"}, Checkpoints: catalog.Checkpoints{{Time: noon.Add(-time.Hour), Revision: 4000}, {Time: noon, Revision: 4711}},
+		Name: name, Size: 33000, Cluster: cluster, Timeline: snapcatalog.Timeline{ID: ownID, Cluster: cluster}, Quorum: true, Time: noon, Revision: 4711,
+		Members: []string{"", "n1"}, Checkpoints: snapcatalog.Checkpoints{{Time: noon.Add(-time.Hour), Revision: 4000}, {Time: noon, Revision: 4711}},
 	}}
 	unverified := stored
 	unverified.Unverified = errors.New("no secret")
 
 	listing := backup.Listing{Snapshots: []backup.Stored{stored}}
-	query := catalog.Query{Now: noon.Add(time.Minute)}
+	query := snapcatalog.Query{Now: noon.Add(time.Minute)}
 	file := snapfile.Snapshot{
 		File: "/d/" + name, Size: 33000, Revision: 4711, Etcd: joiner.Version{Major: 3, Minor: 5}, Members: []snapfile.Member{{Name: "n1"}, {ID: 0xab}},
 	}

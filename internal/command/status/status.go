@@ -22,9 +22,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -69,7 +69,7 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		store := h.Store(s.Cluster.ID)
 		s.Cluster.Members = h.Client.WithQuotas(ctx, s.Cluster.Members)
 		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), fileSizes(ctx, store, s.Cluster)
-		var backup catalog.Backup
+		var backup snapcatalog.Backup
 		var shared risk.SettingsFacts
 		if !c.CanStop { // skip the slow checks: scripts run --can-stop in a loop
 			backup, shared, s.Token = warnOfRisks(ctx, h, o, s)
@@ -101,10 +101,10 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 }
 
 // warnOfRisks logs the risks that status checks for, and returns the findings that are part of its output.
-func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) (catalog.Backup, risk.SettingsFacts, *joiner.TokenProblem) {
+func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) (snapcatalog.Backup, risk.SettingsFacts, *joiner.TokenProblem) {
 	store := h.Store(s.Cluster.ID)
 	observer := snapshots.Observer{Settings: h.Settings, Store: store, Timeout: backupTimeout}
-	var backups catalog.BackupFacts
+	var backups snapcatalog.BackupFacts
 	var reading sync.WaitGroup
 	reading.Go(func() { backups = observer.Observe(ctx, s) })
 	var shared risk.SettingsFacts

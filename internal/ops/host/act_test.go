@@ -19,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -273,7 +273,7 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 		{"of another cluster", snapshot.Name{At: now, Cluster: 0xc2}, true, "removing the member without a snapshot, because none could be saved: refused", nil},
 		{"recent", snapshot.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, false, "no new snapshot: ", nil},
 		{"from before a recovery", snapshot.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, true, "refused",
-			fixedKeys{catalog.TimelineKey: `{"id":"5f0c2a9e71b3d846","cluster":"c1"}`, joiner.RecoveredKey: "{}"}},
+			fixedKeys{snapcatalog.TimelineKey: `{"id":"5f0c2a9e71b3d846","cluster":"c1"}`, joiner.RecoveredKey: "{}"}},
 		{"on a new host without the recipient", snapshot.Name{At: now, Cluster: 0xc2}, false, "snapshots are encrypted", fixedKeys{backup.HistoryKey: `{"encrypted":true}`}},
 	} {
 		h, sent, log := actor(t)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
-	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -24,8 +24,8 @@ type settingsFetch struct {
 }
 
 // SettingsStore returns the settings of a cluster, for a host that accepts a signature with any of its secrets.
-func (h *Host) SettingsStore(c joiner.Cluster) confstore.Store {
-	return confstore.Store{Etcd: h.Store(c.ID), Cluster: c, Keys: h.Settings.SigningKeys()}
+func (h *Host) SettingsStore(c joiner.Cluster) clusterconfstore.Store {
+	return clusterconfstore.Store{Etcd: h.Store(c.ID), Cluster: c, Keys: h.Settings.SigningKeys()}
 }
 
 // fetchSettings gives a host that is about to join a copy of the cluster's settings. It discards an earlier copy, which may
@@ -93,7 +93,7 @@ func (h *Host) ConfirmUploads(ctx context.Context, wait time.Duration) error {
 	}
 
 	for end := time.Now().Add(wait); ; {
-		var stored confstore.Contents
+		var stored clusterconfstore.Contents
 		if s.Quorum {
 			stored, _ = h.SettingsStore(s.Cluster).Read(ctx, own) // without reports, only a cluster of one is confirmed
 		}

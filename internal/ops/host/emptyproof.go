@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/sttts/elastic-etcd/internal/ops/firststart"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // proofExchange is the state of this host's joiner.ProofExchange.
 type proofExchange struct {
-	prover firststart.Prover
+	prover peerport.Prover
 	others []string // whom the next observation asks
 }
 
@@ -39,7 +39,7 @@ func (h *Host) startAskingProofs(ctx context.Context) <-chan []joiner.EmptyHost 
 
 	go func() {
 		var hosts []joiner.EmptyHost
-		for _, proof := range firststart.AskProofs(ctx, h.Settings.SigningKeys(), h.proofs.others) {
+		for _, proof := range peerport.AskProofs(ctx, h.Settings.SigningKeys(), h.proofs.others) {
 			hosts = append(hosts, proof.Host)
 		}
 		found <- hosts

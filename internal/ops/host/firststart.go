@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/internal/ops/firststart"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // decideStart runs the decision of a start. That sees only running etcds, so decideStart also takes account of hosts that
-// are about to start a restored cluster (see package firststart).
+// are about to start a restored cluster (see package peerport).
 func (h *Host) decideStart(ctx context.Context) (joiner.Plan, error) {
 	h.ReadAhead(ctx)
 	if d, _ := h.ReadDisk(); d.NeverStarted { // the decision reports any error
@@ -41,11 +41,11 @@ func (h *Host) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joine
 	}
 
 	h.Reporter.Log.Info("this is the first start after a restore: checking that no other host starts a restored cluster too")
-	own := firststart.Claim{Cluster: h.Last.Disk.ClusterID, Revision: receipt.Revision}
+	own := peerport.Claim{Cluster: h.Last.Disk.ClusterID, Revision: receipt.Revision}
 	h.registerMember(ctx, plan) // new hosts of a group know each other only through the token
 	deadline := time.Now().Add(h.Settings.Timeout)
 	sighted := sightedClusters{}
-	look := func(ctx context.Context) ([]firststart.Rival, bool) {
+	look := func(ctx context.Context) ([]peerport.Rival, bool) {
 		seen := h.Probes.Survey(ctx, receipt.Members, Where(h.Last.Discovery, h.Last.Hints, 0))
 		rivals := rivalsAmong(ctx, seen, own, h.Settings.Policy.Unrelated)
 		plan, err = h.Run(ctx, joiner.Run) // after the survey, so that an etcd which has just become ready is seen by one of them
@@ -62,7 +62,7 @@ func (h *Host) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joine
 		return append(rivals, sighted.addNew(seen)...), false
 	}
 
-	won := firststart.Contest{Own: own, Publish: func() { h.publishClaim(own) }, Withdraw: h.claim.Withdraw, Look: look}.Win(ctx)
+	won := peerport.Contest{Own: own, Publish: func() { h.publishClaim(own) }, Withdraw: h.claim.Withdraw, Look: look}.Win(ctx)
 	if !won && plan.Reason == joiner.ResumeUnconfirmed { // a signal has ended the contest
 		return h.Run(ctx, joiner.Run)
 	}
@@ -75,16 +75,16 @@ type sightedClusters map[joiner.ID]bool
 
 // addNew returns a cluster as a rival when it first answers. That restarts the quiet period, so the decision gets more than one
 // chance to read its markers.
-func (known sightedClusters) addNew(seen []joiner.Sighting) (rivals []firststart.Rival) {
+func (known sightedClusters) addNew(seen []joiner.Sighting) (rivals []peerport.Rival) {
 	for _, s := range seen {
 		if s.Cluster != 0 && !known[s.Cluster] && len(known) < maxProbed {
-			known[s.Cluster], rivals = true, append(rivals, firststart.Rival{URL: s.URL})
+			known[s.Cluster], rivals = true, append(rivals, peerport.Rival{URL: s.URL})
 		}
 	}
 	return rivals
 }
 
-func (h *Host) publishClaim(own firststart.Claim) {
+func (h *Host) publishClaim(own peerport.Claim) {
 	if err := h.claim.Publish(own, h.Settings.Policy.PeerURLs); err != nil {
 		h.warnOnce("claim", fmt.Sprintf("other hosts cannot see that this one is about to start, so start them only when it serves: %v", err))
 	}
@@ -101,25 +101,25 @@ func (h *Host) knowsOtherHosts(former []joiner.Member) bool {
 }
 
 // rivalsAmong asks each unidentified server for its claim.
-func rivalsAmong(ctx context.Context, seen []joiner.Sighting, own firststart.Claim, unrelated []string) (rivals []firststart.Rival) {
+func rivalsAmong(ctx context.Context, seen []joiner.Sighting, own peerport.Claim, unrelated []string) (rivals []peerport.Rival) {
 	identified := filter.Keep(seen, func(s joiner.Sighting) bool { return s.Cluster != 0 })
 	for _, s := range seen {
 		// The same rule as in the restore excuses a server: it is declared unrelated, or has answered at its other port.
 		_, isUnexplained := joiner.Former{Unrelated: unrelated}.MayRun(append(slices.Clip(identified), s))
-		if !firststart.IsUnidentified(s) || !isUnexplained {
+		if !peerport.IsUnidentified(s) || !isUnexplained {
 			continue
 		}
-		claim, _ := firststart.Ask(ctx, s.URL)
+		claim, _ := peerport.Ask(ctx, s.URL)
 		isOwn := claim == own // this host may be listed under another name
-		if !isOwn && claim != firststart.Yielding {
-			rivals = append(rivals, firststart.Rival{URL: s.URL, Claim: claim})
+		if !isOwn && claim != peerport.Yielding {
+			rivals = append(rivals, peerport.Rival{URL: s.URL, Claim: claim})
 		}
 	}
 
 	return rivals
 }
 
-func awaitRival(r firststart.Rival) joiner.Plan {
+func awaitRival(r peerport.Rival) joiner.Plan {
 	text := fmt.Sprintf("the host at %s has restored a snapshot too, and only one restored cluster may start", r.URL)
 	if r.Claim.Cluster == 0 {
 		text = fmt.Sprintf("a server at %s does not answer, and may be an etcd that is starting another restored cluster", r.URL)
@@ -146,8 +146,8 @@ func (h *Host) yieldToRestore(ctx context.Context, plan joiner.Plan) (joiner.Pla
 	h.Reporter.Log.Infof("the host at %s is about to start a restored cluster: waiting for it", m.PeerURLs[0])
 	limited, cancel := context.WithTimeout(ctx, maxYield)
 	defer cancel()
-	firststart.AwaitStart(limited, func() bool {
-		return slices.ContainsFunc(h.Probes.Survey(limited, []joiner.Member{m}, Where(joiner.Discovery{}, nil, 0)), firststart.IsUnidentified)
+	peerport.AwaitStart(limited, func() bool {
+		return slices.ContainsFunc(h.Probes.Survey(limited, []joiner.Member{m}, Where(joiner.Discovery{}, nil, 0)), peerport.IsUnidentified)
 	})
 	return h.Run(ctx, joiner.Run)
 }
@@ -161,7 +161,7 @@ func claimingMember(ctx context.Context, o joiner.Observation) (joiner.Member, b
 		if i < 0 || !failedAtOnce {
 			continue
 		}
-		if claim, found := firststart.Ask(ctx, f.URL); found && claim != firststart.Yielding {
+		if claim, found := peerport.Ask(ctx, f.URL); found && claim != peerport.Yielding {
 			return o.Disk.Members[i], true
 		}
 	}
@@ -172,21 +172,21 @@ func claimingMember(ctx context.Context, o joiner.Observation) (joiner.Member, b
 // this host from restoring, because only one of the two will start.
 func (h *Host) surveyBeforeRestore(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
 	if o.Disk.State == joiner.DiskFresh { // a start that is waiting on this host must stop proving that there is no data
-		firststart.AskAll(ctx, h.Settings.Policy.PeerURLs)
+		peerport.AskAll(ctx, h.Settings.Policy.PeerURLs)
 	}
 
 	seen := h.surveyAll(ctx, members, o)
 	claims := claimsAmong(ctx, seen)
-	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] != firststart.Claim{} })
+	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] != peerport.Claim{} })
 }
 
 // claimsAmong asks the unidentified servers for their claims, and returns them by URL.
-func claimsAmong(ctx context.Context, seen []joiner.Sighting) map[string]firststart.Claim {
+func claimsAmong(ctx context.Context, seen []joiner.Sighting) map[string]peerport.Claim {
 	var urls []string
 	for _, s := range seen {
-		if firststart.IsUnidentified(s) {
+		if peerport.IsUnidentified(s) {
 			urls = append(urls, s.URL)
 		}
 	}
-	return firststart.AskAll(ctx, urls)
+	return peerport.AskAll(ctx, urls)
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
-	"github.com/sttts/elastic-etcd/internal/ops/firststart"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
@@ -70,7 +70,7 @@ type Host struct {
 	hasAskedPeers     bool              // the recorded peers; see probe
 	lastSnapshot      snapshotAttempt
 	settingsFetch     settingsFetch
-	claim             firststart.Publisher // holds the peer port until Close; see contestFirstStart
+	claim             peerport.Publisher // holds the peer port until Close; see contestFirstStart
 	proofs            proofExchange
 
 	// The results that later observations reuse.

@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
-	"github.com/sttts/elastic-etcd/internal/state/confstore"
+	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -16,7 +16,7 @@ import (
 
 // PlanInheritance returns what this host would inherit from the other members of a running cluster, and the ways in which
 // it would still differ from them.
-func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored confstore.Contents) (clusterconf.Inheritance, []format.Warning) {
+func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents) (clusterconf.Inheritance, []format.Warning) {
 	heir := h.Settings.Heir(stored.Newest.Values)
 	heir.Reports = stored.Reports
 	for _, m := range s.Cluster.Members {
@@ -45,7 +45,7 @@ func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored conf
 }
 
 // inheritIfDue makes up for a setup that could not reach the cluster.
-func (h *Host) inheritIfDue(ctx context.Context, s joiner.Status, stored confstore.Contents) (hasChanged bool, err error) {
+func (h *Host) inheritIfDue(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents) (hasChanged bool, err error) {
 	file := h.Settings.Cluster.File
 	if before, _ := file.Inherited(); !before.Due {
 		return false, nil

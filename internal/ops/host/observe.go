@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ops/firststart"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
@@ -315,7 +315,7 @@ func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Obs
 	}
 
 	claims := claimsAmong(ctx, seen)
-	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] == firststart.Yielding })
+	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] == peerport.Yielding })
 }
 
 // surveyAll is like Survey, but includes the hosts that are only waiting to bootstrap.

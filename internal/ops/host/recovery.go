@@ -6,7 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
@@ -36,9 +36,9 @@ func (h *Host) makeAlone(ctx context.Context) error {
 // recoveryEdits implements revbump.Editor.
 type recoveryEdits struct {
 	elections.Plan
-	timeline catalog.Timeline
+	timeline snapcatalog.Timeline
 }
 
 func (e *recoveryEdits) Edits() []revbump.Edit {
-	return append(e.Plan.Edits(), revbump.Edit{Key: catalog.TimelineKey, Value: string(e.timeline.Value())})
+	return append(e.Plan.Edits(), revbump.Edit{Key: snapcatalog.TimelineKey, Value: string(e.timeline.Value())})
 }

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -130,9 +130,9 @@ func (e *Etcd) Read(ctx context.Context, revision int64, known Keys, spans ...Sp
 }
 
 // Timeline is like Read, for the timeline of the cluster.
-func (e *Etcd) Timeline(ctx context.Context, revision int64) (catalog.Timeline, int64, error) {
-	stored, at, err := e.Read(ctx, revision, nil, Span{Key: catalog.TimelineKey}, Span{Key: joiner.RecoveredKey})
-	return backup.TimelineOf(stored[catalog.TimelineKey].GetValue(), stored[joiner.RecoveredKey].GetValue(), e.Cluster.ID), at, err
+func (e *Etcd) Timeline(ctx context.Context, revision int64) (snapcatalog.Timeline, int64, error) {
+	stored, at, err := e.Read(ctx, revision, nil, Span{Key: snapcatalog.TimelineKey}, Span{Key: joiner.RecoveredKey})
+	return backup.TimelineOf(stored[snapcatalog.TimelineKey].GetValue(), stored[joiner.RecoveredKey].GetValue(), e.Cluster.ID), at, err
 }
 
 // StateAt dates a revision of the cluster by the manifests of its snapshots. If those are nil or unreadable, it has no time.
@@ -143,9 +143,9 @@ func (e *Etcd) StateAt(ctx context.Context, revision int64, snapshots *backup.Ca
 	if own.ID == "" { // the revision is compacted, or older than the first snapshot
 		own, _, err = e.Timeline(ctx, 0)
 	}
-	var lineage catalog.Lineage
+	var lineage snapcatalog.Lineage
 	if err == nil && snapshots != nil {
-		lineage, _, _ = snapshots.Lineage(ctx, catalog.Query{Own: own, OwnIsRunning: true})
+		lineage, _, _ = snapshots.Lineage(ctx, snapcatalog.Query{Own: own, OwnIsRunning: true})
 	}
 	return lineage[:min(len(lineage), 1)].Times().StateAt(revision) // an ancestor may have used the same revisions
 }

@@ -14,14 +14,14 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Oldest returns the first of the revisions from..to that compaction has left.
 func (e *Etcd) Oldest(ctx context.Context, from, to int64) int64 {
 	return from + int64(sort.Search(int(to-from), func(i int) bool {
-		_, _, err := e.Read(ctx, from+int64(i), nil, Span{Key: catalog.TimelineKey})
+		_, _, err := e.Read(ctx, from+int64(i), nil, Span{Key: snapcatalog.TimelineKey})
 		return !errors.Is(err, rpctypes.ErrCompacted) // any other error recurs in the next request
 	}))
 }

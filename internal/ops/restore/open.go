@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -110,8 +110,8 @@ func (o Options) findEtcdutl(ctx context.Context, data joiner.Version) (etcdutl.
 
 // beforeRewind is what a restore needs from the revisions that it drops. It is zero if it drops none.
 type beforeRewind struct {
-	timeline   catalog.Timeline // its key may have been written after the moment
-	patroni    elections.Plan   // a node that joined after the moment may have the newest rows
+	timeline   snapcatalog.Timeline // its key may have been written after the moment
+	patroni    elections.Plan       // a node that joined after the moment may have the newest rows
 	patroniErr error
 	settings   []byte // the record of the cluster's settings, which are not data to go back on
 }

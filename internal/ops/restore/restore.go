@@ -26,7 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -41,9 +41,9 @@ type Prepared struct {
 	Elections elections.Plan
 
 	receipt datadir.Receipt
-	old     catalog.Data // what the restore replaces
-	former  []joiner.ID  // the clusters that the restore leaves behind
-	skipped int64        // the number of revisions to skip
+	old     snapcatalog.Data // what the restore replaces
+	former  []joiner.ID      // the clusters that the restore leaves behind
+	skipped int64            // the number of revisions to skip
 }
 
 // Prepare writes nothing, so a run without --yes shows the warnings too.
@@ -173,14 +173,14 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 	warnOfLongRevision(log, p.Snapshot.Revision, p.skipped)
 
 	key, mark := joiner.RestoredFrom(p.former, p.Snapshot.MemberIDs(), time.Now()) // a checked snapshot has members
-	facts := catalog.Restore{Cluster: plan.Cluster, OldData: p.old}
+	facts := snapcatalog.Restore{Cluster: plan.Cluster, OldData: p.old}
 	if succession, succeeds := joiner.SuccessionOf(s.Policy, p.Host.Last, plan.Cluster); succeeds {
 		mark.Succession = joiner.SuccessionKeys(s.CAs.SuccessionKeys()).Sign(succession)
 		facts.OfToken = []joiner.ID{succession.Of, p.Replaces}
 	}
 
 	fork := p.newFork(ctx, s, facts, log)
-	timeline := []revbump.Edit{{Key: catalog.TimelineKey, Value: string(fork.timeline.Value())}}
+	timeline := []revbump.Edit{{Key: snapcatalog.TimelineKey, Value: string(fork.timeline.Value())}}
 	program := p.Program
 	program.Edits = p.alarmEdits(p.quota(s), log)
 	program.Edits.Keys = slices.Concat(timeline, p.Elections.Edits(), p.sizeEdits(s, plan.Cluster, log),

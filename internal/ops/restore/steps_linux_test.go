@@ -21,10 +21,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -194,7 +194,7 @@ func TestRestoreOnANewHost(t *testing.T) {
 	wantEqual(t, "clusters left behind", fmt.Sprint(s.disk().Restore.Former), "[c1 c2]")
 	wantEqual(t, "members left behind", fmt.Sprint(s.disk().Restore.Barred), "[1]")
 	wantText(t, "etcdutl's arguments", string(s.read(s.tools+"/arguments")), "--mark-compacted --bump-revision=")
-	wantText(t, "timeline", string(s.value(catalog.TimelineKey)), plan.Cluster.String())
+	wantText(t, "timeline", string(s.value(snapcatalog.TimelineKey)), plan.Cluster.String())
 	wantText(t, "log", s.log.String(), "which upgrades the cluster")
 
 	own, err := s.settings.Cluster.File.Read()

@@ -9,8 +9,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -18,16 +18,16 @@ import (
 
 // OwnTimeline returns the timeline by which this host recognizes the snapshots of its cluster. It is zero if the host has no
 // data, or copies another cluster.
-func OwnTimeline(p joiner.Policy, readDisk func() (joiner.Disk, error)) catalog.Timeline {
+func OwnTimeline(p joiner.Policy, readDisk func() (joiner.Disk, error)) snapcatalog.Timeline {
 	if len(p.Unrelated) > 0 {
-		return catalog.Timeline{}
+		return snapcatalog.Timeline{}
 	}
 	d, _ := readDisk() // the decision reads it again, and reports any error
 	return oldData(p, d).Timeline
 }
 
 // oldData describes the data that a restore replaces. A restore that failed may have archived it already.
-func oldData(p joiner.Policy, d joiner.Disk) catalog.Data {
+func oldData(p joiner.Policy, d joiner.Disk) snapcatalog.Data {
 	since := time.Now()
 	if d.State == joiner.DiskFresh {
 		since = since.Add(-24 * time.Hour)
@@ -41,15 +41,15 @@ const storeTimeout = 30 * time.Second
 
 // fork is the timeline of a restored cluster, and the stores that have snapshots of its ancestors.
 type fork struct {
-	timeline catalog.Timeline
+	timeline snapcatalog.Timeline
 	stores   []backup.Store
 }
 
 // newFork starts the timeline of the restored cluster. It remembers the snapshots that the operator has passed over.
-func (r Opened) newFork(ctx context.Context, s settings.Settings, facts catalog.Restore, log *logrus.Logger) (f fork) {
+func (r Opened) newFork(ctx context.Context, s settings.Settings, facts snapcatalog.Restore, log *logrus.Logger) (f fork) {
 	facts.ID = backup.NewTimelineID()
 	facts.Now = time.Now()
-	facts.Snapshot = catalog.Data{Timeline: catalog.Timeline{Cluster: s.Policy.Restore.Cluster}, Revision: r.Snapshot.Revision}
+	facts.Snapshot = snapcatalog.Data{Timeline: snapcatalog.Timeline{Cluster: s.Policy.Restore.Cluster}, Revision: r.Snapshot.Revision}
 	if info, err := r.File.Stat(); err == nil {
 		facts.Snapshot.Timeline = backup.TimelineIn(r.File, info.Size(), s.Policy.Restore.Cluster)
 	}

@@ -8,10 +8,10 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -41,7 +41,7 @@ func (f Facts) hadTimeToUpload() bool {
 }
 
 // OfBackupsAndSettings returns the risks that will end the backups or their encryption, and the settings in which hosts differ.
-func OfBackupsAndSettings(s joiner.Status, b catalog.BackupFacts, settings SettingsFacts) []Risk {
+func OfBackupsAndSettings(s joiner.Status, b snapcatalog.BackupFacts, settings SettingsFacts) []Risk {
 	f := Facts{Now: b.Now, Status: s, Backup: b, Settings: settings}
 	return slices.Concat(unreadableBackups(f), lostUpload(f), lostEncryption(f), stoppedFrequent(f), shrunkWindow(f), gapsInWindow(f), plainSnapshots(f),
 		secretsDiffer(f), settingsDiffer(f))
@@ -56,7 +56,7 @@ func stoppedFrequent(f Facts) []Risk {
 
 // snapshotInterval returns the time between a host's frequent snapshots, or 0 if it is not known to save any.
 func (f Facts) snapshotInterval(m joiner.Member) time.Duration {
-	schedule, isOn, _ := ring.ParseSchedule(f.setting(m, clusterconf.SnapshotEvery).Value)
+	schedule, isOn, _ := snapring.ParseSchedule(f.setting(m, clusterconf.SnapshotEvery).Value)
 	if !isOn {
 		return 0
 	}
@@ -68,7 +68,7 @@ func budgetTooSmall(f Facts) []Risk {
 	var members []incident.Member
 	var sizes string
 	for _, m := range f.Status.Cluster.Members {
-		budget, err := ring.ParseBudget(f.setting(m, clusterconf.SnapshotBudget).Value)
+		budget, err := snapring.ParseBudget(f.setting(m, clusterconf.SnapshotBudget).Value)
 		isTooSmall := err == nil && budget < m.Details.DBSize
 		if isTooSmall && f.snapshotInterval(m) > 0 {
 			members = append(members, incidentMember(m))
@@ -98,7 +98,9 @@ func retentionTooShort(f Facts) []Risk {
 		"Keep ETCD_AUTO_COMPACTION_RETENTION longer than ELASTIC_ETCD_SNAPSHOT_EVERY.")
 }
 
-func (f Facts) windowOf(m joiner.Member) ring.Window { return f.Backup.WindowIn(f.Backup.Hosts[m.ID]) }
+func (f Facts) windowOf(m joiner.Member) snapring.Window {
+	return f.Backup.WindowIn(f.Backup.Hosts[m.ID])
+}
 
 func soonIf(isUrgent bool) Urgency {
 	if isUrgent {
@@ -148,11 +150,11 @@ func gapsInWindow(f Facts) []Risk {
 		remedy+" To see the gaps, run on that host: elastic-etcd snapshot list")
 }
 
-func (f Facts) hasUncoveredGap(w ring.Window) bool {
+func (f Facts) hasUncoveredGap(w snapring.Window) bool {
 	return !w.LastGap.IsZero() && !slices.ContainsFunc(f.Status.Cluster.Members, func(m joiner.Member) bool {
 		other := f.windowOf(m)
 		r := f.Backup.Hosts[m.ID]
-		savesItsOwn := r.Kind != catalog.ToBucket && !r.Frequent.Stopped && !other.From.IsZero()
+		savesItsOwn := r.Kind != snapcatalog.ToBucket && !r.Frequent.Stopped && !other.From.IsZero()
 		return savesItsOwn && other.LastGap.IsZero() && other.From.Before(w.LastGap)
 	})
 }
@@ -161,7 +163,7 @@ func (f Facts) hasUncoveredGap(w ring.Window) bool {
 func plainSnapshots(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		if r := f.Backup.Hosts[m.ID]; r.PlainDir != "" {
-			all = append(all, aboutMember(m, PlainSnapshots, soonIf(f.Now.Sub(r.PlainUntil) > ring.Retention+24*time.Hour),
+			all = append(all, aboutMember(m, PlainSnapshots, soonIf(f.Now.Sub(r.PlainUntil) > snapring.Retention+24*time.Hour),
 				fmt.Sprintf("the host of %s encrypts its snapshots, but unencrypted ones remain in %s", incidentMember(m), r.PlainDir),
 				"Check that your private key decrypts the new ones. Then run on that host: elastic-etcd snapshot prune --unencrypted "+format.ShellWord(filepath.Join("/", r.PlainDir))))
 		}
@@ -198,7 +200,7 @@ func lostUpload(f Facts) []Risk {
 		urgency = Soon
 	}
 
-	if history.Upload == catalog.ToBucket {
+	if history.Upload == snapcatalog.ToBucket {
 		remedy = f.remedyFor(clusterconf.Bucket, f.setAdvice("In that host's configuration", uploadVariables)+
 			" Without an instance role, it also needs "+bucket.DefaultCredentialsFile+"."+forgetHistory)
 	}

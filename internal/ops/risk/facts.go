@@ -19,8 +19,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -73,7 +73,7 @@ type Facts struct {
 	DeadGateways map[joiner.ID]string
 
 	Settings SettingsFacts
-	Backup   catalog.BackupFacts
+	Backup   snapcatalog.BackupFacts
 	// FailedUploads is the result of snapshots.FailedUploads.
 	FailedUploads map[joiner.ID]backup.Failure
 	// LastUpload is the result of snapshots.LastUpload. The next two fields are set only if that could be read.
@@ -195,7 +195,7 @@ func (g *gathering) readMembers(ctx context.Context, api *etcdapi.API, s joiner.
 func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, canReadKeys bool) {
 	g.reads.Go(func() {
 		var infos map[joiner.ID]hostinfo.Info
-		var timeline catalog.Timeline
+		var timeline snapcatalog.Timeline
 		if canReadKeys {
 			infos, _ = hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID))
 			g.add(func(f *Facts) { f.HostInfo = infos })

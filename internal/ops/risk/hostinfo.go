@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/background"
@@ -34,7 +34,7 @@ const (
 // CollectHostInfo collects the information that this host publishes about itself. Its member is s.Self. A value that cannot be
 // read is copied from previous, which is what the host published last.
 func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status,
-	on catalog.Timeline, previous hostinfo.Host) hostinfo.Host {
+	on snapcatalog.Timeline, previous hostinfo.Host) hostinfo.Host {
 	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
 	defer cancel()
 	current, finished := background.Start(func() hostinfo.Host { return readHost(ctx, own, t, s, on, previous) }).Await(ctx)
@@ -44,7 +44,7 @@ func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Tar
 	return current
 }
 
-func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, on catalog.Timeline, previous hostinfo.Host) hostinfo.Host {
+func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, on snapcatalog.Timeline, previous hostinfo.Host) hostinfo.Host {
 	p := own.Policy
 	current := previous
 	current.DeclinesAuth = own.DeclinesAuth
@@ -120,7 +120,7 @@ func isNearlyFull(free int64, db joiner.Details, wasNearlyFull bool) bool {
 // snapshotState classifies this host's snapshots, and returns the time of the last one unless it is recent. lastAt is
 // zero if there is no snapshot, and timerEnabledAt is zero if the timer is not enabled.
 func snapshotState(now, lastAt, timerEnabledAt, joinedAt time.Time) (state hostinfo.Snapshots, old time.Time) {
-	isRecent := func(t time.Time) bool { return now.Sub(t) < catalog.MaxBackupAge }
+	isRecent := func(t time.Time) bool { return now.Sub(t) < snapcatalog.MaxBackupAge }
 	switch {
 	case isRecent(lastAt):
 		return hostinfo.SnapshotRecent, time.Time{}

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -50,7 +50,7 @@ func TestSettingsRisks(t *testing.T) {
 		}, "timeouts-differ advice", "config set ETCD_ELECTION_TIMEOUT=5000 ETCD_HEARTBEAT_INTERVAL=100"},
 		"a recipient only once": {func(f *Facts) {
 			withOwnValue(f, nil, clusterconf.Recipient, "age1a")
-			f.Backup = catalog.BackupFacts{History: catalog.BackupHistory{Encrypted: true}, Hosts: map[joiner.ID]catalog.BackupReport{1: {Scheduled: true}}}
+			f.Backup = snapcatalog.BackupFacts{History: snapcatalog.BackupHistory{Encrypted: true}, Hosts: map[joiner.ID]snapcatalog.BackupReport{1: {Scheduled: true}}}
 		}, "backup-setting-lost soon", "config set ELASTIC_ETCD_SNAPSHOT_RECIPIENT=age1a"},
 		"near the quota": {func(f *Facts) {
 			f.Settings.AllReport = true

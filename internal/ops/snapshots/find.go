@@ -11,7 +11,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -53,7 +53,7 @@ func (f Finder) directory() backup.Catalog {
 
 // PlaceToRestore returns the argument of restore, unless that is the directory of a host whose bucket has newer data. Such a
 // directory has only the daily snapshots, so a restore from it would lose up to a day of writes.
-func (f Finder) PlaceToRestore(ctx context.Context, at string, query func() catalog.Query) string {
+func (f Finder) PlaceToRestore(ctx context.Context, at string, query func() snapcatalog.Query) string {
 	url := f.Config.URL()
 	_, isOn := f.Config.Schedule()
 	if lacksFrequent := isOn && url != "" && isSameFile(at, f.Config.Directory()); !lacksFrequent {
@@ -80,7 +80,7 @@ func (f Finder) PlaceToRestore(ctx context.Context, at string, query func() cata
 
 // Source returns the snapshot that a query selects at a path or a URL. The function addOwn completes the query if a snapshot
 // has to be chosen. It may be nil.
-func (f Finder) Source(ctx context.Context, at string, q catalog.Query, addOwn func(*catalog.Query)) (none snapfile.Source, err error) {
+func (f Finder) Source(ctx context.Context, at string, q snapcatalog.Query, addOwn func(*snapcatalog.Query)) (none snapfile.Source, err error) {
 	snapshots, name, err := f.Open(at)
 	if err != nil {
 		return none, err
@@ -118,7 +118,7 @@ func (f Finder) Source(ctx context.Context, at string, q catalog.Query, addOwn f
 const bucketTimeout = 30 * time.Second
 
 // bucketIsNewer reports whether a host's bucket comes closer to the moment of a query than its directory does.
-func bucketIsNewer(ctx context.Context, dir, bucket backup.Catalog, q catalog.Query) (bool, error) {
+func bucketIsNewer(ctx context.Context, dir, bucket backup.Catalog, q snapcatalog.Query) (bool, error) {
 	local, localErr := dir.Choose(ctx, "", q)
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()

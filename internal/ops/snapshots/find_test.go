@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -36,7 +36,7 @@ func touchSnapshot(dir string, cluster joiner.ID, revision int64) string {
 	return must(dir, os.WriteFile(filepath.Join(dir, name.String()), nil, 0o600))
 }
 
-func ownCluster(q *catalog.Query) { q.Own.Cluster = fakekv.ClusterID }
+func ownCluster(q *snapcatalog.Query) { q.Own.Cluster = fakekv.ClusterID }
 
 func TestPlaceToRestore(t *testing.T) {
 	m := newMember(t)
@@ -48,7 +48,7 @@ func TestPlaceToRestore(t *testing.T) {
 		"of another cluster": {touchSnapshot(t.TempDir(), 2, 20), dir},
 		"empty":              {t.TempDir(), dir},
 	} {
-		if got := m.finder(c.uploaded).PlaceToRestore(t.Context(), dir, func() catalog.Query { return catalog.Query{} }); got != c.want {
+		if got := m.finder(c.uploaded).PlaceToRestore(t.Context(), dir, func() snapcatalog.Query { return snapcatalog.Query{} }); got != c.want {
 			t.Errorf("the bucket is %s: got %s", name, got)
 		}
 	}
@@ -58,7 +58,7 @@ func TestMomentFromBeforeTheBucket(t *testing.T) {
 	m := newMember(t)
 	m.tick()
 	m.config.Bucket = "s3://backups/etcd"
-	s, err := m.finder(t.TempDir()).Source(t.Context(), m.config.Bucket, catalog.Query{At: catalog.Moment{Revision: 2}}, ownCluster)
+	s, err := m.finder(t.TempDir()).Source(t.Context(), m.config.Bucket, snapcatalog.Query{At: snapcatalog.Moment{Revision: 2}}, ownCluster)
 	if err != nil || !strings.HasPrefix(s.Path, m.config.Dir) {
 		t.Errorf("got %s, %v", s.Path, err)
 	}
@@ -74,7 +74,7 @@ func TestOtherHostHasTheMoment(t *testing.T) {
 
 	m.tick()
 	f := m.finder("")
-	_, err := f.Source(t.Context(), m.config.Dir, catalog.Query{At: catalog.Moment{Time: time.Now().Add(-time.Hour)}}, ownCluster)
+	_, err := f.Source(t.Context(), m.config.Dir, snapcatalog.Query{At: snapcatalog.Moment{Time: time.Now().Add(-time.Hour)}}, ownCluster)
 	refusal, _ := errors.AsType[*exit.Error](err)
 	for _, text := range []string{refusal.Hint, LongerHistories(f.OtherHosts())} {
 		if !strings.Contains(text, m.Member(2).Name) || strings.Contains(text, m.Member(3).Name) {

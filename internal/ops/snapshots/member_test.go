@@ -11,7 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
@@ -69,7 +69,7 @@ func (m member) tick() string {
 	return must(Tick{Job: m.job(), Settings: m.Host.Settings, Client: m.Host.Client}.Run(m.Context(), m.Disk)).Outcome
 }
 
-func (m member) observe() catalog.BackupFacts {
+func (m member) observe() snapcatalog.BackupFacts {
 	s, _ := joiner.StatusOf(m.Host.Settings.Policy, must(m.Host.Observe(m.Context())))
 	return Observer{Settings: m.Host.Settings, Store: m.Host.Store(0), Timeout: time.Minute}.Observe(m.Context(), s)
 }
@@ -112,7 +112,7 @@ func TestWindowSurvivesADeletionOfAllKeys(t *testing.T) {
 	m.tick()
 	before := m.observe().Window()
 	m.etcd.Write("")
-	if got := m.observe().Window(); got.From.IsZero() || !got.From.Equal(before.From) || m.value(catalog.TimelineKey) != "" {
+	if got := m.observe().Window(); got.From.IsZero() || !got.From.Equal(before.From) || m.value(snapcatalog.TimelineKey) != "" {
 		t.Errorf("got %+v, want %+v, and no write", got, before)
 	}
 }
@@ -134,7 +134,7 @@ func TestDeletedKeysAreWrittenAgain(t *testing.T) {
 		m.etcd.Write(joiner.SizeKey+"=5", joiner.RecoveredKey+"=by-hand", joiner.RestoredKeys+"1={}", backup.HistoryKey+"={}")
 		m.tick()
 		before := map[string]string{}
-		for _, key := range []string{catalog.TimelineKey, joiner.SizeKey, joiner.RecoveredKey, joiner.RestoredKeys + "1"} {
+		for _, key := range []string{snapcatalog.TimelineKey, joiner.SizeKey, joiner.RecoveredKey, joiner.RestoredKeys + "1"} {
 			before[key] = m.value(key)
 		}
 		m.etcd.Write("_")
@@ -167,7 +167,7 @@ func TestOlderHostStartsATimelineAfterADeletion(t *testing.T) {
 	m.etcd.Write("_")
 	other := must(backup.EnsureTimeline(t.Context(), m.Host.Store(0), fakekv.ClusterID, ""))
 	m.tick()
-	latest, err := Finder{Config: *m.config}.directory().Choose(t.Context(), "", catalog.Query{})
+	latest, err := Finder{Config: *m.config}.directory().Choose(t.Context(), "", snapcatalog.Query{})
 	if err != nil || latest.Timeline.ID != other.ID {
 		t.Errorf("got the timeline %+v, %v", latest.Timeline, err)
 	}

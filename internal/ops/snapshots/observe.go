@@ -10,7 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
@@ -28,14 +28,14 @@ type Observer struct {
 }
 
 // Observe returns the zero value if it cannot read the cluster's keys, because the timeline is then unknown.
-func (o Observer) Observe(ctx context.Context, s joiner.Status) catalog.BackupFacts {
+func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.BackupFacts {
 	if !s.Quorum || s.Cluster.API == "v2" {
-		return catalog.BackupFacts{}
+		return snapcatalog.BackupFacts{}
 	}
 
 	f, err := o.readCluster(ctx, s)
 	if err != nil {
-		return catalog.BackupFacts{}
+		return snapcatalog.BackupFacts{}
 	}
 
 	if s.Data != joiner.OwnMember {
@@ -66,8 +66,8 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) catalog.BackupFa
 	return f
 }
 
-func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f catalog.BackupFacts, err error) {
-	f = catalog.BackupFacts{Now: time.Now(), Hosts: map[joiner.ID]catalog.BackupReport{}}
+func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f snapcatalog.BackupFacts, err error) {
+	f = snapcatalog.BackupFacts{Now: time.Now(), Hosts: map[joiner.ID]snapcatalog.BackupReport{}}
 	if f.Timeline, err = backup.ReadTimeline(ctx, o.Store, s.Cluster.ID); err != nil {
 		return f, err
 	}
@@ -83,9 +83,9 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f catalog.B
 			f.OlderHostSaves = f.OlderHostSaves || infos[m.ID].Snapshots == hostinfo.SnapshotRecent
 			continue
 		}
-		if r.Kind == catalog.ToDirectory && !s.Takes(m) { // its disk may be lost with it
+		if r.Kind == snapcatalog.ToDirectory && !s.Takes(m) { // its disk may be lost with it
 			r.Newest = time.Time{}
-			r.Frequent = catalog.FrequentState{}
+			r.Frequent = snapcatalog.FrequentState{}
 		}
 		f.Hosts[m.ID] = r
 	}
@@ -94,9 +94,9 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f catalog.B
 }
 
 // inspectFromOutside reads the bucket that this machine knows, unless the hosts upload elsewhere.
-func (o Observer) inspectFromOutside(ctx context.Context, to backup.Config, f catalog.BackupFacts) (none catalog.BackupReport) {
+func (o Observer) inspectFromOutside(ctx context.Context, to backup.Config, f snapcatalog.BackupFacts) (none snapcatalog.BackupReport) {
 	id := to.Report().PlaceID
-	isInUse := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r catalog.BackupReport) bool { return r.PlaceID == id })
+	isInUse := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r snapcatalog.BackupReport) bool { return r.PlaceID == id })
 	if !bucket.IsURL(to.Bucket) || (len(f.Hosts) > 0 && !isInUse) {
 		return none
 	}
@@ -108,16 +108,16 @@ func (o Observer) inspectFromOutside(ctx context.Context, to backup.Config, f ca
 }
 
 // Inspect reads a destination. It returns the zero value for a directory that this user may not read.
-func (o Observer) Inspect(ctx context.Context, to backup.Config, t catalog.Timeline) catalog.BackupReport {
+func (o Observer) Inspect(ctx context.Context, to backup.Config, t snapcatalog.Timeline) snapcatalog.BackupReport {
 	r := to.Report()
-	if r.Kind == catalog.ToProgram {
+	if r.Kind == snapcatalog.ToProgram {
 		return r
 	}
 
 	found, err := inTime(ctx, o.Timeout, func(ctx context.Context) (backup.Stored, error) { return o.newest(ctx, to, t) })
 	switch {
-	case r.Kind == catalog.ToDirectory && errors.Is(err, fs.ErrPermission):
-		return catalog.BackupReport{}
+	case r.Kind == snapcatalog.ToDirectory && errors.Is(err, fs.ErrPermission):
+		return snapcatalog.BackupReport{}
 	case err != nil:
 		r.Error = format.OneLine(err)
 	case found.Name != "":
@@ -151,7 +151,7 @@ func inTime[T any](ctx context.Context, timeout time.Duration, read func(context
 	return found, err
 }
 
-func (o Observer) newest(ctx context.Context, to backup.Config, t catalog.Timeline) (none backup.Stored, err error) {
+func (o Observer) newest(ctx context.Context, to backup.Config, t snapcatalog.Timeline) (none backup.Stored, err error) {
 	store, err := backup.OpenStore(to.WriteTo(), o.Settings.Bucket)
 	if err != nil {
 		return none, err
@@ -161,11 +161,11 @@ func (o Observer) newest(ctx context.Context, to backup.Config, t catalog.Timeli
 
 // withFrequent returns f.Direct with the state of the frequent snapshots at a destination. If that cannot be read, the last
 // report stays.
-func (o Observer) withFrequent(ctx context.Context, to backup.Config, f catalog.BackupFacts, s joiner.Status) catalog.BackupReport {
+func (o Observer) withFrequent(ctx context.Context, to backup.Config, f snapcatalog.BackupFacts, s joiner.Status) snapcatalog.BackupReport {
 	r := f.Direct
 	schedule, isOn := to.Schedule()
 	isOnHere := isOn && s.Data == joiner.OwnMember && !s.Own().Learner
-	isOnSomewhere := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r catalog.BackupReport) bool { return !r.Frequent.Since.IsZero() })
+	isOnSomewhere := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r snapcatalog.BackupReport) bool { return !r.Frequent.Since.IsZero() })
 	isOffEverywhere := !isOnHere && !isOnSomewhere && len(f.Hosts) > 0
 	if before := f.Hosts[s.Self]; isOnHere {
 		r.Frequent = before.Frequent
@@ -196,7 +196,7 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Config, f catalog.
 		r.Frequent = r.Frequent.After(f.Timeline.ID, r.Confirmed, f.Now, schedule.MaxAge(largestDatabase(s.Cluster)))
 	}
 
-	if isOnHere || r.Kind == catalog.ToBucket {
+	if isOnHere || r.Kind == snapcatalog.ToBucket {
 		r.Frequent = r.Frequent.WithWindow(found.Window, f.Now)
 	}
 
@@ -204,7 +204,7 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Config, f catalog.
 }
 
 // withPlainLeftovers adds the unencrypted snapshots in the directory of a host that encrypts.
-func (o Observer) withPlainLeftovers(ctx context.Context, r catalog.BackupReport) catalog.BackupReport {
+func (o Observer) withPlainLeftovers(ctx context.Context, r snapcatalog.BackupReport) snapcatalog.BackupReport {
 	if !r.Encrypts {
 		return r
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -23,7 +23,7 @@ func TestObserveFromOutside(t *testing.T) {
 		report.Newest = time.Now()
 		_ = w.Keys.Put(t.Context(), etcdapi.Key{Name: hostinfo.Key(2), Value: hostinfo.Info{Backup: report}.Value()})
 		got := o.Observe(t.Context(), joiner.Status{Quorum: true, Cluster: w.Cluster}).Backup()
-		if got.Kind != catalog.ToBucket || got.Direct != isDirect || got.Newest.IsZero() != isDirect {
+		if got.Kind != snapcatalog.ToBucket || got.Direct != isDirect || got.Newest.IsZero() != isDirect {
 			t.Errorf("the hosts upload to %s: %+v", prefix, got)
 		}
 	}

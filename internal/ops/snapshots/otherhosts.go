@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -35,7 +35,7 @@ func ReadOtherHosts(dataDir string, d joiner.Disk) (others []OtherHost) {
 
 	startOf := func(member joiner.ID) time.Time {
 		info, _ := hostinfo.Parse(keys[hostinfo.Key(member)].GetValue())
-		if info.Backup.Kind == catalog.ToBucket {
+		if info.Backup.Kind == snapcatalog.ToBucket {
 			return time.Time{}
 		}
 		return info.Backup.Frequent.Window.From
@@ -60,7 +60,7 @@ func (h OtherHost) String() string {
 }
 
 // whereElse names the hosts that may have a moment, or is "".
-func whereElse(hosts []OtherHost, m catalog.Moment) string {
+func whereElse(hosts []OtherHost, m snapcatalog.Moment) string {
 	hosts = filter.Drop(hosts, func(h OtherHost) bool { return !m.Time.IsZero() && h.From.After(m.Time) })
 	if len(hosts) == 0 {
 		return ""

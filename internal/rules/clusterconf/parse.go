@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
@@ -42,7 +42,7 @@ func size(least, most int64) parser {
 	return func(text string) (string, error) {
 		n, err := strconv.ParseInt(text, 10, 64)
 		if err != nil && text != "" {
-			n, err = ring.ParseBudget(text)
+			n, err = snapring.ParseBudget(text)
 		}
 		if err != nil || n < least || n > most {
 			return "", fmt.Errorf("use a size from %s to %s, in bytes or with a unit such as MB, GB or GiB", format.Bytes(least), format.Bytes(most))
@@ -90,14 +90,14 @@ func retention(text string) (string, error) {
 }
 
 func schedule(text string) (string, error) {
-	if _, _, err := ring.ParseSchedule(text); err != nil || text == "" {
-		return "", fmt.Errorf("use auto, off, or a duration from %s to 24h", ring.MinInterval)
+	if _, _, err := snapring.ParseSchedule(text); err != nil || text == "" {
+		return "", fmt.Errorf("use auto, off, or a duration from %s to 24h", snapring.MinInterval)
 	}
 	return text, nil
 }
 
 func budget(text string) (string, error) {
-	if _, err := ring.ParseBudget(text); err != nil || text == "" {
+	if _, err := snapring.ParseBudget(text); err != nil || text == "" {
 		return "", errors.New("use a size such as 500MB or 4GB")
 	}
 	return text, nil

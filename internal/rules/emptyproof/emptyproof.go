@@ -1,5 +1,5 @@
 // Package emptyproof is the format in which the initial members of a list prove to each other that they have no data.
-// Package joiner decides when a host gives a proof and what follows from it, and package firststart transports it.
+// Package joiner decides when a host gives a proof and what follows from it, and package peerport transports it.
 package emptyproof
 
 import (

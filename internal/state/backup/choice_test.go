@@ -18,9 +18,9 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -59,13 +59,13 @@ func wantExit(t *testing.T, err error, code int, text string) {
 }
 
 // uploadSample uploads the sample as a snapshot of this day and revision.
-func uploadSample(t *testing.T, b Bucket, keys signed.Keys, timeline catalog.TimelineID, day int, revision int64) Manifest {
+func uploadSample(t *testing.T, b Bucket, keys signed.Keys, timeline snapcatalog.TimelineID, day int, revision int64) Manifest {
 	t.Helper()
 	name := snapshot.Name{At: time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC), Cluster: 1, Revision: revision, Encrypted: true}
 	content, file := encryptedSample(t), filepath.Join(t.TempDir(), name.String())
 	must(0, os.WriteFile(file, content, 0o600))
 	m := Manifest{Format: ManifestFormat, Name: name.String(), Size: int64(len(content)), Cluster: 1, Revision: revision, Time: name.At, Quorum: true}
-	m.Timeline = catalog.Timeline{ID: timeline, Cluster: 1}
+	m.Timeline = snapcatalog.Timeline{ID: timeline, Cluster: 1}
 	return must(b.Upload(t.Context(), Saved{snapfile.Snapshot{File: file, Size: m.Size, Encrypted: true}, m}, keys, nil))
 }
 
@@ -73,7 +73,7 @@ func catalogOf(s Store, keys signed.Keys) Catalog { return Catalog{Stores: []Sto
 
 func checkRemote(t *testing.T, c Catalog, name string) (snapfile.Snapshot, []string, error) {
 	t.Helper()
-	choice, err := c.Choose(t.Context(), name, catalog.Query{})
+	choice, err := c.Choose(t.Context(), name, snapcatalog.Query{})
 	if err != nil {
 		return snapfile.Snapshot{}, nil, err
 	}
@@ -129,16 +129,16 @@ func TestReplica(t *testing.T) {
 
 // TestTimelineSamples: the samples are never rewritten. A fork in a bucket needs its signature.
 func TestTimelineSamples(t *testing.T) {
-	base := catalog.Position{Timeline: "c41d7e02a98b6f35", Cluster: 0x27d8e1e742aa4522, Revision: 4000}
+	base := snapcatalog.Position{Timeline: "c41d7e02a98b6f35", Cluster: 0x27d8e1e742aa4522, Revision: 4000}
 	end := base
 	end.Revision, end.Time, end.Replaced = 4200, time.Date(2026, 12, 18, 9, 30, 0, 0, time.UTC), true
-	want := catalog.Timeline{ID: "5f0c2a9e71b3d846", Parent: base.Timeline, Cluster: 0xbed5749cfd4adebc, Recovery: "10128f7e", Base: base, Earlier: []catalog.Position{end}}
+	want := snapcatalog.Timeline{ID: "5f0c2a9e71b3d846", Parent: base.Timeline, Cluster: 0xbed5749cfd4adebc, Recovery: "10128f7e", Base: base, Earlier: []snapcatalog.Position{end}}
 
 	b := BucketOfToken(fakes3.Start(t).Store(t, "token"))
 	putObject(t, b, ".fork-5f0c2a9e71b3d846", must(os.ReadFile("testdata/fork-1.json")))
 	m := must(signed.VerifyJSON[Manifest](newKeys, records.Manifest.Kind, must(os.ReadFile("testdata/manifest-timeline.json"))))
-	got := append(must(catalogOf(b, newKeys).List(t.Context())).Forks, m.Timeline, catalog.ParseTimeline(must(os.ReadFile("testdata/timeline-1.json"))))
-	if !reflect.DeepEqual(got, []catalog.Timeline{want, want, want}) || !m.Corrupt || len(m.Members) != 1 {
+	got := append(must(catalogOf(b, newKeys).List(t.Context())).Forks, m.Timeline, snapcatalog.ParseTimeline(must(os.ReadFile("testdata/timeline-1.json"))))
+	if !reflect.DeepEqual(got, []snapcatalog.Timeline{want, want, want}) || !m.Corrupt || len(m.Members) != 1 {
 		t.Errorf("got %+v and %+v", got, m)
 	}
 
@@ -262,7 +262,7 @@ func TestManifestSample(t *testing.T) {
 func TestNoSnapshotPointsToTheToken(t *testing.T) {
 	server := fakes3.Start(t)
 	for prefix, want := range map[string]bool{"": true, "etcd": true, "etcd/3-0123456789abcdef0123456789abcdef": false} {
-		_, err := catalogOf(BucketOfToken(server.Store(t, prefix)), newKeys).Choose(t.Context(), "", catalog.Query{})
+		_, err := catalogOf(BucketOfToken(server.Store(t, prefix)), newKeys).Choose(t.Context(), "", snapcatalog.Query{})
 		if !errors.Is(err, ErrNoSnapshot) || strings.Contains(err.Error(), "the token's whole URL") != want {
 			t.Errorf("%q: %v", prefix, err)
 		}
@@ -276,7 +276,7 @@ func TestDamagedDailySnapshotIsNotSkipped(t *testing.T) {
 	plain[len(plain)/2]++
 	putObject(t, Directory(dir), "damaged.db", plain)
 	_, damage := snapfile.Source{Path: dir + "/damaged.db"}.Check(t.Context())
-	for _, checkpoints := range []catalog.Checkpoints{nil, {{Revision: 1}}} {
+	for _, checkpoints := range []snapcatalog.Checkpoints{nil, {{Revision: 1}}} {
 		s := Stored{Manifest: Manifest{Checkpoints: checkpoints}}
 		if _, err := (Catalog{}).SkipDamaged(s, damage, log); (err == nil) != s.IsFrequent() {
 			t.Errorf("frequent: %t, got %v", s.IsFrequent(), err)
@@ -290,7 +290,7 @@ func TestKeyCopyAndWindowOfFormat1(t *testing.T) {
 	if copied.Values.timeline(0xc1).ID != "0123456789abcdef" || copied.DataCreated.IsZero() {
 		t.Errorf("got %+v", copied)
 	}
-	r := must(atomicfile.ReadJSON[catalog.BackupReport]("testdata/report-window.json"))
+	r := must(atomicfile.ReadJSON[snapcatalog.BackupReport]("testdata/report-window.json"))
 	if w := r.Frequent.Window; !w.Shrunk || !w.LastGap.After(w.LastLoss) || !w.LastLoss.After(w.From) || r.PlainDir != r.Place {
 		t.Errorf("got %+v", r)
 	}

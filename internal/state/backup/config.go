@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -136,9 +136,9 @@ func (c Config) Uploads() bool {
 }
 
 // Report describes the destination of the snapshots, without reading it.
-func (c Config) Report() catalog.BackupReport {
-	r := catalog.BackupReport{
-		Kind:           catalog.ToDirectory,
+func (c Config) Report() snapcatalog.BackupReport {
+	r := snapcatalog.BackupReport{
+		Kind:           snapcatalog.ToDirectory,
 		Place:          c.Directory(),
 		Scheduled:      !c.TimerEnabled.IsZero(),
 		Encrypts:       c.Encrypts(),
@@ -148,11 +148,11 @@ func (c Config) Report() catalog.BackupReport {
 	case c.URL() != "":
 		at, _ := bucket.Parse(c.URL()) // Location reports an invalid URL
 		at, _ = splitLocation(at)
-		r.Kind = catalog.ToBucket
+		r.Kind = snapcatalog.ToBucket
 		r.Place = at.Bucket
 		r.PlaceID = snapfile.Sum([]byte(at.Path()))[:16]
 	case c.Program != "":
-		r.Kind = catalog.ToProgram
+		r.Kind = snapcatalog.ToProgram
 		r.Place = c.Program
 	}
 
@@ -171,17 +171,17 @@ func (c Config) Warning() string {
 }
 
 // Schedule returns that of the frequent snapshots. An invalid value turns them off, and CheckFrequent reports it.
-func (c Config) Schedule() (s ring.Schedule, isOn bool) {
-	s, isOn, _ = ring.ParseSchedule(c.Every)
+func (c Config) Schedule() (s snapring.Schedule, isOn bool) {
+	s, isOn, _ = snapring.ParseSchedule(c.Every)
 	return s, isOn
 }
 
 // CheckFrequent returns a usage error if Every or Budget is invalid.
 func (c Config) CheckFrequent() error {
-	if _, _, err := ring.ParseSchedule(c.Every); err != nil {
+	if _, _, err := snapring.ParseSchedule(c.Every); err != nil {
 		return exit.Usagef("--snapshot-every: %w", err).About("snapshot-every")
 	}
-	if _, err := ring.ParseBudget(c.Budget); err != nil {
+	if _, err := snapring.ParseBudget(c.Budget); err != nil {
 		return exit.Usagef("--snapshot-budget: %w", err).About("snapshot-budget")
 	}
 	return nil

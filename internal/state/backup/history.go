@@ -7,17 +7,17 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// HistoryKey is the etcd key of the catalog.BackupHistory.
+// HistoryKey is the etcd key of the snapcatalog.BackupHistory.
 var HistoryKey = records.BackupHistory.Name
 
 // ReadHistory returns the zero value if the key is missing or damaged.
-func ReadHistory(ctx context.Context, store etcdapi.Store) (catalog.BackupHistory, error) {
+func ReadHistory(ctx context.Context, store etcdapi.Store) (snapcatalog.BackupHistory, error) {
 	key, err := store.Get(ctx, HistoryKey)
 	return parseHistory(key.Value), err
 }
@@ -25,9 +25,9 @@ func ReadHistory(ctx context.Context, store etcdapi.Store) (catalog.BackupHistor
 // ErrLacksRecipient means that a snapshot would be plain, unlike those of the other hosts.
 var ErrLacksRecipient = fmt.Errorf("the cluster's snapshots are encrypted, and %s is not set", environ.OfFlag("snapshot-recipient"))
 
-func parseHistory(value []byte) (h catalog.BackupHistory) {
+func parseHistory(value []byte) (h snapcatalog.BackupHistory) {
 	if json.Unmarshal(value, &h) != nil {
-		return catalog.BackupHistory{}
+		return snapcatalog.BackupHistory{}
 	}
 	return h
 }
@@ -38,11 +38,13 @@ func UpdateHistory(ctx context.Context, store etcdapi.Store, cluster joiner.ID, 
 	if err != nil {
 		return err
 	}
-	return EditHistory(ctx, store, func(h catalog.BackupHistory) catalog.BackupHistory { return h.After(to.Report(), timeline.ID, now) })
+	return EditHistory(ctx, store, func(h snapcatalog.BackupHistory) snapcatalog.BackupHistory {
+		return h.After(to.Report(), timeline.ID, now)
+	})
 }
 
 // EditHistory changes the history by compare-and-swap. It writes only if edit returns a different one.
-func EditHistory(ctx context.Context, store etcdapi.Store, edit func(catalog.BackupHistory) catalog.BackupHistory) error {
+func EditHistory(ctx context.Context, store etcdapi.Store, edit func(snapcatalog.BackupHistory) snapcatalog.BackupHistory) error {
 	for range 3 {
 		key, err := store.Get(ctx, HistoryKey)
 		before := parseHistory(key.Value)

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -37,19 +37,19 @@ type copiedKeys struct {
 type keyValues map[string]string
 
 // copiedPrefixes match the keys of a KeyCopy. Sync needs the timeline to be the first.
-var copiedPrefixes = append([]string{catalog.TimelineKey}, records.CopiedWithTimeline()...)
+var copiedPrefixes = append([]string{snapcatalog.TimelineKey}, records.CopiedWithTimeline()...)
 
 func isCopied(key []byte) bool {
 	return slices.ContainsFunc(copiedPrefixes, func(prefix string) bool { return bytes.HasPrefix(key, []byte(prefix)) })
 }
 
-func (v keyValues) timeline(cluster joiner.ID) catalog.Timeline {
-	return TimelineOf([]byte(v[catalog.TimelineKey]), []byte(v[joiner.RecoveredKey]), cluster)
+func (v keyValues) timeline(cluster joiner.ID) snapcatalog.Timeline {
+	return TimelineOf([]byte(v[snapcatalog.TimelineKey]), []byte(v[joiner.RecoveredKey]), cluster)
 }
 
 // Sync writes the keys again if they were deleted, and otherwise updates the copy. It returns the timeline, which has no ID
 // if one has yet to be started. It does so even if the cluster rejects the writes, as with the alarm NOSPACE.
-func (k KeyCopy) Sync(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (none catalog.Timeline, err error) {
+func (k KeyCopy) Sync(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (none snapcatalog.Timeline, err error) {
 	current := keyValues{}
 	var timelineKey etcdapi.Key
 	for _, prefix := range slices.Backward(copiedPrefixes) { // the timeline last, so that a deletion in between is noticed
@@ -59,7 +59,7 @@ func (k KeyCopy) Sync(ctx context.Context, store etcdapi.Store, cluster joiner.I
 		}
 		for _, key := range keys {
 			current[key.Name] = string(key.Value)
-			if key.Name == catalog.TimelineKey {
+			if key.Name == snapcatalog.TimelineKey {
 				timelineKey = key
 			}
 		}
@@ -73,7 +73,7 @@ func (k KeyCopy) Sync(ctx context.Context, store etcdapi.Store, cluster joiner.I
 	}
 
 	for name, value := range former {
-		if _, exists := current[name]; exists || name == catalog.TimelineKey {
+		if _, exists := current[name]; exists || name == snapcatalog.TimelineKey {
 			continue
 		}
 		if _, err := store.PutIf(ctx, etcdapi.Key{Name: name, Value: []byte(value)}); err != nil {
@@ -81,12 +81,12 @@ func (k KeyCopy) Sync(ctx context.Context, store etcdapi.Store, cluster joiner.I
 		}
 	}
 
-	_, err = store.PutIf(ctx, etcdapi.Key{Name: catalog.TimelineKey, Value: timeline.Value(), Revision: timelineKey.Revision})
+	_, err = store.PutIf(ctx, etcdapi.Key{Name: snapcatalog.TimelineKey, Value: timeline.Value(), Revision: timelineKey.Revision})
 	return timeline, err
 }
 
 // EnsureTimeline is like Sync, but starts a timeline if the cluster has never had one. It fails only if there is none.
-func (k KeyCopy) EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (catalog.Timeline, error) {
+func (k KeyCopy) EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (snapcatalog.Timeline, error) {
 	t, err := k.Sync(ctx, store, cluster)
 	if t.ID != "" {
 		return t, nil
@@ -102,7 +102,7 @@ func (k KeyCopy) EnsureTimeline(ctx context.Context, store etcdapi.Store, cluste
 
 // IfDeleted returns the timeline that Sync will write again, if t, from ReadTimeline, shows that it was deleted. Otherwise it
 // returns t. It reads only the file, and writes nothing.
-func (k KeyCopy) IfDeleted(t catalog.Timeline, cluster joiner.ID) catalog.Timeline {
+func (k KeyCopy) IfDeleted(t snapcatalog.Timeline, cluster joiner.ID) snapcatalog.Timeline {
 	if t.ID == "" {
 		t, _ = t.AfterDeletionOf(k.read(cluster, false).timeline(cluster), 0)
 	}
@@ -155,7 +155,7 @@ func copiedKeysIn(db io.ReaderAt, size int64) (current, former keyValues) {
 			return nil
 		}
 
-		if c.Revision != revision && current[catalog.TimelineKey] != "" {
+		if c.Revision != revision && current[snapcatalog.TimelineKey] != "" {
 			before = maps.Clone(current)
 		}
 
@@ -173,7 +173,7 @@ func copiedKeysIn(db io.ReaderAt, size int64) (current, former keyValues) {
 	switch {
 	case err != nil:
 		return nil, nil
-	case current[catalog.TimelineKey] == "" && before != nil:
+	case current[snapcatalog.TimelineKey] == "" && before != nil:
 		return current, before
 	}
 

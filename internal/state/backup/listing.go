@@ -9,9 +9,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -20,7 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Catalog finds snapshots in stores. Package catalog has the rules.
+// Catalog finds snapshots in stores. Package snapcatalog has the rules.
 type Catalog struct {
 	Stores   []Store
 	Keys     signed.Keys // one of them is enough to verify a record
@@ -63,8 +63,8 @@ func (s Stored) Source() snapfile.Source {
 func (s Stored) IsCopy() bool { return s.Unverified == nil && !belongsIn(s.Store, s.Directory) }
 
 // Entry returns what the rules need to know.
-func (s Stored) Entry() catalog.Entry {
-	e := catalog.Entry{
+func (s Stored) Entry() snapcatalog.Entry {
+	e := snapcatalog.Entry{
 		Location:     s.Location(),
 		Timeline:     s.Timeline,
 		Revision:     s.Revision,
@@ -90,13 +90,13 @@ func (s Stored) Entry() catalog.Entry {
 // Listing is the content of the stores of a Catalog.
 type Listing struct {
 	Snapshots []Stored // the oldest first
-	Forks     []catalog.Timeline
+	Forks     []snapcatalog.Timeline
 	Omitted   int // the number of old snapshots that were not read
 }
 
 // ForRules returns what the rules need to know.
-func (l Listing) ForRules() catalog.Listing {
-	rules := catalog.Listing{Forks: l.Forks}
+func (l Listing) ForRules() snapcatalog.Listing {
+	rules := snapcatalog.Listing{Forks: l.Forks}
 	for _, s := range l.Snapshots {
 		rules.Entries = append(rules.Entries, s.Entry())
 	}
@@ -104,7 +104,7 @@ func (l Listing) ForRules() catalog.Listing {
 }
 
 // SnapshotOf is the reverse of Stored.Entry.
-func (l Listing) SnapshotOf(e catalog.Entry) Stored {
+func (l Listing) SnapshotOf(e snapcatalog.Entry) Stored {
 	return l.Snapshots[slices.IndexFunc(l.Snapshots, func(s Stored) bool { return s.Time.Equal(e.Time) && s.Location() == e.Location })]
 }
 
@@ -124,7 +124,7 @@ func (c Catalog) List(ctx context.Context) (l Listing, err error) {
 
 	slices.SortStableFunc(l.Snapshots, byTime)
 	for i, s := range l.Snapshots {
-		l.Snapshots[i].PassedOver = catalog.Listing{Forks: l.Forks}.PassedOver(s.Entry())
+		l.Snapshots[i].PassedOver = snapcatalog.Listing{Forks: l.Forks}.PassedOver(s.Entry())
 		l.Snapshots[i].damaged = s.IsFrequent() && slices.Contains(c.damaged, s.SHA256)
 	}
 
@@ -281,7 +281,7 @@ func (s *Stored) addClaims(m Manifest) {
 	if m.Format != ManifestFormat || m.Cluster != s.Cluster || m.Revision != s.Revision {
 		return
 	}
-	s.Timeline = catalog.ParseTimeline(m.Timeline.Value())
+	s.Timeline = snapcatalog.ParseTimeline(m.Timeline.Value())
 	s.AuthRevision = m.AuthRevision
 	s.Members = m.Members
 	s.Origin = m.Origin

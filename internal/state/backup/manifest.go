@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -44,18 +44,18 @@ type Manifest struct {
 	Etcd     joiner.Version `json:"etcd"`   // the oldest version that can have written it
 	Quorum   bool           `json:"quorum"` // without one, the member may have lacked the latest writes
 
-	Timeline catalog.Timeline `json:"timeline,omitzero"`
-	Members  []string         `json:"members,omitempty"` // their names, by which an operator recognizes the cluster
-	Corrupt  bool             `json:"corrupt,omitempty"` // the member had the alarm CORRUPT
-	Oldest   int64            `json:"oldest,omitempty"`  // the lowest revision that compaction had left
+	Timeline snapcatalog.Timeline `json:"timeline,omitzero"`
+	Members  []string             `json:"members,omitempty"` // their names, by which an operator recognizes the cluster
+	Corrupt  bool                 `json:"corrupt,omitempty"` // the member had the alarm CORRUPT
+	Oldest   int64                `json:"oldest,omitempty"`  // the lowest revision that compaction had left
 	// AuthRevision rises with each change of a user or a role. It is zero if it is unknown.
 	AuthRevision uint64 `json:"auth_revision,omitempty"`
 
 	// Only a frequent snapshot has the following. Its Revision was read just before it began, so it may contain a few more.
-	Checkpoints catalog.Checkpoints `json:"checkpoints,omitempty"`
-	Confirmed   time.Time           `json:"confirmed,omitzero"`     // the last time at which the cluster had the same data
-	AuthChanged int64               `json:"auth_changed,omitempty"` // the revision of the first snapshot after the last change of users
-	Fingerprint string              `json:"fingerprint,omitempty"`  // see frequent.DatabaseState
+	Checkpoints snapcatalog.Checkpoints `json:"checkpoints,omitempty"`
+	Confirmed   time.Time               `json:"confirmed,omitzero"`     // the last time at which the cluster had the same data
+	AuthChanged int64                   `json:"auth_changed,omitempty"` // the revision of the first snapshot after the last change of users
+	Fingerprint string                  `json:"fingerprint,omitempty"`  // see frequent.DatabaseState
 }
 
 // IsFrequent reports whether the snapshot is in a ring.

@@ -16,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -26,9 +26,9 @@ import (
 type Member struct {
 	DataDir  string
 	ID       joiner.ID
-	Status   joiner.Status    // without a quorum, it needs only the ID of the cluster
-	Origin   joiner.ID        // see Manifest
-	Timeline catalog.Timeline // zero if it has to be read from the database
+	Status   joiner.Status        // without a quorum, it needs only the ID of the cluster
+	Origin   joiner.ID            // see Manifest
+	Timeline snapcatalog.Timeline // zero if it has to be read from the database
 }
 
 // Copy is the data of a Member, which can be read as a snapshot any number of times.

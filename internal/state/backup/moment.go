@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -17,14 +17,14 @@ import (
 var ErrNotCovered = errors.New("no snapshot covers")
 
 // Lineage returns the histories that a query means, and the listing that has their snapshots.
-func (c Catalog) Lineage(ctx context.Context, q catalog.Query) (catalog.Lineage, Listing, error) {
+func (c Catalog) Lineage(ctx context.Context, q snapcatalog.Query) (snapcatalog.Lineage, Listing, error) {
 	l, err := c.List(ctx)
 	if err != nil {
 		return nil, l, err
 	}
 
 	q.Now = time.Now()
-	lineage, choice := catalog.LineageOf(l.ForRules(), q)
+	lineage, choice := snapcatalog.LineageOf(l.ForRules(), q)
 	switch {
 	case choice.Unclear != "":
 		return nil, l, l.errUnclear(choice, "add --timeline=ID, or pass the candidate that you want as the snapshot")
@@ -36,7 +36,7 @@ func (c Catalog) Lineage(ctx context.Context, q catalog.Query) (catalog.Lineage,
 }
 
 // find returns the snapshot that contains the moment of a query.
-func (l Listing) find(lineage catalog.Lineage, q catalog.Query) (Choice, error) {
+func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice, error) {
 	m := q.At
 	e, at, found := lineage.Find(m)
 	if found {
@@ -73,7 +73,7 @@ func (l Listing) find(lineage catalog.Lineage, q catalog.Query) (Choice, error) 
 }
 
 // usersWarnings says so if the users at a revision may differ from those in the snapshot that was chosen for it.
-func usersWarnings(lineage catalog.Lineage, chosen catalog.Entry, revision int64) []string {
+func usersWarnings(lineage snapcatalog.Lineage, chosen snapcatalog.Entry, revision int64) []string {
 	text := "etcd's users or roles were changed around that moment, and a full restore takes those of " + chosen.Time.Local().Format(format.ZonedTime)
 	for _, h := range lineage {
 		if other, found := h.WithOtherUsers(chosen, revision); found && h.Timeline.ID == chosen.Timeline.ID {
@@ -87,15 +87,15 @@ func usersWarnings(lineage catalog.Lineage, chosen catalog.Entry, revision int64
 }
 
 // timelineCovering helps after a client has deleted all keys, including the one that links the cluster to its snapshots.
-func (l Listing) timelineCovering(m catalog.Moment) catalog.TimelineID {
+func (l Listing) timelineCovering(m snapcatalog.Moment) snapcatalog.TimelineID {
 	entries := l.ForRules().Entries
-	tried := map[catalog.TimelineID]bool{"": true}
+	tried := map[snapcatalog.TimelineID]bool{"": true}
 	for _, e := range slices.Backward(entries) {
 		if tried[e.Timeline.ID] {
 			continue
 		}
 		tried[e.Timeline.ID] = true
-		if _, _, found := (catalog.Lineage{catalog.HistoryOf(entries, e.Timeline)}).Find(m); found {
+		if _, _, found := (snapcatalog.Lineage{snapcatalog.HistoryOf(entries, e.Timeline)}).Find(m); found {
 			return e.Timeline.ID
 		}
 	}
@@ -103,12 +103,12 @@ func (l Listing) timelineCovering(m catalog.Moment) catalog.TimelineID {
 }
 
 // findInOne is like find, for a snapshot that the operator has named. Only its content says which revisions it has.
-func findInOne(c Choice, q catalog.Query) (Choice, error) {
+func findInOne(c Choice, q snapcatalog.Query) (Choice, error) {
 	switch m := q.At; {
 	case m.IsLatest():
 		return c, nil
 	case m.Time.IsZero():
-		c.At = catalog.Checkpoint{Revision: m.Revision}
+		c.At = snapcatalog.Checkpoint{Revision: m.Revision}
 		return c, nil
 	case c.Time.IsZero():
 		return Choice{}, ErrNoTimes
@@ -117,10 +117,10 @@ func findInOne(c Choice, q catalog.Query) (Choice, error) {
 }
 
 // Lineage returns the history of this snapshot alone.
-func (c Choice) Lineage() catalog.Lineage {
+func (c Choice) Lineage() snapcatalog.Lineage {
 	e := c.Entry()
 	e.Unverified, e.Corrupt = "", false // the choice warns about these
-	return catalog.Lineage{catalog.HistoryOf([]catalog.Entry{e}, e.Timeline)}
+	return snapcatalog.Lineage{snapcatalog.HistoryOf([]snapcatalog.Entry{e}, e.Timeline)}
 }
 
 // ErrNoTimes is the error for a time in a snapshot without a manifest.
@@ -128,7 +128,7 @@ var ErrNoTimes error = exit.Refused(errors.New("this snapshot does not say when 
 	"pass a revision instead, as shown by elastic-etcd snapshot log"))
 
 // atFlag returns the flag that selects a moment.
-func atFlag(m catalog.Moment, zone *time.Location) string {
+func atFlag(m snapcatalog.Moment, zone *time.Location) string {
 	if m.Time.IsZero() {
 		return "--at=" + strconv.FormatInt(m.Revision, 10)
 	}
@@ -136,7 +136,7 @@ func atFlag(m catalog.Moment, zone *time.Location) string {
 }
 
 // DescribeMoment says which revision was chosen for a moment, and in which time zone that was read.
-func (c Choice) DescribeMoment(m catalog.Moment) string {
+func (c Choice) DescribeMoment(m snapcatalog.Moment) string {
 	text := fmt.Sprintf("using revision %d", c.At.Revision)
 	if c.Timeline.ID != "" {
 		text += " of timeline " + string(c.Timeline.ID)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -20,8 +20,8 @@ const (
 
 // Newest returns the newest daily snapshot of a timeline in a store, or the zero value. If a bucket has a recent one, that takes
 // two requests, however many objects it has. Without keys, the manifests in a bucket are not verified.
-func Newest(ctx context.Context, store Store, keys signed.Keys, t catalog.Timeline, now time.Time) (Stored, error) {
-	for _, age := range []time.Duration{catalog.MaxBackupAge, maxSearchAge} {
+func Newest(ctx context.Context, store Store, keys signed.Keys, t snapcatalog.Timeline, now time.Time) (Stored, error) {
+	for _, age := range []time.Duration{snapcatalog.MaxBackupAge, maxSearchAge} {
 		files, err := store.listSince(ctx, now.Add(-age))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return Stored{}, err
@@ -42,7 +42,7 @@ func Newest(ctx context.Context, store Store, keys signed.Keys, t catalog.Timeli
 
 // DailySince returns the newest sound snapshots of a timeline outside of its ring, the newest first. It reads only the manifests of
 // those whose revision is wanted, and may omit those from before a time.
-func DailySince(ctx context.Context, store Store, keys signed.Keys, t catalog.Timeline, since time.Time, isWanted func(revision int64) bool) ([]Stored, error) {
+func DailySince(ctx context.Context, store Store, keys signed.Keys, t snapcatalog.Timeline, since time.Time, isWanted func(revision int64) bool) ([]Stored, error) {
 	files, err := store.listSince(ctx, since)
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (b Bucket) listSince(ctx context.Context, since time.Time) (files []File, e
 func candidates(store Store, files []File, cluster joiner.ID, now time.Time) (all []Stored) {
 	for _, f := range files {
 		s, isSnapshot := storedByName(store, f)
-		if isSnapshot && s.Cluster == cluster && s.Time.Sub(now) <= catalog.MaxClockSkew {
+		if isSnapshot && s.Cluster == cluster && s.Time.Sub(now) <= snapcatalog.MaxClockSkew {
 			all = append(all, s)
 		}
 	}

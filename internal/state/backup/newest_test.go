@@ -8,14 +8,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
 func TestNewestInBucket(t *testing.T) {
 	server, ctx := fakes3.Start(t), t.Context()
-	b, own := BucketOfToken(server.Store(t, "etcd")), catalog.Timeline{ID: "000000000000000a", Cluster: 1}
+	b, own := BucketOfToken(server.Store(t, "etcd")), snapcatalog.Timeline{ID: "000000000000000a", Cluster: 1}
 	now := time.Date(2026, 12, 20, 12, 0, 0, 0, time.UTC)
 	good := uploadSample(t, b, oldKeys, own.ID, 10, 1)
 	uploadSample(t, b, oldKeys, "000000000000000b", 20, 2)
@@ -47,7 +47,7 @@ func TestNewestOfAnOlderReleaseAfterARecovery(t *testing.T) {
 	dir, now := Directory(t.TempDir()), time.Date(2026, 12, 20, 12, 0, 0, 0, time.UTC)
 	must(0, dir.Put(t.Context(), "etcd-20261220T100000Z-1-r5.db.gz", nil))
 	for ago, counts := range map[time.Duration]bool{time.Hour: false, 3 * time.Hour: true} {
-		timeline := catalog.Timeline{Cluster: 1}.Recovered("000000000000000a", "plan", 4, now.Add(-ago))
+		timeline := snapcatalog.Timeline{Cluster: 1}.Recovered("000000000000000a", "plan", 4, now.Add(-ago))
 		if got := must(Newest(t.Context(), dir, nil, timeline, now)); (got.Name != "") != counts {
 			t.Errorf("recovered %s ago: found %q", ago, got.Name)
 		}
@@ -58,11 +58,11 @@ func TestNewestOfAnOlderReleaseAfterARecovery(t *testing.T) {
 func TestHistoryAndReportOfFormat1(t *testing.T) {
 	const timeline = "5f0c2a9e71b3d846"
 	at := time.Date(2026, 12, 29, 3, 14, 15, 0, time.UTC)
-	history := catalog.BackupHistory{Upload: catalog.ToProgram, Encrypted: true, ProgramRan: at, Timeline: timeline}
+	history := snapcatalog.BackupHistory{Upload: snapcatalog.ToProgram, Encrypted: true, ProgramRan: at, Timeline: timeline}
 	if got := parseHistory(must(os.ReadFile("testdata/history-1.json"))); got != history {
 		t.Errorf("the history is %+v", got)
 	}
-	report := catalog.BackupReport{Kind: "bucket", Place: "backups", PlaceID: "0a1b2c3d4e5f6071", Newest: at, Timeline: timeline, Scheduled: true, Encrypts: true}
+	report := snapcatalog.BackupReport{Kind: "bucket", Place: "backups", PlaceID: "0a1b2c3d4e5f6071", Newest: at, Timeline: timeline, Scheduled: true, Encrypts: true}
 	if got, _ := hostinfo.Parse(must(os.ReadFile("testdata/report-1.json"))); got.Backup != report {
 		t.Errorf("the report is %+v", got.Backup)
 	}

@@ -7,14 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // prune deletes the snapshots that have expired, and returns their names. It deletes only files that still have the name
 // that Save gave them, and not those that a hook has compressed or an operator has downloaded.
-func prune(ctx context.Context, dir Store, l Listing, r catalog.Retention) (deleted []string, err error) {
+func prune(ctx context.Context, dir Store, l Listing, r snapcatalog.Retention) (deleted []string, err error) {
 	l.Snapshots = filter.Keep(l.Snapshots, func(s Stored) bool {
 		_, isUnchanged := snapshot.Parse(s.Name)
 		return isUnchanged
@@ -46,7 +46,7 @@ func deleteOrphanedManifests(ctx context.Context, dir Store) error {
 }
 
 // Prunable returns the snapshots that snapshot prune deletes. As in prune, a file that was renamed stays.
-func (l Listing) Prunable(t catalog.Thinning, now time.Time) (prunable []Stored) {
+func (l Listing) Prunable(t snapcatalog.Thinning, now time.Time) (prunable []Stored) {
 	for _, e := range t.Prunable(l.ForRules(), now) {
 		s := l.SnapshotOf(e)
 		_, hasItsName := snapshot.Parse(s.Name)
@@ -73,7 +73,7 @@ func IsPlain(name string) bool { return !strings.Contains(name, ".age") }
 
 // PlainLeftovers returns the unencrypted snapshots that an encrypted one has succeeded, the oldest first.
 func (l Listing) PlainLeftovers() (plain []Stored) {
-	var encrypted []catalog.Entry
+	var encrypted []snapcatalog.Entry
 	for _, s := range l.Snapshots {
 		if !IsPlain(s.Name) {
 			encrypted = append(encrypted, s.Entry())

@@ -18,7 +18,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -45,8 +45,8 @@ type saving struct {
 	status   joiner.Status
 	to       []age.Recipient
 	dir      *snapshot.Dir
-	before   Listing          // of dir
-	timeline catalog.Timeline // zero if it has to be read from the snapshot
+	before   Listing              // of dir
+	timeline snapcatalog.Timeline // zero if it has to be read from the snapshot
 }
 
 var (
@@ -118,7 +118,7 @@ func (s Saver) begin(ctx context.Context, status joiner.Status) (run *saving, er
 }
 
 // ensureTimeline ignores a failure, because a cluster that accepts no writes needs its snapshot all the more.
-func (s *saving) ensureTimeline(ctx context.Context, broken catalog.TimelineID) {
+func (s *saving) ensureTimeline(ctx context.Context, broken snapcatalog.TimelineID) {
 	if s.Keys != nil && len(s.status.Alarms()) == 0 {
 		s.timeline, _ = EnsureTimeline(ctx, s.Keys, s.status.Cluster.ID, broken)
 	}
@@ -188,11 +188,11 @@ func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Wr
 	name := m.fileName(len(s.to) > 0)
 	m.Name = name.String()
 	entry := Stored{Manifest: m, Store: dir}.Entry()
-	if catalog.WentBack(entry, s.before.ForRules().Entries) {
+	if snapcatalog.WentBack(entry, s.before.ForRules().Entries) {
 		if s.timeline.ID != "" {
 			return saved, ErrWentBack
 		}
-		m.Timeline, entry.Timeline = catalog.Timeline{}, catalog.Timeline{Cluster: m.Cluster} // no new one can be started
+		m.Timeline, entry.Timeline = snapcatalog.Timeline{}, snapcatalog.Timeline{Cluster: m.Cluster} // no new one can be started
 	}
 
 	if err := dir.Put(ctx, hiddenManifest(m.Name), m.Sign(nil)); err != nil {
@@ -205,7 +205,7 @@ func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Wr
 	}
 
 	saved = Saved{snapfile.Describe(path, m.Name, written.Snapshot, name.Encrypted), m}
-	if saved.Deleted, err = prune(ctx, dir, s.before, catalog.Retention{Saved: entry, Keep: s.Keep, MemberSince: s.memberSince()}); err != nil {
+	if saved.Deleted, err = prune(ctx, dir, s.before, snapcatalog.Retention{Saved: entry, Keep: s.Keep, MemberSince: s.memberSince()}); err != nil {
 		return saved, exit.WriteFailed(fmt.Errorf("%s was saved, but older snapshots could not be deleted: %w", path, err))
 	}
 
@@ -226,7 +226,7 @@ func MemberNames(members []joiner.Member) (names []string) {
 	return names
 }
 
-// memberSince returns the value of catalog.Retention.MemberSince. The directory changes only when it is filled.
+// memberSince returns the value of snapcatalog.Retention.MemberSince. The directory changes only when it is filled.
 func (s *saving) memberSince() time.Time {
 	member, err := os.Stat(filepath.Join(s.DataDir, "member"))
 	if err != nil || s.status.Data != joiner.OwnMember {

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -261,9 +261,9 @@ var RingDir = records.Ring.Name
 var slotName = regexp.MustCompile(`^(?:` + RingDir + `/)?([0-9a-f]{16})-\d{4}\.db\.zst(?:\.age)?$`)
 
 // TimelineOfSlot returns "" if the name is not that of a frequent snapshot.
-func TimelineOfSlot(name string) catalog.TimelineID {
+func TimelineOfSlot(name string) snapcatalog.TimelineID {
 	if match := slotName.FindStringSubmatch(name); match != nil {
-		return catalog.TimelineID(match[1])
+		return snapcatalog.TimelineID(match[1])
 	}
 	return ""
 }

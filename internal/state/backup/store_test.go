@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -34,7 +34,7 @@ func TestStoreContract(t *testing.T) {
 
 func TestPruneDeletesOnlyItsOwnFiles(t *testing.T) {
 	dir, ctx := Directory(t.TempDir()), t.Context()
-	timeline := catalog.Timeline{ID: NewTimelineID(), Cluster: 1}
+	timeline := snapcatalog.Timeline{ID: NewTimelineID(), Cluster: 1}
 	want := []string{".notes.json"}
 	must(0, dir.Put(ctx, want[0], []byte("{}")))
 	for revision, suffix := range []string{"", ".gz", ".moved-away"} {
@@ -44,7 +44,7 @@ func TestPruneDeletesOnlyItsOwnFiles(t *testing.T) {
 		want = append(want, map[string][]string{".gz": {name + suffix, hiddenManifest(name)}, ".moved-away": {name + suffix}}[suffix]...)
 	}
 
-	must(prune(ctx, dir, must(catalogOf(dir, nil).List(ctx)), catalog.Retention{Saved: catalog.Entry{Timeline: timeline, Revision: 9}, Keep: 1}))
+	must(prune(ctx, dir, must(catalogOf(dir, nil).List(ctx)), snapcatalog.Retention{Saved: snapcatalog.Entry{Timeline: timeline, Revision: 9}, Keep: 1}))
 	slices.Sort(want)
 	if got := must(dir.List(ctx)); !slices.EqualFunc(got, want, func(f File, name string) bool { return f.Name == name }) {
 		t.Errorf("left %v, want %v", got, want)

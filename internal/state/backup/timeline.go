@@ -14,23 +14,23 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // NewTimelineID returns a random ID.
-func NewTimelineID() catalog.TimelineID {
+func NewTimelineID() snapcatalog.TimelineID {
 	var id [8]byte
 	rand.Read(id[:])
-	return catalog.TimelineID(hex.EncodeToString(id[:]))
+	return snapcatalog.TimelineID(hex.EncodeToString(id[:]))
 }
 
 // TimelineIn reads the timeline from a database of a cluster, whose ID may be unknown, also if a client has just deleted it. If
 // the database has none, or only that of the data from which it was copied, the result has no ID.
-func TimelineIn(db io.ReaderAt, size int64, cluster joiner.ID) catalog.Timeline {
+func TimelineIn(db io.ReaderAt, size int64, cluster joiner.ID) snapcatalog.Timeline {
 	current, former := copiedKeysIn(db, size)
 	t := former.timeline(cluster)
 	t.Recovery = current.timeline(cluster).Recovery // a restore must match the marker that remains in the data
@@ -38,8 +38,8 @@ func TimelineIn(db io.ReaderAt, size int64, cluster joiner.ID) catalog.Timeline 
 }
 
 // TimelineOf is like TimelineIn, for the values of the timeline's key and of the recovery marker. Either may be missing.
-func TimelineOf(record, marker []byte, cluster joiner.ID) catalog.Timeline {
-	stored := catalog.ParseTimeline(record)
+func TimelineOf(record, marker []byte, cluster joiner.ID) snapcatalog.Timeline {
+	stored := snapcatalog.ParseTimeline(record)
 	cluster = cmp.Or(cluster, stored.Cluster)
 	plan := recoveryPlan(marker)
 	if stored.Describes(cluster, plan) {
@@ -57,7 +57,7 @@ func recoveryPlan(marker []byte) string {
 
 // EnsureTimeline returns the timeline of a running cluster. It starts one if there is none, if the key was copied from
 // another history, or if the key has the ID broken.
-func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID, broken catalog.TimelineID) (none catalog.Timeline, err error) {
+func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID, broken snapcatalog.TimelineID) (none snapcatalog.Timeline, err error) {
 	marker, err := store.Get(ctx, joiner.RecoveredKey)
 	if err != nil {
 		return none, err
@@ -65,11 +65,11 @@ func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID,
 
 	plan := recoveryPlan(marker.Value)
 	for range 2 { // the second read finds the timeline of whichever host was first
-		key, err := store.Get(ctx, catalog.TimelineKey)
+		key, err := store.Get(ctx, snapcatalog.TimelineKey)
 		if err != nil {
 			return none, err
 		}
-		stored := catalog.ParseTimeline(key.Value)
+		stored := snapcatalog.ParseTimeline(key.Value)
 		if stored.Describes(cluster, plan) && stored.ID != broken {
 			return stored, nil
 		}
@@ -80,17 +80,17 @@ func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID,
 		}
 	}
 
-	return none, fmt.Errorf("another client keeps changing %s", catalog.TimelineKey)
+	return none, fmt.Errorf("another client keeps changing %s", snapcatalog.TimelineKey)
 }
 
 // DataOf describes the data d of this host, which is in the data directory or in its last archive since a time. Of a
 // damaged database, only the cluster is known.
-func DataOf(dataDir string, d joiner.Disk, since time.Time) (data catalog.Data) {
+func DataOf(dataDir string, d joiner.Disk, since time.Time) (data snapcatalog.Data) {
 	if d.ClusterID == 0 {
 		return data
 	}
 
-	data = catalog.Data{Timeline: catalog.Timeline{Cluster: d.ClusterID}, Revision: datadir.HighestRevision(dataDir, since)}
+	data = snapcatalog.Data{Timeline: snapcatalog.Timeline{Cluster: d.ClusterID}, Revision: datadir.HighestRevision(dataDir, since)}
 	_ = datadir.EachDatabase(dataDir, since, func(db io.ReaderAt, size int64) error {
 		data.Timeline = TimelineIn(db, size, d.ClusterID)
 		return nil
@@ -101,7 +101,7 @@ func DataOf(dataDir string, d joiner.Disk, since time.Time) (data catalog.Data) 
 	}
 
 	for _, former := range d.Restore.Former { // restored data has no timeline before its first start, or after an older release
-		data.Timeline.Earlier = append(data.Timeline.Earlier, catalog.Position{Cluster: former})
+		data.Timeline.Earlier = append(data.Timeline.Earlier, snapcatalog.Position{Cluster: former})
 	}
 
 	return data
@@ -113,12 +113,12 @@ var forkPrefix = records.Fork.Name
 
 // RecordFork records the timeline of a restore beside the snapshots. It needs no place, because it applies only to the
 // timelines that it names.
-func RecordFork(ctx context.Context, s Store, keys signed.Keys, t catalog.Timeline) error {
+func RecordFork(ctx context.Context, s Store, keys signed.Keys, t snapcatalog.Timeline) error {
 	return s.Put(ctx, forkPrefix+string(t.ID), signed.Sign(keys, records.Fork.Kind, t.Value()))
 }
 
 // readForks ignores the forks that are damaged or forged.
-func (c Catalog) readForks(ctx context.Context, s Store, files []File) (forks []catalog.Timeline, err error) {
+func (c Catalog) readForks(ctx context.Context, s Store, files []File) (forks []snapcatalog.Timeline, err error) {
 	for _, f := range files {
 		if !strings.HasPrefix(f.Name, forkPrefix) {
 			continue
@@ -127,7 +127,7 @@ func (c Catalog) readForks(ctx context.Context, s Store, files []File) (forks []
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
 			return nil, exit.NotNow(err)
 		}
-		t, unverified := records.Verify[catalog.Timeline](c.Keys, records.Fork, stored)
+		t, unverified := records.Verify[snapcatalog.Timeline](c.Keys, records.Fork, stored)
 		isTrusted := unverified == nil || !s.NeedsSignature()
 		if isTrusted && t.ID.IsValid() {
 			forks = append(forks, t)
@@ -138,12 +138,12 @@ func (c Catalog) readForks(ctx context.Context, s Store, files []File) (forks []
 }
 
 // ReadTimeline is like EnsureTimeline, but writes nothing. If the timeline has yet to be started, the result has no ID.
-func ReadTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (none catalog.Timeline, err error) {
+func ReadTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (none snapcatalog.Timeline, err error) {
 	marker, err := store.Get(ctx, joiner.RecoveredKey)
 	if err != nil {
 		return none, err
 	}
-	key, err := store.Get(ctx, catalog.TimelineKey)
+	key, err := store.Get(ctx, snapcatalog.TimelineKey)
 	if err != nil {
 		return none, err
 	}

@@ -14,10 +14,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 )
@@ -28,22 +28,22 @@ const (
 )
 
 // indexName does not end in .json, because hosts that have lost their token take the newest such object for a manifest.
-func indexName(t catalog.TimelineID) string {
+func indexName(t snapcatalog.TimelineID) string {
 	return path.Join(backup.RingDir, string(t)+records.RingIndex.Name)
 }
 
-func isSlotOf(t catalog.TimelineID, name string) bool {
+func isSlotOf(t snapcatalog.TimelineID, name string) bool {
 	return backup.TimelineOfSlot(name) == t && path.Dir(name) == backup.RingDir
 }
 
 // nextSlot returns the name of a freed slot, or else the first name that is not in use.
-func nextSlot(t catalog.TimelineID, encrypted bool, kept, freed []ring.Slot) string {
+func nextSlot(t snapcatalog.TimelineID, encrypted bool, kept, freed []snapring.Slot) string {
 	suffix := ".db.zst"
 	if encrypted {
 		suffix += ".age"
 	}
 
-	if i := slices.IndexFunc(freed, func(s ring.Slot) bool { return strings.HasSuffix(s.Name, suffix) }); i >= 0 {
+	if i := slices.IndexFunc(freed, func(s snapring.Slot) bool { return strings.HasSuffix(s.Name, suffix) }); i >= 0 {
 		return freed[i].Name
 	}
 
@@ -55,9 +55,9 @@ func nextSlot(t catalog.TimelineID, encrypted bool, kept, freed []ring.Slot) str
 	}
 }
 
-func slotOf(m backup.Manifest) ring.Slot {
-	byTime := func(a, b catalog.Checkpoint) int { return a.Time.Compare(b.Time) }
-	return ring.Slot{
+func slotOf(m backup.Manifest) snapring.Slot {
+	byTime := func(a, b snapcatalog.Checkpoint) int { return a.Time.Compare(b.Time) }
+	return snapring.Slot{
 		Name:        m.Name,
 		Size:        m.Size,
 		From:        max(m.Oldest, m.Checkpoints[0].Revision),
@@ -75,16 +75,16 @@ func slotOf(m backup.Manifest) ring.Slot {
 //
 // It is a stored format.
 type ringIndex struct {
-	Format int         `json:"format"`
-	Writes int64       `json:"writes"` // see bucket.Version
-	Claim  ring.Claim  `json:"claim"`
-	Slots  []ring.Slot `json:"slots"` // the newest last
+	Format int             `json:"format"`
+	Writes int64           `json:"writes"` // see bucket.Version
+	Claim  snapring.Claim  `json:"claim"`
+	Slots  []snapring.Slot `json:"slots"` // the newest last
 
-	Share   ring.DiskShare `json:"share,omitzero"`
-	Dropped time.Time      `json:"dropped,omitzero"` // see ring.DroppedUntil
+	Share   snapring.DiskShare `json:"share,omitzero"`
+	Dropped time.Time          `json:"dropped,omitzero"` // see snapring.DroppedUntil
 
 	store    store
-	timeline catalog.TimelineID
+	timeline snapcatalog.TimelineID
 	version  bucket.Version
 	age      time.Duration // by the store's clock, so that the hosts' clocks need not agree
 	// unconfirmed is a failed write that may have arrived, as on a link that an upload saturates. It is no other member's.
@@ -92,7 +92,7 @@ type ringIndex struct {
 }
 
 // readIndex returns an index without a format if the stored one is missing or damaged.
-func readIndex(ctx context.Context, s store, t catalog.TimelineID) (*ringIndex, error) {
+func readIndex(ctx context.Context, s store, t snapcatalog.TimelineID) (*ringIndex, error) {
 	stored, err := s.getVersioned(ctx, indexName(t))
 	if err != nil {
 		return nil, err
@@ -100,7 +100,7 @@ func readIndex(ctx context.Context, s store, t catalog.TimelineID) (*ringIndex, 
 
 	index := &ringIndex{}
 	err = json.Unmarshal(stored.Data, index)
-	isForeign := func(s ring.Slot) bool { return !isSlotOf(t, s.Name) }
+	isForeign := func(s snapring.Slot) bool { return !isSlotOf(t, s.Name) }
 	if err != nil || index.Format != indexFormat || slices.ContainsFunc(index.Slots, isForeign) {
 		index = &ringIndex{}
 	}
@@ -142,8 +142,8 @@ func (x *ringIndex) write(ctx context.Context) error {
 }
 
 // measureRoom updates the ring's share of its disk, and returns the demand of the next snapshot.
-func (x *ringIndex) measureRoom(budget, databaseSize int64, now time.Time) ring.Demand {
-	d := ring.Demand{DatabaseSize: databaseSize, Budget: budget, Now: now}
+func (x *ringIndex) measureRoom(budget, databaseSize int64, now time.Time) snapring.Demand {
+	d := snapring.Demand{DatabaseSize: databaseSize, Budget: budget, Now: now}
 	if free := x.store.freeSpace(); free != math.MaxInt64 {
 		x.Share = x.Share.After(x.Slots, free, d.Now)
 		d.Budget = min(budget, x.Share.Bytes)
@@ -153,20 +153,20 @@ func (x *ringIndex) measureRoom(budget, databaseSize int64, now time.Time) ring.
 }
 
 // setSlots records any history that is lost with the change.
-func (x *ringIndex) setSlots(slots []ring.Slot) {
-	x.Dropped = cmp.Or(ring.DroppedUntil(x.Slots, slots), x.Dropped)
+func (x *ringIndex) setSlots(slots []snapring.Slot) {
+	x.Dropped = cmp.Or(snapring.DroppedUntil(x.Slots, slots), x.Dropped)
 	x.Slots = slots
 }
 
 func (x *ringIndex) beginOverwrite(name string) {
 	slots := slices.Clone(x.Slots)
 	if i := indexOf(slots, name); i >= 0 {
-		slots[i] = ring.Slot{Name: name, Size: slots[i].Size}
+		slots[i] = snapring.Slot{Name: name, Size: slots[i].Size}
 	}
 	x.setSlots(slots)
 }
 
-func (x *ringIndex) deleteAllBut(ctx context.Context, kept []ring.Slot) error {
+func (x *ringIndex) deleteAllBut(ctx context.Context, kept []snapring.Slot) error {
 	for _, s := range x.Slots {
 		if indexOf(kept, s.Name) >= 0 {
 			continue
@@ -179,14 +179,14 @@ func (x *ringIndex) deleteAllBut(ctx context.Context, kept []ring.Slot) error {
 	return nil
 }
 
-func indexOf(slots []ring.Slot, name string) int {
-	return slices.IndexFunc(slots, func(s ring.Slot) bool { return s.Name == name })
+func indexOf(slots []snapring.Slot, name string) int {
+	return slices.IndexFunc(slots, func(s snapring.Slot) bool { return s.Name == name })
 }
 
 // rebuildIfNeeded reads the slots from their manifests if the index is lost, or if an older release has written it, which omits
 // what shows gaps and changes of users. It does not verify them, because a former secret may have signed them.
 func (x *ringIndex) rebuildIfNeeded(ctx context.Context) error {
-	isOfOlderRelease := func(s ring.Slot) bool { return s.IsComplete() && s.Since.IsZero() }
+	isOfOlderRelease := func(s snapring.Slot) bool { return s.IsComplete() && s.Since.IsZero() }
 	if x.Format != 0 && !slices.ContainsFunc(x.Slots, isOfOlderRelease) {
 		return nil
 	}
@@ -204,14 +204,16 @@ func (x *ringIndex) rebuildIfNeeded(ctx context.Context) error {
 	}
 
 	for _, s := range all {
-		slot := ring.Slot{Name: s.Name, Size: s.Size}
+		slot := snapring.Slot{Name: s.Name, Size: s.Size}
 		if s.IsFrequent() {
 			slot = slotOf(s.Manifest)
 		}
 		x.Slots = append(x.Slots, slot)
 	}
 
-	slices.SortFunc(x.Slots, func(a, b ring.Slot) int { return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Until.Compare(b.Until)) })
+	slices.SortFunc(x.Slots, func(a, b snapring.Slot) int {
+		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Until.Compare(b.Until))
+	})
 	return nil
 }
 
@@ -232,7 +234,7 @@ func (x *ringIndex) newest(ctx context.Context, keys signed.Keys) (none backup.M
 		}
 		switch {
 		case size == 0 || !s.IsFrequent():
-			x.Slots[i] = ring.Slot{Name: slot.Name, Size: slot.Size}
+			x.Slots[i] = snapring.Slot{Name: slot.Name, Size: slot.Size}
 		case s.Unverified != nil && len(keys) > 0:
 			return none, nil
 		default:

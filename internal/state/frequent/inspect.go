@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
@@ -15,11 +15,11 @@ import (
 // Summary is the state of a ring. It is zero if the ring is empty.
 type Summary struct {
 	Newest backup.Manifest
-	Window ring.Window
+	Window snapring.Window
 }
 
 // Inspect reads the ring of a timeline. In a bucket, that usually takes four requests, and no listing.
-func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t catalog.TimelineID) (none Summary, err error) {
+func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t snapcatalog.TimelineID) (none Summary, err error) {
 	index, err := readIndex(ctx, storeOf(s), t)
 	if err != nil {
 		return none, err
@@ -34,12 +34,12 @@ func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t catalog.Ti
 		return none, err
 	}
 
-	w := ring.WindowOf(index.Slots, index.Dropped, time.Now())
+	w := snapring.WindowOf(index.Slots, index.Dropped, time.Now())
 	if !w.LastLoss.IsZero() {
-		slots := ring.Complete(index.Slots)
+		slots := snapring.Complete(index.Slots)
 		mayBridge := func(revision int64) bool { return isAroundLoss(slots, revision) }
 		daily, _ := backup.DailySince(ctx, s, keys, newest.Timeline, w.From, mayBridge) // without them, the loss is reported
-		w = ring.WindowOf(bridged(slots, daily), index.Dropped, time.Now())
+		w = snapring.WindowOf(bridged(slots, daily), index.Dropped, time.Now())
 	}
 
 	w.Until = newest.Confirmed.Add(time.Second - 1).Truncate(time.Second)
@@ -47,14 +47,14 @@ func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t catalog.Ti
 }
 
 // isAroundLoss reports whether a revision lies between those of two slots that lack some revisions between them.
-func isAroundLoss(slots []ring.Slot, revision int64) bool {
-	i := slices.IndexFunc(slots, func(s ring.Slot) bool { return s.Revision >= revision })
+func isAroundLoss(slots []snapring.Slot, revision int64) bool {
+	i := slices.IndexFunc(slots, func(s snapring.Slot) bool { return s.Revision >= revision })
 	return i > 0 && slots[i].Oldest > slots[i-1].Revision+1
 }
 
 // bridged extends each slot back over the revisions of adjoining snapshots outside of the ring, because a restore uses those too.
 // maintain --nospace saves one before it compacts. They must be ordered with the newest first.
-func bridged(slots []ring.Slot, daily []backup.Stored) []ring.Slot {
+func bridged(slots []snapring.Slot, daily []backup.Stored) []snapring.Slot {
 	slots = slices.Clone(slots)
 	for i := range slots {
 		for _, d := range daily {
@@ -70,7 +70,7 @@ func bridged(slots []ring.Slot, daily []backup.Stored) []ring.Slot {
 // it is listed only if the oldest slot is gone.
 func (x *ringIndex) forgetDeleted(ctx context.Context, newest backup.Manifest) error {
 	if _, isBucket := x.store.(inBucket); isBucket {
-		if size, err := x.store.sizeOf(ctx, ring.Complete(x.Slots)[0].Name); err != nil || size > 0 {
+		if size, err := x.store.sizeOf(ctx, snapring.Complete(x.Slots)[0].Name); err != nil || size > 0 {
 			return err
 		}
 	}
@@ -82,10 +82,10 @@ func (x *ringIndex) forgetDeleted(ctx context.Context, newest backup.Manifest) e
 	}
 
 	// Once there is encryption, the operator is asked to delete the plain snapshots, so that is not reported as a loss.
-	x.Slots = slices.DeleteFunc(x.Slots, func(s ring.Slot) bool {
+	x.Slots = slices.DeleteFunc(x.Slots, func(s snapring.Slot) bool {
 		return !exists[s.Name] && backup.IsPlain(s.Name) && !backup.IsPlain(newest.Name)
 	})
 
-	x.setSlots(filter.Keep(x.Slots, func(s ring.Slot) bool { return exists[s.Name] }))
+	x.setSlots(filter.Keep(x.Slots, func(s snapring.Slot) bool { return exists[s.Name] }))
 	return err
 }

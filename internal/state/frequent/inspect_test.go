@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -36,7 +36,7 @@ func TestWindowAgreesWithTheListingAfterACompaction(t *testing.T) {
 			t.Errorf("%s: the window is %+v", name, w)
 		}
 		entries := must(catalogOf(r.Store, r.Keys).List(t.Context())).ForRules().Entries
-		if listed := catalog.HistoryOf(entries, r.Timeline).Windows(); (len(listed) > 1) != c.hasGap {
+		if listed := snapcatalog.HistoryOf(entries, r.Timeline).Windows(); (len(listed) > 1) != c.hasGap {
 			t.Errorf("%s: the listing has the periods %v", name, listed)
 		}
 	}

@@ -10,24 +10,24 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Ring is the frequent snapshots of a timeline, as one member writes them. Package ring has the rules.
+// Ring is the frequent snapshots of a timeline, as one member writes them. Package snapring has the rules.
 type Ring struct {
 	Store      backup.Store
 	Keys       signed.Keys
 	Recipients []age.Recipient
-	Schedule   ring.Schedule
+	Schedule   snapring.Schedule
 	Budget     int64
 
-	Timeline catalog.Timeline
+	Timeline snapcatalog.Timeline
 	Cluster  joiner.Cluster // for the names of its members, and its version
 	Origin   joiner.ID      // see backup.Manifest
 	Member   joiner.ID
@@ -117,7 +117,7 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 		return StoodBy, backup.ErrWentBack
 	}
 
-	newest.Checkpoints = newest.Checkpoints.Add(catalog.NewCheckpoint(state.Revision, r.now()))
+	newest.Checkpoints = newest.Checkpoints.Add(snapcatalog.NewCheckpoint(state.Revision, r.now()))
 	if state.Fingerprint == newest.Fingerprint {
 		newest.AuthRevision = state.AuthRevision // an older release omits it, which would hide the next change of users
 	}
@@ -140,7 +140,7 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 
 // renew replaces the manifest of the newest snapshot.
 func (r Ring) renew(ctx context.Context, index *ringIndex, m backup.Manifest) error {
-	index.Claim = ring.Claim{Member: r.Member}
+	index.Claim = snapring.Claim{Member: r.Member}
 	index.Slots[indexOf(index.Slots, m.Name)] = slotOf(m)
 	if err := index.write(ctx); err != nil {
 		return err
@@ -184,7 +184,7 @@ func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, previ
 	defer r.warnOfLoss(index, index.Dropped)
 	demand := index.measureRoom(r.Budget, state.Size, r.now())
 	demand.Age = r.now().Sub(previous.Confirmed)
-	kept, freed := ring.MakeRoom(index.Slots, demand)
+	kept, freed := snapring.MakeRoom(index.Slots, demand)
 	if demand.Missing > 0 {
 		if err := index.deleteAllBut(ctx, kept); err != nil {
 			return err
@@ -199,12 +199,12 @@ func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, previ
 		return err
 	}
 
-	var meanwhile []catalog.Checkpoint
+	var meanwhile []snapcatalog.Checkpoint
 	err := whileTicking(ctx, r.Schedule.Tick(),
 		func(ctx context.Context) error { return r.overwrite(ctx, db, &m) },
 		func() error {
 			if state, err := db.State(ctx); err == nil {
-				meanwhile = append(meanwhile, catalog.NewCheckpoint(state.Revision, r.now()))
+				meanwhile = append(meanwhile, snapcatalog.NewCheckpoint(state.Revision, r.now()))
 			}
 			return index.write(ctx)
 		})
@@ -231,7 +231,7 @@ func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, previ
 
 // warnOfLoss stays quiet if the window had shrunk already, because a large database loses a snapshot with each compaction.
 func (r Ring) warnOfLoss(index *ringIndex, droppedBefore time.Time) {
-	hasShrunk := func(dropped time.Time) bool { return ring.WindowOf(index.Slots, dropped, r.now()).Shrunk }
+	hasShrunk := func(dropped time.Time) bool { return snapring.WindowOf(index.Slots, dropped, r.now()).Shrunk }
 	if isNews := hasShrunk(index.Dropped) && !hasShrunk(droppedBefore); isNews && r.Warn != nil {
 		r.Warn(fmt.Sprintf("the frequent snapshots up to %s were given up early, because their budget or their disk is too small",
 			index.Dropped.Local().Format(time.DateTime+" MST")))

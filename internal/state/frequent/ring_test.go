@@ -16,8 +16,8 @@ import (
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -37,7 +37,7 @@ func (c *counter) Snapshot(context.Context) (Stream, error) {
 
 func ringIn(s backup.Store) Ring {
 	to := []age.Recipient{sampleIdentities()[0].(*age.X25519Identity).Recipient()}
-	return Ring{Store: s, Keys: newKeys, Recipients: to, Budget: ring.DefaultBudget, Member: 1, Timeline: catalog.Timeline{ID: "0123456789abcdef", Cluster: 1}}
+	return Ring{Store: s, Keys: newKeys, Recipients: to, Budget: snapring.DefaultBudget, Member: 1, Timeline: snapcatalog.Timeline{ID: "0123456789abcdef", Cluster: 1}}
 }
 
 func wantOutcome(t *testing.T, r Ring, db Database, want Outcome) {
@@ -57,7 +57,7 @@ func writeAndSave(t *testing.T, r Ring, db *counter, times int) {
 
 // savedRevision reads the snapshot that a restore would take for a revision, and passes over damaged ones as a restore does.
 func savedRevision(ctx context.Context, c backup.Catalog, revision int64) int64 {
-	choice, err := c.Choose(ctx, "", catalog.Query{At: catalog.Moment{Revision: revision}})
+	choice, err := c.Choose(ctx, "", snapcatalog.Query{At: snapcatalog.Moment{Revision: revision}})
 	if err != nil {
 		return 0
 	}
@@ -119,7 +119,7 @@ func TestRing(t *testing.T) {
 func TestCheckpointsBetweenSnapshots(t *testing.T) {
 	r, db := ringIn(backup.Directory(t.TempDir())), &counter{}
 	writeAndSave(t, r, db, 1)
-	r.Schedule, db.Revision = ring.Schedule(time.Hour), 2
+	r.Schedule, db.Revision = snapring.Schedule(time.Hour), 2
 	wantOutcome(t, r, db, Checkpointed)
 	m := must(Inspect(t.Context(), r.Store, nil, r.Timeline.ID)).Newest
 	if !m.Confirmed.Equal(m.Checkpoints[0].Time) {
@@ -140,7 +140,7 @@ func TestChangedUsersMatterOnlyToAFullRestore(t *testing.T) {
 	writeAndSave(t, r, db, 1)
 
 	for _, onlyKeys := range []bool{false, true} {
-		c := must(catalogOf(r.Store, r.Keys).Choose(t.Context(), "", catalog.Query{At: catalog.Moment{Revision: 2}, OnlyKeys: onlyKeys}))
+		c := must(catalogOf(r.Store, r.Keys).Choose(t.Context(), "", snapcatalog.Query{At: snapcatalog.Moment{Revision: 2}, OnlyKeys: onlyKeys}))
 		if (len(c.Warnings) == 0) != onlyKeys {
 			t.Errorf("only keys: %t, got the warnings %q", onlyKeys, c.Warnings)
 		}
@@ -228,7 +228,7 @@ func TestRingOfFormat1(t *testing.T) {
 	}
 
 	m := must(Inspect(ctx, r.Store, r.Keys, r.Timeline.ID)).Newest
-	source := must(catalogOf(r.Store, r.Keys).Choose(ctx, "", catalog.Query{At: catalog.Moment{Time: m.Time.Add(time.Minute)}})).Source()
+	source := must(catalogOf(r.Store, r.Keys).Choose(ctx, "", snapcatalog.Query{At: snapcatalog.Moment{Time: m.Time.Add(time.Minute)}})).Source()
 	source.Identities, source.TempDir = sampleIdentities(), t.TempDir()
 	if got := must(source.Check(ctx)); got.Revision != 2 || *got.Cluster != 1 || len(m.Checkpoints) != 2 {
 		t.Errorf("got %+v, with the checkpoints %v", got, m.Checkpoints)
@@ -245,7 +245,7 @@ func TestMomentThatIsNotCovered(t *testing.T) {
 	writeAndSave(t, r, db, 2)
 	r.Timeline.ID, db.Revision = backup.NewTimelineID(), 19
 	writeAndSave(t, r, db, 1)
-	_, err := catalogOf(r.Store, nil).Choose(t.Context(), "", catalog.Query{At: catalog.Moment{Revision: 2}, Own: r.Timeline, OwnIsRunning: true})
+	_, err := catalogOf(r.Store, nil).Choose(t.Context(), "", snapcatalog.Query{At: snapcatalog.Moment{Revision: 2}, Own: r.Timeline, OwnIsRunning: true})
 	wantExit(t, err, 78, "the nearest later moment is --at=16")
 	wantExit(t, err, 78, "--timeline=0123456789abcdef")
 }

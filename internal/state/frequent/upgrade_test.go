@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 )
 
@@ -22,7 +22,7 @@ func TestDirectoryOf36da1112(t *testing.T) {
 		start, snapshots := time.Now(), catalogOf(dir, nil)
 		wantAt := func(minute time.Duration, revision int64) {
 			t.Helper()
-			c := must(snapshots.Choose(t.Context(), "", catalog.Query{At: catalog.Moment{Time: start.Add(minute * time.Minute)}}))
+			c := must(snapshots.Choose(t.Context(), "", snapcatalog.Query{At: snapcatalog.Moment{Time: start.Add(minute * time.Minute)}}))
 			var d data
 			must(0, json.Unmarshal(must(decoder.DecodeAll(must(os.ReadFile(c.Location())), nil)), &d))
 			if c.At.Revision != revision || revision < d.Compacted || revision > d.Revision || len(c.Warnings) > 0 {
@@ -32,23 +32,23 @@ func TestDirectoryOf36da1112(t *testing.T) {
 
 		pass(14 * time.Minute)
 		listing := must(snapshots.List(t.Context()))
-		latest := must(snapshots.Choose(t.Context(), "", catalog.Query{}))
+		latest := must(snapshots.Choose(t.Context(), "", snapcatalog.Query{}))
 		if latest.Revision != 1030 || latest.Timeline.Base.Revision != 50 || len(listing.Forks) != 1 {
 			t.Fatalf("the latest is %+v, with the forks %+v", latest, listing.Forks)
 		}
 
-		daily := must(snapshots.Choose(t.Context(), "", catalog.Query{At: catalog.Moment{Revision: 50}}))
+		daily := must(snapshots.Choose(t.Context(), "", snapcatalog.Query{At: snapcatalog.Moment{Revision: 50}}))
 		if daily.IsFrequent() || daily.Timeline.ID != latest.Timeline.Parent {
 			t.Errorf("revision 50 leads to %+v", daily)
 		}
 
-		r := Ring{Store: dir, Budget: ring.DefaultBudget, Member: 1, Timeline: latest.Timeline}
+		r := Ring{Store: dir, Budget: snapring.DefaultBudget, Member: 1, Timeline: latest.Timeline}
 		wantOutcome(t, r, data{Cluster: 2, Revision: 1040, Compacted: 1020, Users: 1}, Snapshotted)
 		for minute, revision := range map[time.Duration]int64{1: 10, 2: 20, 3: 30, 6: 60, 7: 70, 8: 80, 9: 90, 11: 1010, 12: 1020, 13: 1030, 14: 1040} {
 			wantAt(minute, revision)
 		}
 
-		want := ring.Window{From: start.Add(11 * time.Minute), Until: time.Now()}
+		want := snapring.Window{From: start.Add(11 * time.Minute), Until: time.Now()}
 		if got := must(Inspect(t.Context(), dir, nil, r.Timeline.ID)).Window; !got.From.Equal(want.From) || !got.Until.Equal(want.Until) || !got.Resembles(want) {
 			t.Errorf("the window is %+v, and not %+v", got, want)
 		}

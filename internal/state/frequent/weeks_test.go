@@ -21,8 +21,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/rules/ring"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -65,14 +65,14 @@ type site struct {
 	began time.Time // the first snapshot of the timeline
 	log   []string
 
-	report       catalog.FrequentState // what the host publishes for status
+	report       snapcatalog.FrequentState // what the host publishes for status
 	isOldRelease bool
 	upgraded     time.Time // when the older release last ran
 }
 
 func newSite(t *testing.T, seed uint64) *site {
 	s := &site{T: t, random: rand.New(rand.NewPCG(seed, 0)), disk: newDisk(), keys: &hosttest.New(t, 1).Keys}
-	s.ring = Ring{Store: s.disk, Budget: ring.DefaultBudget, Member: 1, clock: func() time.Time { return time.Now().Add(s.clockError) }}
+	s.ring = Ring{Store: s.disk, Budget: snapring.DefaultBudget, Member: 1, clock: func() time.Time { return time.Now().Add(s.clockError) }}
 	s.copy = backup.KeyCopy{Dir: t.TempDir(), DataDir: t.TempDir()}
 	must(0, os.Mkdir(filepath.Join(s.copy.DataDir, "member"), 0o700))
 	s.change(func(d *data) { *d = data{Cluster: 1, Revision: 2, Users: 1} })
@@ -118,7 +118,7 @@ func (s *site) keepOnlyOldFields() {
 	must(0, s.ring.putManifest(s.Context(), m))
 	old := ringIndex{Claim: index.Claim, store: s.disk, timeline: index.timeline}
 	for _, slot := range index.Slots {
-		old.Slots = append(old.Slots, ring.Slot{Name: slot.Name, Size: slot.Size, From: slot.From, Revision: slot.Revision, Until: slot.Until})
+		old.Slots = append(old.Slots, snapring.Slot{Name: slot.Name, Size: slot.Size, From: slot.From, Revision: slot.Revision, Until: slot.Until})
 	}
 	must(0, old.write(s.Context()))
 }
@@ -192,7 +192,7 @@ func (s *site) stopTimer() {
 
 func (s *site) deleteOurKeys() {
 	before := s.ring.Timeline.ID
-	must(0, s.keys.Delete(s.Context(), catalog.TimelineKey))
+	must(0, s.keys.Delete(s.Context(), snapcatalog.TimelineKey))
 	s.write()
 	if s.tick(); s.ring.Timeline.ID != before {
 		s.fail("the timeline has changed")
@@ -208,22 +208,22 @@ func (s *site) olderHostSaves() {
 
 func (s *site) restore() {
 	windows := s.windows()
-	base, _ := s.read(catalog.Query{Own: s.ring.Timeline, At: catalog.Moment{Time: windows[len(windows)-1].From.Time}})
+	base, _ := s.read(snapcatalog.Query{Own: s.ring.Timeline, At: snapcatalog.Moment{Time: windows[len(windows)-1].From.Time}})
 	pass(10 * time.Second)
-	old := catalog.Data{Timeline: s.ring.Timeline, Revision: s.data.Revision}
-	s.ring.Timeline = catalog.Restore{
-		ID: backup.NewTimelineID(), Cluster: s.data.Cluster + 1, Snapshot: catalog.Data{Timeline: old.Timeline, Revision: base.Revision},
+	old := snapcatalog.Data{Timeline: s.ring.Timeline, Revision: s.data.Revision}
+	s.ring.Timeline = snapcatalog.Restore{
+		ID: backup.NewTimelineID(), Cluster: s.data.Cluster + 1, Snapshot: snapcatalog.Data{Timeline: old.Timeline, Revision: base.Revision},
 		OldData: old, Known: s.listing(), Now: time.Now(),
 	}.Timeline()
 	must(0, backup.RecordFork(s.Context(), s.disk, nil, s.ring.Timeline))
-	must(0, s.keys.Put(s.Context(), etcdapi.Key{Name: catalog.TimelineKey, Value: s.ring.Timeline.Value()}))
+	must(0, s.keys.Put(s.Context(), etcdapi.Key{Name: snapcatalog.TimelineKey, Value: s.ring.Timeline.Value()}))
 	s.change(func(d *data) {
 		*d = data{Cluster: d.Cluster + 1, Revision: d.Revision + 1000, Compacted: d.Revision + 1000, Users: base.Users}
 	})
 
 	base.Users = 0
 	s.wantLatest(base)
-	for _, q := range s.queries(catalog.Moment{Time: time.Now()}) {
+	for _, q := range s.queries(snapcatalog.Moment{Time: time.Now()}) {
 		if c, err := catalogOf(s.disk, nil).Choose(s.Context(), "", q); err == nil {
 			s.fail("the minute after a restore leads to the replaced revision %d", c.At.Revision)
 		}
@@ -246,31 +246,31 @@ var events = []struct {
 	{"wrong clock", 4, (*site).wrongClock},
 	{"brief full disk", 4, (*site).briefFullDisk},
 	{"long full disk", 1, (*site).longFullDisk},
-	{"small budget", 1, func(s *site) { s.ring.Budget = 500; s.work(); s.ring.Budget = ring.DefaultBudget }},
+	{"small budget", 1, func(s *site) { s.ring.Budget = 500; s.work(); s.ring.Budget = snapring.DefaultBudget }},
 	{"deletion of our keys", 4, (*site).deleteOurKeys},
 	{"snapshot of an older release", 4, (*site).olderHostSaves},
 	{"ring of an older release", 1, (*site).olderHostWrites},
 	{"restore", 1, (*site).restore},
 }
 
-func (s *site) listing() catalog.Listing {
+func (s *site) listing() snapcatalog.Listing {
 	return must(catalogOf(s.disk, nil).List(s.Context())).ForRules()
 }
 
 // windows returns what snapshot list offers for the current timeline.
-func (s *site) windows() []catalog.Window {
-	return catalog.HistoryOf(s.listing().Entries, s.ring.Timeline).Windows()
+func (s *site) windows() []snapcatalog.Window {
+	return snapcatalog.HistoryOf(s.listing().Entries, s.ring.Timeline).Windows()
 }
 
 // queries returns those of a running member's host, of one that was stopped for a restore, and of the operator's machine.
-func (s *site) queries(m catalog.Moment) []catalog.Query {
-	return []catalog.Query{{At: m, Own: s.ring.Timeline, OwnIsRunning: true}, {At: m, Own: s.ring.Timeline}, {At: m}}
+func (s *site) queries(m snapcatalog.Moment) []snapcatalog.Query {
+	return []snapcatalog.Query{{At: m, Own: s.ring.Timeline, OwnIsRunning: true}, {At: m, Own: s.ring.Timeline}, {At: m}}
 }
 
 var decoder = must(zstd.NewReader(nil, zstd.WithDecoderConcurrency(1)))
 
 // read returns the data that a command gets.
-func (s *site) read(q catalog.Query) (d data, c backup.Choice) {
+func (s *site) read(q snapcatalog.Query) (d data, c backup.Choice) {
 	c, err := catalogOf(s.disk, nil).Choose(s.Context(), "", q)
 	if err != nil {
 		s.fail("%v is refused: %v", q.At, err)
@@ -292,7 +292,7 @@ func (s *site) read(q catalog.Query) (d data, c backup.Choice) {
 }
 
 func (s *site) wantLatest(want data) {
-	for _, q := range s.queries(catalog.Moment{}) {
+	for _, q := range s.queries(snapcatalog.Moment{}) {
 		if got, _ := s.read(q); got.Revision != want.Revision || got.Users != cmp.Or(want.Users, got.Users) {
 			s.fail("the latest data is %+v, and not %+v", want, got)
 		}
@@ -301,8 +301,8 @@ func (s *site) wantLatest(want data) {
 
 // wantStateAt accepts the data of the last checkpoint before a time, but none that is later. Other users need a warning.
 func (s *site) wantStateAt(t time.Time) {
-	got, c := s.read(s.queries(catalog.Moment{Time: t})[s.random.IntN(3)])
-	hasExpired := time.Since(t) > ring.Retention
+	got, c := s.read(s.queries(snapcatalog.Moment{Time: t})[s.random.IntN(3)])
+	hasExpired := time.Since(t) > snapring.Retention
 	isWarned := len(c.Warnings) > 0 && (hasExpired || s.has("small budget") || s.has("long full disk") || s.has("wrong clock"))
 	mayHaveOtherUsers := isWarned || t.Before(s.upgraded)
 	if s.random.IntN(4) == 0 {
@@ -324,15 +324,15 @@ func (s *site) wantStateAt(t time.Time) {
 
 // wantRevision checks that --at also takes the revision of a time, and that snapshot log reaches it.
 func (s *site) wantRevision(revision int64, t time.Time) {
-	q := s.queries(catalog.Moment{Revision: revision})[0]
+	q := s.queries(snapcatalog.Moment{Revision: revision})[0]
 	if got, _ := s.read(q); got.Revision != revision {
 		s.fail("revision %d leads to %+v", revision, got)
 	}
-	lineage, _ := catalog.LineageOf(s.listing(), q)
+	lineage, _ := snapcatalog.LineageOf(s.listing(), q)
 	if e, until, _ := lineage.Next(revision); until < revision {
 		s.fail("the log of revision %d ends at %d in %s", revision, until, e.Location)
 	}
-	if last := lineage.Times().Last(catalog.Moment{Time: t}); last != 0 && last < revision {
+	if last := lineage.Times().Last(snapcatalog.Moment{Time: t}); last != 0 && last < revision {
 		s.fail("%s has revision %d, but the log until then ends at %d", t, revision, last)
 	}
 }
@@ -358,7 +358,7 @@ func (s *site) check() {
 	}
 
 	reported := s.report.Window
-	retention := ring.Retention
+	retention := snapring.Retention
 	if time.Since(s.upgraded) < retention { // the older release has erased any record of a loss, so only that of a day shows
 		retention -= 24 * time.Hour
 	}

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -35,8 +35,8 @@ type Info struct {
 	Restart []string `json:"restart"`
 	Size    int      `json:"size,omitempty"` // the cluster size in the host's configuration
 	// BalancerName is the name of the group's load balancer. Use it only if it is in the members' certificates.
-	BalancerName string               `json:"balancer,omitempty"`
-	Backup       catalog.BackupReport `json:"backup,omitzero"`
+	BalancerName string                   `json:"balancer,omitempty"`
+	Backup       snapcatalog.BackupReport `json:"backup,omitzero"`
 	Host
 }
 

@@ -6,13 +6,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // BackupText says how old a backup is, and where it is.
-func BackupText(b catalog.Backup, now time.Time) string {
+func BackupText(b snapcatalog.Backup, now time.Time) string {
 	where := backupWhere(b)
 	switch {
 	case !b.Newest.IsZero():
@@ -25,23 +25,23 @@ func BackupText(b catalog.Backup, now time.Time) string {
 	return "no snapshot of the current data " + where
 }
 
-func backupWhere(b catalog.Backup) string {
-	if b.Kind == catalog.ToProgram {
+func backupWhere(b snapcatalog.Backup) string {
+	if b.Kind == snapcatalog.ToProgram {
 		return "passed to " + BackupPlace(b.Kind, b.Place)
 	}
 	return "in " + BackupPlace(b.Kind, b.Place)
 }
 
 // EffectIfUnreadable continues a sentence which says that a destination cannot be read.
-func EffectIfUnreadable(kind catalog.DestinationKind) string {
-	if kind != catalog.ToBucket {
+func EffectIfUnreadable(kind snapcatalog.DestinationKind) string {
+	if kind != snapcatalog.ToBucket {
 		return ""
 	}
 	return " (a host with this error saves no frequent snapshots, not even on its disk)"
 }
 
 // BackupPlace names a destination.
-func BackupPlace(kind catalog.DestinationKind, place string) string {
+func BackupPlace(kind snapcatalog.DestinationKind, place string) string {
 	if place == "" {
 		return "the " + string(kind)
 	}
@@ -61,13 +61,13 @@ func RoughAge(age time.Duration) string {
 	return fmt.Sprintf("%d days", age/day)
 }
 
-func backupLine(b catalog.Backup, now time.Time) string {
+func backupLine(b snapcatalog.Backup, now time.Time) string {
 	switch {
 	case b.Kind == "":
 		return ""
 	case b.IsOverdue(now) && !b.Newest.IsZero():
 		return "backup: OVERDUE, " + BackupText(b, now)
-	case b.Reported && b.Kind == catalog.ToBucket:
+	case b.Reported && b.Kind == snapcatalog.ToBucket:
 		return "backup: " + BackupText(b, now) + asReported
 	}
 	return "backup: " + BackupText(b, now)
@@ -82,7 +82,7 @@ const (
 // zonedTime prints a time in the zone in which --at reads it.
 func zonedTime(t, now time.Time) string { return t.In(now.Location()).Format(format.ZonedTime) }
 
-func windowLine(b catalog.Backup, now time.Time) string {
+func windowLine(b snapcatalog.Backup, now time.Time) string {
 	w := b.Window
 	var line string
 	switch {
@@ -100,7 +100,7 @@ func windowLine(b catalog.Backup, now time.Time) string {
 }
 
 // windowFlaws continues a sentence about the restore window.
-func windowFlaws(b catalog.Backup, now time.Time) (text string) {
+func windowFlaws(b snapcatalog.Backup, now time.Time) (text string) {
 	if !b.Window.LastGap.IsZero() {
 		text += ", with gaps until " + zonedTime(b.Window.LastGap, now)
 	}
@@ -118,18 +118,18 @@ type windowJSON struct {
 }
 
 type backupJSON struct {
-	Kind    catalog.DestinationKind `json:"kind"`
-	Place   *string                 `json:"place"`
-	Newest  *time.Time              `json:"newest"`
-	Age     *int64                  `json:"age_seconds"`
-	MaxAge  int64                   `json:"max_age_seconds"`
-	Overdue bool                    `json:"overdue"`
-	Direct  bool                    `json:"direct"`
-	Error   *string                 `json:"error"`
-	Window  *windowJSON             `json:"window"`
+	Kind    snapcatalog.DestinationKind `json:"kind"`
+	Place   *string                     `json:"place"`
+	Newest  *time.Time                  `json:"newest"`
+	Age     *int64                      `json:"age_seconds"`
+	MaxAge  int64                       `json:"max_age_seconds"`
+	Overdue bool                        `json:"overdue"`
+	Direct  bool                        `json:"direct"`
+	Error   *string                     `json:"error"`
+	Window  *windowJSON                 `json:"window"`
 }
 
-func newBackupJSON(b catalog.Backup, now time.Time) *backupJSON {
+func newBackupJSON(b snapcatalog.Backup, now time.Time) *backupJSON {
 	if b.Kind == "" {
 		return nil
 	}
@@ -137,7 +137,7 @@ func newBackupJSON(b catalog.Backup, now time.Time) *backupJSON {
 	doc := &backupJSON{
 		Kind:    b.Kind,
 		Place:   format.OrNull(b.Place),
-		MaxAge:  int64(catalog.MaxBackupAge.Seconds()),
+		MaxAge:  int64(snapcatalog.MaxBackupAge.Seconds()),
 		Overdue: b.IsOverdue(now),
 		Direct:  b.Direct,
 		Error:   format.OrNull(b.Error),
@@ -155,14 +155,14 @@ func newBackupJSON(b catalog.Backup, now time.Time) *backupJSON {
 }
 
 // BackupMetrics returns a timestamp instead of an age, so that the backup ages even if the metrics are no longer written.
-func BackupMetrics(cluster joiner.ID, b catalog.Backup) []prometheus.Collector {
+func BackupMetrics(cluster joiner.ID, b snapcatalog.Backup) []prometheus.Collector {
 	if b.Kind == "" {
 		return nil
 	}
 	labels := prometheus.Labels{"cluster_id": cluster.String()}
 	return []prometheus.Collector{
 		gauge("backup_timestamp_seconds", "Time of the newest snapshot at the cluster's destination. 0 if none is found.", labels, max(0, seconds(b.Newest))),
-		gauge("backup_max_age_seconds", "Age above which that snapshot is too old.", labels, catalog.MaxBackupAge.Seconds()),
+		gauge("backup_max_age_seconds", "Age above which that snapshot is too old.", labels, snapcatalog.MaxBackupAge.Seconds()),
 		gauge("restore_window_start_timestamp_seconds", "Earliest time that the frequent snapshots can restore. 0 if there are none.", labels, max(0, seconds(b.Window.From))),
 	}
 }

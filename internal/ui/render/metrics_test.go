@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -34,7 +34,7 @@ func allMetrics(t *testing.T) string {
 	past := IncidentMetrics(0xc1, []incident.Incident{{Time: noon, Cause: incident.Paused, Lasted: time.Second}}, noon, noon)
 	past = append(past, OutageMetrics(0xc1, []incident.Outage{{}}, noon, noon)...)
 	risks := RiskMetrics(0xc1, []Risk{{"alarm", "now"}, {"alarm", "now"}})
-	backup := BackupMetrics(0xc1, catalog.Backup{Kind: catalog.ToBucket})
+	backup := BackupMetrics(0xc1, snapcatalog.Backup{Kind: snapcatalog.ToBucket})
 	text, err := MetricsText(slices.Concat(decided, backup, past, risks, AuthMetrics(joiner.AuthOn, false), UploadMetrics(noon), HashMetrics(0xc1, noon, []joiner.Member{{ID: 2, Name: "\"\xff"}}), StatusMetrics(s, exit.CodeFragile, noon)))
 	if err != nil {
 		t.Fatal(err)

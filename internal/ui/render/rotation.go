@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -26,7 +26,7 @@ type StatusExtras struct {
 	Rollout  *rollout.Progress // the rolling operation, or nil; it is here because verifying it needs the secret
 	// Elections are the held elections of Patroni, which are part of the same JSON document.
 	Elections []patroni.Election
-	Backup    catalog.Backup
+	Backup    snapcatalog.Backup
 	// Disagreements is nil if the hosts' settings are unknown.
 	Disagreements []Disagreement
 }

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -86,7 +86,7 @@ func clusterCaption(s joiner.Status) string {
 	return fmt.Sprintf("cluster %s, etcd %s", s.Cluster.ID, version)
 }
 
-func backupFact(b catalog.Backup, now time.Time) screen.Fact {
+func backupFact(b snapcatalog.Backup, now time.Time) screen.Fact {
 	fact := screen.Fact{Name: "Backup"}
 	switch {
 	case b.Kind == "":
@@ -98,7 +98,7 @@ func backupFact(b catalog.Backup, now time.Time) screen.Fact {
 		fact.Style = screen.Bad
 	default:
 		fact.Value = fmt.Sprintf("%s old, %s", RoughAge(now.Sub(b.Newest)), backupWhere(b))
-		if b.Reported && b.Kind == catalog.ToBucket {
+		if b.Reported && b.Kind == snapcatalog.ToBucket {
 			fact.Value += asReported
 		}
 	}
@@ -107,7 +107,7 @@ func backupFact(b catalog.Backup, now time.Time) screen.Fact {
 }
 
 // windowFact prints times as --at reads them.
-func windowFact(b catalog.Backup, now time.Time) screen.Fact {
+func windowFact(b snapcatalog.Backup, now time.Time) screen.Fact {
 	w := b.Window
 	fact := screen.Fact{Name: "Restorable"}
 	switch {

@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -31,7 +31,7 @@ func threeHosts() joiner.Cluster {
 
 var statusScenes = map[string]func(*joiner.Cluster, *StatusScreen){
 	"healthy": func(_ *joiner.Cluster, v *StatusScreen) {
-		v.Extras.Backup = catalog.Backup{Kind: catalog.ToBucket, Place: "s3://backups", Newest: noon.Add(-time.Minute)}
+		v.Extras.Backup = snapcatalog.Backup{Kind: snapcatalog.ToBucket, Place: "s3://backups", Newest: noon.Add(-time.Minute)}
 		v.Extras.Backup.Window.From = noon.Add(-day)
 		v.Extras.Backup.Window.Until = noon
 	},
@@ -52,7 +52,7 @@ var statusScenes = map[string]func(*joiner.Cluster, *StatusScreen){
 	"hostile-name": func(c *joiner.Cluster, _ *StatusScreen) { *c = statusCluster() },
 	"neglected": func(c *joiner.Cluster, v *StatusScreen) {
 		c.Members[0].Details.CertificateEnds = noon
-		v.Extras.Backup = catalog.Backup{Kind: catalog.ToBucket, Place: "s3://backups", Newest: noon.Add(-9 * day), FrequentOff: true}
+		v.Extras.Backup = snapcatalog.Backup{Kind: snapcatalog.ToBucket, Place: "s3://backups", Newest: noon.Add(-9 * day), FrequentOff: true}
 	},
 	"defects": func(c *joiner.Cluster, v *StatusScreen) {
 		c.Members[0].Details.Version = "3.6.11"

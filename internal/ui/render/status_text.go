@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -27,7 +27,7 @@ func StatusText(w io.Writer, s joiner.Status, now time.Time) error {
 // StatusPage is StatusText with additions.
 type StatusPage struct {
 	Defects bool // describe each known defect
-	Backup  catalog.Backup
+	Backup  snapcatalog.Backup
 }
 
 // Write prints the page.

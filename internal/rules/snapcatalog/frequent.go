@@ -1,0 +1,65 @@
+package snapcatalog
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+)
+
+// FrequentState is the state of a host's frequent snapshots, or zero if they are off. It does not have their time, because
+// publishing that would change the cluster's data, and so cause the next snapshot.
+type FrequentState struct {
+	// Since is when the host first expected snapshots of this Timeline.
+	Since    time.Time       `json:"since"`
+	Timeline TimelineID      `json:"timeline,omitempty"`
+	Stopped  bool            `json:"stopped,omitempty"`
+	Window   snapring.Window `json:"window,omitzero"`
+	// Began is the start of the first window that the host has found.
+	Began time.Time `json:"began,omitzero"`
+}
+
+// After returns the state after the host has found a snapshot that was confirmed at a time, which is zero for none.
+func (f FrequentState) After(timeline TimelineID, confirmed, now time.Time, maxAge time.Duration) FrequentState {
+	if f.Since.IsZero() || f.Timeline != timeline {
+		f = FrequentState{Since: now.UTC().Truncate(time.Second), Timeline: timeline}
+	}
+	isRecent := func(t time.Time) bool { return now.Sub(t) <= maxAge && t.Sub(now) <= MaxClockSkew }
+	f.Stopped = !isRecent(f.Since) && !isRecent(confirmed)
+	return f
+}
+
+// WithWindow returns the state after the host has found a window. A ring that begins later than it did has shrunk even if it
+// has no record of that, as when someone has deleted all its files.
+func (f FrequentState) WithWindow(w snapring.Window, now time.Time) FrequentState {
+	f.Began = cmp.Or(f.Began, w.From)
+	hadMore := w.From.Sub(f.Began) > snapring.MaxCheckpointAge
+	isShort := now.Sub(w.From) < snapring.Retention-24*time.Hour // a gap may have followed the snapshot that expired last
+	w.Shrunk = w.Shrunk || (isShort && hadMore)
+	f.Window = w
+	return f
+}
+
+// Window returns the window that this machine has found. If it knows none, it returns the longest one that a host has
+// reported, which has no end.
+func (f BackupFacts) Window() (w snapring.Window) {
+	if direct := f.Direct.Frequent.Window; !direct.Until.IsZero() {
+		return direct
+	}
+	for _, r := range f.Hosts {
+		reported := f.WindowIn(r)
+		isLonger := w.From.IsZero() || reported.From.Before(w.From)
+		if !reported.From.IsZero() && !r.Frequent.Stopped && isLonger {
+			w = reported
+		}
+	}
+	return w
+}
+
+// WindowIn returns the window in a host's report, unless that report came with restored data.
+func (f BackupFacts) WindowIn(r BackupReport) snapring.Window {
+	if r.Frequent.Timeline != f.Timeline.ID {
+		return snapring.Window{}
+	}
+	return r.Frequent.Window
+}

@@ -1,0 +1,142 @@
+package snapcatalog
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+)
+
+// Retention says which snapshots stay after one has been saved.
+type Retention struct {
+	Saved Entry
+	Keep  int // how many of its timeline, including Saved
+	// MemberSince is when this host got the data that it has now, or zero. A later snapshot with the same cluster ID is
+	// of this cluster, even if it names no timeline.
+	MemberSince time.Time
+}
+
+// Expired returns the snapshots to delete, the oldest first. It never returns one of another timeline, or the newest one
+// from a sound member. Snapshots without a timeline expire too, except those that may be the last of another history.
+func (r Retention) Expired(entries []Entry) []Entry {
+	own := Position{Timeline: r.Saved.Timeline.ID, Cluster: r.Saved.Timeline.Cluster}
+	older := newestFirst(filter.Keep(entries, func(e Entry) bool {
+		return e.isOn(own) && e.Revision <= r.Saved.Revision && e.Location != r.Saved.Location
+	}))
+	lastOnes := heads(filter.Keep(append([]Entry{r.Saved}, older...), Entry.isSound))
+	expired := slices.DeleteFunc(older[min(len(older), r.Keep-1):], func(e Entry) bool {
+		return contains(lastOnes, e) && !r.supersedes(e)
+	})
+	slices.Reverse(expired)
+	return expired
+}
+
+func (r Retention) supersedes(e Entry) bool {
+	return r.Saved.isSound() && !r.MemberSince.IsZero() && !e.Time.Before(r.MemberSince)
+}
+
+// WentBack reports whether a snapshot from a member with a quorum has a lower revision than one that was saved before it on
+// the same timeline. The cluster was then set back behind our back, as by etcdutl or by reverting its machines.
+func WentBack(saved Entry, before []Entry) bool {
+	isAhead := func(e Entry) bool { return e.hasSameTimeline(saved) && e.isSound() && e.Revision > saved.Revision }
+	isReliable := saved.Timeline.ID != "" && !saved.NoQuorum && saved.isSound()
+	return isReliable && slices.ContainsFunc(before, isAhead)
+}
+
+// Thinning says which daily snapshots of each timeline snapshot prune keeps. All of it counts back from the timeline's newest
+// snapshot, and periods without a snapshot do not count, so the last snapshots stay if backups have stopped.
+type Thinning struct {
+	Within time.Duration // all snapshots of this time
+	// The last snapshot of each of so many periods, in UTC.
+	Days, Weeks, Months int
+}
+
+// abandonedAfter is how long a timeline that nothing has replaced must have saved no snapshot to count as dead.
+const abandonedAfter = 7 * 24 * time.Hour
+
+// Prunable returns the snapshots to delete: the surplus daily ones, and the frequent ones of dead timelines. It never returns
+// one that is unverified, that is the last of a history, or that a restore may choose.
+func (t Thinning) Prunable(l Listing, now time.Time) (prunable []Entry) {
+	all := newestFirst(filter.Keep(l.Entries, Entry.isVerified))
+	sound := filter.Keep(all, Entry.isSound)
+	needed := slices.Concat(heads(all), heads(sound), heads(filter.Keep(sound, func(e Entry) bool { return !e.NoQuorum })))
+	for _, fork := range l.Forks {
+		hasSnapshot := slices.ContainsFunc(all, func(e Entry) bool { return e.Timeline.ID == fork.ID })
+		if base, found := baseOf(fork, all); found && !hasSnapshot {
+			needed = append(needed, base)
+		}
+	}
+
+	for rest := all; len(rest) > 0; {
+		head := rest[0]
+		own := filter.Keep(rest, head.hasSameTimeline)
+		prunable = append(prunable, t.surplus(filter.Keep(own, func(e Entry) bool { return !e.IsFrequent() }), now)...)
+		if t.isDead(head, l.Entries, now) {
+			prunable = append(prunable, filter.Keep(own, Entry.IsFrequent)...)
+		}
+		rest = filter.Keep(rest, func(e Entry) bool { return !head.hasSameTimeline(e) })
+	}
+
+	slices.Reverse(prunable)
+	return filter.Keep(prunable, func(e Entry) bool { return !contains(needed, e) })
+}
+
+// surplus thins the daily snapshots of one timeline, which must be newest first.
+func (t Thinning) surplus(daily []Entry, now time.Time) (surplus []Entry) {
+	const day = 24 * time.Hour
+	days := periods{limit: t.Days}
+	weeks := periods{limit: t.Weeks}
+	months := periods{limit: t.Months}
+	daily = filter.Keep(daily, func(e Entry) bool { return !e.Time.After(now) }) // one from a wrong clock must not displace others
+	for _, e := range daily {
+		isKept := daily[0].Time.Sub(e.Time).Abs() < t.Within
+		if e.isSound() {
+			date := e.Time.UTC().Truncate(day)
+			forDay := days.fill(date)
+			forWeek := weeks.fill(date.Truncate(7 * day))
+			forMonth := months.fill(date.AddDate(0, 0, 1-date.Day()))
+			isKept = isKept || forDay || forWeek || forMonth
+		}
+		if !isKept {
+			surplus = append(surplus, e)
+		}
+	}
+
+	return surplus
+}
+
+// periods are the days, the weeks or the months that have their snapshot.
+type periods struct {
+	limit  int
+	filled []time.Time
+}
+
+// fill records that the period with this start has a snapshot, and reports whether it needed one.
+func (p *periods) fill(start time.Time) bool {
+	isNeeded := len(p.filled) < p.limit && !slices.ContainsFunc(p.filled, start.Equal)
+	if isNeeded {
+		p.filled = append(p.filled, start)
+	}
+	return isNeeded
+}
+
+// isDead reports whether a timeline has ended, and its last moment is older than Within. Unverified snapshots count as signs
+// of life, because a newer secret may have signed them.
+func (t Thinning) isDead(head Entry, all []Entry, now time.Time) bool {
+	var lastSeen time.Time
+	for _, e := range filter.Keep(all, head.hasSameTimeline) {
+		lastSeen = slices.MaxFunc([]time.Time{lastSeen, e.Time, e.Checkpoints.Last().Time}, time.Time.Compare)
+	}
+	hasSuccessor := slices.ContainsFunc(filter.Keep(all, Entry.isVerified), func(e Entry) bool {
+		hasOutlivedIt := e.Timeline.IsRelated(head.Timeline) && e.Time.Sub(lastSeen) > abandonedAfter
+		return e.Timeline.ID != "" && (hasOutlivedIt || Query{}.hasReplaced(e.Timeline, head))
+	})
+	return hasSuccessor && now.Sub(lastSeen) > t.Within
+}
+
+// IsSucceededBy reports whether a sound snapshot continues the history of e, or is of a timeline that has replaced it.
+func (e Entry) IsSucceededBy(next Entry) bool {
+	continuesIt := next.Revision >= e.Revision && (next.hasSameTimeline(e) || next.Timeline.IsBackedUpBy(e))
+	areReliable := e.isVerified() && next.isVerified() && next.isSound()
+	return areReliable && (continuesIt || Query{}.hasReplaced(next.Timeline, e))
+}
