@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -118,6 +119,11 @@ func (r *router) connectAt(ctx context.Context, url string, cluster, member join
 	c, err := r.conns.grpc.get(url)
 	if err != nil {
 		return c, nil, err
+	}
+
+	// A removed member may run for another second, and panics if it is asked for its status.
+	if c.listMembers(ctx, clientv3.WithSerializable()).lacksItsServer() {
+		return c, nil, fmt.Errorf("the etcd at %s is not in its own member list", url)
 	}
 
 	status, err := c.snapshots.Status(ctx, &pb.StatusRequest{})

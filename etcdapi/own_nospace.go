@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -15,14 +14,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// HasNoSpace reports whether the cluster has the alarm NOSPACE. Unlike a request for the alarms, it adds nothing to the raft log.
+// HasNoSpace reports whether the cluster has the alarm NOSPACE. The request adds an entry to the raft log. The member's
+// status has the alarms too, but must not be polled (see the defect removal-panics).
 func (m *OwnMember) HasNoSpace(ctx context.Context) (bool, error) {
-	ctx, cancel := withTimeout(ctx, changeTimeout)
-	defer cancel()
-
-	status, err := m.client.snapshots.Status(ctx, &pb.StatusRequest{})
-	isNoSpace := func(alarm string) bool { return strings.Contains(alarm, joiner.AlarmNoSpace) }
-	return slices.ContainsFunc(status.GetErrors(), isNoSpace), cause(ctx, err)
+	alarms, err := m.noSpaceAlarm(ctx, pb.AlarmRequest_GET, 0)
+	return len(alarms) > 0, err
 }
 
 // RaiseNoSpace raises the alarm NOSPACE for this member.

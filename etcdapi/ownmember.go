@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -69,6 +70,13 @@ func (m *OwnMember) GetSerializable(ctx context.Context, name string) ([]byte, e
 	}
 
 	return res.Kvs[0].Value, nil
+}
+
+// Members returns the members as this one knows them, without involving the others. A learner refuses that.
+func (m *OwnMember) Members(ctx context.Context) ([]joiner.Member, error) {
+	ctx, cancel := withTimeout(ctx, changeTimeout)
+	defer cancel()
+	return m.client.listMembers(ctx, clientv3.WithSerializable()).membersFrom(&m.at)
 }
 
 // Snapshot is like API.Snapshot.

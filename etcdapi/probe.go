@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -249,6 +250,12 @@ type listResult struct {
 func (c v3Client) listMembers(ctx context.Context, opts ...clientv3.OpOption) listResult {
 	res, err := c.MemberList(ctx, opts...)
 	return listResult{res, cause(ctx, err)}
+}
+
+// lacksItsServer reports whether a server has answered with a list of other members.
+func (l listResult) lacksItsServer() bool {
+	isServer := func(m *pb.Member) bool { return m.ID == l.Header.GetMemberId() }
+	return l.err == nil && !slices.ContainsFunc(l.Members, isServer)
 }
 
 // membersFrom returns the member list, after checking that it comes from the same server as ans.

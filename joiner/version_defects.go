@@ -272,7 +272,8 @@ func removalPanics() Defect {
 		Effect:     "an etcd that receives a status request during its removal can panic, and systemd restarts it",
 		Upstream:   []int{21966},
 		Workaround: "stop or disable its unit after the removal",
-		Handling:   "sends no requests to a member during its removal",
+		Handling: "a command that removes a member sends it no requests meanwhile, and no permanent service polls the status. " +
+			"An observation, such as that of maintain once a minute, can still coincide with a removal",
 	}
 }
 

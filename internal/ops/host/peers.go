@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -56,6 +57,24 @@ func recordedPeers(s settings.Settings) statedir.Peers {
 		return statedir.Peers{}
 	}
 	return record
+}
+
+// UnrecordedPeers returns the peer URLs of the other started voters that the record of RecordPeers lacks. It returns
+// none if there is no record.
+func UnrecordedPeers(s settings.Settings, self joiner.ID, members []joiner.Member) (urls []string) {
+	record := recordedPeers(s)
+	if record.Cluster == 0 {
+		return nil
+	}
+
+	for _, m := range members {
+		isOtherVoter := m.ID != self && !m.Learner
+		if isOtherVoter && m.Started() {
+			urls = append(urls, filter.Drop(m.PeerURLs, record.Has)...)
+		}
+	}
+
+	return urls
 }
 
 // ranAlone returns joiner.Observation.RanAlone.

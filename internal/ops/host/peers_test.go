@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -104,5 +105,22 @@ func TestGrownClusterDidNotRunAlone(t *testing.T) {
 	grown := hostThatRecorded(t, ownPeer, laterPeer)
 	if ranAlone(grown.Settings, alone.Last.Disk) {
 		t.Error("ranAlone after the cluster has grown = true, want false")
+	}
+}
+
+func TestUnrecordedPeers(t *testing.T) {
+	s := settings.Settings{HistoryDir: t.TempDir(), Policy: joiner.Policy{DataDir: "/data"}}
+	if err := s.PeersFile().Save(statedir.Peers{Cluster: 0xc1, Listed: []string{"listed"}, Unlisted: []string{"recorded"}}); err != nil {
+		t.Fatal(err)
+	}
+
+	var members []joiner.Member
+	for i, name := range []string{"self", "listed", "recorded", "learner", "new"} {
+		urls := []string{name}
+		members = append(members, joiner.Member{ID: joiner.ID(i + 1), Name: name, PeerURLs: urls, ClientURLs: urls, Learner: name == "learner"})
+	}
+
+	if got, want := UnrecordedPeers(s, 1, members), []string{"new"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

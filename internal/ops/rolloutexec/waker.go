@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -22,13 +23,19 @@ const (
 	wakeInterval = time.Second
 	// maxWakeInterval limits the backoff of a Waker. It is the period of the timer.
 	maxWakeInterval = time.Minute
+	// membersInterval is shorter than the five seconds that etcd requires between two joins.
+	membersInterval = 3 * time.Second
+	// maxAlarmChecks limits the requests for the alarms after a change of the settings. One is not enough, because the
+	// change clears NOSPACE for a moment.
+	maxAlarmChecks = 10
 )
 
 // ErrOutdated ends a Waker whose process must be started again.
 var ErrOutdated = errors.New("the binary, the secret or the configuration has changed")
 
-// Waker starts maintain when a rolling operation begins or a full cluster gets a new quota, so that neither waits for the
-// timer. It decides nothing and writes nothing, and nothing depends on it. So it logs its failures only at debug level.
+// Waker starts maintain when a rolling operation begins, a full cluster gets a new quota, or a member has joined, so that
+// none of these waits for the timer. It decides nothing and writes nothing, and nothing depends on it. So it logs its
+// failures only at debug level.
 type Waker struct {
 	// EtcdRuns reports whether etcd runs on this host's data. While it does not, any local user could listen on its port
 	// and ask for the password, so the Waker sends no request.
@@ -38,8 +45,10 @@ type Waker struct {
 	IsOutdated  func() bool
 	Log         logrus.FieldLogger
 
-	member  *OwnMember // nil while there is no connection
-	wakeups rollout.Wakeups
+	member        *OwnMember // nil while there is no connection
+	wakeups       rollout.Wakeups
+	alarmChecks   map[string]int // by generation of the settings
+	membersReadAt time.Time
 }
 
 // OwnMember is the connection of a Waker to this host's etcd.
@@ -49,7 +58,9 @@ type OwnMember struct {
 	// Get returns the value of a key without involving the other members.
 	Get        func(ctx context.Context, key string) ([]byte, error)
 	HasNoSpace func(context.Context) (bool, error)
-	Close      func()
+	// UnrecordedPeers returns the peer URLs of the voters that this host would not find after the loss of its data.
+	UnrecordedPeers func(context.Context) []string
+	Close           func()
 }
 
 // ConnectOwnMember connects to the member whose data is on this host. Closing the result closes h.
@@ -63,12 +74,26 @@ func ConnectOwnMember(ctx context.Context, h *host.Host) (*OwnMember, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &OwnMember{Cluster: d.ClusterID, Keys: h.Settings.SigningKeys(), Get: own.GetSerializable, HasNoSpace: own.HasNoSpace, Close: h.Close}, nil
+
+	unrecordedPeers := func(ctx context.Context) []string {
+		members, _ := own.Members(ctx) // a learner gets none, and records them after its promotion
+		return host.UnrecordedPeers(h.Settings, d.MemberID, members)
+	}
+
+	return &OwnMember{
+		Cluster:         d.ClusterID,
+		Keys:            h.Settings.SigningKeys(),
+		Get:             own.GetSerializable,
+		HasNoSpace:      own.HasNoSpace,
+		UnrecordedPeers: unrecordedPeers,
+		Close:           h.Close,
+	}, nil
 }
 
 // Run returns nil when ctx is done, or ErrOutdated.
 func (w *Waker) Run(ctx context.Context) error {
 	w.wakeups = rollout.Wakeups{}
+	w.alarmChecks = map[string]int{}
 	defer w.disconnect()
 
 	succeededAt := time.Now()
@@ -114,6 +139,9 @@ func (w *Waker) poll(ctx context.Context) (err error) {
 	if err == nil && !due {
 		request, due, err = w.dueQuota(ctx)
 	}
+	if err == nil && !due {
+		request, due = w.duePeers(ctx)
+	}
 
 	if err != nil || !due {
 		return err
@@ -136,16 +164,30 @@ func (w *Waker) dueOrder(ctx context.Context) (session string, due bool, err err
 
 // dueQuota counts each generation of a full cluster's settings like a session, because such a cluster can store no Order.
 func (w *Waker) dueQuota(ctx context.Context) (generation string, due bool, err error) {
-	isFull, err := w.member.HasNoSpace(ctx)
-	if !isFull {
-		return "", false, err
-	}
-
 	stored, err := w.member.Get(ctx, clusterconf.RecordKey)
 	record := clusterconf.VerifyRecord(w.member.Keys, stored)
 	generation = fmt.Sprint(record.Cluster, "/", record.Generation)
 	hasQuota := record.Cluster == w.member.Cluster && record.Values.QuotaBytes() > 0
-	return generation, hasQuota && w.wakeups[generation] < rollout.MaxWakeups, err
+	isNew := w.wakeups[generation] < rollout.MaxWakeups && w.alarmChecks[generation] < maxAlarmChecks
+	if !hasQuota || !isNew {
+		return "", false, err
+	}
+
+	w.alarmChecks[generation]++
+	isFull, err := w.member.HasNoSpace(ctx)
+	return generation, isFull, err
+}
+
+// duePeers counts each set of unrecorded peers like a session. Otherwise, all members that this host knows could be
+// replaced between two runs of the timer.
+func (w *Waker) duePeers(ctx context.Context) (peers string, due bool) {
+	if time.Since(w.membersReadAt) < membersInterval {
+		return "", false
+	}
+
+	w.membersReadAt = time.Now()
+	peers = strings.Join(w.member.UnrecordedPeers(ctx), ",")
+	return peers, peers != "" && w.wakeups[peers] < rollout.MaxWakeups
 }
 
 func (w *Waker) disconnect() {

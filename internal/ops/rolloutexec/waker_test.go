@@ -19,10 +19,11 @@ import (
 func wakerReading(order func() []byte, runMaintain func(context.Context) error) *Waker {
 	get := func(context.Context, string) ([]byte, error) { return order(), nil }
 	hasNoSpace := func(context.Context) (bool, error) { return false, nil }
+	noPeers := func(context.Context) []string { return nil }
 	return &Waker{
 		EtcdRuns: func() bool { return true },
 		Connect: func(context.Context) (*OwnMember, error) {
-			return &OwnMember{Cluster: 0xc1, Keys: twoKeys, Get: get, HasNoSpace: hasNoSpace, Close: func() {}}, nil
+			return &OwnMember{Cluster: 0xc1, Keys: twoKeys, Get: get, HasNoSpace: hasNoSpace, UnrecordedPeers: noPeers, Close: func() {}}, nil
 		},
 		RunMaintain: runMaintain,
 		IsOutdated:  func() bool { return false },
@@ -83,9 +84,7 @@ func TestWakeupsForQuota(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				starts := 0
 				w := wakerReading(func() []byte { return c.stored }, func(context.Context) error { starts++; return nil })
-				member, _ := w.Connect(t.Context())
-				member.HasNoSpace = func(context.Context) (bool, error) { return c.isFull, nil }
-				w.Connect = func(context.Context) (*OwnMember, error) { return member, nil }
+				memberOf(t, w).HasNoSpace = func(context.Context) (bool, error) { return c.isFull, nil }
 
 				if err := runFor(t, w, time.Minute); err != nil {
 					t.Fatal(err)
@@ -97,6 +96,53 @@ func TestWakeupsForQuota(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestIdleWakerStopsAskingForAlarms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		quota := clusterconf.Record{Cluster: 0xc1, Generation: 1, Values: clusterconf.Values{clusterconf.Quota: "8000000000"}}
+		w := wakerReading(func() []byte { return quota.Sign(twoKeys) }, nil)
+		requests := 0
+		memberOf(t, w).HasNoSpace = func(context.Context) (bool, error) { requests++; return false, nil }
+
+		if err := runFor(t, w, time.Minute); err != nil {
+			t.Fatal(err)
+		}
+
+		if requests != maxAlarmChecks {
+			t.Errorf("requests for the alarms = %d, want %d", requests, maxAlarmChecks)
+		}
+	})
+}
+
+func TestWakeupsForNewMember(t *testing.T) {
+	for canRecord, want := range map[bool]int{true: 1, false: rollout.MaxWakeups} {
+		synctest.Test(t, func(t *testing.T) {
+			starts := 0
+			w := wakerReading(func() []byte { return nil }, func(context.Context) error { starts++; return nil })
+			memberOf(t, w).UnrecordedPeers = func(context.Context) []string {
+				if canRecord && starts > 0 {
+					return nil
+				}
+				return []string{"https://10.0.0.4:2380"}
+			}
+
+			if err := runFor(t, w, time.Minute); err != nil {
+				t.Fatal(err)
+			}
+
+			if starts != want {
+				t.Errorf("maintain can record: %t: its starts = %d, want %d", canRecord, starts, want)
+			}
+		})
+	}
+}
+
+// memberOf returns the member that all connections of w get from now on.
+func memberOf(t *testing.T, w *Waker) *OwnMember {
+	member, _ := w.Connect(t.Context())
+	w.Connect = func(context.Context) (*OwnMember, error) { return member, nil }
+	return member
 }
 
 func TestWakeups(t *testing.T) {

@@ -30,6 +30,11 @@ func (p Peers) IsFor(source string, listed []string) bool {
 	return p.Source == source
 }
 
+// Has reports whether the record contains a peer URL.
+func (p Peers) Has(url string) bool {
+	return slices.Contains(p.Listed, url) || slices.Contains(p.Unlisted, url)
+}
+
 // PeersFile is the path of a Peers record. The zero value stores nothing.
 type PeersFile string
 

@@ -17,13 +17,7 @@ type risk struct{ Code, Urgency, Text, Remedy string }
 // checkDoctor fails if doctor reports a risk on any host that the cluster does not have.
 func (l *life) checkDoctor() {
 	for _, h := range l.members {
-		risks := l.risksOn(h)
-		if slices.ContainsFunc(risks, risk.awaitsMaintain) {
-			systemd.RetryScript(h.Machine, "systemctl start elastic-etcd-maintain.service")
-			risks = l.risksOn(h)
-		}
-
-		for _, r := range risks {
+		for _, r := range l.risksOn(h) {
 			if !l.isTrue(r, h) {
 				journal, _ := h.Try("journalctl", "--lines=30", "--unit=elastic-etcd-*") // a later step may destroy the host
 				l.Errorf("doctor reports a false risk on %s: %+v\n%s", h.Name, r, journal)
@@ -84,7 +78,3 @@ func (l *life) risksOn(h *host) (risks []risk) {
 
 // isTimeout reports whether one slow answer can cause the risk.
 func (r risk) isTimeout() bool { return r.Code == "member-down" || r.Code == "unreachable" }
-
-// awaitsMaintain reports whether a risk can be true until the next run of maintain. That records the other members once a
-// minute, and a step can replace them all in less time.
-func (r risk) awaitsMaintain() bool { return r.Code == "cannot-rejoin" }
