@@ -3,8 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io/fs"
 
 	"github.com/urfave/cli/v3"
 
@@ -42,7 +40,7 @@ EXAMPLES:
 
 EXIT STATUS:
    75   the bucket cannot be read
-   78   the directory cannot be read`,
+   78   the directory does not exist, or cannot be read`,
 		Flags:  []cli.Flag{timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()},
 		Action: a.loader.withConfigUnlessPath(cmd.run),
 	}
@@ -64,7 +62,7 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	isOwnDir := cmd.loader.hostConfig != nil && !c.Args().Present() && !bucket.IsURL(configured)
 	isEmpty := err == nil && len(listing.Snapshots) == 0
 	switch {
-	case isOwnDir && (isEmpty || errors.Is(err, fs.ErrNotExist)): // the first snapshot creates the directory
+	case isOwnDir && isEmpty:
 		cmd.term.printMessage(format.WithHint("this host has no snapshot in "+format.Printable(configured)+" yet", "to save one, run: elastic-etcd snapshot save"))
 	case err != nil:
 		return err

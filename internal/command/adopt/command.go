@@ -14,7 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/firstrun"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -155,6 +157,12 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 
 	report.State = Written
 	c.recordPeers(ctx, draft)
+	if dir := backup.ReadConfig(draft.Variables()).Directory(); t.Unmounted(ctx, dir) == "" {
+		if err := snapshots.CreateDir(c.path(dir)); err != nil {
+			report.Warnings = append(report.Warnings, err.Error())
+		}
+	}
+
 	if !c.All {
 		return report, nil
 	}

@@ -89,8 +89,9 @@ type run struct {
 	// cluster has what this host is to inherit.
 	cluster conffile.Cluster
 	// snapshotDir is where the timer would save snapshots.
-	snapshotDir string
-	metricsDir  string
+	snapshotDir        string
+	createsSnapshotDir bool
+	metricsDir         string
 }
 
 // setUp sets up this host and asks systemd to start etcd. If it refuses, it leaves the host unchanged. It
@@ -213,7 +214,9 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 		r.chooseDefaults(ctx, s, t, draft)
 	}
 
-	r.settings, r.snapshotDir = s, snapshotDirOf(draft)
+	r.settings = s
+	r.snapshotDir = snapshotDirOf(draft)
+	r.createsSnapshotDir = !r.DryRun && t.Unmounted(ctx, r.snapshotDir) == ""
 	r.metricsDir = draft.Variables().Get(environ.OfFlag("metrics-dir"))
 	r.report.uploads = describeUploads(draft.Variables())
 	r.report.isFrequent = r.savesFrequently(draft)

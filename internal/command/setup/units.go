@@ -85,6 +85,12 @@ func (r *run) start(ctx context.Context, d data) error {
 		return err
 	}
 
+	if r.createsSnapshotDir {
+		if err := snapshots.CreateDir(filepath.Join(r.root, r.snapshotDir)); err != nil {
+			r.report.warnf("%v", err)
+		}
+	}
+
 	u := units{systemd: r.systemd, etcd: r.unit, dryRun: r.DryRun, report: &r.report}
 	if err := u.scheduleSnapshots(ctx, r.DailySnapshot, r.snapshotDir); err != nil {
 		return err

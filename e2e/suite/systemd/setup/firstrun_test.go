@@ -41,6 +41,8 @@ func TestSystemdFirstRuns(t *testing.T) {
 	f.Shell(failing, "systemctl is-failed elastic-etcd-maintain.service", "0")
 	f.Shell(first, "elastic-etcd config show", "0", "maintain has not run there yet\n")
 	f.Shell(failing, "elastic-etcd snapshot list", "0", "no snapshot in /var/backups/etcd yet", "elastic-etcd snapshot save")
+	f.Shell(failing, "mv /var/backups/etcd /var/backups/away && elastic-etcd snapshot list", "78", "/var/backups/etcd")
+	failing.Run("mv", "/var/backups/away", "/var/backups/etcd")
 	f.Shell(failing, "elastic-etcd snapshot save && elastic-etcd snapshot list", "0", "(latest)")
 }
 
