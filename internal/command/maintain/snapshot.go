@@ -2,6 +2,7 @@ package maintain
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -17,8 +19,9 @@ const (
 	snapshotService = "elastic-etcd-snapshot.service"
 	// groupSnapshotAge is how old the last snapshot of an auto-scaling group may get before maintain starts a new one.
 	groupSnapshotAge = 24 * time.Hour
-	// snapshotRetry is the minimum time between two runs of the service, so that a failing upload is not retried
-	// every minute.
+	// quickAttempts is how often the service is started for one purpose without a pause.
+	quickAttempts = 3
+	// snapshotRetry is the pause before each further attempt, so that a lasting failure is not repeated every minute.
 	snapshotRetry = 10 * time.Minute
 	// backupTimeout limits the wait for the destination of the snapshots.
 	backupTimeout = 5 * time.Second
@@ -38,13 +41,32 @@ func startSnapshot(ctx context.Context, r *Run) error {
 	}
 
 	service, err := r.Unit.Manager.State(ctx, snapshotService)
-	if err != nil || !mayStartSnapshot(time.Now(), service) {
+	if err != nil || !isIdle(service) {
 		return err
 	}
 
+	attempts := statedir.AttemptsFileOf(r.Host.Settings.HistoryDir)
+	purpose := snapshotPurpose(r.observeBackups(ctx, r.status()))
+	mayBeQuick := attempts != "" && attempts.Count(purpose) < quickAttempts
+	ranRecently := service.MainStarted != 0 && time.Since(service.Since).Abs() < snapshotRetry
+	if ranRecently && !mayBeQuick {
+		return nil
+	}
+
 	return r.Change(fmt.Sprintf("start %s, because %s", snapshotService, reason), func() error {
+		err := attempts.Add(purpose)
+		if err != nil && ranRecently { // quick attempts that are not counted would never end
+			return err
+		}
 		return r.Unit.Manager.Restart(ctx, snapshotService) // unlike Start, Restart does not wait for the service
 	})
+}
+
+// snapshotPurpose changes whenever earlier runs of the service say nothing about the next one.
+func snapshotPurpose(f snapcatalog.BackupFacts) string {
+	to := f.Direct
+	sum := sha256.Sum256(fmt.Appendln(nil, to.Kind, to.Place, to.PlaceID, to.LacksSignature, f.Timeline.ID))
+	return fmt.Sprintf("%x", sum[:8])
 }
 
 func (r *Run) backupObserver(s joiner.Status) snapshots.Observer {
@@ -117,11 +139,9 @@ func (n snapshotNeed) reason() string {
 	return ""
 }
 
-func mayStartSnapshot(now time.Time, service generator.State) bool {
+func isIdle(service generator.State) bool {
 	stopped := service.Active == "inactive" || service.Active == "failed"
-	idle := stopped && !service.Queued
-	ranRecently := service.MainStarted != 0 && now.Sub(service.Since).Abs() < snapshotRetry
-	return service.Load == "loaded" && idle && !ranRecently
+	return service.Load == "loaded" && stopped && !service.Queued
 }
 
 // keepTimeline writes the timeline again if a client has deleted it. The leader's host also starts one if there has never been

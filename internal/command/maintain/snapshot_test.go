@@ -60,7 +60,16 @@ func (h snapshotHost) recordsUpload(result error) {
 	snapshots.Recorder{Settings: h.Host.Settings, Store: h.Host.Store, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, true, result)
 }
 
-func (h snapshotHost) failed(ago time.Duration) {
+// fails lets maintain start the service several times, without a result.
+func (h snapshotHost) fails(times int, ago time.Duration) {
+	for range times {
+		if err := runNamed(h.t.Context(), h.run, "snapshot"); err != nil {
+			h.t.Fatal(err)
+		}
+	}
+
+	h.run.backups = nil
+	h.service.started = false
 	h.service.state = generator.State{Load: "loaded", Active: "failed", MainStarted: 1, Since: time.Now().Add(-ago)}
 }
 
@@ -77,14 +86,19 @@ func TestStartSnapshot(t *testing.T) {
 		"the timer is off":           {func(h snapshotHost) { h.Host.Settings.Backup.TimerEnabled = time.Time{} }, false},
 		"left to the timer":          {func(h snapshotHost) { h.hasFile(3 * day) }, false},
 		"the service runs":           {func(h snapshotHost) { h.service.state.Active = "activating" }, false},
-		"it has just failed":         {func(h snapshotHost) { h.failed(time.Minute) }, false},
-		"it failed an hour ago":      {func(h snapshotHost) { h.failed(time.Hour) }, true},
+		"it has just failed":         {func(h snapshotHost) { h.fails(1, time.Minute) }, true},
+		"it keeps failing":           {func(h snapshotHost) { h.fails(quickAttempts, time.Minute) }, false},
+		"it failed an hour ago":      {func(h snapshotHost) { h.fails(quickAttempts, time.Hour) }, true},
 		"a group, recent":            {func(h snapshotHost) { h.inGroupWithFile(time.Hour) }, false},
 		"a group, old":               {func(h snapshotHost) { h.inGroupWithFile(2 * day) }, true},
 		"a group, in the future":     {func(h snapshotHost) { h.inGroupWithFile(-2 * day) }, true},
 		"a hook that has not run":    {func(h snapshotHost) { h.hasHook(); h.hasFile(time.Hour) }, true},
 		"a hook that moves the file": {func(h snapshotHost) { h.hasHook(); h.recordsUpload(nil) }, false},
 		"a hook that fails":          {func(h snapshotHost) { h.hasHook(); h.hasFile(time.Hour); h.recordsUpload(errors.New("exit 1")) }, false},
+		"a new destination": {func(h snapshotHost) {
+			h.fails(quickAttempts, time.Minute)
+			h.Host.Settings.Backup.Dir = h.t.TempDir()
+		}, true},
 		"after a recovery": {func(h snapshotHost) {
 			h.hasFile(time.Hour)
 			_, _ = backup.EnsureTimeline(h.t.Context(), &h.Keys, h.Cluster.ID, "")
@@ -109,6 +123,7 @@ func TestStartSnapshot(t *testing.T) {
 			w := hosttest.New(t, 3)
 			w.Cluster.Leader = 1
 			w.Host.Settings.Backup = backup.Config{Dir: t.TempDir(), TimerEnabled: time.Now()}
+			w.Host.Settings.HistoryDir = t.TempDir()
 			service := &snapshotUnit{state: generator.State{Load: "loaded", Active: "inactive"}}
 			r := &Run{Host: w.Host, Unit: &etcdunit.Target{Manager: service}}
 			r.observation = func() (joiner.Observation, error) { return w.Host.Observe(t.Context()) }

@@ -25,6 +25,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Job saves a snapshot, copies it off the host, and records whether that has succeeded. The command snapshot save and its
@@ -35,6 +37,8 @@ type Job struct {
 	Env        environ.Vars
 	Stderr     io.Writer
 	Log        *logrus.Logger
+	// IsScheduled means that the service runs the job, so nobody is there to repeat it.
+	IsScheduled bool
 
 	// Check sets these.
 	at             *bucket.Location // nil if there is no upload to a bucket
@@ -61,7 +65,7 @@ func (j *Job) Check() (err error) {
 func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show func(snapfile.Snapshot) error) error {
 	to := j.Saver()
 	to.Meter = meter
-	saved, err := Save(ctx, h, to)
+	saved, err := j.attempt(ctx, func() (backup.Saved, error) { return Save(ctx, h, to) })
 	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
 		return exit.Refused(fmt.Errorf("%w: run this as root, or pass a directory that you can write to as --dir", err))
 	}
@@ -75,6 +79,26 @@ func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show
 	}
 
 	return j.Upload(ctx, h, saved, meter)
+}
+
+// The attempts of a scheduled job outlast an election, or the restart of a member.
+const (
+	scheduledAttempts = 4
+	attemptPause      = 5 * time.Second
+)
+
+// attempt calls save. A scheduled job repeats that after a temporary failure.
+func (j *Job) attempt(ctx context.Context, save func() (backup.Saved, error)) (backup.Saved, error) {
+	for attempt := 1; ; attempt++ {
+		saved, err := save()
+		mayRepeat := j.IsScheduled && attempt < scheduledAttempts && ctx.Err() == nil
+		if !mayRepeat || exit.Code(err) != joiner.ExitNotNow {
+			return saved, err
+		}
+
+		j.Log.Warnf("%v: trying again in %s", err, attemptPause)
+		sleep.For(ctx, attemptPause)
+	}
 }
 
 // Upload copies a snapshot off the host, and records the result.

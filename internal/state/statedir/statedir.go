@@ -5,7 +5,7 @@
 //	UNIT.etcd                EtcdRecord: package etcdbin writes it
 //	UNIT.settings*           ClusterSettings: the copy of the cluster's settings
 //	history/                 HistoryDir: package decisionlog writes its records there
-//	history/starts/          LastStart, MountRecord, MoveFile and PeersFile
+//	history/starts/          LastStart, MountRecord, MoveFile, PeersFile and AttemptsFile
 //	history/hashes/          Comparisons
 //	history/vitals/          SamplesDir: package healthlog writes the health samples for doctor there
 //	history/defrag-consent   RecordConsentRequest

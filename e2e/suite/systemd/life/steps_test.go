@@ -118,7 +118,6 @@ func (l *life) loseDisk() {
 
 	wipe(h)
 	h.Reboot()
-	h.RaiseCPUShare()
 
 	if l.memberOf(h).ID == before {
 		l.Errorf("%s is still member %x, want a new member", h.Name, before)
@@ -172,7 +171,6 @@ func (l *life) cutPower() {
 	}
 	for _, h := range l.members {
 		h.Boot()
-		h.RaiseCPUShare()
 	}
 }
 
@@ -216,8 +214,6 @@ func (l *life) restoreOnNewHosts() {
 	line := l.setupLine("docs/disaster.md", "### If all hosts are gone", fresh)
 	out = l.types(fresh[0], strings.Replace(line, " --identity etcd-backup.key", "", 1))
 	for _, advice := range regexp.MustCompile(`needs that too, run: (.*)`).FindAllStringSubmatch(out, -1) {
-		// The advice restarts the only member, which would fail the first snapshot if that were still being saved.
-		systemd.RetryScript(fresh[0].Machine, "systemctl start elastic-etcd-maintain.service && ! systemctl list-jobs | grep snapshot")
 		l.types(fresh[0], advice[1])
 	}
 
