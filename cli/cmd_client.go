@@ -278,17 +278,14 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		issued.CurrentPatroni = isVersion && !isOld
 		client.Complete(ctx, h, cluster, &issued)
 		doc := issued.JSON()
-		if err := cmd.term.Deliver("the client", output.Drawn(issued.Text(), doc, client.DrawIssued(issued))); err != nil {
+		if err := cmd.term.Deliver("the client", output.Of(issued.Text(), doc)); err != nil {
 			return err
 		}
 
 		if cmd.isForPatroni(name) && doc.Patroni != nil {
 			advice := patroni.HowToCheck(h.Root)
 			logrole.Detail.In(h.Reporter.Log).Info(advice)
-			cmd.term.console.Print(func(p *screen.Page) {
-				p.Verbatim("\n")
-				p.Text(format.Capitalize(advice))
-			})
+			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim("\n# " + format.Capitalize(advice)) })
 		}
 
 		return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -127,8 +128,8 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
 		}
 	}
 
-	isScheduled := generator.OwnUnit() == snapshots.Service
-	if isScheduled && snapshots.HasLeft(ctx, h, t.LastStart(h.Settings).IsRecorded) {
+	save.IsScheduled = generator.OwnUnit() == snapshots.Service
+	if save.IsScheduled && snapshots.HasLeft(ctx, h, t.LastStart(h.Settings).IsRecorded) {
 		return save.Skip()
 	}
 
@@ -149,7 +150,7 @@ func (cmd *snapshotSaveCmd) show(s snapfile.Snapshot) error {
 	if cmd.term.IsJSON() {
 		return cmd.term.showSnapshot(s)
 	}
-	return cmd.term.Deliver("the path of the snapshot", snapshot.Saved{Snapshot: s})
+	return cmd.term.Deliver("the path of the snapshot", output.Verbatim(s.File+"\n"))
 }
 
 type snapshotCheckCmd struct {

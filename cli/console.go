@@ -20,7 +20,8 @@ var alwaysLogging = []string{"", "apply", "discovery serve", "fleetlock", "gener
 // printingData lists the commands whose output a script may capture under ssh -t, where both streams are one. They then print
 // no control sequence.
 var printingData = []string{
-	"client env", "completion", "discovery new", "endpoints", "metrics", "recover collect", "secret ca", "secret new", "snapshot get", "version",
+	"client add", "client env", "client renew", "completion", "discovery new", "endpoints", "metrics", "recover collect",
+	"secret ca", "secret new", "snapshot get", "snapshot save", "version",
 }
 
 // pathOf returns the words that name a command, such as "config set".

@@ -72,6 +72,22 @@ func TestWhatATerminalReceives(t *testing.T) {
 	}
 }
 
+// TestDataHasNoProgress covers a script that captures a command under ssh -t.
+func TestDataHasNoProgress(t *testing.T) {
+	for _, line := range []string{"snapshot save", "client add", "client renew", "discovery new", "endpoints"} {
+		window := emulator.Open(t)
+		withStreamsOf(t, "TERM=xterm", line, window.File, window.File, func(term *terminal) {
+			term.console.SetActivity("working")
+			term.log.Warn("slow")
+			_ = term.Result("it", output.Verbatim("data\n"))
+		})
+
+		if got, want := window.Received(), "warning: slow\ndata\n"; got != want {
+			t.Errorf("%s: received %q, want %q", line, got, want)
+		}
+	}
+}
+
 func TestPipedOutputBesideATerminal(t *testing.T) {
 	window := emulator.Open(t)
 	reader, stdout, err := os.Pipe()
@@ -120,7 +136,7 @@ func TestHookInheritsTheTerminal(t *testing.T) {
 	}
 
 	window := emulator.Open(t)
-	withStreamsOf(t, "TERM=xterm", "snapshot save", window.File, window.File, func(term *terminal) {
+	withStreamsOf(t, "TERM=xterm", "upgrade", window.File, window.File, func(term *terminal) {
 		term.console.SetActivity("saving")
 		window.Await("* saving (*)")
 		if err := program.Run(t.Context(), "/bin/sh", hook, nil, term.stderr); err != nil {

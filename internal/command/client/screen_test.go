@@ -14,13 +14,8 @@ func TestScreens(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	endpoints := []string{"https://10.0.0.1:2379"}
-
 	screentest.Run(t, "testdata/screen.txt", map[string]screen.Drawer{
-		"password":    DrawIssued(etcdauth.Issued{Client: app, Out: "/etc/app", Endpoints: endpoints, Password: "example", CurrentPatroni: true}),
-		"old-patroni": DrawIssued(etcdauth.Issued{Client: app, Out: "/etc/app", Endpoints: endpoints, Password: "example"}),
-		"no-password": DrawIssued(etcdauth.Issued{Client: app.WithoutPassword(), Out: "/etc/app", Endpoints: endpoints}),
-		"list":        DrawListing(etcdauth.Listing{Clients: []etcdauth.Client{app}}),
-		"empty-list":  DrawListing(etcdauth.Listing{}),
+		"list":       DrawListing(etcdauth.Listing{Clients: []etcdauth.Client{app}}),
+		"empty-list": DrawListing(etcdauth.Listing{}),
 	})
 }

@@ -3,7 +3,6 @@ package snapshot
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,30 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
-
-// Saved is the result of snapshot save.
-type Saved struct{ snapfile.Snapshot }
-
-// WriteText prints only the path, so that scripts can use it.
-func (s Saved) WriteText(w io.Writer) error {
-	_, err := fmt.Fprintln(w, s.File)
-	return err
-}
-
-// Draw implements screen.Drawer.
-func (s Saved) Draw(p *screen.Page) {
-	kind := "a snapshot"
-	if s.Encrypted {
-		kind = "an encrypted snapshot"
-	}
-	verdict := fmt.Sprintf("Saved %s of %s", kind, format.Bytes(s.Size))
-	if len(s.Deleted) > 0 {
-		verdict += ", and deleted " + format.Count(len(s.Deleted), "old one", "old ones")
-	}
-
-	p.Styled(screen.Good, verdict)
-	p.Verbatim(s.File)
-}
 
 // Checked is the result of snapshot check.
 type Checked struct{ snapfile.Snapshot }

@@ -32,7 +32,6 @@ func TestScreens(t *testing.T) {
 	}
 
 	screens := map[string]screen.Drawer{
-		"save":            Saved{file},
 		"list":            NewList(listing, query),
 		"list-unverified": NewList(backup.Listing{Snapshots: []backup.Stored{unverified}}, query),
 		"prune":           PlanPruning(listing, listing.Snapshots, query),

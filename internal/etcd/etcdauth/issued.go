@@ -44,12 +44,12 @@ type Issued struct {
 
 // The notes on a client without a password, and on the flags for kube-apiserver.
 const (
-	GRPCOnlyNote   = "It needs no password, and works only over gRPC: the JSON gateway, which Patroni uses, refuses it."
-	CompactionNote = "Only root may compact, so etcd must do that itself: check-config on a member warns if it does not."
+	grpcOnlyNote   = "It needs no password, and works only over gRPC: the JSON gateway, which Patroni uses, refuses it."
+	compactionNote = "Only root may compact, so etcd must do that itself: check-config on a member warns if it does not."
 )
 
-// PrefixNote returns lines of advice on a prefix that may be too narrow, unless a warning already says so.
-func (i Issued) PrefixNote() string {
+// prefixNote returns lines of advice on a prefix that may be too narrow, unless a warning already says so.
+func (i Issued) prefixNote() string {
 	if i.Client.traefikWarning().Text != "" {
 		return ""
 	}
@@ -73,14 +73,14 @@ func (i Issued) Text() string {
 	}
 
 	if i.Client.NoPassword {
-		b.WriteString("# " + GRPCOnlyNote + "\n")
+		b.WriteString("# " + grpcOnlyNote + "\n")
 	}
 
 	if flags := i.kubeAPIServer(); flags != "" {
-		b.WriteString("\n# For kube-apiserver. " + CompactionNote + "\n" + flags)
+		b.WriteString("\n# For kube-apiserver. " + compactionNote + "\n" + flags)
 	}
 
-	if note := i.PrefixNote(); note != "" {
+	if note := i.prefixNote(); note != "" {
 		b.WriteString("\n# " + strings.ReplaceAll(note, "\n", "\n# ") + "\n")
 	}
 
@@ -93,13 +93,7 @@ func (i Issued) Text() string {
 // Without use_proxies, an old Patroni lists the members before it logs in, which etcd rejects since 3.4.42, 3.5.28 and
 // 3.6.9. The setting is printed for older versions of etcd too, because otherwise a later etcd update would break
 // Patroni.
-func (i Issued) patroni() string { return i.patroniWith(" ") }
-
-// NarrowPatroni returns the lines for patroni.yml with comments that fit into 80 columns.
-func (i Issued) NarrowPatroni() string { return i.patroniWith("\n  # ") }
-
-// patroniWith puts fold between the halves of each long comment.
-func (i Issued) patroniWith(fold string) string {
+func (i Issued) patroni() string {
 	if len(i.Client.writablePaths()) == 0 || i.Password == "" {
 		return ""
 	}
@@ -110,9 +104,9 @@ func (i Issued) patroniWith(fold string) string {
 	fmt.Fprintf(&b, "etcd3:\n  hosts: %s\n  protocol: https\n", yamlString(hosts))
 	switch {
 	case i.Balancer != "":
-		b.WriteString("  use_proxies: true  # every Patroni needs it behind a load balancer," + fold + "or it connects to the members directly\n")
+		b.WriteString("  use_proxies: true  # every Patroni needs it behind a load balancer, or it connects to the members directly\n")
 	case !i.CurrentPatroni:
-		b.WriteString("  use_proxies: true  # " + patroni.Old + fold + "needs it, and then uses only these hosts; see --patroni-version\n")
+		b.WriteString("  use_proxies: true  # " + patroni.Old + " needs it, and then uses only these hosts; see --patroni-version\n")
 	}
 
 	for _, line := range [][2]string{{"cacert", i.installDir().path(caFile)}, {"cert", i.installDir().path(certFile)}, {"key", i.installDir().path(keyFile)}} {
@@ -124,9 +118,9 @@ func (i Issued) patroniWith(fold string) string {
 	case i.Auth.On, i.CurrentPatroni:
 	case i.Etcd.Major == 3 && i.Etcd.Minor >= 6:
 		indent = "  # "
-		b.WriteString("  # Add the login when auth is switched on. Until then," + fold + patroni.Old + " does not start with it.\n")
+		b.WriteString("  # Add the login when auth is switched on. Until then, " + patroni.Old + " does not start with it.\n")
 	default:
-		b.WriteString("  # While auth is off, " + patroni.Old + fold + "starts with this login only up to etcd 3.5.\n")
+		b.WriteString("  # While auth is off, " + patroni.Old + " starts with this login only up to etcd 3.5.\n")
 	}
 
 	fmt.Fprintf(&b, "%susername: %s\n%[1]spassword: %[3]s\n", indent, yamlString(i.Client.Name), yamlString(i.Password))

@@ -117,7 +117,6 @@ func (o *operator) changeOn(m *machine.Machine, v view, command string) terminal
 // the cluster at moments that depend on the speed of the test.
 func (o *operator) bootHost(minors ...string) *machine.Machine {
 	m := o.BootWithIdleTimer()
-	m.RaiseCPUShare() // a slow host would add warnings, and an election would change the order of restarts
 	for _, timer := range []string{"frequent", "snapshot"} {
 		systemd.PutFile(m, "/etc/systemd/system/elastic-etcd-"+timer+".timer.d/idle.conf", "[Timer]\nOnActiveSec=\nOnActiveSec=1d\n")
 	}

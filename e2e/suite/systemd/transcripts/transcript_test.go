@@ -63,8 +63,9 @@ func (v view) run(t *testing.T, m *machine.Machine, command string) (page.Run, t
 	return page.Run{Command: command, Output: text}, stream
 }
 
-// commandLine matches a command on a line of its own. It is never wrapped, so that it can be copied.
-var commandLine = regexp.MustCompile(`^ +(elastic-etcd|etcdctl|journalctl|systemctl) |^ *ETCDCTL_\w+=`)
+// commandLine matches a command on a line of its own, or a comment in a section of YAML. They are never wrapped, so
+// that they can be copied.
+var commandLine = regexp.MustCompile(`^ +(elastic-etcd|etcdctl|journalctl|systemctl) |^ *ETCDCTL_\w+=|^# `)
 
 func (v view) capture(cmd *exec.Cmd) (string, terminal.Stream, error) {
 	if v != pipe {
