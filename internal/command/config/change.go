@@ -251,7 +251,7 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 	logrole.Detail.In(r.Host.Reporter.Log).Warnf("rolling back, because %s", failure.Message()) // the error repeats the cause
 	r.console().Print(func(p *screen.Page) { p.Styled(screen.Caution, "Rolling back to the former settings.") })
 	if err := r.session.Run(ctx, taskFor(rollout.ApplySettings, r.before)); err != nil {
-		return exit.Refused(fmt.Errorf("%s; %s, but the rollback is not complete: %v", failure.Message(), unchanged, err)).
+		return exit.Refused(fmt.Errorf("%s; %s, but the rollback is not complete: %s", failure.Message(), unchanged, err.Error())).
 			WithHint("once all members are up, run: elastic-etcd restart --all --if-changed")
 	}
 

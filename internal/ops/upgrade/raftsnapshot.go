@@ -112,7 +112,7 @@ func fillLog(ctx context.Context, timeout time.Duration, to joiner.Version, need
 			sleep.For(ctx, time.Second)
 		}
 		if ctx.Err() != nil {
-			return exit.NotNow(fmt.Errorf("%s, and it has made no snapshot yet (%v)", oldEntriesText(to), cmp.Or(failures[0], ctx.Err()))).
+			return exit.NotNow(fmt.Errorf("%s, and it has made no snapshot yet (%s)", oldEntriesText(to), cmp.Or(failures[0], ctx.Err()).Error())).
 				WithHint("run this command again, or " + manualSnapshotHint(to))
 		}
 	}

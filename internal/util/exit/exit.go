@@ -72,7 +72,7 @@ func (e *Error) WithHint(hint string, flags ...string) *Error {
 
 // With returns an error with any exit code. If err is itself an Error, its hint is kept.
 func With(code int, err error) *Error {
-	if inner, is := err.(*Error); is && inner.Hint != "" {
+	if inner, is := err.(*Error); is && inner.Hint != "" { //nolint:errorlint // unwrapping would lose the outer message
 		return With(code, inner.withoutHint()).WithHint(inner.Hint, inner.HintFlags...)
 	}
 	return &Error{Code: code, Err: err}
