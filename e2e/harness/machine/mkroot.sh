@@ -22,14 +22,21 @@ keyrings=(/usr/share/keyrings/debian-archive-keyring.gpg)
 for other in "$(dirname "$dir")"/*/usr/share/keyrings/debian-archive-keyring.gpg; do
     [ -e "$other" ] && keyrings+=("$other")
 done
-for keyring in "${keyrings[@]}"; do
-    if mmdebstrap --quiet --mode=root --variant=minbase --keyring="$keyring" \
-        --aptopt='Acquire::Check-Valid-Until "false"' \
-        --include=systemd,systemd-sysv,dbus,debian-archive-keyring ${more[@]+"${more[@]}"} "$suite" "$new"; then
-        mv "$new" "$dir"
-        exit 0
-    fi
-    rm -rf --one-file-system "$new"
+# A named mirror keeps mmdebstrap from adding the security suite, which loses files once a release has ended. Later,
+# the whole release moves to Debian's archive. If apt does not use Debian's own mirror, set DEBIAN_ARCHIVE to that.
+release=$(. /etc/os-release && echo "$VERSION_CODENAME")
+usual=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' "Release: $release" 'Component: main' | sed -n 1p)
+for mirror in "$usual" "${DEBIAN_ARCHIVE:-${usual/\/deb./\/archive.}}"; do
+    for keyring in "${keyrings[@]}"; do
+        if mmdebstrap --quiet --mode=root --variant=minbase --keyring="$keyring" \
+            --aptopt='Acquire::Check-Valid-Until "false"' \
+            --include=systemd,systemd-sysv,dbus,debian-archive-keyring ${more[@]+"${more[@]}"} \
+            "$suite" "$new" "$mirror"; then
+            mv "$new" "$dir"
+            exit 0
+        fi
+        rm -rf --one-file-system "$new"
+    done
 done
 echo "mkroot: cannot build $suite" >&2
 exit 1
