@@ -73,7 +73,7 @@ func buildOne(ctx context.Context, version string, progress io.Writer) error {
 	defer os.RemoveAll(work)
 
 	binary := filepath.Join(work, serverFile)
-	if err := compile(ctx, version, ".", work, binary, progress); err != nil {
+	if err := compile(ctx, version, serverPackage(version), work, binary, progress); err != nil {
 		return err
 	}
 
@@ -84,8 +84,30 @@ func buildOne(ctx context.Context, version string, progress io.Writer) error {
 	return os.Rename(binary, filepath.Join(cache, version, serverFile))
 }
 
+func serverPackage(version string) string {
+	if version == Linked {
+		return "go.etcd.io/etcd/server/v3"
+	}
+	return "."
+}
+
+// compileLinked keeps GOFLAGS, so that Go finds the packages of elastic-etcd in its cache.
+func compileLinked(ctx context.Context, pkg, binary string, progress io.Writer) error {
+	root, err := RepositoryRoot()
+	if err != nil {
+		return err
+	}
+	cmd := goCommand(ctx, filepath.Join(root, "e2e"), progress)
+	cmd.Args = append(cmd.Args, "build", "-buildvcs=false", "-ldflags", "-s -w", "-o", binary, pkg)
+	return run(cmd)
+}
+
 // compile builds a package of the module that pins a version.
 func compile(ctx context.Context, version, pkg, work, binary string, progress io.Writer) error {
+	if version == Linked {
+		return compileLinked(ctx, pkg, binary, progress)
+	}
+
 	module, err := moduleDir(version)
 	if err != nil {
 		return err

@@ -25,6 +25,10 @@ func Versions() []string {
 	return []string{"3.6.18", "3.7.5", "3.5.37", "2.3.8", "3.4.34"}
 }
 
+// Linked is the release of which elastic-etcd links many packages. It is built with the dependencies and the flags of
+// elastic-etcd, which takes seconds instead of minutes, so "make demo" and "make test" use it. Its clock cannot be shifted.
+const Linked = "3.7.3"
+
 // WithDefects returns old patch releases with defects (docs/reference/defects.md). They are built
 // by default, but only the tests of these defects use them.
 func WithDefects() []string { return []string{"3.5.16"} }
@@ -39,15 +43,18 @@ func Minor(version string) string {
 }
 
 // Full returns the full version for a version such as 3.6 or 3.6.18. For a minor version, it returns the release that
-// Versions lists.
+// VersionsEnv names, or else the one that Versions lists.
 func Full(version string) (string, error) {
-	for _, v := range Versions() {
-		if v == version || Minor(v) == version {
+	if version == "linked" {
+		return Linked, nil
+	}
+
+	known := slices.Concat(Versions(), WithDefects(), MoreDefects(), []string{Linked})
+	for _, v := range slices.Concat(named(), known) {
+		matches := v == version || Minor(v) == version
+		if matches && slices.Contains(known, v) {
 			return v, nil
 		}
-	}
-	if slices.Contains(slices.Concat(WithDefects(), MoreDefects()), version) {
-		return version, nil
 	}
 	return "", fmt.Errorf("find etcd version %q: known versions are %s", version, strings.Join(Versions(), ", "))
 }

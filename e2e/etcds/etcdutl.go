@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 )
 
 // Each etcdutl is pinned in the module of its minor version. Most tests use that of utlVersion.
@@ -20,17 +19,19 @@ const (
 
 // Etcdutl returns the path of etcdutl. If it has not been built, the error names the
 // command that builds it.
-func Etcdutl() (string, error) { return findEtcdutl(utlVersion) }
+func Etcdutl() (string, error) { return EtcdutlFor(Usual()) }
 
 // EtcdutlFor is like Etcdutl, but returns one that can restore a snapshot of this version of etcd.
 func EtcdutlFor(version string) (string, error) {
-	if Minor(version) == Newest() {
-		return findEtcdutl(newestRelease())
+	if Minor(version) != Newest() {
+		return findEtcdutl(utlVersion)
 	}
-	return Etcdutl()
+	release, err := Full(version)
+	if err != nil {
+		return "", err
+	}
+	return findEtcdutl(release)
 }
-
-func newestRelease() string { return slices.MaxFunc(Versions(), byAge) }
 
 func findEtcdutl(release string) (string, error) {
 	cache, err := CacheDir()
@@ -44,9 +45,19 @@ func findEtcdutl(release string) (string, error) {
 	return usable(path)
 }
 
-// BuildEtcdutl builds the releases of etcdutl that are missing.
-func BuildEtcdutl(ctx context.Context, progress io.Writer) error {
-	return errors.Join(buildEtcdutl(ctx, utlVersion, progress), buildEtcdutl(ctx, newestRelease(), progress))
+// BuildEtcdutl builds the missing releases of etcdutl that go with these versions of etcd.
+func BuildEtcdutl(ctx context.Context, versions []string, progress io.Writer) error {
+	for _, version := range versions {
+		release, err := Full(version)
+		isUsed := release == utlVersion || Minor(release) == Newest()
+		if isUsed {
+			err = buildEtcdutl(ctx, release, progress)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func buildEtcdutl(ctx context.Context, release string, progress io.Writer) error {

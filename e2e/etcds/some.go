@@ -15,6 +15,19 @@ const AllEnv = "ELASTIC_ETCD_ALL_VERSIONS"
 // the versions that each test chooses, so that a test never passes merely because it skipped the version.
 const VersionsEnv = "ELASTIC_ETCD_VERSIONS"
 
+// named returns the versions in VersionsEnv, in which the word linked stands for Linked.
+func named() []string {
+	return strings.Fields(strings.NewReplacer(",", " ", "linked", Linked).Replace(os.Getenv(VersionsEnv)))
+}
+
+// Usual returns the minor version for a test that needs just any current etcd.
+func Usual() string {
+	if slices.Contains(named(), Linked) {
+		return Minor(Linked)
+	}
+	return "3.6"
+}
+
 // All reports whether tests must run on all versions.
 func All() bool { return os.Getenv(AllEnv) == "1" }
 
@@ -39,8 +52,8 @@ func Some(test string, versions ...string) []string {
 	if len(versions) == 0 {
 		versions = Versions()
 	}
-	if named := os.Getenv(VersionsEnv); named != "" {
-		return spelledAs(versions, strings.Split(named, ","))
+	if len(named()) > 0 {
+		return spelledAs(versions, named())
 	}
 	return Spread(test, slices.SortedFunc(slices.Values(versions), byAge))
 }

@@ -1,5 +1,5 @@
 // Buildetcd builds the etcd servers for the tests and the demo. Without arguments it
-// builds all that are missing, and etcdutl. Arguments are versions, such as 3.6 or 3.6.18.
+// builds all that are missing, and etcdutl. Arguments are versions, such as 3.6, 3.6.18 or linked.
 // With -overlay=DIR it only writes the overlay of the servers there, and prints its path.
 package main
 
@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
@@ -34,7 +35,7 @@ func build(ctx context.Context, versions []string, etcdutl bool, overlay string)
 	}
 
 	if len(versions) == 0 {
-		versions = append(etcds.Versions(), etcds.WithDefects()...)
+		versions = slices.Concat(etcds.Versions(), etcds.WithDefects(), []string{etcds.Linked})
 		etcdutl = true
 	}
 
@@ -42,5 +43,5 @@ func build(ctx context.Context, versions []string, etcdutl bool, overlay string)
 		return err
 	}
 
-	return etcds.BuildEtcdutl(ctx, os.Stderr)
+	return etcds.BuildEtcdutl(ctx, versions, os.Stderr)
 }
