@@ -26,7 +26,7 @@ func QuorumOf(members []Member, counts func(Member) bool) bool {
 // For example, a cluster with two healthy voters out of three must not get a fourth, because the quorum would rise
 // to three. Removing the dead voter first is safe, and so is the add that follows.
 //
-// etcd's own check is not sufficient: since 3.5 it counts a frozen member as connected.
+// etcd's own check is not sufficient: it counts a frozen member as connected for five seconds or, in many releases, forever.
 func keepsQuorum(healthy, votersAfter int) bool {
 	return votersAfter > 0 && healthy >= quorum(votersAfter)
 }

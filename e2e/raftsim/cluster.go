@@ -38,6 +38,7 @@ type Cluster struct {
 	hadLiar        bool                      // there was a liar at some point
 	tls            bool                      // only the members have certificates
 	lax            bool                      // etcd runs with --strict-reconfig-check=false
+	hasReadTimeout bool                      // see readTimeout
 	brisk          bool                      // see brisk.go
 	noLog          bool                      // nothing is logged, because nobody reads most histories of a search
 	reliable       bool                      // no message is lost or delayed

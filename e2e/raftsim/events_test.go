@@ -13,8 +13,8 @@ import (
 // events maps the names in a script to faults and to actions of an operator. Each applies to one server.
 var events = map[string]func(h *history, s *server){
 	"kill":      func(h *history, s *server) { h.stopEtcd(s.url) },
-	"freeze":    func(_ *history, s *server) { s.frozen = true },
-	"thaw":      func(_ *history, s *server) { s.frozen = false },
+	"freeze":    func(_ *history, s *server) { s.freeze() },
+	"thaw":      func(_ *history, s *server) { s.thaw() },
 	"cut":       func(h *history, s *server) { h.c.isolate(s.url) },
 	"drift":     func(h *history, s *server) { s.drift = h.event.at%151 - 50 }, // from half to twice the speed
 	"split":     (*history).split,

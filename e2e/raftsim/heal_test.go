@@ -38,7 +38,7 @@ func (h *history) operatorRound() {
 	h.dismissSpares()
 	for _, url := range h.hostURLs {
 		if s := c.serverAt(url); s != nil && s.isRunning() {
-			s.frozen = false
+			s.thaw()
 		} else if c.now.Sub(h.tried[url]) > 30*time.Second {
 			h.tried[url] = c.now
 			h.restart(url)

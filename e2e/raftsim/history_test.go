@@ -74,6 +74,7 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 		h = &history{script: s, size: s.size, kinds: events, counts: counts, busy: map[string]*host{}, tried: map[string]time.Time{}, distort: distort}
 		c := newCluster(rand.New(rand.NewPCG(s.seed, 1)), h.size)
 		c.tls, c.lax, c.brisk, c.noLog = h.tls, h.lax, h.brisk, counts != nil
+		c.hasReadTimeout = h.timeouts
 		if h.group {
 			c.size = joiner.GroupSize
 		}
@@ -273,6 +274,9 @@ func (h *history) decided(d joiner.Decision) {
 func (h *history) healNetwork() {
 	h.logf("the network is whole")
 	h.c.liar = nil
+	for _, s := range h.c.servers {
+		s.reconnect()
+	}
 	clear(h.c.isolated)
 	clear(h.c.minoritySide)
 	clear(h.c.hidden)

@@ -178,7 +178,8 @@ func (s *server) connections() map[joiner.ID]bool {
 	active := map[joiner.ID]bool{}
 	for _, m := range s.memberList() {
 		if to := s.c.byID(uint64(m.ID)); to != s {
-			active[m.ID] = to != nil && to.isRunning() && s.knowsAddressOf(to) && s.c.hasConnection(s.url, to.url)
+			isUp := to != nil && to.isRunning() && !to.hasTimedOut()
+			active[m.ID] = isUp && s.knowsAddressOf(to) && s.c.hasConnection(s.url, to.url)
 		}
 	}
 	return active
@@ -187,19 +188,35 @@ func (s *server) connections() map[joiner.ID]bool {
 // isolationNoticeDelay is how long the leader takes to notice that a member receives no packets.
 const isolationNoticeDelay = 75 * time.Second
 
+// readTimeout closes the stream of a silent peer. It works since etcd 3.5.37, 3.6.18 and 3.7.5.
+const readTimeout = 5 * time.Second
+
+// hasTimedOut reports whether the streams between a server and its peers are closed, because it is frozen or isolated.
+func (s *server) hasTimedOut() bool {
+	isLongFrozen := s.frozen && s.c.now.Sub(s.frozenAt) >= readTimeout
+	isLongIsolated := s.c.isIsolated(s.url) && s.c.now.Sub(s.c.isolated[s.url]) >= readTimeout
+	return s.c.hasReadTimeout && (isLongFrozen || isLongIsolated)
+}
+
+// reconnect must be called before a fault of the server ends.
+func (s *server) reconnect() {
+	if s.hasTimedOut() {
+		s.reconnectedAt = s.c.now
+	}
+}
+
 // activeSince returns since when the server has been connected to a member, or the zero time if it is not (rafthttp,
-// Transporter). A frozen or unreachable member still counts as connected. Only the leader sends enough data to notice
-// that a member is isolated.
+// Transporter). Without the read timeout, a frozen or unreachable member still counts as connected, and only the leader
+// sends enough data to notice that a member is isolated.
 func (s *server) activeSince(id types.ID) time.Time {
 	to := s.c.byID(uint64(id))
-	noticedCutOff := func() bool {
-		return s.isLeader() && s.c.isIsolated(to.url) && s.c.now.Sub(s.c.isolated[to.url]) >= isolationNoticeDelay
-	}
-	if to == nil || !to.isRunning() || noticedCutOff() {
+	if to == nil || !to.isRunning() {
 		return time.Time{}
 	}
-	if to.startedAt.After(s.startedAt) {
-		return to.startedAt
+
+	noticedCutOff := s.isLeader() && s.c.isIsolated(to.url) && s.c.now.Sub(s.c.isolated[to.url]) >= isolationNoticeDelay
+	if noticedCutOff || to.hasTimedOut() || s.hasTimedOut() {
+		return time.Time{}
 	}
-	return s.startedAt
+	return slices.MaxFunc([]time.Time{s.startedAt, s.reconnectedAt, to.startedAt, to.reconnectedAt}, time.Time.Compare)
 }

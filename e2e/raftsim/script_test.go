@@ -29,6 +29,7 @@ type script struct {
 	unsized      bool // the hosts have no --cluster-size until an operator gives them one
 	tls          bool // the members have certificates, and the liar has none
 	lax          bool // etcd's own checks of membership changes are disabled
+	timeouts     bool // etcd is a release that closes the streams of a silent peer
 	brisk        bool // most of the waiting is left out (brisk.go)
 	events       []event
 }
@@ -51,7 +52,7 @@ func (e event) String() string {
 
 // switches returns the boolean options of a script, by their names in its text.
 func (s *script) switches() map[string]*bool {
-	return map[string]*bool{"token": &s.token, "founded": &s.bootstrapped, "bucket": &s.bucket, "relaunched": &s.relaunched, "group": &s.group, "list": &s.list, "dns": &s.dns, "proofs": &s.proofs, "older": &s.older, "mislisted": &s.mislisted, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
+	return map[string]*bool{"token": &s.token, "founded": &s.bootstrapped, "bucket": &s.bucket, "relaunched": &s.relaunched, "group": &s.group, "list": &s.list, "dns": &s.dns, "proofs": &s.proofs, "older": &s.older, "mislisted": &s.mislisted, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "timeouts": &s.timeouts, "brisk": &s.brisk}
 }
 
 func (s script) String() string {
@@ -145,6 +146,7 @@ func randomScript(seed uint64) script {
 	s.proofs = s.list && s.size > 1 && seed%5 < 3
 	s.older = s.proofs && seed%7 == 0
 	s.mislisted = s.proofs && seed%7 == 1
+	s.timeouts = seed%13 < 6
 	s.bucket = s.token && seed%11 < 5
 	s.relaunched = s.bucket && !s.bootstrapped && seed%3 == 0
 	if s.token && !s.bootstrapped || s.list && !s.unchanged {

@@ -14,22 +14,24 @@ import (
 
 // server is the etcd of a host. Its node is nil while it is not running.
 type server struct {
-	c           *Cluster
-	cluster     joiner.ID
-	id          uint64
-	name        string
-	url         string // its peer URL
-	disk        *disk
-	node        *etcd.Node
-	members     *membership.RaftCluster
-	frozen      bool
-	moved       bool      // it has changed its peer URL
-	drift       int       // by how many percent its clock is too fast
-	tickPercent int       // how much of the next tick has passed on its own clock
-	startedAt   time.Time // when its current process started
-	replayed    uint64    // the index of the last entry that it applied during that start
-	version     joiner.Version
-	release     string
+	c             *Cluster
+	cluster       joiner.ID
+	id            uint64
+	name          string
+	url           string // its peer URL
+	disk          *disk
+	node          *etcd.Node
+	members       *membership.RaftCluster
+	frozen        bool
+	frozenAt      time.Time
+	reconnectedAt time.Time // when its peers last connected again after a read timeout
+	moved         bool      // it has changed its peer URL
+	drift         int       // by how many percent its clock is too fast
+	tickPercent   int       // how much of the next tick has passed on its own clock
+	startedAt     time.Time // when its current process started
+	replayed      uint64    // the index of the last entry that it applied during that start
+	version       joiner.Version
+	release       string
 
 	results     map[uint64]*result // by number, the proposals whose results are awaited
 	reads       map[uint64]uint64  // by number, the index that a linearizable read must wait for
@@ -52,6 +54,18 @@ func (s *server) boot() {
 	s.reads = map[uint64]uint64{}
 	s.work()
 	s.replayed = s.disk.applied
+}
+
+func (s *server) freeze() {
+	if !s.frozen {
+		s.frozen = true
+		s.frozenAt = s.c.now
+	}
+}
+
+func (s *server) thaw() {
+	s.reconnect()
+	s.frozen = false
 }
 
 // load reads the members from the disk.

@@ -26,9 +26,13 @@ func TestVerdicts(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	// In the table, the releases of each minor version just before the fix of the read timeout do not differ from this one.
+	earlier := simulator.Version{Major: 3, Minor: 7, Patch: 3}
 	for _, r := range rows {
-		if got, want := playRow(t, r), r.Verdicts[version]; got != want {
-			t.Errorf("%s: etcd %s: %s, want %s", r, release, got, want)
+		for _, v := range []simulator.Version{earlier, version} {
+			if got, want := playRow(t, r, v == version), r.Verdicts[v]; got != want {
+				t.Errorf("%s: etcd %s: %s, want %s", r, v, got, want)
+			}
 		}
 	}
 
@@ -38,10 +42,11 @@ func TestVerdicts(t *testing.T) {
 // etcdctl changes a cluster without any rule of elastic-etcd. Member n has the ID n and URL(n).
 type etcdctl struct{ host }
 
-func playRow(t *testing.T, r simulator.Row) (verdict string) {
+func playRow(t *testing.T, r simulator.Row, hasReadTimeout bool) (verdict string) {
 	etcd.Seed(1)
 	c := newCluster(rand.New(rand.NewPCG(1, 1)), 0)
 	c.reliable = true
+	c.hasReadTimeout = hasReadTimeout
 	e := etcdctl{host{actor: actor{c: c, ctx: t.Context()}}}
 	c.Go(func() {
 		for _, s := range r.Situation {
@@ -67,8 +72,10 @@ func (e *etcdctl) play(step simulator.Step) {
 		e.startMember(step.N)
 	case "kill":
 		s.node = nil
-	case "freeze", "thaw":
-		s.frozen = step.Verb == "freeze"
+	case "freeze":
+		s.freeze()
+	case "thaw":
+		s.thaw()
 	case "cut":
 		e.c.isolate(s.url)
 	case "wait":

@@ -26,6 +26,12 @@ func TestBoundaries(t *testing.T) {
 		{"3.6.10", true, true, false, false, false, true},
 		{"3.6.11", true, true, true, false, false, true},
 		{"3.7.0", true, true, true, false, false, true},
+		{"3.5.36", true, true, true, false, true, true},
+		{"3.5.37", true, true, true, true, true, true},
+		{"3.6.17", true, true, true, false, false, true},
+		{"3.6.18", true, true, true, true, false, true},
+		{"3.7.4", true, true, true, false, false, true},
+		{"3.7.5", true, true, true, true, false, true},
 	} {
 		v, err := ParseVersion(b.version)
 		if err != nil {

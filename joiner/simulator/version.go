@@ -64,9 +64,12 @@ func (v Version) addsWhileDown() bool {
 // In 2.3 it never does.
 func (v Version) stepsDown() bool { return v.Major >= 3 }
 
-// noticesHangs reports whether the 5 s read timeout of a peer stream works. Since 3.5.0
-// it is dead code (client/pkg/transport/timeout_transport.go).
-func (v Version) noticesHangs() bool { return !v.atLeast(3, 5, 0) }
+// noticesHangs reports whether the 5 s read timeout of a peer stream works. It was dead code from 3.5.0 until these
+// patch releases (client/pkg/transport/timeout_transport.go).
+func (v Version) noticesHangs() bool {
+	fixedIn := map[int]int{5: 37, 6: 18, 7: 5}
+	return v.Major != 3 || v.Patch >= fixedIn[v.Minor]
+}
 
 // joinHangs reports whether a joining etcd waits forever for a hanging member. Before
 // 3.6.0 it requests the member's version without a timeout (etcdserver/cluster_util.go,

@@ -34,12 +34,12 @@ func TestSimulatorVerdicts(t *testing.T) {
 	}
 
 	rows = slices.DeleteFunc(rows, func(r simulator.Row) bool { return !playable(r) })
-	for i, full := range etcds.Versions() {
+	for i, full := range append(etcds.Versions(), etcds.Linked) {
 		version, err := simulator.ParseVersion(full)
 		if err != nil {
 			t.Fatal(err)
 		}
-		walks := simulator.Walks(version, rows, func(r simulator.Row) bool { return sweeps() || shareOf(r) == i })
+		walks := simulator.Walks(version, rows, func(r simulator.Row) bool { return sweeps() || shareOf(r) == i || showsReadTimeout(r) })
 		for several := range slices.Chunk(walks, 4) {
 			t.Run(full+"/"+lastLines(several), func(t *testing.T) {
 				slots.Parallel(t)
@@ -94,6 +94,12 @@ func playable(r simulator.Row) bool {
 	return !slices.ContainsFunc(r.Situation, func(s simulator.Step) bool { return s.Verb == "cut" })
 }
 
+// showsReadTimeout selects a row that every version tests, because patch releases have changed its verdict.
+func showsReadTimeout(r simulator.Row) bool {
+	last := r.Situation[len(r.Situation)-1]
+	return last.Verb == "freeze" && last.N == 3 && r.Operation.String() == "remove 2"
+}
+
 // shareOf returns the index of the version that tests a row. Rows that do not apply to
 // 2.3 go to another version.
 func shareOf(r simulator.Row) int {
@@ -119,17 +125,14 @@ func lastLine(walk simulator.Walk) int {
 // replay repeats the steps of a simulated cluster on real servers.
 type replay struct {
 	cluster.T
-	lab     *cluster.Lab
-	version string
-	hosts   []*cluster.Host // by member number, from 0
-	ids     []uint64
-	sim     *simulator.Cluster
-	links   map[[2]string]time.Time // when a connection between two hosts was first seen
-	young   time.Time               // when connections may have been created; zero if all are old
-
-	// lostLink is set if etcd has noticed a frozen peer, although it should not. That is possible if the peer froze before
-	// all of its streams were established, because other requests do time out.
-	lostLink error
+	lab      *cluster.Lab
+	version  string
+	hosts    []*cluster.Host // by member number, from 0
+	ids      []uint64
+	sim      *simulator.Cluster
+	links    map[[2]string]time.Time // when a connection between two hosts was first seen
+	young    time.Time               // when connections may have been created; zero if all are old
+	frozenAt time.Time               // of the last member that was frozen
 }
 
 func newReplay(t cluster.T, version string) *replay {
@@ -145,10 +148,6 @@ func (r *replay) walk(walk simulator.Walk) (late bool) {
 		case m.Rests():
 			r.rest()
 			r.young = time.Time{}
-			if r.lostLink != nil {
-				r.Logf("%v", r.lostLink)
-				return true
-			}
 		case m.Step.Changes():
 			got := r.ask(m.Step)
 			if got != m.Verdict && !r.young.IsZero() && time.Since(r.young) >= simulator.HealthInterval {
@@ -181,6 +180,7 @@ func (r *replay) happens(s simulator.Step) {
 	case "kill":
 		h.Kill()
 	case "freeze":
+		r.frozenAt = time.Now()
 		h.Freeze()
 	case "thaw":
 		h.Thaw()
@@ -343,6 +343,10 @@ func (r *replay) checkLinks(ctx context.Context) error {
 		return nil
 	}
 
+	if time.Since(r.frozenAt) < linkAge {
+		return errors.New("the read timeout for the frozen member may not have expired")
+	}
+
 	for _, age := range r.links {
 		if time.Since(age) < linkAge {
 			return errors.New("a connection is too young")
@@ -382,11 +386,7 @@ func (r *replay) noteLink(at, m *simulator.Member, active bool) error {
 		return fmt.Errorf("%s has just connected", link)
 	}
 
-	switch want := r.sim.Active(at, m); {
-	case want == active:
-	case want && m.State == simulator.Frozen:
-		r.lostLink = fmt.Errorf("%s is not connected, although the peer is only frozen", link)
-	default:
+	if want := r.sim.Active(at, m); want != active {
 		return fmt.Errorf("%s is connected: %v, want %v", link, active, want)
 	}
 
@@ -664,8 +664,5 @@ func (r *replay) random(rnd *rand.Rand, length int) {
 		}
 
 		r.rest()
-		if r.lostLink != nil {
-			r.Fatalf("%v", r.lostLink)
-		}
 	}
 }

@@ -120,7 +120,7 @@ func (e *episode) lostLeaderBehindPartition(own Span) bool {
 	}
 
 	// If a peer keeps running during a partition, its keepalives are delayed, but they do arrive afterwards.
-	// A lost connection is no sign of that if the peer has lost all others too, as etcd 3.4 does when it wakes.
+	// A lost connection is no sign of that if the peer has lost all others too, as it does when it wakes after a longStall.
 	ran := func(s Span) bool {
 		return s.hasUnackedPackets() || (s.lostConnectionTo(own.Member) && !s.lostAllPeers())
 	}

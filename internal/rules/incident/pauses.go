@@ -28,7 +28,7 @@ func (a *analyzer) findPauses(e *episode, silent map[joiner.ID]time.Duration) {
 		if _, paused := evidence[id]; paused || e.absent[id] != nil {
 			continue
 		}
-		// The counts are unreliable if connections were closed, which etcd 3.4 does after five seconds.
+		// The counts are unreliable if connections were closed, which happens after a longStall.
 		overlooked := e.overlookedLeaderLoss(id)
 		missedIt := func(s Span) bool { return s.lostConnectionTo(id) && time.Duration(s.MissedKeepalives) >= overlooked/2 }
 		if overlooked > max(longStall, 3*own.electionTimeout()) && len(e.membersWhere(id, missedIt)) > 0 {
@@ -104,7 +104,7 @@ func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
 	kernelAnswered := len(e.membersWhere(id, Span.hasUnackedPackets)) == 0
 	lostBy := len(e.membersWhere(id, func(s Span) bool { return s.lostConnectionTo(id) }))
 	stayedConnected := lostBy == 0
-	// When etcd 3.4 wakes up, a peer may reconnect before the old connection has been counted as lost.
+	// When etcd wakes up after a longStall, a peer may reconnect before the old connection has been counted as lost.
 	timedOutEverywhere := lostBy > 1 && lostBy == len(own.Peers) && kernelAnswered
 	lostSome := len(own.Lost) > 0 && !own.lostAllPeers() && !timedOutEverywhere
 	wasRunning := own.hasUnackedPackets() || lostSome || e.ranWithoutLeader(id, silent/2)

@@ -45,8 +45,8 @@ func (s Span) IsEvidenceFor(other Span) bool {
 	return other.IsSevere() || other.sawNetworkFault() || bothAffected
 }
 
-// longStall is the duration after which peers notice a stall: they miss the member's keepalives, and etcd 3.4 closes
-// the connection.
+// longStall is the duration after which peers notice a stall: they miss the member's keepalives, and may close the
+// connection. etcd does that in 3.4, and again since 3.5.37, 3.6.18 and 3.7.5, so every rule must allow for both.
 const longStall = 5 * time.Second
 
 // hasDiskStall reports whether the disk was slow compared with the election timeout. It caps the timeout at two
