@@ -1,4 +1,4 @@
-# For "make golangci" and for editors. "make check" runs vet and staticcheck by themselves.
+# For editors, and for "make lint", which runs vet and staticcheck by themselves, on all modules.
 version: "2"
 linters:
   default: standard # errcheck, govet, ineffassign, staticcheck, unused

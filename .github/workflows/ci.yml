@@ -9,8 +9,9 @@ on:
 permissions:
   contents: read
 env:
-  MODE: ${{ github.event_name == 'schedule' && 'versions' || '' }}
+  MODE: ${{ github.event_name == 'schedule' && 'versions' || 'all' }}
 jobs:
+  # The weekly run is too long for one job, so it has one for each suite.
   parts:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
@@ -20,7 +21,7 @@ jobs:
       - uses: actions/checkout@v5
       - id: list
         shell: bash # with pipefail
-        run: .ci/run list "$MODE" | jq -Rrn '"names=" + ([inputs] | tojson)' >>"$GITHUB_OUTPUT"
+        run: if [ "$MODE" = versions ]; then e2e/suite/all.sh --list; else echo; fi | jq -Rrn '"names=" + ([inputs] | tojson)' >>"$GITHUB_OUTPUT"
   test:
     needs: parts
     strategy:
@@ -28,8 +29,7 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.parts.outputs.names) }}
     runs-on: ubuntu-24.04
-    # An hour more than the timeout that .ci/run gives to Go, for the installation and the builds.
-    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 150 }}
+    timeout-minutes: 360 # more than Go's timeout, which prints what hangs
     # Most test hosts boot a view of this root directory, and the tests expect Debian 12's packages in it.
     container:
       image: buildpack-deps:bookworm
@@ -49,7 +49,7 @@ jobs:
           go-version: "1.26" # go.mod names the oldest release that works, which lacks security fixes
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - uses: mamba-org/setup-micromamba@v2 # .ci/run takes MinIO and PowerShell from conda-forge
+      - uses: mamba-org/setup-micromamba@v2 # .ci/run takes some tools from conda-forge
         with:
           init-shell: none
       - uses: actions/cache@v4
@@ -57,16 +57,5 @@ jobs:
           path: |
             .cache/etcd
             .cache/rootfs
-          # The first job to finish saves a key, so the parts that build little must not share theirs with the others.
-          key: etcds-${{ contains(fromJSON('["lint", "test", "guards", "race", "units", "contrib"]'), matrix.part) && matrix.part || 'all' }}-${{ hashFiles('e2e/etcds/**', 'e2e/harness/machine/mkroot.sh') }}
+          key: etcds-${{ hashFiles('e2e/etcds/**', 'e2e/harness/machine/mkroot.sh') }}
       - run: .ci/run ${{ env.MODE }} ${{ matrix.part }}
-  golangci:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 15
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.26" # go.mod names the oldest release that works, which lacks security fixes
-          check-latest: true
-      - run: make golangci

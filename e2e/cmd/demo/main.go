@@ -12,11 +12,12 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
 // version is the etcd version of the demo. "make demo" builds it.
-const version = "3.6.18"
+const version = etcds.Linked
 
 func main() {
 	verbose := flag.Bool("v", false, "show each command, its output and its log")

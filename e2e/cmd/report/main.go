@@ -1,7 +1,7 @@
 // Report runs a command that prints the output of go test -json, and shows its progress. At the end, it
 // lists the skipped tests with their reasons, and the last messages of each failed test.
 //
-//	report -log FILE [-require LIST] [-no-skips [-may-skip LIST]] [-totals FILE] [-slowest N] COMMAND [ARG...]
+//	report -log FILE [-require LIST] [-no-skips [-may-skip LIST]] [-totals FILE] [-costs FILE] COMMAND [ARG...]
 package main
 
 import (
@@ -19,10 +19,9 @@ import (
 const maxSilence = 20 * time.Second
 
 type options struct {
-	log, totals      string
-	require, maySkip string
-	noSkips          bool
-	slowest          int
+	log, totals, costs string
+	require, maySkip   string
+	noSkips            bool
 }
 
 func main() {
@@ -32,7 +31,7 @@ func main() {
 	flag.BoolVar(&o.noSkips, "no-skips", false, "fail if a test is skipped")
 	flag.StringVar(&o.maySkip, "may-skip", "", "`file` that lists the exceptions to -no-skips, with * as a wildcard")
 	flag.StringVar(&o.totals, "totals", os.DevNull, "`file` to which the line with the totals is appended")
-	flag.IntVar(&o.slowest, "slowest", 0, "list the `n` slowest tests")
+	flag.StringVar(&o.costs, "costs", "", "list the cost of each suite, and write that of each test to this `file`")
 	flag.Parse()
 	if err := report(os.Stdout, flag.Args(), o); err != nil {
 		fmt.Fprintln(os.Stderr, "report:", err)
@@ -82,7 +81,13 @@ func report(out io.Writer, command []string, o options) error {
 	follow(io.TeeReader(output, log), r, newProgress(out))
 	exitErr := cmd.Wait()
 
-	r.writeSlowest(out, o.slowest)
+	if o.costs != "" {
+		r.writeCosts(out)
+		if err := os.WriteFile(o.costs, []byte(r.costs().String()), 0o644); err != nil {
+			return err
+		}
+	}
+
 	r.writeSkips(out)
 	r.writeFailures(out)
 	r.writeTotals(io.MultiWriter(out, totals))

@@ -21,7 +21,7 @@ func newProgress(out io.Writer) *progress {
 // show prints what an event means for its test t.
 func (p *progress) show(e event, t *test) {
 	isStep := t.name == ""
-	if strings.HasPrefix(t.pkg, "e2e/suite/") {
+	if t.isEndToEnd() {
 		isStep = t.isTopLevel()
 	}
 

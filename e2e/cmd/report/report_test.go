@@ -2,11 +2,14 @@ package main
 
 import (
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
 const failing = `
@@ -119,4 +122,16 @@ func listFile(t *testing.T, text string) string {
 		t.Fatal(err)
 	}
 	return file
+}
+
+func TestCosts(t *testing.T) {
+	r := resultsOf(`
+{"Action":"attr","Package":"e2e/suite/a/b","Test":"TestJoin/3.5","Key":"slot-held","Value":"30"}
+{"Action":"attr","Package":"e2e/suite/a/b","Test":"TestJoin/3.5","Key":"slot-processor-time","Value":"4"}
+{"Action":"attr","Package":"e2e/suite/a/b","Test":"TestJoin/3.6","Key":"slot-held","Value":"10"}
+{"Action":"attr","Package":"e2e/suite/a/b","Test":"TestJoin/3.6","Key":"slot-processor-time","Value":"6"}
+`)
+	if got, want := r.costs(), (slots.Costs{"a/b TestJoin": {Seconds: 30, Load: 25}}); !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
 }

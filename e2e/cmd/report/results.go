@@ -2,11 +2,8 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"regexp"
 	"strings"
-
-	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
 const module = "github.com/sttts/elastic-etcd/"
@@ -27,7 +24,7 @@ const (
 type event struct {
 	Action                action
 	Package, Test, Output string
-	Elapsed               float64
+	Key, Value            string // of an attribute
 }
 
 // parseEvent treats a line that is not JSON like a message of the compiler, so that it is shown.
@@ -41,8 +38,8 @@ func parseEvent(line string) (e event) {
 var (
 	// firstLine matches the beginning of a message.
 	firstLine = regexp.MustCompile(`^(    \S+\.go:\d+:|panic: |fatal error: )`)
-	// routine matches the first line of what the harness logs before and after every test.
-	routine = regexp.MustCompile(`, end of the log:$| processor time:| seconds for a slot$`)
+	// routine matches the first line of what the harness logs after every test.
+	routine = regexp.MustCompile(`, end of the log:$| processor time:`)
 )
 
 // message contains the lines of one call of t.Log or t.Error. go test does not say which of the two it was.
@@ -53,7 +50,7 @@ type test struct {
 	pkg, name string
 	state     action
 	panicked  bool
-	seconds   float64 // without the wait for a slot
+	usage     usage
 	output    []string
 }
 
@@ -85,18 +82,9 @@ func (r *results) add(e event) *test {
 		t.output = append(t.output, e.Output)
 	}
 
-	t.seconds += e.Elapsed - waitedForSlot(e.Output)
+	t.usage = t.usage.plus(usageIn(e))
 	t.panicked = t.panicked || strings.HasPrefix(e.Output, "panic: ") || strings.HasPrefix(e.Output, "fatal error: ")
 	return t
-}
-
-// waitedForSlot returns the seconds in a message about the wait for a slot, and 0 for any other line.
-func waitedForSlot(line string) (seconds float64) {
-	_, message, _ := strings.Cut(line, ": ")
-	if _, err := fmt.Sscanf(message, slots.WaitedFormat, &seconds); err != nil {
-		return 0
-	}
-	return seconds
 }
 
 // where returns the tests that meet a condition.

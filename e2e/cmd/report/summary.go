@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -16,18 +15,6 @@ const (
 	maxLines = 16 // shared by all failed tests, but each gets at least one
 	maxWidth = 400
 )
-
-func (r *results) writeSlowest(w io.Writer, n int) {
-	if n == 0 {
-		return
-	}
-	tests := r.where(func(t *test) bool { return t.name != "" })
-	slices.SortStableFunc(tests, func(a, b *test) int { return cmp.Compare(b.seconds, a.seconds) })
-	fmt.Fprintln(w, "\nThe slowest tests:")
-	for _, t := range tests[:min(n, len(tests))] {
-		fmt.Fprintf(w, "%5.0fs %s\n", t.seconds, t)
-	}
-}
 
 // writeSkips lists the skipped tests by their reason.
 func (r *results) writeSkips(w io.Writer) {

@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
-	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
 // BinaryEnv names the elastic-etcd binary to test. If it is not set, the binary is
@@ -94,7 +93,7 @@ var clockBinary = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	binary := filepath.Join(dir, "elastic-etcd")
-	return binary, slots.Exclusive("clock", func() error { return BuildClockBinary(context.Background(), binary) })
+	return binary, BuildClockBinary(context.Background(), binary)
 })
 
 // binaryWithClock returns a build of elastic-etcd whose clock is shifted by etcds.ClockEnv. This build can

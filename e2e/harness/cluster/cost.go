@@ -5,12 +5,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 	"time"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// costs reports how much processor time the programs of a Lab used, so that the log of a slow test shows why
-// it is slow.
-func costs(processes []*Process) string {
+// chargeProcessorTime charges the test's slot, and logs the time of each program, which shows why a test is slow.
+func chargeProcessorTime(t testing.TB, processes []*Process) {
 	starts := map[string]int{}
 	used := map[string]time.Duration{}
 	var names []string
@@ -27,8 +29,9 @@ func costs(processes []*Process) string {
 
 	var parts []string
 	for _, name := range names {
+		slots.Charge(t, used[name])
 		parts = append(parts, fmt.Sprintf("%s %.1f s in %d starts", name, used[name].Seconds(), starts[name]))
 	}
 
-	return "processor time: " + strings.Join(parts, ", ")
+	t.Log("processor time:", strings.Join(parts, ", "))
 }

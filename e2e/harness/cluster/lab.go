@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
@@ -75,8 +76,8 @@ func (l *Lab) close() {
 		}
 	}
 
-	if _, scripted := l.t.(*script); !scripted { // a script shows its log to people
-		l.t.Logf("%s", costs(processes))
+	if t, isTest := l.t.(testing.TB); isTest { // a script shows its log to people
+		chargeProcessorTime(t, processes)
 	}
 
 	l.launcher.close()
@@ -93,10 +94,6 @@ func (l *Lab) dump(processes []*Process) {
 		l.t.Logf("--- %s, end of the log:\n%s", p.name, p.logTail(logLines))
 	}
 }
-
-// RaiseCPUShare starts each later process of the Lab in its own session. With autogroups (sched(7)), such a process
-// can get as much processor time as those of all other Labs together.
-func (l *Lab) RaiseCPUShare() { l.launcher.ownSessions = true }
 
 // Dir returns the directory of the Lab. It is deleted after the test.
 func (l *Lab) Dir() string { return l.dir }

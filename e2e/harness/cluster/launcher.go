@@ -9,8 +9,7 @@ import (
 // launcher starts processes that die with this one. The kernel sends the parent-death signal when the thread that
 // forked the child exits, so a single goroutine forks all children, and stays locked to its thread.
 type launcher struct {
-	starts      chan launch
-	ownSessions bool // see Lab.RaiseCPUShare
+	starts chan launch
 }
 
 type launch struct {
@@ -34,10 +33,11 @@ func newLauncher() *launcher {
 	return l
 }
 
-// start runs the command in its own process group, so that a Ctrl-C at the terminal reaches only this process, which
-// then stops its children in order.
+// start runs the command in its own session, so that a Ctrl-C at the terminal reaches only this process, which then
+// stops its children in order. Linux also divides the processors equally among sessions (see autogroups in sched(7)),
+// so a busy program of another test cannot starve an etcd.
 func (l *launcher) start(cmd *exec.Cmd) error {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: l.ownSessions, Setpgid: !l.ownSessions, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 	s := launch{cmd: cmd, err: make(chan error, 1)}
 	l.starts <- s
 	return <-s.err

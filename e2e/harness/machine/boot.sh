@@ -45,7 +45,9 @@ if [ ! -e "$disk/installed" ]; then
     : >"$disk/installed"
 fi
 hostname "$(cat etc/hostname)"
-mkdir -p run/systemd
+mkdir -p run/systemd/system.conf.d
+# Services get the settings of Go's runtime from suite/run.sh too.
+printf '[Manager]\nDefaultEnvironment=%s\n' "${GOGC:+GOGC=$GOGC} ${GOMAXPROCS:+GOMAXPROCS=$GOMAXPROCS}" >run/systemd/system.conf.d/go.conf
 cp -a "${disk%/*}/masks/." run/systemd/
 
 for dir in "$@"; do

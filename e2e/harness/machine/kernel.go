@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 )
 
 func childOf(pid int) (int, error) {
@@ -65,10 +66,9 @@ func removeCgroup(group string) {
 	}
 }
 
-// usage returns the processor time of a group, in seconds.
-func usage(group string) string {
+func processorTime(group string) time.Duration {
 	b, _ := os.ReadFile(filepath.Join(group, "cpu.stat"))
-	var used float64
-	_, _ = fmt.Sscanf(string(b), "usage_usec %f", &used)
-	return fmt.Sprintf("%.1f s", used/1e6)
+	var microseconds int64
+	_, _ = fmt.Sscanf(string(b), "usage_usec %d", &microseconds)
+	return time.Duration(microseconds) * time.Microsecond
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
 //go:embed boot.sh
@@ -240,7 +241,6 @@ func (m *Machine) start() error {
 	}
 
 	m.cgroup, m.cpuGroup = group, newCPUGroup(group)
-	m.setCPUWeight(usualCPUWeight)
 	_ = os.Remove(filepath.Join(m.disk, "booted"))
 	// The shell joins the cgroup before it unshares the cgroup namespace, so that systemd sees that group as the root.
 	script := `echo 0 >"$1/cgroup.procs"; shift; exec unshare --cgroup -- "$@"`
@@ -291,7 +291,11 @@ func (m *Machine) PowerOff() {
 	_ = m.outer.Process.Kill()
 	_ = m.outer.Wait()
 	m.outer = nil
-	m.site.t.Logf("%s: processor time: %s", m.Name, usage(m.cgroup))
+
+	used := processorTime(m.cgroup)
+	slots.Charge(m.site.t, used)
+	m.site.t.Logf("%s: processor time: %.1f s", m.Name, used.Seconds())
+
 	removeCgroup(m.cgroup)
 	if m.cpuGroup != "" {
 		removeCgroup(m.cpuGroup)
@@ -327,7 +331,12 @@ func (m *Machine) Reboot() {
 
 // Try runs a command on the machine.
 func (m *Machine) Try(argv ...string) (string, error) {
-	out, err := m.inCPUGroup().command(m.command(argv...).Args...).CombinedOutput()
+	cmd := m.inCPUGroup().command(m.command(argv...).Args...)
+	out, err := cmd.CombinedOutput()
+	if state := cmd.ProcessState; state != nil { // the command is outside the cgroup that PowerOff charges
+		slots.Charge(m.site.t, state.UserTime()+state.SystemTime())
+	}
+
 	if err != nil {
 		err = fmt.Errorf("%s: %s: %w: %s", m.Name, strings.Join(argv, " "), err, out)
 	}

@@ -8,7 +8,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
@@ -89,4 +91,31 @@ func SetLinks(n *cluster.Net, h *cluster.Host, hosts []*cluster.Host, how netns.
 	for _, other := range Without(hosts, h) {
 		n.Both(n.Port(h), n.Port(other), how)
 	}
+}
+
+// IntFromEnvOr is like IntFromEnv, but returns usual if the variable is not set.
+func IntFromEnvOr(t *testing.T, variable string, usual int) int {
+	t.Helper()
+	if os.Getenv(variable) == "" {
+		return usual
+	}
+	return IntFromEnv(t, variable)
+}
+
+// ChaosSeed returns the seed in ChaosSeedEnv. Without one, only a long run gets a new seed each time.
+func ChaosSeed(t *testing.T, isLong bool) uint64 {
+	t.Helper()
+	usual := 1
+	if isLong {
+		usual = int(time.Now().UnixNano() % 1e6)
+	}
+	return uint64(IntFromEnvOr(t, ChaosSeedEnv, usual))
+}
+
+// ByExtent returns how often a test repeats its story: more often in the weekly run, which has all versions.
+func ByExtent(usual, weekly int) int {
+	if etcds.All() {
+		return weekly
+	}
+	return usual
 }

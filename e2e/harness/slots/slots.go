@@ -1,145 +1,93 @@
-// Package slots limits how many tests run simultaneously across all suites.
+// Package slots is the queue in which all end-to-end tests on a machine wait for processor time.
 //
-// go test runs each suite in its own process, and -parallel only limits the tests within one process. The
-// Makefile therefore starts all suites together, and sets CountEnv. A test then runs only while it holds
-// one of that many file locks. The kernel releases the locks of a process that crashes.
-//
-// A free slot goes to a random waiting suite. This mixes tests that mostly wait, such as those on booted
-// hosts, with tests that keep the processors busy.
+// elastic-etcd gives etcd two seconds to answer, so tests fail on saturated processors. But most tests mainly wait, so
+// many must run at once. Each test therefore takes a slot as large as its recorded load, and the slots together must
+// fit the machine. The longest test starts first, so that the run does not end with one test on an idle machine.
 package slots
 
 import (
-	"errors"
 	"fmt"
-	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"strconv"
+	"iter"
 	"strings"
 	"sync"
-	"syscall"
+	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 )
 
-// CountEnv names the variable that sets the number of slots. Without it, only -parallel limits the tests.
-const CountEnv = "ELASTIC_ETCD_TEST_SLOTS"
+// A test reports these attributes, in seconds, when it releases its slot. cmd/report adds them up.
+const (
+	HeldAttr      = "slot-held"
+	ProcessorAttr = "slot-processor-time"
+)
 
-// WaitedFormat is the message that a test logs after it has waited. go test counts the wait as part of
-// the test's duration, and cmd/report subtracts it.
-const WaitedFormat = "waited %f seconds for a slot"
+// slot belongs to a running test.
+type slot struct {
+	t             *testing.T
+	ticket        *lockedFile
+	since         time.Time
+	processorTime atomic.Int64
+}
 
-// maxPause is the longest pause between two attempts of one process.
-const maxPause = 500 * time.Millisecond
-
-// polling is held by the one test of this process that looks for a free slot. Hundreds of others may be waiting.
-var polling sync.Mutex
-
-// held maps the name of each test that has a slot to the locked *os.File.
+// held maps the name of a test to its *slot.
 var held sync.Map
 
-// Parallel replaces t.Parallel in end-to-end tests. It also waits for a free slot, which the test keeps
-// until its cleanup has finished. Call it before anything that has a time limit.
+// Parallel replaces t.Parallel in end-to-end tests. It also waits for a slot, which the test keeps until its cleanup
+// has finished. Call it before anything that has a time limit.
 func Parallel(t *testing.T) {
 	t.Helper()
-	// A parent only waits for its parallel subtests. If it kept its slot, parents could occupy all slots.
-	for name := t.Name(); strings.Contains(name, "/"); {
-		name = name[:strings.LastIndex(name, "/")]
+	// A parent only waits for its parallel subtests. If it kept its slot, parents could occupy the whole machine.
+	for name := range withParents(t.Name()) {
 		release(name)
 	}
-
 	t.Parallel()
-	setting := os.Getenv(CountEnv)
-	if setting == "" {
-		return
-	}
 
-	count, err := strconv.Atoi(setting)
-	if err != nil || count < 1 {
-		t.Fatalf("%s is %q, but must be a positive number", CountEnv, setting)
+	cost, err := costOf(t.Name())
+	if err != nil {
+		t.Fatalf("read the costs of the tests: %v", err)
 	}
-
-	start := time.Now()
-	slot, err := acquire(count)
+	q, err := machineQueue()
+	if err != nil {
+		t.Fatalf("open the queue of tests: %v", err)
+	}
+	ticket, err := q.acquire(cost)
 	if err != nil {
 		t.Fatalf("wait for a slot: %v", err)
 	}
 
-	held.Store(t.Name(), slot)
+	held.Store(t.Name(), &slot{t: t, ticket: ticket, since: time.Now()})
 	t.Cleanup(func() { release(t.Name()) })
-	t.Logf(WaitedFormat, time.Since(start).Seconds())
 }
 
-// Exclusive runs f while no other process runs a function with the same name. Use it for expensive
-// builds, so that later suites find the result in Go's build cache.
-func Exclusive(name string, f func() error) error {
-	file, err := lock(name, syscall.LOCK_EX)
-	if err != nil {
-		return err
-	}
-	defer unlock(file)
-	return f()
-}
-
-func acquire(count int) (*os.File, error) {
-	polling.Lock()
-	defer polling.Unlock()
-	for {
-		time.Sleep(rand.N(maxPause)) // comes first, or a suite would keep each slot that one of its tests releases
-		slot, err := tryAcquire(count)
-		if slot != nil || err != nil {
-			return slot, err
+// Charge adds the processor time of a test's programs to the slot in which the test runs.
+func Charge(t testing.TB, used time.Duration) {
+	for name := range withParents(t.Name()) {
+		if s, ok := held.Load(name); ok {
+			s.(*slot).processorTime.Add(int64(used))
+			return
 		}
 	}
-}
-
-// tryAcquire returns a free slot, or nil if all count slots are taken.
-func tryAcquire(count int) (*os.File, error) {
-	for i := range count {
-		slot, err := lock(fmt.Sprint("slot-", i), syscall.LOCK_EX|syscall.LOCK_NB)
-		if !errors.Is(err, syscall.EWOULDBLOCK) {
-			return slot, err
-		}
-	}
-	return nil, nil
 }
 
 func release(test string) {
-	if slot, ok := held.LoadAndDelete(test); ok {
-		unlock(slot.(*os.File))
+	found, ok := held.LoadAndDelete(test)
+	if !ok {
+		return
 	}
+
+	s := found.(*slot)
+	s.ticket.remove()
+	s.t.Attr(HeldAttr, fmt.Sprintf("%.2f", time.Since(s.since).Seconds()))
+	s.t.Attr(ProcessorAttr, fmt.Sprintf("%.2f", time.Duration(s.processorTime.Load()).Seconds()))
 }
 
-// lockDir returns the directory of the lock files, which all suites of one checkout share.
-var lockDir = sync.OnceValues(func() (string, error) {
-	dir := repo.Path("bin/locks")
-	return dir, os.MkdirAll(dir, 0o755)
-})
-
-// lock opens and locks a file in lockDir.
-func lock(name string, how int) (*os.File, error) {
-	dir, err := lockDir()
-	if err != nil {
-		return nil, err
+// withParents yields the name of a test, and then those of its parents.
+func withParents(name string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for end := len(name); end > 0; end = strings.LastIndex(name[:end], "/") {
+			if !yield(name[:end]) {
+				return
+			}
+		}
 	}
-
-	file, err := os.OpenFile(filepath.Join(dir, name), os.O_RDONLY|os.O_CREATE, 0o644)
-	if err != nil {
-		return nil, err
-	}
-
-	if err := syscall.Flock(int(file.Fd()), how); err != nil {
-		file.Close()
-		return nil, fmt.Errorf("lock %s: %w", file.Name(), err)
-	}
-
-	return file, nil
-}
-
-// unlock does not rely on closing the file, because a child process shares the lock between its fork and its exec.
-func unlock(file *os.File) {
-	_ = syscall.Flock(int(file.Fd()), syscall.LOCK_UN)
-	file.Close()
 }

@@ -1,60 +1,144 @@
 package slots
 
 import (
-	"errors"
-	"os"
-	"syscall"
+	"maps"
+	"slices"
+	"sync"
 	"testing"
+	"time"
 )
 
-// TestParallel lets a test and its subtest share a single slot. It would hang if the parent kept the slot.
-func TestParallel(t *testing.T) {
-	dir, usual := t.TempDir(), lockDir
-	lockDir = func() (string, error) { return dir, nil }
-	if err := os.Setenv(CountEnv, "1"); err != nil { // t.Setenv would forbid parallel subtests
+func newTestQueue(t *testing.T, capacity int) *queue {
+	t.Helper()
+	q, err := openQueue(t.TempDir(), capacity, func() bool { return false })
+	if err != nil {
 		t.Fatal(err)
 	}
+	return q
+}
+
+// start returns nil if the queue has no room.
+func start(t *testing.T, q *queue, load int) *lockedFile {
+	t.Helper()
+	ticket, err := q.tryStart(load)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if ticket != nil {
+		t.Cleanup(ticket.remove)
+	}
+	return ticket
+}
+
+func wantLoad(t *testing.T, q *queue, want int) {
+	t.Helper()
+	got, err := q.load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got != want {
+		t.Errorf("the load is %d, want %d", got, want)
+	}
+}
+
+// TestParallel has room for one test. It would hang if the parent kept its slot.
+func TestParallel(t *testing.T) {
+	q := newTestQueue(t, usualCost.Load)
+	usual := machineQueue
+	machineQueue = func() (*queue, error) { return q, nil }
 	t.Cleanup(func() {
-		wantTaken(t, false)
-		lockDir = usual
-		os.Unsetenv(CountEnv)
+		wantLoad(t, q, 0)
+		machineQueue = usual
 	})
 
 	t.Run("parent", func(t *testing.T) {
 		Parallel(t)
-		wantTaken(t, true)
+		wantLoad(t, q, usualCost.Load)
 		t.Run("child", func(t *testing.T) {
 			Parallel(t)
-			wantTaken(t, true)
+			wantLoad(t, q, usualCost.Load)
 		})
 	})
 }
 
-func TestCountIsTheLimit(t *testing.T) {
-	dir, usual := t.TempDir(), lockDir
-	lockDir = func() (string, error) { return dir, nil }
-	defer func() { lockDir = usual }()
-	const count = 2
-	for taken := range count {
-		slot, err := tryAcquire(count)
-		if slot == nil {
-			t.Fatalf("with %d of %d slots taken: got none, %v", taken, count, err)
-		}
-		defer unlock(slot)
-	}
-
-	if slot, err := tryAcquire(count); slot != nil || err != nil {
-		t.Errorf("with all slots taken: got %v, %v", slot, err)
+func TestWhatFits(t *testing.T) {
+	for name, c := range map[string]struct {
+		loads     []int
+		saturated bool
+		want      int
+	}{
+		"up to the capacity":              {loads: []int{60, 41, 40, 1}, want: 100},
+		"an oversized test, alone":        {loads: []int{150, 1}, want: 150},
+		"only one on a saturated machine": {loads: []int{10, 20}, saturated: true, want: 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			q := newTestQueue(t, 100)
+			q.isSaturated = func() bool { return c.saturated }
+			for _, load := range c.loads {
+				start(t, q, load)
+			}
+			wantLoad(t, q, c.want)
+		})
 	}
 }
 
-func wantTaken(t *testing.T, want bool) {
-	t.Helper()
-	file, err := lock("slot-0", syscall.LOCK_EX|syscall.LOCK_NB)
-	if err == nil {
-		file.Close()
+func TestCrashFreesItsTickets(t *testing.T) {
+	q := newTestQueue(t, 100)
+	start(t, q, 100).unlock()
+	first, err := createTicket(q.waiting, "0")
+	if err != nil {
+		t.Fatal(err)
 	}
-	if errors.Is(err, syscall.EWOULDBLOCK) != want {
-		t.Errorf("want the slot taken: %t; locking it returned %v", want, err)
+	first.unlock()
+
+	ticket, err := q.acquire(Cost{Load: 70})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ticket.remove()
+
+	wantLoad(t, q, 70)
+}
+
+func TestLongestStartsFirst(t *testing.T) {
+	q := newTestQueue(t, 100)
+	blocker, err := createTicket(q.waiting, "0")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var tests sync.WaitGroup
+	started := make(chan int, 3)
+	for _, seconds := range []int{20, 300, 5} {
+		tests.Go(func() {
+			ticket, err := q.acquire(Cost{Seconds: seconds, Load: 100})
+			started <- seconds
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			ticket.remove()
+		})
+	}
+
+	for line := []string(nil); len(line) < 4 && !t.Failed(); time.Sleep(time.Millisecond) {
+		line, _ = ticketsIn(q.waiting)
+	}
+	blocker.remove()
+	tests.Wait()
+
+	if got, want := []int{<-started, <-started, <-started}, []int{300, 20, 5}; !slices.Equal(got, want) {
+		t.Errorf("the tests started in the order %v, want %v", got, want)
+	}
+}
+
+func TestCostsFile(t *testing.T) {
+	measured := Costs{"a/b TestLong": {300, 40}, "a TestIdle": {60, 0}, "a TestShort": {2, 90}}
+	got, err := parseCosts(measured.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := (Costs{"a/b TestLong": {300, 40}, "a TestIdle": {60, minLoad}}); !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

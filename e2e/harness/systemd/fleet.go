@@ -52,7 +52,7 @@ type Fleet struct {
 func NewFleet(t *testing.T, root string) *Fleet {
 	t.Helper()
 	slots.Parallel(t)
-	etcd, err := etcds.Binary("3.6")
+	etcd, err := etcds.Binary(etcds.Usual())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
@@ -40,11 +41,11 @@ type example struct {
 func newExample(t *testing.T) *example {
 	t.Helper()
 	e := &example{T: t, lab: cluster.New(t), n: map[int]*cluster.Host{}}
-	for i, h := range e.lab.Hosts(5, "3.6") {
+	for i, h := range e.lab.Hosts(5, etcds.Usual()) {
 		h.Name, h.DataDir = fmt.Sprint("n", i+1), h.Dir()+"/var/lib/etcd"
 		e.n[i+1] = h
 	}
-	e.server = e.lab.Host("3.6")
+	e.server = e.lab.Host(etcds.Usual())
 	if err := os.MkdirAll(e.server.Dir()+"/var/lib", 0o755); err != nil {
 		t.Fatal(err)
 	}

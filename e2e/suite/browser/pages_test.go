@@ -20,6 +20,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
 // patience is the timeout of the whole test. The test takes seconds on its own, but many times as long while other
@@ -40,6 +41,7 @@ var hostile = []string{
 // TestPages loads the pages at the width of a phone in dark mode, and at the width of a desktop in light mode. With
 // ELASTIC_ETCD_SCREENSHOTS=DIR it writes screenshots.
 func TestPages(t *testing.T) {
+	slots.Parallel(t)
 	ctx := start(t)
 	base, tokens := serve(t)
 	for name, path := range map[string]string{

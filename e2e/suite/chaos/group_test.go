@@ -23,21 +23,13 @@ const chaosEvents = "ELASTIC_ETCD_CHAOS_EVENTS"
 // and no operator intervenes. The cluster's membership must track the group, and no acknowledged write may be lost. The
 // same seed repeats the random choices, but not their timing.
 func TestChaosGroup(t *testing.T) {
-	if os.Getenv(chaosEvents) == "" {
-		t.Skip("NOT TESTED: it needs the number of events in " + chaosEvents + ", which make chaos-group sets")
-	}
-
-	seed := uint64(time.Now().UnixNano() % 1e6)
-	if os.Getenv(scenario.ChaosSeedEnv) != "" {
-		seed = uint64(scenario.IntFromEnv(t, scenario.ChaosSeedEnv))
-	}
-
+	seed := scenario.ChaosSeed(t, os.Getenv(chaosEvents) != "")
 	versions := etcds.Since("3.4")
 	version := versions[seed%uint64(len(versions))]
 	t.Logf("seed %d (%s): etcd %s", seed, scenario.ChaosSeedEnv, version)
 	g := &groupChaos{hostGroup: newHostGroup(t, version, 3*time.Second), random: rand.New(rand.NewPCG(seed, 0))}
 	events := []func() string{g.scaleOut, g.scaleOut, g.launchFirst, g.terminateFirst, g.terminateFirst, g.scaleIn, g.killAndReplace, g.scaleInByKills, g.rebootOne}
-	for done, total := 0, scenario.IntFromEnv(t, chaosEvents); done < total; {
+	for done, total := 0, scenario.IntFromEnvOr(t, chaosEvents, scenario.ByExtent(8, 30)); done < total; {
 		what := events[g.random.IntN(len(events))]()
 		if what == "" { // this event is not possible at the moment
 			g.runFor(200 * time.Millisecond)

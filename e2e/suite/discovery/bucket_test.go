@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
@@ -24,7 +25,7 @@ func TestBucket(t *testing.T) {
 
 	g.SharedFlags = []string{"--secret-file=" + g.SecretFile, "--discovery=" + s.Token, "--group"}
 	status := func() cluster.Result { return s.Lab.Elastic(append([]string{"status"}, g.SharedFlags...)...) }
-	hosts := s.Lab.Hosts(2, "3.6")
+	hosts := s.Lab.Hosts(2, etcds.Usual())
 
 	s.WantTexts(status(), 75, "has not been bootstrapped: 0 of 2")
 	g.BootAll(scenario.BootstrapReasons, "flags", hosts)

@@ -24,7 +24,6 @@ func TestLiarCrowds(t *testing.T) {
 			for _, s := range of.more {
 				register(st, s.Members[0].Name, s.Members[0].PeerURLs[0])
 			}
-			st.Lab.RaiseCPUShare()
 			fresh := st.Lab.Host("3.6")
 			joins(st, fresh, of, "-cluster-size=5", "-timeout=90s")
 			st.Lab.WaitHealthy(4, append(st.Hosts, fresh)...)

@@ -17,7 +17,7 @@ type growth struct{ version, strategy string }
 // growing returns one version per strategy. "make versions" tests all combinations.
 func growing() (list []growth) {
 	versions := etcds.Since("3.5")
-	for i, strategy := range []string{"prune", "add", "replace"} {
+	for i, strategy := range []string{"prune", "replace", "add"} {
 		for j, version := range versions {
 			if i == j || etcds.All() {
 				list = append(list, growth{version, strategy})

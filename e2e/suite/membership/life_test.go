@@ -15,8 +15,8 @@ import (
 func TestLife(t *testing.T) {
 	slots.Parallel(t)
 	for _, c := range []struct{ version, strategy string }{
-		{"3.6", "replace"}, {"3.6", "prune"}, // which member is removed does not depend on the version
-		{"3.7", "replace"},
+		{"3.7", "replace"}, {"3.7", "prune"}, // which member is removed does not depend on the version
+		{"3.6", "replace"},
 		{"3.5", "replace"},
 		{"3.4", "replace"},
 		{"2.3", "replace"},

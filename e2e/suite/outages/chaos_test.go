@@ -5,7 +5,6 @@ package outages
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -19,15 +18,8 @@ import (
 // TestDoctorChaos injects random faults into random members while each host runs maintain at its own times, and
 // compares doctor's outages with the gaps that the writers saw. It records cases like TestDoctorCauses.
 func TestDoctorChaos(t *testing.T) {
-	if !scenario.IsLongChaosRun() {
-		t.Skip("NOT TESTED: it needs the number of rounds in " + scenario.ChaosRoundsEnv + ", which make chaos-doctor sets")
-	}
-
 	netns.Need(t)
-	first := uint64(time.Now().UnixNano() % 1e6)
-	if os.Getenv(scenario.ChaosSeedEnv) != "" {
-		first = uint64(scenario.IntFromEnv(t, scenario.ChaosSeedEnv))
-	}
+	first := scenario.ChaosSeed(t, scenario.IsLongChaosRun())
 
 	board := newScoreboard(t)
 	t.Cleanup(func() {
@@ -42,7 +34,7 @@ func TestDoctorChaos(t *testing.T) {
 		}
 	})
 
-	for i := range uint64(scenario.IntFromEnv(t, scenario.ChaosRoundsEnv)) {
+	for i := range uint64(scenario.IntFromEnvOr(t, scenario.ChaosRoundsEnv, 10)) {
 		round := planDoctorRound(first + i)
 		name := fmt.Sprintf("chaos_%d_%s", first+i, map[bool]string{true: "log", false: "nolog"}[round.logged])
 		for _, version := range etcds.Some(name, etcds.Since("3.4")...) {

@@ -27,7 +27,7 @@ type offsite struct {
 func TestBackupOutlivesHosts(t *testing.T) {
 	need.Programs(t, "the recipe for backups", "age", "age-keygen", "rclone", "etcdctl")
 	s := scenario.New(t, 3)
-	old := s.Lab.Hosts(1, "3.6")
+	old := s.Lab.Hosts(1, etcds.Usual())
 	o := &offsite{SecretGroup: scenario.NewSecretGroup(s, old), home: t.TempDir()}
 	o.prepare()
 	o.BootAll(scenario.BootstrapReasons, "flags", old, "--new")
@@ -37,7 +37,7 @@ func TestBackupOutlivesHosts(t *testing.T) {
 	o.upload()
 	o.destroy(old)
 
-	same := s.Lab.Hosts(3, "3.6")
+	same := s.Lab.Hosts(3, etcds.Usual())
 	o.SharedFlags[1] = "--hosts=" + same[0].Addr + "," + same[1].Addr + "," + same[2].Addr
 	o.mustRun(o.recipe("To get the newest one back"))
 	o.wantFaultsNamed(same[0])
@@ -54,7 +54,7 @@ func TestBackupOutlivesHosts(t *testing.T) {
 
 	o.destroy(same)
 
-	fresh := s.Lab.Hosts(1, "3.6")
+	fresh := s.Lab.Hosts(1, etcds.Usual())
 	o.SecretGroup = scenario.NewSecretGroup(s, fresh)
 	o.comeBack(fresh, `rclone --config=rclone.conf cat backup:etcd | age -d -i etcd-backup.key | age -a -r `+o.recipient+
 		` | elastic-etcd restore --identity etcd-backup.key -`)

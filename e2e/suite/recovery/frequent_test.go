@@ -222,7 +222,7 @@ func TestFrequentSnapshotYieldsToDefragmentation(t *testing.T) {
 // TestOwnDirectoryIncludesTheBucket: a restore from the host's directory must not lose the writes since the daily snapshot,
 // and must not depend on the bucket either.
 func TestOwnDirectoryIncludesTheBucket(t *testing.T) {
-	s := newBucketBackup(t, 1, "3.6")
+	s := newBucketBackup(t, 1, etcds.Usual())
 	s.env = append(s.env, "ELASTIC_ETCD_SNAPSHOT_BUCKET="+s.url, "ELASTIC_ETCD_SNAPSHOT_EVERY=auto")
 	s.Bootstrap()
 	h := s.Hosts[0]

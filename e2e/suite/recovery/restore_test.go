@@ -33,7 +33,7 @@ func TestRestoredOnOneHost(t *testing.T) {
 	}
 
 	s := scenario.New(t, 3)
-	hosts := s.Lab.Hosts(3, "3.6")
+	hosts := s.Lab.Hosts(3, etcds.Usual())
 	s.Bootstrap(hosts...)
 	noRoomForSnapshot(s, hosts[0])
 	dir, written := savedUnderLoad(s, hosts)

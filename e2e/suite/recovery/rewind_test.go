@@ -57,7 +57,7 @@ func (d sharedDisk) contentOf(file string) []byte {
 
 // TestRestoreAt goes back to before the timeline's key, and before a node joined Patroni.
 func TestRestoreAt(t *testing.T) {
-	host := newDrillHost(t, "3.6")
+	host := newDrillHost(t, etcds.Usual())
 	d, h := sharedDisk{host.Scenario, t.TempDir()}, host.member
 	const node = `{"conn_url":"postgres://db","role":"replica","state":"running","api_url":"http://db:8008","version":"4.0.7"}`
 	h.Put("/service/pg/members/early", node)

@@ -19,7 +19,7 @@ import (
 // TestGroupFromOutside uses a group without logging in to any of its hosts: as a health check, as an operator with the
 // secret and the token, and as an application with its credentials and the token.
 func TestGroupFromOutside(t *testing.T) {
-	s := scenario.NewSecretCluster(t, 3, etcds.Since("3.6")[0])
+	s := scenario.NewSecretCluster(t, 3, etcds.Usual())
 	service := s.Lab.StartDiscovery()
 	token := service.NewToken(2)
 	outside := []string{"--secret-file=" + s.Secret, "--discovery=" + token, "--group"}

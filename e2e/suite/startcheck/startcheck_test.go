@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/preflight"
 )
@@ -162,7 +163,7 @@ func each(t *testing.T, rows map[string]string, run func(t *testing.T, version, 
 	for name, settings := range rows {
 		for _, version := range etcds.Some(name, etcds.Since("3.4")...) {
 			if !strings.HasPrefix(version, "2.") {
-				t.Run(name+"/"+version, func(t *testing.T) { t.Parallel(); run(t, version, settings) })
+				t.Run(name+"/"+version, func(t *testing.T) { slots.Parallel(t); run(t, version, settings) })
 			}
 		}
 	}

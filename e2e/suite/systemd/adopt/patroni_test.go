@@ -79,7 +79,6 @@ func newShapedCluster(t *testing.T, s shape, minor string) *shapedCluster {
 
 	for _, h := range c.hosts {
 		h.install(strings.Join(founders, ","))
-		h.m.RaiseCPUShare() // Patroni demotes its primary if etcd is slow for ten seconds, whatever the cause
 	}
 
 	for _, m := range machines {
@@ -131,7 +130,6 @@ func (c *shapedCluster) etcdctl(m *machine.Machine) string {
 // startPatroni starts a primary beside the first host, with Patroni's default ttl and retry_timeout.
 func (c *shapedCluster) startPatroni() {
 	c.lab.PatroniWrapper = c.first.InNetwork()
-	c.lab.RaiseCPUShare()
 	c.patroni = c.lab.StartPatroniWith(cluster.CurrentPatroni, func(dir string) string {
 		section := "etcd3:\n  hosts:\n"
 		for _, h := range c.hosts {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
@@ -71,7 +72,7 @@ func newOperator(t *testing.T) *group {
 	t.Helper()
 	slots.Parallel(t)
 	need.Programs(t, "a group of hosts", "cloud-init", "age-keygen", "journalctl")
-	g := &group{Fleet: &systemd.Fleet{T: t, Site: machine.New(t, "/"), Elastic: cluster.New(t).Binary()}, minor: "3.6"}
+	g := &group{Fleet: &systemd.Fleet{T: t, Site: machine.New(t, "/"), Elastic: cluster.New(t).Binary()}, minor: etcds.Usual()}
 	g.operator = g.Machine()
 	g.operator.Copy(g.Elastic, "/usr/bin/elastic-etcd")
 	t.Cleanup(g.logJournalsOnFailure)

@@ -24,7 +24,6 @@ func (h *host) wasAdopted() bool { return h.undo != "" }
 // boot returns a new host that has the secret, and no etcd.
 func (l *life) boot() *host {
 	h := &host{Machine: l.BootWithPackage()}
-	h.RaiseCPUShare() // a member that other tests keep from running would count as dead
 	l.booted = append(l.booted, h)
 	l.copyFiles(l.workstation, h, "etcd.secret")
 	return h

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
@@ -14,6 +15,20 @@ import (
 // the adopted hosts and from the new one.
 func TestSystemdShortLife(t *testing.T) {
 	live(t, "flags", 1, "recover", "detach")
+}
+
+// TestSystemdLives divides the steps among the kinds. TestSystemdWholeLife takes each kind through all of them.
+func TestSystemdLives(t *testing.T) {
+	slots.Parallel(t)
+	for kind, story := range map[string][]string{
+		"setup":     {"replace", "detach"},
+		"variables": {"upgrade", "grow", "shrink"},
+		"yaml":      {"lose-disk", "fill", "cut-power", "detach"},
+		"flags":     {"configure", "restart", "restore"},
+		"moved":     {"rotate"},
+	} {
+		t.Run(kind, func(t *testing.T) { live(t, kind, 1, story...) })
+	}
 }
 
 // life is a cluster, its operator and its applications.

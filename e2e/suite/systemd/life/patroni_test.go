@@ -24,7 +24,6 @@ func (l *life) startPatroni() {
 	p := &patroni{lab: cluster.New(l.T)}
 	l.patroni = p
 	p.lab.PatroniWrapper = l.workstation.InNetwork()
-	p.lab.RaiseCPUShare()
 	p.Patroni = p.lab.StartPatroniWith(cluster.CurrentPatroni, func(dir string) string {
 		p.section = l.writePatroniFiles(dir)
 		return p.section

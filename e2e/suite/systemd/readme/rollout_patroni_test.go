@@ -38,18 +38,11 @@ type patroniSite struct {
 // timeout, replaces a host, restarts all members and rotates the secret. No write may be lost, no two members may be down at
 // once, no rolling operation may ask for a pause, and PostgreSQL's primary must keep running.
 //
-// ELASTIC_ETCD_RESTARTS is the number of runs of restart --all, five in "make tour". Without it the test ends after the
-// replacement, in half the time. ELASTIC_ETCD_ENTRIES is the --snapshot-count from 3.5 on. 100000 is the default of 3.5,
-// and takes longer.
+// ELASTIC_ETCD_ENTRIES is the --snapshot-count from 3.5 on. 100000 is the default of 3.5, and takes longer.
 func TestSystemdRolloutsUnderPatroni(t *testing.T) { rolloutsUnderPatroni(t, cluster.CurrentPatroni) }
 
 func rolloutsUnderPatroni(t *testing.T, modules string) {
 	scenario.NeedPatroni(t)
-	restarts, err := strconv.Atoi(cmp.Or(os.Getenv("ELASTIC_ETCD_RESTARTS"), "0"))
-	if err != nil {
-		t.Fatal(err)
-	}
-
 	s := newPatroniSite(t, modules)
 	first := s.hosts[0]
 
@@ -74,15 +67,13 @@ func rolloutsUnderPatroni(t *testing.T, modules string) {
 		}
 	}
 
-	for range restarts {
+	for range scenario.ByExtent(1, 5) {
 		s.rollout(s.hosts[1], "elastic-etcd restart --all", "0")
 		s.wantUnharmed(3)
 	}
 
-	if restarts > 0 {
-		s.rotate()
-		s.wantUnharmed(2 * 3)
-	}
+	s.rotate()
+	s.wantUnharmed(2 * 3)
 
 	if err := s.client.Check(t.TempDir()); err != nil {
 		t.Fatal(err)

@@ -40,7 +40,6 @@ func withFirewalls(t *testing.T) (f *systemd.Fleet, open, guarded *machine.Machi
 
 	f = &systemd.Fleet{T: t, Site: machine.New(t, "/"), Elastic: cluster.New(t).Binary()}
 	open, guarded = f.BootWithIdleTimer(), f.BootWithIdleTimer()
-	guarded.RaiseCPUShare() // firewall-cmd and ufw are Python programs, and setup gives each 20 seconds
 	secret := open.Run("elastic-etcd", "secret", "new")
 	for _, m := range []*machine.Machine{open, guarded} {
 		m.Copy(etcd, systemd.PackagesDir+"/3.6/etcd")
