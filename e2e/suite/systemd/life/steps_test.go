@@ -97,12 +97,20 @@ func (l *life) growToFive() {
 // shrinkToThree removes a running member and a dead one.
 func (l *life) shrinkToThree() {
 	l.follow(l.anyMember(), "docs/members.md", "## Shrink a cluster")
-	l.leave(l.anyMember())
+	left := l.anyMember()
+	l.follow(left, "docs/members.md", "### Remove a running member")
+	l.members = without(l.members, left)
 
 	dead := l.anyMember()
 	name := l.memberOf(dead).Name
 	l.destroy(dead)
 	l.follow(l.anyMember(), "docs/members.md", "### Remove a dead member", "10.0.0.3", name)
+
+	// Patroni still has both hosts in its list. If they vanished at once, its timeouts for them could exceed retry_timeout.
+	if l.kind.hasPatroni {
+		l.awaitPrimary()
+	}
+	l.destroy(left)
 	l.updateApplications()
 }
 

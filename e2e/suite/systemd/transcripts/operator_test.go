@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
@@ -23,6 +24,7 @@ type operator struct {
 	hosts       []*machine.Machine // those whose etcd runs
 	transcripts map[view]*transcript
 	picture     terminal.Stream
+	savedAt     time.Time // of the last frequent snapshot
 }
 
 func newOperator(t *testing.T) *operator {
@@ -139,12 +141,25 @@ func (o *operator) maintain() {
 		systemd.RetryScript(m, saveFrequent)
 		systemd.RetryScript(m, "! systemctl list-jobs | grep elastic-etcd")
 	}
+	o.savedAt = time.Now()
 }
 
 // settle waits until all members are healthy, and have the usual leader.
 func (o *operator) settle() {
 	o.WantVoters(o.hosts...)
 	o.chooseLeader()
+	o.keepWindow()
+}
+
+// keepWindow stands in for the idle timer. After a pause of some minutes, status would rightly show a gap in the snapshots.
+func (o *operator) keepWindow() {
+	if o.savedAt.IsZero() || time.Since(o.savedAt) < 30*time.Second {
+		return
+	}
+	for _, m := range o.hosts {
+		systemd.RetryScript(m, saveFrequent)
+	}
+	o.savedAt = time.Now()
 }
 
 // chooseLeader makes the second host the leader, if it still runs.
