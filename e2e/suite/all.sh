@@ -35,8 +35,8 @@ if has units; then
     if is_weekly; then make -s -C ../.. race || status=1; fi
 fi
 
-# Any other load would cause outages too, so this suite has the machine to itself.
-if has outages; then run_suites outages; fi
+# Any other load would cause outages too, so this suite has the machine to itself. Its faults need etcd's usual runtime.
+if has outages; then GOMAXPROCS='' GOGC='' run_suites outages; fi
 
 if has units; then
     setsid ./background.sh "$timeout" &

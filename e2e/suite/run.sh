@@ -18,7 +18,7 @@ test2json=$(go tool -n test2json)
 export binaries test2json
 
 # With one thread and fewer collections, an etcd needs a fifth less processor time. -test.cpu exempts the tests themselves.
-export GOMAXPROCS=1 GOGC=400
+export GOMAXPROCS="${GOMAXPROCS-1}" GOGC="${GOGC-400}"
 
 # -test.parallel lets every test enter the queue at the start.
 # shellcheck disable=SC2016 # the inner shell expands them, and its $0 is the suite

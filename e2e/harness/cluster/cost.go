@@ -5,14 +5,19 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
+// namedT is a T that belongs to a test.
+type namedT interface {
+	T
+	Name() string
+}
+
 // chargeProcessorTime charges the test's slot, and logs the time of each program, which shows why a test is slow.
-func chargeProcessorTime(t testing.TB, processes []*Process) {
+func chargeProcessorTime(t namedT, processes []*Process) {
 	starts := map[string]int{}
 	used := map[string]time.Duration{}
 	var names []string
@@ -33,5 +38,5 @@ func chargeProcessorTime(t testing.TB, processes []*Process) {
 		parts = append(parts, fmt.Sprintf("%s %.1f s in %d starts", name, used[name].Seconds(), starts[name]))
 	}
 
-	t.Log("processor time:", strings.Join(parts, ", "))
+	t.Logf("processor time: %s", strings.Join(parts, ", "))
 }

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
@@ -76,7 +75,7 @@ func (l *Lab) close() {
 		}
 	}
 
-	if t, isTest := l.t.(testing.TB); isTest { // a script shows its log to people
+	if t, isTest := l.t.(namedT); isTest { // a script shows its log to people
 		chargeProcessorTime(t, processes)
 	}
 

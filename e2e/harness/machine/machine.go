@@ -331,12 +331,7 @@ func (m *Machine) Reboot() {
 
 // Try runs a command on the machine.
 func (m *Machine) Try(argv ...string) (string, error) {
-	cmd := m.inCPUGroup().command(m.command(argv...).Args...)
-	out, err := cmd.CombinedOutput()
-	if state := cmd.ProcessState; state != nil { // the command is outside the cgroup that PowerOff charges
-		slots.Charge(m.site.t, state.UserTime()+state.SystemTime())
-	}
-
+	out, err := slots.CombinedOutput(m.site.t, m.inCPUGroup().command(m.command(argv...).Args...))
 	if err != nil {
 		err = fmt.Errorf("%s: %s: %w: %s", m.Name, strings.Join(argv, " "), err, out)
 	}

@@ -20,7 +20,7 @@ type Cost struct {
 }
 
 // usualCost applies to a test that is new, or too short to be recorded.
-var usualCost = Cost{Seconds: 10, Load: 15}
+var usualCost = Cost{Seconds: 10, Load: 12}
 
 // minLoad limits the number of tests that only wait, because they still need memory.
 const minLoad = 5

@@ -18,7 +18,7 @@ import (
 const LoadEnv = "ELASTIC_ETCD_TEST_LOAD"
 
 // usualLoad leaves room for the peaks of a test, and for the test programs themselves, whose time is not recorded.
-const usualLoad = "80"
+const usualLoad = "90"
 
 const pollInterval = 100 * time.Millisecond
 

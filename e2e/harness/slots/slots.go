@@ -8,9 +8,11 @@ package slots
 import (
 	"fmt"
 	"iter"
+	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -60,13 +62,24 @@ func Parallel(t *testing.T) {
 }
 
 // Charge adds the processor time of a test's programs to the slot in which the test runs.
-func Charge(t testing.TB, used time.Duration) {
+func Charge(t interface{ Name() string }, used time.Duration) {
 	for name := range withParents(t.Name()) {
 		if s, ok := held.Load(name); ok {
 			s.(*slot).processorTime.Add(int64(used))
 			return
 		}
 	}
+}
+
+// CombinedOutput is like cmd.CombinedOutput, for an expensive program. It charges the test's slot, and gives the program
+// its own session, so that it does not compete for the share of the processors that the test programs have.
+func CombinedOutput(t testing.TB, cmd *exec.Cmd) ([]byte, error) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	out, err := cmd.CombinedOutput()
+	if state := cmd.ProcessState; state != nil {
+		Charge(t, state.UserTime()+state.SystemTime())
+	}
+	return out, err
 }
 
 func release(test string) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
 // PutFile writes a file on a running machine.
@@ -105,7 +106,7 @@ func (f *Fleet) ShellWithoutChange(m *machine.Machine, line, code string, parts 
 // RunLocal runs a program on the machine that runs the tests. It must succeed.
 func (f *Fleet) RunLocal(name string, args ...string) {
 	f.Helper()
-	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
+	if out, err := slots.CombinedOutput(f.T, exec.Command(name, args...)); err != nil {
 		f.Fatalf("%s %q: %v: %s", name, args, err, out)
 	}
 }

@@ -71,12 +71,20 @@ func walkTogether(t *testing.T, version string, walks []simulator.Walk) {
 func walkInTime(t *testing.T, log *strings.Builder, version string, walk simulator.Walk) error {
 	for range 10 {
 		late := false
-		if err := cluster.Script(t.Context(), log, func(s cluster.T) { late = newReplay(s, version).walk(walk) }); err != nil || !late {
+		if err := cluster.Script(t.Context(), log, func(s cluster.T) { late = newReplay(scriptOfTest{s, t}, version).walk(walk) }); err != nil || !late {
 			return err
 		}
 	}
 	return fmt.Errorf("to line %d: the machine was too slow ten times", lastLine(walk))
 }
+
+// scriptOfTest lets the Lab of a script charge the slot of a test.
+type scriptOfTest struct {
+	cluster.T
+	test *testing.T
+}
+
+func (s scriptOfTest) Name() string { return s.test.Name() }
 
 func lastLines(walks []simulator.Walk) string {
 	lines := make([]string, len(walks))

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
@@ -179,7 +180,7 @@ func TestGroupPowerCycles(t *testing.T) {
 	g.bootstrap()
 	hosts := slices.Clone(g.hosts)
 	shuffle := func() { rand.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] }) }
-	for round := range 5 {
+	for round := range scenario.ByExtent(2, 5) {
 		if shuffle(); round%2 == 0 {
 			g.terminate(hosts...)
 		} else {

@@ -11,12 +11,12 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
 // TestSystemdInventory lets the role bootstrap a cluster from its inventory and a secret. A wiped host must not
-// bootstrap a second cluster while the other host is unreachable. Plays are slow, so the other cases run only in "make
-// tour".
+// bootstrap a second cluster while the other host is unreachable.
 func TestSystemdInventory(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := systemd.NewFleet(t, "/")
@@ -67,7 +67,7 @@ func (inv inventory) play(succeeds bool, args ...string) string {
 		"-e", `{"elastic_etcd_packages": [], "elastic_etcd_settings": {"ELASTIC_ETCD_DEAD_AFTER": "2s"}}`}, args...)...)
 	cmd.Env = append(os.Environ(), "ANSIBLE_HOME="+dir, "ANSIBLE_PIPELINING=1", "ANSIBLE_SSH_TRANSFER_METHOD=piped", "ANSIBLE_GATHER_SUBSET=!all,!min,distribution",
 		"ANSIBLE_DISPLAY_SKIPPED_HOSTS=no", "ANSIBLE_INTERNAL_POLL_INTERVAL=0.02", "LC_ALL=C.UTF-8")
-	out, err := cmd.CombinedOutput()
+	out, err := slots.CombinedOutput(inv.T, cmd)
 	if (err == nil) != succeeds {
 		inv.Fatalf("ansible-playbook %s: %v\n%s", args, err, out)
 	}

@@ -91,7 +91,7 @@ func TestInventoryOnRHEL(t *testing.T) {
 
 	t.Log(inv.play(true, withVersion("3.6", always...)...))
 	f.WantEtcdProgram(m, systemd.PackagesDir+"/3.6/etcd")
-	f.Shell(m, "ls /var/backups/etcd", "2")
+	f.Shell(m, "ls /var/backups/etcd/*.db", "2")
 
 	release, err := etcds.Full("3.7")
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
@@ -104,6 +105,7 @@ var siteDir = sync.OnceValues(func() (string, error) {
 		$make -o release extensions URL=http://packages.example.org/extensions
 		gpgconf --kill all
 		cp -r "$0" "$DIST/debian" && cd "$DIST/debian" && apt-ftparchive packages . >Packages`, filepath.Join(cache, "../rootfs/trixie/var/cache/packages"))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // as in slots.CombinedOutput
 	cmd.Dir = repo.Path(".")
 	cmd.Env = append(cmd.Environ(), "DIST="+dir+"/dist", "GNUPGHOME="+dir+"/gnupg", "VERSION="+systemd.PackageVersion,
 		"PACK=amd64", "MINORS="+siteMinors, "ETCD_OVERLAY="+overlay, "ARCHES=amd64", "LEVEL=1", "ETCD="+filepath.Dir(etcd)) // the tests need no more

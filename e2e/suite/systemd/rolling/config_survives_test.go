@@ -85,7 +85,7 @@ func TestSystemdConfigSurvivesAllHosts(t *testing.T) {
 		}
 		f.Shell(fresh, "journalctl -u etcd -u elastic-etcd | grep 'elastic-etcd.*: saved /var/backups/etcd/'", "0", ".db.age")
 		f.Shell(fresh, "find /var/backups/etcd -name '*.db' -o -name '*.zst' | grep .", "1")
-		timerEvery(fresh, "3s")
+		timerEvery(fresh, "10s")
 		hosts[i] = fresh
 	}
 

@@ -27,7 +27,7 @@ func configuredHosts(f *systemd.Fleet, n int) []*machine.Machine {
 	f.Helper()
 	hosts := rolloutHosts(f, n)
 	for _, m := range hosts {
-		timerEvery(m, "3s")
+		timerEvery(m, "10s")
 	}
 	return hosts
 }
@@ -186,7 +186,7 @@ func TestSystemdConfigReachesNewHosts(t *testing.T) {
 	})
 
 	timerEvery(first, "1d")
-	first.Shell("systemctl stop elastic-etcd-maintain.service")
+	first.Shell("systemctl stop " + wakeService + " elastic-etcd-maintain.service")
 	f.Shell(later, "rm keys; elastic-etcd setup --cluster-size 2"+access, "0")
 	wantRunning(f, "ETCD_QUOTA_BACKEND_BYTES", "3000000000", later)
 	f.Shell(later, "grep -c . /var/lib/elastic-etcd/etcd.service.settings-credentials", "0", "3")

@@ -63,7 +63,7 @@ func hostsOfThisRoot(t *testing.T, n int) (f *systemd.Fleet, hosts []*machine.Ma
 	for _, m := range hosts {
 		f.AddEtcdPackages(m, "3.5")
 		systemd.PutFile(m, "/root/etcd.secret", secret)
-		timerEvery(m, "3s")
+		timerEvery(m, "10s")
 		f.Shell(m, "chmod 600 etcd.secret; elastic-etcd setup --secret-file etcd.secret --new --no-block --auth=no --dead-after 2s --hosts "+strings.Join(addresses, ","), "0")
 	}
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
@@ -21,11 +22,15 @@ func TestOperationsInterrupted(t *testing.T) {
 	}
 
 	waitAllHealthy(r.hosts[0])
-	for _, signal := range []string{"SIGHUP", "SIGKILL"} {
-		for _, step := range []struct {
+	for i, signal := range []string{"SIGHUP", "SIGKILL"} {
+		for j, step := range []struct {
 			end      func(signal string)
 			restarts int
 		}{{r.endBeforeAllAnswer, 0}, {r.endBehindLock, 0}, {r.endAfterHostMayProceed, 0}, {r.endWhileEtcdIsDown, 1}} {
+			if j%2 != i && !etcds.All() { // only the weekly run gives each step both signals
+				continue
+			}
+
 			before := etcdRuns(r.hosts)
 			step.end(signal)
 			r.wantRestarted(before, step.restarts)
