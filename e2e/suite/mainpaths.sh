@@ -5,6 +5,7 @@ set -u
 cd "$(dirname "$0")" || exit
 
 status=0
-go -C ../.. test -json -vet=off ./... || status=1
+# Many unit tests mostly wait, and the linker of each package spends much of its time on collections.
+GOGC=400 go -C ../.. test -p $((2 * $(nproc))) -json -vet=off ./... || status=1
 ./listed.sh linked mainpaths.txt || status=1
 exit $status
