@@ -79,7 +79,10 @@ func TestFrequentSnapshotsFollowChanges(t *testing.T) {
 				})
 			}
 
-			tick("never been written to", "--group", "--discovery="+s.Token)
+			// This host has no configured client URL, and etcd serves a moment before the published one is on its disk.
+			tickUntil(t, s.Lab, "never been written to", []string{tickNoQuorum, "none of its client URLs is known"}, func() cluster.Result {
+				return run("snapshot", "save", "--frequent", "--run=/bin/false", "--group", "--discovery="+s.Token)
+			})
 			tick(tickSaved)
 			s.WantTexts(run("maintain"), 0)
 			h.Put("/app/key", "value")
