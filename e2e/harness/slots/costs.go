@@ -29,7 +29,7 @@ const minLoad = 5
 type Costs map[string]Cost
 
 const costsHeader = `# What the longer end-to-end tests need: suite, test, seconds, and percent of one processor. The queue of harness/slots
-# orders and weighs them by it. To update it, copy bin/costs.txt here after ".ci/run all".
+# orders and weighs them by it. To update it, copy lines from bin/costs.txt after ".ci/run all".
 `
 
 // String returns the costs in the format of suite/costs.txt.

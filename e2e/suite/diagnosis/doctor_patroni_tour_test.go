@@ -10,11 +10,13 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
 // TestTourFailsafe shows that the remedy of TestDoctorPatroni works: the primary accepts writes throughout a disk stall
 // that lasts longer than three of Patroni's attempts.
 func TestTourFailsafe(t *testing.T) {
+	slots.Parallel(t)
 	for release, modules := range map[string]string{"current": cluster.CurrentPatroni, "old": cluster.OldPatroni3} {
 		for _, version := range etcds.Some(t.Name()+release, etcds.Since("3.5")...) {
 			t.Run(release+"_"+version, func(t *testing.T) {

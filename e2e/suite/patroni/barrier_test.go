@@ -11,12 +11,14 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // TestBarrierLastsAsLongAsAlarm clears the alarm like a recover that is killed right afterwards.
 func TestBarrierLastsAsLongAsAlarm(t *testing.T) {
+	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			s := &site{Scenario: scenario.New(t, 3)}

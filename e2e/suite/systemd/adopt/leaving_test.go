@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
@@ -76,6 +77,7 @@ func TestSystemdUndoAdoption(t *testing.T) {
 // TestSystemdGoingBack follows the manual's steps for a build that does not know the cluster's settings. It goes back to the
 // binary in ELASTIC_ETCD_OLDER_BINARY if that is set. In any case, it deletes the files that such a build ignores.
 func TestSystemdGoingBack(t *testing.T) {
+	slots.Parallel(t)
 	const manual = "docs/reference/upgrade-elastic-etcd.md"
 	const inherited = `{"settings":{"ELASTIC_ETCD_DEFRAG":"no","ETCD_METRICS":"extensive"},"listeners":{"metrics":{"port":2381,"loopback":true}}}`
 	for name, hasYAML := range map[string]bool{"variables": false, "YAML": true} {

@@ -8,11 +8,13 @@ import (
 
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
 // TestOperationsFromSetup runs the procedures of the manual's second part on the cluster that the README creates.
 func TestOperationsFromSetup(t *testing.T) {
+	slots.Parallel(t)
 	for name, job := range map[string]func(*systemd.ReadmeFleet, []*machine.Machine){
 		"spare":   handOverToSpare,
 		"restore": restoreElsewhere,

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
 // TestOperationsInitialMemberMinors bootstraps a cluster of hosts whose newest etcd packages are two minor versions
 // apart.
 func TestOperationsInitialMemberMinors(t *testing.T) {
+	slots.Parallel(t)
 	bootstrap := func(f *systemd.Fleet) (hosts []*machine.Machine, setup string) {
 		secret := newSecretText(f)
 		hosts = []*machine.Machine{withMinors(f, secret, "3.5"), withMinors(f, secret, "3.5", "3.7"), withMinors(f, secret, "3.6", "3.7")}

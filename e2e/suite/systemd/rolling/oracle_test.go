@@ -72,6 +72,7 @@ echo $result`
 // TestRestartAgreesWithEtcd gives the flags of etcd --help good and mistyped values. restart must refuse each value
 // on which a real etcd exits, and none with which it serves.
 func TestRestartAgreesWithEtcd(t *testing.T) {
+	slots.Parallel(t)
 	tried := regexp.MustCompile(cmp.Or(os.Getenv(flagsEnv), sampledFlags))
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {

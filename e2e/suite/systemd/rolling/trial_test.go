@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
@@ -23,6 +24,7 @@ const (
 
 // TestTrialStart gives the settings to one member in each way that etcd takes them.
 func TestTrialStart(t *testing.T) {
+	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			f, m := singleHost(t, version, "ETCD_LOGGER=zap\n")
