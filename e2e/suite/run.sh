@@ -12,12 +12,8 @@ shift
 binaries=$(mktemp -d)
 trap 'rm -rf "$binaries"' EXIT
 trap 'exit 1' INT TERM
-
-# In a workspace, the product is a main module, as it is for "make build". As a dependency, it would be compiled again.
-root=$(cd ../.. && pwd)
-GOWORK=$binaries/go.work go work init "$root" "$root/e2e"
 # shellcheck disable=SC2046 # one argument for each suite
-GOWORK=$binaries/go.work GOGC=400 go test -c -vet=off -ldflags='-s -w' -tags="grpcnotrace,${TAGS:-}" -o "$binaries/" $(echo "$suites" | sed 's,^,./,')
+go test -c -vet=off -ldflags='-s -w' -tags="grpcnotrace,${TAGS:-}" -o "$binaries/" $(echo "$suites" | sed 's,^,./,')
 test2json=$(go tool -n test2json)
 export binaries test2json
 
