@@ -38,9 +38,10 @@ func narrow(text string) string {
 	const width = 80
 	var b strings.Builder
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSuffix(line, "\n"); len(line) > width {
-			line = strings.TrimRight(line[:width-4], " ")
-			line = line[:strings.LastIndex(line, "  ")] + "  ..."
+		line = strings.TrimSuffix(line, "\n")
+		fitting := strings.TrimRight(line[:min(len(line), width-4)], " ")
+		if gap := strings.LastIndex(fitting, "  "); len(line) > width && gap > 0 {
+			line = line[:gap] + "  ..."
 		}
 		b.WriteString(line + "\n")
 	}
