@@ -78,7 +78,11 @@ func (a *analyzer) stalledWithLeader(leader Span, stall interval) (found []inter
 		elected := filter.Keep(peer.Events, func(l Line) bool { return l.Topic == LoggedLeader })
 		noticed := slices.ContainsFunc(peer.Events, func(l Line) bool { return l.Took == 0 && noticedIn.Touches(moment(l.Time)) })
 		covered := reported && !peer.StillHung && peer.overlap(noticedIn).Length() == noticedIn.Length() && len(elected) >= peer.LeaderChanges
-		if covered && !noticed && stall.length > 3*leader.electionTimeout() {
+		// A starved leader may not know yet that it has been replaced.
+		electedEarlier := len(elected) > 0 && elected[len(elected)-1].Time.Before(noticedIn.From)
+		followedAnother := electedEarlier && peer.NextLeader != leader.Member
+		expectedHeartbeats := covered && !followedAnother
+		if expectedHeartbeats && !noticed && stall.length > 3*leader.electionTimeout() {
 			stall.member = id
 			stall.state = failed
 			found = append(found, stall)

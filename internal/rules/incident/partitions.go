@@ -84,11 +84,8 @@ func (e *episode) lostLinks(own Span) (peers []joiner.ID, evidence string) {
 		})
 	}
 
-	// A host whose network interface is down sends no packets, just like a paused machine. The difference is that its
-	// etcd is running, and drops its connections to all peers before they drop theirs.
-	waiting := e.membersWhere(own.Member, func(s Span) bool { return s.hasUnackedPackets() && s.MissedKeepalives > 0 && len(s.Lost) == 0 })
 	switch {
-	case own.lostAllPeers() && len(waiting) > 0 && len(waiting) == len(e.views)-1:
+	case e.hadInterfaceDown(own):
 		return own.Peers, "its etcd was running but could not connect to any peer, and the peers' packets to it got no answer"
 	case e.lostLeaderBehindPartition(own):
 		return peersWhere(func(peer Span, reported bool, id joiner.ID) bool {
@@ -109,6 +106,27 @@ func (e *episode) lostLinks(own Span) (peers []joiner.ID, evidence string) {
 		confirmedByKernels := bothUnanswered && noticedByEtcd
 		return confirmedByThird || confirmedByKernels
 	}), "both members were running, but did not receive each other's replies"
+}
+
+// hadInterfaceDown reports whether the network interface of a member's host was down. Such a host sends no packets,
+// just like a paused machine. The difference is that its etcd keeps running.
+func (e *episode) hadInterfaceDown(own Span) bool {
+	waiting := e.membersWhere(own.Member, func(s Span) bool { return s.hasUnackedPackets() && s.MissedKeepalives > 0 })
+	if !own.lostAllPeers() || len(waiting) == 0 || len(waiting) < len(e.views)-1 {
+		return false
+	}
+
+	// Without a read timeout, only a running etcd drops its connections before the peers drop theirs.
+	if len(e.membersWhere(own.Member, func(s Span) bool { return len(s.Lost) > 0 })) == 0 {
+		return true
+	}
+
+	// With one, all connections are dropped in both cases. But a paused follower does not miss its leader, and a paused
+	// leader is late with its heartbeats.
+	missedLeader := !own.wasLeader() && own.lostItsLeader() && !own.sawElection()
+	steppedDownInTime := own.wasLeader() && own.lostItsLeader() && own.LateHeartbeats == 0
+	keptRunning := e.ranWithoutLeader(own.Member, longStall) || missedLeader || steppedDownInTime
+	return keptRunning && !own.hasUnackedPackets() && e.separatedAlone(own.Member)
 }
 
 // lostLeaderBehindPartition reports whether a partition made a member lose its leader or its leadership. Unacknowledged

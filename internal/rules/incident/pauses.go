@@ -20,6 +20,9 @@ func (a *analyzer) findPauses(e *episode, silent map[joiner.ID]time.Duration) {
 		case e.absent[id] != nil:
 		case own.Stopped || kernelSawPause:
 			evidence[id] = nil
+		case silent[id] == 0 && e.wasDroppedWhileStarved(id):
+			silent[id] = own.Starved.longest()
+			evidence[id] = nil
 		case silent[id] > 0 && e.fitsPause(id, silent):
 			if found := e.pauseEvidence(id, silent[id]); found != "" {
 				evidence[id] = []string{found}
@@ -48,6 +51,14 @@ func (a *analyzer) findPauses(e *episode, silent map[joiner.ID]time.Duration) {
 		f.Evidence = append(f.Evidence, evidence[id]...)
 		f.quoteLog(e.views[id], LoggedHeartbeat)
 	}
+}
+
+// wasDroppedWhileStarved reports whether peers with a read timeout closed their connections to a member that hardly
+// ran. Such a member may still send enough keepalives for none to be missed.
+func (e *episode) wasDroppedWhileStarved(id joiner.ID) bool {
+	droppedBy := e.membersWhere(id, func(s Span) bool { return s.lostConnectionTo(id) })
+	networkWorked := len(e.membersWhere(0, Span.hasUnackedPackets)) == 0
+	return e.views[id].isStarved() && len(droppedBy) > 0 && networkWorked
 }
 
 // overlookedLeaderLoss returns for how long a follower kept its leader, although that leader's log shows that it had
