@@ -22,7 +22,7 @@ func processorsAreSaturated() bool {
 }
 
 // processorTicks returns zeros if it cannot read proc_stat(5). Work with a lowered priority gives way to the tests, so
-// it does not count as busy.
+// it is treated as idle.
 func processorTicks() (busy, all float64) {
 	stat, _ := os.ReadFile("/proc/stat")
 	var user, nice, system, idle, iowait, irq, softirq, steal float64

@@ -85,7 +85,7 @@ func TestWhatFits(t *testing.T) {
 func TestCrashFreesItsTickets(t *testing.T) {
 	q := newTestQueue(t, 100)
 	start(t, q, 100).unlock()
-	first, err := createTicket(q.waiting, "0")
+	first, err := createTicket(q.waiting, "000000-")
 	if err != nil {
 		t.Fatal(err)
 	}

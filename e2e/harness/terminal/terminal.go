@@ -3,9 +3,11 @@ package terminal
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -19,6 +21,8 @@ const (
 	rows = 40
 	// question is how a command asks for consent.
 	question = "[y/N] "
+	// endOfOutput follows a command's output, because the kernel may report a hangup before it has delivered all of it.
+	endOfOutput = "\x00end of output"
 )
 
 // Stream is everything that was written to a terminal, including control sequences.
@@ -26,38 +30,60 @@ type Stream string
 
 // Run runs cmd on a terminal of this width, and answers each question with yes. The exit status is in cmd.ProcessState.
 func Run(cmd *exec.Cmd, columns int) (Stream, error) {
-	tty, err := pty.StartWithSize(cmd, &pty.Winsize{Rows: rows, Cols: uint16(columns)})
+	window, tty, err := pty.Open()
 	if err != nil {
-		return "", fmt.Errorf("start %s on a terminal: %w", cmd, err)
+		return "", fmt.Errorf("open a terminal: %w", err)
 	}
+	defer window.Close()
 	defer tty.Close()
 
-	person := operator{keyboard: tty}
-	_, readErr := io.Copy(&person, tty)
-	if errors.Is(readErr, syscall.EIO) { // Linux reports a hangup in this way
-		readErr = nil
+	if err := pty.Setsize(window, &pty.Winsize{Rows: rows, Cols: uint16(columns)}); err != nil {
+		return "", err
 	}
 
-	waitErr := cmd.Wait()
-	if _, hasExited := errors.AsType[*exec.ExitError](waitErr); hasExited {
-		waitErr = nil
-	}
+	attach(cmd, tty)
+	ended := make(chan error, 1)
+	go func() {
+		err := cmd.Run()
+		if _, hasExited := errors.AsType[*exec.ExitError](err); hasExited {
+			err = nil
+		}
+		_, writeErr := tty.WriteString(endOfOutput)
+		ended <- errors.Join(err, writeErr)
+	}()
 
-	return Stream(person.seen), errors.Join(readErr, waitErr)
+	seen, readErr := readAndAgree(window)
+	return seen, errors.Join(readErr, <-ended)
 }
 
-// operator reads the output of a command, and agrees to everything.
-type operator struct {
-	keyboard io.Writer
-	seen     []byte
+// attach makes tty the controlling terminal of cmd, and connects the streams that are not redirected.
+func attach(cmd *exec.Cmd, tty *os.File) {
+	cmd.Stdin = cmp.Or[io.Reader](cmd.Stdin, tty)
+	cmd.Stdout = cmp.Or[io.Writer](cmd.Stdout, tty)
+	cmd.Stderr = cmp.Or[io.Writer](cmd.Stderr, tty)
+
+	cmd.SysProcAttr = cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
+	cmd.SysProcAttr.Setsid = true
+	cmd.SysProcAttr.Setctty = true
 }
 
-func (o *operator) Write(text []byte) (n int, err error) {
-	o.seen = append(o.seen, text...)
-	if bytes.HasSuffix(o.seen, []byte(question)) {
-		_, err = io.WriteString(o.keyboard, "y\n")
+// readAndAgree reads the output of a command, and answers each question with yes.
+func readAndAgree(window io.ReadWriter) (Stream, error) {
+	var seen []byte
+	chunk := make([]byte, 32<<10)
+	for {
+		n, err := window.Read(chunk)
+		seen = append(seen, chunk[:n]...)
+		if output, _, isComplete := bytes.Cut(seen, []byte(endOfOutput)); isComplete || err != nil {
+			return Stream(output), err
+		}
+
+		if bytes.HasSuffix(seen, []byte(question)) {
+			if _, err := io.WriteString(window, "y\n"); err != nil {
+				return Stream(seen), err
+			}
+		}
 	}
-	return len(text), err
 }
 
 // Lines returns every line that was ever shown, including progress that has been overwritten since.

@@ -105,9 +105,29 @@ func (term *Terminal) HangUp() {
 
 // Received closes File, and returns all that was written to it, including control sequences.
 func (term *Terminal) Received() string {
-	term.File.Close()
-	<-term.drained
-	return strings.ReplaceAll(term.received.String(), "\r\n", "\n")
+	term.t.Helper()
+
+	// The kernel may report the end of a closed terminal before it has delivered the last output.
+	const endOfOutput = "\x00end of output"
+	_, err := term.File.WriteString(endOfOutput)
+	term.must(err)
+	defer term.File.Close()
+
+	for start := time.Now(); ; time.Sleep(time.Millisecond) {
+		text, isComplete := strings.CutSuffix(term.raw(), endOfOutput)
+		if isComplete {
+			return strings.ReplaceAll(text, "\r\n", "\n")
+		}
+		if time.Since(start) > patience {
+			term.t.Fatalf("the terminal has received only %q", text)
+		}
+	}
+}
+
+func (term *Terminal) raw() string {
+	term.mu.Lock()
+	defer term.mu.Unlock()
+	return term.received.String()
 }
 
 // Await waits until the screen has exactly these lines. A * stands for any text within a line.
