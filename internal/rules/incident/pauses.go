@@ -21,7 +21,6 @@ func (a *analyzer) findPauses(e *episode, silent map[joiner.ID]time.Duration) {
 		case own.Stopped || kernelSawPause:
 			evidence[id] = nil
 		case silent[id] == 0 && e.wasDroppedWhileStarved(id):
-			silent[id] = own.Starved.longest()
 			evidence[id] = nil
 		case silent[id] > 0 && e.fitsPause(id, silent):
 			if found := e.pauseEvidence(id, silent[id]); found != "" {
@@ -47,6 +46,9 @@ func (a *analyzer) findPauses(e *episode, silent map[joiner.ID]time.Duration) {
 			silent[id] = 0 // the duration is unknown, because another fault added to the missed keepalives
 		}
 		f := a.addSilence(e, id, silent[id])
+		if silent[id] == 0 && e.wasDroppedWhileStarved(id) {
+			f.setLength(own.Starved.longest())
+		}
 		f.concludePause(e.views[id])
 		f.Evidence = append(f.Evidence, evidence[id]...)
 		f.quoteLog(e.views[id], LoggedHeartbeat)
