@@ -34,7 +34,7 @@ func doctorCommand(a *app) *cli.Command {
 		Description: `First lists the outages, in which etcd accepted no writes, and Patroni's failovers. Each outage
 is shown with its time, duration and cause, and with what to do about it. Then it lists the
 problems that caused no outage, planned events, and the current risks. It changes nothing, and
-finishes within five seconds.
+finishes within five seconds, or eight if the members are slow.
 
 The history is recorded by elastic-etcd maintain, which elastic-etcd-maintain.timer runs on
 every host once a minute. Without a quorum, doctor can read only this host's history.
@@ -75,6 +75,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer disconnect()
 
+	h.Settings.Patient = true
 	run := doctor.Command{Since: since, Until: until, Host: cmd.describeHost(ctx, c, t), Proxy: risk.ReadProxy(h.Settings, t)}
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err

@@ -44,7 +44,10 @@ EXAMPLE:
 }
 
 func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
-	h, _, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) { s.Policy.Consents = cmd.yes }))
+	h, _, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
+		s.Policy.Consents = cmd.yes
+		s.Rejoins = true
+	}))
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ EXIT STATUS:
     3   one more failed voter would cost the quorum, which is always so with one or two voters
         (--can-stop: this host's etcd must not stop now)
     6   this host has no etcd data and no discovery source
-   75   there is no quorum
+   75   there is no quorum, or it has not answered in time
    78   the data directory belongs to another cluster, or the cluster denies access`,
 		Flags: []cli.Flag{
 			a.flags.format(),
@@ -70,6 +70,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	defer h.Close()
 
+	h.Settings.Patient = true
 	cmd.term.announce("asking the members")
 	showWarnings := logging.Postpone(h.Reporter.Log)
 	defer showWarnings()

@@ -41,15 +41,15 @@ func (c *conns) withProbeTimeout(ctx context.Context) (context.Context, context.
 		return c.withFixedProbeTimeout(ctx)
 	}
 
-	ctx, cancel := context.WithTimeoutCause(ctx, c.probeTimeout+loginTimeout,
+	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout()+loginTimeout,
 		fmt.Errorf("the login took more than %s: the member is overloaded, or its --bcrypt-cost is too high", loginTimeout))
 	ctx, expire := context.WithCancelCause(ctx)
 	t := &probeTimer{
 		outer:      probeTimerOf(ctx),
-		limit:      c.probeTimeout,
+		limit:      c.timeout(),
 		slowLogins: &c.slowLogins,
 		start:      time.Now(),
-		timer:      time.AfterFunc(c.probeTimeout, func() { expire(c.errProbeTimeout()) }),
+		timer:      time.AfterFunc(c.timeout(), func() { expire(c.errProbeTimeout()) }),
 	}
 	return context.WithValue(ctx, probeTimerKey{}, t), func() {
 		t.timer.Stop()

@@ -28,6 +28,7 @@ type conns struct {
 	credentials  Credentials
 	password     *passwordGuard
 	probeTimeout time.Duration
+	slowTimeout  atomic.Int64 // see Where.SlowTimeout
 	slowLogins   atomic.Int64 // grows whenever logins have prolonged a request considerably
 }
 
@@ -72,12 +73,17 @@ func newConns(cfg Config, password *passwordGuard) (*conns, error) {
 	return c, nil
 }
 
+// timeout returns how long to wait for the answer of a server.
+func (c *conns) timeout() time.Duration {
+	return max(c.probeTimeout, time.Duration(c.slowTimeout.Load()))
+}
+
 func (c *conns) withFixedProbeTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, c.probeTimeout, c.errProbeTimeout())
+	return context.WithTimeoutCause(ctx, c.timeout(), c.errProbeTimeout())
 }
 
 func (c *conns) errProbeTimeout() error {
-	return fmt.Errorf("no complete answer within %s", c.probeTimeout)
+	return fmt.Errorf("no complete answer within %s", c.timeout())
 }
 
 func withTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {

@@ -77,6 +77,13 @@ func (d *dialedIPs) recordIP(address string, to net.Addr) {
 	d.ipOf[address] = ip
 }
 
+// hasConnected reports whether a port has accepted any connection.
+func (d *dialedIPs) hasConnected(c endpoint) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.ipOf[c.address()] != ""
+}
+
 // ip returns the IP address to which the host name in a URL last resolved. It returns "" if the URL has no
 // host name or was never dialed.
 func (d *dialedIPs) ip(raw string) string {

@@ -66,7 +66,7 @@ func (s *store) do(ctx context.Context, what string, request func(context.Contex
 		return fmt.Errorf("%s: %w", what, err)
 	}
 
-	err = s.try(ctx, at, s.conns.probeTimeout, request)
+	err = s.try(ctx, at, s.conns.timeout(), request)
 	if retryMayHelp := err != nil && !errors.Is(err, ErrLeaseGone) && ctx.Err() == nil; retryMayHelp {
 		if other, findErr := s.router.quorumMember(ctx, s.cluster, at.member); findErr == nil {
 			s.fallback.Store(&other)

@@ -62,6 +62,14 @@ type Where struct {
 	// Resumes is true if the caller only needs to know whether etcd may start with this host's existing
 	// data.
 	Resumes bool
+	// OnlyMembers is true if the caller looks for no rival of this host's cluster. Once a quorum has confirmed the members,
+	// Look then does not wait for a silent address that belongs to none of them.
+	OnlyMembers bool
+	// RecordsMembers is true if this host keeps the addresses in Known when it archives its data.
+	RecordsMembers bool
+	// SlowTimeout, if set, replaces the ProbeTimeout for servers that have accepted a connection. The wait ends as soon as
+	// a quorum answers. If the quorum has needed that time, all later requests get it too.
+	SlowTimeout time.Duration
 	// Discovery has the initial members that are registered at this host's discovery token.
 	Discovery joiner.Discovery
 	// SuccessionKeys verify that a cluster was restored from the one that the discovery token bootstrapped,
@@ -83,6 +91,21 @@ type Where struct {
 // Look in which an address times out takes about one ProbeTimeout. Look changes nothing in a cluster,
 // except that it adds one empty entry to the raft log, to see which members replicate it.
 func (a *API) Look(ctx context.Context, where Where) Snapshot {
+	if where.SlowTimeout == 0 {
+		return a.look(ctx, where)
+	}
+
+	start := time.Now()
+	a.conns.slowTimeout.Store(int64(where.SlowTimeout))
+	s := a.look(ctx, where)
+	if hasHelped := len(s.Clusters) > 0 && time.Since(start) > a.conns.probeTimeout; !hasHelped {
+		a.conns.slowTimeout.Store(0)
+	}
+
+	return s
+}
+
+func (a *API) look(ctx context.Context, where Where) Snapshot {
 	if where.Plain {
 		a.addrs.allowPlainHTTP.Store(true)
 	}
@@ -97,14 +120,14 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	hasOldResults := prolonged && len(p.findings.acceptedLists) > 0
 	if hasOldResults && !where.repeated { // the connections now have their tokens
 		where.repeated = true
-		return a.Look(ctx, where)
+		return a.look(ctx, where)
 	}
 
 	search := p.markerSearch()
 	answers := search.answersWithKnownMembers(ctx)
 	if p.findings.sourcesOutdated(answers[len(p.findings.answers):]) {
 		where.outdated = true
-		return a.Look(ctx, where)
+		return a.look(ctx, where)
 	}
 
 	rb := &resultBuilder{

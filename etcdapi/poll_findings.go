@@ -1,7 +1,9 @@
 package etcdapi
 
 import (
+	"errors"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -140,6 +142,14 @@ func (f *findings) answerFrom(cluster joiner.ID, m joiner.Member) (first *answer
 	return first
 }
 
+// hasHeardFromHostOf reports whether a client port of a member has answered, or has refused the connection.
+func (f *findings) hasHeardFromHostOf(m joiner.Member) bool {
+	return slices.ContainsFunc(f.answers, func(ans answer) bool {
+		hasResponded := ans.member == m.ID || errors.Is(ans.err, syscall.ECONNREFUSED)
+		return ans.port == clientPort && hasResponded && f.targets.leadsTo(ans.endpoint, m)
+	})
+}
+
 // clusterVersion returns the cluster version that the leader reports. A client port that speaks only gRPC
 // does not report it. In that case it returns the version that the other members report, if they all agree.
 func (f *findings) clusterVersion(b acceptedList) joiner.Version {
@@ -163,13 +173,18 @@ func (f *findings) clusterVersion(b acceptedList) joiner.Version {
 	return versions[0]
 }
 
-// sourcesOutdated reports whether the discovery sources lead to no cluster, while a member that is known
-// only from the data directory lists this host's member. That means that the hosts in the sources have been
-// replaced, so Look uses the addresses in the data directory instead. Look must not do so if this host's
-// member has been removed: the host would archive its data, lose those addresses with it, and then find no
-// cluster.
+// sourcesOutdated reports whether the discovery sources lead to no cluster, while a member answers that is known only
+// from the data directory. That means that the hosts in the sources have been replaced, so Look uses the addresses in
+// the data directory instead. If this host's member has been removed, that needs Where.RecordsMembers. The host would
+// otherwise archive its data, lose those addresses with it, and then find no cluster.
 func (f *findings) sourcesOutdated(byData []answer) bool {
-	return len(f.acceptedLists) == 0 && !f.where.outdated && !f.where.Restores && slices.ContainsFunc(byData, f.where.listsOwnMember)
+	w := f.where
+	leadsBack := func(ans answer) bool {
+		isOwnCluster := ans.isComplete() && ans.cluster == w.Data
+		return w.listsOwnMember(ans) || (isOwnCluster && w.RecordsMembers)
+	}
+	hasNoCluster := len(f.acceptedLists) == 0 && !w.outdated
+	return hasNoCluster && !w.Restores && slices.ContainsFunc(byData, leadsBack)
 }
 
 // endpointsOf returns the addresses of the listed members, and those where they answered.

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -19,9 +18,6 @@ import (
 // address of a dead member may lead to another member, whose answers would make the dead one look alive.
 // But a peer port rejects a raft stream that is addressed to another member. A poll uses that to check
 // who answers at the address of a member that is not replicating the log.
-
-// wrongReceiver is the response of etcd 2.3 to 3.7 to a raft stream that is addressed to another member.
-const wrongReceiver = "to field mismatch"
 
 // identifyPeerPorts finds the peer ports at which a member other than the listed one answers.
 func (p *poll) identifyPeerPorts() {
@@ -59,34 +55,12 @@ func (f *findings) identifiesAs(cluster joiner.ID, m joiner.Member) bool {
 	return slices.ContainsFunc(f.answers, func(ans answer) bool { return ans.port == clientPort && f.targets.isFrom(ans, cluster, m) })
 }
 
-// idIfStreamRejected returns the member's ID if the peer port rejects raft streams that are addressed to
-// that member, which proves that a different member answers there. Otherwise, or if the test fails, it
-// returns 0.
-//
-// The request names the member as both sender and receiver, so no etcd actually opens the stream. The
-// member itself has no peer with that ID, and any other member rejects the receiver.
+// idIfStreamRejected returns the member's ID if a different member answers at the peer port. Otherwise, or if the test
+// fails, it returns 0.
 func (p *prober) idIfStreamRejected(ctx context.Context, ans answer, m joiner.Member) joiner.ID {
-	ctx, cancel := p.conns.withProbeTimeout(ctx)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, ans.url+"/raft/stream/message/"+m.ID.String(), nil)
-	if err != nil || ans.serverText == "" {
+	if p.requestStream(ctx, ans, m.ID) != isOtherMember {
 		return 0
 	}
-
-	req.Header.Set(clusterHeader, ans.cluster.String())
-	req.Header.Set("X-Raft-To", m.ID.String())
-	req.Header.Set("X-Server-Version", ans.serverText) // etcd rejects older versions before it checks the receiver
-	res, err := p.conns.peer.Do(req)
-	if err != nil {
-		return 0
-	}
-	defer res.Body.Close()
-
-	body, err := io.ReadAll(io.LimitReader(res.Body, int64(len(wrongReceiver))+1))
-	if err != nil || res.StatusCode != http.StatusPreconditionFailed || strings.TrimSpace(string(body)) != wrongReceiver {
-		return 0
-	}
-
 	return m.ID
 }
 

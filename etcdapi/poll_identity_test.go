@@ -81,7 +81,7 @@ func TestPeerPortOfAnother(t *testing.T) {
 			asked := false
 			peer := peerOfTwo(t, func(w http.ResponseWriter, r *http.Request) {
 				asked = true
-				http.Error(w, wrongReceiver, c.status)
+				http.Error(w, isOtherMember.text, c.status)
 			})
 
 			second := newFake(t, 2)
@@ -120,7 +120,7 @@ func TestHangingClientPort(t *testing.T) {
 			mute := httptest.NewServer(neverAnswers(t))
 			t.Cleanup(mute.Close)
 			routes := http.NewServeMux()
-			peer := servePeerOfTwo(t, routes, "127.0.0.1", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, wrongReceiver, http.StatusNotFound) })
+			peer := servePeerOfTwo(t, routes, "127.0.0.1", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, isOtherMember.text, http.StatusNotFound) })
 			first := pair(t, []string{peer}, []string{mute.URL})
 			routes.HandleFunc("GET /members", say("c1", listAtPeerPort(first.allMembers())))
 			first.vars = []string{vars(1, 10, map[joiner.ID]uint64{1: 10, 2: match})}
@@ -145,7 +145,7 @@ func TestUpdateOfCopy(t *testing.T) {
 		"an address of this host": {"127.0.0.1", http.StatusNotFound, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			old := peerOfTwoAt(t, c.ip, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, wrongReceiver, c.refusal) })
+			old := peerOfTwoAt(t, c.ip, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, isOtherMember.text, c.refusal) })
 			f := pair(t, []string{old}, nil)
 			a := newTestAPI(t, longTimeout, f.url)
 			lookAt(t, a)

@@ -173,6 +173,7 @@ func (rb *resultBuilder) failures(clusters []joiner.Cluster) []joiner.Failure {
 			}
 			noConnection := errors.As(ans.err, new(connectError))
 			f.Hangs = ans.timedOut && !noConnection
+			f.Unconfirmed = ans.slow && ans.quorumErr != nil && f.Denied == ""
 			f.Unreached = noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
 			if failedOnAutoTLS(err) {
 				f.AutoTLS = string(ans.port)

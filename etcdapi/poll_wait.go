@@ -18,23 +18,48 @@ type waitRules struct {
 }
 
 func (w *waitRules) mustWaitFor(c endpoint) bool {
-	if w.targets.thorough {
-		return !w.isFormerHost(c)
+	switch {
+	case w.isFormerHost(c):
+		return false
+	case w.where.SlowTimeout > 0:
+		isSilent := w.cache.timeoutOf(c) != nil && !w.targets.resolved.hasConnected(c)
+		return !isSilent && !w.hasGivenUpOn(c)
+	case w.targets.thorough:
+		return true
 	}
 	return !w.isRedundant(c) && !w.hasGivenUpOn(c) && !w.waitedEnough(c)
 }
 
-// isFormerHost reports whether an endpoint has timed out before, and is on the host of no member, although the cluster of
-// this host's running etcd has a quorum. The address of a replaced host stays in the lists of the others, and would
-// delay each of the many polls of a rolling operation.
+// isFormerHost reports whether an endpoint is silent, and is on the host of no member, although this host's cluster has
+// a quorum. The address of a replaced host stays in the lists of the others, and would delay each of the many polls of
+// a rolling operation.
+//
+// A poll does not end before the members have committed an entry, so a live server has had the time to accept the
+// connection.
 func (w *waitRules) isFormerHost(c endpoint) bool {
 	own, hasQuorum := w.findings.acceptedLists[w.where.Data]
-	if !w.where.Running || !hasQuorum || w.cache.timeoutOf(c) == nil {
+	isMember := w.where.Running || w.canResume()
+	if !hasQuorum || !isMember {
 		return false
 	}
 
 	isOnItsHost := func(m joiner.Member) bool { return c.sameHost(endpointsOf(m)) }
-	return w.hasGivenUpOn(c) && !slices.ContainsFunc(slices.Concat(own.Members, w.where.Known), isOnItsHost)
+	if slices.ContainsFunc(slices.Concat(own.Members, w.where.Known), isOnItsHost) {
+		return false
+	}
+
+	hasTimedOut := w.cache.timeoutOf(c) != nil && w.hasGivenUpOn(c)
+	return hasTimedOut || (w.where.OnlyMembers && w.hasAllVoters(own) && !w.targets.resolved.hasConnected(c))
+}
+
+// hasAllVoters reports whether a list is certain, and every voter in it has answered or refused the connection,
+// except this host's if that is stopped. Otherwise an unknown address may be the only way to one of them.
+func (w *waitRules) hasAllVoters(b acceptedList) bool {
+	isMissing := func(m joiner.Member) bool {
+		isStoppedHere := m.ID == w.where.Self && !w.where.Running
+		return !m.Learner && !isStoppedHere && !w.findings.hasHeardFromHostOf(m)
+	}
+	return b.Certain() && !slices.ContainsFunc(b.Members, isMissing)
 }
 
 // hasGivenUpOn reports whether this poll need not wait for an endpoint, because an earlier poll has already

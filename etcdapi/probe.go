@@ -39,11 +39,13 @@ func (p *prober) askForList(ctx context.Context, c endpoint) answer { return p.a
 
 func (p *prober) askFor(ctx context.Context, c endpoint, listOnly bool) (ans answer) {
 	begin := time.Now()
+	limit := p.conns.timeout()
 	ctx, cancel := p.conns.withProbeTimeout(ctx)
 	defer cancel()
 	defer func() {
 		took := time.Since(begin)
-		ans.slow, ans.timedOut = took >= p.conns.probeTimeout/2, took >= p.conns.probeTimeout && !ans.isComplete() && !ans.accessDenied()
+		ans.slow = took >= limit/2
+		ans.timedOut = took >= limit && !ans.isComplete() && !ans.accessDenied()
 	}()
 	if c.port == peerPort {
 		return p.askPeer(ctx, c)

@@ -24,7 +24,7 @@ func (p *prober) askOrContinueInBackground(ctx context.Context, c endpoint) answ
 	}
 
 	// A member whose logins hang must not prolong every poll. The margin lets any other request report its own error.
-	limit := p.conns.probeTimeout + p.conns.probeTimeout/4
+	limit := p.conns.timeout() + p.conns.timeout()/4
 	select {
 	case ans := <-p.askInBackground(c):
 		return ans

@@ -32,7 +32,7 @@ func (r resuming) decide() *Plan {
 		r.handleChangedEntry,
 		r.resumeAsMember,
 	)
-	return explain(plan, r.refuseIfStartCrashes, r.forbidChangesIfDamaged)
+	return explain(plan, r.refuseCopy, r.refuseIfStartCrashes, r.forbidChangesIfDamaged)
 }
 
 // decideWithoutQuorum handles data whose cluster has no reachable quorum. etcd resumes, unless the data clearly belongs

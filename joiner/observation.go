@@ -182,6 +182,8 @@ type Disk struct {
 	// MemberRemote reports that no etcd runs on this data, and that its member answers at an address
 	// that this machine does not have.
 	MemberRemote bool `json:"member_remote,omitempty"`
+	// OriginalAt is that address. It is one that the data records, and no proxy can have cached the answer.
+	OriginalAt string `json:"original_at,omitempty"`
 	// Restored reports that elastic-etcd restored the data from a snapshot.
 	Restored bool `json:"restored,omitempty"`
 	// Restore is the marker of that restore. It names the clusters and members that were left behind.
@@ -423,6 +425,8 @@ type Failure struct {
 	// connection was neither accepted nor refused.
 	Hangs     bool `json:"hangs,omitempty"`
 	Unreached bool `json:"unreached,omitempty"`
+	// Unconfirmed reports that a member has answered, but has not got the confirmation of a quorum in time.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// Request is set if an HTTP request has failed. It serves only for hints, so it is not saved with a decision.
 	Request FailedRequest `json:"-"`
 }

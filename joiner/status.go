@@ -14,6 +14,9 @@ type Status struct {
 	// Quorum reports whether a quorum supports the member list. Otherwise the list
 	// comes from the single member at Cluster.From.
 	Quorum bool
+	// Slow reports that no quorum has answered in time, although enough voters for one accept connections. They may be
+	// overloaded or frozen, but their hosts are not lost.
+	Slow bool
 	// Self is this host's member, or zero.
 	Self ID
 	// Identified reports whether the data or the peer URLs say which member belongs to
@@ -86,7 +89,9 @@ const (
 // of its sources. ok is false if none is found.
 func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	if s.Cluster, s.Quorum, ok = o.clusterToShow(p); !ok {
-		return Status{CertificateEnds: o.Preflight.CertificateEnds, Unmounted: o.Disk.Unmounted, Renumbered: o.renumbering(p, Cluster{})}, false
+		s = Status{CertificateEnds: o.Preflight.CertificateEnds, Unmounted: o.Disk.Unmounted, Renumbered: o.renumbering(p, Cluster{})}
+		s.Slow = s.Renumbered == nil && o.mayBeSlow(o.Disk.Members)
+		return s, false
 	}
 
 	c := s.Cluster
@@ -106,6 +111,7 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	if !s.Quorum {
 		s.Tolerance = min(s.Healthy-quorum(s.Voters), -1)
 		s.Renumbered = o.renumbering(p, c)
+		s.Slow = s.Renumbered == nil && o.mayBeSlow(c.Members)
 		return s, true
 	}
 

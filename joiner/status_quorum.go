@@ -18,6 +18,8 @@ func WhyNoStatus(p Policy, o Observation, s Status) (Plan, bool) {
 		return *denial, true
 	}
 	switch {
+	case s.Slow:
+		return o.explainSlowness(WhyNot(p, o)), true
 	case !s.Quorum:
 		return s.Renumbered.explain(searching{p, o}.refineStartAdvice(WhyNot(p, o), s)), true
 	case s.Data == OwnForeign:

@@ -65,6 +65,7 @@ func openHost(s settings.Settings) (observer, error) {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 
+	s.Patient = true
 	h, err := host.New(s, logging.NewReporter(log))
 	return hostObserver{h}, err
 }

@@ -114,8 +114,8 @@ func ParsePeriod(sinceFlag, untilFlag string, hasSince bool, now time.Time) (sin
 	return since, until, nil
 }
 
-// doctor promises to finish within five seconds. One observation of the cluster takes two seconds if a member is
-// unreachable.
+// doctor promises to finish within five seconds, unless it waits for slow members. One observation of the cluster takes
+// two seconds if a member is unreachable.
 const (
 	// The cluster is observed once or twice (see observe), and then the history and the risks are read. observeBudget
 	// limits the observations, and readBudget limits the observations and the reads together. Both are measured from

@@ -45,6 +45,8 @@ func historyOf(f Facts) History {
 	m.Recording = !m.Last.IsZero() && f.Now.Sub(m.Last) < staleAfter
 	gap := func(text string, args ...any) { m.Gaps = append(m.Gaps, fmt.Sprintf(text, args...)) }
 	switch {
+	case s.Slow:
+		gap("This report shows only the history of this host, because etcd has not answered in time.")
 	case !s.Quorum:
 		gap("There is no quorum, so this report shows only the history of this host. " +
 			"The other hosts upload theirs once the quorum is back, so run doctor again a minute or two after that.")

@@ -37,6 +37,8 @@ type Report struct {
 	// Quorum reports that this host has reached a quorum. QuorumLost reports that the cluster certainly has none. If
 	// both are false, the cluster may have a quorum that this host cannot reach.
 	Quorum, QuorumLost bool
+	// Slow reports that the cluster is not known to be down, and may only be too slow to answer in time.
+	Slow bool
 	// SamplesPending reports that an event is so recent that some hosts may not have uploaded their samples yet.
 	SamplesPending bool
 	// PatroniUnread reports that some keys of Patroni could not be read.
@@ -117,7 +119,9 @@ func assemble(f Facts, a incident.Analysis) Report {
 	r.Restored = f.Markers.Restored
 	r.Failovers = failovers(f.Present.Patroni, incident.Period{From: r.Since, To: r.Until}, a, f.Markers)
 	r.addEvents(a, newPatroniImpact(f.Present, r.Failovers))
-	r.QuorumLost, r.SamplesPending = f.Present.QuorumLost(), r.awaitsSamples(f.Present)
+	r.QuorumLost = f.Present.QuorumLost()
+	r.Slow = s.Slow && !r.QuorumLost
+	r.SamplesPending = r.awaitsSamples(f.Present)
 	return r
 }
 

@@ -61,6 +61,8 @@ func (r Report) verdict() (screen.Style, string) {
 	switch {
 	case r.QuorumLost:
 		return screen.Bad, "etcd is down: it has no quorum, so it accepts no writes"
+	case r.Slow:
+		return screen.Bad, "etcd has not answered in time, and may only be slow"
 	case !r.Quorum:
 		return screen.Bad, "This host cannot reach a quorum"
 	case r.countRisks(risk.Now) > 0:

@@ -59,6 +59,8 @@ func (r Report) outageSummary() string {
 		return "The history of this host does not show when this outage began, and shows no earlier outage " + period + "."
 	case r.QuorumLost:
 		return "This host has recorded no outage " + period + "."
+	case r.Slow:
+		return "etcd has not answered in time, and may only be slow. This host's history shows no outage " + period + "."
 	case !r.Quorum && r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum):
 		return "This host cannot reach enough etcd members: see the risks below. Its own history shows no outage " + period + "."
 	case !r.Quorum:
@@ -100,6 +102,8 @@ func (r Report) failoverSummary() string {
 
 func (r Report) stateText() string {
 	switch {
+	case r.Slow:
+		return fmt.Sprintf("Cluster %s: its members accept connections, but too few have answered in time.", r.Cluster)
 	case r.Voters == 0:
 		return fmt.Sprintf("Cluster %s: no member answers this host now.", r.Cluster)
 	case r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum) && r.Healthy < r.Voters:

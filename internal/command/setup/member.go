@@ -98,6 +98,7 @@ func (r *run) namesOtherCluster(ctx context.Context, s settings.Settings, disk j
 	}
 
 	s.WaitsForAllAddresses = true
+	s.Patient = true
 	o := r.observe(ctx, s)
 	o.Disk = disk
 	return o.WouldLeaveWorkingCluster(s.Policy)

@@ -60,6 +60,8 @@ type Settings struct {
 	StartWarnings        []string          // warnings about how etcd is started, which may be intentional
 	CipherSuites         []uint16          // etcd's --cipher-suites
 	WaitsForAllAddresses bool              // when querying the cluster, wait for an answer from every address
+	Patient              bool              // give slow members more time, and wait once for addresses that are no member's
+	Rejoins              bool              // find the cluster as the start after an archiving of the data would
 	NoDataDir            string            // why the data dir is unknown, if this host should have one
 	DeclinesAuth         bool              // --auth=no
 	Prioritized          bool              // --priority=yes

@@ -93,6 +93,10 @@ func (h *Host) Archive(plan joiner.Plan) error {
 		whose = "the removed member"
 	}
 
+	if err := h.recordPeersToRejoin(plan.Cluster); err != nil {
+		return err
+	}
+
 	if plan.RecordRun { // so that the host does not bootstrap a new cluster once its data is archived
 		if err := datadir.RecordRun(h.Settings.Policy.DataDir, h.Last.Discovery.Token, h.Last.Disk.MemberID); err != nil {
 			return recordWriteError(err)

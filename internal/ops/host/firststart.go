@@ -175,9 +175,26 @@ func (h *Host) surveyBeforeRestore(ctx context.Context, members []joiner.Member,
 		peerport.AskAll(ctx, h.Settings.Policy.PeerURLs)
 	}
 
+	seen, claims := h.surveyWithClaims(ctx, members, o)
+	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] != peerport.Claim{} })
+}
+
+// surveyWithClaims is surveyAll, together with the claims of the unidentified servers.
+//
+// A host that is waiting to bootstrap closes its port at the first question. So it answers at only one URL if it is known
+// by several, such as by its name and its address, and a second survey has to show that the others are closed too.
+func (h *Host) surveyWithClaims(ctx context.Context, members []joiner.Member, o joiner.Observation) ([]joiner.Sighting, map[string]peerport.Claim) {
 	seen := h.surveyAll(ctx, members, o)
 	claims := claimsAmong(ctx, seen)
-	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] != peerport.Claim{} })
+
+	hasYielded := func(s joiner.Sighting) bool { return claims[s.URL] == peerport.Yielding }
+	lacksClaim := func(s joiner.Sighting) bool { return peerport.IsUnidentified(s) && claims[s.URL] == peerport.Claim{} }
+	if !slices.ContainsFunc(seen, hasYielded) || !slices.ContainsFunc(seen, lacksClaim) {
+		return seen, claims
+	}
+
+	seen = h.surveyAll(ctx, members, o)
+	return seen, claimsAmong(ctx, seen)
 }
 
 // claimsAmong asks the unidentified servers for their claims, and returns them by URL.

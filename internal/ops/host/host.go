@@ -68,6 +68,7 @@ type Host struct {
 	secretChosenAt    time.Time         // when issueCertificateToJoin last chose a secret
 	downSinceFailedAt time.Time         // when updating a down-since timestamp last failed
 	hasAskedPeers     bool              // the recorded peers; see probe
+	hasBeenPatient    bool              // slow members have had their slowTimeout
 	lastSnapshot      snapshotAttempt
 	settingsFetch     settingsFetch
 	claim             peerport.Publisher // holds the peer port until Close; see contestFirstStart
@@ -102,6 +103,7 @@ type Connections struct {
 type Probes interface {
 	Look(ctx context.Context, where etcdapi.Where) etcdapi.Snapshot
 	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
+	Locate(ctx context.Context, cluster joiner.ID, m joiner.Member) (url string)
 	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
 	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
 	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)

@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/netip"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
-	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -116,6 +113,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 
 	selfCheck := h.startPreflight(ctx, o)
 	proofs := h.startAskingProofs(ctx)
+	original := searchOriginal(ctx, h.Probes, o.Disk)
 	targets := h.targets(o)
 	h.observationCount++
 	if targets.Restores {
@@ -127,23 +125,19 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}
 
-	probed := h.probe(ctx, targets, o.Disk)
-	o.Discovery.Checked = probed.Checked
-	o.Discovery.Successors = probed.Successors
-	o.Disputes = probed.Disputes
-	o.Recoveries = probed.Recoveries
-	o.Clusters = probed.Clusters
-	o.Views = probed.Views
-	o.Failures = probed.Failures
-	o.Contacts = probed.Contacts
-	o.Named = probed.Named
+	addProbed(&o, h.probe(ctx, targets, o.Disk))
+	if s, _ := joiner.StatusOf(h.Settings.Policy, o); s.Slow && h.Settings.Patient && !h.hasBeenPatient {
+		h.hasBeenPatient = true
+		targets.SlowTimeout = slowTimeout
+		addProbed(&o, h.Probes.Look(ctx, targets))
+	}
 
 	o.Preflight = <-selfCheck
 	o.EmptyHosts = <-proofs
 	o.AskedForClaim = h.proofs.prover.HasYielded()
 
-	outdated := h.checkForCopy(ctx, &o)
-	if outdated {
+	original.addTo(&o, h.Settings.Policy)
+	if h.hasStartedDuring(o) {
 		return h.observe(ctx)
 	}
 
@@ -160,6 +154,22 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	return o, nil
 }
 
+// slowTimeout is how long a patient command waits once more for slow members. status must end within eight seconds
+// even if they are frozen.
+const slowTimeout = 4500 * time.Millisecond
+
+func addProbed(o *joiner.Observation, probed etcdapi.Snapshot) {
+	o.Discovery.Checked = probed.Checked
+	o.Discovery.Successors = probed.Successors
+	o.Disputes = probed.Disputes
+	o.Recoveries = probed.Recoveries
+	o.Clusters = probed.Clusters
+	o.Views = probed.Views
+	o.Failures = probed.Failures
+	o.Contacts = probed.Contacts
+	o.Named = probed.Named
+}
+
 // targets returns where to look for the cluster, given the data and the answers of the sources in o.
 func (h *Host) targets(o joiner.Observation) etcdapi.Where {
 	p := h.Settings.Policy
@@ -172,6 +182,8 @@ func (h *Host) targets(o joiner.Observation) etcdapi.Where {
 	w.Resumes = h.decidesStart
 	w.Restore = d.Restore
 	w.Running = d.Running
+	w.OnlyMembers = !h.Settings.Patient && p.Restore == nil
+	w.RecordsMembers = h.Settings.PeersFile() != ""
 	w.Plain = secrets.MigratesFromHTTP(h.Settings, d.Members)
 
 	if d.Unread != "" { // the data is unreadable, so ask the running etcd for the members
@@ -309,12 +321,11 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 // Survey finds out whether members of a lost cluster still run. It probes the addresses of the
 // given members, and those that the sources in o supply.
 func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
-	seen := h.surveyAll(ctx, members, o)
 	if h.Observer != nil { // a simulated host has no network
-		return seen
+		return h.surveyAll(ctx, members, o)
 	}
 
-	claims := claimsAmong(ctx, seen)
+	seen, claims := h.surveyWithClaims(ctx, members, o)
 	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] == peerport.Yielding })
 }
 
@@ -325,45 +336,6 @@ func (h *Host) surveyAll(ctx context.Context, members []joiner.Member, o joiner.
 		h.warnOnce("unreached members", warning)
 	}
 	return seen
-}
-
-// checkForCopy handles a suspicious observation: no etcd was running on this host's data before the probe, and yet the
-// member to which the data belongs has answered. It records whether that answer came from another machine. If so,
-// joiner.CopiedData concludes that the data is a copy.
-//
-// If etcd started during the probe, the whole observation is outdated. The start may have changed the data, as it does
-// in a recovery, and the probe did not send the password to this host's member.
-func (h *Host) checkForCopy(ctx context.Context, o *joiner.Observation) (outdated bool) {
-	at := o.AnswersWithoutData(h.Settings.Policy)
-	if at == "" {
-		return false
-	}
-	if again, err := h.ReadDisk(); err == nil && again.Running {
-		return true
-	}
-
-	o.Disk.MemberRemote = onAnotherMachine(ctx, at)
-	return false
-}
-
-// onAnotherMachine reports whether this machine has none of the addresses of a URL. It returns false if that is unknown.
-func onAnotherMachine(ctx context.Context, rawURL string) bool {
-	u, err := url.Parse(rawURL)
-	if err != nil {
-		return false
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-
-	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", u.Hostname())
-	if err != nil {
-		return false
-	}
-
-	machine, err := address.ThisMachine()
-	isLocal := func(a netip.Addr) bool { return a.Unmap().IsLoopback() || machine.Has(a.Unmap()) }
-	return err == nil && !slices.ContainsFunc(addrs, isLocal)
 }
 
 // quotas holds the database quota of each member that has been asked for it. Only etcd before 3.6 needs that request.

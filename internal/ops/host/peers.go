@@ -20,8 +20,7 @@ import (
 // By then, a recorded address may belong to another cluster. So the host first asks the peer port, which never gets the
 // password, for its cluster ID. Only if that is the recorded ID does the address count like a configured one.
 
-// RecordPeers saves the members of the last observation. It takes them from this host's data, which no other server
-// can forge. A failure is only a warning.
+// RecordPeers saves the members of the last observation. A failure is only a warning.
 func (h *Host) RecordPeers() {
 	s := h.Settings
 	d := h.Last.Disk
@@ -29,16 +28,7 @@ func (h *Host) RecordPeers() {
 		return
 	}
 
-	record := statedir.Peers{Listed: s.Sources.Listed, Cluster: d.ClusterID, Source: s.Sources.Digest}
-	for _, m := range d.Members {
-		if m.ID != d.MemberID {
-			record.Unlisted = append(record.Unlisted, m.PeerURLs...)
-		}
-	}
-
-	record.Unlisted = slices.DeleteFunc(record.Unlisted, func(url string) bool { return slices.Contains(record.Listed, url) })
-	slices.Sort(record.Unlisted)
-
+	record := withMembersOf(d, s, nil)
 	if s.EtcdVersion != "" {
 		status, _ := joiner.StatusOf(s.Policy, h.Last)
 		record.ConfiguredEtcd = s.EtcdVersion
@@ -48,6 +38,53 @@ func (h *Host) RecordPeers() {
 	if err := s.PeersFile().Save(record); err != nil {
 		h.Reporter.Log.Warnf("the members' addresses were not recorded: %v", err)
 	}
+}
+
+// withMembersOf returns a record of peerURLs and of the other members in this host's data, which no server can forge.
+func withMembersOf(d joiner.Disk, s settings.Settings, peerURLs []string) statedir.Peers {
+	for _, m := range d.Members {
+		if m.ID != d.MemberID || d.MemberRemote {
+			peerURLs = slices.Concat(peerURLs, m.PeerURLs)
+		}
+	}
+
+	record := statedir.Peers{Listed: s.Sources.Listed, Cluster: d.ClusterID, Source: s.Sources.Digest}
+	record.Unlisted = slices.Compact(slices.Sorted(slices.Values(filter.Drop(peerURLs, record.Has))))
+	return record
+}
+
+// knownPeers returns the record with which this host would look for its cluster once its data is archived.
+func knownPeers(s settings.Settings, d joiner.Disk) statedir.Peers {
+	saved := recordedPeers(s)
+	if len(d.Members) == 0 || s.PeersFile() == "" {
+		return saved
+	}
+
+	if saved.Cluster != d.ClusterID {
+		saved.Unlisted = nil
+	}
+
+	record := withMembersOf(d, s, saved.Unlisted)
+	record.ConfiguredEtcd = saved.ConfiguredEtcd
+	record.RunningEtcd = saved.RunningEtcd
+	return record
+}
+
+// recordPeersToRejoin keeps the addresses in data that is about to be archived, if this host is to join that cluster
+// again. A failure matters only if the sources would not lead there.
+func (h *Host) recordPeersToRejoin(cluster joiner.ID) error {
+	o := h.Last
+	if cluster != o.Disk.ClusterID || len(o.Disk.Members) == 0 {
+		return nil
+	}
+
+	err := h.Settings.PeersFile().Save(knownPeers(h.Settings, o.Disk))
+	isConfigured := slices.Contains(configuredClusters(etcdapi.Snapshot{Clusters: o.Clusters}, o.Discovery), cluster)
+	if isConfigured && !h.hasAskedPeers {
+		return nil
+	}
+
+	return refuseUnlessTemporary(err, "make that directory writable, or pass the current members with --endpoints", "endpoints")
 }
 
 // recordedPeers returns the zero value if the sources have changed since the record was saved.
@@ -86,15 +123,15 @@ func ranAlone(s settings.Settings, d joiner.Disk) bool {
 	return record.Cluster == d.ClusterID && len(record.Unlisted) == 0
 }
 
-// probe queries the targets. If this host has no member list, and they do not lead to its former cluster, it also tries
-// the recorded peers. Once it has found a cluster there, later probes find it by themselves.
+// probe queries the targets. If this host has to join, and they do not lead to its former cluster, it also tries its
+// knownPeers. Once it has found a cluster there, later probes find it by themselves.
 func (h *Host) probe(ctx context.Context, targets etcdapi.Where, d joiner.Disk) etcdapi.Snapshot {
 	probed := h.Probes.Look(ctx, targets)
-	if len(d.Members) > 0 {
+	if len(d.Members) > 0 && !h.Settings.Rejoins {
 		return probed
 	}
 
-	record := recordedPeers(h.Settings)
+	record := knownPeers(h.Settings, d)
 	configured := configuredClusters(probed, targets.Discovery)
 	hasOtherCluster := len(configured) > 0 && h.hasAskedPeers // do not let dead peers delay each step of a join
 	if len(record.Unlisted) == 0 || slices.Contains(configured, record.Cluster) || hasOtherCluster {

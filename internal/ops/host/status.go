@@ -41,7 +41,8 @@ func AwaitStatus(ctx context.Context, p joiner.Policy, observe ObserveFunc) (s j
 			return s, o, exit.Refused(err)
 		}
 		s, _ = joiner.StatusOf(p, o)
-		over := round > 1 && time.Now().After(end) // one probe cannot show whether a log advances
+		needsComparison := s.Quorum && round == 1 // one probe cannot show whether a log advances
+		over := !needsComparison && time.Now().After(end)
 		if s.Clear() || WaitingCannotHelp(p, o, s) || over {
 			return s, o, nil
 		}

@@ -46,6 +46,7 @@ type Etcd struct {
 
 // Connect finds the cluster, which must have a quorum. The parameter what describes the action, for a denial.
 func Connect(ctx context.Context, h *host.Host, what string) (*Etcd, error) {
+	h.Settings.Patient = true
 	s, _, err := host.AwaitQuorumAsRoot(ctx, h.Settings.Policy, h.Observe, what)
 	if err != nil {
 		return nil, err

@@ -39,7 +39,7 @@ type patroniAPI interface {
 func (g *gathering) readPatroni(ctx context.Context, api patroniAPI, root string, s joiner.Status) {
 	local := patroni.LocalDirs(root)
 	if len(local) > 0 { // this reason remains if there is no quorum, or if Gather times out
-		g.add(func(f *Facts) { f.PatroniUnread = "no quorum of etcd members answered in time" })
+		g.add(func(f *Facts) { f.PatroniUnread = "too few etcd members answered in time" })
 	}
 
 	if !s.Quorum {

@@ -240,7 +240,8 @@ func (f Facts) noQuorum(down []liveness) []Risk {
 		}
 	}
 
-	if slices.ContainsFunc(down, func(c liveness) bool { return c.isLostToPeers && c.MayBeDown }) {
+	mayBeGone := func(c liveness) bool { return c.isLostToPeers && c.MayBeDown }
+	if !f.Status.Slow && slices.ContainsFunc(down, mayBeGone) {
 		todo = append(todo, "If most hosts are gone for good, see: elastic-etcd recover --help")
 	}
 

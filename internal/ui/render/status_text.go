@@ -418,6 +418,9 @@ func SummaryLine(s joiner.Status) string {
 
 func votersText(s joiner.Status) string {
 	healthy := fmt.Sprintf("%d of %s", s.Healthy, format.Count(s.Voters, "voter", "voters"))
+	if s.Slow {
+		return fmt.Sprintf("NO ANSWER IN TIME: %s answer this host, and %d must agree", healthy, quorumSize(s))
+	}
 	if !s.Quorum {
 		return fmt.Sprintf("NO QUORUM: %s answer this host, and %d must agree", healthy, quorumSize(s))
 	}
