@@ -430,7 +430,7 @@ func (in inCluster) removalStep(m Member, r Reason, why string) *Plan {
 // failure after the removal would cost the quorum, because the cluster may then have to be recovered, with one copy of
 // its data fewer. It is a separate step so that m is observed again before it is removed.
 func (in inCluster) snapshotFirst(m Member) *Plan {
-	if !in.p.Snapshots || in.o.Saved || in.c.API == "v2" || m.Learner || !m.Started() {
+	if !in.p.Snapshots || in.o.Saved || in.c.API == "v2" || m.Learner || !in.c.mayHavePublished(m) {
 		return nil
 	}
 

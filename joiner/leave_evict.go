@@ -233,7 +233,7 @@ func (c Cluster) isAbandoned(p Policy, m Member) bool {
 	}
 	// An entry that has never started gets no down-since record. Its host has had the whole TTL of its membership
 	// lock to start it.
-	if !m.Started() {
+	if !c.mayHavePublished(m) {
 		return !c.isBeingStarted(m, p)
 	}
 	// The down-since record starts over under a new leader, which can only delay the eviction.

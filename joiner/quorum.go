@@ -64,8 +64,20 @@ func (c Cluster) hasPublished(m Member) bool {
 
 	writesOldEntries := m.Version.Known() && !m.Version.atLeast(Version{3, 6})
 	isRunning := m.Health.Reached != "" && c.ProgressUnknown == "" && m.Health.Following
-	skipsOldEntries := func(other Member) bool { return other.release().SkipsOldEntries() }
-	return writesOldEntries && isRunning && slices.ContainsFunc(c.Members, skipsOldEntries)
+	return writesOldEntries && isRunning && c.skipsOldEntries()
+}
+
+func (c Cluster) skipsOldEntries() bool {
+	return slices.ContainsFunc(c.Members, func(m Member) bool { return m.release().SkipsOldEntries() })
+}
+
+// mayHavePublished is hasPublished for a member that may be down, and so cannot show its version. It errs in the other
+// direction, because a member that has run must not be removed like an entry that nobody has started.
+func (c Cluster) mayHavePublished(m Member) bool {
+	isInitialVoter := m.Name != "" && !m.Learner
+	hasOldVersion := c.Version.atLeast(Version{3, 4}) && !c.Version.atLeast(Version{3, 6})
+	mayHaveRun := m.Health.Match > 0 || hasOldVersion
+	return c.hasPublished(m) || (isInitialVoter && mayHaveRun && c.skipsOldEntries())
 }
 
 func (c Cluster) participates(m Member) bool {

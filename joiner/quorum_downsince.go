@@ -52,7 +52,7 @@ func (h Health) showsLife() bool {
 // own (neverStarts), and a member that holds the restart lock is exempt for the TTL of that lock.
 func (c Cluster) mayHaveDownRecord(m Member) bool {
 	letGo := c.Intent.isInForce() && c.Intent.Purpose == ToStop && sameURLs(c.Intent.PeerURLs, m.PeerURLs)
-	return m.Started() && !m.Health.showsLife() && !letGo
+	return c.mayHavePublished(m) && !m.Health.showsLife() && !letGo
 }
 
 // contradictsRecord reports whether this observation contradicts a record, which is then invalid for good.

@@ -46,6 +46,8 @@ type Run struct {
 	store         clusterconfstore.Store
 	before, after clusterconf.Record
 	disinherited  []clusterconf.Name
+	hasConsent    bool
+	alarm         noSpaceAlarm
 	result        Result
 }
 
@@ -62,6 +64,7 @@ type session interface {
 
 // Do makes the change. The result says how far it got, also with an error.
 func (r *Run) Do(ctx context.Context) (Result, error) {
+	r.alarm = hostAlarm{r.Host}
 	begin := func(o rolloutexec.Options) (session, error) { return rolloutexec.Begin(ctx, r.Host, o) }
 	return r.afterMakingRoom(ctx, func() (Result, error) { return r.inSession(ctx, begin) })
 }
@@ -96,7 +99,6 @@ func (r *Run) change(ctx context.Context) error {
 	}
 
 	r.before = stored.Newest.Record
-	r.after = clusterconf.Record{Cluster: r.store.Cluster.ID, Generation: r.before.Generation, Values: r.Change.Apply(r.before.Values)}
 	if err := r.plan(stored); err != nil {
 		return err
 	}
@@ -134,11 +136,19 @@ func (r *Run) firstTask() rollout.Task {
 	return r.task(rollout.StoreSettings)
 }
 
-// task names only settings that a host has really inherited, because an earlier release rejects a task that names any.
+// task names only settings that a host has really inherited, and only lines that are newly replaced, because an earlier
+// release rejects a task that names any.
 func (r *Run) task(verb rollout.Verb) rollout.Task {
 	task := taskFor(verb, r.after)
 	task.Unset = format.Join(r.disinherited, " ", func(name clusterconf.Name) string { return string(name) })
+	if slices.ContainsFunc(clusterconf.Values(r.after.Replaced).Names(), r.replacesAnew) {
+		task.Replaced = r.after.Replaced.Text()
+	}
 	return task
+}
+
+func (r *Run) replacesAnew(name clusterconf.Name) bool {
+	return r.after.Replaced[name] != r.before.Replaced[name]
 }
 
 // rollOut stores the settings only after every member has run with them, so that a member that crashes meanwhile returns
@@ -167,7 +177,7 @@ func (r *Run) rollOut(ctx context.Context, first rollout.Task) error {
 
 func (r *Run) restartsMembers() bool {
 	return slices.ContainsFunc(r.Change.Names(), func(name clusterconf.Name) bool {
-		changes := r.Change[name] != r.before.Values[name] || slices.Contains(r.disinherited, name)
+		changes := r.Change[name] != r.before.Values[name] || slices.Contains(r.disinherited, name) || r.replacesAnew(name)
 		return name.IsEtcds() && changes
 	})
 }
@@ -190,6 +200,10 @@ func (r *Run) plan(stored clusterconfstore.Contents) error {
 }
 
 func (r *Run) planFor(s joiner.Status, stored clusterconfstore.Contents) error {
+	r.after = r.before.After(r.Change, s.Cluster.Members, stored.Reports)
+	r.after.Cluster = s.Cluster.ID
+	stored.Reports = r.after.WithYielding(stored.Reports)
+
 	r.disinherited = r.Change.Disinherits(slices.Collect(maps.Values(stored.Reports)))
 	r.result.Plan = newPlan(r.Change, r.before.Values, s, stored, r.releases)
 	r.result.Warnings = r.warnings(stored)
@@ -219,6 +233,12 @@ func (r *Run) tryAndAsk(ctx context.Context, task rollout.Task) error {
 		return err
 	}
 
+	if renewed := r.firstTask(); renewed.Replaced != task.Replaced { // the hosts have not tried that yet
+		if err := r.session.CheckAll(ctx, renewed); err != nil {
+			return exit.Errorf("nothing was changed: %w", err)
+		}
+	}
+
 	if task.NeedsAllMembers() {
 		r.result.triedBy = len(r.session.Status().Cluster.Members)
 	}
@@ -227,7 +247,13 @@ func (r *Run) tryAndAsk(ctx context.Context, task rollout.Task) error {
 }
 
 func (r *Run) ask(ctx context.Context) error {
-	return r.Consent(ctx, preview{r.result.Plan}, "Change the settings?")
+	if r.hasConsent {
+		return nil
+	}
+
+	err := r.Consent(ctx, preview{r.result.Plan}, "Change the settings?")
+	r.hasConsent = err == nil
+	return err
 }
 
 // rollBack returns the members that have restarted to the cluster's settings, if a host has failed. After an interruption,
@@ -260,7 +286,7 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 
 // commit stores the new values as the next generation.
 func (r *Run) commit(ctx context.Context) error {
-	if maps.Equal(r.before.Values, r.after.Values) {
+	if r.before.SetsSameAs(r.after) {
 		return nil
 	}
 

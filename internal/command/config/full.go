@@ -10,10 +10,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
-	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -77,7 +77,6 @@ func (r *Run) afterMakingRoom(ctx context.Context, change func() (Result, error)
 	}
 
 	agreed := r.result.Plan
-	r.Consent = func(context.Context, output.Result, string) error { return nil }
 	if _, err = change(); err != nil {
 		err = exit.Errorf("the quota is raised, and the cluster accepts writes; as for the rest of the command, %w", err)
 	}
@@ -111,11 +110,12 @@ func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 
 	r.gatherFacts(ctx, q.raise.Status)
 	r.before = q.raise.Record
-	r.after = clusterconf.Record{Cluster: s.Cluster.ID, Generation: r.before.Generation, Values: r.Change.Apply(r.before.Values)}
 	if err := r.planFor(q.raise.Status, q.stored); err != nil {
 		return err
 	}
 
+	q.raise.Replaces = r.after.Replaced[clusterconf.Quota]
+	q.raise.Reports = r.after.WithYielding(q.raise.Reports)
 	if err := q.checkOwnHost(ctx); err != nil {
 		return exit.Errorf("nothing was changed: %w", err)
 	}
@@ -150,15 +150,18 @@ func (q *raiser) checkOwnHost(ctx context.Context) error {
 		return nil
 	}
 
-	next, err := q.Own.PlanQuotaRestart(ctx, q.raise.Status, q.after.Values)
+	next, err := q.Own.PlanQuotaRestart(ctx, q.raise.Status, q.after.Replaced.Proposal(q.after.Values))
 	if err != nil {
 		return err
 	}
 
 	if !clusterconf.LeavesRoom(next.Quota, own.Details.DBSize) {
-		lines := filter.Keep(q.result.LocalLines, func(l clusterconf.LocalLine) bool { return l.Name == clusterconf.Quota })
+		// The reports of the other hosts date from before the alarm, so their lines may be gone.
+		isOwnQuota := func(l clusterconf.LocalLine) bool { return l.Name == clusterconf.Quota && l.Member == own.ID }
+		lines := filter.Keep(q.result.LocalLines, isOwnQuota)
 		return exit.Refused(fmt.Errorf("the database would stay full, because %s", format.Join(lines, "; ", piped.describeLine))).
-			WithHint("remove the quota from these files, run systemctl daemon-reload on their hosts, and then run this command again")
+			WithHint("remove the quota from that file on each host that still has it, run systemctl daemon-reload there, " +
+				"and then run this command again")
 	}
 
 	if err := next.CheckDisk(); err != nil {
@@ -171,18 +174,20 @@ func (q *raiser) checkOwnHost(ctx context.Context) error {
 // obstacleOf says what may keep another host from restarting by itself, or returns "". The operator may already have
 // removed it, which that host cannot report under the alarm.
 func (q *raiser) obstacleOf(m joiner.Member) string {
-	own := q.raise.Reports[m.ID].Of(clusterconf.Quota)
-	version := q.releases.hosts[m.ID].Version
-
-	switch {
-	case m.ID == q.raise.Status.Self:
-	case own.Source == clusterconf.FromHost:
-		return fmt.Sprintf("If %s still sets its own quota in %s, the alarm stays until you remove it, and run there: systemctl daemon-reload",
-			rollout.Name(m), format.Printable(own.Place))
-	case version != "" && version != q.Version:
-		return fmt.Sprintf("The elastic-etcd of %s is %q. If it does not restart its member once the quota is stored, upgrade it, or run there: "+
-			"systemctl start elastic-etcd-maintain; elastic-etcd restart --if-changed --yes", rollout.Name(m), version)
+	if m.ID == q.raise.Status.Self {
+		return ""
 	}
 
-	return ""
+	var obstacles risk.Remedy
+	if own := q.raise.Reports[m.ID].Of(clusterconf.Quota); own.Source == clusterconf.FromHost {
+		obstacles = append(obstacles, fmt.Sprintf("If %s still sets its own quota in %s, the alarm stays until you remove it, "+
+			"and run there: systemctl daemon-reload", rollout.Name(m), format.Printable(own.Place)))
+	}
+
+	if version := q.releases.hosts[m.ID].Version; version != "" && version != q.Version {
+		obstacles = append(obstacles, fmt.Sprintf("The elastic-etcd of %s is %q. If it does not restart its member once the quota is stored, "+
+			"upgrade it, or run there: systemctl start elastic-etcd-maintain; elastic-etcd restart --if-changed --yes", rollout.Name(m), version))
+	}
+
+	return obstacles.String()
 }

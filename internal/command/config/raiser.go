@@ -17,7 +17,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 const (
@@ -56,8 +55,9 @@ func (q *raiser) observe(ctx context.Context) error {
 	}
 
 	q.raise.Status = s
+	q.raise.Replaces = q.after.Replaced[clusterconf.Quota]
 	q.raise.Record = q.stored.Newest.Record
-	q.raise.Reports = q.stored.Reports
+	q.raise.Reports = q.after.WithYielding(q.stored.Reports)
 	q.result.Generation = q.raise.Record.Generation
 	q.result.FullCluster = newFullCluster(q.raise)
 	return nil
@@ -120,10 +120,10 @@ func (q *raiser) do(ctx context.Context, step clusterconf.RaiseStep) error {
 		q.logOnce("storing the new quota through this host's member")
 		return q.betweenRestarts(ctx, q.storeQuota)
 	case clusterconf.RestoreAlarm:
-		return requestError(q.restoreAlarm(ctx))
+		return requestError(q.alarm.Raise(ctx))
 	case clusterconf.ClearAlarm:
 		q.logOnce("all members have room: clearing the alarm NOSPACE")
-		return q.betweenRestarts(ctx, func(ctx context.Context) error { return q.Host.Client.ClearNoSpace(ctx, q.store.Cluster.ID) })
+		return q.betweenRestarts(ctx, func(ctx context.Context) error { return q.alarm.Clear(ctx, q.store.Cluster.ID) })
 	}
 
 	awaited := rollout.ByName(append(q.raise.MembersIn(clusterconf.QuotaUnknown), q.raise.MembersIn(clusterconf.QuotaWaiting)...))
@@ -131,9 +131,16 @@ func (q *raiser) do(ctx context.Context, step clusterconf.RaiseStep) error {
 	return nil
 }
 
-// values leaves out the other settings of the command, because the other hosts cannot try them first.
-func (q *raiser) values() clusterconf.Values {
-	return clusterconf.Change{clusterconf.Quota: q.Change[clusterconf.Quota]}.Apply(q.before.Values)
+// record leaves out the other settings of the command, because the other hosts cannot try them first.
+func (q *raiser) record() clusterconf.Record {
+	const quota = clusterconf.Quota
+	replaced := clusterconf.Change{quota: q.after.Replaced[quota]}.Apply(clusterconf.Values(q.before.Replaced))
+	return clusterconf.Record{
+		Cluster:    q.store.Cluster.ID,
+		Generation: q.before.Generation + 1,
+		Values:     clusterconf.Change{quota: q.Change[quota]}.Apply(q.before.Values),
+		Replaced:   clusterconf.Replaced(replaced),
+	}
 }
 
 func (q *raiser) restartOwnMember(ctx context.Context) error {
@@ -142,7 +149,8 @@ func (q *raiser) restartOwnMember(ctx context.Context) error {
 			WithHint("remove the quota from the script or the unit that starts etcd, and run this command again").Resumable()
 	}
 
-	next, err := q.Own.PlanQuotaRestart(ctx, q.raise.Status, q.values())
+	record := q.record()
+	next, err := q.Own.PlanQuotaRestart(ctx, q.raise.Status, record.Replaced.Proposal(record.Values))
 	if err != nil {
 		return err
 	}
@@ -157,11 +165,7 @@ func (q *raiser) restartOwnMember(ctx context.Context) error {
 
 // betweenRestarts calls disarm only if the pause in which the last observation began still lasts, and ends it with that pause.
 func (q *raiser) betweenRestarts(ctx context.Context, disarm func(context.Context) error) error {
-	pause := joiner.PauseBetweenRestarts(q.observedAt)
-	if q.raise.Status.Voters < 3 { // such a cluster has no time slots
-		pause = timeoutPerMember
-	}
-
+	pause := q.raise.Status.PauseToClearAlarm(q.observedAt, host.Clocks(ctx, q.Host.Probes.Vitals, q.raise.Status))
 	ctx, cancel := context.WithDeadline(ctx, q.observedAt.Add(pause))
 	defer cancel()
 	if ctx.Err() != nil {
@@ -177,32 +181,20 @@ func (q *raiser) storeQuota(ctx context.Context) error {
 		return errOtherChange
 	}
 
-	own, err := q.connectOwn(ctx)
+	despiteAlarm, err := q.alarm.Bypass(ctx)
 	if err != nil {
 		return err
 	}
 
 	store := q.store
-	store.Etcd = own.StoreDespiteNoSpace()
-	record := clusterconf.Record{Cluster: store.Cluster.ID, Generation: q.before.Generation + 1, Values: q.values()}
+	store.Etcd = despiteAlarm
+	record := q.record()
 	if err := store.Write(ctx, q.stored, record); err != nil {
 		return err
 	}
 
 	_, err = q.Own.Sync(ctx, q.raise.Status, clusterconfexec.SyncOptions{Confirms: record.Values})
 	return err
-}
-
-func (q *raiser) restoreAlarm(ctx context.Context) error {
-	own, err := q.connectOwn(ctx)
-	if err != nil {
-		return err
-	}
-	return own.RaiseNoSpace(ctx)
-}
-
-func (q *raiser) connectOwn(ctx context.Context) (*etcdapi.OwnMember, error) {
-	return q.Host.Client.ConnectOwn(ctx, host.OwnAddresses(q.Host.Settings, q.Host.Last.Disk))
 }
 
 // requestError decides whether a failed request is tried again.

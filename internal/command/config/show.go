@@ -162,6 +162,9 @@ func (m MemberValues) awaitsRestart() bool {
 func (m MemberValues) rowOf(sp spelling, name clusterconf.Name) row {
 	v := m.Settings[name]
 	r := row{value: cmp.Or(sp.value(name, v.Value), "-"), source: strings.TrimSuffix(string(v.Source)+": "+v.Place, ": ")}
+	if line := v.Replaces; line.Value != "" {
+		r.source += fmt.Sprintf(", in place of %s in %s", sp.value(name, line.Value), line.Place)
+	}
 	if v.AwaitsRestart {
 		r.source += ", awaits a restart"
 	}

@@ -67,7 +67,7 @@ func patroniDelay(ctx context.Context, h *host.Host) (delay time.Duration, dir s
 		return 0, "", err
 	}
 
-	removal, err := readUptimes(ctx, s, h.Client.Vitals)
+	removal, err := readUptimes(ctx, s, h.Probes.Vitals)
 	if err != nil || !removal.LeavesOnlyNewer() {
 		return 0, "", err
 	}

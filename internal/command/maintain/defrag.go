@@ -75,7 +75,7 @@ func (r *Run) defragPolicy(ctx context.Context, o joiner.Observation) joiner.Pol
 	d.Run = rand.Text()
 	d.Began = joiner.TimeOfDay(time.Now())
 	if own := ownMemberIn(p, o); d.NeedsQuota(own.Details) {
-		d.Quota = r.Host.Client.WithQuotas(ctx, []joiner.Member{own})[0].Details.DBQuota
+		d.Quota = r.Host.Probes.WithQuotas(ctx, []joiner.Member{own})[0].Details.DBQuota
 	}
 
 	p.Defrag = &d

@@ -36,6 +36,7 @@ type noSpaceAPI interface {
 	Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error
 	Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error
 	EachKey(ctx context.Context, cluster joiner.ID, visit func(key string, bytes int64)) error
+	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)
 	ClearNoSpace(ctx context.Context, cluster joiner.ID) error
 }
 
@@ -286,10 +287,26 @@ func (r spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
 		return nil
 	}
 
-	err := r.Change("clear the alarm NOSPACE", func() error { return r.api.ClearNoSpace(ctx, s.Cluster.ID) })
+	err := r.Change("clear the alarm NOSPACE", func() error { return r.clearBetweenRestarts(ctx, s) })
 	hasOtherAlarm := slices.ContainsFunc(s.Alarms(), func(alarm string) bool { return alarm != joiner.AlarmNoSpace })
 	r.report.acceptsWritesAgain = err == nil && knowsQuotas && !hasOtherAlarm
 	return err
+}
+
+// clearBetweenRestarts waits until no host can be stopping its voter in a time slot. One that has stopped before is
+// visible to whoever takes the restart lock.
+func (r spaceFreer) clearBetweenRestarts(ctx context.Context, s joiner.Status) error {
+	const timeToClear = time.Second
+	clocks := host.Clocks(ctx, r.api.Vitals, s)
+	isPause := func() bool { return s.PauseToClearAlarm(time.Now(), clocks) >= timeToClear }
+	if !isPause() {
+		logrole.Activity.In(r.Host.Reporter.Log).Info("waiting until no host may restart its member")
+	}
+
+	if err := sleep.Until(ctx, timeToClear/4, isPause); err != nil {
+		return err
+	}
+	return r.api.ClearNoSpace(ctx, s.Cluster.ID)
 }
 
 // stillFullError explains why some members are still full after their defragmentation, and adds the largest prefixes to

@@ -28,6 +28,10 @@ func (c *fullCluster) Revision(context.Context, joiner.ID) (int64, error) { retu
 // keep gets its snapshot from a member that lags.
 func (c *fullCluster) keep(context.Context, joiner.ID, int64) (int64, error) { return 41, nil }
 
+func (c *fullCluster) Vitals(context.Context, joiner.Member) (etcdapi.Vitals, error) {
+	return etcdapi.Vitals{}, nil
+}
+
 func (c *fullCluster) Serves(context.Context, joiner.ID, joiner.Member) error { return nil }
 
 func (c *fullCluster) Compact(_ context.Context, _ joiner.ID, m joiner.Member, revision int64) error {
@@ -117,6 +121,10 @@ func TestFreeSpace(t *testing.T) {
 }
 
 func TestFreeSpaceSaysWhetherWritesWorkAgain(t *testing.T) {
+	synctest.Test(t, saysWhetherWritesWorkAgain)
+}
+
+func saysWhetherWritesWorkAgain(t *testing.T) {
 	for name, change := range map[string]func(*fullCluster){
 		"freed":         func(*fullCluster) {},
 		"still full":    func(c *fullCluster) { c.liveBytes = 95 },

@@ -67,7 +67,7 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	result := cmp.Or(host.RequireQuorum(h.Settings.Policy, o, s), c.exitFor(s))
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
 		store := h.Store(s.Cluster.ID)
-		s.Cluster.Members = h.Client.WithQuotas(ctx, s.Cluster.Members)
+		s.Cluster.Members = h.Probes.WithQuotas(ctx, s.Cluster.Members)
 		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), fileSizes(ctx, store, s.Cluster)
 		var backup snapcatalog.Backup
 		var shared risk.SettingsFacts

@@ -25,7 +25,8 @@ type Cluster struct {
 	File statedir.ClusterSettings
 	Copy clusterconf.Copy
 	// Values are those for the next start of etcd. They differ from the copy's only while config set is changing them.
-	Values clusterconf.Values
+	Values   clusterconf.Values
+	Replaced clusterconf.Replaced // likewise
 	// ReadErr is only a reason for a warning, because a damaged copy must not keep etcd down, and maintain replaces it.
 	ReadErr error
 	// Inherited ranks below Values. InheritedErr, too, is only a reason for a warning.
@@ -36,6 +37,7 @@ type Cluster struct {
 // Propose replaces the values by those that config set or unset asks for. An empty value removes an inherited setting.
 func (c *Cluster) Propose(values clusterconf.Values) {
 	c.Values = values.Known()
+	c.Replaced = c.Copy.Replaced.With(values)
 	c.Inherited = c.Inherited.Below(values)
 }
 
@@ -47,6 +49,7 @@ func readCluster(root, unit string) Cluster {
 	c := Cluster{File: statedir.ClusterSettingsOf(root, unit)}
 	c.Copy, c.ReadErr = c.File.Read()
 	c.Values = c.Copy.Values.Known()
+	c.Replaced = c.Copy.Replaced
 	c.Inherited, c.InheritedErr = c.File.Inherited()
 	c.Inherited = c.Inherited.Below(c.Values)
 
@@ -58,6 +61,7 @@ func readCluster(root, unit string) Cluster {
 			}
 		}
 		c.Values = c.Values.Known()
+		c.Replaced = c.Replaced.With(pending)
 		c.Inherited = c.Inherited.Below(pending)
 	}
 

@@ -35,7 +35,6 @@ func (c completed) forStart() (settings.Settings, error) {
 	}
 
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
-	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
 	s.HostValues = c.hostValues(s.Derived)
 	s.Next = c.nextEtcd(s.Policy)
 	s.Ignored = c.ignoredSettings(s.Policy)
@@ -141,7 +140,7 @@ func (c completed) forObserver() (settings.Settings, error) {
 func (c completed) withDerived(s settings.Settings) settings.Settings {
 	s.Policy.Unit = c.Unit.Name
 	s.EtcdConf = c.conf
-	s.Derived = c.derived
+	s.Derived = slices.Concat(c.derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
 	s.CipherSuites = cipherSuites(c.confOrEnviron())
 
 	if c.Config != nil {

@@ -14,7 +14,8 @@ import (
 
 // withClusterSettings adds the cluster's settings for etcd and the inherited ones, except those that this host overrides.
 func (c completed) withClusterSettings() completed {
-	values := clusterconf.Change(c.Config.Cluster.Values).Apply(c.inheritedValues())
+	c = c.withoutReplacedLines()
+	values := clusterconf.Change(c.inheritedValues()).Apply(c.Config.Cluster.Values)
 	var wanted []joiner.Setting
 	for _, name := range values.Names() {
 		if name.IsEtcds() && !c.overridesCompaction(name) {
@@ -30,6 +31,25 @@ func (c completed) withClusterSettings() completed {
 		// With a configuration file, etcd before 3.6 has no default for the mode.
 		c.conf, used = c.conf.With([]joiner.Setting{{Flag: compactionMode, Value: "periodic"}})
 		c.derived = slices.Concat(c.derived, used)
+	}
+
+	return c
+}
+
+// withoutReplacedLines removes the lines in etcd's own files that yield to the cluster's settings.
+func (c completed) withoutReplacedLines() completed {
+	if len(c.Config.Cluster.Replaced) == 0 {
+		return c
+	}
+
+	own := c.hostValues(nil)
+	c.replaced = map[clusterconf.Name]clusterconf.Line{}
+	for _, name := range c.Config.Cluster.Replaced.Yielding(c.Config.Cluster.Values, clusterconf.Report{Settings: own}) {
+		if line := own[name]; line.Value != "" {
+			c.replaced[name] = clusterconf.Line{Value: line.Value, Place: line.Place}
+			c.etcd = c.etcd.Without(name.Flag())
+			c.conf = c.conf.Without(name.Flag())
+		}
 	}
 
 	return c
@@ -81,6 +101,10 @@ func (c completed) hostValues(derived []joiner.Setting) map[clusterconf.Name]clu
 		if s.Name.IsEtcds() {
 			v = c.etcdValue(s.Name, derived)
 		}
+		if line, isReplaced := c.replaced[s.Name]; isReplaced {
+			v.Replaces = line
+			v.Source = cmp.Or(v.Source, clusterconf.FromCluster) // the mode goes with the retention
+		}
 		if v.Source != "" {
 			v.Value = s.Normalize(v.Value)
 			all[s.Name] = v
@@ -92,12 +116,13 @@ func (c completed) hostValues(derived []joiner.Setting) map[clusterconf.Name]clu
 
 func (c completed) etcdValue(name clusterconf.Name, derived []joiner.Setting) clusterconf.HostValue {
 	switch v, _ := c.conf.Lookup(name.Flag()); {
-	case v.From == etcdconf.Cluster && c.Config.Cluster.Values[name] == "":
+	case v.From == etcdconf.Cluster && c.Config.Cluster.Values[name] != v.Text:
 		return clusterconf.HostValue{Value: v.Text, Source: clusterconf.FromMembers}
 	case v.From == etcdconf.Cluster:
 		return clusterconf.HostValue{Value: v.Text, Source: clusterconf.FromCluster}
 	case c.etcd.ExplicitValue(name.Flag()) != "":
-		return clusterconf.HostValue{Value: v.Text, Source: clusterconf.FromHost, Place: c.placeOf(name)}
+		canYield := c.Config.PlaceOf(string(name)) == "" && c.etcd.CanOverride(name.Flag())
+		return clusterconf.HostValue{Value: v.Text, Source: clusterconf.FromHost, Place: c.placeOf(name), CanYield: canYield}
 	case name != clusterconf.CompactionRetention && !c.overridesCompaction(name):
 		return clusterconf.HostValue{}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -22,9 +23,10 @@ type completed struct {
 	facts
 	self      identity
 	migration migration
-	options   settings.Options // including the values from the unit and the derived ones
-	conf      etcdconf.Config  // etcd's settings, with the derived ones
-	derived   []joiner.Setting // the derived settings that no explicit setting overrides
+	options   settings.Options                      // including the values from the unit and the derived ones
+	conf      etcdconf.Config                       // etcd's settings, with the derived ones
+	derived   []joiner.Setting                      // the derived settings that no explicit setting overrides
+	replaced  map[clusterconf.Name]clusterconf.Line // see withoutReplacedLines
 	warnings  []string
 }
 

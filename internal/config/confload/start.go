@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -67,18 +69,18 @@ func NextStart(ctx context.Context, command Layers, unit *etcdunit.Target) (sett
 	}
 
 	next := unit.AtNextStart(conf)
-	s, err := startAsConfigured(ctx, conf, next, unitLayer(next, conf))
+	s, err := startAsConfigured(ctx, conf, next)
 	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
 }
 
-// ConfiguredStart returns the settings of the next start that follow from conf alone, which may be a draft.
+// ConfiguredStart returns the settings of the next start with conf, which may be a draft.
 func ConfiguredStart(ctx context.Context, conf *conffile.Config, unit *etcdunit.Target) (settings.Settings, error) {
-	return startAsConfigured(ctx, conf, unit.AtNextStart(conf), conffile.Layer{})
+	return startAsConfigured(ctx, conf, unit.AtNextStart(conf))
 }
 
 // startAsConfigured predicts a start without flags.
-func startAsConfigured(ctx context.Context, conf *conffile.Config, unit *etcdunit.Target, env conffile.Layer) (settings.Settings, error) {
-	layers := Layers{Root: conf.Root, Flags: Flags{Options: settings.Defaults(conf.Root)}, Env: env, Config: conf}
+func startAsConfigured(ctx context.Context, conf *conffile.Config, unit *etcdunit.Target) (settings.Settings, error) {
+	layers := Layers{Root: conf.Root, Flags: Flags{Options: settings.Defaults(conf.Root)}, Env: unitLayer(unit, conf), Config: conf}
 	v, err := layers.Merge()
 	if err != nil {
 		return settings.Settings{}, err
@@ -100,14 +102,20 @@ func startLikeCommand(ctx context.Context, command Layers, unit *etcdunit.Target
 	return resolveStart(ctx, in, DryRun, installed)
 }
 
-// unitLayer returns the variables of elastic-etcd that root has set in etcd's unit, and that conf does not set.
+// unitLayer returns the variables of elastic-etcd that root has set in etcd's unit. As in MergeInUnit, they rank below the
+// layers that systemd passes, and above the cluster's settings.
 func unitLayer(unit *etcdunit.Target, conf *conffile.Config) conffile.Layer {
-	configured := conf.Variables()
+	passed := conffile.Stack(filter.Keep(conf.Stack(), func(l conffile.Layer) bool { return l.PassedBySystemd })).Variables()
+	process := unit.Unit.OnlyRoots().Process()
+
 	layer := conffile.Layer{Origin: conffile.FromUnit}
-	for name, value := range unit.Unit.OnlyRoots().Process().Environ {
-		if _, set := configured.Lookup(name); !set && strings.HasPrefix(name, environ.Prefix) {
+	for name, value := range process.Environ {
+		_, isPassed := passed.Lookup(name)
+		isInOwnFile := strings.Contains(process.Files[name], generator.ConfigName) // a draft may have dropped it
+		if !isPassed && !isInOwnFile && strings.HasPrefix(name, environ.Prefix) {
 			layer.Vars = append(layer.Vars, name+"="+value)
 		}
 	}
+
 	return layer
 }

@@ -20,6 +20,7 @@ func (s Settings) Report() clusterconf.Report {
 		Unshared:   clusterconf.UnsharedIn(s.Bucket.Env.Get),
 		Serving:    new(servingOf(s.EtcdConf)),
 		Inherited:  s.Cluster.Inherited.Names(),
+		Replaces:   true,
 	}
 }
 

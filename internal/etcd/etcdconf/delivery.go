@@ -60,6 +60,10 @@ type Delivery struct {
 // already has data.
 func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err error) {
 	reaches := c.CheckDelivery(d) == nil
+	for _, s := range d.More {
+		c.overridden = append(c.overridden, s.Flag)
+	}
+
 	if reaches && len(c.overridingFlags()) > 0 && c.canRewriteCommand() {
 		if out.Command, err = c.command(files.Merged); err != nil {
 			return out, err
@@ -76,6 +80,7 @@ func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err err
 		out.Variables = d
 	case c.Launch == Direct:
 		out.Variables = withoutFlags(d, slices.Collect(maps.Keys(c.flags)))
+		out.Variables.More = filter.Drop(d.More, func(s joiner.Setting) bool { return c.flags[s.Flag] != "" })
 	default:
 		out.Variables = c.variablesFor(d)
 	}
@@ -113,7 +118,7 @@ func withoutFlags(d joiner.EtcdConfig, flags []string) joiner.EtcdConfig {
 
 // overridingFlags returns the flags on etcd's command line that would override a decision.
 func (c Config) overridingFlags() []string {
-	all := decisionFlags
+	all := slices.Concat(decisionFlags, c.overridden)
 	if c.File != "" {
 		all = []string{"config-file"}
 	}

@@ -79,6 +79,8 @@ type Config struct {
 	flags    map[string]string // the flags on etcd's command line, even if etcd ignores them
 	document document          // the content of File
 
+	overridden []string // the flags of the settings that the decision adds; only Deliver sets them
+
 	files                 *files
 	start                 launch.Start // how the unit starts etcd; the first possibility, if a script has several branches
 	program, imageVersion string

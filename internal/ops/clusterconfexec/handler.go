@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -40,7 +39,7 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 		return false, err
 	}
 
-	unit := p.Unit.WithProposal(withUnset(values, task))
+	unit := p.Unit.WithProposal(proposalOf(values, task))
 	next, err := p.Host.NextStart(ctx, unit)
 	if err != nil {
 		return false, err
@@ -106,9 +105,10 @@ func (p Handler) runsWithQuotaOf(ctx context.Context, next settings.Settings) bo
 	return own.IsUp && !own.ContradictsQuota(next.HostValues[clusterconf.Quota].Value)
 }
 
-// withUnset returns the values with an empty one for each inherited setting that the task removes.
-func withUnset(values clusterconf.Values, task rollout.Task) clusterconf.Values {
-	all := maps.Clone(values)
+// proposalOf returns the values with the task's replaced lines, and with an empty one for each inherited setting that it
+// removes.
+func proposalOf(values clusterconf.Values, task rollout.Task) clusterconf.Values {
+	all := clusterconf.ParseReplaced(task.Replaced).Proposal(values)
 	for name := range strings.FieldsSeq(task.Unset) {
 		all[clusterconf.Name(name)] = ""
 	}
@@ -179,10 +179,10 @@ func (p Handler) Do(ctx context.Context, task rollout.Task, confirmation restart
 	}
 
 	if task.Verb == rollout.ApplySettings {
-		return p.restartWith(ctx, withUnset(values, task), task, confirmation)
+		return p.restartWith(ctx, proposalOf(values, task), task, confirmation)
 	}
 
-	if err := p.Host.Settings.Cluster.File.Disinherit(withUnset(clusterconf.Values{}, task)); err != nil {
+	if err := p.Host.Settings.Cluster.File.Disinherit(proposalOf(clusterconf.Values{}, task)); err != nil {
 		return exit.WriteFailed(err)
 	}
 

@@ -20,9 +20,9 @@ type QuotaRestart struct {
 	// Quota is that of the next start. It differs from the cluster's if the host sets its own.
 	Quota int64
 
-	values     clusterconf.Values
-	running    joiner.Details
-	beforeStop func() error
+	values  clusterconf.Values
+	running joiner.Details
+	cause   clusterconf.Record // the record that asks for the restart, or zero if config set does
 }
 
 // PlanQuotaRestart returns the restart with these values. The status must have the members' quotas.
@@ -46,11 +46,11 @@ func (m Member) PlanQuotaRestart(ctx context.Context, s joiner.Status, values cl
 		return QuotaRestart{}, exit.Refused(err)
 	}
 
-	return QuotaRestart{Member: m, Quota: next.Next.Quota().Bytes, values: values, running: s.Own().Details, beforeStop: func() error { return nil }}, nil
+	return QuotaRestart{Member: m, Quota: next.Next.Quota().Bytes, values: values, running: s.Own().Details}, nil
 }
 
-// DueQuotaRestart returns the restart that this host's copy of the settings asks for, if any. etcd is stopped only once for
-// a generation, so that a quota which does not reach it causes no loop.
+// DueQuotaRestart returns the restart that this host's copy of the settings asks for, if any. Only a restart that has
+// failed is repeated, so that a quota which does not reach etcd causes no loop.
 func (m Member) DueQuotaRestart(ctx context.Context, s joiner.Status) (q QuotaRestart, isDue bool, err error) {
 	if !m.SharesSettings() || !slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
 		return q, false, nil
@@ -67,7 +67,7 @@ func (m Member) DueQuotaRestart(ctx context.Context, s joiner.Status) (q QuotaRe
 		return q, false, err
 	}
 
-	q.beforeStop = func() error { return file.MarkRestarted(own.Record) }
+	q.cause = own.Record
 	return q, own.RestartsFullMember(s, q.Quota), nil
 }
 
@@ -115,11 +115,19 @@ func (q QuotaRestart) confirm(ctx context.Context) error {
 	if now.Invocation != q.Unit.Unit.Invocation {
 		return errRestartedMeanwhile
 	}
-	return q.beforeStop()
+
+	if !q.cause.Exists() {
+		return nil
+	}
+	return q.Host.Settings.Cluster.File.MarkRestarted(q.cause)
 }
 
 // undo returns a failed etcd to the quota that it ran with, because this host's copy may already have the new one.
 func (q QuotaRestart) undo(_ context.Context, stopped bool) (undone bool, err error) {
+	if err := q.Host.Settings.Cluster.File.MarkFailed(q.cause); err != nil {
+		q.Host.Reporter.Log.Warnf("this restart will not be repeated: %v", err)
+	}
+
 	if !stopped {
 		return true, q.Host.Settings.Cluster.File.ClearPending()
 	}

@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"errors"
-	"maps"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
@@ -55,7 +54,7 @@ func (h *Host) fetchSettings(ctx context.Context, o joiner.Observation) error {
 		return err
 	}
 
-	if hasInherited || !maps.Equal(stored.Newest.Values, own.Copy.Values) {
+	if hasInherited || !stored.Newest.SetsSameAs(own.Copy.Record) {
 		h.settingsFetch.hasChanged = true
 		return ErrSettingsChanged
 	}

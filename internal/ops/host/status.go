@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -169,4 +170,21 @@ func Watch(ctx context.Context, p joiner.Policy, observe ObserveFunc, withQuorum
 			return last
 		}
 	}
+}
+
+// VitalsFunc reads the metrics of a member, as Probes.Vitals does.
+type VitalsFunc = func(context.Context, joiner.Member) (etcdapi.Vitals, error)
+
+// Clocks returns how far the clocks of the other members that answer are ahead of this host's.
+func Clocks(ctx context.Context, vitals VitalsFunc, s joiner.Status) map[joiner.ID]time.Duration {
+	ahead := map[joiner.ID]time.Duration{}
+	for _, m := range s.Cluster.Members {
+		if m.ID == s.Self || m.Health.Reached == "" {
+			continue
+		}
+		if v, err := vitals(ctx, m); err == nil {
+			ahead[m.ID] = v.ClockAhead
+		}
+	}
+	return ahead
 }

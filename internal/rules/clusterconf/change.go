@@ -1,6 +1,7 @@
 package clusterconf
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -49,10 +50,13 @@ func (c Change) ReportAfter(r Report, ofSetup Values) Report {
 	maps.Copy(after, r.Settings)
 	for _, s := range Settings {
 		source := r.Of(s.Name).Source
+		line := r.Of(s.Name).Replaces
 		losesValue := (source == FromCluster && c.Has(s.Name)) || (source == FromMembers && stillInherited[s.Name] == "")
 		switch {
 		case c[s.Name] != "" && source != FromHost:
 			after[s.Name] = HostValue{Value: c[s.Name], Source: FromCluster}
+		case losesValue && line.Value != "":
+			after[s.Name] = HostValue{Value: line.Value, Source: FromHost, Place: line.Place}
 		case losesValue && ofSetup[s.Name] != "":
 			after[s.Name] = HostValue{Value: ofSetup[s.Name], Source: FromSetup}
 		case losesValue:
@@ -83,8 +87,10 @@ func (c Change) checkRetentionUnit(before Values, reports map[joiner.ID]Report) 
 	}
 
 	from := before.orDefault(CompactionMode)
-	for _, r := range reports { // a host drops an inherited mode together with the inherited retention
-		if v := r.Of(CompactionMode); v.Source == FromMembers && v.Value == "revision" {
+	for _, r := range reports {
+		v := r.Of(CompactionMode)
+		goesWithRetention := v.Source == FromMembers || v.Replaces.Value != ""
+		if goesWithRetention && v.Value == "revision" {
 			from = v.Value
 		}
 	}
@@ -105,8 +111,9 @@ type LocalLine struct {
 	Name   Name      `json:"setting"`
 	Value  string    `json:"value"`
 	Place  string    `json:"place"`
-	// Wins is false for the default that setup has written.
-	Wins bool `json:"wins"`
+	// Wins is false for the default that setup has written, and for a line that is Replaced.
+	Wins     bool `json:"wins"`
+	Replaced bool `json:"replaced,omitempty"`
 }
 
 // LocalLines returns the lines that override the change, or that yield to it.
@@ -116,9 +123,17 @@ func (c Change) LocalLines(members []joiner.Member, reports map[joiner.ID]Report
 		for _, m := range members {
 			v := reports[m.ID].Of(name)
 			yields := v.Source == FromSetup && c[name] != "" && c[name] != v.Value
-			if v.Source == FromHost || yields {
-				lines = append(lines, LocalLine{Member: m.ID, Host: m.Name, Name: name, Value: v.Value, Place: v.Place, Wins: !yields})
+			line := LocalLine{Member: m.ID, Host: m.Name, Name: name, Value: v.Value, Place: v.Place, Wins: !yields}
+			switch {
+			case v.Replaces.Value != "":
+				line.Value = v.Replaces.Value
+				line.Place = v.Replaces.Place
+				line.Wins = c[name] == ""
+				line.Replaced = !line.Wins
+			case v.Source != FromHost && !yields:
+				continue
 			}
+			lines = append(lines, line)
 		}
 	}
 	return lines
@@ -135,9 +150,13 @@ func (c Change) CheckHarm(before Values, members []joiner.Member, reports map[jo
 	slowestHeartbeat = max(slowestHeartbeat, number(before[HeartbeatInterval]))
 
 	after := c.Apply(before)
-	quota := number(after.orDefault(Quota))
-	election := number(after.orDefault(ElectionTimeout))
 	for _, m := range members {
+		next := func(name Name) int64 { // a replaced line applies again once the cluster has no value
+			return cmp.Or(number(after[name]), number(reports[m.ID].Of(name).Replaces.Value), number(after.orDefault(name)))
+		}
+		quota := next(Quota)
+		election := next(ElectionTimeout)
+
 		// A value that is set also reaches the next new host, even if all present hosts override it.
 		reaches := func(name Name) bool {
 			value, isChanged := c[name]
@@ -145,7 +164,7 @@ func (c Change) CheckHarm(before Values, members []joiner.Member, reports map[jo
 		}
 
 		switch size := m.Details.DBSize; {
-		case reaches(Quota) && quota < size+size/10: // etcd raises NOSPACE before a write would reach the quota
+		case reaches(Quota) && quota > 0 && quota < size+size/10: // etcd raises NOSPACE before a write would reach the quota
 			return fmt.Errorf("a quota of %s would stop all writes, because the database of %q already has %s: choose a larger one",
 				format.Bytes(quota), m.Name, format.Bytes(size))
 		case reaches(ElectionTimeout) && election < 2*slowestHeartbeat:

@@ -65,6 +65,8 @@ func (r Record) EffectOf(name Name, report Report, p Process) Effect {
 		return Overridden
 	case own.Source == FromMembers && r.Values[name] == "":
 		return Inherited
+	case own.Source == FromMembers && report.Generation == r.Generation: // see Inheritance.OutgrownQuota
+		return Overridden
 	}
 
 	if name.IsEtcds() {

@@ -49,7 +49,7 @@ func (h Heir) Inherit() (Inheritance, []Omission) {
 	}
 
 	listeners := Listeners{Loopback: d.loopback(), Metrics: d.metrics(), V2: d.v2(), Gateway: d.gateway()}
-	return Inheritance{Values: values, Listeners: listeners}.UsableWith(h.Chosen), d.omitted
+	return Inheritance{Values: values, Listeners: listeners, OutgrownQuota: h.outgrownQuota()}.UsableWith(h.Chosen), d.omitted
 }
 
 // Metrics returns the port for metrics that all members report, which Live.Metrics is about.
@@ -131,8 +131,8 @@ func (d *inheriting) tuning(s Setting) string {
 	}
 
 	value := d.agreed(s.Name, hosts, func(h reportingHost) string { return h.value(s.Name) })
-	if value == "" && s.Name == Quota {
-		value = smallestQuota(hosts)
+	if value == "" && s.MustAgree && s.Name.IsTuning() {
+		value = safestValue(s.Name, hosts)
 	}
 
 	isAlike := !isSet && value == d.Own.Of(s.Name).Value
@@ -155,10 +155,20 @@ func (d *inheriting) tuning(s Setting) string {
 	return ""
 }
 
-// smallestQuota returns the quota that already limits the cluster, so that the new host does not lower that limit.
-func smallestQuota(hosts []reportingHost) string {
-	limit := func(h reportingHost) uint64 { return uint64(number(h.value(Quota))) } // a negative quota is no limit
-	return slices.MinFunc(hosts, func(a, b reportingHost) int { return cmp.Compare(limit(a), limit(b)) }).value(Quota)
+// outgrownQuota returns the record's quota if all members override it with larger ones. A host with that quota would stop
+// all writes early, or could not join at all.
+func (h Heir) outgrownQuota() string {
+	recorded := h.Chosen[Quota]
+	followsRecord := func(m reportingHost) bool {
+		return !m.report.Of(Quota).Source.isChosenOnHost() || number(m.value(Quota)) <= number(recorded)
+	}
+
+	hosts := h.reporting()
+	hasOwn := h.Own.Of(Quota).Source == FromHost
+	if hasOwn || len(hosts) == 0 || slices.ContainsFunc(hosts, followsRecord) {
+		return ""
+	}
+	return recorded
 }
 
 func (d *inheriting) loopback() bool {

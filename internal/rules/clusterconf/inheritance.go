@@ -13,6 +13,8 @@ type Inheritance struct {
 	Due       bool      `json:"due,omitempty"`
 	Values    Values    `json:"settings,omitempty"`
 	Listeners Listeners `json:"listeners,omitzero"`
+	// OutgrownQuota is a quota in the record that all members override. The inherited quota ranks above that one value.
+	OutgrownQuota string `json:"outgrown_quota,omitempty"`
 }
 
 // IsTuning reports whether a setting can be inherited. A report may be replayed, so that excludes whatever directs backups,
@@ -67,8 +69,9 @@ func (i Inheritance) descriptions() Values {
 // in a Change. The mode and the retention of the compaction go together, so that hours never turn into revisions.
 func (i Inheritance) Below(above Values) Inheritance {
 	has := func(name Name) bool {
-		_, found := above[name]
-		return found
+		value, found := above[name]
+		isOutgrown := name == Quota && value != "" && value == i.OutgrownQuota
+		return found && !isOutgrown
 	}
 
 	rest := i.Values.Known()

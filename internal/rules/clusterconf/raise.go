@@ -17,9 +17,10 @@ import (
 // time slots that order all restarts under the alarm. Each step follows from what the cluster shows, so the command can be
 // repeated after any of them, on any member.
 type Raise struct {
-	Quota  int64
-	Status joiner.Status // with the members' quotas
-	Record Record
+	Quota    int64
+	Replaces string        // the hosts' own quota that is to yield, or ""
+	Status   joiner.Status // with the members' quotas
+	Record   Record
 	// Reports of other hosts date from before the alarm, so they are never a reason to refuse.
 	Reports map[joiner.ID]Report
 }
@@ -50,26 +51,27 @@ const (
 
 // Next returns the next step.
 func (r Raise) Next() RaiseStep {
-	isStored := r.Record.Values.QuotaBytes() == r.Quota
+	isStored := r.Record.Values.QuotaBytes() == r.Quota && r.Record.Replaced[Quota] == r.Replaces
 	isWaiting := len(r.MembersIn(QuotaWaiting)) > 0
 	hasAlarm := hasOnlyNoSpace(r.Status)
+	lacksRoom := func(m joiner.Member) bool { return !LeavesRoom(m.Details.DBQuota, m.Details.DBSize) }
 
 	switch {
 	case !r.Status.Quorum || len(r.MembersIn(QuotaUnknown)) > 0:
 		return AwaitHosts
+	case !hasAlarm && !slices.ContainsFunc(r.MembersIn(QuotaWaiting), lacksRoom): // a rolling operation can do the rest
+		return RaiseDone
 	case !isStored && r.StateOf(r.Status.Own()) == QuotaWaiting:
 		return RestartOwnMember
 	case !isStored:
 		return StoreQuota
-	case isWaiting && !hasAlarm:
+	case !hasAlarm:
 		return RestoreAlarm
 	case isWaiting:
 		return AwaitHosts
-	case hasAlarm:
-		return ClearAlarm
 	}
 
-	return RaiseDone
+	return ClearAlarm
 }
 
 // StateOf judges a member by the quota that its etcd reports.

@@ -20,8 +20,20 @@ var (
 type Record struct {
 	Cluster joiner.ID `json:"cluster"`
 	// Generation rises with each change, so that a host recognizes an earlier record that someone has written back.
-	Generation uint64 `json:"generation"`
-	Values     Values `json:"settings"`
+	Generation uint64   `json:"generation"`
+	Values     Values   `json:"settings"`
+	Replaced   Replaced `json:"replaced,omitempty"`
+}
+
+// SetsSameAs reports whether two records have the same effect on every host.
+func (r Record) SetsSameAs(other Record) bool {
+	return maps.Equal(r.Values, other.Values) && maps.Equal(r.Replaced, other.Replaced)
+}
+
+// hasLostReplaced reports whether r is the other record, as a host of an earlier release has signed or stored it.
+func (r Record) hasLostReplaced(other Record) bool {
+	isSame := r.Generation == other.Generation && r.Cluster == other.Cluster
+	return isSame && len(r.Replaced) == 0 && len(other.Replaced) > 0
 }
 
 // Exists reports whether anything has ever been set for the cluster.
@@ -70,7 +82,7 @@ func (c Copy) Reconcile(cluster joiner.ID, keys, required signed.Keys, stored []
 
 	found := VerifyRecord(keys, stored)
 	isAcceptable := found.Cluster == cluster && isSignedWithEach(required, stored)
-	isCurrent := isAcceptable && found.Generation >= c.Generation
+	isCurrent := isAcceptable && found.Generation >= c.Generation && !found.hasLostReplaced(c.Record)
 	if isCurrent {
 		c.Record = found
 	}

@@ -33,6 +33,16 @@ type HostValue struct {
 	Place  string `json:"place,omitempty"` // of the host's own line, such as FILE:LINE
 	// AwaitsRestart means that the running etcd has another value.
 	AwaitsRestart bool `json:"awaits_restart,omitempty"`
+	// CanYield means that the host's line is in etcd's own files, and that elastic-etcd can override it: see Replaced.
+	CanYield bool `json:"can_yield,omitempty"`
+	// Replaces is such a line that has yielded. It has no value if there is none.
+	Replaces Line `json:"replaces,omitzero"`
+}
+
+// Line is a host's own line for a setting.
+type Line struct {
+	Value string `json:"value"`
+	Place string `json:"place"`
 }
 
 // Report is what a member's host publishes about its settings.
@@ -54,6 +64,8 @@ type Report struct {
 	Serving *Serving `json:"serving,omitempty"`
 	// Inherited names all of the host's Inheritance, including what its own configuration overrides.
 	Inherited []Name `json:"inherited,omitempty"`
+	// Replaces means that the host's release knows Replaced.
+	Replaces bool `json:"replaces,omitempty"`
 }
 
 // ReportKey returns the key of a member's report.

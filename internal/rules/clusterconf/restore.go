@@ -13,7 +13,7 @@ import (
 // The copy of a running cluster (isUnrelated) must not write to the bucket of the original.
 func Restored(inSnapshot, own Record, keys signed.Keys, isUnrelated bool) Record {
 	r := own
-	if inSnapshot.Generation > own.Generation {
+	if inSnapshot.Generation > own.Generation || own.hasLostReplaced(inSnapshot) {
 		r = inSnapshot
 	}
 

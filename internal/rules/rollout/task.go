@@ -43,6 +43,8 @@ type Task struct {
 	Generation uint64 `json:"generation,omitempty"`
 	// Unset names the inherited settings to remove, separated by spaces.
 	Unset string `json:"unset,omitempty"`
+	// Replaced are the hosts' own values that begin to yield to Settings: see clusterconf.Replaced.Text.
+	Replaced string `json:"replaced,omitempty"`
 	// Outage is the operator's consent to the loss of the quorum in a cluster of one or two voters.
 	Outage bool `json:"outage,omitempty"`
 	// IfChanged skips an etcd for which a restart would change nothing.

@@ -111,13 +111,46 @@ func (f ClusterSettings) Disinherit(above clusterconf.Values) error {
 
 func (f ClusterSettings) restartedFile() string { return string(f) + "-restarted" }
 
-// MarkRestarted records that maintain has restarted a full member for this generation of the settings.
-func (f ClusterSettings) MarkRestarted(r clusterconf.Record) error {
-	return atomicfile.WriteJSON(f.restartedFile(), clusterconf.Record{Cluster: r.Cluster, Generation: r.Generation}, publicMode)
+// quotaRestart records that maintain has restarted a full member for a generation of the settings.
+type quotaRestart struct {
+	clusterconf.Record      // without values
+	Failures           int  `json:"failures,omitempty"`
+	HasFailed          bool `json:"failed,omitempty"` // the last one
 }
 
-// HasRestarted reports whether MarkRestarted was last called for this generation.
+// maxRestartFailures keeps a member that cannot start with a quota from being stopped every minute.
+const maxRestartFailures = 3
+
+func (f ClusterSettings) lastRestart(r clusterconf.Record) (_ quotaRestart, found bool) {
+	last, err := atomicfile.ReadJSON[quotaRestart](f.restartedFile())
+	if err != nil || last.Cluster != r.Cluster || last.Generation != r.Generation {
+		return quotaRestart{Record: clusterconf.Record{Cluster: r.Cluster, Generation: r.Generation}}, false
+	}
+	return last, true
+}
+
+// MarkRestarted records that maintain is about to restart a full member for this generation of the settings.
+func (f ClusterSettings) MarkRestarted(r clusterconf.Record) error {
+	last, _ := f.lastRestart(r)
+	last.HasFailed = false
+	return atomicfile.WriteJSON(f.restartedFile(), last, publicMode)
+}
+
+// MarkFailed records that this restart has failed. It does nothing unless MarkRestarted has preceded it.
+func (f ClusterSettings) MarkFailed(r clusterconf.Record) error {
+	last, found := f.lastRestart(r)
+	if !found || last.HasFailed {
+		return nil
+	}
+
+	last.HasFailed = true
+	last.Failures++
+	return atomicfile.WriteJSON(f.restartedFile(), last, publicMode)
+}
+
+// HasRestarted reports whether no further restart is due for this generation.
 func (f ClusterSettings) HasRestarted(r clusterconf.Record) bool {
-	last, err := atomicfile.ReadJSON[clusterconf.Record](f.restartedFile())
-	return err == nil && last.Cluster == r.Cluster && last.Generation == r.Generation
+	last, found := f.lastRestart(r)
+	isRepeated := last.HasFailed && last.Failures < maxRestartFailures
+	return found && !isRepeated
 }

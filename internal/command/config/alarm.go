@@ -1,0 +1,44 @@
+package config
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// noSpaceAlarm has the requests with which a raiser handles the alarm NOSPACE.
+type noSpaceAlarm interface {
+	Raise(context.Context) error
+	Clear(ctx context.Context, cluster joiner.ID) error
+	// Bypass returns a store that clears the alarm for each write.
+	Bypass(context.Context) (etcdapi.Store, error)
+}
+
+// hostAlarm sends them through this host's member.
+type hostAlarm struct{ *host.Host }
+
+func (h hostAlarm) Raise(ctx context.Context) error {
+	own, err := h.connectOwn(ctx)
+	if err != nil {
+		return err
+	}
+	return own.RaiseNoSpace(ctx)
+}
+
+func (h hostAlarm) Clear(ctx context.Context, cluster joiner.ID) error {
+	return h.Client.ClearNoSpace(ctx, cluster)
+}
+
+func (h hostAlarm) Bypass(ctx context.Context) (etcdapi.Store, error) {
+	own, err := h.connectOwn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return own.StoreDespiteNoSpace(), nil
+}
+
+func (h hostAlarm) connectOwn(ctx context.Context) (*etcdapi.OwnMember, error) {
+	return h.Client.ConnectOwn(ctx, host.OwnAddresses(h.Settings, h.Last.Disk))
+}
