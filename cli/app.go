@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -64,7 +65,7 @@ func newApp(in input, stdout, stderr io.Writer) *app {
 	a.flags = flagBuilder{in: a.in, term: a.term, table: in.options.Table(in.hostRoot)}
 	a.loader = &configLoader{in: a.in, term: a.term}
 	a.resolver = resolver{in: a.in, term: a.term, loader: a.loader}
-	a.hosts = connector{in: a.in, term: a.term, resolver: a.resolver, sandbox: a.sandbox}
+	a.hosts = connector{in: a.in, term: a.term, resolver: a.resolver, sandbox: a.sandbox, lastTrial: &host.PassedTrial{}}
 	return a
 }
 

@@ -9,24 +9,32 @@ import (
 )
 
 func detachCommand(a *app) *cli.Command {
-	var yes bool
+	var run detach.Command
 	return &cli.Command{
 		Name:      "detach",
 		Usage:     "let this host's member start without elastic-etcd from now on",
-		UsageText: "elastic-etcd detach [--yes]",
+		UsageText: "elastic-etcd detach [--new] [--yes]",
 		Description: `Copies the command and the settings of the running etcd to /etc, disables elastic-etcd's units,
 and appends .detached to the names of its configuration files. It does not restart etcd, and
 the host remains a member. Afterwards you can remove elastic-etcd, but nothing renews the
 certificates.
 
+On a host without data or membership, etcd stays unable to start, because its own settings could
+bootstrap a second cluster. If all hosts of an adopted cluster were wiped, --new allows that
+bootstrap. It is refused while a former member answers.
+
 EXAMPLE:
    elastic-etcd detach --yes
 
 EXIT STATUS:
-   78   etcd is not running, or a copy of its settings would not be enough; nothing was changed`,
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "yes", Destination: &yes, Usage: "make the changes, instead of only showing them"}},
+   78   a member's etcd is not running, a copy of its settings would not be enough, or a former
+        member answers; nothing was changed`,
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "yes", Destination: &run.Yes, Usage: "make the changes, instead of only showing them"}},
 		Action: a.loader.withEnv(withoutArguments(func(ctx context.Context, _ *cli.Command) error {
-			return detach.Run(ctx, yes, a.term.log)
+			run.New = a.in.options.Fleet.New
+			run.Log = a.term.log
+			run.Settings = configChecker().Settings
+			return run.Run(ctx)
 		})),
 	}
 }

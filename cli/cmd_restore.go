@@ -162,6 +162,7 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	}
 	defer p.Host.Close()
 
+	p.Job = cmd.in.job(c.Name)
 	plan, err := p.Run(ctx)
 	if err != nil {
 		return err

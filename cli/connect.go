@@ -19,10 +19,11 @@ import (
 
 // connector opens this host and its cluster for a command.
 type connector struct {
-	in       *input
-	term     *terminal
-	resolver resolver
-	sandbox  *confiner
+	in        *input
+	term      *terminal
+	resolver  resolver
+	sandbox   *confiner
+	lastTrial *host.PassedTrial
 }
 
 // connect opens etcd's unit, and then this host and its cluster. disconnect closes both.
@@ -108,6 +109,7 @@ func (c connector) open(s settings.Settings) (*host.Host, error) {
 	}
 
 	h.NextStart = c.resolver.nextStart
+	h.LastTrial = c.lastTrial
 	h.Root = c.in.hostRoot
 	return h, nil
 }

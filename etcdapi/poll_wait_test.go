@@ -125,3 +125,36 @@ func (c *farCluster) resuming(t *testing.T, id uint64) (*API, Where) {
 	where.Registered = append(where.Registered, "http://"+gone+":2380")
 	return a, where
 }
+
+func TestOperationDoesNotWaitForFormerHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFarCluster(t, 5)
+		f.net.trip = time.Millisecond
+		a, where := f.resuming(t, 5)
+		a.thorough = true
+		where.Running = true
+		where.OnlyMembers = true
+
+		start := time.Now()
+		a.Look(t.Context(), where)
+		if took := time.Since(start); took >= defaultProbeTimeout {
+			t.Errorf("the poll has taken %s", took)
+		}
+	})
+}
+
+func TestSlowMembersGetMoreTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFarCluster(t, 3)
+		f.net.trip = defaultProbeTimeout * 3 / 5
+		a, where := f.resuming(t, 3)
+		where.SlowTimeout = 5 * defaultProbeTimeout
+
+		if s := a.Look(t.Context(), where); len(s.Clusters) != 1 {
+			t.Errorf("no quorum was found: %v", s.Failures)
+		}
+		if got := a.conns.timeout(); got != where.SlowTimeout {
+			t.Errorf("later requests get %s, want %s", got, where.SlowTimeout)
+		}
+	})
+}

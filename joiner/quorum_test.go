@@ -91,3 +91,21 @@ func TestToleranceWithPartitions(t *testing.T) {
 		}
 	}
 }
+
+// etcd 3.7 skips the entry in which an initial member with 3.5 has published its client URLs.
+func TestVoterWithoutClientURLsMayHaveRun(t *testing.T) {
+	newer := member(1, "healthy")
+	newer.Version = Version{3, 7}
+	newer.Details.Version = "3.7.5"
+	older := member(3, "dead")
+	older.ClientURLs = nil
+	c := Cluster{Version: Version{3, 5}, Members: []Member{newer, member(2, "healthy"), older}}
+	p := host(1, func(p *Policy) { p.Snapshots = true })
+
+	if c.isAbandoned(p, older) {
+		t.Error("it counts as abandoned without a down-since record")
+	}
+	if (inCluster{p: p, c: c}).snapshotFirst(older) == nil {
+		t.Error("it is removed without a snapshot")
+	}
+}

@@ -46,6 +46,7 @@ var events = map[string]func(h *history, s *server){
 		}
 	},
 	"rollback": (*history).rollBack,
+	"clone":    (*history).clone,
 	"refresh":  (*history).refresh,
 	"lie":      (*history).lie,
 	"forge":    (*history).forge,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -35,6 +37,7 @@ type Command struct {
 
 	machine
 	secret secret.CAs // with All
+	given  Flags
 }
 
 // Checker validates a configuration as check-config does: one that has not been written yet, or the installed one.
@@ -71,8 +74,9 @@ func (c Command) run(ctx context.Context, given Flags) (Report, error) {
 		c.Options.Fleet.SigningSecretFile = ""
 	}
 
-	if conf, _ := conffile.Read(c.root); conf != nil { // even a configuration with mistakes is never overwritten
-		return c.checkAdopted(ctx, given)
+	c.given = given
+	if conf := conffile.Installed(c.root, nil); conf != nil { // even a configuration with mistakes is never overwritten
+		return c.checkAdopted(ctx, conf)
 	}
 
 	return c.adoptNew(ctx, given)
@@ -126,8 +130,8 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 		return report, err
 	}
 
-	isComplete := change.Text == file.Earlier && len(report.Timers) == 0 && c.exists(configuredSecret(draft))
-	if isComplete && len(report.NewPeerURLs) == 0 {
+	isComplete := change.IsEmpty() && len(report.Timers) == 0 && c.exists(configuredSecret(draft))
+	if isComplete && len(report.NewPeerURLs) == 0 && !c.isUnfinished() {
 		report.State = Unchanged
 		return report, nil
 	}
@@ -140,22 +144,40 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 		return report, err
 	}
 
-	removeSecret, err := c.installSecret(draft, t)
-	if err != nil {
-		return report, err
-	}
-
-	err = change.Install(ctx, func(ctx context.Context) error {
-		_, err := c.Checker.CheckHost(ctx)
-		return err
-	})
-
-	if err != nil {
-		removeSecret()
+	if err := c.write(ctx, t, draft, change); err != nil {
 		return report, err
 	}
 
 	report.State = Written
+	err = c.finish(ctx, t, draft, &report)
+	return report, err
+}
+
+// write installs the secret and the configuration, or neither.
+func (c Command) write(ctx context.Context, t *etcdunit.Target, draft *conffile.Config, change confwrite.Change) error {
+	removeSecret, err := c.installSecret(draft, t)
+	if err != nil {
+		return err
+	}
+
+	args := []string{command, "--yes"}
+	if c.All {
+		args = append(args, "--all")
+	}
+
+	err = change.InstallAs(ctx, statedir.Job{Args: append(args, c.given.Args()...)}, func(ctx context.Context) error {
+		_, err := c.Checker.CheckHost(ctx)
+		return err
+	})
+	if err != nil {
+		removeSecret()
+	}
+
+	return err
+}
+
+// finish does what follows the configuration.
+func (c Command) finish(ctx context.Context, t *etcdunit.Target, draft *conffile.Config, report *Report) error {
 	c.recordPeers(ctx, draft)
 	if dir := backup.ReadConfig(draft.Variables()).Directory(); t.Unmounted(ctx, dir) == "" {
 		if err := snapshots.CreateDir(c.path(dir)); err != nil {
@@ -163,20 +185,23 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 		}
 	}
 
-	if !c.All {
-		return report, nil
+	if c.All {
+		if err := enableTimers(ctx, t.Manager, report.Timers); err != nil {
+			return err
+		}
+		if err := firstrun.Start(ctx, t.Manager); err != nil {
+			report.Warnings = append(report.Warnings, err.Error())
+		}
 	}
 
-	if err := enableTimers(ctx, t.Manager, report.Timers); err != nil {
-		return report, err
+	if err := statedir.JobFileOf(c.root).Finish(command); err != nil {
+		return exit.WriteFailed(err)
 	}
 
-	if err := firstrun.Start(ctx, t.Manager); err != nil {
-		report.Warnings = append(report.Warnings, err.Error())
-	}
-
-	return report, nil
+	return nil
 }
+
+func (c Command) isUnfinished() bool { return statedir.JobFileOf(c.root).Read().Command() == command }
 
 // observe queries the cluster with a configuration. Unless it returns an error, the caller must close the observer.
 func (c Command) observe(ctx context.Context, conf *conffile.Config) (h observer, status joiner.Status, err error) {
@@ -207,10 +232,11 @@ func (c Command) recordPeers(ctx context.Context, conf *conffile.Config) {
 	}
 }
 
-// checkAdopted checks a host that already has a configuration. If an earlier run of adopt was killed after
-// it wrote the file but before it reloaded systemd, it performs the reload. With All, it adds what the host lacks.
-func (c Command) checkAdopted(ctx context.Context, given Flags) (Report, error) {
-	conf, _ := conffile.Read(c.root) // CheckHost reports any error
+// checkAdopted checks a host that already has a configuration. It finishes an earlier run that was
+// interrupted. With All, it adds what the host lacks.
+func (c Command) checkAdopted(ctx context.Context, conf *conffile.Config) (Report, error) {
+	given, toCopy := c.given.WithCopies(c.root)
+	maps.DeleteFunc(given, func(flag, _ string) bool { return toCopy[flag] != "" })
 	report, err := ReportExisting(conf, given)
 	if err != nil {
 		return report, err
@@ -222,7 +248,7 @@ func (c Command) checkAdopted(ctx context.Context, given Flags) (Report, error) 
 	}
 	defer t.Close()
 
-	file := confwrite.File{By: command, Earlier: report.Text}
+	file := confwrite.File{By: command, Earlier: report.Text, Variables: toCopy.Variables()}
 	if report.Warnings, err = c.checkPeersOfAdopted(ctx, t, conf, file); err != nil {
 		return report, err
 	}
@@ -233,7 +259,8 @@ func (c Command) checkAdopted(ctx context.Context, given Flags) (Report, error) 
 		file.Drop = []string{environ.OfFlag(peerURLsFlag)}
 	}
 
-	if c.All || leavesLocalhost {
+	changesFile := leavesLocalhost || len(toCopy) > 0
+	if c.All || changesFile || c.isUnfinished() {
 		return c.install(ctx, t, file, report)
 	}
 
@@ -281,6 +308,9 @@ func ReportExisting(conf *conffile.Config, given Flags) (Report, error) {
 	if !confwrite.WrittenBy(command, string(text), environ.OfFlag("endpoints")+"=", environ.OfFlag("cluster-size")+"=") {
 		return Report{}, exit.Refused(fmt.Errorf("this host has a configuration already (%s), which adopt does not overwrite: "+
 			"check it with elastic-etcd check-config, or move it away", sourceOf(conf)))
+	}
+	if unit := given["unit"]; unit != "" && unit != conf.Unit {
+		return Report{}, exit.Refused(fmt.Errorf("elastic-etcd manages one etcd on a host, and here that is %s, so %s stays unmanaged", conf.Unit, unit))
 	}
 	if lines := missingLines(conf.Variables(), given); len(lines) > 0 {
 		return Report{}, exit.Refused(fmt.Errorf("this host was adopted with other settings, which adopt does not overwrite: "+

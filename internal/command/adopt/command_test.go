@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -109,7 +110,7 @@ func (m *testMachine) call(name string) error {
 	if name == m.failing {
 		return exit.Refused(errors.New(name + " has failed"))
 	}
-	return nil
+	return interrupt.Point(name)
 }
 
 func (m *testMachine) unit(context.Context, string) (*etcdunit.Target, error) {

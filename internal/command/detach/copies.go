@@ -43,11 +43,14 @@ type fileCopy struct {
 	file
 }
 
-func (c fileCopy) write() error {
-	if _, err := atomicfile.Write(c.to, []byte(c.text), c.mode); err != nil {
+func (c fileCopy) write(root string) error {
+	if _, err := atomicfile.Write(root+c.to, []byte(c.text), c.mode); err != nil {
 		return err
 	}
-	return os.Chown(c.to, c.uid, c.gid)
+	if c.uid == 0 && c.gid == 0 { // as written
+		return nil
+	}
+	return os.Chown(root+c.to, c.uid, c.gid)
 }
 
 var (
@@ -77,12 +80,12 @@ func isOwnDropIn(path string) bool {
 // same settings take precedence as before.
 //
 // An etcd that has not restarted since its adoption runs with its own settings, and needs no copy.
-func planCopies(u generator.Unit, read func(string) (file, error)) ([]fileCopy, error) {
+func planCopies(u generator.Unit, label string, read func(string) (file, error)) ([]fileCopy, error) {
 	if !hasDecision(u) {
 		return nil, nil
 	}
 
-	p := planner{unit: u.Name, label: unusedLabel(u), read: read}
+	p := planner{unit: u.Name, label: label, read: read}
 	for _, path := range u.DropIns {
 		if !isOwnDropIn(path) {
 			continue

@@ -16,49 +16,126 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
-// Run detaches etcd's unit, and logs each change. Unless yes is set, it only logs them.
-func Run(ctx context.Context, yes bool, log *logrus.Logger) error {
+// jobName is the name of this command.
+const jobName = "detach"
+
+// Command is one invocation of detach.
+type Command struct {
+	Yes bool // make the changes, instead of only logging them
+	// New lets etcd bootstrap a cluster with its own settings, on a host that has no data.
+	New bool
+	Log *logrus.Logger
+	// Settings returns the settings of etcd's next start.
+	Settings func(context.Context, *conffile.Config) (settings.Settings, error)
+
+	root    string // the directory that contains /etc, or "" for /
+	systemd systemd
+	inspect func(context.Context) (stoppedHost, error)
+}
+
+// Run detaches etcd's unit, and logs each change.
+func (c Command) Run(ctx context.Context) error {
 	if os.Geteuid() != 0 {
 		return exit.Refused(errors.New("detach changes this host's configuration: run it as root"))
 	}
 
-	config, configErr := generator.ReadConfig("")
-	cmdline, cmdlineErr := generator.ReadCmdline("")
-	if err := errors.Join(configErr, cmdlineErr, checkConfig(config, cmdline)); err != nil {
+	c.systemd = thisSystemd{}
+	c.inspect = c.inspectThisHost
+	return c.run(context.WithoutCancel(ctx)) // a signal must not leave the host half detached
+}
+
+func (c Command) run(ctx context.Context) error {
+	config, configErr := generator.ReadConfig(c.root)
+	cmdline, cmdlineErr := generator.ReadCmdline(c.root)
+	if err := errors.Join(configErr, cmdlineErr); err != nil {
 		return exit.Refused(err)
 	}
 
-	ctx = context.WithoutCancel(ctx) // a signal must not leave the host half detached
-	name, _ := generator.UnitOf(config, cmdline)
-	t, err := etcdunit.Named(ctx, name)
+	choices := statedir.JobFileOf(c.root).Read().Detach
+	r := report{isDryRun: !c.Yes, isFresh: c.New}
+	if !choices.HasCopied {
+		if err := checkConfig(config, cmdline); err != nil {
+			return exit.Refused(err)
+		}
+
+		choices.Unit, _ = generator.UnitOf(config, cmdline)
+		if err := c.planHandover(ctx, config, &choices, &r); err != nil {
+			return err
+		}
+	}
+
+	r.unit = choices.Unit
+	r.steps = append(r.steps, c.removalSteps(ctx, choices, config.Files)...)
+	err := r.takeSteps(logrole.Detail.In(c.Log))
+	logging.ConsoleOf(c.Log).Print(r.Draw)
+	return err
+}
+
+// planHandover adds the steps after which etcd no longer needs the configuration. They come first, so that etcd has its
+// settings after a crash at any point.
+func (c Command) planHandover(ctx context.Context, config generator.Config, choices *statedir.DetachChoices, r *report) error {
+	u, err := c.systemd.Unit(ctx, choices.Unit)
 	if err != nil {
 		return err
 	}
-	defer t.Close()
 
-	if err := checkUnit(t.Unit, config); err != nil {
-		return exit.Refused(err)
+	choices.Leftovers = c.leftovers(u)
+	if u.Generated() && u.MainPID == 0 {
+		return c.planWithoutMember(ctx, u, config, choices, r)
 	}
 
-	copies, err := planCopies(t.Unit, readFile)
+	if err := checkUnit(u, config); err != nil {
+		return exit.Refused(err)
+	}
+	if c.New {
+		return exit.Refused(errors.New("--new is for a host that has lost its data, but etcd is running"))
+	}
+
+	if choices.Label == "" || choices.Invocation != u.Invocation { // a later start may depend on the copies of the last run
+		choices.Label = unusedLabel(u)
+		choices.Invocation = u.Invocation
+	}
+
+	r.copies, err = planCopies(u, choices.Label, func(path string) (file, error) { return readFile(c.root + path) })
 	if err != nil {
 		return exit.Refused(err)
 	}
 
-	r := report{unit: name, steps: steps(ctx, t, copies, config.Files), copies: copies, isDryRun: !yes}
-	err = r.takeSteps(logrole.Detail.In(log))
-	logging.ConsoleOf(log).Print(r.Draw)
-	return err
+	for _, f := range r.copies {
+		r.steps = append(r.steps, c.recorded(*choices, "copy "+f.from+" to "+f.to, func() error { return f.write(c.root) }))
+	}
+
+	return nil
+}
+
+// recorded returns a step that first saves the job.
+func (c Command) recorded(choices statedir.DetachChoices, text string, do func() error) step {
+	return step{text, func() error {
+		if _, err := statedir.JobFileOf(c.root).Begin(statedir.Job{Args: argsFor(c.New), Detach: choices}); err != nil {
+			return err
+		}
+		return do()
+	}}
+}
+
+func argsFor(isFresh bool) []string {
+	if isFresh {
+		return []string{jobName, "--new", "--yes"}
+	}
+	return []string{jobName, "--yes"}
 }
 
 // takeSteps makes the changes, unless this is a dry run, and logs them.
@@ -67,7 +144,7 @@ func (r *report) takeSteps(log logrus.FieldLogger) error {
 		for _, s := range r.steps {
 			log.Infof("would %s", s.text)
 		}
-		log.Info("nothing was changed. To make these changes, run: elastic-etcd detach --yes")
+		log.Info("nothing was changed. To make these changes, run: " + r.commandLine())
 		return nil
 	}
 
@@ -79,7 +156,7 @@ func (r *report) takeSteps(log logrus.FieldLogger) error {
 		log.Infof("done: %s", s.text)
 	}
 
-	log.Infof("%s now starts without elastic-etcd. %s", r.unit, noMaintenance)
+	log.Infof("%s %s", r.headline(), noMaintenance)
 	if len(r.copies) > 0 {
 		log.Infof("to %s %s", editCopies, format.Join(r.copies, ", ", func(c fileCopy) string { return c.to }))
 	}
@@ -107,11 +184,15 @@ func checkUnit(u generator.Unit, config generator.Config) error {
 	case !u.Generated():
 		return fmt.Errorf("%s does not use the generator's drop-in, so detach cannot remove its calls of elastic-etcd: see systemctl cat %[1]s", u.Name)
 	case u.MainPID == 0:
-		return fmt.Errorf("etcd is not running, so its settings are not known to work: run systemctl start %s", u.Name)
+		return errNotRunning(u)
 	case !hasDecision(u) && configuresEtcd(config):
 		return errors.New("the running etcd did not get its settings from elastic-etcd: first run elastic-etcd restart")
 	}
 	return nil
+}
+
+func errNotRunning(u generator.Unit) error {
+	return fmt.Errorf("etcd is not running, so its settings are not known to work: run systemctl start %s", u.Name)
 }
 
 // hasDecision reports whether elastic-etcd has decided a start of the unit since the boot.
@@ -122,13 +203,15 @@ func hasDecision(u generator.Unit) bool {
 // configuresEtcd reports whether etcd gets settings from the configuration. One that adopt has written only describes the cluster.
 func configuresEtcd(config generator.Config) bool {
 	for name, value := range config.Vars {
-		derivesURLs := name == environ.OfFlag("hosts") || name == environ.OfFlag("secret-file")
-		isForEtcd := derivesURLs || strings.HasPrefix(name, "ETCD_")
-		if isForEtcd && value != "" {
+		if strings.HasPrefix(name, "ETCD_") && value != "" {
 			return true
 		}
 	}
-	return false
+	return derivesURLs(config)
+}
+
+func derivesURLs(config generator.Config) bool {
+	return config.Vars[environ.OfFlag("hosts")] != "" || config.Vars[environ.OfFlag("secret-file")] != ""
 }
 
 type step struct {
@@ -136,37 +219,41 @@ type step struct {
 	do   func() error
 }
 
-// steps writes all copies before it removes anything, so that etcd has its settings after a crash at any point.
-func steps(ctx context.Context, t *etcdunit.Target, copies []fileCopy, configFiles []string) []step {
-	var all []step
-	for _, c := range copies {
-		all = append(all, step{"copy " + c.from + " to " + c.to, c.write})
-	}
+// removalSteps returns the steps that end the work of elastic-etcd on this host. Each can be repeated.
+func (c Command) removalSteps(ctx context.Context, choices statedir.DetachChoices, configFiles []string) []step {
+	choices.HasCopied = true
+	disable := func() error { return c.systemd.DisableUnits(ctx) }
+	all := []step{c.recorded(choices, "stop and disable the timers and services of elastic-etcd", disable)}
 
-	all = append(all, step{"stop and disable the timers and services of elastic-etcd", func() error { return disableUnits(ctx, t.Reload) }})
 	for _, file := range slices.Backward(configFiles) {
-		all = append(all, step{"rename " + file + " to " + file + ".detached", func() error { return os.Rename(file, file+".detached") }})
+		rename := func() error { return atomicfile.Rename(c.root+file, c.root+file+".detached") }
+		all = append(all, step{"rename " + file + " to " + file + ".detached", rename})
 	}
 
-	for _, file := range leftovers(t.Unit) {
-		if _, err := os.Lstat(file); err == nil {
-			all = append(all, step{"remove " + file, func() error { return os.Remove(file) }})
+	for _, file := range choices.Leftovers {
+		if _, err := os.Lstat(c.root + file); err == nil {
+			all = append(all, step{"remove " + file, func() error { return atomicfile.Remove(c.root + file) }})
 		}
 	}
 
-	return append(all, step{"reload systemd", func() error { return t.Reload(ctx) }})
+	return append(all, step{"reload systemd", func() error {
+		if err := c.systemd.Reload(ctx); err != nil {
+			return err
+		}
+		return statedir.JobFileOf(c.root).Finish(jobName)
+	}})
 }
 
 // leftovers returns the files to remove, if they exist. The copy of the cluster's settings stays, like the configuration,
 // for a later setup.
-func leftovers(u generator.Unit) (files []string) {
+func (c Command) leftovers(u generator.Unit) (files []string) {
 	for _, path := range u.DropIns {
 		if isOwnDropIn(path) && filepath.Dir(filepath.Dir(path)) == generator.RuntimeDir { // it would override its copy until the next boot
 			files = append(files, path)
 		}
 	}
 
-	text, _ := boundedfile.Read(confwrite.Path) // a host may have only other files
+	text, _ := boundedfile.Read(c.root + confwrite.Path) // a host may have only other files
 	if confwrite.HasMadeLink(string(text)) {
 		files = append(files, etcdunit.GeneratorLink)
 	}

@@ -27,7 +27,7 @@ func ofEtcd(text string) file  { return file{text: text, mode: 0o400, uid: 7, gi
 func plan(files map[string]file, execStart string) (map[string]file, error) {
 	u := generator.Unit{Name: "etcd.service", Command: strings.Fields(execStart)}
 	u.DropIns = slices.DeleteFunc(slices.Sorted(maps.Keys(files)), func(path string) bool { return !strings.HasSuffix(path, ".conf") })
-	copies, err := planCopies(u, func(path string) (file, error) { return files[path], nil })
+	copies, err := planCopies(u, unusedLabel(u), func(path string) (file, error) { return files[path], nil })
 
 	byPath := map[string]file{}
 	for _, c := range copies {

@@ -1,6 +1,8 @@
 package detach
 
 import (
+	"strings"
+
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 )
 
@@ -16,6 +18,20 @@ type report struct {
 	done     int // the number of steps that have succeeded
 	copies   []fileCopy
 	isDryRun bool
+	isFresh  bool   // etcd may bootstrap
+	guard    string // the drop-in that keeps it from doing so, or ""
+}
+
+func (r report) commandLine() string { return "elastic-etcd " + strings.Join(argsFor(r.isFresh), " ") }
+
+func (r report) headline() string {
+	switch {
+	case r.guard != "":
+		return r.unit + " is detached, and does not start until you remove " + r.guard + "."
+	case r.isFresh:
+		return r.unit + " is detached, and its next start may bootstrap a new cluster."
+	}
+	return r.unit + " now starts without elastic-etcd."
 }
 
 // Draw lists the steps only in a dry run and after a failure.
@@ -26,12 +42,12 @@ func (r report) Draw(p *screen.Page) {
 		drawSteps(p, "-", r.steps)
 		p.Gap()
 		p.Text("Nothing was changed. To make these changes, run:")
-		p.Command("elastic-etcd detach --yes")
+		p.Command(r.commandLine())
 	case r.done < len(r.steps):
 		drawSteps(p, "done:", r.steps[:r.done])
 		drawSteps(p, "not done:", r.steps[r.done:])
 	default:
-		p.Styled(screen.Good, r.unit+" now starts without elastic-etcd.")
+		p.Styled(screen.Good, r.headline())
 		p.Text(noMaintenance + ".")
 		r.drawCopies(p)
 	}

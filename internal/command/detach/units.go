@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
@@ -23,14 +24,49 @@ var (
 	shutdownUnits = []string{"elastic-etcd-hold.service", generator.LeaveUnit}
 )
 
-// disableUnits stops and disables all of these units that are installed.
-func disableUnits(ctx context.Context, reload func(context.Context) error) error {
+// systemd is what detach needs of the service manager.
+type systemd interface {
+	Unit(ctx context.Context, name string) (generator.Unit, error)
+	Stop(ctx context.Context, unit string) error
+	// DisableUnits stops and disables all of the units above that are installed.
+	DisableUnits(context.Context) error
+	Reload(context.Context) error
+}
+
+// thisSystemd connects for each request, so that a refusal needs no systemd.
+type thisSystemd struct{}
+
+func withManager(ctx context.Context, use func(*generator.Manager) error) error {
 	m, err := generator.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer m.Close()
+	return use(m)
+}
 
+func (thisSystemd) Unit(ctx context.Context, name string) (generator.Unit, error) {
+	t, err := etcdunit.Named(ctx, name)
+	if err != nil {
+		return generator.Unit{}, err
+	}
+	defer t.Close()
+	return t.Unit, nil
+}
+
+func (thisSystemd) Stop(ctx context.Context, unit string) error {
+	return withManager(ctx, func(m *generator.Manager) error { return m.StopAndWait(ctx, unit) })
+}
+
+func (thisSystemd) Reload(ctx context.Context) error {
+	return withManager(ctx, func(m *generator.Manager) error { return (&etcdunit.Target{Manager: m}).Reload(ctx) })
+}
+
+func (s thisSystemd) DisableUnits(ctx context.Context) error {
+	return withManager(ctx, func(m *generator.Manager) error { return disableUnits(ctx, m, s.Reload) })
+}
+
+func disableUnits(ctx context.Context, m *generator.Manager, reload func(context.Context) error) error {
 	for _, unit := range backgroundUnits {
 		if err := disable(ctx, m, unit); err != nil {
 			return err

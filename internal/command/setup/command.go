@@ -51,6 +51,7 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 		return err
 	}
 
+	c.Flags, _ = c.Flags.WithCopies("")
 	if to := c.Flags["snapshot-recipient"]; to != "" {
 		if c.Flags["snapshot-recipient"], err = (snapfile.Recipients{to}).ForStorage(); err != nil {
 			return exit.With(exit.CodeUsage, err)
@@ -215,7 +216,7 @@ func (c *Command) withoutPlaceholders(ctx context.Context, s settings.Settings) 
 
 // reread returns the settings of the installed configuration, or s if that fails.
 func (c *Command) reread(ctx context.Context, s settings.Settings) settings.Settings {
-	if conf, _ := conffile.Read(""); conf != nil { // CheckHost reports any error
+	if conf := conffile.Installed("", nil); conf != nil { // CheckHost reports any error
 		if current, err := c.checker.Settings(ctx, conf); err == nil {
 			return current
 		}

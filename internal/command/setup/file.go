@@ -43,6 +43,7 @@ func (r *run) composeFile() (err error) {
 		return err
 	}
 
+	r.Flags, _ = r.Flags.WithCopies(r.root)
 	if r.Flags["initial-cluster-state"] == joiner.StateNew { // it applies to one bootstrap, so it must not be stored
 		r.New = true
 		delete(r.Flags, "initial-cluster-state")
@@ -98,7 +99,7 @@ func (r *run) chooseUseOfSecret(earlier string) error {
 // earlierText returns the contents of the file that an earlier run wrote, or "" if there is none. It returns an error
 // if the host has a main configuration file that setup did not write.
 func earlierText(root string) (string, error) {
-	conf, _ := conffile.Read(root) // any errors show up again in the draft, unless the flags fix them
+	conf := conffile.Installed(root, nil) // any errors show up again in the draft, unless the flags fix them
 	if conf == nil || len(conf.Files()) == 0 || filepath.Base(filepath.Dir(conf.Files()[0])) == generator.ConfigName+".d" {
 		return "", nil
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -226,6 +227,7 @@ func (h *testHost) call(words ...string) {
 	if hook := h.before[call]; hook != nil {
 		hook()
 	}
+	_ = interrupt.Point(call)
 	h.calls = append(h.calls, call)
 }
 

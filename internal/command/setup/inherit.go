@@ -27,13 +27,13 @@ func (r *run) inherits(vars environ.Vars) bool {
 
 	hasToken := vars.Get(environ.OfFlag("discovery")) != "" || vars.Get(environ.OfFlag("discovery-token")) != ""
 	isImage := r.NoBlock || r.settings.Policy.Group || hasToken
-	return r.file.Earlier == "" && !isImage
+	return r.choices.IsFirst && !isImage
 }
 
 // planInheritance gives the draft what the host is to inherit. If no cluster answers, that is left to the join or the restore.
 func (r *run) planInheritance(ctx context.Context, draft *conffile.Config) error {
 	planned := &draft.Cluster.Inherited
-	if r.Inherit == "no" || r.file.Earlier == "" { // the host may have been in another cluster
+	if r.Inherit == "no" || r.choices.IsFirst { // the host may have been in another cluster
 		*planned = clusterconf.Inheritance{}
 	}
 
@@ -108,7 +108,7 @@ func (r *run) checkDraft(ctx context.Context, draft *conffile.Config, t *etcduni
 
 // saveInheritance writes what planInheritance has chosen. A later run without --inherit leaves the file to the other commands.
 func (r *run) saveInheritance() error {
-	if r.file.Earlier != "" && r.Inherit == "" {
+	if !r.choices.IsFirst && r.Inherit == "" {
 		return nil
 	}
 

@@ -221,7 +221,7 @@ func (r *run) offerPackages(d data) error {
 		if !r.DryRun {
 			return r.usePackages()
 		}
-	case (!d.isMember || d.isKept) && len(r.packages().Installed()) > 0:
+	case (!d.isMember || r.choices.GetsDefaults) && len(r.packages().Installed()) > 0:
 		r.report.recordChange(AllowPackages, etcdbin.Dir)
 		if r.DryRun {
 			return nil

@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -78,6 +79,7 @@ type run struct {
 	file           confwrite.File
 	secrets        secrets
 	initialMembers string // the list of initial members that --new applies to
+	choices        statedir.SetupChoices
 	report         Report
 	// plannedUnit is the unit that setup would create. It is set only in a dry run on a host that has no unit yet.
 	plannedUnit *generator.Unit
@@ -128,6 +130,7 @@ func (r *run) setUp(ctx context.Context) (Report, error) {
 		return Report{}, err
 	}
 
+	r.resumeJob()
 	r.report.Unit = r.unit
 	r.report.File = confwrite.Path
 	r.report.DryRun = r.DryRun
@@ -175,7 +178,11 @@ func (r *run) runSteps(ctx context.Context) error {
 		return err
 	}
 
-	return r.start(ctx, data)
+	if err := r.start(ctx, data); err != nil {
+		return err
+	}
+
+	return r.finishJob()
 }
 
 // validate adds the defaults to the configuration file. It then checks the file and etcd's data as if the file and the
@@ -210,7 +217,11 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 		r.report.recordChange(KeepData, d.dir)
 	}
 
-	if r.file.Earlier == "" && (!d.isMember || d.isKept) {
+	if r.file.Earlier == "" {
+		r.choices.GetsDefaults = !d.isMember || d.isKept
+	}
+
+	if r.choices.GetsDefaults {
 		r.chooseDefaults(ctx, s, t, draft)
 	}
 
@@ -280,7 +291,7 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 		return err
 	}
 
-	upToDate := change.Text == r.file.Earlier && host.Target.Unit.Wired
+	upToDate := change.IsEmpty() && host.Target.Unit.Wired
 	if !upToDate {
 		r.report.recordChange(Write, confwrite.Path)
 	}
@@ -289,7 +300,7 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 		return r.archivePackagedCluster(ctx, data)
 	}
 
-	err = change.Install(ctx, func(ctx context.Context) error {
+	err = change.InstallAs(ctx, r.job(), func(ctx context.Context) error {
 		// The inherited settings are not saved yet, so only checkDraft knows whether a provisional warning is true.
 		isProvisional := func(warning string) bool { return slices.Contains(provisionalWarnings(r.settings), warning) }
 		warnings, err := r.check.CheckHost(ctx)

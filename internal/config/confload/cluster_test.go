@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -41,6 +42,11 @@ func (h memberHost) copy() statedir.ClusterSettings {
 // nextStart resolves the settings for an etcd with these flags.
 func (h memberHost) nextStart(flags ...string) settings.Settings {
 	h.t.Helper()
+	return h.nextStartOf(generator.Unit{Name: "etcd.service", Loaded: true, Command: append([]string{"/usr/bin/etcd"}, flags...)})
+}
+
+func (h memberHost) nextStartOf(u generator.Unit) settings.Settings {
+	h.t.Helper()
 	conf, err := conffile.Read(h.root)
 	if err != nil {
 		h.t.Fatal(err)
@@ -50,7 +56,7 @@ func (h memberHost) nextStart(flags ...string) settings.Settings {
 	o.Name = "n1"
 	o.Sources.Endpoints = "http://10.0.0.2:2379"
 	o.Fleet.Compaction, _ = time.ParseDuration(conf.Variables().Get("ELASTIC_ETCD_AUTO_COMPACTION"))
-	unit := etcdunit.Of(conf.AddTo(generator.Unit{Name: "etcd.service", Loaded: true, Command: append([]string{"/usr/bin/etcd"}, flags...)}))
+	unit := etcdunit.Of(conf.AddTo(u))
 	s, err := Resolve(h.t.Context(), Input{Options: o, Env: conf.Variables(), Root: h.root, Unit: unit, Config: conf}, DryRun)
 	if err != nil {
 		h.t.Fatal(err)
@@ -136,5 +142,48 @@ func TestDamagedCopyKeepsNoEtcdDown(t *testing.T) {
 	}
 	if s := h.nextStart(); !strings.Contains(cmp.Or(s.Warnings...), "copy of the cluster's settings is ignored") {
 		t.Errorf("%q", s.Warnings)
+	}
+}
+
+func TestReplacedLineYields(t *testing.T) {
+	const flag, ofCluster = "quota-backend-bytes", "8000000"
+	for name, c := range map[string]struct{ conf, variable, flag, yaml, want string }{
+		"variable":          {variable: "2000000", want: ofCluster},
+		"flag":              {flag: "2000000", want: ofCluster},
+		"YAML":              {yaml: "2000000", want: ofCluster},
+		"deliberate edit":   {variable: "3000000", want: "3000000"},
+		"elastic-etcd.conf": {conf: "ETCD_QUOTA_BACKEND_BYTES=2000000", want: "2000000"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := hostWith(t, c.conf, nil)
+			proposal := clusterconf.Replaced{clusterconf.Quota: "2000000"}.Proposal(clusterconf.Values{clusterconf.Quota: ofCluster})
+			if err := h.copy().SetPending(proposal); err != nil {
+				t.Fatal(err)
+			}
+
+			u := generator.Unit{Name: "etcd.service", Loaded: true, Command: []string{"/usr/bin/etcd"}}
+			switch {
+			case c.variable != "":
+				u.EnvironmentFiles = []string{h.write("etcd.env", "ETCD_QUOTA_BACKEND_BYTES="+c.variable)}
+			case c.flag != "":
+				u.Command = append(u.Command, "--"+flag, c.flag)
+			case c.yaml != "":
+				u.Command = append(u.Command, "--config-file", h.write("etcd.yml", flag+": "+c.yaml))
+			}
+			u.File = h.write("etcd.service", "[Service]\nExecStart="+strings.Join(u.Command, " "))
+
+			s := h.nextStartOf(u)
+			if got := s.EtcdConf.Get(flag); got != c.want {
+				t.Errorf("the quota is %s, want %s", got, c.want)
+			}
+
+			d, err := etcdunit.Of(u).Etcd.Deliver(s.BootstrapConfig(), etcdconf.FilesOf(h.root, u.Name))
+			if isDelivered := strings.Contains(fmt.Sprintf("%v %s", d.Variables, d.Merged), ofCluster); isDelivered != (c.want == ofCluster) {
+				t.Errorf("etcd gets %+v: %v", d, err)
+			}
+			if strings.Contains(d.Command, flag) {
+				t.Errorf("the flag remains in %s", d.Command)
+			}
+		})
 	}
 }

@@ -98,3 +98,11 @@ func (f Flags) Variables() []Variable {
 
 // Names returns the names of the flags, sorted.
 func (f Flags) Names() []string { return slices.Sorted(maps.Keys(f)) }
+
+// Args returns the flags as arguments.
+func (f Flags) Args() (args []string) {
+	for _, flag := range f.Names() {
+		args = append(args, "--"+flag+"="+f[flag])
+	}
+	return args
+}

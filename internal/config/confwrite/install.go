@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -25,12 +26,17 @@ type Change struct {
 
 	host    Host
 	earlier string // the current content of Path, if the change replaces it
+	copies  []fileCopy
 }
+
+// IsEmpty reports whether the host already has all files of the change.
+func (c Change) IsEmpty() bool { return c.Text == c.earlier && c.Binary == "" && len(c.copies) == 0 }
 
 // Prepare returns the change that configures the unit with a file. It changes nothing.
 func (h Host) Prepare(f File) (c Change, err error) {
 	c.host = h
 	c.earlier = f.Earlier
+	f, c.copies = f.withCopies(h.Root)
 	if c.Text, err = f.Text(); err != nil {
 		return c, err
 	}
@@ -56,7 +62,9 @@ func (h Host) Prepare(f File) (c Change, err error) {
 			"install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
 	}
 
-	c.Text += linkComment
+	if !HasMadeLink(c.Text) {
+		c.Text += linkComment
+	}
 	return c, checkOnlyRootCanChange("/", c.Binary)
 }
 
@@ -93,12 +101,32 @@ func checkOnlyRootCanChange(root, path string) error {
 	return nil
 }
 
+// InstallAs is like Install, as the beginning of a job. The caller finishes that, unless the change fails.
+func (c Change) InstallAs(ctx context.Context, job statedir.Job, check func(context.Context) error) error {
+	undo, err := statedir.JobFileOf(c.host.Root).Begin(job)
+	if err != nil {
+		return exit.WriteFailed(errors.Join(err, undo()))
+	}
+
+	if err := c.Install(ctx, check); err != nil {
+		_ = undo() // a job that remains only makes status advise this command again
+		return err
+	}
+
+	return nil
+}
+
 // Install makes the change, reloads systemd and calls check. If anything fails, it rolls the change back, because a wrong
 // configuration would keep etcd down at its next start.
 func (c Change) Install(ctx context.Context, check func(context.Context) error) error {
 	file := c.host.path(Path)
 	link := c.host.path(etcdunit.GeneratorLink)
 	made := missingPaths(filepath.Dir(file), file, filepath.Dir(link), link)
+	var undoers []func() error
+	for _, copied := range c.copies {
+		undoers = append(undoers, atomicfile.Undoer(c.host.path(copied.to)))
+	}
+
 	err := c.write()
 	if err == nil {
 		err = c.host.Reload(ctx)
@@ -112,7 +140,7 @@ func (c Change) Install(ctx context.Context, check func(context.Context) error) 
 		return nil
 	}
 
-	if stuck := c.rollBack(made); stuck != nil {
+	if stuck := c.rollBack(made, undoers); stuck != nil {
 		return exit.Refused(fmt.Errorf("%w; the change could not be rolled back (%w): run %s", err, stuck, undoCommand(c.host.Target.Name, c.Text)))
 	}
 
@@ -126,22 +154,35 @@ func missingPaths(paths ...string) []string {
 	})
 }
 
+// write creates the link last, because only the file records that it is ours.
 func (c Change) write() error {
-	if c.Binary != "" {
-		link := c.host.path(etcdunit.GeneratorLink)
-		if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(link)), os.Symlink(c.Binary, link)); err != nil {
+	for _, f := range append(slices.Clip(c.copies), fileCopy{to: Path, content: []byte(c.Text), mode: 0o644}) {
+		if _, err := atomicfile.Write(c.host.path(f.to), f.content, f.mode); err != nil {
 			return exit.WriteFailed(err)
 		}
 	}
-	if _, err := atomicfile.Write(c.host.path(Path), []byte(c.Text), 0o644); err != nil {
+
+	if c.Binary == "" {
+		return nil
+	}
+
+	link := c.host.path(etcdunit.GeneratorLink)
+	if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(link)), os.Symlink(c.Binary, link)); err != nil {
 		return exit.WriteFailed(err)
 	}
+
 	return nil
 }
 
 // rollBack restores the earlier file, deletes the created files and empty directories in reverse order, and reloads
 // systemd.
-func (c Change) rollBack(made []string) error {
+func (c Change) rollBack(made []string, undoCopies []func() error) error {
+	for _, undo := range undoCopies {
+		if err := undo(); err != nil {
+			return err
+		}
+	}
+
 	removed := false
 	if c.earlier != "" {
 		var err error

@@ -1,6 +1,9 @@
 package etcdauth
 
 import (
+	"crypto/tls"
+	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -8,6 +11,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -137,4 +141,26 @@ func TestRemove(t *testing.T) {
 	_, err = c.Remove(t.Context(), "app")
 	must(t, err)
 	etcd.wantChanges(t, "UserDelete")
+}
+
+func TestRepetitionFinishesTheFiles(t *testing.T) {
+	interrupt.EachWrite(t, func(t *testing.T) interrupt.Host {
+		_, c := startEtcd(t)
+		a := addition(t, "/app/")
+
+		run := func() error {
+			_, err := OpenOut(string(a.Out), "app")
+			if err == nil {
+				_, err = c.Add(t.Context(), a)
+			}
+			return err
+		}
+		state := func() string {
+			logsIn, err := c.acceptsPassword(t.Context(), "app", a.Out.password())
+			_, pairErr := tls.LoadX509KeyPair(a.Out.path(certFile), a.Out.path(keyFile))
+			files, dirErr := os.ReadDir(string(a.Out))
+			return fmt.Sprint(logsIn, files, errors.Join(err, pairErr, dirErr))
+		}
+		return interrupt.Host{Run: run, State: state}
+	})
 }

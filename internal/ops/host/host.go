@@ -55,6 +55,8 @@ type Host struct {
 	// Certificates is the result of ReadCertificates, if the command has to read them before it enters its sandbox.
 	Certificates []Certificate
 	NextStart    NextStartFunc
+	// LastTrial is shared by the Hosts of one process. Without it, each check makes a trial start.
+	LastTrial *PassedTrial
 
 	Last           joiner.Observation // the latest observation
 	CompletedSteps []joiner.Plan      // the steps that have succeeded, in order
@@ -81,6 +83,12 @@ type Host struct {
 	quotas      quotas
 	nextVersion nextVersion
 	hostInfo    map[joiner.ID]hostinfo.Info
+}
+
+// PassedTrial is a trial start that etcd has survived.
+type PassedTrial struct {
+	Inputs string // a digest
+	At     time.Time
 }
 
 // NextStartFunc returns the settings with which the unit would start etcd now. On a real machine, it calls

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -59,5 +60,57 @@ func TestEtcdStartsDuringProbe(t *testing.T) {
 
 	if !cluster.probes[len(cluster.probes)-1].Running {
 		t.Error("the last probe did not know that etcd runs")
+	}
+}
+
+// slowCluster answers only a probe that has more time.
+type slowCluster struct{ Probes }
+
+func (slowCluster) Look(_ context.Context, where etcdapi.Where) etcdapi.Snapshot {
+	if where.SlowTimeout == 0 {
+		return etcdapi.Snapshot{Failures: []joiner.Failure{{URL: laterPeer, Hangs: true, Named: true}}}
+	}
+	return etcdapi.Snapshot{Clusters: []joiner.Cluster{{ID: 7}}}
+}
+
+func TestOnlyPatientCommandWaitsForSlowMembers(t *testing.T) {
+	for _, isPatient := range []bool{false, true} {
+		h, _, _ := actor(t)
+		h.Probes = slowCluster{}
+		h.Settings.Patient = isPatient
+
+		for i, want := range []bool{isPatient, false} {
+			o, err := h.Observe(t.Context())
+			if got := len(o.Clusters) > 0; got != want {
+				t.Errorf("patient: %t: observation %d has waited: %t (%v)", isPatient, i+1, got, err)
+			}
+		}
+	}
+}
+
+// aliasedHost is an empty host that closes its port after the first survey, and has answered at only one of two URLs.
+type aliasedHost struct {
+	Probes
+	seen []joiner.Sighting
+}
+
+func (a *aliasedHost) Survey(context.Context, []joiner.Member, etcdapi.Where) []joiner.Sighting {
+	seen := a.seen
+	a.seen = nil
+	return seen
+}
+
+func TestRestoreWinsOverEmptyHostWithTwoURLs(t *testing.T) {
+	const answers, closed = "http://127.93.7.1:23801", "http://127.93.7.2:23801"
+	var empty peerport.Prover
+	if err := empty.Offer(joiner.EmptyHost{}, nil, []string{answers}); err != nil {
+		t.Fatal(err)
+	}
+	defer empty.Withdraw()
+
+	h, _, _ := actor(t)
+	h.Probes = &aliasedHost{seen: []joiner.Sighting{{URL: answers}, {URL: closed}}}
+	if rivals := h.surveyBeforeRestore(t.Context(), nil, joiner.Observation{}); len(rivals) > 0 {
+		t.Errorf("the restore is refused because of %v", rivals)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -122,5 +123,39 @@ func TestUnrecordedPeers(t *testing.T) {
 
 	if got, want := UnrecordedPeers(s, 1, members), []string{"new"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestRepairFindsWhatTheNextStartFinds(t *testing.T) {
+	for name, atLaterPeer := range map[string]joiner.ID{"a member": 7, "a stranger": 8} {
+		t.Run(name, func(t *testing.T) {
+			h := hostThatRecorded(t, ownPeer)
+			h.Last.Disk.Members = append(h.Last.Disk.Members, joiner.Member{ID: 2, PeerURLs: []string{laterPeer}})
+			h.Probes = &peerPorts{clusters: map[string]joiner.ID{laterPeer: atLaterPeer}}
+			h.Settings.Rejoins = true
+			finds := func(d joiner.Disk) bool { return len(h.probe(t.Context(), etcdapi.Where{}, d).Clusters) > 0 }
+			want := atLaterPeer == 7
+
+			if got := finds(h.Last.Disk); got != want {
+				t.Errorf("repair finds a cluster: %t, want %t", got, want)
+			}
+			if err := h.recordPeersToRejoin(7); err != nil {
+				t.Fatal(err)
+			}
+			if got := finds(joiner.Disk{State: joiner.DiskFresh}); got != want {
+				t.Errorf("the start finds a cluster: %t, want %t", got, want)
+			}
+		})
+	}
+}
+
+func TestDataStaysIfItsAddressesCannotBeRecorded(t *testing.T) {
+	h := hostThatRecorded(t, ownPeer, laterPeer)
+	h.Settings.Policy.DataDir = realData(t)
+	h.Settings.HistoryDir = "/dev/null/history"
+
+	err := h.Archive(joiner.Plan{Cluster: 7, Reason: joiner.Repair})
+	if !datadir.HasData(h.Settings.Policy.DataDir, "") {
+		t.Errorf("the data is archived: %v", err)
 	}
 }

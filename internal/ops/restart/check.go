@@ -12,6 +12,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -84,7 +85,39 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 	if err := PredictStart(ctx, next, t); err != nil {
 		return err
 	}
-	return TryStart(ctx, h, s, t, startcheck.ProgramOf(ctx, &next.Etcd))
+
+	program := startcheck.ProgramOf(ctx, &next.Etcd)
+	return unlessPassed(h.LastTrial, trialInputs(s, t, program), func() error { return TryStart(ctx, h, s, t, program) })
+}
+
+// trialLifetime limits the reuse of a trial, because its inputs do not cover all of the host.
+const trialLifetime = 10 * time.Minute
+
+// unlessPassed calls try unless it has just passed with the same inputs. A rolling operation checks each host when it
+// begins, and again before that host restarts.
+func unlessPassed(last *host.PassedTrial, inputs string, try func() error) error {
+	if last == nil {
+		return try()
+	}
+	if last.Inputs == inputs && time.Since(last.At) < trialLifetime {
+		return nil
+	}
+
+	if err := try(); err != nil {
+		return err
+	}
+
+	*last = host.PassedTrial{Inputs: inputs, At: time.Now()}
+	return nil
+}
+
+func trialInputs(s settings.Settings, t *etcdunit.Target, p startcheck.Program) string {
+	all := fmt.Appendf(nil, "%v %v %t", inputsOf(s), p, t.Unit.Stale)
+	for _, path := range append([]string{t.Unit.File, s.EtcdConf.File}, t.Unit.DropIns...) {
+		text, _ := boundedfile.Read(path) // a missing file differs too
+		all = append(all, text...)
+	}
+	return digest(all)
 }
 
 // PredictStart makes the checks of a restart that need no trial start. next has the settings of the next start.

@@ -13,6 +13,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,6 +29,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -39,6 +41,8 @@ type Prepared struct {
 	Opened
 	Host      *host.Host // has the policy of this restore; the caller of Prepare closes it
 	Elections elections.Plan
+	// Job is recorded while Run changes a host that has a configuration.
+	Job statedir.Job
 
 	receipt datadir.Receipt
 	old     snapcatalog.Data // what the restore replaces
@@ -126,6 +130,29 @@ func (p *Prepared) readData(s settings.Settings, old joiner.Disk, log *logrus.Lo
 
 // Run takes all remaining steps, and returns the last plan.
 func (p *Prepared) Run(ctx context.Context) (joiner.Plan, error) {
+	var job statedir.JobFile
+	if p.Host.Settings.Cluster.File != "" {
+		job = statedir.JobFileOf(p.Host.Root)
+	}
+
+	undo, err := job.Begin(p.Job)
+	if err != nil { // a full or broken system disk must not prevent a restore
+		p.Host.Reporter.Log.Debugf("status will not show whether this restore has finished: %v", err)
+	}
+
+	plan, err := p.run(ctx)
+	hasChangedData := len(p.Host.CompletedSteps) > 0 || plan.Step == joiner.StepEmit
+	switch {
+	case err == nil && plan.Reason == joiner.RestoreDone:
+		_ = job.Finish(p.Job.Command()) // status ignores the job once etcd runs
+	case !hasChangedData:
+		_ = undo()
+	}
+
+	return plan, err
+}
+
+func (p *Prepared) run(ctx context.Context) (joiner.Plan, error) {
 	plan, err := p.Decide(ctx)
 	if err != nil || plan.Step != joiner.StepEmit {
 		return plan, err
@@ -152,9 +179,32 @@ func (p *Prepared) Run(ctx context.Context) (joiner.Plan, error) {
 func (p *Prepared) Decide(ctx context.Context) (joiner.Plan, error) {
 	plan, err := p.Host.Run(ctx, joiner.RunRestore)
 	if plan.Reason == joiner.RestoreDone && p.Host.Last.Disk.NeverStarted { // the command is repeated, perhaps with another etcd
-		p.Host.RecordEtcd()
+		p.completeEarlierRun(ctx)
 	}
 	return plan, err
+}
+
+// completeEarlierRun repeats the writes that accompany the data, in case the last run was interrupted.
+func (p *Prepared) completeEarlierRun(ctx context.Context) {
+	h := p.Host
+	p.saveSettingsOrWarn(h.Last.Disk.ClusterID)
+	h.RecordEtcd()
+	if h.Settings.Policy.Restore.OnNewHost {
+		p.keepBackups(h.Settings, h.Root, h.Reporter.Log)
+	}
+
+	if stored := datadir.ReadReceipt(h.Settings.Policy.DataDir).Timeline; stored != "" {
+		fork := p.newFork(ctx, h.Settings, snapcatalog.Restore{}, h.Reporter.Log)
+		if err := json.Unmarshal([]byte(stored), &fork.timeline); err == nil {
+			fork.record(ctx, h.Settings.SigningKeys(), h.Reporter.Log)
+		}
+	}
+}
+
+func (p *Prepared) saveSettingsOrWarn(restored joiner.ID) {
+	if err := p.saveSettings(p.Host.Settings, restored); err != nil {
+		p.Host.Reporter.Log.Warnf("etcd will start without the cluster's settings, so run elastic-etcd restart --if-changed a minute later: %v", err)
+	}
 }
 
 // Built is the data of the new cluster, in a temporary directory.
@@ -187,6 +237,7 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 		p.settingsEdits(s, plan.Cluster, log), p.reportEdits(s, plan))
 	program.Owner = s.Next.Owner()
 	program.Receipt = p.receipt
+	program.Receipt.Timeline = string(fork.timeline.Value())
 	staged, err := program.Build(ctx, p.File, *plan.Config, key, mark, p.skipped)
 	if err != nil {
 		return Built{}, notRestored(err)
@@ -200,9 +251,7 @@ func (b Built) Close() { b.staged.Close() }
 
 // Place renames the data into place, and records its timeline beside the snapshots.
 func (b Built) Place(ctx context.Context) error {
-	if err := b.saveSettings(b.Host.Settings, b.plan.Cluster); err != nil { // first, so that no start has the data without them
-		b.Host.Reporter.Log.Warnf("etcd will start without the cluster's settings, so run elastic-etcd restart --if-changed a minute later: %v", err)
-	}
+	b.saveSettingsOrWarn(b.plan.Cluster) // first, so that no start has the data without them
 	if err := b.staged.Place(); err != nil {
 		return notRestored(err)
 	}

@@ -29,6 +29,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
+	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -507,4 +508,30 @@ func TestNewHostKeepsEncrypting(t *testing.T) {
 	s.must(err)
 	wantText(t, "configuration", string(s.read(s.root+confwrite.Path)), identity.Recipient().String())
 	wantEqual(t, "the mode that it had", info.Mode(), 0o600)
+}
+
+func TestRepetitionFinishesTheJob(t *testing.T) {
+	interrupt.EachWrite(t, func(t *testing.T) interrupt.Host {
+		s := newSite(t)
+		s.saveSettings()
+		s.options.MayRepeat = true
+
+		run := func() error {
+			p := s.prepare()
+			p.Job.Args = []string{"restore"}
+			plan, err := p.Run(t.Context())
+			if err != nil || plan.Exit != 0 {
+				return fmt.Errorf("%s: %w", plan.Text, err)
+			}
+			return nil
+		}
+		state := func() string {
+			own, err := s.settings.Cluster.File.Read()
+			s.must(err)
+			d := s.disk()
+			return fmt.Sprintf("value %q, archives %q, settings %v of this cluster: %t, forks %d, job %q", s.value("/a"), d.Archives,
+				own.Values, own.Cluster == d.ClusterID, s.forks(), statedir.JobFileOf(s.root).Read().Args)
+		}
+		return interrupt.Host{Run: run, State: state}
+	})
 }

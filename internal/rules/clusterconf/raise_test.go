@@ -34,6 +34,7 @@ func TestRaiseContinuesFromEveryState(t *testing.T) {
 		"restarted":                     {withQuotas("NOSPACE", 200, 100, 100), "", StoreQuota},
 		"disarmed":                      {withQuotas("", 200, 100, 100), "", StoreQuota},
 		"stored":                        {withQuotas("", 200, 100, 100), "200", RestoreAlarm},
+		"someone has freed space":       {withQuotas("", 200, 150, 150), "200", RaiseDone},
 		"stored by another host":        {withQuotas("NOSPACE", 100, 200, 100), "200", AwaitHosts},
 		"an own quota is full":          {withQuotas("NOSPACE", 200, 200, 105), "200", AwaitHosts},
 		"an own quota has room":         {withQuotas("NOSPACE", 200, 200, 150), "200", ClearAlarm},

@@ -4,6 +4,7 @@
 //	UNIT.new                 BootstrapPermit: permission to bootstrap a cluster
 //	UNIT.etcd                EtcdRecord: package etcdbin writes it
 //	UNIT.settings*           ClusterSettings: the copy of the cluster's settings
+//	unfinished               JobFile: a command that was interrupted
 //	history/                 HistoryDir: package decisionlog writes its records there
 //	history/starts/          LastStart, MountRecord, MoveFile, PeersFile and AttemptsFile
 //	history/hashes/          Comparisons

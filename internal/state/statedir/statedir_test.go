@@ -40,6 +40,8 @@ func writeAll(t *testing.T, root string) {
 	RecordConsentRequest(history, "why")
 	must(t, os.Mkdir(SamplesDir(history), dirMode))
 	must(t, os.Mkdir(KeysDir(history), dirMode))
+	_, err = JobFileOf(root).Begin(Job{})
+	must(t, err)
 	must(t, LastRolloutIn(certs).Save(rollout.Record{}))
 	must(t, SigningRecordIn(certs).Save(rotation.Signing{}))
 }

@@ -70,4 +70,6 @@ func (s systemd) Dependents(context.Context, string) (generator.Dependents, erro
 	return s.World.Dependents, nil
 }
 
+func (s systemd) StartShutdownUnits(context.Context) error { return nil }
+
 func (s systemd) Close() {}

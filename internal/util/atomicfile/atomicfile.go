@@ -15,6 +15,9 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 )
 
+// Guard is called before each change of a file, which its error prevents. Tests replace it to interrupt a command.
+var Guard = func(path string) error { return nil }
+
 // Write writes a file atomically: a reader sees the old or the new content, even after
 // a crash. It does not touch a file that has the content already. It creates missing
 // directories.
@@ -89,6 +92,10 @@ func write(path string, content []byte, setRights func(*os.File) error) (changed
 	}
 
 	if err := MakeDirs(filepath.Dir(path)); err != nil {
+		return false, writeError(path, err)
+	}
+
+	if err := Guard(path); err != nil {
 		return false, writeError(path, err)
 	}
 

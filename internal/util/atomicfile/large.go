@@ -47,6 +47,10 @@ func Rename(from, to string) error {
 
 // unlinkInSteps keeps a large file open during unlink, so that the kernel does not free it.
 func unlinkInSteps(path string, unlink func() error) error {
+	if err := Guard(path); err != nil {
+		return err
+	}
+
 	if info, err := os.Lstat(path); err != nil || info.Size() <= localStep {
 		return unlink()
 	}

@@ -17,7 +17,6 @@ type kind struct {
 
 	// The scripts in testdata that install an initial member and a later host. Without one, a host gets our package of etcd.
 	initialHost, laterHost string
-	settingsFile           string // in which an initial member has etcd's settings
 
 	secretOnlySigns bool
 	hasOwnCA        bool // and auth
@@ -34,22 +33,22 @@ var kinds = []kind{
 	},
 	{
 		name: "variables", create: (*life).adopt, minor: "3.4", nextMinor: "3.5", // 3.6 has no v2 API
-		initialHost: "debian.sh", laterHost: "debian.sh", settingsFile: "/etc/default/etcd",
+		initialHost: "debian.sh", laterHost: "debian.sh",
 		secretOnlySigns: true, hasLoopback: true, hasV2: true, hasPatroni: true,
 	},
 	{
 		name: "yaml", create: (*life).adopt, minor: "3.5", nextMinor: "3.6",
-		initialHost: "yaml.sh", laterHost: "yaml.sh", settingsFile: "/etc/etcd/etcd.yml",
+		initialHost: "yaml.sh", laterHost: "yaml.sh",
 		secretOnlySigns: true, hasLoopback: true, hasOwnCA: true, hasPatroni: true,
 	},
 	{
 		name: "flags", create: (*life).adopt, minor: "3.6", nextMinor: "3.7",
-		initialHost: "flags.sh", settingsFile: "/etc/systemd/system/etcd.service",
+		initialHost:     "flags.sh",
 		secretOnlySigns: true, hasLoopback: true, hasMetricsPort: true,
 	},
 	{
 		name: "moved", create: (*life).adoptAndMoveToTLS, minor: "3.5", nextMinor: "3.6",
-		initialHost: "debian.sh", settingsFile: "/etc/default/etcd",
+		initialHost: "debian.sh",
 		hasLoopback: true,
 	},
 }
@@ -78,7 +77,7 @@ func (l *life) adopt() {
 		l.createOwnCA()
 		l.bootstrapByHand("https")
 		l.addClientByHand()
-		line += loginFlags
+		line = "cp password /tmp && " + line + " --user root --password-file /tmp/password"
 	} else {
 		l.bootstrapByHand("http")
 	}

@@ -22,10 +22,10 @@ func TestSystemdLives(t *testing.T) {
 	slots.Parallel(t)
 	for kind, story := range map[string][]string{
 		"setup":     {"replace", "detach"},
-		"variables": {"upgrade", "grow", "shrink"},
+		"variables": {"clone", "configure", "upgrade", "grow", "shrink"},
 		"yaml":      {"lose-disk", "fill", "cut-power", "detach"},
 		"flags":     {"configure", "restart", "restore"},
-		"moved":     {"rotate"},
+		"moved":     {"repair", "rotate"},
 	} {
 		t.Run(kind, func(t *testing.T) { live(t, kind, 1, story...) })
 	}
@@ -44,9 +44,8 @@ type life struct {
 	app         application
 	patroni     *patroni // nil unless the kind has one
 
-	want                values
-	hasRemovedOwnQuotas bool
-	isDetached          bool
+	want       values
+	isDetached bool
 }
 
 // live creates a cluster of the named kind, and checks it after each of the named steps.
@@ -63,7 +62,7 @@ func live(t *testing.T, kindName string, seed uint64, stepNames ...string) {
 	l.workstation = &host{Machine: l.BootWithPackage()}
 	l.follow(l.workstation, "README.md", "Make a secret")
 
-	for _, s := range slices.Insert(story, 0, step{name: "create", do: k.create}) {
+	for _, s := range slices.Insert(story, 0, step{name: "create", do: (*life).createAged}) {
 		start := time.Now()
 		t.Logf("step %s begins", s.name)
 		s.do(l)

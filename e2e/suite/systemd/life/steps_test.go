@@ -3,7 +3,6 @@ package life
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
@@ -25,6 +24,8 @@ var steps = []step{
 	{name: "grow", do: (*life).growToFive},
 	{name: "shrink", do: (*life).shrinkToThree},
 	{name: "lose-disk", do: (*life).loseDisk},
+	{name: "repair", do: (*life).repair},
+	{name: "clone", do: (*life).bootClone},
 	{name: "replace", do: (*life).replaceEveryHost},
 	{name: "cut-power", do: (*life).cutPower, isOutage: true},
 	{name: "recover", do: (*life).recoverFromSurvivor, isOutage: true},
@@ -38,27 +39,8 @@ func (l *life) raiseQuota() { l.setQuota(8e9) }
 
 func (l *life) setQuota(bytes int64) {
 	line := l.manual("docs/restart.md", "## Change a setting", "=8GB", fmt.Sprintf("=%d --yes", bytes))
-	out := l.types(l.anyMember(), line)
+	l.types(l.anyMember(), line)
 	l.want.quota = bytes
-	if l.hasRemovedOwnQuotas || !slices.ContainsFunc(l.members, (*host).wasAdopted) {
-		return
-	}
-
-	l.hasRemovedOwnQuotas = true
-	place := l.kind.settingsFile
-	if strings.HasSuffix(place, ".service") {
-		place = "ExecStart= of etcd.service"
-	}
-
-	l.WantContains(out, place)
-
-	for _, h := range l.members {
-		if h.wasAdopted() {
-			l.types(h, "sed -i /quota.backend.bytes/Id "+l.kind.settingsFile)
-		}
-	}
-
-	l.types(l.anyMember(), l.manual("docs/restart.md", "## Restart all members")+" --if-changed")
 }
 
 func (l *life) restart() {

@@ -1,0 +1,124 @@
+package detach
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// A host without data or membership has no settings worth copying. But etcd's own settings often still say
+// initial-cluster-state=new, so without elastic-etcd, it would bootstrap a second cluster.
+
+// stoppedHost is what detach knows about a host whose etcd is not running.
+type stoppedHost struct {
+	policy      joiner.Policy
+	observation joiner.Observation // with the Sightings at all former addresses
+	// stateFiles describe the former cluster. A new one at the same addresses would have the same ID.
+	stateFiles []string
+}
+
+func (c Command) inspectThisHost(ctx context.Context) (stoppedHost, error) {
+	s, err := c.Settings(ctx, conffile.Installed(c.root, nil))
+	if err != nil {
+		return stoppedHost{}, err
+	}
+
+	s.WaitsForAllAddresses = true
+	h, err := host.New(s, logging.NewReporter(c.Log))
+	if err != nil {
+		return stoppedHost{}, err
+	}
+	defer h.Close()
+
+	o, err := h.Observe(ctx)
+	if err != nil {
+		return stoppedHost{}, exit.Refused(err)
+	}
+
+	if c.New {
+		o.Sightings = h.Survey(ctx, formerMembers(s), o)
+	}
+
+	files := []string{string(s.PeersFile()), string(s.Cluster.File)}
+	return stoppedHost{s.Policy, o, filter.Drop(files, func(path string) bool { return path == "" })}, nil
+}
+
+// formerMembers returns the recorded peers, and those with which etcd's own settings would bootstrap.
+func formerMembers(s settings.Settings) (members []joiner.Member) {
+	record := s.PeersFile().Read()
+	urls := slices.Concat(record.Listed, record.Unlisted)
+	for _, entry := range settings.SplitList(s.EtcdConf.Get("initial-cluster")) {
+		_, url, _ := strings.Cut(entry, "=")
+		urls = append(urls, url)
+	}
+
+	for _, url := range urls {
+		members = append(members, joiner.Member{PeerURLs: []string{url}})
+	}
+	return members
+}
+
+// planWithoutMember is planHandover for an etcd that is not running.
+func (c Command) planWithoutMember(ctx context.Context, u generator.Unit, config generator.Config, choices *statedir.DetachChoices, r *report) error {
+	h, err := c.inspect(ctx)
+	if err != nil {
+		return err
+	}
+
+	if joiner.MayBeMember(h.policy, h.observation) {
+		return exit.Refused(errNotRunning(u))
+	}
+
+	r.steps = append(r.steps, step{"stop " + u.Name, func() error { return c.stopUnlessStarted(ctx, u.Name) }})
+	guard := guardOf(u.Name)
+	if !c.New {
+		r.guard = guard.to
+		r.steps = append(r.steps, c.recorded(*choices, "write "+guard.to, func() error { return guard.write(c.root) }))
+		return nil
+	}
+
+	if derivesURLs(config) {
+		return exit.Refused(errors.New("etcd has no settings of its own on this host, so --new would start a cluster on localhost")).
+			WithHint("to see how to start afresh, run: elastic-etcd status")
+	}
+	if refusal, isRefused := joiner.RefusedFreshStart(h.policy, h.observation); isRefused {
+		return exit.OfPlan(refusal)
+	}
+
+	choices.Leftovers = slices.Concat(choices.Leftovers, h.stateFiles, []string{guard.to})
+	return nil
+}
+
+// stopUnlessStarted ends a start that is waiting for a cluster. That start may have joined one since the observation.
+func (c Command) stopUnlessStarted(ctx context.Context, unit string) error {
+	u, err := c.systemd.Unit(ctx, unit)
+	switch {
+	case err != nil:
+		return err
+	case u.MainPID != 0:
+		return errors.New("etcd has started in the meantime")
+	}
+	return c.systemd.Stop(ctx, unit)
+}
+
+// guardOf returns the drop-in that keeps etcd from bootstrapping. Unlike a variable, it also works with flags and YAML.
+// etcd's own settings may name another data directory, so it lets a start pass only if elastic-etcd decides it again.
+func guardOf(unit string) fileCopy {
+	path := generator.DropInPath("/etc/systemd/system", unit, "99-no-member.conf")
+	text := "# This host is no member, and etcd's own settings could bootstrap a second cluster.\n" +
+		"# Remove this file once they are right, and run: systemctl daemon-reload\n" +
+		"[Unit]\nAssertPathExists=" + confwrite.Path + "\n"
+	return fileCopy{to: path, file: file{text: text, mode: 0o644}}
+}
