@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/urfave/cli/v3"
 
@@ -98,7 +99,7 @@ func (a *app) run(ctx context.Context) int {
 	}
 
 	err := root.Run(ctx, a.in.args)
-	if a.term.helpErr != nil {
+	if a.term.helpErr != nil && !errors.Is(a.term.helpErr, syscall.EPIPE) { // a reader such as head has seen enough
 		err = exit.Unexpected(fmt.Errorf("write the help: %w", a.term.helpErr))
 	}
 

@@ -31,7 +31,7 @@ func noArguments(c *cli.Command) error {
 		return help.NoCommand(c, names)
 	case pathOf(c) == "snapshot save": // etcdctl takes a file
 		return exit.Usagef("%s takes no argument, because it names the file itself", c.FullName()).
-			WithHint("to choose the directory, pass --dir instead of " + strconv.Quote(c.Args().First()))
+			WithHintf("to choose the directory, pass --dir instead of %s", strconv.Quote(c.Args().First()))
 	}
 	return exit.Usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First())
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
@@ -283,9 +282,9 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		}
 
 		if cmd.isForPatroni(name) && doc.Patroni != nil {
-			advice := patroni.HowToCheck(h.Root)
-			logrole.Detail.In(h.Reporter.Log).Info(advice)
-			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim("\n# " + format.Capitalize(advice)) })
+			hint := patroni.HowToCheck(h.Root)
+			logrole.Detail.In(h.Reporter.Log).Info(hint)
+			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim("\n# " + hint.Capitalized().String()) })
 		}
 
 		return nil

@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -153,7 +154,7 @@ func (cmd *configCmd) set(ctx context.Context, c *cli.Command) error {
 	case err != nil:
 		return err
 	case len(change) == 0 && cmd.credentials == "":
-		return exit.Usagef("config set needs at least one NAME=VALUE, such as ETCD_QUOTA_BACKEND_BYTES=8GB")
+		return exit.Usagef("config set needs at least one NAME=VALUE, such as quota-backend-bytes=8GB")
 	}
 
 	return cmd.change(ctx, "config set", change)
@@ -165,7 +166,7 @@ func (cmd *configCmd) unset(ctx context.Context, c *cli.Command) error {
 	case err != nil:
 		return err
 	case len(change) == 0:
-		return exit.Usagef("config unset needs the name of at least one setting, such as ETCD_LOG_LEVEL")
+		return exit.Usagef("config unset needs the name of at least one setting, such as log-level")
 	}
 
 	return cmd.change(ctx, "config unset", change)
@@ -249,7 +250,8 @@ func (cmd *configCmd) connect(ctx context.Context) (*host.Host, *etcdunit.Target
 	if err == nil && !h.Settings.CanSign() {
 		disconnect()
 		err = exit.Usagef("config needs the cluster's secret, with which the settings are signed").
-			WithHint("run it as root on a host from elastic-etcd setup, or pass --secret-file; to give an adopted cluster a secret, run elastic-etcd adopt --all on each host")
+			WithHint(advice.Of("run it as root on a host from elastic-etcd setup, or pass --secret-file; " +
+				"to give an adopted cluster a secret, run `elastic-etcd adopt --all` on each host").On(advice.EachHost))
 	}
 	return h, t, disconnect, err
 }

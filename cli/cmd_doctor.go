@@ -71,12 +71,13 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false))
 	if err != nil {
-		return err
+		return cmd.explainByJob(err)
 	}
 	defer disconnect()
 
 	h.Settings.Patient = true
 	run := doctor.Command{Since: since, Until: until, Host: cmd.describeHost(ctx, c, t), Proxy: risk.ReadProxy(h.Settings, t)}
+	run.Own = cmd.ownHost(h)
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}

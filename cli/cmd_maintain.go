@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -136,7 +137,8 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 	defer disconnect()
 
 	if h.Settings.SecretMode == settings.SecretIssues && h.Settings.Certs == nil {
-		h.Reporter.Warn("this machine has no etcd member to maintain", "run maintain on a member, with its --data-dir if it has no unit")
+		h.Reporter.Warn("this machine has no etcd member to maintain", advice.Of("run maintain on a member, "+
+			"with its --data-dir if it has no unit"))
 	}
 
 	if !cmd.dryRun { // promote also revokes the permit, but may have run before etcd had data

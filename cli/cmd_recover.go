@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sirupsen/logrus"
 	"github.com/sttts/elastic-etcd/internal/command/recover"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
@@ -17,9 +18,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -122,8 +125,8 @@ func success(text string) output.Result {
 // refuseRecovery logs why a recover command refuses to continue, and returns an error with the exit
 // status for a refusal.
 func (cmd *recoverCmd) refuseRecovery(r recovery.Refusal) error {
-	plan := joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.Reason(r.Reason), Text: r.Text, Hint: r.Hint, Exit: joiner.ExitNeedsHuman}
-	logging.NewReporter(cmd.term.log).End(plan)
+	plan := joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.Reason(r.Reason), Text: r.Text, Exit: joiner.ExitNeedsHuman}
+	logging.NewReporter(cmd.term.log).End(*plan.WithHint(r.Advice()))
 	return exit.Silently(joiner.ExitNeedsHuman)
 }
 
@@ -168,7 +171,8 @@ func (cmd *recoverCmd) collect(ctx context.Context, _ *cli.Command) error {
 
 	cmd.term.log.Infof("%q contains the data of member %s (%q) of cluster %s: its log ends at term %d, entry %d",
 		s.DataDir, s.Member, s.Name, s.Cluster, s.LastTerm, s.LastIndex)
-	cmd.term.log.Info(format.HintLabel + "copy the files from all hosts to one host, and run there: elastic-etcd recover plan FILE...")
+	logrole.LogHint(cmd.term.log, logrus.InfoLevel, advice.Of("copy the files from all hosts to one host, and run there: "+
+		"`elastic-etcd recover plan FILE...`").On(advice.ThoseHosts))
 	return nil
 }
 
@@ -248,7 +252,7 @@ func saveJSON(file string, r output.Result) error {
 func (cmd *recoverCmd) showPlan(plan recovery.Plan) error {
 	file := cmp.Or(cmd.out, "recovery-"+plan.ID+".json")
 	if err := saveJSON(file, output.Of("", plan)); err != nil {
-		return exit.Errorf("%w", err).WithHint("choose another file with --out")
+		return exit.Errorf("%w", err).WithHintf("choose another file with --out")
 	}
 	return cmd.term.Deliver("the plan", output.Drawn(format.PrintableLines(plan.Text(file)), plan, recover.DrawPlan(plan.Explain(file))))
 }
@@ -318,7 +322,7 @@ func (cmd *recoverCmd) runRecovery(ctx context.Context, c *cli.Command, plan rec
 	defer r.Close() // closes h and t
 	err = action(ctx, r)
 	if err == nil && r.LeavesElectionHeld(ctx) {
-		h.Reporter.Warn("Patroni has no leader yet", "when "+releaseStep(c, cmd.in.args))
+		h.Reporter.Warn("Patroni has no leader yet", advice.Of("when %s", releaseStep(c, cmd.in.args)))
 	}
 
 	if refused, is := errors.AsType[*recovery.Refusal](err); is {

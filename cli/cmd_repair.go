@@ -5,15 +5,20 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type repairCmd struct {
 	*app
-	yes bool
+	yes  bool
+	join string
 }
 
 func repairCommand(a *app) *cli.Command {
@@ -21,7 +26,7 @@ func repairCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "repair",
 		Usage:     "this host's data is damaged: archive it, and rejoin as a new member",
-		UsageText: "elastic-etcd repair [--yes] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		UsageText: "elastic-etcd repair [--yes|--join ID=URL] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
 		Description: `Use this if the data is damaged or was rolled back, or in other cases where elastic-etcd does
 not archive it automatically. The data is renamed to *.removed-TIME, and never deleted. The next
 time etcd starts, elastic-etcd removes the old member and joins as a new one.
@@ -32,19 +37,23 @@ Without --yes, it only prints the steps. It refuses to archive the data if:
 - the data belongs to another cluster, or
 - this host would not be able to join again.
 
+After a restore on another host, --join starts etcd as a new member of the restored cluster.
+elastic-etcd restore prints that line.
+
 EXAMPLE:
    elastic-etcd repair --yes && systemctl start etcd`,
 		Flags: []cli.Flag{
 			a.flags.format(),
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data, instead of only printing the steps"},
+			&cli.StringFlag{Name: "join", Destination: &cmd.join, Usage: "join only the restored cluster with this `ID=URL`, and start etcd"},
 			a.flags.unit(), a.flags.config(),
 		},
 		Action: a.loader.withWholeConfig(withoutArguments(cmd.run)),
 	}
 }
 
-func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
-	h, _, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
+func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
 		s.Policy.Consents = cmd.yes
 		s.Rejoins = true
 	}))
@@ -52,6 +61,10 @@ func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer disconnect()
+
+	if c.IsSet("join") {
+		return cmd.joinRestored(ctx, h, t)
+	}
 
 	plan, err := h.Run(ctx, joiner.RunRepair)
 	if err != nil {
@@ -68,4 +81,31 @@ func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	return h.Finish(plan)
+}
+
+func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
+	target, err := restore.ParseTarget(cmd.join)
+	if err != nil {
+		return err
+	}
+
+	disk, err := h.ReadDisk()
+	if err != nil {
+		return exit.Refused(err)
+	}
+	if err := target.Record(h.Settings, disk); err != nil {
+		return err
+	}
+
+	text := "the next start of etcd joins cluster "
+	if t.Manager != nil {
+		cmd.term.announce("starting " + t.Name)
+		if err := restore.StartToJoin(ctx, t, disk); err != nil {
+			return err
+		}
+		text = "etcd runs as a member of cluster "
+	}
+
+	done := joiner.Plan{Step: joiner.StepDone, Reason: joiner.RepairDone, Cluster: target.Cluster, Text: text + target.Cluster.String()}
+	return cmd.term.reportResult(h, done)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -184,12 +185,12 @@ func (cmd *restoreCmd) report(p *restore.Prepared, plan joiner.Plan) error {
 		result = cmd.term.Result("the flags", output.Verbatim("Flags for the setup of the other hosts:\n "+flags+"\n"))
 	}
 	if len(plan.NextSteps) > 0 {
-		cmd.printNextSteps(plan.NextSteps)
+		cmd.printNextSteps(plan.NextAdvice())
 	}
 	return result
 }
 
-func (cmd *restoreCmd) printNextSteps(steps []string) {
+func (cmd *restoreCmd) printNextSteps(steps []advice.Advice) {
 	fmt.Fprintln(cmd.term.stderr)
 	if cmd.term.console != nil {
 		cmd.term.console.Print(func(p *screen.Page) {
@@ -201,7 +202,7 @@ func (cmd *restoreCmd) printNextSteps(steps []string) {
 
 	fmt.Fprintln(cmd.term.stderr, "What to do next:")
 	for i, step := range steps {
-		fmt.Fprintf(cmd.term.stderr, "  %d. %s\n", i+1, format.Printable(step))
+		fmt.Fprintf(cmd.term.stderr, "  %d. %s\n", i+1, format.Printable(step.String()))
 	}
 }
 
@@ -212,7 +213,8 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context) (h *host.Host, disc
 		s.Policy.ClientURLs = confload.OwnClientURLs(*s, cmd.in.options.Given.ClientPort)
 	}))
 	if usage, is := errors.AsType[*exit.Error](err); is && slices.Contains(usage.Flags, "name") {
-		usage.Hint = "on a new host, first run the cluster's elastic-etcd setup with --no-start, and without --new"
+		usage.Hint = advice.Of("on a new host, first run the cluster's elastic-etcd setup with --no-start, " +
+			"and without --new")
 	}
 	return h, disconnect, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -63,7 +64,8 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	isEmpty := err == nil && len(listing.Snapshots) == 0
 	switch {
 	case isOwnDir && isEmpty:
-		cmd.term.printMessage(format.WithHint("this host has no snapshot in "+format.Printable(configured)+" yet", "to save one, run: elastic-etcd snapshot save"))
+		cmd.term.printMessage(format.WithHint("this host has no snapshot in "+format.Printable(configured)+" yet",
+			advice.Of("to save one, run: `elastic-etcd snapshot save`").String()))
 	case err != nil:
 		return err
 	case isEmpty:
@@ -85,7 +87,8 @@ func (r resolver) catalogOfArgument(ctx context.Context, c *cli.Command) (none b
 	}
 	snapshots, name, err := r.snapshotCatalog(ctx, c, cmp.Or(c.Args().First(), r.configuredSnapshots()))
 	if name != "" {
-		return none, q, exit.Usagef("the argument is not a directory: for a single snapshot, run elastic-etcd snapshot check")
+		return none, q, exit.Usagef("the argument is not a directory: for a single snapshot, " +
+			"run `elastic-etcd snapshot check`")
 	}
 	return snapshots, q, err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -66,7 +67,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	run := &cmd.status
 	h, err := cmd.hosts.openReadOnly(ctx, run.CanStop) // --can-stop asks the members that the data dir lists
 	if err != nil {
-		return err
+		return cmd.explainByJob(err)
 	}
 	defer h.Close()
 
@@ -79,6 +80,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		run.OwnRestartReasons = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
 	}
 
+	run.Own = cmd.ownHost(h)
 	needs := rightsToInspect(cmd.in.options, h.Settings, cmd.in.env)
 	if !run.CanStop {
 		needs.Reads = append(needs.Reads, h.Settings.Backup.Directory())
@@ -130,7 +132,7 @@ func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string
 	}
 	defer t.Close()
 	if err := restart.CheckNotSkipped(ctx, t); err != nil {
-		h.Reporter.Log.Warn(err.Error())
+		logrole.Warnf(h.Reporter.Log, "%v", err)
 	}
 	return restart.Reasons(ctx, h, t)
 }

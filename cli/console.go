@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -88,12 +88,12 @@ func (f shownFailure) Draw(p *screen.Page) {
 	for _, line := range f.Details {
 		p.Text(line)
 	}
-	p.Labeled(screen.Bad, "error:", strings.TrimSuffix(f.Summary(), "\n"))
+	p.LabeledAdvice(screen.Bad, "error:", advice.In(f.Err).Within(strings.TrimSuffix(f.Summary(), "\n")))
 	if !exit.IsResumable(f.Error) {
 		p.Hint(f.Hint)
 		return
 	}
 
-	p.Hint(cmp.Or(f.Hint, "to resume, run this command again") + ":")
+	p.Hint(advice.Of("%s:", f.Hint.Or(advice.Of("to resume, run this command again"))))
 	p.Command(format.Join(f.args, " ", format.ShellWord))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -58,13 +59,17 @@ func (a *app) reportFailure(f *exit.Error) {
 		return
 	}
 
+	if steps := f.Advice(); a.term.IsJSON() && steps.HasCommand() {
+		_ = format.WriteJSON(a.term.stderr, map[string][]advice.Step{"steps": steps.Steps()}) // nothing could report a failure
+	}
+
 	for _, line := range f.Details {
 		fmt.Fprintln(a.term.stderr, format.Printable(line))
 	}
 
 	a.term.printMessage(strings.TrimSuffix(f.Message(), "\n"))
-	if f.Hint != "" {
-		a.term.printMessage(format.HintLabel + f.Hint)
+	if f.Hint != nil {
+		a.term.printMessage(format.HintLabel + f.Hint.String())
 	}
 }
 
@@ -72,13 +77,13 @@ func (a *app) reportFailure(f *exit.Error) {
 // journal. In the gate (see isGate), an error that did not come from a decision is a mistake in the
 // configuration, and the hint says so.
 func (a *app) refusalPlan(f *exit.Error) joiner.Plan {
-	plan := joiner.Plan{Step: joiner.StepRefuse, Text: strings.TrimSpace(f.Message()), Hint: f.Hint, Exit: f.Code}
+	plan := joiner.Plan{Step: joiner.StepRefuse, Text: strings.TrimSpace(f.Message()), Hint: f.Hint.String(), Exit: f.Code}
 	switch {
 	case f.Code == exit.CodeGate:
 		plan.Exit = joiner.ExitNotNow
-	case a.in.isGate() && f.Hint == "":
-		plan.Hint = "correct the configuration (elastic-etcd check-config lists the errors), " +
-			"then run systemctl daemon-reload && systemctl start " + cmp.Or(generator.OwnUnit(), "etcd")
+	case a.in.isGate() && f.Hint == nil:
+		plan.Hint = advice.Of("correct the configuration (elastic-etcd check-config lists the errors), "+
+			"then run `systemctl daemon-reload && systemctl start %s`", cmp.Or(generator.OwnUnit(), "etcd")).String()
 	}
 	return plan
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/promote"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -124,7 +125,8 @@ func adviseOnHabit(root *cli.Command, args []string) *exit.Error {
 		command = strings.Replace(command, root.Name, root.Name+globalFlagsIn(root, tokens), 1)
 	}
 
-	return exit.Usagef("%q is not a command of elastic-etcd", strings.Join(words[:length], " ")).WithHint(h.purpose + ", run: " + command)
+	return exit.Usagef("%q is not a command of elastic-etcd", strings.Join(words[:length], " ")).
+		WithHintf("%s, run: `%s`", h.purpose, advice.Shell(command))
 }
 
 // globalFlagsIn repeats the global flags, except for passwords. Without --endpoints, the advice could be for another cluster.
@@ -157,7 +159,8 @@ func (a *app) withAdvice(failed *exit.Error) *exit.Error {
 		failed = exit.Usagef("no command was given")
 	}
 
-	return failed.WithHint(cmp.Or(failed.Hint, mainCommands+". To list all commands, run: elastic-etcd --help"))
+	return failed.WithHint(failed.Hint.Or(advice.Of("%s. To list all commands, run: elastic-etcd --help",
+		mainCommands)))
 }
 
 // mainCommands is for somebody who types no command.

@@ -5,7 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // job returns this command line as a job of a command, without any password.
@@ -25,4 +28,17 @@ func (in *input) job(command string) statedir.Job {
 
 	dir, _ := os.Getwd() // without it, only absolute paths work
 	return statedir.Job{Args: append([]string{command}, args...), Dir: dir}
+}
+
+// ownHost returns the zero value if the flags name a cluster, which may have nothing to do with this host.
+func (a *app) ownHost(h *host.Host) risk.OwnHost {
+	if a.loader.hostConfig == nil && a.in.options.Given.Source {
+		return risk.OwnHost{}
+	}
+	return risk.ReadOwnHost(h.Settings, a.in.hostRoot)
+}
+
+// explainByJob names the unfinished command that may have left this host's settings incomplete.
+func (a *app) explainByJob(err error) error {
+	return risk.OwnHost{Job: statedir.JobFileOf(a.in.hostRoot).Read()}.Explain(err, "", joiner.Observation{})
 }

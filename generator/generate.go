@@ -20,8 +20,8 @@ type Host struct {
 }
 
 // Generate is the systemd.generator(7). It reads the configuration of the host, and
-// writes the drop-in for etcd's unit to the first output directory. It writes nothing
-// without a configuration, in the initrd, or if the kernel command line disables it.
+// writes the drop-in for etcd's unit to the first output directory. Without a configuration, it only masks
+// the drop-ins of the last start. It writes nothing in the initrd, or if the kernel command line disables it.
 //
 // An invalid or unreadable configuration is an error, and so is a missing unit. The drop-in then prevents
 // etcd from starting, because etcd must not start with its default settings. A likely syntax error (a Slip) is reported
@@ -41,6 +41,8 @@ func Generate(h Host, normal string, others ...string) error {
 	mayBeConfigured := config.Configured() || cmdline.Configures() || fileErr != nil
 	switch {
 	case mayBeConfigured:
+	case lineErr == nil && len(others) > 0:
+		return h.maskLeftovers(others[0])
 	case lineErr == nil:
 		return nil
 	case errors.Is(lineErr, fs.ErrNotExist): // without /proc/cmdline, the kernel command line cannot configure this host

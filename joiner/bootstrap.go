@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -42,10 +43,12 @@ func (s searching) decideAsInitialMember() *Plan {
 func (s searching) decideWithoutDiscovery() *Plan {
 	if !s.p.Endpoints && len(s.o.Hints) == 0 {
 		data := "this host has no data"
-		bySetup := "run elastic-etcd setup --secret-file FILE --hosts LIST (the initial members of a new cluster add --new)"
+		bySetup := advice.Of("run `elastic-etcd setup --secret-file FILE --hosts LIST` (the initial members of a " +
+			"new cluster add --new)")
 		if s.p.DataDir == "" { // status and evict need none
 			data = "no data directory is given"
-			bySetup = "run this as root on a host that was configured with elastic-etcd setup, or pass the same --hosts=LIST as there"
+			bySetup = advice.Of("run this as root on a host that was configured with elastic-etcd setup, " +
+				"or pass the same --hosts=LIST as there")
 		}
 		plan := Plan{
 			Step:   StepRefuse,
@@ -53,7 +56,7 @@ func (s searching) decideWithoutDiscovery() *Plan {
 			Exit:   ExitNotConfigured,
 			Text:   "no source of members is configured, and " + data,
 		}
-		return plan.withHint(advise("%s; or pass %s=URL, another source of members (elastic-etcd help options lists them), "+
+		return plan.WithHint(advice.Of("%s; or pass %s=URL, another source of members (elastic-etcd help options lists them), "+
 			"or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints))
 	}
 
@@ -74,31 +77,33 @@ func (s searching) checkDiscovery() *Plan {
 	case d.Missing && hasOtherSources: // they may lead to the cluster later
 		return wait(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s, "+
 			"and no quorum answers at the other configured addresses%s", strings.TrimPrefix(d.Name(), "discovery "), s.o.failureRemark()),
-			advise("start the members at the configured addresses (%s, or another source of members); a new token would create a second cluster", flagEndpoints))
+			advice.Of("start the members at the configured addresses (%s, or another source of members); a new token would create a second cluster", flagEndpoints))
 	case d.Missing:
 		return refuse(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s", strings.TrimPrefix(d.Name(), "discovery ")),
-			advise("check the token for a typing mistake; if the service has lost it and the cluster exists, name its members (%s) "+
-				"and their number (%s): a new token would bootstrap a second cluster; otherwise "+createTokenHint, flagEndpoints, flagClusterSize))
+			advice.Of("check the token for a typing mistake; if the service has lost it and the cluster exists, "+
+				"name its members (%s) and their number (%s): a new token would bootstrap a second cluster; "+
+				"otherwise %s", flagEndpoints, flagClusterSize, createTokenHint))
 	}
 
 	return nil
 }
 
-const createTokenHint = "create a token and pass the same one to all hosts: elastic-etcd discovery new"
+var createTokenHint = advice.Of("create a token and pass the same one to all hosts: `elastic-etcd discovery new`")
 
-func (d Discovery) invalidHint(registered bool) string {
+func (d Discovery) invalidHint(registered bool) advice.Advice {
 	switch {
 	case d.Kind == KindSRV:
-		return "correct the records in DNS"
+		return advice.Of("correct the records in DNS")
 	case d.Listed():
-		return "correct the list, on all hosts"
+		return advice.Of("correct the list, on all hosts")
 	case d.Invalid != "":
 		return createTokenHint
 	}
 	if !registered {
-		return "an invalid registration permanently occupies a slot of the token, and this host has not registered yet: " + createTokenHint
+		return advice.Of("an invalid registration permanently occupies a slot of the token, "+
+			"and this host has not registered yet: %s", createTokenHint)
 	}
-	return "an invalid registration permanently occupies a slot of the token: " + createTokenHint
+	return advice.Of("an invalid registration permanently occupies a slot of the token: %s", createTokenHint)
 }
 
 // bootstrapping holds the input of a host whose discovery source has valid registrations.
@@ -133,7 +138,7 @@ func (f bootstrapping) awaitStartedCluster() *Plan {
 func (f bootstrapping) checkMayRegister() *Plan {
 	// In a bucket, the registration waits instead, until the other host has proved to be gone.
 	if err := f.list.checkConflict(f.ownEntry); err != nil && f.o.Discovery.Kind != KindBucket {
-		return f.refuseName(err.Error(), advise("set a unique name and unique peer URLs for this host (%s, %s): "+
+		return f.refuseName(err.Error(), advice.Of("set a unique name and unique peer URLs for this host (%s, %s): "+
 			"it has not registered, so the token remains usable", flagName, flagPeerURLs))
 	}
 	if _, registered := f.o.Discovery.entry(f.ownEntry.Key); registered {
@@ -188,11 +193,11 @@ func (f bootstrapping) checkNotRenamed() *Plan {
 	was := f.list.peers[i]
 	return f.refuseName(fmt.Sprintf("%s: this host registered as %q at %q, but is now configured as %q at %q",
 		f.list.source, was.Name, was.URLs, f.p.Name, f.p.PeerURLs),
-		advise("set the former name and peer URLs again (%s, %s), or "+createTokenHint, flagName, flagPeerURLs))
+		advice.Of("set the former name and peer URLs again (%s, %s), or %s", flagName, flagPeerURLs, createTokenHint))
 }
 
 // refuseName refuses the name of this host, unless the host may still get another name.
-func (f bootstrapping) refuseName(text string, hint advice) *Plan {
+func (f bootstrapping) refuseName(text string, hint advice.Advice) *Plan {
 	return cmp.Or(f.p.checkRealName(), refuse(NameInUse, text, hint))
 }
 
@@ -255,7 +260,7 @@ func (f bootstrapping) checkRegisteredSchemes() *Plan {
 	}
 	plan := checkScheme(f.p, registeredURLs(f.o.Discovery.Entries), "http", "https")
 	if plan != nil {
-		plan = plan.withHint(advise("%s; or, if the members have moved to https, pass %s=https://MEMBER:2379", plan.advice(), flagEndpoints))
+		plan = plan.WithHint(advice.Of("%s; or, if the members have moved to https, pass %s=https://MEMBER:2379", plan.Advice(), flagEndpoints))
 	}
 	return plan
 }
@@ -289,7 +294,8 @@ func (f bootstrapping) checkViewMatchesList(v View) *Plan {
 		text := fmt.Sprintf("%s serves cluster %s, not cluster %s of the %d initial members", v.From, v.ClusterID, f.list.clusterID(), f.list.size)
 		if _, unformed := f.o.unformedView(v.ClusterID); unformed && f.list.isStatic {
 			return wait(FoundersDiffer, fmt.Sprintf("%s: it was started with another list of initial members, and waits for %q", text, shownPeerURLs(v.Members)),
-				"give all initial members the same list: on the host that has the wrong list, run elastic-etcd setup again, or correct its settings and move its data away")
+				advice.Of("give all initial members the same list: on the host that has the wrong list, "+
+					"run `elastic-etcd setup` again, or correct its settings and move its data away"))
 		}
 		return wait(FoundersDiffer, text, "check whether another cluster uses the address of an initial member")
 	}
@@ -331,13 +337,14 @@ func (f bootstrapping) waitAfterLostDisk() *Plan {
 		return f.waitWithFallbackRecord(f.o.Disk.Record.Mark)
 	}
 
-	otherwise := "if the cluster never ran, or all disks are lost, use a new token"
+	otherwise := advice.Of("if the cluster never ran, or all disks are lost, use a new token")
 	if f.o.Discovery.Source == SourceHosts {
-		otherwise = "if all disks are lost, restore a snapshot: elastic-etcd restore FILE"
+		otherwise = advice.Of("if all disks are lost, restore a snapshot: `elastic-etcd restore FILE`").If(advice.AsStated)
 	}
 
 	return wait(FounderLostDisk, fmt.Sprintf("%s; its data directory %q has no WAL, and no record proves that its etcd never ran", is, f.p.DataDir),
-		"start the other initial members: once they have a quorum, this host joins as a new member; "+otherwise)
+		advice.Of("start the other initial members: once they have a quorum, this host joins as a new member; %s",
+			otherwise))
 }
 
 // waitWithFallbackRecord handles an initial member whose data directory has no bootstrap record, while the fallback copy
@@ -346,8 +353,8 @@ func (f bootstrapping) waitWithFallbackRecord(path string) *Plan {
 	return wait(FounderLostDisk,
 		fmt.Sprintf("%s: this host is an initial member, the file %q shows that it has taken part in a bootstrap before, "+
 			"and its data directory %q is empty", f.list.source, path, f.p.DataDir),
-		fmt.Sprintf("start the other initial members: once they have a quorum, this host joins as a new member; "+
-			"if the cluster never ran, or the data of all initial members is lost, run: rm %q", path))
+		advice.Of("start the other initial members: once they have a quorum, this host joins as a new member; "+
+			"if the cluster never ran, or the data of all initial members is lost, run: `rm %s`", path).If(advice.AsStated))
 }
 
 // A discovery service that was restored from an older copy has lost registrations. If other hosts took the freed
@@ -380,8 +387,8 @@ func (f bootstrapping) checkRegistrationKept() *Plan {
 	}
 	return refuse(RegistrationLost, text+": the service was restored from an older copy, "+
 		"or the token was deleted and created again. Initial members that registered earlier may be running",
-		advise("if one of them is running, pass its client URL: %s=URL; "+
-			"if none has ever run, create a new token and pass it to all hosts: elastic-etcd discovery new", flagEndpoints))
+		advice.Of("if one of them is running, pass its client URL: %s=URL; if none has ever run, "+
+			"create a new token and pass it to all hosts: `elastic-etcd discovery new`", flagEndpoints))
 }
 
 // awaitUserOfToken handles a host without data whose token has a placeholder, while no quorum answers.
@@ -407,11 +414,11 @@ func (s searching) awaitUserOfToken() *Plan {
 // the slot is free only because the discovery service has lost registrations. The host waits until the members have
 // repaired the token.
 func (f bootstrapping) checkTokenIsUnused() *Plan {
-	const hint = "on a member of that cluster, run: elastic-etcd maintain"
+	hint := advice.Of("on a member of that cluster, run: `elastic-etcd maintain`").On(advice.AnyMember)
 	if f.o.Heard {
 		return wait(ClusterUnreachable,
 			fmt.Sprintf("%s has free slots, but earlier in this run it was full or a cluster answered: this host does not bootstrap another cluster", f.list.source),
-			hint+"; if there is no such cluster, try again")
+			advice.Of("%s; if there is no such cluster, try again", hint))
 	}
 
 	if server, found := f.registeredServer(); found {
@@ -419,7 +426,8 @@ func (f bootstrapping) checkTokenIsUnused() *Plan {
 			fmt.Sprintf("%s has free slots, but a server runs at the registered address %s, "+
 				"and may be a member of a cluster that exists already: this host does not bootstrap another one (%s)",
 				f.list.source, server.URL, server.Error),
-			advise(hint+"; if that server has nothing to do with this cluster, pass %s=%s", flagUnrelated, format.ShellWord(server.URL)))
+			advice.Of("%s; if that server has nothing to do with this cluster, pass %s=%s",
+				hint, flagUnrelated, format.ShellWord(server.URL)))
 	}
 
 	return nil
@@ -469,7 +477,7 @@ func (f bootstrapping) checkMembersDialable() *Plan {
 		if !overlap(p.URLs, f.p.PeerURLs) && areAllUndialable(p.URLs, f.p.PeerURLs) {
 			return refuse(MemberUndialable,
 				fmt.Sprintf("%s: initial member %q is at %q: other hosts cannot reach this address", f.list.source, p.Name, p.URLs),
-				advise("on that host, pass %s=http://ADDRESS:2380; %s", flagPeerURLs, f.o.Discovery.invalidHint(true)))
+				advice.Of("on that host, pass %s=http://ADDRESS:2380; %s", flagPeerURLs, f.o.Discovery.invalidHint(true)))
 		}
 	}
 	return nil
@@ -510,7 +518,7 @@ func (f bootstrapping) checkNoHangingServer() *Plan {
 	return wait(ClusterUnreachable,
 		fmt.Sprintf("%s: a server at %s accepts connections and does not answer, so it may be a member of a cluster that exists already: "+
 			"this host does not bootstrap another one", f.list.source, hung[0].URL),
-		advise("if that is an etcd that hangs, restart it; if it has nothing to do with this cluster, pass %s=%s", flagUnrelated, format.ShellWord(hung[0].URL)))
+		advice.Of("if that is an etcd that hangs, restart it; if it has nothing to do with this cluster, pass %s=%s", flagUnrelated, format.ShellWord(hung[0].URL)))
 }
 
 // hungPorts returns the ports that hang and may belong to a member that has run.

@@ -3,6 +3,8 @@ package joiner
 import (
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // MayBeMember reports whether this host has, or may have, the data of a member that its cluster still lists.
@@ -24,7 +26,7 @@ func MayBeMember(p Policy, o Observation) bool {
 func RefusedFreshStart(p Policy, o Observation) (Plan, bool) {
 	if o.Disk.State != DiskFresh {
 		return *refuse(DataStale, fmt.Sprintf("a fresh start needs an empty data directory, but %q has data", p.DataDir),
-			"move the data away: "+p.MoveAway("old")), true
+			advice.Of("move the data away: %s", p.moveAway("old"))), true
 	}
 
 	awaitsThisHost := func(s Sighting) bool {
@@ -44,5 +46,5 @@ func RefusedFreshStart(p Policy, o Observation) (Plan, bool) {
 	}
 
 	return *refuse(FounderLostDisk, fmt.Sprintf("a former member may still run at %s, so a fresh start could give two clusters", s.URL),
-		"to join that cluster, start etcd"+p.systemctlHint("start")), true
+		advice.Of("to join that cluster, start etcd%s", p.systemctlHint("start"))), true
 }

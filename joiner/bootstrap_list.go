@@ -1,6 +1,10 @@
 package joiner
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+)
 
 // checkStaticList applies the additional rules for static lists. A list has no registration step, so a host writes its
 // bootstrap record only after it has watched for the other initial members. Once the record exists, the general
@@ -11,7 +15,7 @@ func (f bootstrapping) checkStaticList() *Plan {
 	}
 
 	if err := f.list.checkConflict(f.ownEntry); err != nil {
-		return f.refuseName(err.Error(), advise("set the name and peer URLs of this host as in the list, or choose unique ones"))
+		return f.refuseName(err.Error(), advice.Of("set the name and peer URLs of this host as in the list, or choose unique ones"))
 	}
 
 	switch {
@@ -46,7 +50,7 @@ func (f bootstrapping) checkNoEarlierAnswer() *Plan {
 	}
 	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: "+
 		"this host waits for them%s", f.list.source, f.list.roleText(), f.o.failureRemark()),
-		advise("start the other members, and %s; if that was another etcd, and this cluster is new, try again", f.o.Discovery.howToDisableBootstrap("pass ")))
+		advice.Of("start the other members, and %s; if that was another etcd, and this cluster is new, try again", f.o.Discovery.howToDisableBootstrap("pass ")))
 }
 
 // watchForMembers watches for other members for the whole of --dead-after before an initial member without a record
@@ -76,7 +80,7 @@ func (f bootstrapping) watchForMembers() *Plan {
 		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s",
 			f.list.source, f.list.roleText(), f.p.DeadAfter, seen),
 	}
-	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; "+
+	return plan.WithHint(advice.Of("if the cluster has run before, start the other members first, and %s; "+
 		"if it is new, try again, or allow more time (%s)", f.o.Discovery.howToDisableBootstrap("pass "), flagTimeout))
 }
 
@@ -149,9 +153,9 @@ func (d Discovery) dependsOnDNS() bool { return d.FromDNS || d.Kind == KindSRV }
 // waitForMoreDNSRecords waits until DNS lists as many hosts as the configured cluster size.
 func (f bootstrapping) waitForMoreDNSRecords() *Plan {
 	text := fmt.Sprintf("%s: %d of %d initial members (%s)", f.list.source, f.list.size, f.p.Size, f.list.names())
-	hint := advise("add the DNS records of the other initial members, or pass their number as %s", flagClusterSize)
+	hint := advice.Of("add the DNS records of the other initial members, or pass their number as %s", flagClusterSize)
 	if f.o.Discovery.FromDNS {
-		hint = advise("%s; to bootstrap with fewer hosts than the size, list their addresses, or write each as NAME=HOST", hint)
+		hint = advice.Of("%s; to bootstrap with fewer hosts than the size, list their addresses, or write each as NAME=HOST", hint)
 	}
 	return wait(FoundersMissing, text, hint)
 }
@@ -169,8 +173,8 @@ func (f bootstrapping) awaitStableDNS() *Plan {
 		Text: fmt.Sprintf("%s: %s, but DNS may not list all hosts yet: waiting until its answer has stayed the same for %s",
 			f.list.source, f.list.roleText(), f.p.DeadAfter),
 	}
-	return plan.withHint(advise("try again, or allow more time (%s); "+
-		"if the answer keeps changing, use a discovery token: elastic-etcd discovery new", flagTimeout))
+	return plan.WithHint(advice.Of("try again, or allow more time (%s); if the answer keeps changing, "+
+		"use a discovery token: `elastic-etcd discovery new`", flagTimeout))
 }
 
 // dnsWarning warns a host that is about to bootstrap a cluster from a list in DNS.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -70,7 +71,8 @@ func (r resuming) checkDataNotInUse() *Plan {
 		return nil
 	}
 	return refuseForNow(DataInUse, fmt.Sprintf("another etcd is running on the data directory %q, so the etcd of this unit would block on its lock", r.p.DataDir),
-		"stop the other etcd; to find its process, run: fuser -v "+format.ShellWord(strings.TrimRight(r.p.DataDir, "/")+"/member/snap/db"))
+		advice.Of("stop the other etcd; to find its process, run: `fuser -v %s`",
+			strings.TrimRight(r.p.DataDir, "/")+"/member/snap/db"))
 }
 
 // handleChangedEntry handles a cluster that does not list this host's member, or lists it at other peer URLs.
@@ -173,9 +175,9 @@ func (r resuming) resumeUnconfirmed() *Plan {
 func refuseForeignData(p Policy, o Observation, c Cluster) *Plan {
 	return refuse(DataForeign,
 		fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s", p.DataDir, o.Disk.ClusterID, c.From, c.ID),
-		fmt.Sprintf("pass the data directory of cluster %s, or the addresses of the members of cluster %s; "+
-			"if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s",
-			c.ID, o.Disk.ClusterID, p.MoveAway(o.Disk.ClusterID.String())))
+		advice.Of("pass the data directory of cluster %s, or the addresses of the members of cluster %s; "+
+			"if this host leaves cluster %s for good, stop etcd and move the data away: %s",
+			c.ID, o.Disk.ClusterID, o.Disk.ClusterID, p.moveAway(o.Disk.ClusterID.String())))
 }
 
 // whyNoQuorum explains why no quorum confirms the cluster of this host's data.
@@ -233,7 +235,8 @@ func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 
 	if p.AutoRestart && o.wasRetired(p) {
 		return refuse(DataStale, text+"; the member was running then, so an automatic restart does not undo the removal",
-			fmt.Sprintf("to join again as a new member, run: systemctl restart %s; to stay out after a reboot too, run: systemctl disable %[1]s", p.unitName()))
+			advice.Of("to join again as a new member, run: `systemctl restart %s`; %s", p.unitName(),
+				advice.Of("to stay out after a reboot too, run: `systemctl disable %s`", p.unitName()).If(advice.AsStated)))
 	}
 
 	if o.Disk.NoArchive != "" {
@@ -263,7 +266,8 @@ func (r resuming) handleMovedMember() *Plan {
 			return watch(text + ", and other members name it as leader: waiting to see whether it is still alive")
 		}
 		return refuse(DataElsewhere, text+", and the member is running there",
-			"never run one data directory on two hosts; to archive this copy and join as a new member, run: elastic-etcd repair")
+			advice.Of("never run one data directory on two hosts; to archive this copy and join as a new member, "+
+				"run: `elastic-etcd repair`"))
 	case starting:
 		return r.c.waitForLock()
 	case dead:
@@ -278,7 +282,7 @@ func (r resuming) handleMovedMember() *Plan {
 		}
 		if r.p.Strategy == Prepare {
 			return refuse(NotPrepared, fmt.Sprintf("%s, and strategy %q changes nothing", text, Prepare),
-				"run: "+r.p.updateCommand(m))
+				advice.Of("run: `%s`", advice.Shell(r.p.updateCommand(m))))
 		}
 		if r.c.Denied != nil { // etcd would also start without elastic-etcd
 			return r.resume(ResumeUnconfirmed, fmt.Sprintf("%s, and the listed peer URLs are left unchanged, "+
@@ -309,13 +313,13 @@ func checkNewURLsFree(p Policy, c Cluster, m Member, text string) *Plan {
 		return nil
 	}
 
-	hint := fmt.Sprintf("use the data directory of member %s, or give this host other peer URLs", other.ID)
+	hint := advice.Of("use the data directory of member %s, or give this host other peer URLs", other.ID)
 	switch verdictOn(p, c, other) {
 	case alive, starting:
 		text += ", but member " + describe(other) + " has these peer URLs and is alive"
 	case dead:
 		text += ", but member " + describe(other) + " has these peer URLs and is dead"
-		hint += "; if that member is lost for good, run: elastic-etcd evict " + other.ID.String()
+		hint = advice.Of("%s; if that member is lost for good, run: `elastic-etcd evict %s`", hint, other.ID)
 	default:
 		text += ", but member " + describe(other) + " has these peer URLs"
 	}
@@ -364,16 +368,16 @@ func (r resuming) bootstrapAgain() *Plan {
 // judge the data itself. This only ever starts the member to which the data belongs: the rules against a second cluster
 // still apply, and no change is made to the cluster in order to start a member with such data.
 
-const hintRepair = "to archive the data and join as a new member, run: elastic-etcd repair"
+var hintRepair = advice.Of("to archive the data and join as a new member, run: `elastic-etcd repair`")
 
-var hintLenient = advise("to start etcd anyway and let it check the data itself, set ELASTIC_ETCD_DATA_CHECK=warn or pass %s=warn", flagDataCheck)
+var hintLenient = advice.Of("to start etcd anyway and let it check the data itself, set ELASTIC_ETCD_DATA_CHECK=warn or pass %s=warn", flagDataCheck)
 
 // refuseDamagedData refuses data on which etcd would crash, or would start without its log.
 func (d Disk) refuseDamagedData(p Policy) *Plan {
 	if d.MemberID == 0 {
-		return refuse(DataDamaged, d.damageText(p), advise("if etcd uses --wal-dir, pass the same %s here; otherwise, %s", flagWALDir, hintRepair))
+		return refuse(DataDamaged, d.damageText(p), advice.Of("if etcd uses --wal-dir, pass the same %s here; otherwise, %s", flagWALDir, hintRepair))
 	}
-	return refuse(DataDamaged, d.damageText(p), advise("%s; %s", hintRepair, hintLenient))
+	return refuse(DataDamaged, d.damageText(p), advice.Of("%s; %s", hintRepair, hintLenient))
 }
 
 func (d Disk) damageText(p Policy) string {
@@ -396,7 +400,7 @@ func (p Policy) unlessLenient(refusal *Plan) *Plan {
 	if refusal == nil || p.LenientData {
 		return nil
 	}
-	return refusal.withHint(advise("%s; %s", refusal.advice(), hintLenient))
+	return refusal.WithHint(advice.Of("%s; %s", refusal.Advice(), hintLenient))
 }
 
 // If a disk is rolled back to an older copy, the data looks intact. Only the leader's replication progress shows that
@@ -414,7 +418,8 @@ func (d Disk) checkNotRolledBack(p Policy, c Cluster, m Member) *Plan {
 	return refuse(DataDamaged,
 		fmt.Sprintf("the data directory %q was rolled back: its log ends with entry %d, "+
 			"but member %s acknowledged entry %d to the leader of cluster %s", p.DataDir, d.Last, m.ID, held, c.ID),
-		"use the newest data of this member; if it is lost, to archive this copy and join as a new member, run: elastic-etcd repair")
+		advice.Of("use the newest data of this member; if it is lost, "+
+			"to archive this copy and join as a new member, run: `elastic-etcd repair`"))
 }
 
 // Unmounted is a file system that should hold the data directory or the WAL directory, and is not mounted.
@@ -439,17 +444,22 @@ func (u Unmounted) Text() string {
 }
 
 // Hint explains how to continue, with the disk or without it.
-func (u Unmounted) Hint() string {
-	var steps, commands []string
+func (u Unmounted) Hint() string { return u.Advice().String() }
+
+// Advice is Hint with its command.
+func (u Unmounted) Advice() advice.Advice {
+	var steps []advice.Advice
+	var commands []string
 	if u.HasUnit {
-		steps = append(steps, "remove it from /etc/fstab, or delete its mount unit")
+		steps = append(steps, advice.Of("remove it from /etc/fstab, or delete its mount unit"))
 		commands = append(commands, "systemctl daemon-reload")
 	}
 	if u.File != "" {
 		commands = append(commands, "rm "+format.ShellWord(u.File))
 	}
-	steps = append(steps, "run: "+strings.Join(commands, " && "))
-	return fmt.Sprintf("mount that disk, or a new and empty one, at %s; to continue without a disk there, %s", u.Point, strings.Join(steps, ", and "))
+	steps = append(steps, advice.Of("run: `%s`", advice.Shell(strings.Join(commands, " && "))))
+	return advice.Of("mount that disk, or a new and empty one, at %s; to continue without a disk there, %s",
+		u.Point, advice.Join(", and ", steps...).If(advice.AsStated))
 }
 
 // refusal keeps the empty mount point from being mistaken for a lost disk. The host would otherwise remove its
@@ -461,7 +471,7 @@ func (u *Unmounted) refusal() *Plan {
 	if u == nil {
 		return nil
 	}
-	return refuseForNow(DiskNotMounted, u.Text(), u.Hint())
+	return refuseForNow(DiskNotMounted, u.Text(), u.Advice())
 }
 
 // These rules keep a mistake in a path from changing the membership or losing writes.
@@ -482,8 +492,8 @@ func (m Moved) Text(p Policy) string {
 // member.
 func (m Moved) refusal(p Policy) *Plan {
 	return refuse(DataElsewhere, m.Text(p),
-		advise("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; "+
-			"to continue without that data, run: rm %s", flagDataDir, flagWALDir, format.ShellWord(m.File)))
+		advice.Of("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; "+
+			"to continue without that data, run: `rm %s`", flagDataDir, flagWALDir, m.File).If(advice.AsStated))
 }
 
 // LongerLog is the WAL directory of the last start, if the next start would use another one with a shorter log of the
@@ -509,12 +519,14 @@ func (l LongerLog) Text(p Policy) string {
 }
 
 // Hint explains how to continue, with the newer data or without it.
-func (l LongerLog) Hint() string {
-	return "stop etcd and copy the data again, or go back to the former directory; " +
-		"to start on the older copy and lose those writes, stop etcd and run: rm " + format.ShellWord(l.File)
+func (l LongerLog) Hint() string { return l.hint().String() }
+
+func (l LongerLog) hint() advice.Advice {
+	return advice.Of("stop etcd and copy the data again, or go back to the former directory; "+
+		"to start on the older copy and lose those writes, stop etcd and run: `rm %s`", l.File).If(advice.AsStated)
 }
 
-func (l LongerLog) refusal(p Policy) *Plan { return refuse(DataElsewhere, l.Text(p), l.Hint()) }
+func (l LongerLog) refusal(p Policy) *Plan { return refuse(DataElsewhere, l.Text(p), l.hint()) }
 
 func dirs(dataDir, walDir string) string {
 	if walDir == "" {

@@ -1,6 +1,10 @@
 package joiner
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+)
 
 // A cloned machine has the data of a member that runs on another host. Commands identify this host's member by its
 // data, so on the clone they would stop, restart or remove the original member, or answer in its name.
@@ -64,9 +68,9 @@ func CopiedData(p Policy, o Observation) *Plan {
 	if !isCopy {
 		return nil
 	}
-	hint := advise("to archive the copy and join as a new member, run: elastic-etcd repair")
+	hint := advice.Of("to archive the copy and join as a new member, run: `elastic-etcd repair`")
 	if !p.advertisesOther(m) {
-		hint = advise("give this host its own name and address (%s, %s); then, %s", flagName, flagPeerURLs, hint)
+		hint = advice.Of("give this host its own name and address (%s, %s); then, %s", flagName, flagPeerURLs, hint)
 	}
 	return refuse(DataElsewhere,
 		fmt.Sprintf("this host is not a member: the data directory %q is a copy of the data of member %s, which answers at %s",

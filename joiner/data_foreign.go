@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -31,8 +32,9 @@ func (r resuming) checkDataMatchesToken() *Plan {
 	return nil
 }
 
-func wrongDiskHint(p Policy) string {
-	return fmt.Sprintf("pass the data directory of this host's member; if there is none, stop etcd and move this one away: %s", p.MoveAway("foreign"))
+func wrongDiskHint(p Policy) advice.Advice {
+	return advice.Of("pass the data directory of this host's member; if there is none, "+
+		"stop etcd and move this one away: %s", p.moveAway("foreign"))
 }
 
 // tokenViewListingHost returns a member of the token's cluster that lists this host, although the data belongs to
@@ -79,10 +81,11 @@ func (r resuming) checkNotPackageData() *Plan {
 	return refuse(DataPackaged,
 		fmt.Sprintf("the data directory %q holds a single-member cluster at %s, "+
 			"as created by the first start of an etcd package, but %s is configured for a larger cluster", r.p.DataDir, at, host),
-		advise("to join the larger cluster, stop etcd and move the data away: %s; to grow a cluster from this data instead, "+
-			"start etcd here without elastic-etcd, and run: etcdctl member update %s --peer-urls=%s; "+
+		advice.Of("to join the larger cluster, stop etcd and move the data away: %s; "+
+			"to grow a cluster from this data instead, start etcd here without elastic-etcd, and run: "+
+			"`etcdctl member update %s --peer-urls=%s`; "+
 			"then pass %s with this host's client URL on the other hosts, which must not have such data",
-			r.p.MoveAway("package"), r.o.Disk.MemberID, own, flagEndpoints))
+			r.p.moveAway("package"), r.o.Disk.MemberID, own, flagEndpoints))
 }
 
 // aloneAtLoopback returns the peer URL of the only member in the data, if it is a

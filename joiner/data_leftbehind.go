@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -43,7 +44,8 @@ func (r resuming) checkNotLeftBehind() *Plan {
 
 	return refuse(RecoveredWithoutUs,
 		fmt.Sprintf("%s, according to %s: with the old data in %q, this host could form a second cluster", text, mark.From, r.p.DataDir),
-		"to archive the old data and join the recovered cluster as a new member, run: elastic-etcd repair --yes")
+		advice.Of("to archive the old data and join the recovered cluster as a new member, run: "+
+			"`elastic-etcd repair --yes`"))
 }
 
 // refuseRestoredElsewhere refuses data from before a restore. That data may be newer than the snapshot, so an operator
@@ -59,8 +61,9 @@ func (r resuming) refuseRestoredElsewhere(mark Recovery) *Plan {
 	return refuse(RecoveredWithoutUs,
 		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, "+
 			"this host could form a second cluster", r.o.Disk.ClusterID, mark.Restored, mark.From, r.p.DataDir),
-		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, "+
-			"stop etcd at %s, move its data away there, and start etcd here", r.p.MoveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
+		advice.Of("to join the restored cluster as a new member, move the old data away: %s; then %s; "+
+			"to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here",
+			r.p.moveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
 }
 
 // refuseRestoredTwice refuses to choose between two restores, such as those of two operators who acted simultaneously.
@@ -69,9 +72,10 @@ func (r resuming) refuseRestoredTwice(mark Recovery) *Plan {
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, according to %s: "+
 			"both clusters would accept writes", r.o.Disk.ClusterID, r.p.DataDir, mark.Restored, mark.From),
-		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; "+
-			"to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here",
-			r.p.MoveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
+		advice.Of("decide which of the two to keep; to join the other cluster as a new member, "+
+			"move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, "+
+			"such as %s, move their data away, and start etcd here",
+			r.p.moveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
 }
 
 // checkFormerHasNoQuorum refuses restored data while the former cluster has a quorum again. Either the hosts of the
@@ -92,8 +96,9 @@ func (r resuming) checkFormerHasNoQuorum() *Plan {
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, "+
 			"but the original cluster has a quorum again (%s): both clusters would accept writes",
 			r.o.Disk.ClusterID, r.p.DataDir, c.ID, c.Word),
-		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, "+
-			"stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, r.p.MoveAway("restored")))
+		advice.Of("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; "+
+			"to keep this data, stop etcd on the hosts of cluster %s, move their data away, and start etcd here",
+			c.ID, r.p.moveAway("restored"), c.ID))
 }
 
 // removedMemberListedBy returns a member of the cluster that this host's data records as removed. A removal is
@@ -108,8 +113,9 @@ func (r resuming) refuseRecoveredTwice(other Member) *Plan {
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s exists twice: the data in %q records the removal of member %s, "+
 			"but that member still runs the cluster without this host, according to %s", r.c.ID, r.p.DataDir, describe(other), r.c.Word),
-		"decide which of the two to keep; to archive the data of this host and join the other cluster, run: elastic-etcd repair --yes; "+
-			"to keep this data, stop etcd on the hosts of the other cluster, start it here, then run elastic-etcd repair --yes there")
+		advice.Of("decide which of the two to keep; to archive the data of this host and join the other cluster, "+
+			"run: `elastic-etcd repair --yes`; to keep this data, stop etcd on the hosts of the other cluster, "+
+			"start it here, then run elastic-etcd repair --yes there"))
 }
 
 // blockingMarker returns the recovery marker that keeps this host's etcd from starting.
@@ -196,7 +202,7 @@ func (o Observation) countAskedMembers(cluster ID) int {
 	return len(members)
 }
 
-var readHint = advise("pass a user that can read these keys (%s), "+
+var readHint = advice.Of("pass a user that can read these keys (%s), "+
 	"and the CA of the cluster (%s) or the client URL of that member (%s)", flagUser, flagCACert, flagEndpoints)
 
 // awaitMarker waits until the marker can be read, or until an operator decides.
@@ -204,21 +210,22 @@ func (r resuming) awaitMarker(mark Recovery) *Plan {
 	if mark.Restored != 0 {
 		text, hint := mark.unreadableWarning()
 		return wait(RecoveryUnclear, fmt.Sprintf("with the data in %q, this host could form a second cluster: %s", r.p.DataDir, text),
-			advise("%s; to join it as a new member, move this data away: %s; then %s", hint, r.p.MoveAway("old"), r.howToJoinRestored(mark)))
+			advice.Of("%s; to join it as a new member, move this data away: %s; then %s", hint, r.p.moveAway("old"), r.howToJoinRestored(mark)))
 	}
 	return wait(RecoveryUnclear,
 		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, "+
 			"but its key %s cannot be read: %s", mark.From, r.p.DataDir, r.o.Disk.ClusterID, RecoveredKey, mark.Unread),
-		advise("%s; to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes; "+
-			"if the cluster was never recovered, pass %s=%s", readHint, flagUnrelated, format.ShellWord(mark.From.URL)))
+		advice.Of("%s; to archive the old data and join as a new member, run with these options: "+
+			"`elastic-etcd repair --yes`; if the cluster was never recovered, pass %s=%s",
+			readHint, flagUnrelated, format.ShellWord(mark.From.URL)))
 }
 
 // unreadableWarning returns the message about another cluster whose markers cannot be read, and a hint on how to
 // resolve that.
-func (r Recovery) unreadableWarning() (text string, hint advice) {
+func (r Recovery) unreadableWarning() (text string, hint advice.Advice) {
 	return fmt.Sprintf("%s serves cluster %s, which may hold the same data since a restore, "+
 			"and its keys below _elastic-etcd/ cannot be read: %s", r.From, r.Restored, r.Unread),
-		advise("%s; if that cluster has nothing to do with this one, pass %s=%s", readHint, flagUnrelated, r.Restored)
+		advice.Of("%s; if that cluster has nothing to do with this one, pass %s=%s", readHint, flagUnrelated, r.Restored)
 }
 
 // BesideRestore returns the plan that keeps etcd from starting on this host's data because its cluster was, or may
@@ -230,17 +237,20 @@ func BesideRestore(p Policy, o Observation) (Plan, bool) {
 
 // howToJoinRestored explains how a host, once its old data is moved away, joins the cluster that another host has
 // restored.
-func (r resuming) howToJoinRestored(mark Recovery) string {
-	start := "start etcd" + r.p.systemctlHint("start")
+func (r resuming) howToJoinRestored(mark Recovery) advice.Advice {
+	start := advice.Of("start etcd%s", r.p.systemctlHint("start"))
 	switch hosts, hasHosts := r.o.hostsHint(); {
 	case r.o.Discovery.LeadsTo(mark.Restored) && r.p.Group:
 		return start
+	case r.p.Unit != "" && !onHosts(mark.From.URL, hosts.PeerURLs):
+		return advice.Of("run the line with repair --join that elastic-etcd restore has printed")
 	case !hasHosts || r.o.Discovery.Kind != "":
-		return "give this host the settings that elastic-etcd restore printed, and " + start
+		return advice.Of("give this host the settings that elastic-etcd restore printed, and %s", start)
 	case onHosts(mark.From.URL, hosts.PeerURLs):
 		return start
 	}
-	return fmt.Sprintf("put the host of %s into --hosts (elastic-etcd setup --hosts LIST), and %s", mark.From.URL, start)
+	return advice.Of("put the host of %s into --hosts (elastic-etcd setup --hosts LIST), and %s",
+		mark.From.URL, start)
 }
 
 // handleRecovery carries out a confirmed recovery before etcd starts. Afterwards the data itself says that this host is
@@ -257,13 +267,15 @@ func (r resuming) handleRecovery() *Plan {
 		return refuseForNow(RecoveryNotLost,
 			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, "+
 				"but %s reports that the cluster has a quorum without this host", record.Plan, record.Cluster, c.Word),
-			advise("if that server is a member, the cluster is still running: to join it as a new member, run: elastic-etcd repair --yes; "+
-				"if it is not a member, stop that server, or pass the CA of the cluster (%s)", flagCACert))
+			advice.Of("if that server is a member, the cluster is still running: to join it as a new member, run: "+
+				"`elastic-etcd repair --yes`; if it is not a member, stop that server, "+
+				"or pass the CA of the cluster (%s)", flagCACert))
 	case found:
 		return refuse(RecoveryNotLost,
 			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, "+
 				"but that cluster has a quorum without this host (%s)", record.Plan, record.Cluster, c.Word),
-			"to abandon the recovery, archive this host's data and join as a new member, run: elastic-etcd repair --yes")
+			advice.Of("to abandon the recovery, archive this host's data and join as a new member, run: "+
+				"`elastic-etcd repair --yes`"))
 	}
 
 	switch {

@@ -3,6 +3,8 @@ package joiner
 import (
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // DecideRepair returns the next plan of a host whose data is to be replaced. It is a pure function, like Decide. It
@@ -22,7 +24,7 @@ func (r repairing) decide() *Plan {
 	switch disputed := r.o.awaitAgreement(); {
 	case r.o.Disk.Running:
 		return refuse(RepairRunning, fmt.Sprintf("etcd is running on the data directory %q: its data is not archived", r.p.DataDir),
-			"stop etcd, then run elastic-etcd repair again"+r.p.systemctlHint("stop"))
+			advice.Of("stop etcd, then run `elastic-etcd repair` again%s", r.p.systemctlHint("stop")))
 	case r.o.Disk.Unmounted != nil:
 		return r.o.Disk.Unmounted.refusal()
 	case r.o.Disk.State == DiskFresh:
@@ -31,7 +33,8 @@ func (r repairing) decide() *Plan {
 		return r.explainDataKept("", disputed)
 	case r.o.Disk.NoArchive != "":
 		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q cannot be archived: %s", r.p.DataDir, r.o.Disk.NoArchive),
-			"move older archives (*.removed-*) or other files elsewhere, then run elastic-etcd repair again")
+			advice.Of("move older archives (*.removed-*) or other files elsewhere, "+
+				"then run `elastic-etcd repair` again"))
 	}
 
 	c, several := r.o.clusterToJoin()
@@ -44,7 +47,7 @@ func (r repairing) decide() *Plan {
 
 	if end := last(r.predictRejoin()); end.Step != StepEmit {
 		if end.Reason == ClusterFull { // for example for a copy, or for a member that was replaced
-			end = *end.withHint(advise("if the cluster does not need this host, leave its etcd stopped%s; %s", r.p.systemctlHint("disable --now"), end.advice()))
+			end = *end.WithHint(advice.Of("if the cluster does not need this host, leave its etcd stopped%s; %s", r.p.systemctlHint("disable --now"), end.Advice()))
 		}
 		return r.explainDataKept(afterRepair, &end)
 	}
@@ -79,7 +82,8 @@ func (d Disk) archivedAs(token string) Disk {
 func (r repairing) archiveForRepair(c Cluster) *Plan {
 	text := fmt.Sprintf("%s; cluster %s has a quorum without this host (%s)", r.describeData(), c.ID, c.Word)
 	if !r.p.Consents {
-		return refuse(RepairUnasked, text+": nothing is changed without --yes", "to archive the data and join as a new member, run: elastic-etcd repair --yes").
+		return refuse(RepairUnasked, text+": nothing is changed without --yes",
+			advice.Of("to archive the data and join as a new member, run: `elastic-etcd repair --yes`")).
 			summarized("nothing is changed without --yes")
 	}
 
@@ -106,9 +110,10 @@ func (r repairing) alreadyArchived() *Plan {
 	if len(r.o.Disk.Archives) > 0 {
 		plan.Text += ", and " + r.o.Disk.archivesText()
 	}
-	start := "start etcd with elastic-etcd" + r.p.systemctlHint("start")
-	plan.Text += "; to join as a new member, " + start
-	return plan.summarized(fmt.Sprintf("The data directory %q is ready for a new member.", r.p.DataDir)).followedBy("To join, " + start)
+	start := advice.Of("start etcd with elastic-etcd%s", r.p.systemctlHint("start"))
+	plan.Text += "; to join as a new member, " + start.String()
+	return plan.summarized(fmt.Sprintf("The data directory %q is ready for a new member.", r.p.DataDir)).
+		followedBy(advice.Of("To join, %s", start))
 }
 
 // startWithData predicts a start of etcd without the repair.
@@ -160,13 +165,14 @@ func (r repairing) keepDataWithoutCluster() *Plan {
 		return r.explainDataKept(afterRepair, plan)
 	}
 
-	hint := advise("start the other members, then run elastic-etcd repair again")
+	hint := advice.Of("start the other members, then run `elastic-etcd repair` again")
 	if v, lives := r.o.startedView(); lives && (Cluster{Members: v.Members}).voterCount() == 2 {
-		hint = advise("recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; "+
-			"when the cluster is running again, run elastic-etcd repair here", v.From)
+		collect := advice.Of("stop etcd there, and run: `elastic-etcd recover collect`").On(advice.OtherHosts)
+		hint = advice.Of("recover the cluster from the other member (%s): %s; "+
+			"when the cluster is running again, run `elastic-etcd repair` here", v.From, collect)
 	}
 
-	return r.explainDataKept("a repair needs a quorum of the other members: ", plan.withHint(hint))
+	return r.explainDataKept("a repair needs a quorum of the other members: ", plan.WithHint(hint))
 }
 
 // bootstrapReasons lists the reasons that do not apply to a host with data, because its cluster already exists.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -25,7 +26,7 @@ func RefusedAfterDiskLoss(p Policy, o Observation, recorded []string) (Plan, boo
 	c.Named = c.lists(recorded) || slices.ContainsFunc(c.Word, func(w Witness) bool { return w.Named })
 	if !c.Named && !o.Discovery.LeadsTo(c.ID) {
 		return *wait(ClusterUnreachable, "its configuration names none of the other members, and it has not recorded their addresses",
-			"to record them, run: elastic-etcd maintain"), true
+			advice.Of("to record them, run: `elastic-etcd maintain`")), true
 	}
 
 	return refusalToJoin(p, o, c)

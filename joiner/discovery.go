@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // The kinds of sources that can bootstrap a cluster.
@@ -37,11 +39,11 @@ func SourceName(source string) string {
 
 // howToDisableBootstrap explains how to keep a static list from bootstrapping. If the advice names a flag to pass, it
 // begins with the text in the parameter lead.
-func (d Discovery) howToDisableBootstrap(lead string) advice {
+func (d Discovery) howToDisableBootstrap(lead string) advice.Advice {
 	if d.Source == SourceHosts {
-		return advise("leave out --new") // --new has no environment variable
+		return advice.Of("leave out --new") // --new has no environment variable
 	}
-	return advise("%s%s=existing", lead, flagClusterState)
+	return advice.Of("%s%s=existing", lead, flagClusterState)
 }
 
 // Name returns the source for messages, with a shortened token.

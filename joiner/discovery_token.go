@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -108,9 +109,9 @@ func (o Observation) RunningMember() (RunningMember, bool) {
 	return m, runs
 }
 
-const bucketHint = "check the URL, and this host's keys and permissions for the bucket; " +
+var bucketHint = advice.Of("check the URL, and this host's keys and permissions for the bucket; " +
 	"if the token is missing or damaged, running members repair it within a minute; " +
-	"only if no cluster has ever run with this token, create another one: elastic-etcd discovery new"
+	"only if no cluster has ever run with this token, create another one: `elastic-etcd discovery new`")
 
 // TokenUpdate holds the changes that make a token lead to the current members.
 type TokenUpdate struct {
@@ -210,7 +211,18 @@ type TokenProblem struct {
 	Kind TokenProblemKind
 	Text string
 	Hint string
+
+	hint advice.Packed
 }
+
+func tokenProblem[H hintText](kind TokenProblemKind, text string, hint H) *TokenProblem {
+	problem := &TokenProblem{Kind: kind, Text: text}
+	problem.Hint, problem.hint = adviceOf(hint).Pack()
+	return problem
+}
+
+// Advice is Hint with its commands.
+func (p TokenProblem) Advice() advice.Advice { return p.hint.Within(p.Hint) }
 
 // TokenProblemKind is the kind of a TokenProblem. Its values appear in JSON.
 type TokenProblemKind string
@@ -230,10 +242,10 @@ func TokenProblemOf(p Policy, o Observation) *TokenProblem {
 		return nil
 	}
 
-	const repair = "run on a member: elastic-etcd maintain"
+	repair := advice.Of("run on a member: `elastic-etcd maintain`").On(advice.AnyMember)
 	if d.Error == "" && o.mayRepairToken() {
-		return &TokenProblem{TokenOutdated,
-			d.Name() + " has free slots, as after a restore from an old backup, so new hosts could bootstrap a second cluster", repair}
+		return tokenProblem(TokenOutdated,
+			d.Name()+" has free slots, as after a restore from an old backup, so new hosts could bootstrap a second cluster", repair)
 	}
 
 	c, _ := o.cluster(o.Disk.ClusterID)
@@ -243,7 +255,7 @@ func TokenProblemOf(p Policy, o Observation) *TokenProblem {
 	}
 
 	lost := func(why string) *TokenProblem {
-		return &TokenProblem{TokenLost, "no new host can join, because " + why, d.replaceTokenHint()}
+		return tokenProblem(TokenLost, "no new host can join, because "+why, d.replaceTokenHint())
 	}
 
 	other, _ := d.bootstrappedID()
@@ -251,13 +263,14 @@ func TokenProblemOf(p Policy, o Observation) *TokenProblem {
 	mayBeSuccessor := readsSuccessor && o.Discovery.isUncheckedSuccessor(p, o.Disk.ClusterID)
 	switch {
 	case d.Refuses:
-		return &TokenProblem{TokenUnreachable, "no new host can join, because the discovery service rejects hosts with these settings: " + d.Error,
-			"check the user, password, CA, certificate and key for discovery, and the certificate of the service"}
+		return tokenProblem(TokenUnreachable, "no new host can join, because the discovery service rejects hosts with these settings: "+d.Error,
+			"check the user, password, CA, certificate and key for discovery, and the certificate of the service")
 	case d.Error != "" && d.Kind == KindBucket:
-		return &TokenProblem{TokenUnreachable, "no new host can join while " + d.Name() + " cannot be used: " + d.Error, bucketHint}
+		return tokenProblem(TokenUnreachable, "no new host can join while "+d.Name()+" cannot be used: "+d.Error, bucketHint)
 	case d.Error != "":
-		return &TokenProblem{TokenUnreachable, "no new host can join while the discovery service does not answer: " + d.Error,
-			"start the service, and check the network path to it; if it is gone for good, " + d.replaceTokenHint()}
+		return tokenProblem(TokenUnreachable, "no new host can join while the discovery service does not answer: "+d.Error,
+			advice.Of("start the service, and check the network path to it; if it is gone for good, %s",
+				d.replaceTokenHint()))
 	case d.Missing:
 		return lost("the discovery service does not know the token (" + d.Name() + ")")
 	case d.Invalid != "":
@@ -265,7 +278,7 @@ func TokenProblemOf(p Policy, o Observation) *TokenProblem {
 	case !d.LeadsTo(o.Disk.ClusterID) && !mayBeSuccessor:
 		return lost(fmt.Sprintf("%s leads to cluster %s, and not to this cluster", d.Name(), other))
 	case !slices.ContainsFunc(d.Entries, Cluster{Members: members}.hasMemberOf):
-		return &TokenProblem{TokenOutdated, "no new host can join, because no current member is registered in " + d.Name(), repair}
+		return tokenProblem(TokenOutdated, "no new host can join, because no current member is registered in "+d.Name(), repair)
 	}
 
 	return nil
@@ -273,11 +286,12 @@ func TokenProblemOf(p Policy, o Observation) *TokenProblem {
 
 // replaceTokenHint explains how to give a running cluster another token. The sequence matters: a new token bootstraps a
 // second cluster until a member has filled its slots.
-func (d Discovery) replaceTokenHint() string {
-	configure := "elastic-etcd setup --discovery NEW_URL"
+func (d Discovery) replaceTokenHint() advice.Advice {
+	configure := advice.Of("`elastic-etcd setup --discovery NEW_URL && elastic-etcd maintain`")
 	if d.Kind == KindV3 {
-		configure = "elastic-etcd setup --discovery-token NEW_TOKEN --discovery-endpoints URLS"
+		configure = advice.Of("`elastic-etcd setup --discovery-token NEW_TOKEN --discovery-endpoints URLS && elastic-etcd maintain`")
 	}
-	return "create a token of the same size (elastic-etcd discovery new), and run on each member: " + configure + " && elastic-etcd maintain; " +
-		"give that token to new hosts only when elastic-etcd discovery show lists the members in it, because until then they would bootstrap a second cluster"
+	return advice.Of("create a token of the same size (elastic-etcd discovery new), and run on each member: %s; "+
+		"give that token to new hosts only when elastic-etcd discovery show lists the members in it, "+
+		"because until then they would bootstrap a second cluster", configure.On(advice.EachHost))
 }

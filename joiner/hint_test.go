@@ -22,7 +22,7 @@ func flagsIn(declared, text string) (names []string) {
 		switch dashes, name := m[1], m[2]; {
 		case dashes == "-":
 			names = append(names, dashes+name)
-		case strings.Contains(declared, `ownFlag = "`+name+`"`):
+		case strings.Contains(declared, `advice.Flag = "`+name+`"`):
 			names = append(names, name)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -135,7 +136,8 @@ func (j joining) awaitProofUnused(m Member) *Plan {
 		return nil
 	}
 	return wait(NoEvidence, fmt.Sprintf("cluster %s lists this host as %s, "+
-		"and only the leader knows whether that member has run: %s", j.c.ID, m.label(), j.c.ProgressUnknown), leaderHint)
+		"and only the leader knows whether that member has run: %s",
+		j.c.ID, m.label(), j.c.ProgressUnknown), leaderHint)
 }
 
 // emitJoin emits the configuration of a member that has never run.
@@ -162,13 +164,15 @@ func (m Member) label() string {
 // never start again without its log.
 func (j joining) handleFormerSelf(m Member) *Plan {
 	text := fmt.Sprintf("cluster %s lists this host as member %s, but its data directory %q is empty", j.c.ID, describe(m), j.p.DataDir)
+	arguments, promotion := j.addArguments(m)
 	return j.resolveURLConflict(m, urlConflict{
 		text:            text,
 		reasonIfRemoved: FormerSelf,
 		reasonIfAlive:   OwnURLsInUse,
-		hintIfAlive:     advise("pass the data directory of the running etcd (%s), or give this host another peer URL", flagDataDir),
+		hintIfAlive:     advice.Of("pass the data directory of the running etcd (%s), or give this host another peer URL", flagDataDir),
 		reasonIfKept:    FormerSelfKept,
-		hintIfKept:      fmt.Sprintf("run: etcdctl member remove %s && etcdctl member add %s", m.ID, memberAddArguments(j.p)+j.learnerOption(m)),
+		hintIfKept: advice.Of("run: `etcdctl member remove %s && etcdctl member add %s`%s",
+			m.ID, arguments, promotion),
 	})
 }
 
@@ -183,9 +187,9 @@ func (j joining) handleOverlappingURLs(m Member) *Plan {
 		text:            fmt.Sprintf("member %s has the peer URLs %q, which overlap with %q of this host", describe(m), m.PeerURLs, j.p.PeerURLs),
 		reasonIfRemoved: reason,
 		reasonIfAlive:   URLsInUse,
-		hintIfAlive:     advise("give every host unique peer URLs (%s)", flagPeerURLs),
+		hintIfAlive:     advice.Of("give every host unique peer URLs (%s)", flagPeerURLs),
 		reasonIfKept:    URLsHeld,
-		hintIfKept:      fmt.Sprintf("run: elastic-etcd evict %s", m.ID),
+		hintIfKept:      advice.Of("run: `elastic-etcd evict %s`", m.ID),
 	})
 }
 
@@ -195,9 +199,9 @@ type urlConflict struct {
 	text            string
 	reasonIfRemoved Reason // the member is dead and is removed
 	reasonIfAlive   Reason // the member is alive
-	hintIfAlive     advice
+	hintIfAlive     advice.Advice
 	reasonIfKept    Reason // the member is dead, and the strategy keeps it
-	hintIfKept      string
+	hintIfKept      advice.Advice
 }
 
 func (j joining) resolveURLConflict(m Member, h urlConflict) *Plan {
@@ -240,7 +244,7 @@ func (j joining) handleNameConflict(m Member) *Plan {
 			return watch(fmt.Sprintf("member %s has the name of this host, and other members name it as leader: waiting to see whether it is still alive", describe(m)))
 		}
 		return refuse(NameInUse, fmt.Sprintf("member %s runs at %q and has the name of this host", describe(m), m.PeerURLs),
-			advise("give every host a unique name (%s)", flagName))
+			advice.Of("give every host a unique name (%s)", flagName))
 	case starting:
 		return j.c.waitForLock()
 	case undecided:
@@ -267,7 +271,7 @@ func watchMember(c Cluster, m Member, why string) *Plan {
 	}
 	if m.Health.mayHaveAnswered() {
 		plan.Text += "; it answers, but the answer is not understood: " + m.Health.Unclear
-		return plan.withHint(advise("correct the certificates, the clock or the user; " +
+		return plan.WithHint(advice.Of("correct the certificates, the clock or the user; " +
 			"if another server has the address of that member now, docs/troubleshooting.md explains what to do (watch-members)"))
 	}
 	return plan
@@ -313,7 +317,7 @@ func (s searching) joinAsSecondVoter(plan *Plan) *Plan {
 	}
 
 	if f, silent := s.unreachableOutside(j.c); silent {
-		return plan.withHint(advise("%s lists this host as the second voter of that cluster, but a newer list may be at %s: "+
+		return plan.WithHint(advice.Of("%s lists this host as the second voter of that cluster, but a newer list may be at %s: "+
 			"start the etcd there, or remove that address from the settings of this host", one.Health.Reached, f.URL))
 	}
 
@@ -331,7 +335,7 @@ func (s searching) joinAsSecondVoter(plan *Plan) *Plan {
 
 	ran := s.o.Disk.Record != nil && s.o.Disk.Record.Spent
 	if behind, known := one.Details.Unapplied(); ran || !known || behind > 0 { // known only from the client port
-		return plan.withHint(advise("this host is the second voter of that cluster; if its etcd has never run as %s, "+
+		return plan.WithHint(advice.Of("this host is the second voter of that cluster; if its etcd has never run as %s, "+
 			"start it once by hand, as the user of etcd: %s; when the cluster serves, stop it, and start the unit",
 			mine.label(), etcdCommand(*j.emitJoin(mine, "").Config)))
 	}

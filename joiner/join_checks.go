@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -110,7 +111,8 @@ func (c Cluster) checkAlarms() *Plan {
 	}
 
 	return refuse(AlarmCorrupt, fmt.Sprintf("the CORRUPT alarm is raised in cluster %s%s: the members hold different data", c.ID, who),
-		"find the member with wrong data (etcdctl endpoint hashkv --cluster), remove it (elastic-etcd leave on its host), then run: etcdctl alarm disarm")
+		advice.Of("find the member with wrong data (etcdctl endpoint hashkv --cluster), "+
+			"remove it (elastic-etcd leave on its host), then run: `etcdctl alarm disarm`").On(advice.ThoseHosts))
 }
 
 // checkURLsListable refuses if a peer URL contains a separator. etcd accepts such a URL in an
@@ -119,7 +121,7 @@ func (a admission) checkURLsListable() *Plan {
 	for _, m := range a.c.Members {
 		if slices.ContainsFunc(m.PeerURLs, func(u string) bool { return strings.ContainsAny(u, ",\"' \t\r\n") }) {
 			return refuse(MemberUnlistable, fmt.Sprintf("member %s has the peer URLs %q, which --initial-cluster cannot represent", describe(m), m.PeerURLs),
-				fmt.Sprintf("change its URLs: etcdctl member update %s --peer-urls=URL; or remove it", m.ID))
+				advice.Of("change its URLs: `etcdctl member update %s --peer-urls=URL`; or remove it", m.ID))
 		}
 	}
 	return nil
@@ -127,13 +129,13 @@ func (a admission) checkURLsListable() *Plan {
 
 // spaceWarning explains how to clear the NOSPACE alarm, or returns "" if it is not
 // raised.
-func (c Cluster) spaceWarning() string {
+func (c Cluster) spaceWarning() advice.Advice {
 	raised := slices.Contains(c.Alarms, "NOSPACE") || slices.ContainsFunc(c.Members, func(m Member) bool { return slices.Contains(m.Alarms, "NOSPACE") })
 	if !raised {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("the NOSPACE alarm is raised in cluster %s, which accepts no writes: "+
-		"to free space and clear it, run: elastic-etcd maintain --nospace", c.ID)
+	return advice.Of("the NOSPACE alarm is raised in cluster %s, which accepts no writes: "+
+		"to free space and clear it, run: `elastic-etcd maintain --nospace`", c.ID)
 }
 
 // A member that advertises a loopback address works only for members on its own
@@ -184,8 +186,8 @@ func areAllUndialable(urls, own []string) bool {
 func (a admission) refuseUndialable(m Member) *Plan {
 	return refuse(MemberUndialable,
 		fmt.Sprintf("member %s is listed at %q: other hosts cannot reach this address, so this host's etcd could not start", describe(m), m.PeerURLs),
-		fmt.Sprintf("let the etcd of that member listen at a reachable address (--listen-peer-urls), "+
-			"and update its entry: etcdctl member update %s --peer-urls=%s", m.ID, m.likelyPeerURL()))
+		advice.Of("let the etcd of that member listen at a reachable address (--listen-peer-urls), "+
+			"and update its entry: `etcdctl member update %s --peer-urls=%s`", m.ID, m.likelyPeerURL()))
 }
 
 // likelyPeerURL guesses the peer URL of a member from its client URLs.
@@ -328,7 +330,7 @@ func (a admission) checkQuota() *Plan {
 	own, m := a.o.Preflight.Quota, a.c.snapshotSender()
 	theirs := m.Details.DBQuota
 	reachedTheirs := theirs > 0 && theirs <= own.Bytes
-	alarmSaysSo := theirs == 0 && a.c.spaceWarning() != ""
+	alarmSaysSo := theirs == 0 && a.c.spaceWarning() != nil
 	fullAlready := reachedTheirs || alarmSaysSo
 	if own.Assumed || !own.ReachedBy(m.Details.DBSize) || fullAlready {
 		return nil

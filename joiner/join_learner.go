@@ -3,6 +3,8 @@ package joiner
 import (
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // firstWithLearners is the first version with learners. Older versions silently add a
@@ -39,10 +41,10 @@ func (j joining) chooseRole() (learner bool, refused *Plan) {
 	case second:
 		return false, refuse(OneToTwo, fmt.Sprintf("cluster %s has one voter: "+
 			"if a second voter were added, the cluster would have no quorum until that voter has started", j.c.ID),
-			advise("bootstrap the cluster with three members; or, with etcd 3.4 or later, let this host join as a learner first (%s=auto)", flagLearner))
+			advice.Of("bootstrap the cluster with three members; or, with etcd 3.4 or later, let this host join as a learner first (%s=auto)", flagLearner))
 	case j.p.Learner == LearnerAlways:
 		return false, refuse(NoLearners, fmt.Sprintf("cluster %s has version %s, which does not support learners", j.c.ID, j.c.Version),
-			advise("upgrade the cluster to 3.4 or later, or omit %s=always", flagLearner))
+			advice.Of("upgrade the cluster to 3.4 or later, or omit %s=always", flagLearner))
 	}
 
 	return false, nil
@@ -68,14 +70,14 @@ func (j joining) checkNoOtherLearner() *Plan {
 }
 
 // learnerHint returns the hint for a learner that blocks this host.
-func (j joining) learnerHint(m Member) string {
+func (j joining) learnerHint(m Member) advice.Advice {
 	switch v := verdictOn(j.p, j.c, m); {
 	case v == dead:
-		return fmt.Sprintf("the learner is dead (%s); run: elastic-etcd evict %s", evidenceText(j.c, m), m.ID)
+		return advice.Of("the learner is dead (%s); run: `elastic-etcd evict %s`", evidenceText(j.c, m), m.ID)
 	case !m.Started():
-		return "start the etcd of that learner, or remove the learner: elastic-etcd leave on its host"
+		return advice.Of("start the etcd of that learner, or remove the learner: `elastic-etcd leave` on its host").On(advice.ThoseHosts)
 	}
-	return "check the etcd log of that learner"
+	return advice.Of("check the etcd log of that learner")
 }
 
 // promoteAbandonedLearner promotes a learner that has caught up but is not promoted by its own host, for example

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // DecidePromotion returns the next plan of a host whose etcd has started, until its
@@ -33,7 +35,7 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	}
 
 	if o.Disk.State == DiskDamaged { // etcd may also be creating its files right now
-		return wait(PromoteNotStarted, o.Disk.damageText(p), advise("check the log of this host's etcd; if it uses --wal-dir, pass the same %s here", flagWALDir))
+		return wait(PromoteNotStarted, o.Disk.damageText(p), advice.Of("check the log of this host's etcd; if it uses --wal-dir, pass the same %s here", flagWALDir))
 	}
 
 	if o.Disk.State != DiskData {
@@ -109,7 +111,8 @@ func (s afterStart) awaitMoved() *Plan {
 	}
 	return wait(PromoteNotStarted,
 		fmt.Sprintf("cluster %s lists member %s at %q, not at %q, and this host's etcd does not answer yet", s.c.ID, describe(s.m), s.m.PeerURLs, s.p.PeerURLs),
-		"check the log of this host's etcd; if it is serving clients, and no etcd of this member runs at the old address, run: "+s.p.updateCommand(s.m))
+		advice.Of("check the log of this host's etcd; if it is serving clients, "+
+			"and no etcd of this member runs at the old address, run: `%s`", advice.Shell(s.p.updateCommand(s.m))))
 }
 
 // updateMoved updates the peer URLs of this host's member. It does not wait for another host's join, because the
@@ -184,7 +187,7 @@ func (j promoting) checkQuorumSafe() *Plan {
 	}
 	if j.c.network().isWeakenedBy(j.m) {
 		return j.c.releaseBeforeWait(j.p, wait(QuorumAtRisk, fmt.Sprintf("with learner %s as a voter, cluster %s would survive fewer failures: %s",
-			describe(j.m), j.c.ID, strings.Join(j.c.afterPromotion(j.m).network().peerWarnings(0), "; ")), OpenPortsHint))
+			describe(j.m), j.c.ID, strings.Join(j.c.afterPromotion(j.m).network().peerWarnings(0), "; ")), OpenPorts()))
 	}
 	return nil
 }
@@ -197,7 +200,7 @@ func (j promoting) takeLock() *Plan { return j.c.ensureLock(j.p, Intent{Purpose:
 func (j promoting) awaitCatchUp() *Plan {
 	if j.c.ProgressUnknown != "" && !j.m.Health.QuorumConfirmed {
 		return wait(NoEvidence, fmt.Sprintf("cannot tell whether learner %s has caught up: only the leader knows: %s", describe(j.m), j.c.ProgressUnknown),
-			advise("let this host %s", reachLeaderHint))
+			advice.Of("let this host %s", reachLeaderHint))
 	}
 
 	if j.isCaughtUp() {
@@ -252,13 +255,13 @@ func (j promoting) removeReplacedMember() *Plan {
 
 	if !j.p.mayRemoveMembers() && m.ID != j.replacedID() {
 		return j.waitForFreeSlot(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy),
-			advise("%s%s", j.growHint(), j.evictHint(m)))
+			advice.Of("%s%s", j.growHint(), j.evictHint(m)))
 	}
 
 	switch verdictOn(j.p, j.c, m) {
 	case alive, starting:
 		return j.waitForFreeSlot(fmt.Sprintf("member %s, which this host would replace, is alive", describe(m)),
-			advise("%s; or remove the learner: elastic-etcd leave", j.growHint()))
+			advice.Of("%s; or remove the learner: `elastic-etcd leave`", j.growHint()))
 	case undecided:
 		return watch(fmt.Sprintf("watching whether member %s, which this host replaces, is still dead: %s", describe(m), evidenceText(j.c, m)))
 	case unknowable:
@@ -269,15 +272,15 @@ func (j promoting) removeReplacedMember() *Plan {
 }
 
 // evictHint names the command that frees a slot if the strategy never removes a member.
-func (j promoting) evictHint(m Member) string {
+func (j promoting) evictHint(m Member) advice.Advice {
 	if verdictOn(j.p, j.c, m) != dead {
-		return "; or remove the learner: elastic-etcd leave"
+		return advice.Of("; or remove the learner: `elastic-etcd leave`")
 	}
-	return fmt.Sprintf("; or, because member %s is dead, run: elastic-etcd evict %s", describe(m), m.ID)
+	return advice.Of("; or, because member %s is dead, run: `elastic-etcd evict %s`", describe(m), m.ID)
 }
 
 // waitForFreeSlot waits for a free slot without holding the membership lock.
-func (j promoting) waitForFreeSlot(why string, hint advice) *Plan {
+func (j promoting) waitForFreeSlot(why string, hint advice.Advice) *Plan {
 	if i := j.c.ownLock(j.p); i != nil {
 		return j.c.releaseStep(*i)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -40,34 +41,39 @@ func (j joining) refuseNotPrepared() *Plan {
 	if j.isClusterFull() {
 		evicted, _ = j.firstToRemove(j.c.Members, dead)
 	}
+
+	arguments, promotion := j.addArguments(evicted)
 	return refuse(NotPrepared, fmt.Sprintf("cluster %s has no entry for this host, and strategy %q changes nothing", j.c.ID, Prepare),
-		"run: etcdctl member add "+memberAddArguments(j.p)+j.learnerOption(evicted)+j.removalHint())
+		advice.Of("run: `etcdctl member add %s`%s%s", arguments, promotion, j.removalHint()))
 }
 
-// learnerOption returns the option --learner for the printed `etcdctl member add` command, if adding this host as a
-// voter would cost the cluster its quorum until this host's etcd has started. It returns "" otherwise, and for a
-// cluster that does not support learners. The argument is the member that the operator removes first, or the zero
-// value.
-func (j joining) learnerOption(removed Member) string {
+// addArguments returns the arguments for the printed etcdctl member add. They add a learner, which then needs a
+// promotion, if a voter would cost the cluster its quorum until this host's etcd has started. The parameter is the
+// member that the operator removes first, or the zero value.
+func (j joining) addArguments(removed Member) (arguments advice.Shell, promotion advice.Advice) {
 	voters := j.c.voterCount() + 1
 	if removed.ID != 0 && !removed.Learner {
 		voters--
 	}
+
+	arguments = advice.Shell(memberAddArguments(j.p))
 	if keepsQuorum(j.c.healthyCountWithout(removed), voters) || !j.c.hasLearners() {
-		return ""
+		return arguments, nil
 	}
-	return " --learner; once its etcd runs, run here: elastic-etcd promote"
+	return arguments + " --learner", advice.Of("; once its etcd runs, run here: `elastic-etcd promote`")
 }
 
 // removalHint names the command that removes a dead member from a full cluster.
-func (j joining) removalHint() string {
+func (j joining) removalHint() advice.Advice {
 	if !j.isClusterFull() {
-		return ""
+		return nil
 	}
 	if m, found := j.firstToRemove(j.c.Members, dead); found {
-		return fmt.Sprintf(" (the cluster is full: first run elastic-etcd evict %s, because member %s is dead)", m.ID, describe(m))
+		return advice.Of(" (the cluster is full: first run `elastic-etcd evict %s`, because member %s is dead)",
+			m.ID, describe(m))
 	}
-	return " (the cluster is full: this command exceeds its size; to find a dead member to remove first, run: elastic-etcd status)"
+	return advice.Of(" (the cluster is full: this command exceeds its size; to find a dead member to remove first, " +
+		"run: `elastic-etcd status`)")
 }
 
 // size returns the size limit of the cluster. Zero means no limit.
@@ -202,15 +208,15 @@ func (p Policy) hasConfiguredSize() bool { return p.Size > 0 && !p.Settled }
 
 // growHint returns the hint for a full cluster. It suggests resize only where that command works, which requires a
 // secret.
-func (j joining) growHint() advice {
-	byResize := advise("to grow the cluster, run on a member: elastic-etcd resize %d", j.nextSize())
+func (j joining) growHint() advice.Advice {
+	byResize := advice.Of("to grow the cluster, run on a member: `elastic-etcd resize %d`", j.nextSize()).On(advice.AnyMember)
 	switch {
 	case j.c.Size > 0 || j.p.HasSecret:
 		return byResize
 	case j.p.hasConfiguredSize():
-		return advise("to grow the cluster, pass a larger %s than %d", flagClusterSize, j.p.Size)
+		return advice.Of("to grow the cluster, pass a larger %s than %d", flagClusterSize, j.p.Size)
 	}
-	return advise("to grow the cluster, pass %s", flagClusterSize)
+	return advice.Of("to grow the cluster, pass %s", flagClusterSize)
 }
 
 // nextSize returns the smallest odd size with room for this host.
@@ -475,7 +481,7 @@ func (j joining) handleHangingMembers() *Plan {
 		return j.removeAll(some, HangingDead, "a joining etcd would wait for it")
 	case j.o.EtcdVersion.Known() && !j.o.EtcdVersion.atLeast(firstBoundedJoinWait):
 		return wait(MemberHangs, fmt.Sprintf("member %s hangs, and a joining etcd %s would wait for it forever", describe(some[0]), j.o.EtcdVersion),
-			advise("restart or stop that member; %s=replace removes it once it is dead", flagJoinStrategy))
+			advice.Of("restart or stop that member; %s=replace removes it once it is dead", flagJoinStrategy))
 	}
 	return nil
 }
@@ -515,7 +521,7 @@ func (j joining) handleBlockingVoters() *Plan {
 	by, _ := d.confirmedMember(j.c)
 	return wait(AddBlocked, fmt.Sprintf("voter %s is down, and etcd %s of member %s admits no new member until it is back (%s)",
 		describe(some[0]), by.release(), describe(by), d.Reference()),
-		advise("start that voter; or, if it is dead, let this host remove it: %s=prune", flagJoinStrategy))
+		advice.Of("start that voter; or, if it is dead, let this host remove it: %s=prune", flagJoinStrategy))
 }
 
 // blockingVoters returns the voters that block an add because they are down, except the member with the excluded ID. It

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // DecideLeave returns the next plan of a host that leaves its cluster for good. It is a
@@ -48,7 +50,7 @@ func leavingOf(p Policy, o Observation) (leaving, *Plan) {
 	switch {
 	case !listed && o.Disk.State == DiskData && !o.Disk.Trusts(c):
 		return leaving{}, wait(ClusterNoQuorum, o.Disk.unconfirmedRemovalText(p, c),
-			advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
+			advice.Of("start the other members, or pass the CA of the cluster (%s)", flagCACert))
 	case !listed:
 		return leaving{}, finishLeave(p, c)
 	}
@@ -67,7 +69,7 @@ func (l leaving) checkNotLastVoter() *Plan {
 func (l leaving) checkQuorumSafe() *Plan {
 	switch {
 	case !l.m.Learner && l.c.network().needsForQuorum(l.m, l.c.voterCount()-1):
-		return wait(QuorumAtRisk, "this host must not leave: "+l.c.network().whyNeededForQuorum(l.m), OpenPortsHint)
+		return wait(QuorumAtRisk, "this host must not leave: "+l.c.network().whyNeededForQuorum(l.m), OpenPorts())
 	case !l.safeToLeave():
 		return l.c.waitQuorumAtRisk("the removal of this host", "start the other members first")
 	}
@@ -80,16 +82,17 @@ func (l leaving) checkLeaverIdentity() *Plan {
 	copied := CopiedData(l.p, l.o)
 	switch {
 	case copied != nil:
-		return refuse(LeaveUnclear, copied.Text, advise("to remove that member, run elastic-etcd leave on its host; %s", copied.advice()))
+		return refuse(LeaveUnclear, copied.Text, advice.Of("to remove that member, "+
+			"run `elastic-etcd leave` on its host; %s", copied.Advice()).On(advice.ThoseHosts))
 	case !l.isSelf():
 		return refuse(LeaveUnclear, fmt.Sprintf("member %s has the peer URLs %q, which do not match all settings of this host "+
 			"(data directory %q, name %q, peer URLs %q)", describe(l.m), l.m.PeerURLs, l.p.DataDir, l.p.Name, l.p.PeerURLs),
-			advise("pass the data directory of this host's etcd (%s), and this host's %s and %s", flagDataDir, flagName, flagPeerURLs))
+			advice.Of("pass the data directory of this host's etcd (%s), and this host's %s and %s", flagDataDir, flagName, flagPeerURLs))
 	case l.o.Disk.runsCopy(l.p, l.m):
 		return refuse(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, but that member answers at %s: "+
 			"one of the two hosts has a copy of the data, and the removal would stop etcd on both", describe(l.m), l.m.Health.Reached),
-			"if the copy is here, stop etcd, and run: elastic-etcd repair; "+
-				"if this host is moving to a new address, restart etcd first: systemctl restart "+l.p.unitName())
+			advice.Of("if the copy is here, stop etcd, and run: `elastic-etcd repair`; "+
+				"if this host is moving to a new address, restart etcd first: `systemctl restart %s`", l.p.unitName()))
 	case l.mayRunCopy():
 		return wait(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, which is alive, is listed at %q, "+
 			"and does not answer this host: it may run there, and this host may have a copy of its data", describe(l.m), l.m.PeerURLs),
@@ -97,7 +100,8 @@ func (l leaving) checkLeaverIdentity() *Plan {
 	case l.o.Disk.State == DiskData && !l.o.Disk.Running && isAlive:
 		return refuse(LeaveUnclear, fmt.Sprintf("no etcd runs on the data directory %q, but its member %s %s: "+
 			"this host has a copy of the data of another host", l.p.DataDir, describe(l.m), signOfLife(l.m)),
-			"to archive the copy, run: elastic-etcd repair; to remove the member, run elastic-etcd leave on its host")
+			advice.Of("to archive the copy, run: `elastic-etcd repair`; to remove the member, "+
+				"run elastic-etcd leave on its host"))
 	}
 
 	return nil
@@ -190,9 +194,9 @@ func finishLeave(p Policy, c Cluster) *Plan {
 }
 
 func leaveDone(p Policy, cluster ID) *Plan {
-	followUp := "Disable its etcd, or the next start joins again as a new member"
+	followUp := advice.Of("Disable its etcd, or the next start joins again as a new member")
 	if p.Unit != "" {
-		followUp += ": systemctl disable --now " + p.unitName()
+		followUp = advice.Of("%s: `systemctl disable --now %s`", followUp, p.unitName())
 	}
 
 	plan := finish(LeaveDone, fmt.Sprintf("this host is not a member of cluster %s; disable its etcd, or the next start joins again as a new member", cluster))

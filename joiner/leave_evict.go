@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -146,7 +147,7 @@ func (e evicting) refuseEviction(m Member) *Plan {
 		life = "its etcd runs on this host"
 	}
 	return refuse(EvictAlive, fmt.Sprintf("member %s of cluster %s is not dead: %s", describe(m), e.c.ID, life),
-		"to remove a running member, run on its host: elastic-etcd leave").summarized(m.displayName() + " is not dead: " + life)
+		advice.Of("to remove a running member, run on its host: `elastic-etcd leave`").On(advice.ThoseHosts)).summarized(m.displayName() + " is not dead: " + life)
 }
 
 func signOfLife(m Member) string {
@@ -173,7 +174,8 @@ func (e evicting) evictionDone() *Plan {
 		short = Member{Name: e.p.Evicts}.displayName() + " is not a member of the cluster any more."
 	}
 	return finish(EvictDone, text+"; disable the etcd of a host that you have evicted, or its next start joins again as a new member").
-		summarized(short).followedBy("Disable etcd on an evicted host, or its next start joins again as a new member.")
+		summarized(short).followedBy(advice.Of("Disable etcd on an evicted host, " +
+		"or its next start joins again as a new member."))
 }
 
 // When a group shrinks by killing hosts, no new host arrives that would remove their members. A dead voter still counts

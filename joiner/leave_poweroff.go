@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // A host that is powering off goes down whether or not the cluster agrees. These rules therefore compare leaving with
@@ -232,7 +234,7 @@ func (d departed) decide() *Plan {
 	if m, found := find(c.Members, isInTheWay); found {
 		plan := watch(fmt.Sprintf("cluster %s lists member %s, which answers at %s, with a peer URL of this host: "+
 			"waiting until that member has updated its address", c.ID, describe(m), m.Health.Reached))
-		return plan.withHint(advise("if that member has not moved, give this host other peer URLs (%s)", flagPeerURLs))
+		return plan.WithHint(advice.Of("if that member has not moved, give this host other peer URLs (%s)", flagPeerURLs))
 	}
 
 	if d.o.Disk.NoArchive != "" && !d.p.keepsData() {
@@ -279,7 +281,8 @@ func (d departed) awaitLastVoter() *Plan {
 	text := fmt.Sprintf("%s, and no quorum of that cluster answers: waiting for %s%s%s",
 		d.o.Disk.departureText(), whom, strings.Join(voters, ", "), d.o.failureRemark())
 	return wait(reason, strings.Join(append([]string{text}, d.o.sourceErrors()...), "; "),
-		boot+"; if the last voter is lost for good, suspend the group's replacements, and run on each host that has data: elastic-etcd recover collect")
+		advice.Of("%s; if the last voter is lost for good, suspend the group's replacements, "+
+			"and run on each host that has data: `elastic-etcd recover collect`", boot).On(advice.EachHost))
 }
 
 func (d Disk) departureText() string {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -275,19 +276,21 @@ func (c Cluster) waitForLock() *Plan {
 		summarized("waiting for " + Member{Name: i.Name}.displayName() + ", which " + does)
 }
 
-func (c Cluster) lockWaitHint() string {
+func (c Cluster) lockWaitHint() advice.Advice {
 	i := c.Intent
 	switch {
 	case i.Left > 2*Duration(IntentTime):
-		return "elastic-etcd never takes a lock for this long, unless the clock of an etcd 2.3 is wrong: delete the key " + IntentKey
+		return advice.Of("elastic-etcd never takes a lock for this long, unless the clock of an etcd 2.3 is wrong: "+
+			"delete the key %s", IntentKey)
 	case i.Purpose == ToDefragment, i.Purpose == ToCompare:
-		return "wait until that host has finished; a lock that is not renewed expires"
+		return advice.Of("wait until that host has finished; a lock that is not renewed expires")
 	case slices.ContainsFunc(c.Members, func(m Member) bool {
 		return m.Learner && m.Health.Reached != "" && sameURLs(m.PeerURLs, i.PeerURLs)
 	}):
-		return "run elastic-etcd promote on that host, unless systemd runs it already; a lock that is not renewed expires"
+		return advice.Of("run `elastic-etcd promote` on that host, unless systemd runs it already; " +
+			"a lock that is not renewed expires").On(advice.ThoseHosts)
 	}
-	return "let the etcd of that host start; a lock that is not renewed expires"
+	return advice.Of("let the etcd of that host start; a lock that is not renewed expires")
 }
 
 // ownLock returns a copy of the membership lock if this host holds it, and nil otherwise.

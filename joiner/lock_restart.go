@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // DecideHold returns the next plan of a host that takes the restart lock, because its etcd is about to stop
@@ -83,7 +85,8 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 
 	held := mayStopNow(why + "; no other host may stop until this etcd has started again").
 		summarized("This host's etcd may stop now.").
-		followedBy("No other host may stop until it has started again. To cancel that, run: elastic-etcd hold --release")
+		followedBy(advice.Of("No other host may stop until it has started again. To cancel that, run: " +
+			"`elastic-etcd hold --release`"))
 	return cmp.Or(c.takeRestartLock(p, m), held)
 }
 
@@ -152,7 +155,8 @@ func (c Cluster) awaitRestartLock(self Member) *Plan {
 		return nil
 	}
 	return wait(JoinInFlight, fmt.Sprintf("host %q at %q holds the restart lock, and its etcd has not stopped yet: this host waits", m.Name, m.PeerURLs),
-		"restart the etcd of that host; if the restart is no longer planned, run there: elastic-etcd hold --release").
+		advice.Of("restart the etcd of that host; if the restart is no longer planned, run there: "+
+			"`elastic-etcd hold --release`").On(advice.ThoseHosts)).
 		summarized("waiting for " + m.displayName() + ", which is about to restart its etcd")
 }
 
@@ -245,5 +249,6 @@ func (s Status) decideRelease(p Policy) *Plan {
 	}
 
 	return finish(HoldDone, "this host does not hold the restart lock: take the lock again before you stop its etcd").
-		summarized("This host does not keep the others from stopping.").followedBy("Before you stop its etcd, run: elastic-etcd hold")
+		summarized("This host does not keep the others from stopping.").followedBy(advice.Of(
+		"Before you stop its etcd, run: `elastic-etcd hold`"))
 }

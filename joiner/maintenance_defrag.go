@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // A member cannot serve clients while it is being defragmented, so its host takes a lock, like a host that reboots. A
@@ -123,14 +125,14 @@ func (d defragmenting) checkPossible() *Plan {
 	switch {
 	case d.s.Data != OwnMember || !d.o.Disk.Running || d.o.Disk.runsCopy(d.p, d.own):
 		return refuseForNow(HoldRefused, not+fmt.Sprintf("no member of cluster %s runs on the data directory %q", d.c.ID, d.p.DataDir),
-			advise("start etcd, or pass its data directory (%s)", flagDataDir))
+			advice.Of("start etcd, or pass its data directory (%s)", flagDataDir))
 	case d.c.API == "v2":
 		return refuse(HoldRefused, not+"etcd 2 has no database", "upgrade etcd")
 	case d.own.Learner:
-		return refuseForNow(HoldRefused, not+"it is a learner", "promote it first: elastic-etcd promote")
+		return refuseForNow(HoldRefused, not+"it is a learner", advice.Of("promote it first: `elastic-etcd promote`"))
 	case slices.Equal(d.s.Alarms(), []string{"NOSPACE"}):
 		return refuseForNow(HoldRefused, not+"the NOSPACE alarm is raised, so the cluster cannot store the defragmentation lock",
-			"run: elastic-etcd maintain --nospace")
+			advice.Of("run: `elastic-etcd maintain --nospace`"))
 	case len(d.s.Alarms()) > 0:
 		return refuseForNow(HoldRefused, not+"the cluster has the alarm "+strings.Join(d.s.Alarms(), ", "),
 			"remove its cause first: elastic-etcd status names the member")
@@ -166,7 +168,7 @@ func (d defragmenting) checkConsent() *Plan {
 	}
 
 	plan := refuse(reason, "this host's member is defragmented only with your consent: "+strings.Join(risks, "; and "),
-		advise("remove the cause, or accept the risk: %s=%s", flagDefragDespite, strings.Join(all, ",")))
+		advice.Of("remove the cause, or accept the risk: %s=%s", flagDefragDespite, strings.Join(all, ",")))
 	plan.lacksConsent = true
 	return plan
 }
@@ -194,7 +196,7 @@ func (d defragmenting) awaitOtherLocks() *Plan {
 		return plan
 	case held && holder.ID == d.own.ID:
 		return wait(JoinInFlight, "this host holds the restart lock, so its etcd may stop at any time: the defragmentation waits",
-			"restart etcd; if the restart is no longer planned, run: elastic-etcd hold --release")
+			advice.Of("restart etcd; if the restart is no longer planned, run: `elastic-etcd hold --release`"))
 	}
 	return d.c.awaitRestartLock(d.own)
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // Restart holds the settings of one run that restarts this host's etcd.
@@ -98,7 +100,8 @@ func (r restarting) takeLock() *Plan {
 	case plan.Step == StepDone:
 		return cmp.Or(r.handOver(), &plan)
 	case !r.s.Quorum:
-		plan.Hint += "; to restart this etcd without any check, run: systemctl restart " + r.p.unitName()
+		plan = *plan.WithHint(advice.Of("%s; to restart this etcd without any check, run: `systemctl restart %s`",
+			plan.Advice(), r.p.unitName()).If(advice.AsStated))
 	}
 
 	return &plan
@@ -127,7 +130,7 @@ func (r restarting) decideByTimeSlot() *Plan {
 	begins := Duration(slices.Index(sorted(ids), r.own.ID)) * restartSlotLength
 	since := (r.Began + r.o.Elapsed + round - begins) % round
 	if since >= restartWindow {
-		return wait(QuorumAtRisk, fmt.Sprintf("%s: the time slot of this host begins in %s", why, (round-since).Round()), advise("allow more time (%s)", flagTimeout))
+		return wait(QuorumAtRisk, fmt.Sprintf("%s: the time slot of this host begins in %s", why, (round-since).Round()), advice.Of("allow more time (%s)", flagTimeout))
 	}
 
 	return mayStopNow(why + ", and the time slot of this host has begun")

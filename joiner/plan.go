@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -67,12 +68,15 @@ type Plan struct {
 	Text string `json:"text"`
 	// Hint tells an operator what to do if the step is a wait or a refusal, or completes a restore.
 	Hint string `json:"hint,omitempty"`
+	// Steps is Hint as data, if it has a command.
+	Steps []advice.Step `json:"steps,omitempty"`
 	// NextSteps is what an operator has to do after a restore, in order. See WithNextSteps.
 	NextSteps []string `json:"next_steps,omitempty"`
+	nextSteps []advice.Advice
 	// summary is described at Summary.
 	summary summary
-	// hintFlags lists the flags that Hint mentions. See HintFlags.
-	hintFlags string
+	// hint is described at Advice.
+	hint advice.Advice
 	// hintToStart has the parts of Hint, if that advises starting members.
 	hintToStart startAdvice
 	// setupFlags is described at SetupFlags.
@@ -142,24 +146,24 @@ func (p Plan) Final() bool { return p.Step == StepRefuse || p.Step == StepEmit |
 
 func refuse[H hintText](r Reason, text string, hint H) *Plan {
 	plan := Plan{Step: StepRefuse, Reason: r, Text: text, Exit: ExitNeedsHuman}
-	return plan.withHint(adviceOf(hint))
+	return hinted(plan, hint)
 }
 
 // refuseForNow returns a refusal with exit status 75, because a later attempt may succeed.
 func refuseForNow[H hintText](r Reason, text string, hint H) *Plan {
 	plan := Plan{Step: StepRefuse, Reason: r, Text: text, Exit: ExitNotNow}
-	return plan.withHint(adviceOf(hint))
+	return hinted(plan, hint)
 }
 
 func wait[H hintText](r Reason, text string, hint H) *Plan {
 	plan := Plan{Step: StepWait, Reason: r, Text: text, Exit: ExitNotNow, expectedWait: r.expectedWait()}
-	return plan.withHint(adviceOf(hint))
+	return hinted(plan, hint)
 }
 
 // watch returns a plan to keep observing until there is enough evidence.
 func watch(text string) *Plan {
 	plan := Plan{Step: StepWatch, Reason: WatchMembers, Text: text, Exit: ExitNotNow}
-	return plan.withHint(advise("a member counts as dead only after it has been watched for the whole of %s without a change of leader: "+
+	return plan.WithHint(advice.Of("a member counts as dead only after it has been watched for the whole of %s without a change of leader: "+
 		"try again, or allow more time (%s)", flagDeadAfter, flagTimeout))
 }
 

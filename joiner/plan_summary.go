@@ -2,27 +2,32 @@ package joiner
 
 import (
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // summary is a rule's second wording of its plan.
 type summary struct {
 	replaces string // the first wording
 	text     string
-	followUp string
+	followUp advice.Advice
 }
 
 // Summary returns Text for a person at a terminal: without IDs and raft indexes, if the rule has such a wording. It keeps
 // whatever was added to the rule's text, such as the cause of a timeout. After a success, followUp says what remains to do.
 func (p Plan) Summary() (text, followUp string) {
-	return strings.Replace(p.Text, p.summary.replaces, p.summary.text, 1), p.summary.followUp
+	return strings.Replace(p.Text, p.summary.replaces, p.summary.text, 1), p.summary.followUp.String()
 }
+
+// FollowUp is the second result of Summary, with its command.
+func (p Plan) FollowUp() advice.Advice { return p.summary.followUp }
 
 func (p *Plan) summarized(text string) *Plan {
 	p.summary = summary{replaces: p.Text, text: text}
 	return p
 }
 
-func (p *Plan) followedBy(followUp string) *Plan {
+func (p *Plan) followedBy(followUp advice.Advice) *Plan {
 	p.summary.followUp = followUp
 	return p
 }

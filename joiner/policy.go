@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -166,7 +167,7 @@ func (p Policy) advertisesOther(m Member) bool {
 
 // updateCommand returns the command that sets the peer URLs of a member to those of this host.
 func (p Policy) updateCommand(m Member) string {
-	return fmt.Sprintf("etcdctl member update %s --peer-urls=%s", m.ID, strings.Join(p.PeerURLs, ","))
+	return fmt.Sprintf("etcdctl member update %s --peer-urls=%s", m.ID, format.ShellWord(strings.Join(p.PeerURLs, ",")))
 }
 
 // MoveAway returns the command that moves this host's data aside, including a WAL in another directory. The data
@@ -182,6 +183,8 @@ func (p Policy) MoveAway(suffix string) string {
 	}
 	return command
 }
+
+func (p Policy) moveAway(suffix string) advice.Advice { return advice.Line(p.MoveAway(suffix)) }
 
 func (p Policy) mayRemoveMembers() bool { return p.Strategy == Replace || p.Strategy == Prune }
 
@@ -214,15 +217,15 @@ func ParseLearnerMode(s string) (LearnerMode, error) {
 // etcd's manual advises against more voters.
 const GroupSize = 7
 
-// systemctlHint returns ": systemctl VERB UNIT", or "" if the unit of etcd is not known.
-func (p Policy) systemctlHint(verb string) string {
+// systemctlHint returns ": systemctl VERB UNIT", or nil if the unit of etcd is not known.
+func (p Policy) systemctlHint(verb string) advice.Advice {
 	if p.Unit == "" {
-		return ""
+		return nil
 	}
-	return ": systemctl " + verb + " " + p.unitName()
+	return advice.Of(": `systemctl %s %s`", verb, p.unitName())
 }
 
-// unitName returns the name of etcd's unit, quoted for a shell. It returns the usual name if the unit is unknown.
+// unitName returns the name of etcd's unit. It returns the usual name if the unit is unknown.
 func (p Policy) unitName() string {
-	return format.ShellWord(strings.TrimSuffix(cmp.Or(p.Unit, "etcd"), ".service"))
+	return strings.TrimSuffix(cmp.Or(p.Unit, "etcd"), ".service")
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -59,7 +60,7 @@ func (d Disk) checkWritable() *Plan {
 		return nil
 	}
 	return refuse(DataReadOnly, fmt.Sprintf("%s is on a read-only file system: etcd could not run", d.ReadOnly),
-		advise("remount it read-write, or pass another %s", flagDataDir))
+		advice.Of("remount it read-write, or pass another %s", flagDataDir))
 }
 
 // checkDiskSpace refuses if the disk is full, because etcd could not start.
@@ -67,7 +68,7 @@ func (d Disk) checkDiskSpace() *Plan {
 	if d.Short == "" {
 		return nil
 	}
-	return refuseForNow(DataNoSpace, "etcd could not start on this host: "+d.Short, advise("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir))
+	return refuseForNow(DataNoSpace, "etcd could not start on this host: "+d.Short, advice.Of("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir))
 }
 
 // checkDeliverable refuses if the decision cannot be passed to etcd. The member would be
@@ -119,12 +120,12 @@ func checkAddressReachable(p Policy, others []string) *Plan {
 
 // addressHint explains how to give this host an address that the others can reach. The parameter remark is appended for
 // a host without a secret, whose peer URL is configured by hand.
-func (p Policy) addressHint(others, remark string) advice {
+func (p Policy) addressHint(others, remark string) advice.Advice {
 	if p.HasSecret {
-		return advise("run elastic-etcd setup again with the address at which the other %s reach this host, "+
+		return advice.Of("run `elastic-etcd setup` again with the address at which the other %s reach this host, "+
 			"in --hosts or as --address; without setup, pass %s=https://ADDRESS:2380", others, flagPeerURLs)
 	}
-	return advise("pass the address at which the other %s reach this host: %s=http://ADDRESS:2380%s", others, flagPeerURLs, remark)
+	return advice.Of("pass the address at which the other %s reach this host: %s=http://ADDRESS:2380%s", others, flagPeerURLs, remark)
 }
 
 func checkScheme(p Policy, others []string, schemes ...string) *Plan {
@@ -148,16 +149,19 @@ func checkScheme(p Policy, others []string, schemes ...string) *Plan {
 
 // schemeHint explains how to switch this host to the scheme of the members. A host with a secret advertises http
 // only if a setting names such a peer URL.
-func (p Policy) schemeHint(scheme string) advice {
-	byHand := advise("pass %s with %s, and configure the listen URL and certificates of etcd accordingly", flagPeerURLs, scheme)
+func (p Policy) schemeHint(scheme string) advice.Advice {
+	byHand := advice.Of("pass %s with %s, and configure the listen URL and certificates of etcd accordingly", flagPeerURLs, scheme)
 	switch {
 	case !p.HasSecret:
 		return byHand
 	case scheme == "http":
-		return advise("a host with %s uses https. To join members that use http, adopt them with --all (docs/adopt.md), "+
-			"and run elastic-etcd setup again with --signing-secret-file in its place; without setup, leave out the secret, %s", flagSecretFile, byHand)
+		return advice.Of("a host with %s uses https. To join members that use http, "+
+			"adopt them with --all (docs/adopt.md), "+
+			"and run `elastic-etcd setup` again with --signing-secret-file in its place; without setup, "+
+			"leave out the secret, %s", flagSecretFile, byHand)
 	}
-	return advise("remove the peer URL with http from the settings of this host, and run elastic-etcd setup again; without setup, %s", byHand)
+	return advice.Of("remove the peer URL with http from the settings of this host, "+
+		"and run `elastic-etcd setup` again; without setup, %s", byHand)
 }
 
 // checkCertificateUsable refuses a peer certificate that no member could accept.
@@ -180,7 +184,7 @@ func refuseCertificate(found []Fault) *Plan {
 		return refuseForNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host")
 	}
 	return refuse(PeerCertificate, text,
-		advise("issue a certificate from the peer CA for all names in %s, valid for server and client use", flagPeerURLs))
+		advice.Of("issue a certificate from the peer CA for all names in %s, valid for server and client use", flagPeerURLs))
 }
 
 func (pre Preflight) checkNamesResolve() *Plan {
@@ -197,7 +201,7 @@ func (p Policy) checkRealName() *Plan {
 	own, far := findURL(p.PeerURLs, isRemoteURL)
 	if far && isLoopbackName(p.Name) {
 		return refuseForNow(HostUnnamed, fmt.Sprintf("this host is called %q and would advertise %s: other hosts without a name have the same name", p.Name, own),
-			advise("wait until the host has its name, or give it one: hostnamectl hostname NAME; or pass %s=NAME", flagName))
+			advice.Of("wait until the host has its name, or give it one: hostnamectl hostname NAME; or pass %s=NAME", flagName))
 	}
 	return nil
 }
@@ -210,7 +214,7 @@ func (pre Preflight) checkSettingsSyntax() *Plan {
 		return nil
 	}
 	return refuse(AnswerUndeliverable, "etcd would not get the intended settings: "+strings.Join(pre.Slips, "; "),
-		"correct that line, and run systemctl daemon-reload")
+		advice.Of("correct that line, and run `systemctl daemon-reload`"))
 }
 
 // Quota is the --quota-backend-bytes of the etcd that is about to start. A member whose database is

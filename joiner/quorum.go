@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -90,7 +91,7 @@ func (c Cluster) participates(m Member) bool {
 // waitQuorumAtRisk returns the wait for a change that would violate the quorum rule. Its hint is built from format and
 // args, as by advise.
 func (c Cluster) waitQuorumAtRisk(change, format string, args ...any) *Plan {
-	hint := advise(format, args...)
+	hint := advice.Of(format, args...)
 	risk := fmt.Sprintf("with %d of %d voters healthy, %s would put the quorum", c.healthyCount(), c.voterCount(), change)
 	var caveat string
 	if c.ProgressUnknown != "" {
@@ -98,7 +99,7 @@ func (c Cluster) waitQuorumAtRisk(change, format string, args ...any) *Plan {
 		if c.mayBeForged() {
 			caveat += "; one of them is not counted, because without TLS another host could answer at the address of a dead member"
 		}
-		hint = advise("let this host %s, or %s", reachLeaderHint, hint)
+		hint = advice.Of("let this host %s, or %s", reachLeaderHint, hint)
 	}
 	return wait(QuorumAtRisk, fmt.Sprintf("%s of cluster %s at risk%s", risk, c.ID, caveat), hint).summarized(risk + " at risk" + caveat)
 }
@@ -271,8 +272,18 @@ func (n network) closedMembers() []Member {
 
 // OpenPortsHint says what to do about closed members and partitions. Its command does not reload firewalld, because
 // a reload drops all other runtime rules, which may include the one that allows SSH.
-const OpenPortsHint = "let all members connect to each other's peer and client ports; with firewalld, run on each host: " +
-	"firewall-cmd --add-port=2379/tcp --add-port=2380/tcp && firewall-cmd --permanent --add-port=2379/tcp --add-port=2380/tcp"
+const OpenPortsHint = openPortsText + openPortsCommand
+
+const (
+	openPortsText    = "let all members connect to each other's peer and client ports; with firewalld, run on each host: "
+	openPortsCommand = "firewall-cmd --add-port=2379/tcp --add-port=2380/tcp && " +
+		"firewall-cmd --permanent --add-port=2379/tcp --add-port=2380/tcp"
+)
+
+// OpenPorts is OpenPortsHint with its command.
+func OpenPorts() advice.Advice {
+	return advice.Of(openPortsText + "`" + openPortsCommand + "`").On(advice.EachHost).If(advice.AsStated)
+}
 
 // PeerWarnings describes the closed members and the partitions, one per line.
 func (s Status) PeerWarnings() []string {
@@ -332,12 +343,12 @@ func (n network) hasClosedLeader() bool {
 }
 
 // stopHint says what to do if MayStop refuses.
-func (s Status) stopHint() string {
+func (s Status) stopHint() advice.Advice {
 	isAboutPorts := s.Cluster.network().needsForQuorum(s.Own(), s.Voters) || s.Cluster.network().hasClosedLeader()
 	if s.Quorum && isAboutPorts {
-		return OpenPortsHint
+		return OpenPorts()
 	}
-	return statusHint
+	return advice.Text(statusHint)
 }
 
 // compareAsLeaders orders voters by how well they could lead the cluster once the member that is about to leave or stop

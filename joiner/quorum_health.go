@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -60,8 +61,8 @@ func waitForEvidence(c Cluster, m Member) *Plan {
 }
 
 var (
-	reachLeaderHint = advise("reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s)", flagEndpoints)
-	leaderHint      = advise("check the network between this host and the leader: this host must %s", reachLeaderHint)
+	reachLeaderHint = advice.Of("reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s)", flagEndpoints)
+	leaderHint      = advice.Of("check the network between this host and the leader: this host must %s", reachLeaderHint)
 )
 
 func describe(m Member) string {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -34,6 +35,8 @@ type Restoring struct {
 	Repeated bool `json:"repeated,omitempty"`
 	// OnNewHost reports that this host has never had data, so the other hosts are probably new too.
 	OnNewHost bool `json:"on_new_host,omitempty"`
+	// WasMember reports that this host has recorded the members of a cluster, so the other hosts are probably set up.
+	WasMember bool `json:"was_member,omitempty"`
 	// SetupFlags holds further flags for the setup of those hosts, quoted for a shell, each preceded by a space.
 	SetupFlags string `json:"setup_flags,omitempty"`
 }
@@ -94,7 +97,7 @@ func (r restoring) checkFormerStopped() *Plan {
 	for _, c := range r.o.Clusters {
 		if former(c.ID, c.Named) {
 			return refuse(RestoreRunning, fmt.Sprintf("cluster %s has a quorum (%s): a restored cluster would be a second one", c.ID, c.Word),
-				advise("start etcd on the hosts that are down%s; to get keys back without an outage, add --keys=PREFIX; restore only if the data of that cluster is wrong, "+
+				advice.Of("start etcd on the hosts that are down%s; to get keys back without an outage, add --keys=PREFIX; restore only if the data of that cluster is wrong, "+
 					"and stop etcd on all hosts first%s", r.p.systemctlHint("start"), r.unrelatedClusterHint(c.ID)))
 		}
 	}
@@ -115,20 +118,21 @@ func (r restoring) checkFormerStopped() *Plan {
 func (r restoring) refuseRunningMember(cluster ID, at string) *Plan {
 	return refuse(RestoreRunning, fmt.Sprintf("a member of cluster %s is running at %s: "+
 		"together with other old members it could regain a quorum, and run alongside the restored cluster", cluster, at),
-		advise("%s%s", r.stopAllHint(), r.unrelatedClusterHint(cluster)))
+		advice.Of("%s%s", r.stopAllHint(), r.unrelatedClusterHint(cluster)))
 }
 
-func (r restoring) stopAllHint() string {
-	return r.p.suspendFirstHint() + "stop etcd on all hosts, then restore again" + r.p.systemctlHint("stop")
+func (r restoring) stopAllHint() advice.Advice {
+	return advice.Of("%sstop etcd on all hosts, then restore again%s",
+		r.p.suspendFirstHint(), r.p.systemctlHint("stop"))
 }
 
 // unrelatedClusterHint returns the advice for restoring a copy of a running cluster, for example for a staging site. It
 // returns none on a host that has the data of that cluster.
-func (r restoring) unrelatedClusterHint(cluster ID) advice {
+func (r restoring) unrelatedClusterHint(cluster ID) advice.Advice {
 	if cluster == r.o.Disk.ClusterID {
-		return advice{}
+		return nil
 	}
-	return advise("; if that cluster should keep running, and has different clients than the restored cluster, pass %s=%s", flagUnrelated, cluster)
+	return advice.Of("; if that cluster should keep running, and has different clients than the restored cluster, pass %s=%s", flagUnrelated, cluster)
 }
 
 // checkFormerMembers applies Former.MayRun to the cluster of the snapshot and to the cluster of this host's
@@ -243,8 +247,9 @@ func (r restoring) archiveForRestore() *Plan {
 			"move older archives (*.removed-*) or other files elsewhere, then restore again")
 	case !r.p.Consents:
 		return refuse(RestoreUnasked, text+", which may be newer than "+r.p.Restore.describe()+": nothing is changed without --yes",
-			"to lose fewer writes, recover from this data: elastic-etcd recover collect; "+
-				"to archive it and restore the snapshot: elastic-etcd restore --yes "+r.p.Restore.Flags+format.ShellWord(r.p.Restore.File))
+			advice.Of("to lose fewer writes, recover from this data: `elastic-etcd recover collect`; "+
+				"to archive it and restore the snapshot: `elastic-etcd restore --yes %s%s`",
+				advice.Shell(r.p.Restore.Flags), r.p.Restore.File))
 	}
 
 	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !r.o.Discovery.isOnlyInitialMember(r.p), Text: text + ": archiving it, to restore the snapshot"}
@@ -383,14 +388,14 @@ func (s Sighting) explainedBy(other Sighting) bool {
 // Doubt returns the message about a server that does not reveal its cluster, and a hint on how to resolve that.
 func (s Sighting) Doubt() (text, hint string) {
 	text, a := s.unidentifiedWarning()
-	return text, a.text
+	return text, a.String()
 }
 
-func (s Sighting) unidentifiedWarning() (text string, hint advice) {
-	does, hint := "does not answer", advise("if that is an old member, stop it, even if it hangs; "+
+func (s Sighting) unidentifiedWarning() (text string, hint advice.Advice) {
+	does, hint := "does not answer", advice.Of("if that is an old member, stop it, even if it hangs; "+
 		"if it is not a member, pass %s=%s", flagUnrelated, format.ShellWord(s.URL))
 	if s.Denied != "" {
-		does, hint = "denies access to this host", advise("%s, or let this host query it: %s", hint, deniedHint(s.Denied))
+		does, hint = "denies access to this host", advice.Of("%s, or let this host query it: %s", hint, deniedHint(s.Denied))
 	}
 	return fmt.Sprintf("a server runs at %s and %s, so it may be a member of the former cluster: %s", s.URL, does, s.Error), hint
 }
@@ -440,9 +445,10 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 		text += ", which is the successor of the cluster of " + o.Discovery.Name()
 		fallthrough
 	case o.Discovery.Founded(restored.Cluster):
-		onOthers = []string{
-			"terminate each host that has old data, or move that away; with the same data directory as here: " + p.MoveAway("old"),
-			"start etcd where you have moved the data; hosts without data join by themselves",
+		onOthers = []advice.Advice{
+			advice.Of("terminate each host that has old data, or move that away; "+
+				"with the same data directory as here: %s", p.moveAway("old").On(advice.OtherHosts)),
+			advice.Of("start etcd where you have moved the data; hosts without data join by themselves"),
 		}
 		setupFlags = ""
 	case o.Discovery.hasRegistrations():
@@ -450,39 +456,53 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 			cmp.Or(p.whyNoSuccession(), "the discovery service does not know its initial members")
 	}
 
-	steps := append([]string{"start etcd here" + p.systemctlHint("start")}, onOthers...)
+	steps := append([]advice.Advice{advice.Of("start etcd here%s", p.systemctlHint("start"))}, onOthers...)
 	if p.Group {
-		steps = slices.Concat([]string{"suspend the group's replacements, if you have not yet"}, steps, []string{"resume the group's replacements"})
+		steps = slices.Concat(advice.Texts("suspend the group's replacements, if you have not yet"), steps,
+			advice.Texts("resume the group's replacements"))
 	}
 
-	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text, setupFlags: setupFlags}.WithNextSteps(steps...)
+	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text, setupFlags: setupFlags}.Then(steps...)
 }
 
 // WithNextSteps returns the plan with further NextSteps. Its Hint has all of them, for the journal and the history.
-func (p Plan) WithNextSteps(steps ...string) Plan {
-	p.NextSteps = slices.Concat(p.NextSteps, steps)
-	p.Hint = strings.Join(p.NextSteps, "; then ")
-	return p
+func (p Plan) WithNextSteps(steps ...string) Plan { return p.Then(advice.Texts(steps...)...) }
+
+// Then is like WithNextSteps, for steps with commands.
+func (p Plan) Then(steps ...advice.Advice) Plan {
+	p.nextSteps = append(p.NextAdvice(), steps...)
+	p.NextSteps = advice.Strings(p.nextSteps)
+	return *p.WithHint(advice.Join("; then ", p.nextSteps...))
+}
+
+// NextAdvice returns NextSteps with their commands.
+func (p Plan) NextAdvice() []advice.Advice {
+	steps := advice.Texts(p.NextSteps...)
+	copy(steps, p.nextSteps)
+	return steps
 }
 
 // SetupFlags returns the further flags that the result of Restored advises for the setup of the other hosts, if any.
 func (p Plan) SetupFlags() string { return p.setupFlags }
 
 // stepsOnOtherHosts returns what makes another host join the restored cluster, and the flags that it adds to setup.
-func (r restoring) stepsOnOtherHosts(restored Plan) (steps []string, setupFlags string) {
+func (r restoring) stepsOnOtherHosts(restored Plan) (steps []advice.Advice, setupFlags string) {
 	const onEach = "on each other host, "
 	if !r.p.Restore.OnNewHost {
-		steps = []string{onEach + "move the old data away, if you have not yet; with the same data directory as here: " + r.p.MoveAway("old")}
+		steps = []advice.Advice{advice.Of("%smove the old data away, if you have not yet; "+
+			"with the same data directory as here: %s", onEach, r.p.moveAway("old").On(advice.OtherHosts))}
 	}
 
 	_, hasHosts := r.o.hostsHint()
-	isFromSetup := hasHosts && r.o.Discovery.Kind == "" && r.p.Unit != ""
+	isFromSetup := hasHosts && r.o.Discovery.Kind == ""
 	here := hostOf(r.p.PeerURLs[0])
 	switch {
-	case !isFromSetup:
-		return append(steps, onEach+r.howOthersJoin(restored)+", and start etcd"), ""
-	case !r.p.Restore.OnNewHost:
-		return append(steps, onEach+"start etcd; if its --hosts lacks "+here+", run elastic-etcd setup --hosts there instead, with all current hosts"), ""
+	case r.p.Unit == "":
+		return append(steps, advice.Of("%s%s, and start etcd", onEach, r.howOthersJoin(restored))), ""
+	case !isFromSetup, !r.p.Restore.OnNewHost, r.p.Restore.WasMember:
+		join := advice.Of(onEach+"run: `elastic-etcd repair --join=%s=%s --cluster-size=%d`",
+			restored.Cluster, r.p.PeerURLs[0], r.formerSize())
+		return append(steps, join.On(advice.OtherHosts)), ""
 	}
 
 	setup := onEach + "run elastic-etcd setup as on this host, without --no-start"
@@ -494,7 +514,7 @@ func (r restoring) stepsOnOtherHosts(restored Plan) (steps []string, setupFlags 
 		setup += ", and with" + r.p.Restore.SetupFlags
 	}
 
-	return []string{setup}, r.p.Restore.SetupFlags
+	return advice.Texts(setup), r.p.Restore.SetupFlags
 }
 
 // howOthersJoin returns the settings with which the other hosts join the restored cluster. They include a size,

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -326,8 +327,8 @@ func (s searching) checkSuccessorHasNoRival() *Plan {
 	return nil
 }
 
-func uncheckedHint(v View) advice {
-	return advise("stop the etcd at %s; if its cluster has nothing to do with this one, pass %s=%s", v.From, flagUnrelated, v.ClusterID)
+func uncheckedHint(v View) advice.Advice {
+	return advice.Of("stop the etcd at %s; if its cluster has nothing to do with this one, pass %s=%s", v.From, flagUnrelated, v.ClusterID)
 }
 
 // whyNoSuccession returns why a restore in a group must not succeed the token's cluster, or "".

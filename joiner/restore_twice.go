@@ -3,6 +3,8 @@ package joiner
 import (
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // etcd's own manual restores a snapshot on every member. Here each such restore creates a cluster of its own, so the first
@@ -49,8 +51,8 @@ func (r resuming) checkNoClusterSinceRestore() *Plan {
 	}
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s has started at %s since the data in %q was restored: both clusters would accept writes", c.ID, c.From, r.p.DataDir),
-		advise("to join that cluster, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of that cluster; "+
-			"if it has other clients, pass %s=%s", r.p.MoveAway("restored"), flagUnrelated, c.ID))
+		advice.Of("to join that cluster, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of that cluster; "+
+			"if it has other clients, pass %s=%s", r.p.moveAway("restored"), flagUnrelated, c.ID))
 }
 
 // reportRunningRestore completes a repeated command if etcd is running on the result of the first.
@@ -58,8 +60,9 @@ func (r restoring) reportRunningRestore() *Plan {
 	if !r.p.Restore.Repeated || !r.o.Disk.Running {
 		return nil
 	}
-	plan := finish(RestoreDone, fmt.Sprintf("%s is already restored as cluster %s, and etcd is running on it, so nothing is changed; "+
-		"to discard the writes since then, %s", r.p.Restore.describe(), r.o.Disk.ClusterID, r.stopAllHint()))
+	plan := finish(RestoreDone, fmt.Sprintf("%s is already restored as cluster %s, and etcd is running on it, "+
+		"so nothing is changed; to discard the writes since then, %s",
+		r.p.Restore.describe(), r.o.Disk.ClusterID, r.stopAllHint().String()))
 	plan.Cluster = r.o.Disk.ClusterID
 	return plan
 }
@@ -92,6 +95,6 @@ func (r restoring) refuseUnidentified(s Sighting) *Plan {
 	if s.Denied == "" || !isInSnapshot || !mayBeCopy {
 		return plan
 	}
-	return plan.withHint(advise("if the snapshot's cluster should keep running, and has different clients than the restored cluster, pass %s=%s; otherwise, %s",
-		flagUnrelated, cluster, plan.advice()))
+	return plan.WithHint(advice.Of("if the snapshot's cluster should keep running, and has different clients than the restored cluster, pass %s=%s; otherwise, %s",
+		flagUnrelated, cluster, plan.Advice()))
 }

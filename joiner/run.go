@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // World connects Run to the disk, the network and the log.
@@ -275,7 +277,7 @@ func planAtTimeoutBeforeObservation(o Observation) Plan {
 	} else {
 		text += o.failureRemark()
 	}
-	return *watch(text).withHint(advise("allow more time (%s), or check why the sources of members do not answer", flagTimeout))
+	return *watch(text).WithHint(advice.Of("allow more time (%s), or check why the sources of members do not answer", flagTimeout))
 }
 
 func (o Observation) sourceErrors() []string {
@@ -292,9 +294,9 @@ func (o Observation) sourceErrors() []string {
 
 // refusalOf returns the refusal for an error that a retry cannot fix.
 func refusalOf(doing string, err error) Plan {
-	hint := advice{}
+	var hint advice.Advice
 	if r := (*Refusal)(nil); errors.As(err, &r) {
-		hint = advice{text: r.Hint, flags: r.HintFlags}
+		hint = advice.Text(r.Hint).Naming(strings.Fields(r.HintFlags)...)
 	}
 	plan := refuse(StepFailed, fmt.Sprintf("%s: %v", doing, err), hint)
 	plan.hasUnconfirmedStep = true

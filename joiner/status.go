@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -315,18 +316,18 @@ func (s Status) Verdict(p Policy, m Member) (verdict string, evidence Duration) 
 // answer. It takes no lock, so another host may get the same answer at the same time.
 func (s Status) MayStop() (may bool, why string) {
 	may, a := s.mayStopIfConfirmed()
-	return may, a.text
+	return may, a.String()
 }
 
-func (s Status) mayStopIfConfirmed() (may bool, why advice) {
+func (s Status) mayStopIfConfirmed() (may bool, why advice.Advice) {
 	switch {
 	case !s.Quorum:
-		return false, advise("the cluster has no quorum")
+		return false, advice.Of("the cluster has no quorum")
 	case s.Data == OwnForeign:
-		return false, advise("the data directory belongs to another cluster")
+		return false, advice.Of("the data directory belongs to another cluster")
 	}
 	if may, why = s.mayStop(); may && !s.Backed {
-		return false, advise("%s, but the members listed in this host's data do not confirm this "+
+		return false, advice.Of("%s, but the members listed in this host's data do not confirm this "+
 			"(without TLS, other hosts could answer for them: pass the CA of the cluster, %s, or check the status on their hosts)", why, flagCACert)
 	}
 	return may, why
@@ -336,64 +337,67 @@ func (s Status) mayStopIfConfirmed() (may bool, why advice) {
 // has taken a lock: that host may stop first, and counts as healthy until it does.
 func (s Status) CanStop() (may bool, why string) {
 	may, a := s.canStop()
-	return may, a.text
+	return may, a.String()
 }
 
 // CanStopFlags returns the flags that the explanation of CanStop names, as Plan.HintFlags does.
 func (s Status) CanStopFlags() []string {
 	_, why := s.canStop()
-	return why.flagNames()
+	return why.Flags()
 }
 
-func (s Status) canStop() (may bool, why advice) {
+func (s Status) canStop() (may bool, why advice.Advice) {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
 	may, why = s.mayStopIfConfirmed()
 	switch inFlight, held := c.isLockedByOther(Policy{}.withIdentityOf(m)), c.awaitRestartLock(m); {
 	case !may || !listed || m.Learner:
 	case inFlight && c.Intent.Unclear != "":
-		return false, advise("it is not known whether another host is about to stop its etcd: %s", c.Intent.Unclear)
+		return false, advice.Of("it is not known whether another host is about to stop its etcd: %s", c.Intent.Unclear)
 	case inFlight && c.Intent.Purpose == ToStop:
-		return false, advise("host %q stops its etcd first: run elastic-etcd hold, which waits until that etcd is back", c.Intent.Name)
+		return false, advice.Of("host %q stops its etcd first: run `elastic-etcd hold`, "+
+			"which waits until that etcd is back", c.Intent.Name)
 	case inFlight && c.Intent.Purpose == ToDefragment:
-		return false, advise("host %q is defragmenting its member: run elastic-etcd hold, which waits until it has finished", c.Intent.Name)
+		return false, advice.Of("host %q is defragmenting its member: run `elastic-etcd hold`, "+
+			"which waits until it has finished", c.Intent.Name)
 	case inFlight && c.Intent.Purpose == ToCompare:
-		return false, advise("host %q is comparing the hashes of the members: run elastic-etcd hold, which waits until it has finished", c.Intent.Name)
+		return false, advice.Of("host %q is comparing the hashes of the members: run `elastic-etcd hold`, "+
+			"which waits until it has finished", c.Intent.Name)
 	case held != nil:
-		return false, advise("host %q stops its etcd first: %s", c.Hold.Name, held.advice())
+		return false, advice.Of("host %q stops its etcd first: %s", c.Hold.Name, held.Advice())
 	}
 
 	return may, why
 }
 
 // mayStop assumes that the list of members is correct.
-func (s Status) mayStop() (may bool, why advice) {
+func (s Status) mayStop() (may bool, why advice.Advice) {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
 	left := c.healthyCountWithout(m)
 	needed := quorum(s.Voters)
 	switch {
 	case !listed && !s.Identified:
-		return false, advise("it is not known which member belongs to this host (pass %s or %s, or --unit)", flagDataDir, flagPeerURLs)
+		return false, advice.Of("it is not known which member belongs to this host (pass %s or %s, or --unit)", flagDataDir, flagPeerURLs)
 	case !listed:
-		return true, advise("this host is not a member of cluster %s", c.ID)
+		return true, advice.Of("this host is not a member of cluster %s", c.ID)
 	case m.Learner:
-		return true, advise("this host's member %s is a learner and does not vote", describe(m))
+		return true, advice.Of("this host's member %s is a learner and does not vote", describe(m))
 	case c.network().needsForQuorum(m, s.Voters):
-		return false, advise("%s", c.network().whyNeededForQuorum(m))
+		return false, advice.Of("%s", c.network().whyNeededForQuorum(m))
 	}
 
-	text := advise("%d of %d voters would remain healthy, and the quorum is %d", max(left, 0), s.Voters, needed)
+	text := advice.Of("%d of %d voters would remain healthy, and the quorum is %d", max(left, 0), s.Voters, needed)
 	switch {
 	case left >= needed:
-		return true, advise("%s%s", text, c.network().warningWithout(m))
+		return true, advice.Of("%s%s", text, c.network().warningWithout(m))
 	case c.network().hasClosedLeader():
-		return false, advise("%s: only the leader knows who else is healthy, and new connections to it fail", text)
+		return false, advice.Of("%s: only the leader knows who else is healthy, and new connections to it fail", text)
 	case s.Healthy < s.Voters:
-		return false, advise("%s: start the other members first (elastic-etcd status shows which)", text)
+		return false, advice.Of("%s: start the other members first (elastic-etcd status shows which)", text)
 	}
 
-	return false, advise("%s: add a member first, or accept that the cluster has no quorum until this host is back", text)
+	return false, advice.Of("%s: add a member first, or accept that the cluster has no quorum until this host is back", text)
 }
 
 // Hosts get new addresses as they are replaced, while --hosts stays as it was. The members do not need the list,
@@ -406,13 +410,14 @@ func (o Observation) hostsHint() (Hint, bool) {
 }
 
 // withStaleHostsHint extends the hint of a host without data that finds no member.
-func (o Observation) withStaleHostsHint(hint string) string {
+func (o Observation) withStaleHostsHint(hint string) advice.Advice {
 	_, isHint := o.hostsHint()
 	hasHosts := isHint || o.Discovery.Source == SourceHosts
 	if !hasHosts || o.Disk.State == DiskData {
-		return hint
+		return advice.Text(hint)
 	}
-	return hint + "; if the hosts in --hosts have been replaced, that list is out of date: elastic-etcd status on a member prints the setup command for a new host"
+	return advice.Of("%s; if the hosts in --hosts have been replaced, that list is out of date: "+
+		"`elastic-etcd status` on a member prints the setup command for a new host", hint).On(advice.AnyMember)
 }
 
 // StaleHosts describes an outdated --hosts: fewer than a quorum of the members are in the list. The cluster may outlive

@@ -2,9 +2,9 @@ package joiner
 
 import (
 	"cmp"
-	"fmt"
 	"net/url"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -18,7 +18,12 @@ type Obstacle struct {
 	// Refused and Hangs distinguish two such failures: the connection was refused, or it was accepted and never
 	// answered.
 	Refused, Hangs bool
+
+	check advice.Packed
 }
+
+// Advice is Check with its command.
+func (o Obstacle) Advice() advice.Advice { return o.check.Within(o.Check) }
 
 // Obstacle explains a failed request. It returns false if the member did answer, or if no request was sent.
 func (f Failure) Obstacle(hasSecret bool) (Obstacle, bool) {
@@ -31,42 +36,49 @@ func (f Failure) Obstacle(hasSecret bool) (Obstacle, bool) {
 	name := format.ShellWord(u.Hostname())
 	isTLS := f.Denied == TLSFailed || f.Request.TLS
 	hasValidityError := f.Dated || f.Request.Dated
-	showCertificate := "openssl s_client -connect " + format.ShellWord(u.Host) + " </dev/null 2>/dev/null | openssl x509 -noout -issuer -dates -ext subjectAltName"
-	listeners := "ss -ltnp sport = :" + u.Port()
+	showCertificate := advice.Of("`openssl s_client -connect %s </dev/null 2>/dev/null | "+
+		"openssl x509 -noout -issuer -dates -ext subjectAltName`", u.Host)
+	listeners := advice.Of("`ss -ltnp sport = :%s`", u.Port()).On(advice.ThoseHosts)
+
+	var check advice.Advice
 	o := Obstacle{MayBeDown: true, Hangs: f.Hangs}
 	switch {
 	case isTLS && hasValidityError && hasSecret:
-		o = Obstacle{
-			Reason: "a certificate has expired or is not yet valid",
-			Check:  "compare the clocks (date -u), and then renew the certificates: on " + name + " and on this host, run: elastic-etcd maintain",
-		}
+		o = Obstacle{Reason: "a certificate has expired or is not yet valid"}
+		check = advice.Of("compare the clocks (date -u), and then renew the certificates: "+
+			"on %s and on this host, run: `elastic-etcd maintain`", name).On(advice.EachHost)
 	case isTLS && hasValidityError:
-		o = Obstacle{
-			Reason: "a certificate has expired or is not yet valid",
-			Check: "compare the clocks (date -u), and renew the certificate of this host or of " + name +
-				". To see the dates of that member's certificate, run: " + showCertificate,
-		}
+		o = Obstacle{Reason: "a certificate has expired or is not yet valid"}
+		check = advice.Of("compare the clocks (date -u), and renew the certificate of this host or of %s. "+
+			"To see the dates of that member's certificate, run: %s", name, showCertificate)
 	case isTLS:
-		o = Obstacle{Reason: "TLS fails", Check: "compare this host's CA and the address with the certificate of that member: " + showCertificate}
+		o = Obstacle{Reason: "TLS fails"}
+		check = advice.Of("compare this host's CA and the address with the certificate of that member: %s", showCertificate)
 	case f.Denied != "":
-		o = Obstacle{Reason: "it denies access", Check: "check the user and the password of this host: elastic-etcd check-config"}
+		o = Obstacle{Reason: "it denies access"}
+		check = advice.Of("check the user and the password of this host: `elastic-etcd check-config`")
 	case f.Request.Unresolved:
-		o = Obstacle{Reason: "its name does not resolve", Check: "correct DNS or /etc/hosts on this host, until this prints an address: getent hosts " + name}
+		o = Obstacle{Reason: "its name does not resolve"}
+		check = advice.Of("correct DNS or /etc/hosts on this host, until this prints an address: `getent hosts %s`",
+			u.Hostname())
 	case f.Request.Refused:
 		o.Reason = "the port refuses connections"
 		o.Refused = true
-		o.Check = "check the firewalls, and check on " + name + " whether etcd listens at that address: " + listeners
+		check = advice.Of("check the firewalls, and check on %s whether etcd listens at that address: %s", name, listeners)
 	case f.Unreached:
 		o.Reason = "no connection can be made"
-		o.Check = fmt.Sprintf("check that no firewall drops port %s, and that %s is up and reachable without a proxy: ping -c 3 %[2]s", u.Port(), name)
+		check = advice.Of("check that no firewall drops port %s, and that %s is up and reachable without a proxy: "+
+			"`ping -c 3 %s`", u.Port(), name, u.Hostname())
 	case f.Hangs:
 		o.Reason = "the port accepts connections and does not answer"
-		o.Check = "check on " + name + " whether etcd hangs or waits for a quorum: elastic-etcd status"
+		check = advice.Of("check on %s whether etcd hangs or waits for a quorum: `elastic-etcd status`", name).
+			On(advice.ThoseHosts)
 	default: // a proxy in front of a stopped etcd fails like this, too
 		o.Reason = "the answer is not that of etcd"
-		o.Check = "check on " + name + " whether a proxy or another program is using the port: " + listeners
+		check = advice.Of("check on %s whether a proxy or another program is using the port: %s", name, listeners)
 	}
 
+	o.Check, o.check = check.Pack()
 	o.Reason += " (" + cmp.Or(f.Request.Cause, f.Error) + ")"
 	return o, true
 }

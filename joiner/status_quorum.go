@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -34,29 +35,27 @@ func WhyNoStatus(p Policy, o Observation, s Status) (Plan, bool) {
 func (s searching) refineStartAdvice(why Plan, status Status) Plan {
 	start := why.hintToStart.start
 	otherwise := why.hintToStart.otherwise
-	if start == "" {
+	if start == nil {
 		return why
 	}
 
 	if lost := lostIfSoleSurvivor(s.o.Disk, status); lost != "" {
-		recovery := "if all other members are lost for good, run: elastic-etcd recover --lost=" + lost
+		recovery := advice.Of("if all other members are lost for good, run: `elastic-etcd recover --lost=%s`", lost).If(advice.HostsLost)
 		if why.Reason == ClusterNoQuorum { // the command replaces the general advice on a recovery
 			otherwise = recovery
 		} else {
-			otherwise += "; " + recovery
+			otherwise = advice.Of("%s; %s", otherwise, recovery)
 		}
 	}
 
 	switch obstacle, found := s.likeliestObstacle(status); {
 	case !found:
-		why.Hint = start + "; " + otherwise
+		return *why.WithHint(advice.Of("%s; %s", start, otherwise))
 	case obstacle.suggestsOutage():
-		why.Hint = obstacle.Check + "; " + otherwise
+		return *why.WithHint(advice.Of("%s; %s", obstacle.Advice(), otherwise))
 	default: // nothing suggests a recovery
-		why.Hint = obstacle.Check
+		return *why.WithHint(obstacle.Advice())
 	}
-
-	return why
 }
 
 // suggestsOutage reports whether the member may be gone. A host that refuses connections still exists.

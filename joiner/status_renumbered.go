@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -92,11 +93,10 @@ func (r *Renumbering) explain(why Plan) Plan {
 		return why
 	}
 
-	const hint = "for the commands that move the cluster, run on each host: elastic-etcd doctor"
+	hint := advice.Of("for the commands that move the cluster, run on each host: `elastic-etcd doctor`").On(advice.EachHost)
 	why.Text += "; " + r.Text()
 	if len(r.Answering) > 0 {
-		return *why.withHint(advise(hint))
+		return *why.WithHint(hint)
 	}
-	why.Hint = "if the other hosts have moved too, then " + hint + "; otherwise, " + why.Hint
-	return why
+	return *why.WithHint(advice.Of("if the other hosts have moved too, then %s; otherwise, %s", hint, why.Advice()))
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -33,8 +34,9 @@ func (o Observation) mayBeSlow(members []Member) bool {
 	return running >= quorum(len(voters)) && slices.ContainsFunc(voters, isSlow)
 }
 
-// SlowHint says what to do if Status.Slow is set.
-const SlowHint = "try again, and check on the members' hosts whether etcd is overloaded, paused, or cut off from its peers: elastic-etcd doctor"
+// slowHint says what to do if Status.Slow is set.
+var slowHint = advice.Of("try again, and check on the members' hosts whether etcd is overloaded, paused, " +
+	"or cut off from its peers: `elastic-etcd doctor`")
 
 // explainSlowness replaces the message that there is no quorum. The reason and the exit status stay.
 func (o Observation) explainSlowness(why Plan) Plan {
@@ -45,5 +47,5 @@ func (o Observation) explainSlowness(why Plan) Plan {
 	urls := mapped(filter.Keep(o.Failures, Failure.isSlow), func(f Failure) string { return f.URL })
 	const maxShown = 3
 	text := "the cluster has not answered in time, and may only be slow: etcd accepts connections at "
-	return *wait(why.Reason, text+strings.Join(urls[:min(len(urls), maxShown)], ", "), SlowHint)
+	return *wait(why.Reason, text+strings.Join(urls[:min(len(urls), maxShown)], ", "), slowHint)
 }

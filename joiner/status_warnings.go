@@ -41,8 +41,8 @@ func Warnings(p Policy, o Observation) []string {
 	}
 
 	for _, c := range o.Clusters {
-		if text := c.spaceWarning(); text != "" {
-			list = append(list, text)
+		if text := c.spaceWarning(); text != nil {
+			list = append(list, text.String())
 		}
 	}
 
@@ -130,7 +130,7 @@ func (w warner) otherTokenWarning() (text string, warn bool) {
 		text += fmt.Sprintf("; %s answers as cluster %s and lists this host, but this is not verified (pass --cacert), so etcd resumes", v.From, other)
 	}
 
-	return text + "; if this is the wrong disk, clients may reach two clusters: " + wrongDiskHint(w.p), true
+	return text + "; if this is the wrong disk, clients may reach two clusters: " + wrongDiskHint(w.p).String(), true
 }
 
 // otherURLsWarning warns if this host's etcd runs where the cluster lists it, but the settings have other peer URLs.

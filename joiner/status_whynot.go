@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -40,7 +41,7 @@ func whyNot(p Policy, o Observation) *Plan {
 
 	if o.Discovery.Missing && o.Contacts == 0 {
 		return wait(ClusterUnreachable, "no address of a member is known: "+o.Discovery.failureText(),
-			advise("check the URL of the token, or pass %s", flagEndpoints))
+			advice.Of("check the URL of the token, or pass %s", flagEndpoints))
 	}
 
 	return s.explainDenial(s.waitForOwnQuorum())
@@ -54,7 +55,7 @@ func (d Discovery) waitForDiscovery() *Plan {
 		return wait(DiscoveryDown, d.Name()+" cannot be used: "+d.Error, bucketHint)
 	}
 	return wait(DiscoveryDown, "no answer from the discovery service: "+d.Error,
-		advise("check the %s flags, the service itself, and any HTTP proxy (HTTP_PROXY, HTTPS_PROXY, NO_PROXY)", flagDiscovery))
+		advice.Of("check the %s flags, the service itself, and any HTTP proxy (HTTP_PROXY, HTTPS_PROXY, NO_PROXY)", flagDiscovery))
 }
 
 // seesStartedMember reports whether any view lists a member that has run. In that case a cluster exists, and this host
@@ -81,7 +82,7 @@ func waitForQuorum(o Observation) *Plan {
 	v, lives := o.startedView()
 	if !lives && o.Contacts == 0 {
 		return wait(ClusterUnreachable, "no address of a member is known"+o.failedSourcesRemark(),
-			advise("check why the sources of members return none, or pass %s", flagEndpoints))
+			advice.Of("check why the sources of members return none, or pass %s", flagEndpoints))
 	}
 
 	if !lives {
@@ -101,7 +102,8 @@ func waitForQuorum(o Observation) *Plan {
 
 	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s",
 		v.ClusterID, v.From, o.failureRemark()),
-		adviseStart("start its other members", "if most of them are lost for good, recover it on a host that has its data: elastic-etcd recover --help")).
+		adviseStart("start its other members", advice.Of("if most of them are lost for good, "+
+			"recover it on a host that has its data: `elastic-etcd recover --help`").If(advice.HostsLost))).
 		summarized(short)
 }
 
@@ -110,7 +112,7 @@ func waitForConfirmedQuorum(o Observation, v View) *Plan {
 	return wait(ClusterNoQuorum,
 		fmt.Sprintf("%s lists the members of cluster %s, but this host cannot get a quorum of them to confirm the list: "+
 			"nothing is changed without a quorum%s", v.From, v.ClusterID, o.failureRemark()),
-		advise("let this host reach the client URLs of the members (if they are not listed, pass %s), "+
+		advice.Of("let this host reach the client URLs of the members (if they are not listed, pass %s), "+
 			"or pass the CA of the cluster (%s)", flagClientPort, flagCACert))
 }
 
@@ -169,14 +171,15 @@ func ForeignData(p Policy, o Observation, c Cluster) Plan {
 	v, unformed := o.unformedView(o.Disk.ClusterID)
 	if !unformed {
 		return *refuse(DataForeign, fmt.Sprintf("the data directory belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, c.ID),
-			"if this host was set up with a wrong list of hosts, run elastic-etcd setup again with the right one; "+
-				"elastic-etcd plan shows what a start of etcd does with this data")
+			advice.Of("if this host was set up with a wrong list of hosts, "+
+				"run `elastic-etcd setup` again with the right one; "+
+				"elastic-etcd plan shows what a start of etcd does with this data"))
 	}
 	return *refuse(DataForeign,
 		fmt.Sprintf("cluster %s has a quorum, but the data directory belongs to another cluster, %s, which has not formed: "+
 			"this host tried to bootstrap it with the initial members %q", c.ID, v.ClusterID, shownPeerURLs(v.Members)),
-		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; "+
-			"without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.MoveAway("unformed")))
+		advice.Of("run `elastic-etcd setup` again with the same --hosts as on the others; without setup, "+
+			"correct the list, stop etcd, move the data away, and start etcd again: %s", p.moveAway("unformed")))
 }
 
 // waitForOwnQuorum is like waitForQuorum, but for a command that inspects this host's cluster. It ignores the members of
@@ -202,7 +205,7 @@ func (s searching) explainNewGroup(plan *Plan) *Plan {
 	case d.freeSlots() > 0:
 		return wait(ClusterUnreachable, fmt.Sprintf("according to %s, "+
 			"the cluster has not been bootstrapped: %d of %d initial members are registered", d.Name(), len(d.Entries), d.Size),
-			"launch the other initial members; "+newTokenHint)
+			advice.Of("launch the other initial members; %s", newTokenHint))
 	case len(d.Entries) == d.Size:
 		plan.Text += "; if the initial members were destroyed before their cluster formed, the group needs a new token"
 	}
@@ -210,8 +213,9 @@ func (s searching) explainNewGroup(plan *Plan) *Plan {
 	return plan
 }
 
-const newTokenHint = "if the registered hosts were destroyed, and no cluster has ever run with this token, " +
-	"replace all hosts with ones that have a new token: elastic-etcd discovery new"
+var newTokenHint = advice.Of("if the registered hosts were destroyed, " +
+	"and no cluster has ever run with this token, replace all hosts with ones that have a new token: " +
+	"`elastic-etcd discovery new`")
 
 // explainUnformed replaces the message "no member answers" if an initial member does answer and is waiting for the
 // others.
@@ -221,7 +225,8 @@ func (s searching) explainUnformed(plan *Plan) *Plan {
 	mayBeNewGroup := s.p.Group && s.o.Discovery.hasRegistrations() && !hasRun
 	if v, unformed := s.o.unformedView(id); unformed && mayBeNewGroup && plan.Reason == ClusterUnreachable {
 		return wait(ClusterUnreachable, unformedText(v),
-			"if the other initial members still exist, start them, and open their peer ports; "+newTokenHint)
+			advice.Of("if the other initial members still exist, start them, and open their peer ports; %s",
+				newTokenHint))
 	}
 
 	i := slices.IndexFunc(s.o.Views, func(v View) bool { return (Cluster{Members: v.Members}).lists(s.p.PeerURLs) })
@@ -232,7 +237,8 @@ func (s searching) explainUnformed(plan *Plan) *Plan {
 	text := unformedText(s.o.Views[i])
 	if s.o.Disk.State == DiskData {
 		return wait(ClusterUnreachable, text, adviseStart("start the other initial members with the same list (if they have never run, with --new), "+
-			"and open their peer ports", "if this list is wrong, run elastic-etcd setup again with the right one"))
+			"and open their peer ports", advice.Of("if this list is wrong, "+
+			"run `elastic-etcd setup` again with the right one")))
 	}
 
 	return wait(ClusterUnreachable, text+"; this host is one of them, but was started without --new",

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -540,7 +541,7 @@ func (o Observation) awaitAgreement() *Plan {
 	}
 	return wait(ListsDiffer,
 		fmt.Sprintf("%s and %s report different member lists of cluster %s, and no evidence shows which one is correct", d.One, d.Other, d.Cluster),
-		advise("find out which of the two is a member of your cluster, and stop the other one; "+
+		advice.Of("find out which of the two is a member of your cluster, and stop the other one; "+
 			"or pass the client URLs of the members (%s) or the CA of the cluster (%s)", flagEndpoints, flagCACert))
 }
 

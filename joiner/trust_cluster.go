@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -80,12 +81,13 @@ func (s searching) handleForeignCluster() *Plan {
 	if s.o.Discovery.Kind == KindBucket && s.o.Discovery.Origin() == 0 {
 		return wait(ClusterForeign, fmt.Sprintf("cluster %s answers at %s, but %s does not name a cluster, "+
 			"as after a loss of objects in the bucket: this host waits for the repair of the token",
-			c.ID, c.From, s.o.Discovery.Name()), "the members repair it within a minute, or at once with: elastic-etcd maintain")
+			c.ID, c.From, s.o.Discovery.Name()), advice.Of("the members repair it within a minute, "+
+			"or at once with: `elastic-etcd maintain`"))
 	}
 
 	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its initial members did not bootstrap: "+
 		"this host does not join it", s.o.Discovery.Name(), c.ID, c.From),
-		adviseStart("start the initial members", advise("or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), "+
+		adviseStart("start the initial members", advice.Of("or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), "+
 			"pass its members with %s, and %s", flagEndpoints, s.o.Discovery.howToDisableBootstrap("with a list also "))))
 }
 
@@ -160,9 +162,9 @@ func (o Observation) joinableClusters() []Cluster {
 func (s searching) refuseAmbiguousClusters() *Plan {
 	some := s.o.joinableClusters()
 	a, b := some[0], some[1]
-	hint := advise("pass %s of one cluster only, or use a separate discovery token for each cluster", flagEndpoints)
+	hint := advice.Of("pass %s of one cluster only, or use a separate discovery token for each cluster", flagEndpoints)
 	if _, hasHosts := s.o.hostsHint(); hasHosts {
-		hint = advise("name the hosts of one cluster only, in --hosts and in any other source of members")
+		hint = advice.Of("name the hosts of one cluster only, in --hosts and in any other source of members")
 	}
 	return refuse(ClustersAmbiguous,
 		fmt.Sprintf("two clusters answer: %s at %s and %s at %s", a.ID, a.From, b.ID, b.From), hint)

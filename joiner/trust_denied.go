@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // A cluster with auth enabled denies access in one of two ways. It may hide its members, as etcd 3.5 and later do
@@ -27,13 +29,15 @@ func (f Failure) plan(p Policy, text string) *Plan {
 	case f.Dated:
 		return wait(f.Denied, text, "renew the expired certificate, or correct the clock of this host or of the server")
 	case f.Rotates && p.Standby:
-		return wait(f.Denied, text, advise("write the new password to %s: the file is read again automatically", flagPasswordFile))
+		return wait(f.Denied, text, advice.Of("write the new password to %s: the file is read again automatically", flagPasswordFile))
 	case p.Group && f.Secret != "":
 		return refuse(f.Denied, text, missingSecretHint(f.Secret))
 	case p.HasSecret && f.Denied == TLSFailed && f.Secret == "":
-		return refuse(f.Denied, text, advise("if the cluster was adopted, run elastic-etcd setup again with --signing-secret-file in place of %s. "+
-			"Otherwise check that the addresses are those of this host's cluster, and that the members have the same secret; "+
-			"if they do not use the secret yet: %s", flagSecretFile, f.hint()))
+		return refuse(f.Denied, text, advice.Of("if the cluster was adopted, "+
+			"run `elastic-etcd setup` again with --signing-secret-file in place of %s. "+
+			"Otherwise check that the addresses are those of this host's cluster, "+
+			"and that the members have the same secret; if they do not use the secret yet: %s",
+			flagSecretFile, f.hint()))
 	}
 
 	return refuse(f.Denied, text, f.hint())
@@ -58,21 +62,22 @@ func (f Failure) text() string {
 	return fmt.Sprintf("%s presents a self-signed certificate, of the kind that etcd creates with --auto-tls: %s", f.URL, f.Error)
 }
 
-func (f Failure) hint() advice {
+func (f Failure) hint() advice.Advice {
 	if f.Secret != "" {
-		return advise("either that host, with the secret %s, or this host has the wrong secret: "+
-			"on the host with the wrong one, run elastic-etcd setup again with the right file, or correct %s, and then try again here; "+
-			"if that host belongs to another cluster, correct the addresses", f.Secret, flagSecretFile)
+		return advice.Of("either that host, with the secret %s, or this host has the wrong secret: "+
+			"on the host with the wrong one, run `elastic-etcd setup` again with the right file, or correct %s, "+
+			"and then try again here; if that host belongs to another cluster, correct the addresses",
+			f.Secret, flagSecretFile)
 	}
 
 	switch f.AutoTLS {
 	case "":
 		return deniedHint(f.Denied)
 	case "peer":
-		return advise("pass %s, as you do to etcd: answers from peer ports are then trusted no more than answers over plain http", flagPeerAutoTLS)
+		return advice.Of("pass %s, as you do to etcd: answers from peer ports are then trusted no more than answers over plain http", flagPeerAutoTLS)
 	}
 
-	return advise("there is no CA, so copy the file fixtures/client/cert.pem from the data directory of every member into one file, "+
+	return advice.Of("there is no CA, so copy the file fixtures/client/cert.pem from the data directory of every member into one file, "+
 		"and pass %s=FILE; add the certificate of each member that joins later, "+
 		"or give the members certificates signed by a CA (docs/reference/tls-and-auth.md)", flagCACert)
 }
@@ -86,7 +91,7 @@ func (s searching) explainDenial(plan *Plan) *Plan {
 	if f, found := find(s.o.Failures, func(f Failure) bool { return f.Secret != "" }); found && s.p.Group {
 		// The addresses of a group are reused, so the server may belong to another cluster, and the host keeps waiting.
 		// But it is more likely a member, and then the advice to restore or recover the cluster would do harm.
-		plan = plan.withHint(advise("if %s is a member, %s; "+
+		plan = plan.WithHint(advice.Of("if %s is a member, %s; "+
 			"if it belongs to another cluster, check why no member answers (docs/group.md)", f.URL, missingSecretHint(f.Secret)))
 	}
 	return cmp.Or(s.o.explainHiddenMembers(s.p), plan)
@@ -168,7 +173,7 @@ func (f Failure) isSameKind(kind Failure) bool {
 // access, and a hint. Failures that can disappear by themselves are not reported.
 func (o Observation) AccessDenied() (f Failure, hint string, found bool) {
 	f, found = o.accessDenial()
-	return f, f.hint().text, found && !f.Dated
+	return f, f.hint().String(), found && !f.Dated
 }
 
 // isOurAddress reports whether a failed address belongs to this host's cluster. A registration outlives its host and
@@ -200,15 +205,16 @@ func (o Observation) answeredWithoutQuorum() bool {
 	})
 }
 
-func deniedHint(r Reason) advice {
+func deniedHint(r Reason) advice.Advice {
 	switch r {
 	case AuthRequired:
-		return advise("pass a user with the role root: %s=NAME and %s=FILE (or ELASTIC_ETCD_PASSWORD), "+
+		return advice.Of("pass a user with the role root: %s=NAME and %s=FILE (or ELASTIC_ETCD_PASSWORD), "+
 			"or a certificate with that common name (%s, %s)", flagUser, flagPasswordFile, flagCert, flagKey)
 	case AuthFailed:
-		return advise("check %s, its password and its role root: etcdctl user get NAME, etcdctl user grant-role NAME root", flagUser)
+		return advice.Of("check %s, its password and its role root: `etcdctl user get NAME`, "+
+			"etcdctl user grant-role NAME root", flagUser)
 	}
-	return advise("check %s, %s and %s for client URLs, %s, %s and %s for peer URLs, and the clock of this host",
+	return advice.Of("check %s, %s and %s for client URLs, %s, %s and %s for peer URLs, and the clock of this host",
 		flagCACert, flagCert, flagKey, flagPeerTrustedCAFile, flagPeerCertFile, flagPeerKeyFile)
 }
 

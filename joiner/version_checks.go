@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -94,7 +95,7 @@ func (e ownEtcd) refuseCrashingMembers(cluster ID, members []Member) *Plan {
 func (e ownEtcd) refuseTooNew(what string) *Plan {
 	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: "+
 		"an etcd that is more than one minor version newer would crash its members", e.version, what),
-		advise("nothing was changed: install the previous etcd version or the next minor version, "+
+		advice.Of("nothing was changed: install the previous etcd version or the next minor version, "+
 			"and upgrade all members one minor version at a time (if another etcd binary is used than was checked, pass %s or %s)",
 			flagEtcdBinary, flagEtcdVersion))
 }
@@ -108,14 +109,14 @@ func (a admission) checkVersion() *Plan {
 		return wait(VersionUnknown, "this host's etcd is missing: its version was known earlier in this run", "finish the installation of etcd")
 	case !mine.Known() && a.o.EtcdLate != "":
 		return wait(VersionUnknown, "this host's etcd does not report its version: "+a.o.EtcdLate,
-			advise("check why this machine is slow, or pass %s=X.Y.Z", flagEtcdVersion))
+			advice.Of("check why this machine is slow, or pass %s=X.Y.Z", flagEtcdVersion))
 	case !mine.Known():
 		return refuse(VersionUnknown, "the version of this host's etcd is unknown, and a wrong version can destroy the cluster",
-			advise("pass %s=PATH or %s=X.Y.Z (to skip the check at your own risk: %s=any)", flagEtcdBinary, flagEtcdVersion, flagEtcdVersion))
+			advice.Of("pass %s=PATH or %s=X.Y.Z (to skip the check at your own risk: %s=any)", flagEtcdBinary, flagEtcdVersion, flagEtcdVersion))
 	case a.c.Downgrading:
 		return wait(VersionDowngrade, fmt.Sprintf("cluster %s has version %s, and its downgrade is in progress: "+
 			"no host can join until that is finished", a.c.ID, theirs),
-			"finish the downgrade, or cancel it: etcdctl downgrade cancel")
+			advice.Of("finish the downgrade, or cancel it: `etcdctl downgrade cancel`"))
 	case theirs.Known() && mine.mayJoin(theirs), theirs == undecidedVersion && a.c.fitsServers(mine):
 		return a.o.etcd().refuseMembersReturn(a.c)
 	case !theirs.Known(), theirs == undecidedVersion && a.c.everyServer(mine.mayJoin):
@@ -194,7 +195,7 @@ func (c Cluster) checkLearnerUpdate(m Member) *Plan {
 	return refuse(EtcdDefect, fmt.Sprintf("learner %s of cluster %s is listed at %q, but this host, which has its data, "+
 		"has another address; its peer URLs are not updated, because etcd %s of member %s has a defect: %s (%s)",
 		describe(m), c.ID, m.PeerURLs, by.release(), describe(by), d.Effect, d.Reference()),
-		fmt.Sprintf("remove the learner, and this host joins as a new member: etcdctl member remove %s", m.ID))
+		advice.Of("remove the learner, and this host joins as a new member: `etcdctl member remove %s`", m.ID))
 }
 
 // These rules decide whose report of a version can keep a host with data from starting. The host's etcd may crash an

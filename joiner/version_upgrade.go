@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -85,7 +86,7 @@ func (u upgrading) checkOneMinorVersion() *Plan {
 		return u.c.refuseOlderEtcd(to)
 	case u.c.Downgrading:
 		return wait(VersionDowngrade, fmt.Sprintf("a downgrade of cluster %s to %s is in progress", u.c.ID, of),
-			"finish the downgrade, or cancel it: etcdctl downgrade cancel")
+			advice.Of("finish the downgrade, or cancel it: `etcdctl downgrade cancel`"))
 	case to == of.Next():
 		return nil
 	case u.c.everyServer(func(v Version) bool { return v != of && to.mayJoin(v) }):
@@ -103,8 +104,9 @@ func (u upgrading) checkOneMinorVersion() *Plan {
 func (c Cluster) refuseUnpreparedDowngrade(older Version) *Plan {
 	return refuse(VersionDowngrade, fmt.Sprintf("this host's etcd has version %s, but the downgrade of cluster %s from %s is not prepared: "+
 		"starting this etcd would prevent the preparation", older, c.ID, c.Version),
-		fmt.Sprintf("install etcd %[1]s again, start it, and wait until the following command reports that etcd %[2]s may run: "+
-			"elastic-etcd upgrade-check --to=%[2]s.PATCH", c.Version, older))
+		advice.Of("install etcd %s again, start it, "+
+			"and wait until the following command reports that etcd %s may run: "+
+			"`elastic-etcd upgrade-check --to=%s.PATCH`", c.Version, older, older))
 }
 
 var firstDowngradable = Version{3, 6}
@@ -122,8 +124,8 @@ func (c Cluster) refuseOlderEtcd(to Version) *Plan {
 	case c.Downgrading:
 		return wait(VersionDowngrade, text+" until its downgrade is prepared", "keep all members running, and wait a few seconds")
 	}
-	return refuse(VersionSkew, text, fmt.Sprintf("save a snapshot (elastic-etcd snapshot save), "+
-		"then run: etcdctl downgrade validate %[1]s && etcdctl downgrade enable %[1]s", to))
+	return refuse(VersionSkew, text, advice.Of("save a snapshot (elastic-etcd snapshot save), then run: "+
+		"`etcdctl downgrade validate %s && etcdctl downgrade enable %s`", to, to))
 }
 
 // awaitOwnVersion waits until this host's etcd has reported its release and the version of its data, unless it is
@@ -184,7 +186,7 @@ func (u upgrading) awaitOthersHealthy() *Plan {
 	for _, m := range u.c.Members {
 		if m.ID != u.s.Self && !u.s.Takes(m) {
 			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not healthy, and an upgrade requires all other members to be healthy", describe(m)),
-				"start it, or remove it if it is dead: elastic-etcd evict "+m.ID.String())
+				advice.Of("start it, or remove it if it is dead: `elastic-etcd evict %s`", m.ID))
 		}
 	}
 	return nil
@@ -240,16 +242,17 @@ func (u upgrading) allowUpgrade(why string, hold bool) *Plan {
 		text += "; warning: " + warning
 	}
 
-	hint := fmt.Sprintf("install etcd %s, and run systemctl restart %s", to, u.p.unitName())
+	hint := advice.Of("install etcd %s, and run `systemctl restart %s`", to, u.p.unitName())
 	if hold {
-		hint = fmt.Sprintf("download etcd %s, run elastic-etcd hold, install the new etcd, and run systemctl restart %s", to, u.p.unitName())
+		hint = advice.Of("download etcd %s, run `elastic-etcd hold`, install the new etcd, "+
+			"and run `systemctl restart %s`", to, u.p.unitName())
 	}
 
 	if !u.hasBegun() {
-		hint = "save a snapshot (elastic-etcd snapshot save); then " + hint
+		hint = advice.Of("save a snapshot (elastic-etcd snapshot save); then %s", hint)
 	}
 
-	return &Plan{Step: StepDone, Reason: UpgradeReady, Exit: ExitDone, Cluster: u.c.ID, Text: text, Hint: hint}
+	return Plan{Step: StepDone, Reason: UpgradeReady, Exit: ExitDone, Cluster: u.c.ID, Text: text}.WithHint(hint)
 }
 
 // hasBegun reports whether a member runs the new minor version already.
@@ -307,9 +310,10 @@ type upgradeCondition struct {
 
 var upgradeConditions = []upgradeCondition{
 	{to: Version{3, 5}, text: "etcd does not support this rolling upgrade while auth is on: " +
-		"until all members run 3.5, do not add users or change passwords with etcdctl (password-emptied, etcd#11943), " +
-		"and do not run etcdctl auth status, which crashes older 3.4 releases; meanwhile, " +
-		"a client with a password and several endpoints can stall for seconds, because 3.4 and 3.5 reject each other's auth tokens"},
+		"until all members run 3.5, do not add users or change passwords with etcdctl (password-emptied, " +
+		"etcd#11943), and do not run etcdctl auth status, which crashes older 3.4 releases; meanwhile, " +
+		"a client with a password and several endpoints can stall for seconds, " +
+		"because 3.4 and 3.5 reject each other's auth tokens"},
 	{to: Version{3, 6}, minPatch: 32},
 	{to: Version{3, 7}, minPatch: 11},
 }
@@ -397,7 +401,7 @@ func (u imageUpgrade) waitForNewerImage(because string, needed Version) *Plan {
 		fmt.Sprintf("launch hosts from an image that has etcd %s; a downgrade requires logging in to the members (docs/restart.md)", needed))
 }
 
-func waitForImage(text, hint string) *Plan {
+func waitForImage[H hintText](text string, hint H) *Plan {
 	plan := wait(VersionSkew, text, hint)
 	plan.expectedWait = longWait
 	return plan
@@ -425,12 +429,12 @@ func (u imageUpgrade) upgradeObstacle() *Plan {
 
 	old := u.membersNotUpgraded()
 	if u.c.UpgradeObstacle != "" {
-		return u.waitForUpgradeCondition(u.c.UpgradeObstacle, "fix the problem described above")
+		return u.waitForUpgradeCondition(u.c.UpgradeObstacle, advice.Of("fix the problem described above"))
 	}
 
 	if v2 := u.c.V2; v2.At != "" && u.c.Version.Next() == firstWithoutV2 {
 		return u.waitForUpgradeCondition(v2.At+" serves the v2 API, and a single write through that API would crash the new etcd",
-			"move the clients to the v3 API, and remove --enable-v2 from all members (docs/restart.md)")
+			advice.Of("move the clients to the v3 API, and remove --enable-v2 from all members (docs/restart.md)"))
 	}
 
 	for _, m := range old {
@@ -455,26 +459,29 @@ func (u imageUpgrade) memberObstacle(m Member) *Plan {
 	case verdictOn(u.p, u.c, m) == undecided:
 		return nil
 	case !m.release().Known():
-		return u.waitForUpgradeCondition(who+" does not report its version to this host", "let this host reach the client URL of that member")
+		return u.waitForUpgradeCondition(who+" does not report its version to this host",
+			advice.Of("let this host reach the client URL of that member"))
 	case m.release().Patch < least.Patch:
 		return u.waitForUpgradeCondition(fmt.Sprintf("%s runs etcd %s, and all members need %s or later first", who, m.release(), least),
-			fmt.Sprintf("replace all hosts with an image that has the latest etcd %s first", u.c.Version))
+			advice.Of("replace all hosts with an image that has the latest etcd %s first", u.c.Version))
 	case !to.NeedsReadiness(), m.Readiness == Ready:
 		return nil
 	case m.Readiness == HasV2Data:
 		return u.waitForUpgradeCondition(who+" has data of the v2 API, on which the new etcd would crash",
-			fmt.Sprintf("to see how to remove it, run on that host: elastic-etcd upgrade-check --to=%s.0", to))
+			advice.Of("to see how to remove it, run on that host: `elastic-etcd upgrade-check --to=%s.0`", to).On(advice.ThoseHosts))
 	case m.Readiness == HasOldEntries:
 		return u.waitForUpgradeCondition(who+" has entries of an older etcd after its last raft snapshot, on which the new etcd would crash",
-			"its host tries every hour to make etcd save a raft snapshot; to see why that fails, run there: journalctl -u elastic-etcd-maintain.service")
+			advice.Of("its host tries every hour to make etcd save a raft snapshot; to see why that fails, "+
+				"run there: `journalctl -u elastic-etcd-maintain.service`").On(advice.ThoseHosts))
 	}
 
 	return u.waitForUpgradeCondition("the host of "+who+" has not published whether its data is ready",
-		"wait a minute; if the problem persists, check that the host was set up with --group and the same secret, "+
-			"that its clock is right, and that elastic-etcd-maintain.timer runs there")
+		advice.Of("wait a minute; if the problem persists, "+
+			"check that the host was set up with --group and the same secret, that its clock is right, "+
+			"and that elastic-etcd-maintain.timer runs there"))
 }
 
-func (u imageUpgrade) waitForUpgradeCondition(why, hint string) *Plan {
+func (u imageUpgrade) waitForUpgradeCondition(why string, hint advice.Advice) *Plan {
 	return waitForImage(fmt.Sprintf("cluster %s cannot be upgraded from etcd %s to %s yet: %s", u.c.ID, u.c.Version, u.c.Version.Next(), why), hint)
 }
 

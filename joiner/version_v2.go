@@ -3,6 +3,8 @@ package joiner
 import (
 	"cmp"
 	"fmt"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // V2Data describes what clients of the v2 API, such as flannel or Patroni with the section "etcd", have stored in a
@@ -99,8 +101,9 @@ func (r resuming) checkOldEntries() *Plan {
 	case !crashes:
 		return nil
 	case r.o.clusterToRunIn().Version.CrashesOnOldEntries():
-		return refuse(VersionSkew, text, "an older etcd cannot run in this cluster, "+
-			"so install etcd 3.7.4 or a later patch release, or archive this data and get a copy from the other members: elastic-etcd repair --yes")
+		return refuse(VersionSkew, text, advice.Of("an older etcd cannot run in this cluster, "+
+			"so install etcd 3.7.4 or a later patch release, "+
+			"or archive this data and get a copy from the other members: `elastic-etcd repair --yes`"))
 	}
 	return refuse(VersionSkew, text, "nothing is lost: install etcd 3.7.4 or a later patch release, "+
 		"or go back to the etcd that this host ran before, and use elastic-etcd upgrade; "+

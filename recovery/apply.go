@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -81,18 +82,19 @@ func (p Plan) Next(h Host, confirmed string) (Step, error) {
 	case h.Member == 0 && h.Archived:
 		return Done, nil
 	case h.Member == 0:
-		refused = refusef(NoData, "if the data is in another directory, add --data-dir=DIR. "+
-			"A fresh host needs no plan: start its etcd, and it joins",
+		refused = refusef(NoData, advice.Of("if the data is in another directory, add --data-dir=DIR. "+
+			"A fresh host needs no plan: start its etcd, and it joins"),
 			"this host has no data of an etcd member")
 	case h.Cluster != p.Cluster:
-		refused = refusef(WrongHost, "pass the plan for this cluster, or run this on "+p.Chosen.hostName(),
+		refused = refusef(WrongHost, advice.Of("pass the plan for this cluster, or run this on %s",
+			p.Chosen.hostName()),
 			"the data of this host belongs to cluster %s, but the plan is for cluster %s", h.Cluster, p.Cluster)
 	case h.Member == p.Chosen.Member:
 		step, refused = p.nextOnChosenHost(h)
 	case barred:
 		step, refused = p.nextOnExcludedHost(h)
 	default:
-		refused = refusef(WrongHost, "run this on "+p.Chosen.hostName(), "the data of this host belongs to member %s, which the plan does not list", h.Member)
+		refused = refusef(WrongHost, advice.Of("run this on %s", p.Chosen.hostName()), "the data of this host belongs to member %s, which the plan does not list", h.Member)
 	}
 
 	needsConfirmation := step == Prepare || step == Archive
@@ -151,10 +153,10 @@ func (p Plan) AsksCluster(h Host) bool {
 func (p Plan) validate() *Refusal {
 	switch {
 	case p.Format != Format:
-		return refusef(UnknownFormat, "use the same version of elastic-etcd for all recover commands",
+		return refusef(UnknownFormat, advice.Of("use the same version of elastic-etcd for all recover commands"),
 			"the plan has format %d, but this elastic-etcd reads format %d", p.Format, Format)
 	case !p.Intact():
-		return refusef(FileDamaged, "copy the file again, or run elastic-etcd recover plan again",
+		return refusef(FileDamaged, advice.Of("copy the file again, or run `elastic-etcd recover plan` again"),
 			"the plan was changed or damaged after elastic-etcd recover plan wrote it")
 	}
 	return nil
@@ -165,7 +167,7 @@ func (p Plan) refuseUnconfirmed(entered string) *Refusal {
 	if entered != "" {
 		text = fmt.Sprintf("%q is not the ID of this plan", entered)
 	}
-	return refusef(NotConfirmed, "if the plan is right, run the same command with --confirm "+p.ID, "%s", text)
+	return refusef(NotConfirmed, advice.Of("if the plan is right, run the same command with --confirm %s", p.ID), "%s", text)
 }
 
 // nextOnChosenHost returns the next step on the host that the cluster is rebuilt from. Once the plan is recorded in its
@@ -173,15 +175,15 @@ func (p Plan) refuseUnconfirmed(entered string) *Refusal {
 func (p Plan) nextOnChosenHost(h Host) (Step, *Refusal) {
 	switch {
 	case h.Begun != "" && h.Begun != p.ID:
-		return "", refusef(OtherPlan, "continue with that plan: "+
-			"elastic-etcd recover apply recovery-"+h.Begun+".json; or, if it has not finished, abandon it: "+
-			"stop etcd, move the directory member away, and rename the newest copy member.before-recovery-TIME to member; "+
-			"if the WAL is in a separate directory, do the same there",
+		return "", refusef(OtherPlan, advice.Of("continue with that plan: "+
+			"`elastic-etcd recover apply recovery-%s.json`; or, if it has not finished, abandon it: stop etcd, "+
+			"move the directory member away, and rename the newest copy member.before-recovery-TIME to member; "+
+			"if the WAL is in a separate directory, do the same there", h.Begun),
 			"plan %s is in progress on this host", h.Begun)
 	case h.Open && p.excludesAny(h.Quorum): // otherwise a later start of etcd would apply the plan
 		return GiveUp, nil
 	case h.Open && h.Running:
-		return "", refusef(EtcdRuns, fmt.Sprintf("stop it%s; then run this again. On a host without the unit, "+
+		return "", refusef(EtcdRuns, advice.Of("stop it%s; then run this again. On a host without the unit, "+
 			"start etcd with the flags that elastic-etcd -o flags prints", p.Chosen.systemctl(": ", "stop")),
 			"an etcd runs on the data of this host with the old member list: it was started without elastic-etcd, so the plan was not applied")
 	case h.Elsewhere != "" && h.Begun != "":
@@ -202,8 +204,9 @@ func (p Plan) nextOnChosenHost(h Host) (Step, *Refusal) {
 // refuseOldMemberRunning refuses to begin while an old member is running. That member may have acknowledged writes
 // that this host lacks, and the two together may form a quorum.
 func (p Plan) refuseOldMemberRunning(h Host) *Refusal {
-	return refusef(MemberAnswers, "if more than half of the members can run, start etcd here, and nothing is lost. "+
-		"Otherwise stop etcd on that host, run elastic-etcd recover collect there, and make a new plan that includes its file",
+	return refusef(MemberAnswers, advice.Of("if more than half of the members can run, start etcd here, "+
+		"and nothing is lost. Otherwise stop etcd on that host, run `elastic-etcd recover collect` there, "+
+		"and make a new plan that includes its file").On(advice.ThoseHosts),
 		"an old member runs at %s: its data may be newer, so nothing was changed", h.Elsewhere)
 }
 
@@ -211,9 +214,9 @@ func (p Plan) refuseOldMemberRunning(h Host) *Refusal {
 // starts serving before it probes the others. So if two recoveries run simultaneously, at least one of them detects
 // the other.
 func (p Plan) refuseServedTwice(h Host) *Refusal {
-	return refusef(ServedTwice, fmt.Sprintf("decide which host keeps the cluster, and stop etcd on the other one%s; "+
-		"then run this command again on the host that keeps it, and on the other host run: elastic-etcd repair --yes",
-		p.Chosen.systemctl(": ", "stop")),
+	return refusef(ServedTwice, advice.Of("decide which host keeps the cluster, and stop etcd on the other one%s; "+
+		"then run this command again on the host that keeps it, and on the other host run: "+
+		"`elastic-etcd repair --yes`", p.Chosen.systemctl(": ", "stop")).On(advice.ThoseHosts),
 		"a server at %s serves cluster %s too, probably because it was recovered there at the same time: "+
 			"this host accepts no writes until one of the two is stopped", h.Elsewhere, p.Cluster)
 }
@@ -225,7 +228,7 @@ func (p Plan) nextWithQuorum(h Host) (Step, *Refusal) {
 	recoveringHere := h.Begun != "" && slices.Contains(h.Quorum, h.Member)
 	switch {
 	case h.Mark != "" && h.Mark != p.ID && !recoveringHere:
-		return "", refusef(OtherPlan, "run elastic-etcd status", "cluster %s was already recovered by plan %s", p.Cluster, h.Mark)
+		return "", refusef(OtherPlan, advice.Of("run `elastic-etcd status`"), "cluster %s was already recovered by plan %s", p.Cluster, h.Mark)
 	case hasOldMember || !slices.Contains(h.Quorum, h.Member):
 		return "", p.refuseNotNeeded()
 	case h.Mark == p.ID && h.Begun == "":
@@ -242,7 +245,8 @@ func (p Plan) excludesAny(members []joiner.ID) bool {
 }
 
 func (p Plan) refuseNotNeeded() *Refusal {
-	return refusef(QuorumAnswers, "run elastic-etcd status, and start etcd on all hosts that have their data",
+	return refusef(QuorumAnswers, advice.Of("run `elastic-etcd status`, "+
+		"and start etcd on all hosts that have their data"),
 		"cluster %s has a quorum: no recovery is needed", p.Cluster)
 }
 
@@ -255,8 +259,9 @@ func (p Plan) nextOnExcludedHost(h Host) (Step, *Refusal) {
 
 	i := slices.IndexFunc(p.Survivors, func(s Survivor) bool { return s.Member == h.Member })
 	if i < 0 && h.Mark != p.ID {
-		return "", refusef(NotInPlan, "its data may be the newest: run elastic-etcd recover collect here, "+
-			"then recover plan again with this file too; if the plan was applied already, run elastic-etcd repair --yes",
+		return "", refusef(NotInPlan, advice.Of("its data may be the newest: "+
+			"run `elastic-etcd recover collect` here, then recover plan again with this file too; "+
+			"if the plan was applied already, run `elastic-etcd repair --yes`"),
 			"the plan says that the data of member %s is lost, but this host has it", h.Member)
 	}
 
@@ -271,9 +276,10 @@ func (p Plan) nextOnExcludedHost(h Host) (Step, *Refusal) {
 func checkUnchanged(h Host, then Survivor) *Refusal {
 	switch {
 	case h.Running:
-		return refusef(EtcdRuns, "stop it, and run this again"+then.systemctl(": ", "stop"), "an etcd runs on the data of this host")
+		return refusef(EtcdRuns, advice.Of("stop it, and run this again%s", then.systemctl(": ", "stop")), "an etcd runs on the data of this host")
 	case !then.SameData(h.Data):
-		return refusef(DataChanged, "stop etcd on all hosts, then run elastic-etcd recover collect and recover plan again",
+		return refusef(DataChanged, advice.Of("stop etcd on all hosts, "+
+			"then run `elastic-etcd recover collect` and recover plan again").On(advice.EachHost),
 			"the data of this host has changed since the plan was made: its log ended with %s, and now ends with %s",
 			then.lastEntry(), h.Data.lastEntry())
 	}

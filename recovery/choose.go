@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -97,6 +98,6 @@ func (g input) hasFile(id joiner.ID) bool {
 	return slices.ContainsFunc(g.survivors, func(s Survivor) bool { return s.Member == id })
 }
 
-func refusef(reason Reason, hint string, format string, args ...any) *Refusal {
-	return &Refusal{Reason: reason, Text: fmt.Sprintf(format, args...), Hint: hint}
+func refusef(reason Reason, hint advice.Advice, format string, args ...any) *Refusal {
+	return Refusal{Reason: reason, Text: fmt.Sprintf(format, args...)}.WithHint(hint)
 }

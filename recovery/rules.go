@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -16,19 +17,20 @@ var rules = []func(input) *Refusal{
 	needNoQuorum, needKnownNames, needEveryMember, needElection, needVoter,
 }
 
-const collectAgainHint = "run on that host again, with etcd stopped: elastic-etcd recover collect"
+var collectAgainHint = advice.Of("run on that host again, with etcd stopped: `elastic-etcd recover collect`").On(advice.ThoseHosts)
 
 func needFiles(g input) *Refusal {
 	if len(g.survivors) > 0 {
 		return nil
 	}
-	return refusef(NoSurvivors, "run on each host whose disk can be read, with etcd stopped: elastic-etcd recover collect", "no survivor file was given")
+	return refusef(NoSurvivors, advice.Of("run on each host whose disk can be read, with etcd stopped: "+
+		"`elastic-etcd recover collect`").On(advice.EachHost), "no survivor file was given")
 }
 
 func needFormat(g input) *Refusal {
 	for _, s := range g.survivors {
 		if s.Format != Format {
-			return refusef(UnknownFormat, "use the same version of elastic-etcd on all hosts",
+			return refusef(UnknownFormat, advice.Of("use the same version of elastic-etcd on all hosts"),
 				"the file from %s has format %d, and this elastic-etcd reads format %d", s.hostName(), s.Format, Format)
 		}
 	}
@@ -48,7 +50,7 @@ func needOneCluster(g input) *Refusal {
 	first := g.survivors[0]
 	for _, s := range g.survivors {
 		if s.Cluster != first.Cluster {
-			return refusef(SeveralClusters, "pass only the files from one cluster",
+			return refusef(SeveralClusters, advice.Of("pass only the files from one cluster"),
 				"the files come from several clusters: %s has data of cluster %s, and %s has data of cluster %s",
 				first.nameWithHost(), first.Cluster, s.nameWithHost(), s.Cluster)
 		}
@@ -76,10 +78,10 @@ func refuseSameMember(newer, older Survivor) *Refusal {
 		if older.Taken.After(newer.Taken) {
 			later = older
 		}
-		return refusef(SameMember, fmt.Sprintf("pass only the later file, which was collected at %s", formatTime(later.Taken)),
+		return refusef(SameMember, advice.Of("pass only the later file, which was collected at %s", formatTime(later.Taken)),
 			"two files describe member %s on %s", newer.displayName(), newer.hostName())
 	}
-	return refusef(SameMember, fmt.Sprintf("pass only the file from %s, whose data is newer, and keep etcd stopped on %s", newer.hostName(), older.hostName()),
+	return refusef(SameMember, advice.Of("pass only the file from %s, whose data is newer, and keep etcd stopped on %s", newer.hostName(), older.hostName()),
 		"%s and %s both have the data of member %s: one is a copy of the other", newer.hostName(), older.hostName(), newer.displayName())
 }
 
@@ -90,7 +92,7 @@ func needOneHistory(g input) *Refusal {
 	newest := g.survivors[0]
 	for _, s := range g.survivors {
 		if s.Commit > newest.LastIndex {
-			return refusef(TwoHistories, fmt.Sprintf("find out which of the two served last; "+
+			return refusef(TwoHistories, advice.Of("find out which of the two served last; "+
 				"then leave out the other file, and name its member with --lost=%s or --lost=%s",
 				g.valueForLostFlag(newest.member()), g.valueForLostFlag(s.member())),
 				"%s and %s have conflicting histories: %s knows that entry %d was committed, "+
@@ -109,13 +111,13 @@ func needMember(g input) *Refusal {
 
 	for _, s := range g.survivors {
 		if s.isUsable() {
-			return refusef(MemberRemoved, fmt.Sprintf("leave out its file, and add --lost=%s: %s then has the newest data",
+			return refusef(MemberRemoved, advice.Of("leave out its file, and add --lost=%s: %s then has the newest data",
 				g.valueForLostFlag(newest.member()), s.displayName()),
 				"the newest data belongs to %s, which was removed from the cluster, so etcd will not start on it", newest.displayName())
 		}
 	}
 
-	return refusef(MemberRemoved, "look for the disk of another member; without one, restore a snapshot",
+	return refusef(MemberRemoved, advice.Of("look for the disk of another member; without one, restore a snapshot"),
 		"only outdated data is left: %s had already been removed when the cluster was lost", joinWithAnd(mapToStrings(g.survivors, Survivor.displayName)))
 }
 
@@ -131,7 +133,8 @@ func needNoQuorum(g input) *Refusal {
 		}
 		present = g.survivingMembers(all)
 	}
-	return refusef(QuorumSurvives, "start etcd on "+joinWithAnd(mapToStrings(g.survivorsOf(present), Survivor.startHint)),
+	return refusef(QuorumSurvives, advice.Of("start etcd on %s",
+		joinWithAnd(mapToStrings(g.survivorsOf(present), Survivor.startHint))),
 		"%d of %d voters survive (%s): that is a quorum, so no recovery is needed, and nothing is lost", len(present), len(all), names(present))
 }
 
@@ -153,14 +156,14 @@ func needKnownNames(g input) *Refusal {
 		found := filter.Keep(g.listedMembers(), func(m Member) bool { return m.hasNameOrID(name) })
 		switch {
 		case len(found) == 0:
-			return refusef(UnknownMember, "the members are "+names(g.listedMembers()), "--lost names %q, and there is no such member", name)
+			return refusef(UnknownMember, advice.Of("the members are %s", names(g.listedMembers())), "--lost names %q, and there is no such member", name)
 		case len(found) > 1:
 			ids := joinWithAnd(mapToStrings(found, func(m Member) string { return m.ID.String() }))
-			return refusef(UnknownMember, "use one of the IDs "+ids, "--lost names %q, and several members have that name", name)
+			return refusef(UnknownMember, advice.Of("use one of the IDs %s", ids), "--lost names %q, and several members have that name", name)
 		case g.hasFile(found[0].ID) && g.isSole:
-			return refusef(NotLost, "name only the other members", "--lost names %q, which is the member of this host", g.survivors[0].Name)
+			return refusef(NotLost, advice.Of("name only the other members"), "--lost names %q, which is the member of this host", g.survivors[0].Name)
 		case g.hasFile(found[0].ID):
-			return refusef(NotLost, fmt.Sprintf("leave out --lost=%s; or leave out its file, if its data must not be used", g.valueForLostFlag(found[0])),
+			return refusef(NotLost, advice.Of("leave out --lost=%s; or leave out its file, if its data must not be used", g.valueForLostFlag(found[0])),
 				"--lost names %s, but a survivor file was given for it", found[0].displayName())
 		}
 	}
@@ -201,8 +204,9 @@ func needEveryMember(g input) *Refusal {
 		lack = "--lost does not name"
 	}
 
-	return refusef(MemberMissing, fmt.Sprintf("if a disk can be read, run there: elastic-etcd recover collect. If all are permanently lost, add --lost=%s",
-		strings.Join(slices.Concat(g.Lost, mapToStrings(missing, g.valueForLostFlag)), ",")),
+	return refusef(MemberMissing, advice.Of("if a disk can be read, run there: `elastic-etcd recover collect`. "+
+		"If all are permanently lost, add --lost=%s",
+		strings.Join(slices.Concat(g.Lost, mapToStrings(missing, g.valueForLostFlag)), ",")).On(advice.ThoseHosts),
 		"%s %s, which may have the newest data", lack, joinWithAnd(mapToStrings(missing, Member.nameWithAddress)))
 }
 
@@ -222,8 +226,8 @@ func needElection(g input) *Refusal {
 	if newest.LastTerm > 1 {
 		return nil
 	}
-	return refusef(NeverLed, "start the initial members that have never run. "+
-		"If too many of them are lost, restore a snapshot, or bootstrap a cluster with a new token",
+	return refusef(NeverLed, advice.Of("start the initial members that have never run. "+
+		"If too many of them are lost, restore a snapshot, or bootstrap a cluster with a new token"),
 		"no survivor has any write: the log of %s ends with %s, before the first election", newest.displayName(), newest.lastEntry())
 }
 
@@ -235,7 +239,7 @@ func needVoter(g input) *Refusal {
 
 	for _, s := range g.survivors {
 		if !s.isLearner() && s.isUsable() {
-			return refusef(OnlyLearner, fmt.Sprintf("add --from-learner to continue with %s. "+
+			return refusef(OnlyLearner, advice.Of("add --from-learner to continue with %s. "+
 				"To continue with %s and lose the newer entries, leave out the file from %s, and add --lost=%s",
 				newest.displayName(), s.displayName(), newest.displayName(), g.valueForLostFlag(newest.member())),
 				"the newest data belongs to %s, which is a learner: its log ends with %s, while the log of the voter %s ends with %s",
@@ -243,7 +247,7 @@ func needVoter(g input) *Refusal {
 		}
 	}
 
-	return refusef(OnlyLearner, "look for the disk of a voter; without one, add --from-learner",
+	return refusef(OnlyLearner, advice.Of("look for the disk of a voter; without one, add --from-learner"),
 		"only the data of a learner is left: %s never voted, so it may be behind", newest.displayName())
 }
 

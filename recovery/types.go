@@ -9,6 +9,7 @@ package recovery
 import (
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -84,7 +85,18 @@ type Refusal struct {
 	Reason Reason `json:"reason"`
 	Text   string `json:"text"`
 	Hint   string `json:"hint"`
+
+	hint advice.Packed
 }
+
+// WithHint returns the refusal with another hint.
+func (r Refusal) WithHint(hint advice.Advice) *Refusal {
+	r.Hint, r.hint = hint.Pack()
+	return &r
+}
+
+// Advice is Hint with its commands.
+func (r Refusal) Advice() advice.Advice { return r.hint.Within(r.Hint) }
 
 func (r *Refusal) Error() string { return r.Text }
 

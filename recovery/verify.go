@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -46,16 +47,17 @@ func (p Plan) Verify(r Running) (string, error) {
 	}
 
 	if r.Mark.Plan != p.ID {
-		return "", refusef(NotRecovered, "run elastic-etcd recover apply on "+p.Chosen.hostName(), "cluster %s has no recovery marker for plan %s", p.Cluster, p.ID)
+		return "", refusef(NotRecovered, advice.Of("run `elastic-etcd recover apply` on %s", p.Chosen.hostName()).On(advice.ThoseHosts), "cluster %s has no recovery marker for plan %s", p.Cluster, p.ID)
 	}
 
 	if r.Unfinished {
-		return "", refusef(Unfinished, fmt.Sprintf("run on %s again: elastic-etcd recover apply recovery-%s.json", p.Chosen.hostName(), p.ID),
+		return "", refusef(Unfinished, advice.Of("run on %s again: `elastic-etcd recover apply recovery-%s.json`",
+			p.Chosen.hostName(), p.ID).On(advice.ThoseHosts),
 			"recover apply has not finished on %s: cluster %s does not accept writes yet", p.Chosen.hostName(), p.Cluster)
 	}
 
 	if back := slices.IndexFunc(r.Members, func(m joiner.Member) bool { return has(p.Barred, m.ID) }); back >= 0 {
-		return "", refusef(NotRecovered, "run elastic-etcd status", "cluster %s has member %s, which the plan excludes", p.Cluster, r.Members[back].ID)
+		return "", refusef(NotRecovered, advice.Of("run `elastic-etcd status`"), "cluster %s has member %s, which the plan excludes", p.Cluster, r.Members[back].ID)
 	}
 
 	if refused := p.checkSameData(r); refused != nil {
@@ -66,13 +68,14 @@ func (p Plan) Verify(r Running) (string, error) {
 	now := 0
 	for _, m := range r.Members {
 		if m.Learner {
-			return "", refusef(MembersMissing, "run on its host: elastic-etcd promote", "member %s (%q) is still a learner", m.ID, m.Name)
+			return "", refusef(MembersMissing, advice.Of("run on its host: `elastic-etcd promote`").On(advice.ThoseHosts), "member %s (%q) is still a learner", m.ID, m.Name)
 		}
 		now++
 	}
 
 	if missing := before - now; missing > 0 {
-		return "", refusef(MembersMissing, "start etcd through elastic-etcd on that many hosts without data, then run this again",
+		return "", refusef(MembersMissing, advice.Of("start etcd through elastic-etcd on that many hosts without "+
+			"data, then run this again"),
 			"cluster %s is recovered, but %d of %d voters are missing", p.Cluster, missing, before)
 	}
 
@@ -83,7 +86,7 @@ func (p Plan) Verify(r Running) (string, error) {
 // member that does not answer is reported as missing.
 func (p Plan) checkSameData(r Running) *Refusal {
 	if len(r.Copies) == 0 {
-		return refusef(MembersMissing, "run elastic-etcd status", "cluster %s has no members", p.Cluster)
+		return refusef(MembersMissing, advice.Of("run `elastic-etcd status`"), "cluster %s has no members", p.Cluster)
 	}
 
 	first := r.Copies[max(0, slices.IndexFunc(r.Copies, func(c Copy) bool { return c.Member == p.Chosen.Member }))]
@@ -92,10 +95,11 @@ func (p Plan) checkSameData(r Running) *Refusal {
 			continue // etcd does not report the hash of a learner
 		}
 		if c.Error != "" {
-			return refusef(MembersMissing, "run elastic-etcd status", "member %s did not report the hash of its data: %s", c.Member, c.Error)
+			return refusef(MembersMissing, advice.Of("run `elastic-etcd status`"), "member %s did not report the hash of its data: %s", c.Member, c.Error)
 		}
 		if c.Hash != first.Hash {
-			return refusef(DataDiffers, fmt.Sprintf("on the host of member %s, stop etcd and run elastic-etcd repair", c.Member),
+			return refusef(DataDiffers, advice.Of("on the host of member %s, stop etcd and run `elastic-etcd repair`",
+				c.Member).On(advice.ThoseHosts),
 				"members %s and %s have different data at revision %d", first.Member, c.Member, r.Revision)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
@@ -66,7 +67,8 @@ func (all CAs) Preferring(id string) (CAs, error) {
 // Without returns the secrets except for the one with this ID, which must not be the signing secret.
 func (all CAs) Without(id string) (CAs, error) {
 	if all[0].ID == id {
-		return nil, fmt.Errorf("cannot drop secret %s: it is first in the file, so hosts sign with it; for the next step, run: elastic-etcd status", id)
+		return nil, advice.Errorf("cannot drop secret %s: it is first in the file, so hosts sign with it; "+
+			"for the next step, run: `elastic-etcd status`", id)
 	}
 	return filter.Drop(all, func(ca *CA) bool { return ca.ID == id }), nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -116,7 +117,7 @@ func (a *adoption) queryCluster(ctx context.Context, o settings.Options) (joiner
 	defer h.Close()
 
 	if err := a.checkData(h, s.Policy.DataDir); err != nil {
-		return joiner.Status{}, err
+		return joiner.Status{}, alsoFailing(err, a.checkAccessWithoutData(ctx, h, s.Policy))
 	}
 
 	status, seen, err := host.AwaitStatus(ctx, s.Policy, h.Observe)
@@ -145,9 +146,36 @@ func (a *adoption) checkData(h observer, dataDir string) error {
 	return nil
 }
 
+// checkAccessWithoutData finds the obstacle that the operator would meet after passing the data directory. A script
+// that hides that directory usually hides etcd's URLs and certificates too.
+func (a *adoption) checkAccessWithoutData(ctx context.Context, h observer, p joiner.Policy) error {
+	seen, err := h.Observe(ctx)
+	if err != nil {
+		return nil
+	}
+
+	if denial, isDenied := joiner.NotRoot(p, seen, "change its membership"); isDenied {
+		return deniedError(denial)
+	}
+	if len(seen.Clusters) == 0 && !a.unit.Etcd.IsComplete() {
+		return errors.New("the unit does not show how to reach etcd: pass --endpoints=URL, " +
+			"with TLS also --cacert, --cert and --key, and with authentication --user and --password-file")
+	}
+	return nil
+}
+
+// alsoFailing names both obstacles at once. Either may be nil.
+func alsoFailing(first, second error) error {
+	if first == nil || second == nil {
+		return cmp.Or(first, second)
+	}
+	return exit.Errorf("%w; also, %w", first, second)
+}
+
 func requireMember(s joiner.Status) error {
 	if s.Data != joiner.OwnMember {
-		return exit.Refused(fmt.Errorf("the data on this host does not belong to a member of cluster %s: for details, run elastic-etcd plan", s.Cluster.ID))
+		return exit.Refused(advice.Errorf("the data on this host does not belong to a member of cluster %s: "+
+			"for details, run `elastic-etcd plan`", s.Cluster.ID))
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ package adopt
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -33,7 +33,7 @@ type Proposal struct {
 	File     confwrite.File
 	Cluster  joiner.Cluster
 	Self     joiner.Member
-	Warnings []string
+	Warnings []advice.Advice
 	// NewPeerURLs is the result of correctedPeerURLs.
 	NewPeerURLs []string
 }
@@ -45,7 +45,7 @@ type adoption struct {
 	env      environ.Vars
 	flags    Flags
 	options  settings.Options
-	warnings []string
+	warnings []advice.Advice
 	open     func(settings.Settings) (observer, error)
 }
 
@@ -97,7 +97,7 @@ func (a *adoption) input(o settings.Options) confload.Input {
 func (a *adoption) setDefault(flag, value string) { a.flags[flag] = cmp.Or(a.flags[flag], value) }
 
 func (a *adoption) warnf(format string, args ...any) {
-	a.warnings = append(a.warnings, fmt.Sprintf(format, args...))
+	a.warnings = append(a.warnings, advice.Of(format, args...))
 }
 
 // locateEtcd finds the data directory and the client URLs of the running etcd. Where etcd's settings do not specify them,
@@ -238,7 +238,7 @@ func (a *adoption) dryRun(ctx context.Context, c joiner.Cluster) error {
 		return err
 	}
 
-	a.warnings = append(a.warnings, warnings...)
+	a.warnings = append(a.warnings, advice.Texts(warnings...)...)
 
 	seen.Disk.Members = c.Members // with any corrected peer URLs
 	if plan := joiner.Decide(s.Policy, seen); plan.Step != joiner.StepEmit {
@@ -246,11 +246,11 @@ func (a *adoption) dryRun(ctx context.Context, c joiner.Cluster) error {
 	}
 
 	if plan, blocked := joiner.BlocksRejoin(s.Policy, seen, c); blocked && len(c.Members) > 1 {
-		a.warnf("after the loss of its disk this host could not join again: %s", format.WithHint(plan.Text, environ.InFile(plan.Hint, plan.HintFlags())))
+		a.warnf("after the loss of its disk this host could not join again: %s", format.WithHint(plan.Text, environ.InFile(plan.Advice()).String()))
 	}
 
 	if file := a.flags["password-file"]; readableByAll(file) {
-		a.warnf("every user can read the password: run chmod o-r %s", format.ShellWord(file))
+		a.warnf("every user can read the password: run `chmod o-r %s`", file)
 	}
 
 	return nil
@@ -275,7 +275,7 @@ func (a *adoption) warnOfCluster(s joiner.Status, self joiner.Member) {
 				"On that host, check the firewall, and etcd's advertise-client-urls and listen-client-urls", m.Name, strings.Join(m.ClientURLs, ","))
 		case m.Health.IsDisplaced():
 			a.warnf("member %s does not take part, because %s: if its etcd logs \"cluster ID mismatch\", "+
-				"run elastic-etcd adopt on that host, which prints how to let it join", m.ID, m.Health.Stranger)
+				"run `elastic-etcd adopt` on that host, which prints how to let it join", m.ID, m.Health.Stranger)
 		case m.Health.Reached == "":
 			a.warnf("member %s at %q does not answer, but counts towards the cluster size: "+
 				"if it is permanently gone, evict it and lower %s", m.ID, m.PeerURLs, environ.OfFlag("cluster-size"))

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -42,13 +43,14 @@ func (c Command) readSecret() (secret.CAs, error) {
 	installed, err := secret.ReadFile(c.path(path))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, exit.Refused(fmt.Errorf("the installed secret cannot be read, and adopt does not overwrite it: %w", err)).
-			WithHint("move " + path + " away")
+			WithHintf("move %s away", path)
 	}
 
 	source := c.Options.Fleet.SecretPath()
 	if source == "" && installed == nil {
 		return nil, exit.Usagef("--all needs a secret, which must be the same on all hosts").
-			WithHint("pass --signing-secret-file=FILE. If no host has one yet, create it with: elastic-etcd secret new >etcd.secret")
+			WithHintf("pass --signing-secret-file=FILE. If no host has one yet, create it with: " +
+				"`elastic-etcd secret new >etcd.secret`")
 	}
 
 	if source == "" {
@@ -63,7 +65,8 @@ func (c Command) readSecret() (secret.CAs, error) {
 		return given, nil
 	case slices.ContainsFunc(given, func(ca *secret.CA) bool { return installed.ByID(ca.ID) == nil }):
 		return nil, exit.Refused(fmt.Errorf("the given file has the secret %s, but %s has %s, which adopt does not overwrite", given, path, installed)).
-			WithHint("if the other hosts use the installed secret, pass no secret, and otherwise move the installed file away")
+			WithHintf("if the other hosts use the installed secret, pass no secret, " +
+				"and otherwise move the installed file away")
 	}
 
 	return installed, nil
@@ -114,7 +117,8 @@ func (c Command) checkSecret(ctx context.Context, draft *conffile.Config) (warni
 	for _, r := range c.secretRisks(ctx, draft) {
 		if path := draft.Secret.Name; !c.exists(path) {
 			return nil, exit.Refused(fmt.Errorf("the given file has the secret %s, and with it %s", c.secret, r.Text)).
-				WithHint("pass the secret that they keep in " + confwrite.SecretPath + ". If it is lost, install the new one as " + path + " on all hosts")
+				WithHintf("pass the secret that they keep in %s. If it is lost, "+
+					"install the new one as %s on all hosts", confwrite.SecretPath, path)
 		}
 		warnings = append(warnings, fmt.Sprintf("%s. %s", r.Text, r.Remedy))
 	}
@@ -166,7 +170,7 @@ func (r *Report) describeTimers(ctx context.Context, m etcdunit.Manager, all boo
 	for _, timer := range []string{maintainTimer, snapshotTimer} {
 		state, err := m.State(ctx, timer)
 		if err == nil && state.Load != "loaded" {
-			r.Warnings = append(r.Warnings, fmt.Sprintf("%s is %s, so it cannot be enabled: "+
+			r.Warnings = append(r.Warnings, advice.Of("%s is %s, so it cannot be enabled: "+
 				"install the elastic-etcd package, and run this command again", timer, state.LoadText()))
 			continue
 		}
@@ -191,7 +195,8 @@ func enableTimers(ctx context.Context, m etcdunit.Manager, timers []string) erro
 	}
 
 	if err != nil {
-		return exit.Unexpected(fmt.Errorf("the configuration was written, but the timers are off: %w", err)).WithHint("run this command again")
+		return exit.Unexpected(fmt.Errorf("the configuration was written, but the timers are off: %w", err)).
+			WithHintf("run this command again")
 	}
 
 	return nil

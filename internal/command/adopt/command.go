@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -117,13 +118,14 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 	if c.All {
 		warnings, err := c.checkSecret(ctx, draft)
 		if err != nil {
-			return Report{}, err
+			_, mistakes := c.Checker.CheckDraft(ctx, draft, t)
+			return Report{}, alsoFailing(err, mistakes)
 		}
-		report.Warnings = append(report.Warnings, warnings...)
+		report.Warnings = append(report.Warnings, advice.Texts(warnings...)...)
 	}
 
 	warnings, err := c.Checker.CheckDraft(ctx, draft, t)
-	report.Warnings = append(report.Warnings, warnings...)
+	report.Warnings = append(report.Warnings, advice.Texts(warnings...)...)
 	report.Secret = format.OrNull(c.secret.String())
 	report.describeTimers(ctx, t.Manager, c.All)
 	if err != nil {
@@ -181,7 +183,7 @@ func (c Command) finish(ctx context.Context, t *etcdunit.Target, draft *conffile
 	c.recordPeers(ctx, draft)
 	if dir := backup.ReadConfig(draft.Variables()).Directory(); t.Unmounted(ctx, dir) == "" {
 		if err := snapshots.CreateDir(c.path(dir)); err != nil {
-			report.Warnings = append(report.Warnings, err.Error())
+			report.Warnings = append(report.Warnings, advice.In(err))
 		}
 	}
 
@@ -190,7 +192,7 @@ func (c Command) finish(ctx context.Context, t *etcdunit.Target, draft *conffile
 			return err
 		}
 		if err := firstrun.Start(ctx, t.Manager); err != nil {
-			report.Warnings = append(report.Warnings, err.Error())
+			report.Warnings = append(report.Warnings, advice.In(err))
 		}
 	}
 
@@ -249,9 +251,11 @@ func (c Command) checkAdopted(ctx context.Context, conf *conffile.Config) (Repor
 	defer t.Close()
 
 	file := confwrite.File{By: command, Earlier: report.Text, Variables: toCopy.Variables()}
-	if report.Warnings, err = c.checkPeersOfAdopted(ctx, t, conf, file); err != nil {
+	ofPeers, err := c.checkPeersOfAdopted(ctx, t, conf, file)
+	if err != nil {
 		return report, err
 	}
+	report.Warnings = advice.Texts(ofPeers...)
 
 	report.NewPeerURLs = c.correctionOfAdopted(ctx, t, conf)
 	leavesLocalhost := len(report.NewPeerURLs) > 0
@@ -271,7 +275,7 @@ func (c Command) checkAdopted(ctx context.Context, conf *conffile.Config) (Repor
 	}
 
 	warnings, err := c.Checker.CheckHost(ctx)
-	report.Warnings = append(report.Warnings, warnings...)
+	report.Warnings = append(report.Warnings, advice.Texts(warnings...)...)
 	report.describeTimers(ctx, t.Manager, false)
 	return report, err
 }
@@ -307,14 +311,15 @@ func ReportExisting(conf *conffile.Config, given Flags) (Report, error) {
 	text, _ := boundedfile.Read(filepath.Join(conf.Root, confwrite.Path))
 	if !confwrite.WrittenBy(command, string(text), environ.OfFlag("endpoints")+"=", environ.OfFlag("cluster-size")+"=") {
 		return Report{}, exit.Refused(fmt.Errorf("this host has a configuration already (%s), which adopt does not overwrite: "+
-			"check it with elastic-etcd check-config, or move it away", sourceOf(conf)))
+			"check it with elastic-etcd check-config", sourceOf(conf)))
 	}
 	if unit := given["unit"]; unit != "" && unit != conf.Unit {
 		return Report{}, exit.Refused(fmt.Errorf("elastic-etcd manages one etcd on a host, and here that is %s, so %s stays unmanaged", conf.Unit, unit))
 	}
 	if lines := missingLines(conf.Variables(), given); len(lines) > 0 {
-		return Report{}, exit.Refused(fmt.Errorf("this host was adopted with other settings, which adopt does not overwrite: "+
-			"set %s in %s, and run systemctl daemon-reload", strings.Join(lines, " and "), confwrite.Path))
+		return Report{}, exit.Refused(advice.Errorf("this host was adopted with other settings, "+
+			"which adopt does not overwrite: set %s in %s, and run `systemctl daemon-reload`",
+			strings.Join(lines, " and "), confwrite.Path))
 	}
 	return Report{State: Unchanged, Unit: conf.Unit, File: confwrite.Path, Text: string(text), Undo: undoCommand}, nil
 }

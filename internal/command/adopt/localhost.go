@@ -52,7 +52,8 @@ func (c Command) updatePeerURLs(ctx context.Context, conf *conffile.Config, urls
 	defer h.Close()
 
 	if err := h.UpdateOnlyMember(ctx, status, urls); err != nil {
-		return exit.NotNow(fmt.Errorf("the member is still listed at localhost: %w", err)).WithHint("run this command again")
+		return exit.NotNow(fmt.Errorf("the member is still listed at localhost: %w", err)).
+			WithHintf("run this command again")
 	}
 
 	return nil

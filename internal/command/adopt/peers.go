@@ -41,8 +41,9 @@ func checkPeers(ctx context.Context, h observer, t *etcdunit.Target, p joiner.Po
 		}
 		return nil, exit.Refused(fmt.Errorf("this host runs cluster %s, but %s, which its initial-cluster names, runs cluster %s and lists this host as a member, "+
 			"so etcd logs \"cluster ID mismatch\"", disk.ClusterID, other.URL, other.Cluster)).
-			WithHint("the two clusters have different keys. To keep the other one, copy the keys that you need from this host, " +
-				"and then move its data aside and let it join: " + command)
+			WithHintf("the two clusters have different keys. To keep the other one, "+
+				"copy the keys that you need from this host, and then move its data aside and let it join: %s",
+				command)
 	case found:
 		return []string{fmt.Sprintf("etcd's initial-cluster names %s, which belongs to another cluster, %s: "+
 			"check that cluster %s is the one that your clients use", other.URL, other.Cluster, disk.ClusterID)}, nil

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -29,7 +30,7 @@ func TestHostThatRanAlone(t *testing.T) {
 		if (err != nil) != (c.refuses != "") || (err != nil && !strings.Contains(err.Error(), c.refuses)) {
 			t.Errorf("%s: error %v, want %q", name, err, c.refuses)
 		}
-		if got := strings.Join(p.Warnings, "\n"); !strings.Contains(got, c.warns) {
+		if got := strings.Join(advice.Strings(p.Warnings), "\n"); !strings.Contains(got, c.warns) {
 			t.Errorf("%s: warns %q, want %q", name, got, c.warns)
 		}
 	}
@@ -42,7 +43,7 @@ func TestWarnsOfClientURLs(t *testing.T) {
 		m.ClientURLs = []string{advertised}
 		m.Health.Reached = m.PeerURLs[0]
 		p, err := h.propose(t)
-		if got := strings.Join(p.Warnings, "\n"); err != nil || !strings.Contains(got, want) {
+		if got := strings.Join(advice.Strings(p.Warnings), "\n"); err != nil || !strings.Contains(got, want) {
 			t.Errorf("%s: error %v and the warnings %q, want %q", advertised, err, got, want)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -173,7 +174,7 @@ func TestPropose(t *testing.T) {
 				t.Errorf("got  %s\nwant %s", got, c.lines)
 			}
 
-			if got := strings.Join(p.Warnings, "\n"); (got == "") != (c.warns == "") || !strings.Contains(got, c.warns) {
+			if got := strings.Join(advice.Strings(p.Warnings), "\n"); (got == "") != (c.warns == "") || !strings.Contains(got, c.warns) {
 				t.Errorf("warns %q, want %q", got, c.warns)
 			}
 		})

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -25,18 +26,18 @@ const (
 
 // Report is the output of adopt. docs/reference/json.md explains the keys.
 type Report struct {
-	State     State      `json:"state"`
-	Unit      string     `json:"unit"`
-	Cluster   *joiner.ID `json:"cluster_id"`
-	Member    *string    `json:"member"`
-	Size      *int       `json:"size"`
-	File      string     `json:"file"`
-	Text      string     `json:"text"`
-	Generator *string    `json:"generator"`
-	Warnings  []string   `json:"warnings"`
-	Undo      string     `json:"undo"`
-	Secret    *string    `json:"secret_id"`
-	Timers    []string   `json:"timers"`
+	State     State           `json:"state"`
+	Unit      string          `json:"unit"`
+	Cluster   *joiner.ID      `json:"cluster_id"`
+	Member    *string         `json:"member"`
+	Size      *int            `json:"size"`
+	File      string          `json:"file"`
+	Text      string          `json:"text"`
+	Generator *string         `json:"generator"`
+	Warnings  []advice.Advice `json:"warnings"`
+	Undo      string          `json:"undo"`
+	Secret    *string         `json:"secret_id"`
+	Timers    []string        `json:"timers"`
 
 	NewPeerURLs []string `json:"new_peer_urls"`
 
@@ -67,7 +68,7 @@ func (r Report) withChange(c confwrite.Change) Report {
 
 // WriteJSON prints the report as JSON.
 func (r Report) WriteJSON(w io.Writer) error {
-	r.Warnings = format.NotNull(r.Warnings)
+	r.Warnings = append([]advice.Advice{}, r.Warnings...)
 	r.Timers = format.NotNull(r.Timers)
 	r.NewPeerURLs = format.NotNull(r.NewPeerURLs)
 	return format.WriteJSON(w, r)
@@ -93,7 +94,7 @@ func (r Report) WriteText(w io.Writer) error {
 	b.WriteString(r.correctionText())
 	b.WriteString(r.featuresText())
 	for _, warning := range r.Warnings {
-		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))
+		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning.String()))
 	}
 
 	b.WriteString(r.ending())

@@ -35,7 +35,7 @@ func (r Report) Draw(p *screen.Page) {
 
 	p.Gap()
 	for _, warning := range r.Warnings {
-		p.Warning(format.Warning{Text: warning})
+		p.LabeledAdvice(screen.Caution, "warning:", warning)
 	}
 
 	if r.lacksMaintenance {

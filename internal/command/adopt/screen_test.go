@@ -5,6 +5,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/testenv/screentest"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -19,6 +20,6 @@ func TestScreens(t *testing.T) {
 	screentest.Run(t, "testdata/screen.txt", map[string]screen.Drawer{
 		"written":     written,
 		"proposed":    proposed,
-		"without-all": Report{State: Unchanged, Unit: "etcd.service", Undo: undoCommand, Warnings: []string{"a member is down"}, lacksMaintenance: true},
+		"without-all": Report{State: Unchanged, Unit: "etcd.service", Undo: undoCommand, Warnings: advice.Texts("a member is down"), lacksMaintenance: true},
 	})
 }

@@ -3,7 +3,6 @@ package adopt
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,8 +11,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // runningUnit returns the unit with the given name. If name is empty, it returns the only unit that runs an etcd.
@@ -32,8 +31,8 @@ func runningUnit(ctx context.Context, name string) (*etcdunit.Target, error) {
 	t, err := etcdunit.Named(ctx, name)
 	if err == nil && !t.Unit.Up {
 		t.Close()
-		return nil, exit.NotNow(fmt.Errorf("%s is not running, and adopt needs a running member to learn about the cluster: "+
-			"run systemctl start %s", name, format.ShellWord(name)))
+		return nil, exit.NotNow(advice.Errorf("%s is not running, "+
+			"and adopt needs a running member to learn about the cluster: run `systemctl start %s`", name, name))
 	}
 
 	return t, err

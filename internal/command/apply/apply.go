@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -68,7 +69,7 @@ func (c *Command) Run(ctx context.Context) error {
 	}
 
 	if failed, classified := errors.AsType[*exit.Error](err); classified && c.IsGate && exit.Retryable(failed) {
-		return exit.With(exit.CodeGate, failed.Err).WithHint(failed.Hint, failed.HintFlags...)
+		return exit.With(exit.CodeGate, failed.Err).WithHint(failed.Hint)
 	}
 
 	return err
@@ -181,6 +182,10 @@ func deliver(ctx context.Context, h *host.Host, t *etcdunit.Target, plan joiner.
 
 	t.NoProxy = proxy.NoProxy
 
+	if err := t.Unit.MarkWiring(t.HostRoot); err != nil {
+		h.Reporter.Log.Debugf("the drop-ins will outlive the configuration until the next boot: %v", err)
+	}
+
 	t.ReloadTimeout = max(h.Settings.Timeout-time.Since(start), etcdunit.MinReloadTimeout)
 	if err := t.Write(ctx, *plan.Config, h.Reporter.Log.Infof); err != nil {
 		return err
@@ -245,6 +250,11 @@ func recordStart(h *host.Host, t *etcdunit.Target) {
 	s := h.Settings
 	if err := s.Cluster.File.ClearPending(); err != nil {
 		h.Reporter.Log.Warnf("if etcd fails with the new settings of config set, its next start uses them again: %v", err)
+	}
+
+	// From now on, repeating an interrupted restore would discard writes.
+	if err := statedir.JobFileOf(t.HostRoot).Finish("restore"); err != nil {
+		h.Reporter.Log.Warnf("status may still show an earlier restore as unfinished: %v", err)
 	}
 
 	s.Etcd = h.Etcd.Source

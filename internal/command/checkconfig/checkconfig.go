@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -39,8 +40,10 @@ type Checker struct {
 func (c Checker) Run(ctx context.Context, hostRoot string, out output.Printer) error {
 	conf, err := conffile.Read(hostRoot)
 	if conf == nil {
-		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, "+
-			"or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))
+		return exit.With(joiner.ExitNotConfigured, advice.Errorf("this host has no configuration: "+
+			"run `elastic-etcd setup`, "+
+			"or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in "+
+			"/usr/share/elastic-etcd/elastic-etcd.conf.example)"))
 	}
 
 	c.triesStart = true
@@ -119,7 +122,7 @@ func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []con
 	}
 
 	if err != nil {
-		all = append(all, conffile.Finding{Text: conf.Locate(err).Error()})
+		all = append(all, conffile.Finding{}.Saying(advice.In(conf.Locate(err))))
 	}
 
 	if !slices.ContainsFunc(all, conffile.IsMistake) {
@@ -166,7 +169,7 @@ func (c Checker) firewallFindings(ctx context.Context, conf *conffile.Config) (a
 	}
 
 	for _, f := range ports.InspectFirewall(ctx, s, nil) {
-		all = append(all, conffile.Finding{Text: f.String(), Warning: true})
+		all = append(all, conffile.Finding{Warning: true}.Saying(f.Warning()))
 	}
 
 	for _, warning := range ports.HealthCheckWarnings(ctx, s) {

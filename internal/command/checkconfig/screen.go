@@ -38,9 +38,9 @@ func (r shownReport) Draw(p *screen.Page) {
 	for _, f := range slices.Concat(mistakes, warnings) {
 		p.Heading(f.Place)
 		if f.Warning {
-			p.Labeled(screen.Caution, "warning:", f.Text)
+			p.LabeledAdvice(screen.Caution, "warning:", f.Text)
 		} else {
-			p.Labeled(screen.Bad, "error:", f.Text)
+			p.LabeledAdvice(screen.Bad, "error:", f.Text)
 		}
 	}
 }

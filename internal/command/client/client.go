@@ -29,6 +29,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -71,7 +72,8 @@ func warnOfPatronisPrefix(r *logging.Reporter, root string, client etcdauth.Clie
 	}
 	if len(dirs) > 0 && !slices.ContainsFunc(dirs, isCovered) {
 		r.Warn(fmt.Sprintf("Patroni on this host stores its keys under %q, which %s cannot access", dirs[0], client.Name),
-			"if the client is meant for this Patroni, run client add again with that --prefix and with --replace")
+			advice.Of("if the client is meant for this Patroni, "+
+				"run client add again with that --prefix and with --replace"))
 	}
 }
 
@@ -100,8 +102,9 @@ func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issu
 	listsGroupMembers := h.Settings.Policy.Group && !behindBalancer && !issued.Client.MetricsOnly
 	if listsGroupMembers {
 		h.Reporter.Warn("the printed settings list the members' addresses, which stop working when the group's hosts are replaced",
-			"if the hosts have a load balancer in --cert-names, run this command again with its name as --load-balancer. "+
-				"Otherwise keep the application's list up to date with elastic-etcd endpoints")
+			advice.Of("if the hosts have a load balancer in --cert-names, "+
+				"run this command again with its name as --load-balancer. "+
+				"Otherwise keep the application's list up to date with elastic-etcd endpoints"))
 	}
 
 	if voters := cluster.Status.Voters; voters < size && !behindBalancer {
@@ -207,7 +210,8 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 	admin.Of(h).ReportAuth(cluster, auth)
 	if auth.Switched {
 		// etcd takes a certificate without a common name for an unknown user, and the client does not answer that with a login.
-		h.Reporter.Warn(`a running application that uses etcd's Go client gets "permission denied" until it logs in`, "restart such applications")
+		h.Reporter.Warn(`a running application that uses etcd's Go client gets "permission denied" until it logs in`,
+			advice.Of("restart such applications"))
 		for _, step := range afterwards {
 			h.Reporter.Log.Warn(step)
 		}
@@ -220,7 +224,7 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 func ErrNoAdmin(s settings.Settings) error {
 	if s.SecretMode == settings.SecretSigns {
 		return exit.Usagef("this command needs certificates from the cluster's secret, but this host's secret only signs").
-			WithHint(`use etcdctl with your own certificates and users, or see "Move a running cluster onto a secret" in the manual`)
+			WithHint(advice.Text(`use etcdctl with your own certificates and users, or see "Move a running cluster onto a secret" in the manual`))
 	}
 	return exit.With(exit.CodeUsage, errors.New("this command needs the cluster's secret: "+
 		"run it as root on a host that was set up with elastic-etcd setup, or pass --secret-file and --hosts")).About("secret-file")

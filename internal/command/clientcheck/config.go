@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -72,7 +73,7 @@ func readConfig(o Options) (config, *Finding, error) {
 			return nil, o.unreadable(file, err), nil
 		}
 		if !utf8.Valid(text) { // our parser reads UTF-16, but Patroni does not
-			return nil, &Finding{badConfig, file, "the file is not in UTF-8", "save it as UTF-8"}, nil
+			return nil, &Finding{badConfig, file, "the file is not in UTF-8", advice.Of("save it as UTF-8")}, nil
 		}
 		var doc yaml.Node
 		if err := yaml.Unmarshal(text, &doc); err != nil || len(doc.Content) == 0 || doc.Content[0].Kind != yaml.MappingNode {
@@ -109,7 +110,8 @@ func notYAML(file string, err error) *Finding {
 	if n, _ := fmt.Sscanf(fmt.Sprint(err), "yaml: line %d:", &line); n == 1 {
 		file = fmt.Sprintf("%s:%d", file, line)
 	}
-	return &Finding{badConfig, file, "this is not a valid YAML mapping", "indent with spaces, and quote values that begin with a special character"}
+	return &Finding{badConfig, file, "this is not a valid YAML mapping", advice.Of("indent with spaces, " +
+		"and quote values that begin with a special character")}
 }
 
 // merge applies a mapping as Patroni does: sections are merged, and a null removes what an earlier file has set.

@@ -15,19 +15,20 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/secret"
-	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 func (o Options) unreadable(place string, err error) *Finding {
 	return &Finding{unreadableFile, place, fmt.Sprintf("the user %s cannot read a file: %v", o.User, err),
-		"correct the path, or give that user access to the file and its directories. If Patroni runs as another user, pass --run-as"}
+		advice.Of("correct the path, or give that user access to the file and its directories. " +
+			"If Patroni runs as another user, pass --run-as")}
 }
 
 // identity is Patroni's side of a TLS connection.
 type identity struct {
 	cas       []*x509.Certificate // nil for those of the system
 	cert      tls.Certificate
-	renewHint string // "" unless client add has issued cert
+	renewHint advice.Advice // nil unless client add has issued cert
 	// problem matters only at an https URL, because Patroni does not open the files otherwise.
 	problem *Finding
 }
@@ -43,7 +44,8 @@ func (t *target) readIdentity(o Options) (id identity) {
 
 	if t.get("cacert").Value != "" {
 		if id.cas = parseCertificates(read("cacert")); id.cas == nil {
-			id.problem = cmp.Or(id.problem, &Finding{wrongCA, t.place("cacert"), "the file has no certificate in PEM format", "set cacert to the CA that signed etcd's certificate"})
+			id.problem = cmp.Or(id.problem, &Finding{wrongCA, t.place("cacert"), "the file has no certificate in PEM format",
+				advice.Of("set cacert to the CA that signed etcd's certificate")})
 		}
 	}
 
@@ -59,7 +61,8 @@ func (t *target) readIdentity(o Options) (id identity) {
 
 	var err error
 	if id.cert, err = tls.X509KeyPair(cert, key); err != nil {
-		id.problem = cmp.Or(id.problem, &Finding{clientCert, t.place("key"), "cert and key are not a pair: " + err.Error(), "set key to the certificate's unencrypted private key"})
+		id.problem = cmp.Or(id.problem, &Finding{clientCert, t.place("key"), "cert and key are not a pair: " + err.Error(),
+			advice.Of("set key to the certificate's unencrypted private key")})
 	}
 
 	id.renewHint = t.renewHint(o, id.cert.Leaf)
@@ -67,21 +70,23 @@ func (t *target) readIdentity(o Options) (id identity) {
 }
 
 // renewHint returns how to replace the files of client add, or "" for a certificate from elsewhere.
-func (t *target) renewHint(o Options, cert *x509.Certificate) string {
+func (t *target) renewHint(o Options, cert *x509.Certificate) advice.Advice {
 	if cert == nil || secret.IssuerOf(cert) == "" || len(cert.Subject.Organization) != 1 {
-		return ""
+		return nil
 	}
 
 	name := cert.Subject.Organization[0]
-	renew := "elastic-etcd client renew " + format.ShellWord(name) + " --out "
+	renew := func(dir string) advice.Advice { return advice.Of("`elastic-etcd client renew %s --out %s`", name, dir) }
 	dir, err := filepath.Abs(filepath.Dir(o.resolve(t.get("cert").Value)))
 	uses := func(key, file string) bool { return isSameFile(o.resolve(t.get(key).Value), filepath.Join(dir, file)) }
 	isUsedInPlace := uses("cacert", "ca.pem") && uses("cert", "client.pem") && uses("key", "client-key.pem")
 	if err != nil || !isUsedInPlace {
-		return "renew the client's files, install them as cacert, cert and key, and reload Patroni. As root on a member, run: " + renew + format.ShellWord("etcd-"+name)
+		return advice.Of("renew the client's files, install them as cacert, cert and key, and reload Patroni. "+
+			"As root on a member, run: %s", renew("etcd-"+name))
 	}
 
-	return "renew the client's files, and reload Patroni. If this host is no member, renew them on one, and copy them here. As root, run: " + renew + format.ShellWord(dir)
+	return advice.Of("renew the client's files, and reload Patroni. If this host is no member, renew them on one, "+
+		"and copy them here. As root, run: %s", renew(dir))
 }
 
 // tlsConfig presents the certificate even if the server does not list its CA, as OpenSSL does.
@@ -127,11 +132,13 @@ func (p *probe) explainConnection(ctx context.Context, err error) *Finding {
 		return p.explainClientCert()
 	case p.speaksOtherProtocol(ctx):
 		other := map[bool]string{true: "http", false: "https"}[p.isTLS()]
-		return &Finding{wrongProtocol, p.protocolPlace, p.URL + " speaks " + other, "change the protocol to " + other}
+		return &Finding{wrongProtocol, p.protocolPlace, p.URL + " speaks " + other,
+			advice.Of("change the protocol to %s", other)}
 	}
 
 	return &Finding{unreachable, p.hostsPlace, fmt.Sprintf("%s does not answer: %v", p.URL, err),
-		"check that etcd runs there, listens at this address and is not behind a firewall. elastic-etcd endpoints on a member prints the current addresses"}
+		advice.Of("check that etcd runs there, listens at this address and is not behind a firewall. " +
+			"elastic-etcd endpoints on a member prints the current addresses")}
 }
 
 func (p *probe) isTLS() bool { return strings.HasPrefix(p.URL, "https:") }
@@ -150,19 +157,22 @@ func (p *probe) speaksOtherProtocol(ctx context.Context) bool {
 func (p *probe) explainServerCert(err *tls.CertificateVerificationError) *Finding {
 	text := fmt.Sprintf("Patroni rejects the certificate of %s: %v", p.URL, err.Err)
 	if _, ok := errors.AsType[x509.HostnameError](err); ok {
-		return &Finding{certName, p.hostsPlace, text, "use a name or address that the certificate has, or reissue it with this one"}
+		return &Finding{certName, p.hostsPlace, text, advice.Of("use a name or address that the certificate has, " +
+			"or reissue it with this one")}
 	}
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
-		return &Finding{certDate, p.hostsPlace, text, "check this host's clock, and renew etcd's certificate or its CA"}
+		return &Finding{certDate, p.hostsPlace, text, advice.Of("check this host's clock, " +
+			"and renew etcd's certificate or its CA")}
 	}
-	if id := secret.IssuerOf(err.UnverifiedCertificates[0]); id != "" && p.id.renewHint != "" {
+	if id := secret.IssuerOf(err.UnverifiedCertificates[0]); id != "" && p.id.renewHint != nil {
 		return &Finding{wrongCA, p.place("cacert"), text + ". It is signed with the secret " + id + ", so the secret may have been rotated", p.id.renewHint}
 	}
-	return &Finding{wrongCA, p.place("cacert"), text, fmt.Sprintf("set cacert to the CA that signed it, which is %q", err.UnverifiedCertificates[0].Issuer)}
+	return &Finding{wrongCA, p.place("cacert"), text, advice.Of("set cacert to the CA that signed it, which is %q", err.UnverifiedCertificates[0].Issuer)}
 }
 
 func (p *probe) explainClientCert() *Finding {
-	hint := cmp.Or(p.id.renewHint, "set cert and key to a valid client certificate from a CA that etcd trusts. With a secret, elastic-etcd client renew writes one")
+	hint := p.id.renewHint.Or(advice.Of("set cert and key to a valid client certificate from a CA that etcd " +
+		"trusts. With a secret, elastic-etcd client renew writes one"))
 	switch leaf, now := p.id.cert.Leaf, time.Now(); {
 	case leaf == nil:
 		return &Finding{clientCert, p.place("cert"), p.URL + " requires a client certificate", hint}

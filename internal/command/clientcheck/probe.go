@@ -21,6 +21,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -122,7 +123,8 @@ func (p *probe) run(ctx context.Context) *Finding {
 	}
 
 	if strings.ContainsAny(p.URL, ", ") {
-		return &Finding{badConfig, p.hostsPlace, "Patroni takes several addresses for the name of one host", "write them as hosts: HOST:PORT,HOST:PORT,HOST:PORT"}
+		return &Finding{badConfig, p.hostsPlace, "Patroni takes several addresses for the name of one host",
+			advice.Of("write them as hosts: HOST:PORT,HOST:PORT,HOST:PORT")}
 	}
 
 	r, err := p.send(ctx, p.URL+"/version", "")
@@ -226,7 +228,8 @@ func (p *probe) runV2(ctx context.Context) *Finding {
 }
 
 func (p *probe) noQuorum(symptom string) *Finding {
-	return &Finding{noQuorum, p.hostsPlace, p.URL + " " + symptom + ", so it may have no quorum", "run elastic-etcd status on a member"}
+	return &Finding{noQuorum, p.hostsPlace, p.URL + " " + symptom + ", so it may have no quorum",
+		advice.Of("run `elastic-etcd status` on a member").On(advice.AnyMember)}
 }
 
 // explainLoginTimeout tells a slow password check from a lost quorum, in the second that totalTimeout leaves over.
@@ -237,7 +240,7 @@ func (p *probe) explainLoginTimeout(ctx context.Context) *Finding {
 		return p.noQuorum("did not finish the login in time")
 	}
 	return &Finding{slowLogin, p.place("username"), p.URL + " has a quorum, but did not check the password in time",
-		"reduce the load on that host, or lower etcd's bcrypt-cost and set the password again"}
+		advice.Of("reduce the load on that host, or lower etcd's bcrypt-cost and set the password again")}
 }
 
 func (p *probe) explainResponse(ctx context.Context, r response) *Finding {
@@ -249,32 +252,41 @@ func (p *probe) explainResponse(ctx context.Context, r response) *Finding {
 	message = format.Truncate(message, 300)
 	switch {
 	case r.status == http.StatusNotFound && p.isPeerPort(ctx):
-		return &Finding{unreachable, p.hostsPlace, p.URL + " is etcd's peer port", "use its client port, which is usually 2379"}
+		return &Finding{unreachable, p.hostsPlace, p.URL + " is etcd's peer port",
+			advice.Of("use its client port, which is usually 2379")}
 	case r.status == http.StatusNotFound && p.isV2():
-		return &Finding{v2API, p.config["etcd"].place, "the section etcd uses the v2 API, which " + p.URL + " does not serve", moveToV3}
+		return &Finding{v2API, p.config["etcd"].place, "the section etcd uses the v2 API, which " + p.URL + " does not serve", advice.Text(moveToV3)}
 	case r.status == http.StatusNotFound && p.servesGRPC(ctx):
-		return &Finding{gatewayOff, p.hostsPlace, p.URL + " does not serve the JSON gateway, which Patroni uses", "set enable-grpc-gateway: true in etcd's configuration, and restart etcd"}
+		return &Finding{gatewayOff, p.hostsPlace, p.URL + " does not serve the JSON gateway, which Patroni uses",
+			advice.Of("set enable-grpc-gateway: true in etcd's configuration, and restart etcd")}
 	case r.status == http.StatusNotFound:
-		return &Finding{unreachable, p.hostsPlace, p.URL + " does not serve clients of the v3 API", "use etcd's client port, which is usually 2379"}
+		return &Finding{unreachable, p.hostsPlace, p.URL + " does not serve clients of the v3 API",
+			advice.Of("use etcd's client port, which is usually 2379")}
 	case strings.HasPrefix(r.body, "CommonName of client"):
 		return &Finding{commonName, p.place("cert"), "the client certificate has a common name (CN), which etcd's JSON gateway rejects while authentication is enabled",
-			"use a certificate without a CN, and log in with username and password"}
+			advice.Of("use a certificate without a CN, and log in with username and password")}
 	case r.is(rpctypes.ErrGRPCUserEmpty), r.is(rpctypes.ErrGRPCPermissionDenied) && !p.hasLogin(): // etcd may take the gateway's CN for the user
 		return &Finding{badLogin, p.place("username"), p.URL + " requires a login, and Patroni has none",
-			"set username and password. Patroni ignores them beside url or proxy, and ignores their variables unless another variable of the section is set"}
+			advice.Of("set username and password. Patroni ignores them beside url or proxy, " +
+				"and ignores their variables unless another variable of the section is set")}
 	case r.is(rpctypes.ErrGRPCAuthFailed), r.status == http.StatusUnauthorized && p.isV2():
-		return &Finding{badLogin, p.place("password"), fmt.Sprintf("%s rejects the user %q or its password", p.URL, p.username), "correct username and password"}
+		return &Finding{badLogin, p.place("password"), fmt.Sprintf("%s rejects the user %q or its password", p.URL, p.username),
+			advice.Of("correct username and password")}
 	case r.is(rpctypes.ErrGRPCPermissionDenied):
 		return &Finding{denied, cmp.Or(p.config["namespace"].place, p.config["scope"].place), fmt.Sprintf("the user %q may not read and write the keys below %q", p.username, p.watchedDir),
-			"grant the user that prefix, for example with --replace and --prefix of elastic-etcd client add. Change the namespace only if it differs from that of the other nodes"}
+			advice.Of("grant the user that prefix, " +
+				"for example with --replace and --prefix of elastic-etcd client add. " +
+				"Change the namespace only if it differs from that of the other nodes")}
 	case r.Code == codes.Unavailable && !strings.HasPrefix(message, "etcdserver: "):
 		return &Finding{gatewayBroken, p.hostsPlace, "the JSON gateway of " + p.URL + " cannot reach its own etcd: " + message,
-			"if etcd has HTTPS_PROXY, add its own address to NO_PROXY. If it requires client certificates, its own must allow client authentication"}
+			advice.Of("if etcd has HTTPS_PROXY, add its own address to NO_PROXY. " +
+				"If it requires client certificates, its own must allow client authentication")}
 	case r.Code == codes.Unavailable:
 		return p.noQuorum("says " + message)
 	}
 
-	return &Finding{refused, p.hostsPlace, fmt.Sprintf("%s responds with status %d: %s", p.URL, r.status, message), "run elastic-etcd status on a member"}
+	return &Finding{refused, p.hostsPlace, fmt.Sprintf("%s responds with status %d: %s", p.URL, r.status, message),
+		advice.Of("run `elastic-etcd status` on a member").On(advice.AnyMember)}
 }
 
 // isPeerPort asks for a path that only the peer port has. Serving gRPC is no sign of a client port, because etcd 3.4 does

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -48,10 +49,10 @@ const moveToV3 = "use a section etcd3 in place of this one. Pause a running Patr
 
 // Finding is a problem or a warning.
 type Finding struct {
-	Cause Cause  `json:"cause"`
-	Place string `json:"place"`
-	Text  string `json:"text"`
-	Hint  string `json:"hint"`
+	Cause Cause         `json:"cause"`
+	Place string        `json:"place"`
+	Text  string        `json:"text"`
+	Hint  advice.Advice `json:"hint"`
 }
 
 // Report is the result of a check.
@@ -74,22 +75,25 @@ func (r *Report) judge(t *target, version string) {
 	used := filter.Keep(r.Hosts, func(h Host) bool { return t.usesProxies || slices.Contains(members, h.URL) })
 	switch {
 	case len(members) == 0:
-		r.Problem = cmp.Or(firstCause(configured), &Finding{noQuorum, t.hostsPlace, "no member has a client URL yet", "run elastic-etcd status on a member"})
+		r.Problem = cmp.Or(firstCause(configured), &Finding{noQuorum, t.hostsPlace, "no member has a client URL yet",
+			advice.Of("run `elastic-etcd status` on a member").On(advice.AnyMember)})
 	case !slices.ContainsFunc(used, works) && slices.ContainsFunc(configured, works):
 		r.Problem = &Finding{advertisedURL, t.hostsPlace, "Patroni switches to the URLs that the members advertise, and none works: " + firstCause(used).Text,
-			"correct etcd's advertise-client-urls. If Patroni must connect through a proxy or load balancer, set use_proxies: true"}
+			advice.Of("correct etcd's advertise-client-urls. " +
+				"If Patroni must connect through a proxy or load balancer, set use_proxies: true")}
 	case !slices.ContainsFunc(used, works):
 		r.Problem = firstCause(r.Hosts)
 	case t.usesProxies && !t.isV2() && !configured[0].answered:
 		r.Problem = &Finding{useProxies, t.hostsPlace, "with use_proxies, Patroni exits at startup if its first host fails: " + configured[0].Problem.Text,
-			"put a working host first, or remove use_proxies if Patroni does not need it"}
+			advice.Of("put a working host first, or remove use_proxies if Patroni does not need it")}
 	}
 
 	isOld, isKnown := patroni.IsOld(version)
 	switch obstacle := t.obstacleForOld(r.Hosts); {
 	case obstacle == nil:
 	case !isKnown:
-		obstacle.Hint = "if Patroni is that old, " + obstacle.Hint + ". To check a version, pass --patroni-version"
+		obstacle.Hint = advice.Of("if Patroni is that old, %s. To check a version, pass --patroni-version",
+			obstacle.Hint)
 		r.Warnings = append(r.Warnings, *obstacle)
 	case isOld:
 		r.Problem = cmp.Or(r.Problem, obstacle)
@@ -117,9 +121,11 @@ func (t *target) obstacleForOld(hosts []Host) *Finding {
 	switch {
 	case !slices.ContainsFunc(hosts, works):
 	case !t.usesProxies && !slices.ContainsFunc(hosts[:len(t.urls)], listsWithoutLogin):
-		return &Finding{oldPatroni, t.place("use_proxies"), patroni.Old + " lists the members before it logs in, which this etcd rejects", "upgrade Patroni, or set use_proxies: true"}
+		return &Finding{oldPatroni, t.place("use_proxies"), patroni.Old + " lists the members before it logs in, which this etcd rejects",
+			advice.Of("upgrade Patroni, or set use_proxies: true")}
 	case slices.ContainsFunc(hosts, func(h Host) bool { return h.newAuthOffError }):
-		return &Finding{oldPatroni, t.place("username"), patroni.Old + " does not start with a login while this etcd has authentication disabled", "upgrade Patroni, or remove username and password"}
+		return &Finding{oldPatroni, t.place("username"), patroni.Old + " does not start with a login while this etcd has authentication disabled",
+			advice.Of("upgrade Patroni, or remove username and password")}
 	}
 	return nil
 }
@@ -127,7 +133,7 @@ func (t *target) obstacleForOld(hosts []Host) *Finding {
 // addWarnings lists the risks of a configuration with which Patroni starts.
 func (r *Report) addWarnings(t *target, isOld, isCurrent bool) {
 	warn := func(cause Cause, place, text, hint string) {
-		r.Warnings = append(r.Warnings, Finding{cause, place, text, hint})
+		r.Warnings = append(r.Warnings, Finding{cause, place, text, advice.Text(hint)})
 	}
 
 	first := r.Hosts[slices.IndexFunc(r.Hosts, works)]
@@ -181,7 +187,7 @@ func (t *target) newClusterWarning(otherDirs []string) Finding {
 		other = otherDirs[i]
 	}
 	return Finding{newCluster, place, fmt.Sprintf("there are no keys below %q, so this node would become the primary of a new cluster, beside the one in %q", t.watchedDir, other+"/"),
-		"if it is to join an existing cluster, use the namespace and the scope of that cluster's nodes"}
+		advice.Of("if it is to join an existing cluster, use the namespace and the scope of that cluster's nodes")}
 }
 
 // WriteText prints a line for each host, the warnings, and last the result.
@@ -190,7 +196,7 @@ func (r Report) WriteText(w io.Writer) error {
 	line := func(text string) { b.WriteString(format.Printable(text) + "\n") }
 	finding := func(kind string, f Finding) {
 		line(fmt.Sprintf("%s: %s: %s", f.Place, kind, f.Text))
-		line("  " + format.HintLabel + f.Hint)
+		line("  " + format.HintLabel + f.Hint.String())
 	}
 
 	for _, h := range r.Hosts {

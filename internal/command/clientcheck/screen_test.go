@@ -5,10 +5,12 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/testenv/screentest"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 func TestScreens(t *testing.T) {
-	down := Finding{unreachable, "patroni.yml:4", "https://n2:2379 refuses connections", "start etcd there"}
+	down := Finding{unreachable, "patroni.yml:4", "https://n2:2379 refuses connections",
+		advice.Of("start etcd there")}
 	hosts := []Host{{URL: "https://n1:2379"}, {URL: "https://n2:2379", Problem: &down}}
 
 	screentest.Run(t, "testdata/screen.txt", map[string]screen.Drawer{

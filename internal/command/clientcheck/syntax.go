@@ -10,13 +10,16 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // checkSyntax returns what PyYAML's safe_load rejects in a file that our parser accepts, or nil.
 func checkSyntax(file string, text []byte) *Finding {
 	at := func(line int) string { return fmt.Sprintf("%s:%d", file, line) }
 	if line := misplacedTab(text); line > 0 {
-		return &Finding{badConfig, at(line), "Patroni accepts a tab only in quotes and comments", "replace it with a space"}
+		return &Finding{badConfig, at(line), "Patroni accepts a tab only in quotes and comments",
+			advice.Of("replace it with a space")}
 	}
 
 	var first, second yaml.Node
@@ -26,7 +29,8 @@ func checkSyntax(file string, text []byte) *Finding {
 	}
 
 	if n := findNode(&first, hasUnknownTag); n != nil {
-		return &Finding{badConfig, at(n.Line), "YAML reads a value that begins with ! as a tag", "put it in quotes"}
+		return &Finding{badConfig, at(n.Line), "YAML reads a value that begins with ! as a tag",
+			advice.Of("put it in quotes")}
 	}
 
 	switch err := documents.Decode(&second); {
@@ -36,7 +40,8 @@ func checkSyntax(file string, text []byte) *Finding {
 		return notYAML(file, err)
 	}
 
-	return &Finding{badConfig, at(second.Line), "Patroni does not accept a second YAML document", "remove the line with ---"}
+	return &Finding{badConfig, at(second.Line), "Patroni does not accept a second YAML document",
+		advice.Of("remove the line with ---")}
 }
 
 func hasUnknownTag(n *yaml.Node) bool {

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // target is what Patroni derives from its configuration.
@@ -43,16 +45,20 @@ func newTarget(ctx context.Context, file string, c config) (*target, *Finding) {
 	unindented := cmp.Or(c["hosts"].place, c["host"].place)
 	switch {
 	case !hasSection && unindented != "":
-		return nil, &Finding{badConfig, unindented, "this setting is outside of the section etcd3", "indent the settings below etcd3:"}
+		return nil, &Finding{badConfig, unindented, "this setting is outside of the section etcd3",
+			advice.Of("indent the settings below etcd3:")}
 	case !hasSection:
-		return nil, &Finding{badConfig, cmp.Or(c[t.section].place, file), "there is no etcd3 section with settings", "add one, with etcd's client addresses in hosts"}
+		return nil, &Finding{badConfig, cmp.Or(c[t.section].place, file), "there is no etcd3 section with settings",
+			advice.Of("add one, with etcd's client addresses in hosts")}
 	case !c["scope"].isSet(), !c["name"].isSet() && !c["postgresql.name"].isSet():
-		return nil, &Finding{badConfig, file, "scope or name is missing", "set both, or run this command with Patroni's PATRONI_* variables"}
+		return nil, &Finding{badConfig, file, "scope or name is missing", advice.Of("set both, or run this command " +
+			"with Patroni's PATRONI_* variables")}
 	}
 
 	for _, name := range []string{"scope", "namespace", t.section + ".username", t.section + ".password"} {
 		if s := c[name]; s.isSet() && !s.isText() {
-			return nil, &Finding{badConfig, s.place, "YAML does not read the value of " + name + " as a string", "put it in quotes"}
+			return nil, &Finding{badConfig, s.place, "YAML does not read the value of " + name + " as a string",
+				advice.Of("put it in quotes")}
 		}
 	}
 
@@ -86,12 +92,14 @@ func (t *target) findURLs(ctx context.Context) *Finding {
 		protocol, hosts = t.useURL(t.get("proxy"))
 		port = "2379"
 	case t.get("url").isSet() && list.isSet():
-		return &Finding{badConfig, list.place, "with url, Patroni misreads hosts", "remove one of the two settings"}
+		return &Finding{badConfig, list.place, "with url, Patroni misreads hosts",
+			advice.Of("remove one of the two settings")}
 	case t.get("url").isSet():
 		protocol, hosts = t.useURL(t.get("url"))
 		port = "2379"
 	case list.isSet() && t.get("protocol").emptyPlace() != "":
-		return &Finding{wrongProtocol, t.get("protocol").emptyPlace(), "the protocol is empty", "set it to http or https"}
+		return &Finding{wrongProtocol, t.get("protocol").emptyPlace(), "the protocol is empty",
+			advice.Of("set it to http or https")}
 	case list.isText():
 		t.hostsPlace = list.place
 		hosts = strings.Split(list.Value, ",")
@@ -109,7 +117,8 @@ func (t *target) findURLs(ctx context.Context) *Finding {
 	}
 
 	if protocol = strings.ToLower(protocol); protocol != "http" && protocol != "https" {
-		return &Finding{wrongProtocol, t.protocolPlace, "the protocol is neither http nor https", "use the one of etcd's client URLs"}
+		return &Finding{wrongProtocol, t.protocolPlace, "the protocol is neither http nor https",
+			advice.Of("use the one of etcd's client URLs")}
 	}
 
 	if !t.get("proxy").isSet() && t.findSRV(ctx) {
@@ -119,13 +128,15 @@ func (t *target) findURLs(ctx context.Context) *Finding {
 	for _, host := range hosts {
 		name, ownPort := splitHostPort(strings.TrimSpace(host), port)
 		if _, err := strconv.ParseUint(ownPort, 10, 16); err != nil || strings.ContainsAny(name, "/@") {
-			return &Finding{badConfig, t.hostsPlace, "a host is not written as HOST or HOST:PORT", "remove any http:// or https://, and set protocol instead. An IPv6 address needs a port"}
+			return &Finding{badConfig, t.hostsPlace, "a host is not written as HOST or HOST:PORT",
+				advice.Of("remove any http:// or https://, and set protocol instead. An IPv6 address needs a port")}
 		}
 		t.urls = append(t.urls, protocol+"://"+net.JoinHostPort(name, ownPort))
 	}
 
 	if len(t.urls) == 0 {
-		return &Finding{badConfig, t.place("srv"), "the section names no host, directly or through an SRV record for clients", "set hosts to etcd's client addresses"}
+		return &Finding{badConfig, t.place("srv"), "the section names no host, directly or through an SRV record for clients",
+			advice.Of("set hosts to etcd's client addresses")}
 	}
 
 	return nil

@@ -3,6 +3,8 @@ package clientcheck
 import (
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // Result says how patronictl list ended.
@@ -48,7 +50,7 @@ func (t Trial) finding(file string) *Finding {
 	if t.remedy != "" {
 		hint = t.remedy + ". For details, " + hint
 	}
-	return &Finding{patronictlFailed, file, "patronictl list did not succeed: " + t.Reason, hint}
+	return &Finding{patronictlFailed, file, "patronictl list did not succeed: " + t.Reason, advice.Text(hint)}
 }
 
 // preventsReading reports whether patronictl list would fail if a problem with this cause were real. It does not write,

@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"crypto/x509"
 	"encoding/pem"
-	"fmt"
 	"net"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 func parseCertificates(text []byte) (all []*x509.Certificate) {
@@ -46,10 +47,10 @@ func (p *probe) verifyServer(host string, sent []*x509.Certificate) (risk *Findi
 	case !slices.ContainsFunc(chains, endsAtRoot):
 		top := chains[0][len(chains[0])-1]
 		return &Finding{wrongCA, p.place("cacert"), "cacert lacks the root CA, so Python before 3.13 rejects the certificate of " + p.URL,
-			fmt.Sprintf("append the certificate of %q, and of every CA above it", top.Issuer)}, nil
+			advice.Of("append the certificate of %q, and of every CA above it", top.Issuer)}, nil
 	case nameErr != nil:
 		return &Finding{certName, p.hostsPlace, "the certificate of " + p.URL + " has that host only as its common name, which not every version of Python's urllib3 accepts",
-			"reissue it with the host as a subject alternative name"}, nil
+			advice.Of("reissue it with the host as a subject alternative name")}, nil
 	}
 
 	return nil, nil

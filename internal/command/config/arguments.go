@@ -48,7 +48,8 @@ func parseAssignment(arg string) (_ clusterconf.Name, value string, _ error) {
 	case !isAssignment:
 		return "", "", exit.Usagef("%s has no value: write %s=VALUE, without spaces around the equals sign", s.Name, name)
 	case text == "":
-		return "", "", exit.Usagef("%s has no value", s.Name).WithHint("to remove it, run: elastic-etcd config unset " + format.ShellWord(name))
+		return "", "", exit.Usagef("%s has no value", s.Name).WithHintf("to remove it, run: "+
+			"`elastic-etcd config unset %s`", name)
 	}
 
 	value, err = s.Parse(text)
@@ -115,8 +116,8 @@ func find(name string) (clusterconf.Setting, error) {
 	s, err := clusterconf.Find(name)
 	if err != nil {
 		return s, exit.Usagef("%w", err).
-			WithHint("paths, URLs and rarer settings belong in /etc/elastic-etcd/elastic-etcd.conf; " +
-				"to see what the cluster can hold, run: elastic-etcd config set --help")
+			WithHintf("paths, URLs and rarer settings belong in /etc/elastic-etcd/elastic-etcd.conf; " +
+				"to see what the cluster can hold, run: `elastic-etcd config set --help`")
 	}
 	return s, nil
 }

@@ -169,7 +169,8 @@ func (r *Run) rollOut(ctx context.Context, first rollout.Task) error {
 	}
 
 	if err := clusterconfexec.ForgetBackups(ctx, r.store, r.Change); err != nil {
-		return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %w", err)).WithHint("run this command again").Resumable()
+		return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %w", err)).
+			WithHintf("run this command again").Resumable()
 	}
 
 	return r.verifyAndRepair(ctx)
@@ -278,7 +279,7 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 	r.console().Print(func(p *screen.Page) { p.Styled(screen.Caution, "Rolling back to the former settings.") })
 	if err := r.session.Run(ctx, taskFor(rollout.ApplySettings, r.before)); err != nil {
 		return exit.Refused(fmt.Errorf("%s; %s, but the rollback is not complete: %s", failure.Message(), unchanged, err.Error())).
-			WithHint("once all members are up, run: elastic-etcd restart --all --if-changed")
+			WithHintf("once all members are up, run: `elastic-etcd restart --all --if-changed`")
 	}
 
 	return exit.Refused(fmt.Errorf("%s; %s, and all members run with them", failure.Message(), unchanged))
@@ -292,7 +293,8 @@ func (r *Run) commit(ctx context.Context) error {
 
 	r.after.Generation++
 	if err := r.writeRecord(ctx); err != nil {
-		return exit.NotNow(fmt.Errorf("the new settings may not have been stored: %w", err)).WithHint("run this command again").Resumable()
+		return exit.NotNow(fmt.Errorf("the new settings may not have been stored: %w", err)).
+			WithHintf("run this command again").Resumable()
 	}
 
 	r.result.Generation = r.after.Generation

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -98,7 +99,7 @@ func (r *Run) endWith(err error) (Result, error) {
 func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 	if r.Own == nil || s.Data != joiner.OwnMember {
 		return exit.Refused(errors.New("the database is full, so the new quota can only be stored through a member that this command restarts")).
-			WithHint("run this command as root on a member's host")
+			WithHintf("run this command as root on a member's host")
 	}
 
 	r.store = clusterconfexec.StoreOf(r.Host, s.Cluster)
@@ -143,7 +144,8 @@ func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 func (q *raiser) checkOwnHost(ctx context.Context) error {
 	own := q.raise.Status.Own()
 	if own.Learner {
-		return exit.Refused(errors.New("this host's member is a learner, which accepts no writes")).WithHint("run this command on a voter's host")
+		return exit.Refused(errors.New("this host's member is a learner, which accepts no writes")).
+			WithHintf("run this command on a voter's host")
 	}
 
 	if q.raise.StateOf(own) != clusterconf.QuotaWaiting {
@@ -160,8 +162,8 @@ func (q *raiser) checkOwnHost(ctx context.Context) error {
 		isOwnQuota := func(l clusterconf.LocalLine) bool { return l.Name == clusterconf.Quota && l.Member == own.ID }
 		lines := filter.Keep(q.result.LocalLines, isOwnQuota)
 		return exit.Refused(fmt.Errorf("the database would stay full, because %s", format.Join(lines, "; ", piped.describeLine))).
-			WithHint("remove the quota from that file on each host that still has it, run systemctl daemon-reload there, " +
-				"and then run this command again")
+			WithHint(advice.Of("remove the quota from that file on each host that still has it, " +
+				"run `systemctl daemon-reload` there, and then run this command again").On(advice.ThoseHosts))
 	}
 
 	if err := next.CheckDisk(); err != nil {
@@ -180,13 +182,16 @@ func (q *raiser) obstacleOf(m joiner.Member) string {
 
 	var obstacles risk.Remedy
 	if own := q.raise.Reports[m.ID].Of(clusterconf.Quota); own.Source == clusterconf.FromHost {
-		obstacles = append(obstacles, fmt.Sprintf("If %s still sets its own quota in %s, the alarm stays until you remove it, "+
-			"and run there: systemctl daemon-reload", rollout.Name(m), format.Printable(own.Place)))
+		obstacles = append(obstacles, advice.Of("If %s still sets its own quota in %s, "+
+			"the alarm stays until you remove it, and run there: `systemctl daemon-reload`",
+			rollout.Name(m), format.Printable(own.Place)).On(advice.ThoseHosts))
 	}
 
 	if version := q.releases.hosts[m.ID].Version; version != "" && version != q.Version {
-		obstacles = append(obstacles, fmt.Sprintf("The elastic-etcd of %s is %q. If it does not restart its member once the quota is stored, "+
-			"upgrade it, or run there: systemctl start elastic-etcd-maintain; elastic-etcd restart --if-changed --yes", rollout.Name(m), version))
+		obstacles = append(obstacles, advice.Of("The elastic-etcd of %s is %q. "+
+			"If it does not restart its member once the quota is stored, upgrade it, or run there: "+
+			"`systemctl start elastic-etcd-maintain; elastic-etcd restart --if-changed --yes`",
+			rollout.Name(m), version).On(advice.ThoseHosts))
 	}
 
 	return obstacles.String()

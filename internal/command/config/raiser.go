@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -99,7 +100,8 @@ func (q *raiser) run(ctx context.Context) error {
 
 		switch {
 		case ctx.Err() != nil:
-			return exit.NotNow(errors.New("interrupted: the cluster may still reject writes")).WithHint("run this command again").Resumable()
+			return exit.NotNow(errors.New("interrupted: the cluster may still reject writes")).
+				WithHintf("run this command again").Resumable()
 		case err == nil:
 		case !exit.Retryable(err):
 			return err
@@ -146,7 +148,8 @@ func (q *raiser) record() clusterconf.Record {
 func (q *raiser) restartOwnMember(ctx context.Context) error {
 	if q.ownRestarts == maxOwnRestarts {
 		return exit.Refused(fmt.Errorf("this host's etcd still has a quota of %s after its restart", format.Bytes(q.raise.Status.Own().Details.DBQuota))).
-			WithHint("remove the quota from the script or the unit that starts etcd, and run this command again").Resumable()
+			WithHintf("remove the quota from the script or the unit that starts etcd, " +
+				"and run this command again").Resumable()
 	}
 
 	record := q.record()
@@ -203,9 +206,10 @@ func requestError(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, errOtherChange):
-		return exit.Refused(err).WithHint("to see them, run: elastic-etcd config show")
+		return exit.Refused(err).WithHintf("to see them, run: `elastic-etcd config show`")
 	case etcdapi.IsDenied(err):
-		return exit.Refused(err).WithHint("run this command as a user with the role root (--user, --password-file)")
+		return exit.Refused(err).WithHintf("run this command as a user with the role root (--user, " +
+			"--password-file)")
 	}
 	return exit.NotNow(err)
 }
@@ -214,15 +218,17 @@ func requestError(err error) error {
 func (q *raiser) whyWaiting() error {
 	if unknown := q.raise.MembersIn(clusterconf.QuotaUnknown); len(unknown) > 0 {
 		return exit.NotNow(fmt.Errorf("no member may restart, because the etcd of %s is down, or does not report its quota", format.Join(unknown, ", ", rollout.Name))).
-			WithHint("start or evict the members that elastic-etcd status shows as down, and run this command again").Resumable()
+			WithHintf("start or evict the members that elastic-etcd status shows as down, " +
+				"and run this command again").Resumable()
 	}
 	if q.raise.Next() != clusterconf.AwaitHosts {
-		return exit.NotNow(errors.New("the alarm NOSPACE keeps returning")).WithHint("stop the clients that write the most, and run this command again").Resumable()
+		return exit.NotNow(errors.New("the alarm NOSPACE keeps returning")).
+			WithHintf("stop the clients that write the most, and run this command again").Resumable()
 	}
 
 	waiting := q.raise.MembersIn(clusterconf.QuotaWaiting)
 	return exit.NotNow(fmt.Errorf("the new quota is stored, but %s did not restart with it; run this command again once that is fixed", format.Join(waiting, ", ", rollout.Name))).
-		WithHint(cmp.Or(q.obstacleOf(waiting[0]), "to find out why, run there: "+maintainStatus))
+		WithHint(advice.Text(q.obstacleOf(waiting[0])).Or(advice.Of("to find out why, run there: %s", advice.Line(maintainStatus))))
 }
 
 func (q *raiser) logOnce(text string) {

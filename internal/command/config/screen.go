@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
-	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -125,12 +125,12 @@ func (r Result) drawEffects(p *screen.Page) {
 	}
 
 	for _, sentence := range exceptions {
-		p.Warning(format.Warning{Text: sentence})
+		p.Warning(advice.Warning{Text: sentence})
 	}
 
 	for _, l := range r.LocalLines {
 		if l.Wins {
-			p.Hint(fmt.Sprintf("on %s, remove %s from %s", shown.name(l.Host, l.Member), l.Name.Flag(), l.Place))
+			p.Hint(advice.Of("on %s, remove %s from %s", shown.name(l.Host, l.Member), l.Name.Flag(), l.Place))
 		}
 	}
 }

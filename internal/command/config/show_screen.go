@@ -7,7 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
-	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // Draw implements screen.Drawer. A setting on which the hosts agree takes one row, and any other gets a table of its own.
@@ -103,21 +103,21 @@ func (r row) cells(label string) []screen.Cell {
 }
 
 // warning says why a host's values may not be current. It is empty if they are.
-func (m MemberValues) warning(generation uint64) format.Warning {
+func (m MemberValues) warning(generation uint64) advice.Warning {
 	name := shown.name(m.Name, m.ID)
 	switch {
 	case m.Settings == nil:
-		return format.Warning{Text: name + " " + m.whyUnreported}
+		return advice.Warning{Text: name + " " + m.whyUnreported}
 	case m.Report == clusterconf.MemberDown:
-		return format.Warning{Text: "the etcd of " + name + " is down, so its values are from its last report"}
+		return advice.Warning{Text: "the etcd of " + name + " is down, so its values are from its last report"}
 	case m.Report == clusterconf.Stale:
-		return format.Warning{
+		return advice.Warning{
 			Text: name + " has not reported since its etcd restarted",
-			Hint: "if that lasts for more than a minute, run there: " + maintainStatus,
+			Hint: advice.Of("if that lasts for more than a minute, run there: %s", advice.Line(maintainStatus)),
 		}
 	case m.Generation < generation:
-		return format.Warning{Text: name + " still has earlier settings, until maintain runs there"}
+		return advice.Warning{Text: name + " still has earlier settings, until maintain runs there"}
 	}
 
-	return format.Warning{}
+	return advice.Warning{}
 }

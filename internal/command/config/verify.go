@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -165,5 +166,5 @@ func (all Effects) failure() error {
 	if all.has(clusterconf.NotRunning) {
 		hint = "start that etcd, and then run this command again"
 	}
-	return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %s", strings.Join(failures, "; "))).WithHint(hint).Resumable()
+	return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %s", strings.Join(failures, "; "))).WithHint(advice.Text(hint)).Resumable()
 }

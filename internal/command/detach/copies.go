@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
@@ -102,8 +103,9 @@ func planCopies(u generator.Unit, label string, read func(string) (file, error))
 	}
 
 	if p.hasFileForScript || strings.Contains(command, deliveryDir) {
-		return nil, fmt.Errorf("the command of %s reads a file in %s itself, which would be missing after the next boot: "+
-			"make it read a copy in /etc, and run elastic-etcd restart", u.Name, deliveryDir)
+		return nil, advice.Errorf("the command of %s reads a file in %s itself, "+
+			"which would be missing after the next boot: make it read a copy in /etc, and run `elastic-etcd restart`",
+			u.Name, deliveryDir)
 	}
 
 	return p.copies, nil

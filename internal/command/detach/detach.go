@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -173,7 +174,8 @@ func checkConfig(config generator.Config, cmdline generator.Cmdline) error {
 	case !config.Configured():
 		return errors.New("this host has no configuration of elastic-etcd, so there is nothing to detach")
 	case inGroup:
-		return errors.New("this host belongs to a group, and would leave the cluster when it powers off: first run elastic-etcd setup --group=false")
+		return advice.Errorf("this host belongs to a group, and would leave the cluster when it powers off: " +
+			"first run `elastic-etcd setup --group=false`")
 	}
 	return nil
 }
@@ -186,13 +188,15 @@ func checkUnit(u generator.Unit, config generator.Config) error {
 	case u.MainPID == 0:
 		return errNotRunning(u)
 	case !hasDecision(u) && configuresEtcd(config):
-		return errors.New("the running etcd did not get its settings from elastic-etcd: first run elastic-etcd restart")
+		return advice.Errorf("the running etcd did not get its settings from elastic-etcd: " +
+			"first run `elastic-etcd restart`")
 	}
 	return nil
 }
 
 func errNotRunning(u generator.Unit) error {
-	return fmt.Errorf("etcd is not running, so its settings are not known to work: run systemctl start %s", u.Name)
+	return advice.Errorf("etcd is not running, so its settings are not known to work: run `systemctl start %s`",
+		u.Name)
 }
 
 // hasDecision reports whether elastic-etcd has decided a start of the unit since the boot.

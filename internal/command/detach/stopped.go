@@ -91,7 +91,7 @@ func (c Command) planWithoutMember(ctx context.Context, u generator.Unit, config
 
 	if derivesURLs(config) {
 		return exit.Refused(errors.New("etcd has no settings of its own on this host, so --new would start a cluster on localhost")).
-			WithHint("to see how to start afresh, run: elastic-etcd status")
+			WithHintf("to see how to start afresh, run: `elastic-etcd status`")
 	}
 	if refusal, isRefused := joiner.RefusedFreshStart(h.policy, h.observation); isRefused {
 		return exit.OfPlan(refusal)

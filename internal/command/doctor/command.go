@@ -19,11 +19,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Command is one invocation of doctor. The caller reads Host and Proxy before it enters the sandbox.
+// Command is one invocation of doctor. The caller reads Host, Proxy and Own before it enters the sandbox.
 type Command struct {
 	Since, Until time.Time
 	Host         Host
 	Proxy        proxyenv.Facts
+	Own          risk.OwnHost
 }
 
 // Run passes the report to the function show, and returns an error with the exit status for it.
@@ -42,6 +43,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 	}
 
 	statusErr := h.Reporter.WithHintsInFile(host.RequireQuorum(h.Settings.Policy, o, facts.Present.Status))
+	statusErr = c.Own.Explain(statusErr, t.Name, o)
 	knowsCluster := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0
 	refused := statusErr != nil && exit.Code(statusErr) != joiner.ExitNotNow
 	if refused || !knowsCluster {
@@ -52,6 +54,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 	facts.Until = c.Until
 	facts.Host = c.Host
 	facts.Present.Proxy = c.Proxy
+	facts.Present.Job = c.Own.Job
 	facts.Present.Outlook, _ = outlook.Await(limited)
 	report := New(facts)
 	if err := show(report); err != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -82,10 +83,12 @@ func outage(began, ended, atLeast int, causes ...incident.Incident) incident.Ana
 func badNight() Report {
 	first, third, slow, defragmented := event(1, incident.Stop, 721, 135), event(3, incident.Stop, 725, 140), event(2, incident.SlowDisk, 3600, 2), event(3, incident.Defragmentation, 7200, 2)
 	first.Summary, third.Summary, defragmented.Summary = "etcd on 10.0.0.1 was stopped", "etcd on 10.0.0.3 was stopped", "the database of 10.0.0.3 was defragmented"
-	slow.Summary, slow.Evidence, slow.Remedy = "the disk of 10.0.0.2 was slow", []string{"an fsync or write took 2s"}, "Find out what else was using the disk at that time. On 10.0.0.2, run: journalctl --since='2026-12-18 03:59:30 UTC' --until='2026-12-18 04:00:32 UTC'"
+	slow.Summary, slow.Evidence, slow.Remedy = "the disk of 10.0.0.2 was slow", []string{"an fsync or write took 2s"},
+		advice.Of("Find out what else was using the disk at that time. On 10.0.0.2, run: "+
+			"`journalctl --since='2026-12-18 03:59:30 UTC' --until='2026-12-18 04:00:32 UTC'`")
 	a := outage(725, 856, 131, first, third)
 	a.Outages[0].Summary = "10.0.0.1 and 10.0.0.3 were stopped at the same time, so there was no quorum"
-	a.Outages[0].Remedies = []string{"Stop only one member at a time, and only while the others are healthy. To restart all members that way, run: elastic-etcd restart --all"}
+	a.Outages[0].Remedies = []advice.Advice{advice.Of("Stop only one member at a time, and only while the others are healthy. To restart all members that way, run: `elastic-etcd restart --all`")}
 	a.Incidents = append(a.Incidents, slow, defragmented)
 	f := withPatroni(871)
 	f.Present.Patroni[0].Failsafe = true
@@ -332,8 +335,8 @@ func TestUntrustedTextIsEscaped(t *testing.T) {
 	f.Present.Status.Cluster.Members[1].Name, f.Past.Spans[0].Journal[0].Text, f.Past.ListErr = hostile, hostile, errors.New(hostile)
 	f.Present.Status.Cluster.Members[2].Name = hostile
 	r := New(f)
-	r.Incidents[0].Patroni, r.Risks = []string{"of Patroni " + hostile}, []risk.Risk{{Text: hostile, Remedy: risk.Remedy{hostile}}}
-	r.Outages = []Outage{{incident.Outage{Summary: hostile, Remedies: []string{hostile}, Causes: []incident.Incident{r.Incidents[0].Incident}}, []string{"of Patroni " + hostile}}}
+	r.Incidents[0].Patroni, r.Risks = []string{"of Patroni " + hostile}, []risk.Risk{{Text: hostile, Remedy: risk.Remedy{advice.Text(hostile)}}}
+	r.Outages = []Outage{{incident.Outage{Summary: hostile, Remedies: advice.Texts(hostile), Causes: []incident.Incident{r.Incidents[0].Incident}}, []string{"of Patroni " + hostile}}}
 	r.Failovers = []Failover{{Promotion: patroni.Promotion{Node: hostile}, Cluster: hostile}}
 	text, html := printed(t, Report.WriteText, r), printed(t, Report.WriteHTML, r)
 	if strings.ContainsAny(text+html+printed(t, Report.WriteJSON, r), "\x1b\u202e") || strings.Contains(text, "\nforged") || strings.Contains(html, "<script") {

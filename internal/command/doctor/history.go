@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -33,7 +34,7 @@ type History struct {
 	Shared bool
 	// Gaps describe what the history does not cover. Remedy says how to record a history on this host.
 	Gaps   []string
-	Remedy string
+	Remedy advice.Advice
 }
 
 // staleAfter is the age of the last sample at which the timer must have missed several runs.
@@ -66,10 +67,10 @@ func historyOf(f Facts) History {
 		gap("The history of this host could not be read: %s.", format.OneLine(f.Past.OwnErr))
 	case f.Disk.Unread != "" && f.Host.IsRoot:
 		gap("The history of this host is not shown, because its data directory is unknown.")
-		m.Remedy = "Pass the same --data-dir as to elastic-etcd maintain."
+		m.Remedy = advice.Of("Pass the same --data-dir as to elastic-etcd maintain.")
 	case f.Disk.Unread != "" || historyNeedsRoot:
 		gap("This user cannot read the history of this host.")
-		m.Remedy = "Run this as root."
+		m.Remedy = advice.Of("Run this as root.")
 	case m.Last.IsZero():
 		gap("This host has no history, so past problems of its member are unknown.")
 		m.Remedy = f.Host.remedy()
@@ -96,17 +97,20 @@ func (h History) covers(t time.Time) bool {
 // has its default, because only root records a history in the default directory.
 func (h Host) needsOwnDir() bool { return !h.IsRoot && h.HistoryDir == statedir.DefaultHistoryDir }
 
-func (h Host) remedy() string {
+func (h Host) remedy() advice.Advice {
 	switch {
 	case h.HistoryDir == statedir.NoHistory || h.HistoryDir == "":
-		return "To record a history, remove --history-dir or ELASTIC_ETCD_HISTORY_DIR from the settings."
+		return advice.Of("To record a history, remove --history-dir or ELASTIC_ETCD_HISTORY_DIR from the settings.")
 	case h.TimerRuns:
-		return "The timer should take a sample every minute. If this message persists, check its log: journalctl -u elastic-etcd-maintain.service"
+		return advice.Of("The timer should take a sample every minute. If this message persists, check its log: " +
+			"`journalctl -u elastic-etcd-maintain.service`")
 	case h.HasTimer:
-		return "To record a history, run this on each host: systemctl enable --now " + Timer
+		return advice.Of("To record a history, run this on each host: `systemctl enable --now %s`", Timer).On(advice.EachHost)
 	case h.needsOwnDir():
-		return "To record a history, run this command every minute on each host, " +
-			"and pass the same --history-dir to doctor: " + h.MaintainCommand + " --history-dir ~/.local/state/elastic-etcd"
+		return advice.Of("To record a history, run this command every minute on each host, "+
+			"and pass the same --history-dir to doctor: `%s --history-dir ~/.local/state/elastic-etcd`",
+			advice.Shell(h.MaintainCommand)).On(advice.EachHost)
 	}
-	return "To record a history, run this every minute on each host, for example from cron: " + h.MaintainCommand
+	return advice.Of("To record a history, run this every minute on each host, for example from cron: `%s`",
+		advice.Shell(h.MaintainCommand)).On(advice.EachHost)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -72,11 +73,12 @@ type (
 		Patroni  []string       `json:"patroni"`
 	}
 	riskJSON struct {
-		Code    risk.Code    `json:"code"`
-		Urgency risk.Urgency `json:"urgency"`
-		Members []string     `json:"members"`
-		Text    string       `json:"text"`
-		Remedy  string       `json:"remedy"`
+		Code    risk.Code     `json:"code"`
+		Urgency risk.Urgency  `json:"urgency"`
+		Members []string      `json:"members"`
+		Text    string        `json:"text"`
+		Remedy  string        `json:"remedy"`
+		Steps   []advice.Step `json:"steps"`
 	}
 )
 
@@ -88,7 +90,7 @@ func (r Report) WriteJSON(w io.Writer) error {
 		Until:     utcSecond(r.Until),
 		Cluster:   r.Cluster,
 		Quorum:    r.Quorum,
-		History:   historyJSON{format.OrNull(utcSecond(m.Since)), format.OrNull(utcSecond(m.Last)), m.Recording, m.Shared, format.NotNull(m.Gaps), m.Remedy},
+		History:   historyJSON{format.OrNull(utcSecond(m.Since)), format.OrNull(utcSecond(m.Last)), m.Recording, m.Shared, format.NotNull(m.Gaps), m.Remedy.String()},
 		Incidents: entriesJSON(r.Incidents),
 		Planned:   entriesJSON(r.Planned),
 		Outages:   []outageJSON{},
@@ -104,7 +106,14 @@ func (r Report) WriteJSON(w io.Writer) error {
 	}
 
 	for _, found := range r.Risks {
-		out.Risks = append(out.Risks, riskJSON{found.Code, found.Urgency, names(found.Members), found.Text, found.Remedy.String()})
+		out.Risks = append(out.Risks, riskJSON{
+			Code:    found.Code,
+			Urgency: found.Urgency,
+			Members: names(found.Members),
+			Text:    found.Text,
+			Remedy:  found.Remedy.String(),
+			Steps:   found.Advice().Steps(),
+		})
 	}
 
 	return format.WriteJSON(w, out)
@@ -119,7 +128,7 @@ func (o Outage) json() outageJSON {
 		Max:      seconds(o.AtMost),
 		Ongoing:  o.Ongoing,
 		Summary:  o.Summary,
-		Remedies: format.NotNull(o.Remedies),
+		Remedies: format.NotNull(advice.Strings(o.Remedies)),
 		Patroni:  format.NotNull(o.Patroni),
 	}
 	if length, known := o.Length(); known {
@@ -160,7 +169,7 @@ func entriesJSON(entries []Entry) []entryJSON {
 			Outage:   e.InOutage,
 			Summary:  e.Summary,
 			Evidence: format.NotNull(e.Evidence),
-			Remedy:   e.Remedy,
+			Remedy:   e.Remedy.String(),
 			Patroni:  format.NotNull(e.Patroni),
 		}
 		if e.Member.ID != 0 {

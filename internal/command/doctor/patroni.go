@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -136,11 +137,11 @@ func (p patroniImpact) ofOutage(o incident.Outage) (lines []string) {
 		default:
 			g.Text = fmt.Sprintf("the outage may have been longer than the retry_timeout of %s, after which Patroni demotes its primary", retry)
 		}
-		advice := failsafeText(c)
+		hint := advice.Text(failsafeText(c))
 		if !c.Failsafe && c.HasFailsafe() {
-			advice += ". To enable it, " + g.HowToSet("failsafe_mode=true")
+			hint = advice.Of("%s. To enable it, %s", hint, g.HowToSet("failsafe_mode=true"))
 		}
-		lines = append(lines, g.String(), advice)
+		lines = append(lines, g.String(), hint.String())
 	}
 
 	return lines

@@ -12,6 +12,12 @@ import (
 
 // Draw shows the verdict, the current risks, the past, and finally what the history does not cover.
 func (r Report) Draw(p *screen.Page) {
+	isAboutNow := !r.Until.Before(r.Now)
+	if !r.Quorum && isAboutNow && r.countRisks(risk.Now) > 0 {
+		r.drawEmergency(p)
+		return
+	}
+
 	r = r.narrowedToHistory()
 
 	p.Styled(r.verdict())
@@ -36,10 +42,22 @@ func (r Report) Draw(p *screen.Page) {
 		p.Styled(screen.Faint, gap)
 	}
 
-	p.Text(r.History.Remedy)
+	p.Advice(r.History.Remedy)
 	if !r.Quorum {
 		p.EndWithGap()
 	}
+}
+
+// drawEmergency fits on one screen: the verdict, and the first thing to do.
+func (r Report) drawEmergency(p *screen.Page) {
+	p.Styled(r.verdict())
+
+	r.Risks = r.Risks[:1]
+	r.drawRisks(p)
+
+	p.Gap()
+	p.Styled(screen.Faint, "For the history and any other risk, pipe this command into a pager.")
+	p.EndWithGap()
 }
 
 // narrowedToHistory lets an uneventful report begin where the history does. What it says about that period needs no
@@ -124,7 +142,7 @@ func (r Report) drawRisks(p *screen.Page) {
 		p.Labeled(urgencyStyles[found.Urgency], string(found.Urgency)+":", fmt.Sprintf("%s (%s)", found.Text, found.Code))
 		p.Indent(func() {
 			for _, step := range found.Remedy {
-				p.Text(step)
+				p.Advice(step)
 			}
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -25,7 +26,7 @@ type block struct {
 // field is a labeled part of a block, such as its evidence.
 type field struct {
 	Label string
-	Lines []string
+	Lines []advice.Advice
 }
 
 // These limits keep the report readable even if it covers a month with many incidents.
@@ -34,10 +35,12 @@ const (
 	maxLines  = 12 // in a field
 )
 
-func newField(label string, lines ...string) field {
-	lines = filter.Keep(lines, func(line string) bool { return line != "" })
+func newField(label string, lines ...string) field { return fieldOf(label, advice.Texts(lines...)...) }
+
+func fieldOf(label string, lines ...advice.Advice) field {
+	lines = filter.Keep(lines, func(line advice.Advice) bool { return line != nil })
 	if hidden := len(lines) - maxLines; hidden > 0 {
-		lines = append(lines[:maxLines], omittedText(hidden))
+		lines = append(lines[:maxLines], advice.Text(omittedText(hidden)))
 	}
 	return field{label, lines}
 }
@@ -106,7 +109,7 @@ func (r Report) outageBlock(o Outage) block {
 	}
 
 	return block{o.timeText(r.Now) + ": etcd accepted no writes", []field{
-		newField("cause", o.Summary), newField("evidence", evidence...), newField("Patroni", o.Patroni...), newField("to do", o.Remedies...),
+		newField("cause", o.Summary), newField("evidence", evidence...), newField("Patroni", o.Patroni...), fieldOf("to do", o.Remedies...),
 	}}
 }
 
@@ -115,10 +118,11 @@ func (r Report) failoverBlock(f Failover) block {
 	if !r.History.covers(f.Time) {
 		cause = "no known fault of an etcd member explains it, but the history does not cover all members at that time"
 	}
-	stamp := func(d time.Duration) string { return f.Time.Add(d).UTC().Format("'2006-01-02 15:04:05 UTC'") }
-	return block{f.text(r.Now), []field{newField("cause", cause), newField("to do",
-		"Check the firewalls, DNS and proxies between Patroni's hosts and etcd's client port.",
-		fmt.Sprintf("On the previous primary, read Patroni's log: journalctl -u '*patroni*' --since %s --until %s", stamp(-2*time.Minute), stamp(time.Minute)),
+	stamp := func(d time.Duration) string { return f.Time.Add(d).UTC().Format("2006-01-02 15:04:05 UTC") }
+	return block{f.text(r.Now), []field{newField("cause", cause), fieldOf("to do",
+		advice.Of("Check the firewalls, DNS and proxies between Patroni's hosts and etcd's client port."),
+		advice.Of("On the previous primary, read Patroni's log: `journalctl -u '*patroni*' --since %s --until %s`",
+			stamp(-2*time.Minute), stamp(time.Minute)),
 	)}}
 }
 
@@ -150,7 +154,7 @@ func (r Report) incidentBlock(same []Entry) block {
 		repeated = fmt.Sprintf("%d times from %s to %s, of which this was the worst", len(same), same[0].timeText(r.Now), same[len(same)-1].timeText(r.Now))
 	}
 	return block{e.headline(r.Now), []field{
-		newField("repeated", repeated), newField("evidence", e.Evidence...), newField("Patroni", e.Patroni...), newField("to do", e.Remedy),
+		newField("repeated", repeated), newField("evidence", e.Evidence...), newField("Patroni", e.Patroni...), fieldOf("to do", e.Remedy),
 	}}
 }
 

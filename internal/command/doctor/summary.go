@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // formatTime formats t to the second, in the time zone of now.
@@ -21,6 +22,10 @@ const samplesPendingText = "Hosts upload their samples once a minute, and only w
 // history does not cover.
 func (r Report) summary() []string {
 	var lines []string
+	if r.hasRisk(risk.Unfinished) {
+		lines = append(lines, format.WithHint(r.Risks[0].Text, r.Risks[0].Remedy.String()))
+	}
+
 	if r.QuorumLost {
 		lines = append(lines, "etcd is down now: it has no quorum, so it accepts no writes. The risks below say what to do.")
 	}
@@ -35,7 +40,7 @@ func (r Report) summary() []string {
 		lines = append(lines, samplesPendingText)
 	}
 
-	return slices.DeleteFunc(slices.Concat(lines, r.History.Gaps, []string{r.History.Remedy}), func(line string) bool { return line == "" })
+	return slices.DeleteFunc(slices.Concat(lines, r.History.Gaps, []string{r.History.Remedy.String()}), func(line string) bool { return line == "" })
 }
 
 func (r Report) periodText() string {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -22,7 +23,7 @@ func (r Report) WriteText(w io.Writer) error {
 
 	lines = append(lines, r.riskHeading())
 	for _, found := range r.Risks {
-		text := []string{fmt.Sprintf("%s (%s)", found.Text, found.Code)}
+		text := []advice.Advice{advice.Of("%s (%s)", found.Text, found.Code)}
 		lines = append(lines, field{string(found.Urgency), append(text, found.Remedy...)}.lines()...)
 	}
 
@@ -59,7 +60,7 @@ func (s section) lines() (lines []string) {
 func (f field) lines() (lines []string) {
 	label := f.Label + ":"
 	for _, text := range f.Lines {
-		lines = append(lines, fmt.Sprintf("  %-9s %s", label, text))
+		lines = append(lines, fmt.Sprintf("  %-9s %s", label, text.String()))
 		label = ""
 	}
 	return lines

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // Draw implements screen.Drawer. A decision keeps its member's ID, because a member and its replacement often have the same name.
@@ -50,7 +51,7 @@ func (d Decision) facts() []screen.Fact {
 	plan := d.Plans[0]
 	facts := []screen.Fact{{Name: "why", Value: plan.Text}, {Name: "what to do", Value: plan.Hint}, {Name: "reason", Value: string(plan.Reason)}}
 	for _, s := range d.evidenceByName() {
-		facts = append(facts, screen.FactsOf(s.Heading, s.Lines)...)
+		facts = append(facts, screen.FactsOf(s.Heading, advice.Texts(s.Lines...))...)
 	}
 	return facts
 }

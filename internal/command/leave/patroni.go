@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -31,10 +31,11 @@ func AwaitPatroni(ctx context.Context, h *host.Host, unit *etcdunit.Target) erro
 		return nil
 	}
 
-	logrole.Warn(h.Reporter.Log, format.Warning{
+	logrole.Warn(h.Reporter.Log, advice.Warning{
 		Text: fmt.Sprintf("waiting %s before this host leaves, until Patroni in %.100q has read the member list again: "+
 			"all other members have started recently, and if Patroni knows none of them, it demotes its primary", delay.Round(time.Second), dir),
-		Hint: "nothing. If Patroni already knows the address of another member, you can interrupt this command, and run it with " + patroni.Override,
+		Hint: advice.Of("nothing. If Patroni already knows the address of another member, "+
+			"you can interrupt this command, and run it with %s", patroni.Override),
 	})
 
 	logging.ConsoleOf(h.Reporter.Log).SetActivity("waiting for Patroni")

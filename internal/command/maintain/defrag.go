@@ -141,7 +141,7 @@ func (r *Run) explainNoDefrag(plan joiner.Plan) error {
 	}
 
 	if consentChanged {
-		r.Host.Reporter.Warn(fmt.Sprintf("a defragmentation is due, but %s (%s)", plan.Text, plan.Reason), environ.InFile(plan.Hint, plan.HintFlags()))
+		r.Host.Reporter.Warn(fmt.Sprintf("a defragmentation is due, but %s (%s)", plan.Text, plan.Reason), environ.InFile(plan.Advice()))
 	}
 
 	return nil

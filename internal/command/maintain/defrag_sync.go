@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -23,7 +24,7 @@ func (r *Run) syncDefrag(own joiner.Member) {
 
 	if err := datadir.SyncDatabaseDir(r.Host.Settings.Policy.DataDir); err != nil {
 		r.Host.Reporter.Warn("a power cut could undo a recent defragmentation, because the directory of the database was not flushed to disk: "+err.Error(),
-			"check the disk, and run: sync")
+			advice.Of("check the disk, and run: sync"))
 	}
 }
 

@@ -31,7 +31,8 @@ func (o DefragOptions) Parse(env environ.Vars) (*joiner.Defrag, error) {
 	variable := environ.OfFlag("defrag")
 	switch {
 	case d.Now && env.Get(variable) == "now":
-		return nil, exit.Usagef("%s=now would defragment every minute: remove it, and run: elastic-etcd maintain --defrag=now", variable).About("defrag")
+		return nil, exit.Usagef("%s=now would defragment every minute: remove it, and run: "+
+			"`elastic-etcd maintain --defrag=now`", variable).About("defrag")
 	case o.When == "no":
 		return nil, nil
 	case !d.Now && o.When != "auto" && o.When != "":

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -259,12 +260,13 @@ func (c Comparison) differenceError() error {
 
 	members := c.Suspects()
 	found := fmt.Sprintf("at revision %d (%s)", c.Revision, c.Compared.Format(time.RFC3339))
-	const again = "then run: elastic-etcd maintain --hashes=now"
+	again := advice.Of("then run: `elastic-etcd maintain --hashes=now`")
 	if c.Tied {
-		return exit.Refused(fmt.Errorf("the data of %s differs %s, and there is no majority to show which is right: "+
-			"compare their keys, replace the wrong member, %s", namesOf(members), found, again))
+		return exit.Refused(advice.Errorf("the data of %s differs %s, "+
+			"and there is no majority to show which is right: compare their keys, replace the wrong member, %s",
+			namesOf(members), found, again))
 	}
 
-	return exit.Refused(fmt.Errorf("the data of %s differs from that of the others %s: "+
+	return exit.Refused(advice.Errorf("the data of %s differs from that of the others %s: "+
 		"replace that member (elastic-etcd leave on its host), %s", namesOf(members), found, again))
 }

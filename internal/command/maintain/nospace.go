@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -314,8 +315,9 @@ func (r spaceFreer) clearBetweenRestarts(ctx context.Context, s joiner.Status) e
 func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full []joiner.Member) error {
 	i := slices.IndexFunc(full, func(m joiner.Member) bool { return !m.Learner })
 	if i < 0 {
-		return fmt.Errorf("learner %s has %s, and would raise the alarm NOSPACE again: "+
-			"run elastic-etcd leave on its host, and then this command again", nameOf(full[0]), describeSize(full[0]))
+		return advice.Errorf("learner %s has %s, and would raise the alarm NOSPACE again: "+
+			"run `elastic-etcd leave` on its host, and then this command again",
+			nameOf(full[0]), describeSize(full[0]))
 	}
 
 	log := r.Host.Reporter.Log
@@ -329,13 +331,15 @@ func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full 
 	}
 
 	r.report.Largest = all.largest()
-	raise := "raise etcd's --quota-backend-bytes and run elastic-etcd restart on each host, and then this command again"
+	raise := advice.Of("raise etcd's --quota-backend-bytes and run `elastic-etcd restart` on each host, " +
+		"and then this command again").On(advice.EachHost)
 	if r.Host.Settings.CanSign() {
-		raise = "raise the quota, which also clears the alarm: " + clusterconf.RaiseCommand(full)
+		raise = advice.Of("raise the quota, which also clears the alarm: %s", advice.Line(clusterconf.RaiseCommand(full)))
 	}
 
-	return fmt.Errorf("live keys fill the quota, so no alarm is cleared: %s still has %s; "+
-		"delete keys (etcdctl del --prefix works under the alarm) and run this command again; or %s", nameOf(full[i]), describeSize(full[i]), raise)
+	return advice.Errorf("live keys fill the quota, so no alarm is cleared: %s still has %s; "+
+		"delete keys (etcdctl del --prefix works under the alarm) and run this command again; or %s",
+		nameOf(full[i]), describeSize(full[i]), raise)
 }
 
 // spareRoom is how many bytes must stay free on a disk, so that etcd can compact and commit. It is small because a
@@ -392,9 +396,10 @@ func (d disks) checkNoneLeft(c joiner.Cluster, defragmentedSize int64) error {
 		return nil
 	}
 
-	return exit.Refused(fmt.Errorf("still to defragment: %s; "+
+	return exit.Refused(advice.Errorf("still to defragment: %s; "+
 		"etcd %s crashes if its disk has no room for a copy of the database, and only its own host can check that: "+
-		"run elastic-etcd maintain --nospace on each of these hosts, one after the other; or, if each has %s free, add --assume-room",
+		"run `elastic-etcd maintain --nospace` on each of these hosts, one after the other; or, "+
+		"if each has %s free, add --assume-room",
 		namesOf(left), left[0].Details.Version, format.Bytes(left[0].Details.CopySize()+spareRoom)))
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -30,8 +31,10 @@ func planNoSpace(s joiner.Status) (p noSpacePlan, err error) {
 	case slices.Contains(alarms, joiner.AlarmRecovery):
 		return p, exit.Refused(errors.New("a recovery is not complete: run the same elastic-etcd recover command again"))
 	case slices.Contains(alarms, "CORRUPT"):
-		return p, exit.Refused(errors.New("the alarm CORRUPT is raised, under which etcd does not compact, and this command never clears it: " +
-			"find the member with wrong data (elastic-etcd maintain --hashes=now), remove it, then run: etcdctl alarm disarm"))
+		return p, exit.Refused(advice.Errorf("the alarm CORRUPT is raised, under which etcd does not compact, " +
+			"and this command never clears it: " +
+			"find the member with wrong data (elastic-etcd maintain --hashes=now), remove it, then run: " +
+			"`etcdctl alarm disarm`"))
 	case !alarmed && len(fullMembers(s.Cluster)) == 0:
 		return p, nil
 	}

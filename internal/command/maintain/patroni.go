@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
@@ -14,7 +14,7 @@ func releaseElections(ctx context.Context, r *Run) error {
 	releaser := elections.Releaser{
 		Store:  r.Host.Store(r.status().Cluster.ID),
 		DryRun: r.DryRun,
-		Warn:   func(w format.Warning) { logrole.Warn(r.Host.Reporter.Log, w) },
+		Warn:   func(w advice.Warning) { logrole.Warn(r.Host.Reporter.Log, w) },
 		Report: func(text string) { r.RecordAction("%s", text) },
 	}
 	if err := releaser.Run(ctx); err != nil {

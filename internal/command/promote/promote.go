@@ -23,10 +23,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -157,7 +157,7 @@ func ReleaseElections(ctx context.Context, store elections.Store, log *logrus.Lo
 		Store:       store,
 		AwaitsNodes: true,
 		Expected:    mayBeHeld,
-		Warn:        func(w format.Warning) { logrole.Warn(log, w) },
+		Warn:        func(w advice.Warning) { logrole.Warn(log, w) },
 		Report:      func(text string) { log.Info("done: " + text) },
 	}
 	if err := releaser.Run(ctx); err != nil && ctx.Err() == nil {

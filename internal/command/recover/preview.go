@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -49,11 +50,10 @@ func checkMayStop(o joiner.Observation, unitIsUp bool) error {
 }
 
 func refuseQuorum(cluster joiner.ID) error {
-	return &recovery.Refusal{
+	return recovery.Refusal{
 		Reason: recovery.QuorumAnswers,
 		Text:   fmt.Sprintf("cluster %s has a quorum: no recovery is needed, and nothing was changed", cluster),
-		Hint:   "run elastic-etcd status, and start or replace the members that are down",
-	}
+	}.WithHint(advice.Of("run `elastic-etcd status`, and start or replace the members that are down"))
 }
 
 // runningSurvivor describes the data of a running etcd well enough to check --lost against its members. The log cannot
@@ -86,7 +86,7 @@ func runningSurvivor(o joiner.Observation) recovery.Survivor {
 // preview describes a provisional plan to the operator who has to agree to it.
 type preview struct {
 	recovery.Plan
-	warnings []format.Warning // only drawn
+	warnings []advice.Warning // only drawn
 }
 
 var previewSteps = []string{

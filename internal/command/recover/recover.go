@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -88,7 +89,8 @@ func (r *Recovery) Run(unlimited context.Context, confirmedID string) error {
 		case noAnswer.error != nil:
 			return exit.NotNow(fmt.Errorf("%w; then run the same command again", noAnswer))
 		default:
-			return exit.NotNow(errors.New("etcd is not serving yet: run elastic-etcd explain to see why it does not start; then run the same command again"))
+			return exit.NotNow(advice.Errorf("etcd is not serving yet: " +
+				"run `elastic-etcd explain` to see why it does not start; then run the same command again"))
 		}
 	}
 }
@@ -228,7 +230,8 @@ func (r *Recovery) Verify(ctx context.Context) (string, error) {
 	}
 
 	if err != nil {
-		return "", exit.NotNow(fmt.Errorf("%w: first run elastic-etcd recover apply on the chosen host, and start etcd there", err))
+		return "", exit.NotNow(advice.Errorf("%w: first run `elastic-etcd recover apply` on the chosen host, "+
+			"and start etcd there", err))
 	}
 
 	found, err := r.plan.Verify(running)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
@@ -18,7 +19,7 @@ func (p preview) Draw(page *screen.Page) {
 	}
 
 	page.Gap()
-	page.Numbered(previewSteps...)
+	page.Numbered(advice.Texts(previewSteps...)...)
 	for _, member := range slices.Sorted(slices.Values(p.removed())) {
 		page.Labeled(screen.Plain, "   -", member)
 	}
@@ -74,5 +75,5 @@ func partsOf(step recovery.Instructions) (parts []screen.Step) {
 func (r *Recovery) DrawConsequences(p *screen.Page) {
 	effects := r.plan.Effects(r.seen)
 	p.Heading(fmt.Sprintf("Plan %s %s", r.plan.ID, effects.Title))
-	p.Numbered(effects.Items...)
+	p.Numbered(advice.Texts(effects.Items...)...)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
-	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -29,7 +29,7 @@ func TestScreens(t *testing.T) {
 	sole.Survivors = survivors[:1]
 
 	screens := map[string]screen.Drawer{
-		"preview":   preview{sole, []format.Warning{{Text: "patroni.service stops with etcd"}}},
+		"preview":   preview{sole, []advice.Warning{{Text: "patroni.service stops with etcd"}}},
 		"recovered": drawRecovered(sole, false),
 		"repeated":  drawRecovered(sole, true),
 		"plan":      DrawPlan(plan.Explain("plan.json")),

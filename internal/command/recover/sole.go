@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -61,11 +62,10 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 // resume continues the plan that is recorded in the data. The operator has already agreed to it.
 func (r *Recovery) resume(ctx context.Context, id string, declared recovery.Options) (err error) {
 	if r.plan, err = ReadPlan(planFile(r.Settings.Policy.DataDir, id)); err != nil {
-		return &recovery.Refusal{
+		return recovery.Refusal{
 			Reason: recovery.OtherPlan,
 			Text:   fmt.Sprintf("plan %q is in progress on this host: %v", id, err),
-			Hint:   "continue it with its file: elastic-etcd recover apply PLAN",
-		}
+		}.WithHint(advice.Of("continue it with its file: `elastic-etcd recover apply PLAN`"))
 	}
 	if _, err := recovery.ChooseSole(r.plan.Chosen, declared); err != nil {
 		return err
@@ -103,7 +103,7 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 
 	warnings := r.dataWarnings()
 	for _, dependents := range r.target.CheckDependents(ctx) {
-		warnings = append(warnings, format.Warning{Text: dependents.Text})
+		warnings = append(warnings, advice.Warning{Text: dependents.Text})
 	}
 
 	if err := consent(ctx, r.previewWith(warnings), "Recover the cluster from this host?"); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -102,7 +103,8 @@ func (r *Recovery) start(ctx context.Context, step recovery.Step) error {
 	}
 	r.logOnce(logrole.Activity, step, "starting "+r.target.Name)
 	if err := r.target.Manager.Start(ctx, r.target.Name); err != nil {
-		return exit.NotNow(fmt.Errorf("%w: run systemctl status %s to see why; then run the same command again", err, r.target.Name))
+		return exit.NotNow(advice.Errorf("%w: run `systemctl status %s` to see why; then run the same command again",
+			err, r.target.Name))
 	}
 	return nil
 }
@@ -120,7 +122,7 @@ func (r *Recovery) enable(ctx context.Context) {
 		err = errors.Join(systemd.Enable(ctx, unit), systemd.Reload(ctx))
 	}
 	if err != nil {
-		r.Reporter.Log.Warnf("etcd may not start at boot (%v): run systemctl enable %s", err, unit)
+		logrole.Warnf(r.Reporter.Log, "etcd may not start at boot (%v): run `systemctl enable %s`", err, unit)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -64,8 +64,8 @@ func WhyNoSurvivor(err error, unit string) recovery.Refusal {
 	switch {
 	case errors.Is(err, datadir.ErrRunning):
 		r.Reason = recovery.EtcdRuns
-		r.Hint = fmt.Sprintf("run elastic-etcd status: if the cluster has a quorum, no recovery is needed. "+
-			"Otherwise, stop etcd first: systemctl stop %s", cmp.Or(unit, "etcd"))
+		r = *r.WithHint(advice.Of("run `elastic-etcd status`: if the cluster has a quorum, no recovery is needed. "+
+			"Otherwise, stop etcd first: `systemctl stop %s`", cmp.Or(unit, "etcd")))
 	case errors.Is(err, datadir.ErrNoData):
 		r.Reason = recovery.NoData
 		r.Hint = "if the data is in another directory, or on another disk, add --data-dir=DIR"

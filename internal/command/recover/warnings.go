@@ -9,13 +9,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
-	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // dataWarnings returns what the operator must know about this host's data before agreeing to recover from it.
-func (r *Recovery) dataWarnings() []format.Warning {
+func (r *Recovery) dataWarnings() []advice.Warning {
 	if r.seen.Member != r.plan.Chosen.Member {
 		return nil
 	}
@@ -23,7 +23,7 @@ func (r *Recovery) dataWarnings() []format.Warning {
 }
 
 // previewWith returns the preview of the plan. A terminal shows the warnings in it, and otherwise they are logged.
-func (r *Recovery) previewWith(warnings []format.Warning) preview {
+func (r *Recovery) previewWith(warnings []advice.Warning) preview {
 	isDrawn := logging.ConsoleOf(r.Reporter.Log) != nil
 	for _, w := range warnings {
 		if !isDrawn {
@@ -35,7 +35,7 @@ func (r *Recovery) previewWith(warnings []format.Warning) preview {
 }
 
 // authWarnings says that the lost members may have had newer users and rights, if acknowledged writes may be lost.
-func (r *Recovery) authWarnings() (warnings []format.Warning) {
+func (r *Recovery) authWarnings() (warnings []advice.Warning) {
 	if !r.plan.MayLoseWrites() {
 		return nil
 	}
@@ -45,33 +45,33 @@ func (r *Recovery) authWarnings() (warnings []format.Warning) {
 	}
 
 	for _, text := range admin.NewAdvice(r.Host.Settings, r.Host.Last, "its data", own.On).Warnings(own, nil) {
-		warnings = append(warnings, format.Warning{Text: "this member may be behind the lost ones: " + text})
+		warnings = append(warnings, advice.Warning{Text: "this member may be behind the lost ones: " + text.String()})
 	}
 	return warnings
 }
 
 // alarmAdvice returns what to do about each alarm that the cluster had when it was lost.
-func (r *Recovery) alarmAdvice(c joiner.Cluster) (advice []string) {
+func (r *Recovery) alarmAdvice(c joiner.Cluster) (lines []string) {
 	i := slices.IndexFunc(c.Members, func(m joiner.Member) bool { return m.ID == r.plan.Chosen.Member && m.Started() })
 	if i < 0 {
 		return nil
 	}
 	for _, kind := range (joiner.Status{Cluster: c}).Alarms() {
 		if text := admin.EtcdctlAccess(r.Settings, c.Members[i].ClientURLs[0], false).Alarm(kind, 0); text != "" {
-			advice = append(advice, text)
+			lines = append(lines, text)
 		}
 	}
-	return advice
+	return lines
 }
 
 // warnOfAlarms logs the advice about alarms that has not been logged yet.
 func (r *Recovery) warnOfAlarms() {
 	for _, text := range r.alarms {
-		r.warnOnce(format.Warning{Text: text})
+		r.warnOnce(advice.Warning{Text: text})
 	}
 }
 
-func (r *Recovery) warnOnce(w format.Warning) {
+func (r *Recovery) warnOnce(w advice.Warning) {
 	if !r.logged[w.Text] {
 		logrole.Warn(r.Reporter.Log, w)
 		r.logged[w.Text] = true
@@ -80,7 +80,7 @@ func (r *Recovery) warnOnce(w format.Warning) {
 
 // patroniWarnings says what the recovery will write to Patroni's keys, according to the database. The start of etcd makes
 // the writes, for which it also reads the WAL, and logs them again.
-func (r *Recovery) patroniWarnings() []format.Warning {
+func (r *Recovery) patroniWarnings() []advice.Warning {
 	plan := elections.Plan{Recovers: true, NoUnit: r.Settings.Policy.Unit == ""}
 	_ = datadir.EachDatabase(r.Settings.Policy.DataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
 	return plan.Warnings()

@@ -291,8 +291,8 @@ func (o *Offering) locate(ctx context.Context, snap rules.Snapshot) (backup.Buck
 		firstErr = cmp.Or(firstErr, err)
 	}
 
-	return backup.Bucket{}, exit.Errorf("%w", firstErr).WithHint(fmt.Sprintf(
-		"give the hosts access to %s at the endpoint of their token or of their --snapshot-bucket, or %s", requested.Path(), o.Mailbox.copyHint(snap.Name)))
+	return backup.Bucket{}, exit.Errorf("%w", firstErr).
+		WithHintf("give the hosts access to %s at the endpoint of their token or of their --snapshot-bucket, or %s", requested.Path(), o.Mailbox.copyHint(snap.Name))
 }
 
 func (m *Mailbox) copyHint(name string) string {

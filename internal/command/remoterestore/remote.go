@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -83,7 +84,7 @@ func (c Remote) Run(ctx context.Context) (string, error) {
 			shownAt = time.Now()
 			c.show(ctx, plan)
 		} else if time.Since(shownAt) > c.Host.Settings.Timeout {
-			return "", exit.NotNow(errors.New("nothing has changed within --timeout: " + format.Printable(shown.Text))).WithHint(timeoutHint(r))
+			return "", exit.NotNow(errors.New("nothing has changed within --timeout: " + format.Printable(shown.Text))).WithHint(advice.Text(timeoutHint(r)))
 		}
 		sleep.For(ctx, activePause)
 		if ctx.Err() != nil {
@@ -155,7 +156,7 @@ func interrupted(isRequested bool) error {
 }
 
 func refusal(text, hint string) error {
-	return exit.Refused(errors.New(format.Printable(text))).WithHint(hint)
+	return exit.Refused(errors.New(format.Printable(text))).WithHint(advice.Text(hint))
 }
 
 func timeoutHint(r record) string {

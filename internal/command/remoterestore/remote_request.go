@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -66,7 +67,8 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 		At:       storedMoment(c.Query.At),
 	})
 	if err != nil && !errors.Is(err, bucket.ErrConflict) {
-		return exit.NotNow(err).WithHint("run this command again, which follows the restore if the request has arrived after all")
+		return exit.NotNow(err).WithHintf("run this command again, " +
+			"which follows the restore if the request has arrived after all")
 	}
 
 	return nil
@@ -140,7 +142,7 @@ func (c Remote) Withdraw(ctx context.Context) (string, error) {
 	}
 
 	if err := c.Mailbox.replace(ctx, r, next); err != nil {
-		return "", exit.NotNow(err).WithHint("run this command again")
+		return "", exit.NotNow(err).WithHintf("run this command again")
 	}
 
 	return "the request is withdrawn", nil
@@ -161,7 +163,7 @@ func (c Remote) confirmDestroyed(ctx context.Context, r record) error {
 
 	if slices.ContainsFunc(offers, func(o rules.Offer) bool { return o.Nonce == r.Nonce }) {
 		text := fmt.Sprintf("host %q has committed the restore, and was running within the last %s", r.Host.Name, rules.OfferTTL)
-		return exit.NotNow(errors.New(text)).WithHint(withdrawHint)
+		return exit.NotNow(errors.New(text)).WithHint(advice.Text(withdrawHint))
 	}
 
 	return c.Consent(ctx, output.Paragraphs(fmt.Sprintf("Host %q may have the data of the restored cluster %s. ", r.Host.Name, r.Cluster)+risk),

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -103,9 +104,9 @@ func ExplainRestore(ctx context.Context, s settings.Settings, o joiner.Observati
 		return result
 	}
 
-	hint := fmt.Sprintf("on the machine that has the private key of the snapshots, run: "+
-		"elastic-etcd restore --remote --identity etcd-backup.key --secret-file %s --discovery %s",
-		format.ShellWord(s.SecretFile), format.ShellWord(s.Sources.Bootstrap.Bucket.Location().String()))
+	hint := advice.Of("on the machine that has the private key of the snapshots, run: "+
+		"`elastic-etcd restore --remote --identity etcd-backup.key --secret-file %s --discovery %s`",
+		s.SecretFile, s.Sources.Bootstrap.Bucket.Location().String())
 	return exit.NotNow(errors.New(text)).WithHint(hint)
 }
 

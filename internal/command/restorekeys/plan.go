@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -179,8 +180,8 @@ func checkQuota(c joiner.Cluster, changes []*Change) error {
 	for _, m := range c.Members {
 		switch db := m.Details; {
 		case slices.Contains(slices.Concat(c.Alarms, m.Alarms), "NOSPACE"):
-			return fmt.Errorf("cluster %s has the alarm NOSPACE: to save the old keys, free space and clear it, run: "+
-				"elastic-etcd snapshot save && elastic-etcd maintain --nospace", c.ID)
+			return advice.Errorf("cluster %s has the alarm NOSPACE: to save the old keys, free space and clear it, "+
+				"run: `elastic-etcd snapshot save && elastic-etcd maintain --nospace`", c.ID)
 		case db.DBQuota > 0 && db.DBSize+needed > db.DBQuota:
 			return fmt.Errorf("the keys need up to %s, and the database of member %q already has %s (%s in use) of its quota of %s: "+
 				"restore fewer keys, defragment, or raise etcd's --quota-backend-bytes, which elastic-etcd config set does in a cluster with a secret",

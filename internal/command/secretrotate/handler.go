@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -137,8 +138,9 @@ func (p Handler) withManualSteps(t rollout.Task, err error) error {
 	if t.Verb == rollout.Drop {
 		change = "remove the secret " + t.Secret
 	}
-	return exit.Refused(fmt.Errorf("its secret file cannot be changed (%w): on that host run elastic-etcd secret %s %s, "+
-		"or %s in the source from which the file is deployed; then run elastic-etcd secret rotate again", err, t.Verb, t.Secret, change))
+	return exit.Refused(advice.Errorf("its secret file cannot be changed (%w): "+
+		"on that host run `elastic-etcd secret %s %s`, or %s in the source from which the file is deployed; "+
+		"then run `elastic-etcd secret rotate` again", err, t.Verb, t.Secret, change))
 }
 
 // answerTimeout is how long a member may take to answer, for example because it has just restarted.

@@ -16,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // World is the command's access to the cluster. Tests replace it.
@@ -107,8 +106,8 @@ func (w *Rotator) refusal(err error, secrets []string) error {
 // noRotationError says how to begin a rotation. id is the only secret in the file.
 func noRotationError(file, id string) error {
 	return exit.Refused(fmt.Errorf("%w: the members trust only the secret %s", rotation.ErrNoRotation, id)).
-		WithHint("to begin one, add a new secret, copy the file to every host, and run this command again. " +
-			"To add a new secret, run: elastic-etcd secret new >>" + format.ShellWord(file))
+		WithHintf("to begin one, add a new secret, copy the file to every host, "+
+			"and run this command again. To add a new secret, run: `elastic-etcd secret new >>%s`", file)
 }
 
 // confirm returns nil if the next step needs no confirmation, or if the operator gives it.

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -59,10 +60,12 @@ func (p SigningHandler) Check(ctx context.Context, t rollout.Task) (due bool, er
 	case isRetired:
 		return true, p.edit(ctx, Edit{verbCheck, next}, t.Secret)
 	case t.Verb == rollout.Remove:
-		return false, exit.Refused(errors.New("it has missed the first step: run elastic-etcd secret rotate on that host"))
+		return false, exit.Refused(advice.Errorf("it has missed the first step: " +
+			"run `elastic-etcd secret rotate` on that host"))
 	case record.OlderOf([]string{t.Secret, next}) == next:
-		return false, exit.Refused(fmt.Errorf("it had the secret %s first, so %s is the new one: "+
-			"run elastic-etcd secret rotate on that host or, if it is wrong, remove %s there", next, t.Secret, p.record))
+		return false, exit.Refused(advice.Errorf("it had the secret %s first, so %s is the new one: "+
+			"run `elastic-etcd secret rotate` on that host or, if it is wrong, remove %s there",
+			next, t.Secret, p.record))
 	}
 
 	return true, nil

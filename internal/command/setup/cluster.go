@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -38,13 +39,13 @@ func provisionalWarnings(s settings.Settings) []string {
 // for those, it keeps the statements, with that reservation.
 func (r Report) beforeJoin(s settings.Settings, waits bool) Report {
 	const reservation = "does not apply if the cluster's settings, which this host fetches when it joins, provide for it"
-	var warnings []string
+	var warnings []advice.Advice
 	for _, w := range r.Warnings {
 		switch {
-		case !slices.Contains(provisionalWarnings(s), w):
+		case !slices.Contains(provisionalWarnings(s), w.String()):
 			warnings = append(warnings, w)
 		case !waits:
-			warnings = append(warnings, w+" (this "+reservation+")")
+			warnings = append(warnings, advice.Of("%s (this %s)", w, reservation))
 		}
 	}
 
@@ -112,8 +113,9 @@ func (f clusterFacts) warnings(s settings.Settings) (all []string) {
 		case name != clusterconf.BucketCredentials:
 			all = append(all, fmt.Sprintf("other hosts set %s, which the cluster cannot share: if this host needs it too, add it to %s", name, confwrite.Path))
 		case s.Backup.URL() != "":
-			all = append(all, "other hosts have their own keys for the bucket, and this host has none: copy their "+bucket.DefaultCredentialsFile+
-				", or run on one of them: elastic-etcd config set --bucket-credentials "+bucket.DefaultCredentialsFile)
+			all = append(all, advice.Of("other hosts have their own keys for the bucket, and this host has none: "+
+				"copy their %s, or run on one of them: `elastic-etcd config set --bucket-credentials %s`",
+				bucket.DefaultCredentialsFile, bucket.DefaultCredentialsFile).String())
 		}
 	}
 

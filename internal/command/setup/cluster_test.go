@@ -8,13 +8,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestUploadsAreDescribedAfterTheJoin(t *testing.T) {
 	s := settings.Settings{Policy: joiner.Policy{Group: true}}
-	r := Report{Changes: []Change{{ScheduleSnapshots, "/var/backups/etcd"}}, Warnings: append(provisionalWarnings(s), "other"), uploads: describeUploads(nil)}
-	if got := r.beforeJoin(s, false); !strings.Contains(got.Warnings[0], "does not apply if") || !strings.Contains(got.uploads, "does not apply if") {
+	r := Report{Changes: []Change{{ScheduleSnapshots, "/var/backups/etcd"}}, Warnings: advice.Texts(append(provisionalWarnings(s), "other")...), uploads: describeUploads(nil)}
+	if got := r.beforeJoin(s, false); !strings.Contains(got.Warnings[0].String(), "does not apply if") || !strings.Contains(got.uploads, "does not apply if") {
 		t.Errorf("without a wait: %+v", got)
 	}
 	r = r.beforeJoin(s, true)
@@ -36,7 +37,7 @@ func TestWarningsCompareWithOtherHosts(t *testing.T) {
 	f.status.Cluster.Members = []joiner.Member{{ID: 1}, {ID: 2}}
 	var s settings.Settings
 	s.Backup.Bucket = "s3://b"
-	want := []string{"config set ETCD_QUOTA_BACKEND_BYTES=8000000000", "set ELASTIC_ETCD_METRICS_DIR", "bucket-credentials", "config set ELASTIC_ETCD_SNAPSHOT_RECIPIENT=age1a"}
+	want := []string{"config set quota-backend-bytes=8000000000", "set ELASTIC_ETCD_METRICS_DIR", "bucket-credentials", "config set snapshot-recipient=age1a"}
 	got := f.warnings(s)
 	for i, part := range want {
 		if len(got) != len(want) || !strings.Contains(got[i], part) {

@@ -19,9 +19,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Command is one invocation of setup, from its input to its output.
@@ -73,11 +73,11 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 		return err
 	}
 
-	report.Warnings = append(report.Warnings, c.snapshotBucketWarnings(ctx, s)...)
+	report.Warnings = append(report.Warnings, advice.Texts(c.snapshotBucketWarnings(ctx, s)...)...)
 	starts := !c.DryRun && !c.NoStart && !c.UnitOnly
 	waits := starts && !c.NoBlock && !c.Standby
 	if starts && !waits { // otherwise the wait shows the cause
-		report.Warnings = append(report.Warnings, TokenWarnings(ctx, s, c.Env)...)
+		report.Warnings = append(report.Warnings, advice.Texts(TokenWarnings(ctx, s, c.Env)...)...)
 	}
 
 	if mayJoin := !c.New && !c.UnitOnly; mayJoin {
@@ -162,15 +162,15 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 
 	c.Console.SetActivity("Checking the cluster")
 	for _, warning := range slices.Concat([]string{DroppedSecretWarning(s.Certs)}, provisionalWarnings(s), readCluster(ctx, s).warnings(s)) {
-		if warning != "" && !slices.Contains(report.Warnings, warning) {
-			report.Warnings = append(report.Warnings, warning)
+		if warning != "" && !slices.Contains(advice.Strings(report.Warnings), warning) {
+			report.Warnings = append(report.Warnings, advice.Text(warning))
 			c.printWarning(warning)
 		}
 	}
 
 	cause := WhyUnreachable(ctx, s)
-	if cause != "" {
-		report.warn(cause)
+	if cause != nil {
+		report.warnf("%s", cause)
 	}
 
 	c.printText(serving{whyUnreachable: cause, isNewCluster: c.New, canAddClients: s.IssuesCertificates()})
@@ -189,7 +189,7 @@ func (c *Command) printWarning(text string) {
 		logging.PrintMessage(c.Stderr, "warning: "+text)
 		return
 	}
-	c.Console.Print(func(p *screen.Page) { p.Warning(format.Warning{Text: text}) })
+	c.Console.Print(func(p *screen.Page) { p.Warning(advice.Warning{Text: text}) })
 }
 
 func (c *Command) wait(ctx context.Context, report Report, s settings.Settings) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -70,11 +71,11 @@ func (r *run) checkReplaceable(d data, p joiner.Policy) error {
 	if r.secrets.other == nil || !d.isMember || d.isUnformed || d.missedRotation {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf(`this host is a member of a cluster with another secret (the one in %s), `+
-		`and would lose contact with that cluster if the secret were replaced: `+
-		`give the installed secret to the other hosts, or see "Rotate the secret" in the manual. `+
-		`If the installed secret is the wrong one, and you want to abandon the data of this host, run: %s`,
-		SecretPath, abandonCommand(r.unit, p)))
+	return exit.Refused(advice.Errorf("this host is a member of a cluster with another secret (the one in %s), "+
+		"and would lose contact with that cluster if the secret were replaced: "+
+		"give the installed secret to the other hosts, or see \"Rotate the secret\" in the manual. "+
+		"If the installed secret is the wrong one, and you want to abandon the data of this host, run: `%s`",
+		SecretPath, advice.Shell(abandonCommand(r.unit, p))))
 }
 
 // replaceEarlierSetup stops etcd, and moves aside the data and the secret of an earlier run, if this run replaces them. If the
@@ -89,8 +90,8 @@ func (r *run) replaceEarlierSetup(ctx context.Context, d data) error {
 			return exit.Unexpected(err)
 		}
 		if err := checkStillUnformed(d); err != nil && !d.missedRotation {
-			return exit.Refused(fmt.Errorf("the data in %q was left in place, because %w; %s is stopped now. "+
-				"To start it again, run: systemctl start %[3]s", d.dir, err, format.ShellWord(r.unit)))
+			return exit.Refused(advice.Errorf("the data in %q was left in place, because %w; %s is stopped now. "+
+				"To start it again, run: `systemctl start %s`", d.dir, err, format.ShellWord(r.unit), r.unit))
 		}
 	}
 

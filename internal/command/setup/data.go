@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -127,9 +128,9 @@ func (r *run) readData(p joiner.Policy, checkMember func(joiner.Disk) error) (da
 	}
 
 	if why != nil {
-		return d, exit.Refused(fmt.Errorf("%q contains etcd data that setup will not touch, because %w: "+
-			"to keep that cluster, run elastic-etcd adopt; to abandon it, run: systemctl stop %s && %s",
-			d.dir, why, format.ShellWord(r.unit), p.MoveAway("old")))
+		return d, exit.Refused(advice.Errorf("%q contains etcd data that setup will not touch, because %w: "+
+			"to keep that cluster, run `elastic-etcd adopt`; to abandon it, run: `systemctl stop %s && %s`",
+			d.dir, why, r.unit, advice.Shell(p.MoveAway("old"))))
 	}
 
 	d.isFromPackage = looksPackaged(disk)
@@ -169,7 +170,8 @@ func (r *run) archivePackagedCluster(ctx context.Context, d data) error {
 
 	archives, err := datadir.ArchiveUntouched(d.dir, d.walDir, time.Now())
 	if err != nil {
-		return exit.Refused(fmt.Errorf("%w; %s is stopped now. To start it again, run: systemctl start %[2]s", err, format.ShellWord(r.unit)))
+		return exit.Refused(advice.Errorf("%w; %s is stopped now. To start it again, run: `systemctl start %s`",
+			err, format.ShellWord(r.unit), r.unit))
 	}
 
 	for _, path := range archives {

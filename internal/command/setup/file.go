@@ -109,7 +109,8 @@ func earlierText(root string) (string, error) {
 		return string(text), nil
 	}
 	return "", exit.Refused(fmt.Errorf(`this host has a configuration already (%s), which setup does not overwrite: `+
-		`if the cluster is running, see "Move a running cluster onto a secret" in the manual; otherwise move the file away`, file))
+		`if the cluster is running, see "Move a running cluster onto a secret" in the manual`, file)).
+		WithHintf("if its data is lost, to see how to restore it or to start afresh, run: `elastic-etcd status`")
 }
 
 // obsoleteVariables returns the variables to delete from the earlier file, because the flags clear them or make them

@@ -3,7 +3,6 @@ package setup
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -11,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
@@ -67,25 +67,26 @@ func (r *run) openFirewall(ctx context.Context, findings []firewall.Finding) err
 	return nil
 }
 
-// WhyUnreachable explains why other hosts cannot connect to this host's running etcd, or returns "" if it finds no
+// WhyUnreachable explains why other hosts cannot connect to this host's running etcd, or returns nil if it finds no
 // obstacle. It inspects the firewall again, because the user may have opened it while setup was waiting.
-func WhyUnreachable(ctx context.Context, s settings.Settings) string {
+func WhyUnreachable(ctx context.Context, s settings.Settings) advice.Advice {
 	disk, _ := datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
-	var causes []string
+	var causes []advice.Advice
 	for _, f := range ports.InspectFirewall(ctx, s, disk.Members) {
 		if len(f.Closed) > 0 || f.ReadErr != nil {
-			causes = append(causes, f.String())
+			causes = append(causes, f.Warning())
 		}
 	}
 
 	numbers := firewall.PortsOf(ports.PeerListenURLs(s))
 	if len(causes) == 0 && len(disk.Members) > 1 && hasNoPeers(ctx, numbers) {
-		return fmt.Sprintf("no other member has connected to it. "+
-			"If the other members are running, a firewall is blocking TCP port %d of this host, and perhaps the client port too: "+
-			"open both ports on this host and in the network. To see this host's rules, run nft list ruleset or iptables-save", numbers[0])
+		return advice.Of("no other member has connected to it. If the other members are running, "+
+			"a firewall is blocking TCP port %d of this host, and perhaps the client port too: "+
+			"open both ports on this host and in the network. To see this host's rules, "+
+			"run `nft list ruleset` or iptables-save", numbers[0])
 	}
 
-	return strings.Join(causes, "\nAlso, ")
+	return advice.Join("; also, ", causes...)
 }
 
 // hasNoPeers reports whether no member connects to the peer ports within a few seconds, which reveals a firewall of

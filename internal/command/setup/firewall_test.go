@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -50,7 +51,7 @@ func TestFirewallChangesOnlyOnRequest(t *testing.T) {
 			req := h.request()
 			req.OpenFirewall, req.DryRun = c.open, c.dryRun
 			report, err := h.run(req)
-			warns := len(report.Firewall) == 1 && slices.Contains(report.Warnings, report.Firewall[0])
+			warns := len(report.Firewall) == 1 && slices.Contains(advice.Strings(report.Warnings), report.Firewall[0])
 			if exit.Code(err) != c.code || h.firewall.closed != c.staysClosed || warns != c.warns || report.hasAction(OpenFirewall) != c.open {
 				t.Errorf("closed: %t, error: %v, report: %+v", h.firewall.closed, err, report)
 			}

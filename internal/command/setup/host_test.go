@@ -25,9 +25,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -146,7 +146,7 @@ func (h *testHost) request() Request {
 func (h *testHost) run(req Request) (Report, error) {
 	h.calls = nil
 	r := &run{probePorts: h.ports, observe: h.observe, Request: req, check: checker{h}, systemd: h, firewall: &h.firewall, root: h.root}
-	r.askMembers = func(context.Context, settings.Settings) (clusterconf.Inheritance, []format.Warning) {
+	r.askMembers = func(context.Context, settings.Settings) (clusterconf.Inheritance, []advice.Warning) {
 		return h.offered, nil
 	}
 	return r.setUp(h.Context())

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -69,7 +70,7 @@ func (r *run) planInheritance(ctx context.Context, draft *conffile.Config) error
 }
 
 // askMembers returns an inheritance that is still due if it cannot read the members' reports.
-func askMembers(ctx context.Context, s settings.Settings) (clusterconf.Inheritance, []format.Warning) {
+func askMembers(ctx context.Context, s settings.Settings) (clusterconf.Inheritance, []advice.Warning) {
 	due := clusterconf.Inheritance{Due: true}
 	s.WaitsForAllAddresses = true
 	h, err := openQuietly(s)

@@ -3,7 +3,6 @@ package setup
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -13,9 +12,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -57,22 +56,26 @@ func (r *run) checkKeepsMember(ctx context.Context, s settings.Settings) error {
 		return nil
 	}
 
-	refuse := func(what, otherwise string) error {
-		return exit.Refused(fmt.Errorf("this host is a member of cluster %s, with the unit %s and the data in %q, "+
-			"and cannot run a second member, but %s. %s. To abandon the member, run: %s",
-			disk.ClusterID, earlier.Unit, was.DataDir, what, otherwise, abandonCommand(earlier.Unit, was)))
+	refuse := func(what string, otherwise advice.Advice) error {
+		return exit.Refused(advice.Errorf("this host is a member of cluster %s, "+
+			"with the unit %s and the data in %q, and cannot run a second member, but %s. %s. "+
+			"To abandon the member, run: `%s`",
+			disk.ClusterID, earlier.Unit, was.DataDir, what, otherwise, advice.Shell(abandonCommand(earlier.Unit, was))))
 	}
 
 	changesDirs := !statedir.SameDirs(was, p)
 	lacksData := changesDirs && !datadir.HasData("", cmp.Or(p.WALDir, filepath.Join(p.DataDir, "member", "wal")))
 	switch {
 	case r.unit != earlier.Unit && (disk.Running || changesDirs):
-		return refuse("--unit names another unit", fmt.Sprintf("To move the member to %s, give that unit the same data directory, "+
-			"and first run: systemctl disable --now %s", r.unit, format.ShellWord(earlier.Unit)))
+		return refuse("--unit names another unit", advice.Of("To move the member to %s, "+
+			"give that unit the same data directory, and first run: `systemctl disable --now %s`",
+			r.unit, earlier.Unit))
 	case lacksData, changesDirs && disk.Running:
-		return refuse("the settings name another directory", "To move the member, first stop "+earlier.Unit+", and move its data there")
+		return refuse("the settings name another directory", advice.Of("To move the member, first stop %s, "+
+			"and move its data there", earlier.Unit))
 	case changesSource && !changesDirs && r.namesOtherCluster(ctx, s, disk):
-		return refuse("the flags name another cluster", "To give this cluster other hosts or ports, omit --new, and name one of its members")
+		return refuse("the flags name another cluster", advice.Of("To give this cluster other hosts or ports, "+
+			"omit --new, and name one of its members"))
 	}
 
 	return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -113,7 +114,7 @@ func (r *run) programForUnit(ctx context.Context) (string, error) {
 
 	chosen, err := etcdbin.Choose(etcdbin.Facts{Record: etcdbin.Record{InUse: true}, Installed: installed, RequestedVersion: requested})
 	if missing, is := errors.AsType[*etcdbin.MissingError](err); is {
-		return "", exit.Refused(fmt.Errorf("%w: %s", err, missing.Hint()))
+		return "", exit.Refused(advice.Errorf("%w: %s", err, missing.Hint()))
 	}
 
 	return chosen.Etcd, err

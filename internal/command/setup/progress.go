@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -73,6 +74,6 @@ func (pr *progress) keep() {
 	pr.kept = pr.current
 	pr.console.Print(func(p *screen.Page) {
 		p.Text(pr.kept.text)
-		p.Hint(pr.kept.hint)
+		p.Hint(advice.Text(pr.kept.hint))
 	})
 }

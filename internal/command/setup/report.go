@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -80,16 +81,16 @@ type Change struct {
 
 // Report is the output of setup. docs/reference/json.md explains the keys.
 type Report struct {
-	Changed  bool     `json:"changed"`
-	DryRun   bool     `json:"dry_run"`
-	Unit     string   `json:"unit"`
-	Member   *string  `json:"member"`
-	PeerURLs []string `json:"peer_urls"`
-	File     string   `json:"file"`
-	Text     string   `json:"text"`
-	Changes  []Change `json:"changes"`
-	Warnings []string `json:"warnings"`
-	Serves   bool     `json:"serves"`
+	Changed  bool            `json:"changed"`
+	DryRun   bool            `json:"dry_run"`
+	Unit     string          `json:"unit"`
+	Member   *string         `json:"member"`
+	PeerURLs []string        `json:"peer_urls"`
+	File     string          `json:"file"`
+	Text     string          `json:"text"`
+	Changes  []Change        `json:"changes"`
+	Warnings []advice.Advice `json:"warnings"`
+	Serves   bool            `json:"serves"`
 	// ClusterSettings are the settings that this host takes from the cluster. They are known once etcd serves.
 	ClusterSettings []string `json:"cluster_settings"`
 
@@ -109,7 +110,7 @@ func (r Report) hasAction(action Action) bool {
 // WriteJSON prints the report as JSON.
 func (r Report) WriteJSON(w io.Writer) error {
 	r.Changed = len(r.Changes) > 0
-	r.PeerURLs, r.Changes, r.Warnings = format.NotNull(r.PeerURLs), append([]Change{}, r.Changes...), format.NotNull(r.Warnings)
+	r.PeerURLs, r.Changes, r.Warnings = format.NotNull(r.PeerURLs), append([]Change{}, r.Changes...), append([]advice.Advice{}, r.Warnings...)
 	r.ClusterSettings = format.NotNull(r.ClusterSettings)
 	return format.WriteJSON(w, r)
 }
@@ -134,7 +135,7 @@ func (r Report) WriteText(w io.Writer) error {
 	}
 
 	for _, warning := range r.Warnings {
-		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))
+		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning.String()))
 	}
 
 	if r.DryRun || len(r.Changes) == 0 {
@@ -169,10 +170,13 @@ func (r *Report) recordChange(action Action, what string) {
 
 func (r *Report) warn(warnings ...string) {
 	for _, w := range warnings {
-		if !slices.Contains(r.Warnings, w) {
-			r.Warnings = append(r.Warnings, w)
-		}
+		r.warnf("%s", w)
 	}
 }
 
-func (r *Report) warnf(format string, args ...any) { r.warn(fmt.Sprintf(format, args...)) }
+// warnf takes the arguments of advice.Of.
+func (r *Report) warnf(format string, args ...any) {
+	if w := advice.Of(format, args...); !slices.Contains(advice.Strings(r.Warnings), w.String()) {
+		r.Warnings = append(r.Warnings, w)
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -24,7 +25,7 @@ func (r Report) Draw(p *screen.Page) {
 	}
 
 	for _, warning := range r.Warnings {
-		p.Warning(format.Warning{Text: warning})
+		p.LabeledAdvice(screen.Caution, "warning:", warning)
 	}
 
 	if r.DryRun || len(r.Changes) == 0 {
@@ -100,15 +101,15 @@ func (s starting) Draw(p *screen.Page) {
 
 // serving is the last output of a setup that has waited for etcd.
 type serving struct {
-	whyUnreachable string
+	whyUnreachable advice.Advice
 	isNewCluster   bool
 	canAddClients  bool
 }
 
 func (s serving) WriteText(w io.Writer) error {
-	text := "etcd serves clients. To see the cluster, run: elastic-etcd status"
-	if s.whyUnreachable != "" {
-		text = "etcd serves, but " + format.PrintableLines(s.whyUnreachable)
+	text := advice.Of("etcd serves clients. To see the cluster, run: `elastic-etcd status`")
+	if s.whyUnreachable != nil {
+		text = advice.Of("etcd serves, but %s", format.Printable(s.whyUnreachable.String()))
 	}
 
 	_, err := fmt.Fprintln(w, text)
@@ -116,10 +117,8 @@ func (s serving) WriteText(w io.Writer) error {
 }
 
 func (s serving) Draw(p *screen.Page) {
-	if s.whyUnreachable != "" {
-		for line := range strings.SplitSeq("etcd serves, but "+s.whyUnreachable, "\n") {
-			p.Styled(screen.Caution, line)
-		}
+	if s.whyUnreachable != nil {
+		p.LabeledAdvice(screen.Caution, "etcd serves, but", s.whyUnreachable)
 		return
 	}
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/testenv/screentest"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 func TestScreens(t *testing.T) {
@@ -18,11 +19,11 @@ func TestScreens(t *testing.T) {
 	screentest.Run(t, "testdata/screen.txt", map[string]screen.Drawer{
 		"done":           done,
 		"dry-run":        dryRun,
-		"stopped":        Report{Unit: "etcd.service", Stopped: true, Warnings: []string{"this host has no address yet"}},
+		"stopped":        Report{Unit: "etcd.service", Stopped: true, Warnings: advice.Texts("this host has no address yet")},
 		"spare":          starting{unit: "etcd.service", isSpare: true},
 		"new-cluster":    serving{isNewCluster: true, canAddClients: true},
 		"signing-secret": serving{isNewCluster: true},
 		"joined":         serving{},
-		"unreachable":    serving{isNewCluster: true, whyUnreachable: "its peer port is closed"},
+		"unreachable":    serving{isNewCluster: true, whyUnreachable: advice.Of("its peer port is closed")},
 	})
 }

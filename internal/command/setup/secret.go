@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -76,9 +77,9 @@ func (s *secrets) checkNoRotation(d data) error {
 	if !s.includesInstalled || d.missedRotation {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("--secret-file contains the secret %s in addition to that of this host, "+
+	return exit.Refused(advice.Errorf("--secret-file contains the secret %s in addition to that of this host, "+
 		"and setup does not rotate secrets: to begin a rotation, copy the file over %s on every host, "+
-		"and run elastic-etcd secret rotate; if the rotation is over, omit --secret-file", s.other, SecretPath))
+		"and run `elastic-etcd secret rotate`; if the rotation is over, omit --secret-file", s.other, SecretPath))
 }
 
 // planned returns the secret that the host will have after this run.

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -50,7 +51,7 @@ func TestSetupLeavesADroppedSecretOut(t *testing.T) {
 
 	req.Secret = slices.Concat(old, h.secret)
 	report, err := h.run(req)
-	if err != nil || !strings.Contains(strings.Join(report.Warnings, "\n"), old[0].ID+" is ignored") || h.read(SecretPath) != string(confwrite.SecretText(h.secret)) {
+	if err != nil || !strings.Contains(strings.Join(advice.Strings(report.Warnings), "\n"), old[0].ID+" is ignored") || h.read(SecretPath) != string(confwrite.SecretText(h.secret)) {
 		t.Errorf("with both secrets: %v, and the warnings %q", err, report.Warnings)
 	}
 }

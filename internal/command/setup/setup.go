@@ -10,7 +10,6 @@ package setup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/generator"
@@ -22,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -73,7 +73,7 @@ type run struct {
 	firewall       hostFirewall
 	probePorts     portsFunc
 	observe        func(context.Context, settings.Settings) joiner.Observation
-	askMembers     func(context.Context, settings.Settings) (clusterconf.Inheritance, []format.Warning)
+	askMembers     func(context.Context, settings.Settings) (clusterconf.Inheritance, []advice.Warning)
 	root           string // the directory that contains /etc and /var; empty for /
 	unit           string
 	file           confwrite.File
@@ -100,8 +100,9 @@ type run struct {
 // also returns the settings that the new configuration produces.
 func setUp(ctx context.Context, req Request, check Checker) (report Report, s settings.Settings, err error) {
 	if !generator.Booted() {
-		return report, s, exit.Refused(errors.New("setup configures a systemd unit, but systemd does not run this host: " +
-			"instead, run elastic-etcd -o flags with the same flags, and start etcd with the flags that it prints"))
+		return report, s, exit.Refused(advice.Errorf("setup configures a systemd unit, " +
+			"but systemd does not run this host: instead, run `elastic-etcd -o flags` with the same flags, " +
+			"and start etcd with the flags that it prints"))
 	}
 
 	m, err := generator.Connect(ctx)

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -241,7 +242,7 @@ func TestMemberIsLeftRunning(t *testing.T) {
 	}
 
 	for _, says := range []string{"was not restarted", "stays in it despite --new"} {
-		if !slices.ContainsFunc(report.Warnings, func(w string) bool { return strings.Contains(w, says) }) {
+		if !slices.ContainsFunc(advice.Strings(report.Warnings), func(w string) bool { return strings.Contains(w, says) }) {
 			t.Errorf("%q is not in the warnings %q", says, report.Warnings)
 		}
 	}
@@ -256,7 +257,7 @@ func TestSettingsOfTimersNeedNoRestart(t *testing.T) {
 	h.setUpInitialMember()
 	h.runsOn(memberData, "active")
 	report := h.setUp(h.request().with("snapshot-every", "10s").with("metrics-dir", "/var/lib/metrics"), Write, ForbidBootstrap)
-	if slices.ContainsFunc(report.Warnings, func(w string) bool { return strings.Contains(w, "restart") }) {
+	if slices.ContainsFunc(advice.Strings(report.Warnings), func(w string) bool { return strings.Contains(w, "restart") }) {
 		t.Errorf("the warnings are %q", report.Warnings)
 	}
 }

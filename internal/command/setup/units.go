@@ -112,7 +112,7 @@ func (r *run) start(ctx context.Context, d data) error {
 
 	if maintain.Load != "loaded" {
 		r.report.warnf("%s is %s, so the certificates are renewed only when etcd starts: "+
-			"install the elastic-etcd package, or run elastic-etcd maintain every day", timer, maintain.LoadText())
+			"install the elastic-etcd package, or run `elastic-etcd maintain` every day", timer, maintain.LoadText())
 	} else if maintain.Active != "active" {
 		err = u.restart(ctx, timer)
 	}
@@ -120,7 +120,8 @@ func (r *run) start(ctx context.Context, d data) error {
 	switch {
 	case d.isMember && etcd.Active == "active":
 		if r.needsRestart(ctx) {
-			r.report.warnf("etcd was not restarted, and gets the new settings at its next start. To restart it now, run: elastic-etcd restart --if-changed")
+			r.report.warnf("etcd was not restarted, and gets the new settings at its next start. " +
+				"To restart it now, run: `elastic-etcd restart --if-changed`")
 		}
 	case r.NoStart:
 		r.report.Stopped = !d.isMember
@@ -271,7 +272,8 @@ func (r *run) updateMetrics(ctx context.Context, u units) error {
 	case err != nil:
 		return err
 	case state.Load != "loaded":
-		r.report.warnf("%s is %s: install the elastic-etcd package, or run elastic-etcd metrics every minute", metricsTimer, state.LoadText())
+		r.report.warnf("%s is %s: install the elastic-etcd package, or run `elastic-etcd metrics` every minute",
+			metricsTimer, state.LoadText())
 	case state.File != "enabled" || state.Active != "active":
 		r.report.recordChange(Enable, metricsTimer)
 		return u.switchTimer(ctx, metricsTimer, r.systemd.Enable, r.systemd.Restart)

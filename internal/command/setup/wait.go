@@ -3,7 +3,6 @@ package setup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -63,8 +63,8 @@ func (w *Watch) Wait(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil || time.Now().After(end):
 			w.progress.keep()
-			return exit.NotNow(fmt.Errorf("etcd is not serving yet, but keeps trying: "+
-				"to see what it is waiting for, run: systemctl status %s", format.ShellWord(w.Unit)))
+			return exit.NotNow(advice.Errorf("etcd is not serving yet, but keeps trying: "+
+				"to see what it is waiting for, run: `systemctl status %s`", w.Unit))
 		case err != nil: // systemd drops requests while it reloads
 		case state.Active == "active" && !state.Queued:
 			err := w.awaitVoter(ctx, manager{m}, end)
@@ -75,7 +75,8 @@ func (w *Watch) Wait(ctx context.Context) error {
 			w.progress.show(waitsForHost)
 		case isDown(state):
 			why := cmp.Or(state.Status, "it is "+state.Active)
-			return exit.Refused(errors.New("this host is set up, but etcd did not start: " + why + "; for the log, run: journalctl -u " + format.ShellWord(w.Unit)))
+			return exit.Refused(advice.Errorf("this host is set up, but etcd did not start: %s; for the log, run: "+
+				"`journalctl -u %s`", why, w.Unit))
 		default:
 			w.refreshObstacles(ctx, state)
 			w.progress.show(w.describe(state, time.Now()))
@@ -202,7 +203,8 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 		}
 		switch {
 		case ctx.Err() != nil || time.Now().After(end):
-			return exit.NotNow(fmt.Errorf("etcd is running, but its member is not a voter yet: %s; to keep waiting, run: elastic-etcd promote", why))
+			return exit.NotNow(advice.Errorf("etcd is running, but its member is not a voter yet: %s; "+
+				"to keep waiting, run: `elastic-etcd promote`", why))
 		case err != nil: // systemd drops requests while it reloads
 		case state.Masked():
 			why = unit + " is masked"
@@ -213,8 +215,8 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 				why = err.Error()
 			}
 		case state.Active == "failed":
-			return exit.Refused(fmt.Errorf("etcd is running, but its member is not a voter: %s; for the log, run: journalctl -u %s",
-				cmp.Or(state.Status, "the promotion has failed"), format.ShellWord(unit)))
+			return exit.Refused(advice.Errorf("etcd is running, but its member is not a voter: %s; for the log, "+
+				"run: `journalctl -u %s`", cmp.Or(state.Status, "the promotion has failed"), unit))
 		case time.Since(began) > time.Second:
 			w.progress.show(phase{topic: "promote", text: "etcd is running, but its member is not a voter yet: " + why})
 		}

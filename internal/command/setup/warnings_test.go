@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -71,7 +72,7 @@ func TestBootstrapDiffers(t *testing.T) {
 }
 
 func warns(r Report, text string) bool {
-	return slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.Contains(w, text) })
+	return slices.ContainsFunc(advice.Strings(r.Warnings), func(w string) bool { return strings.Contains(w, text) })
 }
 
 func TestGroupRejectsNew(t *testing.T) {

@@ -25,6 +25,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -94,10 +95,10 @@ func (g Get) FallBack(ctx context.Context, cause error, connect Connect, snapsho
 }
 
 func (g Get) print(found keyhistory.Keys, state format.State) error {
-	const hint = "to see when a key was deleted, run elastic-etcd snapshot log"
+	hint := advice.Of("to see when a key was deleted, run `elastic-etcd snapshot log`")
 	at := state.Describe(time.Now())
 	if len(found) == 0 && g.isOneKey() {
-		return exit.Refused(fmt.Errorf("there is no key %q at %s: %s", g.Prefix, at, hint))
+		return exit.Refused(advice.Errorf("there is no key %q at %s: %s", g.Prefix, at, hint))
 	}
 
 	keys := slices.SortedFunc(maps.Values(found), func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) })

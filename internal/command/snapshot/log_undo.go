@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
@@ -34,7 +35,7 @@ func (l *Log) offerUndo() {
 
 	logrole.Detail.In(l.Logger).Infof("to undo %s, run: %s", which, command)
 	logging.ConsoleOf(l.Logger).Print(func(p *screen.Page) {
-		p.Hint("to undo " + which + ", run:")
+		p.Hint(advice.Of("to undo %s, run:", which))
 		p.Command(command)
 	})
 }

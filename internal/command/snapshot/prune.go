@@ -75,7 +75,8 @@ func (p Pruning) Delete(ctx context.Context, meter *progress.Meter) error {
 	for i, s := range p.Snapshots {
 		if err := s.stored.Delete(ctx); err != nil {
 			return exit.NotNow(fmt.Errorf("only %d of %d snapshots were deleted: %w", i, len(p.Snapshots), err)).
-				WithHint("run the command again, with credentials that may delete, which hosts usually lack")
+				WithHintf("run the command again, with credentials that may delete, " +
+					"which hosts usually lack")
 		}
 		freed.Add(s.Size)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -63,7 +64,7 @@ func (result DrillResult) Draw(p *screen.Page) {
 	Checked{result.Snapshot}.drawContents(p)
 
 	for _, alarm := range r.Alarms {
-		p.Warning(format.Warning{Text: "the cluster had the alarm " + alarm + " when the snapshot was taken"})
+		p.Warning(advice.Warning{Text: "the cluster had the alarm " + alarm + " when the snapshot was taken"})
 	}
 
 	if r.Endpoint != "" {

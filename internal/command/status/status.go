@@ -5,8 +5,6 @@ package status
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"slices"
 	"sync"
 	"time"
@@ -23,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -30,6 +29,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -42,6 +42,7 @@ type Command struct {
 	// IsConfigured means that the host's configuration is in use. Otherwise the advice names SecretFile.
 	IsConfigured bool
 	SecretFile   string
+	Own          risk.OwnHost
 	// Explain may replace the result with an error that says better why no member answers.
 	Explain func(context.Context, settings.Settings, joiner.Observation, error) error
 }
@@ -64,54 +65,85 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		return err
 	}
 
-	result := cmp.Or(host.RequireQuorum(h.Settings.Policy, o, s), c.exitFor(s))
-	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
-		store := h.Store(s.Cluster.ID)
-		s.Cluster.Members = h.Probes.WithQuotas(ctx, s.Cluster.Members)
-		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), fileSizes(ctx, store, s.Cluster)
-		var backup snapcatalog.Backup
-		var shared risk.SettingsFacts
-		if !c.CanStop { // skip the slow checks: scripts run --can-stop in a loop
-			backup, shared, s.Token = warnOfRisks(ctx, h, o, s)
-			s.Restarts = restart.PendingRestartReasons(ctx, store, s, c.OwnRestartReasons)
-		}
-		if warning := render.LoginsWarning(admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s), shared.AllReport); warning != "" {
-			h.Reporter.Log.Warn(warning)
-		}
-		extras := c.querySecrets(ctx, h, s)
-		extras.Backup = backup
-		extras.Disagreements = disagreements(s, shared)
-		if p := extras.Progress; p != nil && p.Next == rotation.Drop && shared.Record.Values[clusterconf.BucketCredentials] != "" {
-			extras.Advice.Text = slices.Insert(extras.Advice.Text, 0, "after the last step, "+clusterconf.NewBucketKeysAdvice)
-		}
-		extras.Rollout = rolloutexec.InProgress(ctx, h.Reporter.Log, store, h.Settings, s)
-		if !c.CanStop && s.Quorum && host.CanUseKeys(s.Cluster) {
-			if extras.Elections, err = elections.Pending(ctx, store, h.Root); err != nil {
-				h.Reporter.Log.Warnf("an election of Patroni may be held: %v", err)
-			}
-		}
-		shown := report{status: s, extras: extras, withDefects: c.Defects, asksCanStop: c.CanStop, succeeds: result == nil}
+	p := h.Settings.Policy
+	result := c.Own.Explain(cmp.Or(host.RequireQuorum(p, o, s), c.exitFor(s)), p.Unit, o)
+	hasFoundCluster := host.KnownStatus(p, o, s).Voters > 0 && !host.WaitingCannotHelp(p, o, s)
+	if hasFoundCluster {
+		shown := c.gather(ctx, h, o, s)
+		shown.succeeds = result == nil
+		shown.extras.Next = shown.nextSteps(result)
 		if err := c.Printer.Result("the status", shown); err != nil {
 			return err
 		}
 	}
 
-	result = tokenstate.ExplainAbsence(ctx, h.BucketToken(), h.Settings.Policy, o, result)
+	result = tokenstate.ExplainAbsence(ctx, h.BucketToken(), p, o, result)
 	return h.Reporter.WithHintsInFile(c.Explain(ctx, h.Settings, o, result))
 }
 
-// warnOfRisks logs the risks that status checks for, and returns the findings that are part of its output.
-func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) (snapcatalog.Backup, risk.SettingsFacts, *joiner.TokenProblem) {
+// gather adds what the observation lacks, and logs the warnings.
+func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) report {
+	log := h.Reporter.Log
+	store := h.Store(s.Cluster.ID)
+	s.Cluster.Members = h.Probes.WithQuotas(ctx, s.Cluster.Members)
+	s.Auth = admin.Of(h).AuthState(ctx, o)
+	s.FileSizes = fileSizes(ctx, store, s.Cluster)
+
+	var found findings
+	if !c.CanStop { // skip the slow checks: scripts run --can-stop in a loop
+		found = c.warnOfRisks(ctx, h, o, s)
+		s.Token = found.token
+		s.Restarts = restart.PendingRestartReasons(ctx, store, s, c.OwnRestartReasons)
+	}
+
+	logins := admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s)
+	if warning := render.LoginsWarning(logins, found.settings.AllReport); warning != nil {
+		logrole.Warnf(log, "%s", warning)
+	}
+
+	extras := c.querySecrets(ctx, h, s)
+	extras.Backup = found.backup
+	extras.Disagreements = disagreements(s, found.settings)
+	extras.Rollout = rolloutexec.InProgress(ctx, log, store, h.Settings, s)
+
+	dropsSecret := extras.Progress != nil && extras.Progress.Next == rotation.Drop
+	if dropsSecret && found.settings.Record.Values[clusterconf.BucketCredentials] != "" {
+		extras.Advice.Text = slices.Insert(extras.Advice.Text, 0, "after the last step, "+clusterconf.NewBucketKeysAdvice)
+	}
+
+	if !c.CanStop && s.Quorum && host.CanUseKeys(s.Cluster) {
+		var err error
+		if extras.Elections, err = elections.Pending(ctx, store, h.Root); err != nil {
+			log.Warnf("an election of Patroni may be held: %v", err)
+		}
+	}
+
+	return report{status: s, extras: extras, findings: found, withDefects: c.Defects, asksCanStop: c.CanStop}
+}
+
+// findings are the results of the slow checks.
+type findings struct {
+	backup     snapcatalog.Backup
+	settings   risk.SettingsFacts
+	token      *joiner.TokenProblem
+	unfinished []risk.Risk
+	warnings   []risk.Risk
+}
+
+// warnOfRisks logs the risks that status checks for.
+func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) findings {
 	store := h.Store(s.Cluster.ID)
 	observer := snapshots.Observer{Settings: h.Settings, Store: store, Timeout: backupTimeout}
 	var backups snapcatalog.BackupFacts
 	var reading sync.WaitGroup
 	reading.Go(func() { backups = observer.Observe(ctx, s) })
 	var shared risk.SettingsFacts
+	var interrupted rollout.Task
 	reading.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, host.StatusTimeout)
 		defer cancel()
 		shared = risk.ReadSettings(ctx, h, s)
+		interrupted = risk.ReadInterrupted(ctx, h, s)
 	})
 
 	ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
@@ -121,11 +153,20 @@ func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s join
 	reading.Wait()
 	isMinor := func(r risk.Risk) bool { return r.Urgency == risk.Advice && r.Code != risk.SettingsDiffer }
 	urgent := slices.DeleteFunc(risk.OfBackupsAndSettings(s, backups, shared), isMinor)
-	for _, r := range slices.Concat(risk.OfStuckMembers(s, h.Settings.Policy.Unit), gateways, uploads, urgent) {
-		h.Reporter.Warn(r.Text, r.Remedy.String())
+
+	unit := h.Settings.Policy.Unit
+	found := findings{backup: backups.Backup(), settings: shared, token: token}
+	if s.Quorum { // otherwise the error names them
+		found.unfinished = slices.Concat(risk.OfJob(c.Own.Job, unit), risk.OfRecovery(o.Disk), risk.OfRollout(interrupted, shared.Record))
 	}
 
-	return backups.Backup(), shared, token
+	ofMembers := slices.Concat(risk.OfStuckMembers(s, unit), risk.OfIdleHost(s, o.Disk, unit))
+	found.warnings = risk.BesideUnfinished(found.unfinished, slices.Concat(ofMembers, gateways, uploads, urgent))
+	for _, r := range found.warnings {
+		h.Reporter.Warn(r.Text, r.Advice())
+	}
+
+	return found
 }
 
 func disagreements(s joiner.Status, f risk.SettingsFacts) []render.Disagreement {
@@ -191,42 +232,6 @@ func (c Command) querySecrets(ctx context.Context, h *host.Host, status joiner.S
 
 	found.Advice = found.Progress.Advise(at)
 	return found
-}
-
-// report is the output of status.
-type report struct {
-	status      joiner.Status
-	extras      render.StatusExtras
-	withDefects bool
-	asksCanStop bool
-	succeeds    bool // the exit status is 0
-}
-
-func (r report) Draw(p *screen.Page) {
-	switch {
-	case r.asksCanStop && r.succeeds:
-		_, why := r.status.CanStop()
-		p.Styled(screen.Good, "This host's etcd can stop now")
-		p.Text(why)
-	case r.asksCanStop:
-		p.Styled(screen.Bad, "This host's etcd must not stop now") // the error says why
-	}
-
-	p.Gap()
-	render.StatusScreen{Status: r.status, Extras: r.extras, Defects: r.withDefects, Now: time.Now()}.Draw(p)
-
-	mustNotStop := r.asksCanStop && !r.succeeds
-	if mustNotStop || !r.status.Quorum {
-		p.EndWithGap()
-	}
-}
-
-func (r report) WriteJSON(w io.Writer) error { return r.extras.StatusJSON(w, r.status, time.Now()) }
-
-func (r report) WriteText(w io.Writer) error {
-	page := render.StatusPage{Defects: r.withDefects, Backup: r.extras.Backup}
-	return errors.Join(page.Write(w, r.status, time.Now()), render.RolloutText(w, r.extras.Rollout, r.status),
-		r.extras.WriteRotation(w), render.ElectionsText(w, r.extras.Elections))
 }
 
 // fileSizes returns the cluster size in each host's configuration file, for joiner.Status.FileSizes. It sends no

@@ -6,7 +6,6 @@ package conffile
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
@@ -168,9 +168,10 @@ func (c *Config) CheckListed(u generator.Unit) error {
 	for _, l := range c.files.Lines {
 		name := essentialVariable.FindStringSubmatch(l.Name)
 		if name != nil && l.Value != "" && p.Environ[name[1]] == "" && p.Environ["ELASTIC_"+name[1]] == "" {
-			return fmt.Errorf("%s does not read %s, so etcd would start without %s: run systemctl daemon-reload, "+
-				"and if that does not help, add EnvironmentFile=%[2]s at the end of [Service] with systemctl edit %[1]s",
-				u.Name, l.File, l.Name)
+			return advice.Errorf("%s does not read %s, so etcd would start without %s: "+
+				"run `systemctl daemon-reload`, and if that does not help, "+
+				"add EnvironmentFile=%s at the end of [Service] with systemctl edit %s",
+				u.Name, l.File, l.Name, l.File, u.Name)
 		}
 	}
 

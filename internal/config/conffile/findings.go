@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -22,7 +23,18 @@ type Finding struct {
 	Text    string // what is wrong, and what to do
 	Warning bool   // the setting may be intended
 	typo    bool   // the name is close to a known one
+
+	commands advice.Packed
 }
+
+// Saying returns the finding with a text that contains commands.
+func (f Finding) Saying(text advice.Advice) Finding {
+	f.Text, f.commands = text.Pack()
+	return f
+}
+
+// Advice is Text with its commands.
+func (f Finding) Advice() advice.Advice { return f.commands.Within(f.Text) }
 
 // String returns the line that check-config prints.
 func (f Finding) String() string {
@@ -135,7 +147,7 @@ func (c *Config) location(flags []string) string {
 func (c *Config) Locate(err error) error {
 	if wrong, is := errors.AsType[*exit.Error](err); is {
 		if place := c.location(wrong.Flags); place != "" {
-			return exit.With(wrong.Code, fmt.Errorf("%s: %w", place, wrong.Err)).WithHint(wrong.Hint, wrong.HintFlags...)
+			return exit.With(wrong.Code, fmt.Errorf("%s: %w", place, wrong.Err)).WithHint(wrong.Hint)
 		}
 	}
 	return err
@@ -188,16 +200,16 @@ type ReportJSON struct {
 
 // FindingJSON is a Finding in a ReportJSON.
 type FindingJSON struct {
-	Place   string `json:"place"`
-	Text    string `json:"text"`
-	Warning bool   `json:"warning"`
+	Place   string        `json:"place"`
+	Text    advice.Advice `json:"text"`
+	Warning bool          `json:"warning"`
 }
 
 // FindingsJSON returns the findings as a ReportJSON.
 func (c *Config) FindingsJSON(all []Finding) ReportJSON {
 	shown := ReportJSON{Files: format.NotNull(c.files.Files), Unit: c.Unit, Findings: []FindingJSON{}}
 	for _, f := range all {
-		shown.Findings = append(shown.Findings, FindingJSON{f.Place, f.Text, f.Warning})
+		shown.Findings = append(shown.Findings, FindingJSON{f.Place, f.Advice(), f.Warning})
 	}
 	return shown
 }

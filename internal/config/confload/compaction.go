@@ -81,13 +81,13 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings, version joiner.
 	remedy := "set ETCD_AUTO_COMPACTION_RETENTION=1h"
 	switch {
 	case set.From == etcdconf.Cluster:
-		remedy = "change that with elastic-etcd config set ETCD_AUTO_COMPACTION_RETENTION=1h"
+		remedy = "change that with elastic-etcd config set auto-compaction-retention=1h"
 	case lacksMode(etcd, version):
 		remedy = "before 3.6, it ignores a retention without a mode, so write auto-compaction-mode: periodic into " + etcd.File
 	case hasDurationForRevisions(etcd):
 		remedy = "in the mode revision, change auto-compaction-retention to a number such as 10000 in " + set.Place
 	case s.HasSecret() && set.Text == "" && etcd.Get(compactionMode) != "revision":
-		remedy = "once the cluster runs, set it for all hosts with elastic-etcd config set ETCD_AUTO_COMPACTION_RETENTION=1h"
+		remedy = "once the cluster runs, set it for all hosts with elastic-etcd config set auto-compaction-retention=1h"
 	case etcd.File != "":
 		remedy = `write auto-compaction-mode: periodic and auto-compaction-retention: "1h" into ` + etcd.File
 	case set.Text != "":

@@ -26,6 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -180,14 +181,14 @@ func (c completed) checkPrivate(flag, file string) error {
 	}
 
 	if err := secret.CheckPrivate(file); err != nil {
-		return exit.Refused(fmt.Errorf("%w: run chmod 600 %s", err, format.ShellWord(file))).About(flag)
+		return exit.Refused(advice.Errorf("%w: run `chmod 600 %s`", err, file)).About(flag)
 	}
 
 	user, err := c.conf.User.Account()
 	etcdIsNotRoot := err == nil && user.UID != 0
 	if info, err := os.Stat(file); err == nil && etcdIsNotRoot && int(info.Sys().(*syscall.Stat_t).Uid) == user.UID {
-		return exit.Refused(fmt.Errorf("%w in %s, which belongs to etcd's user: run chown root %s",
-			secret.ErrExposed, file, format.ShellWord(file))).About(flag)
+		return exit.Refused(advice.Errorf("%w in %s, which belongs to etcd's user: run `chown root %s`",
+			secret.ErrExposed, file, file)).About(flag)
 	}
 
 	return nil

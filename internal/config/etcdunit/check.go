@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/sys/selinux"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // GeneratorLink is where the generator is installed on a host without the elastic-etcd package. It is below /etc, because
@@ -25,14 +26,16 @@ func (t *Target) CheckWiring(conf *conffile.Config) []conffile.Finding {
 	case t.Manager == nil: // systemd does not run
 		return nil
 	case !t.Unit.Loaded:
-		return []conffile.Finding{{Text: "unit " + conf.Unit + " not found: install a package of etcd, " +
-			"such as elastic-etcd-etcd-3.7, and run elastic-etcd setup --unit-only; " +
-			"or install the distribution's etcd; or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it"}}
+		return []conffile.Finding{conffile.Finding{}.Saying(advice.Of("unit %s not found: install a package of etcd, "+
+			"such as elastic-etcd-etcd-3.7, and run `elastic-etcd setup --unit-only`; "+
+			"or install the distribution's etcd; or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it",
+			conf.Unit))}
 	case !t.Unit.Wired:
 		if p := selinux.Unexecutable(selinux.Host{Root: conf.Root}, GeneratorLink); p != nil {
 			return []conffile.Finding{{Text: conf.Unit + " does not call elastic-etcd: " + p.String() + " && systemctl daemon-reload"}}
 		}
-		return []conffile.Finding{{Text: conf.Unit + " does not call elastic-etcd yet: run systemctl daemon-reload"}}
+		return []conffile.Finding{conffile.Finding{}.Saying(advice.Of("%s does not call elastic-etcd yet: run `systemctl daemon-reload`",
+			conf.Unit))}
 	}
 
 	return t.loadFindings(conf)
@@ -76,11 +79,9 @@ func checkSecondUnit(u generator.Unit, configured string) []conffile.Finding {
 	if !u.Loaded || !u.Enabled || u.Wired {
 		return nil
 	}
-	return []conffile.Finding{{
-		Warning: true,
-		Text: fmt.Sprintf("%s starts at boot, too, but without elastic-etcd, which is configured for %s: "+
-			"unless both are meant to run, run systemctl disable --now %s", u.Name, configured, u.Name),
-	}}
+	return []conffile.Finding{conffile.Finding{Warning: true}.Saying(
+		advice.Of("%s starts at boot, too, but without elastic-etcd, which is configured for %s: "+
+			"unless both are meant to run, run `systemctl disable --now %s`", u.Name, configured, u.Name))}
 }
 
 // CheckReach returns findings if etcd would not receive the settings that elastic-etcd writes for a bootstrap or a

@@ -29,7 +29,7 @@ func (t *Target) CheckDependents(ctx context.Context) []conffile.Finding {
 	if len(d.Running) == 0 {
 		return nil
 	}
-	return []conffile.Finding{{Text: dependents.Warning(t.rootFS(), d), Warning: true}}
+	return []conffile.Finding{conffile.Finding{Warning: true}.Saying(dependents.Warning(t.rootFS(), d))}
 }
 
 // CheckRestartAlone returns an error if a restart of the running etcd would stop other units.

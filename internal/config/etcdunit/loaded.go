@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/sys/selinux"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -98,11 +99,9 @@ func (t *Target) loadFindings(conf *conffile.Config) []conffile.Finding {
 		return []conffile.Finding{{Text: format.OneLine(err)}}
 	}
 	if why := t.loaded.Refusal(); why != "" {
-		return []conffile.Finding{{
-			Warning: true,
-			Text: fmt.Sprintf("the systemd generator of elastic-etcd has prevented %s from starting since the last reload (%s): "+
-				"after correcting that, run systemctl daemon-reload", t.Name, why),
-		}}
+		return []conffile.Finding{conffile.Finding{Warning: true}.Saying(
+			advice.Of("the systemd generator of elastic-etcd has prevented %s from starting since the last "+
+				"reload (%s): after correcting that, run `systemctl daemon-reload`", t.Name, why))}
 	}
 	return nil
 }
@@ -185,9 +184,9 @@ func (t *Target) checkDelivered(ctx context.Context, variables joiner.EtcdConfig
 	}
 
 	if name := undeliveredVariable(variables, u.Process().Environ); name != "" {
-		return errNoSettings(fmt.Errorf("%s does not get %s from %s, because another drop-in masks that file "+
-			"or has an empty Environment= or EnvironmentFile=. To find it, run: systemctl cat %s",
-			t.Name, name, t.DropIn, format.ShellWord(t.Name)))
+		return errNoSettings(advice.Errorf("%s does not get %s from %s, "+
+			"because another drop-in masks that file or has an empty Environment= or EnvironmentFile=. To find it, "+
+			"run: `systemctl cat %s`", t.Name, name, t.DropIn, t.Name))
 	}
 
 	return nil

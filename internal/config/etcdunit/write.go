@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -246,8 +247,9 @@ func (t *Target) CheckReloadable() error {
 		return nil
 	}
 	if _, err := conffile.Read(t.HostRoot); err != nil {
-		return exit.Refused(fmt.Errorf("the configuration of this host was changed, and contains errors: "+
-			"%s (correct them, then run: systemctl daemon-reload && systemctl restart %s)", format.OneLine(err), t.Name))
+		return exit.Refused(advice.Errorf("the configuration of this host was changed, and contains errors: "+
+			"%s (correct them, then run: `systemctl daemon-reload && systemctl restart %s`)",
+			format.OneLine(err), t.Name))
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"errors"
 	"maps"
 	"slices"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -105,8 +105,8 @@ func (id Identity) RequiredKeys() signed.Keys {
 // would otherwise turn the verification off.
 func (id Identity) ManifestKeys(formerSecretFile string) (signed.Keys, error) {
 	if id.HasSecret() && !id.CanSign() {
-		return nil, exit.Refused(errors.New("snapshots in a bucket are signed with the secret, which cannot be used: " +
-			"to see why, run elastic-etcd check-config as root"))
+		return nil, exit.Refused(advice.Errorf("snapshots in a bucket are signed with the secret, " +
+			"which cannot be used: to see why, run `elastic-etcd check-config` as root"))
 	}
 
 	keys := id.SigningKeys()

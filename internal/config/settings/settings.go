@@ -182,12 +182,20 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 		return s, exit.Usagef("--auto-compaction=%s is shorter than a second; use 0 to leave compaction to etcd's own settings", d).About("auto-compaction")
 	}
 
+	digest := sourcesDigest(o)
+	hasToken := o.Sources.DiscoveryURL+o.Sources.V3.Token != ""
+	if record := s.PeersFile().Read(); record.Restored && record.Source == digest {
+		o.Sources = o.Sources.withoutBootstrap()
+		s.Policy = joiningRestored(s.Policy, record)
+	}
+
 	o.Sources.fromHosts = o.Fleet.Hosts != ""
 	if s.Sources, err = readSources(o.Sources, s); err != nil {
 		return s, err
 	}
 
-	s.Sources.Digest = sourcesDigest(o)
+	s.Sources.Digest = digest
+	s.Sources.HasToken = hasToken
 	s.EtcdVersion = o.EtcdVersion
 	s.Etcd, s.Policy.AnyVersion, err = ReadEtcd(o)
 	s.EtcdBinary = s.Etcd.Binary

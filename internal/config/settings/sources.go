@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -29,6 +30,8 @@ type Sources struct {
 	HostsMayGrow bool
 	// Digest changes whenever the operator names other sources, including --endpoints.
 	Digest string
+	// HasToken reports that a discovery token is configured, even if a restore has made it useless.
+	HasToken bool
 }
 
 // sourcesDigest returns Sources.Digest. It is stored, so its input must stay the same. It leaves out what changes by
@@ -238,6 +241,24 @@ func readCommand(o SourceOptions, s Settings) (*source, error) {
 		return nil, exit.Usagef("--discovery-command: %w", err).About("discovery-command")
 	}
 	return &source{hint: command}, nil
+}
+
+// withoutBootstrap keeps only what supplies addresses.
+func (o SourceOptions) withoutBootstrap() SourceOptions {
+	o.InitialClusterState = joiner.StateExisting
+	o.DiscoveryURL = ""
+	o.V3.Token = ""
+	o.V3Endpoints = ""
+	return o
+}
+
+// joiningRestored returns the policy of a host that finds a restored cluster through its record.
+func joiningRestored(p joiner.Policy, record statedir.Peers) joiner.Policy {
+	p.Endpoints = true
+	if hasLimit := p.Size != 0; hasLimit && record.Size > 0 {
+		p.Size = max(p.Size, record.Size)
+	}
+	return p
 }
 
 func isNew(o SourceOptions) bool { return o.InitialClusterState == joiner.StateNew }

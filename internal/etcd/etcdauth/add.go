@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -110,8 +111,8 @@ func (c *Cluster) checkAddition(ctx context.Context, a Addition) (p existingClie
 		}
 	}
 
-	if why := whyCannotAdd(a, p); why != "" {
-		return p, exit.Refused(fmt.Errorf("nothing was changed: %s", why))
+	if why := whyCannotAdd(a, p); why != nil {
+		return p, exit.Refused(advice.Errorf("nothing was changed: %s", why))
 	}
 
 	return p, nil
@@ -127,7 +128,7 @@ type existingClient struct {
 }
 
 // whyCannotAdd returns the reason why a client cannot be added, or "" if it can be.
-func whyCannotAdd(a Addition, p existingClient) string {
+func whyCannotAdd(a Addition, p existingClient) advice.Advice {
 	name := a.Client.Name
 	current := Client{Rights: p.rights}
 	foreignRole := func(role string) bool { return role != name && role != noPasswordRole(name) }
@@ -135,31 +136,33 @@ func whyCannotAdd(a Addition, p existingClient) string {
 	gainsRights := p.user != nil && len(rightsNotIn(a.Client.Rights, p.rights)) > 0
 	switch {
 	case p.otherHolder != "":
-		return fmt.Sprintf("the user %q has a role named %s: choose another name", p.otherHolder, name)
+		return advice.Of("the user %q has a role named %s: choose another name", p.otherHolder, name)
 	case p.user != nil && p.user.MetricsOnly:
-		return fmt.Sprintf("the client %s exists, and is for metrics only: choose another name", name)
+		return advice.Of("the client %s exists, and is for metrics only: choose another name", name)
 	case p.user != nil && slices.ContainsFunc(p.user.Roles, foreignRole):
-		return fmt.Sprintf("the user %s exists with the roles %q, which client add did not create: choose another name. "+
-			"To issue only a certificate, run: %s", name, p.user.Roles, a.renewCommand())
+		return advice.Of("the user %s exists with the roles %q, which client add did not create: "+
+			"choose another name. To issue only a certificate, run: `%s`",
+			name, p.user.Roles, advice.Shell(a.renewCommand()))
 	case a.Replace:
-		return ""
+		return nil
 	case p.user == nil && p.hadCertificateLogin:
-		return fmt.Sprintf("the certificate of a removed client %s is valid until the secret is rotated, "+
+		return advice.Of("the certificate of a removed client %s is valid until the secret is rotated, "+
 			"and could be used to log in as the new client: choose another name, or accept that with --replace", name)
 	case p.user != nil && p.user.NoPassword && !p.outHasLogin:
-		return fmt.Sprintf("the client %s exists, and logs in with its certificate. "+
-			"To print its settings again, pass --no-password and its --out. For another certificate, run: %s", name, a.renewCommand())
+		return advice.Of("the client %s exists, and logs in with its certificate. To print its settings again, "+
+			"pass --no-password and its --out. For another certificate, run: `%s`",
+			name, advice.Shell(a.renewCommand()))
 	case p.user != nil && a.Client.NoPassword && !p.outHasLogin:
-		return fmt.Sprintf("the client %s exists with a password. --replace removes the password, and locks out any application that uses it", name)
+		return advice.Of("the client %s exists with a password. --replace removes the password, and locks out any application that uses it", name)
 	case p.user != nil && !p.outHasLogin:
-		return fmt.Sprintf("the client %s exists, and %s does not have its password. "+
-			"--replace gives it a new one, and locks out any application that uses the old one. "+
-			"To issue only a new certificate, run: %s", name, a.Out, a.renewCommand())
+		return advice.Of("the client %s exists, and %s does not have its password. --replace gives it a new one, "+
+			"and locks out any application that uses the old one. To issue only a new certificate, run: `%s`",
+			name, a.Out, advice.Shell(a.renewCommand()))
 	case losesRights || gainsRights:
-		return fmt.Sprintf("%s exists with other rights (%s): --replace replaces them with the requested rights", name, current.Describe())
+		return advice.Of("%s exists with other rights (%s): --replace replaces them with the requested rights", name, current.Describe())
 	}
 
-	return ""
+	return nil
 }
 
 func (a Addition) renewCommand() string {

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -154,8 +155,9 @@ func (c *Cluster) checkMembers(ctx context.Context) error {
 			err = c.handshake(ctx, urls[0])
 		}
 		if err != nil {
-			return exit.Refused(fmt.Errorf("auth stays off, because member %q would reject the admin certificate from the secret: "+
-				"%w: run elastic-etcd status to see the progress of the migration to the secret", m.Name, err))
+			return exit.Refused(advice.Errorf("auth stays off, because member %q would reject the admin "+
+				"certificate from the secret: %w: "+
+				"run `elastic-etcd status` to see the progress of the migration to the secret", m.Name, err))
 		}
 	}
 
@@ -217,13 +219,13 @@ func Decide(f Facts) Step {
 }
 
 // AuthIsOff is the warning that explains what a cluster without auth means for its clients.
-const AuthIsOff = "auth is off, so every certificate from the secret may read and write all keys, and change the membership. " +
-	"Once each application has its login, run: elastic-etcd auth enable"
+var AuthIsOff = advice.Of("auth is off, so every certificate from the secret may read and write all keys, " +
+	"and change the membership. Once each application has its login, run: `elastic-etcd auth enable`")
 
 // Warnings returns the reasons why a client of this cluster could access keys outside its prefix.
 func (c *Cluster) Warnings(auth Auth) (all []string) {
 	if !auth.On {
-		all = append(all, AuthIsOff)
+		all = append(all, AuthIsOff.String())
 	}
 	for _, e := range accessDefects(c.Status.Cluster) {
 		d := e.Defect

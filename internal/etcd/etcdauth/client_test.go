@@ -52,7 +52,7 @@ func TestObstacle(t *testing.T) {
 		"a certificate for an administrator": {Addition{Client: bare, Replace: true}, existingClient{user: &Client{Roles: []string{root}}}, "did not create"},
 		"an administrator":                   {Addition{Client: one, Replace: true}, existingClient{user: &Client{Roles: []string{root}}}, "did not create"},
 	} {
-		if got := whyCannotAdd(c.add, c.has); !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
+		if got := whyCannotAdd(c.add, c.has); !strings.Contains(got.String(), c.says) || (got == nil) != (c.says == "") {
 			t.Errorf("%s: got %q", what, got)
 		}
 	}

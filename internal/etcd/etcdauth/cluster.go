@@ -21,6 +21,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -46,8 +47,8 @@ const maxAnswer = 32 << 20
 func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 	url := voterURL(s.Cluster)
 	if url == "" {
-		return nil, exit.Refused(fmt.Errorf("no voter of cluster %s answers at an https client URL: "+
-			"run elastic-etcd status to see the progress of the migration to the secret", s.Cluster.ID))
+		return nil, exit.Refused(advice.Errorf("no voter of cluster %s answers at an https client URL: "+
+			"run `elastic-etcd status` to see the progress of the migration to the secret", s.Cluster.ID))
 	}
 
 	c := &Cluster{Status: s, cas: cas}

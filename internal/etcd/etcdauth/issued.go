@@ -15,6 +15,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdctl"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -280,24 +281,26 @@ func InstalledIn(dir string) (Out, error) {
 func (i Issued) installDir() Out { return cmp.Or(i.InstalledIn, i.Out) }
 
 // Warnings returns the reasons why the printed configuration may not do what the operator expects.
-func (i Issued) Warnings() (all []format.Warning) {
+func (i Issued) Warnings() (all []advice.Warning) {
 	if closed := restrictedParent(string(i.installDir())); closed != "" {
-		all = append(all, format.Warning{Text: fmt.Sprintf("the printed paths lead through %s, which other users cannot enter, "+
+		all = append(all, advice.Warning{Text: fmt.Sprintf("the printed paths lead through %s, which other users cannot enter, "+
 			"so the application may be unable to read its files. To print the paths that you will copy them to, "+
 			"add an option such as --installed-in=/etc/%s/etcd", closed, format.ShellWord(i.Client.Name))})
 	}
 
 	if i.Client.MetricsOnly && i.accessWithoutLogin != "" {
-		all = append(all, format.Warning{Text: fmt.Sprintf("in this cluster, even the certificate of %s %s. "+
+		all = append(all, advice.Warning{Text: fmt.Sprintf("in this cluster, even the certificate of %s %s. "+
 			"To scrape without a certificate, give etcd an http URL in --listen-metrics-urls", i.Client.Name, i.accessWithoutLogin)})
 	}
 
-	if warning := cmp.Or(i.Client.traefikWarning(), i.Client.kubernetesWarning()); warning.Text != "" {
+	if warning := i.Client.traefikWarning(); warning.Text != "" {
+		all = append(all, warning)
+	} else if warning := i.Client.kubernetesWarning(); warning.Text != "" {
 		all = append(all, warning)
 	}
 
 	if i.formerLogins {
-		all = append(all, format.Warning{Text: fmt.Sprintf("every earlier certificate with which %s could log in has these rights too, "+
+		all = append(all, advice.Warning{Text: fmt.Sprintf("every earlier certificate with which %s could log in has these rights too, "+
 			"until the secret is rotated. To lock those certificates out, remove this client and choose another name", i.Client.Name)})
 	}
 

@@ -2,7 +2,6 @@ package etcdauth
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -42,8 +42,9 @@ func checkCommonName(client Client, taken []string) error {
 	case !validName.MatchString(client.Name), same(secret.AdminName), same(secret.MemberName), slices.ContainsFunc(taken, same):
 		return exit.Usagef("a certificate with the common name %q could pass for a member or for the admin: choose another name", client.Name)
 	case slices.Contains(client.Roles, root):
-		return exit.Refused(fmt.Errorf("the user %s has the role root, so its certificate would have admin rights for ten years: "+
-			"first run etcdctl user revoke-role %[1]s root", client.Name))
+		return exit.Refused(advice.Errorf("the user %s has the role root, "+
+			"so its certificate would have admin rights for ten years: first run `etcdctl user revoke-role %s root`",
+			client.Name, client.Name))
 	}
 	return nil
 }

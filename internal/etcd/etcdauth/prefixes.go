@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -37,15 +38,16 @@ func (c Client) slashNote() string {
 
 // traefikWarning returns a warning if the client seems to be for Traefik, and Traefik would be denied. Traefik removes a
 // leading slash from its root key, and does not work with a final one.
-func (c Client) traefikWarning() (none format.Warning) {
+func (c Client) traefikWarning() (none advice.Warning) {
 	isTraefik := func(text string) bool { return strings.Contains(strings.ToLower(text), "traefik") }
 	for _, r := range c.Rights {
 		rootKey := strings.Trim(r.Key, "/")
 		isForTraefik := isTraefik(r.Key) || isTraefik(c.Name)
 		if r.Prefix && isForTraefik && !c.covers(rootKey) && checkPrefix(rootKey) == nil {
-			return format.Warning{
+			return advice.Warning{
 				Text: fmt.Sprintf("Traefik requests its root key without a slash at either end, which the prefix %q does not allow", r.Key),
-				Hint: "if this client is for Traefik, run client add again with --replace and --prefix " + format.ShellWord(rootKey),
+				Hint: advice.Of("if this client is for Traefik, run client add again with --replace and --prefix %s",
+					format.ShellWord(rootKey)),
 			}
 		}
 	}
@@ -86,13 +88,13 @@ func (i Issued) kubeAPIServer() string {
 }
 
 // kubernetesWarning returns a warning if the client seems to be for kube-apiserver and has a password.
-func (c Client) kubernetesWarning() (none format.Warning) {
+func (c Client) kubernetesWarning() (none advice.Warning) {
 	isDefault := func(prefix string) bool { return path.Clean(prefix) == path.Clean(kubernetesPrefix) }
 	if c.NoPassword || !slices.ContainsFunc(c.writablePaths(), isDefault) {
 		return none
 	}
-	return format.Warning{
+	return advice.Warning{
 		Text: "kube-apiserver cannot send a password",
-		Hint: "if this client is for kube-apiserver, run client add again with --no-password and --replace",
+		Hint: advice.Of("if this client is for kube-apiserver, run client add again with --no-password and --replace"),
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // command returns a value for ExecStart=: the unit's command without the flags that would override the decision (the
@@ -37,7 +39,7 @@ func (c Config) command(merged string) (string, error) {
 func (c Config) loadedCommand() (execStart, error) {
 	own, err := readExecStart(c.unit)
 	if err == nil && !slices.Equal(own.words[1:], c.unit.Command[1:]) {
-		err = errors.New("its files differ from what systemd has loaded (run systemctl daemon-reload)")
+		err = advice.Errorf("its files differ from what systemd has loaded (run `systemctl daemon-reload`)")
 	}
 	return own, err
 }

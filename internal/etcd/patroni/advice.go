@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -25,9 +26,10 @@ func firstOf[T Cluster | Obstacle](all []T) []T { return all[:min(len(all), maxL
 // evidence: a cluster whose primary may be demoted, or a node on this host that the change would prevent from
 // starting. The parameter resume lists the clusters that must be resumed after the change.
 func (v Verdict) Refusal(resume []Cluster) error {
-	var harms, remedies []string
+	var harms []string
+	var remedies []advice.Advice
 	for _, o := range firstOf(filter.Keep(v.Obstacles, func(o Obstacle) bool { return o.justifiesRefusal() })) {
-		harms, remedies = append(harms, o.Harm()), append(remedies, o.Remedy())
+		harms, remedies = append(harms, o.Harm()), append(remedies, advice.Text(o.Remedy()))
 	}
 
 	if len(v.Exposed) > 0 {
@@ -38,9 +40,9 @@ func (v Verdict) Refusal(resume []Cluster) error {
 		return nil
 	}
 
-	hint := fmt.Sprintf("%s; then run this command again, or take the risk with %s", strings.Join(remedies, "; "), Override)
+	hint := advice.Of("%s; then run this command again, or take the risk with %s", advice.Join("; ", remedies...), Override)
 	if len(v.Exposed) > 0 {
-		hint += ". Afterwards, " + v.Change.howToResume(resume)
+		hint = advice.Of("%s. Afterwards, %s", hint, v.Change.howToResume(resume))
 	}
 
 	return exit.Refused(errors.New(strings.Join(harms, "; "))).WithHint(hint)
@@ -49,25 +51,26 @@ func (v Verdict) Refusal(resume []Cluster) error {
 func (o Obstacle) justifiesRefusal() bool { return o.Certain && o.New }
 
 // Warnings describes the findings that do not justify a refusal.
-func (v Verdict) Warnings() []format.Warning {
+func (v Verdict) Warnings() []advice.Warning {
 	warnings := v.OutageWarnings()
 	for _, o := range firstOf(v.Obstacles) {
 		if !o.justifiesRefusal() {
-			warnings = append(warnings, format.Warning{Text: o.Harm(), Hint: o.Remedy()})
+			warnings = append(warnings, advice.Warning{Text: o.Harm(), Hint: advice.Text(o.Remedy())})
 		}
 	}
 	return warnings
 }
 
 // AllWarnings describes every finding as a warning, for a caller that never refuses.
-func (v Verdict) AllWarnings() []format.Warning {
+func (v Verdict) AllWarnings() []advice.Warning {
 	warnings := v.OutageWarnings()
 	for _, o := range firstOf(v.Obstacles) {
-		warnings = append(warnings, format.Warning{Text: o.Harm(), Hint: o.Remedy()})
+		warnings = append(warnings, advice.Warning{Text: o.Harm(), Hint: advice.Text(o.Remedy())})
 	}
 	if len(v.Exposed) > 0 {
-		hint := fmt.Sprintf("before a member restarts, %s. Afterwards, %s", howToPause(v.Exposed), v.Change.howToResume(v.Exposed))
-		warnings = append(warnings, format.Warning{Text: v.harm(), Hint: hint})
+		hint := advice.Of("before a member restarts, %s. Afterwards, %s",
+			howToPause(v.Exposed), v.Change.howToResume(v.Exposed))
+		warnings = append(warnings, advice.Warning{Text: v.harm(), Hint: hint})
 	}
 	return warnings
 }
@@ -75,21 +78,21 @@ func (v Verdict) AllWarnings() []format.Warning {
 // OutageWarnings describes what the outage of a small cluster may do to Patroni. A stopping etcd accepts no new
 // connections, but waits for the open requests, such as Patroni's watch, for 5 seconds plus twice its election timeout.
 // Only killing etcd, or destroying its sockets, would shorten that.
-func (v Verdict) OutageWarnings() (warnings []format.Warning) {
+func (v Verdict) OutageWarnings() (warnings []advice.Warning) {
 	harm := func(c Cluster) string {
 		return fmt.Sprintf("it may demote its primary if etcd is down for longer than its retry_timeout of %s. With fewer than three voters, "+
 			"each restart is an outage, and a stopping etcd may first wait 7 seconds or more for Patroni's open watch", c.Timeouts.Retry)
 	}
 	for _, g := range GroupBy(v.Interrupted, harm) {
-		hint := fmt.Sprintf("to keep the primary, pause Patroni before the restart: %s; and after the last restart, run: %s",
-			howToPause(g.listed()), strings.Join(Resume(g.listed()), "; "))
-		warnings = append(warnings, format.Warning{Text: "Patroni in " + g.String(), Hint: hint})
+		hint := advice.Of("to keep the primary, pause Patroni before the restart: %s; and after the last restart, "+
+			"run: `%s`", howToPause(g.listed()), advice.Shell(strings.Join(Resume(g.listed()), "; ")))
+		warnings = append(warnings, advice.Warning{Text: "Patroni in " + g.String(), Hint: hint})
 	}
 	return warnings
 }
 
 // Reminders explains how to resume the clusters that were paused for the change, if there are any.
-func (v Verdict) Reminders() []string {
+func (v Verdict) Reminders() []advice.Advice {
 	if len(v.Paused) == 0 {
 		return nil
 	}
@@ -97,7 +100,7 @@ func (v Verdict) Reminders() []string {
 	if v.Change.EnablesAuth {
 		when = "Next, "
 	}
-	return []string{"Patroni is paused, and does not fail over. " + when + v.Change.howToResume(v.Paused)}
+	return []advice.Advice{advice.Of("Patroni is paused, and does not fail over. %s%s", when, v.Change.howToResume(v.Paused))}
 }
 
 // harm says what the change would do to the exposed clusters, on one line.
@@ -172,23 +175,24 @@ func Pause(exposed []Cluster) []string {
 // Resume returns the commands that end the pause.
 func Resume(clusters []Cluster) []string { return patronictl("resume --wait", clusters) }
 
-func howToPause(exposed []Cluster) string {
+func howToPause(exposed []Cluster) advice.Advice {
 	if commands := Pause(exposed); len(commands) > 0 {
-		return onNode(exposed) + strings.Join(commands, "; ")
+		return advice.Of("%s%s", onNode(exposed), advice.Line(strings.Join(commands, "; ")).On(advice.ThoseHosts))
 	}
-	return "wait until every node of Patroni has noticed the pause"
+	return advice.Of("wait until every node of Patroni has noticed the pause")
 }
 
 // howToResume returns the steps to take after the change. Patroni must be restarted, because it otherwise keeps an
 // auth token that only some members know, and demotes its primary when it next switches to another member.
-func (ch Change) howToResume(clusters []Cluster) string {
+func (ch Change) howToResume(clusters []Cluster) advice.Advice {
 	first := "let Patroni log in again"
 	if ch.EnablesAuth {
 		first = "make sure that Patroni's etcd3 section has its username, its password and use_proxies: true, and let it log in"
 	}
-	return fmt.Sprintf("%s. While it is paused, that leaves PostgreSQL running, provided that its unit has KillMode=process. "+
-		"On each of its nodes, run: %s; and once %s shows the leader, run: %s",
-		first, strings.Join(restartCommands(clusters), "; "), strings.Join(patronictl("list", clusters), " and "), strings.Join(Resume(clusters), "; "))
+	return advice.Of("%s. While it is paused, that leaves PostgreSQL running, "+
+		"provided that its unit has KillMode=process. On each of its nodes, run: %s; and once %s shows the leader, "+
+		"run: `%s`",
+		first, strings.Join(restartCommands(clusters), "; "), strings.Join(patronictl("list", clusters), " and "), advice.Shell(strings.Join(Resume(clusters), "; ")))
 }
 
 // restartCommands returns the commands that restart the nodes. It uses the unit names from this host if they are known.
@@ -281,11 +285,12 @@ func (g Group) String() string {
 
 // HowToSet returns the advice to change dynamic settings, such as ttl=30, in the clusters that String lists. It
 // uses --quiet because patronictl otherwise needs a pager.
-func (g Group) HowToSet(settings ...string) string {
+func (g Group) HowToSet(settings ...string) advice.Advice {
 	return g.HowToRun("edit-config --force --quiet --set " + strings.Join(settings, " --set "))
 }
 
 // HowToRun returns the advice to run a patronictl command for the clusters that String lists.
-func (g Group) HowToRun(verb string) string {
-	return onNode(g.listed()) + strings.Join(patronictl(verb, g.listed()), "; ")
+func (g Group) HowToRun(verb string) advice.Advice {
+	return advice.Of("%s%s",
+		onNode(g.listed()), advice.Line(strings.Join(patronictl(verb, g.listed()), "; ")).On(advice.ThoseHosts))
 }

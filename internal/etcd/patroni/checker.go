@@ -8,9 +8,9 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -24,7 +24,7 @@ type Checker struct {
 
 	Observe  func(context.Context) (joiner.Observation, error)
 	NextEtcd func() joiner.Release // the etcd that would start on this host, according to the latest observation
-	WarnOnce func(format.Warning)  // a command may repeat a check before each of its steps
+	WarnOnce func(advice.Warning)  // a command may repeat a check before each of its steps
 }
 
 // RetryHint is the hint for a command that could not look for Patroni.
@@ -42,18 +42,18 @@ func (pc Checker) CheckAll(ctx context.Context, c joiner.Cluster, goal joiner.Ve
 //
 // A restart may be the very thing that repairs etcd. So GuardRestart warns instead of refusing if the member is
 // unhealthy, or if an alarm could prevent patronictl from pausing the cluster.
-func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore bool) (warnings []format.Warning, err error) {
+func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore bool) (warnings []advice.Warning, err error) {
 	s, v, err := pc.judgeOwnRestart(ctx, goal)
 	isHealthy := s.Takes(s.Own()) && len(s.Alarms()) == 0
 	switch refusal := v.Refusal(v.NeedPause()); {
 	case err != nil: // for example, the user is not allowed to read keys
-		warnings = []format.Warning{{Text: fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, Old)}}
+		warnings = []advice.Warning{{Text: fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, Old)}}
 	case refusal != nil && isHealthy && !ignore:
 		return nil, refusal
 	default:
 		warnings = v.AllWarnings()
 		for _, reminder := range v.Reminders() {
-			warnings = append(warnings, format.Warning{Text: reminder})
+			warnings = append(warnings, advice.Warning{Text: reminder.String()})
 		}
 	}
 
@@ -66,7 +66,7 @@ func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore 
 
 // RestartWarnings describes what a restart of this host's member would do to Patroni clusters, as far as that can be
 // determined.
-func (pc Checker) RestartWarnings(ctx context.Context) []format.Warning {
+func (pc Checker) RestartWarnings(ctx context.Context) []advice.Warning {
 	_, v, err := pc.judgeOwnRestart(ctx, joiner.Version{})
 	if err != nil {
 		pc.Log.Debug(err)
@@ -79,12 +79,12 @@ func (pc Checker) RestartWarnings(ctx context.Context) []format.Warning {
 func (pc Checker) GuardAuth(ctx context.Context, c joiner.Cluster) (afterwards []string, err error) {
 	v, err := pc.judge(ctx, c.ID, Change{EnablesAuth: true, Running: Releases(c.Members)})
 	if err != nil {
-		return nil, exit.NotNow(err).WithHint(RetryHint)
+		return nil, exit.NotNow(err).WithHint(advice.Text(RetryHint))
 	}
 	if refusal := v.Refusal(v.NeedPause()); refusal != nil {
 		return nil, refusal
 	}
-	return v.Reminders(), nil
+	return advice.Strings(v.Reminders()), nil
 }
 
 // judgeOwnRestart assesses how a restart of this host's member affects Patroni. Without a quorum it finds nothing
@@ -120,7 +120,7 @@ func (pc Checker) judge(ctx context.Context, etcd joiner.ID, ch Change) (Verdict
 		return Verdict{}, fmt.Errorf("look for Patroni: %w", err)
 	}
 	if partial {
-		pc.WarnOnce(format.Warning{Text: "the cluster has too many keys and leases to find every Patroni: if you have " + Old + ", pause it while members restart"})
+		pc.WarnOnce(advice.Warning{Text: "the cluster has too many keys and leases to find every Patroni: if you have " + Old + ", pause it while members restart"})
 	}
 	return v, nil
 }

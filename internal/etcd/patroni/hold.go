@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -73,7 +74,7 @@ type Hold struct {
 	// Warning describes what the cluster loses with its newer dynamic configuration. It may be empty.
 	Warning string
 	// Mismatch is set if the newer data belongs to another database.
-	Mismatch format.Warning
+	Mismatch advice.Warning
 	// HasOneNode means that all the data agrees on one database with a single node, so there is no stale node to promote.
 	HasOneNode bool
 	// RetryTimeout is how long a primary retries a write before failsafe_mode takes over. It is zero without that mode.
@@ -137,8 +138,8 @@ func (h *Hold) compareSystemIDs(restored, newest uint64) {
 	}
 	h.Mismatch.Text = fmt.Sprintf("its system ID goes back from %d to %d, as to before a pg_upgrade, "+
 		"so each node with the newer database stops PostgreSQL and exits", newest, restored)
-	h.Mismatch.Hint = fmt.Sprintf("to keep the newer database, run this once etcd serves, and then start Patroni again: etcdctl put %s %d",
-		shellWord(h.Dir+"/initialize"), newest)
+	h.Mismatch.Hint = advice.Of("to keep the newer database, run this once etcd serves, "+
+		"and then start Patroni again: `etcdctl put %s %d`", advice.Shell(shellWord(h.Dir+"/initialize")), newest)
 }
 
 func (h *Hold) put(name string, value []byte) {

@@ -100,7 +100,7 @@ func TestHoldComparesConfigs(t *testing.T) {
 
 func TestHoldComparesSystemIDs(t *testing.T) {
 	upgraded := values{"initialize": "7500000000000000000"}
-	if got := Holds(dataOf(1, initialized), dataOf(2, initialized, upgraded))[0].Mismatch.Hint; !strings.HasSuffix(got, "etcdctl put /service/pg/initialize 7500000000000000000") {
+	if got := Holds(dataOf(1, initialized), dataOf(2, initialized, upgraded))[0].Mismatch.Hint; !strings.HasSuffix(got.String(), "etcdctl put /service/pg/initialize 7500000000000000000") {
 		t.Errorf("got %q", got)
 	}
 	for name, replaced := range map[string]*Data{"the same": dataOf(3, initialized), "host is behind": dataOf(1, initialized, upgraded), "no data": {}} {

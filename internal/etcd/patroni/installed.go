@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/sys/program"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // InstalledVersion returns the version of the patroni in PATH, or "" if it is unknown. Root does not run a program that
@@ -37,7 +38,7 @@ func PossibleUnits(file string) (units []string) {
 }
 
 // HowToCheck returns the advice to run client check. It names Patroni's configuration if this host has only one.
-func HowToCheck(root string) string {
+func HowToCheck(root string) advice.Advice {
 	files := map[string]bool{}
 	for _, in := range instances(root) {
 		files[in.file] = true
@@ -45,8 +46,9 @@ func HowToCheck(root string) string {
 	const when = "once these settings are in Patroni's configuration, "
 	for file := range files {
 		if len(files) == 1 && file != "" {
-			return when + "run: elastic-etcd client check " + shellWord(file)
+			return advice.Of("%srun: `elastic-etcd client check %s`", when, advice.Shell(shellWord(file)))
 		}
 	}
-	return when + "run on its host, with that configuration as " + anyFile + ": elastic-etcd client check " + anyFile
+	return advice.Of("%srun on its host, with that configuration as %s: `elastic-etcd client check %s`",
+		when, anyFile, anyFile).On(advice.ThoseHosts)
 }

@@ -251,7 +251,7 @@ func TestGroupsAreBounded(t *testing.T) {
 	if len(groups) != maxGroups || groups[0].String() != "/1, /11, /21, /31, /41 and 95 more: 1" {
 		t.Fatalf("got %v", groups)
 	}
-	if advice := groups[0].HowToSet("ttl=30"); strings.Count(advice, "patronictl") != maxPerGroup {
+	if advice := groups[0].HowToSet("ttl=30").String(); strings.Count(advice, "patronictl") != maxPerGroup {
 		t.Error(advice)
 	}
 }

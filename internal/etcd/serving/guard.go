@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -69,7 +70,7 @@ func (g Guard) CheckNext(served []Endpoint, next etcdconf.Config) error {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("etcd is not restarted, because it would stop serving %s", describe(lost))).
-		WithHint("correct its settings. " + g.ifIntended(""))
+		WithHintf("correct its settings. %s", g.ifIntended(""))
 }
 
 // CheckOthers fails if another member has lost an endpoint. It does not fail if this member has lost one too, because
@@ -229,15 +230,17 @@ func (g Guard) update(ctx context.Context, r record) {
 
 func (g Guard) lostError(m joiner.Member, lost string) error {
 	return exit.Refused(fmt.Errorf("since its restart, member %q does not serve %.400s, so %w", m.Name, format.Printable(lost), ErrLost)).
-		WithHint(fmt.Sprintf("correct its settings, and run on its host: elastic-etcd restart%s. %s", g.consentFlag(), g.ifIntended(" --if-changed")))
+		WithHint(advice.Of("correct its settings, and run on its host: `elastic-etcd restart%s`. %s",
+			g.consentFlag(), g.ifIntended(" --if-changed")).On(advice.ThoseHosts))
 }
 
-func (g Guard) ifIntended(flags string) string {
-	return "If that is intended, run on each host (or once, with --all): elastic-etcd restart --ignore-lost-endpoints" + flags + g.consentFlag()
+func (g Guard) ifIntended(flags advice.Shell) advice.Advice {
+	return advice.Of("If that is intended, run on each host (or once, with --all): "+
+		"`elastic-etcd restart --ignore-lost-endpoints%s%s`", flags, g.consentFlag()).On(advice.EachHost)
 }
 
 // consentFlag returns the flag that restart needs in a cluster of one or two voters.
-func (g Guard) consentFlag() string {
+func (g Guard) consentFlag() advice.Shell {
 	if g.Status.Voters < 3 {
 		return " --yes"
 	}

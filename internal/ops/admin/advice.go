@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdctl"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -30,7 +31,7 @@ func NewAdvice(s settings.Settings, o joiner.Observation, source string, authOn 
 }
 
 // Warnings compares the auth state in the older data with the newest known state, which is nil if there is none.
-func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []string) {
+func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []advice.Advice) {
 	if newest != nil && newest.Revision < older.Revision {
 		newest = nil // this host's data is even older, so it shows no later changes
 	}
@@ -40,10 +41,11 @@ func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []string
 	expectedOn := wasOn || shouldBeOn
 	switch {
 	case !older.On && expectedOn:
-		all = append(all, fmt.Sprintf("auth is off in %s, so every client that can connect may read and write all keys; "+
+		all = append(all, advice.Of("auth is off in %s, "+
+			"so every client that can connect may read and write all keys; "+
 			"once etcd runs and each application has its login, %s", a.source, a.enableHint(older)))
 	case older.On && newest != nil && !newest.On:
-		all = append(all, fmt.Sprintf("auth is on in %s, and off in the data of this host: etcd will refuse applications that do not log in", a.source))
+		all = append(all, advice.Of("auth is on in %s, and off in the data of this host: etcd will refuse applications that do not log in", a.source))
 	}
 
 	if newest != nil {
@@ -51,7 +53,7 @@ func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []string
 	}
 
 	if names := clientsOf(older.Users); older.On || len(names) > 0 {
-		all = append(all, fmt.Sprintf("users, passwords and rights come from %s (users besides root: %s), "+
+		all = append(all, advice.Of("users, passwords and rights come from %s (users besides root: %s), "+
 			"so any later removal or change is undone; once etcd runs, check them: %s",
 			a.source, quoteNames(names), a.command("client list", "user list")))
 	}
@@ -59,7 +61,7 @@ func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []string
 	return all
 }
 
-func (a Advice) userChanges(older, newest map[string]datadir.User) (all []string) {
+func (a Advice) userChanges(older, newest map[string]datadir.User) (all []advice.Advice) {
 	var back, gone, passwords, rights []string
 	for _, name := range slices.Sorted(maps.Keys(older)) {
 		now, kept := newest[name]
@@ -82,7 +84,7 @@ func (a Advice) userChanges(older, newest map[string]datadir.User) (all []string
 
 	say := func(names []string, what, remedy string) {
 		if len(names) > 0 {
-			all = append(all, fmt.Sprintf("%s %s: %s; once etcd runs, %s", a.source, what, quoteNames(names), remedy))
+			all = append(all, advice.Of("%s %s: %s; once etcd runs, %s", a.source, what, quoteNames(names), remedy))
 		}
 	}
 
@@ -99,11 +101,11 @@ func (a Advice) userChanges(older, newest map[string]datadir.User) (all []string
 	return all
 }
 
-func (a Advice) enableHint(older datadir.Auth) string {
+func (a Advice) enableHint(older datadir.Auth) advice.Advice {
 	if _, hasRoot := older.Users[secret.AdminName]; !hasRoot && !a.hasSecret {
-		return "run: " + a.etcdctl.Command("user add root") + " && " + a.etcdctl.Command("auth enable")
+		return advice.Of("run: %s", advice.Line(a.etcdctl.Command("user add root")+" && "+a.etcdctl.Command("auth enable")))
 	}
-	return "run: " + a.command("auth enable", "auth enable")
+	return advice.Of("run: `%s`", advice.Shell(a.command("auth enable", "auth enable")))
 }
 
 func (a Advice) removeCommands(names []string) string {

@@ -41,7 +41,7 @@ func TestAuthWarnings(t *testing.T) {
 		got := c.advice.Warnings(*c.older, c.newest)
 		right := len(got) == len(c.want)
 		for i := 0; right && i < len(got); i++ {
-			right = strings.HasSuffix(got[i], c.want[i])
+			right = strings.HasSuffix(got[i].String(), c.want[i])
 		}
 		if !right {
 			t.Errorf("%s: %q, want lines that end in %q", c.name, got, c.want)

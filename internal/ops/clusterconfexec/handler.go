@@ -165,7 +165,7 @@ func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) error
 	}
 
 	if err != nil {
-		p.Host.Reporter.Warn("snapshots cannot be uploaded yet: "+err.Error(), "")
+		p.Host.Reporter.Warn("snapshots cannot be uploaded yet: "+err.Error(), nil)
 	}
 
 	return nil

@@ -79,12 +79,13 @@ func (q QuotaRestart) CheckDisk() error {
 	}
 
 	if err := clusterconf.CheckDiskForRaise(q.running.DBSize, free); err != nil {
-		return exit.Refused(err).WithHint("enlarge that disk or free some space on it, but delete nothing in the data directory")
+		return exit.Refused(err).WithHintf("enlarge that disk or free some space on it, " +
+			"but delete nothing in the data directory")
 	}
 
 	if q.running.DBSize+free < q.Quota {
 		q.Host.Reporter.Warn(fmt.Sprintf("the disk of this host's member has %s free, so it would fill up before the quota of %s is reached",
-			format.Bytes(free), format.Bytes(q.Quota)), "")
+			format.Bytes(free), format.Bytes(q.Quota)), nil)
 	}
 
 	return nil

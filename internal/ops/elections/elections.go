@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
@@ -134,23 +135,25 @@ func (p *Plan) Edits() (edits []revbump.Edit) {
 }
 
 // Warnings says what the operator has to do, and lists each change to Patroni's keys.
-func (p *Plan) Warnings() (warnings []format.Warning) {
+func (p *Plan) Warnings() (warnings []advice.Warning) {
 	holds := p.holds()
 	if len(holds) == 0 {
 		return nil
 	}
 
 	if len(p.heldDirs()) > 0 {
-		warnings = append(warnings, format.Warning{
+		warnings = append(warnings, advice.Warning{
 			Text: "Patroni's election will be held, because old data could promote a stale node. A primary that failsafe_mode keeps running stays the primary. " +
 				"Otherwise the node with the newest rows is promoted once all nodes are up",
-			Hint: "if PostgreSQL has no primary a minute after etcd's start, run this to see the nodes and the patronictl command: elastic-etcd status",
+			Hint: advice.Of("if PostgreSQL has no primary a minute after etcd's start, " +
+				"run this to see the nodes and the patronictl command: `elastic-etcd status`"),
 		})
 	}
 
-	warnings = append(warnings, format.Warning{
+	warnings = append(warnings, advice.Warning{
 		Text: "Patroni's dynamic configuration goes back in time with the data, including pause and slots, and vip-manager may keep its address on the wrong node",
-		Hint: "once etcd serves, check patronictl show-config, and restart vip-manager on all nodes if you use it",
+		Hint: advice.Of("once etcd serves, check patronictl show-config, " +
+			"and restart vip-manager on all nodes if you use it"),
 	})
 	for _, h := range holds {
 		warnings = append(warnings, p.warningsAbout(h)...)
@@ -159,23 +162,23 @@ func (p *Plan) Warnings() (warnings []format.Warning) {
 	return warnings
 }
 
-func (p *Plan) warningsAbout(h patroni.Hold) (warnings []format.Warning) {
-	add := func(text, hint string) {
+func (p *Plan) warningsAbout(h patroni.Hold) (warnings []advice.Warning) {
+	add := func(text string, hint advice.Advice) {
 		if text != "" {
-			warnings = append(warnings, format.Warning{Text: format.Printable("Patroni " + h.Dir + ": " + text), Hint: hint})
+			warnings = append(warnings, advice.Warning{Text: format.Printable("Patroni " + h.Dir + ": " + text), Hint: hint})
 		}
 	}
 
-	add(h.Warning, "")
+	add(h.Warning, nil)
 	add(h.Mismatch.Text, h.Mismatch.Hint)
 	if len(h.Edits) > 0 {
-		add("the writes that hold its election: "+h.String(), "")
+		add("the writes that hold its election: "+h.String(), nil)
 	} else {
-		add("only one node is known, so its keys stay as they are", "")
+		add("only one node is known, so its keys stay as they are", nil)
 	}
 
 	if p.Recovers {
-		add("a temporary key makes its nodes treat etcd as down until it accepts writes: put "+patroni.Barrier(h.Dir).Key, "")
+		add("a temporary key makes its nodes treat etcd as down until it accepts writes: put "+patroni.Barrier(h.Dir).Key, nil)
 	}
 
 	return warnings
@@ -247,7 +250,7 @@ type Releaser struct {
 	// Report gets a description of each write, which begins with a verb.
 	Report func(text string)
 	// Warn logs why an election stays held.
-	Warn func(format.Warning)
+	Warn func(advice.Warning)
 	// AwaitsNodes keeps Run going while nodes are missing. Otherwise it only waits for positions to settle.
 	AwaitsNodes bool
 	// Expected means that there may be holds although their keys cannot be read yet, as during a recovery.
@@ -341,9 +344,9 @@ func (r *Releaser) warnIfBlocked(e patroni.Election) {
 	}
 
 	r.warned[e.Cluster.Dir] = e.Reason
-	r.Warn(format.Warning{
+	r.Warn(advice.Warning{
 		Text: format.Printable("the election of Patroni " + e.Cluster.Dir + " stays held: " + e.Reason),
-		Hint: "to see the nodes and what to do, run: elastic-etcd status",
+		Hint: advice.Of("to see the nodes and what to do, run: `elastic-etcd status`"),
 	})
 }
 

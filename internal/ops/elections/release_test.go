@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 const statusKey = "/service/pg/status"
@@ -91,7 +91,7 @@ func TestObstacleIsLoggedOnce(t *testing.T) {
 			}
 
 			var log strings.Builder
-			r := Releaser{Store: m, AwaitsNodes: c.awaitsNodes, Report: func(string) {}, Warn: func(w format.Warning) { fmt.Fprintln(&log, w) }}
+			r := Releaser{Store: m, AwaitsNodes: c.awaitsNodes, Report: func(string) {}, Warn: func(w advice.Warning) { fmt.Fprintln(&log, w) }}
 
 			if err := r.Run(t.Context()); err != nil {
 				t.Fatal(err)
@@ -162,7 +162,7 @@ func TestReleaser(t *testing.T) {
 			c.change(m, -1)
 			m.afterList = func() { c.change(m, int(time.Since(began).Seconds())) }
 			r.Store, r.Report = m, func(string) { got.reports++ }
-			r.Warn = func(w format.Warning) { t.Log(w) }
+			r.Warn = func(w advice.Warning) { t.Log(w) }
 			got.failed = r.Run(t.Context()) != nil
 			_, got.optime, _ = strings.Cut(strings.TrimSuffix(string(m.keys[statusKey].Value), "}"), `"optime":`)
 			got.seconds, got.over = int(time.Since(began).Seconds()), m.keys[indexKey].Revision == 0

@@ -15,10 +15,10 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/sys/program"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -65,8 +65,8 @@ func (f File) ReadState() (m State, err error) {
 	}
 
 	if err := json.Unmarshal(text, &m); err != nil || m.Cluster == 0 {
-		return m, exit.Refused(fmt.Errorf("the record of the last members is damaged. "+
-			"To start from the configured addresses, run: rm -- %s", format.ShellWord(f.statePath())))
+		return m, exit.Refused(advice.Errorf("the record of the last members is damaged. "+
+			"To start from the configured addresses, run: `rm -- %s`", f.statePath()))
 	}
 
 	return m, nil
@@ -121,7 +121,8 @@ func (f File) writeState(m State) error {
 // usually means the unit's sandbox. That is a refusal, because treating it as temporary would hide it forever.
 func writeFailed(err error) error {
 	if errors.Is(err, syscall.EROFS) {
-		return exit.Refused(fmt.Errorf("%w: run systemctl daemon-reload, choose a file below /var, or add its directory to ReadWritePaths= of the unit", err))
+		return exit.Refused(advice.Errorf("%w: run `systemctl daemon-reload`, choose a file below /var, "+
+			"or add its directory to ReadWritePaths= of the unit", err))
 	}
 	return exit.WriteFailed(err)
 }

@@ -5,10 +5,10 @@ package firstrun
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // units are the names that a service and its timer share. maintain comes first, because on an adopted host its service
@@ -64,7 +64,7 @@ func startIfDue(ctx context.Context, systemd Systemd, name string) error {
 	}
 
 	if err := systemd.Start(ctx, service); err != nil {
-		return fmt.Errorf("%w, and its timer tries again. To see why, run: journalctl -u %s", err, service)
+		return advice.Errorf("%w, and its timer tries again. To see why, run: `journalctl -u %s`", err, service)
 	}
 
 	return nil

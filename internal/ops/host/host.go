@@ -26,8 +26,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -272,9 +272,9 @@ func (h *Host) Decided(d joiner.Decision) {
 func (h *Host) Report(plan joiner.Plan) { h.Reporter.Step(plan) }
 
 // warnOnce logs a warning, unless it is the same as the last one on its topic. An empty text resets the topic.
-func (h *Host) warnOnce(topic, text string) { h.logChanged(topic, format.Warning{Text: text}) }
+func (h *Host) warnOnce(topic, text string) { h.logChanged(topic, advice.Warning{Text: text}) }
 
-func (h *Host) logChanged(topic string, w format.Warning) {
+func (h *Host) logChanged(topic string, w advice.Warning) {
 	if w.Text != "" && w.String() != h.lastWarning[topic] {
 		logrole.Warn(h.Reporter.Log, w)
 	}
@@ -313,7 +313,7 @@ func (h *Host) Patroni() patroni.Checker {
 		Log:      h.Reporter.Log,
 		Observe:  h.Observe,
 		NextEtcd: func() joiner.Release { return h.Last.EtcdRelease },
-		WarnOnce: func(w format.Warning) { h.logChanged(w.Text, w) },
+		WarnOnce: func(w advice.Warning) { h.logChanged(w.Text, w) },
 	}
 }
 

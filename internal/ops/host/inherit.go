@@ -8,15 +8,15 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // PlanInheritance returns what this host would inherit from the other members of a running cluster, and the ways in which
 // it would still differ from them.
-func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents) (clusterconf.Inheritance, []format.Warning) {
+func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents) (clusterconf.Inheritance, []advice.Warning) {
 	heir := h.Settings.Heir(stored.Newest.Values)
 	heir.Reports = stored.Reports
 	for _, m := range s.Cluster.Members {
@@ -29,15 +29,16 @@ func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored clus
 	heir.Live = serving.ProbeLive(ctx, h.Prober(), heir.Members, heir.Metrics())
 
 	inherited, omitted := heir.Inherit()
-	var warnings []format.Warning
+	var warnings []advice.Warning
 	for _, o := range omitted {
 		warnings = append(warnings, o.Warning(confwrite.Path, h.Settings.EtcdConf.File, "elastic-etcd restart"))
 	}
 
 	if former, isLockedOut := heir.LockedOut(); isLockedOut && former.HTTP {
-		warnings = append(warnings, format.Warning{
+		warnings = append(warnings, advice.Warning{
 			Text: "the members still serve http, and this host serves only https",
-			Hint: "switch the applications to https, or list both URLs in " + string(clusterconf.ClientURLs),
+			Hint: advice.Of("switch the applications to https, or list both URLs in %s",
+				string(clusterconf.ClientURLs)),
 		})
 	}
 

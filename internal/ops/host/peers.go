@@ -50,6 +50,12 @@ func withMembersOf(d joiner.Disk, s settings.Settings, peerURLs []string) stated
 
 	record := statedir.Peers{Listed: s.Sources.Listed, Cluster: d.ClusterID, Source: s.Sources.Digest}
 	record.Unlisted = slices.Compact(slices.Sorted(slices.Values(filter.Drop(peerURLs, record.Has))))
+
+	// A token never leads to a restored cluster, so it stays out of use.
+	if saved := recordedPeers(s); saved.Cluster == d.ClusterID && s.Sources.HasToken {
+		record.Restored = saved.Restored
+		record.Size = saved.Size
+	}
 	return record
 }
 
@@ -126,12 +132,16 @@ func ranAlone(s settings.Settings, d joiner.Disk) bool {
 // probe queries the targets. If this host has to join, and they do not lead to its former cluster, it also tries its
 // knownPeers. Once it has found a cluster there, later probes find it by themselves.
 func (h *Host) probe(ctx context.Context, targets etcdapi.Where, d joiner.Disk) etcdapi.Snapshot {
-	probed := h.Probes.Look(ctx, targets)
 	if len(d.Members) > 0 && !h.Settings.Rejoins {
-		return probed
+		return h.Probes.Look(ctx, targets)
 	}
 
 	record := knownPeers(h.Settings, d)
+	if record.Restored && h.Settings.Policy.Restore == nil {
+		return h.probeRestored(ctx, targets, record)
+	}
+
+	probed := h.Probes.Look(ctx, targets)
 	configured := configuredClusters(probed, targets.Discovery)
 	hasOtherCluster := len(configured) > 0 && h.hasAskedPeers // do not let dead peers delay each step of a join
 	if len(record.Unlisted) == 0 || slices.Contains(configured, record.Cluster) || hasOtherCluster {
@@ -152,6 +162,21 @@ func (h *Host) probe(ctx context.Context, targets etcdapi.Where, d joiner.Disk) 
 	targets.Peers = slices.Concat(targets.Peers, found)
 	targets.Spelled = slices.Concat(targets.Spelled, found)
 	return h.Probes.Look(ctx, targets)
+}
+
+// probeRestored looks only for the cluster that the operator has named. Old hosts may have formed the former one again.
+func (h *Host) probeRestored(ctx context.Context, targets etcdapi.Where, record statedir.Peers) etcdapi.Snapshot {
+	found, failures := h.askPeers(ctx, record, false)
+	targets.Peers = slices.Concat(targets.Peers, found)
+	targets.Spelled = slices.Concat(targets.Spelled, found)
+
+	probed := h.Probes.Look(ctx, targets)
+	probed.Clusters = filter.Keep(probed.Clusters, func(c joiner.Cluster) bool { return c.ID == record.Cluster })
+	probed.Views = filter.Keep(probed.Views, func(v joiner.View) bool { return v.ClusterID == record.Cluster })
+	if len(probed.Clusters) == 0 {
+		probed.Failures = append(probed.Failures, failures...)
+	}
+	return probed
 }
 
 // configuredClusters returns the clusters to which the sources lead, with or without a quorum.

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -145,8 +146,9 @@ func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decis
 			err = t.Manager.Stop(ctx, t.Name)
 		}
 		if err != nil {
-			h.Reporter.Log.Warnf("%s was not stopped: %v: if it restarts, it may join the cluster again. "+
-				"If elastic-etcd status does not list this host, run: systemctl disable --now %[1]s", t.Name, err)
+			logrole.Warnf(h.Reporter.Log, "%s was not stopped: %v: if it restarts, it may join the cluster again. "+
+				"If elastic-etcd status does not list this host, run: `systemctl disable --now %s`",
+				t.Name, err, t.Name)
 		}
 	}
 

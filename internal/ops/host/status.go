@@ -108,7 +108,7 @@ func ExitIfFragile(s joiner.Status) error {
 // be stopped safely.
 func ExitUnlessCanStop(s joiner.Status) error {
 	if may, why := s.CanStop(); !may {
-		return &exit.Error{Code: exit.CodeFragile, Err: fmt.Errorf("this host's etcd may not stop now: %s", why), HintFlags: s.CanStopFlags()}
+		return &exit.Error{Code: exit.CodeFragile, Err: fmt.Errorf("this host's etcd may not stop now: %s", why), MessageFlags: s.CanStopFlags()}
 	}
 	return nil
 }

@@ -22,6 +22,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -44,19 +46,22 @@ func WarnOfOpenPorts(ctx context.Context, log logrus.FieldLogger, own settings.S
 	// During a migration to a secret, the settings omit these checks on purpose.
 	if etcd.Get("trusted-ca-file") != "" {
 		if url, answers, askedForCertificate := tryPort(ctx, dialer, m.ClientURLs, own.CAs.ClientTLS(secret.Admin())); answers && !askedForCertificate {
-			log.Warnf("the client port %s asks for no certificate: the running etcd lacks trusted-ca-file and client-cert-auth; %s", url, restartHint)
+			logrole.Warnf(log, "the client port %s asks for no certificate: "+
+				"the running etcd lacks trusted-ca-file and client-cert-auth; %s", url, restartHint)
 		}
 	}
 
 	if etcd.Get("peer-cert-allowed-cn") != "" {
 		if url, answers, _ := tryPort(ctx, dialer, m.PeerURLs, own.CAs.ClientTLS(secret.Client("elastic-etcd"))); answers {
-			log.Warnf("the peer port %s admits the certificate of an application, which can read and change all data there: "+
-				"the running etcd lacks peer-cert-allowed-cn; %s", url, restartHint)
+			logrole.Warnf(log, "the peer port %s admits the certificate of an application, "+
+				"which can read and change all data there: the running etcd lacks peer-cert-allowed-cn; %s",
+				url, restartHint)
 		}
 	}
 }
 
-const restartHint = "run elastic-etcd check-config, and restart etcd with the settings that elastic-etcd supplies"
+var restartHint = advice.Of("run `elastic-etcd check-config`, " +
+	"and restart etcd with the settings that elastic-etcd supplies")
 
 // tryPort sends a request to the first https URL. It reports whether the server answered, and whether it asked for a
 // client certificate.
@@ -153,7 +158,7 @@ func HealthCheckWarnings(ctx context.Context, s settings.Settings) (warnings []s
 		return nil
 	}
 	for _, f := range firewall.Runner(firewall.Exec).Inspect(ctx, firewall.TrafficOf(ctx, HealthCheckURLs(s), s.Policy.PeerURLs, nil)) {
-		warnings = append(warnings, f.HealthCheckWarning())
+		warnings = append(warnings, f.HealthCheckWarning().String())
 	}
 	return warnings
 }

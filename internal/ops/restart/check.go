@@ -55,8 +55,8 @@ func Check(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 }
 
 // ErrNoUnit is the error on a host whose etcd has no unit.
-var ErrNoUnit = exit.Usagef("no systemd unit is known to run etcd: give --unit=UNIT, " +
-	"or run elastic-etcd hold, and then restart etcd in the way that it was started")
+var ErrNoUnit = exit.Usagef("no systemd unit is known to run etcd: give --unit=UNIT, or run `elastic-etcd hold`, " +
+	"and then restart etcd in the way that it was started")
 
 // wouldFail wraps an error from the check of the next start, to say that etcd was not stopped.
 func wouldFail(err error) error {
@@ -159,7 +159,7 @@ func TryStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcduni
 		return errors.New(problem.String())
 	}
 
-	h.Reporter.Warn(problem.String(), "")
+	h.Reporter.Warn(problem.String(), nil)
 	return nil
 }
 

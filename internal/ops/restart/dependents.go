@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/dependents"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -40,7 +41,8 @@ func WarnOfAllDependents(ctx context.Context, log *logrus.Logger, store etcdapi.
 	infos, _ := hostinfo.ReadAll(ctx, store) // each host checks its own units in any case
 	for _, m := range s.Cluster.Members {
 		if units := infos[m.ID].Dependents; units != "" && m.ID != s.Self {
-			log.Warnf("on host %q, systemd stops %s if etcd fails to start. To see how to remove that dependency, run there: elastic-etcd check-config",
+			logrole.Warnf(log, "on host %q, systemd stops %s if etcd fails to start. "+
+				"To see how to remove that dependency, run there: `elastic-etcd check-config`",
 				m.Name, format.Printable(units))
 		}
 	}
@@ -80,5 +82,5 @@ func (r *run) noteEtcdStaysStopped(err error) error {
 		return err
 	}
 	return exit.Errorf("%w; etcd stays stopped, because each further attempt to start it would restart %s: "+
-		"correct the cause, and run on that host: elastic-etcd restart", err, strings.Join(r.protectedUnits, ", "))
+		"correct the cause, and run on that host: `elastic-etcd restart`", err, strings.Join(r.protectedUnits, ", "))
 }

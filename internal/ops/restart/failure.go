@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/exitlog"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -50,8 +51,9 @@ func CheckNotSkipped(ctx context.Context, t *etcdunit.Target) error {
 		return logSince(ctx, t.Name, gate.Started, "--priority=warning", "_TRANSPORT=journal")
 	}}
 
-	return exit.Refused(fmt.Errorf("etcd is down, because systemd has skipped its last start: elastic-etcd %s. "+
-		"Correct that, and run: systemctl daemon-reload && systemctl start %s", f.describeExit(gate), format.ShellWord(t.Name)))
+	return exit.Refused(advice.Errorf("etcd is down, because systemd has skipped its last start: "+
+		"elastic-etcd %s. Correct that, and run: `systemctl daemon-reload && systemctl start %s`",
+		f.describeExit(gate), t.Name))
 }
 
 // failedStart holds the evidence of why a unit did not start. Much of what systemd reports may be left over from the

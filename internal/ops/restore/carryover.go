@@ -61,7 +61,8 @@ func (r Opened) sizeEdits(s settings.Settings, restored joiner.ID, log *logrus.L
 	}
 
 	if err := r.stored.err; err != nil {
-		log.Warnf("the stored cluster size and settings cannot be read, so run elastic-etcd resize and config set again if you had used them: %v", err)
+		logrole.Warnf(log, "the stored cluster size and settings cannot be read, "+
+			"so run `elastic-etcd resize` and config set again if you had used them: %v", err)
 	}
 
 	if r.stored.size == nil {
@@ -70,7 +71,8 @@ func (r Opened) sizeEdits(s settings.Settings, restored joiner.ID, log *logrus.L
 
 	size := rollout.VerifySize(r.verifyingKeys(s), cmp.Or(clusterOf(r.Snapshot), rollout.AnyCluster), r.stored.size)
 	if size.Size == 0 {
-		log.Warnf("the cluster size in the snapshot is ignored, so run elastic-etcd resize again if you need it: %s", size.SizeIgnored)
+		logrole.Warnf(log, "the cluster size in the snapshot is ignored, "+
+			"so run `elastic-etcd resize` again if you need it: %s", size.SizeIgnored)
 		return nil
 	}
 

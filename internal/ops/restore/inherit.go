@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -58,7 +59,7 @@ func (r Opened) missingSecrets(s settings.Settings) (ids []string) {
 }
 
 // unverifiedWarning says what this host would inherit if it had one of the missing secrets.
-func (r Opened) unverifiedWarning(s settings.Settings, missing []string) format.Warning {
+func (r Opened) unverifiedWarning(s settings.Settings, missing []string) advice.Warning {
 	heir := r.heir(s)
 	for _, m := range heir.Members {
 		claimed, _ := records.Verify[clusterconf.Report](nil, records.HostSettings, r.stored.reports[clusterconf.ReportKey(m.ID)])
@@ -73,10 +74,12 @@ func (r Opened) unverifiedWarning(s settings.Settings, missing []string) format.
 		text += "; according to those unverified reports, it would inherit: " + strings.Join(lost.Describe(), ", ")
 	}
 
-	return format.Warning{
+	return advice.Warning{
 		Text: format.Printable(text),
-		Hint: "before other hosts join, stop etcd, and repeat this restore with --yes --former-secret-file=FILE, where FILE has that secret; " +
-			"if it is lost, set the values with elastic-etcd config set, and " + string(clusterconf.ClientURLs) + " in each host's configuration",
+		Hint: advice.Of("before other hosts join, stop etcd, "+
+			"and repeat this restore with --yes --former-secret-file=FILE, where FILE has that secret; "+
+			"if it is lost, set the values with elastic-etcd config set, and %s in each host's configuration",
+			string(clusterconf.ClientURLs)),
 	}
 }
 
@@ -123,7 +126,8 @@ func (r Opened) checkClients(s settings.Settings, log *logrus.Logger) error {
 	wasMigrating := former.HTTP && former.Issuer != "" // its clients may all use https already
 	isCertain := isReported && !wasMigrating && len(s.Policy.Unrelated) == 0
 	if isCertain && s.Cluster.Inherited.Due && !s.Policy.Consents {
-		return exit.Refused(errors.New("nothing was restored, because " + w.Text)).WithHint("if that is intended, pass --yes; " + w.Hint)
+		return exit.Refused(errors.New("nothing was restored, because "+w.Text)).
+			WithHintf("if that is intended, pass --yes; %s", w.Hint)
 	}
 
 	logrole.Warn(log, w)
@@ -138,25 +142,26 @@ func advertiseOnlyHTTP(members []joiner.Member) bool {
 	return len(urls) > 0 && !slices.ContainsFunc(urls, func(url string) bool { return !strings.HasPrefix(url, "http://") })
 }
 
-func lockoutWarning(former clusterconf.Serving, mode settings.SecretMode) format.Warning {
-	const onlySign = "run: elastic-etcd setup --signing-secret-file " + confwrite.SecretPath + " --no-start"
+func lockoutWarning(former clusterconf.Serving, mode settings.SecretMode) advice.Warning {
+	onlySign := advice.Of("run: `elastic-etcd setup --signing-secret-file %s --no-start`", confwrite.SecretPath)
 	served := "http"
-	remedy := "add an http URL to " + string(clusterconf.ClientURLs)
+	remedy := advice.Of("add an http URL to %s", string(clusterconf.ClientURLs))
 	switch {
 	case former.Issuer == "" && mode == settings.SecretIssues:
 		remedy = onlySign
 	case former.HTTP:
 	case former.Issuer == clusterconf.ByOwnCA:
 		served = "https with its own CA"
-		remedy = "configure etcd's certificates as on the former hosts, and " + onlySign
+		remedy = advice.Of("configure etcd's certificates as on the former hosts, and %s", onlySign)
 	default:
 		served = "https with certificates from the secret"
-		remedy = "run: echo ELASTIC_ETCD_SECRET_FILE=" + confwrite.SecretPath + " >>" + confwrite.Path + " && systemctl daemon-reload"
+		remedy = advice.Of("run: `echo ELASTIC_ETCD_SECRET_FILE=%s >>%s && systemctl daemon-reload`",
+			confwrite.SecretPath, confwrite.Path)
 	}
 
-	return format.Warning{
+	return advice.Warning{
 		Text: "the snapshot's cluster served " + served + ", and this host does not, so its clients could not connect",
-		Hint: "to keep them working, restore again after you " + remedy,
+		Hint: advice.Of("to keep them working, restore again after you %s", remedy),
 	}
 }
 

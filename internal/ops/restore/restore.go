@@ -96,6 +96,7 @@ func (r Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 		Signs:      len(s.CAs.SuccessionKeys()) > 0,
 		Flags:      r.flagsToRead(),
 		OnNewHost:  isNewHost(old),
+		WasMember:  s.PeersFile().Read().Cluster != 0,
 		SetupFlags: configuredBackupFlags(s),
 		Repeated:   r.MayRepeat && repeats(r.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now()),
 	}
@@ -144,7 +145,7 @@ func (p *Prepared) Run(ctx context.Context) (joiner.Plan, error) {
 	hasChangedData := len(p.Host.CompletedSteps) > 0 || plan.Step == joiner.StepEmit
 	switch {
 	case err == nil && plan.Reason == joiner.RestoreDone:
-		_ = job.Finish(p.Job.Command()) // status ignores the job once etcd runs
+		_ = job.Finish(p.Job.Command()) // the next start of etcd tries again
 	case !hasChangedData:
 		_ = undo()
 	}
@@ -203,7 +204,8 @@ func (p *Prepared) completeEarlierRun(ctx context.Context) {
 
 func (p *Prepared) saveSettingsOrWarn(restored joiner.ID) {
 	if err := p.saveSettings(p.Host.Settings, restored); err != nil {
-		p.Host.Reporter.Log.Warnf("etcd will start without the cluster's settings, so run elastic-etcd restart --if-changed a minute later: %v", err)
+		logrole.Warnf(p.Host.Reporter.Log, "etcd will start without the cluster's settings, "+
+			"so run `elastic-etcd restart --if-changed` a minute later: %v", err)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -73,8 +74,10 @@ func (r Opened) restoredSettings(s settings.Settings, log *logrus.Logger) cluste
 
 	record := clusterconf.Restored(newest, s.Cluster.Copy.Record, keys, len(s.Policy.Unrelated) > 0)
 	if r.stored.settings != nil && !record.Exists() {
-		log.Warn("the cluster's settings in the snapshot are ignored, because they are not signed for its cluster with this host's secret: " +
-			"if the secret has been rotated since, pass --former-secret-file; otherwise run elastic-etcd config set again")
+		logrole.Warnf(log, "the cluster's settings in the snapshot are ignored, "+
+			"because they are not signed for its cluster with this host's secret: "+
+			"if the secret has been rotated since, pass --former-secret-file; "+
+			"otherwise run `elastic-etcd config set` again")
 	}
 
 	return record

@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
-	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -92,9 +92,10 @@ func warnOfNewerEtcd(log logrus.FieldLogger, etcd joiner.Version, snap snapfile.
 // warnOfLongRevision warns if a bump gives the revision more digits than some clients can handle.
 func warnOfLongRevision(log logrus.FieldLogger, revision, bump int64) {
 	if revision < revbump.LongRevision && bump >= revbump.LongRevision-revision {
-		logrole.Warn(log, format.Warning{
+		logrole.Warn(log, advice.Warning{
 			Text: fmt.Sprintf("the revision is raised by %d, and will have more than 14 digits, which clients that use lua-cjson, such as APISIX, round", bump),
-			Hint: "if you have such clients, check this host's clock, restore again with --bump-revision=1000000000, and then restart all clients",
+			Hint: advice.Of("if you have such clients, check this host's clock, " +
+				"restore again with --bump-revision=1000000000, and then restart all clients"),
 		})
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -27,7 +27,7 @@ func cannotJoin(f Facts) []Risk {
 func cannotRestore(f Facts) []Risk {
 	const what = "this host could not restore a snapshot"
 	refusal, isRefused := errors.AsType[*exit.Error](f.Outlook.Restore)
-	if isRefused && slices.Contains(refusal.HintFlags, "initial-advertise-peer-urls") {
+	if isRefused && slices.Contains(refusal.Hint.Flags(), "initial-advertise-peer-urls") {
 		return f.predictedOfAddress(CannotRestore, what, f.Outlook.Restore)
 	}
 	return f.predicted(CannotRestore, Soon, what, f.Outlook.Restore)
@@ -59,10 +59,10 @@ func (f Facts) predicted(code Code, urgency Urgency, what string, err error) []R
 	}
 
 	why := err.Error()
-	remedy := "Correct that, and then run: elastic-etcd check-config"
-	if e, ok := errors.AsType[*exit.Error](err); ok && e.Hint != "" {
+	remedy := advice.Of("Correct that, and then run: `elastic-etcd check-config`")
+	if e, ok := errors.AsType[*exit.Error](err); ok && e.Hint != nil {
 		why = e.Message()
-		remedy = environ.InFile(format.Capitalize(e.Hint), e.HintFlags)
+		remedy = environ.InFile(e.Hint.Capitalized())
 	}
 	return []Risk{aboutMember(f.Status.Own(), code, urgency, what+": "+why, remedy)}
 }

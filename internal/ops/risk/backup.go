@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
@@ -30,7 +31,8 @@ func oldBackup(f Facts) []Risk {
 		return nil
 	}
 	return aboutCluster(SnapshotOld, Soon, render.BackupText(b, f.Now),
-		"To see why, run on a member: systemctl status "+snapshotTimer+" "+snapshotService+" "+maintainTimer)
+		advice.Of("To see why, run on a member: `systemctl status %s %s %s`",
+			snapshotTimer, snapshotService, maintainTimer).On(advice.AnyMember))
 }
 
 func (f Facts) hadTimeToUpload() bool {
@@ -51,7 +53,8 @@ func OfBackupsAndSettings(s joiner.Status, b snapcatalog.BackupFacts, settings S
 func stoppedFrequent(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool { return f.Backup.Hosts[m.ID].Frequent.Stopped && f.Status.Takes(m) })
 	return aboutMembers(members, FrequentStopped, Soon, "the frequent snapshots have stopped on "+joinNames(members),
-		"To see why, run on that host: systemctl status elastic-etcd-frequent.timer elastic-etcd-frequent.service; elastic-etcd snapshot save --frequent")
+		advice.Of("To see why, run on that host: "+
+			"`systemctl status elastic-etcd-frequent.timer elastic-etcd-frequent.service; elastic-etcd snapshot save --frequent`").On(advice.ThoseHosts))
 }
 
 // snapshotInterval returns the time between a host's frequent snapshots, or 0 if it is not known to save any.
@@ -79,7 +82,7 @@ func budgetTooSmall(f Facts) []Risk {
 	return aboutMembers(members, BudgetTooSmall, Advice,
 		fmt.Sprintf("the snapshot budget on %s is too small for one uncompressed snapshot (%s), so only the newest frequent snapshots may be kept",
 			joinNames(members), sizes),
-		"Set ELASTIC_ETCD_SNAPSHOT_BUDGET to many times the size of the database.")
+		advice.Of("Set ELASTIC_ETCD_SNAPSHOT_BUDGET to many times the size of the database."))
 }
 
 // retentionTooShort is only advice, because gapsInWindow reports the actual loss.
@@ -95,7 +98,7 @@ func retentionTooShort(f Facts) []Risk {
 	})
 	return aboutMembers(members, RetentionTooShort, Advice,
 		"etcd on "+joinNames(members)+" may compact revisions before a frequent snapshot has them, which leaves gaps in the restore window",
-		"Keep ETCD_AUTO_COMPACTION_RETENTION longer than ELASTIC_ETCD_SNAPSHOT_EVERY.")
+		advice.Of("Keep auto-compaction-retention longer than snapshot-every."))
 }
 
 func (f Facts) windowOf(m joiner.Member) snapring.Window {
@@ -121,8 +124,9 @@ func shrunkWindow(f Facts) []Risk {
 	}
 	return aboutMembers(members, WindowShrunk, soonIf(longest < 24*time.Hour),
 		fmt.Sprintf("the restore window has shrunk to %s on %s, because frequent snapshots were deleted before they were a week old", render.RoughAge(longest), joinNames(members)),
-		f.setAdvice("In their configuration", "a larger ELASTIC_ETCD_SNAPSHOT_BUDGET")+
-			" Or free space on their disk, and check that nothing else deletes them. To see what remains, run on that host: elastic-etcd snapshot list")
+		advice.Of("%s Or free space on their disk, and check that nothing else deletes them. To see what remains, "+
+			"run on that host: `elastic-etcd snapshot list`",
+			f.setAdvice("In their configuration", "a larger ELASTIC_ETCD_SNAPSHOT_BUDGET")).On(advice.ThoseHosts))
 }
 
 // gapsInWindow ignores gaps while another host covers their time, as after a reboot. An old gap cannot be closed, so it is
@@ -142,12 +146,12 @@ func gapsInWindow(f Facts) []Risk {
 	if !lastLoss.IsZero() {
 		cause = "revisions were compacted before a snapshot had them, or that snapshot was deleted"
 		remedy = "If maintain --nospace compacted them, look for its snapshot on the host where it ran. " +
-			"Otherwise, let etcd keep its history for longer than ELASTIC_ETCD_SNAPSHOT_EVERY."
+			"Otherwise, let etcd keep its history for longer than snapshot-every."
 	}
 
 	return aboutMembers(members, WindowHasGaps, soonIf(f.Now.Sub(lastLoss) < 24*time.Hour),
 		fmt.Sprintf("the restore window has gaps on %s, the last one %s ago: %s", joinNames(members), render.RoughAge(f.Now.Sub(lastGap)), cause),
-		remedy+" To see the gaps, run on that host: elastic-etcd snapshot list")
+		advice.Of("%s To see the gaps, run on that host: `elastic-etcd snapshot list`", remedy).On(advice.ThoseHosts))
 }
 
 func (f Facts) hasUncoveredGap(w snapring.Window) bool {
@@ -165,7 +169,8 @@ func plainSnapshots(f Facts) (all []Risk) {
 		if r := f.Backup.Hosts[m.ID]; r.PlainDir != "" {
 			all = append(all, aboutMember(m, PlainSnapshots, soonIf(f.Now.Sub(r.PlainUntil) > snapring.Retention+24*time.Hour),
 				fmt.Sprintf("the host of %s encrypts its snapshots, but unencrypted ones remain in %s", incidentMember(m), r.PlainDir),
-				"Check that your private key decrypts the new ones. Then run on that host: elastic-etcd snapshot prune --unencrypted "+format.ShellWord(filepath.Join("/", r.PlainDir))))
+				advice.Of("Check that your private key decrypts the new ones. Then run on that host: "+
+					"`elastic-etcd snapshot prune --unencrypted %s`", filepath.Join("/", r.PlainDir)).On(advice.ThoseHosts)))
 		}
 	}
 	return all
@@ -176,7 +181,7 @@ func unreadableBackups(f Facts) (all []Risk) {
 		if r := f.Backup.Hosts[m.ID]; r.Error != "" {
 			all = append(all, aboutMember(m, BackupUnreadable, Soon,
 				fmt.Sprintf("the host of %s cannot read the snapshots in %s%s: %s", incidentMember(m), render.BackupPlace(r.Kind, r.Place), render.EffectIfUnreadable(r.Kind), r.Error),
-				"Fix the cause. To check the result, run on that host: elastic-etcd snapshot list"))
+				advice.Of("Fix the cause. To check the result, run on that host: `elastic-etcd snapshot list`").On(advice.ThoseHosts)))
 		}
 	}
 	return all
@@ -195,14 +200,14 @@ func lostUpload(f Facts) []Risk {
 	})
 
 	urgency := Advice
-	remedy := Remedy{"In that host's configuration, set ELASTIC_ETCD_SNAPSHOT_RUN." + forgetHistory}
+	remedy := Remedy{advice.Of("In that host's configuration, set ELASTIC_ETCD_SNAPSHOT_RUN.%s", forgetHistory)}
 	if haveEnded {
 		urgency = Soon
 	}
 
 	if history.Upload == snapcatalog.ToBucket {
-		remedy = f.remedyFor(clusterconf.Bucket, f.setAdvice("In that host's configuration", uploadVariables)+
-			" Without an instance role, it also needs "+bucket.DefaultCredentialsFile+"."+forgetHistory)
+		remedy = f.remedyFor(clusterconf.Bucket, advice.Of("%s Without an instance role, it also needs %s.%s",
+			f.setAdvice("In that host's configuration", uploadVariables), bucket.DefaultCredentialsFile, forgetHistory))
 	}
 
 	return aboutMembers(members, BackupSettingLost, urgency,
@@ -216,5 +221,6 @@ func lostEncryption(f Facts) []Risk {
 		return f.Backup.History.Encrypted && r.Scheduled && !r.Encrypts
 	})
 	return aboutMembers(members, BackupSettingLost, Soon, "the cluster has had encrypted snapshots, but they are saved unencrypted on "+joinNames(members),
-		f.remedyFor(clusterconf.Recipient, f.setAdvice("In that host's configuration", string(clusterconf.Recipient))+forgetHistory)...)
+		f.remedyFor(clusterconf.Recipient, advice.Of("%s%s",
+			f.setAdvice("In that host's configuration", string(clusterconf.Recipient)), forgetHistory))...)
 }

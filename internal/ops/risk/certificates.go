@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -19,11 +20,11 @@ const expiryNotice = 14 * 24 * time.Hour
 func certificates(f Facts) (all []Risk) {
 	notice := expiryNotice
 	what := "the certificate of %s, or its CA"
-	remedy := "Renew it. To see which file it is, run on its host: elastic-etcd doctor"
+	remedy := advice.Of("Renew it. To see which file it is, run on its host: `elastic-etcd doctor`").On(advice.ThoseHosts)
 	if f.CertLifetime > 0 { // maintain renews a certificate after half of its lifetime
 		notice = min(notice, f.CertLifetime/3)
 		what = "the certificate of %s"
-		remedy = "On its host, check that " + maintainTimer + " is active, and run: elastic-etcd maintain"
+		remedy = advice.Of("On its host, check that %s is active, and run: `elastic-etcd maintain`", maintainTimer).On(advice.ThoseHosts)
 	}
 
 	for _, m := range f.knownMembers() {
@@ -46,19 +47,20 @@ func certificates(f Facts) (all []Risk) {
 
 func (f Facts) expiringFile(m joiner.Member, c host.Certificate) []Risk {
 	kind := "certificate"
-	remedy := "Renew it. etcd loads the new file without a restart."
+	remedy := advice.Of("Renew it. etcd loads the new file without a restart.")
 	switch {
 	case c.IsCA:
-		kind, remedy = "CA", "Replace the CA on all members and clients. etcd loads its trusted CAs only at a start. "+f.restartEachAdvice()
+		kind, remedy = "CA", advice.Of("Replace the CA on all members and clients. "+
+			"etcd loads its trusted CAs only at a start. %s", f.restartEachAdvice())
 	case c.Use == host.UsedByPatroni && f.HasSecret:
-		remedy = "Renew it with elastic-etcd client renew, and reload Patroni."
+		remedy = advice.Of("Renew it with elastic-etcd client renew, and reload Patroni.")
 	case c.Use == host.UsedByPatroni:
-		remedy = "Renew it, and reload Patroni."
+		remedy = advice.Of("Renew it, and reload Patroni.")
 	}
 	return f.expiring(m, c.Expires, expiryNotice, fmt.Sprintf("the %s in %q on %s, for %s", kind, c.File, incidentMember(m), c.Use), remedy)
 }
 
-func (f Facts) expiring(m joiner.Member, expiry time.Time, notice time.Duration, what, remedy string) []Risk {
+func (f Facts) expiring(m joiner.Member, expiry time.Time, notice time.Duration, what string, remedy advice.Advice) []Risk {
 	left := expiry.Sub(f.Now)
 	if expiry.IsZero() || left >= notice {
 		return nil
@@ -98,7 +100,7 @@ func expiredClients(f Facts) []Risk {
 		remedy += " If elastic-etcd has issued it, use elastic-etcd client renew."
 	}
 
-	return []Risk{aboutMember(own, ClientExpired, Now, text, remedy)}
+	return []Risk{aboutMember(own, ClientExpired, Now, text, advice.Text(remedy))}
 }
 
 // FirstExpiry returns when the first certificate or CA that this host depends on expires, or zero.

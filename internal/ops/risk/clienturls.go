@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -41,5 +42,6 @@ func OfClientURLs(m joiner.Member, members []joiner.Member) (r Risk, isWrong boo
 
 	text := fmt.Sprintf("%s advertises the client URL %s, %s, and Patroni connects to the URLs in the member list",
 		incidentMember(m), strings.Join(m.ClientURLs, ","), why)
-	return aboutMember(m, WrongClientURL, Advice, text, "On that host, check etcd's advertise-client-urls and listen-client-urls, and restart etcd."), true
+	return aboutMember(m, WrongClientURL, Advice, text, advice.Of("On that host, check etcd's "+
+		"advertise-client-urls and listen-client-urls, and restart etcd.")), true
 }

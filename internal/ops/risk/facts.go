@@ -20,10 +20,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -65,6 +67,11 @@ type Facts struct {
 
 	// Crashing has the members whose etcd keeps exiting, according to the health history. Gather does not set it.
 	Crashing []joiner.ID
+
+	// Job is this host's unfinished command. Gather does not set it.
+	Job statedir.Job
+	// Interrupted is the result of ReadInterrupted.
+	Interrupted rollout.Task
 
 	// Outlook has the later operations that would fail. Gather does not set it.
 	Outlook host.Outlook
@@ -268,6 +275,9 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 	g.reads.Go(func() {
 		found := ReadSettings(ctx, h, s)
 		g.add(func(f *Facts) { f.Settings = found })
+
+		task := ReadInterrupted(ctx, h, s)
+		g.add(func(f *Facts) { f.Interrupted = task })
 	})
 
 	g.reads.Go(func() {

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -36,13 +37,15 @@ const (
 func diskNearlyFull(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).DiskNearlyFull })
 	return aboutMembers(members, DiskNearlyFull, Now, "the disk of "+joinNames(members)+" is nearly full, and etcd exits when it cannot write",
-		"Free up space on that disk, or enlarge it. Do not delete anything under member/ in etcd's data directory. To see the free space, run on that host: df -h")
+		advice.Of("Free up space on that disk, or enlarge it. "+
+			"Do not delete anything under member/ in etcd's data directory. To see the free space, "+
+			"run on that host: df -h"))
 }
 
 func sharedDisk(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).SharesDisk })
 	return aboutMembers(members, SharedDisk, Advice, "etcd shares a disk with PostgreSQL on "+joinNames(members)+", so a checkpoint or a backup can stall it",
-		"Give etcd a dedicated disk. To list the disks, run on that host: lsblk")
+		advice.Of("Give etcd a dedicated disk. To list the disks, run on that host: lsblk"))
 }
 
 // timers checks that maintain and the snapshots run regularly. On this host it inspects the systemd units. For another
@@ -60,9 +63,9 @@ func timers(f Facts) []Risk {
 		return writable && hadTime && !hasInfo && !checkedByUnits
 	})
 
-	remedy := "On that host, run this every minute: elastic-etcd maintain"
+	remedy := advice.Of("On that host, run this every minute: `elastic-etcd maintain`").On(advice.ThoseHosts)
 	if hasOwnTimer {
-		remedy = "On that host, run: systemctl enable --now " + maintainTimer
+		remedy = advice.Of("On that host, run: `systemctl enable --now %s`", maintainTimer).On(advice.ThoseHosts)
 	}
 
 	return append(ownRisks, aboutMembers(unreported, TimerOff, f.urgencyWithoutMaintain(),
@@ -83,7 +86,7 @@ func (f Facts) ownTimers() (all []Risk) {
 	for _, timer := range []string{maintainTimer, snapshotTimer} {
 		state := f.Units[timer]
 		text := fmt.Sprintf("%s is not active on %s", timer, incidentMember(own))
-		remedy := "Run: systemctl enable --now " + timer
+		remedy := advice.Of("Run: `systemctl enable --now %s`", timer)
 		switch {
 		case state.Load != "loaded", state.Active == "active", state.Queued:
 		case strings.HasPrefix(state.File, "enabled"):
@@ -96,7 +99,7 @@ func (f Facts) ownTimers() (all []Risk) {
 	for _, service := range []string{maintainService, snapshotService} {
 		if f.Units[service].Active == "failed" {
 			all = append(all, aboutMember(own, TimerFails, Soon, fmt.Sprintf("the last run of %s on %s failed", service, incidentMember(own)),
-				"To see why, run: journalctl --lines=20 --unit="+service))
+				advice.Of("To see why, run: `journalctl --lines=20 --unit=%s`", service)))
 		}
 	}
 
@@ -128,32 +131,34 @@ func noRecentSnapshot(f Facts) []Risk {
 		return nil
 	case len(overdue) > 0:
 		return aboutMembers(overdue, SnapshotOld, Soon, text+", although the timer is enabled on "+joinNames(overdue),
-			"To see why, run on that host: systemctl status "+snapshotTimer+" "+snapshotService)
+			advice.Of("To see why, run on that host: `systemctl status %s %s`", snapshotTimer, snapshotService).On(advice.ThoseHosts))
 	case slices.ContainsFunc(states, notOff):
 		return nil
 	case f.Units[snapshotTimer].Load == "loaded":
-		return aboutCluster(SnapshotOld, Advice, text, "On two hosts, run: systemctl enable --now "+snapshotTimer)
+		return aboutCluster(SnapshotOld, Advice, text, advice.Of("On two hosts, run: `systemctl enable --now %s`",
+			snapshotTimer))
 	}
 
-	return aboutCluster(SnapshotOld, Advice, text, "Run this every day: elastic-etcd snapshot save")
+	return aboutCluster(SnapshotOld, Advice, text, advice.Of("Run this every day: `elastic-etcd snapshot save`"))
 }
 
 func restartDue(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		if reasons := f.HostInfo[m.ID].Restart; len(reasons) > 0 {
 			all = append(all, aboutMember(m, RestartDue, Soon, fmt.Sprintf("%s waits for a restart: %s", incidentMember(m), strings.Join(reasons, "; ")),
-				"On its host, run: "+render.RestartCommand(f.Status)))
+				advice.Of("On its host, run: `%s`", advice.Shell(render.RestartCommand(f.Status))).On(advice.ThoseHosts)))
 		}
 	}
 	return all
 }
 
 // restartEachAdvice returns the advice on how to apply changed settings on all hosts.
-func (f Facts) restartEachAdvice() string {
+func (f Facts) restartEachAdvice() advice.Advice {
 	if f.Unit == "" {
-		return "Then restart the members one at a time. Before each restart, run on that host: elastic-etcd hold"
+		return advice.Of("Then restart the members one at a time. Before each restart, run on that host: " +
+			"`elastic-etcd hold`").On(advice.ThoseHosts)
 	}
-	return "Then run on each host: " + render.RestartCommand(f.Status)
+	return advice.Of("Then run on each host: %s", advice.Line(render.RestartCommand(f.Status))).On(advice.EachHost)
 }
 
 // stopsWithEtcd reports units that systemd stops together with etcd. It refers to check-config instead of printing a
@@ -163,7 +168,8 @@ func stopsWithEtcd(f Facts) (all []Risk) {
 		if units := f.hostInfoOf(m.ID).Dependents; units != "" {
 			all = append(all, aboutMember(m, StopsWithEtcd, Soon,
 				fmt.Sprintf("on the host of %s, systemd stops %s when the local etcd crashes, even though the other members are still available", incidentMember(m), units),
-				"Change the dependency on etcd to Wants=. To get the command for that, run on that host: elastic-etcd check-config"))
+				advice.Of("Change the dependency on etcd to Wants=. To get the command for that, run on that host: "+
+					"`elastic-etcd check-config`").On(advice.ThoseHosts)))
 		}
 	}
 	return all
@@ -177,7 +183,8 @@ func closedPorts(f Facts) (all []Risk) {
 			all = append(all, aboutMembers(self, FirewallClosed, Soon, finding.Problem(), finding.Remedy())...)
 		} else if errors.Is(finding.ReadErr, context.DeadlineExceeded) {
 			all = append(all, aboutMembers(self, FirewallUnchecked, Advice,
-				"the firewall of this host was not checked, because the check timed out", "Run: elastic-etcd check-config")...)
+				"the firewall of this host was not checked, because the check timed out",
+				advice.Of("Run: `elastic-etcd check-config`"))...)
 		}
 	}
 	return all
@@ -186,9 +193,10 @@ func closedPorts(f Facts) (all []Risk) {
 // droppedSecrets reports the hosts whose secret file still contains a secret that a rotation has dropped. Those hosts
 // ignore the secret, but a host that restores an older snapshot with the same file would trust it again.
 func droppedSecrets(f Facts) (all []Risk) {
-	remedy := "Remove it from that file, and from wherever the file comes from. To see which line it is, run on that host: elastic-etcd check-config"
+	remedy := advice.Of("Remove it from that file, and from wherever the file comes from. To see which line it is, " +
+		"run on that host: `elastic-etcd check-config`").On(advice.ThoseHosts)
 	if f.Group {
-		remedy = "Remove it from the group's user data, and let the group replace that host."
+		remedy = advice.Of("Remove it from the group's user data, and let the group replace that host.")
 	}
 
 	for _, m := range f.Status.Cluster.Members {
@@ -223,7 +231,8 @@ func leftArchives(f Facts) (all []Risk) {
 		if !hasCopies {
 			remedy = "Delete it once two voters are healthy, no alarm is active, and the members' data does not differ. "
 		}
-		all = append(all, aboutMember(m, LeftArchives, urgency, text, remedy+f.deleteArchivesAdvice(m)))
+		all = append(all, aboutMember(m, LeftArchives, urgency, text, advice.Of("%s%s",
+			remedy, f.deleteArchivesAdvice(m))))
 	}
 
 	return all
@@ -231,15 +240,15 @@ func leftArchives(f Facts) (all []Risk) {
 
 // deleteArchivesAdvice returns the advice on how to delete the archives. It prints paths only for this host, because those of
 // other hosts would come from the host info, which any etcd client may have written.
-func (f Facts) deleteArchivesAdvice(m joiner.Member) string {
+func (f Facts) deleteArchivesAdvice(m joiner.Member) advice.Advice {
 	if m.ID != f.Status.Self || len(f.LeftArchives) == 0 {
-		return "To get the command for that, run on that host: elastic-etcd doctor"
+		return advice.Of("To get the command for that, run on that host: `elastic-etcd doctor`").On(advice.ThoseHosts)
 	}
 	words := make([]string, len(f.LeftArchives))
 	for i, path := range f.LeftArchives {
 		words[i] = format.ShellWord(path)
 	}
-	return "Run: rm -r -- " + strings.Join(words, " ")
+	return advice.Of("Run: `rm -r -- %s`", advice.Shell(strings.Join(words, " ")))
 }
 
 // firstUpload is the time that a new cluster gets to upload its first snapshot.
@@ -249,7 +258,8 @@ const firstUpload = 15 * time.Minute
 // because the snapshots may go elsewhere.
 func noUpload(f Facts) []Risk {
 	const consequence = ", so the data is lost if all hosts are destroyed"
-	remedy := f.setAdvice("In the hosts' configuration", uploadVariables) + " To upload at once, run on such a host: systemctl start " + snapshotService
+	remedy := advice.Of("%s To upload at once, run on such a host: `systemctl start %s`",
+		f.setAdvice("In the hosts' configuration", uploadVariables), snapshotService).On(advice.ThoseHosts)
 	members := f.Status.Cluster.Members
 	// A member of a group would have recorded its snapshot. Fixed hosts record none, and keep their disks.
 	mayBeFixedHosts := !f.Group && slices.ContainsFunc(members, func(m joiner.Member) bool { return f.hostInfoOf(m.ID).Snapshots == hostinfo.SnapshotRecent })
@@ -273,7 +283,8 @@ func OfUploads(s joiner.Status, failures map[joiner.ID]backup.Failure) (all []Ri
 		if f, failed := failures[m.ID]; failed {
 			all = append(all, aboutMember(m, UploadFails, Soon,
 				fmt.Sprintf("the upload of a snapshot from %s failed at %s: %s", incidentMember(m), f.Time.UTC().Format(time.RFC3339), f.Reason),
-				"Fix the cause. A group tries again every 10 minutes, and other hosts at night. To try at once, run on that host: systemctl start "+snapshotService))
+				advice.Of("Fix the cause. A group tries again every 10 minutes, and other hosts at night. "+
+					"To try at once, run on that host: `systemctl start %s`", snapshotService).On(advice.ThoseHosts)))
 		}
 	}
 	return all
@@ -310,9 +321,10 @@ func proxied(f Facts) []Risk {
 	}
 
 	gateway = vars.Proxied(gateway)
-	remedy := "Start etcd with NO_PROXY='*' in its environment."
+	remedy := advice.Of("Start etcd with NO_PROXY='*' in its environment.")
 	if f.Unit != "" {
-		remedy = "If elastic-etcd check-config reports the proxy, follow its advice. Then run: " + render.RestartCommand(f.Status)
+		remedy = advice.Of("If elastic-etcd check-config reports the proxy, follow its advice. Then run: `%s`",
+			advice.Shell(render.RestartCommand(f.Status)))
 	}
 
 	switch {
@@ -334,5 +346,6 @@ func unitDisabled(f Facts) []Risk {
 	}
 	own := f.Status.Own()
 	return []Risk{aboutMember(own, UnitDisabled, Advice,
-		fmt.Sprintf("%s is disabled on %s, so this member may not return after a reboot", f.Unit, incidentMember(own)), "Run: systemctl enable "+f.Unit)}
+		fmt.Sprintf("%s is disabled on %s, so this member may not return after a reboot", f.Unit, incidentMember(own)),
+		advice.Of("Run: `systemctl enable %s`", f.Unit))}
 }

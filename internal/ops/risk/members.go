@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -22,43 +23,48 @@ func size(f Facts) []Risk {
 		return nil
 	}
 
-	grow := func(to int) string {
-		if f.Group {
-			return fmt.Sprintf("Unless the group is replacing a host, set its number of hosts to %d.", to)
-		}
-		how := "To grow to %[1]d members, set --cluster-size=%[1]d on all hosts, and let a new host join."
-		if f.HasSecret || f.SignsOnly {
-			how = "To grow to %[1]d members, run this, and then the command that it prints: elastic-etcd resize %[1]d"
-		}
-		if s.Self == 0 { // this machine is not a member, so its settings may differ from those of the members
-			how = "If the members run with --group, set the group's number of hosts to %[1]d. Otherwise: " + how
-		}
-		return fmt.Sprintf(how, to)
-	}
-
 	switch {
 	case s.Voters == 1:
-		return aboutCluster(SingleVoter, Advice, "a cluster of 1 member cannot tolerate any failure", grow(3))
+		return aboutCluster(SingleVoter, Advice, "a cluster of 1 member cannot tolerate any failure", f.howToGrow(3))
 	case s.Voters%2 == 0:
 		urgency := Soon
 		if f.Group && s.Voters > 2 { // normal while a new host and the host that it replaces both run
 			urgency = Advice
 		}
 		return aboutCluster(EvenSize, urgency, fmt.Sprintf("a cluster of %d members tolerates no more failures than a cluster of %d", s.Voters, s.Voters-1),
-			"Use an odd number of members. "+grow(s.Voters+1))
+			advice.Of("Use an odd number of members. %s", f.howToGrow(s.Voters+1)))
 	}
 
 	return nil
 }
 
+func (f Facts) howToGrow(size int) advice.Advice {
+	if f.Group {
+		return advice.Of("Unless the group is replacing a host, set its number of hosts to %d.", size)
+	}
+
+	how := advice.Of("To grow to %[1]d members, set --cluster-size=%[1]d on all hosts, and let a new host join.", size)
+	if f.HasSecret || f.SignsOnly {
+		how = advice.Of("To grow to %[1]d members, run this, and then the command that it prints: "+
+			"`elastic-etcd resize %[1]d`", size).If(advice.AsStated)
+	}
+
+	if f.Status.Self == 0 { // this machine is not a member, so its settings may differ from those of the members
+		return advice.Of("If the members run with --group, set the group's number of hosts to %d. Otherwise: %s", size, how)
+	}
+	return how
+}
+
 func alarms(f Facts) (all []Risk) {
-	remedies := map[string]string{
-		joiner.AlarmNoSpace:  "Discard old revisions with elastic-etcd maintain --nospace, or raise the quota: " + clusterconf.RaiseCommand(f.Status.Cluster.Members),
-		joiner.AlarmRecovery: "Run the same elastic-etcd recover command again.",
+	remedies := map[string]advice.Advice{
+		joiner.AlarmNoSpace: advice.Of("Discard old revisions with `elastic-etcd maintain --nospace`, or raise the quota: %s",
+			advice.Line(clusterconf.RaiseCommand(f.Status.Cluster.Members)).If(advice.AsStated)),
+		joiner.AlarmRecovery: advice.Of("Run the same elastic-etcd recover command again."),
 	}
 	for _, alarm := range f.Status.Alarms() {
 		raisers := f.membersWhere(func(m joiner.Member) bool { return slices.Contains(m.Alarms, alarm) })
-		remedy := cmp.Or(remedies[alarm], "Replace the member whose data is wrong. To find it, run: elastic-etcd maintain --hashes=now")
+		remedy := remedies[alarm].Or(advice.Of("Replace the member whose data is wrong. To find it, run: " +
+			"`elastic-etcd maintain --hashes=now`"))
 		all = append(all, Risk{Alarm, Now, raisers, "the cluster has the alarm " + alarm + ", and accepts no writes", Remedy{remedy}})
 	}
 	return all
@@ -66,16 +72,16 @@ func alarms(f Facts) (all []Risk) {
 
 // hashesDiffer reports the result of the last hash comparison. It omits the members that have been removed since.
 func hashesDiffer(f Facts) []Risk {
-	const again = " Then run: elastic-etcd maintain --hashes=now"
+	again := advice.Of(" Then run: `elastic-etcd maintain --hashes=now`")
 	suspects := f.membersWhere(func(m joiner.Member) bool {
 		return f.Status.Voters > 1 && slices.ContainsFunc(f.Hashes.Differing, func(d incident.Member) bool { return d.ID == m.ID })
 	})
 	if f.Hashes.Tied {
 		return aboutMembers(suspects, HashesDiffer, Now, "the data of "+joinNames(suspects)+" differs, and there is no majority to show which is correct",
-			"Compare their keys, and replace the member whose data is wrong."+again)
+			advice.Of("Compare their keys, and replace the member whose data is wrong.%s", again))
 	}
 	return aboutMembers(suspects, HashesDiffer, Now, "the data of "+joinNames(suspects)+" differs from the data of the other members",
-		"Replace that member, starting with elastic-etcd leave on its host."+again)
+		advice.Of("Replace that member, starting with elastic-etcd leave on its host.%s", again))
 }
 
 const nearQuotaPercent = 80
@@ -94,13 +100,14 @@ func nearQuota(f Facts) (all []Risk) {
 		if percent >= 95 {
 			urgency = Now
 		}
-		remedy := "Delete keys, set auto-compaction-retention for etcd, or raise its quota-backend-bytes."
+		remedy := advice.Of("Delete keys, set auto-compaction-retention for etcd, or raise its quota-backend-bytes.")
 		if f.canConfigure() {
-			remedy = "Delete keys, shorten ETCD_AUTO_COMPACTION_RETENTION, or raise the quota: " +
-				clusterconf.Values{clusterconf.Quota: fmt.Sprint(2 * m.Details.DBQuota)}.SetCommand()
+			remedy = advice.Of("Delete keys, shorten auto-compaction-retention, or raise the quota: %s",
+				advice.Line(clusterconf.Values{clusterconf.Quota: fmt.Sprint(2 * m.Details.DBQuota)}.SetCommand()))
 		}
 		if db := m.Details; db.DBInUse > 0 && db.DBInUse <= db.DBSize/5*4 {
-			remedy = "Much of the database file is unused. On its host, run: elastic-etcd maintain --defrag=now"
+			remedy = advice.Of("Much of the database file is unused. On its host, run: " +
+				"`elastic-etcd maintain --defrag=now`").On(advice.ThoseHosts)
 		}
 		text := fmt.Sprintf("the database of %s uses %s. At 100%% of this quota, the cluster stops accepting writes", incidentMember(m), render.QuotaText(m.Details))
 		all = append(all, aboutMember(m, NearQuota, urgency, text, remedy))
@@ -118,13 +125,14 @@ func neverCompacts(f Facts) []Risk {
 		urgency = Soon
 	}
 
-	remedy := "In etcd's settings on each host, set auto-compaction-mode to periodic and auto-compaction-retention to 1h. " + f.restartEachAdvice()
+	remedy := advice.Of("In etcd's settings on each host, "+
+		"set auto-compaction-mode to periodic and auto-compaction-retention to 1h. %s", f.restartEachAdvice())
 	command := clusterconf.Values{clusterconf.CompactionMode: "periodic", clusterconf.CompactionRetention: "1h"}.SetCommand()
 	switch {
 	case f.canConfigureOn(members, clusterconf.CompactionRetention):
-		remedy = "Run: " + command
+		remedy = advice.Of("Run: `%s`", advice.Shell(command))
 	case f.followCluster(members, clusterconf.CompactionRetention):
-		remedy = "Once the alarm is cleared, run: " + command
+		remedy = advice.Of("Once the alarm is cleared, run: `%s`", advice.Shell(command))
 	}
 
 	return aboutMembers(members, NeverCompacts, urgency, "etcd on "+joinNames(members)+" never compacts its history. "+
@@ -140,36 +148,42 @@ func retentionTooLong(f Facts) []Risk {
 	return aboutMembers(members, RetentionTooLong, Advice,
 		fmt.Sprintf("etcd on %s keeps %d hours of history or more, which may fill the quota, because a periodic retention without a unit counts hours",
 			joinNames(members), suspicious),
-		"Give ETCD_AUTO_COMPACTION_RETENTION a unit, as in 1h, or set it together with ETCD_AUTO_COMPACTION_MODE=revision.")
+		advice.Of("Give auto-compaction-retention a unit, as in 1h, "+
+			"or set it together with auto-compaction-mode=revision."))
 }
 
 func authOff(f Facts) []Risk {
 	decliners := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).DeclinesAuth })
 	switch auth := f.Status.Auth; {
 	case auth == joiner.AuthDue:
-		return aboutCluster(AuthOff, Soon, "auth should be on, but is still off", "Run: elastic-etcd maintain")
+		return aboutCluster(AuthOff, Soon, "auth should be on, but is still off",
+			advice.Of("Run: `elastic-etcd maintain`"))
 	case auth != joiner.AuthOff, f.DeclinesAuth, len(decliners) > 0:
 		return nil
 	case f.HasSecret:
 		return aboutCluster(AuthOff, Soon, "auth is off: any client with a certificate derived from the secret can read and write all keys",
-			"If that is intended, set ELASTIC_ETCD_AUTH=no. Otherwise give each application a login, and run: elastic-etcd auth enable")
+			advice.Of("If that is intended, set ELASTIC_ETCD_AUTH=no. Otherwise give each application a login, "+
+				"and run: `elastic-etcd auth enable`"))
 	}
 	return aboutCluster(AuthOff, Advice, "auth is off: any client that can connect can read and write all keys",
-		"If that is intended, set ELASTIC_ETCD_AUTH=no. Otherwise give each application a user, and enable auth with etcdctl.")
+		advice.Of("If that is intended, set ELASTIC_ETCD_AUTH=no. Otherwise give each application a user, "+
+			"and enable auth with etcdctl."))
 }
 
 func keptLogins(f Facts) []Risk {
 	if f.Logins.Bytes == 0 {
 		return nil
 	}
-	return aboutCluster(KeptLogins, Soon, render.LoginsText(f.Logins), "Let "+render.LoginsRemedy(f.canConfigure()))
+	return aboutCluster(KeptLogins, Soon, render.LoginsText(f.Logins), advice.Of("Let %s",
+		render.LoginsRemedy(f.canConfigure())))
 }
 
 func staleHosts(f Facts) []Risk {
 	if f.Status.StaleHosts == nil {
 		return nil
 	}
-	return aboutCluster(StaleHosts, Soon, render.StaleHostsText(f.Status), "On new hosts and on this one, use: "+render.NewHostLine(f.Status))
+	return aboutCluster(StaleHosts, Soon, render.StaleHostsText(f.Status),
+		advice.Of("On new hosts and on this one, use: %s", advice.Line(render.NewHostLine(f.Status)).If(advice.AsStated)))
 }
 
 // defects reports known etcd defects. They are only advice, because the etcd of every stable distribution has some, and
@@ -186,7 +200,8 @@ func defects(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool { return affected[m.ID] })
 	text := fmt.Sprintf("the etcd version on %s has %s: %s",
 		joinNames(members), format.Count(len(list), "known defect", "known defects"), strings.Join(list, ", "))
-	return aboutMembers(members, Defects, Advice, text, "To see their effects and how to fix them, run: elastic-etcd status --defects")
+	return aboutMembers(members, Defects, Advice, text, advice.Of("To see their effects and how to fix them, run: "+
+		"`elastic-etcd status --defects`"))
 }
 
 // promotionTime is how long the promotion of a learner that has caught up may take.
@@ -203,14 +218,16 @@ func learners(f Facts) (all []Risk) {
 		}
 		text := fmt.Sprintf("%s is a learner, so it does not count for the quorum and serves no writes; %s", incidentMember(m), render.SummaryLine(s))
 		urgency := Soon
-		remedy := Remedy{"To promote it to a voter, or to see why that fails, run on its host: elastic-etcd promote"}
+		remedy := Remedy{advice.Of("To promote it to a voter, or to see why that fails, run on its host: " +
+			"`elastic-etcd promote`").On(advice.ThoseHosts)}
 		switch {
 		case !m.Health.Following && m.Health.Reached == "":
 			remedy = f.downRemedy(f.liveness(m))
 		case hasAllVoters:
 			urgency = Advice
-			remedy = Remedy{fmt.Sprintf("The cluster already has its configured size of %d without it. "+
-				"Unless it is meant to stay a learner, grow the cluster, or run on its host: elastic-etcd leave", size)}
+			remedy = Remedy{advice.Of("The cluster already has its configured size of %d without it. "+
+				"Unless it is meant to stay a learner, grow the cluster, or run on its host: `elastic-etcd leave`",
+				size).On(advice.ThoseHosts)}
 		}
 		all = append(all, aboutMember(m, LearnerStays, urgency, text, remedy...))
 	}
@@ -234,7 +251,8 @@ func OfGateways(s joiner.Status, dead map[joiner.ID]string) (risks []Risk) {
 		if why, isDead := dead[m.ID]; isDead {
 			risks = append(risks, aboutMember(m, GatewayDead, Now,
 				fmt.Sprintf("the JSON gateway of %s does not work, so Patroni cannot use that member: %s", incidentMember(m), why),
-				"on its host, correct enable-grpc-gateway, the proxy variables or the certificate of etcd, and run: elastic-etcd restart"))
+				advice.Of("on its host, correct enable-grpc-gateway, "+
+					"the proxy variables or the certificate of etcd, and run: `elastic-etcd restart`").On(advice.ThoseHosts)))
 		}
 	}
 	return risks
@@ -262,7 +280,8 @@ func oldRestartLock(f Facts) []Risk {
 	}
 
 	text += ". Until the lock is released, no other host can restart, upgrade, defragment, leave or take the lock to reboot"
-	return []Risk{aboutMember(holder, RestartLockOld, Soon, text, "If that etcd is not about to stop, run on its host: elastic-etcd hold --release")}
+	return []Risk{aboutMember(holder, RestartLockOld, Soon, text, advice.Of("If that etcd is not about to stop, "+
+		"run on its host: `elastic-etcd hold --release`").On(advice.ThoseHosts))}
 }
 
 var tokenCodes = map[joiner.TokenProblemKind]Code{
@@ -281,5 +300,5 @@ func token(f Facts) []Risk {
 	if f.Group && problem.Kind != joiner.TokenUnreachable {
 		urgency = Now
 	}
-	return aboutCluster(tokenCodes[problem.Kind], urgency, problem.Text, format.Capitalize(problem.Hint))
+	return aboutCluster(tokenCodes[problem.Kind], urgency, problem.Text, problem.Advice().Capitalized())
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -78,7 +79,8 @@ func patroniUnread(f Facts) []Risk {
 		return nil
 	}
 	return aboutCluster(PatroniUnread, Advice, "Patroni's keys cannot be read, so this report may miss a failover, a pause or a lost leader key: "+f.PatroniUnread,
-		"on a Patroni node, run this with FILE replaced by its configuration file: patronictl -c FILE list; patronictl -c FILE history")
+		advice.Of("on a Patroni node, run this with FILE replaced by its configuration file: "+
+			"`patronictl -c FILE list; patronictl -c FILE history`"))
 }
 
 // runningPatroni returns the clusters that have a node. The settings of the others have no effect.
@@ -110,22 +112,26 @@ func patroniWithoutNodes(f Facts) []Risk {
 		}
 	}
 
-	const readLog = "on its nodes, check that Patroni is running and can use etcd: journalctl -u '*patroni*' -n 50"
+	readLog := advice.Of("on its nodes, check that Patroni is running and can use etcd: " +
+		"`journalctl -u '*patroni*' -n 50`").On(advice.ThoseHosts)
 	return slices.Concat(
 		perPatroni(lockedOut, PatroniNoLeader, Now, because("Patroni is running on this host, so it probably cannot use etcd"),
 			func(patroni.Group) Remedy { return Remedy{readLog} }),
 		perPatroni(unknown, PatroniNoLeader, Advice, because("Either Patroni is stopped on all nodes, or it cannot use etcd"),
 			func(g patroni.Group) Remedy {
-				return joinSteps(readLog, "to delete the keys of a cluster that no longer exists, "+g.HowToRun("remove"))
+				return joinSteps(readLog, advice.Of("to delete the keys of a cluster that no longer exists, %s",
+					g.HowToRun("remove")))
 			}),
 	)
 }
 
 func heldElection(e patroni.Election) []Risk {
 	text := "Patroni in " + e.Cluster.Dir + ": no node holds the leader key, because a restore or recovery has held the election: " + e.Reason
-	sentences, command := e.Advice()
+	texts, command := e.Advice()
+	sentences := advice.Texts(texts...)
 	if command != "" {
-		sentences[len(sentences)-1] += " " + command
+		sentences[len(sentences)-1] = advice.Of("%s %s",
+			sentences[len(sentences)-1], advice.Line(command).If(advice.AsStated))
 	}
 	return aboutCluster(PatroniNoLeader, Now, format.Printable(text), joinSteps(sentences...)...)
 }
@@ -150,8 +156,9 @@ func patroniLeaderless(f Facts) []Risk {
 		}
 		return "no node holds the leader key, so PostgreSQL has no primary, unless a failover is just completing"
 	}, func(g patroni.Group) Remedy {
-		return Remedy{"check Patroni's log to see why no node takes over, or elastic-etcd status after a restore or a recovery. " +
-			"To see the state and lag of the nodes, " + g.HowToRun("list")}
+		return Remedy{advice.Of("check Patroni's log to see why no node takes over, "+
+			"or elastic-etcd status after a restore or a recovery. To see the state and lag of the nodes, %s",
+			g.HowToRun("list"))}
 	})
 
 	return slices.Concat(held, risks, patroniWithoutNodes(f))
@@ -168,7 +175,8 @@ func patroniPaused(f Facts) []Risk {
 		}
 		return text
 	}, func(g patroni.Group) Remedy {
-		return Remedy{"once your maintenance and any rolling operation of elastic-etcd are over, " + g.HowToRun("resume --wait")}
+		return Remedy{advice.Of("once your maintenance and any rolling operation of elastic-etcd are over, %s",
+			g.HowToRun("resume --wait"))}
 	})
 }
 
@@ -193,7 +201,7 @@ func patroniTooOld(f Facts) (risks []Risk) {
 
 	v := patroni.Judge(f.Patroni, patroni.Change{Auth: f.Status.Auth == joiner.AuthOn, Running: patroni.Releases(f.Status.Cluster.Members)})
 	for _, o := range v.Obstacles {
-		risks = append(risks, aboutCluster(PatroniTooOld, Soon, o.Harm(), o.Remedy())...)
+		risks = append(risks, aboutCluster(PatroniTooOld, Soon, o.Harm(), advice.Text(o.Remedy()))...)
 	}
 
 	return append(risks, perPatroni(v.NeedPause(), PatroniTooOld, Soon, func(c patroni.Cluster) string {
@@ -201,7 +209,8 @@ func patroniTooOld(f Facts) (risks []Risk) {
 		return fmt.Sprintf("version %s does not log in again to renew its leader key, which this etcd version requires when auth is on, "+
 			"so a restart or a crash of one member may demote the primary, even with failsafe_mode", version)
 	}, func(g patroni.Group) Remedy {
-		return Remedy{g.Clusters[0].HowToUpgrade() + ". Until then, pause Patroni before you restart a member: restart --all prints the steps"}
+		return Remedy{advice.Of("%s. Until then, pause Patroni before you restart a member: "+
+			"restart --all prints the steps", g.Clusters[0].HowToUpgrade())}
 	})...)
 }
 
@@ -222,8 +231,9 @@ func patroniRetryTimeout(f Facts) []Risk {
 			c.Timeouts.Retry = retry
 			ttl = max(ttl, c.Timeouts.TTL, c.Timeouts.MinTTL())
 		}
-		return Remedy{"lower etcd's election timeout, or raise Patroni's timeouts, which makes a PostgreSQL failover slower. To raise them, " +
-			g.HowToSet(formatSetting("retry_timeout", retry), formatSetting("ttl", ttl))}
+		return Remedy{advice.Of("lower etcd's election timeout, or raise Patroni's timeouts, "+
+			"which makes a PostgreSQL failover slower. To raise them, %s",
+			g.HowToSet(formatSetting("retry_timeout", retry), formatSetting("ttl", ttl)))}
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -146,30 +147,32 @@ func quorum(f Facts) (all []Risk) {
 
 // downRemedy returns the remedy for a member that is down while the cluster may still have a quorum.
 func (f Facts) downRemedy(c liveness) Remedy {
-	evict := ""
+	var evict advice.Advice
 	givesNoAnswer := c.Health.Reached == "" && (c.Health.Unclear == "" || c.Health.IsDisplaced())
 	mayBeGone := givesNoAnswer && c.ID != f.Disk.MemberID
 	if c.isLostToPeers && mayBeGone {
-		evict = "If the host is gone for good, replace it, or run: elastic-etcd evict " + c.ID.String()
+		evict = advice.Of("If the host is gone for good, replace it, or run: `elastic-etcd evict %s`", c.ID).
+			If(advice.HostsLost)
 	}
 
 	switch {
 	case c.ID == f.Status.Self && f.Status.Unmounted != nil:
 		return Remedy{mountAdvice(*f.Status.Unmounted)}
 	case c.Health.IsDisplaced():
-		return joinSteps("Another server has its address: "+c.Health.Stranger+".",
-			`If that is its own etcd, which then logs "cluster ID mismatch", this command on its host prints how to let it join: elastic-etcd adopt`, evict)
+		return joinSteps(advice.Of("Another server has its address: %s.", c.Health.Stranger),
+			advice.Of("If that is its own etcd, which then logs \"cluster ID mismatch\", "+
+				"this command on its host prints how to let it join: `elastic-etcd adopt`").On(advice.ThoseHosts), evict)
 	case mayBeStuck(f.Status, c.Member):
 		return Remedy{stuckAdvice(c.Member, f.Unit)}
 	case c.isStopped && f.keepsExiting(c):
-		return Remedy{f.crashAdvice(c.Member)}
+		return Remedy{f.crashAdvice(c.Member), advice.Of("To check its data and its settings, run there: `elastic-etcd plan`").On(advice.ThoseHosts)}
 	case c.isStopped && f.Unit != "":
-		return joinSteps(f.startAdvice(c), "If it does not start, find out why with: elastic-etcd plan", evict)
+		return joinSteps(f.startAdvice(c), advice.Of("If it does not start, find out why with: `elastic-etcd plan`").On(advice.ThoseHosts), evict)
 	case c.isStopped:
 		return joinSteps(f.startAdvice(c), evict)
 	}
 
-	return joinSteps(cmp.Or(c.Check, "to see why, run on its host: elastic-etcd status"), evict)
+	return joinSteps(c.Advice().Or(advice.Of("to see why, run on its host: `elastic-etcd status`").On(advice.ThoseHosts)), evict)
 }
 
 // keepsExiting reports whether a member that is not running is started again and again, so that another start cannot
@@ -180,20 +183,21 @@ func (f Facts) keepsExiting(c liveness) bool {
 	return slices.Contains(f.Crashing, c.ID) || (c.ID == f.Status.Self && systemdRetries)
 }
 
-func (f Facts) crashAdvice(m joiner.Member) string {
-	how := "read its log"
+func (f Facts) crashAdvice(m joiner.Member) advice.Advice {
+	how := advice.Of("read its log")
 	if f.Unit != "" {
-		how = "run there: journalctl -n 50 -u " + format.ShellWord(f.Unit)
+		how = advice.Of("run there: `journalctl -n 50 -u %s`", f.Unit).On(advice.ThoseHosts)
 	}
-	return fmt.Sprintf("On %s, etcd keeps exiting or fails to start. To see why, %s", nameAndAddress(m), how)
+	return advice.Of("On %s, etcd keeps exiting or fails to start. To see why, %s", nameAndAddress(m), how)
 }
 
 // startAdvice returns the advice on how to start stopped members. For several members it adds --no-block, because
 // systemctl on the first host would otherwise wait for a quorum.
-func (f Facts) startAdvice(stopped ...liveness) string {
-	var hosts []string
+func (f Facts) startAdvice(stopped ...liveness) advice.Advice {
+	var hosts, names []string
 	for _, c := range stopped {
 		hosts = append(hosts, nameAndAddress(c.Member))
+		names = append(names, c.Name)
 	}
 
 	how := "To do so, run there: "
@@ -206,7 +210,8 @@ func (f Facts) startAdvice(stopped ...liveness) string {
 		command += " --no-block"
 	}
 
-	return "Start etcd on " + strings.Join(hosts, " and on ") + ". " + how + command
+	return advice.Of("Start etcd on %s. %s%s",
+		strings.Join(hosts, " and on "), how, advice.Line(command).OnHosts(names...))
 }
 
 // nameAndAddress returns the name of a member, followed by its address if that differs from the name.
@@ -225,7 +230,7 @@ func (f Facts) noQuorum(down []liveness) []Risk {
 		r.Text, r.Members = render.SummaryLine(f.Status), f.membersWhere(func(m joiner.Member) bool { return !m.Learner && !f.Status.Takes(m) })
 	}
 
-	var todo []string
+	var todo []advice.Advice
 	if stopped := filter.Drop(down, func(c liveness) bool { return !c.isStopped || f.keepsExiting(c) }); len(stopped) > 0 {
 		todo = append(todo, f.startAdvice(stopped...))
 	}
@@ -234,22 +239,26 @@ func (f Facts) noQuorum(down []liveness) []Risk {
 		if c.isStopped && f.keepsExiting(c) {
 			todo = append(todo, f.crashAdvice(c.Member))
 		}
-		if !c.isStopped && c.Check != "" {
+		if !c.isStopped && c.Advice() != nil {
 			r.Text += fmt.Sprintf("; %s: %s", incidentMember(c.Member), c.Reason)
-			todo = append(todo, c.Check)
+			todo = append(todo, c.Advice())
 		}
 	}
 
 	mayBeGone := func(c liveness) bool { return c.isLostToPeers && c.MayBeDown }
 	if !f.Status.Slow && slices.ContainsFunc(down, mayBeGone) {
-		todo = append(todo, "If most hosts are gone for good, see: elastic-etcd recover --help")
+		todo = append(todo, advice.Of("If most hosts are gone for good, see: `elastic-etcd recover --help`").If(advice.HostsLost))
 	}
 
 	if len(todo) == 0 {
-		todo = []string{"Check the network between the members, and run on each host: elastic-etcd status"}
+		todo = []advice.Advice{advice.Of("Check the network between the members, and run on each host: " +
+			"`elastic-etcd status`").On(advice.EachHost)}
 	}
 
 	r.Remedy = joinSteps(todo...)
+	if f.Disk.Recovery != nil || f.Job.Command() == "restore" {
+		r.Remedy = advice.Texts("First complete the unfinished command.")
+	}
 	if u := f.Status.Unmounted; u != nil { // the data on that disk may restore the quorum
 		r.Remedy = Remedy{mountAdvice(*u)}
 	}
@@ -269,7 +278,7 @@ func (f Facts) unreachable(voters []liveness) (all []Risk) {
 		peerPortIsClosed := c.MayBeDown && slices.ContainsFunc(f.Status.Closed(), func(m joiner.Member) bool { return m.ID == c.ID })
 		if !c.isDown && !peerPortIsClosed {
 			text := fmt.Sprintf("this host cannot reach %s, which is not known to be down: %s", incidentMember(c.Member), c.Reason)
-			all = append(all, aboutMember(c.Member, Unreachable, urgency, text, joinSteps(c.Check)...))
+			all = append(all, aboutMember(c.Member, Unreachable, urgency, text, joinSteps(c.Advice())...))
 		}
 	}
 
@@ -278,11 +287,11 @@ func (f Facts) unreachable(voters []liveness) (all []Risk) {
 
 // joinSteps turns sentences into the steps of a remedy. A sentence that ends with a period, and not with a command, is
 // followed by the next one in the same step.
-func joinSteps(sentences ...string) (steps Remedy) {
-	for _, s := range slices.DeleteFunc(sentences, func(s string) bool { return s == "" }) {
-		s = format.Capitalize(s)
-		if last := len(steps) - 1; last >= 0 && strings.HasSuffix(steps[last], ".") {
-			steps[last] += " " + s
+func joinSteps(sentences ...advice.Advice) (steps Remedy) {
+	for _, s := range slices.DeleteFunc(sentences, func(s advice.Advice) bool { return s == nil }) {
+		s = s.Capitalized()
+		if last := len(steps) - 1; last >= 0 && strings.HasSuffix(steps[last].String(), ".") {
+			steps[last] = advice.Of("%s %s", steps[last], s)
 		} else {
 			steps = append(steps, s)
 		}
@@ -290,7 +299,9 @@ func joinSteps(sentences ...string) (steps Remedy) {
 	return steps
 }
 
-func mountAdvice(u joiner.Unmounted) string { return "On this host, " + u.Text() + ": " + u.Hint() }
+func mountAdvice(u joiner.Unmounted) advice.Advice {
+	return advice.Of("On this host, %s: %s", u.Text(), u.Advice())
+}
 
 // peersUnreachable reports the members that are caught up with the leader, but accept no new peer connections or cannot
 // reach each other.
@@ -310,7 +321,7 @@ func peersUnreachable(f Facts) []Risk {
 	})
 
 	text := strings.Join(append(s.PeerWarnings(), render.SummaryLine(s)), "; ")
-	remedy := "To fix that, " + joiner.OpenPortsHint
+	remedy := advice.Of("To fix that, %s", joiner.OpenPorts())
 	// A member in a crash loop catches up at each start, so the leader may still count it while its ports are closed.
 	if i := slices.IndexFunc(s.Closed(), func(m joiner.Member) bool { return slices.Contains(f.Crashing, m.ID) }); i >= 0 {
 		remedy = f.crashAdvice(s.Closed()[i])

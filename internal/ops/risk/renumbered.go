@@ -2,9 +2,8 @@ package risk
 
 import (
 	"cmp"
-	"fmt"
-	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -13,13 +12,14 @@ import (
 func (f Facts) renumbered(r joiner.Renumbering) []Risk {
 	text := "the cluster has no quorum: " + r.Text()
 	if !r.New.IsValid() {
-		return aboutCluster(NoQuorum, Now, text, "For the commands that move the cluster, run on those hosts: elastic-etcd doctor")
+		return aboutCluster(NoQuorum, Now, text, advice.Of("For the commands that move the cluster, "+
+			"run on those hosts: `elastic-etcd doctor`").On(advice.ThoseHosts))
 	}
 
 	steps := f.renumberingSteps(r)
 	if len(r.Answering) == 0 {
-		steps[0] = "These steps apply if the other hosts have moved too. " + steps[0]
-		steps = append(steps, "If instead most hosts are gone for good, see: elastic-etcd recover --help")
+		steps[0] = advice.Of("These steps apply if the other hosts have moved too. %s", steps[0])
+		steps = append(steps, advice.Of("If instead most hosts are gone for good, see: `elastic-etcd recover --help`").If(advice.HostsLost))
 	}
 	return aboutCluster(NoQuorum, Now, text, steps...)
 }
@@ -32,22 +32,22 @@ func (f Facts) renumberingSteps(r joiner.Renumbering) Remedy {
 		peers = append(peers, peer.String())
 	}
 
-	addOld := fmt.Sprintf("for peer in %s; do ip address add %s peer $peer dev $(ip -o address show to %s | cut -d' ' -f2); done",
-		strings.Join(peers, " "), r.Old, r.New)
+	addOld := advice.Of("`for peer in %s; do ip address add %s peer $peer dev $(ip -o address show to %s | cut -d' ' -f2); done`",
+		advice.Args(peers...), r.Old, r.New)
 
-	useOld := fmt.Sprintf("run: elastic-etcd setup --address %s --no-block", r.Old)
-	useNew := fmt.Sprintf("run: elastic-etcd setup --address %s && elastic-etcd restart", r.New)
+	useOld := advice.Of("run: `elastic-etcd setup --address %s --no-block`", r.Old)
+	useNew := advice.Of("run: `elastic-etcd setup --address %s && elastic-etcd restart`", r.New)
 	if !f.HasSecret { // the URLs are in the operator's own files
 		restart := "systemctl daemon-reload && systemctl restart " + format.ShellWord(cmp.Or(f.Unit, "etcd.service"))
-		useOld = fmt.Sprintf("put %s back into etcd's URLs, and run: %s --no-block", r.Old, restart)
-		useNew = fmt.Sprintf("put %s into etcd's URLs, and run: %s", r.New, restart)
+		useOld = advice.Of("put %s back into etcd's URLs, and run: `%s --no-block`", r.Old, advice.Shell(restart))
+		useNew = advice.Of("put %s into etcd's URLs, and run: `%s`", r.New, advice.Shell(restart))
 	}
 
 	return Remedy{
-		"Do each step on all hosts, with the commands that doctor prints there. If they share a network segment " +
-			"on which the old addresses are free, add those: " + addOld,
-		"To start etcd at the old address, " + useOld,
-		"When status shows that all members are healthy, on one host at a time, " + useNew,
-		"When all members have moved, remove the old address: ip address flush to " + r.Old.String(),
+		advice.Of("Do each step on all hosts, with the commands that doctor prints there. "+
+			"If they share a network segment on which the old addresses are free, add those: %s", addOld),
+		advice.Of("To start etcd at the old address, %s", useOld),
+		advice.Of("When status shows that all members are healthy, on one host at a time, %s", useNew),
+		advice.Of("When all members have moved, remove the old address: `ip address flush to %s`", r.Old.String()),
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -29,6 +30,7 @@ type Code string
 
 // The codes. docs/reference/doctor.md describes them.
 const (
+	Unfinished        Code = "unfinished"
 	NoQuorum          Code = "no-quorum"
 	MemberDown        Code = "member-down"
 	Unreachable       Code = "unreachable"
@@ -99,11 +101,22 @@ type Risk struct {
 	Remedy  Remedy
 }
 
-// Remedy lists the steps that remove a risk. A step ends with its command, so that the command is printed at the end of a line.
-type Remedy []string
+// Remedy lists the paragraphs that say how to remove a risk. Each is printed on a line of its own, and ends with its command.
+type Remedy []advice.Advice
 
-// String returns the steps on one line. A dash separates them, because users would copy a period along with a command.
-func (r Remedy) String() string { return strings.Join(r, " - ") }
+// Joined returns the paragraphs on one line. A dash separates them, because users would copy a period along with a command.
+func (r Remedy) Joined() advice.Advice { return advice.Join(" - ", r...) }
+
+func (r Remedy) String() string { return r.Joined().String() }
+
+// Advice returns the remedy with the names of the hosts on which to act.
+func (r Risk) Advice() advice.Advice {
+	var names []string
+	for _, m := range r.Members {
+		names = append(names, m.Name)
+	}
+	return r.Remedy.Joined().About(names...)
+}
 
 // rules lists all checks. Risks of the same urgency are reported in this order.
 var rules = []func(Facts) []Risk{
@@ -169,14 +182,16 @@ var rules = []func(Facts) []Risk{
 	sharedDisk,
 }
 
-// Find returns the risks, the most urgent first.
+// Find returns any unfinished command, and then the other risks, the most urgent first.
 func Find(f Facts) (all []Risk) {
 	for _, rule := range rules {
 		all = append(all, rule(f)...)
 	}
 	rank := func(r Risk) int { return slices.Index([]Urgency{Now, Soon, Advice}, r.Urgency) }
 	slices.SortStableFunc(all, func(a, b Risk) int { return rank(a) - rank(b) })
-	return all
+
+	jobs := unfinished(f)
+	return append(jobs, BesideUnfinished(jobs, all)...)
 }
 
 // knownMembers returns the members of the cluster. If no member answered, it returns those in this host's data
@@ -201,7 +216,7 @@ func (f Facts) membersWhere(matches func(joiner.Member) bool) (found []incident.
 func incidentMember(m joiner.Member) incident.Member { return incident.Member{ID: m.ID, Name: m.Name} }
 
 // aboutMembers returns one risk that concerns the given members, or nil if there are none.
-func aboutMembers(members []incident.Member, code Code, urgency Urgency, text string, remedy ...string) []Risk {
+func aboutMembers(members []incident.Member, code Code, urgency Urgency, text string, remedy ...advice.Advice) []Risk {
 	if len(members) == 0 {
 		return nil
 	}
@@ -209,12 +224,12 @@ func aboutMembers(members []incident.Member, code Code, urgency Urgency, text st
 }
 
 // aboutMember returns a risk that concerns one member.
-func aboutMember(m joiner.Member, code Code, urgency Urgency, text string, remedy ...string) Risk {
+func aboutMember(m joiner.Member, code Code, urgency Urgency, text string, remedy ...advice.Advice) Risk {
 	return Risk{code, urgency, []incident.Member{incidentMember(m)}, text, remedy}
 }
 
 // aboutCluster returns a risk that concerns the cluster as a whole.
-func aboutCluster(code Code, urgency Urgency, text string, remedy ...string) []Risk {
+func aboutCluster(code Code, urgency Urgency, text string, remedy ...advice.Advice) []Risk {
 	return []Risk{{code, urgency, nil, text, remedy}}
 }
 

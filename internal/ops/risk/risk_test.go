@@ -223,7 +223,7 @@ func TestFind(t *testing.T) {
 		}, "never-compacts advice [n1 n3]", "auto-compaction-retention to 1h. Then run on each host: elastic-etcd restart"},
 		"no compaction, half full": {func(f *Facts) {
 			f.OwnHostInfo, f.Settings.AllReport, member(f, 2).Details.DBInUse = &hostinfo.Host{NeverCompacts: true}, true, 500
-		}, "never-compacts soon [n1]", "elastic-etcd config set ETCD_AUTO_COMPACTION_MODE=periodic ETCD_AUTO_COMPACTION_RETENTION=1h"},
+		}, "never-compacts soon [n1]", "elastic-etcd config set auto-compaction-mode=periodic auto-compaction-retention=1h"},
 
 		"archives here": {func(f *Facts) {
 			f.OwnHostInfo, f.LeftArchives = &hostinfo.Host{LeftArchives: 1}, []string{"/my data/member.left-1"}

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -77,7 +78,8 @@ func secretsDiffer(f Facts) []Risk {
 		each = append(each, fmt.Sprintf("%s has %s", m, strings.Join(f.Settings.OtherSecrets[m.ID], " and ")))
 	}
 	return aboutMembers(members, SecretsDiffer, Soon, "the hosts have different secrets, so rolling operations fail: "+strings.Join(each, ", "),
-		"Copy "+confwrite.SecretPath+" from a host with the right secret to the others. etcd needs no restart.")
+		advice.Of("Copy %s from a host with the right secret to the others. etcd needs no restart.",
+			confwrite.SecretPath))
 }
 
 // canConfigure reports whether config set would work. It cannot write while an alarm is raised.
@@ -98,12 +100,15 @@ func (f Facts) followCluster(members []incident.Member, name clusterconf.Name) b
 func (f Facts) setAdvice(where, variables string) string {
 	if f.canConfigure() {
 		where = "With elastic-etcd config set"
+		for _, s := range clusterconf.Settings {
+			variables = strings.ReplaceAll(variables, string(s.Name), s.Name.Flag())
+		}
 	}
 	return where + ", set " + variables + "."
 }
 
 // remedyFor returns the steps that end a disagreement in a setting, or otherwise the fallback.
-func (f Facts) remedyFor(name clusterconf.Name, fallback string) Remedy {
+func (f Facts) remedyFor(name clusterconf.Name, fallback advice.Advice) Remedy {
 	for _, d := range f.Settings.Disagreements {
 		if slices.Contains(d.Names, name) {
 			return RemedyOf(f.Status, d)
@@ -116,26 +121,29 @@ func (f Facts) remedyFor(name clusterconf.Name, fallback string) Remedy {
 func RemedyOf(s joiner.Status, d clusterconf.Disagreement) (steps Remedy) {
 	needsWrites := len(d.Set) > 0 && d.Set[clusterconf.Quota] == ""
 	if needsWrites && slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
-		steps = append(steps, "Clear the alarm NOSPACE, which blocks config set: elastic-etcd maintain --nospace")
+		steps = append(steps, advice.Of("Clear the alarm NOSPACE, which blocks config set: "+
+			"`elastic-etcd maintain --nospace`"))
 	}
 
 	if len(d.Set) > 0 {
-		steps = append(steps, "Run: "+d.Set.SetCommand())
+		steps = append(steps, advice.Of("Run: `%s`", advice.Shell(d.Set.SetCommand())))
 	}
 
 	if d.Set[clusterconf.Bucket] != "" {
-		steps = append(steps, "If the hosts need keys for that bucket, pass their file to that command as --bucket-credentials.")
+		steps = append(steps, advice.Of("If the hosts need keys for that bucket, "+
+			"pass their file to that command as --bucket-credentials."))
 	}
 
 	for _, l := range d.Remove {
-		steps = append(steps, fmt.Sprintf("On the host of %q, remove its own %s from %s", l.Host, l.Name, l.Place))
+		steps = append(steps, advice.Of("On the host of %q, remove its own %s from %s", l.Host, l.Name, l.Place))
 	}
 
 	switch {
 	case len(steps) == 0:
-		return Remedy{"Use the same value on all hosts. To see where each is set, run: elastic-etcd config show"}
+		return Remedy{advice.Of("Use the same value on all hosts. To see where each is set, run: " +
+			"`elastic-etcd config show`")}
 	case len(d.Remove) > 0 && d.Names[0].IsEtcds():
-		return append(steps, "Then run there: "+render.RestartCommand(s))
+		return append(steps, advice.Of("Then run there: %s", advice.Line(render.RestartCommand(s))).On(advice.ThoseHosts))
 	}
 
 	return steps
@@ -192,5 +200,5 @@ func requestLimitTooHigh(f Facts) []Risk {
 
 	return aboutMembers(members, RequestLimitHigh, Advice,
 		"etcd on "+joinNames(members)+" accepts requests that it cannot replicate, because a member rejects a message above 512 MiB from its peers",
-		"Keep "+string(clusterconf.MaxRequest)+" at 535 MB or less.")
+		advice.Of("Keep %s at 535 MB or less.", clusterconf.MaxRequest.Flag()))
 }

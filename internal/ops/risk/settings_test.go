@@ -26,7 +26,7 @@ func TestSettingsRisks(t *testing.T) {
 	}{
 		"another secret": {func(f *Facts) { f.Settings.OtherSecrets = map[joiner.ID][]string{2: {"766a9199"}} }, "secrets-differ soon", "Copy /etc/elastic-etcd/secret"},
 		"a quota": {func(f *Facts) { withOwnValue(f, nil, clusterconf.Quota, "8000000000") },
-			"settings-differ advice", "Run: elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=8000000000"},
+			"settings-differ advice", "Run: elastic-etcd config set quota-backend-bytes=8000000000"},
 		"an override": {func(f *Facts) {
 			withOwnValue(f, clusterconf.Values{clusterconf.Quota: "2147483648"}, clusterconf.Quota, "8000000000")
 		}, "settings-differ advice",
@@ -43,19 +43,19 @@ func TestSettingsRisks(t *testing.T) {
 		"under the alarm": {func(f *Facts) {
 			withOwnValue(f, nil, clusterconf.Quota, "8000000000")
 			f.Status.Cluster.Alarms = []string{joiner.AlarmNoSpace}
-		}, "alarm now, settings-differ advice", "Run: elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=8000000000"},
+		}, "alarm now, settings-differ advice", "Run: elastic-etcd config set quota-backend-bytes=8000000000"},
 		"timeouts only once": {func(f *Facts) {
 			withOwnValue(f, nil, clusterconf.ElectionTimeout, "5000")
 			changeInfo(f, func(i *hostinfo.Info) { i.ElectionMillis = 5000 }, 2)
-		}, "timeouts-differ advice", "config set ETCD_ELECTION_TIMEOUT=5000 ETCD_HEARTBEAT_INTERVAL=100"},
+		}, "timeouts-differ advice", "config set election-timeout=5000 heartbeat-interval=100"},
 		"a recipient only once": {func(f *Facts) {
 			withOwnValue(f, nil, clusterconf.Recipient, "age1a")
 			f.Backup = snapcatalog.BackupFacts{History: snapcatalog.BackupHistory{Encrypted: true}, Hosts: map[joiner.ID]snapcatalog.BackupReport{1: {Scheduled: true}}}
-		}, "backup-setting-lost soon", "config set ELASTIC_ETCD_SNAPSHOT_RECIPIENT=age1a"},
+		}, "backup-setting-lost soon", "config set snapshot-recipient=age1a"},
 		"near the quota": {func(f *Facts) {
 			f.Settings.AllReport = true
 			member(f, 1).Details.DBSize, member(f, 1).Details.DBInUse = 850, 850
-		}, "near-quota soon", "config set ETCD_QUOTA_BACKEND_BYTES=2000"},
+		}, "near-quota soon", "config set quota-backend-bytes=2000"},
 	} {
 		f := healthy(3)
 		c.change(f)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -20,10 +20,12 @@ func mayBeStuck(s joiner.Status, m joiner.Member) bool {
 	return m.Started() && m.Health.Reached != "" && isConnected && isBehind
 }
 
-func stuckAdvice(m joiner.Member, unit string) string {
-	return fmt.Sprintf("If %s does not catch up, check its disk and network. If those work, and machines were reverted to snapshots, "+
-		"its log contradicts the cluster's. To archive its data and join again, run there: "+
-		"systemctl stop %s && elastic-etcd repair --yes && systemctl start %[2]s", nameAndAddress(m), format.ShellWord(cmp.Or(unit, "etcd.service")))
+func stuckAdvice(m joiner.Member, unit string) advice.Advice {
+	return advice.Of("If %s does not catch up, check its disk and network. If those work, "+
+		"and machines were reverted to snapshots, its log contradicts the cluster's. "+
+		"To archive its data and join again, run there: "+
+		"`systemctl stop %s && elastic-etcd repair --yes && systemctl start %s`",
+		nameAndAddress(m), cmp.Or(unit, "etcd.service"), cmp.Or(unit, "etcd.service")).OnHosts(m.Name).If(advice.Reverted)
 }
 
 // OfStuckMembers returns the risks of members that accept no log entries. It is for status, which unlike doctor
@@ -36,4 +38,14 @@ func OfStuckMembers(s joiner.Status, unit string) (all []Risk) {
 		}
 	}
 	return all
+}
+
+// OfIdleHost says how a host whose member was removed, or whose data is gone, joins again.
+func OfIdleHost(s joiner.Status, d joiner.Disk, unit string) []Risk {
+	hasNoMember := s.Data == joiner.OwnRemoved || (d.State == joiner.DiskFresh && len(d.Archives) > 0)
+	if !s.Quorum || unit == "" || d.Running || !hasNoMember {
+		return nil
+	}
+	return aboutCluster(MemberDown, Now, "this host runs no member",
+		advice.Of("if it should, run: `systemctl start %s`", unit))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -29,7 +30,7 @@ func slowSyncs(f Facts) (all []Risk) {
 		)
 		if slow != "" {
 			all = append(all, aboutMember(m, SlowSyncs, Soon, fmt.Sprintf("the disk of %s is slow: since etcd started, %s", incidentMember(m), slow),
-				"Give etcd a faster or a dedicated disk. To list the disks, run on that host: lsblk"))
+				advice.Of("Give etcd a faster or a dedicated disk. To list the disks, run on that host: lsblk")))
 		}
 	}
 
@@ -82,7 +83,8 @@ func clocksApart(f Facts) []Risk {
 	}
 
 	return aboutMembers(outliers, ClocksApart, Soon, text,
-		"Synchronize the clocks of all hosts with NTP. To see whether a host is synchronized, run on that host: timedatectl status")
+		advice.Of("Synchronize the clocks of all hosts with NTP. To see whether a host is synchronized, "+
+			"run on that host: `timedatectl status`").On(advice.ThoseHosts))
 }
 
 // roundTrip returns the usual round-trip time between two members, or 0 if it is unknown. etcd's mean is cumulative, so
@@ -201,17 +203,19 @@ func leasesLengthened(f Facts) []Risk {
 		text += ". That exceeds Patroni's ttl, and delays its failover"
 	}
 
-	return aboutCluster(LeasesLengthened, Advice, text, "Keep ETCD_ELECTION_TIMEOUT below two thirds of the shortest TTL that your clients use.")
+	return aboutCluster(LeasesLengthened, Advice, text, advice.Of("Keep election-timeout below two thirds of "+
+		"the shortest TTL that your clients use."))
 }
 
 func knownValuesDiffer(values []uint32) bool {
 	return slices.ContainsFunc(values, func(v uint32) bool { return v != 0 && v != slices.Max(values) })
 }
 
-func (f Facts) timeoutsAdvice(heartbeat, election int64) string {
+func (f Facts) timeoutsAdvice(heartbeat, election int64) advice.Advice {
 	if f.canConfigure() {
-		return "Run: " + clusterconf.Values{clusterconf.HeartbeatInterval: fmt.Sprint(heartbeat), clusterconf.ElectionTimeout: fmt.Sprint(election)}.SetCommand()
+		return advice.Of("Run: `%s`",
+			advice.Shell(clusterconf.Values{clusterconf.HeartbeatInterval: fmt.Sprint(heartbeat), clusterconf.ElectionTimeout: fmt.Sprint(election)}.SetCommand()))
 	}
 	set := fmt.Sprintf("Use the same values on all hosts, such as ETCD_HEARTBEAT_INTERVAL=%d and ETCD_ELECTION_TIMEOUT=%d. ", heartbeat, election)
-	return set + f.restartEachAdvice()
+	return advice.Of("%s%s", set, f.restartEachAdvice())
 }

@@ -33,6 +33,7 @@ type operation struct {
 	*Session
 	rule         rollout.Coordinator
 	requiredKeys signed.Keys
+	supersedes   bool               // the cluster has the record of another unfinished task of this kind, as before a rollback
 	unfinished   rollout.Unfinished // stored in the cluster before the first permit
 
 	reports              map[joiner.ID]rollout.Report // from the last poll
@@ -91,6 +92,7 @@ func (c *operation) joinSeries(ctx context.Context) error {
 	k, err := c.store.Get(ctx, rollout.UnfinishedKey)
 	o := &c.rule.Order
 	c.unfinished = rollout.VerifyUnfinished(c.requiredKeys, k.Value)
+	c.supersedes = c.unfinished.Task.Verb == rollout.ApplySettings && o.Task.Verb == rollout.ApplySettings
 	if !c.unfinished.IsResumedBy(o.Task, c.status.Cluster, time.Now()) {
 		c.unfinished = rollout.Unfinished{Cluster: o.Cluster, Series: o.Serial, Task: o.Task, Since: time.Now().UTC().Truncate(time.Second)}
 		for _, m := range c.status.Cluster.Members {
@@ -202,7 +204,7 @@ func (c *operation) grantPermit(ctx context.Context, permit rollout.Permit) erro
 // finish deletes the record of the unfinished operation. Otherwise the next command with the same task would skip all
 // hosts.
 func (c *operation) finish(ctx context.Context) error {
-	hasRecord := c.rule.Order.Permit.Member != 0 || c.rule.Order.Series != c.rule.Order.Serial
+	hasRecord := c.rule.Order.Permit.Member != 0 || c.rule.Order.Series != c.rule.Order.Serial || c.supersedes
 	if c.rule.CheckOnly || !hasRecord {
 		return nil
 	}
@@ -214,7 +216,8 @@ func (c *operation) finish(ctx context.Context) error {
 	}
 
 	if err != nil {
-		return exit.NotNow(fmt.Errorf("all hosts are done, but that could not be recorded: %w", err)).WithHint("run this command again").Resumable()
+		return exit.NotNow(fmt.Errorf("all hosts are done, but that could not be recorded: %w", err)).
+			WithHintf("run this command again").Resumable()
 	}
 
 	return nil
@@ -225,7 +228,7 @@ func (c *operation) interrupted() error {
 	if m, isActive := c.rule.ActiveMember(); isActive {
 		text = rollout.Name(m) + " finishes its step only if it has already stopped its etcd, and no further host will begin"
 	}
-	return exit.NotNow(errors.New("interrupted: " + text)).WithHint("to resume, run this command again").Resumable()
+	return exit.NotNow(errors.New("interrupted: " + text)).WithHintf("to resume, run this command again").Resumable()
 }
 
 // logProgress logs each new state of a host.

@@ -67,7 +67,8 @@ func (c *ownership) conflictError(k etcdapi.Key) error {
 	if err != nil {
 		text += fmt.Sprintf(" (this host ignores it, because %v)", err)
 	}
-	return exit.NotNow(errors.New(text)).WithHint("wait until that command has finished, then run this one again").Resumable()
+	return exit.NotNow(errors.New(text)).WithHintf("wait until that command has finished, " +
+		"then run this one again").Resumable()
 }
 
 // replaceOrder replaces the Order in the cluster. If the write fails, the next heartbeat repeats it.

@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -30,11 +31,11 @@ func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 
 	v, err := s.judgePatroni(ctx, t)
 	if err != nil {
-		return exit.NotNow(err).WithHint(patroni.RetryHint)
+		return exit.NotNow(err).WithHint(advice.Text(patroni.RetryHint))
 	}
 
 	for _, warning := range v.Warnings() {
-		if !slices.Contains(s.result.PatroniWarnings, warning) {
+		if !slices.ContainsFunc(s.result.PatroniWarnings, warning.Equal) {
 			s.result.PatroniWarnings = append(s.result.PatroniWarnings, warning)
 			logrole.Warn(s.log, warning)
 		}

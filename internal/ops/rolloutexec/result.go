@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -31,7 +32,7 @@ type Result struct {
 	// Patroni is set if an old version of Patroni must be paused.
 	Patroni *PatroniSteps `json:"patroni,omitempty"`
 	// PatroniWarnings say what else an old version of Patroni needs.
-	PatroniWarnings []format.Warning `json:"patroni_warnings,omitempty"`
+	PatroniWarnings []advice.Warning `json:"patroni_warnings,omitempty"`
 }
 
 // Outcome is the result of one task. The hosts are listed in the sequence in which they acted.

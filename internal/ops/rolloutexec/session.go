@@ -26,6 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -86,8 +87,8 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	p := h.Settings.Policy
 	if !h.Settings.SignsAsMember() && o.Outsider == "" {
 		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, because its requests to the other hosts must be signed", o.Title)).
-			WithHint("give an adopted cluster a secret with elastic-etcd adopt --all, " +
-				"or run elastic-etcd restart on each host, which is safe to do on all hosts at the same time")
+			WithHint(advice.Of("give an adopted cluster a secret with elastic-etcd adopt --all, " +
+				"or run `elastic-etcd restart` on each host, which is safe to do on all hosts at the same time").On(advice.EachHost))
 	}
 
 	status, err := host.AwaitQuorum(ctx, p, h.Observe)
@@ -128,7 +129,8 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	self := c.status.Own()
 	if self.ID == 0 && o.Outsider == "" {
-		return nil, exit.Refused(fmt.Errorf("this host is not a member of cluster %s", c.status.Cluster.ID)).WithHint("run this command on a member")
+		return nil, exit.Refused(fmt.Errorf("this host is not a member of cluster %s", c.status.Cluster.ID)).
+			WithHintf("run this command on a member")
 	}
 
 	needsConsent := c.status.Voters < 3 && !o.Yes
@@ -244,7 +246,7 @@ func (s *Session) logWait(what string) {
 func (s *Session) warnOfLock(lock *rollout.Stop) {
 	if lock != nil && lock.Text != s.loggedLock {
 		s.loggedLock = lock.Text
-		logrole.Warn(s.log, format.Warning{Text: lock.Text, Hint: lock.Hint})
+		logrole.Warn(s.log, advice.Warning{Text: lock.Text, Hint: lock.Hint})
 	}
 }
 
@@ -256,7 +258,7 @@ func stopError(stop *rollout.Stop) error {
 }
 
 func errorOf(stop rollout.Stop) *exit.Error {
-	return exit.With(stop.Exit, errors.New(format.Printable(stop.Text))).WithHint(format.Printable(stop.Hint))
+	return exit.With(stop.Exit, errors.New(format.Printable(stop.Text))).WithHint(stop.Hint)
 }
 
 // temporaryByDefault marks an error from the cluster as temporary, unless it already has an exit status.

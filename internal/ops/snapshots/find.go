@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -108,7 +109,7 @@ func (f Finder) Source(ctx context.Context, at string, q snapcatalog.Query, addO
 	}
 
 	if refusal, is := errors.AsType[*exit.Error](err); is && !bucket.IsURL(f.Config.ReadFrom()) {
-		refusal.Hint = cmp.Or(whereElse(f.OtherHosts(), q.At), refusal.Hint)
+		refusal.Hint = advice.Text(whereElse(f.OtherHosts(), q.At)).Or(refusal.Hint)
 	}
 
 	return none, err

@@ -76,7 +76,7 @@ func TestOtherHostHasTheMoment(t *testing.T) {
 	f := m.finder("")
 	_, err := f.Source(t.Context(), m.config.Dir, snapcatalog.Query{At: snapcatalog.Moment{Time: time.Now().Add(-time.Hour)}}, ownCluster)
 	refusal, _ := errors.AsType[*exit.Error](err)
-	for _, text := range []string{refusal.Hint, LongerHistories(f.OtherHosts())} {
+	for _, text := range []string{refusal.Hint.String(), LongerHistories(f.OtherHosts())} {
 		if !strings.Contains(text, m.Member(2).Name) || strings.Contains(text, m.Member(3).Name) {
 			t.Errorf("got %q", text)
 		}

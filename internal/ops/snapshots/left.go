@@ -5,7 +5,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/sirupsen/logrus"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -46,7 +49,9 @@ func hasLeft(d joiner.Disk, hasStarted bool, ask func() joiner.Status) bool {
 
 // Skip takes the place of Run on a host that has left. It removes the metric, whose age would raise an alert.
 func (j *Job) Skip() error {
-	j.Log.Info("no snapshot was saved, because this host has left its cluster; to save one anyway, run: elastic-etcd snapshot save")
+	logrole.Message.Log(j.Log, logrus.InfoLevel,
+		advice.Of("no snapshot was saved, because this host has left its cluster; to save one anyway, run: "+
+			"`elastic-etcd snapshot save`"))
 	if j.MetricsDir == "" {
 		return nil
 	}

@@ -3,7 +3,6 @@ package upgrade
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
@@ -12,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -87,11 +87,12 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 	}
 
 	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && h.Settings.CheckPackages() == nil {
-		command := fmt.Sprintf("on all hosts, and run on one: elastic-etcd upgrade --to=%s", to)
+		command := advice.Of("on all hosts, and run on one: `elastic-etcd upgrade --to=%s`", to).On(advice.EachHost)
 		if !h.Settings.CanSign() {
-			command = fmt.Sprintf("on each host, and run there: elastic-etcd upgrade --this-host --to=%s", to)
+			command = advice.Of("on each host, and run there: `elastic-etcd upgrade --this-host --to=%s`", to).On(advice.ThoseHosts)
 		}
-		plan.Hint = fmt.Sprintf("install the package %s %s; or by hand: %s", etcdbin.PackageName(to), command, plan.Hint)
+		plan = *plan.WithHint(advice.Of("install the package %s %s; or by hand: %s",
+			etcdbin.PackageName(to), command, plan.Advice()))
 	}
 
 	return plan, nil

@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -271,8 +272,9 @@ func undo(packages etcdbin.Host, stopped bool, checkRollback func() error) (undo
 		if err := checkRollback(); err != nil {
 			// The hint begins with restart because upgrade needs a quorum, which a cluster of one or two voters has
 			// only once this member runs.
-			return false, exit.Refused(err).WithHint("correct the cause, and run on that host: " +
-				"elastic-etcd restart --if-changed && elastic-etcd upgrade --this-host --to=" + r.Upgrade.To.String())
+			return false, exit.Refused(err).WithHint(advice.Of("correct the cause, and run on that host: "+
+				"`elastic-etcd restart --if-changed && elastic-etcd upgrade --this-host --to=%s`",
+				r.Upgrade.To.String()).On(advice.ThoseHosts))
 		}
 	}
 

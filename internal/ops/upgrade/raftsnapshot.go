@@ -75,7 +75,7 @@ func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) 
 		return nil
 	}
 	if !m.Host.Last.Disk.Running {
-		return exit.Refused(errors.New(oldEntriesText(to))).WithHint(fmt.Sprintf("start its etcd %s, and run this command again", from))
+		return exit.Refused(errors.New(oldEntriesText(to))).WithHintf("start its etcd %s, and run this command again", from)
 	}
 	logrole.Activity.In(m.Host.Reporter.Log).Info(oldEntriesText(to) + ": adding empty entries until etcd makes a snapshot")
 	return addEntries(ctx, p, store, m.Host.Settings.Timeout, to)
@@ -113,7 +113,7 @@ func fillLog(ctx context.Context, timeout time.Duration, to joiner.Version, need
 		}
 		if ctx.Err() != nil {
 			return exit.NotNow(fmt.Errorf("%s, and it has made no snapshot yet (%s)", oldEntriesText(to), cmp.Or(failures[0], ctx.Err()).Error())).
-				WithHint("run this command again, or " + manualSnapshotHint(to))
+				WithHintf("run this command again, or %s", manualSnapshotHint(to))
 		}
 	}
 

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -54,8 +55,9 @@ func (r *Run) WholeCluster(ctx context.Context) (Result, error) {
 func (r *Run) wholeCluster(ctx context.Context) error {
 	if !r.Host.Settings.CanSign() {
 		return exit.Refused(errors.New("upgrade needs a cluster with a secret, because its requests to the other hosts must be signed")).
-			WithHint("give an adopted cluster a secret with elastic-etcd adopt --all, or for each minor version in sequence, run this on each host, " +
-				"which is safe to do on all hosts at the same time: elastic-etcd upgrade --this-host --to=MINOR")
+			WithHint(advice.Of("give an adopted cluster a secret with elastic-etcd adopt --all, " +
+				"or for each minor version in sequence, run this on each host, " +
+				"which is safe to do on all hosts at the same time: `elastic-etcd upgrade --this-host --to=MINOR`").On(advice.EachHost))
 	}
 
 	f, err := r.gatherFacts(ctx)
@@ -224,7 +226,8 @@ func (r *Run) thisHost(ctx context.Context) error {
 	restartAllowed := r.Yes || status.Voters >= 3
 	stopsVoter := f.Observation.Disk.Running && !status.Own().Learner
 	if stopsVoter && !restartAllowed {
-		return exit.Refused(fmt.Errorf("a cluster of %d has no quorum while a voter restarts", status.Voters)).WithHint("to accept that outage, pass --yes")
+		return exit.Refused(fmt.Errorf("a cluster of %d has no quorum while a voter restarts", status.Voters)).
+			WithHintf("to accept that outage, pass --yes")
 	}
 
 	if err := r.tryRoute(ctx, route); err != nil {

@@ -157,5 +157,5 @@ func (v Values) SetCommand() string {
 	if len(v) == 0 {
 		return ""
 	}
-	return "elastic-etcd config set " + format.Join(v.Names(), " ", func(name Name) string { return format.ShellWord(string(name) + "=" + v[name]) })
+	return "elastic-etcd config set " + format.Join(v.Names(), " ", func(name Name) string { return format.ShellWord(name.Flag() + "=" + v[name]) })
 }

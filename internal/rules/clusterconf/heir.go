@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -240,19 +241,21 @@ func (d *inheriting) gateway() Switch {
 
 // Warning returns the omission with its remedy, for a host with these configuration files. etcdFile may be "".
 // restart is the command that restarts etcd, which has usually started by the time that the operator reads this.
-func (o Omission) Warning(ownFile, etcdFile, restart string) format.Warning {
-	w := format.Warning{Text: format.Printable(o.Text)}
+func (o Omission) Warning(ownFile, etcdFile, restart string) advice.Warning {
+	w := advice.Warning{Text: format.Printable(o.Text)}
 	isQuotable := !strings.ContainsFunc(o.Value, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"'\`, r) })
 	switch {
 	case o.Value == "" || !isQuotable:
 	case o.Name.IsEtcds() && etcdFile != "":
-		w.Hint = fmt.Sprintf("if this host needs that too, write %s: %s into %s, and run: %s", o.Name.Flag(), o.Value, etcdFile, restart)
+		w.Hint = advice.Of("if this host needs that too, write %s: %s into %s, and run: `%s`",
+			o.Name.Flag(), o.Value, etcdFile, advice.Shell(restart))
 	default:
 		apply := "systemctl daemon-reload"
 		if o.Name.IsEtcds() {
 			apply = restart
 		}
-		w.Hint = fmt.Sprintf("if this host needs that too, run: echo %s >>%s && %s", format.ShellWord(string(o.Name)+"="+o.Value), ownFile, apply)
+		w.Hint = advice.Of("if this host needs that too, run: `echo %s >>%s && %s`",
+			string(o.Name)+"="+o.Value, ownFile, advice.Shell(apply))
 	}
 
 	return w

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -163,7 +164,7 @@ func (a *analyzer) summarize(o *Outage, voters int) {
 			first.Peers = members
 		}
 		if len(members) > voters/2 && len(members) > 1 && !first.Cause.IsPlanned() && first.Cause != FullDatabase {
-			first.Remedy = sharedRemedy + " " + first.Remedy
+			first.Remedy = advice.Of("%s %s", sharedRemedy, first.Remedy)
 		}
 		if o.Exact() && !first.Cause.IsPlanned() {
 			first.Window = o.Period
@@ -172,7 +173,7 @@ func (a *analyzer) summarize(o *Outage, voters int) {
 		clauses, o.Remedies = append(clauses, first.Summary), append(o.Remedies, a.withCommand(first).Remedy)
 	}
 
-	o.Summary, o.Remedies = strings.Join(clauses, ", and "), slices.Compact(o.Remedies)
+	o.Summary, o.Remedies = strings.Join(clauses, ", and "), slices.CompactFunc(o.Remedies, advice.Advice.Equal)
 	c := o.Causes[0]
 	memberWasDown := c.Member.ID != 0 && c.Cause != FullDatabase && c.Cause != Unreachable
 	if c.Cause == LostLink || memberWasDown {

@@ -3,6 +3,7 @@ package incident
 import (
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -134,7 +135,8 @@ func (a *analyzer) explainExit(f *finding, span Span, restartWindow Period) {
 	case exit.Abrupt && exit.Rebooted:
 		f.conclude(Killed, "the host of %s crashed, was reset or lost power", f.Member)
 		f.addEvidence("the host has rebooted, and etcd had not shut down before that")
-		f.Remedy = "Check the power supply or the hypervisor, and read the last log lines before the reboot."
+		f.Remedy = advice.Of("Check the power supply or the hypervisor, " +
+			"and read the last log lines before the reboot.")
 	case exit.Abrupt || failed:
 		f.conclude(Killed, "etcd on %s was killed or crashed", f.Member)
 		if exit.Abrupt {

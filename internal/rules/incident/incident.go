@@ -3,6 +3,7 @@ package incident
 import (
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -78,7 +79,7 @@ type Incident struct {
 
 	Summary  string // such as "the disk of n2 was slow"
 	Evidence []string
-	Remedy   string // empty if there is nothing to do
+	Remedy   advice.Advice // nil if there is nothing to do
 }
 
 // IsHarmless reports whether the event was planned and caused no outage.
@@ -96,7 +97,7 @@ type Outage struct {
 	// Summary is a clause such as "db1 and db3 were stopped at the same time, so there was no quorum".
 	Summary string
 	// Remedies has one line for each recommended action.
-	Remedies []string
+	Remedies []advice.Advice
 
 	certainFrom time.Time // by this time, the quorum had certainly been lost
 }

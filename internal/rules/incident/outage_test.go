@@ -93,7 +93,7 @@ func TestStealMustExplainThePause(t *testing.T) {
 		spans[1].Starved.Stolen = joiner.Duration(stolen)
 		found := incidents(spans, []joiner.Member{{ID: 1}, {ID: 2, Name: "db2", PeerURLs: []string{"https://10.0.0.2:2380"}}, {ID: 3}}, noon)
 		const command = "On db2 (10.0.0.2), run: journalctl --since='2026-01-01 11:59:30 UTC' --until='2026-01-01 12:01:30 UTC'"
-		if len(found) != 1 || !strings.Contains(found[0].Remedy, want) || !strings.HasSuffix(found[0].Remedy, command) {
+		if len(found) != 1 || !strings.Contains(found[0].Remedy.String(), want) || !strings.HasSuffix(found[0].Remedy.String(), command) {
 			t.Errorf("%s of steal: got %+v", stolen, found)
 		}
 	}

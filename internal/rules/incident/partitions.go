@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -221,7 +222,7 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 func (f *finding) concludeLostAndRemoved() {
 	f.conclude(Unknown, "%s stopped answering, and has been removed since", f.Member)
 	f.addEvidence("the history does not show that its host stopped etcd, so the host may have crashed or lost its network")
-	f.Remedy = "If its host still exists, read the logs of etcd and of the kernel there."
+	f.Remedy = advice.Of("If its host still exists, read the logs of etcd and of the kernel there.")
 }
 
 // mayHaveBeenLeftAlone reports whether a leader whose host has no samples may be the only member that kept running. If

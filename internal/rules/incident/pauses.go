@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -165,7 +166,7 @@ func (f *finding) concludePause(own Span) {
 	f.conclude(Paused, "etcd on %s, or its whole machine, was paused", f.Member)
 	if !own.Stopped && own.Starved.longest() >= minDuration {
 		f.Summary = fmt.Sprintf("etcd on %s was starved of processor time or memory", f.Member)
-		f.Remedy = starvedRemedy
+		f.Remedy = advice.Text(starvedRemedy)
 	}
 	f.Evidence = append(f.Evidence, own.directPauseEvidence(minDuration)...)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -67,7 +68,7 @@ func (a *analyzer) explainRecovery(o *Outage) {
 	f := a.addFinding(0, o.Period)
 	f.conclude(Unknown, "all members except %s were lost", a.member(a.Recovery.Member))
 	f.Peers, f.Time, f.Exact = a.membersByName(lost), o.From, o.Exact()
-	f.Remedy = ""
+	f.Remedy = nil
 	if len(lost) > 0 {
 		f.addEvidence("the recovery left %s behind", joinNames(f.Peers))
 	}
@@ -82,5 +83,5 @@ func (a *analyzer) explainRecovery(o *Outage) {
 	}
 
 	o.Summary = f.Summary + ", so there was no quorum until the cluster was recovered"
-	o.Remedies = []string{"Check what the lost hosts had in common, such as a hypervisor, storage or power, and keep their replacements apart."}
+	o.Remedies = advice.Texts("Check what the lost hosts had in common, such as a hypervisor, storage or power, and keep their replacements apart.")
 }

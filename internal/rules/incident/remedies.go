@@ -8,33 +8,42 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-var remedies = map[Cause]string{
-	SlowDisk: "Find out what else was using the disk at that time, such as a backup, a checkpoint or a snapshot of the machine. Give etcd a dedicated disk.",
-	Paused:   "Find out what paused the process or the machine at that time, such as a snapshot, a live migration, a debugger or swapping.",
-	LostLink: "Check what happened to the network between these hosts at that time. Look at firewalls, switches, VPNs and saturated links.",
-	Killed:   "Find out what killed the process, or why etcd crashed.",
-	OutOfMemory: "Give the host or etcd's unit more memory, or limit the memory of the other processes. " +
-		"setup --priority=yes sets OOMScoreAdjust=-900, which makes the kernel kill another process first.",
-	FullDatabase: "Set auto-compaction-retention, or raise the quota. If the alarm is still active, run: elastic-etcd maintain --nospace",
-	FullDisk:     "Free up space on the disk, and move other programs' data elsewhere. Do not delete anything in etcd's data directory.",
-	Overload:     "Find the client that caused the load: etcd logs each slow request with its keys and the client's address.",
-	Unreachable:  "Check the firewall, the certificates and the host name in the client URL.",
-	Unknown:      "Read the logs of etcd and of the kernel.",
+var remedies = map[Cause]advice.Advice{
+	SlowDisk: advice.Of("Find out what else was using the disk at that time, such as a backup, " +
+		"a checkpoint or a snapshot of the machine. Give etcd a dedicated disk."),
+	Paused: advice.Of("Find out what paused the process or the machine at that time, such as a snapshot, " +
+		"a live migration, a debugger or swapping."),
+	LostLink: advice.Of("Check what happened to the network between these hosts at that time. Look at firewalls, " +
+		"switches, VPNs and saturated links."),
+	Killed: advice.Of("Find out what killed the process, or why etcd crashed."),
+	OutOfMemory: advice.Of("Give the host or etcd's unit more memory, or limit the memory of the other processes. " +
+		"setup --priority=yes sets OOMScoreAdjust=-900, which makes the kernel kill another process first."),
+	FullDatabase: advice.Of("Set auto-compaction-retention, or raise the quota. If the alarm is still active, run: " +
+		"`elastic-etcd maintain --nospace`"),
+	FullDisk: advice.Of("Free up space on the disk, and move other programs' data elsewhere. " +
+		"Do not delete anything in etcd's data directory."),
+	Overload: advice.Of("Find the client that caused the load: " +
+		"etcd logs each slow request with its keys and the client's address."),
+	Unreachable: advice.Of("Check the firewall, the certificates and the host name in the client URL."),
+	Unknown:     advice.Of("Read the logs of etcd and of the kernel."),
 }
 
 const (
 	notReported   = "there are no samples from its host for that time: the host is down, its timer is stopped, or the timer has not run again yet"
 	starvedRemedy = "Give etcd more processor time and memory: raise its limits or its priority, or move other workloads off the host."
 	sharedRemedy  = "First check what these hosts have in common: a hypervisor, storage, power, or a job that runs on all of them."
-	plannedRemedy = "Stop only one member at a time, and only while the others are healthy. To restart all members that way, run: elastic-etcd restart --all"
 )
+
+var plannedRemedy = advice.Of("Stop only one member at a time, and only while the others are healthy. " +
+	"To restart all members that way, run: `elastic-etcd restart --all`")
 
 // withCommand appends to the remedy a command that shows the logs of the affected hosts at the time of the incident.
 func (a *analyzer) withCommand(i Incident) Incident {
-	if i.Remedy == "" || i.Cause == FullDatabase || i.Cause.IsPlanned() {
+	if i.Remedy == nil || i.Cause == FullDatabase || i.Cause.IsPlanned() {
 		return i
 	}
 
@@ -55,10 +64,10 @@ func (a *analyzer) withCommand(i Incident) Incident {
 		unit = " --unit=" + format.ShellWord(cmp.Or(a.Unit, "etcd.service"))
 	}
 
-	const layout = "'2006-01-02 15:04:05 UTC'"
+	const layout = "2006-01-02 15:04:05 UTC"
 	p = p.widened(30*time.Second, 30*time.Second)
-	i.Remedy += fmt.Sprintf(" On %s, run: journalctl%s --since=%s --until=%s",
-		join(slices.Compact(hosts)), unit, p.From.UTC().Format(layout), p.To.UTC().Format(layout))
+	i.Remedy = advice.Of("%s On %s, run: `journalctl%s --since=%s --until=%s`", i.Remedy,
+		join(slices.Compact(hosts)), advice.Shell(unit), p.From.UTC().Format(layout), p.To.UTC().Format(layout))
 	return i
 }
 

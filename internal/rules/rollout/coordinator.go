@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -153,14 +154,15 @@ type Step struct {
 
 // Stop is the reason why an operation ends early, or cannot begin.
 type Stop struct {
-	Exit       int
-	Text, Hint string
+	Exit int
+	Text string
+	Hint advice.Advice
 }
 
 const thenRetry = "then run this command again"
 
-func notNow(text, hint string) *Stop  { return &Stop{joiner.ExitNotNow, text, hint} }
-func refused(text, hint string) *Stop { return &Stop{joiner.ExitNeedsHuman, text, hint} }
+func notNow(text string, hint advice.Advice) *Stop  { return &Stop{joiner.ExitNotNow, text, hint} }
+func refused(text string, hint advice.Advice) *Stop { return &Stop{joiner.ExitNeedsHuman, text, hint} }
 
 // Next decides what the coordinator does next. It grants a permit only while every member is healthy, every host has
 // reported that it is ready or finished, no other host is acting, and no host has the restart lock. For the one
@@ -168,7 +170,7 @@ func refused(text, hint string) *Stop { return &Stop{joiner.ExitNeedsHuman, text
 func (c Coordinator) Next() Step {
 	if failed := c.membersInState(Failed); len(failed) > 0 {
 		text := c.describeEach(failed, func(t memberState) string { return "has failed: " + t.report.Why })
-		return Step{Stop: refused(text, "fix that host and start its etcd, "+thenRetry)}
+		return Step{Stop: refused(text, advice.Of("fix that host and start its etcd, %s", thenRetry))}
 	}
 
 	if c.noQuorumFor > 0 || !c.status.Quorum {
@@ -206,13 +208,14 @@ func (c Coordinator) betweenPermits() Step {
 	case c.CheckOnly || len(ready) == 0:
 		return Step{Done: true}
 	case lock != nil && c.lockedFor > c.Timeout:
-		return Step{Stop: notNow(fmt.Sprintf("gave up after %s: %s", c.Timeout, lock.Text), lock.Hint+"; "+thenRetry)}
+		return Step{Stop: notNow(fmt.Sprintf("gave up after %s: %s", c.Timeout, lock.Text), advice.Of("%s; %s",
+			lock.Hint, thenRetry))}
 	case lock != nil:
 		return Step{}
 	case ready[0].permits >= maxPermits:
 		return Step{Stop: notNow(fmt.Sprintf("%s was asked to proceed %d times and never did, "+
 			"because it and this command did not hear from each other in time", Name(ready[0].Member), maxPermits),
-			"elastic-etcd doctor shows whether a disk or the network is slow; correct that, "+thenRetry)}
+			advice.Of("elastic-etcd doctor shows whether a disk or the network is slow; correct that, %s", thenRetry))}
 	}
 
 	return Step{Permit: Permit{ready[0].ID, ready[0].report.Nonce}}
@@ -232,9 +235,10 @@ func (c Coordinator) withoutQuorum() Step {
 	text := fmt.Sprintf("cluster %s has had no quorum for %s", c.Order.Cluster, c.Timeout)
 	if m, isActive := c.ActiveMember(); isActive {
 		return Step{Stop: notNow(text+", which began when "+Name(m)+" was asked to proceed",
-			"journalctl -u elastic-etcd-maintain on that host shows why; start its etcd, "+thenRetry)}
+			advice.Of("journalctl -u elastic-etcd-maintain on that host shows why; start its etcd, %s", thenRetry))}
 	}
-	return Step{Stop: notNow(text, "start the members that elastic-etcd status shows as down, "+thenRetry)}
+	return Step{Stop: notNow(text, advice.Of("start the members that elastic-etcd status shows as down, %s",
+		thenRetry))}
 }
 
 // missedPermit reports whether the host has chosen a new nonce, so that it cannot use its permit. All checks must be
@@ -249,19 +253,19 @@ func (c Coordinator) duringStep(t memberState) Step {
 	switch {
 	case t.report.IsBlocked() && t.blockedFor > c.Timeout:
 		return Step{Stop: notNow(fmt.Sprintf("%s could not stop its etcd within %s: %s", Name(t.Member), c.Timeout, t.report.Why),
-			"remove that cause or pass a longer --timeout, "+thenRetry)}
+			advice.Of("remove that cause or pass a longer --timeout, %s", thenRetry))}
 	case t.noReportFor <= timeout && t.report.IsBlocked():
 		return Step{WaitingFor: fmt.Sprintf("%s, which cannot stop its etcd yet: %s", Name(t.Member), t.report.Why)}
 	case t.noReportFor <= timeout:
 		return Step{}
 	case t.report.State == Ready:
 		return Step{Stop: notNow(fmt.Sprintf("%s was ready, but did not begin within %s of being asked to proceed", Name(t.Member), timeout),
-			"check that the host is up, and that elastic-etcd-maintain.timer runs there; "+thenRetry)}
+			advice.Of("check that the host is up, and that elastic-etcd-maintain.timer runs there; %s", thenRetry))}
 	}
 
 	return Step{Stop: notNow(fmt.Sprintf("%s began its step, and then sent no report for %s: "+
 		"it may have lost power or its network connection", Name(t.Member), timeout),
-		"bring that host and its etcd up, "+thenRetry)}
+		advice.Of("bring that host and its etcd up, %s", thenRetry))}
 }
 
 // checkNoMemberRemoved stops the operation if a member was removed while it ran. That also covers a recovery, which
@@ -270,7 +274,7 @@ func (c Coordinator) checkNoMemberRemoved() *Stop {
 	for _, id := range slices.Sorted(maps.Keys(c.members)) {
 		if !hasMember(c.status.Cluster, id) {
 			return notNow(Name(c.members[id].Member)+" left the cluster during this rolling operation",
-				"wait until the cluster has the members that it should have, "+thenRetry)
+				advice.Of("wait until the cluster has the members that it should have, %s", thenRetry))
 		}
 	}
 	return nil
@@ -282,12 +286,14 @@ func CheckCluster(s joiner.Status, acceptOutage bool) *Stop {
 	switch alarms := s.Alarms(); {
 	case slices.Contains(alarms, "NOSPACE"):
 		return refused("the cluster has the alarm NOSPACE, so it cannot store the state of a rolling operation",
-			"run elastic-etcd maintain --nospace; or raise the quota: "+clusterconf.RaiseCommand(s.Cluster.Members))
+			advice.Of("run `elastic-etcd maintain --nospace`; or raise the quota: %s",
+				advice.Line(clusterconf.RaiseCommand(s.Cluster.Members))))
 	case len(alarms) > 0:
 		return refused(fmt.Sprintf("the cluster has the alarm %s, so it cannot store the state of a rolling operation", alarms[0]),
-			"elastic-etcd status shows what to do")
+			advice.Of("elastic-etcd status shows what to do"))
 	case s.Voters < 3 && !acceptOutage:
-		return refused(fmt.Sprintf("a cluster of %d has no quorum while a voter restarts", s.Voters), "to accept that outage, pass --yes")
+		return refused(fmt.Sprintf("a cluster of %d has no quorum while a voter restarts", s.Voters),
+			advice.Of("to accept that outage, pass --yes"))
 	}
 	return nil
 }
@@ -310,7 +316,8 @@ func CheckMembers(s joiner.Status) *Stop {
 		return nil
 	}
 
-	return notNow(strings.Join(all, "; "), "start it, or remove the member with elastic-etcd evict; "+thenRetry)
+	return notNow(strings.Join(all, "; "), advice.Of("start it, or remove the member with elastic-etcd evict; %s",
+		thenRetry))
 }
 
 func (c Coordinator) awaitMembers() (step Step, waits bool) {
@@ -364,16 +371,17 @@ func (c Coordinator) notReady(unable, missing []memberState) *Stop {
 
 	switch {
 	case len(unable) > 0:
-		return refused(text, "fix that, "+thenRetry)
+		return refused(text, advice.Of("fix that, %s", thenRetry))
 	case tooEarly:
 		return notNow(fmt.Sprintf("--timeout=%s is too short, because a host without elastic-etcd-wake.service "+
 			"looks for a rolling operation only once a minute: %s", c.Timeout, text),
-			fmt.Sprintf("run this command again with --timeout=%s or more", ReportTimeout))
+			advice.Of("run this command again with --timeout=%s or more", ReportTimeout))
 	}
 
-	return notNow(text, "on that host, install this version of elastic-etcd, and run systemctl enable --now elastic-etcd-maintain.timer; "+
-		"if the timer runs already, journalctl -u elastic-etcd-maintain.service shows why it does not answer; "+
-		"if that host was never adopted, run elastic-etcd adopt --all there; "+thenRetry)
+	return notNow(text, advice.Of("on that host, install this version of elastic-etcd, "+
+		"and run `systemctl enable --now elastic-etcd-maintain.timer`; if the timer runs already, "+
+		"journalctl -u elastic-etcd-maintain.service shows why it does not answer; if that host was never adopted, "+
+		"run `elastic-etcd adopt --all` there; %s", thenRetry).On(advice.ThoseHosts))
 }
 
 // NoHostInfo describes a host that has not published any host info in the cluster. Every new host is in that state, so
@@ -451,10 +459,11 @@ func CheckLock(s joiner.Status, t Task) *Stop {
 		return nil
 	}
 	text := Name(holder) + " has the restart lock, and no member restarts until the lock is released"
-	hint := "if the etcd of that host is not about to stop, run there: elastic-etcd hold --release"
+	hint := advice.Of("if the etcd of that host is not about to stop, run there: `elastic-etcd hold --release`").On(advice.ThoseHosts)
 	if pid := s.Cluster.Hold.PID; pid != 0 {
-		hint = fmt.Sprintf("wait for the restart on that host (process %d). If that process was killed, "+
-			"the next run of maintain releases the lock. To release it now, run there: elastic-etcd hold --release", pid)
+		hint = advice.Of("wait for the restart on that host (process %d). If that process was killed, "+
+			"the next run of maintain releases the lock. To release it now, run there: `elastic-etcd hold --release`",
+			pid).On(advice.ThoseHosts)
 	}
 	return notNow(text, hint)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -19,6 +20,8 @@ func CheckReleases(s joiner.Status, command string, tooOld map[joiner.ID]string)
 	if all == nil {
 		return nil
 	}
-	return refused(strings.Join(all, "; "), "install this version of elastic-etcd on that host. If it was adopted without a secret, run elastic-etcd adopt --all there. "+
-		"Run this command again a minute later. To save that minute, run there: systemctl start elastic-etcd-maintain.service")
+	return refused(strings.Join(all, "; "), advice.Of("install this version of elastic-etcd on that host. "+
+		"If it was adopted without a secret, run `elastic-etcd adopt --all` there. "+
+		"Run this command again a minute later. To save that minute, run there: "+
+		"`systemctl start elastic-etcd-maintain.service`").On(advice.ThoseHosts))
 }

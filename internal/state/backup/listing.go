@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -115,8 +116,8 @@ func (c Catalog) List(ctx context.Context) (l Listing, err error) {
 			switch failure, hasCode := errors.AsType[*exit.Error](err); {
 			case !hasCode:
 				err = exit.Refused(err)
-			case c.Alternative != nil && failure.Hint == "":
-				failure.Hint = c.Alternative()
+			case c.Alternative != nil && failure.Hint == nil:
+				failure.Hint = advice.Text(c.Alternative())
 			}
 			return Listing{}, err
 		}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/certfile"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/tty"
@@ -276,16 +277,16 @@ func retrieveKeys(ctx context.Context, provider aws.CredentialsProvider) (aws.Cr
 
 // explainNoKeys says why a provider has returned no keys.
 func (c Config) explainNoKeys(provider aws.CredentialsProvider, err error) error {
-	cause := format.Printable(fmt.Sprintf("%.400s", strings.TrimPrefix(err.Error(), "failed to refresh cached credentials, ")))
+	cause := advice.Text(format.Printable(fmt.Sprintf("%.400s", strings.TrimPrefix(err.Error(), "failed to refresh cached credentials, "))))
 	switch {
 	case strings.Contains(err.Error(), "parse failed of process output"): // the SDK quotes the output, with the keys
-		cause = "the output of credential_process is not the JSON that AWS specifies"
+		cause = advice.Of("the output of credential_process is not the JSON that AWS specifies")
 	case aws.IsCredentialsProvider(provider, (*ssocreds.Provider)(nil)):
-		cause += "; if the session has expired, run: aws sso login"
+		cause = advice.Of("%s; if the session has expired, run: `aws sso login`", cause)
 	case aws.IsCredentialsProvider(provider, (*ec2rolecreds.Provider)(nil)): // the end of the SDK's chain
 		return fmt.Errorf("%w: %s; the instance has no role either: %s", errNoKeys, c.whereKeysBelong(), format.Printable(innermost(err).Error()))
 	}
-	return fmt.Errorf("%w with the profile %q: %s", errNoKeys, c.sharedFiles().profileName, cause)
+	return advice.Errorf("%w with the profile %q: %s", errNoKeys, c.sharedFiles().profileName, cause)
 }
 
 func (c Config) whereKeysBelong() string {

@@ -20,6 +20,10 @@ type Peers struct {
 	// RunningEtcd is the version that the host's member reported while --etcd-version was ConfiguredEtcd.
 	ConfiguredEtcd string `json:"configured_etcd,omitempty"`
 	RunningEtcd    string `json:"running_etcd,omitempty"`
+	// Restored means that the operator has named Cluster with repair --join. The host then joins no other cluster, and
+	// bootstraps none. Size is the number of members for which that cluster has room.
+	Restored bool `json:"restored,omitempty"`
+	Size     int  `json:"size,omitempty"`
 }
 
 // IsFor reports whether the record was saved with these sources of members. Other sources may mean another cluster.

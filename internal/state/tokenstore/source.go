@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -36,8 +36,8 @@ func Open(store *bucket.Store) (*Source, error) {
 	at := store.Location()
 	size := buckettoken.SizeOf(path.Base(at.Prefix))
 	if size == 0 {
-		return nil, errors.New("this is not the whole URL of a token, which ends in SIZE-RANDOM: " +
-			"to create one, run elastic-etcd discovery new --server s3://BUCKET/PREFIX")
+		return nil, advice.Errorf("this is not the whole URL of a token, which ends in SIZE-RANDOM: to create one, " +
+			"run `elastic-etcd discovery new --server s3://BUCKET/PREFIX`")
 	}
 	return &Source{Keys: func() signed.Keys { return nil }, store: store, ref: buckettoken.Ref{URL: at.Path(), Size: size}}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -19,15 +20,15 @@ import (
 
 // Warning says which units systemd stops together with etcd, when it does so, and how to remove the dependency. It is
 // empty without dependents. The parameter root is the file system of the host.
-func Warning(root fs.FS, d generator.Dependents) string {
+func Warning(root fs.FS, d generator.Dependents) advice.Advice {
 	if len(d.Running) == 0 {
-		return ""
+		return nil
 	}
 	when := "whenever etcd crashes or fails to start, and at systemctl stop or restart"
 	if !d.SurviveRestart() {
 		when = "whenever etcd stops, so elastic-etcd refuses to restart etcd"
 	}
-	return fmt.Sprintf("systemd stops %s %s (%s). %s", strings.Join(d.Running, ", "), when, causes(d), remedy(root, d))
+	return advice.Of("systemd stops %s %s (%s). %s", strings.Join(d.Running, ", "), when, causes(d), remedy(root, d))
 }
 
 // Refusal returns an error if a restart of the running etcd would stop its dependents.
@@ -35,7 +36,7 @@ func Refusal(root fs.FS, d generator.Dependents) error {
 	if d.SurviveRestart() {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("etcd was not restarted, because systemd would stop %s with it (%s). "+
+	return exit.Refused(advice.Errorf("etcd was not restarted, because systemd would stop %s with it (%s). "+
 		"That cannot be avoided, because starting etcd requires %s. %s",
 		strings.Join(d.Running, ", "), causes(d), strings.Join(d.Prerequisites, ", "), remedy(root, d)))
 }
@@ -69,13 +70,14 @@ var (
 // remedy returns a command that changes the dependencies to Wants=. A drop-in cannot remove a dependency, so the command
 // edits the file that declares it. For a dependency from a generator or a transient unit, remedy returns a description
 // instead.
-func remedy(root fs.FS, d generator.Dependents) string {
+func remedy(root fs.FS, d generator.Dependents) advice.Advice {
 	var files, commands []string
 	for _, c := range d.Causes {
 		links := linkCommands(root, c, d.Names)
 		found := filter.Keep(c.Files, func(file string) bool { return editCommand(root, file, d) != "" })
 		if len(links)+len(found) == 0 {
-			return fmt.Sprintf("Change %s=%s to Wants=%[2]s where %s is defined, and run: systemctl daemon-reload", c.Setting, d.Unit, c.Unit)
+			return advice.Of("Change %s=%s to Wants=%s where %s is defined, and run: `systemctl daemon-reload`",
+				c.Setting, d.Unit, d.Unit, c.Unit)
 		}
 		files = append(files, found...)
 		commands = append(commands, links...)
@@ -86,7 +88,8 @@ func remedy(root fs.FS, d generator.Dependents) string {
 	}
 
 	commands = slices.Compact(slices.Sorted(slices.Values(commands))) // instances share the files of their template
-	return "To remove the dependency, which restarts nothing, run: " + strings.Join(append(commands, "systemctl daemon-reload"), " && ")
+	return advice.Of("To remove the dependency, which restarts nothing, run: `%s`",
+		advice.Shell(strings.Join(append(commands, "systemctl daemon-reload"), " && ")))
 }
 
 // linkCommands returns the commands that remove etcd from the UNIT.requires directories.

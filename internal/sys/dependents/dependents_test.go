@@ -37,7 +37,7 @@ func TestRemedy(t *testing.T) {
 			t.Fatal(err)
 		}
 		warning := Warning(os.DirFS(root), patroni(c.setting, c.file))
-		_, command, _ := strings.Cut(warning, "run: ")
+		_, command, _ := strings.Cut(warning.String(), "run: ")
 		command, reloads := strings.CutSuffix(command, " && systemctl daemon-reload")
 		if !reloads {
 			t.Fatalf("%q: %s", c.before, warning)
@@ -59,13 +59,13 @@ func TestRemedy(t *testing.T) {
 func TestNoCommandForGeneratedUnit(t *testing.T) {
 	const file = "/run/systemd/generator/patroni@.service"
 	got := Warning(fstest.MapFS{file[1:]: {Data: []byte("Requires=etcd.service\n")}}, patroni("Requires", file))
-	if !strings.Contains(got, "Change Requires=etcd.service to Wants=etcd.service where patroni@15-main.service is defined") {
+	if !strings.Contains(got.String(), "Change Requires=etcd.service to Wants=etcd.service where patroni@15-main.service is defined") {
 		t.Error(got)
 	}
 }
 
 func TestRefusal(t *testing.T) {
-	if got := Warning(fstest.MapFS{}, generator.Dependents{}); got != "" {
+	if got := Warning(fstest.MapFS{}, generator.Dependents{}); got != nil {
 		t.Errorf("without dependents: %s", got)
 	}
 	d := patroni("Requires")

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/sys/program"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -51,8 +52,10 @@ type Finding struct {
 	ReadErr error
 }
 
-// String returns the warning, which ends with the command line.
-func (f Finding) String() string { return f.Problem() + ". " + f.Remedy() }
+// Warning returns the problem and its remedy.
+func (f Finding) Warning() advice.Advice { return advice.Of("%s. %s", f.Problem(), f.Remedy()) }
+
+func (f Finding) String() string { return f.Warning().String() }
 
 // Problem says what is wrong.
 func (f Finding) Problem() string {
@@ -70,10 +73,10 @@ func (f Finding) Problem() string {
 }
 
 // Remedy says what to do.
-func (f Finding) Remedy() string { return f.remedy("To open the firewall, run: ") }
+func (f Finding) Remedy() advice.Advice { return f.remedy("To open the firewall, run: ") }
 
 // HealthCheckWarning replaces String for the port of a group's health check.
-func (f Finding) HealthCheckWarning() string {
+func (f Finding) HealthCheckWarning() advice.Advice {
 	var problem string
 	switch {
 	case len(f.Closed) > 0:
@@ -83,19 +86,19 @@ func (f Finding) HealthCheckWarning() string {
 	default:
 		problem = fmt.Sprintf("is active, and may have closed its port (%v)", f.ReadErr)
 	}
-	return fmt.Sprintf("the group destroys hosts that fail its health check, and %s %s. ", f.Firewall, problem) +
-		f.remedy("Admit the health checker yourself: --open-firewall does not, because the port serves etcd's metrics unencrypted. To admit everyone, run: ")
+	return advice.Of("the group destroys hosts that fail its health check, and %s %s. %s",
+		f.Firewall, problem, f.remedy("Admit the health checker yourself: --open-firewall does not, because the port serves etcd's metrics unencrypted. To admit everyone, run: "))
 }
 
-func (f Finding) remedy(beforeCommands string) string {
-	var steps []string
+func (f Finding) remedy(beforeCommands string) advice.Advice {
+	var steps []advice.Advice
 	for _, rule := range f.Denials {
-		steps = append(steps, "Remove or narrow the rule '"+rule+"'.")
+		steps = append(steps, advice.Of("Remove or narrow the rule '%s'.", rule))
 	}
 	if len(f.Commands) > 0 {
-		steps = append(steps, beforeCommands+f.CommandLine())
+		steps = append(steps, advice.Of("%s%s", beforeCommands, advice.Line(f.CommandLine())))
 	}
-	return strings.Join(steps, " ")
+	return advice.Join(" ", steps...)
 }
 
 // CommandLine returns the Commands for a shell.

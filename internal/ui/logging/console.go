@@ -1,11 +1,10 @@
 package logging
 
 import (
-	"fmt"
-
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
@@ -34,24 +33,24 @@ func (f consoleFormatter) Format(e *logrus.Entry) ([]byte, error) {
 type shownEntry struct{ *logrus.Entry }
 
 func (e shownEntry) Draw(p *screen.Page) {
-	text := e.Message
+	text := logrole.MessageOf(e.Entry)
 	if cause, hasCause := e.Data[logrus.ErrorKey]; hasCause {
-		text = fmt.Sprintf("%s: %v", text, cause)
+		text = advice.Of("%s: %v", text, cause)
 	}
 
 	switch role := logrole.Of(e.Entry); {
 	case role == logrole.Hint:
-		p.Text(text)
+		p.Advice(text)
 	case role == logrole.Result:
-		p.Styled(screen.Good, text)
+		p.Styled(screen.Good, text.String())
 	case e.Level <= logrus.ErrorLevel:
 		if reason, hasReason := e.Data[reasonField]; hasReason { // the manual lists the refusals by this code
-			text = fmt.Sprintf("%s (%v)", text, reason)
+			text = advice.Of("%s (%v)", text, reason)
 		}
-		p.Labeled(screen.Bad, "error:", text)
+		p.LabeledAdvice(screen.Bad, "error:", text)
 	case e.Level == logrus.WarnLevel:
-		p.Labeled(screen.Caution, "warning:", text)
+		p.LabeledAdvice(screen.Caution, "warning:", text)
 	default:
-		p.Text(text)
+		p.Advice(text)
 	}
 }

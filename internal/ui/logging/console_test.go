@@ -6,8 +6,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/testenv/emulator"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -26,7 +26,7 @@ func TestRolesAtATerminal(t *testing.T) {
 	logrole.Detail.In(log).Info("generation 7")
 	term.Await("removing n3", "* waiting for a leader (*)")
 
-	logrole.Warn(log, format.Warning{Text: "n2 is slow", Hint: "run: elastic-etcd doctor"})
+	logrole.Warn(log, advice.Warning{Text: "n2 is slow", Hint: advice.Of("run: elastic-etcd doctor")})
 	log.WithError(errors.New("timeout")).WithField(reasonField, "no-quorum").Error("cannot remove n3")
 	term.Await(
 		"removing n3",

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -83,7 +85,7 @@ func (r *Reporter) Step(plan joiner.Plan) {
 		}
 	}
 
-	plan.Text, _ = r.wording(plan)
+	plan.Text = r.wording(plan)
 	roleOf(plan).In(entry).Info(plan.Text)
 	r.logHint(plan, isLongWait)
 }
@@ -100,17 +102,18 @@ func roleOf(plan joiner.Plan) logrole.Role {
 }
 
 // wording returns a plan's summary for a person at a terminal, and otherwise its whole text.
-func (r *Reporter) wording(plan joiner.Plan) (text, followUp string) {
+func (r *Reporter) wording(plan joiner.Plan) string {
 	if ConsoleOf(r.Log) == nil {
-		return plan.Text, ""
+		return plan.Text
 	}
-	return plan.Summary()
+	text, _ := plan.Summary()
+	return text
 }
 
 // refreshActivity keeps a wait on the screen up to date between two entries of the log.
 func (r *Reporter) refreshActivity(plan joiner.Plan) {
 	if roleOf(plan) == logrole.Activity {
-		text, _ := r.wording(plan)
+		text := r.wording(plan)
 		ConsoleOf(r.Log).SetActivity(text)
 	}
 }
@@ -127,8 +130,8 @@ func (r *Reporter) Waiting(why string) {
 }
 
 // Warn logs a warning, and its hint on a line of its own.
-func (r *Reporter) Warn(text, hint string) {
-	warning := format.Warning{Text: text, Hint: hint}
+func (r *Reporter) Warn(text string, hint advice.Advice) {
+	warning := advice.Warning{Text: text, Hint: hint}
 	logrole.Warn(r.Log, warning)
 	if r.OnWarning != nil {
 		r.OnWarning(warning.String())
@@ -143,7 +146,7 @@ func (r *Reporter) logHint(plan joiner.Plan, isLongWait bool) {
 
 	if isLongWait && !r.hintLogged && plan.Hint != "" {
 		ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Text(plan.Text) }) // the hint would replace it as the activity
-		logrole.Hint.In(r.Log).Info(format.HintLabel + r.hint(plan))
+		logrole.LogHint(r.Log, logrus.InfoLevel, r.hint(plan))
 	}
 	r.hintLogged = isLongWait
 }
@@ -161,16 +164,16 @@ func (r *Reporter) status(plan joiner.Plan) string {
 	if plan.Step.Changes() {
 		return plan.Text
 	}
-	return Wait{Reason: plan.Reason, Text: plan.Text, Left: r.timeLeft(plan), Hint: r.hint(plan)}.String()
+	return Wait{Reason: plan.Reason, Text: plan.Text, Left: r.timeLeft(plan), Hint: r.hint(plan).String()}.String()
 }
 
 // hint returns the plan's advice. On a configured host, it names configuration variables for the
 // flags.
-func (r *Reporter) hint(plan joiner.Plan) string {
+func (r *Reporter) hint(plan joiner.Plan) advice.Advice {
 	if r.Configured {
-		return environ.InFile(plan.Hint, plan.HintFlags())
+		return environ.InFile(plan.Advice())
 	}
-	return plan.Hint
+	return plan.Advice()
 }
 
 // warnOfFailure logs why a step failed, unless the previous failure had the same cause.
@@ -200,27 +203,25 @@ func (r *Reporter) End(plan joiner.Plan) { r.EndAs(logrole.Result, plan) }
 // EndAs is like End, for a run whose success has another role, because the command goes on afterwards.
 func (r *Reporter) EndAs(success logrole.Role, plan joiner.Plan) {
 	file := r.History.SavePlan(decisionlog.Ends, plan)
-	plan.Hint = r.hint(plan)
+	plan = *plan.WithHint(r.hint(plan))
 	journaled := JournalDecision(plan, file)
 	NotifyEnd(plan)
 	if journaled && UnderJournal() {
 		return
 	}
 
-	text, followUp := r.wording(plan)
+	text := r.wording(plan)
 	entry := r.Log.WithFields(planFields(plan))
 	if plan.Exit == joiner.ExitDone {
 		success.In(entry).Info(text)
 		if success == logrole.Result {
-			ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Text(followUp) })
+			ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Advice(plan.FollowUp()) })
 		}
 		return
 	}
 
 	entry.WithField("exit", plan.Exit).Error(text)
-	if plan.Hint != "" {
-		logrole.Hint.In(r.Log).Error(format.HintLabel + plan.Hint)
-	}
+	logrole.LogHint(r.Log, logrus.ErrorLevel, plan.Advice())
 }
 
 const reasonField = "reason"
@@ -254,10 +255,11 @@ func (r *Reporter) WithHintsInFile(result error) error {
 	failed, classified := errors.AsType[*exit.Error](result)
 	switch {
 	case !classified || !r.Configured:
-	case failed.Hint != "":
-		failed.Hint = environ.InFile(failed.Hint, failed.HintFlags)
-	case failed.Err != nil && len(failed.HintFlags) > 0: // the message itself names the flags
-		failed.Err = fmt.Errorf("%w %s", failed.Err, environ.InFile("", failed.HintFlags))
+	case failed.Hint != nil:
+		failed.Hint = environ.InFile(failed.Hint)
+	case failed.Err != nil && len(failed.MessageFlags) > 0:
+		variables := environ.InFile(advice.Advice{}.Naming(failed.MessageFlags...))
+		failed.Err = fmt.Errorf("%w %s", failed.Err, strings.TrimSpace(variables.String()))
 	}
 	return result
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -23,11 +24,11 @@ func AuthMetrics(state joiner.AuthState, declined bool) []prometheus.Collector {
 
 // LoginsWarning returns a warning if the auth tokens that etcd keeps for past logins use a lot of memory, and ""
 // otherwise.
-func LoginsWarning(l joiner.KeptLogins, canConfigure bool) string {
+func LoginsWarning(l joiner.KeptLogins, canConfigure bool) advice.Advice {
 	if l.Bytes == 0 {
-		return ""
+		return nil
 	}
-	return LoginsText(l) + ": let " + LoginsRemedy(canConfigure)
+	return advice.Of("%s: let %s", LoginsText(l), LoginsRemedy(canConfigure))
 }
 
 // LoginsText describes how much memory the tokens of logins use.
@@ -37,10 +38,10 @@ func LoginsText(l joiner.KeptLogins) string {
 }
 
 // LoginsRemedy is the advice for LoginsText. It completes a sentence that begins with "let".
-func LoginsRemedy(canConfigure bool) string {
+func LoginsRemedy(canConfigure bool) advice.Advice {
 	const either = "applications reuse their login, or set a shorter --auth-token-ttl for etcd, such as "
 	if canConfigure {
-		return either + "with: elastic-etcd config set ETCD_AUTH_TOKEN_TTL=3600"
+		return advice.Of("%swith: `elastic-etcd config set auth-token-ttl=3600`", either)
 	}
-	return either + "ETCD_AUTH_TOKEN_TTL=3600, and run elastic-etcd restart on each host"
+	return advice.Of("%sETCD_AUTH_TOKEN_TTL=3600, and run `elastic-etcd restart` on each host", either).On(advice.EachHost)
 }

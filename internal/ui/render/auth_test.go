@@ -23,7 +23,7 @@ func TestAuthMetrics(t *testing.T) {
 
 func TestLoginsWarning(t *testing.T) {
 	many := LoginsWarning(joiner.KeptLogins{TTL: time.Hour, Bytes: 1 << 27, BytesAtTTL: 1 << 33}, true)
-	if few := LoginsWarning(joiner.KeptLogins{}, true); few != "" || !strings.Contains(many, "keeps each token for 3600 seconds") {
+	if few := LoginsWarning(joiner.KeptLogins{}, true); few != nil || !strings.Contains(many.String(), "keeps each token for 3600 seconds") {
 		t.Errorf("%q, %q", few, many)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -74,29 +75,31 @@ func backupLine(b snapcatalog.Backup, now time.Time) string {
 }
 
 const (
-	asReported  = " (as a host has reported)"
-	whyNoWindow = "because frequent snapshots are off on this host; " +
-		"set ELASTIC_ETCD_SNAPSHOT_EVERY=auto in /etc/elastic-etcd/elastic-etcd.conf, and run: systemctl daemon-reload"
+	asReported = " (as a host has reported)"
 )
+
+var whyNoWindow = advice.Of("because frequent snapshots are off on this host; " +
+	"set ELASTIC_ETCD_SNAPSHOT_EVERY=auto in /etc/elastic-etcd/elastic-etcd.conf, and run: " +
+	"`systemctl daemon-reload`")
 
 // zonedTime prints a time in the zone in which --at reads it.
 func zonedTime(t, now time.Time) string { return t.In(now.Location()).Format(format.ZonedTime) }
 
-func windowLine(b snapcatalog.Backup, now time.Time) string {
+func windowLine(b snapcatalog.Backup, now time.Time) advice.Advice {
 	w := b.Window
 	var line string
 	switch {
 	case !w.Until.IsZero():
 		line = fmt.Sprintf("restore window: %s, from %s to %s", RoughAge(w.Until.Sub(w.From)), zonedTime(w.From, now), zonedTime(w.Until, now))
 	case b.FrequentOff:
-		return "restore window: none, " + whyNoWindow
+		return advice.Of("restore window: none, %s", whyNoWindow)
 	case w.From.IsZero():
-		return ""
+		return nil
 	default:
 		line = fmt.Sprintf("restore window: %s, since %s%s", RoughAge(now.Sub(w.From)), zonedTime(w.From, now), asReported)
 	}
 
-	return line + windowFlaws(b, now)
+	return advice.Of("%s%s", line, windowFlaws(b, now))
 }
 
 // windowFlaws continues a sentence about the restore window.

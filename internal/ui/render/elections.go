@@ -24,8 +24,8 @@ func ElectionsText(w io.Writer, elections []patroni.Election) error {
 			format.Row(t, format.Printable(n.Name), format.Printable(n.State), timeline, position)
 		}
 		_ = t.Flush() // a strings.Builder does not fail
-		advice, command := e.Advice()
-		fmt.Fprintf(&b, "\nWhat to do: %s\n", format.PrintableLines(strings.Join(advice, "\n")))
+		lines, command := e.Advice()
+		fmt.Fprintf(&b, "\nWhat to do: %s\n", format.PrintableLines(strings.Join(lines, "\n")))
 		if command != "" {
 			fmt.Fprintf(&b, "  %s\n", command)
 		}
@@ -57,8 +57,8 @@ type electionJSON struct {
 
 func newElectionsJSON(elections []patroni.Election) (list []electionJSON) {
 	for _, e := range elections {
-		advice, command := e.Advice()
-		text := strings.TrimSpace(strings.Join(append(advice, command), " "))
+		lines, command := e.Advice()
+		text := strings.TrimSpace(strings.Join(append(lines, command), " "))
 		list = append(list, electionJSON{e.Cluster.Dir, e.State, e.Reason, e.Nodes, text, format.OrNull(command)})
 	}
 	return list

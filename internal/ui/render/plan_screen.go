@@ -6,6 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -27,11 +28,11 @@ func (r Plan) Draw(p *screen.Page) {
 		p.Steps(steps...)
 	}
 
-	p.Hint(last.Hint)
+	p.Hint(last.Advice())
 
 	p.Gap()
 	for _, warning := range r.Warnings {
-		p.Warning(format.Warning{Text: warning})
+		p.Warning(advice.Warning{Text: warning})
 	}
 
 	p.Gap()
@@ -66,7 +67,7 @@ func (r Plan) observedFacts() []screen.Fact {
 		sources = append(sources, hintText(h))
 	}
 
-	facts = append(facts, screen.FactsOf("Discovery", sources)...)
+	facts = append(facts, screen.FactsOf("Discovery", advice.Texts(sources...))...)
 
 	for _, c := range o.Clusters {
 		facts = append(facts, clusterFacts(c)...)
@@ -81,7 +82,7 @@ func (r Plan) observedFacts() []screen.Fact {
 		failures = append(failures, f.URL+": "+f.Error)
 	}
 
-	return append(facts, screen.FactsOf("No answer", failures)...)
+	return append(facts, screen.FactsOf("No answer", advice.Texts(failures...))...)
 }
 
 func clusterFacts(c joiner.Cluster) []screen.Fact {
@@ -90,7 +91,7 @@ func clusterFacts(c joiner.Cluster) []screen.Fact {
 		facts = append(facts, screen.Fact{Value: "the leader's progress is not known: " + c.ProgressUnknown})
 	}
 
-	return append(facts, screen.FactsOf("Members", MemberLines(c))...)
+	return append(facts, screen.FactsOf("Members", advice.Texts(MemberLines(c)...))...)
 }
 
 // MemberLines describes each member for a terminal. Only one that is not healthy gets the evidence.
@@ -118,6 +119,6 @@ func upgradeVerdict(plan joiner.Plan) screen.DrawFunc {
 		}
 		p.Text(plan.Text)
 		p.Gap()
-		p.Hint(plan.Hint)
+		p.Hint(plan.Advice())
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -58,7 +59,7 @@ func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, uni
 	switch {
 	case size <= len(c.Members):
 	case unit != "" && c.IsAloneAtLocalhost():
-		r.Warnings = append(r.Warnings, "no other host can join yet, because the only member is listed at localhost. "+strings.Join(LeaveLocalhost(), " - "))
+		r.Warnings = append(r.Warnings, "no other host can join yet, because the only member is listed at localhost. "+advice.Join(" - ", LeaveLocalhost()...).String())
 	default:
 		s.StaleHosts = &joiner.StaleHosts{Size: size, HasSecret: true}
 		r.Setup = format.OrNull(NewHostLine(s))
@@ -96,11 +97,12 @@ func (r *Resize) ForSigningSecret(s joiner.Status, size int, files etcdapi.TLSFi
 }
 
 // LeaveLocalhost returns the steps that give an adopted member on localhost an address for other hosts.
-func LeaveLocalhost() []string {
-	return []string{
-		"If etcd's initial-advertise-peer-urls, listen-peer-urls, advertise-client-urls or listen-client-urls lack this host's address, " +
-			"enter it, and run: elastic-etcd restart --yes",
-		"To update the member list, run: elastic-etcd adopt --yes",
+func LeaveLocalhost() []advice.Advice {
+	return []advice.Advice{
+		advice.Of("If etcd's initial-advertise-peer-urls, listen-peer-urls, " +
+			"advertise-client-urls or listen-client-urls lack this host's address, enter it, and run: " +
+			"`elastic-etcd restart --yes`"),
+		advice.Of("To update the member list, run: `elastic-etcd adopt --yes`"),
 	}
 }
 
@@ -119,8 +121,8 @@ func (r Resize) warnings(size int) (all []string) {
 
 	tooSmall := func(h resizedHost) bool { return h.FileSize != nil && *h.FileSize < len(r.Hosts) }
 	if size == 0 && slices.ContainsFunc(r.Hosts, tooSmall) {
-		all = append(all, fmt.Sprintf("a host whose configured size is less than %d cannot rejoin once its member was removed: "+
-			"run elastic-etcd setup there, with all members in --hosts", len(r.Hosts)))
+		all = append(all, fmt.Sprintf("a host whose configured size is less than %d cannot rejoin once its member "+
+			"was removed: run elastic-etcd setup there, with all members in --hosts", len(r.Hosts)))
 	}
 
 	return all

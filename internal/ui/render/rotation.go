@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -29,6 +30,8 @@ type StatusExtras struct {
 	Backup    snapcatalog.Backup
 	// Disagreements is nil if the hosts' settings are unknown.
 	Disagreements []Disagreement
+	// Next is the most pressing advice, for JSON.
+	Next advice.Advice
 }
 
 // WriteRotation prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is
@@ -105,6 +108,7 @@ func (s StatusExtras) StatusJSON(w io.Writer, status joiner.Status, now time.Tim
 	doc := statusDocument(status)
 	doc.Backup = newBackupJSON(s.Backup, now)
 	doc.Disagreements = s.Disagreements
+	doc.Steps = s.Next.Steps()
 	doc.Elections = newElectionsJSON(s.Elections)
 	doc.Order = newOrderJSON(s.Rollout, status)
 	for i := range doc.Members {

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -29,12 +30,12 @@ func isOutOfSpace(s joiner.Status) bool {
 	return s.Quorum && slices.Contains(s.Alarms(), joiner.AlarmNoSpace)
 }
 
-func spaceLine(s joiner.Status) string {
+func spaceLine(s joiner.Status) advice.Advice {
 	if !isOutOfSpace(s) {
-		return ""
+		return nil
 	}
-	return outOfSpace + ": run elastic-etcd maintain --nospace to discard old revisions, " +
-		"or raise the quota: " + clusterconf.RaiseCommand(s.Cluster.Members)
+	return advice.Of("%s: run `elastic-etcd maintain --nospace` to discard old revisions, or raise the quota: %s",
+		outOfSpace, advice.Line(clusterconf.RaiseCommand(s.Cluster.Members)).If(advice.AsStated))
 }
 
 // spaceMetrics returns the database sizes of each member. A member that is down has no series.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -42,6 +44,7 @@ type statusJSONDoc struct {
 	Backup     *backupJSON       `json:"backup"`
 
 	Disagreements []Disagreement `json:"settings_differ"`
+	Steps         []advice.Step  `json:"steps"`
 }
 
 // Disagreement is a setting, or a pair of them, in which the hosts differ.
@@ -156,6 +159,24 @@ func statusDocument(s joiner.Status) statusJSONDoc {
 	}
 
 	return out
+}
+
+// NextSteps returns the most pressing advice on a cluster that has a quorum.
+func NextSteps(s joiner.Status) advice.Advice {
+	isDue := func(m joiner.Member) bool { return len(s.Restarts[m.ID]) > 0 }
+	holder, isHeld := s.Cluster.Holder()
+
+	switch due := filter.Keep(s.Cluster.Members, isDue); {
+	case isOutOfSpace(s):
+		return spaceLine(s)
+	case s.Healthy < len(s.Cluster.Members) || len(s.Alarms()) > 0:
+		return advice.Of("to see what is wrong, run: `elastic-etcd doctor`")
+	case isHeld:
+		return lockLine(s.Cluster, inPipe).OnHosts(holder.Name)
+	case len(due) > 0:
+		return advice.Of("a member needs a restart, so run on its host: %s", advice.Line(RestartCommand(s))).OnHosts(due[0].Name)
+	}
+	return nil
 }
 
 func newUpgradeJSON(s joiner.Status) *upgradeJSON {

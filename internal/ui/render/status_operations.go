@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -88,12 +89,12 @@ func drawElection(p *screen.Page, e patroni.Election) {
 	p.Table(t)
 
 	p.Gap()
-	advice, command := e.Advice()
-	for i, line := range advice {
+	lines, command := e.Advice()
+	for i, line := range lines {
 		alternative, isCommand := strings.CutPrefix(line, patroni.CommandIndent)
 		switch {
 		case i == 0:
-			p.Hint(line)
+			p.Hint(advice.Text(line))
 		case isCommand:
 			p.Command(alternative)
 		default:

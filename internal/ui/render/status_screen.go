@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -114,7 +115,8 @@ func windowFact(b snapcatalog.Backup, now time.Time) screen.Fact {
 	case !w.Until.IsZero():
 		fact.Value = fmt.Sprintf("from %s to %s", w.From.In(now.Location()).Format(time.DateTime), zonedTime(w.Until, now)) + windowFlaws(b, now)
 	case b.FrequentOff:
-		fact.Value = "no restore window, " + whyNoWindow
+		fact.Advice = whyNoWindow
+		fact.Value = "no restore window, " + whyNoWindow.String()
 	case !w.From.IsZero():
 		fact.Value = "since " + zonedTime(w.From, now) + asReported + windowFlaws(b, now)
 	}
@@ -169,7 +171,7 @@ func defectsFact(s joiner.Status, areDescribed bool) screen.Fact {
 
 // drawNotes shows what is unusual about this host or the cluster.
 func drawNotes(p *screen.Page, s joiner.Status) {
-	notes := []string{authLines[s.Auth], upgradeLine(s), lockLine(s.Cluster, onScreen), learnerLine(s, onScreen)}
+	notes := []advice.Advice{authLines[s.Auth], advice.Text(upgradeLine(s)), lockLine(s.Cluster, onScreen), learnerLine(s, onScreen)}
 
 	p.Gap()
 	if s.Data != joiner.OwnMember { // otherwise the table says "this host"
@@ -177,13 +179,13 @@ func drawNotes(p *screen.Page, s joiner.Status) {
 	}
 
 	if s.Cluster.SizeIgnored != "" {
-		p.Warning(format.Warning{Text: s.Cluster.SizeWarning()})
+		p.Warning(advice.Warning{Text: s.Cluster.SizeWarning()})
 	} else {
-		notes = append(notes, sizeLine(s))
+		notes = append(notes, advice.Text(sizeLine(s)))
 	}
 
 	for _, note := range notes {
-		p.Labeled(screen.Bold, "note:", note)
+		p.LabeledAdvice(screen.Bold, "note:", note)
 	}
 }
 
@@ -194,7 +196,7 @@ func (v StatusScreen) drawDownMembers(p *screen.Page) {
 		return m.Learner || m.Health.Reached != "" || s.Takes(m)
 	})
 
-	mayBePlanned := v.Extras.Rollout != nil || lockLine(s.Cluster, onScreen) != ""
+	mayBePlanned := v.Extras.Rollout != nil || lockLine(s.Cluster, onScreen) != nil
 	if len(down) == 0 || !s.Quorum || mayBePlanned {
 		return
 	}
@@ -207,25 +209,25 @@ func (v StatusScreen) drawDownMembers(p *screen.Page) {
 	names := format.Join(down, ", ", func(m joiner.Member) string { return onScreen.member(s.Cluster, m.ID) })
 
 	p.Gap()
-	p.Hint(step + names + ". To see what happened, run:")
+	p.Hint(advice.Of("%s%s. To see what happened, run:", step, names))
 	p.Command("elastic-etcd doctor")
 }
 
 func drawStatusWarnings(p *screen.Page, s joiner.Status) {
 	if s.StaleHosts != nil {
 		p.Gap()
-		p.Warning(format.Warning{Text: StaleHostsText(s), Hint: "for a new host, use:"})
+		p.Warning(advice.Warning{Text: StaleHostsText(s), Hint: advice.Of("for a new host, use:")})
 		p.Command(NewHostLine(s))
 	}
 
 	if s.Token != nil {
 		p.Gap()
-		p.Warning(format.Warning{Text: s.Token.Text, Hint: s.Token.Hint})
+		p.Warning(advice.Warning{Text: s.Token.Text, Hint: s.Token.Advice()})
 	}
 
 	if warnings := s.PeerWarnings(); len(warnings) > 0 {
 		p.Gap()
-		p.Warning(format.Warning{Text: strings.Join(warnings, "; "), Hint: joiner.OpenPortsHint})
+		p.Warning(advice.Warning{Text: strings.Join(warnings, "; "), Hint: joiner.OpenPorts()})
 	}
 }
 
@@ -239,7 +241,7 @@ func drawRestarts(p *screen.Page, s joiner.Status) {
 	for _, m := range due {
 		p.Labeled(screen.Caution, onScreen.member(s.Cluster, m.ID), "needs a restart: "+strings.Join(s.Restarts[m.ID], "; "))
 	}
-	p.Hint("on each of these hosts (with a secret: on any one, with --all), run:")
+	p.Hint(advice.Of("on each of these hosts (with a secret: on any one, with --all), run:"))
 	p.Command(RestartCommand(s))
 }
 
@@ -250,7 +252,7 @@ func drawNoSpace(p *screen.Page, s joiner.Status) {
 
 	p.Gap()
 	p.Styled(screen.Bad, outOfSpace)
-	p.Hint("discard old revisions:")
+	p.Hint(advice.Of("discard old revisions:"))
 	p.Command("elastic-etcd maintain --nospace")
 	p.Text("or raise the quota:")
 	p.Command(clusterconf.RaiseCommand(s.Cluster.Members))
@@ -269,5 +271,5 @@ func drawDefects(p *screen.Page, s joiner.Status) {
 	}
 
 	p.Gap()
-	p.Text(defectsAdvice(s))
+	p.Advice(defectsAdvice(s))
 }

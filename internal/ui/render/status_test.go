@@ -23,7 +23,7 @@ func TestStatusText(t *testing.T) {
 
 the etcd that these members run has 4 known defects: see elastic-etcd status --defects
 the data directory of this host is empty
-a database has reached its quota, and the cluster rejects writes: run elastic-etcd maintain --nospace to discard old revisions, or raise the quota: elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=1GB
+a database has reached its quota, and the cluster rejects writes: run elastic-etcd maintain --nospace to discard old revisions, or raise the quota: elastic-etcd config set quota-backend-bytes=1GB
 1 of 2 voters healthy: fewer than the quorum of 2; ALARM: NOSPACE
 `
 	for range 3 {

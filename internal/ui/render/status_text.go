@@ -14,6 +14,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -43,8 +44,8 @@ func (p StatusPage) Write(w io.Writer, s joiner.Status, now time.Time) error {
 	fmt.Fprintln(&b)
 	warnings := slices.Concat(defects, staleHostsLines(s), tokenLines(s), restartLines(s), peerLines(s))
 	lines := append(warnings,
-		backupLine(p.Backup, now), windowLine(p.Backup, now), sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], upgradeLine(s),
-		lockLine(s.Cluster, inPipe), learnerLine(s, inPipe), spaceLine(s), SummaryLine(s))
+		backupLine(p.Backup, now), windowLine(p.Backup, now).String(), sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth].String(), upgradeLine(s),
+		lockLine(s.Cluster, inPipe).String(), learnerLine(s, inPipe).String(), spaceLine(s).String(), SummaryLine(s))
 	for _, line := range lines {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
@@ -64,9 +65,10 @@ func peerLines(s joiner.Status) []string {
 	return append(lines, "  "+format.HintLabel+joiner.OpenPortsHint)
 }
 
-var authLines = map[joiner.AuthState]string{
-	joiner.AuthOff: "auth is off: every certificate from the secret may use all keys (see elastic-etcd auth enable --help)",
-	joiner.AuthDue: "auth should be on, but is still off: run elastic-etcd maintain",
+var authLines = map[joiner.AuthState]advice.Advice{
+	joiner.AuthOff: advice.Of("auth is off: every certificate from the secret may use all keys (see elastic-etcd " +
+		"auth enable --help)"),
+	joiner.AuthDue: advice.Of("auth should be on, but is still off: run `elastic-etcd maintain`"),
 }
 
 const downgradeEnabled = " (a downgrade is enabled)"
@@ -288,16 +290,17 @@ func countDefects(s joiner.Status) []string {
 	return []string{fmt.Sprintf("the etcd that these members run has %s: see elastic-etcd status --defects", format.Count(n, "known defect", "known defects"))}
 }
 
-func defectsAdvice(s joiner.Status) string {
+func defectsAdvice(s joiner.Status) advice.Advice {
 	if len(s.Exposures()) == 0 {
-		return "no member is known to have a defect that a patch release of its etcd fixes"
+		return advice.Of("no member is known to have a defect that a patch release of its etcd fixes")
 	}
 	minor := joiner.Version{Major: 3, Minor: max(s.Cluster.Version.Minor, etcdbin.Oldest.Minor)}
-	return fmt.Sprintf("to fix these defects, install the package %s on all hosts, and run: elastic-etcd upgrade --to=%s", etcdbin.PackageName(minor), minor)
+	return advice.Of("to fix these defects, install the package %s on all hosts, and run: "+
+		"`elastic-etcd upgrade --to=%s`", etcdbin.PackageName(minor), minor).On(advice.EachHost)
 }
 
 func describeDefects(s joiner.Status) []string {
-	lines := []string{defectsAdvice(s)}
+	lines := []string{defectsAdvice(s).String()}
 	for _, e := range s.Exposures() {
 		lines = append(lines, defectLine(e), "  "+format.HintLabel+e.Defect.Workaround)
 	}
@@ -334,54 +337,56 @@ func pendingJoinLine(c joiner.Cluster, names naming) string {
 	return fmt.Sprintf("the join of %s is not complete: the next host that joins completes it", names.host(b.Name))
 }
 
-func lockLine(c joiner.Cluster, names naming) string {
+func lockLine(c joiner.Cluster, names naming) advice.Advice {
 	i := c.Intent
 	holder, held := c.Holder()
 	noOtherLock := i == nil || i.Purpose == joiner.ToStop || i.Left <= 0
 	switch {
 	case c.NoIntent != "":
-		return "hosts cannot coordinate membership changes: " + c.NoIntent
+		return advice.Of("hosts cannot coordinate membership changes: %s", c.NoIntent)
 	case held && noOtherLock:
 		return restartLockLine(holder, *c.Hold, names)
 	case i == nil:
-		return pendingJoinLine(c, names)
+		return advice.Text(pendingJoinLine(c, names))
 	case i.Unclear != "":
-		return "cannot determine whether a host is changing the membership: " + i.Unclear
+		return advice.Of("cannot determine whether a host is changing the membership: %s", i.Unclear)
 	case i.Left <= 0:
-		return ""
+		return nil
 	case i.Purpose == joiner.ToStop:
-		return fmt.Sprintf("%s is allowed to stop its etcd, for example to reboot, and other hosts must wait for %s", names.host(i.Name), i.Left.Round())
+		return advice.Of("%s is allowed to stop its etcd, for example to reboot, and other hosts must wait for %s", names.host(i.Name), i.Left.Round())
 	case i.Purpose == joiner.ToDefragment:
-		return fmt.Sprintf("%s is defragmenting its member, and no host may stop its etcd until that is done", names.host(i.Name))
+		return advice.Of("%s is defragmenting its member, and no host may stop its etcd until that is done", names.host(i.Name))
 	case i.Purpose == joiner.ToCompare:
-		return fmt.Sprintf("%s is comparing the hashes of the members, and no host may stop its etcd until that is done", names.host(i.Name))
+		return advice.Of("%s is comparing the hashes of the members, and no host may stop its etcd until that is done", names.host(i.Name))
 	case i.Replaces != 0:
-		return fmt.Sprintf("%s is changing the membership (%s, replacing member %s), for %s at most",
+		return advice.Of("%s is changing the membership (%s, replacing member %s), for %s at most",
 			names.host(i.Name), i.Purpose, names.member(c, i.Replaces), i.Left.Round())
 	}
 
-	return fmt.Sprintf("%s is changing the membership (%s), for %s at most", names.host(i.Name), i.Purpose, i.Left.Round())
+	return advice.Of("%s is changing the membership (%s), for %s at most", names.host(i.Name), i.Purpose, i.Left.Round())
 }
 
-func restartLockLine(holder joiner.Member, lock joiner.Intent, names naming) string {
-	line := fmt.Sprintf("%s holds the restart lock: "+
-		"no other host may stop until its etcd has started again, or until you run elastic-etcd hold --release there", names.host(holder.Name))
+func restartLockLine(holder joiner.Member, lock joiner.Intent, names naming) advice.Advice {
+	line := advice.Of("%s holds the restart lock: no other host may stop until its etcd has started again, "+
+		"or until you run `elastic-etcd hold --release` there", names.host(holder.Name)).On(advice.ThoseHosts)
 	if lock.PID != 0 {
-		line += fmt.Sprintf("; if its restart (process %d) was killed, its next run of maintain releases the lock", lock.PID)
+		line = advice.Of("%s; if its restart (process %d) was killed, its next run of maintain releases the lock",
+			line, lock.PID)
 	}
 	return line
 }
 
 // learnerLine says how to promote a learner that has caught up. It is empty while a host changes
 // the membership, because that host may be about to promote it.
-func learnerLine(s joiner.Status, names naming) string {
+func learnerLine(s joiner.Status, names naming) advice.Advice {
 	i := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Learner && m.Health.Following })
 	lock := s.Cluster.Intent
 	locked := lock != nil && lock.Left > 0
 	if i < 0 || !s.Quorum || locked {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s is a learner and has caught up: to make it a voter, run elastic-etcd promote on its host", names.host(s.Cluster.Members[i].Name))
+	return advice.Of("%s is a learner and has caught up: to make it a voter, run `elastic-etcd promote` on its host",
+		names.host(s.Cluster.Members[i].Name)).On(advice.ThoseHosts)
 }
 
 // upgradeLine describes the progress of an upgrade or a downgrade.

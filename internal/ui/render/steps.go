@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -45,7 +46,7 @@ func (r Repair) Draw(p *screen.Page) {
 
 	p.Styled(screen.Good, "This host can be repaired, because the cluster has a quorum without it.")
 	p.Text("The steps of the repair and of etcd's next start would be:")
-	p.Indent(func() { p.Numbered(steps...) })
+	p.Indent(func() { p.Numbered(advice.Texts(steps...)...) })
 }
 
 // Upgrade returns the result of upgrade-check. Its text has only a positive result, because the reason for a negative one

@@ -37,7 +37,7 @@ func (f Frame) lines() []string {
 	}
 
 	lines := slices.Concat([]string{clock + "  " + format.Printable(clusterLine(s)), ""}, memberLines(f.Policy, s), []string{""})
-	for _, line := range []string{upgradeLine(s), lockLine(s.Cluster, inPipe), SummaryLine(s)} {
+	for _, line := range []string{upgradeLine(s), lockLine(s.Cluster, inPipe).String(), SummaryLine(s)} {
 		if line != "" {
 			lines = append(lines, format.Printable(line))
 		}
@@ -69,7 +69,7 @@ func (f Frame) Draw(p *screen.Page) {
 
 	p.Gap()
 	p.Text(upgradeLine(s))
-	p.Text(lockLine(s.Cluster, onScreen))
+	p.Advice(lockLine(s.Cluster, onScreen))
 }
 
 // progressCell is the health of a member, with a progress bar if it is on its way out of the cluster or into it.

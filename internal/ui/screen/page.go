@@ -6,6 +6,7 @@ import (
 
 	"github.com/rivo/uniseg"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -40,7 +41,10 @@ type Page struct {
 func (p *Page) Text(text string) { p.Styled(Plain, text) }
 
 // Styled prints a paragraph in a style, such as a verdict.
-func (p *Page) Styled(style Style, text string) { p.paragraph(Cell{}, Cell{text, style}, 0) }
+func (p *Page) Styled(style Style, text string) { p.paragraph(Cell{}, style, advice.Text(text), 0) }
+
+// Advice prints a paragraph whose commands can be copied.
+func (p *Page) Advice(text advice.Advice) { p.paragraph(Cell{}, Plain, text, 0) }
 
 // Heading begins a section.
 func (p *Page) Heading(text string) {
@@ -66,16 +70,21 @@ func (p *Page) Indent(draw func()) {
 
 // Labeled prints a paragraph that begins with a label, such as "warning:" or "-".
 func (p *Page) Labeled(style Style, label, text string) {
-	p.paragraph(Cell{label + " ", style}, Cell{Text: text}, indentation)
+	p.LabeledAdvice(style, label, advice.Text(text))
+}
+
+// LabeledAdvice is like Labeled, for a text with commands.
+func (p *Page) LabeledAdvice(style Style, label string, text advice.Advice) {
+	p.paragraph(Cell{label + " ", style}, Plain, text, indentation)
 }
 
 // Hint prints what to do.
-func (p *Page) Hint(hint string) {
-	p.paragraph(Cell{format.HintLabel, Bold}, Cell{Text: hint}, 0)
+func (p *Page) Hint(hint advice.Advice) {
+	p.paragraph(Cell{format.HintLabel, Bold}, Plain, hint, 0)
 }
 
 // Warning prints a warning and its hint.
-func (p *Page) Warning(w format.Warning) {
+func (p *Page) Warning(w advice.Warning) {
 	p.Labeled(Caution, "warning:", w.Text)
 	p.Hint(w.Hint)
 }
@@ -105,9 +114,10 @@ func (p *Page) Steps(steps ...Step) {
 }
 
 // Numbered is like Steps, for sentences.
-func (p *Page) Numbered(texts ...string) {
+func (p *Page) Numbered(texts ...advice.Advice) {
 	for i, text := range texts {
-		p.Step(i+1, Step{Text: text})
+		label := fmt.Sprintf("%d. ", i+1)
+		p.paragraph(Cell{Text: label}, Plain, text, len(label))
 	}
 }
 
@@ -115,7 +125,7 @@ func (p *Page) Numbered(texts ...string) {
 func (p *Page) Step(number int, parts ...Step) {
 	label := fmt.Sprintf("%d. ", number)
 	for _, part := range parts {
-		p.paragraph(Cell{Text: label}, Cell{Text: part.Text}, len(label))
+		p.paragraph(Cell{Text: label}, Plain, advice.Text(part.Text), len(label))
 
 		p.margin += len(label)
 		p.Command(part.Command)
@@ -137,20 +147,21 @@ func (p *Page) Section(heading string, items ...string) {
 // Fact is a value with its name, such as the age of the backup.
 type Fact struct {
 	Name, Value string
-	Style       Style // of the value
+	Style       Style         // of the value
+	Advice      advice.Advice // has the commands within the value
 
 	bullet string
 }
 
 // FactsOf lists several values under one name. Dashes show where each one begins, in case it is wrapped.
-func FactsOf(name string, values []string) (facts []Fact) {
+func FactsOf(name string, values []advice.Advice) (facts []Fact) {
 	bullet := ""
 	if len(values) > 1 {
 		bullet = "- "
 	}
 
 	for _, value := range values {
-		facts = append(facts, Fact{Name: name, Value: value, bullet: bullet})
+		facts = append(facts, Fact{Name: name, Value: value.String(), Advice: value, bullet: bullet})
 		name = ""
 	}
 	return facts
@@ -166,24 +177,25 @@ func (p *Page) Facts(facts ...Fact) {
 	}
 
 	for _, f := range facts {
-		p.paragraph(Cell{pad(escape(f.Name), column) + f.bullet, Bold}, Cell{f.Value, f.Style}, column+len(f.bullet))
+		name := Cell{pad(escape(f.Name), column) + f.bullet, Bold}
+		p.paragraph(name, f.Style, f.Advice.Within(f.Value), column+len(f.bullet))
 	}
 }
 
 // paragraph wraps a text behind a label. All lines but the first are indented by hang columns.
-func (p *Page) paragraph(label, text Cell, hang int) {
+func (p *Page) paragraph(label Cell, style Style, text advice.Advice, hang int) {
 	label.Text = escape(label.Text)
-	lines := wrap(escape(text.Text), p.room()-uniseg.StringWidth(label.Text), p.room()-hang)
+	lines := wrap(text, p.room()-uniseg.StringWidth(label.Text), p.room()-hang)
 
 	for i, l := range lines {
 		switch {
 		case i == 0:
-			first := p.terminal.paint(label.Style, label.Text) + p.terminal.paint(text.Style, l.text)
+			first := p.terminal.paint(label.Style, label.Text) + p.terminal.paint(style, l.text)
 			p.line(0, strings.TrimRight(first, " "))
 		case l.isCommand:
 			p.line(hang+indentation, p.terminal.paint(typed, l.text))
 		default:
-			p.line(hang, p.terminal.paint(text.Style, l.text))
+			p.line(hang, p.terminal.paint(style, l.text))
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 func checkPage(t *testing.T, width int, draw DrawFunc, want ...string) {
@@ -24,21 +24,30 @@ func TestText(t *testing.T) {
 		{"words", "one voter may fail, but not two", []string{"one voter may fail,", "but not two"}},
 		{"wide characters", "東京東京東京 大阪大阪大阪", []string{"東京東京東京", "大阪大阪大阪"}},
 		{"long path", "see /etc/elastic-etcd/elastic-etcd.conf now", []string{"see", "/etc/elastic-etcd/elastic-etcd.conf", "now"}},
-		{"final command", "then run: elastic-etcd restart --all", []string{"then run:", "  elastic-etcd restart --all"}},
-		{"command in a clause", "run elastic-etcd evict n2; or wait", []string{"run", "  elastic-etcd evict n2", "or wait"}},
-		{"command in a sentence", "run elastic-etcd leave on its host", []string{"run", "elastic-etcd leave", "on its host"}},
-		{"quoted argument", "run: etcdctl get 'a;  b, on c'", []string{"run:", "  etcdctl get 'a;  b, on c'"}},
 		{"spaces in a name", `"a  b" is down`, []string{`"a  b" is down`}},
-		{"two commands", "run: rm x; rm y", []string{"run:", "  rm x", "  rm y"}},
-		{"short name", "run: elastic-etcd evict a", []string{"run:", "  elastic-etcd evict a"}},
-		{"cause behind a command", "run rm x: access denied", []string{"run rm x: access", "denied"}},
-		{"owner with a colon", "run: chown etcd: /var/lib/etcd", []string{"run:", "  chown etcd: /var/lib/etcd"}},
-		{"rule of a firewall", "run: ufw allow from ::1 to any", []string{"run:", "  ufw allow from ::1 to any"}},
-		{"apostrophe", "rm hit etcd's log and its data", []string{"rm hit etcd's log", "and its data"}},
-		{"name like a command", `"x: rm y; z" is down`, []string{`"x: rm y; z" is down`}},
+		{"name of a command", "see elastic-etcd restart --all now", []string{"see", "elastic-etcd restart --all", "now"}},
+		{"text like a command", "run: `rm y`", []string{"run: `rm y`"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			checkPage(t, 20, func(p *Page) { p.Text(tc.text) }, tc.want...)
+		})
+	}
+}
+
+func TestAdvice(t *testing.T) {
+	for name, tc := range map[string]struct {
+		text advice.Advice
+		want []string
+	}{
+		"final command": {advice.Of("then run: `ip address flush to ::1`"), []string{"then run:", "  ip address flush to ::1"}},
+		"in a clause":   {advice.Of("run `rm x`; or wait"), []string{"run", "  rm x", "or wait"}},
+		"in a sentence": {advice.Of("run `systemctl start etcd` on it"), []string{"run", "systemctl start etcd", "on it"}},
+		"in an aside":   {advice.Of("(run `rm x`) now"), []string{"(run rm x) now"}},
+		"argument":      {advice.Of("run: `etcdctl get %s`", "a;  b, on c"), []string{"run:", "  etcdctl get 'a;  b, on c'"}},
+		"loop":          {advice.Of("add: `for a in b; do c; done`"), []string{"add:", "  for a in b; do c; done"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			checkPage(t, 20, func(p *Page) { p.Advice(tc.text) }, tc.want...)
 		})
 	}
 }
@@ -80,7 +89,7 @@ func FuzzNoControlSequence(f *testing.F) {
 		terminal := Terminal{Width: int(width), Height: defaultHeight}
 		shown := terminal.Render(DrawFunc(func(p *Page) {
 			p.Labeled(Bad, text, text)
-			p.Warning(format.Warning{Text: text, Hint: text})
+			p.Warning(advice.Warning{Text: text, Hint: advice.Text(text)})
 			p.Steps(Step{text, text})
 			p.Facts(Fact{Name: text, Value: text})
 			p.Verbatim(text)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/rivo/uniseg"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 const (
@@ -45,7 +47,7 @@ func (pr progress) lines(t Terminal, now time.Time) []string {
 
 	margin := fmt.Sprintf("%c ", spinner[int(elapsed/frameInterval)%len(spinner)])
 	activity := fmt.Sprintf("%s (%s)", cmp.Or(escape(pr.activity), "working"), elapsed.Truncate(time.Second))
-	for _, l := range wrap(activity, room, room) {
+	for _, l := range wrap(advice.Text(activity), room, room) {
 		lines = append(lines, t.paint(Faint, margin+clip(l.text, room)))
 		margin = strings.Repeat(" ", indentation)
 	}

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/rivo/uniseg"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 const (
@@ -92,7 +94,7 @@ func (t Table) measure() (columns []column) {
 func (c column) leastWidth() int {
 	width := min(c.width, minWrappedWidth)
 	for _, cell := range c.cells {
-		for _, s := range spansOf(cell.Text) {
+		for _, s := range wordsOf(cell.Text) {
 			width = max(width, uniseg.StringWidth(s.text))
 		}
 	}
@@ -127,7 +129,7 @@ func (p *Page) row(columns []column, roomForLast int, cellOf func(column) Cell) 
 	last := cellOf(columns[len(columns)-1])
 	lines := []span{{text: last.Text}}
 	if uniseg.StringWidth(strings.TrimSpace(last.Text)) > roomForLast {
-		lines = wrap(last.Text, roomForLast, roomForLast)
+		lines = wrap(advice.Text(last.Text), roomForLast, roomForLast)
 	}
 
 	first.WriteString(p.terminal.paint(last.Style, lines[0].text))

@@ -5,19 +5,14 @@ import (
 
 	"github.com/rivo/uniseg"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
-
-// span is a part of a paragraph within which no line may end, or a whole line.
-type span struct {
-	text      string
-	isCommand bool // it stands on a line of its own
-}
 
 // wrap breaks a text into a first line and further lines of the given widths. It breaks only at spaces, because flags,
 // paths and URLs are copied too. The first line is never a command, and is empty if only a further line has room for the
 // first word.
-func wrap(text string, firstWidth, width int) []span {
+func wrap(text advice.Advice, firstWidth, width int) []span {
 	spans := spansOf(text)
 	if len(spans) == 0 {
 		return nil

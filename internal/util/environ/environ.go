@@ -3,9 +3,10 @@
 package environ
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // Vars holds variables as NAME=value. If a name occurs twice, the first one counts, as in
@@ -72,9 +73,9 @@ func (v Vars) WithoutEtcdSettings() Vars {
 
 // InFile adds to a hint the names that its flags have in the host's configuration file. They come first, because a hint may
 // end with a command.
-func InFile(hint string, flags []string) string {
+func InFile(hint advice.Advice) advice.Advice {
 	var names []string
-	for _, flag := range flags {
+	for _, flag := range hint.Flags() {
 		if name := OfFlag(flag); !slices.Contains(names, name) {
 			names = append(names, name)
 		}
@@ -82,5 +83,5 @@ func InFile(hint string, flags []string) string {
 	if len(names) == 0 {
 		return hint
 	}
-	return strings.TrimSpace(fmt.Sprintf("(flags are set in /etc/elastic-etcd/elastic-etcd.conf: %s) %s", strings.Join(names, ", "), hint))
+	return advice.Of("(flags are set in /etc/elastic-etcd/elastic-etcd.conf: %s) %s", strings.Join(names, ", "), hint)
 }

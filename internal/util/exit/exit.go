@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"syscall"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -33,18 +33,18 @@ type Error struct {
 	// Err is the message for the operator. It is nil if the reason is in the log already.
 	Err error
 	// Hint says what to do. It is printed on a line of its own.
-	Hint string
+	Hint advice.Advice
 	// Flags names the flags whose values are wrong. On a configured host, the message is prefixed
 	// with the line of the file that sets one of them.
 	Flags []string
-	// HintFlags names the flags that the hint, or else the message, advises to pass, see joiner.Plan.HintFlags.
-	HintFlags []string
+	// MessageFlags names the flags that the message advises to pass, if there is no hint.
+	MessageFlags []string
 	// Details are lines that are printed before the message, such as a list that it refers to.
 	Details []string
 }
 
 // Error returns the message and the hint on one line, so that the hint is not lost in JSON or in a report to another host.
-func (e *Error) Error() string { return format.WithHint(e.Message(), e.Hint) }
+func (e *Error) Error() string { return format.WithHint(e.Message(), e.Hint.String()) }
 
 // Message returns the message without the hint, or the exit code if there is none.
 func (e *Error) Message() string {
@@ -63,40 +63,54 @@ func (e *Error) About(flags ...string) *Error {
 	return e
 }
 
-// WithHint records what to do, and which flags that advice names.
-func (e *Error) WithHint(hint string, flags ...string) *Error {
+// WithHint records what to do.
+func (e *Error) WithHint(hint advice.Advice) *Error {
 	e.Hint = hint
-	e.HintFlags = flags
 	return e
+}
+
+// WithHintf is like WithHint, with the arguments of advice.Of.
+func (e *Error) WithHintf(text string, args ...any) *Error {
+	return e.WithHint(advice.Of(text, args...))
+}
+
+// Advice returns the text of Error with its commands.
+func (e *Error) Advice() advice.Advice {
+	message := advice.Text(e.Message())
+	if e.Err != nil {
+		message = advice.In(e.Err)
+	}
+	return advice.Join("; "+format.HintLabel, message, e.Hint)
 }
 
 // With returns an error with any exit code. If err is itself an Error, its hint is kept.
 func With(code int, err error) *Error {
-	if inner, is := err.(*Error); is && inner.Hint != "" { //nolint:errorlint // unwrapping would lose the outer message
-		return With(code, inner.withoutHint()).WithHint(inner.Hint, inner.HintFlags...)
+	if inner, is := err.(*Error); is && inner.Hint != nil { //nolint:errorlint // unwrapping would lose the outer message
+		return With(code, inner.withoutHint()).WithHint(inner.Hint)
 	}
 	return &Error{Code: code, Err: err}
 }
 
 func (e *Error) withoutHint() *Error {
 	bare := *e
-	return bare.WithHint("")
+	return bare.WithHint(nil)
 }
 
-// Errorf is like fmt.Errorf, for a message that wraps other errors. The result has the exit code of the first of them that
+// Errorf is like advice.Errorf, for a message that wraps other errors. The result has the exit code of the first of them that
 // has one. Their hints are moved out of the message, and become the hint of the result.
 func Errorf(text string, args ...any) *Error {
-	var hints, flags []string
+	var hints []advice.Advice
 	bare := slices.Clone(args)
 	for i, arg := range args {
-		if inner, is := arg.(*Error); is && inner.Hint != "" {
+		if inner, is := arg.(*Error); is && inner.Hint != nil {
 			hints = append(hints, inner.Hint)
-			flags = append(flags, inner.HintFlags...)
 			bare[i] = inner.withoutHint()
 		}
 	}
-	err := fmt.Errorf(text, bare...)
-	return With(Code(err), err).WithHint(strings.Join(slices.Compact(hints), "; also: "), flags...)
+
+	hints = slices.CompactFunc(hints, advice.Advice.Equal)
+	err := advice.Errorf(text, bare...)
+	return With(Code(err), err).WithHint(advice.Join("; also: ", hints...))
 }
 
 // Silently returns an exit code whose reason has been logged or printed.
@@ -121,7 +135,7 @@ func Printing(what string, err error) error {
 
 // Usagef returns an error in the command line or the configuration (2).
 func Usagef(text string, args ...any) *Error {
-	return With(CodeUsage, fmt.Errorf(text, args...))
+	return With(CodeUsage, advice.Errorf(text, args...))
 }
 
 // WriteFailed classifies an error of a write. A full disk is worth another try, and a

@@ -14,7 +14,7 @@ func (e *planError) Error() string { return e.plan.Text }
 
 // OfPlan returns the error for a plan that refuses or waits.
 func OfPlan(plan joiner.Plan) *Error {
-	return With(plan.Exit, &planError{plan}).WithHint(plan.Hint, plan.HintFlags()...)
+	return With(plan.Exit, &planError{plan}).WithHint(plan.Advice())
 }
 
 // OfPlanWithReason is like OfPlan, and adds the reason code, which the operator can look up in the manual.

@@ -17,15 +17,6 @@ func WithHint(text, hint string) string {
 	return text + "; " + HintLabel + hint
 }
 
-// Warning is a message about something that does not stop a command. Its hint may be empty.
-type Warning struct{ Text, Hint string }
-
-// String returns the warning on one line.
-func (w Warning) String() string { return WithHint(w.Text, w.Hint) }
-
-// MarshalText makes a warning a string in JSON.
-func (w Warning) MarshalText() ([]byte, error) { return []byte(w.String()), nil }
-
 // Capitalize begins one of our own sentences with a capital. They all begin with an ASCII character.
 func Capitalize(sentence string) string {
 	first := min(len(sentence), 1)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -45,9 +46,35 @@ func Of(e *logrus.Entry) Role {
 }
 
 // Warn logs a warning, and then its hint, on a line of its own.
-func Warn(log logrus.FieldLogger, w format.Warning) {
+func Warn(log logrus.FieldLogger, w advice.Warning) {
 	log.Warn(w.Text)
-	if w.Hint != "" {
-		Hint.In(log).Warn(format.HintLabel + w.Hint)
+	LogHint(log, logrus.WarnLevel, w.Hint)
+}
+
+// Warnf logs a warning that contains a command. It takes the arguments of advice.Of.
+func Warnf(log logrus.FieldLogger, text string, args ...any) {
+	Message.Log(log, logrus.WarnLevel, advice.Of(text, args...))
+}
+
+// LogHint logs what to do about the previous entry, if anything.
+func LogHint(log logrus.FieldLogger, level logrus.Level, hint advice.Advice) {
+	if hint != nil {
+		Hint.Log(log, level, advice.Of(format.HintLabel+"%s", hint))
 	}
+}
+
+type messageKey struct{}
+
+// Log logs a message in this role, and keeps its commands for MessageOf.
+func (r Role) Log(log logrus.FieldLogger, level logrus.Level, message advice.Advice) {
+	entry := r.In(log)
+	entry.WithContext(context.WithValue(entry.Context, messageKey{}, message)).Log(level, message.String())
+}
+
+// MessageOf returns the message of an entry with its commands.
+func MessageOf(e *logrus.Entry) (message advice.Advice) {
+	if e.Context != nil {
+		message, _ = e.Context.Value(messageKey{}).(advice.Advice)
+	}
+	return message.Within(e.Message)
 }

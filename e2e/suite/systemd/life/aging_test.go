@@ -23,18 +23,6 @@ func (l *life) createAged() {
 	l.typesOnAll(l.members, "rm -f /tmp/password; systemctl daemon-reload; systemctl restart elastic-etcd-maintain")
 }
 
-// repair gives up the data of the oldest host.
-func (l *life) repair() {
-	h := l.members[0]
-	before := l.memberOf(h).ID
-
-	l.types(h, "systemctl stop etcd; elastic-etcd repair --yes; systemctl start etcd")
-
-	if l.memberOf(h).ID == before {
-		l.Errorf("%s is still member %x, want a new member", h.Name, before)
-	}
-}
-
 // bootClone starts a copy of a member's machine at another address, while the original runs.
 func (l *life) bootClone() {
 	original := l.anyMember()
@@ -55,5 +43,11 @@ func (l *life) bootClone() {
 	})
 	if pid := strings.TrimSpace(systemd.EtcdProperty(clone.Machine, "ExecMainPID")); pid != "0" {
 		l.Errorf("etcd has started on the clone, as process %s", pid)
+	}
+
+	// Whatever the clone's operator is told, the original must stay a member, which the check after each step shows.
+	out, _ := l.tries(clone, "elastic-etcd status -o json")
+	if len(systemd.AdviceIn(out)) == 0 {
+		l.Error("status has no advice on the clone")
 	}
 }

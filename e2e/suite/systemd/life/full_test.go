@@ -13,11 +13,7 @@ import (
 
 // fillDatabase lets live keys reach the quota, and raises it while another operator restarts a member.
 func (l *life) fillDatabase() {
-	const filler = "w/filler/"
-	l.setQuota(20e6)
-	l.ask(l.remote(l.members...), "a full database", func(ctx context.Context, c *clientv3.Client) error {
-		return systemd.FillDatabase(ctx, c, filler)
-	})
+	l.fillWithLiveKeys()
 
 	coordinator := l.anyMember()
 	advice, _ := l.tries(coordinator, "elastic-etcd status")
@@ -36,8 +32,20 @@ func (l *life) fillDatabase() {
 	l.want.quota = 1e9
 	otherOperator.Wait()
 	l.checkStoppedOneAtATime()
+	l.deleteFiller()
+}
 
-	l.ask(l.remote(coordinator), "the deletion of the keys", func(ctx context.Context, c *clientv3.Client) error {
+const filler = "w/filler/"
+
+func (l *life) fillWithLiveKeys() {
+	l.types(l.anyMember(), l.quotaLine(20e6))
+	l.ask(l.remote(l.members...), "a full database", func(ctx context.Context, c *clientv3.Client) error {
+		return systemd.FillDatabase(ctx, c, filler)
+	})
+}
+
+func (l *life) deleteFiller() {
+	l.ask(l.remote(l.members...), "the deletion of the keys", func(ctx context.Context, c *clientv3.Client) error {
 		_, err := c.Delete(ctx, filler, clientv3.WithPrefix())
 		return err
 	})

@@ -84,6 +84,11 @@ func (l *life) adopt() {
 
 	l.startApplications()
 
+	if !l.kind.hasOwnCA { // whose line has several commands
+		l.interrupt(l.members[0], line, "test -e "+systemd.ConfigFile)
+		l.rescue(l.members[0], "")
+	}
+
 	for _, h := range l.members {
 		h.undo = l.printed(l.types(h, line), `To undo this.*\s+(.*)`)
 	}

@@ -22,10 +22,21 @@ func TestSystemdLives(t *testing.T) {
 	slots.Parallel(t)
 	for kind, story := range map[string][]string{
 		"setup":     {"replace", "detach"},
-		"variables": {"clone", "configure", "upgrade", "grow", "shrink"},
+		"variables": {"clone", "configure", "upgrade", "grow", "wipe-founder", "shrink"},
 		"yaml":      {"lose-disk", "fill", "cut-power", "detach"},
 		"flags":     {"configure", "restart", "restore"},
 		"moved":     {"repair", "rotate"},
+	} {
+		t.Run(kind, func(t *testing.T) { live(t, kind, 1, story...) })
+	}
+}
+
+// TestSystemdTroubles has the troubles that no other life ends in.
+func TestSystemdTroubles(t *testing.T) {
+	slots.Parallel(t)
+	for kind, story := range map[string][]string{
+		"setup": {"stop", "expire", "interrupt-restore", "afresh"},
+		"flags": {"hold", "stop-majority", "evict", "overflow", "wipe-all", "afresh"},
 	} {
 		t.Run(kind, func(t *testing.T) { live(t, kind, 1, story...) })
 	}
@@ -66,7 +77,9 @@ func live(t *testing.T, kindName string, seed uint64, stepNames ...string) {
 		start := time.Now()
 		t.Logf("step %s begins", s.name)
 		s.do(l)
-		l.check(s)
+		if !s.isFinal {
+			l.check(s)
+		}
 		t.Logf("step %s took %s", s.name, time.Since(start).Round(time.Second))
 	}
 }

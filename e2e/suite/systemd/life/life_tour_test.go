@@ -42,7 +42,9 @@ func TestSystemdWholeLife(t *testing.T) {
 // that detach stays last.
 func shuffledSteps(random *rand.Rand) (names []string) {
 	for _, s := range steps {
-		names = append(names, s.name)
+		if !s.isFinal {
+			names = append(names, s.name)
+		}
 	}
 
 	swap := func(i, j int) { names[i], names[j] = names[j], names[i] }

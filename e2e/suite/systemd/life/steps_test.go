@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // step is something that happens to a cluster, and what the operator does about it.
@@ -14,6 +15,7 @@ type step struct {
 	name     string
 	do       func(*life)
 	isOutage bool // the cluster accepts no writes for a while, so Patroni may demote its primary
+	isFinal  bool // the cluster that the applications know is gone
 }
 
 var steps = []step{
@@ -24,23 +26,34 @@ var steps = []step{
 	{name: "grow", do: (*life).growToFive},
 	{name: "shrink", do: (*life).shrinkToThree},
 	{name: "lose-disk", do: (*life).loseDisk},
-	{name: "repair", do: (*life).repair},
+	{name: "repair", do: (*life).damageData},
+	{name: "stop", do: (*life).stopMember},
+	{name: "stop-majority", do: (*life).stopMajority, isOutage: true},
+	{name: "hold", do: (*life).forgetRestartLock},
+	{name: "evict", do: (*life).evictByMistake},
+	{name: "expire", do: (*life).expireCertificate},
+	{name: "overflow", do: (*life).overflow, isOutage: true},
+	{name: "wipe-founder", do: (*life).wipeFounder},
+	{name: "wipe-all", do: (*life).wipeAllAndRestore, isOutage: true},
+	{name: "interrupt-restore", do: (*life).interruptRestore, isOutage: true},
 	{name: "clone", do: (*life).bootClone},
 	{name: "replace", do: (*life).replaceEveryHost},
 	{name: "cut-power", do: (*life).cutPower, isOutage: true},
 	{name: "recover", do: (*life).recoverFromSurvivor, isOutage: true},
 	{name: "restore", do: (*life).restoreOnNewHosts, isOutage: true},
 	{name: "rotate", do: (*life).rotateSecret},
+	{name: "afresh", do: (*life).startAfresh, isFinal: true},
 	{name: "detach", do: (*life).detach},
 }
 
 // raiseQuota changes a setting that adopted hosts have in their own files, and that later hosts have inherited.
-func (l *life) raiseQuota() { l.setQuota(8e9) }
+func (l *life) raiseQuota() {
+	l.want.quota = 8e9
+	l.interruptRollout(l.quotaLine(l.want.quota))
+}
 
-func (l *life) setQuota(bytes int64) {
-	line := l.manual("docs/restart.md", "## Change a setting", "=8GB", fmt.Sprintf("=%d --yes", bytes))
-	l.types(l.anyMember(), line)
-	l.want.quota = bytes
+func (l *life) quotaLine(bytes int64) string {
+	return l.manual("docs/restart.md", "## Change a setting", "=8GB", fmt.Sprintf("=%d --yes", bytes))
 }
 
 func (l *life) restart() {
@@ -49,7 +62,7 @@ func (l *life) restart() {
 		before[h] = systemd.EtcdProperty(h.Machine, "InvocationID")
 	}
 
-	l.follow(l.anyMember(), "docs/restart.md", "## Restart all members")
+	l.interruptRollout(l.manual("docs/restart.md", "## Restart all members"))
 
 	for _, h := range l.members {
 		if systemd.EtcdProperty(h.Machine, "InvocationID") == before[h] {
@@ -64,15 +77,18 @@ func (l *life) upgrade() {
 		l.AddEtcdPackages(h.Machine, l.want.minor)
 	}
 
-	l.follow(l.anyMember(), "docs/restart.md", "## Upgrade etcd", "3.7", l.want.minor)
+	l.interruptRollout(l.manual("docs/restart.md", "## Upgrade etcd", "3.7", l.want.minor))
 }
 
 func (l *life) growToFive() {
 	out := l.follow(l.anyMember(), "docs/members.md", "## Grow a cluster")
 	added := l.newHosts(2)
-	l.typesOnAll(added, l.printed(out, `(?m)^ +(elastic-etcd setup .*)`)+shortDeadAfter)
+	line := l.printed(out, `(?m)^ +(elastic-etcd setup .*)`) + shortDeadAfter
+	l.types(added[0], line)
+	l.interrupt(added[1], line, "test -e "+systemd.ConfigFile)
 
 	l.members = append(l.members, added...)
+	l.rescue(added[1], "")
 	l.updateApplications()
 }
 
@@ -84,9 +100,8 @@ func (l *life) shrinkToThree() {
 	l.members = without(l.members, left)
 
 	dead := l.anyMember()
-	name := l.memberOf(dead).Name
 	l.destroy(dead)
-	l.follow(l.anyMember(), "docs/members.md", "### Remove a dead member", "10.0.0.3", name)
+	l.rescue(l.anyMember(), advice.HostsLost)
 
 	// Patroni still has both hosts in its list. If they vanished at once, its timeouts for them could exceed retry_timeout.
 	if l.kind.hasPatroni {
@@ -116,9 +131,7 @@ func (l *life) loseDisk() {
 
 // wipe stops etcd, and empties its data directory.
 func wipe(h *host) {
-	h.Shell(`wal=$(readlink /proc/$(systemctl show -P MainPID etcd)/fd/* | grep -m1 /member/wal/)
-		systemctl stop etcd
-		find "${wal%/member/wal/*}" -mindepth 1 -delete`)
+	h.Shell(findDataDir + `systemctl stop etcd; find "$data" -mindepth 1 -delete`)
 }
 
 // replaceEveryHost lets the first and the last host hand over to a spare one. The others fail before they are replaced.
@@ -178,8 +191,11 @@ func (l *life) recoverFromSurvivor() {
 	l.destroy(lost...)
 	l.startWriter()
 
-	advice, _ := l.tries(survivor, "elastic-etcd status")
-	l.types(survivor, l.printed(advice, `(elastic-etcd recover --lost=\S+)`)+" --yes")
+	if l.kind.hasMetricsPort { // one kind is enough
+		out, _ := l.tries(survivor, "elastic-etcd status")
+		l.interrupt(survivor, l.printed(out, `(elastic-etcd recover --lost=\S+)`)+" --yes", "grep -q 'starting etcd' /tmp/out")
+	}
+	l.operator(advice.HostsLost).Rescue(survivor.Machine, func() bool { return systemd.IsUntroubled(survivor.Machine, 1) })
 
 	l.types(wiped, "systemctl enable --now etcd")
 	fresh := l.newHosts(len(lost))
@@ -203,8 +219,8 @@ func (l *life) restoreOnNewHosts() {
 
 	line := l.setupLine("docs/disaster.md", "### If all hosts are gone", fresh)
 	out = l.types(fresh[0], strings.Replace(line, " --identity etcd-backup.key", "", 1))
-	for _, advice := range regexp.MustCompile(`needs that too, run: (.*)`).FindAllStringSubmatch(out, -1) {
-		l.types(fresh[0], advice[1])
+	for _, needed := range regexp.MustCompile(`needs that too, run: (.*)`).FindAllStringSubmatch(out, -1) {
+		l.types(fresh[0], needed[1])
 	}
 
 	l.typesOnAll(fresh[1:], l.setupLine("docs/disaster.md", "Then set up the other hosts", fresh))
@@ -250,9 +266,13 @@ func (l *life) detach() {
 	l.isDetached = true
 	l.SlowDHCP = false // these machines have no service that delays network-online.target, on which a plain etcd relies
 	for _, h := range l.members {
-		if h.wasAdopted() {
+		switch {
+		case h == l.members[0]:
+			l.interrupt(h, "elastic-etcd detach --yes", hasJob)
+			l.operator("").Rescue(h.Machine, func() bool { return h.Shell(hasJob+" || echo -n done") == "done" })
+		case h.wasAdopted():
 			l.types(h, h.undo)
-		} else {
+		default:
 			l.follow(h, "docs/reference/removal.md", "### Keep the member")
 		}
 

@@ -2,13 +2,13 @@ package setup
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 const etcdctlAsRoot = `eval "$(elastic-etcd client env)"; etcdctl --dial-timeout=10s --command-timeout=20s `
@@ -40,11 +40,17 @@ func awaitThreeHealthy(hosts ...*machine.Machine) {
 	}
 }
 
-// advisedCommands waits until doctor's advice has n lines that end with a command which begins as the pattern says.
-func advisedCommands(m *machine.Machine, pattern string, n int) (commands []string) {
+// advisedCommands waits until doctor's first advice has n commands under a condition.
+func advisedCommands(m *machine.Machine, condition advice.Condition, n int) (commands []string) {
 	m.WaitFor("doctor's advice", "etcd.service", func() error {
-		out := m.Shell("elastic-etcd doctor 2>&1 || true")
-		commands = regexp.MustCompile("("+pattern+").*").FindAllString(out, -1)
+		out := m.Shell("elastic-etcd doctor -o json || true")
+		commands = nil
+		for _, step := range systemd.AdviceIn(out) {
+			if step.Command != "" && step.If == condition {
+				commands = append(commands, step.Command)
+			}
+		}
+
 		if len(commands) != n {
 			return fmt.Errorf("%d commands, want %d, in:\n%s", len(commands), n, out)
 		}
@@ -76,27 +82,27 @@ func TestSystemdRenumberedHosts(t *testing.T) {
 	}
 
 	systemd.RetryScript(hosts[0], "elastic-etcd status 2>&1 | grep 'new addresses (10.88.0.2, 10.88.0.3)'")
-	advice := map[*machine.Machine][]string{}
+	commands := map[*machine.Machine][]string{}
 	for _, m := range hosts {
-		advice[m] = advisedCommands(m, "for peer in|elastic-etcd setup --address|ip address flush", 4)
+		commands[m] = advisedCommands(m, "", 4)
 	}
 
 	const addOld, useOld, useNew, removeOld = 0, 1, 2, 3
 	for _, m := range hosts {
-		inNetwork(f, m, advice[m][addOld])
+		inNetwork(f, m, commands[m][addOld])
 	}
 
 	for _, m := range hosts {
-		f.Shell(m, advice[m][useOld], "0")
+		f.Shell(m, commands[m][useOld], "0")
 	}
 
 	for _, m := range hosts {
 		awaitThreeHealthy(m)
-		f.Shell(m, advice[m][useNew], "0")
+		f.Shell(m, commands[m][useNew], "0")
 	}
 
 	for _, m := range hosts {
-		inNetwork(f, m, advice[m][removeOld]+"; ! ip address | grep -w "+m.Addr)
+		inNetwork(f, m, commands[m][removeOld]+"; ! ip address | grep -w "+m.Addr)
 	}
 
 	awaitThreeHealthy(hosts...)
@@ -133,9 +139,10 @@ func TestSystemdRevertedMachines(t *testing.T) {
 	f.Shell(hosts[0], etcdctlAsRoot+"version; for i in $(seq 40); do etcdctl put /city Heidelberg; done >/dev/null", "0") // outgrows the third log
 	stuck.Shell("systemctl start --no-block etcd")
 
-	repair := advisedCommands(hosts[0], "systemctl stop .* repair", 1)[0]
+	repair := advisedCommands(hosts[0], advice.Reverted, 1)[0]
 	f.Shell(stuck, "elastic-etcd status", "3", repair)
-	f.Shell(stuck, repair, "0")
+	operator := systemd.Operator{T: t, Hosts: hosts, Knows: advice.Reverted}
+	operator.Rescue(hosts[0], func() bool { return systemd.IsUntroubled(hosts[0], 3) })
 
 	awaitThreeHealthy(stuck)
 	f.Shell(stuck, etcdctlAsRoot+"get /city", "0", "Heidelberg")

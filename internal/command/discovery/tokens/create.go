@@ -204,7 +204,8 @@ func createInBucket(ctx context.Context, r Request, env environ.Vars) (string, e
 
 	switch {
 	case errors.Is(err, tokenstore.ErrUnsafeStore):
-		return "", exit.Refused(err).WithHint("use a store that does (docs/reference/discovery.md lists some), or run elastic-etcd discovery serve")
+		return "", exit.Refused(err).WithHintf("use a store that does (docs/reference/discovery.md lists " +
+			"some), or run `elastic-etcd discovery serve`")
 	case bucket.IsFinal(err):
 		return "", exit.Refused(fmt.Errorf("create a token: %w", err))
 	case err != nil:

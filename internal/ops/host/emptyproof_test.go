@@ -1,0 +1,47 @@
+package host
+
+import (
+	"net"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestOnlyAStartProvesThatItIsEmpty(t *testing.T) {
+	ca, err := secret.New().CA()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, starts := range []bool{false, true} {
+		free, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		own := "http://" + free.Addr().String()
+		free.Close()
+
+		list, err := discovery.NewStatic("n1="+own+",n2=http://127.0.0.1:1", "token")
+		if err != nil {
+			t.Fatal(err)
+		}
+		list.FromHosts()
+
+		h := &Host{decidesStart: starts}
+		h.Settings.CAs = secret.CAs{ca}
+		h.updateProofOffer(joiner.Decision{
+			Policy:      joiner.Policy{Name: "n1", PeerURLs: []string{own}, HasSecret: true},
+			Observation: joiner.Observation{Discovery: list.Look(t.Context())},
+			Plan:        joiner.Plan{Reason: joiner.FounderWatch},
+		})
+
+		proofs := peerport.AskProofs(t.Context(), h.Settings.SigningKeys(), []string{own})
+		h.proofs.prover.Withdraw()
+		if got := len(proofs) > 0; got != starts {
+			t.Errorf("it gives a proof: %t, want %t", got, starts)
+		}
+	}
+}

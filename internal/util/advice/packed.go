@@ -1,0 +1,23 @@
+package advice
+
+import "encoding/json"
+
+// Packed is advice that can be compared with ==. It accompanies a text in a struct that has to stay comparable.
+type Packed struct{ steps string }
+
+// Pack returns the text, and what Packed.Within needs to find its commands again.
+func (a Advice) Pack() (string, Packed) {
+	if !a.HasCommand() {
+		return a.String(), Packed{}
+	}
+
+	steps, _ := json.Marshal([]Step(a)) // strings cannot fail
+	return a.String(), Packed{string(steps)}
+}
+
+// Within is like Advice.Within.
+func (p Packed) Within(text string) Advice {
+	var steps []Step
+	_ = json.Unmarshal([]byte(p.steps), &steps) // the zero value has none
+	return Advice(steps).Within(text)
+}
