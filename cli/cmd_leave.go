@@ -18,7 +18,7 @@ import (
 
 type leaveCmd struct {
 	*app
-	atPowerOff, dryRun, ignorePatroni bool
+	atPowerOff, dryRun, ignorePatroni, ignoreKubernetes bool
 }
 
 func leaveCommand(a *app) *cli.Command {
@@ -33,7 +33,8 @@ quorum at risk. etcd exits by itself once it has been removed. With --unit, the 
 as well, so that Restart= does not start etcd again.
 
 If all other members have started so recently that a running Patroni may not know them, a host
-without --group first waits for up to 11 times Patroni's ttl, in addition to --timeout.
+without --group first waits for up to 11 times Patroni's ttl, in addition to --timeout. Such a
+host refuses to leave if kube-apiserver uses no other member.
 
 The data stays in place. Disable the unit, because otherwise elastic-etcd archives the data and
 joins the cluster again the next time etcd starts.
@@ -50,6 +51,7 @@ EXAMPLES:
 			&cli.BoolFlag{Name: "at-poweroff", Destination: &cmd.atPowerOff, Usage: "leave only if this host has --group and is powering off"},
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the steps, or why this host cannot leave now"},
 			&cli.BoolFlag{Name: "ignore-patroni", Destination: &cmd.ignorePatroni, Usage: "do not wait until Patroni knows the other members"},
+			&cli.BoolFlag{Name: "ignore-kubernetes", Destination: &cmd.ignoreKubernetes, Usage: "leave even if kube-apiserver uses no other member"},
 			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
 		Action: a.loader.withWholeConfig(withoutArguments(cmd.run)),
@@ -66,13 +68,20 @@ func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
 	case cmd.atPowerOff:
 		return cmd.leaveAtPowerOff(ctx, c)
 	case awaitsPatroni:
-		return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave, leave.AwaitPatroni)
+		return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave, leave.AwaitPatroni, cmd.checkKubernetes)
 	}
-	return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave)
+	return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave, cmd.checkKubernetes)
+}
+
+func (cmd *leaveCmd) checkKubernetes(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
+	if cmd.ignoreKubernetes || cmd.in.options.Fleet.Group {
+		return nil
+	}
+	return leave.CheckKubernetes(ctx, h, t)
 }
 
 func (cmd *leaveCmd) showDryRun(ctx context.Context, awaitsPatroni bool) error {
-	h, _, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMember(cmd.in.options))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMember(cmd.in.options))
 	if err != nil {
 		return err
 	}
@@ -85,6 +94,10 @@ func (cmd *leaveCmd) showDryRun(ctx context.Context, awaitsPatroni bool) error {
 
 	report, err := leave.DryRun(ctx, h, awaitsPatroni)
 	if err != nil {
+		return err
+	}
+
+	if err := cmd.checkKubernetes(ctx, h, t); err != nil {
 		return err
 	}
 

@@ -26,6 +26,7 @@ func restoreKeysFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "all-keys", Usage: "like --keys, for all keys"},
 		&cli.BoolFlag{Name: "exact", Usage: "take each value of --keys as one whole key"}, // --key is the private key for --cert
 		&cli.BoolFlag{Name: "only-missing", Usage: "only create keys, and change none that exists"},
+		&cli.BoolFlag{Name: "with-dependents", Usage: "also create what Kubernetes has deleted with these objects; implies --only-missing"},
 		&cli.BoolFlag{Name: "show-values", Usage: "also list the values that change, which may be secrets"},
 		&cli.BoolFlag{Name: "delete", Usage: "also delete the keys that did not exist then"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "list all differences, and change nothing"},
@@ -55,12 +56,16 @@ func (cmd *restoreCmd) checkKeysUsage(c *cli.Command) error {
 		return exit.Usagef("--key is the private key for --cert: to restore one key, pass --exact --keys=%s", format.ShellWord(c.String("key")))
 	case c.IsSet("keys") && c.Bool("all-keys"):
 		return exit.Usagef("pass either --keys or --all-keys")
+	case c.Bool("with-dependents") && !c.IsSet("keys"):
+		return exit.Usagef("--with-dependents needs --keys")
 	case !c.IsSet("keys") && !c.Bool("all-keys"):
 		return exit.Usagef("--exact, --only-missing, --show-values, --delete, --dry-run, --undo and --resume need --keys=PREFIX or --all-keys")
 	case c.Bool("exact") && c.Bool("all-keys"):
 		return exit.Usagef("--exact cannot be used with --all-keys")
 	case c.Bool("only-missing") && c.Bool("delete"):
 		return exit.Usagef("--only-missing cannot be used with --delete")
+	case c.Bool("with-dependents") && c.Bool("delete"):
+		return exit.Usagef("--with-dependents cannot be used with --delete")
 	case slices.ContainsFunc(c.StringSlice("keys"), isMissing):
 		return exit.Usagef("--keys needs a prefix: to restore all keys, pass --all-keys instead")
 	case anySet("remote", "withdraw", "offer", "as-is", "bump-revision"):
@@ -94,19 +99,20 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 	defer h.Close()
 
 	r := restorekeys.Restore{
-		Query:       query,
-		OnlyMissing: c.Bool("only-missing"),
-		ShowValues:  c.Bool("show-values"),
-		Delete:      c.Bool("delete"),
-		DryRun:      c.Bool("dry-run"),
-		Undo:        int64(c.Int("undo")),
-		Resume:      int64(c.Int("resume")),
-		Yes:         cmd.yes,
-		Command:     commandWithout(c, cmd.in.args, "at", "timeline", "delete", "only-missing", "undo", "resume", "yes"),
-		Consent:     cmd.term.consent(cmd.yes),
-		Stderr:      cmd.term.stderr,
-		Log:         h.Reporter.Log,
-		Meter:       cmd.term.progressMeter(),
+		Query:          query,
+		OnlyMissing:    c.Bool("only-missing"),
+		WithDependents: c.Bool("with-dependents"),
+		ShowValues:     c.Bool("show-values"),
+		Delete:         c.Bool("delete"),
+		DryRun:         c.Bool("dry-run"),
+		Undo:           int64(c.Int("undo")),
+		Resume:         int64(c.Int("resume")),
+		Yes:            cmd.yes,
+		Command:        commandWithout(c, cmd.in.args, "at", "timeline", "delete", "only-missing", "undo", "resume", "yes"),
+		Consent:        cmd.term.consent(cmd.yes),
+		Stderr:         cmd.term.stderr,
+		Log:            h.Reporter.Log,
+		Meter:          cmd.term.progressMeter(),
 	}
 	for _, key := range c.StringSlice("keys") {
 		r.Keys = append(r.Keys, keyhistory.Span{Key: key, IsPrefix: !c.Bool("exact")})

@@ -33,7 +33,7 @@ func snapshotGetCommand(a *app) *cli.Command {
 terminal, anything but printable text is quoted. The PREFIX '' matches all keys.
 
 It needs no running etcd and no password. The snapshot is named as for snapshot check: by
-default, it is one of this host's. Without --at, it is the latest. A revision that cannot be
+default, it is one of this host's. Without --at, it is the latest. A moment that cannot be
 read from this host's snapshots is read from the running etcd.
 
 EXAMPLES:
@@ -81,7 +81,7 @@ func (cmd *snapshotGetCmd) run(ctx context.Context, c *cli.Command) (err error) 
 
 	query, _ := snapshotQuery(c) // err has any error
 	connect := cmd.runningCluster(c)
-	if err == nil || connect == nil || query.At.Revision == 0 {
+	if err == nil || connect == nil || query.At.IsLatest() {
 		return err
 	}
 
@@ -90,7 +90,7 @@ func (cmd *snapshotGetCmd) run(ctx context.Context, c *cli.Command) (err error) 
 		return err
 	}
 
-	return get.FallBack(ctx, err, connect, snapshots, query.At.Revision)
+	return get.FallBack(ctx, err, connect, snapshots, query.At)
 }
 
 // runningCluster returns nil if the operator has named the snapshots, which may be those of any cluster.
@@ -132,6 +132,9 @@ func snapshotLogCommand(a *app) *cli.Command {
 change, pass the revision before it as --at to snapshot get or restore. If one revision has
 deleted more than ten keys, they are summed up. Without a PREFIX, the keys of elastic-etcd
 itself, below _elastic-etcd/, are left out. -o json lists every change.
+
+A terminal shows one line for a key's repeated writes, and one for an object of Kubernetes with
+all that was deleted with it.
 
 etcd records no times, so each line shows the checkpoints before and after the change. --since
 and --until include every change that may fall between them. Revisions that cannot be read are

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
@@ -133,27 +134,29 @@ func (a *app) snapshotsToRead(ctx context.Context, c *cli.Command, index int) (a
 	}
 
 	return at, func(q *snapcatalog.Query) {
-		if p, d := a.resolver.ownData(ctx); p.DataDir != "" {
-			q.Own = restore.OwnTimeline(p, func() (joiner.Disk, error) { return d, nil })
+		if s, d := a.resolver.ownData(ctx); s.Policy.DataDir != "" {
+			if q.Own = snapshots.RunningTimeline(ctx, s, d); q.Own.ID == "" {
+				q.Own = restore.OwnTimeline(s.Policy, func() (joiner.Disk, error) { return d, nil })
+			}
 			q.OwnIsRunning = d.Running && q.Own.ID != "" && !isNamed
 		}
 	}
 }
 
 // ownData returns zero values on the operator's machine, and without root.
-func (r resolver) ownData(ctx context.Context) (p joiner.Policy, d joiner.Disk) {
+func (r resolver) ownData(ctx context.Context) (none settings.Settings, d joiner.Disk) {
 	s, err := r.observerSettings(ctx, r.in.options)
 	if err != nil || s.Policy.DataDir == "" {
-		return p, d
+		return none, d
 	}
 	s.Policy.Unrelated = nil // it concerns only the restore of another cluster
 	d, _ = datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
-	return s.Policy, d
+	return s, d
 }
 
 func (r resolver) otherHosts(ctx context.Context) []snapshots.OtherHost {
-	p, d := r.ownData(ctx)
-	return snapshots.ReadOtherHosts(p.DataDir, d)
+	s, d := r.ownData(ctx)
+	return snapshots.ReadOtherHosts(ctx, s, d)
 }
 
 // mentionLongerHistories keeps the directory of a new host from passing for the cluster's whole history.

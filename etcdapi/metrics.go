@@ -247,6 +247,9 @@ type Vitals struct {
 	// Requests counts the applied proposals and the reads, and ClientBytes the traffic with clients.
 	Requests    int   `json:"requests"`
 	ClientBytes int64 `json:"client_bytes"`
+	// Watchers and OpenFiles, which include the connections, are the current numbers.
+	Watchers  int `json:"-"`
+	OpenFiles int `json:"-"`
 
 	WALWrites Histogram `json:"wal_writes"` // empty before etcd 3.5.16
 	WALSyncs  Histogram `json:"wal_syncs"`
@@ -319,6 +322,10 @@ func (v *Vitals) add(s sample) {
 		v.LateHeartbeats = int(s.value)
 	case "etcd_server_slow_apply_total":
 		v.SlowApplies = int(s.value)
+	case "etcd_debugging_mvcc_watcher_total":
+		v.Watchers = int(s.value)
+	case "process_open_fds":
+		v.OpenFiles = int(s.value)
 	case "etcd_server_proposals_failed_total":
 		v.FailedProposals = int(s.value)
 	case "etcd_server_proposals_applied_total", "etcd_mvcc_range_total":

@@ -28,6 +28,22 @@ func BenchmarkRolling(b *testing.B) {
 		func() time.Duration { return restartAll(hosts) }, func() time.Duration { return restartEach(hosts) })
 }
 
+// BenchmarkRollingDeadAddress gives each host an address in --hosts at which nothing answers.
+func BenchmarkRollingDeadAddress(b *testing.B) {
+	hosts := bootThree(b, machine.New(b, "/"))
+	dead := hosts[0].Addr[:strings.LastIndex(hosts[0].Addr, ".")] + ".240"
+	after := func(edit string) func() time.Duration {
+		return func() time.Duration {
+			for _, m := range hosts {
+				m.Shell("sed -i '/_HOSTS=/" + edit + "' " + systemd.ConfigFile + " && systemctl daemon-reload")
+			}
+			return restartAll(hosts)
+		}
+	}
+
+	compare(b, "`restart --all` with a dead address in `--hosts`", "without one", after("s/$/,"+dead+"/"), after("s/,"+dead+"//g"))
+}
+
 // BenchmarkRollingPause compares them while a client writes to each member.
 func BenchmarkRollingPause(b *testing.B) {
 	site := machine.New(b, "/")

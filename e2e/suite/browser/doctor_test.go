@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -25,7 +26,7 @@ func doctorPage(t *testing.T, names []string, n int) http.HandlerFunc {
 		m, at := r.Members[i%len(names)], r.Since.Add(time.Duration(i+1)*160*time.Hour/time.Duration(n))
 		return doctor.Entry{Incident: incident.Incident{
 			Time: at, Window: incident.Period{From: at, To: at.Add(time.Minute)}, Lasted: time.Duration(i%7) * time.Second, Election: i%3 == 0,
-			Member: m, Cause: cause, Summary: m.Name + summary, Evidence: []string{"the journal has: " + m.Name}, Remedy: "Check that host.",
+			Member: m, Cause: cause, Summary: m.Name + summary, Evidence: []string{"the journal has: " + m.Name}, Remedy: advice.Text("Check that host."),
 		}}
 	}
 
@@ -40,10 +41,10 @@ func doctorPage(t *testing.T, names []string, n int) http.HandlerFunc {
 	cause.InOutage = true
 	r.Outages = []doctor.Outage{{Patroni: []string{"the outage outlasted the retry_timeout of " + names[0]}, Outage: incident.Outage{
 		Period: incident.Period{From: cause.Time, To: cause.Time.Add(12 * time.Second)}, AtLeast: 11 * time.Second, AtMost: 12 * time.Second,
-		Causes: []incident.Incident{cause.Incident}, Summary: cause.Summary + ", so there was no quorum", Remedies: []string{cause.Remedy},
+		Causes: []incident.Incident{cause.Incident}, Summary: cause.Summary + ", so there was no quorum", Remedies: []advice.Advice{cause.Remedy},
 	}}}
 	r.Failovers = []doctor.Failover{{Promotion: patroni.Promotion{Time: now.Add(-30 * time.Hour), Node: names[0]}, Cluster: "/service/pg1"}}
-	r.Risks = []risk.Risk{{Code: "restart-due", Urgency: risk.Soon, Text: names[1] + " waits for a restart", Remedy: risk.Remedy{"elastic-etcd restart --all"}}}
+	r.Risks = []risk.Risk{{Code: "restart-due", Urgency: risk.Soon, Text: names[1] + " waits for a restart", Remedy: risk.Remedy{advice.Line("elastic-etcd restart --all")}}}
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if err := r.WriteHTML(w); err != nil {
 			t.Error(err)

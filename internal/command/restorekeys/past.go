@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
@@ -19,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
 // Snapshots are where the keys come from if etcd no longer has them.
@@ -35,28 +37,28 @@ type Snapshots struct {
 
 // past is the state to which the keys return.
 type past struct {
-	keys  keys
+	difference
 	state format.State
 	file  string   // "" if the keys are from etcd
 	args  []string // which select the same state again, at any later time
 }
 
 // readPast prefers etcd's own history, which needs no private key, and has the revisions since the last snapshot.
-func (r *Restore) readPast(ctx context.Context, q snapcatalog.Query) (past, error) {
+func (r *Restore) readPast(ctx context.Context, q snapcatalog.Query, compare differ) (past, error) {
 	own, _, err := r.Etcd.Timeline(ctx, 0)
 	if err != nil {
 		return past{}, errReading(err)
 	}
 
 	if isOwnRevision := q.At.Revision != 0 && q.Timeline == "" && (!r.Snapshots.IsNamed || r.Undo != 0); isOwnRevision {
-		if p, err := r.readHistory(ctx, q.At.Revision); !errors.Is(err, rpctypes.ErrCompacted) {
+		if p, err := r.readHistory(ctx, q.At.Revision, compare); !errors.Is(err, rpctypes.ErrCompacted) {
 			return p, err
 		}
 		logrole.Activity.In(r.Log).Infof("etcd has compacted revision %d, so it is read from a snapshot", q.At.Revision)
 	}
 
 	if r.Snapshots.Store == nil || q.Timeline != "" {
-		return r.readSnapshot(ctx, q, own)
+		return r.readSnapshot(ctx, q, own, compare)
 	}
 
 	listing, err := r.Snapshots.Store.List(ctx)
@@ -71,16 +73,17 @@ func (r *Restore) readPast(ctx context.Context, q snapcatalog.Query) (past, erro
 	_, saved, _ := lineage.Find(q.At)
 	at, found := lineage[0].At(q.At.Time)
 	if isClosest := found && at.Revision >= saved.Revision; isClosest && own.ID != "" {
-		if p, err := r.readHistory(ctx, at.Revision); err == nil {
+		if r.Etcd.Has(ctx, at.Revision) {
+			p, err := r.readHistory(ctx, at.Revision, compare)
 			p.state.Time = at.Time
 			choice := backup.Choice{At: at}
 			choice.Timeline = own
 			logrole.Detail.In(r.Log).Info(choice.DescribeMoment(q.At))
-			return p, nil
+			return p, err
 		}
 	}
 
-	return r.readSnapshot(ctx, q, own)
+	return r.readSnapshot(ctx, q, own, compare)
 }
 
 // withLostAncestors lets a timeline without a parent fall back on the other timelines of its cluster ID, the newest first. A
@@ -99,15 +102,21 @@ func withLostAncestors(own snapcatalog.Timeline, entries []snapcatalog.Entry) sn
 	return own
 }
 
-func (r *Restore) readHistory(ctx context.Context, revision int64) (past, error) {
-	found, _, err := r.readKeys(ctx, revision, nil)
+func (r *Restore) readHistory(ctx context.Context, revision int64, compare differ) (past, error) {
+	found, err := compare(ctx, func(spans keyhistory.Spans, do func(string, *mvccpb.KeyValue)) error {
+		_, _, err := r.readKeys(ctx, revision, spans, func(kv *mvccpb.KeyValue) bool {
+			do(string(kv.Key), kv)
+			return false
+		})
+		return err
+	})
 	if errors.Is(err, rpctypes.ErrFutureRev) {
 		err = r.Etcd.ErrNotReached(revision)
 	}
-	return past{keys: found, state: format.State{Revision: revision}, args: []string{fmt.Sprint("--at=", revision)}}, err
+	return past{difference: found, state: format.State{Revision: revision}, args: []string{fmt.Sprint("--at=", revision)}}, err
 }
 
-func (r *Restore) readSnapshot(ctx context.Context, q snapcatalog.Query, own snapcatalog.Timeline) (past, error) {
+func (r *Restore) readSnapshot(ctx context.Context, q snapcatalog.Query, own snapcatalog.Timeline, compare differ) (past, error) {
 	source, err := r.Snapshots.Choose(ctx, q)
 	if isMissing := errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot); isMissing && r.Undo == 0 {
 		r.Log.Info("a revision that etcd has not compacted yet needs no snapshot: pass --at=REVISION, and no file, directory or URL")
@@ -118,13 +127,10 @@ func (r *Restore) readSnapshot(ctx context.Context, q snapcatalog.Query, own sna
 	}
 
 	var p past
-	spans := r.Keys.WithEvidence()
-	match := func(key []byte) bool { return spans.Contain(string(key)) }
 	err = source.Read(ctx, func(db *io.SectionReader, found snapfile.Snapshot) (err error) {
-		defer r.showReading(db.Size())()
 		p = past{file: found.File, state: found.State}
-		if p.keys, err = keyspace.ReadAt(db, db.Size(), found.Revision, match); err != nil {
-			return exit.Refused(fmt.Errorf("%s: %w", found.File, err))
+		if p.difference, err = compare(ctx, r.scanOf(db, found)); err != nil {
+			return err
 		}
 
 		timeline := backup.TimelineIn(db, db.Size(), *cmp.Or(found.Cluster, new(joiner.ID)))
@@ -149,6 +155,30 @@ func (r *Restore) readSnapshot(ctx context.Context, q snapcatalog.Query, own sna
 	}
 
 	return p, nil
+}
+
+func (r *Restore) scanOf(db *io.SectionReader, found snapfile.Snapshot) scan {
+	return func(spans keyhistory.Spans, do func(string, *mvccpb.KeyValue)) error {
+		defer r.showReading(db.Size())()
+
+		err := keyspace.EachChange(db, db.Size(), 0, found.Revision, func(c keyspace.Change) (err error) {
+			key := string(c.Key)
+			if !spans.Contain(key) {
+				return nil
+			}
+
+			var kv *mvccpb.KeyValue
+			if !c.Deleted {
+				kv, err = c.Decode()
+			}
+			do(key, kv)
+			return err
+		})
+		if err != nil {
+			return exit.Refused(fmt.Errorf("%s: %w", found.File, err))
+		}
+		return nil
+	}
 }
 
 // originWarning returns "" if a snapshot with this timeline and these members is from the past of the cluster.

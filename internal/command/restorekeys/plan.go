@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -46,6 +47,7 @@ type Change struct {
 	Current  *Value `json:"current,omitempty"`
 	Restored *Value `json:"restored,omitempty"`
 
+	rank       int // in the order of the writes
 	key, value []byte
 	revision   int64 // which the key must still have when it is written; 0 if it must not exist
 }
@@ -54,6 +56,7 @@ type Change struct {
 type comparison struct {
 	// past and now may have more keys than are selected, by which Patroni is recognized.
 	past, now  keys
+	verdicts   map[string]kubernetes.Verdict
 	isSelected func(key string) bool
 	// isTouched reports whether another client has written a key since the restore that is continued or undone.
 	isTouched                         func(key string) bool
@@ -85,7 +88,8 @@ func (c comparison) plan() []*Change {
 		if isSame := past != nil && now != nil && bytes.Equal(change.value, now.Value); isSame {
 			continue
 		}
-		change.Reason = cmp.Or(keyhistory.ReasonToSkip(key, isPatroniState, past, now), c.reasonToSkip(key))
+		change.Reason = cmp.Or(keyhistory.ReasonToSkip(key, isPatroniState, past, now), c.reasonToSkip(key), c.verdicts[key].Reason)
+		change.Note = cmp.Or(change.Note, c.verdicts[key].Note)
 		switch {
 		case change.Reason != "":
 			change.Action = skip
@@ -103,6 +107,7 @@ func (c comparison) plan() []*Change {
 		changes = append(changes, change)
 	}
 
+	rankObjects(changes)
 	return changes
 }
 
@@ -126,9 +131,11 @@ func patroniIn(all keys) *patroni.Data {
 	return data
 }
 
-// writes returns the changes that are not skipped.
+// writes returns the changes that are not skipped, in the order in which they are written.
 func writes(changes []*Change) []*Change {
-	return filter.Drop(changes, func(c *Change) bool { return c.Action == skip })
+	todo := filter.Drop(changes, func(c *Change) bool { return c.Action == skip })
+	slices.SortStableFunc(todo, func(a, b *Change) int { return a.rank - b.rank })
+	return todo
 }
 
 // sizeOf estimates the bytes of a transaction. A key appears in its comparison, in both branches, and in the journal.

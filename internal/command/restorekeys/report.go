@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -31,6 +32,10 @@ var explanations = map[string]string{
 	keyhistory.OfPatroni:    "state of Patroni",
 	keyhistory.OfKubernetes: "Kubernetes coordinates its servers with it",
 	keyhistory.Leased:       "has or had a lease",
+	kubernetes.Recreated:    "its controller creates it again",
+	kubernetes.Allocated:    "another Service has its address or node port by now",
+	kubernetes.Terminating:  "it was already being deleted then",
+	kubernetes.Orphaned:     "its namespace or its owner is gone",
 	exists:                  "is not missing",
 	newer:                   "did not exist then; --delete deletes it",
 	changed:                 "another client has written it in the meantime",

@@ -21,13 +21,16 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
 // Get prints the keys that begin with a prefix.
@@ -58,6 +61,7 @@ type Key struct {
 func (g Get) Run(ctx context.Context, source snapfile.Source) error {
 	var keys map[string]*mvccpb.KeyValue
 	var readErr error
+	source.TrustsDigest = true
 	source.DuringCheck = func(db *io.SectionReader, revision int64) {
 		keys, readErr = keyspace.ReadAt(db, db.Size(), revision, g.matches)
 	}
@@ -69,17 +73,29 @@ func (g Get) Run(ctx context.Context, source snapfile.Source) error {
 	})
 }
 
-// FallBack reads a revision from the running cluster, if cause says that the snapshots lack it or need a private key.
+// FallBack reads a moment from the running cluster, if cause says that the snapshots lack it or need a private key.
 // Otherwise it returns cause.
-func (g Get) FallBack(ctx context.Context, cause error, connect Connect, snapshots backup.Catalog, revision int64) error {
+func (g Get) FallBack(ctx context.Context, cause error, connect Connect, snapshots backup.Catalog, at snapcatalog.Moment) error {
 	if !isOrdinary(cause) && !errors.Is(cause, backup.ErrNotCovered) {
 		return cause
 	}
 
 	var keys keyhistory.Keys
 	etcd, err := connect(ctx)
+	checkpoint := snapcatalog.Checkpoint{Revision: at.Revision}
+	if at.Revision == 0 {
+		isKnown := false
+		if err == nil {
+			checkpoint, isKnown = etcd.CheckpointAt(ctx, at.Time, snapshots)
+		}
+		if !isKnown {
+			return cause
+		}
+	}
+
+	revision := checkpoint.Revision
 	if err == nil {
-		keys, _, err = etcd.Read(ctx, revision, nil, keyhistory.Span{Key: string(g.Prefix), IsPrefix: !g.isOneKey()})
+		keys, _, err = etcd.Read(ctx, revision, keyhistory.Span{Key: string(g.Prefix), IsPrefix: !g.isOneKey()})
 	}
 
 	if isMissing := errors.Is(cause, backup.ErrNotCovered) || errors.Is(cause, backup.ErrNoSnapshot); isMissing && errors.Is(err, rpctypes.ErrFutureRev) {
@@ -91,6 +107,9 @@ func (g Get) FallBack(ctx context.Context, cause error, connect Connect, snapsho
 		return cause
 	}
 
+	if !checkpoint.Time.IsZero() {
+		return g.print(keys, format.State{Revision: revision, Time: checkpoint.Time})
+	}
 	return g.print(keys, etcd.StateAt(ctx, revision, &snapshots))
 }
 
@@ -113,9 +132,10 @@ func (g Get) print(found keyhistory.Keys, state format.State) error {
 	case err != nil:
 		return printingQuietly("the keys", err)
 	case len(keys) == 0:
-		g.Logger.Infof("no key begins with %q at %s: %s", g.Prefix, at, hint)
+		logrole.Message.Log(g.Logger, logrus.InfoLevel, advice.Of("no key begins with %q at %s: %s", g.Prefix, at, hint))
 	default:
 		g.Logger.Infof("this is %s", at)
+		g.explainDecoding(keys)
 	}
 
 	return nil
@@ -146,9 +166,35 @@ func (g Get) writeText(w *bufio.Writer, keys []*mvccpb.KeyValue) {
 		if !g.OneValue {
 			writeLine(kv.Key)
 		}
-		if !g.KeysOnly {
+		if summary, isSummed := g.summaryOf(kv); isSummed {
+			writeLine([]byte(summary))
+		} else if !g.KeysOnly {
 			writeLine(kv.Value)
 		}
+	}
+}
+
+// summaryOf describes a value of Kubernetes that a person could not read.
+func (g Get) summaryOf(kv *mvccpb.KeyValue) (summary string, isSummed bool) {
+	if !g.OnTerminal || g.JSON || g.KeysOnly {
+		return "", false
+	}
+
+	o, _ := kubernetes.Read(string(kv.Key), kv.Value)
+	size := format.Bytes(int64(len(kv.Value)))
+	if o.IsEncrypted {
+		return fmt.Sprintf("(%s, encrypted by kube-apiserver)", size), true
+	}
+	return fmt.Sprintf("(%s, %s of protobuf)", o, size), o.IsProtobuf
+}
+
+func (g Get) explainDecoding(keys []*mvccpb.KeyValue) {
+	isSummed := func(kv *mvccpb.KeyValue) bool {
+		_, isSummed := g.summaryOf(kv)
+		return isSummed
+	}
+	if slices.ContainsFunc(keys, isSummed) {
+		g.Logger.Info("to decode protobuf, pass --value and one key, and pipe the output into: auger decode")
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -53,16 +54,16 @@ func TestGetFallsBackOnEtcd(t *testing.T) {
 	h.Write("/a")
 	g := Get{Prefix: []byte("/a"), JSON: true, Out: &h.stdout, Logger: h.logger()}
 	for cause, connect := range map[error]Connect{backup.ErrUnverified: h.connect, backup.ErrNotCovered: etcdIsDown} {
-		if err := g.FallBack(t.Context(), cause, connect, h.catalog(), revision); !errors.Is(err, cause) {
+		if err := g.FallBack(t.Context(), cause, connect, h.catalog(), snapcatalog.Moment{Revision: revision}); !errors.Is(err, cause) {
 			t.Errorf("got %v, want %v", err, cause)
 		}
 	}
 
-	if err := g.FallBack(t.Context(), backup.ErrNotCovered, h.connect, h.catalog(), 99); err == nil || !strings.Contains(err.Error(), "has not reached revision 99") {
+	if err := g.FallBack(t.Context(), backup.ErrNotCovered, h.connect, h.catalog(), snapcatalog.Moment{Revision: 99}); err == nil || !strings.Contains(err.Error(), "has not reached revision 99") {
 		t.Errorf("got %v", err)
 	}
 
-	err := g.FallBack(t.Context(), backup.ErrNotCovered, h.connect, h.catalog(), revision)
+	err := g.FallBack(t.Context(), backup.ErrNotCovered, h.connect, h.catalog(), snapcatalog.Moment{Revision: revision})
 	var got struct {
 		State format.State
 		Keys  []Key

@@ -32,7 +32,7 @@ const firstChange = 2
 
 const progressInterval = 2 * time.Second
 
-// Log prints the changes to the keys that begin with a prefix, the oldest first. It keeps none of them in memory.
+// Log prints the changes to the keys that begin with a prefix, the oldest first.
 // Without a prefix, the text omits the keys of elastic-etcd itself, whose many changes would hide those of the clients.
 type Log struct {
 	Prefix       []byte
@@ -105,7 +105,7 @@ func (l *Log) OfCatalog(ctx context.Context, snapshots backup.Catalog, q snapcat
 	case isOrdinary(unread):
 		l.Logger.Warnf("no snapshot was read for the gap: %v", unread)
 	default:
-		return cmp.Or(l.printer.flush(), unread)
+		return cmp.Or(l.printer.flushAll(), unread)
 	}
 
 	return l.end(nil)
@@ -162,6 +162,7 @@ func (l *Log) begin(times snapcatalog.Times) {
 	l.spans = keyhistory.Spans{{Key: string(l.Prefix), IsPrefix: true}}.WithEvidence()
 	l.undo = undoable{skipped: map[string]bool{}, owns: map[string]bool{}}
 	l.printer = logPrinter{w: bufio.NewWriter(l.Out), json: l.JSON, times: times, terminal: l.Terminal}
+	l.printer.folded.unfolded = string(l.Prefix)
 	l.printer.begin()
 }
 
@@ -169,6 +170,7 @@ func (l *Log) begin(times snapcatalog.Times) {
 func (l *Log) enter(t snapcatalog.Timeline) (hasForked bool) {
 	hasForked = l.timeline != "" && l.timeline != t.ID && t.Base.Revision != 0
 	if hasForked {
+		_ = l.printer.flushAll() // it keeps the error
 		l.Logger.Infof("the cluster was restored from revision %d at this point, which has undone any later change above", t.Base.Revision)
 	}
 	l.knowsState = l.knowsState && l.timeline == t.ID
@@ -191,7 +193,7 @@ func (l *Log) read(ctx context.Context, source snapfile.Source, until int64) err
 			if !l.spans.Contain(string(c.Key)) {
 				return nil
 			}
-			if c.Revision >= l.next {
+			if c.Revision >= l.next && l.Terminal == nil {
 				stopMeter() // it would overwrite the output
 			}
 			kv, err := c.Decode()
@@ -217,8 +219,9 @@ func (l *Log) add(revision int64, kv *mvccpb.KeyValue, isDeletion bool) error {
 	c := loggedChange{revision: revision, key: kv.GetKey(), isDeletion: isDeletion}
 	if isDeletion {
 		c.canUndo = l.undo.remove(string(c.key))
+		c.cause = l.undo.objects.Delete(string(c.key), revision)
 	} else {
-		l.undo.observe(kv)
+		c.cause = l.undo.observe(kv)
 	}
 
 	omitsOwnKeys := len(l.Prefix) == 0 && !l.JSON
@@ -248,6 +251,8 @@ func (l *Log) skipTo(revision int64, why string) {
 func (l *Log) end(failure error) error {
 	if failure == nil {
 		failure = l.printer.end()
+	} else if l.Terminal != nil {
+		_ = l.printer.flushAll() // the failure matters more
 	}
 	if failure != nil {
 		return failure
@@ -271,6 +276,10 @@ func (l *Log) summarize() {
 		l.Logger.Infof("%s may have changed in a gap, but did not in the revisions that could be read", key)
 	default:
 		l.Logger.Infof("found no change to %s", key)
+	}
+
+	if l.printer.folded.hasFolded {
+		l.Logger.Info("to see each change, pass a whole key, or pipe the output")
 	}
 
 	if l.omitted > 0 {

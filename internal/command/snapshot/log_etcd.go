@@ -79,7 +79,7 @@ func continues(own snapcatalog.Timeline, e snapcatalog.Entry) bool {
 func (l *Log) learnState(ctx context.Context, etcd *keyhistory.Etcd) error {
 	_, err := etcd.Each(ctx, 0, l.spans[1:], l.undo.observePatroni)
 	if err == nil && !l.knowsState {
-		_, err = etcd.Each(ctx, l.next-1, l.spans, l.undo.observe)
+		_, err = etcd.Each(ctx, l.next-1, l.spans, func(kv *mvccpb.KeyValue) { l.undo.observe(kv) })
 	}
 	return err
 }

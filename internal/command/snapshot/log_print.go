@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -38,6 +39,7 @@ type logPrinter struct {
 
 	terminal *screen.Terminal // nil for a pipe
 	heading  string           // the times of the last line at a terminal
+	folded   foldedLines
 
 	lastUndoable deletion
 	undoables    int // the number of deletions that can be undone
@@ -52,6 +54,7 @@ type loggedChange struct {
 	revision            int64
 	key                 []byte
 	isDeletion, canUndo bool
+	cause               *kubernetes.Deletion // of which it is a step, or nil
 }
 
 func (p *logPrinter) begin() {
@@ -76,11 +79,17 @@ func (p *logPrinter) change(c loggedChange) {
 		p.err = printingQuietly("the changes", writeElement(p.w, p.changes, element))
 	case c.isDeletion:
 		p.deleted.add(c)
+		p.folded.endWrites(string(c.key))
+	case p.terminal != nil:
+		p.folded.addPut(c)
 	default:
 		p.line(c.revision, "put", escaped(c.key))
 	}
 
 	p.changes++
+	if len(p.folded.lines) > maxFolded {
+		p.drawFolded()
+	}
 }
 
 func (p *logPrinter) bounds(from, to int64) (after, before time.Time) {
@@ -93,14 +102,22 @@ func (p *logPrinter) bounds(from, to int64) (after, before time.Time) {
 }
 
 func (p *logPrinter) line(revision int64, kind, text string) {
-	times := timesColumn(p.bounds(revision, revision))
 	if p.terminal != nil {
-		p.draw(times, func(page *screen.Page) { page.Verbatim(fmt.Sprintf("%-6d  %-6s  %s", revision, kind, text)) })
+		p.folded.add(revision, kind, text)
 		return
 	}
 
+	times := timesColumn(p.bounds(revision, revision))
 	_, err := fmt.Fprintf(p.w, "%-8d %s %-6s  %s\n", revision, times, kind, text)
 	p.err = printingQuietly("the changes", err)
+}
+
+// drawFolded prints the lines that were held back for a terminal.
+func (p *logPrinter) drawFolded() {
+	for _, l := range p.folded.take() {
+		text := fmt.Sprintf("%-6d  %-6s  %s", l.revision, l.kind, l.text)
+		p.draw(timesColumn(p.bounds(l.revision, l.revision)), func(page *screen.Page) { page.Verbatim(text) })
+	}
 }
 
 // draw prints the times only if they have changed, and as a heading, which leaves the width to the keys.
@@ -143,6 +160,27 @@ func (d *deletion) add(c loggedChange) {
 	}
 }
 
+// cause returns the deletion by Kubernetes, which removes one key in a revision, or nil.
+func (d deletion) cause() *kubernetes.Deletion {
+	if d.count != 1 || d.listed[0].cause == nil {
+		return nil
+	}
+
+	cause := d.listed[0].cause
+	if key := cause.Object.Key; typablePrefix(key) != key {
+		return nil
+	}
+	return cause
+}
+
+// before returns the revision to which an undo goes back.
+func (d deletion) before() int64 {
+	if cause := d.cause(); cause != nil {
+		return cause.Before
+	}
+	return d.revision - 1
+}
+
 func (p *logPrinter) printDeletion() {
 	d := p.deleted
 	p.deleted = deletion{}
@@ -150,14 +188,22 @@ func (p *logPrinter) printDeletion() {
 	switch {
 	case d.undoable == 0:
 	case d.count > maxListed && d.undoable < d.count:
-		undo = fmt.Sprintf("  (undo %d of them with --at=%d)", d.undoable, d.revision-1)
+		undo = fmt.Sprintf("  (undo %d of them with --at=%d)", d.undoable, d.before())
 	default:
-		undo = fmt.Sprintf("  (undo with --at=%d)", d.revision-1)
+		undo = fmt.Sprintf("  (undo with --at=%d)", d.before())
 	}
 
-	if d.undoable > 0 {
+	cause := d.cause()
+	isRoutine := cause != nil && cause.IsRoutine()
+	isCounted := cause != nil && cause == p.lastUndoable.cause()
+	if d.undoable > 0 && !isRoutine && !isCounted {
 		p.lastUndoable = d
 		p.undoables++
+	}
+
+	if cause != nil && p.terminal != nil {
+		p.folded.addDeletion(d.revision, cause, undo)
+		return
 	}
 
 	if d.count > maxListed {
@@ -182,6 +228,7 @@ func (p *logPrinter) gap(g Gap, why string) {
 	switch {
 	case p.json:
 	case p.terminal != nil:
+		p.drawFolded()
 		p.draw(times, func(page *screen.Page) { page.Labeled(screen.Caution, "gap:", text) })
 	default:
 		fmt.Fprintf(p.w, "%-8s %s %s\n", "gap", times, text)
@@ -203,6 +250,13 @@ func (p *logPrinter) end() error {
 		}
 		p.w.WriteString("]}\n")
 	}
+	return p.flushAll()
+}
+
+// flushAll is like flush, and also ends the folding of the lines so far.
+func (p *logPrinter) flushAll() error {
+	p.printDeletion()
+	p.drawFolded()
 	return p.flush()
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -30,7 +31,7 @@ func (l *Log) offerUndo() {
 	}
 
 	d := l.printer.lastUndoable
-	args := slices.Concat(d.selection(), []string{fmt.Sprint("--at=", d.revision-1)}, l.SourceArgs)
+	args := slices.Concat(d.selection(), []string{fmt.Sprint("--at=", d.before())}, l.SourceArgs)
 	command := "elastic-etcd restore " + format.Join(args, " ", format.ShellWord)
 
 	logrole.Detail.In(l.Logger).Infof("to undo %s, run: %s", which, command)
@@ -43,6 +44,10 @@ func (l *Log) offerUndo() {
 // selection returns the flags of restore that name the deleted keys. If they are too many, or cannot be typed, it falls back
 // to their prefix, and protects the keys that still exist there.
 func (d deletion) selection() []string {
+	if cause := d.cause(); cause != nil {
+		return []string{"--exact", "--keys=" + cause.Object.Key, "--with-dependents"}
+	}
+
 	exact := []string{"--exact"}
 	for _, c := range d.listed {
 		if key := string(c.key); c.canUndo && typablePrefix(key) == key {
@@ -75,17 +80,20 @@ func typablePrefix(key string) string {
 // undoable says which deletions restore --keys would undo. It follows the puts, because a deletion has no lease and no value.
 type undoable struct {
 	skipped map[string]bool // the existing keys that restore would skip
+	objects kubernetes.Deletions
 	patroni patroni.Data
 	owns    map[string]bool // by directory, because patroni.Owns reads all of it
 }
 
-func (u *undoable) observe(kv *mvccpb.KeyValue) {
+// observe records a put, and returns the deletion of which it is a step, or nil.
+func (u *undoable) observe(kv *mvccpb.KeyValue) *kubernetes.Deletion {
 	key := string(kv.GetKey())
 	delete(u.skipped, key)
 	if keyhistory.ReasonToSkip(key, false, kv, nil) != "" {
 		u.skipped[key] = true
 	}
 	u.observePatroni(kv)
+	return u.objects.Put(key, kv.GetValue(), kv.GetModRevision())
 }
 
 func (u *undoable) observePatroni(kv *mvccpb.KeyValue) {

@@ -118,22 +118,37 @@ func (e *Etcd) Each(ctx context.Context, revision int64, spans Spans, do func(*m
 	return revision, nil
 }
 
-// Read is like Each, and returns the keys. To save memory, it shares equal values with known.
-func (e *Etcd) Read(ctx context.Context, revision int64, known Keys, spans ...Span) (found Keys, at int64, err error) {
+// Read is like Each, and returns the keys.
+func (e *Etcd) Read(ctx context.Context, revision int64, spans ...Span) (found Keys, at int64, err error) {
 	found = Keys{}
-	at, err = e.Each(ctx, revision, spans, func(kv *mvccpb.KeyValue) {
-		if value := known[string(kv.Key)].GetValue(); bytes.Equal(value, kv.Value) {
-			kv.Value = value
-		}
-		found[string(kv.Key)] = kv
-	})
+	at, err = e.Each(ctx, revision, spans, func(kv *mvccpb.KeyValue) { found[string(kv.Key)] = kv })
 	return found, at, err
 }
 
 // Timeline is like Read, for the timeline of the cluster.
 func (e *Etcd) Timeline(ctx context.Context, revision int64) (snapcatalog.Timeline, int64, error) {
-	stored, at, err := e.Read(ctx, revision, nil, Span{Key: snapcatalog.TimelineKey}, Span{Key: joiner.RecoveredKey})
+	stored, at, err := e.Read(ctx, revision, Span{Key: snapcatalog.TimelineKey}, Span{Key: joiner.RecoveredKey})
 	return backup.TimelineOf(stored[snapcatalog.TimelineKey].GetValue(), stored[joiner.RecoveredKey].GetValue(), e.Cluster.ID), at, err
+}
+
+// Has reports whether the cluster's own history has a revision.
+func (e *Etcd) Has(ctx context.Context, revision int64) bool {
+	_, _, err := e.Read(ctx, revision, Span{Key: snapcatalog.TimelineKey})
+	return err == nil
+}
+
+// CheckpointAt returns the cluster's last checkpoint that is not later than a time. It reads only manifests.
+func (e *Etcd) CheckpointAt(ctx context.Context, t time.Time, snapshots backup.Catalog) (none snapcatalog.Checkpoint, found bool) {
+	own, _, err := e.Timeline(ctx, 0)
+	if err != nil || own.ID == "" {
+		return none, false
+	}
+
+	lineage, _, err := snapshots.Lineage(ctx, snapcatalog.Query{Own: own, OwnIsRunning: true})
+	if err != nil {
+		return none, false
+	}
+	return lineage[0].At(t)
 }
 
 // StateAt dates a revision of the cluster by the manifests of its snapshots. If those are nil or unreadable, it has no time.

@@ -1,7 +1,6 @@
 package keyhistory
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 )
 
@@ -67,16 +67,10 @@ func ReasonToSkip(key string, isPatroniState bool, past, now *mvccpb.KeyValue) s
 		return Reserved
 	case isPatroniState:
 		return OfPatroni
-	case key == "compact_rev_key", isKubernetesLease(past), isKubernetesLease(now):
+	case kubernetes.Coordinates(key, past.GetValue()), kubernetes.Coordinates(key, now.GetValue()):
 		return OfKubernetes
 	case past.GetLease() != 0, now.GetLease() != 0:
 		return Leased
 	}
 	return ""
-}
-
-// isKubernetesLease recognizes a Lease object, which has no lease of etcd. An old one would depose a running controller.
-func isKubernetesLease(kv *mvccpb.KeyValue) bool {
-	_, resource, _ := strings.Cut(strings.TrimPrefix(string(kv.GetKey()), "/"), "/")
-	return strings.HasPrefix(resource, "leases/") && bytes.HasPrefix(kv.GetValue(), []byte("k8s"))
 }

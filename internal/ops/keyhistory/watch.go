@@ -21,7 +21,7 @@ import (
 // Oldest returns the first of the revisions from..to that compaction has left.
 func (e *Etcd) Oldest(ctx context.Context, from, to int64) int64 {
 	return from + int64(sort.Search(int(to-from), func(i int) bool {
-		_, _, err := e.Read(ctx, from+int64(i), nil, Span{Key: snapcatalog.TimelineKey})
+		_, _, err := e.Read(ctx, from+int64(i), Span{Key: snapcatalog.TimelineKey})
 		return !errors.Is(err, rpctypes.ErrCompacted) // any other error recurs in the next request
 	}))
 }

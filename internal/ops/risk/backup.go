@@ -88,13 +88,9 @@ func budgetTooSmall(f Facts) []Risk {
 // retentionTooShort is only advice, because gapsInWindow reports the actual loss.
 func retentionTooShort(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool {
-		v := f.setting(m, clusterconf.CompactionRetention)
-		retention, err := time.ParseDuration(v.Value)
-		if err != nil {
-			retention, _ = time.ParseDuration(v.Value + "h")
-		}
-		isPeriodic := retention > 0 && f.setting(m, clusterconf.CompactionMode).Value == "periodic"
-		return isPeriodic && retention < f.snapshotInterval(m)
+		kept := snapring.ParseRetention(f.setting(m, clusterconf.CompactionMode).Value, f.setting(m, clusterconf.CompactionRetention).Value)
+		schedule, isOn, _ := snapring.ParseSchedule(f.setting(m, clusterconf.SnapshotEvery).Value)
+		return isOn && kept.Period > 0 && kept.Period < schedule.ShortestInterval(m.Details.DBSize)
 	})
 	return aboutMembers(members, RetentionTooShort, Advice,
 		"etcd on "+joinNames(members)+" may compact revisions before a frequent snapshot has them, which leaves gaps in the restore window",
@@ -146,7 +142,8 @@ func gapsInWindow(f Facts) []Risk {
 	if !lastLoss.IsZero() {
 		cause = "revisions were compacted before a snapshot had them, or that snapshot was deleted"
 		remedy = "If maintain --nospace compacted them, look for its snapshot on the host where it ran. " +
-			"Otherwise, let etcd keep its history for longer than snapshot-every."
+			"Otherwise, let etcd keep its history for longer than snapshot-every, which for Kubernetes must be auto or below 5m, " +
+			"and raise snapshot-budget."
 	}
 
 	return aboutMembers(members, WindowHasGaps, soonIf(f.Now.Sub(lastLoss) < 24*time.Hour),

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,8 +14,10 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
+	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
@@ -57,6 +61,9 @@ type Facts struct {
 	LeftArchives    []string        // the paths of the data that this host archived after power-offs
 	ExpiredClients  []incident.Line // the connections that etcd has rejected within rejectionWindow, oldest first
 	Proxy           proxyenv.Facts  // the proxy settings of the running etcd: see ReadProxy
+
+	// RequiresCertificates means that no other host can use this member without a client certificate.
+	RequiresCertificates bool
 
 	// These maps have an entry for each member that answered. Vitals are the values from its /metrics endpoint.
 	// ClockAhead is a lower bound on how far the member's clock is ahead of this host's.
@@ -147,6 +154,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		AnswerTime:      map[joiner.ID]time.Duration{},
 		RoundTrip:       map[joiner.ID]time.Duration{},
 	}}
+	g.facts.RequiresCertificates = requiresCertificates(h.Settings.EtcdConf)
 	if certs := h.Settings.Certs; certs != nil {
 		g.facts.CertLifetime = certs.Lifetime
 	}
@@ -173,6 +181,12 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	}
 
 	return g.await(ctx)
+}
+
+func requiresCertificates(etcd etcdconf.Config) bool {
+	isOpen := func(url string) bool { return strings.HasPrefix(url, "http://") && !joiner.Loopback(url) }
+	verifies := etcd.Get("trusted-ca-file") != "" || etcd.Get("client-cert-auth") == "true"
+	return verifies && !slices.ContainsFunc(serving.Listeners(etcd), isOpen)
 }
 
 // readMembers reads the metrics of the members. It skips those that did not answer the observation, to avoid another

@@ -164,6 +164,8 @@ func authOff(f Facts) []Risk {
 		return aboutCluster(AuthOff, Soon, "auth is off: any client with a certificate derived from the secret can read and write all keys",
 			advice.Of("If that is intended, set ELASTIC_ETCD_AUTH=no. Otherwise give each application a login, "+
 				"and run: `elastic-etcd auth enable`"))
+	case f.RequiresCertificates: // the operator's CA admits the clients, and auth would lock out kube-apiserver
+		return nil
 	}
 	return aboutCluster(AuthOff, Advice, "auth is off: any client that can connect can read and write all keys",
 		advice.Of("If that is intended, set ELASTIC_ETCD_AUTH=no. Otherwise give each application a user, "+

@@ -1,6 +1,7 @@
 package snapshots
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -27,7 +29,9 @@ func (m member) finder(uploaded string) Finder {
 		}
 		return backup.Catalog{Stores: []backup.Store{backup.Directory(at)}}, "", nil
 	}
-	others := func() []OtherHost { return ReadOtherHosts(m.Host.Settings.Policy.DataDir, m.Disk) }
+	others := func() []OtherHost {
+		return ReadOtherHosts(context.Background(), settings.Settings{Policy: joiner.Policy{DataDir: m.Host.Settings.Policy.DataDir}}, m.Disk)
+	}
 	return Finder{Config: *m.config, Open: open, OtherHosts: others, Log: m.Host.Reporter.Log}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -120,6 +121,10 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 	}
 	r.Warn = func(text string) { t.Job.Log.Warn(text) }
 	r.Schedule, _ = t.Job.Schedule()
+	if r.Schedule.ShortestInterval(own.Status.DbSize) < r.Schedule.Interval(own.Status.DbSize) {
+		r.Compaction = t.readCompaction(ctx, own.Store)
+	}
+
 	r.Budget, _ = snapring.ParseBudget(t.Job.Budget)
 	if r.Recipients, err = t.Job.Recipients.Read(); err != nil {
 		return r, err
@@ -145,6 +150,18 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 
 	r.Store, _, err = backup.OpenBucket(*t.Job.at, t.Settings.Bucket)
 	return r, err
+}
+
+func (t Tick) readCompaction(ctx context.Context, store etcdapi.Store) snapring.Compaction {
+	values := t.Settings.EtcdConf.PersistentSettings()
+	for _, derived := range t.Settings.Derived {
+		values[derived.Flag] = derived.Value
+	}
+
+	c := snapring.ParseRetention(values["auto-compaction-mode"], values["auto-compaction-retention"])
+	announcement, _ := store.Get(ctx, kubernetes.CompactionKey) // the next tick tries again
+	c.Announced = announcement.Revision
+	return c
 }
 
 // checkPlainIsMeant fails if the daily snapshots are encrypted, as on a new host that lacks the setting.

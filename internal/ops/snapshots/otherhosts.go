@@ -1,18 +1,13 @@
 package snapshots
 
 import (
-	"bytes"
 	"cmp"
+	"context"
 	"fmt"
-	"io"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
-
-	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
-	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
-	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -25,16 +20,11 @@ type OtherHost struct {
 	IsLonger bool      // than the window of this host
 }
 
-// ReadOtherHosts reads the host info from this host's data, so that it also works while etcd is stopped for a restore.
-func ReadOtherHosts(dataDir string, d joiner.Disk) (others []OtherHost) {
-	var keys map[string]*mvccpb.KeyValue
-	_ = datadir.EachDatabase(dataDir, time.Now(), func(db io.ReaderAt, size int64) (err error) { // the names alone help too
-		keys, err = keyspace.Read(db, size, func(key []byte) bool { return bytes.HasPrefix(key, []byte(hostinfo.Prefix)) })
-		return err
-	})
-
+// ReadOtherHosts returns the other members in this host's data, with what their hosts have published.
+func ReadOtherHosts(ctx context.Context, s settings.Settings, d joiner.Disk) (others []OtherHost) {
+	infos := readHostInfo(ctx, s, d)
 	startOf := func(member joiner.ID) time.Time {
-		info, _ := hostinfo.Parse(keys[hostinfo.Key(member)].GetValue())
+		info := infos[member]
 		if info.Backup.Kind == snapcatalog.ToBucket {
 			return time.Time{}
 		}

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -35,7 +34,5 @@ func (r Result) Draw(p *screen.Page) {
 		p.Styled(screen.Good, "Upgraded: etcd runs from the package of the new version.")
 	}
 
-	if slices.Contains(r.Warnings, keepDebianPackage) {
-		p.Labeled(screen.Caution, "warning:", keepDebianPackage)
-	}
+	p.Labeled(screen.Caution, "warning:", r.ofFormerEtcd)
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
@@ -44,6 +45,8 @@ type Result struct {
 	Warnings []string `json:"warnings"`
 	Snapshot *string  `json:"snapshot"`
 	Changed  bool     `json:"changed"` // an etcd was replaced or, in a dry run, would be
+
+	ofFormerEtcd string // the last warning, which is printed with the result
 }
 
 // WholeCluster upgrades all members to the goal, with one rolling operation for each minor version.
@@ -265,10 +268,13 @@ const (
 )
 
 func (r *Run) end(err error) (Result, error) {
-	_, statErr := os.Stat(filepath.Join(r.Root, debianPackage))
-	if err == nil && r.result.Changed && !r.DryRun && statErr == nil {
-		r.result.Warnings = append(r.result.Warnings, keepDebianPackage)
+	if hasUpgraded := err == nil && r.result.Changed && !r.DryRun; hasUpgraded {
+		r.result.ofFormerEtcd = formerEtcdWarning(r.Root, r.Unit.Etcd.Program())
 	}
+	if r.result.ofFormerEtcd != "" {
+		r.result.Warnings = append(r.result.Warnings, r.result.ofFormerEtcd)
+	}
+
 	r.result.Complete = err == nil
 	if err != nil {
 		r.result.Error = format.OrNull(err.Error())
@@ -334,10 +340,24 @@ func (r Result) WriteText(w io.Writer) error {
 		last = "done: etcd " + r.Route[len(r.Route)-1] + " is running"
 	}
 
-	if slices.Contains(r.Warnings, keepDebianPackage) {
-		last += "\n" + keepDebianPackage
+	if r.ofFormerEtcd != "" {
+		last += "\n" + r.ofFormerEtcd
 	}
 
 	_, err := fmt.Fprintln(w, last)
 	return err
+}
+
+// formerEtcdWarning says what has become of the program that etcd's own unit names, or is "".
+func formerEtcdWarning(root, program string) string {
+	if _, err := os.Stat(filepath.Join(root, debianPackage)); err == nil {
+		return keepDebianPackage
+	}
+
+	file, err := os.Stat(filepath.Join(root, program))
+	if err != nil || file.IsDir() || strings.HasPrefix(program, etcdbin.Dir) {
+		return ""
+	}
+	return format.Printable(program) + " is no longer the etcd that runs: a playbook that replaces that file does not " +
+		"upgrade the cluster, and one that asks it for the version gets the old one"
 }

@@ -15,8 +15,10 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -102,6 +104,7 @@ func TestKeepDebianPackage(t *testing.T) {
 		"a failure":        {debian, true, errors.New("failed"), false},
 	} {
 		r := Run{Root: c.root, result: Result{Changed: c.changed}}
+		r.Unit = &etcdunit.Target{}
 		result, _ := r.end(c.failure)
 		var text strings.Builder
 		if err := result.WriteText(&text); err != nil || strings.Contains(text.String(), keepDebianPackage) != c.warns || (len(result.Warnings) > 0) != c.warns {
@@ -151,5 +154,17 @@ func TestUndoOfSecondAttempt(t *testing.T) {
 	undone, err := undo(packages, false, func() error { return errors.New("the new etcd has opened the data") })
 	if r, _ := packages.Read(); undone || err == nil || r.Upgrade == nil {
 		t.Errorf("got %t, %v, and the record %+v", undone, err, r)
+	}
+}
+
+func TestUpgradeNamesTheProgramOfAPlaybook(t *testing.T) {
+	root := t.TempDir()
+	for program, want := range map[string]bool{"/usr/local/bin/etcd": true, etcdbin.Dir + "/3.6/etcd": false} {
+		if _, err := atomicfile.Write(root+program, []byte("etcd"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if got := formerEtcdWarning(root, program); strings.Contains(got, program) != want {
+			t.Errorf("for %s, the warning is %q, want one: %t", program, got, want)
+		}
 	}
 }

@@ -40,6 +40,8 @@ type Slot struct {
 	Resumed     time.Time `json:"resumed,omitzero"`      // the end of the last pause between its checkpoints
 	Oldest      int64     `json:"oldest,omitempty"`      // the lowest revision that compaction had left
 	Fingerprint string    `json:"fingerprint,omitempty"` // changes with etcd's users and roles
+	// Extra means that only compaction has called for the snapshot.
+	Extra bool `json:"extra,omitempty"`
 }
 
 // IsComplete reports whether the slot has a snapshot.
@@ -116,14 +118,14 @@ func oldestHasExpired(slots []Slot, now time.Time) bool {
 }
 
 // leastValuable prefers a snapshot that was kept only for its users, so that users that come and go cannot displace the
-// history of the keys.
+// history of the keys. Next come the extra snapshots, so that they do not make the oldest one younger.
 func leastValuable(slots []Slot) int {
 	for i := range len(slots) - protected {
 		if hasNoRevisionOfItsOwn(slots, i) {
 			return i
 		}
 	}
-	return 0
+	return max(slices.IndexFunc(slots[:len(slots)-protected], func(s Slot) bool { return s.Extra }), 0)
 }
 
 func (d Demand) needsMoreRoom(kept, freed []Slot) bool {

@@ -96,15 +96,21 @@ func DataOf(dataDir string, d joiner.Disk, since time.Time) (data snapcatalog.Da
 		return nil
 	})
 
-	if data.Timeline.Base.Revision != 0 {
-		return data
-	}
-
-	for _, former := range d.Restore.Former { // restored data has no timeline before its first start, or after an older release
-		data.Timeline.Earlier = append(data.Timeline.Earlier, snapcatalog.Position{Cluster: former})
-	}
-
+	data.Timeline = WithFormerClusters(data.Timeline, d)
 	return data
+}
+
+// WithFormerClusters links restored data to its past. It has no timeline for that before its first start, or after an
+// older release.
+func WithFormerClusters(t snapcatalog.Timeline, d joiner.Disk) snapcatalog.Timeline {
+	if t.Base.Revision != 0 {
+		return t
+	}
+
+	for _, former := range d.Restore.Former {
+		t.Earlier = append(t.Earlier, snapcatalog.Position{Cluster: former})
+	}
+	return t
 }
 
 // forkPrefix is followed by the ID of a timeline. The name must not end in .json, because hosts that have lost their

@@ -82,6 +82,8 @@ type ringIndex struct {
 
 	Share   snapring.DiskShare `json:"share,omitzero"`
 	Dropped time.Time          `json:"dropped,omitzero"` // see snapring.DroppedUntil
+	// Regular is the time of the last snapshot that is not extra, if extra ones have followed.
+	Regular time.Time `json:"regular,omitzero"`
 
 	store    store
 	timeline snapcatalog.TimelineID

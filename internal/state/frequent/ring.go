@@ -2,6 +2,7 @@
 package frequent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ type Ring struct {
 	Recipients []age.Recipient
 	Schedule   snapring.Schedule
 	Budget     int64
+	Compaction snapring.Compaction
 
 	Timeline snapcatalog.Timeline
 	Cluster  joiner.Cluster // for the names of its members, and its version
@@ -123,7 +125,9 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 	}
 
 	hasChanged := state.Revision != newest.Revision || state.Fingerprint != newest.Fingerprint
-	if hasChanged && r.Schedule.IsDue(state.Size, r.now().Sub(newest.Time)) {
+	backlog := snapring.Backlog{Saved: newest.Revision, Current: state.Revision, Age: r.now().Sub(newest.Time)}
+	isDue := r.Schedule.IsDue(state.Size, backlog.Age) || r.Schedule.IsOvertaken(state.Size, backlog, r.Compaction)
+	if hasChanged && isDue {
 		err := r.snapshot(ctx, db, index, newest, state)
 		if isStillWriter := !errors.Is(err, bucket.ErrConflict); err != nil && isStillWriter && newest.Name != "" {
 			_ = r.putManifest(ctx, newest) // with this checkpoint, the next snapshot can close the gap
@@ -141,7 +145,11 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 // renew replaces the manifest of the newest snapshot.
 func (r Ring) renew(ctx context.Context, index *ringIndex, m backup.Manifest) error {
 	index.Claim = snapring.Claim{Member: r.Member}
-	index.Slots[indexOf(index.Slots, m.Name)] = slotOf(m)
+	i := indexOf(index.Slots, m.Name)
+	renewed := slotOf(m)
+	renewed.Extra = index.Slots[i].Extra
+	index.Slots[i] = renewed
+
 	if err := index.write(ctx); err != nil {
 		return err
 	}
@@ -221,7 +229,14 @@ func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, previ
 		return err
 	}
 
-	if err := index.deleteAllBut(ctx, append(kept, slotOf(m))); err != nil {
+	slot := slotOf(m)
+	index.Regular = cmp.Or(index.Regular, previous.Time)
+	slot.Extra = !r.Schedule.IsDue(state.Size, r.now().Sub(index.Regular))
+	if !slot.Extra {
+		index.Regular = time.Time{}
+	}
+
+	if err := index.deleteAllBut(ctx, append(kept, slot)); err != nil {
 		return err
 	}
 

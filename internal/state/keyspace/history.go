@@ -92,18 +92,12 @@ func fromField(message []byte, field protowire.Number) []byte {
 // CheckRevision returns an error unless the database has the state at a revision. Its text continues a sentence that begins
 // with the name of the snapshot.
 func CheckRevision(db io.ReaderAt, size, revision int64) error {
-	file, err := bolt.Open(db, size)
-	if err != nil {
-		return fmt.Errorf("cannot be read: %w", err)
-	}
-
-	lastRow, err := file.LastKey("key")
+	last, err := Last(db, size)
 	if err != nil {
 		return fmt.Errorf("cannot be read: %w", err)
 	}
 
 	oldest := Oldest(db, size)
-	last := max(oldest, decodeRevision(lastRow))
 	switch {
 	case revision < oldest:
 		return fmt.Errorf("has the revisions %d to %d, because etcd had compacted revision %d; the nearest later moment is --at=%[1]d", oldest, last, revision)
@@ -112,4 +106,15 @@ func CheckRevision(db io.ReaderAt, size, revision int64) error {
 	}
 
 	return nil
+}
+
+// Last returns the highest revision of a database.
+func Last(db io.ReaderAt, size int64) (int64, error) {
+	file, err := bolt.Open(db, size)
+	if err != nil {
+		return 0, err
+	}
+
+	lastRow, err := file.LastKey("key")
+	return max(Oldest(db, size), decodeRevision(lastRow)), err
 }

@@ -228,7 +228,11 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 func (in *input) checkContent() (datadir.Snapshot, error) {
 	hasMatched := (in.Object == nil && in.SHA256 != "") || (in.Object != nil && in.Object.Digest != nil)
 	if in.TrustsDigest && hasMatched {
-		return datadir.Snapshot{Revision: in.Revision}, nil
+		if in.DuringCheck != nil {
+			in.DuringCheck(in.content, in.Revision)
+		}
+		last, err := keyspace.Last(in.content, in.content.Size())
+		return datadir.Snapshot{Revision: last}, err
 	}
 	defer in.Meter.Start(progress.Task{What: "checking the snapshot", Size: in.content.Size()})()
 	var reader sync.WaitGroup

@@ -2,6 +2,7 @@ package life
 
 import (
 	"context"
+	"crypto/ecdsa"
 	"crypto/x509"
 	"encoding/pem"
 	"slices"

@@ -75,11 +75,7 @@ func TestOperationsToken(t *testing.T) {
 // hostWith returns the only member of a cluster from setup, with a program that is in PATH, or in the directory in which
 // .ci/run installs this package.
 func hostWith(t *testing.T, pkg, program string, setupFlags ...string) (*systemd.Fleet, *machine.Machine) {
-	path, err := exec.LookPath(program)
-	if err != nil {
-		path = repo.Path(".cache/" + pkg + "/bin/" + program)
-	}
-	need.Programs(t, "an application", path, "etcdctl", "curl", "openssl")
+	path := findProgram(t, pkg, program)
 	f := systemd.NewFleet(t, "/")
 	m, _ := memberWithSecret(f, setupFlags...)
 	m.Copy(path, "/usr/bin/"+program)
@@ -91,4 +87,13 @@ func memberWithSecret(f *systemd.Fleet, setupFlags ...string) (m *machine.Machin
 	m.Boot()
 	f.Shell(m, "umask 077; elastic-etcd secret new >etcd.secret && elastic-etcd setup --secret-file etcd.secret --discovery "+token+" "+strings.Join(setupFlags, " "), "0")
 	return m, token
+}
+
+func findProgram(t *testing.T, pkg, program string) string {
+	path, err := exec.LookPath(program)
+	if err != nil {
+		path = repo.Path(".cache/" + pkg + "/bin/" + program)
+	}
+	need.Programs(t, "an application", path, "etcdctl", "curl", "openssl")
+	return path
 }
