@@ -3,6 +3,7 @@
 umask 022
 . packaging/commit.sh
 . packaging/address.sh
+. packaging/metadata.sh
 package_version=$(packaging/package-version.sh "$version")
 
 work=$(mktemp -d)
@@ -30,7 +31,7 @@ rpm_docs() { # stage: prints the entries of nfpm.yaml for the documentation of t
     (cd "$1" && find usr/share/doc/elastic-etcd -type d && find usr/share/doc/elastic-etcd usr/share/man -type f) | while read -r file; do
         type=doc
         [ ! -d "$1/$file" ] || type=dir
-        [ "${file##*/}" != LICENSE ] || type=license
+        case ${file##*/} in *LICENSE*) type=license ;; esac
         printf '  - {src: "${STAGE}/%s", dst: "/%s", type: %s, expand: true, packager: rpm}\n' "$file" "$file" $type
     done
 }
@@ -39,11 +40,19 @@ rpm_docs() { # stage: prints the entries of nfpm.yaml for the documentation of t
 package() { # arch binary generator examples
     stage=$work/stage-$1
     DESTDIR=$stage RUN=$run SOURCE_DATE_EPOCH=$epoch packaging/install.sh "$2" "$3" "$4"
-    rpm_docs "$stage" | cat packaging/nfpm.yaml - >"$work/nfpm-$1.yaml"
+    news='See /usr/share/doc/elastic-etcd/CHANGELOG.md.'
+    rpm_changelog "$package_version-1" "$news" >"$work/changelog-$1.yaml"
+    { cat packaging/nfpm.yaml && rpm_docs "$stage" && echo "changelog: changelog-$1.yaml"; } >"$work/rpm-$1.yaml"
+
+    docs=/usr/share/doc/elastic-etcd
+    copyright elastic-etcd $docs >"$stage$docs/copyright"
+    deb_changelog elastic-etcd "$package_version" "$news" >"$stage$docs/changelog.gz"
+    cp packaging/nfpm.yaml "$work/deb-$1.yaml"
+
     for format in deb rpm; do
         (cd "$work" && VERSION=$package_version HOMEPAGE=${project_url:-file:///usr/share/doc/elastic-etcd/README.md} \
             ARCH=$1 STAGE=$stage SOURCE_DATE_EPOCH=$epoch \
-            ./nfpm package --config "nfpm-$1.yaml" --packager $format --target "$out" >"nfpm-$1.log" 2>&1) ||
+            ./nfpm package --config "$format-$1.yaml" --packager $format --target "$out" >"nfpm-$1.log" 2>&1) ||
             { cat "$work/nfpm-$1.log" >&2; exit 1; }
     done
 }

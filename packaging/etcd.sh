@@ -23,6 +23,8 @@ case $1 in
 esac
 out=$1 nfpm=$2
 cd "$(dirname "$0")/.."
+. packaging/go.sh
+. packaging/metadata.sh
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
@@ -34,13 +36,23 @@ pack() { # minor arch
     rm -rf "$work/etcd"
     packaging/etcd-build.sh "$1" "$2" "$work/etcd"
     install -m 0644 "$(server "$1" '{{.Dir}}')/LICENSE" "$work/etcd"
+    packaging/licenses.sh "$1" >"$work/etcd/THIRD-PARTY-LICENSES"
     version=$(server "$1" '{{.Version}}')
     epoch=$(server "$1" '{{.Time.Unix}}')
     go=$(go version "$work/etcd/etcd" | sed 's/.*: [a-z ]*go\([0-9.]*\).*/\1/')
     for file in etcd/nfpm.yaml etcd/preremove.sh etcd/needrestart.conf; do
         sed "s/@MINOR@/$1/g; s/@VERSION@/${version#v}/g; s/@GO@/$go/g; s/@ARCH@/$2/g" "packaging/$file" >"$work/${file##*/}"
     done
+
+    full=${version#v}-$(sed -n 's/^release: "\(.*\)"/\1/p' "$work/nfpm.yaml")
+    news="Build etcd $version, unchanged, with Go $go."
+    mkdir "$work/etcd/doc"
+    copyright etcd "/usr/lib/elastic-etcd/etcd/$1" >"$work/etcd/doc/copyright"
+    deb_changelog "elastic-etcd-etcd-$1" "$full" "$news" >"$work/etcd/doc/changelog.Debian.gz"
+    rpm_changelog "$full" "$news" >"$work/changelog.yaml"
+
     for format in deb rpm; do
+        [ $format = deb ] || echo 'changelog: changelog.yaml' >>"$work/nfpm.yaml"
         (cd "$work" && SOURCE_DATE_EPOCH=$epoch "$nfpm" package --config nfpm.yaml --packager $format --target "$out" >nfpm.log 2>&1) ||
             { cat "$work/nfpm.log" >&2; exit 1; }
     done

@@ -30,6 +30,7 @@ for file in README.md \
     install -D -m 0644 "$examples/$file" "$share/elastic-etcd/contrib/$file"
 done
 packaging/manual.sh "$share/doc/elastic-etcd"
+(umask 022 && packaging/licenses.sh >"$share/doc/elastic-etcd/THIRD-PARTY-LICENSES")
 
 install -d "$share/bash-completion/completions" "$share/zsh/vendor-completions" "$share/fish/vendor_completions.d"
 "$run" completion bash >"$share/bash-completion/completions/elastic-etcd"

@@ -5,11 +5,12 @@ arch: ${ARCH}
 version: ${VERSION}
 version_schema: none
 section: admin
-maintainer: elastic-etcd
+priority: optional
+maintainer: ${MAINTAINER}
 description: |
   set up, operate and recover etcd clusters
-  When a host boots, it decides whether etcd bootstraps, joins or resumes its cluster, and
-  configures etcd with a systemd drop-in. It does nothing before
+  When a host boots, it decides whether etcd bootstraps, joins or resumes its
+  cluster, and configures etcd with a systemd drop-in. It does nothing before
   /etc/elastic-etcd/elastic-etcd.conf exists.
 homepage: ${HOMEPAGE}
 license: Apache-2.0
@@ -25,7 +26,7 @@ overrides:
       - /bin/sh # for the scripts
 rpm:
   group: System Environment/Daemons
-  summary: set up, operate and recover etcd clusters
+  summary: Set up, operate and recover etcd clusters
   # Not the name of the build machine.
   buildhost: localhost
 # Single files, not a tree: an rpm would own /usr/bin otherwise.

@@ -40,6 +40,7 @@ build() { # arch
     rm -rf "$work/root" "$work/image"
     mkdir -p "$work/root/data" "$work/image/blobs/sha256"
     install -D -m 0755 "$dist/elastic-etcd-$version-linux-$1" "$work/root/usr/bin/elastic-etcd"
+    install -D -m 0644 -t "$work/root/usr/share/doc/elastic-etcd" LICENSE "$work/THIRD-PARTY-LICENSES"
     archive 0 -C "$work/root" -cf "$work/layer" usr
     archive $user -C "$work/root" -rf "$work/layer" data
     layer=$(gzip -n <"$work/layer" | blob layer.v1.tar+gzip)
@@ -50,4 +51,5 @@ build() { # arch
     printf '{"imageLayoutVersion":"1.0.0"}' >"$work/image/oci-layout"
     archive 0 -C "$work/image" -cf "$dist/elastic-etcd-$version-oci-$1.tar" oci-layout index.json blobs
 }
+packaging/licenses.sh >"$work/THIRD-PARTY-LICENSES"
 for arch in ${ARCHES:-amd64 arm64}; do build "$arch"; done

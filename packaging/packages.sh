@@ -5,6 +5,7 @@
 #
 # The examples in the package keep their placeholders, because there is no release that they could download.
 set -eu
+. "$(dirname "$0")/go.sh"
 shown=${1:-dist}
 here=$(go env GOHOSTARCH)
 case ${ARCH:-$here} in

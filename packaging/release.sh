@@ -12,6 +12,7 @@ out=${1:-dist}
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
 cd "$(dirname "$0")/.."
+. packaging/go.sh
 . packaging/common.sh
 gomod=${CYCLONEDX_GOMOD:-github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0}
 [ -z "${MINISIGN_KEY:-}" ] || MINISIGN_KEY=$(realpath -e "$MINISIGN_KEY")
@@ -54,6 +55,7 @@ pack() { # arch
     cp "$out/$name" "$work/$name/elastic-etcd"
     cp -r "$work/contrib" "$work/$name"
     packaging/manual.sh "$work/$name"
+    packaging/licenses.sh >"$work/$name/THIRD-PARTY-LICENSES"
     tar -C "$work" --sort=name --format=ustar --owner=0 --group=0 --numeric-owner --mode=u+rwX,go=rX --mtime="@$epoch" -cf - "$name" |
         gzip -n >"$out/$name.tar.gz"
     package "$1" "$out/$name" "$work/generator-$1" "$work/contrib"

@@ -16,6 +16,7 @@ url=${1:-}
 cd "$(dirname "$0")/.."
 dist=${DIST:-dist}
 out=$dist/extensions
+. packaging/go.sh
 . packaging/commit.sh
 . packaging/address.sh
 etcd_version=$(awk '$2 == "go.etcd.io/etcd/server/v3" { print $3 }' e2e/etcds/3.6/go.mod)
@@ -42,15 +43,22 @@ pack() { # name version arch: packs the directory $work/name
     rm -r "${work:?}/$1"
 }
 
+add_licenses() { # name [minor version of etcd]
+    install -D -m 0644 -t "$work/$1/usr/share/licenses/$1" LICENSE # etcd has the same one
+    packaging/licenses.sh ${2:-} >"$work/$1/usr/share/licenses/$1/THIRD-PARTY-LICENSES"
+}
+
 for arch in ${ARCHES:-amd64 arm64}; do
     install -D -m 0755 "$dist/elastic-etcd-$version-linux-$arch" "$work/elastic-etcd/usr/bin/elastic-etcd"
     install -D -m 0644 -t "$work/elastic-etcd/usr/lib/systemd/system" contrib/systemd/usr/lib/systemd/system/elastic-etcd*
     install -D -m 0644 -t "$work/elastic-etcd/usr/lib/systemd/system/libpod-.scope.d" contrib/systemd/usr/lib/systemd/system/libpod-.scope.d/*
+    add_licenses elastic-etcd
     pack elastic-etcd "$version" "$arch"
 
     programs=${ETCD:-$work/$arch}
     [ -n "${ETCD:-}" ] || packaging/etcd-build.sh 3.6 "$arch" "$programs"
     install -D -m 0755 -t "$work/etcd/usr/bin" "$programs"/etcd*
+    add_licenses etcd 3.6
     pack etcd "$etcd_version" "$arch"
 done
 (cd "$out" && sha256sum -- *.raw >SHA256SUMS)

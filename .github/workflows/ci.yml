@@ -49,10 +49,10 @@ jobs:
           go-version: "1.26" # go.mod names the oldest release that works, which lacks security fixes
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - uses: mamba-org/setup-micromamba@v2 # .ci/run takes some tools from conda-forge
+      - uses: mamba-org/setup-micromamba@v3 # .ci/run takes some tools from conda-forge
         with:
           init-shell: none
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             .cache/etcd

@@ -19,6 +19,7 @@ jobs:
       attestations: write
     env:
       PROJECT_URL: ${{ github.server_url }}/${{ github.repository }}
+      MAINTAINER: ${{ vars.MAINTAINER }}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
@@ -45,7 +46,9 @@ jobs:
         with:
           subject-checksums: dist/SHA256SUMS
       - run: |
+          case $GITHUB_REF_NAME in *-*) prerelease=true ;; *) prerelease=false ;; esac
           packaging/changelog.sh "$GITHUB_REF_NAME" |
-            gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" --notes-file - dist/*etcd* dist/SHA256SUMS*
+            gh release create "$GITHUB_REF_NAME" --draft --prerelease=$prerelease --verify-tag \
+              --title "$GITHUB_REF_NAME" --notes-file - dist/*etcd* dist/SHA256SUMS*
         env:
           GH_TOKEN: ${{ github.token }}

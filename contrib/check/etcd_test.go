@@ -1,6 +1,7 @@
 package check
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -54,6 +55,7 @@ func wantEtcd(t *testing.T, root string) {
 	}
 
 	for _, program := range []string{"/etcd", "/etcdctl", "/etcdutl"} {
+		wantLicenses(t, root+etcdLibexec+program, root+etcdDir)
 		if target, err := os.Readlink(root + etcdDir + program); target != etcdLibexec+program {
 			t.Errorf("%s leads to %q: %v", etcdDir+program, target, err)
 		}
@@ -102,7 +104,9 @@ func TestEtcdPackageStaysInItsDirectories(t *testing.T) {
 	}
 
 	needrestart := "- root/root ./etc/needrestart/conf.d/" + etcdPackage + ".conf\n"
-	if want := needrestart + "- root/root ." + etcdDir + "/LICENSE\n" + links + programs; files != want {
+	licenses := fmt.Sprintf("%s/LICENSE\n%[1]s/THIRD-PARTY-LICENSES\n", "- root/root ."+etcdDir)
+	docs := fmt.Sprintf("%s/changelog.Debian.gz\n%[1]s/copyright\n", "- root/root ./usr/share/doc/"+etcdPackage)
+	if want := needrestart + licenses + links + programs + docs; files != want {
 		t.Errorf("the package has\n%swant\n%s", files, want)
 	}
 

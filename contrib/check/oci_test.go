@@ -30,6 +30,7 @@ func TestContainerImage(t *testing.T) {
 	}
 
 	checkRuntime(t, dir+"/bundle/config.json")
+	wantLicenses(t, binary, dir+"/bundle/rootfs/usr/share/doc/elastic-etcd")
 }
 
 // imageOf builds the image of a binary. It returns the archive.

@@ -263,6 +263,8 @@ func installed(t *testing.T, root string, before []string) {
 		}
 	}
 
+	wantLicenses(t, root+"/usr/bin/elastic-etcd", root+"/usr/share/doc/elastic-etcd")
+
 	var odd []string
 	for _, file := range tree(t, root) {
 		if info, err := os.Lstat(root + file); err != nil {
@@ -401,6 +403,8 @@ func wantMarks(t *testing.T, file, licence string, docs ...string) {
 	}
 }
 
+var rpmArch = map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH]
+
 func TestRPM(t *testing.T) {
 	need(t, "rpm", "rpm")
 	root := newRoot(t)
@@ -413,9 +417,8 @@ func TestRPM(t *testing.T) {
 		}
 	}
 
-	arch := map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH]
-	file := filepath.Join(released(t), "elastic-etcd-1.2.3.rc.1-1."+arch+".rpm")
-	etcd := filepath.Join(released(t), etcdPackage+"-"+etcdPackageVersion(t)+"."+arch+".rpm")
+	file := filepath.Join(released(t), "elastic-etcd-1.2.3.rc.1-1."+rpmArch+".rpm")
+	etcd := filepath.Join(released(t), etcdPackage+"-"+etcdPackageVersion(t)+"."+rpmArch+".rpm")
 	wantMarks(t, file, "/usr/share/doc/elastic-etcd/LICENSE", "/usr/share/doc/elastic-etcd/docs/install.md", "/usr/share/man/man8/elastic-etcd.8")
 	wantMarks(t, etcd, etcdDir+"/LICENSE")
 	rpm("--install", shellRPM(t), earlierRPM(t))

@@ -5,14 +5,15 @@ version: "@VERSION@"
 version_schema: none
 # Raise the number whenever the package changes while etcd's version stays, or apt and dnf keep the installed one.
 # Go's version follows for the same reason: its fixes of TLS and HTTP are compiled into etcd.
-release: "2.go@GO@"
+release: "3.go@GO@"
 section: database
-maintainer: elastic-etcd
+priority: optional
+maintainer: ${MAINTAINER}
 description: |
   etcd @MINOR@ with etcdctl and etcdutl, for elastic-etcd
-  The programs are in /usr/lib/elastic-etcd/etcd/@MINOR@, beside those of other minor
-  versions and of the distribution. The package starts nothing: a host runs it after
-  "elastic-etcd setup" or "elastic-etcd upgrade".
+  The programs are in /usr/lib/elastic-etcd/etcd/@MINOR@, beside those of other
+  minor versions and of the distribution. The package starts nothing: a host
+  runs it after "elastic-etcd setup" or "elastic-etcd upgrade".
 homepage: https://etcd.io
 license: Apache-2.0
 contents:
@@ -48,6 +49,15 @@ contents:
   - src: etcd/LICENSE
     dst: /usr/lib/elastic-etcd/etcd/@MINOR@/LICENSE
     type: license
+  - src: etcd/THIRD-PARTY-LICENSES
+    dst: /usr/lib/elastic-etcd/etcd/@MINOR@/THIRD-PARTY-LICENSES
+    packager: deb
+  - src: etcd/THIRD-PARTY-LICENSES
+    dst: /usr/lib/elastic-etcd/etcd/@MINOR@/THIRD-PARTY-LICENSES
+    type: license
+  - src: etcd/doc/
+    dst: /usr/share/doc/elastic-etcd-etcd-@MINOR@
+    packager: deb
   - dst: /etc/needrestart
     type: dir
   - dst: /etc/needrestart/conf.d
@@ -63,6 +73,6 @@ overrides:
       - /bin/sh # for the scripts
 rpm:
   group: System Environment/Daemons
-  summary: etcd @MINOR@ with etcdctl and etcdutl, for elastic-etcd
+  summary: The etcd @MINOR@ server with etcdctl and etcdutl, for elastic-etcd
   # Not the name of the build machine.
   buildhost: localhost

@@ -4,11 +4,17 @@
 set -e
 etcd=/usr/lib/elastic-etcd/etcd/@MINOR@/etcd
 target=/usr/libexec/elastic-etcd/etcd-@MINOR@/etcd
+
+# The readlink of uutils stops at the first process without a program, such as a kernel thread.
+running_programs() {
+    for link in /proc/[0-9]*/exe; do readlink "$link" 2>/dev/null || :; done
+}
+
 case $1 in
 remove | 0)
     # An update of the package has deleted the file of an etcd that started before it. That file may
     # have been where the link is.
-    if [ -d /run/systemd/system ] && readlink /proc/[0-9]*/exe 2>/dev/null |
+    if [ -d /run/systemd/system ] && running_programs |
         grep -qxF -e $etcd -e "$etcd (deleted)" -e $target -e "$target (deleted)"; then
         cat >&2 <<EOF
 elastic-etcd-etcd-@MINOR@ is not removed: $etcd runs, and could not start again.

@@ -1,0 +1,23 @@
+# Selects a Go with security fixes, because its TLS and HTTP are compiled into what we package. go.mod names only the
+# oldest release that works, so that "make demo" and "make test" download no other. Scripts source this file.
+go_installed=$(cd / && go env GOVERSION | sed 's/^[a-z ]*go\([0-9.]*\).*/\1/')
+case $go_installed in
+1.27 | 1.27.*) go_patched=1.27.3 ;;
+*) go_patched=1.26.8 ;;
+esac
+
+go_can_switch() {
+    case $(cd / && go env GOTOOLCHAIN) in
+    *auto | *path) GOTOOLCHAIN=go$go_patched go version >/dev/null ;;
+    *) return 1 ;;
+    esac
+}
+
+if [ "$(printf '%s\n' "$go_installed" "$go_patched" | sort -V | head -n 1)" != "$go_patched" ]; then
+    if ! go_can_switch; then
+        echo "the packages need the security fixes of Go $go_patched, but this is Go $go_installed" >&2
+        echo "what to do: install Go $go_patched or later, or let Go download it: export GOTOOLCHAIN=auto" >&2
+        exit 1
+    fi
+    export GOTOOLCHAIN="go$go_patched"
+fi
