@@ -1,6 +1,7 @@
 package provisioning
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -18,10 +19,11 @@ import (
 // TestSystemdInventory lets the role bootstrap a cluster from its inventory and a secret. A wiped host must not
 // bootstrap a second cluster while the other host is unreachable.
 func TestSystemdInventory(t *testing.T) {
-	need.Programs(t, "the role for Ansible", "ansible-playbook")
+	program := newestAnsible(t)
 	f := systemd.NewFleet(t, "/")
 	a, b := booted(f), booted(f)
-	inv := inventory{f, []*machine.Machine{a, b}}
+	inv := inventory{Fleet: f, hosts: []*machine.Machine{a, b}}
+	inv.program = program
 
 	dir, secret := withSecret(f)
 	if strings.Contains(inv.play(true, secretIn(dir), "--diff", "-vvv"), secret) {
@@ -56,14 +58,22 @@ func booted(f *systemd.Fleet) *machine.Machine {
 // inventory is the hosts of a play.
 type inventory struct {
 	*systemd.Fleet
-	hosts []*machine.Machine
+	hosts   []*machine.Machine
+	program string // empty for the ansible-playbook in PATH
+}
+
+// newestAnsible returns the ansible-playbook that .ci/install takes from conda-forge.
+func newestAnsible(t *testing.T) string {
+	program := repo.Path(".cache/ansible/bin/ansible-playbook")
+	need.Programs(t, "the role with the newest Ansible", program)
+	return program
 }
 
 // play runs contrib's playbook from this machine, and returns its output.
 func (inv inventory) play(succeeds bool, args ...string) string {
 	inv.Helper()
 	dir := inv.TempDir()
-	cmd := exec.Command("ansible-playbook", append([]string{repo.Path("contrib/ansible/etcd.yml"), "-i", inv.write(dir),
+	cmd := exec.Command(cmp.Or(inv.program, "ansible-playbook"), append([]string{repo.Path("contrib/ansible/etcd.yml"), "-i", inv.write(dir),
 		"-e", `{"elastic_etcd_packages": [], "elastic_etcd_settings": {"ELASTIC_ETCD_DEAD_AFTER": "2s"}}`}, args...)...)
 	cmd.Env = append(os.Environ(), "ANSIBLE_HOME="+dir, "ANSIBLE_PIPELINING=1", "ANSIBLE_SSH_TRANSFER_METHOD=piped", "ANSIBLE_GATHER_SUBSET=!all,!min,distribution",
 		"ANSIBLE_DISPLAY_SKIPPED_HOSTS=no", "ANSIBLE_INTERNAL_POLL_INTERVAL=0.02", "LC_ALL=C.UTF-8")

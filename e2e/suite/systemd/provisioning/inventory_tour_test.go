@@ -17,7 +17,7 @@ import (
 func TestInventoryAdopts(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := systemd.NewFleet(t, "/")
-	inv := inventory{f, f.StaticHosts(3)}
+	inv := inventory{Fleet: f, hosts: f.StaticHosts(3)}
 	for _, m := range inv.hosts {
 		m.Boot()
 	}
@@ -60,9 +60,10 @@ func TestInventoryAdopts(t *testing.T) {
 // TestInventoryAdoptsAll gives the role a secret that only signs. The adopted hosts and a new one must then take part in
 // a rolling operation, and keep using http.
 func TestInventoryAdoptsAll(t *testing.T) {
-	need.Programs(t, "the role for Ansible", "ansible-playbook")
+	program := newestAnsible(t)
 	f := systemd.NewFleet(t, "/")
-	inv := inventory{f, f.StaticHosts(2)}
+	inv := inventory{Fleet: f, hosts: f.StaticHosts(2)}
+	inv.program = program
 	for _, m := range inv.hosts {
 		hasUnits(m)
 		m.Boot()
@@ -96,7 +97,7 @@ func TestInventoryAdoptsAll(t *testing.T) {
 func TestInventoryOfPackages(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := systemd.NewFleet(t, "/")
-	inv := inventory{f, []*machine.Machine{booted(f), booted(f)}}
+	inv := inventory{Fleet: f, hosts: []*machine.Machine{booted(f), booted(f)}}
 	for _, m := range inv.hosts {
 		f.StartEtcd(m)
 	}
@@ -109,7 +110,7 @@ func TestInventoryOfPackages(t *testing.T) {
 func TestInventoryBootstrapsOnce(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := systemd.NewFleet(t, "/")
-	inv := inventory{f, []*machine.Machine{booted(f), booted(f)}}
+	inv := inventory{Fleet: f, hosts: []*machine.Machine{booted(f), booted(f)}}
 	limit := "--limit=" + inv.hosts[0].Name
 	inv.wantNoBootstrap(inv.hosts[0], limit)
 	inv.play(true)
@@ -127,7 +128,7 @@ func TestInventoryBootstrapsOnce(t *testing.T) {
 func TestInventoryKeepsSecret(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := systemd.NewFleet(t, "/")
-	inv := inventory{f, []*machine.Machine{booted(f)}}
+	inv := inventory{Fleet: f, hosts: []*machine.Machine{booted(f)}}
 	own, _ := withSecret(f)
 	other, _ := withSecret(f)
 	f.WantContains(inv.play(true, secretIn(own), "--check"), "would now install the packages, and start etcd")

@@ -31,7 +31,7 @@ func reachesSite(f *systemd.Fleet, m *machine.Machine) {
 // TestInventoryUpgrades upgrades a cluster without a secret from the etcd of Debian 13 to 3.7, by setting one variable
 // of the role.
 func TestInventoryUpgrades(t *testing.T) {
-	need.Programs(t, "the role for Ansible", "ansible-playbook")
+	program := newestAnsible(t)
 	f := systemd.NewFleet(t, "/")
 	openSite(f)
 	old, err := etcds.Binary("3.5.16")
@@ -39,7 +39,8 @@ func TestInventoryUpgrades(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	inv := inventory{f, f.StaticHosts(3)}
+	inv := inventory{Fleet: f, hosts: f.StaticHosts(3)}
+	inv.program = program
 	for _, m := range inv.hosts {
 		m.Copy(old, "/usr/bin/etcd")
 		f.AddEtcdPackages(m, "3.5") // as an unpacked release
@@ -85,7 +86,7 @@ func TestInventoryOnRHEL(t *testing.T) {
 	m.Write("/etc/yum.repos.d/redhat.repo", "", 0o644)
 	m.Boot()
 	login(m, ownShell)
-	inv := inventory{f, []*machine.Machine{m}}
+	inv := inventory{Fleet: f, hosts: []*machine.Machine{m}}
 	dir, _ := withSecret(f)
 	always := []string{secretIn(dir), "-e", `{"elastic_etcd_packages": ["etcd"], "elastic_etcd_restart_if": [0, 3]}`}
 

@@ -34,7 +34,7 @@
     - name: Show the warnings
       ansible.builtin.debug:
         msg: "{{ (elastic_etcd_adopted.stdout | from_json).warnings }}"
-      when: (elastic_etcd_adopted.stdout | from_json).warnings
+      when: (elastic_etcd_adopted.stdout | from_json).warnings is truthy
 
 - name: Create the directory for the settings of the role
   ansible.builtin.file:

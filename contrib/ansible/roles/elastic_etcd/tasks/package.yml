@@ -1,4 +1,12 @@
 ---
+- name: Refuse a distribution whose package manager the role does not know
+  ansible.builtin.assert:
+    that: ansible_facts['os_family'] in ['Debian', 'RedHat']
+    fail_msg: >-
+      The role installs packages only with apt and dnf, but this host is of the family {{ ansible_facts['os_family'] }}.
+      Install {{ item }} yourself, and set elastic_etcd_packages to [].
+    quiet: true
+
 - name: Install a package on Debian # noqa args[module]
   ansible.builtin.apt:
     name: "{{ omit if item.endswith('.deb') else item }}"
