@@ -1,6 +1,7 @@
 package joiner
 
 import (
+	"crypto/fips140"
 	"crypto/sha1"
 	"encoding/binary"
 	"fmt"
@@ -312,8 +313,7 @@ func quote(s string) string {
 // of the SHA-1 of its sorted peer URLs and the cluster token
 // (server/etcdserver/api/membership/member.go, computeMemberID).
 func FounderID(peerURLs []string, token string) ID {
-	sum := sha1.Sum([]byte(strings.Join(sorted(peerURLs), "") + token))
-	return ID(binary.BigEndian.Uint64(sum[:8]))
+	return hashID([]byte(strings.Join(sorted(peerURLs), "") + token))
 }
 
 // FoundingID returns the cluster ID that etcd derives from the member IDs of the
@@ -323,6 +323,12 @@ func FoundingID(members []ID) ID {
 	for _, id := range sorted(members) {
 		b = binary.BigEndian.AppendUint64(b, uint64(id))
 	}
-	sum := sha1.Sum(b)
+	return hashID(b)
+}
+
+// hashID also works with GODEBUG=fips140=only, because the hash protects nothing.
+func hashID(b []byte) ID {
+	var sum [sha1.Size]byte
+	fips140.WithoutEnforcement(func() { sum = sha1.Sum(b) })
 	return ID(binary.BigEndian.Uint64(sum[:8]))
 }

@@ -3,6 +3,7 @@ package clusterconf
 import (
 	"crypto/aes"
 	"crypto/cipher"
+	"crypto/fips140"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -16,6 +17,9 @@ import (
 
 // Credentials are the keys for a bucket. The cluster never holds the operator's file, because a profile can name a program.
 type Credentials struct{ AccessKeyID, SecretAccessKey string }
+
+// nonceSize is the standard size for GCM.
+const nonceSize = 12
 
 var accessKey = lazyregexp.New(`^[!-~]{1,256}$`)
 
@@ -39,7 +43,7 @@ func EncryptCredentials(keys signed.Keys, c Credentials) string {
 	var parts []string
 	for _, id := range keys.IDs() {
 		aead := cipherOf(keys[id])
-		nonce := derive(keys[id], "credentials-nonce "+plain)[:aead.NonceSize()]
+		nonce := derive(keys[id], "credentials-nonce "+plain)[:nonceSize]
 		parts = append(parts, id+":"+hex.EncodeToString(nonce)+hex.EncodeToString(aead.Seal(nil, nonce, []byte(plain), nil)))
 	}
 	return strings.Join(parts, ",")
@@ -50,13 +54,12 @@ func DecryptCredentials(keys signed.Keys, value string) (Credentials, error) {
 	for part := range strings.SplitSeq(value, ",") {
 		id, encoded, _ := strings.Cut(part, ":")
 		sealed, err := hex.DecodeString(encoded)
-		aead := cipherOf(keys[id])
-		isWellFormed := err == nil && len(sealed) >= aead.NonceSize()
+		isWellFormed := err == nil && len(sealed) >= nonceSize
 		if keys[id] == nil || !isWellFormed {
 			continue
 		}
 
-		if plain, err := aead.Open(nil, sealed[:aead.NonceSize()], sealed[aead.NonceSize():], nil); err == nil {
+		if plain, err := cipherOf(keys[id]).Open(nil, sealed[:nonceSize], sealed[nonceSize:], nil); err == nil {
 			var c Credentials
 			c.AccessKeyID, c.SecretAccessKey, _ = strings.Cut(string(plain), " ")
 			return c, c.Check()
@@ -75,6 +78,9 @@ func derive(key []byte, purpose string) []byte {
 
 func cipherOf(key []byte) cipher.AEAD {
 	block, _ := aes.NewCipher(derive(key, "credentials-key")) // cannot fail: the key has 32 bytes
-	aead, _ := cipher.NewGCM(block)                           // nor can this, for AES
+
+	// The stored format has a derived nonce, and GODEBUG=fips140=only permits only random ones.
+	var aead cipher.AEAD
+	fips140.WithoutEnforcement(func() { aead, _ = cipher.NewGCM(block) }) // cannot fail for AES
 	return aead
 }
