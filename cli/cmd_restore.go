@@ -52,7 +52,7 @@ First stop etcd on all hosts, and in a group, suspend the replacement of hosts. 
 new cluster with this host as its only member, and prints how the others join. It refuses if an
 old member is running, if this host has data and --yes is missing, or if the snapshot is damaged
 or too new for etcd or etcdutl here. This host's directory of snapshots stands for its bucket too.
---at needs room for a copy in TMPDIR or /var/tmp, and leaves the users as in the snapshot.
+--at needs room for a copy in TMPDIR or /var/tmp, and takes the users from the nearest snapshot.
 
 RESTORE A GROUP WITHOUT A LOGIN, with --remote, if its token is in a bucket:
 First suspend the group's replacement of hosts. From any machine, restore asks a waiting host to

@@ -159,7 +159,7 @@ func (a *app) withAdvice(failed *exit.Error) *exit.Error {
 		failed = exit.Usagef("no command was given")
 	}
 
-	return failed.WithHint(failed.Hint.Or(advice.Of("%s. To list all commands, run: elastic-etcd --help",
+	return failed.WithHint(failed.Hint.Or(advice.Of("%s. To list all commands, run: `elastic-etcd --help`",
 		mainCommands)))
 }
 

@@ -27,7 +27,7 @@ func TestHintInFile(t *testing.T) {
 // environment variable.
 func TestHintFlagsExist(t *testing.T) {
 	source, err := os.ReadFile("../joiner/hint.go")
-	flags := regexp.MustCompile(`ownFlag = "(.*)"`).FindAllSubmatch(source, -1)
+	flags := regexp.MustCompile(`advice\.Flag = "(.*)"`).FindAllSubmatch(source, -1)
 	if len(flags) == 0 {
 		t.Fatalf("no flags are found: %v", err)
 	}

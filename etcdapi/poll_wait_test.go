@@ -56,7 +56,8 @@ func TestThoroughPollWaitsOnceForFormerHost(t *testing.T) {
 	}{
 		"a former host":                {change: func(*farCluster, *Where) {}},
 		"a silent member":              {change: func(c *farCluster, _ *Where) { c.partition(2) }, waitsAgain: true},
-		"a host whose etcd is stopped": {change: func(_ *farCluster, w *Where) { w.Running = false }, waitsAgain: true},
+		"a host whose etcd is stopped": {change: func(_ *farCluster, w *Where) { w.Running, w.Resumes = false, false }, waitsAgain: true},
+		"a member that resumes":        {change: func(_ *farCluster, w *Where) { w.Running = false }},
 		"the data of another cluster":  {change: func(_ *farCluster, w *Where) { w.Data++ }, waitsAgain: true},
 		"a host that the data lists": {change: func(_ *farCluster, w *Where) {
 			w.Known = append(w.Known, joiner.Member{ID: 9, PeerURLs: w.Registered[len(w.Registered)-1:]})

@@ -283,7 +283,7 @@ func (p Policy) absentClusterHint(d Discovery, withoutGroup string) string {
 	case !p.Group:
 		return withoutGroup
 	case d.Kind == KindBucket && p.HasSecret:
-		return inGroup + "from your own machine, with the elastic-etcd restore --remote command that status prints there (docs/disaster.md)"
+		return inGroup + "from your own machine, with the elastic-etcd restore --remote command that status prints there (docs/group.md)"
 	}
 	return inGroup + "on one host (docs/group.md)"
 }

@@ -12,8 +12,6 @@ import (
 // elastic-etcd in a hint, but passes one of the constants below to advice.Of:
 //
 //	refuse(NameInUse, text, advice.Of("give every host a name of its own (%s)", flagName))
-//
-// A hint that names no flag can be a plain string.
 
 // The flags that hints name.
 const (

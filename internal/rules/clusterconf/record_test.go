@@ -135,6 +135,10 @@ func TestSamplesOpen(t *testing.T) {
 		t.Errorf("%+v: %v", r, err)
 	}
 
+	if got := VerifyRecord(oldKey, read("record-1-replaced.json")).Replaced[Quota]; got != "2147483648" {
+		t.Errorf("the replaced quota is %q", got)
+	}
+
 	report := VerifyReports(oldKey, cluster, map[string][]byte{ReportKey(1): read("report-1.json")})[1]
 	want := HostValue{Value: "4000000000", Source: FromHost, Place: "/etc/default/etcd", AwaitsRestart: true}
 	if report.Of(Quota) != want || report.Generation != 2 || !report.Confirmed || len(report.Members) != 2 {

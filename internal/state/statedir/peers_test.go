@@ -27,3 +27,11 @@ func TestPeers(t *testing.T) {
 		}
 	}
 }
+
+func TestPeersOfRestoredCluster(t *testing.T) {
+	want := Peers{Unlisted: []string{"https://10.0.0.1:2380"}, Cluster: 0xcd11e86392339c47, Restored: true, Size: 3}
+
+	if got := PeersFile("testdata/peers-restored.json").Read(); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -231,7 +231,7 @@ func (l *life) rotateSecret() {
 	l.follow(l.workstation, "docs/certificates.md", "First, append a new secret")
 	for _, h := range l.members {
 		l.copyFiles(l.workstation, h, "etcd.secret")
-		l.follow(h, "docs/certificates.md", "### Rotate on fixed hosts")
+		l.follow(h, "docs/certificates.md", "Copy the file to every host")
 	}
 
 	coordinator := l.anyMember()

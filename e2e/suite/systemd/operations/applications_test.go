@@ -18,7 +18,7 @@ import (
 // request, also after etcd has compacted, and get deleted objects back without a restart.
 func TestOperationsKubernetes(t *testing.T) {
 	f, m := hostWith(t, "kubernetes", "kube-apiserver", "--auto-compaction=2s")
-	printed := f.FollowManual(m, "docs/reference/application-details.md", "pass the printed flags to kube-apiserver")
+	printed := f.FollowManual(m, "docs/kubernetes.md", "pass the printed flags to kube-apiserver")
 	flags := regexp.MustCompile(`(?m)^--etcd-.*`).FindAllString(printed, -1)
 	f.Shell(m, `openssl genrsa -out sa.key && echo token,admin,1,system:masters >tokens &&
 		systemd-run --unit=app --same-dir kube-apiserver `+strings.Join(flags, " ")+` --advertise-address=`+m.Addr+` --cert-dir=certs \

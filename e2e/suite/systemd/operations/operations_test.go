@@ -199,10 +199,14 @@ func (o *operated) restore() {
 	for _, m := range others {
 		o.FollowManual(m, "docs/disaster.md", "1. On each other host")
 	}
-	o.WantContains(o.FollowManual(first, "docs/disaster.md", "2. On the host with the file"), "restore-done")
+
+	printed := o.FollowManual(first, "docs/disaster.md", "2. On the host with the file")
+	o.WantContains(printed, "restore-done")
+
+	target := regexp.MustCompile(`--join=[^ ]+`)
+	sample := page.After(o, "docs/disaster.md", "3. On each other host").Script()
 	for _, m := range others {
-		addSettings(m, strings.ReplaceAll(page.After(o, "docs/reference/recovery-details.md", "1. Add the settings that").Text, "https://10.0.0.1", "http://"+first.Addr))
-		m.Shell("systemctl daemon-reload && systemctl start etcd")
+		m.Shell(target.ReplaceAllLiteralString(sample, target.FindString(printed)))
 	}
 }
 
