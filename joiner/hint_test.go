@@ -13,7 +13,7 @@ var (
 	// spelledFlag matches a flag in a hint, with its dashes.
 	spelledFlag = regexp.MustCompile(`(?:^|[\s(])(--?)([a-z][a-z0-9-]+)`)
 	// typedCommand matches a command in a hint, or a flag of etcd. These are no settings of elastic-etcd.
-	typedCommand = regexp.MustCompile(`(: etcd --|etcdctl member |elastic-etcd setup --)[^;]*|uses --wal-dir`)
+	typedCommand = regexp.MustCompile(`(: etcd --|etcdctl member |elastic-etcd setup --|repair --join=)[^;]*|uses --wal-dir`)
 )
 
 // flagsIn returns the flags in a text that hint.go declares, and those with one dash, which is wrong.
@@ -30,7 +30,7 @@ func flagsIn(declared, text string) (names []string) {
 }
 
 // TestHintFlags: in every case, the flags in the text of a hint match HintFlags. If this fails, pass the flag to
-// advise instead of spelling it out.
+// advice.Of instead of spelling it out.
 func TestHintFlags(t *testing.T) {
 	declared, err := os.ReadFile("hint.go")
 	if err != nil {

@@ -218,7 +218,7 @@ func ParseLearnerMode(s string) (LearnerMode, error) {
 const GroupSize = 7
 
 // systemctlHint returns ": systemctl VERB UNIT", or nil if the unit of etcd is not known.
-func (p Policy) systemctlHint(verb string) advice.Advice {
+func (p Policy) systemctlHint(verb advice.Shell) advice.Advice {
 	if p.Unit == "" {
 		return nil
 	}

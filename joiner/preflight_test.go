@@ -16,7 +16,7 @@ func listedAt(n int, urls ...string) func(*Cluster) {
 func TestHintForUndialableMember(t *testing.T) {
 	for client, want := range map[string]string{
 		"http://10.77.0.1:2379":             "http://10.77.0.1:2380",
-		"http://[2001:db8::1]:2379":         "http://[2001:db8::1]:2380",
+		"http://[2001:db8::1]:2379":         "'http://[2001:db8::1]:2380'",
 		"http://localhost:2379":             "http://ADDRESS:2380",
 		"http://0.0.0.0:2379":               "http://ADDRESS:2380",
 		"http://$(reboot):2379":             "http://ADDRESS:2380",

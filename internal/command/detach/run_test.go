@@ -36,11 +36,12 @@ func newHost(t *testing.T) *testHost {
 
 	for path, text := range map[string]string{
 		confwrite.Path:                       "ELASTIC_ETCD_ENDPOINTS=http://n2:2379\n",
+		"/proc/cmdline":                      "",
 		"/run/elastic-etcd/etcd.service.env": "ETCD_NAME=n1\n",
 		generated + generator.WiringName:     "[Service]\nRestart=always\n",
 		generator.DropInPath(generator.RuntimeDir, "etcd.service", generator.DropInName): "[Service]\nEnvironmentFile=/run/elastic-etcd/etcd.service.env\n",
 	} {
-		if _, err := atomicfile.Write(h.root+path, []byte(text), 0o644); err != nil {
+		if _, err := atomicfile.Write(h.root+path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -33,7 +33,7 @@ func TestOnlyAStartProvesThatItIsEmpty(t *testing.T) {
 		h := &Host{decidesStart: starts}
 		h.Settings.CAs = secret.CAs{ca}
 		h.updateProofOffer(joiner.Decision{
-			Policy:      joiner.Policy{Name: "n1", PeerURLs: []string{own}, HasSecret: true},
+			Policy:      joiner.Policy{Name: "n1", PeerURLs: []string{own}, HasSecret: true, Size: 2},
 			Observation: joiner.Observation{Discovery: list.Look(t.Context())},
 			Plan:        joiner.Plan{Reason: joiner.FounderWatch},
 		})

@@ -515,6 +515,7 @@ func TestRepetitionFinishesTheJob(t *testing.T) {
 		s := newSite(t)
 		s.saveSettings()
 		s.options.MayRepeat = true
+		s.options.Etcdutl = "" // the fake one always writes the same cluster ID
 
 		run := func() error {
 			p := s.prepare()

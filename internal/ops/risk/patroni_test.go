@@ -111,7 +111,7 @@ func TestPatroniUnread(t *testing.T) {
 		"no keys":                   {},
 		"slow":                      {search{err: errors.New("no complete answer")}, "no complete answer", false},
 		"crowded":                   {search{crowded: true}, "too many keys", false},
-		"no quorum":                 {search{noQuorum: true}, "no quorum", false},
+		"no quorum":                 {search{noQuorum: true}, "too few etcd members", false},
 		"v2":                        {search{v2: []string{"/coreos.com", "/service"}}, "v2 API", true},
 		"v2 in another namespace":   {search{v2: []string{"/team"}}, "v2 API", false},
 		"v2 of another application": {search{v2: []string{"/coreos.com"}}, "", false},

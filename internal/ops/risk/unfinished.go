@@ -46,7 +46,7 @@ func OfRecovery(d joiner.Disk) []Risk {
 }
 
 func unfinishedOnHost(command string, line advice.Advice) []Risk {
-	return aboutCluster(Unfinished, Now, "elastic-etcd "+command+" has not finished on this host",
+	return aboutCluster(Unfinished, Now, "the command "+command+" has not finished on this host",
 		advice.Of("unless it is still running, complete it: %s", line))
 }
 
@@ -102,7 +102,7 @@ func OfRollout(task rollout.Task, stored clusterconf.Record) []Risk {
 		args = append(args, "--yes")
 	}
 
-	return aboutCluster(Unfinished, Soon, "elastic-etcd "+name+" has not finished on all hosts",
+	return aboutCluster(Unfinished, Soon, "the command "+name+" has not finished on all hosts",
 		advice.Of("to complete it, run: `elastic-etcd %s`", advice.Args(append(strings.Fields(name), args...)...)).On(advice.AnyMember))
 }
 

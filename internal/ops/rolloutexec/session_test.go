@@ -96,7 +96,7 @@ func TestFaultsBeforeTheFirstPermit(t *testing.T) {
 		"unable":        {func(_ *world, c *fakeHost) { c.unable = errors.New("no room\x1b") }, 78, `host "c" cannot restart: no room\x1b`, period},
 		"more secrets":  {func(_ *world, c *fakeHost) { c.keys = twoKeys }, 78, `host "c" cannot restart: that host ignores the request, because it is not signed with the secret bbbbbbbb`, period},
 		"other secrets": {func(_ *world, c *fakeHost) { c.keys = signed.Keys{"cccccccc": nil} }, 78, `host "c" cannot restart: its report is invalid, because it is not signed with the secret aaaaaaaa, but only with cccccccc`, period},
-		"NOSPACE":       {func(w *world, _ *fakeHost) { w.alarms = []string{"NOSPACE"} }, 78, "elastic-etcd config set ETCD_QUOTA_BACKEND_BYTES=", 0},
+		"NOSPACE":       {func(w *world, _ *fakeHost) { w.alarms = []string{"NOSPACE"} }, 78, "elastic-etcd config set quota-backend-bytes=", 0},
 		"two voters":    {func(_ *world, c *fakeHost) { c.learner = true }, 78, "pass --yes", 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -26,7 +26,7 @@ func TestRolesAtATerminal(t *testing.T) {
 	logrole.Detail.In(log).Info("generation 7")
 	term.Await("removing n3", "* waiting for a leader (*)")
 
-	logrole.Warn(log, advice.Warning{Text: "n2 is slow", Hint: advice.Of("run: elastic-etcd doctor")})
+	logrole.Warn(log, advice.Warning{Text: "n2 is slow", Hint: advice.Of("run: `elastic-etcd doctor`")})
 	log.WithError(errors.New("timeout")).WithField(reasonField, "no-quorum").Error("cannot remove n3")
 	term.Await(
 		"removing n3",

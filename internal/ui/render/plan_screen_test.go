@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -25,7 +26,7 @@ func TestPlanScreen(t *testing.T) {
 	results := map[string]screen.Drawer{
 		"replace":         planOf(joiner.Plan{Reason: joiner.FullDead, Text: "removing a dead member"}, joiner.Plan{Reason: joiner.JoinListed, Text: "joining"}),
 		"refuse":          planOf(refusal),
-		"upgrade-ready":   upgradeVerdict(joiner.Plan{Reason: joiner.UpgradeReady, Text: "all are healthy", Hint: "run: elastic-etcd upgrade --to=3.7"}),
+		"upgrade-ready":   upgradeVerdict(*joiner.Plan{Reason: joiner.UpgradeReady, Text: "all are healthy"}.WithHint(advice.Of("run: `elastic-etcd upgrade --to=3.7`"))),
 		"upgrade-refused": upgradeVerdict(refusal),
 	}
 
