@@ -288,7 +288,7 @@ type Bucket struct {
 func parseVitals(page []byte) (v Vitals, member joiner.ID) {
 	v.Peers = map[joiner.ID]PeerVitals{}
 	for line := range bytes.Lines(page) {
-		if !bytes.HasPrefix(line, []byte("etcd_")) && !bytes.HasPrefix(line, []byte("process_start")) {
+		if !bytes.HasPrefix(line, []byte("etcd_")) && !bytes.HasPrefix(line, []byte("process_")) {
 			continue
 		}
 		s, valid := parseSample(string(line))

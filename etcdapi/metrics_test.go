@@ -100,3 +100,11 @@ func TestClockAhead(t *testing.T) {
 		}
 	}
 }
+
+func TestParseLoad(t *testing.T) {
+	v, _ := parseVitals([]byte("etcd_debugging_mvcc_watcher_total 56\nprocess_open_fds 88\n"))
+
+	if got, want := [2]int{v.Watchers, v.OpenFiles}, [2]int{56, 88}; got != want {
+		t.Errorf("watchers and open files = %d, want %d", got, want)
+	}
+}
