@@ -70,7 +70,7 @@ func (o Operator) settles(isOver func() bool) bool {
 
 // agreeable makes each command of elastic-etcd print JSON and skip its question, if it has the flags for that.
 const agreeable = `elastic-etcd() {
-	local help=$(command elastic-etcd "$@" --help) flags=()
+	local help=$(command elastic-etcd "${@:1:2}" --help 2>/dev/null || command elastic-etcd "$1" --help) flags=()
 	[[ $help != *'   --yes'* || $* == *--yes* ]] || flags+=(--yes)
 	[[ $help != *'   -o '* || $* == *'-o json'* ]] || flags+=(-o json)
 	command elastic-etcd "$@" "${flags[@]}"

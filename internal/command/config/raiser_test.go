@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -187,4 +188,15 @@ func TestRaiseKeepsAnotherGeneration(t *testing.T) {
 			t.Errorf("the record is %v (%v), want %v", got, err, other)
 		}
 	})
+}
+
+func TestTaskNamesOnlyNewlyReplacedValues(t *testing.T) {
+	replacing := clusterconf.Record{Replaced: clusterconf.Replaced{clusterconf.Quota: "2000000000"}}
+
+	for want, before := range map[string]clusterconf.Record{replacing.Replaced.Text(): {}, "": replacing} {
+		r := Run{before: before, after: replacing}
+		if got := r.task(rollout.ApplySettings).Replaced; got != want {
+			t.Errorf("the task replaces %q, want %q", got, want)
+		}
+	}
 }

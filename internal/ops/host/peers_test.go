@@ -159,3 +159,12 @@ func TestDataStaysIfItsAddressesCannotBeRecorded(t *testing.T) {
 		t.Errorf("the data is archived: %v", err)
 	}
 }
+
+func TestPeersOfAFormerClusterAreDropped(t *testing.T) {
+	h := hostThatRecorded(t, ownPeer, laterPeer)
+	restored := joiner.Disk{ClusterID: 8, MemberID: 1, Members: h.Last.Disk.Members[:1]}
+
+	if got := knownPeers(h.Settings, restored).Unlisted; len(got) > 0 {
+		t.Errorf("the peers are %q, want none", got)
+	}
+}

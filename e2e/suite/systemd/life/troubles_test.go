@@ -30,9 +30,10 @@ func (l *life) operator(knows advice.Condition) systemd.Operator {
 	return o
 }
 
-// interrupt kills a command as soon as a condition holds. The command's output is in /tmp/out.
-func (l *life) interrupt(h *host, command, condition string) {
+// interrupt kills the first command of a line as soon as a condition holds. The command's output is in /tmp/out.
+func (l *life) interrupt(h *host, line, condition string) {
 	l.Helper()
+	command, _, _ := strings.Cut(line, " && ")
 	l.types(h, `trap 'cat /tmp/out' EXIT; : >/tmp/out; `+command+` &>/tmp/out &
 		until `+condition+`; do kill -0 $!; sleep 0.01; done
 		kill -9 $!`)
