@@ -73,6 +73,10 @@ func rightsToInspect(o settings.Options, s settings.Settings, env environ.Vars) 
 	if s.Policy.DataDir != "" {
 		reads = append(reads, datadir.Paths(s.Policy.DataDir, s.Policy.WALDir)...)
 	}
+	if peers := s.PeersFile(); len(peers.Read().Unlisted) > 0 {
+		reads = append(reads, string(peers))
+	}
+
 	return sandbox.Rights{Reads: sandbox.Distinct(slices.Concat(reads, o.Files(), s.Bucket.Files())...), Connects: true}
 }
 

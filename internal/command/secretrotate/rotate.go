@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -125,8 +126,9 @@ func (w *Rotator) confirm(ctx context.Context, route rotation.Route) error {
 		return nil
 	}
 
-	return exit.Refused(fmt.Errorf("the rotation is paused before %s. Once the applications are ready, run: %s --clients-have=%s",
-		route.Title(route.Stages[0].Step), w.Command, needs))
+	next := advice.Of("Once the applications are ready, run: `%s --clients-have=%s`", advice.Shell(w.Command), needs)
+	return exit.Refused(advice.Errorf("the rotation is paused before %s. %s",
+		route.Title(route.Stages[0].Step), next.If(advice.AsStated)))
 }
 
 // runStep runs the next step on all hosts.

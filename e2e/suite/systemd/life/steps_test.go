@@ -49,7 +49,7 @@ var steps = []step{
 // raiseQuota changes a setting that adopted hosts have in their own files, and that later hosts have inherited.
 func (l *life) raiseQuota() {
 	l.want.quota = 8e9
-	l.interruptRollout(l.quotaLine(l.want.quota))
+	l.interruptRollout(l.quotaLine(l.want.quota), "")
 }
 
 func (l *life) quotaLine(bytes int64) string {
@@ -62,7 +62,7 @@ func (l *life) restart() {
 		before[h] = systemd.EtcdProperty(h.Machine, "InvocationID")
 	}
 
-	l.interruptRollout(l.manual("docs/restart.md", "## Restart all members"))
+	l.interruptRollout(l.manual("docs/restart.md", "## Restart all members"), "")
 
 	for _, h := range l.members {
 		if systemd.EtcdProperty(h.Machine, "InvocationID") == before[h] {
@@ -77,7 +77,7 @@ func (l *life) upgrade() {
 		l.AddEtcdPackages(h.Machine, l.want.minor)
 	}
 
-	l.interruptRollout(l.manual("docs/restart.md", "## Upgrade etcd", "3.7", l.want.minor))
+	l.interruptRollout(l.manual("docs/restart.md", "## Upgrade etcd", "3.7", l.want.minor), "")
 }
 
 func (l *life) growToFive() {
@@ -239,9 +239,10 @@ func (l *life) rotateSecret() {
 	if !l.kind.secretOnlySigns {
 		line = l.rotateUntilPause(coordinator, line) // the applications get both CAs
 		line = l.rotateUntilPause(coordinator, line) // and then new certificates
+		l.interruptRollout(line, advice.AsStated)
+	} else {
+		l.types(coordinator, line)
 	}
-
-	l.types(coordinator, line)
 
 	want := l.workstation.Shell("sed -i '$!d' /root/etcd.secret; cat /root/etcd.secret")
 	for _, h := range l.members {

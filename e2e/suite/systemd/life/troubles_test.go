@@ -42,7 +42,7 @@ func (l *life) interrupt(h *host, line, condition string) {
 const hasJob = "test -e /var/lib/elastic-etcd/unfinished"
 
 // interruptRollout kills a rolling operation after its first host, and leaves the rest to another host.
-func (l *life) interruptRollout(command string) {
+func (l *life) interruptRollout(command string, knows advice.Condition) {
 	l.Helper()
 	l.interrupt(l.members[0], command, "grep -q 'is done' /tmp/out")
 
@@ -51,7 +51,7 @@ func (l *life) interruptRollout(command string) {
 		_, err := other.Try("sh", "-c", "elastic-etcd status | head -1 | grep 'has not finished'")
 		return err
 	})
-	l.rescue(other, "")
+	l.rescue(other, knows)
 }
 
 func (l *life) stopMember() {
