@@ -4,7 +4,7 @@ export MAINTAINER="${MAINTAINER:-elastic-etcd}"
 
 copyright() { # project, and the directory of its licences
     cat <<END
-Copyright (c) The $1 Authors
+Copyright $(date -u -d "@$epoch" +%Y) The $1 Authors
 
 Licensed under the Apache License, Version 2.0. On Debian, its text is in
 /usr/share/common-licenses/Apache-2.0.

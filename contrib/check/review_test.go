@@ -33,6 +33,12 @@ func TestLintian(t *testing.T) {
 
 func TestRpmlint(t *testing.T) {
 	need(t, "rpmlint", "rpmlint")
+	need(t, "cpio", "cpio")
+
+	// nfpm stores absolute paths, so rpmlint would otherwise unpack the packages into this machine's root directory.
+	cpio := write(t, t.TempDir()+"/cpio", 0o755, "#!/bin/sh\nPATH=${PATH#*:}\nexec cpio --no-absolute-filenames \"$@\"\n")
+	t.Setenv("PATH", filepath.Dir(cpio)+":"+os.Getenv("PATH"))
+
 	cmd := exec.Command("rpmlint", "--strict", "--config=testdata/rpmlint.toml")
 	cmd.Args = append(cmd.Args, releasedPackages(t, rpmArch+".rpm")...)
 
