@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/maphash"
 	"maps"
+	"runtime/debug"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
@@ -54,6 +55,8 @@ func digestOf(b []byte) digest { return digest{maphash.Bytes(seeds[0], b), mapha
 // differInSelection is the differ for --keys. It scans the former keys twice: for their digests, and for the values that
 // turn out to differ.
 func (r *Restore) differInSelection(ctx context.Context, former scan) (difference, error) {
+	defer debug.SetGCPercent(debug.SetGCPercent(15)) // collections are cheap, because the digests have no pointers
+
 	d := difference{spans: r.Keys, isSelected: r.Keys.Contain}
 	spans := r.Keys.WithEvidence()
 
