@@ -108,7 +108,7 @@ func TestDoctorAlone(t *testing.T) {
 	hosts[1].Kill()
 	hosts[2].Freeze()
 	h.WaitNoLeader()
-	for _, state := range []string{"has no quorum", "no member answers"} {
+	for _, state := range []string{"has no quorum", "has not answered in time"} {
 		r := h.Elastic(append(tls, "doctor")...)
 		t.Log(r)
 		s.WantInOrder(r, 4, state, "only the history of this host", "etcd on "+h.Name+" was killed")
