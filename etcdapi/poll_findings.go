@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // findings has the answers of one poll, and what follows from them. Package joiner decides which member lists are
@@ -142,10 +144,12 @@ func (f *findings) answerFrom(cluster joiner.ID, m joiner.Member) (first *answer
 	return first
 }
 
-// hasHeardFromHostOf reports whether a client port of a member has answered, or has refused the connection.
+// hasHeardFromHostOf reports whether a client port of a member has answered, or is reachable but closed.
 func (f *findings) hasHeardFromHostOf(m joiner.Member) bool {
 	return slices.ContainsFunc(f.answers, func(ans answer) bool {
-		hasResponded := ans.member == m.ID || errors.Is(ans.err, syscall.ECONNREFUSED)
+		// After a restart of the server, gRPC repeats the last refusal until its backoff ends, and only as text.
+		hasDisconnected := status.Code(ans.err) == codes.Unavailable && f.targets.resolved.hasConnected(ans.endpoint)
+		hasResponded := ans.member == m.ID || errors.Is(ans.err, syscall.ECONNREFUSED) || hasDisconnected
 		return ans.port == clientPort && hasResponded && f.targets.leadsTo(ans.endpoint, m)
 	})
 }

@@ -1,12 +1,15 @@
 package etcdapi
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // TestResumeHardlyWaits: a host whose member is listed by a quorum does not wait for an address that does
@@ -158,4 +161,18 @@ func TestSlowMembersGetMoreTime(t *testing.T) {
 			t.Errorf("later requests get %s, want %s", got, where.SlowTimeout)
 		}
 	})
+}
+
+func TestMemberThatHasDisconnectedIsNotMissing(t *testing.T) {
+	m := joiner.Member{ID: 1, ClientURLs: []string{"http://10.0.0.1:2379"}}
+	port := parseEndpoints(clientPort, m.ClientURLs)[0]
+	failed := answer{endpoint: port, err: fmt.Errorf("status: %w", status.Error(codes.Unavailable, "connection error"))}
+
+	for dialed, want := range map[string]bool{"10.0.0.1": true, "": false} {
+		resolved := &dialedIPs{ipOf: map[string]string{port.address(): dialed}}
+		f := findings{answers: []answer{failed}, targets: &targets{resolved: resolved}}
+		if got := f.hasHeardFromHostOf(m); got != want {
+			t.Errorf("after a connection to %q: got %t, want %t", dialed, got, want)
+		}
+	}
 }
