@@ -470,3 +470,12 @@ func TestOutputAndLogFlagsAreCheckedFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpAfterAnArgument(t *testing.T) {
+	for _, command := range [][]string{{"restore"}, {"snapshot", "get"}} {
+		page := want(t, 0, "", nil, append(command, "--help")...)
+		if got := want(t, 0, "", nil, append(command, "/a", "--help")...); got != page {
+			t.Errorf("%s: got\n%s\nwant\n%s", command, got, page)
+		}
+	}
+}

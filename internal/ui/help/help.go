@@ -34,10 +34,19 @@ const (
 func install(parent string, c *cli.Command, global []cli.Flag, width int) {
 	name := parent + " " + c.Name
 	c.CustomHelpTemplate = lazyPage(c, width, func(original *cli.Command) string { return page(name, original, global) })
+	if len(c.Commands) == 0 {
+		c.CommandNotFound = showOwnPage
+	}
+
 	for _, sub := range c.Commands {
 		install(name, sub, global, width)
 		sub.Hidden = true
 	}
+}
+
+// showOwnPage answers COMMAND ARGUMENT --help, in which the flag library takes the argument for a subcommand.
+func showOwnPage(_ context.Context, c *cli.Command, _ string) {
+	cli.HelpPrinter(c.Root().Writer, c.CustomHelpTemplate, c)
 }
 
 // lazyPage returns a help template that lays out the page only when it is printed, because most runs
