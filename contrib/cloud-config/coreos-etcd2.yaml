@@ -16,7 +16,7 @@ write_files:
       # Downloads elastic-etcd once. A binary with a wrong checksum never runs.
       set -eu
       file=/opt/bin/elastic-etcd
-      right() { echo "@SHA256_LINUX_AMD64@  $1" | sha256sum --check --status 2>/dev/null; }
+      right() { [ "$(sha256sum "$1" 2>/dev/null)" = "@SHA256_LINUX_AMD64@  $1" ]; }
       if right "$file"; then exit 0; fi
       url='@RELEASE_URL@/elastic-etcd-@VERSION@-linux-amd64'
       case $url in @*)
