@@ -36,8 +36,8 @@ type Command struct {
 	checker Checker
 }
 
-// Run sets up this host, waits for etcd to serve, and prints the report.
-func (c *Command) Run(ctx context.Context, checker Checker) error {
+// checkFlags rejects invalid values, and converts the others to the form in which they are stored.
+func (c *Command) checkFlags() error {
 	if err := settings.CheckYesOrNo("inherit", c.Inherit); err != nil {
 		return err
 	}
@@ -56,6 +56,16 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 		if c.Flags["snapshot-recipient"], err = (snapfile.Recipients{to}).ForStorage(); err != nil {
 			return exit.With(exit.CodeUsage, err)
 		}
+	}
+
+	return nil
+}
+
+// Run sets up this host, waits for etcd to serve, and prints the report.
+func (c *Command) Run(ctx context.Context, checker Checker) error {
+	err := c.checkFlags()
+	if err != nil {
+		return err
 	}
 
 	if c.Secret, err = exit.RunInterruptibly(ctx, c.readSecret); err != nil {

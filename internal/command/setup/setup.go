@@ -230,19 +230,8 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	r.snapshotDir = snapshotDirOf(draft)
 	r.createsSnapshotDir = !r.DryRun && t.Unmounted(ctx, r.snapshotDir) == ""
 	r.metricsDir = draft.Variables().Get(environ.OfFlag("metrics-dir"))
-	r.report.uploads = describeUploads(draft.Variables())
-	r.report.isFrequent = r.savesFrequently(draft)
-	r.reportHost(ctx, s, draft, d)
-	r.warnOfHealthCheck(s)
-	noUpload, err := checkUpload(s.Policy.Group, draft.Variables())
-	if err != nil {
+	if err := r.reportDraft(ctx, s, draft, d); err != nil {
 		return d, err
-	}
-
-	r.report.warn(noUpload...)
-	listedInDNS := s.Sources.HostsMayGrow || draft.Variables().Get(environ.OfFlag("discovery-srv")) != ""
-	if listedInDNS && r.New && !d.isMember {
-		r.report.warn(joiner.DNSBootstrapWarning(s.Policy))
 	}
 
 	if draft, err = r.draft(given); err != nil {
@@ -255,6 +244,27 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	}
 
 	return d, r.checkDraft(ctx, draft, t)
+}
+
+// reportDraft describes the planned host in the report, with its warnings.
+func (r *run) reportDraft(ctx context.Context, s settings.Settings, draft *conffile.Config, d data) error {
+	r.report.uploads = describeUploads(draft.Variables())
+	r.report.isFrequent = r.savesFrequently(draft)
+	r.reportHost(ctx, s, draft, d)
+	r.warnOfHealthCheck(s)
+
+	noUpload, err := checkUpload(s.Policy.Group, draft.Variables())
+	if err != nil {
+		return err
+	}
+
+	r.report.warn(noUpload...)
+	listedInDNS := s.Sources.HostsMayGrow || draft.Variables().Get(environ.OfFlag("discovery-srv")) != ""
+	if listedInDNS && r.New && !d.isMember {
+		r.report.warn(joiner.DNSBootstrapWarning(s.Policy))
+	}
+
+	return nil
 }
 
 // reportHost adds this host's name and peer URLs to the report, and warns of anything that the start of etcd will have

@@ -182,6 +182,18 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 		return s, exit.Usagef("--auto-compaction=%s is shorter than a second; use 0 to leave compaction to etcd's own settings", d).About("auto-compaction")
 	}
 
+	if err := s.addSources(o); err != nil {
+		return s, err
+	}
+
+	s.EtcdVersion = o.EtcdVersion
+	s.Etcd, s.Policy.AnyVersion, err = ReadEtcd(o)
+	s.EtcdBinary = s.Etcd.Binary
+	return s, err
+}
+
+// addSources reads the sources of members. A host that was told to join a restored cluster keeps none that bootstraps.
+func (s *Settings) addSources(o Options) (err error) {
 	digest := sourcesDigest(o)
 	hasToken := o.Sources.DiscoveryURL+o.Sources.V3.Token != ""
 	if record := s.PeersFile().Read(); record.Restored && record.Source == digest {
@@ -190,16 +202,13 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	}
 
 	o.Sources.fromHosts = o.Fleet.Hosts != ""
-	if s.Sources, err = readSources(o.Sources, s); err != nil {
-		return s, err
+	if s.Sources, err = readSources(o.Sources, *s); err != nil {
+		return err
 	}
 
 	s.Sources.Digest = digest
 	s.Sources.HasToken = hasToken
-	s.EtcdVersion = o.EtcdVersion
-	s.Etcd, s.Policy.AnyVersion, err = ReadEtcd(o)
-	s.EtcdBinary = s.Etcd.Binary
-	return s, err
+	return nil
 }
 
 // CheckYesOrNo returns an error unless the value of a flag is "yes", "no" or empty.
