@@ -24,6 +24,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // settingsFindings returns the problems that remain after the settings have been parsed successfully.
@@ -210,7 +212,16 @@ func peerFindings(ctx context.Context, s settings.Settings) (all []conffile.Find
 
 	ctx, cancel := context.WithTimeout(ctx, peerCheckTimeout)
 	defer cancel()
-	failed, tolerated := h.CheckPeers(ctx)
+	o, err := h.Observe(ctx)
+	if err != nil {
+		return nil
+	}
+	if o.Preflight.Peers == nil {
+		o.Preflight.Peers = h.ProbePeerPorts(ctx, o)
+	}
+
+	failed := filter.Keep(o.Preflight.Peers, func(a joiner.PeerAnswer) bool { return a.Error != "" })
+	tolerated := o.ToleratesRejections(h.Settings.Policy)
 	for _, a := range failed {
 		all = append(all, conffile.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects || a.Dated || tolerated})
 	}

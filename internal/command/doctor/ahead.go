@@ -2,37 +2,43 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
+	"syscall"
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // lookAhead makes an observation of its own, with the settings of the next start. Only root can read those, and they are
 // known only for a unit that the host's configuration controls.
-func (c Command) lookAhead(ctx context.Context, h *host.Host, t *etcdunit.Target) host.Outlook {
+func (c Command) lookAhead(ctx context.Context, h *host.Host, t *etcdunit.Target) risk.Outlook {
 	knowsNextStart := c.Host.IsRoot && c.Host.IsConfigured && t.Manager != nil && t.Unit.Wired
 	if !knowsNextStart || !t.Unit.Up {
-		return host.Outlook{}
+		return risk.Outlook{}
 	}
 
 	outlook := predict(ctx, h, t)
 	if ctx.Err() != nil { // a check that was cut short proves nothing
-		return host.Outlook{}
+		return risk.Outlook{}
 	}
 	return outlook
 }
 
-func predict(ctx context.Context, h *host.Host, t *etcdunit.Target) host.Outlook {
+func predict(ctx context.Context, h *host.Host, t *etcdunit.Target) risk.Outlook {
 	s, err := h.NextStart(ctx, t)
 	if err != nil {
-		return host.Outlook{Start: err}
+		return risk.Outlook{Start: err}
 	}
 
 	s.WaitsForAllAddresses = true
@@ -45,15 +51,15 @@ func predict(ctx context.Context, h *host.Host, t *etcdunit.Target) host.Outlook
 	quiet.SetOutput(io.Discard)
 	next, err := h.With(s, logging.NewReporter(quiet))
 	if err != nil {
-		return host.Outlook{Start: err}
+		return risk.Outlook{Start: err}
 	}
 	defer next.Close()
 
 	if err := restart.PredictStart(ctx, next, t); err != nil {
-		return host.Outlook{Start: err} // the other operations would only repeat it
+		return risk.Outlook{Start: err} // the other operations would only repeat it
 	}
 
-	return next.LookAhead(ctx)
+	return predictOperations(ctx, next)
 }
 
 // isLauncher reports whether the version comes from an existing program that is not etcd itself.
@@ -61,4 +67,31 @@ func isLauncher(etcd etcdbin.Source) bool {
 	program := etcdbin.Program{Source: etcd}
 	_, err := os.Stat(etcd.Binary)
 	return err == nil && !program.WorksInSandbox()
+}
+
+// predictOperations predicts all of the Outlook except Start from the last observation. h must have the settings of
+// the next start. It changes nothing.
+func predictOperations(ctx context.Context, h *host.Host) risk.Outlook {
+	p := h.Settings.Policy
+	o := h.Last
+	o.Preflight.Peers = h.ProbePeerPorts(ctx, o)
+
+	status, _ := joiner.StatusOf(p, o)
+	o.Disk.Short = ""
+	if err := datadir.Room(p.DataDir, p.WALDir, status.Own().Details.DBSize); errors.Is(err, syscall.ENOSPC) {
+		o.Disk.Short = err.Error()
+	}
+
+	return risk.Outlook{
+		Rejoin:  errorIfRefused(joiner.RefusedAfterDiskLoss(p, o, host.RecordedPeers(h.Settings).Unlisted)),
+		NewHost: errorIfRefused(joiner.RefusedOnNewHost(p, o)),
+		Restore: errorIfRefused(joiner.RefusedRestore(p, o)),
+	}
+}
+
+func errorIfRefused(plan joiner.Plan, isRefused bool) error {
+	if !isRefused {
+		return nil
+	}
+	return exit.OfPlan(plan)
 }

@@ -31,7 +31,7 @@ type Command struct {
 func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show func(Report) error) error {
 	limited, cancel := context.WithTimeout(ctx, readBudget)
 	defer cancel()
-	outlook := background.Start(func() host.Outlook { return c.lookAhead(limited, h, t) })
+	outlook := background.Start(func() risk.Outlook { return c.lookAhead(limited, h, t) })
 
 	facts, o, err := Gather(ctx, h, t)
 	if err != nil {

@@ -49,15 +49,20 @@ func AwaitPatroni(ctx context.Context, h *host.Host, unit *etcdunit.Target) erro
 
 // knownPatroniDelay ignores what cannot be read, because a wait needs evidence.
 func knownPatroniDelay(ctx context.Context, h *host.Host) (delay time.Duration, dir string) {
-	delay, dir, err := patroniDelay(ctx, h)
+	delay, dir, err := patroniDelay(ctx, h, h.Client)
 	if err != nil {
 		h.Reporter.Log.Debugf("cannot tell which members Patroni knows: %v", err)
 	}
 	return delay, dir
 }
 
+// v2Reader reads the keys of a Patroni that uses the v2 API.
+type v2Reader interface {
+	V2Values(ctx context.Context, cluster joiner.ID) map[string][]byte
+}
+
 // patroniDelay gathers the facts for patroni.Removal.Delay. After an error, the delay covers the clusters that were read.
-func patroniDelay(ctx context.Context, h *host.Host) (delay time.Duration, dir string, err error) {
+func patroniDelay(ctx context.Context, h *host.Host, v2 v2Reader) (delay time.Duration, dir string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
 	defer cancel()
 
@@ -75,7 +80,7 @@ func patroniDelay(ctx context.Context, h *host.Host) (delay time.Duration, dir s
 
 	found, err := patroni.Read(ctx, h.PatroniKeys, s.Cluster.ID)
 	if s.Cluster.Version.HasV2() {
-		found.Clusters = append(found.Clusters, patroni.ClustersIn(h.Client.V2Values(ctx, s.Cluster.ID))...)
+		found.Clusters = append(found.Clusters, patroni.ClustersIn(v2.V2Values(ctx, s.Cluster.ID))...)
 	}
 
 	delay, dir = removal.Delay(found.Clusters)

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
@@ -143,13 +144,13 @@ func TestNewHostUploadsOnceConfirmed(t *testing.T) {
 	report := clusterconf.Report{Cluster: m.Cluster.ID, Member: 2, Generation: 2, Confirmed: true, Members: []joiner.ID{1, 2, 3}}
 	m.put(clusterconf.ReportKey(2), report.Sign(m.keys))
 	own := m.sync(SyncOptions{})
-	if err := m.World.Host.ConfirmUploads(t.Context(), 0); own.Confirmed || !errors.Is(err, host.ErrUnconfirmed) {
+	if err := snapshots.ConfirmUploads(t.Context(), m.World.Host, 0); own.Confirmed || !errors.Is(err, snapshots.ErrUnconfirmed) {
 		t.Errorf("%+v: %v", own, err)
 	}
 
 	report.Generation = 1
 	m.put(clusterconf.ReportKey(2), report.Sign(m.keys))
-	must(t, m.World.Host.ConfirmUploads(t.Context(), 0))
+	must(t, snapshots.ConfirmUploads(t.Context(), m.World.Host, 0))
 	if own := m.sync(SyncOptions{}); !own.Confirmed {
 		t.Errorf("%+v", own)
 	}

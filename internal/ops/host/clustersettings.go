@@ -8,7 +8,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -71,38 +70,4 @@ func (h *Host) refreshSettings(ctx context.Context, o joiner.Observation) error 
 		return ErrSettingsChanged
 	}
 	return nil
-}
-
-// ErrUnconfirmed is why a new host uploads nothing at first: see clusterconf.Copy.IsConfirmedBy.
-var ErrUnconfirmed = errors.New("this host is new, and no other member has confirmed yet that it has the cluster's latest settings, " +
-	"which maintain does there within a minute")
-
-// ConfirmUploads returns nil if this host may upload a snapshot. It asks the cluster of the last observation for up to the
-// given time.
-func (h *Host) ConfirmUploads(ctx context.Context, wait time.Duration) error {
-	if !h.Settings.AwaitsConfirmation() {
-		return nil
-	}
-
-	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
-	own := h.Settings.Cluster.Copy
-	members := h.Last.Disk.Members
-	if s.Quorum {
-		members = s.Cluster.Members
-	}
-
-	for end := time.Now().Add(wait); ; {
-		var stored clusterconfstore.Contents
-		if s.Quorum {
-			stored, _ = h.SettingsStore(s.Cluster).Read(ctx, own) // without reports, only a cluster of one is confirmed
-		}
-		if len(members) > 0 && own.IsConfirmedBy(h.Last.Disk.MemberID, members, stored.Reports) {
-			return nil
-		}
-		if time.Now().After(end) || ctx.Err() != nil {
-			return ErrUnconfirmed
-		}
-		h.warnOnce("confirmation", "waiting to upload, because "+ErrUnconfirmed.Error())
-		sleep.For(ctx, time.Second)
-	}
 }

@@ -247,7 +247,7 @@ func (h *Host) addStartFacts(ctx context.Context, o *joiner.Observation) {
 
 	h.issueCertificateToJoin(ctx, *o)
 	if o.Disk.State != joiner.DiskData && !o.Disk.Running { // a host with data starts regardless of the results
-		o.Preflight.Peers = h.probePeerPorts(ctx, *o)
+		o.Preflight.Peers = h.ProbePeerPorts(ctx, *o)
 	}
 
 	h.addProxyFacts(ctx, o)
@@ -370,8 +370,8 @@ func OwnQuotaWarning(s settings.Settings) string {
 	return s.Next.Quota().Warning("the database "+path, info.Size())
 }
 
-// ownV2 returns the v2 data in this host's data directory, even while etcd runs on it.
-func ownV2(p joiner.Policy, d joiner.Disk) joiner.V2Data {
+// OwnV2 returns the v2 data in this host's data directory, even while etcd runs on it.
+func OwnV2(p joiner.Policy, d joiner.Disk) joiner.V2Data {
 	if d.State != joiner.DiskData || !d.Running {
 		return d.V2
 	}
@@ -387,7 +387,7 @@ func (h *Host) WarnOfV2(ctx context.Context, c joiner.Cluster, d joiner.Disk) {
 
 	v := h.Probes.V2Data(ctx, c.ID)
 	if v.At == "" && d.ClusterID == c.ID {
-		v = ownV2(h.Settings.Policy, d)
+		v = OwnV2(h.Settings.Policy, d)
 	}
 	if text := v.NotInSnapshot(); text != "" {
 		h.Reporter.Log.Warn(text)

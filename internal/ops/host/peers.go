@@ -52,7 +52,7 @@ func withMembersOf(d joiner.Disk, s settings.Settings, peerURLs []string) stated
 	record.Unlisted = slices.Compact(slices.Sorted(slices.Values(filter.Drop(peerURLs, record.Has))))
 
 	// A token never leads to a restored cluster, so it stays out of use.
-	if saved := recordedPeers(s); saved.Cluster == d.ClusterID && s.Sources.HasToken {
+	if saved := RecordedPeers(s); saved.Cluster == d.ClusterID && s.Sources.HasToken {
 		record.Restored = saved.Restored
 		record.Size = saved.Size
 	}
@@ -61,7 +61,7 @@ func withMembersOf(d joiner.Disk, s settings.Settings, peerURLs []string) stated
 
 // knownPeers returns the record with which this host would look for its cluster once its data is archived.
 func knownPeers(s settings.Settings, d joiner.Disk) statedir.Peers {
-	saved := recordedPeers(s)
+	saved := RecordedPeers(s)
 	if len(d.Members) == 0 || s.PeersFile() == "" {
 		return saved
 	}
@@ -93,8 +93,8 @@ func (h *Host) recordPeersToRejoin(cluster joiner.ID) error {
 	return refuseUnlessTemporary(err, "make that directory writable, or pass the current members with --endpoints", "endpoints")
 }
 
-// recordedPeers returns the zero value if the sources have changed since the record was saved.
-func recordedPeers(s settings.Settings) statedir.Peers {
+// RecordedPeers returns the zero value if the sources have changed since the record was saved.
+func RecordedPeers(s settings.Settings) statedir.Peers {
 	record := s.PeersFile().Read()
 	if !record.IsFor(s.Sources.Digest, s.Sources.Listed) {
 		return statedir.Peers{}
@@ -105,7 +105,7 @@ func recordedPeers(s settings.Settings) statedir.Peers {
 // UnrecordedPeers returns the peer URLs of the other started voters that the record of RecordPeers lacks. It returns
 // none if there is no record.
 func UnrecordedPeers(s settings.Settings, self joiner.ID, members []joiner.Member) (urls []string) {
-	record := recordedPeers(s)
+	record := RecordedPeers(s)
 	if record.Cluster == 0 {
 		return nil
 	}
@@ -125,7 +125,7 @@ func ranAlone(s settings.Settings, d joiner.Disk) bool {
 	if len(d.Members) != 1 {
 		return false
 	}
-	record := recordedPeers(s)
+	record := RecordedPeers(s)
 	return record.Cluster == d.ClusterID && len(record.Unlisted) == 0
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
-	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -121,8 +120,8 @@ type peerProbe struct {
 	answers []joiner.PeerAnswer
 }
 
-// probePeerPorts connects to the peer ports of the running members in the same way as this host's etcd would.
-func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joiner.PeerAnswer {
+// ProbePeerPorts connects to the peer ports of the running members in the same way as this host's etcd would.
+func (h *Host) ProbePeerPorts(ctx context.Context, o joiner.Observation) []joiner.PeerAnswer {
 	members := o.Peers(h.Settings.Policy)
 	if h.Settings.Dialer == nil || len(members) == 0 {
 		return nil
@@ -140,21 +139,6 @@ func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joine
 	return h.peerProbe.answers
 }
 
-// CheckPeers returns the running members whose peer ports would not answer this host's etcd. The second result reports
-// whether this host could join despite the members that reject it. CheckPeers returns no members if it finds no cluster
-// with a quorum.
-func (h *Host) CheckPeers(ctx context.Context) (failed []joiner.PeerAnswer, tolerated bool) {
-	o, err := h.Observe(ctx)
-	if err != nil {
-		return nil, true
-	}
-	if o.Preflight.Peers == nil {
-		o.Preflight.Peers = h.probePeerPorts(ctx, o)
-	}
-	failed = filter.Keep(o.Preflight.Peers, func(a joiner.PeerAnswer) bool { return a.Error != "" })
-	return failed, o.ToleratesRejections(h.Settings.Policy)
-}
-
 // issueCertificateToJoin makes sure that a host without data has a certificate that the members accept. It runs before
 // the probe of their peer ports, which presents that certificate.
 func (h *Host) issueCertificateToJoin(ctx context.Context, o joiner.Observation) {
@@ -169,29 +153,4 @@ func (h *Host) issueCertificateToJoin(ctx context.Context, o joiner.Observation)
 	} else if len(renewed) > 0 {
 		h.peerProbe = peerProbe{}
 	}
-}
-
-// DryRunRestart is a dry run of a restart with the settings of h. If elastic-etcd would refuse the start once the
-// running etcd has stopped, it returns that refusal. Otherwise it returns the members that would reject the certificate
-// of the restarted etcd.
-func (h *Host) DryRunRestart(ctx context.Context) (refusal *joiner.Plan, rejecting []joiner.PeerAnswer, err error) {
-	o, err := h.Observe(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-
-	if slices.ContainsFunc(o.Clusters, o.NeedsOwnV2) {
-		o.Disk.V2 = ownV2(h.Settings.Policy, o.Disk)
-	}
-
-	if plan, refused := joiner.RefusedAfterStop(h.Settings.Policy, o); refused {
-		return &plan, nil, nil
-	}
-
-	o.Preflight.Peers = h.probePeerPorts(ctx, o)
-	if o.ToleratesRejections(h.Settings.Policy) {
-		return nil, nil, nil
-	}
-
-	return nil, filter.Drop(o.Preflight.Peers, func(a joiner.PeerAnswer) bool { return !a.Rejects || a.Dated }), nil
 }

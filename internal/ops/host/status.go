@@ -113,20 +113,6 @@ func ExitUnlessCanStop(s joiner.Status) error {
 	return nil
 }
 
-// ObserveWithV2 returns a conclusive observation that includes the v2 API data, which does not survive an upgrade.
-func (h *Host) ObserveWithV2(ctx context.Context) (joiner.Observation, error) {
-	_, o, err := AwaitStatus(ctx, h.Settings.Policy, h.Observe)
-	if err != nil {
-		return o, err
-	}
-	for i, c := range o.Clusters {
-		if c.MayHaveV2() {
-			o.Disk.V2, o.Clusters[i].V2 = ownV2(h.Settings.Policy, o.Disk), h.Probes.V2Data(ctx, c.ID)
-		}
-	}
-	return o, nil
-}
-
 // The pauses between two probes of status --watch. They are long because each probe appends one
 // empty entry per member to the Raft log. They stay below 15 s because probes further apart do
 // not count as evidence that a member is dead.

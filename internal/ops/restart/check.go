@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/trial"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -112,9 +114,15 @@ func unlessPassed(last *host.PassedTrial, inputs string, try func() error) error
 }
 
 func trialInputs(s settings.Settings, t *etcdunit.Target, p startcheck.Program) string {
-	all := fmt.Appendf(nil, "%v %v %t", inputsOf(s), p, t.Unit.Stale)
-	for _, path := range append([]string{t.Unit.File, s.EtcdConf.File}, t.Unit.DropIns...) {
-		text, _ := boundedfile.Read(path) // a missing file differs too
+	yaml, _ := boundedfile.Read(s.EtcdConf.File) // a missing file differs too
+	return digest(fmt.Appendf(nil, "%v %v %s %s", inputsOf(s), p, unitDigest(t.Unit), yaml))
+}
+
+// unitDigest covers the files of a unit, whether systemd has loaded them, and whether it runs.
+func unitDigest(u generator.Unit) string {
+	all := fmt.Appendf(nil, "%t %t", u.Stale, u.Up)
+	for _, path := range append([]string{u.File}, u.DropIns...) {
+		text, _ := boundedfile.Read(path)
 		all = append(all, text...)
 	}
 	return digest(all)
@@ -123,7 +131,7 @@ func trialInputs(s settings.Settings, t *etcdunit.Target, p startcheck.Program) 
 // PredictStart makes the checks of a restart that need no trial start. next has the settings of the next start.
 func PredictStart(ctx context.Context, next *host.Host, t *etcdunit.Target) error {
 	s := next.Settings
-	refusal, rejecting, err := next.DryRunRestart(ctx) // before faultsOf, which needs the etcd package that this call chooses
+	refusal, rejecting, err := predictRefusal(ctx, next) // before faultsOf, which needs the etcd package that this call chooses
 	faults := faultsOf(ctx, next.Settings, &next.Etcd, t.Unit.Execution)
 	switch {
 	case ctx.Err() != nil:
@@ -141,6 +149,31 @@ func PredictStart(ctx context.Context, next *host.Host, t *etcdunit.Target) erro
 	}
 
 	return t.PlanProxy(ctx, s, next.Last, s.BootstrapConfig()).Check(ctx)
+}
+
+// predictRefusal is a dry run of a restart with the settings of h. If elastic-etcd would refuse the start once the
+// running etcd has stopped, it returns that refusal. Otherwise it returns the members that would reject the certificate
+// of the restarted etcd.
+func predictRefusal(ctx context.Context, h *host.Host) (refusal *joiner.Plan, rejecting []joiner.PeerAnswer, err error) {
+	o, err := h.Observe(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	if slices.ContainsFunc(o.Clusters, o.NeedsOwnV2) {
+		o.Disk.V2 = host.OwnV2(h.Settings.Policy, o.Disk)
+	}
+
+	if plan, refused := joiner.RefusedAfterStop(h.Settings.Policy, o); refused {
+		return &plan, nil, nil
+	}
+
+	o.Preflight.Peers = h.ProbePeerPorts(ctx, o)
+	if o.ToleratesRejections(h.Settings.Policy) {
+		return nil, nil, nil
+	}
+
+	return nil, filter.Drop(o.Preflight.Peers, func(a joiner.PeerAnswer) bool { return !a.Rejects || a.Dated }), nil
 }
 
 // TryStart returns an error if a program exits in a trial start with these settings. It warns if the trial is inconclusive.

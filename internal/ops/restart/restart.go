@@ -40,6 +40,8 @@ type Options struct {
 	WithoutHold bool
 	// ProtectPatroni refuses a restart that would harm an old version of Patroni. Without it, Run only warns.
 	ProtectPatroni bool
+	// Checked means that Check has just passed. Run repeats it only if the reload of systemd changes the unit.
+	Checked bool
 	// Before is a hook that prepares the next start, for example by switching the binary. It is called while this host
 	// has the restart lock. The check of the next start depends on the hook's changes. A dry run does not call the
 	// hook, and therefore skips that check if a hook is set.
@@ -84,6 +86,7 @@ type run struct {
 	result  Result
 	hasLock bool // this host may be holding the restart lock
 
+	checkedUnit    string   // the unitDigest with which the caller has passed Check, if it has
 	protectedUnits []string // set by stopRetries: the dependent units that systemd's retries would have kept restarting
 
 	servedEndpoints []serving.Endpoint // the endpoints that the member must serve again after the restart
@@ -111,6 +114,9 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target, o Options) (Resu
 	defer reconnected.Close()
 
 	r.t = reconnected
+	if o.Checked {
+		r.checkedUnit = unitDigest(t.Unit)
+	}
 
 	err = r.noteEtcdStaysStopped(r.run(ctx))
 	wasInterrupted := err != nil && ctx.Err() != nil
@@ -338,8 +344,10 @@ func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
 		return prepared, err
 	}
 
-	if err := Check(ctx, r.h, r.t); err != nil {
-		return prepared, err
+	if unitDigest(r.t.Unit) != r.checkedUnit {
+		if err := Check(ctx, r.h, r.t); err != nil {
+			return prepared, err
+		}
 	}
 
 	if err := r.readServed(ctx); err != nil {

@@ -2,11 +2,14 @@ package restart
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 )
 
 func TestOnlyAPassedTrialIsReused(t *testing.T) {
@@ -36,4 +39,24 @@ func TestOnlyAPassedTrialIsReused(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestCheckIsRepeatedOnlyForAChangedUnit(t *testing.T) {
+	for name, c := range map[string]struct {
+		generated string
+		want      outcome
+	}{
+		"the reload changes nothing": {"", outcome{events: "reload lock restart unlock"}},
+		"it changes a drop-in":       {"[Service]", outcome{"reload", 78, "does not exist"}},
+	} {
+		simulated(t, name, 3, func(t *testing.T, w *hosttest.World) {
+			dropIn := filepath.Join(t.TempDir(), "generated.conf")
+			w.Loaded.DropIns = append(w.Loaded.DropIns, dropIn)
+			w.On[hosttest.Reload] = func() error { return os.WriteFile(dropIn, []byte(c.generated), 0o644) }
+			lacksProgram(w)
+
+			_, err := runLocal(t.Context(), w, Options{Checked: true})
+			c.want.check(t, w, err)
+		})
+	}
 }

@@ -81,7 +81,7 @@ type Facts struct {
 	Interrupted rollout.Task
 
 	// Outlook has the later operations that would fail. Gather does not set it.
-	Outlook host.Outlook
+	Outlook Outlook
 
 	// DeadGateways is the result of ports.DeadGateways.
 	DeadGateways map[joiner.ID]string
@@ -176,7 +176,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	})
 
 	if canReadKeys {
-		g.readKeys(ctx, h, o, s)
+		g.readKeys(ctx, h, h.Client, o, s)
 		g.reads.Go(func() { g.readElections(ctx, h.Store(s.Cluster.ID), h.Root) })
 	}
 
@@ -189,9 +189,16 @@ func requiresCertificates(etcd etcdconf.Config) bool {
 	return verifies && !slices.ContainsFunc(serving.Listeners(etcd), isOpen)
 }
 
+// memberAPI has the requests to single members.
+type memberAPI interface {
+	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)
+	RoundTrip(ctx context.Context, m joiner.Member) time.Duration
+	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
+}
+
 // readMembers reads the metrics of the members. It skips those that did not answer the observation, to avoid another
 // timeout.
-func (g *gathering) readMembers(ctx context.Context, api *etcdapi.API, s joiner.Status) {
+func (g *gathering) readMembers(ctx context.Context, api memberAPI, s joiner.Status) {
 	for _, m := range s.Cluster.Members[:min(len(s.Cluster.Members), maxMembers)] {
 		if m.Health.Reached == "" {
 			continue
@@ -258,14 +265,21 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 	}
 }
 
-func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) {
+// clusterAPI has the requests that need a quorum, apart from those for our keys.
+type clusterAPI interface {
+	Logins(ctx context.Context, members []joiner.Member) []joiner.LoginCount
+	LastComparison(ctx context.Context, cluster joiner.ID) (record []byte, err error)
+	AuthIsOn(ctx context.Context, cluster joiner.ID) (bool, error)
+}
+
+func (g *gathering) readKeys(ctx context.Context, h *host.Host, api clusterAPI, o joiner.Observation, s joiner.Status) {
 	cluster := s.Cluster.ID
 	g.reads.Go(func() {
 		s := s
-		s.Auth = authState(ctx, h, o, cluster)
+		s.Auth = authState(ctx, h, api, o, cluster)
 		g.add(func(f *Facts) { f.Status.Auth = s.Auth })
 		if h.Settings.IssuesCertificates() { // the estimate is only valid for a cluster that uses a secret
-			logins := admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s)
+			logins := admin.KeptLogins(ctx, api.Logins, h.Settings.EtcdConf, s)
 			g.add(func(f *Facts) { f.Logins = logins })
 		}
 	})
@@ -296,7 +310,7 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 
 	g.reads.Go(func() {
 		var hashes Hashes
-		record, _ := h.Client.LastComparison(ctx, cluster)
+		record, _ := api.LastComparison(ctx, cluster)
 		if err := json.Unmarshal(record, &hashes); err == nil {
 			g.add(func(f *Facts) { f.Hashes = hashes })
 		}
@@ -317,17 +331,25 @@ func (g *gathering) readUploads(ctx context.Context, h *host.Host, s joiner.Stat
 }
 
 // authState is like admin.Access.AuthState, but also works without a secret.
-func authState(ctx context.Context, h *host.Host, o joiner.Observation, cluster joiner.ID) joiner.AuthState {
+func authState(ctx context.Context, h *host.Host, api clusterAPI, o joiner.Observation, cluster joiner.ID) joiner.AuthState {
 	if h.Settings.IssuesCertificates() {
 		return admin.Of(h).Detached().AuthState(ctx, o) // the other reads use h.Settings at the same time
 	}
-	switch on, err := h.Client.AuthIsOn(ctx, cluster); {
+	switch on, err := api.AuthIsOn(ctx, cluster); {
 	case err != nil:
 		return ""
 	case on:
 		return joiner.AuthOn
 	}
 	return joiner.AuthOff
+}
+
+// Outlook says why later operations would fail. An error is nil if its operation would succeed, or was not predicted.
+type Outlook struct {
+	Start   error // the next start of this host's etcd
+	Rejoin  error // a start of this host with an empty data directory
+	NewHost error // the join of a new host
+	Restore error // a restore on this host
 }
 
 // gathering collects the results of concurrent reads.

@@ -50,6 +50,7 @@ func (p RestartHandler) Check(ctx context.Context, task rollout.Task) (due bool,
 func (p RestartHandler) Do(ctx context.Context, task rollout.Task, confirmation restart.Confirmation) error {
 	_, err := restart.Run(ctx, p.Host, p.Unit, restart.Options{
 		Confirmation:        confirmation,
+		Checked:             true,
 		Yes:                 task.Outage,
 		IfChanged:           task.IfChanged,
 		IgnoreLostEndpoints: task.IgnoreLostEndpoints,

@@ -62,7 +62,7 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 	case !isOn:
 		return nil, errors.New("frequent snapshots are turned off")
 	case t.Job.HasBucket() && t.Settings.AwaitsConfirmation():
-		return nil, host.ErrUnconfirmed
+		return nil, ErrUnconfirmed
 	case !d.Running:
 		return nil, errors.New("no etcd is running on this host's data directory")
 	}

@@ -109,7 +109,7 @@ func (j *Job) Upload(ctx context.Context, h *host.Host, saved backup.Saved, mete
 
 	var uploadErr error
 	if j.leavesHost() {
-		uploadErr = h.ConfirmUploads(ctx, rollout.ReportTimeout)
+		uploadErr = ConfirmUploads(ctx, h, rollout.ReportTimeout)
 	}
 
 	if uploadErr != nil {

@@ -43,7 +43,7 @@ func EtcdOfVersion(ctx context.Context, version string, ownEtcd etcdbin.Source, 
 // configured with. If there is no unit and no configuration file, it assumes that etcd runs with the variables in
 // environ.
 func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ []string) (joiner.Plan, error) {
-	o, err := h.ObserveWithV2(ctx)
+	o, err := observeWithV2(ctx, h)
 	if err != nil {
 		return joiner.Plan{}, err
 	}

@@ -37,7 +37,7 @@ type Member struct {
 func (m Member) gatherFacts(ctx context.Context) (f Facts, err error) {
 	f.Policy = m.Host.Settings.Policy
 	f.Policy.DropsV2 = f.Policy.DropsV2 || m.Host.Settings.EtcdConf.Get("v2-deprecation") == settings.SkipV2Check
-	if f.Observation, err = m.Host.ObserveWithV2(ctx); err != nil {
+	if f.Observation, err = observeWithV2(ctx, m.Host); err != nil {
 		return f, err
 	}
 
@@ -382,4 +382,20 @@ func (m Member) plan(ctx context.Context, t rollout.Task) (f Facts, r Route, ste
 	}
 
 	return f, r, step, err
+}
+
+// observeWithV2 returns a conclusive observation that includes the v2 API data, which does not survive an upgrade.
+func observeWithV2(ctx context.Context, h *host.Host) (joiner.Observation, error) {
+	_, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+	if err != nil {
+		return o, err
+	}
+
+	for i, c := range o.Clusters {
+		if c.MayHaveV2() {
+			o.Disk.V2 = host.OwnV2(h.Settings.Policy, o.Disk)
+			o.Clusters[i].V2 = h.Probes.V2Data(ctx, c.ID)
+		}
+	}
+	return o, nil
 }

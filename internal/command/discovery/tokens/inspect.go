@@ -59,7 +59,7 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 		if h.Settings.Policy.FollowsSuccessor(d) { // after a restore, only a signed record ties the cluster to the token
 			targets.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
 		}
-		t.setCluster(h.Client.Look(ctx, targets))
+		t.setCluster(h.Probes.Look(ctx, targets))
 		return t.cluster != nil || t.clusterErr.Code == joiner.ExitNeedsHuman || time.Now().After(end)
 	})
 
