@@ -2,10 +2,14 @@ package adopt
 
 import (
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
 )
 
@@ -40,5 +44,44 @@ func TestSecondEtcdStaysUnmanaged(t *testing.T) {
 	_, err := m.adopt()
 	if want := "etcd-events.service stays unmanaged"; !strings.HasSuffix(fmt.Sprint(err), want) {
 		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
+func TestSameUnitIsUnchanged(t *testing.T) {
+	m := newMachine(t)
+	m.host.given["unit"] = "etcd.service"
+	m.mustAdopt()
+
+	if got := m.mustAdopt().State; got != Unchanged {
+		t.Errorf("got %s, want %s", got, Unchanged)
+	}
+}
+
+func TestJobRepeatsTheCommand(t *testing.T) {
+	m := newMachine(t)
+	m.host.given["timeout"] = "9m"
+	m.failing = "enable"
+
+	_, err := m.adopt()
+
+	got := statedir.JobFileOf(m.host.root).Read().Args
+	for _, want := range []string{"adopt", "--yes", "--all", "--timeout=9m"} {
+		if !slices.Contains(got, want) {
+			t.Errorf("the job is %q (%v), want it to have %s", got, err, want)
+		}
+	}
+}
+
+func TestNewPasswordReplacesTheCopy(t *testing.T) {
+	m := newMachine(t)
+	m.host.given["password-file"] = "/tmp/password"
+
+	for _, want := range []string{"first", "second"} {
+		m.write("/tmp/password", want)
+		m.adoptWithoutAll()
+
+		if got, err := os.ReadFile(m.host.root + confwrite.CopiesDir + "/password-file"); string(got) != want {
+			t.Errorf("the copy has %q (%v), want %q", got, err, want)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
@@ -130,11 +132,11 @@ func (w *fullWorld) Bypass(ctx context.Context) (etcdapi.Store, error) {
 	return &w.Keys, w.Clear(ctx, w.Cluster.ID)
 }
 
-// raise runs config set up to its rolling operation.
+// raise runs config set up to the question of its rolling operation.
 func (w *fullWorld) raise(consent func() error) error {
 	run := Run{Host: w.Host, Own: &w.own, Change: clusterconf.Change{clusterconf.Quota: fmt.Sprint(newQuota)}, alarm: w}
 	run.Consent = func(context.Context, output.Result, string) error { return consent() }
-	_, err := run.afterMakingRoom(w.t.Context(), func() (Result, error) { return Result{}, nil })
+	_, err := run.afterMakingRoom(w.t.Context(), func() (Result, error) { return Result{}, run.ask(w.t.Context()) })
 	return err
 }
 
@@ -198,5 +200,51 @@ func TestTaskNamesOnlyNewlyReplacedValues(t *testing.T) {
 		if got := r.task(rollout.ApplySettings).Replaced; got != want {
 			t.Errorf("the task replaces %q, want %q", got, want)
 		}
+	}
+}
+
+func TestRaiseAsksOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFullWorld(t)
+		questions := 0
+		w.must(w.raise(func() error {
+			questions++
+			return nil
+		}))
+
+		if questions != 1 {
+			t.Errorf("%d questions, want one", questions)
+		}
+	})
+}
+
+func TestObstaclesOfAnotherHost(t *testing.T) {
+	own := clusterconf.Report{Settings: map[clusterconf.Name]clusterconf.HostValue{
+		clusterconf.Quota: {Source: clusterconf.FromHost, Place: "/etc/default/etcd"},
+	}}
+	q := raiser{Run: &Run{Version: "v1.0.0"}}
+	q.raise.Status.Self = 1
+	q.raise.Reports = map[joiner.ID]clusterconf.Report{1: own, 2: own}
+	q.releases.hosts = map[joiner.ID]hostinfo.Info{2: {Version: "v0.9.0"}, 3: {Version: q.Version}}
+
+	for _, want := range []string{"/etc/default/etcd", "v0.9.0"} {
+		if got := q.obstacleOf(joiner.Member{ID: 2}); !strings.Contains(got, want) {
+			t.Errorf("got %q, want it to name %s", got, want)
+		}
+	}
+	for _, id := range []joiner.ID{1, 3, 4} {
+		if got := q.obstacleOf(joiner.Member{ID: id}); got != "" {
+			t.Errorf("member %s: got %q, want no obstacle", id, got)
+		}
+	}
+}
+
+func TestReplacingALineRestartsMembers(t *testing.T) {
+	r := Run{Change: clusterconf.Change{clusterconf.Quota: fmt.Sprint(newQuota)}}
+	r.before.Values = clusterconf.Values(r.Change)
+	r.after.Replaced = clusterconf.Replaced{clusterconf.Quota: fmt.Sprint(oldQuota)}
+
+	if !r.restartsMembers() {
+		t.Error("no member would restart")
 	}
 }

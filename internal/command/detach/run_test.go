@@ -1,6 +1,7 @@
 package detach
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -26,10 +27,13 @@ type testHost struct {
 	pid                  uint32
 	stopped              stoppedHost
 	isDisabled, isLoaded bool
+	isStopped            bool
+	invocation           string
+	disableErr           error
 }
 
 func newHost(t *testing.T) *testHost {
-	h := &testHost{t: t, pid: 7}
+	h := &testHost{t: t, pid: 7, invocation: "first"}
 	h.Command = Command{Yes: true, Log: logrus.New(), root: t.TempDir(), systemd: h}
 	h.Log.SetOutput(io.Discard)
 	h.inspect = func(context.Context) (stoppedHost, error) { return h.stopped, nil }
@@ -41,9 +45,7 @@ func newHost(t *testing.T) *testHost {
 		generated + generator.WiringName:     "[Service]\nRestart=always\n",
 		generator.DropInPath(generator.RuntimeDir, "etcd.service", generator.DropInName): "[Service]\nEnvironmentFile=/run/elastic-etcd/etcd.service.env\n",
 	} {
-		if _, err := atomicfile.Write(h.root+path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		h.write(path, text)
 	}
 
 	return h
@@ -61,7 +63,7 @@ func (h *testHost) has(path string) bool {
 }
 
 func (h *testHost) Unit(_ context.Context, name string) (generator.Unit, error) {
-	u := generator.Unit{Name: name, MainPID: h.pid, Invocation: "first"}
+	u := generator.Unit{Name: name, MainPID: h.pid, Invocation: h.invocation}
 	paths, err := filepath.Glob(h.root + "/*/systemd/*/" + name + ".d/*.conf")
 	for _, path := range paths {
 		u.DropIns = append(u.DropIns, strings.TrimPrefix(path, h.root))
@@ -69,10 +71,25 @@ func (h *testHost) Unit(_ context.Context, name string) (generator.Unit, error) 
 	return u, err
 }
 
-func (h *testHost) Stop(context.Context, string) error { return interrupt.Point("stop") }
+func (h *testHost) Stop(context.Context, string) error {
+	h.isStopped = true
+	return interrupt.Point("stop")
+}
+
+func (h *testHost) must(err error) {
+	h.t.Helper()
+	if err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+func (h *testHost) write(path, text string) {
+	_, err := atomicfile.Write(h.root+path, []byte(text), 0o600)
+	h.must(err)
+}
 
 func (h *testHost) DisableUnits(context.Context) error {
-	err := interrupt.Point("disable")
+	err := cmp.Or(h.disableErr, interrupt.Point("disable"))
 	h.isDisabled = err == nil
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -17,6 +18,7 @@ type fullCluster struct {
 	liveBytes   int64
 	defragErr   error
 	afterDefrag func()
+	clearedAt   time.Time
 }
 
 func (c *fullCluster) WithQuotas(_ context.Context, members []joiner.Member) []joiner.Member {
@@ -62,6 +64,7 @@ func (c *fullCluster) EachKey(_ context.Context, _ joiner.ID, visit func(string,
 
 func (c *fullCluster) ClearNoSpace(context.Context, joiner.ID) error {
 	c.record("clear")
+	c.clearedAt = time.Now()
 	return nil
 }
 
@@ -163,5 +166,22 @@ func TestNextLeaderHasAShortElectionTimeout(t *testing.T) {
 		if next, _ := nextLeader(joiner.Status{Cluster: c}, c.Members[0]); next.ID != want {
 			t.Errorf("with the witness %s, %s is to lead", witness, next.ID)
 		}
+	}
+}
+
+func TestAlarmIsClearedBetweenRestarts(t *testing.T) {
+	const slot, lastStop = 15, 7 // in seconds
+	for start := range slot {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Duration(start) * time.Second)
+			c := newFullCluster()
+			r := spaceFreer{Run: newRun(), api: c, observe: c.Observe, history: c}
+
+			wantError(t, r.freeSpace(t.Context(), false), "")
+
+			if got := c.clearedAt.Unix() % slot; got < lastStop {
+				t.Errorf("the alarm is cleared in second %d of a time slot, want %d or later", got, lastStop)
+			}
+		})
 	}
 }

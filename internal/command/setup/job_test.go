@@ -79,3 +79,30 @@ func TestRefusedSetupLeavesNoCopy(t *testing.T) {
 	_, err := h.leavesNoTrace(h.request().with("user", "root").with("password-file", "/tmp/password"))
 	h.wantError(err, joiner.ExitNeedsHuman, "injected")
 }
+
+func TestJobRepeatsTheCommand(t *testing.T) {
+	for want, req := range map[string]Request{
+		"setup --name=n1": {},
+		"setup --daily-snapshot=no --inherit=yes --name=n1":    {DailySnapshot: "no", Inherit: "yes"},
+		"setup --name=n1 --new=true --no-block=true":           {New: true, NoBlock: true},
+		"setup --name=n1 --no-start=true --open-firewall=true": {NoStart: true, OpenFirewall: true},
+	} {
+		r := run{Request: req}
+		r.Flags = confwrite.Flags{"name": "n1"}
+		if got := strings.Join(r.job().Args, " "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestDryRunFinishesNoJob(t *testing.T) {
+	h := newHost(t)
+	h.setUpInitialMember()
+	_, err := statedir.JobFileOf(h.root).Begin(statedir.Job{Args: []string{command}})
+	h.must(err)
+
+	req := h.request()
+	req.DryRun = true
+	_, err = h.leavesNoTrace(req)
+	h.must(err)
+}

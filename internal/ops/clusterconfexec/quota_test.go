@@ -2,6 +2,7 @@ package clusterconfexec
 
 import (
 	"errors"
+	"maps"
 	"testing"
 	"testing/synctest"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -47,5 +49,16 @@ func TestRestartsOfAFullMember(t *testing.T) {
 				t.Errorf("%s: %d restarts, want %d", name, restarts, c.want)
 			}
 		})
+	}
+}
+
+func TestProposalOfATask(t *testing.T) {
+	values := clusterconf.Values{clusterconf.Quota: "8000000000"}
+	want := clusterconf.Replaced{clusterconf.Quota: "2000000000"}
+
+	proposal := proposalOf(values, rollout.Task{Replaced: want.Text()})
+
+	if got := (clusterconf.Replaced{}).With(proposal); !maps.Equal(got, want) {
+		t.Errorf("it replaces %v, want %v", got, want)
 	}
 }

@@ -54,6 +54,8 @@ func TestOriginalIsAwaitedUnlessTheLeaderHasLostIt(t *testing.T) {
 	down := joiner.Member{ID: 1, PeerURLs: []string{url}}
 	following := down
 	following.Health.Following = true
+	lagging := down
+	lagging.Health.Reached = url
 
 	for name, c := range map[string]struct {
 		cluster joiner.Cluster
@@ -61,6 +63,7 @@ func TestOriginalIsAwaitedUnlessTheLeaderHasLostIt(t *testing.T) {
 	}{
 		"no quorum":   {joiner.Cluster{ID: 8}, url},
 		"it follows":  {joiner.Cluster{ID: 7, Members: []joiner.Member{following}}, url},
+		"it lags":     {joiner.Cluster{ID: 7, Members: []joiner.Member{lagging}}, url},
 		"no progress": {joiner.Cluster{ID: 7, Members: []joiner.Member{down}, ProgressUnknown: "denied"}, url},
 		"it is down":  {joiner.Cluster{ID: 7, Members: []joiner.Member{down}}, ""},
 	} {
@@ -72,6 +75,17 @@ func TestOriginalIsAwaitedUnlessTheLeaderHasLostIt(t *testing.T) {
 			if o.Disk.OriginalAt != c.want {
 				t.Errorf("%s: the original is at %q, want %q", name, o.Disk.OriginalAt, c.want)
 			}
+			if want := c.want != ""; o.Disk.MemberRemote != want {
+				t.Errorf("%s: the member is remote: %t, want %t", name, o.Disk.MemberRemote, want)
+			}
 		})
+	}
+}
+
+func TestOnAnotherMachine(t *testing.T) {
+	for url, want := range map[string]bool{"http://203.0.113.77:2380": true, "http://127.1.2.3:2380": false, "%": false} {
+		if got := onAnotherMachine(t.Context(), url); got != want {
+			t.Errorf("%s: got %t, want %t", url, got, want)
+		}
 	}
 }

@@ -8,7 +8,9 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/peerport"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -112,5 +114,35 @@ func TestRestoreWinsOverEmptyHostWithTwoURLs(t *testing.T) {
 	h.Probes = &aliasedHost{seen: []joiner.Sighting{{URL: answers}, {URL: closed}}}
 	if rivals := h.surveyBeforeRestore(t.Context(), nil, joiner.Observation{}); len(rivals) > 0 {
 		t.Errorf("the restore is refused because of %v", rivals)
+	}
+}
+
+func TestWhoWaitsForAddressesOfNoMember(t *testing.T) {
+	for name, s := range map[string]settings.Settings{
+		"restart": {},
+		"status":  {Patient: true},
+		"restore": {Policy: joiner.Policy{Restore: &joiner.Restoring{}}},
+	} {
+		h := Host{Settings: s}
+		if got, want := h.targets(joiner.Observation{}).OnlyMembers, name == "restart"; got != want {
+			t.Errorf("%s asks only the members: %t, want %t", name, got, want)
+		}
+	}
+}
+
+func TestSurveyLeavesOutEmptyHosts(t *testing.T) {
+	const url = "http://127.93.7.3:23801"
+	var empty peerport.Prover
+	if err := empty.Offer(joiner.EmptyHost{}, nil, []string{url}); err != nil {
+		t.Fatal(err)
+	}
+	defer empty.Withdraw()
+
+	h, _, _ := actor(t)
+	h.Probes = &aliasedHost{seen: []joiner.Sighting{{URL: url}, {URL: laterPeer, Cluster: 7}}}
+	seen := h.Survey(t.Context(), nil, joiner.Observation{})
+
+	if got := format.Join(seen, " ", func(s joiner.Sighting) string { return s.URL }); got != laterPeer {
+		t.Errorf("servers run at %q, want %q", got, laterPeer)
 	}
 }

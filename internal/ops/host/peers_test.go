@@ -168,3 +168,35 @@ func TestPeersOfAFormerClusterAreDropped(t *testing.T) {
 		t.Errorf("the peers are %q, want none", got)
 	}
 }
+
+func TestWhenTheAddressesMustBeRecorded(t *testing.T) {
+	for name, c := range map[string]struct {
+		joins                        joiner.ID
+		isNamed, hasAskedPeers, want bool
+	}{
+		"a source leads to the cluster":  {joins: 7, isNamed: true},
+		"only the data leads there":      {joins: 7, want: true},
+		"a recorded peer has led there":  {joins: 7, isNamed: true, hasAskedPeers: true, want: true},
+		"the host joins another cluster": {joins: 8},
+	} {
+		h := hostThatRecorded(t, ownPeer, laterPeer)
+		h.Settings.HistoryDir = "/dev/null/history"
+		h.Last.Clusters[0].Named = c.isNamed
+		h.hasAskedPeers = c.hasAskedPeers
+
+		if err := h.recordPeersToRejoin(c.joins); (err != nil) != c.want {
+			t.Errorf("%s: got %v, want an error: %t", name, err, c.want)
+		}
+	}
+}
+
+func TestCloneKnowsItsOriginalAndTheRecordedPeers(t *testing.T) {
+	h := hostThatRecorded(t, ownPeer, laterPeer)
+	d := h.Last.Disk
+	d.Members = d.Members[:1]
+	d.MemberRemote = true
+
+	if got, want := knownPeers(h.Settings, d).Unlisted, []string{ownPeer, laterPeer}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

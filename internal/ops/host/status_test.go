@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -189,5 +191,21 @@ func voters(n, healthy int) func(*joiner.Cluster, *joiner.Observation) {
 			one.ID, one.Health.Following = joiner.ID(i+1), i < healthy
 			c.Members = append(c.Members, one)
 		}
+	}
+}
+
+func TestClocksOfOtherMembersThatAnswer(t *testing.T) {
+	up := joiner.Health{Reached: laterPeer}
+	s := joiner.Status{Self: 1}
+	s.Cluster.Members = []joiner.Member{{ID: 1, Health: up}, {ID: 2, Health: up}, {ID: 3}, {ID: 4, Health: up}}
+	vitals := func(_ context.Context, m joiner.Member) (etcdapi.Vitals, error) {
+		if m.ID == 4 {
+			return etcdapi.Vitals{}, errors.New("injected")
+		}
+		return etcdapi.Vitals{ClockAhead: time.Second}, nil
+	}
+
+	if got, want := Clocks(t.Context(), vitals, s), (map[joiner.ID]time.Duration{2: time.Second}); !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -508,6 +508,11 @@ func TestNewHostKeepsEncrypting(t *testing.T) {
 	s.must(err)
 	wantText(t, "configuration", string(s.read(s.root+confwrite.Path)), identity.Recipient().String())
 	wantEqual(t, "the mode that it had", info.Mode(), 0o600)
+
+	s.write(s.root+confwrite.Path, confwrite.Header("setup")) // as after an interruption
+	s.options.MayRepeat = true
+	s.restore()
+	wantText(t, "configuration after a repetition", string(s.read(s.root+confwrite.Path)), identity.Recipient().String())
 }
 
 func TestRepetitionFinishesTheJob(t *testing.T) {
@@ -535,4 +540,24 @@ func TestRepetitionFinishesTheJob(t *testing.T) {
 		}
 		return interrupt.Host{Run: run, State: state}
 	})
+}
+
+func TestWhenTheJobRemains(t *testing.T) {
+	for name, c := range map[string]struct {
+		prepare func(*site)
+		want    string
+	}{
+		"it succeeds":   {func(*site) {}, ""},
+		"it is refused": {func(s *site) { s.write(s.dataDir+"/member/snap/db", strings.Repeat("garbage!", 4096)) }, ""},
+		"etcdutl fails": {func(s *site) { s.must(os.Remove(s.options.Etcdutl)) }, "restore"},
+	} {
+		s := newSite(t)
+		p := s.prepare()
+		p.Job.Args = []string{"restore"}
+		c.prepare(s)
+
+		plan, err := p.Run(t.Context())
+
+		wantEqual(t, fmt.Sprintf("%s (%s, %v): the job", name, plan.Reason, err), statedir.JobFileOf(s.root).Read().Command(), c.want)
+	}
 }
