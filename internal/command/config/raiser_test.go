@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 	"testing"
@@ -246,5 +247,15 @@ func TestReplacingALineRestartsMembers(t *testing.T) {
 
 	if !r.restartsMembers() {
 		t.Error("no member would restart")
+	}
+}
+
+func TestRaiseStoresOnlyTheQuota(t *testing.T) {
+	q := raiser{Run: &Run{Change: clusterconf.Change{clusterconf.Quota: "8000000", clusterconf.Timeout: "9m"}}}
+	q.before.Values = clusterconf.Values{clusterconf.Timeout: "7m"}
+
+	want := clusterconf.Values{clusterconf.Quota: "8000000", clusterconf.Timeout: "7m"}
+	if got := q.record().Values; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

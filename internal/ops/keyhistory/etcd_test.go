@@ -1,13 +1,18 @@
 package keyhistory_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
+	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestEachIgnoresWritesBetweenPages(t *testing.T) {
@@ -26,5 +31,24 @@ func TestEachIgnoresWritesBetweenPages(t *testing.T) {
 
 	if err != nil || at != before || count != keys {
 		t.Errorf("got %d keys at revision %d, %v, want %d at revision %d", count, at, err, keys, before)
+	}
+}
+
+// slowCluster answers only a patient host.
+type slowCluster struct{ host.Observer }
+
+func (c slowCluster) Observe(ctx context.Context, s settings.Settings) (joiner.Observation, error) {
+	if !s.Patient {
+		return joiner.Observation{}, context.DeadlineExceeded
+	}
+	return c.Observer.Observe(ctx, s)
+}
+
+func TestConnectWaitsForASlowCluster(t *testing.T) {
+	h := hosttest.New(t, 3).Host
+	h.Observer = slowCluster{h.Observer}
+
+	if _, err := keyhistory.Connect(t.Context(), h, "read keys"); err != nil {
+		t.Error(err)
 	}
 }
