@@ -30,6 +30,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
 const oldQuota, newQuota = 2_000_000, 8_000_000
@@ -55,6 +56,7 @@ func newFullWorld(t *testing.T) *fullWorld {
 	s.Cluster.File = w.file
 	w.own = clusterconfexec.Member{Host: w.Host, Unit: w.Unit}
 	w.Host.NextStart = w.nextStart
+	w.Host.Store = func(joiner.ID) etcdapi.Store { return fullStore{&w.Keys} }
 	w.Boot = w.boot
 	w.On[hosttest.Observe] = w.restartOthers
 
@@ -71,6 +73,11 @@ func newFullWorld(t *testing.T) *fullWorld {
 	w.must(w.Raise(t.Context()))
 	return w
 }
+
+// fullStore refuses the record, because a member at its quota raises the alarm again at each write.
+type fullStore struct{ etcdapi.Store }
+
+func (fullStore) PutIf(context.Context, etcdapi.Key) (int64, error) { return 0, rpctypes.ErrNoSpace }
 
 func (w *fullWorld) must(err error) {
 	w.t.Helper()

@@ -10,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -52,13 +51,22 @@ func TestRestartsOfAFullMember(t *testing.T) {
 	}
 }
 
-func TestProposalOfATask(t *testing.T) {
-	values := clusterconf.Values{clusterconf.Quota: "8000000000"}
-	want := clusterconf.Replaced{clusterconf.Quota: "2000000000"}
+func TestMemberRestartsWithoutTheReplacedLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMember(t)
+		want := clusterconf.Replaced{clusterconf.Quota: "2000000000"}
+		task := raiseQuota
+		task.Replaced = want.Text()
+		var got clusterconf.Replaced
+		m.Boot = func() {
+			got = clusterconf.Replaced{}.With(m.file.Pending())
+			m.Started()
+		}
 
-	proposal := proposalOf(values, rollout.Task{Replaced: want.Text()})
+		must(t, m.do(task))
 
-	if got := (clusterconf.Replaced{}).With(proposal); !maps.Equal(got, want) {
-		t.Errorf("it replaces %v, want %v", got, want)
-	}
+		if !maps.Equal(got, want) {
+			t.Errorf("the start replaces %v, want %v", got, want)
+		}
+	})
 }
