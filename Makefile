@@ -86,6 +86,8 @@ check: lint compat race ### run the linters, the compatibility check and the rac
 compat: ## check that every Go identifier, flag, variable, code, JSON key, metric and route of a release still exists
 	@cd e2e && go test -count=1 ./suite/compat
 
+# The cache of golangci-lint has absolute paths, so a shared one reports on the files of another checkout.
+lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/golangci-cache
 lint:
 	@$(GOFMT)
 	@for m in . e2e e2e/raftsim contrib/check; do (cd $$m && go vet -tags=grpcnotrace,defects,tour ./... && go run $(STATICCHECK) -tags=grpcnotrace,defects,tour ./... && go mod tidy -diff) || exit 1; done
