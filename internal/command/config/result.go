@@ -152,7 +152,7 @@ func (sp spelling) describeLine(l clusterconf.LocalLine) string {
 		return fmt.Sprintf("host %s keeps its own %s, until you remove it from %s", sp.name(l.Host, l.Member), value, format.Printable(l.Place))
 	}
 	if l.Replaced {
-		return fmt.Sprintf("on host %s, this replaces the %s in %s, which has no effect until you change it there",
+		return fmt.Sprintf("on host %s, this overrides the %s in %s; that line stays, and applies again if you edit it",
 			sp.name(l.Host, l.Member), value, format.Printable(l.Place))
 	}
 	return fmt.Sprintf("on host %s, this replaces the %s that setup has written to %s", sp.name(l.Host, l.Member), value, format.Printable(l.Place))
