@@ -13,6 +13,7 @@ import (
 
 // fillDatabase lets live keys reach the quota, and raises it while another operator restarts a member.
 func (l *life) fillDatabase() {
+	l.types(l.anyMember(), l.quotaLine(smallQuota))
 	l.fillWithLiveKeys()
 
 	coordinator := l.anyMember()
@@ -35,10 +36,12 @@ func (l *life) fillDatabase() {
 	l.deleteFiller()
 }
 
-const filler = "w/filler/"
+const (
+	filler     = "w/filler/"
+	smallQuota = 20e6
+)
 
 func (l *life) fillWithLiveKeys() {
-	l.types(l.anyMember(), l.quotaLine(20e6))
 	l.ask(l.remote(l.members...), "a full database", func(ctx context.Context, c *clientv3.Client) error {
 		return systemd.FillDatabase(ctx, c, filler)
 	})

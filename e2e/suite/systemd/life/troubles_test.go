@@ -5,6 +5,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/x509"
 	"encoding/pem"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -119,11 +120,23 @@ func (l *life) expireCertificate() {
 	l.types(h, "systemctl start elastic-etcd-maintain.timer")
 }
 
-// overflow fills the database with live keys.
+// overflow fills the database with live keys. The writes leave free pages behind, so a defragmentation may be enough
+// at first. The application then keeps writing.
 func (l *life) overflow() {
-	l.fillWithLiveKeys()
-	l.rescue(l.anyMember(), "")
+	const maxRounds = 5
+	l.types(l.anyMember(), l.quotaLine(smallQuota))
 	l.want.quota = 1e9
+
+	for range maxRounds {
+		l.fillWithLiveKeys()
+		l.rescue(l.anyMember(), "")
+
+		settings := l.members[0].Run("elastic-etcd", "config", "show", "-o", "json")
+		if strings.Contains(settings, fmt.Sprint(l.want.quota)) {
+			break
+		}
+	}
+
 	l.deleteFiller()
 }
 
