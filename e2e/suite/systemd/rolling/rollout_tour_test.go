@@ -33,5 +33,12 @@ func TestOperationsOutage(t *testing.T) {
 
 	m.Reboot()
 	systemd.WaitActive(m)
+	timerEvery(m, "30s") // as after a real boot; it starts the waking service again if that could not reach systemd
+	defer func() {
+		if t.Failed() {
+			t.Log(m.Shell("journalctl -b -u 'elastic-etcd*'"))
+		}
+	}()
+
 	f.Shell(hosts[1], restartAll+" --yes", "0", "resuming the unfinished rolling operation", fmt.Sprintf("host %q is done", m.Addr))
 }
