@@ -181,6 +181,7 @@ type poll struct {
 	findings *findings
 	wait     *waitRules
 
+	began             time.Time
 	ctx               context.Context
 	cancel            context.CancelFunc
 	tasks             sync.WaitGroup
@@ -206,6 +207,7 @@ func (a *API) newPoll(ctx context.Context, where Where) *poll {
 		where:    where,
 		targets:  t,
 		findings: f,
+		began:    time.Now(),
 		ctx:      ctx,
 		cancel:   cancel,
 		addrs:    a.addrs,
@@ -449,9 +451,19 @@ func (p *poll) evaluate() {
 		ready := len(found.leaderAnswers) > 0 || !p.awaitsLeader(b)
 		if key := b.Key(); ready && !p.evidenceRequested[key] {
 			p.evidenceRequested[key] = true
+			p.dropUnneededSlowTimeout()
 			more := p.moreLeaderURLs(b)
 			p.tasks.Go(func() { p.evidenceResults <- evidenceResult{key, p.evidence.gather(p.ctx, found, more)} })
 		}
+	}
+}
+
+// dropUnneededSlowTimeout returns to the ProbeTimeout if the quorum has answered promptly, as it does after an election.
+// Otherwise each later request would wait longer for a frozen member.
+func (p *poll) dropUnneededSlowTimeout() {
+	isPrompt := !p.where.repeated && time.Since(p.began) < p.conns.probeTimeout/2
+	if p.where.SlowTimeout > 0 && isPrompt {
+		p.conns.slowTimeout.Store(0)
 	}
 }
 

@@ -176,3 +176,21 @@ func TestMemberThatHasDisconnectedIsNotMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestFrozenMemberBesideAPromptQuorumGetsNoMoreTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFarCluster(t, 5)
+		f.net.trip = time.Millisecond
+		a, where := f.resuming(t, 5)
+		a.thorough = true
+		f.partition(2)
+		a.Look(t.Context(), where)
+
+		where.SlowTimeout = 5 * defaultProbeTimeout
+		a.Look(t.Context(), where)
+
+		if got := a.conns.timeout(); got != defaultProbeTimeout {
+			t.Errorf("later requests get %s, want %s", got, defaultProbeTimeout)
+		}
+	})
+}
