@@ -27,7 +27,7 @@ BENCH = go test -v -run '^$$' -timeout 30m
 bench: build etcd ## print the table of docs/internals/performance.md, on an idle machine (55 minutes, 10 GB of disk)
 	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e/suite/bench; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
-		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkBootstrap|Generator|Reload|TrialStart|BenchmarkIdle' -benchtime 30x .; \
+		$(BENCH) -bench 'Join|Resume|BenchmarkRestart|BenchmarkBootstrap|Generator|Reload|TrialStart|BenchmarkIdle' -benchtime 30x .; \
 		$(BENCH) -bench BenchmarkDoctor -benchtime 5x .; \
 		$(BENCH) -bench 'Replace|Register|Wait|Defrag' -benchtime 3x .; \
 		$(BENCH) -bench Maintenance -benchtime 3x .; \
