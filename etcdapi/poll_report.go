@@ -11,6 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/certfile"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 // resultBuilder converts the findings of a finished poll to joiner's types.
@@ -173,7 +175,7 @@ func (rb *resultBuilder) failures(clusters []joiner.Cluster) []joiner.Failure {
 			}
 			noConnection := errors.As(ans.err, new(connectError))
 			f.Hangs = ans.timedOut && !noConnection
-			f.Unconfirmed = ans.slow && ans.quorumErr != nil && f.Denied == ""
+			f.Unconfirmed = ans.ranOutOfTime() && f.Denied == ""
 			f.Unreached = noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
 			if failedOnAutoTLS(err) {
 				f.AutoTLS = string(ans.port)
@@ -192,6 +194,13 @@ func (rb *resultBuilder) failures(clusters []joiner.Cluster) []joiner.Failure {
 
 	slices.SortStableFunc(list, func(a, b joiner.Failure) int { return cmp.Compare(a.URL, b.URL) })
 	return list
+}
+
+// ranOutOfTime reports whether a server had too little time to confirm its member list. That includes a request that
+// ended early, because an older one on the same connection timed out and closed it.
+func (a answer) ranOutOfTime() bool {
+	lostConnection := status.Code(cmp.Or(a.err, a.quorumErr)) == codes.Canceled
+	return lostConnection || (a.slow && a.quorumErr != nil)
 }
 
 // reportedDenial returns why a server denies access. It ignores a guessed port of this host,

@@ -3,6 +3,7 @@ package etcdapi
 import (
 	"fmt"
 	"net/http"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -193,4 +194,21 @@ func TestFrozenMemberBesideAPromptQuorumGetsNoMoreTime(t *testing.T) {
 			t.Errorf("later requests get %s, want %s", got, defaultProbeTimeout)
 		}
 	})
+}
+
+func TestRequestOnADroppedConnectionCountsAsSlow(t *testing.T) {
+	closed := fmt.Errorf("status: %w", status.Error(codes.Canceled, "grpc: the client connection is closing"))
+	for name, c := range map[string]struct {
+		answer answer
+		want   bool
+	}{
+		"during the status":       {answer{err: closed}, true},
+		"during the confirmation": {answer{quorumErr: closed}, true},
+		"refused":                 {answer{err: syscall.ECONNREFUSED}, false},
+		"no leader":               {answer{quorumErr: errNoLeader}, false},
+	} {
+		if got := c.answer.ranOutOfTime(); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
 }
