@@ -10,8 +10,9 @@ trap 'rm -rf --one-file-system "$new"' EXIT
 [ ! -e "$dir/etc/debian_version" ] || exit 0
 mkdir -p "$(dirname "$dir")"
 more=()
-if [ "$suite" = trixie ]; then # tests run systemd-sysupdate and podman, and install Debian's etcd on a running machine
-    more=(--include=systemd-container,gpg,curl,podman
+# Tests run systemd-sysupdate, podman and openssl, and install Debian's etcd on a running machine.
+if [ "$suite" = trixie ]; then
+    more=(--include=systemd-container,gpg,curl,podman,openssl
         --customize-hook='chroot "$1" apt-get clean'
         --customize-hook='chroot "$1" apt-get install -qq --no-install-recommends --download-only etcd-server >/dev/null'
         --customize-hook='mkdir "$1/var/cache/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/var/cache/packages"')

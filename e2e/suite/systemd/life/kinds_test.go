@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
-	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
@@ -94,10 +93,11 @@ func (l *life) adopt() {
 	}
 }
 
-// createOwnCA makes the operator's CA and root's password, with the OpenSSL of the machine that runs the tests.
+// createOwnCA makes the operator's CA and root's password.
 func (l *life) createOwnCA() {
-	need.Programs(l, "a cluster with its own CA", "/usr/bin/openssl")
-	l.workstation.Copy("/usr/bin/openssl", "/usr/bin/openssl")
+	if _, err := l.workstation.Try("test", "-x", "/usr/bin/openssl"); err != nil {
+		l.Skip("NOT TESTED: the Debian root lacks openssl: delete .cache/rootfs/trixie, and run make rootfs as root")
+	}
 	systemd.PutFile(l.workstation.Machine, "/usr/lib/ssl/openssl.cnf", "") // the commands must not rely on a distribution's defaults
 
 	l.follow(l.workstation, tlsPage, "### Make certificates")
