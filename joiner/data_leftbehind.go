@@ -249,8 +249,9 @@ func (r resuming) howToJoinRestored(mark Recovery) advice.Advice {
 	case onHosts(mark.From.URL, hosts.PeerURLs):
 		return start
 	}
-	return advice.Of("put the host of %s into --hosts (elastic-etcd setup --hosts LIST), and %s",
-		mark.From.URL, start)
+
+	// Something other than systemd starts this host's etcd, so setup cannot change the list.
+	return advice.Of("add the host of %s to --hosts or ELASTIC_ETCD_HOSTS, and %s", mark.From.URL, start)
 }
 
 // handleRecovery carries out a confirmed recovery before etcd starts. Afterwards the data itself says that this host is
