@@ -29,9 +29,12 @@ EXAMPLE:
 EXIT STATUS:
    78   a member's etcd is not running, a copy of its settings would not be enough, or a former
         member answers; nothing was changed`,
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "yes", Destination: &run.Yes, Usage: "make the changes, instead of only showing them"}},
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "new", Destination: &run.New, Usage: "let etcd's own settings bootstrap a new cluster"},
+			&cli.BoolFlag{Name: "yes", Destination: &run.Yes, Usage: "make the changes, instead of only showing them"},
+		},
 		Action: a.loader.withEnv(withoutArguments(func(ctx context.Context, _ *cli.Command) error {
-			run.New = a.in.options.Fleet.New
+			run.New = run.New || a.in.options.Fleet.New // the global flag, before the command
 			run.Log = a.term.log
 			run.Settings = configChecker().Settings
 			return run.Run(ctx)
