@@ -87,7 +87,7 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings, version joiner.
 	case hasDurationForRevisions(etcd):
 		remedy = "in the mode revision, change auto-compaction-retention to a number such as 10000 in " + set.Place
 	case s.HasSecret() && set.Text == "" && etcd.Get(compactionMode) != "revision":
-		remedy = "once the cluster runs, set it for all hosts with elastic-etcd config set auto-compaction-retention=1h"
+		remedy = "set it for all hosts of the running cluster with elastic-etcd config set auto-compaction-retention=1h"
 	case etcd.File != "":
 		remedy = `write auto-compaction-mode: periodic and auto-compaction-retention: "1h" into ` + etcd.File
 	case set.Text != "":
