@@ -15,7 +15,8 @@ release-url:
 	@[ -n '$(RELEASE_URL)$(PROJECT_URL)' ] || { echo "the examples download a release: set RELEASE_URL to the URL at which you will serve $(DIST)" >&2; exit 1; }
 
 examples: release-url release ## fill URLs, version and checksums into dist/contrib (RELEASE_URL=... where you will serve dist/; DISCOVERY_URL=...)
-	@for f in cloud-config/coreos-etcd2.yaml cloud-config/cloud-init.yaml cloud-config/service-and-rclone.yaml ignition/flatcar.bu ignition/fcos.bu ignition/flatcar-merge.bu ignition/fcos-merge.bu; do \
+	@for f in cloud-config/coreos-etcd2.yaml cloud-config/cloud-init.yaml cloud-config/service-and-rclone.yaml ignition/flatcar.bu ignition/fcos.bu ignition/flatcar-merge.bu ignition/fcos-merge.bu \
+		cloud-config/cloud-init-fixed.yaml cloud-config/flatcar-fixed.yaml ignition/flatcar-fixed.bu ignition/fcos-fixed.bu; do \
 		mkdir -p "$(DIST)/contrib/$${f%/*}" && \
 		packaging/fill.sh '$(VERSION)' '$(DIST)/SHA256SUMS' '$(DISCOVERY_URL)' <"contrib/$$f" >"$(DIST)/contrib/$$f" || exit 1; \
 	done

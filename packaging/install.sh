@@ -23,6 +23,7 @@ install -D -m 0644 -t "$share/elastic-etcd" contrib/systemd/usr/share/elastic-et
 for file in README.md \
     systemd/etc/systemd/system/etcd.service.d/10-elastic-etcd.conf systemd/etc/systemd/system/elastic-etcd-disk-etcd.service \
     cloud-config/coreos-etcd2.yaml cloud-config/cloud-init.yaml cloud-config/service-and-rclone.yaml cloud-config/tls-and-auth.yaml \
+    cloud-config/cloud-init-fixed.yaml cloud-config/flatcar-fixed.yaml ignition/flatcar-fixed.bu ignition/fcos-fixed.bu \
     ignition/flatcar.bu ignition/fcos.bu ignition/tls-and-auth.bu \
     ignition/flatcar-merge.bu ignition/fcos-merge.bu ignition/group.bu \
     quadlet/etcd.container quadlet/elastic-etcd-discovery.container \

@@ -43,7 +43,7 @@ sed '/^        "hashes": \[$/,/^        \],$/d' "$work/sbom" >"$out/elastic-etcd
 for file in $(cd contrib && find . -type f ! -path './check/*' | sort); do
     mkdir -p "$work/contrib/$(dirname "$file")"
     cp "contrib/$file" "$work/contrib/$file"
-    case $file in *-merge.bu) [ -n "$downloads" ] || continue ;; esac # it merges what was left out
+    case $file in *-merge.bu | *-fixed.bu) [ -n "$downloads" ] || continue ;; esac # it merges what was left out
     case $file in *.yaml | *.bu) packaging/fill.sh "$version" "$work/sums" <"contrib/$file" >"$work/contrib/$file" ;; esac
 done
 

@@ -34,6 +34,7 @@ func substituted(text string) string {
 func TestCoreOSValidates(t *testing.T) {
 	for name, text := range map[string]string{
 		"as it is": read(t, coreosFile), "filled in": filled(t, coreosFile), "substituted": substituted(filled(t, coreosFile)),
+		"Flatcar as it is": read(t, cloudConfigFixed), "Flatcar filled in": filled(t, cloudConfigFixed),
 	} {
 		report, err := validate.Validate([]byte(text))
 		if err != nil {
@@ -46,6 +47,47 @@ func TestCoreOSValidates(t *testing.T) {
 			}
 			t.Errorf("%s: %v", name, entry)
 		}
+	}
+}
+
+// TestFlatcarReadsAllKeys decodes the files as Flatcar's fork of coreos-cloudinit does. It uses the same types, but
+// does not turn the hyphens in keys into underscores, and silently ignores the keys that it then does not know.
+func TestFlatcarReadsAllKeys(t *testing.T) {
+	for _, file := range []string{coreosFile, cloudConfigFixed} {
+		decoder := yaml.NewDecoder(strings.NewReader(substituted(filled(t, file))))
+		decoder.KnownFields(true)
+		if err := decoder.Decode(&config.CloudConfig{}); err != nil {
+			t.Errorf("%s: %v", file, err)
+		}
+	}
+}
+
+func TestFlatcarFirstBootUnit(t *testing.T) {
+	c, err := config.NewCloudConfig(filled(t, cloudConfigFixed))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	unit := c.CoreOS.Units[0]
+	verify(t, map[string]string{unit.Name: unit.Content}, "/opt/bin/elastic-etcd-first-boot")
+}
+
+// TestFlatcarFirstBootChecksDownload gives the script a download with a wrong checksum.
+func TestFlatcarFirstBootChecksDownload(t *testing.T) {
+	need(t, "sha256sum", "coreutils")
+	script := cloudConfigFiles(t, filled(t, cloudConfigFixed))["/opt/bin/elastic-etcd-first-boot"]
+	download, _, _ := strings.Cut(script, "install -d") // the rest would change this machine
+
+	dir := t.TempDir()
+	write(t, dir+"/curl", 0o755, "#!/bin/sh\necho other >"+dir+"/elastic-etcd.new\n")
+	cmd := exec.Command("/bin/sh", "-c", strings.ReplaceAll(download, "/opt/bin", dir))
+	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
+
+	if stdout, stderr, code := run(t, cmd); code == 0 {
+		t.Errorf("the script goes on: %s%s", stdout, stderr)
+	}
+	if _, err := os.Stat(dir + "/elastic-etcd"); err == nil {
+		t.Error("the download is installed")
 	}
 }
 
@@ -90,6 +132,7 @@ func TestCloudInitSchema(t *testing.T) {
 	need(t, "cloud-init", "cloud-init")
 	for name, text := range map[string]string{
 		"as-it-is": read(t, cloudInitFile), "filled-in": filled(t, cloudInitFile), "service": read(t, serviceFile), "tls": read(t, tlsInitFile),
+		"fixed": read(t, cloudInitFixed),
 	} {
 		file := write(t, filepath.Join(t.TempDir(), name), 0o644, text)
 		stdout, stderr, code := run(t, exec.Command("cloud-init", "schema", "--config-file", file))
@@ -102,13 +145,15 @@ func TestCloudInitSchema(t *testing.T) {
 // TestCloudInitSecret runs the command in the comment, with the two lines of a rotation.
 func TestCloudInitSecret(t *testing.T) {
 	const secrets = "# old\nelastic-etcd-1-old\n\"elastic-etcd-1-new\"\n"
-	dir, text := t.TempDir(), filled(t, cloudInitFile)
-	write(t, dir+"/cloud-init.yaml", 0o644, text)
-	write(t, dir+"/etcd.secret", 0o600, secrets)
-	shell(t, `cd "$0" && sed -n 's/^#   //p' cloud-init.yaml | sh -e`, dir)
-	userData := bytesOf(t, dir+"/user-data")
-	if got := cloudConfigFiles(t, userData)["/run/etcd.secret"]; got != secrets || strings.Count(userData, "elastic-etcd-1-new") != 1 {
-		t.Errorf("the host gets the secret %q from\n%s", got, userData)
+	for _, file := range []string{cloudInitFile, cloudInitFixed, cloudConfigFixed} {
+		dir, text := t.TempDir(), filled(t, file)
+		write(t, filepath.Join(dir, filepath.Base(file)), 0o644, text)
+		write(t, dir+"/etcd.secret", 0o600, secrets)
+		shell(t, `cd "$0" && sed -n 's/^#   //p' "$1" | sh -e`, dir, filepath.Base(file))
+		userData := bytesOf(t, dir+"/user-data")
+		if got := cloudConfigFiles(t, userData)["/run/etcd.secret"]; got != secrets || strings.Count(userData, "elastic-etcd-1-new") != 1 {
+			t.Errorf("the host gets the secret %q from\n%s", got, userData)
+		}
 	}
 }
 
@@ -118,8 +163,10 @@ func TestCloudInitSecret(t *testing.T) {
 func TestCloudInitRetries(t *testing.T) {
 	for file, setup := range map[string]string{
 		cloudInitFile: "elastic-etcd setup --secret-file /run/etcd.secret --discovery " + token + " --group --no-block\n",
-		serviceFile:   "systemd-run --unit=install-rclone\nelastic-etcd setup --secret-file /run/etcd.secret --discovery " + token + " --group --no-block\n",
-		tlsInitFile:   "elastic-etcd setup --unit-only\nchown etcd /etc/etcd/host-key.pem\nsystemctl enable --now --no-block etcd.service elastic-etcd-maintain.timer elastic-etcd-snapshot.timer\n",
+		cloudInitFixed: "elastic-etcd setup --secret-file /run/etcd.secret --hosts " + fixedHosts +
+			" --bootstrap-when-empty --no-block\n",
+		serviceFile: "systemd-run --unit=install-rclone\nelastic-etcd setup --secret-file /run/etcd.secret --discovery " + token + " --group --no-block\n",
+		tlsInitFile: "elastic-etcd setup --unit-only\nchown etcd /etc/etcd/host-key.pem\nsystemctl enable --now --no-block etcd.service elastic-etcd-maintain.timer elastic-etcd-snapshot.timer\n",
 	} {
 		var c struct{ Runcmd []string }
 		if err := yaml.Unmarshal([]byte(filled(t, file)), &c); err != nil {

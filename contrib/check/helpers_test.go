@@ -22,7 +22,16 @@ const (
 	sumARM64 = "5891b5b522d5df086d0ff0b110fbd9d21bb4fc7163af34d08286a2e846f6be03"
 	token    = "http://10.0.0.100:8087/94335f89031375125337a4cfa662e4e5"
 
+	fixedHosts = "10.0.0.1,10.0.0.2,10.0.0.3"
 	projectURL = "https://git.example.org/ops/elastic-etcd"
+)
+
+// The examples for hosts with fixed addresses.
+const (
+	cloudInitFixed   = "cloud-config/cloud-init-fixed.yaml"
+	cloudConfigFixed = "cloud-config/flatcar-fixed.yaml"
+	flatcarFixed     = "ignition/flatcar-fixed.bu"
+	fcosFixed        = "ignition/fcos-fixed.bu"
 )
 
 const (
@@ -73,6 +82,7 @@ const (
 func TestNoFileUnchecked(t *testing.T) {
 	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, maintainFile, maintainTimer, secretUnit, followFile, followTimer, metricsFile, timerFile, saveFile, dailyFile, holdFile, leaveFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile, needrestartFile}
 	checked = append(checked, serviceFile, flatcarMerge, fcosMerge, groupFile, diskFile, wakeFile, frequentFile, frequentTimer)
+	checked = append(checked, cloudInitFixed, cloudConfigFixed, flatcarFixed, fcosFixed)
 	var found []string
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

@@ -96,7 +96,7 @@ func TestIgnitionFetch(t *testing.T) {
 
 // TestIgnitionUnfilled: without a checksum, butane refuses the file.
 func TestIgnitionUnfilled(t *testing.T) {
-	for _, file := range []string{flatcarFile, fcosFile, flatcarMerge, fcosMerge} {
+	for _, file := range []string{flatcarFile, fcosFile, flatcarMerge, fcosMerge, flatcarFixed, fcosFixed} {
 		_, report, err := butane.TranslateBytes([]byte(read(t, file)), besideSecret(t))
 		if err == nil || !strings.Contains(report.String(), "hash") {
 			t.Errorf("%s: a file without a checksum is translated: %v %v", file, err, report.String())

@@ -118,3 +118,32 @@ func TestMerge(t *testing.T) {
 		}
 	}
 }
+
+// TestFixedHosts runs the real Ignition on the files for fixed addresses. The e2e tests boot such hosts.
+func TestFixedHosts(t *testing.T) {
+	r := serveRelease(t)
+	for _, file := range []string{flatcarFixed, fcosFixed} {
+		disk := r.disk(t, r.example(t, file))
+
+		settings := shell(t, `cd "$0/etc/elastic-etcd" && grep -hv '^#' *.conf *.conf.d/*`, disk)
+		for _, want := range []string{"_HOSTS=" + fixedHosts, "_BOOTSTRAP_WHEN_EMPTY=true", "_SNAPSHOT_EVERY=auto"} {
+			if !strings.Contains(settings, want+"\n") {
+				t.Errorf("%s: the host lacks %s:\n%s", file, want, settings)
+			}
+		}
+		for _, unwanted := range []string{"DISCOVERY", "GROUP", "INITIAL_CLUSTER_STATE"} {
+			if strings.Contains(settings, unwanted) {
+				t.Errorf("%s: the host has %s:\n%s", file, unwanted, settings)
+			}
+		}
+
+		shell(t, `cd "$0/etc/systemd/system/timers.target.wants" && ls elastic-etcd-maintain.timer elastic-etcd-snapshot.timer`, disk)
+	}
+}
+
+// TestManualShowsFixedHosts: the file to paste is the one that the tests boot.
+func TestManualShowsFixedHosts(t *testing.T) {
+	if !strings.Contains(read(t, "../docs/flatcar.md"), "```yaml\n"+read(t, flatcarFixed)+"```") {
+		t.Errorf("docs/flatcar.md does not show %s", flatcarFixed)
+	}
+}

@@ -162,7 +162,10 @@ func TestArchive(t *testing.T) {
 		}
 	}
 
-	for file, part := range map[string]string{flatcarMerge: "flatcar-amd64.ign", fcosMerge: "fcos-amd64.ign"} {
+	for file, part := range map[string]string{
+		flatcarMerge: "flatcar-amd64.ign", fcosMerge: "fcos-amd64.ign",
+		flatcarFixed: "flatcar-amd64.ign", fcosFixed: "fcos-amd64.ign",
+	} {
 		part = "elastic-etcd-" + version + "-" + part
 		if text := tar("contrib/" + file); !strings.Contains(text, "/"+version+"/"+part+"\"\n        verification: {hash: sha256-"+all[part]+"}") {
 			t.Errorf("%s does not merge %s with its checksum:\n%s", file, part, text)

@@ -1,14 +1,14 @@
 #cloud-config
 #
-# For images of Debian and Ubuntu that have cloud-init. All hosts use the same file. Replace the
-# words between @ signs:
+# For an auto-scaling group of Debian or Ubuntu. For hosts with fixed addresses, use cloud-init-fixed.yaml.
+# All hosts use the same file. Replace the words between @ signs:
 #
 # REPOSITORY_URL      the https URL of your signed package repository
 # DISCOVERY_URL       the URL that "elastic-etcd discovery new --server s3://BUCKET/etcd" prints
 # SNAPSHOT_RECIPIENT  the public key that "age-keygen" prints (docs/backup.md)
 #
 # The hosts upload their snapshots to the same bucket, which they access with their instance's role. If they
-# have none, add /etc/elastic-etcd/bucket-credentials to write_files (docs/reference/provisioning.md).
+# have none, add /etc/elastic-etcd/bucket-credentials to write_files (docs/reference/discovery.md).
 #
 # There is no public package repository yet. Build one with "make packages" and "make repository",
 # and serve it yourself (docs/reference/packages.md).
@@ -19,7 +19,7 @@
 #   awk '$1 != "@SECRET@" { print; next } { while ((getline <"etcd.secret") > 0) print "      " $0 }' cloud-init.yaml >user-data
 #
 # Anyone who can read the user data then controls the cluster. docs/reference/provisioning.md shows how hosts
-# can fetch the secret from a secret store instead, and has the lines for dnf.
+# can fetch the secret from a secret store instead. docs/flatcar.md has the lines for dnf.
 
 write_files:
   # cloud-init logs commands, but not the content of files.

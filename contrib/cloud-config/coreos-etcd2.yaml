@@ -2,10 +2,13 @@
 #
 # For CoreOS Container Linux and other systems with coreos-cloudinit and etcd2. All hosts
 # use the same file: $private_ipv4 is filled in on each host. Replace @DISCOVERY_URL@
-# with the URL that "elastic-etcd discovery new" prints.
+# with the URL that "elastic-etcd discovery new" prints. Flatcar has no etcd2, so use flatcar-fixed.yaml there.
+#
+# If you add keys, write them with underscores, such as drop_ins. Newer versions of coreos-cloudinit ignore a key
+# with a hyphen.
 #
 # No release is published yet, so build one with "make examples RELEASE_URL=URL", and serve the files
-# dist/elastic-etcd-* at that URL (docs/reference/provisioning.md). Use the copy of this file in dist/contrib, in
+# dist/elastic-etcd-* at that URL (docs/flatcar.md). Use the copy of this file in dist/contrib, in
 # which the URL and the checksum of the download are filled in.
 write_files:
   - path: /opt/bin/elastic-etcd-fetch
@@ -36,10 +39,10 @@ write_files:
 coreos:
   etcd2:
     name: $private_ipv4
-    initial-advertise-peer-urls: http://$private_ipv4:2380
-    listen-peer-urls: http://$private_ipv4:2380
-    advertise-client-urls: http://$private_ipv4:2379,http://$private_ipv4:4001
-    listen-client-urls: http://$private_ipv4:2379,http://$private_ipv4:4001,http://127.0.0.1:2379,http://127.0.0.1:4001
+    initial_advertise_peer_urls: http://$private_ipv4:2380
+    listen_peer_urls: http://$private_ipv4:2380
+    advertise_client_urls: http://$private_ipv4:2379,http://$private_ipv4:4001
+    listen_client_urls: http://$private_ipv4:2379,http://$private_ipv4:4001,http://127.0.0.1:2379,http://127.0.0.1:4001
 
   units:
     - name: elastic-etcd.service
@@ -64,7 +67,7 @@ coreos:
     # cluster.
     - name: etcd2.service
       command: start
-      drop-ins:
+      drop_ins:
         - name: 10-elastic-etcd.conf
           content: |
             # An etcd2 that starts without a decision from elastic-etcd bootstraps a new cluster.

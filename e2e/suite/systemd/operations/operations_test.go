@@ -128,7 +128,7 @@ func (o *operated) reboot() {
 	for i, script := range []string{
 		page.After(o, "docs/restart.md", "## Reboot a host").Script(),
 		page.After(o, "docs/restart.md", "### Automatic reboots").Script(),
-		page.After(o, "docs/reference/provisioning.md", "To decide yourself").Script(),
+		page.After(o, "docs/flatcar.md", "To decide yourself").Script(),
 		"touch /run/reboot-required; PATH=/usr/bin:/bin; " + cron,
 	} {
 		m := o.hosts[i%len(o.hosts)]
