@@ -50,6 +50,12 @@ mkdir -p run/systemd/system.conf.d
 printf '[Manager]\nDefaultEnvironment=%s\n' "${GOGC:+GOGC=$GOGC} ${GOMAXPROCS:+GOMAXPROCS=$GOMAXPROCS}" >run/systemd/system.conf.d/go.conf
 cp -a "${disk%/*}/masks/." run/systemd/
 
+if [ -e etc/read-only-usr ]; then
+    mount --bind usr usr
+    mount --bind usr/local usr/local
+    mount -o remount,bind,ro usr
+fi
+
 for dir in "$@"; do
     mkdir -p "./$dir"
     mount --bind "$dir" "./$dir"

@@ -110,10 +110,23 @@ func (s *Site) Machine() *Machine {
 	s.numbers++
 	m := &Machine{Name: fmt.Sprintf("m%d", s.numbers), Addr: fmt.Sprint(s.Subnet, s.numbers), site: s, number: s.numbers}
 	m.disk = filepath.Join(s.dir, m.Name)
-	s.must(os.Mkdir(m.disk, 0o755))
-	m.Write("/etc/hosts", netns.DebianHosts("m", s.Subnet, m.number), 0o644)
+	m.Reinstall()
 	s.t.Cleanup(func() { m.PowerOff() })
 	return m
+}
+
+// Reinstall cuts the power, and gives the machine the disk of a new one. It keeps its name and its address.
+func (m *Machine) Reinstall() {
+	m.site.t.Helper()
+	m.PowerOff()
+	m.site.must(os.RemoveAll(m.disk))
+	m.Write("/etc/hosts", netns.DebianHosts("m", m.site.Subnet, m.number), 0o644)
+}
+
+// ProtectUsr makes a machine that is off boot with a read-only /usr. As on Fedora CoreOS, /usr/local stays writable.
+func (m *Machine) ProtectUsr() {
+	m.site.t.Helper()
+	m.Write("/etc/read-only-usr", "", 0o644)
 }
 
 // Write writes a file to the disk of a machine that is off.

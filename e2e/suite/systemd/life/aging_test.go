@@ -9,9 +9,12 @@ import (
 )
 
 // createAged creates the cluster, and makes the files of its first day as outdated as years would: the addresses of the
-// other hosts are dead, and /tmp is empty.
+// other hosts are dead, and /tmp is empty. Provisioned hosts keep their addresses, so their files stay current.
 func (l *life) createAged() {
 	l.kind.create(l)
+	if l.kind.provision != nil {
+		return
+	}
 
 	for _, h := range l.members {
 		for i, other := range without(l.members, h) {

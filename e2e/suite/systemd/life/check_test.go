@@ -51,13 +51,7 @@ func (l *life) check(after step) {
 func (l *life) awaitHealthy() {
 	l.Helper()
 	for _, h := range l.members {
-		l.await("etcd to start on "+h.Name, func(context.Context) error {
-			state, err := h.Try("systemctl", "is-active", "etcd")
-			if state == "failed\n" {
-				l.Fatalf("etcd has failed on %s", h.Name)
-			}
-			return err
-		})
+		l.awaitEtcd(h)
 	}
 
 	l.ask(l.remote(l.members[0]), "the voters", func(ctx context.Context, c *clientv3.Client) error {
@@ -78,6 +72,18 @@ func (l *life) awaitHealthy() {
 			return err
 		})
 	}
+}
+
+// awaitEtcd waits until the unit of etcd is active.
+func (l *life) awaitEtcd(h *host) {
+	l.Helper()
+	l.await("etcd to start on "+h.Name, func(context.Context) error {
+		state, err := h.Try("systemctl", "is-active", "etcd")
+		if state == "failed\n" {
+			l.Fatalf("etcd has failed on %s", h.Name)
+		}
+		return err
+	})
 }
 
 // isVoter reports whether m is the host's member, and votes.

@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// host is a machine with the package elastic-etcd.
+// host is a machine with elastic-etcd.
 type host struct {
 	*machine.Machine
 	undo string // the command that adopt has printed

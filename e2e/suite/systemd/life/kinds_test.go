@@ -2,6 +2,7 @@ package life
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
@@ -16,6 +17,13 @@ type kind struct {
 
 	// The scripts in testdata that install an initial member and a later host. Without one, a host gets our package of etcd.
 	initialHost, laterHost string
+
+	// provision writes the files of a new host to the empty disks of hosts that are off. It is set if all hosts get the
+	// same files, which list the addresses of l.members, and have --bootstrap-when-empty.
+	provision func(l *life, hosts []*host)
+
+	upgradeByHand func(*life) // set if elastic-etcd upgrade cannot switch this etcd
+	lacksSteps    []string
 
 	secretOnlySigns bool
 	hasOwnCA        bool // and auth
@@ -50,6 +58,19 @@ var kinds = []kind{
 		initialHost: "debian.sh",
 		hasLoopback: true,
 	},
+	{
+		name: "ignition", create: (*life).provisionAll, minor: "3.6", nextMinor: "3.7",
+		provision: (*life).ignite, upgradeByHand: (*life).upgradeImage,
+		lacksSteps: append([]string{"detach"}, stepsWithNewAddresses...),
+	},
+}
+
+// has reports whether a step can happen to this kind of cluster.
+func (k kind) has(s step) bool {
+	if s.reinstalls && k.provision == nil {
+		return false
+	}
+	return !slices.Contains(k.lacksSteps, s.name)
 }
 
 const (

@@ -26,6 +26,7 @@ func TestSystemdLives(t *testing.T) {
 		"yaml":      {"lose-disk", "fill", "cut-power", "detach"},
 		"flags":     {"configure", "restart", "restore"},
 		"moved":     {"repair", "rotate"},
+		"ignition":  {"configure", "upgrade", "reinstall-one", "reinstall-two"},
 	} {
 		t.Run(kind, func(t *testing.T) { live(t, kind, 1, story...) })
 	}
@@ -62,7 +63,7 @@ type life struct {
 // live creates a cluster of the named kind, and checks it after each of the named steps.
 func live(t *testing.T, kindName string, seed uint64, stepNames ...string) {
 	k := kinds[slices.IndexFunc(kinds, func(k kind) bool { return k.name == kindName })]
-	story := findSteps(t, stepNames)
+	story := findSteps(t, k, stepNames)
 	if k.hasPatroni {
 		scenario.NeedPatroni(t)
 	}
@@ -84,11 +85,14 @@ func live(t *testing.T, kindName string, seed uint64, stepNames ...string) {
 	}
 }
 
-func findSteps(t *testing.T, names []string) (found []step) {
+func findSteps(t *testing.T, k kind, names []string) (found []step) {
 	for _, name := range names {
 		i := slices.IndexFunc(steps, func(s step) bool { return s.name == name })
 		if i < 0 {
 			t.Fatalf("there is no step %q", name)
+		}
+		if !k.has(steps[i]) {
+			t.Skipf("the kind %s has no step %q", k.name, name)
 		}
 		found = append(found, steps[i])
 	}

@@ -26,7 +26,7 @@ func TestSystemdWholeLife(t *testing.T) {
 
 		for i, k := range kinds {
 			t.Run(k.name+"/"+number, func(t *testing.T) {
-				story := shuffledSteps(rand.New(rand.NewPCG(seed, uint64(i))))
+				story := shuffledSteps(k, rand.New(rand.NewPCG(seed, uint64(i))))
 				if given := os.Getenv("ELASTIC_ETCD_LIFE_STEPS"); given != "" {
 					story = strings.Split(given, ",")
 				}
@@ -38,17 +38,22 @@ func TestSystemdWholeLife(t *testing.T) {
 	}
 }
 
-// shuffledSteps returns the names of all steps in a random order, except that a cluster grows before it shrinks, and
-// that detach stays last.
-func shuffledSteps(random *rand.Rand) (names []string) {
+// shuffledSteps returns the names of all steps of a kind in a random order, except that a cluster grows before it
+// shrinks, and that detach stays last.
+func shuffledSteps(k kind, random *rand.Rand) (names []string) {
 	for _, s := range steps {
-		if !s.isFinal {
+		if k.has(s) && !s.isFinal {
 			names = append(names, s.name)
 		}
 	}
 
+	shuffled := len(names)
+	if names[shuffled-1] == "detach" {
+		shuffled--
+	}
+
 	swap := func(i, j int) { names[i], names[j] = names[j], names[i] }
-	random.Shuffle(len(names)-1, swap)
+	random.Shuffle(shuffled, swap)
 	if grow, shrink := slices.Index(names, "grow"), slices.Index(names, "shrink"); shrink < grow {
 		swap(grow, shrink)
 	}

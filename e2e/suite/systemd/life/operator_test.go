@@ -18,7 +18,8 @@ const shortDeadAfter = " --dead-after 5s"
 func (l *life) tries(h *host, commands string) (string, error) {
 	l.Helper()
 	start := time.Now()
-	out, err := h.Try("env", "-i", "--chdir=/root", "HOME=/root", "PATH=/usr/sbin:/usr/bin", "timeout", "12m", "bash", "-ec", commands)
+	const path = "PATH=/usr/local/bin:/usr/sbin:/usr/bin"
+	out, err := h.Try("env", "-i", "--chdir=/root", "HOME=/root", path, "timeout", "12m", "bash", "-ec", commands)
 	l.Logf("%s, for %s: %s# %s\n%s", start.Format(time.TimeOnly), time.Since(start).Round(time.Second), h.Name, commands, out)
 	if err != nil {
 		return out, fmt.Errorf("%s# %s: %w", h.Name, commands, errors.Unwrap(err))

@@ -16,6 +16,8 @@ type step struct {
 	do       func(*life)
 	isOutage bool // the cluster accepts no writes for a while, so Patroni may demote its primary
 	isFinal  bool // the cluster that the applications know is gone
+
+	reinstalls bool // only a kind with provision has this step
 }
 
 var steps = []step{
@@ -34,6 +36,8 @@ var steps = []step{
 	{name: "expire", do: (*life).expireCertificate},
 	{name: "overflow", do: (*life).overflow, isOutage: true},
 	{name: "wipe-founder", do: (*life).wipeFounder},
+	{name: "reinstall-one", do: (*life).reinstallOne, reinstalls: true},
+	{name: "reinstall-two", do: (*life).reinstallTwo, reinstalls: true, isOutage: true},
 	{name: "wipe-all", do: (*life).wipeAllAndRestore, isOutage: true},
 	{name: "interrupt-restore", do: (*life).interruptRestore, isOutage: true},
 	{name: "clone", do: (*life).bootClone},
@@ -73,6 +77,11 @@ func (l *life) restart() {
 
 func (l *life) upgrade() {
 	l.want.minor = l.kind.nextMinor
+	if l.kind.upgradeByHand != nil {
+		l.kind.upgradeByHand(l)
+		return
+	}
+
 	for _, h := range l.members {
 		l.AddEtcdPackages(h.Machine, l.want.minor)
 	}

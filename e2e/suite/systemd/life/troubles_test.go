@@ -83,8 +83,8 @@ func (l *life) damageData() {
 	}
 }
 
-// findDataDir sets $data, while etcd runs.
-const findDataDir = `wal=$(readlink /proc/$(systemctl show -P MainPID etcd)/fd/* | grep -m1 /member/wal/); data=${wal%/member/wal/*}; `
+// findDataDir sets $data, while etcd runs. In a container, etcd is not the main process of its unit.
+const findDataDir = `wal=$(readlink /proc/[0-9]*/fd/* | grep -m1 /member/wal/); data=${wal%/member/wal/*}; `
 
 func (l *life) evictByMistake() {
 	h := l.members[0]

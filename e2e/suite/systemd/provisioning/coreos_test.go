@@ -33,7 +33,7 @@ func TestCoreOSEtcd2(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	userData := filled(f, "cloud-config/coreos-etcd2.yaml", f.NewToken(3))
+	userData := f.Example("cloud-config/coreos-etcd2.yaml", f.NewToken(3))
 	hosts := []*machine.Machine{bootCoreOS(f, userData), bootCoreOS(f, userData), bootCoreOS(f, userData)}
 	wantEtcd2Voters(hosts)
 	hosts[0].Run("curl", "-fsS", "-XPUT", "-d", "value=kept", "http://127.0.0.1:4001/v2/keys/key")
@@ -46,12 +46,12 @@ func TestCoreOSEtcd2(t *testing.T) {
 
 // coreosConfig is the part of the format of coreos-cloudinit that the example uses.
 type coreosConfig struct {
-	Files  []struct{ Path, Content string } `yaml:"write_files"`
+	Files  []struct{ Path, Permissions, Content string } `yaml:"write_files"`
 	CoreOS struct {
 		Etcd2 map[string]string
 		Units []struct {
 			Name, Content, Command string
-			DropIns                []struct{ Name, Content string } `yaml:"drop-ins"`
+			DropIns                []struct{ Name, Content string } `yaml:"drop_ins"`
 		}
 	}
 }
@@ -78,7 +78,7 @@ func bootCoreOS(f *systemd.Fleet, userData string) *machine.Machine {
 
 	settings := "[Service]\n"
 	for flag, value := range c.CoreOS.Etcd2 {
-		settings += fmt.Sprintf("Environment=ETCD_%s=%s\n", strings.ToUpper(strings.ReplaceAll(flag, "-", "_")), value)
+		settings += fmt.Sprintf("Environment=ETCD_%s=%s\n", strings.ToUpper(flag), value)
 	}
 
 	m.Write("/etc/systemd/system/etcd2.service.d/20-cloudinit.conf", settings, 0o644)

@@ -20,7 +20,7 @@ const hostTLSDir = "/var/lib/elastic-etcd/tls"
 func withSecret(f *systemd.Fleet) (dir, secret string) {
 	f.Helper()
 	dir = f.TempDir()
-	secret = pipe(f, os.DevNull, dir, f.Elastic, "secret", "new")
+	secret = f.Pipe(os.DevNull, dir, f.Elastic, "secret", "new")
 	if err := os.WriteFile(filepath.Join(dir, "etcd.secret"), []byte(secret), 0o600); err != nil {
 		f.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 func TestFedoraCoreOS(t *testing.T) {
 	f := systemd.NewFleet(t, machine.Root(t, "trixie"))
 	dir, secret := withSecret(f)
-	disk := ignite(f, dir, example(f, "ignition/fcos.bu", f.NewToken(3)))
+	disk := f.Ignite(dir, example(f, "ignition/fcos.bu", f.NewToken(3)))
 	hosts := []*machine.Machine{f.Machine(), f.Machine(), f.Machine()}
 	for _, m := range hosts {
 		m.CopyTree(disk)

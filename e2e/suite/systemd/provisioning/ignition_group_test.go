@@ -40,8 +40,8 @@ func newGroup(f *systemd.Fleet, file string, size int) group {
 	dir, secret := withSecret(f)
 	g.secret, g.identity = secret, dir+"/etcd-backup.key"
 	f.RunLocal("age-keygen", "-o", g.identity)
-	recipient := strings.TrimSpace(pipe(f, os.DevNull, dir, "age-keygen", "-y", g.identity))
-	g.disk = ignite(f, dir, strings.ReplaceAll(example(f, file, g.token), "@SNAPSHOT_RECIPIENT@", recipient))
+	recipient := strings.TrimSpace(f.Pipe(os.DevNull, dir, "age-keygen", "-y", g.identity))
+	g.disk = f.Ignite(dir, strings.ReplaceAll(example(f, file, g.token), "@SNAPSHOT_RECIPIENT@", recipient))
 	return g
 }
 

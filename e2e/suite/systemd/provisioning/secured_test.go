@@ -62,9 +62,9 @@ func TestSecuredBySecret(t *testing.T) {
 	dir, secret := withSecret(f)
 	s.sh("cp " + dir + "/etcd.secret . && age-keygen -o etcd-backup.key")
 	userData := strings.NewReplacer("@SNAPSHOT_REMOTE@", "/var/backups/remote",
-		"@SNAPSHOT_RECIPIENT@", strings.TrimSpace(pipe(f, s.dir+"/etcd-backup.key", ".", "age-keygen", "-y")),
+		"@SNAPSHOT_RECIPIENT@", strings.TrimSpace(f.Pipe(s.dir+"/etcd-backup.key", ".", "age-keygen", "-y")),
 	).Replace(s.followed("service-and-rclone.yaml", "cloud-config/service-and-rclone.yaml"))
-	flatcar := flatcarWithDocker(f, ignite(f, dir, example(f, "ignition/flatcar.bu", s.token)))
+	flatcar := flatcarWithDocker(f, f.Ignite(dir, example(f, "ignition/flatcar.bu", s.token)))
 	current := s.withPackages("3.6", "("+userData+")")
 	earlier := s.host("etcd.service", "("+s.followed("cloud-init.yaml", earlierExamples+"cloud-init-without-setup.yaml")+")"+seedUserData)
 	earlier.Copy(s.Elastic, "/usr/local/bin/elastic-etcd") // the download
@@ -84,12 +84,27 @@ func TestSecuredBySecret(t *testing.T) {
 // flatcarWithDocker boots a disk with the unit and the wrapper of the gallery's Flatcar.
 func flatcarWithDocker(f *systemd.Fleet, disk string) *machine.Machine {
 	f.Helper()
+	m := f.Machine()
+	asFlatcar(f, m)
+	m.Copy(f.Elastic, "/usr/bin/elastic-etcd") // for the queries of the test
+	m.CopyTree(disk)
+	m.Boot()
+	m.Shell(importIntoDocker)
+	return m
+}
+
+// importIntoDocker takes the place of a pull, on a host that asFlatcar has prepared.
+const importIntoDocker = `systemctl enable --now docker.socket
+tar -C /root/image -c . | /usr/bin/docker --host=unix:///run/docker.sock import - localhost/etcd:v3.6.18`
+
+// asFlatcar gives a machine that is off the unit and the wrapper of the gallery's Flatcar, and the files of an image.
+func asFlatcar(f *systemd.Fleet, m *machine.Machine) {
+	f.Helper()
 	gallery, err := txtar.ParseFile(repo.Path("e2e/testdata/gallery/flatcar.txtar"))
 	if err != nil {
 		f.Fatal(err)
 	}
 
-	m := f.Machine()
 	for _, file := range gallery.Files {
 		if path := strings.Fields(file.Name)[0]; strings.HasPrefix(path, "/usr/") {
 			m.Write(path, string(file.Data), 0o755)
@@ -98,12 +113,7 @@ func flatcarWithDocker(f *systemd.Fleet, disk string) *machine.Machine {
 
 	m.Write("/etc/docker/daemon.json", `{"bridge": "none", "iptables": false, "ip-forward": false, "storage-driver": "vfs"}`, 0o644)
 	m.Copy(f.Etcd, "/root/image/usr/local/bin/etcd")
-	m.Copy(f.Elastic, "/usr/bin/elastic-etcd") // for the queries of the test
 	hasFlatcarUser(f, m, "/")
-	m.CopyTree(disk)
-	m.Boot()
-	m.Shell("systemctl enable --now docker.socket\ntar -C /root/image -c . | /usr/bin/docker --host=unix:///run/docker.sock import - localhost/etcd:v3.6.18")
-	return m
 }
 
 // wantContained checks the etcd in a container: it serves a certificate that maintain renews, and
@@ -184,7 +194,7 @@ func (s *secured) host(unit, script string) *machine.Machine {
 // ignition returns a script that follows tls-and-auth.bu with an example, and runs Ignition on the result.
 func (s *secured) ignition(file string) string {
 	s.Helper()
-	butane(s.Fleet, s.dir)
+	s.BuildButane(s.dir)
 	return s.written(file, "ignition/"+file) +
 		strings.ReplaceAll(s.followed("tls-and-auth.bu", "ignition/tls-and-auth.bu"), "flatcar.bu |", file+" |") + "contrib/check/ignite.sh disk n1.ign"
 }
@@ -217,12 +227,18 @@ func (s *secured) withPackages(minor, script string) *machine.Machine {
 	s.Helper()
 	m := s.Machine()
 	s.disk(m, script+seedUserData)
-	m.Copy(s.Elastic, "/usr/bin/elastic-etcd")
+	hasPackages(s.Fleet, m, minor)
+	return m
+}
+
+// hasPackages gives a machine that is off the files of our packages.
+func hasPackages(f *systemd.Fleet, m *machine.Machine, minor string) {
+	f.Helper()
+	m.Copy(f.Elastic, "/usr/bin/elastic-etcd")
 	m.Link("/usr/bin/elastic-etcd", "/etc/systemd/system-generators/elastic-etcd-generator")
 	hasUnits(m)
-	s.AddEtcdPackages(m, minor)
-	quickly(s.Fleet, m)
-	return m
+	f.AddEtcdPackages(m, minor)
+	quickly(f, m)
 }
 
 // byAnsible lets Ansible install Debian's package of etcd.

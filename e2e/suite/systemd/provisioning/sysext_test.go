@@ -58,7 +58,7 @@ func ignited(f *systemd.Fleet, images string) {
 	}
 
 	dir, secret := withSecret(f)
-	disk := ignite(f, dir, strings.NewReplacer("@DISCOVERY_URL@", f.NewToken(1), imagesURL, serve(f, images)).Replace(string(text)))
+	disk := f.Ignite(dir, strings.NewReplacer("@DISCOVERY_URL@", f.NewToken(1), imagesURL, f.ServeDirectory(images)).Replace(string(text)))
 	m := extensible(f)
 	hasFlatcarUser(f, m, machine.Root(f, "trixie"))
 	m.CopyTree(disk)

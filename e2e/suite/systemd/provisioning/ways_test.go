@@ -142,10 +142,7 @@ func bySysupdate(f *systemd.Fleet, m *machine.Machine, token string) string {
 func asPodman(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	asDebian(f, m)
-	m.Link("/usr/libexec/podman/quadlet", "/etc/systemd/system-generators/quadlet") // a test machine masks the distribution's generators
-	m.Write("/etc/containers/storage.conf", "[storage]\ndriver = \"vfs\"\nrunroot = \"/run/containers/storage\"\ngraphroot = \"/var/lib/containers/storage\"\n", 0o644)
-	// A test machine may lack the pids controller, and has no firewall.
-	m.Write("/etc/containers/containers.conf", "[containers]\npids_limit = 0\nnetns = \"host\"\n", 0o644)
+	systemd.EnablePodman(m)
 	m.Copy(f.Etcd, "/srv/etcd/usr/local/bin/etcd")
 }
 
