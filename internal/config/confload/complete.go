@@ -38,7 +38,7 @@ func (f facts) completed(self identity, m migration) completed {
 		derivedURL := address.URL(c.scheme(o, "peer-"), self.entry.Host, self.entry.Port)
 		o.PeerURLs = cmp.Or(f.explicitPeerURLs(), m.retained["initial-advertise-peer-urls"], derivedURL)
 		o.Given.PeerURLs = true
-		derived := append(c.listeners(o), tlsSettings(self.certs)...)
+		derived := append(c.listeners(o), tlsSettings(self.certs, f.etcd)...)
 		c.conf, c.derived = f.etcd.With(c.whileMigrating(derived, o))
 	}
 

@@ -38,17 +38,17 @@ const minLifetime = 2 * time.Second
 // authTokenTTL is the TTL of auth tokens: one year. etcd's default is five minutes.
 const authTokenTTL = "31536000"
 
-// tlsSettings returns the settings for mutual TLS with the files in dir, none for "".
-func tlsSettings(dir membercerts.Dir) (all []joiner.Setting) {
+// tlsSettings returns the settings for mutual TLS with the files in dir, none for "". The paths are those that etcd sees.
+func tlsSettings(dir membercerts.Dir, etcd etcdconf.Config) (all []joiner.Setting) {
 	if dir == "" {
 		return nil
 	}
 
 	for _, prefix := range []string{"", "peer-"} {
 		all = append(all,
-			joiner.Setting{Flag: prefix + "trusted-ca-file", Value: dir.Path(membercerts.CAFile)},
-			joiner.Setting{Flag: prefix + "cert-file", Value: dir.Path(membercerts.MemberFile)},
-			joiner.Setting{Flag: prefix + "key-file", Value: dir.Path(membercerts.MemberKeyFile)},
+			joiner.Setting{Flag: prefix + "trusted-ca-file", Value: etcd.PathForEtcd(dir.Path(membercerts.CAFile))},
+			joiner.Setting{Flag: prefix + "cert-file", Value: etcd.PathForEtcd(dir.Path(membercerts.MemberFile))},
+			joiner.Setting{Flag: prefix + "key-file", Value: etcd.PathForEtcd(dir.Path(membercerts.MemberKeyFile))},
 			joiner.Setting{Flag: prefix + "client-cert-auth", Value: "true"})
 	}
 

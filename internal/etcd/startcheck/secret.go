@@ -35,7 +35,8 @@ func (c *check) isOff(flag string) bool {
 
 // usesSecretFile reports whether a setting names this file in the directory of the secret's certificates.
 func (c *check) usesSecretFile(flag, file string) bool {
-	return c.settings[flag].Text == c.Certs.Path(file)
+	s := c.settings[flag]
+	return s.Text == c.Certs.Path(file) || s.onHost == c.Certs.Path(file)
 }
 
 // servesTLS reports whether a list of URLs contains an https URL, even if the list is derived or otherwise opaque.

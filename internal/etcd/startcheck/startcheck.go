@@ -40,6 +40,7 @@ type Etcd struct {
 	hasUnknownWrapper bool               // etcd has a wrapper that could not be analyzed, and that may change anything
 	clashing          []string           // the flags that are also set by a variable
 	inContainer       bool
+	unmounted         map[string]string // see mountRemedies
 	process           process
 }
 
@@ -109,6 +110,7 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 	c.parseFlags(ctx, p.Path)
 	c.urls()
 	c.tls()
+	c.certMounts()
 	c.warnIgnoredNames()
 	c.secretCompatibility()
 	c.values()
@@ -219,6 +221,7 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	switch {
 	case conf.Launch == etcdconf.Container:
 		e.inContainer = true
+		e.unmounted = mountRemedies(conf)
 		e.process.OwnRoot = true
 		e.process.OwnNetwork = true
 	case conf.Launch != etcdconf.Script && !strings.HasPrefix(program, "etcd") && !slices.Contains(launchers, program):

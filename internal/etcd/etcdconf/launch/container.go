@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -16,6 +17,8 @@ type Container struct {
 	Image  string
 	At     Place
 	Mounts []Mount
+	// MayHaveOtherMounts means that the container may get files of the host in a way that Mounts does not show.
+	MayHaveOtherMounts bool
 }
 
 // Mount is a directory or file of the host in a container.
@@ -38,6 +41,43 @@ func (c *Container) HostPath(path string) (onHost string, visible bool) {
 		}
 	}
 	return onHost, longest >= 0
+}
+
+// PathOf is the inverse of HostPath. If the container has a path of the host in several places, it prefers the same path.
+func (c *Container) PathOf(onHost string) (inside string, visible bool) {
+	if c == nil {
+		return onHost, true
+	}
+
+	candidates := []string{onHost}
+	for _, m := range c.Mounts {
+		below, err := filepath.Rel(resolved(m.Source), resolved(onHost))
+		if err == nil && filepath.IsLocal(below) && Known(m.Target) {
+			candidates = append(candidates, filepath.Join(m.Target, below))
+		}
+	}
+
+	for _, path := range candidates { // another mount may cover it
+		if source, isMounted := c.HostPath(path); isMounted && SamePath(source, onHost) {
+			return path, true
+		}
+	}
+
+	return "", false
+}
+
+// SamePath reports whether two paths on the host lead to the same file, which need not exist yet.
+func SamePath(a, b string) bool { return resolved(a) == resolved(b) }
+
+// resolved follows the symbolic links in the part of a path that exists.
+func resolved(path string) string {
+	if real, err := filepath.EvalSymlinks(path); err == nil {
+		return real
+	}
+	if dir := filepath.Dir(path); dir != path {
+		return filepath.Join(resolved(dir), filepath.Base(path))
+	}
+	return path
 }
 
 // release matches an etcd image whose tag identifies a single release. The tags of registry.k8s.io end with a
@@ -88,6 +128,29 @@ func (r *simulator) mounts(host *state, engine string, o options) (mounts []Moun
 	}
 
 	return mounts
+}
+
+// defaultMounts matches a setting in containers.conf that gives all of podman's containers a mount.
+var defaultMounts = regexp.MustCompile(`(?m)^\s*(volumes|mounts)\s*=`)
+
+// mayHaveOtherMounts reports whether a container may get files of the host that its known mounts do not contain. One
+// that is only created may get them from docker cp.
+func (r *simulator) mayHaveOtherMounts(host *state, c *Container, o options) bool {
+	hasUnknownVolume := !Known(strings.Join(o.values("-v", "--volume", "--mount"), ""))
+	hasUnknownOption := slices.ContainsFunc(o, func(each option) bool { return !Known(each.name) })
+	hasOtherSource := o.has("--rootfs", "--secret", "--pod", "--pod-id-file", "--volumes-from")
+	if c.Verb == "create" || hasUnknownVolume || hasUnknownOption || hasOtherSource || !Known(c.Image) {
+		return true
+	}
+
+	if c.Engine != "podman" {
+		return false
+	}
+
+	dropIns, _ := filepath.Glob("/etc/containers/containers.conf.d/*.conf") // the pattern is valid
+	setsMounts := func(file string) bool { return defaultMounts.MatchString(r.content(host, file)) }
+	_, err := os.Stat("/etc/containers/mounts.conf")
+	return err == nil || slices.ContainsFunc(append(dropIns, "/etc/containers/containers.conf"), setsMounts)
 }
 
 // volume returns the directory of a named volume, if the engine keeps its volumes where expected.

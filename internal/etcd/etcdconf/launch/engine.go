@@ -61,6 +61,7 @@ func (r *simulator) container(host state, c *Container, args []string) []state {
 	}
 
 	c.Image, c.Mounts = args[0], r.mounts(&host, c.Engine, options)
+	c.MayHaveOtherMounts = r.mayHaveOtherMounts(&host, c, options)
 	s := host
 	s.container, s.dir, s.user = c, path.Join("/", options.last("-w", "--workdir")), options.last("-u", "--user")
 	r.containerEnv(&s, &host, options)

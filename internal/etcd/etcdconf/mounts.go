@@ -1,0 +1,70 @@
+package etcdconf
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
+	"github.com/sttts/elastic-etcd/unitfile"
+)
+
+// PathForEtcd returns the path at which etcd finds a file of the host. That is the same path, unless etcd's container
+// mounts the file only somewhere else.
+func (c Config) PathForEtcd(onHost string) string {
+	if c.Launch != Container || !c.IsFullyAnalyzed() {
+		return onHost
+	}
+	if inside, isMounted := c.start.Container.PathOf(onHost); isMounted {
+		return inside
+	}
+	return onHost
+}
+
+// ContainerLacks reports whether it is certain that etcd runs in a container, and that nothing of the host is mounted at
+// the path in a setting. The image may still have a file there.
+func (c Config) ContainerLacks(flag string) bool {
+	path := c.Get(flag)
+	mayHave := func(s launch.Start) bool {
+		_, isMounted := s.Container.HostPath(path)
+		return isMounted || s.Opaque || s.Uncertainty != "" || s.Container.MayHaveOtherMounts
+	}
+	if c.Launch != Container || !filepath.IsAbs(path) || mayHave(c.start) {
+		return false
+	}
+
+	// A script may mount what the variables name, and only the start of etcd sets the derived ones.
+	environ := maps.Clone(c.process.Environ)
+	for flag, v := range c.values {
+		if v.From == Derived {
+			environ[unitfile.Variable(flag)] = v.Text
+		}
+	}
+
+	return !slices.ContainsFunc(c.possibleStarts(environ, nil), mayHave)
+}
+
+// KnowsMounts reports whether Mounts is complete.
+func (c Config) KnowsMounts() bool {
+	return c.Launch != Container || (c.IsFullyAnalyzed() && c.start.Container != nil && !c.start.Container.MayHaveOtherMounts)
+}
+
+// Mounts returns the known mounts of etcd's container.
+func (c Config) Mounts() []launch.Mount {
+	if c.start.Container == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.start.Container.Mounts), func(m launch.Mount) bool {
+		return !launch.Known(m.Source + m.Target)
+	})
+}
+
+// MountRemedy says how to let etcd's container read a directory of the host at the same path.
+func (c Config) MountRemedy(dir string) string {
+	container := c.start.Container
+	volume := dir + ":" + dir + ":ro"
+	if container.Engine == "podman" && container.At.File == "" {
+		return "add -v " + volume + " after podman " + container.Verb + " in ExecStart=, or Volume=" + volume + " to a quadlet"
+	}
+	return "add -v " + volume + " after " + container.Engine + " " + container.Verb + " in " + container.At.String()
+}
