@@ -40,7 +40,7 @@ go run "$gomod" bin -json -std -noserial -notimestamp -version "$version" \
 sed '/^        "hashes": \[$/,/^        \],$/d' "$work/sbom" >"$out/elastic-etcd-$version.cdx.json"
 
 # The examples of a release verify what they download from it.
-for file in $(cd contrib && find . -type f ! -path './check/*' | sort); do
+for file in $(cd contrib && find . -type f ! -path './check/*' ! -name '*.go' | sort); do
     mkdir -p "$work/contrib/$(dirname "$file")"
     cp "contrib/$file" "$work/contrib/$file"
     case $file in *-merge.bu | *-fixed.bu) [ -n "$downloads" ] || continue ;; esac # it merges what was left out

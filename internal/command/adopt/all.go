@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -160,7 +161,8 @@ func (c Command) installSecret(draft *conffile.Config, t *etcdunit.Target) (remo
 }
 
 // describeTimers lists the timers that --all has to enable. Without that flag, it records whether the maintenance is off.
-func (r *Report) describeTimers(ctx context.Context, m etcdunit.Manager, all bool) {
+func (r *Report) describeTimers(ctx context.Context, h confwrite.Host, units unitcopy.Plan, all bool) {
+	m := h.Target.Manager
 	if !all {
 		state, err := m.State(ctx, maintainTimer)
 		r.lacksMaintenance = err == nil && state.Active != "active"
@@ -169,9 +171,9 @@ func (r *Report) describeTimers(ctx context.Context, m etcdunit.Manager, all boo
 
 	for _, timer := range []string{maintainTimer, snapshotTimer} {
 		state, err := m.State(ctx, timer)
-		if err == nil && state.Load != "loaded" {
-			r.Warnings = append(r.Warnings, advice.Of("%s is %s, so it cannot be enabled: "+
-				"install the elastic-etcd package, and run this command again", timer, state.LoadText()))
+		if err == nil && state.Load != "loaded" && !units.Writes(timer) {
+			r.Warnings = append(r.Warnings, advice.Of("%s is %s, so it cannot be enabled: %s",
+				timer, state.LoadText(), h.UnitRemedy(timer, state)))
 			continue
 		}
 		if state.File != "enabled" || state.Active != "active" {

@@ -108,7 +108,8 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 		return report, err
 	}
 
-	change, err := c.installer(t).Prepare(file)
+	host := c.installer(t)
+	change, err := host.Prepare(file)
 	if err != nil {
 		return report, err
 	}
@@ -127,12 +128,14 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 	warnings, err := c.Checker.CheckDraft(ctx, draft, t)
 	report.Warnings = append(report.Warnings, advice.Texts(warnings...)...)
 	report.Secret = format.OrNull(c.secret.String())
-	report.describeTimers(ctx, t.Manager, c.All)
+	units := host.PrepareUnits()
+	report.describeUnits(units)
+	report.describeTimers(ctx, host, units, c.All)
 	if err != nil {
 		return report, err
 	}
 
-	isComplete := change.IsEmpty() && len(report.Timers) == 0 && c.exists(configuredSecret(draft))
+	isComplete := change.IsEmpty() && units.IsEmpty() && len(report.Timers) == 0 && c.exists(configuredSecret(draft))
 	if isComplete && len(report.NewPeerURLs) == 0 && !c.isUnfinished() {
 		report.State = Unchanged
 		return report, nil
@@ -151,6 +154,10 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 	}
 
 	report.State = Written
+	if err := installUnits(ctx, t.Manager, units); err != nil {
+		return report, err
+	}
+
 	err = c.finish(ctx, t, draft, &report)
 	return report, err
 }
@@ -264,7 +271,10 @@ func (c Command) checkAdopted(ctx context.Context, conf *conffile.Config) (Repor
 	}
 
 	changesFile := leavesLocalhost || len(toCopy) > 0
-	if c.All || changesFile || c.isUnfinished() {
+	host := c.installer(t)
+	units := host.PrepareUnits()
+	changesInstallation := !units.IsEmpty() || host.OutdatedLink(report.Text) != ""
+	if c.All || changesFile || changesInstallation || c.isUnfinished() {
 		return c.install(ctx, t, file, report)
 	}
 
@@ -276,7 +286,8 @@ func (c Command) checkAdopted(ctx context.Context, conf *conffile.Config) (Repor
 
 	warnings, err := c.Checker.CheckHost(ctx)
 	report.Warnings = append(report.Warnings, advice.Texts(warnings...)...)
-	report.describeTimers(ctx, t.Manager, false)
+	report.describeUnits(units)
+	report.describeTimers(ctx, host, units, false)
 	return report, err
 }
 

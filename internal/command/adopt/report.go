@@ -39,7 +39,9 @@ type Report struct {
 	Secret    *string         `json:"secret_id"`
 	Timers    []string        `json:"timers"`
 
-	NewPeerURLs []string `json:"new_peer_urls"`
+	NewPeerURLs    []string `json:"new_peer_urls"`
+	InstalledUnits []string `json:"installed_units"`
+	RemovedUnits   []string `json:"removed_units"`
 
 	lacksMaintenance bool
 }
@@ -71,6 +73,8 @@ func (r Report) WriteJSON(w io.Writer) error {
 	r.Warnings = append([]advice.Advice{}, r.Warnings...)
 	r.Timers = format.NotNull(r.Timers)
 	r.NewPeerURLs = format.NotNull(r.NewPeerURLs)
+	r.InstalledUnits = format.NotNull(r.InstalledUnits)
+	r.RemovedUnits = format.NotNull(r.RemovedUnits)
 	return format.WriteJSON(w, r)
 }
 
@@ -91,6 +95,7 @@ func (r Report) WriteText(w io.Writer) error {
 		b.WriteString(r.generatorText() + "\n")
 	}
 
+	b.WriteString(r.unitsText())
 	b.WriteString(r.correctionText())
 	b.WriteString(r.featuresText())
 	for _, warning := range r.Warnings {

@@ -68,6 +68,9 @@ func (r Report) drawProposal(p *screen.Page) {
 	if r.Generator != nil {
 		p.Text(r.generatorText())
 	}
+	for line := range strings.Lines(r.unitsText()) {
+		p.Text(strings.TrimSpace(line))
+	}
 	if len(r.Timers) > 0 {
 		p.Text("Would enable " + strings.Join(r.Timers, " and ") + ".")
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -79,6 +80,7 @@ func (c Command) run(ctx context.Context) error {
 	}
 
 	r.unit = choices.Unit
+	_, r.editedUnits = unitcopy.Installed(c.root)
 	r.steps = append(r.steps, c.removalSteps(ctx, choices, config.Files)...)
 	err := r.takeSteps(logrole.Detail.In(c.Log))
 	logging.ConsoleOf(c.Log).Print(r.Draw)
@@ -141,6 +143,10 @@ func argsFor(isFresh bool) []string {
 
 // takeSteps makes the changes, unless this is a dry run, and logs them.
 func (r *report) takeSteps(log logrus.FieldLogger) error {
+	for _, path := range r.editedUnits {
+		log.Info(keptText(path))
+	}
+
 	if r.isDryRun {
 		for _, s := range r.steps {
 			log.Infof("would %s", s.text)
@@ -238,6 +244,11 @@ func (c Command) removalSteps(ctx context.Context, choices statedir.DetachChoice
 		if _, err := os.Lstat(c.root + file); err == nil {
 			all = append(all, step{"remove " + file, func() error { return atomicfile.Remove(c.root + file) }})
 		}
+	}
+
+	units, _ := unitcopy.Installed(c.root)
+	for _, file := range units {
+		all = append(all, step{"remove " + file, func() error { return unitcopy.Remove(c.root, file) }})
 	}
 
 	return append(all, step{"reload systemd", func() error {

@@ -20,7 +20,11 @@ type report struct {
 	isDryRun bool
 	isFresh  bool   // etcd may bootstrap
 	guard    string // the drop-in that keeps it from doing so, or ""
+	// editedUnits are the units that setup or adopt has written, and that stay because they were edited.
+	editedUnits []string
 }
+
+func keptText(unit string) string { return unit + " is kept, because it was edited." }
 
 func (r report) commandLine() string { return "elastic-etcd " + strings.Join(argsFor(r.isFresh), " ") }
 
@@ -40,6 +44,7 @@ func (r report) Draw(p *screen.Page) {
 	case r.isDryRun:
 		p.Styled(screen.Bold, r.unit+" can be detached. That would:")
 		drawSteps(p, "-", r.steps)
+		r.drawEditedUnits(p)
 		p.Gap()
 		p.Text("Nothing was changed. To make these changes, run:")
 		p.Command(r.commandLine())
@@ -49,7 +54,14 @@ func (r report) Draw(p *screen.Page) {
 	default:
 		p.Styled(screen.Good, r.headline())
 		p.Text(noMaintenance + ".")
+		r.drawEditedUnits(p)
 		r.drawCopies(p)
+	}
+}
+
+func (r report) drawEditedUnits(p *screen.Page) {
+	for _, path := range r.editedUnits {
+		p.Text(keptText(path))
 	}
 }
 

@@ -62,8 +62,8 @@ func (u units) scheduleSnapshots(ctx context.Context, daily, dir string) error {
 	fullyOff := !enabled && !active
 	switch {
 	case wanted && state.Load != "loaded":
-		u.report.warnf("%s is %s, so this host saves no snapshots: install the elastic-etcd package, "+
-			"or run `elastic-etcd snapshot save` every day", snapshotTimer, state.LoadText())
+		u.report.warnf("%s is %s, so this host saves no snapshots: %s",
+			snapshotTimer, state.LoadText(), u.host.UnitRemedy(snapshotTimer, state))
 	case wanted && !fullyOn:
 		u.report.recordChange(ScheduleSnapshots, dir)
 		err = u.switchTimer(ctx, snapshotTimer, u.systemd.Enable, u.systemd.Restart)

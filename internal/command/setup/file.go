@@ -63,7 +63,7 @@ func (r *run) composeFile() (err error) {
 	r.unit = draft.Unit
 	overriddenErr := checkOverridden(r.Flags, draft)
 	sourceErr := r.checkSource(draft.Variables()) // it may clear r.New
-	return cmp.Or(overriddenErr, sourceErr, checkGroup(draft.Variables(), r.New), r.secrets.check(r.unit, &r.report))
+	return cmp.Or(overriddenErr, sourceErr, checkGroup(draft.Variables(), r.New), r.secrets.check(r.certsDir(draft), &r.report))
 }
 
 // chooseUseOfSecret sets the flag that names the installed secret. A host whose secret only signs keeps that use, because

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"archive/tar"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
@@ -20,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
@@ -63,6 +65,8 @@ type testHost struct {
 	etcds    []string          // the services that run an etcd
 	minor    int64             // the minor version of etcd 3
 	etcdEnv  map[string]string // more variables of its unit
+	command  string            // its ExecStart=, if that is not etcd itself
+	program  string            // the path of elastic-etcd
 	awaited  string            // why it has no address yet
 	// before maps a call to a function that runs at the start of that call.
 	before map[string]func()
@@ -285,6 +289,12 @@ func (h *testHost) StopAndWait(_ context.Context, unit string) error {
 
 func (h *testHost) Reload(context.Context) error {
 	h.call("reload")
+	for _, unit := range []string{timer, snapshotTimer} {
+		if h.units[unit] == noUnit && h.has(unitcopy.Dir+"/"+unit) {
+			h.units[unit] = generator.State{Load: "loaded", Active: "inactive", File: "disabled"}
+		}
+	}
+
 	switch state := h.units[etcdUnit]; {
 	case h.has(ownUnitFile) && state.Load == "not-found":
 		h.units[etcdUnit] = generator.State{Load: "loaded", Active: "inactive", File: "disabled"}
@@ -298,10 +308,11 @@ func (h *testHost) Host(ctx context.Context, unit string) (confwrite.Host, error
 	env := map[string]string{"ETCD_DATA_DIR": h.root + dataDir}
 	maps.Copy(env, h.etcdEnv)
 	t := etcdunit.Of(generator.Unit{
-		Name: unit, Loaded: true, Wired: h.has(confwrite.Path), Command: []string{"/usr/bin/etcd"},
+		Name: unit, Loaded: true, Wired: h.has(confwrite.Path), Command: strings.Fields(cmp.Or(h.command, "/usr/bin/etcd")),
 		Environment: env,
 	})
-	return confwrite.Host{Root: h.root, Target: t, Reload: h.Reload, ReconnectAndReload: func() error { return h.Reload(ctx) }}, nil
+	reload := func() error { return h.Reload(ctx) }
+	return confwrite.Host{Root: h.root, Target: t, Program: h.program, Reload: h.Reload, ReconnectAndReload: reload}, nil
 }
 
 // checker is a Checker that knows only the flags hosts and data-dir.
@@ -324,6 +335,10 @@ func (c checker) Settings(ctx context.Context, draft *conffile.Config) (s settin
 
 	host, _ := c.host.Host(ctx, etcdUnit)
 	s.EtcdConf = host.Target.Etcd
+	if c.host.command != "" {
+		s.EtcdConf, _ = s.EtcdConf.With([]joiner.Setting{{Flag: "peer-cert-file", Value: "/var/lib/elastic-etcd/tls/member.pem"}})
+	}
+
 	s.CAs = draft.Secret.CAs
 	if draft.Variables().Get(environ.OfFlag(signingFlag)) != "" {
 		s.SecretMode = settings.SecretSigns

@@ -270,5 +270,5 @@ func (s withUnit) State(ctx context.Context, unit string) (generator.State, erro
 }
 
 func (s withUnit) Host(context.Context, string) (confwrite.Host, error) {
-	return confwrite.Host{Root: s.root, Target: etcdunit.Of(s.unit)}, nil
+	return confwrite.Host{Root: s.root, Target: etcdunit.Of(s.unit), Program: confwrite.ThisProgram()}, nil
 }

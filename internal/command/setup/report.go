@@ -20,6 +20,7 @@ const (
 	CreateDir         Action = "create-dir"
 	CreateUnit        Action = "create-unit"
 	UsePackages       Action = "use-packages"
+	ChooseTLSDir      Action = "choose-tls-dir"
 	ArchiveUnformed   Action = "archive-unformed"
 	ArchiveSecret     Action = "archive-secret"
 	KeepData          Action = "keep-data"
@@ -33,6 +34,8 @@ const (
 	ForbidBootstrap   Action = "forbid-founding"
 	AllowPackages     Action = "allow-packages"
 	OpenFirewall      Action = "open-firewall"
+	InstallUnit       Action = "install-unit"
+	RemoveUnit        Action = "remove-unit"
 	ScheduleSnapshots Action = "schedule-snapshots"
 	Disable           Action = "disable"
 	Enable            Action = "enable"
@@ -49,6 +52,8 @@ var wording = map[Action][2]string{
 	UsePackages: {"The unit runs etcd from the packages in %s.", "Would let the unit run etcd from the packages in %s."},
 	AllowPackages: {"If the unit's own etcd is too old for the cluster, it runs etcd from a package in %s.",
 		"Would let the unit run etcd from a package in %s, if its own etcd is too old for the cluster."},
+	ChooseTLSDir: {"The certificates are in %s, where etcd's container can see them.",
+		"Would put the certificates into %s, where etcd's container can see them."},
 	ArchiveUnformed: {"Archived the data of a cluster that never formed as %s.",
 		"Would stop etcd, and archive the data of a cluster that never formed in %s."},
 	ArchiveSecret: {"Kept the former secret as %s.", "Would stop etcd, and keep the former secret as %s."},
@@ -66,6 +71,9 @@ var wording = map[Action][2]string{
 	ForbidBootstrap: {"This host is no longer allowed to bootstrap a cluster (removed %s).",
 		"Would prevent this host from bootstrapping a cluster (remove %s)."},
 	OpenFirewall: {"Opened the firewall with: %s", "Would open the firewall with: %s"},
+	InstallUnit:  {"Installed %s.", "Would install %s."},
+	RemoveUnit: {"Removed %s, which overrode the unit of the package.",
+		"Would remove %s, which overrides the unit of the package."},
 	ScheduleSnapshots: {"A timer saves a snapshot every day in %s, readable only by root.",
 		"Would let a timer save a snapshot every day in %s, readable only by root."},
 	Disable: {"Disabled and stopped %s.", "Would disable and stop %s."},

@@ -13,7 +13,10 @@ import (
 )
 
 // routineActions are part of any setup, so a terminal lists them only in a dry run.
-var routineActions = []Action{CreateUser, CreateDir, CreateUnit, UsePackages, AllowPackages, InstallSecret, Write, AllowBootstrap, Enable, Start}
+var routineActions = []Action{
+	CreateUser, CreateDir, CreateUnit, UsePackages, AllowPackages, InstallSecret, Write, AllowBootstrap, InstallUnit,
+	Enable, Start,
+}
 
 // Draw shows the changes that an operator might not expect, and the warnings.
 func (r Report) Draw(p *screen.Page) {

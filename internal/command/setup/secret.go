@@ -16,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -43,8 +42,8 @@ type secrets struct {
 // check compares the given secret with the installed one. During a rotation, the installed file contains two
 // secrets, and either of them identifies the same cluster. Whether a different secret is allowed to replace the
 // installed file depends on etcd's data, and is decided later by checkReplaceable.
-func (s *secrets) check(unit string, report *Report) error {
-	if err := s.excludeDropped(unit, report); err != nil {
+func (s *secrets) check(dir membercerts.Dir, report *Report) error {
+	if err := s.excludeDropped(dir, report); err != nil {
 		return err
 	}
 
@@ -137,8 +136,7 @@ func probePorts(ctx context.Context, cas secret.CAs, members []joiner.Member) ro
 
 // excludeDropped removes a secret from the given ones if this host's record says that the cluster has dropped it in a
 // rotation.
-func (s *secrets) excludeDropped(unit string, report *Report) error {
-	dir := membercerts.Dir(statedir.CertsDir(s.root, unit))
+func (s *secrets) excludeDropped(dir membercerts.Dir, report *Report) error {
 	dropped := dir.Dropped()
 	if warning := rotation.IgnoredLine("--secret-file", s.given, dropped); warning != "" {
 		report.warn(warning)

@@ -179,7 +179,7 @@ func (r *run) runSteps(ctx context.Context) error {
 		return err
 	}
 
-	if err := r.start(ctx, data); err != nil {
+	if err := r.start(ctx, host, data); err != nil {
 		return err
 	}
 
@@ -202,6 +202,17 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	s, err := r.check.Settings(ctx, draft)
 	if err != nil {
 		return d, err
+	}
+
+	if dir := r.chooseTLSDir(s, draft); dir != "" {
+		r.report.recordChange(ChooseTLSDir, dir)
+		r.addUnlessSet(draft, "tls-dir", dir)
+		if draft, err = r.draft(given); err != nil {
+			return d, err
+		}
+		if s, err = r.check.Settings(ctx, draft); err != nil {
+			return d, err
+		}
 	}
 
 	if err := r.checkKeepsMember(ctx, s); err != nil {

@@ -157,7 +157,10 @@ func TestDryRun(t *testing.T) {
 			h.runsOn(unformedData, "activating")
 			r.Flags["hosts"] = otherFounders
 		},
-		"an inheritance": joinMembersWithV2,
+		"an inheritance":  joinMembersWithV2,
+		"only the binary": hasOnlyBinary,
+		"a later package": getsPackageLater,
+		"a container":     runsContainer,
 		"--inherit=no": func(h *testHost, r *Request) {
 			joinMembersWithV2(h, r)
 			_, err := h.run(*r)

@@ -77,8 +77,8 @@ func (r *run) withAnyUnit(ctx context.Context) error {
 
 // start enables etcd and the timers, and asks systemd to start them. It never restarts the etcd of a serving member.
 // With NoStart, any other etcd is left stopped.
-func (r *run) start(ctx context.Context, d data) error {
-	// Changes to the firewall and the snapshot timer are no reason to restart etcd, so they are not counted. Neither is
+func (r *run) start(ctx context.Context, host confwrite.Host, d data) error {
+	// Changes to the firewall and to our own units are no reason to restart etcd, so they are not counted. Neither is
 	// the removal of a permit that the member's data has used up.
 	changed := slices.ContainsFunc(r.report.Changes, func(c Change) bool { return c.Action != ForbidBootstrap || !d.isMember })
 	if err := r.checkFirewall(ctx); err != nil {
@@ -91,7 +91,11 @@ func (r *run) start(ctx context.Context, d data) error {
 		}
 	}
 
-	u := units{systemd: r.systemd, etcd: r.unit, dryRun: r.DryRun, report: &r.report}
+	if err := r.installUnits(ctx, host.PrepareUnits()); err != nil {
+		return err
+	}
+
+	u := units{systemd: r.systemd, host: host, etcd: r.unit, dryRun: r.DryRun, report: &r.report}
 	if err := u.scheduleSnapshots(ctx, r.DailySnapshot, r.snapshotDir); err != nil {
 		return err
 	}
@@ -111,8 +115,8 @@ func (r *run) start(ctx context.Context, d data) error {
 	}
 
 	if maintain.Load != "loaded" {
-		r.report.warnf("%s is %s, so the certificates are renewed only when etcd starts: "+
-			"install the elastic-etcd package, or run `elastic-etcd maintain` every day", timer, maintain.LoadText())
+		r.report.warnf("%s is %s, so the certificates are renewed only when etcd starts: %s",
+			timer, maintain.LoadText(), host.UnitRemedy(timer, maintain))
 	} else if maintain.Active != "active" {
 		err = u.restart(ctx, timer)
 	}
@@ -141,6 +145,7 @@ func (r *run) start(ctx context.Context, d data) error {
 // units enables, starts and stops etcd's unit and the timers, and adds each change to the report.
 type units struct {
 	systemd systemd
+	host    confwrite.Host
 	etcd    string // the name of etcd's unit
 	dryRun  bool
 	report  *Report
@@ -272,8 +277,8 @@ func (r *run) updateMetrics(ctx context.Context, u units) error {
 	case err != nil:
 		return err
 	case state.Load != "loaded":
-		r.report.warnf("%s is %s: install the elastic-etcd package, or run `elastic-etcd metrics` every minute",
-			metricsTimer, state.LoadText())
+		r.report.warnf("%s is %s, so this host writes no metrics: %s",
+			metricsTimer, state.LoadText(), u.host.UnitRemedy(metricsTimer, state))
 	case state.File != "enabled" || state.Active != "active":
 		r.report.recordChange(Enable, metricsTimer)
 		return u.switchTimer(ctx, metricsTimer, r.systemd.Enable, r.systemd.Restart)

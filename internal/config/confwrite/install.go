@@ -27,6 +27,8 @@ type Change struct {
 	host    Host
 	earlier string // the current content of Path, if the change replaces it
 	copies  []fileCopy
+	// earlierBinary is the current target of the link, if the change replaces it.
+	earlierBinary string
 }
 
 // IsEmpty reports whether the host already has all files of the change.
@@ -49,23 +51,20 @@ func (h Host) Prepare(f File) (c Change, err error) {
 		return c, err
 	}
 
+	if c.earlierBinary = h.OutdatedLink(c.Text); c.earlierBinary != "" {
+		c.Binary = h.Program
+		return c, nil
+	}
+
 	if h.Target.Unit.Wired || h.hasGenerator() {
 		return c, nil
 	}
 
-	if c.Binary, err = os.Executable(); err != nil {
-		return c, exit.Unexpected(err)
-	}
-
-	if !isPersistent(c.Binary) {
-		return c, exit.Refused(fmt.Errorf("elastic-etcd is not installed, but systemd has to run it at each boot: "+
-			"install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
-	}
-
+	c.Binary = h.Program
 	if !HasMadeLink(c.Text) {
 		c.Text += linkComment
 	}
-	return c, checkOnlyRootCanChange("/", c.Binary)
+	return c, h.checkProgram()
 }
 
 // linkComment is added to the file to record that this change created the generator link, and not the administrator.
@@ -83,13 +82,6 @@ func (h Host) hasGenerator() bool {
 	return slices.ContainsFunc([]string{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"}, func(dir string) bool {
 		_, err := os.Lstat(filepath.Join(h.path(dir), "systemd/system-generators", generator.Name))
 		return err == nil
-	})
-}
-
-// isPersistent reports whether a program is installed in a standard location, and will therefore still exist after a reboot.
-func isPersistent(program string) bool {
-	return slices.ContainsFunc([]string{"/usr/", "/opt/", "/var/opt/", "/var/usrlocal/", "/bin/", "/sbin/"}, func(dir string) bool {
-		return strings.HasPrefix(program, dir)
 	})
 }
 
@@ -125,6 +117,10 @@ func (c Change) Install(ctx context.Context, check func(context.Context) error) 
 	var undoers []func() error
 	for _, copied := range c.copies {
 		undoers = append(undoers, atomicfile.Undoer(c.host.path(copied.to)))
+	}
+
+	if c.earlierBinary != "" {
+		undoers = append(undoers, func() error { return atomicfile.Symlink(c.earlierBinary, link) })
 	}
 
 	err := c.write()
@@ -166,8 +162,7 @@ func (c Change) write() error {
 		return nil
 	}
 
-	link := c.host.path(etcdunit.GeneratorLink)
-	if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(link)), os.Symlink(c.Binary, link)); err != nil {
+	if err := atomicfile.Symlink(c.Binary, c.host.path(etcdunit.GeneratorLink)); err != nil {
 		return exit.WriteFailed(err)
 	}
 
@@ -176,8 +171,8 @@ func (c Change) write() error {
 
 // rollBack restores the earlier file, deletes the created files and empty directories in reverse order, and reloads
 // systemd.
-func (c Change) rollBack(made []string, undoCopies []func() error) error {
-	for _, undo := range undoCopies {
+func (c Change) rollBack(made []string, undoers []func() error) error {
+	for _, undo := range undoers {
 		if err := undo(); err != nil {
 			return err
 		}
@@ -201,7 +196,7 @@ func (c Change) rollBack(made []string, undoCopies []func() error) error {
 		removed = true
 	}
 
-	if !removed {
+	if !removed && c.earlierBinary == "" {
 		return nil
 	}
 
@@ -221,8 +216,9 @@ func undoCommand(unit, text string) string {
 
 // Host is the host whose configuration is changed.
 type Host struct {
-	Root   string           // the directory that contains /etc; empty for /
-	Target *etcdunit.Target // the unit that runs etcd
+	Root    string           // the directory that contains /etc; empty for /
+	Target  *etcdunit.Target // the unit that runs etcd
+	Program string           // the path of the running binary
 
 	// Reload makes systemd read the configuration.
 	Reload func(context.Context) error
@@ -234,8 +230,9 @@ type Host struct {
 // ThisHost returns the host on which this process runs. t is the unit that runs its etcd.
 func ThisHost(t *etcdunit.Target) Host {
 	return Host{
-		Target: t,
-		Reload: t.Reload,
+		Target:  t,
+		Program: ThisProgram(),
+		Reload:  t.Reload,
 		ReconnectAndReload: func() error {
 			again, err := etcdunit.Named(context.Background(), t.Name)
 			if err != nil {

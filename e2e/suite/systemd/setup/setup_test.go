@@ -172,7 +172,7 @@ func TestSystemdSetupByToken(t *testing.T) {
 	f.Shell(m, `umask 077; elastic-etcd secret new >etcd.secret; echo ETCD_INITIAL_ADVERTISE_PEER_URLS=http://`+m.Addr+`:2380 >/etc/default/etcd; systemctl start etcd`, "0")
 	_, giveUp, _ := strings.Cut(f.Shell(m, setup, "78", "/var/lib/etcd/default", "elastic-etcd adopt"), "to abandon it, run: ")
 	f.Shell(m, "rm /etc/default/etcd; "+giveUp, "0")
-	f.Shell(m, setup, "0", "Enabled etcd.service", "etcd serves", "elastic-etcd-maintain.timer is not installed")
+	f.Shell(m, setup, "0", "Enabled etcd.service", "etcd serves", "Enabled elastic-etcd-maintain.timer")
 	f.Shell(m, "elastic-etcd status; test ! -e "+systemd.BootstrapPermit, "0", "https://"+m.Addr+":2380")
 
 	m.Shell("echo AWS_EC2_METADATA_DISABLED=true >>" + systemd.ConfigFile)

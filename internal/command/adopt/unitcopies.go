@@ -1,0 +1,53 @@
+package adopt
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// describeUnits adds the units of elastic-etcd that are to be written or removed.
+func (r *Report) describeUnits(plan unitcopy.Plan) {
+	r.InstalledUnits = unitcopy.Paths(plan.Write)
+	r.RemovedUnits = unitcopy.Paths(plan.Remove)
+	r.Warnings = append(r.Warnings, plan.Warnings...)
+}
+
+// installUnits gives a host without the package the timers and services of elastic-etcd, or updates them.
+func installUnits(ctx context.Context, m etcdunit.Manager, plan unitcopy.Plan) error {
+	if plan.IsEmpty() {
+		return nil
+	}
+
+	if err := plan.Apply(); err != nil {
+		return exit.WriteFailed(fmt.Errorf("the configuration was written, but not all units of elastic-etcd: %w", err))
+	}
+
+	if err := m.Reload(ctx); err != nil {
+		return exit.Unexpected(err)
+	}
+
+	return nil
+}
+
+// unitsText has a line for each unit that is written or removed.
+func (r Report) unitsText() string {
+	install, remove := "Installed", "Removed"
+	if r.State == Proposed {
+		install, remove = "Would install", "Would remove"
+	}
+
+	var b strings.Builder
+	for _, path := range r.InstalledUnits {
+		fmt.Fprintf(&b, "%s %s.\n", install, path)
+	}
+	for _, path := range r.RemovedUnits {
+		fmt.Fprintf(&b, "%s %s, which overrides the unit of the package.\n", remove, path)
+	}
+
+	return b.String()
+}
