@@ -77,6 +77,10 @@ func rightsToInspect(o settings.Options, s settings.Settings, env environ.Vars) 
 		reads = append(reads, string(peers))
 	}
 
+	if s.Policy.WhenEmpty {
+		reads = append(reads, s.Backup.Directory())
+	}
+
 	return sandbox.Rights{Reads: sandbox.Distinct(slices.Concat(reads, o.Files(), s.Bucket.Files())...), Connects: true}
 }
 

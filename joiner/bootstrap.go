@@ -242,13 +242,7 @@ func (f bootstrapping) decideWithFullList() *Plan {
 		return f.waitAfterLostDisk()
 	}
 
-	for _, v := range f.o.Views {
-		if plan := f.checkViewMatchesList(v); plan != nil {
-			return plan
-		}
-	}
-
-	return f.emitBootstrap()
+	return first(f.checkViewsMatchList, f.emitBootstrap)
 }
 
 // checkRegisteredSchemes refuses if all registered URLs use http and this host uses https. Such a host never contacts
@@ -286,6 +280,15 @@ func (p Policy) absentClusterHint(d Discovery, withoutGroup string) string {
 		return inGroup + "from your own machine, with the elastic-etcd restore --remote command that status prints there (docs/group.md)"
 	}
 	return inGroup + "on one host (docs/group.md)"
+}
+
+func (f bootstrapping) checkViewsMatchList() *Plan {
+	for _, v := range f.o.Views {
+		if plan := f.checkViewMatchesList(v); plan != nil {
+			return plan
+		}
+	}
+	return nil
 }
 
 // checkViewMatchesList returns a plan if a running member contradicts the list of initial members.
@@ -572,7 +575,7 @@ func (o Observation) unreachedAt(url string) bool {
 
 // unreachedHostsWarning warns an initial member about the addresses that neither accepted nor refused a connection.
 func (w warner) unreachedHostsWarning() (text string, warn bool) {
-	if w.o.Discovery.Kind == "" || w.o.Disk.State != DiskFresh || len(w.o.Clusters) > 0 {
+	if w.o.Discovery.Kind == "" || w.p.WhenEmpty || w.o.Disk.State != DiskFresh || len(w.o.Clusters) > 0 {
 		return "", false
 	}
 	var urls []string

@@ -33,16 +33,14 @@ type ProofExchange struct {
 // ProofExchange reports whether this host may prove that it is empty until its next decision, and whom it asks to do the
 // same. A World that ignores it watches for the whole of --dead-after.
 func (d Decision) ProofExchange() (ProofExchange, bool) {
-	isWatching := d.Plan.Reason == FounderWatch
-	if !isWatching && d.Plan.Reason != FounderRecord {
+	if !slices.Contains([]Reason{FounderWatch, FoundersUnproven, FounderRecord, Found}, d.Plan.Reason) {
 		return ProofExchange{}, false
 	}
 
 	p, o := d.Policy, d.Observation
 	list, err := initialMembersOf(o.Discovery)
 	f := bootstrapping{p, o, list, Registration(p.Name, p.PeerURLs, o.Discovery.Token)}
-	isNeeded := isWatching || f.allProveEmpty()
-	if err != nil || !f.exchangesProofs() || !isNeeded {
+	if err != nil || !f.provesAfter(d.Plan) {
 		return ProofExchange{}, false
 	}
 
@@ -51,6 +49,18 @@ func (d Decision) ProofExchange() (ProofExchange, bool) {
 		Own:    EmptyHost{Cluster: list.clusterID(), Member: FounderID(p.PeerURLs, list.token)},
 		Others: registeredURLs(filter.Drop(o.Discovery.Entries, isOwn)),
 	}, true
+}
+
+// provesAfter reports whether this host gives its proof after a plan that leads to a bootstrap. With
+// --bootstrap-when-empty, it does so until its etcd starts, because the others need the proof for their last decision.
+func (f bootstrapping) provesAfter(plan Plan) bool {
+	if f.p.WhenEmpty {
+		knowsOfCluster := f.o.HasPast() || f.o.existingClusterAnswers() || f.o.AskedForClaim
+		return !knowsOfCluster && !f.o.Discovery.dependsOnDNS()
+	}
+
+	isNeeded := plan.Reason == FounderWatch || (plan.Reason == FounderRecord && f.allProveEmpty())
+	return isNeeded && f.exchangesProofs()
 }
 
 // exchangesProofs reports whether proofs can end the watch. A host for which they cannot gives none either, because it
@@ -76,12 +86,17 @@ func (f bootstrapping) allProveEmpty() bool {
 // unprovenNames returns the quoted names of the other initial members that have not proved to be empty.
 func (f bootstrapping) unprovenNames() (names []string) {
 	for i, id := range f.list.ids {
-		proves := func(h EmptyHost) bool { return h.Member == id && h.Cluster == f.list.clusterID() }
-		if id.String() != f.ownEntry.Key && !slices.ContainsFunc(f.o.EmptyHosts, proves) {
+		if f.lacksProof(id) {
 			names = append(names, strconv.Quote(f.list.peers[i].Name))
 		}
 	}
 	return names
+}
+
+// lacksProof reports whether an initial member is another host, and has not proved to be empty.
+func (f bootstrapping) lacksProof(id ID) bool {
+	proves := func(h EmptyHost) bool { return h.Member == id && h.Cluster == f.list.clusterID() }
+	return id.String() != f.ownEntry.Key && !slices.ContainsFunc(f.o.EmptyHosts, proves)
 }
 
 // missingProofsRemark names the hosts that could end the watch.

@@ -21,6 +21,8 @@ func (f bootstrapping) checkStaticList() *Plan {
 	switch {
 	case !f.list.has(f.ownEntry):
 		return f.waitAsUnlistedHost()
+	case f.p.WhenEmpty:
+		return f.checkAllEmpty()
 	case f.p.Size > f.list.size && f.o.Discovery.dependsOnDNS():
 		return f.waitForMoreDNSRecords()
 	case f.hasRecord():
@@ -48,9 +50,14 @@ func (f bootstrapping) checkNoEarlierAnswer() *Plan {
 	if !f.o.Heard {
 		return nil
 	}
+
+	start := advice.Of("start the other members")
+	if !f.p.WhenEmpty {
+		start = advice.Of("%s, and %s", start, f.o.Discovery.howToDisableBootstrap("pass "))
+	}
 	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: "+
 		"this host waits for them%s", f.list.source, f.list.roleText(), f.o.failureRemark()),
-		advice.Of("start the other members, and %s; if that was another etcd, and this cluster is new, try again", f.o.Discovery.howToDisableBootstrap("pass ")))
+		advice.Of("%s; if that was another etcd, and this cluster is new, try again", start))
 }
 
 // watchForMembers watches for other members for the whole of --dead-after before an initial member without a record
@@ -99,7 +106,7 @@ func (o Observation) mayHaveUnlisted(p Policy) bool {
 // staticListWarning warns about a static list with --initial-cluster-state=new, because only files on this host's disk
 // show that the host has bootstrapped before. If it loses that disk, it may bootstrap again.
 func (w warner) staticListWarning() (text string, warn bool) {
-	if !w.o.Discovery.Listed() || !w.o.mayHaveOthers(w.p) {
+	if !w.o.Discovery.Listed() || w.p.WhenEmpty || !w.o.mayHaveOthers(w.p) {
 		return "", false
 	}
 	mend := "--initial-cluster-state=new is set: set it to existing once the cluster is running"

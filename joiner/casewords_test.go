@@ -46,6 +46,7 @@ var caseWords = map[string]func(*scene, args){
 	"registration": (*scene).readRegistration,
 	"placeholder":  (*scene).readPlaceholder,
 	"empty":        (*scene).readEmpty,
+	"past":         func(s *scene, a args) { s.set(&s.obs.Past, a...) },
 	"hint":         each(func(o *Observation) *[]Hint { return &o.Hints }),
 	"cluster":      (*scene).readCluster,
 	"witness":      (*scene).readWitness,

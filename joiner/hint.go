@@ -43,6 +43,7 @@ const (
 	flagUnrelated         advice.Flag = "unrelated"
 	flagUser              advice.Flag = "user"
 	flagWALDir            advice.Flag = "wal-dir"
+	flagWhenEmpty         advice.Flag = "bootstrap-when-empty"
 )
 
 // startAdvice has the two parts of a hint that advises starting members: that advice, and what applies otherwise.

@@ -50,6 +50,9 @@ type Observation struct {
 	// begins again, and no proof ends it.
 	AskedForClaim bool `json:"asked_for_claim,omitempty"`
 
+	// Past is only read by a host with --bootstrap-when-empty that finds no cluster.
+	Past Past `json:"past,omitzero"`
+
 	// Failures lists the URLs without a complete answer.
 	Failures []Failure `json:"failures,omitempty"`
 
@@ -392,8 +395,9 @@ type View struct {
 	Members   []Member `json:"members"`
 	// Claims reports that the member claims a quorum for the list.
 	Claims bool `json:"claims,omitempty"`
-	// Verified has the same meaning as in Testimony.
-	Verified bool `json:"verified,omitempty"`
+	// Verified has the same meaning as in Testimony. It is only set for a client port, and PeerVerified for a peer port.
+	Verified     bool `json:"verified,omitempty"`
+	PeerVerified bool `json:"peer_verified,omitempty"`
 }
 
 // Failure is an address without a complete answer.

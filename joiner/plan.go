@@ -127,7 +127,7 @@ const (
 // expectedWait returns how long a wait for this reason is expected to last.
 func (r Reason) expectedWait() waitLength {
 	switch r {
-	case ClusterNoQuorum, NoEvidence:
+	case ClusterNoQuorum, NoEvidence, FoundersUnproven:
 		return shortWait
 	case ClusterFull, AuthFailed:
 		return longWait

@@ -113,6 +113,9 @@ type Policy struct {
 	Unit string `json:"unit,omitempty"`
 	// HasSecret reports that this host has the secret of its cluster.
 	HasSecret bool `json:"has_secret,omitempty"`
+	// WhenEmpty lets the listed hosts bootstrap only if all of them show that they have no data: see
+	// Observation.WithInitialMembers.
+	WhenEmpty bool `json:"bootstrap_when_empty,omitempty"`
 	// Releases makes the run release this host's restart lock instead of taking it (`elastic-etcd hold --release`).
 	// FleetLock reports that the request comes from a FleetLock client, which can only release a lock that was taken
 	// through FleetLock.

@@ -82,6 +82,10 @@ const (
 	ClusterForeign Reason = "cluster-foreign"
 	// This host is listed as an initial member, and nothing proves that its etcd has never run.
 	FounderWatch Reason = "founder-watch"
+	// With --bootstrap-when-empty, not all other listed hosts have shown that they have no data.
+	FoundersUnproven Reason = "founders-unproven"
+	// With --bootstrap-when-empty, this host has no data, but has had a cluster.
+	FounderHasPast Reason = "founder-has-past"
 	// Another cluster answers at the address of an initial member.
 	FoundersDiffer Reason = "founders-differ"
 	// The cluster is to be bootstrapped from a list, and this host is not in that list.

@@ -236,8 +236,11 @@ func (s searching) explainUnformed(plan *Plan) *Plan {
 
 	text := unformedText(s.o.Views[i])
 	if s.o.Disk.State == DiskData {
-		return wait(ClusterUnreachable, text, adviseStart("start the other initial members with the same list (if they have never run, with --new), "+
-			"and open their peer ports", advice.Of("if this list is wrong, "+
+		start := "start the other initial members with the same list"
+		if !s.p.WhenEmpty {
+			start += " (if they have never run, with --new)"
+		}
+		return wait(ClusterUnreachable, text, adviseStart(start+", and open their peer ports", advice.Of("if this list is wrong, "+
 			"run `elastic-etcd setup` again with the right one")))
 	}
 

@@ -85,7 +85,10 @@ func (f Failure) hint() advice.Advice {
 // explainDenial replaces a plan that waits for servers with the denial, if those servers are running and deny access
 // to this host.
 func (s searching) explainDenial(plan *Plan) *Plan {
-	if !slices.Contains([]Reason{ClusterUnreachable, ClusterNoQuorum, FounderLostDisk, FounderWatch, DiscoveryDown}, plan.Reason) {
+	waitsForServers := []Reason{
+		ClusterUnreachable, ClusterNoQuorum, FounderLostDisk, FounderWatch, FoundersUnproven, FounderHasPast, DiscoveryDown,
+	}
+	if !slices.Contains(waitsForServers, plan.Reason) {
 		return plan
 	}
 	if f, found := find(s.o.Failures, func(f Failure) bool { return f.Secret != "" }); found && s.p.Group {

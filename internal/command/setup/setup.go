@@ -284,7 +284,7 @@ func (r *run) reportHost(ctx context.Context, s settings.Settings, draft *conffi
 	listed := listedURLs(ctx, s.Sources)
 	isKnown := s.PlaceholderReason == ""
 	if isKnown {
-		r.report.LacksNew = !r.New && isListed(listed, s.Policy.PeerURLs)
+		r.report.LacksNew = !r.New && !s.Policy.WhenEmpty && isListed(listed, s.Policy.PeerURLs)
 		r.report.Member = format.OrNull(s.Policy.Name)
 		r.report.PeerURLs = s.Policy.PeerURLs
 	} else {

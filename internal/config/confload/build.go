@@ -34,6 +34,10 @@ func (c completed) forStart() (settings.Settings, error) {
 		return s, err
 	}
 
+	if err := c.options.CheckWhenEmpty(s); err != nil {
+		return s, err
+	}
+
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
 	s.HostValues = c.hostValues(s.Derived)
 	s.Next = c.nextEtcd(s.Policy)

@@ -81,7 +81,8 @@ func hasToken(o settings.Options) bool {
 // directory cannot be read, because the directory may contain the data of a member.
 func (f facts) hasBootstrapPermit(o settings.Options) bool {
 	founders := cmp.Or(f.Options.Fleet.Hosts, f.Options.Sources.InitialCluster, f.Options.Sources.SRVDomain)
-	if !f.UseBootstrapPermit || hasToken(o) || !statedir.BootstrapPermitOf(f.Root, f.Unit.Name).Allows(founders) {
+	bootstrapsOtherwise := hasToken(o) || o.Fleet.BootstrapWhenEmpty
+	if !f.UseBootstrapPermit || bootstrapsOtherwise || !statedir.BootstrapPermitOf(f.Root, f.Unit.Name).Allows(founders) {
 		return false
 	}
 	d, err := f.disk.Read(o.DataDirOrDefault(), o.WALDir)
@@ -121,7 +122,7 @@ func withListOfFile(o settings.Options, etcd etcdconf.Config) settings.Options {
 
 	o.Sources.InitialCluster = list
 	token := etcd.Get("initial-cluster-token")
-	if token != "" && o.Sources.InitialClusterState == joiner.StateNew && o.Sources.InitialClusterToken == settings.DefaultClusterToken {
+	if token != "" && o.BootstrapsFromList() && o.Sources.InitialClusterToken == settings.DefaultClusterToken {
 		o.Sources.InitialClusterToken = token
 	}
 	return o

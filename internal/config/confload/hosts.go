@@ -12,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // hostList is the value of --hosts, with its names resolved at one point in time.
@@ -95,7 +94,7 @@ func (c completed) initialCluster(hosts []address.Host, scheme string) string {
 // hosts.
 func (c completed) checkInitialMembers() error {
 	own, ambiguous := c.machine.AmbiguousEntry(c.listed)
-	if !ambiguous || c.options.Sources.InitialClusterState != joiner.StateNew {
+	if !ambiguous || !c.options.BootstrapsFromList() {
 		return nil
 	}
 

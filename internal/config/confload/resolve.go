@@ -91,6 +91,10 @@ func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 
 	s.Mounts = d.record
 	s.Unmounted = unmounted
+	if s.Policy.WhenEmpty {
+		s.UnmountedSnapshots = in.Unit.Unmounted(ctx, s.Backup.Directory())
+	}
+
 	s.UnderSystemd = in.Unit.Manager != nil
 	return s, err
 }

@@ -91,6 +91,7 @@ type FleetOptions struct {
 	SecretFile, Address, Hosts string
 	SigningSecretFile          string // ignored if SecretFile is set
 	New, Group                 bool
+	BootstrapWhenEmpty         bool
 	CloseHTTP                  bool
 	TLSDir, CertNames          string
 	CertLifetime, Compaction   time.Duration

@@ -53,6 +53,7 @@ type Settings struct {
 	LastStart            statedir.LastStart
 	Mounts               statedir.MountRecord
 	Unmounted            *joiner.Unmounted // the disk of the data, if it was missing when the settings were derived
+	UnmountedSnapshots   string            // with --bootstrap-when-empty, the same for the mount point of the snapshots
 	PlaceholderReason    string            // only for setup: why the host list or this host's address is not known yet
 	UnderSystemd         bool              // systemd runs etcd's unit, and answers this process
 	SyntaxErrors         []string          // mistyped lines in the files of the unit
@@ -198,6 +199,7 @@ func (s *Settings) addSources(o Options) (err error) {
 	hasToken := o.Sources.DiscoveryURL+o.Sources.V3.Token != ""
 	if record := s.PeersFile().Read(); record.Restored && record.Source == digest {
 		o.Sources = o.Sources.withoutBootstrap()
+		o.Fleet.BootstrapWhenEmpty = false
 		s.Policy = joiningRestored(s.Policy, record)
 	}
 
@@ -208,6 +210,8 @@ func (s *Settings) addSources(o Options) (err error) {
 
 	s.Sources.Digest = digest
 	s.Sources.HasToken = hasToken
+	s.Sources.WhenEmpty = initialMembersWhenEmpty(o, s.Sources)
+	s.Policy.WhenEmpty = s.Sources.WhenEmpty != nil
 	return nil
 }
 

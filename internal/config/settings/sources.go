@@ -26,6 +26,9 @@ type Sources struct {
 	Bootstrap BootstrapSource
 	Hints     []discovery.Hinter // sources that only supply addresses of possible members
 	Listed    []string           // the peer URLs in --hosts or --initial-cluster
+	// WhenEmpty has the initial members if --bootstrap-when-empty applies, and is nil otherwise. They are among the Hints
+	// too: see joiner.Observation.WithInitialMembers.
+	WhenEmpty *joiner.Discovery
 	// HostsMayGrow reports that a DNS name in --hosts may stand for a group of hosts.
 	HostsMayGrow bool
 	// Digest changes whenever the operator names other sources, including --endpoints.

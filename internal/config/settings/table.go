@@ -62,6 +62,9 @@ func (o *Options) fleetOptions() []Option {
 				"otherwise the one on the route to those hosts)"},
 		{Name: "new", Value: field(&o.Fleet.New, false), NoVariable: true,
 			Usage: "allow the listed hosts to bootstrap the cluster if it has never existed; omit it on hosts that join later"},
+		{Name: WhenEmptyFlag, Value: field(&o.Fleet.BootstrapWhenEmpty, false),
+			Usage: "bootstrap the cluster once all listed hosts have proved that they have no data; " +
+				"unlike --new, it can stay in the configuration forever, and needs a secret and at least two hosts"},
 		{Name: "group", Value: field(&o.Fleet.Group, false),
 			Usage: "the hosts belong to an auto-scaling group: " +
 				"each host leaves the cluster when it powers off, and the cluster grows and shrinks with the group"},

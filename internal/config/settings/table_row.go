@@ -87,7 +87,8 @@ func (o Option) Variable() string { return environ.OfFlag(o.Name) }
 
 // DescribesSource reports whether the option is a discovery source, or a detail of one.
 func (o Option) DescribesSource() bool {
-	return o.Section == SourceSection || o.Section == V3DiscoverySection || o.Name == "hosts"
+	describesList := o.Name == "hosts" || o.Name == WhenEmptyFlag
+	return o.Section == SourceSection || o.Section == V3DiscoverySection || describesList
 }
 
 // Ignores reports whether this text in its variable leaves the option unset. An empty text is a value for a string, and

@@ -48,11 +48,14 @@ func (h *Host) startAskingProofs(ctx context.Context) <-chan []joiner.EmptyHost 
 	return found
 }
 
-// recordBootstrap writes the bootstrap record, and frees the peer port for etcd.
+// recordBootstrap writes the bootstrap record, and frees the peer port for etcd. With --bootstrap-when-empty, the
+// record replaces no proof, so the exchange goes on until Run has its result.
 func (h *Host) recordBootstrap(ctx context.Context, own joiner.Entry) error {
 	if err := h.writeBootstrapRecord(own); err != nil {
 		return err
 	}
-	h.proofs.prover.Finish(ctx, h.proofs.others)
+	if !h.Settings.Policy.WhenEmpty {
+		h.proofs.prover.Finish(ctx, h.proofs.others)
+	}
 	return nil
 }

@@ -83,6 +83,8 @@ type Host struct {
 	quotas      quotas
 	nextVersion nextVersion
 	hostInfo    map[joiner.ID]hostinfo.Info
+
+	bucketListing bucketListing
 }
 
 // PassedTrial is a trial start that etcd has survived.
@@ -214,6 +216,10 @@ func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
 	plan, err := decide(limited, h.Settings.Policy, h)
 	if err != nil {
 		return plan, exit.Unexpected(err)
+	}
+
+	if plan.Reason == joiner.Found {
+		h.proofs.prover.Finish(ctx, h.proofs.others)
 	}
 
 	return markInterrupted(ctx, plan), nil

@@ -132,6 +132,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 		addProbed(&o, h.Probes.Look(ctx, targets))
 	}
 
+	o = h.withInitialMembers(ctx, o)
 	o.Preflight = <-selfCheck
 	o.EmptyHosts = <-proofs
 	o.AskedForClaim = h.proofs.prover.HasYielded()

@@ -74,8 +74,11 @@ func (p *Prover) Finish(ctx context.Context, others []string) {
 
 	p.mu.Lock()
 	p.proof.Waiting = false
-	keys := p.keys
+	keys, isOffered := p.keys, len(p.ports) > 0
 	p.mu.Unlock()
+	if !isOffered {
+		return
+	}
 
 	ctx, cancel := context.WithTimeout(ctx, maxLinger)
 	defer cancel()

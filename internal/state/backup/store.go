@@ -63,6 +63,12 @@ type File struct {
 	Size int64
 }
 
+// IsSnapshot reports whether the file is a daily or a frequent snapshot, according to its name.
+func (f File) IsSnapshot() bool {
+	_, isDaily := snapfile.ParseName(f.Name)
+	return isDaily || (TimelineOfSlot(f.Name) != "" && f.Size > 0)
+}
+
 // Directory is the Store at a path.
 type Directory string
 

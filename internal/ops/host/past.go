@@ -1,0 +1,114 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/sys/mounts"
+	"github.com/sttts/elastic-etcd/internal/util/background"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	// listingTimeout limits the wait for the directory or the bucket of the snapshots.
+	listingTimeout = 5 * time.Second
+	// bucketListingAge is how long a listing of the bucket is reused, because a host may wait for days.
+	bucketListingAge = 15 * time.Second
+)
+
+// bucketListing is what the bucket of the snapshots had when it was last listed.
+type bucketListing struct {
+	at           time.Time
+	hasSnapshots bool
+	err          error
+}
+
+// withInitialMembers adds what --bootstrap-when-empty needs to an observation.
+func (h *Host) withInitialMembers(ctx context.Context, o joiner.Observation) joiner.Observation {
+	list := h.Settings.Sources.WhenEmpty
+	if list == nil {
+		return o
+	}
+
+	o = o.WithInitialMembers(h.Settings.Policy, *list)
+	if mayBootstrap := o.Discovery.Listed() && len(o.Clusters) == 0; mayBootstrap {
+		o.Past = h.readPast(ctx)
+	}
+	return o
+}
+
+// readPast looks for the record of this host's membership, and for its snapshots.
+func (h *Host) readPast(ctx context.Context) (past joiner.Past) {
+	s := h.Settings
+	if _, err := os.Lstat(string(s.PeersFile())); err == nil { // even a damaged record shows a membership
+		past.Record = string(s.PeersFile())
+	}
+
+	hasSnapshots, dirErr := directoryHasSnapshots(ctx, s)
+	if hasSnapshots {
+		past.Directory = s.Backup.Directory()
+	}
+
+	if url := s.Backup.URL(); url != "" && time.Since(h.bucketListing.at) > bucketListingAge {
+		hasSnapshots, err := bucketHasSnapshots(ctx, s)
+		h.bucketListing = bucketListing{time.Now(), hasSnapshots, err}
+	}
+	if h.bucketListing.hasSnapshots {
+		past.Bucket = s.Backup.URL()
+	}
+
+	if err := errors.Join(dirErr, h.bucketListing.err); err != nil {
+		past.Unread = format.OneLine(err)
+	}
+	return past
+}
+
+func directoryHasSnapshots(ctx context.Context, s settings.Settings) (bool, error) {
+	dir, point := s.Backup.Directory(), s.UnmountedSnapshots
+	if point != "" && mounts.Own().Missing([]string{point}, point) != "" {
+		return false, fmt.Errorf("%s is on the disk at %s, which is not mounted", dir, point)
+	}
+
+	hasSnapshots, err := storeHasSnapshots(ctx, backup.Directory(dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return hasSnapshots, err
+}
+
+func bucketHasSnapshots(ctx context.Context, s settings.Settings) (bool, error) {
+	at, err := backup.ParseBucket(s.Backup.URL())
+	if err != nil {
+		return false, err
+	}
+
+	store, _, err := backup.OpenBucket(*at, s.Bucket)
+	if err != nil {
+		return false, err
+	}
+	return storeHasSnapshots(ctx, store)
+}
+
+// storeHasSnapshots lists in a goroutine, because a context cannot interrupt a network file system that hangs.
+func storeHasSnapshots(ctx context.Context, store backup.Store) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
+	defer cancel()
+
+	var files []backup.File
+	err, finished := background.Start(func() (err error) {
+		files, err = store.List(ctx)
+		return err
+	}).Await(ctx)
+	if !finished {
+		return false, fmt.Errorf("%s does not answer", store.Location(""))
+	}
+	return slices.ContainsFunc(files, backup.File.IsSnapshot), err
+}
