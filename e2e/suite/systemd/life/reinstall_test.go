@@ -81,7 +81,7 @@ func (l *life) reinstallTwo() {
 // because that is when a host would take the silence of another for an answer.
 func (l *life) checkWaiting(hosts []*host) {
 	l.Helper()
-	const watchTime = 20 * time.Second
+	const watchTime = 30 * time.Second
 
 	for _, h := range hosts {
 		l.await("elastic-etcd to wait on "+h.Name, func(context.Context) error {
