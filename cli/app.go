@@ -42,6 +42,8 @@ type app struct {
 	resolver resolver
 	sandbox  *confiner
 	hosts    connector
+
+	requirement *apply.Requirement
 }
 
 // input is what an invocation was given: its command line, its environment, and the values of the flags that several
@@ -64,6 +66,7 @@ type input struct {
 func newApp(in input, stdout, stderr io.Writer) *app {
 	a := &app{in: &in, term: &terminal{Printer: output.Printer{Out: stdout}, stderr: stderr}, sandbox: &confiner{in: &in}}
 	a.flags = flagBuilder{in: a.in, term: a.term, table: in.options.Table(in.hostRoot)}
+	a.requirement = &apply.Requirement{Stdout: stdout, Stderr: stderr}
 	a.loader = &configLoader{in: a.in, term: a.term}
 	a.resolver = resolver{in: a.in, term: a.term, loader: a.loader}
 	a.hosts = connector{in: a.in, term: a.term, resolver: a.resolver, sandbox: a.sandbox, lastTrial: &host.PassedTrial{}}
@@ -113,13 +116,17 @@ func (a *app) run(ctx context.Context) int {
 	}
 
 	a.reportFailure(a.withAdvice(failed))
+	if a.in.printsRequirement() {
+		a.requirement.Print(ctx)
+	}
 
 	if ctx.Err() != nil && failed.Code == exit.CodeUnexpected {
 		return joiner.ExitNotNow // systemd must not treat an interruption by a signal as a failure
 	}
 
-	if a.in.isGate() && ctx.Err() == nil {
-		return apply.FailUnit(ctx, failed.Code, a.term.stderr)
+	if ctx.Err() == nil && (a.in.isGate() || a.in.isApply()) {
+		flags := conffile.ParseHookFlags(a.in.args[1:])
+		return apply.Failure{Err: failed, IsGate: a.in.isGate(), Flags: flags, Env: a.in.env, Stderr: a.term.stderr}.FailUnit(ctx)
 	}
 
 	return failed.Code
@@ -193,7 +200,7 @@ EXAMPLE:
 
 Without a command, elastic-etcd makes that decision once, for use in your own boot script. It
 adds this host as a member if that is safe, and prints etcd's configuration to standard output.
-If etcd must not start, it prints nothing there. The log goes to standard error.
+If etcd must not start, it prints no settings there. The log goes to standard error.
 
 EXIT STATUS: 0 success, 1 unexpected error, 2 invalid usage, 3 no failure tolerated (status),
 4 problems found (doctor), 6 not configured, 75 try again later, 78 refused: needs an operator.`

@@ -34,10 +34,15 @@ UNIT.d/99-elastic-etcd.conf and reloads systemd, unless the drop-in is already u
 The member name, the data directory, the WAL directory and the peer URLs default to those that
 the unit sets.
 
+As the ExecStartPre= or ExecCondition= of a unit that starts etcd, it is a hook. It then
+configures that unit, has a learner promoted after the start, and lets systemd retry until etcd
+can start or is refused. The other commands use the flags of the hook.
+
 EXAMPLE, in etcd's unit:
-   ExecCondition=+/usr/bin/elastic-etcd apply --gate --unit=etcd.service`,
+   ExecStartPre=+/usr/bin/elastic-etcd apply --secret-file /etc/etcd.secret \
+       --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --bootstrap-when-empty`,
 		Flags: []cli.Flag{
-			a.flags.unitName(&cmd.apply.Unit.Unit, "etcd.service", "systemd `unit` that runs etcd"),
+			a.flags.unitName(&cmd.apply.Unit.Unit, "etcd.service", "systemd `unit` that runs etcd; a hook configures its own unit"),
 			a.flags.string(&cmd.apply.Unit.RuntimeDir, "runtime-dir", generator.RuntimeDir,
 				"systemd unit `directory` in which to write the drop-in"),
 			&cli.StringFlag{Name: "root", Destination: &cmd.apply.Unit.Root, Usage: "write below this `directory` instead of /, and do not contact systemd"},
@@ -78,6 +83,9 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	run.HostRoot = cmd.in.hostRoot
 	run.InheritedEnv = cmd.in.inheritedEnv
 	run.Stderr = cmd.term.stderr
+	run.Warnf = cmd.term.warnf
+	run.IsUnitGiven = c.IsSet("unit")
+	run.Flags = conffile.ParseHookFlags(cmd.in.args[1:])
 	run.CheckInput = func(ctx context.Context) error { return cmd.checkInput(ctx, c) }
 	run.Open = func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) { return cmd.open(ctx, c, t) }
 	return run.Run(ctx)
@@ -92,7 +100,7 @@ func (cmd *applyCmd) checkInput(ctx context.Context, c *cli.Command) error {
 
 // resolve returns the settings of this start.
 func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.Target) (settings.Settings, error) {
-	if err := cmd.loader.reloadInUnit(t.Name, c); err != nil {
+	if err := cmd.loader.reloadInUnit(t, c); err != nil {
 		return settings.Settings{}, err
 	}
 
@@ -102,9 +110,9 @@ func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.Ta
 	}
 
 	s.Policy.Standby = cmd.standby
-	s.Policy.Promotes = cmd.promotes
+	s.Policy.Promotes = cmd.promotes || cmd.apply.WiredPromotion()
 	s.Policy.StartsEtcd = t.StartsEtcd()
-	s.Policy.AutoRestart = t.Unit.Deciding && t.Unit.AutoRestart
+	s.Policy.AutoRestart = (t.Unit.Deciding || t.DecidesStart()) && t.Unit.AutoRestart
 	return s, nil
 }
 

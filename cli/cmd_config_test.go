@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -49,7 +50,7 @@ func TestWaitingHostFollowsTheClusterSettings(t *testing.T) {
 			values[clusterconf.DeadAfter] = deadAfter.String()
 		}
 		saveClusterSettings(t, root, values)
-		err := a.loader.reloadInUnit(generator.DefaultUnit, command)
+		err := a.loader.reloadInUnit(&etcdunit.Target{Name: generator.DefaultUnit}, command)
 		if o := a.in.options; err != nil || o.DeadAfter != deadAfter || o.Timeout != time.Hour || o.Fleet.CertLifetime != 365*24*time.Hour {
 			t.Errorf("with %v: %+v: %v", values, o, err)
 		}

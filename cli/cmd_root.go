@@ -39,6 +39,10 @@ func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 
+	if cmd.in.printsRequirement() {
+		cmd.requirement.PrintEarly(ctx)
+	}
+
 	s, err := confload.Resolve(ctx, cmd.resolver.settingsInput(out.Unit, o), confload.Start)
 	if err != nil {
 		return err
@@ -59,5 +63,7 @@ func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	h.CheckConfigWritable = func() error { return cmd.term.CheckReader() }
-	return out.Print(ctx, h, func(config []byte) error { return cmd.term.Deliver("the configuration", output.Verbatim(config)) })
+	return out.Print(ctx, h, func(config []byte) error {
+		return cmd.term.Deliver("the configuration", output.Verbatim(cmd.requirement.Rest(config)))
+	})
 }

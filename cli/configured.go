@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // configLoader adds the host's configuration to the environment and the flags, before a command's action runs.
@@ -71,7 +73,7 @@ func (l *configLoader) withConfig(action cli.ActionFunc, mayChange bool) cli.Act
 		case err != nil:
 			return err
 		case conf == nil:
-			return action(ctx, c)
+			return l.askForUnit(action(ctx, c))
 		}
 
 		l.showMistakes(conf)
@@ -92,8 +94,13 @@ func (l *configLoader) readConfig(mayChange bool) (*conffile.Config, error) {
 		return nil, nil
 	}
 
-	conf, err := conffile.Read(l.in.hostRoot)
-	if conf == nil || !l.isAboutHost(conf) { // any mistake is in files that the command does not use
+	if !l.in.unitGiven && l.in.options.Given.Source { // the command is about another cluster
+		return nil, nil
+	}
+
+	conf, err := conffile.ReadFor(l.in.hostRoot, l.in.unit)
+	isAboutOtherUnit := conf != nil && l.in.unitGiven && l.in.unit != conf.Unit
+	if conf == nil || isAboutOtherUnit { // any mistake is in files that the command does not use
 		return nil, nil
 	}
 
@@ -110,13 +117,18 @@ func (l *configLoader) readConfig(mayChange bool) (*conffile.Config, error) {
 	return conf, nil
 }
 
-// isAboutHost reports whether the command line is about the etcd of this host. The result is false if
-// --unit names another unit, or if the command line has a discovery source but no --unit.
-func (l *configLoader) isAboutHost(conf *conffile.Config) bool {
-	if l.in.unitGiven {
-		return l.in.unit == conf.Unit
+// askForUnit replaces the error of a command that has found no settings, if that is because several units have a hook.
+func (l *configLoader) askForUnit(err error) error {
+	lacksSettings := exit.Code(err) == joiner.ExitNotConfigured || exit.Code(err) == exit.CodeUsage
+	if !lacksSettings || l.in.unitGiven || l.in.options.Given.Source {
+		return err
 	}
-	return !l.in.options.Given.Source
+
+	units := conffile.HookedUnits(l.in.hostRoot)
+	if len(units) < 2 {
+		return err
+	}
+	return exit.Errorf("%w", err).WithHintf("several units of this host run elastic-etcd: pass --unit=%s", strings.Join(units, " or --unit="))
 }
 
 // useConfig merges the configuration into the global options and the environment. The command's own flags then read their
@@ -169,10 +181,14 @@ func namesOfSet(flags []cli.Flag) []string {
 
 // reloadInUnit takes the place of useConfig for apply, which gets most of the configuration from systemd. A waiting host calls
 // it again whenever the cluster's settings have changed.
-func (l *configLoader) reloadInUnit(unit string, c *cli.Command) error {
+func (l *configLoader) reloadInUnit(t *etcdunit.Target, c *cli.Command) error {
 	// A bad file must not keep a sound etcd down. Target.CheckLoaded has refused the start if settings were lost.
 	conf, _ := conffile.Read(l.in.hostRoot)
-	if conf == nil || conf.Unit != unit {
+	switch {
+	case conf != nil && conf.Unit == t.Name:
+	case t.Hooked:
+		conf = conffile.InHook(l.in.hostRoot, t.Name)
+	default:
 		return nil
 	}
 	return l.merge(conf, c, confload.Layers.MergeInUnit)

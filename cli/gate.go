@@ -15,9 +15,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/unitfile"
 )
 
 // isGate reports whether this run is the gate: the ExecCondition= that decides whether etcd starts. It
@@ -27,6 +29,24 @@ import (
 func (in *input) isGate() bool {
 	isRefuse := len(in.args) > 1 && in.args[1] == "refuse"
 	return isRefuse || slices.ContainsFunc(in.args, setsGate)
+}
+
+// isApply reports whether the command is apply, even if the flag library rejects its flags.
+func (in *input) isApply() bool {
+	_, c := tokenize(blankApp().root(), in.args[min(1, len(in.args)):])
+	return c.Name == "apply"
+}
+
+// printsRequirement reports whether the command line asks for a drop-in that makes etcd require the oneshot unit, even if
+// the flag library rejects it.
+func (in *input) printsRequirement() bool {
+	root := blankApp().root()
+	tokens, c := tokenize(root, in.args[min(1, len(in.args)):])
+	values := map[string]string{"requires": in.env.Get(environ.OfFlag("requires"))}
+	for _, t := range tokens {
+		values[t.flag], _ = t.value()
+	}
+	return c == root && values["o"] == string(unitfile.DropIn) && values["requires"] != "no"
 }
 
 // setsGate reports whether an argument is --gate in any spelling. Every value other than false enables
@@ -46,7 +66,7 @@ func (a *app) reportFailure(f *exit.Error) {
 
 	if logging.UnderJournal() {
 		plan := a.refusalPlan(f)
-		if a.in.isGate() { // an ExecStartPost= must not change the status of a running etcd
+		if a.in.isGate() || a.in.isApply() { // an ExecStartPost= must not change the status of a running etcd
 			logging.NotifyEnd(plan)
 		}
 		if journaled := logging.JournalDecision(plan, ""); journaled {

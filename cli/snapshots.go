@@ -101,7 +101,7 @@ func (l *configLoader) withConfigUnlessPathAt(index int, action cli.ActionFunc) 
 
 // isOwnSnapshotDir is false if the configuration cannot be read.
 func (l *configLoader) isOwnSnapshotDir(path string) bool {
-	conf, err := conffile.Read(l.in.hostRoot)
+	conf, err := conffile.ReadFor(l.in.hostRoot, l.in.unit)
 	return conf != nil && err == nil && snapshots.IsOwnPlace(backup.ReadConfig(conf.Variables()), path)
 }
 

@@ -76,9 +76,9 @@ Restart=no
 RestartForceExitStatus=
 `
 
-// KeepDown prevents systemd from restarting the unit after its ExecCondition= has failed, and reports
+// KeepDown prevents systemd from restarting the unit after its ExecCondition= or ExecStartPre= has failed, and reports
 // whether it has done so. It is meant for a refusal that needs an operator, and does nothing unless the unit is running
-// its ExecCondition= now.
+// such a command now.
 //
 // ExecCondition= could instead exit with a status that makes systemd skip the unit, which would also leave it stopped.
 // But systemctl start would then return 0, and neither systemctl --failed nor OnFailure= would notice.
@@ -94,7 +94,7 @@ func KeepDown(ctx context.Context, unit string) (bool, error) {
 		return false, fmt.Errorf("ask systemd about %s: %w", unit, err)
 	}
 
-	if props["SubState"] != "condition" {
+	if props["SubState"] != "condition" && props["SubState"] != "start-pre" {
 		return false, nil
 	}
 

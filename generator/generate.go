@@ -60,7 +60,9 @@ func Generate(h Host, normal string, others ...string) error {
 	file, err := h.findUnitFile(j.unit, append([]string{normal}, others...))
 	if file != "" {
 		j.extendsTimeout = !h.hasStartTimeout(j.unit, file)
-		j.restartsAlways = restartsAfterCleanExit(h.unitTexts(j.unit, file))
+		texts := h.unitTexts(j.unit, file)
+		j.restartsAlways = restartsAfterCleanExit(texts)
+		j.leavesToHook = hasHook(j.unit, texts) && len(cmdline.Flags) == 0 // a hook would not get the kernel's flags
 		return errors.Join(config.syntaxErrors(), j.writeDropIns(), j.writePriorityDropIn(file))
 	}
 
@@ -89,11 +91,23 @@ type generatorRun struct {
 	unitIsExplicit bool
 	extendsTimeout bool // etcd gets more time to start
 	restartsAlways bool
+	leavesToHook   bool // the unit runs apply by itself
 	outputDir      string
 }
 
 func (j generatorRun) writeDropIns() error {
-	content, err := Wiring{
+	name, content, err := j.renderWiring()
+	if err != nil {
+		return err
+	}
+
+	_, err = Write(DropInPath(j.outputDir, j.unit, name), content, 0o644)
+	return errors.Join(err, j.writeDiskUnit(), j.writeLeaveDropIns(), j.writeRestoreUnit(), j.writeFrequentDropIns(), j.writeSandboxDropIns())
+}
+
+// renderWiring returns the main drop-in of etcd's unit.
+func (j generatorRun) renderWiring() (name string, content []byte, err error) {
+	w := Wiring{
 		Binary:         j.host.Binary,
 		Unit:           j.unit,
 		Dirs:           j.dirs(),
@@ -102,13 +116,15 @@ func (j generatorRun) writeDropIns() error {
 		Source:         j.source(),
 		Patient:        j.extendsTimeout,
 		restartsAlways: j.restartsAlways,
-	}.render()
-	if err != nil {
-		return err
+	}
+	if j.leavesToHook {
+		if content, err := w.renderForHook(); err == nil { // render turns the same error into a refusal
+			return HookConfigName, content, nil
+		}
 	}
 
-	_, err = Write(DropInPath(j.outputDir, j.unit, WiringName), content, 0o644)
-	return errors.Join(err, j.writeDiskUnit(), j.writeLeaveDropIns(), j.writeRestoreUnit(), j.writeFrequentDropIns(), j.writeSandboxDropIns())
+	content, err = w.render()
+	return WiringName, content, err
 }
 
 // usualDataDir is the data directory in the units of distributions, or its parent.

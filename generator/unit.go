@@ -21,6 +21,8 @@ type Unit struct {
 	Decision         []string          // the command of elastic-etcd that runs before etcd, if the unit has one
 	Command          []string          // of the first ExecStart=, unexpanded; starts with the path of the program
 	Before           [][]string        // the commands of ExecStartPre=, in the same form
+	Prelude          [][]string        // the commands of ExecCondition= and ExecStartPre=, in the same form
+	Current          []string          // the command of Prelude that is running now, if systemd knows it
 	OtherCommands    bool              // it runs programs other than ExecStart= and elastic-etcd
 	WorkingDirectory string
 	File             string // the unit file
@@ -32,12 +34,15 @@ type Unit struct {
 	Stale            bool   // a file of the unit has changed since systemd read it
 	Wired            bool   // the unit runs elastic-etcd before each start
 	Deciding         bool   // systemd is running the unit's ExecCondition= now
+	Preparing        bool   // systemd is running the unit's ExecStartPre= now
+	Oneshot          bool   // Type=oneshot
 	AutoRestart      bool   // the last start was caused by Restart=
 	MainPID          uint32 // 0 if it does not run
 	Invocation       string // systemd's ID of its last start
 
-	joinsComments bool              // read files as systemd before 254 does, see envParser
-	directories   map[string]string // see directoryVariables
+	startTimeoutUSec uint64
+	joinsComments    bool              // read files as systemd before 254 does, see envParser
+	directories      map[string]string // see directoryVariables
 }
 
 // Generated reports whether the unit has the generator's drop-in.
@@ -70,6 +75,9 @@ func readUnit(name string, props map[string]any) Unit {
 	}
 
 	u.Deciding = props["SubState"] == "condition"
+	u.Preparing = props["SubState"] == "start-pre"
+	u.Oneshot = props["Type"] == "oneshot"
+	u.startTimeoutUSec, _ = props["TimeoutStartUSec"].(uint64)
 	u.AutoRestart = isAutoRestart(props)
 	u.MainPID, _ = props["MainPID"].(uint32)
 	u.Invocation = invocationIn(props)
@@ -88,15 +96,10 @@ func readUnit(name string, props map[string]any) Unit {
 
 	requires, _ := props["Requires"].([]string)
 	hasCommand := runsElasticEtcd(props["ExecCondition"]) || runsElasticEtcd(props["ExecStartPre"])
-	hasDropIn := slices.ContainsFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == WiringName })
-	u.Wired = slices.Contains(requires, "elastic-etcd.service") || hasCommand || hasDropIn
+	u.Wired = slices.Contains(requires, "elastic-etcd.service") || hasCommand || u.HasWiring()
 
 	u.Unset, _ = props["UnsetEnvironment"].([]string)
-	for _, c := range slices.Concat(rows(props["ExecCondition"]), rows(props["ExecStartPre"])) {
-		if len(c) > 1 && runsElasticEtcd([][]any{c}) {
-			u.Decision = command(c)
-		}
-	}
+	u.readPrelude(props)
 
 	for _, directive := range []string{"ExecCondition", "ExecStartPre", "ExecStartPost", "ExecStop", "ExecStopPost"} {
 		u.OtherCommands = u.OtherCommands || slices.ContainsFunc(rows(props[directive]), func(c []any) bool { return !runsElasticEtcd([][]any{c}) })
@@ -128,6 +131,27 @@ func readUnit(name string, props map[string]any) Unit {
 	}
 
 	return u
+}
+
+// readPrelude reads the commands that precede the start.
+func (u *Unit) readPrelude(props map[string]any) {
+	const pidColumn = 7
+	controlPID, _ := props["ControlPID"].(uint32)
+	for _, c := range slices.Concat(rows(props["ExecCondition"]), rows(props["ExecStartPre"])) {
+		if len(c) < 2 {
+			continue
+		}
+
+		u.Prelude = append(u.Prelude, command(c))
+		if runsElasticEtcd([][]any{c}) {
+			u.Decision = command(c)
+		}
+
+		isRunning := controlPID != 0 && len(c) > pidColumn && c[pidColumn] == controlPID
+		if isRunning {
+			u.Current = command(c)
+		}
+	}
 }
 
 // runsElasticEtcd reports whether one of these commands is elastic-etcd.

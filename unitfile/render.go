@@ -88,16 +88,13 @@ var bootstrapFlags = []string{
 	"initial-cluster", "initial-cluster-token", "force-new-cluster", "config-file",
 }
 
+// RequiresSection is the beginning of a drop-in with Options.Requires.
+const RequiresSection = "[Unit]\nAfter=elastic-etcd.service\nRequires=elastic-etcd.service\n"
+
 // renderDropIn returns a drop-in. It escapes the values itself, because go-systemd's serializer does not.
 // It adds UnsetEnvironment=, which removes inherited variables, even those of an EnvironmentFile=.
 func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 	var options []*unit.UnitOption
-	if o.Requires {
-		options = append(options,
-			unit.NewUnitOption("Unit", "After", "elastic-etcd.service"),
-			unit.NewUnitOption("Unit", "Requires", "elastic-etcd.service"))
-	}
-
 	set := map[string]bool{}
 	for _, s := range settings {
 		set[s.Flag] = true
@@ -125,6 +122,10 @@ func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 	b, err := io.ReadAll(unit.Serialize(options))
 	if err != nil {
 		return nil, fmt.Errorf("serialize the drop-in: %w", err)
+	}
+
+	if o.Requires {
+		b = append([]byte(RequiresSection+"\n"), b...)
 	}
 
 	return b, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -22,7 +23,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -33,15 +33,18 @@ const MetricsFile = "elastic-etcd-decision.prom"
 
 // Command is one invocation of apply.
 type Command struct {
-	Unit       etcdunit.ApplyOptions
-	Retry      bool
-	IsGate     bool // it runs as the ExecCondition= of etcd's unit
-	MetricsDir string
-	EtcdFile   string // the value of --config-file
-	HostRoot   string
+	Unit        etcdunit.ApplyOptions
+	IsUnitGiven bool               // otherwise a hook configures the unit that it runs in
+	Flags       conffile.HookFlags // the command line
+	Retry       bool
+	IsGate      bool // it runs as the ExecCondition= of etcd's unit
+	MetricsDir  string
+	EtcdFile    string // the value of --config-file
+	HostRoot    string
 	// InheritedEnv is the environment that systemd has passed to this process.
 	InheritedEnv environ.Vars
 	Stderr       io.Writer
+	Warnf        func(format string, args ...any)
 	// CheckInput rejects a command line or an environment that must not be used. Each attempt begins with it.
 	CheckInput func(context.Context) error
 	// Open resolves the settings for a start of the unit, and opens the host with them.
@@ -49,7 +52,8 @@ type Command struct {
 
 	// loadChecked means that Target.CheckLoaded has passed. It is not repeated, because during --retry the files may
 	// change after systemd has read them.
-	loadChecked bool
+	loadChecked            bool
+	isHook, wiredPromotion bool // see setUpHook
 }
 
 // Run decides how etcd starts, and configures its unit. With Retry, it repeats that until etcd can start or is refused.
@@ -63,7 +67,7 @@ func (c *Command) Run(ctx context.Context) error {
 	// While systemd is stopping the unit, it does not start etcd, whatever our exit status is. Any
 	// status other than 0 would only mark the unit as failed.
 	interrupted := err != nil && ctx.Err() != nil
-	runsInUnit := c.IsGate || c.Retry
+	runsInUnit := c.IsGate || c.Retry || c.isHook
 	if interrupted && runsInUnit && generator.Stopping() {
 		return nil
 	}
@@ -94,6 +98,12 @@ func (c *Command) tryOnce(ctx context.Context) error {
 // decide resolves the settings, decides how etcd starts, and configures the unit. It returns the last
 // plan of the decision. That plan is the zero value if the run failed before it made a decision.
 func (c *Command) decide(ctx context.Context) (none joiner.Plan, err error) {
+	if !c.IsUnitGiven && c.Unit.Root == "" {
+		if c.Unit.Unit, err = etcdunit.UnitOfHook(ctx); err != nil {
+			return none, exit.NotNow(fmt.Errorf("cannot find out from systemd which unit to configure: %w", err))
+		}
+	}
+
 	t, err := etcdunit.ForApply(ctx, c.Unit)
 	if err != nil {
 		return none, err
@@ -113,13 +123,15 @@ func (c *Command) decide(ctx context.Context) (none joiner.Plan, err error) {
 		c.loadChecked = true
 	}
 
-	if t.IsExecCondition {
+	if t.IsExecCondition || t.Hooked {
 		// clearRefusal would reload systemd, which is unsafe with an invalid configuration.
 		if err := t.CheckReloadable(); err != nil && t.Unit.KeptDown() {
 			return none, err
 		}
 		clearRefusal(ctx, c.Stderr)
 	}
+
+	c.setUpHook(ctx, t)
 
 	for {
 		if plan, err := c.openAndConfigure(ctx, t); !errors.Is(err, host.ErrSettingsChanged) {
@@ -242,7 +254,7 @@ func dropInheritedV2(h *host.Host) error {
 // decision.
 func recordStart(h *host.Host, t *etcdunit.Target) {
 	precedesStart := !t.IsExecCondition && !h.Last.Disk.Running
-	starts := t.Unit.Deciding || precedesStart
+	starts := t.Unit.Deciding || t.DecidesStart() || precedesStart
 	if t.Manager == nil || !starts {
 		return
 	}
@@ -271,36 +283,6 @@ func startShutdownUnits(ctx context.Context, log *logrus.Logger, t *etcdunit.Tar
 	}
 	if err := t.Manager.StartShutdownUnits(ctx); err != nil {
 		log.Warnf("if this host shuts down before etcd has started, it may neither take the restart lock nor leave the cluster: %v", err)
-	}
-}
-
-// FailUnit makes systemd treat a final refusal as a failure of the unit, and returns the exit status
-// that achieves this.
-func FailUnit(ctx context.Context, code int, stderr io.Writer) int {
-	unit := generator.OwnUnit()
-	if code == exit.CodeGate || unit == "" {
-		return code
-	}
-
-	down, err := generator.KeepDown(ctx, unit)
-	if err != nil {
-		fmt.Fprintf(stderr, "systemctl --failed will not show this refusal: %s\n", format.Printable(err.Error()))
-	}
-
-	if !down {
-		return code
-	}
-
-	fmt.Fprintf(stderr, "systemd will not retry. When you have fixed the cause, run systemctl restart %s\n", unit)
-	return exit.CodeGate
-}
-
-// clearRefusal undoes FailUnit, so that systemd restarts the unit automatically again.
-func clearRefusal(ctx context.Context, stderr io.Writer) {
-	if unit := generator.OwnUnit(); unit != "" {
-		if err := generator.LetRestart(ctx, unit); err != nil {
-			fmt.Fprintf(stderr, "systemd will not restart %s after a crash until you run systemctl daemon-reload: %s\n", unit, format.Printable(err.Error()))
-		}
 	}
 }
 

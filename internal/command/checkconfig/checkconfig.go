@@ -38,7 +38,7 @@ type Checker struct {
 
 // Run prints the problems of the configuration below hostRoot, and returns an error if one of them is a mistake.
 func (c Checker) Run(ctx context.Context, hostRoot string, out output.Printer) error {
-	conf, err := conffile.Read(hostRoot)
+	conf, err := conffile.ReadFor(hostRoot, "")
 	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, advice.Errorf("this host has no configuration: "+
 			"run `elastic-etcd setup`, "+

@@ -124,6 +124,8 @@ func (c *Config) HostValue(name clusterconf.Name) clusterconf.HostValue {
 	}
 
 	switch {
+	case origin == FromHook, origin == FromUnit:
+		v.Place = c.Unit
 	case origin == FromMembers:
 		v.Source = clusterconf.FromMembers
 	case origin == FromKernel:

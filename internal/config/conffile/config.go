@@ -43,7 +43,8 @@ type Config struct {
 
 	files     generator.Config
 	kernel    generator.Cmdline
-	installed bool // this is not a draft, so systemd has loaded it
+	hook      *hook // nil unless the unit has one
+	installed bool  // this is not a draft, so systemd has loaded it
 }
 
 // Read reads the configuration below a root directory. It returns nil if there is none, or if the
@@ -66,6 +67,9 @@ func Read(root string) (*Config, error) {
 	}
 
 	c.Cluster = readCluster(root, c.Unit)
+	if c.mayHaveHook() {
+		c.hook = readHook(root, c.Unit)
+	}
 	return c, err
 }
 
@@ -135,6 +139,7 @@ func DraftText(root, path, text string) (c *Config, err error) {
 	c.files, err = generator.DraftConfigBelow(root, path, text)
 	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
 	c.Cluster = readCluster(root, c.Unit)
+	c.hook = readHook(root, c.Unit)
 	return c, err
 }
 

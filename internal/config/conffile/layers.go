@@ -14,6 +14,7 @@ type Origin string
 const (
 	FromCommand Origin = "command" // its flags or its environment
 	FromUnit    Origin = "unit"    // etcd's unit
+	FromHook    Origin = "hook"    // the flags of apply in that unit
 	FromKernel  Origin = "kernel"
 	FromFiles   Origin = "files"
 	FromCluster Origin = "cluster"
@@ -52,10 +53,13 @@ func (s Stack) Variables() (all environ.Vars) {
 // Stack returns the layers of the configuration. The variables of etcd are not included, because they are read from its
 // unit.
 func (c *Config) Stack() Stack {
+	hookFlags, hookEnvironment := c.hookLayers()
 	return Stack{
 		{Origin: FromUnit, Vars: environ.Vars{environ.OfFlag("unit") + "=" + c.Unit}, PassedBySystemd: true},
+		hookFlags,
 		{Origin: FromKernel, Vars: c.kernelVariables(), PassedBySystemd: true},
 		{Origin: FromFiles, Vars: c.fileVariables(), PassedBySystemd: true},
+		hookEnvironment,
 		{Origin: FromCluster, Vars: c.clusterVariables()},
 		{Origin: FromMembers, Vars: c.inheritedVariables()},
 	}

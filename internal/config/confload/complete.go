@@ -47,7 +47,7 @@ func (f facts) completed(self identity, m migration) completed {
 		o.Sources.InitialClusterState = joiner.StateNew
 	}
 
-	c.options = withListOfFile(o, c.conf)
+	c.options = c.withOwnList(o)
 	c = c.withoutMissingBinary()
 
 	if f.Config == nil {
@@ -111,12 +111,21 @@ func withSettingsOfEtcd(o settings.Options, etcd etcdconf.Config) settings.Optio
 	return o
 }
 
-// withListOfFile uses the initial-cluster from etcd's configuration file as the discovery source, if there is no other.
-// Such a file keeps "initial-cluster-state: new" forever, so that line is ignored, and only the flag can bootstrap a
-// cluster.
-func withListOfFile(o settings.Options, etcd etcdconf.Config) settings.Options {
+// withOwnList uses the initial-cluster from etcd's configuration file, or from a unit with a hook, as the discovery source,
+// if there is no other. Both keep "initial-cluster-state: new" forever, so that setting is ignored, and only a flag of
+// elastic-etcd can bootstrap a cluster.
+func (c completed) withOwnList(o settings.Options) settings.Options {
+	var etcd etcdconf.Config
+	switch {
+	case o.Given.Source:
+	case c.conf.File != "":
+		etcd = c.conf
+	case c.Unit.Hooked:
+		etcd = c.Unit.OwnEtcdSettings()
+	}
+
 	list := etcd.Get("initial-cluster")
-	if etcd.File == "" || list == "" || o.Given.Source {
+	if list == "" {
 		return o
 	}
 

@@ -67,7 +67,7 @@ func (d disks) await(ctx context.Context) *joiner.Unmounted {
 	}
 
 	patience := d.Options.Timeout
-	if d.Unit.IsExecCondition {
+	if d.Unit.IsExecCondition || d.Unit.Hooked {
 		patience = min(patience, maxWaitBeforeRetry)
 	}
 

@@ -37,6 +37,7 @@ type Target struct {
 	NoProxy string         // the value that Write gives to NO_PROXY: see PlanProxy
 
 	IsExecCondition bool          // this process is an ExecCondition= of the unit
+	Hooked          bool          // the unit runs apply by itself, and not through the generator's drop-in
 	HostRoot        string        // the root directory of the host's configuration
 	ReloadTimeout   time.Duration // how long a reload may be retried
 
@@ -47,6 +48,7 @@ type Target struct {
 	Proposed clusterconf.Values
 
 	loaded       generator.Unit // as systemd reported it, without the files that Configured adds
+	runsInUnit   bool           // see DecidesStart
 	envFileGiven bool           // --env-file was given
 	reload       bool           // reload systemd after writing the drop-in
 }
@@ -92,6 +94,8 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 		return nil, exit.Unexpected(err)
 	}
 
+	t.runsInUnit = t.Unit.CanBeHooked() && generator.OwnUnit() == name
+	t.Hooked = t.runsInUnit && !t.Unit.HasWiring()
 	return t, nil
 }
 
@@ -135,6 +139,7 @@ func Configured(ctx context.Context, conf *conffile.Config) (*Target, error) {
 		t.Unit = *conf.PlannedUnit
 	}
 
+	t.Hooked = conf.HasHook()
 	t.use(conf.AddTo(t.Unit))
 	return t, nil
 }
@@ -149,6 +154,7 @@ func Of(u generator.Unit) *Target {
 // use makes u the unit, and reads etcd's settings from it.
 func (t *Target) use(u generator.Unit) {
 	t.Unit = u
+	t.Unit.Wired = u.Wired || t.Hooked // systemd does not show a hook that a script runs
 	t.Etcd = etcdconf.OfUnit(u, t.EnvFile)
 }
 
@@ -164,6 +170,11 @@ func (t *Target) load(ctx context.Context) (err error) {
 		return err
 	}
 
+	return t.readUnit(ctx)
+}
+
+// readUnit asks systemd for the unit.
+func (t *Target) readUnit(ctx context.Context) error {
 	unit, err := t.Manager.Unit(ctx, t.Name)
 	if err != nil {
 		return err
@@ -200,7 +211,7 @@ func (t *Target) Close() {
 // StartsEtcd reports whether the unit starts an etcd right after this run. It returns false if etcd runs in a
 // container, because podman or a command of the unit replaces a container that was left running.
 func (t *Target) StartsEtcd() bool {
-	return t.IsExecCondition && t.Unit.Deciding && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(t.Unit.Program()))
+	return t.DecidesStart() && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(t.Unit.Program()))
 }
 
 // CheckStart returns an error if the unit must not start etcd with these settings.

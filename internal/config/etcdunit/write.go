@@ -105,7 +105,7 @@ func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 	case len(overridden) > 0:
 		logf("an EnvironmentFile= of %s sets %s and overrides a drop-in: writing the variables to %s", t.Name, overridden, t.EnvFile)
 		o.EnvironmentFile = t.EnvFile
-	case t.envFileGiven || t.Unit.Outranked() || d.Command != "" || len(d.Variables.More) > 0 || d.OwnFile != nil:
+	case t.needsEnvFile(d):
 		o.EnvironmentFile = t.EnvFile
 	default:
 		return o, nil
@@ -127,6 +127,12 @@ func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 	}
 
 	return o, nil
+}
+
+// needsEnvFile reports whether the variables go into a file even if no EnvironmentFile= of the unit sets them.
+func (t *Target) needsEnvFile(d etcdconf.Delivery) bool {
+	forDelivery := d.Command != "" || len(d.Variables.More) > 0 || d.OwnFile != nil
+	return forDelivery || t.envFileGiven || t.Unit.Outranked() || t.hasListInEnvironment()
 }
 
 // writeMerged writes the copy of etcd's configuration file so that only etcd's user can read it, because it may contain
@@ -232,7 +238,7 @@ func (t *Target) CheckDeliverable(c joiner.EtcdConfig) error {
 	switch {
 	case d.Merged != nil:
 		return atomicfile.CanWrite(t.Files.Merged, maxConfigSize+len(d.Merged))
-	case t.envFileGiven || t.Unit.Outranked() || t.Unit.Beats(c, t.EnvFile) || d.Command != "" || len(d.Variables.More) > 0 || d.OwnFile != nil:
+	case t.needsEnvFile(d) || t.Unit.Beats(c, t.EnvFile):
 		return atomicfile.CanWrite(t.EnvFile, maxConfigSize)
 	}
 

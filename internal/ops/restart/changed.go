@@ -68,10 +68,11 @@ func ChangesSettings(t *etcdunit.Target, s settings.Settings) bool {
 
 // Reasons returns why this host's etcd needs a restart, as the strings that this host publishes in its key in etcd (see
 // package hostinfo). It returns nil if the reasons are unknown. They are always unknown on a host without a
-// configuration file, because its next start could have any flags.
+// configuration file or a hook, because its next start could have any flags.
 func Reasons(ctx context.Context, h *host.Host, t *etcdunit.Target) []string {
 	isRunning := t.Manager != nil && t.Unit.Up
-	if !isRunning || !h.Reporter.Configured {
+	knowsNextStart := h.Reporter.Configured || t.Hooked
+	if !isRunning || !knowsNextStart {
 		return nil
 	}
 
@@ -257,7 +258,7 @@ func recordPath(t *etcdunit.Target) string {
 // start has chosen.
 func RecordStart(s settings.Settings, t *etcdunit.Target) error {
 	in := inputsOf(s)
-	if t.IsExecCondition { // this process runs in etcd's unit, as its ExecCondition=
+	if t.IsExecCondition || t.DecidesStart() { // this process runs in etcd's unit
 		in.Invocation = t.Unit.Invocation
 	}
 	return atomicfile.WriteJSON(recordPath(t), in, 0o600)

@@ -179,7 +179,7 @@ func (t Token) staleRegistrations() []joiner.Entry {
 // IsConfigured reports whether the host's configuration has this token. It ignores the address of the discovery
 // service, which can have several.
 func IsConfigured(hostRoot, token string) bool {
-	conf, _ := conffile.Read(hostRoot) // the command reports any error when it reads the configuration
+	conf, _ := conffile.ReadFor(hostRoot, "") // the command reports any error when it reads the configuration
 	if conf == nil {
 		return false
 	}

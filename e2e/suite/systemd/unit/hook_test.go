@@ -1,0 +1,151 @@
+package unit
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// hookedUnit is not etcd.service, which the hosts have too, so a hook that configures the default unit fails.
+const hookedUnit = "db.service"
+
+// writeOwnUnit gives a machine a unit that starts etcd with its own name and URLs, and with these further lines.
+func writeOwnUnit(m *machine.Machine, lines ...string) {
+	m.Write("/etc/systemd/system/"+hookedUnit, fmt.Sprintf(`[Service]
+Type=notify
+User=nobody
+StateDirectory=db
+Environment=ETCD_NAME=%[1]s ETCD_DATA_DIR=/var/lib/db
+Environment=ETCD_LISTEN_PEER_URLS=http://%[2]s:2380 ETCD_INITIAL_ADVERTISE_PEER_URLS=http://%[2]s:2380
+Environment=ETCD_LISTEN_CLIENT_URLS=http://%[2]s:2379 ETCD_ADVERTISE_CLIENT_URLS=http://%[2]s:2379
+ExecStart=/usr/bin/etcd
+%[3]s
+`, m.Name, m.Addr, strings.Join(lines, "\n")), 0o644)
+}
+
+func hook(flags string) string { return "ExecStartPre=+/usr/bin/elastic-etcd apply " + flags }
+
+// bootWithOwnUnit boots a new machine, and begins the start of its unit.
+func bootWithOwnUnit(f *systemd.Fleet, lines ...string) *machine.Machine {
+	m := f.Install()
+	writeOwnUnit(m, lines...)
+	m.Boot()
+	m.Run("systemctl", "start", "--no-block", hookedUnit)
+	return m
+}
+
+func awaitState(m *machine.Machine, want string) {
+	m.WaitFor(hookedUnit+" to be "+want, hookedUnit, func() error {
+		if state := systemd.UnitProperty(m, hookedUnit, "ActiveState"); state != want {
+			return fmt.Errorf("it is %s", state)
+		}
+		return nil
+	})
+}
+
+// TestSystemdHook grows a cluster from one to three members, each of which has only one line in its unit.
+func TestSystemdHook(t *testing.T) {
+	systemd.OnRoots(t, []string{"this"}, func(f *systemd.Fleet) {
+		flags := "--discovery " + f.NewToken(1) + " --cluster-size=3"
+		first := bootWithOwnUnit(f, hook(flags))
+		awaitState(first, "active")
+		f.WriteKey(first)
+
+		second := bootWithOwnUnit(f, "ExecCondition=+/usr/bin/elastic-etcd apply "+flags)
+		third := bootWithOwnUnit(f, "ExecStartPre=+/bin/sh -c 'elastic-etcd apply "+flags+"'")
+		wantVoters(f, first, 3)
+		f.WantKey(third)
+
+		for _, m := range []*machine.Machine{first, second, third} {
+			awaitState(m, "active")
+			systemd.RetryScript(m, "elastic-etcd status")
+			f.Shell(m, "elastic-etcd check-config && elastic-etcd plan && elastic-etcd snapshot save", "0")
+		}
+		f.Shell(second, "elastic-etcd restart --yes", "0")
+	})
+}
+
+// TestSystemdHookUsesOwnList bootstraps from the list in the unit, although that takes longer than the unit's start timeout.
+// Each decision replaces that list, and the next start must still find it.
+func TestSystemdHookUsesOwnList(t *testing.T) {
+	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
+		a, b := f.Install(), f.Install()
+		list := fmt.Sprintf("Environment=ETCD_INITIAL_CLUSTER=%s=http://%s:2380,%s=http://%s:2380", a.Name, a.Addr, b.Name, b.Addr)
+		for _, m := range []*machine.Machine{a, b} {
+			writeOwnUnit(m, list, "TimeoutStartSec=10", hook("--new --dead-after=12s"))
+			m.Boot()
+		}
+		for _, m := range []*machine.Machine{a, b} {
+			m.Run("systemctl", "start", "--no-block", hookedUnit)
+		}
+		awaitState(a, "active")
+		awaitState(b, "active")
+
+		for range 2 {
+			systemd.RetryScript(a, "systemctl restart "+hookedUnit)
+		}
+		f.Shell(a, "elastic-etcd status", "3", b.Name)
+	})
+}
+
+// TestSystemdHookWaits lets a host wait beyond --timeout, also if its unit is restarted only after a crash.
+func TestSystemdHookWaits(t *testing.T) {
+	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
+		flags := "--discovery=" + f.NewToken(3) + " --timeout=2s"
+		early := []*machine.Machine{bootWithOwnUnit(f, hook(flags)), bootWithOwnUnit(f, hook(flags), "Restart=on-abnormal")}
+		for _, m := range early {
+			systemd.RetryScript(m, "journalctl --quiet ELASTIC_ETCD_EXIT=75 | grep .")
+		}
+
+		last := bootWithOwnUnit(f, hook(flags))
+		wantVoters(f, last, 3)
+		for _, m := range early {
+			awaitState(m, "active")
+		}
+	})
+}
+
+// TestSystemdHookStaysDown checks that systemd does not repeat a final refusal, until the operator starts the unit.
+func TestSystemdHookStaysDown(t *testing.T) {
+	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
+		m := bootWithOwnUnit(f, "Restart=always", hook("--discovery="+f.NewToken(1)+" --no-such-flag"))
+		awaitState(m, "failed")
+
+		m.Shell("sed -i s/--no-such-flag// /etc/systemd/system/db.service && systemctl daemon-reload && systemctl start db")
+		if restart := systemd.UnitProperty(m, hookedUnit, "Restart"); restart != "always" {
+			f.Errorf("after the next start, the unit has Restart=%s", restart)
+		}
+
+		m.Shell("systemctl stop db && rm /var/lib/db/member/wal/* && systemctl start --no-block db")
+		systemd.RetryScript(m, "journalctl --quiet ELASTIC_ETCD_EXIT=78 | grep .")
+		awaitState(m, "failed")
+	})
+}
+
+// TestSystemdDropInFailsClosed redirects -o dropin in a oneshot unit, which is all that ties etcd's unit to it.
+func TestSystemdDropInFailsClosed(t *testing.T) {
+	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
+		token := f.NewToken(2)
+		for _, flags := range []string{"--timeout=1s", "--no-such-flag"} {
+			m := f.Install()
+			writeOwnUnit(m)
+			m.Write("/etc/systemd/system/elastic-etcd.service", fmt.Sprintf(`[Unit]
+Before=db.service
+[Service]
+Type=oneshot
+ExecStartPre=/bin/mkdir -p /run/systemd/system/db.service.d
+ExecStart=/bin/sh -c 'elastic-etcd -o dropin --name=%s --data-dir=/var/lib/db --initial-advertise-peer-urls=http://%s:2380 --discovery=%s %s >/run/systemd/system/db.service.d/99-elastic-etcd.conf'
+ExecStartPost=/bin/systemctl daemon-reload
+`, m.Name, m.Addr, token, flags), 0o644)
+			m.Boot()
+
+			f.Shell(m, "systemctl start elastic-etcd db", "1") // etcd's unit is loaded, and its start is queued
+			f.Shell(m, "systemctl start db", "1")
+			f.Shell(m, "test -e /var/lib/db/member", "1")
+		}
+	})
+}

@@ -1,0 +1,56 @@
+package apply
+
+// A hook is apply in an ExecStartPre= or ExecCondition= that the operator has written into etcd's unit. It must give what
+// the generator's drop-in gives.
+
+import (
+	"context"
+	"os"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+)
+
+// notifySocket is where systemd receives the status of a service.
+const notifySocket = "/run/systemd/notify"
+
+// setUpHook records a hook for the other commands, and completes its unit. If the generator has taken over, it removes both.
+// A failure is only a warning, because the decision reaches etcd without either.
+func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target) {
+	if !t.DecidesStart() {
+		return
+	}
+
+	if err := c.recordHook(t); err != nil {
+		c.Warnf("other commands of elastic-etcd may need --unit=%s and the flags of this start: %v", t.Name, err)
+	}
+
+	err := t.WireHook(ctx, c.Flags.ForPromote(), c.Warnf)
+	if err != nil {
+		c.Warnf("%s may not promote a learner, nor wait long enough for other hosts: %v", t.Name, err)
+	}
+
+	c.isHook = t.Hooked
+	c.wiredPromotion = t.Hooked && err == nil && !c.Unit.NoReload
+	if !t.Hooked {
+		return
+	}
+
+	// systemd passes this variable only if NotifyAccess= allowed notifications when it started this process.
+	_ = os.Setenv("NOTIFY_SOCKET", notifySocket)
+
+	if t.Unit.RestartsOnlyAfterCrash() { // systemd would not repeat an attempt that has to wait
+		c.Retry = true
+	}
+}
+
+func (c *Command) recordHook(t *etcdunit.Target) error {
+	if !t.Hooked {
+		return statedir.HookFileOf(c.HostRoot, t.Name).Remove()
+	}
+	return conffile.RecordHook(c.HostRoot, t.Unit, c.Flags, c.InheritedEnv)
+}
+
+// WiredPromotion reports whether apply has arranged that promote runs after the start.
+func (c *Command) WiredPromotion() bool { return c.wiredPromotion }
