@@ -28,12 +28,13 @@ func TestSystemdSetupContainer(t *testing.T) {
 	setup := "elastic-etcd setup --secret-file etcd.secret --hosts " + m.Addr + " --new --dead-after 1s"
 	f.Shell(m, "umask 077; elastic-etcd secret new >etcd.secret", "0")
 
-	f.Shell(m, setup, "2", "etcd's container does not mount", "--tls-dir")
+	f.Shell(m, setup, "78", "etcd's container does not mount", "--tls-dir")
 	f.Shell(m, "test -e "+systemd.ConfigFile, "1")
 
 	m.Shell("sed -i 's|--network=host|& -v /etc/ssl/etcd:/certs:ro|' " + wrapper)
 	f.Shell(m, setup, "0", "The certificates are in /etc/ssl/etcd/elastic-etcd", "etcd serves")
-	f.Shell(m, "systemctl start elastic-etcd-maintain && elastic-etcd check-config && elastic-etcd status", "0", "1 of 1 voter healthy")
+	f.Shell(m, "systemctl start elastic-etcd-maintain && elastic-etcd check-config", "0")
+	f.Shell(m, "elastic-etcd status", "3", "1 of 1 voter healthy") // a single member has no fault tolerance
 	f.Shell(m, setup, "0")
 	f.Shell(m, "grep TLS_DIR "+systemd.ConfigFile, "0", "=/etc/ssl/etcd/elastic-etcd")
 
