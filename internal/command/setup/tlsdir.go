@@ -35,13 +35,15 @@ func (r *run) chooseTLSDir(s settings.Settings, draft *conffile.Config) string {
 	case !usesDefault:
 		return ""
 	case s.EtcdConf.ContainerLacks("peer-cert-file"):
-		return tlsDirIn(s.EtcdConf.Mounts(), func(dir string) bool { return isWritableDir(r.path(dir)) }, s.Policy.DataDir, s.Policy.WALDir)
+		isWritable := func(dir string) bool { return isWritableDir(r.path(dir)) }
+		return tlsDirIn(s.EtcdConf.Mounts(), isWritable, s.Policy.DataDir, s.Policy.WALDir)
 	}
 
 	mayBeHidden := !s.EtcdConf.KnowsMounts() && s.EtcdConf.OnHost("peer-cert-file") == ""
 	if mayBeHidden && r.file.Earlier == "" {
 		r.report.warnf("it is unknown whether etcd's container mounts %s, which has its certificates: "+
-			"if it does not, run setup again with --tls-dir, and a new directory below one that it mounts", filepath.Dir(cert.Text))
+			"if it does not, run setup again with --tls-dir, and a new directory below one that it mounts",
+			filepath.Dir(cert.Text))
 	}
 
 	return ""

@@ -28,18 +28,17 @@ func (h Host) checkProgram() error {
 		return exit.Refused(fmt.Errorf("elastic-etcd is not installed, but systemd has to run it at each boot: "+
 			"install the package, or %s", install))
 	case !unitcopy.CanRun(h.Program):
-		return exit.Refused(fmt.Errorf("systemd runs no program whose path has a quote, a backslash or a control character: %s",
-			install))
+		return exit.Refused(fmt.Errorf("systemd runs no program whose path has a quote, a backslash "+
+			"or a control character: %s", install))
 	}
 
 	return checkOnlyRootCanChange(h.path("/"), h.Program)
 }
 
-// isPersistent reports whether a program is installed in a standard location, and will therefore still exist after a reboot.
+// isPersistent reports whether a program is in a standard location, and will therefore still exist after a reboot.
 func isPersistent(program string) bool {
-	return slices.ContainsFunc([]string{"/usr/", "/opt/", "/var/opt/", "/var/usrlocal/", "/bin/", "/sbin/"}, func(dir string) bool {
-		return strings.HasPrefix(program, dir)
-	})
+	dirs := []string{"/usr/", "/opt/", "/var/opt/", "/var/usrlocal/", "/bin/", "/sbin/"}
+	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(program, dir) })
 }
 
 // PrepareUnits returns the changes that give this host the timers and services of elastic-etcd.

@@ -24,7 +24,8 @@ const header = "# elastic-etcd updates and removes this file, unless you edit it
 // names returns the units and drop-ins that serve a member. It omits the discovery service, which must outlive a
 // detach, and elastic-etcd.service, which is an alternative to the generator.
 func names() (all []string) {
-	_ = fs.WalkDir(systemd.Units, systemd.UnitDir, func(file string, entry fs.DirEntry, _ error) error { // it is in memory
+	// A walk of embedded files cannot fail.
+	_ = fs.WalkDir(systemd.Units, systemd.UnitDir, func(file string, entry fs.DirEntry, _ error) error {
 		name := strings.TrimPrefix(file, systemd.UnitDir+"/")
 		isOmitted := name == "elastic-etcd.service" || strings.HasPrefix(name, "elastic-etcd-discovery.")
 		if !entry.IsDir() && !isOmitted {
@@ -37,7 +38,8 @@ func names() (all []string) {
 
 // CanRun reports whether systemd accepts a path as the program of a command.
 func CanRun(binary string) bool {
-	return utf8.ValidString(binary) && !strings.ContainsAny(binary, `"'\`) && !strings.ContainsFunc(binary, unicode.IsControl)
+	isText := utf8.ValidString(binary) && !strings.ContainsFunc(binary, unicode.IsControl)
+	return isText && !strings.ContainsAny(binary, `"'\`)
 }
 
 // programEscaper escapes the program of a command. systemd expands specifiers there, but no variables. A space is not

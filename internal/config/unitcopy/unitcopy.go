@@ -102,7 +102,8 @@ func Paths(names []string) (paths []string) {
 // Apply makes the changes. The caller reloads systemd. After a failure, a new plan has the rest.
 func (p Plan) Apply() error {
 	for _, name := range p.Write {
-		if _, err := atomicfile.Write(filepath.Join(p.root, Dir, name), withHeader(unitText(name, p.binary)), 0o644); err != nil {
+		content := withHeader(unitText(name, p.binary))
+		if _, err := atomicfile.Write(filepath.Join(p.root, Dir, name), content, 0o644); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package etcdconf
 
 import (
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -46,7 +47,10 @@ func (c Config) ContainerLacks(flag string) bool {
 
 // KnowsMounts reports whether Mounts is complete.
 func (c Config) KnowsMounts() bool {
-	return c.Launch != Container || (c.IsFullyAnalyzed() && c.start.Container != nil && !c.start.Container.MayHaveOtherMounts)
+	if c.Launch != Container {
+		return true
+	}
+	return c.IsFullyAnalyzed() && c.start.Container != nil && !c.start.Container.MayHaveOtherMounts
 }
 
 // Mounts returns the known mounts of etcd's container.
@@ -64,7 +68,7 @@ func (c Config) MountRemedy(dir string) string {
 	container := c.start.Container
 	volume := dir + ":" + dir + ":ro"
 	if container.Engine == "podman" && container.At.File == "" {
-		return "add -v " + volume + " after podman " + container.Verb + " in ExecStart=, or Volume=" + volume + " to a quadlet"
+		return fmt.Sprintf("add -v %s after podman %s in ExecStart=, or Volume=%[1]s to a quadlet", volume, container.Verb)
 	}
-	return "add -v " + volume + " after " + container.Engine + " " + container.Verb + " in " + container.At.String()
+	return fmt.Sprintf("add -v %s after %s %s in %s", volume, container.Engine, container.Verb, container.At)
 }

@@ -43,7 +43,7 @@ func (c *Container) HostPath(path string) (onHost string, visible bool) {
 	return onHost, longest >= 0
 }
 
-// PathOf is the inverse of HostPath. If the container has a path of the host in several places, it prefers the same path.
+// PathOf is the inverse of HostPath. If the container has a file in several places, the same path is preferred.
 func (c *Container) PathOf(onHost string) (inside string, visible bool) {
 	if c == nil {
 		return onHost, true
