@@ -59,7 +59,8 @@ type Cluster struct {
 	changes         map[string]*parsedChange  // parsed membership changes, by the data of their log entries
 	proofPorts      [len(addresses)]proofPort // by host number
 	lastNonce       int
-	mislisted       string // the peer URL of a host whose static list has one more host, or ""
+	fixed           *fixedHosts // nil unless the hosts have --bootstrap-when-empty
+	mislisted       string      // the peer URL of a host whose static list has one more host, or ""
 	judge
 }
 

@@ -66,7 +66,9 @@ func (h *host) do(plan joiner.Plan) error {
 		s.disk.departure = nil
 		return nil
 	case joiner.StepRecord:
-		defer h.finishProofOffer()
+		if !h.policy.WhenEmpty {
+			defer h.finishProofOffer()
+		}
 		return h.writeBootstrapRecord(plan)
 	case joiner.StepRegister:
 		return h.register(*plan.Entry)
@@ -113,7 +115,10 @@ func (h *host) writeBootstrapRecord(plan joiner.Plan) error {
 	noSignOfMembers := !h.heardMember && !h.sawHangingPort
 	wouldBootstrapAgain := h.c.etcdHasRun[url] && noSignOfMembers
 	withdrawsList := h.c.registry != nil && h.c.registry.isStatic && wouldBootstrapAgain
-	if h.c.registry == nil || withdrawsList {
+	switch {
+	case h.policy.WhenEmpty && h.ctx.Err() != nil: // the host has been switched off
+		return h.ctx.Err()
+	case !h.policy.WhenEmpty && (h.c.registry == nil || withdrawsList):
 		h.c.registry = nil // --initial-cluster-state=existing
 		return errChanged
 	}

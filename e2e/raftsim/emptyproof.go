@@ -34,7 +34,7 @@ func (h *host) updateProofOffer(d joiner.Decision) {
 
 	port := h.ownProofPort()
 	port.offer = nil
-	if takesPart && !port.hasYielded {
+	if takesPart && !port.hasYielded && h.ctx.Err() == nil {
 		port.offer = &emptyproof.Proof{Host: exchange.Own, Waiting: true}
 	}
 }
@@ -87,7 +87,9 @@ func (h *host) addProofs(o *joiner.Observation) {
 		o.EmptyHosts = append(o.EmptyHosts, proof.Host)
 	}
 	o.AskedForClaim = h.ownProofPort().hasYielded
-	if h.hasOnlyList {
+	if h.policy.WhenEmpty {
+		h.reasonToWait = h.c.findReasonToWait()
+	} else if h.hasOnlyList {
 		h.reasonToWatch = h.findReasonToWatch(o.Discovery)
 	}
 }

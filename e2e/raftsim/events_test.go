@@ -45,6 +45,11 @@ var events = map[string]func(h *history, s *server){
 			h.c.registry.down = true
 		}
 	},
+	"off":      (*history).silence,
+	"on":       (*history).switchOn,
+	"isolate":  func(h *history, _ *server) { h.c.isolate(h.listedHost()) },
+	"reimage":  (*history).reimage,
+	"blank":    (*history).blank,
 	"rollback": (*history).rollBack,
 	"clone":    (*history).clone,
 	"refresh":  (*history).refresh,

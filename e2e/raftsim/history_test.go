@@ -128,7 +128,11 @@ func (h *history) bootstrap() {
 		h.useStaticList()
 	}
 
-	if h.bootstrapped || !h.token && !h.list {
+	if h.whenEmpty {
+		h.c.fixed = &fixedHosts{list: staticList(h.hostURLs).discovery(), past: map[string]joiner.Past{}}
+	}
+
+	if h.bootstrapped || !h.token && !h.list && !h.whenEmpty {
 		h.c.startCluster(h.size)
 		h.pause(healthInterval + time.Second)
 		return
@@ -237,7 +241,9 @@ func (h *history) happen(e event) {
 	}
 
 	s, name := &server{c: h.c}, "no server"
-	if len(h.c.servers) > 0 {
+	if slices.Contains(hostEvents, e.what) {
+		name = URL(e.at%h.script.size + 1)
+	} else if len(h.c.servers) > 0 {
 		s = h.c.servers[e.at%len(h.c.servers)]
 		name = s.name
 	} else if !slices.Contains([]string{"crash", "forge", "mute"}, e.what) {
@@ -349,7 +355,8 @@ func (h *history) host(url string) *host {
 		p.Group, p.Strategy = true, joiner.Prune
 	}
 
-	hasOnlyList := h.proofs && h.hasStaticList()
+	p.WhenEmpty = h.whenEmpty
+	hasOnlyList := (h.proofs && h.hasStaticList()) || h.whenEmpty
 	if hasOnlyList {
 		h.giveSecret(&p)
 	}

@@ -41,6 +41,7 @@ type host struct {
 	hasOnlyList    bool                    // the static list is its only source, and supplies addresses once it no longer bootstraps
 	provers        []string                // the peer URLs that it asks for proofs
 	reasonToWatch  string                  // see findReasonToWatch, at its last observation
+	reasonToWait   string                  // see findReasonToWait, at its last observation
 	lastReason     joiner.Reason
 	log            func(string)
 	distort        func(*joiner.Cluster) // lets a test falsify what the host observes; may be nil
@@ -151,6 +152,9 @@ func (h *host) command(limit time.Duration, run func(context.Context, joiner.Pol
 	defer h.endProofOffer()
 	plan, err := run(ctx, h.policy, h)
 	h.logPlan(plan, err)
+	if plan.Reason == joiner.Found {
+		h.finishProofOffer()
+	}
 	return plan
 }
 
@@ -342,6 +346,7 @@ func (h *host) Decided(d joiner.Decision) {
 		h.c.violation("a second etcd starts on the data directory of %s", d.Policy.Name)
 	}
 	h.checkSkippedWatch(d)
+	h.checkAllWereEmpty(d)
 	h.updateProofOffer(d)
 	h.onDecision(d)
 	if d.Plan.Reason != h.lastReason || d.Plan.Step.Changes() {

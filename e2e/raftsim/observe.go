@@ -58,6 +58,10 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 		o.Failures = h.unanswered()
 	}
 
+	if h.policy.WhenEmpty {
+		o = h.addInitialMembers(o)
+	}
+
 	if h.policy.Restore != nil {
 		o.Sightings = h.survey(h.policy.FormerMembers(o.Disk))
 	}

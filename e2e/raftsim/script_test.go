@@ -25,6 +25,7 @@ type script struct {
 	older        bool // one of them has a release that knows no proofs
 	mislisted    bool // one of them has another list at first
 	unchanged    bool // their settings still have that list, until the faults end
+	whenEmpty    bool // the hosts have a secret, a fixed list and --bootstrap-when-empty, forever
 	stale        bool // the hosts are configured with the addresses of the original hosts, even if those are gone
 	unsized      bool // the hosts have no --cluster-size until an operator gives them one
 	tls          bool // the members have certificates, and the liar has none
@@ -52,7 +53,7 @@ func (e event) String() string {
 
 // switches returns the boolean options of a script, by their names in its text.
 func (s *script) switches() map[string]*bool {
-	return map[string]*bool{"token": &s.token, "founded": &s.bootstrapped, "bucket": &s.bucket, "relaunched": &s.relaunched, "group": &s.group, "list": &s.list, "dns": &s.dns, "proofs": &s.proofs, "older": &s.older, "mislisted": &s.mislisted, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "timeouts": &s.timeouts, "brisk": &s.brisk}
+	return map[string]*bool{"token": &s.token, "founded": &s.bootstrapped, "bucket": &s.bucket, "relaunched": &s.relaunched, "group": &s.group, "list": &s.list, "dns": &s.dns, "proofs": &s.proofs, "older": &s.older, "mislisted": &s.mislisted, "unchanged": &s.unchanged, "whenempty": &s.whenEmpty, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "timeouts": &s.timeouts, "brisk": &s.brisk}
 }
 
 func (s script) String() string {
