@@ -48,7 +48,7 @@ func (c Checker) Run(ctx context.Context, hostRoot string, out output.Printer) e
 
 	c.triesStart = true
 	all := slices.Concat(c.configFindings(ctx, conf, err), maintenanceFindings(conf, c.CheckMaintain), c.firewallFindings(ctx, conf))
-	all = append(all, skippedStartFindings(ctx, conf)...)
+	all = slices.Concat(all, skippedStartFindings(ctx, conf), c.bootstrapFindings(ctx, conf))
 
 	report := conf.FindingsJSON(all)
 	if err := out.Result("the findings", output.Drawn(conf.FindingsText(all), report, shownReport(report).Draw)); err != nil {

@@ -86,6 +86,8 @@ func predictOperations(ctx context.Context, h *host.Host) risk.Outlook {
 		Rejoin:  errorIfRefused(joiner.RefusedAfterDiskLoss(p, o, host.RecordedPeers(h.Settings).Unlisted)),
 		NewHost: errorIfRefused(joiner.RefusedOnNewHost(p, o)),
 		Restore: errorIfRefused(joiner.RefusedRestore(p, o)),
+
+		StandingNew: h.Settings.Sources.HasStandingNew(),
 	}
 }
 

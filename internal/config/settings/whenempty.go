@@ -11,6 +11,19 @@ import (
 // WhenEmptyFlag is the name of the flag that lets fixed hosts bootstrap if all of them are empty.
 const WhenEmptyFlag = "bootstrap-when-empty"
 
+// The texts with which doctor and check-config name the result of HasStandingNew.
+const (
+	StandingNewText = "settings have --initial-cluster-state=new or --new, so hosts that are reinstalled " +
+		"while the others are unreachable bootstrap a second cluster"
+	StandingNewRemedy = "once the cluster runs, remove that setting (ELASTIC_ETCD_INITIAL_CLUSTER_STATE=new) from all hosts, " +
+		"and from their image or user data; with a secret and fixed hosts, " +
+		"ELASTIC_ETCD_BOOTSTRAP_WHEN_EMPTY=true can stay in its place"
+)
+
+// HasStandingNew reports whether a list may bootstrap a cluster although other hosts are silent. The --new of setup counts
+// only until the host has data.
+func (s Sources) HasStandingNew() bool { return s.Bootstrap.Flag != "" && !s.HasToken }
+
 // BootstrapsFromList reports whether the listed hosts may bootstrap a cluster.
 func (o Options) BootstrapsFromList() bool { return isNew(o.Sources) || o.Fleet.BootstrapWhenEmpty }
 

@@ -62,6 +62,11 @@ type Facts struct {
 	ExpiredClients  []incident.Line // the connections that etcd has rejected within rejectionWindow, oldest first
 	Proxy           proxyenv.Facts  // the proxy settings of the running etcd: see ReadProxy
 
+	// StandingNew is the result of settings.Sources.HasStandingNew.
+	StandingNew bool
+	// FixedList has the listed peer URLs if this host has --bootstrap-when-empty.
+	FixedList []string
+
 	// RequiresCertificates means that no other host can use this member without a client certificate.
 	RequiresCertificates bool
 
@@ -155,6 +160,11 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		RoundTrip:       map[joiner.ID]time.Duration{},
 	}}
 	g.facts.RequiresCertificates = requiresCertificates(h.Settings.EtcdConf)
+	g.facts.StandingNew = h.Settings.Sources.HasStandingNew()
+	if p.WhenEmpty {
+		g.facts.FixedList = h.Settings.Sources.Listed
+	}
+
 	if certs := h.Settings.Certs; certs != nil {
 		g.facts.CertLifetime = certs.Lifetime
 	}
@@ -350,6 +360,9 @@ type Outlook struct {
 	Rejoin  error // a start of this host with an empty data directory
 	NewHost error // the join of a new host
 	Restore error // a restore on this host
+
+	// StandingNew is like Facts.StandingNew, but includes the variables of etcd's unit.
+	StandingNew bool
 }
 
 // gathering collects the results of concurrent reads.

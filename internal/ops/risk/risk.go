@@ -80,6 +80,8 @@ const (
 	RestartDue        Code = "restart-due"
 	RestartLockOld    Code = "restart-lock-old"
 	StaleHosts        Code = "stale-hosts"
+	StandingNew       Code = "standing-new"
+	UnlistedMember    Code = "unlisted-member"
 	CannotStart       Code = "cannot-start"
 	CannotRejoin      Code = "cannot-rejoin"
 	CannotJoin        Code = "cannot-join"
@@ -175,6 +177,8 @@ var rules = []func(Facts) []Risk{
 	cannotRejoin,
 	cannotJoin,
 	cannotRestore,
+	standingNew,
+	unlistedMembers,
 	staleHosts,
 	token,
 	defects,

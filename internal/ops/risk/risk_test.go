@@ -101,6 +101,13 @@ func withLearner(f *Facts, uptime time.Duration, locks bool) *joiner.Member {
 	return m
 }
 
+// listFirst gives this host --bootstrap-when-empty, with a list of the first n members.
+func listFirst(f *Facts, n int) {
+	for _, m := range f.Status.Cluster.Members[:n] {
+		f.FixedList = append(f.FixedList, m.PeerURLs...)
+	}
+}
+
 func TestFind(t *testing.T) {
 	const off, overdue = hostinfo.SnapshotsOff, hostinfo.SnapshotOverdue
 	for name, c := range map[string]struct {
@@ -176,7 +183,11 @@ func TestFind(t *testing.T) {
 		"no discovery service in a group": {func(f *Facts) {
 			f.Group, f.Status.Token = true, &joiner.TokenProblem{Kind: joiner.TokenUnreachable, Text: "down", Hint: "start it"}
 		}, "token-unreachable soon []", "down"},
-		"stale hosts": {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{Members: 1, Size: 3} }, "stale-hosts soon []", "n3=10.0.0.3"},
+		"a standing new":             {func(f *Facts) { f.StandingNew, f.Status.Data = true, joiner.OwnMember }, "standing-new soon [n1]", "BOOTSTRAP_WHEN_EMPTY"},
+		"a standing new in the unit": {func(f *Facts) { f.Outlook.StandingNew, f.Status.Data = true, joiner.OwnMember }, "standing-new soon [n1]", ""},
+		"all members are listed":     {func(f *Facts) { listFirst(f, 3) }, "", ""},
+		"a member is not listed":     {func(f *Facts) { listFirst(f, 2) }, "unlisted-member soon [n3]", "ELASTIC_ETCD_HOSTS"},
+		"stale hosts":                {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{Members: 1, Size: 3} }, "stale-hosts soon []", "n3=10.0.0.3"},
 
 		"syncs of 50 ms":  {func(f *Facts) { withSyncs(f, 5000, 0, 0) }, "", ""},
 		"a few stalls":    {func(f *Facts) { withSyncs(f, 30, 19, 19) }, "", ""},

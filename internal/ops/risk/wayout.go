@@ -1,15 +1,19 @@
 package risk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -18,11 +22,13 @@ type OwnHost struct {
 	Job statedir.Job
 	// IfWiped offers a restore and a fresh start. It is nil unless this host has been a member.
 	IfWiped advice.Advice
+
+	settings settings.Settings
 }
 
 // ReadOwnHost reads the records below a root directory.
 func ReadOwnHost(s settings.Settings, root string) OwnHost {
-	return OwnHost{Job: statedir.JobFileOf(root).Read(), IfWiped: waysOut(s, s.PeersFile().Read())}
+	return OwnHost{Job: statedir.JobFileOf(root).Read(), IfWiped: waysOut(s, s.PeersFile().Read()), settings: s}
 }
 
 // waysOut leaves the choice to the operator, because only a person can know that no other disk is left.
@@ -32,9 +38,7 @@ func waysOut(s settings.Settings, peers statedir.Peers) advice.Advice {
 		return nil
 	}
 
-	restore := advice.Of("if all hosts have lost their data, restore the latest snapshot on one of them: "+
-		"`systemctl stop %[1]s && elastic-etcd restore --yes %[2]s && systemctl start %[1]s`", unit, s.Backup.Directory()).
-		If(advice.DataLost)
+	restore := restoreFrom(s.Backup.Directory(), unit)
 
 	var fresh advice.Advice
 	switch {
@@ -47,6 +51,33 @@ func waysOut(s settings.Settings, peers statedir.Peers) advice.Advice {
 			unit, advice.Args(datadir.FounderFiles(s.Policy.DataDir)...))
 	}
 	return advice.Of("%s; or, to start with an empty cluster, run on each host: %s", restore, fresh.On(advice.EachHost).If(advice.FreshStart))
+}
+
+func restoreFrom(place, unit string) advice.Advice {
+	return advice.Of("if all hosts have lost their data, restore the latest snapshot on one of them: "+
+		"`systemctl stop %[1]s && elastic-etcd restore --yes %[2]s && systemctl start %[1]s`", unit, place).
+		If(advice.DataLost)
+}
+
+// waysOutOfPast is waysOut for a host with --bootstrap-when-empty. Its fresh start deletes no snapshot, and the hosts still
+// have to prove to each other that they are empty.
+func waysOutOfPast(s settings.Settings, past joiner.Past) advice.Advice {
+	unit, dir := cmp.Or(s.Policy.Unit, generator.DefaultUnit), s.Backup.Directory()
+	records := append(datadir.FounderFiles(s.Policy.DataDir), string(s.PeersFile()), string(s.Cluster.File))
+	former := filepath.Join(dir, "former")
+
+	fresh := advice.Of("`systemctl stop %[1]s && rm -f %[2]s && mkdir -p %[3]s && "+
+		"find %[4]s -mindepth 1 -maxdepth 1 ! -name former -exec mv --backup=numbered -t %[3]s {} + && "+
+		"sync && systemctl start --no-block %[1]s`",
+		unit, advice.Args(filter.Drop(records, func(path string) bool { return path == "" })...), former, dir+"/")
+
+	first := ""
+	if past.Bucket != "" {
+		first = "set ELASTIC_ETCD_SNAPSHOT_BUCKET to a prefix without snapshots, and "
+	}
+
+	return advice.Of("%s; or, to start with an empty cluster, %srun on each host: %s",
+		restoreFrom(cmp.Or(past.Bucket, dir), unit), first, fresh.On(advice.EachHost).If(advice.FreshStart))
 }
 
 // Explain improves the error of a command that has found no quorum. It keeps the exit status.
@@ -62,8 +93,16 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 
 	isEmpty := o.Disk.State == joiner.DiskFresh && !joiner.MayBeMember(joiner.Policy{}, o)
 	hasNoAnswer := len(o.Views) == 0 && failed.Code == joiner.ExitNotNow
-	if isEmpty && hasNoAnswer && own.IfWiped != nil {
-		return failed.WithHintf("this host has lost its data, and joins once the other members run; %s", own.IfWiped)
+	ways := own.IfWiped
+	if own.settings.Policy.WhenEmpty && o.HasPast() {
+		ways = waysOutOfPast(own.settings, o.Past)
 	}
-	return err
+
+	switch {
+	case !isEmpty || !hasNoAnswer || ways == nil:
+		return err
+	case o.Past.Unread != "":
+		return failed.WithHintf("this host does not bootstrap until it can see whether it has snapshots (%s); %s", o.Past.Unread, ways)
+	}
+	return failed.WithHintf("this host has lost its data, and joins once the other members run; %s", ways)
 }
