@@ -39,7 +39,7 @@ func configuredSecret(conf *conffile.Config) string {
 
 // readSecret returns the secret for --all. A secret that the host already has is never replaced.
 func (c Command) readSecret() (secret.CAs, error) {
-	conf, _ := conffile.Read(c.root) // the check of the draft reports any error
+	conf, _ := conffile.ReadFor(c.root, c.Unit) // the check of the draft reports any error
 	path := cmp.Or(configuredSecret(conf), confwrite.SecretPath)
 	installed, err := secret.ReadFile(c.path(path))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

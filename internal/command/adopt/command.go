@@ -91,6 +91,10 @@ func (c Command) adoptNew(ctx context.Context, given Flags) (none Report, err er
 	}
 	defer t.Close()
 
+	if t.Unit.HasHook() {
+		return c.adoptHooked(ctx, t, given)
+	}
+
 	t.Etcd.WrapperPassesEnv = c.WrapperPassesEnv
 	a := &adoption{unit: t, env: c.Env, options: c.Options, open: c.open}
 	proposal, err := a.propose(ctx, given)

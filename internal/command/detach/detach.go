@@ -69,12 +69,7 @@ func (c Command) run(ctx context.Context) error {
 	choices := statedir.JobFileOf(c.root).Read().Detach
 	r := report{isDryRun: !c.Yes, isFresh: c.New}
 	if !choices.HasCopied {
-		if err := checkConfig(config, cmdline); err != nil {
-			return exit.Refused(err)
-		}
-
-		choices.Unit, _ = generator.UnitOf(config, cmdline)
-		if err := c.planHandover(ctx, config, &choices, &r); err != nil {
+		if err := c.plan(ctx, config, cmdline, &choices, &r); err != nil {
 			return err
 		}
 	}
@@ -85,6 +80,24 @@ func (c Command) run(ctx context.Context) error {
 	err := r.takeSteps(logrole.Detail.In(c.Log))
 	logging.ConsoleOf(c.Log).Print(r.Draw)
 	return err
+}
+
+// plan finds etcd's unit, and adds the steps that precede the removal of the configuration.
+func (c Command) plan(ctx context.Context, config generator.Config, cmdline generator.Cmdline, choices *statedir.DetachChoices, r *report) error {
+	if choices.Unit = c.hookedUnit(); choices.Unit != "" {
+		return c.planBesideHook(config, choices, r)
+	}
+
+	if choices.Unit = c.formerlyHookedUnit(config); choices.Unit != "" {
+		return c.planHandover(ctx, config, choices, r)
+	}
+
+	if err := checkConfig(config, cmdline); err != nil {
+		return exit.Refused(err)
+	}
+
+	choices.Unit, _ = generator.UnitOf(config, cmdline)
+	return c.planHandover(ctx, config, choices, r)
 }
 
 // planHandover adds the steps after which etcd no longer needs the configuration. They come first, so that etcd has its
@@ -189,7 +202,7 @@ func checkConfig(config generator.Config, cmdline generator.Cmdline) error {
 // checkUnit refuses a unit for which a copy of the drop-ins is not enough.
 func checkUnit(u generator.Unit, config generator.Config) error {
 	switch {
-	case !u.Generated():
+	case !u.Generated() && !slices.Contains(u.DropIns, hookDropIn(u.Name)):
 		return fmt.Errorf("%s does not use the generator's drop-in, so detach cannot remove its calls of elastic-etcd: see systemctl cat %[1]s", u.Name)
 	case u.MainPID == 0:
 		return errNotRunning(u)
@@ -268,9 +281,15 @@ func (c Command) leftovers(u generator.Unit) (files []string) {
 		}
 	}
 
+	files = append(files, c.madeLink()...)
+	return append(files, statedir.ClusterSettingsOf("", u.Name).CredentialsFile(), string(statedir.HookFileOf("", u.Name)))
+}
+
+// madeLink returns the link to the generator, if setup or adopt has made it.
+func (c Command) madeLink() []string {
 	text, _ := boundedfile.Read(c.root + confwrite.Path) // a host may have only other files
-	if confwrite.HasMadeLink(string(text)) {
-		files = append(files, etcdunit.GeneratorLink)
+	if !confwrite.HasMadeLink(string(text)) {
+		return nil
 	}
-	return append(files, statedir.ClusterSettingsOf("", u.Name).CredentialsFile())
+	return []string{etcdunit.GeneratorLink}
 }

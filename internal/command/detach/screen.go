@@ -13,13 +13,14 @@ const (
 
 // report says how far detach has got.
 type report struct {
-	unit     string
-	steps    []step
-	done     int // the number of steps that have succeeded
-	copies   []fileCopy
-	isDryRun bool
-	isFresh  bool   // etcd may bootstrap
-	guard    string // the drop-in that keeps it from doing so, or ""
+	unit      string
+	steps     []step
+	done      int // the number of steps that have succeeded
+	copies    []fileCopy
+	isDryRun  bool
+	keepsHook bool   // the unit still runs apply by itself
+	isFresh   bool   // etcd may bootstrap
+	guard     string // the drop-in that keeps it from doing so, or ""
 	// editedUnits are the units that setup or adopt has written, and that stay because they were edited.
 	editedUnits []string
 }
@@ -30,6 +31,8 @@ func (r report) commandLine() string { return "elastic-etcd " + strings.Join(arg
 
 func (r report) headline() string {
 	switch {
+	case r.keepsHook:
+		return r.unit + " keeps its hook. To run etcd without elastic-etcd, remove that line, reload systemd, and run detach again."
 	case r.guard != "":
 		return r.unit + " is detached, and does not start until you remove " + r.guard + "."
 	case r.isFresh:

@@ -125,6 +125,7 @@ func Draft(lines []generator.Assignment) *Config {
 		c.files.Vars[l.Name] = l.Value
 	}
 	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
+	c.hook = readHook(c.Root, c.Unit)
 	return c
 }
 

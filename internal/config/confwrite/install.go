@@ -56,7 +56,8 @@ func (h Host) Prepare(f File) (c Change, err error) {
 		return c, nil
 	}
 
-	if h.Target.Unit.Wired || h.hasGenerator() {
+	getsConfiguration := h.Target.Unit.Wired && !h.Target.Unit.HasHook() // only the generator passes the files to a hook
+	if getsConfiguration || h.hasGenerator() {
 		return c, nil
 	}
 

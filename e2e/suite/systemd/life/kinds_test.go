@@ -22,6 +22,7 @@ type kind struct {
 	// same files, which list the addresses of l.members, and have --bootstrap-when-empty.
 	provision func(l *life, hosts []*host)
 
+	afterStep     func(*life) // what the operator does on hosts that a step has reinstalled
 	upgradeByHand func(*life) // set if elastic-etcd upgrade cannot switch this etcd
 	lacksSteps    []string
 
@@ -61,6 +62,11 @@ var kinds = []kind{
 	{
 		name: "ignition", create: (*life).provisionAll, minor: "3.6", nextMinor: "3.7",
 		provision: (*life).ignite, upgradeByHand: (*life).upgradeImage,
+		lacksSteps: append([]string{"detach"}, stepsWithNewAddresses...),
+	},
+	{
+		name: "hooked", create: (*life).provisionAll, minor: "3.6", nextMinor: "3.7",
+		provision: (*life).writeHookedUnit, afterStep: (*life).addTimers, upgradeByHand: (*life).replaceEtcdBinary,
 		lacksSteps: append([]string{"detach"}, stepsWithNewAddresses...),
 	},
 }

@@ -26,6 +26,7 @@ func TestSystemdLives(t *testing.T) {
 		"yaml":      {"lose-disk", "fill", "cut-power", "detach"},
 		"flags":     {"configure", "restart", "restore"},
 		"moved":     {"repair", "rotate"},
+		"hooked":    {"configure", "restart", "reinstall-one", "reinstall-two"},
 		"ignition":  {"configure", "upgrade", "reinstall-one", "reinstall-two"},
 	} {
 		t.Run(kind, func(t *testing.T) { live(t, kind, 1, story...) })
@@ -78,6 +79,9 @@ func live(t *testing.T, kindName string, seed uint64, stepNames ...string) {
 		start := time.Now()
 		t.Logf("step %s begins", s.name)
 		s.do(l)
+		if !s.isFinal && k.afterStep != nil {
+			k.afterStep(l)
+		}
 		if !s.isFinal {
 			l.check(s)
 		}

@@ -149,3 +149,27 @@ ExecStartPost=/bin/systemctl daemon-reload
 		}
 	})
 }
+
+// TestSystemdHookIsAdoptedAndDetached adds the timers to a hooked host, takes them away, and then removes the hook.
+func TestSystemdHookIsAdoptedAndDetached(t *testing.T) {
+	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
+		m := bootWithOwnUnit(f, hook("--discovery="+f.NewToken(1)))
+		awaitState(m, "active")
+		f.WriteKey(m)
+
+		f.Shell(m, "elastic-etcd secret new >etcd.secret && elastic-etcd adopt --all --yes --signing-secret-file etcd.secret", "0")
+		f.Shell(m, "systemctl restart db && systemctl start elastic-etcd-maintain elastic-etcd-snapshot && ls /var/backups/etcd/*.db*", "0")
+		if condition := systemd.UnitProperty(m, hookedUnit, "ExecCondition"); condition != "" {
+			f.Errorf("the unit has a second apply: %s", condition)
+		}
+
+		f.Shell(m, "elastic-etcd detach --yes && systemctl restart db", "0", "keeps its hook")
+		f.Shell(m, "elastic-etcd detach --yes", "78", "remove that line")
+		f.Shell(m, "sed -i /ExecStartPre/d /etc/systemd/system/db.service && systemctl daemon-reload && elastic-etcd detach --yes", "0")
+
+		m.Shell("rm /usr/bin/elastic-etcd")
+		m.RebootCleanly()
+		m.Run("systemctl", "start", hookedUnit)
+		f.WantKey(m)
+	})
+}

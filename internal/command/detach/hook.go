@@ -1,0 +1,65 @@
+package detach
+
+// detach cannot edit a hook, which is a line in the operator's own unit. So it first takes back what adopt has added to such a
+// host. Once the operator has removed the line, it copies the settings of the last start, as on any other host.
+
+import (
+	"errors"
+	"os"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// hookedUnit returns the unit that still has its hook, or "".
+func (c Command) hookedUnit() string {
+	if conf, _ := conffile.ReadFor(c.root, ""); conf != nil && conf.HasHook() { // the caller has read the files already
+		return conf.Unit
+	}
+	return ""
+}
+
+// formerlyHookedUnit returns the unit of a host without a configuration, if the operator has removed its hook, or "".
+func (c Command) formerlyHookedUnit(config generator.Config) string {
+	units := statedir.HookedUnits(c.root)
+	if config.Configured() || len(units) != 1 {
+		return ""
+	}
+
+	if _, err := os.Lstat(c.root + hookDropIn(units[0])); err != nil { // the hook has not run since the boot
+		return ""
+	}
+	return units[0]
+}
+
+func hookDropIn(unit string) string {
+	return generator.DropInPath(generator.RuntimeDir, unit, generator.HookName)
+}
+
+// planBesideHook undoes adopt, and refuses if the hook may need the configuration.
+func (c Command) planBesideHook(config generator.Config, choices *statedir.DetachChoices, r *report) error {
+	text, _ := boundedfile.Read(c.root + confwrite.Path) // a hook needs no such file
+	onlyAddsTimers := confwrite.WrittenBy("adopt", string(text)) && config.Vars[environ.OfFlag("endpoints")] == ""
+	if !onlyAddsTimers || c.New {
+		return exit.Refused(errors.New(choices.Unit + " runs elastic-etcd apply in a line of its own, which detach does not edit")).
+			WithHint(removeHook(choices.Unit, c.New))
+	}
+
+	r.keepsHook = true
+	choices.Leftovers = c.madeLink()
+	return nil
+}
+
+func removeHook(unit string, isFresh bool) advice.Advice {
+	if isFresh {
+		return advice.Of("to let the hook bootstrap a new cluster, follow the advice of `elastic-etcd status`")
+	}
+	return advice.Of("to run etcd without elastic-etcd, remove that line from %s while etcd runs, "+
+		"and then run `systemctl daemon-reload && elastic-etcd detach --yes`", unit)
+}
