@@ -275,7 +275,7 @@ func (m *Manager) EditSecret(ctx context.Context, instance string) error {
 	unit := strings.Replace(secretUnit, "@", "@"+instance, 1)
 	done := make(chan string, 1)
 	if _, err := m.conn.StartUnitContext(ctx, unit, "replace", done); err != nil {
-		return fmt.Errorf("start %s, which the package installs: %w", unit, err)
+		return fmt.Errorf("start %s: %w", unit, err)
 	}
 
 	select {

@@ -195,6 +195,9 @@ var unitEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
 // specifiers and variables.
 var execEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`, `$`, `$$`)
 
+// programEscaper escapes the first word of an Exec line, which has no quotes, and in which systemd expands no variables.
+var programEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`, " ", `\x20`)
+
 func commandLine(words []string) (string, error) {
 	quoted := make([]string, len(words))
 	for i, word := range words {
@@ -205,7 +208,7 @@ func commandLine(words []string) (string, error) {
 	}
 
 	// systemd 247 does not accept quotes around the prefix and path.
-	quoted[0] = execEscaper.Replace(words[0])
+	quoted[0] = programEscaper.Replace(words[0])
 	return strings.Join(quoted, " "), nil
 }
 
