@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestFixedAddresses bootstraps one cluster from three of the examples for fixed addresses: those for Flatcar's Ignition,
-// for its coreos-cloudinit, and for cloud-init. docker runs the etcd of Flatcar. The lives have Fedora CoreOS.
+// TestFixedAddresses bootstraps one cluster from three of the examples for fixed addresses: those for Flatcar's
+// Ignition, for its coreos-cloudinit, and for cloud-init. docker runs the etcd of Flatcar. The lives have Fedora CoreOS.
 func TestFixedAddresses(t *testing.T) {
 	need.Programs(t, "the examples", "cloud-init", "dockerd", "/usr/bin/docker")
 	f := systemd.NewFleet(t, "/")
@@ -48,6 +48,8 @@ func TestFixedAddresses(t *testing.T) {
 		m.Shell("systemctl start elastic-etcd-snapshot.service && ls /var/backups/etcd/*.db")
 	}
 	configured.Run("systemctl", "is-active", "elastic-etcd-hold.service")
+	f.Shell(configured, "touch /usr/bin/new", "1", "Read-only file system")
+	f.Shell(configured, "/opt/bin/elastic-etcd setup", "0") // as after an upgrade of the binary
 
 	// coreos-cloudinit runs at every boot, and must not undo a later change.
 	const imageDropIn = "/etc/systemd/system/etcd-member.service.d/20-image.conf"
