@@ -95,7 +95,7 @@ func TestSystemdHookUsesOwnList(t *testing.T) {
 // TestSystemdHookWaits lets a host wait beyond --timeout, also if its unit is restarted only after a crash.
 func TestSystemdHookWaits(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
-		flags := "--discovery=" + f.NewToken(3) + " --timeout=2s"
+		flags := "--discovery=" + f.NewToken(3) + " --dead-after=1s --timeout=2s"
 		early := []*machine.Machine{bootWithOwnUnit(f, hook(flags)), bootWithOwnUnit(f, hook(flags), "Restart=on-abnormal")}
 		for _, m := range early {
 			systemd.RetryScript(m, "journalctl --quiet ELASTIC_ETCD_EXIT=75 | grep .")
@@ -130,7 +130,7 @@ func TestSystemdHookStaysDown(t *testing.T) {
 func TestSystemdDropInFailsClosed(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		token := f.NewToken(2)
-		for _, flags := range []string{"--timeout=1s", "--no-such-flag"} {
+		for _, flags := range []string{"--dead-after=1s --timeout=2s", "--no-such-flag"} {
 			m := f.Install()
 			writeOwnUnit(m)
 			m.Write("/etc/systemd/system/elastic-etcd.service", fmt.Sprintf(`[Unit]
