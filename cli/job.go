@@ -32,7 +32,8 @@ func (in *input) job(command string) statedir.Job {
 
 // ownHost returns the zero value if the flags name a cluster, which may have nothing to do with this host.
 func (a *app) ownHost(h *host.Host) risk.OwnHost {
-	if a.loader.hostConfig == nil && a.in.options.Given.Source {
+	namesAnyCluster := a.in.options.Given.Source && !h.Settings.Policy.WhenEmpty // that flag is about this host
+	if a.loader.hostConfig == nil && namesAnyCluster {
 		return risk.OwnHost{}
 	}
 	return risk.ReadOwnHost(h.Settings, a.in.hostRoot)
