@@ -23,6 +23,8 @@ type Unit struct {
 	Before           [][]string        // the commands of ExecStartPre=, in the same form
 	Prelude          [][]string        // the commands of ExecCondition= and ExecStartPre=, in the same form
 	Current          []string          // the command of Prelude that is running now, if systemd knows it
+	IgnoresRefusal   bool              // Decision has the prefix -
+	DecidesAsUser    bool              // Decision lacks the prefix +, and so runs as User
 	OtherCommands    bool              // it runs programs other than ExecStart= and elastic-etcd
 	WorkingDirectory string
 	File             string // the unit file
@@ -145,11 +147,19 @@ func (u *Unit) readPrelude(props map[string]any) {
 		u.Prelude = append(u.Prelude, command(c))
 		if runsElasticEtcd([][]any{c}) {
 			u.Decision = command(c)
+			u.IgnoresRefusal = len(c) > 2 && c[2] == true
 		}
 
 		isRunning := controlPID != 0 && len(c) > pidColumn && c[pidColumn] == controlPID
 		if isRunning {
 			u.Current = command(c)
+		}
+	}
+
+	asRoot := (u.User == "" && !u.DynamicUser) || u.User == "root" || u.User == "0" || props["PermissionsStartOnly"] == true
+	for _, c := range slices.Concat(rows(props["ExecConditionEx"]), rows(props["ExecStartPreEx"])) {
+		if runsElasticEtcd([][]any{c}) {
+			u.DecidesAsUser = !asRoot && !hasRootPrefix(c)
 		}
 	}
 }
@@ -310,13 +320,16 @@ func isPrivileged(props map[string]any) bool {
 		return true
 	}
 
-	return slices.ContainsFunc(rows(props["ExecStartEx"]), func(c []any) bool {
-		if len(c) < 3 {
-			return false
-		}
-		flags, _ := c[2].([]string)
-		return slices.Contains(flags, "privileged") || slices.Contains(flags, "no-setuid")
-	})
+	return slices.ContainsFunc(rows(props["ExecStartEx"]), hasRootPrefix)
+}
+
+// hasRootPrefix reports whether a command has the prefix + or !.
+func hasRootPrefix(c []any) bool {
+	if len(c) < 3 {
+		return false
+	}
+	flags, _ := c[2].([]string)
+	return slices.Contains(flags, "privileged") || slices.Contains(flags, "no-setuid")
 }
 
 func isSet(prop any) bool {

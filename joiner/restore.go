@@ -35,7 +35,7 @@ type Restoring struct {
 	Repeated bool `json:"repeated,omitempty"`
 	// OnNewHost reports that this host has never had data, so the other hosts are probably new too.
 	OnNewHost bool `json:"on_new_host,omitempty"`
-	// WasMember reports that this host has recorded the members of a cluster, so the other hosts are probably set up.
+	// WasMember reports that this host has recorded the members of a cluster, or has a file for all hosts, so the other hosts are probably set up.
 	WasMember bool `json:"was_member,omitempty"`
 	// SetupFlags holds further flags for the setup of those hosts, quoted for a shell, each preceded by a space.
 	SetupFlags string `json:"setup_flags,omitempty"`

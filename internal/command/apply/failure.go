@@ -1,16 +1,20 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 // Failure is the end of an apply that has not allowed etcd to start. The flag library may have rejected its command line.
@@ -24,9 +28,15 @@ type Failure struct {
 
 // FailUnit makes systemd retry the start only if that can help, and returns the exit status that achieves this.
 func (f Failure) FailUnit(ctx context.Context) int {
-	u, isHook := f.hookedUnit(ctx)
+	t, isHook := f.hookedUnit(ctx)
+	defer t.Close()
+
+	u := t.Unit
 	isFinal := f.Err.Code != exit.CodeGate && !exit.Retryable(f.Err)
 	switch {
+	case isHook && u.IgnoresRefusal:
+		f.stopWithoutData(ctx, t)
+		return f.Err.Code
 	case isHook && u.Preparing:
 		if isFinal {
 			keepDown(ctx, u.Name, f.Stderr)
@@ -41,10 +51,11 @@ func (f Failure) FailUnit(ctx context.Context) int {
 }
 
 // hookedUnit returns the unit of this process, if apply was to configure it as its hook.
-func (f Failure) hookedUnit(ctx context.Context) (u generator.Unit, isHook bool) {
+func (f Failure) hookedUnit(ctx context.Context) (_ *etcdunit.Target, isHook bool) {
+	none := &etcdunit.Target{}
 	own := generator.OwnUnit()
 	if own == "" || f.Flags.Get("root") != "" {
-		return u, false
+		return none, false
 	}
 
 	name := f.Flags.Get("unit")
@@ -55,15 +66,36 @@ func (f Failure) hookedUnit(ctx context.Context) (u generator.Unit, isHook bool)
 		name, _ = etcdunit.UnitOfHook(ctx) // without systemd's answer, nothing could be changed either
 	}
 	if generator.CompleteUnit(name) != own {
-		return u, false
+		return none, false
 	}
 
 	t, err := etcdunit.Named(ctx, own)
 	if err != nil {
-		return u, false
+		return none, false
 	}
-	defer t.Close()
-	return t.Unit, t.Unit.CanBeHooked() && !t.Unit.HasWiring()
+	return t, t.Unit.CanBeHooked() && !t.Unit.HasWiring()
+}
+
+// stopWithoutData stops a unit that ignores the failure of its hook, unless it has data on which etcd can resume. Without data,
+// etcd would bootstrap a second cluster.
+func (f Failure) stopWithoutData(ctx context.Context, t *etcdunit.Target) {
+	dataDir := cmp.Or(t.Etcd.Path("data-dir"), t.Unit.Path(cmp.Or(t.Etcd.Get("name"), "default")+".etcd"))
+	if datadir.HasData(dataDir, t.Etcd.Path("wal-dir")) {
+		return
+	}
+
+	fmt.Fprintf(f.Stderr, "stopping %s, which ignores this failure because of the prefix -, and has no data: remove that prefix\n", t.Name)
+	m, err := generator.Connect(ctx)
+	if err == nil {
+		defer m.Close()
+		err = m.StopNow(ctx, t.Name)
+	}
+	if err != nil {
+		fmt.Fprintln(f.Stderr, format.Printable(err.Error()))
+		return
+	}
+
+	sleep.For(ctx, 10*time.Second) // until systemd's signal, because it would start etcd if this process exited first
 }
 
 // failGate makes systemd treat a final refusal in ExecCondition= as a failure of the unit.

@@ -12,12 +12,14 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // hook holds the settings that etcd's unit passes to its hook.
 type hook struct {
 	flags       environ.Vars
 	environment environ.Vars
+	isOfScript  bool
 }
 
 // ReadFor is like Read, but also finds a unit that has a hook and no configuration file. unit is the one that the operator has
@@ -123,12 +125,12 @@ func currentHook(u generator.Unit, record statedir.Hook) *hook {
 	}
 	process := u.OnlyRoots().Process()
 
-	h := &hook{flags: record.Variables, environment: ownVariables(process.Environ)}
+	h := &hook{flags: record.Variables, environment: ownVariables(process.Environ), isOfScript: len(u.Decision) == 0}
 	switch {
 	case u.HasWiring():
 		return nil
 	case slices.ContainsFunc(u.Prelude, isRecorded):
-	case u.HasHook() && len(u.Decision) > 0:
+	case (u.HasHook() || u.IgnoresRefusal) && slices.Contains(u.Decision, "apply"):
 		var args []string
 		for _, word := range u.Decision[1:] {
 			args = append(args, process.Expand(word)...)
@@ -171,6 +173,27 @@ func RecordHook(root string, u generator.Unit, flags HookFlags, env environ.Vars
 	}
 
 	return statedir.HookFileOf(root, u.Name).Save(record, hasPassword)
+}
+
+// CheckHookFlags returns an error if the hook has a flag that apply would reject. known are the variables of the global options.
+func (c *Config) CheckHookFlags(known []string) error {
+	if c.hook == nil || c.hook.isOfScript { // a script may export any variable
+		return nil
+	}
+
+	for _, flag := range []string{"runtime-dir", "env-file", "standby", "metrics-dir"} { // those of apply itself
+		known = append(known, environ.OfFlag(flag))
+	}
+
+	flags, _ := c.hookLayers()
+	for _, variable := range flags.Vars {
+		name, _, _ := strings.Cut(variable, "=")
+		if !slices.Contains(known, name) {
+			flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, environ.Prefix), "_", "-"))
+			return exit.Usagef("the hook of %s has --%s, which is no flag of elastic-etcd apply, so etcd would not start", c.Unit, flag)
+		}
+	}
+	return nil
 }
 
 // hookLayers returns the layers that rank above and below the configuration files.

@@ -82,13 +82,20 @@ func ConfiguredStart(ctx context.Context, conf *conffile.Config, unit *etcdunit.
 func startAsConfigured(ctx context.Context, conf *conffile.Config, unit *etcdunit.Target) (settings.Settings, error) {
 	layers := Layers{Root: conf.Root, Flags: Flags{Options: settings.Defaults(conf.Root)}, Env: unitLayer(unit, conf), Config: conf}
 	v, err := layers.Merge()
-	if err != nil {
+	if err = cmp.Or(conf.CheckHookFlags(variablesOf(v.Options.Table(conf.Root))), err); err != nil {
 		return settings.Settings{}, err
 	}
 	v.Options.Fleet.Draft = conf.Secret
 
 	in := Input{Options: v.Options, Env: v.Env, Root: conf.Root, Unit: unit, Config: conf, Provisional: conf.Provisional}
 	return ResolveStart(ctx, in, DryRun)
+}
+
+func variablesOf(options []settings.Option) (names []string) {
+	for _, o := range options {
+		names = append(names, o.Variable())
+	}
+	return names
 }
 
 // startLikeCommand predicts a start that has the same options as the running command.

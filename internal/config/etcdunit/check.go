@@ -38,7 +38,20 @@ func (t *Target) CheckWiring(conf *conffile.Config) []conffile.Finding {
 			conf.Unit))}
 	}
 
-	return t.loadFindings(conf)
+	return append(t.loadFindings(conf), t.prefixFindings()...)
+}
+
+// prefixFindings reports a hook whose prefix is not +.
+func (t *Target) prefixFindings() (all []conffile.Finding) {
+	if t.Unit.IgnoresRefusal {
+		all = append(all, conffile.Finding{Place: t.Name, Warning: true,
+			Text: "its hook has the prefix -, so etcd starts even if elastic-etcd refuses that: write only +"})
+	}
+	if t.Unit.DecidesAsUser {
+		all = append(all, conffile.Finding{Place: t.Name,
+			Text: "its hook runs as the unit's user, who cannot configure the unit: put + before the path of elastic-etcd"})
+	}
+	return all
 }
 
 // CheckIgnored warns that the configuration's ETCD_* variables are ignored, if etcd reads only its own configuration file.

@@ -62,6 +62,8 @@ type Facts struct {
 	ExpiredClients  []incident.Line // the connections that etcd has rejected within rejectionWindow, oldest first
 	Proxy           proxyenv.Facts  // the proxy settings of the running etcd: see ReadProxy
 
+	// HasOnlyHook means that etcd's unit runs apply, and that neither setup nor adopt has added the timers.
+	HasOnlyHook bool
 	// StandingNew is the result of settings.Sources.HasStandingNew.
 	StandingNew bool
 	// FixedList has the listed peer URLs if this host has --bootstrap-when-empty.
@@ -160,6 +162,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		RoundTrip:       map[joiner.ID]time.Duration{},
 	}}
 	g.facts.RequiresCertificates = requiresCertificates(h.Settings.EtcdConf)
+	g.facts.HasOnlyHook = t.Hooked && !h.Reporter.Configured
 	g.facts.StandingNew = h.Settings.Sources.HasStandingNew()
 	if p.WhenEmpty {
 		g.facts.FixedList = h.Settings.Sources.Listed

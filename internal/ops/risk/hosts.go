@@ -81,8 +81,21 @@ func (f Facts) urgencyWithoutMaintain() Urgency {
 	return Advice
 }
 
+func (f Facts) addTimers() advice.Advice {
+	if f.HasSecret {
+		return advice.Of("Run: `elastic-etcd adopt --all --yes`")
+	}
+	return advice.Of("To add the timers, follow `elastic-etcd adopt --all`")
+}
+
 func (f Facts) ownTimers() (all []Risk) {
 	own := f.Status.Own()
+	if f.HasOnlyHook && f.Units[maintainTimer].Active != "active" {
+		return []Risk{aboutMember(own, TimerOff, f.urgencyWithoutMaintain(),
+			fmt.Sprintf("the hook on %s acts only at a start, so nothing maintains its etcd or saves snapshots", incidentMember(own)),
+			f.addTimers())}
+	}
+
 	for _, timer := range []string{maintainTimer, snapshotTimer} {
 		state := f.Units[timer]
 		text := fmt.Sprintf("%s is not active on %s", timer, incidentMember(own))

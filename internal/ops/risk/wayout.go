@@ -98,7 +98,12 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 		ways = waysOutOfPast(own.settings, o.Past)
 	}
 
+	awaitsBootstrap := isEmpty && hasNoAnswer && own.settings.Policy.WhenEmpty && ways == nil
 	switch {
+	case awaitsBootstrap: // the program at the peer ports is elastic-etcd, which offers its proof
+		return exit.With(failed.Code, errors.New("this host has no data, and no member answers: "+
+			"it bootstraps the cluster once all listed hosts have shown that they have none either")).
+			WithHintf("to see which hosts it waits for, run: `systemctl status %s`", cmp.Or(unit, generator.DefaultUnit))
 	case !isEmpty || !hasNoAnswer || ways == nil:
 		return err
 	case o.Past.Unread != "":

@@ -380,7 +380,7 @@ func (c Coordinator) notReady(unable, missing []memberState) *Stop {
 
 	return notNow(text, advice.Of("on that host, install this version of elastic-etcd, "+
 		"and run `systemctl enable --now elastic-etcd-maintain.timer`; if the timer runs already, "+
-		"journalctl -u elastic-etcd-maintain.service shows why it does not answer; if that host was never adopted, "+
+		"journalctl -u elastic-etcd-maintain.service shows why it does not answer; if that host was never adopted, or has only a hook, "+
 		"run `elastic-etcd adopt --all` there; %s", thenRetry).On(advice.ThoseHosts))
 }
 

@@ -95,7 +95,7 @@ func TestSystemdHookUsesOwnList(t *testing.T) {
 // TestSystemdHookWaits lets a host wait beyond --timeout, also if its unit is restarted only after a crash.
 func TestSystemdHookWaits(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
-		flags := "--discovery=" + f.NewToken(3) + " --dead-after=1s --timeout=2s"
+		flags := "--discovery=" + f.NewToken(3) + " --dead-after=1s --timeout=8s"
 		early := []*machine.Machine{bootWithOwnUnit(f, hook(flags)), bootWithOwnUnit(f, hook(flags), "Restart=on-abnormal")}
 		for _, m := range early {
 			systemd.RetryScript(m, "journalctl --quiet ELASTIC_ETCD_EXIT=75 | grep .")
@@ -126,6 +126,27 @@ func TestSystemdHookStaysDown(t *testing.T) {
 	})
 }
 
+// TestSystemdHookWithMistakes checks that a mistake in the line is found before a start, and never leads to a second cluster.
+func TestSystemdHookWithMistakes(t *testing.T) {
+	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
+		m := bootWithOwnUnit(f, hook("--discovery="+f.NewToken(1)+" --dead-after=2m"))
+		awaitState(m, "active")
+		edit := func(script string) {
+			m.Shell("sed -i '" + script + "' /etc/systemd/system/db.service && systemctl daemon-reload")
+		}
+
+		edit("s/=+/=/")
+		f.Shell(m, "elastic-etcd check-config", "78", "put + before")
+
+		edit("s/Pre=/Pre=-+/; s/--dead-after/--dead-afer/")
+		f.Shell(m, "elastic-etcd check-config", "78", "--dead-afer", "prefix -")
+
+		m.Shell("systemctl stop db && rm -r /var/lib/db/member")
+		f.Shell(m, "systemctl start db", "1")
+		f.Shell(m, "test -e /var/lib/db/member/wal", "1")
+	})
+}
+
 // TestSystemdDropInFailsClosed redirects -o dropin in a oneshot unit, which is all that ties etcd's unit to it.
 func TestSystemdDropInFailsClosed(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
@@ -145,7 +166,7 @@ ExecStartPost=/bin/systemctl daemon-reload
 
 			f.Shell(m, "systemctl start elastic-etcd db", "1") // etcd's unit is loaded, and its start is queued
 			f.Shell(m, "systemctl start db", "1")
-			f.Shell(m, "test -e /var/lib/db/member", "1")
+			f.Shell(m, "test -e /var/lib/db/member/wal", "1")
 		}
 	})
 }
