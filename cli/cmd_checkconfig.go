@@ -13,7 +13,7 @@ func checkConfigCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "check-config",
 		Usage:     "check this host's configuration for errors",
-		UsageText: "elastic-etcd check-config [-o text|json]",
+		UsageText: "elastic-etcd check-config [-o text|json] [--unit UNIT]",
 		Description: `Reads the files in /etc/elastic-etcd and the kernel command line, as the systemd generator does,
 and queries systemd about etcd's unit. For each problem it prints one line: where it is, what is
 wrong, and what to do. As root, it also makes a trial start of an isolated etcd with the settings.
@@ -28,10 +28,10 @@ EXIT STATUS:
     0   there are no errors, but there may be warnings
     6   this host has no configuration
    78   the configuration has errors`,
-		Flags: []cli.Flag{a.flags.format()},
+		Flags: []cli.Flag{a.flags.format(), a.flags.unitWithUsage("systemd `unit` whose hook to check, if several have one")},
 		Action: withoutArguments(func(ctx context.Context, _ *cli.Command) error {
 			a.term.announce("checking the configuration")
-			return configChecker().Run(ctx, a.in.hostRoot, a.term.Printer)
+			return a.loader.askForUnit(configChecker().Run(ctx, a.in.hostRoot, a.in.unit, a.term.Printer))
 		}),
 	}
 }

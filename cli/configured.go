@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -117,7 +118,7 @@ func (l *configLoader) readConfig(mayChange bool) (*conffile.Config, error) {
 	return conf, nil
 }
 
-// askForUnit replaces the error of a command that has found no settings, if that is because several units have a hook.
+// askForUnit changes the hint of a command that has found no settings, if that is because several units have a hook.
 func (l *configLoader) askForUnit(err error) error {
 	lacksSettings := exit.Code(err) == joiner.ExitNotConfigured || exit.Code(err) == exit.CodeUsage
 	if !lacksSettings || l.in.unitGiven || l.in.options.Given.Source {
@@ -128,7 +129,12 @@ func (l *configLoader) askForUnit(err error) error {
 	if len(units) < 2 {
 		return err
 	}
-	return exit.Errorf("%w", err).WithHintf("several units of this host run elastic-etcd: pass --unit=%s", strings.Join(units, " or --unit="))
+
+	if exit.Code(err) == joiner.ExitNotConfigured {
+		err = exit.With(joiner.ExitNotConfigured, errors.New("no unit is named"))
+	}
+	return exit.Errorf("%w", err).
+		WithHintf("several units of this host run elastic-etcd: pass --unit=%s", strings.Join(units, " or --unit="))
 }
 
 // useConfig merges the configuration into the global options and the environment. The command's own flags then read their

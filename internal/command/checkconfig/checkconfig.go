@@ -36,9 +36,10 @@ type Checker struct {
 	triesStart bool // only for check-config, because setup and adopt stop no member
 }
 
-// Run prints the problems of the configuration below hostRoot, and returns an error if one of them is a mistake.
-func (c Checker) Run(ctx context.Context, hostRoot string, out output.Printer) error {
-	conf, err := conffile.ReadFor(hostRoot, "")
+// Run prints the problems of the configuration below hostRoot, and returns an error if one of them is a mistake. unit is
+// as for conffile.ReadFor.
+func (c Checker) Run(ctx context.Context, hostRoot, unit string, out output.Printer) error {
+	conf, err := conffile.ReadFor(hostRoot, unit)
 	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, advice.Errorf("this host has no configuration: "+
 			"run `elastic-etcd setup`, "+
