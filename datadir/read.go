@@ -124,6 +124,7 @@ func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (j
 	}
 
 	d.Last = r.result.last
+	d.Commit = r.result.commit
 	d.LostPromotions = r.result.lostPromotions
 	d.Unused = r.result.unused
 	d.StorageVersion = r.result.storageVersion

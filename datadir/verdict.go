@@ -17,6 +17,7 @@ type inspectionResult struct {
 	clusterVersion joiner.Version // see joiner.Disk
 	downgrading    bool           // see joiner.Disk
 	lostPromotions int            // see lostPromotions
+	commit         uint64         // see joiner.Disk
 	unused         bool           // see joiner.Disk
 	damage         string         // why etcd would crash
 	warning        string         // what is unusual or unchecked, and left for etcd to judge
@@ -49,6 +50,7 @@ func (p *memberDirs) inspect(segments []string) (inspectionResult, error) {
 	return inspectionResult{
 		members:        i.membership(),
 		last:           i.lastWALIndex(),
+		commit:         i.log.Commit,
 		storageVersion: i.db.storageVersion,
 		clusterVersion: i.db.clusterVersion,
 		downgrading:    i.db.downgrading,

@@ -133,6 +133,8 @@ type Disk struct {
 	Gone []ID `json:"gone,omitempty"`
 	// Last is the index of the last log entry, or zero if it is unknown.
 	Last uint64 `json:"last,omitempty"`
+	// Commit is the index up to which the log is committed, or zero if it is unknown.
+	Commit uint64 `json:"commit,omitempty"`
 	// StorageVersion is the etcd version whose storage format the data has. etcd 3.5 and older do not store it.
 	StorageVersion Version `json:"storage_version,omitzero"`
 	// ClusterVersion is the cluster version that is stored in the data, or zero. It is 3.0 until the initial

@@ -153,3 +153,26 @@ func TestDoctorNamesWhatCouldBootstrapAgain(t *testing.T) {
 		}
 	}
 }
+
+// TestDiskOfAnEarlierClusterIsRefused: all hosts are reinstalled and bootstrap again, and then one gets its old disk back.
+func TestDiskOfAnEarlierClusterIsRefused(t *testing.T) {
+	f := newFixedHosts(t)
+	last := f.hosts[2]
+	f.BootAll(scenario.BootstrapReasons, "flags", f.hosts)
+	f.WaitVoters(3)
+	for i := range 100 {
+		last.Put(fmt.Sprint("key", i), "earlier")
+	}
+
+	oldDisk := last.DataDir
+	for _, h := range f.hosts {
+		f.reinstall(h)
+	}
+	f.BootAll(scenario.BootstrapReasons, "flags", f.hosts)
+	f.WaitVoters(3)
+
+	last.Kill()
+	f.hosts[0].Put("key", "later") // waits for a leader
+	last.DataDir = oldDisk
+	f.Want(f.start(last).Wait(), 78, "data-foreign")
+}

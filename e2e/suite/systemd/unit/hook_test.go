@@ -143,7 +143,7 @@ func TestSystemdHookWithMistakes(t *testing.T) {
 
 		m.Shell("systemctl stop db && rm -r /var/lib/db/member")
 		f.Shell(m, "systemctl start db", "1")
-		f.Shell(m, "test -e /var/lib/db/member/wal", "1")
+		f.Shell(m, "test -e /var/lib/db/member/snap/db", "1")
 	})
 }
 
@@ -166,7 +166,7 @@ ExecStartPost=/bin/systemctl daemon-reload
 
 			f.Shell(m, "systemctl start elastic-etcd db", "1") // etcd's unit is loaded, and its start is queued
 			f.Shell(m, "systemctl start db", "1")
-			f.Shell(m, "test -e /var/lib/db/member/wal", "1")
+			f.Shell(m, "test -e /var/lib/db/member/snap/db", "1")
 		}
 	})
 }
