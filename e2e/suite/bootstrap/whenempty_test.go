@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
 // fixedHosts are three hosts that have the same flags for their whole life.
@@ -160,6 +161,7 @@ func TestDiskOfAnEarlierClusterIsRefused(t *testing.T) {
 	last := f.hosts[2]
 	f.BootAll(scenario.BootstrapReasons, "flags", f.hosts)
 	f.WaitVoters(3)
+	f.Lab.UseSecret(f.CAs().ClientTLS(secret.Admin()))
 	for i := range 100 {
 		last.Put(fmt.Sprint("key", i), "earlier")
 	}
