@@ -46,7 +46,7 @@ distinguish a reboot from a power-off, and always leaves.
 
 EXAMPLES:
    elastic-etcd leave --dry-run
-   elastic-etcd leave && systemctl disable --now etcd`,
+   elastic-etcd leave && systemctl disable --now etcd && sync`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "at-poweroff", Destination: &cmd.atPowerOff, Usage: "leave only if this host has --group and is powering off"},
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the steps, or why this host cannot leave now"},

@@ -3,14 +3,13 @@ package datadir
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -163,7 +162,7 @@ func ArchiveUnformed(dataDir, walDir string, now time.Time) ([]string, error) {
 	}
 
 	for _, path := range FounderFiles(dataDir) {
-		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := atomicfile.Remove(path); err != nil {
 			return nil, wrap("archive", err)
 		}
 	}

@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
 // State is the runtime state of a unit.
@@ -81,11 +84,17 @@ func invocationIn(props map[string]any) string {
 	return fmt.Sprintf("%x", id)
 }
 
-// Enable makes units start at boot, like systemctl enable without its reload.
+// Enable makes units start at boot, like systemctl enable without its reload. The links are on the disk when it
+// returns, as are those of Disable and SetMasked.
 func (m *Manager) Enable(ctx context.Context, units ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
-	if _, _, err := m.conn.EnableUnitFilesContext(ctx, units, false, false); err != nil {
+
+	_, changes, err := m.conn.EnableUnitFilesContext(ctx, units, false, false)
+	if err == nil {
+		err = syncLinks(changes)
+	}
+	if err != nil {
 		return fmt.Errorf("enable %s: %w", strings.Join(units, " and "), err)
 	}
 	return nil
@@ -95,7 +104,12 @@ func (m *Manager) Enable(ctx context.Context, units ...string) error {
 func (m *Manager) Disable(ctx context.Context, units ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
-	if _, err := m.conn.DisableUnitFilesContext(ctx, units, false); err != nil {
+
+	changes, err := m.conn.DisableUnitFilesContext(ctx, units, false)
+	if err == nil {
+		err = syncLinks(changes)
+	}
+	if err != nil {
 		return fmt.Errorf("disable %s: %w", strings.Join(units, " and "), err)
 	}
 	return nil
@@ -105,15 +119,46 @@ func (m *Manager) Disable(ctx context.Context, units ...string) error {
 func (m *Manager) SetMasked(ctx context.Context, unit string, masked, runtime bool) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
+
 	if masked {
-		_, err = m.conn.MaskUnitFilesContext(ctx, []string{unit}, runtime, false)
+		err = m.mask(ctx, unit, runtime)
 	} else {
-		_, err = m.conn.UnmaskUnitFilesContext(ctx, []string{unit}, runtime)
+		err = m.unmask(ctx, unit, runtime)
 	}
 	if err != nil {
 		return fmt.Errorf("change the mask of %s: %w", unit, err)
 	}
 	return nil
+}
+
+func (m *Manager) mask(ctx context.Context, unit string, runtime bool) error {
+	changes, err := m.conn.MaskUnitFilesContext(ctx, []string{unit}, runtime, false)
+	if err != nil {
+		return err
+	}
+	return syncLinks(changes)
+}
+
+func (m *Manager) unmask(ctx context.Context, unit string, runtime bool) error {
+	changes, err := m.conn.UnmaskUnitFilesContext(ctx, []string{unit}, runtime)
+	if err != nil {
+		return err
+	}
+	return syncLinks(changes)
+}
+
+// linkChange is how systemd reports a link that it has created or removed.
+type linkChange = struct{ Type, Filename, Destination string }
+
+// syncLinks makes systemd's changes durable, which systemd does not. It includes the directory of each link, such as
+// timers.target.wants, because systemd creates and removes that as needed.
+func syncLinks[Change ~linkChange](changes []Change) error {
+	var paths []string
+	for _, change := range changes {
+		link := linkChange(change).Filename
+		paths = append(paths, link, filepath.Dir(link))
+	}
+	return atomicfile.SyncNames(paths...)
 }
 
 // Restart asks systemd to restart a unit, or to start it if it is not running, and does not wait for the

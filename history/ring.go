@@ -46,7 +46,7 @@ func (r Ring) Keep(name string, data []byte) error {
 	if int64(len(data)) > r.Bytes {
 		return fmt.Errorf("write %s: its %d bytes exceed the limit of %d for the whole history", name, len(data), r.Bytes)
 	}
-	if err := r.makeDir(); err != nil {
+	if err := atomicfile.MakePrivateDir(r.Dir); err != nil {
 		return fmt.Errorf("create the history directory: %w", err)
 	}
 	if err := r.write(name, data); err != nil {
@@ -55,7 +55,8 @@ func (r Ring) Keep(name string, data []byte) error {
 	return r.prune(name)
 }
 
-// write creates the file atomically, so that readers never see a partial file.
+// write creates the file atomically, so that readers never see a partial file. It does not sync, because every
+// start of etcd would wait for that, and no decision depends on the history.
 func (r Ring) write(name string, data []byte) error {
 	f, err := os.CreateTemp(r.Dir, ".new-") // with mode 0600
 	if err != nil {
@@ -144,13 +145,4 @@ func (r Ring) removeUnfinished() error {
 		}
 	}
 	return err
-}
-
-// makeDir creates the directory, accessible only to this user. The parent directories remain accessible to other users,
-// because etcd's certificates are stored below them too.
-func (r Ring) makeDir() error {
-	if err := atomicfile.MakeDirs(filepath.Dir(filepath.Clean(r.Dir))); err != nil {
-		return err
-	}
-	return os.MkdirAll(r.Dir, 0o700)
 }

@@ -384,7 +384,7 @@ func (p Plan) stopStep() (step Instructions) {
 	for _, s := range p.Survivors {
 		mustStop := s.Member != p.Chosen.Member && s.Left == nil
 		if stop := s.systemctl("", "disable --now"); stop != "" && mustStop {
-			step = append(step, Instructions{{"On " + s.hostName() + ":", stop}}...)
+			step = append(step, Instructions{{"On " + s.hostName() + ":", stop + " && sync"}}...)
 		}
 	}
 

@@ -40,11 +40,7 @@ func Open(path string) (*Dir, error) {
 		return nil, err
 	}
 
-	if err := atomicfile.MakeDirs(filepath.Dir(path)); err != nil { // the parents stay accessible to other users
-		return nil, err
-	}
-
-	if err := os.MkdirAll(path, 0o700); err != nil {
+	if err := atomicfile.MakePrivateDir(path); err != nil {
 		return nil, err
 	}
 

@@ -16,9 +16,13 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 	"unicode"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
 const (
@@ -59,6 +63,10 @@ func LooksLikeSecret(text string) bool {
 	return found && len(rest) > keySize && !strings.ContainsAny(rest[:keySize], "/.-")
 }
 
+// ErrNoSecret is wrapped by the error for a text that does not resemble a secret, such as a file that a crash has
+// emptied. It does not offer a new secret, because the cluster of a member would not accept that.
+var ErrNoSecret = errors.New("copy the cluster's secret from another host, or from your backup")
+
 // Parse parses the text form of a secret. Its errors never quote the text.
 func Parse(text string) (Secret, error) {
 	text = strings.ToLower(text)
@@ -70,7 +78,7 @@ func Parse(text string) (Secret, error) {
 	case !known && len(text) > want && len(text) < want+2*len(prefix):
 		return Secret{}, errors.New("the secret has a typing error: it must begin with " + prefix)
 	case !known:
-		return Secret{}, errors.New("this is not a secret, because it does not begin with " + prefix + ": create one with elastic-etcd secret new")
+		return Secret{}, fmt.Errorf("this is not a secret, because it does not begin with %s: %w", prefix, ErrNoSecret)
 	case len(encoded) != want:
 		return Secret{}, fmt.Errorf("the secret has a typing error or is truncated: it has %d characters instead of %d", len([]rune(text)), len(prefix)+want)
 	}
@@ -100,7 +108,25 @@ func ReadFile(path string) (CAs, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	syncIfRecent(path)
 	return ParseFile(path, text)
+}
+
+// writebackTime is well above the half minute after which Linux writes a changed file to the disk by itself.
+const writebackTime = 5 * time.Minute
+
+// syncIfRecent syncs a file that the operator may just have copied. Otherwise a power cut could empty it after the
+// cluster has begun to rely on its secret. It goes by the ctime, because a copy can keep the mtime of its original.
+// A failure is ignored, because it must not keep etcd down.
+func syncIfRecent(path string) {
+	var stat unix.Stat_t
+	if err := unix.Stat(path, &stat); err != nil || stat.Mode&unix.S_IFMT != unix.S_IFREG {
+		return
+	}
+	if time.Since(time.Unix(stat.Ctim.Unix())) < writebackTime {
+		_ = atomicfile.Sync(path)
+	}
 }
 
 // ParseFile parses the content of a secret file, which has one secret per line. It tolerates the quotes, white space and
@@ -131,7 +157,7 @@ func ParseFile(name string, content []byte) (all CAs, err error) {
 
 	switch {
 	case len(all) == 0:
-		return nil, fmt.Errorf("%s contains no secret: create one with elastic-etcd secret new", name)
+		return nil, fmt.Errorf("%s contains no secret: %w", name, ErrNoSecret)
 	case len(all) > maxSecrets:
 		return nil, fmt.Errorf("%s contains %d secrets, but must contain one, or two during a rotation", name, len(all))
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
@@ -48,6 +47,10 @@ func (c Command) readSecret() (secret.CAs, error) {
 	}
 
 	source := c.Options.Fleet.SecretPath()
+	if source == "" && installed == nil && configuredSecret(conf) != "" {
+		return nil, exit.Usagef("%s is missing: %w", path, secret.ErrNoSecret)
+	}
+
 	if source == "" && installed == nil {
 		return nil, exit.Usagef("--all needs a secret, which must be the same on all hosts").
 			WithHintf("pass --signing-secret-file=FILE. If no host has one yet, create it with: " +
@@ -157,7 +160,7 @@ func (c Command) installSecret(draft *conffile.Config, t *etcdunit.Target) (remo
 		return remove, exit.WriteFailed(err)
 	}
 
-	return func() { os.Remove(c.path(path)) }, nil
+	return func() { _ = atomicfile.Remove(c.path(path)) }, nil
 }
 
 // describeTimers lists the timers that --all has to enable. Without that flag, it records whether the maintenance is off.

@@ -1,6 +1,7 @@
 package detach
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -51,7 +52,7 @@ func (c fileCopy) write(root string) error {
 	if c.uid == 0 && c.gid == 0 { // as written
 		return nil
 	}
-	return os.Chown(root+c.to, c.uid, c.gid)
+	return errors.Join(os.Chown(root+c.to, c.uid, c.gid), atomicfile.Sync(root+c.to))
 }
 
 var (

@@ -3,7 +3,6 @@ package setup
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -149,7 +148,7 @@ func (s *secrets) archive(certs membercerts.Dir, dryRun bool, report *Report) er
 		return exit.WriteFailed(err)
 	}
 
-	if err := os.Rename(filepath.Join(s.root, SecretPath), filepath.Join(s.root, archive)); err != nil {
+	if err := atomicfile.Rename(filepath.Join(s.root, SecretPath), filepath.Join(s.root, archive)); err != nil {
 		return exit.WriteFailed(err)
 	}
 

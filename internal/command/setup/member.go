@@ -68,7 +68,7 @@ func (r *run) checkKeepsMember(ctx context.Context, s settings.Settings) error {
 	switch {
 	case r.unit != earlier.Unit && (disk.Running || changesDirs):
 		return refuse("--unit names another unit", advice.Of("To move the member to %s, "+
-			"give that unit the same data directory, and first run: `systemctl disable --now %s`",
+			"give that unit the same data directory, and first run: `systemctl disable --now %s && sync`",
 			r.unit, earlier.Unit))
 	case lacksData, changesDirs && disk.Running:
 		return refuse("the settings name another directory", advice.Of("To move the member, first stop %s, "+

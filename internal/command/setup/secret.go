@@ -50,7 +50,7 @@ func (s *secrets) check(dir membercerts.Dir, report *Report) error {
 	installed, err := secret.ReadFile(filepath.Join(s.root, SecretPath))
 	switch missing := errors.Is(err, fs.ErrNotExist); {
 	case missing && s.given == nil:
-		return exit.Usagef("setup needs the secret of the cluster: pass --secret-file=FILE. For a new cluster, generate a secret with elastic-etcd secret new")
+		return exit.Usagef("setup needs the secret of the cluster: pass --secret-file=FILE%s", confwrite.NewSecretHint(s.root))
 	case missing:
 		return nil
 	case err != nil:
@@ -108,9 +108,9 @@ func (s *secrets) install(dryRun bool, report *Report) (rollBack func(), err err
 	}
 
 	if s.given == nil { // the file is already there, for example from cloud-init user data
-		err = errors.Join(os.Chown(path, 0, 0), os.Chmod(path, 0o600))
+		err = errors.Join(os.Chown(path, 0, 0), os.Chmod(path, 0o600), atomicfile.Sync(path))
 	} else {
-		rollBack = func() { os.Remove(path) }
+		rollBack = func() { _ = atomicfile.Remove(path) }
 		_, err = atomicfile.Write(path, confwrite.SecretText(s.given), 0o600)
 	}
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -238,7 +238,7 @@ func (manager) AddUser(ctx context.Context, name, home string) error {
 	if err != nil {
 		return fmt.Errorf("create the user %s with systemd-sysusers: %w: %s", name, err, bytes.TrimSpace(out))
 	}
-	return nil
+	return atomicfile.SyncNames("/etc/passwd") // systemd-sysusers syncs its files, but not their renames
 }
 
 func (manager) MakeHome(user, dir string) error {
@@ -249,7 +249,7 @@ func (manager) MakeHome(user, dir string) error {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
-	return os.Lchown(dir, owner.UID, owner.GID)
+	return errors.Join(os.Lchown(dir, owner.UID, owner.GID), atomicfile.Sync(dir))
 }
 
 // path returns the path of one of the host's files below r.root.
@@ -262,8 +262,8 @@ const metricsTimer = "elastic-etcd-metrics.timer"
 func (r *run) updateMetrics(ctx context.Context, u units) error {
 	stopsUploads := r.DailySnapshot == "no" && r.report.hasAction(Disable)
 	if stopsUploads && r.metricsDir != "" && !r.DryRun {
-		err := os.Remove(filepath.Join(r.path(r.metricsDir), snapshots.MetricsFile))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		err := atomicfile.Remove(filepath.Join(r.path(r.metricsDir), snapshots.MetricsFile))
+		if err != nil {
 			r.report.warn(err.Error())
 		}
 	}

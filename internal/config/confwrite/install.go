@@ -191,7 +191,7 @@ func (c Change) rollBack(made []string, undoers []func() error) error {
 		if _, err := os.Lstat(path); err != nil {
 			continue
 		}
-		if err := os.Remove(path); err != nil {
+		if err := atomicfile.Remove(path); err != nil {
 			return err
 		}
 		removed = true

@@ -1,9 +1,12 @@
 package confwrite
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -18,6 +21,25 @@ const maxSecretInput = 64 << 10
 
 // ReadSecretOnce reads a secret from a file, which may be a pipe, or from standard input if path is "-".
 func ReadSecretOnce(path string) (secret.CAs, error) {
+	cas, err := readSecretOnce(path)
+	if errors.Is(err, secret.ErrNoSecret) {
+		err = fmt.Errorf("%w%s", err, NewSecretHint("/"))
+	}
+	return cas, err
+}
+
+// NewSecretHint returns a sentence that says how to create a secret, for the end of a message. It returns "" if the host
+// below root has a configuration or certificates, because it may then be a member, which needs its cluster's secret.
+func NewSecretHint(root string) string {
+	_, err := os.Lstat(filepath.Join(root, Path))
+	certs, _ := fs.Glob(os.DirFS(filepath.Join("/", root)), "var/lib/elastic-etcd/*/ca.pem") // the pattern is valid
+	if err == nil || len(certs) > 0 {
+		return ""
+	}
+	return ". For a new cluster, generate a secret with elastic-etcd secret new"
+}
+
+func readSecretOnce(path string) (secret.CAs, error) {
 	in := os.Stdin
 	name := "standard input"
 	if path != "-" {

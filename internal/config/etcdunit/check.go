@@ -94,7 +94,7 @@ func checkSecondUnit(u generator.Unit, configured string) []conffile.Finding {
 	}
 	return []conffile.Finding{conffile.Finding{Warning: true}.Saying(
 		advice.Of("%s starts at boot, too, but without elastic-etcd, which is configured for %s: "+
-			"unless both are meant to run, run `systemctl disable --now %s`", u.Name, configured, u.Name))}
+			"unless both are meant to run, run `systemctl disable --now %s && sync`", u.Name, configured, u.Name))}
 }
 
 // CheckReach returns findings if etcd would not receive the settings that elastic-etcd writes for a bootstrap or a

@@ -159,8 +159,8 @@ func Remove(root, path string) error {
 	}
 
 	if dir := filepath.Dir(path); dir != Dir {
-		_ = os.Remove(root + dir) // it may have other drop-ins
+		_ = atomicfile.Remove(root + dir) // it may have other drop-ins
 	}
 
-	return atomicfile.SyncDir(root + Dir)
+	return nil
 }

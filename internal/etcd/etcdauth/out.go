@@ -161,7 +161,7 @@ func (o Out) writeAll(files []file) error {
 		return err
 	}
 
-	if err := os.Mkdir(string(o), 0o700); err == nil {
+	if err := atomicfile.Mkdir(string(o), 0o700); err == nil {
 		created = append(created, string(o))
 	}
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -15,7 +14,7 @@ import (
 func CreateDir(dir string) error {
 	err := atomicfile.MakeDirs(filepath.Dir(dir))
 	if err == nil {
-		err = os.Mkdir(dir, 0o700)
+		err = atomicfile.Mkdir(dir, 0o700)
 	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("the directory of the snapshots was not created: %w", err)

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/sys/program"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -185,7 +186,7 @@ func (j *Job) initUploadMetric() {
 		return
 	}
 
-	if err := os.Remove(file); err != nil {
+	if err := atomicfile.Remove(file); err != nil {
 		j.Log.Warn(err)
 	}
 }

@@ -91,7 +91,7 @@ func (d inDirectory) getVersioned(ctx context.Context, name string) (o bucket.Ob
 }
 
 func (d inDirectory) putVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (none bucket.Version, err error) {
-	if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(d.Location(""))), os.MkdirAll(d.Location(backup.RingDir), 0o700)); err != nil {
+	if err := errors.Join(atomicfile.MakePrivateDir(d.Location("")), atomicfile.MakePrivateDir(d.Location(backup.RingDir))); err != nil {
 		return none, err
 	}
 
@@ -111,7 +111,7 @@ func (d inDirectory) putVersioned(ctx context.Context, name string, content []by
 	return bucket.Version(snapfile.Sum(content)), d.Put(ctx, name, content)
 }
 
-// putSnapshot leaves room for an etcd on the same disk. The write of the manifest makes the new name durable.
+// putSnapshot leaves room for an etcd on the same disk.
 func (d inDirectory) putSnapshot(_ context.Context, name string, content io.Reader, databaseSize int64) error {
 	dir, err := snapshot.Open(d.Location(backup.RingDir))
 	if err != nil {

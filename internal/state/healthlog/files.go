@@ -65,7 +65,7 @@ func (m Dir) state() (state, error) {
 // update changes the saved state. It takes a lock, because an operator may run a command while the timer runs. It calls
 // change even if the disk is full, so that the full disk can still be reported in the shared history.
 func (m Dir) update(change func(*state) error) error {
-	if err := os.MkdirAll(string(m), 0o755); err != nil {
+	if err := atomicfile.MakeDirs(string(m)); err != nil {
 		return err
 	}
 

@@ -138,7 +138,7 @@ func removals(s joiner.Status, count int, unit string) (all []removal) {
 	members := rollout.ByName(s.Cluster.Members)
 	slices.Reverse(members)
 	slices.SortStableFunc(members, func(a, b joiner.Member) int { return cmp.Compare(costOfRemoval(a), costOfRemoval(b)) })
-	leave := "elastic-etcd leave && systemctl disable --now " + format.ShellWord(cmp.Or(unit, "etcd.service"))
+	leave := "elastic-etcd leave && systemctl disable --now " + format.ShellWord(cmp.Or(unit, "etcd.service")) + " && sync"
 	for _, m := range members[:count] {
 		if s.Takes(m) {
 			all = append(all, removal{m.ID, m.Name, true, leave})

@@ -1,5 +1,5 @@
-// Package atomicfile replaces files so that a reader sees the old or the new content, even after a
-// crash.
+// Package atomicfile changes files, links and directories so that a reader sees the old or the new state, even after a
+// crash. A change is on the disk when its function returns. A function that finds nothing to change syncs nothing.
 package atomicfile
 
 import (
@@ -47,12 +47,20 @@ func ReadJSON[T any](path string) (none T, err error) {
 	return record, nil
 }
 
-// Remove removes a file, and frees a large one in steps. It is no error if there is none.
+// Remove removes a file, a link or an empty directory, and frees a large file in steps. It is no error if there is
+// none.
 func Remove(path string) error {
-	if err := unlinkInSteps(path, func() error { return os.Remove(path) }); !errors.Is(err, fs.ErrNotExist) {
-		return err
+	err := unlinkInSteps(path, func() error {
+		if err := os.Remove(path); err != nil {
+			return err
+		}
+		return SyncNames(path)
+	})
+
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
-	return nil
+	return err
 }
 
 // Update is like Write, but an existing file keeps its owner, group and mode. mode applies only to a new file. Update
@@ -165,15 +173,6 @@ func replace(path string, content []byte, setRights func(*os.File) error) error 
 	return SyncDir(filepath.Dir(path))
 }
 
-// SyncDir makes the names in a directory durable.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
-
 const publicDir = 0o755
 
 // MakeDirs creates a directory and its missing parents so that every user can read them, whatever
@@ -203,9 +202,39 @@ func MakeDirs(path string) error {
 	defer dir.Close()
 
 	info, err := dir.Stat()
-	if err != nil || info.Mode()&publicDir == publicDir {
+	if err == nil && info.Mode()&publicDir != publicDir {
+		err = dir.Chmod(info.Mode() | publicDir) // an inherited setgid bit stays
+	}
+	if err != nil {
 		return err
 	}
 
-	return dir.Chmod(info.Mode() | publicDir) // an inherited setgid bit stays
+	return errors.Join(fsync(dir), SyncNames(path))
+}
+
+// Mkdir is like os.Mkdir.
+func Mkdir(path string, mode fs.FileMode) error {
+	if err := os.Mkdir(path, mode); err != nil {
+		return err
+	}
+	return SyncNames(path)
+}
+
+// MakePrivateDir creates a directory that only this user can access, unless it exists. Missing parents are created as
+// by MakeDirs.
+func MakePrivateDir(path string) error {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return nil
+	}
+
+	if err := MakeDirs(filepath.Dir(filepath.Clean(path))); err != nil {
+		return err
+	}
+
+	// MkdirAll accepts a directory that another process has just created, and refuses a file.
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+
+	return SyncNames(path)
 }

@@ -2,7 +2,6 @@ package atomicfile
 
 import (
 	"os"
-	"path/filepath"
 	"syscall"
 	"time"
 )
@@ -42,10 +41,16 @@ func (w *StepWriter) Write(b []byte) (int, error) {
 
 // Rename is like os.Rename, but frees a large file that it replaces in steps.
 func Rename(from, to string) error {
-	return unlinkInSteps(to, func() error { return os.Rename(from, to) })
+	return unlinkInSteps(to, func() error {
+		if err := os.Rename(from, to); err != nil {
+			return err
+		}
+		return SyncNames(to, from)
+	})
 }
 
-// unlinkInSteps keeps a large file open during unlink, so that the kernel does not free it.
+// unlinkInSteps keeps a large file open during unlink, so that the kernel does not free it. unlink must sync the
+// directory, because a crash could otherwise bring back a truncated file.
 func unlinkInSteps(path string, unlink func() error) error {
 	if err := Guard(path); err != nil {
 		return err
@@ -65,10 +70,7 @@ func unlinkInSteps(path string, unlink func() error) error {
 		return err
 	}
 
-	if err := SyncDir(filepath.Dir(path)); err == nil { // otherwise a crash could bring back a truncated file
-		Free(f)
-	}
-
+	Free(f)
 	return nil
 }
 

@@ -31,7 +31,7 @@ func Undoer(path string) (undo func() error) {
 
 		err := Remove(path)
 		for _, dir := range missing[1:] {
-			_ = os.Remove(dir) // another file may need it by now
+			_ = Remove(dir) // another file may need it by now
 		}
 		return err
 	}

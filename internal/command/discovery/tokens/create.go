@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -228,7 +229,7 @@ func newSecretFile(path string) (secretFile, error) {
 // write writes the secret and closes the file. It removes the file if that fails.
 func (f secretFile) write(secret string) error {
 	_, err := fmt.Fprintln(f, secret)
-	if err = errors.Join(err, f.Sync()); err == nil {
+	if err = errors.Join(err, f.Sync(), atomicfile.SyncNames(f.Name())); err == nil {
 		err = f.Close()
 	}
 	if err != nil {
