@@ -30,7 +30,8 @@ func RefusedFreshStart(p Policy, o Observation) (Plan, bool) {
 	}
 
 	awaitsThisHost := func(s Sighting) bool {
-		return slices.ContainsFunc(s.Members, func(m Member) bool { return m.Name != "" && !m.Started() && sameURLs(m.PeerURLs, p.PeerURLs) })
+		isAwaited := func(m Member) bool { return m.Name != "" && !m.Started() && sameURLs(m.PeerURLs, p.PeerURLs) }
+		return slices.ContainsFunc(s.Members, isAwaited) && o.wouldBootstrap(s.Members)
 	}
 	mayBeFormer := func(s Sighting) bool {
 		// Until the new cluster has a quorum, its members answer only at their peer ports.
@@ -47,4 +48,14 @@ func RefusedFreshStart(p Policy, o Observation) (Plan, bool) {
 
 	return *refuse(FounderLostDisk, fmt.Sprintf("a former member may still run at %s, so a fresh start could give two clusters", s.URL),
 		advice.Of("to join that cluster, start etcd%s", p.systemctlHint("start"))), true
+}
+
+// wouldBootstrap reports whether etcd's own settings give a cluster of these members, or do not list any. With another
+// list, this host would bootstrap a cluster beside the one that awaits it.
+func (o Observation) wouldBootstrap(members []Member) bool {
+	var urls []string
+	for _, m := range members {
+		urls = append(urls, m.PeerURLs...)
+	}
+	return len(o.OwnInitialPeers) == 0 || sameURLs(urls, o.OwnInitialPeers)
 }

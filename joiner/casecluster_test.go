@@ -240,6 +240,9 @@ func (s *scene) readSighting(a args) {
 			seen.Denied, seen.Error = Reason(arg.Key), why
 		case arg.Key == "lists":
 			seen.Members = s.known(arg.Vals)
+		case arg.Key == "awaits": // an initial member that has never run
+			awaited := &seen.Members[s.number(s.value(arg))-1]
+			awaited.Name, awaited.ClientURLs = s.value(arg), nil
 		default:
 			s.set(&seen, arg)
 		}

@@ -25,7 +25,24 @@ var verbs = map[string]func(Policy, Observation) []Plan{
 	"start": nextSteps, "next": only(Decide), "plan": Foresee,
 	"promote": only(DecidePromotion), "leave": only(DecideLeave), "evict": RulesEvict.predict, "hold": RulesHold.predict, "repair": only(DecideRepair),
 	"restore": restoreSteps, "defrag": ForeseeDefrag, "upgrade": only(DecideUpgrade), "restart": ForeseeRestart, "after-stop": afterStop,
-	"power-off": powerOff,
+	"power-off": powerOff, "status": statusResult, "afresh": afresh,
+}
+
+// statusResult is what keeps status from reporting success.
+func statusResult(p Policy, o Observation) []Plan {
+	s, _ := StatusOf(p, o)
+	if plan, isBlocked := WhyNoStatus(p, o, s); isBlocked {
+		return []Plan{plan}
+	}
+	return []Plan{*finish(HoldDone, "status is not refused")}
+}
+
+// afresh is the check of detach --new.
+func afresh(p Policy, o Observation) []Plan {
+	if plan, isRefused := RefusedFreshStart(p, o); isRefused {
+		return []Plan{plan}
+	}
+	return []Plan{*finish(HoldDone, "the fresh start is not refused")}
 }
 
 // powerOff predicts the steps of RunPowerOff.

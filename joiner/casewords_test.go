@@ -34,6 +34,7 @@ var caseWords = map[string]func(*scene, args){
 	"record":       (*scene).readRecord,
 	"moved":        (*scene).readMoved,
 	"longer-log":   (*scene).readLongerLog,
+	"copied":       func(s *scene, a args) { s.obs.Disk.Copy = new(CopyRecord); s.set(s.obs.Disk.Copy, a...) },
 	"unmounted":    (*scene).readUnmounted,
 	"lacks":        (*scene).readLacks,
 	"left":         (*scene).readLeft,

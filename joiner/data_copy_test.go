@@ -31,3 +31,21 @@ func TestEveryClone(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyARefusalOnAProofIsRecorded(t *testing.T) {
+	proven := Disk{State: DiskData, OriginalAt: hostURL(1)}
+	for name, c := range map[string]struct {
+		disk Disk
+		step Step
+		want bool
+	}{
+		"a proof":          {proven, StepRefuse, true},
+		"interrupted":      {proven, StepWatch, false},
+		"only a suspicion": {Disk{State: DiskData, MemberRemote: true}, StepRefuse, false},
+		"recorded already": {Disk{State: DiskData, OriginalAt: hostURL(1), Copy: &CopyRecord{}}, StepRefuse, false},
+	} {
+		if got := c.disk.MustRecordCopy(Plan{Step: c.step}); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}

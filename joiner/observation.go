@@ -42,6 +42,9 @@ type Observation struct {
 	// Sightings lists what runs at the addresses of former members. Only restore collects them.
 	Sightings []Sighting `json:"sightings,omitempty"`
 
+	// OwnInitialPeers lists the peer URLs in etcd's own initial-cluster. Only a fresh start collects them.
+	OwnInitialPeers []string `json:"own_initial_peers,omitempty"`
+
 	// EmptyHosts lists what other initial members have proved during this observation. See Decision.ProofExchange.
 	EmptyHosts []EmptyHost `json:"empty_hosts,omitempty"`
 
@@ -189,6 +192,8 @@ type Disk struct {
 	MemberRemote bool `json:"member_remote,omitempty"`
 	// OriginalAt is that address. It is one that the data records, and no proxy can have cached the answer.
 	OriginalAt string `json:"original_at,omitempty"`
+	// Copy is set if an earlier start was refused because the original of this data answered.
+	Copy *CopyRecord `json:"copy,omitempty"`
 	// Restored reports that elastic-etcd restored the data from a snapshot.
 	Restored bool `json:"restored,omitempty"`
 	// Restore is the marker of that restore. It names the clusters and members that were left behind.

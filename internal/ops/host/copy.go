@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -66,11 +67,23 @@ func (s originalSearch) addTo(o *joiner.Observation, p joiner.Policy) {
 	o.Disk.MemberRemote = o.Disk.OriginalAt != ""
 }
 
+// recordCopy keeps the proof on which a start was refused.
+func (h *Host) recordCopy(plan joiner.Plan) {
+	if !h.Last.Disk.MustRecordCopy(plan) {
+		return
+	}
+	if err := datadir.RecordCopy(h.Settings.Policy.DataDir, h.Last.Disk); err != nil {
+		h.Reporter.Log.Warnf("etcd would start on this copy once the original stops, so disable it here: %v", err)
+	}
+}
+
 // hasStartedDuring reports whether this host's member has answered only because its etcd started during the probe. The
 // whole observation is then outdated. The start may have changed the data, as it does in a recovery, and the probe did
 // not send the password to that member.
 func (h *Host) hasStartedDuring(o joiner.Observation) bool {
-	if !o.Disk.MemberRemote && o.AnswersWithoutData(h.Settings.Policy) == "" {
+	p := h.Settings.Policy
+	seemsToRunElsewhere := o.Disk.MemberRemote || o.AnswersWithoutData(p) != "" || joiner.CopiedData(p, o) != nil
+	if !seemsToRunElsewhere {
 		return false
 	}
 	again, err := h.ReadDisk()

@@ -231,6 +231,7 @@ func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 	h.decidesStart = true
 	plan, err := h.decideStart(ctx)
 	if err != nil || plan.Step != joiner.StepEmit {
+		h.recordCopy(plan)
 		return plan, err
 	}
 

@@ -65,7 +65,7 @@ func drawVerdict(p *screen.Page, s joiner.Status) {
 		p.Styled(screen.Bad, votersText(s))
 	case isDegraded && hasBareQuorum: // the most common trouble, in words that fit on one line
 		p.Styled(screen.Caution, fmt.Sprintf("%d of %d voters healthy: if another one fails, the quorum is lost", s.Healthy, s.Voters))
-	case isDegraded || s.Tolerance == 0:
+	case isDegraded || s.Tolerance == 0 || s.Data == joiner.OwnCopy:
 		p.Styled(screen.Caution, votersText(s))
 	default:
 		p.Styled(screen.Good, votersText(s))
