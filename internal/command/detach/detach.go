@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -39,11 +40,14 @@ type Command struct {
 	Yes bool // make the changes, instead of only logging them
 	// New lets etcd bootstrap a cluster with its own settings, on a host that has no data.
 	New bool
-	Log *logrus.Logger
+	// Hosts lists further hosts that New asks for a member, in the form of --hosts.
+	Hosts string
+	Log   *logrus.Logger
 	// Settings returns the settings of etcd's next start.
 	Settings func(context.Context, *conffile.Config) (settings.Settings, error)
 
 	root    string // the directory that contains /etc, or "" for /
+	hosts   []address.Host
 	systemd systemd
 	inspect func(context.Context) (stoppedHost, error)
 }
@@ -60,6 +64,13 @@ func (c Command) Run(ctx context.Context) error {
 }
 
 func (c Command) run(ctx context.Context) error {
+	if c.New && c.Hosts != "" {
+		var err error
+		if c.hosts, err = address.ParseHosts(c.Hosts); err != nil {
+			return exit.Usagef("--hosts: %w", err)
+		}
+	}
+
 	config, configErr := generator.ReadConfig(c.root)
 	cmdline, cmdlineErr := generator.ReadCmdline(c.root)
 	if err := errors.Join(configErr, cmdlineErr); err != nil {
@@ -67,7 +78,7 @@ func (c Command) run(ctx context.Context) error {
 	}
 
 	choices := statedir.JobFileOf(c.root).Read().Detach
-	r := report{isDryRun: !c.Yes, isFresh: c.New}
+	r := report{isDryRun: !c.Yes, isFresh: c.New, args: c.args()}
 	if !choices.HasCopied {
 		if err := c.plan(ctx, config, cmdline, &choices, &r); err != nil {
 			return err
@@ -134,21 +145,26 @@ func (c Command) planHandover(ctx context.Context, config generator.Config, choi
 		r.steps = append(r.steps, c.recorded(*choices, "copy "+f.from+" to "+f.to, func() error { return f.write(c.root) }))
 	}
 
+	r.steps = append(r.steps, c.removeGuard(u)...)
 	return nil
 }
 
 // recorded returns a step that first saves the job.
 func (c Command) recorded(choices statedir.DetachChoices, text string, do func() error) step {
 	return step{text, func() error {
-		if _, err := statedir.JobFileOf(c.root).Begin(statedir.Job{Args: argsFor(c.New), Detach: choices}); err != nil {
+		if _, err := statedir.JobFileOf(c.root).Begin(statedir.Job{Args: c.args(), Detach: choices}); err != nil {
 			return err
 		}
 		return do()
 	}}
 }
 
-func argsFor(isFresh bool) []string {
-	if isFresh {
+// args returns the command line that makes the changes.
+func (c Command) args() []string {
+	switch {
+	case c.New && c.Hosts != "":
+		return []string{jobName, "--new", "--hosts", c.Hosts, "--yes"}
+	case c.New:
 		return []string{jobName, "--new", "--yes"}
 	}
 	return []string{jobName, "--yes"}

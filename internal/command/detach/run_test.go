@@ -53,6 +53,7 @@ func newHost(t *testing.T) *testHost {
 
 func (h *testHost) wipe() {
 	h.pid = 0
+	h.stopped.knowsMembers = true
 	h.stopped.policy.PeerURLs = []string{"http://n1:2380"}
 	h.stopped.observation.Disk.State = joiner.DiskFresh
 }

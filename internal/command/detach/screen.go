@@ -1,9 +1,8 @@
 package detach
 
 import (
-	"strings"
-
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 const (
@@ -14,6 +13,7 @@ const (
 // report says how far detach has got.
 type report struct {
 	unit      string
+	args      []string // of the run that makes the changes
 	steps     []step
 	done      int // the number of steps that have succeeded
 	copies    []fileCopy
@@ -27,7 +27,7 @@ type report struct {
 
 func keptText(unit string) string { return unit + " is kept, because it was edited." }
 
-func (r report) commandLine() string { return "elastic-etcd " + strings.Join(argsFor(r.isFresh), " ") }
+func (r report) commandLine() string { return "elastic-etcd " + string(advice.Args(r.args...)) }
 
 func (r report) headline() string {
 	switch {

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -75,6 +76,16 @@ func TestWhenNothingChanges(t *testing.T) {
 			h.wipe()
 			h.New = true
 			h.write(confwrite.Path, "ELASTIC_ETCD_SECRET_FILE=/etc/secret\n")
+		},
+		"--new without a timer or a list": func(h *testHost) {
+			h.wipe()
+			h.New = true
+			h.stopped.knowsMembers = false
+		},
+		"--new with a wrong list": func(h *testHost) {
+			h.wipe()
+			h.New = true
+			h.Hosts = "=n2"
 		},
 		"a stopped unit without the generator": func(h *testHost) {
 			h.wipe()
@@ -152,7 +163,7 @@ func TestCopiesOfAnEarlierStartStay(t *testing.T) {
 	h := newHost(t)
 	h.write(decisionCopy, want)
 	choices := statedir.DetachChoices{Label: "detached", Invocation: h.invocation}
-	_, err := statedir.JobFileOf(h.root).Begin(statedir.Job{Args: argsFor(false), Detach: choices})
+	_, err := statedir.JobFileOf(h.root).Begin(statedir.Job{Args: h.args(), Detach: choices})
 	h.must(err)
 	h.invocation = "second"
 
@@ -171,7 +182,7 @@ func TestFormerMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	got := format.Join(formerMembers(s), " ", func(m joiner.Member) string { return m.PeerURLs[0] })
+	got := format.Join(formerMembers(s, nil), " ", func(m joiner.Member) string { return m.PeerURLs[0] })
 	if want := "listed later initial"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -198,5 +209,30 @@ func TestFreshStartAsksTheFormerMembers(t *testing.T) {
 
 	if err := h.run(t.Context()); !strings.Contains(fmt.Sprint(err), former.URL) {
 		t.Errorf("got %v, want a refusal because of %s", err, former.URL)
+	}
+}
+
+func TestMemberLosesTheGuardOfAnEarlierDetach(t *testing.T) {
+	h := newHost(t)
+	guard := guardOf("etcd.service").to
+	h.write(guard, "")
+
+	h.must(h.run(t.Context()))
+
+	if h.has(guard) {
+		t.Errorf("%s remains", guard)
+	}
+}
+
+func TestNamedHostsAreAskedAtThisHostsPortToo(t *testing.T) {
+	s := settings.Settings{Policy: joiner.Policy{PeerURLs: []string{"https://n1:7001"}}}
+	named, err := address.ParseHosts("n2,n3:8001")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got := format.Join(formerMembers(s, named), " ", func(m joiner.Member) string { return m.PeerURLs[0] })
+	if want := "https://n2:2380 https://n2:7001 https://n3:8001"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -3,7 +3,10 @@ package detach
 import (
 	"context"
 	"errors"
+	"net/url"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
@@ -12,7 +15,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -27,6 +32,8 @@ type stoppedHost struct {
 	observation joiner.Observation // with the Sightings at all former addresses
 	// stateFiles describe the former cluster. A new one at the same addresses would have the same ID.
 	stateFiles []string
+	// knowsMembers reports that a timer has kept the record of the members current.
+	knowsMembers bool
 }
 
 func (c Command) inspectThisHost(ctx context.Context) (stoppedHost, error) {
@@ -48,20 +55,45 @@ func (c Command) inspectThisHost(ctx context.Context) (stoppedHost, error) {
 	}
 
 	if c.New {
-		o.Sightings = h.Survey(ctx, formerMembers(s), o)
+		o.OwnInitialPeers = ownInitialPeers(s)
+		o.Sightings = h.Survey(ctx, formerMembers(s, c.hosts), o)
 	}
 
 	files := []string{string(s.PeersFile()), string(s.Cluster.File)}
-	return stoppedHost{s.Policy, o, filter.Drop(files, func(path string) bool { return path == "" })}, nil
+	return stoppedHost{
+		policy:       s.Policy,
+		observation:  o,
+		stateFiles:   filter.Drop(files, func(path string) bool { return path == "" }),
+		knowsMembers: s.PeersFile().Read().Cluster != 0 && host.TimerRecordsPeers(ctx),
+	}, nil
 }
 
-// formerMembers returns the recorded peers, and those with which etcd's own settings would bootstrap.
-func formerMembers(s settings.Settings) (members []joiner.Member) {
-	record := s.PeersFile().Read()
-	urls := slices.Concat(record.Listed, record.Unlisted)
+func ownInitialPeers(s settings.Settings) (urls []string) {
 	for _, entry := range settings.SplitList(s.EtcdConf.Get("initial-cluster")) {
 		_, url, _ := strings.Cut(entry, "=")
 		urls = append(urls, url)
+	}
+	return urls
+}
+
+// formerMembers returns the recorded peers, those with which etcd's own settings would bootstrap, and the hosts that the
+// operator has named. A host without a port is also asked at this host's peer port.
+func formerMembers(s settings.Settings, named []address.Host) (members []joiner.Member) {
+	record := s.PeersFile().Read()
+	urls := slices.Concat(record.Listed, record.Unlisted, ownInitialPeers(s))
+	for _, own := range s.Policy.PeerURLs {
+		u, err := url.Parse(own)
+		if err != nil {
+			continue
+		}
+
+		ownPort, _ := strconv.Atoi(u.Port())
+		for _, h := range named {
+			urls = append(urls, address.URL(u.Scheme, h.Host, h.Port))
+			if h.Port == address.PeerPort && ownPort != h.Port {
+				urls = append(urls, address.URL(u.Scheme, h.Host, ownPort))
+			}
+		}
 	}
 
 	for _, url := range urls {
@@ -96,6 +128,11 @@ func (c Command) planWithoutMember(ctx context.Context, u generator.Unit, config
 	if refusal, isRefused := joiner.RefusedFreshStart(h.policy, h.observation); isRefused {
 		return exit.OfPlan(refusal)
 	}
+	if !h.knowsMembers && len(c.hosts) == 0 {
+		return exit.Refused(errors.New("no timer has kept this host's record of the members current, " +
+			"so the cluster may still run on hosts that it does not know, and a fresh start could give two clusters")).
+			WithHintf("add --hosts with the addresses of all hosts that may have a member, including this one")
+	}
 
 	choices.Leftovers = slices.Concat(choices.Leftovers, h.stateFiles, []string{guard.to})
 	return nil
@@ -111,6 +148,15 @@ func (c Command) stopUnlessStarted(ctx context.Context, unit string) error {
 		return errors.New("etcd has started in the meantime")
 	}
 	return c.systemd.Stop(ctx, unit)
+}
+
+// removeGuard returns the step that removes the guard of an earlier detach from a host that runs a member again.
+func (c Command) removeGuard(u generator.Unit) []step {
+	path := guardOf(u.Name).to
+	if _, err := os.Lstat(c.root + path); err != nil {
+		return nil
+	}
+	return []step{{"remove " + path, func() error { return atomicfile.Remove(c.root + path) }}}
 }
 
 // guardOf returns the drop-in that keeps etcd from bootstrapping. Unlike a variable, it also works with flags and YAML.

@@ -80,7 +80,7 @@ func (r *run) chooseUseOfSecret(earlier string) error {
 	case !isAsked && !wasChosen:
 		r.Flags["secret-file"] = SecretPath
 		delete(r.Flags, signingFlag)
-	case r.New:
+	case r.New && isAsked != wasChosen: // both are set in the fresh start of a host that has joined an adopted cluster
 		return exit.Usagef("--new would bootstrap a cluster without TLS, because this host's secret only signs: omit --new to join an adopted cluster")
 	default:
 		r.Flags["secret-file"] = ""

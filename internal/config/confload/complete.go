@@ -43,7 +43,7 @@ func (f facts) completed(self identity, m migration) completed {
 	}
 
 	o = withSettingsOfEtcd(c.withList(o), c.conf)
-	if o.Fleet.New || f.hasBootstrapPermit(o) {
+	if o.Fleet.New || c.hasBootstrapPermit(o) {
 		o.Sources.InitialClusterState = joiner.StateNew
 	}
 
@@ -79,8 +79,9 @@ func hasToken(o settings.Options) bool {
 
 // hasBootstrapPermit reports whether the --new that was given to setup still applies. It returns false if the data
 // directory cannot be read, because the directory may contain the data of a member.
-func (f facts) hasBootstrapPermit(o settings.Options) bool {
-	founders := cmp.Or(f.Options.Fleet.Hosts, f.Options.Sources.InitialCluster, f.Options.Sources.SRVDomain)
+func (c completed) hasBootstrapPermit(o settings.Options) bool {
+	f := c.facts
+	founders := cmp.Or(f.Options.InitialMembers(), c.withOwnList(o).InitialMembers())
 	bootstrapsOtherwise := hasToken(o) || o.Fleet.BootstrapWhenEmpty
 	if !f.UseBootstrapPermit || bootstrapsOtherwise || !statedir.BootstrapPermitOf(f.Root, f.Unit.Name).Allows(founders) {
 		return false

@@ -209,6 +209,7 @@ func (s *Settings) addSources(o Options) (err error) {
 	}
 
 	s.Sources.Digest = digest
+	s.Sources.InitialMembers = o.InitialMembers()
 	s.Sources.HasToken = hasToken
 	s.Sources.WhenEmpty = initialMembersWhenEmpty(o, s.Sources)
 	s.Policy.WhenEmpty = s.Sources.WhenEmpty != nil

@@ -33,6 +33,8 @@ type Sources struct {
 	HostsMayGrow bool
 	// Digest changes whenever the operator names other sources, including --endpoints.
 	Digest string
+	// InitialMembers is the setting that lists the initial members, as written. A bootstrap permit has to repeat it.
+	InitialMembers string
 	// HasToken reports that a discovery token is configured, even if a restore has made it useless.
 	HasToken bool
 }
@@ -44,6 +46,11 @@ func sourcesDigest(o Options) string {
 	list := cmp.Or(o.Fleet.Hosts, s.InitialCluster)
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q", []string{list, s.Endpoints, s.DiscoveryURL, s.V3.Token, s.SRVDomain, s.SRVName, s.Command}))
 	return fmt.Sprintf("%x", sum[:8])
+}
+
+// InitialMembers returns Sources.InitialMembers.
+func (o Options) InitialMembers() string {
+	return cmp.Or(o.Fleet.Hosts, o.Sources.InitialCluster, o.Sources.SRVDomain)
 }
 
 // BootstrapSource is the discovery source that determines the initial members of a new cluster.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -50,6 +51,12 @@ func withMembersOf(d joiner.Disk, s settings.Settings, peerURLs []string) stated
 
 	record := statedir.Peers{Listed: s.Sources.Listed, Cluster: d.ClusterID, Source: s.Sources.Digest}
 	record.Unlisted = slices.Compact(slices.Sorted(slices.Values(filter.Drop(peerURLs, record.Has))))
+	for _, m := range d.Members {
+		if len(m.PeerURLs) > 0 {
+			record.Members = append(record.Members, m.Name+"="+m.PeerURLs[0])
+		}
+	}
+	slices.Sort(record.Members)
 
 	// A token never leads to a restored cluster, so it stays out of use.
 	if saved := RecordedPeers(s); saved.Cluster == d.ClusterID && s.Sources.HasToken {
@@ -100,6 +107,19 @@ func RecordedPeers(s settings.Settings) statedir.Peers {
 		return statedir.Peers{}
 	}
 	return record
+}
+
+// TimerRecordsPeers reports whether the timer of maintain is running. Without it, the record dates from etcd's last
+// start, and lacks all members that have joined since.
+func TimerRecordsPeers(ctx context.Context) bool {
+	m, err := generator.Connect(ctx)
+	if err != nil {
+		return false
+	}
+	defer m.Close()
+
+	state, err := m.State(ctx, "elastic-etcd-maintain.timer")
+	return err == nil && state.Active == "active"
 }
 
 // UnrecordedPeers returns the peer URLs of the other started voters that the record of RecordPeers lacks. It returns

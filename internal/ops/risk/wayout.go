@@ -28,29 +28,20 @@ type OwnHost struct {
 
 // ReadOwnHost reads the records below a root directory.
 func ReadOwnHost(s settings.Settings, root string) OwnHost {
-	return OwnHost{Job: statedir.JobFileOf(root).Read(), IfWiped: waysOut(s, s.PeersFile().Read()), settings: s}
+	own := OwnHost{Job: statedir.JobFileOf(root).Read(), settings: s}
+	if peers := s.PeersFile().Read(); peers.Cluster != 0 {
+		own.IfWiped = waysOut(s, readFormerMember(s, root, peers))
+	}
+	return own
 }
 
 // waysOut leaves the choice to the operator, because only a person can know that no other disk is left.
-func waysOut(s settings.Settings, peers statedir.Peers) advice.Advice {
-	unit := s.Policy.Unit
-	if peers.Cluster == 0 || unit == "" || s.Policy.Group {
+func waysOut(s settings.Settings, m formerMember) advice.Advice {
+	if s.Policy.Unit == "" || s.Policy.Group {
 		return nil
 	}
-
-	restore := restoreFrom(s.Backup.Directory(), unit)
-
-	var fresh advice.Advice
-	switch {
-	case s.Sources.HasToken:
-		return advice.Of("%s; or, to start with an empty cluster, give all hosts a new token", restore)
-	case len(s.Sources.Listed) == 0 || !s.CanSign():
-		fresh = advice.Of("`elastic-etcd detach --new --yes && systemctl start --no-block %s`", unit)
-	default:
-		fresh = advice.Of("`systemctl stop %s && rm -f %s && elastic-etcd setup --new --no-block --hosts LIST`",
-			unit, advice.Args(datadir.FounderFiles(s.Policy.DataDir)...))
-	}
-	return advice.Of("%s; or, to start with an empty cluster, run on each host: %s", restore, fresh.On(advice.EachHost).If(advice.FreshStart))
+	return advice.Of("%s; or, to start with an empty cluster, %s",
+		restoreFrom(s.Backup.Directory(), s.Policy.Unit), freshStart(s, m))
 }
 
 func restoreFrom(place, unit string) advice.Advice {
@@ -94,7 +85,8 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 	isEmpty := o.Disk.State == joiner.DiskFresh && !joiner.MayBeMember(joiner.Policy{}, o)
 	hasNoAnswer := len(o.Views) == 0 && failed.Code == joiner.ExitNotNow
 	ways := own.IfWiped
-	if own.settings.Policy.WhenEmpty && o.HasPast() {
+	hasPast := o.HasPast() || ways != nil
+	if own.settings.Policy.WhenEmpty && hasPast {
 		ways = waysOutOfPast(own.settings, o.Past)
 	}
 

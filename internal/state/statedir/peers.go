@@ -17,6 +17,8 @@ type Peers struct {
 	Unlisted []string  `json:"unlisted"` // the peer URLs of the remaining members, except this host's
 	Cluster  joiner.ID `json:"cluster_id,omitzero"`
 	Source   string    `json:"source,omitempty"` // a digest of the host's sources of members
+	// Members has NAME=PEER-URL for each member, including this host's. The name may be empty.
+	Members []string `json:"members,omitempty"`
 	// RunningEtcd is the version that the host's member reported while --etcd-version was ConfiguredEtcd.
 	ConfiguredEtcd string `json:"configured_etcd,omitempty"`
 	RunningEtcd    string `json:"running_etcd,omitempty"`

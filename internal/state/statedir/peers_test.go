@@ -35,3 +35,10 @@ func TestPeersOfRestoredCluster(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+func TestPeersWithMembers(t *testing.T) {
+	want := []string{"=https://10.0.0.2:2380", "n1=https://10.0.0.1:2380"}
+	if got := PeersFile("testdata/peers-with-members.json").Read().Members; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

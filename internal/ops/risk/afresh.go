@@ -1,0 +1,139 @@
+package risk
+
+import (
+	"context"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+)
+
+// formerMember is what decides how a host that has been a member starts afresh.
+type formerMember struct {
+	peers     statedir.Peers
+	isCurrent bool // a timer has kept peers current
+
+	hasHook, isFromSetup, isAdopted bool
+}
+
+func readFormerMember(s settings.Settings, root string, peers statedir.Peers) formerMember {
+	text, _ := boundedfile.Read(root + confwrite.Path) // a host may have only other files
+	conf, _ := conffile.ReadFor(root, s.Policy.Unit)   // the command has reported any error
+	return formerMember{
+		peers:       peers,
+		isCurrent:   root == "" && host.TimerRecordsPeers(context.Background()), // the request has its own timeout
+		hasHook:     conf != nil && conf.HasHook(),
+		isFromSetup: confwrite.WrittenBy("setup", string(text)),
+		isAdopted:   confwrite.WrittenBy("adopt", string(text)),
+	}
+}
+
+const mayLackMembers = "no timer has kept this host's record of the members current"
+
+// freshStart continues the words "to start with an empty cluster". It has no command if only the operator knows the
+// hosts that may still run a member.
+func freshStart(s settings.Settings, m formerMember) advice.Advice {
+	hasList := s.Sources.InitialMembers != ""
+	needsElasticEtcd := m.hasHook || s.IssuesCertificates() || (hasList && !m.isAdopted)
+
+	switch {
+	case s.Sources.HasToken:
+		return advice.Of("give all hosts a new token")
+	case m.isFromSetup && !m.hasHook:
+		return freshStartBySetup(s, m)
+	case needsElasticEtcd && hasList:
+		return freshStartByPermit(s, m)
+	case needsElasticEtcd:
+		return advice.Of("first list all hosts in --hosts or --initial-cluster, on each of them")
+	case !m.isCurrent:
+		return advice.Of("use detach --new, and list in its --hosts all hosts that may have a member, because %s",
+			mayLackMembers)
+	}
+	return onEachHost(advice.Of("`elastic-etcd detach --new --yes && systemctl start --no-block %s`", s.Policy.Unit))
+}
+
+func onEachHost(line advice.Advice) advice.Advice {
+	return advice.Of("run on each host: %s", line.On(advice.EachHost).If(advice.FreshStart))
+}
+
+// offer asks for the operator's word if the line may overlook a member.
+func offer(line advice.Advice, knowsMembers bool) advice.Advice {
+	if knowsMembers {
+		return onEachHost(line)
+	}
+	return advice.Of("make sure that no other host runs a member, because %s, and only then run: %s",
+		mayLackMembers, line.On(advice.EachHost).If(advice.AsStated))
+}
+
+// freshStartBySetup lists the last members, because the hosts' own lists may differ, or name hosts that are gone.
+func freshStartBySetup(s settings.Settings, m formerMember) advice.Advice {
+	args := []string{"--new", "--no-block", "--hosts", lastHosts(s, m.peers)}
+	if s.SecretMode == settings.SecretSigns {
+		args = append(args, "--signing-secret-file", confwrite.SecretPath)
+	}
+	return offer(advice.Of("`%s && sync && elastic-etcd setup %s`", stopAndForget(s, m), advice.Args(args...)), m.isCurrent)
+}
+
+// freshStartByPermit writes the bootstrap permit, as setup --new would on a host whose configuration it had written.
+// If the list has several hosts, they are all asked, and this one cannot form a quorum alone.
+func freshStartByPermit(s settings.Settings, m formerMember) advice.Advice {
+	unit := s.Policy.Unit
+	line := advice.Of("`%s && printf %s %s >%s && sync && systemctl start --no-block %s`",
+		stopAndForget(s, m), `%s\n`, s.Sources.InitialMembers, string(statedir.BootstrapPermitOf("", unit)), unit)
+	return offer(line, m.isCurrent || len(s.Sources.Listed) > 1)
+}
+
+// stopAndForget returns the commands that remove the records which forbid a bootstrap.
+func stopAndForget(s settings.Settings, m formerMember) advice.Shell {
+	records := datadir.FounderFiles(s.Policy.DataDir)
+	if m.peers.Restored {
+		records = append(records, string(s.PeersFile()))
+	}
+	return advice.Args("systemctl", "stop", s.Policy.Unit) + " && rm -f " + advice.Args(records...)
+}
+
+// lastHosts returns the recorded members as a value of --hosts.
+func lastHosts(s settings.Settings, peers statedir.Peers) string {
+	members := peers.Members
+	if len(members) == 0 { // an earlier release has written the record
+		for _, peerURL := range slices.Concat(peers.Listed, peers.Unlisted, s.Policy.PeerURLs) {
+			members = append(members, "="+peerURL)
+		}
+		members = slices.Compact(slices.Sorted(slices.Values(members)))
+	}
+
+	var entries []string
+	for _, member := range members {
+		name, peerURL, _ := strings.Cut(member, "=")
+		if u, err := url.Parse(peerURL); err == nil {
+			entries = append(entries, hostsEntry(name, u))
+		}
+	}
+	return strings.Join(entries, ",")
+}
+
+// hostsEntry leaves out the port and the name if they are the defaults.
+func hostsEntry(name string, peerURL *url.URL) string {
+	entry := peerURL.Hostname()
+	if port := peerURL.Port(); port != strconv.Itoa(address.PeerPort) {
+		entry = net.JoinHostPort(entry, port)
+	}
+
+	hosts, err := address.ParseHosts(entry)
+	hasDefaultName := err == nil && hosts[0].MemberName() == name
+	if name == "" || hasDefaultName {
+		return entry
+	}
+	return name + "=" + entry
+}
