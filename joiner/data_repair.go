@@ -47,7 +47,8 @@ func (r repairing) decide() *Plan {
 
 	if end := last(r.predictRejoin()); end.Step != StepEmit {
 		if end.Reason == ClusterFull { // for example for a copy, or for a member that was replaced
-			end = *end.WithHint(advice.Of("if the cluster does not need this host, leave its etcd stopped%s; %s", r.p.systemctlHint("disable --now"), end.Advice()))
+			end = *end.WithHint(advice.Of("if the cluster does not need this host, leave its etcd stopped%s; %s",
+				r.p.disableHint(), end.Advice()))
 		}
 		return r.explainDataKept(afterRepair, &end)
 	}

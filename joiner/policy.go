@@ -228,6 +228,14 @@ func (p Policy) systemctlHint(verb advice.Shell) advice.Advice {
 	return advice.Of(": `systemctl %s %s`", verb, p.unitName())
 }
 
+// disableHint is like systemctlHint, for the command that keeps etcd stopped even after a power cut.
+func (p Policy) disableHint() advice.Advice {
+	if p.Unit == "" {
+		return nil
+	}
+	return advice.Of(": `systemctl disable --now %s && sync`", p.unitName())
+}
+
 // unitName returns the name of etcd's unit. It returns the usual name if the unit is unknown.
 func (p Policy) unitName() string {
 	return strings.TrimSuffix(cmp.Or(p.Unit, "etcd"), ".service")
