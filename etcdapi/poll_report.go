@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/certfile"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -199,10 +200,13 @@ func (rb *resultBuilder) failures(clusters []joiner.Cluster) []joiner.Failure {
 }
 
 // ranOutOfTime reports whether a server had too little time to confirm its member list. That includes a request that
-// ended early, because an older one on the same connection timed out and closed it.
+// ended early, because an older one on the same connection timed out and closed it. It also includes a member
+// that has more than 5,000 committed entries to apply, which rejects a request at once instead of letting it wait.
 func (a answer) ranOutOfTime() bool {
-	lostConnection := status.Code(cmp.Or(a.err, a.quorumErr)) == codes.Canceled
-	return lostConnection || (a.slow && a.quorumErr != nil)
+	err := cmp.Or(a.err, a.quorumErr)
+	lostConnection := status.Code(err) == codes.Canceled
+	hasBacklog := errors.Is(err, rpctypes.ErrTooManyRequests) || errors.Is(err, rpctypes.ErrGRPCRequestTooManyRequests)
+	return lostConnection || hasBacklog || (a.slow && a.quorumErr != nil)
 }
 
 // reportedDenial returns why a server denies access. It ignores a guessed port of this host,

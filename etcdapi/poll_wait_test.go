@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -194,6 +195,20 @@ func TestFrozenMemberBesideAPromptQuorumGetsNoMoreTime(t *testing.T) {
 			t.Errorf("later requests get %s, want %s", got, defaultProbeTimeout)
 		}
 	})
+}
+
+func TestMemberWithABacklogCountsAsSlow(t *testing.T) {
+	for _, sent := range []error{rpctypes.ErrTooManyRequests, rpctypes.ErrGRPCRequestTooManyRequests} {
+		var ans answer
+		ans.quorumErr = alarmResult{err: sent}.addTo(t.Context(), &ans)
+		if !ans.ranOutOfTime() {
+			t.Errorf("%v does not count as slow", ans.quorumErr)
+		}
+	}
+
+	if full := (answer{quorumErr: rpctypes.ErrGRPCNoSpace}); full.ranOutOfTime() {
+		t.Error("a full database, which has the same status code, counts as slow")
+	}
 }
 
 func TestRequestOnADroppedConnectionCountsAsSlow(t *testing.T) {
