@@ -118,6 +118,9 @@ func (h *Host) prepareToJoin(ctx context.Context) error {
 	if err := h.fetchSettings(ctx, h.Last); err != nil {
 		return err
 	}
+	if err := h.archiveFormerProxy(); err != nil {
+		return err
+	}
 	return makeDirs(h.Settings)
 }
 
@@ -159,6 +162,9 @@ func conditionsOf(plan joiner.Plan) etcdapi.Under {
 
 // register registers this host, and records that the service acknowledged it.
 func (h *Host) register(ctx context.Context, e joiner.Entry) error {
+	if err := h.archiveFormerProxy(); err != nil {
+		return err
+	}
 	if err := h.Sources.Founding.Register(ctx, e); err != nil {
 		return err
 	}

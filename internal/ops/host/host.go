@@ -239,6 +239,10 @@ func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 	h.Secrets().ChooseForStart(ctx, h.Last)
 	h.RecordMounts()
 
+	if err := h.archiveFormerProxy(); err != nil { // etcd names the cause too, if it cannot start
+		h.Reporter.Log.Warn(err)
+	}
+
 	if h.Last.Disk.State == joiner.DiskFresh {
 		if err := makeDirs(h.Settings); err != nil { // for a member that was added by hand
 			h.Reporter.Log.Warn(err)
