@@ -19,6 +19,8 @@ func (f bootstrapping) checkStaticList() *Plan {
 	}
 
 	switch {
+	case !f.list.has(f.ownEntry) && f.o.Discovery.Kind == KindSRV:
+		return first(f.o.Preflight.checkStartable, f.waitAsUnlistedHost) // a record that came late needs a new run
 	case !f.list.has(f.ownEntry):
 		return f.waitAsUnlistedHost()
 	case f.p.WhenEmpty:
@@ -124,9 +126,16 @@ func (f bootstrapping) waitAsUnlistedHost() *Plan {
 	if f.o.seesStartedMember() {
 		return waitForQuorum(f.o)
 	}
+
+	beListed := "add its name and peer URLs to the list exactly as shown"
+	if f.o.Discovery.Kind == KindSRV {
+		beListed = "it needs an SRV record (in _etcd-server-ssl for https, in _etcd-server for http) " +
+			"whose target resolves to this host only, and a peer URL with that target and port"
+	}
+
 	return wait(FounderNotListed, fmt.Sprintf("%s has %d initial members (%s), but not %q at %q: this host waits for their cluster%s",
 		f.list.source, f.list.size, f.list.names(), f.p.Name, f.p.PeerURLs, f.o.failureRemark()),
-		f.o.withStaleHostsHint("start the initial members; if this host should be an initial member, add its name and peer URLs to the list exactly as shown"))
+		f.o.withStaleHostsHint("start the initial members; if this host should be an initial member, "+beListed))
 }
 
 // recordLateInitialMember writes the bootstrap record of an initial member of a static list that starts after the

@@ -145,6 +145,34 @@ func TestSourcesSRV(t *testing.T) {
 	}
 }
 
+// TestHostFindsItselfInSRV starts a host without a name or a peer URL, before it has its record.
+func TestHostFindsItselfInSRV(t *testing.T) {
+	s, z := newZoned(t)
+	hosts := s.Lab.Hosts(2, etcds.Usual())
+	for _, h := range hosts {
+		h.DNSName = h.Name + "." + domain
+	}
+
+	h := hosts[0]
+	start := func() *cluster.Running {
+		args := []string{"-o=flags", "--address=" + h.Addr, "--data-dir=" + h.DataDir, s.VersionFlag(h),
+			"--dead-after=1s", "--timeout=1m", "-v=2"}
+		return s.Lab.ElasticStart(cluster.Command{Args: append(args, s.source...)})
+	}
+
+	z.host(hosts[1])
+	early := start()
+	s.Lab.WaitFor("the host to miss its record", scenario.Logged(early, "this host waits for their cluster"))
+	z.host(h)
+	s.WantTexts(early.Wait(), 75, "an SRV record now lists this host as "+h.DNSName)
+
+	r := start().Wait()
+	s.WantExit(r, 0, "found")
+	if entry := h.DNSName + "=http://" + h.DNSName + ":2380"; !strings.Contains(r.Stdout, entry) {
+		t.Errorf("the initial members lack %s: %s", entry, r)
+	}
+}
+
 // replaceListed replaces a dead initial member with a host that has no SRV record. If DNS fails, a host with data still
 // resumes.
 func (s *sourced) replaceListed(hosts []*cluster.Host, z *zone) {

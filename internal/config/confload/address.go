@@ -34,6 +34,11 @@ type addressHistory struct {
 	inCertificate netip.Addr
 }
 
+// isReachable reports whether the member has a peer URL for other hosts, unlike the one that a distribution's package starts.
+func (p addressHistory) isReachable() bool {
+	return p.entry.Host != "" && !joiner.Loopback(address.URL("http", p.entry.Host, p.entry.Port))
+}
+
 // isKnownByName reports whether the cluster knows the member by a DNS name.
 func (p addressHistory) isKnownByName() bool {
 	return p.entry.Host != "" && len(p.entry.Addrs) == 0 && !joiner.Loopback("http://"+p.entry.Host)
@@ -155,7 +160,7 @@ func (f facts) formerAddress() netip.Addr {
 // used, and otherwise the source address of the route to them. For a member, the other hosts come from its data,
 // because a configured list may be out of date.
 func (f facts) destinations() []address.Host {
-	all := slices.Concat(f.explicitHosts, f.knownHosts, f.sourceHosts)
+	all := slices.Concat(f.explicitHosts, f.knownHosts, f.srvHosts, f.sourceHosts)
 	if f.past.entry.Host == "" {
 		return all
 	}

@@ -45,7 +45,7 @@ func (c completed) forStart() (settings.Settings, error) {
 	s.PlaceholderReason = cmp.Or(c.listPlaceholderReason, c.self.placeholderReason)
 
 	if c.self.isKnown() && !c.hasData(c.options) {
-		s.CheckAddress = func() error { return c.checkAddress(c.self.address) }
+		s.CheckAddress = func() error { return cmp.Or(c.checkAddress(c.self.address), c.checkSRVEntry(c.self)) }
 		if err := c.checkInitialMembers(); err != nil {
 			return s, err
 		}

@@ -57,7 +57,8 @@ func (f facts) derive() (self identity, err error) {
 	return self, nil
 }
 
-// entry returns this host's entry among the known hosts, or a new one.
+// entry returns this host's entry among the known hosts. A member that is not among them keeps its peer port, for which
+// firewalls are open.
 func (f facts) entry(own netip.Addr) address.Host {
 	if len(f.explicitHosts) > 0 {
 		if i := slices.IndexFunc(f.knownHosts, f.explicitHosts[0].SamePlace); i >= 0 {
@@ -75,6 +76,15 @@ func (f facts) entry(own netip.Addr) address.Host {
 	}
 
 	self := address.Host{Host: own.String(), Port: address.PeerPort}
+	if f.past.isReachable() || f.past.entry.Host == self.Host {
+		self.Port = f.past.entry.Port
+		return self
+	}
+
+	if h, found := f.entryInSRV(own); found {
+		return h
+	}
+
 	if len(f.knownHosts) > 0 {
 		self.Port = f.knownHosts[0].Port
 	}
@@ -103,7 +113,7 @@ func mayResolveTo(h address.Host, own netip.Addr) bool {
 
 // name returns the name of the member with this entry.
 func (f facts) name(entry address.Host) string {
-	derived := cmp.Or(entry.Name, f.etcd.ExplicitValue("name"), entry.MemberName())
+	derived := cmp.Or(entry.Name, f.etcd.ExplicitValue("name"), f.nameToKeep(entry), entry.MemberName())
 	switch {
 	case f.Options.Given.Name:
 		return f.Options.Name
@@ -113,6 +123,15 @@ func (f facts) name(entry address.Host) string {
 		return cmp.Or(entry.Name, f.past.name)
 	}
 	return derived
+}
+
+// nameToKeep returns the name in the data of the member at this entry, unless a list has the entry. The member may have
+// got that name from a list that a token has replaced.
+func (f facts) nameToKeep(entry address.Host) string {
+	if !f.past.entry.SamePlace(entry) || slices.ContainsFunc(f.knownHosts, entry.SamePlace) {
+		return ""
+	}
+	return f.past.name
 }
 
 // ranUnderHostname reports whether the member at this entry got its name from ETCD_NAME=%H, before its peer URL was left to

@@ -35,6 +35,7 @@ type facts struct {
 	knownHosts            []address.Host // the hosts in --hosts or, without that flag, in --initial-cluster
 	explicitHosts         []address.Host // the hosts in the peer URLs that the operator has set
 	sourceHosts           []address.Host // the hosts of the other discovery sources; only set if both lists above are empty
+	srvHosts              []address.Host // the hosts in the SRV records, if this host has to find itself there
 
 	machine    address.Machine
 	machineErr error
@@ -134,6 +135,7 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 		})
 	}
 
+	f.srvHosts = f.hostsInSRV(ctx)
 	return f, nil
 }
 
