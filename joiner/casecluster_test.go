@@ -261,8 +261,15 @@ func (s *scene) readSnapshot(a args) {
 		}
 		s.policy.Former = append(s.policy.Former, m)
 	}
+
 	s.policy.Restore = aSnapshot()
-	s.set(s.policy.Restore, others...)
+	for _, arg := range others {
+		if arg.Key == "peer-urls" {
+			s.set(&s.policy.Former[0], arg)
+		} else {
+			s.set(s.policy.Restore, arg)
+		}
+	}
 }
 
 func aSnapshot() *Restoring {

@@ -223,7 +223,7 @@ func (r restoring) checkBeforeRestore() *Plan {
 		return refuse(VersionSkew, fmt.Sprintf("the snapshot %q was written by etcd %s, and this host has etcd %s", r.p.Restore.File, of, own),
 			fmt.Sprintf("install etcd %s, or restore a snapshot of etcd %s", of, own))
 	}
-	if r.p.Defaulted {
+	if r.p.Defaulted && !r.staysOnOneMachine() {
 		return refuseWithoutAddress(r.p, "no peer URL is configured: other hosts could not join the restored member at etcd's default "+r.p.PeerURLs[0])
 	}
 	return first(r.o.Disk.checkWritable, r.o.Disk.checkDiskSpace, func() *Plan { return checkAddressReachable(r.p, nil) },
@@ -487,6 +487,10 @@ func (p Plan) SetupFlags() string { return p.setupFlags }
 
 // stepsOnOtherHosts returns what makes another host join the restored cluster, and the flags that it adds to setup.
 func (r restoring) stepsOnOtherHosts(restored Plan) (steps []advice.Advice, setupFlags string) {
+	if r.staysOnOneMachine() {
+		return nil, ""
+	}
+
 	const onEach = "on each other host, "
 	if !r.p.Restore.OnNewHost {
 		steps = []advice.Advice{advice.Of("%smove the old data away, if you have not yet; "+
