@@ -171,8 +171,8 @@ func (cmd *recoverCmd) collect(ctx context.Context, _ *cli.Command) error {
 
 	cmd.term.log.Infof("%q contains the data of member %s (%q) of cluster %s: its log ends at term %d, entry %d",
 		s.DataDir, s.Member, s.Name, s.Cluster, s.LastTerm, s.LastIndex)
-	logrole.LogHint(cmd.term.log, logrus.InfoLevel, advice.Of("copy the files from all hosts to one host, and run there: "+
-		"`elastic-etcd recover plan FILE...`").On(advice.ThoseHosts))
+	logrole.LogHint(cmd.term.log, logrus.InfoLevel, advice.Of("copy the files from all hosts to one host, "+
+		"and pass them to elastic-etcd recover plan there"))
 	return nil
 }
 

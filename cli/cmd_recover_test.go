@@ -46,7 +46,7 @@ func TestCollectWithoutFlags(t *testing.T) {
 		t.Fatalf("exit code %d, %v, %s%s", code, err, stdout, stderr)
 	}
 
-	if s.Name != "n3" || s.DataDir != dir || s.Etcd.String() != "3.6.16" || s.Host == "" || s.Taken.IsZero() || !strings.Contains(stderr, "recover plan FILE") {
+	if s.Name != "n3" || s.DataDir != dir || s.Etcd.String() != "3.6.16" || s.Host == "" || s.Taken.IsZero() || !strings.Contains(stderr, "elastic-etcd recover plan") {
 		t.Errorf("got %+v, %s", s, stderr)
 	}
 

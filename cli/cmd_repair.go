@@ -17,16 +17,17 @@ import (
 
 type repairCmd struct {
 	*app
-	yes  bool
-	join string
+	yes, forRestore bool
+	join, keep      string
 }
 
 func repairCommand(a *app) *cli.Command {
 	cmd := &repairCmd{app: a}
 	return &cli.Command{
-		Name:      "repair",
-		Usage:     "this host's data is damaged: archive it, and rejoin as a new member",
-		UsageText: "elastic-etcd repair [--yes|--join ID=URL] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		Name:  "repair",
+		Usage: "this host's data is damaged: archive it, and rejoin as a new member",
+		UsageText: "elastic-etcd repair [--yes|--join ID=URL] [-o text|json] [--unit UNIT] " + help.GlobalOptions + "\n" +
+			"elastic-etcd repair --for-restore [--yes] [--keep ID] [--unit UNIT] " + help.GlobalOptions,
 		Description: `Use this if the data is damaged or was rolled back, or in other cases where elastic-etcd does
 not archive it automatically. The data is renamed to *.removed-TIME, and never deleted. The next
 time etcd starts, elastic-etcd removes the old member and joins as a new one.
@@ -37,14 +38,17 @@ Without --yes, it only prints the steps. It refuses to archive the data if:
 - the data belongs to another cluster, or
 - this host would not be able to join again.
 
-After a restore on another host, --join starts etcd as a new member of the restored cluster.
-elastic-etcd restore prints that line.
+Before another host restores a snapshot, --for-restore stops etcd and archives the data, even
+without a quorum. This host then bootstraps no cluster. After the restore, --join checks that the
+URL serves the restored cluster, and starts etcd as its new member. restore prints both lines.
 
 EXAMPLE:
    elastic-etcd repair --yes && systemctl start etcd`,
 		Flags: []cli.Flag{
 			a.flags.format(),
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data, instead of only printing the steps"},
+			&cli.BoolFlag{Name: "for-restore", Destination: &cmd.forRestore, Usage: "stop etcd and archive the data, because another host restores a snapshot"},
+			&cli.StringFlag{Name: "keep", Destination: &cmd.keep, Usage: "with --for-restore, do nothing if the data belongs to the cluster with this `ID`"},
 			&cli.StringFlag{Name: "join", Destination: &cmd.join, Usage: "join only the restored cluster with this `ID=URL`, and start etcd"},
 			a.flags.unit(), a.flags.config(),
 		},
@@ -53,6 +57,16 @@ EXAMPLE:
 }
 
 func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
+	keep, _ := joiner.ParseID(cmd.keep)
+	switch {
+	case cmd.forRestore && c.IsSet("join"):
+		return exit.Usagef("--for-restore and --join are separate steps, before and after the restore")
+	case c.IsSet("keep") && !cmd.forRestore:
+		return exit.Usagef("--keep needs --for-restore")
+	case c.IsSet("keep") && keep == 0:
+		return exit.Usagef("--keep=%q is not the ID of a cluster, as elastic-etcd restore prints it", cmd.keep)
+	}
+
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
 		s.Policy.Consents = cmd.yes
 		s.Rejoins = true
@@ -64,6 +78,14 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 
 	if c.IsSet("join") {
 		return cmd.joinRestored(ctx, h, t)
+	}
+
+	if cmd.forRestore {
+		plan, err := restore.PrepareOtherHost(ctx, h, t, keep)
+		if err != nil {
+			return err
+		}
+		return cmd.term.reportResult(h, plan)
 	}
 
 	plan, err := h.Run(ctx, joiner.RunRepair)
@@ -92,6 +114,9 @@ func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcduni
 	disk, err := h.ReadDisk()
 	if err != nil {
 		return exit.Refused(err)
+	}
+	if err := target.Check(ctx, h, disk); err != nil {
+		return err
 	}
 	if err := target.Record(h.Settings, disk); err != nil {
 		return err

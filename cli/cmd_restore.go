@@ -48,10 +48,11 @@ or else this host's snapshots. It skips keys with a lease, and the state of elas
 Patroni. It also skips a key that a client writes meanwhile, and then exits with status 78.
 
 RESTORE THE CLUSTER ON THIS HOST, if the data of all members is lost:
-First stop etcd on all hosts, and in a group, suspend the replacement of hosts. restore creates a
-new cluster with this host as its only member, and prints how the others join. It refuses if an
-old member is running, if this host has data and --yes is missing, or if the snapshot is damaged
-or too new for etcd or etcdutl here. This host's directory of snapshots stands for its bucket too.
+In a group, first suspend the replacement of hosts. Run repair --for-restore --yes on the other
+hosts, and stop etcd here. restore creates a new cluster with this host as its only member, and
+prints how the others join. It refuses if an old member is running, if this host has data and --yes
+is missing, or if the snapshot is damaged or too new for etcd or etcdutl here. This host's
+directory of snapshots stands for its bucket too.
 --at needs room for a copy in TMPDIR or /var/tmp, and takes the users from the nearest snapshot.
 
 RESTORE A GROUP WITHOUT A LOGIN, with --remote, if its token is in a bucket:
@@ -163,7 +164,7 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	}
 	defer p.Host.Close()
 
-	p.Job = cmd.in.job(c.Name)
+	p.Job = cmd.in.restoreJob(c, r)
 	plan, err := p.Run(ctx)
 	if err != nil {
 		return err
@@ -244,6 +245,7 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 	o := cmd.restoreOptions()
 	o.Identities = c.StringSlice("identity")
 	o.FormerSecretFile = c.String("former-secret-file")
+	o.OtherFlags = flagsAmong(c, cmd.in.args, "as-is", "bump-revision", "etcdutl", "unit", "config")
 	return o.Open(ctx, source)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/util/abspath"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -144,7 +145,7 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 }
 
 func (cmd *restoreCmd) snapshotsOfKeys(ctx context.Context, c *cli.Command) (restorekeys.Snapshots, error) {
-	at := cmp.Or(c.Args().First(), cmd.snapshotBucket, cmd.resolver.configuredSnapshots())
+	at := cmp.Or(abspath.IfExists(c.Args().First()), cmd.snapshotBucket, cmd.resolver.configuredSnapshots())
 	s := restorekeys.Snapshots{Location: at, IsNamed: c.Args().Present()}
 	s.LacksIdentity = backup.ReadConfig(cmd.in.env).Encrypts() && !c.IsSet("identity")
 	s.Choose = func(ctx context.Context, q snapcatalog.Query) (snapfile.Source, error) {
@@ -169,6 +170,10 @@ func (cmd *restoreCmd) snapshotsOfKeys(ctx context.Context, c *cli.Command) (res
 func commandWithout(c *cli.Command, args []string, names ...string) []string {
 	flags := slices.Concat(c.Flags, c.Root().Flags)
 	words := []string{args[0], c.Name}
+	if strings.Contains(args[0], "/") {
+		words[0] = abspath.IfExists(args[0])
+	}
+
 	for i := 1; i < len(args) && args[i] != "--"; i++ {
 		word := args[i]
 		name, _, hasValue := strings.Cut(strings.TrimLeft(word, "-"), "=")
@@ -182,10 +187,26 @@ func commandWithout(c *cli.Command, args []string, names ...string) []string {
 			i++
 			word += "=" + args[i]
 		}
+		if flag, value, _ := strings.Cut(word, "="); takesValue && takesPath(kind) {
+			word = flag + "=" + abspath.IfExists(value)
+		}
 		if !slices.Contains(names, name) && promote.FlagWithPassword([]string{word}) == "" {
 			words = append(words, word)
 		}
 	}
 
 	return words
+}
+
+// takesPath reports whether the help calls the value of a flag a file or a directory.
+func takesPath(f cli.DocGenerationFlag) bool {
+	return strings.Contains(f.GetUsage(), "`file`") || strings.Contains(f.GetUsage(), "`directory`")
+}
+
+// flagsAmong returns the words of commandWithout that set one of these flags.
+func flagsAmong(c *cli.Command, args []string, names ...string) []string {
+	return slices.DeleteFunc(commandWithout(c, args)[2:], func(word string) bool {
+		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
+		return !slices.Contains(names, name)
+	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/abspath"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
 )
@@ -221,7 +222,7 @@ func (cmd *snapshotLogCmd) parse(c *cli.Command, now time.Time) (l snapshot.Log,
 
 	l.SourceArgs = commandWithout(c, cmd.in.args, "since", "until")[2:]
 	if source := c.Args().Get(1); source != "" && source != "-" {
-		l.SourceArgs = append(l.SourceArgs, source)
+		l.SourceArgs = append(l.SourceArgs, abspath.IfExists(source))
 	}
 
 	l.Options, err = cmd.resolver.readingOptions(c)

@@ -5,7 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/urfave/cli/v3"
+
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -28,6 +31,24 @@ func (in *input) job(command string) statedir.Job {
 
 	dir, _ := os.Getwd() // without it, only absolute paths work
 	return statedir.Job{Args: append([]string{command}, args...), Dir: dir}
+}
+
+// restoreJob returns this command line as a job that restores the data that was chosen now, whenever it is completed.
+func (in *input) restoreJob(c *cli.Command, r restore.Opened) statedir.Job {
+	job := in.job(c.Name)
+	tokens, _ := tokenize(c.Root(), job.Args)
+
+	job.Args = []string{c.Name}
+	for _, t := range tokens {
+		choosesData := t.flag == "" || t.flag == "at" || t.flag == "timeline"
+		if !choosesData {
+			job.Args = append(job.Args, t.words...)
+		}
+	}
+
+	flags, file := r.ChosenData()
+	job.Args = slices.Concat(job.Args, flags, []string{file})
+	return job
 }
 
 // ownHost returns the zero value if the flags name a cluster, which may have nothing to do with this host.

@@ -18,7 +18,7 @@ func (s searching) decideWithoutQuorum() *Plan {
 	if s.o.Discovery.Kind == "" {
 		return s.decideWithoutDiscovery()
 	}
-	return first(s.checkDiscovery, s.awaitUserOfToken, s.decideAsInitialMember)
+	return first(s.awaitRestore, s.checkDiscovery, s.awaitUserOfToken, s.decideAsInitialMember)
 }
 
 // decideAsInitialMember validates the registrations, and decides by whether the list of initial members is complete.
@@ -43,8 +43,8 @@ func (s searching) decideAsInitialMember() *Plan {
 func (s searching) decideWithoutDiscovery() *Plan {
 	if !s.p.Endpoints && len(s.o.Hints) == 0 {
 		data := "this host has no data"
-		bySetup := advice.Of("run `elastic-etcd setup --secret-file FILE --hosts LIST` (the initial members of a " +
-			"new cluster add --new)")
+		bySetup := advice.Of("run elastic-etcd setup --secret-file with the cluster's secret, and with its hosts " +
+			"(the initial members of a new cluster add --new)")
 		if s.p.DataDir == "" { // status and evict need none
 			data = "no data directory is given"
 			bySetup = advice.Of("run this as root on a host that was configured with elastic-etcd setup, " +
@@ -342,7 +342,7 @@ func (f bootstrapping) waitAfterLostDisk() *Plan {
 
 	otherwise := advice.Of("if the cluster never ran, or all disks are lost, use a new token")
 	if f.o.Discovery.Source == SourceHosts {
-		otherwise = advice.Of("if all disks are lost, restore a snapshot: `elastic-etcd restore FILE`").If(advice.AsStated)
+		otherwise = advice.Of("if all disks are lost, pass a snapshot to elastic-etcd restore")
 	}
 
 	return wait(FounderLostDisk, fmt.Sprintf("%s; its data directory %q has no WAL, and no record proves that its etcd never ran", is, f.p.DataDir),

@@ -61,9 +61,9 @@ func (r resuming) refuseRestoredElsewhere(mark Recovery) *Plan {
 	return refuse(RecoveredWithoutUs,
 		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, "+
 			"this host could form a second cluster", r.o.Disk.ClusterID, mark.Restored, mark.From, r.p.DataDir),
-		advice.Of("to join the restored cluster as a new member, move the old data away: %s; then %s; "+
+		advice.Of("to join the restored cluster as a new member, %s; then %s; "+
 			"to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here",
-			r.p.moveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
+			r.p.archiveToJoin(mark.Restored), r.howToJoinRestored(mark), mark.From.URL))
 }
 
 // refuseRestoredTwice refuses to choose between two restores, such as those of two operators who acted simultaneously.
@@ -73,9 +73,9 @@ func (r resuming) refuseRestoredTwice(mark Recovery) *Plan {
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, according to %s: "+
 			"both clusters would accept writes", r.o.Disk.ClusterID, r.p.DataDir, mark.Restored, mark.From),
 		advice.Of("decide which of the two to keep; to join the other cluster as a new member, "+
-			"move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, "+
+			"%s; then %s; to keep this data, stop etcd on the hosts of the other cluster, "+
 			"such as %s, move their data away, and start etcd here",
-			r.p.moveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
+			r.p.archiveToJoin(mark.Restored), r.howToJoinRestored(mark), mark.From.URL))
 }
 
 // checkFormerHasNoQuorum refuses restored data while the former cluster has a quorum again. Either the hosts of the
@@ -96,9 +96,9 @@ func (r resuming) checkFormerHasNoQuorum() *Plan {
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, "+
 			"but the original cluster has a quorum again (%s): both clusters would accept writes",
 			r.o.Disk.ClusterID, r.p.DataDir, c.ID, c.Word),
-		advice.Of("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; "+
+		advice.Of("decide which of the two to keep; to keep cluster %s, %s; then start etcd; "+
 			"to keep this data, stop etcd on the hosts of cluster %s, move their data away, and start etcd here",
-			c.ID, r.p.moveAway("restored"), c.ID))
+			c.ID, r.p.archiveToJoin(c.ID), c.ID))
 }
 
 // removedMemberListedBy returns a member of the cluster that this host's data records as removed. A removal is
@@ -210,7 +210,8 @@ func (r resuming) awaitMarker(mark Recovery) *Plan {
 	if mark.Restored != 0 {
 		text, hint := mark.unreadableWarning()
 		return wait(RecoveryUnclear, fmt.Sprintf("with the data in %q, this host could form a second cluster: %s", r.p.DataDir, text),
-			advice.Of("%s; to join it as a new member, move this data away: %s; then %s", hint, r.p.moveAway("old"), r.howToJoinRestored(mark)))
+			advice.Of("%s; to join it as a new member, %s; then %s",
+				hint, r.p.archiveToJoin(mark.Restored), r.howToJoinRestored(mark)))
 	}
 	return wait(RecoveryUnclear,
 		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, "+

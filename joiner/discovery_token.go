@@ -287,11 +287,12 @@ func TokenProblemOf(p Policy, o Observation) *TokenProblem {
 // replaceTokenHint explains how to give a running cluster another token. The sequence matters: a new token bootstraps a
 // second cluster until a member has filled its slots.
 func (d Discovery) replaceTokenHint() advice.Advice {
-	configure := advice.Of("`elastic-etcd setup --discovery NEW_URL && elastic-etcd maintain`")
+	setup := "elastic-etcd setup --discovery"
 	if d.Kind == KindV3 {
-		configure = advice.Of("`elastic-etcd setup --discovery-token NEW_TOKEN --discovery-endpoints URLS && elastic-etcd maintain`")
+		setup = "elastic-etcd setup --discovery-token and --discovery-endpoints"
 	}
-	return advice.Of("create a token of the same size (elastic-etcd discovery new), and run on each member: %s; "+
+	return advice.Of("create a token of the same size (elastic-etcd discovery new), and on each member, "+
+		"pass it to %s; then run elastic-etcd maintain there; "+
 		"give that token to new hosts only when elastic-etcd discovery show lists the members in it, "+
-		"because until then they would bootstrap a second cluster", configure.On(advice.EachHost))
+		"because until then they would bootstrap a second cluster", advice.Text(setup))
 }

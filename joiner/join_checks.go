@@ -121,7 +121,7 @@ func (a admission) checkURLsListable() *Plan {
 	for _, m := range a.c.Members {
 		if slices.ContainsFunc(m.PeerURLs, func(u string) bool { return strings.ContainsAny(u, ",\"' \t\r\n") }) {
 			return refuse(MemberUnlistable, fmt.Sprintf("member %s has the peer URLs %q, which --initial-cluster cannot represent", describe(m), m.PeerURLs),
-				advice.Of("change its URLs: `etcdctl member update %s --peer-urls=URL`; or remove it", m.ID))
+				advice.Of("change its URLs with etcdctl member update %s and the flag --peer-urls; or remove it", m.ID))
 		}
 	}
 	return nil

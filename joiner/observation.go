@@ -225,6 +225,9 @@ type Record struct {
 	// Mark is the path of the fallback copy next to the data directory. It is set if the record was read from there
 	// because the data directory has none.
 	Mark string `json:"mark,omitempty"`
+	// ForRestore means that the host has given up its data for a restore on another host. The record then counts for
+	// every list of initial members, whatever its cluster token.
+	ForRestore bool `json:"for_restore,omitempty"`
 }
 
 // Discovery is the answer of the discovery source: the one source that can bootstrap a cluster.

@@ -264,7 +264,7 @@ const (
 	UpgradeDone Reason = "upgrade-done"
 	// repair --yes archives the data of this host.
 	Repair Reason = "repair"
-	// The data directory holds no data.
+	// The data directory holds no old data.
 	RepairDone Reason = "repair-done"
 	// The snapshot is restored, after any data of this host has been archived.
 	Restore Reason = "restore"

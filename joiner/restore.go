@@ -14,9 +14,11 @@ import (
 // Restoring describes the restore that an operator has requested.
 type Restoring struct {
 	File string `json:"file"`
+	// Path is the absolute path of File, if that is a relative one.
+	Path string `json:"path,omitempty"`
 	// State names the revision, the time and the age of the keys, for messages.
 	State string `json:"state,omitempty"`
-	// Flags holds the flags that a command needs to read File, quoted for a shell, each followed by a space.
+	// Flags holds the flags with which a command restores the same data from File, quoted for a shell, each followed by a space.
 	Flags string `json:"flags,omitempty"`
 	// Version is the version of the data in the snapshot.
 	Version Version `json:"version"`
@@ -249,7 +251,7 @@ func (r restoring) archiveForRestore() *Plan {
 		return refuse(RestoreUnasked, text+", which may be newer than "+r.p.Restore.describe()+": nothing is changed without --yes",
 			advice.Of("to lose fewer writes, recover from this data: `elastic-etcd recover collect`; "+
 				"to archive it and restore the snapshot: `elastic-etcd restore --yes %s%s`",
-				advice.Shell(r.p.Restore.Flags), r.p.Restore.File))
+				advice.Shell(r.p.Restore.Flags), cmp.Or(r.p.Restore.Path, r.p.Restore.File)))
 	}
 
 	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !r.o.Discovery.isOnlyInitialMember(r.p), Text: text + ": archiving it, to restore the snapshot"}
@@ -446,9 +448,9 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 		fallthrough
 	case o.Discovery.Founded(restored.Cluster):
 		onOthers = []advice.Advice{
-			advice.Of("terminate each host that has old data, or move that away; "+
-				"with the same data directory as here: %s", p.moveAway("old").On(advice.OtherHosts)),
-			advice.Of("start etcd where you have moved the data; hosts without data join by themselves"),
+			advice.Of("terminate each host that has old data, or there %s",
+				p.archiveToJoin(restored.Cluster).On(advice.OtherHosts)),
+			advice.Of("start etcd where you have archived the data; hosts without data join by themselves"),
 		}
 		setupFlags = ""
 	case o.Discovery.hasRegistrations():
@@ -493,8 +495,8 @@ func (r restoring) stepsOnOtherHosts(restored Plan) (steps []advice.Advice, setu
 
 	const onEach = "on each other host, "
 	if !r.p.Restore.OnNewHost {
-		steps = []advice.Advice{advice.Of("%smove the old data away, if you have not yet; "+
-			"with the same data directory as here: %s", onEach, r.p.moveAway("old").On(advice.OtherHosts))}
+		steps = []advice.Advice{advice.Of("%sif you have not yet, %s",
+			onEach, r.p.archiveToJoin(restored.Cluster).On(advice.OtherHosts))}
 	}
 
 	_, hasHosts := r.o.hostsHint()
@@ -504,8 +506,8 @@ func (r restoring) stepsOnOtherHosts(restored Plan) (steps []advice.Advice, setu
 	case r.p.Unit == "":
 		return append(steps, advice.Of("%s%s, and start etcd", onEach, r.howOthersJoin(restored))), ""
 	case !isFromSetup, !r.p.Restore.OnNewHost, r.p.Restore.WasMember:
-		join := advice.Of(onEach+"run: `elastic-etcd repair --join=%s=%s --cluster-size=%d`",
-			restored.Cluster, r.p.PeerURLs[0], r.formerSize())
+		join := advice.Of(onEach+"run: `elastic-etcd repair --join=%s=%s --cluster-size=%d%s`",
+			restored.Cluster, r.p.PeerURLs[0], r.formerSize(), r.p.unitFlag())
 		return append(steps, join.On(advice.OtherHosts)), ""
 	}
 

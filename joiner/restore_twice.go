@@ -51,8 +51,8 @@ func (r resuming) checkNoClusterSinceRestore() *Plan {
 	}
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s has started at %s since the data in %q was restored: both clusters would accept writes", c.ID, c.From, r.p.DataDir),
-		advice.Of("to join that cluster, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of that cluster; "+
-			"if it has other clients, pass %s=%s", r.p.moveAway("restored"), flagUnrelated, c.ID))
+		advice.Of("to join that cluster, %s; then start etcd; to keep this data, stop etcd on the hosts of that cluster; "+
+			"if it has other clients, pass %s=%s", r.p.archiveToJoin(c.ID), flagUnrelated, c.ID))
 }
 
 // reportRunningRestore completes a repeated command if etcd is running on the result of the first.

@@ -214,8 +214,8 @@ func deniedHint(r Reason) advice.Advice {
 		return advice.Of("pass a user with the role root: %s=NAME and %s=FILE (or ELASTIC_ETCD_PASSWORD), "+
 			"or a certificate with that common name (%s, %s)", flagUser, flagPasswordFile, flagCert, flagKey)
 	case AuthFailed:
-		return advice.Of("check %s, its password and its role root: `etcdctl user get NAME`, "+
-			"etcdctl user grant-role NAME root", flagUser)
+		return advice.Of("check %s, its password and its role root, "+
+			"which etcdctl user get shows, and etcdctl user grant-role grants", flagUser)
 	}
 	return advice.Of("check %s, %s and %s for client URLs, %s, %s and %s for peer URLs, and the clock of this host",
 		flagCACert, flagCert, flagKey, flagPeerTrustedCAFile, flagPeerCertFile, flagPeerKeyFile)

@@ -5,18 +5,16 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Operator knows no remedy. It runs what status, doctor or a failed command advises in its JSON, and answers yes to
-// every question.
+// Operator knows no remedy. It runs what status, doctor or a failed command advises in its JSON. It types each
+// line as it is printed, fills in nothing, and answers yes to every question.
 type Operator struct {
 	*testing.T
 	Hosts []*machine.Machine
@@ -68,13 +66,19 @@ func (o Operator) settles(isOver func() bool) bool {
 	return true
 }
 
-// agreeable makes each command of elastic-etcd print JSON and skip its question, if it has the flags for that.
-const agreeable = `elastic-etcd() {
-	local help=$(command elastic-etcd "${@:1:2}" --help 2>/dev/null || command elastic-etcd "$1" --help) flags=()
-	[[ $help != *'   --yes'* || $* == *--yes* ]] || flags+=(--yes)
-	[[ $help != *'   -o '* || $* == *'-o json'* ]] || flags+=(-o json)
-	command elastic-etcd "$@" "${flags[@]}"
+// inJSON makes each command of elastic-etcd print JSON if it can. That changes only the form of its advice.
+const inJSON = `elastic-etcd() {
+	local help=$(command elastic-etcd "${@:1:2}" --help 2>/dev/null || command elastic-etcd "$1" --help) format=()
+	[[ $help != *'   -o '* || $* == *'-o json'* ]] || format=(-o json)
+	command elastic-etcd "$@" "${format[@]}"
 }; `
+
+// atTerminal runs $LINE at a terminal on which yes has been typed ahead. It prints what the terminal showed, and then
+// the standard output.
+const atTerminal = `out=$(mktemp)
+	yes | head -5 | OUT=$out script -qec 'bash -c "$LINE" >"$OUT"' /dev/null
+	status=$?
+	echo; cat "$out"; rm "$out"; exit $status`
 
 // run runs a command once in a round, and then whatever it advises.
 func (o Operator) run(m *machine.Machine, command string) (hasAdvice bool) {
@@ -84,9 +88,7 @@ func (o Operator) run(m *machine.Machine, command string) (hasAdvice bool) {
 	}
 	o.done[prompted] = true
 
-	addresses := format.Join(o.Hosts, ",", func(m *machine.Machine) string { return m.Addr })
-	command = strings.ReplaceAll(command, " LIST", " "+addresses)
-	out, err := m.Try("env", "--chdir=/root", "timeout", "5m", "bash", "-c", agreeable+command)
+	out, err := m.Try("env", "--chdir=/root", "TERM=dumb", "LINE="+inJSON+command, "timeout", "5m", "bash", "-c", atTerminal)
 	steps := o.choose(AdviceIn(out))
 	o.Logf("%s\nsucceeds: %t, advises: %+v\n%s", prompted, err == nil, steps, jsonDocument.ReplaceAllString(out, ""))
 

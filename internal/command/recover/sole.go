@@ -65,7 +65,7 @@ func (r *Recovery) resume(ctx context.Context, id string, declared recovery.Opti
 		return recovery.Refusal{
 			Reason: recovery.OtherPlan,
 			Text:   fmt.Sprintf("plan %q is in progress on this host: %v", id, err),
-		}.WithHint(advice.Of("continue it with its file: `elastic-etcd recover apply PLAN`"))
+		}.WithHint(advice.Of("to continue it, pass its file to elastic-etcd recover apply"))
 	}
 	if _, err := recovery.ChooseSole(r.plan.Chosen, declared); err != nil {
 		return err

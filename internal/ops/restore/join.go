@@ -7,11 +7,14 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -31,7 +34,56 @@ func ParseTarget(text string) (Target, error) {
 	if cluster == 0 || !isPeerURL {
 		return Target{}, exit.Usagef("--join=%q is not the ID of a cluster and a peer URL, as elastic-etcd restore prints them", text)
 	}
-	return Target{cluster, peerURL}, nil
+	return Target{cluster, u.Scheme + "://" + u.Host}, nil
+}
+
+// checkInterval is the pause between two requests to a restored host that has not started yet.
+const checkInterval = 500 * time.Millisecond
+
+// Check returns an error unless the peer URL serves the cluster. It must precede Record, because a recorded target hides
+// every other cluster from this host. A host without data waits for an answer, for up to --timeout.
+func (t Target) Check(ctx context.Context, h *host.Host, d joiner.Disk) error {
+	if d.ClusterID == t.Cluster {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
+	defer cancel()
+
+	seen := t.ask(ctx, h)
+	if seen.Cluster == 0 && d.State != joiner.DiskFresh {
+		return nil // Record refuses that data
+	}
+
+	silence := fmt.Errorf("no member answers at %s: %s", t.PeerURL, cmp.Or(seen.Error, "no etcd runs there"))
+	if seen.Cluster == 0 {
+		h.Reporter.Log.Infof("waiting for cluster %s, because %v", t.Cluster, silence)
+	}
+
+	for seen.Cluster == 0 {
+		sleep.For(ctx, checkInterval)
+		if ctx.Err() != nil {
+			return exit.NotNow(fmt.Errorf("nothing was changed, because %w", silence)).
+				WithHintf("compare the URL with the line that restore has printed, start etcd on that host, and try again")
+		}
+		seen = t.ask(ctx, h)
+	}
+
+	if seen.Cluster != t.Cluster {
+		return exit.Refused(fmt.Errorf("nothing was changed, because %s serves cluster %s, not %s", t.PeerURL, seen.Cluster, t.Cluster)).
+			WithHintf("compare the ID and the URL with the line that restore has printed")
+	}
+	return nil
+}
+
+// ask returns what runs at the peer URL, or the zero value.
+func (t Target) ask(ctx context.Context, h *host.Host) joiner.Sighting {
+	for _, seen := range h.Probes.Survey(ctx, nil, etcdapi.Where{Peers: []string{t.PeerURL}}) {
+		if seen.URL == t.PeerURL {
+			return seen
+		}
+	}
+	return joiner.Sighting{}
 }
 
 // Record makes the next start of etcd join the target, whatever the sources of members say. It does nothing if this
@@ -42,8 +94,7 @@ func (t Target) Record(s settings.Settings, d joiner.Disk) error {
 		return nil
 	case d.State != joiner.DiskFresh:
 		return exit.Refused(fmt.Errorf("%q still has data from before the restore, which may be newer than the snapshot", s.Policy.DataDir)).
-			WithHintf("move it away, and then run this command again: `systemctl stop %s && %s`",
-				cmp.Or(s.Policy.Unit, "etcd"), advice.Shell(s.Policy.MoveAway("old")))
+			WithHintf("archive it, and then run this command again: %s", s.Policy.RepairForRestore(t.Cluster))
 	case s.PeersFile() == "":
 		return exit.Usagef("--join needs a directory for its record, but --history-dir is off").About("history-dir")
 	}

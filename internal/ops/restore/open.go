@@ -28,6 +28,8 @@ type Options struct {
 	// printed for the operator include them.
 	Identities       []string
 	FormerSecretFile string
+	// OtherFlags are further flags of the command that change its result. Printed commands include them too.
+	OtherFlags []string
 	// Bump is the number of revisions to skip. If it is nil, the restore skips past every revision
 	// that clients can have seen.
 	Bump *int64

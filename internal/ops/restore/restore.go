@@ -30,6 +30,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/abspath"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -99,6 +100,9 @@ func (r Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 		WasMember:  s.PeersFile().Read().Cluster != 0 || s.Policy.WhenEmpty,
 		SetupFlags: configuredBackupFlags(s),
 		Repeated:   r.MayRepeat && repeats(r.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now()),
+	}
+	if _, path := r.ChosenData(); path != snap.File {
+		p.Restore.Path = path
 	}
 	if len(snap.Members) > 0 {
 		p.Restore.Member = snap.Members[0].ID
@@ -274,18 +278,25 @@ func (b Built) Confirm() joiner.Plan {
 	return joiner.Restored(policy, h.Last, b.plan)
 }
 
-// flagsToRead returns the flags with which a printed command can read the snapshot, each followed by a space.
-func (r Opened) flagsToRead() (flags string) {
+// ChosenData returns the arguments of restore that select the same data at any later time. The operator's own arguments
+// may have a relative time, or a directory that gets newer snapshots.
+func (r Opened) ChosenData() (flags []string, file string) {
 	if r.Snapshot.LastRevision != 0 {
-		flags = fmt.Sprintf("--at=%d ", r.Snapshot.Revision)
+		flags = []string{fmt.Sprint("--at=", r.Snapshot.Revision)}
 	}
+	return flags, abspath.IfExists(r.Snapshot.File)
+}
+
+// flagsToRead returns the flags with which a printed command restores the same data, each followed by a space.
+func (r Opened) flagsToRead() string {
+	flags, _ := r.ChosenData()
 	for _, file := range r.Identities {
-		flags += "--identity=" + format.ShellWord(file) + " "
+		flags = append(flags, "--identity="+abspath.IfExists(file))
 	}
 	if r.FormerSecretFile != "" {
-		flags += "--former-secret-file=" + format.ShellWord(r.FormerSecretFile) + " "
+		flags = append(flags, "--former-secret-file="+abspath.IfExists(r.FormerSecretFile))
 	}
-	return flags
+	return format.Join(append(flags, r.OtherFlags...), "", func(flag string) string { return format.ShellWord(flag) + " " })
 }
 
 // formerClusters returns the clusters that this restore leaves behind. If the data directory is empty, it reads the

@@ -58,9 +58,10 @@ func (r *Run) WholeCluster(ctx context.Context) (Result, error) {
 func (r *Run) wholeCluster(ctx context.Context) error {
 	if !r.Host.Settings.CanSign() {
 		return exit.Refused(errors.New("upgrade needs a cluster with a secret, because its requests to the other hosts must be signed")).
-			WithHint(advice.Of("give an adopted cluster a secret with elastic-etcd adopt --all, " +
-				"or for each minor version in sequence, run this on each host, " +
-				"which is safe to do on all hosts at the same time: `elastic-etcd upgrade --this-host --to=MINOR`").On(advice.EachHost))
+			WithHint(advice.Of("give an adopted cluster a secret with elastic-etcd adopt --all, "+
+				"or upgrade by one minor version at a time; for the last step, run this on each host, "+
+				"which is safe to do on all hosts at the same time: `elastic-etcd upgrade --this-host --to=%s`", r.Goal).
+				On(advice.EachHost))
 	}
 
 	f, err := r.gatherFacts(ctx)

@@ -38,7 +38,7 @@ func TestOperationsBackTo34(t *testing.T) {
 	upgrade()
 	s.Shell(first, admin+"etcdctl put city Mannheim", "0")
 
-	second.Shell("systemctl stop etcd && mv /var/lib/etcd/default/member /var/lib/etcd/default/member.old")
+	second.Shell("elastic-etcd repair --for-restore --yes")
 	const restore = "elastic-etcd restore --yes /var/backups/etcd/etcd-*.db"
 	s.Shell(first, "systemctl stop etcd && mv /usr/bin/etcd /root && "+restore, "0", "will start it with etcd 3.5")
 	s.Shell(first, "mv /root/etcd /usr/bin && "+restore, "0")

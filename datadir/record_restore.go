@@ -1,0 +1,26 @@
+package datadir
+
+import (
+	"cmp"
+	"os"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// RecordForRestore is like RecordRun, for a host that gives up its data because another host restores a snapshot. An
+// empty token keeps that of the earlier record.
+func RecordForRestore(dataDir, token string, member joiner.ID) error {
+	return withLock(dataDir, "record that this host waits for a restore", func(root *os.Root) error {
+		earlier, err := loadRecord(root)
+		if err != nil {
+			return err
+		}
+
+		r := joiner.Record{Token: token, MemberID: member, Spent: true, ForRestore: true}
+		if earlier != nil {
+			r.Token = cmp.Or(token, earlier.Token)
+			r.MemberID = cmp.Or(member, earlier.MemberID)
+		}
+		return writeJSON(root, recordFile, &r)
+	})
+}

@@ -1,0 +1,90 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// PrepareOtherHost is repair --for-restore. It stops etcd and archives its data, unless that belongs to the cluster
+// keep, and returns the last plan. A repetition completes an interrupted run.
+func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, keep joiner.ID) (none joiner.Plan, err error) {
+	p := h.Settings.Policy
+	d, err := readForArchive(h)
+	if err != nil {
+		return none, err
+	}
+
+	// A unit without a running etcd is stopped too, because its start may be about to bootstrap.
+	plan := joiner.DecideRepairForRestore(p, d, keep)
+	goesOn := plan.Step == joiner.StepArchive || plan.Reason == joiner.RepairRunning
+	if goesOn && t.Manager != nil {
+		h.Reporter.Log.Infof("stopping %s", t.Name)
+		if err := t.Manager.StopAndWait(ctx, t.Name); err != nil {
+			return none, exit.NotNow(err)
+		}
+		if d, err = readForArchive(h); err != nil {
+			return none, err
+		}
+		plan = joiner.DecideRepairForRestore(p, d, keep)
+	}
+
+	if plan.Step != joiner.StepArchive {
+		return plan, nil
+	}
+
+	if err := forbidBootstrap(h.Settings, h.Root, d); err != nil {
+		return none, exit.WriteFailed(err)
+	}
+
+	if d.State != joiner.DiskFresh {
+		if _, err := datadir.ArchiveToRestore(p.DataDir, p.WALDir, time.Now()); err != nil {
+			return none, exit.WriteFailed(fmt.Errorf("the data was not archived: %w", err))
+		}
+	}
+
+	if h.Settings.Cluster.File != "" { // status must not offer to complete a restore that this host has given up
+		if err := statedir.JobFileOf(h.Root).Finish("restore"); err != nil {
+			return none, exit.WriteFailed(err)
+		}
+	}
+
+	d, err = readForArchive(h)
+	return joiner.RepairedForRestore(p, d), err
+}
+
+// readForArchive reads the data directory, and ignores a lack of free space, because a rename needs none.
+func readForArchive(h *host.Host) (joiner.Disk, error) {
+	d, err := h.ReadDisk()
+	if err != nil {
+		return d, exit.Refused(err)
+	}
+
+	d.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, d)
+	return d, nil
+}
+
+// forbidBootstrap leaves a spent bootstrap record, which every source of initial members respects, and removes the
+// permit of setup --new. It must precede the archiving, so that no start finds an empty directory without the record.
+func forbidBootstrap(s settings.Settings, root string, d joiner.Disk) error {
+	p := s.Policy
+	if p.Unit != "" {
+		if err := statedir.BootstrapPermitOf(root, p.Unit).Remove(); err != nil {
+			return err
+		}
+	}
+
+	if err := s.Next.Owner().MakeDirs(p.DataDir, ""); err != nil {
+		return err
+	}
+
+	return datadir.RecordForRestore(p.DataDir, s.Sources.Bootstrap.Token, d.MemberID)
+}

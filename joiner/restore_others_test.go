@@ -1,0 +1,58 @@
+package joiner
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestDecideRepairForRestore(t *testing.T) {
+	const old, restored ID = 7, 8
+	for name, c := range map[string]struct {
+		disk    Disk
+		unasked bool
+		want    Reason
+	}{
+		"old data":          {disk: Disk{State: DiskData, ClusterID: old}, want: Repair},
+		"damaged data":      {disk: Disk{State: DiskDamaged}, want: Repair},
+		"no data":           {disk: Disk{State: DiskFresh}, want: Repair},
+		"without --yes":     {disk: Disk{State: DiskData, ClusterID: old, Running: true}, unasked: true, want: RepairUnasked},
+		"etcd runs":         {disk: Disk{State: DiskData, ClusterID: old, Running: true}, want: RepairRunning},
+		"joined already":    {disk: Disk{State: DiskData, ClusterID: restored, Running: true}, want: RepairDone},
+		"too many archives": {disk: Disk{State: DiskData, Running: true, NoArchive: "full"}, want: DataUnarchivable},
+	} {
+		if got := DecideRepairForRestore(Policy{Consents: !c.unasked}, c.disk, restored); got.Reason != c.want {
+			t.Errorf("%s: the reason is %s, want %s", name, got.Reason, c.want)
+		}
+	}
+}
+
+func TestRepairForRestoreNamesUnusualUnit(t *testing.T) {
+	got := Policy{Unit: "etcd-events.service"}.RepairForRestore(8).String()
+	if !strings.HasSuffix(got, " --keep=8 --unit=etcd-events") {
+		t.Errorf("the command is %q", got)
+	}
+}
+
+// TestPreparedHostNeverBootstrapsFromList gives each case that would bootstrap a record without a cluster token.
+func TestPreparedHostNeverBootstrapsFromList(t *testing.T) {
+	bootstraps := func(plan Plan) bool { return plan.Step == StepRecord || plan.Reason == Found }
+	tried := 0
+	for _, c := range allCases(t) {
+		if !c.obs.Discovery.Listed() || c.obs.Disk.State != DiskFresh || c.policy.Restore != nil {
+			continue
+		}
+		if len(c.obs.Clusters) > 0 || !bootstraps(Decide(c.policy, c.obs)) {
+			continue
+		}
+
+		tried++
+		c.obs.Disk.Record = &Record{Spent: true, ForRestore: true}
+		if plan := Decide(c.policy, c.obs); plan.Step != StepWait && plan.Step != StepRefuse {
+			t.Errorf("%s: the step is %s (%s), want a wait or a refusal", c.name, plan.Step, plan.Reason)
+		}
+	}
+
+	if tried == 0 {
+		t.Error("no case bootstraps from a list")
+	}
+}
