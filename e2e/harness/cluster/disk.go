@@ -8,31 +8,33 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/loopdisk"
 )
 
 // Disk gives the host a small file system for its data directory. Only the host's processes see it, in their
 // mount namespace. It needs root.
 func (n *Net) Disk(h *Host) {
 	n.t.Helper()
-	image := filepath.Join(filepath.Dir(h.DataDir), "disk")
 	n.onDisk(h, "unshare", func() error { return unix.Unshare(unix.CLONE_NEWNS) })
 	n.onDisk(h, "make", func() error {
 		return shell(`mount --make-rprivate / && mkdir -p "$1" && truncate -s 512M "$2" && mkfs.ext4 -q -F "$2" && mount -o loop "$2" "$1"`,
-			h.DataDir, image)
+			h.DataDir, diskImage(h))
 	})
 }
+
+func diskImage(h *Host) string { return filepath.Join(filepath.Dir(h.DataDir), "disk") }
 
 // BreakDisk makes all further accesses to the disk fail.
 func (n *Net) BreakDisk(h *Host) {
 	n.t.Helper()
-	const shutdown, withoutFlush = 0x8004587d, 2 // EXT4_IOC_SHUTDOWN
 	n.onDisk(h, "break", func() error {
 		dir, err := os.Open(h.DataDir)
 		if err != nil {
 			return err
 		}
 		defer dir.Close()
-		return unix.IoctlSetPointerInt(int(dir.Fd()), shutdown, withoutFlush)
+		return loopdisk.Shutdown(dir, diskImage(h), loopdisk.JournalLost)
 	})
 }
 

@@ -42,8 +42,20 @@ if [ ! -e "$disk/installed" ]; then
     # Some hosts, such as GitHub's runners, let users write here. Root would then refuse the programs that tests install.
     find opt usr/share usr/local usr/local/bin usr/local/sbin -maxdepth 0 -type d \( -perm /022 -o ! -uid 0 \) \
         -exec chown 0:0 {} + -exec chmod 0755 {} + 2>/dev/null || true
-    : >"$disk/installed"
 fi
+
+# The disks of disks.go. Their journals are committed only by a sync, so that a power cut does not depend on the clock.
+for dir in etc var; do
+    [ -e "$disk/$dir.ext4" ] || continue
+    mkdir -p "$disk/$dir"
+    mount -o loop,commit=3600,noinit_itable "$disk/$dir.ext4" "$disk/$dir"
+    if [ ! -e "$disk/installed" ]; then
+        cp -a "$dir/." "$disk/$dir"
+        sync --file-system "$disk/$dir"
+    fi
+    mount --move "$disk/$dir" "$dir"
+done
+: >"$disk/installed"
 hostname "$(cat etc/hostname)"
 mkdir -p run/systemd/system.conf.d
 # Services get the settings of Go's runtime from suite/run.sh too.

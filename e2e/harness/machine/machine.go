@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/loopdisk"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
@@ -41,6 +42,8 @@ type Site struct {
 	lower   string
 	binds   []string
 	numbers int
+
+	usesDisks bool
 }
 
 // Machine is one machine. It can be off.
@@ -54,6 +57,7 @@ type Machine struct {
 	cgroup   string
 	cpuGroup string // see newCPUGroup
 	boots    int
+	hasDisks bool      // see UseDisks
 	outer    *exec.Cmd // unshare; nil while the machine is off
 	pid      int       // the process ID of its PID 1, as seen from outside
 }
@@ -121,6 +125,11 @@ func (m *Machine) Reinstall() {
 	m.PowerOff()
 	m.site.must(os.RemoveAll(m.disk))
 	m.Write("/etc/hosts", netns.DebianHosts("m", m.site.Subnet, m.number), 0o644)
+
+	m.hasDisks = m.site.usesDisks
+	if m.hasDisks {
+		m.site.must(m.makeDisks())
+	}
 }
 
 // ProtectUsr makes a machine that is off boot with a read-only /usr. As on Fedora CoreOS, /usr/local stays writable.
@@ -184,6 +193,10 @@ func (m *Machine) Login() []string {
 // place returns the path on the machine's disk for a new file, and deletes an existing file there.
 func (m *Machine) place(path string) string {
 	m.site.t.Helper()
+	if m.isOnOwnDisk(path) {
+		m.site.t.Fatalf("machines: %s has booted, so only it can write %s", m.Name, path)
+	}
+
 	full := filepath.Join(m.disk, "upper", path)
 	m.site.must(os.MkdirAll(filepath.Dir(full), 0o755))
 	if err := os.Remove(full); !errors.Is(err, fs.ErrNotExist) {
@@ -248,6 +261,10 @@ func (m *Machine) boot(early ...string) error {
 func (m *Machine) link() string { return fmt.Sprintf("%sb%d", m.Name, m.boots) }
 
 func (m *Machine) start() error {
+	if err := m.awaitDisksFree(); err != nil {
+		return err
+	}
+
 	group, err := newCgroup(m.Name)
 	if err != nil {
 		return err
@@ -291,8 +308,14 @@ func (m *Machine) console() string {
 	return string(b)
 }
 
-// PowerOff cuts the power. Only the disk remains.
+// PowerOff cuts the power. Only the disk remains, and after UseDisks only what was synced.
 func (m *Machine) PowerOff() {
+	m.site.t.Helper()
+	m.site.must(m.cutPower(loopdisk.JournalLost))
+}
+
+// kill ends all processes of the machine.
+func (m *Machine) kill() {
 	if m.outer == nil {
 		return
 	}
@@ -321,6 +344,9 @@ func (m *Machine) Destroy() {
 	m.PowerOff()
 	m.site.net.unplug(m.link())
 	m.site.must(os.RemoveAll(filepath.Join(m.disk, "upper")))
+	for _, dir := range ownDisks {
+		m.site.must(os.RemoveAll(m.image(dir)))
+	}
 }
 
 // WaitOff waits until the machine has turned itself off.
@@ -332,7 +358,7 @@ func (m *Machine) WaitOff() {
 		}
 		return nil
 	}))
-	m.PowerOff()
+	m.kill()
 }
 
 // Reboot cuts the power and turns the machine on again.

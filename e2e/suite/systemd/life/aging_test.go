@@ -23,7 +23,7 @@ func (l *life) createAged() {
 		}
 	}
 
-	l.typesOnAll(l.members, "rm -f /tmp/password; systemctl daemon-reload; systemctl restart elastic-etcd-maintain")
+	l.typesOnAll(l.members, "rm -f /tmp/password; sync --file-system /etc; systemctl daemon-reload; systemctl restart elastic-etcd-maintain")
 }
 
 // bootClone starts a copy of a member's machine at another address, while the original runs.

@@ -32,6 +32,7 @@ type kind struct {
 	hasMetricsPort  bool
 	hasV2           bool
 	hasPatroni      bool
+	cutsPower       bool // see TestSystemdLivesWithPowerCuts
 }
 
 var kinds = []kind{
@@ -89,7 +90,7 @@ const (
 func (l *life) setUp() {
 	l.want = values{minor: l.kind.minor, quota: 2 << 30, maxTxnOps: 128}
 	l.members = l.newHosts(3)
-	l.typesOnAll(l.members, l.setupLine("docs/setup.md", "2. Run the same `setup` command", l.members))
+	l.completesOnAll(l.members, l.setupLine("docs/setup.md", "2. Run the same `setup` command", l.members))
 
 	l.addClient()
 	l.startApplications()
@@ -116,7 +117,7 @@ func (l *life) adopt() {
 	}
 
 	for _, h := range l.members {
-		h.undo = l.printed(l.types(h, line), `To undo this.*\s+(.*)`)
+		h.undo = l.printed(l.completes(h, line), `To undo this.*\s+(.*)`)
 	}
 }
 
@@ -142,7 +143,7 @@ func (l *life) bootstrapByHand(scheme string) {
 	for _, h := range l.members {
 		l.installEtcd(h, l.kind.initialHost, strings.Join(initialCluster, ","))
 	}
-	l.typesOnAll(l.members, "systemctl enable --now etcd")
+	l.typesOnAll(l.members, "systemctl enable --now etcd && sync --file-system /etc")
 }
 
 // adoptAndMoveToTLS makes the edits that the manual describes for a cluster that serves http.
@@ -173,7 +174,7 @@ func (l *life) adoptAndMoveToTLS() {
 // addClient gives the applications a login and a certificate from the secret.
 func (l *life) addClient() {
 	h := l.anyMember()
-	l.types(h, l.manual("docs/applications.md", "## Connect Patroni")+" --prefix w/ "+cluster.PatroniVersionFlag(cluster.CurrentPatroni))
+	l.completes(h, l.manual("docs/applications.md", "## Connect Patroni")+" --prefix w/ "+cluster.PatroniVersionFlag(cluster.CurrentPatroni))
 	l.loadCredentials(h, "/etc/patroni/etcd")
 }
 

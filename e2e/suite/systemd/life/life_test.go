@@ -63,7 +63,14 @@ type life struct {
 
 // live creates a cluster of the named kind, and checks it after each of the named steps.
 func live(t *testing.T, kindName string, seed uint64, stepNames ...string) {
-	k := kinds[slices.IndexFunc(kinds, func(k kind) bool { return k.name == kindName })]
+	findKind(kindName).live(t, seed, stepNames...)
+}
+
+func findKind(name string) kind {
+	return kinds[slices.IndexFunc(kinds, func(k kind) bool { return k.name == name })]
+}
+
+func (k kind) live(t *testing.T, seed uint64, stepNames ...string) {
 	story := findSteps(t, k, stepNames)
 	if k.hasPatroni {
 		scenario.NeedPatroni(t)
@@ -74,11 +81,17 @@ func live(t *testing.T, kindName string, seed uint64, stepNames ...string) {
 	defer l.app.stop()
 	l.workstation = &host{Machine: l.BootWithPackage()}
 	l.follow(l.workstation, "README.md", "Make a secret")
+	if k.cutsPower {
+		l.UseDisks()
+	}
 
 	for _, s := range slices.Insert(story, 0, step{name: "create", do: (*life).createAged}) {
 		start := time.Now()
 		t.Logf("step %s begins", s.name)
 		s.do(l)
+		if k.cutsPower {
+			l.cutAndCompare(l.members)
+		}
 		if !s.isFinal && k.afterStep != nil {
 			k.afterStep(l)
 		}

@@ -90,10 +90,10 @@ func (l *life) upgrade() {
 }
 
 func (l *life) growToFive() {
-	out := l.follow(l.anyMember(), "docs/members.md", "## Grow a cluster")
+	out := l.completesBlock(l.anyMember(), "docs/members.md", "## Grow a cluster")
 	added := l.newHosts(2)
 	line := l.printed(out, `(?m)^ +(elastic-etcd setup .*)`) + shortDeadAfter
-	l.types(added[0], line)
+	l.completes(added[0], line)
 	l.interrupt(added[1], line, "test -e "+systemd.ConfigFile)
 
 	l.members = append(l.members, added...)
@@ -103,9 +103,9 @@ func (l *life) growToFive() {
 
 // shrinkToThree removes a running member and a dead one.
 func (l *life) shrinkToThree() {
-	l.follow(l.anyMember(), "docs/members.md", "## Shrink a cluster")
+	l.completesBlock(l.anyMember(), "docs/members.md", "## Shrink a cluster")
 	left := l.anyMember()
-	l.follow(left, "docs/members.md", "### Remove a running member")
+	l.completesBlock(left, "docs/members.md", "### Remove a running member")
 	l.members = without(l.members, left)
 
 	dead := l.anyMember()
@@ -121,7 +121,7 @@ func (l *life) shrinkToThree() {
 }
 
 func (l *life) leave(h *host) {
-	l.follow(h, "docs/members.md", "### Remove a running member")
+	l.completesBlock(h, "docs/members.md", "### Remove a running member")
 	l.destroy(h)
 }
 
@@ -140,7 +140,7 @@ func (l *life) loseDisk() {
 
 // wipe stops etcd, and empties its data directory.
 func wipe(h *host) {
-	h.Shell(findDataDir + `systemctl stop etcd; find "$data" -mindepth 1 -delete`)
+	h.Shell(findDataDir + `systemctl stop etcd; find "$data" -mindepth 1 -delete; sync --file-system "$data"`)
 }
 
 // replaceEveryHost lets the first and the last host hand over to a spare one. The others fail before they are replaced.
@@ -160,7 +160,7 @@ func (l *life) replaceEveryHost() {
 		} else {
 			line := l.setupLine("docs/members.md", "## Replace a host", l.members)
 			l.destroy(old)
-			l.types(fresh, line)
+			l.completes(fresh, line)
 		}
 
 		l.members = append(l.members, fresh)
@@ -170,7 +170,7 @@ func (l *life) replaceEveryHost() {
 }
 
 func (l *life) addSpare(h *host) {
-	out := l.types(h, l.setupLine("docs/members.md", "### Keep a spare host", l.members))
+	out := l.completes(h, l.setupLine("docs/members.md", "### Keep a spare host", l.members))
 	inheritsCompaction := strings.Contains(out, "inherits from the members: ETCD_AUTO_COMPACTION")
 	if inheritsCompaction && strings.Contains(out, "never compacts") {
 		l.Errorf("setup on %s warns that etcd never compacts, although it inherits a compaction", h.Name)
@@ -206,10 +206,10 @@ func (l *life) recoverFromSurvivor() {
 	}
 	l.operator(advice.HostsLost).Rescue(survivor.Machine, func() bool { return systemd.IsUntroubled(survivor.Machine, 1) })
 
-	l.types(wiped, "systemctl enable --now etcd")
+	l.types(wiped, "systemctl enable --now etcd && sync --file-system /etc")
 	fresh := l.newHosts(len(lost))
 	l.members = append(l.members, fresh...)
-	l.typesOnAll(fresh, l.setupLine("docs/members.md", "## Replace a host", l.members))
+	l.completesOnAll(fresh, l.setupLine("docs/members.md", "## Replace a host", l.members))
 	l.restartApplications()
 }
 
@@ -218,7 +218,7 @@ func (l *life) restoreOnNewHosts() {
 	fresh := l.newHosts(len(l.members))
 	source := l.anyMember()
 	saved := l.app.writer.Acknowledged.Load()
-	out := l.follow(source, "docs/backup.md", "## Save and check a snapshot by hand")
+	out := l.completesBlock(source, "docs/backup.md", "## Save and check a snapshot by hand")
 	source.Run("install", "-D", "-t", "/root/download", l.printed(out, `(?m)^(/var/backups/\S+)$`))
 	l.copyFiles(source, fresh[0], "download")
 
@@ -227,12 +227,12 @@ func (l *life) restoreOnNewHosts() {
 	l.members = fresh
 
 	line := l.setupLine("docs/disaster.md", "### If all hosts are gone", fresh)
-	out = l.types(fresh[0], strings.Replace(line, " --identity etcd-backup.key", "", 1))
+	out = l.completes(fresh[0], strings.Replace(line, " --identity etcd-backup.key", "", 1))
 	for _, needed := range regexp.MustCompile(`needs that too, run: (.*)`).FindAllStringSubmatch(out, -1) {
-		l.types(fresh[0], needed[1])
+		l.completes(fresh[0], needed[1])
 	}
 
-	l.typesOnAll(fresh[1:], l.setupLine("docs/disaster.md", "Then set up the other hosts", fresh))
+	l.completesOnAll(fresh[1:], l.setupLine("docs/disaster.md", "Then set up the other hosts", fresh))
 	l.restartApplications()
 }
 
@@ -250,7 +250,7 @@ func (l *life) rotateSecret() {
 		line = l.rotateUntilPause(coordinator, line) // and then new certificates
 		l.interruptRollout(line, advice.AsStated)
 	} else {
-		l.types(coordinator, line)
+		l.completes(coordinator, line)
 	}
 
 	want := l.workstation.Shell("sed -i '$!d' /root/etcd.secret; cat /root/etcd.secret")
@@ -265,7 +265,7 @@ func (l *life) rotateSecret() {
 func (l *life) rotateUntilPause(h *host, line string) string {
 	out, _ := l.tries(h, line)
 	renew := l.printed(out, `(?m)^ +(elastic-etcd client renew .*)`)
-	l.types(h, renew)
+	l.completes(h, renew)
 	l.loadCredentials(h, "/root/"+l.printed(renew, `--out (\S+)`))
 	l.updateApplications()
 	return l.printed(out, `run: (elastic-etcd secret rotate .*)`)
@@ -281,9 +281,9 @@ func (l *life) detach() {
 			l.interrupt(h, "elastic-etcd detach --yes", hasJob)
 			l.operator("").Rescue(h.Machine, func() bool { return h.Shell(hasJob+" || echo -n done") == "done" })
 		case h.wasAdopted():
-			l.types(h, h.undo)
+			l.completes(h, h.undo)
 		default:
-			l.follow(h, "docs/reference/removal.md", "### Keep the member")
+			l.completesBlock(h, "docs/reference/removal.md", "### Keep the member")
 		}
 
 		h.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
