@@ -75,7 +75,7 @@ const inJSON = `elastic-etcd() {
 
 // atTerminal runs $LINE at a terminal on which yes has been typed ahead. It prints what the terminal showed, and then
 // the standard output.
-const atTerminal = `out=$(mktemp)
+const atTerminal = `out=$(mktemp -p /tmp)
 	yes | head -5 | OUT=$out script -qec 'bash -c "$LINE" >"$OUT"' /dev/null
 	status=$?
 	echo; cat "$out"; rm "$out"; exit $status`
