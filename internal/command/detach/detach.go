@@ -47,7 +47,6 @@ type Command struct {
 	Settings func(context.Context, *conffile.Config) (settings.Settings, error)
 
 	root    string // the directory that contains /etc, or "" for /
-	hosts   []address.Host
 	systemd systemd
 	inspect func(context.Context) (stoppedHost, error)
 }
@@ -65,8 +64,7 @@ func (c Command) Run(ctx context.Context) error {
 
 func (c Command) run(ctx context.Context) error {
 	if c.New && c.Hosts != "" {
-		var err error
-		if c.hosts, err = address.ParseHosts(c.Hosts); err != nil {
+		if _, err := address.ParseHosts(c.Hosts); err != nil {
 			return exit.Usagef("--hosts: %w", err)
 		}
 	}

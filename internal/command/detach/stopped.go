@@ -56,7 +56,8 @@ func (c Command) inspectThisHost(ctx context.Context) (stoppedHost, error) {
 
 	if c.New {
 		o.OwnInitialPeers = ownInitialPeers(s)
-		o.Sightings = h.Survey(ctx, formerMembers(s, c.hosts), o)
+		named, _ := address.ParseHosts(c.Hosts) // run has rejected a wrong list
+		o.Sightings = h.Survey(ctx, formerMembers(s, named), o)
 	}
 
 	files := []string{string(s.PeersFile()), string(s.Cluster.File)}
@@ -128,7 +129,7 @@ func (c Command) planWithoutMember(ctx context.Context, u generator.Unit, config
 	if refusal, isRefused := joiner.RefusedFreshStart(h.policy, h.observation); isRefused {
 		return exit.OfPlan(refusal)
 	}
-	if !h.knowsMembers && len(c.hosts) == 0 {
+	if !h.knowsMembers && c.Hosts == "" {
 		return exit.Refused(errors.New("no timer has kept this host's record of the members current, " +
 			"so the cluster may still run on hosts that it does not know, and a fresh start could give two clusters")).
 			WithHintf("add --hosts with the addresses of all hosts that may have a member, including this one")
