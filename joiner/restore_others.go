@@ -34,6 +34,19 @@ func DecideRepairForRestore(p Policy, d Disk, keep ID) Plan {
 	return Plan{Step: StepArchive, Reason: Repair, RecordRun: true, Text: fmt.Sprintf("archiving any data in %q", p.DataDir)}
 }
 
+// RefusedKeep returns the refusal for a --keep that cannot be right. restore prints that flag only after it has made sure
+// that the former cluster has no quorum. So data whose cluster has one is most likely that of the restored cluster, and the ID
+// is mistyped.
+func RefusedKeep(o Observation, keep ID) (Plan, bool) {
+	c, hasQuorum := o.cluster(o.Disk.ClusterID)
+	if !hasQuorum || c.ID == keep {
+		return Plan{}, false
+	}
+	return *refuse(DataForeign,
+		fmt.Sprintf("nothing is changed: this host is a member of cluster %s, which has a quorum, and --keep names %s", c.ID, keep),
+		"compare the ID with the line that restore has printed; if it is right, the former cluster still runs: leave out --keep"), true
+}
+
 // RepairedForRestore returns the last plan of a host that has carried out the StepArchive of DecideRepairForRestore.
 func RepairedForRestore(p Policy, d Disk) Plan {
 	text := fmt.Sprintf("this host waits for the restored cluster, and bootstraps none: %q has no member data", p.DataDir)

@@ -18,6 +18,8 @@ func TestDecideRepairForRestore(t *testing.T) {
 		"without --yes":     {disk: Disk{State: DiskData, ClusterID: old, Running: true}, unasked: true, want: RepairUnasked},
 		"etcd runs":         {disk: Disk{State: DiskData, ClusterID: old, Running: true}, want: RepairRunning},
 		"joined already":    {disk: Disk{State: DiskData, ClusterID: restored, Running: true}, want: RepairDone},
+		"unmounted":         {disk: Disk{Unmounted: &Unmounted{}}, want: DiskNotMounted},
+		"moved":             {disk: Disk{State: DiskFresh, Moved: &Moved{}}, want: DataElsewhere},
 		"too many archives": {disk: Disk{State: DiskData, Running: true, NoArchive: "full"}, want: DataUnarchivable},
 	} {
 		if got := DecideRepairForRestore(Policy{Consents: !c.unasked}, c.disk, restored); got.Reason != c.want {
@@ -54,5 +56,19 @@ func TestPreparedHostNeverBootstrapsFromList(t *testing.T) {
 
 	if tried == 0 {
 		t.Error("no case bootstraps from a list")
+	}
+}
+
+func TestMistypedKeepIsRefused(t *testing.T) {
+	for name, c := range map[string]struct {
+		running []Cluster
+		want    bool
+	}{
+		"the data's cluster has a quorum": {[]Cluster{{ID: 7}}, true},
+		"only the restored one has":       {[]Cluster{{ID: 8}}, false},
+	} {
+		if _, got := RefusedKeep(Observation{Disk: Disk{ClusterID: 7}, Clusters: c.running}, 8); got != c.want {
+			t.Errorf("%s: refused is %t", name, got)
+		}
 	}
 }

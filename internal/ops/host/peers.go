@@ -30,8 +30,9 @@ func (h *Host) RecordPeers() {
 	}
 
 	record := withMembersOf(d, s, nil)
+	status, _ := joiner.StatusOf(s.Policy, h.Last)
+	record.HasRoom = len(record.Members) < cmp.Or(status.Cluster.Size, s.Policy.Size)
 	if s.EtcdVersion != "" {
-		status, _ := joiner.StatusOf(s.Policy, h.Last)
 		record.ConfiguredEtcd = s.EtcdVersion
 		record.RunningEtcd = cmp.Or(status.Own().Details.Version, s.LastRunningEtcd())
 	}
@@ -78,6 +79,7 @@ func knownPeers(s settings.Settings, d joiner.Disk) statedir.Peers {
 	}
 
 	record := withMembersOf(d, s, saved.Unlisted)
+	record.HasRoom = saved.HasRoom
 	record.ConfiguredEtcd = saved.ConfiguredEtcd
 	record.RunningEtcd = saved.RunningEtcd
 	return record

@@ -23,6 +23,13 @@ func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, kee
 		return none, err
 	}
 
+	if keep != 0 && d.State == joiner.DiskData && d.ClusterID != keep {
+		o, _ := h.Observe(ctx) // what cannot be observed shows no quorum
+		if refusal, isRefused := joiner.RefusedKeep(o, keep); isRefused {
+			return refusal, nil
+		}
+	}
+
 	// A unit without a running etcd is stopped too, because its start may be about to bootstrap.
 	plan := joiner.DecideRepairForRestore(p, d, keep)
 	goesOn := plan.Step == joiner.StepArchive || plan.Reason == joiner.RepairRunning

@@ -104,7 +104,17 @@ func stopAndForget(s settings.Settings, m formerMember) advice.Shell {
 }
 
 // lastHosts returns the recorded members as a value of --hosts.
+//
+// While a cluster grows, as after a restore, each host has recorded other members, and would bootstrap a cluster of its own
+// with them. The configured list is then preferred if it has them all, because it is the same on all hosts.
 func lastHosts(s settings.Settings, peers statedir.Peers) string {
+	isListed := func(url string) bool { return slices.Contains(s.Sources.Listed, url) }
+	listHasAll := len(peers.Unlisted) == 0 && slices.ContainsFunc(s.Policy.PeerURLs, isListed)
+	isFromHosts := !strings.Contains(s.Sources.InitialMembers, "://")
+	if peers.HasRoom && listHasAll && isFromHosts {
+		return s.Sources.InitialMembers
+	}
+
 	members := peers.Members
 	if len(members) == 0 { // an earlier release has written the record
 		for _, peerURL := range slices.Concat(peers.Listed, peers.Unlisted, s.Policy.PeerURLs) {

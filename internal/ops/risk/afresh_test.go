@@ -14,6 +14,7 @@ import (
 func TestFreshStartFitsTheHost(t *testing.T) {
 	const setup, permit = "sync && elastic-etcd setup --new --no-block --hosts ", " >/var/lib/elastic-etcd/etcd.service.new && sync && "
 	last := statedir.Peers{Members: []string{"=https://[fd00::3]:2380", "a=https://a:2380", "n2=https://10.0.0.2:2390"}}
+	growing := statedir.Peers{Members: []string{"a=https://a:2380"}, HasRoom: true}
 	earlier := statedir.Peers{Listed: []string{"https://a:2380"}, Unlisted: []string{"https://b:2380"}}
 
 	for name, c := range map[string]struct {
@@ -21,19 +22,23 @@ func TestFreshStartFitsTheHost(t *testing.T) {
 		member formerMember
 		want   string // a part of the command that needs no further knowledge
 	}{
-		"setup":                    {"a", formerMember{peers: last, isFromSetup: true, isCurrent: true}, setup + "fd00::3,a,n2=10.0.0.2:2390"},
-		"an earlier record":        {"a", formerMember{peers: earlier, isFromSetup: true, isCurrent: true}, setup + "a,b"},
-		"setup without a timer":    {"a", formerMember{peers: last, isFromSetup: true}, ""},
-		"adopted":                  {"a", formerMember{isAdopted: true, isCurrent: true}, "detach --new --yes"},
-		"adopted without a timer":  {"a,b", formerMember{isAdopted: true}, ""},
-		"a hook":                   {"a,b", formerMember{hasHook: true}, "a,b" + permit},
-		"a hook with timers":       {"a", formerMember{hasHook: true, isAdopted: true, isCurrent: true}, "a" + permit},
-		"a hook that knows nobody": {"a", formerMember{hasHook: true}, ""},
-		"a hook without a list":    {"", formerMember{hasHook: true, isCurrent: true}, ""},
-		"a provisioned file":       {"a,b", formerMember{isCurrent: true}, "a,b" + permit},
+		"setup":                      {"a", formerMember{peers: last, isFromSetup: true, isCurrent: true}, setup + "fd00::3,a,n2=10.0.0.2:2390"},
+		"a cluster that was growing": {"a,b,c", formerMember{peers: growing, isFromSetup: true, isCurrent: true}, setup + "a,b,c"},
+		"an earlier record":          {"a", formerMember{peers: earlier, isFromSetup: true, isCurrent: true}, setup + "a,b"},
+		"setup without a timer":      {"a", formerMember{peers: last, isFromSetup: true}, ""},
+		"adopted":                    {"a", formerMember{isAdopted: true, isCurrent: true}, "detach --new --yes"},
+		"adopted without a timer":    {"a,b", formerMember{isAdopted: true}, ""},
+		"a hook":                     {"a,b", formerMember{hasHook: true}, "a,b" + permit},
+		"a hook with timers":         {"a", formerMember{hasHook: true, isAdopted: true, isCurrent: true}, "a" + permit},
+		"a hook that knows nobody":   {"a", formerMember{hasHook: true}, ""},
+		"a hook without a list":      {"", formerMember{hasHook: true, isCurrent: true}, ""},
+		"a provisioned file":         {"a,b", formerMember{isCurrent: true}, "a,b" + permit},
 	} {
 		s := settings.Settings{Policy: joiner.Policy{Unit: "etcd.service", DataDir: "/data", PeerURLs: []string{"https://a:2380"}}}
-		s.Sources = settings.Sources{InitialMembers: c.list, Listed: settings.SplitList(c.list)}
+		s.Sources = settings.Sources{InitialMembers: c.list}
+		for _, name := range settings.SplitList(c.list) {
+			s.Sources.Listed = append(s.Sources.Listed, "https://"+name+":2380")
+		}
 
 		steps := freshStart(s, c.member)
 		got := ""

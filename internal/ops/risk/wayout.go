@@ -91,6 +91,10 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 	}
 
 	awaitsBootstrap := isEmpty && hasNoAnswer && own.settings.Policy.WhenEmpty && ways == nil
+	if n := len(o.Disk.Archives); n > 0 && ways != nil {
+		ways = advice.Of("%s has its earlier data, which may be newer than any snapshot; %s", o.Disk.Archives[n-1], ways)
+	}
+
 	switch {
 	case awaitsBootstrap: // the program at the peer ports is elastic-etcd, which offers its proof
 		return exit.With(failed.Code, errors.New("this host has no data, and no member answers: "+

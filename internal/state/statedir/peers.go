@@ -19,6 +19,8 @@ type Peers struct {
 	Source   string    `json:"source,omitempty"` // a digest of the host's sources of members
 	// Members has NAME=PEER-URL for each member, including this host's. The name may be empty.
 	Members []string `json:"members,omitempty"`
+	// HasRoom means that the cluster was smaller than its size, so other hosts may have joined since.
+	HasRoom bool `json:"has_room,omitempty"`
 	// RunningEtcd is the version that the host's member reported while --etcd-version was ConfiguredEtcd.
 	ConfiguredEtcd string `json:"configured_etcd,omitempty"`
 	RunningEtcd    string `json:"running_etcd,omitempty"`
