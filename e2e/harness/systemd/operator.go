@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,6 +90,7 @@ func (o Operator) run(m *machine.Machine, command string) (hasAdvice bool) {
 	o.done[prompted] = true
 
 	out, err := m.Try("env", "--chdir=/root", "TERM=dumb", "LINE="+inJSON+command, "timeout", "5m", "bash", "-c", atTerminal)
+	out = strings.ReplaceAll(out, "\r\n", "\n") // a terminal ends its lines that way
 	steps := o.choose(AdviceIn(out))
 	o.Logf("%s\nsucceeds: %t, advises: %+v\n%s", prompted, err == nil, steps, jsonDocument.ReplaceAllString(out, ""))
 
