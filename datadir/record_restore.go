@@ -10,6 +10,12 @@ import (
 // RecordForRestore is like RecordRun, for a host that gives up its data because another host restores a snapshot. An
 // empty token keeps that of the earlier record.
 func RecordForRestore(dataDir, token string, member joiner.ID) error {
+	made, err := makeDir(dataDir)
+	if err != nil {
+		return wrap("create data directory", err)
+	}
+	defer made.Close()
+
 	return withLock(dataDir, "record that this host waits for a restore", func(root *os.Root) error {
 		earlier, err := loadRecord(root)
 		if err != nil {

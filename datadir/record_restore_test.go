@@ -28,3 +28,13 @@ func TestRecordForRestore(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordForRestoreCreatesTheDirectory(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "etcd", "data")
+	if err := RecordForRestore(dir, "", 0); err != nil {
+		t.Fatal(err)
+	}
+	if d, err := Read(dir, ""); err != nil || d.Record == nil {
+		t.Errorf("there is no record: %v", err)
+	}
+}
