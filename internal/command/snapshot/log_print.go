@@ -41,8 +41,7 @@ type logPrinter struct {
 	heading  string           // the times of the last line at a terminal
 	folded   foldedLines
 
-	lastUndoable deletion
-	undoables    int // the number of deletions that can be undone
+	offers offers
 
 	changes int
 	gaps    []Gap
@@ -184,21 +183,16 @@ func (d deletion) before() int64 {
 func (p *logPrinter) printDeletion() {
 	d := p.deleted
 	p.deleted = deletion{}
+	p.offers.add(d)
+
+	cause := d.cause()
 	var undo string
 	switch {
-	case d.undoable == 0:
+	case d.undoable == 0, cause != nil && cause.MayBeMarked != nil:
 	case d.count > maxListed && d.undoable < d.count:
 		undo = fmt.Sprintf("  (undo %d of them with --at=%d)", d.undoable, d.before())
 	default:
 		undo = fmt.Sprintf("  (undo with --at=%d)", d.before())
-	}
-
-	cause := d.cause()
-	isRoutine := cause != nil && cause.IsRoutine()
-	isCounted := cause != nil && cause == p.lastUndoable.cause()
-	if d.undoable > 0 && !isRoutine && !isCounted {
-		p.lastUndoable = d
-		p.undoables++
 	}
 
 	if cause != nil && p.terminal != nil {

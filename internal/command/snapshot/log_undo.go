@@ -19,18 +19,36 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
-// offerUndo prints the command that undoes the last deletion, and as little else as possible.
+// offerUndo prints a command for each deletion that the operator may mean. It undoes as little else as possible.
 func (l *Log) offerUndo() {
-	if l.printer.undoables == 0 {
-		return
+	offered, mayBeMarked := l.printer.offers.split()
+	for _, e := range mayBeMarked {
+		l.explainEncrypted(e)
 	}
 
-	which := "the deletion"
-	if l.printer.undoables > 1 {
-		which = "the last deletion (for another, change --keys and --at)"
+	for i, d := range offered {
+		which := "the deletion"
+		hasOthers := l.printer.offers.hasOthers && i == len(offered)-1
+		if cause := d.cause(); cause != nil {
+			which += " of " + escaped([]byte(cause.Object.String()))
+		} else if hasOthers {
+			which = "the last deletion"
+		}
+		if hasOthers {
+			which += " (for another, change --keys and --at)"
+		}
+		l.printUndo(which, d)
 	}
+}
 
-	d := l.printer.lastUndoable
+func (l *Log) explainEncrypted(e *kubernetes.Encrypted) {
+	changes := format.Join(e.Changes, ", ", func(revision int64) string { return fmt.Sprint(revision) })
+	l.Logger.Warnf("no undo is offered for %s or its content, because it is encrypted, and a change shortly before the "+
+		"deletion may have marked it for deletion. It was created at revision %d, and last changed at %s: "+
+		"for restore --at, choose a revision before the deletion began", escaped([]byte(e.Key)), e.Created, changes)
+}
+
+func (l *Log) printUndo(which string, d deletion) {
 	args := slices.Concat(d.selection(), []string{fmt.Sprint("--at=", d.before())}, l.SourceArgs)
 	command := "elastic-etcd restore " + format.Join(args, " ", format.ShellWord)
 
@@ -93,7 +111,7 @@ func (u *undoable) observe(kv *mvccpb.KeyValue) *kubernetes.Deletion {
 		u.skipped[key] = true
 	}
 	u.observePatroni(kv)
-	return u.objects.Put(key, kv.GetValue(), kv.GetModRevision())
+	return u.objects.Put(key, kv.GetValue(), kv.GetCreateRevision(), kv.GetModRevision())
 }
 
 func (u *undoable) observePatroni(kv *mvccpb.KeyValue) {

@@ -19,7 +19,12 @@ const (
 func Coordinates(key string, value []byte) bool {
 	_, resource, _ := strings.Cut(strings.TrimPrefix(key, "/"), "/")
 	isLease := strings.HasPrefix(resource, "leases/") || path.Base(path.Dir(path.Dir(key))) == "leases"
-	return key == CompactionKey || (isLease && bytes.HasPrefix(value, []byte("k8s")))
+	if !isLease {
+		return key == CompactionKey
+	}
+
+	o, _ := Read(key, value) // with --storage-media-type=application/json, the value has no prefix
+	return bytes.HasPrefix(value, []byte("k8s")) || o.is("coordination.k8s.io", "Lease")
 }
 
 // Load is what a member's metrics say about its clients.

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Deletion is the deletion of an object, together with all that it has taken along.
@@ -12,20 +13,52 @@ type Deletion struct {
 	Before int64
 	// Keys counts the keys that are gone so far.
 	Keys int
+	// IsUndone means that the object is back.
+	IsUndone bool
+	// MayBeMarked is the object, its namespace or its definition, if that is encrypted and was changed shortly before.
+	// The change may have set a deletion mark, so that the deletion began earlier than Before says.
+	MayBeMarked *Encrypted
+
+	containers []*Encrypted // its namespace and its definition, if they are encrypted
 }
 
 // IsRoutine reports whether Kubernetes creates the object again if it is needed, so that nobody wants an undo.
-func (d *Deletion) IsRoutine() bool { return d.Object.isAutomatic || d.Object.hasController() }
+func (d *Deletion) IsRoutine() bool {
+	isOfType := func(dir string) bool { return strings.Contains(d.Object.Type()+"/", dir) }
+	return d.Object.isAutomatic || d.Object.hasController() || slices.ContainsFunc(bookkeeping, isOfType)
+}
+
+// bookkeeping has the types that nodes and their plugins create and delete as Pods come and go, without a controller in
+// ownerReferences. They are named by their part of the key, which is never encrypted.
+var bookkeeping = []string{
+	"/volumeattachments/",
+	"/crd.projectcalico.org/ipamhandles/",
+	"/crd.projectcalico.org/ipamblocks/",
+	"/crd.projectcalico.org/blockaffinities/",
+	"/projectcalico.org/workloadendpoints/",
+	"/cilium.io/ciliumendpoints/",
+	"/cilium.io/ciliumidentities/",
+}
+
+// HasLostContainer reports whether the object's encrypted namespace or definition was deleted after it.
+func (d *Deletion) HasLostContainer() bool {
+	return slices.ContainsFunc(d.containers, func(e *Encrypted) bool { return e.isGone })
+}
 
 // Deletions follows the changes to keys, in the order of their revisions. The zero value is ready.
 type Deletions struct {
 	objects map[string]Object    // those that exist, by key
 	byName  map[string]*Deletion // of the objects that are marked or gone
+
+	encrypted map[string]*Encrypted // those that exist, by nameOfEncrypted
 }
 
-// Put returns the deletion of which a write is a step, or nil.
-func (all *Deletions) Put(key string, value []byte, revision int64) *Deletion {
+// Put returns the deletion of which a write is a step, or nil. The key has existed since the revision created.
+func (all *Deletions) Put(key string, value []byte, created, revision int64) *Deletion {
 	o, isObject := Read(key, value)
+	if !o.IsEncrypted {
+		delete(all.encrypted, nameOfEncrypted(key))
+	}
 	if !isObject {
 		delete(all.objects, key)
 		return nil
@@ -34,12 +67,21 @@ func (all *Deletions) Put(key string, value []byte, revision int64) *Deletion {
 	if all.objects == nil {
 		all.objects = map[string]Object{}
 		all.byName = map[string]*Deletion{}
+		all.encrypted = map[string]*Encrypted{}
 	}
 	all.objects[key] = o
+	if o.IsEncrypted {
+		name := nameOfEncrypted(key)
+		all.encrypted[name] = cmp.Or(all.encrypted[name], &Encrypted{Key: key, Created: created})
+		all.encrypted[name].addChange(revision)
+	}
 	if o.IsMarked {
 		return all.deletionOf(o, revision)
 	}
 
+	if d := all.byName[o.UID]; d != nil && d.Object.UID == o.UID {
+		d.IsUndone = true
+	}
 	for _, name := range o.names() { // it may have been restored, or created again
 		delete(all.byName, name)
 	}
@@ -56,6 +98,11 @@ func (all *Deletions) Delete(key string, revision int64) *Deletion {
 	delete(all.objects, key)
 	d := all.deletionOf(o, revision)
 	d.Keys++
+
+	if e := all.encrypted[nameOfEncrypted(key)]; e != nil {
+		e.isGone = true
+		delete(all.encrypted, nameOfEncrypted(key))
+	}
 	return d
 }
 
@@ -65,11 +112,27 @@ func (all *Deletions) deletionOf(o Object, revision int64) *Deletion {
 		d = cmp.Or(d, all.byName[name])
 	}
 	if d == nil {
-		d = &Deletion{Object: o, Before: revision - 1}
+		d = all.begin(o, revision)
 	}
 
 	for _, name := range o.names() {
 		all.byName[name] = d
+	}
+	return d
+}
+
+func (all *Deletions) begin(o Object, revision int64) *Deletion {
+	d := &Deletion{Object: o, Before: revision - 1}
+	for _, name := range o.parents() {
+		if e := all.encrypted[name]; e != nil {
+			d.containers = append(d.containers, e)
+		}
+	}
+
+	for _, e := range slices.Concat(d.containers, []*Encrypted{all.encrypted[nameOfEncrypted(o.Key)]}) {
+		if e.wasChangedShortlyBefore(revision) {
+			d.MayBeMarked = cmp.Or(d.MayBeMarked, e)
+		}
 	}
 	return d
 }

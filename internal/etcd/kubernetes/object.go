@@ -31,11 +31,12 @@ type Object struct {
 	allocations []string // the cluster IPs and node ports of a Service
 	volume      string   // the name of a claim's volume
 	claim       string   // the UID of a volume's claim
+	account     account  // of a token
 	hasFinished bool     // a Job
 	isAutomatic bool     // kube-apiserver creates it again by itself
 }
 
-// Owner is an element of ownerReferences.
+// Owner is an element of ownerReferences, or the ServiceAccount of a token.
 type Owner struct {
 	UID        string `json:"uid"`
 	Controller bool   `json:"controller"`
@@ -48,6 +49,8 @@ func Read(key string, value []byte) (o Object, isObject bool) {
 		return Object{Key: key, IsEncrypted: true}, true
 	case bytes.HasPrefix(value, []byte(protobufMagic)):
 		o = readProtobuf(value[len(protobufMagic):])
+	case bytes.HasPrefix(value, []byte(cborMagic)):
+		o = readCBOR(value[len(cborMagic):])
 	case bytes.HasPrefix(value, []byte("{")) && bytes.Contains(value, []byte(`"apiVersion"`)):
 		o = readJSON(value)
 	}
@@ -58,6 +61,10 @@ func Read(key string, value []byte) (o Object, isObject bool) {
 	}
 
 	o.Key = key
+	if o.account.name != "" {
+		o.Owners = append(o.Owners, o.accountAsOwner())
+	}
+
 	isRegistration := o.Kind == "APIService" && bytes.Contains(value, []byte("kube-aggregator.kubernetes.io/automanaged"))
 	o.isAutomatic = isRegistration || o.is("networking.k8s.io", "IPAddress")
 	return o, true
@@ -75,7 +82,7 @@ func readJSON(value []byte) Object {
 		return Object{}
 	}
 
-	return Object{
+	o := Object{
 		apiVersion: stored.APIVersion,
 		Kind:       stored.Kind,
 		Name:       stored.Metadata.Name,
@@ -84,6 +91,15 @@ func readJSON(value []byte) Object {
 		Owners:     stored.Metadata.OwnerReferences,
 		IsMarked:   stored.Metadata.DeletionTimestamp != "",
 	}
+	if o.is("", "Secret") {
+		var secret struct {
+			Type     string
+			Metadata struct{ Annotations map[string]string }
+		}
+		_ = json.Unmarshal(value, &secret) // a damaged Secret is no token
+		o.account = accountOf(secret.Type, secret.Metadata.Annotations)
+	}
+	return o
 }
 
 // String returns the kind and the name, such as "ConfigMap shop/prices".
@@ -92,6 +108,14 @@ func (o Object) String() string {
 		return o.Key
 	}
 	return o.Kind + " " + path.Join(o.Namespace, o.Name)
+}
+
+// Type is equal for the objects of one kind. Encrypted ones must also be in the same namespace.
+func (o Object) Type() string {
+	if o.IsEncrypted {
+		return path.Dir(o.Key)
+	}
+	return o.typeDir()
 }
 
 // group returns the API group, which is empty for the core types.

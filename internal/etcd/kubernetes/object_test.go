@@ -109,6 +109,7 @@ func TestReadJSON(t *testing.T) {
 // FuzzRead checks that no value is lost on its way through a restore.
 func FuzzRead(f *testing.F) {
 	f.Add("/shop/w", []byte(widgetJSON))
+	f.Add("/shop/w", []byte(widgetCBOR))
 	for _, s := range []stored{shop, secret, pod, nodePort, doneJob, definition, deployment.ownedBy(replicaSet)} {
 		f.Add(s.key(), s.value())
 	}

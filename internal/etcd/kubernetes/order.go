@@ -18,6 +18,7 @@ func WriteOrder(objects []Object) (ordered []Object) {
 	dependents := map[string][]Object{}
 	for _, o := range objects {
 		awaited[o.UID] = !o.IsEncrypted
+		awaited[o.Key] = !o.IsEncrypted // a token may know only the name of its account
 		for _, owner := range o.Owners {
 			dependents[owner.UID] = append(dependents[owner.UID], o)
 		}
@@ -49,6 +50,7 @@ func WriteOrder(objects []Object) (ordered []Object) {
 			ordered = append(ordered, o)
 			isPlaced[o.Key] = true
 			awaited[o.UID] = false
+			awaited[o.Key] = false
 			stack = append(stack, filter.Keep(dependents[o.UID], isReady)...)
 		}
 	}

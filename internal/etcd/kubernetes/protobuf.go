@@ -13,13 +13,15 @@ const (
 	typeAPIVersion, typeKind                 = 1, 2
 	objectMetadata, objectSpec, objectStatus = 1, 2, 3
 
-	metaName, metaNamespace, metaUID  = 1, 3, 5
-	metaDeletionTimestamp, metaOwners = 9, 13
-	referenceUID, ownerController     = 4, 6
+	metaName, metaNamespace, metaUID      = 1, 3, 5
+	metaDeletionTimestamp, metaOwners     = 9, 13
+	metaAnnotations, entryKey, entryValue = 12, 1, 2
+	referenceUID, ownerController         = 4, 6
 
 	servicePorts, serviceClusterIP, serviceHealthCheckPort, serviceClusterIPs = 1, 3, 12, 18
 	portNodePort                                                              = 5
 
+	secretType                                    = 3
 	claimVolumeName, volumeClaimRef               = 3, 4
 	jobConditions, conditionType, conditionStatus = 1, 1, 2
 )
@@ -43,6 +45,8 @@ func readProtobuf(unknown message) Object {
 	switch spec := raw.field(objectSpec); {
 	case o.is("", "Service"):
 		o.allocations = allocationsOf(spec)
+	case o.is("", "Secret"):
+		o.account = accountOf(string(raw.field(secretType)), annotationsOf(meta))
 	case o.is("", "PersistentVolumeClaim"):
 		o.volume = string(spec.field(claimVolumeName))
 	case o.is("", "PersistentVolume"):
@@ -51,6 +55,14 @@ func readProtobuf(unknown message) Object {
 		o.hasFinished = slices.ContainsFunc(raw.field(objectStatus).repeated(jobConditions), endsJob)
 	}
 	return o
+}
+
+func annotationsOf(meta message) map[string]string {
+	annotations := map[string]string{}
+	for _, entry := range meta.repeated(metaAnnotations) {
+		annotations[string(entry.field(entryKey))] = string(entry.field(entryValue))
+	}
+	return annotations
 }
 
 func allocationsOf(service message) (all []string) {

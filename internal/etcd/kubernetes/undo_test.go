@@ -97,10 +97,10 @@ func TestDeletionBeginsAtTheTop(t *testing.T) {
 	} {
 		var history Deletions
 		for _, s := range []stored{shop, claim, secret, deployment, replicaSet, pod, definition, widget} {
-			history.Put(s.key(), s.value(), 5)
+			history.Put(s.key(), s.value(), 5, 5)
 		}
 		for i, s := range c.marked {
-			history.Put(s.key(), s.marked().value(), int64(10+i))
+			history.Put(s.key(), s.marked().value(), 5, int64(10+i))
 		}
 
 		var last *Deletion
