@@ -78,11 +78,12 @@ func offer(line advice.Advice, knowsMembers bool) advice.Advice {
 
 // freshStartBySetup lists the last members, because the hosts' own lists may differ, or name hosts that are gone.
 func freshStartBySetup(s settings.Settings, m formerMember) advice.Advice {
-	args := []string{"--new", "--no-block", "--hosts", lastHosts(s, m.peers)}
+	args := []string{lastHosts(s, m.peers)}
 	if s.SecretMode == settings.SecretSigns {
 		args = append(args, "--signing-secret-file", confwrite.SecretPath)
 	}
-	return offer(advice.Of("`%s && sync && elastic-etcd setup %s`", stopAndForget(s, m), advice.Args(args...)), m.isCurrent)
+	line := advice.Of("`%s && sync && elastic-etcd setup --new --no-block --hosts %s`", stopAndForget(s, m), advice.Args(args...))
+	return offer(line, m.isCurrent)
 }
 
 // freshStartByPermit writes the bootstrap permit, as setup --new would on a host whose configuration it had written.
