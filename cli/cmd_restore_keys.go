@@ -28,6 +28,7 @@ func restoreKeysFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "exact", Usage: "take each value of --keys as one whole key"}, // --key is the private key for --cert
 		&cli.BoolFlag{Name: "only-missing", Usage: "only create keys, and change none that exists"},
 		&cli.BoolFlag{Name: "with-dependents", Usage: "also create what Kubernetes has deleted with these objects; implies --only-missing"},
+		&cli.BoolFlag{Name: "ignore-kubernetes", Usage: "also make the changes that could harm Kubernetes, such as a Secret with an old encryption key"},
 		&cli.BoolFlag{Name: "show-values", Usage: "also list the values that change, which may be secrets"},
 		&cli.BoolFlag{Name: "delete", Usage: "also delete the keys that did not exist then"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "list all differences, and change nothing"},
@@ -60,7 +61,8 @@ func (cmd *restoreCmd) checkKeysUsage(c *cli.Command) error {
 	case c.Bool("with-dependents") && !c.IsSet("keys"):
 		return exit.Usagef("--with-dependents needs --keys")
 	case !c.IsSet("keys") && !c.Bool("all-keys"):
-		return exit.Usagef("--exact, --only-missing, --show-values, --delete, --dry-run, --undo and --resume need --keys=PREFIX or --all-keys")
+		return exit.Usagef("--exact, --only-missing, --ignore-kubernetes, --show-values, --delete, --dry-run, --undo and --resume " +
+			"need --keys=PREFIX or --all-keys")
 	case c.Bool("exact") && c.Bool("all-keys"):
 		return exit.Usagef("--exact cannot be used with --all-keys")
 	case c.Bool("only-missing") && c.Bool("delete"):
@@ -115,6 +117,7 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 		Log:            h.Reporter.Log,
 		Meter:          cmd.term.progressMeter(),
 	}
+	r.IgnoreKubernetes = c.Bool("ignore-kubernetes")
 	for _, key := range c.StringSlice("keys") {
 		r.Keys = append(r.Keys, keyhistory.Span{Key: key, IsPrefix: !c.Bool("exact")})
 	}

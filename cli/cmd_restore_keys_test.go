@@ -22,6 +22,7 @@ func TestRestoreKeysUsage(t *testing.T) {
 		"--keys=a --undo=5 --at=3":          "cannot be used",
 		"--key=/a --at=3":                   "pass --exact --keys=/a",
 		"--only-missing --yes file":         "need --keys",
+		"--ignore-kubernetes --yes file":    "need --keys",
 		"--exact --all-keys":                "cannot be used",
 		"--keys=/a --only-missing --delete": "cannot be used",
 		"--keys=/a one two":                 "at most one",

@@ -21,13 +21,17 @@ const deletionPollInterval = 3 * time.Second
 // differWithDependents is the differ for --with-dependents.
 func (r *Restore) differWithDependents(ctx context.Context, former scan) (difference, error) {
 	named, err := former.collect(r.Keys, func(string, *mvccpb.KeyValue) bool { return true })
-	roots := kubernetes.Roots(objectsIn(named))
+	if err != nil {
+		return difference{}, err
+	}
+
+	roots, err := r.rootsAmong(ctx, objectsIn(named), former)
 	if err != nil {
 		return difference{}, err
 	}
 
 	prefixes := prefixesOf(roots)
-	if len(prefixes) == 0 { // an encrypted or unknown value is restored by its key
+	if len(prefixes) == 0 { // an encrypted value, or that of another program, is restored by its key
 		return r.differInSelection(ctx, former)
 	}
 
@@ -51,6 +55,20 @@ func (r *Restore) differWithDependents(ctx context.Context, former scan) (differ
 		return d, err
 	}
 	return d, checkRootsStay(roots, d.verdicts)
+}
+
+// rootsAmong returns the objects that have the namespaces of a kube-apiserver beside them, now or in the former state.
+func (r *Restore) rootsAmong(ctx context.Context, objects []kubernetes.Object, former scan) (kubernetes.Roots, error) {
+	known, err := r.readServers(ctx, objects)
+	if err != nil {
+		return nil, err
+	}
+
+	isForeign := func(o kubernetes.Object) bool { return known.prefixOf(o) == "" }
+	if slices.ContainsFunc(objects, isForeign) {
+		err = former(namespacesBeside(objects), func(key string, kv *mvccpb.KeyValue) { known.observe(key, kv.GetValue()) })
+	}
+	return slices.DeleteFunc(objects, isForeign), err
 }
 
 // objectsIn returns the objects among some keys, sorted by key.
@@ -124,8 +142,5 @@ func rankObjects(changes []*Change) {
 
 	for i, o := range kubernetes.WriteOrder(objects) {
 		byKey[o.Key].rank = i + 1
-		if o.IsMarked {
-			byKey[o.Key].Note = "Kubernetes will delete it again: snapshot log shows where its deletion began"
-		}
 	}
 }

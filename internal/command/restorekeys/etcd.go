@@ -41,8 +41,15 @@ func (r *Restore) commit(ctx context.Context, changes []*Change, id, lease int64
 
 	request.Success, request.Failure = append(request.Success, opPut(record, recordOf(changes), lease)), append(request.Failure, opGet(record))
 	response, err := r.Etcd.Txn(ctx, request)
-	if err != nil || response.Succeeded {
-		return err == nil, err
+	if err != nil {
+		return false, err
+	}
+
+	for _, c := range changes {
+		c.writtenAt = response.GetHeader().GetRevision()
+	}
+	if response.Succeeded {
+		return true, nil
 	}
 
 	revisions := map[string]int64{}

@@ -43,6 +43,8 @@ type Change struct {
 	Action string `json:"action"`
 	Reason string `json:"reason,omitempty"` // to skip it
 	Note   string `json:"text,omitempty"`
+	// DeletedAgain means that the object was written, and that Kubernetes has not kept it.
+	DeletedAgain bool `json:"deleted_again,omitempty"`
 	// The values are set only on request, because they may be secrets.
 	Current  *Value `json:"current,omitempty"`
 	Restored *Value `json:"restored,omitempty"`
@@ -50,6 +52,8 @@ type Change struct {
 	rank       int // in the order of the writes
 	key, value []byte
 	revision   int64 // which the key must still have when it is written; 0 if it must not exist
+	isWatched  bool  // it puts an object of a kube-apiserver
+	writtenAt  int64 // a revision at which it had been written
 }
 
 // comparison has the facts from which the changes follow.

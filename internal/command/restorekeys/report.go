@@ -36,6 +36,9 @@ var explanations = map[string]string{
 	kubernetes.Allocated:    "another Service has its address or node port by now",
 	kubernetes.Terminating:  "it was already being deleted then",
 	kubernetes.Orphaned:     "its namespace or its owner is gone",
+	kubernetes.Unreadable:   "kube-apiserver may be unable to read it",
+	kubernetes.Undefined:    "a custom resource without its definition",
+	kubernetes.Occupied:     "its objects would be left behind",
 	exists:                  "is not missing",
 	newer:                   "did not exist then; --delete deletes it",
 	changed:                 "another client has written it in the meantime",
@@ -52,7 +55,11 @@ func escape(key string) string {
 
 func (c *Change) line() string {
 	line := fmt.Sprintf("  %-6s  %s", c.Action, escape(string(c.key)))
-	if note := cmp.Or(explanations[c.Reason], c.Note); note != "" {
+	note := cmp.Or(explanations[c.Reason], c.Note)
+	if c.isHarmful() {
+		note += ": " + c.Note
+	}
+	if note != "" {
 		line += "  (" + format.Printable(note) + ")"
 	}
 	return line

@@ -47,6 +47,7 @@ func (s site) restoreAt(revision int64) *Restore {
 		Snapshots: Snapshots{Location: s.dir, Store: &store, Choose: choose},
 		Consent:   func(context.Context, output.Result, string) error { return nil },
 		Grant:     func(context.Context, time.Duration) (int64, error) { return 0, nil },
+		Sleep:     func(context.Context, time.Duration) bool { return true },
 		Etcd:      s.Client(),
 		Stderr:    io.Discard,
 		Log:       log,
