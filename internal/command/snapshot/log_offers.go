@@ -53,11 +53,12 @@ func (o *offers) oldestOfCommonestType() (index int) {
 
 // split returns the deletions whose undo is offered, and the encrypted objects that keep others from being offered.
 func (o *offers) split() (offered []deletion, mayBeMarked []*kubernetes.Encrypted) {
-	for _, d := range o.deletions {
+	for i, d := range o.deletions {
+		isLast := i == len(o.deletions)-1 // its undo may have been interrupted
 		switch cause := d.cause(); {
 		case cause == nil:
 			offered = append(offered, d)
-		case cause.HasLostContainer():
+		case cause.HasLostContainer(), cause.IsUndone && !isLast:
 		case cause.MayBeMarked == nil:
 			offered = append(offered, d)
 		case !slices.Contains(mayBeMarked, cause.MayBeMarked):

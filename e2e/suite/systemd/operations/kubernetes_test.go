@@ -13,8 +13,10 @@ import (
 const (
 	kubectl = "kubectl --kubeconfig=/root/kubeconfig --cache-dir=/root/cache --namespace=shop "
 	// listUIDs also shows the value of the Secret, and any deletion mark.
-	listUIDs = kubectl + "get ns,crd,widgets,secrets,pvc,deploy,rs,svc --field-selector=metadata.name!=displaced --no-headers " +
+	listUIDs = kubectl + "get ns,crd,widgets,secrets,sa,pvc,deploy,rs,svc --field-selector=metadata.name!=displaced --no-headers " +
 		"-o custom-columns=:kind,:metadata.name,:metadata.uid,:metadata.deletionTimestamp,:data.password"
+	listEveryKind = kubectl + "get --all-namespaces -o name $(" + kubectl + "api-resources --verbs=list -o name | paste -sd,)"
+	isReady       = "curl --noproxy '*' -fsk -H 'Authorization: Bearer token' https://127.0.0.1:6443/readyz"
 )
 
 // TestOperationsKubernetesUndo deletes objects with kubectl, and runs the undo that snapshot log offers.
@@ -29,14 +31,29 @@ func TestOperationsKubernetesUndo(t *testing.T) {
 
 	f.Shell(m, `eval "$(elastic-etcd client env)"; sh control-plane.sh --etcd-prefix=/clusters/a --etcd-servers=$ETCDCTL_ENDPOINTS \
 		--etcd-cafile=$ETCDCTL_CACERT --etcd-certfile=$ETCDCTL_CERT --etcd-keyfile=$ETCDCTL_KEY --advertise-address=`+m.Addr, "0")
-	systemd.RetryScript(m, "curl --noproxy '*' -fsk -H 'Authorization: Bearer token' https://127.0.0.1:6443/readyz")
+	systemd.RetryScript(m, isReady)
+
+	systemd.RetryScript(m, kubectl+"-n default create secret generic ancient")
+	f.Shell(m, kubectl+"-n default delete secret ancient", "0")
+	undoUnderOldKey := lastOffer(f, m)
+	f.Shell(m, `sed -i "s|name: old, secret: [^}]*|name: new, secret: $(openssl rand -base64 32)|" encryption.yaml &&
+		systemctl restart apiserver`, "0")
+	systemd.RetryScript(m, isReady)
+
 	systemd.RetryScript(m, kubectl+"--namespace= apply --validate=false -f /root/objects.yaml")
 	systemd.RetryScript(m, kubectl+"get pods | grep web-")
+	systemd.RetryScript(m, kubectl+"get secret ci-token -o jsonpath={.data.token} | grep -q .")
 	want := m.Shell(listUIDs)
 
-	for _, c := range []struct{ deleted, meanwhile, says string }{
+	for _, c := range []struct{ deleted, awaited, meanwhile, flags, says string }{
 		{deleted: "pvc data", says: "Restored 1 key"},
 		{deleted: "deployment web", says: "Restored 2 keys"},
+		{
+			deleted: "serviceaccount ci",
+			awaited: "secret/ci-token",
+			flags:   " --keys=/clusters/a/secrets/shop/ci-token", // its annotation is encrypted
+			says:    "Restored 2 keys",
+		},
 		{deleted: "crd widgets.example.com", says: "Restored 2 keys"},
 		{
 			deleted: "namespace shop",
@@ -46,17 +63,32 @@ func TestOperationsKubernetesUndo(t *testing.T) {
 		},
 	} {
 		f.Shell(m, kubectl+"delete "+c.deleted, "0")
-		undo := regexp.MustCompile(`elastic-etcd restore .*`).FindString(m.Shell("elastic-etcd snapshot log /clusters/a/"))
+		if c.awaited != "" {
+			systemd.RetryScript(m, kubectl+"get "+c.awaited+" 2>&1 | grep NotFound")
+		}
+		undo := lastOffer(f, m) + c.flags
 		m.Shell(c.meanwhile)
 
 		f.Shell(m, undo+" --yes", "0", c.says)
 		awaitControllers(m)
+		f.Shell(m, listEveryKind+" >/dev/null", "0")
 		if got := m.Shell(listUIDs); got != want {
 			t.Fatalf("after the undo for %s, the objects are:\n%s\nwant:\n%s", c.deleted, got, want)
 		}
 	}
 
 	f.Shell(m, kubectl+"-n other get configmap obsolete", "1", "NotFound")
+
+	f.Shell(m, undoUnderOldKey+" --yes || true", "0", "ancient")
+	f.Shell(m, kubectl+"-n default get secret ancient", "1", "NotFound")
+	f.Shell(m, listEveryKind+" >/dev/null", "0")
+}
+
+// lastOffer returns the command with which snapshot log ends.
+func lastOffer(f *systemd.Fleet, m *machine.Machine) string {
+	out := f.Shell(m, "elastic-etcd snapshot log /clusters/a/ >/dev/null", "0", "elastic-etcd restore ")
+	offers := regexp.MustCompile(`elastic-etcd restore .*`).FindAllString(out, -1)
+	return offers[len(offers)-1]
 }
 
 // awaitControllers waits until the garbage collector has handled an object that is newer than the restored ones, and until

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Starts a control plane without nodes, which encrypts its Secrets. The arguments are further flags of kube-apiserver.
+# Starts a control plane without nodes, which encrypts its Secrets with a key named "old".
+# The arguments are further flags of kube-apiserver.
 set -eu
 
 openssl genrsa -out sa.key
@@ -7,7 +8,7 @@ echo token,admin,1,system:masters >tokens
 cat >encryption.yaml <<END
 apiVersion: apiserver.config.k8s.io/v1
 kind: EncryptionConfiguration
-resources: [{resources: [secrets], providers: [{aescbc: {keys: [{name: key, secret: "$(openssl rand -base64 32)"}]}}]}]
+resources: [{resources: [secrets], providers: [{aescbc: {keys: [{name: old, secret: "$(openssl rand -base64 32)"}]}}]}]
 END
 cat >kubeconfig <<END
 apiVersion: v1
@@ -18,9 +19,10 @@ users: [{name: admin, user: {token: token}}]
 clusters: [{name: test, cluster: {server: "https://127.0.0.1:6443", insecure-skip-tls-verify: true}}]
 END
 
-systemd-run --unit=apiserver --same-dir kube-apiserver "$@" --cert-dir=certs --token-auth-file=tokens \
+systemd-run --unit=apiserver --same-dir --property=KillSignal=KILL \
+    kube-apiserver "$@" --cert-dir=certs --token-auth-file=tokens \
     --service-account-key-file=sa.key --service-account-signing-key-file=sa.key --service-account-issuer=https://localhost \
     --service-cluster-ip-range=10.96.0.0/24 --encryption-provider-config=encryption.yaml
 systemd-run --unit=controllers --same-dir --property=Restart=always kube-controller-manager --kubeconfig=kubeconfig \
     --secure-port=0 --flex-volume-plugin-dir=plugins --leader-elect=false \
-    --controllers=namespace,garbagecollector,pvc-protection,deployment,replicaset,serviceaccount
+    --service-account-private-key-file=sa.key

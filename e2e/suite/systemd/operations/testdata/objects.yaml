@@ -5,6 +5,12 @@ items:
   - {apiVersion: v1, kind: Namespace, metadata: {name: other}}
   - {apiVersion: v1, kind: ConfigMap, metadata: {name: obsolete, namespace: other}}
   - {apiVersion: v1, kind: Secret, metadata: {name: login, namespace: shop}, stringData: {password: tea}}
+  - {apiVersion: v1, kind: ServiceAccount, metadata: {name: ci, namespace: shop}}
+  - apiVersion: v1
+    kind: Secret
+    type: kubernetes.io/service-account-token
+    metadata: {name: ci-token, namespace: shop, annotations: {kubernetes.io/service-account.name: ci}}
+  - {apiVersion: v1, kind: Secret, metadata: {name: current, namespace: other}}
   - {apiVersion: v1, kind: Service, metadata: {name: front, namespace: shop}, spec: {ports: [{port: 80}]}}
   - apiVersion: v1
     kind: Service
