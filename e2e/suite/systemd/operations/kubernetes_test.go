@@ -79,7 +79,7 @@ func TestOperationsKubernetesUndo(t *testing.T) {
 
 	f.Shell(m, kubectl+"-n other get configmap obsolete", "1", "NotFound")
 
-	f.Shell(m, undoUnderOldKey+" --yes || true", "0", "ancient")
+	f.Shell(m, undoUnderOldKey+" --yes", "78", "encrypted with aescbc:v1:old", "--ignore-kubernetes")
 	f.Shell(m, kubectl+"-n default get secret ancient", "1", "NotFound")
 	f.Shell(m, listEveryKind+" >/dev/null", "0")
 }
