@@ -51,6 +51,7 @@ type Deletions struct {
 	byName  map[string]*Deletion // of the objects that are marked or gone
 
 	encrypted map[string]*Encrypted // those that exist, by nameOfEncrypted
+	byKey     map[string]*Deletion  // of the encrypted objects that are gone, whose UIDs are unknown
 }
 
 // Put returns the deletion of which a write is a step, or nil. The key has existed since the revision created.
@@ -68,8 +69,13 @@ func (all *Deletions) Put(key string, value []byte, created, revision int64) *De
 		all.objects = map[string]Object{}
 		all.byName = map[string]*Deletion{}
 		all.encrypted = map[string]*Encrypted{}
+		all.byKey = map[string]*Deletion{}
 	}
 	all.objects[key] = o
+	if d := all.byKey[key]; d != nil {
+		d.IsUndone = true
+		delete(all.byKey, key)
+	}
 	if o.IsEncrypted {
 		name := nameOfEncrypted(key)
 		all.encrypted[name] = cmp.Or(all.encrypted[name], &Encrypted{Key: key, Created: created})
@@ -98,6 +104,9 @@ func (all *Deletions) Delete(key string, revision int64) *Deletion {
 	delete(all.objects, key)
 	d := all.deletionOf(o, revision)
 	d.Keys++
+	if o.IsEncrypted && d.Object.Key == key {
+		all.byKey[key] = d
+	}
 
 	if e := all.encrypted[nameOfEncrypted(key)]; e != nil {
 		e.isGone = true

@@ -107,3 +107,15 @@ func TestReadCBOR(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletionIsUndoneOnceTheObjectIsBack(t *testing.T) {
+	for _, s := range []stored{claim, secret} {
+		var history Deletions
+		history.Put(s.key(), s.value(), 5, 5)
+		d := history.Delete(s.key(), 6)
+		history.Put(s.key(), s.value(), 7, 7)
+		if !d.IsUndone {
+			t.Errorf("the deletion of %s is not undone", s.key())
+		}
+	}
+}
