@@ -1,0 +1,56 @@
+package etcdunit
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/generator"
+)
+
+// dropInLoader is a systemd whose unit has the drop-ins that were in dir at the last reload.
+type dropInLoader struct {
+	Manager
+	dir     string
+	unit    generator.Unit
+	reloads int
+}
+
+func (m *dropInLoader) Reload(context.Context) (err error) {
+	m.reloads++
+	m.unit.DropIns, err = filepath.Glob(filepath.Join(m.dir, "*.conf"))
+	return err
+}
+
+func (m *dropInLoader) Unit(context.Context, string) (generator.Unit, error) { return m.unit, nil }
+
+func TestHookReloadsOnlyForAChange(t *testing.T) {
+	m := &dropInLoader{dir: t.TempDir(), unit: generator.Unit{Name: "db.service", Loaded: true}}
+	target := &Target{Name: m.unit.Name, Unit: m.unit, Manager: m, DropIn: filepath.Join(m.dir, generator.DropInName), reload: true}
+
+	for _, start := range []struct {
+		name    string
+		hooked  bool
+		flag    string
+		reloads int
+	}{
+		{"with the generator", false, "", 0},
+		{"the first with a hook", true, "--name=a", 1},
+		{"the second", true, "--name=a", 1},
+		{"with another flag", true, "--name=b", 2},
+		{"after the generator has taken over", false, "", 3},
+	} {
+		target.Hooked = start.hooked
+		if err := target.WireHook(t.Context(), []string{start.flag}, t.Logf); err != nil {
+			t.Fatal(err)
+		}
+
+		if m.reloads != start.reloads {
+			t.Errorf("%s: %d reloads so far, want %d", start.name, m.reloads, start.reloads)
+		}
+		if _, err := os.Stat(filepath.Join(m.dir, generator.HookName)); (err == nil) != start.hooked {
+			t.Errorf("%s: the drop-in: %v", start.name, err)
+		}
+	}
+}
