@@ -118,13 +118,18 @@ func (r *Restore) awaitDeletion(ctx context.Context, d *difference, family []kub
 // checkRootsStay refuses an undo of which nothing would last.
 func checkRootsStay(roots kubernetes.Roots, verdicts map[string]kubernetes.Verdict) error {
 	stays := func(o kubernetes.Object) bool {
-		return !slices.Contains([]string{kubernetes.Terminating, kubernetes.Orphaned}, verdicts[o.Key].Reason)
+		reasons := []string{kubernetes.Terminating, kubernetes.Orphaned, kubernetes.Allocated}
+		return !slices.Contains(reasons, verdicts[o.Key].Reason)
 	}
 	if slices.ContainsFunc(roots, stays) {
 		return nil
 	}
 
 	o := roots[0]
+	if verdict := verdicts[o.Key]; verdict.Reason == kubernetes.Allocated {
+		return exit.Refused(fmt.Errorf("nothing was changed, because %s cannot come back: %s", o, verdict.Note)).
+			WithHintf("create it again with kubectl, or delete that Service first")
+	}
 	return exit.Refused(fmt.Errorf("nothing was changed, because %s would not stay: %s", o, explanations[verdicts[o.Key].Reason])).
 		WithHintf("to find where the deletion began, run: `elastic-etcd snapshot log %s`", o.Prefix())
 }

@@ -52,9 +52,8 @@ func TestUndoKeepsANamespaceWithNewObjects(t *testing.T) {
 	s.Write("/registry/namespaces/")
 	report := s.want(r, joiner.ExitDone, before)
 
-	pod := fakekv.Object("Pod", "pods/shop/new")
-	s.Write(pod)
-	s.want(s.undoOf(report), joiner.ExitNeedsHuman, shopNamespace+" "+pod)
+	s.Write(fakekv.Object("Pod", "pods/shop/new"))
+	s.want(s.undoOf(report), joiner.ExitNeedsHuman, s.State())
 }
 
 func TestObjectThatIsDeletedAgainFailsTheRestore(t *testing.T) {

@@ -27,7 +27,8 @@ func (o *offers) add(d deletion) {
 		o.deletions = slices.Delete(o.deletions, i, i+1)
 		o.hasOthers = o.hasOthers || cause == nil
 	}
-	o.deletions = append(filter.Drop(o.deletions, deletion.isUndone), d)
+	isSuperseded := func(other deletion) bool { return other.isUndone() || other.hasSameWarning(d) }
+	o.deletions = append(filter.Drop(o.deletions, isSuperseded), d)
 
 	if len(o.deletions) > maxOffers {
 		i := o.oldestOfCommonestType()
@@ -66,6 +67,12 @@ func (o *offers) split() (offered []deletion, mayBeMarked []*kubernetes.Encrypte
 		}
 	}
 	return offered, mayBeMarked
+}
+
+// hasSameWarning reports whether two deletions get no offer because of the same encrypted object. One place is enough for them.
+func (d deletion) hasSameWarning(other deletion) bool {
+	a, b := d.cause(), other.cause()
+	return a != nil && b != nil && a.MayBeMarked != nil && a.MayBeMarked == b.MayBeMarked
 }
 
 func (d deletion) isUndone() bool { return d.cause() != nil && d.cause().IsUndone }

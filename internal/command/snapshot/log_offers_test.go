@@ -65,3 +65,38 @@ func TestLogPromisesNothingForAnEncryptedNamespace(t *testing.T) {
 		}
 	}
 }
+
+func TestEncryptedContentDisplacesNoOffer(t *testing.T) {
+	const encrypted = "=k8s:enc:aescbc:v1:key:ciphertext"
+	h := newHistory(t, ownID)
+	createAndDelete := func(key string) {
+		h.Write("/registry/" + key + encrypted)
+		h.Write("/registry/" + key)
+	}
+	h.createAndDelete("ConfigMap", "configmaps/other/prices")
+	createAndDelete("endpointslices/other/derived")
+
+	h.Write("/registry/namespaces/shop" + encrypted)
+	h.Write("/registry/namespaces/shop" + encrypted)
+	for i := range maxOffers {
+		createAndDelete(fmt.Sprintf("type%d/shop/content", i))
+	}
+
+	if got := h.offeredKeys(); got != "prices" {
+		t.Errorf("an undo is offered for %q: %s", got, &h.stderr)
+	}
+	if strings.Contains(h.stderr.String(), "derived") {
+		t.Errorf("what Kubernetes derives from a Service is mentioned: %s", &h.stderr)
+	}
+}
+
+func TestOfferForSeveralObjectsOverwritesNothing(t *testing.T) {
+	h := newHistory(t, ownID)
+	h.Write(fakekv.Object("ConfigMap", "configmaps/shop/a"))
+	h.Write(fakekv.Object("ConfigMap", "configmaps/shop/b"))
+	h.Write("/registry/configmaps/shop/")
+
+	if h.offeredKeys(); !strings.Contains(h.stderr.String(), "--only-missing") {
+		t.Errorf("the offer is %s", &h.stderr)
+	}
+}

@@ -73,7 +73,12 @@ func (d deletion) selection() []string {
 		}
 	}
 
-	if namesAll := len(exact)-1 == d.undoable; namesAll {
+	namesAll := len(exact)-1 == d.undoable
+	hasObjects := slices.ContainsFunc(d.listed, func(c loggedChange) bool { return c.cause != nil })
+	switch {
+	case namesAll && hasObjects: // an undo under Kubernetes overwrites nothing
+		return append(exact, "--only-missing")
+	case namesAll:
 		return exact
 	}
 

@@ -25,8 +25,14 @@ type Deletion struct {
 // IsRoutine reports whether Kubernetes creates the object again if it is needed, so that nobody wants an undo.
 func (d *Deletion) IsRoutine() bool {
 	isOfType := func(dir string) bool { return strings.Contains(d.Object.Type()+"/", dir) }
+	if d.Object.IsEncrypted && slices.ContainsFunc(ofServices, isOfType) {
+		return true
+	}
 	return d.Object.isAutomatic || d.Object.hasController() || slices.ContainsFunc(bookkeeping, isOfType)
 }
+
+// ofServices has the types that Kubernetes derives from a Service. Encryption hides that they belong to one.
+var ofServices = []string{"/services/endpoints/", "/endpointslices/", "/ipaddresses/"}
 
 // bookkeeping has the types that nodes and their plugins create and delete as Pods come and go, without a controller in
 // ownerReferences. They are named by their part of the key, which is never encrypted.

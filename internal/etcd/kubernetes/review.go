@@ -127,7 +127,7 @@ func (r *Review) Verdicts() map[string]Verdict {
 	verdicts := map[string]Verdict{}
 	for _, w := range slices.Concat(filter.Keep(r.writes, isNeededByOthers), filter.Drop(r.writes, isNeededByOthers)) {
 		if w.Deletes {
-			verdicts[w.Key] = r.judgeDeletion(placeOf(r.prefix, w.Key))
+			verdicts[w.Key] = r.judgeDeletion(placeOf(r.prefix, w.Key), verdicts)
 			continue
 		}
 
@@ -140,8 +140,12 @@ func (r *Review) Verdicts() map[string]Verdict {
 	return verdicts
 }
 
-func (r *Review) judgeDeletion(p place) Verdict {
+// judgeDeletion takes the verdicts so far, which include those on the namespaces. A namespace that has to stay keeps all of
+// its objects, because those that have changed since the restore may need the others.
+func (r *Review) judgeDeletion(p place, earlier map[string]Verdict) Verdict {
 	switch {
+	case p.namespace != "" && earlier[Namespaces(r.prefix)+p.namespace].Reason == Occupied:
+		return Verdict{Occupied, "its namespace has to stay"}
 	case p.resource == namespaces && r.occupants[p.name] != "":
 		return Verdict{Occupied, "it still contains " + r.occupants[p.name]}
 	case p.resource == definitions && len(r.laterVersions[p.defined()]) > 0:
@@ -169,6 +173,9 @@ func (r *Review) judgePut(o Object, value []byte) Verdict {
 		return Verdict{Note: "Kubernetes will delete it again: snapshot log shows where its deletion began"}
 	case p.namespace != "" && !r.namespaces[p.namespace]:
 		return Verdict{Note: "its namespace is gone"}
+	case o.IsEncrypted && len(r.encryptions[anyResource]) == 0:
+		return Verdict{Note: "no present value shows that kube-apiserver still has the key " + encryptionOf(value) +
+			": if kubectl cannot list its kind afterwards, undo this restore"}
 	case len(freePorts) > 0:
 		return Verdict{Note: "kube-apiserver takes up to three minutes to reserve its " + strings.Join(freePorts, " and ") +
 			", so create no Service with a node port until then"}
