@@ -123,6 +123,14 @@ func (r *Restore) review(ctx context.Context, changes []*Change, now keys) error
 			byKey[key].apply(verdict, r.IgnoreKubernetes)
 		}
 	}
+
+	putsEncrypted := func(o kubernetes.Object) bool {
+		return o.IsEncrypted && byKey[o.Key].isWatched && byKey[o.Key].Action != skip
+	}
+	if slices.ContainsFunc(objects, putsEncrypted) {
+		r.Log.Warn("etcd shows only the name of an encryption key, and not whether it was replaced under that name: " +
+			"afterwards, list the restored kinds with kubectl, and undo this restore if that fails")
+	}
 	return nil
 }
 

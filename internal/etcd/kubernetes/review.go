@@ -131,6 +131,12 @@ func (r *Review) Verdicts() map[string]Verdict {
 			continue
 		}
 
+		namespace := placeOf(r.prefix, w.Key).namespace
+		if !r.namespaces[namespace] && verdicts[Namespaces(r.prefix)+namespace].Reason == Unreadable {
+			verdicts[w.Key] = Verdict{Unreadable, "it needs its namespace, which is skipped"}
+			continue
+		}
+
 		o, _ := Read(w.Key, w.Value)
 		verdicts[w.Key] = r.judgePut(o, w.Value)
 		if verdicts[w.Key].Reason == "" {
@@ -176,6 +182,10 @@ func (r *Review) judgePut(o Object, value []byte) Verdict {
 	case o.IsEncrypted && len(r.encryptions[anyResource]) == 0:
 		return Verdict{Note: "no present value shows that kube-apiserver still has the key " + encryptionOf(value) +
 			": if kubectl cannot list its kind afterwards, undo this restore"}
+	case o.IsEncrypted && p.resource == "services/specs":
+		return Verdict{Note: "it is encrypted, so check with kubectl that no other Service has its address or node port"}
+	case o.IsEncrypted && p.resource == namespaces:
+		return Verdict{Note: "it is encrypted, so --with-dependents does not find its content: restore that by its keys"}
 	case len(freePorts) > 0:
 		return Verdict{Note: "kube-apiserver takes up to three minutes to reserve its " + strings.Join(freePorts, " and ") +
 			", so create no Service with a node port until then"}

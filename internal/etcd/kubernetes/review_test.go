@@ -61,10 +61,13 @@ func TestReview(t *testing.T) {
 		"object of a kept namespace": {all{old, fresh}, all{deletionOfWrite(fresh), noShop}, Occupied, "has to stay"},
 		"emptied namespace":          {all{old}, all{noShop, deletionOfWrite(old)}, "", ""},
 
-		"free node port":     {nil, all{putOf(nodePort)}, "", "node port 30080"},
-		"reserved node port": {all{putOf(nodePort)}, all{putOf(nodePort)}, "", ""},
-		"no namespace":       {nil, all{putOf(job.as("gone", "job"))}, "", "namespace is gone"},
-		"marked":             {nil, all{putOf(job.marked())}, "", "delete it again"},
+		"encrypted Service":   {all{old}, all{encryptedPut("services/specs/shop/a", "old")}, "", "no other Service"},
+		"encrypted namespace": {all{old}, all{encryptedPut("namespaces/gone", "old")}, "", "its content"},
+		"skipped namespace":   {all{fresh, encryptedPut("namespaces/other", "new")}, all{putOf(job.as("gone", "job")), encryptedPut("namespaces/gone", "old")}, Unreadable, "its namespace"},
+		"free node port":      {nil, all{putOf(nodePort)}, "", "node port 30080"},
+		"reserved node port":  {all{putOf(nodePort)}, all{putOf(nodePort)}, "", ""},
+		"no namespace":        {nil, all{putOf(job.as("gone", "job"))}, "", "namespace is gone"},
+		"marked":              {nil, all{putOf(job.marked())}, "", "delete it again"},
 	} {
 		review := NewReview("/my/cluster/", c.writes)
 		for _, w := range append(c.now, putOf(shop)) {
