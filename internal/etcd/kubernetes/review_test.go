@@ -62,7 +62,7 @@ func TestReview(t *testing.T) {
 		"emptied namespace":          {all{old}, all{noShop, deletionOfWrite(old)}, "", ""},
 
 		"encrypted Service":   {all{old}, all{encryptedPut("services/specs/shop/a", "old")}, "", "no other Service"},
-		"encrypted namespace": {all{old}, all{encryptedPut("namespaces/gone", "old")}, "", "its content"},
+		"encrypted namespace": {all{encryptedPut("namespaces/other", "old")}, all{encryptedPut("namespaces/gone", "old")}, "", "its content"},
 		"skipped namespace":   {all{fresh, encryptedPut("namespaces/other", "new")}, all{putOf(job.as("gone", "job")), encryptedPut("namespaces/gone", "old")}, Unreadable, "its namespace"},
 		"free node port":      {nil, all{putOf(nodePort)}, "", "node port 30080"},
 		"reserved node port":  {all{putOf(nodePort)}, all{putOf(nodePort)}, "", ""},
