@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -48,7 +49,7 @@ func TestBackupOutlivesHosts(t *testing.T) {
 	}
 
 	again := o.mustRun("elastic-etcd restore --identity etcd-backup.key download" + o.restoreFlags(same[0]) + " || test $? = 78")
-	if !strings.Contains(again, "restore --yes --identity=etcd-backup.key download/") {
+	if !regexp.MustCompile(`restore --yes --identity=/\S+/etcd-backup.key --etcdutl=\S+ /\S+/download/`).MatchString(again) {
 		t.Errorf("the printed command lacks the identity: %s", again)
 	}
 
