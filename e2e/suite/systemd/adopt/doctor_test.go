@@ -13,5 +13,6 @@ func doctorGetsHistory(f *systemd.Fleet, m *machine.Machine) {
 	f.Shell(m, doctor, "0", "3 of 3 voters healthy", "This host has no history")
 	f.Shell(m, "setpriv --reuid=nobody --regid=nogroup --clear-groups "+doctor, "0", "3 of 3 voters healthy", "Run this as root")
 	f.Shell(m, `eval "$(elastic-etcd doctor | sed -n 's/^To record a history, .*: //p')"`, "0")
+	systemd.RetryScript(m, "elastic-etcd doctor | grep 'history of this host begins'") // until the timer has elapsed
 	f.Shell(m, doctor, "0", "The history of this host begins at", "elastic-etcd restarted etcd on "+m.Name)
 }
