@@ -80,7 +80,7 @@ test-all: build etcd ### run every test once, on five minor versions of etcd (SU
 
 suite: build etcd ### run one directory of e2e/suite: SUITE=membership or SUITE=systemd/setup, optionally RUN=regexp
 	@[ -n "$(SUITE)" ] && [ -d "e2e/suite/$(SUITE)" ] || { echo "make suite: set SUITE to one of:" $$(e2e/suite/all.sh --list); exit 1; }
-	@$(SLACK) cd e2e && go test -tags=grpcnotrace,tour -count=1 -p 16 -parallel 1000 -timeout $(TIMEOUT) $(if $(RUN),-v -run '$(value RUN)') ./suite/$(SUITE)/...
+	@$(SLACK) cd e2e && go test -tags=grpcnotrace,long -count=1 -p 16 -parallel 1000 -timeout $(TIMEOUT) $(if $(RUN),-v -run '$(value RUN)') ./suite/$(SUITE)/...
 
 check: lint compat race ### run the linters, the compatibility check and the race detector
 
@@ -91,7 +91,7 @@ compat: ## check that every Go identifier, flag, variable, code, JSON key, metri
 lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/golangci-cache
 lint:
 	@$(GOFMT)
-	@for m in . e2e e2e/raftsim contrib/check; do (cd $$m && go vet -tags=grpcnotrace,defects,tour ./... && go run $(STATICCHECK) -tags=grpcnotrace,defects,tour ./... && go mod tidy -diff) || exit 1; done
+	@for m in . e2e e2e/raftsim contrib/check; do (cd $$m && go vet -tags=grpcnotrace,defects,long ./... && go run $(STATICCHECK) -tags=grpcnotrace,defects,long ./... && go mod tidy -diff) || exit 1; done
 	@$(or $(wildcard $(CACHE)/golangci/bin/golangci-lint),go run $(GOLANGCI)) run --disable=govet,staticcheck,unused
 	@go run $(ACTIONLINT)
 	@.ci/vulncheck $(GOVULNCHECK)

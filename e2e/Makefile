@@ -85,7 +85,7 @@ versions: ## like test-all, but on every version of etcd and systemd, and with f
 	@ELASTIC_ETCD_ALL_VERSIONS=1 $(MAKE) -s TIMEOUT=$(if $(SUITES),5h,24h) test-all
 
 life: build etcd ## take each kind of cluster through a whole life (root, long; KIND=name, SEED=n and STEPS=a,b repeat one)
-	@$(SLACK) cd e2e && ELASTIC_ETCD_LIFE_SEEDS=$(filter-out 0,$(SEED)) ELASTIC_ETCD_LIFE_STEPS=$(STEPS) go test -tags=grpcnotrace,tour -count=1 -v -parallel 15 -timeout $(TIMEOUT) -run '^TestSystemdWholeLife$$/$(KIND)' ./suite/systemd/life
+	@$(SLACK) cd e2e && ELASTIC_ETCD_LIFE_SEEDS=$(filter-out 0,$(SEED)) ELASTIC_ETCD_LIFE_STEPS=$(STEPS) go test -tags=grpcnotrace,long -count=1 -v -parallel 15 -timeout $(TIMEOUT) -run '^TestSystemdWholeLife$$/$(KIND)' ./suite/systemd/life
 
 screenshot: build ## record the README's picture and the transcripts of the guide's commands on booted hosts (root; needs make rootfs)
 	@cd e2e && go run ./cmd/buildetcd 3.6 3.7
@@ -112,13 +112,13 @@ scale-to-zero:
 # Launch, terminate, kill and reboot the hosts of a group at random (long; EVENTS=n, SEED=n).
 EVENTS ?= 100
 chaos-group: build etcd
-	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_EVENTS=$(EVENTS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,tour -count=1 -v -timeout 12h -run '^TestChaosGroup$$' ./suite/chaos
+	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_EVENTS=$(EVENTS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,long -count=1 -v -timeout 12h -run '^TestChaosGroup$$' ./suite/chaos
 
 # Inject random faults, and compare doctor's outages with what clients saw (root, long; ROUNDS=n, SEED=n, PARALLEL=n clusters simultaneously).
 PARALLEL ?= 5
 chaos-doctor: ROUNDS = 10
 chaos-doctor: build etcd
-	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,tour -count=1 -v -parallel $(PARALLEL) -timeout 12h -run '^TestDoctorChaos$$' ./suite/outages
+	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,long -count=1 -v -parallel $(PARALLEL) -timeout 12h -run '^TestDoctorChaos$$' ./suite/outages
 
 # Lose most members under load and recover, and compare with etcd's --force-new-cluster (long; ROUNDS=n).
 recover: build etcd
@@ -126,7 +126,7 @@ recover: build etcd
 
 # Restore and recover etcd below Patroni 3 and 4, and count the rows of PostgreSQL (long; needs make patronis).
 patroni: build etcd
-	@$(SLACK) cd e2e && go test -tags=grpcnotrace,tour -count=1 -v -parallel 2 -timeout 1h -run '^TestNoRowLost' ./suite/patroni
+	@$(SLACK) cd e2e && go test -tags=grpcnotrace,long -count=1 -v -parallel 2 -timeout 1h -run '^TestNoRowLost' ./suite/patroni
 
 verdicts: ROUNDS = 100
 verdicts: build etcd ## kill members under load and on slow disks: elastic-etcd must not refuse data on which etcd starts (long; ROUNDS=n on each of 3.4 to 3.7)

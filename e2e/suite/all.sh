@@ -24,7 +24,7 @@ is_weekly() { [ "${ELASTIC_ETCD_ALL_VERSIONS:-}" = 1 ]; }
 run_suites() {
     local left_out=
     is_weekly || left_out=$(./pattern.sh weekly.txt)
-    TAGS=tour ./run.sh "$1" -test.timeout="$timeout" -test.skip="$left_out" || status=1
+    TAGS=long ./run.sh "$1" -test.timeout="$timeout" -test.skip="$left_out" || status=1
 }
 
 status=0

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: [TAGS=tour] run.sh 'SUITE...' [flags of a test binary, such as -test.run=REGEXP]
+# Usage: [TAGS=long] run.sh 'SUITE...' [flags of a test binary, such as -test.run=REGEXP]
 #
 # Runs suites, whose tests all wait in one queue (see harness/slots), and prints
 # what "go test -json" would. Unlike go test, it links all suites before it starts the first one,

@@ -71,7 +71,7 @@ func (s *webSite) files(dir string) http.Handler {
 	})
 }
 
-// siteMinors are the minor versions of etcd whose packages the site serves. Only tests with the tag tour need any.
+// siteMinors are the minor versions of etcd whose packages the site serves. Only tests with the tag long need any.
 var siteMinors string
 
 // siteDir builds the site, once. It returns the directory.

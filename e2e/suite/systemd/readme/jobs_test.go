@@ -1,4 +1,4 @@
-//go:build tour
+//go:build long
 
 package readme
 
