@@ -60,7 +60,6 @@ func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
 		}
 		return found, err
 	})
-
 	if err != nil {
 		return err
 	}

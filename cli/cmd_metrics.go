@@ -78,7 +78,6 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 		last := maintain.KnownComparison(ctx, h.Client, h.Settings, o)
 		return render.HashMetrics(cluster, last.Compared, last.Suspects())
 	})
-
 	if err != nil {
 		return err
 	}

@@ -313,7 +313,6 @@ func (cmd *recoverCmd) runRecovery(ctx context.Context, c *cli.Command, plan rec
 	h, t, _, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
 		s.Etcd = etcdbin.Source{Given: true} // the version of etcd is checked later, when etcd starts
 	}))
-
 	if err != nil {
 		return err
 	}

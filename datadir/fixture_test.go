@@ -72,7 +72,6 @@ func database(t *testing.T, buckets ...string) string {
 
 		return nil
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +132,6 @@ func list(t *testing.T, dir string) string {
 		}
 		return err
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -95,7 +95,6 @@ func contents(t *testing.T, dir string) string {
 		all += fmt.Sprintf("\n%s %d %v: %q", path, info.Sys().(*syscall.Stat_t).Uid, info.ModTime(), b)
 		return err
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -347,7 +347,6 @@ func TestOwner(t *testing.T) {
 		}
 		return nil
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}

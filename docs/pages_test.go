@@ -20,7 +20,6 @@ func pages(t *testing.T) []string {
 		}
 		return err
 	})
-
 	if err != nil || len(list) == 0 {
 		t.Fatalf("no pages in docs: %v", err)
 	}

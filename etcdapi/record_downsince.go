@@ -176,7 +176,6 @@ func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written b
 
 		return err
 	})
-
 	if err != nil {
 		return false, fmt.Errorf("write the key %s: %w", s.Key(), err)
 	}
@@ -197,7 +196,6 @@ func (a *API) ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.Fou
 		}
 		return nil
 	})
-
 	if err != nil {
 		return fmt.Errorf("delete the key %q: %w", f.StoredAt, err)
 	}

@@ -101,7 +101,6 @@ func outputFor(t *testing.T, binary, settings string) unitSettings {
 		all[name] = append(all[name], options...)
 		return err
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -150,7 +150,6 @@ func checkOutput(t *testing.T, dir, path, want string, prefix bool) {
 
 		return nil
 	})
-
 	if err != nil || found != path {
 		t.Errorf("found %q, %v; want %q", found, err, path)
 	}

@@ -97,7 +97,6 @@ func TestNoFileUnchecked(t *testing.T) {
 		}
 		return nil
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -228,7 +228,6 @@ func tree(t *testing.T, root string) []string {
 		all = append(all, name)
 		return nil
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -67,7 +67,7 @@ func (c *changes) dropRepeated(commit uint64) {
 func (c *changes) dropOldest() {
 	n := 0
 	for ; len(c.list)-n > maxChanges/8*7 || c.totalSize > maxTotalSize/8*7; n++ {
-		c.totalSize = c.totalSize - c.list[n].size()
+		c.totalSize -= c.list[n].size()
 		c.lastDropped = max(c.lastDropped, c.list[n].Index)
 	}
 	c.list = slices.Delete(c.list, 0, n)

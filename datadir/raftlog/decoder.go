@@ -183,7 +183,7 @@ func (d *decoder) isTorn(data []byte) bool {
 		if isAllZeros(data[:n]) {
 			return true
 		}
-		at = at + n
+		at += n
 		data = data[n:]
 	}
 	return false

@@ -98,7 +98,6 @@ func prepare(db *bbolt.DB, c *committer, path string) error {
 		}
 		return recount(tx)
 	})
-
 	if err != nil {
 		return err
 	}

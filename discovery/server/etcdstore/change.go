@@ -120,7 +120,7 @@ func (s *Store) updateOwner(ctx context.Context, token string, st state, extraBy
 		return c, err
 	}
 	o := st.owner
-	o.charge = o.charge + extraBytes
+	o.charge += extraBytes
 	o.used = today
 	c.cmps = append(c.cmps, st.ownerUnchanged(token))
 	return c.withOps(o.put(token)), nil

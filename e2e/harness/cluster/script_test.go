@@ -17,7 +17,6 @@ func TestScriptCleansUp(t *testing.T) {
 		s.Cleanup(func() { order = append(order, "first") })
 		s.Cleanup(func() { order = append(order, "second") })
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -84,7 +84,6 @@ func listRemoved(s *scenario.Scenario, h *cluster.Host, id uint64, peerURL strin
 		member := fmt.Sprintf(`{"id":%d,"peerURLs":[%q],"name":"removed"}`, id, peerURL)
 		return tx.Bucket([]byte("members")).Put(fmt.Appendf(nil, "%x", id), []byte(member))
 	})
-
 	if err != nil {
 		s.Fatal(err)
 	}

@@ -369,7 +369,6 @@ func refusesAdds(s *scenario.Scenario, version string) bool {
 		_, err := hosts[0].TryAddLearner(ctx, fresh.PeerURL())
 		return err
 	})
-
 	if err != nil && !strings.Contains(err.Error(), "unhealthy cluster") {
 		s.Fatal(err)
 	}

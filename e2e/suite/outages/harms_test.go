@@ -182,7 +182,6 @@ func (p *patient) tearWAL() {
 		binary.LittleEndian.PutUint64(log[end:], 4096)
 		return os.WriteFile(path, log, 0o600)
 	})
-
 	if err != nil {
 		p.Fatal(err)
 	}

@@ -74,7 +74,6 @@ func (s *bucketBackup) fillBucket(objects fs.FS) (url string) {
 		}
 		return err
 	})
-
 	if err != nil {
 		s.Fatal(err)
 	}

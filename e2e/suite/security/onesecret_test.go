@@ -101,7 +101,6 @@ func wantSecretNowhere(l *scenario.SecretGroup) {
 		}
 		return err
 	})
-
 	if err != nil || len(found) != 1 { // the output of secret new
 		l.Fatalf("the secret is in %q: %v", found, err)
 	}

@@ -29,8 +29,8 @@ const (
 func (p *Prefix) add(key string, bytes int64) {
 	key = key[:min(len(key), prefixLength)]
 	for depth := 0; ; depth++ {
-		p.Keys = p.Keys + 1
-		p.Bytes = p.Bytes + bytes
+		p.Keys++
+		p.Bytes += bytes
 		next := longerPrefix(key, len(p.Prefix))
 		if depth == prefixDepth || next == p.Prefix {
 			return

@@ -57,7 +57,6 @@ func (s *historySaver) save(ctx context.Context, cluster joiner.ID, current int6
 		latest, _ := snapshot.Latest(to.Dir, cluster) // triggers an automount
 		return latest, s.Unit.CheckDisk(limited, to.Dir)
 	})
-
 	if err != nil {
 		return 0, err
 	}

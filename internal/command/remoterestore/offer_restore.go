@@ -141,7 +141,6 @@ func (o *Offering) commit(ctx context.Context, prepared *restore.Prepared, plan 
 		}
 		return m.codec.SignRequest(next), nil
 	})
-
 	if err != nil {
 		return err
 	}

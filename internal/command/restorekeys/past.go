@@ -149,7 +149,6 @@ func (r *Restore) readSnapshot(ctx context.Context, q snapcatalog.Query, own sna
 
 		return nil
 	})
-
 	if err != nil {
 		return past{}, err
 	}

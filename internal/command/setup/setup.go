@@ -332,7 +332,6 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 		}
 		return r.archivePackagedCluster(ctx, data)
 	})
-
 	if err != nil {
 		rollBack()
 		r.report.Changes = slices.DeleteFunc(r.report.Changes, func(c Change) bool { return c.Action == Write }) // Install has rolled the file back

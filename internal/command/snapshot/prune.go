@@ -31,7 +31,7 @@ func PlanPruning(l backup.Listing, prunable []backup.Stored, q snapcatalog.Query
 	for _, s := range prunable {
 		if q.Timeline == "" || s.Timeline.ID == q.Timeline {
 			p.Snapshots = append(p.Snapshots, rowOf(s))
-			p.Size = p.Size + s.Size
+			p.Size += s.Size
 		}
 	}
 

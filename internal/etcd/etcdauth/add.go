@@ -40,7 +40,6 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 		}
 		return c.checkPasswordIsSafe(ctx)
 	})
-
 	if err != nil {
 		return Issued{}, err
 	}

@@ -242,7 +242,6 @@ func (c *Cluster) BalancerURL(ctx context.Context, address string) (string, erro
 		_, err := c.authIsOn(ctx) // any request makes the TLS handshake
 		return err
 	})
-
 	if err != nil {
 		return "", err
 	}

@@ -44,7 +44,6 @@ func (c *Cluster) addForMetrics(ctx context.Context, a Addition) (Issued, error)
 		}
 		return nil
 	})
-
 	if err != nil {
 		return Issued{}, err
 	}

@@ -77,7 +77,6 @@ func (c *Config) parse(reader account.Account, untrusted bool) error {
 		text, err = boundedfile.Read(c.File)
 		return err
 	})
-
 	if err != nil {
 		return fmt.Errorf("etcd's configuration file: %w", err)
 	}

@@ -28,7 +28,6 @@ func TestEachIgnoresWritesBetweenPages(t *testing.T) {
 		count++
 		server.Write("/")
 	})
-
 	if err != nil || at != before || count != keys {
 		t.Errorf("got %d keys at revision %d, %v, want %d at revision %d", count, at, err, keys, before)
 	}

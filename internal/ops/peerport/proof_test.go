@@ -59,7 +59,6 @@ func TestReplayedProofIsInvalid(t *testing.T) {
 		first.Do(func() { overheard.Write(p.sign(nonce)) })
 		_, _ = conn.Write(overheard.Bytes())
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +127,6 @@ func TestFinishWaitsForTheOthers(t *testing.T) {
 		other.answer(question, conn)
 		asked <- struct{}{}
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}

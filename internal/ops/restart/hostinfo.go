@@ -36,7 +36,6 @@ func RefreshHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target) {
 			info.Restart = Reasons(ctx, h, now)
 		}
 	})
-
 	if err != nil {
 		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
 	}

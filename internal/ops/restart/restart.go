@@ -367,7 +367,6 @@ func (r *run) awaitLock(ctx context.Context) error {
 	plan, err := r.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		return joiner.RunRestart(ctx, r.policy(), w)
 	})
-
 	if err != nil {
 		return err
 	}

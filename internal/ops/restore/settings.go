@@ -31,7 +31,6 @@ func readStoredKeys(db io.ReaderAt, size int64) storedKeys {
 	found, err := keyspace.Read(db, size, func(key []byte) bool {
 		return string(key) == joiner.SizeKey || strings.HasPrefix(string(key), clusterconf.RecordKey)
 	})
-
 	if err != nil {
 		return storedKeys{err: err}
 	}

@@ -238,7 +238,7 @@ func leftArchives(f Facts) (all []Risk) {
 		text := fmt.Sprintf("the host of %s still has archived data from %s", incidentMember(m), format.Count(h.LeftArchives, "power-off", "power-offs"))
 		if h.ArchivesFillDisk {
 			urgency = Soon
-			text = text + ", which takes more space than is free on its disk"
+			text += ", which takes more space than is free on its disk"
 		}
 		remedy := "The cluster has newer copies of the data, so you can delete it. "
 		if !hasCopies {

@@ -35,7 +35,6 @@ func (f *participation) execute(ctx context.Context, handler Handler, reporter *
 	err := t.run(ctx, func(ctx context.Context) error {
 		return handler.Do(ctx, decision.Task, restart.ByCoordinator(t.confirmStop))
 	})
-
 	if err != nil && t.abandoned {
 		// The host reports that it is ready again, so a coordinator that is still running grants it another permit.
 		f.log.Warnf("this host abandons its attempt to %s, because %v: %v", decision.Task, errCoordinatorGone, err)

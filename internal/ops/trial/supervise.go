@@ -102,7 +102,6 @@ func runUnshared(ctx context.Context, p plan, namespaces uintptr) (reason string
 		second.SysProcAttr = inNew(namespaces)
 		return second.Start()
 	})
-
 	if err != nil {
 		return "", fmt.Errorf("namespaces cannot be created on this host: %w", err)
 	}

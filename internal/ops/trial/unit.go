@@ -73,7 +73,6 @@ func askSupervisor(ctx context.Context, systemd manager, s Start, r request) (o 
 		_, err := systemd.StartTransientUnitContext(ctx, name, "fail", append(properties, transient(program, stdin)...), nil)
 		return err
 	})
-
 	if err != nil {
 		return o, fmt.Errorf("start %s: %w", name, err)
 	}

@@ -164,7 +164,7 @@ func (s Span) changes(before state) (all []change) {
 		case shuttingDown:
 		case l.Topic == LoggedLeader:
 			all = append(all, change{moment(l.Time), serving})
-			elected = elected + 1
+			elected++
 		case l.Topic == LoggedNoLeader: // a member notices this only after one to two election timeouts
 			all = append(all, change{moment(l.Time).widened(2*s.electionTimeout(), 0), leaderless})
 		case l.Topic.IsExit():
@@ -223,7 +223,7 @@ func (s Span) leaderlessIn(p Period) (total time.Duration) {
 	var since time.Time
 	for _, l := range append(slices.Clip(s.Events), Line{Topic: LoggedLeader, Time: s.To}) {
 		if l.Topic == LoggedLeader && !since.IsZero() {
-			total = total + max(p.overlap(Period{since, l.Time}).Length(), 0)
+			total += max(p.overlap(Period{since, l.Time}).Length(), 0)
 			since = time.Time{}
 		} else if l.Topic == LoggedNoLeader {
 			since = l.Time

@@ -180,7 +180,7 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 		if id == e.isolatedMember() || id == e.frozenMember() { // their kernels did not buffer anything
 			missed[id] = 0
 		}
-		all = all + missed[id]
+		all += missed[id]
 		most = max(most, missed[id])
 	}
 

@@ -80,8 +80,8 @@ func (c Coordinator) Update(s Poll) Coordinator {
 	for _, m := range s.Status.Cluster.Members {
 		state, known := c.members[m.ID]
 		if known {
-			state.noReportFor = state.noReportFor + s.Elapsed
-			state.downFor = state.downFor + s.Elapsed
+			state.noReportFor += s.Elapsed
+			state.downFor += s.Elapsed
 		}
 		if state.report.IsBlocked() {
 			state.blockedFor += s.Elapsed
@@ -105,7 +105,7 @@ func (c Coordinator) Grant(permit Permit) Coordinator {
 	c.Order.Permit, c.members = permit, c.cloneMembers()
 	state := c.members[permit.Member]
 	state.noReportFor = 0
-	state.permits = state.permits + 1
+	state.permits++
 	c.members[permit.Member] = state
 	return c
 }

@@ -94,8 +94,8 @@ func (all *Checkpoints) UnmarshalJSON(stored []byte) error {
 	*all = nil
 	var millis, revision int64
 	for pair := range slices.Chunk(differences, 2) {
-		millis = millis + pair[0]
-		revision = revision + pair[len(pair)-1]
+		millis += pair[0]
+		revision += pair[len(pair)-1]
 		isTime := millis >= 0 && millis <= lastMilli
 		if len(pair) != 2 || !isTime || revision < max(1, all.Last().Revision) {
 			return errors.New("the checkpoints are not pairs of a time and a rising revision")

@@ -74,7 +74,7 @@ func openFollowingRootLinks(path string, flag int) (int, error) {
 			return -1, err
 		case target != "":
 			rest = append(splitPath(target), rest...)
-			links = links + 1
+			links++
 		case len(rest) == 0:
 			_ = unix.Close(next)
 			return openUnlessHardLink(dir, name, flag)

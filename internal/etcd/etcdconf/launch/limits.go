@@ -77,7 +77,7 @@ func (e *expansion) Each(yield func(string, expand.Variable) bool) {
 // charge adds the size of a value to the budget. It panics if the budget is exhausted, because that is the only way
 // to stop the library in the middle of a word. The function guarded recovers from the panic.
 func (e *expansion) charge(size int) {
-	e.bytes = e.bytes + size
+	e.bytes += size
 	e.longest = max(e.longest, size)
 	searchTooSlow := e.searches && e.longest > maxBytes/max(1, e.bytes)
 	if e.bytes > maxWord || searchTooSlow {
