@@ -45,7 +45,7 @@ var notReached = map[string]map[string]string{
 	"history":            {"github.com/": "it knows files and bytes only", "go.etcd.io/": "it knows files and bytes only", "net/http": "it knows files and bytes only"},
 	"snapshot":           {"github.com/": "it knows files and names only", "go.etcd.io/": "it knows files and names only", "net/http": "it knows files and names only"},
 	"datadir/bolt":       {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library"},
-	"datadir/raftlog":    {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library"},
+	"datadir/raftlog":    {"github.com/": "only the standard library and protowire", "go.etcd.io/": "only the standard library and protowire"},
 	"generator/command":  {module + "cli": "it starts fast", "google.golang.org/": "it starts fast", "net/http": "it starts fast"},
 	"discovery/registry": {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library"},
 	"discovery/server":   {module + "etcdapi": "the service knows no cluster", "google.golang.org/grpc": "the service is plain HTTP"},

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"hash/crc32"
 	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // end is the position after the last valid record.
@@ -113,11 +115,16 @@ func (e *encoder) record(kind uint64, data []byte) {
 }
 
 // varintField returns a numeric field of a protobuf message.
-func varintField(field, value uint64) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(nil, field<<3), value)
+func varintField(field protowire.Number, value uint64) []byte {
+	return protowire.AppendVarint(protowire.AppendTag(nil, field, protowire.VarintType), value)
 }
 
 // bytesField returns a bytes field of a protobuf message.
-func bytesField(field uint64, b []byte) []byte {
-	return append(binary.AppendUvarint(binary.AppendUvarint(nil, field<<3|2), uint64(len(b))), b...)
+func bytesField(field protowire.Number, b []byte) []byte {
+	return append(lengthOf(field, int64(len(b))), b...)
+}
+
+// lengthOf returns the beginning of a bytes field of a protobuf message.
+func lengthOf(field protowire.Number, size int64) []byte {
+	return protowire.AppendVarint(protowire.AppendTag(nil, field, protowire.BytesType), uint64(size))
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"math"
 	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // Sequel is the writer of a continuation segment, which a recovery or a restore adds to the WAL. In that
@@ -223,7 +225,7 @@ func RaiseCorrupt(member uint64) []byte {
 
 // request encodes a request by the user root, who exists in every cluster that has authentication enabled.
 // Its auth revision is the highest possible, so that etcd never rejects it as outdated.
-func request(kind uint64, body []byte) []byte {
+func request(kind protowire.Number, body []byte) []byte {
 	header := slices.Concat(varintField(1, 1), bytesField(2, []byte("root")), varintField(3, math.MaxUint64))
 	return slices.Concat(bytesField(kind, body), bytesField(100, header))
 }

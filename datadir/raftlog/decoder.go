@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // These are the types of WAL records. A record is a protobuf message (walpb.Record)
@@ -35,9 +37,10 @@ const (
 )
 
 var (
-	errEnd    = errors.New("the segment ends")
-	errTorn   = errors.New("it is truncated")
-	errLength = errors.New("its length is invalid")
+	errEnd     = errors.New("the segment ends")
+	errTorn    = errors.New("it is truncated")
+	errLength  = errors.New("its length is invalid")
+	errMessage = errors.New("it is not a valid protobuf message")
 
 	// ErrTooMuch is the error for a log that is too large to read completely. It may be
 	// intact.
@@ -195,11 +198,7 @@ func isAllZeros(b []byte) bool {
 
 func parseRecord(b []byte) (record, error) {
 	var r record
-	for len(b) > 0 {
-		f, rest, err := nextField(b)
-		if err != nil {
-			return record{}, err
-		}
+	err := fields(b, func(f field) {
 		switch f.number {
 		case 1:
 			r.kind = f.value
@@ -208,8 +207,48 @@ func parseRecord(b []byte) (record, error) {
 		case 3:
 			r.data = f.bytes
 		}
-		b = rest
+	})
+	if err != nil {
+		return record{}, err
 	}
-
 	return r, nil
+}
+
+// field is one field of a protobuf message. A fixed-size field has neither value nor bytes: etcd's log has none.
+type field struct {
+	number uint64
+	value  uint64
+	bytes  []byte
+}
+
+// fields calls do for each field of a message. A group counts as damage, because etcd writes none.
+func fields(b []byte, do func(field)) error {
+	for len(b) > 0 {
+		tag, size := protowire.ConsumeVarint(b)
+		f := field{number: tag >> 3}
+		if size < 0 || f.number == 0 {
+			return errMessage
+		}
+		b = b[size:]
+
+		switch _, kind := protowire.DecodeTag(tag); kind {
+		case protowire.VarintType:
+			f.value, size = protowire.ConsumeVarint(b)
+		case protowire.BytesType:
+			f.bytes, size = protowire.ConsumeBytes(b)
+		case protowire.Fixed32Type:
+			_, size = protowire.ConsumeFixed32(b)
+		case protowire.Fixed64Type:
+			_, size = protowire.ConsumeFixed64(b)
+		default:
+			return errMessage
+		}
+		if size < 0 {
+			return errMessage
+		}
+
+		do(f)
+		b = b[size:]
+	}
+	return nil
 }

@@ -20,11 +20,7 @@ const (
 
 func parseEntry(b []byte) (entry, error) {
 	var e entry
-	for len(b) > 0 {
-		f, rest, err := nextField(b)
-		if err != nil {
-			return entry{}, err
-		}
+	err := fields(b, func(f field) {
 		switch f.number {
 		case 1:
 			e.kind = f.value
@@ -35,9 +31,10 @@ func parseEntry(b []byte) (entry, error) {
 		case 4:
 			e.data = f.bytes
 		}
-		b = rest
+	})
+	if err != nil {
+		return entry{}, err
 	}
-
 	return e, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"io"
@@ -225,9 +224,4 @@ func findStore(file *io.SectionReader) (at, size int64, err error) {
 	}
 	size, err = r.length(1)
 	return file.Size() - r.left, size, err
-}
-
-// lengthOf returns the beginning of a bytes field of a protobuf message.
-func lengthOf(field uint64, size int64) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(nil, field<<3|2), uint64(size))
 }
