@@ -57,7 +57,7 @@ func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 
 	last := &r.Plans[len(r.Plans)-1]
 	if cmd.loader.hostConfig != nil && !cmd.term.IsJSON() {
-		last.Hint = environ.InFile(last.Advice()).String()
+		*last = *last.WithHint(environ.InFile(last.Advice()))
 	}
 
 	if err := cmd.term.Result("the plan", render.Plan{Report: r}); err != nil {

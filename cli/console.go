@@ -88,7 +88,7 @@ func (f shownFailure) Draw(p *screen.Page) {
 	for _, line := range f.Details {
 		p.Text(line)
 	}
-	p.LabeledAdvice(screen.Bad, "error:", advice.In(f.Err).Within(strings.TrimSuffix(f.Summary(), "\n")))
+	p.LabeledAdvice(screen.Bad, "error:", advice.In(f.Err).For(strings.TrimSuffix(f.Summary(), "\n")))
 	if !exit.IsResumable(f.Error) {
 		p.Hint(f.Hint)
 		return

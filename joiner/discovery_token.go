@@ -222,7 +222,7 @@ func tokenProblem[H hintText](kind TokenProblemKind, text string, hint H) *Token
 }
 
 // Advice is Hint with its commands.
-func (p TokenProblem) Advice() advice.Advice { return p.hint.Within(p.Hint) }
+func (p TokenProblem) Advice() advice.Advice { return p.hint.For(p.Hint) }
 
 // TokenProblemKind is the kind of a TokenProblem. Its values appear in JSON.
 type TokenProblemKind string

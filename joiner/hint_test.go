@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 var (
@@ -61,6 +63,18 @@ func TestValueIsNoFlag(t *testing.T) {
 func TestRefusalKeepsFlags(t *testing.T) {
 	plan := refusalOf("write", &Refusal{Err: errors.New("read-only"), Hint: "pass --data-dir or --wal-dir", HintFlags: "data-dir wal-dir"})
 	if got := plan.HintFlags(); !slices.Equal(got, []string{"data-dir", "wal-dir"}) {
+		t.Errorf("the flags are %q", got)
+	}
+}
+
+func TestRefusalKeepsSteps(t *testing.T) {
+	hint := advice.Of("pass %s, or run: `chown root %s`", flagDataDir, "/a b")
+	plan := refusalOf("write", Refusal{Err: errors.New("not ours")}.WithHint(hint))
+
+	if len(plan.Steps) != 1 || plan.Steps[0].Command != "chown root '/a b'" {
+		t.Errorf("the steps are %+v", plan.Steps)
+	}
+	if got := plan.HintFlags(); !slices.Equal(got, []string{"data-dir"}) {
 		t.Errorf("the flags are %q", got)
 	}
 }

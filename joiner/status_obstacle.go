@@ -23,7 +23,7 @@ type Obstacle struct {
 }
 
 // Advice is Check with its command.
-func (o Obstacle) Advice() advice.Advice { return o.check.Within(o.Check) }
+func (o Obstacle) Advice() advice.Advice { return o.check.For(o.Check) }
 
 // Obstacle explains a failed request. It returns false if the member did answer, or if no request was sent.
 func (f Failure) Obstacle(hasSecret bool) (Obstacle, bool) {

@@ -96,7 +96,7 @@ func (r Refusal) WithHint(hint advice.Advice) *Refusal {
 }
 
 // Advice is Hint with its commands.
-func (r Refusal) Advice() advice.Advice { return r.hint.Within(r.Hint) }
+func (r Refusal) Advice() advice.Advice { return r.hint.For(r.Hint) }
 
 func (r *Refusal) Error() string { return r.Text }
 

@@ -139,8 +139,8 @@ func (r *Recovery) observe(ctx context.Context) (seen recovery.Host, err error) 
 	}
 
 	if denial, denied := joiner.NotRoot(r.Settings.Policy, o, "finish a recovery"); denied && denial.Reason != joiner.TLSFailed && r.plan.AsksCluster(seen) {
-		denial.Hint += "; then run the same command again"
-		return seen, exit.OfPlanWithReason(denial)
+		hint := advice.Of("%s; then run the same command again", denial.Advice())
+		return seen, exit.OfPlanWithReason(denial).WithHint(hint)
 	}
 
 	if c, found := r.plan.Trusted(o); found {

@@ -34,7 +34,7 @@ func (f Finding) Saying(text advice.Advice) Finding {
 }
 
 // Advice is Text with its commands.
-func (f Finding) Advice() advice.Advice { return f.commands.Within(f.Text) }
+func (f Finding) Advice() advice.Advice { return f.commands.For(f.Text) }
 
 // String returns the line that check-config prints.
 func (f Finding) String() string {

@@ -148,7 +148,7 @@ func (p *Page) Section(heading string, items ...string) {
 type Fact struct {
 	Name, Value string
 	Style       Style         // of the value
-	Advice      advice.Advice // has the commands within the value
+	Advice      advice.Advice // the value with its commands, if it has any
 
 	bullet string
 }
@@ -178,7 +178,7 @@ func (p *Page) Facts(facts ...Fact) {
 
 	for _, f := range facts {
 		name := Cell{pad(escape(f.Name), column) + f.bullet, Bold}
-		p.paragraph(name, f.Style, f.Advice.Within(f.Value), column+len(f.bullet))
+		p.paragraph(name, f.Style, f.Advice.For(f.Value), column+len(f.bullet))
 	}
 }
 

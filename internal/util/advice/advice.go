@@ -167,13 +167,13 @@ func (a Advice) Capitalized() Advice {
 	return a
 }
 
-// Within returns a longer text that quotes the advice, such as the message of an error that wraps another one.
-func (a Advice) Within(text string) Advice {
-	before, after, isQuoted := strings.Cut(text, a.String())
-	if !isQuoted {
+// For returns the advice if it reads exactly like the text, and otherwise the text without commands. It serves a
+// struct that has both, and whose users may replace the text.
+func (a Advice) For(text string) Advice {
+	if a.String() != text {
 		return Text(text)
 	}
-	return Join("", Text(before), a, Text(after))
+	return a
 }
 
 // Join concatenates the parts that are not empty.

@@ -52,6 +52,17 @@ func TestTextIsThatOfSprintf(t *testing.T) {
 	}
 }
 
+func TestReplacedTextHasNoCommand(t *testing.T) {
+	text, packed := Of("run: `rm %s`", "a").Pack()
+
+	if !packed.For(text).HasCommand() {
+		t.Errorf("%q has lost its command", text)
+	}
+	if got := packed.For("do not " + text); got.HasCommand() {
+		t.Errorf("%q has a command", got)
+	}
+}
+
 func TestSteps(t *testing.T) {
 	start := Of("start it: `systemctl start %s`", "etcd").OnHosts("n2")
 	evict := Of("if it is gone: `elastic-etcd evict %s`.", "n2").If(HostsLost)

@@ -93,9 +93,9 @@ func inProse(arg any, text string) Advice {
 	case Flag:
 		return Text(text).Naming(string(arg))
 	case Advice:
-		return arg.Within(text)
+		return arg.For(text)
 	case error:
-		return In(arg).Within(text)
+		return In(arg).For(text)
 	}
 	return Text(text)
 }
@@ -134,10 +134,17 @@ type adviser interface {
 	Advice() Advice
 }
 
-// In returns the message of an error with its commands.
+// In returns the message of an error with its commands. An error from fmt.Errorf or errors.Join has only a text, so
+// the words that it has put around the message of its cause become prose.
 func In(err error) Advice {
-	if inner, advises := errors.AsType[adviser](err); advises {
-		return inner.Advice().Within(err.Error())
+	cause, advises := errors.AsType[adviser](err)
+	if !advises {
+		return Text(err.Error())
 	}
-	return Text(err.Error())
+
+	before, after, quotesCause := strings.Cut(err.Error(), cause.Error())
+	if !quotesCause {
+		return Text(err.Error())
+	}
+	return Join("", Text(before), cause.Advice(), Text(after))
 }

@@ -5,7 +5,7 @@ import "encoding/json"
 // Packed is advice that can be compared with ==. It accompanies a text in a struct that has to stay comparable.
 type Packed struct{ steps string }
 
-// Pack returns the text, and what Packed.Within needs to find its commands again.
+// Pack returns the text, and its steps for Packed.For.
 func (a Advice) Pack() (string, Packed) {
 	if !a.HasCommand() {
 		return a.String(), Packed{}
@@ -15,9 +15,9 @@ func (a Advice) Pack() (string, Packed) {
 	return a.String(), Packed{string(steps)}
 }
 
-// Within is like Advice.Within.
-func (p Packed) Within(text string) Advice {
+// For is like Advice.For.
+func (p Packed) For(text string) Advice {
 	var steps []Step
 	_ = json.Unmarshal([]byte(p.steps), &steps) // the zero value has none
-	return Advice(steps).Within(text)
+	return Advice(steps).For(text)
 }

@@ -76,5 +76,5 @@ func MessageOf(e *logrus.Entry) (message advice.Advice) {
 	if e.Context != nil {
 		message, _ = e.Context.Value(messageKey{}).(advice.Advice)
 	}
-	return message.Within(e.Message)
+	return message.For(e.Message)
 }
