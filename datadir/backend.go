@@ -211,6 +211,15 @@ func HighestRevision(dataDir string, since time.Time) (highest int64) {
 	return highest
 }
 
+// Revision is like HighestRevision, but ignores the archives.
+func Revision(dataDir string) int64 {
+	revision, err := fromDatabase(filepath.Join(dataDir, "member"), readRevision)
+	if err != nil {
+		return 0
+	}
+	return revision
+}
+
 func readRevision(f *os.File, size int64) (int64, error) {
 	file, err := bolt.OpenCut(f, size, maxBackend)
 	if err != nil {
@@ -239,6 +248,17 @@ func Transaction(dataDir string) uint64 {
 	}
 
 	return db.Tx()
+}
+
+// WithDatabase calls read for the member's database, and reports whether there is one. It ignores the archives.
+func WithDatabase(dataDir string, read func(db *os.File, size int64) error) (exists bool, err error) {
+	exists, err = fromDatabase(filepath.Join(dataDir, "member"), func(db *os.File, size int64) (bool, error) {
+		return true, read(db, size)
+	})
+	if !exists && errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return exists, err
 }
 
 // EachDatabase calls read for the database of each archive that was made since the given time, oldest first, and then for
