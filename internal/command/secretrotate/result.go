@@ -1,12 +1,14 @@
 package secretrotate
 
 import (
+	"bytes"
 	"fmt"
 	"net/url"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -36,9 +38,20 @@ type Stage struct {
 
 // Question says what the operator must do for the applications.
 type Question struct {
-	Needs    rotation.Confirmation `json:"needs,omitempty"`
-	Text     string                `json:"text"`
-	Commands []string              `json:"commands"`
+	Needs        rotation.Confirmation `json:"needs,omitempty"`
+	advice.Lines `json:"-"`
+}
+
+// MarshalJSON writes the text and the commands under separate keys.
+func (q Question) MarshalJSON() ([]byte, error) {
+	text, commands := q.Split()
+	var b bytes.Buffer
+	err := format.WriteJSON(&b, struct { // json.Marshal would escape the > in a command
+		Needs    rotation.Confirmation `json:"needs,omitempty"`
+		Text     string                `json:"text"`
+		Commands []string              `json:"commands"`
+	}{q.Needs, text, commands})
+	return b.Bytes(), err
 }
 
 func (r *Result) setRoute(route rotation.Route, apps etcdauth.Applications) {
@@ -60,37 +73,35 @@ func (r *Result) finish(apps etcdauth.Applications) {
 	r.Remaining = []Stage{}
 	if apps.Exist {
 		text := fmt.Sprintf("finally, remove the CA of %s from the applications, "+
-			"because anyone who knows that secret can impersonate a member to them.\nTo write their new ca.pem, run:", r.Old)
-		r.FinalAdvice = &Question{Text: text, Commands: []string{writeCAs}}
+			"because anyone who knows that secret can impersonate a member to them.", r.Old)
+		r.FinalAdvice = &Question{Lines: advice.LinesOf(text, "To write their new ca.pem, run:").Then(writeCAs)}
 	}
 }
 
 const writeCAs = "elastic-etcd secret ca >ca.pem"
 
 func questionOf(needs rotation.Confirmation, route rotation.Route, apps etcdauth.Applications) *Question {
-	q := &Question{Needs: needs}
 	files := "ca.pem"
 	fallback := writeCAs
-	q.Text = fmt.Sprintf("every application needs both CAs, or it rejects the members once they sign with %s.\n", route.New)
+	why := fmt.Sprintf("every application needs both CAs, or it rejects the members once they sign with %s.", route.New)
 	if needs == rotation.NewCertificates {
 		files = "ca.pem, client.pem and client-key.pem"
 		fallback = "elastic-etcd client add --help"
-		q.Text = fmt.Sprintf("every application needs a new certificate, because the certificates from %s will stop working.\n", route.Old)
+		why = fmt.Sprintf("every application needs a new certificate, because the certificates from %s will stop working.", route.Old)
 	}
 
 	if len(apps.Clients) == 0 {
-		q.Text += "The cluster contains keys, but has no named clients. Each application that uses the keys needs its " + files + ":"
-		q.Commands = []string{fallback}
-		return q
+		how := "The cluster contains keys, but has no named clients. Each application that uses the keys needs its "
+		return &Question{needs, advice.LinesOf(why, how+files+":").Then(fallback)}
 	}
 
-	q.Text += "Run the commands below. Then install " + files + " for each application, and reload the application.\n" +
-		"For an application on this host, --out can be its own directory:"
+	lines := advice.LinesOf(why,
+		"Run the commands below. Then install "+files+" for each application, and reload the application.",
+		"For an application on this host, --out can be its own directory:")
 	for _, name := range apps.Clients {
-		q.Commands = append(q.Commands, renewCommand(name))
+		lines = lines.Then(renewCommand(name))
 	}
-
-	return q
+	return &Question{needs, lines}
 }
 
 // renewCommand returns the command that renews a client's certificate. The name can be any text if the user was added with
@@ -104,25 +115,15 @@ func renewCommand(name string) string {
 	return "elastic-etcd client renew " + word + " " + out
 }
 
-// String returns the text and the commands.
-func (q Question) String() string {
-	text := q.Text + "\n"
-	for _, command := range q.Commands {
-		text += "  " + format.Printable(command) + "\n"
-	}
-	return text
-}
-
 // ownCopyAdvice includes secret prefer, because secret drop refuses the first secret in a file.
 func (r Result) ownCopyAdvice() Question {
-	return Question{
-		Text: "remove " + r.Old + " from your own copy, and from wherever new hosts get the secret. If your copy is etcd.secret, run:",
-		Commands: []string{
-			fmt.Sprintf("test -e etcd.secret.%[1]s || cp -p etcd.secret etcd.secret.%[1]s", r.Old),
-			"elastic-etcd secret prefer " + r.New + " --config=no --secret-file etcd.secret",
-			"elastic-etcd secret drop " + r.Old + " --config=no --secret-file etcd.secret",
-		},
-	}
+	text := "remove " + r.Old + " from your own copy, and from wherever new hosts get the secret. " +
+		"If your copy is etcd.secret, run:"
+	return Question{Lines: advice.LinesOf(text).Then(
+		fmt.Sprintf("test -e etcd.secret.%[1]s || cp -p etcd.secret etcd.secret.%[1]s", r.Old),
+		"elastic-etcd secret prefer "+r.New+" --config=no --secret-file etcd.secret",
+		"elastic-etcd secret drop "+r.Old+" --config=no --secret-file etcd.secret",
+	)}
 }
 
 func (r Result) oldCopyAdvice() string {

@@ -57,8 +57,9 @@ func (r Result) drawFinished(p *screen.Page) {
 
 // Draw implements screen.Drawer.
 func (q Question) Draw(p *screen.Page) {
-	p.Text(format.Capitalize(strings.ReplaceAll(q.Text, "\n", " ")))
-	for _, command := range q.Commands {
+	text, commands := q.Split()
+	p.Text(format.Capitalize(strings.ReplaceAll(text, "\n", " ")))
+	for _, command := range commands {
 		p.Command(command)
 	}
 }

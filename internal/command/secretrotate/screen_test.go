@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 func TestScreenKeepsTheCommandsOfAFinishedRotation(t *testing.T) {
@@ -18,5 +20,18 @@ func TestScreenKeepsTheCommandsOfAFinishedRotation(t *testing.T) {
 		if isCommand && !strings.Contains(shown, "\n"+line) {
 			t.Errorf("the screen lacks the line %q:\n%s", line, shown)
 		}
+	}
+}
+
+func TestQuestionAsJSON(t *testing.T) {
+	var b strings.Builder
+	q := Question{Lines: advice.LinesOf("why", "how:").Then(writeCAs)}
+	if err := format.WriteJSON(&b, q); err != nil {
+		t.Fatal(err)
+	}
+
+	got := strings.Join(strings.Fields(b.String()), " ")
+	if want := `{ "text": "why\nhow:", "commands": [ "elastic-etcd secret ca >ca.pem" ] }`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -108,7 +109,8 @@ func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation,
 
 	dropsSecret := extras.Progress != nil && extras.Progress.Next == rotation.Drop
 	if dropsSecret && found.settings.Record.Values[clusterconf.BucketCredentials] != "" {
-		extras.Advice.Text = slices.Insert(extras.Advice.Text, 0, "after the last step, "+clusterconf.NewBucketKeysAdvice)
+		newKeys := advice.LinesOf("after the last step, " + clusterconf.NewBucketKeysAdvice)
+		extras.Advice = append(newKeys, extras.Advice...)
 	}
 
 	if !c.CanStop && s.Quorum && host.CanUseKeys(s.Cluster) {

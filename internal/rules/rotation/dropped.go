@@ -7,6 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -155,19 +156,17 @@ func usingDropped(secrets []string, members Members) *Progress {
 
 // replaceAdvice says how to fix a host whose only secret was dropped. That host cannot find out by itself, because it
 // cannot read the cluster's record.
-func (p Progress) replaceAdvice(at HostSetup) Advice {
+func (p Progress) replaceAdvice(at HostSetup) advice.Lines {
 	how := "put the secret " + p.New + " into the secret file in place of the old one, and restart etcd through elastic-etcd"
 	if at.InGroup {
-		return Advice{Text: []string{
-			p.cutOffText(),
-			"next, check that the secret file in the group's user data is " + p.New + ", and let the group replace these hosts",
-		}}
+		return advice.LinesOf(p.cutOffText(),
+			"next, check that the secret file in the group's user data is "+p.New+", and let the group replace these hosts")
 	}
 	if at.Unit != "" {
 		how = "run elastic-etcd setup with --secret-file and a file that has the secret " + p.New +
 			", or put that file in place of the old one and run: systemctl restart " + at.Unit
 	}
-	return Advice{Text: []string{p.cutOffText(), "next, on each of these hosts, " + how}}
+	return advice.LinesOf(p.cutOffText(), "next, on each of these hosts, "+how)
 }
 
 func (p Progress) cutOffText() string {

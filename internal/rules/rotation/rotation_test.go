@@ -112,10 +112,11 @@ func TestGroupAdvice(t *testing.T) {
 		for file := range strings.FieldsSeq(c.files) {
 			secrets := strings.Split(file, "")
 			a := ProgressOf(secrets, members(c.members)).Advise(HostSetup{InGroup: true, Secrets: secrets})
-			text := strings.Join(a.Text, "\n") + "\n"
+			text, commands := a.Split()
+			text += "\n"
 			lacks := func(want string) bool { return !strings.Contains(text, want) }
-			if lacks(c.userData+"\n") || lacks("these hosts: "+c.hosts+"\n") || lacks(c.also) || len(a.Commands) > 0 {
-				t.Errorf("file %s, members %s: %s%q", file, c.members, text, a.Commands)
+			if lacks(c.userData+"\n") || lacks("these hosts: "+c.hosts+"\n") || lacks(c.also) || len(commands) > 0 {
+				t.Errorf("file %s, members %s: %s%q", file, c.members, text, commands)
 			}
 		}
 	}

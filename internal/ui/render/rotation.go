@@ -23,7 +23,7 @@ import (
 type StatusExtras struct {
 	Members  rotation.Members
 	Progress *rotation.Progress // nil if there is nothing to do
-	Advice   rotation.Advice
+	Advice   advice.Lines
 	Rollout  *rollout.Progress // the rolling operation, or nil; it is here because verifying it needs the secret
 	// Elections are the held elections of Patroni, which are part of the same JSON document.
 	Elections []patroni.Election
@@ -42,7 +42,7 @@ func (s StatusExtras) WriteRotation(w io.Writer) error {
 	}
 
 	var b strings.Builder
-	fmt.Fprintf(&b, "\n%s\n\n", s.Advice.Title)
+	fmt.Fprintf(&b, "\n%s\n\n", s.Progress.Title())
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	format.Row(t, "MEMBER", "NAME", "TRUSTS", "SIGNS WITH", "HTTP")
 	for _, m := range s.Members {
@@ -50,14 +50,7 @@ func (s StatusExtras) WriteRotation(w io.Writer) error {
 	}
 
 	t.Flush()
-	fmt.Fprintln(&b)
-	for _, line := range s.Advice.Text {
-		fmt.Fprintln(&b, format.Printable(line))
-	}
-
-	for _, command := range s.Advice.Commands {
-		fmt.Fprintln(&b, "  "+format.Printable(command))
-	}
+	fmt.Fprintf(&b, "\n%s", s.Advice)
 
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -119,8 +112,9 @@ func (s StatusExtras) StatusJSON(w io.Writer, status joiner.Status, now time.Tim
 	}
 
 	if p := s.Progress; p != nil {
+		text, commands := s.Advice.Split()
 		doc.Rotation = &rotationJSON{p.Procedure, p.Next, p.New, format.OrNull(p.Old),
-			[]joiner.ID{}, strings.Join(s.Advice.Text, "\n"), format.NotNull(s.Advice.Commands)}
+			[]joiner.ID{}, text, format.NotNull(commands)}
 		for _, m := range p.Remaining {
 			doc.Rotation.Left = append(doc.Rotation.Left, m.ID)
 		}

@@ -62,16 +62,16 @@ func (s StatusExtras) drawRotation(p *screen.Page, c joiner.Cluster) {
 		t.Rows = append(t.Rows, plainRow(onScreen.member(c, m.ID), secretCells(m)...))
 	}
 
-	p.Heading(s.Advice.Title)
+	p.Heading(s.Progress.Title())
 	p.Table(t)
 
 	p.Gap()
-	for _, sentence := range s.Advice.Text {
-		p.Text(sentence)
-	}
-
-	for _, command := range s.Advice.Commands {
-		p.Command(command)
+	for _, line := range s.Advice {
+		if line.HasCommand() {
+			p.Command(line.String())
+		} else {
+			p.Advice(line)
+		}
 	}
 }
 
