@@ -231,7 +231,7 @@ func fields(b []byte, do func(field)) error {
 		}
 		b = b[size:]
 
-		switch _, kind := protowire.DecodeTag(tag); kind {
+		switch protowire.Type(tag & 7) {
 		case protowire.VarintType:
 			f.value, size = protowire.ConsumeVarint(b)
 		case protowire.BytesType:
