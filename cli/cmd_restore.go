@@ -15,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
-	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -222,18 +221,27 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context) (h *host.Host, disc
 
 // open checks the arguments, etcdutl and the snapshot.
 func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() (*host.Host, error)) (r restore.Opened, err error) {
-	own := func(q *snapcatalog.Query) {
-		if h, err := connect(); err == nil { // otherwise the restore fails with that error
-			q.Own = restore.OwnTimeline(h.Settings.Policy, h.ReadDisk)
-		}
+	own := format.ShellWord(cmd.resolver.backupConfig().ReadFrom())
+	if _, err := argument(c, "file, directory or s3:// URL (this host's snapshots are in "+own+
+		"), or else --keys=PREFIX or --all-keys to get keys back while the cluster runs"); err != nil {
+		return r, err
 	}
 
-	at, err := cmd.resolver.placeToRestore(ctx, c, own)
+	query, err := snapshotQuery(c)
 	if err != nil {
 		return r, err
 	}
 
-	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
+	at := cmd.resolver.placeArgument(c, 0)
+	if at.HasSeveral() {
+		if h, err := connect(); err == nil { // otherwise the restore fails with that error
+			disk, _ := h.ReadDisk() // the decision reads it again, and reports any error
+			query.Own = restore.OwnTimeline(h.Settings.Policy, disk)
+		}
+	}
+
+	finder := cmd.resolver.finderFor(ctx, c, at)
+	source, err := finder.Find(ctx, finder.PlaceToRestore(ctx, at, query), query)
 	if err != nil {
 		return r, err
 	}

@@ -11,9 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/promote"
 	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
-	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/abspath"
@@ -94,6 +92,7 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+	query.OnlyKeys = true
 
 	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
@@ -130,7 +129,8 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 		r.Log.Warnf("the printed commands omit %s, because it has a password: add it again", flag)
 	}
 
-	if r.Snapshots, err = cmd.snapshotsOfKeys(ctx, c); err != nil {
+	at := cmd.placeOfKeys(c)
+	if r.Snapshots, err = restorekeys.OpenSnapshots(cmd.resolver.finderFor(ctx, c, at), at); err != nil {
 		return err
 	}
 
@@ -147,26 +147,12 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 	return cmp.Or(err, cmd.term.Result("the result", output.Drawn(report.Text(), report, report.Draw)))
 }
 
-func (cmd *restoreCmd) snapshotsOfKeys(ctx context.Context, c *cli.Command) (restorekeys.Snapshots, error) {
-	at := cmp.Or(abspath.IfExists(c.Args().First()), cmd.snapshotBucket, cmd.resolver.configuredSnapshots())
-	s := restorekeys.Snapshots{Location: at, IsNamed: c.Args().Present()}
-	s.LacksIdentity = backup.ReadConfig(cmd.in.env).Encrypts() && !c.IsSet("identity")
-	s.Choose = func(ctx context.Context, q snapcatalog.Query) (snapfile.Source, error) {
-		source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, func(typed *snapcatalog.Query) { *typed = q })
-		source.Revision = cmp.Or(q.At.Revision, source.Revision) // --undo has no --at
-		return source, err
-	}
-
-	if s.IsNamed && !isInStore(at) {
-		return s, nil
-	}
-
-	store, name, err := cmd.resolver.snapshotCatalog(ctx, c, at)
-	if name == "" {
-		s.Store = &store
-	}
-
-	return s, err
+// placeOfKeys makes a path absolute, because the printed commands repeat it.
+func (cmd *restoreCmd) placeOfKeys(c *cli.Command) snapshots.Place {
+	config := cmd.resolver.backupConfig()
+	at := snapshots.ParsePlace(cmp.Or(abspath.IfExists(c.Args().First()), cmd.snapshotBucket, config.ReadFrom()), config)
+	at.IsTyped = c.Args().Present()
+	return at
 }
 
 // commandWithout returns the command line as it was typed, without its arguments, its passwords and the named flags.

@@ -194,7 +194,7 @@ EXIT STATUS:
 		Flags: append(cmd.drillFlags(), atFlag(), identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()),
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if !cmd.drill.requested() {
-				return a.loader.withConfigUnlessPath(cmd.run)(ctx, c)
+				return a.loader.withConfigUnlessPath(0, cmd.run)(ctx, c)
 			}
 			return a.loader.withReadableConfig(cmd.run)(ctx, c)
 		},
@@ -208,8 +208,14 @@ func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Usagef("%s takes at most one file, directory or s3:// URL", c.FullName())
 	}
 
-	at, own := cmd.snapshotsToRead(ctx, c, 0)
-	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
+	query, err := snapshotQuery(c)
+	if err != nil {
+		return err
+	}
+
+	at := cmd.resolver.placeArgument(c, 0)
+	finder := cmd.resolver.finderFor(ctx, c, at)
+	source, err := finder.Find(ctx, at, finder.WithOwnTimeline(ctx, at, query))
 	if err != nil {
 		return err
 	}

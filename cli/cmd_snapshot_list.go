@@ -1,15 +1,13 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/snapshot"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -43,52 +41,52 @@ EXIT STATUS:
    75   the bucket cannot be read
    78   the directory does not exist, or cannot be read`,
 		Flags:  []cli.Flag{timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()},
-		Action: a.loader.withConfigUnlessPath(cmd.run),
+		Action: a.loader.withConfigUnlessPath(0, cmd.run),
 	}
 }
 
 func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
-	snapshots, query, err := cmd.resolver.catalogOfArgument(ctx, c)
+	at, query, err := cmd.resolver.storeArgument(c)
 	if err != nil {
 		return err
 	}
 
-	if at, own := cmd.snapshotsToRead(ctx, c, 0); own != nil {
-		own(&query)
-		defer cmd.resolver.mentionLongerHistories(ctx, at)
+	finder := cmd.resolver.finderFor(ctx, c, at)
+	catalog, err := finder.Catalog(at)
+	if err != nil {
+		return err
+	}
+	if text := finder.LongerHistories(ctx, at); text != "" {
+		defer cmd.term.printMessage(text)
 	}
 
-	listing, err := snapshots.List(ctx)
-	configured := cmd.resolver.configuredSnapshots()
-	isOwnDir := cmd.loader.hostConfig != nil && !c.Args().Present() && !bucket.IsURL(configured)
+	listing, err := catalog.List(ctx)
+	isOwnDir := cmd.loader.hostConfig != nil && !at.IsTyped && at.Kind == snapshots.Directory
 	isEmpty := err == nil && len(listing.Snapshots) == 0
 	switch {
 	case isOwnDir && isEmpty:
-		cmd.term.printMessage(format.WithHint("this host has no snapshot in "+format.Printable(configured)+" yet",
+		cmd.term.printMessage(format.WithHint("this host has no snapshot in "+format.Printable(at.Text)+" yet",
 			advice.Of("to save one, run: `elastic-etcd snapshot save`").String()))
 	case err != nil:
 		return err
 	case isEmpty:
-		cmd.term.printMessage(snapshots.ErrEmpty().Error())
+		cmd.term.printMessage(catalog.ErrEmpty().Error())
 	}
 
-	report := snapshot.NewList(listing, query)
+	report := snapshot.NewList(listing, finder.WithOwnTimeline(ctx, at, query))
 	return cmd.term.deliverIfText("the list", output.Drawn(report.Text(), report, report.Draw))
 }
 
-// catalogOfArgument opens the directory or the bucket that the argument names, or else that of this host.
-func (r resolver) catalogOfArgument(ctx context.Context, c *cli.Command) (none backup.Catalog, q snapcatalog.Query, err error) {
-	isEmpty := c.Args().Present() && c.Args().First() == ""
-	if c.Args().Len() > 1 || isEmpty {
-		return none, q, exit.Usagef("%s takes at most one directory or s3:// URL, which must not be empty", c.FullName())
+// storeArgument reads the argument of a command that takes a directory or a bucket, and --timeline.
+func (r resolver) storeArgument(c *cli.Command) (at snapshots.Place, q snapcatalog.Query, err error) {
+	at = r.placeArgument(c, 0)
+	if c.Args().Len() > 1 || at.Text == "" {
+		return at, q, exit.Usagef("%s takes at most one directory or s3:// URL, which must not be empty", c.FullName())
 	}
-	if q, err = snapshotQuery(c); err != nil {
-		return none, q, err
+
+	q, err = snapshotQuery(c)
+	if err == nil && at.Snapshot != "" {
+		err = exit.Usagef("the argument is not a directory: for a single snapshot, run `elastic-etcd snapshot check`")
 	}
-	snapshots, name, err := r.snapshotCatalog(ctx, c, cmp.Or(c.Args().First(), r.configuredSnapshots()))
-	if name != "" {
-		return none, q, exit.Usagef("the argument is not a directory: for a single snapshot, " +
-			"run `elastic-etcd snapshot check`")
-	}
-	return snapshots, q, err
+	return at, q, err
 }

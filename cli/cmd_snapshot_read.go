@@ -10,8 +10,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
-	"github.com/sttts/elastic-etcd/internal/state/bucket"
-	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/abspath"
@@ -51,7 +51,7 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "value", Destination: &cmd.get.OneValue, Usage: "take PREFIX as a whole key, and print only the bytes of its value"},
 			identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config(),
 		},
-		Action: a.loader.withConfigUnlessPathAt(1, cmd.run),
+		Action: a.loader.withConfigUnlessPath(1, cmd.run),
 
 		DisableSliceFlagSeparator: true, // a path may contain a comma
 	}
@@ -70,28 +70,18 @@ func (cmd *snapshotGetCmd) run(ctx context.Context, c *cli.Command) (err error) 
 		return err
 	}
 
+	query, err := snapshotQuery(c)
+	if err != nil {
+		return err
+	}
+
 	get.JSON = cmd.term.IsJSON()
 	get.Logger = cmd.term.log
-	at, own := cmd.snapshotsToRead(ctx, c, 1)
-	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
 	get.Out = cmd.term.Out
 	get.OnTerminal = screen.IsTerminal(cmd.term.Out)
-	if err == nil {
-		err = get.Run(ctx, source)
-	}
-
-	query, _ := snapshotQuery(c) // err has any error
-	connect := cmd.runningCluster(c)
-	if err == nil || connect == nil || query.At.IsLatest() {
-		return err
-	}
-
-	snapshots, _, openErr := cmd.resolver.snapshotCatalog(ctx, c, at)
-	if openErr != nil {
-		return err
-	}
-
-	return get.FallBack(ctx, err, connect, snapshots, query.At)
+	get.Connect = cmd.runningCluster(c)
+	at := cmd.resolver.placeArgument(c, 1)
+	return get.At(ctx, cmd.resolver.finderFor(ctx, c, at), at, query)
 }
 
 // runningCluster returns nil if the operator has named the snapshots, which may be those of any cluster.
@@ -114,7 +104,7 @@ func prefixArgument(c *cli.Command) ([]byte, error) {
 	prefix := c.Args().First()
 	info, err := os.Stat(prefix)
 	isSnapshotFile := err == nil && !info.IsDir() && strings.Contains(info.Name(), ".db")
-	isSnapshot := isSnapshotFile || prefix == "-" || bucket.IsURL(prefix) || isListedName(prefix)
+	isSnapshot := isSnapshotFile || prefix == "-" || !snapshots.ParsePlace(prefix, backup.Config{}).IsPath()
 	if c.Args().Len() > 2 || (c.Args().Len() == 1 && isSnapshot) {
 		return nil, exit.Usagef("%s takes the prefix of the keys, or '' for all keys, and then at most one file, directory or s3:// URL", c.FullName())
 	}
@@ -157,7 +147,7 @@ EXIT STATUS:
 			&cli.StringFlag{Name: "until", Usage: "end at this `moment`"},
 			identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config(),
 		},
-		Action: a.loader.withConfigUnlessPathAt(1, cmd.run),
+		Action: a.loader.withConfigUnlessPath(1, cmd.run),
 
 		DisableSliceFlagSeparator: true, // a path may contain a comma
 	}
@@ -174,24 +164,14 @@ func (cmd *snapshotLogCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
-	at, own := cmd.snapshotsToRead(ctx, c, 1)
+	at := cmd.resolver.placeArgument(c, 1)
+	finder := cmd.resolver.finderFor(ctx, c, at)
+	if text := finder.LongerHistories(ctx, at); text != "" {
+		cmd.term.printMessage(text)
+	}
+
 	log.Connect = cmd.runningCluster(c)
-	if !isInStore(at) && log.Connect == nil {
-		return log.OfFile(ctx, snapfile.Source{Path: at})
-	}
-
-	snapshots, name, err := cmd.resolver.snapshotCatalog(ctx, c, at)
-	switch {
-	case err != nil:
-		return err
-	case name != "":
-		return log.OfNamed(ctx, snapshots, name, query)
-	case own != nil:
-		own(&query)
-		cmd.resolver.mentionLongerHistories(ctx, at)
-	}
-
-	return log.OfCatalog(ctx, snapshots, query)
+	return log.At(ctx, finder, at, query)
 }
 
 func (cmd *snapshotLogCmd) parse(c *cli.Command, now time.Time) (l snapshot.Log, err error) {
@@ -225,6 +205,5 @@ func (cmd *snapshotLogCmd) parse(c *cli.Command, now time.Time) (l snapshot.Log,
 		l.SourceArgs = append(l.SourceArgs, abspath.IfExists(source))
 	}
 
-	l.Options, err = cmd.resolver.readingOptions(c)
-	return l, err
+	return l, nil
 }

@@ -11,7 +11,10 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
@@ -20,19 +23,28 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
 // Snapshots are where the keys come from if etcd no longer has them.
 type Snapshots struct {
-	Location string // a path or a URL
-	IsNamed  bool   // by the operator, so they may be those of any cluster
-	// LacksIdentity means that this host encrypts them, and that no private key was given.
-	LacksIdentity bool
-	// Store is nil if the location is a single snapshot.
-	Store *backup.Catalog
-	// Choose returns the snapshot for a query.
-	Choose func(context.Context, snapcatalog.Query) (snapfile.Source, error)
+	snapshots.Place
+	finder snapshots.Finder
+	store  *backup.Catalog // nil if the place is a single snapshot
+}
+
+// OpenSnapshots fails if a bucket cannot be used with this machine's settings.
+func OpenSnapshots(f snapshots.Finder, at snapshots.Place) (Snapshots, error) {
+	s := Snapshots{Place: at, finder: f}
+	store, err := f.Catalog(at)
+	if at.HasSeveral() {
+		s.store = &store
+	}
+	return s, err
+}
+
+// lacksIdentity reports whether this host encrypts its snapshots, and no private key was given.
+func (s Snapshots) lacksIdentity() bool {
+	return s.finder.Config.Encrypts() && len(s.finder.IdentityFiles) == 0
 }
 
 // past is the state to which the keys return.
@@ -50,18 +62,18 @@ func (r *Restore) readPast(ctx context.Context, q snapcatalog.Query, compare dif
 		return past{}, errReading(err)
 	}
 
-	if isOwnRevision := q.At.Revision != 0 && q.Timeline == "" && (!r.Snapshots.IsNamed || r.Undo != 0); isOwnRevision {
+	if isOwnRevision := q.At.Revision != 0 && q.Timeline == "" && (!r.Snapshots.IsTyped || r.Undo != 0); isOwnRevision {
 		if p, err := r.readHistory(ctx, q.At.Revision, compare); !errors.Is(err, rpctypes.ErrCompacted) {
 			return p, err
 		}
 		logrole.Activity.In(r.Log).Infof("etcd has compacted revision %d, so it is read from a snapshot", q.At.Revision)
 	}
 
-	if r.Snapshots.Store == nil || q.Timeline != "" {
+	if r.Snapshots.store == nil || q.Timeline != "" {
 		return r.readSnapshot(ctx, q, own, compare)
 	}
 
-	listing, err := r.Snapshots.Store.List(ctx)
+	listing, err := r.Snapshots.store.List(ctx)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the choice reports that, and names the hosts that have snapshots
 		return past{}, err
 	}
@@ -117,7 +129,7 @@ func (r *Restore) readHistory(ctx context.Context, revision int64, compare diffe
 }
 
 func (r *Restore) readSnapshot(ctx context.Context, q snapcatalog.Query, own snapcatalog.Timeline, compare differ) (past, error) {
-	source, err := r.Snapshots.Choose(ctx, q)
+	source, err := r.Snapshots.finder.Find(ctx, r.Snapshots.Place, q)
 	if isMissing := errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot); isMissing && r.Undo == 0 {
 		r.Log.Info("a revision that etcd has not compacted yet needs no snapshot: pass --at=REVISION, and no file, directory or URL")
 	}
@@ -142,8 +154,8 @@ func (r *Restore) readSnapshot(ctx context.Context, q snapcatalog.Query, own sna
 			r.Log.Infof("using the snapshot of %s: for an earlier state, add --at", found.Time.Local().Format(format.ZonedTime))
 		}
 
-		p.args = []string{fmt.Sprint("--at=", p.state.Revision), r.Snapshots.Location}
-		if needsTimeline := r.Snapshots.Store != nil && timeline.ID != "" && timeline.ID != own.ID; needsTimeline {
+		p.args = []string{fmt.Sprint("--at=", p.state.Revision), r.Snapshots.Text}
+		if needsTimeline := r.Snapshots.store != nil && timeline.ID != "" && timeline.ID != own.ID; needsTimeline {
 			p.args = slices.Insert(p.args, 1, "--timeline="+string(timeline.ID))
 		}
 

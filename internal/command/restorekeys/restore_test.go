@@ -12,9 +12,9 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -36,15 +36,13 @@ func newSite(t *testing.T) site {
 
 // restoreAt selects all keys that begin with a slash.
 func (s site) restoreAt(revision int64) *Restore {
-	store, log := backup.Catalog{Stores: []backup.Store{backup.Directory(s.dir)}}, &logrus.Logger{}
-	choose := func(ctx context.Context, q snapcatalog.Query) (snapfile.Source, error) {
-		return store.Source(ctx, "", q, log)
-	}
+	log := &logrus.Logger{}
+	saved, _ := OpenSnapshots(snapshots.Finder{Log: log}, snapshots.OwnPlace(backup.Config{Dir: s.dir})) // only a bucket can fail
 
 	return &Restore{
 		Keys:      keyhistory.Spans{{Key: "/", IsPrefix: true}},
 		Query:     snapcatalog.Query{At: snapcatalog.Moment{Revision: revision}, Now: time.Now()},
-		Snapshots: Snapshots{Location: s.dir, Store: &store, Choose: choose},
+		Snapshots: saved,
 		Consent:   func(context.Context, output.Result, string) error { return nil },
 		Grant:     func(context.Context, time.Duration) (int64, error) { return 0, nil },
 		Sleep:     func(context.Context, time.Duration) bool { return true },

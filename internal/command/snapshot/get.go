@@ -23,6 +23,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
@@ -43,6 +44,7 @@ type Get struct {
 	OnTerminal bool
 	Out        io.Writer
 	Logger     *logrus.Logger
+	Connect    Connect // nil if only snapshots are read
 }
 
 // Key is an element of "keys" in the output of -o json.
@@ -55,6 +57,24 @@ type Key struct {
 	ModRevision    int64   `json:"mod_revision"`
 	Version        int64   `json:"version"`
 	Lease          string  `json:"lease,omitempty"` // hexadecimal, as for etcdctl
+}
+
+// At reads the keys from the snapshots at a place. It turns to the running cluster for a moment that they cannot give.
+func (g Get) At(ctx context.Context, f snapshots.Finder, at snapshots.Place, q snapcatalog.Query) error {
+	q.OnlyKeys = true
+	source, err := f.Find(ctx, at, f.WithOwnTimeline(ctx, at, q))
+	if err == nil {
+		err = g.Run(ctx, source)
+	}
+	if err == nil || g.Connect == nil || q.At.IsLatest() {
+		return err
+	}
+
+	catalog, openErr := f.Catalog(at)
+	if openErr != nil {
+		return err
+	}
+	return g.FallBack(ctx, err, g.Connect, catalog, q.At)
 }
 
 // Run reads the keys at the revision of the source.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
@@ -55,6 +56,24 @@ type Log struct {
 	knowsState bool // undo has seen the keys as they were just before next
 	omitted    int  // the number of changes to the keys of elastic-etcd that were not printed
 	printer    logPrinter
+}
+
+// At reads the snapshots at a place.
+func (l *Log) At(ctx context.Context, f snapshots.Finder, at snapshots.Place, q snapcatalog.Query) (err error) {
+	if l.Options, err = f.ReadOptions(); err != nil {
+		return err
+	}
+
+	catalog, err := f.Catalog(at)
+	switch {
+	case err != nil:
+		return err
+	case at.Kind == snapshots.Stream:
+		return l.OfFile(ctx, snapfile.Source{Path: at.Text})
+	case at.HasSeveral():
+		return l.OfCatalog(ctx, catalog, f.WithOwnTimeline(ctx, at, q))
+	}
+	return l.OfNamed(ctx, catalog, at.Snapshot, q)
 }
 
 // OfFile reads a snapshot of which no times are known.

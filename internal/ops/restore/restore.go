@@ -28,6 +28,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/abspath"
@@ -120,7 +121,7 @@ func (p *Prepared) readData(s settings.Settings, old joiner.Disk, log *logrus.Lo
 		return err
 	}
 
-	p.old = oldData(s.Policy, old)
+	p.old = backup.OwnData(s.Policy, old)
 	p.former = formerClusters(s.Policy, old, p.Snapshot)
 	if p.Replaces != 0 && !slices.Contains(p.former, p.Replaces) {
 		p.former = append(p.former, p.Replaces)

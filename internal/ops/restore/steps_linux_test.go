@@ -324,7 +324,8 @@ func TestRestoreAfterAFailedOneLeavesTheArchivedClusterBehind(t *testing.T) {
 	wantEqual(t, "exit status if etcdutl fails", exit.Code(err), 78)
 	wantEqual(t, "state of the data", s.disk().State, joiner.DiskFresh)
 	wantEqual(t, "counts as a new host", isNewHost(s.disk()), false)
-	wantEqual(t, "cluster of the host's timeline", OwnTimeline(s.settings.Policy, s.host().ReadDisk).Cluster, old)
+	disk, _ := s.host().ReadDisk()
+	wantEqual(t, "cluster of the host's timeline", OwnTimeline(s.settings.Policy, disk).Cluster, old)
 
 	s.must(os.Rename(s.tools+"/away", s.tools+"/member"))
 	s.restore()

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
@@ -18,22 +17,11 @@ import (
 
 // OwnTimeline returns the timeline by which this host recognizes the snapshots of its cluster. It is zero if the host has no
 // data, or copies another cluster.
-func OwnTimeline(p joiner.Policy, readDisk func() (joiner.Disk, error)) snapcatalog.Timeline {
+func OwnTimeline(p joiner.Policy, d joiner.Disk) snapcatalog.Timeline {
 	if len(p.Unrelated) > 0 {
 		return snapcatalog.Timeline{}
 	}
-	d, _ := readDisk() // the decision reads it again, and reports any error
-	return oldData(p, d).Timeline
-}
-
-// oldData describes the data that a restore replaces. A restore that failed may have archived it already.
-func oldData(p joiner.Policy, d joiner.Disk) snapcatalog.Data {
-	since := time.Now()
-	if d.State == joiner.DiskFresh {
-		since = since.Add(-24 * time.Hour)
-		d = datadir.LastArchive(p.DataDir, p.WALDir, since)
-	}
-	return backup.DataOf(p.DataDir, d, since)
+	return backup.OwnData(p, d).Timeline
 }
 
 // storeTimeout limits how long a restore waits for a store that it does not need.
@@ -63,7 +51,7 @@ func (r Opened) newFork(ctx context.Context, s settings.Settings, facts snapcata
 	keys, _ := s.ManifestKeys(r.FormerSecretFile) // without keys, no snapshot in a bucket is known
 	for _, store := range r.stores(s) {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-		listing, err := backup.Catalog{Stores: []backup.Store{store}, Keys: keys}.List(ctx)
+		listing, err := backup.CatalogOf(store, keys).List(ctx)
 		cancel()
 		if err != nil && store.NeedsSignature() {
 			warnNotRecorded(log, store, err)

@@ -11,97 +11,83 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Finder decides between the two places of a host's snapshots, its bucket and its directory.
+// Finder finds snapshots for all commands that read them.
 type Finder struct {
 	Config backup.Config
-	// Open returns the snapshots at a path or a URL. If that names one snapshot, it also returns its name.
-	Open func(at string) (c backup.Catalog, name string, err error)
-	// OtherHosts returns the result of ReadOtherHosts.
-	OtherHosts func() []OtherHost
-	Log        *logrus.Logger
+	// Settings give access to a bucket and to this host's data. A path can be read without them, so SettingsErr is returned
+	// only for a bucket.
+	Settings    settings.Settings
+	SettingsErr error
+	Data        *joiner.Disk // of this host, or nil on the operator's machine and for another place
+
+	FormerSecretFile string
+	IdentityFiles    []string
+	Options          snapfile.Source // see WithOptionsOf
+	Log              *logrus.Logger
 }
 
-// IsOwnPlace reports whether a path or a URL is the directory or the bucket of a host.
-func IsOwnPlace(c backup.Config, at string) bool {
-	return at == c.ReadFrom() || isSameFile(at, c.Directory())
-}
-
-// DirectoryInstead returns the Alternative of a catalog, which names a host's directory in place of its bucket.
-func DirectoryInstead(ctx context.Context, c backup.Config, at string) func() string {
-	return func() string {
-		if at != c.URL() {
-			return ""
-		}
-		if local, _ := (Finder{Config: c}).directory().List(ctx); len(local.Snapshots) == 0 {
-			return ""
-		}
-		return "this host has snapshots on its disk, which may be older; to use them, pass " + format.ShellWord(c.Directory()) + " as the last argument"
-	}
-}
-
-func (f Finder) directory() backup.Catalog {
-	return backup.Catalog{Stores: []backup.Store{backup.Directory(f.Config.Directory())}}
-}
-
-// PlaceToRestore returns the argument of restore, unless that is the directory of a host whose bucket has newer data. Such a
-// directory has only the daily snapshots, so a restore from it would lose up to a day of writes.
-func (f Finder) PlaceToRestore(ctx context.Context, at string, query func() snapcatalog.Query) string {
-	url := f.Config.URL()
-	_, isOn := f.Config.Schedule()
-	if lacksFrequent := isOn && url != "" && isSameFile(at, f.Config.Directory()); !lacksFrequent {
-		return at
+// Find returns the snapshot that a query selects at a place, ready to be read.
+func (f Finder) Find(ctx context.Context, at Place, q snapcatalog.Query) (s snapfile.Source, err error) {
+	options, err := f.ReadOptions()
+	if err != nil {
+		return s, err
 	}
 
-	var isNewer bool
-	uploaded, _, err := f.Open(url)
-	uploaded.Alternative = nil // the operator has named the directory already
-	if err == nil {
-		isNewer, err = bucketIsNewer(ctx, f.directory(), uploaded, query())
+	if at.Kind == Stream {
+		s, err = streamAt(at.Text, q.At)
+	} else {
+		s, err = f.findInStore(ctx, at, q)
 	}
+	return s.WithOptionsOf(options), err
+}
 
+// ReadOptions returns Options with the private keys. Only a command that reads a snapshot needs them.
+func (f Finder) ReadOptions() (options snapfile.Source, err error) {
+	options = f.Options
+	options.Identities, err = snapfile.ReadIdentities(f.IdentityFiles)
+	return options, err
+}
+
+// streamAt accepts no time, because a stream has no manifest.
+func streamAt(path string, m snapcatalog.Moment) (none snapfile.Source, err error) {
 	switch {
-	case err != nil:
-		f.Log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %v", at, err)
-	case isNewer:
-		f.Log.Infof("using this host's bucket, which has newer data than %s; to restore a file from that directory, pass its path", at)
-		return url
+	case m.Time.IsZero():
+		return snapfile.Source{Path: path, Revision: m.Revision}, nil
+	case path == "-":
+		return none, backup.ErrNoTimes
 	}
-
-	return at
+	_, absent := os.Stat(path)
+	return none, exit.Refused(cmp.Or(absent, backup.ErrNoTimes))
 }
 
-// Source returns the snapshot that a query selects at a path or a URL. The function addOwn completes the query if a snapshot
-// has to be chosen. It may be nil.
-func (f Finder) Source(ctx context.Context, at string, q snapcatalog.Query, addOwn func(*snapcatalog.Query)) (none snapfile.Source, err error) {
-	snapshots, name, err := f.Open(at)
+func (f Finder) findInStore(ctx context.Context, at Place, q snapcatalog.Query) (none snapfile.Source, err error) {
+	snapshots, err := f.Catalog(at)
 	if err != nil {
 		return none, err
 	}
 
-	if name == "" && addOwn != nil {
-		addOwn(&q)
-	}
-
-	s, err := snapshots.Source(ctx, name, q, f.Log)
-	if filepath.Clean(at) == s.Path { // a file keeps the path that the operator has typed
-		s.Path = at
+	s, err := snapshots.Source(ctx, at.Snapshot, q, f.Log)
+	if filepath.Clean(at.Text) == s.Path { // a file keeps the path that the operator has typed
+		s.Path = at.Text
 	}
 
 	isMissing := errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot) || errors.Is(err, fs.ErrNotExist)
-	if !isMissing || q.Own.Cluster == 0 || !IsOwnPlace(f.Config, at) {
+	if !isMissing || q.Own.Cluster == 0 || !at.IsOwn {
 		return s, err
 	}
 
-	if bucket.IsURL(at) && !q.At.IsLatest() { // the host has saved its frequent snapshots in its directory until it got the bucket
+	// The host has saved its frequent snapshots in its directory until it got the bucket.
+	if at.Kind == Bucket && !q.At.IsLatest() {
 		if local, err := f.directory().Source(ctx, "", q, f.Log); err == nil {
 			f.Log.Infof("reading %s, because the bucket lacks that moment", local.Path)
 			return local, nil
@@ -109,33 +95,81 @@ func (f Finder) Source(ctx context.Context, at string, q snapcatalog.Query, addO
 	}
 
 	if refusal, is := errors.AsType[*exit.Error](err); is && !bucket.IsURL(f.Config.ReadFrom()) {
-		refusal.Hint = advice.Text(whereElse(f.OtherHosts(), q.At)).Or(refusal.Hint)
+		refusal.Hint = advice.Text(whereElse(f.otherHosts(ctx), q.At)).Or(refusal.Hint)
 	}
 
 	return none, err
+}
+
+// Catalog opens the store of a place.
+func (f Finder) Catalog(at Place) (c backup.Catalog, err error) {
+	if !bucket.IsURL(at.store) {
+		return backup.CatalogOf(backup.Directory(at.store), nil), nil
+	}
+
+	store, err := backup.OpenStore(at.store, f.Settings.Bucket)
+	if err != nil {
+		return c, exit.Usagef("%w", err)
+	}
+	if f.SettingsErr != nil {
+		return c, f.SettingsErr
+	}
+
+	keys, err := f.Settings.ManifestKeys(f.FormerSecretFile)
+	c = backup.CatalogOf(store, keys)
+	if at.store == f.Config.URL() {
+		c.Alternative = backup.Directory(f.Config.Directory())
+	}
+	return c, err
+}
+
+func (f Finder) directory() backup.Catalog {
+	return backup.CatalogOf(backup.Directory(f.Config.Directory()), nil)
+}
+
+// PlaceToRestore returns the argument of restore, unless that is the directory of a host whose bucket has newer data. Such a
+// directory has only the daily snapshots, so a restore from it would lose up to a day of writes.
+func (f Finder) PlaceToRestore(ctx context.Context, at Place, q snapcatalog.Query) Place {
+	_, hasFrequent := f.Config.Schedule()
+	lacksFrequent := hasFrequent && f.Config.URL() != "" && at.IsOwn && at.Kind == Directory
+	if !lacksFrequent {
+		return at
+	}
+
+	url := ParsePlace(f.Config.URL(), f.Config)
+	switch isNewer, err := f.bucketIsNewer(ctx, url, q); {
+	case err != nil:
+		f.Log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %v", at.Text, err)
+	case isNewer:
+		f.Log.Infof("using this host's bucket, which has newer data than %s; to restore a file from that directory, pass its path", at.Text)
+		return url
+	}
+
+	return at
 }
 
 // bucketTimeout lets a restore from a directory continue if the disaster has also hit the bucket.
 const bucketTimeout = 30 * time.Second
 
 // bucketIsNewer reports whether a host's bucket comes closer to the moment of a query than its directory does.
-func bucketIsNewer(ctx context.Context, dir, bucket backup.Catalog, q snapcatalog.Query) (bool, error) {
-	local, localErr := dir.Choose(ctx, "", q)
+func (f Finder) bucketIsNewer(ctx context.Context, url Place, q snapcatalog.Query) (bool, error) {
+	uploaded, err := f.Catalog(url)
+	if err != nil {
+		return false, err
+	}
+	uploaded.Alternative = "" // the operator has named the directory already
+
+	local, localErr := f.directory().Choose(ctx, "", q)
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
-	remote, err := bucket.Choose(ctx, "", q)
+	remote, err := uploaded.Choose(ctx, "", q)
 	if err != nil {
 		return false, err
 	}
 	if localErr != nil {
 		return !errors.Is(localErr, backup.ErrUnclear), nil
 	}
+
 	isLater := cmp.Or(remote.At.Revision, remote.Revision) > cmp.Or(local.At.Revision, local.Revision)
 	return isLater && remote.Entry().Timeline.IsRelated(local.Entry().Timeline), nil
-}
-
-func isSameFile(a, b string) bool {
-	infoA, errA := os.Stat(a)
-	infoB, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }

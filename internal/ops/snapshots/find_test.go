@@ -1,7 +1,6 @@
 package snapshots
 
 import (
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -9,10 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -21,18 +19,15 @@ import (
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
-// finder has a second directory in place of the bucket.
-func (m member) finder(uploaded string) Finder {
-	open := func(at string) (backup.Catalog, string, error) {
-		if bucket.IsURL(at) {
-			at = uploaded
-		}
-		return backup.Catalog{Stores: []backup.Store{backup.Directory(at)}}, "", nil
-	}
-	others := func() []OtherHost {
-		return ReadOtherHosts(context.Background(), settings.Settings{Policy: joiner.Policy{DataDir: m.Host.Settings.Policy.DataDir}}, m.Disk)
-	}
-	return Finder{Config: *m.config, Open: open, OtherHosts: others, Log: m.Host.Reporter.Log}
+func (m member) finder() Finder {
+	return Finder{Config: *m.config, Settings: m.Host.Settings, Data: &m.Disk, Log: m.Host.Reporter.Log}
+}
+
+// addBucket gives the host a secret and an empty bucket.
+func (m member) addBucket() backup.Store {
+	m.Host.Settings.CAs = secret.CAs{must(secret.New().CA())}
+	m.config.Bucket = fakes3.Start(m.T).Location("etcd").String()
+	return must(backup.OpenStore(m.config.Bucket, m.Host.Settings.Bucket))
 }
 
 func touchSnapshot(dir string, cluster joiner.ID, revision int64) string {
@@ -40,20 +35,32 @@ func touchSnapshot(dir string, cluster joiner.ID, revision int64) string {
 	return must(dir, os.WriteFile(filepath.Join(dir, name.String()), nil, 0o600))
 }
 
-func ownCluster(q *snapcatalog.Query) { q.Own.Cluster = fakekv.ClusterID }
+func queryFor(m snapcatalog.Moment) snapcatalog.Query {
+	return snapcatalog.Query{At: m, Own: snapcatalog.Timeline{Cluster: fakekv.ClusterID}}
+}
 
 func TestPlaceToRestore(t *testing.T) {
 	m := newMember(t)
 	dir := touchSnapshot(m.config.Dir, 1, 10)
-	m.config.Bucket = "s3://backups/etcd"
-	for name, c := range map[string]struct{ uploaded, want string }{
-		"newer":              {touchSnapshot(t.TempDir(), 1, 20), m.config.Bucket},
-		"older":              {touchSnapshot(t.TempDir(), 1, 5), dir},
-		"of another cluster": {touchSnapshot(t.TempDir(), 2, 20), dir},
-		"empty":              {t.TempDir(), dir},
+	for name, c := range map[string]struct {
+		uploaded snapshot.Name
+		want     Kind
+	}{
+		"newer":              {snapshot.Name{Cluster: 1, Revision: 20}, Bucket},
+		"older":              {snapshot.Name{Cluster: 1, Revision: 5}, Directory},
+		"of another cluster": {snapshot.Name{Cluster: 2, Revision: 20}, Directory},
+		"empty":              {snapshot.Name{}, Directory},
 	} {
-		if got := m.finder(c.uploaded).PlaceToRestore(t.Context(), dir, func() snapcatalog.Query { return snapcatalog.Query{} }); got != c.want {
-			t.Errorf("the bucket is %s: got %s", name, got)
+		store := m.addBucket()
+		if n := c.uploaded; n.Revision != 0 {
+			n.At = time.Now()
+			manifest := backup.Manifest{Format: 1, Directory: store.SignedAs(), Name: n.String(), Cluster: n.Cluster, Revision: n.Revision}
+			must(0, store.Put(t.Context(), n.String(), nil))
+			must(0, store.Put(t.Context(), n.String()+backup.ManifestSuffix, manifest.Sign(m.Host.Settings.SigningKeys())))
+		}
+
+		if got := m.finder().PlaceToRestore(t.Context(), ParsePlace(dir, *m.config), snapcatalog.Query{}); got.Kind != c.want {
+			t.Errorf("the bucket is %s: got %s", name, got.Text)
 		}
 	}
 }
@@ -61,8 +68,8 @@ func TestPlaceToRestore(t *testing.T) {
 func TestMomentFromBeforeTheBucket(t *testing.T) {
 	m := newMember(t)
 	m.tick()
-	m.config.Bucket = "s3://backups/etcd"
-	s, err := m.finder(t.TempDir()).Source(t.Context(), m.config.Bucket, snapcatalog.Query{At: snapcatalog.Moment{Revision: 2}}, ownCluster)
+	m.addBucket()
+	s, err := m.finder().Find(t.Context(), OwnPlace(*m.config), queryFor(snapcatalog.Moment{Revision: 2}))
 	if err != nil || !strings.HasPrefix(s.Path, m.config.Dir) {
 		t.Errorf("got %s, %v", s.Path, err)
 	}
@@ -77,10 +84,10 @@ func TestOtherHostHasTheMoment(t *testing.T) {
 	}
 
 	m.tick()
-	f := m.finder("")
-	_, err := f.Source(t.Context(), m.config.Dir, snapcatalog.Query{At: snapcatalog.Moment{Time: time.Now().Add(-time.Hour)}}, ownCluster)
+	f, at := m.finder(), OwnPlace(*m.config)
+	_, err := f.Find(t.Context(), at, queryFor(snapcatalog.Moment{Time: time.Now().Add(-time.Hour)}))
 	refusal, _ := errors.AsType[*exit.Error](err)
-	for _, text := range []string{refusal.Hint.String(), LongerHistories(f.OtherHosts())} {
+	for _, text := range []string{refusal.Hint.String(), f.LongerHistories(t.Context(), at)} {
 		if !strings.Contains(text, m.Member(2).Name) || strings.Contains(text, m.Member(3).Name) {
 			t.Errorf("got %q", text)
 		}
@@ -92,8 +99,7 @@ func TestUnreadableBucketNamesTheDirectory(t *testing.T) {
 	s3.SetFault(fakes3.Status(404, "NoSuchBucket"))
 	m.config.Bucket = s3.Location("etcd").String()
 	namesDirectory := func(at string) bool {
-		store := must(backup.OpenStore(at, m.Host.Settings.Bucket))
-		_, err := backup.Catalog{Stores: []backup.Store{store}, Alternative: DirectoryInstead(t.Context(), *m.config, at)}.List(t.Context())
+		_, err := must(m.finder().Catalog(ParsePlace(at, *m.config))).List(t.Context())
 		return strings.Contains(err.Error(), m.config.Dir)
 	}
 

@@ -6,23 +6,27 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// OtherHost is the host of another member, which may have snapshots of its own.
-type OtherHost struct {
+// otherHost is the host of another member, which may have snapshots of its own.
+type otherHost struct {
 	Name     string
 	From     time.Time // the start of the window that it has reported for its directory, or zero
 	IsLonger bool      // than the window of this host
 }
 
-// ReadOtherHosts returns the other members in this host's data, with what their hosts have published.
-func ReadOtherHosts(ctx context.Context, s settings.Settings, d joiner.Disk) (others []OtherHost) {
-	infos := readHostInfo(ctx, s, d)
+// otherHosts returns the other members in this host's data, with what their hosts have published.
+func (f Finder) otherHosts(ctx context.Context) (others []otherHost) {
+	if f.Data == nil {
+		return nil
+	}
+
+	d := *f.Data
+	infos := readHostInfo(ctx, f.Settings, d)
 	startOf := func(member joiner.ID) time.Time {
 		info := infos[member]
 		if info.Backup.Kind == snapcatalog.ToBucket {
@@ -35,14 +39,14 @@ func ReadOtherHosts(ctx context.Context, s settings.Settings, d joiner.Disk) (ot
 	own := cmp.Or(startOf(d.MemberID), time.Now()).Add(-5 * time.Minute)
 	for _, m := range d.Members {
 		if from := startOf(m.ID); m.ID != d.MemberID && m.Name != "" {
-			others = append(others, OtherHost{Name: m.Name, From: from, IsLonger: !from.IsZero() && from.Before(own)})
+			others = append(others, otherHost{Name: m.Name, From: from, IsLonger: !from.IsZero() && from.Before(own)})
 		}
 	}
 
 	return others
 }
 
-func (h OtherHost) String() string {
+func (h otherHost) String() string {
 	if h.From.IsZero() {
 		return format.Printable(h.Name)
 	}
@@ -50,19 +54,24 @@ func (h OtherHost) String() string {
 }
 
 // whereElse names the hosts that may have a moment, or is "".
-func whereElse(hosts []OtherHost, m snapcatalog.Moment) string {
-	hosts = filter.Drop(hosts, func(h OtherHost) bool { return !m.Time.IsZero() && h.From.After(m.Time) })
+func whereElse(hosts []otherHost, m snapcatalog.Moment) string {
+	hosts = filter.Drop(hosts, func(h otherHost) bool { return !m.Time.IsZero() && h.From.After(m.Time) })
 	if len(hosts) == 0 {
 		return ""
 	}
-	return "without a bucket, each host has its own snapshots, so try the command on " + format.Join(hosts, " or ", OtherHost.String)
+	return "without a bucket, each host has its own snapshots, so try the command on " + format.Join(hosts, " or ", otherHost.String)
 }
 
-// LongerHistories names the hosts whose snapshots reach further back than this host's, or is "".
-func LongerHistories(hosts []OtherHost) string {
-	hosts = filter.Keep(hosts, func(h OtherHost) bool { return h.IsLonger })
+// LongerHistories names the hosts whose snapshots reach further back than those in this host's directory, or is "". It keeps
+// the directory of a new host from passing for the cluster's whole history.
+func (f Finder) LongerHistories(ctx context.Context, at Place) string {
+	if !at.IsOwn || at.Kind != Directory {
+		return ""
+	}
+
+	hosts := filter.Keep(f.otherHosts(ctx), func(h otherHost) bool { return h.IsLonger })
 	if len(hosts) == 0 {
 		return ""
 	}
-	return "without a bucket, each host has its own snapshots, and older ones are on " + format.Join(hosts, " and ", OtherHost.String)
+	return "without a bucket, each host has its own snapshots, and older ones are on " + format.Join(hosts, " and ", otherHost.String)
 }

@@ -47,13 +47,25 @@ func askOwnMember(ctx context.Context, s settings.Settings, d joiner.Disk, read 
 	return err == nil && read(ctx, own.Store) == nil
 }
 
-// RunningTimeline returns the timeline of a large running member. It has no ID if the member's file must be searched.
-func RunningTimeline(ctx context.Context, s settings.Settings, d joiner.Disk) (t snapcatalog.Timeline) {
-	askOwnMember(ctx, s, d, func(ctx context.Context, store etcdapi.Store) (err error) {
-		t, err = backup.ReadTimeline(ctx, store, d.ClusterID)
+// WithOwnTimeline lets this host's data guide the choice among its own snapshots, as it does for restore.
+func (f Finder) WithOwnTimeline(ctx context.Context, at Place, q snapcatalog.Query) snapcatalog.Query {
+	if !at.IsOwn || f.Data == nil {
+		return q
+	}
+
+	d := *f.Data
+	var running snapcatalog.Timeline
+	askOwnMember(ctx, f.Settings, d, func(ctx context.Context, store etcdapi.Store) (err error) {
+		running, err = backup.ReadTimeline(ctx, store, d.ClusterID)
 		return err
 	})
-	return backup.WithFormerClusters(t, d)
+
+	q.Own = backup.WithFormerClusters(running, d)
+	if q.Own.ID == "" {
+		q.Own = backup.OwnData(f.Settings.Policy, d).Timeline
+	}
+	q.OwnIsRunning = d.Running && q.Own.ID != "" && !at.IsTyped
+	return q
 }
 
 // readHostInfo also works while etcd is stopped for a restore. It returns nothing for data that cannot be read.

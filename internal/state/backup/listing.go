@@ -26,11 +26,14 @@ type Catalog struct {
 	Stores   []Store
 	Keys     signed.Keys // one of them is enough to verify a record
 	ListsAll bool        // see maxPerCluster
-	// Alternative returns advice for when a store cannot be listed, or "". It may be nil.
-	Alternative func() string
+	// Alternative is named if a store cannot be listed, unless it has no snapshot either. It may be empty.
+	Alternative Directory
 
 	damaged []string // the digests of frequent snapshots that have failed their check
 }
+
+// CatalogOf returns the catalog of one store.
+func CatalogOf(s Store, keys signed.Keys) Catalog { return Catalog{Stores: []Store{s}, Keys: keys} }
 
 // Stored is a snapshot in a Store.
 type Stored struct {
@@ -116,8 +119,8 @@ func (c Catalog) List(ctx context.Context) (l Listing, err error) {
 			switch failure, hasCode := errors.AsType[*exit.Error](err); {
 			case !hasCode:
 				err = exit.Refused(err)
-			case c.Alternative != nil && failure.Hint == nil:
-				failure.Hint = advice.Text(c.Alternative())
+			case failure.Hint == nil && c.Alternative != "":
+				failure.Hint = c.Alternative.offer(ctx)
 			}
 			return Listing{}, err
 		}
@@ -130,6 +133,15 @@ func (c Catalog) List(ctx context.Context) (l Listing, err error) {
 	}
 
 	return l, nil
+}
+
+// offer advises to use a host's directory in place of its bucket, or is nil if it has no snapshot.
+func (d Directory) offer(ctx context.Context) advice.Advice {
+	if local, _ := CatalogOf(d, nil).List(ctx); len(local.Snapshots) == 0 {
+		return nil
+	}
+	return advice.Text("this host has snapshots on its disk, which may be older; to use them, pass " +
+		format.ShellWord(string(d)) + " as the last argument")
 }
 
 func byTime(a, b Stored) int     { return cmp.Or(a.Time.Compare(b.Time), byRevision(a, b)) }

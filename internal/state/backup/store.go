@@ -146,6 +146,13 @@ func OpenBucket(at bucket.Location, c bucket.Config) (b Bucket, name string, err
 	return b, name, err
 }
 
+// NameInURL returns the name of the snapshot that a URL ends in, or "".
+func NameInURL(url string) string {
+	at, _ := bucket.Parse(url) // OpenStore reports an invalid one
+	_, name := splitLocation(at)
+	return name
+}
+
 var namesFile = regexp.MustCompile(`\.db(\.(age|gz|zst|zip))*$`)
 
 func splitLocation(at bucket.Location) (dir bucket.Location, name string) {

@@ -83,6 +83,16 @@ func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID,
 	return none, fmt.Errorf("another client keeps changing %s", snapcatalog.TimelineKey)
 }
 
+// OwnData describes the data that a restore replaces. A restore that failed may have archived it already.
+func OwnData(p joiner.Policy, d joiner.Disk) snapcatalog.Data {
+	since := time.Now()
+	if d.State == joiner.DiskFresh {
+		since = since.Add(-24 * time.Hour)
+		d = datadir.LastArchive(p.DataDir, p.WALDir, since)
+	}
+	return DataOf(p.DataDir, d, since)
+}
+
 // DataOf describes the data d of this host, which is in the data directory or in its last archive since a time. Of a
 // damaged database, only the cluster is known.
 func DataOf(dataDir string, d joiner.Disk, since time.Time) (data snapcatalog.Data) {
