@@ -213,10 +213,7 @@ func HighestRevision(dataDir string, since time.Time) (highest int64) {
 
 // Revision is like HighestRevision, but ignores the archives.
 func Revision(dataDir string) int64 {
-	revision, err := fromDatabase(filepath.Join(dataDir, "member"), readRevision)
-	if err != nil {
-		return 0
-	}
+	revision, _ := fromDatabase(filepath.Join(dataDir, "member"), readRevision) // 0 after an error
 	return revision
 }
 

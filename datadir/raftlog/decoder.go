@@ -196,9 +196,8 @@ func isAllZeros(b []byte) bool {
 	return !slices.ContainsFunc(b, func(c byte) bool { return c != 0 })
 }
 
-func parseRecord(b []byte) (record, error) {
-	var r record
-	err := fields(b, func(f field) {
+func parseRecord(b []byte) (r record, err error) {
+	err = fields(b, func(f field) {
 		switch f.number {
 		case 1:
 			r.kind = f.value
@@ -208,10 +207,7 @@ func parseRecord(b []byte) (record, error) {
 			r.data = f.bytes
 		}
 	})
-	if err != nil {
-		return record{}, err
-	}
-	return r, nil
+	return r, err
 }
 
 // field is one field of a protobuf message. A fixed-size field has neither value nor bytes: etcd's log has none.
@@ -231,15 +227,13 @@ func fields(b []byte, do func(field)) error {
 		}
 		b = b[size:]
 
-		switch protowire.Type(tag & 7) {
+		switch kind := protowire.Type(tag & 7); kind {
 		case protowire.VarintType:
 			f.value, size = protowire.ConsumeVarint(b)
 		case protowire.BytesType:
 			f.bytes, size = protowire.ConsumeBytes(b)
-		case protowire.Fixed32Type:
-			_, size = protowire.ConsumeFixed32(b)
-		case protowire.Fixed64Type:
-			_, size = protowire.ConsumeFixed64(b)
+		case protowire.Fixed32Type, protowire.Fixed64Type:
+			size = protowire.ConsumeFieldValue(0, kind, b)
 		default:
 			return errMessage
 		}

@@ -18,9 +18,8 @@ const (
 	entryConfChange = 1
 )
 
-func parseEntry(b []byte) (entry, error) {
-	var e entry
-	err := fields(b, func(f field) {
+func parseEntry(b []byte) (e entry, err error) {
+	err = fields(b, func(f field) {
 		switch f.number {
 		case 1:
 			e.kind = f.value
@@ -32,10 +31,7 @@ func parseEntry(b []byte) (entry, error) {
 			e.data = f.bytes
 		}
 	})
-	if err != nil {
-		return entry{}, err
-	}
-	return e, nil
+	return e, err
 }
 
 // ChangeKind is the type of a Change.

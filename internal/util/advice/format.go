@@ -137,14 +137,10 @@ type adviser interface {
 // In returns the message of an error with its commands. An error from fmt.Errorf or errors.Join has only a text, so
 // the words that it has put around the message of its cause become prose.
 func In(err error) Advice {
-	cause, advises := errors.AsType[adviser](err)
-	if !advises {
-		return Text(err.Error())
+	if cause, advises := errors.AsType[adviser](err); advises {
+		if before, after, quotesCause := strings.Cut(err.Error(), cause.Error()); quotesCause {
+			return Join("", Text(before), cause.Advice(), Text(after))
+		}
 	}
-
-	before, after, quotesCause := strings.Cut(err.Error(), cause.Error())
-	if !quotesCause {
-		return Text(err.Error())
-	}
-	return Join("", Text(before), cause.Advice(), Text(after))
+	return Text(err.Error())
 }
