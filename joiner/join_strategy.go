@@ -278,7 +278,7 @@ func (in inCluster) firstToRemove(members []Member, v verdict) (Member, bool) {
 
 	return slices.MinFunc(some, func(a, b Member) int {
 		return cmp.Or(
-			compareBool(a.Started(), b.Started()),
+			filter.FalseFirst(a.Started(), b.Started()),
 			-cmp.Compare(a.Health.Stalled, b.Health.Stalled),
 			cmp.Compare(a.ID, b.ID))
 	}), true

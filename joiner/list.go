@@ -37,14 +37,4 @@ func sorted[T cmp.Ordered](list []T) []T {
 	return list
 }
 
-func compareBool(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
-}
-
 func last(plans []Plan) Plan { return plans[len(plans)-1] }

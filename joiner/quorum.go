@@ -357,8 +357,8 @@ func (s Status) stopHint() advice.Advice {
 // never lead, such as a small one at a third site.
 func (n network) compareAsLeaders(leaving ID, a, b Member) int {
 	voters := n.c.healthyVoters(leaving)
-	return cmp.Or(cmp.Compare(n.votesFor(a, voters), n.votesFor(b, voters)), compareBool(n.isClosed(b), n.isClosed(a)),
-		cmp.Compare(b.electionTimeout(), a.electionTimeout()))
+	return cmp.Or(cmp.Compare(n.votesFor(a, voters), n.votesFor(b, voters)),
+		filter.FalseFirst(n.isClosed(b), n.isClosed(a)), cmp.Compare(b.electionTimeout(), a.electionTimeout()))
 }
 
 // electionTimeout assumes etcd's default if the timeout is unknown.

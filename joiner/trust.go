@@ -397,8 +397,8 @@ func (s strength) beats(o strength) bool {
 	if s.verified != o.verified {
 		return s.verified
 	}
-	few := compareBool(s.onSeveralHosts, o.onSeveralHosts)
-	twice := compareBool(s.sourceNamesSeveralHosts, o.sourceNamesSeveralHosts)
+	few := filter.FalseFirst(s.onSeveralHosts, o.onSeveralHosts)
+	twice := filter.FalseFirst(s.sourceNamesSeveralHosts, o.sourceNamesSeveralHosts)
 	more := cmp.Compare(s.source, o.source)
 	sourceCounts := s.onSeveralHosts || s.source > fromInitialMembers
 	hasBetterSource := more > 0 && sourceCounts

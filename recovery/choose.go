@@ -58,8 +58,8 @@ type input struct {
 // It drops a file that was given twice.
 func newestFirst(survivors []Survivor) []Survivor {
 	sorted := slices.SortedFunc(slices.Values(survivors), func(a, b Survivor) int {
-		return cmp.Or(b.compareData(a), compareBools(a.Left != nil, b.Left != nil), compareBools(a.isLearner(), b.isLearner()),
-			cmp.Compare(a.Member, b.Member), cmp.Compare(a.Hash, b.Hash))
+		return cmp.Or(b.compareData(a), filter.FalseFirst(a.Left != nil, b.Left != nil),
+			filter.FalseFirst(a.isLearner(), b.isLearner()), cmp.Compare(a.Member, b.Member), cmp.Compare(a.Hash, b.Hash))
 	})
 	return slices.CompactFunc(sorted, func(a, b Survivor) bool { return a.Hash == b.Hash })
 }
@@ -67,16 +67,6 @@ func newestFirst(survivors []Survivor) []Survivor {
 // compareData compares the ends of two logs as raft does in an election.
 func (s Survivor) compareData(other Survivor) int {
 	return cmp.Or(cmp.Compare(s.LastTerm, other.LastTerm), cmp.Compare(s.LastIndex, other.LastIndex))
-}
-
-func compareBools(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
 }
 
 // excludedMembers returns all members that any survivor lists, except the chosen one. This includes members from older

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -77,8 +78,9 @@ func (e Entry) follows(other Entry) bool {
 // the latest, because a change of users does not raise the revision.
 func newestFirst(entries []Entry) []Entry {
 	return slices.SortedStableFunc(slices.Values(entries), func(a, b Entry) int {
-		return cmp.Or(cmp.Compare(b.Revision, a.Revision), falseFirst(!a.isVerified(), !b.isVerified()), falseFirst(a.Corrupt, b.Corrupt),
-			compareUsers(b, a), b.Time.Compare(a.Time), falseFirst(a.Copied, b.Copied), falseFirst(a.Timeline.ID == "", b.Timeline.ID == ""))
+		return cmp.Or(cmp.Compare(b.Revision, a.Revision), filter.FalseFirst(!a.isVerified(), !b.isVerified()),
+			filter.FalseFirst(a.Corrupt, b.Corrupt), compareUsers(b, a), b.Time.Compare(a.Time),
+			filter.FalseFirst(a.Copied, b.Copied), filter.FalseFirst(a.Timeline.ID == "", b.Timeline.ID == ""))
 	})
 }
 
@@ -88,16 +90,6 @@ func compareUsers(a, b Entry) int {
 		return 0
 	}
 	return cmp.Compare(a.AuthRevision, b.AuthRevision)
-}
-
-func falseFirst(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
 }
 
 // heads returns the newest snapshot of each timeline. The snapshots of a cluster that have no timeline may be of several
