@@ -66,7 +66,7 @@ func newBackupSite(t *testing.T, hasBucket bool) backupSite {
 	third.Format = backup.ManifestFormat
 	saved := backup.Saved{Snapshot: snapfile.Snapshot{File: third.Location(), Size: third.Size, Encrypted: true}, Manifest: third.Manifest}
 	to := backup.BucketOfToken(s3.Store(t, "etcd"))
-	uploaded, err := to.Upload(t.Context(), saved, cas.SigningKeys(), nil)
+	uploaded, err := backup.Destination{Store: to, Keys: cas.SigningKeys()}.Upload(t.Context(), saved, nil)
 	check(err)
 
 	pairs := []string{

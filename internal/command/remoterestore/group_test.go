@@ -104,7 +104,8 @@ func (g *lostGroup) upload(prefix string, revision int64) string {
 	g.check(os.WriteFile(saved.File, content, 0o600))
 	m := backup.Manifest{Format: 1, Name: name.String(), Size: saved.Size, Cluster: 1, Revision: revision, Time: name.At, Quorum: true}
 	to := backup.BucketOfToken(g.s3.Store(g, prefix))
-	return must[backup.Manifest](g.T)(to.Upload(g.Context(), backup.Saved{Snapshot: saved, Manifest: m}, g.mailbox.codec.Keys, nil)).Name
+	signing := backup.Destination{Store: to, Keys: g.mailbox.codec.Keys}
+	return must[backup.Manifest](g.T)(signing.Upload(g.Context(), backup.Saved{Snapshot: saved, Manifest: m}, nil)).Name
 }
 
 func (g *lostGroup) writeHeartbeat(cluster joiner.ID) {

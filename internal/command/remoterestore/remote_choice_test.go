@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // sampleAt is a frequent.Database at a revision. Its snapshot has the revisions 1 and 2.
@@ -48,8 +49,14 @@ const firstSlot, secondSlot = "frequent/0123456789abcdef-0001.db.zst.age", "freq
 // newGroupWithRing lets the command read a ring with a snapshot of each revision.
 func newGroupWithRing(t *testing.T, revisions ...sampleAt) (*lostGroup, backup.Store) {
 	g := newLostGroup(t)
-	r := frequent.Ring{Store: backup.BucketOfToken(g.s3.Store(t, "other")), Keys: g.command.Keys, Recipients: []age.Recipient{g.key.Recipient()},
-		Budget: snapring.DefaultBudget, Member: 1, Timeline: snapcatalog.Timeline{ID: "0123456789abcdef", Cluster: 1}}
+	r := frequent.Ring{Budget: snapring.DefaultBudget, Member: 1}
+	r.Destination = backup.Destination{
+		Store:      backup.BucketOfToken(g.s3.Store(t, "other")),
+		Keys:       g.command.Keys,
+		Recipients: []age.Recipient{g.key.Recipient()},
+		Cluster:    joiner.Cluster{ID: 1},
+		Timeline:   snapcatalog.Timeline{ID: "0123456789abcdef", Cluster: 1},
+	}
 	for _, db := range revisions {
 		must[frequent.Outcome](t)(r.Advance(t.Context(), db))
 	}

@@ -156,7 +156,8 @@ func TestIdentityIsCheckedBeforeTheWait(t *testing.T) {
 		t.Cleanup(c.Host.Close)
 		c.Keys, c.Identities = c.Mailbox.codec.Keys, []age.Identity{test.identity}
 		m := backup.Manifest{Format: 1, Name: name.String(), Size: saved.Size, Cluster: 1, Revision: 7}
-		must[backup.Manifest](t)(c.Mailbox.Snapshots().Upload(t.Context(), backup.Saved{Snapshot: saved, Manifest: m}, c.Keys, nil))
+		to := backup.Destination{Store: c.Mailbox.Snapshots(), Keys: c.Keys}
+		must[backup.Manifest](t)(to.Upload(t.Context(), backup.Saved{Snapshot: saved, Manifest: m}, nil))
 		ctx, cancel := context.WithCancel(t.Context())
 		c.Host.Reporter.Log.SetOutput(cancelOnLog(cancel))
 		if _, err := c.Run(ctx); err == nil || !strings.Contains(err.Error(), test.want) {

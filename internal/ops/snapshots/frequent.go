@@ -113,12 +113,10 @@ func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember
 
 func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (r frequent.Ring, err error) {
 	version, _ := etcdapi.ParseVersion(cmp.Or(own.Status.StorageVersion, own.Status.Version)) // it is only a hint in the manifest
-	r = frequent.Ring{
-		Store:   backup.Directory(t.Job.Dir),
-		Keys:    t.Settings.SigningKeys(),
-		Member:  d.MemberID,
-		Cluster: joiner.Cluster{ID: d.ClusterID, Members: d.Members, Version: version},
-	}
+	r.Store = backup.Directory(t.Job.Dir)
+	r.Keys = t.Settings.SigningKeys()
+	r.Member = d.MemberID
+	r.Cluster = joiner.Cluster{ID: d.ClusterID, Members: d.Members, Version: version}
 	r.Warn = func(text string) { t.Job.Log.Warn(text) }
 	r.Schedule, _ = t.Job.Schedule()
 	if r.Schedule.ShortestInterval(own.Status.DbSize) < r.Schedule.Interval(own.Status.DbSize) {
@@ -148,6 +146,7 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 		return r, err
 	}
 
+	r.BacklogDir = frequent.BacklogDir
 	r.Store, _, err = backup.OpenBucket(*t.Job.at, t.Settings.Bucket)
 	return r, err
 }

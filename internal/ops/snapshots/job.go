@@ -1,7 +1,6 @@
 package snapshots
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -133,18 +133,26 @@ func (j *Job) Upload(ctx context.Context, h *host.Host, saved backup.Saved, mete
 
 func (j *Job) leavesHost() bool { return j.at != nil || j.trustedProgram != "" }
 
+// bucketAt returns a destination that signs with this host's secrets.
+func bucketAt(at bucket.Location, s settings.Settings) (d backup.Destination, err error) {
+	if d.Keys, err = s.ManifestKeys(""); err != nil {
+		return d, err
+	}
+	d.Store, _, err = backup.OpenBucket(at, s.Bucket)
+	return d, err
+}
+
 // uploadToBucket does nothing if at is nil.
 func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, saved backup.Saved, meter *progress.Meter) error {
 	if at == nil {
 		return nil
 	}
 
-	keys, keysErr := h.Settings.ManifestKeys("")
-	remote, _, err := backup.OpenBucket(*at, h.Settings.Bucket)
+	remote, err := bucketAt(*at, h.Settings)
 	var m backup.Manifest
-	if err = cmp.Or(keysErr, err); err == nil {
+	if err == nil {
 		saved.Manifest.Origin = OriginOf(h.Last, *saved.Cluster)
-		m, err = remote.Upload(ctx, saved, keys, meter)
+		m, err = remote.Upload(ctx, saved, meter)
 	}
 
 	if err != nil {

@@ -66,7 +66,8 @@ func uploadSample(t *testing.T, b Bucket, keys signed.Keys, timeline snapcatalog
 	must(0, os.WriteFile(file, content, 0o600))
 	m := Manifest{Format: ManifestFormat, Name: name.String(), Size: int64(len(content)), Cluster: 1, Revision: revision, Time: name.At, Quorum: true}
 	m.Timeline = snapcatalog.Timeline{ID: timeline, Cluster: 1}
-	return must(b.Upload(t.Context(), Saved{snapfile.Snapshot{File: file, Size: m.Size, Encrypted: true}, m}, keys, nil))
+	saved := Saved{snapfile.Snapshot{File: file, Size: m.Size, Encrypted: true}, m}
+	return must(Destination{Store: b, Keys: keys}.Upload(t.Context(), saved, nil))
 }
 
 func catalogOf(s Store, keys signed.Keys) Catalog { return Catalog{Stores: []Store{s}, Keys: keys} }
@@ -161,7 +162,8 @@ func TestPlainIsNotUploaded(t *testing.T) {
 	r := BucketOfToken(fakes3.Start(t).Store(t, "token"))
 	_, s := openSample(t)
 	s.Encrypted = false
-	if _, err := r.Upload(t.Context(), Saved{Snapshot: s}, newKeys, nil); err == nil || len(must(r.Objects.List(t.Context(), 1))) > 0 {
+	_, err := Destination{Store: r, Keys: newKeys}.Upload(t.Context(), Saved{Snapshot: s}, nil)
+	if err == nil || len(must(r.Objects.List(t.Context(), 1))) > 0 {
 		t.Errorf("got %v", err)
 	}
 }

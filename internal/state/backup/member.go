@@ -119,21 +119,14 @@ func (m Member) withDatabase(use func(db *os.File, size int64) error) error {
 
 // manifest describes a snapshot that the member has made just now. The caller names it.
 func (m Member) manifest(of snapfile.Written) Manifest {
-	described := Manifest{
-		Format:       ManifestFormat,
-		Size:         of.Size,
-		Cluster:      m.Status.Cluster.ID,
-		Origin:       m.Origin,
-		Revision:     of.Revision,
-		Time:         time.Now().UTC().Truncate(time.Second),
-		Etcd:         of.Version,
-		Quorum:       m.Status.Quorum,
-		Timeline:     m.Timeline,
-		Members:      MemberNames(m.withNames(of.Members)),
-		Corrupt:      keyspace.IsMarkedCorrupt(of.Plain, of.Plain.Size(), uint64(m.ID)),
-		Oldest:       keyspace.Oldest(of.Plain, of.Plain.Size()),
-		AuthRevision: keyspace.AuthRevision(of.Plain, of.Plain.Size()),
-	}
+	cluster := joiner.Cluster{ID: m.Status.Cluster.ID, Members: m.withNames(of.Members), Version: of.Version}
+	described := Destination{Cluster: cluster, Timeline: m.Timeline, Origin: m.Origin}.Describe(of.Revision, time.Now())
+	described.Size = of.Size
+	described.Quorum = m.Status.Quorum
+	described.Corrupt = keyspace.IsMarkedCorrupt(of.Plain, of.Plain.Size(), uint64(m.ID))
+	described.Oldest = keyspace.Oldest(of.Plain, of.Plain.Size())
+	described.AuthRevision = keyspace.AuthRevision(of.Plain, of.Plain.Size())
+
 	if m.Timeline.ID == "" {
 		if t := TimelineIn(of.Plain, of.Plain.Size(), described.Cluster); t.ID != "" {
 			described.Timeline = t

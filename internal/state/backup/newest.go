@@ -66,23 +66,6 @@ func (s Stored) isUsable(keys signed.Keys) bool {
 	return isTrusted && isWhole
 }
 
-func (d Directory) listSince(context.Context, time.Time) ([]File, error) { return d.filesBelow("") }
-
-// listSince lists the files that have a manifest. Names sort by time, so the store can skip the older ones.
-func (b Bucket) listSince(ctx context.Context, since time.Time) (files []File, err error) {
-	objects, err := b.Objects.ListAfter(ctx, "etcd-"+since.UTC().Format("20060102T15"), maxListed)
-	exists := map[string]bool{}
-	for _, o := range objects {
-		exists[o.Name] = true
-	}
-	for _, o := range objects {
-		if exists[o.Name+ManifestSuffix] {
-			files = append(files, File{o.Name, o.Size})
-		}
-	}
-	return files, err
-}
-
 // candidates returns the files that are named like snapshots of a cluster, the newest first.
 func candidates(store Store, files []File, cluster joiner.ID, now time.Time) (all []Stored) {
 	for _, f := range files {

@@ -4,7 +4,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -214,16 +213,6 @@ func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Wr
 
 func (m Manifest) fileName(encrypted bool) snapshot.Name {
 	return snapshot.Name{At: m.Time, Cluster: m.Cluster, Revision: m.Revision, Encrypted: encrypted}
-}
-
-// MemberNames returns the value of Manifest.Members.
-func MemberNames(members []joiner.Member) (names []string) {
-	const maxMembers, maxName = 9, 64 // a manifest has a size limit
-	for _, member := range members[:min(len(members), maxMembers)] {
-		names = append(names, format.Truncate(cmp.Or(member.Name, member.ID.String()), maxName))
-	}
-	slices.Sort(names)
-	return names
 }
 
 // memberSince returns the value of snapcatalog.Retention.MemberSince. The directory changes only when it is filled.

@@ -33,7 +33,7 @@ func wantExit(t *testing.T, err error, code int, text string) {
 }
 
 func catalogOf(s backup.Store, keys signed.Keys) backup.Catalog {
-	return backup.Catalog{Stores: []backup.Store{s}, Keys: keys}
+	return backup.CatalogOf(s, keys)
 }
 
 func putObject(t *testing.T, s backup.Store, name string, content []byte) {

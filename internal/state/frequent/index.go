@@ -22,10 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 )
 
-const (
-	indexFormat  = 1
-	maxIndexSize = 1 << 20
-)
+const indexFormat = 1
 
 // indexName does not end in .json, because hosts that have lost their token take the newest such object for a manifest.
 func indexName(t snapcatalog.TimelineID) string {
@@ -85,7 +82,7 @@ type ringIndex struct {
 	// Regular is the time of the last snapshot that is not extra, if extra ones have followed.
 	Regular time.Time `json:"regular,omitzero"`
 
-	store    store
+	store    backup.Store
 	timeline snapcatalog.TimelineID
 	version  bucket.Version
 	age      time.Duration // by the store's clock, so that the hosts' clocks need not agree
@@ -94,8 +91,8 @@ type ringIndex struct {
 }
 
 // readIndex returns an index without a format if the stored one is missing or damaged.
-func readIndex(ctx context.Context, s store, t snapcatalog.TimelineID) (*ringIndex, error) {
-	stored, err := s.getVersioned(ctx, indexName(t))
+func readIndex(ctx context.Context, s backup.Store, t snapcatalog.TimelineID) (*ringIndex, error) {
+	stored, err := s.GetVersioned(ctx, indexName(t))
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +121,7 @@ func (x *ringIndex) write(ctx context.Context) error {
 	}
 
 	if x.unconfirmed != nil {
-		stored, err := x.store.getVersioned(ctx, indexName(x.timeline))
+		stored, err := x.store.GetVersioned(ctx, indexName(x.timeline))
 		if err != nil {
 			return err
 		}
@@ -134,7 +131,7 @@ func (x *ringIndex) write(ctx context.Context) error {
 	}
 
 	x.unconfirmed = content
-	version, err := x.store.putVersioned(ctx, indexName(x.timeline), content, x.version)
+	version, err := x.store.PutVersioned(ctx, indexName(x.timeline), content, x.version)
 	if err == nil {
 		x.version = version
 		x.unconfirmed = nil
@@ -146,10 +143,10 @@ func (x *ringIndex) write(ctx context.Context) error {
 // measureRoom updates the ring's share of its disk, and returns the demand of the next snapshot.
 func (x *ringIndex) measureRoom(budget, databaseSize int64, now time.Time) snapring.Demand {
 	d := snapring.Demand{DatabaseSize: databaseSize, Budget: budget, Now: now}
-	if free := x.store.freeSpace(); free != math.MaxInt64 {
+	if free := x.store.FreeSpace(); free != math.MaxInt64 {
 		x.Share = x.Share.After(x.Slots, free, d.Now)
 		d.Budget = min(budget, x.Share.Bytes)
-		d.Missing = spaceToSave(databaseSize) - free
+		d.Missing = backup.SpaceToSave(databaseSize) - free
 	}
 	return d
 }
@@ -173,7 +170,7 @@ func (x *ringIndex) deleteAllBut(ctx context.Context, kept []snapring.Slot) erro
 		if indexOf(kept, s.Name) >= 0 {
 			continue
 		}
-		if err := x.store.emptySlot(ctx, s.Name); err != nil {
+		if err := x.store.Discard(ctx, s.Name); err != nil {
 			return err
 		}
 	}
@@ -226,7 +223,7 @@ func (x *ringIndex) newest(ctx context.Context, keys signed.Keys) (none backup.M
 		if !slot.IsComplete() {
 			continue
 		}
-		size, err := x.store.sizeOf(ctx, slot.Name)
+		size, err := x.store.Size(ctx, slot.Name)
 		if err != nil {
 			return none, err
 		}

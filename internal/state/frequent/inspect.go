@@ -20,7 +20,7 @@ type Summary struct {
 
 // Inspect reads the ring of a timeline. In a bucket, that usually takes four requests, and no listing.
 func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t snapcatalog.TimelineID) (none Summary, err error) {
-	index, err := readIndex(ctx, storeOf(s), t)
+	index, err := readIndex(ctx, s, t)
 	if err != nil {
 		return none, err
 	}
@@ -69,8 +69,8 @@ func bridged(slots []snapring.Slot, daily []backup.Stored) []snapring.Slot {
 // forgetDeleted drops the slots that someone else has deleted. In a bucket, that is usually a rule that expires objects, so
 // it is listed only if the oldest slot is gone.
 func (x *ringIndex) forgetDeleted(ctx context.Context, newest backup.Manifest) error {
-	if _, isBucket := x.store.(inBucket); isBucket {
-		if size, err := x.store.sizeOf(ctx, snapring.Complete(x.Slots)[0].Name); err != nil || size > 0 {
+	if _, isBucket := x.store.(backup.Bucket); isBucket {
+		if size, err := x.store.Size(ctx, snapring.Complete(x.Slots)[0].Name); err != nil || size > 0 {
 			return err
 		}
 	}

@@ -23,9 +23,9 @@ type disk struct {
 func newDisk() *disk { return &disk{Directory: "/backups", files: map[string][]byte{}, capacity: 1e12} }
 
 // fill leaves so many bytes less than a snapshot needs.
-func (d *disk) fill(missing int64) { d.capacity += spaceToSave(0) - missing - d.freeSpace() }
+func (d *disk) fill(missing int64) { d.capacity += backup.SpaceToSave(0) - missing - d.FreeSpace() }
 
-func (d *disk) freeSpace() int64 {
+func (d *disk) FreeSpace() int64 {
 	free := d.capacity
 	for name, content := range d.files {
 		if backup.TimelineOfSlot(name) != "" {
@@ -55,26 +55,26 @@ func (d *disk) Put(_ context.Context, name string, content []byte) error {
 	return nil
 }
 
-func (d *disk) getVersioned(_ context.Context, name string) (bucket.Object, error) {
+func (d *disk) GetVersioned(_ context.Context, name string) (bucket.Object, error) {
 	return bucket.Object{Data: d.files[name]}, nil
 }
 
-func (d *disk) putVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (bucket.Version, error) {
+func (d *disk) PutVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (bucket.Version, error) {
 	return old, d.Put(ctx, name, content)
 }
 
-func (d *disk) putSnapshot(ctx context.Context, name string, content io.Reader, databaseSize int64) error {
-	if d.freeSpace() < spaceToSave(databaseSize) {
+func (d *disk) PutSnapshot(ctx context.Context, name string, content backup.Content) error {
+	if d.FreeSpace() < backup.SpaceToSave(content.DatabaseSize) {
 		return syscall.ENOSPC
 	}
 	return d.Put(ctx, name, must(io.ReadAll(content)))
 }
 
-func (d *disk) sizeOf(_ context.Context, name string) (int64, error) {
+func (d *disk) Size(_ context.Context, name string) (int64, error) {
 	return int64(len(d.files[name])), nil
 }
 
-func (d *disk) emptySlot(_ context.Context, name string) error {
+func (d *disk) Discard(_ context.Context, name string) error {
 	delete(d.files, name)
 	delete(d.files, name+backup.ManifestSuffix)
 	return nil

@@ -9,9 +9,6 @@ import (
 	"io"
 	"time"
 
-	"filippo.io/age"
-
-	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -20,19 +17,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// BacklogDir is the backup.Destination.BacklogDir of a ring in a bucket.
+const BacklogDir = "/var/tmp"
+
 // Ring is the frequent snapshots of a timeline, as one member writes them. Package snapring has the rules.
 type Ring struct {
-	Store      backup.Store
-	Keys       signed.Keys
-	Recipients []age.Recipient
+	backup.Destination
 	Schedule   snapring.Schedule
 	Budget     int64
 	Compaction snapring.Compaction
-
-	Timeline snapcatalog.Timeline
-	Cluster  joiner.Cluster // for the names of its members, and its version
-	Origin   joiner.ID      // see backup.Manifest
-	Member   joiner.ID
+	Member     joiner.ID
 
 	// Warn is called when the ring begins to give up history early. It may be nil.
 	Warn func(text string)
@@ -96,7 +90,7 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 }
 
 func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
-	index, err := readIndex(ctx, storeOf(r.Store), r.Timeline.ID)
+	index, err := readIndex(ctx, r.Store, r.Timeline.ID)
 	if err != nil || !index.Claim.Allows(r.Member, index.age, r.Schedule) {
 		return StoodBy, err
 	}
@@ -130,7 +124,7 @@ func (r Ring) advance(ctx context.Context, db Database) (Outcome, error) {
 	if hasChanged && isDue {
 		err := r.snapshot(ctx, db, index, newest, state)
 		if isStillWriter := !errors.Is(err, bucket.ErrConflict); err != nil && isStillWriter && newest.Name != "" {
-			_ = r.putManifest(ctx, newest) // with this checkpoint, the next snapshot can close the gap
+			_ = r.Commit(ctx, newest) // with this checkpoint, the next snapshot can close the gap
 		}
 		return Snapshotted, err
 	}
@@ -153,37 +147,21 @@ func (r Ring) renew(ctx context.Context, index *ringIndex, m backup.Manifest) er
 	if err := index.write(ctx); err != nil {
 		return err
 	}
-	return r.putManifest(ctx, m)
-}
-
-func (r Ring) putManifest(ctx context.Context, m backup.Manifest) error {
-	return r.Store.Put(ctx, m.Name+backup.ManifestSuffix, m.Sign(r.Keys))
+	return r.Commit(ctx, m)
 }
 
 func (r Ring) describe(state DatabaseState, previous backup.Manifest) backup.Manifest {
 	now := previous.Checkpoints.Last().Time
-	authChanged := previous.AuthChanged
-	if previous.AuthRevision != 0 && previous.AuthRevision != state.AuthRevision {
-		authChanged = state.Revision
-	}
+	m := r.Describe(state.Revision, now)
+	m.Confirmed = now
+	m.Checkpoints = previous.Checkpoints
+	m.Fingerprint = state.Fingerprint
 
-	return backup.Manifest{
-		Format:       backup.ManifestFormat,
-		Directory:    r.Store.SignedAs(),
-		Cluster:      r.Timeline.Cluster,
-		Origin:       r.Origin,
-		Timeline:     r.Timeline,
-		Members:      backup.MemberNames(r.Cluster.Members),
-		Etcd:         r.Cluster.Version,
-		Quorum:       true,
-		AuthRevision: state.AuthRevision,
-		AuthChanged:  authChanged,
-		Revision:     state.Revision,
-		Time:         now.Truncate(time.Second),
-		Confirmed:    now,
-		Checkpoints:  previous.Checkpoints,
-		Fingerprint:  state.Fingerprint,
+	m.AuthRevision, m.AuthChanged = state.AuthRevision, previous.AuthChanged
+	if previous.AuthRevision != 0 && previous.AuthRevision != state.AuthRevision {
+		m.AuthChanged = state.Revision
 	}
+	return m
 }
 
 // snapshot takes a slot out of the index, overwrites it, and puts it back. Wherever it fails or is killed, only that slot is
@@ -225,7 +203,7 @@ func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, previ
 		m.Checkpoints = m.Checkpoints.Add(c)
 	}
 
-	if err := r.putManifest(ctx, m); err != nil {
+	if err := r.Commit(ctx, m); err != nil {
 		return err
 	}
 
@@ -265,13 +243,10 @@ func (r Ring) overwrite(ctx context.Context, db Database, m *backup.Manifest) er
 		return errors.New("the snapshot was not saved, because etcd was compacted just as it began")
 	}
 
-	packed := snapfile.Pack(snapfile.Compressed(plain), r.Recipients)
-	defer packed.Close()
-	if err := storeOf(r.Store).putSnapshot(ctx, m.Name, packed, plain.Size); err != nil {
+	if err := r.Write(ctx, m, snapfile.Compressed(plain), plain.Size); err != nil {
 		return fmt.Errorf("the snapshot was not saved: %w", err)
 	}
 
-	m.SetDigest(packed.Digest())
 	m.Oldest, m.Checkpoints = max(plain.Compacted, 1), m.Checkpoints.From(plain.Compacted)
 	return nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // counter is a Database whose snapshot is its revision, as text. It compacts every four revisions.
@@ -37,7 +38,9 @@ func (c *counter) Snapshot(context.Context) (Stream, error) {
 
 func ringIn(s backup.Store) Ring {
 	to := []age.Recipient{sampleIdentities()[0].(*age.X25519Identity).Recipient()}
-	return Ring{Store: s, Keys: newKeys, Recipients: to, Budget: snapring.DefaultBudget, Member: 1, Timeline: snapcatalog.Timeline{ID: "0123456789abcdef", Cluster: 1}}
+	d := backup.Destination{Store: s, Keys: newKeys, Recipients: to, Cluster: joiner.Cluster{ID: 1}}
+	d.Timeline = snapcatalog.Timeline{ID: "0123456789abcdef", Cluster: 1}
+	return Ring{Destination: d, Budget: snapring.DefaultBudget, Member: 1}
 }
 
 func wantOutcome(t *testing.T, r Ring, db Database, want Outcome) {
@@ -287,7 +290,7 @@ func TestSnapshotsThatOthersDeleteAreMissed(t *testing.T) {
 	for _, s := range []backup.Store{backup.Directory(t.TempDir()), backup.BucketOfToken(fakes3.Start(t).Store(t, "token"))} {
 		r, ctx := ringIn(s), t.Context()
 		writeAndSave(t, r, &counter{}, 20)
-		for _, slot := range must(readIndex(ctx, storeOf(s), r.Timeline.ID)).Slots[:2] {
+		for _, slot := range must(readIndex(ctx, s, r.Timeline.ID)).Slots[:2] {
 			must(0, s.Delete(ctx, slot.Name))
 		}
 		if w := must(Inspect(ctx, s, r.Keys, r.Timeline.ID)).Window; !w.Shrunk {

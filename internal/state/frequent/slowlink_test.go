@@ -11,7 +11,7 @@ import (
 
 func TestUnconfirmedWriteIsNoTakeover(t *testing.T) {
 	server := fakes3.Start(t)
-	s := storeOf(backup.BucketOfToken(server.Store(t, "token")))
+	s := backup.BucketOfToken(server.Store(t, "token"))
 	read := func() *ringIndex { return must(readIndex(t.Context(), s, "0123456789abcdef")) }
 	for _, want := range []error{nil, bucket.ErrConflict} {
 		index := read()

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // TestDirectoryOf36da1112 reads a sample that the code of that commit has written, and that is never rewritten. By the clock of
@@ -42,7 +43,8 @@ func TestDirectoryOf36da1112(t *testing.T) {
 			t.Errorf("revision 50 leads to %+v", daily)
 		}
 
-		r := Ring{Store: dir, Budget: snapring.DefaultBudget, Member: 1, Timeline: latest.Timeline}
+		d := backup.Destination{Store: dir, Cluster: joiner.Cluster{ID: latest.Cluster}, Timeline: latest.Timeline}
+		r := Ring{Destination: d, Budget: snapring.DefaultBudget, Member: 1}
 		wantOutcome(t, r, data{Cluster: 2, Revision: 1040, Compacted: 1020, Users: 1}, Snapshotted)
 		for minute, revision := range map[time.Duration]int64{1: 10, 2: 20, 3: 30, 6: 60, 7: 70, 8: 80, 9: 90, 11: 1010, 12: 1020, 13: 1030, 14: 1040} {
 			wantAt(minute, revision)

@@ -72,7 +72,8 @@ type site struct {
 
 func newSite(t *testing.T, seed uint64) *site {
 	s := &site{T: t, random: rand.New(rand.NewPCG(seed, 0)), disk: newDisk(), keys: &hosttest.New(t, 1).Keys}
-	s.ring = Ring{Store: s.disk, Budget: snapring.DefaultBudget, Member: 1, clock: func() time.Time { return time.Now().Add(s.clockError) }}
+	s.ring = Ring{Budget: snapring.DefaultBudget, Member: 1, clock: func() time.Time { return time.Now().Add(s.clockError) }}
+	s.ring.Store = s.disk
 	s.copy = backup.KeyCopy{Dir: t.TempDir(), DataDir: t.TempDir()}
 	must(0, os.Mkdir(filepath.Join(s.copy.DataDir, "member"), 0o700))
 	s.change(func(d *data) { *d = data{Cluster: 1, Revision: 2, Users: 1} })
@@ -99,6 +100,7 @@ func (s *site) write() { s.change(func(d *data) { d.Revision += 1 + s.random.Int
 func (s *site) tick() {
 	pass(45 * time.Second)
 	s.ring.Timeline = must(s.copy.EnsureTimeline(s.Context(), s.keys, s.data.Cluster))
+	s.ring.Cluster.ID = s.data.Cluster
 	if _, err := s.ring.Advance(s.Context(), s.data); err != nil && !errors.Is(err, syscall.ENOSPC) {
 		s.fail("a tick fails: %v", err)
 	}
@@ -115,7 +117,7 @@ func (s *site) keepOnlyOldFields() {
 	m := must(index.newest(s.Context(), nil))
 	m.AuthRevision = 0
 	m.AuthChanged = 0
-	must(0, s.ring.putManifest(s.Context(), m))
+	must(0, s.ring.Commit(s.Context(), m))
 	old := ringIndex{Claim: index.Claim, store: s.disk, timeline: index.timeline}
 	for _, slot := range index.Slots {
 		old.Slots = append(old.Slots, snapring.Slot{Name: slot.Name, Size: slot.Size, From: slot.From, Revision: slot.Revision, Until: slot.Until})
@@ -215,6 +217,7 @@ func (s *site) restore() {
 		ID: backup.NewTimelineID(), Cluster: s.data.Cluster + 1, Snapshot: snapcatalog.Data{Timeline: old.Timeline, Revision: base.Revision},
 		OldData: old, Known: s.listing(), Now: time.Now(),
 	}.Timeline()
+	s.ring.Cluster.ID = s.ring.Timeline.Cluster
 	must(0, backup.RecordFork(s.Context(), s.disk, nil, s.ring.Timeline))
 	must(0, s.keys.Put(s.Context(), etcdapi.Key{Name: snapcatalog.TimelineKey, Value: s.ring.Timeline.Value()}))
 	s.change(func(d *data) {
