@@ -77,7 +77,7 @@ func (m Member) Running(send func(context.Context) (*etcdapi.Stream, error)) (c 
 }
 
 func readRevision(dataDir string) (int64, error) {
-	if revision := datadir.HighestRevision(dataDir, afterAllArchives); revision > 0 {
+	if revision := datadir.Revision(dataDir); revision > 0 {
 		return revision, nil
 	}
 	return 0, errDamaged
@@ -101,20 +101,12 @@ func (m Member) WhileStopped(use func(Copy) error) error {
 	})
 }
 
-var afterAllArchives = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
-
 func (m Member) withDatabase(use func(db *os.File, size int64) error) error {
-	result := fmt.Errorf("the data directory %q has no database", m.DataDir)
-	err := datadir.EachDatabase(m.DataDir, afterAllArchives, func(db io.ReaderAt, size int64) error {
-		if f, isFile := db.(*os.File); isFile {
-			result = use(f, size)
-		}
-		return nil
-	})
-	if err != nil {
-		return err
+	exists, err := datadir.WithDatabase(m.DataDir, use)
+	if err == nil && !exists {
+		return fmt.Errorf("the data directory %q has no database", m.DataDir)
 	}
-	return result
+	return err
 }
 
 // manifest describes a snapshot that the member has made just now. The caller names it.

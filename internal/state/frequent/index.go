@@ -114,7 +114,7 @@ func readIndex(ctx context.Context, s backup.Store, t snapcatalog.TimelineID) (*
 // write returns bucket.ErrConflict if another member has written the index since it was read.
 func (x *ringIndex) write(ctx context.Context) error {
 	x.Format = indexFormat
-	x.Writes = x.Writes + 1
+	x.Writes++
 	content, err := json.Marshal(x)
 	if err != nil {
 		return err

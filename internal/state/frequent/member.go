@@ -113,7 +113,7 @@ type trailerCheck struct {
 func (c *trailerCheck) Write(b []byte) (int, error) {
 	pages := min(int64(len(b)), c.remaining)
 	c.hash.Write(b[:pages])
-	c.remaining = c.remaining - pages
+	c.remaining -= pages
 	c.trailer = append(c.trailer, b[pages:]...)
 	return len(b), nil
 }

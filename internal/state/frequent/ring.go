@@ -194,7 +194,6 @@ func (r Ring) snapshot(ctx context.Context, db Database, index *ringIndex, previ
 			}
 			return index.write(ctx)
 		})
-
 	if err != nil {
 		return err
 	}

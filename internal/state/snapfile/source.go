@@ -103,7 +103,6 @@ func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
 		}
 		return found, err
 	})
-
 	if err != nil {
 		return nil, found, err
 	}
