@@ -42,7 +42,14 @@ type Slot struct {
 	Fingerprint string    `json:"fingerprint,omitempty"` // changes with etcd's users and roles
 	// Extra means that only compaction has called for the snapshot.
 	Extra bool `json:"extra,omitempty"`
+	// ChangesUntil is the last revision of the segments that follow the snapshot, or zero.
+	ChangesUntil int64 `json:"changes_until,omitempty"`
+	// Stamp changes if anyone writes to the file.
+	Stamp string `json:"stamp,omitempty"`
 }
+
+// Last returns the last revision that the snapshot and its changes can restore.
+func (s Slot) Last() int64 { return max(s.Revision, s.ChangesUntil) }
 
 // IsComplete reports whether the slot has a snapshot.
 func (s Slot) IsComplete() bool { return s.Revision != 0 }

@@ -31,11 +31,12 @@ func WindowOf(slots []Slot, dropped, now time.Time) (w Window) {
 		if w.From.IsZero() || w.From.After(s.Until) { // the clock may have been ahead
 			w.From = since
 		}
-		if i > 0 && s.Oldest > slots[i-1].Revision+1 {
+		if i > 0 && s.Oldest > slots[i-1].Last()+1 {
 			w.LastLoss = since
 			w.LastGap = since
 		}
-		if i > 0 && s.Since.Sub(slots[i-1].Until) > MaxCheckpointAge { // neither has checkpoints on both sides of the pause
+		followsPause := i > 0 && s.Since.Sub(slots[i-1].Until) > MaxCheckpointAge // neither has checkpoints on both sides of it
+		if followsPause && slots[i-1].ChangesUntil < s.Revision {
 			w.LastGap = since
 		}
 		w.LastGap = cmp.Or(s.Resumed, w.LastGap)

@@ -49,7 +49,7 @@ func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t snapcatalo
 // isAroundLoss reports whether a revision lies between those of two slots that lack some revisions between them.
 func isAroundLoss(slots []snapring.Slot, revision int64) bool {
 	i := slices.IndexFunc(slots, func(s snapring.Slot) bool { return s.Revision >= revision })
-	return i > 0 && slots[i].Oldest > slots[i-1].Revision+1
+	return i > 0 && slots[i].Oldest > slots[i-1].Last()+1
 }
 
 // bridged extends each slot back over the revisions of adjoining snapshots outside of the ring, because a restore uses those too.
