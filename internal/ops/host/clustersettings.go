@@ -3,11 +3,13 @@ package host
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -19,11 +21,6 @@ var ErrSettingsChanged = errors.New("this host's copy of the cluster's settings 
 type settingsFetch struct {
 	at         time.Time
 	hasChanged bool
-}
-
-// SettingsStore returns the settings of a cluster, for a host that accepts a signature with any of its secrets.
-func (h *Host) SettingsStore(c joiner.Cluster) clusterconfstore.Store {
-	return clusterconfstore.Store{Etcd: h.Store(c.ID), Cluster: c, Keys: h.Settings.SigningKeys()}
 }
 
 // fetchSettings gives a host that is about to join a copy of the cluster's settings. It discards an earlier copy, which may
@@ -70,4 +67,43 @@ func (h *Host) refreshSettings(ctx context.Context, o joiner.Observation) error 
 		return ErrSettingsChanged
 	}
 	return nil
+}
+
+// inheritIfDue makes up for a setup that could not reach the cluster.
+func (h *Host) inheritIfDue(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents) (hasChanged bool, err error) {
+	file := h.Settings.Cluster.File
+	if before, _ := file.Inherited(); !before.Due {
+		return false, nil
+	}
+
+	inherited, warnings := h.PlanInheritance(ctx, s, stored)
+	if err := file.SaveInherited(inherited); err != nil {
+		return false, exit.WriteFailed(err)
+	}
+
+	for _, w := range warnings {
+		logrole.Warn(h.Reporter.Log, w)
+	}
+
+	if !inherited.IsEmpty() {
+		h.Reporter.Log.Info("this host inherits from the members: " + strings.Join(inherited.Describe(), ", "))
+	}
+
+	return !inherited.IsEmpty(), nil
+}
+
+// issueCertificateToJoin makes sure that a host without data has a certificate that the members accept. It runs before
+// the probe of their peer ports, which presents that certificate.
+func (h *Host) issueCertificateToJoin(ctx context.Context, o joiner.Observation) {
+	mayJoin := h.decidesStart && o.Disk.State == joiner.DiskFresh && len(o.Clusters) > 0
+	if !mayJoin || h.Settings.Certs == nil || time.Since(h.secretChosenAt) < peerProbeInterval {
+		return
+	}
+	h.secretChosenAt = time.Now()
+	h.Secrets().Choose(ctx, func() joiner.Observation { return o })
+	if renewed, err := h.Settings.Certs.Renew(time.Now()); err != nil {
+		h.Reporter.Log.Warnf("sign this host's certificates: %v", err)
+	} else if len(renewed) > 0 {
+		h.peerProbe = peerProbe{}
+	}
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -65,16 +64,6 @@ func (s originalSearch) addTo(o *joiner.Observation, p joiner.Policy) {
 
 	o.Disk.OriginalAt = <-s.at
 	o.Disk.MemberRemote = o.Disk.OriginalAt != ""
-}
-
-// recordCopy keeps the proof on which a start was refused.
-func (h *Host) recordCopy(plan joiner.Plan) {
-	if !h.Last.Disk.MustRecordCopy(plan) {
-		return
-	}
-	if err := datadir.RecordCopy(h.Settings.Policy.DataDir, h.Last.Disk); err != nil {
-		h.Reporter.Log.Warnf("etcd would start on this copy once the original stops, so disable it here: %v", err)
-	}
 }
 
 // hasStartedDuring reports whether this host's member has answered only because its etcd started during the probe. The

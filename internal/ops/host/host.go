@@ -194,37 +194,6 @@ func (h *Host) CloseIdleConnections() {
 	}
 }
 
-// Decision is a decision loop of package joiner, such as joiner.Run.
-type Decision func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, error)
-
-// Run runs decide until it reaches a result or --timeout expires. With --standby there is no time limit.
-func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
-	h.ReadAhead(ctx)
-	h.deciding = true
-	h.hostInfo = nil
-	defer func() { h.deciding = false }()
-	defer h.proofs.prover.Withdraw()
-
-	limited := ctx
-	if !h.Settings.Policy.Standby {
-		var cancel context.CancelFunc
-		limited, cancel = context.WithTimeout(ctx, h.Settings.Timeout)
-		defer cancel()
-	}
-
-	h.Reporter.Until, _ = limited.Deadline()
-	plan, err := decide(limited, h.Settings.Policy, h)
-	if err != nil {
-		return plan, exit.Unexpected(err)
-	}
-
-	if plan.Reason == joiner.Found {
-		h.proofs.prover.Finish(ctx, h.proofs.others)
-	}
-
-	return markInterrupted(ctx, plan), nil
-}
-
 // Start decides whether etcd may start, and how. If this host has data, the only question is
 // whether etcd may resume with it, so probes need not wait for every member.
 func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
@@ -263,24 +232,6 @@ func (h *Host) Finish(plan joiner.Plan) error {
 	}
 	return nil
 }
-
-// markInterrupted turns a plan that a signal cut short into a temporary failure.
-func markInterrupted(ctx context.Context, plan joiner.Plan) joiner.Plan {
-	if ctx.Err() != nil && !plan.Final() {
-		plan.Text = "interrupted: " + plan.Text
-		plan.Exit = joiner.ExitNotNow
-	}
-	return plan
-}
-
-// Decided records a decision and its inputs in the history, and tells other initial members what follows from it.
-func (h *Host) Decided(d joiner.Decision) {
-	h.Reporter.History.SetDecision(d)
-	h.updateProofOffer(d)
-}
-
-// Report logs a step or a wait.
-func (h *Host) Report(plan joiner.Plan) { h.Reporter.Step(plan) }
 
 // warnOnce logs a warning, unless it is the same as the last one on its topic. An empty text resets the topic.
 func (h *Host) warnOnce(topic, text string) { h.logChanged(topic, advice.Warning{Text: text}) }

@@ -2,15 +2,12 @@ package host
 
 import (
 	"context"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -45,25 +42,7 @@ func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored clus
 	return inherited, warnings
 }
 
-// inheritIfDue makes up for a setup that could not reach the cluster.
-func (h *Host) inheritIfDue(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents) (hasChanged bool, err error) {
-	file := h.Settings.Cluster.File
-	if before, _ := file.Inherited(); !before.Due {
-		return false, nil
-	}
-
-	inherited, warnings := h.PlanInheritance(ctx, s, stored)
-	if err := file.SaveInherited(inherited); err != nil {
-		return false, exit.WriteFailed(err)
-	}
-
-	for _, w := range warnings {
-		logrole.Warn(h.Reporter.Log, w)
-	}
-
-	if !inherited.IsEmpty() {
-		h.Reporter.Log.Info("this host inherits from the members: " + strings.Join(inherited.Describe(), ", "))
-	}
-
-	return !inherited.IsEmpty(), nil
+// SettingsStore returns the settings of a cluster, for a host that accepts a signature with any of its secrets.
+func (h *Host) SettingsStore(c joiner.Cluster) clusterconfstore.Store {
+	return clusterconfstore.Store{Etcd: h.Store(c.ID), Cluster: c, Keys: h.Settings.SigningKeys()}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -317,26 +316,6 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 	}()
 
 	return found
-}
-
-// Survey finds out whether members of a lost cluster still run. It probes the addresses of the
-// given members, and those that the sources in o supply.
-func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
-	if h.Observer != nil { // a simulated host has no network
-		return h.surveyAll(ctx, members, o)
-	}
-
-	seen, claims := h.surveyWithClaims(ctx, members, o)
-	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] == peerport.Yielding })
-}
-
-// surveyAll is like Survey, but includes the hosts that are only waiting to bootstrap.
-func (h *Host) surveyAll(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
-	seen := h.Probes.Survey(ctx, members, Where(o.Discovery, o.Hints, h.observationCount))
-	if warning := joiner.Unreached(seen); warning != "" {
-		h.warnOnce("unreached members", warning)
-	}
-	return seen
 }
 
 // quotas holds the database quota of each member that has been asked for it. Only etcd before 3.6 needs that request.

@@ -67,48 +67,6 @@ func (c *startCheck) run(ctx context.Context, s settings.Settings, etcd *etcdbin
 	return faults, cautions
 }
 
-func (h *Host) addProxyFacts(ctx context.Context, o *joiner.Observation) {
-	faults := h.proxyCheck.run(ctx, h.CheckProxy, h.Settings.Policy, *o)
-	if h.GuessesProxy && len(faults) > 0 {
-		o.Preflight.MayNotStart = true
-		h.warnOnce("proxy", faults[0].Wrong+" (otherwise this host joins as a learner if it can, and needs elastic-etcd promote once etcd runs)")
-		return
-	}
-	o.Preflight.Unstartable = slices.Concat(o.Preflight.Unstartable, faults)
-}
-
-// proxyCheck is the latest result of Host.CheckProxy.
-type proxyCheck struct {
-	faults   []joiner.Fault
-	peerURLs []string
-	at       time.Time
-}
-
-// run returns a fault if this host's etcd could not fetch the member list, because its proxy does not reach
-// the running members. An etcd with data does not need that list to start, and neither does one that bootstraps a cluster.
-func (c *proxyCheck) run(ctx context.Context, check func(context.Context, []string) error, p joiner.Policy, o joiner.Observation) []joiner.Fault {
-	var urls []string
-	for _, m := range o.Peers(p) {
-		urls = append(urls, m.PeerURLs...)
-	}
-
-	if check == nil || o.Disk.State != joiner.DiskFresh || len(urls) == 0 {
-		return nil
-	}
-
-	if slices.Equal(c.peerURLs, urls) && time.Since(c.at) < peerProbeInterval {
-		return c.faults
-	}
-
-	var faults []joiner.Fault
-	if err := check(ctx, urls); err != nil {
-		faults = append(faults, joiner.Fault{What: "its environment", Wrong: err.Error(), Passing: true})
-	}
-
-	*c = proxyCheck{faults, urls, time.Now()}
-	return faults
-}
-
 // peerProbeInterval is how long the results of a peer-port probe are reused. A waiting host observes several times a
 // second, and each probe costs the members a TLS handshake.
 const peerProbeInterval = 10 * time.Second
@@ -137,20 +95,4 @@ func (h *Host) ProbePeerPorts(ctx context.Context, o joiner.Observation) []joine
 	}
 
 	return h.peerProbe.answers
-}
-
-// issueCertificateToJoin makes sure that a host without data has a certificate that the members accept. It runs before
-// the probe of their peer ports, which presents that certificate.
-func (h *Host) issueCertificateToJoin(ctx context.Context, o joiner.Observation) {
-	mayJoin := h.decidesStart && o.Disk.State == joiner.DiskFresh && len(o.Clusters) > 0
-	if !mayJoin || h.Settings.Certs == nil || time.Since(h.secretChosenAt) < peerProbeInterval {
-		return
-	}
-	h.secretChosenAt = time.Now()
-	h.Secrets().Choose(ctx, func() joiner.Observation { return o })
-	if renewed, err := h.Settings.Certs.Renew(time.Now()); err != nil {
-		h.Reporter.Log.Warnf("sign this host's certificates: %v", err)
-	} else if len(renewed) > 0 {
-		h.peerProbe = peerProbe{}
-	}
 }

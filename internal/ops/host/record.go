@@ -1,0 +1,95 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Settle does the follow-up work of a decision: it logs warnings, marks the bootstrap record as used once etcd may
+// have run, records the start, registers a member that has joined, and forces the raft entries that such a member needs
+// in order to start. A failure here does not change the decision.
+func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
+	for _, warning := range joiner.Warnings(h.Settings.Policy, h.Last) {
+		h.Reporter.Log.Warn(warning)
+	}
+
+	// Do this even if there is no data. Otherwise, if the next etcd failed early, its new database would be mistaken
+	// for proof that no etcd has ever run here.
+	if r := h.Last.Disk.Record; r != nil && r.Spent {
+		if err := datadir.MarkSpent(h.Settings.Policy.DataDir); err != nil {
+			h.Reporter.Log.Warnf("%v", err)
+		}
+	}
+
+	if err := h.Settings.LastStart.Save(h.Last.Disk.State == joiner.DiskData); err != nil {
+		h.Reporter.Log.Warnf("this start is not recorded, so a wrong data directory would look like a lost disk: %v", err)
+	}
+
+	if err := recordOrigin(h.Settings, h.Last, plan); err != nil {
+		h.Reporter.Log.Warnf("setup may not recognize this data on a new system: %v", err)
+	}
+
+	h.RecordPeers()
+	h.registerMember(ctx, plan)
+	h.forceRaftEntries(ctx, plan)
+}
+
+// forceRaftEntries makes an idle cluster append raft entries, without which the etcd of a new member would hang. It
+// warns if that fails.
+func (h *Host) forceRaftEntries(ctx context.Context, plan joiner.Plan) {
+	cluster, needs := h.Last.NeedsEntries(plan)
+	if !needs {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if err := h.Client.Stir(ctx, cluster); err != nil {
+		h.Reporter.Log.Warnf("if etcd hangs with \"too many requests\", write any key in the cluster: %v", err)
+	}
+}
+
+// recordOrigin lets setup recognize the data of the etcd that is about to start, if the disk is later attached to a new
+// system.
+func recordOrigin(s settings.Settings, o joiner.Observation, plan joiner.Plan) error {
+	startsWithSecret := plan.Config != nil && s.Certs != nil && s.Certs.CheckSecret() == nil
+	if !startsWithSecret || s.Policy.Unit == "" {
+		return nil
+	}
+	err := datadir.RecordOrigin(s.Policy.DataDir, datadir.Origin{Cluster: clusterToStartIn(s.Policy, o, *plan.Config), Secrets: s.Certs.CAs.IDs()})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// clusterToStartIn returns the cluster that an etcd with this configuration resumes, bootstraps or joins.
+func clusterToStartIn(p joiner.Policy, o joiner.Observation, c joiner.EtcdConfig) joiner.ID {
+	switch {
+	case o.Disk.ClusterID != 0:
+		return o.Disk.ClusterID
+	case c.InitialClusterState == joiner.StateNew:
+		var founders []joiner.ID
+		for _, peer := range c.InitialCluster {
+			founders = append(founders, joiner.FounderID(peer.URLs, c.InitialClusterToken))
+		}
+		return joiner.FoundingID(founders)
+	}
+	status, _ := joiner.StatusOf(p, o)
+	return status.Cluster.ID
+}
+
+// recordCopy keeps the proof on which a start was refused.
+func (h *Host) recordCopy(plan joiner.Plan) {
+	if !h.Last.Disk.MustRecordCopy(plan) {
+		return
+	}
+	if err := datadir.RecordCopy(h.Settings.Policy.DataDir, h.Last.Disk); err != nil {
+		h.Reporter.Log.Warnf("etcd would start on this copy once the original stops, so disable it here: %v", err)
+	}
+}
