@@ -13,6 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type applyCmd struct {
@@ -83,19 +86,37 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	run.HostRoot = cmd.in.hostRoot
 	run.InheritedEnv = cmd.in.inheritedEnv
 	run.Stderr = cmd.term.stderr
-	run.Warnf = cmd.term.warnf
+	run.Log = cmd.term.log
 	run.IsUnitGiven = c.IsSet("unit")
 	run.Flags = conffile.ParseHookFlags(cmd.in.args[1:])
-	run.CheckInput = func(ctx context.Context) error { return cmd.checkInput(ctx, c) }
-	run.Open = func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) { return cmd.open(ctx, c, t) }
-	return run.Run(ctx)
+
+	var err error
+	_ = sleep.Until(ctx, generator.RetryPause, func() bool {
+		err = cmd.tryOnce(ctx, c)
+		return !run.Retry || !exit.Retryable(err)
+	})
+	return run.ForSystemd(ctx, err)
 }
 
-func (cmd *applyCmd) checkInput(ctx context.Context, c *cli.Command) error {
+// tryOnce makes one attempt to configure the unit, and writes its metrics.
+func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
+	// These errors write no metrics, because --metrics-dir may come from a rejected variable.
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	return cmd.loader.dropUntrustedEnv(ctx)
+	if err := cmd.loader.dropUntrustedEnv(ctx); err != nil {
+		return err
+	}
+
+	var plan joiner.Plan
+	t, err := cmd.apply.OpenUnit(ctx)
+	if err == nil {
+		plan, err = runStart(ctx, unitStarter{cmd, c, t}, apply.Unit{Target: t})
+		t.Close()
+	}
+
+	cmd.apply.WriteMetrics(plan, err)
+	return err
 }
 
 // resolve returns the settings of this start.
@@ -116,23 +137,24 @@ func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.Ta
 	return s, nil
 }
 
-func (cmd *applyCmd) open(ctx context.Context, c *cli.Command, t *etcdunit.Target) (*host.Host, error) {
-	s, err := cmd.resolve(ctx, c, t)
+// unitStarter is the starter of one attempt.
+type unitStarter struct {
+	*applyCmd
+	command *cli.Command
+	unit    *etcdunit.Target
+}
+
+// openHost implements starter.
+func (cmd unitStarter) openHost(ctx context.Context) (*host.Host, error) {
+	s, err := cmd.resolve(ctx, cmd.command, cmd.unit)
 	if err != nil {
 		return nil, err
 	}
 
 	cmd.hosts.revokeBootstrapPermit(s.Policy)
 
-	h, err := cmd.hosts.openToStart(s, t)
-	if err != nil || cmd.apply.Retry { // a sandbox is permanent, and the next attempt may use another data directory
-		return h, err
+	if cmd.apply.Retry { // a sandbox is permanent, and the next attempt may use another data directory
+		return cmd.hosts.openToStart(s, nil)
 	}
-
-	if err := cmd.sandbox.confineHost(h, rightsToApply(s, t, cmd.apply.MetricsDir)); err != nil {
-		h.Close()
-		return nil, err
-	}
-
-	return h, nil
+	return cmd.hosts.openToStart(s, new(rightsToApply(s, cmd.unit, cmd.apply.MetricsDir)))
 }

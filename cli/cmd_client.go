@@ -259,7 +259,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 	}
 
 	return cmd.hosts.asAdmin(ctx, string(out), func(h *host.Host, cluster *etcdauth.Cluster) error {
-		cluster.PeerNames = settings.SplitList(h.Settings.EtcdConf.Get("peer-cert-allowed-cn"))
+		cluster.PeerNames = settings.SplitList(h.Settings().EtcdConf.Get("peer-cert-allowed-cn"))
 		var balancer string
 		if cmd.balancer != "" {
 			if balancer, err = cluster.BalancerURL(ctx, cmd.balancer); err != nil {
@@ -282,8 +282,8 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		}
 
 		if cmd.isForPatroni(name) && doc.Patroni != nil {
-			hint := patroni.HowToCheck(h.Root)
-			logrole.Detail.In(h.Reporter.Log).Info(hint)
+			hint := patroni.HowToCheck(h.Options().Root)
+			logrole.Detail.In(h.Log()).Info(hint)
 			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim("\n# " + hint.Capitalized().String()) })
 		}
 
@@ -314,7 +314,7 @@ func (cmd *clientCmd) list(ctx context.Context, _ *cli.Command) error {
 			return err
 		}
 		if !all.Auth && !cmd.term.IsJSON() {
-			h.Reporter.Log.Warn(etcdauth.AuthIsOff)
+			h.Log().Warn(etcdauth.AuthIsOff)
 		}
 		return cmd.term.deliverIfJSON("the clients", output.Drawn(string(client.Table(all)), all, client.DrawListing(all)))
 	})
@@ -341,7 +341,7 @@ EXAMPLE:
 
 func (cmd *clientCmd) remove(ctx context.Context, name string) error {
 	return cmd.hosts.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
-		removal, err := client.Remove(ctx, h.Reporter.Log, cluster, name)
+		removal, err := client.Remove(ctx, h.Log(), cluster, name)
 		if err != nil || !cmd.term.IsJSON() {
 			return err
 		}

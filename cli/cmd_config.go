@@ -184,7 +184,7 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 		if h.BucketToken() != nil {
 			return exit.Refused(errors.New("the cluster cannot hold keys for a bucket, because its new hosts need theirs to find it through the token"))
 		}
-		if change[clusterconf.BucketCredentials], err = config.ReadCredentials(cmd.credentials, h.Settings.SigningKeys()); err != nil {
+		if change[clusterconf.BucketCredentials], err = config.ReadCredentials(cmd.credentials, h.Settings().SigningKeys()); err != nil {
 			return err
 		}
 	}
@@ -192,7 +192,6 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 	cmd.options.Title = title
 	var member *clusterconfexec.Member
 	if own := cmd.hosts.settingsHandler(h, t); own.SharesSettings() {
-		cmd.options.OwnHandler = own
 		member = &own.Member
 	} else {
 		name, _ := os.Hostname()
@@ -247,7 +246,7 @@ func (cmd *configCmd) connect(ctx context.Context) (*host.Host, *etcdunit.Target
 	}
 
 	h, t, disconnect, err := cmd.hosts.connect(ctx, role)
-	if err == nil && !h.Settings.CanSign() {
+	if err == nil && !h.Settings().CanSign() {
 		disconnect()
 		err = exit.Usagef("config needs the cluster's secret, with which the settings are signed").
 			WithHint(advice.Of("run it as root on a host from elastic-etcd setup, or pass --secret-file; " +

@@ -69,21 +69,20 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
-	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false).with(patient))
 	if err != nil {
 		return cmd.explainByJob(err)
 	}
 	defer disconnect()
 
-	h.Settings.Patient = true
-	run := doctor.Command{Since: since, Until: until, Host: cmd.describeHost(ctx, c, t), Proxy: risk.ReadProxy(h.Settings, t)}
+	run := doctor.Command{Since: since, Until: until, Host: cmd.describeHost(ctx, c, t), Proxy: risk.ReadProxy(h.Settings(), t)}
 	run.Own = cmd.ownHost(h)
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
 
 	cmd.term.announce("checking the members and their history")
-	showWarnings := logging.Postpone(h.Reporter.Log)
+	showWarnings := logging.Postpone(h.Log())
 	defer showWarnings()
 	return run.Run(ctx, h, t, func(r doctor.Report) error { return cmd.term.Result("the report", r) })
 }

@@ -127,14 +127,14 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	observe := func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
-		return host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+		return host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
 	}
 
-	list, findErr := endpoints.Find(ctx, h.Settings, observe, last, accept)
+	list, findErr := endpoints.Find(ctx, h.Settings(), observe, last, accept)
 	switch {
 	case findErr != nil:
 	case cmd.file.Path == "":
-		warnOfOmitted(h.Reporter.Log, list)
+		warnOfOmitted(h.Log(), list)
 		return cmd.term.Result("the endpoints", output.Verbatim(cmd.file.Format.Render(list)))
 	default:
 		changed, err := cmd.file.Write(list, &last)
@@ -142,8 +142,8 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 			return err
 		}
 		if changed {
-			warnOfOmitted(h.Reporter.Log, list)
-			h.Reporter.Log.Infof("wrote %s to %s", strings.Join(list.URLs, ","), cmd.file.Path)
+			warnOfOmitted(h.Log(), list)
+			h.Log().Infof("wrote %s to %s", strings.Join(list.URLs, ","), cmd.file.Path)
 		}
 	}
 

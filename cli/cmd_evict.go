@@ -64,16 +64,16 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	defer h.Close()
 
 	if !cmd.dryRun {
-		plan, err := h.Run(ctx, joiner.RunEvict)
+		plan, _, err := h.Run(ctx, joiner.RunEvict)
 		if err != nil {
 			return err
 		}
 		return cmd.term.reportResult(h, plan)
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, h.Settings().Timeout)
 	defer cancel()
-	plans, err := joiner.RehearseEvict(ctx, h.Settings.Policy, h)
+	plans, err := joiner.RehearseEvict(ctx, h.Settings().Policy, host.NewWorld(h))
 	if err != nil {
 		return exit.Unexpected(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/fleetlock"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -64,12 +65,12 @@ func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
 // the settings and the members can change while the service is running.
 func (cmd *fleetLockCmd) withNewConnection(ask func(context.Context, *host.Host) (bool, joiner.Plan, error)) fleetlock.Question {
 	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
-		h, _, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMember(cmd.in.options.WithoutDeadAfter()))
+		member := cmd.resolver.asMember(cmd.in.options.WithoutDeadAfter())
+		h, _, disconnect, err := cmd.hosts.connect(ctx, member.with(func(s *settings.Settings) { s.Policy.FleetLock = true }))
 		if err != nil {
 			return false, plan, err
 		}
 		defer disconnect()
-		h.Settings.Policy.FleetLock = true
 		return ask(ctx, h)
 	}
 }

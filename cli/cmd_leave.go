@@ -67,17 +67,25 @@ func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
 		return cmd.showDryRun(ctx, awaitsPatroni)
 	case cmd.atPowerOff:
 		return cmd.leaveAtPowerOff(ctx, c)
-	case awaitsPatroni:
-		return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave, leave.AwaitPatroni, cmd.checkKubernetes)
 	}
-	return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave, cmd.checkKubernetes)
+
+	protectClients := func(ctx context.Context, h *host.Host, t *etcdunit.Target) (err error) {
+		var o joiner.Observation
+		if awaitsPatroni {
+			if o, err = leave.AwaitPatroni(ctx, h, t); err != nil {
+				return err
+			}
+		}
+		return cmd.checkKubernetes(ctx, h, t, o)
+	}
+	return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave, protectClients)
 }
 
-func (cmd *leaveCmd) checkKubernetes(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
+func (cmd *leaveCmd) checkKubernetes(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) error {
 	if cmd.ignoreKubernetes || cmd.in.options.Fleet.Group {
 		return nil
 	}
-	return leave.CheckKubernetes(ctx, h, t)
+	return leave.CheckKubernetes(ctx, h, t, o)
 }
 
 func (cmd *leaveCmd) showDryRun(ctx context.Context, awaitsPatroni bool) error {
@@ -87,17 +95,17 @@ func (cmd *leaveCmd) showDryRun(ctx context.Context, awaitsPatroni bool) error {
 	}
 	defer disconnect()
 
-	h.Reporter.History = nil // explain lists only real decisions
+	h.Reporter().History = nil // explain lists only real decisions
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
 
-	report, err := leave.DryRun(ctx, h, awaitsPatroni)
+	report, o, err := leave.DryRun(ctx, h, awaitsPatroni)
 	if err != nil {
 		return err
 	}
 
-	if err := cmd.checkKubernetes(ctx, h, t); err != nil {
+	if err := cmd.checkKubernetes(ctx, h, t, o); err != nil {
 		return err
 	}
 
@@ -126,7 +134,7 @@ func (cmd *leaveCmd) leaveAtPowerOff(ctx context.Context, c *cli.Command) error 
 	err = cmd.hosts.withOwnMember(ctx, cmd.in.options, func(h *host.Host, unit *etcdunit.Target) error {
 		connected = true
 		return run.Run(ctx, h, unit)
-	})
+	}, leave.Adjust)
 
 	if !connected && run.Last != nil { // an ordinary snapshot needs fewer settings to be right
 		return errors.Join(err, withoutArguments(save.run)(ctx, c))

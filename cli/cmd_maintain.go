@@ -136,21 +136,21 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	defer disconnect()
 
-	if h.Settings.SecretMode == settings.SecretIssues && h.Settings.Certs == nil {
-		h.Reporter.Warn("this machine has no etcd member to maintain", advice.Of("run maintain on a member, "+
+	if h.Settings().SecretMode == settings.SecretIssues && h.Settings().Certs == nil {
+		h.Reporter().Warn("this machine has no etcd member to maintain", advice.Of("run maintain on a member, "+
 			"with its --data-dir if it has no unit"))
 	}
 
 	if !cmd.dryRun { // promote also revokes the permit, but may have run before etcd had data
-		cmd.hosts.revokeBootstrapPermit(h.Settings.Policy)
+		cmd.hosts.revokeBootstrapPermit(h.Settings().Policy)
 	}
 
-	if err := cmd.sandbox.confineWithFile(h, rightsToMaintain(h.Settings), cmd.file); err != nil {
+	if err := cmd.sandbox.confineWithFile(h, rightsToMaintain(h.Settings()), cmd.file); err != nil {
 		return err
 	}
 
 	if defrag != nil {
-		defrag.Quota = maintain.QuotaOf(h.Settings.EtcdConf)
+		defrag.Quota = maintain.QuotaOf(h.Settings().EtcdConf)
 	}
 
 	cmd.file.Env = cmd.in.env
@@ -207,7 +207,7 @@ func (cmd *maintainCmd) freeSpace(ctx context.Context) error {
 	}
 	defer disconnect()
 
-	job := snapshots.Job{Config: h.Settings.Backup, Env: cmd.in.env, Stderr: cmd.term.stderr, Log: cmd.term.log}
+	job := snapshots.Job{Config: h.Settings().Backup, Env: cmd.in.env, Stderr: cmd.term.stderr, Log: cmd.term.log}
 	if job.Program == "" { // that program may need any access
 		if err := cmd.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(job.Directory())); err != nil {
 			return err

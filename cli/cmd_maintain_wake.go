@@ -37,7 +37,7 @@ func (cmd *maintainCmd) runWaker(ctx context.Context) error {
 		return exit.Unexpected(err) // after status 75, systemd would restart the service without a pause
 	}
 
-	policy := h.Settings.Policy
+	policy := h.Settings().Policy
 	disconnect()
 	if err := cmd.sandbox.confine(cmd.term.log, rightsToReadAll()); err != nil {
 		return err

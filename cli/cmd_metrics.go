@@ -65,17 +65,17 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 		_ = atomicfile.MakeDirs(cmd.dir)
 	}
 
-	needs := rightsForMetrics(cmd.in.options, h.Settings, cmd.in.env, cmd.dir)
-	historyDir := h.Settings.HistoryDir
-	needs.Reads = append(needs.Reads, string(statedir.ComparisonsOf(historyDir)), statedir.SamplesDir(historyDir), h.Settings.Backup.Directory())
+	needs := rightsForMetrics(cmd.in.options, h.Settings(), cmd.in.env, cmd.dir)
+	historyDir := h.Settings().HistoryDir
+	needs.Reads = append(needs.Reads, string(statedir.ComparisonsOf(historyDir)), statedir.SamplesDir(historyDir), h.Settings().Backup.Directory())
 	needs.Reads = sandbox.Distinct(append(needs.Reads, "/sys")...) // a health sample reads etcd's cgroup and disk
-	h.Certificates = host.ReadCertificates(h.Settings, h.Root)
+	certs := host.ReadCertificates(h.Settings(), h.Options().Root)
 	if err := cmd.sandbox.confineHost(h, needs); err != nil {
 		return err
 	}
 
-	all, err := doctor.Metrics(ctx, h, t, func(o joiner.Observation, cluster joiner.ID) []prometheus.Collector {
-		last := maintain.KnownComparison(ctx, h.Client, h.Settings, o)
+	all, err := doctor.Metrics(ctx, h, t, certs, func(o joiner.Observation, cluster joiner.ID) []prometheus.Collector {
+		last := maintain.KnownComparison(ctx, h.Client(), h.Settings(), o)
 		return render.HashMetrics(cluster, last.Compared, last.Suspects())
 	})
 	if err != nil {

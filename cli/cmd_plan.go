@@ -5,7 +5,9 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/ops/start"
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -100,7 +102,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 		s.Policy.Promotes = cmd.promotes
 	}
 
-	h, err := cmd.hosts.openToStart(s, t)
+	h, err := cmd.hosts.open(s)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}
@@ -114,7 +116,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	defer cancel()
 
 	cmd.term.announce("asking the members")
-	plans, o, err := joiner.Rehearse(ctx, s.Policy, h)
+	plans, o, err := start.DryRun(ctx, h, apply.Unit{Target: t})
 	if err != nil {
 		return decisionlog.Report{}, exit.Unexpected(err)
 	}

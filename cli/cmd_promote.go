@@ -10,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type promoteCmd struct {
@@ -79,25 +78,25 @@ func (cmd *promoteCmd) run(ctx context.Context, _ *cli.Command) error {
 }
 
 func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
-	if err := cmd.sandbox.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
+	if err := cmd.sandbox.confineHost(h, rightsToMaintain(h.Settings())); err != nil {
 		return err
 	}
 
 	cmd.sandbox.restrict = nil // do not sandbox again on a retry: the kernel stacks at most 16 Landlock rulesets
-	plan, err := promote.Run(ctx, h, t)
+	r, err := promote.Run(ctx, h, t)
 	if err != nil {
 		return err
 	}
 
-	if err := cmd.term.reportResult(h, plan); err != nil || !cmd.retry {
+	if err := cmd.term.reportResult(h, r.Plan); err != nil || !cmd.retry {
 		return err
 	}
 
 	// Only on the host that has restored or recovered: on one that joins, setup waits for this command.
-	if s, _ := joiner.StatusOf(h.Settings.Policy, h.Last); s.Voters == 1 && len(h.CompletedSteps) == 0 {
-		promote.ReleaseElections(ctx, h.Store(s.Cluster.ID), h.Reporter.Log, h.Last.Disk)
+	if r.Status.Voters == 1 && len(h.CompletedSteps()) == 0 {
+		promote.ReleaseElections(ctx, h.Store(r.Status.Cluster.ID), h.Log(), r.Disk)
 	}
 
-	promote.StartFirstRuns(ctx, h, t)
+	promote.StartFirstRuns(ctx, h, t, r.Status)
 	return nil
 }

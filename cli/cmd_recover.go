@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/internal/command/recover"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
@@ -321,7 +322,7 @@ func (cmd *recoverCmd) runRecovery(ctx context.Context, c *cli.Command, plan rec
 	defer r.Close() // closes h and t
 	err = action(ctx, r)
 	if err == nil && r.LeavesElectionHeld(ctx) {
-		h.Reporter.Warn("Patroni has no leader yet", advice.Of("when %s", releaseStep(c, cmd.in.args)))
+		h.Reporter().Warn("Patroni has no leader yet", advice.Of("when %s", releaseStep(c, cmd.in.args)))
 	}
 
 	if refused, is := errors.AsType[*recovery.Refusal](err); is {

@@ -88,7 +88,7 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 		return cmd.term.reportResult(h, plan)
 	}
 
-	plan, err := h.Run(ctx, joiner.RunRepair)
+	plan, o, err := h.Run(ctx, joiner.RunRepair)
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 		return cmd.term.reportResult(h, plan)
 	}
 
-	steps := render.Steps{Plans: joiner.RepairSteps(h.Settings.Policy, h.Last)}
+	steps := render.Steps{Plans: joiner.RepairSteps(h.Settings().Policy, o)}
 	if err := cmd.term.Result("the plan", render.Repair{Steps: steps}); err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcduni
 	if err := target.Check(ctx, h, disk); err != nil {
 		return err
 	}
-	if err := target.Record(h.Settings, disk); err != nil {
+	if err := target.Record(h.Settings(), disk); err != nil {
 		return err
 	}
 

@@ -63,7 +63,7 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer h.Close()
 
-	if !h.Settings.CanSign() {
+	if !h.Settings().CanSign() {
 		return exit.Usagef("resize needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup or adopt --all. " +
 			"If the cluster has no secret, set --cluster-size on all hosts instead")
 	}
@@ -78,7 +78,7 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	for _, warning := range report.Warnings {
-		h.Reporter.Log.Warn(warning)
+		h.Log().Warn(warning)
 	}
 
 	return cmd.term.deliverIfJSON("the report", report)
@@ -100,7 +100,7 @@ func (cmd *resizeCmd) size(c *cli.Command) (int, error) {
 }
 
 func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (render.Resize, error) {
-	p := h.Settings.Policy
+	p := h.Settings().Policy
 	s, err := host.AwaitQuorum(ctx, p, h.Observe)
 	if err != nil {
 		return render.Resize{}, err
@@ -108,14 +108,14 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 
 	hostInfos, err := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID))
 	if err != nil {
-		h.Reporter.Log.Warn(err)
+		h.Log().Warn(err)
 	}
 
 	report := render.NewResize(s, hostInfos, size, p.Unit)
-	if h.Settings.SecretMode == settings.SecretSigns {
-		report.ForSigningSecret(s, size, h.Settings.Client, h.Settings.Credentials)
+	if h.Settings().SecretMode == settings.SecretSigns {
+		report.ForSigningSecret(s, size, h.Settings().Client, h.Settings().Credentials)
 	}
 
 	report.DryRun = cmd.dryRun
-	return report, resize.Run(ctx, h.Store(s.Cluster.ID), h.Settings.SigningKeys(), s.Cluster, size, cmd.dryRun)
+	return report, resize.Run(ctx, h.Store(s.Cluster.ID), h.Settings().SigningKeys(), s.Cluster, size, cmd.dryRun)
 }

@@ -81,7 +81,7 @@ func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *etc
 	cmd.restart.ProtectPatroni = !cmd.ignorePatroni
 	result, failed := restart.Run(ctx, h, t, cmd.restart)
 	if failed == nil && !cmd.restart.DryRun {
-		clusterconfexec.Member{Host: h, Unit: t}.RefreshReport(ctx)
+		clusterconfexec.Member{Host: h, Unit: t}.RefreshReport(ctx, result.Status)
 	}
 
 	if failed != nil && !cmd.term.IsJSON() {
@@ -102,6 +102,6 @@ func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit
 	if err != nil {
 		return err
 	}
-	failed := rolloutexec.RestartAll(ctx, s, h.Reporter.Log, h.Serving(), t, cmd.restart)
+	failed := rolloutexec.RestartAll(ctx, s, h.Log(), h.Serving(s.Status()), t, cmd.restart)
 	return cmp.Or(failed, cmd.term.Result("the report", rolloutexec.RestartResult{Result: s.End(ctx, failed)}))
 }

@@ -180,7 +180,7 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 func (cmd *restoreCmd) report(p *restore.Prepared, plan joiner.Plan) error {
 	result := p.Host.Finish(plan)
 	if cmd.term.IsJSON() {
-		result = cmp.Or(cmd.term.Result("the steps", render.Steps{Plans: append(p.Host.CompletedSteps, plan), State: p.Snapshot.State}), result)
+		result = cmp.Or(cmd.term.Result("the steps", render.Steps{Plans: append(p.Host.CompletedSteps(), plan), State: p.Snapshot.State}), result)
 	} else if flags := plan.SetupFlags(); flags != "" {
 		result = cmd.term.Result("the flags", output.Verbatim("Flags for the setup of the other hosts:\n "+flags+"\n"))
 	}
@@ -236,7 +236,7 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 	if at.HasSeveral() {
 		if h, err := connect(); err == nil { // otherwise the restore fails with that error
 			disk, _ := h.ReadDisk() // the decision reads it again, and reports any error
-			query.Own = restore.OwnTimeline(h.Settings.Policy, disk)
+			query.Own = restore.OwnTimeline(h.Settings().Policy, disk)
 		}
 	}
 
@@ -306,13 +306,13 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	}
 	defer h.Close()
 
-	mailbox, err := remoterestore.OpenMailbox(h.Settings)
+	mailbox, err := remoterestore.OpenMailbox(h.Settings())
 	if err != nil {
 		return err
 	}
 
 	r := remoterestore.Remote{Host: h, Mailbox: mailbox, SnapshotBucket: cmd.snapshotBucket, AsIs: cmd.asIs, Identities: identities, Consent: cmd.term.consent(cmd.yes)}
-	if r.Keys, err = h.Settings.ManifestKeys(c.String("former-secret-file")); err != nil {
+	if r.Keys, err = h.Settings().ManifestKeys(c.String("former-secret-file")); err != nil {
 		return err
 	}
 

@@ -113,7 +113,7 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 		Command:        commandWithout(c, cmd.in.args, "at", "timeline", "delete", "only-missing", "undo", "resume", "yes"),
 		Consent:        cmd.term.consent(cmd.yes),
 		Stderr:         cmd.term.stderr,
-		Log:            h.Reporter.Log,
+		Log:            h.Log(),
 		Meter:          cmd.term.progressMeter(),
 	}
 	r.IgnoreKubernetes = c.Bool("ignore-kubernetes")

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 )
 
 // printCmd implements elastic-etcd without a command, which decides how etcd starts and prints etcd's
@@ -16,6 +16,7 @@ import (
 type printCmd struct {
 	*app
 	format string
+	out    apply.Output
 }
 
 // outputFlags returns the flags of the root command that no other command inherits.
@@ -43,27 +44,21 @@ func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 		cmd.requirement.PrintEarly(ctx)
 	}
 
-	s, err := confload.Resolve(ctx, cmd.resolver.settingsInput(out.Unit, o), confload.Start)
+	out.Printer, out.Requirement = cmd.term.Printer, cmd.requirement
+	cmd.out = out
+	_, err = runStart(ctx, cmd, out)
+	return err
+}
+
+// openHost implements starter.
+func (cmd *printCmd) openHost(ctx context.Context) (*host.Host, error) {
+	s, err := confload.Resolve(ctx, cmd.resolver.settingsInput(cmd.out.Unit, cmd.in.options), confload.Start)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
-	if err := out.Check(s); err != nil {
-		return err
+	if err := cmd.out.Check(s); err != nil {
+		return nil, err
 	}
-
-	h, err := cmd.hosts.open(s)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
-
-	if err := cmd.sandbox.confineHost(h, rightsToStart(s)); err != nil {
-		return err
-	}
-
-	h.CheckConfigWritable = func() error { return cmd.term.CheckReader() }
-	return out.Print(ctx, h, func(config []byte) error {
-		return cmd.term.Deliver("the configuration", output.Verbatim(cmd.requirement.Rest(config)))
-	})
+	return cmd.hosts.openToStart(s, new(rightsToStart(s)))
 }

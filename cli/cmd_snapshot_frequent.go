@@ -55,7 +55,7 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 		return exit.NotNow(err)
 	}
 
-	rights := rightsToReadAll().AlsoWriting(frequent.BacklogDir, h.Settings.KeyCopy().Dir)
+	rights := rightsToReadAll().AlsoWriting(frequent.BacklogDir, h.Settings().KeyCopy().Dir)
 	_, isOn := save.Schedule()
 	if writesLocally := isOn && disk.Running && !save.HasBucket(); writesLocally {
 		if err := save.CheckDisk(ctx, t); err != nil {
@@ -70,7 +70,7 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 	}
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(tickMemoryLimit))
 
-	result, err := snapshots.Tick{Job: save, Settings: h.Settings, Client: h.Client}.Run(ctx, disk)
+	result, err := snapshots.Tick{Job: save, Settings: h.Settings(), Client: h.Client()}.Run(ctx, disk)
 	if err != nil {
 		return err
 	}

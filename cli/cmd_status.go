@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/command/status"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
@@ -65,15 +66,21 @@ EXIT STATUS:
 
 func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	run := &cmd.status
-	h, err := cmd.hosts.openReadOnly(ctx, run.CanStop) // --can-stop asks the members that the data dir lists
+	deadAfter := joiner.Duration(cmd.in.options.DeadAfter)
+	watching := func(s *settings.Settings) {
+		if cmd.watching { // a single observation counts no member as dead
+			s.Policy.DeadAfter = deadAfter
+		}
+	}
+
+	h, err := cmd.hosts.openReadOnly(ctx, run.CanStop, patient, watching) // --can-stop asks the members that the data dir lists
 	if err != nil {
 		return cmd.explainByJob(err)
 	}
 	defer h.Close()
 
-	h.Settings.Patient = true
 	cmd.term.announce("asking the members")
-	showWarnings := logging.Postpone(h.Reporter.Log)
+	showWarnings := logging.Postpone(h.Log())
 	defer showWarnings()
 
 	if !cmd.watching && !run.CanStop {
@@ -81,14 +88,14 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	run.Own = cmd.ownHost(h)
-	needs := rightsToInspect(cmd.in.options, h.Settings, cmd.in.env)
+	needs := rightsToInspect(cmd.in.options, h.Settings(), cmd.in.env)
 	if !run.CanStop {
-		needs.Reads = append(needs.Reads, h.Settings.Backup.Directory())
+		needs.Reads = append(needs.Reads, h.Settings().Backup.Directory())
 		needs.Reads = append(needs.Reads, patroni.ConfigDir, patroni.ConfigFile) // for the command that ends a held election
 	}
 
-	if host.AuthDueFile(h.Settings.Certs).Pending() {
-		needs.Reads = append(needs.Reads, string(host.AuthDueFile(h.Settings.Certs)))
+	if host.AuthDueFile(h.Settings().Certs).Pending() {
+		needs.Reads = append(needs.Reads, string(host.AuthDueFile(h.Settings().Certs)))
 	}
 
 	if cmd.watching {
@@ -107,16 +114,15 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		return run.PrintOnce(ctx, h)
 	}
 
-	p := &h.Settings.Policy
-	if p.DeadAfter = joiner.Duration(cmd.in.options.DeadAfter); p.DeadAfter <= 0 {
-		return exit.Usagef("--dead-after=%s must be longer than zero", p.DeadAfter).About("dead-after")
+	if deadAfter <= 0 {
+		return exit.Usagef("--dead-after=%s must be longer than zero", deadAfter).About("dead-after")
 	}
 
 	if screen.IsTerminal(cmd.term.stderr) && cmd.term.logOptions.Dir == "" {
-		h.Reporter.Log.SetOutput(io.Discard) // log lines would garble the screen
+		h.Log().SetOutput(io.Discard) // log lines would garble the screen
 	}
 
-	return run.Watch(ctx, h.Settings.Policy, h.Observe, screen.OpenLive(cmd.term.Out, cmd.term.Env))
+	return run.Watch(ctx, h.Settings().Policy, h.Observe, screen.OpenLive(cmd.term.Out, cmd.term.Env))
 }
 
 // restartReasons returns the reasons why this host's etcd needs a restart, and warns of a skipped start. It reads etcd's unit again,
@@ -132,7 +138,7 @@ func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string
 	}
 	defer t.Close()
 	if err := restart.CheckNotSkipped(ctx, t); err != nil {
-		logrole.Warnf(h.Reporter.Log, "%v", err)
+		logrole.Warnf(h.Log(), "%v", err)
 	}
-	return restart.Reasons(ctx, h, t)
+	return restart.Reasons(ctx, h, t, joiner.Observation{})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -43,8 +44,8 @@ func (c connector) connect(ctx context.Context, resolve role) (h *host.Host, t *
 }
 
 // openReadOnly connects as an observer, for a command that has no further use for etcd's unit.
-func (c connector) openReadOnly(ctx context.Context, needsData bool) (*host.Host, error) {
-	h, t, _, err := c.connect(ctx, c.resolver.asObserver(needsData))
+func (c connector) openReadOnly(ctx context.Context, needsData bool, changes ...change) (*host.Host, error) {
+	h, t, _, err := c.connect(ctx, c.resolver.asObserver(needsData).with(changes...))
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +60,7 @@ func (c connector) changeOwnMember(ctx context.Context, o settings.Options, deci
 	preparations ...func(context.Context, *host.Host, *etcdunit.Target) error,
 ) error {
 	return c.withOwnMember(ctx, o, func(h *host.Host, t *etcdunit.Target) error {
-		if err := c.sandbox.confineHost(h, rightsOfMember(h.Settings)); err != nil {
+		if err := c.sandbox.confineHost(h, rightsOfMember(h.Settings())); err != nil {
 			return err
 		}
 
@@ -69,7 +70,7 @@ func (c connector) changeOwnMember(ctx context.Context, o settings.Options, deci
 			}
 		}
 
-		plan, err := h.RunAsMember(ctx, t, decide)
+		plan, _, err := h.RunAsMember(ctx, t, decide)
 		if err != nil {
 			return err
 		}
@@ -79,18 +80,24 @@ func (c connector) changeOwnMember(ctx context.Context, o settings.Options, deci
 }
 
 // withOwnMember connects with the settings of this host's member, and calls the function work.
-func (c connector) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *etcdunit.Target) error) error {
-	h, t, disconnect, err := c.connect(ctx, c.resolver.asMember(o))
+func (c connector) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *etcdunit.Target) error,
+	changes ...change,
+) error {
+	h, t, disconnect, err := c.connect(ctx, c.resolver.asMember(o).with(changes...))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
-	c.revokeBootstrapPermit(h.Settings.Policy) // this covers promote, which runs after each start of etcd
+	c.revokeBootstrapPermit(h.Settings().Policy) // this covers promote, which runs after each start of etcd
 	return work(h, t)
 }
 
 // open connects a command to this host and its cluster.
 func (c connector) open(s settings.Settings) (*host.Host, error) {
+	return c.openWith(s, host.Options{})
+}
+
+func (c connector) openWith(s settings.Settings, o host.Options) (*host.Host, error) {
 	for _, warning := range s.Warnings {
 		c.term.log.Warn(warning)
 	}
@@ -103,25 +110,21 @@ func (c connector) open(s settings.Settings) (*host.Host, error) {
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), c.term.log)
 	r.Configured = conffile.Installed(c.in.hostRoot, c.resolver.loader.layers().Config) != nil
 
-	h, err := host.New(s, r)
-	if err != nil {
-		return nil, err
-	}
-
-	h.NextStart = c.resolver.nextStart
-	h.LastTrial = c.lastTrial
-	h.Root = c.in.hostRoot
-	return h, nil
+	o.Root, o.NextStart, o.LastTrial = c.in.hostRoot, c.resolver.nextStart, c.lastTrial
+	return host.New(s, r, o)
 }
 
-// openToStart is like open, for the start of a unit. The command plan uses it too, in order to make the
-// same checks as the real start.
-func (c connector) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, error) {
-	h, err := c.open(s)
-	if err != nil {
+// openToStart is like open, for a start of etcd. It enters a sandbox with the rights, unless they are nil.
+func (c connector) openToStart(s settings.Settings, rights *sandbox.Rights) (*host.Host, error) {
+	h, err := c.openWith(s, host.Options{Starts: true})
+	if err != nil || rights == nil {
+		return h, err
+	}
+
+	if err := c.sandbox.confineHost(h, *rights); err != nil {
+		h.Close()
 		return nil, err
 	}
-	h.CheckConfigWritable = func() error { return t.CheckDeliverable(s.BootstrapConfig()) }
 	return h, nil
 }
 
@@ -151,8 +154,8 @@ func (c connector) asAdmin(ctx context.Context, writableDir string, work func(*h
 	}
 	defer h.Close()
 
-	if !h.Settings.IssuesCertificates() {
-		return client.ErrNoAdmin(h.Settings)
+	if !h.Settings().IssuesCertificates() {
+		return client.ErrNoAdmin(h.Settings())
 	}
 
 	if err := c.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(writableDir)); err != nil {

@@ -53,11 +53,11 @@ func (in *input) restoreJob(c *cli.Command, r restore.Opened) statedir.Job {
 
 // ownHost returns the zero value if the flags name a cluster, which may have nothing to do with this host.
 func (a *app) ownHost(h *host.Host) risk.OwnHost {
-	namesAnyCluster := a.in.options.Given.Source && !h.Settings.Policy.WhenEmpty // that flag is about this host
+	namesAnyCluster := a.in.options.Given.Source && !h.Settings().Policy.WhenEmpty // that flag is about this host
 	if a.loader.hostConfig == nil && namesAnyCluster {
 		return risk.OwnHost{}
 	}
-	return risk.ReadOwnHost(h.Settings, a.in.hostRoot)
+	return risk.ReadOwnHost(h.Settings(), a.in.hostRoot)
 }
 
 // explainByJob names the unfinished command that may have left this host's settings incomplete.

@@ -178,11 +178,11 @@ func (c *confiner) prepareBucketLogin(r sandbox.Rights) (_ sandbox.Rights, canLo
 // confineHost is like confine, for a command that may run etcd to ask for its version. It does nothing
 // if the etcd program is a script or a launcher, which may need other access.
 func (c *confiner) confineHost(h *host.Host, r sandbox.Rights) error {
-	h.LogFile = host.FindLogFile(h.Settings)
-	if !h.Etcd.WorksInSandbox() {
+	mayEnter := h.PrepareForSandbox()
+	if !mayEnter {
 		return nil
 	}
-	return c.confine(h.Reporter.Log, r)
+	return c.confine(h.Log(), r)
 }
 
 // confineWithFile is like confineHost, for a command that may also write an endpoints file. It sets up

@@ -39,7 +39,7 @@ func (c connector) openForRollout(ctx context.Context) (rolloutexec.HostState, e
 	if err != nil {
 		return rolloutexec.HostState{}, err
 	}
-	return rolloutexec.HostState{Keys: rolloutexec.KeysOf(h.Settings.Identity), Handlers: c.rolloutHandlers(h, t), Reporter: h.Reporter, Close: disconnect}, nil
+	return rolloutexec.HostState{Keys: rolloutexec.KeysOf(h.Settings().Identity), Handlers: c.rolloutHandlers(h, t), Reporter: h.Reporter(), Close: disconnect}, nil
 }
 
 // upgradeHandler returns the handler that upgrades this host's member.

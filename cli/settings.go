@@ -92,6 +92,23 @@ func (r resolver) nextStart(ctx context.Context, t *etcdunit.Target) (settings.S
 // A role resolves the settings with which a command acts, for example as a member or as an observer.
 type role func(context.Context, *etcdunit.Target) (settings.Settings, error)
 
+// A change adds a switch of one command to the settings.
+type change = func(*settings.Settings)
+
+// patient is the change for a command that waits for slow members.
+func patient(s *settings.Settings) { s.Patient = true }
+
+// with returns the role with changes to its settings.
+func (resolve role) with(changes ...change) role {
+	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+		s, err := resolve(ctx, t)
+		for _, change := range changes {
+			change(&s)
+		}
+		return s, err
+	}
+}
+
 // asObserver returns the role for a command that can run on any host that reaches the cluster. Unless
 // needsData is set, the command continues if the user is not allowed to read the data directory.
 func (r resolver) asObserver(needsData bool) role {

@@ -143,7 +143,7 @@ func (term *terminal) reportResult(h *host.Host, plan joiner.Plan) error {
 	if !term.IsJSON() {
 		return result
 	}
-	return cmp.Or(term.Result("the steps", render.Steps{Plans: append(h.CompletedSteps, plan)}), result)
+	return cmp.Or(term.Result("the steps", render.Steps{Plans: append(h.CompletedSteps(), plan)}), result)
 }
 
 // progressMeter shows the progress of long transfers: in a single line on a terminal, and otherwise in the

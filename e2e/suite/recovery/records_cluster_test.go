@@ -92,7 +92,7 @@ func (c *recordsCluster) connectOutsider() {
 
 	log := logrus.New()
 	log.SetOutput(c.Output())
-	c.outsider, err = host.New(s, logging.NewReporter(log))
+	c.outsider, err = host.New(s, logging.NewReporter(log), host.Options{})
 	c.must(err)
 	c.Cleanup(c.outsider.Close)
 
@@ -105,7 +105,7 @@ func (c *recordsCluster) connectOutsider() {
 func (c *recordsCluster) putDroppedSecret() {
 	former, err := secret.ReadFile(c.NewSecret("former.secret"))
 	c.must(err)
-	value := rotation.SignDropped(c.outsider.Settings.CAs, secret.Dropped{former[0].Revocation()})
+	value := rotation.SignDropped(c.outsider.Settings().CAs, secret.Dropped{former[0].Revocation()})
 	_, err = c.etcd.Put(c.Context(), records.DroppedSecrets.Name, string(value))
 	c.must(err)
 }

@@ -170,7 +170,7 @@ func (c *recordsCluster) deleteOffer() {
 	c.etcd = nil
 	c.delete([]*records.Record{records.Heartbeat, records.RestoreOffer, records.RestoreRequest})
 
-	mailbox, err := remoterestore.OpenMailbox(c.outsider.Settings)
+	mailbox, err := remoterestore.OpenMailbox(c.outsider.Settings())
 	c.must(err)
 	offering := remoterestore.Offering{Host: c.outsider, Mailbox: mailbox, Unit: noUnit{}}
 	var running sync.WaitGroup

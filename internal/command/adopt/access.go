@@ -149,7 +149,7 @@ func (a *adoption) checkData(h observer, dataDir string) error {
 // checkAccessWithoutData finds the obstacle that the operator would meet after passing the data directory. A script
 // that hides that directory usually hides etcd's URLs and certificates too.
 func (a *adoption) checkAccessWithoutData(ctx context.Context, h observer, p joiner.Policy) error {
-	seen, err := h.Observe(ctx)
+	_, seen, err := h.Observe(ctx)
 	if err != nil {
 		return nil
 	}

@@ -228,7 +228,7 @@ func (a *adoption) dryRun(ctx context.Context, c joiner.Cluster) error {
 	}
 	defer h.Close()
 
-	seen, err := h.Observe(ctx)
+	_, seen, err := h.Observe(ctx)
 	if err != nil {
 		return exit.Refused(err)
 	}

@@ -218,30 +218,36 @@ func (c Command) isUnfinished() bool { return statedir.JobFileOf(c.root).Read().
 
 // observe queries the cluster with a configuration. Unless it returns an error, the caller must close the observer.
 func (c Command) observe(ctx context.Context, conf *conffile.Config) (h observer, status joiner.Status, err error) {
-	s, err := c.Checker.Settings(ctx, conf)
-	if err != nil {
+	if h, err = c.openWith(ctx, conf); err != nil {
 		return nil, status, err
 	}
 
-	if h, err = c.open(s); err != nil {
-		return nil, status, err
-	}
-
-	o, err := h.Observe(ctx)
-	if err != nil {
+	if status, _, err = h.Observe(ctx); err != nil {
 		h.Close()
 		return nil, status, exit.Refused(err)
 	}
 
-	status, _ = joiner.StatusOf(s.Policy, o)
 	return h, status, nil
+}
+
+func (c Command) openWith(ctx context.Context, conf *conffile.Config) (observer, error) {
+	s, err := c.Checker.Settings(ctx, conf)
+	if err != nil {
+		return nil, err
+	}
+	return c.open(s)
 }
 
 // recordPeers saves the first record of the members. If that fails, maintain or the next start does it.
 func (c Command) recordPeers(ctx context.Context, conf *conffile.Config) {
-	if h, _, err := c.observe(ctx, conf); err == nil {
-		h.RecordPeers()
-		h.Close()
+	h, err := c.openWith(ctx, conf)
+	if err != nil {
+		return
+	}
+	defer h.Close()
+
+	if _, o, err := h.Observe(ctx); err == nil {
+		h.RecordPeers(o)
 	}
 }
 

@@ -41,10 +41,10 @@ func (m machine) exists(file string) bool {
 // observer is what an adoption uses of a host.Host.
 type observer interface {
 	ReadDisk() (joiner.Disk, error)
-	Observe(context.Context) (joiner.Observation, error)
+	Observe(context.Context) (joiner.Status, joiner.Observation, error)
 	Survey(context.Context, []joiner.Member, joiner.Observation) []joiner.Sighting
 	ReadSettings(context.Context, joiner.Status) risk.SettingsFacts
-	RecordPeers()
+	RecordPeers(joiner.Observation)
 	UpdateOnlyMember(ctx context.Context, s joiner.Status, peerURLs []string) error
 	Close()
 }
@@ -57,7 +57,7 @@ func (h hostObserver) ReadSettings(ctx context.Context, s joiner.Status) risk.Se
 
 // UpdateOnlyMember fails if the cluster has any member besides this host's.
 func (h hostObserver) UpdateOnlyMember(ctx context.Context, s joiner.Status, peerURLs []string) error {
-	return h.Membership.Update(ctx, s.Cluster.ID, s.Own(), peerURLs, etcdapi.Under{Seen: []joiner.ID{s.Self}})
+	return h.API().Membership.Update(ctx, s.Cluster.ID, s.Own(), peerURLs, etcdapi.Under{Seen: []joiner.ID{s.Self}})
 }
 
 // openHost connects without logging, because some attempts are expected to fail.
@@ -66,6 +66,6 @@ func openHost(s settings.Settings) (observer, error) {
 	log.SetOutput(io.Discard)
 
 	s.Patient = true
-	h, err := host.New(s, logging.NewReporter(log))
+	h, err := host.New(s, logging.NewReporter(log), host.Options{})
 	return hostObserver{h}, err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -70,7 +71,11 @@ func newHost(t *testing.T) *testHost {
 
 func (h *testHost) ReadDisk() (joiner.Disk, error) { return h.disk, nil }
 
-func (h *testHost) Observe(context.Context) (joiner.Observation, error) {
+func (h *testHost) Observe(ctx context.Context) (joiner.Status, joiner.Observation, error) {
+	return hosttest.WithStatus(joiner.Policy{}, h.scan)(ctx)
+}
+
+func (h *testHost) scan(context.Context) (joiner.Observation, error) {
 	c, disk := h.cluster, h.disk
 	if h.noQuorum {
 		return joiner.Observation{Disk: disk, Views: []joiner.View{{ClusterID: c.ID, Members: c.Members}}}, nil
@@ -92,7 +97,7 @@ func (h *testHost) ReadSettings(context.Context, joiner.Status) risk.SettingsFac
 	return risk.SettingsFacts{OtherSecrets: h.otherSecrets}
 }
 
-func (h *testHost) RecordPeers() {}
+func (h *testHost) RecordPeers(joiner.Observation) {}
 
 func (h *testHost) UpdateOnlyMember(_ context.Context, _ joiner.Status, peerURLs []string) error {
 	h.cluster.Members[0].PeerURLs = peerURLs

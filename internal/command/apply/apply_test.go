@@ -1,66 +1,16 @@
 package apply
 
 import (
-	"context"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
-	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
-	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// stoppedMember returns a host whose unit is about to start, with values that config set has left for this start.
-func stoppedMember(t *testing.T) *hosttest.World {
-	w := hosttest.New(t, 3)
-	w.Stopped()
-	w.Unit.DropIn = filepath.Join(t.TempDir(), generator.DropInName)
-	w.Unit.Files = etcdconf.FilesOf(w.Unit.HostRoot, w.Unit.Name)
-	w.Host.Settings.Cluster.File = statedir.ClusterSettingsOf(w.Unit.HostRoot, w.Unit.Name)
-
-	if err := w.Host.Settings.Cluster.File.SetPending(clusterconf.Values{clusterconf.Quota: "8000000"}); err != nil {
-		t.Fatal(err)
-	}
-	return w
-}
-
-func TestOnlyAStartChangesTheUnit(t *testing.T) {
-	for name, c := range map[string]struct {
-		change func(*joiner.Disk)
-		code   int
-	}{
-		"member":  {func(*joiner.Disk) {}, joiner.ExitDone},
-		"clone":   {func(d *joiner.Disk) { d.OriginalAt = "http://192.0.2.1:2380" }, joiner.ExitNotNow},
-		"damaged": {func(d *joiner.Disk) { d.State = joiner.DiskDamaged }, joiner.ExitNeedsHuman},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := stoppedMember(t)
-			c.change(&w.Disk)
-			starts := c.code == joiner.ExitDone
-
-			if _, err := configure(t.Context(), w.Host, w.Unit); exit.Code(err) != c.code {
-				t.Errorf("exit status %d (%v), want %d", exit.Code(err), err, c.code)
-			}
-			if dropIn, _ := os.ReadFile(w.Unit.DropIn); strings.Contains(string(dropIn), "CLUSTER_STATE=existing") != starts {
-				t.Errorf("the drop-in is %q", dropIn)
-			}
-			if pending := w.Host.Settings.Cluster.File.Pending(); (pending == nil) != starts {
-				t.Errorf("the values for one start are %v", pending)
-			}
-		})
-	}
-}
-
 func TestGateMakesSystemdRetryOnlyWhatMayPass(t *testing.T) {
 	for code, want := range map[int]int{joiner.ExitNotNow: exit.CodeGate, joiner.ExitNeedsHuman: joiner.ExitNeedsHuman} {
-		c := Command{IsGate: true, CheckInput: func(context.Context) error { return exit.Silently(code) }}
-		if got := exit.Code(c.Run(t.Context())); got != want {
+		c := Command{IsGate: true}
+		if got := exit.Code(c.ForSystemd(t.Context(), exit.Silently(code))); got != want {
 			t.Errorf("exit status %d becomes %d, want %d", code, got, want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
 // notifySocket is where systemd receives the status of a service.
@@ -23,12 +24,12 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target) {
 	}
 
 	if err := c.recordHook(t); err != nil {
-		c.Warnf("other commands of elastic-etcd may need --unit=%s and the flags of this start: %v", t.Name, err)
+		c.warnf("other commands of elastic-etcd may need --unit=%s and the flags of this start: %v", t.Name, err)
 	}
 
-	err := t.WireHook(ctx, c.Flags.ForPromote(), c.Warnf)
+	err := t.WireHook(ctx, c.Flags.ForPromote(), c.warnf)
 	if err != nil {
-		c.Warnf("%s may not promote a learner, nor wait long enough for other hosts: %v", t.Name, err)
+		c.warnf("%s may not promote a learner, nor wait long enough for other hosts: %v", t.Name, err)
 	}
 
 	c.isHook = t.Hooked
@@ -54,3 +55,5 @@ func (c *Command) recordHook(t *etcdunit.Target) error {
 
 // WiredPromotion reports whether apply has arranged that promote runs after the start.
 func (c *Command) WiredPromotion() bool { return c.wiredPromotion }
+
+func (c *Command) warnf(format string, args ...any) { logrole.Warnf(c.Log, format, args...) }

@@ -8,11 +8,12 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/start"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -23,9 +24,11 @@ import (
 // formatYAML prints etcd's configuration file with the decision merged in.
 const formatYAML unitfile.Format = "yaml"
 
-// Output is the form in which elastic-etcd without a command prints etcd's configuration.
+// Output is the start.Destination with which elastic-etcd without a command prints etcd's configuration.
 type Output struct {
-	Unit *etcdunit.Target // the settings from etcd's configuration file, for formatYAML
+	Unit        *etcdunit.Target // the settings from etcd's configuration file, for formatYAML
+	Printer     output.Printer
+	Requirement *Requirement
 
 	format  unitfile.Format
 	options unitfile.Options
@@ -49,44 +52,30 @@ func ParseOutput(name string, export bool, requires, etcdFile string, env enviro
 		return Output{}, exit.Usagef("--requires=%s is not yes or no", requires)
 	}
 
-	return Output{etcdunit.OfFile(""), parsed, unitfile.Options{Export: export, Requires: requires == "yes"}, env}, nil
+	options := unitfile.Options{Export: export, Requires: requires == "yes"}
+	return Output{Unit: etcdunit.OfFile(""), format: parsed, options: options, env: env}, nil
 }
 
-// Print runs the decision, and passes etcd's configuration to the function deliver if etcd is to start.
-func (o Output) Print(ctx context.Context, h *host.Host, deliver func([]byte) error) error {
-	h.CheckProxy = func(ctx context.Context, peerURLs []string) error {
-		return o.checkProxy(ctx, h.Settings.PeerProxy, peerURLs)
-	}
+// CheckWritable implements start.Destination.
+func (o Output) CheckWritable(settings.Settings) error { return o.Printer.CheckReader() }
 
-	h.GuessesProxy = h.Settings.PeerProxy != proxyenv.Yes // the script may export NO_PROXY before it starts etcd
+// CheckProxy implements start.Destination.
+func (o Output) CheckProxy(ctx context.Context, s settings.Settings, peerURLs []string) (isGuess bool, err error) {
+	isGuess = s.PeerProxy != proxyenv.Yes // the script may export NO_PROXY before it starts etcd
+	return isGuess, o.checkProxy(ctx, s.PeerProxy, peerURLs)
+}
 
-	plan, err := h.Start(ctx)
-	if err != nil {
-		return err
-	}
-
-	if plan.Step != joiner.StepEmit {
-		return h.Finish(plan)
-	}
-
-	if err := confload.Renew(h.Settings.Certs); err != nil {
-		return err
-	}
-
-	o.Unit.Etcd.Release = h.Last.EtcdRelease
-	artefact, err := o.render(*plan.Config)
+// Deliver implements start.Destination.
+func (o Output) Deliver(ctx context.Context, h *host.Host, d start.Decision) error {
+	o.Unit.Etcd.Release = d.Observation.EtcdRelease
+	text, err := o.render(*d.Plan.Config)
 	if err != nil {
 		return exit.Refused(err)
 	}
 
-	artefact = append(artefact, o.noProxyLines(ctx, h.Settings.ProxyFacts(h.Last, *plan.Config), h.Reporter.Log)...)
-
-	if err := deliver(artefact); err != nil {
-		return err
-	}
-
-	h.Settle(ctx, plan)
-	return h.Finish(plan)
+	facts := h.Settings().ProxyFacts(d.Observation, *d.Plan.Config)
+	text = append(text, o.noProxyLines(ctx, facts, h.Log())...)
+	return o.Printer.Deliver("the configuration", output.Verbatim(o.Requirement.Rest(text)))
 }
 
 func (o Output) render(c joiner.EtcdConfig) ([]byte, error) {

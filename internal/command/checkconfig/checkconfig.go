@@ -117,7 +117,7 @@ func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []con
 		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s))
 		all = append(all, sandboxFindings(ctx, conf, t.Manager, s)...)
 		var h *host.Host
-		if h, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files
+		if h, err = host.New(s, logging.NewReporter(nil), host.Options{}); err == nil { // reads the TLS files
 			h.Close()
 		}
 	}

@@ -204,7 +204,7 @@ func peerFindings(ctx context.Context, s settings.Settings) (all []conffile.Find
 	s.SkipsDeniedData = true
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
-	h, err := host.New(s, logging.NewReporter(quiet))
+	h, err := host.New(s, logging.NewReporter(quiet), host.Options{})
 	if err != nil {
 		return nil // checkSettings has reported it
 	}
@@ -212,16 +212,16 @@ func peerFindings(ctx context.Context, s settings.Settings) (all []conffile.Find
 
 	ctx, cancel := context.WithTimeout(ctx, peerCheckTimeout)
 	defer cancel()
-	o, err := h.Observe(ctx)
+	_, o, err := h.Observe(ctx)
 	if err != nil {
 		return nil
 	}
 	if o.Preflight.Peers == nil {
-		o.Preflight.Peers = h.ProbePeerPorts(ctx, o)
+		o.Preflight.Peers = h.Scanner().ProbePeerPorts(ctx, o)
 	}
 
 	failed := filter.Keep(o.Preflight.Peers, func(a joiner.PeerAnswer) bool { return a.Error != "" })
-	tolerated := o.ToleratesRejections(h.Settings.Policy)
+	tolerated := o.ToleratesRejections(h.Settings().Policy)
 	for _, a := range failed {
 		all = append(all, conffile.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects || a.Dated || tolerated})
 	}

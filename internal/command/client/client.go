@@ -38,7 +38,7 @@ import (
 
 // Add creates a client. It fills in the field Auth of the addition.
 func Add(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, a etcdauth.Addition) (etcdauth.Issued, error) {
-	warnOfPatronisPrefix(h.Reporter, h.Root, a.Client)
+	warnOfPatronisPrefix(h.Reporter(), h.Options().Root, a.Client)
 	a.Auth = admin.Of(h).Request(etcdauth.NewClient)
 	return cluster.Add(ctx, a)
 }
@@ -81,34 +81,34 @@ func warnOfPatronisPrefix(r *logging.Reporter, root string, client etcdauth.Clie
 func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issued *etcdauth.Issued) {
 	admin.Of(h).ReportAuth(cluster, issued.Auth)
 	for _, warning := range cluster.Warnings(issued.Auth) {
-		h.Reporter.Log.Warn(warning)
+		h.Log().Warn(warning)
 	}
 
 	for _, warning := range issued.Warnings() {
-		logrole.Warn(h.Reporter.Log, warning)
+		logrole.Warn(h.Log(), warning)
 	}
 
-	size := cmp.Or(cluster.Status.Cluster.Size, h.Settings.Policy.Size)
-	if h.Settings.Policy.Group { // a group's cluster size is only an upper limit
-		size, _ = h.Last.Discovery.GroupMinimum()
+	size := cmp.Or(cluster.Status.Cluster.Size, h.Settings().Policy.Size)
+	if h.Settings().Policy.Group { // a group's cluster size is only an upper limit
+		size = cluster.GroupMinimum
 	}
 
 	behindBalancer := issued.Balancer != ""
 	if !behindBalancer {
 		c := cluster.Status.Cluster
-		behindBalancer = cluster.UseBalancer(issued, balancerNames(ctx, h.Settings.BalancerName, h.Store(c.ID), c))
+		behindBalancer = cluster.UseBalancer(issued, balancerNames(ctx, h.Settings().BalancerName, h.Store(c.ID), c))
 	}
 
-	listsGroupMembers := h.Settings.Policy.Group && !behindBalancer && !issued.Client.MetricsOnly
+	listsGroupMembers := h.Settings().Policy.Group && !behindBalancer && !issued.Client.MetricsOnly
 	if listsGroupMembers {
-		h.Reporter.Warn("the printed settings list the members' addresses, which stop working when the group's hosts are replaced",
+		h.Reporter().Warn("the printed settings list the members' addresses, which stop working when the group's hosts are replaced",
 			advice.Of("if the hosts have a load balancer in --cert-names, "+
 				"run this command again with its name as --load-balancer. "+
 				"Otherwise keep the application's list up to date with elastic-etcd endpoints"))
 	}
 
 	if voters := cluster.Status.Voters; voters < size && !behindBalancer {
-		h.Reporter.Log.Warnf("the cluster has %d of its %d voters, so the printed settings list only these members. "+
+		h.Log().Warnf("the cluster has %d of its %d voters, so the printed settings list only these members. "+
 			"Once all have joined, give the application the URLs that elastic-etcd endpoints prints", voters, size)
 	}
 }
@@ -203,17 +203,17 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 
 	auth, err := cluster.SettleAuth(ctx, admin.Of(h).Request(etcdauth.Request))
 	if err == nil && !auth.Switched {
-		logrole.Detail.In(h.Reporter.Log).Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
-		logging.ConsoleOf(h.Reporter.Log).Print(func(p *screen.Page) { p.Styled(screen.Good, "Authentication is already enabled.") })
+		logrole.Detail.In(h.Log()).Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
+		logging.ConsoleOf(h.Log()).Print(func(p *screen.Page) { p.Styled(screen.Good, "Authentication is already enabled.") })
 	}
 
 	admin.Of(h).ReportAuth(cluster, auth)
 	if auth.Switched {
 		// etcd takes a certificate without a common name for an unknown user, and the client does not answer that with a login.
-		h.Reporter.Warn(`a running application that uses etcd's Go client gets "permission denied" until it logs in`,
+		h.Reporter().Warn(`a running application that uses etcd's Go client gets "permission denied" until it logs in`,
 			advice.Of("restart such applications"))
 		for _, step := range afterwards {
-			h.Reporter.Log.Warn(step)
+			h.Log().Warn(step)
 		}
 	}
 

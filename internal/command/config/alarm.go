@@ -17,7 +17,10 @@ type noSpaceAlarm interface {
 }
 
 // hostAlarm sends them through this host's member.
-type hostAlarm struct{ *host.Host }
+type hostAlarm struct {
+	*host.Host
+	disk *joiner.Disk
+}
 
 func (h hostAlarm) Raise(ctx context.Context) error {
 	own, err := h.connectOwn(ctx)
@@ -28,7 +31,7 @@ func (h hostAlarm) Raise(ctx context.Context) error {
 }
 
 func (h hostAlarm) Clear(ctx context.Context, cluster joiner.ID) error {
-	return h.Client.ClearNoSpace(ctx, cluster)
+	return h.Client().ClearNoSpace(ctx, cluster)
 }
 
 func (h hostAlarm) Bypass(ctx context.Context) (etcdapi.Store, error) {
@@ -40,5 +43,16 @@ func (h hostAlarm) Bypass(ctx context.Context) (etcdapi.Store, error) {
 }
 
 func (h hostAlarm) connectOwn(ctx context.Context) (*etcdapi.OwnMember, error) {
-	return h.Client.ConnectOwn(ctx, host.OwnAddresses(h.Settings, h.Last.Disk))
+	return h.Client().ConnectOwn(ctx, host.OwnAddresses(h.Settings(), *h.disk))
+}
+
+// awaitQuorum is host.AwaitQuorum, and keeps the data by which hostAlarm finds this host's member.
+func (r *Run) awaitQuorum(ctx context.Context) (joiner.Status, error) {
+	p := r.Host.Settings().Policy
+	s, o, err := host.AwaitStatus(ctx, p, r.Host.Observe)
+	if err != nil {
+		return s, err
+	}
+	r.disk = o.Disk
+	return s, host.RequireQuorum(p, o, s)
 }

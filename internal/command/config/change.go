@@ -48,6 +48,7 @@ type Run struct {
 	disinherited  []clusterconf.Name
 	hasConsent    bool
 	alarm         noSpaceAlarm
+	disk          joiner.Disk // as of the last awaitQuorum
 	result        Result
 }
 
@@ -64,19 +65,22 @@ type session interface {
 
 // Do makes the change. The result says how far it got, also with an error.
 func (r *Run) Do(ctx context.Context) (Result, error) {
-	r.alarm = hostAlarm{r.Host}
+	r.alarm = hostAlarm{r.Host, &r.disk}
 	begin := func(o rolloutexec.Options) (session, error) { return rolloutexec.Begin(ctx, r.Host, o) }
 	return r.afterMakingRoom(ctx, func() (Result, error) { return r.inSession(ctx, begin) })
 }
 
 func (r *Run) inSession(ctx context.Context, begin func(rolloutexec.Options) (session, error)) (Result, error) {
-	s, err := host.AwaitQuorum(ctx, r.Host.Settings.Policy, r.Host.Observe)
+	s, err := host.AwaitQuorum(ctx, r.Host.Settings().Policy, r.Host.Observe)
 	if err != nil {
 		return Result{}, err
 	}
 
 	r.Options.Yes = s.Voters < 3
 	options := r.Options
+	if r.Own != nil {
+		options.OwnHandler = clusterconfexec.Handler{Member: *r.Own, Status: s}
+	}
 	options.DryRun = options.DryRun || r.CannotConsent // such a session writes nothing, so no host notices it
 	if r.session, err = begin(options); err != nil {
 		return Result{}, err
@@ -188,7 +192,7 @@ func taskFor(verb rollout.Verb, r clusterconf.Record) rollout.Task {
 }
 
 func (r *Run) read(ctx context.Context) (clusterconfstore.Contents, error) {
-	stored, err := r.store.Read(ctx, r.Host.Settings.Cluster.Copy)
+	stored, err := r.store.Read(ctx, r.Host.Settings().Cluster.Copy)
 	if err != nil {
 		return stored, exit.NotNow(err)
 	}
@@ -275,7 +279,7 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 		return exit.Errorf("%s, but members that have restarted keep the new values until their next start: %w", unchanged, cause)
 	}
 
-	logrole.Detail.In(r.Host.Reporter.Log).Warnf("rolling back, because %s", failure.Message()) // the error repeats the cause
+	logrole.Detail.In(r.Host.Log()).Warnf("rolling back, because %s", failure.Message()) // the error repeats the cause
 	r.console().Print(func(p *screen.Page) { p.Styled(screen.Caution, "Rolling back to the former settings.") })
 	if err := r.session.Run(ctx, taskFor(rollout.ApplySettings, r.before)); err != nil {
 		return exit.Refused(fmt.Errorf("%s; %s, but the rollback is not complete: %s", failure.Message(), unchanged, err.Error())).

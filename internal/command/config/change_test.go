@@ -83,8 +83,8 @@ func newRun(t *testing.T, published []etcdapi.Key) Run {
 		t.Fatal(err)
 	}
 
-	w.Host.Settings.SecretMode = settings.SecretIssues
-	w.Host.Settings.CAs = secret.CAs{ca}
+	w.Parts.Settings.SecretMode = settings.SecretIssues
+	w.Parts.Settings.CAs = secret.CAs{ca}
 	for _, k := range published {
 		if err := w.Keys.Put(t.Context(), k); err != nil {
 			t.Fatal(err)

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
@@ -62,12 +61,12 @@ func (r *Run) afterMakingRoom(ctx context.Context, change func() (Result, error)
 		return change()
 	}
 
-	s, err := host.AwaitQuorum(ctx, r.Host.Settings.Policy, r.Host.Observe)
+	s, err := r.awaitQuorum(ctx)
 	if err != nil {
 		return Result{}, err
 	}
 
-	s.Cluster.Members = r.Host.Probes.WithQuotas(ctx, s.Cluster.Members)
+	s.Cluster.Members = r.Host.API().Probes.WithQuotas(ctx, s.Cluster.Members)
 	if !clusterconf.IsFull(s) {
 		return change()
 	}

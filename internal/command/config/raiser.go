@@ -45,12 +45,12 @@ func (q *raiser) observe(ctx context.Context) error {
 	defer q.Host.CloseIdleConnections() // they would delay the stop of a member
 
 	q.observedAt = time.Now()
-	s, err := host.AwaitQuorum(ctx, q.Host.Settings.Policy, q.Host.Observe)
+	s, err := q.awaitQuorum(ctx)
 	if err != nil {
 		return err
 	}
 
-	s.Cluster.Members = q.Host.Probes.WithQuotas(ctx, s.Cluster.Members)
+	s.Cluster.Members = q.Host.API().Probes.WithQuotas(ctx, s.Cluster.Members)
 	if q.stored, err = q.Own.Read(ctx, s); err != nil {
 		return exit.NotNow(err)
 	}
@@ -84,10 +84,10 @@ func (q *raiser) awaitAllMembers(ctx context.Context) error {
 func (q *raiser) run(ctx context.Context) error {
 	defer q.console().KeepHosts()
 
-	q.Host.Reporter.ExpectsLongWaits = true // for the time slot
-	defer func() { q.Host.Reporter.ExpectsLongWaits = false }()
+	q.Host.Reporter().ExpectsLongWaits = true // for the time slot
+	defer func() { q.Host.Reporter().ExpectsLongWaits = false }()
 
-	timeout := q.Host.Settings.Timeout + time.Duration(len(q.raise.Status.Cluster.Members))*timeoutPerMember
+	timeout := q.Host.Settings().Timeout + time.Duration(len(q.raise.Status.Cluster.Members))*timeoutPerMember
 	for began := time.Now(); ; sleep.For(ctx, raiseInterval) {
 		err := q.observe(ctx)
 		q.console().SetHosts(q.result.FullCluster.rows())
@@ -106,7 +106,7 @@ func (q *raiser) run(ctx context.Context) error {
 		case !exit.Retryable(err):
 			return err
 		default:
-			q.Host.Reporter.Log.Debug(err)
+			q.Host.Log().Debug(err)
 		}
 		if time.Since(began) > timeout {
 			return exit.Errorf("the cluster still rejects writes after %s: %w", timeout, cmp.Or(err, q.whyWaiting()))
@@ -168,7 +168,7 @@ func (q *raiser) restartOwnMember(ctx context.Context) error {
 
 // betweenRestarts calls disarm only if the pause in which the last observation began still lasts, and ends it with that pause.
 func (q *raiser) betweenRestarts(ctx context.Context, disarm func(context.Context) error) error {
-	pause := q.raise.Status.PauseToClearAlarm(q.observedAt, host.Clocks(ctx, q.Host.Probes.Vitals, q.raise.Status))
+	pause := q.raise.Status.PauseToClearAlarm(q.observedAt, host.Clocks(ctx, q.Host.API().Probes.Vitals, q.raise.Status))
 	ctx, cancel := context.WithDeadline(ctx, q.observedAt.Add(pause))
 	defer cancel()
 	if ctx.Err() != nil {
@@ -234,6 +234,6 @@ func (q *raiser) whyWaiting() error {
 func (q *raiser) logOnce(text string) {
 	if text != q.logged {
 		q.logged = text
-		logrole.Activity.In(q.Host.Reporter.Log).Info(format.Printable(text))
+		logrole.Activity.In(q.Host.Log()).Info(format.Printable(text))
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
@@ -30,7 +32,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
 const oldQuota, newQuota = 2_000_000, 8_000_000
@@ -49,14 +50,14 @@ func newFullWorld(t *testing.T) *fullWorld {
 	w.must(err)
 	w.must(os.MkdirAll(w.Next.Policy.DataDir+"/member/snap", 0o700))
 
-	s := &w.Host.Settings
+	s := &w.Parts.Settings
 	s.SecretMode = settings.SecretIssues
 	s.CAs = secret.CAs{ca}
 	s.Certs = &membercerts.Host{Dir: membercerts.Dir(t.TempDir()), CAs: s.CAs}
 	s.Cluster.File = w.file
 	w.own = clusterconfexec.Member{Host: w.Host, Unit: w.Unit}
-	w.Host.NextStart = w.nextStart
-	w.Host.Store = func(joiner.ID) etcdapi.Store { return fullStore{&w.Keys} }
+	w.Parts.NextStart = w.nextStart
+	w.Parts.Store = func(joiner.ID) etcdapi.Store { return fullStore{&w.Keys} }
 	w.Boot = w.boot
 	w.On[hosttest.Observe] = w.restartOthers
 
@@ -107,7 +108,7 @@ func (w *fullWorld) boot() {
 
 func (w *fullWorld) record() clusterconf.Record {
 	key, _ := w.Keys.Get(w.t.Context(), clusterconf.RecordKey)
-	return clusterconf.VerifyRecord(w.Host.Settings.SigningKeys(), key.Value)
+	return clusterconf.VerifyRecord(w.Host.Settings().SigningKeys(), key.Value)
 }
 
 func (w *fullWorld) restartOthers() error {
@@ -192,7 +193,7 @@ func TestRaiseKeepsAnotherGeneration(t *testing.T) {
 		other := clusterconf.Record{Cluster: w.Cluster.ID, Generation: 1, Values: clusterconf.Values{clusterconf.Timeout: "9m"}}
 
 		err := w.raise(func() error {
-			return w.Keys.Put(t.Context(), etcdapi.Key{Name: clusterconf.RecordKey, Value: other.Sign(w.Host.Settings.SigningKeys())})
+			return w.Keys.Put(t.Context(), etcdapi.Key{Name: clusterconf.RecordKey, Value: other.Sign(w.Host.Settings().SigningKeys())})
 		})
 		if got := w.record(); !got.SetsSameAs(other) {
 			t.Errorf("the record is %v (%v), want %v", got, err, other)

@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (r *Run) console() *screen.Console { return logging.ConsoleOf(r.Host.Reporter.Log) }
+func (r *Run) console() *screen.Console { return logging.ConsoleOf(r.Host.Log()) }
 
 // preview is what the operator sees before the question.
 type preview struct{ Plan }

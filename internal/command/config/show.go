@@ -56,7 +56,7 @@ type MemberValues struct {
 // version is that of this program.
 func Show(ctx context.Context, own clusterconfexec.Member, version string, names []clusterconf.Name) (Overview, error) {
 	h := own.Host
-	s, err := host.AwaitQuorum(ctx, h.Settings.Policy, h.Observe)
+	s, err := host.AwaitQuorum(ctx, h.Settings().Policy, h.Observe)
 	if err != nil {
 		return Overview{}, err
 	}

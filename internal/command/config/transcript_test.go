@@ -71,10 +71,10 @@ func newCluster(t *testing.T, voters int) *cluster {
 	c := &cluster{World: hosttest.New(t, voters), t: t}
 	ca, err := secret.New().CA()
 	c.must(err)
-	c.Host.Settings.SecretMode = settings.SecretIssues
-	c.Host.Settings.CAs = secret.CAs{ca}
+	c.Parts.Settings.SecretMode = settings.SecretIssues
+	c.Parts.Settings.CAs = secret.CAs{ca}
 
-	c.Host.Settings.Timeout = 0 // a member that is down does not return
+	c.Parts.Settings.Timeout = 0 // a member that is down does not return
 	c.StartTimes = map[joiner.ID]time.Time{}
 	for _, m := range c.Cluster.Members {
 		c.StartTimes[m.ID] = time.Unix(1, 0)
@@ -109,7 +109,7 @@ func (c *cluster) get(key string) []byte {
 	return k.Value
 }
 
-func (c *cluster) keys() signed.Keys { return c.Host.Settings.SigningKeys() }
+func (c *cluster) keys() signed.Keys { return c.Host.Settings().SigningKeys() }
 
 func (c *cluster) publish(r clusterconf.Report) {
 	r.Cluster = c.Cluster.ID
@@ -146,7 +146,7 @@ func (c *cluster) execute(d *datadriven.TestData) error {
 		c.must(err)
 		c.World = newCluster(c.t, n).World
 	case "delete-record":
-		c.Host.Settings.Cluster.Copy.Record = c.record()
+		c.Parts.Settings.Cluster.Copy.Record = c.record()
 		c.must(c.Keys.Delete(c.t.Context(), clusterconf.RecordKey))
 	case "backups":
 		if d.Input != "" {
@@ -206,7 +206,7 @@ func (c *cluster) change(d *datadriven.TestData, parse func([]string) (clusterco
 	c.faults = d.CmdArgs
 	c.steps = 0
 	c.outcomes = nil
-	c.Host.Store = func(joiner.ID) etcdapi.Store { return steppedStore{&c.Keys, c} }
+	c.Parts.Store = func(joiner.ID) etcdapi.Store { return steppedStore{&c.Keys, c} }
 	run := Run{Host: c.Host, Change: change, Consent: c.consent, CannotConsent: d.HasArg("no-terminal")}
 	run.Options.DryRun = d.HasArg("dry-run")
 	result, err := run.inSession(c.t.Context(), c.begin)

@@ -45,7 +45,7 @@ func (r *Run) verifyAndRepair(ctx context.Context) error {
 		return effects.failure()
 	}
 
-	r.Host.Reporter.Log.Warnf("applying the settings again, because they are not in effect on %s", behind.hosts(piped))
+	r.Host.Log().Warnf("applying the settings again, because they are not in effect on %s", behind.hosts(piped))
 	for _, verb := range []rollout.Verb{rollout.ApplySettings, rollout.StoreSettings} {
 		if err := r.session.Run(ctx, r.task(verb)); err != nil {
 			return exit.Errorf("the cluster has the new settings, but they may not be in effect on %s: %w", behind.hosts(piped), err)
@@ -66,7 +66,7 @@ func (r *Run) verify(ctx context.Context) error {
 // awaitEffects puts the effects into the result. It gives systemd time to start an etcd that has just crashed.
 func (r *Run) awaitEffects(ctx context.Context) error {
 	r.console().SetActivity("checking that the settings are in effect")
-	deadline := time.Now().Add(min(r.Host.Settings.Timeout, rollout.ReportTimeout))
+	deadline := time.Now().Add(min(r.Host.Settings().Timeout, rollout.ReportTimeout))
 	for isFirst := true; ; isFirst = false {
 		effects, err := r.observeEffects(ctx)
 		if err != nil {
@@ -81,19 +81,19 @@ func (r *Run) awaitEffects(ctx context.Context) error {
 		}
 
 		if isFirst {
-			logrole.Activity.In(r.Host.Reporter.Log).Infof("waiting for the etcd of %s, which is down", down.hosts(piped))
+			logrole.Activity.In(r.Host.Log()).Infof("waiting for the etcd of %s, which is down", down.hosts(piped))
 		}
 		sleep.For(ctx, time.Second)
 	}
 }
 
 func (r *Run) observeEffects(ctx context.Context) (Effects, error) {
-	s, err := host.AwaitQuorum(ctx, r.Host.Settings.Policy, r.Host.Observe)
+	s, err := host.AwaitQuorum(ctx, r.Host.Settings().Policy, r.Host.Observe)
 	if err != nil {
 		return nil, err
 	}
 
-	stored, err := clusterconfexec.StoreOf(r.Host, s.Cluster).Read(ctx, r.Host.Settings.Cluster.Copy)
+	stored, err := clusterconfexec.StoreOf(r.Host, s.Cluster).Read(ctx, r.Host.Settings().Cluster.Copy)
 	if err != nil {
 		return nil, exit.NotNow(err)
 	}

@@ -47,7 +47,7 @@ func (r *Run) warnings(stored clusterconfstore.Contents) []Warning {
 // valuesOfSetup returns the values to which the hosts return after config unset. It assumes that they were set up like this
 // one. Another machine can only tell that a secret which issues certificates usually comes from setup.
 func (r *Run) valuesOfSetup() clusterconf.Values {
-	seemsSetUp := r.Options.Outsider != "" && r.Host.Settings.IssuesCertificates()
+	seemsSetUp := r.Options.Outsider != "" && r.Host.Settings().IssuesCertificates()
 	if r.HasAutoCompaction || seemsSetUp {
 		return clusterconf.Values{clusterconf.CompactionRetention: conffile.SetupCompaction}
 	}

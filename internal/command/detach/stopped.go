@@ -43,13 +43,13 @@ func (c Command) inspectThisHost(ctx context.Context) (stoppedHost, error) {
 	}
 
 	s.WaitsForAllAddresses = true
-	h, err := host.New(s, logging.NewReporter(c.Log))
+	h, err := host.New(s, logging.NewReporter(c.Log), host.Options{})
 	if err != nil {
 		return stoppedHost{}, err
 	}
 	defer h.Close()
 
-	o, err := h.Observe(ctx)
+	_, o, err := h.Observe(ctx)
 	if err != nil {
 		return stoppedHost{}, exit.Refused(err)
 	}

@@ -55,11 +55,12 @@ func predict(ctx context.Context, h *host.Host, t *etcdunit.Target) risk.Outlook
 	}
 	defer next.Close()
 
-	if err := restart.PredictStart(ctx, next, t); err != nil {
+	o, err := restart.PredictStart(ctx, next, t)
+	if err != nil {
 		return risk.Outlook{Start: err} // the other operations would only repeat it
 	}
 
-	return predictOperations(ctx, next)
+	return predictOperations(ctx, next, o)
 }
 
 // isLauncher reports whether the version comes from an existing program that is not etcd itself.
@@ -71,10 +72,9 @@ func isLauncher(etcd etcdbin.Source) bool {
 
 // predictOperations predicts all of the Outlook except Start from the last observation. h must have the settings of
 // the next start. It changes nothing.
-func predictOperations(ctx context.Context, h *host.Host) risk.Outlook {
-	p := h.Settings.Policy
-	o := h.Last
-	o.Preflight.Peers = h.ProbePeerPorts(ctx, o)
+func predictOperations(ctx context.Context, h *host.Host, o joiner.Observation) risk.Outlook {
+	p := h.Settings().Policy
+	o.Preflight.Peers = h.Scanner().ProbePeerPorts(ctx, o)
 
 	status, _ := joiner.StatusOf(p, o)
 	o.Disk.Short = ""
@@ -83,11 +83,11 @@ func predictOperations(ctx context.Context, h *host.Host) risk.Outlook {
 	}
 
 	return risk.Outlook{
-		Rejoin:  errorIfRefused(joiner.RefusedAfterDiskLoss(p, o, host.RecordedPeers(h.Settings).Unlisted)),
+		Rejoin:  errorIfRefused(joiner.RefusedAfterDiskLoss(p, o, host.RecordedPeers(h.Settings()).Unlisted)),
 		NewHost: errorIfRefused(joiner.RefusedOnNewHost(p, o)),
 		Restore: errorIfRefused(joiner.RefusedRestore(p, o)),
 
-		StandingNew: h.Settings.Sources.HasStandingNew(),
+		StandingNew: h.Settings().Sources.HasStandingNew(),
 	}
 }
 

@@ -83,7 +83,7 @@ func TestLookAhead(t *testing.T) {
 }
 
 func predictedRisks(t *testing.T, w *hosttest.World) string {
-	o, err := w.Host.Observe(t.Context())
+	_, o, err := w.Host.Observe(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 		return exit.NotNow(context.Cause(ctx))
 	}
 
-	statusErr := h.Reporter.WithHintsInFile(host.RequireQuorum(h.Settings.Policy, o, facts.Present.Status))
+	statusErr := h.Reporter().WithHintsInFile(host.RequireQuorum(h.Settings().Policy, o, facts.Present.Status))
 	statusErr = c.Own.Explain(statusErr, t.Name, o)
 	knowsCluster := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0
 	refused := statusErr != nil && exit.Code(statusErr) != joiner.ExitNotNow
@@ -68,7 +68,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 		return exit.Silently(exit.CodeFindings)
 	}
 
-	return exit.With(exit.CodeFindings, whyNoQuorum(report, joiner.WhyNot(h.Settings.Policy, o).Reason, statusErr))
+	return exit.With(exit.CodeFindings, whyNoQuorum(report, joiner.WhyNot(h.Settings().Policy, o).Reason, statusErr))
 }
 
 // whyNoQuorum returns the error to print after the report if there is no quorum. statusErr is the error
@@ -136,7 +136,7 @@ const (
 // Until and Host.
 func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joiner.Observation, error) {
 	began := time.Now()
-	o, err := observe(ctx, h.Settings.Policy, began.Add(observeBudget), h.Observe)
+	o, err := observe(ctx, began.Add(observeBudget), h.Observe)
 	if err != nil {
 		return Facts{}, o, err
 	}
@@ -146,7 +146,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 	past := background.Start(func() healthlog.History { return h.Health().Read(ctx, o) })
 	f := Facts{Disk: o.Disk}
 	var reads sync.WaitGroup
-	if s, _ := joiner.StatusOf(h.Settings.Policy, o); s.Quorum && s.Cluster.API == "v3" {
+	if s, _ := joiner.StatusOf(h.Settings().Policy, o); s.Quorum && s.Cluster.API == "v3" {
 		reads.Go(func() { f.Markers = readMarkers(ctx, h.Store(s.Cluster.ID)) })
 	}
 
@@ -168,9 +168,8 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 
 // observe observes the cluster. If enough voters answer but they have no quorum, an election may be in progress, so it
 // tries once more. It returns the second observation only if that one has a quorum.
-func observe(ctx context.Context, p joiner.Policy, until time.Time, observeOnce func(context.Context) (joiner.Observation, error)) (joiner.Observation, error) {
-	o, err := observeOnce(ctx)
-	s, _ := joiner.StatusOf(p, o)
+func observe(ctx context.Context, until time.Time, observeOnce host.ObserveFunc) (joiner.Observation, error) {
+	s, o, err := observeOnce(ctx)
 	mayBeElecting := !s.Quorum && s.Healthy > s.Voters/2
 	if err != nil || !mayBeElecting {
 		return o, err
@@ -183,8 +182,8 @@ func observe(ctx context.Context, p joiner.Policy, until time.Time, observeOnce 
 		return o, nil
 	}
 
-	again, err := observeOnce(ctx)
-	if s, _ := joiner.StatusOf(p, again); err != nil || !s.Quorum {
+	s, again, err := observeOnce(ctx)
+	if err != nil || !s.Quorum {
 		return o, nil
 	}
 

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -373,10 +374,11 @@ func TestObserve(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			looked := 0
-			got, err := observe(t.Context(), joiner.Policy{}, time.Now().Add(c.left), func(context.Context) (joiner.Observation, error) {
+			look := hosttest.WithStatus(joiner.Policy{}, func(context.Context) (joiner.Observation, error) {
 				looked++
 				return c.looks[min(looked, len(c.looks))-1], nil
 			})
+			got, err := observe(t.Context(), time.Now().Add(c.left), look)
 			if err != nil || looked != len(c.looks) || !reflect.DeepEqual(got, c.looks[c.chosen]) {
 				t.Errorf("%s: %d observations, %v, %+v", name, looked, err, got)
 			}

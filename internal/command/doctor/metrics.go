@@ -20,24 +20,25 @@ import (
 type MetricsFunc func(o joiner.Observation, cluster joiner.ID) []prometheus.Collector
 
 // Metrics observes the cluster, and returns the metrics of its status and of what doctor finds. It ends the list with
-// those of the function more.
-func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, more MetricsFunc) ([]prometheus.Collector, error) {
-	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+// those of the function more. certs is the result of host.ReadCertificates.
+func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host.Certificate, more MetricsFunc,
+) ([]prometheus.Collector, error) {
+	s, o, err := host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
 	if err != nil {
 		return nil, err
 	}
 
-	if denial, denied := joiner.ShutOut(h.Settings.Policy, o); denied {
-		h.Reporter.Log.Warnf("the cluster's metrics are omitted: %v", exit.OfPlanWithReason(denial))
+	if denial, denied := joiner.ShutOut(h.Settings().Policy, o); denied {
+		h.Log().Warnf("the cluster's metrics are omitted: %v", exit.OfPlanWithReason(denial))
 	}
 
-	code := exit.Code(cmp.Or(host.RequireQuorum(h.Settings.Policy, o, s), host.ExitIfFragile(s)))
-	facts := factsForMetrics(ctx, h, t, o)
+	code := exit.Code(cmp.Or(host.RequireQuorum(h.Settings().Policy, o, s), host.ExitIfFragile(s)))
+	facts := factsForMetrics(ctx, h, t, o, certs)
 	status := facts.Present.Status
 	status.CertificateEnds = facts.Present.FirstExpiry()
 	all := render.StatusMetrics(status, code, facts.Now)
 	if facts.Present.HasSecret {
-		all = append(all, render.AuthMetrics(facts.Present.Status.Auth, h.Settings.DeclinesAuth)...)
+		all = append(all, render.AuthMetrics(facts.Present.Status.Auth, h.Settings().DeclinesAuth)...)
 	}
 
 	cluster := cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
@@ -57,10 +58,11 @@ func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, more Metrics
 const factsTimeout = 15 * time.Second
 
 // factsForMetrics gathers the facts that doctor needs, reusing the observation o.
-func factsForMetrics(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) Facts {
+func factsForMetrics(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation, certs []host.Certificate,
+) Facts {
 	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
 	defer cancel()
-	present := risk.Gather(ctx, h, t, o)
+	present := risk.Gather(ctx, h, t, o, certs...)
 	past := h.Health().Read(ctx, o)
 	now := time.Now()
 	return Facts{Since: now.Add(-24 * time.Hour), Now: now, Disk: o.Disk, Past: past, Present: present}

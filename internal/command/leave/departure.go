@@ -8,17 +8,23 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// Adjust changes the settings of a member to those of a host that powers off.
+func Adjust(s *settings.Settings) {
+	s.Policy.Standby = false // --standby would wait without a time limit
+	s.Policy.PowersOff = true
+}
+
 // removeOwnMember removes this host's member from the cluster if possible, and records the departure next to the data.
-// Afterwards, h.Last is the last observation that this host made as a member.
-func removeOwnMember(ctx context.Context, h *host.Host) (joiner.Plan, error) {
-	h.Settings.Policy.Standby = false // --standby would wait without a time limit
-	h.Settings.Policy.PowersOff = true
-	d := &departingHost{World: h, dataDir: h.Settings.Policy.DataDir, log: h.Reporter.Log}
-	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, _ joiner.World) (joiner.Plan, error) {
+// It returns the last observation that this host made as a member.
+func removeOwnMember(ctx context.Context, h *host.Host) (joiner.Plan, joiner.Observation, error) {
+	d := &departingHost{dataDir: h.Settings().Policy.DataDir, log: h.Log()}
+	plan, o, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
+		d.World = w
 		return joiner.RunPowerOff(ctx, p, &leaveTimeout{World: d, limit: joiner.PowerOffTime + time.Duration(p.DeadAfter), since: time.Now()})
 	})
 
@@ -27,10 +33,10 @@ func removeOwnMember(ctx context.Context, h *host.Host) (joiner.Plan, error) {
 	}
 
 	if d.recorded != nil {
-		h.Last = d.recorded.Observation
+		o = d.recorded.Observation
 	}
 
-	return plan, err
+	return plan, o, err
 }
 
 // departingHost is a host that records its departure as soon as the removal is confirmed, because the power

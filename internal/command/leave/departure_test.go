@@ -37,22 +37,23 @@ func (c *leftCluster) Remove(context.Context, joiner.ID, joiner.Member, etcdapi.
 }
 
 // hostWithData returns a host of a group, with the data directory of n3 from a cluster of three members that were killed.
-func hostWithData(t *testing.T, c *leftCluster) *host.Host {
+func hostWithData(t *testing.T, c *leftCluster) (*host.Host, *host.Parts) {
 	t.Helper()
 	p := joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}, Group: true}
 	if out, err := exec.Command("tar", "-xzf", "../../../datadir/testdata/3.6.16.tar.gz", "-C", p.DataDir).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v: %s", err, out)
 	}
 
-	h, err := host.New(settings.Settings{Policy: p, Timeout: time.Minute, Etcd: etcdbin.Source{Given: true}}, logging.NewReporter(logrus.New()))
+	parts := new(host.Parts)
+	h, err := host.New(settings.Settings{Policy: p, Timeout: time.Minute, Etcd: etcdbin.Source{Given: true}}, logging.NewReporter(logrus.New()), host.Options{Parts: parts})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(h.Close)
 
-	c.Probes, c.Membership = h.Probes, h.Membership
-	h.Probes, h.Membership = c, c
-	return h
+	c.Probes, c.Membership = h.API().Probes, h.API().Membership
+	parts.Probes, parts.Membership = c, c
+	return h, parts
 }
 
 func TestDepartureIsRecordedOnlyAfterTheOwnRemoval(t *testing.T) {
@@ -65,13 +66,13 @@ func TestDepartureIsRecordedOnlyAfterTheOwnRemoval(t *testing.T) {
 		"refused":        {joiner.LeaveMember, errors.New("unhealthy cluster"), false},
 		"another member": {joiner.EvictDead, nil, false},
 	} {
-		h := hostWithData(t, &leftCluster{answer: c.answer})
+		h, _ := hostWithData(t, &leftCluster{answer: c.answer})
 		disk, err := h.ReadDisk()
 		if err != nil {
 			t.Fatal(err)
 		}
 		plan := joiner.Plan{Step: joiner.StepRemove, Reason: c.reason, Cluster: disk.ClusterID, Member: &joiner.Member{ID: disk.MemberID}}
-		d := &departingHost{World: h, dataDir: h.Settings.Policy.DataDir, log: h.Reporter.Log}
+		d := &departingHost{World: host.NewWorld(h), dataDir: h.Settings().Policy.DataDir, log: h.Log()}
 		d.Decided(joiner.Decision{Plan: plan, Observation: joiner.Observation{Clusters: []joiner.Cluster{{ID: disk.ClusterID, Members: disk.Members}}}})
 		if err := d.Do(t.Context(), plan); !errors.Is(err, c.answer) {
 			t.Errorf("%s: %v", name, err)
@@ -93,12 +94,14 @@ func (completeToken) Look(context.Context) joiner.Discovery {
 
 func TestPowerOffProbesNoRegistration(t *testing.T) {
 	probes := &leftCluster{}
-	h := hostWithData(t, probes)
-	h.Sources = discovery.Several{Founding: completeToken{}}
-	if _, err := h.Observe(t.Context()); err != nil || len(probes.last.Registered) != 3 {
+	h, parts := hostWithData(t, probes)
+	parts.Sources = discovery.Several{Founding: completeToken{}}
+	if _, _, err := h.Observe(t.Context()); err != nil || len(probes.last.Registered) != 3 {
 		t.Fatalf("a host that stays up probes %q (%v)", probes.last.Registered, err)
 	}
-	if _, err := removeOwnMember(t.Context(), h); err != nil || len(probes.last.Registered) > 0 || len(probes.last.Known) != 3 {
+
+	Adjust(&parts.Settings)
+	if _, _, err := removeOwnMember(t.Context(), h); err != nil || len(probes.last.Registered) > 0 || len(probes.last.Known) != 3 {
 		t.Errorf("a host that powers off probes %q and the members %v (%v)", probes.last.Registered, probes.last.Known, err)
 	}
 }

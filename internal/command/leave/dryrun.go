@@ -11,17 +11,20 @@ import (
 )
 
 // DryRun returns what leave would do now. It waits neither for Patroni nor for other hosts.
-func DryRun(ctx context.Context, h *host.Host, awaitsPatroni bool) (r render.RemovalDryRun, err error) {
-	limited, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
+func DryRun(ctx context.Context, h *host.Host, awaitsPatroni bool) (r render.RemovalDryRun, o joiner.Observation, err error) {
+	limited, cancel := context.WithTimeout(ctx, h.Settings().Timeout)
 	defer cancel()
 
-	if r.Plans, err = joiner.RehearseLeave(limited, h.Settings.Policy, h); err != nil {
-		return r, exit.Unexpected(err)
+	w := host.NewWorld(h)
+	if r.Plans, err = joiner.RehearseLeave(limited, h.Settings().Policy, w); err != nil {
+		return r, o, exit.Unexpected(err)
 	}
+	o = w.Observation()
 
 	if awaitsPatroni {
-		delay, _ := knownPatroniDelay(ctx, h)
+		var delay time.Duration
+		delay, _, o = knownPatroniDelay(ctx, h)
 		r.PatroniWait = int(delay.Round(time.Second).Seconds())
 	}
-	return r, nil
+	return r, o, nil
 }

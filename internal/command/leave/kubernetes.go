@@ -18,17 +18,16 @@ import (
 )
 
 // CheckKubernetes refuses to remove the only member that kube-apiserver knows, because it never learns of the others.
-// Its --etcd-servers cannot be seen from here, so without evidence this only warns.
-func CheckKubernetes(ctx context.Context, h *host.Host, unit *etcdunit.Target) error {
-	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
+// Its --etcd-servers cannot be seen from here, so without evidence this only warns. It observes unless the caller has.
+func CheckKubernetes(ctx context.Context, h *host.Host, unit *etcdunit.Target, o joiner.Observation) error {
+	ctx, cancel := context.WithTimeout(ctx, h.Settings().Timeout)
 	defer cancel()
 
-	o := h.Last
 	if o.Disk.State == "" {
-		o, _ = h.Observe(ctx) // the removal reports any error
+		_, o, _ = h.Observe(ctx) // the removal reports any error
 	}
 
-	s, _ := joiner.StatusOf(h.Settings.Policy, o)
+	s, _ := joiner.StatusOf(h.Settings().Policy, o)
 	isServing := s.Quorum && s.Takes(s.Own()) && host.CanUseKeys(s.Cluster)
 	if !isServing || !hasAPIServer(ctx, h.Store(s.Cluster.ID)) {
 		return nil
@@ -36,14 +35,14 @@ func CheckKubernetes(ctx context.Context, h *host.Host, unit *etcdunit.Target) e
 
 	others := filter.Keep(s.Cluster.Members, func(m joiner.Member) bool { return m.ID != s.Self && !m.Learner && s.Takes(m) })
 	urls := format.Join(others, ",", func(m joiner.Member) string { return strings.Join(m.ClientURLs, ",") })
-	if isOnlyServer(ctx, s.Own(), others, h.Probes.Vitals) && !generator.IsStopping(ctx, unit.Name) {
+	if isOnlyServer(ctx, s.Own(), others, h.API().Probes.Vitals) && !generator.IsStopping(ctx, unit.Name) {
 		return exit.Refused(errors.New("this host has not left, because kube-apiserver seems to use no other member")).
 			WithHintf("restart each kube-apiserver with --etcd-servers=%s, and run this command again; "+
 				"or take the risk with --ignore-kubernetes", urls)
 	}
 
 	if len(others) > 0 {
-		h.Reporter.Warn("kube-apiserver uses this cluster, and does not learn of changes to its members",
+		h.Reporter().Warn("kube-apiserver uses this cluster, and does not learn of changes to its members",
 			advice.Of("make sure that each one runs with --etcd-servers=%s", urls))
 	}
 	return nil

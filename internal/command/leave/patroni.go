@@ -20,67 +20,59 @@ import (
 )
 
 // AwaitPatroni waits as long as this host's member may be the only one that a running Patroni knows. It holds no lock,
-// and does not use up --timeout, so the removal that follows has the same result as without it.
-func AwaitPatroni(ctx context.Context, h *host.Host, unit *etcdunit.Target) error {
-	delay, dir := knownPatroniDelay(ctx, h)
+// and does not use up --timeout, so the removal that follows has the same result as without it. It returns its
+// observation, which dates from before the wait.
+func AwaitPatroni(ctx context.Context, h *host.Host, unit *etcdunit.Target) (joiner.Observation, error) {
+	delay, dir, o := knownPatroniDelay(ctx, h)
 	if delay == 0 {
-		return nil
+		return o, nil
 	}
 
 	if generator.IsStopping(ctx, unit.Name) { // systemd would kill an ExecStop= that waits, and the member would stay behind
-		return nil
+		return o, nil
 	}
 
-	logrole.Warn(h.Reporter.Log, advice.Warning{
+	logrole.Warn(h.Log(), advice.Warning{
 		Text: fmt.Sprintf("waiting %s before this host leaves, until Patroni in %.100q has read the member list again: "+
 			"all other members have started recently, and if Patroni knows none of them, it demotes its primary", delay.Round(time.Second), dir),
 		Hint: advice.Of("nothing. If Patroni already knows the address of another member, "+
 			"you can interrupt this command, and run it with %s", patroni.Override),
 	})
 
-	logging.ConsoleOf(h.Reporter.Log).SetActivity("waiting for Patroni")
+	logging.ConsoleOf(h.Log()).SetActivity("waiting for Patroni")
 	sleep.For(ctx, delay)
 	if ctx.Err() != nil {
-		return exit.NotNow(errors.New("interrupted while waiting for Patroni: this host is still a member"))
+		return o, exit.NotNow(errors.New("interrupted while waiting for Patroni: this host is still a member"))
 	}
 
-	return nil
+	return o, nil
 }
 
 // knownPatroniDelay ignores what cannot be read, because a wait needs evidence.
-func knownPatroniDelay(ctx context.Context, h *host.Host) (delay time.Duration, dir string) {
-	delay, dir, err := patroniDelay(ctx, h, h.Client)
-	if err != nil {
-		h.Reporter.Log.Debugf("cannot tell which members Patroni knows: %v", err)
-	}
-	return delay, dir
-}
+func knownPatroniDelay(ctx context.Context, h *host.Host) (delay time.Duration, dir string, o joiner.Observation) {
+	ctx, cancel := context.WithTimeout(ctx, h.Settings().Timeout)
+	defer cancel()
 
-// v2Reader reads the keys of a Patroni that uses the v2 API.
-type v2Reader interface {
-	V2Values(ctx context.Context, cluster joiner.ID) map[string][]byte
+	s, o, err := h.Observe(ctx)
+	if isServing := s.Quorum && s.Takes(s.Own()); err == nil && isServing {
+		delay, dir, err = patroniDelay(ctx, h, s)
+	}
+	if err != nil {
+		h.Log().Debugf("cannot tell which members Patroni knows: %v", err)
+	}
+	return delay, dir, o
 }
 
 // patroniDelay gathers the facts for patroni.Removal.Delay. After an error, the delay covers the clusters that were read.
-func patroniDelay(ctx context.Context, h *host.Host, v2 v2Reader) (delay time.Duration, dir string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
-	defer cancel()
-
-	o, err := h.Observe(ctx)
-	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	isServing := s.Quorum && s.Takes(s.Own())
-	if err != nil || !isServing {
-		return 0, "", err
-	}
-
-	removal, err := readUptimes(ctx, s, h.Probes.Vitals)
+func patroniDelay(ctx context.Context, h *host.Host, s joiner.Status) (delay time.Duration, dir string, err error) {
+	removal, err := readUptimes(ctx, s, h.API().Probes.Vitals)
 	if err != nil || !removal.LeavesOnlyNewer() {
 		return 0, "", err
 	}
 
-	found, err := patroni.Read(ctx, h.PatroniKeys, s.Cluster.ID)
+	found, err := patroni.Read(ctx, h.API().PatroniKeys, s.Cluster.ID)
 	if s.Cluster.Version.HasV2() {
-		found.Clusters = append(found.Clusters, patroni.ClustersIn(v2.V2Values(ctx, s.Cluster.ID))...)
+		found.Clusters = append(found.Clusters, patroni.ClustersIn(h.Client().V2Values(ctx, s.Cluster.ID))...)
 	}
 
 	delay, dir = removal.Delay(found.Clusters)

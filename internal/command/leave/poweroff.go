@@ -67,19 +67,20 @@ type AtPowerOff struct {
 }
 
 // Run leaves the cluster. If the data could be lost with this host, it then stops etcd and uploads a snapshot. It cannot
-// delegate that to the snapshot unit, because systemd starts no units during a shutdown.
+// delegate that to the snapshot unit, because systemd starts no units during a shutdown. The settings of h must have
+// passed Adjust.
 func (p AtPowerOff) Run(ctx context.Context, h *host.Host, unit *etcdunit.Target) error {
-	stopCopying := p.copyWhileWaiting(ctx, h.Settings)
-	plan, err := removeOwnMember(ctx, h)
+	stopCopying := p.copyWhileWaiting(ctx, h.Settings())
+	plan, o, err := removeOwnMember(ctx, h)
 	hasLeft := plan.Reason == joiner.LeaveDone
 	stopCopying(!hasLeft)
 	if err == nil {
 		err = p.Report(h, plan)
 	}
 
-	if p.Last != nil && mayHaveLastCopy(h.Last, hasLeft) {
-		stopEtcd := func(ctx context.Context) error { return stopUnit(ctx, unit.Name, h.Settings.Policy.DataDir) }
-		err = errors.Join(p.Last.Final(ctx, h, stopEtcd), err)
+	if p.Last != nil && mayHaveLastCopy(o, hasLeft) {
+		stopEtcd := func(ctx context.Context) error { return stopUnit(ctx, unit.Name, h.Settings().Policy.DataDir) }
+		err = errors.Join(p.Last.Final(ctx, h, o, stopEtcd), err)
 	}
 
 	if hasLeft {
@@ -87,7 +88,7 @@ func (p AtPowerOff) Run(ctx context.Context, h *host.Host, unit *etcdunit.Target
 	}
 
 	// Only now, so that a restore waits for the upload.
-	if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, tokenstore.Beat{Stops: true}); err != nil {
+	if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), o, tokenstore.Beat{Stops: true}); err != nil {
 		p.Log.Warnf("the bucket still says that a member is running, which delays a restore by a few minutes: %v", err)
 	}
 
@@ -99,9 +100,8 @@ func (p AtPowerOff) copyWhileWaiting(ctx context.Context, s settings.Settings) (
 	if p.Last == nil {
 		return func(bool) {}
 	}
-	s.Policy.PowersOff = true
 	return copyInBackground(ctx, func(ctx context.Context) error {
-		h, err := host.New(s, logging.NewReporter(p.Log))
+		h, err := host.New(s, logging.NewReporter(p.Log), host.Options{})
 		if err != nil {
 			return err
 		}

@@ -39,9 +39,9 @@ func defragment(ctx context.Context, r *Run) error {
 		return err
 	}
 
-	w := hostWithFreeSpace{r.Host}
+	dataDir := r.Host.Settings().Policy.DataDir
 	p := r.defragPolicy(ctx, o)
-	if o, err = w.withFreeSpace(o); err != nil {
+	if o, err = withFreeSpace(o, dataDir); err != nil {
 		return err
 	}
 
@@ -53,7 +53,8 @@ func defragment(ctx context.Context, r *Run) error {
 		return r.reportPlanned(plans)
 	}
 
-	plan, err := r.Host.Run(ctx, func(ctx context.Context, _ joiner.Policy, _ joiner.World) (joiner.Plan, error) {
+	w := worldWithFreeSpace{host.NewWorld(r.Host), dataDir}
+	plan, err := w.Run(ctx, func(ctx context.Context, _ joiner.Policy, _ joiner.World) (joiner.Plan, error) {
 		return joiner.RunDefrag(ctx, p, w)
 	})
 
@@ -64,18 +65,18 @@ func defragment(ctx context.Context, r *Run) error {
 		return r.explainNoDefrag(plan)
 	}
 
-	return defragmenter{r, r.defragAPI, r.Host.Observe}.defragmentAndUnlock(ctx, p, plan)
+	return defragmenter{r, r.defragAPI, r.Host.Observe}.defragmentAndUnlock(ctx, p, plan, w.World)
 }
 
 // defragPolicy returns the policy with the values of this run added. It reads the quota from the member's metrics
 // only if the quota is otherwise unknown, and could affect the decision.
 func (r *Run) defragPolicy(ctx context.Context, o joiner.Observation) joiner.Policy {
-	p := r.Host.Settings.Policy
+	p := r.Host.Settings().Policy
 	d := *r.Defrag
 	d.Run = rand.Text()
 	d.Began = joiner.TimeOfDay(time.Now())
 	if own := ownMemberIn(p, o); d.NeedsQuota(own.Details) {
-		d.Quota = r.Host.Probes.WithQuotas(ctx, []joiner.Member{own})[0].Details.DBQuota
+		d.Quota = r.Host.API().Probes.WithQuotas(ctx, []joiner.Member{own})[0].Details.DBQuota
 	}
 
 	p.Defrag = &d
@@ -88,20 +89,23 @@ func ownMemberIn(p joiner.Policy, o joiner.Observation) joiner.Member {
 	return s.Own()
 }
 
-// hostWithFreeSpace is a host whose observations include the free space on its disk.
-type hostWithFreeSpace struct{ *host.Host }
+// worldWithFreeSpace is a world whose observations include the free space on its disk.
+type worldWithFreeSpace struct {
+	*host.World
+	dataDir string
+}
 
-func (m hostWithFreeSpace) Observe(ctx context.Context) (joiner.Observation, error) {
-	o, err := m.Host.Observe(ctx)
+func (w worldWithFreeSpace) Observe(ctx context.Context) (joiner.Observation, error) {
+	o, err := w.World.Observe(ctx)
 	if err != nil {
 		return o, err
 	}
-	return m.withFreeSpace(o)
+	return withFreeSpace(o, w.dataDir)
 }
 
-func (m hostWithFreeSpace) withFreeSpace(o joiner.Observation) (_ joiner.Observation, err error) {
+func withFreeSpace(o joiner.Observation, dataDir string) (_ joiner.Observation, err error) {
 	if o.Disk.Running {
-		if o.Disk.Free, err = datadir.FreeBesideDatabase(m.Settings.Policy.DataDir); err != nil {
+		if o.Disk.Free, err = datadir.FreeBesideDatabase(dataDir); err != nil {
 			return o, fmt.Errorf("read the free space of the data directory: %w", err)
 		}
 	}
@@ -137,11 +141,11 @@ func (r *Run) explainNoDefrag(plan joiner.Plan) error {
 
 	consentChanged := true // a dry run always warns
 	if !r.DryRun {
-		consentChanged = statedir.RecordConsentRequest(r.Host.Settings.HistoryDir, plan.Text)
+		consentChanged = statedir.RecordConsentRequest(r.Host.Settings().HistoryDir, plan.Text)
 	}
 
 	if consentChanged {
-		r.Host.Reporter.Warn(fmt.Sprintf("a defragmentation is due, but %s (%s)", plan.Text, plan.Reason), environ.InFile(plan.Advice()))
+		r.Host.Reporter().Warn(fmt.Sprintf("a defragmentation is due, but %s (%s)", plan.Text, plan.Reason), environ.InFile(plan.Advice()))
 	}
 
 	return nil
@@ -167,25 +171,25 @@ type defragmenter struct {
 
 // defragmentAndUnlock defragments the member while this host has the defragmentation lock, and then releases the
 // lock. If this run is interrupted, etcd keeps defragmenting, so the lock is left to expire.
-func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, plan joiner.Plan) error {
+func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, plan joiner.Plan, w *host.World) error {
 	h := r.Host
 	m := *plan.Member
-	s, _ := joiner.StatusOf(p, h.Last)
+	s, _ := joiner.StatusOf(p, w.Observation())
 
 	began := time.Now()
-	h.Report(plan)
+	w.Report(plan)
 	err := r.defragmentLocked(ctx, plan, s.Voters == 1)
 	took := time.Since(began).Round(time.Millisecond)
-	h.Reporter.History.SaveResult(err)
+	h.Reporter().History.SaveResult(err)
 	if ctx.Err() != nil {
 		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be defragmenting, and the defragmentation lock expires within %s", joiner.IntentTime))
 	}
 
-	joiner.EndDefrag(ctx, p, m, h)
-	h.Health().RecordSample(ctx, h.Last) // the defragmentation may have caused a leader election, and doctor needs this sample to explain it
+	joiner.EndDefrag(ctx, p, m, w)
+	h.Health().RecordSample(ctx, w.Observation()) // the defragmentation may have caused a leader election, and doctor needs this sample to explain it
 
 	before := m.Details.DBSize
-	after := ownMemberIn(p, h.Last).Details.DBSize
+	after := ownMemberIn(p, w.Observation()).Details.DBSize
 	shrunk := 0 < after && after < before
 	switch {
 	case errors.Is(err, etcdapi.ErrNotBegun):
@@ -228,7 +232,7 @@ func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, is
 		r.syncDefrag(*plan.Member) // at once, because the member may save a raft snapshot while it catches up
 		return sleep.Until(ctx, host.RetryPause, serves)
 	case ctx.Err() == nil:
-		h.Reporter.Log.Warnf("%v: etcd may still be defragmenting, so the defragmentation lock is kept until the member answers requests again", err)
+		h.Log().Warnf("%v: etcd may still be defragmenting, so the defragmentation lock is kept until the member answers requests again", err)
 	}
 
 	err = cmp.Or(sleep.Until(ctx, host.RetryPause, serves), err)
@@ -254,7 +258,7 @@ func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 			break
 		}
 
-		o, err := r.observe(ctx)
+		_, o, err := r.observe(ctx)
 		if ctx.Err() != nil {
 			break
 		}
@@ -266,12 +270,12 @@ func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 		case progress == joiner.TurnIsLost:
 			return errHangs
 		case progress == joiner.TurnStalls && previous != progress:
-			h.Reporter.Log.Warnf("%s has stopped replicating: the defragmentation lock expires in %s, unless replication resumes",
+			h.Log().Warnf("%s has stopped replicating: the defragmentation lock expires in %s, unless replication resumes",
 				nameOf(*plan.Member), joiner.IntentTime)
 		case progress == joiner.TurnGoesOn && err == nil && !isOnlyVoter: // an error means that the data directory is unreadable, so the disk is bad
 			failed := r.api.KeepIntent(ctx, plan.Cluster, &lock)
 			if failed != nil && !failing && ctx.Err() == nil {
-				h.Reporter.Log.Warnf("%v: trying again", failed)
+				h.Log().Warnf("%v: trying again", failed)
 			}
 			failing = failed != nil
 		}
@@ -305,7 +309,7 @@ func (r *Run) runUrgentTasks(ctx context.Context, o joiner.Observation, observeE
 			continue
 		}
 		if err := r.runTask(ctx, t); err != nil && ctx.Err() == nil {
-			r.Host.Reporter.Log.Warnf("%s: %v", t.name, err)
+			r.Host.Log().Warnf("%s: %v", t.name, err)
 		}
 	}
 }

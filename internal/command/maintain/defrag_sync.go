@@ -22,8 +22,8 @@ func (r *Run) syncDefrag(own joiner.Member) {
 		return
 	}
 
-	if err := datadir.SyncDatabaseDir(r.Host.Settings.Policy.DataDir); err != nil {
-		r.Host.Reporter.Warn("a power cut could undo a recent defragmentation, because the directory of the database was not flushed to disk: "+err.Error(),
+	if err := datadir.SyncDatabaseDir(r.Host.Settings().Policy.DataDir); err != nil {
+		r.Host.Reporter().Warn("a power cut could undo a recent defragmentation, because the directory of the database was not flushed to disk: "+err.Error(),
 			advice.Of("check the disk, and run: sync"))
 	}
 }

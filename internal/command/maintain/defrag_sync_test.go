@@ -35,8 +35,8 @@ func TestWhenDefragIsSynced(t *testing.T) {
 				cluster := newBusyCluster(takes)
 				c.change(cluster)
 				r := newRun()
-				r.Host.Settings.Policy.DataDir = t.TempDir()
-				log := logtest.NewLocal(r.Host.Reporter.Log)
+				partsOf(r).Settings.Policy.DataDir = t.TempDir()
+				log := logtest.NewLocal(r.Host.Log())
 				ctx, cancel := context.WithTimeout(t.Context(), interruptedAfter)
 				defer cancel()
 
@@ -45,7 +45,7 @@ func TestWhenDefragIsSynced(t *testing.T) {
 
 				var got []time.Duration
 				for _, entry := range log.AllEntries() {
-					if strings.Contains(entry.Message, r.Host.Settings.Policy.DataDir) {
+					if strings.Contains(entry.Message, r.Host.Settings().Policy.DataDir) {
 						got = append(got, entry.Time.Sub(began).Truncate(time.Second))
 					}
 				}

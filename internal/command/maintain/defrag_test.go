@@ -63,7 +63,7 @@ func (c *busyCluster) KeepIntent(context.Context, joiner.ID, *joiner.Intent) err
 
 func (c *busyCluster) defragment(ctx context.Context, r *Run, alone bool) error {
 	plan := joiner.Plan{Step: joiner.StepDefragment, Cluster: c.ID, Member: &c.Members[0], Intent: &joiner.Intent{}}
-	return defragmenter{r, c, c.Observe}.defragmentLocked(ctx, plan, alone)
+	return defragmenter{r, c, c.observeStatus}.defragmentLocked(ctx, plan, alone)
 }
 
 func TestDefragmentLocked(t *testing.T) {
@@ -115,7 +115,7 @@ func TestCertificatesDuringDefrag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(today)) // the clock of synctest starts in 2000, before the keys were created
 		r := newRun()
-		r.Host.Settings.Certs = certs
+		partsOf(r).Settings.Certs = certs
 		wantError(t, newBusyCluster(2*certs.Lifetime).defragment(t.Context(), r, false), "")
 		if end := certs.Dir.Certificate(membercerts.MemberFile).NotAfter; end.Before(time.Now()) {
 			t.Errorf("the member's certificate has expired %s before the end", time.Since(end))

@@ -42,7 +42,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 		if changed {
 			r.RecordAction("write %s to %s", strings.Join(list.URLs, ","), file.Path)
 			for _, why := range list.Omitted {
-				r.Host.Reporter.Log.Warn("left out: " + why)
+				r.Host.Log().Warn("left out: " + why)
 			}
 		}
 	}
@@ -64,5 +64,5 @@ func (r *Run) voterEndpoints() (endpoints.List, error) {
 	if err != nil {
 		return endpoints.List{}, err
 	}
-	return endpoints.OfMember(r.Host.Settings.Policy, o, endpoints.SpeaksTLS(r.Host.Settings))
+	return endpoints.OfMember(r.Host.Settings().Policy, o, endpoints.SpeaksTLS(r.Host.Settings()))
 }

@@ -12,7 +12,9 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -70,9 +72,28 @@ func (c *fakeCluster) wantCalls(t *testing.T, want string) {
 func newRun() *Run {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
-	h := &host.Host{Reporter: logging.NewReporter(log)}
-	h.Store = func(joiner.ID) etcdapi.Store { return listedKeys{} }
+	h, err := host.New(settings.Settings{}, logging.NewReporter(log), host.Options{Parts: new(host.Parts)})
+	if err != nil {
+		panic(err)
+	}
+
+	h.Close()
+	h.Options().Parts.Connections = host.Connections{Store: func(joiner.ID) etcdapi.Store { return listedKeys{} }}
 	return &Run{Host: h, tasks: tasks}
+}
+
+func partsOf(r *Run) *host.Parts { return r.Host.Options().Parts }
+
+// sharesObservation gives a run the shared observation, but makes a new one each time.
+func sharesObservation(ctx context.Context, r *Run) {
+	r.observation = func() (joiner.Observation, error) {
+		_, o, err := r.observe(ctx)
+		return o, err
+	}
+}
+
+func (c *fakeCluster) observeStatus(ctx context.Context) (joiner.Status, joiner.Observation, error) {
+	return hosttest.WithStatus(joiner.Policy{}, c.Observe)(ctx)
 }
 
 // listedKeys is a store that can only list its keys.

@@ -23,7 +23,7 @@ const maxDeletions = 5
 
 // observeWithToken returns an observation that includes the entries of the discovery token. Host.Observe does not wait
 // for a slow discovery service, but reuses the entries of the previous observation (see Discovery.After). So if the
-// entries are missing, this function reads them itself, stores them in the previous observation, and observes again.
+// entries are missing, this function waits for them, and observes again.
 func (r *Run) observeWithToken(ctx context.Context) (joiner.Observation, error) {
 	o := r.observed()
 	lacksEntries := o.Discovery.Error != "" && !o.Discovery.Listed()
@@ -34,13 +34,13 @@ func (r *Run) observeWithToken(ctx context.Context) (joiner.Observation, error) 
 	limited, cancel := context.WithTimeout(ctx, serviceTimeout)
 	defer cancel()
 
-	d := r.Host.Sources.Founding.Look(limited)
-	if d.Error != "" {
+	hasAnswered := r.Host.Scanner().ReadToken(limited)
+	if !hasAnswered {
 		return o, nil
 	}
 
-	r.Host.Last.Discovery = d
-	return r.Host.Observe(ctx)
+	_, o, err := r.observe(ctx)
+	return o, err
 }
 
 // writeHeartbeat shows in the token's bucket that this host's member is running, and repairs the token there.
@@ -56,7 +56,7 @@ func writeHeartbeat(ctx context.Context, r *Run) error {
 
 	repaired, err := tokenstate.WriteHeartbeat(ctx, r.Host.BucketToken(), o, tokenstore.Beat{DryRun: r.DryRun})
 	if err != nil { // members do not need the bucket, and the next run tries again
-		r.Host.Reporter.Log.Warnf("the bucket does not show that this member is running: %v", err)
+		r.Host.Log().Warnf("the bucket does not show that this member is running: %v", err)
 		return nil
 	}
 
@@ -70,7 +70,7 @@ func writeHeartbeat(ctx context.Context, r *Run) error {
 // maintainGroup keeps the discovery token up to date. In an auto-scaling group, it also evicts the members whose hosts
 // were destroyed and not replaced.
 func maintainGroup(ctx context.Context, r *Run) error {
-	if !r.Host.Settings.Policy.Group && r.Host.Sources.Founding == nil {
+	if !r.Host.Settings().Policy.Group && r.Host.API().Sources.Founding == nil {
 		return nil
 	}
 
@@ -79,13 +79,13 @@ func maintainGroup(ctx context.Context, r *Run) error {
 		return nil
 	}
 
-	u := joiner.UpdateToken(r.Host.Settings.Policy, o)
+	u := joiner.UpdateToken(r.Host.Settings().Policy, o)
 	if r.Host.BucketToken() != nil {
 		u.Repair = nil // writeHeartbeat has done it in one write
 	}
 
 	if err := r.updateToken(ctx, u); err != nil { // members do not need the service, and the next run tries again
-		r.Host.Reporter.Log.Debugf("update the discovery token: %v", err)
+		r.Host.Log().Debugf("update the discovery token: %v", err)
 	}
 
 	return errors.Join(r.repairToken(ctx, u.Repair), r.evictDue(ctx, o))
@@ -118,11 +118,11 @@ func (r *Run) register(ctx context.Context, e *joiner.Entry) error {
 	if cluster, is := e.PlaceholderOf(); is {
 		action = fmt.Sprintf("mark a free slot of the discovery token as used by cluster %s", cluster)
 	}
-	return r.Change(action, func() error { return r.Host.Sources.Founding.Register(ctx, *e) })
+	return r.Change(action, func() error { return r.Host.API().Sources.Founding.Register(ctx, *e) })
 }
 
 func (r *Run) deregister(ctx context.Context, stale []joiner.Entry) error {
-	f, canDelete := r.Host.Sources.Founding.(host.Forgetter)
+	f, canDelete := r.Host.API().Sources.Founding.(host.Forgetter)
 	if !canDelete {
 		return nil
 	}
@@ -141,7 +141,7 @@ func (r *Run) deregister(ctx context.Context, stale []joiner.Entry) error {
 // evictDue removes the members that have been dead for much longer than a reboot takes.
 func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 	h := r.Host
-	due := joiner.DueForEviction(h.Settings.Policy, o)
+	due := joiner.DueForEviction(h.Settings().Policy, o)
 	if r.DryRun {
 		for _, m := range due {
 			r.RecordAction("evict %s, unless it proves to be alive", r.memberName(m.ID, m.Name))
@@ -152,16 +152,17 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 		return nil
 	}
 
-	before := len(h.CompletedSteps)
-	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
+	before := len(h.CompletedSteps())
+	plan, o, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		// As in the command evict, use a separate identity. This host's member may have the membership lock, and this
 		// run must not share it.
 		p.Own = []string{"evict-" + rand.Text()}
 		p.OwnName = p.Name
 		return joiner.TryEviction(ctx, p, w)
 	})
+	r.update(o)
 
-	for _, step := range h.CompletedSteps[before:] {
+	for _, step := range h.CompletedSteps()[before:] {
 		if step.Step == joiner.StepRemove {
 			r.RecordAction("evict the dead %s", r.memberName(step.Member.ID, step.Member.Name))
 		}

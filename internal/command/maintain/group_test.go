@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -17,7 +16,6 @@ import (
 type fakeToken struct {
 	*fakeCluster
 	joiner.Discovery
-	host   *host.Host
 	down   bool
 	joined func() // runs after each answer
 }
@@ -37,7 +35,7 @@ func newToken(c *fakeCluster, later ...string) *fakeToken {
 
 func (f *fakeToken) Observe(ctx context.Context, _ settings.Settings) (joiner.Observation, error) {
 	o, err := f.fakeCluster.Observe(ctx)
-	o.Discovery = joiner.Discovery{Kind: f.Kind, Error: "context canceled"}.After(f.host.Last.Discovery)
+	o.Discovery = joiner.Discovery{Kind: f.Kind, Error: "context canceled"}
 	return o, err
 }
 
@@ -63,9 +61,9 @@ func (f *fakeToken) Forgettable(joiner.Entry) error { return nil }
 
 func (f *fakeToken) run(ctx context.Context) *Run {
 	r := newRun()
-	r.Host.Settings.Policy = joiner.Policy{Group: true, Strategy: joiner.Prune, DeadAfter: joiner.Duration(time.Minute)}
-	r.Host.Observer, r.Host.Sources.Founding, f.host = f, f, r.Host
-	r.observation = func() (joiner.Observation, error) { return r.Host.Observe(ctx) }
+	partsOf(r).Settings.Policy = joiner.Policy{Group: true, Strategy: joiner.Prune, DeadAfter: joiner.Duration(time.Minute)}
+	partsOf(r).Observer, partsOf(r).Sources.Founding = f, f
+	sharesObservation(ctx, r)
 	return r
 }
 
@@ -102,7 +100,7 @@ func TestRepairEndsAtFailure(t *testing.T) {
 	token := newToken(newCluster())
 	token.Entries = nil
 	r := token.run(t.Context())
-	r.Host.Settings.Policy.Group = false
+	partsOf(r).Settings.Policy.Group = false
 	wantError(t, maintainGroup(t.Context(), r), "repair the discovery token, which has free slots: the token is full")
 	token.wantCalls(t, "register us")
 }

@@ -33,7 +33,7 @@ func simulate(t *testing.T, name string, voters int, test func(*simulation)) {
 		synctest.Test(t, func(t *testing.T) {
 			w := hosttest.New(t, voters)
 			r := &Run{Host: w.Host, Unit: w.Unit, Hashes: HashesNo}
-			r.observation = func() (joiner.Observation, error) { return w.Host.Observe(t.Context()) }
+			sharesObservation(t.Context(), r)
 			test(&simulation{t, w, r})
 		})
 	})
@@ -77,13 +77,13 @@ func TestTimerRestartsEtcdAtItsAddress(t *testing.T) {
 		"no quorum":        {3, func(s *simulation) { s.NoQuorum = true }, effect{"reload", 0, 75, "quorum"}},
 		"two voters":       {2, (*simulation).asItIs, effect{events: "reload restart", actions: 1}},
 		"a dry run":        {3, (*simulation).dryRun, effect{actions: 1}},
-		"it has not moved": {3, func(s *simulation) { s.Host.Settings.AddressToReturnTo = netip.Addr{} }, effect{}},
+		"it has not moved": {3, func(s *simulation) { s.Parts.Settings.AddressToReturnTo = netip.Addr{} }, effect{}},
 		"etcd is stopped":  {3, func(s *simulation) { s.Stopped() }, effect{}},
 		"no unit":          {3, func(s *simulation) { s.Unit.Manager = nil }, effect{"", 0, 78, "restart etcd"}},
 		"no observation":   {3, (*simulation).cannotObserve, effect{"", 0, 78, "unreadable"}},
 	} {
 		simulate(t, name, c.voters, func(s *simulation) {
-			s.Host.Settings.AddressToReturnTo = netip.MustParseAddr("192.0.2.101")
+			s.Parts.Settings.AddressToReturnTo = netip.MustParseAddr("192.0.2.101")
 			c.prepare(s)
 			s.want(c.want, runNamed(s.Context(), s.run, "address"))
 		})
@@ -153,7 +153,7 @@ func TestWhenAMemberIsDefragmented(t *testing.T) {
 		}, 0, effect{"lock unlock", 0, 75, "the defragmentation waits"}},
 		"another host restarts":   {3, func(d *defragmenting) { d.Cluster.Hold = &joiner.Intent{Member: 2} }, 0, effect{"", 0, 75, `"n2"`}},
 		"no room for the copy":    {3, func(d *defragmenting) { d.Member(1).Details.DBSize, d.Member(1).Details.DBInUse = 1<<60, 1<<58 }, 0, effect{"", 0, 75, "free"}},
-		"the room is unknown":     {3, func(d *defragmenting) { d.Host.Settings.Policy.DataDir = "/dev/null/data" }, 0, effect{"", 0, 1, "free space"}},
+		"the room is unknown":     {3, func(d *defragmenting) { d.Parts.Settings.Policy.DataDir = "/dev/null/data" }, 0, effect{"", 0, 1, "free space"}},
 		"no observation":          {3, (*defragmenting).cannotObserve, 0, effect{"", 0, 78, "unreadable"}},
 		"two voters":              {2, func(*defragmenting) {}, 0, effect{}},
 		"two voters, on request":  {2, func(d *defragmenting) { d.run.Defrag.Now = true }, 0, effect{"", 0, 78, "consent"}},
@@ -206,7 +206,7 @@ func TestCertificatesAreWrittenOnlyWhenDue(t *testing.T) {
 	}
 	renew := func(dryRun bool) (reported, written bool, err error) {
 		r := newRun()
-		r.DryRun, r.Host.Settings.Certs = dryRun, certs
+		r.DryRun, partsOf(r).Settings.Certs = dryRun, certs
 		r.observation = func() (joiner.Observation, error) { return joiner.Observation{}, errors.New("etcd is down") }
 		err = renewCertificates(t.Context(), r)
 		return len(r.report.Done) > 0, certs.Dir.Certificate(membercerts.MemberFile) != nil, err

@@ -93,13 +93,13 @@ func compareHashes(ctx context.Context, r *Run) error {
 	}
 
 	s := r.status()
-	dir := statedir.ComparisonsOf(h.Settings.HistoryDir)
+	dir := statedir.ComparisonsOf(h.Settings().HistoryDir)
 	cluster := cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
-	known := KnownComparison(ctx, r.hashAPI, h.Settings, o)
+	known := KnownComparison(ctx, r.hashAPI, h.Settings(), o)
 
 	// Without a history directory, a host cannot record the last comparison, and so cannot know when the next is due.
 	scheduled := dir != "" && s.Self != 0 && known.isDue(time.Now())
-	noQuorumErr := host.RequireQuorum(h.Settings.Policy, o, s)
+	noQuorumErr := host.RequireQuorum(h.Settings().Policy, o, s)
 	nothingToCompare := s.Cluster.API == "v2" || s.Voters < 2
 	why := whyNotCompare(s, forced)
 
@@ -131,7 +131,7 @@ func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comp
 	h := r.Host
 	c := s.Cluster
 	forced := r.Hashes == HashesNow
-	p := h.Settings.Policy
+	p := h.Settings().Policy
 
 	lock := joiner.Intent{Name: cmp.Or(p.OwnName, p.Name), PeerURLs: p.PeerURLs, Purpose: joiner.ToCompare, Run: rand.Text()}
 	if c.Intent != nil { // a leftover lock, whose membership change is complete or abandoned: replace it
@@ -152,7 +152,7 @@ func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comp
 	defer func() {
 		stop()
 		if err := r.api.Release(context.WithoutCancel(ctx), c.ID, lock); err != nil {
-			h.Reporter.Log.Warnf("%v: it expires within %s", err, joiner.IntentTime)
+			h.Log().Warnf("%v: it expires within %s", err, joiner.IntentTime)
 		}
 	}()
 
@@ -168,7 +168,7 @@ func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comp
 	}
 
 	if err != nil {
-		h.Reporter.Log.Warnf("the result of the comparison could not be shared with the other hosts: %v", err)
+		h.Log().Warnf("the result of the comparison could not be shared with the other hosts: %v", err)
 		return next, failed
 	}
 
@@ -185,7 +185,7 @@ func (r comparer) renewLock(ctx context.Context, cluster joiner.ID, lock joiner.
 	renewer.Go(func() {
 		sleep.Repeat(ctx, joiner.IntentTime/8, func() {
 			if err := r.api.Claim(ctx, cluster, &lock); err != nil && ctx.Err() == nil {
-				r.Host.Reporter.Log.Warnf("%v: trying again", err)
+				r.Host.Log().Warnf("%v: trying again", err)
 			}
 		})
 	})

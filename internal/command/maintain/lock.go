@@ -27,7 +27,7 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 	}
 
 	// This deletes only the observed revision of the key, so it cannot delete a lock that was taken since.
-	release := func() error { return r.Host.Locks.Release(ctx, s.Cluster.ID, lock) }
+	release := func() error { return r.Host.API().Locks.Release(ctx, s.Cluster.ID, lock) }
 	action := fmt.Sprintf("release the restart lock of process %d, which has exited", lock.PID)
 	if err := r.Change(action, release); err != nil {
 		return exit.NotNow(err)

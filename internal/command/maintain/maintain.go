@@ -47,7 +47,9 @@ type Run struct {
 	hasCopiedData bool   // this host has a copy of another member's data; see checkData
 	// observation returns the observation that all tasks share. The first call observes the cluster.
 	observation func() (joiner.Observation, error)
-	backups     *snapcatalog.BackupFacts // nil until observeBackups is called
+	// latest differs from the shared observation once a task has observed again.
+	latest  joiner.Observation
+	backups *snapcatalog.BackupFacts // nil until observeBackups is called
 
 	// The parts of etcdapi.API for the tasks that send requests of their own.
 	defragAPI    defragAPI
@@ -59,10 +61,13 @@ type Run struct {
 func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
 	r.tasks = tasks
-	r.observation = sync.OnceValues(func() (joiner.Observation, error) { return r.Host.Observe(ctx) })
-	r.defragAPI = r.Host.Client
-	r.hashAPI = r.Host.Client
-	r.downSinceAPI = r.Host.Client
+	r.observation = sync.OnceValues(func() (joiner.Observation, error) {
+		_, o, err := r.observe(ctx)
+		return o, err
+	})
+	r.defragAPI = r.Host.Client()
+	r.hashAPI = r.Host.Client()
+	r.downSinceAPI = r.Host.Client()
 
 	var failed error
 	code := joiner.ExitNotNow
@@ -97,13 +102,29 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 func (r *Run) runTask(ctx context.Context, t task) error {
 	for _, n := range t.needs {
 		if !n.isMet(r) {
-			r.Host.Reporter.Log.Debugf("skipping the task %q, because it needs %s", t.name, n.what)
+			r.Host.Log().Debugf("skipping the task %q, because it needs %s", t.name, n.what)
 			return nil
 		}
 	}
 
 	r.task = t.name
 	return t.do(ctx, r)
+}
+
+// observe makes a new observation.
+func (r *Run) observe(ctx context.Context) (joiner.Status, joiner.Observation, error) {
+	s, o, err := r.Host.Observe(ctx)
+	if err == nil {
+		r.latest = o
+	}
+	return s, o, err
+}
+
+// update continues with the last observation of a decision, unless that has ended before it had one.
+func (r *Run) update(o joiner.Observation) {
+	if o.Disk.State != "" {
+		r.latest = o
+	}
 }
 
 // observed returns the shared observation without its error, which would otherwise be reported once for each task. A
@@ -115,7 +136,7 @@ func (r *Run) observed() joiner.Observation {
 
 // status returns the status that all tasks share. If no cluster was found, it has neither a quorum nor members.
 func (r *Run) status() joiner.Status {
-	s, _ := joiner.StatusOf(r.Host.Settings.Policy, r.observed())
+	s, _ := joiner.StatusOf(r.Host.Settings().Policy, r.observed())
 	return s
 }
 

@@ -15,12 +15,12 @@ import (
 // but older versions of elastic-etcd did not.
 func checkData(_ context.Context, r *Run) error {
 	o := r.observed()
-	if copied := joiner.CopiedData(r.Host.Settings.Policy, o); copied != nil {
+	if copied := joiner.CopiedData(r.Host.Settings().Policy, o); copied != nil {
 		r.hasCopiedData = true
 		return exit.OfPlanWithReason(*copied)
 	}
 	if o.Disk.Running && !r.DryRun {
-		r.Host.RecordMounts()
+		r.Host.RecordMounts(o.Disk)
 	}
 	return nil
 }
@@ -77,12 +77,13 @@ func promoteLearner(ctx context.Context, r *Run) error {
 		return nil
 	}
 
-	plan := joiner.DecidePromotion(r.Host.Settings.Policy, o)
+	plan := joiner.DecidePromotion(r.Host.Settings().Policy, o)
 	if !r.DryRun && !isBlocked(plan) {
 		var err error
-		if plan, err = r.Host.RunAsMember(ctx, r.Unit, joiner.TryPromotion); err != nil {
+		if plan, o, err = r.Host.RunAsMember(ctx, r.Unit, joiner.TryPromotion); err != nil {
 			return err
 		}
+		r.update(o)
 	}
 
 	switch {

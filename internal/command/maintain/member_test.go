@@ -28,7 +28,7 @@ func TestPromotionIsDue(t *testing.T) {
 			c.disk.MemberID, c.Members[2].Learner = 3, true
 			p := joiner.Policy{Name: "n3", PeerURLs: c.Members[2].PeerURLs, Size: 3, Strategy: joiner.Replace, DeadAfter: joiner.Duration(time.Minute)}
 			tc.change(c, &p)
-			r.Host.Settings.Policy, r.DryRun, r.Unit = p, true, &etcdunit.Target{}
+			partsOf(r).Settings.Policy, r.DryRun, r.Unit = p, true, &etcdunit.Target{}
 			r.observation = func() (joiner.Observation, error) { return c.Observe(t.Context()) }
 			wantError(t, runNamed(t.Context(), r, "learner"), tc.err)
 			if due := len(r.report.Done) > 0; due != tc.due {

@@ -56,7 +56,7 @@ func (r *Run) FreeSpace(ctx context.Context, o NoSpace) (Report, error) {
 	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
 	r.task = "nospace"
 	saver := &historySaver{Run: r, NoSpace: o}
-	err := spaceFreer{r, r.Host.Client, r.Host.Observe, saver}.freeSpace(ctx, o.AssumeRoom)
+	err := spaceFreer{r, r.Host.Client(), r.observe, saver}.freeSpace(ctx, o.AssumeRoom)
 	saver.upload(ctx)
 	_, classified := errors.AsType[*exit.Error](err)
 	switch {
@@ -76,7 +76,7 @@ func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 		return err
 	}
 
-	log := r.Host.Reporter.Log
+	log := r.Host.Log()
 	plan, err := planNoSpace(s)
 	if err != nil {
 		return err
@@ -133,11 +133,11 @@ func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 
 // readDisks measures the free disk space of this host's member, if this host runs one.
 func (r spaceFreer) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
-	o := r.Host.Last
+	o := r.latest
 	if s.Data != joiner.OwnMember || !o.Disk.Running {
 		return disks{othersHaveRoom: assumeRoom}, nil
 	}
-	o, err := hostWithFreeSpace{r.Host}.withFreeSpace(o)
+	o, err := withFreeSpace(o, r.Host.Settings().Policy.DataDir)
 	return disks{own: s.Self, free: o.Disk.Free, othersHaveRoom: assumeRoom}, err
 }
 
@@ -151,7 +151,7 @@ func (r spaceFreer) checkRoom(s joiner.Status, m joiner.Member) error {
 
 	err = room.requireRoomForCopy(s.Cluster)
 	if err != nil && r.DryRun {
-		r.Host.Reporter.Log.Warnf("unless the compaction frees enough: %v", err)
+		r.Host.Log().Warnf("unless the compaction frees enough: %v", err)
 		return nil
 	}
 	return err
@@ -160,7 +160,7 @@ func (r spaceFreer) checkRoom(s joiner.Status, m joiner.Member) error {
 // statusWithQuotas observes the cluster, and adds each member's quota. It fails if there is no quorum.
 func (r spaceFreer) statusWithQuotas(ctx context.Context) (joiner.Status, error) {
 	h := r.Host
-	s, err := host.AwaitQuorum(ctx, h.Settings.Policy, r.observe)
+	s, err := host.AwaitQuorum(ctx, h.Settings().Policy, r.observe)
 	if err != nil {
 		return s, err
 	}
@@ -181,7 +181,7 @@ func (r spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members [
 	}
 
 	return r.Change(fmt.Sprintf("compact to revision %d", revision), func() error {
-		logrole.Activity.In(r.Host.Reporter.Log).Infof("compacting cluster %s to revision %d", cluster, revision)
+		logrole.Activity.In(r.Host.Log()).Infof("compacting cluster %s to revision %d", cluster, revision)
 		for _, m := range members {
 			limited, cancel := context.WithTimeout(ctx, memberTimeout)
 			err := r.api.Compact(limited, cluster, m, revision)
@@ -216,7 +216,7 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 		return s, nil
 	}
 
-	logrole.Activity.In(r.Host.Reporter.Log).Infof("defragmenting %s, %s: %s", r.memberName(m.ID, m.Name), position, describeSize(m))
+	logrole.Activity.In(r.Host.Log()).Infof("defragmenting %s, %s: %s", r.memberName(m.ID, m.Name), position, describeSize(m))
 	err := r.api.Defragment(ctx, s.Cluster.ID, m)
 	if s.Data == joiner.OwnMember && m.ID == s.Self { // for the other members, see syncEarlierDefrag
 		r.syncDefrag(m)
@@ -280,7 +280,7 @@ func (r spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
 	for _, m := range s.Cluster.Members {
 		if hasAnswered(m) && m.Details.DBQuota == 0 {
 			knowsQuotas = false
-			r.Host.Reporter.Log.Warnf("%s does not report its quota: if %s is above it, the alarm returns", nameOf(m), describeSize(m))
+			r.Host.Log().Warnf("%s does not report its quota: if %s is above it, the alarm returns", nameOf(m), describeSize(m))
 		}
 	}
 
@@ -301,7 +301,7 @@ func (r spaceFreer) clearBetweenRestarts(ctx context.Context, s joiner.Status) e
 	clocks := host.Clocks(ctx, r.api.Vitals, s)
 	isPause := func() bool { return s.PauseToClearAlarm(time.Now(), clocks) >= timeToClear }
 	if !isPause() {
-		logrole.Activity.In(r.Host.Reporter.Log).Info("waiting until no host may restart its member")
+		logrole.Activity.In(r.Host.Log()).Info("waiting until no host may restart its member")
 	}
 
 	if err := sleep.Until(ctx, timeToClear/4, isPause); err != nil {
@@ -320,7 +320,7 @@ func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full 
 			nameOf(full[0]), describeSize(full[0]))
 	}
 
-	log := r.Host.Reporter.Log
+	log := r.Host.Log()
 	logrole.Activity.In(log).Info("looking for the largest prefixes")
 	ctx, cancel := context.WithTimeout(ctx, prefixScanTimeout)
 	defer cancel()
@@ -333,7 +333,7 @@ func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full 
 	r.report.Largest = all.largest()
 	raise := advice.Of("raise etcd's --quota-backend-bytes and run `elastic-etcd restart` on each host, " +
 		"and then this command again").On(advice.EachHost)
-	if r.Host.Settings.CanSign() {
+	if r.Host.Settings().CanSign() {
 		raise = advice.Of("raise the quota, which also clears the alarm: %s", advice.Line(clusterconf.RaiseCommand(full)))
 	}
 

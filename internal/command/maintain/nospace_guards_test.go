@@ -70,7 +70,7 @@ func TestRescueStopsAtTheFirstFailure(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := faultyCluster{newFullCluster(), request}
-			wantError(t, spaceFreer{newRun(), c, c.Observe, c}.freeSpace(t.Context(), false), "injected")
+			wantError(t, spaceFreer{newRun(), c, c.observeStatus, c}.freeSpace(t.Context(), false), "injected")
 			c.wantCalls(t, calls)
 		})
 	}
@@ -114,12 +114,12 @@ func TestWhenARescueHoldsBack(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, r := newFullCluster(), newRun()
 				want.change(c)
-				r.Host.Settings.Policy.DataDir = t.TempDir()
-				r.Host.Last, _ = c.Observe(t.Context())
-				if err := os.MkdirAll(filepath.Join(r.Host.Settings.Policy.DataDir, "member", "snap"), 0o700); err != nil {
+				partsOf(r).Settings.Policy.DataDir = t.TempDir()
+				r.latest, _ = c.Observe(t.Context())
+				if err := os.MkdirAll(filepath.Join(r.Host.Settings().Policy.DataDir, "member", "snap"), 0o700); err != nil {
 					t.Fatal(err)
 				}
-				wantError(t, spaceFreer{r, c, c.Observe, c}.freeSpace(t.Context(), false), want.err)
+				wantError(t, spaceFreer{r, c, c.observeStatus, c}.freeSpace(t.Context(), false), want.err)
 				c.wantCalls(t, want.calls)
 			})
 		})

@@ -115,7 +115,7 @@ func TestFreeSpace(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newFullCluster()
 				want.change(c)
-				r := spaceFreer{Run: newRun(), api: c, observe: c.Observe, history: c}
+				r := spaceFreer{Run: newRun(), api: c, observe: c.observeStatus, history: c}
 				wantError(t, r.freeSpace(t.Context(), want.assumeRoom), want.err)
 				c.wantCalls(t, want.calls)
 			})
@@ -136,7 +136,7 @@ func saysWhetherWritesWorkAgain(t *testing.T) {
 	} {
 		c := newFullCluster()
 		change(c)
-		r := spaceFreer{Run: newRun(), api: c, observe: c.Observe, history: c}
+		r := spaceFreer{Run: newRun(), api: c, observe: c.observeStatus, history: c}
 		err := r.freeSpace(t.Context(), false)
 		if got := r.report.acceptsWritesAgain; got != (name == "freed") {
 			t.Errorf("%s: got %t, with the error %v", name, got, err)
@@ -146,7 +146,7 @@ func saysWhetherWritesWorkAgain(t *testing.T) {
 
 func TestFreeSpaceInDryRun(t *testing.T) {
 	c := newFullCluster()
-	r := spaceFreer{Run: newRun(), api: c, observe: c.Observe, history: c}
+	r := spaceFreer{Run: newRun(), api: c, observe: c.observeStatus, history: c}
 	r.DryRun = true
 	wantError(t, r.freeSpace(t.Context(), false), "")
 	c.wantCalls(t, "")
@@ -159,7 +159,7 @@ func TestNextLeaderHasAShortElectionTimeout(t *testing.T) {
 	slow := hostinfo.Info{Host: hostinfo.Host{ElectionMillis: 5000}}
 	for witness, want := range map[joiner.ID]joiner.ID{2: 3, 3: 2} {
 		c, h := newCluster().Cluster, newRun().Host
-		h.Store = func(joiner.ID) etcdapi.Store {
+		h.Options().Parts.Store = func(joiner.ID) etcdapi.Store {
 			return listedKeys{keys: []etcdapi.Key{{Name: hostinfo.Key(witness), Value: slow.Value()}}}
 		}
 		h.AddElectionTimeouts(t.Context(), c)
@@ -175,7 +175,7 @@ func TestAlarmIsClearedBetweenRestarts(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Duration(start) * time.Second)
 			c := newFullCluster()
-			r := spaceFreer{Run: newRun(), api: c, observe: c.Observe, history: c}
+			r := spaceFreer{Run: newRun(), api: c, observe: c.observeStatus, history: c}
 
 			wantError(t, r.freeSpace(t.Context(), false), "")
 

@@ -48,7 +48,7 @@ func (s *historySaver) keep(ctx context.Context, cluster joiner.ID, current int6
 const directoryTimeout = 30 * time.Second
 
 func (s *historySaver) save(ctx context.Context, cluster joiner.ID, current int64) (int64, error) {
-	to := s.Job.BeforeCompaction(s.Host.Settings.Policy.DataDir)
+	to := s.Job.BeforeCompaction(s.Host.Settings().Policy.DataDir)
 	to.Meter = s.Meter
 	limited, cancel := context.WithTimeoutCause(ctx, directoryTimeout, fmt.Errorf("%s does not respond", to.Dir))
 	defer cancel()
@@ -64,7 +64,7 @@ func (s *historySaver) save(ctx context.Context, cluster joiner.ID, current int6
 	earlier, _ := backup.ReadHistory(ctx, s.Host.Store(cluster)) // a user who may not read it gets no snapshot either
 	switch {
 	case latest.Revision == current && time.Since(latest.At).Abs() < time.Hour: // an old one may be of another timeline
-		s.Host.Reporter.Log.Infof("the snapshot %s already has the revisions up to %d", latest, current)
+		s.Host.Log().Infof("the snapshot %s already has the revisions up to %d", latest, current)
 		return current, nil
 	case earlier.Encrypted && !s.Job.Encrypts():
 		return 0, backup.ErrLacksRecipient
@@ -73,7 +73,7 @@ func (s *historySaver) save(ctx context.Context, cluster joiner.ID, current int6
 		return current, nil
 	}
 
-	if s.saved, err = snapshots.Save(ctx, s.Host, to); err != nil {
+	if s.saved, s.latest, err = snapshots.Save(ctx, s.Host, to); err != nil {
 		return 0, err
 	}
 
@@ -89,9 +89,9 @@ func (s *historySaver) upload(ctx context.Context) {
 
 	err := s.Job.Check()
 	if err == nil && s.Job.Uploads() {
-		err = s.Job.Upload(ctx, s.Host, s.saved, s.Meter)
+		err = s.Job.Upload(ctx, s.Host, s.latest, s.saved, s.Meter)
 	}
 	if err != nil {
-		s.Host.Reporter.Log.Warnf("only this host has the snapshot with the old revisions: %v", err)
+		s.Host.Log().Warnf("only this host has the snapshot with the old revisions: %v", err)
 	}
 }

@@ -14,7 +14,7 @@ func releaseElections(ctx context.Context, r *Run) error {
 	releaser := elections.Releaser{
 		Store:  r.Host.Store(r.status().Cluster.ID),
 		DryRun: r.DryRun,
-		Warn:   func(w advice.Warning) { logrole.Warn(r.Host.Reporter.Log, w) },
+		Warn:   func(w advice.Warning) { logrole.Warn(r.Host.Log(), w) },
 		Report: func(text string) { r.RecordAction("%s", text) },
 	}
 	if err := releaser.Run(ctx); err != nil {

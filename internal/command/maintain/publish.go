@@ -23,7 +23,7 @@ func recordSample(ctx context.Context, r *Run) error {
 
 // recordPeers saves the members' addresses for a start without data. That is routine, and is not reported as an action.
 func recordPeers(_ context.Context, r *Run) error {
-	r.Host.RecordPeers()
+	r.Host.RecordPeers(r.latest)
 	return nil
 }
 
@@ -50,19 +50,19 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 	info := hostinfo.Info{
 		Version:         r.Version,
 		RolloutProtocol: hostinfo.Protocol,
-		Restart:         restart.Reasons(ctx, h, r.Unit),
-		Size:            max(h.Settings.Policy.Size, 0),
-		BalancerName:    h.Settings.BalancerName,
+		Restart:         restart.Reasons(ctx, h, r.Unit, r.latest),
+		Size:            max(h.Settings().Policy.Size, 0),
+		BalancerName:    h.Settings().BalancerName,
 	}
 	backups := r.observeBackups(ctx, s)
 	next := func(before hostinfo.Info) hostinfo.Info {
-		info.Host = risk.CollectHostInfo(ctx, h.Settings, r.Unit, s, backups.Timeline, before.Host)
+		info.Host = risk.CollectHostInfo(ctx, h.Settings(), r.Unit, s, backups.Timeline, before.Host)
 		info.Backup = reportToPublish(before.Backup, backups.Direct)
 		return info
 	}
 
 	if err := hostinfo.Publish(ctx, h.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
-		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
+		h.Log().Debugf("the host info of this host was not updated: %v", err)
 	}
 
 	return nil

@@ -17,7 +17,7 @@ import (
 // host has the usual address again, it restarts etcd. The start then uses that address, and promote updates the
 // member list.
 func returnToAddress(ctx context.Context, r *Run) error {
-	s := r.Host.Settings
+	s := r.Host.Settings()
 	if !s.AddressToReturnTo.IsValid() {
 		return nil
 	}
@@ -82,7 +82,7 @@ func rejoin(ctx context.Context, r *Run) error {
 	state, err := r.Unit.Manager.State(ctx, r.Unit.Name)
 	hasExited := err == nil && state.Active == "inactive" && !state.Queued && state.ExitedByItself
 	isDisabled := state.File == "disabled" || state.Masked()
-	if !hasExited || isDisabled || !joiner.ShouldRejoin(r.Host.Settings.Policy, o) {
+	if !hasExited || isDisabled || !joiner.ShouldRejoin(r.Host.Settings().Policy, o) {
 		return nil
 	}
 
@@ -109,5 +109,5 @@ func joinRollingOperation(ctx context.Context, r *Run) error {
 	o := r.observed()
 	r.Host.CloseIdleConnections()
 	participant := rolloutexec.Participant{DryRun: r.DryRun, Open: r.Open, RecordAction: r.RecordAction}
-	return participant.Run(ctx, r.Host.Reporter.Log, r.Host.Store(o.Disk.ClusterID), r.Host.Settings, o)
+	return participant.Run(ctx, r.Host.Log(), r.Host.Store(o.Disk.ClusterID), r.Host.Settings(), o)
 }

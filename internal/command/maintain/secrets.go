@@ -25,7 +25,7 @@ func chooseSecret(ctx context.Context, r *Run) error {
 	recordErr := recordDropped(ctx, r)
 	recordSoleSecret(r)
 	switch {
-	case choice.TooEarlyWarning != "" && r.Host.Settings.CAs.ByID(choice.Signs) == nil:
+	case choice.TooEarlyWarning != "" && r.Host.Settings().CAs.ByID(choice.Signs) == nil:
 		return exit.Refused(errors.New(choice.TooEarlyWarning))
 	case choice.WaitReason != "":
 		return exit.NotNow(errors.New(choice.WaitReason))
@@ -35,7 +35,7 @@ func chooseSecret(ctx context.Context, r *Run) error {
 
 // recordSoleSecret remembers a secret that only signs, so that the next rotation knows which of its two secrets is the old one.
 func recordSoleSecret(r *Run) {
-	s := r.Host.Settings
+	s := r.Host.Settings()
 	file := s.SigningRecord()
 	isBetweenRotations := file != "" && len(s.CAs) == 1
 	if !isBetweenRotations || r.DryRun {
@@ -43,13 +43,13 @@ func recordSoleSecret(r *Run) {
 	}
 
 	if err := file.Save(file.Read().WithSole(s.CAs[0].ID)); err != nil { // a rotation then goes by the order of the secret file
-		r.Host.Reporter.Log.Debugf("record the ID of the secret: %v", err)
+		r.Host.Log().Debugf("record the ID of the secret: %v", err)
 	}
 }
 
 // recordDropped updates the record of the secrets that rotations have dropped, in the cluster and on this host's disk.
 func recordDropped(ctx context.Context, r *Run) error {
-	certs := r.Host.Settings.Certs
+	certs := r.Host.Settings().Certs
 	if certs == nil {
 		return nil
 	}
@@ -57,7 +57,7 @@ func recordDropped(ctx context.Context, r *Run) error {
 	if s := r.status(); s.Data == joiner.OwnMember && s.Quorum { // otherwise only the disk is written
 		written, failed := r.Host.Secrets().ShareDropped(ctx, s, r.DryRun)
 		if failed != nil { // the next run tries again, and the other hosts do the same
-			r.Host.Reporter.Log.Debugf("share the record of dropped secrets: %v", failed)
+			r.Host.Log().Debugf("share the record of dropped secrets: %v", failed)
 		} else if len(written) > 0 {
 			r.RecordAction("record in the cluster that it has dropped the secret %s", strings.Join(written, " and "))
 		}
@@ -77,7 +77,7 @@ func recordDropped(ctx context.Context, r *Run) error {
 // renewCertificates renews the certificates that are due. It needs neither a quorum nor a running etcd. If the clocks
 // of the other members contradict this host's clock, it uses their time.
 func renewCertificates(ctx context.Context, r *Run) (err error) {
-	certs := r.Host.Settings.Certs
+	certs := r.Host.Settings().Certs
 	if certs == nil {
 		return nil
 	}
@@ -85,7 +85,7 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	var clock secrets.Clock
 	if confirmed := certs.AtConfirmedTime(); len(confirmed.Due(time.Now())) > 0 {
 		o := r.observed() // if no members are known, this host's clock is used
-		clock = secrets.CompareClocks(ctx, r.Host.Settings.CAs, r.Host.Settings.Policy.PeerURLs, o.Disk.Members)
+		clock = secrets.CompareClocks(ctx, r.Host.Settings().CAs, r.Host.Settings().Policy.PeerURLs, o.Disk.Members)
 		if clock.Known {
 			certs = &confirmed
 		}
@@ -115,7 +115,7 @@ func signSize(ctx context.Context, r *Run) error {
 	}
 
 	sign := func() error { return r.Host.Secrets().ResignSize(ctx, s.Cluster.ID) }
-	action := fmt.Sprintf("sign the size %d with the secrets %s", s.Cluster.Size, r.Host.Settings.CAs)
+	action := fmt.Sprintf("sign the size %d with the secrets %s", s.Cluster.Size, r.Host.Settings().CAs)
 	if err := r.Change(action, sign); err != nil {
 		return exit.NotNow(err)
 	}
@@ -127,7 +127,7 @@ func signSize(ctx context.Context, r *Run) error {
 // how the hosts of an auto-scaling group know that they may join it.
 func signSuccession(ctx context.Context, r *Run) error {
 	o := r.observed()
-	if !o.IsMember() || !r.Host.Settings.Policy.FollowsSuccessor(o.Discovery) {
+	if !o.IsMember() || !r.Host.Settings().Policy.FollowsSuccessor(o.Discovery) {
 		return nil
 	}
 
@@ -141,7 +141,7 @@ func signSuccession(ctx context.Context, r *Run) error {
 	}
 
 	sign := func() error { return r.Host.Secrets().ResignSuccession(ctx, o.Disk.ClusterID) }
-	action := fmt.Sprintf("sign the record of the restore with the secrets %s", r.Host.Settings.CAs)
+	action := fmt.Sprintf("sign the record of the restore with the secrets %s", r.Host.Settings().CAs)
 	if err := r.Change(action, sign); err != nil {
 		return exit.NotNow(err)
 	}
@@ -154,7 +154,7 @@ func signSuccession(ctx context.Context, r *Run) error {
 // anything is due, and only warns.
 func switchAuthOn(ctx context.Context, r *Run) error {
 	h := r.Host
-	if !host.AuthDueFile(h.Settings.Certs).Pending() {
+	if !host.AuthDueFile(h.Settings().Certs).Pending() {
 		return nil
 	}
 
@@ -165,7 +165,7 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 	}
 
 	if err != nil {
-		h.Reporter.Log.Warnf("auth may still be off, and the next run checks again: %v", err)
+		h.Log().Warnf("auth may still be off, and the next run checks again: %v", err)
 		return nil
 	}
 	defer cluster.Close()

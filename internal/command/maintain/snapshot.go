@@ -31,7 +31,7 @@ const (
 // those of an auto-scaling group, whose hosts may be destroyed before their timer fires at midnight. The daily timer's
 // service does the work, because it has the right sandbox, and enough time for an upload.
 func startSnapshot(ctx context.Context, r *Run) error {
-	if r.Host.Settings.Backup.TimerEnabled.IsZero() {
+	if r.Host.Settings().Backup.TimerEnabled.IsZero() {
 		return nil
 	}
 
@@ -45,7 +45,7 @@ func startSnapshot(ctx context.Context, r *Run) error {
 		return err
 	}
 
-	attempts := statedir.AttemptsFileOf(r.Host.Settings.HistoryDir)
+	attempts := statedir.AttemptsFileOf(r.Host.Settings().HistoryDir)
 	purpose := snapshotPurpose(r.observeBackups(ctx, r.status()))
 	mayBeQuick := attempts != "" && attempts.Count(purpose) < quickAttempts
 	ranRecently := service.MainStarted != 0 && time.Since(service.Since).Abs() < snapshotRetry
@@ -70,7 +70,7 @@ func snapshotPurpose(f snapcatalog.BackupFacts) string {
 }
 
 func (r *Run) backupObserver(s joiner.Status) snapshots.Observer {
-	return snapshots.Observer{Settings: r.Host.Settings, Store: r.Host.Store(s.Cluster.ID), Timeout: backupTimeout}
+	return snapshots.Observer{Settings: r.Host.Settings(), Store: r.Host.Store(s.Cluster.ID), Timeout: backupTimeout}
 }
 
 // observeBackups reads the destination once for all tasks.
@@ -98,10 +98,10 @@ func (r *Run) reasonForSnapshot(ctx context.Context, s joiner.Status) string {
 	}
 
 	failures := snapshots.FailedUploads(ctx, observer.Store, s)
-	need := snapshotNeed{BackupFacts: f, group: r.Host.Settings.Policy.Group, alarms: s.Alarms(), anyFailed: len(failures) > 0, local: f.Direct.Newest}
+	need := snapshotNeed{BackupFacts: f, group: r.Host.Settings().Policy.Group, alarms: s.Alarms(), anyFailed: len(failures) > 0, local: f.Direct.Newest}
 	_, need.ownFailed = failures[s.Self]
 	if f.Direct.Kind.IsUpload() {
-		need.local = observer.Inspect(ctx, backup.Config{Dir: r.Host.Settings.Backup.Dir}, f.Timeline).Newest
+		need.local = observer.Inspect(ctx, backup.Config{Dir: r.Host.Settings().Backup.Dir}, f.Timeline).Newest
 	}
 
 	return need.reason()
@@ -149,12 +149,12 @@ func isIdle(service generator.State) bool {
 // key, so the task reports neither a write nor a failure.
 func keepTimeline(ctx context.Context, r *Run) error {
 	s := r.status()
-	keep := r.Host.Settings.KeyCopy().Sync
+	keep := r.Host.Settings().KeyCopy().Sync
 	if s.Cluster.Leader == s.Self {
-		keep = r.Host.Settings.KeyCopy().EnsureTimeline
+		keep = r.Host.Settings().KeyCopy().EnsureTimeline
 	}
 	if _, err := keep(ctx, r.Host.Store(s.Cluster.ID), s.Cluster.ID); err != nil {
-		r.Host.Reporter.Log.Debugf("the cluster has no timeline: %v", err)
+		r.Host.Log().Debugf("the cluster has no timeline: %v", err)
 	}
 	return nil
 }

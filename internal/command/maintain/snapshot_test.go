@@ -43,21 +43,21 @@ type snapshotHost struct {
 
 func (h snapshotHost) hasFile(age time.Duration) {
 	name := snapshot.Name{Cluster: h.Cluster.ID, Revision: 1, At: time.Now().Add(-age).UTC()}
-	if err := os.WriteFile(filepath.Join(h.Host.Settings.Backup.Dir, name.String()), nil, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(h.Host.Settings().Backup.Dir, name.String()), nil, 0o600); err != nil {
 		h.t.Fatal(err)
 	}
 }
 
 func (h snapshotHost) inGroupWithFile(age time.Duration) {
-	h.Host.Settings.Policy.Group = true
+	h.Parts.Settings.Policy.Group = true
 	h.hasFile(age)
 }
 
-func (h snapshotHost) hasHook() { h.Host.Settings.Backup.Program = "/usr/local/bin/copy-away" }
+func (h snapshotHost) hasHook() { h.Parts.Settings.Backup.Program = "/usr/local/bin/copy-away" }
 
 func (h snapshotHost) recordsUpload(result error) {
 	_, _ = h.run.observation()
-	snapshots.Recorder{Settings: h.Host.Settings, Store: h.Host.Store, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, true, result)
+	snapshots.Recorder{Settings: h.Host.Settings(), Store: h.Host.Store, Log: h.Host.Log()}.Record(h.t.Context(), h.run.latest, true, result)
 }
 
 // fails lets maintain start the service several times, without a result.
@@ -83,7 +83,7 @@ func TestStartSnapshot(t *testing.T) {
 		"a dry run":                  {func(h snapshotHost) { h.run.DryRun = true }, false},
 		"a follower":                 {func(h snapshotHost) { h.Cluster.Leader = 2 }, false},
 		"no quorum":                  {func(h snapshotHost) { h.NoQuorum = true }, false},
-		"the timer is off":           {func(h snapshotHost) { h.Host.Settings.Backup.TimerEnabled = time.Time{} }, false},
+		"the timer is off":           {func(h snapshotHost) { h.Parts.Settings.Backup.TimerEnabled = time.Time{} }, false},
 		"left to the timer":          {func(h snapshotHost) { h.hasFile(3 * day) }, false},
 		"the service runs":           {func(h snapshotHost) { h.service.state.Active = "activating" }, false},
 		"it has just failed":         {func(h snapshotHost) { h.fails(1, time.Minute) }, true},
@@ -97,7 +97,7 @@ func TestStartSnapshot(t *testing.T) {
 		"a hook that fails":          {func(h snapshotHost) { h.hasHook(); h.hasFile(time.Hour); h.recordsUpload(errors.New("exit 1")) }, false},
 		"a new destination": {func(h snapshotHost) {
 			h.fails(quickAttempts, time.Minute)
-			h.Host.Settings.Backup.Dir = h.t.TempDir()
+			h.Parts.Settings.Backup.Dir = h.t.TempDir()
 		}, true},
 		"after a recovery": {func(h snapshotHost) {
 			h.hasFile(time.Hour)
@@ -111,7 +111,7 @@ func TestStartSnapshot(t *testing.T) {
 		"a group, a failure before a snapshot that was not uploaded": {func(h snapshotHost) {
 			h.inGroupWithFile(time.Hour)
 			h.recordsUpload(errors.New("HTTP 403"))
-			snapshots.Recorder{Settings: h.Host.Settings, Store: h.Host.Store, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, false, nil)
+			snapshots.Recorder{Settings: h.Host.Settings(), Store: h.Host.Store, Log: h.Host.Log()}.Record(h.t.Context(), h.run.latest, false, nil)
 		}, true},
 		"a group, another host failed before a success": {func(h snapshotHost) {
 			h.inGroupWithFile(time.Hour)
@@ -122,11 +122,11 @@ func TestStartSnapshot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := hosttest.New(t, 3)
 			w.Cluster.Leader = 1
-			w.Host.Settings.Backup = backup.Config{Dir: t.TempDir(), TimerEnabled: time.Now()}
-			w.Host.Settings.HistoryDir = t.TempDir()
+			w.Parts.Settings.Backup = backup.Config{Dir: t.TempDir(), TimerEnabled: time.Now()}
+			w.Parts.Settings.HistoryDir = t.TempDir()
 			service := &snapshotUnit{state: generator.State{Load: "loaded", Active: "inactive"}}
 			r := &Run{Host: w.Host, Unit: &etcdunit.Target{Manager: service}}
-			r.observation = func() (joiner.Observation, error) { return w.Host.Observe(t.Context()) }
+			sharesObservation(t.Context(), r)
 			c.given(snapshotHost{w, t, service, r})
 			if err := runNamed(t.Context(), r, "snapshot"); err != nil || service.started != c.starts {
 				t.Errorf("started: %v, want %v: %v", service.started, c.starts, err)

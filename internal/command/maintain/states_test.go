@@ -60,13 +60,13 @@ var makeDue = map[string]func(*simulation){
 	},
 	"settings": func(s *simulation) {
 		s.addSecret()
-		s.Host.Settings.Cluster.File = statedir.ClusterSettingsOf(s.TempDir(), s.Unit.Name)
+		s.Parts.Settings.Cluster.File = statedir.ClusterSettingsOf(s.TempDir(), s.Unit.Name)
 	},
 	"timeline": func(s *simulation) { s.Cluster.Leader = 1 },
 	"succession": func(s *simulation) {
 		s.addSecret() // a rotation has two
 		s.addSecret()
-		s.Host.Settings.Policy.Group = true
+		s.Parts.Settings.Policy.Group = true
 	},
 	"silence": func(s *simulation) {
 		s.Down(2)
@@ -74,19 +74,19 @@ var makeDue = map[string]func(*simulation){
 	},
 	"learner": func(s *simulation) {
 		s.Member(1).Learner = true
-		s.Host.Settings.Policy.Size = 3
-		s.Host.Settings.Policy.Strategy = joiner.Replace
+		s.Parts.Settings.Policy.Size = 3
+		s.Parts.Settings.Policy.Strategy = joiner.Replace
 		s.dryRun() // the simulated cluster cannot promote
 	},
 	"note": (*simulation).asItIs,
 	"peers": func(s *simulation) {
 		s.addSecret()
-		s.Host.Settings.HistoryDir = filepath.Join(s.TempDir(), "history")
-		s.Host.Settings.Sources.Listed = s.Member(2).PeerURLs
+		s.Parts.Settings.HistoryDir = filepath.Join(s.TempDir(), "history")
+		s.Parts.Settings.Sources.Listed = s.Member(2).PeerURLs
 	},
 	"readiness": func(s *simulation) { // there is no log to read, so an attempt exits with 75
 		s.addSecret()
-		s.Host.Settings.Policy.Group = true
+		s.Parts.Settings.Policy.Group = true
 	},
 	"endpoints": func(s *simulation) {
 		s.run.Endpoints.Path = filepath.Join(s.TempDir(), "endpoints")
@@ -94,17 +94,17 @@ var makeDue = map[string]func(*simulation){
 	},
 	"hashes": func(s *simulation) {
 		s.Fail(hosttest.Lock, errInjected) // so a comparison that begins exits with 75
-		s.run.hashAPI = neverCompared{simulated: s.Host.Locks}
+		s.run.hashAPI = neverCompared{simulated: s.Host.API().Locks}
 		s.run.Hashes = HashesNow
 	},
 	"defrag": func(s *simulation) { s.withFragmentedMember() },
 	"snapshot": func(s *simulation) {
 		s.Cluster.Leader = 1
-		s.Host.Settings.Backup = backup.Config{Dir: s.TempDir(), TimerEnabled: time.Now()}
+		s.Parts.Settings.Backup = backup.Config{Dir: s.TempDir(), TimerEnabled: time.Now()}
 		s.Unit.Manager = &snapshotUnit{state: generator.State{Load: "loaded", Active: "inactive"}}
 	},
 	"patroni": (*simulation).asItIs,
-	"address": func(s *simulation) { s.Host.Settings.AddressToReturnTo = netip.MustParseAddr("192.0.2.101") },
+	"address": func(s *simulation) { s.Parts.Settings.AddressToReturnTo = netip.MustParseAddr("192.0.2.101") },
 	"order": func(s *simulation) {
 		s.addSecret()
 		s.run.Open = func(context.Context) (rolloutexec.HostState, error) { return rolloutexec.HostState{}, errInjected }
@@ -134,7 +134,7 @@ func runNamed(ctx context.Context, r *Run, name string) error {
 // effectsOf runs a task, and lists what it has done.
 func (s *simulation) effectsOf(task string) string {
 	store := &watchedStore{Store: &s.Keys}
-	s.Host.Store = func(joiner.ID) etcdapi.Store { return store }
+	s.Parts.Store = func(joiner.ID) etcdapi.Store { return store }
 	filesBefore := s.countFiles()
 
 	err := runNamed(s.Context(), s.run, task)
@@ -177,9 +177,9 @@ func (s *simulation) addSecret() {
 		s.Fatal(err)
 	}
 
-	s.Host.Settings.SecretMode = settings.SecretIssues
-	s.Host.Settings.CAs = append(s.Host.Settings.CAs, ca)
-	s.Host.Settings.SigningDir = s.TempDir()
+	s.Parts.Settings.SecretMode = settings.SecretIssues
+	s.Parts.Settings.CAs = append(s.Host.Settings().CAs, ca)
+	s.Parts.Settings.SigningDir = s.TempDir()
 }
 
 // watchedStore records whether a key was read.

@@ -101,7 +101,7 @@ func TestTimerLeavesALearnerToPromote(t *testing.T) {
 		"promote runs":      {func(s *simulation) { s.Unit.Manager = promoting{} }, 0},
 	} {
 		simulate(t, name, 3, func(s *simulation) {
-			p := &s.Host.Settings.Policy
+			p := &s.Parts.Settings.Policy
 			s.Member(1).Learner, s.run.DryRun, p.Size, p.Strategy = true, true, 3, joiner.Replace
 			c.prepare(s)
 			s.want(effect{actions: c.actions}, runNamed(s.Context(), s.run, "learner"))
@@ -141,11 +141,11 @@ func TestWhenHashesAreCompared(t *testing.T) {
 		"it is due":          {3, (*simulation).asItIs, true, effect{}},
 		"it is switched off": {3, func(s *simulation) { s.run.Hashes = HashesNo }, false, effect{}},
 		"it was tried today": {3, func(s *simulation) {
-			if err := (Comparison{Tried: time.Now()}).save(statedir.ComparisonsOf(s.Host.Settings.HistoryDir), s.Cluster.ID); err != nil {
+			if err := (Comparison{Tried: time.Now()}).save(statedir.ComparisonsOf(s.Host.Settings().HistoryDir), s.Cluster.ID); err != nil {
 				s.Fatal(err)
 			}
 		}, false, effect{}},
-		"no history":              {3, func(s *simulation) { s.Host.Settings.HistoryDir = "" }, false, effect{}},
+		"no history":              {3, func(s *simulation) { s.Parts.Settings.HistoryDir = "" }, false, effect{}},
 		"a dry run":               {3, (*simulation).dryRun, false, effect{actions: 1}},
 		"a member is down":        {3, (*simulation).losesMember, false, effect{}},
 		"no quorum":               {3, noQuorum, false, effect{}},
@@ -159,7 +159,7 @@ func TestWhenHashesAreCompared(t *testing.T) {
 		simulate(t, name, c.voters, func(s *simulation) {
 			begun := false
 			s.On[hosttest.Lock] = func() error { begun = true; return errInjected }
-			s.run.hashAPI, s.Host.Settings.HistoryDir, s.run.Hashes = neverCompared{simulated: s.Host.Locks}, s.TempDir(), HashesDaily
+			s.run.hashAPI, s.Parts.Settings.HistoryDir, s.run.Hashes = neverCompared{simulated: s.Host.API().Locks}, s.TempDir(), HashesDaily
 			c.prepare(s)
 			s.want(c.want, runNamed(s.Context(), s.run, "hashes"))
 			if begun != c.begins {

@@ -32,35 +32,52 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// Result is how a run has ended, with the last status and the data behind it.
+type Result struct {
+	Plan   joiner.Plan
+	Status joiner.Status
+	Disk   joiner.Disk
+}
+
 // Run does the work that follows a start of etcd. It promotes a learner, and enables authentication in a newly
 // bootstrapped cluster.
-func Run(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Plan, error) {
-	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
+func Run(ctx context.Context, h *host.Host, t *etcdunit.Target) (Result, error) {
+	plan, o, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
 	if err == nil && plan.Exit == joiner.ExitDone {
-		awaitClientURLs(ctx, h)
-		h.RecordPeers()
-		if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, tokenstore.Beat{}); err != nil {
-			h.Reporter.Log.Warnf("the bucket does not show yet that this member is running: %v", err)
-		}
-		ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, h.Last)
-		restart.RefreshHostInfo(ctx, h, t)
-		upgrade.PublishIfReady(ctx, h)
-		err = admin.Of(h).AwaitAuth(ctx)
-		// etcd may have stopped serving a URL or an API, and the command that restarted it may have exited before
-		// checking that.
-		if lost := h.Serving().Recheck(ctx); lost != nil {
-			h.Reporter.Log.Warn(lost)
-		}
+		o = awaitClientURLs(ctx, h, o)
 	}
 
-	return plan, err
+	s, _ := joiner.StatusOf(h.Settings().Policy, o)
+	if err != nil || plan.Exit != joiner.ExitDone {
+		return Result{plan, s, o.Disk}, err
+	}
+
+	h.RecordPeers(o)
+	if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), o, tokenstore.Beat{}); err != nil {
+		h.Log().Warnf("the bucket does not show yet that this member is running: %v", err)
+	}
+	ports.WarnOfOpenPorts(ctx, h.Log(), h.Settings(), o)
+	restart.RefreshHostInfo(ctx, h, t, o)
+	upgrade.PublishIfReady(ctx, h, s)
+
+	later, err := admin.Of(h).AwaitAuth(ctx)
+	if later.Quorum {
+		s = later
+	}
+
+	// etcd may have stopped serving a URL or an API, and the command that restarted it may have exited before
+	// checking that.
+	if lost := h.Serving(s).Recheck(ctx); lost != nil {
+		h.Log().Warn(lost)
+	}
+	return Result{plan, s, o.Disk}, err
 }
 
 // awaitClientURLs observes again if the data did not have the client URLs of this host's member, because only those get the
 // password. At its first start, etcd serves up to 100 ms before it commits them to its database.
-func awaitClientURLs(ctx context.Context, h *host.Host) {
-	if !h.Disk.NeedsClientURLs || !lacksClientURLs(h.Last.Disk) {
-		return
+func awaitClientURLs(ctx context.Context, h *host.Host, o joiner.Observation) joiner.Observation {
+	if !host.NeedsClientURLs(h.Settings()) || !lacksClientURLs(o.Disk) {
+		return o
 	}
 	limited, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -68,7 +85,11 @@ func awaitClientURLs(ctx context.Context, h *host.Host) {
 		d, _ := h.ReadDisk()
 		return !lacksClientURLs(d)
 	})
-	_, _ = h.Observe(ctx) // after an error, the last observation stays
+
+	if _, again, err := h.Observe(ctx); err == nil {
+		return again
+	}
+	return o
 }
 
 func lacksClientURLs(d joiner.Disk) bool {
@@ -167,8 +188,7 @@ func ReleaseElections(ctx context.Context, store elections.Store, log *logrus.Lo
 
 // StartFirstRuns runs the host's services ahead of their timers if maintain has never reported for this member. Like
 // ReleaseElections, it must not run in the foreground of etcd's unit.
-func StartFirstRuns(ctx context.Context, h *host.Host, t *etcdunit.Target) {
-	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
+func StartFirstRuns(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status) {
 	if t.Manager == nil || !s.Quorum || s.Data != joiner.OwnMember {
 		return
 	}
@@ -181,6 +201,6 @@ func StartFirstRuns(ctx context.Context, h *host.Host, t *etcdunit.Target) {
 	}
 
 	if err := firstrun.Start(ctx, t.Manager); err != nil && ctx.Err() == nil {
-		h.Reporter.Log.Warn(err)
+		h.Log().Warn(err)
 	}
 }

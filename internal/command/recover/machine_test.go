@@ -52,8 +52,8 @@ func onMachine(t *testing.T, name string, test func(*testing.T, *machine)) {
 		synctest.Test(t, func(t *testing.T) {
 			w := hosttest.New(t, 3)
 			m := &machine{Manager: w.Unit.Manager, Store: &w.Keys, t: t, world: w, dir: dir, on: map[string]func() error{}}
-			w.Unit.Manager, w.Host.Observer, w.Host.Probes, w.Host.Settings.Policy.DataDir = m, m, m, dir
-			w.Host.Store = func(joiner.ID) etcdapi.Store { return m }
+			w.Unit.Manager, w.Parts.Observer, w.Parts.Probes, w.Parts.Settings.Policy.DataDir = m, m, m, dir
+			w.Parts.Store = func(joiner.ID) etcdapi.Store { return m }
 			m.setRunning(true)
 			defer m.setRunning(false)
 			test(t, m)

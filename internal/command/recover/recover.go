@@ -30,10 +30,11 @@ type Recovery struct {
 	config  *conffile.Config // nil if this host has no configuration
 	markers markers
 	plan    recovery.Plan
-	seen    recovery.Host   // the latest observation
-	logged  map[string]bool // the messages that have been logged, so that they are not repeated
-	alarms  []string        // advice about the alarms of the recovered cluster
-	ending  logrole.Role    // of the log entry that says what is left to do
+	seen    recovery.Host      // the latest observation
+	latest  joiner.Observation // the one that Observe has returned last
+	logged  map[string]bool    // the messages that have been logged, so that they are not repeated
+	alarms  []string           // advice about the alarms of the recovered cluster
+	ending  logrole.Role       // of the log entry that says what is left to do
 }
 
 // markers reads and writes the recovery marker of a cluster.
@@ -45,7 +46,7 @@ type markers interface {
 // NewRecovery returns a Recovery that owns h and t: its Close closes both. config is nil if the
 // host has no configuration. RunAsSoleSurvivor needs no plan.
 func NewRecovery(h *host.Host, t *etcdunit.Target, config *conffile.Config, plan recovery.Plan) *Recovery {
-	return &Recovery{Host: h, target: t, config: config, markers: h.Client, plan: plan, logged: map[string]bool{}}
+	return &Recovery{Host: h, target: t, config: config, markers: h.Client(), plan: plan, logged: map[string]bool{}}
 }
 
 // Consequences describes what the plan would do on this host, based on the latest observation.
@@ -64,7 +65,7 @@ func (r *Recovery) Close() {
 // starts once the data has been read, and starts again once the data has been copied.
 func (r *Recovery) Run(unlimited context.Context, confirmedID string) error {
 	r.ReadAhead(unlimited)
-	ctx, cancel := context.WithTimeout(unlimited, r.Settings.Timeout)
+	ctx, cancel := context.WithTimeout(unlimited, r.Settings().Timeout)
 	defer cancel()
 	for {
 		step, err := r.nextStep(ctx, confirmedID)
@@ -120,14 +121,23 @@ func (r *Recovery) nextStep(ctx context.Context, confirmedID string) (recovery.S
 // logOnce logs text, unless it has been logged for this step before.
 func (r *Recovery) logOnce(role logrole.Role, step recovery.Step, text string) {
 	if what := string(step) + text; !r.logged[what] {
-		role.In(r.Reporter.Log).Info(text)
+		role.In(r.Log()).Info(text)
 		r.logged[what] = true
 	}
 }
 
+// Observe observes the host, and keeps the result for the step that follows.
+func (r *Recovery) Observe(ctx context.Context) (joiner.Status, joiner.Observation, error) {
+	s, o, err := r.Host.Observe(ctx)
+	if err == nil {
+		r.latest = o
+	}
+	return s, o, err
+}
+
 // observe returns what the plan needs to know about this host and its cluster.
 func (r *Recovery) observe(ctx context.Context) (seen recovery.Host, err error) {
-	o, err := r.Observe(ctx)
+	_, o, err := r.Observe(ctx)
 	if err != nil {
 		return seen, exit.Refused(err)
 	}
@@ -138,7 +148,7 @@ func (r *Recovery) observe(ctx context.Context) (seen recovery.Host, err error) 
 		seen.Begun, seen.Open = d.Recovery.Plan, d.Recovery.Open()
 	}
 
-	if denial, denied := joiner.NotRoot(r.Settings.Policy, o, "finish a recovery"); denied && denial.Reason != joiner.TLSFailed && r.plan.AsksCluster(seen) {
+	if denial, denied := joiner.NotRoot(r.Settings().Policy, o, "finish a recovery"); denied && denial.Reason != joiner.TLSFailed && r.plan.AsksCluster(seen) {
 		hint := advice.Of("%s; then run the same command again", denial.Advice())
 		return seen, exit.OfPlanWithReason(denial).WithHint(hint)
 	}
@@ -154,7 +164,7 @@ func (r *Recovery) observe(ctx context.Context) (seen recovery.Host, err error) 
 	}
 
 	if d.State != joiner.DiskFresh && !d.Running && seen.Begun == "" {
-		if seen.Data, err = r.Disk.Survivor(r.Settings.Policy.DataDir, r.Settings.Policy.WALDir); err != nil {
+		if seen.Data, err = r.ReadSurvivor(); err != nil {
 			refused := WhyNoSurvivor(err, r.target.Name)
 			return seen, &refused
 		}
@@ -170,7 +180,7 @@ func (r *Recovery) observeOldMembers(ctx context.Context, o joiner.Observation, 
 		return nil
 	}
 
-	if plan, restored := joiner.BesideRestore(r.Settings.Policy, o); restored && seen.Begun == "" && seen.Quorum == nil {
+	if plan, restored := joiner.BesideRestore(r.Settings().Policy, o); restored && seen.Begun == "" && seen.Quorum == nil {
 		return r.Finish(plan)
 	}
 
@@ -179,7 +189,7 @@ func (r *Recovery) observeOldMembers(ctx context.Context, o joiner.Observation, 
 		sightings = slices.DeleteFunc(sightings, r.isOwnClientPort)
 	}
 
-	s, found := r.plan.Former(r.Settings.Policy.Unrelated).MayRun(sightings)
+	s, found := r.plan.Former(r.Settings().Policy.Unrelated).MayRun(sightings)
 	if !found || s.Cluster != 0 {
 		seen.Elsewhere = s.URL
 		return nil
@@ -198,7 +208,7 @@ func (r *Recovery) isOwnClientPort(s joiner.Sighting) bool {
 	advertisesIt := func(m joiner.Member) bool {
 		return m.ID == r.plan.Chosen.Member && slices.Contains(m.ClientURLs, s.URL)
 	}
-	isConfigured := slices.Contains(r.Settings.OwnClientURLs, s.URL) // with auth and no quorum, etcd may not list its members
+	isConfigured := slices.Contains(r.Settings().OwnClientURLs, s.URL) // with auth and no quorum, etcd may not list its members
 	isOwn := isConfigured || slices.ContainsFunc(s.Members, advertisesIt) || joiner.Loopback(s.URL)
 	return isOwn && len(s.For) == 0
 }
@@ -222,10 +232,10 @@ func (r *Recovery) observeCluster(ctx context.Context, c joiner.Cluster, seen *r
 // Verify checks that the cluster was recovered by this plan, and is complete. On success it returns
 // a sentence for the operator.
 func (r *Recovery) Verify(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.Settings.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, r.Settings().Timeout)
 	defer cancel()
 	running, err := r.observeRecovered(ctx)
-	if denial, denied := joiner.NotRoot(r.Settings.Policy, r.Last, "compare the data of its members"); denied {
+	if denial, denied := joiner.NotRoot(r.Settings().Policy, r.latest, "compare the data of its members"); denied {
 		return "", exit.OfPlanWithReason(denial)
 	}
 
@@ -244,7 +254,7 @@ func (r *Recovery) Verify(ctx context.Context) (string, error) {
 
 // observeRecovered queries the plan's cluster for its recovery marker, and for the hash of each member's data.
 func (r *Recovery) observeRecovered(ctx context.Context) (found recovery.Running, err error) {
-	o, err := r.Observe(ctx)
+	_, o, err := r.Observe(ctx)
 	if err != nil {
 		return found, err
 	}
@@ -262,7 +272,7 @@ func (r *Recovery) observeRecovered(ctx context.Context) (found recovery.Running
 		found.Mark = *mark
 	}
 
-	copies, err := r.Client.Copies(ctx, r.plan.Cluster)
+	copies, err := r.Client().Copies(ctx, r.plan.Cluster)
 	if err != nil {
 		return found, err
 	}

@@ -32,7 +32,7 @@ var errInterrupted = exit.NotNow(errors.New("interrupted: the data is unchanged"
 func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Options, consent Consent) (output.Result, error) {
 	r.ending = logrole.Detail // the result repeats it
 	r.ReadAhead(ctx)
-	_, o, err := host.AwaitStatus(ctx, r.Settings.Policy, r.Observe)
+	_, o, err := host.AwaitStatus(ctx, r.Settings().Policy, r.Observe)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 
 // resume continues the plan that is recorded in the data. The operator has already agreed to it.
 func (r *Recovery) resume(ctx context.Context, id string, declared recovery.Options) (err error) {
-	if r.plan, err = ReadPlan(planFile(r.Settings.Policy.DataDir, id)); err != nil {
+	if r.plan, err = ReadPlan(planFile(r.Settings().Policy.DataDir, id)); err != nil {
 		return recovery.Refusal{
 			Reason: recovery.OtherPlan,
 			Text:   fmt.Sprintf("plan %q is in progress on this host: %v", id, err),
@@ -70,7 +70,7 @@ func (r *Recovery) resume(ctx context.Context, id string, declared recovery.Opti
 	if _, err := recovery.ChooseSole(r.plan.Chosen, declared); err != nil {
 		return err
 	}
-	r.Reporter.Log.Info("continuing the recovery that was interrupted")
+	r.Log().Info("continuing the recovery that was interrupted")
 	return r.Run(ctx, r.plan.ID)
 }
 
@@ -81,7 +81,7 @@ func (r *Recovery) checkAlreadyRecovered(ctx context.Context, c joiner.Cluster, 
 		return refuseQuorum(c.ID)
 	}
 
-	if r.plan, err = ReadPlan(planFile(r.Settings.Policy.DataDir, mark.Plan)); err != nil {
+	if r.plan, err = ReadPlan(planFile(r.Settings().Policy.DataDir, mark.Plan)); err != nil {
 		return refuseQuorum(c.ID)
 	}
 
@@ -89,7 +89,7 @@ func (r *Recovery) checkAlreadyRecovered(ctx context.Context, c joiner.Cluster, 
 		return refuseQuorum(c.ID)
 	}
 
-	r.Reporter.Log.Infof("the cluster was already recovered from this host at %s UTC, and has a quorum", mark.Time.UTC().Format(time.DateTime))
+	r.Log().Infof("the cluster was already recovered from this host at %s UTC, and has a quorum", mark.Time.UTC().Format(time.DateTime))
 	r.alarms = r.alarmAdvice(c)
 	r.warnOfAlarms()
 	return nil
@@ -111,7 +111,7 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	}
 
 	// The operator may have taken minutes to answer, and the other members may be back.
-	o, err := r.Observe(ctx)
+	_, o, err := r.Observe(ctx)
 	if err != nil {
 		return exit.Refused(err)
 	}
@@ -165,14 +165,14 @@ func (r *Recovery) preview(ctx context.Context, o joiner.Observation, declared r
 
 func (r *Recovery) provisionalSurvivor(o joiner.Observation) (recovery.Survivor, error) {
 	if o.Disk.Running {
-		return onThisHost(runningSurvivor(o), r.target.Name, r.Settings.Policy.Group), nil
+		return onThisHost(runningSurvivor(o), r.target.Name, r.Settings().Policy.Group), nil
 	}
 	return r.readSurvivor()
 }
 
 func (r *Recovery) readSurvivor() (recovery.Survivor, error) {
-	p := r.Settings.Policy
-	s, err := r.Disk.Survivor(p.DataDir, p.WALDir)
+	p := r.Settings().Policy
+	s, err := r.ReadSurvivor()
 	if err != nil {
 		return s, new(WhyNoSurvivor(err, r.target.Name))
 	}
@@ -190,11 +190,11 @@ func (r *Recovery) planAndRun(ctx context.Context, declared recovery.Options) er
 		return errInterrupted
 	}
 
-	dataDir := r.Settings.Policy.DataDir
+	dataDir := r.Settings().Policy.DataDir
 	s.Taken = firstTaken(dataDir, s)
 	if r.plan, err = recovery.ChooseSole(s, declared); err != nil {
 		// The log has a membership change that the running etcd did not show, so the next preview would be wrong again.
-		r.Reporter.Log.Warn("etcd's log differs from what the running etcd reported: stop etcd yourself before you run recover again")
+		r.Log().Warn("etcd's log differs from what the running etcd reported: stop etcd yourself before you run recover again")
 		return err
 	}
 
@@ -210,7 +210,7 @@ func (r *Recovery) stop(ctx context.Context) error {
 	if r.target.Manager == nil {
 		return nil
 	}
-	logrole.Activity.In(r.Reporter.Log).Info("stopping " + r.target.Name)
+	logrole.Activity.In(r.Log()).Info("stopping " + r.target.Name)
 	if err := r.target.Manager.StopAndWait(ctx, r.target.Name); err != nil {
 		return exit.NotNow(fmt.Errorf("%w: run the same command again", err))
 	}
@@ -228,21 +228,21 @@ func (r *Recovery) undoStop(ctx context.Context) {
 		err = r.target.Manager.Restart(ctx, r.target.Name)
 	}
 	if err != nil {
-		r.Reporter.Log.Warnf("etcd is stopped, and its data is unchanged (%v): run the same command again, or systemctl start --no-block %s", err, r.target.Name)
+		r.Log().Warnf("etcd is stopped, and its data is unchanged (%v): run the same command again, or systemctl start --no-block %s", err, r.target.Name)
 		return
 	}
-	r.Reporter.Log.Infof("starting %s again, with its data unchanged", r.target.Name)
+	r.Log().Infof("starting %s again, with its data unchanged", r.target.Name)
 }
 
 var testKey = records.WriteTest.Name
 
 // writeTestKey writes a key and deletes it. A quorum does not prove that clients can write, because an alarm may be active.
 func (r *Recovery) writeTestKey(ctx context.Context) error {
-	if c, _ := ownCluster(r.Last); c.API == "v2" { // etcd 2 has no alarms, and has accepted the write of the recovery marker
+	if c, _ := ownCluster(r.latest); c.API == "v2" { // etcd 2 has no alarms, and has accepted the write of the recovery marker
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, r.Settings.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, r.Settings().Timeout)
 	defer cancel()
 	store := r.Store(r.plan.Cluster)
 	err := store.Put(ctx, etcdapi.Key{Name: testKey})

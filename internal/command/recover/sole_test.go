@@ -107,7 +107,7 @@ func TestRefusalChangesNothing(t *testing.T) {
 		"no answer":             {"n1,n2", func(m *machine) { m.isHung = true }, recovery.EtcdRuns, ""},
 		"no systemd":            {"n1,n2", func(m *machine) { m.world.Unit.Manager = nil }, recovery.EtcdRuns, ""},
 		"a lost member runs":    {"n1,n2", func(m *machine) { m.peerRuns = true }, recovery.MemberAnswers, ""},
-		"no data":               {"n1,n2", func(m *machine) { m.world.Host.Settings.Policy.DataDir = m.t.TempDir() }, recovery.NoData, ""},
+		"no data":               {"n1,n2", func(m *machine) { m.world.Parts.Settings.Policy.DataDir = m.t.TempDir() }, recovery.NoData, ""},
 		"declined":              {"n1,n2", func(m *machine) { m.fail("ask", exit.Refused(errInjected)) }, "78", ""},
 		"a typing error":        {"n1,m2", asItIs, recovery.UnknownMember, ""},
 		"a forgotten member":    {"n1", asItIs, recovery.MemberMissing, ""},

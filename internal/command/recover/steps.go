@@ -25,12 +25,12 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 
 	switch step {
 	case recovery.Prepare:
-		if text := host.OwnQuotaWarning(r.Settings); text != "" {
-			r.Reporter.Log.Warn(text)
+		if text := host.OwnQuotaWarning(r.Settings()); text != "" {
+			r.Log().Warn(text)
 		}
 		return r.prepare()
 	case recovery.Archive:
-		return r.diskError(r.Archive(joiner.Plan{Step: joiner.StepArchive, RecordRun: true}))
+		return r.diskError(r.Archive(joiner.Plan{Step: joiner.StepArchive, RecordRun: true}, r.latest))
 	case recovery.Start:
 		return r.start(ctx, step)
 	case recovery.Wait:
@@ -40,9 +40,9 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 		return r.writeMarker(ctx)
 	case recovery.GiveUp:
 		r.logOnce(logrole.Message, step, "the members that the plan leaves behind have a quorum: the plan is abandoned, and the data of this host is unchanged")
-		return r.diskError(datadir.GiveUpRecovery(r.Settings.Policy.DataDir, r.Settings.Policy.WALDir, r.plan.ID))
+		return r.diskError(datadir.GiveUpRecovery(r.Settings().Policy.DataDir, r.Settings().Policy.WALDir, r.plan.ID))
 	case recovery.Done:
-		r.ending.In(r.Reporter.Log).Info(r.plan.Ended(r.seen))
+		r.ending.In(r.Log()).Info(r.plan.Ended(r.seen))
 		r.warnOfAlarms()
 	}
 
@@ -65,15 +65,15 @@ func (r *Recovery) checkWiring() error {
 // etcd to apply the plan. The copy comes first, because once the record exists, any start of etcd through elastic-etcd
 // rewrites the data.
 func (r *Recovery) prepare() error {
-	p := r.Settings.Policy
-	logging.ConsoleOf(r.Reporter.Log).SetActivity("copying the data")
+	p := r.Settings().Policy
+	logging.ConsoleOf(r.Log()).SetActivity("copying the data")
 	copies, err := datadir.Copy(p.DataDir, p.WALDir, r.plan.Chosen.Taken)
 	if err != nil {
 		return r.diskError(fmt.Errorf("%w: the data is unchanged; %s, then run the same command again", err, copyHint(err)))
 	}
 
 	for _, path := range copies {
-		r.Reporter.Log.Infof("copied the data to %s", path)
+		r.Log().Infof("copied the data to %s", path)
 	}
 
 	return r.diskError(datadir.BeginRecovery(p.DataDir, p.WALDir, joiner.RecoveryRecord{
@@ -118,11 +118,11 @@ func (r *Recovery) enable(ctx context.Context) {
 	}
 	state, err := systemd.State(ctx, unit)
 	if err == nil && state.File == "disabled" {
-		r.Reporter.Log.Infof("enabling %s, so that it starts at boot", unit)
+		r.Log().Infof("enabling %s, so that it starts at boot", unit)
 		err = errors.Join(systemd.Enable(ctx, unit), systemd.Reload(ctx))
 	}
 	if err != nil {
-		logrole.Warnf(r.Reporter.Log, "etcd may not start at boot (%v): run `systemctl enable %s`", err, unit)
+		logrole.Warnf(r.Log(), "etcd may not start at boot (%v): run `systemctl enable %s`", err, unit)
 	}
 }
 
@@ -135,7 +135,7 @@ func (r *Recovery) writeMarker(ctx context.Context) error {
 		r.warnOfAlarms() // an alarm can be why etcd rejects the write, if an earlier release of elastic-etcd applied the plan
 		return notServingError{err}
 	}
-	return r.diskError(datadir.EndRecovery(r.Settings.Policy.DataDir, r.plan.ID))
+	return r.diskError(datadir.EndRecovery(r.Settings().Policy.DataDir, r.plan.ID))
 }
 
 // barredIDs returns the IDs of the members that the plan bars from returning.

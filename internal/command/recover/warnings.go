@@ -24,7 +24,7 @@ func (r *Recovery) dataWarnings() []advice.Warning {
 
 // previewWith returns the preview of the plan. A terminal shows the warnings in it, and otherwise they are logged.
 func (r *Recovery) previewWith(warnings []advice.Warning) preview {
-	isDrawn := logging.ConsoleOf(r.Reporter.Log) != nil
+	isDrawn := logging.ConsoleOf(r.Log()) != nil
 	for _, w := range warnings {
 		if !isDrawn {
 			r.warnOnce(w)
@@ -39,12 +39,12 @@ func (r *Recovery) authWarnings() (warnings []advice.Warning) {
 	if !r.plan.MayLoseWrites() {
 		return nil
 	}
-	own, err := datadir.ReadAuth(r.Settings.Policy.DataDir)
+	own, err := datadir.ReadAuth(r.Settings().Policy.DataDir)
 	if err != nil {
 		return nil // etcd 2 has no database, and a damaged database makes the plan fail anyway
 	}
 
-	for _, text := range admin.NewAdvice(r.Host.Settings, r.Host.Last, "its data", own.On).Warnings(own, nil) {
+	for _, text := range admin.NewAdvice(r.Host.Settings(), r.latest, "its data", own.On).Warnings(own, nil) {
 		warnings = append(warnings, advice.Warning{Text: "this member may be behind the lost ones: " + text.String()})
 	}
 	return warnings
@@ -57,7 +57,7 @@ func (r *Recovery) alarmAdvice(c joiner.Cluster) (lines []string) {
 		return nil
 	}
 	for _, kind := range (joiner.Status{Cluster: c}).Alarms() {
-		if text := admin.EtcdctlAccess(r.Settings, c.Members[i].ClientURLs[0], false).Alarm(kind, 0); text != "" {
+		if text := admin.EtcdctlAccess(r.Settings(), c.Members[i].ClientURLs[0], false).Alarm(kind, 0); text != "" {
 			lines = append(lines, text)
 		}
 	}
@@ -73,7 +73,7 @@ func (r *Recovery) warnOfAlarms() {
 
 func (r *Recovery) warnOnce(w advice.Warning) {
 	if !r.logged[w.Text] {
-		logrole.Warn(r.Reporter.Log, w)
+		logrole.Warn(r.Log(), w)
 		r.logged[w.Text] = true
 	}
 }
@@ -81,18 +81,18 @@ func (r *Recovery) warnOnce(w advice.Warning) {
 // patroniWarnings says what the recovery will write to Patroni's keys, according to the database. The start of etcd makes
 // the writes, for which it also reads the WAL, and logs them again.
 func (r *Recovery) patroniWarnings() []advice.Warning {
-	plan := elections.Plan{Recovers: true, NoUnit: r.Settings.Policy.Unit == ""}
-	_ = datadir.EachDatabase(r.Settings.Policy.DataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
+	plan := elections.Plan{Recovers: true, NoUnit: r.Settings().Policy.Unit == ""}
+	_ = datadir.EachDatabase(r.Settings().Policy.DataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
 	return plan.Warnings()
 }
 
 // LeavesElectionHeld reports whether the recovery on this host holds an election of Patroni that no unit will release.
 func (r *Recovery) LeavesElectionHeld(ctx context.Context) bool {
-	if r.Settings.Policy.Unit != "" || r.Last.Disk.MemberID != r.plan.Chosen.Member {
+	if r.Settings().Policy.Unit != "" || r.latest.Disk.MemberID != r.plan.Chosen.Member {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Settings.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, r.Settings().Timeout)
 	defer cancel()
-	pending, err := elections.Pending(ctx, r.Store(r.plan.Cluster), r.Root)
+	pending, err := elections.Pending(ctx, r.Store(r.plan.Cluster), r.Options().Root)
 	return len(pending) > 0 || err != nil
 }

@@ -67,9 +67,10 @@ func (g *lostGroup) newHost(out io.Writer) *host.Host {
 	s := settings.Settings{Timeout: time.Minute, Bucket: bucket.Config{Env: fakes3.Env()}}
 	s.Policy = joiner.Policy{Name: "n4", PeerURLs: []string{"https://127.0.0.1:2"}, DataDir: g.TempDir(), Group: true}
 	s.Sources.Bootstrap.Bucket = g.mailbox.store
-	h := must[*host.Host](g.T)(host.New(s, logging.NewReporter(log)))
+	parts := new(host.Parts)
+	h := must[*host.Host](g.T)(host.New(s, logging.NewReporter(log), host.Options{Parts: parts}))
 	g.Cleanup(h.Close)
-	h.Observer, h.Sources.Founding = g, g.mailbox.token
+	parts.Observer, parts.Sources.Founding = g, g.mailbox.token
 	return h
 }
 
@@ -147,8 +148,9 @@ func (g *lostGroup) request() {
 // commit is what the host does once it has the data of cluster 2 in a temporary directory.
 func (g *lostGroup) commit() error {
 	h := g.waiting.Host
-	h.Settings.Policy.Restore = &joiner.Restoring{Token: "restored", Signs: true}
-	return g.waiting.commit(g.Context(), &restore.Prepared{Host: h}, joiner.Plan{Cluster: 2})
+	h.Options().Parts.Settings.Policy.Restore = &joiner.Restoring{Token: "restored", Signs: true}
+	_, o, _ := h.Observe(g.Context())
+	return g.waiting.commit(g.Context(), &restore.Prepared{Host: h, Observation: o}, joiner.Plan{Cluster: 2})
 }
 
 // finish takes a request to its end, with this report, if there is one.

@@ -15,13 +15,13 @@ import (
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Mailbox has the objects in a token's bucket through which hosts and an operator arrange a restore.
@@ -113,8 +113,7 @@ func (m *Mailbox) Offers(ctx context.Context, maxAge time.Duration) (offers []ru
 
 // answeringMember returns the address of a member of the token's cluster that answers, with or without a quorum, or "".
 // It only spares the operator a request that would fail, because the restore has stricter checks.
-func answeringMember(ctx context.Context, observe host.ObserveFunc) (string, error) {
-	o, err := observe(ctx)
+func answeringMember(o joiner.Observation) string {
 	at := ""
 	for _, c := range o.Clusters {
 		if o.Discovery.LeadsTo(c.ID) {
@@ -128,7 +127,7 @@ func answeringMember(ctx context.Context, observe host.ObserveFunc) (string, err
 		}
 	}
 
-	return at, err
+	return at
 }
 
 // wrapFileKey encrypts the key of one snapshot to the recipient of an offer.

@@ -68,7 +68,7 @@ func (o *Offering) Run(ctx context.Context) {
 		}
 		if err != nil && ctx.Err() == nil && err.Error() != warned {
 			warned = err.Error()
-			o.Host.Reporter.Log.Warn(warned)
+			o.Host.Log().Warn(warned)
 		}
 		pause := idlePause
 		if isActive {
@@ -80,7 +80,7 @@ func (o *Offering) Run(ctx context.Context) {
 
 // step observes, decides and acts once. isActive reports that a restore is expected or under way.
 func (o *Offering) step(ctx context.Context) (step rules.HostStep, isActive bool, err error) {
-	p := o.Host.Settings.Policy
+	p := o.Host.Settings().Policy
 	v := rules.HostView{Self: rules.Host{Name: p.Name, PeerURLs: p.PeerURLs}, Nonce: o.offer.Nonce}
 	r, life, err := o.Mailbox.read(ctx)
 	if err != nil {
@@ -100,9 +100,11 @@ func (o *Offering) step(ctx context.Context) (step rules.HostStep, isActive bool
 	}
 
 	if step == rules.HostOffer || step == rules.HostRestore { // only these are worth a search for members
-		if v.Life.Answers, err = answeringMember(ctx, o.Host.Observe); err != nil {
+		_, seen, err := o.Host.Observe(ctx)
+		if err != nil {
 			return rules.HostWait, false, err
 		}
+		v.Life.Answers = answeringMember(seen)
 		step, reason = rules.DecideHost(v)
 	}
 
@@ -128,7 +130,7 @@ func (o *Offering) step(ctx context.Context) (step rules.HostStep, isActive bool
 
 // isEmpty reports whether this host has no data. It returns an error if it cannot tell.
 func (o *Offering) isEmpty() (bool, error) {
-	dir := o.Host.Settings.Policy.DataDir
+	dir := o.Host.Settings().Policy.DataDir
 	if _, err := os.Stat(filepath.Join(dir, "member/snap/db")); err == nil {
 		return false, nil // reading gigabytes would slow down the start of etcd
 	}
@@ -154,7 +156,7 @@ func (o *Offering) publish(ctx context.Context, v rules.HostView) error {
 		o.identity = identity
 		o.offeredAt = time.Time{}
 		o.failure = ""
-		o.Host.Reporter.Log.Info("the cluster of the token is gone: this host offers to restore a snapshot, and waits for elastic-etcd restore --remote")
+		o.Host.Log().Info("the cluster of the token is gone: this host offers to restore a snapshot, and waits for elastic-etcd restore --remote")
 	}
 
 	err := o.Mailbox.writeOffer(ctx, o.offer)
@@ -181,8 +183,8 @@ func (o *Offering) RunInUnit(ctx context.Context, t *etcdunit.Target, inherited 
 		return exit.Usagef("--offer runs only in the unit that starts together with etcd on a host with --group and a token in a bucket")
 	}
 
-	if o.Mailbox, err = OpenMailbox(o.Host.Settings); err != nil {
-		o.Host.Reporter.Log.Infof("this host offers no restore: %v", err)
+	if o.Mailbox, err = OpenMailbox(o.Host.Settings()); err != nil {
+		o.Host.Log().Infof("this host offers no restore: %v", err)
 		return nil
 	}
 

@@ -29,7 +29,7 @@ import (
 // restore executes the request for this host's offer. It leaves etcd's unit stopped, and does not end the request.
 func (o *Offering) restore(ctx context.Context, v rules.HostView) error {
 	snap := v.Record.Snapshot
-	log := o.Host.Reporter.Log
+	log := o.Host.Log()
 	log.Infof("an operator has requested the restore of the snapshot %q", snap.Name)
 	fileKey, err := unwrapFileKey(snap.Key, o.identity)
 	if err != nil {
@@ -72,15 +72,14 @@ func (o *Offering) install(ctx context.Context, opened restore.Opened) error {
 	}
 	defer disconnect()
 
-	recorder := newNoteRecorder(h.Reporter.Log)
-	h.Reporter.Log = recorder.log
-	p, err := opened.Prepare(h)
+	recorder := newNoteRecorder(h.Log())
+	h.Reporter().Log = recorder.log
+	p, err := opened.Prepare(h, offeringHosts{o.Mailbox})
 	if err != nil {
 		return err
 	}
 	defer p.Host.Close()
 
-	p.Host.Sources.Hints = append(slices.Clip(p.Host.Sources.Hints), offeringHosts{o.Mailbox})
 	plan, err := decide(ctx, p)
 	if err != nil {
 		return err
@@ -103,10 +102,10 @@ func (o *Offering) install(ctx context.Context, opened restore.Opened) error {
 	built.Confirm()
 	report := rules.Report{Alarms: built.BlockingAlarms(), Notes: recorder.recorded()}
 	if err := o.Mailbox.writeReport(ctx, o.offer.Nonce, report); err != nil { // no reason to keep etcd down
-		h.Reporter.Log.Warnf("the operator does not get the warnings of this restore: %v", err)
+		h.Log().Warnf("the operator does not get the warnings of this restore: %v", err)
 	}
 
-	h.Reporter.Log.Infof("the snapshot is restored as cluster %s: starting etcd", plan.Cluster)
+	h.Log().Infof("the snapshot is restored as cluster %s: starting etcd", plan.Cluster)
 	return nil
 }
 
@@ -122,14 +121,14 @@ func decide(ctx context.Context, p *restore.Prepared) (joiner.Plan, error) {
 // commit runs when the restored data is ready in its temporary directory. It returns nil if that may be renamed into place.
 func (o *Offering) commit(ctx context.Context, prepared *restore.Prepared, plan joiner.Plan) error {
 	h := prepared.Host
-	p := h.Settings.Policy
+	p := h.Settings().Policy
 	m := o.Mailbox
-	if _, succeeds := joiner.SuccessionOf(p, h.Last, plan.Cluster); !succeeds {
+	if _, succeeds := joiner.SuccessionOf(p, prepared.Observation, plan.Cluster); !succeeds {
 		return errors.New("the other hosts would not join the restored cluster, because this host has --unrelated, or the token names no cluster")
 	}
 
 	// With this address in the token, every later restore looks for a member here.
-	if err := h.Sources.Founding.Register(ctx, joiner.Registration(p.Name, p.PeerURLs, h.Last.Discovery.Token)); err != nil {
+	if err := h.API().Sources.Founding.Register(ctx, joiner.Registration(p.Name, p.PeerURLs, prepared.Observation.Discovery.Token)); err != nil {
 		return fmt.Errorf("register with the token: %w", err)
 	}
 
@@ -253,7 +252,7 @@ func (o *Offering) snapshotBucket() (at bucket.Location, isSet bool) {
 	if configured == nil {
 		return at, false
 	}
-	return configured.WithDefaults(o.Host.Settings.Bucket.Env), true
+	return configured.WithDefaults(o.Host.Settings().Bucket.Env), true
 }
 
 // locate returns the store from which this host can download a requested snapshot. It tries only the endpoints in its own settings.
@@ -279,7 +278,7 @@ func (o *Offering) locate(ctx context.Context, snap rules.Snapshot) (backup.Buck
 		}
 		at.Bucket = requested.Bucket
 		at.Prefix = requested.Prefix
-		objects, err := bucket.Open(at, o.Host.Settings.Bucket)
+		objects, err := bucket.Open(at, o.Host.Settings().Bucket)
 		store := backup.Bucket{Objects: objects}
 		if err == nil {
 			_, err = sourceOf(store, snap).Header(ctx)

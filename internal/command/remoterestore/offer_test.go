@@ -16,7 +16,7 @@ func TestHostPlacesNoDataAfterALateChange(t *testing.T) {
 	for want, change := range map[string]func(*lostGroup){
 		"wrote a heartbeat": func(g *lostGroup) { g.writeHeartbeat(1) },
 		"was withdrawn":     func(g *lostGroup) { must[string](t)(g.command.Withdraw(t.Context())) },
-		"would not join":    func(g *lostGroup) { g.waiting.Host.Settings.Policy.Group = false },
+		"would not join":    func(g *lostGroup) { g.waiting.Host.Options().Parts.Settings.Policy.Group = false },
 		"would be a second one": func(g *lostGroup) {
 			g.running = []joiner.Cluster{{ID: 1, From: "https://127.0.0.1:1", Named: true, Members: []joiner.Member{{ID: 1, Name: "n1"}}}}
 		},
@@ -57,7 +57,7 @@ func TestHostRecordsAFailureAndMakesANewOffer(t *testing.T) {
 
 func TestHostWithDataResumesEtcdAndExits(t *testing.T) {
 	g := newLostGroup(t)
-	dir := filepath.Join(g.waiting.Host.Settings.Policy.DataDir, "member/snap")
+	dir := filepath.Join(g.waiting.Host.Settings().Policy.DataDir, "member/snap")
 	g.check(os.MkdirAll(dir, 0o700))
 	g.check(os.WriteFile(filepath.Join(dir, "db"), nil, 0o600))
 	g.isStopped = true

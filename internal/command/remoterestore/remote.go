@@ -67,7 +67,7 @@ func (c Remote) Run(ctx context.Context) (string, error) {
 		} else if r.Nonce == followed.Nonce { // a host of an earlier release drops these fields if it ends the request
 			r.At, r.Snapshot = followed.At, followed.Snapshot
 		}
-		v.TakesAnyHost = shown.Step == rules.CommandAwaitCapable && time.Since(shownAt) >= min(rules.OfferInterval, c.Host.Settings.Timeout/2)
+		v.TakesAnyHost = shown.Step == rules.CommandAwaitCapable && time.Since(shownAt) >= min(rules.OfferInterval, c.Host.Settings().Timeout/2)
 		plan := rules.DecideCommand(v)
 		if err != nil {
 			plan = rules.CommandPlan{Step: rules.CommandWait, Text: err.Error()}
@@ -83,7 +83,7 @@ func (c Remote) Run(ctx context.Context) (string, error) {
 			shown = plan
 			shownAt = time.Now()
 			c.show(ctx, plan)
-		} else if time.Since(shownAt) > c.Host.Settings.Timeout {
+		} else if time.Since(shownAt) > c.Host.Settings().Timeout {
 			return "", exit.NotNow(errors.New("nothing has changed within --timeout: " + format.Printable(shown.Text))).WithHint(advice.Text(timeoutHint(r)))
 		}
 		sleep.For(ctx, activePause)
@@ -170,7 +170,7 @@ func timeoutHint(r record) string {
 }
 
 func (c Remote) show(ctx context.Context, plan rules.CommandPlan) {
-	switch log := c.Host.Reporter.Log; {
+	switch log := c.Host.Log(); {
 	case plan.Text == "" || ctx.Err() != nil:
 	case plan.Step == rules.CommandWait && plan.Hint == "":
 		logrole.Activity.In(log).Info("waiting: " + plan.Text)
@@ -196,10 +196,12 @@ func (c Remote) observe(ctx context.Context, first *rules.CommandView) (v rules.
 	}
 
 	if mayRequest := !r.IsOpen() && r.Digest == v.First; mayRequest {
-		if v.Life.Answers, err = answeringMember(ctx, c.Host.Observe); err != nil {
+		_, o, err := c.Host.Observe(ctx)
+		if err != nil {
 			return v, r, err
 		}
-		_, v.Serves = clusterIn(c.Host.Last, r.Cluster)
+		v.Life.Answers = answeringMember(o)
+		_, v.Serves = clusterIn(o, r.Cluster)
 	}
 
 	v.Offers, err = c.Mailbox.Offers(ctx, rules.OfferTTL)

@@ -39,10 +39,10 @@ func (c Remote) chooseFor(ctx context.Context, snapshots backup.Catalog, offer r
 			return choice, nil
 		}
 		if !snapfile.IsDamage(err) { // this machine may lack the room, and the host checks the snapshot anyway
-			c.Host.Reporter.Log.Warnf("the snapshot cannot be checked on this machine: %v", err)
+			c.Host.Log().Warnf("the snapshot cannot be checked on this machine: %v", err)
 			return choice, nil
 		}
-		if snapshots, err = snapshots.SkipDamaged(choice.Stored, err, c.Host.Reporter.Log); err != nil {
+		if snapshots, err = snapshots.SkipDamaged(choice.Stored, err, c.Host.Log()); err != nil {
 			return choice, err
 		}
 	}
@@ -116,7 +116,7 @@ func (c *Remote) SetArgument(text string) error {
 		at.Endpoint = c.Mailbox.store.Location().Endpoint
 	}
 
-	from, name, err := backup.OpenBucket(at, c.Host.Settings.Bucket)
+	from, name, err := backup.OpenBucket(at, c.Host.Settings().Bucket)
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
@@ -155,7 +155,7 @@ func (c Remote) stores(offers []rules.Offer) ([]backup.Store, error) {
 		if at == nil {
 			continue
 		}
-		b, _, err := backup.OpenBucket(*at, c.Host.Settings.Bucket)
+		b, _, err := backup.OpenBucket(*at, c.Host.Settings().Bucket)
 		if err != nil {
 			return nil, exit.Usagef("the bucket for snapshots: %w", err)
 		}

@@ -49,7 +49,7 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 	}
 
 	if !c.Query.At.IsLatest() {
-		c.Host.Reporter.Log.Info(choice.DescribeMoment(c.Query.At))
+		c.Host.Log().Info(choice.DescribeMoment(c.Query.At))
 	}
 
 	shown := newPreview(choice, offer.Host.Name, c.precautions(choice, offer, v.Life), time.Now())

@@ -89,7 +89,7 @@ func TestHostOfAnEarlierRelease(t *testing.T) {
 	g.command.SnapshotBucket = g.s3.Location("other").String()
 	g.wantError(g.stepCommand(), "launch a host with this release")
 
-	g.command.SnapshotBucket, g.command.Host.Settings.Timeout = "", time.Millisecond
+	g.command.SnapshotBucket, g.command.Host.Options().Parts.Settings.Timeout = "", time.Millisecond
 	g.command.Consent = func(_ context.Context, preview output.Result, _ string) error {
 		return errors.New(output.TextOf(preview))
 	}

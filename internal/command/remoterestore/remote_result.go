@@ -26,7 +26,7 @@ func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Re
 	}
 
 	alarms, isReported := c.showReport(r, stored)
-	o, _ := c.Host.Observe(ctx) // this machine need not be able to reach the members
+	_, o, _ := c.Host.Observe(ctx) // this machine need not be able to reach the members
 	cluster, answers := clusterIn(o, r.Cluster)
 	if answers && plan.Step == rules.CommandRepeated {
 		alarms = nil // the operator may have cleared them since
@@ -54,7 +54,7 @@ func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Re
 
 // showReport logs the notes of the restoring host, and returns the alarms that it has reported.
 func (c Remote) showReport(r rules.Request, stored bucket.Object) (alarms []string, isReported bool) {
-	log := c.Host.Reporter.Log
+	log := c.Host.Log()
 	if stored.Version == bucket.Absent {
 		log.Warnf("host %q has left no report, so its warnings are only in its journal; if it has an older elastic-etcd, %s", r.Host.Name, patroniRisk)
 		return nil, false

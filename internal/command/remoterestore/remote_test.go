@@ -53,8 +53,11 @@ func commandWith(t *testing.T, state rules.State) Remote {
 
 	log := logrus.New()
 	log.SetOutput(io.Discard)
+	s := settings.Settings{Timeout: time.Minute}
+	h := must[*host.Host](t)(host.New(s, logging.NewReporter(log), host.Options{Parts: new(host.Parts)}))
+	t.Cleanup(h.Close)
 	return Remote{
-		Host:    &host.Host{Settings: settings.Settings{Timeout: time.Minute}, Reporter: logging.NewReporter(log)},
+		Host:    h,
 		Mailbox: &Mailbox{store, must[*tokenstore.Source](t)(tokenstore.Open(store)), codec},
 		Consent: func(context.Context, output.Result, string) error { return errors.New("the operator says no") },
 	}
@@ -98,7 +101,7 @@ func TestOnlyAnUncommittedRequestOfASilentHostEndsByItself(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	c = commandWith(t, rules.Committed)
-	c.Host.Settings.Timeout = time.Millisecond
+	c.Host.Options().Parts.Settings.Timeout = time.Millisecond
 	if _, err := c.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "--withdraw") {
 		t.Errorf("got %v", err)
 	}
@@ -152,14 +155,12 @@ func TestIdentityIsCheckedBeforeTheWait(t *testing.T) {
 		{rules.Committed, wrong, "interrupted: a restore that was requested continues"},
 	} {
 		c := commandWith(t, test.state)
-		c.Host = must[*host.Host](t)(host.New(c.Host.Settings, c.Host.Reporter))
-		t.Cleanup(c.Host.Close)
 		c.Keys, c.Identities = c.Mailbox.codec.Keys, []age.Identity{test.identity}
 		m := backup.Manifest{Format: 1, Name: name.String(), Size: saved.Size, Cluster: 1, Revision: 7}
 		to := backup.Destination{Store: c.Mailbox.Snapshots(), Keys: c.Keys}
 		must[backup.Manifest](t)(to.Upload(t.Context(), backup.Saved{Snapshot: saved, Manifest: m}, nil))
 		ctx, cancel := context.WithCancel(t.Context())
-		c.Host.Reporter.Log.SetOutput(cancelOnLog(cancel))
+		c.Host.Log().SetOutput(cancelOnLog(cancel))
 		if _, err := c.Run(ctx); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: got %v, want %q", test.state, err, test.want)
 		}

@@ -32,6 +32,7 @@ type Cluster struct {
 
 	session *rolloutexec.Session
 	status  joiner.Status // from the last call of Observe
+	ofData  joiner.ID     // the cluster of this host's data, likewise
 }
 
 // Applications returns what the cluster knows about the applications that use it.
@@ -59,7 +60,7 @@ func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, erro
 		return nil, nil, exit.NotNow(errors.New("no member answers: elastic-etcd status says why"))
 	}
 
-	c.status = s.status
+	c.status, c.ofData = s.status, s.observation.Disk.ClusterID
 	if left := all.Except(s.dropped); len(left) > 0 {
 		all = left
 	}
@@ -71,11 +72,11 @@ func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, erro
 // that a host which joins immediately afterwards finds the record. If the write fails, the next run of maintain on any
 // host repeats it.
 func (c *Cluster) RecordDropped(ctx context.Context) {
-	if c.Host.Settings.Certs == nil {
+	if c.Host.Settings().Certs == nil {
 		return
 	}
 	if _, err := c.Host.Secrets().ShareDropped(ctx, c.status, false); err != nil {
-		c.Host.Reporter.Log.Warnf("the dropped secret is not recorded in the cluster yet: %v", err)
+		c.Host.Log().Warnf("the dropped secret is not recorded in the cluster yet: %v", err)
 	}
 }
 
@@ -83,12 +84,11 @@ func (c *Cluster) RecordDropped(ctx context.Context) {
 // cluster of an auto-scaling group declares itself the successor of the lost cluster, and the cluster's settings. It also
 // encrypts the keys for the bucket in those with both secrets.
 func (c *Cluster) RenewSignatures(ctx context.Context) error {
-	cluster := c.Host.Last.Disk.ClusterID
-	if err := c.Host.Secrets().ResignSize(ctx, cluster); err != nil {
+	if err := c.Host.Secrets().ResignSize(ctx, c.ofData); err != nil {
 		return exit.NotNow(err)
 	}
 
-	if err := c.Host.Secrets().ResignSuccession(ctx, cluster); err != nil {
+	if err := c.Host.Secrets().ResignSuccession(ctx, c.ofData); err != nil {
 		return exit.NotNow(err)
 	}
 

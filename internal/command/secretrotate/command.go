@@ -51,7 +51,7 @@ func (c Command) Check() error {
 
 // Run coordinates the rotation, and prints the result. The handlers execute this host's own part.
 func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, handlers func() map[rollout.Verb]rolloutexec.Handler) error {
-	signsOnly := h.Settings.SecretMode == settings.SecretSigns
+	signsOnly := h.Settings().SecretMode == settings.SecretSigns
 	cluster := &Cluster{Host: h, Unit: t, File: c.File}
 	cluster.Result = rolloutexec.Result{Command: commandName, DryRun: c.DryRun, Orders: []rolloutexec.Outcome{}}
 	cluster.Begin = func(ctx context.Context, first rollout.Task) (*rolloutexec.Session, error) {
@@ -63,15 +63,15 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 			OwnHandler:    handlers()[first.Verb],
 		})
 		if err == nil && !signsOnly {
-			restart.WarnOfAllDependents(ctx, h.Reporter.Log, h.Store(s.Status().Cluster.ID), t, s.Status())
+			restart.WarnOfAllDependents(ctx, h.Log(), h.Store(s.Status().Cluster.ID), t, s.Status())
 		}
 		return s, err
 	}
 
-	announce := func(title string) { announceStep(h.Reporter.Log, title) }
+	announce := func(title string) { announceStep(h.Log(), title) }
 	if signsOnly {
 		w := signingRotator{hosts: cluster, file: c.File, dryRun: c.DryRun, announce: announce}
-		result, failed := w.run(ctx, h.Settings.CAs.IDs(), h.Settings.SigningRecord().Read())
+		result, failed := w.run(ctx, h.Settings().CAs.IDs(), h.Settings().SigningRecord().Read())
 		return c.finish(ctx, cluster, result, failed)
 	}
 
@@ -94,7 +94,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 			// The user may take hours to answer. Finish the rolling operation first, so that the hosts
 			// can do their maintenance and take part in other rolling operations in the meantime.
 			cluster.End(ctx, nil)
-			return c.askAboutFiles(ctx, logging.ConsoleOf(h.Reporter.Log), q)
+			return c.askAboutFiles(ctx, logging.ConsoleOf(h.Log()), q)
 		}
 	}
 
@@ -121,7 +121,7 @@ func (c Command) askAboutFiles(ctx context.Context, console *screen.Console, q Q
 func (c Command) finish(ctx context.Context, cluster *Cluster, result Result, failed error) error {
 	if result.Finished && !c.DryRun {
 		cluster.RecordDropped(ctx)
-		if cluster.Host.Settings.Cluster.Copy.Values[clusterconf.BucketCredentials] != "" {
+		if cluster.Host.Settings().Cluster.Copy.Values[clusterconf.BucketCredentials] != "" {
 			result.BucketAdvice = new(clusterconf.NewBucketKeysAdvice)
 		}
 	}

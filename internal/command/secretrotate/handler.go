@@ -148,15 +148,16 @@ const answerTimeout = 15 * time.Second
 
 // probeResult is what a host has found out about the secrets of its cluster.
 type probeResult struct {
-	status  joiner.Status
-	members rotation.Members
-	dropped secret.Dropped
+	status      joiner.Status
+	members     rotation.Members
+	dropped     secret.Dropped
+	observation joiner.Observation
 }
 
 // probeMembers probes the ports of all members. It retries for up to answerTimeout while a member does not answer.
 func probeMembers(ctx context.Context, h *host.Host) (probeResult, error) {
 	for end := time.Now().Add(answerTimeout); ; {
-		s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+		s, o, err := host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
 		if err != nil {
 			return probeResult{}, err
 		}
@@ -166,9 +167,9 @@ func probeMembers(ctx context.Context, h *host.Host) (probeResult, error) {
 		case ctx.Err() != nil:
 			return probeResult{}, exit.NotNow(errors.New("interrupted: to resume, run the same command again"))
 		case complete:
-			return probeResult{s, members, dropped}, nil
-		case time.Now().After(end) || host.WaitingCannotHelp(h.Settings.Policy, o, s):
-			return probeResult{s, members, dropped}, host.RequireQuorum(h.Settings.Policy, o, s)
+			return probeResult{s, members, dropped, o}, nil
+		case time.Now().After(end) || host.WaitingCannotHelp(h.Settings().Policy, o, s):
+			return probeResult{s, members, dropped, o}, host.RequireQuorum(h.Settings().Policy, o, s)
 		}
 		sleep.For(ctx, host.RetryPause)
 	}
@@ -176,29 +177,31 @@ func probeMembers(ctx context.Context, h *host.Host) (probeResult, error) {
 
 // NewHandler returns the handler for this host. file is the path of its secret file.
 func NewHandler(h *host.Host, t *etcdunit.Target, file string) Handler {
-	p := Handler{Machine: machine{h, t, file}, File: file}
-	if h.Settings.Certs != nil {
-		p.Dropped = h.Settings.Certs.Dropped
+	p := Handler{Machine: &machine{h: h, t: t, file: file}, File: file}
+	if h.Settings().Certs != nil {
+		p.Dropped = h.Settings().Certs.Dropped
 	}
 	return p
 }
 
 // machine implements Machine on a host with systemd.
 type machine struct {
-	h    *host.Host
-	t    *etcdunit.Target
-	file string
+	h      *host.Host
+	t      *etcdunit.Target
+	file   string
+	probed joiner.Observation // by OwnMember, which precedes Sign
 }
 
-func (m machine) OwnMember(ctx context.Context) (rotation.Member, error) {
+func (m *machine) OwnMember(ctx context.Context) (rotation.Member, error) {
 	s, err := probeMembers(ctx, m.h)
+	m.probed = s.observation
 	if i := slices.IndexFunc(s.members, func(m rotation.Member) bool { return m.ID == s.status.Self && m.Answers }); i >= 0 {
 		return s.members[i], nil
 	}
 	return rotation.Member{}, exit.NotNow(errors.Join(errors.New("its own etcd member does not answer"), err))
 }
 
-func (m machine) Edit(ctx context.Context, e Edit) error {
+func (m *machine) Edit(ctx context.Context, e Edit) error {
 	switch {
 	case strings.HasPrefix(m.file, "/run/credentials/"):
 		return errors.New("it is a systemd credential")
@@ -208,23 +211,23 @@ func (m machine) Edit(ctx context.Context, e Edit) error {
 	return m.t.Manager.EditSecret(ctx, e.String())
 }
 
-func (m machine) Sign(ctx context.Context, all secret.CAs) error {
-	certs := m.h.Settings.Certs
+func (m *machine) Sign(ctx context.Context, all secret.CAs) error {
+	certs := m.h.Settings().Certs
 	if certs == nil {
 		return exit.Refused(errors.New("its etcd has no certificates from the secret"))
 	}
 	certs.CAs = all
 	certs.Ignore(certs.Dropped)
-	if choice := m.h.Secrets().Choose(ctx, func() joiner.Observation { return m.h.Last }); choice.WaitReason != "" {
+	if choice := m.h.Secrets().Choose(ctx, func() joiner.Observation { return m.probed }); choice.WaitReason != "" {
 		return exit.NotNow(errors.New(choice.WaitReason))
 	}
 	_, err := certs.Renew(time.Now())
 	return err
 }
 
-func (m machine) CheckRestart(ctx context.Context) error { return restart.Check(ctx, m.h, m.t) }
+func (m *machine) CheckRestart(ctx context.Context) error { return restart.Check(ctx, m.h, m.t) }
 
-func (m machine) Restart(ctx context.Context, o restart.Options) error {
+func (m *machine) Restart(ctx context.Context, o restart.Options) error {
 	_, err := restart.Run(ctx, m.h, m.t, o)
 	return err
 }

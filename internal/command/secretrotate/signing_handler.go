@@ -1,6 +1,7 @@
 package secretrotate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,8 +34,8 @@ type SigningHandler struct {
 
 // NewSigningHandler returns the handler for this host.
 func NewSigningHandler(h *host.Host, t *etcdunit.Target) SigningHandler {
-	file := h.Settings.SecretFile
-	return SigningHandler{machine: machine{h, t, file}, file: file, record: h.Settings.SigningRecord()}
+	file := h.Settings().SecretFile
+	return SigningHandler{machine: &machine{h: h, t: t, file: file}, file: file, record: h.Settings().SigningRecord()}
 }
 
 // Check reports whether this host has something to do for the task, and returns an error if it cannot do it.
@@ -128,23 +129,24 @@ func (p SigningHandler) edit(ctx context.Context, e Edit, old string) error {
 	return nil
 }
 
-func (m machine) RenewSignatures(ctx context.Context) error {
-	status, err := host.AwaitQuorum(ctx, m.h.Settings.Policy, m.h.Observe)
-	if err != nil {
+func (m *machine) RenewSignatures(ctx context.Context) error {
+	p := m.h.Settings().Policy
+	status, o, err := host.AwaitStatus(ctx, p, m.h.Observe)
+	if err := cmp.Or(err, host.RequireQuorum(p, o, status)); err != nil {
 		return err
 	}
 
-	cluster := Cluster{Host: m.h, Unit: m.t, status: status}
+	cluster := Cluster{Host: m.h, Unit: m.t, status: status, ofData: o.Disk.ClusterID}
 	return cluster.RenewSignatures(ctx)
 }
 
 // StartSnapshot starts the daily snapshot early, if this host saves one, so that the latest needs only the new secret.
-func (m machine) StartSnapshot(ctx context.Context) {
-	if m.t.Manager == nil || m.h.Settings.Backup.TimerEnabled.IsZero() {
+func (m *machine) StartSnapshot(ctx context.Context) {
+	if m.t.Manager == nil || m.h.Settings().Backup.TimerEnabled.IsZero() {
 		return
 	}
 
 	if err := m.t.Manager.Restart(ctx, "elastic-etcd-snapshot.service"); err != nil {
-		m.h.Reporter.Log.Warnf("until the next snapshot, a restore needs the old secret: %v", err)
+		m.h.Log().Warnf("until the next snapshot, a restore needs the old secret: %v", err)
 	}
 }

@@ -79,12 +79,12 @@ func readCluster(ctx context.Context, s settings.Settings) (f clusterFacts) {
 	}
 	defer h.Close()
 
-	o, err := h.Observe(ctx)
+	status, o, err := h.Observe(ctx)
 	if err != nil {
 		return f
 	}
 
-	f.status, _ = joiner.StatusOf(s.Policy, o)
+	f.status = status
 	f.history, _ = backup.ReadHistory(ctx, h.Store(o.Disk.ClusterID))
 	stored, _ := h.SettingsStore(f.status.Cluster).Read(ctx, s.Cluster.Copy)
 	f.reports = stored.Reports

@@ -282,7 +282,7 @@ func (r *run) runningVoters(ctx context.Context, s settings.Settings) int {
 	}
 	defer h.Close()
 
-	o, _ := h.Observe(ctx) // the start reports any error
+	_, o, _ := h.Observe(ctx) // the start reports any error
 	// The member list is used even without a quorum, because the member that has just died may have been the leader.
 	status, isFound := joiner.StatusOf(s.Policy, o)
 	if !isFound {

@@ -17,7 +17,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // inherits reports whether this run inherits. An image does not, because it could never get rid of a setting.
@@ -79,8 +78,7 @@ func askMembers(ctx context.Context, s settings.Settings) (clusterconf.Inheritan
 	}
 	defer h.Close()
 
-	o, _ := h.Observe(ctx) // the start reports any error
-	status, _ := joiner.StatusOf(s.Policy, o)
+	status, _, _ := h.Observe(ctx) // the start reports any error
 	if !status.Quorum || !host.CanUseKeys(status.Cluster) {
 		return due, nil
 	}

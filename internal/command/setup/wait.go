@@ -255,7 +255,7 @@ func observe(ctx context.Context, s settings.Settings) joiner.Observation {
 		return joiner.Observation{}
 	}
 	defer h.Close()
-	o, err := h.Observe(ctx)
+	_, o, err := h.Observe(ctx)
 	if err != nil {
 		return joiner.Observation{}
 	}
@@ -266,7 +266,7 @@ func openQuietly(s settings.Settings) (*host.Host, error) {
 	discard := logrus.New()
 	discard.SetOutput(io.Discard)
 	s.Etcd = etcdbin.Source{Given: true} // the version of etcd does not matter here
-	return host.New(s, logging.NewReporter(discard))
+	return host.New(s, logging.NewReporter(discard), host.Options{})
 }
 
 func listsVoter(members []joiner.Member, id joiner.ID) bool {

@@ -61,12 +61,12 @@ func (c Command) exitFor(s joiner.Status) error {
 
 // PrintOnce prints the status if a cluster is found, and returns an error with the exit status.
 func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
-	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+	s, o, err := host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
 	if err != nil {
 		return err
 	}
 
-	p := h.Settings.Policy
+	p := h.Settings().Policy
 	result := c.Own.Explain(cmp.Or(host.RequireQuorum(p, o, s), c.exitFor(s)), p.Unit, o)
 	hasFoundCluster := host.KnownStatus(p, o, s).Voters > 0 && !host.WaitingCannotHelp(p, o, s)
 	if hasFoundCluster {
@@ -79,14 +79,14 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	}
 
 	result = tokenstate.ExplainAbsence(ctx, h.BucketToken(), p, o, result)
-	return h.Reporter.WithHintsInFile(c.Explain(ctx, h.Settings, o, result))
+	return h.Reporter().WithHintsInFile(c.Explain(ctx, h.Settings(), o, result))
 }
 
 // gather adds what the observation lacks, and logs the warnings.
 func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) report {
-	log := h.Reporter.Log
+	log := h.Log()
 	store := h.Store(s.Cluster.ID)
-	s.Cluster.Members = h.Probes.WithQuotas(ctx, s.Cluster.Members)
+	s.Cluster.Members = h.API().Probes.WithQuotas(ctx, s.Cluster.Members)
 	s.Auth = admin.Of(h).AuthState(ctx, o)
 	s.FileSizes = fileSizes(ctx, store, s.Cluster)
 
@@ -97,7 +97,7 @@ func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation,
 		s.Restarts = restart.PendingRestartReasons(ctx, store, s, c.OwnRestartReasons)
 	}
 
-	logins := admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s)
+	logins := admin.KeptLogins(ctx, h.Client().Logins, h.Settings().EtcdConf, s)
 	if warning := render.LoginsWarning(logins, found.settings.AllReport); warning != nil {
 		logrole.Warnf(log, "%s", warning)
 	}
@@ -105,7 +105,7 @@ func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation,
 	extras := c.querySecrets(ctx, h, s)
 	extras.Backup = found.backup
 	extras.Disagreements = disagreements(s, found.settings)
-	extras.Rollout = rolloutexec.InProgress(ctx, log, store, h.Settings, s)
+	extras.Rollout = rolloutexec.InProgress(ctx, log, store, h.Settings(), s)
 
 	dropsSecret := extras.Progress != nil && extras.Progress.Next == rotation.Drop
 	if dropsSecret && found.settings.Record.Values[clusterconf.BucketCredentials] != "" {
@@ -115,7 +115,7 @@ func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation,
 
 	if !c.CanStop && s.Quorum && host.CanUseKeys(s.Cluster) {
 		var err error
-		if extras.Elections, err = elections.Pending(ctx, store, h.Root); err != nil {
+		if extras.Elections, err = elections.Pending(ctx, store, h.Options().Root); err != nil {
 			log.Warnf("an election of Patroni may be held: %v", err)
 		}
 	}
@@ -135,7 +135,7 @@ type findings struct {
 // warnOfRisks logs the risks that status checks for.
 func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) findings {
 	store := h.Store(s.Cluster.ID)
-	observer := snapshots.Observer{Settings: h.Settings, Store: store, Timeout: backupTimeout}
+	observer := snapshots.Observer{Settings: h.Settings(), Store: store, Timeout: backupTimeout}
 	var backups snapcatalog.BackupFacts
 	var reading sync.WaitGroup
 	reading.Go(func() { backups = observer.Observe(ctx, s) })
@@ -148,15 +148,15 @@ func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observa
 		interrupted = risk.ReadInterrupted(ctx, h, s)
 	})
 
-	ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
-	gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.PatroniKeys, s))
+	ports.WarnOfOpenPorts(ctx, h.Log(), h.Settings(), o)
+	gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.API().PatroniKeys, s))
 	uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, store, s))
-	token := tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
+	token := tokenstate.FindProblem(ctx, h.API().Sources.Founding, h.Settings().Policy, o)
 	reading.Wait()
 	isMinor := func(r risk.Risk) bool { return r.Urgency == risk.Advice && r.Code != risk.SettingsDiffer }
 	urgent := slices.DeleteFunc(risk.OfBackupsAndSettings(s, backups, shared), isMinor)
 
-	unit := h.Settings.Policy.Unit
+	unit := h.Settings().Policy.Unit
 	found := findings{backup: backups.Backup(), settings: shared, token: token}
 	if s.Quorum { // otherwise the error names them
 		found.unfinished = slices.Concat(risk.OfJob(c.Own.Job, unit), risk.OfRecovery(o.Disk), risk.OfRollout(interrupted, shared.Record))
@@ -165,7 +165,7 @@ func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observa
 	ofMembers := slices.Concat(risk.OfStuckMembers(s, unit), risk.OfIdleHost(s, o.Disk, unit))
 	found.warnings = risk.BesideUnfinished(found.unfinished, slices.Concat(ofMembers, gateways, uploads, urgent))
 	for _, r := range found.warnings {
-		h.Reporter.Warn(r.Text, r.Advice())
+		h.Reporter().Warn(r.Text, r.Advice())
 	}
 
 	return found
@@ -209,14 +209,14 @@ func (c Command) Watch(ctx context.Context, p joiner.Policy, observe host.Observ
 // querySecrets asks the members which secrets they trust and which one they sign with. If this host has no
 // secret, it sends no requests.
 func (c Command) querySecrets(ctx context.Context, h *host.Host, status joiner.Status) (found render.StatusExtras) {
-	if !h.Settings.IssuesCertificates() {
+	if !h.Settings().IssuesCertificates() {
 		return found
 	}
 
 	members, dropped := h.Secrets().Ask(ctx, status)
 	h.Secrets().IgnoreDropped(dropped)
 	found.Members = members
-	s := h.Settings
+	s := h.Settings()
 	if found.Progress = rotation.ProgressOf(s.CAs.IDs(), found.Members); found.Progress == nil {
 		return found
 	}

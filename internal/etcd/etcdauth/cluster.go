@@ -33,6 +33,8 @@ type Cluster struct {
 	Status joiner.Status
 	// PeerNames are the common names that this host's etcd admits at its peer port.
 	PeerNames []string
+	// GroupMinimum is the smallest size of an auto-scaling group, according to its token.
+	GroupMinimum int
 
 	cas       secret.CAs
 	client    *clientv3.Client

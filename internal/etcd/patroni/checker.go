@@ -17,14 +17,13 @@ import (
 
 // Checker finds out what a restart of members, or enabling auth, would do to Patroni clusters.
 type Checker struct {
-	API    Store
-	Root   string // the directory that contains /etc, or "" for /
-	Policy joiner.Policy
-	Log    *logrus.Logger
+	API  Store
+	Root string // the directory that contains /etc, or "" for /
+	Log  *logrus.Logger
 
-	Observe  func(context.Context) (joiner.Observation, error)
-	NextEtcd func() joiner.Release // the etcd that would start on this host, according to the latest observation
-	WarnOnce func(advice.Warning)  // a command may repeat a check before each of its steps
+	Observe  func(context.Context) (joiner.Status, joiner.Observation, error)
+	NextEtcd joiner.Release       // the etcd that would start on this host; only CheckAll needs it
+	WarnOnce func(advice.Warning) // a command may repeat a check before each of its steps
 }
 
 // RetryHint is the hint for a command that could not look for Patroni.
@@ -92,10 +91,11 @@ func (pc Checker) GuardAuth(ctx context.Context, c joiner.Cluster) (afterwards [
 // restarting their members.
 func (pc Checker) judgeOwnRestart(ctx context.Context, goal joiner.Version) (s joiner.Status, v Verdict, err error) {
 	for attempt := 1; ; attempt++ {
-		o, observeErr := pc.Observe(ctx)
-		if s, _ = joiner.StatusOf(pc.Policy, o); observeErr != nil || !s.Quorum {
+		var o joiner.Observation
+		if s, o, err = pc.Observe(ctx); err != nil || !s.Quorum {
 			return s, Verdict{}, nil
 		}
+		pc.NextEtcd = o.EtcdRelease
 		v, err = pc.judge(ctx, s.Cluster.ID, pc.changeOf([]joiner.Member{s.Own()}, s.Cluster, goal))
 		if err == nil || attempt == Attempts {
 			return s, v, err
@@ -105,7 +105,7 @@ func (pc Checker) judgeOwnRestart(ctx context.Context, goal joiner.Version) (s j
 }
 
 func (pc Checker) changeOf(members []joiner.Member, c joiner.Cluster, goal joiner.Version) Change {
-	ch := Change{Running: Releases(c.Members), Replaced: Releases(members), Next: pc.NextEtcd()}
+	ch := Change{Running: Releases(c.Members), Replaced: Releases(members), Next: pc.NextEtcd}
 	voters := filter.Drop(c.Members, func(m joiner.Member) bool { return m.Learner })
 	ch.Outage = len(voters) < 3 && slices.ContainsFunc(members, func(m joiner.Member) bool { return m.ID != 0 && !m.Learner })
 	if goal.Known() {

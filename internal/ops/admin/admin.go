@@ -29,14 +29,15 @@ import (
 // Access is this host's access to its cluster as etcd's user root.
 type Access struct {
 	settings *settings.Settings
-	observe  func(context.Context) (joiner.Observation, error)
+	observe  host.ObserveFunc
 	secrets  secrets.Manager
 	log      *logrus.Logger
 }
 
 // Of returns the Access of a host. It sends no request.
 func Of(h *host.Host) Access {
-	return Access{settings: &h.Settings, observe: h.Observe, secrets: h.Secrets(), log: h.Reporter.Log}
+	manager := h.Secrets()
+	return Access{settings: manager.Settings, observe: h.Observe, secrets: manager, log: h.Log()}
 }
 
 // Detached returns an Access that removes a dropped secret only from its own copy of the settings.
@@ -54,18 +55,19 @@ func (a Access) Request(t etcdauth.Trigger) etcdauth.AuthRequest {
 }
 
 // AwaitAuth enables auth if this host still has to do so. Once that is done, further calls contact no member.
-func (a Access) AwaitAuth(ctx context.Context) error {
+// It returns the status for which it has waited, or the zero value.
+func (a Access) AwaitAuth(ctx context.Context) (s joiner.Status, err error) {
 	if !host.AuthDueFile(a.settings.Certs).Pending() {
-		return nil
+		return s, nil
 	}
 	cluster, err := a.Dial(ctx)
 	if err != nil {
-		return err
+		return s, err
 	}
 	defer cluster.Close()
 	auth, err := a.SettleAuth(ctx, cluster)
 	a.ReportAuth(cluster, auth)
-	return err
+	return cluster.Status, err
 }
 
 // SettleAuth enables auth if the cluster needs it, and then clears this host's record that auth is pending.
@@ -96,7 +98,7 @@ func (a Access) Dial(ctx context.Context) (*etcdauth.Cluster, error) {
 	limited, cancel := context.WithTimeout(ctx, host.StatusTimeout)
 	defer cancel()
 	for {
-		o, err := a.observe(ctx)
+		_, o, err := a.observe(ctx)
 		if err != nil {
 			return nil, exit.Refused(err)
 		}
@@ -117,7 +119,12 @@ func (a Access) DialObserved(o joiner.Observation) (*etcdauth.Cluster, error) {
 	if err := host.RequireQuorum(a.settings.Policy, o, s); err != nil {
 		return nil, err
 	}
-	return etcdauth.Dial(withHTTPS(*a.settings, s), a.secrets.Valid(s))
+
+	cluster, err := etcdauth.Dial(withHTTPS(*a.settings, s), a.secrets.Valid(s))
+	if err == nil {
+		cluster.GroupMinimum, _ = o.Discovery.GroupMinimum()
+	}
+	return cluster, err
 }
 
 // AuthState returns whether auth is on, off or about to be enabled. It returns "" if the host has no secret, or if the

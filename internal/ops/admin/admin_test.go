@@ -62,19 +62,19 @@ func TestDialWaitsOnlyForAQuorum(t *testing.T) {
 func TestAwaitAuthContactsTheClusterOnlyWhileAuthIsDue(t *testing.T) {
 	w, contacted := hosttest.New(t, 3), errors.New("contacted")
 	w.Fail(hosttest.Observe, contacted)
-	w.Host.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(t.TempDir())}
+	w.Parts.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(t.TempDir())}
 	access := Of(w.Host)
-	if err := access.AwaitAuth(t.Context()); err != nil {
+	if _, err := access.AwaitAuth(t.Context()); err != nil {
 		t.Errorf("auth is not due: %v", err)
 	}
 
 	bootstrap := joiner.EtcdConfig{InitialClusterState: joiner.StateNew, InitialCluster: []joiner.Peer{{URLs: w.Member(1).PeerURLs}}}
-	due := host.AuthDueFile(w.Host.Settings.Certs)
+	due := host.AuthDueFile(w.Host.Settings().Certs)
 	if err := due.Record(bootstrap); err != nil {
 		t.Fatal(err)
 	}
 
-	if err := access.AwaitAuth(t.Context()); !errors.Is(err, contacted) || !due.Pending() {
+	if _, err := access.AwaitAuth(t.Context()); !errors.Is(err, contacted) || !due.Pending() {
 		t.Errorf("auth is due: %v, still pending: %t", err, due.Pending())
 	}
 }

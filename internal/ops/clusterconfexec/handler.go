@@ -19,11 +19,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Handler executes this host's share of config set: the tasks rollout.ApplySettings and rollout.StoreSettings.
 type Handler struct {
 	Member
+	// Status is the zero value unless this host coordinates the operation. Check looks for v2 keys only with it.
+	Status joiner.Status
 }
 
 var errNoConfiguration = errors.New("only an etcd that systemd starts from /etc/elastic-etcd/elastic-etcd.conf can take the cluster's settings")
@@ -70,8 +73,11 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 
 	// An adopted etcd has not recorded its start, but a restart cannot give it what its host overrides.
 	gainsNothing := !isKnown && task.Unset == "" && overridesAll(next, values)
-	if gainsNothing && p.runsWithQuotaOf(ctx, next) {
-		return false, nil
+	if gainsNothing {
+		p.Status, err = host.AwaitQuorum(ctx, p.Host.Settings().Policy, p.Host.Observe)
+		if err == nil && p.runsWithQuotaOf(ctx, next) {
+			return false, nil
+		}
 	}
 
 	if err := p.checkKeepsV2(ctx, next); err != nil {
@@ -96,12 +102,7 @@ func overridesAll(next settings.Settings, values clusterconf.Values) bool {
 
 // runsWithQuotaOf reports whether this host's etcd is up, and does not contradict the quota of its next start.
 func (p Handler) runsWithQuotaOf(ctx context.Context, next settings.Settings) bool {
-	s, err := host.AwaitQuorum(ctx, p.Host.Settings.Policy, p.Host.Observe)
-	if err != nil {
-		return false
-	}
-
-	own := Processes(ctx, p.Host, s)[s.Self]
+	own := Processes(ctx, p.Host, p.Status)[p.Status.Self]
 	return own.IsUp && !own.ContradictsQuota(next.HostValues[clusterconf.Quota].Value)
 }
 
@@ -117,11 +118,11 @@ func proposalOf(values clusterconf.Values, task rollout.Task) clusterconf.Values
 
 // checkKeepsV2 refuses to remove the inherited v2 API while it has keys.
 func (p Handler) checkKeepsV2(ctx context.Context, next settings.Settings) error {
-	if !p.Host.Settings.Cluster.Inherited.Listeners.V2 || next.Report().Serving.V2 {
+	if !p.Host.Settings().Cluster.Inherited.Listeners.V2 || next.Report().Serving.V2 {
 		return nil
 	}
 
-	served := p.Host.Serving().Served(ctx, nil)
+	served := p.Host.Serving(p.Status).Served(ctx, nil)
 	if slices.ContainsFunc(served, func(e serving.Endpoint) bool { return e.API == serving.V2 }) {
 		return errors.New("the v2 API still has keys: first move its clients to the v3 API, and delete those keys")
 	}
@@ -165,7 +166,7 @@ func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) error
 	}
 
 	if err != nil {
-		p.Host.Reporter.Warn("snapshots cannot be uploaded yet: "+err.Error(), nil)
+		p.Host.Reporter().Warn("snapshots cannot be uploaded yet: "+err.Error(), nil)
 	}
 
 	return nil
@@ -182,12 +183,13 @@ func (p Handler) Do(ctx context.Context, task rollout.Task, confirmation restart
 		return p.restartWith(ctx, proposalOf(values, task), task, confirmation)
 	}
 
-	if err := p.Host.Settings.Cluster.File.Disinherit(proposalOf(clusterconf.Values{}, task)); err != nil {
+	if err := p.Host.Settings().Cluster.File.Disinherit(proposalOf(clusterconf.Values{}, task)); err != nil {
 		return exit.WriteFailed(err)
 	}
 
-	s, err := host.AwaitQuorum(ctx, p.Host.Settings.Policy, p.Host.Observe)
-	if err != nil {
+	policy := p.Host.Settings().Policy
+	s, o, err := host.AwaitStatus(ctx, policy, p.Host.Observe)
+	if err := cmp.Or(err, host.RequireQuorum(policy, o, s)); err != nil {
 		return err
 	}
 
@@ -195,13 +197,13 @@ func (p Handler) Do(ctx context.Context, task rollout.Task, confirmation restart
 		return err
 	}
 
-	restart.RefreshHostInfo(ctx, p.Host, p.Unit)
+	restart.RefreshHostInfo(ctx, p.Host, p.Unit, o)
 	return nil
 }
 
 // restartWith returns to the values of this host's copy if etcd fails or hangs. That needs no quorum.
 func (p Handler) restartWith(ctx context.Context, values clusterconf.Values, task rollout.Task, confirmation restart.Confirmation) error {
-	file := p.Host.Settings.Cluster.File
+	file := p.Host.Settings().Cluster.File
 	_, err := restart.Run(ctx, p.Host, p.Unit.WithProposal(values), restart.Options{
 		Confirmation: confirmation,
 		Yes:          task.Outage,

@@ -27,7 +27,7 @@ func TestCheckRefuses(t *testing.T) {
 	}{
 		"a masked unit":        {func(m *member) { m.Loaded.Loaded = false }, "is masked"},
 		"an unwired unit":      {func(m *member) { m.World.Unit.Unit.Wired = false }, "only an etcd that systemd starts"},
-		"no configuration":     {func(m *member) { m.World.Host.Settings.Cluster.File = "" }, "only an etcd that systemd starts"},
+		"no configuration":     {func(m *member) { m.World.Parts.Settings.Cluster.File = "" }, "only an etcd that systemd starts"},
 		"a mistyped recipient": {func(m *member) { m.Next.Backup.Recipients = snapfile.Recipients{"age1x"} }, "recipient"},
 		"a container without the variables": {func(m *member) {
 			m.Next.EtcdConf = etcdconf.OfUnit(generator.Unit{Name: "etcd.service", Command: strings.Fields("/usr/bin/docker run quay.io/coreos/etcd:v3.6.16 etcd")}, "")
@@ -72,7 +72,7 @@ func TestAdoptedEtcdRestartsOnlyForAChange(t *testing.T) {
 			m.World.Unit.HostRoot = t.TempDir() // without the record of a start
 			m.World.Member(1).Details.DBQuota = c.running
 			m.Next.HostValues = map[clusterconf.Name]clusterconf.HostValue{clusterconf.Quota: {Value: "4000000000", Source: c.source}}
-			m.World.Host.NextStart = func(context.Context, *etcdunit.Target) (settings.Settings, error) { return m.Next, nil }
+			m.World.Parts.NextStart = func(context.Context, *etcdunit.Target) (settings.Settings, error) { return m.Next, nil }
 
 			due, err := m.Check(t.Context(), raiseQuota)
 			must(t, err)

@@ -30,14 +30,14 @@ type Member struct {
 // StoreOf returns the settings of a cluster, for a host that requires the same signatures as for a rolling operation.
 func StoreOf(h *host.Host, c joiner.Cluster) clusterconfstore.Store {
 	store := h.SettingsStore(c)
-	store.Required = h.Settings.RequiredKeys()
+	store.Required = h.Settings().RequiredKeys()
 	return store
 }
 
 // SharesSettings reports whether this host can take the cluster's settings. That needs the secret, and a configuration
 // file from which systemd starts etcd.
 func (m Member) SharesSettings() bool {
-	s := m.Host.Settings
+	s := m.Host.Settings()
 	return s.Cluster.File != "" && s.SignsAsMember() && m.Unit.Manager != nil
 }
 
@@ -51,7 +51,7 @@ type SyncOptions struct {
 // Sync updates this host's copy from the cluster, or the cluster from the copy, and publishes this host's report. It returns
 // what it has done, as phrases such as "store ...". If nothing has changed, it makes one read request and no write.
 func (m Member) Sync(ctx context.Context, s joiner.Status, o SyncOptions) (actions []string, err error) {
-	file := m.Host.Settings.Cluster.File
+	file := m.Host.Settings().Cluster.File
 	store := StoreOf(m.Host, s.Cluster)
 	before, _ := file.Read() // a damaged copy is replaced
 	stored, err := store.Read(ctx, before)
@@ -98,7 +98,7 @@ func (m Member) Sync(ctx context.Context, s joiner.Status, o SyncOptions) (actio
 
 // save writes this host's copy, and acts on the changes that the next run of a timer would not pick up.
 func (m Member) save(ctx context.Context, s joiner.Status, before, own clusterconf.Copy) error {
-	settings := m.Host.Settings
+	settings := m.Host.Settings()
 	if err := settings.Cluster.File.Save(own, settings.SigningKeys()); err != nil {
 		return exit.WriteFailed(err)
 	}
@@ -141,8 +141,7 @@ func (m Member) share(ctx context.Context, s joiner.Status, store clusterconfsto
 
 // RefreshReport publishes this host's report after a restart, so that a host that is set up next inherits an edited
 // setting. If that fails, the next run of maintain does it.
-func (m Member) RefreshReport(ctx context.Context) {
-	s, _ := joiner.StatusOf(m.Host.Settings.Policy, m.Host.Last)
+func (m Member) RefreshReport(ctx context.Context, s joiner.Status) {
 	canPublish := s.Quorum && s.Self != 0 && host.CanUseKeys(s.Cluster)
 	if !canPublish || !m.SharesSettings() {
 		return
@@ -151,20 +150,20 @@ func (m Member) RefreshReport(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, host.StatusTimeout)
 	defer cancel()
 	store := StoreOf(m.Host, s.Cluster)
-	stored, err := store.Read(ctx, m.Host.Settings.Cluster.Copy)
+	stored, err := store.Read(ctx, m.Host.Settings().Cluster.Copy)
 	if err == nil {
 		err = m.publishReport(ctx, s, store, stored)
 	}
 
 	if err != nil {
-		m.Host.Reporter.Log.Debugf("the report of this host's settings was not updated: %v", err)
+		m.Host.Log().Debugf("the report of this host's settings was not updated: %v", err)
 	}
 }
 
 func (m Member) publishReport(ctx context.Context, s joiner.Status, store clusterconfstore.Store, stored clusterconfstore.Contents) error {
 	report, err := m.Report(ctx, s)
 	if err != nil { // check-config and status report why the next start would fail
-		m.Host.Reporter.Log.Debugf("the report of this host's settings was not updated: %v", err)
+		m.Host.Log().Debugf("the report of this host's settings was not updated: %v", err)
 		return nil
 	}
 
@@ -173,7 +172,7 @@ func (m Member) publishReport(ctx context.Context, s joiner.Status, store cluste
 
 // Read returns what the cluster stores. On a member's host, it replaces that host's report by a new one.
 func (m Member) Read(ctx context.Context, s joiner.Status) (clusterconfstore.Contents, error) {
-	stored, err := StoreOf(m.Host, s.Cluster).Read(ctx, m.Host.Settings.Cluster.Copy)
+	stored, err := StoreOf(m.Host, s.Cluster).Read(ctx, m.Host.Settings().Cluster.Copy)
 	if err != nil || !m.SharesSettings() || s.Data != joiner.OwnMember {
 		return stored, err
 	}

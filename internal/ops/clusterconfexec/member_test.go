@@ -54,12 +54,12 @@ func newMemberOf(t *testing.T, voters int) *member {
 	must(t, err)
 	w := hosttest.New(t, voters)
 	m := &member{World: w, t: t, file: statedir.ClusterSettingsOf(dir, "etcd.service"), keys: cas.SigningKeys()}
-	w.Host.Settings.SecretMode = settings.SecretIssues
-	w.Host.Settings.CAs = cas
-	w.Host.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(dir), CAs: cas}
-	w.Host.Settings.Cluster.File = m.file
+	w.Parts.Settings.SecretMode = settings.SecretIssues
+	w.Parts.Settings.CAs = cas
+	w.Parts.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(dir), CAs: cas}
+	w.Parts.Settings.Cluster.File = m.file
 	m.Handler = Handler{Member: Member{Host: w.Host, Unit: w.Unit}}
-	w.Host.NextStart = m.nextStart
+	w.Parts.NextStart = m.nextStart
 	must(t, restart.RecordStart(w.Next, w.Unit))
 	return m
 }
@@ -95,7 +95,7 @@ func (m *member) do(task rollout.Task) error { return m.Do(m.t.Context(), task, 
 
 func (m *member) status() joiner.Status {
 	h := m.World.Host
-	s, err := host.AwaitQuorum(m.t.Context(), h.Settings.Policy, h.Observe)
+	s, err := host.AwaitQuorum(m.t.Context(), h.Settings().Policy, h.Observe)
 	must(m.t, err)
 	return s
 }
@@ -106,9 +106,9 @@ func (m *member) sync(o SyncOptions) clusterconf.Copy {
 	h := m.World.Host
 	_, err := m.Sync(m.t.Context(), m.status(), o)
 	must(m.t, err)
-	h.Settings.Cluster.Copy, err = m.file.Read()
+	m.Parts.Settings.Cluster.Copy, err = m.file.Read()
 	must(m.t, err)
-	return h.Settings.Cluster.Copy
+	return h.Settings().Cluster.Copy
 }
 
 func TestSyncRepairsTheRecord(t *testing.T) {
@@ -144,13 +144,13 @@ func TestNewHostUploadsOnceConfirmed(t *testing.T) {
 	report := clusterconf.Report{Cluster: m.Cluster.ID, Member: 2, Generation: 2, Confirmed: true, Members: []joiner.ID{1, 2, 3}}
 	m.put(clusterconf.ReportKey(2), report.Sign(m.keys))
 	own := m.sync(SyncOptions{})
-	if err := snapshots.ConfirmUploads(t.Context(), m.World.Host, 0); own.Confirmed || !errors.Is(err, snapshots.ErrUnconfirmed) {
+	if err := snapshots.ConfirmUploads(t.Context(), m.World.Host, m.Observation(), 0); own.Confirmed || !errors.Is(err, snapshots.ErrUnconfirmed) {
 		t.Errorf("%+v: %v", own, err)
 	}
 
 	report.Generation = 1
 	m.put(clusterconf.ReportKey(2), report.Sign(m.keys))
-	must(t, snapshots.ConfirmUploads(t.Context(), m.World.Host, 0))
+	must(t, snapshots.ConfirmUploads(t.Context(), m.World.Host, m.Observation(), 0))
 	if own := m.sync(SyncOptions{}); !own.Confirmed {
 		t.Errorf("%+v", own)
 	}

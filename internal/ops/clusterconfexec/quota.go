@@ -56,13 +56,13 @@ func (m Member) DueQuotaRestart(ctx context.Context, s joiner.Status) (q QuotaRe
 		return q, false, nil
 	}
 
-	file := m.Host.Settings.Cluster.File
+	file := m.Host.Settings().Cluster.File
 	own, _ := file.Read() // Sync replaces a damaged copy
 	if own.Values.QuotaBytes() == 0 || file.HasRestarted(own.Record) {
 		return q, false, nil
 	}
 
-	s.Cluster.Members = m.Host.Probes.WithQuotas(ctx, s.Cluster.Members)
+	s.Cluster.Members = m.Host.API().Probes.WithQuotas(ctx, s.Cluster.Members)
 	if q, err = m.PlanQuotaRestart(ctx, s, own.Values); err != nil {
 		return q, false, err
 	}
@@ -73,7 +73,7 @@ func (m Member) DueQuotaRestart(ctx context.Context, s joiner.Status) (q QuotaRe
 
 // CheckDisk refuses if the database has hardly any room to grow, and warns if it cannot reach the new quota.
 func (q QuotaRestart) CheckDisk() error {
-	free, err := datadir.FreeBesideDatabase(q.Host.Settings.Policy.DataDir)
+	free, err := datadir.FreeBesideDatabase(q.Host.Settings().Policy.DataDir)
 	if err != nil {
 		return fmt.Errorf("read the free space of the data directory: %w", err)
 	}
@@ -84,7 +84,7 @@ func (q QuotaRestart) CheckDisk() error {
 	}
 
 	if q.running.DBSize+free < q.Quota {
-		q.Host.Reporter.Warn(fmt.Sprintf("the disk of this host's member has %s free, so it would fill up before the quota of %s is reached",
+		q.Host.Reporter().Warn(fmt.Sprintf("the disk of this host's member has %s free, so it would fill up before the quota of %s is reached",
 			format.Bytes(free), format.Bytes(q.Quota)), nil)
 	}
 
@@ -120,23 +120,23 @@ func (q QuotaRestart) confirm(ctx context.Context) error {
 	if !q.cause.Exists() {
 		return nil
 	}
-	return q.Host.Settings.Cluster.File.MarkRestarted(q.cause)
+	return q.Host.Settings().Cluster.File.MarkRestarted(q.cause)
 }
 
 // undo returns a failed etcd to the quota that it ran with, because this host's copy may already have the new one.
 func (q QuotaRestart) undo(_ context.Context, stopped bool) (undone bool, err error) {
-	if err := q.Host.Settings.Cluster.File.MarkFailed(q.cause); err != nil {
-		q.Host.Reporter.Log.Warnf("this restart will not be repeated: %v", err)
+	if err := q.Host.Settings().Cluster.File.MarkFailed(q.cause); err != nil {
+		q.Host.Log().Warnf("this restart will not be repeated: %v", err)
 	}
 
 	if !stopped {
-		return true, q.Host.Settings.Cluster.File.ClearPending()
+		return true, q.Host.Settings().Cluster.File.ClearPending()
 	}
 	return true, q.setPending(clusterconf.Change{clusterconf.Quota: fmt.Sprint(q.running.DBQuota)}.Apply(q.values))
 }
 
 func (q QuotaRestart) setPending(values clusterconf.Values) error {
-	if err := q.Host.Settings.Cluster.File.SetPending(values); err != nil {
+	if err := q.Host.Settings().Cluster.File.SetPending(values); err != nil {
 		return exit.WriteFailed(err)
 	}
 	return nil

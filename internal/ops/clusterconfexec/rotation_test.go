@@ -29,7 +29,7 @@ func TestOnlyTheNewSecretMustSignAfterTheSwitch(t *testing.T) {
 
 // switchSecret gives the host a second secret and a certificate from it, and returns that secret's CA.
 func (m *member) switchSecret() *secret.CA {
-	s := &m.World.Host.Settings
+	s := &m.World.Parts.Settings
 	old := s.CAs[0]
 	next, err := secret.New().CA()
 	must(m.t, err)

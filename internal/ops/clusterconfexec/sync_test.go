@@ -31,7 +31,7 @@ func TestSyncActsOnAChangeOnce(t *testing.T) {
 			}
 
 			if !c.timerIsOff {
-				m.World.Host.Settings.Backup.TimerEnabled = time.Now()
+				m.World.Parts.Settings.Backup.TimerEnabled = time.Now()
 			}
 
 			m.put(clusterconf.RecordKey, clusterconf.Record{Cluster: m.Cluster.ID, Generation: 1, Values: c.values}.Sign(m.keys))
@@ -50,8 +50,8 @@ func TestRecordNeedsBothSignaturesDuringARotation(t *testing.T) {
 	m := newMember(t)
 	next, err := secret.New().CA()
 	must(t, err)
-	m.World.Host.Settings.SecretMode = settings.SecretIssues
-	m.World.Host.Settings.CAs = append(m.World.Host.Settings.CAs, next)
+	m.World.Parts.Settings.SecretMode = settings.SecretIssues
+	m.World.Parts.Settings.CAs = append(m.World.Host.Settings().CAs, next)
 	m.put(clusterconf.RecordKey, m.record(1).Sign(m.keys))
 
 	if own := m.sync(SyncOptions{}); own.Exists() {

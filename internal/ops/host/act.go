@@ -28,50 +28,79 @@ type Forgetter interface {
 	Forgettable(e joiner.Entry) error
 }
 
-// Do executes one step, and records it for -o json and for the decision history.
-func (h *Host) Do(ctx context.Context, plan joiner.Plan) error {
-	err := h.do(ctx, plan)
-	if plan.Step.Lasting() {
-		h.Reporter.History.SaveResult(err)
-	}
+// Do executes one step. It is Prepare, Execute and RecordResult, between which a start has work of its own.
+func (w *World) Do(ctx context.Context, plan joiner.Plan) error {
+	err := w.Prepare(ctx, plan)
 	if err == nil {
-		h.CompletedSteps = append(h.CompletedSteps, plan)
+		err = w.Execute(ctx, plan)
 	}
+	w.RecordResult(plan, err)
 	return err
 }
 
-func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
+// Prepare precedes a step that adds this host, or removes a member in whose place it may join. It returns an error if
+// this host's etcd version has changed since the decision, because joining with an unsuitable version would crash the
+// other members. It bypasses the cache and runs the binary, because a wrapper script stays the same when the etcd that
+// it starts is replaced.
+func (w *World) Prepare(ctx context.Context, plan joiner.Plan) error {
+	if plan.Step != joiner.StepAdd && plan.Step != joiner.StepRemove {
+		return nil
+	}
+
+	if plan.Step == joiner.StepAdd && plan.RecordRun {
+		if err := datadir.MarkSpent(w.host.settings.Policy.DataDir); err != nil {
+			return recordWriteError(err)
+		}
+	}
+
+	if v, _ := w.host.etcd.Run(ctx); v != w.seen.EtcdRelease {
+		return fmt.Errorf("the etcd version of this host changed since the decision, from %s to %s", w.seen.EtcdRelease, v)
+	}
+	return nil
+}
+
+// RecordResult records the result of a step for -o json and for the decision history.
+func (w *World) RecordResult(plan joiner.Plan, err error) {
+	h := w.host
+	if plan.Step.Lasting() {
+		h.reporter.History.SaveResult(err)
+	}
+	if err == nil {
+		h.completedSteps = append(h.completedSteps, plan)
+	}
+}
+
+// Execute makes the change of a step.
+func (w *World) Execute(ctx context.Context, plan joiner.Plan) error {
+	h := w.host
 	switch plan.Step {
 	case joiner.StepRecord:
-		return h.recordBootstrap(ctx, *plan.Entry)
+		return w.writeBootstrapRecord(*plan.Entry)
 	case joiner.StepArchive:
-		return h.Archive(plan)
+		return h.Archive(plan, w.seen)
 	case joiner.StepRecover:
-		return refuseUnlessTemporary(h.makeAlone(ctx), "if the data cannot be used, run elastic-etcd recover plan again without this host")
+		return refuseUnlessTemporary(w.makeAlone(ctx), "if the data cannot be used, run elastic-etcd recover plan again without this host")
 	case joiner.StepRegister:
-		return h.register(ctx, *plan.Entry)
+		return w.register(ctx, *plan.Entry)
 	case joiner.StepClaim:
-		return h.Locks.Claim(ctx, plan.Cluster, plan.Intent)
+		return h.api.Locks.Claim(ctx, plan.Cluster, plan.Intent)
 	case joiner.StepRelease:
-		return h.Locks.Release(ctx, plan.Cluster, *plan.Intent)
+		return h.api.Locks.Release(ctx, plan.Cluster, *plan.Intent)
 	case joiner.StepForget:
-		return h.Locks.Forget(ctx, plan.Cluster, *plan.Intent)
+		return h.api.Locks.Forget(ctx, plan.Cluster, *plan.Intent)
 	case joiner.StepSnapshot:
-		if err := h.fetchSettings(ctx, h.Last); err != nil { // they may have a recipient
-			return err
-		}
-		h.snapshotBeforeRemoval(ctx, plan.Cluster)
+		w.snapshotBeforeRemoval(ctx, plan.Cluster)
 		return nil
 	case joiner.StepRemove:
-		return h.remove(ctx, plan)
+		return w.remove(ctx, plan)
 	case joiner.StepUpdate:
-		return h.Membership.Update(ctx, plan.Cluster, *plan.Member, h.Settings.Policy.PeerURLs, conditionsOf(plan))
+		return h.api.Membership.Update(ctx, plan.Cluster, *plan.Member, h.settings.Policy.PeerURLs, conditionsOf(plan))
 	case joiner.StepAdd:
-		return h.add(ctx, plan)
+		return w.add(ctx, plan)
 	case joiner.StepMoveLeader:
-		return h.moveLeader(ctx, plan)
+		return w.moveLeader(ctx, plan)
 	case joiner.StepPromote:
-		return h.Membership.Promote(ctx, plan.Cluster, *plan.Member, conditionsOf(plan))
+		return h.api.Membership.Promote(ctx, plan.Cluster, *plan.Member, conditionsOf(plan))
 	}
 
 	return fmt.Errorf("step %q cannot be carried out", plan.Step)
@@ -84,60 +113,46 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 const TransferPause = 1500 * time.Millisecond
 
 // moveLeader returns after TransferPause, so the next decision is based on a new observation.
-func (h *Host) moveLeader(ctx context.Context, plan joiner.Plan) error {
-	h.Health().Annotate(h.Last, incident.Handover)
-	if err := h.Membership.MoveLeader(ctx, plan.Cluster, *plan.Member); err != nil {
+func (w *World) moveLeader(ctx context.Context, plan joiner.Plan) error {
+	w.host.Health().Annotate(w.seen, incident.Handover)
+	if err := w.host.api.Membership.MoveLeader(ctx, plan.Cluster, *plan.Member); err != nil {
 		return err
 	}
 	sleep.For(ctx, TransferPause)
 	return nil
 }
 
-// add adds this host as a member. It rechecks the etcd version first, because joining with an unsuitable version would
-// crash the other members.
-func (h *Host) add(ctx context.Context, plan joiner.Plan) error {
-	if plan.RecordRun {
-		if err := datadir.MarkSpent(h.Settings.Policy.DataDir); err != nil {
-			return recordWriteError(err)
-		}
-	}
-	if err := h.prepareToJoin(ctx); err != nil {
+// add adds this host as a member.
+func (w *World) add(ctx context.Context, plan joiner.Plan) error {
+	if err := w.prepareDirs(); err != nil {
 		return err
 	}
-
-	return h.Membership.Add(ctx, plan.Cluster, h.Settings.Policy.PeerURLs, plan.Learner, conditionsOf(plan))
+	return w.host.api.Membership.Add(ctx, plan.Cluster, w.host.settings.Policy.PeerURLs, plan.Learner, conditionsOf(plan))
 }
 
-// prepareToJoin creates etcd's directories. It returns an error instead if this host's etcd version or the cluster's
-// settings have changed since the decision. It bypasses the cache and runs the binary, because a wrapper script stays the
-// same when the etcd that it starts is replaced.
-func (h *Host) prepareToJoin(ctx context.Context) error {
-	if v, _ := h.Etcd.Run(ctx); v != h.Last.EtcdRelease {
-		return fmt.Errorf("the etcd version of this host changed since the decision, from %s to %s", h.Last.EtcdRelease, v)
-	}
-	if err := h.fetchSettings(ctx, h.Last); err != nil {
+// prepareDirs makes sure that etcd can start in its directories, before the cluster is changed for it.
+func (w *World) prepareDirs() error {
+	h := w.host
+	if err := ArchiveFormerProxy(h.settings.Policy, h.Log()); err != nil {
 		return err
 	}
-	if err := h.archiveFormerProxy(); err != nil {
-		return err
-	}
-	return makeDirs(h.Settings)
+	return MakeDirs(h.Settings())
 }
 
-// remove removes a member, and then its registrations. It rechecks the etcd version first, because this host must be
-// able to join in place of the removed member.
-func (h *Host) remove(ctx context.Context, plan joiner.Plan) error {
-	if err := h.prepareToJoin(ctx); err != nil {
+// remove removes a member, and then its registrations.
+func (w *World) remove(ctx context.Context, plan joiner.Plan) error {
+	h := w.host
+	if err := w.prepareDirs(); err != nil {
 		return err
 	}
 
-	if err := h.Membership.Remove(ctx, plan.Cluster, *plan.Member, conditionsOf(plan)); err != nil {
+	if err := h.api.Membership.Remove(ctx, plan.Cluster, *plan.Member, conditionsOf(plan)); err != nil {
 		return err
 	}
 
-	h.recordEviction(ctx, plan)
+	w.recordEviction(ctx, plan)
 
-	f, ok := h.Sources.Founding.(Forgetter)
+	f, ok := h.api.Sources.Founding.(Forgetter)
 	if !ok {
 		return nil
 	}
@@ -145,9 +160,9 @@ func (h *Host) remove(ctx context.Context, plan joiner.Plan) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 
-	for _, e := range h.Last.Discovery.Gone(*plan.Member) {
+	for _, e := range w.seen.Discovery.Gone(*plan.Member) {
 		if err := f.Forget(ctx, e); err != nil {
-			h.Reporter.Log.Warnf("the token still has the registration of the removed member: %v", err)
+			h.Log().Warnf("the token still has the registration of the removed member: %v", err)
 		}
 	}
 
@@ -161,14 +176,15 @@ func conditionsOf(plan joiner.Plan) etcdapi.Under {
 }
 
 // register registers this host, and records that the service acknowledged it.
-func (h *Host) register(ctx context.Context, e joiner.Entry) error {
-	if err := h.archiveFormerProxy(); err != nil {
+func (w *World) register(ctx context.Context, e joiner.Entry) error {
+	h := w.host
+	if err := ArchiveFormerProxy(h.settings.Policy, h.Log()); err != nil {
 		return err
 	}
-	if err := h.Sources.Founding.Register(ctx, e); err != nil {
+	if err := h.api.Sources.Founding.Register(ctx, e); err != nil {
 		return err
 	}
-	err := datadir.MarkRegistered(h.Settings.Policy.DataDir)
+	err := datadir.MarkRegistered(h.settings.Policy.DataDir)
 	return recordWriteError(err)
 }
 
@@ -194,8 +210,9 @@ func (a snapshotAttempt) isRecentFor(clusters []joiner.Cluster) bool {
 // snapshotBeforeRemoval tries to save a snapshot, and only warns if that fails, so that the removal
 // proceeds. It saves in a goroutine, because a context cannot interrupt a write to a disk or a
 // network file system that hangs.
-func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
-	h.lastSnapshot = snapshotAttempt{time.Now(), cluster}
+func (w *World) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
+	h := w.host
+	w.lastSnapshot = snapshotAttempt{time.Now(), cluster}
 
 	limit := snapshotTimeout
 	if end, limited := ctx.Deadline(); limited {
@@ -205,12 +222,12 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it takes longer than %s", limit.Round(time.Second)))
 	defer cancel()
 
-	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
-	h.WarnOfV2(ctx, s.Cluster, h.Last.Disk)
+	s, _ := joiner.StatusOf(h.settings.Policy, w.seen)
+	h.WarnOfV2(ctx, s.Cluster, w.seen.Disk)
 
 	keys := h.Store(cluster)
 	err, finished := background.Start(func() error {
-		return saveUnlessRecent(ctx, h.Snapshots, keys, h.Reporter.Log, h.Settings.Backup.BeforeRemoval(), s, cluster)
+		return saveUnlessRecent(ctx, h.api.Snapshots, keys, h.Log(), h.settings.Backup.BeforeRemoval(), s, cluster)
 	}).Await(ctx)
 
 	if !finished {
@@ -218,7 +235,7 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	}
 
 	if err != nil {
-		h.Reporter.Log.Warnf("removing the member without a snapshot, because none could be saved: %v", err)
+		h.Log().Warnf("removing the member without a snapshot, because none could be saved: %v", err)
 	}
 }
 
@@ -264,18 +281,19 @@ const downSinceRetry = 30 * time.Second
 // KeepSilences writes and deletes the down-since timestamps of unreachable members. It implements
 // joiner.SilenceKeeper. If it fails, the only effect is that a later command has to watch the member for the whole of
 // --dead-after.
-func (h *Host) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
+func (w *World) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
+	h := w.host
 	if time.Since(h.downSinceFailedAt) < downSinceRetry {
 		return
 	}
 
 	var errs []error
 	for _, f := range u.Delete {
-		errs = append(errs, h.Client.ForgetSilence(ctx, u.Cluster, f))
+		errs = append(errs, h.api.Client.ForgetSilence(ctx, u.Cluster, f))
 	}
 
 	for _, s := range u.Write {
-		written, err := h.Client.RecordSilence(ctx, s)
+		written, err := h.api.Client.RecordSilence(ctx, s)
 		if !written && !errors.Is(err, etcdapi.ErrRecordsIgnored) {
 			h.downSinceFailedAt = time.Now()
 			errs = append(errs, err)
@@ -284,6 +302,6 @@ func (h *Host) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
 
 	if err := errors.Join(errs...); err != nil {
 		h.downSinceFailedAt = time.Now()
-		h.Reporter.Log.Debugf("the down-since timestamps of unreachable members are not up to date: %v", err)
+		h.Log().Debugf("the down-since timestamps of unreachable members are not up to date: %v", err)
 	}
 }

@@ -21,7 +21,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -95,24 +94,24 @@ func (r service) Forgettable(joiner.Entry) error { return nil }
 const itsURL = "http://10.0.0.9:2380"
 
 // actor returns a host that has observed two initial members and one that joined later. Its etcd is 3.6.16.
-func actor(t *testing.T) (*Host, *calls, *strings.Builder) {
+func actor(t *testing.T) (rig, *calls, *strings.Builder) {
 	t.Helper()
 	c, text, log := &calls{}, &strings.Builder{}, logrus.New()
 	log.Out = text
 	binary := filepath.Join(t.TempDir(), "etcd")
 	fakeEtcd(t, binary, "3.6.16")
-	h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}},
-		Connections: Connections{Locks: c, Membership: c},
-		Etcd:        etcdbin.Program{Source: etcdbin.Source{Binary: binary}}, Reporter: logging.NewReporter(log), Sources: discovery.Several{Founding: service{c}}}
-	h.Last.Discovery = joiner.Discovery{Kind: joiner.KindV2, Token: "t", Size: 2, Entries: []joiner.Entry{
+	p := joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}
+	h := newRig(t, settings.Settings{Policy: p, Etcd: etcdbin.Source{Binary: binary}}, log)
+	h.Connections = Connections{Locks: c, Membership: c, Sources: discovery.Several{Founding: service{c}}}
+	h.seen.Discovery = joiner.Discovery{Kind: joiner.KindV2, Token: "t", Size: 2, Entries: []joiner.Entry{
 		{Key: "1", Value: "n1=http://10.0.0.1:2380"}, {Key: "2", Value: "n2=" + itsURL}, {Key: "3", Value: "n9=" + itsURL}, {Key: "5", Value: "n5=http://10.0.0.5:2380"},
 	}}
-	release, err := h.Etcd.Run(t.Context())
+	release, err := h.host.etcd.Run(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	h.Last.EtcdRelease = release
+	h.seen.EtcdRelease = release
 	return h, c, text
 }
 
@@ -153,14 +152,14 @@ func TestDo(t *testing.T) {
 			sent.err = c.err
 		}
 		if c.changed {
-			fakeEtcd(t, h.Etcd.Binary, "3.7.3")
+			fakeEtcd(t, h.host.etcd.Binary, "3.7.3")
 		}
 		err := h.Do(t.Context(), decided(c.step))
 		if wrong := err != nil; wrong != (c.changed || c.err != nil) || c.changed && !strings.Contains(err.Error(), "from 3.6.16 to 3.7.3") {
 			t.Errorf("%s: %v", c.step, err)
 		}
-		if done := len(h.CompletedSteps) == 1; done != (err == nil) {
-			t.Errorf("%s: -o json would print %v after %v", c.step, h.CompletedSteps, err)
+		if done := len(h.host.completedSteps) == 1; done != (err == nil) {
+			t.Errorf("%s: -o json would print %v after %v", c.step, h.host.completedSteps, err)
 		}
 		if !slices.Equal(sent.list, c.calls) {
 			t.Errorf("%s: sent %q, want %q", c.step, sent.list, c.calls)
@@ -185,9 +184,9 @@ func TestFormerLeaderServesAfterATransfer(t *testing.T) {
 }
 
 // TestBootstrapSteps: an initial member writes its bootstrap record before it registers, and updates the record once
-// the registration is acknowledged. If the record is found to be spent, a start saves that to disk.
+// the registration is acknowledged.
 func TestBootstrapSteps(t *testing.T) {
-	h, sent, _ := actor(t)
+	h, _, _ := actor(t)
 	recorded := func() joiner.Record {
 		t.Helper()
 		d, err := datadir.Read(h.Settings.Policy.DataDir, "")
@@ -205,20 +204,6 @@ func TestBootstrapSteps(t *testing.T) {
 			t.Errorf("after %s: %+v", step, r)
 		}
 	}
-
-	r := recorded()
-	r.Spent = true // as after the loss of the WAL and the database
-	h.Last.Disk = joiner.Disk{State: joiner.DiskFresh, Record: &r}
-	sent.list = nil
-	h.Settle(t.Context(), decided(joiner.StepEmit))
-	if r := recorded(); !r.Spent || !slices.Equal(sent.list, []string{"register n4=http://10.0.0.4:2380"}) {
-		t.Errorf("%+v, sent %q", r, sent.list)
-	}
-
-	h.Settle(t.Context(), joiner.Plan{Step: joiner.StepEmit})
-	if len(sent.list) != 1 {
-		t.Errorf("sent %q", sent.list)
-	}
 }
 
 // TestVersionIsCheckedAgainBeforeAChange: before a membership change, etcd is run again to get its version even if the
@@ -234,15 +219,15 @@ func TestVersionIsCheckedAgainBeforeAChange(t *testing.T) {
 
 	write(file, "#!/bin/sh\ncat "+version)
 	for _, step := range []joiner.Step{joiner.StepAdd, joiner.StepRemove} {
-		h := &Host{Etcd: etcdbin.Program{Source: etcdbin.Source{Binary: file}}, Reporter: logging.NewReporter(logrus.New())}
+		h := newRig(t, settings.Settings{Etcd: etcdbin.Source{Binary: file}}, logrus.New())
 		write(version, "etcd Version: 3.5.35\n")
-		h.Last.EtcdRelease = h.etcdVersion(t.Context())
+		h.seen.EtcdRelease = h.host.etcdVersion(t.Context())
 		write(version, "etcd Version: 3.6.16\n")
 		err := h.Do(t.Context(), joiner.Plan{Step: step})
 		if err == nil || !strings.Contains(err.Error(), "from 3.5.35 to 3.6.16") {
 			t.Errorf("%s: %v", step, err)
 		}
-		wantVersion(t, &h.Etcd, 6)
+		wantVersion(t, &h.host.etcd, 6)
 	}
 }
 
@@ -280,13 +265,13 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 		m := &mute{calls: sent}
 		h.Store = c.keys.of
 		h.Snapshots, h.Settings.Backup = m, backup.Config{Dir: t.TempDir()}
-		h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1, ClientURLs: []string{"http://10.0.0.1:2379"}, Health: joiner.Health{Following: true}}}}}
-		h.Last.Discovery = joiner.Discovery{}
+		h.seen.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1, ClientURLs: []string{"http://10.0.0.1:2379"}, Health: joiner.Health{Following: true}}}}}
+		h.seen.Discovery = joiner.Discovery{}
 		if err := os.WriteFile(filepath.Join(h.Settings.Backup.Dir, c.has.String()), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		ctx, stop := context.WithTimeout(t.Context(), 8*time.Second)
-		if err := h.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !h.lastSnapshot.isRecentFor(h.Last.Clusters) {
+		if err := h.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !h.lastSnapshot.isRecentFor(h.seen.Clusters) {
 			t.Errorf("%s: %v, saved %v", c.name, err, h.lastSnapshot.at)
 		}
 		if h.lastSnapshot.isRecentFor([]joiner.Cluster{{ID: 0xc2}}) {
@@ -327,8 +312,8 @@ func TestSnapshotBeforeRemovalHangs(t *testing.T) {
 	h, sent, log := actor(t)
 	h.Store = fixedKeys{}.of
 	h.Snapshots, h.Settings.Backup = stuck{sent}, backup.Config{Dir: t.TempDir()}
-	h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1}}}}
-	h.Last.Discovery = joiner.Discovery{}
+	h.seen.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1}}}}
+	h.seen.Discovery = joiner.Discovery{}
 	ctx, stop := context.WithTimeout(t.Context(), 600*time.Millisecond)
 	defer stop()
 	if err := h.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !strings.Contains(log.String(), "removing the member without a snapshot, because none could be saved: ") {

@@ -69,13 +69,13 @@ func (s originalSearch) addTo(o *joiner.Observation, p joiner.Policy) {
 // hasStartedDuring reports whether this host's member has answered only because its etcd started during the probe. The
 // whole observation is then outdated. The start may have changed the data, as it does in a recovery, and the probe did
 // not send the password to that member.
-func (h *Host) hasStartedDuring(o joiner.Observation) bool {
-	p := h.Settings.Policy
+func (sc *Scanner) hasStartedDuring(o joiner.Observation) bool {
+	p := sc.settings.Policy
 	seemsToRunElsewhere := o.Disk.MemberRemote || o.AnswersWithoutData(p) != "" || joiner.CopiedData(p, o) != nil
 	if !seemsToRunElsewhere {
 		return false
 	}
-	again, err := h.ReadDisk()
+	again, err := sc.host.ReadDisk()
 	return err == nil && again.Running
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,72 +14,73 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/sys/mounts"
 	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/recovery"
 )
 
 // ReadAhead reads the data directory before the timeout starts, because --timeout is meant for waiting, not for
-// reading gigabytes. h.Disk caches the result, and the first Observe reuses it if the etcd version is unchanged.
+// reading gigabytes. The Host caches the result, and the first Observe reuses it if the etcd version is unchanged.
 // Errors are left for Observe to report.
 func (h *Host) ReadAhead(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, h.settings.Timeout)
 	defer cancel()
-	h.Disk.Etcd = h.etcdVersion(ctx).Version
+	h.disk.Etcd = h.etcdVersion(ctx).Version
 	_, _ = h.ReadDisk()
 }
 
 // ReadDisk reads the data directory. If neither a name nor --data-dir is set, there is none to read.
 func (h *Host) ReadDisk() (joiner.Disk, error) {
-	if h.Settings.Policy.DataDir == "" {
-		return joiner.Disk{State: joiner.DiskFresh, Unread: h.Settings.NoDataDir}, nil
+	if h.settings.Policy.DataDir == "" {
+		return joiner.Disk{State: joiner.DiskFresh, Unread: h.settings.NoDataDir}, nil
 	}
 
-	if u := unmountedDisk(h.Settings.Unmounted, h.decidesStart); u != nil {
+	if u := unmountedDisk(h.settings.Unmounted, h.options.Starts); u != nil {
 		return joiner.Disk{State: joiner.DiskFresh, Unmounted: u}, nil
 	}
 
-	// Without a CA that verifies it, this host's own etcd gets the password only at the client URLs in its data.
-	h.Disk.NeedsClientURLs = h.Settings.Credentials.User != "" && h.Settings.Client.CA == ""
-	d, err := h.Disk.Read(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
+	h.disk.NeedsClientURLs = NeedsClientURLs(h.Settings())
+	d, err := h.disk.Read(h.settings.Policy.DataDir, h.settings.Policy.WALDir)
 	if errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0 {
 		err = fmt.Errorf("%w: run this command with sudo", err)
-		if h.Settings.SkipsDeniedData {
+		if h.settings.SkipsDeniedData {
 			return joiner.Disk{State: joiner.DiskFresh, Unread: err.Error()}, nil
 		}
 	}
 
-	d.Moved = h.Settings.LastStart.Moved
-	d.LongerLog = h.Settings.LastStart.LongerLog
+	d.Moved = h.settings.LastStart.Moved
+	d.LongerLog = h.settings.LastStart.LongerLog
 	return d, err
 }
 
 // writeBootstrapRecord records in the data directory that this host is about to register as an initial member.
-func (h *Host) writeBootstrapRecord(e joiner.Entry) error {
+func (w *World) writeBootstrapRecord(e joiner.Entry) error {
+	h := w.host
 	id, err := joiner.ParseID(e.Key)
 	if err != nil {
 		return err
 	}
 
 	r := joiner.Record{
-		Token:     h.Last.Discovery.Token,
+		Token:     w.seen.Discovery.Token,
 		MemberID:  id,
-		WALMarker: h.Last.EtcdVersion.Major >= 3, // etcd 2 would mistake a marker file in the WAL directory for a WAL
+		WALMarker: w.seen.EtcdVersion.Major >= 3, // etcd 2 would mistake a marker file in the WAL directory for a WAL
 	}
-	if h.Last.Disk.Unused {
-		if err := datadir.SetAsideEmptyWAL(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir); err != nil {
+	if w.seen.Disk.Unused {
+		if err := datadir.SetAsideEmptyWAL(h.settings.Policy.DataDir, h.settings.Policy.WALDir); err != nil {
 			return recordWriteError(err)
 		}
 	}
 
-	if err := h.Settings.Next.Owner().WriteRecord(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, r); err != nil {
+	if err := h.settings.Next.Owner().WriteRecord(h.settings.Policy.DataDir, h.settings.Policy.WALDir, r); err != nil {
 		return recordWriteError(err)
 	}
 
-	if !h.Last.Discovery.Listed() {
+	if !w.seen.Discovery.Listed() {
 		return nil
 	}
 
 	// This file is next to the data directory, whose parent may not be writable. So a failure is only a warning.
-	if err := datadir.MarkFounder(h.Settings.Policy.DataDir, r); err != nil {
-		h.Reporter.Log.Warnf("cannot write the file that marks this host as an initial member; "+
+	if err := datadir.MarkFounder(h.settings.Policy.DataDir, r); err != nil {
+		h.Log().Warnf("cannot write the file that marks this host as an initial member; "+
 			"if the data directory is lost, nothing will show that this host bootstrapped the cluster: %v", err)
 	}
 
@@ -86,19 +88,18 @@ func (h *Host) writeBootstrapRecord(e joiner.Entry) error {
 }
 
 // Archive moves this host's etcd data aside, and logs where to. It deletes nothing.
-func (h *Host) Archive(plan joiner.Plan) error {
-	h.claim.Withdraw()
+func (h *Host) Archive(plan joiner.Plan, o joiner.Observation) error {
 	whose := "this host"
 	if plan.Reason == joiner.DataRemoved {
 		whose = "the removed member"
 	}
 
-	if err := h.recordPeersToRejoin(plan.Cluster); err != nil {
+	if err := h.recordPeersToRejoin(plan.Cluster, o); err != nil {
 		return err
 	}
 
 	if plan.RecordRun { // so that the host does not bootstrap a new cluster once its data is archived
-		if err := datadir.RecordRun(h.Settings.Policy.DataDir, h.Last.Discovery.Token, h.Last.Disk.MemberID); err != nil {
+		if err := datadir.RecordRun(h.settings.Policy.DataDir, o.Discovery.Token, o.Disk.MemberID); err != nil {
 			return recordWriteError(err)
 		}
 	}
@@ -108,9 +109,9 @@ func (h *Host) Archive(plan joiner.Plan) error {
 		archive = datadir.ArchiveToRestore
 	}
 
-	paths, err := archive(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, time.Now())
+	paths, err := archive(h.settings.Policy.DataDir, h.settings.Policy.WALDir, time.Now())
 	for _, path := range paths {
-		h.Reporter.Log.Infof("archived the data of %s as %s", whose, path)
+		h.Log().Infof("archived the data of %s as %s", whose, path)
 	}
 
 	return refuseUnlessTemporary(err, "move the old archives or the data itself elsewhere")
@@ -143,8 +144,8 @@ func recordWriteError(err error) error {
 	return refuseUnlessTemporary(err, "make the data directory writable for this user, or pass a different --data-dir", "data-dir")
 }
 
-// makeDirs creates the data and WAL directories, because etcd's user may not have permission to create them.
-func makeDirs(s settings.Settings) error {
+// MakeDirs creates the data and WAL directories, because etcd's user may not have permission to create them.
+func MakeDirs(s settings.Settings) error {
 	return recordWriteError(s.Next.Owner().MakeDirs(s.Policy.DataDir, s.Policy.WALDir))
 }
 
@@ -160,9 +161,9 @@ func unmountedDisk(u *joiner.Unmounted, starting bool) *joiner.Unmounted {
 
 // RecordMounts records which disks hold the data of the etcd that is running or about to start. A failure is only
 // logged as a warning.
-func (h *Host) RecordMounts() {
+func (h *Host) RecordMounts(d joiner.Disk) {
 	var table mounts.Table
-	if h.Settings.UnderSystemd { // use the mounts of PID 1, because a unit's sandbox adds mounts that are not disks
+	if h.settings.UnderSystemd { // use the mounts of PID 1, because a unit's sandbox adds mounts that are not disks
 		table = mounts.OfInit()
 	}
 
@@ -171,13 +172,28 @@ func (h *Host) RecordMounts() {
 	}
 
 	var err error
-	if h.Last.Disk.Running {
-		err = h.Settings.Mounts.SaveRunning(table)
+	if d.Running {
+		err = h.settings.Mounts.SaveRunning(table)
 	} else {
-		err = h.Settings.Mounts.SaveStart(table, time.Now())
+		err = h.settings.Mounts.SaveStart(table, time.Now())
 	}
 
 	if err != nil {
-		h.Reporter.Log.Warnf("the mount point of the data is not recorded, so a disk that is mounted late would look like a lost one: %v", err)
+		h.Log().Warnf("the mount point of the data is not recorded, so a disk that is mounted late would look like a lost one: %v", err)
 	}
+}
+
+// NeedsClientURLs reports whether this host's own etcd gets the password only at the client URLs in its data, because
+// no CA verifies it.
+func NeedsClientURLs(s settings.Settings) bool { return s.Credentials.User != "" && s.Client.CA == "" }
+
+// ReadSurvivor reads the data directory for a recovery.
+func (h *Host) ReadSurvivor() (recovery.Survivor, error) {
+	return h.disk.Survivor(h.settings.Policy.DataDir, h.settings.Policy.WALDir)
+}
+
+// IgnoreUnrelated adds the servers that the restore of this host's data was told to ignore to those of --unrelated.
+func (h *Host) IgnoreUnrelated() {
+	p := &h.settings.Policy
+	p.Unrelated = slices.Concat(p.Unrelated, datadir.ReadReceipt(p.DataDir).Unrelated)
 }

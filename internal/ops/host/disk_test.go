@@ -19,7 +19,6 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -111,7 +110,7 @@ func TestRegistrationFails(t *testing.T) {
 		t.Errorf("remove: %v, sent %q", err, sent.list)
 	}
 
-	h.Settle(t.Context(), decided(joiner.StepEmit))
+	h.host.RegisterMember(t.Context(), decided(joiner.StepEmit))
 	if !strings.Contains(text.String(), "no room") {
 		t.Errorf("logged %s", text)
 	}
@@ -123,7 +122,7 @@ func TestInitialMemberOfList(t *testing.T) {
 	for _, writable := range []bool{true, false} {
 		h, _, text := actor(t)
 		h.Settings.Policy.DataDir = filepath.Join(t.TempDir(), "data")
-		h.Last.Discovery.Kind = joiner.KindStatic
+		h.seen.Discovery.Kind = joiner.KindStatic
 		mark := h.Settings.Policy.DataDir + ".elastic-etcd-founder.json"
 		if !writable {
 			makes(t, mark, "in the way")
@@ -165,7 +164,7 @@ func TestRecordOverLink(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: dir}}}
+	h := newRig(t, settings.Settings{Policy: joiner.Policy{DataDir: dir}}, logrus.New())
 	err := h.writeBootstrapRecord(joiner.Entry{Key: "1"})
 	var refusal *joiner.Refusal
 	if !errors.Is(err, datadir.ErrLink) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "-wal-dir") || refusal.HintFlags != "data-dir wal-dir" {
@@ -195,9 +194,9 @@ func TestRepairArchive(t *testing.T) {
 		var text bytes.Buffer
 		log := logrus.New()
 		log.Out = &text
-		h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: dir}}, Reporter: logging.NewReporter(log)}
-		h.Last.Discovery.Token, h.Last.Disk.MemberID = c.token, 7
-		if err := h.Archive(joiner.Plan{Reason: c.reason, RecordRun: c.record}); err != nil {
+		h := newRig(t, settings.Settings{Policy: joiner.Policy{DataDir: dir}}, log)
+		h.seen.Discovery.Token, h.seen.Disk.MemberID = c.token, 7
+		if err := h.host.Archive(joiner.Plan{Reason: c.reason, RecordRun: c.record}, h.seen); err != nil {
 			t.Fatal(err)
 		}
 		d, err := datadir.Read(dir, "")
@@ -220,8 +219,8 @@ func TestDeniedData(t *testing.T) {
 	dir := t.TempDir()
 	asNobody(func() {
 		for _, goesOn := range []bool{true, false} {
-			h := &Host{Settings: settings.Settings{SkipsDeniedData: goesOn, Policy: joiner.Policy{DataDir: filepath.Join(dir, "data")}}}
-			d, err := h.ReadDisk()
+			h := newRig(t, settings.Settings{SkipsDeniedData: goesOn, Policy: joiner.Policy{DataDir: filepath.Join(dir, "data")}}, logrus.New())
+			d, err := h.host.ReadDisk()
 			if said := fmt.Sprint(d.Unread, err); (err == nil) != goesOn || !strings.Contains(said, "denied: run this command with sudo") {
 				t.Errorf("goes on %t: %+v, %v", goesOn, d, err)
 			}

@@ -26,9 +26,10 @@ const (
 
 // recordEviction records the removal of a member that may only be paused: see joiner.ShouldRejoin. The record matters
 // only where systemd runs etcd, and not in a group, whose hosts always join again.
-func (h *Host) recordEviction(ctx context.Context, plan joiner.Plan) {
+func (w *World) recordEviction(ctx context.Context, plan joiner.Plan) {
+	h := w.host
 	m := *plan.Member
-	p := h.Settings.Policy
+	p := h.settings.Policy
 	mayBePaused := m.Started() && !m.Health.Refused && plan.Reason != joiner.LeaveMember
 	if !mayBePaused || p.Unit == "" || p.Group {
 		return
@@ -36,7 +37,7 @@ func (h *Host) recordEviction(ctx context.Context, plan joiner.Plan) {
 	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
 	defer cancel()
 	if err := appendEvicted(ctx, h.Store(plan.Cluster), m.ID); err != nil {
-		h.Reporter.Log.Warnf("if the host of member %s comes back, you may have to start its etcd, because the removal as dead was not recorded: %v", m.ID, err)
+		h.Log().Warnf("if the host of member %s comes back, you may have to start its etcd, because the removal as dead was not recorded: %v", m.ID, err)
 	}
 }
 
@@ -52,9 +53,9 @@ func appendEvicted(ctx context.Context, store etcdapi.Store, member joiner.ID) e
 }
 
 // addEviction sets Observation.Evicted.
-func (h *Host) addEviction(ctx context.Context, o *joiner.Observation) {
+func (sc *Scanner) addEviction(ctx context.Context, o *joiner.Observation) {
 	d := o.Disk
-	p := h.Settings.Policy
+	p := sc.settings.Policy
 	looksRetired := (d.Removed || d.RemovalLogged) && !d.Running
 	hasQuorum := slices.ContainsFunc(o.Clusters, func(c joiner.Cluster) bool { return c.ID == d.ClusterID })
 	if !looksRetired || !hasQuorum || p.Unit == "" || p.Group {
@@ -62,6 +63,6 @@ func (h *Host) addEviction(ctx context.Context, o *joiner.Observation) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, optionalKeyTimeout)
 	defer cancel()
-	key, _ := h.Store(d.ClusterID).Get(ctx, evictedKey) // without the record, the host stays out
+	key, _ := sc.host.Store(d.ClusterID).Get(ctx, evictedKey) // without the record, the host stays out
 	o.Evicted = slices.Contains(strings.Fields(string(key.Value)), d.MemberID.String())
 }

@@ -1,13 +1,18 @@
 package host
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -67,5 +72,31 @@ func wantVersion(t *testing.T, e *etcdbin.Program, minor int64) {
 	}
 	if got, err := e.Release(t.Context()); got.Version != want || (err != nil) != (minor == 0) {
 		t.Errorf("etcd is %s (%v), want %s", got, err, want)
+	}
+}
+
+// rig is the world of a host, with the parts that a test may replace.
+type rig struct {
+	*World
+	*Parts
+}
+
+func newRig(t *testing.T, s settings.Settings, log *logrus.Logger) rig {
+	t.Helper()
+	parts := new(Parts)
+	h, err := New(s, logging.NewReporter(log), Options{Parts: parts})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(h.Close)
+	return rig{NewWorld(h), parts}
+}
+
+// withStatus turns a simulated observation into an ObserveFunc.
+func withStatus(p joiner.Policy, observe ScanFunc) ObserveFunc {
+	return func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
+		o, err := observe(ctx)
+		s, _ := joiner.StatusOf(p, o)
+		return s, o, err
 	}
 }

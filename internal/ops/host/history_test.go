@@ -18,7 +18,7 @@ import (
 func TestHistoryHasResults(t *testing.T) {
 	h, sent, _ := actor(t)
 	dir := t.TempDir()
-	h.Reporter.History = &decisionlog.Recorder{Dir: dir, Started: time.Now(), Log: h.Reporter.Log}
+	h.host.reporter.History = &decisionlog.Recorder{Dir: dir, Started: time.Now(), Log: h.host.reporter.Log}
 	plan := decided(joiner.StepAdd)
 	plan.Reason = joiner.RoomToJoin
 	attempt := func(results ...string) {
@@ -45,9 +45,9 @@ func TestHistoryHasResults(t *testing.T) {
 }
 
 // wantResults checks what explain says about the results of all decisions.
-func wantResults(t *testing.T, h *Host, dir string, want []string) {
+func wantResults(t *testing.T, h rig, dir string, want []string) {
 	t.Helper()
-	h.Reporter.History.Close()
+	h.host.reporter.History.Close()
 	text := explained(t, explain.Query{Dir: dir, Member: "n4"})
 	got := regexp.MustCompile(`(?m)^ +result +(.*)$`).FindAllStringSubmatch(text, -1)
 	if !slices.EqualFunc(got, want, func(got []string, want string) bool { return strings.HasPrefix(got[1], want) }) {

@@ -1,15 +1,21 @@
-// Package host connects the decisions of package joiner to a real machine. joiner does no I/O, so a Host does it on
-// joiner's behalf (it implements joiner.World): it reads the data directory, queries the discovery sources, probes the
-// members, and executes the steps that joiner decides on.
+// Package host connects the decisions of package joiner to a real machine. joiner does no I/O, so this package does it
+// on joiner's behalf. It has three parts:
 //
-// Most commands begin by creating a Host. This package also waits for a conclusive status of the cluster, and turns it
-// into an exit status.
+//   - A Host has the settings and the connections of a command. Most commands begin by creating one.
+//   - Its Scanner observes: it reads the data directory, queries the discovery sources, and probes the members.
+//   - A World runs one decision of package joiner on a Host, and executes its steps.
+//
+// This package also waits for a conclusive status of the cluster, and turns it into an exit status. Package start has
+// what only a start of etcd needs.
 package host
 
 import (
+	"cmp"
 	"context"
-	"fmt"
+	"slices"
 	"time"
+
+	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/discovery"
@@ -19,7 +25,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
-	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
@@ -32,59 +37,43 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Host is the machine that this process runs on, with its connections to the discovery sources and
-// the cluster. It implements joiner.World, and is not safe for concurrent use.
+// Host is the machine that this process runs on, with its connections to the discovery sources and the cluster. It is
+// not safe for concurrent use.
 type Host struct {
-	Settings settings.Settings
-	Disk     datadir.Reader
-	Sources  discovery.Several
-	Connections
-	Observer Observer        // nil on a real machine
-	Etcd     etcdbin.Program // the etcd binary that would start here
-	Reporter *logging.Reporter
-	Root     string // the directory that contains /etc, or "" for /
-	LogFile  string // the file to which etcd logs, if that is known: see FindLogFile
-	// CheckConfigWritable checks that etcd's configuration could be written. It is nil if the command
-	// writes none.
-	CheckConfigWritable func() error
-	// CheckProxy returns an error if the etcd that is about to start would dial these peer URLs through a proxy that
-	// cannot reach them. It is nil if the command does not know the environment of that etcd.
-	CheckProxy func(ctx context.Context, peerURLs []string) error
-	// GuessesProxy means that CheckProxy can only guess that environment, so its error is a warning.
-	GuessesProxy bool
-	// Certificates is the result of ReadCertificates, if the command has to read them before it enters its sandbox.
-	Certificates []Certificate
-	NextStart    NextStartFunc
+	settings *settings.Settings
+	api      *Connections
+	options  *Options
+	reporter *logging.Reporter
+	disk     datadir.Reader
+	etcd     etcdbin.Program // the etcd binary that would start here
+	scanner  *Scanner
+
+	logFile           string            // see PrepareForSandbox
+	completedSteps    []joiner.Plan     // see CompletedSteps
+	lastWarning       map[string]string // see WarnOnce
+	downSinceFailedAt time.Time         // when updating a down-since timestamp last failed
+	hostInfo          map[joiner.ID]hostinfo.Info
+}
+
+// Options are what a command adds to the settings of a Host.
+type Options struct {
+	Root string // the directory that contains /etc, or "" for /
+	// Starts means that the command only decides whether etcd may start. If this host has data, the only question is
+	// whether etcd may resume with it, so probes need not wait for every member.
+	Starts    bool
+	Hints     []discovery.Hinter // in addition to the sources in the settings
+	NextStart NextStartFunc
 	// LastTrial is shared by the Hosts of one process. Without it, each check makes a trial start.
 	LastTrial *PassedTrial
+	// Parts, if not nil, is where New stores the parts of the Host. A test replaces there what it simulates.
+	Parts *Parts
+}
 
-	Last           joiner.Observation // the latest observation
-	CompletedSteps []joiner.Plan      // the steps that have succeeded, in order
-
-	lastWarning       map[string]string // see warnOnce
-	missingSince      time.Time         // when the discovery service was first seen to lack an acknowledged registration
-	newRegistrations  chan struct{}     // signals new registrations; see watchRegistrations
-	observationCount  int               // the number of observations so far
-	decidesStart      bool              // this run only decides whether etcd may start; see Start
-	deciding          bool              // Run is in progress
-	secretChosenAt    time.Time         // when issueCertificateToJoin last chose a secret
-	downSinceFailedAt time.Time         // when updating a down-since timestamp last failed
-	hasAskedPeers     bool              // the recorded peers; see probe
-	hasBeenPatient    bool              // slow members have had their slowTimeout
-	lastSnapshot      snapshotAttempt
-	settingsFetch     settingsFetch
-	claim             peerport.Publisher // holds the peer port until Close; see contestFirstStart
-	proofs            proofExchange
-
-	// The results that later observations reuse.
-	peerProbe   peerProbe
-	proxyCheck  proxyCheck
-	startCheck  startCheck
-	quotas      quotas
-	nextVersion nextVersion
-	hostInfo    map[joiner.ID]hostinfo.Info
-
-	bucketListing bucketListing
+// Parts are what a Host consists of.
+type Parts struct {
+	Settings settings.Settings
+	Connections
+	Options
 }
 
 // PassedTrial is a trial start that etcd has survived.
@@ -97,9 +86,10 @@ type PassedTrial struct {
 // confload.NextStart.
 type NextStartFunc = func(context.Context, *etcdunit.Target) (settings.Settings, error)
 
-// Connections are the ways in which a Host reaches the cluster. On a real machine, Client serves all of them. Tests
-// substitute those that they simulate.
+// Connections are the ways in which a Host reaches the cluster. On a real machine, Client serves all requests to
+// the members. Tests substitute those that they simulate.
 type Connections struct {
+	Sources     discovery.Several
 	Client      *etcdapi.API // for all other requests, such as those of a single command
 	Probes      Probes
 	Locks       Locks
@@ -107,6 +97,7 @@ type Connections struct {
 	Snapshots   SnapshotSender
 	PatroniKeys patroni.Store
 	Store       func(cluster joiner.ID) etcdapi.Store // the keys of elastic-etcd
+	Observer    Observer                              // nil on a real machine
 }
 
 // Probes are the requests of an observation.
@@ -143,16 +134,12 @@ type SnapshotSender interface {
 
 // New sets up the clients for the discovery sources and the members. It sends no request yet. The
 // caller must call Close.
-func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
-	h := &Host{Settings: s, Etcd: etcdbin.Program{Source: s.Etcd}, Reporter: r, lastWarning: map[string]string{}, quotas: quotas{}}
-	var err error
-	if h.Sources, err = s.Sources.Connect(); err != nil {
+func New(s settings.Settings, r *logging.Reporter, o Options) (*Host, error) {
+	sources, err := s.Sources.Connect()
+	if err != nil {
 		return nil, err
 	}
-
-	if token := h.BucketToken(); token != nil {
-		token.Keys = func() signed.Keys { return h.Settings.SigningKeys() } // a secret may turn out to be dropped
-	}
+	sources.Hints = slices.Concat(sources.Hints, o.Hints)
 
 	c, err := etcdapi.New(etcdapi.Config{
 		Endpoints:    s.Endpoints,
@@ -173,72 +160,100 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 		return nil, exit.Usagef("%w", err)
 	}
 
-	h.Connections = Connections{Client: c, Probes: c, Locks: c, Membership: c, Snapshots: c, PatroniKeys: c, Store: c.Store}
+	p := cmp.Or(o.Parts, new(Parts))
+	*p = Parts{Settings: s, Options: o, Connections: Connections{
+		Sources: sources, Client: c, Probes: c, Locks: c, Membership: c, Snapshots: c, PatroniKeys: c, Store: c.Store,
+	}}
+
+	h := &Host{
+		settings:    &p.Settings,
+		api:         &p.Connections,
+		options:     &p.Options,
+		reporter:    r,
+		etcd:        etcdbin.Program{Source: s.Etcd},
+		lastWarning: map[string]string{},
+	}
+	h.scanner = &Scanner{host: h, settings: h.settings, api: h.api, quotas: quotas{}}
+
+	if token := h.BucketToken(); token != nil {
+		token.Keys = func() signed.Keys { return h.settings.SigningKeys() } // a secret may turn out to be dropped
+	}
 	return h, nil
+}
+
+// Settings returns the settings, without the secrets that have turned out to be dropped.
+func (h *Host) Settings() settings.Settings { return *h.settings }
+
+// Options returns the options with which the Host was created.
+func (h *Host) Options() Options { return *h.options }
+
+// API returns the connections to the discovery sources and the members.
+func (h *Host) API() Connections { return *h.api }
+
+// Client returns the client for the members.
+func (h *Host) Client() *etcdapi.API { return h.api.Client }
+
+// Store returns the keys of elastic-etcd in a cluster.
+func (h *Host) Store(cluster joiner.ID) etcdapi.Store { return h.api.Store(cluster) }
+
+// Reporter returns the reporter for the steps of decisions.
+func (h *Host) Reporter() *logging.Reporter { return h.reporter }
+
+// Log returns the reporter's log.
+func (h *Host) Log() *logrus.Logger { return h.reporter.Log }
+
+// Etcd returns the etcd binary that would start here.
+func (h *Host) Etcd() *etcdbin.Program { return &h.etcd }
+
+// Scanner returns the stages of an observation.
+func (h *Host) Scanner() *Scanner { return h.scanner }
+
+// CompletedSteps returns the steps of all decisions that have succeeded, in order.
+func (h *Host) CompletedSteps() []joiner.Plan { return slices.Clip(h.completedSteps) }
+
+// NextStart returns the settings with which the unit would start etcd now.
+func (h *Host) NextStart(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+	return h.options.NextStart(ctx, t)
+}
+
+// PrepareForSandbox finds etcd's log file, which is not possible in a sandbox. It reports whether this host's etcd
+// binary would work in one.
+func (h *Host) PrepareForSandbox() (mayEnter bool) {
+	h.logFile = FindLogFile(h.Settings())
+	return h.etcd.WorksInSandbox()
 }
 
 // Close closes the connections and the decision history.
 func (h *Host) Close() {
-	h.Sources.Close()
-	if h.Client != nil { // a simulated host has none
-		h.Client.Close()
+	h.api.Sources.Close()
+	if h.api.Client != nil { // a simulated host has none
+		h.api.Client.Close()
 	}
-	h.Reporter.History.Close()
-	h.claim.Withdraw()
+	h.reporter.History.Close()
 }
 
 // CloseIdleConnections keeps the connections of the last observation from delaying the stop of a member.
 func (h *Host) CloseIdleConnections() {
-	if h.Client != nil { // a simulated host has none
-		h.Client.CloseIdleConnections()
+	if h.api.Client != nil { // a simulated host has none
+		h.api.Client.CloseIdleConnections()
 	}
-}
-
-// Start decides whether etcd may start, and how. If this host has data, the only question is
-// whether etcd may resume with it, so probes need not wait for every member.
-func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
-	h.decidesStart = true
-	plan, err := h.decideStart(ctx)
-	if err != nil || plan.Step != joiner.StepEmit {
-		h.recordCopy(plan)
-		return plan, err
-	}
-
-	plan.Config.More = h.Settings.Derived
-	h.Secrets().ChooseForStart(ctx, h.Last)
-	h.RecordMounts()
-
-	if err := h.archiveFormerProxy(); err != nil { // etcd names the cause too, if it cannot start
-		h.Reporter.Log.Warn(err)
-	}
-
-	if h.Last.Disk.State == joiner.DiskFresh {
-		if err := makeDirs(h.Settings); err != nil { // for a member that was added by hand
-			h.Reporter.Log.Warn(err)
-		}
-		if err := AuthDueFile(h.Settings.Certs).Record(*plan.Config); err != nil {
-			return plan, exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
-		}
-	}
-
-	return plan, nil
 }
 
 // Finish logs how the run ended, and returns an error with the plan's exit code, or nil on success.
 func (h *Host) Finish(plan joiner.Plan) error {
-	h.Reporter.End(plan)
+	h.reporter.End(plan)
 	if plan.Exit != joiner.ExitDone {
 		return exit.Silently(plan.Exit)
 	}
 	return nil
 }
 
-// warnOnce logs a warning, unless it is the same as the last one on its topic. An empty text resets the topic.
-func (h *Host) warnOnce(topic, text string) { h.logChanged(topic, advice.Warning{Text: text}) }
+// WarnOnce logs a warning, unless it is the same as the last one on its topic. An empty text resets the topic.
+func (h *Host) WarnOnce(topic, text string) { h.logChanged(topic, advice.Warning{Text: text}) }
 
 func (h *Host) logChanged(topic string, w advice.Warning) {
 	if w.Text != "" && w.String() != h.lastWarning[topic] {
-		logrole.Warn(h.Reporter.Log, w)
+		logrole.Warn(h.Log(), w)
 	}
 	h.lastWarning[topic] = w.String()
 }
@@ -249,49 +264,47 @@ type Observer interface {
 	Observe(ctx context.Context, s settings.Settings) (joiner.Observation, error)
 }
 
-// With returns a Host for the same machine with different settings, such as those of the next start. The caller must
-// call Close.
-func (h *Host) With(s settings.Settings, r *logging.Reporter) (*Host, error) {
-	other, err := New(s, r)
-	if err == nil && h.Observer != nil {
-		other.Client.Close()
-		other.Connections = h.Connections
-		other.Observer = h.Observer
+// With returns a Host for the same machine with different settings, such as those of the next start, and with more
+// hints. The caller must call Close.
+func (h *Host) With(s settings.Settings, r *logging.Reporter, hints ...discovery.Hinter) (*Host, error) {
+	other, err := New(s, r, Options{Root: h.options.Root, Hints: hints})
+	if err == nil && h.api.Observer != nil { // keep the simulation
+		other.api.Client.Close()
+		sources := other.api.Sources
+		*other.api = *h.api
+		other.api.Sources = sources
 	}
 	return other, err
 }
 
-// Secrets returns the manager of this host's secrets. It may remove dropped secrets from h.Settings.
+// Secrets returns the manager of this host's secrets. It may remove dropped secrets from its settings.
 func (h *Host) Secrets() secrets.Manager {
-	return secrets.Manager{Settings: &h.Settings, Store: h.Store, Reporter: h.Reporter, Starting: h.decidesStart}
+	return secrets.Manager{Settings: h.settings, Store: h.api.Store, Reporter: h.reporter, Starting: h.options.Starts}
 }
 
 // Patroni returns a checker for the Patroni clusters that use this host's etcd cluster.
 func (h *Host) Patroni() patroni.Checker {
 	return patroni.Checker{
-		API:      h.PatroniKeys,
-		Root:     h.Root,
-		Policy:   h.Settings.Policy,
-		Log:      h.Reporter.Log,
+		API:      h.api.PatroniKeys,
+		Root:     h.options.Root,
+		Log:      h.Log(),
 		Observe:  h.Observe,
-		NextEtcd: func() joiner.Release { return h.Last.EtcdRelease },
 		WarnOnce: func(w advice.Warning) { h.logChanged(w.Text, w) },
 	}
 }
 
 // Health returns the health history of this host's member.
 func (h *Host) Health() HealthHistory {
-	return HealthHistory{Settings: &h.Settings, LogFile: h.LogFile, Store: h.Store, Vitals: h.Client.Vitals, Log: h.Reporter.Log}
+	return HealthHistory{Settings: h.settings, LogFile: h.logFile, Store: h.Store, Vitals: h.api.Client.Vitals, Log: h.Log()}
 }
 
-// Serving returns a serving.Guard for this host's member, based on the last observation.
-func (h *Host) Serving() serving.Guard {
-	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
+// Serving returns a serving.Guard for this host's member.
+func (h *Host) Serving(s joiner.Status) serving.Guard {
 	if s.Self == 0 || s.Cluster.API == "v2" {
 		return serving.Guard{}
 	}
 
-	g := serving.Guard{Status: s, Prober: h.Prober(), Log: h.Reporter.Log}
+	g := serving.Guard{Status: s, Prober: h.Prober(), Log: h.Log()}
 	if s.Quorum {
 		g.Store = h.Store(s.Cluster.ID)
 	}
@@ -300,14 +313,14 @@ func (h *Host) Serving() serving.Guard {
 
 // Prober returns a client that probes the APIs on the members' client ports.
 func (h *Host) Prober() serving.Prober {
-	if simulated, canProbe := h.Observer.(serving.Prober); canProbe {
+	if simulated, canProbe := h.api.Observer.(serving.Prober); canProbe {
 		return simulated
 	}
-	return ports.NewProber(h.Settings)
+	return ports.NewProber(h.Settings())
 }
 
 // BucketToken returns the discovery source if it is a token in a bucket, and otherwise nil.
 func (h *Host) BucketToken() *tokenstore.Source {
-	source, _ := h.Sources.Founding.(*tokenstore.Source)
+	source, _ := h.api.Sources.Founding.(*tokenstore.Source)
 	return source
 }

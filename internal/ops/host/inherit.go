@@ -14,7 +14,7 @@ import (
 // PlanInheritance returns what this host would inherit from the other members of a running cluster, and the ways in which
 // it would still differ from them.
 func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents) (clusterconf.Inheritance, []advice.Warning) {
-	heir := h.Settings.Heir(stored.Newest.Values)
+	heir := h.settings.Heir(stored.Newest.Values)
 	heir.Reports = stored.Reports
 	for _, m := range s.Cluster.Members {
 		heir.DBSize = max(heir.DBSize, m.Details.DBSize)
@@ -28,7 +28,7 @@ func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored clus
 	inherited, omitted := heir.Inherit()
 	var warnings []advice.Warning
 	for _, o := range omitted {
-		warnings = append(warnings, o.Warning(confwrite.Path, h.Settings.EtcdConf.File, "elastic-etcd restart"))
+		warnings = append(warnings, o.Warning(confwrite.Path, h.settings.EtcdConf.File, "elastic-etcd restart"))
 	}
 
 	if former, isLockedOut := heir.LockedOut(); isLockedOut && former.HTTP {
@@ -44,5 +44,5 @@ func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored clus
 
 // SettingsStore returns the settings of a cluster, for a host that accepts a signature with any of its secrets.
 func (h *Host) SettingsStore(c joiner.Cluster) clusterconfstore.Store {
-	return clusterconfstore.Store{Etcd: h.Store(c.ID), Cluster: c, Keys: h.Settings.SigningKeys()}
+	return clusterconfstore.Store{Etcd: h.Store(c.ID), Cluster: c, Keys: h.settings.SigningKeys()}
 }

@@ -17,15 +17,15 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// registerMember registers this host's member with the discovery service, and warns if that fails.
-func (h *Host) registerMember(ctx context.Context, plan joiner.Plan) {
-	if plan.Entry == nil || h.Sources.Founding == nil {
+// RegisterMember registers this host's member with the discovery service, and warns if that fails.
+func (h *Host) RegisterMember(ctx context.Context, plan joiner.Plan) {
+	if plan.Entry == nil || h.api.Sources.Founding == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if err := h.Sources.Founding.Register(ctx, *plan.Entry); err != nil {
-		h.Reporter.Log.Warnf("this member is not registered with the token, so later hosts may not find the cluster: %v", err)
+	if err := h.api.Sources.Founding.Register(ctx, *plan.Entry); err != nil {
+		h.Log().Warnf("this member is not registered with the token, so later hosts may not find the cluster: %v", err)
 	}
 }
 
@@ -40,43 +40,44 @@ func AuthDueFile(certs *membercerts.Host) statedir.AuthDue {
 // RecordEtcd records which etcd version the unit runs on the data from now on. A failure is only a warning, because
 // the next start can work out the right version from the data and the cluster. RecordEtcd also logs why a host that has
 // two minor versions joins with the older one.
-func (h *Host) RecordEtcd() {
-	v := h.nextVersion.amend(h.Last.Versions(h.Settings.Policy))
-	if v.NoUpgrade != "" && h.Last.EtcdVersion == v.Cluster && h.nextVersion.isInstalled {
-		h.Reporter.Log.Warnf("this host joins with etcd %s, although it has %s: %s", v.Cluster, v.Cluster.Next(), v.NoUpgrade)
+func (h *Host) RecordEtcd(o joiner.Observation) {
+	v := h.scanner.versionsIn(o)
+	if v.NoUpgrade != "" && o.EtcdVersion == v.Cluster && h.scanner.nextVersion.isInstalled {
+		h.Log().Warnf("this host joins with etcd %s, although it has %s: %s", v.Cluster, v.Cluster.Next(), v.NoUpgrade)
 	}
-	if err := h.Etcd.RecordStart(h.Last.EtcdVersion); err != nil {
-		h.Reporter.Log.Warnf("the minor version of this host's etcd is not recorded: %v", err)
+	if err := h.etcd.RecordStart(o.EtcdVersion); err != nil {
+		h.Log().Warnf("the minor version of this host's etcd is not recorded: %v", err)
 	}
 }
 
 // RunAsMember runs a decision about this host's member, and then acts on its result: a voter
 // registers with the discovery service, and the unit of a removed member is stopped. An etcd with the defect
 // removal-panics exits with a failure, so Restart= would start it again and it would rejoin.
-func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decision) (joiner.Plan, error) {
-	plan, err := h.Run(ctx, decide)
+func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decision,
+) (joiner.Plan, joiner.Observation, error) {
+	plan, o, err := h.Run(ctx, decide)
 	if err != nil {
-		return plan, err
+		return plan, o, err
 	}
 
 	if plan.Step == joiner.StepDone {
-		h.registerMember(ctx, plan)
+		h.RegisterMember(ctx, plan)
 	}
 
 	if plan.Reason == joiner.LeaveDone && t.Name != "" {
-		logging.ConsoleOf(h.Reporter.Log).SetActivity("waiting for etcd to stop")
-		err := awaitRemoval(ctx, &h.Disk, h.Settings.Policy, t)
+		logging.ConsoleOf(h.Log()).SetActivity("waiting for etcd to stop")
+		err := awaitRemoval(ctx, &h.disk, h.settings.Policy, t)
 		if err == nil {
 			err = t.Manager.Stop(ctx, t.Name)
 		}
 		if err != nil {
-			logrole.Warnf(h.Reporter.Log, "%s was not stopped: %v: if it restarts, it may join the cluster again. "+
+			logrole.Warnf(h.Log(), "%s was not stopped: %v: if it restarts, it may join the cluster again. "+
 				"If elastic-etcd status does not list this host, run: `systemctl disable --now %s && sync`",
 				t.Name, err, t.Name)
 		}
 	}
 
-	return plan, nil
+	return plan, o, nil
 }
 
 // removalTimeout bounds the wait for a removed etcd, which exits about a second after it has

@@ -27,25 +27,25 @@ const patroniSearchInterval = 30 * time.Second
 
 // addUpgradeFacts finds out whether an upgrade is safe, for each cluster that this host could join with an etcd that is
 // one minor version ahead of the cluster. It adds the result to the observation.
-func (h *Host) addUpgradeFacts(ctx context.Context, o *joiner.Observation) {
-	if !h.Settings.Policy.Group || o.Disk.State != joiner.DiskFresh {
+func (sc *Scanner) addUpgradeFacts(ctx context.Context, o *joiner.Observation) {
+	if !sc.settings.Policy.Group || o.Disk.State != joiner.DiskFresh {
 		return
 	}
 
 	for i := range o.Clusters {
 		c := &o.Clusters[i]
-		h.nextVersion.isInstalled = o.EtcdVersion == c.Version.Next() || h.Etcd.Offers(ctx, c.Version.Next())
-		if !h.nextVersion.isInstalled {
+		sc.nextVersion.isInstalled = o.EtcdVersion == c.Version.Next() || sc.host.etcd.Offers(ctx, c.Version.Next())
+		if !sc.nextVersion.isInstalled {
 			continue
 		}
 		if c.MayHaveV2() && !o.LeavesV2(*c) { // otherwise addStartFacts has already fetched it
-			c.V2 = h.Probes.V2Data(ctx, c.ID)
+			c.V2 = sc.api.Probes.V2Data(ctx, c.ID)
 		}
-		if err := addReadiness(ctx, h.Store(c.ID), h.Settings.SigningKeys(), c); err != nil {
+		if err := addReadiness(ctx, sc.host.Store(c.ID), sc.settings.SigningKeys(), c); err != nil {
 			c.UpgradeObstacle = "this host cannot read whether the members are ready: " + err.Error()
 			continue
 		}
-		c.UpgradeObstacle = h.nextVersion.findPatroniObstacle(ctx, h.Patroni(), *c)
+		c.UpgradeObstacle = sc.nextVersion.findPatroniObstacle(ctx, sc.host.Patroni(), *c)
 	}
 }
 

@@ -15,42 +15,76 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
 )
 
-// Observe reads the data directory, queries the discovery sources, and probes every member that they lead to. It also
-// stores the result in h.Last.
+// Observe reads the data directory, queries the discovery sources, and probes every member that they lead to. It
+// returns the status of this host's cluster, and the observation behind it. It writes nothing.
+func (h *Host) Observe(ctx context.Context) (joiner.Status, joiner.Observation, error) {
+	o, err := h.scanner.Observe(ctx, h.scanner.scan)
+	s, _ := joiner.StatusOf(h.settings.Policy, o)
+	return s, o, err
+}
+
+// ObservePatiently is like Observe with patient settings, which then also apply to later observations.
+func (h *Host) ObservePatiently(ctx context.Context) (joiner.Status, joiner.Observation, error) {
+	h.settings.Patient = true
+	return h.Observe(ctx)
+}
+
+// Scanner makes the observations of a Host. One scan has three stages: Read, Probe and Complete. They are separate
+// because a start has work of its own between them.
+type Scanner struct {
+	host     *Host
+	settings *settings.Settings
+	api      *Connections
+
+	count          int       // the number of scans so far
+	missingSince   time.Time // when the discovery service was first seen to lack an acknowledged registration
+	hasAskedPeers  bool      // the recorded peers; see probe
+	hasBeenPatient bool      // slow members have had their slowTimeout
+
+	// The results that later scans reuse.
+	token         joiner.Discovery // stays valid while the discovery service is unreachable
+	peerProbe     peerProbe
+	startCheck    startCheck
+	quotas        quotas
+	nextVersion   nextVersion
+	bucketListing bucketListing
+}
+
+// ScanFunc makes one scan, with the etcd binary that is currently selected.
+type ScanFunc = func(context.Context) (joiner.Observation, error)
+
+// Observe repeats a scan until it was made with the right etcd binary.
 //
 // On a host with our etcd packages, the observation determines which package to run. The checks of the data and of the
 // settings depend on the etcd version, so Observe starts over if the selection has changed.
-func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
-	if h.Observer != nil {
-		o, err := h.Observer.Observe(ctx, h.Settings)
-		if err == nil {
-			h.Last = o
-		}
+func (sc *Scanner) Observe(ctx context.Context, scan ScanFunc) (joiner.Observation, error) {
+	if sc.api.Observer != nil {
+		o, err := sc.api.Observer.Observe(ctx, *sc.settings)
+		o.Discovery = o.Discovery.After(sc.token)
 		return o, err
 	}
 
-	o, err := h.observe(ctx)
-	if err != nil || h.Etcd.Packages == nil {
+	etcd := &sc.host.etcd
+	o, err := scan(ctx)
+	if err != nil || etcd.Packages == nil {
 		return o, err
 	}
 
-	if o, err = settleChoice(ctx, o, h.chooseEtcd, h.observe); err != nil {
+	if o, err = settleChoice(ctx, o, sc.chooseEtcd, scan); err != nil {
 		return o, err
 	}
 
-	isNewFault := h.nextVersion.recordFault(h.Etcd.Chosen, o, h.versionsIn(o))
+	isNewFault := sc.nextVersion.recordFault(etcd.Chosen, o, sc.versionsIn(o))
 	if isNewFault {
-		return h.Observe(ctx)
+		return sc.Observe(ctx, scan)
 	}
 
-	o.EtcdLacks = h.Etcd.Lack(o.EtcdVersion)
-	h.Last = o
+	o.EtcdLacks = etcd.Lack(o.EtcdVersion)
 	return o, nil
 }
 
@@ -59,7 +93,7 @@ const maxChoices = 5
 
 // settleChoice observes until an observation confirms the etcd with which it was made. A single repetition is not enough:
 // an observation that misses the cluster selects the unit's own etcd, which the next one might refuse as too old.
-func settleChoice(ctx context.Context, o joiner.Observation, choose func(context.Context, joiner.Observation) bool, observe ObserveFunc) (joiner.Observation, error) {
+func settleChoice(ctx context.Context, o joiner.Observation, choose func(context.Context, joiner.Observation) bool, scan ScanFunc) (joiner.Observation, error) {
 	for range maxChoices {
 		hasChanged := choose(ctx, o)
 		if !hasChanged {
@@ -67,7 +101,7 @@ func settleChoice(ctx context.Context, o joiner.Observation, choose func(context
 		}
 
 		var err error
-		if o, err = observe(ctx); err != nil {
+		if o, err = scan(ctx); err != nil {
 			return o, err
 		}
 	}
@@ -75,83 +109,99 @@ func settleChoice(ctx context.Context, o joiner.Observation, choose func(context
 }
 
 // chooseEtcd selects the etcd that fits an observation.
-func (h *Host) chooseEtcd(ctx context.Context, o joiner.Observation) (hasChanged bool) {
+func (sc *Scanner) chooseEtcd(ctx context.Context, o joiner.Observation) (hasChanged bool) {
 	var restore joiner.Version
-	if r := h.Settings.Policy.Restore; r != nil {
+	if r := sc.settings.Policy.Restore; r != nil {
 		restore = r.Version
 	}
 
-	before := h.Etcd.Binary
-	h.Etcd.Choose(ctx, h.versionsIn(o), restore)
-	h.Settings.Etcd = h.Etcd.Source
-	return h.Etcd.Binary != before
+	before := sc.host.etcd.Binary
+	sc.host.etcd.Choose(ctx, sc.versionsIn(o), restore)
+	sc.settings.Etcd = sc.host.etcd.Source
+	return sc.host.etcd.Binary != before
 }
 
-func (h *Host) versionsIn(o joiner.Observation) joiner.Versions {
-	return h.nextVersion.amend(o.Versions(h.Settings.Policy))
+func (sc *Scanner) versionsIn(o joiner.Observation) joiner.Versions {
+	return sc.nextVersion.amend(o.Versions(sc.settings.Policy))
 }
 
-// observe makes one observation with the etcd binary that is currently selected.
-func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
-	var o joiner.Observation
-	var err error
-	o.EtcdRelease = h.etcdVersion(ctx)
+func (sc *Scanner) scan(ctx context.Context) (joiner.Observation, error) {
+	for {
+		o, err := sc.Read(ctx)
+		if err != nil {
+			return o, err
+		}
+		if o, isCurrent := sc.Probe(ctx, o); isCurrent {
+			return sc.Complete(ctx, o), nil
+		}
+	}
+}
+
+// Read begins an observation with the version of etcd, the data directory and the answers of the discovery sources.
+func (sc *Scanner) Read(ctx context.Context) (o joiner.Observation, err error) {
+	o.EtcdRelease = sc.host.etcdVersion(ctx)
 	o.EtcdVersion = o.EtcdRelease.Version
 
-	h.Disk.Etcd = o.EtcdVersion
-	h.Disk.Lenient = h.Settings.Policy.LenientData
-	if o.Disk, err = h.ReadDisk(); err != nil {
+	sc.host.disk.Etcd = o.EtcdVersion
+	sc.host.disk.Lenient = sc.settings.Policy.LenientData
+	if o.Disk, err = sc.host.ReadDisk(); err != nil {
 		return o, readRefusal(err)
 	}
 
-	o.Discovery, o.Hints = h.querySources(ctx, o.Disk)
-	o.Discovery = o.Discovery.After(h.Last.Discovery)
+	o.Discovery, o.Hints = sc.querySources(ctx, o.Disk)
+	o.Discovery = o.Discovery.After(sc.token)
 	for _, hint := range o.Hints {
-		h.warnOnce(hint.Source, hintWarning(hint))
+		sc.host.WarnOnce(hint.Source, hintWarning(hint))
 	}
+	return o, nil
+}
 
-	selfCheck := h.startPreflight(ctx, o)
-	proofs := h.startAskingProofs(ctx)
-	original := searchOriginal(ctx, h.Probes, o.Disk)
-	targets := h.targets(o)
-	h.observationCount++
+// Probe adds the answers of the members, and checks this host's settings meanwhile. If the result is not current,
+// because this host's etcd has started during the probe, the scan has to begin again.
+func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Observation, isCurrent bool) {
+	selfCheck := sc.startPreflight(ctx, o)
+	original := searchOriginal(ctx, sc.api.Probes, o.Disk)
+	targets := sc.targets(o)
+	sc.count++
 	if targets.Restores {
-		o.Sightings = h.surveyBeforeRestore(ctx, targets.Known, o)
+		o.Sightings = sc.surveyBeforeRestore(ctx, targets.Known, o)
 		o.Disk.Short = "" // datadir.Room has checked the space, and counts the leftovers of a killed restore as free
 	}
 
-	if targets.Restores || h.startsRestoredData(o.Disk) {
-		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
+	if targets.Restores || sc.startsRestoredData(o.Disk) {
+		o.Disk.NoArchive = datadir.NoArchiveToRestore(sc.settings.Policy.DataDir, sc.settings.Policy.WALDir, o.Disk)
 	}
 
-	addProbed(&o, h.probe(ctx, targets, o.Disk))
-	if s, _ := joiner.StatusOf(h.Settings.Policy, o); s.Slow && h.Settings.Patient && !h.hasBeenPatient {
-		h.hasBeenPatient = true
+	addProbed(&o, sc.probe(ctx, targets, o.Disk))
+	if s, _ := joiner.StatusOf(sc.settings.Policy, o); s.Slow && sc.settings.Patient && !sc.hasBeenPatient {
+		sc.hasBeenPatient = true
 		targets.SlowTimeout = slowTimeout
-		addProbed(&o, h.Probes.Look(ctx, targets))
+		addProbed(&o, sc.api.Probes.Look(ctx, targets))
 	}
 
-	o = h.withInitialMembers(ctx, o)
+	o = sc.withInitialMembers(ctx, o)
 	o.Preflight = <-selfCheck
-	o.EmptyHosts = <-proofs
-	o.AskedForClaim = h.proofs.prover.HasYielded()
+	original.addTo(&o, sc.settings.Policy)
+	return o, !sc.hasStartedDuring(o)
+}
 
-	original.addTo(&o, h.Settings.Policy)
-	if h.hasStartedDuring(o) {
-		return h.observe(ctx)
+// Complete ends a scan with the facts that depend on the members' answers.
+func (sc *Scanner) Complete(ctx context.Context, o joiner.Observation) joiner.Observation {
+	sc.addStartFacts(ctx, &o)
+	o.RanAlone = ranAlone(sc.host.Settings(), o.Disk)
+	o.Forgotten = sc.registrationMissingFor(o)
+	sc.token = o.Discovery
+	return o
+}
+
+// ReadToken waits for the discovery service, which a scan on a member does not. It reports whether the service has
+// answered. If so, the next scans have its entries.
+func (sc *Scanner) ReadToken(ctx context.Context) (hasAnswered bool) {
+	d := sc.api.Sources.Founding.Look(ctx)
+	if d.Error == "" {
+		sc.token = d
 	}
-
-	if err := h.refreshSettings(ctx, o); err != nil {
-		return o, err
-	}
-
-	h.addStartFacts(ctx, &o)
-	h.addTimeoutsIfLeader(ctx, o)
-	o.RanAlone = ranAlone(h.Settings, o.Disk)
-	o.Forgotten = h.registrationMissingFor(o)
-	o.Saved = h.lastSnapshot.isRecentFor(o.Clusters)
-	h.Last = o
-	return o, nil
+	return d.Error == ""
 }
 
 // slowTimeout is how long a patient command waits once more for slow members. status must end within eight seconds
@@ -171,23 +221,23 @@ func addProbed(o *joiner.Observation, probed etcdapi.Snapshot) {
 }
 
 // targets returns where to look for the cluster, given the data and the answers of the sources in o.
-func (h *Host) targets(o joiner.Observation) etcdapi.Where {
-	p := h.Settings.Policy
+func (sc *Scanner) targets(o joiner.Observation) etcdapi.Where {
+	p := sc.settings.Policy
 	d := o.Disk
 
-	w := Where(o.Discovery, o.Hints, h.observationCount)
+	w := Where(o.Discovery, o.Hints, sc.count)
 	w.Data = d.ClusterID
 	w.Self = d.MemberID
 	w.Known = d.Members
-	w.Resumes = h.decidesStart
+	w.Resumes = sc.host.options.Starts
 	w.Restore = d.Restore
 	w.Running = d.Running
-	w.OnlyMembers = !h.Settings.Patient && p.Restore == nil
-	w.RecordsMembers = h.Settings.PeersFile() != ""
-	w.Plain = secrets.MigratesFromHTTP(h.Settings, d.Members)
+	w.OnlyMembers = !sc.settings.Patient && p.Restore == nil
+	w.RecordsMembers = sc.settings.PeersFile() != ""
+	w.Plain = secrets.MigratesFromHTTP(sc.host.Settings(), d.Members)
 
 	if d.Unread != "" { // the data is unreadable, so ask the running etcd for the members
-		w.OwnClients = h.Settings.OwnClientURLs
+		w.OwnClients = sc.settings.OwnClientURLs
 	}
 
 	// The data lists all current members. The discovery token also lists initial members whose hosts are gone. Skip
@@ -196,7 +246,7 @@ func (h *Host) targets(o joiner.Observation) etcdapi.Where {
 		w.Registered = nil
 	}
 
-	if h.startsRestoredData(d) { // the hosts of the former members may have restored a snapshot too
+	if sc.startsRestoredData(d) { // the hosts of the former members may have restored a snapshot too
 		w.Known = slices.Concat(w.Known, datadir.ReadReceipt(p.DataDir).Members)
 	}
 
@@ -207,9 +257,9 @@ func (h *Host) targets(o joiner.Observation) etcdapi.Where {
 		w.Restores = true
 	}
 
-	observesFromOutside := h.Settings.FindsSuccessor && d.MemberID == 0
+	observesFromOutside := sc.settings.FindsSuccessor && d.MemberID == 0
 	if p.FollowsSuccessor(o.Discovery) || observesFromOutside {
-		w.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
+		w.SuccessionKeys = sc.settings.CAs.SuccessionKeys()
 	}
 
 	return w
@@ -228,61 +278,54 @@ func OwnAddresses(s settings.Settings, d joiner.Disk) etcdapi.Where {
 }
 
 // startsRestoredData reports whether this command decides the first start after a restore.
-func (h *Host) startsRestoredData(d joiner.Disk) bool { return d.NeverStarted && h.decidesStart }
+func (sc *Scanner) startsRestoredData(d joiner.Disk) bool {
+	return d.NeverStarted && sc.host.options.Starts
+}
 
 // addStartFacts adds what decides whether this host's etcd could start in the observed clusters.
-func (h *Host) addStartFacts(ctx context.Context, o *joiner.Observation) {
-	for _, c := range o.Clusters {
-		// Only a start warns that it ignores the cluster-wide size, because status has a line for that.
-		if warning := c.SizeWarning(); h.decidesStart && warning != "" {
-			h.warnOnce(joiner.SizeKey, warning)
-		}
-	}
-
-	resumes := h.decidesStart && o.Disk.State == joiner.DiskData // do not delay the start of a host with data
+func (sc *Scanner) addStartFacts(ctx context.Context, o *joiner.Observation) {
+	resumes := sc.host.options.Starts && o.Disk.State == joiner.DiskData // do not delay the start of a host with data
 	comparesQuotas := o.Preflight.Quota.Bytes != 0 && !o.Disk.Running && !resumes
 	if comparesQuotas {
-		h.quotas.addTo(ctx, h.Probes, o.Clusters)
+		sc.quotas.addTo(ctx, sc.api.Probes, o.Clusters)
 	}
 
-	h.issueCertificateToJoin(ctx, *o)
 	if o.Disk.State != joiner.DiskData && !o.Disk.Running { // a host with data starts regardless of the results
-		o.Preflight.Peers = h.ProbePeerPorts(ctx, *o)
+		o.Preflight.Peers = sc.ProbePeerPorts(ctx, *o)
 	}
 
-	h.addProxyFacts(ctx, o)
-	h.addEviction(ctx, o)
-	o.EtcdMissing = h.Etcd.HasDisappeared(o.EtcdRelease)
-	o.EtcdLate = h.Etcd.TemporaryError()
+	sc.addEviction(ctx, o)
+	o.EtcdMissing = sc.host.etcd.HasDisappeared(o.EtcdRelease)
+	o.EtcdLate = sc.host.etcd.TemporaryError()
 	if !o.Disk.Running { // otherwise no etcd is about to start
 		for i, c := range o.Clusters {
 			if o.LeavesV2(c) { // this host's etcd is too new to support the data of the v2 API
-				o.Clusters[i].V2 = h.Probes.V2Data(ctx, c.ID)
+				o.Clusters[i].V2 = sc.api.Probes.V2Data(ctx, c.ID)
 			}
 		}
-		h.addUpgradeFacts(ctx, o)
+		sc.addUpgradeFacts(ctx, o)
 	}
 }
 
 // registrationMissingFor returns how long the discovery service has lacked a registration that it
 // had acknowledged, or 0.
-func (h *Host) registrationMissingFor(o joiner.Observation) joiner.Duration {
+func (sc *Scanner) registrationMissingFor(o joiner.Observation) joiner.Duration {
 	switch {
 	case !o.HasForgotten():
-		h.missingSince = time.Time{}
+		sc.missingSince = time.Time{}
 		return 0
-	case h.missingSince.IsZero():
-		h.missingSince = time.Now()
+	case sc.missingSince.IsZero():
+		sc.missingSince = time.Now()
 	}
-	return joiner.Duration(time.Since(h.missingSince))
+	return joiner.Duration(time.Since(sc.missingSince))
 }
 
 // etcdVersion returns the version of the etcd that would start now. If that is unknown, it warns
 // once for each cause.
 func (h *Host) etcdVersion(ctx context.Context) joiner.Release {
-	v, err := h.Etcd.Release(ctx)
+	v, err := h.etcd.Release(ctx)
 	if err != nil && ctx.Err() == nil {
-		h.warnOnce(EtcdUnknown, fmt.Sprintf("%s: %v", EtcdUnknown, err))
+		h.WarnOnce(EtcdUnknown, fmt.Sprintf("%s: %v", EtcdUnknown, err))
 	}
 	return v
 }
@@ -291,26 +334,19 @@ func (h *Host) etcdVersion(ctx context.Context) joiner.Release {
 const EtcdUnknown = "the etcd version of this host is unknown"
 
 // startPreflight checks the settings of this host in the background, while the members are probed.
-func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan joiner.Preflight {
+func (sc *Scanner) startPreflight(ctx context.Context, o joiner.Observation) <-chan joiner.Preflight {
 	found := make(chan joiner.Preflight, 1)
 	go func() {
 		f := joiner.Preflight{
-			Slips:      h.Settings.SyntaxErrors,
-			Quota:      h.Settings.Next.Quota(),
-			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, h.Settings.Policy.PeerURLs),
+			Slips:      sc.settings.SyntaxErrors,
+			Quota:      sc.settings.Next.Quota(),
+			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, sc.settings.Policy.PeerURLs),
 		}
-		f.Certificate, f.CertificateEnds = h.Settings.Next.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, o.EtcdVersion, time.Now())
+		f.Certificate, f.CertificateEnds = sc.settings.Next.Certificate(sc.settings.OwnCerts, sc.settings.Policy.PeerURLs, o.EtcdVersion, time.Now())
 
-		faults, cautions := h.startCheck.run(ctx, h.Settings, &h.Etcd, o)
+		faults, cautions := sc.startCheck.run(ctx, sc.host.Settings(), &sc.host.etcd, o)
 		f.Unstartable = faults
-		f.Doubts = slices.Concat(h.Settings.StartWarnings, cautions)
-
-		if h.CheckConfigWritable != nil {
-			if err := h.CheckConfigWritable(); err != nil {
-				f.Undeliverable = err.Error()
-				f.UndeliverableForGood = !exit.Temporary(err)
-			}
-		}
+		f.Doubts = slices.Concat(sc.settings.StartWarnings, cautions)
 
 		found <- f
 	}()
@@ -365,12 +401,12 @@ func (h *Host) WarnOfV2(ctx context.Context, c joiner.Cluster, d joiner.Disk) {
 		return
 	}
 
-	v := h.Probes.V2Data(ctx, c.ID)
+	v := h.api.Probes.V2Data(ctx, c.ID)
 	if v.At == "" && d.ClusterID == c.ID {
-		v = OwnV2(h.Settings.Policy, d)
+		v = OwnV2(h.settings.Policy, d)
 	}
 	if text := v.NotInSnapshot(); text != "" {
-		h.Reporter.Log.Warn(text)
+		h.Log().Warn(text)
 	}
 }
 
@@ -389,15 +425,5 @@ func (h *Host) AddElectionTimeouts(ctx context.Context, c joiner.Cluster) {
 
 	for i, m := range c.Members {
 		c.Members[i].Details.ElectionTimeout = joiner.Duration(h.hostInfo[m.ID].ElectionTimeout())
-	}
-}
-
-// addTimeoutsIfLeader adds the election timeouts if a decision may transfer the leadership away from this host.
-func (h *Host) addTimeoutsIfLeader(ctx context.Context, o joiner.Observation) {
-	for _, c := range o.Clusters {
-		leads := o.Disk.Running && c.Leader == o.Disk.MemberID
-		if h.deciding && leads {
-			h.AddElectionTimeouts(ctx, c)
-		}
 	}
 }

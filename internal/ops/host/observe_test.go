@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -35,7 +37,7 @@ func TestEtcdStartsDuringProbe(t *testing.T) {
 	h, _, _ := actor(t)
 	dir := realData(t)
 	h.Settings.Policy.DataDir = dir
-	d, err := h.ReadDisk()
+	d, err := h.host.ReadDisk()
 	record := joiner.RecoveryRecord{Plan: "1234abcd", Cluster: d.ClusterID, Member: d.MemberID}
 	for _, m := range d.Members {
 		if m.ID != d.MemberID {
@@ -112,7 +114,7 @@ func TestRestoreWinsOverEmptyHostWithTwoURLs(t *testing.T) {
 
 	h, _, _ := actor(t)
 	h.Probes = &aliasedHost{seen: []joiner.Sighting{{URL: answers}, {URL: closed}}}
-	if rivals := h.surveyBeforeRestore(t.Context(), nil, joiner.Observation{}); len(rivals) > 0 {
+	if rivals := h.host.scanner.surveyBeforeRestore(t.Context(), nil, joiner.Observation{}); len(rivals) > 0 {
 		t.Errorf("the restore is refused because of %v", rivals)
 	}
 }
@@ -123,8 +125,8 @@ func TestWhoWaitsForAddressesOfNoMember(t *testing.T) {
 		"status":  {Patient: true},
 		"restore": {Policy: joiner.Policy{Restore: &joiner.Restoring{}}},
 	} {
-		h := Host{Settings: s}
-		if got, want := h.targets(joiner.Observation{}).OnlyMembers, name == "restart"; got != want {
+		h := newRig(t, s, logrus.New())
+		if got, want := h.host.scanner.targets(joiner.Observation{}).OnlyMembers, name == "restart"; got != want {
 			t.Errorf("%s asks only the members: %t, want %t", name, got, want)
 		}
 	}
@@ -140,7 +142,7 @@ func TestSurveyLeavesOutEmptyHosts(t *testing.T) {
 
 	h, _, _ := actor(t)
 	h.Probes = &aliasedHost{seen: []joiner.Sighting{{URL: url}, {URL: laterPeer, Cluster: 7}}}
-	seen := h.Survey(t.Context(), nil, joiner.Observation{})
+	seen := h.host.Survey(t.Context(), nil, joiner.Observation{})
 
 	if got := format.Join(seen, " ", func(s joiner.Sighting) string { return s.URL }); got != laterPeer {
 		t.Errorf("servers run at %q, want %q", got, laterPeer)

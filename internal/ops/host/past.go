@@ -32,22 +32,22 @@ type bucketListing struct {
 }
 
 // withInitialMembers adds what --bootstrap-when-empty needs to an observation.
-func (h *Host) withInitialMembers(ctx context.Context, o joiner.Observation) joiner.Observation {
-	list := h.Settings.Sources.WhenEmpty
+func (sc *Scanner) withInitialMembers(ctx context.Context, o joiner.Observation) joiner.Observation {
+	list := sc.settings.Sources.WhenEmpty
 	if list == nil {
 		return o
 	}
 
-	o = o.WithInitialMembers(h.Settings.Policy, *list)
+	o = o.WithInitialMembers(sc.settings.Policy, *list)
 	if mayBootstrap := o.Discovery.Listed() && len(o.Clusters) == 0; mayBootstrap {
-		o.Past = h.readPast(ctx)
+		o.Past = sc.readPast(ctx)
 	}
 	return o
 }
 
 // readPast looks for the record of this host's membership, and for its snapshots.
-func (h *Host) readPast(ctx context.Context) (past joiner.Past) {
-	s := h.Settings
+func (sc *Scanner) readPast(ctx context.Context) (past joiner.Past) {
+	s := sc.host.Settings()
 	if _, err := os.Lstat(string(s.PeersFile())); err == nil { // even a damaged record shows a membership
 		past.Record = string(s.PeersFile())
 	}
@@ -57,15 +57,15 @@ func (h *Host) readPast(ctx context.Context) (past joiner.Past) {
 		past.Directory = s.Backup.Directory()
 	}
 
-	if url := s.Backup.URL(); url != "" && time.Since(h.bucketListing.at) > bucketListingAge {
+	if url := s.Backup.URL(); url != "" && time.Since(sc.bucketListing.at) > bucketListingAge {
 		hasSnapshots, err := bucketHasSnapshots(ctx, s)
-		h.bucketListing = bucketListing{time.Now(), hasSnapshots, err}
+		sc.bucketListing = bucketListing{time.Now(), hasSnapshots, err}
 	}
-	if h.bucketListing.hasSnapshots {
+	if sc.bucketListing.hasSnapshots {
 		past.Bucket = s.Backup.URL()
 	}
 
-	if err := errors.Join(dirErr, h.bucketListing.err); err != nil {
+	if err := errors.Join(dirErr, sc.bucketListing.err); err != nil {
 		past.Unread = format.OneLine(err)
 	}
 	return past

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -17,8 +20,8 @@ import (
 
 var snapshotName = snapshot.Name{Cluster: 7, Revision: 1, At: time.Now()}.String()
 
-func newHostWithoutPast(t *testing.T) *Host {
-	h := &Host{}
+func newHostWithoutPast(t *testing.T) rig {
+	h := newRig(t, settings.Settings{}, logrus.New())
 	h.Settings.HistoryDir = t.TempDir()
 	h.Settings.Policy.DataDir = t.TempDir()
 	h.Settings.Backup.Dir = t.TempDir()
@@ -35,7 +38,7 @@ func TestPastOnDisk(t *testing.T) {
 	}
 
 	write("notes.txt")
-	if got := h.readPast(t.Context()); got != (joiner.Past{}) {
+	if got := h.host.scanner.readPast(t.Context()); got != (joiner.Past{}) {
 		t.Errorf("beside another file, the past is %+v", got)
 	}
 
@@ -44,7 +47,7 @@ func TestPastOnDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := joiner.Past{Record: string(h.Settings.PeersFile()), Directory: dir}
-	if got := h.readPast(t.Context()); got != want {
+	if got := h.host.scanner.readPast(t.Context()); got != want {
 		t.Errorf("the past is %+v, want %+v", got, want)
 	}
 }
@@ -53,12 +56,12 @@ func TestUnmountedSnapshotsAreAPast(t *testing.T) {
 	h := newHostWithoutPast(t)
 	point := h.Settings.Backup.Dir
 	h.Settings.Backup.Dir = filepath.Join(point, "etcd")
-	if got := h.readPast(t.Context()); got != (joiner.Past{}) {
+	if got := h.host.scanner.readPast(t.Context()); got != (joiner.Past{}) {
 		t.Errorf("without a directory, the past is %+v", got)
 	}
 
 	h.Settings.UnmountedSnapshots = point
-	if got := h.readPast(t.Context()); got.Unread == "" {
+	if got := h.host.scanner.readPast(t.Context()); got.Unread == "" {
 		t.Errorf("without its disk, the past is %+v", got)
 	}
 }
@@ -86,7 +89,7 @@ func TestPastInBucket(t *testing.T) {
 		h.Settings.Bucket.Root = t.TempDir()
 		h.Settings.Bucket.Env = environ.Vars{"AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=key", "AWS_REGION=us-east-1"}
 
-		got := h.readPast(t.Context())
+		got := h.host.scanner.readPast(t.Context())
 		server.Close()
 		if (got.Bucket != "") != c.hasSnapshots || (got.Unread != "") != c.isUnread {
 			t.Errorf("%s: the past is %+v", name, got)

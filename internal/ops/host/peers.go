@@ -21,16 +21,16 @@ import (
 // By then, a recorded address may belong to another cluster. So the host first asks the peer port, which never gets the
 // password, for its cluster ID. Only if that is the recorded ID does the address count like a configured one.
 
-// RecordPeers saves the members of the last observation. A failure is only a warning.
-func (h *Host) RecordPeers() {
-	s := h.Settings
-	d := h.Last.Disk
-	if !h.Last.IsMember() || len(d.Members) == 0 {
+// RecordPeers saves the members of an observation. A failure is only a warning.
+func (h *Host) RecordPeers(o joiner.Observation) {
+	s := h.Settings()
+	d := o.Disk
+	if !o.IsMember() || len(d.Members) == 0 {
 		return
 	}
 
 	record := withMembersOf(d, s, nil)
-	status, _ := joiner.StatusOf(s.Policy, h.Last)
+	status, _ := joiner.StatusOf(s.Policy, o)
 	record.HasRoom = len(record.Members) < cmp.Or(status.Cluster.Size, s.Policy.Size)
 	if s.EtcdVersion != "" {
 		record.ConfiguredEtcd = s.EtcdVersion
@@ -38,7 +38,7 @@ func (h *Host) RecordPeers() {
 	}
 
 	if err := s.PeersFile().Save(record); err != nil {
-		h.Reporter.Log.Warnf("the members' addresses were not recorded: %v", err)
+		h.Log().Warnf("the members' addresses were not recorded: %v", err)
 	}
 }
 
@@ -87,15 +87,14 @@ func knownPeers(s settings.Settings, d joiner.Disk) statedir.Peers {
 
 // recordPeersToRejoin keeps the addresses in data that is about to be archived, if this host is to join that cluster
 // again. A failure matters only if the sources would not lead there.
-func (h *Host) recordPeersToRejoin(cluster joiner.ID) error {
-	o := h.Last
+func (h *Host) recordPeersToRejoin(cluster joiner.ID, o joiner.Observation) error {
 	if cluster != o.Disk.ClusterID || len(o.Disk.Members) == 0 {
 		return nil
 	}
 
-	err := h.Settings.PeersFile().Save(knownPeers(h.Settings, o.Disk))
+	err := h.settings.PeersFile().Save(knownPeers(h.Settings(), o.Disk))
 	isConfigured := slices.Contains(configuredClusters(etcdapi.Snapshot{Clusters: o.Clusters}, o.Discovery), cluster)
-	if isConfigured && !h.hasAskedPeers {
+	if isConfigured && !h.scanner.hasAskedPeers {
 		return nil
 	}
 
@@ -153,25 +152,25 @@ func ranAlone(s settings.Settings, d joiner.Disk) bool {
 
 // probe queries the targets. If this host has to join, and they do not lead to its former cluster, it also tries its
 // knownPeers. Once it has found a cluster there, later probes find it by themselves.
-func (h *Host) probe(ctx context.Context, targets etcdapi.Where, d joiner.Disk) etcdapi.Snapshot {
-	if len(d.Members) > 0 && !h.Settings.Rejoins {
-		return h.Probes.Look(ctx, targets)
+func (sc *Scanner) probe(ctx context.Context, targets etcdapi.Where, d joiner.Disk) etcdapi.Snapshot {
+	if len(d.Members) > 0 && !sc.settings.Rejoins {
+		return sc.api.Probes.Look(ctx, targets)
 	}
 
-	record := knownPeers(h.Settings, d)
-	if record.Restored && h.Settings.Policy.Restore == nil {
-		return h.probeRestored(ctx, targets, record)
+	record := knownPeers(sc.host.Settings(), d)
+	if record.Restored && sc.settings.Policy.Restore == nil {
+		return sc.probeRestored(ctx, targets, record)
 	}
 
-	probed := h.Probes.Look(ctx, targets)
+	probed := sc.api.Probes.Look(ctx, targets)
 	configured := configuredClusters(probed, targets.Discovery)
-	hasOtherCluster := len(configured) > 0 && h.hasAskedPeers // do not let dead peers delay each step of a join
+	hasOtherCluster := len(configured) > 0 && sc.hasAskedPeers // do not let dead peers delay each step of a join
 	if len(record.Unlisted) == 0 || slices.Contains(configured, record.Cluster) || hasOtherCluster {
 		return probed
 	}
 
-	followsSecret := len(configured) == 0 && joinsAnyClusterOfSecret(h.Settings)
-	found, failures := h.askPeers(ctx, record, followsSecret)
+	followsSecret := len(configured) == 0 && joinsAnyClusterOfSecret(sc.host.Settings())
+	found, failures := sc.askPeers(ctx, record, followsSecret)
 	if len(found) == 0 {
 		if len(configured) == 0 {
 			probed.Failures = append(probed.Failures, failures...)
@@ -179,20 +178,20 @@ func (h *Host) probe(ctx context.Context, targets etcdapi.Where, d joiner.Disk) 
 		return probed
 	}
 
-	h.warnOnce("recorded peers", fmt.Sprintf("the configured addresses do not lead to this host's former cluster, so it also uses %s from %s",
-		strings.Join(found, ", "), h.Settings.PeersFile()))
+	sc.host.WarnOnce("recorded peers", fmt.Sprintf("the configured addresses do not lead to this host's former cluster, so it also uses %s from %s",
+		strings.Join(found, ", "), sc.settings.PeersFile()))
 	targets.Peers = slices.Concat(targets.Peers, found)
 	targets.Spelled = slices.Concat(targets.Spelled, found)
-	return h.Probes.Look(ctx, targets)
+	return sc.api.Probes.Look(ctx, targets)
 }
 
 // probeRestored looks only for the cluster that the operator has named. Old hosts may have formed the former one again.
-func (h *Host) probeRestored(ctx context.Context, targets etcdapi.Where, record statedir.Peers) etcdapi.Snapshot {
-	found, failures := h.askPeers(ctx, record, false)
+func (sc *Scanner) probeRestored(ctx context.Context, targets etcdapi.Where, record statedir.Peers) etcdapi.Snapshot {
+	found, failures := sc.askPeers(ctx, record, false)
 	targets.Peers = slices.Concat(targets.Peers, found)
 	targets.Spelled = slices.Concat(targets.Spelled, found)
 
-	probed := h.Probes.Look(ctx, targets)
+	probed := sc.api.Probes.Look(ctx, targets)
 	probed.Clusters = filter.Keep(probed.Clusters, func(c joiner.Cluster) bool { return c.ID == record.Cluster })
 	probed.Views = filter.Keep(probed.Views, func(v joiner.View) bool { return v.ClusterID == record.Cluster })
 	if len(probed.Clusters) == 0 {
@@ -224,10 +223,10 @@ func joinsAnyClusterOfSecret(s settings.Settings) bool {
 }
 
 // askPeers returns the recorded peer URLs at which this host's cluster answers, and a failure for each of the others.
-func (h *Host) askPeers(ctx context.Context, record statedir.Peers, followsSecret bool) (found []string, failures []joiner.Failure) {
-	h.hasAskedPeers = true
+func (sc *Scanner) askPeers(ctx context.Context, record statedir.Peers, followsSecret bool) (found []string, failures []joiner.Failure) {
+	sc.hasAskedPeers = true
 	answers := map[string]joiner.Sighting{}
-	for _, s := range h.Probes.Survey(ctx, nil, etcdapi.Where{Peers: record.Unlisted}) {
+	for _, s := range sc.api.Probes.Survey(ctx, nil, etcdapi.Where{Peers: record.Unlisted}) {
 		answers[s.URL] = s
 	}
 

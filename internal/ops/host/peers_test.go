@@ -12,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -46,7 +45,7 @@ func (p *peerPorts) Survey(_ context.Context, _ []joiner.Member, where etcdapi.W
 }
 
 // hostThatRecorded returns a host that was the first of these members of cluster 7.
-func hostThatRecorded(t *testing.T, peerURLs ...string) *Host {
+func hostThatRecorded(t *testing.T, peerURLs ...string) rig {
 	var members []joiner.Member
 	for i, url := range peerURLs {
 		members = append(members, joiner.Member{ID: joiner.ID(i + 1), PeerURLs: []string{url}})
@@ -54,11 +53,11 @@ func hostThatRecorded(t *testing.T, peerURLs ...string) *Host {
 
 	log := logrus.New()
 	log.SetOutput(io.Discard)
-	h := &Host{Reporter: logging.NewReporter(log), lastWarning: map[string]string{}}
+	h := newRig(t, settings.Settings{}, log)
 	h.Settings = settings.Settings{HistoryDir: t.TempDir(), Policy: joiner.Policy{DataDir: "/data"}, Sources: settings.Sources{Digest: "first"}}
-	h.Last.Disk = joiner.Disk{State: joiner.DiskData, ClusterID: 7, MemberID: 1, Members: members}
-	h.Last.Clusters = []joiner.Cluster{{ID: 7, Members: members}}
-	h.RecordPeers()
+	h.seen.Disk = joiner.Disk{State: joiner.DiskData, ClusterID: 7, MemberID: 1, Members: members}
+	h.seen.Clusters = []joiner.Cluster{{ID: 7, Members: members}}
+	h.host.RecordPeers(h.seen)
 	return h
 }
 
@@ -83,7 +82,7 @@ func TestRecordedPeersLeadOnlyToTheirCluster(t *testing.T) {
 			ports := &peerPorts{clusters: map[string]joiner.ID{listedPeer: c.listed, laterPeer: c.later}}
 			h.Probes = ports
 
-			probed := h.probe(t.Context(), etcdapi.Where{Peers: []string{listedPeer}}, joiner.Disk{State: joiner.DiskFresh})
+			probed := h.host.scanner.probe(t.Context(), etcdapi.Where{Peers: []string{listedPeer}}, joiner.Disk{State: joiner.DiskFresh})
 
 			if got := slices.Contains(ports.trusted, laterPeer); got != c.isUsed {
 				t.Errorf("the recorded peer is used = %t, want %t", got, c.isUsed)
@@ -99,12 +98,12 @@ func TestRecordedPeersLeadOnlyToTheirCluster(t *testing.T) {
 // The data of a package has the same IDs each time that it is created.
 func TestGrownClusterDidNotRunAlone(t *testing.T) {
 	alone := hostThatRecorded(t, ownPeer)
-	if !ranAlone(alone.Settings, alone.Last.Disk) {
+	if !ranAlone(alone.Settings, alone.seen.Disk) {
 		t.Error("ranAlone of a single member = false, want true")
 	}
 
 	grown := hostThatRecorded(t, ownPeer, laterPeer)
-	if ranAlone(grown.Settings, alone.Last.Disk) {
+	if ranAlone(grown.Settings, alone.seen.Disk) {
 		t.Error("ranAlone after the cluster has grown = true, want false")
 	}
 }
@@ -130,16 +129,18 @@ func TestRepairFindsWhatTheNextStartFinds(t *testing.T) {
 	for name, atLaterPeer := range map[string]joiner.ID{"a member": 7, "a stranger": 8} {
 		t.Run(name, func(t *testing.T) {
 			h := hostThatRecorded(t, ownPeer)
-			h.Last.Disk.Members = append(h.Last.Disk.Members, joiner.Member{ID: 2, PeerURLs: []string{laterPeer}})
+			h.seen.Disk.Members = append(h.seen.Disk.Members, joiner.Member{ID: 2, PeerURLs: []string{laterPeer}})
 			h.Probes = &peerPorts{clusters: map[string]joiner.ID{laterPeer: atLaterPeer}}
 			h.Settings.Rejoins = true
-			finds := func(d joiner.Disk) bool { return len(h.probe(t.Context(), etcdapi.Where{}, d).Clusters) > 0 }
+			finds := func(d joiner.Disk) bool {
+				return len(h.host.scanner.probe(t.Context(), etcdapi.Where{}, d).Clusters) > 0
+			}
 			want := atLaterPeer == 7
 
-			if got := finds(h.Last.Disk); got != want {
+			if got := finds(h.seen.Disk); got != want {
 				t.Errorf("repair finds a cluster: %t, want %t", got, want)
 			}
-			if err := h.recordPeersToRejoin(7); err != nil {
+			if err := h.host.recordPeersToRejoin(7, h.seen); err != nil {
 				t.Fatal(err)
 			}
 			if got := finds(joiner.Disk{State: joiner.DiskFresh}); got != want {
@@ -154,7 +155,7 @@ func TestDataStaysIfItsAddressesCannotBeRecorded(t *testing.T) {
 	h.Settings.Policy.DataDir = realData(t)
 	h.Settings.HistoryDir = "/dev/null/history"
 
-	err := h.Archive(joiner.Plan{Cluster: 7, Reason: joiner.Repair})
+	err := h.host.Archive(joiner.Plan{Cluster: 7, Reason: joiner.Repair}, h.seen)
 	if !datadir.HasData(h.Settings.Policy.DataDir, "") {
 		t.Errorf("the data is archived: %v", err)
 	}
@@ -162,7 +163,7 @@ func TestDataStaysIfItsAddressesCannotBeRecorded(t *testing.T) {
 
 func TestPeersOfAFormerClusterAreDropped(t *testing.T) {
 	h := hostThatRecorded(t, ownPeer, laterPeer)
-	restored := joiner.Disk{ClusterID: 8, MemberID: 1, Members: h.Last.Disk.Members[:1]}
+	restored := joiner.Disk{ClusterID: 8, MemberID: 1, Members: h.seen.Disk.Members[:1]}
 
 	if got := knownPeers(h.Settings, restored).Unlisted; len(got) > 0 {
 		t.Errorf("the peers are %q, want none", got)
@@ -181,10 +182,10 @@ func TestWhenTheAddressesMustBeRecorded(t *testing.T) {
 	} {
 		h := hostThatRecorded(t, ownPeer, laterPeer)
 		h.Settings.HistoryDir = "/dev/null/history"
-		h.Last.Clusters[0].Named = c.isNamed
-		h.hasAskedPeers = c.hasAskedPeers
+		h.seen.Clusters[0].Named = c.isNamed
+		h.host.scanner.hasAskedPeers = c.hasAskedPeers
 
-		if err := h.recordPeersToRejoin(c.joins); (err != nil) != c.want {
+		if err := h.host.recordPeersToRejoin(c.joins, h.seen); (err != nil) != c.want {
 			t.Errorf("%s: got %v, want an error: %t", name, err, c.want)
 		}
 	}
@@ -192,7 +193,7 @@ func TestWhenTheAddressesMustBeRecorded(t *testing.T) {
 
 func TestCloneKnowsItsOriginalAndTheRecordedPeers(t *testing.T) {
 	h := hostThatRecorded(t, ownPeer, laterPeer)
-	d := h.Last.Disk
+	d := h.seen.Disk
 	d.Members = d.Members[:1]
 	d.MemberRemote = true
 

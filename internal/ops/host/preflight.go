@@ -67,9 +67,9 @@ func (c *startCheck) run(ctx context.Context, s settings.Settings, etcd *etcdbin
 	return faults, cautions
 }
 
-// peerProbeInterval is how long the results of a peer-port probe are reused. A waiting host observes several times a
+// PeerProbeInterval is how long the results of a peer-port probe are reused. A waiting host observes several times a
 // second, and each probe costs the members a TLS handshake.
-const peerProbeInterval = 10 * time.Second
+const PeerProbeInterval = 10 * time.Second
 
 // peerProbe holds the results of the last peer-port probe.
 type peerProbe struct {
@@ -79,20 +79,23 @@ type peerProbe struct {
 }
 
 // ProbePeerPorts connects to the peer ports of the running members in the same way as this host's etcd would.
-func (h *Host) ProbePeerPorts(ctx context.Context, o joiner.Observation) []joiner.PeerAnswer {
-	members := o.Peers(h.Settings.Policy)
-	if h.Settings.Dialer == nil || len(members) == 0 {
+func (sc *Scanner) ProbePeerPorts(ctx context.Context, o joiner.Observation) []joiner.PeerAnswer {
+	members := o.Peers(sc.settings.Policy)
+	if sc.settings.Dialer == nil || len(members) == 0 {
 		return nil
 	}
 
-	last := h.peerProbe
+	last := sc.peerProbe
 	sameMembers := slices.EqualFunc(members, last.members, func(a, b joiner.Member) bool { return a.ID == b.ID && slices.Equal(a.PeerURLs, b.PeerURLs) })
 	anyAnswered := slices.ContainsFunc(last.answers, func(a joiner.PeerAnswer) bool { return a.Error == "" })
-	if !sameMembers || !anyAnswered || time.Since(last.at) > peerProbeInterval {
+	if !sameMembers || !anyAnswered || time.Since(last.at) > PeerProbeInterval {
 		began := time.Now()
-		answers := h.Probes.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members)
-		h.peerProbe = peerProbe{began, members, secrets.MarkClockRejections(ctx, h.Settings.Certs, answers)}
+		answers := sc.api.Probes.Knock(ctx, sc.settings.Dialer.In(o.EtcdRelease), members)
+		sc.peerProbe = peerProbe{began, members, secrets.MarkClockRejections(ctx, sc.settings.Certs, answers)}
 	}
 
-	return h.peerProbe.answers
+	return sc.peerProbe.answers
 }
+
+// ForgetPeerPorts makes the next scan probe the peer ports again, as is necessary with a new certificate.
+func (sc *Scanner) ForgetPeerPorts() { sc.peerProbe = peerProbe{} }

@@ -12,24 +12,25 @@ import (
 )
 
 // makeAlone carries out the recorded recovery plan. It also holds the elections of Patroni, and starts a new timeline.
-func (h *Host) makeAlone(ctx context.Context) error {
-	p := h.Settings.Policy
-	d := h.Last.Disk
+func (w *World) makeAlone(ctx context.Context) error {
+	h := w.host
+	p := h.settings.Policy
+	d := w.seen.Disk
 	now := time.Now()
 	old := backup.DataOf(p.DataDir, d, now)
 	edits := &recoveryEdits{timeline: old.Timeline.Recovered(backup.NewTimelineID(), d.Recovery.Plan, old.Revision, now)}
 	edits.Plan = elections.Plan{Recovers: true, NoUnit: p.Unit == ""}
-	h.Disk.PeerURLs = p.PeerURLs
-	h.Disk.Editor = edits
-	if err := h.Disk.MakeAlone(p.DataDir, p.WALDir, d.Recovery.Mark(now)); err != nil {
+	h.disk.PeerURLs = p.PeerURLs
+	h.disk.Editor = edits
+	if err := h.disk.MakeAlone(p.DataDir, p.WALDir, d.Recovery.Mark(now)); err != nil {
 		return err
 	}
 
 	for _, warning := range edits.Warnings() {
-		logrole.Warn(h.Reporter.Log, warning)
+		logrole.Warn(h.Log(), warning)
 	}
 
-	edits.AwaitQuietPeriod(ctx, now, h.Reporter.Log)
+	edits.AwaitQuietPeriod(ctx, now, h.Log())
 	return nil
 }
 

@@ -22,13 +22,13 @@ type sourceAnswers struct {
 // querySources queries the discovery service and the other sources. It stops waiting for them if
 // the members recorded in the data confirm that this host is a member, so that a discovery
 // service that hangs does not delay a restart.
-func (h *Host) querySources(ctx context.Context, d joiner.Disk) (joiner.Discovery, []joiner.Hint) {
+func (sc *Scanner) querySources(ctx context.Context, d joiner.Disk) (joiner.Discovery, []joiner.Hint) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := make(chan sourceAnswers, 1)
 	go func() {
 		var s sourceAnswers
-		s.discovery, s.hints = h.Sources.Look(ctx)
+		s.discovery, s.hints = sc.api.Sources.Look(ctx)
 		answers <- s
 	}()
 
@@ -38,7 +38,7 @@ func (h *Host) querySources(ctx context.Context, d joiner.Disk) (joiner.Discover
 	case <-time.After(sourcesGrace):
 	}
 
-	if d.State == joiner.DiskData && h.isConfirmedMember(ctx, d) {
+	if d.State == joiner.DiskData && sc.isConfirmedMember(ctx, d) {
 		cancel()
 	}
 
@@ -48,8 +48,8 @@ func (h *Host) querySources(ctx context.Context, d joiner.Disk) (joiner.Discover
 
 // isConfirmedMember reports whether the cluster recorded in the data lists this host as a
 // member.
-func (h *Host) isConfirmedMember(ctx context.Context, d joiner.Disk) bool {
-	seen := h.Probes.Look(ctx, etcdapi.Where{Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running, Resumes: h.decidesStart})
+func (sc *Scanner) isConfirmedMember(ctx context.Context, d joiner.Disk) bool {
+	seen := sc.api.Probes.Look(ctx, etcdapi.Where{Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running, Resumes: sc.host.options.Starts})
 	return joiner.Observation{Disk: d, Clusters: seen.Clusters}.IsMember()
 }
 
@@ -61,9 +61,9 @@ func hintWarning(hint joiner.Hint) string {
 	return joiner.SourceName(hint.Source) + ": " + hint.Error
 }
 
-// maxProbed bounds the number of registrations, and of their URLs, that one observation probes. Anyone who knows the
+// MaxProbed bounds the number of registrations, and of their URLs, that one observation probes. Anyone who knows the
 // token can write as many registrations as the service accepts.
-const maxProbed = 64
+const MaxProbed = 64
 
 // Where returns the addresses at which members may be found. The parameter round counts the caller's earlier probes. If
 // there are too many registrations, it determines which of them are probed. Addresses that the administrator wrote, in
@@ -85,7 +85,7 @@ func Where(d joiner.Discovery, hints []joiner.Hint, round int) (at etcdapi.Where
 	if d.Listed() {
 		at.Peers = append(at.Peers, slices.Concat(peerURLs(d.Entries)...)...)
 	} else {
-		at.Registered = roundRobin(peerURLs(selectEntries(d, round)), maxProbed)
+		at.Registered = roundRobin(peerURLs(selectEntries(d, round)), MaxProbed)
 	}
 
 	return at
@@ -94,12 +94,12 @@ func Where(d joiner.Discovery, hints []joiner.Hint, round int) (at etcdapi.Where
 // selectEntries returns the registrations to probe. If there are too many, every round takes the initial members and
 // the latest registrations, and rotates through the rest.
 func selectEntries(d joiner.Discovery, round int) []joiner.Entry {
-	if len(d.Entries) <= maxProbed {
+	if len(d.Entries) <= MaxProbed {
 		return d.Entries
 	}
-	n := min(max(d.Size, 0), maxProbed/2)
+	n := min(max(d.Size, 0), MaxProbed/2)
 	initial, others := d.Entries[:n], d.Entries[n:]
-	batch := (maxProbed - n) / 2
+	batch := (MaxProbed - n) / 2
 	latest, others := others[len(others)-batch:], others[:len(others)-batch]
 	from := round * batch % len(others)
 	return slices.Concat(initial, latest, others[from:min(from+batch, len(others))])
@@ -134,8 +134,8 @@ func roundRobin(all [][]string, limit int) (urls []string) {
 // attacker who controls a source could otherwise make this host contact any number of servers.
 func hintURLs(hints []joiner.Hint) (peerURLs, clientURLs []string) {
 	for _, hint := range hints {
-		peerURLs = append(peerURLs, hint.PeerURLs[:min(len(hint.PeerURLs), maxProbed)]...)
-		clientURLs = append(clientURLs, hint.ClientURLs[:min(len(hint.ClientURLs), maxProbed)]...)
+		peerURLs = append(peerURLs, hint.PeerURLs[:min(len(hint.PeerURLs), MaxProbed)]...)
+		clientURLs = append(clientURLs, hint.ClientURLs[:min(len(hint.ClientURLs), MaxProbed)]...)
 	}
 	return peerURLs, clientURLs
 }

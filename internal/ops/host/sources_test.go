@@ -13,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -48,9 +47,10 @@ func TestSourcesHang(t *testing.T) {
 		list  []joiner.Member
 		waits bool
 	}{"a member": {list: []joiner.Member{{ID: 7}}}, "not a member": {list: []joiner.Member{{ID: 8}}, waits: true}} {
-		h := &Host{Sources: discovery.Several{Founding: hanging{}}, Connections: Connections{Probes: listing{list: c.list}}}
+		h := newRig(t, settings.Settings{}, logrus.New())
+		h.Sources.Founding, h.Probes = hanging{}, listing{list: c.list}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*sourcesGrace)
-		if d, _ := h.querySources(ctx, disk); d.Error == "" || (ctx.Err() != nil) != c.waits {
+		if d, _ := h.host.scanner.querySources(ctx, disk); d.Error == "" || (ctx.Err() != nil) != c.waits {
 			t.Errorf("%s: %+v, %v", name, d, ctx.Err())
 		}
 		cancel()
@@ -70,13 +70,9 @@ func (n *probeRecorder) Look(_ context.Context, where etcdapi.Where) etcdapi.Sna
 }
 
 // newProbeRecorder returns a host that sees no member, and the record of its probes.
-func newProbeRecorder(t *testing.T, own joiner.Policy) (*Host, *probeRecorder) {
+func newProbeRecorder(t *testing.T, own joiner.Policy) (rig, *probeRecorder) {
 	t.Helper()
-	h, err := New(settings.Settings{Policy: own, Timeout: time.Minute, Etcd: etcdbin.Source{Given: true}}, logging.NewReporter(logrus.New()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(h.Close)
+	h := newRig(t, settings.Settings{Policy: own, Timeout: time.Minute, Etcd: etcdbin.Source{Given: true}}, logrus.New())
 	n := &probeRecorder{Probes: h.Probes}
 	h.Probes = n
 	return h, n
@@ -85,13 +81,11 @@ func newProbeRecorder(t *testing.T, own joiner.Policy) (*Host, *probeRecorder) {
 // TestOnlyAStartResumes: only the start of etcd on this host's data may stop a probe early. Every other decision may
 // need to know which member is unreachable.
 func TestOnlyAStartResumes(t *testing.T) {
-	for want, decide := range map[bool]func(*Host) (joiner.Plan, error){
-		true:  func(h *Host) (joiner.Plan, error) { return h.Start(t.Context()) },
-		false: func(h *Host) (joiner.Plan, error) { return h.Run(t.Context(), joiner.RunRepair) },
-	} {
+	for want, decide := range map[bool]Decision{true: joiner.Run, false: joiner.RunRepair} {
 		own := joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}
 		h, n := newProbeRecorder(t, own)
-		if plan, err := decide(h); err != nil || !plan.Final() || len(n.resumes) == 0 || slices.Contains(n.resumes, !want) {
+		h.Starts = want
+		if plan, err := h.Run(t.Context(), decide); err != nil || !plan.Final() || len(n.resumes) == 0 || slices.Contains(n.resumes, !want) {
 			t.Errorf("%t: %v in %s, %v", want, n.resumes, plan.Reason, err)
 		}
 	}
@@ -118,8 +112,9 @@ func (flooding) Follow(ctx context.Context, notify func()) {
 }
 
 func TestWaitEndsWithARegistration(t *testing.T) {
-	h := &Host{Sources: discovery.Several{Founding: flooding{}}}
-	h.Last.Discovery = joiner.Discovery{Size: 3, Entries: []joiner.Entry{{}, {}}}
+	h := newRig(t, settings.Settings{}, logrus.New())
+	h.Sources.Founding = flooding{}
+	h.seen.Discovery = joiner.Discovery{Size: 3, Entries: []joiner.Entry{{}, {}}}
 	if !h.Wait(t.Context(), time.Hour) {
 		t.Error("no time is left")
 	}
@@ -128,7 +123,8 @@ func TestWaitEndsWithARegistration(t *testing.T) {
 		t.Error("notify twice")
 	}
 
-	complete := &Host{Sources: discovery.Several{Founding: flooding{}}}
+	complete := newRig(t, settings.Settings{}, logrus.New())
+	complete.Sources.Founding = flooding{}
 	if complete.Wait(t.Context(), time.Millisecond); complete.newRegistrations != nil {
 		t.Error("watches the registrations although no initial member is missing")
 	}
@@ -151,11 +147,11 @@ func tokenOf(n, size int) joiner.Discovery {
 // TestEveryRegistrationIsProbed: every registration is probed within a few rounds, so a host that adds many
 // registrations cannot hide another one for long.
 func TestEveryRegistrationIsProbed(t *testing.T) {
-	for _, n := range []int{0, 1, maxProbed, maxProbed + 1, 1000} {
+	for _, n := range []int{0, 1, MaxProbed, MaxProbed + 1, 1000} {
 		d, seen := tokenOf(n, 3), map[string]bool{}
 		for round := range 40 {
 			at := Where(d, nil, round).Registered
-			if len(at) > maxProbed || n >= 3 && at[0] != "http://10.0.0.0:2380" {
+			if len(at) > MaxProbed || n >= 3 && at[0] != "http://10.0.0.0:2380" {
 				t.Fatalf("%d registrations, round %d: %q", n, round, at)
 			}
 			for _, u := range at {
@@ -175,7 +171,7 @@ func TestOneRegistrationLeavesRoom(t *testing.T) {
 		d.Entries[1].Value += fmt.Sprintf(",n1=http://10.9.9.%d:1", i)
 	}
 	at := Where(d, nil, 0).Registered
-	if len(at) != maxProbed || !slices.Contains(at[:3], "http://10.0.0.2:2380") {
+	if len(at) != MaxProbed || !slices.Contains(at[:3], "http://10.0.0.2:2380") {
 		t.Errorf("%q", at)
 	}
 }

@@ -31,17 +31,17 @@ const (
 )
 
 // ObserveFunc makes a new observation, as Host.Observe does.
-type ObserveFunc = func(context.Context) (joiner.Observation, error)
+type ObserveFunc = func(context.Context) (joiner.Status, joiner.Observation, error)
 
 // AwaitStatus observes the cluster repeatedly until its status is conclusive, for a few seconds at
 // most. It returns the last status and the observation behind it.
 func AwaitStatus(ctx context.Context, p joiner.Policy, observe ObserveFunc) (s joiner.Status, o joiner.Observation, err error) {
 	end := time.Now().Add(StatusTimeout)
 	for round := 1; ; round++ {
-		if o, err = observe(ctx); err != nil {
-			return s, o, exit.Refused(err)
+		last := s
+		if s, o, err = observe(ctx); err != nil {
+			return last, o, exit.Refused(err)
 		}
-		s, _ = joiner.StatusOf(p, o)
 		needsComparison := s.Quorum && round == 1 // one probe cannot show whether a log advances
 		over := !needsComparison && time.Now().After(end)
 		if s.Clear() || WaitingCannotHelp(p, o, s) || over {
@@ -133,14 +133,13 @@ func pauseAfter(s joiner.Status) time.Duration {
 func Watch(ctx context.Context, p joiner.Policy, observe ObserveFunc, withQuorum func(joiner.Status) error, show func(joiner.Status, error) error) error {
 	var last error = exit.NotNow(errors.New("interrupted before the first observation was complete"))
 	for first := true; ; first = false {
-		o, err := observe(ctx)
+		s, o, err := observe(ctx)
 		if ctx.Err() != nil {
 			return last // an interrupted probe would show no quorum
 		}
 		if err != nil {
 			return exit.Refused(err)
 		}
-		s, _ := joiner.StatusOf(p, o)
 		last = cmp.Or(RequireQuorum(p, o, s), withQuorum(s))
 		if denial, denied := joiner.ShutOut(p, o); denied && first && denial.Final() {
 			return last // only the first time: a later denial may mean that the password changed before its file did

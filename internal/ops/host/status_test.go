@@ -50,10 +50,10 @@ func TestAwaitStatus(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			probes := 0
 			start := time.Now()
-			_, _, err := AwaitStatus(t.Context(), c.p, func(context.Context) (joiner.Observation, error) {
+			_, _, err := AwaitStatus(t.Context(), c.p, withStatus(c.p, func(context.Context) (joiner.Observation, error) {
 				probes++
 				return c.probes[min(probes, len(c.probes))-1], c.err
-			})
+			}))
 			if probes != c.want || !errors.Is(err, c.err) || time.Since(start) > StatusTimeout+RetryPause {
 				t.Errorf("%s: probed %d times in %s, want %d: %v", c.name, probes, time.Since(start), c.want, err)
 			}
@@ -65,11 +65,11 @@ func TestAwaitStatus(t *testing.T) {
 func TestAwaitStatusStopsOnASignal(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	probes := 0
-	_, _, err := AwaitStatus(ctx, joiner.Policy{Endpoints: true}, func(context.Context) (joiner.Observation, error) {
+	_, _, err := AwaitStatus(ctx, joiner.Policy{Endpoints: true}, withStatus(joiner.Policy{Endpoints: true}, func(context.Context) (joiner.Observation, error) {
 		probes++
 		cancel()
 		return joiner.Observation{}, nil
-	})
+	}))
 	if probes != 1 || err != nil {
 		t.Errorf("probed %d times: %v", probes, err)
 	}
@@ -140,12 +140,12 @@ func TestWatch(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute-1)
 			defer cancel()
 			probes, shown := 0, 0
-			err := Watch(ctx, joiner.Policy{}, func(context.Context) (joiner.Observation, error) {
+			err := Watch(ctx, joiner.Policy{}, withStatus(joiner.Policy{}, func(context.Context) (joiner.Observation, error) {
 				if probes++; probes == c.cut {
 					cancel()
 				}
 				return c.probes[min(probes, len(c.probes))-1], nil
-			}, ExitIfFragile, func(joiner.Status, error) error { shown++; return nil })
+			}), ExitIfFragile, func(joiner.Status, error) error { shown++; return nil })
 			if shown != c.shown || exit.Code(err) != c.code {
 				t.Errorf("%s: shown %d times, want %d; exit code %d, want %d", c.name, shown, c.shown, exit.Code(err), c.code)
 			}

@@ -11,31 +11,31 @@ import (
 // Survey finds out whether members of a lost cluster still run. It probes the addresses of the
 // given members, and those that the sources in o supply.
 func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
-	if h.Observer != nil { // a simulated host has no network
-		return h.surveyAll(ctx, members, o)
+	if h.api.Observer != nil { // a simulated host has no network
+		return h.scanner.surveyAll(ctx, members, o)
 	}
 
-	seen, claims := h.surveyWithClaims(ctx, members, o)
+	seen, claims := h.scanner.surveyWithClaims(ctx, members, o)
 	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] == peerport.Yielding })
 }
 
 // surveyAll is like Survey, but includes the hosts that are only waiting to bootstrap.
-func (h *Host) surveyAll(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
-	seen := h.Probes.Survey(ctx, members, Where(o.Discovery, o.Hints, h.observationCount))
+func (sc *Scanner) surveyAll(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
+	seen := sc.api.Probes.Survey(ctx, members, Where(o.Discovery, o.Hints, sc.count))
 	if warning := joiner.Unreached(seen); warning != "" {
-		h.warnOnce("unreached members", warning)
+		sc.host.WarnOnce("unreached members", warning)
 	}
 	return seen
 }
 
 // surveyBeforeRestore is like Survey, but also drops the hosts that are about to start a restored cluster. They need not keep
 // this host from restoring, because only one of the two will start.
-func (h *Host) surveyBeforeRestore(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
+func (sc *Scanner) surveyBeforeRestore(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
 	if o.Disk.State == joiner.DiskFresh { // a start that is waiting on this host must stop proving that there is no data
-		peerport.AskAll(ctx, h.Settings.Policy.PeerURLs)
+		peerport.AskAll(ctx, sc.settings.Policy.PeerURLs)
 	}
 
-	seen, claims := h.surveyWithClaims(ctx, members, o)
+	seen, claims := sc.surveyWithClaims(ctx, members, o)
 	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] != peerport.Claim{} })
 }
 
@@ -43,8 +43,8 @@ func (h *Host) surveyBeforeRestore(ctx context.Context, members []joiner.Member,
 //
 // A host that is waiting to bootstrap closes its port at the first question. So it answers at only one URL if it is known
 // by several, such as by its name and its address, and a second survey has to show that the others are closed too.
-func (h *Host) surveyWithClaims(ctx context.Context, members []joiner.Member, o joiner.Observation) ([]joiner.Sighting, map[string]peerport.Claim) {
-	seen := h.surveyAll(ctx, members, o)
+func (sc *Scanner) surveyWithClaims(ctx context.Context, members []joiner.Member, o joiner.Observation) ([]joiner.Sighting, map[string]peerport.Claim) {
+	seen := sc.surveyAll(ctx, members, o)
 	claims := claimsAmong(ctx, seen)
 
 	hasYielded := func(s joiner.Sighting) bool { return claims[s.URL] == peerport.Yielding }
@@ -53,7 +53,7 @@ func (h *Host) surveyWithClaims(ctx context.Context, members []joiner.Member, o 
 		return seen, claims
 	}
 
-	seen = h.surveyAll(ctx, members, o)
+	seen = sc.surveyAll(ctx, members, o)
 	return seen, claimsAmong(ctx, seen)
 }
 

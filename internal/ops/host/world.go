@@ -11,32 +11,73 @@ import (
 // Decision is a decision loop of package joiner, such as joiner.Run.
 type Decision func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, error)
 
+// World is the joiner.World of a Host. It executes each step on the facts of the observation that has led to it.
+type World struct {
+	host             *Host
+	seen             joiner.Observation
+	isRunning        bool          // Run is in progress
+	newRegistrations chan struct{} // see watchRegistrations
+	lastSnapshot     snapshotAttempt
+}
+
+// NewWorld returns a world that has not observed yet.
+func NewWorld(h *Host) *World { return &World{host: h} }
+
+// Run runs a decision in a world of its own, and returns its result with the last observation.
+func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, joiner.Observation, error) {
+	w := NewWorld(h)
+	plan, err := w.Run(ctx, decide)
+	return plan, w.seen, err
+}
+
 // Run runs decide until it reaches a result or --timeout expires. With --standby there is no time limit.
-func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
+func (w *World) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
+	h := w.host
 	h.ReadAhead(ctx)
-	h.deciding = true
 	h.hostInfo = nil
-	defer func() { h.deciding = false }()
-	defer h.proofs.prover.Withdraw()
+	w.isRunning = true
+	defer func() { w.isRunning = false }()
 
 	limited := ctx
-	if !h.Settings.Policy.Standby {
+	if !h.settings.Policy.Standby {
 		var cancel context.CancelFunc
-		limited, cancel = context.WithTimeout(ctx, h.Settings.Timeout)
+		limited, cancel = context.WithTimeout(ctx, h.settings.Timeout)
 		defer cancel()
 	}
 
-	h.Reporter.Until, _ = limited.Deadline()
-	plan, err := decide(limited, h.Settings.Policy, h)
+	h.reporter.Until, _ = limited.Deadline()
+	plan, err := decide(limited, h.settings.Policy, w)
 	if err != nil {
 		return plan, exit.Unexpected(err)
 	}
+	return markInterrupted(ctx, plan), nil
+}
 
-	if plan.Reason == joiner.Found {
-		h.proofs.prover.Finish(ctx, h.proofs.others)
+// Observation returns the observation on which the next step would be executed.
+func (w *World) Observation() joiner.Observation { return w.seen }
+
+// Observe implements joiner.World.
+func (w *World) Observe(ctx context.Context) (joiner.Observation, error) {
+	return w.ObserveWith(ctx, w.host.scanner.scan)
+}
+
+// ObserveWith is like Observe, for a world that has a scan of its own.
+func (w *World) ObserveWith(ctx context.Context, scan ScanFunc) (joiner.Observation, error) {
+	o, err := w.host.scanner.Observe(ctx, scan)
+	if err != nil {
+		return o, err
 	}
 
-	return markInterrupted(ctx, plan), nil
+	for _, c := range o.Clusters {
+		leads := o.Disk.Running && c.Leader == o.Disk.MemberID
+		if w.isRunning && leads { // the decision may transfer the leadership away from this host
+			w.host.AddElectionTimeouts(ctx, c)
+		}
+	}
+
+	o.Saved = w.lastSnapshot.isRecentFor(o.Clusters)
+	w.seen = o
+	return o, nil
 }
 
 // markInterrupted turns a plan that a signal cut short into a temporary failure.
@@ -48,14 +89,11 @@ func markInterrupted(ctx context.Context, plan joiner.Plan) joiner.Plan {
 	return plan
 }
 
-// Decided records a decision and its inputs in the history, and tells other initial members what follows from it.
-func (h *Host) Decided(d joiner.Decision) {
-	h.Reporter.History.SetDecision(d)
-	h.updateProofOffer(d)
-}
+// Decided records a decision and its inputs in the history.
+func (w *World) Decided(d joiner.Decision) { w.host.reporter.History.SetDecision(d) }
 
 // Report logs a step or a wait.
-func (h *Host) Report(plan joiner.Plan) { h.Reporter.Step(plan) }
+func (w *World) Report(plan joiner.Plan) { w.host.reporter.Step(plan) }
 
 // bucketPollInterval is how often a host reads a token with free slots from a bucket, which sends no notifications.
 const bucketPollInterval = 500 * time.Millisecond
@@ -66,8 +104,8 @@ type registrationWatcher interface {
 }
 
 // Wait waits for d, or until another initial member has registered. It returns false if ctx is done.
-func (h *Host) Wait(ctx context.Context, d time.Duration) bool {
-	if last := h.Last.Discovery; h.BucketToken() != nil && len(last.Entries) < last.Size {
+func (w *World) Wait(ctx context.Context, d time.Duration) bool {
+	if last := w.seen.Discovery; w.host.BucketToken() != nil && len(last.Entries) < last.Size {
 		d = min(d, bucketPollInterval)
 	}
 	t := time.NewTimer(d)
@@ -76,7 +114,7 @@ func (h *Host) Wait(ctx context.Context, d time.Duration) bool {
 	case <-ctx.Done():
 		return false
 	case <-t.C:
-	case <-h.watchRegistrations(ctx):
+	case <-w.watchRegistrations(ctx):
 	}
 	return true
 }
@@ -84,14 +122,14 @@ func (h *Host) Wait(ctx context.Context, d time.Duration) bool {
 // watchRegistrations returns a channel that signals new registrations. It starts the watch once some initial members
 // are known to be missing, and returns nil until then. The channel signals at most once per missing member, however
 // many events the service sends.
-func (h *Host) watchRegistrations(ctx context.Context) <-chan struct{} {
-	source, ok := h.Sources.Founding.(registrationWatcher)
-	d := h.Last.Discovery
-	if missing := min(d.Size, maxProbed) - len(d.Entries); h.newRegistrations == nil && ok && missing > 0 {
-		h.newRegistrations = make(chan struct{}, missing)
-		go forwardRegistrations(ctx, source, h.newRegistrations)
+func (w *World) watchRegistrations(ctx context.Context) <-chan struct{} {
+	source, ok := w.host.api.Sources.Founding.(registrationWatcher)
+	d := w.seen.Discovery
+	if missing := min(d.Size, MaxProbed) - len(d.Entries); w.newRegistrations == nil && ok && missing > 0 {
+		w.newRegistrations = make(chan struct{}, missing)
+		go forwardRegistrations(ctx, source, w.newRegistrations)
 	}
-	return h.newRegistrations
+	return w.newRegistrations
 }
 
 // forwardRegistrations sends on events for each new registration, at most cap(events) times.

@@ -46,15 +46,14 @@ type Etcd struct {
 
 // Connect finds the cluster, which must have a quorum. The parameter what describes the action, for a denial.
 func Connect(ctx context.Context, h *host.Host, what string) (*Etcd, error) {
-	h.Settings.Patient = true
-	s, _, err := host.AwaitQuorumAsRoot(ctx, h.Settings.Policy, h.Observe, what)
+	s, _, err := host.AwaitQuorumAsRoot(ctx, h.Settings().Policy, h.ObservePatiently, what)
 	if err != nil {
 		return nil, err
 	}
 	if s.Cluster.API == "v2" {
 		return nil, exit.Refused(errors.New("etcd 2 keeps no earlier revisions of its keys"))
 	}
-	return &Etcd{Cluster: s.Cluster, Dial: h.Client.Conn}, nil
+	return &Etcd{Cluster: s.Cluster, Dial: h.Client().Conn}, nil
 }
 
 // do repeats a request, through any member, if it fails as it would during an election.

@@ -44,8 +44,9 @@ func (c slowCluster) Observe(ctx context.Context, s settings.Settings) (joiner.O
 }
 
 func TestConnectWaitsForASlowCluster(t *testing.T) {
-	h := hosttest.New(t, 3).Host
-	h.Observer = slowCluster{h.Observer}
+	w := hosttest.New(t, 3)
+	h := w.Host
+	w.Parts.Observer = slowCluster{h.API().Observer}
 
 	if _, err := keyhistory.Connect(t.Context(), h, "read keys"); err != nil {
 		t.Error(err)

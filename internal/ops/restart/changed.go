@@ -46,8 +46,9 @@ const (
 var unknownChange = Change{Unknown, "it is not known which binary and settings etcd is running with, " +
 	"because it was started by an older elastic-etcd or without elastic-etcd"}
 
-// PendingChanges returns what a restart of the unit would change, compared with the etcd that is running.
-func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target) ([]Change, error) {
+// PendingChanges returns what a restart of the unit would change, compared with the etcd that is running. The
+// observation is the zero value if the caller has none.
+func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) ([]Change, error) {
 	running, known := runningInputs(t)
 	if !known {
 		return []Change{unknownChange}, nil
@@ -57,7 +58,7 @@ func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target) ([]Ch
 	if err != nil {
 		return nil, err
 	}
-	return differences(running, nextInputs(ctx, h, s)), nil
+	return differences(running, nextInputs(ctx, h, s, o)), nil
 }
 
 // ChangesSettings reports whether a start with the settings s would give etcd other settings than the running one has.
@@ -69,14 +70,14 @@ func ChangesSettings(t *etcdunit.Target, s settings.Settings) bool {
 // Reasons returns why this host's etcd needs a restart, as the strings that this host publishes in its key in etcd (see
 // package hostinfo). It returns nil if the reasons are unknown. They are always unknown on a host without a
 // configuration file or a hook, because its next start could have any flags.
-func Reasons(ctx context.Context, h *host.Host, t *etcdunit.Target) []string {
+func Reasons(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) []string {
 	isRunning := t.Manager != nil && t.Unit.Up
-	knowsNextStart := h.Reporter.Configured || t.Hooked
+	knowsNextStart := h.Reporter().Configured || t.Hooked
 	if !isRunning || !knowsNextStart {
 		return nil
 	}
 
-	changes, err := PendingChanges(ctx, h, t)
+	changes, err := PendingChanges(ctx, h, t, o)
 	if err != nil || slices.Contains(changes, unknownChange) {
 		return nil
 	}
@@ -91,9 +92,9 @@ func Reasons(ctx context.Context, h *host.Host, t *etcdunit.Target) []string {
 
 // nextInputs is like inputsOf, but also predicts which package of etcd the start would choose, and which CAs it would
 // write from the secret.
-func nextInputs(ctx context.Context, h *host.Host, s settings.Settings) inputs {
-	if h.Last.Disk.State != "" { // a downgrade can be detected only from the cluster
-		s.Etcd.Choose(ctx, h.Last.Versions(s.Policy), joiner.Version{})
+func nextInputs(ctx context.Context, h *host.Host, s settings.Settings, o joiner.Observation) inputs {
+	if o.Disk.State != "" { // a downgrade can be detected only from the cluster
+		s.Etcd.Choose(ctx, o.Versions(s.Policy), joiner.Version{})
 	}
 
 	in := inputsOf(s)
@@ -103,10 +104,10 @@ func nextInputs(ctx context.Context, h *host.Host, s settings.Settings) inputs {
 
 	next := s // Choose may remove secrets from it
 	secrets.Manager{Settings: &next}.Choose(ctx, func() joiner.Observation {
-		if h.Last.Disk.State == "" {
-			_, _ = h.Observe(ctx) // if this fails, no members are known, and no CA is dropped
+		if o.Disk.State == "" {
+			_, o, _ = h.Observe(ctx) // if this fails, no members are known, and no CA is dropped
 		}
-		return h.Last
+		return o
 	})
 
 	for _, flag := range caFlags {

@@ -84,12 +84,12 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 	}
 	defer next.Close()
 
-	if err := PredictStart(ctx, next, t); err != nil {
+	if _, err := PredictStart(ctx, next, t); err != nil {
 		return err
 	}
 
-	program := startcheck.ProgramOf(ctx, &next.Etcd)
-	return unlessPassed(h.LastTrial, trialInputs(s, t, program), func() error { return TryStart(ctx, h, s, t, program) })
+	program := startcheck.ProgramOf(ctx, next.Etcd())
+	return unlessPassed(h.Options().LastTrial, trialInputs(s, t, program), func() error { return TryStart(ctx, h, s, t, program) })
 }
 
 // trialLifetime limits the reuse of a trial, because its inputs do not cover all of the host.
@@ -128,61 +128,63 @@ func unitDigest(u generator.Unit) string {
 	return digest(all)
 }
 
-// PredictStart makes the checks of a restart that need no trial start. next has the settings of the next start.
-func PredictStart(ctx context.Context, next *host.Host, t *etcdunit.Target) error {
-	s := next.Settings
-	refusal, rejecting, err := predictRefusal(ctx, next) // before faultsOf, which needs the etcd package that this call chooses
-	faults := faultsOf(ctx, next.Settings, &next.Etcd, t.Unit.Execution)
-	switch {
-	case ctx.Err() != nil:
-		return exit.NotNow(ctx.Err())
-	case len(faults) > 0:
-		return errors.New(strings.Join(faults, "; "))
-	case !t.Unit.Wired: // the unit starts etcd without asking elastic-etcd
-		return nil
-	case refusal != nil:
-		return exit.OfPlan(*refusal)
-	case len(rejecting) > 0:
-		return errors.New(rejecting[0].String())
-	case err != nil:
-		return err
+// PredictStart makes the checks of a restart that need no trial start, and returns the observation for them. next has
+// the settings of the next start.
+func PredictStart(ctx context.Context, next *host.Host, t *etcdunit.Target) (joiner.Observation, error) {
+	s := next.Settings()
+	var refusal *joiner.Plan
+	var rejecting []joiner.PeerAnswer
+	_, o, err := next.Observe(ctx) // before faultsOf, which needs the etcd package that this call chooses
+	if err == nil {
+		refusal, rejecting = predictRefusal(ctx, next, o)
 	}
 
-	return t.PlanProxy(ctx, s, next.Last, s.BootstrapConfig()).Check(ctx)
+	faults := faultsOf(ctx, next.Settings(), next.Etcd(), t.Unit.Execution)
+	switch {
+	case ctx.Err() != nil:
+		return o, exit.NotNow(ctx.Err())
+	case len(faults) > 0:
+		return o, errors.New(strings.Join(faults, "; "))
+	case !t.Unit.Wired: // the unit starts etcd without asking elastic-etcd
+		return o, nil
+	case refusal != nil:
+		return o, exit.OfPlan(*refusal)
+	case len(rejecting) > 0:
+		return o, errors.New(rejecting[0].String())
+	case err != nil:
+		return o, err
+	}
+
+	return o, t.PlanProxy(ctx, s, o, s.BootstrapConfig()).Check(ctx)
 }
 
 // predictRefusal is a dry run of a restart with the settings of h. If elastic-etcd would refuse the start once the
 // running etcd has stopped, it returns that refusal. Otherwise it returns the members that would reject the certificate
 // of the restarted etcd.
-func predictRefusal(ctx context.Context, h *host.Host) (refusal *joiner.Plan, rejecting []joiner.PeerAnswer, err error) {
-	o, err := h.Observe(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-
+func predictRefusal(ctx context.Context, h *host.Host, o joiner.Observation) (*joiner.Plan, []joiner.PeerAnswer) {
 	if slices.ContainsFunc(o.Clusters, o.NeedsOwnV2) {
-		o.Disk.V2 = host.OwnV2(h.Settings.Policy, o.Disk)
+		o.Disk.V2 = host.OwnV2(h.Settings().Policy, o.Disk)
 	}
 
-	if plan, refused := joiner.RefusedAfterStop(h.Settings.Policy, o); refused {
-		return &plan, nil, nil
+	if plan, refused := joiner.RefusedAfterStop(h.Settings().Policy, o); refused {
+		return &plan, nil
 	}
 
-	o.Preflight.Peers = h.ProbePeerPorts(ctx, o)
-	if o.ToleratesRejections(h.Settings.Policy) {
-		return nil, nil, nil
+	o.Preflight.Peers = h.Scanner().ProbePeerPorts(ctx, o)
+	if o.ToleratesRejections(h.Settings().Policy) {
+		return nil, nil
 	}
 
-	return nil, filter.Drop(o.Preflight.Peers, func(a joiner.PeerAnswer) bool { return !a.Rejects || a.Dated }), nil
+	return nil, filter.Drop(o.Preflight.Peers, func(a joiner.PeerAnswer) bool { return !a.Rejects || a.Dated })
 }
 
 // TryStart returns an error if a program exits in a trial start with these settings. It warns if the trial is inconclusive.
 func TryStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdunit.Target, p startcheck.Program) error {
-	console := logging.ConsoleOf(h.Reporter.Log)
+	console := logging.ConsoleOf(h.Log())
 	console.SetActivity("trying the next start with a separate etcd")
 	defer console.SetActivity("")
 
-	problem := trial.Run(ctx, trial.Start{Settings: s, Program: p, Unit: t.Unit, Root: h.Root})
+	problem := trial.Run(ctx, trial.Start{Settings: s, Program: p, Unit: t.Unit, Root: h.Options().Root})
 	switch {
 	case ctx.Err() != nil:
 		return exit.NotNow(ctx.Err())
@@ -192,7 +194,7 @@ func TryStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcduni
 		return errors.New(problem.String())
 	}
 
-	h.Reporter.Warn(problem.String(), nil)
+	h.Reporter().Warn(problem.String(), nil)
 	return nil
 }
 

@@ -42,7 +42,7 @@ func (p peerPorts) Knock(_ context.Context, _ etcdapi.PeerDialer, members []join
 
 func peersAnswer(a joiner.PeerAnswer, from ...joiner.ID) func(*hosttest.World) {
 	return func(w *hosttest.World) {
-		w.Next.Dialer, w.Host.Probes = &etcdapi.PeerDialer{}, peerPorts{w.Host.Probes, a, from}
+		w.Next.Dialer, w.Parts.Probes = &etcdapi.PeerDialer{}, peerPorts{w.Host.API().Probes, a, from}
 	}
 }
 
@@ -127,7 +127,7 @@ func TestDryRunNeedsTheCluster(t *testing.T) {
 // A rolling operation may restart a member that has lost an endpoint only if its settings have changed.
 func TestOnlyAChangeCanRepairALostEndpoint(t *testing.T) {
 	simulated(t, "the gateway", 3, func(t *testing.T, w *hosttest.World) {
-		if err := RecordStart(w.Host.Settings, w.Unit); err != nil {
+		if err := RecordStart(w.Host.Settings(), w.Unit); err != nil {
 			t.Fatal(err)
 		}
 		startsWithout(w, serving.Gateway)

@@ -57,7 +57,7 @@ func TestDeniedConfirmationKeepsEtcdRunning(t *testing.T) {
 func TestLockOfHoldOutlastsARestartThatGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := hosttest.New(t, 3)
-		if plan, err := w.Host.Run(t.Context(), joiner.RunHold); err != nil || plan.Step != joiner.StepDone {
+		if plan, _, err := w.Host.Run(t.Context(), joiner.RunHold); err != nil || plan.Step != joiner.StepDone {
 			t.Fatalf("%s: %v", plan.Text, err)
 		}
 

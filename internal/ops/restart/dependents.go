@@ -54,10 +54,9 @@ func WarnOfAllDependents(ctx context.Context, log *logrus.Logger, store etcdapi.
 // because elastic-etcd may then only be waiting for the cluster before it lets etcd start.
 func (r *run) stopRetries(ctx context.Context, s *start, now generator.State) {
 	const fewestVoters = 3 // the smallest cluster that has a quorum without this member
-	status, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Last)
 	etcdHasRun := now.MainStarted != s.before.MainStarted && now.MainStarted != 0
 	awaitsRetry := strings.HasPrefix(now.Sub, "auto-restart")
-	clusterCanSpareMember := r.hasLock && status.Voters >= fewestVoters
+	clusterCanSpareMember := r.hasLock && r.result.Status.Voters >= fewestVoters
 	if !etcdHasRun || !awaitsRetry || !clusterCanSpareMember {
 		return
 	}
@@ -69,7 +68,7 @@ func (r *run) stopRetries(ctx context.Context, s *start, now generator.State) {
 	}
 
 	if err := r.t.Manager.Stop(ctx, r.t.Name); err != nil {
-		r.h.Reporter.Log.Warn(err)
+		r.h.Log().Warn(err)
 		return
 	}
 

@@ -82,7 +82,7 @@ func TestWarnOfAllDependents(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	WarnOfAllDependents(t.Context(), w.Host.Reporter.Log, &w.Keys, w.Unit, joiner.Status{Cluster: w.Cluster, Self: 1})
+	WarnOfAllDependents(t.Context(), w.Host.Log(), &w.Keys, w.Unit, joiner.Status{Cluster: w.Cluster, Self: 1})
 	for _, want := range []string{"patroni.service has PartOf=etcd.service", `n3\", systemd stops vault.service`} {
 		if !strings.Contains(w.Log.String(), want) {
 			t.Errorf("the log lacks %q:\n%s", want, &w.Log)

@@ -18,8 +18,8 @@ const hostInfoTimeout = 3 * time.Second
 // RefreshHostInfo updates the "needs a restart" reasons that this host has published. It is called once etcd has
 // started, so that the other hosts do not see outdated reasons until the next run of maintain. If the update fails,
 // maintain makes it later.
-func RefreshHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target) {
-	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
+func RefreshHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) {
+	s, _ := joiner.StatusOf(h.Settings().Policy, o)
 	canPublish := s.Quorum && s.Self != 0
 	if t.Manager == nil || !canPublish {
 		return
@@ -33,11 +33,11 @@ func RefreshHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target) {
 			return
 		}
 		if now, err := t.Reread(ctx); err == nil {
-			info.Restart = Reasons(ctx, h, now)
+			info.Restart = Reasons(ctx, h, now, o)
 		}
 	})
 	if err != nil {
-		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
+		h.Log().Debugf("the host info of this host was not updated: %v", err)
 	}
 }
 

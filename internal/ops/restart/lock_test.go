@@ -54,7 +54,7 @@ func TestNoFailureBeforeTheStopIsDropped(t *testing.T) {
 		for n, reached := 1, true; reached; n++ {
 			reached = false
 			simulated(t, fmt.Sprint(event, " ", n), 3, func(t *testing.T, w *hosttest.World) {
-				if err := RecordStart(w.Host.Settings, w.Unit); err != nil {
+				if err := RecordStart(w.Host.Settings(), w.Unit); err != nil {
 					t.Fatal(err)
 				}
 
@@ -80,7 +80,7 @@ func TestNoFailureBeforeTheStopIsDropped(t *testing.T) {
 
 func TestRestartWithoutTheLockReleasesNone(t *testing.T) {
 	simulated(t, "of the command hold", 3, func(t *testing.T, w *hosttest.World) {
-		if plan, err := w.Host.Run(t.Context(), joiner.RunHold); err != nil || plan.Step != joiner.StepDone {
+		if plan, _, err := w.Host.Run(t.Context(), joiner.RunHold); err != nil || plan.Step != joiner.StepDone {
 			t.Fatalf("%s: %v", plan.Text, err)
 		}
 		w.Boot = w.Crashed

@@ -76,6 +76,8 @@ type Result struct {
 	Plans   []joiner.Plan `json:"plans"` // the steps before the stop
 	// Down is the time from the request to stop etcd until the member was healthy again.
 	Down joiner.Duration `json:"down,omitzero"`
+	// Status is the last one that the run has observed, if any.
+	Status joiner.Status `json:"-"`
 }
 
 // run is one restart.
@@ -84,7 +86,8 @@ type run struct {
 	h       *host.Host
 	t       *etcdunit.Target
 	result  Result
-	hasLock bool // this host may be holding the restart lock
+	seen    joiner.Observation // the one behind result.Status
+	hasLock bool               // this host may be holding the restart lock
 
 	checkedUnit    string   // the unitDigest with which the caller has passed Check, if it has
 	protectedUnits []string // set by stopRetries: the dependent units that systemd's retries would have kept restarting
@@ -142,15 +145,15 @@ func (r *run) run(ctx context.Context) error {
 	}
 
 	if r.t.Unit.Up {
-		warnOfDependents(ctx, r.h.Reporter.Log, r.t)
+		warnOfDependents(ctx, r.h.Log(), r.t)
 	}
 
 	if r.DryRun {
 		return r.dryRun(ctx)
 	}
 
-	if o, err := r.h.Observe(ctx); err == nil {
-		r.h.Health().RecordSample(ctx, o) // etcd's counters are lost when it exits
+	if err := r.observe(ctx); err == nil {
+		r.h.Health().RecordSample(ctx, r.seen) // etcd's counters are lost when it exits
 	}
 
 	if err := r.restartOrUndo(ctx); err != nil {
@@ -158,9 +161,25 @@ func (r *run) run(ctx context.Context) error {
 	}
 
 	err = r.confirmServed(ctx)
-	RefreshHostInfo(ctx, r.h, r.t)
-	r.h.Health().RecordSample(ctx, r.h.Last)
+	RefreshHostInfo(ctx, r.h, r.t, r.seen)
+	r.h.Health().RecordSample(ctx, r.seen)
 	return err
+}
+
+func (r *run) observe(ctx context.Context) error {
+	s, o, err := r.h.Observe(ctx)
+	if err == nil {
+		r.result.Status, r.seen = s, o
+	}
+	return err
+}
+
+// update continues with the last observation of a decision, unless that has ended before it had one.
+func (r *run) update(o joiner.Observation) {
+	if o.Disk.State != "" {
+		r.seen = o
+		r.result.Status, _ = joiner.StatusOf(r.h.Settings().Policy, o)
+	}
 }
 
 // restartOrUndo prepares the restart and carries it out. Unless systemd is still busy with it, restartOrUndo then
@@ -195,7 +214,7 @@ func (r *run) restartOrUndo(ctx context.Context) error {
 // member serves. That step may have to wait for another host, so only afterwards does it confirm that the coordinator
 // of a rolling operation is still running.
 func (r *run) finalChecksBeforeStop(ctx context.Context) error {
-	wasDown := !r.h.Last.Disk.Running
+	wasDown := !r.seen.Disk.Running
 	err := r.recordServed(ctx)
 	if err == nil {
 		err = r.Confirmation.Await(ctx)
@@ -209,7 +228,7 @@ func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 	if err != nil {
 		// The restart is off. Other hosts would wait for this member to confirm its record of endpoints, so confirm it
 		// now, which deletes it.
-		_ = r.h.Serving().Recheck(context.WithoutCancel(ctx))
+		_ = r.h.Serving(r.result.Status).Recheck(context.WithoutCancel(ctx))
 	}
 
 	return err
@@ -218,7 +237,7 @@ func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 // confirmStillDown protects an etcd that systemd or an operator has started while this run waited for the coordinator's
 // confirmation. The run took no restart lock, because etcd was down, and the cluster may depend on the member by now.
 func (r *run) confirmStillDown(ctx context.Context) error {
-	if o, err := r.h.Observe(ctx); err == nil && o.Disk.Running {
+	if err := r.observe(ctx); err == nil && r.seen.Disk.Running {
 		return exit.NotNow(errors.New("etcd was down, and has started meanwhile, so it was not restarted: run this command again"))
 	}
 	return nil
@@ -227,12 +246,14 @@ func (r *run) confirmStillDown(ctx context.Context) error {
 // releaseLock releases the restart lock. If etcd was not stopped, it keeps a lock that the operator has taken with
 // `elastic-etcd hold`.
 func (r *run) releaseLock(ctx context.Context) {
-	p := r.h.Settings.Policy
+	p := r.h.Settings().Policy
 	if r.result.Action == None {
 		p = r.policy()
 	}
 
-	joiner.EndHold(ctx, p, r.h.Last, r.h)
+	w := host.NewWorld(r.h)
+	joiner.EndHold(ctx, p, r.seen, w)
+	r.update(w.Observation())
 	r.hasLock = false
 }
 
@@ -243,7 +264,7 @@ func (r *run) isDue(ctx context.Context) (bool, error) {
 	}
 
 	if r.t.Unit.Stale && r.DryRun {
-		r.h.Reporter.Log.Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", r.t.Name)
+		r.h.Log().Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", r.t.Name)
 	} else if r.t.Unit.Stale {
 		if err := r.reload(ctx); err != nil {
 			return false, err
@@ -255,10 +276,10 @@ func (r *run) isDue(ctx context.Context) (bool, error) {
 	}
 
 	if r.IfChanged {
-		_, _ = r.h.Observe(ctx) // PendingChanges works without an observation, and awaitLock reports the error
+		_ = r.observe(ctx) // PendingChanges works without an observation, and awaitLock reports the error
 	}
 
-	changes, err := PendingChanges(ctx, r.h, r.t)
+	changes, err := PendingChanges(ctx, r.h, r.t, r.seen)
 	r.result.Changes = append(r.result.Changes, changes...)
 	return !r.IfChanged || len(changes) > 0, wouldFail(err)
 }
@@ -293,7 +314,7 @@ func (r *run) action() Action {
 }
 
 func (r *run) policy() joiner.Policy {
-	p := r.h.Settings.Policy
+	p := r.h.Settings().Policy
 	p.Restart = &joiner.Restart{Outage: r.Yes, Began: joiner.Duration(time.Now().UnixNano()), PID: os.Getpid()}
 	return p
 }
@@ -307,10 +328,11 @@ func (r *run) dryRun(ctx context.Context) error {
 	}
 
 	if r.t.Unit.Up {
-		_, o, err := host.AwaitStatus(ctx, r.h.Settings.Policy, r.h.Observe)
+		_, o, err := host.AwaitStatus(ctx, r.h.Settings().Policy, r.h.Observe)
 		if err != nil {
 			return err
 		}
+		r.update(o)
 		if err := r.readServed(ctx); err != nil {
 			return err
 		}
@@ -363,19 +385,20 @@ func (r *run) awaitLock(ctx context.Context) error {
 		return nil
 	}
 
-	before := len(r.h.CompletedSteps)
-	plan, err := r.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
+	before := len(r.h.CompletedSteps())
+	plan, o, err := r.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		return joiner.RunRestart(ctx, r.policy(), w)
 	})
+	r.update(o)
 	if err != nil {
 		return err
 	}
 
-	r.result.Plans = append(r.result.Plans, r.h.CompletedSteps[before:]...)
+	r.result.Plans = append(r.result.Plans, r.h.CompletedSteps()[before:]...)
 	r.result.Plans = append(r.result.Plans, plan)
 	if plan.Step == joiner.StepDone {
 		r.hasLock = true
-		r.h.Reporter.EndAs(logrole.Activity, plan)
+		r.h.Reporter().EndAs(logrole.Activity, plan)
 	}
 
 	return exit.UnlessDone(plan)

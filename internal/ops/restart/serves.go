@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // CheckServing is a host's check before a rolling operation stops any member. It fails if the next start is certain
@@ -17,28 +18,31 @@ func CheckServing(ctx context.Context, h *host.Host, t *etcdunit.Target, willRes
 		return nil
 	}
 
-	if _, err := h.Observe(ctx); err != nil {
+	s, o, err := h.Observe(ctx)
+	if err != nil {
 		return nil // the operation does not begin without this member
 	}
 
-	lostErr := h.Serving().Recheck(ctx)
+	guard := h.Serving(s)
+	lostErr := guard.Recheck(ctx)
 	if !willRestart {
 		return lostErr
 	}
 
 	if lostErr != nil { // only a restart with different settings can bring the endpoint back
-		if changes, _ := PendingChanges(ctx, h, t); len(changes) == 0 || slices.Contains(changes, unknownChange) {
+		if changes, _ := PendingChanges(ctx, h, t, o); len(changes) == 0 || slices.Contains(changes, unknownChange) {
 			return lostErr
 		}
 	}
 
-	_, err := endpointsToKeep(ctx, h, t)
+	_, err = endpointsToKeep(ctx, h, t, guard, o.EtcdRelease)
 	return err
 }
 
 // endpointsToKeep returns the endpoints that the running etcd serves. It also returns an error if the next start
 // cannot serve all of them.
-func endpointsToKeep(ctx context.Context, h *host.Host, t *etcdunit.Target) ([]serving.Endpoint, error) {
+func endpointsToKeep(ctx context.Context, h *host.Host, t *etcdunit.Target, guard serving.Guard, nextEtcd joiner.Release,
+) ([]serving.Endpoint, error) {
 	next, err := h.NextStart(ctx, t)
 	if err != nil {
 		return nil, wouldFail(err)
@@ -49,8 +53,7 @@ func endpointsToKeep(ctx context.Context, h *host.Host, t *etcdunit.Target) ([]s
 		listeners = running.Listeners
 	}
 
-	next.EtcdConf.Release = h.Last.EtcdRelease
-	guard := h.Serving()
+	next.EtcdConf.Release = nextEtcd
 	served := guard.Served(ctx, listeners)
 	return served, guard.CheckNext(served, next.EtcdConf)
 }
@@ -61,11 +64,12 @@ func (r *run) readServed(ctx context.Context) (err error) {
 	if !r.t.Unit.Up || r.IgnoreLostEndpoints {
 		return nil
 	}
-	if err := r.h.Serving().CheckOthers(ctx); err != nil {
+	guard := r.h.Serving(r.result.Status)
+	if err := guard.CheckOthers(ctx); err != nil {
 		return err
 	}
 
-	r.servedEndpoints, err = endpointsToKeep(ctx, r.h, r.t)
+	r.servedEndpoints, err = endpointsToKeep(ctx, r.h, r.t, guard, r.seen.EtcdRelease)
 	return err
 }
 
@@ -77,7 +81,7 @@ func (r *run) recordServed(ctx context.Context) error {
 	}
 
 	began := time.Now()
-	guard := r.h.Serving()
+	guard := r.h.Serving(r.result.Status)
 	if err := guard.AwaitOthers(ctx); err != nil {
 		return err
 	}
@@ -94,7 +98,7 @@ func (r *run) recordServed(ctx context.Context) error {
 // confirmServed returns nil if the member serves the same endpoints as before its last restart, whether this run or
 // an earlier one restarted it.
 func (r *run) confirmServed(ctx context.Context) error {
-	guard := r.h.Serving()
+	guard := r.h.Serving(r.result.Status)
 	switch {
 	case r.DryRun:
 		return nil
@@ -109,5 +113,5 @@ func (r *run) confirmServed(ctx context.Context) error {
 // at none of them.
 func (r *run) hasLostClientPort(ctx context.Context) bool {
 	isGRPC := func(e serving.Endpoint) bool { return e.API == serving.GRPC && e.Advertised }
-	return slices.ContainsFunc(r.servedEndpoints, isGRPC) && !slices.ContainsFunc(r.h.Serving().Served(ctx, nil), isGRPC)
+	return slices.ContainsFunc(r.servedEndpoints, isGRPC) && !slices.ContainsFunc(r.h.Serving(r.result.Status).Served(ctx, nil), isGRPC)
 }

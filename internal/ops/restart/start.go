@@ -65,9 +65,9 @@ func (r *run) restart(ctx context.Context) error {
 		return exit.Unexpected(err)
 	}
 
-	answeredBefore := r.ownMember().Health.QuorumConfirmed
+	answeredBefore := r.result.Status.Own().Health.QuorumConfirmed
 	began := time.Now()
-	r.h.Health().Annotate(r.h.Last, incident.Restart)
+	r.h.Health().Annotate(r.seen, incident.Restart)
 	r.h.CloseIdleConnections()
 	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
 		return exit.Unexpected(err)
@@ -75,7 +75,7 @@ func (r *run) restart(ctx context.Context) error {
 
 	r.result.Action = r.action()
 	r.protectedUnits = nil
-	logrole.Activity.In(r.h.Reporter.Log).Infof("%sing %s", r.result.Action, r.t.Name)
+	logrole.Activity.In(r.h.Log()).Infof("%sing %s", r.result.Action, r.t.Name)
 
 	if err := r.awaitReturn(ctx, &start{before: before}, began, answeredBefore); err != nil {
 		return err
@@ -90,7 +90,7 @@ func (r *run) restart(ctx context.Context) error {
 // does not move. So if the member answered this host before the restart (answeredBefore), it must also answer again.
 func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answeredBefore bool) error {
 	unit := format.ShellWord(r.t.Name)
-	limited, cancel := context.WithTimeout(ctx, r.h.Settings.Timeout+etcdStartTimeout)
+	limited, cancel := context.WithTimeout(ctx, r.h.Settings().Timeout+etcdStartTimeout)
 	defer cancel()
 
 	why := "systemd has not started it yet"
@@ -110,7 +110,7 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 			return r.startError(ctx, s, now, began)
 		case s.isComplete(now):
 			whyNotBack := r.whyNotBack(limited, answeredBefore)
-			if whyNotBack != noAnswer || r.ownMember().Health.Reached == "" {
+			if whyNotBack != noAnswer || r.result.Status.Own().Health.Reached == "" {
 				unreachableSince = time.Now()
 			}
 			graceOver := time.Since(unreachableSince) > serving.Grace
@@ -138,7 +138,7 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 		}
 
 		if time.Since(loggedAt) > logInterval {
-			logrole.Activity.In(r.h.Reporter.Log).Info("waiting for etcd: " + why)
+			logrole.Activity.In(r.h.Log()).Info("waiting for etcd: " + why)
 			loggedAt = time.Now()
 		}
 		sleep.For(limited, pollInterval)
@@ -159,22 +159,15 @@ const noAnswer = "its member does not answer this host"
 
 // whyNotBack returns why this host's member is not yet taking part in its cluster again, or "" if it is.
 func (r *run) whyNotBack(ctx context.Context, mustAnswer bool) string {
-	o, err := r.h.Observe(ctx)
-	if err != nil {
+	if err := r.observe(ctx); err != nil {
 		return err.Error()
 	}
 
-	if back, why := joiner.IsBack(r.h.Settings.Policy, o); !back {
+	if back, why := joiner.IsBack(r.h.Settings().Policy, r.seen); !back {
 		return why.Text
 	}
-	if mustAnswer && !r.ownMember().Health.QuorumConfirmed {
+	if mustAnswer && !r.result.Status.Own().Health.QuorumConfirmed {
 		return noAnswer
 	}
 	return ""
-}
-
-// ownMember returns this host's member in the last observation, or the zero value.
-func (r *run) ownMember() joiner.Member {
-	s, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Last)
-	return s.Own()
 }

@@ -47,7 +47,7 @@ func hasRoom(quota joiner.Quota, size int64) bool {
 // BlockingAlarms returns the alarms that remain in the data, and NOSPACE if etcd will raise it at the first write.
 func (b Built) BlockingAlarms() []string {
 	remaining, noSpace := b.staged.Alarms, pb.AlarmType_NOSPACE.String()
-	if b.quota(b.Host.Settings).ReachedBy(b.Snapshot.Size) && !slices.Contains(remaining, noSpace) {
+	if b.quota(b.Host.Settings()).ReachedBy(b.Snapshot.Size) && !slices.Contains(remaining, noSpace) {
 		return append(slices.Clip(remaining), noSpace)
 	}
 	return remaining

@@ -47,7 +47,7 @@ func (t Target) Check(ctx context.Context, h *host.Host, d joiner.Disk) error {
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, h.Settings().Timeout)
 	defer cancel()
 
 	seen := t.ask(ctx, h)
@@ -57,7 +57,7 @@ func (t Target) Check(ctx context.Context, h *host.Host, d joiner.Disk) error {
 
 	silence := fmt.Errorf("no member answers at %s: %s", t.PeerURL, cmp.Or(seen.Error, "no etcd runs there"))
 	if seen.Cluster == 0 {
-		h.Reporter.Log.Infof("waiting for cluster %s, because %v", t.Cluster, silence)
+		h.Log().Infof("waiting for cluster %s, because %v", t.Cluster, silence)
 	}
 
 	for seen.Cluster == 0 {
@@ -78,7 +78,7 @@ func (t Target) Check(ctx context.Context, h *host.Host, d joiner.Disk) error {
 
 // ask returns what runs at the peer URL, or the zero value.
 func (t Target) ask(ctx context.Context, h *host.Host) joiner.Sighting {
-	for _, seen := range h.Probes.Survey(ctx, nil, etcdapi.Where{Peers: []string{t.PeerURL}}) {
+	for _, seen := range h.API().Probes.Survey(ctx, nil, etcdapi.Where{Peers: []string{t.PeerURL}}) {
 		if seen.URL == t.PeerURL {
 			return seen
 		}

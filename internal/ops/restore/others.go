@@ -17,14 +17,14 @@ import (
 // PrepareOtherHost is repair --for-restore. It stops etcd and archives its data, unless that belongs to the cluster
 // keep, and returns the last plan. A repetition completes an interrupted run.
 func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, keep joiner.ID) (none joiner.Plan, err error) {
-	p := h.Settings.Policy
+	p := h.Settings().Policy
 	d, err := readForArchive(h)
 	if err != nil {
 		return none, err
 	}
 
 	if keep != 0 && d.State == joiner.DiskData && d.ClusterID != keep {
-		o, _ := h.Observe(ctx) // what cannot be observed shows no quorum
+		_, o, _ := h.Observe(ctx) // what cannot be observed shows no quorum
 		if refusal, isRefused := joiner.RefusedKeep(o, keep); isRefused {
 			return refusal, nil
 		}
@@ -34,7 +34,7 @@ func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, kee
 	plan := joiner.DecideRepairForRestore(p, d, keep)
 	goesOn := plan.Step == joiner.StepArchive || plan.Reason == joiner.RepairRunning
 	if goesOn && t.Manager != nil {
-		h.Reporter.Log.Infof("stopping %s", t.Name)
+		h.Log().Infof("stopping %s", t.Name)
 		if err := t.Manager.StopAndWait(ctx, t.Name); err != nil {
 			return none, exit.NotNow(err)
 		}
@@ -48,7 +48,7 @@ func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, kee
 		return plan, nil
 	}
 
-	if err := forbidBootstrap(h.Settings, h.Root, d); err != nil {
+	if err := forbidBootstrap(h.Settings(), h.Options().Root, d); err != nil {
 		return none, exit.WriteFailed(err)
 	}
 
@@ -58,8 +58,8 @@ func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, kee
 		}
 	}
 
-	if h.Settings.Cluster.File != "" { // status must not offer to complete a restore that this host has given up
-		if err := statedir.JobFileOf(h.Root).Finish("restore"); err != nil {
+	if h.Settings().Cluster.File != "" { // status must not offer to complete a restore that this host has given up
+		if err := statedir.JobFileOf(h.Options().Root).Finish("restore"); err != nil {
 			return none, exit.WriteFailed(err)
 		}
 	}
@@ -75,7 +75,7 @@ func readForArchive(h *host.Host) (joiner.Disk, error) {
 		return d, exit.Refused(err)
 	}
 
-	d.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, d)
+	d.NoArchive = datadir.NoArchiveToRestore(h.Settings().Policy.DataDir, h.Settings().Policy.WALDir, d)
 	return d, nil
 }
 

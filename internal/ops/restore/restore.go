@@ -22,6 +22,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
@@ -46,40 +47,42 @@ type Prepared struct {
 	// Job is recorded while Run changes a host that has a configuration.
 	Job statedir.Job
 
+	// Observation is the one with which Decide has ended.
+	Observation joiner.Observation
+
 	receipt datadir.Receipt
 	old     snapcatalog.Data // what the restore replaces
 	former  []joiner.ID      // the clusters that the restore leaves behind
 	skipped int64            // the number of revisions to skip
 }
 
-// Prepare writes nothing, so a run without --yes shows the warnings too.
-func (r Opened) Prepare(h *host.Host) (p *Prepared, err error) {
+// Prepare writes nothing, so a run without --yes shows the warnings too. The hints add places to look for members.
+func (r Opened) Prepare(h *host.Host, hints ...discovery.Hinter) (p *Prepared, err error) {
 	old, _ := h.ReadDisk() // the decision reads it again, and reports any error
-	s := h.Settings
+	s := h.Settings()
 	if len(s.CAs) > 0 {
 		r.stored = readStoredKeys(r.File, r.Snapshot.Size)
-		r.record = r.restoredSettings(s, h.Reporter.Log)
+		r.record = r.restoredSettings(s, h.Log())
 	}
 
 	s.Policy = r.policy(s, old)
 	p = &Prepared{Opened: r, receipt: r.receipt(s, old)}
 	if s.Policy.Restore.OnNewHost && s.Cluster.File != "" {
-		if err := r.checkClients(s, h.Reporter.Log); err != nil {
+		if err := r.checkClients(s, h.Log()); err != nil {
 			return nil, err
 		}
 	}
 
 	if !s.Policy.Restore.Repeated {
-		if err := p.readData(s, old, h.Reporter.Log); err != nil {
+		if err := p.readData(s, old, h.Log()); err != nil {
 			return nil, notRestored(err)
 		}
 	}
 
-	if p.Host, err = h.With(s, h.Reporter); err != nil {
+	if p.Host, err = h.With(s, h.Reporter(), hints...); err != nil {
 		return nil, err
 	}
 
-	p.Host.Root = h.Root
 	return p, nil
 }
 
@@ -137,17 +140,17 @@ func (p *Prepared) readData(s settings.Settings, old joiner.Disk, log *logrus.Lo
 // Run takes all remaining steps, and returns the last plan.
 func (p *Prepared) Run(ctx context.Context) (joiner.Plan, error) {
 	var job statedir.JobFile
-	if p.Host.Settings.Cluster.File != "" {
-		job = statedir.JobFileOf(p.Host.Root)
+	if p.Host.Settings().Cluster.File != "" {
+		job = statedir.JobFileOf(p.Host.Options().Root)
 	}
 
 	undo, err := job.Begin(p.Job)
 	if err != nil { // a full or broken system disk must not prevent a restore
-		p.Host.Reporter.Log.Debugf("status will not show whether this restore has finished: %v", err)
+		p.Host.Log().Debugf("status will not show whether this restore has finished: %v", err)
 	}
 
 	plan, err := p.run(ctx)
-	hasChangedData := len(p.Host.CompletedSteps) > 0 || plan.Step == joiner.StepEmit
+	hasChangedData := len(p.Host.CompletedSteps()) > 0 || plan.Step == joiner.StepEmit
 	switch {
 	case err == nil && plan.Reason == joiner.RestoreDone:
 		_ = job.Finish(p.Job.Command()) // the next start of etcd tries again
@@ -177,14 +180,15 @@ func (p *Prepared) run(ctx context.Context) (joiner.Plan, error) {
 
 	plan = built.Confirm()
 
-	p.Elections.AwaitQuietPeriod(ctx, downSince, p.Host.Reporter.Log)
+	p.Elections.AwaitQuietPeriod(ctx, downSince, p.Host.Log())
 	return plan, nil
 }
 
 // Decide returns a plan with joiner.StepEmit if the restore may continue. Any other plan is its result.
 func (p *Prepared) Decide(ctx context.Context) (joiner.Plan, error) {
-	plan, err := p.Host.Run(ctx, joiner.RunRestore)
-	if plan.Reason == joiner.RestoreDone && p.Host.Last.Disk.NeverStarted { // the command is repeated, perhaps with another etcd
+	plan, o, err := p.Host.Run(ctx, joiner.RunRestore)
+	p.Observation = o
+	if plan.Reason == joiner.RestoreDone && p.Observation.Disk.NeverStarted { // the command is repeated, perhaps with another etcd
 		p.completeEarlierRun(ctx)
 	}
 	return plan, err
@@ -193,23 +197,23 @@ func (p *Prepared) Decide(ctx context.Context) (joiner.Plan, error) {
 // completeEarlierRun repeats the writes that accompany the data, in case the last run was interrupted.
 func (p *Prepared) completeEarlierRun(ctx context.Context) {
 	h := p.Host
-	p.saveSettingsOrWarn(h.Last.Disk.ClusterID)
-	h.RecordEtcd()
-	if h.Settings.Policy.Restore.OnNewHost {
-		p.keepBackups(h.Settings, h.Root, h.Reporter.Log)
+	p.saveSettingsOrWarn(p.Observation.Disk.ClusterID)
+	h.RecordEtcd(p.Observation)
+	if h.Settings().Policy.Restore.OnNewHost {
+		p.keepBackups(h.Settings(), h.Options().Root, h.Log())
 	}
 
-	if stored := datadir.ReadReceipt(h.Settings.Policy.DataDir).Timeline; stored != "" {
-		fork := p.newFork(ctx, h.Settings, snapcatalog.Restore{}, h.Reporter.Log)
+	if stored := datadir.ReadReceipt(h.Settings().Policy.DataDir).Timeline; stored != "" {
+		fork := p.newFork(ctx, h.Settings(), snapcatalog.Restore{}, h.Log())
 		if err := json.Unmarshal([]byte(stored), &fork.timeline); err == nil {
-			fork.record(ctx, h.Settings.SigningKeys(), h.Reporter.Log)
+			fork.record(ctx, h.Settings().SigningKeys(), h.Log())
 		}
 	}
 }
 
 func (p *Prepared) saveSettingsOrWarn(restored joiner.ID) {
-	if err := p.saveSettings(p.Host.Settings, restored); err != nil {
-		logrole.Warnf(p.Host.Reporter.Log, "etcd will start without the cluster's settings, "+
+	if err := p.saveSettings(p.Host.Settings(), restored); err != nil {
+		logrole.Warnf(p.Host.Log(), "etcd will start without the cluster's settings, "+
 			"so run `elastic-etcd restart --if-changed` a minute later: %v", err)
 	}
 }
@@ -224,14 +228,14 @@ type Built struct {
 
 // Build takes the result of Decide. If it succeeds, the caller must call Close.
 func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
-	s, log := p.Host.Settings, p.Host.Reporter.Log
+	s, log := p.Host.Settings(), p.Host.Log()
 	logrole.Activity.In(log).Info(plan.Text)
-	warnOfNewerEtcd(log, p.Host.Last.EtcdVersion, p.Snapshot)
+	warnOfNewerEtcd(log, p.Observation.EtcdVersion, p.Snapshot)
 	warnOfLongRevision(log, p.Snapshot.Revision, p.skipped)
 
 	key, mark := joiner.RestoredFrom(p.former, p.Snapshot.MemberIDs(), time.Now()) // a checked snapshot has members
 	facts := snapcatalog.Restore{Cluster: plan.Cluster, OldData: p.old}
-	if succession, succeeds := joiner.SuccessionOf(s.Policy, p.Host.Last, plan.Cluster); succeeds {
+	if succession, succeeds := joiner.SuccessionOf(s.Policy, p.Observation, plan.Cluster); succeeds {
 		mark.Succession = joiner.SuccessionKeys(s.CAs.SuccessionKeys()).Sign(succession)
 		facts.OfToken = []joiner.ID{succession.Of, p.Replaces}
 	}
@@ -262,21 +266,21 @@ func (b Built) Place(ctx context.Context) error {
 	if err := b.staged.Place(); err != nil {
 		return notRestored(err)
 	}
-	b.fork.record(ctx, b.Host.Settings.SigningKeys(), b.Host.Reporter.Log)
+	b.fork.record(ctx, b.Host.Settings().SigningKeys(), b.Host.Log())
 	return nil
 }
 
 // Confirm records the restore on this host, and returns the plan that tells the operator what is left to do.
 func (b Built) Confirm() joiner.Plan {
 	h := b.Host
-	h.RecordEtcd()
-	warnOfRestoredAlarms(h.Reporter.Log, h.Settings, h.Last, b.staged.Finished, b.skipped, b.Snapshot.Revision)
-	policy := h.Settings.Policy
+	h.RecordEtcd(b.Observation)
+	warnOfRestoredAlarms(h.Log(), h.Settings(), b.Observation, b.staged.Finished, b.skipped, b.Snapshot.Revision)
+	policy := h.Settings().Policy
 	if policy.Restore.OnNewHost {
 		policy.Restore = new(*policy.Restore)
-		policy.Restore.SetupFlags += b.keepBackups(h.Settings, h.Root, h.Reporter.Log)
+		policy.Restore.SetupFlags += b.keepBackups(h.Settings(), h.Options().Root, h.Log())
 	}
-	return joiner.Restored(policy, h.Last, b.plan)
+	return joiner.Restored(policy, b.Observation, b.plan)
 }
 
 // ChosenData returns the arguments of restore that select the same data at any later time. The operator's own arguments

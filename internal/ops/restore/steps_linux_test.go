@@ -104,10 +104,9 @@ func (s *site) open() Opened {
 func (s *site) host() *host.Host {
 	log := logrus.New()
 	log.SetOutput(&s.log)
-	h, err := host.New(s.settings, logging.NewReporter(log))
+	h, err := host.New(s.settings, logging.NewReporter(log), host.Options{Root: s.root})
 	s.must(err)
 	s.t.Cleanup(h.Close)
-	h.Root = s.root
 	return h
 }
 
@@ -294,7 +293,7 @@ func TestOnlyTheSameRequestIsARepetition(t *testing.T) {
 	s.restore()
 
 	wantEqual(t, "reason of a repetition", s.restore().Reason, joiner.RestoreDone)
-	wantEqual(t, "a repetition may archive", s.prepare().Host.Settings.Policy.Consents, false)
+	wantEqual(t, "a repetition may archive", s.prepare().Host.Settings().Policy.Consents, false)
 
 	for name, change := range map[string]func(*Opened, *settings.Settings){
 		"a caller that allows none": func(r *Opened, _ *settings.Settings) { r.MayRepeat = false },
@@ -482,7 +481,7 @@ func TestAlarmsOfAFullSnapshot(t *testing.T) {
 	b := Built{Prepared: s.prepare()}
 
 	for quota, fits := range map[int64]bool{1e9: true, b.Snapshot.Size: false} {
-		edits := b.alarmEdits(joiner.Quota{Bytes: quota}, b.Host.Reporter.Log)
+		edits := b.alarmEdits(joiner.Quota{Bytes: quota}, b.Host.Log())
 		wantEqual(t, "CORRUPT is cleared", edits.DropCorrupt, true)
 		wantEqual(t, fmt.Sprint("NOSPACE is cleared with the quota ", quota), edits.DropNoSpace, fits)
 	}

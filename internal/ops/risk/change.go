@@ -27,14 +27,14 @@ func GatherForChange(ctx context.Context, h *host.Host, s joiner.Status) Facts {
 	g := &gathering{facts: Facts{
 		Now:        time.Now(),
 		Status:     s,
-		Unit:       h.Settings.Policy.Unit,
+		Unit:       h.Settings().Policy.Unit,
 		Vitals:     map[joiner.ID]etcdapi.Vitals{},
 		ClockAhead: map[joiner.ID]time.Duration{},
 		AnswerTime: map[joiner.ID]time.Duration{},
 		RoundTrip:  map[joiner.ID]time.Duration{},
 	}}
-	g.readMembers(ctx, h.Client, s)
-	g.reads.Go(func() { g.readPatroni(ctx, h.Client, h.Root, s) })
+	g.readMembers(ctx, h.Client(), s)
+	g.reads.Go(func() { g.readPatroni(ctx, h.Client(), h.Options().Root, s) })
 	g.reads.Go(func() {
 		infos, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID))
 		g.add(func(f *Facts) { f.HostInfo = infos })

@@ -137,8 +137,10 @@ const backupTimeout = 5 * time.Second
 // Gather reads the facts concurrently. If ctx expires, it returns those that it has read so far. It changes neither h
 // nor the cluster, so other reads may run at the same time. It ignores errors, because this host's etcd user may lack
 // the permission for some reads.
-func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) Facts {
-	p := h.Settings.Policy
+// A caller whose sandbox hides the certificates passes the result of host.ReadCertificates.
+func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation, certs ...host.Certificate,
+) Facts {
+	p := h.Settings().Policy
 	s, _ := joiner.StatusOf(p, o)
 	s = host.KnownStatus(p, o, s)
 	_, denied := joiner.ShutOut(p, o)
@@ -148,12 +150,13 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		NoMemberAnswers: s.Voters == 0 && o.Disk.MemberID != 0 && !denied,
 		Failures:        o.Failures,
 		Disk:            o.Disk,
-		ElectionTimeout: host.ElectionTimeout(h.Settings.EtcdConf),
+		Certificates:    certs,
+		ElectionTimeout: host.ElectionTimeout(h.Settings().EtcdConf),
 		Size:            p.Size,
 		Group:           p.Group,
-		HasSecret:       h.Settings.IssuesCertificates(),
-		SignsOnly:       h.Settings.SecretMode == settings.SecretSigns,
-		DeclinesAuth:    h.Settings.DeclinesAuth,
+		HasSecret:       h.Settings().IssuesCertificates(),
+		SignsOnly:       h.Settings().SecretMode == settings.SecretSigns,
+		DeclinesAuth:    h.Settings().DeclinesAuth,
 		Unit:            t.Name,
 		Units:           map[string]generator.State{},
 		Vitals:          map[joiner.ID]etcdapi.Vitals{},
@@ -161,36 +164,36 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		AnswerTime:      map[joiner.ID]time.Duration{},
 		RoundTrip:       map[joiner.ID]time.Duration{},
 	}}
-	g.facts.RequiresCertificates = requiresCertificates(h.Settings.EtcdConf)
-	g.facts.HasOnlyHook = t.Hooked && !h.Reporter.Configured
-	g.facts.StandingNew = h.Settings.Sources.HasStandingNew()
+	g.facts.RequiresCertificates = requiresCertificates(h.Settings().EtcdConf)
+	g.facts.HasOnlyHook = t.Hooked && !h.Reporter().Configured
+	g.facts.StandingNew = h.Settings().Sources.HasStandingNew()
 	if p.WhenEmpty {
-		g.facts.FixedList = h.Settings.Sources.Listed
+		g.facts.FixedList = h.Settings().Sources.Listed
 	}
 
-	if certs := h.Settings.Certs; certs != nil {
+	if certs := h.Settings().Certs; certs != nil {
 		g.facts.CertLifetime = certs.Lifetime
 	}
 
-	if g.facts.Certificates = h.Certificates; h.Certificates == nil {
+	if g.facts.Certificates == nil {
 		g.reads.Go(func() {
-			found := host.ReadCertificates(h.Settings, h.Root)
+			found := host.ReadCertificates(h.Settings(), h.Options().Root)
 			g.add(func(f *Facts) { f.Certificates = found })
 		})
 	}
 
 	canReadKeys := s.Quorum && s.Cluster.API == "v3"
-	g.readMembers(ctx, h.Client, s)
+	g.readMembers(ctx, h.Client(), s)
 	g.readHosts(ctx, h, t, s, canReadKeys)
-	g.reads.Go(func() { g.readPatroni(ctx, h.Client, h.Root, s) })
+	g.reads.Go(func() { g.readPatroni(ctx, h.Client(), h.Options().Root, s) })
 	g.reads.Go(func() {
-		problem := tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
+		problem := tokenstate.FindProblem(ctx, h.API().Sources.Founding, h.Settings().Policy, o)
 		g.add(func(f *Facts) { f.Status.Token = problem })
 	})
 
 	if canReadKeys {
-		g.readKeys(ctx, h, h.Client, o, s)
-		g.reads.Go(func() { g.readElections(ctx, h.Store(s.Cluster.ID), h.Root) })
+		g.readKeys(ctx, h, h.Client(), o, s)
+		g.reads.Go(func() { g.readElections(ctx, h.Store(s.Cluster.ID), h.Options().Root) })
 	}
 
 	return g.await(ctx)
@@ -244,9 +247,9 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 		}
 
 		if s.Data == joiner.OwnMember {
-			timeline = h.Settings.KeyCopy().IfDeleted(timeline, s.Cluster.ID)
-			own := CollectHostInfo(ctx, h.Settings, t, s, timeline, infos[s.Self].Host)
-			archives := datadir.ReadLeftArchives(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
+			timeline = h.Settings().KeyCopy().IfDeleted(timeline, s.Cluster.ID)
+			own := CollectHostInfo(ctx, h.Settings(), t, s, timeline, infos[s.Self].Host)
+			archives := datadir.ReadLeftArchives(h.Settings().Policy.DataDir, h.Settings().Policy.WALDir)
 			g.add(func(f *Facts) { f.OwnHostInfo, f.LeftArchives = &own, archives.Paths })
 		}
 	})
@@ -254,13 +257,13 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 	if s.Data == joiner.OwnMember {
 		g.add(func(f *Facts) { f.Firewall = []firewall.Finding{{ReadErr: context.DeadlineExceeded}} })
 		g.reads.Go(func() {
-			if findings := ports.InspectFirewall(ctx, h.Settings, s.Cluster.Members); ctx.Err() == nil {
+			if findings := ports.InspectFirewall(ctx, h.Settings(), s.Cluster.Members); ctx.Err() == nil {
 				g.add(func(f *Facts) { f.Firewall = findings })
 			}
 		})
 		g.reads.Go(func() {
 			now := time.Now()
-			rejected := healthlog.ExpiredClients(ctx, h.LogFile, h.Settings.Policy.Unit, incident.Period{From: now.Add(-rejectionWindow), To: now})
+			rejected := healthlog.ExpiredClients(ctx, h.Health().LogFile, h.Settings().Policy.Unit, incident.Period{From: now.Add(-rejectionWindow), To: now})
 			g.add(func(f *Facts) { f.ExpiredClients = rejected })
 		})
 	}
@@ -291,14 +294,14 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, api clusterAPI, 
 		s := s
 		s.Auth = authState(ctx, h, api, o, cluster)
 		g.add(func(f *Facts) { f.Status.Auth = s.Auth })
-		if h.Settings.IssuesCertificates() { // the estimate is only valid for a cluster that uses a secret
-			logins := admin.KeptLogins(ctx, api.Logins, h.Settings.EtcdConf, s)
+		if h.Settings().IssuesCertificates() { // the estimate is only valid for a cluster that uses a secret
+			logins := admin.KeptLogins(ctx, api.Logins, h.Settings().EtcdConf, s)
 			g.add(func(f *Facts) { f.Logins = logins })
 		}
 	})
 
 	g.reads.Go(func() {
-		dead := ports.DeadGateways(ctx, h.Prober(), h.PatroniKeys, s)
+		dead := ports.DeadGateways(ctx, h.Prober(), h.API().PatroniKeys, s)
 		g.add(func(f *Facts) { f.DeadGateways = dead })
 	})
 
@@ -308,7 +311,7 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, api clusterAPI, 
 	})
 
 	g.reads.Go(func() {
-		found := snapshots.Observer{Settings: h.Settings, Store: h.Store(cluster), Timeout: backupTimeout}.Observe(ctx, s)
+		found := snapshots.Observer{Settings: h.Settings(), Store: h.Store(cluster), Timeout: backupTimeout}.Observe(ctx, s)
 		g.add(func(f *Facts) { f.Backup = found })
 	})
 
@@ -335,7 +338,7 @@ func (g *gathering) readUploads(ctx context.Context, h *host.Host, s joiner.Stat
 	if err != nil {
 		return
 	}
-	lacksUpload := h.Settings.Policy.Group && s.Data == joiner.OwnMember && !h.Settings.Backup.Uploads()
+	lacksUpload := h.Settings().Policy.Group && s.Data == joiner.OwnMember && !h.Settings().Backup.Uploads()
 	g.add(func(f *Facts) { f.LastUpload, f.LacksUpload = last, lacksUpload })
 	if token := h.BucketToken(); token != nil && last == "" {
 		empty := token.HasNoSnapshots(ctx)
@@ -345,7 +348,7 @@ func (g *gathering) readUploads(ctx context.Context, h *host.Host, s joiner.Stat
 
 // authState is like admin.Access.AuthState, but also works without a secret.
 func authState(ctx context.Context, h *host.Host, api clusterAPI, o joiner.Observation, cluster joiner.ID) joiner.AuthState {
-	if h.Settings.IssuesCertificates() {
+	if h.Settings().IssuesCertificates() {
 		return admin.Of(h).Detached().AuthState(ctx, o) // the other reads use h.Settings at the same time
 	}
 	switch on, err := api.AuthIsOn(ctx, cluster); {

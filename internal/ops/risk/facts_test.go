@@ -27,26 +27,27 @@ func TestGatherDoesNotChangeTheSettings(t *testing.T) {
 
 	w := hosttest.New(t, 1)
 	w.Member(1).PeerURLs, w.Member(1).ClientURLs, w.Member(1).Health.Reached = nil, nil, "" // so that nothing is dialed
-	o, _ := w.Host.Observe(t.Context())
+	_, o, _ := w.Host.Observe(t.Context())
 	record := rotation.SignDropped(cas[1:], secret.Dropped{cas[0].Revocation()})
 	_ = w.Keys.Put(t.Context(), etcdapi.Key{Name: rotation.DroppedKey, Value: record})
 
-	s := w.Host.Settings
+	s := w.Host.Settings()
 	s.SecretMode = settings.SecretIssues
 	s.CAs = cas
 	s.Certs = &membercerts.Host{Dir: membercerts.Dir(t.TempDir()), CAs: cas}
 	s.Backup.Dir = t.TempDir()
-	h, err := host.New(s, w.Host.Reporter)
+	var parts host.Parts
+	h, err := host.New(s, w.Host.Reporter(), host.Options{Root: t.TempDir(), Parts: &parts})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer h.Close()
 
-	h.Store, h.Root = w.Host.Store, t.TempDir()
+	parts.Store = w.Host.Store
 
 	Gather(t.Context(), h, w.Unit, o)
-	if len(h.Settings.CAs) != 2 || len(h.Settings.Certs.CAs) != 2 {
-		t.Errorf("the secrets are %s, and those of the certificates %s, want %s", h.Settings.CAs, h.Settings.Certs.CAs, cas)
+	if len(h.Settings().CAs) != 2 || len(h.Settings().Certs.CAs) != 2 {
+		t.Errorf("the secrets are %s, and those of the certificates %s, want %s", h.Settings().CAs, h.Settings().Certs.CAs, cas)
 	}
 
 	if !strings.Contains(w.Log.String(), cas[0].ID) {

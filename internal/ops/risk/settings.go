@@ -33,15 +33,15 @@ type SettingsFacts struct {
 // ReadSettings makes one request, and none without the secret. It reads no file, so it takes this host's values from its
 // last report too.
 func ReadSettings(ctx context.Context, h *host.Host, s joiner.Status) (f SettingsFacts) {
-	if !h.Settings.CanSign() || !s.Quorum || s.Cluster.API == "v2" {
+	if !h.Settings().CanSign() || !s.Quorum || s.Cluster.API == "v2" {
 		return f
 	}
-	stored, err := h.SettingsStore(s.Cluster).Read(ctx, h.Settings.Cluster.Copy)
+	stored, err := h.SettingsStore(s.Cluster).Read(ctx, h.Settings().Cluster.Copy)
 	if err != nil {
 		return f
 	}
 	f = NewSettingsFacts(stored.Newest.Record, s.Cluster.Members, stored.Reports)
-	if h.Settings.SecretMode == settings.SecretSigns {
+	if h.Settings().SecretMode == settings.SecretSigns {
 		f.OtherSecrets = stored.OtherSecrets
 	}
 	return f

@@ -52,7 +52,7 @@ func unfinishedOnHost(command string, line advice.Advice) []Risk {
 
 // ReadInterrupted returns the task of a rolling operation that can be resumed and has no coordinator, or the zero value.
 func ReadInterrupted(ctx context.Context, h *host.Host, s joiner.Status) rollout.Task {
-	if !h.Settings.CanSign() || !s.Quorum || !host.CanUseKeys(s.Cluster) {
+	if !h.Settings().CanSign() || !s.Quorum || !host.CanUseKeys(s.Cluster) {
 		return rollout.Task{}
 	}
 
@@ -63,7 +63,7 @@ func ReadInterrupted(ctx context.Context, h *host.Host, s joiner.Status) rollout
 		case k.Name == rollout.CurrentKey && k.Lease != 0:
 			return rollout.Task{}
 		case k.Name == rollout.UnfinishedKey:
-			u = rollout.VerifyUnfinished(h.Settings.RequiredKeys(), k.Value)
+			u = rollout.VerifyUnfinished(h.Settings().RequiredKeys(), k.Value)
 		}
 	}
 

@@ -38,8 +38,8 @@ func (p RestartHandler) Check(ctx context.Context, task rollout.Task) (due bool,
 	canCompare := p.Unit.Manager != nil && p.Unit.Unit.Up && !p.Unit.Unit.Stale
 	if task.IfChanged && canCompare {
 		// restart.PendingChanges needs the observation only to detect a downgrade, so an error is ignored.
-		_, _ = p.Host.Observe(ctx)
-		if changes, err := restart.PendingChanges(ctx, p.Host, p.Unit); err == nil && len(changes) == 0 {
+		_, o, _ := p.Host.Observe(ctx)
+		if changes, err := restart.PendingChanges(ctx, p.Host, p.Unit, o); err == nil && len(changes) == 0 {
 			return false, nil
 		}
 	}

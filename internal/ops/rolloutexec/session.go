@@ -84,43 +84,45 @@ type cluster struct {
 
 // Begin starts a session. Unless it fails, the caller must call End.
 func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
-	p := h.Settings.Policy
-	if !h.Settings.SignsAsMember() && o.Outsider == "" {
+	p := h.Settings().Policy
+	if !h.Settings().SignsAsMember() && o.Outsider == "" {
 		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, because its requests to the other hosts must be signed", o.Title)).
 			WithHint(advice.Of("give an adopted cluster a secret with elastic-etcd adopt --all, " +
 				"or run `elastic-etcd restart` on each host, which is safe to do on all hosts at the same time").On(advice.EachHost))
 	}
 
-	status, err := host.AwaitQuorum(ctx, p, h.Observe)
-	if err != nil {
+	status, seen, err := host.AwaitStatus(ctx, p, h.Observe)
+	if err := cmp.Or(err, host.RequireQuorum(p, seen, status)); err != nil {
 		return nil, err
 	}
 
+	checker := h.Patroni()
+	checker.NextEtcd = seen.EtcdRelease
+
 	var disk statedir.LastRollout
 	if o.Outsider == "" {
-		disk = statedir.LastRolloutIn(h.Settings.MemberDir())
+		disk = statedir.LastRolloutIn(h.Settings().MemberDir())
 	}
 
 	var runMaintain func(context.Context) error
-	if o.Outsider == "" && h.Settings.UnderSystemd {
+	if o.Outsider == "" && h.Settings().UnderSystemd {
 		runMaintain = RunMaintain
 	}
 
 	return begin(ctx, o, cluster{
 		status:       status,
 		store:        h.Store(status.Cluster.ID),
-		log:          h.Reporter.Log,
-		console:      logging.ConsoleOf(h.Reporter.Log),
-		timeout:      h.Settings.Timeout,
-		keys:         func() Keys { return KeysOf(h.Settings.Identity) },
-		checkPatroni: h.Patroni().CheckAll,
+		log:          h.Log(),
+		console:      logging.ConsoleOf(h.Log()),
+		timeout:      h.Settings().Timeout,
+		keys:         func() Keys { return KeysOf(h.Settings().Identity) },
+		checkPatroni: checker.CheckAll,
 		disk:         disk,
 		runMaintain:  runMaintain,
 		observe: func(ctx context.Context) (joiner.Status, error) {
 			defer h.CloseIdleConnections()
 
-			seen, err := h.Observe(ctx)
-			status, _ := joiner.StatusOf(p, seen)
+			status, _, err := h.Observe(ctx)
 			return status, err
 		},
 	})

@@ -70,19 +70,19 @@ func ConnectOwnMember(ctx context.Context, h *host.Host) (*OwnMember, error) {
 		return nil, err
 	}
 
-	own, err := h.Client.ConnectOwn(ctx, host.OwnAddresses(h.Settings, d))
+	own, err := h.Client().ConnectOwn(ctx, host.OwnAddresses(h.Settings(), d))
 	if err != nil {
 		return nil, err
 	}
 
 	unrecordedPeers := func(ctx context.Context) []string {
 		members, _ := own.Members(ctx) // a learner gets none, and records them after its promotion
-		return host.UnrecordedPeers(h.Settings, d.MemberID, members)
+		return host.UnrecordedPeers(h.Settings(), d.MemberID, members)
 	}
 
 	return &OwnMember{
 		Cluster:         d.ClusterID,
-		Keys:            h.Settings.SigningKeys(),
+		Keys:            h.Settings().SigningKeys(),
 		Get:             own.GetSerializable,
 		HasNoSpace:      own.HasNoSpace,
 		UnrecordedPeers: unrecordedPeers,

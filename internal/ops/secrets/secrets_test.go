@@ -28,8 +28,8 @@ func rotating(t *testing.T) (w *hosttest.World, s joiner.Status, cas secret.CAs)
 		cas = append(cas, ca)
 	}
 	w = hosttest.New(t, 3)
-	w.Host.Settings.SecretMode = settings.SecretIssues
-	w.Host.Settings.CAs, w.Host.Settings.Certs = cas, &membercerts.Host{Dir: membercerts.Dir(t.TempDir()), CAs: cas}
+	w.Parts.Settings.SecretMode = settings.SecretIssues
+	w.Parts.Settings.CAs, w.Parts.Settings.Certs = cas, &membercerts.Host{Dir: membercerts.Dir(t.TempDir()), CAs: cas}
 	return w, joiner.Status{Quorum: true, Cluster: joiner.Cluster{ID: w.Cluster.ID}}, cas
 }
 
@@ -42,8 +42,8 @@ func TestValidOmitsADroppedSecretAndWarnsOnce(t *testing.T) {
 	record := rotation.SignDropped(cas[1:], secret.Dropped{cas[0].Revocation()})
 	_ = w.Keys.Put(t.Context(), etcdapi.Key{Name: rotation.DroppedKey, Value: record})
 	for range 2 {
-		if valid := w.Host.Secrets().Valid(s); !slices.Equal(valid, cas[1:]) || !slices.Equal(w.Host.Settings.Certs.CAs, valid) {
-			t.Errorf("valid are %s, and the certificates use %s, want %s", valid, w.Host.Settings.Certs.CAs, cas[1:])
+		if valid := w.Host.Secrets().Valid(s); !slices.Equal(valid, cas[1:]) || !slices.Equal(w.Host.Settings().Certs.CAs, valid) {
+			t.Errorf("valid are %s, and the certificates use %s, want %s", valid, w.Host.Settings().Certs.CAs, cas[1:])
 		}
 	}
 

@@ -18,25 +18,25 @@ var ErrUnconfirmed = errors.New("this host is new, and no other member has confi
 
 // ConfirmUploads returns nil if this host may upload a snapshot. It asks the cluster of the last observation for up to the
 // given time.
-func ConfirmUploads(ctx context.Context, h *host.Host, wait time.Duration) error {
-	if !h.Settings.AwaitsConfirmation() {
+func ConfirmUploads(ctx context.Context, h *host.Host, o joiner.Observation, wait time.Duration) error {
+	if !h.Settings().AwaitsConfirmation() {
 		return nil
 	}
 
-	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
-	own := h.Settings.Cluster.Copy
-	members := h.Last.Disk.Members
+	s, _ := joiner.StatusOf(h.Settings().Policy, o)
+	own := h.Settings().Cluster.Copy
+	members := o.Disk.Members
 	if s.Quorum {
 		members = s.Cluster.Members
 	}
 
-	warn := sync.OnceFunc(func() { h.Reporter.Log.Warn("waiting to upload, because " + ErrUnconfirmed.Error()) })
+	warn := sync.OnceFunc(func() { h.Log().Warn("waiting to upload, because " + ErrUnconfirmed.Error()) })
 	for end := time.Now().Add(wait); ; {
 		var stored clusterconfstore.Contents
 		if s.Quorum {
 			stored, _ = h.SettingsStore(s.Cluster).Read(ctx, own) // without reports, only a cluster of one is confirmed
 		}
-		if len(members) > 0 && own.IsConfirmedBy(h.Last.Disk.MemberID, members, stored.Reports) {
+		if len(members) > 0 && own.IsConfirmedBy(o.Disk.MemberID, members, stored.Reports) {
 			return nil
 		}
 		if time.Now().After(end) || ctx.Err() != nil {

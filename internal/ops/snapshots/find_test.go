@@ -20,14 +20,14 @@ import (
 )
 
 func (m member) finder() Finder {
-	return Finder{Config: *m.config, Settings: m.Host.Settings, Data: &m.Disk, Log: m.Host.Reporter.Log}
+	return Finder{Config: *m.config, Settings: m.Host.Settings(), Data: &m.Disk, Log: m.Host.Log()}
 }
 
 // addBucket gives the host a secret and an empty bucket.
 func (m member) addBucket() backup.Store {
-	m.Host.Settings.CAs = secret.CAs{must(secret.New().CA())}
+	m.Parts.Settings.CAs = secret.CAs{must(secret.New().CA())}
 	m.config.Bucket = fakes3.Start(m.T).Location("etcd").String()
-	return must(backup.OpenStore(m.config.Bucket, m.Host.Settings.Bucket))
+	return must(backup.OpenStore(m.config.Bucket, m.Host.Settings().Bucket))
 }
 
 func touchSnapshot(dir string, cluster joiner.ID, revision int64) string {
@@ -56,7 +56,7 @@ func TestPlaceToRestore(t *testing.T) {
 			n.At = time.Now()
 			manifest := backup.Manifest{Format: 1, Directory: store.SignedAs(), Name: n.String(), Cluster: n.Cluster, Revision: n.Revision}
 			must(0, store.Put(t.Context(), n.String(), nil))
-			must(0, store.Put(t.Context(), n.String()+backup.ManifestSuffix, manifest.Sign(m.Host.Settings.SigningKeys())))
+			must(0, store.Put(t.Context(), n.String()+backup.ManifestSuffix, manifest.Sign(m.Host.Settings().SigningKeys())))
 		}
 
 		if got := m.finder().PlaceToRestore(t.Context(), ParsePlace(dir, *m.config), snapcatalog.Query{}); got.Kind != c.want {

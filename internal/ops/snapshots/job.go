@@ -66,7 +66,11 @@ func (j *Job) Check() (err error) {
 func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show func(snapfile.Snapshot) error) error {
 	to := j.Saver()
 	to.Meter = meter
-	saved, err := j.attempt(ctx, func() (backup.Saved, error) { return Save(ctx, h, to) })
+	var o joiner.Observation
+	saved, err := j.attempt(ctx, func() (saved backup.Saved, err error) {
+		saved, o, err = Save(ctx, h, to)
+		return saved, err
+	})
 	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
 		return exit.Refused(fmt.Errorf("%w: run this as root, or pass a directory that you can write to as --dir", err))
 	}
@@ -79,7 +83,7 @@ func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show
 		return err
 	}
 
-	return j.Upload(ctx, h, saved, meter)
+	return j.Upload(ctx, h, o, saved, meter)
 }
 
 // The attempts of a scheduled job outlast an election, or the restart of a member.
@@ -103,24 +107,24 @@ func (j *Job) attempt(ctx context.Context, save func() (backup.Saved, error)) (b
 }
 
 // Upload copies a snapshot off the host, and records the result.
-func (j *Job) Upload(ctx context.Context, h *host.Host, saved backup.Saved, meter *progress.Meter) error {
+func (j *Job) Upload(ctx context.Context, h *host.Host, o joiner.Observation, saved backup.Saved, meter *progress.Meter) error {
 	if warning := j.Warning(); warning != "" {
 		j.Log.Warn(warning)
 	}
 
 	var uploadErr error
 	if j.leavesHost() {
-		uploadErr = ConfirmUploads(ctx, h, rollout.ReportTimeout)
+		uploadErr = ConfirmUploads(ctx, h, o, rollout.ReportTimeout)
 	}
 
 	if uploadErr != nil {
 		uploadErr = fmt.Errorf("not uploaded: %w", uploadErr)
 	} else {
-		uploadErr = errors.Join(uploadToBucket(ctx, h, j.at, saved, meter), j.runProgram(ctx, j.trustedProgram, saved.File))
+		uploadErr = errors.Join(uploadToBucket(ctx, h, o, j.at, saved, meter), j.runProgram(ctx, j.trustedProgram, saved.File))
 	}
 
 	if saved.Manifest.Quorum {
-		Recorder{Settings: h.Settings, Store: h.Store, Log: h.Reporter.Log}.Record(ctx, h.Last, j.leavesHost(), uploadErr)
+		Recorder{Settings: h.Settings(), Store: h.Store, Log: h.Log()}.Record(ctx, o, j.leavesHost(), uploadErr)
 	}
 
 	if uploadErr != nil {
@@ -143,15 +147,15 @@ func bucketAt(at bucket.Location, s settings.Settings) (d backup.Destination, er
 }
 
 // uploadToBucket does nothing if at is nil.
-func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, saved backup.Saved, meter *progress.Meter) error {
+func uploadToBucket(ctx context.Context, h *host.Host, o joiner.Observation, at *bucket.Location, saved backup.Saved, meter *progress.Meter) error {
 	if at == nil {
 		return nil
 	}
 
-	remote, err := bucketAt(*at, h.Settings)
+	remote, err := bucketAt(*at, h.Settings())
 	var m backup.Manifest
 	if err == nil {
-		saved.Manifest.Origin = OriginOf(h.Last, *saved.Cluster)
+		saved.Manifest.Origin = OriginOf(o, *saved.Cluster)
 		m, err = remote.Upload(ctx, saved, meter)
 	}
 
@@ -159,7 +163,7 @@ func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, save
 		return fmt.Errorf("the bucket did not get it: %w", err)
 	}
 
-	h.Reporter.Log.Infof("uploaded %s (%s) to the bucket %s", m.Name, format.Bytes(m.Size), at.Bucket)
+	h.Log().Infof("uploaded %s (%s) to the bucket %s", m.Name, format.Bytes(m.Size), at.Bucket)
 	return nil
 }
 

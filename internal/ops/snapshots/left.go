@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -24,7 +25,7 @@ func HasLeft(ctx context.Context, h *host.Host, hasStarted bool) bool {
 		return false
 	}
 	return hasLeft(d, hasStarted, func() joiner.Status {
-		s, _, _ := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe) // an error leaves it without a quorum
+		s, _, _ := host.AwaitStatus(ctx, h.Settings().Policy, h.Observe) // an error leaves it without a quorum
 		return s
 	})
 }

@@ -44,14 +44,14 @@ func newMember(t *testing.T) member {
 
 	m.Disk.Members = m.Cluster.Members
 	h := m.Host
-	h.Settings.Backup = backup.Config{Dir: t.TempDir(), Keep: 7, Every: "auto"}
-	h.Settings.HistoryDir = t.TempDir()
-	h.Settings.Bucket.Env = fakes3.Env()
-	h.Client = must(host.New(h.Settings, h.Reporter)).Client
-	t.Cleanup(h.Client.Close)
-	own := must(h.Client.ConnectOwn(t.Context(), etcdapi.Where{Data: fakekv.ClusterID, Self: 1, Known: m.Disk.Members}))
-	h.Store = func(joiner.ID) etcdapi.Store { return own.Store }
-	m.config = &h.Settings.Backup
+	m.Parts.Settings.Backup = backup.Config{Dir: t.TempDir(), Keep: 7, Every: "auto"}
+	m.Parts.Settings.HistoryDir = t.TempDir()
+	m.Parts.Settings.Bucket.Env = fakes3.Env()
+	m.Parts.Client = must(host.New(h.Settings(), h.Reporter(), host.Options{})).Client()
+	t.Cleanup(h.Client().Close)
+	own := must(h.Client().ConnectOwn(t.Context(), etcdapi.Where{Data: fakekv.ClusterID, Self: 1, Known: m.Disk.Members}))
+	m.Parts.Store = func(joiner.ID) etcdapi.Store { return own.Store }
+	m.config = &m.Parts.Settings.Backup
 	return m
 }
 
@@ -60,18 +60,18 @@ func (m member) encrypt() {
 }
 
 func (m member) job() *Job {
-	m.etcd.Flush(m.Host.Settings.Policy.DataDir)
-	j := &Job{Config: *m.config, Log: m.Host.Reporter.Log}
+	m.etcd.Flush(m.Host.Settings().Policy.DataDir)
+	j := &Job{Config: *m.config, Log: m.Host.Log()}
 	return must(j, j.Check())
 }
 
 func (m member) tick() string {
-	return must(Tick{Job: m.job(), Settings: m.Host.Settings, Client: m.Host.Client}.Run(m.Context(), m.Disk)).Outcome
+	return must(Tick{Job: m.job(), Settings: m.Host.Settings(), Client: m.Host.Client()}.Run(m.Context(), m.Disk)).Outcome
 }
 
 func (m member) observe() snapcatalog.BackupFacts {
-	s, _ := joiner.StatusOf(m.Host.Settings.Policy, must(m.Host.Observe(m.Context())))
-	return Observer{Settings: m.Host.Settings, Store: m.Host.Store(0), Timeout: time.Minute}.Observe(m.Context(), s)
+	s, _ := joiner.StatusOf(m.Host.Settings().Policy, m.Observation())
+	return Observer{Settings: m.Host.Settings(), Store: m.Host.Store(0), Timeout: time.Minute}.Observe(m.Context(), s)
 }
 
 func (m member) value(key string) string {
@@ -79,7 +79,7 @@ func (m member) value(key string) string {
 }
 
 func (m member) saved(at string) []backup.Stored {
-	store := must(backup.OpenStore(at, m.Host.Settings.Bucket))
+	store := must(backup.OpenStore(at, m.Host.Settings().Bucket))
 	return must(backup.Catalog{Stores: []backup.Store{store}}.List(m.Context())).Snapshots
 }
 
@@ -123,10 +123,10 @@ func TestDeletedKeysAreWrittenAgain(t *testing.T) {
 		areBack    bool
 	}{
 		"from the copy":       {func(m member) { m.etcd.Compact() }, true},
-		"from etcd's history": {func(m member) { m.Host.Settings.HistoryDir = "no" }, true},
+		"from etcd's history": {func(m member) { m.Parts.Settings.HistoryDir = "no" }, true},
 		"not in a new cluster with the same ID": {func(m member) {
 			m.etcd.Compact()
-			dir := filepath.Join(m.Host.Settings.Policy.DataDir, "member")
+			dir := filepath.Join(m.Host.Settings().Policy.DataDir, "member")
 			must(0, os.Rename(dir, dir+"-old"))
 		}, false},
 	} {
@@ -181,7 +181,7 @@ func TestPowerOff(t *testing.T) {
 		m := newMember(t)
 		m.encrypt()
 		m.config.Bucket = fakes3.Start(t).Location("etcd").String()
-		m.Host.Settings.OwnClientURLs = []string{m.etcd.URL()}
+		m.Parts.Settings.OwnClientURLs = []string{m.etcd.URL()}
 		m.NoQuorum = c.noQuorum
 		if c.unused {
 			m.etcd.Compact()
@@ -192,7 +192,7 @@ func TestPowerOff(t *testing.T) {
 		for range 2 { // the second finds no change
 			must(0, last.Interim(t.Context(), m.Host))
 		}
-		must(0, last.Final(t.Context(), m.Host, func(context.Context) error { return nil }))
+		must(0, last.Final(t.Context(), m.Host, m.Observation(), func(context.Context) error { return nil }))
 		if uploads, files := len(m.saved(m.config.Bucket)), len(m.saved(m.config.Dir)); uploads != c.uploads || files != c.uploads/2 {
 			t.Errorf("%s: %d uploads and %d files", name, uploads, files)
 		}
@@ -205,12 +205,12 @@ func TestUploadOfADailySnapshot(t *testing.T) {
 	m.config.Bucket = s3.Location("etcd").String()
 	m.etcd.Write("/a=1")
 	h, job := m.Host, m.job()
-	own := prepareMember(ctx, h.Settings, must(h.Observe(ctx)), h.Store)
-	saved := must(job.Saver().SaveCopy(ctx, must(runningCopy(h.Client, nil, own))))
+	own := prepareMember(ctx, h.Settings(), m.Observation(), h.Store)
+	saved := must(job.Saver().SaveCopy(ctx, must(runningCopy(h.Client(), nil, own))))
 	for uploads, fault := range []fakes3.Fault{fakes3.Status(403, "AccessDenied"), nil} {
 		s3.SetFault(fault)
-		h.Store = func(joiner.ID) etcdapi.Store { return &m.Keys }
-		err := job.Upload(ctx, h, saved, nil)
+		m.Parts.Store = func(joiner.ID) etcdapi.Store { return &m.Keys }
+		err := job.Upload(ctx, h, m.Observation(), saved, nil)
 		s3.SetFault(nil)
 		failures := FailedUploads(ctx, &m.Keys, own.Status)
 		if (err == nil) != (fault == nil) || len(m.saved(m.config.Bucket)) != uploads || len(failures) != 1-uploads {

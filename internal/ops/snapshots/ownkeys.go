@@ -35,7 +35,7 @@ func askOwnMember(ctx context.Context, s settings.Settings, d joiner.Disk, read 
 		return false
 	}
 
-	h, err := host.New(s, logging.NewReporter(nil))
+	h, err := host.New(s, logging.NewReporter(nil), host.Options{})
 	if err != nil {
 		return false
 	}
@@ -43,7 +43,7 @@ func askOwnMember(ctx context.Context, s settings.Settings, d joiner.Disk, read 
 
 	ctx, cancel := context.WithTimeout(ctx, ownKeysTimeout)
 	defer cancel()
-	own, err := h.Client.ConnectOwn(ctx, host.OwnAddresses(s, d))
+	own, err := h.Client().ConnectOwn(ctx, host.OwnAddresses(s, d))
 	return err == nil && read(ctx, own.Store) == nil
 }
 

@@ -16,17 +16,18 @@ import (
 
 // Save saves a snapshot of this host's cluster, and deletes old ones. If the cluster has no
 // quorum, it fails instead of waiting for one.
-func Save(ctx context.Context, h *host.Host, to backup.Saver) (none backup.Saved, err error) {
-	s, o, err := host.AwaitQuorumAsRoot(ctx, h.Settings.Policy, h.Observe, "save a snapshot")
+func Save(ctx context.Context, h *host.Host, to backup.Saver) (saved backup.Saved, o joiner.Observation, err error) {
+	s, o, err := host.AwaitQuorumAsRoot(ctx, h.Settings().Policy, h.Observe, "save a snapshot")
 	if err != nil {
-		return none, err
+		return saved, o, err
 	}
 	h.WarnOfV2(ctx, s.Cluster, o.Disk)
-	to.DataDir, to.Keys = h.Settings.Policy.DataDir, h.Store(s.Cluster.ID)
+	to.DataDir, to.Keys = h.Settings().Policy.DataDir, h.Store(s.Cluster.ID)
 	if s.Data == joiner.OwnMember && s.Cluster.API != "v2" {
-		_, _ = h.Settings.KeyCopy().Sync(ctx, to.Keys, s.Cluster.ID) // the snapshot matters more than its timeline
+		_, _ = h.Settings().KeyCopy().Sync(ctx, to.Keys, s.Cluster.ID) // the snapshot matters more than its timeline
 	}
-	return to.Save(ctx, h.Snapshots, s, h.Reporter.Log)
+	saved, err = to.Save(ctx, h.API().Snapshots, s, h.Log())
+	return saved, o, err
 }
 
 // Recorder records the snapshots of this host in the cluster.

@@ -27,14 +27,14 @@ func TestRecord(t *testing.T) {
 	} {
 		w, ctx := hosttest.New(t, 3), t.Context()
 		h := w.Host
-		h.Settings.Policy.Group = c.group
+		w.Parts.Settings.Policy.Group = c.group
 		if c.hasBucket {
-			h.Settings.Backup = backup.Config{Bucket: "s3://backups/etcd", Recipients: []string{"age1"}}
+			w.Parts.Settings.Backup = backup.Config{Bucket: "s3://backups/etcd", Recipients: []string{"age1"}}
 		}
 		_ = backup.RecordFailure(ctx, &w.Keys, 2, backup.Failure{Cluster: w.Cluster.ID, Time: time.Now()})
-		o, _ := h.Observe(ctx)
-		Recorder{Settings: h.Settings, Store: h.Store, Log: h.Reporter.Log}.Record(ctx, o, c.tried, c.err)
-		s, _ := joiner.StatusOf(h.Settings.Policy, o)
+		_, o, _ := h.Observe(ctx)
+		Recorder{Settings: h.Settings(), Store: h.Store, Log: h.Log()}.Record(ctx, o, c.tried, c.err)
+		s, _ := joiner.StatusOf(h.Settings().Policy, o)
 		upload, _ := LastUpload(ctx, &w.Keys, w.Cluster.ID)
 		if failures := FailedUploads(ctx, &w.Keys, s); upload != c.upload || len(failures) != c.failures {
 			t.Errorf("%s: the last upload is %q, and the failures are %v", name, upload, failures)
@@ -46,7 +46,7 @@ func TestNothingIsSavedWithoutAQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, to := hosttest.New(t, 3), backup.Saver{Dir: t.TempDir()}
 		w.NoQuorum = true
-		if _, err := Save(t.Context(), w.Host, to); exit.Code(err) != joiner.ExitNotNow {
+		if _, _, err := Save(t.Context(), w.Host, to); exit.Code(err) != joiner.ExitNotNow {
 			t.Errorf("Save: %v", err)
 		}
 	})

@@ -18,7 +18,7 @@ func TestExpiredHeartbeatIsSeenFromOutside(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	o, _ := hosttest.New(t, 3).Host.Observe(ctx)
+	o := hosttest.New(t, 3).Observation()
 	if _, err := WriteHeartbeat(ctx, token, o, tokenstore.Beat{}); err != nil {
 		t.Fatal(err)
 	}

@@ -44,7 +44,7 @@ func TestOnlyARunningMemberWritesAHeartbeat(t *testing.T) {
 	} {
 		token, w := newToken(t), hosttest.New(t, 3)
 		w.Disk.Running = c.running
-		o, _ := w.Host.Observe(t.Context())
+		_, o, _ := w.Host.Observe(t.Context())
 		_, err := WriteHeartbeat(t.Context(), token, o, c.beat)
 		if got, _ := token.Heartbeat(t.Context()); err != nil || got.Exists != c.written || got.Stopped != c.beat.Stops {
 			t.Errorf("%s: %+v, %v", name, got, err)
@@ -65,10 +65,10 @@ func TestFindProblemAsksAgainWithinTheDeadline(t *testing.T) {
 		h := hosttest.New(t, 3).Host
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		o, _ := h.Observe(ctx)
+		_, o, _ := h.Observe(ctx)
 		o.Discovery = joiner.Discovery{Kind: joiner.KindV2, Error: "no answer yet"}
 		began := time.Now()
-		problem := FindProblem(ctx, hanging{}, h.Settings.Policy, o)
+		problem := FindProblem(ctx, hanging{}, h.Settings().Policy, o)
 		if problem == nil || !strings.Contains(problem.Text, "it hangs") || time.Since(began) >= time.Second {
 			t.Errorf("%+v after %s", problem, time.Since(began))
 		}

@@ -12,7 +12,7 @@ import (
 func TestWaitIsReportedUntilItEnds(t *testing.T) {
 	onHost(t, "two objections", 3, func(u *upgrading) {
 		var reported []string
-		u.Host.Reporter.OnStep = func(p joiner.Plan) { reported = append(reported, p.Text) }
+		u.Host.Reporter().OnStep = func(p joiner.Plan) { reported = append(reported, p.Text) }
 		objections := []error{exit.NotNow(errors.New("no quorum")).WithHintf("start n2"), exit.NotNow(errors.New("no quorum")).
 			WithHintf("start n3"), nil}
 		u.must(u.run.await(u.Context(), func(joiner.Observation) error {

@@ -33,9 +33,9 @@ func TestSnapshotIsPlannedUnlessAllAreUpgraded(t *testing.T) {
 	} {
 		onHost(t, name, 3, func(u *upgrading) {
 			var out strings.Builder
-			u.Host.Settings.SecretMode = settings.SecretIssues
-			u.Host.Settings.CAs = secret.CAs{ca}
-			u.Host.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(u.TempDir()), CAs: secret.CAs{ca}}
+			u.Parts.Settings.SecretMode = settings.SecretIssues
+			u.Parts.Settings.CAs = secret.CAs{ca}
+			u.Parts.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(u.TempDir()), CAs: secret.CAs{ca}}
 			u.Boot()
 			u.runs(2, "3.7.3")
 			u.Cluster.Version, u.run.DryRun, u.run.Out = minor(7), true, &out

@@ -67,12 +67,12 @@ func TestNoStartOnALogThatEtcdCannotReplay(t *testing.T) {
 		prepare func(*upgrading)
 		want    ending
 	}{
-		"etcd runs":       {func(u *upgrading) { u.Host.Settings.Timeout = 0 }, untouched(75, "has made no snapshot yet")},
+		"etcd runs":       {func(u *upgrading) { u.Parts.Settings.Timeout = 0 }, untouched(75, "has made no snapshot yet")},
 		"etcd is stopped": {func(u *upgrading) { u.Disk.Running = false }, untouched(78, "start its etcd 3.6")},
 		"a dry run":       {func(u *upgrading) { u.run.DryRun = true }, untouched(0, "")},
 	} {
 		onHost(t, name, 3, func(u *upgrading) {
-			u.Host.Settings.Policy.DataDir, u.Next.Policy.DataDir = dir, dir
+			u.Parts.Settings.Policy.DataDir, u.Next.Policy.DataDir = dir, dir
 			c.prepare(u)
 			_, err := u.run.ThisHost(u.Context())
 			u.want(c.want, err)
@@ -88,15 +88,15 @@ func TestCheckOfAnUpgradeByHand(t *testing.T) {
 		says    string
 	}{
 		"all is well":      {func(*upgrading) {}, 0, ""},
-		"a member is down": {func(u *upgrading) { u.Down(2); u.Host.Settings.Policy.DataDir = dir }, 75, ""},
-		"an old log":       {func(u *upgrading) { u.Host.Settings.Policy.DataDir = dir }, 78, "would crash at startup"},
+		"a member is down": {func(u *upgrading) { u.Down(2); u.Parts.Settings.Policy.DataDir = dir }, 75, ""},
+		"an old log":       {func(u *upgrading) { u.Parts.Settings.Policy.DataDir = dir }, 78, "would crash at startup"},
 		"an old Patroni":   {func(u *upgrading) { u.AddPatroni(u.T, "4.0.7") }, 0, "warning: "},
 		"a setting that etcd 3.7 lacks": {func(u *upgrading) {
-			u.Host.Settings.EtcdConf = etcdconf.OfEnviron([]string{"ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true"})
+			u.Parts.Settings.EtcdConf = etcdconf.OfEnviron([]string{"ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true"})
 		}, 78, "CORRUPT_CHECK"},
 	} {
 		onHost(t, name, 3, func(u *upgrading) {
-			u.Host.Settings.Etcd.Version = releases(u.T, "3.7.3")[0]
+			u.Parts.Settings.Etcd.Version = releases(u.T, "3.7.3")[0]
 			c.prepare(u)
 			if plan, err := CheckByHand(u.Context(), u.Host, u.Unit, nil); err != nil || plan.Exit != c.code || !strings.Contains(plan.Text, c.says) {
 				u.Errorf("exit code %d, want %d: %s: %v", plan.Exit, c.code, plan.Text, err)

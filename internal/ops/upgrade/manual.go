@@ -48,15 +48,15 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 		return joiner.Plan{}, err
 	}
 
-	conf := h.Settings.EtcdConf
-	f := Facts{Policy: h.Settings.Policy, Observation: o}
+	conf := h.Settings().EtcdConf
+	f := Facts{Policy: h.Settings().Policy, Observation: o}
 	if t.Name == "" && len(conf.Flags()) == 0 {
 		conf = etcdconf.OfEnviron(environ)
 	}
 
 	s, _ := joiner.StatusOf(f.Policy, o)
 	from := f.runningRelease(s)
-	next := startcheck.Program{Path: h.Etcd.EtcdPath(), Version: o.EtcdVersion, Release: o.EtcdRelease}
+	next := startcheck.Program{Path: h.Etcd().EtcdPath(), Version: o.EtcdVersion, Release: o.EtcdRelease}
 	var warnings []string
 	for _, p := range startcheck.Of(t.Unit, conf).CheckRoute(ctx, startcheck.Program{Version: from.Version, Release: from}, next) {
 		if p.IsFatal() {
@@ -86,9 +86,9 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 		}
 	}
 
-	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && h.Settings.CheckPackages() == nil {
+	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && h.Settings().CheckPackages() == nil {
 		command := advice.Of("on all hosts, and run on one: `elastic-etcd upgrade --to=%s`", to).On(advice.EachHost)
-		if !h.Settings.CanSign() {
+		if !h.Settings().CanSign() {
 			command = advice.Of("on each host, and run there: `elastic-etcd upgrade --this-host --to=%s`", to).On(advice.ThoseHosts)
 		}
 		plan = *plan.WithHint(advice.Of("install the package %s %s; or by hand: %s",

@@ -35,8 +35,8 @@ type Member struct {
 
 // gatherFacts observes the cluster, and runs the etcd of each package to find out its release.
 func (m Member) gatherFacts(ctx context.Context) (f Facts, err error) {
-	f.Policy = m.Host.Settings.Policy
-	f.Policy.DropsV2 = f.Policy.DropsV2 || m.Host.Settings.EtcdConf.Get("v2-deprecation") == settings.SkipV2Check
+	f.Policy = m.Host.Settings().Policy
+	f.Policy.DropsV2 = f.Policy.DropsV2 || m.Host.Settings().EtcdConf.Get("v2-deprecation") == settings.SkipV2Check
 	if f.Observation, err = observeWithV2(ctx, m.Host); err != nil {
 		return f, err
 	}
@@ -50,9 +50,9 @@ func (m Member) gatherFacts(ctx context.Context) (f Facts, err error) {
 		r, err := etcdapi.LocalVersion(ctx, p.Etcd)
 		switch {
 		case err != nil:
-			m.Host.Reporter.Log.Warnf("the package %s is ignored: %v", etcdbin.PackageName(p.Minor), err)
+			m.Host.Log().Warnf("the package %s is ignored: %v", etcdbin.PackageName(p.Minor), err)
 		case r.Version != p.Minor:
-			m.Host.Reporter.Log.Warnf("the package %s is ignored: %s is etcd %s", etcdbin.PackageName(p.Minor), p.Etcd, r)
+			m.Host.Log().Warnf("the package %s is ignored: %s is etcd %s", etcdbin.PackageName(p.Minor), p.Etcd, r)
 		default:
 			f.Installed = append(f.Installed, r)
 		}
@@ -122,8 +122,8 @@ func (m Member) programsOf(r Route) []startcheck.Program {
 
 // tryRoute does a trial start with each release on the route. That takes seconds, so it follows checkRoute and all
 // other checks.
-func (m Member) tryRoute(ctx context.Context, r Route) error {
-	if isAtGoal := len(r.Steps) == 1 && !m.isDue(ctx, r, r.Steps[0].Version); isAtGoal {
+func (m Member) tryRoute(ctx context.Context, f Facts, r Route) error {
+	if isAtGoal := len(r.Steps) == 1 && !m.isDue(ctx, f, r, r.Steps[0].Version); isAtGoal {
 		return nil
 	}
 
@@ -165,7 +165,7 @@ func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) 
 	}
 
 	if m.DryRun {
-		m.Host.Reporter.Log.Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", t.Name)
+		m.Host.Log().Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", t.Name)
 		return s, nil
 	}
 
@@ -193,7 +193,7 @@ func checkRoom(dataDir string) error {
 }
 
 // isDue reports whether this host still has to upgrade to the minor version step.
-func (m Member) isDue(ctx context.Context, r Route, step joiner.Version) bool {
+func (m Member) isDue(ctx context.Context, f Facts, r Route, step joiner.Version) bool {
 	if len(r.Steps) == 0 || r.Steps[0].Version != step {
 		return false
 	}
@@ -208,7 +208,7 @@ func (m Member) isDue(ctx context.Context, r Route, step joiner.Version) bool {
 		return true
 	}
 
-	changes, _ := restart.PendingChanges(ctx, m.Host, t) // a package may bring another build of the same release
+	changes, _ := restart.PendingChanges(ctx, m.Host, t, f.Observation) // a package may bring another build of the same release
 	return slices.ContainsFunc(changes, func(c restart.Change) bool { return c.Kind == restart.Binary })
 }
 
@@ -227,7 +227,7 @@ func (m Member) upgradeOneStep(ctx context.Context, f Facts, r Route, acceptOuta
 	})
 
 	if err == nil {
-		err = m.forceRaftSnapshot(ctx, from, to.Version)
+		err = m.forceRaftSnapshot(ctx, f.Observation.Disk, from, to.Version)
 	}
 
 	if err != nil {
@@ -294,8 +294,8 @@ func (m Member) finish(to joiner.Release) error {
 
 // checkRollback returns nil if it is safe to start the old etcd again after the new one has failed.
 func (m Member) checkRollback(ctx context.Context, from joiner.Version) error {
-	s, _, err := host.AwaitStatus(ctx, m.Host.Settings.Policy, m.Host.Observe)
-	failed := etcdbin.FailedUpgrade{From: from, HasOpenedData: m.Packages.MayHaveOpenedData(m.Host.Settings.Policy.DataDir), Self: s.Self}
+	s, _, err := host.AwaitStatus(ctx, m.Host.Settings().Policy, m.Host.Observe)
+	failed := etcdbin.FailedUpgrade{From: from, HasOpenedData: m.Packages.MayHaveOpenedData(m.Host.Settings().Policy.DataDir), Self: s.Self}
 	if err == nil && s.Quorum {
 		failed.Cluster = &s.Cluster
 	}
@@ -305,12 +305,12 @@ func (m Member) checkRollback(ctx context.Context, from joiner.Version) error {
 // await polls the cluster until the function condition returns nil or a permanent error, or until --timeout expires. In
 // a rolling operation, the coordinator displays this wait, and limits it by its own --timeout.
 func (m Member) await(ctx context.Context, condition func(joiner.Observation) error) error {
-	end := time.Now().Add(m.Host.Settings.Timeout)
+	end := time.Now().Add(m.Host.Settings().Timeout)
 	loggedReason := ""
-	reporter := m.Host.Reporter
+	reporter := m.Host.Reporter()
 	defer reporter.Waiting("")
 	for {
-		o, err := m.Host.Observe(ctx)
+		_, o, err := m.Host.Observe(ctx)
 		if err != nil {
 			return exit.Refused(err)
 		}
@@ -333,7 +333,7 @@ func (m Member) await(ctx context.Context, condition func(joiner.Observation) er
 // other hosts may be restarting.
 func (m Member) awaitFacts(ctx context.Context) (Facts, error) {
 	err := m.await(ctx, func(o joiner.Observation) error {
-		s, err := Facts{Policy: m.Host.Settings.Policy, Observation: o}.status()
+		s, err := Facts{Policy: m.Host.Settings().Policy, Observation: o}.status()
 		if err == nil && o.Disk.Running && !releaseOf(s.Own()).Known() {
 			return exit.NotNow(errors.New("the etcd of this host is running, but does not report its version: elastic-etcd status shows why"))
 		}
@@ -347,18 +347,18 @@ func (m Member) awaitFacts(ctx context.Context) (Facts, error) {
 
 // Check implements rolloutexec.Handler. It checks the whole route, from the task's version to its goal.
 func (m Member) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
-	_, route, step, err := m.plan(ctx, t)
-	return err == nil && m.isDue(ctx, route, step), err
+	f, route, step, err := m.plan(ctx, t)
+	return err == nil && m.isDue(ctx, f, route, step), err
 }
 
 // Do implements rolloutexec.Handler. It upgrades this host to the task's version.
 func (m Member) Do(ctx context.Context, t rollout.Task, confirmation restart.Confirmation) error {
 	f, route, step, err := m.plan(ctx, t)
-	if err != nil || !m.isDue(ctx, route, step) {
+	if err != nil || !m.isDue(ctx, f, route, step) {
 		return err
 	}
 	for _, warning := range route.Warnings {
-		m.Host.Reporter.Log.Warn(format.Printable(warning))
+		m.Host.Log().Warn(format.Printable(warning))
 	}
 	return m.upgradeOneStep(ctx, f, route, t.Outage, confirmation)
 }
@@ -378,7 +378,7 @@ func (m Member) plan(ctx context.Context, t rollout.Task) (f Facts, r Route, ste
 	}
 
 	if err == nil {
-		err = m.tryRoute(ctx, r)
+		err = m.tryRoute(ctx, f, r)
 	}
 
 	return f, r, step, err
@@ -386,15 +386,15 @@ func (m Member) plan(ctx context.Context, t rollout.Task) (f Facts, r Route, ste
 
 // observeWithV2 returns a conclusive observation that includes the v2 API data, which does not survive an upgrade.
 func observeWithV2(ctx context.Context, h *host.Host) (joiner.Observation, error) {
-	_, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+	_, o, err := host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
 	if err != nil {
 		return o, err
 	}
 
 	for i, c := range o.Clusters {
 		if c.MayHaveV2() {
-			o.Disk.V2 = host.OwnV2(h.Settings.Policy, o.Disk)
-			o.Clusters[i].V2 = h.Probes.V2Data(ctx, c.ID)
+			o.Disk.V2 = host.OwnV2(h.Settings().Policy, o.Disk)
+			o.Clusters[i].V2 = h.API().Probes.V2Data(ctx, c.ID)
 		}
 	}
 	return o, nil

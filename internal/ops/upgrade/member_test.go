@@ -53,7 +53,7 @@ func TestWhenAStepIsDue(t *testing.T) {
 			s := state{u, Route{From: steps[0], Steps: steps}, etcdbin.Record{InUse: true, Minor: minor(7)}}
 			c.change(&s)
 			u.writeRecord(s.Record)
-			if got := u.run.isDue(u.Context(), s.Route, minor(7)); got != c.want {
+			if got := u.run.isDue(u.Context(), Facts{}, s.Route, minor(7)); got != c.want {
 				u.Errorf("due is %t", got)
 			}
 		})

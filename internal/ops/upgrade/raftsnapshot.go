@@ -69,16 +69,16 @@ const writers, entriesEach = 32, 128
 
 // forceRaftSnapshot adds entries to the raft log until this host's member has saved a raft snapshot. Each entry
 // deletes a key that does not exist, so no key and no revision changes.
-func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) error {
-	p, store := m.Host.Settings.Policy, m.Host.Store(m.Host.Last.Disk.ClusterID)
+func (m Member) forceRaftSnapshot(ctx context.Context, d joiner.Disk, from, to joiner.Version) error {
+	p, store := m.Host.Settings().Policy, m.Host.Store(d.ClusterID)
 	if m.DryRun || to != nextMinor(from) || !crashesOnLog(p, to) {
 		return nil
 	}
-	if !m.Host.Last.Disk.Running {
+	if !d.Running {
 		return exit.Refused(errors.New(oldEntriesText(to))).WithHintf("start its etcd %s, and run this command again", from)
 	}
-	logrole.Activity.In(m.Host.Reporter.Log).Info(oldEntriesText(to) + ": adding empty entries until etcd makes a snapshot")
-	return addEntries(ctx, p, store, m.Host.Settings.Timeout, to)
+	logrole.Activity.In(m.Host.Log()).Info(oldEntriesText(to) + ": adding empty entries until etcd makes a snapshot")
+	return addEntries(ctx, p, store, m.Host.Settings().Timeout, to)
 }
 
 // addEntries writes until this host's log contains nothing on which the target version of etcd would crash.

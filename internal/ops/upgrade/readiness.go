@@ -30,7 +30,7 @@ type Readiness struct {
 
 // ReadinessOn returns the Readiness of a host's member. It sends no request.
 func ReadinessOn(h *host.Host, s joiner.Status) Readiness {
-	return Readiness{status: s, policy: h.Settings.Policy, keys: h.Settings.SigningKeys(), store: h.Store(s.Cluster.ID), v2Data: h.Probes.V2Data}
+	return Readiness{status: s, policy: h.Settings().Policy, keys: h.Settings().SigningKeys(), store: h.Store(s.Cluster.ID), v2Data: h.API().Probes.V2Data}
 }
 
 func (r Readiness) nextVersion() joiner.Version { return nextMinor(r.status.Cluster.Version) }
@@ -68,8 +68,7 @@ func (r Readiness) Publish(ctx context.Context) (forcedSnapshot bool, err error)
 // PublishIfReady publishes the statement of a member that has just joined, because the next new host may arrive
 // before maintain first runs here. It does so only if the member is ready. The next run of maintain handles all other
 // cases, and reports failures.
-func PublishIfReady(ctx context.Context, h *host.Host) {
-	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
+func PublishIfReady(ctx context.Context, h *host.Host, s joiner.Status) {
 	r := ReadinessOn(h, s)
 	if !r.IsDue(ctx) {
 		return
@@ -79,7 +78,7 @@ func PublishIfReady(ctx context.Context, h *host.Host) {
 		err = r.write(ctx, found)
 	}
 	if err != nil {
-		h.Reporter.Log.Debugf("publish the readiness for etcd %s: %v", r.nextVersion(), err)
+		h.Log().Debugf("publish the readiness for etcd %s: %v", r.nextVersion(), err)
 	}
 }
 

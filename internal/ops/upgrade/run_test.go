@@ -46,7 +46,7 @@ func onHost(t *testing.T, name string, voters int, test func(*upgrading)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := hosttest.New(t, voters)
-			w.Host.Snapshots = noSnapshots{}
+			w.Parts.Snapshots = noSnapshots{}
 			u := &upgrading{t, w, Run{
 				Member: Member{Host: w.Host, Unit: w.Unit, Packages: etcdbin.Of(w.Unit.HostRoot, w.Unit.Name)},
 				Goal:   Goal{Minor: minor(7)}, Snapshots: backup.Saver{Dir: t.TempDir(), Keep: 1}, Root: w.Unit.HostRoot, Out: io.Discard,
@@ -100,9 +100,9 @@ func (u *upgrading) crashOnce() {
 func (u *upgrading) addSecret() {
 	ca, err := secret.New().CA()
 	u.must(err)
-	u.Host.Settings.SecretMode = settings.SecretIssues
-	u.Host.Settings.CAs = secret.CAs{ca}
-	u.Host.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(u.TempDir()), CAs: secret.CAs{ca}}
+	u.Parts.Settings.SecretMode = settings.SecretIssues
+	u.Parts.Settings.CAs = secret.CAs{ca}
+	u.Parts.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(u.TempDir()), CAs: secret.CAs{ca}}
 }
 
 func (u *upgrading) isFirst() { u.runs(joiner.ID(len(u.Cluster.Members)), "3.6.16") }
@@ -233,7 +233,7 @@ func TestUpgradeOfAllIsRefused(t *testing.T) {
 		prepare func(*upgrading)
 		want    ending
 	}{
-		"no secret":       {3, func(u *upgrading) { u.Host.Settings.CAs = nil }, untouched(78, "--this-host")},
+		"no secret":       {3, func(u *upgrading) { u.Parts.Settings.CAs = nil }, untouched(78, "--this-host")},
 		"a downgrade":     {3, func(u *upgrading) { u.run.Goal.Minor = minor(6) }, untouched(78, "is newer than 3.6")},
 		"this host fails": {3, func(u *upgrading) { u.Next.EtcdBinary = "/opt/etcd" }, untouched(78, "nothing was changed")},
 		"two voters":      {2, func(*upgrading) {}, untouched(78, "--yes")},

@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 )
 
-func (m Member) console() *screen.Console { return logging.ConsoleOf(m.Host.Reporter.Log) }
+func (m Member) console() *screen.Console { return logging.ConsoleOf(m.Host.Log()) }
 
 // announce prints a line of the output that precedes the result, in the form for a pipe or for a terminal.
 func (r *Run) announce(piped, shown string) {

@@ -56,7 +56,7 @@ func (r *Run) WholeCluster(ctx context.Context) (Result, error) {
 }
 
 func (r *Run) wholeCluster(ctx context.Context) error {
-	if !r.Host.Settings.CanSign() {
+	if !r.Host.Settings().CanSign() {
 		return exit.Refused(errors.New("upgrade needs a cluster with a secret, because its requests to the other hosts must be signed")).
 			WithHint(advice.Of("give an adopted cluster a secret with elastic-etcd adopt --all, "+
 				"or upgrade by one minor version at a time; for the last step, run this on each host, "+
@@ -80,10 +80,10 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	}
 
 	status, _ := f.status()
-	seemsAtGoal := !r.isDue(ctx, route, first) && allRun(status, route.From) && route.From.Version == r.Goal.Minor
+	seemsAtGoal := !r.isDue(ctx, f, route, first) && allRun(status, route.From) && route.From.Version == r.Goal.Minor
 	if !seemsAtGoal {
 		r.printRoute(f, status.Cluster.Members, first, route)
-		restart.WarnOfAllDependents(ctx, r.Host.Reporter.Log, r.Host.Store(status.Cluster.ID), r.Unit, status)
+		restart.WarnOfAllDependents(ctx, r.Host.Log(), r.Host.Store(status.Cluster.ID), r.Unit, status)
 	}
 
 	session, err := rolloutexec.Begin(ctx, r.Host, rolloutexec.Options{Title: r.result.Command, DryRun: r.DryRun, Yes: r.Yes, IgnorePatroni: r.IgnorePatroni})
@@ -91,7 +91,7 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 		return err
 	}
 
-	switch err = r.tryRoute(ctx, route); {
+	switch err = r.tryRoute(ctx, f, route); {
 	case err != nil:
 		err = r.cannotUpgrade(err)
 	case seemsAtGoal: // ask the hosts anyway: only they know whether etcd runs from the newest build of its package
@@ -193,7 +193,7 @@ func (r *Run) awaitVersion(ctx context.Context, minor joiner.Version) error {
 		return nil
 	}
 	return r.await(ctx, func(o joiner.Observation) error {
-		s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
+		s, _ := joiner.StatusOf(r.Host.Settings().Policy, o)
 		return CheckStepComplete(s, minor)
 	})
 }
@@ -216,7 +216,7 @@ func (r *Run) thisHost(ctx context.Context) error {
 		return err
 	}
 
-	due := r.isDue(ctx, route, r.Goal.Minor)
+	due := r.isDue(ctx, f, route, r.Goal.Minor)
 	if err := restart.CheckServing(ctx, r.Host, r.Unit, due); err != nil || !due {
 		return err
 	}
@@ -234,7 +234,7 @@ func (r *Run) thisHost(ctx context.Context) error {
 			WithHintf("to accept that outage, pass --yes")
 	}
 
-	if err := r.tryRoute(ctx, route); err != nil {
+	if err := r.tryRoute(ctx, f, route); err != nil {
 		return err
 	}
 
@@ -305,7 +305,7 @@ func (r *Run) printRoute(f Facts, members []joiner.Member, first joiner.Version,
 	r.announce("route: "+route, route)
 	r.result.Warnings = append(r.result.Warnings, ownRoute.Warnings...)
 	for _, warning := range ownRoute.Warnings {
-		r.Host.Reporter.Log.Warn(format.Printable(warning))
+		r.Host.Log().Warn(format.Printable(warning))
 	}
 }
 
@@ -314,7 +314,7 @@ func (r *Run) saveSnapshot(ctx context.Context) error {
 		r.announce("would save a snapshot in "+r.Snapshots.Dir, "Would save a snapshot in "+r.Snapshots.Dir)
 		return nil
 	}
-	saved, err := snapshots.Save(ctx, r.Host, r.Snapshots)
+	saved, _, err := snapshots.Save(ctx, r.Host, r.Snapshots)
 	if err != nil {
 		return fmt.Errorf("no etcd is replaced without a snapshot, for which ELASTIC_ETCD_SNAPSHOT_DIR names the directory: %w", err)
 	}

@@ -63,7 +63,7 @@ func (m members) Observe(_ context.Context, s settings.Settings) (joiner.Observa
 	c := m.Cluster
 	c.Members = slices.Clone(c.Members)
 	o := joiner.Observation{Disk: m.Disk, Clusters: []joiner.Cluster{c}, EtcdRelease: s.Etcd.Version, EtcdVersion: s.Etcd.Version.Version}
-	if s.Policy.DataDir != m.Host.Settings.Policy.DataDir { // any other directory is empty
+	if s.Policy.DataDir != m.Host.Settings().Policy.DataDir { // any other directory is empty
 		o.Disk = joiner.Disk{State: joiner.DiskFresh}
 	}
 
@@ -192,4 +192,19 @@ func (s *Store) Revoke(_ context.Context, lease int64) error {
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.keys, func(_ string, k etcdapi.Key) bool { return k.Lease == lease })
 	return nil
+}
+
+// Observation returns what the host observes now, or the zero value.
+func (w *World) Observation() joiner.Observation {
+	_, o, _ := w.Host.Observe(context.Background())
+	return o
+}
+
+// WithStatus turns a simulated observation into a host.ObserveFunc.
+func WithStatus(p joiner.Policy, observe host.ScanFunc) host.ObserveFunc {
+	return func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
+		o, err := observe(ctx)
+		s, _ := joiner.StatusOf(p, o)
+		return s, o, err
+	}
 }

@@ -29,8 +29,9 @@ import (
 // World is a host whose etcd is the first member of a cluster. A test changes its fields before the
 // code under test runs, or from a function in On.
 type World struct {
-	Host *host.Host
-	Unit *etcdunit.Target
+	Host  *host.Host
+	Parts host.Parts // of Host
+	Unit  *etcdunit.Target
 
 	Cluster  joiner.Cluster
 	NoQuorum bool // the members answer, but none confirms a quorum
@@ -93,16 +94,17 @@ func New(t *testing.T, voters int) *World {
 
 	log := logrus.New()
 	log.SetOutput(&w.Log)
-	h, err := host.New(w.Next, logging.NewReporter(log))
+	nextStart := func(context.Context, *etcdunit.Target) (settings.Settings, error) { return w.Next, w.read(NextStart) }
+	h, err := host.New(w.Next, logging.NewReporter(log), host.Options{NextStart: nextStart, Parts: &w.Parts})
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	h.Client.Close()
+	h.Client().Close()
 	m := members{World: w}
-	h.Observer = m
-	h.Connections = host.Connections{Probes: m, Locks: m, Membership: m, PatroniKeys: &Patroni{AuthOff: true}, Store: m.Store}
-	h.NextStart = func(context.Context, *etcdunit.Target) (settings.Settings, error) { return w.Next, w.read(NextStart) }
+	w.Parts.Connections = host.Connections{
+		Observer: m, Probes: m, Locks: m, Membership: m, PatroniKeys: &Patroni{AuthOff: true}, Store: m.Store,
+	}
 	w.Host, w.Unit = h, etcdunit.Of(w.Loaded)
 	w.Unit.Manager, w.Unit.HostRoot = systemd{World: w}, t.TempDir()
 	return w

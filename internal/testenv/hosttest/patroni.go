@@ -21,7 +21,7 @@ type Patroni struct {
 // AddPatroni adds a Patroni that is not paused, and switches auth on.
 func (w *World) AddPatroni(t *testing.T, version string) *Patroni {
 	p := &Patroni{Version: version}
-	w.Host.PatroniKeys, w.Host.Root = p, t.TempDir()
+	w.Parts.PatroniKeys, w.Parts.Root = p, t.TempDir()
 	return p
 }
 

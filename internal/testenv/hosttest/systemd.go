@@ -72,4 +72,6 @@ func (s systemd) Dependents(context.Context, string) (generator.Dependents, erro
 
 func (s systemd) StartShutdownUnits(context.Context) error { return nil }
 
+func (s systemd) Unmounted(context.Context, string) (string, error) { return "", nil }
+
 func (s systemd) Close() {}

@@ -31,9 +31,9 @@ func (unitless) Check(_ context.Context, task rollout.Task) (bool, error) {
 }
 
 func (u unitless) Do(ctx context.Context, task rollout.Task, confirmation restart.Confirmation) error {
-	p := u.h.Settings.Policy
+	p := u.h.Settings().Policy
 	p.Restart = &joiner.Restart{Outage: task.Outage}
-	plan, err := u.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
+	plan, seen, err := u.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		return joiner.RunRestart(ctx, p, w)
 	})
 
@@ -42,27 +42,27 @@ func (u unitless) Do(ctx context.Context, task rollout.Task, confirmation restar
 	}
 
 	if err := confirmation.Await(ctx); err != nil {
-		joiner.EndHold(ctx, p, u.h.Last, u.h)
+		joiner.EndHold(ctx, p, seen, host.NewWorld(u.h))
 		return err
 	}
 
-	request := u.h.Settings.Certs.Dir.Path("restart")
+	request := u.h.Settings().Certs.Dir.Path("restart")
 	if err := os.WriteFile(request, nil, 0o644); err != nil {
 		return err
 	}
 
-	limited, cancel := context.WithTimeout(ctx, u.h.Settings.Timeout)
+	limited, cancel := context.WithTimeout(ctx, u.h.Settings().Timeout)
 	defer cancel()
 	for sleep.For(limited, 200*time.Millisecond) {
 		if _, err := os.Stat(request); err == nil {
 			continue
 		}
-		o, err := u.h.Observe(limited)
+		_, o, err := u.h.Observe(limited)
 		if back, _ := joiner.IsBack(p, o); err == nil && o.Disk.Running && back {
 			joiner.EndHold(ctx, p, o, u.h)
 			return nil
 		}
 	}
 
-	return fmt.Errorf("etcd is not back after %s", u.h.Settings.Timeout)
+	return fmt.Errorf("etcd is not back after %s", u.h.Settings().Timeout)
 }

@@ -45,7 +45,7 @@ const searchTimeout = 3 * time.Second
 // reads the registrations first, because otherwise a host that joins between the two reads would
 // seem to have left.
 func Inspect(ctx context.Context, h *host.Host) (Token, error) {
-	d, hints := h.Sources.Look(ctx)
+	d, hints := h.API().Sources.Look(ctx)
 	if err := checkReadable(d); err != nil {
 		return Token{}, err
 	}
@@ -56,10 +56,10 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 	_ = sleep.Until(ctx, host.RetryPause, func() bool {
 		targets := host.Where(d, hints, round)
 		round++
-		if h.Settings.Policy.FollowsSuccessor(d) { // after a restore, only a signed record ties the cluster to the token
-			targets.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
+		if h.Settings().Policy.FollowsSuccessor(d) { // after a restore, only a signed record ties the cluster to the token
+			targets.SuccessionKeys = h.Settings().CAs.SuccessionKeys()
 		}
-		t.setCluster(h.Probes.Look(ctx, targets))
+		t.setCluster(h.API().Probes.Look(ctx, targets))
 		return t.cluster != nil || t.clusterErr.Code == joiner.ExitNeedsHuman || time.Now().After(end)
 	})
 

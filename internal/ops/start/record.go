@@ -1,4 +1,4 @@
-package host
+package start
 
 import (
 	"context"
@@ -11,46 +11,48 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Settle does the follow-up work of a decision: it logs warnings, marks the bootstrap record as used once etcd may
+// Record does the follow-up work of a delivery: it logs warnings, marks the bootstrap record as used once etcd may
 // have run, records the start, registers a member that has joined, and forces the raft entries that such a member needs
 // in order to start. A failure here does not change the decision.
-func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
-	for _, warning := range joiner.Warnings(h.Settings.Policy, h.Last) {
-		h.Reporter.Log.Warn(warning)
+func (st *Start) Record(ctx context.Context, d Decision) {
+	h := st.host
+	plan, o := d.Plan, d.Observation
+	for _, warning := range joiner.Warnings(h.Settings().Policy, o) {
+		h.Log().Warn(warning)
 	}
 
 	// Do this even if there is no data. Otherwise, if the next etcd failed early, its new database would be mistaken
 	// for proof that no etcd has ever run here.
-	if r := h.Last.Disk.Record; r != nil && r.Spent {
-		if err := datadir.MarkSpent(h.Settings.Policy.DataDir); err != nil {
-			h.Reporter.Log.Warnf("%v", err)
+	if r := o.Disk.Record; r != nil && r.Spent {
+		if err := datadir.MarkSpent(h.Settings().Policy.DataDir); err != nil {
+			h.Log().Warnf("%v", err)
 		}
 	}
 
-	if err := h.Settings.LastStart.Save(h.Last.Disk.State == joiner.DiskData); err != nil {
-		h.Reporter.Log.Warnf("this start is not recorded, so a wrong data directory would look like a lost disk: %v", err)
+	if err := h.Settings().LastStart.Save(o.Disk.State == joiner.DiskData); err != nil {
+		h.Log().Warnf("this start is not recorded, so a wrong data directory would look like a lost disk: %v", err)
 	}
 
-	if err := recordOrigin(h.Settings, h.Last, plan); err != nil {
-		h.Reporter.Log.Warnf("setup may not recognize this data on a new system: %v", err)
+	if err := recordOrigin(h.Settings(), o, plan); err != nil {
+		h.Log().Warnf("setup may not recognize this data on a new system: %v", err)
 	}
 
-	h.RecordPeers()
-	h.registerMember(ctx, plan)
-	h.forceRaftEntries(ctx, plan)
+	h.RecordPeers(o)
+	h.RegisterMember(ctx, plan)
+	st.forceRaftEntries(ctx, plan, o)
 }
 
 // forceRaftEntries makes an idle cluster append raft entries, without which the etcd of a new member would hang. It
 // warns if that fails.
-func (h *Host) forceRaftEntries(ctx context.Context, plan joiner.Plan) {
-	cluster, needs := h.Last.NeedsEntries(plan)
+func (st *Start) forceRaftEntries(ctx context.Context, plan joiner.Plan, o joiner.Observation) {
+	cluster, needs := o.NeedsEntries(plan)
 	if !needs {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if err := h.Client.Stir(ctx, cluster); err != nil {
-		h.Reporter.Log.Warnf("if etcd hangs with \"too many requests\", write any key in the cluster: %v", err)
+	if err := st.host.Client().Stir(ctx, cluster); err != nil {
+		st.host.Log().Warnf("if etcd hangs with \"too many requests\", write any key in the cluster: %v", err)
 	}
 }
 
@@ -85,11 +87,11 @@ func clusterToStartIn(p joiner.Policy, o joiner.Observation, c joiner.EtcdConfig
 }
 
 // recordCopy keeps the proof on which a start was refused.
-func (h *Host) recordCopy(plan joiner.Plan) {
-	if !h.Last.Disk.MustRecordCopy(plan) {
+func (st *Start) recordCopy(plan joiner.Plan, d joiner.Disk) {
+	if !d.MustRecordCopy(plan) {
 		return
 	}
-	if err := datadir.RecordCopy(h.Settings.Policy.DataDir, h.Last.Disk); err != nil {
-		h.Reporter.Log.Warnf("etcd would start on this copy once the original stops, so disable it here: %v", err)
+	if err := datadir.RecordCopy(st.host.Settings().Policy.DataDir, d); err != nil {
+		st.host.Log().Warnf("etcd would start on this copy once the original stops, so disable it here: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package host
+package start
 
 import (
 	"net"
@@ -7,6 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -30,16 +31,18 @@ func TestOnlyAStartProvesThatItIsEmpty(t *testing.T) {
 		}
 		list.FromHosts()
 
-		h := &Host{decidesStart: starts}
-		h.Settings.CAs = secret.CAs{ca}
-		h.updateProofOffer(joiner.Decision{
+		h := hosttest.New(t, 1)
+		h.Parts.Settings.CAs = secret.CAs{ca}
+		st := New(h.Host, nil)
+		w := map[bool]joiner.World{true: st, false: st.world}[starts]
+		w.Decided(joiner.Decision{
 			Policy:      joiner.Policy{Name: "n1", PeerURLs: []string{own}, HasSecret: true, Size: 2},
 			Observation: joiner.Observation{Discovery: list.Look(t.Context())},
 			Plan:        joiner.Plan{Reason: joiner.FounderWatch},
 		})
 
-		proofs := peerport.AskProofs(t.Context(), h.Settings.SigningKeys(), []string{own})
-		h.proofs.prover.Withdraw()
+		proofs := peerport.AskProofs(t.Context(), h.Parts.Settings.SigningKeys(), []string{own})
+		st.proofs.prover.Withdraw()
 		if got := len(proofs) > 0; got != starts {
 			t.Errorf("it gives a proof: %t, want %t", got, starts)
 		}

@@ -1,4 +1,4 @@
-package host
+package start
 
 import (
 	"context"
@@ -7,48 +7,51 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// decideStart runs the decision of a start. That sees only running etcds, so decideStart also takes account of hosts that
+// decide runs the decision of a start. That sees only running etcds, so decide also takes account of hosts that
 // are about to start a restored cluster (see package peerport).
-func (h *Host) decideStart(ctx context.Context) (joiner.Plan, error) {
+func (st *Start) decide(ctx context.Context) (joiner.Plan, error) {
+	h := st.host
 	h.ReadAhead(ctx)
 	if d, _ := h.ReadDisk(); d.NeverStarted { // the decision reports any error
-		p := &h.Settings.Policy
-		p.Unrelated = slices.Concat(p.Unrelated, datadir.ReadReceipt(p.DataDir).Unrelated)
+		h.IgnoreUnrelated()
 	}
 
-	plan, err := h.Run(ctx, joiner.Run)
+	plan, err := st.run(ctx)
 	switch {
 	case err != nil || plan.Reason != joiner.ResumeUnconfirmed:
 		return plan, err
-	case h.Last.Disk.NeverStarted:
-		return h.contestFirstStart(ctx, plan)
+	case st.Observation().Disk.NeverStarted:
+		return st.contestFirstStart(ctx, plan)
 	}
 
-	return h.yieldToRestore(ctx, plan)
+	return st.yieldToRestore(ctx, plan)
 }
 
 // contestFirstStart returns the plan to start on restored data only if no other host does the same.
-func (h *Host) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joiner.Plan, err error) {
-	receipt := datadir.ReadReceipt(h.Settings.Policy.DataDir)
-	if !h.Settings.Policy.Group && !h.knowsOtherHosts(receipt.Members) {
+func (st *Start) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joiner.Plan, err error) {
+	h := st.host
+	receipt := datadir.ReadReceipt(h.Settings().Policy.DataDir)
+	if !h.Settings().Policy.Group && !st.knowsOtherHosts(receipt.Members) {
 		return plan, nil
 	}
 
-	h.Reporter.Log.Info("this is the first start after a restore: checking that no other host starts a restored cluster too")
-	own := peerport.Claim{Cluster: h.Last.Disk.ClusterID, Revision: receipt.Revision}
-	h.registerMember(ctx, plan) // new hosts of a group know each other only through the token
-	deadline := time.Now().Add(h.Settings.Timeout)
+	h.Log().Info("this is the first start after a restore: checking that no other host starts a restored cluster too")
+	own := peerport.Claim{Cluster: st.Observation().Disk.ClusterID, Revision: receipt.Revision}
+	h.RegisterMember(ctx, plan) // new hosts of a group know each other only through the token
+	deadline := time.Now().Add(h.Settings().Timeout)
 	sighted := sightedClusters{}
 	look := func(ctx context.Context) ([]peerport.Rival, bool) {
-		seen := h.Probes.Survey(ctx, receipt.Members, Where(h.Last.Discovery, h.Last.Hints, 0))
-		rivals := rivalsAmong(ctx, seen, own, h.Settings.Policy.Unrelated)
-		plan, err = h.Run(ctx, joiner.Run) // after the survey, so that an etcd which has just become ready is seen by one of them
+		o := st.Observation()
+		seen := h.API().Probes.Survey(ctx, receipt.Members, host.Where(o.Discovery, o.Hints, 0))
+		rivals := rivalsAmong(ctx, seen, own, h.Settings().Policy.Unrelated)
+		plan, err = st.run(ctx) // after the survey, so that an etcd which has just become ready is seen by one of them
 		switch {
 		case err != nil || plan.Reason != joiner.ResumeUnconfirmed:
 			return nil, true
@@ -56,15 +59,15 @@ func (h *Host) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joine
 			plan = awaitRival(rivals[0])
 			return nil, true
 		case len(rivals) > 0:
-			h.Report(awaitRival(rivals[0]))
+			st.Report(awaitRival(rivals[0]))
 		}
 
 		return append(rivals, sighted.addNew(seen)...), false
 	}
 
-	won := peerport.Contest{Own: own, Publish: func() { h.publishClaim(own) }, Withdraw: h.claim.Withdraw, Look: look}.Win(ctx)
+	won := peerport.Contest{Own: own, Publish: func() { st.publishClaim(own) }, Withdraw: st.claim.Withdraw, Look: look}.Win(ctx)
 	if !won && plan.Reason == joiner.ResumeUnconfirmed { // a signal has ended the contest
-		return h.Run(ctx, joiner.Run)
+		return st.run(ctx)
 	}
 
 	return plan, err
@@ -77,27 +80,27 @@ type sightedClusters map[joiner.ID]bool
 // chance to read its markers.
 func (known sightedClusters) addNew(seen []joiner.Sighting) (rivals []peerport.Rival) {
 	for _, s := range seen {
-		if s.Cluster != 0 && !known[s.Cluster] && len(known) < maxProbed {
+		if s.Cluster != 0 && !known[s.Cluster] && len(known) < host.MaxProbed {
 			known[s.Cluster], rivals = true, append(rivals, peerport.Rival{URL: s.URL})
 		}
 	}
 	return rivals
 }
 
-func (h *Host) publishClaim(own peerport.Claim) {
-	if err := h.claim.Publish(own, h.Settings.Policy.PeerURLs); err != nil {
-		h.warnOnce("claim", fmt.Sprintf("other hosts cannot see that this one is about to start, so start them only when it serves: %v", err))
+func (st *Start) publishClaim(own peerport.Claim) {
+	if err := st.claim.Publish(own, st.host.Settings().Policy.PeerURLs); err != nil {
+		st.host.WarnOnce("claim", fmt.Sprintf("other hosts cannot see that this one is about to start, so start them only when it serves: %v", err))
 	}
 }
 
 // knowsOtherHosts reports whether the sources or the former members have an address other than this host's.
-func (h *Host) knowsOtherHosts(former []joiner.Member) bool {
-	at := Where(h.Last.Discovery, h.Last.Hints, 0)
-	urls := slices.Concat(at.Peers, at.Registered, at.Clients, h.Settings.Endpoints)
+func (st *Start) knowsOtherHosts(former []joiner.Member) bool {
+	at := host.Where(st.Observation().Discovery, st.Observation().Hints, 0)
+	urls := slices.Concat(at.Peers, at.Registered, at.Clients, st.host.Settings().Endpoints)
 	for _, m := range former {
 		urls = append(urls, m.PeerURLs...)
 	}
-	return slices.ContainsFunc(urls, func(u string) bool { return !slices.Contains(h.Settings.Policy.PeerURLs, u) })
+	return slices.ContainsFunc(urls, func(u string) bool { return !slices.Contains(st.host.Settings().Policy.PeerURLs, u) })
 }
 
 // rivalsAmong asks each unidentified server for its claim.
@@ -138,18 +141,18 @@ const maxYield = time.Minute
 
 // yieldToRestore decides again after the host of another member has started a restored cluster, if one is about to.
 // Otherwise this host and a third one could start the old cluster at the same moment.
-func (h *Host) yieldToRestore(ctx context.Context, plan joiner.Plan) (joiner.Plan, error) {
-	m, found := claimingMember(ctx, h.Last)
+func (st *Start) yieldToRestore(ctx context.Context, plan joiner.Plan) (joiner.Plan, error) {
+	m, found := claimingMember(ctx, st.Observation())
 	if !found {
 		return plan, nil
 	}
-	h.Reporter.Log.Infof("the host at %s is about to start a restored cluster: waiting for it", m.PeerURLs[0])
+	st.host.Log().Infof("the host at %s is about to start a restored cluster: waiting for it", m.PeerURLs[0])
 	limited, cancel := context.WithTimeout(ctx, maxYield)
 	defer cancel()
 	peerport.AwaitStart(limited, func() bool {
-		return slices.ContainsFunc(h.Probes.Survey(limited, []joiner.Member{m}, Where(joiner.Discovery{}, nil, 0)), peerport.IsUnidentified)
+		return slices.ContainsFunc(st.host.API().Probes.Survey(limited, []joiner.Member{m}, host.Where(joiner.Discovery{}, nil, 0)), peerport.IsUnidentified)
 	})
-	return h.Run(ctx, joiner.Run)
+	return st.run(ctx)
 }
 
 // claimingMember returns a member in this host's data at whose address there is a claim. It asks only the ports that have

@@ -1,4 +1,4 @@
-package apply
+package cli
 
 import (
 	"context"
@@ -24,6 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -112,13 +113,13 @@ func newRecordedStart(t *testing.T) *recordedStart {
 func (r *recordedStart) run() (joiner.Plan, error) {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
-	h, err := host.New(r.settings, logging.NewReporter(log))
+	var parts host.Parts
+	h, err := host.New(r.settings, logging.NewReporter(log), host.Options{Starts: true, Parts: &parts})
 	r.must(err)
-	defer h.Close()
 
-	h.Probes, h.Locks, h.Membership, h.Sources.Founding = r, r, r, recordedToken{r}
-	h.Store = func(joiner.ID) etcdapi.Store { return recordedKeys{&r.world.Keys, r} }
-	return configure(r.t.Context(), h, r.world.Unit)
+	parts.Probes, parts.Locks, parts.Membership, parts.Sources.Founding = r, r, r, recordedToken{r}
+	parts.Store = func(joiner.ID) etcdapi.Store { return recordedKeys{&r.world.Keys, r} }
+	return runStart(r.t.Context(), openedHost{h}, apply.Unit{Target: r.world.Unit})
 }
 
 func (r *recordedStart) must(err error) {
@@ -155,7 +156,7 @@ func (r *recordedStart) unpackData() joiner.Disk {
 	return d
 }
 
-const sampleData = "../../../datadir/testdata/3.6.16.tar.gz"
+const sampleData = "../datadir/testdata/3.6.16.tar.gz"
 
 // These are looked up early, because hosttest empties PATH.
 var (

@@ -1,0 +1,95 @@
+package apply
+
+import (
+	"context"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/start"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Unit is the start.Destination that writes a drop-in for etcd's unit.
+type Unit struct{ Target *etcdunit.Target }
+
+// CheckWritable implements start.Destination.
+func (u Unit) CheckWritable(s settings.Settings) error {
+	return u.Target.CheckDeliverable(s.BootstrapConfig())
+}
+
+// CheckProxy implements start.Destination.
+func (u Unit) CheckProxy(ctx context.Context, s settings.Settings, peerURLs []string) (isGuess bool, err error) {
+	return false, u.Target.CheckProxyTo(ctx, s.PeerProxy, peerURLs)
+}
+
+// Deliver implements start.Destination. It also records with which binary and settings the unit starts.
+func (u Unit) Deliver(ctx context.Context, h *host.Host, d start.Decision) error {
+	t, o, config := u.Target, d.Observation, *d.Plan.Config
+	t.Etcd.Release = o.EtcdRelease
+	t.Etcd.Binary = h.Etcd().Chosen.Etcd
+
+	proxy := t.PlanProxy(ctx, h.Settings(), o, config)
+	if proxy.Warning != "" {
+		h.Log().Warn(proxy.Warning)
+	}
+	t.NoProxy = proxy.NoProxy
+
+	if err := t.Unit.MarkWiring(t.HostRoot); err != nil {
+		h.Log().Debugf("the drop-ins will outlive the configuration until the next boot: %v", err)
+	}
+
+	t.ReloadTimeout = max(h.Settings().Timeout-time.Since(d.Began), etcdunit.MinReloadTimeout)
+	if err := t.Write(ctx, config, h.Log().Infof); err != nil {
+		return err
+	}
+
+	if !o.Disk.Running {
+		h.RecordEtcd(o)
+	}
+	recordStart(h, t, o.Disk)
+	startShutdownUnits(ctx, h.Log(), t)
+	return nil
+}
+
+// recordStart saves the settings of this start, so that later commands can tell whether a restart would
+// change anything, and uses up those that config set has left for it. It does nothing if the unit will not start after this
+// decision.
+func recordStart(h *host.Host, t *etcdunit.Target, d joiner.Disk) {
+	precedesStart := !t.IsExecCondition && !d.Running
+	starts := t.Unit.Deciding || t.DecidesStart() || precedesStart
+	if t.Manager == nil || !starts {
+		return
+	}
+
+	s := h.Settings()
+	if err := s.Cluster.File.ClearPending(); err != nil {
+		h.Log().Warnf("if etcd fails with the new settings of config set, its next start uses them again: %v", err)
+	}
+
+	// From now on, repeating an interrupted restore would discard writes.
+	if err := statedir.JobFileOf(t.HostRoot).Finish("restore"); err != nil {
+		h.Log().Warnf("status may still show an earlier restore as unfinished: %v", err)
+	}
+
+	s.Etcd = h.Etcd().Source
+	if err := restart.RecordStart(s, t); err != nil {
+		h.Log().Warnf("status will not be able to show whether this etcd needs a restart: %v", err)
+	}
+}
+
+// startShutdownUnits starts the units that act at a shutdown before etcd runs. A failure does not keep etcd down, and
+// systemd then starts them after etcd.
+func startShutdownUnits(ctx context.Context, log *logrus.Logger, t *etcdunit.Target) {
+	if t.Manager == nil {
+		return
+	}
+	if err := t.Manager.StartShutdownUnits(ctx); err != nil {
+		log.Warnf("if this host shuts down before etcd has started, it may neither take the restart lock nor leave the cluster: %v", err)
+	}
+}

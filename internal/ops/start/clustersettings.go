@@ -1,0 +1,149 @@
+package start
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// errOutdated is how the world ends joiner's loop for Decision.IsOutdated. Any other way would release the membership
+// lock, which the next attempt needs.
+var errOutdated = errors.New("this host's copy of the cluster's settings has changed")
+
+// settingsFetch is the state of fetchSettings.
+type settingsFetch struct {
+	at         time.Time
+	hasChanged bool
+}
+
+// fetchSettings gives a host that is about to join a copy of the cluster's settings. It discards an earlier copy, which may
+// be from a cluster that had the same ID, because it was bootstrapped at the same addresses.
+func (st *Start) fetchSettings(ctx context.Context, o joiner.Observation) error {
+	h := st.host
+	own := h.Settings().Cluster
+	s, _ := joiner.StatusOf(h.Settings().Policy, o)
+	joins := o.Disk.State == joiner.DiskFresh && s.Quorum
+	canRead := own.File != "" && h.Settings().CanSign() && host.CanUseKeys(s.Cluster)
+	if !joins || !canRead {
+		return nil
+	}
+
+	store := h.SettingsStore(s.Cluster)
+	stored, err := store.Read(ctx, clusterconf.Copy{})
+	if err != nil {
+		return err
+	}
+
+	st.settingsFetch.at = time.Now()
+	if err := own.File.Save(stored.Newest, store.Keys); err != nil {
+		return exit.WriteFailed(err)
+	}
+
+	hasInherited, err := st.inheritIfDue(ctx, s, stored)
+	if err != nil {
+		return err
+	}
+
+	if hasInherited || !stored.Newest.SetsSameAs(own.Copy.Record) {
+		st.settingsFetch.hasChanged = true
+		return errOutdated
+	}
+
+	return nil
+}
+
+// refreshSettings keeps the copy of a waiting host up to date. Only the fetch before a change of the membership must succeed.
+func (st *Start) refreshSettings(ctx context.Context, o joiner.Observation) error {
+	if time.Since(st.settingsFetch.at) > host.PeerProbeInterval {
+		_ = st.fetchSettings(ctx, o)
+	}
+	if st.settingsFetch.hasChanged {
+		return errOutdated
+	}
+	return nil
+}
+
+// inheritIfDue makes up for a setup that could not reach the cluster.
+func (st *Start) inheritIfDue(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents) (hasChanged bool, err error) {
+	h := st.host
+	file := h.Settings().Cluster.File
+	if before, _ := file.Inherited(); !before.Due {
+		return false, nil
+	}
+
+	inherited, warnings := h.PlanInheritance(ctx, s, stored)
+	if err := file.SaveInherited(inherited); err != nil {
+		return false, exit.WriteFailed(err)
+	}
+
+	for _, w := range warnings {
+		logrole.Warn(h.Log(), w)
+	}
+
+	if !inherited.IsEmpty() {
+		h.Log().Info("this host inherits from the members: " + strings.Join(inherited.Describe(), ", "))
+	}
+
+	return !inherited.IsEmpty(), nil
+}
+
+// issueCertificateToJoin makes sure that a host without data has a certificate that the members accept. It runs before
+// the probe of their peer ports, which presents that certificate.
+func (st *Start) issueCertificateToJoin(ctx context.Context, o joiner.Observation) {
+	h := st.host
+	mayJoin := o.Disk.State == joiner.DiskFresh && len(o.Clusters) > 0
+	if !mayJoin || h.Settings().Certs == nil || time.Since(st.secretChosenAt) < host.PeerProbeInterval {
+		return
+	}
+	st.secretChosenAt = time.Now()
+	h.Secrets().Choose(ctx, func() joiner.Observation { return o })
+	if renewed, err := h.Settings().Certs.Renew(time.Now()); err != nil {
+		h.Log().Warnf("sign this host's certificates: %v", err)
+	} else if len(renewed) > 0 {
+		h.Scanner().ForgetPeerPorts()
+	}
+}
+
+// dropFormerSettings keeps a new cluster from inheriting the settings of the one in which this host was a member before.
+func dropFormerSettings(own conffile.Cluster, c joiner.EtcdConfig, d joiner.Disk) error {
+	bootstraps := c.InitialClusterState == joiner.StateNew && d.State == joiner.DiskFresh
+	hasSettings := own.Copy.Exists() || !own.Inherited.IsEmpty()
+	hasFiles := hasSettings || own.Inherited.Due
+	if !bootstraps || !hasFiles {
+		return nil
+	}
+
+	err := errors.Join(own.File.Save(clusterconf.Copy{}, nil), own.File.SaveInherited(clusterconf.Inheritance{}))
+	switch {
+	case !hasSettings:
+		return nil
+	case err != nil:
+		return exit.WriteFailed(err)
+	}
+
+	return errOutdated
+}
+
+// dropInheritedV2 forgets the v2 API at the first start of an etcd that has none.
+func dropInheritedV2(own conffile.Cluster, version joiner.Version, log *logrus.Logger) error {
+	if !own.Inherited.Listeners.V2 || !version.Known() || version.HasV2() {
+		return nil
+	}
+
+	if err := own.File.Disinherit(clusterconf.Values{clusterconf.V2API: ""}); err != nil {
+		log.Warnf("etcd %s ignores the inherited %s, which could not be removed: %v", version, clusterconf.V2API, err)
+		return nil
+	}
+	return errOutdated
+}

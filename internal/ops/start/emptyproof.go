@@ -1,0 +1,47 @@
+package start
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// proofExchange is the state of this host's joiner.ProofExchange.
+type proofExchange struct {
+	prover peerport.Prover
+	others []string // whom the next observation asks
+}
+
+// updateProofOffer opens or closes the peer port, as a decision allows.
+func (st *Start) updateProofOffer(d joiner.Decision) {
+	exchange, takesPart := d.ProofExchange()
+	if !takesPart {
+		st.proofs.prover.Withdraw()
+		return
+	}
+
+	if err := st.proofs.prover.Offer(exchange.Own, st.host.Settings().SigningKeys(), d.Policy.PeerURLs); err != nil {
+		st.host.WarnOnce("proof", fmt.Sprintf("this host cannot prove to the others that it has no data, so they wait for --dead-after: %v", err))
+	}
+}
+
+// startAskingProofs collects the proofs of the other initial members in the background, while the members are probed.
+func (w *world) startAskingProofs(ctx context.Context) <-chan []joiner.EmptyHost {
+	found := make(chan []joiner.EmptyHost, 1)
+	if len(w.proofs.others) == 0 {
+		close(found)
+		return found
+	}
+
+	go func() {
+		var hosts []joiner.EmptyHost
+		for _, proof := range peerport.AskProofs(ctx, w.host.Settings().SigningKeys(), w.proofs.others) {
+			hosts = append(hosts, proof.Host)
+		}
+		found <- hosts
+	}()
+
+	return found
+}

@@ -1,0 +1,131 @@
+// Package start decides how this host's etcd starts, and records that start. It is the joiner.World of a start and of
+// its dry run, and adds to package host what only they need:
+//
+//   - the proofs that the other initial members have no data (emptyproof.go)
+//   - the claim that precedes the first start after a restore (firststart.go)
+//   - the cluster's settings and a certificate for a host that joins (clustersettings.go)
+//   - the checks of the Destination (world.go, proxycheck.go)
+package start
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Destination is where etcd gets its configuration from: its unit, or standard output.
+type Destination interface {
+	// CheckWritable returns an error if Deliver would fail.
+	CheckWritable(s settings.Settings) error
+	// CheckProxy returns an error if etcd would dial these peer URLs through a proxy that cannot reach them. The error
+	// is only a guess if etcd may get another environment.
+	CheckProxy(ctx context.Context, s settings.Settings, peerURLs []string) (isGuess bool, err error)
+	// Deliver passes the configuration of a decision to etcd.
+	Deliver(ctx context.Context, h *host.Host, d Decision) error
+}
+
+// Decision is the result of Start.Decide.
+type Decision struct {
+	Plan        joiner.Plan
+	Observation joiner.Observation // the last one
+	Began       time.Time
+	// IsOutdated means that this host's copy of the cluster's settings has just changed. The caller must read the
+	// settings again and start over, because they decide whether this host can join, and how its etcd starts.
+	IsOutdated bool
+}
+
+// Start is one attempt to start etcd, with one set of settings.
+type Start struct {
+	*world
+	claim          peerport.Publisher // holds the peer port until Close; see contestFirstStart
+	settingsFetch  settingsFetch
+	secretChosenAt time.Time // when issueCertificateToJoin last chose a secret
+	proxyCheck     proxyCheck
+}
+
+// New returns a start that owns h, which must have been created with host.Options.Starts. The caller must call Close.
+func New(h *host.Host, to Destination) *Start { return &Start{world: newWorld(h, to)} }
+
+// Close closes the host, and frees the peer port for etcd.
+func (st *Start) Close() {
+	st.host.Close()
+	st.claim.Withdraw()
+}
+
+// Decide decides whether etcd may start, and changes the membership if that is needed. If the plan has the step
+// joiner.StepEmit, the host is ready for etcd.
+func (st *Start) Decide(ctx context.Context) (Decision, error) {
+	began := time.Now()
+	plan, err := st.decide(ctx)
+	o := st.Observation()
+
+	if err == nil && plan.Step == joiner.StepEmit {
+		plan.Config.More = st.host.Settings().Derived
+		err = st.prepareHost(ctx, *plan.Config, o)
+	} else {
+		st.recordCopy(plan, o.Disk)
+	}
+
+	if errors.Is(err, errOutdated) {
+		return Decision{IsOutdated: true}, nil
+	}
+	return Decision{Plan: plan, Observation: o, Began: began}, err
+}
+
+// run runs the decision loop once.
+func (st *Start) run(ctx context.Context) (joiner.Plan, error) {
+	defer st.proofs.prover.Withdraw()
+
+	plan, err := st.Run(ctx, func(ctx context.Context, p joiner.Policy, _ joiner.World) (joiner.Plan, error) {
+		return joiner.Run(ctx, p, st)
+	})
+	if err == nil && plan.Reason == joiner.Found {
+		st.proofs.prover.Finish(ctx, st.proofs.others)
+	}
+	return plan, err
+}
+
+// prepareHost writes what etcd needs besides its configuration.
+func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.Observation) error {
+	h := st.host
+	h.Secrets().ChooseForStart(ctx, o)
+	h.RecordMounts(o.Disk)
+
+	s := h.Settings()
+	if err := host.ArchiveFormerProxy(s.Policy, h.Log()); err != nil { // etcd names the cause too, if it cannot start
+		h.Log().Warn(err)
+	}
+
+	if o.Disk.State == joiner.DiskFresh {
+		if err := host.MakeDirs(s); err != nil { // for a member that was added by hand
+			h.Log().Warn(err)
+		}
+		if err := host.AuthDueFile(s.Certs).Record(c); err != nil {
+			return exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
+		}
+	}
+
+	if err := dropFormerSettings(s.Cluster, c, o.Disk); err != nil {
+		return err
+	}
+	if err := dropInheritedV2(s.Cluster, o.EtcdVersion, h.Log()); err != nil {
+		return err
+	}
+
+	// A spare host may have waited for months, so its certificates may be due for renewal.
+	return confload.Renew(s.Certs)
+}
+
+// DryRun predicts the steps of a start without changing anything: see joiner.Rehearse. It asks for proofs, but gives
+// none, because no etcd starts after it.
+func DryRun(ctx context.Context, h *host.Host, to Destination) ([]joiner.Plan, joiner.Observation, error) {
+	return joiner.Rehearse(ctx, h.Settings().Policy, newWorld(h, to))
+}
