@@ -187,78 +187,96 @@ func (r Rules) dryRun(ctx context.Context, p Policy, w World) ([]Plan, Observati
 // much shorter.
 const maxSteps = 64
 
+// rounds is what loop carries from one round to the next.
+type rounds struct {
+	began  time.Time
+	looked time.Time    // when the last real observation began
+	known  *Observation // the predicted observation after a step whose whole effect is known
+	past   runHistory
+	pace   pacer
+
+	steps int    // the number of executed steps
+	last  Step   // the last of them
+	cause *Cause // why it has failed, or nil
+}
+
 // loop observes, decides and executes until done returns true or the timeout expires. It updates p with the facts that
 // the run must not forget (see Rules.settle).
 func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool) (plan Plan, o Observation, err error) {
-	var pace pacer
-	var cause *Cause
-	var last Step          // a repeated step without any effect must not spin
-	var known *Observation // the predicted observation after a step whose whole effect is known
-	var past runHistory
-	start := time.Now()
-	looked := start
-	for steps := 0; ; {
-		if known == nil {
-			looked = time.Now()
+	run := rounds{began: time.Now()}
+	for {
+		seen, err := run.observe(ctx, w)
+		switch {
+		case ctx.Err() != nil && plan.Step == "":
+			return planAtTimeoutBeforeObservation(seen), o, nil
+		case ctx.Err() != nil: // an interrupted observation is no evidence
+			return planAtTimeout(plan, run.cause), o, nil
+		case isRefusal(err):
+			return refusalOf("cannot observe this host", err), o, nil
+		case err != nil:
+			return refusalOf("cannot observe this host", err), o, err
 		}
-		seen, err := observe(ctx, w, known)
-		if ctx.Err() != nil {
-			if plan.Step == "" {
-				return planAtTimeoutBeforeObservation(seen), o, nil
-			}
-			return planAtTimeout(plan, cause), o, nil // an interrupted observation is no evidence
-		}
-		if err != nil {
-			plan = refusalOf("cannot observe this host", err)
-			if isRefusal(err) {
-				err = nil
-			}
-			return plan, o, err
-		}
-		o, *p = seen, past.settle(r, *p, seen)
-		o.Elapsed = Duration(time.Since(start))
-		past.record(*p, &o, Duration(looked.Sub(start)))
+
+		o, *p = seen, run.past.settle(r, *p, seen)
+		o.Elapsed = Duration(time.Since(run.began))
+		run.past.record(*p, &o, Duration(run.looked.Sub(run.began)))
+
 		plan = r.Decide(*p, o)
-		if known != nil && last == StepRemove && plan.Step == StepRemove {
-			known = nil // the next member may have come back meanwhile
+		if run.known != nil && run.last == StepRemove && plan.Step == StepRemove {
+			run.known = nil // observe first, because the next member may have come back meanwhile
 			continue
 		}
+
 		decision := Decision{r, *p, o, plan}
 		w.Decided(decision)
 		updateDownRecords(ctx, w, decision)
-		plan.Cause = cause
+		plan.Cause = run.cause
 		if done(plan) {
 			return plan, o, nil
 		}
+
 		w.Report(plan)
 		if plan.Step.Changes() {
-			if err = w.Do(ctx, plan); isRefusal(err) {
+			err := w.Do(ctx, plan)
+			if isRefusal(err) {
 				return refusalOf(string(plan.Step), err), o, nil
 			}
-			cause = causeOf(plan, err)
-			if plan.Step == StepAdd {
-				past.ofCluster(plan.Cluster).added = true
-			}
-			again := plan.Step == last
-			steps++
-			last = plan.Step
-			if cause == nil && !again && steps < maxSteps {
-				pace, known = pacer{}, o.knownAfter(*p, plan, time.Since(looked))
+
+			hasProgressed := run.recordStep(plan, err)
+			if hasProgressed {
+				run.pace, run.known = pacer{}, o.knownAfter(*p, plan, time.Since(run.looked))
 				continue
 			}
 		}
-		known = nil
-		if !w.Wait(ctx, pace.next(plan, o.untilVerdict(*p))) {
-			return planAtTimeout(plan, cause), o, nil
+
+		run.known = nil
+		hasTime := w.Wait(ctx, run.pace.next(plan, o.untilVerdict(*p)))
+		if !hasTime {
+			return planAtTimeout(plan, run.cause), o, nil
 		}
 	}
 }
 
-func observe(ctx context.Context, w World, known *Observation) (Observation, error) {
-	if known != nil {
-		return *known, nil
+// observe returns the predicted observation if there is one, and otherwise makes a new one.
+func (run *rounds) observe(ctx context.Context, w World) (Observation, error) {
+	if run.known != nil {
+		return *run.known, nil
 	}
+	run.looked = time.Now()
 	return w.Observe(ctx)
+}
+
+// recordStep records the result of a step, and reports whether the next round may follow without a pause. A repeated
+// step gets a pause, so that one without any effect does not spin.
+func (run *rounds) recordStep(plan Plan, err error) (hasProgressed bool) {
+	if plan.Step == StepAdd {
+		run.past.ofCluster(plan.Cluster).added = true
+	}
+
+	isRepeated := plan.Step == run.last
+	run.steps++
+	run.last, run.cause = plan.Step, causeOf(plan, err)
+	return err == nil && !isRepeated && run.steps < maxSteps
 }
 
 // maxReuseAge is the maximum age of an observation that is reused for another decision.
