@@ -66,7 +66,8 @@ func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
 func (cmd *fleetLockCmd) withNewConnection(ask func(context.Context, *host.Host) (bool, joiner.Plan, error)) fleetlock.Question {
 	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
 		member := cmd.resolver.asMember(cmd.in.options.WithoutDeadAfter())
-		h, _, disconnect, err := cmd.hosts.connect(ctx, member.with(func(s *settings.Settings) { s.Policy.FleetLock = true }))
+		forFleetLock := func(s *settings.Settings) { s.Policy.FleetLock = true }
+		h, _, disconnect, err := cmd.hosts.connect(ctx, member.with(forFleetLock))
 		if err != nil {
 			return false, plan, err
 		}

@@ -81,7 +81,9 @@ func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
 	return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave, protectClients)
 }
 
-func (cmd *leaveCmd) checkKubernetes(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) error {
+func (cmd *leaveCmd) checkKubernetes(ctx context.Context, h *host.Host, t *etcdunit.Target,
+	o joiner.Observation,
+) error {
 	if cmd.ignoreKubernetes || cmd.in.options.Fleet.Group {
 		return nil
 	}

@@ -73,7 +73,8 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		}
 	}
 
-	h, err := cmd.hosts.openReadOnly(ctx, run.CanStop, patient, watching) // --can-stop asks the members that the data dir lists
+	needsData := run.CanStop // it asks the members that the data dir lists
+	h, err := cmd.hosts.openReadOnly(ctx, needsData, patient, watching)
 	if err != nil {
 		return cmd.explainByJob(err)
 	}

@@ -84,7 +84,7 @@ func (r resolver) observerSettings(ctx context.Context, o settings.Options) (set
 	return confload.Resolve(ctx, r.settingsInput(t, o), confload.Observer)
 }
 
-// nextStart implements host.Host.NextStart.
+// nextStart is the host.Options.NextStart of a real machine.
 func (r resolver) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
 	return confload.NextStart(ctx, r.loader.layers(), t)
 }

@@ -58,7 +58,8 @@ func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host
 const factsTimeout = 15 * time.Second
 
 // factsForMetrics gathers the facts that doctor needs, reusing the observation o.
-func factsForMetrics(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation, certs []host.Certificate,
+func factsForMetrics(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation,
+	certs []host.Certificate,
 ) Facts {
 	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
 	defer cancel()

@@ -10,8 +10,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// DryRun returns what leave would do now. It waits neither for Patroni nor for other hosts.
-func DryRun(ctx context.Context, h *host.Host, awaitsPatroni bool) (r render.RemovalDryRun, o joiner.Observation, err error) {
+// DryRun returns what leave would do now. It waits neither for Patroni nor for other hosts. It also returns
+// its last observation.
+func DryRun(ctx context.Context, h *host.Host, awaitsPatroni bool,
+) (r render.RemovalDryRun, o joiner.Observation, err error) {
 	limited, cancel := context.WithTimeout(ctx, h.Settings().Timeout)
 	defer cancel()
 

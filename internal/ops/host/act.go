@@ -127,7 +127,8 @@ func (w *World) add(ctx context.Context, plan joiner.Plan) error {
 	if err := w.prepareDirs(); err != nil {
 		return err
 	}
-	return w.host.api.Membership.Add(ctx, plan.Cluster, w.host.settings.Policy.PeerURLs, plan.Learner, conditionsOf(plan))
+	h := w.host
+	return h.api.Membership.Add(ctx, plan.Cluster, h.settings.Policy.PeerURLs, plan.Learner, conditionsOf(plan))
 }
 
 // prepareDirs makes sure that etcd can start in its directories, before the cluster is changed for it.

@@ -41,7 +41,8 @@ func CheckServing(ctx context.Context, h *host.Host, t *etcdunit.Target, willRes
 
 // endpointsToKeep returns the endpoints that the running etcd serves. It also returns an error if the next start
 // cannot serve all of them.
-func endpointsToKeep(ctx context.Context, h *host.Host, t *etcdunit.Target, guard serving.Guard, nextEtcd joiner.Release,
+func endpointsToKeep(ctx context.Context, h *host.Host, t *etcdunit.Target, guard serving.Guard,
+	nextEtcd joiner.Release,
 ) ([]serving.Endpoint, error) {
 	next, err := h.NextStart(ctx, t)
 	if err != nil {
@@ -113,5 +114,6 @@ func (r *run) confirmServed(ctx context.Context) error {
 // at none of them.
 func (r *run) hasLostClientPort(ctx context.Context) bool {
 	isGRPC := func(e serving.Endpoint) bool { return e.API == serving.GRPC && e.Advertised }
-	return slices.ContainsFunc(r.servedEndpoints, isGRPC) && !slices.ContainsFunc(r.h.Serving(r.result.Status).Served(ctx, nil), isGRPC)
+	guard := r.h.Serving(r.result.Status)
+	return slices.ContainsFunc(r.servedEndpoints, isGRPC) && !slices.ContainsFunc(guard.Served(ctx, nil), isGRPC)
 }

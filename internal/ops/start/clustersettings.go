@@ -75,7 +75,8 @@ func (st *Start) refreshSettings(ctx context.Context, o joiner.Observation) erro
 }
 
 // inheritIfDue makes up for a setup that could not reach the cluster.
-func (st *Start) inheritIfDue(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents) (hasChanged bool, err error) {
+func (st *Start) inheritIfDue(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents,
+) (hasChanged bool, err error) {
 	h := st.host
 	file := h.Settings().Cluster.File
 	if before, _ := file.Inherited(); !before.Due {

@@ -65,7 +65,8 @@ func (st *Start) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joi
 		return append(rivals, sighted.addNew(seen)...), false
 	}
 
-	won := peerport.Contest{Own: own, Publish: func() { st.publishClaim(own) }, Withdraw: st.claim.Withdraw, Look: look}.Win(ctx)
+	publish := func() { st.publishClaim(own) }
+	won := peerport.Contest{Own: own, Publish: publish, Withdraw: st.claim.Withdraw, Look: look}.Win(ctx)
 	if !won && plan.Reason == joiner.ResumeUnconfirmed { // a signal has ended the contest
 		return st.run(ctx)
 	}
@@ -100,7 +101,9 @@ func (st *Start) knowsOtherHosts(former []joiner.Member) bool {
 	for _, m := range former {
 		urls = append(urls, m.PeerURLs...)
 	}
-	return slices.ContainsFunc(urls, func(u string) bool { return !slices.Contains(st.host.Settings().Policy.PeerURLs, u) })
+
+	own := st.host.Settings().Policy.PeerURLs
+	return slices.ContainsFunc(urls, func(u string) bool { return !slices.Contains(own, u) })
 }
 
 // rivalsAmong asks each unidentified server for its claim.
@@ -150,7 +153,8 @@ func (st *Start) yieldToRestore(ctx context.Context, plan joiner.Plan) (joiner.P
 	limited, cancel := context.WithTimeout(ctx, maxYield)
 	defer cancel()
 	peerport.AwaitStart(limited, func() bool {
-		return slices.ContainsFunc(st.host.API().Probes.Survey(limited, []joiner.Member{m}, host.Where(joiner.Discovery{}, nil, 0)), peerport.IsUnidentified)
+		seen := st.host.API().Probes.Survey(limited, []joiner.Member{m}, host.Where(joiner.Discovery{}, nil, 0))
+		return slices.ContainsFunc(seen, peerport.IsUnidentified)
 	})
 	return st.run(ctx)
 }
