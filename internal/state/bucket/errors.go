@@ -34,8 +34,9 @@ var (
 	// ErrNoConditions means that the store rejects conditional writes. Some other stores ignore the condition silently.
 	ErrNoConditions = errors.New("the store does not implement conditional writes")
 
-	errNoKeys   = errors.New("no keys for the bucket")
-	errSettings = errors.New("invalid AWS settings")
+	errNoListing = errors.New("the answer is not a listing")
+	errNoKeys    = errors.New("no keys for the bucket")
+	errSettings  = errors.New("invalid AWS settings")
 )
 
 const noSuchKey = "NoSuchKey"

@@ -42,8 +42,6 @@ const (
 var (
 	regionName       = regexp.MustCompile(`^[\w.:-]{1,63}$`)
 	regionInEndpoint = regexp.MustCompile(`\b([a-z]{2}(?:-[a-z]+)+-\d+)\.(?:vpce\.)?amazonaws\.com`)
-	// pathStyleRefusals are the codes with which Tencent, Huawei, Alibaba and Volcengine ask for the bucket in the host name.
-	pathStyleRefusals = []string{"PathStyleDomainForbidden", "VirtualHostDomainRequired", "SecondLevelDomainForbidden", "InvalidPathAccess"}
 )
 
 // session configures the SDK's client at the first request, because a member must start without the bucket. It does so again
@@ -53,7 +51,7 @@ type session struct {
 	config Config
 	region atomic.Pointer[string] // of the bucket, once the store has named it
 
-	refusesPathStyle atomic.Bool
+	acceptsPathStyle, refusesPathStyle atomic.Bool
 
 	mutex  sync.Mutex
 	client *s3.Client
@@ -219,11 +217,9 @@ func (s *session) do(ctx context.Context, request func(*s3.Client) error) error 
 	}
 
 	err = request(client)
-	region := s.region.Load()
-	hasWrongRegion := region != nil && *region != regionOf(client)
-	hasWrongStyle := s.refusesPathStyle.Load() && client.Options().UsePathStyle
-	if err != nil && (hasWrongRegion || hasWrongStyle) {
-		client = s3.New(client.Options(), func(o *s3.Options) { o.Region = regionOf(client) }, s.address)
+	s.learnStyle(ctx, client, err)
+	for repeats := 0; err != nil && repeats < 2 && s.isMisaddressed(client); repeats++ { // both may be wrong
+		client = s.readdressed(client)
 		s.mutex.Lock()
 		s.client = client
 		s.mutex.Unlock()
@@ -235,6 +231,21 @@ func (s *session) do(ctx context.Context, request func(*s3.Client) error) error 
 	}
 
 	return err
+}
+
+func (s *session) isMisaddressed(client *s3.Client) bool {
+	hasWrongStyle := s.refusesPathStyle.Load() && client.Options().UsePathStyle
+	return hasWrongStyle || s.hasWrongRegion(client)
+}
+
+func (s *session) hasWrongRegion(client *s3.Client) bool {
+	region := s.region.Load()
+	return region != nil && *region != regionOf(client)
+}
+
+// readdressed returns a copy of a client with the region and the style that the store has asked for.
+func (s *session) readdressed(client *s3.Client) *s3.Client {
+	return s3.New(client.Options(), func(o *s3.Options) { o.Region = regionOf(client) }, s.address)
 }
 
 // doSmall is like do, for a request that must finish within requestTimeout.

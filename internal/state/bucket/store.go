@@ -259,7 +259,7 @@ func (s *Store) list(ctx context.Context, c *s3.Client, after string, limit int)
 		}
 		switch {
 		case page.Name == nil && page.IsTruncated == nil: // the SDK takes any web page for an empty bucket
-			return nil, errors.New("the answer is not a listing")
+			return nil, errNoListing
 		case len(objects) >= limit || !aws.ToBool(page.IsTruncated):
 			return objects[:min(limit, len(objects))], nil
 		case aws.ToString(page.NextContinuationToken) == "":

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
 // stallTimeout is how long a transfer may move no byte. A large transfer has no other time limit. Tests shorten it.
@@ -29,6 +31,28 @@ func (w watchdog) reset() { w.timer.Reset(stallTimeout) }
 func (w watchdog) stop() {
 	w.timer.Stop()
 	w.cancel(nil)
+}
+
+// watchReply is an option of a request by which each byte of the reply resets the watchdog.
+func (w watchdog) watchReply(o *s3.Options) {
+	next := o.HTTPClient
+	o.HTTPClient = smithyhttp.ClientDoFunc(func(request *http.Request) (*http.Response, error) {
+		reply, err := next.Do(request)
+		if err == nil {
+			reply.Body = watchedBody{reply.Body, w}
+		}
+		return reply, err
+	})
+}
+
+type watchedBody struct {
+	io.ReadCloser
+	dog watchdog
+}
+
+func (b watchedBody) Read(p []byte) (int, error) {
+	b.dog.reset()
+	return b.ReadCloser.Read(p)
 }
 
 // causeOf replaces the error of a cancelled request by the reason for the cancellation.

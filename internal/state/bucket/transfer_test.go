@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -125,5 +127,46 @@ func TestFailedStreamKeepsTheOldObject(t *testing.T) {
 		if got, err := download(t, store); err != nil || !bytes.Equal(got, old) {
 			t.Errorf("after %d bytes, the object has %d: %v", size, len(got), err)
 		}
+	}
+}
+
+// TestSlowCompletion: the store sends white space for longer than a transfer may stall, and then its result, or nothing.
+func TestSlowCompletion(t *testing.T) {
+	const stall = time.Second
+	bucket.SetStallTimeout(t, stall)
+	for want, finish := range map[string]fakes3.Fault{
+		"<nil>":        func(w http.ResponseWriter, r *http.Request, s3 http.Handler) { s3.ServeHTTP(w, r) },
+		"InvalidPart":  fakes3.Status(http.StatusOK, "InvalidPart"),
+		"has stalled ": func(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() },
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			server := fakes3.Start(t)
+			server.SetFault(func(w http.ResponseWriter, r *http.Request, s3 http.Handler) {
+				if r.Method != http.MethodPost || !r.URL.Query().Has("uploadId") {
+					s3.ServeHTTP(w, r)
+					return
+				}
+
+				parts, _ := io.ReadAll(r.Body)
+				r.Body = io.NopCloser(bytes.NewReader(parts))
+				ticks := time.Tick(stall / 10)
+				for range 15 {
+					_, _ = io.WriteString(w, " ")
+					w.(http.Flusher).Flush()
+					<-ticks
+				}
+
+				result := httptest.NewRecorder()
+				finish(result, r, s3)
+				_, _ = result.Body.WriteTo(w)
+			})
+
+			content := bytes.NewReader(make([]byte, 6<<20))
+			err := server.Store(t, "dir").UploadStream(t.Context(), "large", content, 1, new(atomic.Int64))
+			if !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("got %v", err)
+			}
+		})
 	}
 }
