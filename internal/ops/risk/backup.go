@@ -125,13 +125,13 @@ func shrunkWindow(f Facts) []Risk {
 			f.setAdvice("In their configuration", "a larger ELASTIC_ETCD_SNAPSHOT_BUDGET")).On(advice.ThoseHosts))
 }
 
-// gapsInWindow ignores gaps while another host covers their time, as after a reboot. An old gap cannot be closed, so it is
+// gapsInWindow reports only what no host has, so not the pause of one host's reboot. An old gap cannot be closed, so it is
 // only advice.
 func gapsInWindow(f Facts) []Risk {
 	var lastGap, lastLoss time.Time
-	members := f.membersWhere(func(m joiner.Member) bool { return f.hasUncoveredGap(f.windowOf(m)) })
+	members := f.membersWhere(func(m joiner.Member) bool { return !f.Backup.WindowBesideOthers(m.ID).LastGap.IsZero() })
 	for _, m := range f.Status.Cluster.Members {
-		if w := f.windowOf(m); f.hasUncoveredGap(w) {
+		if w := f.Backup.WindowBesideOthers(m.ID); !w.LastGap.IsZero() {
 			lastGap = slices.MaxFunc([]time.Time{lastGap, w.LastGap}, time.Time.Compare)
 			lastLoss = slices.MaxFunc([]time.Time{lastLoss, w.LastLoss}, time.Time.Compare)
 		}
@@ -149,15 +149,6 @@ func gapsInWindow(f Facts) []Risk {
 	return aboutMembers(members, WindowHasGaps, soonIf(f.Now.Sub(lastLoss) < 24*time.Hour),
 		fmt.Sprintf("the restore window has gaps on %s, the last one %s ago: %s", joinNames(members), render.RoughAge(f.Now.Sub(lastGap)), cause),
 		advice.Of("%s To see the gaps, run on that host: `elastic-etcd snapshot list`", remedy).On(advice.ThoseHosts))
-}
-
-func (f Facts) hasUncoveredGap(w snapring.Window) bool {
-	return !w.LastGap.IsZero() && !slices.ContainsFunc(f.Status.Cluster.Members, func(m joiner.Member) bool {
-		other := f.windowOf(m)
-		r := f.Backup.Hosts[m.ID]
-		savesItsOwn := r.Kind != snapcatalog.ToBucket && !r.Frequent.Stopped && !other.From.IsZero()
-		return savesItsOwn && other.LastGap.IsZero() && other.From.Before(w.LastGap)
-	})
 }
 
 // plainSnapshots is only advice during the week in which they are part of the history.

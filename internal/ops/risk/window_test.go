@@ -15,6 +15,10 @@ import (
 func TestRisksOfTheWindow(t *testing.T) {
 	weekAgo, hourAgo := noon.Add(-7*day), noon.Add(-time.Hour)
 	whole, lossy := snapring.Window{From: weekAgo}, snapring.Window{From: weekAgo, LastGap: hourAgo, LastLoss: hourAgo}
+	lacking := func(first, last int64) snapring.Window {
+		loss := snapring.Gap{From: hourAgo.Add(-time.Minute), Until: hourAgo, First: first, Last: last}
+		return snapring.Window{From: weekAgo, Oldest: 1}.WithGaps([]snapring.Gap{loss})
+	}
 	for name, c := range map[string]struct {
 		windows []snapring.Window
 		want    string
@@ -26,6 +30,8 @@ func TestRisksOfTheWindow(t *testing.T) {
 		"a pause":                {[]snapring.Window{{From: weekAgo, LastGap: hourAgo}}, "restore-window-gaps advice"},
 		"lost revisions":         {[]snapring.Window{lossy, {From: noon}}, "restore-window-gaps soon"},
 		"another host covers it": {[]snapring.Window{lossy, whole}, ""},
+		"each has a part":        {[]snapring.Window{lacking(20, 29), lacking(10, 19), lacking(10, 29)}, ""},
+		"none has a part":        {[]snapring.Window{lacking(20, 29), lacking(10, 20), lacking(10, 29)}, "restore-window-gaps soon"},
 	} {
 		b := snapcatalog.BackupFacts{Now: noon, Hosts: map[joiner.ID]snapcatalog.BackupReport{}}
 		for i, w := range c.windows {
@@ -42,5 +48,25 @@ func TestUnreadableBucketStopsTheFrequentSnapshots(t *testing.T) {
 	b := snapcatalog.BackupFacts{Now: noon, Hosts: map[joiner.ID]snapcatalog.BackupReport{1: {Kind: snapcatalog.ToBucket, Error: "HTTP 404"}}}
 	if got := fmt.Sprint(OfBackupsAndSettings(healthy(3).Status, b, SettingsFacts{})); !strings.Contains(got, "saves no frequent snapshots") {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestWhichWindowCoversAGap(t *testing.T) {
+	lossy := snapring.Window{From: noon.Add(-day), LastGap: noon, LastLoss: noon}
+	whole := snapcatalog.FrequentState{Window: snapring.Window{From: lossy.From}}
+	for name, c := range map[string]struct {
+		other     snapcatalog.BackupReport
+		isCovered bool
+	}{
+		"an old report of this bucket": {snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, PlaceID: "a", Frequent: whole}, false},
+		"another bucket":               {snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, PlaceID: "b", Frequent: whole}, true},
+		"a ring that has stopped":      {snapcatalog.BackupReport{Frequent: snapcatalog.FrequentState{Window: whole.Window, Stopped: true}}, false},
+		"a ring of another timeline":   {snapcatalog.BackupReport{Frequent: snapcatalog.FrequentState{Window: whole.Window, Timeline: "b"}}, false},
+	} {
+		own := snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, PlaceID: "a", Frequent: snapcatalog.FrequentState{Window: lossy}}
+		b := snapcatalog.BackupFacts{Now: noon, Hosts: map[joiner.ID]snapcatalog.BackupReport{1: own, 2: c.other}}
+		if got := gapsInWindow(Facts{Now: noon, Status: healthy(3).Status, Backup: b}); (len(got) == 0) != c.isCovered {
+			t.Errorf("%s: got %v", name, got)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package snapcatalog
 
 import (
+	"reflect"
 	"testing"
 	"time"
 
@@ -53,7 +54,7 @@ func TestFrequentSnapshotsThatStop(t *testing.T) {
 	start := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 	later := start.Add(time.Hour)
 	first := FrequentState{}.After("a", never, start, time.Minute)
-	if running := first.After("a", later, later, time.Minute); first.Stopped || running != first {
+	if running := first.After("a", later, later, time.Minute); first.Stopped || !reflect.DeepEqual(running, first) {
 		t.Errorf("the state must not change while all is well: %+v, then %+v", first, running)
 	}
 

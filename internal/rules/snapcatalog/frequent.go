@@ -2,9 +2,12 @@ package snapcatalog
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // FrequentState is the state of a host's frequent snapshots, or zero if they are off. It does not have their time, because
@@ -62,4 +65,28 @@ func (f BackupFacts) WindowIn(r BackupReport) snapring.Window {
 		return snapring.Window{}
 	}
 	return r.Frequent.Window
+}
+
+// Pauses returns the gaps between the checkpoints.
+func (all Checkpoints) Pauses() (pauses []snapring.Gap) {
+	for i := 1; i < len(all); i++ {
+		if end := all[i-1 : i+1].EndOfLastPause(); !end.IsZero() {
+			pauses = append(pauses, snapring.Pause(all[i-1].Time, end))
+		}
+	}
+	return pauses
+}
+
+// WindowBesideOthers returns the window in a member's report, with only the gaps that no other host covers.
+func (f BackupFacts) WindowBesideOthers(member joiner.ID) snapring.Window {
+	own := f.Hosts[member]
+	var others []snapring.Window
+	for _, id := range slices.Sorted(maps.Keys(f.Hosts)) {
+		r := f.Hosts[id]
+		isSameRing := id == member || (r.Kind == ToBucket && own.Kind == ToBucket && r.PlaceID == own.PlaceID)
+		if w := f.WindowIn(r); !isSameRing && !r.Frequent.Stopped && !w.From.IsZero() {
+			others = append(others, w)
+		}
+	}
+	return f.WindowIn(own).Beside(others)
 }

@@ -2,6 +2,7 @@ package snapring
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -21,29 +22,24 @@ type Window struct {
 	LastLoss time.Time `json:"last_loss,omitzero"`
 	// Shrunk means that snapshots from before From were deleted before they had expired.
 	Shrunk bool `json:"shrunk,omitempty"`
+
+	// Older releases publish neither of the following.
+	Oldest int64 `json:"oldest,omitempty"` // the lowest revision
+	Gaps   []Gap `json:"gaps,omitempty"`
 }
 
 // WindowOf returns the window of a ring, without its end. The parameter dropped is the last result of DroppedUntil that was not zero.
 func WindowOf(slots []Slot, dropped, now time.Time) (w Window) {
 	slots = Complete(slots)
-	for i, s := range slots {
-		since := cmp.Or(s.Since, s.Until).Add(time.Second - 1).Truncate(time.Second)
+	for _, s := range slots {
 		if w.From.IsZero() || w.From.After(s.Until) { // the clock may have been ahead
-			w.From = since
+			w.From = s.start()
 		}
-		if i > 0 && s.Oldest > slots[i-1].Last()+1 {
-			w.LastLoss = since
-			w.LastGap = since
-		}
-		followsPause := i > 0 && s.Since.Sub(slots[i-1].Until) > MaxCheckpointAge // neither has checkpoints on both sides of it
-		if followsPause && slots[i-1].ChangesUntil < s.Revision {
-			w.LastGap = since
-		}
-		w.LastGap = cmp.Or(s.Resumed, w.LastGap)
+		w.Oldest = cmp.Or(w.Oldest, s.Oldest, s.From)
 	}
 
 	w.Shrunk = len(slots) > 0 && now.Sub(dropped) < Retention
-	return w
+	return w.WithGaps(GapsOf(slots, Slot.RoughPauses))
 }
 
 // DroppedUntil returns the last moment of the history that is lost at the old end of a ring if only some of its slots are
@@ -59,8 +55,13 @@ func DroppedUntil(slots, kept []Slot) (until time.Time) {
 	return until
 }
 
-// Resembles reports whether two windows differ so little that publishing the difference is not worth a write.
+// publishedPrecision is how far a time in a published window may be from the current one.
+const publishedPrecision = time.Hour
+
+// Resembles reports whether two windows differ so little that publishing the difference is not worth a write. Each gap is
+// worth one, because the hosts rely on each other's windows to cover their own gaps.
 func (w Window) Resembles(other Window) bool {
-	isClose := func(a, b time.Time) bool { return a.Sub(b).Abs() < time.Hour }
-	return w.Shrunk == other.Shrunk && isClose(w.From, other.From) && isClose(w.LastGap, other.LastGap) && isClose(w.LastLoss, other.LastLoss)
+	isClose := func(a, b time.Time) bool { return a.Sub(b).Abs() < publishedPrecision }
+	hasSameGaps := slices.EqualFunc(w.Gaps, other.Gaps, Gap.equal) && w.hidesGaps() == other.hidesGaps()
+	return w.Shrunk == other.Shrunk && isClose(w.From, other.From) && hasSameGaps
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"net/http"
 	"os"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -63,7 +64,7 @@ func TestHistoryAndReportOfFormat1(t *testing.T) {
 		t.Errorf("the history is %+v", got)
 	}
 	report := snapcatalog.BackupReport{Kind: "bucket", Place: "backups", PlaceID: "0a1b2c3d4e5f6071", Newest: at, Timeline: timeline, Scheduled: true, Encrypts: true}
-	if got, _ := hostinfo.Parse(must(os.ReadFile("testdata/report-1.json"))); got.Backup != report {
+	if got, _ := hostinfo.Parse(must(os.ReadFile("testdata/report-1.json"))); !reflect.DeepEqual(got.Backup, report) {
 		t.Errorf("the report is %+v", got.Backup)
 	}
 }

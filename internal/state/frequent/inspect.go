@@ -35,13 +35,20 @@ func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t snapcatalo
 	}
 
 	w := snapring.WindowOf(index.Slots, index.Dropped, time.Now())
+	gaps := snapring.GapsOf(index.Slots, index.pauseReader(ctx))
 	if !w.LastLoss.IsZero() {
+		// A restore also uses the snapshots outside of the ring. maintain --nospace saves one before it compacts.
 		slots := snapring.Complete(index.Slots)
 		mayBridge := func(revision int64) bool { return isAroundLoss(slots, revision) }
-		daily, _ := backup.DailySince(ctx, s, keys, newest.Timeline, w.From, mayBridge) // without them, the loss is reported
-		w = snapring.WindowOf(bridged(slots, daily), index.Dropped, time.Now())
+		outside, _ := backup.DailySince(ctx, s, keys, newest.Timeline, w.From, mayBridge) // without them, the loss is reported
+		for _, d := range outside {
+			if d.Oldest > 0 {
+				gaps = snapring.WithoutRevisions(gaps, d.Oldest, d.Revision)
+			}
+		}
 	}
 
+	w = w.WithGaps(gaps)
 	w.Until = newest.Confirmed.Add(time.Second - 1).Truncate(time.Second)
 	return Summary{Newest: newest, Window: w}, nil
 }
@@ -52,18 +59,29 @@ func isAroundLoss(slots []snapring.Slot, revision int64) bool {
 	return i > 0 && slots[i].Oldest > slots[i-1].Last()+1
 }
 
-// bridged extends each slot back over the revisions of adjoining snapshots outside of the ring, because a restore uses those too.
-// maintain --nospace saves one before it compacts. They must be ordered with the newest first.
-func bridged(slots []snapring.Slot, daily []backup.Stored) []snapring.Slot {
-	slots = slices.Clone(slots)
-	for i := range slots {
-		for _, d := range daily {
-			if adjoins := d.Oldest > 0 && d.Revision+1 >= slots[i].Oldest; adjoins {
-				slots[i].Oldest = min(slots[i].Oldest, d.Oldest)
-			}
-		}
+// maxPausedSlots is how many manifests pauseReader reads, because each host inspects its ring every minute.
+const maxPausedSlots = 32
+
+// pauseReader returns a function that finds the pauses within a slot. In a directory, it reads their exact times from the
+// manifests, so that hosts which have paused in turn cover each other. In a bucket, all hosts share one ring.
+func (x *ringIndex) pauseReader(ctx context.Context) func(snapring.Slot) []snapring.Gap {
+	if _, isBucket := x.store.(backup.Bucket); isBucket {
+		return snapring.Slot.RoughPauses
 	}
-	return slots
+
+	paused := filter.Keep(x.Slots, func(s snapring.Slot) bool { return !s.Resumed.IsZero() })
+	paused = paused[max(0, len(paused)-maxPausedSlots):]
+	return func(slot snapring.Slot) []snapring.Gap {
+		if indexOf(paused, slot.Name) < 0 {
+			return slot.RoughPauses()
+		}
+
+		s, err := backup.Catalog{}.Describe(ctx, x.store, backup.File{Name: slot.Name})
+		if err != nil || !s.Checkpoints.EndOfLastPause().Equal(slot.Resumed) {
+			return slot.RoughPauses()
+		}
+		return s.Checkpoints.Pauses()
+	}
 }
 
 // forgetDeleted drops the slots that someone else has deleted. In a bucket, that is usually a rule that expires objects, so
