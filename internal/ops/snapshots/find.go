@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -76,7 +77,7 @@ func (f Finder) findInStore(ctx context.Context, at Place, q snapcatalog.Query) 
 		return none, err
 	}
 
-	s, err := snapshots.Source(ctx, at.Snapshot, q, f.Log)
+	s, err := snapshots.Source(ctx, at.Snapshot, at.complete(q), f.Log)
 	if filepath.Clean(at.Text) == s.Path { // a file keeps the path that the operator has typed
 		s.Path = at.Text
 	}
@@ -128,7 +129,8 @@ func (f Finder) directory() backup.Catalog {
 }
 
 // PlaceToRestore returns the argument of restore, unless that is the directory of a host whose bucket has newer data. Such a
-// directory has only the daily snapshots, so a restore from it would lose up to a day of writes.
+// directory has only the daily snapshots, so a restore from it would lose up to a day of writes. If the host has lost its
+// data, the directory says which of the bucket's timelines is its own.
 func (f Finder) PlaceToRestore(ctx context.Context, at Place, q snapcatalog.Query) Place {
 	_, hasFrequent := f.Config.Schedule()
 	lacksFrequent := hasFrequent && f.Config.URL() != "" && at.IsOwn && at.Kind == Directory
@@ -137,6 +139,10 @@ func (f Finder) PlaceToRestore(ctx context.Context, at Place, q snapcatalog.Quer
 	}
 
 	url := ParsePlace(f.Config.URL(), f.Config)
+	if latest, err := f.directory().Choose(ctx, "", snapcatalog.Query{}); err == nil {
+		url.recorded = latest.Entry().Timeline
+	}
+
 	switch isNewer, err := f.bucketIsNewer(ctx, url, q); {
 	case err != nil:
 		f.Log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %v", at.Text, err)
@@ -148,10 +154,19 @@ func (f Finder) PlaceToRestore(ctx context.Context, at Place, q snapcatalog.Quer
 	return at
 }
 
+// complete adds the recorded timeline to the query of a host without data.
+func (p Place) complete(q snapcatalog.Query) snapcatalog.Query {
+	if q.Own.Cluster == 0 {
+		q.Own = p.recorded
+	}
+	return q
+}
+
 // bucketTimeout lets a restore from a directory continue if the disaster has also hit the bucket.
 const bucketTimeout = 30 * time.Second
 
-// bucketIsNewer reports whether a host's bucket comes closer to the moment of a query than its directory does.
+// bucketIsNewer reports whether a host's bucket comes closer to the moment of a query than its directory does. If
+// the choice in the bucket is unclear, any newer snapshot counts, so that the restore refuses and lists the candidates.
 func (f Finder) bucketIsNewer(ctx context.Context, url Place, q snapcatalog.Query) (bool, error) {
 	uploaded, err := f.Catalog(url)
 	if err != nil {
@@ -162,14 +177,27 @@ func (f Finder) bucketIsNewer(ctx context.Context, url Place, q snapcatalog.Quer
 	local, localErr := f.directory().Choose(ctx, "", q)
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
-	remote, err := uploaded.Choose(ctx, "", q)
-	if err != nil {
+	remote, err := uploaded.Choose(ctx, "", url.complete(q))
+	isUnclear := errors.Is(err, backup.ErrUnclear)
+	switch {
+	case err != nil && !isUnclear:
 		return false, err
-	}
-	if localErr != nil {
+	case localErr != nil:
 		return !errors.Is(localErr, backup.ErrUnclear), nil
+	case q.At.Revision != 0: // the directory has exactly that revision
+		return false, nil
+	case !isUnclear:
+		return stateOf(remote).Advances(stateOf(local)), nil
 	}
 
-	isLater := cmp.Or(remote.At.Revision, remote.Revision) > cmp.Or(local.At.Revision, local.Revision)
-	return isLater && remote.Entry().Timeline.IsRelated(local.Entry().Timeline), nil
+	listing, err := uploaded.List(ctx)
+	isNewer := func(s backup.Stored) bool { return s.Entry().Advances(stateOf(local)) }
+	return slices.ContainsFunc(listing.Snapshots, isNewer), err
+}
+
+// stateOf returns the entry of a choice, with the revision to which it is rewound.
+func stateOf(c backup.Choice) snapcatalog.Entry {
+	e := c.Entry()
+	e.Revision = cmp.Or(c.At.Revision, c.Revision)
+	return e
 }

@@ -2,6 +2,7 @@ package snapshots
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -110,5 +111,49 @@ func TestUnreadableBucketNamesTheDirectory(t *testing.T) {
 	touchSnapshot(m.config.Dir, 1, 10)
 	if own, other := namesDirectory(m.config.ReadFrom()), namesDirectory(s3.Location("other").String()); !own || other {
 		t.Errorf("named for the host's bucket: %t, for another: %t", own, other)
+	}
+}
+
+// TestRestoreAfterARestoreOnANewHost: the host has lost its data, and its bucket has the timeline of the former hosts too.
+func TestRestoreAfterARestoreOnANewHost(t *testing.T) {
+	former := snapcatalog.Timeline{ID: "000000000000000a", Cluster: 1}
+	restore := snapcatalog.Restore{ID: "000000000000000b", Cluster: 2, Snapshot: snapcatalog.Data{Timeline: former, Revision: 10}}
+	own := restore.Timeline()
+	recovered := own.Recovered("000000000000000c", "plan", 100, time.Now())
+	type snapshots []snapcatalog.Data
+	at := func(t snapcatalog.Timeline, revision int64) snapcatalog.Data {
+		return snapcatalog.Data{Timeline: t, Revision: revision}
+	}
+
+	for name, c := range map[string]struct {
+		uploaded snapshots
+		want     string
+	}{
+		"the bucket is ahead":             {snapshots{at(former, 10), at(own, 120)}, "-r120.db"},
+		"it has the same":                 {snapshots{at(former, 10), at(own, 100)}, "directory"},
+		"the former hosts have gone on":   {snapshots{at(former, 500), at(own, 120)}, "it is unclear"},
+		"only they have gone on":          {snapshots{at(former, 500), at(own, 100)}, "directory"},
+		"a recovery with lower revisions": {snapshots{at(former, 10), at(own, 100), at(recovered, 90)}, "-r90.db"},
+	} {
+		m := newMember(t)
+		store := m.addBucket()
+		put := func(store backup.Store, d snapcatalog.Data) {
+			n := snapshot.Name{At: time.Now(), Cluster: d.Timeline.Cluster, Revision: d.Revision}.String()
+			manifest := backup.Manifest{Format: 1, Directory: store.SignedAs(), Name: n, Quorum: true,
+				Cluster: d.Timeline.Cluster, Timeline: d.Timeline, Revision: d.Revision}
+			must(0, store.Put(t.Context(), n, nil))
+			must(0, store.Put(t.Context(), n+backup.ManifestSuffix, manifest.Sign(m.Host.Settings().SigningKeys())))
+		}
+		put(backup.Directory(m.config.Dir), at(own, 100))
+		for _, d := range c.uploaded {
+			put(store, d)
+		}
+
+		place := m.finder().PlaceToRestore(t.Context(), ParsePlace(m.config.Dir, *m.config), snapcatalog.Query{})
+		source, err := m.finder().Find(t.Context(), place, snapcatalog.Query{})
+		got := strings.Replace(fmt.Sprint(source.Path, err), m.config.Dir, "directory", 1)
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %s", name, got)
+		}
 	}
 }

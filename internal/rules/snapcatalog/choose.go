@@ -247,3 +247,20 @@ func warningsAbout(latest Entry, all []Entry) (warnings []string) {
 
 	return warnings
 }
+
+// Advances reports whether a snapshot has later data of the cluster of another. A timeline is later than those that it
+// knows, even if its revisions are lower.
+func (e Entry) Advances(other Entry) bool {
+	switch {
+	case !e.Timeline.IsRelated(other.Timeline) || other.Timeline.knows(e.Timeline):
+		return false
+	case e.Timeline.knows(other.Timeline):
+		return true
+	}
+	return e.Revision > other.Revision
+}
+
+// knows reports whether another timeline existed when t started.
+func (t Timeline) knows(other Timeline) bool {
+	return other.ID != "" && slices.ContainsFunc(t.Earlier, func(p Position) bool { return p.Timeline == other.ID })
+}
