@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -52,8 +53,8 @@ func snapshotSaveCommand(a *app) *cli.Command {
 the path of the new file, etcd-TIME-CLUSTER-rREVISION.db. A file with such a name is always
 complete. Only root can read it, because it contains all keys, including any secrets.
 
-It then deletes the oldest snapshots of the same timeline (see snapshot list). It never
-deletes other files.
+It then deletes the oldest snapshots of the same timeline (see snapshot list). Those of the
+timer and those saved by hand are counted apart. It never deletes other files.
 
 With --recipient, the data is encrypted with age as it arrives, and the file name ends in
 .db.age. The host needs only the public key (age1...). If you pass several public keys, any one
@@ -91,7 +92,7 @@ func (cmd *snapshotSaveCmd) saveFlags() []cli.Flag {
 	b := cmd.flags.withPrefix("snapshot-")
 	return []cli.Flag{
 		b.string(&cmd.save.Dir, "dir", backup.DefaultDir, "`directory` of the snapshots"),
-		b.int(&cmd.save.Keep, "keep", backup.DefaultKeep, "`number` of this cluster's snapshots to keep"),
+		b.int(&cmd.save.Keep, "keep", backup.DefaultKeep, "`number` of this cluster's snapshots to keep, of the timer's and of manual ones each"),
 		&cli.StringSliceFlag{Name: "recipient", Destination: (*[]string)(&cmd.save.Recipients), Sources: b.variable("recipient"),
 			Usage: "encrypt to this age public `key`, or to the keys in this file; repeat the flag or use commas for several"},
 		b.string(&cmd.save.Bucket, "bucket", "", snapshotBucketUsage),
@@ -123,7 +124,8 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
 	// The program of --run may need any access.
 	if save.Program == "" {
 		cmd.sandbox.bucket = save.Bucket
-		if err := cmd.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(save.Dir, save.MetricsDir)); err != nil {
+		rights := rightsToReadAll().AlsoWriting(save.Dir, save.MetricsDir, statedir.HistoryDir(h.Settings().HistoryDir))
+		if err := cmd.sandbox.confineHost(h, rights); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 
 	"github.com/urfave/cli/v3"
 
@@ -39,7 +41,8 @@ EXAMPLES:
 
 EXIT STATUS:
    75   the bucket cannot be read
-   78   the directory does not exist, or cannot be read`,
+   78   the directory cannot be read, or does not exist; a host that has never saved a snapshot,
+        and is not set up to save any, needs none`,
 		Flags:  []cli.Flag{timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()},
 		Action: a.loader.withConfigUnlessPath(0, cmd.run),
 	}
@@ -63,8 +66,9 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	listing, err := catalog.List(ctx)
 	isOwnDir := cmd.loader.hostConfig != nil && !at.IsTyped && at.Kind == snapshots.Directory
 	isEmpty := err == nil && len(listing.Snapshots) == 0
+	wasNeverUsed := errors.Is(err, fs.ErrNotExist) && !finder.ExpectsDir()
 	switch {
-	case isOwnDir && isEmpty:
+	case isOwnDir && (isEmpty || wasNeverUsed):
 		cmd.term.printMessage(format.WithHint("this host has no snapshot in "+format.Printable(at.Text)+" yet",
 			advice.Of("to save one, run: `elastic-etcd snapshot save`").String()))
 	case err != nil:

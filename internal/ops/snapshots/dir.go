@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
@@ -20,4 +23,30 @@ func CreateDir(dir string) error {
 		return fmt.Errorf("the directory of the snapshots was not created: %w", err)
 	}
 	return nil
+}
+
+// usedFile returns the empty file which records that this host has saved a snapshot in its directory, or "" if the host
+// keeps no history.
+func usedFile(s settings.Settings) string {
+	if history := statedir.HistoryDir(s.HistoryDir); history != "" {
+		return filepath.Join(history, "snapshot-saved")
+	}
+	return ""
+}
+
+// recordUse records that a snapshot was saved, if dir is this host's own. It ignores a failure, because the snapshot
+// matters more.
+func recordUse(s settings.Settings, dir string) {
+	if file := usedFile(s); file != "" && isSameFile(dir, s.Backup.Directory()) {
+		_, _ = atomicfile.Write(file, nil, 0o600)
+	}
+}
+
+// ExpectsDir reports whether this host has saved a snapshot, or is set up to save some, so that a missing directory
+// means a loss. Other hosts may lack it, because older releases created it only with the first snapshot.
+func (f Finder) ExpectsDir() bool {
+	_, savesFrequently := f.Config.Schedule()
+	isSetUp := f.Config.Dir != "" || savesFrequently || !f.Settings.Backup.TimerEnabled.IsZero()
+	_, absent := os.Lstat(usedFile(f.Settings))
+	return isSetUp || f.SettingsErr != nil || absent == nil
 }

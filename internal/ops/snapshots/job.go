@@ -64,7 +64,7 @@ func (j *Job) Check() (err error) {
 
 // Run saves a snapshot, passes it to the function show, and then uploads it.
 func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show func(snapfile.Snapshot) error) error {
-	to := j.Saver()
+	to := j.saverOn(h.Settings().Backup)
 	to.Meter = meter
 	var o joiner.Observation
 	saved, err := j.attempt(ctx, func() (saved backup.Saved, err error) {
@@ -84,6 +84,15 @@ func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show
 	}
 
 	return j.Upload(ctx, h, o, saved, meter)
+}
+
+// saverOn returns the Saver of the job on a host with these settings.
+func (j *Job) saverOn(own backup.Config) backup.Saver {
+	if j.IsScheduled {
+		return j.Saver()
+	}
+	besideDaily := !own.TimerEnabled.IsZero() && isSameFile(j.Directory(), own.Directory())
+	return j.Manual(besideDaily)
 }
 
 // The attempts of a scheduled job outlast an election, or the restart of a member.

@@ -26,7 +26,11 @@ func Save(ctx context.Context, h *host.Host, to backup.Saver) (saved backup.Save
 	if s.Data == joiner.OwnMember && s.Cluster.API != "v2" {
 		_, _ = h.Settings().KeyCopy().Sync(ctx, to.Keys, s.Cluster.ID) // the snapshot matters more than its timeline
 	}
+
 	saved, err = to.Save(ctx, h.API().Snapshots, s, h.Log())
+	if saved.File != "" {
+		recordUse(h.Settings(), to.Dir)
+	}
 	return saved, o, err
 }
 

@@ -4,13 +4,38 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// Retention says which snapshots stay after one has been saved.
+// Kind says why a snapshot outside of the ring was saved. It is empty for those of older releases.
+//
+// It is a stored format.
+type Kind string
+
+// The kinds of snapshots.
+const (
+	Daily            Kind = "daily"  // by the timer's service
+	Manual           Kind = "manual" // by any other call of snapshot save
+	BeforeRemoval    Kind = "removal"
+	BeforeUpgrade    Kind = "upgrade"
+	BeforeCompaction Kind = "compaction"
+	AtPowerOff       Kind = "power-off"
+)
+
+// isOfEvent reports whether elastic-etcd saves such a snapshot by itself, and only now and then.
+func (k Kind) isOfEvent() bool {
+	return slices.Contains([]Kind{BeforeRemoval, BeforeUpgrade, BeforeCompaction, AtPowerOff}, k)
+}
+
+// Retention says which snapshots stay after one has been saved. Each kind is counted apart, so that a series of one
+// kind displaces no other.
 type Retention struct {
 	Saved Entry
-	Keep  int // how many of its timeline, including Saved
+	Keep  int // how many of its timeline and its kind, including Saved
+	// IsRegular means that Saved is of the kind that the directory gets on a schedule. Snapshots without a kind are then
+	// counted with it, and those of events expire, which may never get a successor of their own kind.
+	IsRegular bool
 	// MemberSince is when this host got the data that it has now, or zero. A later snapshot with the same cluster ID is
 	// of this cluster, even if it names no timeline.
 	MemberSince time.Time
@@ -23,12 +48,40 @@ func (r Retention) Expired(entries []Entry) []Entry {
 	older := newestFirst(filter.Keep(entries, func(e Entry) bool {
 		return e.isOn(own) && e.Revision <= r.Saved.Revision && e.Location != r.Saved.Location
 	}))
-	lastOnes := heads(filter.Keep(append([]Entry{r.Saved}, older...), Entry.isSound))
-	expired := slices.DeleteFunc(older[min(len(older), r.Keep-1):], func(e Entry) bool {
-		return contains(lastOnes, e) && !r.supersedes(e)
+	all := append([]Entry{r.Saved}, older...)
+	lastOnes := heads(filter.Keep(all, Entry.isSound))
+
+	ofKind := filter.Keep(all, r.counts)
+	kept := ofKind[:min(len(ofKind), max(r.Keep, 1))]
+	expired := filter.Keep(older, func(e Entry) bool {
+		isSurplus := r.counts(e) && !contains(kept, e) && !r.isBeforeFirstAttempt(e, ofKind)
+		isNeeded := contains(lastOnes, e) && !r.supersedes(e)
+		return (isSurplus || r.outdates(e, kept)) && !isNeeded
 	})
+
 	slices.Reverse(expired)
 	return expired
+}
+
+// counts reports whether a snapshot counts towards Keep.
+func (r Retention) counts(e Entry) bool {
+	return e.Kind == r.Saved.Kind || (e.Kind == "" && r.IsRegular)
+}
+
+// isRecent reports whether a snapshot is within the week that the frequent snapshots cover, where it may close a gap.
+func (r Retention) isRecent(e Entry) bool { return r.Saved.Time.Sub(e.Time) <= snapring.Retention }
+
+// outdates reports whether the snapshot of an event is older than a week, and than all the regular ones that are kept.
+func (r Retention) outdates(e Entry, kept []Entry) bool {
+	isFull := r.IsRegular && len(kept) >= r.Keep
+	return isFull && e.Kind.isOfEvent() && !r.isRecent(e) && e.Time.Before(kept[len(kept)-1].Time)
+}
+
+// isBeforeFirstAttempt reports whether a snapshot is the week's first one before an upgrade from its version of etcd.
+// Repeated attempts must not displace it, because it has the data that no attempt has touched.
+func (r Retention) isBeforeFirstAttempt(e Entry, ofKind []Entry) bool {
+	attempts := filter.Keep(ofKind, func(other Entry) bool { return other.Etcd == e.Etcd && r.isRecent(other) })
+	return e.Kind == BeforeUpgrade && len(attempts) > 0 && attempts[len(attempts)-1].Location == e.Location
 }
 
 func (r Retention) supersedes(e Entry) bool {

@@ -27,7 +27,7 @@ const noBucket = "no"
 // Config has the settings for snapshots. Its methods validate only what they use, because a bad value must not keep etcd down.
 type Config struct {
 	Dir        string // "" means DefaultDir
-	Keep       int    // how many daily snapshots of the timeline are kept
+	Keep       int    // how many daily snapshots of the timeline are kept, and how many manual ones
 	Recipients snapfile.Recipients
 	Bucket     string
 	Token      string // --discovery

@@ -74,6 +74,8 @@ func (s Stored) Entry() snapcatalog.Entry {
 		Revision:     s.Revision,
 		Time:         s.Time,
 		Origin:       s.Origin,
+		Kind:         s.Kind,
+		Etcd:         s.Etcd,
 		AuthRevision: s.AuthRevision,
 		AuthChanged:  s.AuthChanged,
 		NoQuorum:     !s.Quorum,
@@ -298,6 +300,7 @@ func (s *Stored) addClaims(m Manifest) {
 	s.AuthRevision = m.AuthRevision
 	s.Members = m.Members
 	s.Origin = m.Origin
+	s.Kind = m.Kind
 	s.Etcd = m.Etcd
 	s.Quorum = m.Quorum
 	s.Corrupt = m.Corrupt

@@ -50,6 +50,8 @@ type Manifest struct {
 	Oldest   int64                `json:"oldest,omitempty"`  // the lowest revision that compaction had left
 	// AuthRevision rises with each change of a user or a role. It is zero if it is unknown.
 	AuthRevision uint64 `json:"auth_revision,omitempty"`
+	// Kind is empty for a frequent snapshot, and for one that was uploaded without a file.
+	Kind snapcatalog.Kind `json:"kind,omitempty"`
 
 	// Only a frequent snapshot has the following. Its Revision was read just before it began, so it may contain a few more.
 	Checkpoints snapcatalog.Checkpoints `json:"checkpoints,omitempty"`

@@ -186,6 +186,7 @@ func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Wr
 	m := Member{ID: by, Status: s.status, Timeline: s.timeline}.manifest(written)
 	name := m.fileName(len(s.to) > 0)
 	m.Name = name.String()
+	m.Kind = s.kindOf(m.Name)
 	entry := Stored{Manifest: m, Store: dir}.Entry()
 	if snapcatalog.WentBack(entry, s.before.ForRules().Entries) {
 		if s.timeline.ID != "" {
@@ -204,11 +205,22 @@ func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Wr
 	}
 
 	saved = Saved{snapfile.Describe(path, m.Name, written.Snapshot, name.Encrypted), m}
-	if saved.Deleted, err = prune(ctx, dir, s.before, snapcatalog.Retention{Saved: entry, Keep: s.Keep, MemberSince: s.memberSince()}); err != nil {
+	entry.Kind = s.kind
+	retention := snapcatalog.Retention{Saved: entry, Keep: s.Keep, IsRegular: s.isRegular, MemberSince: s.memberSince()}
+	if saved.Deleted, err = prune(ctx, dir, s.before, retention); err != nil {
 		return saved, exit.WriteFailed(fmt.Errorf("%s was saved, but older snapshots could not be deleted: %w", path, err))
 	}
 
 	return saved, nil
+}
+
+// kindOf returns the kind for a new file. If that replaces a daily snapshot of the same second and revision, it stays one.
+func (s *saving) kindOf(name string) snapcatalog.Kind {
+	isDaily := func(old Stored) bool { return old.Name == name && old.Kind == snapcatalog.Daily }
+	if slices.ContainsFunc(s.before.Snapshots, isDaily) {
+		return snapcatalog.Daily
+	}
+	return s.kind
 }
 
 func (m Manifest) fileName(encrypted bool) snapshot.Name {

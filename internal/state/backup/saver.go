@@ -2,11 +2,11 @@ package backup
 
 import (
 	"fmt"
-	"math"
 
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -18,12 +18,15 @@ import (
 // Saver is a directory of snapshots, with the limits for saving another one.
 type Saver struct {
 	Dir        string
-	Keep       int                 // how many snapshots of the timeline are kept
+	Keep       int                 // how many snapshots of the timeline and of this kind are kept
 	Recipients snapfile.Recipients // without any, the snapshot is plain
 	Meter      *progress.Meter     // shows the progress of Save
 	DataDir    string              // of this host's etcd, which may share the disk
 	// Keys are those of the cluster. If they are set, Save starts a timeline where one is needed.
 	Keys etcdapi.Store
+
+	kind      snapcatalog.Kind
+	isRegular bool // see snapcatalog.Retention
 
 	staysEncrypted  bool  // refuse to save an unencrypted snapshot if the latest one in Dir is encrypted
 	maxSize         int64 // in bytes; 0 means no limit
@@ -37,11 +40,32 @@ const (
 	// JoinSize is the disk space that a joining etcd needs, as a multiple of the database's size. That etcd may use the
 	// same disk as the snapshots, and it stores the database that it receives from the leader next to its own.
 	JoinSize = 2
+	// keepPerEvent is how many snapshots are kept from before removals, from before upgrades, and from power-offs.
+	keepPerEvent = 3
 )
+
+func (c Config) saverOf(kind snapcatalog.Kind, keep int) Saver {
+	return Saver{Dir: c.Directory(), Keep: keep, Recipients: c.Recipients, kind: kind}
+}
 
 // Saver returns the Saver for the daily snapshots.
 func (c Config) Saver() Saver {
-	return Saver{Dir: c.Directory(), Keep: c.Keep, Recipients: c.Recipients}
+	s := c.saverOf(snapcatalog.Daily, c.Keep)
+	s.isRegular = true
+	return s
+}
+
+// Manual returns the Saver for a snapshot that an operator or a script has asked for. In a directory that the timer does
+// not write to, those are the regular ones.
+func (c Config) Manual(besideDaily bool) Saver {
+	s := c.saverOf(snapcatalog.Manual, c.Keep)
+	s.isRegular = !besideDaily
+	return s
+}
+
+// AtPowerOff returns the Saver for the snapshots of a host that powers off.
+func (c Config) AtPowerOff() Saver {
+	return c.saverOf(snapcatalog.AtPowerOff, min(c.Keep, keepPerEvent))
 }
 
 // BeforeRemoval returns the Saver for the snapshot before this host removes a member. It is zero if no directory is
@@ -50,27 +74,25 @@ func (c Config) BeforeRemoval() Saver {
 	if c.Dir == "" && c.TimerEnabled.IsZero() {
 		return Saver{}
 	}
-	s := c.Saver()
+	s := c.saverOf(snapcatalog.BeforeRemoval, min(c.Keep, keepPerEvent))
 	s.staysEncrypted = true
 	s.maxSize = maxBeforeRemoval
 	s.freeSpaceFactor = JoinSize
 	return s
 }
 
-// BeforeUpgrade returns the Saver for the snapshot before an upgrade. It deletes nothing, so that repeated attempts do not
-// evict the snapshot from before the first attempt.
+// BeforeUpgrade returns the Saver for the snapshot before an upgrade.
 func (c Config) BeforeUpgrade() Saver {
-	s := c.Saver()
+	s := c.saverOf(snapcatalog.BeforeUpgrade, keepPerEvent)
 	s.staysEncrypted = true
-	s.Keep = math.MaxInt32
 	return s
 }
 
-// BeforeCompaction returns the Saver for the snapshot before a compaction. A few of those evict no daily snapshot, and a
-// script that keeps compacting does not fill the disk.
+// BeforeCompaction returns the Saver for the snapshot before a compaction. It keeps more than the others, because each
+// of them may be the only one with its revisions.
 func (c Config) BeforeCompaction(dataDir string) Saver {
-	s := c.BeforeUpgrade()
-	s.Keep = c.Keep + DefaultKeep
+	s := c.saverOf(snapcatalog.BeforeCompaction, DefaultKeep)
+	s.staysEncrypted = true
 	if dataDir == "" { // a member may share the disk all the same, and is about to be defragmented
 		s.freeSpaceFactor = JoinSize
 	}
