@@ -137,11 +137,11 @@ func TestStartSnapshot(t *testing.T) {
 
 func TestSnapshotForBucket(t *testing.T) {
 	now := time.Now()
-	for found, isDue := range map[snapcatalog.BackupReport]bool{
+	for found, isDue := range map[*snapcatalog.BackupReport]bool{
 		{}: true, {Newest: now}: false, {Newest: now, LacksSignature: true}: true, {Error: "HTTP 403"}: false,
 	} {
 		found.Kind = snapcatalog.ToBucket
-		if reason := (snapshotNeed{BackupFacts: snapcatalog.BackupFacts{Now: now, Direct: found}, local: now}).reason(); (reason != "") != isDue {
+		if reason := (snapshotNeed{BackupFacts: snapcatalog.BackupFacts{Now: now, Direct: *found}, local: now}).reason(); (reason != "") != isDue {
 			t.Errorf("%+v: the reason is %q", found, reason)
 		}
 	}
@@ -150,7 +150,7 @@ func TestSnapshotForBucket(t *testing.T) {
 func TestLastingErrorIsPublishedOnce(t *testing.T) {
 	before := snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, Error: "read tcp 10.0.0.1:40001: connection reset"}
 	for text, changes := range map[string]bool{"read tcp 10.0.0.1:40002: connection reset": false, "HTTP 403": true, "": true} {
-		if got := reportToPublish(before, snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, Error: text}); (got != before) != changes {
+		if got := reportToPublish(before, snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, Error: text}); (got.Error != before.Error) != changes {
 			t.Errorf("%q is published as %q", text, got.Error)
 		}
 	}

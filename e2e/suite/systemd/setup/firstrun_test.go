@@ -42,8 +42,12 @@ func TestSystemdFirstRuns(t *testing.T) {
 	f.Shell(first, "elastic-etcd config show", "0", "maintain has not run there yet\n")
 	f.Shell(failing, "elastic-etcd snapshot list", "0", "no snapshot in /var/backups/etcd yet", "elastic-etcd snapshot save")
 	f.Shell(failing, "mv /var/backups/etcd /var/backups/away && elastic-etcd snapshot list", "78", "/var/backups/etcd")
-	failing.Run("mv", "/var/backups/away", "/var/backups/etcd")
+
+	// Without the timer, the directory is missed only once it has had a snapshot.
+	failing.Run("systemctl", "disable", "--now", "elastic-etcd-snapshot.timer")
+	f.Shell(failing, "elastic-etcd snapshot list", "0", "no snapshot in /var/backups/etcd yet")
 	f.Shell(failing, "elastic-etcd snapshot save && elastic-etcd snapshot list", "0", "(latest)")
+	f.Shell(failing, "mv /var/backups/etcd /var/backups/gone && elastic-etcd snapshot list", "78", "/var/backups/etcd")
 }
 
 func wantFirstRuns(f *systemd.Fleet, m *machine.Machine) {
