@@ -59,7 +59,7 @@ func (u unitless) Do(ctx context.Context, task rollout.Task, confirmation restar
 		}
 		_, o, err := u.h.Observe(limited)
 		if back, _ := joiner.IsBack(p, o); err == nil && o.Disk.Running && back {
-			joiner.EndHold(ctx, p, o, u.h)
+			joiner.EndHold(ctx, p, o, host.NewWorld(u.h))
 			return nil
 		}
 	}
