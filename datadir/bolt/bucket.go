@@ -49,6 +49,23 @@ func (f *File) Has(bucket string) (bool, error) {
 	return found, err
 }
 
+// Buckets returns the names of the top level buckets, in order.
+func (f *File) Buckets() (names []string, err error) {
+	w := f.walker(maxBucket)
+	root, err := w.page(f.root, 0)
+	if err != nil {
+		return nil, err
+	}
+
+	err = w.each(root, 0, nil, func(_ page, key []byte, e element) error {
+		if e.bucket {
+			names = append(names, string(key))
+		}
+		return nil
+	})
+	return names, err
+}
+
 // find returns the first page of a top level bucket.
 func (w *walker) find(bucket string) (top page, found bool, err error) {
 	root, err := w.page(w.f.root, 0)

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -50,6 +51,7 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 	info := hostinfo.Info{
 		Version:         r.Version,
 		RolloutProtocol: hostinfo.Protocol,
+		SegmentFormat:   backup.SegmentFormat,
 		Restart:         restart.Reasons(ctx, h, r.Unit, r.latest),
 		Size:            max(h.Settings().Policy.Size, 0),
 		BalancerName:    h.Settings().BalancerName,

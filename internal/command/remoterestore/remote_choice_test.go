@@ -3,6 +3,7 @@ package remoterestore
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -17,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/changes"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -25,6 +27,10 @@ import (
 
 // sampleAt is a frequent.Database at a revision. Its snapshot has the revisions 1 and 2.
 type sampleAt int64
+
+func (sampleAt) Changes(context.Context, int64, int64) (changes.Reading, error) {
+	return changes.Reading{}, errors.ErrUnsupported
+}
 
 func (s sampleAt) State(context.Context) (frequent.DatabaseState, error) {
 	return frequent.DatabaseState{Revision: int64(s)}, nil

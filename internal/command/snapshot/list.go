@@ -46,8 +46,17 @@ type Snapshot struct {
 	Size     int64                   `json:"size"`
 	Frequent bool                    `json:"frequent"`
 	Notes    []string                `json:"notes"`
+	// Changes extend the file. Time and Revision include them, and Size does not.
+	Changes *Changes `json:"changes,omitempty"`
 
 	stored backup.Stored
+}
+
+// Changes are the segments that follow a frequent snapshot.
+type Changes struct {
+	After int64 `json:"after"` // the revision of the snapshot itself
+	Files int   `json:"files"`
+	Size  int64 `json:"size"`
 }
 
 // NewList describes a listing.
@@ -75,13 +84,14 @@ func NewList(l backup.Listing, q snapcatalog.Query) List {
 
 	for _, rows := range byTimeline(r.Snapshots) {
 		r.Windows = append(r.Windows, windowsOf(rules.Entries, rows[0].stored.Entry().Timeline)...)
+		r.warnings = append(r.warnings, l.Losses(rows[0].stored.Timeline.ID)...)
 	}
 
 	return r
 }
 
 func rowOf(s backup.Stored) Snapshot {
-	return Snapshot{
+	row := Snapshot{
 		File:     s.Location(),
 		Name:     s.Name,
 		Time:     s.Time,
@@ -94,6 +104,11 @@ func rowOf(s backup.Stored) Snapshot {
 		Notes:    format.NotNull(s.Notes()),
 		stored:   s,
 	}
+	if s.Changes.After != 0 {
+		row.Changes = &Changes{s.Changes.After, len(s.Changes.Segments), s.Changes.Size()}
+		row.Notes = append(row.Notes, "with changes")
+	}
+	return row
 }
 
 // Text returns a table for each timeline.
@@ -199,11 +214,12 @@ type period struct{ times, revisions, gap string }
 
 func (r List) coverage(rows []Snapshot) coverage {
 	var count int
-	var size int64
+	var size, changes int64
 	for _, s := range rows {
 		if s.Frequent {
 			count++
 			size += s.Size
+			changes += s.stored.Changes.Size()
 		}
 	}
 
@@ -233,7 +249,11 @@ func (r List) coverage(rows []Snapshot) coverage {
 		periods = slices.Replace(periods, 1, more+1, period{times: fmt.Sprintf("... %d more periods, which -o json lists", more)})
 	}
 
-	return coverage{fmt.Sprintf("%s (%s) can restore any moment", format.Count(count, "frequent snapshot", "frequent snapshots"), format.Bytes(size)), periods}
+	saved := fmt.Sprintf("%s (%s)", format.Count(count, "frequent snapshot", "frequent snapshots"), format.Bytes(size))
+	if changes > 0 {
+		saved += fmt.Sprintf(" and the changes (%s)", format.Bytes(changes))
+	}
+	return coverage{saved + " can restore any moment", periods}
 }
 
 func (c coverage) text() string {

@@ -81,7 +81,8 @@ func (l *Log) OfFile(ctx context.Context, source snapfile.Source) error {
 	if !l.Since.Time.IsZero() || !l.Until.Time.IsZero() {
 		return backup.ErrNoTimes
 	}
-	return l.ofOne(ctx, source, snapcatalog.Times{})
+	l.begin(snapcatalog.Times{})
+	return l.end(l.read(ctx, source, l.last))
 }
 
 // OfNamed reads one snapshot of a catalog.
@@ -96,12 +97,12 @@ func (l *Log) OfNamed(ctx context.Context, snapshots backup.Catalog, name string
 	if choice.Time.IsZero() {
 		return l.OfFile(ctx, choice.Source())
 	}
-	return l.ofOne(ctx, choice.Source(), choice.Lineage().Times())
-}
 
-func (l *Log) ofOne(ctx context.Context, source snapfile.Source, times snapcatalog.Times) error {
-	l.begin(times)
-	return l.end(l.read(ctx, source, l.last))
+	l.begin(choice.Lineage().Times())
+	if choice.Changes.After == 0 { // it may have more revisions than its manifest says
+		return l.end(l.read(ctx, choice.Source(), l.last))
+	}
+	return l.end(l.readWithChanges(ctx, choice.Source(), choice.Changes, min(choice.Revision, l.last)))
 }
 
 // OfCatalog reads the snapshots, and then the running cluster. One of the two is enough.
@@ -159,7 +160,7 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q sna
 		source.SHA256 = stored.SHA256
 		source.TrustsDigest = true
 		source.Revision = max(e.Revision, e.Oldest) // it must have what its name says, or this loop would not end
-		err := l.read(ctx, source, min(until, l.last))
+		err := l.readWithChanges(ctx, source, stored.Changes, min(until, l.last))
 		if err == nil {
 			continue
 		}
@@ -171,6 +172,11 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q sna
 		}
 	}
 
+	if l.next <= l.last {
+		for _, loss := range listing.Losses(lineage[0].Timeline.ID) {
+			l.Logger.Warn(loss)
+		}
+	}
 	return nil
 }
 
@@ -197,6 +203,34 @@ func (l *Log) enter(t snapcatalog.Timeline) (hasForked bool) {
 	return hasForked
 }
 
+// readWithChanges is like read, and goes on with the segments after the snapshot, which need no rebuild.
+func (l *Log) readWithChanges(ctx context.Context, source snapfile.Source, later backup.Changes, until int64) error {
+	source.Changes = nil
+	if later.After == 0 {
+		return l.read(ctx, source, until)
+	}
+
+	// An undo depends on the keys as they were before, so without them the reading begins with the snapshot.
+	after := l.next - 1
+	if !l.knowsState || after < later.After {
+		after = later.After
+		source.Revision = later.After
+		if err := l.read(ctx, source, min(until, later.After)); err != nil || until <= later.After {
+			return err
+		}
+	}
+
+	source.Revision, source.Changes = until, later.Between(after, until)
+	var reached int64
+	err := source.WithOptionsOf(l.Options).EachChange(ctx, after, func(c keyspace.Change) error {
+		reached = c.Revision
+		return l.addChange(c)
+	})
+
+	l.next = max(l.next, reached+1) // a segment is read in whole revisions, and a fallback must not print them again
+	return cmp.Or(l.printer.err, err, l.printer.flush())
+}
+
 // read prints the remaining changes of a snapshot, up to a revision.
 func (l *Log) read(ctx context.Context, source snapfile.Source, until int64) error {
 	return source.WithOptionsOf(l.Options).Read(ctx, func(db *io.SectionReader, found snapfile.Snapshot) error {
@@ -209,17 +243,10 @@ func (l *Log) read(ctx context.Context, source snapfile.Source, until int64) err
 
 		stopMeter := sync.OnceFunc(l.Options.Meter.Start(progress.Task{What: "reading the changes", Size: db.Size()}))
 		err := keyspace.EachChange(db, db.Size(), from, until, func(c keyspace.Change) error {
-			if !l.spans.Contain(string(c.Key)) {
-				return nil
-			}
-			if c.Revision >= l.next && l.Terminal == nil {
+			if c.Revision >= l.next && l.Terminal == nil && l.spans.Contain(string(c.Key)) {
 				stopMeter() // it would overwrite the output
 			}
-			kv, err := c.Decode()
-			if err != nil {
-				return err
-			}
-			return l.add(c.Revision, kv, c.Deleted)
+			return l.addChange(c)
 		})
 
 		stopMeter()
@@ -231,6 +258,17 @@ func (l *Log) read(ctx context.Context, source snapfile.Source, until int64) err
 		l.knowsState = true
 		return l.printer.flush()
 	})
+}
+
+func (l *Log) addChange(c keyspace.Change) error {
+	if !l.spans.Contain(string(c.Key)) {
+		return nil
+	}
+	kv, err := c.Decode()
+	if err != nil {
+		return err
+	}
+	return l.add(c.Revision, kv, c.Deleted)
 }
 
 // add takes note of a change, and prints it if it was asked for.

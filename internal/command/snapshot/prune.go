@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
@@ -22,17 +23,22 @@ type Pruning struct {
 	Unverified int        `json:"unverified"` // among the kept ones
 	DryRun     bool       `json:"dry_run"`
 
-	now time.Time
+	now      time.Time
+	segments []backup.StoredSegment // that only these snapshots need
 }
 
 // PlanPruning plans to delete those of the prunable snapshots that the query selects.
 func PlanPruning(l backup.Listing, prunable []backup.Stored, q snapcatalog.Query) Pruning {
 	p := Pruning{Snapshots: []Snapshot{}, now: q.Now}
+	prunable = filter.Keep(prunable, func(s backup.Stored) bool { return q.Timeline == "" || s.Timeline.ID == q.Timeline })
 	for _, s := range prunable {
-		if q.Timeline == "" || s.Timeline.ID == q.Timeline {
-			p.Snapshots = append(p.Snapshots, rowOf(s))
-			p.Size += s.Size
-		}
+		p.Snapshots = append(p.Snapshots, rowOf(s))
+		p.Size += s.Size
+	}
+
+	p.segments = l.SegmentsFreedBy(prunable)
+	for _, s := range p.segments {
+		p.Size += s.Size
 	}
 
 	for _, s := range l.Snapshots {
@@ -72,11 +78,22 @@ func (p Pruning) summary() []string {
 func (p Pruning) Delete(ctx context.Context, meter *progress.Meter) error {
 	var freed atomic.Int64
 	defer meter.Start(progress.Task{What: "deleting snapshots", Size: p.Size, Done: freed.Load})()
+	errAfter := func(deleted int, cause error) error {
+		return exit.NotNow(fmt.Errorf("only %d of %d snapshots were deleted: %w", deleted, len(p.Snapshots), cause)).
+			WithHintf("run the command again, with credentials that may delete, which hosts usually lack")
+	}
+
+	// The segments go first, because a repetition finds them only by their snapshots.
+	for _, s := range p.segments {
+		if err := s.Delete(ctx); err != nil {
+			return errAfter(0, err)
+		}
+		freed.Add(s.Size)
+	}
+
 	for i, s := range p.Snapshots {
 		if err := s.stored.Delete(ctx); err != nil {
-			return exit.NotNow(fmt.Errorf("only %d of %d snapshots were deleted: %w", i, len(p.Snapshots), err)).
-				WithHintf("run the command again, with credentials that may delete, " +
-					"which hosts usually lack")
+			return errAfter(i, err)
 		}
 		freed.Add(s.Size)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
@@ -14,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -35,6 +37,7 @@ type TickResult struct {
 
 var tickResults = map[frequent.Outcome]TickResult{
 	frequent.Snapshotted:  {"saved", "saved a frequent snapshot"},
+	frequent.SavedChanges: {"saved", "saved the changes since the last run"},
 	frequent.Checkpointed: {"not-due", "recorded the revision: the data is unchanged, or no snapshot is due yet"},
 	frequent.StoodBy:      {"standby", "another member saves the frequent snapshots"},
 }
@@ -99,7 +102,7 @@ func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember
 
 	db := frequent.OwnDatabase{Etcd: own, DataDir: t.Settings.Policy.DataDir, Recipients: r.Recipients}
 	outcome, err := r.Advance(ctx, db)
-	if !errors.Is(err, backup.ErrWentBack) {
+	if wasSetBack := errors.Is(err, backup.ErrWentBack) || errors.Is(err, backup.ErrOtherHistory); !wasSetBack {
 		return outcome, err
 	}
 
@@ -123,6 +126,7 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 		r.Compaction = t.readCompaction(ctx, own.Store)
 	}
 
+	r.AllReadChanges = allReadChanges(ctx, own.Store, d.Members)
 	r.Budget, _ = snapring.ParseBudget(t.Job.Budget)
 	if r.Recipients, err = t.Job.Recipients.Read(); err != nil {
 		return r, err
@@ -149,6 +153,12 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 	r.BacklogDir = frequent.BacklogDir
 	r.Store, _, err = backup.OpenBucket(*t.Job.at, t.Settings.Bucket)
 	return r, err
+}
+
+// allReadChanges takes a host that has published nothing for one with an older release.
+func allReadChanges(ctx context.Context, store etcdapi.Store, members []joiner.Member) bool {
+	infos, _ := hostinfo.ReadAll(ctx, store) // without them, the usual snapshots are saved too
+	return !slices.ContainsFunc(members, func(m joiner.Member) bool { return infos[m.ID].SegmentFormat < backup.SegmentFormat })
 }
 
 func (t Tick) readCompaction(ctx context.Context, store etcdapi.Store) snapring.Compaction {

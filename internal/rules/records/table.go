@@ -390,6 +390,41 @@ var (
 		Restore:    Kept,
 		Removal:    Stays,
 	})
+	Segment = row(&Record{
+		Place:      Bucket,
+		Name:       ".changes",
+		Glob:       "snapshots/frequent/*.changes.age",
+		Writer:     "any host",
+		Content:    "a segment with the changes between frequent snapshots",
+		Signatures: Unsigned,
+		Deletion:   Lost,
+		Restore:    Kept,
+		Removal:    Stays,
+	})
+	SegmentManifest = row(&Record{
+		Place:      Bucket,
+		Name:       ".manifest",
+		Glob:       "snapshots/frequent/*.manifest",
+		Writer:     "any host",
+		Content:    "a segment's manifest",
+		Signatures: AnySecret,
+		Kind:       "changes",
+		Deletion:   Lost,
+		Restore:    Kept,
+		Rotation:   KeepsOldSecret,
+		Removal:    Stays,
+	})
+	SegmentIndex = row(&Record{
+		Place:      Bucket,
+		Name:       ".segments",
+		Glob:       "snapshots/frequent/*.segments",
+		Writer:     "any host",
+		Content:    "the index of the segments",
+		Signatures: Unsigned,
+		Deletion:   BackBySnapshot,
+		Restore:    Kept,
+		Removal:    Stays,
+	})
 	RestoreOffer = row(&Record{
 		Place:      Bucket,
 		Name:       "offers",

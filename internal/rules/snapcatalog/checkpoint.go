@@ -40,6 +40,18 @@ func (all Checkpoints) Add(c Checkpoint) Checkpoints {
 	return append(slices.Clip(all[max(0, len(all)+1-maxCheckpoints):]), c)
 }
 
+// Extended returns the list with those of other checkpoints that follow its last one, and have one of the revisions from..to.
+func (all Checkpoints) Extended(other Checkpoints, from, to int64) Checkpoints {
+	for _, c := range other {
+		last := all.Last()
+		isNew := c.Revision > last.Revision || (c.Revision == last.Revision && c.Time.After(last.Time))
+		if isNew && c.Revision >= from && c.Revision <= to {
+			all = all.Add(c)
+		}
+	}
+	return all
+}
+
 // From returns the checkpoints with at least this revision. The last one always remains.
 func (all Checkpoints) From(revision int64) Checkpoints {
 	for len(all) > 1 && all[0].Revision < revision {

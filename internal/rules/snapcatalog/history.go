@@ -65,16 +65,13 @@ func (h History) start() (t time.Time) {
 	return t
 }
 
-// Containing returns the earliest snapshot that has a revision, because its users and leases are closest to it. Compaction
-// only advances, so no later snapshot can have a revision that this one has lost.
+// Containing returns the earliest snapshot that has a revision, because its users and leases are closest to it. With its
+// changes, a snapshot may reach further back than an earlier one.
 func (h History) Containing(revision int64) (e Entry, found bool) {
 	i, _ := slices.BinarySearchFunc(h.Entries, revision, func(e Entry, revision int64) int { return cmp.Compare(e.Revision, revision) })
 	for _, e := range h.Entries[i:] {
 		if e.Oldest <= revision {
 			return e, true
-		}
-		if e.Revision > h.Entries[i].Revision {
-			break
 		}
 	}
 	return e, false

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"sync"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
@@ -29,7 +31,7 @@ type Catalog struct {
 	// Alternative is named if a store cannot be listed, unless it has no snapshot either. It may be empty.
 	Alternative Directory
 
-	damaged []string // the digests of frequent snapshots that have failed their check
+	damaged []string // the damageKey of each file that has failed its check
 }
 
 // CatalogOf returns the catalog of one store.
@@ -39,19 +41,22 @@ func CatalogOf(s Store, keys signed.Keys) Catalog { return Catalog{Stores: []Sto
 type Stored struct {
 	Manifest // from the name of the file, if it has no manifest
 	Store    Store
+	// Changes extend a frequent snapshot. Its revision, its time and its checkpoints then include them.
+	Changes Changes
 	// Unverified says why the manifest is only a claim, or is nil.
 	Unverified     error
 	PassedOver     bool // a restore has preferred an older snapshot
 	LacksSignature bool // one of the keys has not signed it
 
 	damaged    bool
-	hasItsSize bool // the file is as large as its manifest says
+	hasItsSize bool      // the file is as large as its manifest says
+	unusable   *Unusable // for a slot
 }
 
 // Location returns the path or the URL of the snapshot.
 func (s Stored) Location() string { return s.Store.Location(s.Name) }
 
-// Source returns the snapshot, for which the caller sets the other fields.
+// Source returns the snapshot without its changes. The caller sets the other fields.
 func (s Stored) Source() snapfile.Source {
 	source := SourceOf(s.Store, s.Name, nil)
 	if s.Unverified == nil {
@@ -96,6 +101,8 @@ func (s Stored) Entry() snapcatalog.Entry {
 // Listing is the content of the stores of a Catalog.
 type Listing struct {
 	Snapshots []Stored // the oldest first
+	Segments  []StoredSegment
+	Unusable  []Unusable
 	Forks     []snapcatalog.Timeline
 	Omitted   int // the number of old snapshots that were not read
 }
@@ -131,7 +138,6 @@ func (c Catalog) List(ctx context.Context) (l Listing, err error) {
 	slices.SortStableFunc(l.Snapshots, byTime)
 	for i, s := range l.Snapshots {
 		l.Snapshots[i].PassedOver = snapcatalog.Listing{Forks: l.Forks}.PassedOver(s.Entry())
-		l.Snapshots[i].damaged = s.IsFrequent() && slices.Contains(c.damaged, s.SHA256)
 	}
 
 	return l, nil
@@ -172,16 +178,75 @@ func (c Catalog) addStore(ctx context.Context, store Store, l *Listing) error {
 		return err
 	}
 
-	slots, err := c.Slots(ctx, store, files)
+	ofRings, err := c.readRings(ctx, store, files, l)
 	if err != nil {
 		return err
 	}
 
-	recent = append(recent, slices.DeleteFunc(slots, func(s Stored) bool { return !s.IsFrequent() })...)
+	for i, s := range recent {
+		recent[i].damaged = c.isDamaged(s.Location(), s.SHA256)
+	}
+
 	forks, err := c.readForks(ctx, store, files)
-	l.Snapshots = append(l.Snapshots, recent...)
+	l.Snapshots = slices.Concat(l.Snapshots, recent, ofRings)
 	l.Forks = append(l.Forks, forks...)
 	return err
+}
+
+func (c Catalog) isDamaged(location, sha256 string) bool {
+	return slices.Contains(c.damaged, damageKey(location, sha256))
+}
+
+// readRings returns the frequent snapshots with their changes, and adds the segments and the unusable files to a listing.
+func (c Catalog) readRings(ctx context.Context, store Store, files []File, l *Listing) (snapshots []Stored, err error) {
+	slots, err := c.Slots(ctx, store, files)
+	if err != nil {
+		return nil, err
+	}
+
+	gone := slotsWithoutFile(store, files)
+	if err := c.readManifests(ctx, gone); err != nil {
+		return nil, err
+	}
+	for _, s := range filter.Keep(gone, Stored.IsFrequent) {
+		l.Unusable = append(l.Unusable, Unusable{s.Location(), s.Timeline.ID, s.Revision, errGone})
+	}
+
+	for _, s := range slots {
+		s.damaged = c.isDamaged(s.Location(), s.SHA256)
+		if s.IsFrequent() {
+			snapshots = append(snapshots, s)
+		} else if s.unusable != nil {
+			l.Unusable = append(l.Unusable, *s.unusable)
+		}
+	}
+
+	segments, err := c.Segments(ctx, store, files)
+	for i, s := range segments {
+		if s.Damage != nil {
+			l.Unusable = append(l.Unusable, Unusable{s.Location(), TimelineOfSegment(s.Name), s.Revision, s.Damage})
+		} else if c.isDamaged(s.Location(), s.SHA256) {
+			segments[i].Damage = errors.New("has failed its check")
+		}
+	}
+
+	attachChanges(snapshots, segments)
+	l.Segments = append(l.Segments, segments...)
+	return snapshots, err
+}
+
+// slotsWithoutFile returns the slots of which only the manifest is left. In a bucket, that is normal for a discarded one.
+func slotsWithoutFile(store Store, files []File) (slots []Stored) {
+	sizes := map[string]int64{}
+	for _, f := range files {
+		sizes[f.Name] = f.Size
+	}
+	for _, f := range files {
+		if name, isManifest := strings.CutSuffix(f.Name, ManifestSuffix); isManifest && TimelineOfSlot(name) != "" && sizes[name] == 0 {
+			slots = append(slots, Stored{Manifest: Manifest{Name: name}, Store: store})
+		}
+	}
+	return slots
 }
 
 func storedByName(store Store, f File) (s Stored, isSnapshot bool) {
@@ -207,21 +272,17 @@ func mostRecent(all []Stored) []Stored {
 }
 
 func (c Catalog) readManifests(ctx context.Context, all []Stored) error {
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	var readers sync.WaitGroup
-	for first := range bucket.Connections {
-		readers.Go(func() {
-			for i := first; i < len(all) && ctx.Err() == nil; i += bucket.Connections {
-				if err := c.readManifest(ctx, &all[i]); err != nil {
-					fail(err)
-				}
-			}
-		})
-	}
+	return inParallel(ctx, len(all), func(ctx context.Context, i int) error { return c.readManifest(ctx, &all[i]) })
+}
 
-	readers.Wait()
-	return context.Cause(ctx)
+// inParallel makes so many requests, until one fails.
+func inParallel(ctx context.Context, count int, request func(ctx context.Context, i int) error) error {
+	requests, untilFailure := errgroup.WithContext(ctx)
+	requests.SetLimit(bucket.Connections)
+	for i := 0; i < count && untilFailure.Err() == nil; i++ {
+		requests.Go(func() error { return request(untilFailure, i) })
+	}
+	return cmp.Or(requests.Wait(), context.Cause(ctx))
 }
 
 // Describe returns a snapshot with the content of its manifest. The size of the file may be unknown. It fails only if a bucket
@@ -243,6 +304,7 @@ func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
 		stored, _ = readRecord(ctx, s.Store, hiddenManifest(s.Name))
 	case errors.Is(err, fs.ErrNotExist):
 		s.Unverified = errManifestUnverified(s.Name, bucket.ErrAbsent)
+		s.unusable = &Unusable{s.Location(), TimelineOfSlot(s.Name), 0, errNoManifest}
 		return nil
 	default:
 		return exit.NotNow(err)
@@ -259,6 +321,12 @@ func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
 		s.Manifest = m
 	case isSlot:
 		unverified = cmp.Or(unverified, errors.New("it describes another snapshot"))
+		s.unusable = &Unusable{s.Location(), TimelineOfSlot(s.Name), 0, errBadManifest}
+		if len(stored) == 0 {
+			s.unusable.Fault = errNoManifest
+		} else if m.IsFrequent() && !isDamaged && !s.hasItsSize {
+			s.unusable.Revision, s.unusable.Fault = m.Revision, errWrongSize
+		}
 	case needsSignature && unverified == nil:
 		_, notByAll := signed.Verify(c.Keys, records.Manifest.Kind, stored)
 		s.LacksSignature = notByAll != nil

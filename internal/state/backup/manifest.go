@@ -55,9 +55,17 @@ type Manifest struct {
 
 	// Only a frequent snapshot has the following. Its Revision was read just before it began, so it may contain a few more.
 	Checkpoints snapcatalog.Checkpoints `json:"checkpoints,omitempty"`
-	Confirmed   time.Time               `json:"confirmed,omitzero"`     // the last time at which the cluster had the same data
+	Confirmed   time.Time               `json:"confirmed,omitzero"`     // the last time at which it, with its changes, had the cluster's data
 	AuthChanged int64                   `json:"auth_changed,omitempty"` // the revision of the first snapshot after the last change of users
 	Fingerprint string                  `json:"fingerprint,omitempty"`  // see frequent.DatabaseState
+
+	// Only a frequent snapshot that changes may follow has the following. An older release drops them if it takes over.
+	//
+	// Conditions is a hash of all that needs a new snapshot: the Fingerprint, the members and the secrets. LastChange is a keyed
+	// hash of the changes of Revision. ChangesUntil shows a reader that segments are missing.
+	Conditions   string `json:"conditions,omitempty"`
+	LastChange   string `json:"last_change,omitempty"`
+	ChangesUntil int64  `json:"changes_until,omitempty"`
 }
 
 // IsFrequent reports whether the snapshot is in a ring.

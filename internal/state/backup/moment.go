@@ -61,6 +61,14 @@ func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice,
 		err = fmt.Errorf("%w; the nearest later moment is %s", err, atFlag(after, zone))
 	}
 
+	for _, u := range l.Unusable {
+		mayHaveHadIt := u.Revision == 0 || u.Revision >= m.Revision
+		if u.Timeline == lineage[0].Timeline.ID && mayHaveHadIt && !errors.Is(u.Fault, errGone) {
+			err = fmt.Errorf("%w; %s is ignored, because it %s", err, u.Location, u.Fault.Error())
+			break
+		}
+	}
+
 	if other := l.timelineCovering(m); other != "" {
 		err = fmt.Errorf("%w; another timeline, which may be of another cluster, covers it: --timeline=%s", err, other)
 	}

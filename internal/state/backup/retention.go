@@ -57,6 +57,26 @@ func (l Listing) Prunable(t snapcatalog.Thinning, now time.Time) (prunable []Sto
 	return prunable
 }
 
+// SegmentsFreedBy returns the segments that go with some snapshots: those of their rings, and encrypted or plain like them,
+// that no other snapshot needs.
+func (l Listing) SegmentsFreedBy(pruned []Stored) []StoredSegment {
+	isNeeded := map[string]bool{}
+	for _, s := range l.Snapshots {
+		if isKept := !slices.ContainsFunc(pruned, func(p Stored) bool { return p.Location() == s.Location() }); isKept {
+			for _, segment := range s.Changes.Segments {
+				isNeeded[segment.Location()] = true
+			}
+		}
+	}
+
+	return filter.Keep(l.Segments, func(segment StoredSegment) bool {
+		goesWith := func(s Stored) bool {
+			return s.IsFrequent() && s.Timeline.ID == TimelineOfSegment(segment.Name) && IsPlain(s.Name) == IsPlain(segment.Name)
+		}
+		return segment.Unverified == nil && !isNeeded[segment.Location()] && slices.ContainsFunc(pruned, goesWith)
+	})
+}
+
 // Delete deletes the manifest last, because a snapshot without one would be unverified, and so would never be pruned.
 func (s Stored) Delete(ctx context.Context) error {
 	if err := s.Store.Delete(ctx, s.Name); err != nil {

@@ -19,6 +19,8 @@ import (
 type Store interface {
 	// List returns the files, including those of the rings.
 	List(ctx context.Context) ([]File, error)
+	// ListRings returns only the files of the rings, with their stamps.
+	ListRings(ctx context.Context) ([]File, error)
 	// Open returns an error that matches fs.ErrNotExist if there is no such file.
 	Open(ctx context.Context, name string) (body io.ReadCloser, size int64, err error)
 	// Size returns 0 if there is no such file.
@@ -77,6 +79,8 @@ func OpenStore(at string, c bucket.Config) (Store, error) {
 type File struct {
 	Name string
 	Size int64
+	// Stamp changes whenever the file is written.
+	Stamp string
 }
 
 // IsSnapshot reports whether the file is a daily or a frequent snapshot, according to its name.

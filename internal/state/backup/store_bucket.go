@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -72,11 +73,20 @@ func (b Bucket) List(ctx context.Context) (files []File, err error) {
 
 	for _, o := range objects {
 		if !strings.Contains(strings.TrimPrefix(o.Name, RingDir+"/"), "/") {
-			files = append(files, File{o.Name, o.Size})
+			files = append(files, File{Name: o.Name, Size: o.Size})
 		}
 	}
 
 	return files, nil
+}
+
+// ListRings implements Store.
+func (b Bucket) ListRings(ctx context.Context) (files []File, err error) {
+	objects, err := b.Objects.Sub(RingDir).List(ctx, maxListed)
+	for _, o := range objects {
+		files = append(files, File{path.Join(RingDir, o.Name), o.Size, string(o.Version)})
+	}
+	return files, err
 }
 
 // Open implements Store.
@@ -91,8 +101,11 @@ func (b Bucket) Open(ctx context.Context, name string) (io.ReadCloser, int64, er
 	return object, object.Size, nil
 }
 
-// Put implements Store.
+// Put implements Store. A segment may be too large for the time limit of a small request.
 func (b Bucket) Put(ctx context.Context, name string, content []byte) error {
+	if TimelineOfSegment(name) != "" && len(content) > 0 {
+		return b.PutSnapshot(ctx, name, Content{Reader: io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content)))})
+	}
 	return b.Objects.Put(ctx, name, content)
 }
 
@@ -117,7 +130,7 @@ func (b Bucket) listSince(ctx context.Context, since time.Time) (files []File, e
 	}
 	for _, o := range objects {
 		if exists[o.Name+ManifestSuffix] {
-			files = append(files, File{o.Name, o.Size})
+			files = append(files, File{Name: o.Name, Size: o.Size})
 		}
 	}
 	return files, err

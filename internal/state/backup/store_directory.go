@@ -25,7 +25,7 @@ import (
 type Directory string
 
 // List ignores all but regular files.
-func (d Directory) List(context.Context) ([]File, error) {
+func (d Directory) List(ctx context.Context) ([]File, error) {
 	files, err := d.filesBelow("")
 	if errors.Is(err, fs.ErrNotExist) && d == DefaultDir {
 		err = fmt.Errorf("%w: this host has saved no snapshot yet; to read other snapshots, pass their directory or s3:// URL", err)
@@ -33,18 +33,24 @@ func (d Directory) List(context.Context) ([]File, error) {
 	if err != nil {
 		return nil, err
 	}
-	ofRings, err := d.filesBelow(RingDir)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return files, nil
-	}
+	ofRings, err := d.ListRings(ctx)
 	return append(files, ofRings...), err
+}
+
+// ListRings implements Store.
+func (d Directory) ListRings(context.Context) ([]File, error) {
+	files, err := d.filesBelow(RingDir)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return nil, nil
+	}
+	return files, err
 }
 
 func (d Directory) filesBelow(dir string) (files []File, err error) {
 	entries, err := os.ReadDir(d.Location(dir))
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
-			files = append(files, File{path.Join(dir, e.Name()), info.Size()})
+			files = append(files, File{path.Join(dir, e.Name()), info.Size(), fmt.Sprint(info.Size(), info.ModTime().UnixNano())})
 		}
 	}
 	return files, err
@@ -161,7 +167,7 @@ func (d Directory) Size(_ context.Context, name string) (int64, error) {
 
 // Discard implements Store.
 func (d Directory) Discard(ctx context.Context, name string) error {
-	return errors.Join(d.Delete(ctx, name), d.Delete(ctx, name+ManifestSuffix))
+	return errors.Join(d.Delete(ctx, name), d.Delete(ctx, ManifestName(name)))
 }
 
 // FreeSpace implements Store.

@@ -23,7 +23,8 @@ func TestStoreContract(t *testing.T) {
 			must(0, s.Put(ctx, name, []byte("first")))
 		}
 		must(0, errors.Join(s.Put(ctx, "a", []byte("new")), s.Delete(ctx, "gone"), s.Delete(ctx, "gone")))
-		if got := must(s.List(ctx)); !slices.Equal(got, []File{{".hidden", 5}, {"a", 3}}) {
+		isSame := func(a, b File) bool { return a.Name == b.Name && a.Size == b.Size }
+		if got := must(s.List(ctx)); !slices.EqualFunc(got, []File{{Name: ".hidden", Size: 5}, {Name: "a", Size: 3}}, isSame) {
 			t.Errorf("%T lists %v", s, got)
 		}
 		if got := must(readRecord(ctx, s, "a")); string(got) != "new" {

@@ -21,6 +21,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// ErrOtherHistory is like ErrWentBack, for a cluster that has reached the saved revision again since.
+var ErrOtherHistory = errors.New("a revision of the cluster differs from the one that was saved, so its data was set back")
+
 // NewTimelineID returns a random ID.
 func NewTimelineID() snapcatalog.TimelineID {
 	var id [8]byte

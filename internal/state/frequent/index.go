@@ -54,7 +54,7 @@ func nextSlot(t snapcatalog.TimelineID, encrypted bool, kept, freed []snapring.S
 
 func slotOf(m backup.Manifest) snapring.Slot {
 	byTime := func(a, b snapcatalog.Checkpoint) int { return a.Time.Compare(b.Time) }
-	return snapring.Slot{
+	s := snapring.Slot{
 		Name:        m.Name,
 		Size:        m.Size,
 		From:        max(m.Oldest, m.Checkpoints[0].Revision),
@@ -65,6 +65,10 @@ func slotOf(m backup.Manifest) snapring.Slot {
 		Oldest:      m.Oldest,
 		Fingerprint: m.Fingerprint,
 	}
+	if s.From > m.Revision { // only the segments have kept its first checkpoints
+		s.From, s.Since = m.Revision, m.Time
+	}
+	return s
 }
 
 // ringIndex spares the writer of a ring a listing at each tick, and its conditional writes keep out other writers. It is not
@@ -81,6 +85,8 @@ type ringIndex struct {
 	Dropped time.Time          `json:"dropped,omitzero"` // see snapring.DroppedUntil
 	// Regular is the time of the last snapshot that is not extra, if extra ones have followed.
 	Regular time.Time `json:"regular,omitzero"`
+	// ChangesSize is the size of the segments, which share the budget.
+	ChangesSize int64 `json:"changes_size,omitempty"`
 
 	store    backup.Store
 	timeline snapcatalog.TimelineID
@@ -148,13 +154,53 @@ func (x *ringIndex) measureRoom(budget, databaseSize int64, now time.Time) snapr
 		d.Budget = min(budget, x.Share.Bytes)
 		d.Missing = backup.SpaceToSave(databaseSize) - free
 	}
+	d.Budget -= x.ChangesSize
 	return d
+}
+
+// limit returns the budget, or the ring's share of its disk if that is smaller.
+func (x *ringIndex) limit(budget int64) int64 { return min(budget, cmp.Or(x.Share.Bytes, budget)) }
+
+// setSegments records how far the changes extend each snapshot.
+func (x *ringIndex) setSegments(sorted []snapring.Segment) {
+	x.Slots = snapring.WithChanges(x.Slots, sorted)
+	x.ChangesSize = snapring.SizeOfSegments(sorted)
+}
+
+// checkStamp frees the slot of the newest snapshot if someone has changed its content. Only that snapshot is checked, because
+// the next changes depend on it.
+func (x *ringIndex) checkStamp(ctx context.Context, newest backup.Manifest, stamp string) (isIntact bool, err error) {
+	i := indexOf(x.Slots, newest.Name)
+	if known := x.Slots[i].Stamp; known != "" && known != stamp {
+		if isIntact, err = backup.HasDigest(ctx, x.store, newest); err != nil {
+			return false, err
+		}
+		if !isIntact {
+			x.Slots[i] = snapring.Slot{Name: newest.Name, Size: newest.Size}
+			return false, x.store.Discard(ctx, newest.Name)
+		}
+	}
+
+	x.Slots[i].Stamp = stamp
+	return true, nil
 }
 
 // setSlots records any history that is lost with the change.
 func (x *ringIndex) setSlots(slots []snapring.Slot) {
 	x.Dropped = cmp.Or(snapring.DroppedUntil(x.Slots, slots), x.Dropped)
 	x.Slots = slots
+}
+
+// renewSlot keeps what only the index knows. With changes, that includes the early checkpoints, which the manifest has dropped.
+func (x *ringIndex) renewSlot(m backup.Manifest) {
+	i := indexOf(x.Slots, m.Name)
+	before, renewed := x.Slots[i], slotOf(m)
+	renewed.Extra, renewed.Stamp, renewed.ChangesUntil = before.Extra, before.Stamp, before.ChangesUntil
+	if m.ChangesUntil != 0 {
+		renewed.From, renewed.Since = before.From, before.Since
+		renewed.Resumed = cmp.Or(renewed.Resumed, before.Resumed)
+	}
+	x.Slots[i] = renewed
 }
 
 func (x *ringIndex) beginOverwrite(name string) {

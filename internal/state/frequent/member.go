@@ -19,7 +19,9 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/changes"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 // OwnDatabase is the Database of this host's member. It reads the state of auth and of compaction from the file, because
@@ -39,6 +41,30 @@ func (d OwnDatabase) State(ctx context.Context) (none DatabaseState, err error) 
 	fingerprint := snapfile.Sum(fmt.Append(nil, auth.On, auth.Revision, d.Recipients))[:16]
 	revision, err := d.Etcd.Revision(ctx)
 	return DatabaseState{Revision: revision, Size: d.Etcd.Status.DbSize, AuthRevision: auth.Revision, Fingerprint: fingerprint}, err
+}
+
+// commitTimeout is far above the 100 ms in which etcd writes its changes to the file.
+const commitTimeout = 10 * time.Second
+
+// Changes implements Database. Reading the file costs etcd nothing, whereas a watch that catches up delays its writes.
+func (d OwnDatabase) Changes(ctx context.Context, after, until int64) (changes.Reading, error) {
+	read := func(dataDir string) (found changes.Reading, err error) {
+		_, err = datadir.WithDatabase(dataDir, func(db *os.File, size int64) (err error) {
+			found, err = changes.Read(db, size, after, until)
+			return err
+		})
+		return found, err
+	}
+
+	for start := time.Now(); ; sleep.For(ctx, 20*time.Millisecond) {
+		found, err := backup.BetweenCommits(d.DataDir, read)
+		switch {
+		case err != nil || !found.IsBehind:
+			return found, err
+		case ctx.Err() != nil || time.Since(start) > commitTimeout:
+			return found, fmt.Errorf("etcd has not written revision %d to its database in %q", until, d.DataDir)
+		}
+	}
 }
 
 // Snapshot implements Database.

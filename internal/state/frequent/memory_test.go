@@ -42,6 +42,8 @@ func (d *disk) List(context.Context) (files []backup.File, _ error) {
 	return files, nil
 }
 
+func (d *disk) ListRings(ctx context.Context) ([]backup.File, error) { return d.List(ctx) }
+
 func (d *disk) Open(_ context.Context, name string) (io.ReadCloser, int64, error) {
 	content, exists := d.files[name]
 	if !exists {

@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/changes"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -31,6 +32,10 @@ type counter struct {
 }
 
 func (c *counter) State(context.Context) (DatabaseState, error) { return c.DatabaseState, nil }
+
+func (*counter) Changes(context.Context, int64, int64) (changes.Reading, error) {
+	return changes.Reading{}, errors.ErrUnsupported
+}
 
 func (c *counter) Snapshot(context.Context) (Stream, error) {
 	return Stream{WriterTo: strings.NewReader(strconv.FormatInt(c.Revision, 10)), Compacted: c.Revision/4*4 - 4, Close: func() {}}, c.err

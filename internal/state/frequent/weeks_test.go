@@ -24,6 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/changes"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -34,6 +35,10 @@ type data struct {
 	Cluster             joiner.ID
 	Revision, Compacted int64
 	Users               uint64
+}
+
+func (data) Changes(context.Context, int64, int64) (changes.Reading, error) {
+	return changes.Reading{}, errors.ErrUnsupported
 }
 
 func (d data) State(context.Context) (DatabaseState, error) {

@@ -30,6 +30,8 @@ const Protocol = 1
 type Info struct {
 	Version         string `json:"version"` // of elastic-etcd
 	RolloutProtocol int    `json:"orders"`  // the host's Protocol
+	// SegmentFormat is the latest format of saved changes that the host can restore, or zero.
+	SegmentFormat int `json:"changes,omitempty"`
 	// Restart lists the reasons why the host's etcd needs a restart. It is empty if none is needed, and nil if the host
 	// does not know.
 	Restart []string `json:"restart"`

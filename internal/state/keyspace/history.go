@@ -13,13 +13,19 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/bolt"
 )
 
-// tombstoneSize is the size of the revision of a deletion, which has one byte more than that of a put (mvcc/revision.go).
-const tombstoneSize = 8 + 1 + 8 + 1
+// The key of a row is its revision, an underscore, and its number within that revision. That of a deletion ends in a t
+// (mvcc/revision.go).
+const (
+	positionSize  = 8 + 1 + 8
+	tombstoneSize = positionSize + 1
+)
 
 // The fields of an mvccpb.KeyValue that are read without decoding its value.
 const (
-	fieldKey   = 1
-	fieldLease = 6
+	fieldKey         = 1
+	fieldModRevision = 3
+	fieldVersion     = 4
+	fieldLease       = 6
 )
 
 // Change is a put or a deletion of one key. It is valid only during the call that receives it.
@@ -27,13 +33,43 @@ type Change struct {
 	Revision int64
 	Key      []byte
 	Deleted  bool
-	row      []byte
+	// Position and Row are the key and the value in etcd's bucket "key".
+	Position, Row []byte
+}
+
+// ChangeOf returns the change in a row of etcd's bucket "key".
+func ChangeOf(position, row []byte) Change {
+	c := Change{Revision: decodeRevision(position), Deleted: len(position) == tombstoneSize, Position: position, Row: row}
+	c.Key, _ = protowire.ConsumeBytes(fromField(row, fieldKey))
+	return c
+}
+
+// IsWellFormed reports whether etcd can have written the change for a client.
+func (c Change) IsWellFormed() bool {
+	if len(c.Key) == 0 || len(c.Position) < positionSize || c.Position[8] != '_' {
+		return false
+	}
+	if c.Deleted {
+		return c.Position[positionSize] == 't'
+	}
+	return len(c.Position) == positionSize && int64(c.number(fieldModRevision)) == c.Revision
+}
+
+// Version counts the puts of the key since its creation.
+func (c Change) Version() uint64 { return c.number(fieldVersion) }
+
+// Lease returns the ID of the key's lease, or 0.
+func (c Change) Lease() uint64 { return c.number(fieldLease) }
+
+func (c Change) number(field protowire.Number) uint64 {
+	n, _ := protowire.ConsumeVarint(fromField(c.Row, field))
+	return n
 }
 
 // Decode returns a copy of the key, with its value and its metadata.
 func (c Change) Decode() (*mvccpb.KeyValue, error) {
 	kv := &mvccpb.KeyValue{}
-	if err := proto.Unmarshal(c.row, kv); err != nil {
+	if err := proto.Unmarshal(c.Row, kv); err != nil {
 		return nil, fmt.Errorf("key %q: %w", c.Key, err)
 	}
 	return kv, nil
@@ -44,23 +80,28 @@ var errPassed = errors.New("the scan has passed its last revision")
 // EachChange calls do for the changes up to a revision, or for all if that is 0, in their order. Up to the revision Oldest,
 // compaction has left only some of them. It does not read the pages of the revisions before from.
 func EachChange(db io.ReaderAt, size, from, until int64, do func(Change) error) error {
+	return EachRow(db, size, from, until, func(c Change) error {
+		if len(c.Key) == 0 {
+			return nil
+		}
+		return do(c)
+	})
+}
+
+// EachRow is like EachChange, but includes the empty row with which etcdutl raises the revision.
+func EachRow(db io.ReaderAt, size, from, until int64, do func(Change) error) error {
 	file, err := bolt.Open(db, size)
 	if err != nil {
 		return err
 	}
 
-	err = file.ScanFrom("key", binary.BigEndian.AppendUint64(nil, uint64(from)), func(revision, row []byte) error {
-		c := Change{Revision: decodeRevision(revision), Deleted: len(revision) == tombstoneSize, row: row}
-		c.Key, _ = protowire.ConsumeBytes(fromField(row, fieldKey))
-		switch {
-		case until != 0 && c.Revision > until:
+	err = file.ScanFrom("key", binary.BigEndian.AppendUint64(nil, uint64(from)), func(position, row []byte) error {
+		c := ChangeOf(position, row)
+		if until != 0 && c.Revision > until {
 			return errPassed
-		case len(c.Key) == 0: // etcdutl raises the revision with an empty row
-			return nil
 		}
 		return do(c)
 	})
-
 	if errors.Is(err, errPassed) {
 		return nil
 	}

@@ -3,6 +3,7 @@
 package keyspace
 
 import (
+	"encoding/binary"
 	"fmt"
 	"io"
 	"slices"
@@ -68,6 +69,15 @@ func IsMarkedCorrupt(db io.ReaderAt, size int64, member uint64) bool {
 	})
 }
 
+// compactionKeys are in etcd's bucket "meta".
+var compactionKeys = []string{"scheduledCompactRev", "finishedCompactRev"}
+
+// CompactionMarks returns the rows of etcd's bucket "meta" after a compaction.
+func CompactionMarks(revision int64) map[string][]byte {
+	position := binary.BigEndian.AppendUint64(append(binary.BigEndian.AppendUint64(nil, uint64(revision)), '_'), 0)
+	return map[string][]byte{compactionKeys[0]: position, compactionKeys[1]: position}
+}
+
 // Oldest returns the lowest revision that compaction has left in a database, or 0 if that cannot be read. A compaction counts
 // from when it is scheduled, because it deletes in batches.
 func Oldest(db io.ReaderAt, size int64) int64 {
@@ -77,7 +87,7 @@ func Oldest(db io.ReaderAt, size int64) int64 {
 	}
 
 	oldest := int64(1)
-	for _, key := range []string{"scheduledCompactRev", "finishedCompactRev"} {
+	for _, key := range compactionKeys {
 		value, err := file.Get("meta", key)
 		if err != nil {
 			return 0

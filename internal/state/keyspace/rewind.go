@@ -84,16 +84,15 @@ func reviveLeases(tx *bbolt.Tx) error {
 	missing := map[string]uint64{} // by key
 	cursor := tx.Bucket([]byte("key")).Cursor()
 	for revision, row := cursor.First(); revision != nil; revision, row = cursor.Next() {
-		key, _ := protowire.ConsumeBytes(fromField(row, fieldKey))
-		id, _ := protowire.ConsumeVarint(fromField(row, fieldLease))
-		delete(missing, string(key))
-		if id != 0 && leases.Get(binary.BigEndian.AppendUint64(nil, id)) == nil {
-			missing[string(key)] = id
+		c := ChangeOf(revision, row)
+		delete(missing, string(c.Key))
+		if id := c.Lease(); id != 0 && leases.Get(binary.BigEndian.AppendUint64(nil, id)) == nil {
+			missing[string(c.Key)] = id
 		}
 	}
 
 	for _, id := range slices.Sorted(maps.Values(missing)) { // bbolt is slow at many insertions in random order
-		if err := leases.Put(binary.BigEndian.AppendUint64(nil, id), encodeLease(id)); err != nil {
+		if err := leases.Put(binary.BigEndian.AppendUint64(nil, id), RevivedLease(id)); err != nil {
 			return err
 		}
 	}
@@ -101,8 +100,8 @@ func reviveLeases(tx *bbolt.Tx) error {
 	return nil
 }
 
-// encodeLease returns a leasepb.Lease, whose package is part of etcd's server.
-func encodeLease(id uint64) []byte {
+// RevivedLease returns the row of a lease whose TTL is unknown. It is a leasepb.Lease, whose package is part of etcd's server.
+func RevivedLease(id uint64) []byte {
 	const fieldID, fieldTTL = 1, 2
 	lease := protowire.AppendVarint(protowire.AppendTag(nil, fieldID, protowire.VarintType), id)
 	return protowire.AppendVarint(protowire.AppendTag(lease, fieldTTL, protowire.VarintType), RevivedLeaseTTL)

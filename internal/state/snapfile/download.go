@@ -20,6 +20,8 @@ import (
 // errReplaced continues a sentence that begins with the name of a snapshot.
 var errReplaced = errors.New("does not match its signed manifest: it was damaged or replaced after the upload")
 
+var errOverwritten = errors.New("does not match its manifest: it was damaged or overwritten")
+
 // Object is a snapshot that is read as a stream, such as one in a bucket.
 type Object struct {
 	Name string

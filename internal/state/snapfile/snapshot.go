@@ -36,6 +36,8 @@ type Snapshot struct {
 
 	// LastRevision is the last one in the file. It is set only if Revision was chosen, as by --at.
 	LastRevision int64 `json:"last_revision,omitempty"`
+	// ChangesAfter is the revision of File, if the changes that were saved after it have been added.
+	ChangesAfter int64 `json:"changes_after,omitempty"`
 	// State is Revision with its time, which differs from Time after a rewind. Only a Source sets it.
 	State format.State `json:"state,omitzero"`
 	// Checksum is the hash at the end of the file.
@@ -97,12 +99,15 @@ func (s Snapshot) DescribeSize() string {
 	return fmt.Sprintf("%s (%s with %s)", format.Bytes(s.Size), format.Bytes(s.CompressedSize), s.Compression)
 }
 
-// DescribeRevision returns the revision, before and after any rewind.
+// DescribeRevision returns the revision, before and after any rewind or rebuild.
 func (s Snapshot) DescribeRevision() string {
-	if !s.IsRewound() {
-		return fmt.Sprint(s.Revision)
+	switch {
+	case s.ChangesAfter != 0:
+		return fmt.Sprintf("%d (with the changes after %d)", s.Revision, s.ChangesAfter)
+	case s.IsRewound():
+		return fmt.Sprintf("%d (rewound from %d)", s.Revision, s.LastRevision)
 	}
-	return fmt.Sprintf("%d (rewound from %d)", s.Revision, s.LastRevision)
+	return fmt.Sprint(s.Revision)
 }
 
 // WriteText prints what snapshot check found.

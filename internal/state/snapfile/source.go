@@ -38,8 +38,9 @@ type Source struct {
 	Object *Object // if set, Path is its URL
 	// Name says the time and the cluster, in the form of ParseName, if the name of the file does not.
 	Name string
-	// Revision is the one to which the snapshot is rewound, or 0.
+	// Revision is the one to which the snapshot is rewound or, with Changes, rebuilt. It may be 0.
 	Revision int64
+	Changes  *Changes
 	// State is what a manifest says about the time of that revision, if there is one.
 	State format.State
 	// DuringCheck, if set, reads the database at Revision while its hash is computed, which takes longer. It is called again
@@ -184,6 +185,15 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 		return none, in.refuse(errEmpty)
 	}
 
+	if in.Changes != nil {
+		if err := in.checkBeforeRebuild(); err != nil {
+			return none, err
+		}
+		if err := in.rebuild(ctx); err != nil {
+			return none, err
+		}
+	}
+
 	found, err := in.checkContent()
 	switch {
 	case errors.Is(err, errChanged):
@@ -215,6 +225,9 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 		s.LastRevision = s.Revision
 		s.Revision = in.Revision
 	}
+	if in.Changes != nil {
+		s.ChangesAfter = in.Changes.After
+	}
 
 	s.State = in.State
 	if s.State.Revision != s.Revision || s.State.Time.IsZero() {
@@ -224,9 +237,24 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	return s, nil
 }
 
+// hasMatched reports whether the file was compared with its manifest.
+func (in *input) hasMatched() bool {
+	return (in.Object == nil && in.SHA256 != "") || (in.Object != nil && in.Object.Digest != nil)
+}
+
+// checkBeforeRebuild keeps damage from getting a valid hash. The rebuild itself reads every page.
+func (in *input) checkBeforeRebuild() error {
+	if in.hasMatched() {
+		return nil
+	}
+	if _, err := datadir.ReadSnapshotAt(in.content, in.content.Size()); err != nil {
+		return in.refuse(fmt.Errorf("is not a complete snapshot: %w", err))
+	}
+	return nil
+}
+
 func (in *input) checkContent() (datadir.Snapshot, error) {
-	hasMatched := (in.Object == nil && in.SHA256 != "") || (in.Object != nil && in.Object.Digest != nil)
-	if in.TrustsDigest && hasMatched {
+	if in.TrustsDigest && in.hasMatched() {
 		if in.DuringCheck != nil {
 			in.DuringCheck(in.content, in.Revision)
 		}
@@ -308,7 +336,7 @@ func (in *input) compareFile() error {
 		return in.refuse(unreadable(err))
 	}
 	if hex.EncodeToString(hash.Sum(nil)) != in.SHA256 {
-		return in.refuse(errors.New("does not match its manifest: it was damaged or overwritten"))
+		return in.refuse(errOverwritten)
 	}
 	return nil
 }

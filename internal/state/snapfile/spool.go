@@ -6,6 +6,7 @@ import (
 	"crypto/cipher"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -25,34 +26,38 @@ func (s Source) TempDirOrDefault() string { return cmp.Or(s.TempDir, "/var/tmp")
 // spool replaces the file by a copy of r, because a database cannot be checked as a stream. A valid r has at least the given
 // number of bytes.
 func (in *input) spool(r io.Reader, least int64) error {
-	dir := in.TempDirOrDefault()
-	room := roomIn(dir)
-	noRoom := exit.NotNow(fmt.Errorf("a copy of %s needs more than the %s that %s can spare (set TMPDIR to use another directory)",
-		displayName(in.Path), format.Bytes(room), dir))
+	return in.replaceFile(least, func(to tempFile) (int64, error) {
+		return io.CopyBuffer(io.NewOffsetWriter(to, 0), struct{ io.Reader }{r}, make([]byte, bufferSize))
+	})
+}
+
+// replaceFile replaces the file by a temporary one, of which fill returns the size. Unless the caller wants a plain file, data
+// that was encrypted is encrypted again.
+func (in *input) replaceFile(least int64, fill func(tempFile) (int64, error)) error {
+	room := roomIn(in.TempDirOrDefault())
 	if least > room {
-		return noRoom
+		return in.errNoRoom(room)
 	}
 
-	write := writePlain
+	f, err := unlinkedTempFile(in.TempDirOrDefault())
+	if err != nil {
+		return in.errCopy(err)
+	}
+
+	var content tempFile = f
 	if in.encrypted() && !in.wantsPlainFile {
-		write = writeEncrypted
+		content = newEncryptedFile(f)
 	}
 
-	f, err := unlinkedTempFile(dir)
-	var content *io.SectionReader
-	if err == nil {
-		content, err = write(f, io.LimitReader(r, room))
-	}
-
+	size, err := fill(limitedFile{content, room})
 	switch {
 	case in.fault != nil:
 		err = in.refuse(in.fault)
+	case errors.Is(err, errNoRoom):
+		err = in.errNoRoom(room)
 	case err != nil:
-		err = exit.WriteFailed(fmt.Errorf("copy %s into %s (set TMPDIR to use another directory): %w", displayName(in.Path), dir, err))
-	case content.Size() == room:
-		err = noRoom
+		err = in.errCopy(err)
 	}
-
 	if err != nil {
 		f.Close()
 		return err
@@ -60,31 +65,51 @@ func (in *input) spool(r io.Reader, least int64) error {
 
 	in.close()
 	in.file = f
-	in.content = content
+	in.content = io.NewSectionReader(content, 0, size)
 	in.isCopy = true
 	return nil
 }
 
-// writePlain copies r to f, and returns the copy.
-func writePlain(f *os.File, r io.Reader) (*io.SectionReader, error) {
-	size, err := io.Copy(f, r)
-	return io.NewSectionReader(f, 0, size), err
+func (in *input) errNoRoom(room int64) error {
+	return exit.NotNow(fmt.Errorf("a copy of %s needs more than the %s that %s can spare (set TMPDIR to use another directory)",
+		displayName(in.Path), format.Bytes(room), in.TempDirOrDefault()))
 }
 
-// writeEncrypted is like writePlain, but encrypts f with a key that exists only in the memory of this process.
+func (in *input) errCopy(cause error) error {
+	return exit.WriteFailed(fmt.Errorf("copy %s into %s (set TMPDIR to use another directory): %w",
+		displayName(in.Path), in.TempDirOrDefault(), cause))
+}
+
+// tempFile is a file in which each byte is written once.
+type tempFile interface {
+	io.ReaderAt
+	io.WriterAt
+}
+
+var errNoRoom = errors.New("the temporary file has reached its limit")
+
+// limitedFile stays below a size.
+type limitedFile struct {
+	tempFile
+	limit int64
+}
+
+func (f limitedFile) WriteAt(b []byte, offset int64) (int, error) {
+	if offset+int64(len(b)) >= f.limit {
+		return 0, errNoRoom
+	}
+	return f.tempFile.WriteAt(b, offset)
+}
+
+// newEncryptedFile encrypts f with a key that exists only in the memory of this process.
 //
 // It does not use age, which would decrypt 64 KiB for each page that is read. The copy needs no authentication, because the
 // original has passed it, and because a file without a name is as hard to change as that memory.
-func writeEncrypted(f *os.File, r io.Reader) (*io.SectionReader, error) {
+func newEncryptedFile(f *os.File) encryptedFile {
 	var key [32]byte
 	rand.Read(key[:])
-	block, err := aes.NewCipher(key[:])
-	if err != nil {
-		return nil, err
-	}
-	encrypted := encryptedFile{f, block}
-	size, err := io.Copy(f, cipher.StreamReader{S: encrypted.keyStreamAt(0), R: r})
-	return io.NewSectionReader(encrypted, 0, size), err
+	block, _ := aes.NewCipher(key[:]) // the key has a valid size
+	return encryptedFile{f, block}
 }
 
 // encryptedFile is encrypted in counter mode, with a key that encrypts nothing else.
@@ -99,6 +124,12 @@ func (e encryptedFile) keyStreamAt(offset int64) cipher.Stream {
 	stream := cipher.NewCTR(e.block, counter[:])
 	stream.XORKeyStream(skipped[:], skipped[:offset%aes.BlockSize])
 	return stream
+}
+
+func (e encryptedFile) WriteAt(b []byte, offset int64) (int, error) {
+	encrypted := make([]byte, len(b))
+	e.keyStreamAt(offset).XORKeyStream(encrypted, b)
+	return e.file.WriteAt(encrypted, offset)
 }
 
 func (e encryptedFile) ReadAt(b []byte, offset int64) (int, error) {

@@ -117,7 +117,9 @@ func TestEncryptedCopyReadsAtAnyOffset(t *testing.T) {
 	plain := bytes.Repeat([]byte("secret value "), 400)
 	f := must(os.Create(fileWith(t, nil)))
 	defer f.Close()
-	if err := iotest.TestReader(must(writeEncrypted(f, bytes.NewReader(plain))), plain); err != nil {
+	encrypted := newEncryptedFile(f)
+	size := must(io.Copy(io.NewOffsetWriter(encrypted, 0), iotest.HalfReader(bytes.NewReader(plain))))
+	if err := iotest.TestReader(io.NewSectionReader(encrypted, 0, size), plain); err != nil {
 		t.Error(err)
 	}
 	if bytes.Contains(must(os.ReadFile(f.Name())), []byte("secret")) {

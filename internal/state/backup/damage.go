@@ -1,0 +1,148 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// What a listing can show to be wrong with a file of a ring. Each text continues a sentence that begins with its name.
+var (
+	errNoManifest  = errors.New("has no manifest")
+	errBadManifest = errors.New("has a manifest that is damaged, or describes another file")
+	errWrongSize   = errors.New("does not have the size that its manifest states")
+	errGone        = errors.New("is missing or empty")
+	ErrLaterFormat = errors.New("has a format that needs a later release of elastic-etcd")
+)
+
+// Unusable is a file of a ring that no restore can use.
+type Unusable struct {
+	Location string
+	Timeline snapcatalog.TimelineID
+	Revision int64 // the last one that it should have, or zero if that is unknown
+	Fault    error
+}
+
+// Losses says which files of a timeline may have had later revisions than any usable one, and which writes are thus lost.
+func (l Listing) Losses(t snapcatalog.TimelineID) (warnings []string) {
+	var usable, saved int64
+	for _, s := range l.Snapshots {
+		if s.Timeline.ID == t && s.Unverified == nil {
+			saved = max(saved, s.Revision, s.ChangesUntil)
+			if !s.damaged {
+				usable = max(usable, s.Revision)
+			}
+		}
+	}
+
+	for _, s := range l.Segments {
+		if TimelineOfSegment(s.Name) == t && s.Unverified == nil {
+			saved = max(saved, s.Revision)
+		}
+	}
+
+	const maxNamed = 3
+	for _, u := range l.Unusable {
+		if mayBeNewer := u.Revision == 0 || u.Revision > usable; u.Timeline != t || !mayBeNewer {
+			continue
+		}
+		saved = max(saved, u.Revision)
+		if len(warnings) < maxNamed {
+			warnings = append(warnings, fmt.Sprintf("%s is ignored, because it %v", u.Location, u.Fault))
+		}
+	}
+
+	if saved > usable {
+		warnings = append(warnings, fmt.Sprintf("the writes of the revisions %d to %d cannot be restored from here, "+
+			"because a snapshot or a file with changes is damaged or missing: look for another copy of the backups", usable+1, saved))
+	}
+	return warnings
+}
+
+// HasDigest reads a whole snapshot, and compares it with its manifest.
+func HasDigest(ctx context.Context, s Store, m Manifest) (bool, error) {
+	body, _, err := s.Open(ctx, m.Name)
+	if err != nil {
+		return false, err
+	}
+	defer body.Close()
+
+	hash := sha256.New()
+	_, err = io.Copy(hash, body)
+	return hex.EncodeToString(hash.Sum(nil)) == m.SHA256, err
+}
+
+// damageKey includes the digest, because the next snapshot in the same slot is intact.
+func damageKey(location, sha256 string) string { return location + " " + sha256 }
+
+// Without returns a catalog that does not choose a snapshot that was damaged or overwritten.
+func (c Catalog) Without(s Stored) Catalog {
+	c.damaged = append(slices.Clip(c.damaged), damageKey(s.Location(), s.SHA256))
+	return c
+}
+
+// SkipDamaged returns a catalog without the file that cause says is damaged, and warns, if that file is in a ring. Otherwise it
+// returns cause, because the loss of a whole day is for the operator to accept.
+func (c Catalog) SkipDamaged(s Stored, cause error, log *logrus.Logger) (Catalog, error) {
+	if !s.IsFrequent() || !snapfile.IsDamage(cause) {
+		return c, cause
+	}
+
+	log.Warnf("choosing another snapshot, because %v", cause)
+	if segment, isOfSegment := s.segmentOf(cause); isOfSegment {
+		c.damaged = append(slices.Clip(c.damaged), damageKey(segment.Location(), segment.SHA256))
+		return c, nil
+	}
+	return c.Without(s), nil
+}
+
+// segmentOf returns the segment that has caused an error.
+func (s Stored) segmentOf(cause error) (none StoredSegment, found bool) {
+	failure, isOfSegment := errors.AsType[*snapfile.SegmentError](cause)
+	for _, segment := range s.Changes.Segments {
+		if isOfSegment && segment.Location() == failure.Location {
+			return segment, true
+		}
+	}
+	return none, false
+}
+
+// withNextStep adds to the error of a damaged snapshot what the operator can use in its place.
+func (c Catalog) withNextStep(ctx context.Context, damaged Stored, q snapcatalog.Query, cause error) error {
+	refusal, isRefusal := errors.AsType[*exit.Error](cause)
+	if !isRefusal || !snapfile.IsDamage(cause) || refusal.Hint != nil {
+		return cause
+	}
+
+	if segment, isOfSegment := damaged.segmentOf(cause); isOfSegment {
+		last := max(segment.After, damaged.Changes.After)
+		refusal.Hint = advice.Text("to use the changes before that file, run the command again with --at=" + strconv.FormatInt(last, 10))
+		return cause
+	}
+
+	q.Timeline = cmp.Or(q.Timeline, damaged.Timeline.ID)
+	other, err := c.Without(damaged).Choose(ctx, "", q)
+	if err != nil || other.Cluster != damaged.Cluster {
+		refusal.Hint = advice.Of("to look for an older snapshot, run: `elastic-etcd snapshot list %s`", damaged.Store.Location(""))
+		return cause
+	}
+
+	refusal.Hint = advice.Text(fmt.Sprintf("to use the next best snapshot, which has %s, run the command again with %s as its last argument",
+		other.State().Describe(time.Now()), format.ShellWord(other.Location())))
+	return cause
+}

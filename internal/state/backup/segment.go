@@ -1,0 +1,253 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/internal/state/changes"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// SegmentFormat is the version of the stored format of a SegmentManifest, and of the segment that it describes.
+const SegmentFormat = 1
+
+// SegmentManifest describes the start of a segment. It is written after each append, so an interrupted one harms nothing.
+// Its name binds it to a timeline, whose ID is random.
+//
+// It is a stored format, which docs/internals/trust.md specifies.
+type SegmentManifest struct {
+	Format int `json:"format"`
+	snapring.Segment
+	SHA256      string                  `json:"sha256"`
+	Checkpoints snapcatalog.Checkpoints `json:"checkpoints,omitempty"`
+	Compactions []int64                 `json:"compactions,omitempty"` // the revisions that etcd was seen to have compacted
+
+	// Only writers read the following.
+	Member     joiner.ID `json:"member"`     // no other appends to the segment
+	Conditions string    `json:"conditions"` // see Manifest
+	LastChange string    `json:"last_change"`
+}
+
+// Sign returns the stored form.
+func (m SegmentManifest) Sign(keys signed.Keys) []byte {
+	return signed.SignJSON(keys, records.SegmentManifest.Kind, m)
+}
+
+var segmentName = regexp.MustCompile(`^(?:` + RingDir + `/)?([0-9a-f]{16})-\d{4}` + regexp.QuoteMeta(records.Segment.Name) + `(?:\.age)?$`)
+
+// TimelineOfSegment returns "" if the name is not that of a segment.
+func TimelineOfSegment(name string) snapcatalog.TimelineID {
+	if match := segmentName.FindStringSubmatch(name); match != nil {
+		return snapcatalog.TimelineID(match[1])
+	}
+	return ""
+}
+
+// ManifestName returns the name of the visible manifest of a snapshot or a segment. That of a segment does not end in .json,
+// because hosts that have lost their token take the newest such object for the manifest of a snapshot.
+func ManifestName(file string) string {
+	if TimelineOfSegment(file) != "" {
+		return file + records.SegmentManifest.Name
+	}
+	return file + ManifestSuffix
+}
+
+// StoredSegment is a segment in a Store.
+type StoredSegment struct {
+	SegmentManifest // has only the name if Damage says that the manifest is unusable
+	Store           Store
+	// Damage says why the segment cannot be used, and Unverified why its manifest is only a claim. Either may be nil.
+	Damage, Unverified error
+}
+
+// Location returns the path or the URL of the segment.
+func (s StoredSegment) Location() string { return s.Store.Location(s.Name) }
+
+// Source returns the segment for reading.
+func (s StoredSegment) Source() snapfile.Segment {
+	open := func(ctx context.Context) (io.ReadCloser, int64, error) { return s.Store.Open(ctx, s.Name) }
+	return snapfile.Segment{Location: s.Location(), Open: open, Size: s.Size, SHA256: s.SHA256}
+}
+
+// Delete deletes the segment and its manifest.
+func (s StoredSegment) Delete(ctx context.Context) error {
+	if err := s.Store.Delete(ctx, s.Name); err != nil {
+		return err
+	}
+	return s.Store.Delete(ctx, ManifestName(s.Name))
+}
+
+// Segments returns the segments among the files of a store, ordered for snapring.Follow. It omits those that were discarded.
+func (c Catalog) Segments(ctx context.Context, store Store, files []File) (all []StoredSegment, err error) {
+	files = slices.DeleteFunc(slices.Clone(files), func(f File) bool { return TimelineOfSegment(f.Name) == "" || f.Size == 0 })
+	all = make([]StoredSegment, len(files))
+	err = inParallel(ctx, len(files), func(ctx context.Context, i int) (err error) {
+		all[i], err = c.describeSegment(ctx, store, files[i])
+		return err
+	})
+
+	slices.SortFunc(all, func(a, b StoredSegment) int { return snapring.CompareSegments(a.Segment, b.Segment) })
+	return all, err
+}
+
+// describeSegment fails only if the store cannot be read.
+func (c Catalog) describeSegment(ctx context.Context, store Store, f File) (StoredSegment, error) {
+	s := StoredSegment{Store: store}
+	s.Name, s.Size = f.Name, f.Size
+	stored, err := readRecord(ctx, store, ManifestName(f.Name))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		s.Damage = errNoManifest
+		return s, nil
+	case err != nil:
+		return s, exit.NotNow(err)
+	}
+
+	m, unverified := records.Verify[SegmentManifest](c.Keys, records.SegmentManifest, stored)
+	if s.Damage = m.check(f.Name); s.Damage != nil {
+		return s, nil
+	}
+
+	switch {
+	case unverified == nil || !store.NeedsSignature():
+	case len(c.Keys) == 0 || isOfOtherSecret(unverified):
+		s.Unverified = errManifestUnverified(f.Name, unverified)
+	default:
+		s.Damage = errBadManifest
+		return s, nil
+	}
+
+	m.Name = f.Name
+	s.SegmentManifest = m
+	if f.Size < m.Size { // it may have grown since the listing
+		f.Size, err = store.Size(ctx, f.Name)
+	}
+	if f.Size < m.Size {
+		s.Damage = errWrongSize
+	}
+
+	return s, err
+}
+
+// check returns a fault that continues a sentence which begins with the name of the segment.
+func (m SegmentManifest) check(name string) error {
+	hasChanges := m.After > 0 && m.Revision > m.After && m.Size > 0 && m.Size <= changes.MaxSegmentSize
+	switch {
+	case m.Format > SegmentFormat:
+		return ErrLaterFormat
+	case m.Format != SegmentFormat || !hasChanges || path.Base(m.Name) != path.Base(name):
+		return errBadManifest
+	}
+	return nil
+}
+
+// attachChanges extends each frequent snapshot by the segments that follow it, so that the rules see one snapshot that has all
+// these revisions. It stops before the next usable snapshot, which is faster to restore.
+func attachChanges(snapshots []Stored, segments []StoredSegment) {
+	for i, s := range snapshots {
+		if !s.IsFrequent() || len(segments) == 0 {
+			continue
+		}
+
+		chain := s.follow(segments)
+		if len(chain) == 0 {
+			continue
+		}
+
+		end := chain[len(chain)-1].Revision
+		for _, next := range snapshots {
+			revision := cmp.Or(next.Changes.After, next.Revision)
+			isUsable := next.IsFrequent() && next.Timeline.ID == s.Timeline.ID && next.Unverified == nil && !next.damaged
+			if isUsable && revision > s.Revision {
+				end = min(end, revision-1)
+			}
+		}
+		if end > s.Revision {
+			snapshots[i] = s.withChanges(chain, end)
+		}
+	}
+}
+
+// follow trusts a segment no less than its snapshot.
+func (s Stored) follow(segments []StoredSegment) (chain []StoredSegment) {
+	var usable []snapring.Segment
+	byName := map[string]StoredSegment{}
+	for _, segment := range segments {
+		isTrusted := segment.Unverified == nil || s.Unverified != nil
+		if segment.Damage == nil && isTrusted && strings.HasPrefix(path.Base(segment.Name), string(s.Timeline.ID)) {
+			usable = append(usable, segment.Segment)
+			byName[segment.Name] = segment
+		}
+	}
+
+	for _, segment := range snapring.Follow(usable, s.Revision, s.Fingerprint) {
+		chain = append(chain, byName[segment.Name])
+	}
+	return chain
+}
+
+// Changes are the segments that extend a frequent snapshot.
+type Changes struct {
+	After    int64 // the revision of the snapshot itself, or zero if there are no changes
+	Segments []StoredSegment
+}
+
+// Size returns the bytes that the segments take.
+func (c Changes) Size() (total int64) {
+	for _, s := range c.Segments {
+		total += s.Size
+	}
+	return total
+}
+
+// Between returns those that are needed for the revisions after one, up to another.
+func (c Changes) Between(after, until int64) *snapfile.Changes {
+	needed := &snapfile.Changes{After: c.After}
+	for _, s := range c.Segments {
+		if s.Revision > after && s.After < until {
+			needed.Segments = append(needed.Segments, s.Source())
+		}
+		for _, compacted := range s.Compactions {
+			if compacted <= until {
+				needed.Compacted = max(needed.Compacted, compacted)
+			}
+		}
+	}
+	return needed
+}
+
+// withChanges returns the snapshot with the revision, the time and the checkpoints that a chain gives it, up to a revision.
+func (s Stored) withChanges(chain []StoredSegment, end int64) Stored {
+	s.Changes.After = s.Revision
+	var later snapcatalog.Checkpoints
+	for _, segment := range chain {
+		if segment.After < end {
+			s.Changes.Segments = append(s.Changes.Segments, segment)
+			later = append(later, segment.Checkpoints...)
+		}
+	}
+
+	// The readings of one revision must stay in the order in which they were recorded. The manifest of the snapshot has the
+	// first ones, and also the latest.
+	first := slices.DeleteFunc(slices.Clone(s.Checkpoints), func(c snapcatalog.Checkpoint) bool { return c.Revision > s.Revision })
+	s.Checkpoints = slices.Concat(first, later, s.Checkpoints[len(first):])
+	slices.SortStableFunc(s.Checkpoints, func(a, b snapcatalog.Checkpoint) int { return cmp.Compare(a.Revision, b.Revision) })
+
+	s.Revision = end
+	s.Time = s.Checkpoints.From(end)[0].Time.Truncate(time.Second)
+	return s
+}

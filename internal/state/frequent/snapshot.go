@@ -1,0 +1,167 @@
+package frequent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+)
+
+// snapshot saves a frequent snapshot.
+func (t *tick) snapshot(ctx context.Context) error {
+	err := t.replaceSlot(ctx)
+	if isStillWriter := !errors.Is(err, bucket.ErrConflict); err != nil && isStillWriter && t.newest.Name != "" {
+		_ = t.Commit(ctx, t.newest) // with this checkpoint, the next snapshot can close the gap
+	}
+	return err
+}
+
+// replaceSlot takes a slot out of the index, overwrites it, and puts it back. Wherever it fails or is killed, only that slot is
+// lost, because the others that it gives up are deleted last, unless the disk needs their space.
+func (t *tick) replaceSlot(ctx context.Context) error {
+	index := t.index
+	defer t.warnOfLoss(index, index.Dropped)
+	demand := index.measureRoom(t.Budget, t.state.Size, t.now())
+	demand.Age = t.now().Sub(t.newest.Confirmed)
+	kept, freed := snapring.MakeRoom(index.Slots, demand)
+	if demand.Missing > 0 {
+		if err := index.deleteAllBut(ctx, kept); err != nil {
+			return err
+		}
+	}
+
+	m := t.describe(t.state, t.newest)
+	m.Name = nextSlot(t.Timeline.ID, len(t.Recipients) > 0, kept, freed)
+	index.Claim = index.Claim.Begin(t.Member)
+	index.beginOverwrite(m.Name)
+	if err := index.write(ctx); err != nil {
+		return err
+	}
+
+	if err := t.writeAndCommit(ctx, &m); err != nil {
+		return err
+	}
+
+	slot := slotOf(m)
+	index.Regular = cmp.Or(index.Regular, t.newest.Time)
+	slot.Extra = !t.Schedule.IsDue(t.state.Size, t.now().Sub(index.Regular))
+	if !slot.Extra {
+		index.Regular = time.Time{}
+	}
+
+	if err := index.deleteAllBut(ctx, append(kept, slot)); err != nil {
+		return err
+	}
+
+	if t.chain != nil {
+		files, _ := t.Store.ListRings(ctx) // without a stamp, the next tick records one
+		index.Slots[len(index.Slots)-1].Stamp = stampsOf(files)[m.Name]
+		index.setSegments(t.chain.list())
+	}
+
+	index.Claim.Attempts = 0
+	return index.write(ctx)
+}
+
+// writeAndCommit goes on with the work of the ticks for as long as the snapshot takes.
+func (t *tick) writeAndCommit(ctx context.Context, m *backup.Manifest) error {
+	savesChanges := t.chain != nil && t.savesChanges()
+	if savesChanges {
+		savesChanges = t.chain.beginAt(ctx, t.db, t.state, m) == nil // the snapshot matters more
+	}
+
+	times := m.Checkpoints
+	var meanwhile snapcatalog.Checkpoints
+	err := whileTicking(ctx, t.Schedule.Tick(),
+		func(ctx context.Context) error { return t.overwrite(ctx, t.db, m) },
+		func() error {
+			state, unknown := t.db.State(ctx)
+			checkpoint := snapcatalog.NewCheckpoint(state.Revision, t.now())
+			err := t.index.write(ctx)
+			if unknown == nil {
+				meanwhile, times = append(meanwhile, checkpoint), times.Add(checkpoint)
+			}
+			if unknown == nil && err == nil && savesChanges {
+				_ = t.chain.extend(ctx, t.db, state, times) // the next tick catches up, or reports why it cannot
+			}
+			return err
+		})
+	if err != nil {
+		return err
+	}
+
+	for _, c := range meanwhile {
+		m.Checkpoints = m.Checkpoints.Add(c)
+	}
+	return t.Commit(ctx, *m)
+}
+
+func (r Ring) describe(state DatabaseState, previous backup.Manifest) backup.Manifest {
+	now := previous.Checkpoints.Last().Time
+	m := r.Describe(state.Revision, now)
+	m.Confirmed = now
+	m.Checkpoints = previous.Checkpoints
+	m.Fingerprint = state.Fingerprint
+
+	m.AuthRevision, m.AuthChanged = state.AuthRevision, previous.AuthChanged
+	if previous.AuthRevision != 0 && previous.AuthRevision != state.AuthRevision {
+		m.AuthChanged = state.Revision
+	}
+	return m
+}
+
+// warnOfLoss stays quiet if the window had shrunk already, because a large database loses a snapshot with each compaction.
+func (r Ring) warnOfLoss(index *ringIndex, droppedBefore time.Time) {
+	hasShrunk := func(dropped time.Time) bool { return snapring.WindowOf(index.Slots, dropped, r.now()).Shrunk }
+	if isNews := hasShrunk(index.Dropped) && !hasShrunk(droppedBefore); isNews {
+		r.warn(fmt.Sprintf("the frequent snapshots up to %s were given up early, because their budget or their disk is too small",
+			index.Dropped.Local().Format(time.DateTime+" MST")))
+	}
+}
+
+// overwrite writes a snapshot to the slot that m names, and completes m.
+func (r Ring) overwrite(ctx context.Context, db Database, m *backup.Manifest) error {
+	plain, err := db.Snapshot(ctx)
+	if err != nil {
+		return err
+	}
+	defer plain.Close()
+
+	if plain.Compacted > m.Revision { // it could not be rewound to the revision of its manifest
+		return errors.New("the snapshot was not saved, because etcd was compacted just as it began")
+	}
+
+	if err := r.Write(ctx, m, snapfile.Compressed(plain), plain.Size); err != nil {
+		return fmt.Errorf("the snapshot was not saved: %w", err)
+	}
+
+	m.Oldest, m.Checkpoints = max(plain.Compacted, 1), m.Checkpoints.From(plain.Compacted)
+	return nil
+}
+
+// whileTicking runs work, and calls renewClaim at each interval. It cancels the work if another member has taken over.
+func whileTicking(ctx context.Context, interval time.Duration, work func(context.Context) error, renewClaim func() error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan error)
+	go func() { done <- work(ctx) }()
+	for ticks := time.Tick(interval); ; {
+		select {
+		case err := <-done:
+			return err
+		case <-ticks:
+		}
+		if err := renewClaim(); errors.Is(err, bucket.ErrConflict) {
+			cancel()
+			<-done //nolint:errcheck // the work was cancelled
+			return err
+		}
+	}
+}
