@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 
 	"github.com/urfave/cli/v3"
@@ -66,9 +67,13 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	listing, err := catalog.List(ctx)
 	isOwnDir := cmd.loader.hostConfig != nil && !at.IsTyped && at.Kind == snapshots.Directory
 	isEmpty := err == nil && len(listing.Snapshots) == 0
-	wasNeverUsed := errors.Is(err, fs.ErrNotExist) && !finder.ExpectsDir()
+	isAbsent := errors.Is(err, fs.ErrNotExist)
 	switch {
-	case isOwnDir && (isEmpty || wasNeverUsed):
+	case isOwnDir && isAbsent && finder.ExpectsDir():
+		gone := fmt.Errorf("%s, the directory of this host's snapshots, does not exist", format.Printable(at.Text))
+		return exit.Refused(gone).WithHint(advice.Of("if it is on another disk, mount that; " +
+			"otherwise, to start again with a new snapshot, run: `elastic-etcd snapshot save`"))
+	case isOwnDir && (isEmpty || isAbsent):
 		cmd.term.printMessage(format.WithHint("this host has no snapshot in "+format.Printable(at.Text)+" yet",
 			advice.Of("to save one, run: `elastic-etcd snapshot save`").String()))
 	case err != nil:

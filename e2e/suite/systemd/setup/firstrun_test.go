@@ -47,7 +47,7 @@ func TestSystemdFirstRuns(t *testing.T) {
 	failing.Run("systemctl", "disable", "--now", "elastic-etcd-snapshot.timer")
 	f.Shell(failing, "elastic-etcd snapshot list", "0", "no snapshot in /var/backups/etcd yet")
 	f.Shell(failing, "elastic-etcd snapshot save && elastic-etcd snapshot list", "0", "(latest)")
-	f.Shell(failing, "mv /var/backups/etcd /var/backups/gone && elastic-etcd snapshot list", "78", "/var/backups/etcd")
+	f.Shell(failing, "mv /var/backups/etcd /var/backups/gone && elastic-etcd snapshot list", "78", "does not exist")
 }
 
 func wantFirstRuns(f *systemd.Fleet, m *machine.Machine) {
