@@ -92,7 +92,7 @@ func (cmd *snapshotSaveCmd) saveFlags() []cli.Flag {
 	b := cmd.flags.withPrefix("snapshot-")
 	return []cli.Flag{
 		b.string(&cmd.save.Dir, "dir", backup.DefaultDir, "`directory` of the snapshots"),
-		b.int(&cmd.save.Keep, "keep", backup.DefaultKeep, "`number` of this cluster's snapshots to keep, of the timer's and of manual ones each"),
+		b.int(&cmd.save.Keep, "keep", backup.DefaultKeep, "`number` of daily snapshots to keep, and of manual ones"),
 		&cli.StringSliceFlag{Name: "recipient", Destination: (*[]string)(&cmd.save.Recipients), Sources: b.variable("recipient"),
 			Usage: "encrypt to this age public `key`, or to the keys in this file; repeat the flag or use commas for several"},
 		b.string(&cmd.save.Bucket, "bucket", "", snapshotBucketUsage),

@@ -125,8 +125,8 @@ func shrunkWindow(f Facts) []Risk {
 			f.setAdvice("In their configuration", "a larger ELASTIC_ETCD_SNAPSHOT_BUDGET")).On(advice.ThoseHosts))
 }
 
-// gapsInWindow reports only what no host has, so not the pause of one host's reboot. An old gap cannot be closed, so it is
-// only advice.
+// gapsInWindow reports only what no host has, so not the pause of one host's reboot. An old gap cannot be closed, so it
+// is only advice.
 func gapsInWindow(f Facts) []Risk {
 	var lastGap, lastLoss time.Time
 	members := f.membersWhere(func(m joiner.Member) bool { return !f.Backup.WindowBesideOthers(m.ID).LastGap.IsZero() })

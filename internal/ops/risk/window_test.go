@@ -53,17 +53,21 @@ func TestUnreadableBucketStopsTheFrequentSnapshots(t *testing.T) {
 
 func TestWhichWindowCoversAGap(t *testing.T) {
 	lossy := snapring.Window{From: noon.Add(-day), LastGap: noon, LastLoss: noon}
-	whole := snapcatalog.FrequentState{Window: snapring.Window{From: lossy.From}}
+	type state = snapcatalog.FrequentState
+	in := func(bucket string, s state) snapcatalog.BackupReport {
+		return snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, PlaceID: bucket, Frequent: s}
+	}
+	whole := snapring.Window{From: lossy.From}
 	for name, c := range map[string]struct {
 		other     snapcatalog.BackupReport
 		isCovered bool
 	}{
-		"an old report of this bucket": {snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, PlaceID: "a", Frequent: whole}, false},
-		"another bucket":               {snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, PlaceID: "b", Frequent: whole}, true},
-		"a ring that has stopped":      {snapcatalog.BackupReport{Frequent: snapcatalog.FrequentState{Window: whole.Window, Stopped: true}}, false},
-		"a ring of another timeline":   {snapcatalog.BackupReport{Frequent: snapcatalog.FrequentState{Window: whole.Window, Timeline: "b"}}, false},
+		"an old report of this bucket": {in("a", state{Window: whole}), false},
+		"another bucket":               {in("b", state{Window: whole}), true},
+		"a ring that has stopped":      {in("b", state{Window: whole, Stopped: true}), false},
+		"a ring of another timeline":   {in("b", state{Window: whole, Timeline: "other"}), false},
 	} {
-		own := snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, PlaceID: "a", Frequent: snapcatalog.FrequentState{Window: lossy}}
+		own := in("a", state{Window: lossy})
 		b := snapcatalog.BackupFacts{Now: noon, Hosts: map[joiner.ID]snapcatalog.BackupReport{1: own, 2: c.other}}
 		if got := gapsInWindow(Facts{Now: noon, Status: healthy(3).Status, Backup: b}); (len(got) == 0) != c.isCovered {
 			t.Errorf("%s: got %v", name, got)

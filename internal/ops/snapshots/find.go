@@ -128,9 +128,9 @@ func (f Finder) directory() backup.Catalog {
 	return backup.CatalogOf(backup.Directory(f.Config.Directory()), nil)
 }
 
-// PlaceToRestore returns the argument of restore, unless that is the directory of a host whose bucket has newer data. Such a
-// directory has only the daily snapshots, so a restore from it would lose up to a day of writes. If the host has lost its
-// data, the directory says which of the bucket's timelines is its own.
+// PlaceToRestore returns the argument of restore, unless that is the directory of a host whose bucket has newer data.
+// Such a directory has only the daily snapshots, so a restore from it would lose up to a day of writes. If the host has
+// lost its data, the directory says which of the bucket's timelines is its own.
 func (f Finder) PlaceToRestore(ctx context.Context, at Place, q snapcatalog.Query) Place {
 	_, hasFrequent := f.Config.Schedule()
 	lacksFrequent := hasFrequent && f.Config.URL() != "" && at.IsOwn && at.Kind == Directory

@@ -114,7 +114,8 @@ func TestUnreadableBucketNamesTheDirectory(t *testing.T) {
 	}
 }
 
-// TestRestoreAfterARestoreOnANewHost: the host has lost its data, and its bucket has the timeline of the former hosts too.
+// TestRestoreAfterARestoreOnANewHost: the host has lost its data, and its bucket has the timeline of the former hosts
+// too.
 func TestRestoreAfterARestoreOnANewHost(t *testing.T) {
 	former := snapcatalog.Timeline{ID: "000000000000000a", Cluster: 1}
 	restore := snapcatalog.Restore{ID: "000000000000000b", Cluster: 2, Snapshot: snapcatalog.Data{Timeline: former, Revision: 10}}

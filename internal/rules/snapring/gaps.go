@@ -170,8 +170,8 @@ func (w Window) uncovered(g Gap) []Gap {
 	return []Gap{g}
 }
 
-// wholeSince returns the time after which the window of an older release has no gaps of a sort, given the end of the last
-// one. Such a release does not publish a further gap that ends soon after it.
+// wholeSince returns the time after which the window of an older release has no gaps of a sort, given the end of the
+// last one. Such a release does not publish a further gap that ends soon after it.
 func (w Window) wholeSince(last time.Time) time.Time {
 	if last.IsZero() {
 		return w.From

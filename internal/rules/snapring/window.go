@@ -58,8 +58,8 @@ func DroppedUntil(slots, kept []Slot) (until time.Time) {
 // publishedPrecision is how far a time in a published window may be from the current one.
 const publishedPrecision = time.Hour
 
-// Resembles reports whether two windows differ so little that publishing the difference is not worth a write. Each gap is
-// worth one, because the hosts rely on each other's windows to cover their own gaps.
+// Resembles reports whether two windows differ so little that publishing the difference is not worth a write. Each gap
+// is worth one, because the hosts rely on each other's windows to cover their own gaps.
 func (w Window) Resembles(other Window) bool {
 	isClose := func(a, b time.Time) bool { return a.Sub(b).Abs() < publishedPrecision }
 	hasSameGaps := slices.EqualFunc(w.Gaps, other.Gaps, Gap.equal) && w.hidesGaps() == other.hidesGaps()

@@ -214,7 +214,8 @@ func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Wr
 	return saved, nil
 }
 
-// kindOf returns the kind for a new file. If that replaces a daily snapshot of the same second and revision, it stays one.
+// kindOf returns the kind for a new file. If that replaces a daily snapshot of the same second and revision, it stays
+// one.
 func (s *saving) kindOf(name string) snapcatalog.Kind {
 	isDaily := func(old Stored) bool { return old.Name == name && old.Kind == snapcatalog.Daily }
 	if slices.ContainsFunc(s.before.Snapshots, isDaily) {

@@ -55,8 +55,8 @@ func (c Config) Saver() Saver {
 	return s
 }
 
-// Manual returns the Saver for a snapshot that an operator or a script has asked for. In a directory that the timer does
-// not write to, those are the regular ones.
+// Manual returns the Saver for a snapshot that an operator or a script has asked for. In a directory that the timer
+// does not write to, those are the regular ones.
 func (c Config) Manual(besideDaily bool) Saver {
 	s := c.saverOf(snapcatalog.Manual, c.Keep)
 	s.isRegular = !besideDaily

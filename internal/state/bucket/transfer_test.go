@@ -130,7 +130,8 @@ func TestFailedStreamKeepsTheOldObject(t *testing.T) {
 	}
 }
 
-// TestSlowCompletion: the store sends white space for longer than a transfer may stall, and then its result, or nothing.
+// TestSlowCompletion: the store sends white space for longer than a transfer may stall, and then its result, or
+// nothing.
 func TestSlowCompletion(t *testing.T) {
 	const stall = time.Second
 	bucket.SetStallTimeout(t, stall)

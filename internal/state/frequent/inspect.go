@@ -40,8 +40,8 @@ func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t snapcatalo
 		// A restore also uses the snapshots outside of the ring. maintain --nospace saves one before it compacts.
 		slots := snapring.Complete(index.Slots)
 		mayBridge := func(revision int64) bool { return isAroundLoss(slots, revision) }
-		outside, _ := backup.DailySince(ctx, s, keys, newest.Timeline, w.From, mayBridge) // without them, the loss is reported
-		for _, d := range outside {
+		outside, _ := backup.DailySince(ctx, s, keys, newest.Timeline, w.From, mayBridge)
+		for _, d := range outside { // if they cannot be read, the loss is reported
 			if d.Oldest > 0 {
 				gaps = snapring.WithoutRevisions(gaps, d.Oldest, d.Revision)
 			}
@@ -62,8 +62,8 @@ func isAroundLoss(slots []snapring.Slot, revision int64) bool {
 // maxPausedSlots is how many manifests pauseReader reads, because each host inspects its ring every minute.
 const maxPausedSlots = 32
 
-// pauseReader returns a function that finds the pauses within a slot. In a directory, it reads their exact times from the
-// manifests, so that hosts which have paused in turn cover each other. In a bucket, all hosts share one ring.
+// pauseReader returns a function that finds the pauses within a slot. In a directory, it reads their exact times from
+// the manifests, so that hosts which have paused in turn cover each other. In a bucket, all hosts share one ring.
 func (x *ringIndex) pauseReader(ctx context.Context) func(snapring.Slot) []snapring.Gap {
 	if _, isBucket := x.store.(backup.Bucket); isBucket {
 		return snapring.Slot.RoughPauses
