@@ -71,9 +71,12 @@ If an upload from a member fails, status and doctor say so until one succeeds. W
 --metrics-dir, the time of the last success is written to ` + snapshots.MetricsFile + ` there.
 
 With --frequent, it does what elastic-etcd-frequent.timer does: it records the revision and, if
-the data has changed and a snapshot is due, saves a compressed one below frequent/. One member
-writes to the bucket. Without a bucket, each host writes to its directory. It never runs the
-program, and does nothing while the member is stopped, a learner, corrupt or without a quorum.
+the data has changed and a snapshot is due, saves a compressed one below frequent/. With
+--snapshot-every=auto, each run saves the changes since the last run if the database has 20 MB, or
+its compressed snapshot 2 MB. Full snapshots are then rare, once all members have a release that
+reads changes. One member writes to the bucket. Without a bucket, each host writes to its
+directory. It never runs the program, and does nothing while the member is stopped, a learner,
+corrupt or without a quorum.
 
 EXAMPLE:
    elastic-etcd snapshot save --recipient=recipient.txt --bucket=s3://backups/etcd
@@ -158,14 +161,15 @@ func (cmd *snapshotSaveCmd) show(s snapfile.Snapshot) error {
 type snapshotCheckCmd struct {
 	*app
 	drill drillOptions
+	write string
 }
 
 func snapshotCheckCommand(a *app) *cli.Command {
 	cmd := &snapshotCheckCmd{app: a}
 	return &cli.Command{
 		Name:      "check",
-		Usage:     "check that a snapshot is intact, and show what it contains",
-		UsageText: "elastic-etcd snapshot check [--restore] [--identity FILE] " + help.GlobalOptions + " [FILE|DIR|URL]",
+		Usage:     "check that a snapshot is intact, and describe or export it",
+		UsageText: "elastic-etcd snapshot check [--restore|--write PATH] " + help.GlobalOptions + " [FILE|DIR|URL]",
 		Description: `Verifies the contents against the hash at the end of the file, and reads every database page.
 
 If FILE is a directory, the latest snapshot in it is checked. If FILE is -, the snapshot is read
@@ -174,7 +178,9 @@ be compressed with gzip, zstd or zip, up to an unpacked size of 16 GiB.
 
 Without an argument, the snapshot is the latest of this host's cluster, in its bucket or else in
 its directory. A name from snapshot list is looked up there too. With --at, it is the one that
-contains that moment. A damaged frequent snapshot is skipped with a warning, unless you name it.
+contains that moment. If changes were saved after a frequent snapshot, they are checked too, and
+added to a copy in TMPDIR or /var/tmp. A damaged frequent snapshot or file with changes is skipped
+with a warning, unless you name the snapshot.
 
 An s3:// URL names one snapshot in a bucket, or the latest one of a token or of --bucket. It is
 first compared with its signed manifest, which needs --secret-file except on a member. If the
@@ -185,15 +191,22 @@ etcd that listens only on Unix sockets is started there, and its keys are counte
 is then deleted. This needs etcd, but neither root nor a password, and can run
 beside a member. With --serve, you can read from that etcd with etcdctl until you press Ctrl-C.
 
+With --write, the data of the chosen moment is also written to a new file, which etcdutl and
+elastic-etcd restore accept. It is neither encrypted nor compressed, and only its owner can read
+it. If PATH is a directory, the file is named etcd-TIME-CLUSTER-rREVISION.db.
+
 EXAMPLES:
    elastic-etcd snapshot check --restore /var/backups/etcd
+   elastic-etcd snapshot check --at=2h --write=/root
    elastic-etcd snapshot check --identity backup.key --secret-file etcd.secret s3://backups/etcd
 
 EXIT STATUS:
-   75   the bucket cannot be read, or the temporary directory has no room
+   75   the bucket cannot be read, or the temporary directory or that of --write has no room
    78   the file is damaged, is not a snapshot, does not match a signed manifest, or cannot be
-        decrypted with any of the identities; with --restore, etcd is missing or the restore fails`,
-		Flags: append(cmd.drillFlags(), atFlag(), identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()),
+        decrypted with any of the identities; with --restore, etcd is missing or the restore fails;
+        with --write, the file exists`,
+		Flags: append(cmd.drillFlags(), cmd.writeFlag(),
+			atFlag(), identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()),
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if !cmd.drill.requested() {
 				return a.loader.withConfigUnlessPath(0, cmd.run)(ctx, c)
@@ -215,6 +228,11 @@ func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
+	target, err := cmd.target(c)
+	if err != nil {
+		return err
+	}
+
 	at := cmd.resolver.placeArgument(c, 0)
 	finder := cmd.resolver.finderFor(ctx, c, at)
 	source, err := finder.Find(ctx, at, finder.WithOwnTimeline(ctx, at, query))
@@ -224,6 +242,9 @@ func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
 
 	if cmd.drill.requested() {
 		return cmd.runDrill(ctx, source)
+	}
+	if target != nil {
+		return cmd.runWrite(ctx, source, *target)
 	}
 
 	s, err := source.Check(ctx)
@@ -240,6 +261,41 @@ func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
 
 func (term *terminal) showSnapshot(s snapfile.Snapshot) error {
 	if err := term.Result("the result", snapshot.Checked{Snapshot: s}); err != nil {
+		return exit.WriteFailed(err)
+	}
+	return nil
+}
+
+func (cmd *snapshotCheckCmd) writeFlag() cli.Flag {
+	return &cli.StringFlag{
+		Name: "write", Destination: &cmd.write,
+		Usage: "also write it, unencrypted, to a new file at this `path`, or in this directory",
+	}
+}
+
+// target returns nil without --write.
+func (cmd *snapshotCheckCmd) target(c *cli.Command) (*snapshot.Target, error) {
+	switch {
+	case !c.IsSet("write"):
+		return nil, nil
+	case cmd.drill.requested():
+		return nil, exit.Usagef("--write cannot be used with --restore or --serve: write the file first, and then check it")
+	}
+	target, err := snapshot.NewTarget(cmd.write)
+	return &target, err
+}
+
+func (cmd *snapshotCheckCmd) runWrite(ctx context.Context, source snapfile.Source, to snapshot.Target) error {
+	result, err := to.Write(ctx, source)
+	if err != nil {
+		return err
+	}
+
+	if result.Encrypted {
+		cmd.term.log.Warnf("%s is not encrypted, unlike the snapshot: delete it once you are done", result.Written.File)
+	}
+
+	if err := cmd.term.Result("the result", result); err != nil {
 		return exit.WriteFailed(err)
 	}
 	return nil

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	snapshotEveryUsage  = "`interval` of frequent snapshots: from 10s, off, or auto for one minute per 20 MB of database, up to 30m"
-	snapshotBudgetUsage = "`size` that the frequent snapshots may have together (default: 4GB)"
+	snapshotEveryUsage  = "`interval` of frequent snapshots: from 10s, off, or auto, which saves a small database, " +
+		"or the changes of a large one, every minute"
+	snapshotBudgetUsage = "`size` that the frequent snapshots and their changes may have together (default: 4GB)"
 )
 
 // tickMemoryLimit is a soft limit, in bytes. Without it, the heap would grow to twice the size of an upload's buffers.

@@ -30,8 +30,10 @@ func snapshotListCommand(a *app) *cli.Command {
 restore and a recovery each start a new one. Without an argument, it lists the bucket to which
 this host uploads, or else its directory of snapshots.
 
-Of the frequent snapshots, it shows the periods in which --at accepts every time, in the local
-time zone, and the gaps between them. -o json lists each of them.
+Of the frequent snapshots and the changes that were saved after them, it shows the periods in which
+--at accepts every time, in the local time zone, and the gaps between them. -o json lists each of
+these snapshots, with the revision and the time that its changes reach. A warning names the latest
+writes if a damaged or missing file has lost them.
 
 It reads only the manifests, so it needs no private key. In a bucket, it verifies them with the
 cluster's secret.

@@ -99,7 +99,9 @@ func (s *Server) Write(changes ...string) (revision int64) {
 }
 
 func (s *Server) put(r *pb.PutRequest) {
-	s.events = append(s.events, &mvccpb.Event{Kv: &mvccpb.KeyValue{Key: r.Key, Value: r.Value, Lease: r.Lease, ModRevision: s.revision}})
+	previous := append(s.at(s.revision, r.Key, nil), nil)[0]
+	kv := &mvccpb.KeyValue{Key: r.Key, Value: r.Value, Lease: r.Lease, ModRevision: s.revision, Version: previous.GetVersion() + 1}
+	s.events = append(s.events, &mvccpb.Event{Kv: kv})
 }
 
 func (s *Server) remove(key, end []byte) {

@@ -1,0 +1,195 @@
+package snapshot
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/diskspace"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+// Target is where snapshot check --write creates its file.
+type Target struct {
+	dir  string
+	name string // is empty for the usual name of a snapshot
+}
+
+// NewTarget checks the path of a directory or a new file, so that a mistake shows before a long download.
+func NewTarget(path string) (none Target, err error) {
+	if path == "" || path == "-" {
+		return none, exit.Usagef("--write=%q must be the path of a new file, or a directory", path)
+	}
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return Target{dir: path}, nil
+	}
+	if _, err := os.Lstat(path); err == nil {
+		return none, errExists(path)
+	}
+
+	var t Target
+	t.dir, t.name = filepath.Split(path)
+	if _, err := os.Stat(t.dir + "."); err != nil {
+		return none, exit.Refused(fmt.Errorf("the directory of --write cannot be used: %w", err))
+	}
+	if t.dir == "" {
+		t.dir = "."
+	}
+	return t, nil
+}
+
+func errExists(path string) error {
+	return exit.Refused(fmt.Errorf("%s exists, and --write never replaces a file", path)).WithHintf("delete it, or pass another path")
+}
+
+// Write checks a snapshot, and writes it at the chosen revision, without encryption or compression, and with its hash.
+func (t Target) Write(ctx context.Context, source snapfile.Source) (none WriteResult, err error) {
+	plain, found, err := source.Open(ctx)
+	if err != nil {
+		return none, err
+	}
+	defer plain.Close()
+
+	path, err := t.pathFor(found)
+	if err != nil {
+		return none, err
+	}
+
+	info, err := plain.Stat()
+	if err != nil {
+		return none, exit.Unexpected(err)
+	}
+
+	size := info.Size() - sha256.Size
+	hash := found.Checksum[:] // a new one would hide it if the file has changed since the check
+	if found.IsRewound() {
+		stop := source.Meter.Start(progress.Task{What: "rewinding the snapshot", Size: size})
+		size, err = source.Rewind(plain, found)
+		stop()
+		hash = nil
+	}
+	if err != nil {
+		return none, err
+	}
+
+	switch err := createFile(ctx, path, io.NewSectionReader(plain, 0, size), hash, source.Meter); {
+	case errors.Is(err, fs.ErrExist):
+		return none, errExists(path)
+	case ctx.Err() != nil && err != nil:
+		return none, exit.NotNow(fmt.Errorf("%s was not written: %w", path, context.Cause(ctx)))
+	case err != nil:
+		return none, exit.WriteFailed(fmt.Errorf("%s was not written: %w", path, err))
+	}
+
+	return WriteResult{found, WrittenFile{path, size + sha256.Size}}, nil
+}
+
+func (t Target) pathFor(s snapfile.Snapshot) (string, error) {
+	name := t.name
+	if name == "" {
+		if s.Cluster == nil {
+			return "", exit.Usagef("the snapshot's name does not say its cluster and its time, so --write needs the path of a file")
+		}
+		name = snapshot.Name{At: s.State.Time, Cluster: *s.Cluster, Revision: s.Revision}.String()
+	}
+
+	path := strings.TrimSuffix(t.dir, "/") + "/" + name // filepath.Join would resolve .. without regard to symbolic links
+	if _, err := os.Lstat(path); err == nil {
+		return "", errExists(path)
+	}
+	return path, nil
+}
+
+// createFile writes a database and its hash, which it computes if that is nil. The file appears once it is complete and synced.
+func createFile(ctx context.Context, path string, db *io.SectionReader, hash []byte, meter *progress.Meter) error {
+	dir, _ := filepath.Split(path)
+	if disk, err := diskspace.At(dir); err == nil && disk.HasSize && disk.Free < db.Size()+diskspace.Reserved {
+		return fmt.Errorf("its disk has %s free, and the snapshot needs %s, beside %s that must stay free: %w",
+			format.Bytes(disk.Free), format.Bytes(db.Size()), format.Bytes(int64(diskspace.Reserved)), syscall.ENOSPC)
+	}
+
+	f, err := os.CreateTemp(dir, ".etcd-snapshot.unfinished-")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+
+	var done atomic.Int64
+	defer meter.Start(progress.Task{What: "writing the snapshot", Size: db.Size(), Done: done.Load})()
+	computed := sha256.New()
+	var to io.Writer = &atomicfile.StepWriter{File: f}
+	if hash == nil {
+		to = io.MultiWriter(to, computed)
+	}
+
+	const step = 1 << 20
+	for buffer := make([]byte, step); done.Load() < db.Size(); {
+		n, err := io.ReadFull(db, buffer[:min(step, db.Size()-done.Load())])
+		if err == nil {
+			_, err = to.Write(buffer[:n])
+		}
+		if err := errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+		done.Add(int64(n))
+	}
+
+	if hash == nil {
+		hash = computed.Sum(nil)
+	}
+	_, err = f.Write(hash)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+
+	if err := renameUnlessTaken(f.Name(), path); err != nil {
+		return err
+	}
+	return atomicfile.SyncDir(dir)
+}
+
+// renameUnlessTaken is atomic where the file system has hard links, which that of a USB drive may lack.
+func renameUnlessTaken(from, to string) error {
+	if err := os.Link(from, to); err == nil {
+		return os.Remove(from)
+	}
+	if _, err := os.Lstat(to); err == nil {
+		return fs.ErrExist
+	}
+	return os.Rename(from, to)
+}
+
+// WriteResult is the output of -o json.
+type WriteResult struct {
+	snapfile.Snapshot
+	Written WrittenFile `json:"written"`
+}
+
+// WrittenFile is what --write has created.
+type WrittenFile struct {
+	File string `json:"file"`
+	Size int64  `json:"size"`
+}
+
+// WriteText prints the result for a person.
+func (r WriteResult) WriteText(w io.Writer) error {
+	if err := r.Snapshot.WriteText(w); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(w, "written   %s (%s)\n", format.Printable(r.Written.File), format.Bytes(r.Written.Size))
+	return err
+}
