@@ -57,7 +57,9 @@ directory of snapshots stands for its bucket too.
 RESTORE A GROUP WITHOUT A LOGIN, with --remote, if its token is in a bucket:
 First suspend the group's replacement of hosts. From any machine, restore asks a waiting host to
 restore the latest snapshot, or the one that you name. That host gets only the key of that one
-file, and the others join by themselves. If the command is interrupted, run it again.
+file, and the others join by themselves. If the command is interrupted, run it again. The changes
+that were saved after a snapshot are added on this machine, which uploads the result, and needs
+room for twice the database in TMPDIR or /var/tmp.
 
 A restored cluster has a new ID and a higher revision, so old watches fail with "compacted", and
 most clients need no restart. Patroni's election is held until all its nodes have reported, so that

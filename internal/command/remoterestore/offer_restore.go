@@ -30,7 +30,7 @@ import (
 func (o *Offering) restore(ctx context.Context, v rules.HostView) error {
 	snap := v.Record.Snapshot
 	log := o.Host.Log()
-	log.Infof("an operator has requested the restore of the snapshot %q", snap.Name)
+	log.Infof("an operator has requested the restore of the snapshot %q", snap.Origin().Name)
 	fileKey, err := unwrapFileKey(snap.Key, o.identity)
 	if err != nil {
 		return err

@@ -136,6 +136,7 @@ func (c Remote) execute(ctx context.Context, plan rules.CommandPlan, v rules.Com
 	case rules.CommandWithdraw:
 		_ = c.Mailbox.replace(ctx, r, r.Ended(rules.Withdrawn, plan.Text)) // the next read shows whether it worked
 	case rules.CommandFailed:
+		c.Mailbox.discardRebuilt(ctx, r.Snapshot)
 		return exit.NotNow(errors.New(format.Printable(plan.Text) + "; to try again, run the same command"))
 	case rules.CommandRunning:
 		return refusal(plan.Text+": a restored cluster would be a second one",
@@ -210,8 +211,9 @@ func (c Remote) observe(ctx context.Context, first *rules.CommandView) (v rules.
 
 // wantsOther reports whether this command asks for another restore than a request did.
 func (c Remote) wantsOther(r rules.Request) bool {
-	isOtherName := c.name != "" && c.name != r.Snapshot.Name
-	isOtherPlace := c.name == "" && c.from != nil && c.Mailbox.directoryOf(*c.from) != r.Snapshot.Directory
+	origin := r.Snapshot.Origin()
+	isOtherName := c.name != "" && c.name != origin.Name
+	isOtherPlace := c.name == "" && c.from != nil && rules.PlaceOf(c.Mailbox.directoryOf(*c.from)) != origin.Place
 	isOtherTimeline := c.Query.Timeline != "" && string(c.Query.Timeline) != r.Timeline
 	return isOtherName || isOtherPlace || isOtherTimeline || c.wantsOtherMoment(r) || c.AsIs != r.AsIs
 }

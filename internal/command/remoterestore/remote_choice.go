@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
@@ -18,34 +20,63 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// chooseFor returns a snapshot that the host of an offer can restore. A frequent one is checked here first, because the host
-// gets the key of one file, and so cannot fall back to another.
-func (c Remote) chooseFor(ctx context.Context, snapshots backup.Catalog, offer rules.Offer) (backup.Choice, error) {
+// withChoice calls use for a snapshot that the host of an offer can restore. A frequent one is checked here first, because the
+// host gets the key of one file, and so cannot fall back to another. If the choice has changes, use gets the rebuilt snapshot.
+func (c Remote) withChoice(ctx context.Context, snapshots backup.Catalog, offer rules.Offer,
+	use func(choice backup.Choice, rebuilt *io.SectionReader) error) error {
 	for {
 		choice, err := c.choose(ctx, snapshots)
+		if err == nil && needsRewinds(choice) && !offer.Has(rules.Rewinds) {
+			choice, err = c.chooseDaily(ctx, snapshots, choice)
+		}
+		if err != nil {
+			return err
+		}
+
+		mayFallBack := choice.IsFrequent() && c.name == ""
+		if !mayFallBack && !choice.NeedsRebuild() {
+			return use(choice, nil)
+		}
+
+		var isIntact atomic.Bool
+		source := choice.Source().WithOptionsOf(snapfile.Source{Identities: c.Identities, TempDir: c.TempDir, Meter: c.Meter})
+		err = source.Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) error {
+			isIntact.Store(true)
+			if choice.NeedsRebuild() {
+				return use(choice, db)
+			}
+			return nil
+		})
+
 		switch {
-		case err != nil:
-			return choice, err
-		case needsRewinds(choice) && !offer.Has(rules.Rewinds):
-			return c.chooseDaily(ctx, snapshots, choice)
-		case !choice.IsFrequent() || c.name != "":
-			return choice, nil
-		}
-		source := choice.Source()
-		source.Identities = c.Identities
-		source.TempDir = c.TempDir
-		source.Meter = c.Meter
-		if _, err = source.Check(ctx); err == nil {
-			return choice, nil
-		}
-		if !snapfile.IsDamage(err) { // this machine may lack the room, and the host checks the snapshot anyway
+		case isIntact.Load() && choice.NeedsRebuild():
+			return err
+		case ctx.Err() != nil:
+			return interrupted(false)
+		case isIntact.Load():
+			return use(choice, nil)
+		case !snapfile.IsDamage(err) && choice.NeedsRebuild():
+			return explainRebuild(choice, source, err)
+		case !snapfile.IsDamage(err): // this machine may lack the room, and the host checks the snapshot anyway
 			c.Host.Log().Warnf("the snapshot cannot be checked on this machine: %v", err)
-			return choice, nil
+			return use(choice, nil)
+		case !mayFallBack:
+			return c.explainNamed(ctx, snapshots, err)
 		}
+
 		if snapshots, err = snapshots.SkipDamaged(choice.Stored, err, c.Host.Log()); err != nil {
-			return choice, err
+			return err
 		}
 	}
+}
+
+// explainNamed returns the error of a local restore for the damage of a snapshot that the operator has named.
+func (c Remote) explainNamed(ctx context.Context, snapshots backup.Catalog, damage error) error {
+	source, err := snapshots.Source(ctx, c.name, c.Query, c.Host.Log())
+	if err == nil {
+		_, damage = source.Fallback(ctx, damage)
+	}
+	return damage
 }
 
 func needsRewinds(c backup.Choice) bool { return c.IsFrequent() || revisionOf(c) != c.Revision }

@@ -1,6 +1,7 @@
 package remoterestore
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -18,15 +19,25 @@ type preview struct {
 }
 
 func newPreview(s backup.Choice, host string, precautions []string, now time.Time) (p preview) {
+	taken := s.Time
+	if s.Changes.After != 0 { // the time of the choice is that of its last change
+		taken = s.Checkpoints.From(s.Changes.After)[0].Time
+	}
+
 	p.facts = []screen.Fact{
 		{Name: "Snapshot", Value: fmt.Sprintf("%s (%s)", s.Name, format.Bytes(s.Size))},
-		{Name: "Taken", Value: fmt.Sprintf("%s, %s ago", s.Time.UTC().Format(time.DateTime+" UTC"), now.Sub(s.Time).Round(time.Second))},
+		{Name: "Taken", Value: fmt.Sprintf("%s, %s ago", taken.UTC().Format(time.DateTime+" UTC"), now.Sub(taken).Round(time.Second))},
 		{Name: "From", Value: s.Store.SignedAs()},
 		{Name: "Revision", Value: fmt.Sprintf("%d of cluster %s", revisionOf(s), s.Cluster)},
 	}
 	users := "including changes to users and permissions"
-	if isRewound := revisionOf(s) != s.Revision; isRewound {
-		p.facts = append(p.facts, screen.Fact{Name: "Keys from", Value: s.State().When(now)})
+	keysFrom := screen.Fact{Name: "Keys from", Value: s.State().When(now)}
+	switch isRewound := revisionOf(s) != cmp.Or(s.Changes.After, s.Revision); {
+	case s.NeedsRebuild():
+		added := screen.Fact{Name: "Changes", Value: fmt.Sprintf("those after revision %d are added", s.Changes.After)}
+		p.facts = append(p.facts, added, keysFrom)
+	case isRewound:
+		p.facts = append(p.facts, keysFrom)
 		users = "and the changes to users and permissions after the snapshot"
 	}
 
@@ -42,6 +53,11 @@ func newPreview(s backup.Choice, host string, precautions []string, now time.Tim
 	}
 
 	return p
+}
+
+// addUpload says what this machine sends, which takes a while on a slow link.
+func (p *preview) addUpload(size int64, to string) {
+	p.facts = append(p.facts, screen.Fact{Name: "Upload", Value: fmt.Sprintf("up to %s from this machine to %s", format.Bytes(size), to)})
 }
 
 // WriteText implements output.Result.

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -26,51 +27,71 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 		return err
 	}
 
-	choice, err := c.chooseFor(ctx, backup.Catalog{Stores: stores, Keys: c.Keys}, offer) // only now, because members upload until they are off
-	if err != nil {
-		return err
-	}
+	// The choice is made only now, because members upload until they are off.
+	snapshots := backup.Catalog{Stores: stores, Keys: c.Keys}
+	return c.withChoice(ctx, snapshots, offer, func(choice backup.Choice, rebuilt *io.SectionReader) error {
+		snap, err := c.prepare(ctx, choice, rebuilt, offer, v.Life)
+		if err != nil {
+			return err
+		}
+		return c.writeRequest(ctx, old, rules.Request{
+			State:    rules.Requested,
+			Host:     offer.Host,
+			Nonce:    offer.Nonce,
+			Snapshot: snap,
+			AsIs:     c.AsIs,
+			Timeline: string(choice.Timeline.ID),
+			At:       storedMoment(c.Query.At),
+		})
+	})
+}
 
+// prepare asks for consent, and returns what the host of an offer is to read. It uploads the rebuilt snapshot, if there is one.
+func (c Remote) prepare(ctx context.Context, choice backup.Choice, rebuilt *io.SectionReader, offer rules.Offer,
+	life rules.Life) (snap rules.Snapshot, err error) {
 	fileKey, err := c.fileKeyOf(ctx, choice)
 	if err != nil {
-		return err
+		return snap, err
 	}
 
-	snap := rules.Snapshot{Name: choice.Name, Size: choice.Size, SHA256: choice.SHA256, HeaderSHA256: choice.HeaderSHA256}
-	snap.Directory, snap.Revision, snap.FileName = c.Mailbox.directoryOf(choice.Store), choice.At.Revision, choice.Source().Name
-	snap.State = format.StoredState(choice.State())
+	snap = rules.Snapshot{Name: choice.Name, Size: choice.Size, SHA256: choice.SHA256, HeaderSHA256: choice.HeaderSHA256}
+	snap.Directory = c.Mailbox.directoryOf(choice.Store)
 	if snap.Directory != "" && !offer.Has(rules.ReadsDirectory) {
-		return refusal("the snapshot is in "+choice.Store.SignedAs()+", but the waiting hosts have an older elastic-etcd, which reads only those beside the token",
+		return snap, refusal("the snapshot is in "+choice.Store.SignedAs()+", but the waiting hosts have an older elastic-etcd, which reads only those beside the token",
 			"launch a host with this release, or "+c.Mailbox.copyHint(snap.Name))
-	}
-
-	if snap.Key, err = wrapFileKey(fileKey, offer.Recipient); err != nil {
-		return exit.Refused(err)
 	}
 
 	if !c.Query.At.IsLatest() {
 		c.Host.Log().Info(choice.DescribeMoment(c.Query.At))
 	}
 
-	shown := newPreview(choice, offer.Host.Name, c.precautions(choice, offer, v.Life), time.Now())
+	shown := newPreview(choice, offer.Host.Name, c.precautions(choice, offer, life), time.Now())
+	if rebuilt != nil {
+		shown.addUpload(rebuilt.Size(), c.Mailbox.Snapshots().SignedAs())
+	}
 	if err := c.Consent(ctx, shown, "Restore this snapshot?"); err != nil {
-		return err
+		return snap, err
 	}
 
-	err = c.Mailbox.replace(ctx, old, rules.Request{
-		State:    rules.Requested,
-		Host:     offer.Host,
-		Nonce:    offer.Nonce,
-		Snapshot: snap,
-		AsIs:     c.AsIs,
-		Timeline: string(choice.Timeline.ID),
-		At:       storedMoment(c.Query.At),
-	})
-	if err != nil && !errors.Is(err, bucket.ErrConflict) {
+	if rebuilt != nil {
+		if snap, fileKey, err = c.uploadRebuilt(ctx, choice, rebuilt); err != nil {
+			return snap, err
+		}
+	}
+
+	snap.Revision, snap.FileName = choice.At.Revision, choice.Source().Name
+	snap.State = format.StoredState(choice.State())
+	if snap.Key, err = wrapFileKey(fileKey, offer.Recipient); err != nil {
+		return snap, exit.Refused(err)
+	}
+	return snap, nil
+}
+
+func (c Remote) writeRequest(ctx context.Context, old record, r rules.Request) error {
+	if err := c.Mailbox.replace(ctx, old, r); err != nil && !errors.Is(err, bucket.ErrConflict) {
 		return exit.NotNow(err).WithHintf("run this command again, " +
 			"which follows the restore if the request has arrived after all")
 	}
-
 	return nil
 }
 
@@ -145,6 +166,7 @@ func (c Remote) Withdraw(ctx context.Context) (string, error) {
 		return "", exit.NotNow(err).WithHintf("run this command again")
 	}
 
+	c.Mailbox.discardRebuilt(ctx, r.Snapshot)
 	return "the request is withdrawn", nil
 }
 

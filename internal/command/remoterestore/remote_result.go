@@ -20,6 +20,8 @@ import (
 // conclude shows the report on a request that is done. It returns the text of the success, or an error if the cluster has
 // an alarm.
 func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Request) (string, error) {
+	c.Mailbox.discardAllRebuilt(ctx)
+
 	stored, err := c.Mailbox.store.Get(ctx, rules.ReportName(r.Nonce), rules.MaxReportSize)
 	if err != nil {
 		return "", exit.NotNow(fmt.Errorf("cluster %s has started, but the report of its host is unavailable: %w; to try again, run the same command", r.Cluster, err))
@@ -37,7 +39,7 @@ func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Re
 	state := stateOf(r.Snapshot).Describe(time.Now())
 	started := fmt.Sprintf("cluster %s has started on host %q from %s (%s)", r.Cluster, r.Host.Name, r.Snapshot.Describe(), state)
 	switch {
-	case c.name != "" && c.name != r.Snapshot.Name:
+	case c.name != "" && c.name != r.Snapshot.Origin().Name:
 		return "", refusal("another command was faster: "+started, "to restore "+c.name+" instead, scale the group to zero and back, and run this command again")
 	case !c.Query.At.IsLatest() && c.wantsOtherMoment(r):
 		return "", refusal("an earlier command has asked for another moment: "+started,
@@ -121,7 +123,7 @@ func (m *Mailbox) Describe(ctx context.Context) string {
 	}
 
 	if r.IsOpen() {
-		return fmt.Sprintf("the restore of the snapshot %q was requested on host %q, and has not finished", r.Snapshot.Name, r.Host.Name)
+		return fmt.Sprintf("the restore of the snapshot %q was requested on host %q, and has not finished", r.Snapshot.Origin().Name, r.Host.Name)
 	}
 
 	offers, _ := m.Offers(ctx, rules.OfferTTL)

@@ -425,6 +425,17 @@ var (
 		Restore:    Kept,
 		Removal:    Stays,
 	})
+	RebuiltSnapshot = row(&Record{
+		Place:      Bucket,
+		Name:       "rebuilt",
+		Glob:       "snapshots/rebuilt/*",
+		Writer:     "`restore --remote`",
+		Content:    "a snapshot with its changes, until the restore ends",
+		Signatures: Unsigned,
+		Deletion:   Lost,
+		Restore:    Kept,
+		Removal:    Stays,
+	})
 	RestoreOffer = row(&Record{
 		Place:      Bucket,
 		Name:       "offers",

@@ -131,7 +131,7 @@ type Request struct {
 	At string `json:"at,omitempty"`
 }
 
-// Snapshot is an object in a bucket, as its verified manifest describes it.
+// Snapshot is an object in a bucket, as its verified manifest describes it, unless it IsRebuilt.
 type Snapshot struct {
 	Name         string `json:"name"`
 	Size         int64  `json:"size"`
@@ -152,7 +152,10 @@ type Snapshot struct {
 
 // Describe names the snapshot in a message.
 func (s Snapshot) Describe() string {
-	if s.Revision == 0 {
+	switch {
+	case s.IsRebuilt():
+		return fmt.Sprintf("revision %d of the snapshot %q with its changes", s.Revision, s.Origin().Name)
+	case s.Revision == 0:
 		return fmt.Sprintf("the snapshot %q", s.Name)
 	}
 	return fmt.Sprintf("revision %d of the snapshot %q", s.Revision, s.Name)

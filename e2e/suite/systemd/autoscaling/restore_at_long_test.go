@@ -5,6 +5,8 @@ package autoscaling
 import (
 	"strings"
 	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
 // TestGroupRestoresAMoment runs restore --remote --at. It takes a frequent snapshot, unless the first daily one is closer.
@@ -46,4 +48,29 @@ func TestGroupRestoresAMoment(t *testing.T) {
 
 	g.wantRestore(0, "has changed nothing", "--yes", "--at="+revision)
 	g.wantRestore(78, "would be a second one", "--yes")
+}
+
+// TestGroupRestoresFromChanges restores a revision that only the saved changes have, on a host with the permissions of the
+// OpenTofu example.
+func TestGroupRestoresFromChanges(t *testing.T) {
+	g := newMinIOGroup(t, 1)
+	g.launch(1)
+	first := g.hosts[0]
+	const prelude = `set -e; export AWS_EC2_METADATA_DISABLED=true ETCDCTL_COMMAND_TIMEOUT=30s; eval "$(elastic-etcd client env)"; `
+	systemd.RetryScript(first, prelude+`for i in $(seq 22); do head -c 1000000 /dev/urandom | etcdctl put big/$i; done`)
+	systemd.RetryScript(first, prelude+`etcdctl put /city right -w fields | sed -n 's/"Revision" : //p' >/root/revision
+		etcdctl put /city wrong
+		elastic-etcd snapshot save --frequent | grep 'saved the changes'`)
+	revision := strings.TrimSpace(first.Shell("cat /root/revision"))
+	first.Shell(prelude + `etcdctl compact $(etcdctl put /city worse -w fields | sed -n 's/"Revision" : //p')`)
+
+	g.terminate(first)
+	g.proxy.isHeartbeatOld.Store(true)
+	g.launch(1)
+	g.wantRestore(0, "with its changes is restored", "--yes", "--at="+revision)
+	if got := g.hosts[0].Shell(prelude + "etcdctl get /city --print-value-only"); strings.TrimSpace(got) != "right" {
+		t.Errorf("got %q", got)
+	}
+
+	g.wantRestore(0, "has changed nothing", "--yes", "--at="+revision)
 }
