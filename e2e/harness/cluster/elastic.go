@@ -16,8 +16,7 @@ type Command struct {
 	Dir     string   // "" means the directory of the Lab
 	Timeout time.Duration
 	Wrapper []string // a command that runs elastic-etcd, such as strace with its options
-
-	binary string // "" means the binary of the Lab
+	Binary  string   // "" means the binary of the Lab
 }
 
 // Result is the result of a run of elastic-etcd.
@@ -58,7 +57,7 @@ func (h *Host) ElasticBare(args ...string) *Running {
 	c := Command{Args: args, Dir: h.dir, Env: append(h.lab.proxyEnv(), h.clockEnv()...)}
 	c.Env = append(c.Env, h.lab.noProxyEnv(args)...)
 	if h.Clock != 0 || h.Unitless {
-		c.binary = h.lab.binaryWithClock()
+		c.Binary = h.lab.binaryWithClock()
 	}
 	return h.lab.ElasticStart(c)
 }
@@ -76,11 +75,11 @@ type Running struct {
 // ElasticStart starts elastic-etcd.
 func (l *Lab) ElasticStart(c Command) *Running {
 	l.t.Helper()
-	if c.binary == "" {
-		c.binary = l.Binary()
+	if c.Binary == "" {
+		c.Binary = l.Binary()
 	}
 
-	args := slices.Concat(c.Wrapper, []string{c.binary}, c.Args)
+	args := slices.Concat(c.Wrapper, []string{c.Binary}, c.Args)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = c.Dir
 	if cmd.Dir == "" {

@@ -22,7 +22,7 @@ func (h *Host) Shell(script string, env ...string) *Running {
 		}
 	}
 	env = append([]string{"PATH=" + h.dir + ":" + os.Getenv("PATH")}, env...)
-	return h.lab.ElasticStart(Command{binary: "/bin/sh", Args: []string{"-c", script}, Dir: h.dir, Env: env})
+	return h.lab.ElasticStart(Command{Binary: "/bin/sh", Args: []string{"-c", script}, Dir: h.dir, Env: env})
 }
 
 // BootScript starts a script that ends in "exec etcd". Its process is the host's etcd.

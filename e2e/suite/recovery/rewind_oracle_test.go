@@ -103,13 +103,13 @@ func (o *oracle) writeAndSave() (moment int64) {
 	})
 
 	for range 15 {
-		o.do(c, o.randomOp(lease.ID))
+		o.do(c, randomOp(o.random, lease.ID))
 	}
 
 	moment = o.do(c, clientv3.OpPut("/leased", "", clientv3.WithLease(lease.ID))).Put().Header.Revision
 	o.retryUnless(rpctypes.ErrLeaseNotFound, func(ctx context.Context) error { _, err := c.Revoke(ctx, lease.ID); return err })
 	for range 15 {
-		o.do(c, o.randomOp(clientv3.NoLease))
+		o.do(c, randomOp(o.random, clientv3.NoLease))
 	}
 
 	o.record(c, o.do(c, clientv3.OpPut("/end", "")).Put().Header.Revision)
@@ -137,15 +137,15 @@ func (o *oracle) do(c *clientv3.Client, op clientv3.Op) (r clientv3.OpResponse) 
 	return r
 }
 
-func (o *oracle) randomOp(lease clientv3.LeaseID) clientv3.Op {
-	dirs := o.random.Perm(3) // a transaction must not write a key twice
+func randomOp(random *rand.Rand, lease clientv3.LeaseID) clientv3.Op {
+	dirs := random.Perm(3) // a transaction must not write a key twice
 	key := func(dir int) string {
-		return fmt.Sprintf("/%d/%s", dirs[dir], []string{"a", "ab", "ä\n", "\xff\x00"}[o.random.IntN(4)])
+		return fmt.Sprintf("/%d/%s", dirs[dir], []string{"a", "ab", "ä\n", "\xff\x00"}[random.IntN(4)])
 	}
 
-	value := make([]byte, []int{0, 1, 30, 9000}[o.random.IntN(4)])
+	value := make([]byte, []int{0, 1, 30, 9000}[random.IntN(4)])
 	for i := range value {
-		value[i] = byte(o.random.Int())
+		value[i] = byte(random.Int())
 	}
 
 	put, deleteRange := clientv3.OpPut(key(0), string(value)), clientv3.OpDelete(fmt.Sprintf("/%d/", dirs[1]), clientv3.WithPrefix())
@@ -153,7 +153,7 @@ func (o *oracle) randomOp(lease clientv3.LeaseID) clientv3.Op {
 	exists := []clientv3.Cmp{clientv3.Compare(clientv3.Version(key(0)), ">", 0)}
 	nested := clientv3.OpTxn(exists, []clientv3.Op{put, clientv3.OpTxn(nil, []clientv3.Op{deleteRange}, nil)}, []clientv3.Op{put, leased})
 	ops := []clientv3.Op{put, put, put, leased, nested, nested, deleteRange, clientv3.OpDelete(key(0))}
-	return ops[o.random.IntN(len(ops))]
+	return ops[random.IntN(len(ops))]
 }
 
 // record reads the events and the states up to a revision.
