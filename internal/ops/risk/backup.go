@@ -90,7 +90,11 @@ func retentionTooShort(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool {
 		kept := snapring.ParseRetention(f.setting(m, clusterconf.CompactionMode).Value, f.setting(m, clusterconf.CompactionRetention).Value)
 		schedule, isOn, _ := snapring.ParseSchedule(f.setting(m, clusterconf.SnapshotEvery).Value)
-		return isOn && kept.Period > 0 && kept.Period < schedule.ShortestInterval(m.Details.DBSize)
+		interval := schedule.ShortestInterval(m.Details.DBSize)
+		if schedule.SavesChanges(m.Details.DBSize, 0) {
+			interval = schedule.Tick()
+		}
+		return isOn && kept.Period > 0 && kept.Period < interval
 	})
 	return aboutMembers(members, RetentionTooShort, Advice,
 		"etcd on "+joinNames(members)+" may compact revisions before a frequent snapshot has them, which leaves gaps in the restore window",
@@ -108,8 +112,8 @@ func soonIf(isUrgent bool) Urgency {
 	return Advice
 }
 
-// shrunkWindow is only advice while the window reaches back to the last daily snapshot, because a large database never
-// gets a week from the default budget.
+// shrunkWindow is only advice while the window reaches back to the last daily snapshot, because a database with many
+// writes never gets a week from the default budget.
 func shrunkWindow(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool { return f.windowOf(m).Shrunk })
 	var longest time.Duration
@@ -140,7 +144,7 @@ func gapsInWindow(f Facts) []Risk {
 	cause := "the snapshots had paused, or a clock was wrong"
 	remedy := "Their moments can still be restored by revision."
 	if !lastLoss.IsZero() {
-		cause = "revisions were compacted before a snapshot had them, or that snapshot was deleted"
+		cause = "revisions were compacted before a snapshot had them, or their backup was deleted or damaged"
 		remedy = "If maintain --nospace compacted them, look for its snapshot on the host where it ran. " +
 			"Otherwise, let etcd keep its history for longer than snapshot-every, which for Kubernetes must be auto or below 5m, " +
 			"and raise snapshot-budget."

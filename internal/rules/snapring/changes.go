@@ -2,6 +2,7 @@ package snapring
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 )
@@ -101,14 +102,23 @@ func SurplusSegments(sorted []Segment, slots []Slot, budget int64) (surplus []Se
 	return surplus
 }
 
-// WithChanges returns the slots with their ChangesUntil.
+// WithChanges returns the slots with their ChangesUntil and ChangesSize.
 func WithChanges(slots []Slot, sorted []Segment) []Slot {
 	slots = slices.Clone(slots)
-	for i, s := range slots {
-		slots[i].ChangesUntil = 0
-		if chain := Follow(sorted, s.Revision, s.Fingerprint); s.IsComplete() && len(chain) > 0 {
-			slots[i].ChangesUntil = chain[len(chain)-1].Revision
+	next := int64(math.MaxInt64)
+	for i, s := range slices.Backward(slots) {
+		if !s.IsComplete() {
+			continue
 		}
+
+		s.ChangesUntil, s.ChangesSize = 0, 0
+		for _, segment := range Follow(sorted, s.Revision, s.Fingerprint) {
+			s.ChangesUntil = segment.Revision
+			if segment.Revision <= next {
+				s.ChangesSize += segment.Size
+			}
+		}
+		slots[i], next = s, s.Revision
 	}
 	return slots
 }

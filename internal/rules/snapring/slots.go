@@ -42,8 +42,10 @@ type Slot struct {
 	Fingerprint string    `json:"fingerprint,omitempty"` // changes with etcd's users and roles
 	// Extra means that only compaction has called for the snapshot.
 	Extra bool `json:"extra,omitempty"`
-	// ChangesUntil is the last revision of the segments that follow the snapshot, or zero.
+	// ChangesUntil is the last revision of the segments that follow the snapshot, or zero. ChangesSize is the size of those that
+	// end before the next snapshot does.
 	ChangesUntil int64 `json:"changes_until,omitempty"`
+	ChangesSize  int64 `json:"changes_size,omitempty"`
 	// Stamp changes if anyone writes to the file.
 	Stamp string `json:"stamp,omitempty"`
 }
@@ -136,7 +138,12 @@ func leastValuable(slots []Slot) int {
 }
 
 func (d Demand) needsMoreRoom(kept, freed []Slot) bool {
-	exceedsBudget := TotalSize(kept)+d.expectedSize(kept[len(kept)-1]) > d.Budget
+	size := TotalSize(kept) + d.expectedSize(kept[len(kept)-1])
+	for _, s := range kept {
+		size += s.ChangesSize
+	}
+
+	exceedsBudget := size > d.Budget
 	diskStaysFull := TotalSize(freed) < d.Missing && d.Age > fullDiskPatience
 	return exceedsBudget || diskStaysFull || len(kept) >= MaxSlots
 }

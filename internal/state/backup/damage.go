@@ -38,6 +38,14 @@ type Unusable struct {
 	Fault    error
 }
 
+// String says why the file is ignored.
+func (u Unusable) String() string {
+	return fmt.Sprintf("%s is ignored, because it %v", u.Location, u.Fault)
+}
+
+// IsDiscarded reports whether the ring itself may have given the file up.
+func (u Unusable) IsDiscarded() bool { return errors.Is(u.Fault, errGone) }
+
 // Losses says which files of a timeline may have had later revisions than any usable one, and which writes are thus lost.
 func (l Listing) Losses(t snapcatalog.TimelineID) (warnings []string) {
 	var usable, saved int64
@@ -63,7 +71,7 @@ func (l Listing) Losses(t snapcatalog.TimelineID) (warnings []string) {
 		}
 		saved = max(saved, u.Revision)
 		if len(warnings) < maxNamed {
-			warnings = append(warnings, fmt.Sprintf("%s is ignored, because it %v", u.Location, u.Fault))
+			warnings = append(warnings, u.String())
 		}
 	}
 
@@ -135,14 +143,20 @@ func (c Catalog) withNextStep(ctx context.Context, damaged Stored, q snapcatalog
 		return cause
 	}
 
-	q.Timeline = cmp.Or(q.Timeline, damaged.Timeline.ID)
-	other, err := c.Without(damaged).Choose(ctx, "", q)
-	if err != nil || other.Cluster != damaged.Cluster {
-		refusal.Hint = advice.Of("to look for an older snapshot, run: `elastic-etcd snapshot list %s`", damaged.Store.Location(""))
+	l, _ := c.List(ctx) // without a listing, there is no advice
+	hasOther := slices.ContainsFunc(l.Snapshots, func(s Stored) bool { return s.Cluster == damaged.Cluster && s.Name != damaged.Name })
+	if !hasOther {
 		return cause
 	}
 
-	refusal.Hint = advice.Text(fmt.Sprintf("to use the next best snapshot, which has %s, run the command again with %s as its last argument",
+	q.Timeline = cmp.Or(q.Timeline, damaged.Timeline.ID)
+	other, err := c.Without(damaged).Choose(ctx, "", q)
+	if err != nil || other.Cluster != damaged.Cluster || other.Name == damaged.Name {
+		refusal.Hint = advice.Of("to look for another snapshot, run: `elastic-etcd snapshot list %s`", damaged.Store.Location(""))
+		return cause
+	}
+
+	refusal.Hint = advice.Text(fmt.Sprintf("another snapshot has %s; to use it, run the command again with %s as its last argument",
 		other.State().Describe(time.Now()), format.ShellWord(other.Location())))
 	return cause
 }

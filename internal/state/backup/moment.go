@@ -63,8 +63,8 @@ func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice,
 
 	for _, u := range l.Unusable {
 		mayHaveHadIt := u.Revision == 0 || u.Revision >= m.Revision
-		if u.Timeline == lineage[0].Timeline.ID && mayHaveHadIt && !errors.Is(u.Fault, errGone) {
-			err = fmt.Errorf("%w; %s is ignored, because it %s", err, u.Location, u.Fault.Error())
+		if u.Timeline == lineage[0].Timeline.ID && mayHaveHadIt && !u.IsDiscarded() {
+			err = fmt.Errorf("%w; %s", err, u)
 			break
 		}
 	}

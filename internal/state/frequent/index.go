@@ -85,8 +85,8 @@ type ringIndex struct {
 	Dropped time.Time          `json:"dropped,omitzero"` // see snapring.DroppedUntil
 	// Regular is the time of the last snapshot that is not extra, if extra ones have followed.
 	Regular time.Time `json:"regular,omitzero"`
-	// ChangesSize is the size of the segments, which share the budget.
-	ChangesSize int64 `json:"changes_size,omitempty"`
+	// HasSegments lets them expire even if no more changes are saved.
+	HasSegments bool `json:"has_segments,omitempty"`
 
 	store    backup.Store
 	timeline snapcatalog.TimelineID
@@ -154,7 +154,6 @@ func (x *ringIndex) measureRoom(budget, databaseSize int64, now time.Time) snapr
 		d.Budget = min(budget, x.Share.Bytes)
 		d.Missing = backup.SpaceToSave(databaseSize) - free
 	}
-	d.Budget -= x.ChangesSize
 	return d
 }
 
@@ -164,7 +163,7 @@ func (x *ringIndex) limit(budget int64) int64 { return min(budget, cmp.Or(x.Shar
 // setSegments records how far the changes extend each snapshot.
 func (x *ringIndex) setSegments(sorted []snapring.Segment) {
 	x.Slots = snapring.WithChanges(x.Slots, sorted)
-	x.ChangesSize = snapring.SizeOfSegments(sorted)
+	x.HasSegments = len(sorted) > 0
 }
 
 // checkStamp frees the slot of the newest snapshot if someone has changed its content. Only that snapshot is checked, because
@@ -195,7 +194,8 @@ func (x *ringIndex) setSlots(slots []snapring.Slot) {
 func (x *ringIndex) renewSlot(m backup.Manifest) {
 	i := indexOf(x.Slots, m.Name)
 	before, renewed := x.Slots[i], slotOf(m)
-	renewed.Extra, renewed.Stamp, renewed.ChangesUntil = before.Extra, before.Stamp, before.ChangesUntil
+	renewed.Extra, renewed.Stamp = before.Extra, before.Stamp
+	renewed.ChangesUntil, renewed.ChangesSize = before.ChangesUntil, before.ChangesSize
 	if m.ChangesUntil != 0 {
 		renewed.From, renewed.Since = before.From, before.Since
 		renewed.Resumed = cmp.Or(renewed.Resumed, before.Resumed)

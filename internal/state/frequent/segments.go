@@ -86,7 +86,11 @@ func (r Ring) readSegments(ctx context.Context, files []backup.File, newest back
 		return nil, err
 	}
 	for _, s := range described {
-		if err := all.add(ctx, s, stamps[s.Name], newest); err != nil {
+		// Older segments only have to expire, unless someone has changed them.
+		isCurrent := s.Revision > newest.Revision && s.Conditions == newest.Conditions && s.Conditions != ""
+		before, wasKnown := cached[s.Name]
+		wasChanged := wasKnown && before.Stamp != stamps[s.Name]
+		if err := all.add(ctx, s, stamps[s.Name], isCurrent || wasChanged); err != nil {
 			return nil, err
 		}
 	}
@@ -135,14 +139,12 @@ func stampsOf(files []backup.File) map[string]string {
 	return short
 }
 
-// add reads a segment whole if it continues the newest snapshot. Older ones only have to expire, and a former secret may have
-// signed them.
-func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp string, newest backup.Manifest) error {
-	isCurrent := s.Revision > newest.Revision && s.Conditions == newest.Conditions && s.Conditions != ""
+// add cannot check a segment that only a former secret has signed.
+func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp string, needsCheck bool) error {
 	isTrusted := s.Unverified == nil || len(all.ring.Keys) == 0
 	known := knownSegment{Segment: s.Segment, Stamp: stamp}
 
-	if s.Damage == nil && isCurrent && isTrusted {
+	if s.Damage == nil && needsCheck && isTrusted {
 		content, err := s.Source().Fetch(ctx)
 		switch {
 		case snapfile.IsDamage(err):

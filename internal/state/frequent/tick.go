@@ -76,7 +76,7 @@ func (t *tick) observe(ctx context.Context) (err error) {
 	}
 
 	// The revision is read last, because it must not be lower than one that another writer has saved.
-	if t.savesChanges() || t.index.ChangesSize > 0 {
+	if t.savesChanges() || t.index.HasSegments {
 		t.chain, t.chainErr = t.readChain(ctx)
 		if t.state, err = t.db.State(ctx); err != nil {
 			return err

@@ -1,0 +1,204 @@
+package changes
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/testenv/mvccdb"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func sectionOf(b []byte) *io.SectionReader {
+	return io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b)))
+}
+
+func readAfter(db *mvccdb.DB, after int64) Reading {
+	file := sectionOf(db.Snapshot())
+	return must(Read(file, file.Size(), after, db.Revision()))
+}
+
+// rebuilt opens the result with etcd's own storage.
+func rebuilt(t *testing.T, r Rebuild, segment []byte) (*mvccdb.DB, error) {
+	f := must(os.Create(filepath.Join(t.TempDir(), "db")))
+	defer f.Close()
+	r.EachSegment = func(read func([]byte) error) error { return read(segment) }
+	if _, err := r.Write(f); err != nil {
+		return nil, err
+	}
+	return mvccdb.FromSnapshot(t, append(must(os.ReadFile(f.Name())), make([]byte, sha256.Size)...)), nil
+}
+
+func TestRebuildHasEtcdsHash(t *testing.T) {
+	for seed := range uint64(5) {
+		random, db := rand.New(rand.NewPCG(seed, 0)), mvccdb.New(t)
+		for range 20 {
+			db.WriteAtRandom(random)
+		}
+		db.Compact(5 + int64(seed))
+
+		saved := db.Revision()
+		r := Rebuild{After: saved}
+		db.WriteAtRandom(random) // a snapshot may have more than its manifest says
+		r.Snapshot = sectionOf(db.Snapshot())
+
+		var segment []byte
+		hashes, keys, compactions := map[int64]mvcc.KeyValueHash{}, map[int64]string{}, map[int64]int64{}
+		for range 8 {
+			for range 1 + random.IntN(4) {
+				db.WriteAtRandom(random)
+				hash := db.Hash()
+				hashes[hash.Revision], keys[hash.Revision], compactions[hash.Revision] = hash, db.Keys(), hash.CompactRevision
+			}
+
+			found := readAfter(db, saved)
+			segment, saved = must(Append(segment, found.Piece, nil)), found.Revision
+			if compacted := saved - 1 - int64(random.IntN(3)); compacted > db.Hash().CompactRevision {
+				db.Compact(compacted)
+			}
+		}
+
+		for _, r.Revision = range slices.Sorted(maps.Keys(hashes)) {
+			r.Compacted = compactions[r.Revision]
+			got := must(rebuilt(t, r, segment))
+			if got.Hash() != hashes[r.Revision] {
+				t.Errorf("seed %d: got the hash %+v, want %+v", seed, got.Hash(), hashes[r.Revision])
+			}
+			for revision, want := range keys {
+				if isKept := revision >= r.Compacted && revision <= r.Revision; isKept && got.KeysAt(revision) != want {
+					t.Errorf("seed %d, revision %d of %d: got the keys %s, want %s", seed, revision, r.Revision, got.KeysAt(revision), want)
+				}
+			}
+		}
+	}
+}
+
+func TestRebuildLeavesOutWhatWasCompacted(t *testing.T) {
+	db := mvccdb.New(t)
+	r := Rebuild{After: db.Put("/a", "first"), Snapshot: sectionOf(db.Snapshot())}
+	for range 8 {
+		r.Revision = db.Put("/a", strings.Repeat("x", 100_000))
+	}
+
+	r.Compacted = r.Revision
+	if size := len(must(rebuilt(t, r, must(Append(nil, readAfter(db, r.After).Piece, nil)))).Snapshot()); size > 200_000 {
+		t.Errorf("one value of 100 kB takes %d bytes", size)
+	}
+}
+
+func TestLeasesKeepTheirTTL(t *testing.T) {
+	db := mvccdb.New(t)
+	db.PutWithLease("/in-the-snapshot", 1, 100)
+	r := Rebuild{After: db.Revision(), Snapshot: sectionOf(db.Snapshot())}
+	db.PutWithLease("/in-the-changes", 2, 200)
+	db.PutWithLease("/ended-before-the-tick", 3, 300)
+	db.PutWithLease("/no-longer-used", 4, 400)
+	r.Revision = db.Put("/no-longer-used", "")
+	db.ForgetLease(3)
+
+	got := must(rebuilt(t, r, must(Append(nil, readAfter(db, r.After).Piece, nil)))).TTLs()
+	if want := (map[int64]int64{1: 100, 2: 200, 3: keyspace.RevivedLeaseTTL}); !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestRebuildRefusesWhatDoesNotContinue(t *testing.T) {
+	history := func(keys ...string) *mvccdb.DB {
+		db := mvccdb.New(t)
+		for _, key := range keys {
+			db.Put(key, "")
+		}
+		return db
+	}
+
+	r := Rebuild{After: 3, Revision: 5, Snapshot: sectionOf(history("a", "b").Snapshot())}
+	for fault, piece := range map[string]Piece{
+		"continues another history of revision 3":  readAfter(history("a", "other", "c", "d"), 3).Piece,
+		"does not continue the history of its key": readAfter(history("c", "b", "c", "d"), 3).Piece,
+		"lacks the revisions 4 to 4":               readAfter(history("a", "b", "c", "d"), 4).Piece,
+		"ends at revision 4 instead of 5":          readAfter(history("a", "b", "c"), 3).Piece,
+		"revision 4 is missing or out of order":    {After: 3, Revision: 5, Rows: readAfter(history("a", "b", "c", "d"), 4).Rows},
+		"it ends at revision 3 instead of 5":       {After: 3, Revision: 5},
+	} {
+		_, err := rebuilt(t, r, must(Append(nil, piece, nil)))
+		if _, isFault := errors.AsType[Fault](err); !isFault || !strings.Contains(err.Error(), fault) {
+			t.Errorf("got %v, want %q", err, fault)
+		}
+	}
+}
+
+func TestReadEndsAPieceAtARevision(t *testing.T) {
+	db := mvccdb.New(t)
+	for range 4 {
+		db.Put("/large", strings.Repeat("x", usualPieceSize*2/3))
+	}
+	if found := readAfter(db, 2); found.Revision != 4 || !found.IsWhole {
+		t.Errorf("the piece ends at revision %d, and is whole: %t", found.Revision, found.IsWhole)
+	}
+}
+
+func TestReadNoticesACompaction(t *testing.T) {
+	db := mvccdb.New(t)
+	db.Put("/a", "")
+	db.Put("/b", "")
+	db.Compact(db.Put("/c", ""))
+	if readAfter(db, 2).IsWhole {
+		t.Error("the changes before a compaction are taken for complete")
+	}
+}
+
+func TestPieceHasALimit(t *testing.T) {
+	row := keyspace.Change{Row: make([]byte, MaxPieceSize)}
+	bomb := must(Append(nil, Piece{Rows: []keyspace.Change{row}}, nil))
+	if err := eachPiece(bomb, nil, nil); err == nil || !strings.Contains(err.Error(), "cannot be decompressed") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// FuzzSegment gives the reader arbitrary bytes, both as a segment and as the content of a piece. What it accepts must have
+// each revision once.
+func FuzzSegment(f *testing.F) {
+	random, db := rand.New(rand.NewPCG(0, 0)), mvccdb.New(f)
+	db.PutWithLease("/leased", 1, 10)
+	for range 5 {
+		db.WriteAtRandom(random)
+	}
+	piece := readAfter(db, 1).Piece
+	f.Add(piece.encode())
+	f.Add(must(Append(nil, piece, nil)))
+
+	f.Fuzz(func(t *testing.T, input []byte) {
+		compressed := compressor().EncodeAll(input, nil)
+		for _, segment := range [][]byte{input, append(binary.BigEndian.AppendUint32(nil, uint32(len(compressed))), compressed...)} {
+			reader := Reader{At: 2, Until: 5}
+			reached := reader.At
+			_ = reader.Read(segment, func(p Piece) error { // most inputs are refused
+				for _, c := range p.Rows {
+					if c.Revision < reached || c.Revision > min(reached+1, reader.Until) {
+						t.Fatalf("revision %d follows %d", c.Revision, reached)
+					}
+					reached = c.Revision
+				}
+				return nil
+			})
+		}
+	})
+}
