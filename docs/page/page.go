@@ -117,3 +117,6 @@ func (b Block) Plain() Block {
 	b.Output = memberName.ReplaceAllString(strings.ReplaceAll(b.Output, "https://", "http://"), "${1}n$2$3")
 	return b
 }
+
+// FromBucket is how each restore in the guide names its backups. A test without a bucket replaces it by a path.
+const FromBucket = "--identity etcd-backup.key 's3://example-backups/etcd?region=eu-west-1'"

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/docs/page"
+
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -227,7 +229,7 @@ func (l *life) restoreOnNewHosts() {
 	l.members = fresh
 
 	line := l.setupLine("docs/disaster.md", "### If all hosts are gone", fresh)
-	out = l.completes(fresh[0], strings.Replace(line, " --identity etcd-backup.key", "", 1))
+	out = l.completes(fresh[0], strings.Replace(line, page.FromBucket, "download", 1))
 	for _, needed := range regexp.MustCompile(`needs that too, run: (.*)`).FindAllStringSubmatch(out, -1) {
 		l.completes(fresh[0], needed[1])
 	}

@@ -191,7 +191,7 @@ func (o *operated) tryRestore() {
 	m.Shell("systemctl stop etcd && cp /var/lib/etcd/default/member/snap/db /root")
 	o.WantContains(o.FollowManual(m, "docs/reference/systemd.md", "add the hash"), "is complete")
 	m.Shell("systemctl start etcd")
-	o.WantContains(o.FollowManual(m, "docs/backup.md", "### Test a restore", "/var/backups/etcd", "/root/backup.db"), "served by etcd")
+	o.WantContains(o.FollowManual(m, "docs/backup.md", "### Test a restore", page.FromBucket, "/root/backup.db"), "served by etcd")
 }
 
 func (o *operated) restore() {
@@ -200,7 +200,7 @@ func (o *operated) restore() {
 		o.FollowManual(m, "docs/disaster.md", "1. On each other host")
 	}
 
-	printed := o.FollowManual(first, "docs/disaster.md", "2. On the host with the file")
+	printed := o.FollowManual(first, "docs/disaster.md", "2. On the host with the key", page.FromBucket, "/var/backups/etcd")
 	o.WantContains(printed, "restore-done")
 
 	target := regexp.MustCompile(`--join=[^ ]+`)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/docs/page"
+
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
@@ -75,7 +77,7 @@ func restoresSnapshot(f *systemd.Fleet, m *machine.Machine) {
 	f.WantCommand(m, "systemctl daemon-reload && systemctl start elastic-etcd-snapshot.service", "0", "")
 	f.WantCommand(m, "elastic-etcd snapshot check /var/backups/etcd", "0", "is complete")
 	f.WantCommand(m, "elastic-etcd restore --yes /var/backups/etcd", "78", "restore-running")
-	f.WantContains(f.FollowManual(m, "docs/disaster.md", "2. On the host with the file"), "restore-done")
+	f.WantContains(f.FollowManual(m, "docs/disaster.md", "2. On the host with the key", page.FromBucket, "/var/backups/etcd"), "restore-done")
 	systemd.WaitActive(m)
 	f.WantKey(m)
 }

@@ -199,7 +199,7 @@ func restore(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	for _, m := range hosts[1:] {
 		s.FollowManual(m, "docs/disaster.md", "1. On each other host, stop etcd and archive the old data")
 	}
-	s.FollowManual(hosts[0], "docs/disaster.md", "2. On the host with the file, restore it")
+	s.FollowManual(hosts[0], "docs/disaster.md", "2. On the host with the key", page.FromBucket, "/var/backups/etcd")
 	startOthers(s, hosts)
 }
 
