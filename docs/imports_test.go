@@ -89,6 +89,8 @@ func isBelow(pkg, dir string) bool { return strings.HasPrefix(pkg+"/", dir+"/") 
 func layerViolation(pkg, dep string) string {
 	isForPublic := slices.ContainsFunc(forPublic, func(dir string) bool { return isBelow(dep, "internal/"+dir) })
 	switch {
+	case isBelow(pkg, "internal/testenv") && isBelow(dep, "internal/testenv"):
+		return ""
 	case isBelow(dep, "internal/tools") || isBelow(dep, "internal/testenv"):
 		return "it is no part of the program"
 	case pkg == "cli":

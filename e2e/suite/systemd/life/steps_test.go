@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/docs/page"
-
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/internal/util/advice"

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/docs/page"
-
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
