@@ -79,7 +79,7 @@ func (r *Run) inSession(ctx context.Context, begin func(rolloutexec.Options) (se
 	r.Options.Yes = s.Voters < 3
 	options := r.Options
 	if r.Own != nil {
-		options.OwnHandler = clusterconfexec.Handler{Member: *r.Own, Status: s}
+		options.OwnHandler = clusterconfexec.Handler{Member: *r.Own}
 	}
 	options.DryRun = options.DryRun || r.CannotConsent // such a session writes nothing, so no host notices it
 	if r.session, err = begin(options); err != nil {

@@ -19,14 +19,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Handler executes this host's share of config set: the tasks rollout.ApplySettings and rollout.StoreSettings.
 type Handler struct {
 	Member
-	// Status is the zero value unless this host coordinates the operation. Check looks for v2 keys only with it.
-	Status joiner.Status
 }
 
 var errNoConfiguration = errors.New("only an etcd that systemd starts from /etc/elastic-etcd/elastic-etcd.conf can take the cluster's settings")
@@ -73,11 +70,8 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 
 	// An adopted etcd has not recorded its start, but a restart cannot give it what its host overrides.
 	gainsNothing := !isKnown && task.Unset == "" && overridesAll(next, values)
-	if gainsNothing {
-		p.Status, err = host.AwaitQuorum(ctx, p.Host.Settings().Policy, p.Host.Observe)
-		if err == nil && p.runsWithQuotaOf(ctx, next) {
-			return false, nil
-		}
+	if gainsNothing && p.runsWithQuotaOf(ctx, next) {
+		return false, nil
 	}
 
 	if err := p.checkKeepsV2(ctx, next); err != nil {
@@ -102,7 +96,12 @@ func overridesAll(next settings.Settings, values clusterconf.Values) bool {
 
 // runsWithQuotaOf reports whether this host's etcd is up, and does not contradict the quota of its next start.
 func (p Handler) runsWithQuotaOf(ctx context.Context, next settings.Settings) bool {
-	own := Processes(ctx, p.Host, p.Status)[p.Status.Self]
+	s, err := host.AwaitQuorum(ctx, p.Host.Settings().Policy, p.Host.Observe)
+	if err != nil {
+		return false
+	}
+
+	own := Processes(ctx, p.Host, s)[s.Self]
 	return own.IsUp && !own.ContradictsQuota(next.HostValues[clusterconf.Quota].Value)
 }
 
@@ -122,7 +121,8 @@ func (p Handler) checkKeepsV2(ctx context.Context, next settings.Settings) error
 		return nil
 	}
 
-	served := p.Host.Serving(p.Status).Served(ctx, nil)
+	s, _, _ := p.Host.Observe(ctx) // restart.Check reports any error
+	served := p.Host.Serving(s).Served(ctx, nil)
 	if slices.ContainsFunc(served, func(e serving.Endpoint) bool { return e.API == serving.V2 }) {
 		return errors.New("the v2 API still has keys: first move its clients to the v3 API, and delete those keys")
 	}

@@ -1,11 +1,16 @@
 package clusterconfexec
 
 import (
+	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 )
 
 func TestSetAndUnsetRemoveInheritedValues(t *testing.T) {
@@ -19,5 +24,29 @@ func TestSetAndUnsetRemoveInheritedValues(t *testing.T) {
 	want := []clusterconf.Name{"ETCD_MAX_WALS"}
 	if rest, err := m.file.Inherited(); !slices.Equal(rest.Names(), want) {
 		t.Errorf("inherited settings = %v (%v), want %v", rest.Names(), err, want)
+	}
+}
+
+func TestCheckKeepsV2APIWithKeys(t *testing.T) {
+	for name, c := range map[string]struct {
+		probe     error
+		isRefused bool
+	}{
+		"it has keys":      {nil, true},
+		"it is not served": {errors.New("404"), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMember(t)
+			m.World.Parts.Settings.Cluster.Inherited.Listeners.V2 = true
+			m.Fail(hosttest.Probe(serving.V2), c.probe)
+			task := raiseQuota
+			task.Unset = string(clusterconf.V2API)
+
+			_, err := m.Check(t.Context(), task)
+
+			if isRefused := strings.Contains(fmt.Sprint(err), "the v2 API still has keys"); isRefused != c.isRefused {
+				t.Errorf("refused = %t (%v), want %t", isRefused, err, c.isRefused)
+			}
+		})
 	}
 }
