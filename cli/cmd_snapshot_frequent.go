@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	snapshotEveryUsage  = "`interval` of frequent snapshots: from 10s, off, or auto, which saves a small database, " +
+	snapshotEveryUsage = "`interval` of frequent snapshots: from 10s, off, or auto, which saves a small database, " +
 		"or the changes of a large one, every minute"
 	snapshotBudgetUsage = "`size` that the frequent snapshots and their changes may have together (default: 4GB)"
 )

@@ -19,11 +19,7 @@ type preview struct {
 }
 
 func newPreview(s backup.Choice, host string, precautions []string, now time.Time) (p preview) {
-	taken := s.Time
-	if s.Changes.After != 0 { // the time of the choice is that of its last change
-		taken = s.Checkpoints.From(s.Changes.After)[0].Time
-	}
-
+	taken := cmp.Or(s.Changes.Taken, s.Time)
 	p.facts = []screen.Fact{
 		{Name: "Snapshot", Value: fmt.Sprintf("%s (%s)", s.Name, format.Bytes(s.Size))},
 		{Name: "Taken", Value: fmt.Sprintf("%s, %s ago", taken.UTC().Format(time.DateTime+" UTC"), now.Sub(taken).Round(time.Second))},

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // Catalog finds snapshots in stores. Package snapcatalog has the rules.
@@ -63,7 +64,8 @@ func (s Stored) Source() snapfile.Source {
 		source = SourceOf(s.Store, s.Name, &snapfile.Digest{Size: s.Size, SHA256: s.SHA256, HeaderSHA256: s.HeaderSHA256})
 	}
 	if s.IsFrequent() {
-		source.Name = s.fileName(false).String()
+		taken, revision := cmp.Or(s.Changes.Taken, s.Time), cmp.Or(s.Changes.After, s.Revision)
+		source.Name = snapshot.Name{At: taken, Cluster: s.Cluster, Revision: revision}.String()
 	}
 	return source
 }

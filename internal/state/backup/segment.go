@@ -202,7 +202,8 @@ func (s Stored) follow(segments []StoredSegment) (chain []StoredSegment) {
 
 // Changes are the segments that extend a frequent snapshot.
 type Changes struct {
-	After    int64 // the revision of the snapshot itself, or zero if there are no changes
+	After    int64     // the revision of the snapshot itself, or zero if there are no changes
+	Taken    time.Time // of the snapshot itself
 	Segments []StoredSegment
 }
 
@@ -232,7 +233,7 @@ func (c Changes) Between(after, until int64) *snapfile.Changes {
 
 // withChanges returns the snapshot with the revision, the time and the checkpoints that a chain gives it, up to a revision.
 func (s Stored) withChanges(chain []StoredSegment, end int64) Stored {
-	s.Changes.After = s.Revision
+	s.Changes.After, s.Changes.Taken = s.Revision, s.Time
 	var later snapcatalog.Checkpoints
 	for _, segment := range chain {
 		if segment.After < end {
