@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -201,8 +202,8 @@ func (s *bucketBackup) expireClaim() {
 	}
 }
 
-// TestChangesOfABusyMember: the ticks read a database file that changes all the time. etcd commits each deletion at once,
-// and a defragmentation replaces the file.
+// TestChangesOfABusyMember: the ticks read a database file that changes all the time. etcd commits at once when it
+// revokes a lease, and a defragmentation replaces the file.
 func TestChangesOfABusyMember(t *testing.T) {
 	eachHistory(t, "3.4", func(t *testing.T, version string, round int) {
 		s := scenario.New(t, 1)
@@ -211,12 +212,18 @@ func TestChangesOfABusyMember(t *testing.T) {
 		o.maintain(o.host)
 		o.beginChain()
 
-		value := strings.Repeat("compressible", 100) // so that the changes do not outweigh the snapshot
 		stopWriters := o.repeat(8, func(ctx context.Context, worker int) error {
+			lease, err := o.client.Grant(ctx, keyspace.RevivedLeaseTTL) // so it does not matter whether a tick sees it
+			if err != nil {
+				return err
+			}
+
 			key := fmt.Sprint("/busy/", worker)
-			_, putErr := o.client.Put(ctx, key, value)
-			_, err := o.client.Delete(ctx, key)
-			return errors.Join(putErr, err)
+			_, putErr := o.client.Put(ctx, key, "deleted")
+			_, deleteErr := o.client.Delete(ctx, key)
+			_, leasedErr := o.client.Put(ctx, key, "revoked", clientv3.WithLease(lease.ID))
+			_, err = o.client.Revoke(ctx, lease.ID)
+			return errors.Join(putErr, deleteErr, leasedErr, err)
 		})
 
 		saved := o.revision()
@@ -231,7 +238,7 @@ func TestChangesOfABusyMember(t *testing.T) {
 			o.tick(tickSavedChanges)
 		}
 
-		saveBacklog(4000) // several pieces
+		saveBacklog(8000) // far more than a tick can read between two commits
 		o.compact(saved - 1)
 		saveBacklog(100)
 

@@ -24,6 +24,25 @@ type Reading struct {
 	Compacted int64
 	// IsWhole is false if the next revision is compacted, missing, or too large.
 	IsWhole bool
+
+	size int // of the rows
+}
+
+// HasRoom reports whether the piece is whole, and smaller than usual.
+func (r Reading) HasRoom() bool { return r.IsWhole && r.size < usualPieceSize }
+
+// IsContinuedBy reports whether another reading is whole, and begins with the revision at which this one ends.
+func (r Reading) IsContinuedBy(next Reading) bool {
+	return next.IsWhole && next.After == r.Revision && next.Anchor == r.HashAt(r.Revision)
+}
+
+// Add appends a reading that continues this one.
+func (r *Reading) Add(next Reading) {
+	r.Revision, r.Rows, r.size = next.Revision, append(r.Rows, next.Rows...), r.size+next.size
+	if r.Leases == nil {
+		r.Leases = map[uint64][]byte{}
+	}
+	maps.Copy(r.Leases, next.Leases)
 }
 
 var errEnough = errors.New("the scan has what it needs")
@@ -60,6 +79,7 @@ func Read(db io.ReaderAt, size, after, until int64) (Reading, error) {
 		r.Revision = rows[len(rows)-1].Revision
 	}
 
+	r.size = total
 	r.Rows = slices.DeleteFunc(rows, func(c keyspace.Change) bool { return c.Revision == after })
 	r.IsWhole = r.Compacted <= after && total <= MaxPieceSize/2 && r.check() == nil
 	r.Leases, err = readLeases(db, size, r.Rows)
