@@ -21,18 +21,7 @@ const (
 
 // TestOperationsKubernetesUndo deletes objects with kubectl, and runs the undo that snapshot log offers.
 func TestOperationsKubernetesUndo(t *testing.T) {
-	controllers := findProgram(t, "kubernetes", "kube-controller-manager")
-	client := findProgram(t, "kubectl", "kubectl")
-	f, m := hostWith(t, "kubernetes", "kube-apiserver")
-	m.Copy(controllers, "/usr/bin/kube-controller-manager")
-	m.Copy(client, "/usr/bin/kubectl")
-	m.Copy("testdata/control-plane.sh", "/root/control-plane.sh")
-	m.Copy("testdata/objects.yaml", "/root/objects.yaml")
-
-	f.Shell(m, `eval "$(elastic-etcd client env)"; sh control-plane.sh --etcd-prefix=/clusters/a --etcd-servers=$ETCDCTL_ENDPOINTS \
-		--etcd-cafile=$ETCDCTL_CACERT --etcd-certfile=$ETCDCTL_CERT --etcd-keyfile=$ETCDCTL_KEY --advertise-address=`+m.Addr, "0")
-	systemd.RetryScript(m, isReady)
-
+	f, m := hostWithControlPlane(t)
 	systemd.RetryScript(m, kubectl+"-n default create secret generic ancient")
 	f.Shell(m, kubectl+"-n default delete secret ancient", "0")
 	undoUnderOldKey := lastOffer(f, m)
@@ -40,9 +29,7 @@ func TestOperationsKubernetesUndo(t *testing.T) {
 		systemctl restart apiserver`, "0")
 	systemd.RetryScript(m, isReady)
 
-	systemd.RetryScript(m, kubectl+"--namespace= apply --validate=false -f /root/objects.yaml")
-	systemd.RetryScript(m, kubectl+"get pods | grep web-")
-	systemd.RetryScript(m, kubectl+"get secret ci-token -o jsonpath={.data.token} | grep -q .")
+	createObjects(m)
 	want := m.Shell(listUIDs)
 
 	for _, c := range []struct{ deleted, awaited, meanwhile, flags, says string }{
@@ -82,6 +69,29 @@ func TestOperationsKubernetesUndo(t *testing.T) {
 	f.Shell(m, undoUnderOldKey+" --yes", "78", "encrypted with aescbc:v1:old", "--ignore-kubernetes")
 	f.Shell(m, kubectl+"-n default get secret ancient", "1", "NotFound")
 	f.Shell(m, listEveryKind+" >/dev/null", "0")
+}
+
+// hostWithControlPlane returns the only member of a cluster, on which kube-apiserver and the controllers run.
+func hostWithControlPlane(t *testing.T) (*systemd.Fleet, *machine.Machine) {
+	controllers := findProgram(t, "kubernetes", "kube-controller-manager")
+	client := findProgram(t, "kubectl", "kubectl")
+	f, m := hostWith(t, "kubernetes", "kube-apiserver")
+	m.Copy(controllers, "/usr/bin/kube-controller-manager")
+	m.Copy(client, "/usr/bin/kubectl")
+	m.Copy("testdata/control-plane.sh", "/root/control-plane.sh")
+	m.Copy("testdata/objects.yaml", "/root/objects.yaml")
+
+	f.Shell(m, `eval "$(elastic-etcd client env)"; sh control-plane.sh --etcd-prefix=/clusters/a --etcd-servers=$ETCDCTL_ENDPOINTS \
+		--etcd-cafile=$ETCDCTL_CACERT --etcd-certfile=$ETCDCTL_CERT --etcd-keyfile=$ETCDCTL_KEY --advertise-address=`+m.Addr, "0")
+	systemd.RetryScript(m, isReady)
+	return f, m
+}
+
+// createObjects also waits for what the controllers add to them.
+func createObjects(m *machine.Machine) {
+	systemd.RetryScript(m, kubectl+"--namespace= apply --validate=false -f /root/objects.yaml")
+	systemd.RetryScript(m, kubectl+"get pods | grep web-")
+	systemd.RetryScript(m, kubectl+"get secret ci-token -o jsonpath={.data.token} | grep -q .")
 }
 
 // lastOffer returns the command with which snapshot log ends.

@@ -1,0 +1,157 @@
+//go:build oldrelease
+
+package recovery
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+)
+
+// oldBinaryEnv names the binary of a release that saves frequent snapshots but no changes, such as 6f74f873.
+const oldBinaryEnv = "ELASTIC_ETCD_OLD_BINARY"
+
+// TestOldReleaseSharesTheRing: an older release writes to the same ring, and reads it, before and after it has changes.
+func TestOldReleaseSharesTheRing(t *testing.T) {
+	if os.Getenv(oldBinaryEnv) == "" {
+		t.Fatalf("%s is not set", oldBinaryEnv)
+	}
+	slots.Parallel(t)
+
+	t.Run("one host is upgraded and downgraded", func(t *testing.T) {
+		s := scenario.New(t, 1)
+		o := newDirectoryOracle(s, s.Lab.Hosts(1, etcds.Usual()), 0)
+		sharedRing{o, o.host, func() {}}.play()
+	})
+
+	t.Run("two hosts share a bucket", func(t *testing.T) {
+		s := newBucketBackup(t, 2, etcds.Usual())
+		sharedRing{newBucketOracle(s, 0), s.Hosts[1], s.expireClaim}.play()
+	})
+}
+
+type sharedRing struct {
+	*changesOracle
+	old         *cluster.Host
+	expireClaim func()
+}
+
+func (r sharedRing) play() {
+	r.fill()
+	r.maintain(r.host)
+	r.asOldRelease(func() {
+		r.maintain(r.old)
+		r.tick(tickSaved)
+	})
+
+	// While a member has the older release, each tick also saves a snapshot, so that release loses nothing.
+	for range 2 {
+		r.expireClaim()
+		r.writeAndSnapshot()
+		r.writeAndSnapshot()
+		r.wantOldReleaseToRead(r.revision())
+
+		r.expireClaim()
+		r.asOldRelease(r.writeAndSnapshot)
+	}
+
+	r.maintain(r.old)
+	r.expireClaim()
+	r.writeAndSnapshot()
+	lastSnapshot := r.revision()
+	r.writeAndSave()
+	r.writeAndSave()
+	r.wantOldReleaseToRead(lastSnapshot)
+	r.compareLatest()
+
+	// The older release returns after a compaction, so only the changes have the earlier moments.
+	r.compact(r.revision())
+	r.expireClaim()
+	r.asOldRelease(func() {
+		r.maintain(r.old)
+		r.writeAndSnapshot()
+		r.succeed(r.old, "snapshot", "save")
+	})
+	r.compare(r.moments...)
+
+	r.maintain(r.old)
+	r.expireClaim()
+	r.writeAndSnapshot()
+	lastSnapshot = r.revision()
+	r.writeAndSave()
+	r.compare(r.moments[len(r.moments)-4:]...)
+
+	util, err := etcds.EtcdutlFor(r.old.Version)
+	r.failOn(err)
+	r.host.Kill()
+	if r.old.Running() {
+		r.old.Kill()
+	}
+	r.asOldRelease(func() {
+		restored := r.read("restore", "--yes", "--etcdutl="+util, "--etcd-version="+r.old.Version, r.location)
+		if !strings.Contains(restored.Stdout+restored.Stderr, fmt.Sprint("revision ", lastSnapshot)) {
+			r.Errorf("want revision %d: %s", lastSnapshot, restored)
+		}
+	})
+}
+
+func (r sharedRing) asOldRelease(do func()) {
+	host := r.host
+	r.host, r.binary = r.old, os.Getenv(oldBinaryEnv)
+	do()
+	r.host, r.binary = host, ""
+}
+
+func (r sharedRing) writeAndSnapshot() {
+	r.Helper()
+	before := r.revision()
+	r.write()
+	r.do(clientv3.OpPut("/last", "write"))
+	r.recordAfter(before)
+	r.tick(tickSaved)
+}
+
+// read runs a command that reads the backups. It must not complain about a file.
+func (r sharedRing) read(args ...string) cluster.Result {
+	r.Helper()
+	result := r.succeed(r.old, slices.Concat(args, r.identityFlags)...)
+	r.wantNoDamage(result)
+	return result
+}
+
+func (r sharedRing) wantOldReleaseToRead(revision int64) {
+	r.Helper()
+	r.asOldRelease(func() {
+		var latest snapfile.Snapshot
+		r.failOn(json.Unmarshal([]byte(r.read("snapshot", "check", "-o=json").Stdout), &latest))
+		if latest.Revision != revision {
+			r.Errorf("the older release finds revision %d, want %d", latest.Revision, revision)
+		}
+
+		for _, command := range []string{"get", "log"} {
+			if got := r.read("snapshot", command, "/last"); !strings.Contains(got.Stdout, "/last") {
+				r.Errorf("snapshot %s lacks the key: %s", command, got)
+			}
+		}
+
+		r.wantNoDamage(r.succeed(r.old, "snapshot", "list"))
+		r.wantNoDamage(r.succeed(r.old, "snapshot", "prune", r.location))
+		if status := r.run(r.old, "status"); !strings.Contains(status.Stdout, "restore window: ") {
+			r.Errorf("status shows no window: %s", status)
+		}
+		if doctor := r.run(r.old, "doctor"); doctor.Stdout == "" || strings.Contains(doctor.Stdout, "frequent") {
+			r.Errorf("doctor fails, or finds fault with the ring: %s", doctor)
+		}
+	})
+}
