@@ -43,9 +43,11 @@ func (p Piece) HashAt(revision int64) Hash {
 
 func hashOf(rows []keyspace.Change, revision int64) Hash {
 	hash := sha256.New()
+	var pair []byte
 	for _, c := range rows {
 		if c.Revision == revision {
-			hash.Write(appendPair(nil, fieldRow, c.Position, c.Row))
+			pair = appendPair(pair[:0], fieldRow, c.Position, c.Row)
+			hash.Write(pair)
 		}
 	}
 	return Hash(hash.Sum(nil))

@@ -32,9 +32,11 @@ type Rebuild struct {
 	// the result fits into etcd's quota as the original did.
 	Compacted int64
 
-	// EachSegment passes the segments to read, in their order. It is called twice.
+	// EachSegment passes the segments to read, in their order. It is called twice, and must pass the same bytes.
 	EachSegment func(read func(segment []byte) error) error
 	Identities  []age.Identity
+
+	isRepeated bool // see Reader
 }
 
 // Write writes the database, without a hash at its end, and returns its size. The same input gives the same bytes.
@@ -50,6 +52,7 @@ func (r Rebuild) Write(file io.WriterAt) (size int64, err error) {
 		return 0, err
 	}
 
+	r.isRepeated = true
 	w := boltwriter.New(file)
 	leases := map[uint64][]byte{}
 	if err := w.AddBucket(keyBucket, func(put boltwriter.Put) error { return r.copyRows(fates, put, leases) }); err != nil {
@@ -83,8 +86,8 @@ func (r Rebuild) eachRow(do func(c keyspace.Change, leases map[uint64][]byte) er
 		return fmt.Errorf("it lacks revision %d", r.After)
 	}
 
-	reader := Reader{Identities: r.Identities, At: r.After, Until: r.Revision}
-	if last.Compacted < r.After {
+	reader := Reader{Identities: r.Identities, At: r.After, Until: r.Revision, isRepeated: r.isRepeated}
+	if last.Compacted < r.After && !r.isRepeated {
 		reader.Hash = &last.Anchor
 	}
 

@@ -111,6 +111,8 @@ type Reader struct {
 	At         int64 // the last revision that it has read
 	Until      int64
 	Hash       *Hash // of the revision At, or nil if that is unknown
+
+	isRepeated bool // another reader has compared the hashes of the same bytes
 }
 
 // Read calls do for each piece of a segment, without the rows that lie outside of At and Until.
@@ -126,7 +128,9 @@ func (r *Reader) Read(segment []byte, do func(Piece) error) error {
 		}
 
 		end := min(p.Revision, r.Until)
-		r.Hash = new(p.HashAt(end))
+		if !r.isRepeated {
+			r.Hash = new(p.HashAt(end))
+		}
 		for p.Rows[0].Revision <= r.At {
 			p.Rows = p.Rows[1:]
 		}
