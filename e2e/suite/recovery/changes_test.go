@@ -212,6 +212,11 @@ func TestChangesOfABusyMember(t *testing.T) {
 		o.maintain(o.host)
 		o.beginChain()
 
+		o.host.Stop()
+		o.host.Start(append(o.host.IdentityFlags(), "--unsafe-no-fsync")...) // it commits as often as on the fastest disk
+		s.Lab.WaitHealthy(1, o.host)
+		o.client = o.host.Client()
+
 		stopWriters := o.repeat(8, func(ctx context.Context, worker int) error {
 			lease, err := o.client.Grant(ctx, keyspace.RevivedLeaseTTL) // so it does not matter whether a tick sees it
 			if err != nil {
