@@ -11,13 +11,14 @@ import (
 // proofExchange is the state of this host's joiner.ProofExchange.
 type proofExchange struct {
 	prover peerport.Prover
-	others []string // whom the next observation asks
+	others []string // the peer URLs that an observation asks
 }
 
-// updateProofOffer opens or closes the peer port, as a decision allows.
-func (st *Start) updateProofOffer(d joiner.Decision) {
+// updateProofExchange sets whom the next observation asks, and opens or closes the peer port, as a decision allows.
+func (st *Start) updateProofExchange(d joiner.Decision) {
 	exchange, takesPart := d.ProofExchange()
-	if !takesPart {
+	st.proofs.others = exchange.Others
+	if !takesPart || st.isDryRun {
 		st.proofs.prover.Withdraw()
 		return
 	}
@@ -28,16 +29,16 @@ func (st *Start) updateProofOffer(d joiner.Decision) {
 }
 
 // startAskingProofs collects the proofs of the other initial members in the background, while the members are probed.
-func (w *world) startAskingProofs(ctx context.Context) <-chan []joiner.EmptyHost {
+func (st *Start) startAskingProofs(ctx context.Context) <-chan []joiner.EmptyHost {
 	found := make(chan []joiner.EmptyHost, 1)
-	if len(w.proofs.others) == 0 {
+	if len(st.proofs.others) == 0 {
 		close(found)
 		return found
 	}
 
 	go func() {
 		var hosts []joiner.EmptyHost
-		for _, proof := range peerport.AskProofs(ctx, w.host.Settings().SigningKeys(), w.proofs.others) {
+		for _, proof := range peerport.AskProofs(ctx, st.host.Settings().SigningKeys(), st.proofs.others) {
 			hosts = append(hosts, proof.Host)
 		}
 		found <- hosts

@@ -34,8 +34,8 @@ func TestOnlyAStartProvesThatItIsEmpty(t *testing.T) {
 		h := hosttest.New(t, 1)
 		h.Parts.Settings.CAs = secret.CAs{ca}
 		st := New(h.Host, nil)
-		w := map[bool]joiner.World{true: st, false: st.world}[starts]
-		w.Decided(joiner.Decision{
+		st.isDryRun = !starts
+		st.Decided(joiner.Decision{
 			Policy:      joiner.Policy{Name: "n1", PeerURLs: []string{own}, HasSecret: true, Size: 2},
 			Observation: joiner.Observation{Discovery: list.Look(t.Context())},
 			Plan:        joiner.Plan{Reason: joiner.FounderWatch},

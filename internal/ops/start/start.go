@@ -42,9 +42,14 @@ type Decision struct {
 	IsOutdated bool
 }
 
-// Start is one attempt to start etcd, with one set of settings.
+// Start is one attempt to start etcd, with one set of settings. Its methods in world.go extend the host.World.
 type Start struct {
-	*world
+	*host.World
+	host     *host.Host
+	to       Destination
+	isDryRun bool
+
+	proofs         proofExchange
 	claim          peerport.Publisher // holds the peer port until Close; see contestFirstStart
 	settingsFetch  settingsFetch
 	secretChosenAt time.Time // when issueCertificateToJoin last chose a secret
@@ -52,7 +57,9 @@ type Start struct {
 }
 
 // New returns a start that owns h, which must have been created with host.Options.Starts. The caller must call Close.
-func New(h *host.Host, to Destination) *Start { return &Start{world: newWorld(h, to)} }
+func New(h *host.Host, to Destination) *Start {
+	return &Start{World: host.NewWorld(h), host: h, to: to}
+}
 
 // Close closes the host, and frees the peer port for etcd.
 func (st *Start) Close() {
@@ -127,5 +134,6 @@ func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.
 // DryRun predicts the steps of a start without changing anything: see joiner.Rehearse. It asks for proofs, but gives
 // none, because no etcd starts after it.
 func DryRun(ctx context.Context, h *host.Host, to Destination) ([]joiner.Plan, joiner.Observation, error) {
-	return joiner.Rehearse(ctx, h.Settings().Policy, newWorld(h, to))
+	st := &Start{World: host.NewWorld(h), host: h, to: to, isDryRun: true}
+	return joiner.Rehearse(ctx, h.Settings().Policy, st)
 }

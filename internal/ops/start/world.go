@@ -3,75 +3,38 @@ package start
 import (
 	"context"
 
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// world is the joiner.World of a dry run. Start extends it with everything that changes the host.
-type world struct {
-	*host.World
-	host   *host.Host
-	to     Destination
-	proofs proofExchange
-}
-
-func newWorld(h *host.Host, to Destination) *world {
-	return &world{World: host.NewWorld(h), host: h, to: to}
-}
-
 // Observe implements joiner.World.
-func (w *world) Observe(ctx context.Context) (joiner.Observation, error) {
-	return w.ObserveWith(ctx, func(ctx context.Context) (joiner.Observation, error) {
-		o, err := w.probe(ctx)
-		if err != nil {
-			return o, err
-		}
-		return w.host.Scanner().Complete(ctx, o), nil
-	})
+func (st *Start) Observe(ctx context.Context) (joiner.Observation, error) {
+	return st.ObserveWith(ctx, st.scan)
 }
 
-// probe makes the first two stages of a scan, and adds the proofs and the state of the destination.
-func (w *world) probe(ctx context.Context) (joiner.Observation, error) {
-	scanner := w.host.Scanner()
+// scan makes the three stages of a scan. Once it has found the cluster, it gives a host without data what that needs in
+// order to join. That cannot wait for a step, because the last stage checks whether the members accept this host.
+func (st *Start) scan(ctx context.Context) (joiner.Observation, error) {
+	scanner := st.host.Scanner()
 	o, err := scanner.Read(ctx)
 	if err != nil {
 		return o, err
 	}
 
-	proofs := w.startAskingProofs(ctx)
+	proofs := st.startAskingProofs(ctx)
 	o, isCurrent := scanner.Probe(ctx, o)
 	o.EmptyHosts = <-proofs
-	o.AskedForClaim = w.proofs.prover.HasYielded()
+	o.AskedForClaim = st.proofs.prover.HasYielded()
 	if !isCurrent {
-		return w.probe(ctx)
+		return st.scan(ctx)
 	}
 
-	if err := w.to.CheckWritable(w.host.Settings()); err != nil {
+	if err := st.to.CheckWritable(st.host.Settings()); err != nil {
 		o.Preflight.Undeliverable = err.Error()
 		o.Preflight.UndeliverableForGood = !exit.Temporary(err)
 	}
-	return o, nil
-}
-
-// Decided implements joiner.World. The decision names the hosts that the next observation asks for their proofs.
-func (w *world) Decided(d joiner.Decision) {
-	w.World.Decided(d)
-	exchange, _ := d.ProofExchange()
-	w.proofs.others = exchange.Others
-}
-
-// Observe implements joiner.World.
-func (st *Start) Observe(ctx context.Context) (joiner.Observation, error) {
-	return st.ObserveWith(ctx, st.scanAndEquip)
-}
-
-// scanAndEquip is the scan of a real start. Once it has found the cluster, it gives a host without data what that needs
-// in order to join. That cannot wait for a step, because the last stage checks whether the members accept this host.
-func (st *Start) scanAndEquip(ctx context.Context) (joiner.Observation, error) {
-	o, err := st.probe(ctx)
-	if err != nil {
-		return o, err
+	if st.isDryRun {
+		return scanner.Complete(ctx, o), nil
 	}
 
 	if err := st.refreshSettings(ctx, o); err != nil {
@@ -84,15 +47,15 @@ func (st *Start) scanAndEquip(ctx context.Context) (joiner.Observation, error) {
 	}
 	st.issueCertificateToJoin(ctx, o)
 
-	o = st.host.Scanner().Complete(ctx, o)
+	o = scanner.Complete(ctx, o)
 	st.addProxyFacts(ctx, &o)
 	return o, nil
 }
 
 // Decided implements joiner.World.
 func (st *Start) Decided(d joiner.Decision) {
-	st.world.Decided(d)
-	st.updateProofOffer(d)
+	st.World.Decided(d)
+	st.updateProofExchange(d)
 }
 
 // Do implements joiner.World.
