@@ -2,10 +2,7 @@ package adopt
 
 import (
 	"context"
-	"io"
 	"os"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
@@ -62,10 +59,7 @@ func (h hostObserver) UpdateOnlyMember(ctx context.Context, s joiner.Status, pee
 
 // openHost connects without logging, because some attempts are expected to fail.
 func openHost(s settings.Settings) (observer, error) {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-
 	s.Patient = true
-	h, err := host.New(s, logging.NewReporter(log), host.Options{})
+	h, err := host.New(s, logging.NewQuietReporter(), host.Options{})
 	return hostObserver{h}, err
 }

@@ -3,11 +3,8 @@ package checkconfig
 import (
 	"cmp"
 	"context"
-	"io"
 	"strconv"
 	"time"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
@@ -202,9 +199,7 @@ func peerFindings(ctx context.Context, s settings.Settings) (all []conffile.Find
 	}
 
 	s.SkipsDeniedData = true
-	quiet := logrus.New()
-	quiet.SetOutput(io.Discard)
-	h, err := host.New(s, logging.NewReporter(quiet), host.Options{})
+	h, err := host.New(s, logging.NewQuietReporter(), host.Options{})
 	if err != nil {
 		return nil // checkSettings has reported it
 	}

@@ -3,11 +3,8 @@ package doctor
 import (
 	"context"
 	"errors"
-	"io"
 	"os"
 	"syscall"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
@@ -47,9 +44,7 @@ func predict(ctx context.Context, h *host.Host, t *etcdunit.Target) risk.Outlook
 		s.Policy.AnyVersion = true
 	}
 
-	quiet := logrus.New()
-	quiet.SetOutput(io.Discard)
-	next, err := h.With(s, logging.NewReporter(quiet))
+	next, err := h.With(s, logging.NewQuietReporter())
 	if err != nil {
 		return risk.Outlook{Start: err}
 	}

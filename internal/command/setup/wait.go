@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
@@ -263,10 +260,8 @@ func observe(ctx context.Context, s settings.Settings) joiner.Observation {
 }
 
 func openQuietly(s settings.Settings) (*host.Host, error) {
-	discard := logrus.New()
-	discard.SetOutput(io.Discard)
 	s.Etcd = etcdbin.Source{Given: true} // the version of etcd does not matter here
-	return host.New(s, logging.NewReporter(discard), host.Options{})
+	return host.New(s, logging.NewQuietReporter(), host.Options{})
 }
 
 func listsVoter(members []joiner.Member, id joiner.ID) bool {

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
@@ -76,9 +73,7 @@ func wouldFail(err error) error {
 // checkStart returns an error if the next start is certain to fail. It is stricter than a real start, at which a member
 // that has data is allowed to try despite any problem.
 func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdunit.Target) error {
-	quiet := logrus.New()
-	quiet.SetOutput(io.Discard)
-	next, err := h.With(s, logging.NewReporter(quiet))
+	next, err := h.With(s, logging.NewQuietReporter())
 	if err != nil {
 		return err
 	}

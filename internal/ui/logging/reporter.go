@@ -47,6 +47,13 @@ type Reporter struct {
 // NewReporter returns a Reporter that writes to log and keeps no history.
 func NewReporter(log *logrus.Logger) *Reporter { return &Reporter{Log: log} }
 
+// NewQuietReporter returns a Reporter whose log discards everything.
+func NewQuietReporter() *Reporter {
+	log := logrus.New()
+	log.SetOutput(io.Discard)
+	return NewReporter(log)
+}
+
 // Step reports a step or a wait in the log and in systemctl status. A step that makes a lasting change
 // is also saved in the history and written to the journal.
 func (r *Reporter) Step(plan joiner.Plan) {
