@@ -17,10 +17,7 @@ type noSpaceAlarm interface {
 }
 
 // hostAlarm sends them through this host's member.
-type hostAlarm struct {
-	*host.Host
-	disk *joiner.Disk
-}
+type hostAlarm struct{ *Run }
 
 func (h hostAlarm) Raise(ctx context.Context) error {
 	own, err := h.connectOwn(ctx)
@@ -31,7 +28,7 @@ func (h hostAlarm) Raise(ctx context.Context) error {
 }
 
 func (h hostAlarm) Clear(ctx context.Context, cluster joiner.ID) error {
-	return h.Client().ClearNoSpace(ctx, cluster)
+	return h.Host.Client().ClearNoSpace(ctx, cluster)
 }
 
 func (h hostAlarm) Bypass(ctx context.Context) (etcdapi.Store, error) {
@@ -43,7 +40,7 @@ func (h hostAlarm) Bypass(ctx context.Context) (etcdapi.Store, error) {
 }
 
 func (h hostAlarm) connectOwn(ctx context.Context) (*etcdapi.OwnMember, error) {
-	return h.Client().ConnectOwn(ctx, host.OwnAddresses(h.Settings(), *h.disk))
+	return h.Host.Client().ConnectOwn(ctx, host.OwnAddresses(h.Host.Settings(), h.disk))
 }
 
 // awaitQuorum is host.AwaitQuorum, and keeps the data by which hostAlarm finds this host's member.

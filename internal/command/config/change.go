@@ -65,7 +65,7 @@ type session interface {
 
 // Do makes the change. The result says how far it got, also with an error.
 func (r *Run) Do(ctx context.Context) (Result, error) {
-	r.alarm = hostAlarm{r.Host, &r.disk}
+	r.alarm = hostAlarm{r}
 	begin := func(o rolloutexec.Options) (session, error) { return rolloutexec.Begin(ctx, r.Host, o) }
 	return r.afterMakingRoom(ctx, func() (Result, error) { return r.inSession(ctx, begin) })
 }
