@@ -71,7 +71,7 @@ EXAMPLE, in etcd's unit:
 func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	run := &cmd.apply
 	if cmd.awaitMounts {
-		return apply.StartOnceMounted(ctx, run.Unit.Unit, cmd.term.warnf)
+		return apply.StartOnceMounted(ctx, run.Unit.Unit, cmd.term.log)
 	}
 
 	conf, _ := conffile.Read(cmd.in.hostRoot) // Target.CheckLoaded decides whether an error keeps etcd down
@@ -111,7 +111,8 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 	var plan joiner.Plan
 	t, err := cmd.apply.OpenUnit(ctx)
 	if err == nil {
-		plan, err = runStart(ctx, unitStarter{cmd, c, t}, apply.Unit{Target: t})
+		openHost := func() (*host.Host, error) { return cmd.openHost(ctx, c, t) }
+		plan, err = runStart(ctx, openHost, apply.Unit{Target: t})
 		t.Close()
 	}
 
@@ -137,16 +138,9 @@ func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.Ta
 	return s, nil
 }
 
-// unitStarter is the starter of one attempt.
-type unitStarter struct {
-	*applyCmd
-	command *cli.Command
-	unit    *etcdunit.Target
-}
-
-// openHost implements starter.
-func (cmd unitStarter) openHost(ctx context.Context) (*host.Host, error) {
-	s, err := cmd.resolve(ctx, cmd.command, cmd.unit)
+// openHost opens the host with the settings of this start.
+func (cmd *applyCmd) openHost(ctx context.Context, c *cli.Command, t *etcdunit.Target) (*host.Host, error) {
+	s, err := cmd.resolve(ctx, c, t)
 	if err != nil {
 		return nil, err
 	}
@@ -156,5 +150,5 @@ func (cmd unitStarter) openHost(ctx context.Context) (*host.Host, error) {
 	if cmd.apply.Retry { // a sandbox is permanent, and the next attempt may use another data directory
 		return cmd.hosts.openToStart(s, nil)
 	}
-	return cmd.hosts.openToStart(s, new(rightsToApply(s, cmd.unit, cmd.apply.MetricsDir)))
+	return cmd.hosts.openToStart(s, new(rightsToApply(s, t, cmd.apply.MetricsDir)))
 }

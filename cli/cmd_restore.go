@@ -269,7 +269,7 @@ func (cmd *restoreCmd) restoreOptions() restore.Options {
 
 // runOffer is restore --offer.
 func (cmd *restoreCmd) runOffer(ctx context.Context) error {
-	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(*settings.Settings) {}))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart())
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,6 @@ import (
 type printCmd struct {
 	*app
 	format string
-	out    apply.Output
 }
 
 // outputFlags returns the flags of the root command that no other command inherits.
@@ -45,19 +44,18 @@ func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	out.Printer, out.Requirement = cmd.term.Printer, cmd.requirement
-	cmd.out = out
-	_, err = runStart(ctx, cmd, out)
+	_, err = runStart(ctx, func() (*host.Host, error) { return cmd.openHost(ctx, out) }, out)
 	return err
 }
 
-// openHost implements starter.
-func (cmd *printCmd) openHost(ctx context.Context) (*host.Host, error) {
-	s, err := confload.Resolve(ctx, cmd.resolver.settingsInput(cmd.out.Unit, cmd.in.options), confload.Start)
+// openHost opens the host with the settings of this start.
+func (cmd *printCmd) openHost(ctx context.Context, out apply.Output) (*host.Host, error) {
+	s, err := confload.Resolve(ctx, cmd.resolver.settingsInput(out.Unit, cmd.in.options), confload.Start)
 	if err != nil {
 		return nil, err
 	}
 
-	if err := cmd.out.Check(s); err != nil {
+	if err := out.Check(s); err != nil {
 		return nil, err
 	}
 	return cmd.hosts.openToStart(s, new(rightsToStart(s)))

@@ -106,11 +106,12 @@ func (c connector) openWith(s settings.Settings, o host.Options) (*host.Host, er
 		c.term.log.Warn(warning)
 	}
 
+	layers := c.resolver.loader.layers()
 	r := logging.NewReporter(c.term.log)
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), c.term.log)
-	r.Configured = conffile.Installed(c.in.hostRoot, c.resolver.loader.layers().Config) != nil
+	r.Configured = conffile.Installed(c.in.hostRoot, layers.Config) != nil
 
-	o.Root, o.NextStart, o.LastTrial = c.in.hostRoot, c.resolver.nextStart, c.lastTrial
+	o.Root, o.NextStart, o.LastTrial = c.in.hostRoot, layers.NextStart, c.lastTrial
 	return host.New(s, r, o)
 }
 

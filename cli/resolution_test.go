@@ -195,7 +195,7 @@ func (h installedHost) configSet() facts {
 		proposed = clusterconf.Values{clusterconf.Quota: "3000000000", clusterconf.DeadAfter: "3m"}
 	}
 	return h.run("config set", nil, (*configLoader).withWholeConfig, func(ctx context.Context, a *app, _ *cli.Command) (settings.Settings, error) {
-		return a.resolver.nextStart(ctx, h.unit().WithProposal(proposed))
+		return a.loader.layers().NextStart(ctx, h.unit().WithProposal(proposed))
 	})
 }
 

@@ -57,7 +57,8 @@ func (r resolver) etcdWithoutUnit() *etcdunit.Target {
 
 // settingsInput collects the flags, the environment and the unit, from which confload resolves the settings.
 func (r resolver) settingsInput(t *etcdunit.Target, o settings.Options) confload.Input {
-	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: t, Config: r.loader.layers().Config, Logf: r.term.warnf}
+	conf := r.loader.layers().Config
+	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: t, Config: conf, Log: r.term.log}
 }
 
 // dryRunSettings returns the settings that the next start of etcd would use, for a command that
@@ -84,11 +85,6 @@ func (r resolver) observerSettings(ctx context.Context, o settings.Options) (set
 	return confload.Resolve(ctx, r.settingsInput(t, o), confload.Observer)
 }
 
-// nextStart is the host.Options.NextStart of a real machine.
-func (r resolver) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-	return confload.NextStart(ctx, r.loader.layers(), t)
-}
-
 // A role resolves the settings with which a command acts, for example as a member or as an observer.
 type role func(context.Context, *etcdunit.Target) (settings.Settings, error)
 
@@ -102,10 +98,14 @@ func patient(s *settings.Settings) { s.Patient = true }
 func (resolve role) with(changes ...change) role {
 	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
 		s, err := resolve(ctx, t)
+		if err != nil {
+			return s, err
+		}
+
 		for _, change := range changes {
 			change(&s)
 		}
-		return s, err
+		return s, nil
 	}
 }
 
@@ -140,13 +140,5 @@ func (r resolver) asMemberInUnit(errNoUnit error) role {
 }
 
 // asNextStart returns the role for a command that prepares the data for the next start of etcd. It
-// resolves the settings of that start, and lets the function adjust change them.
-func (r resolver) asNextStart(adjust func(*settings.Settings)) role {
-	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-		s, err := r.dryRunSettings(ctx, t)
-		if err == nil {
-			adjust(&s)
-		}
-		return s, err
-	}
-}
+// resolves the settings of that start.
+func (r resolver) asNextStart(changes ...change) role { return role(r.dryRunSettings).with(changes...) }

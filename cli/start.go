@@ -8,16 +8,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// A starter is a command that decides a start of etcd: apply, or elastic-etcd without a command.
-type starter interface {
-	// openHost reads the settings, opens the host with them, and enters the sandbox.
-	openHost(context.Context) (*host.Host, error)
-}
-
 // runStart is the main job of elastic-etcd: it reads the settings, decides how etcd starts, delivers the configuration,
 // and records the start. It returns the last plan, or the zero value if it has failed before a decision.
-func runStart(ctx context.Context, cmd starter, to start.Destination) (joiner.Plan, error) {
-	h, err := cmd.openHost(ctx)
+//
+// openHost reads the settings, opens the host with them, and enters the sandbox.
+func runStart(ctx context.Context, openHost func() (*host.Host, error), to start.Destination) (joiner.Plan, error) {
+	h, err := openHost()
 	if err != nil {
 		return joiner.Plan{}, err
 	}
@@ -26,7 +22,7 @@ func runStart(ctx context.Context, cmd starter, to start.Destination) (joiner.Pl
 	d, err := s.Decide(ctx)
 	if d.IsOutdated { // the host has fetched new settings from the cluster
 		s.Close()
-		return runStart(ctx, cmd, to)
+		return runStart(ctx, openHost, to)
 	}
 	defer s.Close()
 	if err != nil {

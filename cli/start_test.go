@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,10 +17,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// openedHost is a starter whose settings have been read.
-type openedHost struct{ h *host.Host }
-
-func (o openedHost) openHost(context.Context) (*host.Host, error) { return o.h, nil }
+// alreadyOpen returns the openHost of runStart for a host whose settings have been read.
+func alreadyOpen(h *host.Host) func() (*host.Host, error) {
+	return func() (*host.Host, error) { return h, nil }
+}
 
 // stoppedMember returns a host whose unit is about to start, with values that config set has left for this start.
 func stoppedMember(t *testing.T) *hosttest.World {
@@ -52,7 +51,7 @@ func TestOnlyAStartChangesTheUnit(t *testing.T) {
 			c.change(&w.Disk)
 			starts := c.code == joiner.ExitDone
 
-			if _, err := runStart(t.Context(), openedHost{w.Host}, apply.Unit{Target: w.Unit}); exit.Code(err) != c.code {
+			if _, err := runStart(t.Context(), alreadyOpen(w.Host), apply.Unit{Target: w.Unit}); exit.Code(err) != c.code {
 				t.Errorf("exit status %d (%v), want %d", exit.Code(err), err, c.code)
 			}
 			if dropIn, _ := os.ReadFile(w.Unit.DropIn); strings.Contains(string(dropIn), "CLUSTER_STATE=existing") != starts {

@@ -19,7 +19,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -103,9 +102,6 @@ func (term *terminal) warnOfMoments(c *cli.Command, now time.Time) {
 		}
 	}
 }
-
-// warnf logs a warning. Unlike term.log.Warnf, it can be passed on before the log is open.
-func (term *terminal) warnf(text string, args ...any) { logrole.Warnf(term.log, text, args...) }
 
 // helpWriter records the first error that occurs while a help page is printed, because the flag
 // library discards it.

@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -121,7 +122,7 @@ func (c *Command) ForSystemd(ctx context.Context, err error) error {
 }
 
 // StartOnceMounted repeats a start that systemd has canceled because a mount failed.
-func StartOnceMounted(ctx context.Context, unit string, warnf func(string, ...any)) error {
+func StartOnceMounted(ctx context.Context, unit string, log *logrus.Logger) error {
 	if err := generator.CheckUnit(unit); err != nil {
 		return exit.Usagef("--unit: %w", err)
 	}
@@ -132,6 +133,7 @@ func StartOnceMounted(ctx context.Context, unit string, warnf func(string, ...an
 	}
 	defer m.Close()
 
+	warnf := func(format string, args ...any) { logrole.Warnf(log, format, args...) }
 	if err := m.StartOnceMounted(ctx, unit, warnf); err != nil && ctx.Err() == nil {
 		return exit.NotNow(err)
 	}

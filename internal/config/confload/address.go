@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -230,17 +231,18 @@ func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 		return f, nil
 	}
 
-	f.Logf("this host does not have the address %s of its member: "+
+	logrole.Warnf(f.Log, "this host does not have the address %s of its member: "+
 		"waiting for it for up to %s, unless a quorum is reachable from another address", first.former, f.Options.DeadAfter)
 	end := time.Now().Add(min(f.Options.DeadAfter, f.Options.Timeout))
 	for p := first; p.formerMissing; p = f.chooseAddress() {
 		mayMove := p.err == nil
 		switch {
 		case mayMove && quorumAnswers(ctx, p.address, f.past.others):
-			f.Logf("a quorum is reachable from %s: moving the member to that address", p.address)
+			logrole.Warnf(f.Log, "a quorum is reachable from %s: moving the member to that address", p.address)
 			return f, nil
 		case time.Now().After(end) && mayMove:
-			f.Logf("the address %s has not appeared: moving the member to %s. It will move back if the old address returns", p.former, p.address)
+			logrole.Warnf(f.Log, "the address %s has not appeared: moving the member to %s. "+
+				"It will move back if the old address returns", p.former, p.address)
 			return f, nil
 		case time.Now().After(end):
 			return f, exit.NotNow(fmt.Errorf("etcd cannot start yet, because the address %s of its member is missing: bring it up, "+

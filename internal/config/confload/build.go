@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/selinux"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -54,10 +55,10 @@ func (c completed) forStart() (settings.Settings, error) {
 	s, err = c.withTLSToStart(s)
 	if err == nil && c.self.isKnown() && c.purpose == Start {
 		if err := c.moveFile().Save(c.moveRecord(c.self.addressChoice)); err != nil {
-			c.Logf("cannot record the address at which etcd starts: %v", err)
+			logrole.Warnf(c.Log, "cannot record the address at which etcd starts: %v", err)
 		}
 		if err := c.saveLoopback(); err != nil {
-			c.Logf("etcd will not listen on 127.0.0.1 after its next start: %v", err)
+			logrole.Warnf(c.Log, "etcd will not listen on 127.0.0.1 after its next start: %v", err)
 		}
 	}
 

@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/mounts"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -71,7 +72,7 @@ func (d disks) await(ctx context.Context) *joiner.Unmounted {
 		patience = min(patience, maxWaitBeforeRetry)
 	}
 
-	d.Logf("%s: waiting for it for up to %s; %s", u.Text(), patience, u.Hint())
+	logrole.Warnf(d.Log, "%s: waiting for it for up to %s; %s", u.Text(), patience, u.Hint())
 
 	for end := time.Now().Add(patience); u != nil && time.Now().Before(end); {
 		sleep.For(ctx, mountPollInterval)

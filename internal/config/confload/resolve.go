@@ -18,6 +18,8 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
@@ -58,8 +60,8 @@ type Input struct {
 	UseBootstrapPermit bool
 	// Provisional lets a DryRun continue without an address or a DNS record that may still come.
 	Provisional bool
-	// Logf reports a wait for this host's disk or address. Only Start needs it.
-	Logf func(format string, args ...any)
+	// Log reports a wait for this host's disk or address. Only Start needs it.
+	Log *logrus.Logger
 }
 
 // Resolve returns the settings. An explicit setting takes precedence over one from etcd's unit, which takes precedence

@@ -50,7 +50,7 @@ func resolveStart(ctx context.Context, in Input, purpose Purpose, installed *con
 //
 // It reloads the configuration, which may have changed since the command read it. If the unit has proposed values, they
 // replace the cluster's layer. The command's flags and environment matter only if it uses no configuration.
-func NextStart(ctx context.Context, command Layers, unit *etcdunit.Target) (settings.Settings, error) {
+func (command Layers) NextStart(ctx context.Context, unit *etcdunit.Target) (settings.Settings, error) {
 	conf, err := conffile.ReadFor(command.Root, unit.Name)
 	if command.Config == nil || conf == nil { // any mistake is in files that are not about this etcd
 		return startLikeCommand(ctx, command, unit.AtNextStart(nil), conf)

@@ -82,8 +82,8 @@ type PassedTrial struct {
 	At     time.Time
 }
 
-// NextStartFunc returns the settings with which the unit would start etcd now. On a real machine, it calls
-// confload.NextStart.
+// NextStartFunc returns the settings with which the unit would start etcd now. On a real machine, it is
+// confload.Layers.NextStart.
 type NextStartFunc = func(context.Context, *etcdunit.Target) (settings.Settings, error)
 
 // Connections are the ways in which a Host reaches the cluster. On a real machine, Client serves all requests to
