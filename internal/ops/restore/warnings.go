@@ -20,6 +20,9 @@ func (r Opened) warnOfChanges(log logrus.FieldLogger, s settings.Settings, old j
 	if r.Snapshot.IsRewound() {
 		log.Info(describeRewind(r.Snapshot))
 	}
+	if after := r.Snapshot.ChangesAfter; after != 0 {
+		log.Infof("the changes that were saved after the snapshot are added, from revision %d to %d", after+1, r.Snapshot.Revision)
+	}
 	warnOfLostV2(log, old, r.Snapshot)
 	if text := r.quota(s).Warning("the snapshot", r.Snapshot.Size); text != "" {
 		log.Warn(text)

@@ -384,7 +384,7 @@ var (
 		Name:       ".index",
 		Glob:       "snapshots/frequent/*.index",
 		Writer:     "any host",
-		Content:    "their index",
+		Content:    "the index of each ring, and that of its segments",
 		Signatures: Unsigned,
 		Deletion:   BackBySnapshot,
 		Restore:    Kept,
@@ -412,17 +412,6 @@ var (
 		Deletion:   Lost,
 		Restore:    Kept,
 		Rotation:   KeepsOldSecret,
-		Removal:    Stays,
-	})
-	SegmentIndex = row(&Record{
-		Place:      Bucket,
-		Name:       ".segments",
-		Glob:       "snapshots/frequent/*.segments",
-		Writer:     "any host",
-		Content:    "the index of the segments",
-		Signatures: Unsigned,
-		Deletion:   BackBySnapshot,
-		Restore:    Kept,
 		Removal:    Stays,
 	})
 	RebuiltSnapshot = row(&Record{

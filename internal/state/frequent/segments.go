@@ -55,7 +55,7 @@ type openSegment struct {
 }
 
 func (r Ring) segmentIndexName() string {
-	return path.Join(backup.RingDir, string(r.Timeline.ID)+records.SegmentIndex.Name)
+	return path.Join(backup.RingDir, string(r.Timeline.ID)+".segments"+records.RingIndex.Name)
 }
 
 // readSegments compares the index with a listing of the ring, and checks the new segments after a snapshot.

@@ -40,7 +40,11 @@ func (t *tick) run(ctx context.Context) (outcome Outcome, err error) {
 	}
 
 	hasChanged := t.state.Revision != t.newest.Revision || t.state.Fingerprint != t.newest.Fingerprint
+	hasFailed := unsaved != nil && !errors.Is(unsaved, errNoChain) && !errors.Is(unsaved, errBreak)
 	if t.needsSnapshot(hasChanged, unsaved) {
+		if hasFailed {
+			t.warn(fmt.Sprintf("saving a snapshot, because the changes were not saved: %v", unsaved))
+		}
 		return Snapshotted, t.snapshot(ctx)
 	}
 
@@ -49,13 +53,14 @@ func (t *tick) run(ctx context.Context) (outcome Outcome, err error) {
 	}
 
 	switch err := t.renew(ctx); {
-	case err != nil || unsaved == nil || !hasChanged || errors.Is(unsaved, errNoChain):
+	case err != nil || !hasChanged:
 		return outcome, err
+	case hasFailed:
+		return outcome, fmt.Errorf("the changes were not saved: %w", unsaved)
 	case errors.Is(unsaved, errBreak):
 		t.warn(unsaved.Error())
-		return outcome, nil
 	}
-	return outcome, fmt.Errorf("the changes were not saved: %w", unsaved)
+	return outcome, nil
 }
 
 // isFinal reports whether an error ends this member's work on the timeline.

@@ -154,7 +154,6 @@ func (in *input) rebuild(ctx context.Context) error {
 		},
 	}
 
-	in.size += size
 	var unusable error
 	err = in.replaceFile(in.content.Size(), func(to tempFile) (int64, error) {
 		size, err := r.Write(to)

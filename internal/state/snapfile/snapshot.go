@@ -93,7 +93,7 @@ const LacksV2 = "snapshots do not contain the keys of the v2 API, if the cluster
 
 // DescribeSize returns the size, before and after any compression.
 func (s Snapshot) DescribeSize() string {
-	if s.Compression == "" {
+	if s.Compression == "" || s.ChangesAfter != 0 {
 		return format.Bytes(s.Size)
 	}
 	return fmt.Sprintf("%s (%s with %s)", format.Bytes(s.Size), format.Bytes(s.CompressedSize), s.Compression)
