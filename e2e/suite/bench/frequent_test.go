@@ -4,11 +4,15 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,84 +22,130 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/minio"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
-	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
 )
 
-// BenchmarkFrequent measures the cost of frequent snapshots to MinIO, with data that cannot be compressed. Instead of waiting
-// for the default schedule, it measures the processor time of single ticks, and weights them by that schedule. A writer's
-// latency is not weighted, because the idle time between two snapshots would hide a stall: it is measured while one
-// snapshot follows the other, and for about as long without any.
+// BenchmarkFrequent measures a tick of a database that is so small that each tick saves a full snapshot.
 func BenchmarkFrequent(b *testing.B) {
-	for _, mb := range []int{10, 200, 2000} {
-		b.Run(fmt.Sprint(mb, "MB"), func(b *testing.B) {
-			f := newFrequent(b, mb)
-			interval := snapring.Schedule(0).Interval(int64(mb) * 1e6)
-			checkpoints := int(interval/time.Minute) - 1
-			snapshot, checkpoint := func() { f.tick("10s", "saved a") }, func() { f.tick("1h", "recorded") }
-			what := fmt.Sprintf("frequent snapshots of %d MB, every %s: ", mb, interval)
-
-			var used time.Duration
-			snapshotTime := timed(func() { used = f.processorTimeWithEtcd(snapshot) })
-			used += time.Duration(checkpoints) * f.processorTimeWithEtcd(checkpoint)
-			row(b, what+"share of a core, with etcd's", fmt.Sprintf("%.2f %%", 100*used.Seconds()/interval.Seconds()), "")
-
-			window := max(15*time.Second, snapshotTime)
-			syscall.Sync() // MinIO shares the disk, and its dirty pages would slow down the writes that serve as the baseline
-			alone := f.latenciesDuring(func() { time.Sleep(window) })
-			beside := f.latenciesDuring(func() {
-				for began := time.Now(); time.Since(began) < window; {
-					snapshot()
-				}
-			})
-
-			row(b, what+"a writer's p99 during a snapshot", short(p99(beside)), short(p99(alone))+" without one")
-			row(b, what+"its longest pause", short(slices.Max(beside)), short(slices.Max(alone))+" without one")
-			row(b, what+"memory", fmt.Sprintf("%.0f MiB", f.most), "")
-			b.ReportMetric(0, "ns/op")
-		})
+	f := newFrequent(b, keysPerMB, valueSize)
+	to := f.openBucket()
+	var used []time.Duration
+	for range 5 {
+		f.put(keysPerMinute)
+		used = append(used, f.processorTimeWithEtcd(func() { f.tick(to, "saved a", "--snapshot-every=10s") }))
 	}
+	row(b, "processor time of a full frequent snapshot of 1 MB, with etcd's", short(median(used)), "")
+	b.ReportMetric(0, "ns/op")
 }
 
+const (
+	valueSize     = 1900 // two fill a page
+	keysPerMB     = 488
+	keysPerMinute = 52 // 100 kB
+)
+
+// frequent is a cluster of one with data that cannot be compressed.
 type frequent struct {
-	*upload
-	recipient string
+	*largeData
+	key                      *age.X25519Identity
+	keyFile                  string
+	keys, valueSize, written int
 }
 
-func newFrequent(b *testing.B, mb int) frequent {
-	disk := dirsOnDisks(b, 1)[0] // MinIO stays on that of TMPDIR
+func newFrequent(b *testing.B, keys, valueSize int) *frequent {
+	disk := dirsOnDisks(b, 1)[0] // the backups stay on that of TMPDIR
 	lab := cluster.New(b)
-	u := &upload{largeData: &largeData{B: b, lab: lab, host: lab.Host(scenario.BenchmarkVersion)}, server: minio.Start(b)}
-	u.host.DataDir = filepath.Join(disk, "data")
-	u.serve(u.host.IdentityFlags()...)
-	value := make([]byte, 100_000)
-	for i := range mb {
-		var puts []clientv3.Op
-		for j := range 10 {
-			rand.Read(value)
-			puts = append(puts, clientv3.OpPut(fmt.Sprint(i, "/", j), string(value)))
-		}
-		_, err := u.host.Client().Txn(b.Context()).Then(puts...).Commit()
-		u.must(err)
+	f := &frequent{largeData: &largeData{B: b, lab: lab, host: lab.Host(scenario.BenchmarkVersion)}, keys: keys, valueSize: valueSize}
+	f.host.DataDir = filepath.Join(disk, "data")
+	f.serve(f.host.IdentityFlags()...)
+	for f.written < keys {
+		f.put(min(keys-f.written, 1e6/(valueSize+100)))
 	}
 
-	key, err := age.GenerateX25519Identity()
-	u.must(err)
-	return frequent{u, key.Recipient().String()}
+	var err error
+	f.key, err = age.GenerateX25519Identity()
+	f.must(err)
+	f.keyFile = filepath.Join(b.TempDir(), "backup.key")
+	f.must(os.WriteFile(f.keyFile, []byte(f.key.String()), 0o600))
+	return f
 }
 
-func (f frequent) tick(every, says string) {
-	args := []string{"snapshot", "save", "--frequent", "--snapshot-every=" + every, "--recipient=" + f.recipient, "--bucket=" + f.server.Location("etcd").String()}
-	run := f.lab.ElasticStart(cluster.Command{Env: slices.Concat(asOperators, f.server.Env()), Timeout: 10 * time.Minute, Args: append(args, f.host.IdentityFlags()...)})
-	for most := 1.0; most > 0; time.Sleep(10 * time.Millisecond) {
-		most = peakSoFar(run.Pid())
-		f.most = max(f.most, most)
+// put writes the next keys in one revision. After the last key, it begins again with the first.
+func (f *frequent) put(keys int) (revision int64) {
+	var puts []clientv3.Op
+	value := make([]byte, f.valueSize)
+	for range keys {
+		rand.Read(value)
+		puts = append(puts, clientv3.OpPut(fmt.Sprintf("/registry/pods/%07d", f.written%f.keys), string(value)))
+		f.written++
 	}
-	if out := f.waitForSuccess(run); !strings.Contains(out, says) {
+
+	response, err := f.host.Client().Txn(f.Context()).Then(puts...).Commit()
+	f.must(err)
+	return response.Header.Revision
+}
+
+func (f *frequent) compact(revision int64) {
+	_, err := f.host.Client().Compact(f.Context(), revision, clientv3.WithCompactPhysical())
+	f.must(err)
+}
+
+// ringPlace is a directory or a bucket for frequent snapshots.
+type ringPlace struct {
+	name  string
+	store backup.Store
+	flag  string
+	env   []string
+	// uploaded counts the bytes that ticks have sent to a bucket.
+	uploaded atomic.Int64
+}
+
+func (f *frequent) openDirectory() *ringPlace {
+	dir := f.TempDir()
+	return &ringPlace{name: "a directory", store: backup.Directory(dir), flag: "--dir=" + dir}
+}
+
+func (f *frequent) openBucket() *ringPlace {
+	server := minio.Start(f.B)
+	at := server.Location("etcd")
+	store, _, err := backup.OpenBucket(at, bucket.Config{Env: server.Env()})
+	f.must(err)
+
+	to := &ringPlace{name: "a bucket", store: store, env: server.Env()}
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: server.Root.EndpointURL().Host})
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		to.uploaded.Add(max(r.ContentLength, 0))
+		forward.ServeHTTP(w, r)
+	}))
+	f.Cleanup(proxy.Close)
+
+	at.Endpoint = proxy.URL
+	to.flag = "--bucket=" + at.String()
+	return to
+}
+
+// tick runs the command of the timer, and returns its peak memory in MiB.
+func (f *frequent) tick(to *ringPlace, says string, flags ...string) (memory float64) {
+	args := []string{"snapshot", "save", "--frequent", "--recipient=" + f.key.Recipient().String(), to.flag}
+	args = slices.Concat(args, flags, f.host.IdentityFlags())
+	out, memory := f.waitWithMemory(f.lab.ElasticStart(cluster.Command{Env: slices.Concat(asOperators, to.env), Timeout: 10 * time.Minute, Args: args}))
+	if !strings.Contains(out, says) {
 		f.Fatalf("want %q, got %q", says, out)
 	}
+	return memory
 }
 
-func (f frequent) processorTimeWithEtcd(work func()) time.Duration {
+// waitWithMemory is like peak and waitForSuccess, but leaves the processors to the command.
+func (f *frequent) waitWithMemory(run *cluster.Running) (stdout string, mib float64) {
+	for most := 1.0; most > 0; time.Sleep(10 * time.Millisecond) {
+		most = peakSoFar(run.Pid())
+		mib = max(mib, most)
+	}
+	return f.waitForSuccess(run), mib
+}
+
+func (f *frequent) processorTimeWithEtcd(work func()) time.Duration {
 	ofEtcd := func() (sum time.Duration) {
 		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", f.host.Etcd().Pid()))
 		for _, file := range threads {
@@ -119,7 +169,7 @@ func (f frequent) processorTimeWithEtcd(work func()) time.Duration {
 const writePause = 10 * time.Millisecond
 
 // latenciesDuring writes at a fixed rate. A slow write also counts for those that were due while it lasted.
-func (f frequent) latenciesDuring(work func()) []time.Duration {
+func (f *frequent) latenciesDuring(work func()) []time.Duration {
 	ctx, stop := context.WithCancel(f.Context())
 	defer stop()
 	client, result := f.host.Client(), make(chan []time.Duration, 1)
@@ -140,8 +190,4 @@ func (f frequent) latenciesDuring(work func()) []time.Duration {
 	work()
 	stop()
 	return <-result
-}
-
-func p99(all []time.Duration) time.Duration {
-	return slices.Sorted(slices.Values(all))[len(all)*99/100]
 }

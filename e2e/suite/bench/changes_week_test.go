@@ -1,0 +1,71 @@
+package bench
+
+import (
+	"context"
+
+	"filippo.io/age"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/changes"
+	ticks "github.com/sttts/elastic-etcd/internal/state/frequent"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// minutesPerSegment is how many minutes of changes fill a segment.
+const minutesPerSegment = 10
+
+// saveHalfAWeek gives the rings as many segments as a tick each minute would, and returns the last revision. Those ticks would
+// take half an hour, so it works within this process, and fills each segment with one piece.
+func (f *frequent) saveHalfAWeek(dir, bucket *ringPlace) (revision int64) {
+	saveInDir, saveInBucket := f.catchUp(dir), f.catchUp(bucket)
+
+	const minutesAtOnce = 240
+	for range minutesOfAWeek / 2 / minutesAtOnce {
+		for range minutesAtOnce / minutesPerSegment {
+			revision = f.put(minutesPerSegment * keysPerMinute)
+		}
+		saveInDir(revision)
+		saveInBucket(revision)
+		f.compact(revision)
+	}
+	return revision
+}
+
+// catchUp returns a function that continues the chain which the real command has begun.
+func (f *frequent) catchUp(at *ringPlace) func(revision int64) {
+	newest := f.latest(at)
+	disk, err := datadir.Read(f.host.DataDir, "")
+	f.must(err)
+
+	ring := ticks.Ring{Budget: snapring.DefaultBudget, Member: disk.MemberID, Warn: func(text string) { f.Fatal(text) }}
+	ring.Destination = backup.Destination{
+		Store:      at.store,
+		Recipients: []age.Recipient{f.key.Recipient()},
+		Cluster:    joiner.Cluster{ID: disk.ClusterID, Members: disk.Members},
+		Timeline:   newest.Timeline,
+	}
+
+	return func(revision int64) {
+		state := ticks.DatabaseState{Revision: revision, Size: newest.Size, AuthRevision: newest.AuthRevision, Fingerprint: newest.Fingerprint}
+		db := inPieces{ticks.OwnDatabase{DataDir: f.host.DataDir}, state}
+		outcome, err := ring.Advance(f.Context(), db)
+		f.must(err)
+		if outcome != ticks.SavedChanges {
+			f.Fatalf("the changes were not saved in %s: the outcome is %d", at.name, outcome)
+		}
+	}
+}
+
+// inPieces is a database whose pieces have one revision each.
+type inPieces struct {
+	ticks.OwnDatabase
+	state ticks.DatabaseState
+}
+
+func (d inPieces) State(context.Context) (ticks.DatabaseState, error) { return d.state, nil }
+
+func (d inPieces) Changes(ctx context.Context, after, until int64) (changes.Reading, error) {
+	return d.OwnDatabase.Changes(ctx, after, min(after+1, until))
+}
