@@ -31,6 +31,7 @@ func pages(t *testing.T) []string {
 var (
 	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading = regexp.MustCompile(`(?m)^#+ (.+)$`)
+	htmlID  = regexp.MustCompile(`<a id="([^"]+)">`)
 	fenced  = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
 	coded   = regexp.MustCompile("`[^`\n]*`")
 
@@ -78,10 +79,10 @@ func checkLink(t *testing.T, page, target string, anchors map[string][]string) {
 	}
 }
 
-// anchorsOf returns the anchors that GitHub generates for the headings of a page.
+// anchorsOf returns the anchors that GitHub generates for the headings of a page, and the explicit ones.
 func anchorsOf(t *testing.T, page string) []string {
 	t.Helper()
-	var all []string
+	all := firstGroups(htmlID, read(t, page))
 	for _, m := range heading.FindAllStringSubmatch(fenced.ReplaceAllString(read(t, page), ""), -1) {
 		text := link.ReplaceAllString(strings.ToLower(m[1]), "]")
 		all = append(all, strings.ReplaceAll(noAnchor.ReplaceAllString(text, ""), " ", "-"))

@@ -51,6 +51,21 @@ func TestCatalogueAgreesWithCases(t *testing.T) {
 	}
 }
 
+// The program prints links to the reasons, so each needs an anchor, whether it has an entry or only an item in the list.
+func TestEachReasonHasOneAnchor(t *testing.T) {
+	c, err := readCatalogue()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	page := troubleshooting(c, nil)
+	for _, r := range c.reasons {
+		if n := strings.Count(page, "\n### `"+r.code+"`\n") + strings.Count(page, `<a id="`+r.code+`">`); n != 1 {
+			t.Errorf("%s has %d anchors, want one", r.code, n)
+		}
+	}
+}
+
 func exitsOf(outcomes []outcome) (exits []string) {
 	for _, o := range outcomes {
 		if o.exit != "" {

@@ -1,10 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"go/format"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -44,32 +44,39 @@ func decisionTable(c *catalogue) string {
 	return b.String()
 }
 
-// troubleshooting returns an overview of the families, and then each with its reasons.
+// troubleshooting returns an overview of the families, and an entry for each reason with which the program can exit.
+// All other reasons only report progress. They follow in one list, below the family that has no such entry.
 func troubleshooting(c *catalogue, seen map[string][]outcome) string {
-	var b strings.Builder
-	b.WriteString("\n| family | what it means | reasons |\n|---|---|---|\n")
+	var overview, entries, progress strings.Builder
+	overview.WriteString("\n| family | what it means | reasons |\n|---|---|---|\n")
 	for _, f := range c.families {
-		fmt.Fprintf(&b, "| [%s](#%s) | %s | %s |\n", f.title, anchor(f.title), f.about[0], f.index())
-	}
-	for _, f := range c.families {
-		f.write(&b)
-		for _, r := range f.reasons {
-			r.write(&b, seen[r.code])
+		failures := slices.DeleteFunc(slices.Clone(f.reasons), (*reason).isProgress)
+		if len(failures) == 0 {
+			f.write(&progress)
+			continue
 		}
-	}
-	return b.String()
-}
 
-// index returns links to the reasons of the family with which the program can exit.
-func (f *family) index() string {
-	var codes []string
-	for _, r := range f.reasons {
-		if len(r.exits) > 0 {
+		f.write(&entries)
+		var codes []string
+		for _, r := range failures {
+			r.writeEntry(&entries, seen[r.code])
 			codes = append(codes, r.code)
 		}
+		index := links(codes, "[`%[1]s`](#%[1]s)")
+		fmt.Fprintf(&overview, "| [%s](#%s) | %s | %s |\n", f.title, anchor(f.title), f.about[0], index)
 	}
-	return cmp.Or(links(codes, "[`%[1]s`](#%[1]s)"), "all others")
+
+	progress.WriteString("\n")
+	for _, r := range c.reasons {
+		if r.isProgress() {
+			r.writeItem(&progress)
+		}
+	}
+
+	return overview.String() + entries.String() + progress.String()
 }
+
+func (r *reason) isProgress() bool { return len(r.exits) == 0 }
 
 func (s *section) write(b *strings.Builder) {
 	fmt.Fprintf(b, "\n## %s\n", s.title)
@@ -78,14 +85,20 @@ func (s *section) write(b *strings.Builder) {
 	}
 }
 
-func (r *reason) write(b *strings.Builder, outcomes []outcome) {
-	fmt.Fprintf(b, "\n### `%s`\n\nExit %s. %s\n", r.code, cmp.Or(strings.Join(r.exits, " or "), "0"), r.means)
+func (r *reason) writeEntry(b *strings.Builder, outcomes []outcome) {
+	fmt.Fprintf(b, "\n### `%s`\n\nExit %s. %s\n", r.code, strings.Join(r.exits, " or "), r.means)
 	if o, ok := r.sample(outcomes); ok {
 		fmt.Fprintf(b, "\n```text\n%s\n```\n", o.logLine())
 	}
 	if len(r.remedies) > 0 {
 		fmt.Fprintf(b, "\n- %s\n", strings.Join(r.remedies, "\n- "))
 	}
+}
+
+// writeItem writes the reason as an item of a list. It has no heading, so links to its code need an explicit anchor.
+func (r *reason) writeItem(b *strings.Builder) {
+	text := strings.Join(append([]string{r.means}, r.remedies...), " ")
+	fmt.Fprintf(b, "- <a id=\"%[1]s\"></a>`%[1]s`: %s\n", r.code, text)
 }
 
 // links formats each name by a pattern, and separates them with commas.
