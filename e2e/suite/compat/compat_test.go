@@ -52,7 +52,7 @@ func wantOnly(t *testing.T, breaks []change, known []string) {
 	}
 	for _, what := range known {
 		if !slices.ContainsFunc(breaks, func(b change) bool { return b.what == what }) {
-			t.Errorf("%s is not broken: delete it from broken.txt and upgrade-elastic-etcd.md", what)
+			t.Errorf("%s is not broken: delete it from broken.txt", what)
 		}
 	}
 }

@@ -6,7 +6,7 @@
 //     today's.
 //   - names.txt has its commands, flags, variables, exit codes, reason codes, JSON keys,
 //     metrics and routes.
-//   - broken.txt lists what could not be kept. docs/reference/upgrade-elastic-etcd.md has a step for each line.
+//   - broken.txt lists what could not be kept. Its comment says how a program has to change.
 //
 // The tests name no private type and no file of the product, so code may move. A release adds
 // its directory with go test ./suite/compat -record=NAME, and nobody rewrites it.

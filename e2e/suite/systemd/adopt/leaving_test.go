@@ -98,7 +98,7 @@ func TestSystemdGoingBack(t *testing.T) {
 				f.FollowManual(m, manual, "If etcd reads a YAML file")
 			}
 
-			f.FollowManual(m, manual, "For a build without `config`")
+			f.FollowManual(m, manual, "keep the bucket's keys")
 
 			m.Shell("systemctl disable --now elastic-etcd-maintain.timer; systemctl stop 'elastic-etcd-*'")
 			m.Shell("rm -r /var/lib/elastic-etcd/etcd.service.settings* /var/backups/etcd/*")
