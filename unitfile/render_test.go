@@ -78,7 +78,17 @@ func TestPage(t *testing.T) {
 		}
 	}
 
-	dropIn, err := Render(DropIn, n4, Options{})
+	// The README shows a host from setup, which uses https and names the members by their addresses.
+	peer := func(address string) joiner.Peer {
+		return joiner.Peer{Name: address, URLs: []string{"https://" + address + ":2380"}}
+	}
+	self := peer("10.0.0.4")
+	fromSetup := joiner.EtcdConfig{
+		Name: self.Name, DataDir: "/var/lib/etcd/default", InitialAdvertisePeerURLs: self.URLs,
+		InitialCluster: []joiner.Peer{peer("10.0.0.1"), peer("10.0.0.2"), self}, InitialClusterState: joiner.StateExisting,
+	}
+
+	dropIn, err := Render(DropIn, fromSetup, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
