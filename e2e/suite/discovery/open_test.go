@@ -5,9 +5,9 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/e2e/harness/child"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
@@ -35,15 +35,12 @@ func startedLog(t *testing.T, lab *cluster.Lab, args []string) (log string) {
 	t.Helper()
 	args = append([]string{"-n", lab.Binary(), "discovery", "serve", "--data=" + t.TempDir() + "/d.db"}, args...)
 	cmd := exec.CommandContext(t.Context(), "unshare", args...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	stderr, err := cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	child.Start(t, cmd)
 
 	lines := bufio.NewScanner(stderr)
 	for lines.Scan() && !strings.Contains(lines.Text(), "serving discovery") {

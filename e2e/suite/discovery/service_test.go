@@ -18,7 +18,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -28,6 +27,7 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server/etcdstore"
 	"github.com/sttts/elastic-etcd/discovery/server/storetest"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/child"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
@@ -702,12 +702,9 @@ func startOnFullDisk(t *testing.T, lab *cluster.Lab, addr string) (filler string
 	cmd := exec.CommandContext(t.Context(), "unshare", "-m", "sh", "-ec",
 		`mount -t tmpfs -o size=2M none "$1"; head -c 1800k /dev/zero >"$1/filler"; exec "$2" discovery serve --listen "$3" --data "$1/d.db"`,
 		"sh", dir, lab.Binary(), addr)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	var log bytes.Buffer
 	cmd.Stderr = &log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	child.Start(t, cmd)
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
