@@ -36,7 +36,7 @@ func TestSystemdChangesOfAWriterThatLosesPower(t *testing.T) {
 	m.Boot()
 
 	const etcdctl = `eval "$(elastic-etcd client env)"; etcdctl `
-	const stopTimers = "systemctl stop elastic-etcd-frequent.{timer,service} elastic-etcd-maintain.timer"
+	stopTimers := systemd.StopTimer("elastic-etcd-frequent") + " && systemctl stop elastic-etcd-maintain.timer"
 	f.Shell(m, "elastic-etcd secret new >secret && elastic-etcd setup --secret-file secret --new --hosts "+m.Addr, "0")
 	f.Shell(m, stopTimers+" && systemctl start elastic-etcd-maintain.service", "0")
 	for i := range 3 {

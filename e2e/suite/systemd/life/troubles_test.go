@@ -114,7 +114,7 @@ func (l *life) expireCertificate() {
 	expired, err := ca.Issue(secret.Member(h.Addr), current.PublicKey.(*ecdsa.PublicKey), time.Now().AddDate(0, 0, -2), time.Hour)
 	l.must(err)
 
-	l.types(h, "systemctl stop elastic-etcd-maintain.{timer,service}")
+	l.types(h, systemd.StopTimer("elastic-etcd-maintain"))
 	h.Run("sh", "-c", `printf %s "$1" >"$0"`, file, string(secret.CertificatePEM(expired)))
 	l.operator("").Rescue(l.members[1].Machine, func() bool { return h.Run("cat", file) != string(secret.CertificatePEM(expired)) })
 	l.types(h, "systemctl start elastic-etcd-maintain.timer")

@@ -14,7 +14,7 @@ func TestOperationsKubernetesFromChanges(t *testing.T) {
 	f, m := hostWithControlPlane(t)
 	const etcdctl = `eval "$(elastic-etcd client env)"; etcdctl `
 	const tick = "elastic-etcd snapshot save --frequent"
-	f.Shell(m, "systemctl stop elastic-etcd-frequent.{timer,service} && systemctl start elastic-etcd-maintain.service", "0")
+	f.Shell(m, systemd.StopTimer("elastic-etcd-frequent")+" && systemctl start elastic-etcd-maintain.service", "0")
 	f.Shell(m, "for i in 1 2 3; do head -c 1000000 /dev/urandom | ("+etcdctl+"put /ballast/$i); done", "0")
 	for range 2 { // only the size of the first snapshot shows that changes are worth saving
 		f.Shell(m, etcdctl+"put /ballast/0 0 && "+tick, "0", "saved")
