@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/e2e/harness/faillog"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
@@ -59,6 +61,30 @@ func TestFailures(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("%d lines for each: got %q, want %q", n, got, want)
 		}
+	}
+}
+
+// logRecorder collects messages as go test prints them.
+type logRecorder struct{ output []string }
+
+func (*logRecorder) Helper() {}
+
+func (r *logRecorder) Logf(format string, args ...any) {
+	text := "    life_test.go:1: " + strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "\n        ")
+	r.output = slices.AppendSeq(r.output, strings.Lines(text))
+}
+
+func TestJournalsDoNotHideAssertion(t *testing.T) {
+	var r logRecorder
+	r.Logf("doctor reports a risk")
+	for _, host := range []string{"m1", "m2", "m3"} {
+		faillog.Add(&r, "the journal of "+host, "started\nstopped")
+	}
+
+	got := (&test{pkg: "p", name: "TestLife", output: r.output}).lastMessages(maxLines)
+
+	if want := []string{"FAIL p TestLife: life_test.go:1: doctor reports a risk"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

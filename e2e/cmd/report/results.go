@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"regexp"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/faillog"
 )
 
 const module = "github.com/sttts/elastic-etcd/"
@@ -39,7 +41,7 @@ var (
 	// firstLine matches the beginning of a message.
 	firstLine = regexp.MustCompile(`^(    \S+\.go:\d+:|panic: |fatal error: )`)
 	// routine matches the first line of what the harness logs after every test.
-	routine = regexp.MustCompile(`, end of the log:$| processor time:`)
+	routine = regexp.MustCompile(regexp.QuoteMeta(faillog.Suffix) + `$| processor time:`)
 )
 
 // message contains the lines of one call of t.Log or t.Error. go test does not say which of the two it was.

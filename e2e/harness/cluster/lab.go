@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/e2e/harness/faillog"
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
 )
 
@@ -90,7 +91,7 @@ func (l *Lab) dump(processes []*Process) {
 			continue
 		}
 		seen[p.log] = true
-		l.t.Logf("--- %s, end of the log:\n%s", p.name, p.logTail(logLines))
+		faillog.Add(l.t, p.name, p.logTail(logLines))
 	}
 }
 

@@ -29,6 +29,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/child"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/faillog"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
@@ -709,7 +710,7 @@ func startOnFullDisk(t *testing.T, lab *cluster.Lab, addr string) (filler string
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 		if t.Failed() {
-			t.Logf("%s", tail(log.String()))
+			faillog.Add(t, "the service", tail(log.String()))
 		}
 	})
 

@@ -2,7 +2,6 @@ package adopt
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/faillog"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
@@ -190,7 +190,7 @@ func (h *shapedHost) installDocker() string {
 func (h *shapedHost) showJournal() {
 	if h.Failed() {
 		journal, _ := h.m.Try("sh", "-c", `journalctl -o cat -u "$0" -u 'elastic-etcd*' | grep -Ev '^."level":"info"|took too long|request stats' | tail -n 40`, h.unit)
-		_, _ = io.WriteString(h.Output(), journal)
+		faillog.Add(h, h.m.Name, journal)
 	}
 }
 

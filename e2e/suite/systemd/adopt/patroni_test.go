@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/faillog"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
@@ -152,7 +153,7 @@ func (c *shapedCluster) startPatroni() {
 
 	c.Cleanup(func() {
 		if c.Failed() {
-			c.Logf("Patroni's log:\n%s", regexp.MustCompile(`.*no action.*\n`).ReplaceAllString(c.patroni.Log(), ""))
+			faillog.Add(c, "Patroni", regexp.MustCompile(`.*no action.*\n`).ReplaceAllString(c.patroni.Log(), ""))
 		}
 	})
 

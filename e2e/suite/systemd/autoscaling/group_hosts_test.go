@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/faillog"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
@@ -285,6 +286,6 @@ func (g *group) logJournalsOnFailure() {
 				kept = append(kept, line)
 			}
 		}
-		g.Logf("the journal of %s:\n%s", m.Name, strings.Join(kept[max(0, len(kept)-60):], ""))
+		faillog.Add(g, "the journal of "+m.Name, strings.Join(kept[max(0, len(kept)-60):], ""))
 	}
 }

@@ -51,6 +51,6 @@ func (l *life) bootClone() {
 	// Whatever the clone's operator is told, the original must stay a member, which the check after each step shows.
 	out, _ := l.tries(clone, "elastic-etcd status -o json")
 	if len(systemd.AdviceIn(out)) == 0 {
-		l.Error("status has no advice on the clone")
+		l.Errorf("status has no advice on the clone")
 	}
 }

@@ -25,7 +25,7 @@ func (l *life) fillDatabase() {
 	defer otherOperator.Wait()
 	otherOperator.Go(func() {
 		if _, err := l.tries(without(l.members, coordinator)[0], "elastic-etcd restart"); err != nil {
-			l.Error(err)
+			l.Errorf("%v", err)
 		}
 	})
 

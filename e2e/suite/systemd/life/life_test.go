@@ -1,11 +1,14 @@
 package life
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/e2e/harness/faillog"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
@@ -59,6 +62,8 @@ type life struct {
 
 	want       values
 	isDetached bool
+
+	firstError atomic.Pointer[string] // see Errorf
 }
 
 // live creates a cluster of the named kind, and checks it after each of the named steps.
@@ -98,6 +103,9 @@ func (k kind) live(t *testing.T, seed uint64, stepNames ...string) {
 		if !s.isFinal {
 			l.check(s)
 		}
+		if t.Failed() {
+			t.FailNow() // the messages of further steps would bury the failure
+		}
 		t.Logf("step %s took %s", s.name, time.Since(start).Round(time.Second))
 	}
 }
@@ -116,10 +124,23 @@ func findSteps(t *testing.T, k kind, names []string) (found []step) {
 	return found
 }
 
+// Errorf fails the test, and saves the first such message for logFailure. The summary of a run shows only the last
+// messages of a test, and the rest of the step logs many more.
+func (l *life) Errorf(format string, args ...any) {
+	l.Helper()
+	message := fmt.Sprintf(format, args...)
+	l.firstError.CompareAndSwap(nil, &message)
+	l.Error(message)
+}
+
 // logFailure logs what the running hosts have last reported, if the test has failed.
 func (l *life) logFailure() {
 	if !l.Failed() {
 		return
+	}
+
+	if message := l.firstError.Load(); message != nil {
+		l.Logf("the first failed assertion: %s", *message)
 	}
 
 	const script = `grep -v '^#' /etc/elastic-etcd/*.conf --no-filename
@@ -128,7 +149,7 @@ func (l *life) logFailure() {
 	for _, h := range l.booted {
 		if h.Login() != nil {
 			out, _ := h.Try("sh", "-c", script)
-			l.Logf("the configuration and the journal of %s:\n%s", h.Name, out)
+			faillog.Add(l, "the configuration and the journal of "+h.Name, out)
 		}
 	}
 }

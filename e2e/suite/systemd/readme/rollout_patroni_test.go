@@ -16,6 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/faillog"
 	"github.com/sttts/elastic-etcd/e2e/harness/history"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
@@ -103,7 +104,7 @@ func (s *patroniSite) withPackages() *machine.Machine {
 	s.Cleanup(func() {
 		if s.Failed() && m.Login() != nil {
 			journal, _ := m.Try("sh", "-c", "journalctl --no-pager --output=short-precise | grep -v 'marked exec\\|Reload\\|Maintenance of\\|Deactivated\\|Consumed\\| etcd\\[' | tail -n 25")
-			s.Logf("%s:\n%s", m.Name, journal)
+			faillog.Add(s, m.Name, journal)
 		}
 	})
 	return m

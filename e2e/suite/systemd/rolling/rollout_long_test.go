@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/e2e/harness/faillog"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
@@ -36,7 +37,7 @@ func TestOperationsOutage(t *testing.T) {
 	timerEvery(m, "30s") // as after a real boot; it starts the waking service again if that could not reach systemd
 	defer func() {
 		if t.Failed() {
-			t.Log(m.Shell("journalctl -b -u 'elastic-etcd*'"))
+			faillog.Add(t, m.Name, m.Shell("journalctl -b -u 'elastic-etcd*'"))
 		}
 	}()
 
