@@ -276,12 +276,11 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		issued.Balancer = balancer
 		issued.CurrentPatroni = isVersion && !isOld
 		client.Complete(ctx, h, cluster, &issued)
-		doc := issued.JSON()
-		if err := cmd.term.Deliver("the client", output.Of(issued.Text(), doc)); err != nil {
+		if err := cmd.term.Deliver("the client", cmd.result(issued)); err != nil {
 			return err
 		}
 
-		if cmd.isForPatroni(name) && doc.Patroni != nil {
+		if cmd.isForPatroni(name) && issued.JSON().Patroni != nil {
 			hint := patroni.HowToCheck(h.Options().Root)
 			logrole.Detail.In(h.Log()).Info(hint)
 			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim("\n# " + hint.Capitalized().String()) })
@@ -289,6 +288,14 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 
 		return nil
 	})
+}
+
+// result returns the settings of a client. A terminal shows those for Patroni only if the client seems to be Patroni.
+func (cmd *clientCmd) result(issued etcdauth.Issued) output.Result {
+	if cmd.isForPatroni(issued.Client.Name) || issued.Client.MayBePatroni() {
+		return output.Of(issued.Text(), issued.JSON())
+	}
+	return output.Drawn(issued.Text(), issued.JSON(), func(p *screen.Page) { p.Verbatim(issued.GeneralText()) })
 }
 
 func (cmd *clientCmd) listCommand() *cli.Command {

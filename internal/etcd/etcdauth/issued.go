@@ -64,8 +64,7 @@ func (i Issued) Text() string {
 	}
 
 	var b strings.Builder
-	fmt.Fprintf(&b, "# client %s: %s\n", i.Client.Name, i.Client.Describe())
-	fmt.Fprintf(&b, "# Its files are in %s. Copy them to %s on the application's hosts,\n", i.Out, cmp.Or(i.InstalledIn, "that path"))
+	b.WriteString(i.heading())
 	if lines := i.patroni(); lines != "" {
 		fmt.Fprintf(&b, "# and make the application's Unix user their owner: chown -R postgres %s\n\n# For patroni.yml:\n%s",
 			format.ShellWord(string(i.installDir())), lines)
@@ -81,12 +80,53 @@ func (i Issued) Text() string {
 		b.WriteString("\n# For kube-apiserver. " + compactionNote + "\n" + flags)
 	}
 
-	if note := i.prefixNote(); note != "" {
-		b.WriteString("\n# " + strings.ReplaceAll(note, "\n", "\n# ") + "\n")
+	return b.String() + i.notesAndEtcdctl()
+}
+
+// MayBePatroni reports whether the client has keys in Patroni's default namespace.
+func (c Client) MayBePatroni() bool {
+	return slices.ContainsFunc(c.Rights, func(r Right) bool { return strings.HasPrefix(r.Key, "/service") })
+}
+
+// GeneralText is like Text, for a person whose application is not known to be Patroni. It has the settings that every
+// client library asks for, instead of those for patroni.yml.
+func (i Issued) GeneralText() string {
+	if i.Client.MetricsOnly || i.Client.NoPassword {
+		return i.Text()
 	}
 
-	fmt.Fprintf(&b, "\n# For etcdctl:\n%s\n", i.etcdctl())
+	var b strings.Builder
+	b.WriteString(i.heading())
+	b.WriteString("# and make the application's Unix user their owner.\n\n# For the application:\n")
+	setting := func(name, value string) { fmt.Fprintf(&b, "%-16s%s\n", name+":", value) }
+	setting("endpoints", strings.Join(i.urls(), ","))
+	setting("CA file", i.installDir().path(caFile))
+	setting("certificate", i.installDir().path(certFile))
+	setting("private key", i.installDir().path(keyFile))
+	setting("user", i.Client.Name)
+	if i.Password != "" {
+		setting("password file", i.installDir().path(passwordFile))
+	}
+
+	b.WriteString(i.notesAndEtcdctl())
+	if i.patroni() != "" {
+		b.WriteString("\n# If this client is Patroni, add --patroni-version to print the lines for patroni.yml.\n")
+	}
+
 	return b.String()
+}
+
+// heading ends in the middle of a sentence, because the owner of the files depends on the application.
+func (i Issued) heading() string {
+	return fmt.Sprintf("# client %s: %s\n# Its files are in %s. Copy them to %s on the application's hosts,\n",
+		i.Client.Name, i.Client.Describe(), i.Out, cmp.Or(i.InstalledIn, "that path"))
+}
+
+func (i Issued) notesAndEtcdctl() (text string) {
+	if note := i.prefixNote(); note != "" {
+		text = "\n# " + strings.ReplaceAll(note, "\n", "\n# ") + "\n"
+	}
+	return text + "\n# For etcdctl:\n" + i.etcdctl() + "\n"
 }
 
 // patroni returns the lines for patroni.yml, or "" for a client with which Patroni cannot work.

@@ -1,0 +1,43 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+)
+
+func TestTerminalShowsSettingsThatFitClient(t *testing.T) {
+	const forPatroni, general = "# For patroni.yml:", "# For the application:\nendpoints:      https://a:2379\n"
+	for _, c := range []struct{ name, prefix, version, want string }{
+		{"app", "/app/", "", general},
+		{"app", "/app/", "4.1.3", forPatroni},
+		{"patroni", "/db/", "", forPatroni},
+		{"pg", "/service/", "", forPatroni},
+	} {
+		client, err := etcdauth.NewClientOf(c.name, []string{c.prefix}, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		issued := etcdauth.Issued{Client: client, Out: "/out", Password: "p", Endpoints: []string{"https://a:2379"}}
+
+		result := (&clientCmd{patroniVersion: c.version}).result(issued)
+
+		piped := output.TextOf(result)
+		shown := piped
+		if drawer, canDraw := result.(screen.Drawer); canDraw {
+			shown = screen.Terminal{Width: 80}.Render(drawer)
+		}
+		if !strings.Contains(shown, c.want) {
+			t.Errorf("%+v: the terminal shows\n%s", c, shown)
+		}
+		if strings.Contains(shown, "postgres") != (c.want == forPatroni) {
+			t.Errorf("%+v: the owner of the files does not fit:\n%s", c, shown)
+		}
+		if !strings.Contains(piped, forPatroni) {
+			t.Errorf("%+v: a pipe gets\n%s", c, piped)
+		}
+	}
+}
