@@ -57,6 +57,7 @@ func TestHosts(t *testing.T) {
 	for list, says := range map[string]string{
 		"10.0.0.256": "neither", "10.0.1": "neither", "0.0.0.0": "neither", "a;b": "neither", "https://a:2380": "URL", "10.0.0.1,10.0.0.1": "repeats",
 		"n=a,n=b": "repeats", "=a": "no name", "a:0": "no port", ",": "0 hosts",
+		"10.0.0.1,10.0.0.2 # rack 1": "a comment", "10.0.0.1 #,10.0.0.2": "a comment", "a,b#old": "a comment",
 	} {
 		if _, err := ParseHosts(list); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", list, err)

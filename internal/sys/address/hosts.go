@@ -67,6 +67,9 @@ var dnsName = lazyregexp.New(`^([a-z0-9_]([a-z0-9_-]*[a-z0-9])?\.)*[a-z0-9_-]*[a
 func ParseHosts(list string) (hosts []Host, err error) {
 	for entry := range strings.FieldsFuncSeq(format.OneLineList(list), func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
 		h, err := parseHost(entry)
+		if err != nil && strings.Contains(entry, "#") { // systemd keeps it as a part of a variable's value
+			return nil, errors.New("a comment (#) cannot follow a host: move it to a line of its own, above the list")
+		}
 		if err != nil {
 			return nil, fmt.Errorf("%.80q %w", entry, err)
 		}
