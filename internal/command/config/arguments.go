@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -68,7 +69,10 @@ func parseAssignment(arg string) (_ clusterconf.Name, value string, _ error) {
 func checkValue(name clusterconf.Name, value string) (err error) {
 	switch name {
 	case clusterconf.Recipient:
-		if (snapfile.Recipients{value}).Check() != nil {
+		err = snapfile.Recipients{value}.Check()
+		if errors.Is(err, snapfile.ErrMixedKeys) {
+			err = fmt.Errorf("%s: %w", name, snapfile.ErrMixedKeys)
+		} else if err != nil {
 			err = fmt.Errorf("%s cannot be %.80q: a key is mistyped or incomplete", name, value)
 		}
 	case clusterconf.Bucket:

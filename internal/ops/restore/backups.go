@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path"
@@ -83,9 +84,10 @@ func (r Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
 	return flags
 }
 
-// publicKeys returns the recipients of the identities in the files, separated by commas.
+// publicKeys returns the recipients of the identities in the files, separated by commas. A snapshot cannot be
+// encrypted to both kinds of keys, so it omits the classic ones if there is a post-quantum one.
 func publicKeys(files []string) string {
-	var keys []string
+	var classic, postQuantum []string
 	for _, file := range files {
 		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // a pipe cannot be read again
 			continue
@@ -94,14 +96,14 @@ func publicKeys(files []string) string {
 		for _, identity := range identities {
 			switch i := identity.(type) {
 			case *age.X25519Identity:
-				keys = append(keys, i.Recipient().String())
+				classic = append(classic, i.Recipient().String())
 			case *age.HybridIdentity:
-				keys = append(keys, i.Recipient().String())
+				postQuantum = append(postQuantum, i.Recipient().String())
 			}
 		}
 	}
 
-	return strings.Join(keys, ",")
+	return cmp.Or(strings.Join(postQuantum, ","), strings.Join(classic, ","))
 }
 
 // destinationOf strips the name of a snapshot, and its directory, from a URL.

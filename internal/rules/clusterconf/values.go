@@ -82,8 +82,16 @@ func (v Values) Check() error {
 	deadAfter, _ := time.ParseDuration(v.orDefault(DeadAfter))
 	timeout, _ := time.ParseDuration(v.orDefault(Timeout))
 
+	size := len(v.Text())
+	postQuantumKeys := strings.Count(v[Recipient], "age1pq1")
+
 	switch {
-	case len(v.Text()) > maxText:
+	case size > maxText && postQuantumKeys > 1:
+		return fmt.Errorf("the settings would take %d bytes, but the cluster can hold only %d, "+
+			"and each of the %d post-quantum keys takes about 2000: give fewer keys, "+
+			"or list them in a file on every host and set %s to its path in the host's own configuration",
+			size, maxText, postQuantumKeys, Recipient)
+	case size > maxText:
 		return fmt.Errorf("the settings would take more than %d bytes", maxText)
 	case election < 5*heartbeat:
 		return fmt.Errorf("%s (%d ms) must be at least five times %s (%d ms): set both in one command", ElectionTimeout, election, HeartbeatInterval, heartbeat)

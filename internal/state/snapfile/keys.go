@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // The errors in this source file never quote a key or a line of a key file, because either may be a secret.
@@ -21,6 +22,10 @@ import (
 type Recipients []string
 
 var errSecretRecipient = errors.New("it is a secret key, which does not belong on this host: give its public key, which age-keygen -y prints")
+
+// ErrMixedKeys means that the recipients are of both kinds, which age does not combine in one file.
+var ErrMixedKeys = errors.New("post-quantum keys (age1pq1...) cannot be mixed with classic keys (age1...): " +
+	"give keys of only one kind")
 
 // Check returns an error if no snapshot can be encrypted for r.
 func (r Recipients) Check() error {
@@ -45,11 +50,20 @@ func (r Recipients) read(flag string) (all []age.Recipient, err error) {
 		all = append(all, keys...)
 	}
 
-	if _, err := age.Encrypt(io.Discard, all...); err != nil { // some kinds of keys cannot be combined
+	if postQuantum := filter.Keep(all, isPostQuantum); len(postQuantum) > 0 && len(postQuantum) < len(all) {
+		return nil, exit.Usagef("--%s: %w", flag, ErrMixedKeys).About(flag)
+	}
+
+	if _, err := age.Encrypt(io.Discard, all...); err != nil { // a key can be well-formed, and still unusable
 		return nil, exit.Usagef("--%s: %v", flag, err).About(flag)
 	}
 
 	return all, nil
+}
+
+func isPostQuantum(key age.Recipient) bool {
+	_, isHybrid := key.(*age.HybridRecipient)
+	return isHybrid
 }
 
 func readRecipients(entry string) ([]age.Recipient, error) {
