@@ -71,7 +71,7 @@ EXIT STATUS:
 func (b flagBuilder) endpointsFile(f *endpoints.File) []cli.Flag {
 	return []cli.Flag{
 		b.string(&f.Path, "endpoints-file", "", "keep the voters' client URLs up to date in this `file`"),
-		b.string(&f.Format.Kind, "endpoints-format", "text", "`text|env|json`: format of --endpoints-file"),
+		anyCase(b.string(&f.Format.Kind, "endpoints-format", "text", "`text|env|json`: format of --endpoints-file")),
 		b.string(&f.Format.Variable, "endpoints-variable", endpoints.DefaultVariable, "`name` of the variable, for --endpoints-format=env"),
 		b.bool(&f.Format.NoScheme, "endpoints-no-scheme", false, "write HOST:PORT instead of URLs to --endpoints-file"),
 		b.string(&f.Program, "endpoints-run", "", "run this `program` after --endpoints-file has changed"),

@@ -99,8 +99,10 @@ func maintainCommand(a *app) *cli.Command {
 			&cli.BoolFlag{Name: "wake", Destination: &cmd.wake,
 				Usage: "run no task, but start elastic-etcd-maintain.service whenever a rolling operation begins; for elastic-etcd-wake.service"},
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "with --nospace: do not ask before compacting without a snapshot"},
-			a.flags.string(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the members' data hashes: daily, now or no"),
-			a.flags.string(&cmd.defrag.When, "defrag", "auto", "`when` to defragment this host's member: auto, now or no"),
+			anyCase(a.flags.string(&cmd.hashes, "hashes", maintain.HashesDaily,
+				"`when` to compare the members' data hashes: daily, now or no")),
+			anyCase(a.flags.string(&cmd.defrag.When, "defrag", "auto",
+				"`when` to defragment this host's member: auto, now or no")),
 			a.flags.string(&cmd.defrag.Hours, "defrag-hours", "", "defragment only during this daily time `window`, such as 22:30-04:00"),
 			a.flags.string(&cmd.defrag.Despite, "defrag-despite", "",
 				"defragment despite these comma-separated `risks`: few-members (the other voters are not a quorum, "+

@@ -78,12 +78,12 @@ func setupCommand(a *app) *cli.Command {
 		UsageText:   "elastic-etcd setup --secret-file FILE --hosts LIST [--new] [options] " + help.GlobalOptions,
 		Description: setupDescription,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "daily-snapshot", Destination: &cmd.setup.DailySnapshot,
-				Usage: "`yes|no`: enable or disable the timer that saves a snapshot every day (default: yes on a new host)"},
+			anyCase(&cli.StringFlag{Name: "daily-snapshot", Destination: &cmd.setup.DailySnapshot,
+				Usage: "`yes|no`: enable or disable the timer that saves a snapshot every day (default: yes on a new host)"}),
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.setup.DryRun, Usage: "only show the changes, and make none"},
-			&cli.StringFlag{Name: "inherit", Destination: &cmd.setup.Inherit,
+			anyCase(&cli.StringFlag{Name: "inherit", Destination: &cmd.setup.Inherit,
 				Usage: "`yes|no`: take over the tuning and the listeners of the members " +
-					"(default: yes in the first run, except with --no-block, --group or a token)"},
+					"(default: yes in the first run, except with --no-block, --group or a token)"}),
 			&cli.BoolFlag{Name: "no-block", Destination: &cmd.setup.NoBlock, Usage: "do not wait for etcd to start, for example in user data or a playbook"},
 			&cli.BoolFlag{Name: "no-start", Destination: &cmd.setup.NoStart, Usage: "enable etcd but do not start it, so that you can run restore first"},
 			&cli.BoolFlag{Name: "open-firewall", Destination: &cmd.setup.OpenFirewall, Usage: "open etcd's ports in firewalld or ufw, now and permanently"},

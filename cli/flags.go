@@ -50,6 +50,15 @@ func (b flagBuilder) duration(to *time.Duration, name string, value time.Duratio
 	return &cli.DurationFlag{Name: name, Destination: to, Value: value, Usage: usage, Sources: b.variable(name)}
 }
 
+// anyCase returns the flag f, whose value is one of a few words, modified so that it stores the value in lower case.
+func anyCase(f *cli.StringFlag) *cli.StringFlag {
+	f.Validator = func(word string) error { // unlike Action, it also runs in readVariables
+		*f.Destination = strings.ToLower(word)
+		return nil
+	}
+	return f
+}
+
 // tracked returns the flag f, modified so that *set becomes true if the flag is given on the command
 // line or by a variable.
 func tracked[T, C any, V cli.ValueCreator[T, C]](set *bool, f *cli.FlagBase[T, C, V]) cli.Flag {
@@ -66,7 +75,8 @@ func tracked[T, C any, V cli.ValueCreator[T, C]](set *bool, f *cli.FlagBase[T, C
 
 // config is a flag of every command that reads the configuration of the host.
 func (b flagBuilder) config() cli.Flag {
-	return b.string(&b.in.config, "config", "yes", "`yes|no`: take the defaults of all flags from this host's configuration")
+	const usage = "`yes|no`: take the defaults of all flags from this host's configuration"
+	return anyCase(b.string(&b.in.config, "config", "yes", usage))
 }
 
 // unit is a flag of the commands for a host whose etcd runs in a unit.

@@ -64,6 +64,9 @@ func (b flagBuilder) flagOf(o settings.Option) cli.Flag {
 	if o.Repeats {
 		f.Validator = listExtender(field.To)
 	}
+	if o.IsKeyword {
+		f = anyCase(f)
+	}
 
 	return bindFlag(b, f, o, field)
 }

@@ -46,7 +46,7 @@ func (in *input) printsRequirement() bool {
 	for _, t := range tokens {
 		values[t.flag], _ = t.value()
 	}
-	return c == root && values["o"] == string(unitfile.DropIn) && values["requires"] != "no"
+	return c == root && values["o"] == string(unitfile.DropIn) && !strings.EqualFold(values["requires"], "no")
 }
 
 // setsGate reports whether an argument is --gate in any spelling. Every value other than false enables

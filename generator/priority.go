@@ -3,6 +3,7 @@ package generator
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/coreos/go-systemd/v22/unit"
 
@@ -62,7 +63,7 @@ func priorities(may permissions, texts [][]byte) (options []*unit.UnitOption) {
 // writePriorityDropIn writes the priority drop-in if the configuration asks for it. The parameter file is the path of
 // the unit file. The permissions are probed at each boot, because the same image may later run in a container.
 func (j generatorRun) writePriorityDropIn(file string) error {
-	if j.setting("priority") != "yes" {
+	if !strings.EqualFold(j.setting("priority"), "yes") {
 		return nil
 	}
 	options := priorities(probePermissions(), j.host.unitTexts(j.unit, file))

@@ -30,7 +30,8 @@ func TestPriorities(t *testing.T) {
 }
 
 func TestPriorityDropIn(t *testing.T) {
-	for value, want := range map[string]string{"yes": "OOMScoreAdjust=-900\n", "no": "", "": ""} {
+	const adjust = "OOMScoreAdjust=-900\n"
+	for value, want := range map[string]string{"yes": adjust, "YES": adjust, "no": "", "": ""} {
 		root, out := tree(t, map[string]string{
 			etc:                                   disco + "ELASTIC_ETCD_PRIORITY=" + value + "\n",
 			"usr/lib/systemd/system/etcd.service": "[Service]\nNice=5\n",

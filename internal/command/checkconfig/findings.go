@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
@@ -158,7 +159,8 @@ func maintenanceFindings(conf *conffile.Config, checkMaintain func(environ.Vars)
 	}
 
 	if value("endpoints-file") != "" {
-		f := endpoints.Format{Kind: cmp.Or(value("endpoints-format"), "text"), Variable: cmp.Or(value("endpoints-variable"), endpoints.DefaultVariable)}
+		kind := cmp.Or(strings.ToLower(value("endpoints-format")), "text")
+		f := endpoints.Format{Kind: kind, Variable: cmp.Or(value("endpoints-variable"), endpoints.DefaultVariable)}
 		add(f.Check("--endpoints-format", "--endpoints-variable"))
 	}
 

@@ -30,7 +30,7 @@ func (o DefragOptions) Parse(env environ.Vars) (*joiner.Defrag, error) {
 
 	variable := environ.OfFlag("defrag")
 	switch {
-	case d.Now && env.Get(variable) == "now":
+	case d.Now && strings.EqualFold(env.Get(variable), "now"):
 		return nil, exit.Usagef("%s=now would defragment every minute: remove it, and run: "+
 			"`elastic-etcd maintain --defrag=now`", variable).About("defrag")
 	case o.When == "no":
@@ -61,6 +61,7 @@ func CheckHashes(when string) error {
 // entries may be nil.
 func CheckVariables(env environ.Vars) []error {
 	value := func(flag string) string { return env.Get(environ.OfFlag(flag)) }
-	_, err := DefragOptions{When: value("defrag"), Hours: value("defrag-hours"), Despite: value("defrag-despite")}.Parse(env)
-	return []error{err, CheckHashes(cmp.Or(value("hashes"), HashesDaily))}
+	keyword := func(flag string) string { return strings.ToLower(value(flag)) }
+	_, err := DefragOptions{When: keyword("defrag"), Hours: value("defrag-hours"), Despite: value("defrag-despite")}.Parse(env)
+	return []error{err, CheckHashes(cmp.Or(keyword("hashes"), HashesDaily))}
 }

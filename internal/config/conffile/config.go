@@ -229,7 +229,7 @@ func CompleteEnv(ctx context.Context, root string, env environ.Vars) environ.Var
 // completeEnv leaves a variable alone if its value comes neither from the main file nor from Environment= (which the
 // main file overrides). In that case another EnvironmentFile= or a script has set it on purpose.
 func (c *Config) completeEnv(env environ.Vars, u generator.Unit) environ.Vars {
-	if !slices.Contains(u.EnvironmentFiles, mainFile) || env.Get(environ.OfFlag("config")) == "no" {
+	if !slices.Contains(u.EnvironmentFiles, mainFile) || strings.EqualFold(env.Get(environ.OfFlag("config")), "no") {
 		return env
 	}
 

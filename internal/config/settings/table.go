@@ -68,13 +68,13 @@ func (o *Options) fleetOptions() []Option {
 		{Name: "group", Value: field(&o.Fleet.Group, false),
 			Usage: "the hosts belong to an auto-scaling group: " +
 				"each host leaves the cluster when it powers off, and the cluster grows and shrinks with the group"},
-		{Name: "auth", Value: field(&o.Auth, "yes"),
+		{Name: "auth", Value: field(&o.Auth, "yes"), IsKeyword: true,
 			Usage: "`yes|no`: enable authentication when a cluster is bootstrapped with a secret; with no, only mutual TLS protects it"},
 		{Name: "auto-compaction", Value: field(&o.Fleet.Compaction, 0),
 			Usage: "how long etcd keeps old revisions, unless etcd's own settings configure that; setup sets one hour"},
-		{Name: "priority", Value: field(&o.Priority, ""),
+		{Name: "priority", Value: field(&o.Priority, ""), IsKeyword: true,
 			Usage: "`yes|no`: give etcd's unit a higher priority for CPU, I/O and memory; setup sets yes on a new host"},
-		{Name: "pre-vote", Value: field(&o.PreVote, ""),
+		{Name: "pre-vote", Value: field(&o.PreVote, ""), IsKeyword: true,
 			Usage: "`yes|no`: enable etcd's pre-vote, unless etcd's own settings configure it; setup sets yes on a new host with etcd 3.4"},
 		{Name: "tls-dir", Value: field(&o.Fleet.TLSDir, ""),
 			Usage: "`directory` for the certificates that are derived from the secret (default: " +
@@ -100,7 +100,7 @@ func (o *Options) hostOptions() []Option {
 			Usage: "etcd's WAL `directory`, if it is outside the data directory"},
 		{Name: "config-file", Value: field(&o.EtcdFile, ""),
 			Usage: "etcd's YAML configuration `file`, on a host without systemd; flags default to its settings (default: ETCD_CONFIG_FILE)"},
-		{Name: "data-check", Value: field(&o.DataCheck, "refuse"),
+		{Name: "data-check", Value: field(&o.DataCheck, "refuse"), IsKeyword: true,
 			Usage: "`refuse|warn`: what to do if etcd's data looks damaged; " +
 				"warn starts etcd as its previous member anyway, and leaves it to etcd to accept or reject the data"},
 		{Name: "etcd-binary", Value: field(&o.EtcdBinary, ""),
@@ -112,10 +112,10 @@ func (o *Options) hostOptions() []Option {
 		{Name: "wrapper-passes-env", Value: field(&o.WrapperPassesEnv, false),
 			Usage: "do not warn if etcd is started by a wrapper that cannot be analyzed; " +
 				"this asserts that the wrapper passes the unit's variables to etcd at every start"},
-		{Name: "peer-proxy", Value: field(&o.PeerProxy, "auto"),
+		{Name: "peer-proxy", Value: field(&o.PeerProxy, "auto"), IsKeyword: true,
 			Usage: "`auto|yes|no`: whether etcd connects to its peers through HTTP_PROXY and HTTPS_PROXY; " +
 				"auto means yes if etcd's own unit sets these variables and no otherwise, unless only the opposite choice works"},
-		{Name: "landlock", Value: field(&o.Landlock, "auto"),
+		{Name: "landlock", Value: field(&o.Landlock, "auto"), IsKeyword: true,
 			Usage: "`auto|yes|no`: use Landlock to restrict the command to the access that it needs; " +
 				"auto means yes unless a seccomp filter is already active"},
 	}
@@ -151,14 +151,14 @@ func (o *Options) sourceOptions() []Option {
 
 func (o *Options) membershipOptions() []Option {
 	return []Option{
-		{Name: "join-strategy", Value: field(&o.Strategy, string(joiner.Replace)),
+		{Name: "join-strategy", Value: field(&o.Strategy, string(joiner.Replace)), IsKeyword: true,
 			Usage: "`prepare|add|replace|prune`: which membership changes this host is allowed to make in order to join"},
 		{Name: "cluster-size", Value: field(&o.ClusterSize, joiner.SizeOfDiscovery), Given: &o.Given.ClusterSize,
 			Usage: "maximum `number` of voters; -1 takes it from --hosts or the discovery token, and 0 means no limit"},
-		{Name: "learner", Value: field(&o.Learner, string(joiner.LearnerAuto)),
+		{Name: "learner", Value: field(&o.Learner, string(joiner.LearnerAuto)), IsKeyword: true,
 			Usage: "`auto|always|never`: whether to join as a learner first; " +
 				"auto does so if elastic-etcd promote will run afterwards, or if this is the second member"},
-		{Name: "stale-data", Value: field(&o.StaleData, "archive"),
+		{Name: "stale-data", Value: field(&o.StaleData, "archive"), IsKeyword: true,
 			Usage: "`archive|refuse`: what to do with this host's data if its member has been removed from the cluster"},
 		{Name: "unrelated", Value: field(&o.Unrelated, ""), Repeats: true,
 			Usage: "comma-separated `list` of cluster IDs and URLs to ignore, " +
@@ -236,7 +236,7 @@ func (o *Options) outputOptions() []Option {
 	return []Option{
 		{Name: "export", Value: field(&o.Export, false),
 			Usage: "with -o env: begin each line with export"},
-		{Name: "requires", Value: field(&o.Requires, "yes"),
+		{Name: "requires", Value: field(&o.Requires, "yes"), IsKeyword: true,
 			Usage: "`yes|no`: with -o dropin: make etcd's unit require elastic-etcd.service"},
 	}
 }

@@ -3,6 +3,7 @@ package settings
 import (
 	"cmp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -21,6 +22,7 @@ type Option struct {
 	NoVariable   bool // only the command line can set it
 	Hidden       bool // the help omits it
 	Repeats      bool // a repetition of the flag extends its comma-separated list
+	IsKeyword    bool // the value is one of a few words, which are accepted in any case and stored in lower case
 	IsAccessFile bool // commands read this file to reach the cluster or a source, so their sandbox must allow that
 }
 
@@ -104,6 +106,10 @@ func (o Option) Ignores(text string) bool {
 // Set stores the text of the option's variable. It must accept the same texts as the flag library, which parses that
 // variable at a start of etcd.
 func (o Option) Set(text string) error {
+	if o.IsKeyword {
+		text = strings.ToLower(text)
+	}
+
 	if advice := o.Value.parse(text); advice != "" {
 		return exit.Usagef("%s is %q, which is not valid: %s (see elastic-etcd --help)", o.Variable(), text, advice).About(o.Name)
 	}

@@ -93,7 +93,7 @@ func schedule(text string) (string, error) {
 	if _, _, err := snapring.ParseSchedule(text); err != nil || text == "" {
 		return "", fmt.Errorf("use auto, off, or a duration from %s to 24h", snapring.MinInterval)
 	}
-	return text, nil
+	return strings.ToLower(text), nil
 }
 
 func budget(text string) (string, error) {

@@ -68,7 +68,7 @@ func (c Claim) Begin(member joiner.ID) Claim {
 
 // ParseSchedule parses a value of --snapshot-every. An empty value means off.
 func ParseSchedule(every string) (s Schedule, isOn bool, err error) {
-	switch every {
+	switch strings.ToLower(every) {
 	case "", "off", "no":
 		return 0, false, nil
 	case "auto":
