@@ -22,6 +22,18 @@ jobs:
       - id: list
         shell: bash # with pipefail
         run: if [ "$MODE" = versions ]; then e2e/suite/all.sh --list; else echo; fi | jq -Rrn '"names=" + ([inputs] | tojson)' >>"$GITHUB_OUTPUT"
+  newer-go:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - shell: bash # with pipefail
+        run: .ci/newer-go | tee -a "$GITHUB_STEP_SUMMARY"
   test:
     needs: parts
     strategy:
