@@ -48,6 +48,7 @@ help:
 build: ### build bin/elastic-etcd: static, trimmed, version stamped
 	@go build -ldflags '$(LDFLAGS)' -o $(BINARY) .
 
+demo: export ELASTIC_ETCD_VERSIONS := linked
 demo: ### bootstrap a secure cluster, get deleted keys back, replace a lost host (V=1 shows the commands)
 	@echo "building elastic-etcd and etcd, which takes minutes once"
 	@$(DOTS) $(MAKE) -s build && cd e2e && go run ./cmd/buildetcd linked && go build -ldflags='-s -w' -o ../bin/demo ./cmd/demo
@@ -65,7 +66,7 @@ quick: ### before each commit: gofmt, vet and the tests that need no etcd (under
 test: ### run the unit tests, and the main paths on real etcd servers and, as root, on a real systemd
 	@echo "building elastic-etcd"
 	@$(DOTS) $(MAKE) -s build; status=$$?; echo; exit $$status
-	@cd e2e && go run ./cmd/buildetcd -etcdutl linked
+	@cd e2e && ELASTIC_ETCD_VERSIONS=linked go run ./cmd/buildetcd -etcdutl linked
 	@$(SLACK) $(REPORT) -require suite/mainpaths.txt suite/mainpaths.sh
 
 guards: build ## check that each branch of the decision has a case, and run the tests that guard data and the quorum

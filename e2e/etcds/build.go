@@ -62,7 +62,7 @@ func buildOne(ctx context.Context, version string, progress io.Writer) error {
 		return err
 	}
 
-	if err := os.MkdirAll(filepath.Join(cache, version), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(cache, buildName(version)), 0o755); err != nil {
 		return fmt.Errorf("create cache: %w", err)
 	}
 
@@ -81,11 +81,11 @@ func buildOne(ctx context.Context, version string, progress io.Writer) error {
 		return err
 	}
 
-	return os.Rename(binary, filepath.Join(cache, version, serverFile))
+	return os.Rename(binary, filepath.Join(cache, buildName(version), serverFile))
 }
 
 func serverPackage(version string) string {
-	if version == Linked {
+	if isLinked(version) {
 		return "go.etcd.io/etcd/server/v3"
 	}
 	return "."
@@ -104,7 +104,7 @@ func compileLinked(ctx context.Context, pkg, binary string, progress io.Writer) 
 
 // compile builds a package of the module that pins a version.
 func compile(ctx context.Context, version, pkg, work, binary string, progress io.Writer) error {
-	if version == Linked {
+	if isLinked(version) {
 		return compileLinked(ctx, pkg, binary, progress)
 	}
 

@@ -25,9 +25,22 @@ func Versions() []string {
 	return []string{"3.6.18", "3.7.5", "3.5.37", "2.3.8", "3.4.34"}
 }
 
-// Linked is the release of which elastic-etcd links many packages. It is built with the dependencies and the flags of
-// elastic-etcd, which takes seconds instead of minutes, so "make demo" and "make test" use it. Its clock cannot be shifted.
-const Linked = "3.7.3"
+// Linked is the release of which elastic-etcd links many packages. If VersionsEnv has the word linked, it is built with the
+// dependencies and the flags of elastic-etcd, which takes seconds instead of minutes, so "make demo" and "make test" do that.
+// The clock of such a build cannot be shifted.
+const Linked = "3.7.5"
+
+func isLinked(version string) bool {
+	return version == Linked && strings.Contains(os.Getenv(VersionsEnv), "linked")
+}
+
+// buildName returns the name of the directory in the cache that has the binaries of a full version.
+func buildName(version string) string {
+	if isLinked(version) {
+		return version + "-linked"
+	}
+	return version
+}
 
 // WithDefects returns old patch releases with defects (docs/reference/defects.md). They are built
 // by default, but only the tests of these defects use them.
@@ -49,7 +62,7 @@ func Full(version string) (string, error) {
 		return Linked, nil
 	}
 
-	known := slices.Concat(Versions(), WithDefects(), MoreDefects(), []string{Linked})
+	known := slices.Concat(Versions(), WithDefects(), MoreDefects())
 	for _, v := range slices.Concat(named(), known) {
 		matches := v == version || Minor(v) == version
 		if matches && slices.Contains(known, v) {
@@ -74,7 +87,7 @@ func Binary(version string) (string, error) {
 		return "", err
 	}
 
-	path := filepath.Join(cache, full, serverFile)
+	path := filepath.Join(cache, buildName(full), serverFile)
 	if _, err := os.Stat(path); err != nil {
 		return "", fmt.Errorf("find etcd %s, run %s: %w", full, target(full), err)
 	}

@@ -38,7 +38,7 @@ func findEtcdutl(release string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(cache, release, utlFile)
+	path := filepath.Join(cache, buildName(release), utlFile)
 	if _, err := os.Stat(path); err != nil {
 		return "", fmt.Errorf("find etcdutl %s, run make etcd: %w", release, err)
 	}
@@ -71,7 +71,7 @@ func buildEtcdutl(ctx context.Context, release string, progress io.Writer) error
 		return err
 	}
 
-	if err := os.MkdirAll(filepath.Join(cache, release), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(cache, buildName(release)), 0o755); err != nil {
 		return fmt.Errorf("create cache: %w", err)
 	}
 
@@ -86,5 +86,5 @@ func buildEtcdutl(ctx context.Context, release string, progress io.Writer) error
 		return err
 	}
 
-	return os.Rename(binary, filepath.Join(cache, release, utlFile))
+	return os.Rename(binary, filepath.Join(cache, buildName(release), utlFile))
 }

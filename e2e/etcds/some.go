@@ -22,7 +22,7 @@ func named() []string {
 
 // Usual returns the minor version for a test that needs just any current etcd.
 func Usual() string {
-	if slices.Contains(named(), Linked) {
+	if isLinked(Linked) {
 		return Minor(Linked)
 	}
 	return "3.6"

@@ -35,7 +35,7 @@ func build(ctx context.Context, versions []string, etcdutl bool, overlay string)
 	}
 
 	if len(versions) == 0 {
-		versions = slices.Concat(etcds.Versions(), etcds.WithDefects(), []string{etcds.Linked})
+		versions = slices.Concat(etcds.Versions(), etcds.WithDefects())
 		etcdutl = true
 	}
 

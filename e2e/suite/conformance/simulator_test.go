@@ -34,7 +34,7 @@ func TestSimulatorVerdicts(t *testing.T) {
 	}
 
 	rows = slices.DeleteFunc(rows, func(r simulator.Row) bool { return !playable(r) })
-	for i, full := range append(etcds.Versions(), etcds.Linked) {
+	for i, full := range etcds.Versions() {
 		version, err := simulator.ParseVersion(full)
 		if err != nil {
 			t.Fatal(err)
