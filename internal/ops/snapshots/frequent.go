@@ -78,7 +78,7 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 		return nil, errors.New("this host's member is a learner")
 	case own.Status.Leader == 0:
 		return nil, errors.New("this host's member has no quorum")
-	case strings.Contains(strings.Join(own.Status.Errors, " "), "CORRUPT"): // of any member, because etcd may blame the wrong one
+	case hasAlarm(own, "CORRUPT"): // of any member, because etcd may blame the wrong one
 		return nil, errors.New("the cluster has the alarm CORRUPT")
 	}
 
@@ -92,6 +92,11 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 	}
 
 	return own, nil
+}
+
+// hasAlarm searches the text in which etcd reports the alarms of all members.
+func hasAlarm(own *etcdapi.OwnMember, name string) bool {
+	return strings.Contains(strings.Join(own.Status.Errors, " "), name)
 }
 
 func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (none frequent.Outcome, err error) {
@@ -120,6 +125,8 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 	r.Keys = t.Settings.SigningKeys()
 	r.Member = d.MemberID
 	r.Cluster = joiner.Cluster{ID: d.ClusterID, Members: d.Members, Version: version}
+	r.ClusterVersion = d.ClusterVersion
+	r.IsFull = hasAlarm(own, "NOSPACE")
 	r.Warn = func(text string) { t.Job.Log.Warn(text) }
 	r.Schedule, _ = t.Job.Schedule()
 	if r.Schedule.ShortestInterval(own.Status.DbSize) < r.Schedule.Interval(own.Status.DbSize) {

@@ -15,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/changes"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // maxSegmentCheckpoints keeps the manifest of a segment below its size limit.
@@ -75,7 +74,7 @@ func (c *chain) extend(ctx context.Context, db Database, state DatabaseState, ti
 	case c.conditions == "":
 		return errNoChain
 	case c.conditions != c.ring.conditions(state):
-		return breakBecause("the users, the members or the keys of the cluster have changed")
+		return breakBecause("the cluster's users, members, version, alarms, secrets or recipients have changed")
 	case state.Revision < c.revision:
 		return backup.ErrWentBack
 	}
@@ -158,15 +157,17 @@ func (c *chain) beginAt(ctx context.Context, db Database, state DatabaseState, m
 	return nil
 }
 
-// conditions returns the value of backup.Manifest.Conditions. A restore takes the members from the snapshot, and looks there for
-// those that still run.
+// conditions returns the value of backup.Manifest.Conditions. It covers what a restore takes from the snapshot, and what raises no
+// revision: the version decides which etcd is started, and the members are where it looks for a cluster that still runs.
 func (r Ring) conditions(state DatabaseState) string {
-	var members []joiner.ID
+	var members []string
 	for _, m := range r.Cluster.Members {
-		members = append(members, m.ID)
+		members = append(members, fmt.Sprint(m.ID, m.PeerURLs))
 	}
 	slices.Sort(members)
-	return snapfile.Sum(fmt.Append(nil, state.Fingerprint, members, r.Keys.IDs()))[:16]
+
+	all := fmt.Append(nil, state.Fingerprint, members, r.Cluster.Version, r.ClusterVersion, r.IsFull, r.Keys.IDs())
+	return snapfile.Sum(all)[:16]
 }
 
 // keyedHash keeps a reader of the manifests from confirming a guess of a value.

@@ -85,7 +85,9 @@ func TestBreakFallsBackOnTheSchedule(t *testing.T) {
 		"another secret": func(s *large) {
 			s.ring.Keys = signed.Keys{"0000000b": newKeys["0000000b"], "0000000c": []byte("the next key")}
 		},
-		"a compaction": func(s *large) { s.db.Compact(s.db.Revision()) },
+		"an upgrade":      func(s *large) { s.ring.ClusterVersion = joiner.Version{Major: 3, Minor: 7} },
+		"a full database": func(s *large) { s.ring.IsFull = true },
+		"a compaction":    func(s *large) { s.db.Compact(s.db.Revision()) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newLarge(t, newBucket(t))

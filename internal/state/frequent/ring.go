@@ -24,6 +24,9 @@ type Ring struct {
 	Budget     int64
 	Compaction snapring.Compaction
 	Member     joiner.ID
+	// ClusterVersion may be below that of this member, and IsFull means the alarm NOSPACE. A restore takes both from the snapshot.
+	ClusterVersion joiner.Version
+	IsFull         bool
 	// AllReadChanges means that no member's host has a release whose restore would see only the snapshots.
 	AllReadChanges bool
 
