@@ -66,6 +66,9 @@ func NewList(l backup.Listing, q snapcatalog.Query) List {
 	latest, chosen := choice.Latest()
 	r := List{Snapshots: []Snapshot{}, Latest: format.OrNull(latest.Location), Unclear: choice.Unclear, Omitted: l.Omitted}
 	r.warnings = choice.Warnings
+	if ignored := l.OfOtherSecret(); chosen && ignored != "" {
+		r.warnings = append(r.warnings, ignored)
+	}
 	r.Windows = []Window{}
 	r.now = q.Now
 	for _, s := range l.Snapshots {

@@ -172,6 +172,9 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q sna
 		}
 	}
 
+	if ignored := listing.OfOtherSecret(); ignored != "" && len(l.printer.gaps) > 0 {
+		l.Logger.Warn(ignored)
+	}
 	if l.next <= l.last {
 		for _, loss := range listing.Losses(lineage[0].Timeline.ID) {
 			l.Logger.Warn(loss)

@@ -73,11 +73,19 @@ func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice,
 		err = fmt.Errorf("%w; another timeline, which may be of another cluster, covers it: --timeline=%s", err, other)
 	}
 
-	if i := slices.IndexFunc(l.Snapshots, func(s Stored) bool { return isOfOtherSecret(s.Unverified) }); i >= 0 {
-		err = fmt.Errorf("%w; some snapshots were ignored, because %s", err, l.Snapshots[i].Unverified.Error())
+	if ignored := l.OfOtherSecret(); ignored != "" {
+		err = fmt.Errorf("%w; %s", err, ignored)
 	}
 
 	return Choice{}, exit.Refused(err)
+}
+
+// OfOtherSecret says that some snapshots need another secret, as after a rotation, or is "".
+func (l Listing) OfOtherSecret() string {
+	if i := slices.IndexFunc(l.Snapshots, func(s Stored) bool { return isOfOtherSecret(s.Unverified) }); i >= 0 {
+		return "some snapshots were ignored, because " + l.Snapshots[i].Unverified.Error()
+	}
+	return ""
 }
 
 // usersWarnings says so if the users at a revision may differ from those in the snapshot that was chosen for it.
