@@ -12,13 +12,14 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/snapshot"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakering"
 )
 
 // encryptedRing returns a directory in which /key has each revision as its value: up to 3 in a snapshot, and up to 5 in changes.
 func encryptedRing(t *testing.T) (dir, identityFlag string) {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := agekeys.NewClassic()
 	if err != nil {
 		t.Fatal(err)
 	}

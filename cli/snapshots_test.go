@@ -9,11 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
-
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
@@ -34,7 +33,7 @@ func newBackupSite(t *testing.T, hasBucket bool) backupSite {
 		}
 	}
 
-	identity, err := age.GenerateX25519Identity()
+	identity, err := agekeys.NewClassic()
 	check(err)
 	s3, etcd := fakes3.Start(t), fakekv.Start(t)
 	url := s3.Location("etcd").String()

@@ -178,7 +178,7 @@ func (m *Manager) Start(ctx context.Context, unit string) error {
 // DefaultEnvironment returns the variables that systemd gives every service, as systemctl
 // show-environment prints them.
 func (m *Manager) DefaultEnvironment() (map[string]string, error) {
-	text, err := m.conn.GetManagerProperty("Environment")
+	text, err := m.conn.GetManagerPropertyContext(context.Background(), "Environment")
 	if err != nil {
 		return nil, fmt.Errorf("ask systemd for its environment: %w", err)
 	}

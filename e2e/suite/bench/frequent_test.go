@@ -24,6 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 )
 
 // BenchmarkFrequent measures a tick of a database that is so small that each tick saves a full snapshot.
@@ -64,7 +65,7 @@ func newFrequent(b *testing.B, keys, valueSize int) *frequent {
 	}
 
 	var err error
-	f.key, err = age.GenerateX25519Identity()
+	f.key, err = agekeys.NewClassic()
 	f.must(err)
 	f.keyFile = filepath.Join(b.TempDir(), "backup.key")
 	f.must(os.WriteFile(f.keyFile, []byte(f.key.String()), 0o600))

@@ -11,18 +11,18 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 )
 
 // BenchmarkSnapshotLog follows one of 100,000 keys through a week. etcd is compacted each hour, so all 168 snapshots are read.
 func BenchmarkSnapshotLog(b *testing.B) {
 	lab := cluster.New(b)
 	d := &largeData{B: b, lab: lab, host: lab.Host(scenario.BenchmarkVersion)}
-	key, err := age.GenerateX25519Identity()
+	key, err := agekeys.NewClassic()
 	d.must(err)
 	dir := b.TempDir()
 	identity := filepath.Join(dir, "backup.key")

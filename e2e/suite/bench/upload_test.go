@@ -12,13 +12,13 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
 	s3 "github.com/minio/minio-go/v7"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/minio"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 )
 
 // BenchmarkUpload uploads a snapshot to MinIO, and then the same file with rclone. ELASTIC_ETCD_BENCH_MB is the size of
@@ -47,7 +47,7 @@ type upload struct {
 // withSnapshotSave returns the time from the rename of the saved file to the exit of the command.
 func (u *upload) withSnapshotSave() time.Duration {
 	defer u.emptyBucket()
-	key, err := age.GenerateX25519Identity()
+	key, err := agekeys.NewClassic()
 	u.must(err)
 	args := []string{"snapshot", "save", "--dir=" + u.host.Dir() + "/snapshots", "--keep=1", "--recipient=" + key.Recipient().String(), "--bucket=" + u.server.Location("etcd").String()}
 	run := u.lab.ElasticStart(cluster.Command{Env: slices.Concat(asOperators, u.server.Env()), Timeout: 10 * time.Minute, Args: append(args, u.host.IdentityFlags()...)})

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"filippo.io/age"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 )
 
 // overfills writes until the quota is exceeded. key names the key of each write.
@@ -192,7 +192,7 @@ func TestNoSpaceHostByHost(t *testing.T) {
 func TestNoSpaceKeepsHistory(t *testing.T) {
 	s, hosts := withSmallQuota(t, 1, scenario.VersionWithAuth(t))
 	h := hosts[0]
-	identity, err := age.GenerateX25519Identity()
+	identity, err := agekeys.NewClassic()
 	if err != nil {
 		t.Fatal(err)
 	}

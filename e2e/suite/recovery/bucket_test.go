@@ -12,8 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"filippo.io/age"
-
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
@@ -23,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -133,7 +132,7 @@ func TestSnapshotsBesideToken(t *testing.T) {
 
 func newBucketBackup(t *testing.T, size int, version string) *bucketBackup {
 	s := &bucketBackup{SecretCluster: scenario.NewSecretCluster(t, size, version), server: fakes3.Start(t)}
-	key, err := age.GenerateX25519Identity()
+	key, err := agekeys.NewClassic()
 	if err == nil {
 		err = os.WriteFile(filepath.Join(s.Lab.Dir(), "backup.key"), []byte(key.String()), 0o600)
 	}

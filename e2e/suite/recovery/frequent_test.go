@@ -14,7 +14,6 @@ import (
 	"sync"
 	"testing"
 
-	"filippo.io/age"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -24,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -98,7 +98,7 @@ func TestFrequentSnapshotsFollowChanges(t *testing.T) {
 			flags = append(flags, scenario.LoginFlags(t, cluster.Root)...)
 			tick(tickSaved)
 			s.WantInOrder(run("snapshot", "check", dir), 0, "is complete")
-			key, _ := age.GenerateX25519Identity() // fails only without a source of randomness
+			key, _ := agekeys.NewClassic() // fails only without a source of randomness
 			recipient := "--recipient=" + key.Recipient().String()
 			tick(tickSaved, recipient)
 			tick(tickUnchanged, recipient)

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
 	"github.com/sirupsen/logrus"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -26,6 +25,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -198,7 +198,7 @@ func findARecentDeletion(s *keysSite) {
 	s.must(lease, err)
 	s.put("/app/lock", "held", clientv3.WithLease(lease.ID))
 	s.Want(onHost("log", "/app/"), 0, "put     /app/lock")
-	key, err := age.GenerateX25519Identity()
+	key, err := agekeys.NewClassic()
 	s.must(key, err)
 	s.Want(onHost("save", "--dir="+s.backups, "--recipient="+key.Recipient().String()), 0)
 	s.compact()

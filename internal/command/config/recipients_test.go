@@ -8,6 +8,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 )
 
 func TestKindsOfRecipients(t *testing.T) {
@@ -23,7 +24,7 @@ func TestKindsOfRecipients(t *testing.T) {
 	} {
 		var keys []string
 		for range c.classic {
-			key, _ := age.GenerateX25519Identity()
+			key, _ := agekeys.NewClassic()
 			keys = append(keys, key.Recipient().String())
 		}
 		for range c.postQuantum {

@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -46,7 +47,7 @@ type lostGroup struct {
 
 func newLostGroup(t *testing.T) *lostGroup {
 	t.Setenv("PATH", t.TempDir()) // no etcd of this machine
-	g := &lostGroup{T: t, s3: fakes3.Start(t), key: must[*age.X25519Identity](t)(age.GenerateX25519Identity())}
+	g := &lostGroup{T: t, s3: fakes3.Start(t), key: must[*age.X25519Identity](t)(agekeys.NewClassic())}
 	store := g.s3.Store(t, tokenPrefix)
 	codec := rules.Codec{Keys: signed.Keys{"0badcafe": []byte("key")}, Token: store.Location().Path()}
 	g.mailbox = &Mailbox{store, must[*tokenstore.Source](t)(tokenstore.Open(store)), codec}

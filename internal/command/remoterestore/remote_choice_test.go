@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/changes"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -97,7 +98,7 @@ func TestRequestForAMoment(t *testing.T) {
 func TestOnlyDamageSkipsAFrequentSnapshot(t *testing.T) {
 	g, store := newGroupWithRing(t, 1, 2)
 	g.check(g.stepHost(rules.HostOffer))
-	g.command.Identities = []age.Identity{must[*age.X25519Identity](t)(age.GenerateX25519Identity())}
+	g.command.Identities = []age.Identity{must[*age.X25519Identity](t)(agekeys.NewClassic())}
 	g.wantError(g.stepCommand(), "cannot decrypt the snapshot "+secondSlot)
 	g.command.Identities = []age.Identity{g.key}
 

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -109,7 +110,7 @@ func TestOnlyAnUncommittedRequestOfASilentHostEndsByItself(t *testing.T) {
 }
 
 func TestWrappedKeyOpensOnlyOneFile(t *testing.T) {
-	operator, temporary := must[*age.X25519Identity](t)(age.GenerateX25519Identity()), must[*age.HybridIdentity](t)(age.GenerateHybridIdentity())
+	operator, temporary := must[*age.X25519Identity](t)(agekeys.NewClassic()), must[*age.HybridIdentity](t)(age.GenerateHybridIdentity())
 	bytesOf := must[[]byte](t)
 	encrypt := func() []byte {
 		return bytesOf(io.ReadAll(must[io.Reader](t)(age.EncryptReader(strings.NewReader("keys"), operator.Recipient()))))
@@ -136,7 +137,7 @@ func (cancel cancelOnLog) Write(p []byte) (int, error) {
 }
 
 func TestIdentityIsCheckedBeforeTheWait(t *testing.T) {
-	newIdentity := func() *age.X25519Identity { return must[*age.X25519Identity](t)(age.GenerateX25519Identity()) }
+	newIdentity := func() *age.X25519Identity { return must[*age.X25519Identity](t)(agekeys.NewClassic()) }
 	right, wrong := newIdentity(), newIdentity()
 	name := snapshot.Name{At: time.Now(), Cluster: 1, Revision: 7, Encrypted: true}
 	content := must[[]byte](t)(io.ReadAll(must[io.Reader](t)(age.EncryptReader(strings.NewReader("keys"), right.Recipient()))))

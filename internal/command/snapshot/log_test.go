@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -120,8 +121,8 @@ func TestLogFollowsARestoreThatReusesRevisions(t *testing.T) {
 func TestLogNeedsNoSnapshotAndNoPrivateKey(t *testing.T) {
 	h := newHistory(t, ownID)
 	h.Write("/a=1")
-	key, _ := age.GenerateX25519Identity()
-	wrongKey, _ := age.GenerateX25519Identity()
+	key, _ := agekeys.NewClassic()
+	wrongKey, _ := agekeys.NewClassic()
 	encrypted := filepath.Dir(h.Save(t.TempDir(), noon, key.Recipient()))
 	h.Compact()
 	h.Write("/a")

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"filippo.io/age"
-
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -24,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -204,7 +203,7 @@ func TestFailedMemberReturnsToItsCopy(t *testing.T) {
 
 func TestBucketThatRejectsTheHost(t *testing.T) {
 	m, server := newMember(t), fakes3.Start(t)
-	identity, err := age.GenerateX25519Identity()
+	identity, err := agekeys.NewClassic()
 	must(t, err)
 	m.Next.Backup.Recipients = snapfile.Recipients{identity.Recipient().String()}
 	m.Next.Bucket.Env = fakes3.Env()

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
 	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -17,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -38,7 +38,7 @@ func TestOnlyRecentSameCommandRepeats(t *testing.T) {
 }
 
 func TestBackupsContinueOnNewHost(t *testing.T) {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := agekeys.NewClassic()
 	if err != nil {
 		t.Fatal(err)
 	}

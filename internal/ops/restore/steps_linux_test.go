@@ -28,6 +28,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -493,7 +494,7 @@ func TestAlarmsOfAFullSnapshot(t *testing.T) {
 
 func TestNewHostKeepsEncrypting(t *testing.T) {
 	s := newSite(t)
-	identity, err := age.GenerateX25519Identity()
+	identity, err := agekeys.NewClassic()
 	s.must(err)
 	s.write(s.root+"/key", identity.String())
 	s.write(s.root+confwrite.Path, confwrite.Header("setup"))

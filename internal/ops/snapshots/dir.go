@@ -25,19 +25,10 @@ func CreateDir(dir string) error {
 	return nil
 }
 
-// usedFile returns the empty file which records that this host has saved a snapshot in its directory, or "" if the host
-// keeps no history.
-func usedFile(s settings.Settings) string {
-	if history := statedir.HistoryDir(s.HistoryDir); history != "" {
-		return filepath.Join(history, "snapshot-saved")
-	}
-	return ""
-}
-
 // recordUse records that a snapshot was saved, if dir is this host's own. It ignores a failure, because the snapshot
 // matters more.
 func recordUse(s settings.Settings, dir string) {
-	if file := usedFile(s); file != "" && isSameFile(dir, s.Backup.Directory()) {
+	if file := statedir.SnapshotSavedFile(s.HistoryDir); file != "" && isSameFile(dir, s.Backup.Directory()) {
 		_, _ = atomicfile.Write(file, nil, 0o600)
 	}
 }
@@ -47,6 +38,6 @@ func recordUse(s settings.Settings, dir string) {
 func (f Finder) ExpectsDir() bool {
 	_, savesFrequently := f.Config.Schedule()
 	isSetUp := f.Config.Dir != "" || savesFrequently || !f.Settings.Backup.TimerEnabled.IsZero()
-	_, absent := os.Lstat(usedFile(f.Settings))
+	_, absent := os.Lstat(statedir.SnapshotSavedFile(f.Settings.HistoryDir))
 	return isSetUp || f.SettingsErr != nil || absent == nil
 }

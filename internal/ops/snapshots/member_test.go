@@ -7,13 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
-
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
@@ -56,7 +55,7 @@ func newMember(t *testing.T) member {
 }
 
 func (m member) encrypt() {
-	m.config.Recipients = []string{must(age.GenerateX25519Identity()).Recipient().String()}
+	m.config.Recipients = []string{must(agekeys.NewClassic()).Recipient().String()}
 }
 
 func (m member) job() *Job {

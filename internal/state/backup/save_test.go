@@ -7,8 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"filippo.io/age"
-
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -50,7 +49,7 @@ func TestTimeoutWriter(t *testing.T) {
 // one.
 func TestNoPlainBeforeRemoval(t *testing.T) {
 	_, sample := openSample(t)
-	for to, sound := range map[string]bool{"": false, "age1wrong": false, must(age.GenerateX25519Identity()).Recipient().String(): true} {
+	for to, sound := range map[string]bool{"": false, "age1wrong": false, must(agekeys.NewClassic()).Recipient().String(): true} {
 		s := ReadConfig([]string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + sampleDir, "ELASTIC_ETCD_SNAPSHOT_RECIPIENT=" + to}).BeforeRemoval()
 		if keys, err := s.recipients(*sample.Cluster); (err == nil) != sound || (len(keys) == 1) != sound {
 			t.Errorf("%q: %d keys, %v", to, len(keys), err)

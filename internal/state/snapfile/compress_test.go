@@ -17,6 +17,7 @@ import (
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -80,7 +81,7 @@ func contentOf(f *os.File) []byte {
 }
 
 func TestLayersStackInAnyOrder(t *testing.T) {
-	id := must(age.GenerateX25519Identity())
+	id := must(agekeys.NewClassic())
 	sample, _ := openSample(t)
 	plain := slices.Clip(grown(t, sample))
 	seal := func(b []byte) []byte { file, _ := encrypted(b, id.Recipient()); return file }
@@ -125,7 +126,7 @@ func TestLayersStackInAnyOrder(t *testing.T) {
 }
 
 func TestFaultsOfContainersAreNamed(t *testing.T) {
-	id := must(age.GenerateX25519Identity())
+	id := must(agekeys.NewClassic())
 	plain, _ := openSample(t)
 	seal := func(b []byte) []byte { file, _ := encrypted(b, id.Recipient()); return file }
 	cut := func(b []byte) []byte { return b[:len(b)-5] }

@@ -108,6 +108,7 @@ func parseRecipients(line string) ([]age.Recipient, error) {
 	if strings.HasPrefix(line, "ssh-") {
 		return nil, errors.New("it is an SSH key, which is not supported: make a key with age-keygen")
 	}
+	//lint:ignore SA1019 its successor accepts only post-quantum keys, and the classic ones have to keep working
 	keys, err := age.ParseRecipients(strings.NewReader(strings.Join(strings.Fields(line), "\n")))
 	if err != nil {
 		return nil, errors.New("it is not an age public key (age1...), or it is mistyped")

@@ -14,6 +14,8 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/armor"
 	"go.etcd.io/bbolt"
+
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 )
 
 // The sample was written by snapshot save from etcd 3.6, and is never rewritten. Its key protects
@@ -105,7 +107,7 @@ func flipped(b []byte, at int) []byte {
 
 // TestFaultsAreNamed reads each file by its path, and from standard input.
 func TestFaultsAreNamed(t *testing.T) {
-	id, other := must(age.GenerateX25519Identity()), must(age.GenerateX25519Identity())
+	id, other := must(agekeys.NewClassic()), must(agekeys.NewClassic())
 	plain, _ := openSample(t)
 	small, _ := encrypted(plain, id.Recipient())
 	large, _ := encrypted(grown(t, plain), id.Recipient())
@@ -157,7 +159,7 @@ func TestFaultsAreNamed(t *testing.T) {
 // TestCheckedWithoutIdentity: the host that encrypts a snapshot still notices damage in it.
 func TestCheckedWithoutIdentity(t *testing.T) {
 	plain, _ := openSample(t)
-	for _, to := range []age.Recipient{must(age.GenerateX25519Identity()).Recipient(), must(age.GenerateHybridIdentity()).Recipient()} {
+	for _, to := range []age.Recipient{must(agekeys.NewClassic()).Recipient(), must(age.GenerateHybridIdentity()).Recipient()} {
 		for sound, content := range map[bool][]byte{true: plain, false: flipped(plain, len(plain)/2)} {
 			file, key := encrypted(content, to, to)
 			f := must(os.Open(fileWith(t, file)))
@@ -170,7 +172,7 @@ func TestCheckedWithoutIdentity(t *testing.T) {
 }
 
 func TestKeys(t *testing.T) {
-	id := must(age.GenerateX25519Identity())
+	id := must(agekeys.NewClassic())
 	secret, public := id.String(), id.Recipient().String()
 	saved := func(key string) string { return fileWith(t, []byte("\ufeff# mine\r\n\r\n  "+key+" # in the safe\r\n")) }
 	if keys, err := (Recipients{public + ", " + saved(public), public + " " + public}).Read(); len(keys) != 4 {

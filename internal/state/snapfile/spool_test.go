@@ -18,6 +18,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -33,7 +34,7 @@ func (f *filler) Read(p []byte) (int, error) {
 }
 
 func TestEndlessStreams(t *testing.T) {
-	id, other := must(age.GenerateX25519Identity()), must(age.GenerateX25519Identity())
+	id, other := must(agekeys.NewClassic()), must(agekeys.NewClassic())
 	plain, _ := openSample(t)
 	padded := slices.Concat(plain, make([]byte, unusedPages+headSize))
 	sealed, _ := encrypted(padded, id.Recipient())
@@ -88,7 +89,7 @@ func TestStreamLargerThanTheDisk(t *testing.T) {
 // TestLongStreams: a database may be larger than unusedPages, and a copy of member/snap/db may be larger than the pages
 // that it uses.
 func TestLongStreams(t *testing.T) {
-	id := must(age.GenerateX25519Identity())
+	id := must(agekeys.NewClassic())
 	plain, _ := openSample(t)
 	const used = unusedPages + 8<<20
 	db := make([]byte, used+16<<20)

@@ -9,10 +9,12 @@ import (
 	"testing/iotest"
 
 	"filippo.io/age"
+
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 )
 
 func TestPackReportsAFailedSnapshot(t *testing.T) {
-	key, err := age.GenerateX25519Identity()
+	key, err := agekeys.NewClassic()
 	if err != nil {
 		t.Fatal(err)
 	}

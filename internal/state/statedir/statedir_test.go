@@ -39,6 +39,7 @@ func writeAll(t *testing.T, root string) {
 	must(t, MoveFileOf(history, "/data").Save(Move{Current: netip.MustParseAddr("10.0.0.1")}))
 	must(t, ComparisonsOf(history).Save(1, nil))
 	RecordConsentRequest(history, "why")
+	must(t, os.WriteFile(SnapshotSavedFile(history), nil, privateMode))
 	must(t, os.Mkdir(SamplesDir(history), dirMode))
 	must(t, os.Mkdir(KeysDir(history), dirMode))
 	_, err = JobFileOf(root).Begin(Job{})

@@ -5,13 +5,12 @@ import (
 	"os"
 	"testing"
 
-	"filippo.io/age"
-
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -82,7 +81,7 @@ func TestSystemdGoingBack(t *testing.T) {
 	const inherited = `{"settings":{"ELASTIC_ETCD_DEFRAG":"no","ETCD_METRICS":"extensive"},"listeners":{"metrics":{"port":2381,"loopback":true}}}`
 	for name, hasYAML := range map[string]bool{"variables": false, "YAML": true} {
 		t.Run(name, func(t *testing.T) {
-			identity, err := age.GenerateX25519Identity()
+			identity, err := agekeys.NewClassic()
 			if err != nil {
 				t.Fatal(err)
 			}

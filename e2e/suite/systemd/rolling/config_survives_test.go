@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -29,7 +30,7 @@ func newHost(f *systemd.Fleet, secret string) *machine.Machine {
 }
 
 func newIdentity(t *testing.T) *age.X25519Identity {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := agekeys.NewClassic()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,10 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"filippo.io/age"
-
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -160,7 +159,7 @@ func TestSystemdConfigSet(t *testing.T) {
 func TestSystemdConfigReachesNewHosts(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	bucket := f.ServeBucket()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := agekeys.NewClassic()
 	if err != nil {
 		t.Fatal(err)
 	}

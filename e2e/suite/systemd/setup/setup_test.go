@@ -4,11 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"filippo.io/age"
-
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -96,7 +95,7 @@ func TestSystemdSetup(t *testing.T) {
 
 // uploadToBucket adds a bucket to a host that is set up, and lets the timer's service upload to it.
 func uploadToBucket(f *systemd.Fleet, m *machine.Machine) {
-	key, err := age.GenerateX25519Identity()
+	key, err := agekeys.NewClassic()
 	if err != nil {
 		f.Fatal(err)
 	}
