@@ -125,7 +125,6 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 	r.Keys = t.Settings.SigningKeys()
 	r.Member = d.MemberID
 	r.Cluster = joiner.Cluster{ID: d.ClusterID, Members: d.Members, Version: version}
-	r.ClusterVersion = d.ClusterVersion
 	r.IsFull = hasAlarm(own, "NOSPACE")
 	r.Warn = func(text string) { t.Job.Log.Warn(text) }
 	r.Schedule, _ = t.Job.Schedule()

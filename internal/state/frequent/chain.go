@@ -166,7 +166,7 @@ func (r Ring) conditions(state DatabaseState) string {
 	}
 	slices.Sort(members)
 
-	all := fmt.Append(nil, state.Fingerprint, members, r.Cluster.Version, r.ClusterVersion, r.IsFull, r.Keys.IDs())
+	all := fmt.Append(nil, state.Fingerprint, members, state.Versions, r.IsFull, r.Keys.IDs())
 	return snapfile.Sum(all)[:16]
 }
 

@@ -85,7 +85,7 @@ func TestBreakFallsBackOnTheSchedule(t *testing.T) {
 		"another secret": func(s *large) {
 			s.ring.Keys = signed.Keys{"0000000b": newKeys["0000000b"], "0000000c": []byte("the next key")}
 		},
-		"an upgrade":      func(s *large) { s.ring.ClusterVersion = joiner.Version{Major: 3, Minor: 7} },
+		"an upgrade":      func(s *large) { s.etcd = "3.7.0" },
 		"a full database": func(s *large) { s.ring.IsFull = true },
 		"a compaction":    func(s *large) { s.db.Compact(s.db.Revision()) },
 	} {

@@ -26,6 +26,7 @@ type large struct {
 	ring   Ring
 	db     *mvccdb.DB
 	users  string
+	etcd   string
 	now    time.Time
 	random *rand.Rand
 	// keys and times have the state of each revision, and when it was written.
@@ -59,7 +60,7 @@ func newBucket(t *testing.T) backup.Store {
 }
 
 func (s *large) State(context.Context) (DatabaseState, error) {
-	return DatabaseState{Revision: s.db.Revision(), Size: 100_000_000, Fingerprint: s.users}, nil
+	return DatabaseState{Revision: s.db.Revision(), Size: 100_000_000, Fingerprint: s.users, Versions: s.etcd}, nil
 }
 
 func (s *large) Snapshot(context.Context) (Stream, error) {

@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/changes"
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
@@ -38,9 +39,23 @@ func (d OwnDatabase) State(ctx context.Context) (none DatabaseState, err error) 
 	if err != nil {
 		return none, err
 	}
-	fingerprint := snapfile.Sum(fmt.Append(nil, auth.On, auth.Revision, d.Recipients))[:16]
-	revision, err := d.Etcd.Revision(ctx)
-	return DatabaseState{Revision: revision, Size: d.Etcd.Status.DbSize, AuthRevision: auth.Revision, Fingerprint: fingerprint}, err
+
+	state := DatabaseState{Size: d.Etcd.Status.DbSize, AuthRevision: auth.Revision}
+	state.Fingerprint = snapfile.Sum(fmt.Append(nil, auth.On, auth.Revision, d.Recipients))[:16]
+	if state.Versions, err = backup.BetweenCommits(d.DataDir, readVersions); err != nil {
+		return none, err
+	}
+
+	state.Revision, err = d.Etcd.Revision(ctx)
+	return state, err
+}
+
+func readVersions(dataDir string) (versions string, err error) {
+	_, err = datadir.WithDatabase(dataDir, func(db *os.File, size int64) (err error) {
+		versions, err = keyspace.Versions(db, size)
+		return err
+	})
+	return versions, err
 }
 
 // commitTimeout is far above the 100 ms in which etcd writes its changes to the file.

@@ -24,9 +24,7 @@ type Ring struct {
 	Budget     int64
 	Compaction snapring.Compaction
 	Member     joiner.ID
-	// ClusterVersion may be below that of this member, and IsFull means the alarm NOSPACE. A restore takes both from the snapshot.
-	ClusterVersion joiner.Version
-	IsFull         bool
+	IsFull     bool // the cluster has the alarm NOSPACE
 	// AllReadChanges means that no member's host has a release whose restore would see only the snapshots.
 	AllReadChanges bool
 
@@ -63,6 +61,7 @@ type DatabaseState struct {
 	Revision     int64
 	Size         int64
 	AuthRevision uint64
+	Versions     string // see keyspace.Versions
 	// Fingerprint changes with all that needs a new snapshot but raises no revision, such as etcd's users.
 	Fingerprint string
 }

@@ -4,6 +4,7 @@ package keyspace
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -106,4 +107,15 @@ func AuthRevision(db io.ReaderAt, size int64) uint64 {
 	}
 	value, _ := file.Get("auth", "authRevision")
 	return uint64(decodeRevision(value))
+}
+
+// Versions returns the version that the members have agreed on, and that of the storage, as a text for comparisons.
+func Versions(db io.ReaderAt, size int64) (string, error) {
+	file, err := bolt.Open(db, size)
+	if err != nil {
+		return "", err
+	}
+	cluster, clusterErr := file.Get("cluster", "clusterVersion")
+	storage, err := file.Get("meta", "storageVersion")
+	return string(cluster) + " " + string(storage), errors.Join(clusterErr, err)
 }
