@@ -17,7 +17,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/testenv/fakering"
 )
 
-// encryptedRing returns a directory in which /key has each revision as its value: up to 3 in a snapshot, and up to 5 in changes.
+// encryptedRing returns a directory in which /key has each revision as its value: up to 3 in a snapshot, and up to 5 in
+// changes.
 func encryptedRing(t *testing.T) (dir, identityFlag string) {
 	identity, err := agekeys.NewClassic()
 	if err != nil {

@@ -108,8 +108,8 @@ func (r resolver) finderFor(ctx context.Context, c *cli.Command, at snapshots.Pl
 	return f
 }
 
-// withConfigUnlessPath lets a command read a file or a directory, in the argument with this index, even if the configuration
-// is broken.
+// withConfigUnlessPath lets a command read a file or a directory, in the argument with this index, even if the
+// configuration is broken.
 func (l *configLoader) withConfigUnlessPath(index int, action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		var configured backup.Config

@@ -17,7 +17,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
-// backupSite is a host with the snapshots of the revisions 2 and 3 in its directory, and that of revision 4 in its bucket.
+// backupSite is a host with the snapshots of the revisions 2 and 3 in its directory, and that of revision 4 in its
+// bucket.
 type backupSite struct {
 	root  string
 	names *strings.Replacer // from the words of the table to the real paths

@@ -25,9 +25,9 @@ func Versions() []string {
 	return []string{"3.6.18", "3.7.5", "3.5.37", "2.3.8", "3.4.34"}
 }
 
-// Linked is the release of which elastic-etcd links many packages. If VersionsEnv has the word linked, it is built with the
-// dependencies and the flags of elastic-etcd, which takes seconds instead of minutes, so "make demo" and "make test" do that.
-// The clock of such a build cannot be shifted.
+// Linked is the release of which elastic-etcd links many packages. If VersionsEnv has the word linked, it is built with
+// the dependencies and the flags of elastic-etcd, which takes seconds instead of minutes, so "make demo" and "make
+// test" do that. The clock of such a build cannot be shifted.
 const Linked = "3.7.5"
 
 func isLinked(version string) bool {

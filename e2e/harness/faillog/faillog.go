@@ -1,5 +1,5 @@
-// Package faillog adds the logs of servers to the output of a failed test. The summary of a run leaves them out, so that
-// it shows the assertion that failed.
+// Package faillog adds the logs of servers to the output of a failed test. The summary of a run leaves them out, so
+// that it shows the assertion that failed.
 package faillog
 
 // Suffix ends the first line of such a log.

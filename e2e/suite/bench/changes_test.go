@@ -17,8 +17,8 @@ import (
 const minutesOfAWeek = 60 * hoursOfAWeek
 
 // BenchmarkChanges measures the saving of changes: 100 kB a minute that cannot be compressed, in a database that is
-// compacted. The ticks are measured once the ring has the changes of a week, and the days and the weeks are calculated from them.
-// It needs 4 GB of disk, and four times the size of the database.
+// compacted. The ticks are measured once the ring has the changes of a week, and the days and the weeks are calculated
+// from them. It needs 4 GB of disk, and four times the size of the database.
 func BenchmarkChanges(b *testing.B) {
 	for _, c := range []struct {
 		name      string

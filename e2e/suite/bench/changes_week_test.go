@@ -16,8 +16,8 @@ import (
 // minutesPerSegment is how many minutes of changes fill a segment.
 const minutesPerSegment = 10
 
-// saveHalfAWeek gives the rings as many segments as a tick each minute would, and returns the last revision. Those ticks would
-// take half an hour, so it works within this process, and fills each segment with one piece.
+// saveHalfAWeek gives the rings as many segments as a tick each minute would, and returns the last revision. Those
+// ticks would take half an hour, so it works within this process, and fills each segment with one piece.
 func (f *frequent) saveHalfAWeek(dir, bucket *ringPlace) (revision int64) {
 	saveInDir, saveInBucket := f.catchUp(dir), f.catchUp(bucket)
 

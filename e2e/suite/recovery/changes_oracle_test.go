@@ -26,8 +26,8 @@ import (
 
 const tickSavedChanges = "saved the changes"
 
-// changesOracle writes a random history to a cluster, and records what etcd returns for it. It compares that with an etcd
-// that etcdutl has restored from a rebuilt snapshot.
+// changesOracle writes a random history to a cluster, and records what etcd returns for it. It compares that with an
+// etcd that etcdutl has restored from a rebuilt snapshot.
 type changesOracle struct {
 	*testing.T
 	host   *cluster.Host // saves the changes
@@ -159,8 +159,8 @@ func (o *changesOracle) tick(says string) (r cluster.Result) {
 	return r
 }
 
-// beginChain saves the first two snapshots of a timeline, and returns the result of the first tick. Only the size of the
-// first snapshot shows that changes are worth saving.
+// beginChain saves the first two snapshots of a timeline, and returns the result of the first tick. Only the size of
+// the first snapshot shows that changes are worth saving.
 func (o *changesOracle) beginChain() cluster.Result {
 	o.Helper()
 	first := o.tick(tickSaved)

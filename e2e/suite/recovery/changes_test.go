@@ -147,8 +147,8 @@ func (o *changesOracle) whileStopped(s *scenario.Scenario, change func() error) 
 	o.client = o.host.Client()
 }
 
-// TestChangesInBucketAfterTakeover: another member continues the chain without a snapshot, and so does the first one when it
-// has returned.
+// TestChangesInBucketAfterTakeover: another member continues the chain without a snapshot, and so does the first one
+// when it has returned.
 func TestChangesInBucketAfterTakeover(t *testing.T) {
 	eachHistory(t, "3.5", func(t *testing.T, version string, round int) {
 		s := newBucketBackup(t, 3, version)

@@ -20,8 +20,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// withChoice calls use for a snapshot that the host of an offer can restore. A frequent one is checked here first, because the
-// host gets the key of one file, and so cannot fall back to another. If the choice has changes, use gets the rebuilt snapshot.
+// withChoice calls use for a snapshot that the host of an offer can restore. A frequent one is checked here first,
+// because the host gets the key of one file, and so cannot fall back to another. If the choice has changes, use gets
+// the rebuilt snapshot.
 func (c Remote) withChoice(ctx context.Context, snapshots backup.Catalog, offer rules.Offer,
 	use func(choice backup.Choice, rebuilt *io.SectionReader) error) error {
 	for {

@@ -29,8 +29,8 @@ func explainRebuild(choice backup.Choice, source snapfile.Source, cause error) e
 			"or, to lose the writes after revision %d, pass --at=%[2]d", source.TempDirOrDefault(), choice.Changes.After)
 }
 
-// uploadRebuilt stores a snapshot beside the token, where the operator can write and every host can read. The file key that it
-// returns is the only one that opens it.
+// uploadRebuilt stores a snapshot beside the token, where the operator can write and every host can read. The file key
+// that it returns is the only one that opens it.
 func (c Remote) uploadRebuilt(ctx context.Context, choice backup.Choice, db *io.SectionReader) (snap rules.Snapshot, fileKey []byte, err error) {
 	identity, err := age.GenerateHybridIdentity()
 	if err != nil {
@@ -71,15 +71,16 @@ func (c *countedContent) WriteTo(w io.Writer) (int64, error) {
 	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{c}, make([]byte, 1<<20))
 }
 
-// discardRebuilt frees the space of an upload that no host will read any more. A failure is harmless, because nobody has its key.
+// discardRebuilt frees the space of an upload that no host will read any more. A failure is harmless, because nobody
+// has its key.
 func (m *Mailbox) discardRebuilt(ctx context.Context, snap rules.Snapshot) {
 	if snap.IsRebuilt() && m.Snapshots().Delete(ctx, snap.Name) != nil {
 		_ = m.Snapshots().Discard(ctx, snap.Name) // which needs no right to delete
 	}
 }
 
-// discardAllRebuilt also finds the uploads of commands that were interrupted. It is safe only while a restored cluster runs,
-// because no request can succeed then.
+// discardAllRebuilt also finds the uploads of commands that were interrupted. It is safe only while a restored cluster
+// runs, because no request can succeed then.
 func (m *Mailbox) discardAllRebuilt(ctx context.Context) {
 	const timeout, maxListed = 10 * time.Second, 100
 	ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -27,8 +27,8 @@ import (
 
 const secondSegment = "frequent/" + fakering.Timeline + "-0002.changes.age"
 
-// newGroupWithChanges lets the command read a ring in which /key has each revision as its value: up to 3 in a snapshot, 4 and 5
-// in one segment, and 6 in a second one.
+// newGroupWithChanges lets the command read a ring in which /key has each revision as its value: up to 3 in a snapshot,
+// 4 and 5 in one segment, and 6 in a second one.
 func newGroupWithChanges(t *testing.T) (*lostGroup, backup.Bucket) {
 	g := newLostGroup(t)
 	store := backup.BucketOfToken(g.s3.Store(t, "other"))

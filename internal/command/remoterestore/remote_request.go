@@ -46,7 +46,8 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 	})
 }
 
-// prepare asks for consent, and returns what the host of an offer is to read. It uploads the rebuilt snapshot, if there is one.
+// prepare asks for consent, and returns what the host of an offer is to read. It uploads the rebuilt snapshot, if there
+// is one.
 func (c Remote) prepare(ctx context.Context, choice backup.Choice, rebuilt *io.SectionReader, offer rules.Offer,
 	life rules.Life) (snap rules.Snapshot, err error) {
 	fileKey, err := c.fileKeyOf(ctx, choice)

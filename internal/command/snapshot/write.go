@@ -113,7 +113,8 @@ func (t Target) pathFor(s snapfile.Snapshot) (string, error) {
 	return path, nil
 }
 
-// createFile writes a database and its hash, which it computes if that is nil. The file appears once it is complete and synced.
+// createFile writes a database and its hash, which it computes if that is nil. The file appears once it is complete and
+// synced.
 func createFile(ctx context.Context, path string, db *io.SectionReader, hash []byte, meter *progress.Meter) error {
 	dir, _ := filepath.Split(path)
 	if disk, err := diskspace.At(dir); err == nil && disk.HasSize && disk.Free < db.Size()+diskspace.Reserved {

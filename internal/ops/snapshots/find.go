@@ -25,8 +25,8 @@ import (
 // Finder finds snapshots for all commands that read them.
 type Finder struct {
 	Config backup.Config
-	// Settings give access to a bucket and to this host's data. A path can be read without them, so SettingsErr is returned
-	// only for a bucket.
+	// Settings give access to a bucket and to this host's data. A path can be read without them, so SettingsErr is
+	// returned only for a bucket.
 	Settings    settings.Settings
 	SettingsErr error
 	Data        *joiner.Disk // of this host, or nil on the operator's machine and for another place

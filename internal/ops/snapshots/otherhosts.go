@@ -62,8 +62,8 @@ func whereElse(hosts []otherHost, m snapcatalog.Moment) string {
 	return "without a bucket, each host has its own snapshots, so try the command on " + format.Join(hosts, " or ", otherHost.String)
 }
 
-// LongerHistories names the hosts whose snapshots reach further back than those in this host's directory, or is "". It keeps
-// the directory of a new host from passing for the cluster's whole history.
+// LongerHistories names the hosts whose snapshots reach further back than those in this host's directory, or is "". It
+// keeps the directory of a new host from passing for the cluster's whole history.
 func (f Finder) LongerHistories(ctx context.Context, at Place) string {
 	if !at.IsOwn || at.Kind != Directory {
 		return ""

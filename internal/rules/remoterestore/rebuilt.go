@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 )
 
-// RebuiltDir is below the snapshots of a token. A host gets the key of only one file, so the operator's command adds the changes
-// to a frequent snapshot, and uploads the result there. That has no manifest, and no listing shows it.
+// RebuiltDir is below the snapshots of a token. A host gets the key of only one file, so the operator's command adds
+// the changes to a frequent snapshot, and uploads the result there. That has no manifest, and no listing shows it.
 var RebuiltDir = records.RebuiltSnapshot.Name
 
 // Origin is the snapshot that an operator has chosen.
@@ -25,8 +25,8 @@ func PlaceOf(directory string) string {
 	return fmt.Sprintf("%x", sum[:4])
 }
 
-// RebuiltName returns the name of an upload. It contains the origin, because a host of an earlier release would drop a new field
-// of the request. The random part must have no hyphen.
+// RebuiltName returns the name of an upload. It contains the origin, because a host of an earlier release would drop a
+// new field of the request. The random part must have no hyphen.
 func (o Origin) RebuiltName(random string) string {
 	return path.Join(RebuiltDir, random+"-"+o.Place+"-"+path.Base(o.Name))
 }

@@ -40,7 +40,8 @@ func (all Checkpoints) Add(c Checkpoint) Checkpoints {
 	return append(slices.Clip(all[max(0, len(all)+1-maxCheckpoints):]), c)
 }
 
-// Extended returns the list with those of other checkpoints that follow its last one, and have one of the revisions from..to.
+// Extended returns the list with those of other checkpoints that follow its last one, and have one of the revisions
+// from..to.
 func (all Checkpoints) Extended(other Checkpoints, from, to int64) Checkpoints {
 	for _, c := range other {
 		last := all.Last()

@@ -65,8 +65,8 @@ func (h History) start() (t time.Time) {
 	return t
 }
 
-// Containing returns the earliest snapshot that has a revision, because its users and leases are closest to it. With its
-// changes, a snapshot may reach further back than an earlier one.
+// Containing returns the earliest snapshot that has a revision, because its users and leases are closest to it. With
+// its changes, a snapshot may reach further back than an earlier one.
 func (h History) Containing(revision int64) (e Entry, found bool) {
 	i, _ := slices.BinarySearchFunc(h.Entries, revision, func(e Entry, revision int64) int { return cmp.Compare(e.Revision, revision) })
 	for _, e := range h.Entries[i:] {

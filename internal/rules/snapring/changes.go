@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Between the snapshots of a large database, each tick saves the changes. They are kept in segments, and a snapshot with the
-// segments that follow it is a chain.
+// Between the snapshots of a large database, each tick saves the changes. They are kept in segments, and a snapshot
+// with the segments that follow it is a chain.
 
 const (
 	// A database below both sizes gets a snapshot at each tick instead, which costs as little.
@@ -73,17 +73,17 @@ type Chain struct {
 	Segments     []Segment
 }
 
-// NeedsSnapshot reports whether an unbroken chain has become too long. Changes that outweigh their snapshot slow a restore
-// down, and three snapshots that are half a week apart reach back a whole week.
+// NeedsSnapshot reports whether an unbroken chain has become too long. Changes that outweigh their snapshot slow a
+// restore down, and three snapshots that are half a week apart reach back a whole week.
 func (c Chain) NeedsSnapshot(budget int64) bool {
 	isHeavy := SizeOfSegments(c.Segments) > min(c.SnapshotSize, budget/4) || len(c.Segments) > MaxSegments/2
 	clockWentBack := c.Age < 0
 	return isHeavy || c.Age >= Retention/2 || clockWentBack
 }
 
-// SurplusSegments returns the segments to give up, the oldest first: those before the oldest snapshot, and those that exceed the
-// budget. The changes may always take half of it, because the snapshots of a large database would leave them nothing. Those
-// after the newest snapshot always stay.
+// SurplusSegments returns the segments to give up, the oldest first: those before the oldest snapshot, and those that
+// exceed the budget. The changes may always take half of it, because the snapshots of a large database would leave them
+// nothing. Those after the newest snapshot always stay.
 func SurplusSegments(sorted []Segment, slots []Slot, budget int64) (surplus []Segment) {
 	slots = Complete(slots)
 	if len(slots) == 0 {

@@ -43,8 +43,8 @@ func TestWhoSavesChanges(t *testing.T) {
 	}
 }
 
-// month runs the rules for a database whose snapshots do not compress, with a segment of one revision every ten minutes. It
-// returns the shortest window without a gap and the largest size, once the ring is full.
+// month runs the rules for a database whose snapshots do not compress, with a segment of one revision every ten
+// minutes. It returns the shortest window without a gap and the largest size, once the ring is full.
 func month(database, changesPerMinute int64) (shortest time.Duration, largest int64) {
 	const step = 10 * time.Minute
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -42,8 +42,8 @@ type Slot struct {
 	Fingerprint string    `json:"fingerprint,omitempty"` // changes with etcd's users and roles
 	// Extra means that only compaction has called for the snapshot.
 	Extra bool `json:"extra,omitempty"`
-	// ChangesUntil is the last revision of the segments that follow the snapshot, or zero. ChangesSize is the size of those that
-	// end before the next snapshot does.
+	// ChangesUntil is the last revision of the segments that follow the snapshot, or zero. ChangesSize is the size of
+	// those that end before the next snapshot does.
 	ChangesUntil int64 `json:"changes_until,omitempty"`
 	ChangesSize  int64 `json:"changes_size,omitempty"`
 	// Stamp changes if anyone writes to the file.

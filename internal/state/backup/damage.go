@@ -46,7 +46,8 @@ func (u Unusable) String() string {
 // IsDiscarded reports whether the ring itself may have given the file up.
 func (u Unusable) IsDiscarded() bool { return errors.Is(u.Fault, errGone) }
 
-// Losses says which files of a timeline may have had later revisions than any usable one, and which writes are thus lost.
+// Losses says which files of a timeline may have had later revisions than any usable one, and which writes are thus
+// lost.
 func (l Listing) Losses(t snapcatalog.TimelineID) (warnings []string) {
 	var usable, saved int64
 	for _, s := range l.Snapshots {
@@ -104,8 +105,8 @@ func (c Catalog) Without(s Stored) Catalog {
 	return c
 }
 
-// SkipDamaged returns a catalog without the file that cause says is damaged, and warns, if that file is in a ring. Otherwise it
-// returns cause, because the loss of a whole day is for the operator to accept.
+// SkipDamaged returns a catalog without the file that cause says is damaged, and warns, if that file is in a ring.
+// Otherwise it returns cause, because the loss of a whole day is for the operator to accept.
 func (c Catalog) SkipDamaged(s Stored, cause error, log *logrus.Logger) (Catalog, error) {
 	if !s.IsFrequent() || !snapfile.IsDamage(cause) {
 		return c, cause

@@ -27,8 +27,8 @@ import (
 // ErrPlain means that a snapshot for a bucket has no recipient.
 var ErrPlain = errors.New("only an encrypted snapshot is uploaded")
 
-// Destination describes, encrypts, stores and signs the snapshots of a cluster. When one is taken, and which older ones stay,
-// is up to its callers: Saver for the daily ones, package frequent, and snapshots.Last at a power-off.
+// Destination describes, encrypts, stores and signs the snapshots of a cluster. When one is taken, and which older ones
+// stay, is up to its callers: Saver for the daily ones, package frequent, and snapshots.Last at a power-off.
 type Destination struct {
 	Store      Store
 	Keys       signed.Keys
@@ -66,8 +66,8 @@ func (d Destination) Describe(revision int64, at time.Time) Manifest {
 	}
 }
 
-// Write encrypts a snapshot on its way into the store, so that it needs no local disk, and completes its manifest. A snapshot
-// that has no name yet gets that of a daily one. Nothing chooses it until Commit.
+// Write encrypts a snapshot on its way into the store, so that it needs no local disk, and completes its manifest. A
+// snapshot that has no name yet gets that of a daily one. Nothing chooses it until Commit.
 func (d Destination) Write(ctx context.Context, m *Manifest, plain io.WriterTo, size int64) error {
 	packed := snapfile.Pack(plain, d.Recipients)
 	defer packed.Close()

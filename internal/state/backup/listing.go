@@ -199,7 +199,8 @@ func (c Catalog) isDamaged(location, sha256 string) bool {
 	return slices.Contains(c.damaged, damageKey(location, sha256))
 }
 
-// readRings returns the frequent snapshots with their changes, and adds the segments and the unusable files to a listing.
+// readRings returns the frequent snapshots with their changes, and adds the segments and the unusable files to a
+// listing.
 func (c Catalog) readRings(ctx context.Context, store Store, files []File, l *Listing) (snapshots []Stored, err error) {
 	slots, err := c.Slots(ctx, store, files)
 	if err != nil {
@@ -237,7 +238,8 @@ func (c Catalog) readRings(ctx context.Context, store Store, files []File, l *Li
 	return snapshots, err
 }
 
-// slotsWithoutFile returns the slots of which only the manifest is left. In a bucket, that is normal for a discarded one.
+// slotsWithoutFile returns the slots of which only the manifest is left. In a bucket, that is normal for a discarded
+// one.
 func slotsWithoutFile(store Store, files []File) (slots []Stored) {
 	sizes := map[string]int64{}
 	for _, f := range files {

@@ -61,8 +61,8 @@ type Manifest struct {
 
 	// Only a frequent snapshot that changes may follow has the following. An older release drops them if it takes over.
 	//
-	// Conditions is a hash of all that needs a new snapshot: the Fingerprint, the members, the version, the alarm NOSPACE and the
-	// secrets. LastChange is a keyed hash of the changes of Revision.
+	// Conditions is a hash of all that needs a new snapshot: the Fingerprint, the members, the version, the alarm
+	// NOSPACE and the secrets. LastChange is a keyed hash of the changes of Revision.
 	// ChangesUntil shows a reader that segments are missing.
 	Conditions   string `json:"conditions,omitempty"`
 	LastChange   string `json:"last_change,omitempty"`

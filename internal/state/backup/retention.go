@@ -57,8 +57,8 @@ func (l Listing) Prunable(t snapcatalog.Thinning, now time.Time) (prunable []Sto
 	return prunable
 }
 
-// SegmentsFreedBy returns the segments that go with some snapshots: those of their rings, and encrypted or plain like them,
-// that no other snapshot needs.
+// SegmentsFreedBy returns the segments that go with some snapshots: those of their rings, and encrypted or plain like
+// them, that no other snapshot needs.
 func (l Listing) SegmentsFreedBy(pruned []Stored) []StoredSegment {
 	isNeeded := map[string]bool{}
 	for _, s := range l.Snapshots {

@@ -25,8 +25,8 @@ import (
 // SegmentFormat is the version of the stored format of a SegmentManifest, and of the segment that it describes.
 const SegmentFormat = 1
 
-// SegmentManifest describes the start of a segment. It is written after each append, so an interrupted one harms nothing.
-// Its name binds it to a timeline, whose ID is random.
+// SegmentManifest describes the start of a segment. It is written after each append, so an interrupted one harms
+// nothing. Its name binds it to a timeline, whose ID is random.
 //
 // It is a stored format, which docs/internals/trust.md specifies.
 type SegmentManifest struct {
@@ -57,8 +57,8 @@ func TimelineOfSegment(name string) snapcatalog.TimelineID {
 	return ""
 }
 
-// ManifestName returns the name of the visible manifest of a snapshot or a segment. That of a segment does not end in .json,
-// because hosts that have lost their token take the newest such object for the manifest of a snapshot.
+// ManifestName returns the name of the visible manifest of a snapshot or a segment. That of a segment does not end in
+// .json, because hosts that have lost their token take the newest such object for the manifest of a snapshot.
 func ManifestName(file string) string {
 	if TimelineOfSegment(file) != "" {
 		return file + records.SegmentManifest.Name
@@ -91,7 +91,8 @@ func (s StoredSegment) Delete(ctx context.Context) error {
 	return s.Store.Delete(ctx, ManifestName(s.Name))
 }
 
-// Segments returns the segments among the files of a store, ordered for snapring.Follow. It omits those that were discarded.
+// Segments returns the segments among the files of a store, ordered for snapring.Follow. It omits those that were
+// discarded.
 func (c Catalog) Segments(ctx context.Context, store Store, files []File) (all []StoredSegment, err error) {
 	files = slices.DeleteFunc(slices.Clone(files), func(f File) bool { return TimelineOfSegment(f.Name) == "" || f.Size == 0 })
 	all = make([]StoredSegment, len(files))
@@ -155,8 +156,8 @@ func (m SegmentManifest) check(name string) error {
 	return nil
 }
 
-// attachChanges extends each frequent snapshot by the segments that follow it, so that the rules see one snapshot that has all
-// these revisions. It stops before the next usable snapshot, which is faster to restore.
+// attachChanges extends each frequent snapshot by the segments that follow it, so that the rules see one snapshot that
+// has all these revisions. It stops before the next usable snapshot, which is faster to restore.
 func attachChanges(snapshots []Stored, segments []StoredSegment) {
 	for i, s := range snapshots {
 		if !s.IsFrequent() || len(segments) == 0 {
@@ -231,7 +232,8 @@ func (c Changes) Between(after, until int64) *snapfile.Changes {
 	return needed
 }
 
-// withChanges returns the snapshot with the revision, the time and the checkpoints that a chain gives it, up to a revision.
+// withChanges returns the snapshot with the revision, the time and the checkpoints that a chain gives it, up to a
+// revision.
 func (s Stored) withChanges(chain []StoredSegment, end int64) Stored {
 	s.Changes.After, s.Changes.Taken = s.Revision, s.Time
 	var later snapcatalog.Checkpoints
@@ -242,8 +244,8 @@ func (s Stored) withChanges(chain []StoredSegment, end int64) Stored {
 		}
 	}
 
-	// The readings of one revision must stay in the order in which they were recorded. The manifest of the snapshot has the
-	// first ones, and also the latest.
+	// The readings of one revision must stay in the order in which they were recorded. The manifest of the snapshot has
+	// the first ones, and also the latest.
 	first := slices.DeleteFunc(slices.Clone(s.Checkpoints), func(c snapcatalog.Checkpoint) bool { return c.Revision > s.Revision })
 	s.Checkpoints = slices.Concat(first, later, s.Checkpoints[len(first):])
 	slices.SortStableFunc(s.Checkpoints, func(a, b snapcatalog.Checkpoint) int { return cmp.Compare(a.Revision, b.Revision) })

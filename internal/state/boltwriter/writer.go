@@ -1,7 +1,7 @@
 // Package boltwriter writes a new bbolt database from keys that are already sorted.
 //
-// bbolt itself needs a file that it can map into memory, so the keys of an encrypted backup would reach the disk as plain
-// text. This package writes each page once, to any io.WriterAt.
+// bbolt itself needs a file that it can map into memory, so the keys of an encrypted backup would reach the disk as
+// plain text. This package writes each page once, to any io.WriterAt.
 package boltwriter
 
 import (

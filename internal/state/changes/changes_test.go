@@ -173,8 +173,8 @@ func TestPieceHasALimit(t *testing.T) {
 	}
 }
 
-// FuzzSegment gives the reader arbitrary bytes, both as a segment and as the content of a piece. What it accepts must have
-// each revision once.
+// FuzzSegment gives the reader arbitrary bytes, both as a segment and as the content of a piece. What it accepts must
+// have each revision once.
 func FuzzSegment(f *testing.F) {
 	random, db := rand.New(rand.NewPCG(0, 0)), mvccdb.New(f)
 	db.PutWithLease("/leased", 1, 10)

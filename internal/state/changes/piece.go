@@ -1,8 +1,8 @@
-// Package changes is the format of the changes that are saved between two snapshots. It reads them from etcd's database, and
-// rebuilds a database from a snapshot and its changes. It does not know where they are kept.
+// Package changes is the format of the changes that are saved between two snapshots. It reads them from etcd's
+// database, and rebuilds a database from a snapshot and its changes. It does not know where they are kept.
 //
-// A change is a row of etcd's bucket "key", exactly as etcd has written it, so a rebuilt database has the same revisions and
-// the same hash as the original. docs/internals/trust.md specifies the format.
+// A change is a row of etcd's bucket "key", exactly as etcd has written it, so a rebuilt database has the same
+// revisions and the same hash as the original. docs/internals/trust.md specifies the format.
 package changes
 
 import (

@@ -47,8 +47,8 @@ func (r *Reading) Add(next Reading) {
 
 var errEnough = errors.New("the scan has what it needs")
 
-// Read returns the next piece of the revisions after one, up to another. It may end earlier, to limit its size. If the two
-// are equal, it has only the Anchor.
+// Read returns the next piece of the revisions after one, up to another. It may end earlier, to limit its size. If the
+// two are equal, it has only the Anchor.
 func Read(db io.ReaderAt, size, after, until int64) (Reading, error) {
 	last, err := keyspace.Last(db, size)
 	if err != nil || last < until {

@@ -28,8 +28,8 @@ type Rebuild struct {
 	Snapshot *io.SectionReader
 	After    int64 // the last revision that is taken from the snapshot
 	Revision int64
-	// Compacted is the highest compaction up to Revision that the changes know of. What it had removed is left out, so that
-	// the result fits into etcd's quota as the original did.
+	// Compacted is the highest compaction up to Revision that the changes know of. What it had removed is left out, so
+	// that the result fits into etcd's quota as the original did.
 	Compacted int64
 
 	// EachSegment passes the segments to read, in their order. It is called twice, and must pass the same bytes.

@@ -12,8 +12,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// A segment is a sequence of pieces, each of which is compressed and encrypted on its own. So a host that has only the public
-// key can append to it.
+// A segment is a sequence of pieces, each of which is compressed and encrypted on its own. So a host that has only the
+// public key can append to it.
 const (
 	lengthSize = 4 // precedes each piece
 	// MaxSegmentSize limits what a reader keeps in memory.

@@ -39,8 +39,8 @@ type chain struct {
 	open       *openSegment // the last segment, if this member may append to it
 }
 
-// chainAfter finds the end of the chain of a snapshot. If a segment is lost, the chain ends before it, and etcd may still have
-// those revisions.
+// chainAfter finds the end of the chain of a snapshot. If a segment is lost, the chain ends before it, and etcd may
+// still have those revisions.
 func (all *segments) chainAfter(ctx context.Context, m backup.Manifest) (*chain, error) {
 	c := &chain{segments: all, conditions: m.Conditions, revision: m.Revision, lastChange: m.LastChange}
 	followers := all.after(m)
@@ -157,8 +157,9 @@ func (c *chain) beginAt(ctx context.Context, db Database, state DatabaseState, m
 	return nil
 }
 
-// conditions returns the value of backup.Manifest.Conditions. It covers what a restore takes from the snapshot, and what raises no
-// revision: the version decides which etcd is started, and the members are where it looks for a cluster that still runs.
+// conditions returns the value of backup.Manifest.Conditions. It covers what a restore takes from the snapshot, and
+// what raises no revision: the version decides which etcd is started, and the members are where it looks for a cluster
+// that still runs.
 func (r Ring) conditions(state DatabaseState) string {
 	var members []string
 	for _, m := range r.Cluster.Members {

@@ -21,8 +21,8 @@ import (
 
 var errKilled = errors.New("the writer was killed")
 
-// mortal is the store of a writer that is killed after so many writes. A kill at a read leaves the same files as one at the next
-// write.
+// mortal is the store of a writer that is killed after so many writes. A kill at a read leaves the same files as one at
+// the next write.
 type mortal struct {
 	backup.Store
 	writes int

@@ -166,8 +166,8 @@ func (x *ringIndex) setSegments(sorted []snapring.Segment) {
 	x.HasSegments = len(sorted) > 0
 }
 
-// checkStamp frees the slot of the newest snapshot if someone has changed its content. Only that snapshot is checked, because
-// the next changes depend on it.
+// checkStamp frees the slot of the newest snapshot if someone has changed its content. Only that snapshot is checked,
+// because the next changes depend on it.
 func (x *ringIndex) checkStamp(ctx context.Context, newest backup.Manifest, stamp string) (isIntact bool, err error) {
 	i := indexOf(x.Slots, newest.Name)
 	if known := x.Slots[i].Stamp; known != "" && known != stamp {
@@ -190,7 +190,8 @@ func (x *ringIndex) setSlots(slots []snapring.Slot) {
 	x.Slots = slots
 }
 
-// renewSlot keeps what only the index knows. With changes, that includes the early checkpoints, which the manifest has dropped.
+// renewSlot keeps what only the index knows. With changes, that includes the early checkpoints, which the manifest has
+// dropped.
 func (x *ringIndex) renewSlot(m backup.Manifest) {
 	i := indexOf(x.Slots, m.Name)
 	before, renewed := x.Slots[i], slotOf(m)

@@ -75,8 +75,8 @@ func (d OwnDatabase) Changes(ctx context.Context, after, until int64) (changes.R
 	return found, err
 }
 
-// changeReader reads as many revisions at once as fit between two commits. etcd commits at once whenever it revokes a lease
-// or compacts, so that can be far less time than its usual 100 ms.
+// changeReader reads as many revisions at once as fit between two commits. etcd commits at once whenever it revokes a
+// lease or compacts, so that can be far less time than its usual 100 ms.
 type changeReader struct {
 	dataDir     string
 	until, span int64

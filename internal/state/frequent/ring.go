@@ -1,4 +1,5 @@
-// Package frequent writes the frequent snapshots, and the changes between them. Package backup reads them, together with the daily ones.
+// Package frequent writes the frequent snapshots, and the changes between them. Package backup reads them, together
+// with the daily ones.
 package frequent
 
 import (

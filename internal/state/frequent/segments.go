@@ -22,8 +22,8 @@ const (
 	maxDiscards = 16
 )
 
-// segmentIndex spares the writer from reading each segment at each tick. It is only a cache: the listing says which segments
-// exist, and one whose stamp has changed is read again.
+// segmentIndex spares the writer from reading each segment at each tick. It is only a cache: the listing says which
+// segments exist, and one whose stamp has changed is read again.
 //
 // It is a stored format.
 type segmentIndex struct {
@@ -121,8 +121,8 @@ func (r Ring) readSegmentIndex(ctx context.Context) (map[string]knownSegment, er
 	return cached, nil
 }
 
-// stampsOf returns a short stamp for each file, which covers its manifest if it is a segment. That of a snapshot is renewed at
-// each tick.
+// stampsOf returns a short stamp for each file, which covers its manifest if it is a segment. That of a snapshot is
+// renewed at each tick.
 func stampsOf(files []backup.File) map[string]string {
 	long := map[string]string{}
 	for _, f := range files {

@@ -23,8 +23,8 @@ func (t *tick) snapshot(ctx context.Context) error {
 	return err
 }
 
-// replaceSlot takes a slot out of the index, overwrites it, and puts it back. Wherever it fails or is killed, only that slot is
-// lost, because the others that it gives up are deleted last, unless the disk needs their space.
+// replaceSlot takes a slot out of the index, overwrites it, and puts it back. Wherever it fails or is killed, only that
+// slot is lost, because the others that it gives up are deleted last, unless the disk needs their space.
 func (t *tick) replaceSlot(ctx context.Context) error {
 	index := t.index
 	defer t.warnOfLoss(index, index.Dropped)

@@ -100,7 +100,8 @@ func reviveLeases(tx *bbolt.Tx) error {
 	return nil
 }
 
-// RevivedLease returns the row of a lease whose TTL is unknown. It is a leasepb.Lease, whose package is part of etcd's server.
+// RevivedLease returns the row of a lease whose TTL is unknown. It is a leasepb.Lease, whose package is part of etcd's
+// server.
 func RevivedLease(id uint64) []byte {
 	const fieldID, fieldTTL = 1, 2
 	lease := protowire.AppendVarint(protowire.AppendTag(nil, fieldID, protowire.VarintType), id)

@@ -31,8 +31,8 @@ func (in *input) spool(r io.Reader, least int64) error {
 	})
 }
 
-// replaceFile replaces the file by a temporary one, of which fill returns the size. Unless the caller wants a plain file, data
-// that was encrypted is encrypted again.
+// replaceFile replaces the file by a temporary one, of which fill returns the size. Unless the caller wants a plain
+// file, data that was encrypted is encrypted again.
 func (in *input) replaceFile(least int64, fill func(tempFile) (int64, error)) error {
 	room := roomIn(in.TempDirOrDefault())
 	if least > room {

@@ -36,8 +36,8 @@ func HistoryDir(setting string) string {
 	return setting
 }
 
-// SnapshotSavedFile returns the empty file which records that this host has saved a snapshot in its directory, or "" if the
-// host keeps no history.
+// SnapshotSavedFile returns the empty file which records that this host has saved a snapshot in its directory, or "" if
+// the host keeps no history.
 func SnapshotSavedFile(setting string) string { return inHistory(setting, "snapshot-saved") }
 
 // inHistory returns the path of an entry for a value of --history-dir, or "" if no history is kept.

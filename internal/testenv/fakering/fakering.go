@@ -1,5 +1,5 @@
-// Package fakering saves the keys of a fakekv.Server as those of a large database are saved: as one frequent snapshot, and the
-// changes after it.
+// Package fakering saves the keys of a fakekv.Server as those of a large database are saved: as one frequent snapshot,
+// and the changes after it.
 package fakering
 
 import (

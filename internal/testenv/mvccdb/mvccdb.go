@@ -1,4 +1,5 @@
-// Package mvccdb runs etcd's own storage inside a test, without raft and without a network. Its file is that of a real member.
+// Package mvccdb runs etcd's own storage inside a test, without raft and without a network. Its file is that of a real
+// member.
 package mvccdb
 
 import (
@@ -128,7 +129,8 @@ func (db *DB) Compact(revision int64) {
 	db.backend.ForceCommit()
 }
 
-// Hash returns etcd's HashKV, which covers all revisions since the last compaction, with that revision and the current one.
+// Hash returns etcd's HashKV, which covers all revisions since the last compaction, with that revision and the current
+// one.
 func (db *DB) Hash() mvcc.KeyValueHash {
 	hash, _, err := db.kv.HashStorage().HashByRev(0)
 	db.must(err)

@@ -51,7 +51,8 @@ func TestCatalogueAgreesWithCases(t *testing.T) {
 	}
 }
 
-// The program prints links to the reasons, so each needs an anchor, whether it has an entry or only an item in the list.
+// The program prints links to the reasons, so each needs an anchor, whether it has an entry or only an item in the
+// list.
 func TestEachReasonHasOneAnchor(t *testing.T) {
 	c, err := readCatalogue()
 	if err != nil {

@@ -50,8 +50,8 @@ func TestGroupRestoresAMoment(t *testing.T) {
 	g.wantRestore(78, "would be a second one", "--yes")
 }
 
-// TestGroupRestoresFromChanges restores a revision that only the saved changes have, on a host with the permissions of the
-// OpenTofu example.
+// TestGroupRestoresFromChanges restores a revision that only the saved changes have, on a host with the permissions of
+// the OpenTofu example.
 func TestGroupRestoresFromChanges(t *testing.T) {
 	g := newMinIOGroup(t, 1)
 	g.launch(1)

@@ -25,8 +25,9 @@ for round in $(seq $1); do
 	mv /run/saved.new /run/saved
 done`
 
-// TestSystemdChangesOfAWriterThatLosesPower cuts the power right after a tick, and among ticks that follow each other without
-// a pause. The backups keep what a tick has reported as saved, and the next tick continues them without a snapshot.
+// TestSystemdChangesOfAWriterThatLosesPower cuts the power right after a tick, and among ticks that follow each other
+// without a pause. The backups keep what a tick has reported as saved, and the next tick continues them without a
+// snapshot.
 func TestSystemdChangesOfAWriterThatLosesPower(t *testing.T) {
 	need.Programs(t, "a client", "etcdctl")
 	f := systemd.NewFleet(t, "/")

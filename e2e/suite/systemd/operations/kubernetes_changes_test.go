@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestOperationsKubernetesFromChanges restores the etcd of a control plane. The objects of the namespace were all created
-// after the last snapshot.
+// TestOperationsKubernetesFromChanges restores the etcd of a control plane. The objects of the namespace were all
+// created after the last snapshot.
 func TestOperationsKubernetesFromChanges(t *testing.T) {
 	f, m := hostWithControlPlane(t)
 	const etcdctl = `eval "$(elastic-etcd client env)"; etcdctl `
