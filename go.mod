@@ -22,7 +22,7 @@ require (
 	github.com/prometheus/common v0.75.0
 	github.com/rivo/uniseg v0.4.7
 	github.com/sirupsen/logrus v1.10.2
-	github.com/urfave/cli/v3 v3.17.1
+	github.com/urfave/cli/v3 v3.14.0
 	go.etcd.io/bbolt v1.5.1
 	go.etcd.io/etcd/api/v3 v3.7.5
 	go.etcd.io/etcd/client/pkg/v3 v3.7.5

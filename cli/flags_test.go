@@ -2,6 +2,8 @@ package cli
 
 import (
 	"context"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/urfave/cli/v3"
@@ -30,5 +32,13 @@ func TestUnitNeedsNoSuffix(t *testing.T) {
 				t.Errorf("unit from the %s %q = %q, want %q", source, name, got, want)
 			}
 		}
+	}
+}
+
+// A script may write --keys-only=$EMPTY. Later releases of the flag library reject that.
+func TestSwitchTakesAnEmptyValue(t *testing.T) {
+	_, _, stderr := elastic(t, nil, "snapshot", "get", "--keys-only=", "/a", filepath.Join(t.TempDir(), "missing.db"))
+	if !strings.Contains(stderr, "missing.db") {
+		t.Errorf("the command did not get as far as its snapshot: %s", stderr)
 	}
 }

@@ -18,7 +18,7 @@ require (
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/prometheus/common v0.75.0
 	github.com/sirupsen/logrus v1.10.2
-	github.com/urfave/cli/v3 v3.17.1
+	github.com/urfave/cli/v3 v3.14.0
 	go.etcd.io/bbolt v1.5.1
 	go.etcd.io/etcd/client/v3 v3.7.5
 	go.uber.org/zap v1.28.0
