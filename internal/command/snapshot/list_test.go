@@ -1,10 +1,12 @@
 package snapshot
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -33,6 +35,22 @@ func TestTextShowsPeriodsAndGaps(t *testing.T) {
 	l.Snapshots[1].PassedOver = true
 	if text := NewList(l, snapcatalog.Query{Now: noon}).Text(); !strings.Contains(text, "passed over if a restore") {
 		t.Errorf("got:\n%s", text)
+	}
+}
+
+func TestListNamesSnapshotsOfAnotherSecret(t *testing.T) {
+	ofHour := func(hour int) backup.Stored {
+		return backup.Stored{Store: backup.Directory("/d"), Manifest: backup.Manifest{
+			Name: fmt.Sprint(hour), Cluster: 1, Timeline: snapcatalog.Timeline{ID: "t", Cluster: 1}, Quorum: true,
+			Time: noon.Add(time.Duration(hour) * time.Hour), Revision: int64(10 + hour),
+		}}
+	}
+	before, after := ofHour(0), ofHour(1)
+	before.Unverified = &signed.SignatureError{MissingSecret: "0000000b", Signers: []string{"0000000a"}}
+
+	list := NewList(backup.Listing{Snapshots: []backup.Stored{before, after}}, snapcatalog.Query{Now: noon})
+	if warnings := strings.Join(list.warnings, "\n"); !strings.Contains(warnings, "only with 0000000a") {
+		t.Errorf("the warnings do not name the former secret: %q", warnings)
 	}
 }
 

@@ -56,7 +56,7 @@ func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice,
 	}
 
 	if after.IsLatest() {
-		err = fmt.Errorf("%w; if the cluster is running, a snapshot that you save now may cover it", err)
+		err = fmt.Errorf("%w; if etcd has not compacted it yet, a snapshot that you save now may cover it", err)
 	} else {
 		err = fmt.Errorf("%w; the nearest later moment is %s", err, atFlag(after, zone))
 	}
