@@ -92,7 +92,7 @@ func TestNoFileUnchecked(t *testing.T) {
 		if name == "check" || name == "ansible" || name == "opentofu" { // see TestAnsibleRole and opentofu.sh
 			return fs.SkipDir
 		}
-		if !d.IsDir() {
+		if !d.IsDir() && filepath.Ext(name) != ".go" { // the compiler checks those
 			found = append(found, name)
 		}
 		return nil
