@@ -98,7 +98,7 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	steps := render.Steps{Plans: joiner.RepairSteps(h.Settings().Policy, o)}
-	if err := cmd.term.Result("the plan", render.Repair{Steps: steps}); err != nil {
+	if err := cmd.term.Result("the plan", render.Repair{Steps: steps, Next: plan.Steps}); err != nil {
 		return err
 	}
 

@@ -147,10 +147,10 @@ func AdviceIn(output string) []advice.Step {
 		switch {
 		case len(doc.Risks) > 0 && doc.Risks[0].Urgency != "advice":
 			return doc.Risks[0].Steps
-		case len(doc.Plans) > 0:
-			return doc.Plans[len(doc.Plans)-1].Steps
 		case advice.Advice(doc.Steps).HasCommand():
 			return doc.Steps
+		case len(doc.Plans) > 0:
+			return doc.Plans[len(doc.Plans)-1].Steps
 		}
 	}
 	return nil

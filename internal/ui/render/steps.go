@@ -27,7 +27,11 @@ func (s Steps) WriteText(w io.Writer) error {
 }
 
 // Repair is the output of repair without --yes.
-type Repair struct{ Steps }
+type Repair struct {
+	Steps
+	// Next says how to confirm the repair. The plans lack that advice, because they predict a confirmed repair.
+	Next []advice.Step `json:"steps"`
+}
 
 // Draw shows the steps that matter to an operator.
 func (r Repair) Draw(p *screen.Page) {
