@@ -96,7 +96,7 @@ func (a *analyzer) fillViews(e *episode) {
 			if l.StillDisconnected {
 				return false
 			}
-			return a.isJoining(l.Peer, e.Period) || a.isJoining(id, e.Period)
+			return view.isOfNewPeer(l) || a.isJoining(l.Peer, e.Period) || a.isJoining(id, e.Period)
 		})
 		if reported && e.absent[id] == nil {
 			e.views[id] = view
@@ -114,6 +114,13 @@ func (s Span) hasCounters() bool { return !s.StillHung }
 
 func (s Span) lostConnectionTo(peer joiner.ID) bool {
 	return slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.Peer == peer })
+}
+
+// isOfNewPeer reports whether the peer of a lost connection had first connected during the span. Outside a group, that is
+// the only sign of a join.
+func (s Span) isOfNewPeer(l Disconnect) bool {
+	wasKnown := slices.Contains(s.Peers, l.Peer) || !l.Since.IsZero()
+	return len(s.Peers) > 0 && !wasKnown
 }
 
 func (s Span) lostAllPeers() bool {

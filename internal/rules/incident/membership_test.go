@@ -32,6 +32,27 @@ func TestTerminationAndReplacement(t *testing.T) {
 	}
 }
 
+// Outside a group, no host records a join. The new member n4 reconnects to its peers after its first raft snapshot.
+func TestReconnectOfANewMemberIsNoIncident(t *testing.T) {
+	for name, c := range map[string]struct {
+		peers     []joiner.ID // besides n2 and n3, at the start of the minute
+		lost      Disconnect
+		incidents int
+	}{
+		"a new member reconnects": {nil, Disconnect{Peer: 4}, 0},
+		"a new member stays away": {nil, Disconnect{Peer: 4, StillDisconnected: true}, 1},
+		"an old one reconnects":   {[]joiner.ID{4}, Disconnect{Peer: 4}, 1},
+	} {
+		found := incidents([]Span{
+			{Member: 2, Period: minute(0), Peers: append([]joiner.ID{3}, c.peers...), Lost: []Disconnect{c.lost}},
+			{Member: 3, Period: minute(0), Peers: append([]joiner.ID{2}, c.peers...), Lost: []Disconnect{c.lost}},
+		}, []joiner.Member{{ID: 2}, {ID: 3}, {ID: 4}}, noon)
+		if len(found) != c.incidents {
+			t.Errorf("%s: got\n%s", name, text(Analysis{Incidents: found}))
+		}
+	}
+}
+
 // The counts of the two crashes were recorded on hosts that lost their link, and were then replaced.
 func TestCrashBeforeARemovalIsNotPlanned(t *testing.T) {
 	second := joiner.Duration(time.Second)
