@@ -80,7 +80,7 @@ func (b block) redirected(s state, stmt *syntax.Stmt) []state {
 			s.in = b.expanded(&s, to.Hdoc, expand.Document)
 		case syntax.AppOut, syntax.AppAll:
 			target, s.capture, s.out = s.abs(word), true, cmp.Or(s.written[s.abs(word)], Unknown+"\n")
-		case syntax.RdrOut, syntax.RdrAll, syntax.ClbOut:
+		case syntax.RdrOut, syntax.RdrAll, syntax.RdrClob:
 			target = s.abs(word)
 			s.capture = true
 			s.out = ""
