@@ -53,7 +53,7 @@ func isCommandDropIn(path string) bool { return filepath.Base(path) == CommandNa
 func readExecStart(u generator.Unit) (execStart, error) {
 	var lines []string
 	for i, file := range slices.DeleteFunc(append([]string{u.File}, u.DropIns...), isCommandDropIn) {
-		values, err := execStartLines(file)
+		values, err := serviceValues(file, "ExecStart")
 		if err != nil {
 			return execStart{}, err
 		}
@@ -78,7 +78,8 @@ func readExecStart(u generator.Unit) (execStart, error) {
 // commentLine matches a comment, which systemd skips even between continued lines.
 var commentLine = regexp.MustCompile(`(?m)^[ \t]*[#;].*\n?`)
 
-func execStartLines(file string) ([]string, error) {
+// serviceValues returns the values that a file of a unit assigns to a setting of the section [Service].
+func serviceValues(file, setting string) ([]string, error) {
 	text, err := boundedfile.Read(file)
 	if errors.Is(err, os.ErrNotExist) { // a drop-in that was removed since the last reload
 		return nil, nil
@@ -94,7 +95,7 @@ func execStartLines(file string) ([]string, error) {
 
 	var values []string
 	for _, o := range options {
-		if o.Section == "Service" && o.Name == "ExecStart" {
+		if o.Section == "Service" && o.Name == setting {
 			values = append(values, strings.TrimSpace(strings.ReplaceAll(o.Value+"\n", "\\\n", " ")))
 		}
 	}
@@ -105,29 +106,37 @@ func execStartLines(file string) ([]string, error) {
 // cEscape matches escape sequences such as \n, which mean something other than the character after the backslash.
 var cEscape = regexp.MustCompile(`\\[^\\"']`)
 
+func hasEscape(line string) bool { return cEscape.MatchString(strings.ReplaceAll(line, `\\`, "")) }
+
 // parseExecStart parses the common forms of ExecStart= that systemd.service(5) describes, and rejects the others.
 func parseExecStart(line, name string) (execStart, error) {
 	rest := strings.TrimLeft(line, "-+!")
 	e := execStart{prefix: line[:len(line)-len(rest)], words: generator.Split(rest)}
 	hasPrefix := strings.IndexAny(rest, "@:|") == 0
-	hasEscape := cEscape.MatchString(strings.ReplaceAll(rest, `\\`, ""))
-	if len(e.words) == 0 || hasPrefix || slices.Contains(e.words, ";") || hasEscape {
+	if len(e.words) == 0 || hasPrefix || slices.Contains(e.words, ";") || hasEscape(rest) {
 		return e, errors.New("it contains a prefix, a semicolon or an escape sequence that elastic-etcd cannot parse")
 	}
 
-	known := specifiers(name)
-	var err error
 	for i, word := range e.words {
-		e.words[i] = specifier.ReplaceAllStringFunc(word, func(found string) string {
-			value, is := known[found]
-			if !is {
-				err = fmt.Errorf("it contains the specifier %s", found)
-			}
-			return value
-		})
+		var err error
+		if e.words[i], err = expandSpecifiers(word, name); err != nil {
+			return e, err
+		}
 	}
 
-	return e, err
+	return e, nil
+}
+
+// expandSpecifiers expands the specifiers in a word of the named unit. It fails for one that it does not know.
+func expandSpecifiers(word, name string) (expanded string, err error) {
+	expanded = specifier.ReplaceAllStringFunc(word, func(found string) string {
+		value, is := specifiers(name)[found]
+		if !is {
+			err = fmt.Errorf("it contains the specifier %s", found)
+		}
+		return value
+	})
+	return expanded, err
 }
 
 var specifier = regexp.MustCompile(`%[%a-zA-Z]`)

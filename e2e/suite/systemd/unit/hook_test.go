@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
@@ -66,6 +67,41 @@ func TestSystemdHook(t *testing.T) {
 			f.Shell(m, "elastic-etcd check-config && elastic-etcd plan && elastic-etcd snapshot save", "0")
 		}
 		f.Shell(second, "elastic-etcd restart --yes", "0")
+	})
+}
+
+// TestSystemdHookOfTheManual bootstraps a cluster from the manual's unit with a discovery URL.
+func TestSystemdHookOfTheManual(t *testing.T) {
+	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
+		service := page.After(f, "docs/hook.md", "to use a discovery URL").Text
+		service = strings.Replace(service, "http://discovery.example.org:8087/TOKEN", f.NewToken(3), 1)
+
+		hosts := []*machine.Machine{f.Install(), f.Install(), f.Install()}
+		for _, m := range hosts {
+			m.Write("/etc/systemd/system/etcd.service", strings.ReplaceAll(service, "//10.0.0.1:", "//"+m.Addr+":"), 0o644)
+			m.Boot()
+			m.Run("systemctl", "start", "--no-block", "etcd")
+		}
+
+		for _, m := range hosts {
+			systemd.RetryScript(m, "elastic-etcd status")
+		}
+		f.Shell(hosts[0], "elastic-etcd status", "0", hosts[0].Name, hosts[1].Name, hosts[2].Name)
+	})
+}
+
+// TestSystemdHookFollowsAMovedDataDir edits a variable of the unit that the drop-in of the last start overrides.
+func TestSystemdHookFollowsAMovedDataDir(t *testing.T) {
+	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
+		m := bootWithOwnUnit(f, "StateDirectory=moved", hook("--discovery="+f.NewToken(1)))
+		awaitState(m, "active")
+		f.WriteKey(m)
+
+		m.Shell("systemctl stop db && sed -i s,=/var/lib/db,=/var/lib/moved, /etc/systemd/system/db.service")
+		f.Shell(m, "systemctl daemon-reload && elastic-etcd plan", "78", "data-elsewhere")
+
+		f.Shell(m, "mv /var/lib/db/member /var/lib/moved && timeout 60 systemctl start db", "0")
+		f.WantKey(m)
 	})
 }
 
