@@ -13,13 +13,20 @@ import (
 // memberFlags are the settings that a decision takes from the unit, and then repeats in its drop-in.
 var memberFlags = []string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}
 
-// withOwnVariables returns the unit with the memberFlags of its own Environment= lines, as systemd reports it after a boot.
+// withOwnVariables returns the unit with the memberFlags of its own Environment= lines, as after a boot.
 //
 // Until the next boot, the drop-in of the last decision hides an edit of those lines. A start would then look for moved
 // data at the old path, find none, and replace its own member.
+//
+// A unit that does not run apply itself stays as it is. Its drop-in is the only record of the flags that apply was given.
 func withOwnVariables(u generator.Unit) generator.Unit {
-	i := slices.IndexFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == generator.DropInName })
-	if i < 0 {
+	indexOf := func(name string) int {
+		return slices.IndexFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == name })
+	}
+
+	i := indexOf(generator.DropInName)
+	runsApply := u.HasWiring() || indexOf(generator.HookName) >= 0
+	if i < 0 || !runsApply {
 		return u
 	}
 
@@ -38,8 +45,8 @@ func withOwnVariables(u generator.Unit) generator.Unit {
 	return u
 }
 
-// readVariables returns what the Environment= lines in some files of a unit assign. A value that only systemd can expand
-// is empty.
+// readVariables returns what the Environment= lines in some files of a unit assign. A value that only systemd can
+// expand is empty.
 func readVariables(unit string, files []string) map[string]string {
 	variables := map[string]string{}
 	for _, file := range files {

@@ -3,6 +3,7 @@ package etcdconf
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/generator"
@@ -17,19 +18,38 @@ func TestLastDecisionHidesNoEditOfTheUnit(t *testing.T) {
 		"reset":                {"Environment=ETCD_DATA_DIR=/new\nEnvironment=", "/old", "/old"},
 		"a later drop-in wins": {"Environment=ETCD_DATA_DIR=/new", "/later", "/later"},
 	} {
-		dir := t.TempDir()
-		u := generator.Unit{
-			Name: "etcd.service", Command: []string{"/usr/bin/etcd"}, Environment: map[string]string{"ETCD_DATA_DIR": c.reported},
-			File: filepath.Join(dir, "etcd.service"), DropIns: []string{filepath.Join(dir, generator.DropInName)},
-		}
-		for file, lines := range map[string]string{u.File: c.lines, u.DropIns[0]: `Environment="ETCD_DATA_DIR=/old"`} {
-			if err := os.WriteFile(file, []byte("[Service]\n"+lines+"\n"), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-
+		u := unitAfterDecision(t, c.lines, c.reported)
+		u.DropIns = slices.Insert(u.DropIns, 0, filepath.Join(t.TempDir(), generator.HookName))
 		if got := OfUnit(u, "").Get("data-dir"); got != c.want {
 			t.Errorf("%s: the data directory is %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestDecisionByHandStaysInEffect(t *testing.T) {
+	u := unitAfterDecision(t, "Environment=ETCD_DATA_DIR=/default", "/old")
+	if got := OfUnit(u, "").Get("data-dir"); got != "/old" {
+		t.Errorf("the data directory is %q, want that of the decision", got)
+	}
+}
+
+// unitAfterDecision returns a unit with these lines, and with a decision for the data directory /old. systemd reports
+// the given directory.
+func unitAfterDecision(t *testing.T, lines, reported string) generator.Unit {
+	t.Helper()
+	dir := t.TempDir()
+	file, dropIn := filepath.Join(dir, "etcd.service"), filepath.Join(dir, generator.DropInName)
+	for path, text := range map[string]string{file: lines, dropIn: `Environment="ETCD_DATA_DIR=/old"`} {
+		if err := os.WriteFile(path, []byte("[Service]\n"+text+"\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	return generator.Unit{
+		Name:        "etcd.service",
+		Command:     []string{"/usr/bin/etcd"},
+		Environment: map[string]string{"ETCD_DATA_DIR": reported},
+		File:        file,
+		DropIns:     []string{dropIn},
 	}
 }

@@ -116,8 +116,8 @@ func (s Span) lostConnectionTo(peer joiner.ID) bool {
 	return slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.Peer == peer })
 }
 
-// isOfNewPeer reports whether the peer of a lost connection had first connected during the span. Outside a group, that is
-// the only sign of a join.
+// isOfNewPeer reports whether the peer of a lost connection had first connected during the span. Outside a group,
+// that is the only sign of a join.
 func (s Span) isOfNewPeer(l Disconnect) bool {
 	wasKnown := slices.Contains(s.Peers, l.Peer) || !l.Since.IsZero()
 	return len(s.Peers) > 0 && !wasKnown

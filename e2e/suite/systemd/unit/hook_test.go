@@ -78,7 +78,8 @@ func TestSystemdHookOfTheManual(t *testing.T) {
 
 		hosts := []*machine.Machine{f.Install(), f.Install(), f.Install()}
 		for _, m := range hosts {
-			m.Write("/etc/systemd/system/etcd.service", strings.ReplaceAll(service, "//10.0.0.1:", "//"+m.Addr+":"), 0o644)
+			own := strings.ReplaceAll(service, "//10.0.0.1:", "//"+m.Addr+":")
+			m.Write("/etc/systemd/system/etcd.service", own, 0o644)
 			m.Boot()
 			m.Run("systemctl", "start", "--no-block", "etcd")
 		}
