@@ -18,6 +18,7 @@ type State struct {
 	File              string    // as systemctl is-enabled prints it
 	Status            string    // the line "Status:" of systemctl status
 	Queued            bool      // the unit has a job, which may be waiting for other units
+	Job               uint32    // the ID of that job
 	Since             time.Time // when the unit entered this state
 	Invocation        string    // systemd's ID of the unit's last start
 	MainStarted       uint64    // when ExecStart= last began, in microseconds since the boot
@@ -56,8 +57,8 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	s.File, _ = props["UnitFileState"].(string)
 	s.Status, _ = props["StatusText"].(string)
 	job, _ := props["Job"].([]any)
-	id, _ := first(job).(uint32)
-	s.Queued = id != 0
+	s.Job, _ = first(job).(uint32)
+	s.Queued = s.Job != 0
 	since, _ := props["StateChangeTimestamp"].(uint64)
 	s.Since = time.UnixMicro(int64(since))
 	s.Invocation = invocationIn(props)

@@ -90,22 +90,26 @@ func TestDifferences(t *testing.T) {
 }
 
 func TestFollowStart(t *testing.T) {
-	state := func(invocation, active, sub string, queued bool) generator.State {
-		return generator.State{Invocation: invocation, Active: active, Sub: sub, Queued: queued}
+	const noJob, ourJob, nextJob = 0, 7, 8
+	state := func(invocation, active, sub string, job uint32) generator.State {
+		return generator.State{Invocation: invocation, Active: active, Sub: sub, Queued: job != noJob, Job: job}
 	}
 
-	running, retrying := state("old", "active", "running", false), state("old", "activating", "auto-restart", false)
-	deciding := state("new", "activating", "condition", true)
+	running, retrying := state("old", "active", "running", noJob), state("old", "activating", "auto-restart", noJob)
+	deciding, started := state("new", "activating", "condition", ourJob), state("new", "active", "running", noJob)
+	overtaken := state("retry", "deactivating", "stop-sigterm", ourJob)
 	for name, c := range map[string]struct {
 		states []generator.State // the first is before the request, and only the last ends the wait
 		fails  bool
 	}{
-		"a restart":              {[]generator.State{running, state("old", "active", "running", true), state("old", "inactive", "dead", true), deciding, state("new", "active", "running", false)}, false},
-		"after an earlier crash": {[]generator.State{retrying, state("old", "activating", "auto-restart", true), deciding, state("new", "active", "running", false)}, false},
-		"a refusal":              {[]generator.State{running, deciding, state("new", "failed", "failed", false)}, true},
-		"a failed dependency":    {[]generator.State{running, state("old", "inactive", "dead", false)}, true},
-		"etcd ends":              {[]generator.State{running, state("new", "activating", "auto-restart", false)}, true},
-		"a quick second try":     {[]generator.State{running, deciding, state("newer", "activating", "condition", true)}, true},
+		"a restart":                    {[]generator.State{running, state("old", "active", "running", ourJob), state("old", "inactive", "dead", ourJob), deciding, started}, false},
+		"after an earlier crash":       {[]generator.State{retrying, state("old", "activating", "auto-restart", ourJob), deciding, started}, false},
+		"a retry before the request":   {[]generator.State{retrying, overtaken, deciding, started}, false},
+		"a refusal after such a retry": {[]generator.State{retrying, overtaken, deciding, state("new", "failed", "failed", noJob)}, true},
+		"a refusal":                    {[]generator.State{running, deciding, state("new", "failed", "failed", noJob)}, true},
+		"a failed dependency":          {[]generator.State{running, state("old", "inactive", "dead", noJob)}, true},
+		"etcd ends":                    {[]generator.State{running, state("new", "activating", "auto-restart", noJob)}, true},
+		"a quick second try":           {[]generator.State{running, deciding, state("newer", "activating", "condition", nextJob)}, true},
 	} {
 		s, failed := &start{before: c.states[0]}, false
 		ends := slices.IndexFunc(c.states[1:], func(now generator.State) bool {

@@ -35,12 +35,16 @@ var errFailed = errors.New("etcd did not start")
 type start struct {
 	before     generator.State // the state of the unit before the restart request
 	invocation string          // systemd's invocation ID of this start, once it has begun
+	job        uint32          // the job that was queued when that invocation was first seen
 }
 
-// update remembers the first invocation that follows the restart request.
+// update remembers the invocation that the restart request has led to. systemd may have begun a retry of its own just
+// before the request. The request's job then stops that invocation, and begins another one.
 func (s *start) update(now generator.State) {
-	if now.Invocation != s.before.Invocation {
-		s.invocation = cmp.Or(s.invocation, now.Invocation)
+	isFirst := s.invocation == "" && now.Invocation != s.before.Invocation
+	isOfSameJob := now.Job != 0 && now.Job == s.job
+	if isFirst || isOfSameJob {
+		s.invocation, s.job = now.Invocation, now.Job
 	}
 }
 
