@@ -22,7 +22,7 @@ patronis: ## unpack the current Patroni (Debian unstable's) and an old one for t
 ROWS = awk 'BEGIN { print "| what | it takes | beside it | |\n|---|---|---|---|" } \
 	/_test.go:[0-9]+: \|/ { sub(/^[^|]*/, ""); print; fflush(); next } \
 	/_test.go:|FAIL|NOT TESTED/ { print > "/dev/stderr" } /FAIL/ { bad = 1 } END { exit bad }'
-BENCH = go test -v -run '^$$' -timeout 30m
+BENCH = go test -v -run '^$$' -timeout 1h
 
 bench: build etcd ## print the table of docs/internals/performance.md, on an idle machine (45 minutes, 10 GB of disk)
 	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e/suite/bench; go test -count=1 -v -run '^TestJoinEntries$$' .; \
