@@ -24,7 +24,7 @@ ROWS = awk 'BEGIN { print "| what | it takes | beside it | |\n|---|---|---|---|"
 	/_test.go:|FAIL|NOT TESTED/ { print > "/dev/stderr" } /FAIL/ { bad = 1 } END { exit bad }'
 BENCH = go test -v -run '^$$' -timeout 1h
 
-bench: build etcd ## print the table of docs/internals/performance.md, on an idle machine (45 minutes, 10 GB of disk)
+bench: build etcd ## print the table of docs/internals/performance.md, on an idle machine (up to two hours, 10 GB of disk)
 	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e/suite/bench; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
 		$(BENCH) -bench 'Join|Resume|BenchmarkRestart|BenchmarkBootstrap|Generator|Reload|TrialStart|BenchmarkIdle' -benchtime 30x .; \
