@@ -37,6 +37,7 @@ type Unit struct {
 	Wired            bool   // the unit runs elastic-etcd before each start
 	Deciding         bool   // systemd is running the unit's ExecCondition= now
 	Preparing        bool   // systemd is running the unit's ExecStartPre= now
+	Queued           bool   // the unit has a job, such as a start that waits for elastic-etcd.service
 	Oneshot          bool   // Type=oneshot
 	AutoRestart      bool   // the last start was caused by Restart=
 	MainPID          uint32 // 0 if it does not run
@@ -78,6 +79,7 @@ func readUnit(name string, props map[string]any) Unit {
 
 	u.Deciding = props["SubState"] == "condition"
 	u.Preparing = props["SubState"] == "start-pre"
+	u.Queued = jobIn(props) != 0
 	u.Oneshot = props["Type"] == "oneshot"
 	u.startTimeoutUSec, _ = props["TimeoutStartUSec"].(uint64)
 	u.AutoRestart = isAutoRestart(props)

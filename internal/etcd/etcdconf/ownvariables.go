@@ -18,7 +18,8 @@ var memberFlags = []string{"name", "data-dir", "wal-dir", "initial-advertise-pee
 // Until the next boot, the drop-in of the last decision hides an edit of those lines. A start would then look for moved
 // data at the old path, find none, and replace its own member.
 //
-// A unit that does not run apply itself stays as it is. Its drop-in is the only record of the flags that apply was given.
+// If the unit does not run apply itself, its drop-in is the only record of the flags that apply was given. That drop-in
+// stays in effect until elastic-etcd.service is about to replace it.
 func withOwnVariables(u generator.Unit) generator.Unit {
 	indexOf := func(name string) int {
 		return slices.IndexFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == name })
@@ -26,7 +27,9 @@ func withOwnVariables(u generator.Unit) generator.Unit {
 
 	i := indexOf(generator.DropInName)
 	runsApply := u.HasWiring() || indexOf(generator.HookName) >= 0
-	if i < 0 || !runsApply {
+	awaitsOneshot := u.Wired && u.Queued && !u.Up
+	getsNewDecision := runsApply || awaitsOneshot
+	if i < 0 || !getsNewDecision {
 		return u
 	}
 

@@ -33,6 +33,23 @@ func TestDecisionByHandStaysInEffect(t *testing.T) {
 	}
 }
 
+func TestDecisionOfOneshotHoldsUntilTheNextStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		up, queued bool
+		want       string
+	}{
+		"etcd is stopped":             {want: "/old"},
+		"etcd waits for the decision": {queued: true, want: "/new"},
+		"etcd starts with it":         {up: true, queued: true, want: "/old"},
+	} {
+		u := unitAfterDecision(t, "Environment=ETCD_DATA_DIR=/new", "/old")
+		u.Wired, u.Up, u.Queued = true, c.up, c.queued
+		if got := OfUnit(u, "").Get("data-dir"); got != c.want {
+			t.Errorf("%s: the data directory is %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 // unitAfterDecision returns a unit with these lines, and with a decision for the data directory /old. systemd reports
 // the given directory.
 func unitAfterDecision(t *testing.T, lines, reported string) generator.Unit {

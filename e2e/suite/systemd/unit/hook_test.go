@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
@@ -104,6 +105,26 @@ func TestSystemdHookFollowsAMovedDataDir(t *testing.T) {
 		f.Shell(m, "mv /var/lib/db/member /var/lib/moved && timeout 60 systemctl start db", "0")
 		f.WantKey(m)
 	})
+}
+
+// TestSystemdFollowsAMovedDataDir does the same with the generator, and with contrib's elastic-etcd.service.
+func TestSystemdFollowsAMovedDataDir(t *testing.T) {
+	slots.Parallel(t)
+	for name, oneshot := range map[string]bool{"generator": false, "oneshot": true} {
+		t.Run(name, func(t *testing.T) {
+			f := systemd.NewFleet(t, "/")
+			f.Oneshot = oneshot
+			m := f.NewHost(f.NewToken(1))
+			m.Boot()
+			systemd.WaitActive(m)
+			f.WriteKey(m)
+
+			m.Shell("systemctl stop etcd && mv /var/lib/etcd/default /var/lib/etcd/moved")
+			m.Shell("sed -i s,=/var/lib/etcd/default,=/var/lib/etcd/moved, /etc/systemd/system/etcd.service")
+			f.Shell(m, "systemctl daemon-reload && timeout 60 systemctl start etcd", "0")
+			f.WantKey(m)
+		})
+	}
 }
 
 // TestSystemdHookUsesOwnList bootstraps from the list in the unit, although that takes longer than the unit's start timeout.
