@@ -71,6 +71,7 @@ test: ### run the unit tests, and the main paths on real etcd servers and, as ro
 
 guards: build ## check that each branch of the decision has a case, and run the tests that guard data and the quorum
 	@$(MAKE) -s branches RUNS=cases
+	@cd e2e/raftsim && go test ./cmd/breaks
 	@cd e2e && go run ./cmd/buildetcd -etcdutl 3.6 3.7
 	@$(SLACK) $(REPORT) -require suite/guards.txt suite/listed.sh 3.6 guards.txt
 
