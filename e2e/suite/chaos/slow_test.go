@@ -64,13 +64,23 @@ func stutter(s *scenario.Scenario, h *cluster.Host) (end func()) {
 				return
 			}
 			_ = h.Etcd().TryThaw()
-			ctx, cancel := context.WithTimeout(s.Context(), time.Second)
-			_, _ = h.TryStatus(ctx) // gives etcd time to answer
-			cancel()
+			letCatchUp(s.Context(), h)
 		}
 	}()
 
 	return func() { close(stop); <-ended }
+}
+
+// letCatchUp gives a member up to a second to show the leader that it is alive. A request for its status would not do,
+// because etcd answers that without raft. The first linearizable read waits for the member's log, and the second
+// reaches the leader after the member's acknowledgement.
+func letCatchUp(ctx context.Context, h *cluster.Host) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+
+	for range 2 {
+		_, _, _ = h.TryGet(ctx, "slow")
+	}
 }
 
 // waitOr waits for d. It reports whether stop was closed earlier.
