@@ -39,6 +39,8 @@ func (l *life) isTrue(r risk, on *host) bool {
 		return l.want.minor == "3.4"
 	case "stale-hosts":
 		return !l.listsQuorum(on)
+	case "restore-window-gaps": // lost revisions have a higher urgency, and no step loses any
+		return r.Urgency == "advice" && l.haveAllPaused()
 	case "slow-syncs", "timeouts-too-short": // etcd measures these, and the test machine may be busy
 		return true
 	}
