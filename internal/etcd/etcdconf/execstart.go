@@ -1,7 +1,6 @@
 package etcdconf
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -73,34 +72,6 @@ func readExecStart(u generator.Unit) (execStart, error) {
 	}
 
 	return parseExecStart(lines[0], u.Name)
-}
-
-// commentLine matches a comment, which systemd skips even between continued lines.
-var commentLine = regexp.MustCompile(`(?m)^[ \t]*[#;].*\n?`)
-
-// serviceValues returns the values that a file of a unit assigns to a setting of the section [Service].
-func serviceValues(file, setting string) ([]string, error) {
-	text, err := boundedfile.Read(file)
-	if errors.Is(err, os.ErrNotExist) { // a drop-in that was removed since the last reload
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-
-	text = bytes.ReplaceAll(bytes.TrimPrefix(text, []byte("\ufeff")), []byte("\r\n"), []byte("\n"))
-	options, err := unit.DeserializeOptions(bytes.NewReader(commentLine.ReplaceAll(text, nil)))
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
-	}
-
-	var values []string
-	for _, o := range options {
-		if o.Section == "Service" && o.Name == setting {
-			values = append(values, strings.TrimSpace(strings.ReplaceAll(o.Value+"\n", "\\\n", " ")))
-		}
-	}
-
-	return values, nil
 }
 
 // cEscape matches escape sequences such as \n, which mean something other than the character after the backslash.
