@@ -56,7 +56,8 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	s.Sub, _ = props["SubState"].(string)
 	s.File, _ = props["UnitFileState"].(string)
 	s.Status, _ = props["StatusText"].(string)
-	s.Job = jobIn(props)
+	job, _ := props["Job"].([]any)
+	s.Job, _ = first(job).(uint32)
 	s.Queued = s.Job != 0
 	since, _ := props["StateChangeTimestamp"].(uint64)
 	s.Since = time.UnixMicro(int64(since))
@@ -77,12 +78,6 @@ func nextElapse(props map[string]any) time.Time {
 	}
 	afterChange := time.Duration(micros)*time.Microsecond - sinceBoot(props, "StateChange")
 	return timeOf(props["StateChangeTimestamp"]).Add(afterChange)
-}
-
-func jobIn(props map[string]any) uint32 {
-	job, _ := props["Job"].([]any)
-	id, _ := first(job).(uint32)
-	return id
 }
 
 func invocationIn(props map[string]any) string {

@@ -149,8 +149,7 @@ func (m *Manager) readDiskFacts(ctx context.Context, name string) (f diskFacts, 
 		return f, err
 	}
 
-	const oneshotUnit = "elastic-etcd.service" // it may require a mount that etcd's unit does not name
-	if slices.Contains(required, oneshotUnit) {
+	if slices.Contains(required, oneshotUnit) { // it may require a mount that etcd's unit does not name
 		_, more, err := m.readUnitTimes(ctx, oneshotUnit)
 		if err != nil {
 			return f, err

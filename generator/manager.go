@@ -122,7 +122,15 @@ func (m *Manager) Unit(ctx context.Context, name string) (Unit, error) {
 	if err != nil {
 		return Unit{}, fmt.Errorf("ask systemd about %s: %w", name, err)
 	}
-	return readUnit(name, props), nil
+
+	u := readUnit(name, props)
+	if name == oneshotUnit || !requiresOneshot(props) {
+		return u, nil
+	}
+
+	oneshot, err := m.Unit(ctx, oneshotUnit)
+	u.WiredThrough = &oneshot
+	return u, err
 }
 
 // UnitOf returns the service of a process, nil if it belongs to none, as in a login

@@ -35,9 +35,9 @@ type Unit struct {
 	Execution        Execution
 	Stale            bool   // a file of the unit has changed since systemd read it
 	Wired            bool   // the unit runs elastic-etcd before each start
+	WiredThrough     *Unit  // elastic-etcd.service, if the unit requires it
 	Deciding         bool   // systemd is running the unit's ExecCondition= now
 	Preparing        bool   // systemd is running the unit's ExecStartPre= now
-	Queued           bool   // the unit has a job, such as a start that waits for elastic-etcd.service
 	Oneshot          bool   // Type=oneshot
 	AutoRestart      bool   // the last start was caused by Restart=
 	MainPID          uint32 // 0 if it does not run
@@ -79,7 +79,6 @@ func readUnit(name string, props map[string]any) Unit {
 
 	u.Deciding = props["SubState"] == "condition"
 	u.Preparing = props["SubState"] == "start-pre"
-	u.Queued = jobIn(props) != 0
 	u.Oneshot = props["Type"] == "oneshot"
 	u.startTimeoutUSec, _ = props["TimeoutStartUSec"].(uint64)
 	u.AutoRestart = isAutoRestart(props)
@@ -98,9 +97,8 @@ func readUnit(name string, props map[string]any) Unit {
 	u.File, _ = props["FragmentPath"].(string)
 	u.DropIns, _ = props["DropInPaths"].([]string)
 
-	requires, _ := props["Requires"].([]string)
 	hasCommand := runsElasticEtcd(props["ExecCondition"]) || runsElasticEtcd(props["ExecStartPre"])
-	u.Wired = slices.Contains(requires, "elastic-etcd.service") || hasCommand || u.HasWiring()
+	u.Wired = requiresOneshot(props) || hasCommand || u.HasWiring()
 
 	u.Unset, _ = props["UnsetEnvironment"].([]string)
 	u.readPrelude(props)
@@ -135,6 +133,14 @@ func readUnit(name string, props map[string]any) Unit {
 	}
 
 	return u
+}
+
+// oneshotUnit is the unit that runs elastic-etcd before a unit that does not run it itself.
+const oneshotUnit = "elastic-etcd.service"
+
+func requiresOneshot(props map[string]any) bool {
+	requires, _ := props["Requires"].([]string)
+	return slices.Contains(requires, oneshotUnit)
 }
 
 // readPrelude reads the commands that precede the start.

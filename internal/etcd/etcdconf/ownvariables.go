@@ -7,29 +7,18 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// memberFlags are the settings that a decision takes from the unit, and then repeats in its drop-in.
-var memberFlags = []string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}
-
-// withOwnVariables returns the unit with the memberFlags of its own Environment= lines, as after a boot.
+// withOwnVariables returns the unit with the identityFlags of its own Environment= lines, as after a boot.
 //
 // Until the next boot, the drop-in of the last decision hides an edit of those lines. A start would then look for moved
 // data at the old path, find none, and replace its own member.
-//
-// If the unit does not run apply itself, its drop-in is the only record of the flags that apply was given. That drop-in
-// stays in effect until elastic-etcd.service is about to replace it.
 func withOwnVariables(u generator.Unit) generator.Unit {
-	indexOf := func(name string) int {
-		return slices.IndexFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == name })
-	}
-
-	i := indexOf(generator.DropInName)
-	runsApply := u.HasWiring() || indexOf(generator.HookName) >= 0
-	awaitsOneshot := u.Wired && u.Queued && !u.Up
-	getsNewDecision := runsApply || awaitsOneshot
-	if i < 0 || !getsNewDecision {
+	i := indexOfDropIn(u, generator.DropInName)
+	if i < 0 {
 		return u
 	}
 
@@ -37,7 +26,7 @@ func withOwnVariables(u generator.Unit) generator.Unit {
 	decided := readVariables(u.Name, u.DropIns[i:i+1])
 
 	u.Environment = maps.Clone(u.Environment)
-	for _, flag := range memberFlags {
+	for _, flag := range flagsTakenFrom(u) {
 		name := unitfile.Variable(flag)
 		isFromDecision := decided[name] != "" && decided[name] == u.Environment[name]
 		if isFromDecision && own[name] != "" {
@@ -46,6 +35,33 @@ func withOwnVariables(u generator.Unit) generator.Unit {
 	}
 
 	return u
+}
+
+// flagsTakenFrom returns the identityFlags that the next start is known to take from the unit. The others may be
+// arguments of an apply that ran by hand or in a script, and the drop-in is the only record of those.
+func flagsTakenFrom(u generator.Unit) []string {
+	if runsApply := u.HasWiring() || indexOfDropIn(u, generator.HookName) >= 0; runsApply {
+		return identityFlags
+	}
+	if u.WiredThrough == nil {
+		return nil
+	}
+
+	oneshot := u.WiredThrough.Process()
+	if len(oneshot.Words) == 0 || filepath.Base(oneshot.Words[0]) != "elastic-etcd" {
+		return nil
+	}
+	return filter.Drop(identityFlags, func(flag string) bool { return setsFlag(oneshot, flag) })
+}
+
+// setsFlag reports whether a process of elastic-etcd gets a flag, in its arguments or in its environment.
+func setsFlag(p generator.Process, flag string) bool {
+	isArgument := slices.ContainsFunc(parseFlags(p.Words), func(a argument) bool { return a.name == flag })
+	return isArgument || p.Environ[environ.OfFlag(flag)] != "" || p.Environ[unitfile.Variable(flag)] != ""
+}
+
+func indexOfDropIn(u generator.Unit, name string) int {
+	return slices.IndexFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == name })
 }
 
 // readVariables returns what the Environment= lines in some files of a unit assign. A value that only systemd can

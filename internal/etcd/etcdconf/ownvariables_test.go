@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/generator"
@@ -16,6 +17,11 @@ func TestLastDecisionHidesNoEditOfTheUnit(t *testing.T) {
 		"an unknown specifier": {"Environment=ETCD_DATA_DIR=/new/%b", "/old", "/old"},
 		"an escape sequence":   {`Environment=ETCD_DATA_DIR=/new\x20dir`, "/old", "/old"},
 		"reset":                {"Environment=ETCD_DATA_DIR=/new\nEnvironment=", "/old", "/old"},
+		"a stray line":         {"moved to the new disk\nEnvironment=ETCD_DATA_DIR=/new", "/old", "/new"},
+		"a long line":          {"Environment=ETCD_DATA_DIR=/new A=" + strings.Repeat("a", 5000), "/old", "/new"},
+		"continued":            {"Environment = A=b\\\r\n# and\r\nETCD_DATA_DIR=/new \\", "/old", "/new"},
+		"an escaped backslash": {"Environment=A=b\\\\\nEnvironment=ETCD_DATA_DIR=/new", "/old", "/new"},
+		"another section":      {"[Install]\nEnvironment=ETCD_DATA_DIR=/new", "/old", "/old"},
 		"a later drop-in wins": {"Environment=ETCD_DATA_DIR=/new", "/later", "/later"},
 	} {
 		u := unitAfterDecision(t, c.lines, c.reported)
@@ -33,17 +39,22 @@ func TestDecisionByHandStaysInEffect(t *testing.T) {
 	}
 }
 
-func TestDecisionOfOneshotHoldsUntilTheNextStart(t *testing.T) {
-	for name, c := range map[string]struct {
-		up, queued bool
-		want       string
-	}{
-		"etcd is stopped":             {want: "/old"},
-		"etcd waits for the decision": {queued: true, want: "/new"},
-		"etcd starts with it":         {up: true, queued: true, want: "/old"},
+func TestOneshotHidesOnlyWhatItMaySetItself(t *testing.T) {
+	const apply = "/usr/bin/elastic-etcd apply --retry"
+	for name, c := range map[string]struct{ command, variable, want string }{
+		"as in contrib":    {command: apply, want: "/new"},
+		"another flag":     {command: apply + " --name=n1", want: "/new"},
+		"the flag":         {command: apply + " --data-dir /old", want: "/old"},
+		"our variable":     {command: apply, variable: "ELASTIC_ETCD_DATA_DIR", want: "/old"},
+		"etcd's variable":  {command: apply, variable: "ETCD_DATA_DIR", want: "/old"},
+		"a script":         {command: "/opt/bin/decide", want: "/old"},
+		"a unit not found": {want: "/old"},
 	} {
 		u := unitAfterDecision(t, "Environment=ETCD_DATA_DIR=/new", "/old")
-		u.Wired, u.Up, u.Queued = true, c.up, c.queued
+		u.WiredThrough = &generator.Unit{
+			Command:     strings.Fields(c.command),
+			Environment: map[string]string{c.variable: "/old"},
+		}
 		if got := OfUnit(u, "").Get("data-dir"); got != c.want {
 			t.Errorf("%s: the data directory is %q, want %q", name, got, c.want)
 		}

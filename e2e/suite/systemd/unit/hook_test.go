@@ -107,7 +107,8 @@ func TestSystemdHookFollowsAMovedDataDir(t *testing.T) {
 	})
 }
 
-// TestSystemdFollowsAMovedDataDir does the same with the generator, and with contrib's elastic-etcd.service.
+// TestSystemdFollowsAMovedDataDir does the same in an untidy unit, with the generator and with contrib's
+// elastic-etcd.service. restart must see the edit before it stops etcd.
 func TestSystemdFollowsAMovedDataDir(t *testing.T) {
 	slots.Parallel(t)
 	for name, oneshot := range map[string]bool{"generator": false, "oneshot": true} {
@@ -119,9 +120,17 @@ func TestSystemdFollowsAMovedDataDir(t *testing.T) {
 			systemd.WaitActive(m)
 			f.WriteKey(m)
 
+			const unit = " /etc/systemd/system/etcd.service"
+			m.Shell("sed -i s,=/var/lib/etcd/default,=/var/lib/etcd/moved," + unit)
+			m.Shell("sed -i '/^ExecStart=/i a line that systemd ignores'" + unit + " && systemctl daemon-reload")
+			f.Shell(m, "elastic-etcd restart --yes", "78", "is not restarted", "/var/lib/etcd/moved")
+			f.WantKey(m) // the refusal came before the stop
+
 			m.Shell("systemctl stop etcd && mv /var/lib/etcd/default /var/lib/etcd/moved")
-			m.Shell("sed -i s,=/var/lib/etcd/default,=/var/lib/etcd/moved, /etc/systemd/system/etcd.service")
-			f.Shell(m, "systemctl daemon-reload && timeout 60 systemctl start etcd", "0")
+			if oneshot {
+				f.Shell(m, "timeout 60 systemctl start elastic-etcd", "0")
+			}
+			f.Shell(m, "timeout 60 systemctl start etcd", "0")
 			f.WantKey(m)
 		})
 	}
