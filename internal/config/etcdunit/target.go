@@ -49,6 +49,7 @@ type Target struct {
 
 	loaded       generator.Unit // as systemd reported it, without the files that Configured adds
 	runsInUnit   bool           // see DecidesStart
+	isNextStart  bool           // Etcd describes the next start, and not the last one
 	envFileGiven bool           // --env-file was given
 	reload       bool           // reload systemd after writing the drop-in
 }
@@ -73,6 +74,7 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 		DropIn:       generator.DropInPath(filepath.Join(root, o.RuntimeDir), name, generator.DropInName),
 		EnvFile:      o.EnvFile,
 		envFileGiven: o.EnvFile != "",
+		isNextStart:  true,
 		CertsDir:     certsDirOf(root, name),
 		Files:        etcdconf.FilesOf(root, name),
 		reload:       root == "" && !o.NoReload,
@@ -155,6 +157,10 @@ func Of(u generator.Unit) *Target {
 func (t *Target) use(u generator.Unit) {
 	t.Unit = u
 	t.Unit.Wired = u.Wired || t.Hooked // systemd does not show a hook that a script runs
+
+	if t.isNextStart {
+		u = etcdconf.WithOwnVariables(u)
+	}
 	t.Etcd = etcdconf.OfUnit(u, t.EnvFile)
 }
 
@@ -253,6 +259,7 @@ func (t *Target) UseFile(path string) error {
 // the last start, and with the files of conf, which may be nil. The result shares the connection of t.
 func (t *Target) AtNextStart(conf *conffile.Config) *Target {
 	next := *t
+	next.isNextStart = true
 	u := t.Unit
 	next.EnvFile = cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env")
 	if conf != nil {

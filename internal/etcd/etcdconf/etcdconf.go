@@ -90,7 +90,7 @@ type Config struct {
 // OfUnit returns the settings that a unit passes to its etcd. It ignores the environment file ownFile, which
 // contains an earlier decision.
 func OfUnit(u generator.Unit, ownFile string) Config {
-	u = withOwnVariables(withOwnCommand(u))
+	u = withOwnCommand(u)
 	own := cmp.Or(ownFile, "/run/elastic-etcd/"+u.Name+".env")
 	written := []string{ownFile, FilesOf("", u.Name).Pointer, FilesOf("", u.Name).NoProxy}
 	c := ofProcess(u, u.Process(written...), files{decisionFile: own})

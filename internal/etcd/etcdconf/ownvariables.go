@@ -12,11 +12,12 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// withOwnVariables returns the unit with the identityFlags of its own Environment= lines, as after a boot.
+// WithOwnVariables returns the unit with the identityFlags of its own Environment= lines, as after a boot.
 //
 // Until the next boot, the drop-in of the last decision hides an edit of those lines. A start would then look for moved
-// data at the old path, find none, and replace its own member.
-func withOwnVariables(u generator.Unit) generator.Unit {
+// data at the old path, find none, and replace its own member. The result describes only the next start, and not an
+// etcd that is still running.
+func WithOwnVariables(u generator.Unit) generator.Unit {
 	i := indexOfDropIn(u, generator.DropInName)
 	if i < 0 {
 		return u
@@ -48,7 +49,8 @@ func flagsTakenFrom(u generator.Unit) []string {
 	}
 
 	oneshot := u.WiredThrough.Process()
-	if len(oneshot.Words) == 0 || filepath.Base(oneshot.Words[0]) != "elastic-etcd" {
+	isApply := slices.Contains(oneshot.Words, "apply") && filepath.Base(oneshot.Words[0]) == "elastic-etcd"
+	if !isApply {
 		return nil
 	}
 	return filter.Drop(identityFlags, func(flag string) bool { return setsFlag(oneshot, flag) })

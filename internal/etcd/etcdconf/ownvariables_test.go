@@ -21,12 +21,13 @@ func TestLastDecisionHidesNoEditOfTheUnit(t *testing.T) {
 		"a long line":          {"Environment=ETCD_DATA_DIR=/new A=" + strings.Repeat("a", 5000), "/old", "/new"},
 		"continued":            {"Environment = A=b\\\r\n# and\r\nETCD_DATA_DIR=/new \\", "/old", "/new"},
 		"an escaped backslash": {"Environment=A=b\\\\\nEnvironment=ETCD_DATA_DIR=/new", "/old", "/new"},
+		"carriage returns":     {"Environment=A=b\rEnvironment=ETCD_DATA_DIR=/new", "/old", "/new"},
 		"another section":      {"[Install]\nEnvironment=ETCD_DATA_DIR=/new", "/old", "/old"},
 		"a later drop-in wins": {"Environment=ETCD_DATA_DIR=/new", "/later", "/later"},
 	} {
 		u := unitAfterDecision(t, c.lines, c.reported)
 		u.DropIns = slices.Insert(u.DropIns, 0, filepath.Join(t.TempDir(), generator.HookName))
-		if got := OfUnit(u, "").Get("data-dir"); got != c.want {
+		if got := OfUnit(WithOwnVariables(u), "").Get("data-dir"); got != c.want {
 			t.Errorf("%s: the data directory is %q, want %q", name, got, c.want)
 		}
 	}
@@ -34,7 +35,7 @@ func TestLastDecisionHidesNoEditOfTheUnit(t *testing.T) {
 
 func TestDecisionByHandStaysInEffect(t *testing.T) {
 	u := unitAfterDecision(t, "Environment=ETCD_DATA_DIR=/default", "/old")
-	if got := OfUnit(u, "").Get("data-dir"); got != "/old" {
+	if got := OfUnit(WithOwnVariables(u), "").Get("data-dir"); got != "/old" {
 		t.Errorf("the data directory is %q, want that of the decision", got)
 	}
 }
@@ -47,6 +48,7 @@ func TestOneshotHidesOnlyWhatItMaySetItself(t *testing.T) {
 		"the flag":         {command: apply + " --data-dir /old", want: "/old"},
 		"our variable":     {command: apply, variable: "ELASTIC_ETCD_DATA_DIR", want: "/old"},
 		"etcd's variable":  {command: apply, variable: "ETCD_DATA_DIR", want: "/old"},
+		"another command":  {command: "/usr/bin/elastic-etcd --version", want: "/old"},
 		"a script":         {command: "/opt/bin/decide", want: "/old"},
 		"a unit not found": {want: "/old"},
 	} {
@@ -55,7 +57,7 @@ func TestOneshotHidesOnlyWhatItMaySetItself(t *testing.T) {
 			Command:     strings.Fields(c.command),
 			Environment: map[string]string{c.variable: "/old"},
 		}
-		if got := OfUnit(u, "").Get("data-dir"); got != c.want {
+		if got := OfUnit(WithOwnVariables(u), "").Get("data-dir"); got != c.want {
 			t.Errorf("%s: the data directory is %q, want %q", name, got, c.want)
 		}
 	}

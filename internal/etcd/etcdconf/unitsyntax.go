@@ -36,8 +36,7 @@ func serviceValues(file, setting string) (values []string, err error) {
 // joinContinued returns the lines of a unit file without comments, which systemd skips even between continued lines.
 func joinContinued(text string) (lines []string) {
 	var begun string
-	for line := range strings.Lines(text) {
-		line = strings.TrimRight(line, "\r\n")
+	for line := range strings.SplitSeq(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
 		isComment := strings.IndexAny(strings.TrimSpace(line), "#;") == 0
 		backslashes := len(line) - len(strings.TrimRight(line, `\`))
 		switch {
