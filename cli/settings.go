@@ -121,21 +121,21 @@ func (r resolver) asObserver(needsData bool) role {
 	}
 }
 
-// asMember returns the role for a command that acts for this host's member while its etcd is running.
+// asMember returns the role for a command that acts for the member that this host's etcd is, or was until it stopped.
 func (r resolver) asMember(o settings.Options) role {
 	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-		return confload.Resolve(ctx, r.settingsInput(t, o), confload.Member)
+		return confload.Resolve(ctx, r.settingsInput(t.WithLastMember(), o), confload.Member)
 	}
 }
 
-// asMemberInUnit is asMember for a command that restarts etcd. It fails with errNoUnit if etcd does
-// not run in a systemd unit.
+// asMemberInUnit is like asMember, for a command that restarts etcd, or starts it as the unit says now. It fails with
+// errNoUnit if etcd does not run in a systemd unit.
 func (r resolver) asMemberInUnit(errNoUnit error) role {
 	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
 		if t.Manager == nil {
 			return settings.Settings{}, errNoUnit
 		}
-		return r.asMember(r.in.options.WithoutDeadAfter())(ctx, t)
+		return confload.Resolve(ctx, r.settingsInput(t, r.in.options.WithoutDeadAfter()), confload.Member)
 	}
 }
 

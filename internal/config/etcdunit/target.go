@@ -269,6 +269,17 @@ func (t *Target) AtNextStart(conf *conffile.Config) *Target {
 	return &next
 }
 
+// WithLastMember returns the unit with the name, the peer URLs and the directories of the last decision, even if the
+// unit has been edited since. The result shares the connection of t.
+func (t *Target) WithLastMember() *Target {
+	last := *t
+	if t.isNextStart {
+		last.isNextStart = false
+		last.use(t.Unit)
+	}
+	return &last
+}
+
 // WithProposal returns the unit as it would be if the cluster had these settings. The result shares the connection of t.
 func (t *Target) WithProposal(values clusterconf.Values) *Target {
 	next := *t

@@ -136,28 +136,34 @@ func TestSystemdFollowsAMovedDataDir(t *testing.T) {
 	}
 }
 
-// TestSystemdLeaveIgnoresAnEditOfTheUnit describes another member in the unit of a running etcd. That edit is for the
-// next start, so leave must still remove the member that runs here.
+// TestSystemdLeaveIgnoresAnEditOfTheUnit describes another member in etcd's unit. That edit is for the next start, so
+// leave must still remove this host's member.
 func TestSystemdLeaveIgnoresAnEditOfTheUnit(t *testing.T) {
-	f := systemd.NewFleet(t, "/")
-	token := f.NewToken(3)
-	hosts := []*machine.Machine{f.NewHost(token), f.NewHost(token), f.NewHost(token)}
-	for _, m := range hosts {
-		m.Boot()
-	}
-	for _, m := range hosts {
-		systemd.WaitActive(m)
-		systemd.RetryScript(m, "elastic-etcd status")
-	}
+	slots.Parallel(t)
+	for name, verb := range map[string]string{"running": "start", "stopped": "stop"} {
+		t.Run(name, func(t *testing.T) {
+			f := systemd.NewFleet(t, "/")
+			token := f.NewToken(3)
+			hosts := []*machine.Machine{f.NewHost(token), f.NewHost(token), f.NewHost(token)}
+			for _, m := range hosts {
+				m.Boot()
+			}
+			for _, m := range hosts {
+				systemd.WaitActive(m)
+				systemd.RetryScript(m, "elastic-etcd status")
+			}
 
-	leaver, other := hosts[0], hosts[1]
-	leaver.Run("sed", "-i", "/_INITIAL_ADVERTISE_PEER_URLS=/d", systemd.ConfigFile) // it would override the unit
-	variables := "Environment=ETCD_NAME=" + other.Name + " ETCD_DATA_DIR=/var/lib/etcd/other" +
-		" ETCD_INITIAL_ADVERTISE_PEER_URLS=http://" + other.Addr + ":2380"
-	leaver.Run("sed", "-i", "/^Environment=/c "+variables, "/etc/systemd/system/etcd.service")
-	f.Shell(leaver, "systemctl daemon-reload && elastic-etcd leave", "0")
+			leaver, other := hosts[0], hosts[1]
+			leaver.Run("systemctl", verb, "etcd")
+			leaver.Run("sed", "-i", "/_INITIAL_ADVERTISE_PEER_URLS=/d", systemd.ConfigFile) // it overrides the unit
+			variables := "Environment=ETCD_NAME=" + other.Name + " ETCD_DATA_DIR=/var/lib/etcd/other" +
+				" ETCD_INITIAL_ADVERTISE_PEER_URLS=http://" + other.Addr + ":2380"
+			leaver.Run("sed", "-i", "/^Environment=/c "+variables, "/etc/systemd/system/etcd.service")
 
-	f.WriteKey(other)
+			f.Shell(leaver, "systemctl daemon-reload && elastic-etcd leave", "0", `("`+leaver.Name+`")`)
+			f.WriteKey(other)
+		})
+	}
 }
 
 // TestSystemdHookUsesOwnList bootstraps from the list in the unit, although that takes longer than the unit's start timeout.
