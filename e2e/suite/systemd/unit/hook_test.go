@@ -143,13 +143,8 @@ func TestSystemdLeaveIgnoresAnEditOfTheUnit(t *testing.T) {
 	for name, verb := range map[string]string{"running": "start", "stopped": "stop"} {
 		t.Run(name, func(t *testing.T) {
 			f := systemd.NewFleet(t, "/")
-			token := f.NewToken(3)
-			hosts := []*machine.Machine{f.NewHost(token), f.NewHost(token), f.NewHost(token)}
+			hosts := f.Bootstrap(f.NewToken(3), 3)
 			for _, m := range hosts {
-				m.Boot()
-			}
-			for _, m := range hosts {
-				systemd.WaitActive(m)
 				systemd.RetryScript(m, "elastic-etcd status")
 			}
 
