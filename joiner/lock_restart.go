@@ -13,7 +13,8 @@ import (
 //
 // The leased part of the lock (Intent) keeps all other hosts from stopping their etcd and from changing the
 // membership, until this etcd is back or the lease expires. After that, the record of the lock still keeps them
-// from stopping (see HoldKey).
+// from stopping (see HoldKey), because a reboot can take any length of time. The lock of a member that is down or
+// removed is ignored, because that member already counts against the quorum.
 func DecideHold(p Policy, o Observation) Plan {
 	if refusal := CopiedData(p, o); refusal != nil {
 		return restartLockOfCopy(p, *refusal)
