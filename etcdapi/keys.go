@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -97,6 +98,27 @@ func (a *API) LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) 
 	}
 
 	return names, len(all.Leases) > limit, nil
+}
+
+// TimeToLive returns the time until the lease of a key expires, in whole seconds. It returns 0 if there is no such
+// key, or if the key has no lease.
+func (a *API) TimeToLive(ctx context.Context, cluster joiner.ID, key string) (left time.Duration, err error) {
+	err = a.router.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
+		// etcd 3.7 returns the lease of a key only together with its value.
+		found, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(key), Serializable: true})
+		if err != nil || len(found.Kvs) == 0 || found.Kvs[0].Lease == 0 {
+			return err
+		}
+
+		lease := c.timeToLive(ctx, found.Kvs[0].Lease)
+		left = time.Duration(max(lease.GetTTL(), 0)) * time.Second // -1 means that it has just expired
+		return lease.err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("read the lease of the key %.80q: %w", key, err)
+	}
+
+	return left, nil
 }
 
 // V2Data asks the members of a cluster, which an earlier Look has found, for their keys and users in the v2

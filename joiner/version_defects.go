@@ -32,6 +32,7 @@ const (
 	DuringPromote Operation = "promote"
 	DuringUpdate  Operation = "update"
 	DuringResume  Operation = "resume"
+	DuringStop    Operation = "stop"
 	DuringUpgrade Operation = "upgrade"
 	DuringRemove  Operation = "remove"
 	DuringRecover Operation = "recover"
@@ -197,6 +198,7 @@ func Defects() []Defect {
 		},
 		fullDiskPanics(),
 		defragUnsynced(),
+		stopFailsRequests(),
 	}
 }
 
@@ -312,6 +314,22 @@ func defragUnsynced() Defect {
 		Handling:   "maintain syncs its own member's directory after a defragmentation, and every minute",
 	}
 }
+
+func stopFailsRequests() Defect {
+	return Defect{
+		Name:       "stop-fails-requests",
+		During:     []Operation{DuringStop},
+		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 18}},
+		Effect:     "a stopping member fails HTTPS requests in progress, so that Patroni can demote its primary",
+		Upstream:   []int{19221},
+		Workaround: "upgrade etcd, or pause Patroni",
+		Handling:   "times its restarts between Patroni's lease renewals",
+	}
+}
+
+// FailsRequestsAtStop reports whether the etcd of a member is known not to finish the requests of its JSON gateway when
+// it stops.
+func (m Member) FailsRequestsAtStop() bool { return stopFailsRequests().Affects(m.release()) }
 
 // LeavesDefragUnsynced reports whether the etcd of a member is known not to fsync the directory of its database after a
 // defragmentation.

@@ -34,6 +34,7 @@ func TestMoreDefects(t *testing.T) {
 		{"removed-members-return", bringsMembersBack, []string{scenario.DebianEtcd}, []string{scenario.FixedEtcd}},
 		{"forced-learners", forcesLearners, []string{"3.4.34", scenario.DebianEtcd, "3.6.3"}, []string{scenario.FixedEtcd, "3.6.18", "3.7.5"}},
 		{"removal-panics", panicsWhenRemoved, []string{"3.4.34", "3.5.37", "3.6.18", "3.7.5"}, nil},
+		{"stop-fails-requests", failsRequestsAtStop, []string{"3.4.34", scenario.DebianEtcd}, []string{scenario.FixedEtcd, "3.6.18", "3.7.5"}},
 	} {
 		for _, version := range slices.Concat(row.have, row.lack) {
 			checkDefect(t, row.name, version, row.shows, slices.Contains(row.have, version))

@@ -43,11 +43,10 @@ func (pc Checker) CheckAll(ctx context.Context, c joiner.Cluster, goal joiner.Ve
 // unhealthy, or if an alarm could prevent patronictl from pausing the cluster.
 func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore bool) (warnings []advice.Warning, err error) {
 	s, v, err := pc.judgeOwnRestart(ctx, goal)
-	isHealthy := s.Takes(s.Own()) && len(s.Alarms()) == 0
 	switch refusal := v.Refusal(v.NeedPause()); {
 	case err != nil: // for example, the user is not allowed to read keys
 		warnings = []advice.Warning{{Text: fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, Old)}}
-	case refusal != nil && isHealthy && !ignore:
+	case refusal != nil && needsNoRepair(s) && !ignore:
 		return nil, refusal
 	default:
 		warnings = v.AllWarnings()
@@ -72,6 +71,9 @@ func (pc Checker) RestartWarnings(ctx context.Context) []advice.Warning {
 	}
 	return v.AllWarnings()
 }
+
+// needsNoRepair reports whether this host's member is healthy, and the cluster has no alarm.
+func needsNoRepair(s joiner.Status) bool { return s.Takes(s.Own()) && len(s.Alarms()) == 0 }
 
 // GuardAuth refuses to enable auth if a Patroni cluster could lose its primary as a result. Otherwise it
 // returns the steps that the operator must take after auth is enabled.

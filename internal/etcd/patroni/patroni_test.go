@@ -42,6 +42,10 @@ func (k *keys) LeasedKeyNames(context.Context, joiner.ID, int) ([]string, bool, 
 	return slices.DeleteFunc(slices.Collect(maps.Keys(k.values)), func(name string) bool { return !strings.Contains(name, "/members/") }), false, nil
 }
 
+func (k *keys) TimeToLive(context.Context, joiner.ID, string) (time.Duration, error) {
+	return 0, k.broken
+}
+
 func (k *keys) AuthIsOn(context.Context, joiner.ID) (bool, error) {
 	k.asked++
 	return !k.authOff, nil

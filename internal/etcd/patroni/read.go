@@ -27,6 +27,7 @@ type Store interface {
 	KeyNames(ctx context.Context, cluster joiner.ID, prefix string, limit int) (names []string, more bool, err error)
 	KeyValues(ctx context.Context, cluster joiner.ID, prefix string, limit int) (values map[string][]byte, more bool, err error)
 	LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) (names []string, more bool, err error)
+	TimeToLive(ctx context.Context, cluster joiner.ID, key string) (time.Duration, error)
 	AuthIsOn(ctx context.Context, cluster joiner.ID) (bool, error)
 }
 

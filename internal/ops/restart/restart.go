@@ -210,12 +210,11 @@ func (r *run) restartOrUndo(ctx context.Context) error {
 	return err
 }
 
-// finalChecksBeforeStop does the last steps before etcd stops. It first records in the cluster which endpoints the
-// member serves. That step may have to wait for another host, so only afterwards does it confirm that the coordinator
-// of a rolling operation is still running.
+// finalChecksBeforeStop does the last steps before etcd stops. It may have to wait for others, so only afterwards does
+// it confirm that the coordinator of a rolling operation is still running.
 func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 	wasDown := !r.seen.Disk.Running
-	err := r.recordServed(ctx)
+	err := r.awaitOthers(ctx)
 	if err == nil {
 		err = r.Confirmation.Await(ctx)
 	}
@@ -232,6 +231,25 @@ func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 	}
 
 	return err
+}
+
+// awaitOthers does the steps under the restart lock that may have to wait for another host, or for Patroni.
+func (r *run) awaitOthers(ctx context.Context) error {
+	if !r.t.Unit.Up {
+		return nil
+	}
+
+	began := time.Now()
+	if err := r.recordServed(ctx); err != nil {
+		return err
+	}
+
+	r.h.Patroni().AwaitRenewals(ctx, r.result.Status)
+	if time.Since(began) < time.Second {
+		return nil
+	}
+
+	return r.awaitLock(ctx) // too much time has passed since the decision that etcd may stop
 }
 
 // confirmStillDown protects an etcd that systemd or an operator has started while this run waited for the coordinator's

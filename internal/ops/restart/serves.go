@@ -3,7 +3,6 @@ package restart
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
@@ -77,23 +76,17 @@ func (r *run) readServed(ctx context.Context) (err error) {
 // recordServed writes the list of this member's endpoints to a key in etcd. The caller must have the restart lock,
 // because only then is it certain that the host which restarted before this one has written its record.
 func (r *run) recordServed(ctx context.Context) error {
-	if !r.t.Unit.Up || r.IgnoreLostEndpoints {
+	if r.IgnoreLostEndpoints {
 		return nil
 	}
 
-	began := time.Now()
 	guard := r.h.Serving(r.result.Status)
 	if err := guard.AwaitOthers(ctx); err != nil {
 		return err
 	}
 
 	r.servedEndpoints = guard.Record(ctx, r.servedEndpoints)
-
-	if time.Since(began) < time.Second {
-		return nil
-	}
-
-	return r.awaitLock(ctx) // too much time has passed since the decision that etcd may stop
+	return nil
 }
 
 // confirmServed returns nil if the member serves the same endpoints as before its last restart, whether this run or

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -16,7 +17,12 @@ type Patroni struct {
 	Version         string
 	Paused, AuthOff bool
 	Unreadable      error
+	// Elected is when the node took the leader key, which it renews every LoopWait. If it is zero, there is no leader.
+	Elected time.Time
 }
+
+// LoopWait is Patroni's default of loop_wait.
+const LoopWait = 10 * time.Second
 
 // AddPatroni adds a Patroni that is not paused, and switches auth on.
 func (w *World) AddPatroni(t *testing.T, version string) *Patroni {
@@ -31,6 +37,10 @@ func (p *Patroni) KeyValues(_ context.Context, _ joiner.ID, prefix string, _ int
 		"/service/pg1/config":      fmt.Appendf(nil, `{"pause":%t}`, p.Paused),
 		"/service/pg1/members/db1": fmt.Appendf(nil, `{"api_url":"http://db1:8008/patroni","version":%q,"pause":%t}`, p.Version, p.Paused),
 	}
+	if !p.Elected.IsZero() {
+		keys["/service/pg1/leader"] = []byte("db1")
+	}
+
 	maps.DeleteFunc(keys, func(name string, _ []byte) bool { return p.Version == "" || !strings.HasPrefix(name, prefix) })
 	return keys, false, p.Unreadable
 }
@@ -45,6 +55,14 @@ func (p *Patroni) KeyNames(ctx context.Context, id joiner.ID, prefix string, lim
 func (p *Patroni) LeasedKeyNames(context.Context, joiner.ID, int) ([]string, bool, error) {
 	return nil, false, nil
 }
+
+// TimeToLive implements patroni.Store.
+func (p *Patroni) TimeToLive(context.Context, joiner.ID, string) (time.Duration, error) {
+	return (3*LoopWait - p.SinceRenewal()).Truncate(time.Second), p.Unreadable
+}
+
+// SinceRenewal returns how long ago the node has renewed the leader key.
+func (p *Patroni) SinceRenewal() time.Duration { return time.Since(p.Elected) % LoopWait }
 
 // AuthIsOn implements patroni.Store.
 func (p *Patroni) AuthIsOn(context.Context, joiner.ID) (bool, error) { return !p.AuthOff, nil }

@@ -59,6 +59,7 @@ func rolloutsUnderPatroni(t *testing.T, modules string) {
 	}
 
 	s.wantUnharmed(3 * 3)
+	s.wantStopsBetweenRenewals()
 	s.rollout(first, "elastic-etcd config set --yes quota-backend-bytes=3GB election-timeout=1500ms", "0", "All hosts have generation 1")
 	s.wantUnharmed(3)
 	s.replaceLastHost()
@@ -89,8 +90,9 @@ func newPatroniSite(t *testing.T, modules string) *patroniSite {
 	printed := addPatroniClient(s.ReadmeFleet, first, modules)
 	lab, primary := patroniBeside(s.ReadmeFleet, first, modules, printed)
 	s.lab, s.nodes = lab, []*cluster.Patroni{primary, lab.StartReplica(modules, primary)}
-	// On a busy machine, a few logins take longer than the shortest retry_timeout.
-	s.patronictl("patronictl -c FILE edit-config --force --set ttl=90 --set retry_timeout=40 test")
+	// On a busy machine, a few logins take longer than the shortest retry_timeout, and the stop of a member does not fit
+	// between two renewals unless loop_wait has its default.
+	s.patronictl("patronictl -c FILE edit-config --force --set ttl=90 --set retry_timeout=40 --set loop_wait=10 test")
 	s.primary = s.awaitReplication()
 	wantServed(s.ReadmeFleet, s.client, first)
 	s.newOutages()
@@ -257,6 +259,26 @@ func (s *patroniSite) wantUnharmed(stops int) {
 
 	if len(all) != stops {
 		s.Errorf("want %d stops of members, got %v", stops, all)
+	}
+}
+
+// wantStopsBetweenRenewals checks that each host has waited for a renewal of the leader key before it stopped etcd 3.4,
+// which has the defect stop-fails-requests, and before no other stop. An old Patroni was paused instead.
+func (s *patroniSite) wantStopsBetweenRenewals() {
+	s.Helper()
+	want := 0
+	if s.current {
+		want = 1
+	}
+
+	for _, m := range s.hosts {
+		journal := m.Run("journalctl", "--no-pager", "--identifier=elastic-etcd")
+		if waits := strings.Count(journal, "waiting for Patroni to renew"); waits != want {
+			s.Errorf("%s has waited for Patroni %d times, want %d", m.Name, waits, want)
+		}
+		if strings.Contains(journal, "found no time between") {
+			s.Errorf("%s has seen no renewal", m.Name)
+		}
 	}
 }
 
