@@ -2,6 +2,7 @@ package patroni
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"time"
@@ -62,11 +63,24 @@ func renewalWait(leases []*leaderLease) (longest time.Duration) {
 	return min(longest, maxRenewalWait)
 }
 
-// AwaitRenewals returns when this host's member can stop without failing a renewal of Patroni's leader key. It only
-// delays a restart, and never prevents one: it gives up after a while, and does not delay the repair of a member.
-func (pc Checker) AwaitRenewals(ctx context.Context, s joiner.Status) {
+// nextRenewal returns the earliest time at which one of the leases is renewed again, if any of them exists.
+func nextRenewal(leases []*leaderLease) (next time.Time, known bool) {
+	for _, l := range leases {
+		due := l.renewed.Add(l.loopWait)
+		isEarliest := !known || due.Before(next)
+		if l.left > 0 && isEarliest {
+			next, known = due, true
+		}
+	}
+	return next, known
+}
+
+// AwaitRenewals waits until this host's member can stop without failing a renewal of Patroni's leader key. If it has
+// found such a moment, it returns the time of the next renewal. It never prevents a restart: it gives up after a
+// while, and does not delay the repair of a member.
+func (pc Checker) AwaitRenewals(ctx context.Context, s joiner.Status) (next time.Time, known bool) {
 	if !s.Own().FailsRequestsAtStop() || !needsNoRepair(s) {
-		return
+		return next, false
 	}
 
 	search, cancel := context.WithTimeout(ctx, searchTime)
@@ -78,7 +92,7 @@ func (pc Checker) AwaitRenewals(ctx context.Context, s joiner.Status) {
 
 	leases := leaderLeases(found.Clusters)
 	if len(leases) == 0 {
-		return
+		return next, false
 	}
 
 	logrole.Activity.In(pc.Log).Info("waiting for Patroni to renew its leader key, so that etcd stops between two renewals")
@@ -88,9 +102,14 @@ func (pc Checker) AwaitRenewals(ctx context.Context, s joiner.Status) {
 		pc.readLeases(limited, s.Cluster.ID, leases)
 		return !slices.ContainsFunc(leases, func(l *leaderLease) bool { return l.mayBeDue(time.Now()) })
 	})
-	if err != nil && ctx.Err() == nil {
-		logrole.Activity.In(pc.Log).Info("found no time between Patroni's renewals: continuing anyway")
+	if errors.Is(err, context.DeadlineExceeded) {
+		logrole.Activity.In(pc.Log).Info("saw no renewal, or found no time between Patroni's renewals: continuing anyway")
 	}
+	if err != nil {
+		return next, false
+	}
+
+	return nextRenewal(leases)
 }
 
 func (pc Checker) readLeases(ctx context.Context, etcd joiner.ID, leases []*leaderLease) {

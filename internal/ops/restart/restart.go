@@ -214,6 +214,7 @@ func (r *run) restartOrUndo(ctx context.Context) error {
 // it confirm that the coordinator of a rolling operation is still running.
 func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 	wasDown := !r.seen.Disk.Running
+	guard := r.h.Serving(r.result.Status) // an interrupted observation leaves a status without a quorum
 	err := r.awaitOthers(ctx)
 	if err == nil {
 		err = r.Confirmation.Await(ctx)
@@ -227,29 +228,10 @@ func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 	if err != nil {
 		// The restart is off. Other hosts would wait for this member to confirm its record of endpoints, so confirm it
 		// now, which deletes it.
-		_ = r.h.Serving(r.result.Status).Recheck(context.WithoutCancel(ctx))
+		_ = guard.Recheck(context.WithoutCancel(ctx))
 	}
 
 	return err
-}
-
-// awaitOthers does the steps under the restart lock that may have to wait for another host, or for Patroni.
-func (r *run) awaitOthers(ctx context.Context) error {
-	if !r.t.Unit.Up {
-		return nil
-	}
-
-	began := time.Now()
-	if err := r.recordServed(ctx); err != nil {
-		return err
-	}
-
-	r.h.Patroni().AwaitRenewals(ctx, r.result.Status)
-	if time.Since(began) < time.Second {
-		return nil
-	}
-
-	return r.awaitLock(ctx) // too much time has passed since the decision that etcd may stop
 }
 
 // confirmStillDown protects an etcd that systemd or an operator has started while this run waited for the coordinator's

@@ -263,20 +263,15 @@ func (s *patroniSite) wantUnharmed(stops int) {
 }
 
 // wantStopsBetweenRenewals checks that each host has waited for a renewal of the leader key before it stopped etcd 3.4,
-// which has the defect stop-fails-requests, and before no other stop. An old Patroni was paused instead.
+// which has the defect stop-fails-requests. An old Patroni was paused instead.
 func (s *patroniSite) wantStopsBetweenRenewals() {
 	s.Helper()
-	want := 0
-	if s.current {
-		want = 1
-	}
-
 	for _, m := range s.hosts {
 		journal := m.Run("journalctl", "--no-pager", "--identifier=elastic-etcd")
-		if waits := strings.Count(journal, "waiting for Patroni to renew"); waits != want {
-			s.Errorf("%s has waited for Patroni %d times, want %d", m.Name, waits, want)
+		if waited := strings.Contains(journal, "waiting for Patroni to renew"); waited != s.current {
+			s.Errorf("%s has waited for Patroni: %t, want %t", m.Name, waited, s.current)
 		}
-		if strings.Contains(journal, "found no time between") {
+		if strings.Contains(journal, "saw no renewal") {
 			s.Errorf("%s has seen no renewal", m.Name)
 		}
 	}
