@@ -28,10 +28,10 @@ func (r resuming) decide() *Plan {
 	plan := first(
 		r.checkNotLeftBehind,
 		r.handleRecovery,
+		r.checkHistory,
 		r.decideWithoutQuorum,
 		r.checkVersionSkew,
 		r.handleChangedEntry,
-		r.checkNotOfEarlierCluster,
 		r.resumeAsMember,
 	)
 	return explain(plan, r.refuseCopy, r.refuseIfStartCrashes, r.forbidChangesIfDamaged)
@@ -421,30 +421,6 @@ func (d Disk) checkNotRolledBack(p Policy, c Cluster, m Member) *Plan {
 			"but member %s acknowledged entry %d to the leader of cluster %s", p.DataDir, d.Last, m.ID, held, c.ID),
 		advice.Of("use the newest data of this member; if it is lost, "+
 			"to archive this copy and join as a new member, run: `elastic-etcd repair`"))
-}
-
-// checkNotOfEarlierCluster refuses a log with committed entries that the cluster has never committed.
-//
-// etcd derives all IDs from the initial members, so a second bootstrap at the same addresses gives the same IDs. If a disk
-// of the first cluster then comes back, raft takes its entries for the leader's, and the member serves other data than the
-// rest. A new leader reports an older commit index for a moment, so the difference has to last.
-func (r resuming) checkNotOfEarlierCluster() *Plan {
-	d := r.o.Disk
-	leader, _ := r.c.member(r.c.Leader)
-	committed := leader.Details.Committed
-	isAhead := committed != 0 && d.Commit > max(committed, leader.Health.Match) // a leader has all committed entries
-	if !isAhead || r.p.LenientData || !d.hasStrongEvidence(r.c) {
-		return nil
-	}
-
-	text := fmt.Sprintf("the log in %q is committed up to entry %d, but that of cluster %s only up to %d",
-		r.p.DataDir, d.Commit, r.c.ID, committed)
-	if r.o.watchedFor() < resumeGrace {
-		return watch(text + ": its leader may be new")
-	}
-	return refuse(DataForeign, text+", so the data is from an earlier cluster with the same ID",
-		advice.Of("if the running cluster is the right one, to archive this data and join as a new member, run: "+
-			"`elastic-etcd repair`; %s", hintLenient))
 }
 
 // Unmounted is a file system that should hold the data directory or the WAL directory, and is not mounted.

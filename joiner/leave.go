@@ -104,7 +104,7 @@ func (l leaving) checkLeaverIdentity() *Plan {
 				"run elastic-etcd leave on its host"))
 	}
 
-	return nil
+	return l.checkNotNamesake()
 }
 
 // handOver returns the step that transfers the leadership away from this host's member m, or nil.

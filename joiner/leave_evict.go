@@ -23,6 +23,7 @@ func decideEvict(p Policy, o Observation) *Plan {
 		return whyNot(p, o)
 	}
 
+	p = p.withOwnLocks(o, c)
 	e := evicting{inCluster{p, o, c}}
 	some, plan := e.evictionCandidates()
 	if plan != nil {

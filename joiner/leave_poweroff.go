@@ -129,7 +129,7 @@ func (j poweringOff) awaitSafeRemoval() *Plan {
 }
 
 func (j poweringOff) takeLock() *Plan {
-	return j.c.ensureLock(j.p, Intent{Purpose: ToLeave, Member: j.m.ID, Run: powerOffRun})
+	return j.c.ensureLock(j.p, Intent{Purpose: ToLeave, Member: j.m.ID})
 }
 
 // removeDeadVoter returns the next step towards the removal of a dead voter, or nil. It precedes the

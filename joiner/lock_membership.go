@@ -192,6 +192,7 @@ const renewBelow = Duration(IntentTime / 2)
 // returns nil if this host already holds the lock, or if the cluster cannot store one.
 func (c Cluster) ensureLock(p Policy, want Intent) *Plan {
 	want.Name, want.PeerURLs, want.Former = p.ownerName(), p.ownerURLs(), c.formerMemberID(p, want.Purpose)
+	want.Run = p.ownerRun()
 	if want.Purpose == ToJoin && !c.hasUnstartedEntryOf(p) {
 		want.Of = c.membersBeforeJoin() // kept as PendingJoin
 	}
@@ -312,11 +313,9 @@ func (c Cluster) changeStep(p Policy, step Step, r Reason, m Member, text string
 // that the next host needs.
 func (o Observation) cleanupStep(p Policy) *Plan {
 	for _, c := range o.Clusters {
+		p := p.withOwnLocks(o, c)
 		data := o.Disk.dataRelationTo(p, c, true)
-		if data == OwnCopy && c.lists(p.ownerURLs()) { // a lock in this host's name belongs to the host that has the original
-			continue
-		}
-		if plan := c.releaseRestartLock(p, o.Disk.selfIn(p, c, data)); plan != nil && p.Releases {
+		if plan := c.releaseRestartLock(p, o.selfIn(p, c, data)); plan != nil && p.Releases {
 			return plan
 		}
 		if c.heldForAnotherProcess(p) {

@@ -22,6 +22,7 @@ func DecideHold(p Policy, o Observation) Plan {
 
 	s, found := StatusOf(p, o)
 	own := s.Own()
+	p = p.withOwnLocks(o, s.Cluster)
 	switch {
 	case !p.Releases && !s.Quorum && o.Disk.isStopped(p, own): // a reboot may bring it back
 		return *mayStopNow(fmt.Sprintf("no etcd runs on the data directory %q", p.DataDir))

@@ -219,7 +219,7 @@ func (d defragmenting) awaitAllVoters() *Plan {
 // next returns the next step of a host that is allowed to defragment now.
 func (d defragmenting) next() *Plan {
 	c, db := d.c, d.own.Details
-	if plan := c.ensureLock(d.p, Intent{Purpose: ToDefragment, Member: d.own.ID, Run: d.Run}); plan != nil {
+	if plan := c.ensureLock(d.p, Intent{Purpose: ToDefragment, Member: d.own.ID}); plan != nil {
 		return plan
 	}
 

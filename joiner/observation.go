@@ -39,6 +39,13 @@ type Observation struct {
 	// data's cluster when it last ran with the same sources of members.
 	RanAlone bool `json:"ran_alone,omitempty"`
 
+	// Keys is only read beside a quorum, for data on which no etcd runs.
+	Keys KeyComparison `json:"keys,omitzero"`
+
+	// RunsElsewhere is the member that has the peer URLs of this host's settings, although this host has neither its
+	// data nor its address, and no port of this machine leads to it. Otherwise it is zero.
+	RunsElsewhere ID `json:"runs_elsewhere,omitempty"`
+
 	// Sightings lists what runs at the addresses of former members. Only restore collects them.
 	Sightings []Sighting `json:"sightings,omitempty"`
 
@@ -194,6 +201,9 @@ type Disk struct {
 	OriginalAt string `json:"original_at,omitempty"`
 	// Copy is set if an earlier start was refused because the original of this data answered.
 	Copy *CopyRecord `json:"copy,omitempty"`
+	// OtherHistory is the proof on which an earlier start was refused: see Observation.OtherHistory. Without it, this
+	// host would start as soon as the others lose their quorum, as in a power cut.
+	OtherHistory string `json:"other_history,omitempty"`
 	// Restored reports that elastic-etcd restored the data from a snapshot.
 	Restored bool `json:"restored,omitempty"`
 	// Restore is the marker of that restore. It names the clusters and members that were left behind.

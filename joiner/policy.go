@@ -132,6 +132,8 @@ type Policy struct {
 	EvictsDue bool `json:"evicts_due,omitempty"`
 	// Endpoints reports whether the administrator configured client URLs.
 	Endpoints bool `json:"endpoints,omitempty"`
+
+	isNamesake bool // see withOwnLocks
 }
 
 // ownerURLs returns the peer URLs that identify this host as the owner of a lock.
@@ -149,6 +151,8 @@ func (p Policy) ownerName() string { return cmp.Or(p.OwnName, p.Name) }
 // "" if the lock belongs to the host as a whole.
 func (p Policy) ownerRun() string {
 	switch {
+	case p.isNamesake:
+		return namesakeRun
 	case p.PowersOff:
 		return powerOffRun
 	case p.Defrag != nil:

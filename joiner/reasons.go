@@ -10,7 +10,7 @@ const (
 	DiskNotMounted Reason = "disk-not-mounted"
 	// Another etcd runs on the data directory, and a second one would wait for its lock.
 	DataInUse Reason = "data-in-use"
-	// The data directory belongs to another cluster than the one that answers.
+	// The data directory belongs to another cluster than the one that answers, or to an earlier one with the same ID.
 	DataForeign Reason = "data-foreign"
 	// A package started etcd when it was installed, and left the data of a single-member cluster at localhost.
 	DataPackaged Reason = "data-packaged"

@@ -290,12 +290,13 @@ func (r restoring) emitRestore(token string) *Plan {
 }
 
 // SnapshotSources returns the members from which a snapshot can be taken, the best first: this host's own member,
-// then the followers, then the leader, which is the busiest. A member whose data may be corrupt comes last.
+// then the followers, then the leader, which is the busiest. A member whose data may be corrupt comes last, and one
+// that has diverged is left out.
 func (s Status) SnapshotSources() []ID {
 	var best, leader, doubtful []ID
 	for _, m := range s.Cluster.Members {
 		switch {
-		case m.Learner || !s.Takes(m):
+		case m.Learner || !s.Takes(m) || s.Divergence.Outvotes(m.ID):
 		case slices.Contains(m.Alarms, "CORRUPT"):
 			doubtful = append(doubtful, m.ID)
 		case m.ID == s.Self:

@@ -57,6 +57,11 @@ type Status struct {
 	// Restarts lists, for each member, why its etcd needs a restart. The list is empty if no restart is needed, and
 	// nil if that is unknown. The texts come from other hosts.
 	Restarts map[ID][]string
+	// Divergence is zero unless a command has compared the members' keys. StatusOf does not set it.
+	Divergence Divergence
+
+	// namesake is the living member of another host, if this host's settings have its peer URLs.
+	namesake ID
 }
 
 // AuthState says whether the clients of a cluster have to log in.
@@ -103,8 +108,13 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 		s.Original = o.Disk.MemberID
 	}
 
-	s.Self = o.Disk.selfIn(p, c, s.Data)
+	s.Self = o.selfIn(p, c, s.Data)
 	s.Identified = o.Disk.isMemberIdentified(p, s.Self)
+	if m, found := o.livingNamesake(p, c); found {
+		s.namesake = m.ID
+		s.Identified = o.Disk.runsNoEtcd(p) // otherwise an etcd may run here on another directory
+	}
+
 	s.CertificateEnds = o.Preflight.CertificateEnds
 	s.Backed = len(o.Disk.Members) == 0 || o.Disk.Trusts(c)
 	s.Voters, s.Newest = c.voterCount(), c.newestIndex()
@@ -236,10 +246,15 @@ func (d Disk) dataRelationTo(p Policy, c Cluster, proven bool) OwnData {
 
 // selfIn returns this host's member, identified by its data or by configured peer URLs.
 // The default peer URL does not identify it, as many members have it.
-func (d Disk) selfIn(p Policy, c Cluster, data OwnData) ID {
+func (o Observation) selfIn(p Policy, c Cluster, data OwnData) ID {
+	d := o.Disk
 	if data == OwnMember {
 		return d.MemberID
 	}
+	if _, isOfOtherHost := o.livingNamesake(p, c); isOfOtherHost {
+		return 0
+	}
+
 	for _, m := range c.Members {
 		if d.State != DiskData && p.Announces && sameURLs(m.PeerURLs, p.PeerURLs) {
 			return m.ID
@@ -347,6 +362,7 @@ func (s Status) CanStopFlags() []string {
 }
 
 func (s Status) canStop() (may bool, why advice.Advice) {
+	s.Self = cmp.Or(s.Self, s.namesake) // a question does no harm, so any machine may ask it for a member
 	c := s.Cluster
 	m, listed := c.member(s.Self)
 	may, why = s.mayStopIfConfirmed()
@@ -377,6 +393,9 @@ func (s Status) mayStop() (may bool, why advice.Advice) {
 	left := c.healthyCountWithout(m)
 	needed := quorum(s.Voters)
 	switch {
+	case !listed && !s.Identified && s.namesake != 0:
+		return false, advice.Of("this host's settings name member %s, which runs on another machine "+
+			"(if an etcd runs here, pass its %s, or --unit)", s.namesake, flagDataDir)
 	case !listed && !s.Identified:
 		return false, advice.Of("it is not known which member belongs to this host (pass %s or %s, or --unit)", flagDataDir, flagPeerURLs)
 	case !listed:

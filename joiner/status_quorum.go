@@ -14,7 +14,7 @@ import (
 // WhyNoStatus returns the plan of a command that needs this host's cluster to be accessible and to have a quorum. It
 // returns false if the command can proceed. The parameter s is the result of StatusOf.
 func WhyNoStatus(p Policy, o Observation, s Status) (Plan, bool) {
-	if denial := cmp.Or(CopiedData(p, o), o.checkClusterReadable(p)); denial != nil {
+	if denial := cmp.Or(DisownedData(p, o), o.checkClusterReadable(p)); denial != nil {
 		denial.Text = fmt.Sprintf("%s (%s)", denial.Text, denial.Reason)
 		return *denial, true
 	}
@@ -91,6 +91,11 @@ func lostIfSoleSurvivor(d Disk, s Status) string {
 	if otherAnswers || !hasFormed || len(d.Members) < 2 {
 		return ""
 	}
+	return d.otherMembers()
+}
+
+// otherMembers names the other members in the data, as recover --lost takes them.
+func (d Disk) otherMembers() string {
 	others := filter.Drop(d.Members, func(m Member) bool { return m.ID == d.MemberID })
 	return strings.Join(sorted(mapped(others, func(m Member) string { return nameOrID(m, d.Members) })), ",")
 }
