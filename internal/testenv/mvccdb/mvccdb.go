@@ -4,14 +4,19 @@ package mvccdb
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/pkg/v3/traceutil"
+	"go.etcd.io/etcd/server/v3/etcdserver/txn"
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"go.etcd.io/etcd/server/v3/storage/backend"
@@ -83,6 +88,21 @@ func (db *DB) Revision() int64 {
 // Put writes a key, and returns its revision.
 func (db *DB) Put(key, value string) int64 {
 	return db.kv.Put([]byte(key), []byte(value), lease.NoLease)
+}
+
+// Delete deletes a key.
+func (db *DB) Delete(key string) { db.kv.DeleteRange([]byte(key), nil) }
+
+// Range responds as etcd's server does.
+func (db *DB) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+	res, _, err := txn.Range(ctx, zap.NewNop(), db.kv, r, true)
+	switch {
+	case errors.Is(err, mvcc.ErrCompacted):
+		return nil, rpctypes.ErrGRPCCompacted
+	case errors.Is(err, mvcc.ErrFutureRev):
+		return nil, rpctypes.ErrGRPCFutureRev
+	}
+	return res, err
 }
 
 // PutWithLease grants a lease, and writes a key with it.

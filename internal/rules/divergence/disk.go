@@ -1,0 +1,95 @@
+package divergence
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Disk is the database of a stopped member.
+type Disk struct {
+	Revision int64
+	// Newest is the last put whose key still exists, or zero. A deletion would prove nothing, because a cluster that
+	// has never had the key gives the same response.
+	Newest Key
+	// Keys has the disk's version of Newest and of each key in the samples, unless the disk lacks that key.
+	Keys map[string]Key
+}
+
+// difference is equal for two members if they contradict the disk in the same way.
+type difference struct {
+	text   string
+	theirs Key
+}
+
+// Compare compares the disk with samples from its own revision or, if that is compacted, from a later one.
+func (d Disk) Compare(samples []Sample) (result joiner.KeyComparison) {
+	reportedBy := map[difference][]joiner.ID{}
+	for _, s := range samples {
+		found := d.differences(s)
+		for diff := range found {
+			reportedBy[diff] = append(reportedBy[diff], s.Member)
+		}
+		if len(found) == 0 && d.isConfirmedBy(s) {
+			result.Agreeing = append(result.Agreeing, s.Member)
+		}
+	}
+
+	if len(reportedBy) == 0 {
+		return result
+	}
+
+	commonest := slices.MinFunc(slices.Collect(maps.Keys(reportedBy)), func(a, b difference) int {
+		return cmp.Or(len(reportedBy[b])-len(reportedBy[a]), cmp.Compare(a.text, b.text))
+	})
+	result.Difference, result.Differing = commonest.text, reportedBy[commonest]
+	return result
+}
+
+func (d Disk) differences(s Sample) map[difference]bool {
+	found := map[difference]bool{}
+	if s.IsBehind {
+		found[difference{text: fmt.Sprintf("it has revision %d, which the cluster has not reached", d.Revision)}] = true
+	}
+
+	for request, response := range s.Responses {
+		_, isOnDisk := d.Keys[request.Name]
+		if isOnDisk && len(response.Keys) == 0 && s.Revision == d.Revision {
+			text := fmt.Sprintf("it has the key %.80q, which the cluster lacked at revision %d", request.Name, d.Revision)
+			found[difference{text: text}] = true
+		}
+
+		for _, theirs := range response.Keys {
+			if diff, differs := d.differenceTo(theirs); differs {
+				found[diff] = true
+			}
+		}
+	}
+
+	return found
+}
+
+// differenceTo compares what a member's key says about the time of the disk. A key that was created by then has existed
+// ever since, because a deletion would have given it another create revision.
+func (d Disk) differenceTo(theirs Key) (_ difference, differs bool) {
+	own := d.Keys[theirs.Name]
+	switch {
+	case theirs.Created > d.Revision:
+	case theirs.Created != own.Created:
+		text := fmt.Sprintf("it lacks the key %.80q that the cluster created at revision %d", theirs.Name, theirs.Created)
+		return difference{text: text}, true
+	case theirs.Modified <= d.Revision && theirs != own:
+		text := fmt.Sprintf("its key %.80q differs from the cluster's at revision %d", theirs.Name, d.Revision)
+		return difference{text, theirs}, true
+	}
+	return difference{}, false
+}
+
+// isConfirmedBy requires the newest put. Older keys may be equal in two histories that have parted later, as after a
+// restore with etcdutl.
+func (d Disk) isConfirmedBy(s Sample) bool {
+	return slices.Contains(s.Responses[Request{Name: d.Newest.Name}].Keys, d.Newest)
+}
