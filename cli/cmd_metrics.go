@@ -2,8 +2,8 @@ package cli
 
 import (
 	"context"
+	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/apply"
@@ -74,9 +74,9 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 
-	all, err := doctor.Metrics(ctx, h, t, certs, func(o joiner.Observation, cluster joiner.ID) []prometheus.Collector {
+	all, err := doctor.Metrics(ctx, h, t, certs, func(o joiner.Observation) (time.Time, []joiner.Member) {
 		last := maintain.KnownComparison(ctx, h.Client(), h.Settings(), o)
-		return render.HashMetrics(cluster, last.Compared, last.Suspects())
+		return last.Compared, last.Suspects()
 	})
 	if err != nil {
 		return err

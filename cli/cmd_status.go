@@ -47,11 +47,11 @@ EXAMPLES:
 
 EXIT STATUS:
     0   the cluster tolerates the failure of a voter (--can-stop: this host's etcd can stop now)
-    3   one more failed voter would cost the quorum, which is always so with one or two voters
-        (--can-stop: this host's etcd must not stop now)
+    3   one more failed voter would cost the quorum, which is always so with one or two voters,
+        or the data of a member differs (--can-stop: this host's etcd must not stop now)
     6   this host has no etcd data and no discovery source
    75   there is no quorum, or it has not answered in time
-   78   the data directory belongs to another cluster, or the cluster denies access`,
+   78   the data directory has another cluster's data, or the cluster denies access`,
 		Flags: []cli.Flag{
 			a.flags.format(),
 			&cli.BoolFlag{Name: "watch", Destination: &cmd.watching, Usage: "refresh continuously, and show the progress of a membership change"},
@@ -123,7 +123,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		h.Log().SetOutput(io.Discard) // log lines would garble the screen
 	}
 
-	return run.Watch(ctx, h.Settings().Policy, h.Observe, screen.OpenLive(cmd.term.Out, cmd.term.Env))
+	return run.Watch(ctx, h.Settings().Policy, run.Observer(h), screen.OpenLive(cmd.term.Out, cmd.term.Env))
 }
 
 // restartReasons returns the reasons why this host's etcd needs a restart, and warns of a skipped start. It reads etcd's unit again,

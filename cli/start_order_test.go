@@ -215,6 +215,10 @@ func (r *recordedStart) Look(context.Context, etcdapi.Where) (seen etcdapi.Snaps
 	return seen
 }
 
+func (r *recordedStart) ListensAt(context.Context, joiner.ID, joiner.Member, []string) bool {
+	return false
+}
+
 func (r *recordedStart) Locate(context.Context, joiner.ID, joiner.Member) string { return "" }
 
 func (r *recordedStart) Survey(context.Context, []joiner.Member, etcdapi.Where) []joiner.Sighting {

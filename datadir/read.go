@@ -68,6 +68,7 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 	d.Archives = archivesOf(dataDir, walDir)
 	if d.State == joiner.DiskData {
 		d.Copy = readCopyRecord(p.data, dataDir, d)
+		d.OtherHistory = readOtherHistory(p.data, d)
 		d.Restored, d.Restore = p.readRestoreMarker()
 		d.NeverStarted = d.Restored && d.Last != 0 && d.Last == ReadReceipt(dataDir).Last
 	}

@@ -225,3 +225,27 @@ func (a *API) Conn(ctx context.Context, cluster joiner.ID) (grpc.ClientConnInter
 	}
 	return c.calls, nil
 }
+
+// RangeAt sends a read to one member, which must have supported the member list in the last Look. It has no time limit,
+// and does not retry.
+func (a *API) RangeAt(ctx context.Context, cluster, member joiner.ID, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+	witnesses := a.cache.lastAccepted(cluster).witnesses
+	i := slices.IndexFunc(witnesses, func(ans answer) bool { return ans.member == member && ans.api == "v3" })
+	if i < 0 {
+		return nil, fmt.Errorf("member %s has not answered at a client URL", member)
+	}
+
+	c, err := a.conns.grpc.get(witnesses[i].url)
+	if err != nil {
+		return nil, err
+	}
+
+	res, err := c.keys.Range(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	if joiner.ID(res.Header.GetClusterId()) != cluster || joiner.ID(res.Header.GetMemberId()) != member {
+		return nil, fmt.Errorf("another member answers at %s", witnesses[i].url)
+	}
+	return res, nil
+}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"io"
+	"net"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -51,6 +53,42 @@ func (p *prober) runsAt(ctx context.Context, c endpoint, cluster, member joiner.
 	return hasMember(ans.list, member) && p.requestStream(ctx, ans, member) == isReceiver
 }
 
+// ListensAt reports whether one of these addresses, each a HOST:PORT, leads to the peer port of m. TLS verifies the
+// names in the peer URLs of m, because its certificate need not have the address at which it listens.
+func (a *API) ListensAt(ctx context.Context, cluster joiner.ID, m joiner.Member, addresses []string) bool {
+	ctx, cancel := a.conns.withProbeTimeout(ctx)
+	defer cancel()
+
+	leadsToMember := func(ctx context.Context, address string) bool {
+		client := redirected(a.conns.peer, address)
+		return slices.ContainsFunc(parseEndpoints(peerPort, m.PeerURLs), func(c endpoint) bool {
+			ans := answer{endpoint: c, cluster: cluster}
+			ans.serverText = anyNewerVersion
+			return requestStream(ctx, client, ans, m.ID) == isReceiver
+		})
+	}
+	for isFound := range askAll(ctx, addresses, leadsToMember) {
+		if isFound {
+			return true
+		}
+	}
+
+	return false
+}
+
+// anyNewerVersion passes etcd's check of a peer's version, which has no upper limit.
+const anyNewerVersion = "99.0.0"
+
+// redirected returns a copy of a client that connects to one address, whatever the URL says.
+func redirected(client *http.Client, address string) *http.Client {
+	transport := client.Transport.(*http.Transport).Clone()
+	transport.DisableKeepAlives = true
+	transport.DialContext = func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	return &http.Client{Transport: transport, CheckRedirect: client.CheckRedirect}
+}
+
 // streamResponse is how etcd 2.3 to 3.7 reject a raft stream whose sender and receiver are the same member.
 type streamResponse struct {
 	status int
@@ -67,7 +105,10 @@ var (
 func (p *prober) requestStream(ctx context.Context, ans answer, member joiner.ID) streamResponse {
 	ctx, cancel := p.conns.withProbeTimeout(ctx)
 	defer cancel()
+	return requestStream(ctx, p.conns.peer, ans, member)
+}
 
+func requestStream(ctx context.Context, client *http.Client, ans answer, member joiner.ID) streamResponse {
 	uncachedURL := ans.url + "/raft/stream/message/" + member.String() + "?nonce=" + rand.Text()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, uncachedURL, nil)
 	if err != nil || ans.serverText == "" {
@@ -78,7 +119,7 @@ func (p *prober) requestStream(ctx context.Context, ans answer, member joiner.ID
 	req.Header.Set(clusterHeader, ans.cluster.String())
 	req.Header.Set("X-Raft-To", member.String())
 	req.Header.Set("X-Server-Version", ans.serverText) // etcd rejects older versions before it checks the receiver
-	res, err := p.conns.peer.Do(req)
+	res, err := client.Do(req)
 	if err != nil {
 		return streamResponse{}
 	}

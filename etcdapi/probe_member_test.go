@@ -2,6 +2,7 @@ package etcdapi
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -30,5 +31,18 @@ func TestLocateAtPeerPort(t *testing.T) {
 				t.Errorf("a stranger with the same member ID is found at %q", got)
 			}
 		})
+	}
+}
+
+// A member behind NAT advertises an address at which it does not listen.
+func TestListensAt(t *testing.T) {
+	for response, want := range map[streamResponse]bool{isReceiver: true, isOtherMember: false} {
+		peer := peerOfTwo(t, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, response.text, response.status) })
+		m := joiner.Member{ID: 2, PeerURLs: []string{"http://127.9.9.2:2"}}
+		addresses := []string{"127.9.9.3:2", strings.TrimPrefix(peer, "http://")}
+
+		if got := newTestAPI(t, longTimeout).ListensAt(t.Context(), 1, m, addresses); got != want {
+			t.Errorf("ListensAt() = %t for the response %q, want %t", got, response.text, want)
+		}
 	}
 }

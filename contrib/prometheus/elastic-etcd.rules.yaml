@@ -80,7 +80,7 @@ groups:
           severity: critical
         annotations:
           summary: "The data of etcd member {{ $labels.name }} ({{ $labels.member }}) differs from that of the others"
-          description: "Run on a member: elastic-etcd maintain --hashes=now"
+          description: "Its clients read other values. If no other member has this alert, run on its host: systemctl stop etcd && elastic-etcd repair --yes && systemctl start etcd. For details, run: elastic-etcd doctor"
       - alert: EtcdAuthOff
         expr: elastic_etcd_auth_enabled == 0
         for: 15m # a new cluster enables auth within minutes

@@ -3,6 +3,7 @@ package doctor
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,15 +14,16 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// MetricsFunc derives metrics from an observation of a cluster.
-type MetricsFunc func(o joiner.Observation, cluster joiner.ID) []prometheus.Collector
+// HashesFunc returns the last comparison of the hashes in an observed cluster.
+type HashesFunc func(joiner.Observation) (compared time.Time, differing []joiner.Member)
 
-// Metrics observes the cluster, and returns the metrics of its status and of what doctor finds. It ends the list with
-// those of the function more. certs is the result of host.ReadCertificates.
-func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host.Certificate, more MetricsFunc,
+// Metrics observes the cluster, and returns the metrics of its status and of what doctor finds. certs is the
+// result of host.ReadCertificates.
+func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host.Certificate, hashes HashesFunc,
 ) ([]prometheus.Collector, error) {
 	s, o, err := host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
 	if err != nil {
@@ -32,10 +34,11 @@ func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host
 		h.Log().Warnf("the cluster's metrics are omitted: %v", exit.OfPlanWithReason(denial))
 	}
 
-	code := exit.Code(cmp.Or(host.RequireQuorum(h.Settings().Policy, o, s), host.ExitIfFragile(s)))
 	facts := factsForMetrics(ctx, h, t, o, certs)
 	status := facts.Present.Status
 	status.CertificateEnds = facts.Present.FirstExpiry()
+	s.Divergence = status.Divergence
+	code := exit.Code(cmp.Or(host.RequireQuorum(h.Settings().Policy, o, s), host.ExitIfFragile(s)))
 	all := render.StatusMetrics(status, code, facts.Now)
 	if facts.Present.HasSecret {
 		all = append(all, render.AuthMetrics(facts.Present.Status.Auth, h.Settings().DeclinesAuth)...)
@@ -50,7 +53,14 @@ func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host
 		all = append(all, render.RiskMetrics(cluster, risksOf(report))...)
 	}
 
-	return append(all, more(o, cluster)...), nil
+	compared, differing := hashes(o)
+	return append(all, render.HashMetrics(cluster, compared, withDiverged(differing, s))...), nil
+}
+
+// withDiverged adds the members whose keys differ to those whose hashes do, so that one alert covers both.
+func withDiverged(differing []joiner.Member, s joiner.Status) []joiner.Member {
+	hasDiverged := func(m joiner.Member) bool { return slices.Contains(s.Divergence.Differing, m.ID) }
+	return slices.Concat(filter.Drop(differing, hasDiverged), filter.Keep(s.Cluster.Members, hasDiverged))
 }
 
 // factsTimeout gives a slow cluster more time than doctor does, but is well within the timeout of the

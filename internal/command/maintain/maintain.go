@@ -41,10 +41,10 @@ type Run struct {
 	// run takes no part in rolling operations.
 	Open func(context.Context) (rolloutexec.HostState, error)
 
-	report        Report
-	tasks         []task // the table, which a task cannot name without an initialization cycle
-	task          string // the name of the task that is running
-	hasCopiedData bool   // this host has a copy of another member's data; see checkData
+	report     Report
+	tasks      []task // the table, which a task cannot name without an initialization cycle
+	task       string // the name of the task that is running
+	isDisowned bool   // this host's data is not that of a member; see checkData
 	// observation returns the observation that all tasks share. The first call observes the cluster.
 	observation func() (joiner.Observation, error)
 	// latest differs from the shared observation once a task has observed again.
@@ -72,7 +72,7 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	var failed error
 	code := joiner.ExitNotNow
 	for _, t := range r.tasks {
-		if r.hasCopiedData { // the other tasks would act in the name of the original member
+		if r.isDisowned { // the other tasks would act in the name of the real member
 			break
 		}
 

@@ -10,14 +10,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// checkData returns an error if this host's data is a copy of another host's, as on a cloned machine, so that the unit
+// checkData returns an error if this host's data is a copy of another host's or has another history, so that the unit
 // shows up in systemctl --failed. Otherwise it records which disks hold the data. The start of etcd normally does that,
 // but older versions of elastic-etcd did not.
 func checkData(_ context.Context, r *Run) error {
 	o := r.observed()
-	if copied := joiner.CopiedData(r.Host.Settings().Policy, o); copied != nil {
-		r.hasCopiedData = true
-		return exit.OfPlanWithReason(*copied)
+	if refusal := joiner.DisownedData(r.Host.Settings().Policy, o); refusal != nil {
+		r.isDisowned = true
+		return exit.OfPlanWithReason(*refusal)
 	}
 	if o.Disk.Running && !r.DryRun {
 		r.Host.RecordMounts(o.Disk)

@@ -23,7 +23,7 @@ var tasks = []task{
 	{name: "rotation", do: chooseSecret},
 	{name: "certificates", do: renewCertificates, urgent: true},
 
-	// On a host with a copy of a member's data, the run ends here.
+	// If the data is a copy of a member's, or has another history than the cluster, the run ends here.
 	{name: "data", do: checkData, needs: needs{observation}},
 
 	// A sample matters most when there is no quorum.
@@ -36,6 +36,9 @@ var tasks = []task{
 	{name: "lock", do: releaseStaleLock, needs: needs{observation, systemd, quorum, usableKeys}},
 
 	{name: "fsync", do: syncEarlierDefrag, needs: needs{runningEtcd}},
+
+	// It comes before the tasks that may wait, and before "snapshot".
+	{name: "keys", do: compareKeys, needs: needs{quorum, v3API}},
 
 	// It is not skipped without a quorum, because it must warn that auth may still be off.
 	{name: "auth", do: switchAuthOn},

@@ -66,6 +66,7 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		return err
 	}
 
+	s = c.withDivergence(ctx, h, s)
 	p := h.Settings().Policy
 	result := c.Own.Explain(cmp.Or(host.RequireQuorum(p, o, s), c.exitFor(s)), p.Unit, o)
 	hasFoundCluster := host.KnownStatus(p, o, s).Voters > 0 && !host.WaitingCannotHelp(p, o, s)
@@ -80,6 +81,22 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 
 	result = tokenstate.ExplainAbsence(ctx, h.BucketToken(), p, o, result)
 	return h.Reporter().WithHintsInFile(c.Explain(ctx, h.Settings(), o, result))
+}
+
+// withDivergence compares the members' keys, except for --can-stop, which scripts run in a loop.
+func (c Command) withDivergence(ctx context.Context, h *host.Host, s joiner.Status) joiner.Status {
+	if c.CanStop {
+		return s
+	}
+	return h.WithDivergence(ctx, s)
+}
+
+// Observer returns the observations for Watch.
+func (c Command) Observer(h *host.Host) host.ObserveFunc {
+	return func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
+		s, o, err := h.Observe(ctx)
+		return c.withDivergence(ctx, h, s), o, err
+	}
 }
 
 // gather adds what the observation lacks, and logs the warnings.
@@ -162,7 +179,7 @@ func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observa
 		found.unfinished = slices.Concat(risk.OfJob(c.Own.Job, unit), risk.OfRecovery(o.Disk), risk.OfRollout(interrupted, shared.Record))
 	}
 
-	ofMembers := slices.Concat(risk.OfStuckMembers(s, unit), risk.OfIdleHost(s, o.Disk, unit))
+	ofMembers := slices.Concat(risk.OfDivergence(s, unit), risk.OfStuckMembers(s, unit), risk.OfIdleHost(s, o.Disk, unit))
 	found.warnings = risk.BesideUnfinished(found.unfinished, slices.Concat(ofMembers, gateways, uploads, urgent))
 	for _, r := range found.warnings {
 		h.Reporter().Warn(r.Text, r.Advice())

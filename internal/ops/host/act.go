@@ -224,6 +224,7 @@ func (w *World) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	defer cancel()
 
 	s, _ := joiner.StatusOf(h.settings.Policy, w.seen)
+	s = h.WithDivergence(ctx, s)
 	h.WarnOfV2(ctx, s.Cluster, w.seen.Disk)
 
 	keys := h.Store(cluster)

@@ -2,11 +2,8 @@ package host
 
 import (
 	"context"
-	"net"
 	"net/netip"
-	"net/url"
 	"slices"
-	"time"
 
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -81,20 +78,8 @@ func (sc *Scanner) hasStartedDuring(o joiner.Observation) bool {
 
 // onAnotherMachine reports whether this machine has none of the addresses of a URL. It returns false if that is unknown.
 func onAnotherMachine(ctx context.Context, rawURL string) bool {
-	u, err := url.Parse(rawURL)
-	if err != nil {
-		return false
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-
-	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", u.Hostname())
-	if err != nil {
-		return false
-	}
-
+	addrs := addressesOf(ctx, rawURL)
 	machine, err := address.ThisMachine()
-	isLocal := func(a netip.Addr) bool { return a.Unmap().IsLoopback() || machine.Has(a.Unmap()) }
-	return err == nil && !slices.ContainsFunc(addrs, isLocal)
+	isLocal := func(a netip.Addr) bool { return a.IsLoopback() || machine.Has(a) }
+	return err == nil && len(addrs) > 0 && !slices.ContainsFunc(addrs, isLocal)
 }

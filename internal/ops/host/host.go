@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/discovery"
@@ -105,6 +106,8 @@ type Probes interface {
 	Look(ctx context.Context, where etcdapi.Where) etcdapi.Snapshot
 	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
 	Locate(ctx context.Context, cluster joiner.ID, m joiner.Member) (url string)
+	ListensAt(ctx context.Context, cluster joiner.ID, m joiner.Member, addresses []string) bool
+	RangeAt(ctx context.Context, cluster, member joiner.ID, r *pb.RangeRequest) (*pb.RangeResponse, error)
 	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
 	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
 	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)

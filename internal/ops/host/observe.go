@@ -53,6 +53,7 @@ type Scanner struct {
 	quotas        quotas
 	nextVersion   nextVersion
 	bucketListing bucketListing
+	keys          diskComparison
 }
 
 // ScanFunc makes one scan, with the etcd binary that is currently selected.
@@ -188,6 +189,8 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 // Complete ends a scan with the facts that depend on the members' answers.
 func (sc *Scanner) Complete(ctx context.Context, o joiner.Observation) joiner.Observation {
 	sc.addStartFacts(ctx, &o)
+	o.Keys = sc.compareDisk(ctx, o)
+	o.RunsElsewhere = sc.memberOfOtherMachine(ctx, o)
 	o.RanAlone = ranAlone(sc.host.Settings(), o.Disk)
 	o.Forgotten = sc.registrationMissingFor(o)
 	sc.token = o.Discovery

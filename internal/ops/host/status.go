@@ -96,9 +96,9 @@ func AwaitQuorumAsRoot(ctx context.Context, p joiner.Policy, observe ObserveFunc
 }
 
 // ExitIfFragile returns the result of the status command: an error if the cluster would lose its quorum when one more
-// voter fails.
+// voter fails, or if the data of its members differs.
 func ExitIfFragile(s joiner.Status) error {
-	if s.Tolerance < 1 {
+	if s.Tolerance < 1 || len(s.Divergence.Differing) > 0 {
 		return exit.Silently(exit.CodeFragile)
 	}
 	return nil

@@ -37,7 +37,7 @@ import (
 // Facts is the input of the rules. A zero value means that a fact is unknown, and an unknown fact never causes a risk.
 type Facts struct {
 	Now time.Time
-	// Status also includes the quotas, the state of auth and the problem of the token.
+	// Status also includes the quotas, the state of auth, the problem of the token and the divergence.
 	Status joiner.Status
 	// NoMemberAnswers reports that this host has a member's data, but no member of that cluster answers.
 	NoMemberAnswers bool
@@ -322,6 +322,11 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, api clusterAPI, 
 
 		task := ReadInterrupted(ctx, h, s)
 		g.add(func(f *Facts) { f.Interrupted = task })
+	})
+
+	g.reads.Go(func() {
+		found := h.WithDivergence(ctx, s).Divergence
+		g.add(func(f *Facts) { f.Status.Divergence = found })
 	})
 
 	g.reads.Go(func() {

@@ -228,7 +228,8 @@ func droppedSecrets(f Facts) (all []Risk) {
 // when it powers off, and archives its data at the next start. The archive is never deleted automatically, and is not
 // needed once the cluster has several healthy copies again.
 func leftArchives(f Facts) (all []Risk) {
-	hasCopies := f.Status.Quorum && f.Status.Healthy > 1 && len(f.Status.Alarms()) == 0 && len(f.Hashes.Differing) == 0
+	membersAgree := len(f.Hashes.Differing) == 0 && len(f.Status.Divergence.Differing) == 0
+	hasCopies := f.Status.Quorum && f.Status.Healthy > 1 && len(f.Status.Alarms()) == 0 && membersAgree
 	for _, m := range f.Status.Cluster.Members {
 		h := f.hostInfoOf(m.ID)
 		if h.LeftArchives == 0 {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
-	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -68,20 +67,6 @@ func alarms(f Facts) (all []Risk) {
 		all = append(all, Risk{Alarm, Now, raisers, "the cluster has the alarm " + alarm + ", and accepts no writes", Remedy{remedy}})
 	}
 	return all
-}
-
-// hashesDiffer reports the result of the last hash comparison. It omits the members that have been removed since.
-func hashesDiffer(f Facts) []Risk {
-	again := advice.Of(" Then run: `elastic-etcd maintain --hashes=now`")
-	suspects := f.membersWhere(func(m joiner.Member) bool {
-		return f.Status.Voters > 1 && slices.ContainsFunc(f.Hashes.Differing, func(d incident.Member) bool { return d.ID == m.ID })
-	})
-	if f.Hashes.Tied {
-		return aboutMembers(suspects, HashesDiffer, Now, "the data of "+joinNames(suspects)+" differs, and there is no majority to show which is correct",
-			advice.Of("Compare their keys, and replace the member whose data is wrong.%s", again))
-	}
-	return aboutMembers(suspects, HashesDiffer, Now, "the data of "+joinNames(suspects)+" differs from the data of the other members",
-		advice.Of("Replace that member, starting with elastic-etcd leave on its host.%s", again))
 }
 
 const nearQuotaPercent = 80

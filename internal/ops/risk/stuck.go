@@ -1,7 +1,6 @@
 package risk
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -23,9 +22,8 @@ func mayBeStuck(s joiner.Status, m joiner.Member) bool {
 func stuckAdvice(m joiner.Member, unit string) advice.Advice {
 	return advice.Of("If %s does not catch up, check its disk and network. If those work, "+
 		"and machines were reverted to snapshots, its log contradicts the cluster's. "+
-		"To archive its data and join again, run there: "+
-		"`systemctl stop %s && elastic-etcd repair --yes && systemctl start %s`",
-		nameAndAddress(m), cmp.Or(unit, "etcd.service"), cmp.Or(unit, "etcd.service")).OnHosts(m.Name).If(advice.Reverted)
+		"To archive its data and join again, run there: %s",
+		nameAndAddress(m), repairLine(unit)).OnHosts(m.Name).If(advice.Reverted)
 }
 
 // OfStuckMembers returns the risks of members that accept no log entries. It is for status, which unlike doctor

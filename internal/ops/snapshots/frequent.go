@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -68,6 +69,8 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 		return nil, ErrUnconfirmed
 	case !d.Running:
 		return nil, errors.New("no etcd is running on this host's data directory")
+	case statedir.ComparisonsOf(t.Settings.HistoryDir).HasDiverged(d.MemberID):
+		return nil, errors.New("the data of this host's member differs from that of the others")
 	}
 
 	own, err := t.Client.ConnectOwn(ctx, host.OwnAddresses(t.Settings, d))

@@ -27,7 +27,7 @@ func Save(ctx context.Context, h *host.Host, to backup.Saver) (saved backup.Save
 		_, _ = h.Settings().KeyCopy().Sync(ctx, to.Keys, s.Cluster.ID) // the snapshot matters more than its timeline
 	}
 
-	saved, err = to.Save(ctx, h.API().Snapshots, s, h.Log())
+	saved, err = to.Save(ctx, h.API().Snapshots, h.WithDivergence(ctx, s), h.Log())
 	if saved.File != "" {
 		recordUse(h.Settings(), to.Dir)
 	}

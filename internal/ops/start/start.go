@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -73,6 +74,7 @@ func (st *Start) Decide(ctx context.Context) (Decision, error) {
 	began := time.Now()
 	plan, err := st.decide(ctx)
 	o := st.Observation()
+	st.recordHistory(plan, o)
 
 	if err == nil && plan.Step == joiner.StepEmit {
 		plan.Config.More = st.host.Settings().Derived
@@ -85,6 +87,22 @@ func (st *Start) Decide(ctx context.Context) (Decision, error) {
 		return Decision{IsOutdated: true}, nil
 	}
 	return Decision{Plan: plan, Observation: o, Began: began}, err
+}
+
+// recordHistory keeps the proof that the data has another history, or deletes one that no longer holds. A lenient start
+// only overrides it.
+func (st *Start) recordHistory(plan joiner.Plan, o joiner.Observation) {
+	p := st.host.Settings().Policy
+	proof, recorded := o.OtherHistory(p), o.Disk.OtherHistory
+	isNew := proof != "" && recorded == ""
+	isRefuted := recorded != "" && plan.Step == joiner.StepEmit && !p.LenientData
+	if !isNew && !isRefuted {
+		return
+	}
+
+	if err := datadir.RecordOtherHistory(p.DataDir, o.Disk, proof); err != nil {
+		st.host.Log().Warnf("a start without a quorum will not know what this start has found: %v", err)
+	}
 }
 
 // run runs the decision loop once.

@@ -29,6 +29,8 @@ type Member struct {
 	Status   joiner.Status        // without a quorum, it needs only the ID of the cluster
 	Origin   joiner.ID            // see Manifest
 	Timeline snapcatalog.Timeline // zero if it has to be read from the database
+	// HasDiverged means that a quorum has contradicted its keys. A restore then prefers any other member's copy.
+	HasDiverged bool
 }
 
 // Copy is the data of a Member, which can be read as a snapshot any number of times.
@@ -115,7 +117,7 @@ func (m Member) manifest(of snapfile.Written) Manifest {
 	described := Destination{Cluster: cluster, Timeline: m.Timeline, Origin: m.Origin}.Describe(of.Revision, time.Now())
 	described.Size = of.Size
 	described.Quorum = m.Status.Quorum
-	described.Corrupt = keyspace.IsMarkedCorrupt(of.Plain, of.Plain.Size(), uint64(m.ID))
+	described.Corrupt = m.HasDiverged || keyspace.IsMarkedCorrupt(of.Plain, of.Plain.Size(), uint64(m.ID))
 	described.Oldest = keyspace.Oldest(of.Plain, of.Plain.Size())
 	described.AuthRevision = keyspace.AuthRevision(of.Plain, of.Plain.Size())
 

@@ -82,6 +82,29 @@ func (c Comparisons) Save(cluster joiner.ID, record []byte) error {
 	return err
 }
 
+// HasDiverged reports whether a quorum contradicted the keys of this host's member when they were last compared.
+func (c Comparisons) HasDiverged(member joiner.ID) bool {
+	_, err := os.Lstat(c.divergedFile(member))
+	return c != "" && err == nil
+}
+
+// SetDiverged creates or deletes the empty file for HasDiverged.
+func (c Comparisons) SetDiverged(member joiner.ID, hasDiverged bool) error {
+	switch {
+	case c == "":
+		return nil
+	case !hasDiverged:
+		return atomicfile.Remove(c.divergedFile(member))
+	}
+
+	_, err := atomicfile.Write(c.divergedFile(member), nil, publicMode)
+	return err
+}
+
+func (c Comparisons) divergedFile(member joiner.ID) string {
+	return filepath.Join(string(c), member.String()+".diverged")
+}
+
 func (c Comparisons) file(cluster joiner.ID) string {
 	return filepath.Join(string(c), cluster.String()+".json")
 }

@@ -9,6 +9,9 @@ import (
 	"sync"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -207,4 +210,10 @@ func WithStatus(p joiner.Policy, observe host.ScanFunc) host.ObserveFunc {
 		s, _ := joiner.StatusOf(p, o)
 		return s, o, err
 	}
+}
+
+// RangeAt responds with one key, whose value differs on a member that has diverged.
+func (m members) RangeAt(_ context.Context, _, member joiner.ID, _ *pb.RangeRequest) (*pb.RangeResponse, error) {
+	kv := &mvccpb.KeyValue{Key: []byte("key"), Value: fmt.Append(nil, member == m.Diverged), CreateRevision: 2}
+	return &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: 2}, Kvs: []*mvccpb.KeyValue{kv}, Count: 1}, nil
 }

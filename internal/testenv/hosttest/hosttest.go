@@ -34,7 +34,8 @@ type World struct {
 	Unit  *etcdunit.Target
 
 	Cluster  joiner.Cluster
-	NoQuorum bool // the members answer, but none confirms a quorum
+	NoQuorum bool      // the members answer, but none confirms a quorum
+	Diverged joiner.ID // the member whose keys differ
 	Disk     joiner.Disk
 	Keys     Store
 	Loaded   generator.Unit    // the unit of etcd, as systemd reports it

@@ -54,11 +54,11 @@ func spaceMetrics(c joiner.Cluster) (all []prometheus.Collector) {
 }
 
 // HashMetrics returns the result of the last comparison of the hashes, if there was one.
-func HashMetrics(cluster joiner.ID, compared time.Time, differing []joiner.Member) []prometheus.Collector {
-	if compared.IsZero() {
-		return nil
+func HashMetrics(cluster joiner.ID, compared time.Time, differing []joiner.Member) (all []prometheus.Collector) {
+	if !compared.IsZero() {
+		const help = "Time at which a host last compared the hashes of the members."
+		all = append(all, hostGauge("hashes_timestamp_seconds", help, seconds(compared)))
 	}
-	all := []prometheus.Collector{hostGauge("hashes_timestamp_seconds", "Time at which a host last compared the hashes of the members.", seconds(compared))}
 	for _, m := range differing {
 		all = append(all, memberGauge("hash_differs", "A member whose data differs from that of the others. The value is 1.", cluster, m, 1))
 	}

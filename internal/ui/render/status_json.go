@@ -109,6 +109,7 @@ type memberJSON struct {
 	DBInUse     *int64             `json:"db_in_use"`
 	DBQuota     *int64             `json:"db_quota"`
 	Alarms      []string           `json:"alarms"`
+	DataDiffers *bool              `json:"data_differs"`
 	CertEnds    *time.Time         `json:"certificate_ends"`
 	Restart     []string           `json:"restart"`
 	Secrets     *memberSecretsJSON `json:"secrets"`
@@ -237,6 +238,10 @@ func newMemberJSON(s joiner.Status, m joiner.Member) memberJSON {
 		out.Following = &h.Following
 		out.Stalled = &stalled
 		out.Lag = &lag
+	}
+
+	if differs(s, m) || slices.Contains(s.Divergence.Agreeing, m.ID) {
+		out.DataDiffers = new(differs(s, m))
 	}
 
 	if n, known := d.Unapplied(); known {

@@ -57,15 +57,17 @@ func (v StatusScreen) Draw(p *screen.Page) {
 
 func drawVerdict(p *screen.Page, s joiner.Status) {
 	p.Styled(screen.Bad, alarmText(s))
+	p.Styled(screen.Bad, divergenceText(s))
 
 	isDegraded := s.Healthy < s.Voters
+	hasWrongData := s.Data == joiner.OwnCopy || len(s.Divergence.Differing) > 0
 	hasBareQuorum := s.Healthy == quorumSize(s) && s.Cluster.ProgressUnknown == ""
 	switch {
 	case s.Tolerance < 0:
 		p.Styled(screen.Bad, votersText(s))
 	case isDegraded && hasBareQuorum: // the most common trouble, in words that fit on one line
 		p.Styled(screen.Caution, fmt.Sprintf("%d of %d voters healthy: if another one fails, the quorum is lost", s.Healthy, s.Voters))
-	case isDegraded || s.Tolerance == 0 || s.Data == joiner.OwnCopy:
+	case isDegraded || s.Tolerance == 0 || hasWrongData:
 		p.Styled(screen.Caution, votersText(s))
 	default:
 		p.Styled(screen.Good, votersText(s))

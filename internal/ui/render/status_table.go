@@ -66,6 +66,8 @@ func healthCell(s joiner.Status, m joiner.Member) screen.Cell {
 	isCaughtUp := s.Quorum && s.Takes(m) && unapplied < manyUnapplied
 
 	switch {
+	case differs(s, m):
+		return screen.Cell{Text: "data differs", Style: screen.Bad}
 	case answers && isCaughtUp && len(m.Alarms) == 0:
 		return screen.Cell{Text: "ok", Style: screen.Good}
 	case answers && isCaughtUp:

@@ -164,6 +164,9 @@ func dbSizeText(d joiner.Details) string {
 // the leader.
 func Condition(s joiner.Status, m joiner.Member) string {
 	parts := append([]string(nil), m.Alarms...)
+	if differs(s, m) {
+		parts = append(parts, "DATA DIFFERS")
+	}
 	for _, text := range []string{answerText(s, m), replicationText(s, m)} {
 		if text != "" {
 			parts = append(parts, text)
@@ -415,10 +418,21 @@ func upgradeLine(s joiner.Status) string {
 
 // SummaryLine summarizes how many voters are healthy, and how many failures the cluster tolerates.
 func SummaryLine(s joiner.Status) string {
-	if alarms := alarmText(s); alarms != "" {
-		return votersText(s) + "; " + alarms
+	parts := []string{votersText(s), alarmText(s), divergenceText(s)}
+	return strings.Join(slices.DeleteFunc(parts, func(text string) bool { return text == "" }), "; ")
+}
+
+func differs(s joiner.Status, m joiner.Member) bool {
+	return slices.Contains(s.Divergence.Differing, m.ID)
+}
+
+// divergenceText names the members whose keys differ.
+func divergenceText(s joiner.Status) string {
+	if len(s.Divergence.Differing) == 0 {
+		return ""
 	}
-	return votersText(s)
+	name := func(id joiner.ID) string { return onScreen.member(s.Cluster, id) }
+	return "DATA DIFFERS: " + format.Join(s.Divergence.Differing, ", ", name)
 }
 
 func votersText(s joiner.Status) string {

@@ -1,0 +1,64 @@
+package host
+
+import (
+	"cmp"
+	"context"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/keysample"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// WithDivergence compares a few keys of the running voters, and adds the result to their status.
+func (h *Host) WithDivergence(ctx context.Context, s joiner.Status) joiner.Status {
+	if s.Quorum {
+		s.Divergence = votersToSample(h.api.Probes, s.Cluster).CompareMembers(ctx, h.settings.Policy.DataDir)
+	}
+	return s
+}
+
+// diskComparison is the last result of compareDisk. After a compaction, a comparison reads the whole database, so a
+// host that waits repeats it only if its inputs have changed.
+type diskComparison struct {
+	inputs diskComparisonInputs
+	result joiner.KeyComparison
+}
+
+type diskComparisonInputs struct {
+	lastEntry, term uint64
+	answering       int
+}
+
+// compareDisk returns Observation.Keys.
+func (sc *Scanner) compareDisk(ctx context.Context, o joiner.Observation) joiner.KeyComparison {
+	if isIdle := o.Disk.State == joiner.DiskData && !o.Disk.Running; !isIdle || !o.IsMember() {
+		return joiner.KeyComparison{}
+	}
+
+	s, _ := joiner.StatusOf(sc.settings.Policy, o)
+	voters := votersToSample(sc.api.Probes, s.Cluster)
+	if inputs := (diskComparisonInputs{o.Disk.Last, s.Cluster.Term, len(voters.Members)}); inputs != sc.keys.inputs {
+		sc.keys = diskComparison{inputs, voters.CompareDisk(ctx, sc.settings.Policy.DataDir)}
+	}
+	return sc.keys.result
+}
+
+// votersToSample leaves out the voters that have not just answered with a quorum, so that nothing waits for them again.
+func votersToSample(probes Probes, c joiner.Cluster) (voters keysample.Cluster) {
+	for _, m := range c.Members {
+		if m.Learner {
+			continue
+		}
+
+		voters.Voters++
+		voters.Size = max(voters.Size, cmp.Or(m.Details.DBInUse, m.Details.DBSize))
+		read := func(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+			return probes.RangeAt(ctx, c.ID, m.ID, r)
+		}
+		if m.Health.QuorumConfirmed && c.API == "v3" {
+			voters.Members = append(voters.Members, keysample.Member{ID: m.ID, Range: read})
+		}
+	}
+	return voters
+}

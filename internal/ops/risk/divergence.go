@@ -1,0 +1,68 @@
+package risk
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// OfDivergence returns the risk of the members whose keys differ right now.
+func OfDivergence(s joiner.Status, unit string) []Risk {
+	d := s.Divergence
+	suspects := Facts{Status: s}.membersWhere(func(m joiner.Member) bool { return slices.Contains(d.Differing, m.ID) })
+	if d.IsTied() {
+		text := fmt.Sprintf("the data of %s differs at revision %d, and no quorum shows which is correct",
+			joinNames(suspects), d.Revision)
+		return aboutMembers(suspects, HashesDiffer, Now, text,
+			advice.Of("If a member is down, start it. Otherwise compare their keys, "+
+				"and run on the host whose data is wrong: `elastic-etcd leave`").On(advice.ThoseHosts).If(advice.AsStated))
+	}
+
+	text := fmt.Sprintf("the data of %s differs from the data of the other members at revision %d, "+
+		"so its clients read other values", joinNames(suspects), d.Revision)
+	return aboutMembers(suspects, HashesDiffer, Now, text, howToReplace(suspects, unit))
+}
+
+func howToReplace(suspects []incident.Member, unit string) advice.Advice {
+	var names []string
+	for _, m := range suspects {
+		names = append(names, m.Name)
+	}
+
+	repair := repairLine(unit).OnHosts(names...)
+	return advice.Of("To archive that data and join again, run on the host of %s: %s", joinNames(suspects), repair)
+}
+
+// repairLine replaces the data of a running member. It names an unusual unit, because the host may have several.
+func repairLine(unit string) advice.Advice {
+	const usual = "etcd.service"
+	unit = cmp.Or(unit, usual)
+	args := []string{"repair", "--yes"}
+	if unit != usual {
+		args = append(args, "--unit="+unit)
+	}
+	return advice.Of("`systemctl stop %s && elastic-etcd %s && systemctl start %s`", unit, advice.Args(args...), unit)
+}
+
+// hashesDiffer reports the comparison of keys or, if that finds nothing, the last comparison of hashes. It omits the
+// members that have been removed since.
+func hashesDiffer(f Facts) []Risk {
+	if found := OfDivergence(f.Status, f.Unit); len(found) > 0 {
+		return found
+	}
+
+	again := advice.Of(" Then run: `elastic-etcd maintain --hashes=now`")
+	suspects := f.membersWhere(func(m joiner.Member) bool {
+		return f.Status.Voters > 1 && slices.ContainsFunc(f.Hashes.Differing, func(d incident.Member) bool { return d.ID == m.ID })
+	})
+	if f.Hashes.Tied {
+		return aboutMembers(suspects, HashesDiffer, Now, "the data of "+joinNames(suspects)+" differs, and there is no majority to show which is correct",
+			advice.Of("Compare their keys, and replace the member whose data is wrong.%s", again))
+	}
+	return aboutMembers(suspects, HashesDiffer, Now, "the data of "+joinNames(suspects)+" differs from the data of the other members",
+		howToReplace(suspects, f.Unit))
+}
