@@ -130,8 +130,8 @@ patroni: build etcd
 	@$(SLACK) cd e2e && go test -tags=grpcnotrace,long -count=1 -v -parallel 2 -timeout 1h -run '^TestNoRowLost' ./suite/patroni
 
 verdicts: ROUNDS = 100
-verdicts: build etcd ## kill members under load and on slow disks: elastic-etcd must not refuse data on which etcd starts (long; ROUNDS=n on each of 3.4 to 3.7)
-	@cd e2e && ELASTIC_ETCD_VERDICT_ROUNDS=$(ROUNDS) ELASTIC_ETCD_ALL_VERSIONS=1 go test -count=1 -v -parallel 4 -timeout 12h -run '^TestVerdictsAfterKills$$' ./suite/datadir
+verdicts: build etcd ## kill members under load and on slow disks: elastic-etcd must not refuse sound data, or report that it differs (long; ROUNDS=n on each of 3.4 to 3.7)
+	@cd e2e && ELASTIC_ETCD_VERDICT_ROUNDS=$(ROUNDS) ELASTIC_ETCD_ALL_VERSIONS=1 go test -count=1 -v -parallel 4 -timeout 12h -run '^TestVerdictsAfter' ./suite/datadir
 
 defects: build etcd ## build one more old etcd, and check the table of defects against real servers
 	@cd e2e && go run ./cmd/buildetcd 3.6.3

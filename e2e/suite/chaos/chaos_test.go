@@ -48,6 +48,7 @@ type chaos struct {
 	auth           bool
 	access         []string // flags for the access to the cluster
 	load           *scenario.Load
+	stopChurn      func()
 	undo           []func()
 	done           []string // the injected faults, for the log
 	timer          maintainTimer
@@ -157,6 +158,7 @@ func (c *chaos) bootstrap() {
 		c.members()[0].EnableAuth()
 	}
 	c.load = c.StartLoad(c.hosts())
+	c.stopChurn = scenario.StartChurn(c.T, withoutLearners(c.Context(), c.members()))
 }
 
 func (c *chaos) during(d time.Duration) {
@@ -289,6 +291,7 @@ func (c *chaos) end() {
 	members := c.members()
 	voters := withoutLearners(c.Context(), members)
 	c.Lab.WaitHealthy(len(members), voters...)
+	c.stopChurn()
 	c.load.Verify(voters...)
 	for _, h := range c.hosts() {
 		if strings.Contains(h.Log(), "is out of range [lastIndex") {

@@ -24,7 +24,8 @@ import (
 const roundsEnv = "ELASTIC_ETCD_VERDICT_ROUNDS"
 
 // TestVerdictsAfterKills kills members at random under load, also while their WAL or their database is on a slow disk.
-// elastic-etcd may refuse a disk, for a start or a recovery, only if etcd fails on a copy of it.
+// elastic-etcd may refuse a disk, for a start or a recovery, only if etcd fails on a copy of it. status must never
+// report that a member differs, although the one with the slow disk lags.
 func TestVerdictsAfterKills(t *testing.T) {
 	slots.Parallel(t)
 	if _, err := exec.LookPath("strace"); err != nil {
@@ -51,8 +52,9 @@ func TestVerdictsAfterKills(t *testing.T) {
 // oracle is a cluster under load. Its real etcds show whether the data that a kill leaves behind is usable.
 type oracle struct {
 	*killing
-	version string
-	written *writer
+	version   string
+	written   *writer
+	stopChurn func()
 
 	disks, ahead, refused, failed int
 }
@@ -66,6 +68,7 @@ func newOracle(t *testing.T, version string) *oracle {
 	o.lab.WaitHealthy(len(o.hosts), o.hosts...)
 	o.written = o.steadyLoad()
 	t.Cleanup(o.written.stop)
+	o.stopChurn = scenario.StartChurn(t, o.hosts)
 	return o
 }
 
@@ -115,6 +118,7 @@ func (o *oracle) play(rounds int) {
 		o.round(round)
 	}
 	o.written.stop()
+	o.stopChurn()
 	o.lab.WaitSame(o.hosts...)
 	o.t.Logf("etcd %s: %d rounds, %d disks, %d with the database ahead, %d snapshots received; etcd failed on %d, %d were refused",
 		o.version, round, o.disks, o.ahead, strings.Count(o.hosts[2].Log(), "applied snapshot"), o.failed, o.refused)
@@ -137,6 +141,7 @@ func (o *oracle) round(n int) {
 	}
 
 	o.compare(victims)
+	scenario.WantNoDivergence(o.t, o.hosts[n%len(o.hosts)].Elastic("status", "-o=json"))
 }
 
 func (o *oracle) writes(n int) {
