@@ -50,8 +50,12 @@ func openDir(path string) (*os.Root, error) {
 	return root, nil
 }
 
-// sameDir reports whether two open directories are the same directory.
+// sameDir reports whether two open directories are the same directory. It returns false for a nil root.
 func sameDir(a, b *os.Root) bool {
+	if a == nil || b == nil {
+		return false
+	}
+
 	one, err := a.Stat(".")
 	other, failed := b.Stat(".")
 	return err == nil && failed == nil && os.SameFile(one, other)
