@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/promote"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -74,6 +75,7 @@ func (cmd *promoteCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	defer t.Close()
 
+	promote.RecordData(statedir.StartFileOf(cmd.in.options.HistoryDir, t.Name), cmd.term.log)
 	return promote.StartTransientUnit(ctx, t, cmd.in.args, cmd.in.env, cmd.term.log)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -55,6 +56,7 @@ func (cmd *printCmd) openHost(ctx context.Context, out apply.Output) (*host.Host
 		return nil, err
 	}
 
+	s.LastStart = apply.LastPrintedStart(s, generator.OwnUnit())
 	if err := out.Check(s); err != nil {
 		return nil, err
 	}

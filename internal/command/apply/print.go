@@ -8,11 +8,13 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/start"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -54,6 +56,18 @@ func ParseOutput(name string, export bool, requires, etcdFile string, env enviro
 
 	options := unitfile.Options{Export: export, Requires: requires == "yes"}
 	return Output{Unit: etcdunit.OfFile(""), format: parsed, options: options, env: env}, nil
+}
+
+// unitsOfOneMember are the documented oneshot, and the names that distributions give to etcd's unit.
+var unitsOfOneMember = []string{"elastic-etcd.service", generator.DefaultUnit, "etcd2.service", "etcd-member.service"}
+
+// LastPrintedStart returns the record of the last start that was printed in ownUnit, the unit of this process. Only
+// unitsOfOneMember keep one, because another unit, such as that of a CI runner, may start any number of clusters.
+func LastPrintedStart(s settings.Settings, ownUnit string) statedir.LastStart {
+	if !slices.Contains(unitsOfOneMember, ownUnit) {
+		return statedir.LastStart{}
+	}
+	return statedir.ReadLastStart(statedir.HistoryDir(s.HistoryDir), ownUnit, s.Policy)
 }
 
 // CheckWritable implements start.Destination.

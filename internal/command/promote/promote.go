@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -115,6 +116,14 @@ func Retry(ctx context.Context, try func() error, report func(*exit.Error)) erro
 			return nil
 		}
 		return exit.Silently(joiner.ExitNotNow)
+	}
+}
+
+// RecordData records that etcd has created its data. It runs in the foreground of etcd's unit, so the record is on the
+// disk when systemd reports the start, even if the power fails before the transient unit has reached the cluster.
+func RecordData(start statedir.StartFile, log *logrus.Logger) {
+	if err := start.SaveCreatedData(); err != nil {
+		log.Warnf("the data directory is not recorded, so a wrong one would look like a lost disk: %v", err)
 	}
 }
 

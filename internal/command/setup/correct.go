@@ -55,10 +55,13 @@ func sameSet(a, b []string) bool {
 }
 
 // abandonCommand returns a shell command that moves this member's data aside, so that setup treats the host as new.
-func abandonCommand(unit string, p joiner.Policy) string {
+func abandonCommand(unit string, p joiner.Policy, start statedir.StartFile) string {
 	var records []string
 	for _, path := range datadir.FounderFiles(p.DataDir) {
 		records = append(records, format.ShellWord(path))
+	}
+	if start != "" { // it would forbid a start in another directory
+		records = append(records, format.ShellWord(string(start)))
 	}
 	return fmt.Sprintf("systemctl stop %s && %s && rm -f %s", format.ShellWord(unit), p.MoveAway("old-"+stamp()), strings.Join(records, " "))
 }
@@ -66,7 +69,7 @@ func abandonCommand(unit string, p joiner.Policy) string {
 func stamp() string { return time.Now().UTC().Format("20060102T150405Z") }
 
 // checkReplaceable refuses to replace the secret on a host whose data a cluster may still need.
-func (r *run) checkReplaceable(d data, p joiner.Policy) error {
+func (r *run) checkReplaceable(d data, s settings.Settings) error {
 	if r.secrets.other == nil || !d.isMember || d.isUnformed || d.missedRotation {
 		return nil
 	}
@@ -74,7 +77,7 @@ func (r *run) checkReplaceable(d data, p joiner.Policy) error {
 		"and would lose contact with that cluster if the secret were replaced: "+
 		"give the installed secret to the other hosts, or see \"Rotate the secret\" in the manual. "+
 		"If the installed secret is the wrong one, and you want to abandon the data of this host, run: `%s`",
-		SecretPath, advice.Shell(abandonCommand(r.unit, p))))
+		SecretPath, advice.Shell(abandonCommand(r.unit, s.Policy, s.StartFile()))))
 }
 
 // replaceEarlierSetup stops etcd, and moves aside the data and the secret of an earlier run, if this run replaces them. If the

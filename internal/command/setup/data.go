@@ -85,11 +85,11 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 	if d.isMember && asksForOtherCluster {
 		r.report.warnf("this host is already a member of cluster %s, and stays in it despite --new and the new list of hosts. "+
 			"If that cluster was bootstrapped by mistake, abandon its data with this command, and then run setup again: %s",
-			d.disk.ClusterID, abandonCommand(r.unit, s.Policy))
+			d.disk.ClusterID, abandonCommand(r.unit, s.Policy, s.StartFile()))
 	}
 
 	d.missedRotation = r.secrets.missedRotation(ctx, d, s.CAs)
-	return d, r.checkReplaceable(d, s.Policy)
+	return d, r.checkReplaceable(d, s)
 }
 
 // listChanged reports whether the initial members differ from those in the file that the earlier run wrote.

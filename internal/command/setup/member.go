@@ -56,11 +56,12 @@ func (r *run) checkKeepsMember(ctx context.Context, s settings.Settings) error {
 		return nil
 	}
 
+	abandon := advice.Shell(abandonCommand(earlier.Unit, was, former.StartFile()))
 	refuse := func(what string, otherwise advice.Advice) error {
 		return exit.Refused(advice.Errorf("this host is a member of cluster %s, "+
 			"with the unit %s and the data in %q, and cannot run a second member, but %s. %s. "+
 			"To abandon the member, run: `%s`",
-			disk.ClusterID, earlier.Unit, was.DataDir, what, otherwise, advice.Shell(abandonCommand(earlier.Unit, was))))
+			disk.ClusterID, earlier.Unit, was.DataDir, what, otherwise, abandon))
 	}
 
 	changesDirs := !statedir.SameDirs(was, p)

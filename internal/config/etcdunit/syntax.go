@@ -82,5 +82,8 @@ func (t *Target) LastStart(s settings.Settings) statedir.LastStart {
 	if t.Manager == nil { // with --root, many hosts may share one unit name
 		unit = ""
 	}
-	return statedir.ReadLastStart(statedir.HistoryDir(s.HistoryDir), unit, s.Policy)
+
+	p := s.Policy
+	p.Promotes = t.Hooked || t.Unit.HasWiring() // a oneshot adds no ExecStartPost=, even on a configured host
+	return statedir.ReadLastStart(statedir.HistoryDir(s.HistoryDir), unit, p)
 }

@@ -96,6 +96,14 @@ func (s Settings) PeersFile() statedir.PeersFile {
 	return statedir.PeersFileOf(s.HistoryDir, s.Policy.DataDir)
 }
 
+// StartFile returns the record of the last start of etcd's unit.
+func (s Settings) StartFile() statedir.StartFile {
+	if !s.UnderSystemd { // with --root, many hosts may share one unit name
+		return ""
+	}
+	return statedir.StartFileOf(s.HistoryDir, s.Policy.Unit)
+}
+
 // LastRunningEtcd returns the version that this host's member has last reported, or "" if --etcd-version has changed since.
 func (s Settings) LastRunningEtcd() string {
 	record := s.PeersFile().Read()

@@ -21,12 +21,18 @@ import (
 // By then, a recorded address may belong to another cluster. So the host first asks the peer port, which never gets the
 // password, for its cluster ID. Only if that is the recorded ID does the address count like a configured one.
 
-// RecordPeers saves the members of an observation. A failure is only a warning.
+// RecordPeers saves the members of an observation, and where a running etcd has its data. A failure is only a warning.
 func (h *Host) RecordPeers(o joiner.Observation) {
 	s := h.Settings()
 	d := o.Disk
 	if !o.IsMember() || len(d.Members) == 0 {
 		return
+	}
+
+	if d.Running {
+		if err := s.StartFile().SaveRunning(s.Policy.DataDir, s.Policy.WALDir); err != nil {
+			h.Log().Warnf("the data directory is not recorded, so a wrong one would look like a lost disk: %v", err)
+		}
 	}
 
 	record := withMembersOf(d, s, nil)

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -38,8 +40,23 @@ func (st *Start) Record(ctx context.Context, d Decision) {
 	}
 
 	h.RecordPeers(o)
+	if err := recordPast(h.Settings(), o.Disk); err != nil {
+		h.Log().Warnf("if all hosts lose their data, this one may bootstrap an empty cluster: %v", err)
+	}
+
 	h.RegisterMember(ctx, plan)
 	st.forceRaftEntries(ctx, plan, o)
+}
+
+// recordPast keeps a host with --bootstrap-when-empty from forgetting its membership when its data moves. The record of
+// the members belongs to one path, and only a command that finds a quorum writes it. Until then, an empty one serves.
+func recordPast(s settings.Settings, d joiner.Disk) error {
+	hasCluster := d.Restored || slices.ContainsFunc(d.Members, joiner.Member.Started)
+	needsRecord := s.Policy.WhenEmpty && hasCluster
+	if !needsRecord || s.PeersFile().Exists() {
+		return nil
+	}
+	return s.PeersFile().Save(statedir.Peers{})
 }
 
 // forceRaftEntries makes an idle cluster append raft entries, without which the etcd of a new member would hang. It

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -47,5 +48,26 @@ func TestRecord(t *testing.T) {
 	}
 	if !slices.Equal(token.values, []string{entry.Value}) {
 		t.Errorf("sent %q", token.values)
+	}
+}
+
+func TestStartOnDataRecordsThePast(t *testing.T) {
+	started := []joiner.Member{{ID: 1, ClientURLs: []string{"http://10.0.0.1:2379"}}}
+	for name, c := range map[string]struct {
+		disk joiner.Disk
+		want bool
+	}{
+		"no data":      {},
+		"never formed": {disk: joiner.Disk{Members: []joiner.Member{{ID: 1}}}},
+		"has served":   {disk: joiner.Disk{Members: started}, want: true},
+		"restored":     {disk: joiner.Disk{Restored: true}, want: true},
+	} {
+		s := settings.Settings{Policy: joiner.Policy{WhenEmpty: true, DataDir: "moved"}, HistoryDir: t.TempDir()}
+		if err := recordPast(s, c.disk); err != nil {
+			t.Fatal(err)
+		}
+		if got := s.PeersFile().Exists(); got != c.want {
+			t.Errorf("%s: the membership is recorded: %t, want %t", name, got, c.want)
+		}
 	}
 }

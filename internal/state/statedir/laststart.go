@@ -32,7 +32,7 @@ type LastStart struct {
 type startRecord struct {
 	DataDir string `json:"data_dir"`
 	WALDir  string `json:"wal_dir,omitempty"`
-	HadData bool   `json:"had_data"` // otherwise etcd was about to create it, and may have failed
+	HadData bool   `json:"had_data"` // false from a start without data until a command sees what etcd has created
 
 	Log logPlace `json:"log,omitzero"`
 }
@@ -45,7 +45,7 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 	}
 
 	m := LastStart{
-		file: filepath.Join(dir, startsDir, startKey(unit, p.PeerURLs)+".json"),
+		file: startFile(dir, startKey(unit, p.PeerURLs)),
 		now:  startRecord{DataDir: absolute(p.DataDir), WALDir: absolute(p.WALDir)},
 	}
 	last, _ := atomicfile.ReadJSON[startRecord](m.file)
@@ -56,9 +56,9 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 	m.IsRecorded = true
 
 	// Without a unit, the same URLs may serve one short-lived cluster after another.
-	unitHadData := last.HadData && unit != ""
-	hadData := func() bool { return unitHadData || last.hasData() }
-	if !last.sameAs(m.now) && !m.now.hasData() && hadData() {
+	hadData := func() bool { return last.hasData() || (unit != "" && last.hasRun(dir, p.Promotes)) }
+	isEmptyElsewhere := !last.sameAs(m.now) && !m.now.hasData()
+	if isEmptyElsewhere && hadData() {
 		m.Moved = &joiner.Moved{DataDir: last.DataDir, WALDir: last.WALDir, File: absolute(m.file)}
 	}
 
@@ -78,6 +78,46 @@ func (m LastStart) Save(hasData bool) error {
 	m.now.Log = placeOf(m.now.wal())
 	return atomicfile.WriteJSON(m.file, m.now, publicMode)
 }
+
+// StartFile is the path of a unit's LastStart, for the commands that run between two starts. The zero value stores
+// nothing.
+type StartFile string
+
+// StartFileOf returns the record of a unit, for a value of --history-dir.
+func StartFileOf(setting, unit string) StartFile {
+	dir := HistoryDir(setting)
+	if dir == "" || unit == "" {
+		return ""
+	}
+	return StartFile(startFile(dir, unit))
+}
+
+// SaveCreatedData records that the last start has created its data, if that is so. The start cannot record that itself,
+// because etcd may still fail, and the operator must then be free to choose another directory.
+func (f StartFile) SaveCreatedData() error {
+	last, _ := atomicfile.ReadJSON[startRecord](string(f))
+	awaitsData := last.DataDir != "" && !last.HadData
+	if !awaitsData || !last.hasData() {
+		return nil
+	}
+
+	last.HadData = true
+	return atomicfile.WriteJSON(string(f), last, publicMode)
+}
+
+// SaveRunning records the directories of a running etcd, which may have been started without elastic-etcd, as before an
+// adoption. It keeps recorded directories that have data, because a command's flags may name those of another etcd.
+func (f StartFile) SaveRunning(dataDir, walDir string) error {
+	last, _ := atomicfile.ReadJSON[startRecord](string(f))
+	if last.DataDir != "" && last.hasData() {
+		return f.SaveCreatedData()
+	}
+
+	running := startRecord{DataDir: absolute(dataDir), WALDir: absolute(walDir)}
+	return LastStart{file: string(f), now: running}.Save(true)
+}
+
+func startFile(dir, key string) string { return filepath.Join(dir, startsDir, key+".json") }
 
 func startKey(unit string, peerURLs []string) string {
 	if unit != "" {
@@ -106,6 +146,27 @@ func (r startRecord) wal() string {
 
 // hasData checks only for the WAL, because etcd does not resume from a database without one.
 func (r startRecord) hasData() bool { return datadir.HasData("", r.wal()) }
+
+// hasRun reports whether etcd has run in the recorded directories, which may be gone now. promotes says whether promote
+// runs after each start, and so would have recorded the data.
+func (r startRecord) hasRun(historyDir string, promotes bool) bool {
+	// Earlier releases set HadData only at the second start, but have recorded the members after the first.
+	if r.HadData || PeersFileOf(historyDir, r.DataDir).Exists() {
+		return true
+	}
+	return !promotes && r.wasTakenAway()
+}
+
+// wasTakenAway reports whether somebody has moved or deleted what the start had prepared for etcd. An etcd that fails
+// leaves that in place.
+func (r startRecord) wasTakenAway() bool {
+	if _, err := os.Stat(r.Log.Dir); r.Log.Dir != "" && os.IsNotExist(err) {
+		return true
+	}
+
+	d, _ := datadir.Read(r.DataDir, r.WALDir) // a directory that cannot be read shows nothing
+	return d.Record != nil && d.Record.Spent
+}
 
 func sameDir(a, b string) bool {
 	one, _ := os.Stat(a)

@@ -1,10 +1,12 @@
 package statedir
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -50,6 +52,64 @@ func TestRecallStart(t *testing.T) {
 			m := ReadLastStart("state", c.now.unit, joiner.Policy{DataDir: c.dir, PeerURLs: []string{c.now.url}}).Moved
 			if (m != nil) != c.moved || m != nil && (!filepath.IsAbs(m.DataDir) || !filepath.IsAbs(m.File)) {
 				t.Errorf("%+v, want moved: %t", m, c.moved)
+			}
+		})
+	}
+}
+
+// firstStart is a host whose first start has been recorded, with the data directory "old".
+type firstStart struct{ StartFile }
+
+func (firstStart) createLog() error {
+	return errors.Join(os.MkdirAll("old/member/wal", 0o700), os.WriteFile("old/member/wal/0-0.wal", nil, 0o600))
+}
+
+func (firstStart) moveData() error { return os.Rename("old", "moved") }
+
+func (firstStart) emptyDataDir() error { return os.Rename("old/member", "moved") }
+
+func (firstStart) recordPeers() error { return PeersFileOf("state", "old").Save(Peers{Cluster: 7}) }
+
+func (firstStart) recordBootstrap() error {
+	return datadir.WriteRecord("old", "", joiner.Record{Token: "token", MemberID: 1, WALMarker: true})
+}
+
+func (h firstStart) removeRecord() error { return os.Remove(string(h.StartFile)) }
+
+func (h firstStart) seeRunning() error { return h.SaveRunning("old", "") }
+
+func (h firstStart) seeAnotherEtcd() error { return h.SaveRunning("typo", "") }
+
+func TestWrongPathAfterTheFirstStart(t *testing.T) {
+	type steps []func() error
+	h := firstStart{StartFileOf("state", "etcd.service")}
+	for name, c := range map[string]struct {
+		steps             steps
+		isOneshot, refuse bool
+	}{
+		"etcd has served":          {steps: steps{h.createLog, h.SaveCreatedData, h.moveData}, refuse: true},
+		"maintain has seen it":     {steps: steps{h.createLog, h.seeRunning, h.moveData}, refuse: true},
+		"adopted":                  {steps: steps{h.removeRecord, h.createLog, h.seeRunning, h.moveData}, refuse: true},
+		"an earlier release":       {steps: steps{h.createLog, h.recordPeers, h.moveData}, refuse: true},
+		"flags of another etcd":    {steps: steps{h.createLog, h.seeAnotherEtcd, h.moveData}, refuse: true},
+		"etcd has failed":          {steps: steps{h.recordBootstrap, h.SaveCreatedData}},
+		"failed, and cleaned up":   {steps: steps{h.recordBootstrap, h.moveData}},
+		"the printed way out":      {steps: steps{h.createLog, h.recordPeers, h.removeRecord, h.SaveCreatedData}},
+		"oneshot, moved":           {steps: steps{h.createLog, h.moveData}, isOneshot: true, refuse: true},
+		"oneshot, emptied":         {steps: steps{h.recordBootstrap, h.emptyDataDir}, isOneshot: true, refuse: true},
+		"oneshot, etcd has failed": {steps: steps{h.recordBootstrap}, isOneshot: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			must(t, os.Mkdir("old", 0o700))
+			must(t, ReadLastStart("state", "etcd.service", joiner.Policy{DataDir: "old"}).Save(false))
+			for _, step := range c.steps {
+				must(t, step())
+			}
+
+			next := joiner.Policy{DataDir: "typo", Promotes: !c.isOneshot}
+			if got := ReadLastStart("state", "etcd.service", next).Moved; (got != nil) != c.refuse {
+				t.Errorf("Moved = %+v, want a refusal: %t", got, c.refuse)
 			}
 		})
 	}

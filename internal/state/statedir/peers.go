@@ -3,6 +3,7 @@ package statedir
 import (
 	"crypto/sha256"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -54,6 +55,12 @@ func PeersFileOf(setting, dataDir string) PeersFile {
 	}
 	sum := sha256.Sum256([]byte(absolute(dataDir)))
 	return PeersFile(filepath.Join(dir, startsDir, fmt.Sprintf("peers-%x.json", sum[:8])))
+}
+
+// Exists reports whether the host has been a member. Even an empty or damaged record shows that.
+func (f PeersFile) Exists() bool {
+	_, err := os.Lstat(string(f))
+	return err == nil
 }
 
 // Read returns the zero value for a record that is missing or cannot be read.

@@ -60,6 +60,9 @@ func adopted(f *systemd.Fleet, m *machine.Machine) {
 	if systemd.EtcdProperty(m, "InvocationID") != started {
 		f.Errorf("%s: adopt has restarted etcd", m.Name)
 	}
+
+	// No start has run elastic-etcd yet, so only adopt can have recorded where the data is.
+	f.WantCommand(m, "cat /var/lib/elastic-etcd/history/starts/etcd.service.json", "0", `"had_data":true`)
 	f.FollowManual(m, "docs/adopt.md", "To try it now")
 }
 
