@@ -165,7 +165,8 @@ func (r Report) describe(c Change) string {
 	return fmt.Sprintf(wording[c.Action][0], c.What)
 }
 
-const stoppedText = "etcd is enabled, but not started. To restore a snapshot on this host, run:"
+const stoppedText = "etcd is enabled, but not started. An encrypted snapshot needs --identity=KEY-FILE below. " +
+	"To restore a snapshot on this host, run:"
 
 func (r Report) restoreCommand() string {
 	return fmt.Sprintf("systemctl stop %s && elastic-etcd restore FILE && systemctl start %[1]s", format.ShellWord(r.Unit))

@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/sys/mounts"
 	"github.com/sttts/elastic-etcd/internal/util/background"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -48,12 +47,12 @@ func (sc *Scanner) withInitialMembers(ctx context.Context, o joiner.Observation)
 // readPast looks for the record of this host's membership, and for its snapshots.
 func (sc *Scanner) readPast(ctx context.Context) (past joiner.Past) {
 	s := sc.host.Settings()
-	if _, err := os.Lstat(string(s.PeersFile())); err == nil { // even a damaged record shows a membership
+	if s.PeersFile().Exists() {
 		past.Record = string(s.PeersFile())
 	}
 
-	hasSnapshots, dirErr := directoryHasSnapshots(ctx, s)
-	if hasSnapshots {
+	local, dirErr := LocalSnapshots(ctx, s)
+	if len(local) > 0 {
 		past.Directory = s.Backup.Directory()
 	}
 
@@ -71,17 +70,18 @@ func (sc *Scanner) readPast(ctx context.Context) (past joiner.Past) {
 	return past
 }
 
-func directoryHasSnapshots(ctx context.Context, s settings.Settings) (bool, error) {
+// LocalSnapshots lists the snapshots in this host's directory, which need not exist.
+func LocalSnapshots(ctx context.Context, s settings.Settings) ([]backup.File, error) {
 	dir, point := s.Backup.Directory(), s.UnmountedSnapshots
 	if point != "" && mounts.Own().Missing([]string{point}, point) != "" {
-		return false, fmt.Errorf("%s is on the disk at %s, which is not mounted", dir, point)
+		return nil, fmt.Errorf("%s is on the disk at %s, which is not mounted", dir, point)
 	}
 
-	hasSnapshots, err := storeHasSnapshots(ctx, backup.Directory(dir))
+	files, err := listSnapshots(ctx, backup.Directory(dir))
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
+		return nil, nil
 	}
-	return hasSnapshots, err
+	return files, err
 }
 
 func bucketHasSnapshots(ctx context.Context, s settings.Settings) (bool, error) {
@@ -94,11 +94,13 @@ func bucketHasSnapshots(ctx context.Context, s settings.Settings) (bool, error) 
 	if err != nil {
 		return false, err
 	}
-	return storeHasSnapshots(ctx, store)
+
+	files, err := listSnapshots(ctx, store)
+	return len(files) > 0, err
 }
 
-// storeHasSnapshots lists in a goroutine, because a context cannot interrupt a network file system that hangs.
-func storeHasSnapshots(ctx context.Context, store backup.Store) (bool, error) {
+// listSnapshots lists in a goroutine, because a context cannot interrupt a network file system that hangs.
+func listSnapshots(ctx context.Context, store backup.Store) ([]backup.File, error) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 
@@ -108,7 +110,7 @@ func storeHasSnapshots(ctx context.Context, store backup.Store) (bool, error) {
 		return err
 	}).Await(ctx)
 	if !finished {
-		return false, fmt.Errorf("%s does not answer", store.Location(""))
+		return nil, fmt.Errorf("%s does not answer", store.Location(""))
 	}
-	return slices.ContainsFunc(files, backup.File.IsSnapshot), err
+	return filter.Keep(files, backup.File.IsSnapshot), err
 }

@@ -59,7 +59,7 @@ func TestUnfinishedJobComesFirst(t *testing.T) {
 
 func TestWipedHostIsOfferedBothWaysOut(t *testing.T) {
 	s := settings.Settings{Policy: joiner.Policy{Unit: "etcd.service"}}
-	own := OwnHost{IfWiped: waysOut(s, formerMember{isCurrent: true})}
+	own := OwnHost{IfWiped: OwnHost{settings: s}.waysOut(formerMember{isCurrent: true})}
 	empty := joiner.Disk{State: joiner.DiskFresh}
 
 	for name, c := range map[string]struct {

@@ -2,6 +2,7 @@ package risk
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -10,6 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -24,35 +27,81 @@ type OwnHost struct {
 	IfWiped advice.Advice
 
 	settings settings.Settings
+	// These two are read only if the host has no data.
+	moved     *joiner.Moved
+	snapshots []backup.File // in its directory
 }
 
 // ReadOwnHost reads the records below a root directory.
 func ReadOwnHost(s settings.Settings, root string) OwnHost {
 	own := OwnHost{Job: statedir.JobFileOf(root).Read(), settings: s}
-	if peers := s.PeersFile().Read(); peers.Cluster != 0 {
-		own.IfWiped = waysOut(s, readFormerMember(s, root, peers))
+	peers := s.PeersFile().Read()
+	lacksData := !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)
+	if lacksData && s.UnderSystemd {
+		own.moved = statedir.ReadLastStart(statedir.HistoryDir(s.HistoryDir), s.Policy.Unit, s.Policy).Moved
+	}
+
+	mayOfferRestore := peers.Cluster != 0 || s.Policy.WhenEmpty
+	if lacksData && mayOfferRestore {
+		// The listing has its own timeout, and restore reports a directory that cannot be read.
+		own.snapshots, _ = host.LocalSnapshots(context.Background(), s)
+	}
+
+	if peers.Cluster != 0 {
+		own.IfWiped = own.waysOut(readFormerMember(s, root, peers))
 	}
 	return own
 }
 
 // waysOut leaves the choice to the operator, because only a person can know that no other disk is left.
-func waysOut(s settings.Settings, m formerMember) advice.Advice {
+func (own OwnHost) waysOut(m formerMember) advice.Advice {
+	s := own.settings
 	if s.Policy.Unit == "" || s.Policy.Group {
 		return nil
 	}
 	return advice.Of("%s; or, to start with an empty cluster, %s",
-		restoreFrom(s.Backup.Directory(), s.Policy.Unit), freshStart(s, m))
+		own.restoreFrom(own.placeOfSnapshots(), s.Policy.Unit), freshStart(s, m))
 }
 
-func restoreFrom(place, unit string) advice.Advice {
-	return advice.Of("if all hosts have lost their data, restore the latest snapshot on one of them: "+
-		"`systemctl stop %[1]s && elastic-etcd restore --yes %[2]s && systemctl start %[1]s`", unit, place).
+// placeOfSnapshots prefers a directory that has snapshots, because restore then finds newer ones in the bucket by
+// itself, and still works if the bucket is down.
+func (own OwnHost) placeOfSnapshots() string {
+	if len(own.snapshots) > 0 {
+		return own.settings.Backup.Directory()
+	}
+	return own.settings.Backup.WriteTo()
+}
+
+// needsIdentity also looks at the files, because a reinstalled host has lost a recipient that came from config set.
+func (own OwnHost) needsIdentity() bool {
+	config := own.settings.Backup
+	if config.Encrypts() || config.URL() != "" { // a bucket gets only encrypted snapshots
+		return true
+	}
+	return slices.ContainsFunc(own.snapshots, func(f backup.File) bool { return !backup.IsPlain(f.Name) })
+}
+
+// identityFile is the manual's name for the private key of the snapshots.
+const identityFile = "etcd-backup.key"
+
+func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
+	task := "restore the latest snapshot on one of them"
+	args := advice.Args(place)
+	if own.needsIdentity() {
+		task = "copy the private key of the snapshots to ./" + identityFile + " on one of them, " +
+			"and restore the latest snapshot there"
+		args = advice.Args("--identity", identityFile, place)
+	}
+
+	return advice.Of("if all hosts have lost their data, %[1]s: "+
+		"`systemctl stop %[2]s && elastic-etcd restore --yes %[3]s && systemctl start %[2]s`", task, unit, args).
 		If(advice.DataLost)
 }
 
 // waysOutOfPast is waysOut for a host with --bootstrap-when-empty. Its fresh start deletes no snapshot, and the hosts still
 // have to prove to each other that they are empty.
-func waysOutOfPast(s settings.Settings, past joiner.Past) advice.Advice {
+func (own OwnHost) waysOutOfPast(past joiner.Past) advice.Advice {
+	s := own.settings
 	unit, dir := cmp.Or(s.Policy.Unit, generator.DefaultUnit), s.Backup.Directory()
 	records := append(datadir.FounderFiles(s.Policy.DataDir), string(s.PeersFile()), string(s.Cluster.File))
 	former := filepath.Join(dir, "former")
@@ -67,8 +116,9 @@ func waysOutOfPast(s settings.Settings, past joiner.Past) advice.Advice {
 		first = "set ELASTIC_ETCD_SNAPSHOT_BUCKET to a prefix without snapshots, and "
 	}
 
+	restore := own.restoreFrom(cmp.Or(past.Bucket, own.placeOfSnapshots()), unit)
 	return advice.Of("%s; or, to start with an empty cluster, %srun on each host: %s",
-		restoreFrom(cmp.Or(past.Bucket, dir), unit), first, fresh.On(advice.EachHost).If(advice.FreshStart))
+		restore, first, fresh.On(advice.EachHost).If(advice.FreshStart))
 }
 
 // Explain improves the error of a command that has found no quorum. It keeps the exit status.
@@ -84,10 +134,17 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 
 	isEmpty := o.Disk.State == joiner.DiskFresh && !joiner.MayBeMember(joiner.Policy{}, o)
 	hasNoAnswer := len(o.Views) == 0 && failed.Code == joiner.ExitNotNow
+	mayHaveWrongPath := isEmpty && own.moved != nil
+	if mayHaveWrongPath && hasNoAnswer { // a restore would lose the writes since the last snapshot
+		moved := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh, Moved: own.moved}}
+		refusal := joiner.Decide(own.settings.Policy, moved)
+		return exit.With(failed.Code, fmt.Errorf("%s; %w", refusal.Text, failed.Err)).WithHint(refusal.Advice())
+	}
+
 	ways := own.IfWiped
 	hasPast := o.HasPast() || ways != nil
 	if own.settings.Policy.WhenEmpty && hasPast {
-		ways = waysOutOfPast(own.settings, o.Past)
+		ways = own.waysOutOfPast(o.Past)
 	}
 
 	awaitsBootstrap := isEmpty && hasNoAnswer && own.settings.Policy.WhenEmpty && ways == nil

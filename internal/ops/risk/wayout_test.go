@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -48,4 +49,57 @@ func TestFreshStartEndsThePast(t *testing.T) {
 	if kept, _ := os.ReadDir(filepath.Join(s.Backup.Dir, "former")); len(kept) != 2 {
 		t.Errorf("want both snapshots to be kept, got %v", kept)
 	}
+}
+
+func TestOfferedRestore(t *testing.T) {
+	const plain, url = "etcd-20261231T110046Z-7bf295af7743bf7-r15.db", "s3://backups/etcd"
+	const withKey = "--identity etcd-backup.key "
+	for name, c := range map[string]struct {
+		config     backup.Config
+		file, want string
+	}{
+		"plain":                    {file: plain, want: "."},
+		"a recipient":              {config: backup.Config{Recipients: []string{"age1a"}}, want: withKey + "."},
+		"a lost recipient":         {file: plain + ".age", want: withKey + "."},
+		"only a bucket":            {config: backup.Config{Bucket: url}, want: withKey + url},
+		"a bucket and a directory": {config: backup.Config{Bucket: url}, file: plain, want: withKey + "."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			s := settings.Settings{Backup: c.config, HistoryDir: t.TempDir()}
+			s.Backup.Dir = "."
+			s.Policy = joiner.Policy{Unit: "etcd.service", DataDir: t.TempDir()}
+			err := s.PeersFile().Save(statedir.Peers{Cluster: 7})
+			if c.file != "" {
+				err = errors.Join(err, os.WriteFile(c.file, []byte("snapshot"), 0o600))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			for _, s.Policy.WhenEmpty = range []bool{false, true} {
+				got, want := adviceWithoutData(t, s), "restore --yes "+c.want+" &&"
+				if !strings.Contains(got, want) {
+					t.Errorf("with WhenEmpty=%t, the advice is %q, want %q in it", s.Policy.WhenEmpty, got, want)
+				}
+			}
+		})
+	}
+}
+
+func TestWrongPathIsNoLossOfData(t *testing.T) {
+	s := settings.Settings{HistoryDir: t.TempDir(), UnderSystemd: true, Backup: backup.Config{Dir: t.TempDir()}}
+	s.Policy = joiner.Policy{WhenEmpty: true, Unit: "etcd.service", DataDir: t.TempDir()}
+	if err := s.StartFile().SaveRunning(t.TempDir(), ""); err != nil {
+		t.Fatal(err)
+	}
+
+	if got, want := adviceWithoutData(t, s), "correct the setting"; !strings.Contains(got, want) {
+		t.Errorf("the advice is %q, want %q in it", got, want)
+	}
+}
+
+func adviceWithoutData(t *testing.T, s settings.Settings) string {
+	seen := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh}}
+	return advice.In(ReadOwnHost(s, t.TempDir()).Explain(exit.NotNow(errors.New("no quorum")), "", seen)).String()
 }

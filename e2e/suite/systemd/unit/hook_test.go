@@ -102,7 +102,12 @@ func TestSystemdHookFollowsAMovedDataDir(t *testing.T) {
 		m.Shell("systemctl stop db && sed -i s,=/var/lib/db,=/var/lib/moved, /etc/systemd/system/db.service")
 		f.Shell(m, "systemctl daemon-reload && elastic-etcd plan", "78", "data-elsewhere")
 
-		f.Shell(m, "mv /var/lib/db/member /var/lib/moved && timeout 60 systemctl start db", "0")
+		// Nothing at the former path shows any more that this host had data.
+		f.Shell(m, "mv /var/lib/db/member /var/lib/misplaced && timeout 60 systemctl start db", "1")
+		f.Shell(m, "elastic-etcd plan", "78", "data-elsewhere")
+		f.Shell(m, "elastic-etcd status", "75", `at its last start it used "/var/lib/db"`)
+
+		f.Shell(m, "mv /var/lib/misplaced /var/lib/moved/member && timeout 60 systemctl start db", "0")
 		f.WantKey(m)
 	})
 }
@@ -126,7 +131,10 @@ func TestSystemdFollowsAMovedDataDir(t *testing.T) {
 			f.Shell(m, "elastic-etcd restart --yes", "78", "is not restarted", "/var/lib/etcd/moved")
 			f.WantKey(m) // the refusal came before the stop
 
-			m.Shell("systemctl stop etcd && mv /var/lib/etcd/default /var/lib/etcd/moved")
+			m.Shell("systemctl stop etcd && mv /var/lib/etcd/default /var/lib/etcd/misplaced")
+			f.Shell(m, "elastic-etcd plan", "78", "data-elsewhere")
+
+			m.Shell("mv /var/lib/etcd/misplaced /var/lib/etcd/moved")
 			if oneshot {
 				f.Shell(m, "timeout 60 systemctl start elastic-etcd", "0")
 			}
