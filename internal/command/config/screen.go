@@ -38,8 +38,12 @@ func (plan Plan) Draw(p *screen.Page) {
 
 	for _, w := range plan.Warnings {
 		p.Labeled(screen.Caution, "warning:", "after this change, "+w.Text)
-		for _, step := range w.remedy {
-			p.Hint(step)
+		for i, step := range w.remedy {
+			if i == 0 {
+				p.Hint(step)
+			} else { // without a label, because it may be a line to copy into a file
+				p.Advice(step)
+			}
 		}
 	}
 

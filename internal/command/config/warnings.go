@@ -57,7 +57,10 @@ func (r *Run) valuesOfSetup() clusterconf.Values {
 func warningsText(warnings []Warning) string {
 	var b strings.Builder
 	for _, w := range warnings {
-		fmt.Fprintf(&b, "warning: after this change, %s\n  %s\n", format.Printable(w.Text), format.Printable(w.Hint))
+		fmt.Fprintf(&b, "warning: after this change, %s\n", format.Printable(w.Text))
+		for _, step := range w.remedy {
+			fmt.Fprintf(&b, "  %s\n", format.Printable(step.String()))
+		}
 	}
 	return b.String()
 }

@@ -6,7 +6,9 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Layers are the sources of a command's options. In order of precedence, they are the flags, the environment, and the
@@ -45,10 +47,28 @@ func (l Layers) Merge() (Values, error) {
 }
 
 // MergeInUnit is Merge for a command of etcd's unit, whose flags and environment contain the layers that systemd passes.
-// It adds only the others, so that a file that systemd has not loaded has no effect. Config must not be nil.
+// It adds only the others, so that a file that systemd has not loaded has no effect, except for snapshotsLayer.
+// Config must not be nil.
 func (l Layers) MergeInUnit() (Values, error) {
 	rest := slices.DeleteFunc(l.Config.Stack(), func(layer conffile.Layer) bool { return layer.PassedBySystemd })
+	if l.Flags.Options.Fleet.BootstrapWhenEmpty {
+		rest = slices.Insert(rest, 0, snapshotsLayer(l.Config))
+	}
 	return l.merge(rest, slices.Concat(l.Env.Vars, rest.Variables()))
+}
+
+// snapshotsLayer returns the lines of the configuration files that lead to the snapshots. A reinstalled host with a
+// hook has no generator yet, so systemd does not pass it these files. Without the lines, it would bootstrap an empty
+// cluster beside the snapshots that its other commands have saved.
+func snapshotsLayer(conf *conffile.Config) conffile.Layer {
+	names := []string{environ.OfFlag("snapshot-dir"), string(clusterconf.Bucket), string(clusterconf.Recipient)}
+	leadsToSnapshots := func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return slices.Contains(names, name) || environ.IsBucketSetting(name)
+	}
+
+	files := slices.DeleteFunc(conf.Stack(), func(l conffile.Layer) bool { return l.Origin != conffile.FromFiles })
+	return conffile.Layer{Origin: conffile.FromFiles, Vars: filter.Keep(files.Variables(), leadsToSnapshots)}
 }
 
 // merge sets the options that are not among the flags from a stack.

@@ -21,6 +21,8 @@ func (s Settings) Report() clusterconf.Report {
 		Serving:    new(servingOf(s.EtcdConf)),
 		Inherited:  s.Cluster.Inherited.Names(),
 		Replaces:   true,
+		WhenEmpty:  s.Policy.WhenEmpty,
+		HasHook:    s.HasHook,
 	}
 }
 

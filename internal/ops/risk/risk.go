@@ -82,6 +82,7 @@ const (
 	StaleHosts        Code = "stale-hosts"
 	StandingNew       Code = "standing-new"
 	UnlistedMember    Code = "unlisted-member"
+	BucketNotOnHost   Code = "bucket-not-on-host"
 	CannotStart       Code = "cannot-start"
 	CannotRejoin      Code = "cannot-rejoin"
 	CannotJoin        Code = "cannot-join"
@@ -179,6 +180,7 @@ var rules = []func(Facts) []Risk{
 	cannotRestore,
 	standingNew,
 	unlistedMembers,
+	bucketNotOnHost,
 	staleHosts,
 	token,
 	defects,

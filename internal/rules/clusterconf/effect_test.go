@@ -2,6 +2,7 @@ package clusterconf
 
 import (
 	"os"
+	"reflect"
 	"testing"
 )
 
@@ -48,5 +49,18 @@ func TestFreshnessOfTheSamples(t *testing.T) {
 		if got := report.FreshnessFor(Process{IsUp: true, Started: 1798302688660}); got != want {
 			t.Errorf("freshness of %s = %s, want %s", file, got, want)
 		}
+	}
+}
+
+func TestSampleOfAHookedHost(t *testing.T) {
+	want := Report{Cluster: cluster, Member: 1, WhenEmpty: true, HasHook: true}
+	sample, err := os.ReadFile("testdata/report-1-hook.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got := VerifyReports(oldKey, cluster, map[string][]byte{ReportKey(1): sample})[1]
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("the sample has %+v, want %+v", got, want)
 	}
 }

@@ -66,6 +66,10 @@ type Report struct {
 	Inherited []Name `json:"inherited,omitempty"`
 	// Replaces means that the host's release knows Replaced.
 	Replaces bool `json:"replaces,omitempty"`
+	// WhenEmpty means that the host has --bootstrap-when-empty.
+	WhenEmpty bool `json:"bootstrap_when_empty,omitempty"`
+	// HasHook means that etcd's unit runs apply, so a reinstalled host may have only the settings in that unit.
+	HasHook bool `json:"hook,omitempty"`
 }
 
 // ReportKey returns the key of a member's report.
