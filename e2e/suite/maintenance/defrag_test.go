@@ -36,7 +36,7 @@ func TestDefragOneAtATime(t *testing.T) {
 			s := scenario.New(t, 3)
 			hosts := s.Lab.Hosts(3, version)
 			bootstrapWithQuota(s, quota, hosts...)
-			putValues(t, hosts[0], "/burst/", quota*3/4)
+			putValues(t, hosts[0], "/burst/", quota*5/8) // slow commits add free pages, which count for the quota too
 			deleteAndCompact(t, s.Lab, "/burst/", hosts...)
 			later := fmt.Sprintf("--defrag-hours=%d-%d", (time.Now().Hour()+2)%24, (time.Now().Hour()+23)%24)
 			wantMaintainPrints(s, hosts[0], "would defragment member", "--dry-run")

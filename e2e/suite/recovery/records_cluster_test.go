@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -96,9 +98,15 @@ func (c *recordsCluster) connectOutsider() {
 	c.must(err)
 	c.Cleanup(c.outsider.Close)
 
-	status, err := host.AwaitQuorum(c.Context(), s.Policy, c.outsider.Observe)
-	c.must(err)
-	c.members = status.Cluster
+	// The members cannot agree on their version once one is down, and no readiness is published without it.
+	c.Lab.WaitFor("the version of the cluster", func(ctx context.Context) error {
+		status, err := host.AwaitQuorum(ctx, s.Policy, c.outsider.Observe)
+		c.members = status.Cluster
+		if err == nil && c.members.Version.Minor == 0 {
+			return fmt.Errorf("it is %s", c.members.Version)
+		}
+		return err
+	})
 }
 
 // putDroppedSecret writes what an earlier rotation would have left.
