@@ -33,6 +33,11 @@ func TestResolution(t *testing.T) {
 		t.Skip("needs root, because only root's files are trusted")
 	}
 
+	if root := os.Getenv(wiredRootEnv); root != "" {
+		resolveWiredHosts(t, root)
+		return
+	}
+
 	const file = "testdata/resolution.txt"
 
 	var got []string
@@ -53,6 +58,11 @@ func TestResolution(t *testing.T) {
 		got = append(got, text)
 	}
 
+	isComplete := *update || !testing.Short()
+	if isComplete {
+		got = append(got, wiredResolutions(t)...)
+	}
+
 	if *update {
 		succeed(t, os.WriteFile(file, []byte(strings.Join(got, "\n")), 0o644))
 	}
@@ -60,7 +70,7 @@ func TestResolution(t *testing.T) {
 	recorded, err := os.ReadFile(file)
 	succeed(t, err)
 	want := strings.Split(string(recorded), "\n\n")
-	if len(got) != len(want) {
+	if isComplete && len(got) != len(want) {
 		t.Fatalf("there are %d hosts, want the %d of %s", len(got), len(want), file)
 	}
 
