@@ -111,8 +111,9 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 	var plan joiner.Plan
 	t, err := cmd.apply.OpenUnit(ctx)
 	if err == nil {
-		openHost := func() (*host.Host, error) { return cmd.openHost(ctx, c, t) }
-		plan, err = runStart(ctx, openHost, apply.Unit{Target: t})
+		next := t.Next()
+		openHost := func() (*host.Host, error) { return cmd.openHost(ctx, c, next) }
+		plan, err = runStart(ctx, openHost, apply.Unit{Next: next})
 		t.Close()
 	}
 
@@ -121,8 +122,8 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 }
 
 // resolve returns the settings of this start.
-func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.Target) (settings.Settings, error) {
-	if err := cmd.loader.reloadInUnit(t, c); err != nil {
+func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.Start) (settings.Settings, error) {
+	if err := cmd.loader.reloadInUnit(t.Target, c); err != nil {
 		return settings.Settings{}, err
 	}
 
@@ -139,7 +140,7 @@ func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.Ta
 }
 
 // openHost opens the host with the settings of this start.
-func (cmd *applyCmd) openHost(ctx context.Context, c *cli.Command, t *etcdunit.Target) (*host.Host, error) {
+func (cmd *applyCmd) openHost(ctx context.Context, c *cli.Command, t *etcdunit.Start) (*host.Host, error) {
 	s, err := cmd.resolve(ctx, c, t)
 	if err != nil {
 		return nil, err
@@ -150,5 +151,5 @@ func (cmd *applyCmd) openHost(ctx context.Context, c *cli.Command, t *etcdunit.T
 	if cmd.apply.Retry { // a sandbox is permanent, and the next attempt may use another data directory
 		return cmd.hosts.openToStart(s, nil)
 	}
-	return cmd.hosts.openToStart(s, new(rightsToApply(s, t, cmd.apply.MetricsDir)))
+	return cmd.hosts.openToStart(s, new(rightsToApply(s, t.Target, cmd.apply.MetricsDir)))
 }

@@ -84,15 +84,12 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	}
 	defer t.Close()
 
-	if t.Manager != nil {
-		t = t.AtNextStart(nil)
-	}
-
 	if err := t.CheckEnvironment(); err != nil {
 		return decisionlog.Report{}, err
 	}
 
-	s, err := cmd.resolver.settingsWithBootstrapPermit(ctx, t, confload.DryRun)
+	next := t.Next()
+	s, err := cmd.resolver.settingsWithBootstrapPermit(ctx, next, confload.DryRun)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}
@@ -116,7 +113,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	defer cancel()
 
 	cmd.term.announce("asking the members")
-	plans, o, err := start.DryRun(ctx, h, apply.Unit{Target: t})
+	plans, o, err := start.DryRun(ctx, h, apply.Unit{Next: next})
 	if err != nil {
 		return decisionlog.Report{}, exit.Unexpected(err)
 	}

@@ -134,7 +134,7 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	save.IsScheduled = generator.OwnUnit() == snapshots.Service
-	if save.IsScheduled && snapshots.HasLeft(ctx, h, t.LastStart(h.Settings()).IsRecorded) {
+	if save.IsScheduled && snapshots.HasLeft(ctx, h, t.StartRecord(h.Settings()).IsRecorded) {
 		return save.Skip()
 	}
 

@@ -81,7 +81,7 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command) error {
 // settingsToCheck returns the settings of an observer. The etcd version to check is that of --to, or by
 // default the installed one.
 func (cmd *upgradeCheckCmd) settingsToCheck(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-	s, err := confload.Resolve(ctx, cmd.resolver.settingsInput(t, cmd.in.options.WithoutDeadAfter()), confload.Observer)
+	s, err := confload.Resolve(ctx, cmd.resolver.settingsInput(t.Current(), cmd.in.options.WithoutDeadAfter()), confload.Observer)
 	if err != nil || cmd.to == "" {
 		return s, err
 	}

@@ -189,7 +189,7 @@ func (h installedHost) plan() facts {
 		if err != nil {
 			return settings.Settings{}, err
 		}
-		return a.resolver.settingsWithBootstrapPermit(ctx, t, confload.DryRun)
+		return a.resolver.settingsWithBootstrapPermit(ctx, t.Next(), confload.DryRun)
 	})
 }
 
@@ -225,7 +225,7 @@ func (h installedHost) apply() facts {
 		if err := t.CheckEnvironment(); err != nil { // the filter itself needs systemd
 			return settings.Settings{}, err
 		}
-		return (&applyCmd{app: a}).resolve(ctx, c, t)
+		return (&applyCmd{app: a}).resolve(ctx, c, t.Next())
 	})
 }
 

@@ -33,10 +33,6 @@ func (r resolver) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) 
 		return nil, err
 	}
 
-	if t.Manager != nil && t.Unit.MainPID == 0 { // the variables of the last start describe only an etcd that still runs
-		t = t.AtNextStart(nil)
-	}
-
 	if err := t.UseFile(r.in.options.EtcdFile); err != nil {
 		t.Close()
 		return nil, err
@@ -49,27 +45,27 @@ func (r resolver) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) 
 // a path inside a container, so it is ignored if the file cannot be read.
 func (r resolver) etcdWithoutUnit() *etcdunit.Target {
 	t := etcdunit.OfFile(cmp.Or(r.in.options.EtcdFile, r.in.env.Get("ETCD_CONFIG_FILE")))
-	if r.in.options.EtcdFile == "" && t.Etcd.ReadErr != nil {
+	if r.in.options.EtcdFile == "" && t.Next().Etcd.ReadErr != nil {
 		return etcdunit.OfFile("")
 	}
 	return t
 }
 
 // settingsInput collects the flags, the environment and the unit, from which confload resolves the settings.
-func (r resolver) settingsInput(t *etcdunit.Target, o settings.Options) confload.Input {
+func (r resolver) settingsInput(start *etcdunit.Start, o settings.Options) confload.Input {
 	conf := r.loader.layers().Config
-	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: t, Config: conf, Log: r.term.log}
+	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: start, Config: conf, Log: r.term.log}
 }
 
 // dryRunSettings returns the settings that the next start of etcd would use, for a command that
 // does not start etcd.
 func (r resolver) dryRunSettings(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-	return confload.ResolveStart(ctx, r.settingsInput(t, r.in.options), confload.DryRun)
+	return confload.ResolveStart(ctx, r.settingsInput(t.Current(), r.in.options), confload.DryRun)
 }
 
 // settingsWithBootstrapPermit returns the settings of a start, including the --new that setup has recorded for it.
-func (r resolver) settingsWithBootstrapPermit(ctx context.Context, t *etcdunit.Target, purpose confload.Purpose) (settings.Settings, error) {
-	in := r.settingsInput(t, r.in.options)
+func (r resolver) settingsWithBootstrapPermit(ctx context.Context, next *etcdunit.Start, purpose confload.Purpose) (settings.Settings, error) {
+	in := r.settingsInput(next, r.in.options)
 	in.UseBootstrapPermit = true
 	return confload.ResolveStart(ctx, in, purpose)
 }
@@ -82,7 +78,7 @@ func (r resolver) observerSettings(ctx context.Context, o settings.Options) (set
 		return settings.Settings{}, err
 	}
 	defer t.Close()
-	return confload.Resolve(ctx, r.settingsInput(t, o), confload.Observer)
+	return confload.Resolve(ctx, r.settingsInput(t.Current(), o), confload.Observer)
 }
 
 // A role resolves the settings with which a command acts, for example as a member or as an observer.
@@ -113,7 +109,7 @@ func (resolve role) with(changes ...change) role {
 // needsData is set, the command continues if the user is not allowed to read the data directory.
 func (r resolver) asObserver(needsData bool) role {
 	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-		s, err := confload.Resolve(ctx, r.settingsInput(t, r.in.options.WithoutDeadAfter()), confload.Observer)
+		s, err := confload.Resolve(ctx, r.settingsInput(t.Current(), r.in.options.WithoutDeadAfter()), confload.Observer)
 		s.Etcd = etcdbin.Source{Given: true} // the version of this host's etcd does not matter
 		s.SkipsDeniedData = !needsData
 		s.FindsSuccessor = true
@@ -124,7 +120,7 @@ func (r resolver) asObserver(needsData bool) role {
 // asMember returns the role for a command that acts for the member that this host's etcd is, or was until it stopped.
 func (r resolver) asMember(o settings.Options) role {
 	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-		return confload.Resolve(ctx, r.settingsInput(t.WithLastMember(), o), confload.Member)
+		return confload.Resolve(ctx, r.settingsInput(t.OfMember(), o), confload.Member)
 	}
 }
 
@@ -135,7 +131,7 @@ func (r resolver) asMemberInUnit(errNoUnit error) role {
 		if t.Manager == nil {
 			return settings.Settings{}, errNoUnit
 		}
-		return confload.Resolve(ctx, r.settingsInput(t, r.in.options.WithoutDeadAfter()), confload.Member)
+		return confload.Resolve(ctx, r.settingsInput(t.Current(), r.in.options.WithoutDeadAfter()), confload.Member)
 	}
 }
 

@@ -119,7 +119,7 @@ func (r *recordedStart) run() (joiner.Plan, error) {
 
 	parts.Probes, parts.Locks, parts.Membership, parts.Sources.Founding = r, r, r, recordedToken{r}
 	parts.Store = func(joiner.ID) etcdapi.Store { return recordedKeys{&r.world.Keys, r} }
-	return runStart(r.t.Context(), alreadyOpen(h), apply.Unit{Target: r.world.Unit})
+	return runStart(r.t.Context(), alreadyOpen(h), apply.Unit{Next: r.world.Unit.Next()})
 }
 
 func (r *recordedStart) must(err error) {

@@ -51,7 +51,7 @@ func TestOnlyAStartChangesTheUnit(t *testing.T) {
 			c.change(&w.Disk)
 			starts := c.code == joiner.ExitDone
 
-			if _, err := runStart(t.Context(), alreadyOpen(w.Host), apply.Unit{Target: w.Unit}); exit.Code(err) != c.code {
+			if _, err := runStart(t.Context(), alreadyOpen(w.Host), apply.Unit{Next: w.Unit.Next()}); exit.Code(err) != c.code {
 				t.Errorf("exit status %d (%v), want %d", exit.Code(err), err, c.code)
 			}
 			if dropIn, _ := os.ReadFile(w.Unit.DropIn); strings.Contains(string(dropIn), "CLUSTER_STATE=existing") != starts {

@@ -41,7 +41,7 @@ type Proposal struct {
 // adoption holds a proposal while it is being built. The fields flags and options contain the same settings, as text
 // and as parsed values.
 type adoption struct {
-	unit     *etcdunit.Target
+	unit     *etcdunit.Start
 	env      environ.Vars
 	flags    Flags
 	options  settings.Options

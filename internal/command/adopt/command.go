@@ -95,8 +95,9 @@ func (c Command) adoptNew(ctx context.Context, given Flags) (none Report, err er
 		return c.adoptHooked(ctx, t, given)
 	}
 
-	t.Etcd.WrapperPassesEnv = c.WrapperPassesEnv
-	a := &adoption{unit: t, env: c.Env, options: c.Options, open: c.open}
+	running := t.LastOrNext()
+	running.Etcd.WrapperPassesEnv = c.WrapperPassesEnv
+	a := &adoption{unit: running, env: c.Env, options: c.Options, open: c.open}
 	proposal, err := a.propose(ctx, given)
 	if err != nil {
 		return none, err

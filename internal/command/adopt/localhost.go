@@ -36,7 +36,7 @@ func (c Command) correctionOfAdopted(ctx context.Context, t *etcdunit.Target, co
 	}
 	defer h.Close()
 
-	return correctedPeerURLs(status.Cluster, t.AtNextStart(conf).Etcd.Get(peerURLsFlag))
+	return correctedPeerURLs(status.Cluster, t.NextWith(conf).Etcd.Get(peerURLsFlag))
 }
 
 // updatePeerURLs does nothing if there are no URLs.

@@ -20,7 +20,7 @@ import (
 // checkPeers asks the hosts that etcd's initial-cluster names, but that are not in its member list. etcd ignores that
 // setting once it has data, so a host that once ran alone stays a cluster of its own, and looks healthy from inside.
 // file is the configuration that the host has or would get.
-func checkPeers(ctx context.Context, h observer, t *etcdunit.Target, p joiner.Policy, file confwrite.File) (warnings []string, err error) {
+func checkPeers(ctx context.Context, h observer, t *etcdunit.Start, p joiner.Policy, file confwrite.File) (warnings []string, err error) {
 	disk, err := h.ReadDisk()
 	if err != nil || len(disk.Members) == 0 {
 		return nil, nil // without a member list, there is nothing to compare
@@ -66,7 +66,7 @@ func (c Command) checkPeersOfAdopted(ctx context.Context, t *etcdunit.Target, co
 		return nil, nil // likewise
 	}
 	defer h.Close()
-	return checkPeers(ctx, h, t.AtNextStart(conf), s.Policy, file)
+	return checkPeers(ctx, h, t.NextWith(conf), s.Policy, file)
 }
 
 // absentPeers returns the entries of an initial-cluster that are neither members nor this host.

@@ -111,7 +111,7 @@ func (h *testHost) propose(t *testing.T) (Proposal, error) {
 	t.Helper()
 	unit := etcdunit.Of(generator.Unit{Name: "etcd.service", Loaded: true, Up: true, Command: []string{h.root + "/etcd"}, Environment: h.etcd})
 	unit.HostRoot = h.root
-	a := &adoption{unit: unit, options: h.options, open: func(s settings.Settings) (observer, error) {
+	a := &adoption{unit: unit.LastOrNext(), options: h.options, open: func(s settings.Settings) (observer, error) {
 		h.tried = append(h.tried, filepath.Base(s.Client.Cert))
 		h.connections++
 		return h, nil

@@ -35,7 +35,7 @@ func (f Failure) FailUnit(ctx context.Context) int {
 	isFinal := f.Err.Code != exit.CodeGate && !exit.Retryable(f.Err)
 	switch {
 	case isHook && u.IgnoresRefusal:
-		f.stopWithoutData(ctx, t)
+		f.stopWithoutData(ctx, t.LastOrNext()) // without a decision, etcd gets the drop-in of the last one
 		return f.Err.Code
 	case isHook && u.Preparing:
 		if isFinal {
@@ -78,7 +78,7 @@ func (f Failure) hookedUnit(ctx context.Context) (_ *etcdunit.Target, isHook boo
 
 // stopWithoutData stops a unit that ignores the failure of its hook, unless it has data on which etcd can resume. Without data,
 // etcd would bootstrap a second cluster.
-func (f Failure) stopWithoutData(ctx context.Context, t *etcdunit.Target) {
+func (f Failure) stopWithoutData(ctx context.Context, t *etcdunit.Start) {
 	dataDir := cmp.Or(t.Etcd.Path("data-dir"), t.Unit.Path(cmp.Or(t.Etcd.Get("name"), "default")+".etcd"))
 	if datadir.HasData(dataDir, t.Etcd.Path("wal-dir")) {
 		return

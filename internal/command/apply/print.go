@@ -28,7 +28,7 @@ const formatYAML unitfile.Format = "yaml"
 
 // Output is the start.Destination with which elastic-etcd without a command prints etcd's configuration.
 type Output struct {
-	Unit        *etcdunit.Target // the settings from etcd's configuration file, for formatYAML
+	Unit        *etcdunit.Start // the settings from etcd's configuration file, for formatYAML
 	Printer     output.Printer
 	Requirement *Requirement
 
@@ -40,7 +40,7 @@ type Output struct {
 // ParseOutput returns the output that the flags -o, --export, --requires and --config-file select.
 func ParseOutput(name string, export bool, requires, etcdFile string, env environ.Vars) (Output, error) {
 	if unitfile.Format(name) == formatYAML {
-		return Output{Unit: etcdunit.OfFile(cmp.Or(etcdFile, env.Get("ETCD_CONFIG_FILE"))), format: formatYAML, env: env}, nil
+		return Output{Unit: etcdunit.OfFile(cmp.Or(etcdFile, env.Get("ETCD_CONFIG_FILE"))).Next(), format: formatYAML, env: env}, nil
 	}
 
 	parsed, err := unitfile.ParseFormat(name)
@@ -55,7 +55,7 @@ func ParseOutput(name string, export bool, requires, etcdFile string, env enviro
 	}
 
 	options := unitfile.Options{Export: export, Requires: requires == "yes"}
-	return Output{Unit: etcdunit.OfFile(""), format: parsed, options: options, env: env}, nil
+	return Output{Unit: etcdunit.OfFile("").Next(), format: parsed, options: options, env: env}, nil
 }
 
 // unitsOfOneMember are the documented oneshot, and the names that distributions give to etcd's unit.

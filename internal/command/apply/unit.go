@@ -16,21 +16,21 @@ import (
 )
 
 // Unit is the start.Destination that writes a drop-in for etcd's unit.
-type Unit struct{ Target *etcdunit.Target }
+type Unit struct{ Next *etcdunit.Start }
 
 // CheckWritable implements start.Destination.
 func (u Unit) CheckWritable(s settings.Settings) error {
-	return u.Target.CheckDeliverable(s.BootstrapConfig())
+	return u.Next.CheckDeliverable(s.BootstrapConfig())
 }
 
 // CheckProxy implements start.Destination.
 func (u Unit) CheckProxy(ctx context.Context, s settings.Settings, peerURLs []string) (isGuess bool, err error) {
-	return false, u.Target.CheckProxyTo(ctx, s.PeerProxy, peerURLs)
+	return false, u.Next.CheckProxyTo(ctx, s.PeerProxy, peerURLs)
 }
 
 // Deliver implements start.Destination. It also records with which binary and settings the unit starts.
 func (u Unit) Deliver(ctx context.Context, h *host.Host, d start.Decision) error {
-	t, o, config := u.Target, d.Observation, *d.Plan.Config
+	t, o, config := u.Next, d.Observation, *d.Plan.Config
 	t.Etcd.Release = o.EtcdRelease
 	t.Etcd.Binary = h.Etcd().Chosen.Etcd
 
@@ -52,8 +52,8 @@ func (u Unit) Deliver(ctx context.Context, h *host.Host, d start.Decision) error
 	if !o.Disk.Running {
 		h.RecordEtcd(o)
 	}
-	recordStart(h, t, o.Disk)
-	startShutdownUnits(ctx, h.Log(), t)
+	recordStart(h, t.Target, o.Disk)
+	startShutdownUnits(ctx, h.Log(), t.Target)
 	return nil
 }
 

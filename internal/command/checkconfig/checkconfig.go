@@ -109,12 +109,14 @@ func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []con
 	}
 	defer t.Close()
 
-	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSyntax(conf), t.CheckDependents(ctx))
+	loaded := t.LastOrNext()
+	all := slices.Concat(t.CheckWiring(conf), loaded.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf),
+		loaded.CheckSyntax(conf), t.CheckDependents(ctx))
 	s, err := confload.ConfiguredStart(ctx, conf, t)
 	// This must come after the settings are resolved, because they determine with whose permissions a file is read.
 	all = append(all, passwordFindings(conf)...)
 	if err == nil {
-		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s))
+		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), loaded.CheckReach(s))
 		all = append(all, sandboxFindings(ctx, conf, t.Manager, s)...)
 		var h *host.Host
 		if h, err = host.New(s, logging.NewReporter(nil), host.Options{}); err == nil { // reads the TLS files

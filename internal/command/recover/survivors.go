@@ -25,7 +25,7 @@ import (
 // Collect reads this host's data directory, and returns the description of it (a recovery.Survivor) from which recover
 // plan chooses the newest data.
 func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, log *logrus.Logger) (s recovery.Survivor, err error) {
-	if o, err = confload.Options(ctx, o, t); err != nil {
+	if o, err = confload.Options(ctx, o, t.Current()); err != nil {
 		return s, err
 	}
 
@@ -38,7 +38,7 @@ func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, log *l
 		return s, err
 	}
 
-	if s.Etcd, err = confload.EtcdRelease(ctx, o, t); err != nil {
+	if s.Etcd, err = confload.EtcdRelease(ctx, o, t.Current()); err != nil {
 		log.Warnf("%s: %v", host.EtcdUnknown, err)
 	}
 

@@ -100,8 +100,9 @@ func (r *run) listChanged() bool {
 
 // unitDataDirs returns the data and WAL directories that the unit's etcd uses without elastic-etcd.
 func unitDataDirs(t *etcdunit.Target) joiner.Policy {
-	byDefault := t.Unit.Path(cmp.Or(t.Etcd.Get("name"), "default") + ".etcd")
-	return joiner.Policy{DataDir: cmp.Or(t.Etcd.Path("data-dir"), byDefault), WALDir: t.Etcd.Path("wal-dir")}
+	etcd := t.LastOrNext().Etcd
+	byDefault := t.Unit.Path(cmp.Or(etcd.Get("name"), "default") + ".etcd")
+	return joiner.Policy{DataDir: cmp.Or(etcd.Path("data-dir"), byDefault), WALDir: etcd.Path("wal-dir")}
 }
 
 var errNotPackaged = errors.New("it is not the single-member cluster that the distribution's package starts")

@@ -38,7 +38,7 @@ func (r *run) chooseDefaults(ctx context.Context, s settings.Settings, t *etcdun
 	// Pre-vote is the default from 3.5 on, so the setting does no harm after an upgrade.
 	etcd := etcdbin.Program{Source: s.Etcd}
 	release, _ := etcd.Release(ctx) // if etcd cannot be run, the validation of the draft reports that
-	if release.Version == (joiner.Version{Major: 3, Minor: 4}) && t.Etcd.ExplicitValue("pre-vote") == "" {
+	if release.Version == (joiner.Version{Major: 3, Minor: 4}) && t.LastOrNext().Etcd.ExplicitValue("pre-vote") == "" {
 		r.addUnlessSet(draft, "pre-vote", "yes")
 	}
 }

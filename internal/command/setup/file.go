@@ -264,7 +264,7 @@ func (r *run) addSizeAndCompaction(ctx context.Context, s settings.Settings, t *
 	if isCounted && draft.Variables().Get(environ.OfFlag("cluster-size")) == "" {
 		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(max(s.Policy.Size, r.runningVoters(ctx, s))))
 	}
-	if t.Etcd.ExplicitValue("auto-compaction-retention") == "" && s.SecretMode != settings.SecretSigns { // an adopted cluster keeps its own compaction
+	if t.LastOrNext().Etcd.ExplicitValue("auto-compaction-retention") == "" && s.SecretMode != settings.SecretSigns { // an adopted cluster keeps its own compaction
 		r.addUnlessSet(draft, "auto-compaction", conffile.SetupCompaction)
 	}
 }

@@ -334,7 +334,7 @@ func (c checker) Settings(ctx context.Context, draft *conffile.Config) (s settin
 	}
 
 	host, _ := c.host.Host(ctx, etcdUnit)
-	s.EtcdConf = host.Target.Etcd
+	s.EtcdConf = host.Target.Next().Etcd
 	if c.host.command != "" {
 		s.EtcdConf, _ = s.EtcdConf.With([]joiner.Setting{{Flag: "peer-cert-file", Value: "/var/lib/elastic-etcd/tls/member.pem"}})
 	}

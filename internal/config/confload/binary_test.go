@@ -19,7 +19,7 @@ func TestMissingBinaryOfScriptStopsOnlyAHostWithoutData(t *testing.T) {
 		Name: "etcd.service", Loaded: true, Command: []string{dir + "/run"},
 		Environment: map[string]string{"ETCD_NAME": "n1", "ETCD_DATA_DIR": dir},
 	}
-	in := Input{Options: defaults(), Unit: etcdunit.Of(unit), Root: dir}
+	in := Input{Options: defaults(), Unit: etcdunit.Of(unit).Next(), Root: dir}
 	in.Options.EtcdBinary = dir + "/etcd-v3.5.21/etcd"
 
 	if _, err := Resolve(t.Context(), in, DryRun); err == nil {

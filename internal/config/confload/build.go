@@ -205,7 +205,7 @@ func withEtcd(s settings.Settings, unit string, etcd etcdconf.Config) settings.S
 }
 
 // EtcdRelease returns the release of the etcd that a unit starts, or of the one in PATH.
-func EtcdRelease(ctx context.Context, o settings.Options, unit *etcdunit.Target) (joiner.Release, error) {
+func EtcdRelease(ctx context.Context, o settings.Options, unit *etcdunit.Start) (joiner.Release, error) {
 	e, _, err := settings.ReadEtcd(o)
 	if err != nil {
 		return joiner.Release{}, err

@@ -57,7 +57,7 @@ func (h memberHost) nextStartOf(u generator.Unit) settings.Settings {
 	o.Sources.Endpoints = "http://10.0.0.2:2379"
 	o.Fleet.Compaction, _ = time.ParseDuration(conf.Variables().Get("ELASTIC_ETCD_AUTO_COMPACTION"))
 	unit := etcdunit.Of(conf.AddTo(u))
-	s, err := Resolve(h.t.Context(), Input{Options: o, Env: conf.Variables(), Root: h.root, Unit: unit, Config: conf}, DryRun)
+	s, err := Resolve(h.t.Context(), Input{Options: o, Env: conf.Variables(), Root: h.root, Unit: unit.Next(), Config: conf}, DryRun)
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -177,7 +177,7 @@ func TestReplacedLineYields(t *testing.T) {
 				t.Errorf("the quota is %s, want %s", got, c.want)
 			}
 
-			d, err := etcdunit.Of(u).Etcd.Deliver(s.BootstrapConfig(), etcdconf.FilesOf(h.root, u.Name))
+			d, err := etcdunit.Of(u).Next().Etcd.Deliver(s.BootstrapConfig(), etcdconf.FilesOf(h.root, u.Name))
 			if isDelivered := strings.Contains(fmt.Sprintf("%v %s", d.Variables, d.Merged), ofCluster); isDelivered != (c.want == ofCluster) {
 				t.Errorf("etcd gets %+v: %v", d, err)
 			}

@@ -15,7 +15,7 @@ import (
 func TestPeerURLsOfUnit(t *testing.T) {
 	for value, want := range map[string]bool{"": false, "http://10.0.0.1:2380": true, settings.DefaultPeerURL: true} {
 		unit := generator.Unit{Environment: map[string]string{"ETCD_INITIAL_ADVERTISE_PEER_URLS": value}}
-		o, err := Options(t.Context(), settings.Options{PeerURLs: settings.DefaultPeerURL}, etcdunit.Of(unit))
+		o, err := Options(t.Context(), settings.Options{PeerURLs: settings.DefaultPeerURL}, etcdunit.Of(unit).Next())
 		if err != nil || o.Given != (settings.Given{PeerURLs: want}) || o.PeerURLs != cmp.Or(value, settings.DefaultPeerURL) {
 			t.Errorf("%q: %q, given %+v, %v", value, o.PeerURLs, o.Given, err)
 		}

@@ -79,7 +79,7 @@ func TestInheritedV2InAConfigurationFile(t *testing.T) {
 // startingAt returns a start whose client listeners are derived.
 func startingAt(t *testing.T, urls string) (c completed) {
 	c.purpose = Start
-	c.Unit = &etcdunit.Target{}
+	c.Unit = etcdunit.OfFile("").Next()
 	c.Config = &conffile.Config{Cluster: conffile.Cluster{File: hostWith(t, "", nil).copy()}}
 	return c.deriving(clusterconf.ClientURLs, urls)
 }

@@ -53,7 +53,7 @@ func TestNextStartReloadsTheFiles(t *testing.T) {
 
 	t.Run("a new value", func(t *testing.T) {
 		h.write(later, "ELASTIC_ETCD_TIMEOUT=1h\n")
-		next, err := layers.NextStart(t.Context(), unitWith())
+		next, err := layers.NextStart(t.Context(), unitWith().Target)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -64,7 +64,7 @@ func TestNextStartReloadsTheFiles(t *testing.T) {
 
 	t.Run("a new mistake", func(t *testing.T) {
 		h.write(later, "foo\n")
-		if _, err := layers.NextStart(t.Context(), unitWith()); !errors.Is(err, ErrMistakes) {
+		if _, err := layers.NextStart(t.Context(), unitWith().Target); !errors.Is(err, ErrMistakes) {
 			t.Errorf("error = %v, want ErrMistakes", err)
 		}
 	})

@@ -22,7 +22,7 @@ func TestProvisional(t *testing.T) {
 		"a wrong address":             {"127.0.0.1", "10.0.0", "replace", exit.CodeUsage, exit.CodeUsage, ""},
 		"a late record and a mistake": {unresolvable, "127.0.0.1", "all", joiner.ExitNotNow, exit.CodeUsage, ""},
 	} {
-		in := Input{Options: defaults(), Unit: etcdunit.OfFile(""), Root: t.TempDir()}
+		in := Input{Options: defaults(), Unit: etcdunit.OfFile("").Next(), Root: t.TempDir()}
 		o := &in.Options
 		o.Fleet.Hosts, o.Fleet.Address, o.Strategy, o.DataDir, o.Given.DataDir = c.hosts, c.address, c.strategy, in.Root+"/data", true
 		if _, err := Resolve(t.Context(), in, DryRun); exit.Code(err) != c.start {

@@ -52,8 +52,8 @@ func (p Purpose) starts() bool { return p == Start || p == DryRun }
 type Input struct {
 	Options settings.Options
 	Env     environ.Vars
-	Root    string           // the directory that contains /etc, or "" for /
-	Unit    *etcdunit.Target // the zero value if etcd has no unit
+	Root    string          // the directory that contains /etc, or "" for /
+	Unit    *etcdunit.Start // its Target is the zero value if etcd has no unit
 	// Config is the host's configuration, for the cluster's settings. It is nil if the command does not use it.
 	Config *conffile.Config
 	// UseBootstrapPermit applies the --new that setup has recorded for the unit, if any.
@@ -148,7 +148,7 @@ func withUpgradedEtcd(s settings.Settings) settings.Settings {
 
 // Options returns the options of this host's member before validation, including the values from its unit and the derived
 // ones.
-func Options(ctx context.Context, o settings.Options, unit *etcdunit.Target) (settings.Options, error) {
+func Options(ctx context.Context, o settings.Options, unit *etcdunit.Start) (settings.Options, error) {
 	c, err := complete(ctx, Input{Options: o, Unit: unit}, Member)
 	return c.options, err
 }

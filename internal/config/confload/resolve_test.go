@@ -29,13 +29,13 @@ func defaults() settings.Options {
 }
 
 // unitWith returns etcd's unit with these variables.
-func unitWith(variables ...string) *etcdunit.Target {
+func unitWith(variables ...string) *etcdunit.Start {
 	u := generator.Unit{Name: "etcd.service", Loaded: true, Command: []string{"/usr/bin/etcd"}, Environment: map[string]string{}}
 	for _, v := range variables {
 		name, value, _ := strings.Cut(v, "=")
 		u.Environment["ETCD_"+name] = value
 	}
-	return etcdunit.Of(u)
+	return etcdunit.Of(u).Next()
 }
 
 func writeSecret(t *testing.T, path string) {
@@ -126,7 +126,7 @@ func TestSettings(t *testing.T) {
 			name string
 			Purpose
 		}{{"start", DryRun}, {"member", Member}, {"observer", Observer}} {
-			in := Input{Options: defaults(), Unit: etcdunit.OfFile(""), Root: dir}
+			in := Input{Options: defaults(), Unit: etcdunit.OfFile("").Next(), Root: dir}
 			c.change(&in)
 			s, err := Resolve(t.Context(), in, p.Purpose)
 			fmt.Fprintf(&b, "== %s: %s\n%s", c.name, p.name, describe(s, err))

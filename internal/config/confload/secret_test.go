@@ -36,7 +36,7 @@ func TestDroppedSecretIsIgnored(t *testing.T) {
 	}
 
 	write(statedir.DroppedFile, `{"dropped":[{"id":"`+old.ID+`"}]}`)
-	in := Input{Options: defaults(), Unit: etcdunit.OfFile(""), Root: dir}
+	in := Input{Options: defaults(), Unit: etcdunit.OfFile("").Next(), Root: dir}
 	o := &in.Options
 	o.Fleet.Hosts, o.Fleet.Address, o.Fleet.SecretFile, o.Fleet.TLSDir = "127.0.0.1", "127.0.0.1", dir+"/secret", dir
 	o.DataDir, o.Given.DataDir, o.Given.Source = dir+"/data", true, true

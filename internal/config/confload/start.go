@@ -34,7 +34,7 @@ func resolveStart(ctx context.Context, in Input, purpose Purpose, installed *con
 	s.Policy.Promotes = in.Config != nil
 	s.SyntaxErrors, s.StartWarnings = unit.SyntaxErrors(installed)
 	s.StartWarnings = append(s.StartWarnings, s.Ignored...)
-	s.LastStart = unit.LastStart(s)
+	s.LastStart = unit.StartRecord(s)
 	if err != nil {
 		return s, err
 	}
@@ -53,7 +53,7 @@ func resolveStart(ctx context.Context, in Input, purpose Purpose, installed *con
 func (command Layers) NextStart(ctx context.Context, unit *etcdunit.Target) (settings.Settings, error) {
 	conf, err := conffile.ReadFor(command.Root, unit.Name)
 	if command.Config == nil || conf == nil { // any mistake is in files that are not about this etcd
-		return startLikeCommand(ctx, command, unit.AtNextStart(nil), conf)
+		return startLikeCommand(ctx, command, unit.NextWith(nil), conf)
 	}
 
 	if err != nil {
@@ -68,18 +68,18 @@ func (command Layers) NextStart(ctx context.Context, unit *etcdunit.Target) (set
 		conf.Cluster.Propose(unit.Proposed)
 	}
 
-	next := unit.AtNextStart(conf)
+	next := unit.NextWith(conf)
 	s, err := startAsConfigured(ctx, conf, next)
 	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
 }
 
 // ConfiguredStart returns the settings of the next start with conf, which may be a draft.
 func ConfiguredStart(ctx context.Context, conf *conffile.Config, unit *etcdunit.Target) (settings.Settings, error) {
-	return startAsConfigured(ctx, conf, unit.AtNextStart(conf))
+	return startAsConfigured(ctx, conf, unit.NextWith(conf))
 }
 
 // startAsConfigured predicts a start without flags.
-func startAsConfigured(ctx context.Context, conf *conffile.Config, unit *etcdunit.Target) (settings.Settings, error) {
+func startAsConfigured(ctx context.Context, conf *conffile.Config, unit *etcdunit.Start) (settings.Settings, error) {
 	layers := Layers{Root: conf.Root, Flags: Flags{Options: settings.Defaults(conf.Root)}, Env: unitLayer(unit, conf), Config: conf}
 	v, err := layers.Merge()
 	if err = cmp.Or(conf.CheckHookFlags(variablesOf(v.Options.Table(conf.Root))), err); err != nil {
@@ -99,7 +99,7 @@ func variablesOf(options []settings.Option) (names []string) {
 }
 
 // startLikeCommand predicts a start that has the same options as the running command.
-func startLikeCommand(ctx context.Context, command Layers, unit *etcdunit.Target, installed *conffile.Config) (settings.Settings, error) {
+func startLikeCommand(ctx context.Context, command Layers, unit *etcdunit.Start, installed *conffile.Config) (settings.Settings, error) {
 	v, err := command.Merge()
 	if err != nil {
 		return settings.Settings{}, err
@@ -111,7 +111,7 @@ func startLikeCommand(ctx context.Context, command Layers, unit *etcdunit.Target
 
 // unitLayer returns the variables of elastic-etcd that root has set in etcd's unit. As in MergeInUnit, they rank below the
 // layers that systemd passes, and above the cluster's settings.
-func unitLayer(unit *etcdunit.Target, conf *conffile.Config) conffile.Layer {
+func unitLayer(unit *etcdunit.Start, conf *conffile.Config) conffile.Layer {
 	passed := conffile.Stack(filter.Keep(conf.Stack(), func(l conffile.Layer) bool { return l.PassedBySystemd })).Variables()
 	process := unit.Unit.OnlyRoots().Process()
 

@@ -55,8 +55,8 @@ func (t *Target) prefixFindings() (all []conffile.Finding) {
 }
 
 // CheckIgnored warns that the configuration's ETCD_* variables are ignored, if etcd reads only its own configuration file.
-func (t *Target) CheckIgnored(conf *conffile.Config) []conffile.Finding {
-	if t.Etcd.File == "" {
+func (st *Start) CheckIgnored(conf *conffile.Config) []conffile.Finding {
+	if st.Etcd.File == "" {
 		return nil
 	}
 
@@ -66,7 +66,7 @@ func (t *Target) CheckIgnored(conf *conffile.Config) []conffile.Finding {
 			all = append(all, conffile.Finding{
 				Place:   fmt.Sprintf("%s:%d", l.File, l.Line),
 				Warning: true,
-				Text:    l.Name + " has no effect, because etcd reads only " + t.Etcd.File + ": move the setting there",
+				Text:    l.Name + " has no effect, because etcd reads only " + st.Etcd.File + ": move the setting there",
 			})
 		}
 	}
@@ -99,18 +99,18 @@ func checkSecondUnit(u generator.Unit, configured string) []conffile.Finding {
 
 // CheckReach returns findings if etcd would not receive the settings that elastic-etcd writes for a bootstrap or a
 // join, or if etcd might not reach its peers.
-func (t *Target) CheckReach(s settings.Settings) []conffile.Finding {
-	return append(t.checkDecision(s), t.checkProxy(s)...)
+func (st *Start) CheckReach(s settings.Settings) []conffile.Finding {
+	return append(st.checkDecision(s), st.checkProxy(s)...)
 }
 
 // checkDecision returns a finding if etcd would not receive the settings for a bootstrap or a join. The finding is only
 // a warning in two cases: the host has data, and so resumes without these settings, or etcd is started by a script that
 // cannot be read.
-func (t *Target) checkDecision(s settings.Settings) []conffile.Finding {
-	if doubt := t.Etcd.DeliveryWarning(s.BootstrapConfig()); doubt != "" {
+func (st *Start) checkDecision(s settings.Settings) []conffile.Finding {
+	if doubt := st.Etcd.DeliveryWarning(s.BootstrapConfig()); doubt != "" {
 		return []conffile.Finding{{Text: doubt, Warning: true}}
 	}
-	err := t.Etcd.CheckDelivery(s.BootstrapConfig())
+	err := st.Etcd.CheckDelivery(s.BootstrapConfig())
 	if err == nil {
 		return nil
 	}

@@ -81,12 +81,12 @@ func (t *Target) writeHookWiring(path string, flags []string) (changed bool, err
 	return atomicfile.Write(path, content, 0o644)
 }
 
-// OwnEtcdSettings returns etcd's settings with the member list that the operator has written into the unit. t.Etcd lacks
+// OwnEtcdSettings returns etcd's settings with the member list that the operator has written into the unit. A Start lacks
 // that list after the first start, because each decision replaces or unsets it.
 func (t *Target) OwnEtcdSettings() etcdconf.Config {
 	u := t.Unit
 	u.Unset = nil
-	return etcdconf.OfUnit(u, t.AtNextStart(nil).EnvFile)
+	return etcdconf.OfUnit(u, t.ownEnvFile())
 }
 
 // hasListInEnvironment reports whether the unit of a hook sets its member list with Environment=. The decision then has to go

@@ -37,17 +37,17 @@ type Proxy struct {
 
 // PlanProxy decides how etcd reaches its peers and itself. It uses the network only if a proxy is
 // set that etcd would use, and --peer-proxy is auto.
-func (t *Target) PlanProxy(ctx context.Context, s settings.Settings, o joiner.Observation, c joiner.EtcdConfig) Proxy {
-	p := t.planProxy(s.ProxyFacts(o, c), func(f proxyenv.Facts) proxyenv.Verdict { return f.Probe(ctx) }, t.defaultEnvironment())
+func (st *Start) PlanProxy(ctx context.Context, s settings.Settings, o joiner.Observation, c joiner.EtcdConfig) Proxy {
+	p := st.planProxy(s.ProxyFacts(o, c), func(f proxyenv.Facts) proxyenv.Verdict { return f.Probe(ctx) }, st.defaultEnvironment())
 	p.dials = slices.DeleteFunc(p.dials, func(url string) bool { return slices.Contains(s.Policy.PeerURLs, url) }) // etcd never dials them
 	return p
 }
 
 // CheckProxyTo returns an error if etcd would dial these peer URLs of running members through a proxy that does not reach
 // them.
-func (t *Target) CheckProxyTo(ctx context.Context, mode proxyenv.Mode, peerURLs []string) error {
+func (st *Start) CheckProxyTo(ctx context.Context, mode proxyenv.Mode, peerURLs []string) error {
 	probe := func(f proxyenv.Facts) proxyenv.Verdict { return f.Probe(ctx) }
-	return t.planProxy(proxyenv.Facts{Mode: mode, Peers: peerURLs}, probe, t.defaultEnvironment()).Check(ctx)
+	return st.planProxy(proxyenv.Facts{Mode: mode, Peers: peerURLs}, probe, st.defaultEnvironment()).Check(ctx)
 }
 
 // defaultEnvironment returns the variables that systemd passes to every service, or nil if they are unknown.
@@ -59,8 +59,8 @@ func (t *Target) defaultEnvironment() map[string]string {
 	return defaults
 }
 
-func (t *Target) planProxy(f proxyenv.Facts, probe func(proxyenv.Facts) proxyenv.Verdict, defaults map[string]string) Proxy {
-	vars, place := t.Etcd.Proxy(defaults, "")
+func (st *Start) planProxy(f proxyenv.Facts, probe func(proxyenv.Facts) proxyenv.Verdict, defaults map[string]string) Proxy {
+	vars, place := st.Etcd.Proxy(defaults, "")
 	if vars.HTTP == "" && vars.HTTPS == "" {
 		return Proxy{}
 	}
@@ -68,15 +68,15 @@ func (t *Target) planProxy(f proxyenv.Facts, probe func(proxyenv.Facts) proxyenv
 	isOurs := strings.Contains(place, "/elastic-etcd/"+generator.ConfigName) // meant for the bucket or the discovery service
 	f.Vars = vars
 	f.OfUnit = place != "" && !isOurs
-	f.Shared = t.Etcd.SharesEnviron()
+	f.Shared = st.Etcd.SharesEnviron()
 	f.Verdict = probe(f)
 	p := Proxy{NoProxy: f.NoProxy(), dials: slices.Concat(f.Peers, f.Gateway), source: cmp.Or(place, "systemd's DefaultEnvironment=")}
 	p.fix = "if the proxy is not meant for etcd, set ELASTIC_ETCD_PEER_PROXY=no"
-	p.vars, _ = t.Etcd.Proxy(defaults, p.NoProxy)
+	p.vars, _ = st.Etcd.Proxy(defaults, p.NoProxy)
 	proxied := p.vars.Proxied(p.dials)
 	switch {
 	case p.NoProxy != "" && p.vars.NoProxy != p.NoProxy && len(proxied) > 0:
-		p.fix = "the command of " + t.Name + " does not pass the NO_PROXY of elastic-etcd on to etcd, so set NO_PROXY='*' for etcd in that command"
+		p.fix = "the command of " + st.Name + " does not pass the NO_PROXY of elastic-etcd on to etcd, so set NO_PROXY='*' for etcd in that command"
 		p.Warning = p.describeUse(proxied[0]) + ": " + p.fix
 	case f.Mode.IsExplicit():
 	case len(proxied) > 0:
@@ -101,9 +101,9 @@ func (p Proxy) Check(ctx context.Context) error {
 }
 
 // checkProxy warns if the next etcd would use a proxy. It does not use the network.
-func (t *Target) checkProxy(s settings.Settings) []conffile.Finding {
+func (st *Start) checkProxy(s settings.Settings) []conffile.Finding {
 	offline := func(proxyenv.Facts) proxyenv.Verdict { return proxyenv.Unknown }
-	if p := t.planProxy(s.ProxyFacts(joiner.Observation{}, s.BootstrapConfig()), offline, t.defaultEnvironment()); p.Warning != "" {
+	if p := st.planProxy(s.ProxyFacts(joiner.Observation{}, s.BootstrapConfig()), offline, st.defaultEnvironment()); p.Warning != "" {
 		return []conffile.Finding{{Text: p.Warning, Warning: true}}
 	}
 	return nil
@@ -114,26 +114,26 @@ const proxyDropIn = "zz-elastic-etcd-proxy.conf"
 
 // writeNoProxy writes or removes the drop-in that sets NO_PROXY, and reports whether systemd has already loaded it in this
 // form. The value is in an environment file, because only that can override the unit's other environment files.
-func (t *Target) writeNoProxy() (loaded bool, err error) {
-	path := filepath.Join(filepath.Dir(t.DropIn), proxyDropIn)
-	listed := slices.Contains(t.Unit.DropIns, path)
-	if t.NoProxy == "" {
+func (st *Start) writeNoProxy() (loaded bool, err error) {
+	path := filepath.Join(filepath.Dir(st.DropIn), proxyDropIn)
+	listed := slices.Contains(st.Unit.DropIns, path)
+	if st.NoProxy == "" {
 		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
 			return false, err
 		}
 		return !listed, nil
 	}
 
-	env, err := unitfile.RenderNoProxy(unitfile.Env, t.NoProxy, unitfile.Options{})
+	env, err := unitfile.RenderNoProxy(unitfile.Env, st.NoProxy, unitfile.Options{})
 	if err != nil {
 		return false, err
 	}
 
-	if _, err := atomicfile.Write(t.Files.NoProxy, env, 0o644); err != nil {
+	if _, err := atomicfile.Write(st.Files.NoProxy, env, 0o644); err != nil {
 		return false, err
 	}
 
-	file := strings.NewReplacer("%", "%%", `\`, `\\`).Replace(t.Files.NoProxy) // systemd expands specifiers and patterns in it
+	file := strings.NewReplacer("%", "%%", `\`, `\\`).Replace(st.Files.NoProxy) // systemd expands specifiers and patterns in it
 	changed, err := atomicfile.Write(path, []byte("[Service]\nEnvironmentFile=-"+file+"\n"), 0o644)
 	return listed && !changed, err
 }

@@ -47,7 +47,7 @@ func TestPlanProxy(t *testing.T) {
 	} {
 		c.unit.Name, c.unit.Command = "etcd.service", strings.Fields(cmp.Or(c.command, "/usr/bin/etcd"))
 		f := proxyenv.Facts{Mode: c.mode, Peers: []string{"https://10.0.0.2:2380"}, Gateway: []string{"https://10.0.0.1:2379"}}
-		p := Of(c.unit).planProxy(f, func(proxyenv.Facts) proxyenv.Verdict { return c.verdict }, map[string]string{"https_proxy": "http://site:3128"})
+		p := Of(c.unit).Next().planProxy(f, func(proxyenv.Facts) proxyenv.Verdict { return c.verdict }, map[string]string{"https_proxy": "http://site:3128"})
 		if p.NoProxy != c.want || (p.Warning == "") != (c.warning == "") || !strings.Contains(p.Warning, c.warning) {
 			t.Errorf("%s: got %q and the warning %q, want %q and %q", name, p.NoProxy, p.Warning, c.want, c.warning)
 		}

@@ -16,7 +16,7 @@ func TestCommentBehindTheConfigFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	u := generator.Unit{Name: "etcd.service", Command: []string{"/usr/bin/etcd"}, EnvironmentFiles: []string{file}}
-	err := Of(u).CheckSettings(settings.Options{})
+	err := Of(u).Next().CheckSettings(settings.Options{})
 	if want := file + ":2: ETCD_CONFIG_FILE has a comment"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}
@@ -46,7 +46,7 @@ func TestIneffectiveSyntaxErrors(t *testing.T) {
 			t.Fatal(err)
 		}
 		u := generator.Unit{Name: "etcd.service", Command: []string{"/usr/bin/etcd", c.flag}, EnvironmentFiles: []string{dir + "/etcd"}}
-		if harmful, doubtful := Of(u).SyntaxErrors(nil); len(harmful)+len(doubtful) != 1 || (len(harmful) == 1) != c.harmful {
+		if harmful, doubtful := Of(u).Next().SyntaxErrors(nil); len(harmful)+len(doubtful) != 1 || (len(harmful) == 1) != c.harmful {
 			t.Errorf("%+v: harmful %q, doubtful %q", c, harmful, doubtful)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
@@ -28,18 +27,15 @@ import (
 type Target struct {
 	Name    string // empty if there is no unit
 	Unit    generator.Unit
-	Etcd    etcdconf.Config // what the unit sets for etcd
-	Manager Manager         // nil without a connection to systemd
+	Manager Manager // nil without a connection to systemd
 
 	DropIn  string         // the path of the drop-in
 	EnvFile string         // the path of the environment file, for when a drop-in is not enough
 	Files   etcdconf.Files // for an etcd with a configuration file, or with a proxy
-	NoProxy string         // the value that Write gives to NO_PROXY: see PlanProxy
 
-	IsExecCondition bool          // this process is an ExecCondition= of the unit
-	Hooked          bool          // the unit runs apply by itself, and not through the generator's drop-in
-	HostRoot        string        // the root directory of the host's configuration
-	ReloadTimeout   time.Duration // how long a reload may be retried
+	IsExecCondition bool   // this process is an ExecCondition= of the unit
+	Hooked          bool   // the unit runs apply by itself, and not through the generator's drop-in
+	HostRoot        string // the root directory of the host's configuration
 
 	CertsDir    membercerts.Dir // "" if the certificates are next to the data directory
 	QueryFailed bool            // systemd runs, but could not be asked about the unit
@@ -47,9 +43,12 @@ type Target struct {
 	// Proposed replaces the cluster's settings in a prediction of the next start, unless it is nil.
 	Proposed clusterconf.Values
 
+	// What the unit sets for etcd: see Start. last is nil if etcd neither runs nor has a decision since the boot.
+	last *etcdconf.Config
+	next etcdconf.Config
+
 	loaded       generator.Unit // as systemd reported it, without the files that Configured adds
 	runsInUnit   bool           // see DecidesStart
-	isNextStart  bool           // Etcd describes the next start, and not the last one
 	envFileGiven bool           // --env-file was given
 	reload       bool           // reload systemd after writing the drop-in
 }
@@ -74,7 +73,6 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 		DropIn:       generator.DropInPath(filepath.Join(root, o.RuntimeDir), name, generator.DropInName),
 		EnvFile:      o.EnvFile,
 		envFileGiven: o.EnvFile != "",
-		isNextStart:  true,
 		CertsDir:     certsDirOf(root, name),
 		Files:        etcdconf.FilesOf(root, name),
 		reload:       root == "" && !o.NoReload,
@@ -157,11 +155,7 @@ func Of(u generator.Unit) *Target {
 func (t *Target) use(u generator.Unit) {
 	t.Unit = u
 	t.Unit.Wired = u.Wired || t.Hooked // systemd does not show a hook that a script runs
-
-	if t.isNextStart {
-		u = etcdconf.WithOwnVariables(u)
-	}
-	t.Etcd = etcdconf.OfUnit(u, t.EnvFile)
+	t.readStarts()
 }
 
 // load connects to systemd and reads the unit. This happens before any change to the cluster, so
@@ -225,7 +219,7 @@ func (t *Target) CheckStart(etcd etcdconf.Config) error {
 	if t.Manager == nil {
 		return etcd.Check()
 	}
-	return errors.Join(t.Unit.CheckComments(t.EnvFile), etcd.Check())
+	return errors.Join(t.Unit.CheckComments(t.ownEnvFile()), etcd.Check())
 }
 
 // certsDirOf returns the directory for the certificates of a unit, below a root directory.
@@ -239,45 +233,20 @@ func OfFile(path string) *Target {
 	if path == "" {
 		return &Target{}
 	}
-	return &Target{Etcd: etcdconf.OfFile(path)}
+	return &Target{next: etcdconf.OfFile(path)}
 }
 
 // UseFile handles --config-file when a unit is given too. The unit itself determines whether its etcd has a configuration
 // file.
 func (t *Target) UseFile(path string) error {
 	switch {
-	case path == "" || filepath.Clean(path) == filepath.Clean(t.Etcd.File):
+	case path == "" || filepath.Clean(path) == filepath.Clean(t.Current().Etcd.File):
 		return nil
 	case t.Manager == nil && t.DropIn == "": // only the configuration of the host is known
-		t.Etcd = etcdconf.OfFile(path)
+		t.next = etcdconf.OfFile(path)
 		return nil
 	}
 	return exit.Usagef("%s does not start etcd with the file %q: remove --config-file, or set ETCD_CONFIG_FILE for the unit", t.Name, path).About("config-file")
-}
-
-// AtNextStart returns the unit as elastic-etcd will see it at the next start: without the variables that it wrote for
-// the last start, and with the files of conf, which may be nil. The result shares the connection of t.
-func (t *Target) AtNextStart(conf *conffile.Config) *Target {
-	next := *t
-	next.isNextStart = true
-	u := t.Unit
-	next.EnvFile = cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env")
-	if conf != nil {
-		u = conf.AddTo(u)
-	}
-	next.use(u)
-	return &next
-}
-
-// WithLastMember returns the unit with the name, the peer URLs and the directories of the last decision, even if the
-// unit has been edited since. The result shares the connection of t.
-func (t *Target) WithLastMember() *Target {
-	last := *t
-	if t.isNextStart {
-		last.isNextStart = false
-		last.use(t.Unit)
-	}
-	return &last
 }
 
 // WithProposal returns the unit as it would be if the cluster had these settings. The result shares the connection of t.

@@ -34,14 +34,14 @@ func TestBadConfigurationIsNotReloaded(t *testing.T) {
 			DropIn: filepath.Join(root, "99.conf"),
 		}
 		config := joiner.EtcdConfig{Name: "n1"}
-		if err := u.CheckDeliverable(config); (err == nil) != c.good {
+		if err := u.Next().CheckDeliverable(config); (err == nil) != c.good {
 			t.Errorf("%s, before a change of the cluster: %v", name, err)
 		}
 		if c.good { // there is no systemd to reload
 			continue
 		}
 		var f *exit.Error
-		if err := u.Write(t.Context(), config, t.Logf); !errors.As(err, &f) || f.Code != joiner.ExitNeedsHuman || !strings.Contains(err.Error(), confFile+":1") {
+		if err := u.Next().Write(t.Context(), config, t.Logf); !errors.As(err, &f) || f.Code != joiner.ExitNeedsHuman || !strings.Contains(err.Error(), confFile+":1") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

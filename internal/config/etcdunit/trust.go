@@ -27,30 +27,30 @@ import (
 
 // CheckSettings returns an error if etcd's settings cannot be read. It applies the rule above to the settings that a user
 // other than root may have written, and must be called before any of them is used.
-func (t *Target) CheckSettings(o settings.Options) error {
-	if t.Etcd.ReadErr != nil {
-		return exit.Refused(t.configFileError())
+func (st *Start) CheckSettings(o settings.Options) error {
+	if st.Etcd.ReadErr != nil {
+		return exit.Refused(st.configFileError())
 	}
 
-	if !slices.ContainsFunc(t.Etcd.Flags(), t.isUntrusted) {
+	if !slices.ContainsFunc(st.Etcd.Flags(), st.isUntrusted) {
 		return nil
 	}
 
-	user, runsEtcd := t.limitingUser()
-	for _, flag := range t.Etcd.Flags() {
-		if path := t.Etcd.Path(flag); t.isUntrusted(flag) && strings.HasSuffix(flag, "-file") && !slices.Contains(o.Files(), path) {
+	user, runsEtcd := st.limitingUser()
+	for _, flag := range st.Etcd.Flags() {
+		if path := st.Etcd.Path(flag); st.isUntrusted(flag) && strings.HasSuffix(flag, "-file") && !slices.Contains(o.Files(), path) {
 			boundedfile.ReadAs(path, user.Do)
 		}
 	}
 
-	for _, dir := range t.untrustedDirs(o) {
+	for _, dir := range st.untrustedDirs(o) {
 		// If etcd runs as root, root owns its data, and it must still be able to resume.
 		err := checkDirOf(user, dir.path)
 		isRootsMember := func() bool { return !runsEtcd && holdsMember(dir.path) }
 		if err != nil && !isRootsMember() {
 			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: "+
 				"%s, or give elastic-etcd --%s; or fix the permissions: %s",
-				dir.flag, err, chownAdvice(user, dir.path), dir.flag, remedies(t.untrustedFiles())))
+				dir.flag, err, chownAdvice(user, dir.path), dir.flag, remedies(st.untrustedFiles())))
 		}
 	}
 
@@ -66,16 +66,16 @@ func chownAdvice(user account.Account, path string) string {
 	return fmt.Sprintf("if the path is right and its disk is mounted, run install -d -o %d -g %d -m 700 %s", user.UID, user.GID, format.ShellWord(path))
 }
 
-func (t *Target) isUntrusted(flag string) bool {
-	v, _ := t.Etcd.Lookup(flag)
+func (st *Start) isUntrusted(flag string) bool {
+	v, _ := st.Etcd.Lookup(flag)
 	return v.Untrusted
 }
 
 // untrustedFiles returns an error for each file with etcd settings that a user other than root can change.
-func (t *Target) untrustedFiles() []error {
-	all := slices.Concat(t.Unit.Strangers(), t.Etcd.UntrustedFiles())
-	if t.Etcd.File != "" {
-		if err := boundedfile.OnlyRoot("/", t.Etcd.File); err != nil {
+func (st *Start) untrustedFiles() []error {
+	all := slices.Concat(st.Unit.Strangers(), st.Etcd.UntrustedFiles())
+	if st.Etcd.File != "" {
+		if err := boundedfile.OnlyRoot("/", st.Etcd.File); err != nil {
 			all = append(all, err)
 		}
 	}
@@ -85,13 +85,13 @@ func (t *Target) untrustedFiles() []error {
 // limitingUser returns the user whose permissions limit the untrusted settings. That is etcd's user. If etcd runs as
 // root or its user is unknown, it is the user who owns all of the untrusted files, or "nobody" if there is no such
 // user.
-func (t *Target) limitingUser() (user account.Account, runsEtcd bool) {
-	if user, err := t.Etcd.User.Account(); err == nil && user.UID != 0 {
+func (st *Start) limitingUser() (user account.Account, runsEtcd bool) {
+	if user, err := st.Etcd.User.Account(); err == nil && user.UID != 0 {
 		return user, true
 	}
 
 	var owners []int
-	for _, err := range t.untrustedFiles() {
+	for _, err := range st.untrustedFiles() {
 		owners = append(owners, ownerOf(err))
 	}
 
@@ -122,23 +122,23 @@ func ownerOf(err error) int {
 type etcdDir struct{ flag, path string }
 
 // untrustedDirs returns the directories that another user may have chosen, unless a flag overrides them.
-func (t *Target) untrustedDirs(o settings.Options) []etcdDir {
+func (st *Start) untrustedDirs(o settings.Options) []etcdDir {
 	var dirs []etcdDir
-	name := t.Etcd.Get("name")
-	untrustedName := t.isUntrusted("name") && !o.Given.Name
-	untrustedDefault := t.isUntrusted("data-dir") || untrustedName
+	name := st.Etcd.Get("name")
+	untrustedName := st.isUntrusted("name") && !o.Given.Name
+	untrustedDefault := st.isUntrusted("data-dir") || untrustedName
 	switch {
 	case o.Given.DataDir:
-	case t.Etcd.Get("data-dir") == "" && untrustedDefault:
+	case st.Etcd.Get("data-dir") == "" && untrustedDefault:
 		if o.Given.Name || name == "" {
 			name = o.Name
 		}
-		dirs = append(dirs, etcdDir{"data-dir", t.Unit.Path(name + ".etcd")}) // etcd's default
-	case t.isUntrusted("data-dir"):
-		dirs = append(dirs, etcdDir{"data-dir", t.Etcd.Path("data-dir")})
+		dirs = append(dirs, etcdDir{"data-dir", st.Unit.Path(name + ".etcd")}) // etcd's default
+	case st.isUntrusted("data-dir"):
+		dirs = append(dirs, etcdDir{"data-dir", st.Etcd.Path("data-dir")})
 	}
 
-	if path := t.Etcd.Path("wal-dir"); path != "" && t.isUntrusted("wal-dir") && !o.Given.WALDir {
+	if path := st.Etcd.Path("wal-dir"); path != "" && st.isUntrusted("wal-dir") && !o.Given.WALDir {
 		dirs = append(dirs, etcdDir{"wal-dir", path})
 	}
 

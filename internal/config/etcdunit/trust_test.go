@@ -45,7 +45,7 @@ func check(t *testing.T, dir, user, lines string) error {
 	if !strings.HasPrefix(lines, "ETCD_") {
 		u.EnvironmentFiles, u.Command = nil, append(u.Command, "--config-file", file)
 	}
-	return Of(u).CheckSettings(settings.Options{})
+	return Of(u).Next().CheckSettings(settings.Options{})
 }
 
 func TestDirectoriesOfAnotherUser(t *testing.T) {

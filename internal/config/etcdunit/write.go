@@ -30,13 +30,13 @@ import (
 
 // Write writes the drop-ins that pass c to etcd, and reloads systemd unless it has read them
 // already. Up to systemd 252, a needless reload would reset the start limit of the unit.
-func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(string, ...any)) error {
-	d, err := t.Etcd.Deliver(c, t.Files)
+func (st *Start) Write(ctx context.Context, c joiner.EtcdConfig, logf func(string, ...any)) error {
+	d, err := st.Etcd.Deliver(c, st.Files)
 	if err != nil {
 		return exit.Refused(err)
 	}
 
-	options, err := t.writeSettings(d, logf)
+	options, err := st.writeSettings(d, logf)
 	if err != nil {
 		return err
 	}
@@ -46,67 +46,67 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 		return exit.Refused(err)
 	}
 
-	if t.Etcd.File != "" && d.Merged == nil { // etcd keeps the operator's file, which the drop-in would unset
+	if st.Etcd.File != "" && d.Merged == nil { // etcd keeps the operator's file, which the drop-in would unset
 		dropIn = []byte("[Service]\n")
 	}
 
-	changed, err := atomicfile.Write(t.DropIn, dropIn, 0o644)
+	changed, err := atomicfile.Write(st.DropIn, dropIn, 0o644)
 	if err != nil {
 		return exit.WriteFailed(err)
 	}
 
 	if changed {
-		logf("wrote %s", t.DropIn)
+		logf("wrote %s", st.DropIn)
 	}
 
-	loaded, err := t.writeCommand(d.Command, dropIn, logf)
+	loaded, err := st.writeCommand(d.Command, dropIn, logf)
 	if err != nil {
 		return exit.WriteFailed(err)
 	}
 
-	hasNoProxy, err := t.writeNoProxy()
+	hasNoProxy, err := st.writeNoProxy()
 	if err != nil {
 		return exit.WriteFailed(err)
 	}
 
-	hasOwnSettings, err := t.writeOwnSettings()
+	hasOwnSettings, err := st.writeOwnSettings()
 	if err != nil {
 		return exit.WriteFailed(err)
 	}
 
-	upToDate := !changed && loaded && hasNoProxy && hasOwnSettings && t.Unit.Has(d.Variables, t.DropIn, options.EnvironmentFile)
-	if !t.reload || upToDate {
+	upToDate := !changed && loaded && hasNoProxy && hasOwnSettings && st.Unit.Has(d.Variables, st.DropIn, options.EnvironmentFile)
+	if !st.reload || upToDate {
 		return nil
 	}
 
-	if err := t.CheckReloadable(); err != nil {
+	if err := st.CheckReloadable(); err != nil {
 		return err
 	}
 
-	if err := reloadWithRetry(ctx, t.Manager.Reload, t.ReloadTimeout, logf); err != nil {
+	if err := reloadWithRetry(ctx, st.Manager.Reload, st.ReloadTimeout, logf); err != nil {
 		return err
 	}
 
-	return t.checkDelivered(ctx, d.Variables)
+	return st.checkDelivered(ctx, d.Variables)
 }
 
 // writeSettings writes the files that the drop-in refers to, and returns its options.
 //
 // Variables from an EnvironmentFile= override those of a drop-in. If the unit has such a file, the
 // variables go into a file of our own, which wins because systemd reads it later.
-func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (o unitfile.Options, err error) {
-	overridden := t.Unit.Beaten(d.Variables, t.EnvFile)
+func (st *Start) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (o unitfile.Options, err error) {
+	overridden := st.Unit.Beaten(d.Variables, st.EnvFile)
 	switch {
 	case d.Merged != nil:
-		o = unitfile.Options{EnvironmentFile: t.Files.Pointer, ConfigFile: t.Files.Merged}
-		if err := t.writeMerged(d.Merged); err != nil {
+		o = unitfile.Options{EnvironmentFile: st.Files.Pointer, ConfigFile: st.Files.Merged}
+		if err := st.writeMerged(d.Merged); err != nil {
 			return o, exit.WriteFailed(err)
 		}
 	case len(overridden) > 0:
-		logf("an EnvironmentFile= of %s sets %s and overrides a drop-in: writing the variables to %s", t.Name, overridden, t.EnvFile)
-		o.EnvironmentFile = t.EnvFile
-	case t.needsEnvFile(d):
-		o.EnvironmentFile = t.EnvFile
+		logf("an EnvironmentFile= of %s sets %s and overrides a drop-in: writing the variables to %s", st.Name, overridden, st.EnvFile)
+		o.EnvironmentFile = st.EnvFile
+	case st.needsEnvFile(d):
+		o.EnvironmentFile = st.EnvFile
 	default:
 		return o, nil
 	}
@@ -137,22 +137,22 @@ func (t *Target) needsEnvFile(d etcdconf.Delivery) bool {
 
 // writeMerged writes the copy of etcd's configuration file so that only etcd's user can read it, because it may contain
 // passwords. A dynamic user, which systemd creates at the start, can read the copy if it could read the original.
-func (t *Target) writeMerged(content []byte) error {
-	if _, err := atomicfile.Write(t.Files.Merged, content, 0o400); err != nil {
+func (st *Start) writeMerged(content []byte) error {
+	if _, err := atomicfile.Write(st.Files.Merged, content, 0o400); err != nil {
 		return err
 	}
 
-	user, err := t.Etcd.User.Account()
-	if err == nil && !t.Etcd.User.Dynamic {
-		return errors.Join(os.Chmod(t.Files.Merged, 0o400), os.Chown(t.Files.Merged, user.UID, user.GID))
+	user, err := st.Etcd.User.Account()
+	if err == nil && !st.Etcd.User.Dynamic {
+		return errors.Join(os.Chmod(st.Files.Merged, 0o400), os.Chown(st.Files.Merged, user.UID, user.GID))
 	}
 
 	var original syscall.Stat_t
-	if err := syscall.Stat(t.Etcd.File, &original); err != nil {
-		return fmt.Errorf("%s: %w", t.Etcd.File, err)
+	if err := syscall.Stat(st.Etcd.File, &original); err != nil {
+		return fmt.Errorf("%s: %w", st.Etcd.File, err)
 	}
 
-	return errors.Join(os.Chown(t.Files.Merged, 0, int(original.Gid)), os.Chmod(t.Files.Merged, fs.FileMode(original.Mode&0o444)))
+	return errors.Join(os.Chown(st.Files.Merged, 0, int(original.Gid)), os.Chmod(st.Files.Merged, fs.FileMode(original.Mode&0o444)))
 }
 
 // commandDropIn returns the path of the drop-in that replaces the unit's command.
@@ -163,9 +163,9 @@ func (t *Target) commandDropIn() string {
 // writeCommand writes or removes the drop-in that replaces the unit's command, and reports whether systemd has already
 // loaded it in this form. The file includes a copy of dropIn, the drop-in with etcd's variables, because without those
 // variables the command would bootstrap a new cluster.
-func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, ...any)) (loaded bool, err error) {
-	path := t.commandDropIn()
-	listed := slices.Contains(t.Unit.DropIns, path)
+func (st *Start) writeCommand(command string, dropIn []byte, logf func(string, ...any)) (loaded bool, err error) {
+	path := st.commandDropIn()
+	listed := slices.Contains(st.Unit.DropIns, path)
 	if command == "" {
 		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
 			return false, err
@@ -174,13 +174,13 @@ func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, .
 	}
 
 	changed, err := atomicfile.Write(path, fmt.Appendf(nil, "%s\nExecStart=\nExecStart=%s\n", strings.TrimSpace(string(dropIn)), command), 0o644)
-	if changed && t.Etcd.Binary != "" {
-		logf("%s runs %s: wrote its command to %s", t.Name, t.Etcd.Binary, path)
+	if changed && st.Etcd.Binary != "" {
+		logf("%s runs %s: wrote its command to %s", st.Name, st.Etcd.Binary, path)
 	} else if changed {
-		logf("flags in ExecStart= of %s would override the decision: wrote the command without them to %s", t.Name, path)
+		logf("flags in ExecStart= of %s would override the decision: wrote the command without them to %s", st.Name, path)
 	}
 
-	return listed && !changed && !t.Unit.Stale, err
+	return listed && !changed && !st.Unit.Stale, err
 }
 
 // writeOwnSettings writes or removes the drop-in of generator.Unit.OwnSettings, and reports whether systemd has
@@ -209,19 +209,19 @@ const maxConfigSize = 64 << 10
 
 // CheckDeliverable checks that Write could configure the unit. It is called before the cluster is changed. For a target that
 // was not created by ForApply, it is a dry run, which skips the test writes.
-func (t *Target) CheckDeliverable(c joiner.EtcdConfig) error {
-	dryRun := t.DropIn == ""
-	if err := errors.Join(t.CheckReloadable(), t.Etcd.CheckDelivery(c)); err != nil {
+func (st *Start) CheckDeliverable(c joiner.EtcdConfig) error {
+	dryRun := st.DropIn == ""
+	if err := errors.Join(st.CheckReloadable(), st.Etcd.CheckDelivery(c)); err != nil {
 		return err
 	}
 
-	d, err := t.Etcd.Deliver(c, cmp.Or(t.Files, etcdconf.FilesOf("", t.Name)))
-	if err = errors.Join(err, t.checkMounted(c)); err != nil {
+	d, err := st.Etcd.Deliver(c, cmp.Or(st.Files, etcdconf.FilesOf("", st.Name)))
+	if err = errors.Join(err, st.checkMounted(c)); err != nil {
 		return err
 	}
 
-	needsReload := t.reload || dryRun
-	if t.Manager != nil && needsReload {
+	needsReload := st.reload || dryRun
+	if st.Manager != nil && needsReload {
 		if err := checkFreeSpace(filepath.Dir(generator.RuntimeDir), reloadSpace); err != nil {
 			return err
 		}
@@ -231,15 +231,15 @@ func (t *Target) CheckDeliverable(c joiner.EtcdConfig) error {
 		return nil
 	}
 
-	if err := atomicfile.CanWrite(t.DropIn, maxConfigSize); err != nil {
+	if err := atomicfile.CanWrite(st.DropIn, maxConfigSize); err != nil {
 		return err
 	}
 
 	switch {
 	case d.Merged != nil:
-		return atomicfile.CanWrite(t.Files.Merged, maxConfigSize+len(d.Merged))
-	case t.needsEnvFile(d) || t.Unit.Beats(c, t.EnvFile):
-		return atomicfile.CanWrite(t.EnvFile, maxConfigSize)
+		return atomicfile.CanWrite(st.Files.Merged, maxConfigSize+len(d.Merged))
+	case st.needsEnvFile(d) || st.Unit.Beats(c, st.EnvFile):
+		return atomicfile.CanWrite(st.EnvFile, maxConfigSize)
 	}
 
 	return nil

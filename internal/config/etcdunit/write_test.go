@@ -43,7 +43,7 @@ func TestDeliverable(t *testing.T) {
 		"a directory for the file that is not read": {Target{DropIn: good, EnvFile: filepath.Join(dir, "y", "env"), envFileGiven: true}, true},
 	} {
 		c.target.use(c.target.Unit)
-		if err := c.target.CheckDeliverable(config); (err == nil) != c.good {
+		if err := c.target.Next().CheckDeliverable(config); (err == nil) != c.good {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

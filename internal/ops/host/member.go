@@ -87,7 +87,7 @@ const removalTimeout = 15 * time.Second
 // awaitRemoval waits until etcd has written its removal to disk, or has exited. Only then may the unit be stopped,
 // because a wrong --data-dir or a forged member list must not stop the etcd of a current member.
 func awaitRemoval(ctx context.Context, reader *datadir.Reader, p joiner.Policy, t *etcdunit.Target) error {
-	if unitDir := t.Etcd.Path("data-dir"); unitDir != "" && unitDir != p.DataDir {
+	if unitDir := t.Current().Etcd.Path("data-dir"); unitDir != "" && unitDir != p.DataDir {
 		return fmt.Errorf("its data directory is %q, not %q", unitDir, p.DataDir)
 	}
 

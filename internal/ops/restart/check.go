@@ -150,7 +150,7 @@ func PredictStart(ctx context.Context, next *host.Host, t *etcdunit.Target) (joi
 		return o, err
 	}
 
-	return o, t.PlanProxy(ctx, s, o, s.BootstrapConfig()).Check(ctx)
+	return o, t.Current().PlanProxy(ctx, s, o, s.BootstrapConfig()).Check(ctx)
 }
 
 // predictRefusal is a dry run of a restart with the settings of h. If elastic-etcd would refuse the start once the

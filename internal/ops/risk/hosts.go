@@ -309,7 +309,7 @@ func OfUploads(s joiner.Status, failures map[joiner.ID]backup.Failure) (all []Ri
 func ReadProxy(s settings.Settings, t *etcdunit.Target) proxyenv.Facts {
 	f := s.ProxyFacts(joiner.Observation{}, joiner.EtcdConfig{})
 	pid := datadir.Process(s.Policy.DataDir)
-	if pid == 0 && t.Etcd.Launch == etcdconf.Direct { // on some file systems, the process that holds the lock cannot be determined
+	if pid == 0 && t.Current().Etcd.Launch == etcdconf.Direct { // on some file systems, the process that holds the lock cannot be determined
 		pid = int(t.Unit.MainPID)
 	}
 	text, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "environ"))

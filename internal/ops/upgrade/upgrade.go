@@ -270,7 +270,7 @@ const (
 
 func (r *Run) end(err error) (Result, error) {
 	if hasUpgraded := err == nil && r.result.Changed && !r.DryRun; hasUpgraded {
-		r.result.ofFormerEtcd = formerEtcdWarning(r.Root, r.Unit.Etcd.Program())
+		r.result.ofFormerEtcd = formerEtcdWarning(r.Root, r.Unit.Current().Etcd.Program())
 	}
 	if r.result.ofFormerEtcd != "" {
 		r.result.Warnings = append(r.result.Warnings, r.result.ofFormerEtcd)
