@@ -81,7 +81,7 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 
 	cmd.loader.showTypos(conf)
 
-	run.IsGate = cmd.in.isGate()
+	run.Unit.IsGate = cmd.in.isGate()
 	run.EtcdFile = cmd.in.options.EtcdFile
 	run.HostRoot = cmd.in.hostRoot
 	run.InheritedEnv = cmd.in.inheritedEnv
@@ -135,7 +135,7 @@ func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.St
 	s.Policy.Standby = cmd.standby
 	s.Policy.Promotes = cmd.promotes || cmd.apply.WiredPromotion()
 	s.Policy.StartsEtcd = t.StartsEtcd()
-	s.Policy.AutoRestart = (t.Unit.Deciding || t.DecidesStart()) && t.Unit.AutoRestart
+	s.Policy.AutoRestart = t.IsAutoRestart()
 	return s, nil
 }
 

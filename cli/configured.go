@@ -190,11 +190,10 @@ func namesOfSet(flags []cli.Flag) []string {
 func (l *configLoader) reloadInUnit(t *etcdunit.Target, c *cli.Command) error {
 	// A bad file must not keep a sound etcd down. Target.CheckLoaded has refused the start if settings were lost.
 	conf, _ := conffile.Read(l.in.hostRoot)
-	switch {
-	case conf != nil && conf.Unit == t.Name:
-	case t.Hooked:
-		conf = conffile.InHook(l.in.hostRoot, t.Name)
-	default:
+	if conf == nil || conf.Unit != t.Name {
+		conf = t.HookConfig(l.in.hostRoot)
+	}
+	if conf == nil {
 		return nil
 	}
 	return l.merge(conf, c, confload.Layers.MergeInUnit)

@@ -289,7 +289,7 @@ func (c Command) checkAdopted(ctx context.Context, conf *conffile.Config) (Repor
 		return c.install(ctx, t, file, report)
 	}
 
-	if c.Yes && !t.Unit.Wired {
+	if c.Yes && !t.RunsApply() {
 		if err := t.Reload(ctx); err != nil {
 			return report, err
 		}

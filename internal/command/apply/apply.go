@@ -33,7 +33,6 @@ type Command struct {
 	IsUnitGiven bool               // otherwise a hook configures the unit that it runs in
 	Flags       conffile.HookFlags // the command line
 	Retry       bool
-	IsGate      bool // it runs as the ExecCondition= of etcd's unit
 	MetricsDir  string
 	EtcdFile    string // the value of --config-file
 	HostRoot    string
@@ -71,7 +70,6 @@ func (c *Command) prepareUnit(ctx context.Context, t *etcdunit.Target) error {
 		return err
 	}
 
-	t.IsExecCondition = c.IsGate
 	t.HostRoot = c.HostRoot
 	if !c.loadChecked {
 		if err := t.CheckLoaded(ctx, c.InheritedEnv); err != nil {
@@ -80,7 +78,7 @@ func (c *Command) prepareUnit(ctx context.Context, t *etcdunit.Target) error {
 		c.loadChecked = true
 	}
 
-	if t.IsExecCondition || t.Hooked {
+	if t.IsRetried() {
 		// clearRefusal would reload systemd, which is unsafe with an invalid configuration.
 		if err := t.CheckReloadable(); err != nil && t.Unit.KeptDown() {
 			return err
@@ -109,12 +107,12 @@ func (c *Command) ForSystemd(ctx context.Context, err error) error {
 	// While systemd is stopping the unit, it does not start etcd, whatever our exit status is. Any
 	// status other than 0 would only mark the unit as failed.
 	interrupted := err != nil && ctx.Err() != nil
-	runsInUnit := c.IsGate || c.Retry || c.isHook
+	runsInUnit := c.Unit.IsGate || c.Retry || c.isHook
 	if interrupted && runsInUnit && generator.Stopping() {
 		return nil
 	}
 
-	if failed, classified := errors.AsType[*exit.Error](err); classified && c.IsGate && exit.Retryable(failed) {
+	if failed, classified := errors.AsType[*exit.Error](err); classified && c.Unit.IsGate && exit.Retryable(failed) {
 		return exit.With(exit.CodeGate, failed.Err).WithHint(failed.Hint)
 	}
 

@@ -50,32 +50,6 @@ func (f Failure) FailUnit(ctx context.Context) int {
 	return f.Err.Code
 }
 
-// hookedUnit returns the unit of this process, if apply was to configure it as its hook.
-func (f Failure) hookedUnit(ctx context.Context) (_ *etcdunit.Target, isHook bool) {
-	none := &etcdunit.Target{}
-	own := generator.OwnUnit()
-	if own == "" || f.Flags.Get("root") != "" {
-		return none, false
-	}
-
-	name := f.Flags.Get("unit")
-	if name == "" {
-		name = f.Env.Get(environ.OfFlag("unit"))
-	}
-	if name == "" {
-		name, _ = etcdunit.UnitOfHook(ctx) // without systemd's answer, nothing could be changed either
-	}
-	if generator.CompleteUnit(name) != own {
-		return none, false
-	}
-
-	t, err := etcdunit.Named(ctx, own)
-	if err != nil {
-		return none, false
-	}
-	return t, t.Unit.CanBeHooked() && !t.Unit.HasWiring()
-}
-
 // stopWithoutData stops a unit that ignores the failure of its hook, unless it has data on which etcd can resume. Without data,
 // etcd would bootstrap a second cluster.
 func (f Failure) stopWithoutData(ctx context.Context, t *etcdunit.Start) {

@@ -7,9 +7,11 @@ import (
 	"context"
 	"os"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
@@ -23,6 +25,7 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target) {
 		return
 	}
 
+	c.isHook = t.Wiring == etcdunit.ByHook
 	if err := c.recordHook(t); err != nil {
 		c.warnf("other commands of elastic-etcd may need --unit=%s and the flags of this start: %v", t.Name, err)
 	}
@@ -32,9 +35,8 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target) {
 		c.warnf("%s may not promote a learner, nor wait long enough for other hosts: %v", t.Name, err)
 	}
 
-	c.isHook = t.Hooked
-	c.wiredPromotion = t.Hooked && err == nil && !c.Unit.NoReload
-	if !t.Hooked {
+	c.wiredPromotion = c.isHook && err == nil && !c.Unit.NoReload
+	if !c.isHook {
 		return
 	}
 
@@ -47,7 +49,7 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target) {
 }
 
 func (c *Command) recordHook(t *etcdunit.Target) error {
-	if !t.Hooked {
+	if !c.isHook {
 		return statedir.HookFileOf(c.HostRoot, t.Name).Remove()
 	}
 	return conffile.RecordHook(c.HostRoot, t.Unit, c.Flags, c.InheritedEnv)
@@ -57,3 +59,31 @@ func (c *Command) recordHook(t *etcdunit.Target) error {
 func (c *Command) WiredPromotion() bool { return c.wiredPromotion }
 
 func (c *Command) warnf(format string, args ...any) { logrole.Warnf(c.Log, format, args...) }
+
+// hookedUnit returns the unit of this process, if apply was to configure it as its hook.
+func (f Failure) hookedUnit(ctx context.Context) (_ *etcdunit.Target, isHook bool) {
+	none := &etcdunit.Target{}
+	own := generator.OwnUnit()
+	if own == "" || f.Flags.Get("root") != "" {
+		return none, false
+	}
+
+	name := f.Flags.Get("unit")
+	if name == "" {
+		name = f.Env.Get(environ.OfFlag("unit"))
+	}
+	if name == "" {
+		name, _ = etcdunit.UnitOfHook(ctx) // without systemd's answer, nothing could be changed either
+	}
+	if generator.CompleteUnit(name) != own {
+		return none, false
+	}
+
+	t, err := etcdunit.Named(ctx, own)
+	if err != nil {
+		return none, false
+	}
+
+	t.FindOwnPlace()
+	return t, t.Wiring == etcdunit.ByHook
+}

@@ -61,9 +61,7 @@ func (u Unit) Deliver(ctx context.Context, h *host.Host, d start.Decision) error
 // change anything, and uses up those that config set has left for it. It does nothing if the unit will not start after this
 // decision.
 func recordStart(h *host.Host, t *etcdunit.Target, d joiner.Disk) {
-	precedesStart := !t.IsExecCondition && !d.Running
-	starts := t.Unit.Deciding || t.DecidesStart() || precedesStart
-	if t.Manager == nil || !starts {
+	if !t.StartFollows(d.Running) {
 		return
 	}
 

@@ -19,7 +19,7 @@ import (
 
 // hookedUnit returns the unit that still has its hook, or "".
 func (c Command) hookedUnit() string {
-	if conf, _ := conffile.ReadFor(c.root, ""); conf != nil && conf.HasHook() { // the caller has read the files already
+	if conf, _ := conffile.ReadFor(c.root, ""); conf.HasHook() { // the caller has read the files already
 		return conf.Unit
 	}
 	return ""

@@ -20,7 +20,7 @@ import (
 // lookAhead makes an observation of its own, with the settings of the next start. Only root can read those, and they are
 // known only for a unit that the host's configuration controls.
 func (c Command) lookAhead(ctx context.Context, h *host.Host, t *etcdunit.Target) risk.Outlook {
-	knowsNextStart := c.Host.IsRoot && c.Host.IsConfigured && t.Manager != nil && t.Unit.Wired
+	knowsNextStart := c.Host.IsRoot && c.Host.IsConfigured && t.Manager != nil && t.RunsApply()
 	if !knowsNextStart || !t.Unit.Up {
 		return risk.Outlook{}
 	}

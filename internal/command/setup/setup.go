@@ -313,7 +313,7 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 		return err
 	}
 
-	upToDate := change.IsEmpty() && host.Target.Unit.Wired
+	upToDate := change.IsEmpty() && host.Target.RunsApply()
 	if !upToDate {
 		r.report.recordChange(Write, confwrite.Path)
 	}

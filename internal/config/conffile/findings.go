@@ -1,7 +1,6 @@
 package conffile
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -189,14 +188,6 @@ func (c *Config) FindingsText(all []Finding) string {
 		fmt.Fprintf(&text, "%s: the configuration of %s is valid\n", c.source(), c.Unit)
 	}
 	return text.String()
-}
-
-// source says where the configuration is.
-func (c *Config) source() string {
-	if len(c.files.Files) == 0 && c.HasHook() {
-		return "hook"
-	}
-	return cmp.Or(strings.Join(c.files.Files, ", "), "kernel command line")
 }
 
 // ReportJSON is the output of check-config -o json.

@@ -3,6 +3,7 @@ package conffile
 // On a host whose etcd runs apply as a hook, the flags of that hook are a part of the configuration, and often all of it.
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -74,8 +75,16 @@ func InHook(root, unit string) *Config {
 	return &Config{Root: root, Unit: unit, Cluster: readCluster(root, unit), hook: &hook{}}
 }
 
-// HasHook reports whether etcd's unit runs apply as a hook.
-func (c *Config) HasHook() bool { return c.hook != nil }
+// HasHook reports whether etcd's unit runs apply as a hook. c may be nil.
+func (c *Config) HasHook() bool { return c != nil && c.hook != nil }
+
+// source says where the configuration is.
+func (c *Config) source() string {
+	if len(c.files.Files) == 0 && c.HasHook() {
+		return "hook"
+	}
+	return cmp.Or(strings.Join(c.files.Files, ", "), "kernel command line")
+}
 
 // mayHaveHook spares a host without a hook the request to systemd. The unit's own commands need none either.
 func (c *Config) mayHaveHook() bool {

@@ -150,7 +150,7 @@ func (c completed) withDerived(s settings.Settings) settings.Settings {
 
 	if c.Config != nil {
 		s.Cluster = c.Config.Cluster
-		s.HasHook = c.Config.HasHook()
+		s.Config = c.Config
 	}
 
 	if err := s.Cluster.ReadErr; err != nil && !errors.Is(err, fs.ErrPermission) {

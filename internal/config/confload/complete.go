@@ -121,7 +121,7 @@ func (c completed) withOwnList(o settings.Options) settings.Options {
 	case o.Given.Source:
 	case c.conf.File != "":
 		etcd = c.conf
-	case c.Unit.Hooked:
+	default:
 		etcd = c.Unit.OwnEtcdSettings()
 	}
 

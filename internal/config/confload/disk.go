@@ -68,7 +68,7 @@ func (d disks) await(ctx context.Context) *joiner.Unmounted {
 	}
 
 	patience := d.Options.Timeout
-	if d.Unit.IsExecCondition || d.Unit.Hooked {
+	if d.Unit.IsRetried() {
 		patience = min(patience, maxWaitBeforeRetry)
 	}
 

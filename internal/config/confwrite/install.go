@@ -56,7 +56,7 @@ func (h Host) Prepare(f File) (c Change, err error) {
 		return c, nil
 	}
 
-	getsConfiguration := h.Target.Unit.Wired && !h.Target.Unit.HasHook() // only the generator passes the files to a hook
+	getsConfiguration := h.Target.RunsApply() && !h.Target.Unit.HasHook() // only the generator passes the files to a hook
 	if getsConfiguration || h.hasGenerator() {
 		return c, nil
 	}

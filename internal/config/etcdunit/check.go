@@ -30,7 +30,7 @@ func (t *Target) CheckWiring(conf *conffile.Config) []conffile.Finding {
 			"such as elastic-etcd-etcd-3.7, and run `elastic-etcd setup --unit-only`; "+
 			"or install the distribution's etcd; or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it",
 			conf.Unit))}
-	case !t.Unit.Wired:
+	case !t.RunsApply():
 		if p := selinux.Unexecutable(selinux.Host{Root: conf.Root}, GeneratorLink); p != nil {
 			return []conffile.Finding{{Text: conf.Unit + " does not call elastic-etcd: " + p.String() + " && systemctl daemon-reload"}}
 		}
@@ -89,7 +89,7 @@ func (t *Target) CheckDefaultUnit(ctx context.Context, conf *conffile.Config) []
 // checkSecondUnit warns if u starts an etcd at boot without elastic-etcd. An alias of the
 // configured unit causes no warning, because it runs elastic-etcd too.
 func checkSecondUnit(u generator.Unit, configured string) []conffile.Finding {
-	if !u.Loaded || !u.Enabled || u.Wired {
+	if !u.Loaded || !u.Enabled || runsApply(u) {
 		return nil
 	}
 	return []conffile.Finding{conffile.Finding{Warning: true}.Saying(

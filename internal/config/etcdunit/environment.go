@@ -49,20 +49,6 @@ func DropUntrustedEnv(ctx context.Context, env environ.Vars) (environ.Vars, erro
 	return restoreNoProxy(ctx, env, unit), nil
 }
 
-// CheckEnvironment returns the error that DropUntrustedEnv would return when it runs before a start of the unit.
-func (t *Target) CheckEnvironment() error {
-	unsafeFiles := t.Unit.Strangers()
-	if !t.Unit.Generated() || len(unsafeFiles) == 0 {
-		return nil
-	}
-
-	var env environ.Vars
-	for name, value := range t.Unit.Process().Environ {
-		env = append(env, name+"="+value)
-	}
-	return rejectUntrusted(env, t.Unit.Trusted(), unsafeFiles)
-}
-
 // systemdRuns reports whether the host was booted with systemd, as sd_booted(3) does.
 func systemdRuns() bool {
 	_, err := os.Lstat(sysroot.Path(generator.RuntimeDir))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/unitfile"
@@ -35,17 +36,12 @@ func UnitOfHook(ctx context.Context) (string, error) {
 	return generator.DefaultUnit, nil
 }
 
-// DecidesStart reports whether this process is a command of the unit that precedes the start of etcd.
-func (t *Target) DecidesStart() bool {
-	return (t.IsExecCondition && t.Unit.Deciding) || t.runsInUnit
-}
-
 // WireHook gives a unit with a hook the drop-in generator.HookName, and takes it from a unit without one. It reloads systemd
 // unless that has no effect. flags are as for generator.Unit.HookWiring.
 func (t *Target) WireHook(ctx context.Context, flags []string, logf func(string, ...any)) error {
 	path := filepath.Join(filepath.Dir(t.DropIn), generator.HookName)
 	isLoaded := slices.Contains(t.Unit.DropIns, path)
-	if !t.Hooked && !isLoaded {
+	if t.Wiring != ByHook && !isLoaded {
 		return nil
 	}
 
@@ -65,7 +61,7 @@ func (t *Target) WireHook(ctx context.Context, flags []string, logf func(string,
 }
 
 func (t *Target) writeHookWiring(path string, flags []string) (changed bool, err error) {
-	if !t.Hooked {
+	if t.Wiring != ByHook {
 		return true, atomicfile.Remove(path)
 	}
 
@@ -81,9 +77,21 @@ func (t *Target) writeHookWiring(path string, flags []string) (changed bool, err
 	return atomicfile.Write(path, content, 0o644)
 }
 
-// OwnEtcdSettings returns etcd's settings with the member list that the operator has written into the unit. A Start lacks
-// that list after the first start, because each decision replaces or unsets it.
+// HookConfig returns the configuration of a hook on a host without configuration files, or nil if there is no hook.
+func (t *Target) HookConfig(root string) *conffile.Config {
+	if t.Wiring != ByHook {
+		return nil
+	}
+	return conffile.InHook(root, t.Name)
+}
+
+// OwnEtcdSettings returns etcd's settings with the member list that the operator has written beside a hook, and none
+// for other units. A Start lacks that list after the first start, because each decision replaces or unsets it.
 func (t *Target) OwnEtcdSettings() etcdconf.Config {
+	if t.Wiring != ByHook {
+		return etcdconf.Config{}
+	}
+
 	u := t.Unit
 	u.Unset = nil
 	return etcdconf.OfUnit(u, t.ownEnvFile())
@@ -94,7 +102,7 @@ func (t *Target) OwnEtcdSettings() etcdconf.Config {
 // the list.
 func (t *Target) hasListInEnvironment() bool {
 	variable := unitfile.Variable("initial-cluster")
-	if !t.Hooked || t.Unit.Environment[variable] == "" {
+	if t.Wiring != ByHook || t.Unit.Environment[variable] == "" {
 		return false
 	}
 

@@ -41,7 +41,7 @@ func TestHookReloadsOnlyForAChange(t *testing.T) {
 		{"with another flag", true, "--name=b", 2},
 		{"after the generator has taken over", false, "", 3},
 	} {
-		target.Hooked = start.hooked
+		target.Wiring = wiringOf(target.Unit, start.hooked)
 		if err := target.WireHook(t.Context(), []string{start.flag}, t.Logf); err != nil {
 			t.Fatal(err)
 		}

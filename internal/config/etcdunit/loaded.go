@@ -179,7 +179,7 @@ func (t *Target) checkDelivered(ctx context.Context, variables joiner.EtcdConfig
 		return nil
 	}
 
-	if why := u.Refusal(); why != "" && t.IsExecCondition { // the generator's refusing ExecCondition= has replaced ours, but systemd does not run it in this start
+	if why := t.skippedRefusal(u); why != "" {
 		return errNoSettings(errors.New(why))
 	}
 

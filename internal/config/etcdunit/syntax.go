@@ -83,6 +83,6 @@ func (t *Target) StartRecord(s settings.Settings) statedir.LastStart {
 	}
 
 	p := s.Policy
-	p.Promotes = t.Hooked || t.Unit.HasWiring() // a oneshot adds no ExecStartPost=, even on a configured host
+	p.Promotes = t.runsPromote()
 	return statedir.ReadLastStart(statedir.HistoryDir(s.HistoryDir), unit, p)
 }

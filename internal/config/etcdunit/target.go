@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
@@ -27,15 +26,15 @@ import (
 type Target struct {
 	Name    string // empty if there is no unit
 	Unit    generator.Unit
+	Wiring  Wiring
 	Manager Manager // nil without a connection to systemd
 
 	DropIn  string         // the path of the drop-in
 	EnvFile string         // the path of the environment file, for when a drop-in is not enough
 	Files   etcdconf.Files // for an etcd with a configuration file, or with a proxy
 
-	IsExecCondition bool   // this process is an ExecCondition= of the unit
-	Hooked          bool   // the unit runs apply by itself, and not through the generator's drop-in
-	HostRoot        string // the root directory of the host's configuration
+	IsGate   bool   // see ApplyOptions
+	HostRoot string // the root directory of the host's configuration
 
 	CertsDir    membercerts.Dir // "" if the certificates are next to the data directory
 	QueryFailed bool            // systemd runs, but could not be asked about the unit
@@ -58,6 +57,7 @@ type ApplyOptions struct {
 	Unit, RuntimeDir, EnvFile string
 	Root                      string // write below this directory, and do not call systemd
 	NoReload                  bool
+	IsGate                    bool // apply has --gate, which is for an ExecCondition= of the unit
 }
 
 // ForApply returns the unit that the apply command configures.
@@ -72,6 +72,7 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 		Name:         name,
 		DropIn:       generator.DropInPath(filepath.Join(root, o.RuntimeDir), name, generator.DropInName),
 		EnvFile:      o.EnvFile,
+		IsGate:       o.IsGate,
 		envFileGiven: o.EnvFile != "",
 		CertsDir:     certsDirOf(root, name),
 		Files:        etcdconf.FilesOf(root, name),
@@ -94,8 +95,7 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 		return nil, exit.Unexpected(err)
 	}
 
-	t.runsInUnit = t.Unit.CanBeHooked() && generator.OwnUnit() == name
-	t.Hooked = t.runsInUnit && !t.Unit.HasWiring()
+	t.FindOwnPlace()
 	return t, nil
 }
 
@@ -139,8 +139,7 @@ func Configured(ctx context.Context, conf *conffile.Config) (*Target, error) {
 		t.Unit = *conf.PlannedUnit
 	}
 
-	t.Hooked = conf.HasHook()
-	t.use(conf.AddTo(t.Unit))
+	t.useConfigured(t.Unit, conf)
 	return t, nil
 }
 
@@ -149,13 +148,6 @@ func Of(u generator.Unit) *Target {
 	t := &Target{Name: u.Name}
 	t.use(u)
 	return t
-}
-
-// use makes u the unit, and reads etcd's settings from it.
-func (t *Target) use(u generator.Unit) {
-	t.Unit = u
-	t.Unit.Wired = u.Wired || t.Hooked // systemd does not show a hook that a script runs
-	t.readStarts()
 }
 
 // load connects to systemd and reads the unit. This happens before any change to the cluster, so
@@ -206,12 +198,6 @@ func (t *Target) Close() {
 	if t.Manager != nil {
 		t.Manager.Close()
 	}
-}
-
-// StartsEtcd reports whether the unit starts an etcd right after this run. It returns false if etcd runs in a
-// container, because podman or a command of the unit replaces a container that was left running.
-func (t *Target) StartsEtcd() bool {
-	return t.DecidesStart() && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(t.Unit.Program()))
 }
 
 // CheckStart returns an error if the unit must not start etcd with these settings.

@@ -30,9 +30,10 @@ func TestBadConfigurationIsNotReloaded(t *testing.T) {
 	} {
 		root := configuredHost(t, map[string]string{confFile: c.config, "proc/cmdline": "ro\n"})
 		u := &Target{
-			Unit: generator.Unit{Name: "etcd.service", DropIns: c.dropIns}, HostRoot: root, IsExecCondition: c.gates, reload: true,
+			Unit: generator.Unit{Name: "etcd.service", DropIns: c.dropIns}, HostRoot: root, IsGate: c.gates, reload: true,
 			DropIn: filepath.Join(root, "99.conf"),
 		}
+		u.use(u.Unit)
 		config := joiner.EtcdConfig{Name: "n1"}
 		if err := u.Next().CheckDeliverable(config); (err == nil) != c.good {
 			t.Errorf("%s, before a change of the cluster: %v", name, err)
@@ -54,10 +55,10 @@ func TestStartsEtcd(t *testing.T) {
 		target Target
 		want   bool
 	}{
-		"etcd":          {Target{IsExecCondition: true, Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/etcd"}}}, true},
-		"a shell":       {Target{IsExecCondition: true, Unit: generator.Unit{Deciding: true, Command: []string{"/bin/bash", "-c", "GOMAXPROCS=$(nproc) /usr/bin/etcd"}}}, true},
-		"a container":   {Target{IsExecCondition: true, Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/podman", "run", "--replace", "quay.io/coreos/etcd"}}}, false},
-		"at a terminal": {Target{IsExecCondition: true, Unit: generator.Unit{Command: []string{"/usr/bin/etcd"}}}, false},
+		"etcd":          {Target{IsGate: true, Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/etcd"}}}, true},
+		"a shell":       {Target{IsGate: true, Unit: generator.Unit{Deciding: true, Command: []string{"/bin/bash", "-c", "GOMAXPROCS=$(nproc) /usr/bin/etcd"}}}, true},
+		"a container":   {Target{IsGate: true, Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/podman", "run", "--replace", "quay.io/coreos/etcd"}}}, false},
+		"at a terminal": {Target{IsGate: true, Unit: generator.Unit{Command: []string{"/usr/bin/etcd"}}}, false},
 		"without gate":  {Target{Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/etcd"}}}, false},
 	} {
 		if got := c.target.StartsEtcd(); got != c.want {

@@ -16,13 +16,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
-	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
@@ -242,21 +239,6 @@ func (st *Start) CheckDeliverable(c joiner.EtcdConfig) error {
 		return atomicfile.CanWrite(st.EnvFile, maxConfigSize)
 	}
 
-	return nil
-}
-
-// CheckReloadable returns an error if the host's configuration has become invalid since systemd last
-// read it. A reload would then remove the ExecCondition= that is running now from the unit, and systemd would go on to
-// start etcd without its settings.
-func (t *Target) CheckReloadable() error {
-	if !t.IsExecCondition || !t.Unit.Generated() {
-		return nil
-	}
-	if _, err := conffile.Read(t.HostRoot); err != nil {
-		return exit.Refused(advice.Errorf("the configuration of this host was changed, and contains errors: "+
-			"%s (correct them, then run: `systemctl daemon-reload && systemctl restart %s`)",
-			format.OneLine(err), t.Name))
-	}
 	return nil
 }
 

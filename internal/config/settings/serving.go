@@ -22,7 +22,7 @@ func (s Settings) Report() clusterconf.Report {
 		Inherited:  s.Cluster.Inherited.Names(),
 		Replaces:   true,
 		WhenEmpty:  s.Policy.WhenEmpty,
-		HasHook:    s.HasHook,
+		HasHook:    s.Config.HasHook(),
 	}
 }
 

@@ -56,7 +56,7 @@ type Settings struct {
 	UnmountedSnapshots   string            // with --bootstrap-when-empty, the same for the mount point of the snapshots
 	PlaceholderReason    string            // only for setup: why the host list or this host's address is not known yet
 	UnderSystemd         bool              // systemd runs etcd's unit, and answers this process
-	HasHook              bool              // etcd's unit runs apply as a hook
+	Config               *conffile.Config  // the host's configuration, or nil if the command does not use it
 	SyntaxErrors         []string          // mistyped lines in the files of the unit
 	Ignored              []string          // settings of this member that another setting overrides
 	StartWarnings        []string          // warnings about how etcd is started, which may be intentional

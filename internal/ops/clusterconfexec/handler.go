@@ -30,7 +30,7 @@ var errNoConfiguration = errors.New("only an etcd that systemd starts from /etc/
 
 // Check implements rolloutexec.Handler.
 func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
-	if !p.SharesSettings() || !p.Unit.Unit.Wired {
+	if !p.SharesSettings() || !p.Unit.RunsApply() {
 		return false, errNoConfiguration
 	}
 

@@ -26,7 +26,7 @@ func TestCheckRefuses(t *testing.T) {
 		says   string
 	}{
 		"a masked unit":        {func(m *member) { m.Loaded.Loaded = false }, "is masked"},
-		"an unwired unit":      {func(m *member) { m.World.Unit.Unit.Wired = false }, "only an etcd that systemd starts"},
+		"an unwired unit":      {func(m *member) { m.World.Unit.Wiring = etcdunit.Unwired }, "only an etcd that systemd starts"},
 		"no configuration":     {func(m *member) { m.World.Parts.Settings.Cluster.File = "" }, "only an etcd that systemd starts"},
 		"a mistyped recipient": {func(m *member) { m.Next.Backup.Recipients = snapfile.Recipients{"age1x"} }, "recipient"},
 		"a container without the variables": {func(m *member) {

@@ -27,7 +27,7 @@ type QuotaRestart struct {
 
 // PlanQuotaRestart returns the restart with these values. The status must have the members' quotas.
 func (m Member) PlanQuotaRestart(ctx context.Context, s joiner.Status, values clusterconf.Values) (QuotaRestart, error) {
-	if !m.SharesSettings() || !m.Unit.Unit.Wired {
+	if !m.SharesSettings() || !m.Unit.RunsApply() {
 		return QuotaRestart{}, exit.Refused(errNoConfiguration)
 	}
 

@@ -72,7 +72,7 @@ func ChangesSettings(t *etcdunit.Target, s settings.Settings) bool {
 // configuration file or a hook, because its next start could have any flags.
 func Reasons(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) []string {
 	isRunning := t.Manager != nil && t.Unit.Up
-	knowsNextStart := h.Reporter().Configured || t.Hooked
+	knowsNextStart := h.Reporter().Configured || h.Settings().Config != nil
 	if !isRunning || !knowsNextStart {
 		return nil
 	}
@@ -259,9 +259,7 @@ func recordPath(t *etcdunit.Target) string {
 // start has chosen.
 func RecordStart(s settings.Settings, t *etcdunit.Target) error {
 	in := inputsOf(s)
-	if t.IsExecCondition || t.DecidesStart() { // this process runs in etcd's unit
-		in.Invocation = t.Unit.Invocation
-	}
+	in.Invocation = t.OwnInvocation()
 	return atomicfile.WriteJSON(recordPath(t), in, 0o600)
 }
 

@@ -140,7 +140,7 @@ func PredictStart(ctx context.Context, next *host.Host, t *etcdunit.Target) (joi
 		return o, exit.NotNow(ctx.Err())
 	case len(faults) > 0:
 		return o, errors.New(strings.Join(faults, "; "))
-	case !t.Unit.Wired: // the unit starts etcd without asking elastic-etcd
+	case !t.RunsApply(): // the unit starts etcd without asking elastic-etcd
 		return o, nil
 	case refusal != nil:
 		return o, exit.OfPlan(*refusal)

@@ -198,7 +198,7 @@ func TestOnlyAChangeRestarts(t *testing.T) {
 	} {
 		simulated(t, name, 3, func(t *testing.T, w *hosttest.World) {
 			gate := *w.Unit
-			gate.IsExecCondition = true
+			gate.IsGate = true
 			if err := RecordStart(w.Host.Settings(), &gate); err != nil {
 				t.Fatal(err)
 			}

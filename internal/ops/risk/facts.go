@@ -165,7 +165,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		RoundTrip:       map[joiner.ID]time.Duration{},
 	}}
 	g.facts.RequiresCertificates = requiresCertificates(h.Settings().EtcdConf)
-	g.facts.HasOnlyHook = t.Hooked && !h.Reporter().Configured
+	g.facts.HasOnlyHook = h.Settings().Config != nil && !h.Reporter().Configured // a configuration without files
 	g.facts.StandingNew = h.Settings().Sources.HasStandingNew()
 	if p.WhenEmpty {
 		g.facts.FixedList = h.Settings().Sources.Listed
