@@ -67,7 +67,7 @@ func newApp(in input, stdout, stderr io.Writer) *app {
 	a := &app{in: &in, term: &terminal{Printer: output.Printer{Out: stdout}, stderr: stderr}, sandbox: &confiner{in: &in}}
 	a.flags = flagBuilder{in: a.in, term: a.term, table: in.options.Table(in.hostRoot)}
 	a.requirement = &apply.Requirement{Stdout: stdout, Stderr: stderr}
-	a.loader = &configLoader{in: a.in, term: a.term}
+	a.loader = newConfigLoader(a.in, a.term)
 	a.resolver = resolver{in: a.in, term: a.term, loader: a.loader}
 	a.hosts = connector{in: a.in, term: a.term, resolver: a.resolver, sandbox: a.sandbox, lastTrial: &host.PassedTrial{}}
 	return a
@@ -92,7 +92,7 @@ func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 
 func (a *app) run(ctx context.Context) int {
 	a.in.inheritedEnv = a.in.env
-	a.in.env = conffile.CompleteEnv(ctx, a.in.hostRoot, a.in.env)
+	a.in.env = conffile.CompleteEnv(ctx, a.loader.host, a.in.env)
 	a.term.Env = a.in.inheritedEnv
 
 	root := a.root()

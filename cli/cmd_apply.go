@@ -74,7 +74,7 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 		return apply.StartOnceMounted(ctx, run.Unit.Unit, cmd.term.log)
 	}
 
-	conf, _ := conffile.Read(cmd.in.hostRoot) // Target.CheckLoaded decides whether an error keeps etcd down
+	conf := cmd.loader.host().Config // Target.CheckLoaded decides whether a mistake keeps etcd down
 	if conf != nil {
 		cmd.loader.showMistakes(conf)
 	}
@@ -93,6 +93,7 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	var err error
 	_ = sleep.Until(ctx, generator.RetryPause, func() bool {
 		err = cmd.tryOnce(ctx, c)
+		cmd.loader.expire() // the operator may correct it before the next attempt
 		return !run.Retry || !exit.Retryable(err)
 	})
 	return run.ForSystemd(ctx, err)
@@ -109,7 +110,7 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 	}
 
 	var plan joiner.Plan
-	t, err := cmd.apply.OpenUnit(ctx)
+	t, err := cmd.apply.OpenUnit(ctx, cmd.loader.host())
 	if err == nil {
 		next := t.Next()
 		openHost := func() (*host.Host, error) { return cmd.openHost(ctx, c, next) }
@@ -123,7 +124,7 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 
 // resolve returns the settings of this start.
 func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.Start) (settings.Settings, error) {
-	if err := cmd.loader.reloadInUnit(t.Target, c); err != nil {
+	if err := cmd.loader.useInUnit(t.Target, c); err != nil {
 		return settings.Settings{}, err
 	}
 
@@ -141,6 +142,8 @@ func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.St
 
 // openHost opens the host with the settings of this start.
 func (cmd *applyCmd) openHost(ctx context.Context, c *cli.Command, t *etcdunit.Start) (*host.Host, error) {
+	defer cmd.loader.expire() // a start opens its host again only if it has fetched other settings from the cluster
+
 	s, err := cmd.resolve(ctx, c, t)
 	if err != nil {
 		return nil, err

@@ -50,7 +50,8 @@ func TestWaitingHostFollowsTheClusterSettings(t *testing.T) {
 			values[clusterconf.DeadAfter] = deadAfter.String()
 		}
 		saveClusterSettings(t, root, values)
-		err := a.loader.reloadInUnit(&etcdunit.Target{Name: generator.DefaultUnit}, command)
+		a.loader.expire()
+		err := a.loader.useInUnit(&etcdunit.Target{Name: generator.DefaultUnit}, command)
 		if o := a.in.options; err != nil || o.DeadAfter != deadAfter || o.Timeout != time.Hour || o.Fleet.CertLifetime != 365*24*time.Hour {
 			t.Errorf("with %v: %+v: %v", values, o, err)
 		}

@@ -37,6 +37,7 @@ EXIT STATUS:
 		Action: a.loader.withEnv(withoutArguments(func(ctx context.Context, _ *cli.Command) error {
 			run.New = run.New || a.in.options.Fleet.New // the global flag, before the command
 			run.Hosts = a.in.options.Fleet.Hosts
+			run.Config = a.loader.host()
 			run.Log = a.term.log
 			run.Settings = configChecker().Settings
 			return run.Run(ctx)

@@ -239,7 +239,7 @@ func (cmd *discoveryDeleteCmd) run(ctx context.Context, c *cli.Command) error {
 func (cmd *tokenCmd) withTokenConfig(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		if named := cmp.Or(c.Args().First(), cmd.in.options.Sources.DiscoveryURL, cmd.in.options.Sources.V3.Token); named != "" {
-			cmd.in.options.Given.Source = os.Geteuid() != 0 || !tokens.IsConfigured(cmd.in.hostRoot, named)
+			cmd.in.options.Given.Source = os.Geteuid() != 0 || !tokens.IsConfigured(cmd.loader.host(), named)
 		}
 		return cmd.loader.withReadableConfig(action)(ctx, c)
 	}

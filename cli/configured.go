@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/urfave/cli/v3"
 
@@ -24,6 +25,8 @@ import (
 type configLoader struct {
 	in   *input
 	term *terminal
+	// host returns the configuration. Only the first call reads it, until expire.
+	host func() conffile.Host
 	// merged are the layers from which the options and the environment come, or nil if no configuration is among them.
 	merged  *confload.Layers
 	origins map[string]conffile.Origin // of the global options, once they are merged
@@ -32,6 +35,17 @@ type configLoader struct {
 	// ignoresConfig is set by a command that gets all its settings from elsewhere, and so must not
 	// read the host's configuration.
 	ignoresConfig bool
+}
+
+func newConfigLoader(in *input, term *terminal) *configLoader {
+	l := &configLoader{in: in, term: term}
+	l.expire()
+	return l
+}
+
+// expire makes the next use of the configuration read it again.
+func (l *configLoader) expire() {
+	l.host = sync.OnceValue(func() conffile.Host { return conffile.ReadHost(l.in.hostRoot) })
 }
 
 // dropUntrustedEnv protects a process that runs as root. It rejects or drops the variables that
@@ -69,7 +83,7 @@ func (l *configLoader) withWholeConfig(action cli.ActionFunc) cli.ActionFunc {
 // etcd. mayChange is set for a command that may change the membership or etcd's data.
 func (l *configLoader) withConfig(action cli.ActionFunc, mayChange bool) cli.ActionFunc {
 	return l.withEnv(func(ctx context.Context, c *cli.Command) error {
-		conf, err := l.readConfig(mayChange)
+		conf, err := l.chooseConfig(mayChange)
 		switch {
 		case err != nil:
 			return err
@@ -86,8 +100,8 @@ func (l *configLoader) withConfig(action cli.ActionFunc, mayChange bool) cli.Act
 	})
 }
 
-// readConfig returns the configuration that applies to this command line, nil if there is none.
-func (l *configLoader) readConfig(mayChange bool) (*conffile.Config, error) {
+// chooseConfig returns the configuration that applies to this command line, nil if there is none.
+func (l *configLoader) chooseConfig(mayChange bool) (*conffile.Config, error) {
 	switch use := l.in.config; {
 	case use != "yes" && use != "no":
 		return nil, exit.Usagef("--config=%s is not yes or no", use)
@@ -99,7 +113,8 @@ func (l *configLoader) readConfig(mayChange bool) (*conffile.Config, error) {
 		return nil, nil
 	}
 
-	conf, err := conffile.ReadFor(l.in.hostRoot, l.in.unit)
+	ofUnit := l.host().For(l.in.unit)
+	conf, err := ofUnit.Config, ofUnit.Err
 	isAboutOtherUnit := conf != nil && l.in.unitGiven && l.in.unit != conf.Unit
 	if conf == nil || isAboutOtherUnit { // any mistake is in files that the command does not use
 		return nil, nil
@@ -185,11 +200,11 @@ func namesOfSet(flags []cli.Flag) []string {
 	return help.FlagNames(filter.Keep(flags, func(f cli.Flag) bool { return f.IsSet() }))
 }
 
-// reloadInUnit takes the place of useConfig for apply, which gets most of the configuration from systemd. A waiting host calls
+// useInUnit takes the place of useConfig for apply, which gets most of the configuration from systemd. A waiting host calls
 // it again whenever the cluster's settings have changed.
-func (l *configLoader) reloadInUnit(t *etcdunit.Target, c *cli.Command) error {
+func (l *configLoader) useInUnit(t *etcdunit.Target, c *cli.Command) error {
 	// A bad file must not keep a sound etcd down. Target.CheckLoaded has refused the start if settings were lost.
-	conf, _ := conffile.Read(l.in.hostRoot)
+	conf := l.host().Config
 	if conf == nil || conf.Unit != t.Name {
 		conf = t.HookConfig(l.in.hostRoot)
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/command/client"
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
@@ -109,7 +108,7 @@ func (c connector) openWith(s settings.Settings, o host.Options) (*host.Host, er
 	layers := c.resolver.loader.layers()
 	r := logging.NewReporter(c.term.log)
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), c.term.log)
-	r.Configured = conffile.Installed(c.in.hostRoot, layers.Config) != nil
+	r.Configured = c.resolver.loader.host().Config != nil
 
 	o.Root, o.NextStart, o.LastTrial = c.in.hostRoot, layers.NextStart, c.lastTrial
 	return host.New(s, r, o)

@@ -57,7 +57,7 @@ func (a *app) ownHost(h *host.Host) risk.OwnHost {
 	if a.loader.hostConfig == nil && namesAnyCluster {
 		return risk.OwnHost{}
 	}
-	return risk.ReadOwnHost(h.Settings(), a.in.hostRoot)
+	return risk.ReadOwnHost(h.Settings(), a.loader.host())
 }
 
 // explainByJob names the unfinished command that may have left this host's settings incomplete.

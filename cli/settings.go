@@ -53,8 +53,10 @@ func (r resolver) etcdWithoutUnit() *etcdunit.Target {
 
 // settingsInput collects the flags, the environment and the unit, from which confload resolves the settings.
 func (r resolver) settingsInput(start *etcdunit.Start, o settings.Options) confload.Input {
-	conf := r.loader.layers().Config
-	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: start, Config: conf, Log: r.term.log}
+	return confload.Input{
+		Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: start, Log: r.term.log,
+		Config: r.loader.layers().Config, Installed: r.loader.host().Config,
+	}
 }
 
 // dryRunSettings returns the settings that the next start of etcd would use, for a command that

@@ -10,7 +10,6 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -113,8 +112,8 @@ func (r resolver) finderFor(ctx context.Context, c *cli.Command, at snapshots.Pl
 func (l *configLoader) withConfigUnlessPath(index int, action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		var configured backup.Config
-		conf, unreadable := conffile.ReadFor(l.in.hostRoot, l.in.unit)
-		isConfigured := conf != nil && unreadable == nil
+		conf := l.host().For(l.in.unit)
+		isConfigured := conf.Config != nil && conf.Err == nil
 		if isConfigured {
 			configured = backup.ReadConfig(conf.Variables())
 		}

@@ -35,6 +35,7 @@ type Command struct {
 	Options          settings.Options
 	Env              environ.Vars
 	Checker          Checker
+	Before           conffile.Host // the configuration that the host has had until now
 
 	machine
 	secret secret.CAs // with All
@@ -76,7 +77,7 @@ func (c Command) run(ctx context.Context, given Flags) (Report, error) {
 	}
 
 	c.given = given
-	if conf := conffile.Installed(c.root, nil); conf != nil { // even a configuration with mistakes is never overwritten
+	if conf := c.Before.Config; conf != nil { // even a configuration with mistakes is never overwritten
 		return c.checkAdopted(ctx, conf)
 	}
 

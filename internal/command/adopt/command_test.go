@@ -89,6 +89,7 @@ func (m *testMachine) adopt() (Report, error) {
 		given["secret-file"] = m.host.root + "/given.secret"
 		c.Options.Fleet.SecretFile = given["secret-file"]
 	}
+	c.Before = conffile.ReadHost(c.root)
 	return c.run(m.t.Context(), given)
 }
 

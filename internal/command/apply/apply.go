@@ -48,7 +48,7 @@ type Command struct {
 }
 
 // OpenUnit opens etcd's unit for one attempt, and makes it ready for a decision. The caller must close it.
-func (c *Command) OpenUnit(ctx context.Context) (t *etcdunit.Target, err error) {
+func (c *Command) OpenUnit(ctx context.Context, config conffile.Host) (t *etcdunit.Target, err error) {
 	if !c.IsUnitGiven && c.Unit.Root == "" {
 		if c.Unit.Unit, err = etcdunit.UnitOfHook(ctx); err != nil {
 			return nil, exit.NotNow(fmt.Errorf("cannot find out from systemd which unit to configure: %w", err))
@@ -58,21 +58,21 @@ func (c *Command) OpenUnit(ctx context.Context) (t *etcdunit.Target, err error) 
 	if t, err = etcdunit.ForApply(ctx, c.Unit); err != nil {
 		return nil, err
 	}
-	if err := c.prepareUnit(ctx, t); err != nil {
+	if err := c.prepareUnit(ctx, t, config); err != nil {
 		t.Close()
 		return nil, err
 	}
 	return t, nil
 }
 
-func (c *Command) prepareUnit(ctx context.Context, t *etcdunit.Target) error {
+func (c *Command) prepareUnit(ctx context.Context, t *etcdunit.Target, config conffile.Host) error {
 	if err := t.UseFile(c.EtcdFile); err != nil {
 		return err
 	}
 
 	t.HostRoot = c.HostRoot
 	if !c.loadChecked {
-		if err := t.CheckLoaded(ctx, c.InheritedEnv); err != nil {
+		if err := t.CheckLoaded(ctx, config, c.InheritedEnv); err != nil {
 			return err
 		}
 		c.loadChecked = true

@@ -3,6 +3,7 @@
 package checkconfig
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,10 +37,9 @@ type Checker struct {
 	triesStart bool // only for check-config, because setup and adopt stop no member
 }
 
-// Run prints the problems of the configuration below hostRoot, and returns an error if one of them is a mistake. unit is
-// as for conffile.ReadFor.
-func (c Checker) Run(ctx context.Context, hostRoot, unit string, out output.Printer) error {
-	conf, err := conffile.ReadFor(hostRoot, unit)
+// Run prints the problems of a configuration, and returns an error if one of them is a mistake.
+func (c Checker) Run(ctx context.Context, config conffile.Host, out output.Printer) error {
+	conf, err := config.Config, config.Err
 	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, advice.Errorf("this host has no configuration: "+
 			"run `elastic-etcd setup`, "+
@@ -63,14 +63,33 @@ func (c Checker) Run(ctx context.Context, hostRoot, unit string, out output.Prin
 	return nil
 }
 
+// readInstalled reads the configuration again, for a command that has just written it.
+func readInstalled() (conffile.Host, error) {
+	now := conffile.ReadHost("")
+	if now.Config == nil {
+		return now, exit.Refused(errors.New("elastic-etcd is disabled on the kernel command line: " +
+			"remove elastic_etcd=no from it"))
+	}
+	return now, nil
+}
+
 // CheckHost checks the installed configuration, and combines its mistakes into one error.
 func (c Checker) CheckHost(ctx context.Context) (warnings []string, err error) {
-	conf, err := conffile.Read("")
-	if conf == nil {
-		return nil, exit.Refused(errors.New("elastic-etcd is disabled on the kernel command line: remove elastic_etcd=no from it"))
+	now, err := readInstalled()
+	if err != nil {
+		return nil, err
 	}
-	conf.Provisional = c.Provisional
-	return splitFindings(c.configFindings(ctx, conf, err))
+	now.Config.Provisional = c.Provisional
+	return splitFindings(c.configFindings(ctx, now.Config, now.Err))
+}
+
+// HostSettings is like Settings, for the installed configuration.
+func (c Checker) HostSettings(ctx context.Context) (settings.Settings, error) {
+	now, err := readInstalled()
+	if err = cmp.Or(err, now.Err); err != nil {
+		return settings.Settings{}, err
+	}
+	return c.Settings(ctx, now.Config)
 }
 
 // CheckDraft checks a configuration that has not been written yet. etcd's unit calls elastic-etcd only

@@ -41,8 +41,9 @@ type Command struct {
 	// New lets etcd bootstrap a cluster with its own settings, on a host that has no data.
 	New bool
 	// Hosts lists further hosts that New asks for a member, in the form of --hosts.
-	Hosts string
-	Log   *logrus.Logger
+	Hosts  string
+	Log    *logrus.Logger
+	Config conffile.Host
 	// Settings returns the settings of etcd's next start.
 	Settings func(context.Context, *conffile.Config) (settings.Settings, error)
 
@@ -69,9 +70,8 @@ func (c Command) run(ctx context.Context) error {
 		}
 	}
 
-	config, configErr := generator.ReadConfig(c.root)
-	cmdline, cmdlineErr := generator.ReadCmdline(c.root)
-	if err := errors.Join(configErr, cmdlineErr); err != nil {
+	config, cmdline := c.Config.Sources.Files, c.Config.Sources.Kernel
+	if err := c.Config.Sources.Err; err != nil {
 		return exit.Refused(err)
 	}
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -19,7 +18,7 @@ import (
 
 // hookedUnit returns the unit that still has its hook, or "".
 func (c Command) hookedUnit() string {
-	if conf, _ := conffile.ReadFor(c.root, ""); conf.HasHook() { // the caller has read the files already
+	if conf := c.Config.For("").Config; conf.HasHook() {
 		return conf.Unit
 	}
 	return ""

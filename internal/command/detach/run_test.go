@@ -13,6 +13,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -164,4 +165,10 @@ func TestHostWithoutEtcd(t *testing.T) {
 			}
 		})
 	}
+}
+
+// run is one invocation, which begins with the configuration as it is now.
+func (h *testHost) run(ctx context.Context) error {
+	h.Config = conffile.ReadHost(h.root)
+	return h.Command.run(ctx)
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -37,7 +36,7 @@ type stoppedHost struct {
 }
 
 func (c Command) inspectThisHost(ctx context.Context) (stoppedHost, error) {
-	s, err := c.Settings(ctx, conffile.Installed(c.root, nil))
+	s, err := c.Settings(ctx, c.Config.Config)
 	if err != nil {
 		return stoppedHost{}, err
 	}

@@ -22,8 +22,8 @@ func TestApplyUnwired(t *testing.T) {
 		}
 	}
 
-	unit.Wired = true
-	for _, r := range []*Recovery{{config: h, target: &etcdunit.Target{Manager: &generator.Manager{}, Unit: unit}}, {config: h, target: &etcdunit.Target{}}, {target: &etcdunit.Target{Manager: &generator.Manager{}}}} {
+	wired := &etcdunit.Target{Manager: &generator.Manager{}, Unit: unit, Wiring: etcdunit.ByGenerator}
+	for _, r := range []*Recovery{{config: h, target: wired}, {config: h, target: &etcdunit.Target{}}, {target: &etcdunit.Target{Manager: &generator.Manager{}}}} {
 		if err := r.checkWiring(); err != nil {
 			t.Error(err)
 		}

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -226,10 +225,8 @@ func (c *Command) withoutPlaceholders(ctx context.Context, s settings.Settings) 
 
 // reread returns the settings of the installed configuration, or s if that fails.
 func (c *Command) reread(ctx context.Context, s settings.Settings) settings.Settings {
-	if conf := conffile.Installed("", nil); conf != nil { // CheckHost reports any error
-		if current, err := c.checker.Settings(ctx, conf); err == nil {
-			return current
-		}
+	if current, err := c.checker.HostSettings(ctx); err == nil {
+		return current
 	}
 	return s
 }

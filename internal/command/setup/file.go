@@ -34,7 +34,7 @@ const signingFlag = "signing-secret-file"
 
 // composeFile builds the configuration file from the flags and from the file that an earlier run wrote.
 func (r *run) composeFile() (err error) {
-	earlier, err := earlierText(r.root)
+	earlier, err := earlierText(r.Before)
 	if err != nil {
 		return err
 	}
@@ -98,13 +98,13 @@ func (r *run) chooseUseOfSecret(earlier string) error {
 
 // earlierText returns the contents of the file that an earlier run wrote, or "" if there is none. It returns an error
 // if the host has a main configuration file that setup did not write.
-func earlierText(root string) (string, error) {
-	conf := conffile.Installed(root, nil) // any errors show up again in the draft, unless the flags fix them
+func earlierText(before conffile.Host) (string, error) {
+	conf := before.Config // any errors show up again in the draft, unless the flags fix them
 	if conf == nil || len(conf.Files()) == 0 || filepath.Base(filepath.Dir(conf.Files()[0])) == generator.ConfigName+".d" {
 		return "", nil
 	}
 	file := conf.Files()[0]
-	text, _ := boundedfile.Read(filepath.Join(root, file))
+	text, _ := boundedfile.Read(filepath.Join(before.Root, file))
 	if file == confwrite.Path && confwrite.WrittenBy(command, string(text), environ.OfFlag("secret-file")+"="+SecretPath) {
 		return string(text), nil
 	}

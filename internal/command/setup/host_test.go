@@ -149,6 +149,7 @@ func (h *testHost) request() Request {
 
 func (h *testHost) run(req Request) (Report, error) {
 	h.calls = nil
+	req.Before = conffile.ReadHost(h.root)
 	r := &run{probePorts: h.ports, observe: h.observe, Request: req, check: checker{h}, systemd: h, firewall: &h.firewall, root: h.root}
 	r.askMembers = func(context.Context, settings.Settings) (clusterconf.Inheritance, []advice.Warning) {
 		return h.offered, nil
@@ -361,4 +362,8 @@ func (req Request) with(flag, value string) Request {
 	req.Flags = maps.Clone(req.Flags)
 	req.Flags[flag] = value
 	return req
+}
+
+func (c checker) HostSettings(ctx context.Context) (settings.Settings, error) {
+	return c.Settings(ctx, conffile.ReadHost(c.host.root).Config)
 }

@@ -250,7 +250,6 @@ func (r *run) dryRunWith(program string) *run {
 	trial.systemd = withUnit{r.systemd, r.root, unit}
 	trial.file.Variables = slices.Clone(r.file.Variables)
 	trial.report.Changes = slices.Clone(r.report.Changes)
-	unit.Wired = true // as it will be once the configuration is installed
 	trial.plannedUnit = &unit
 	return &trial
 }

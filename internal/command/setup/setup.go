@@ -52,12 +52,16 @@ type Request struct {
 	DailySnapshot string
 	// OpenFirewall opens etcd's ports in firewalld or ufw.
 	OpenFirewall bool
+	// Before is the configuration that the host has had until now.
+	Before conffile.Host
 }
 
 // Checker loads and validates a configuration in the same way as a start of etcd. Package checkconfig implements it.
 type Checker interface {
 	// Settings returns the settings that etcd's unit would get from a draft configuration.
 	Settings(ctx context.Context, draft *conffile.Config) (settings.Settings, error)
+	// HostSettings does the same for the installed configuration.
+	HostSettings(ctx context.Context) (settings.Settings, error)
 	// CheckDraft validates a configuration that has not been written yet. CheckHost validates the installed
 	// configuration.
 	CheckDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error)

@@ -26,7 +26,7 @@ func TestTLSDirOfContainer(t *testing.T) {
 		_, err := h.run(req)
 		h.must(err)
 
-		if got := conffile.Installed(h.root, nil).Variables().Get("ELASTIC_ETCD_TLS_DIR"); got != c.want {
+		if got := conffile.ReadHost(h.root).Variables().Get("ELASTIC_ETCD_TLS_DIR"); got != c.want {
 			t.Errorf("%s: the directory is %q, want %q", name, got, c.want)
 		}
 	}

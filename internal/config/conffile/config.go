@@ -47,44 +47,6 @@ type Config struct {
 	installed bool  // this is not a draft, so systemd has loaded it
 }
 
-// Read reads the configuration below a root directory. It returns nil if there is none, or if the
-// kernel command line switches it off. With an error, it also returns what could be read.
-func Read(root string) (*Config, error) {
-	c := &Config{Root: root, installed: true}
-	var lineErr, fileErr error
-	c.kernel, lineErr = generator.ReadCmdline(root)
-	if errors.Is(lineErr, fs.ErrNotExist) {
-		lineErr = nil
-	}
-
-	c.files, fileErr = generator.ReadConfig(root)
-	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
-
-	err := errors.Join(lineErr, fileErr)
-	unconfigured := err == nil && !c.files.Configured() && !c.kernel.Configures()
-	if c.kernel.Off || unconfigured {
-		return nil, nil
-	}
-
-	c.Cluster = readCluster(root, c.Unit)
-	if c.mayHaveHook() {
-		c.hook = readHook(root, c.Unit)
-	}
-	return c, err
-}
-
-// Installed returns the configuration that is in effect below root, or nil if there is none. That is known, if it comes
-// from Read. If known is nil or a draft, Installed reads the files.
-//
-// It is for callers that only ask which files exist. The answer is the same if a file has a mistake, so there is no error.
-func Installed(root string, known *Config) *Config {
-	if known != nil && known.installed {
-		return known
-	}
-	c, _ := Read(root)
-	return c
-}
-
 // AddTo returns the unit with the configuration files added to its EnvironmentFile= settings, as it will be after systemd
 // has run the generator.
 func (c *Config) AddTo(u generator.Unit) generator.Unit {
@@ -200,15 +162,15 @@ const mainFile = "/etc/elastic-etcd/" + generator.ConfigName
 // CompleteEnv returns the environment that a process in an elastic-etcd unit would have if systemd had loaded the whole
 // configuration instead of only the main file. Environment variables take precedence over the configuration, so the
 // main file would otherwise override the other files and the kernel command line. Outside of such a unit, env is
-// returned unchanged.
-func CompleteEnv(ctx context.Context, root string, env environ.Vars) environ.Vars {
+// returned unchanged, and host is not called.
+func CompleteEnv(ctx context.Context, host func() Host, env environ.Vars) environ.Vars {
 	name := generator.OwnUnit()
 	if !strings.HasPrefix(name, "elastic-etcd") {
 		return env
 	}
 
-	c, err := Read(root)
-	if c == nil || err != nil { // the command reports the error
+	c := host().Config
+	if c == nil || host().Err != nil { // the command reports the error
 		return env
 	}
 

@@ -23,26 +23,6 @@ type hook struct {
 	isOfScript  bool
 }
 
-// ReadFor is like Read, but also finds a unit that has a hook and no configuration file. unit is the one that the operator has
-// named, or "". If none is named and several units have a hook, the result is nil: see HookedUnits.
-func ReadFor(root, unit string) (*Config, error) {
-	c, err := Read(root)
-	isAboutFiles := c != nil && (unit == "" || unit == c.Unit)
-	if isAboutFiles {
-		return c, err
-	}
-
-	candidates := []string{unit}
-	if unit == "" {
-		candidates = candidatesForHook(root)
-	}
-
-	if hooked := hookedAmong(root, candidates); len(hooked) == 1 {
-		return hooked[0], nil
-	}
-	return c, err
-}
-
 // HookedUnits returns the units of this host that have a hook.
 func HookedUnits(root string) (units []string) {
 	for _, c := range hookedAmong(root, candidatesForHook(root)) {
@@ -86,11 +66,13 @@ func (c *Config) source() string {
 	return cmp.Or(strings.Join(c.files.Files, ", "), "kernel command line")
 }
 
-// mayHaveHook spares a host without a hook the request to systemd. The unit's own commands need none either.
-func (c *Config) mayHaveHook() bool {
+// addHook spares a host without a hook the request to systemd. The unit's own commands need none either.
+func (c *Config) addHook() {
 	_, missing := os.Lstat(filepath.Join("/", c.Root, generator.DropInPath("/run/systemd/generator", c.Unit, generator.HookConfigName)))
 	hasTrace := missing == nil || statedir.HookFileOf(c.Root, c.Unit).Exists()
-	return hasTrace && generator.OwnUnit() != c.Unit
+	if hasTrace && generator.OwnUnit() != c.Unit {
+		c.hook = readHook(c.Root, c.Unit)
+	}
 }
 
 // readHook returns the settings of a unit's hook, or nil if it has none. If systemd cannot be asked, the record of the last

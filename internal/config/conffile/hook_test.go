@@ -100,7 +100,7 @@ func TestWhichHookACommandUses(t *testing.T) {
 		"another unit":   {[]string{"a.service"}, "b.service", ""},
 	} {
 		got := ""
-		if conf, _ := ReadFor(rootWithHooks(t, c.hooked...), c.given); conf != nil {
+		if conf := ReadHost(rootWithHooks(t, c.hooked...)).For(c.given).Config; conf != nil {
 			got = conf.Unit
 		}
 		if got != c.want {
@@ -115,9 +115,9 @@ func TestFlagsOfAHookOverrideTheFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	conf, err := Read(root)
-	if err != nil {
-		t.Fatal(err)
+	conf := ReadHost(root)
+	if conf.Err != nil {
+		t.Fatal(conf.Err)
 	}
 	for flag, want := range map[string]string{"hosts": "10.0.0.1,10.0.0.2,10.0.0.3", "timeout": "1m"} {
 		if got := conf.Variables().Get(environ.OfFlag(flag)); got != want {

@@ -56,6 +56,9 @@ type Input struct {
 	Unit    *etcdunit.Start // its Target is the zero value if etcd has no unit
 	// Config is the host's configuration, for the cluster's settings. It is nil if the command does not use it.
 	Config *conffile.Config
+	// Installed has the files of the host, even if the command does not use them, or is nil. ResolveStart searches them
+	// for mistyped lines.
+	Installed *conffile.Config
 	// UseBootstrapPermit applies the --new that setup has recorded for the unit, if any.
 	UseBootstrapPermit bool
 	// Provisional lets a DryRun continue without an address or a DNS record that may still come.

@@ -21,18 +21,14 @@ var ErrMistakes = errors.New("the configuration of this host has mistakes")
 
 // ResolveStart is like Resolve, and adds the settings that apply only to the start of a unit.
 func ResolveStart(ctx context.Context, in Input, purpose Purpose) (settings.Settings, error) {
-	return resolveStart(ctx, in, purpose, conffile.Installed(in.Root, in.Config))
-}
-
-// resolveStart also looks for mistyped lines in the installed configuration, which may be nil.
-func resolveStart(ctx context.Context, in Input, purpose Purpose, installed *conffile.Config) (settings.Settings, error) {
 	unit := in.Unit
 	unit.Etcd.WrapperPassesEnv = in.Options.WrapperPassesEnv
 	s, err := Resolve(ctx, in, purpose)
 
 	// On a configured host, the generator has elastic-etcd promote run after the start, so the host can join as a learner.
 	s.Policy.Promotes = in.Config != nil
-	s.SyntaxErrors, s.StartWarnings = unit.SyntaxErrors(installed)
+	s.SyntaxErrors, s.StartWarnings = unit.SyntaxErrors(in.Installed)
+	s.Installed = in.Installed
 	s.StartWarnings = append(s.StartWarnings, s.Ignored...)
 	s.LastStart = unit.StartRecord(s)
 	if err != nil {
@@ -51,13 +47,14 @@ func resolveStart(ctx context.Context, in Input, purpose Purpose, installed *con
 // It reloads the configuration, which may have changed since the command read it. If the unit has proposed values, they
 // replace the cluster's layer. The command's flags and environment matter only if it uses no configuration.
 func (command Layers) NextStart(ctx context.Context, unit *etcdunit.Target) (settings.Settings, error) {
-	conf, err := conffile.ReadFor(command.Root, unit.Name)
+	now := conffile.ReadHost(command.Root).For(unit.Name)
+	conf := now.Config
 	if command.Config == nil || conf == nil { // any mistake is in files that are not about this etcd
 		return startLikeCommand(ctx, command, unit.NextWith(nil), conf)
 	}
 
-	if err != nil {
-		return settings.Settings{}, fmt.Errorf("%w: %s", ErrMistakes, format.OneLine(err))
+	if now.Err != nil {
+		return settings.Settings{}, fmt.Errorf("%w: %s", ErrMistakes, format.OneLine(now.Err))
 	}
 
 	if err := unit.CheckLoadable(conf); err != nil {
@@ -87,7 +84,8 @@ func startAsConfigured(ctx context.Context, conf *conffile.Config, unit *etcduni
 	}
 	v.Options.Fleet.Draft = conf.Secret
 
-	in := Input{Options: v.Options, Env: v.Env, Root: conf.Root, Unit: unit, Config: conf, Provisional: conf.Provisional}
+	in := Input{Options: v.Options, Env: v.Env, Root: conf.Root, Unit: unit, Config: conf, Installed: conf}
+	in.Provisional = conf.Provisional
 	return ResolveStart(ctx, in, DryRun)
 }
 
@@ -106,7 +104,8 @@ func startLikeCommand(ctx context.Context, command Layers, unit *etcdunit.Start,
 	}
 
 	in := Input{Options: v.Options.WithoutDeadAfter(), Env: v.Env, Root: command.Root, Unit: unit, Config: command.Config}
-	return resolveStart(ctx, in, DryRun, installed)
+	in.Installed = installed
+	return ResolveStart(ctx, in, DryRun)
 }
 
 // unitLayer returns the variables of elastic-etcd that root has set in etcd's unit. As in MergeInUnit, they rank below the

@@ -28,18 +28,18 @@ import (
 
 // CheckLoaded refuses a start for which systemd has not loaded the settings. The parameter inherited is the environment
 // with which this process was started.
-func (t *Target) CheckLoaded(ctx context.Context, inherited environ.Vars) error {
+func (t *Target) CheckLoaded(ctx context.Context, host conffile.Host, inherited environ.Vars) error {
 	if t.Manager == nil {
 		return nil
 	}
 
-	conf, mistakes := conffile.Read(t.HostRoot)
+	conf := host.Config
 	if conf != nil && conf.Unit != t.Name {
 		conf = nil
 	}
 
 	if conf != nil && conf.LosesSettings() {
-		return errNoSettings(errors.New(format.OneLine(mistakes)))
+		return errNoSettings(errors.New(format.OneLine(host.Err)))
 	}
 
 	if err := t.CheckLoadable(conf); err != nil {

@@ -135,11 +135,7 @@ func Configured(ctx context.Context, conf *conffile.Config) (*Target, error) {
 		t.Name = ""
 	}
 
-	if conf.PlannedUnit != nil {
-		t.Unit = *conf.PlannedUnit
-	}
-
-	t.useConfigured(t.Unit, conf)
+	t.useConfig(conf)
 	return t, nil
 }
 

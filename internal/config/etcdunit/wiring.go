@@ -50,8 +50,14 @@ func (t *Target) use(u generator.Unit) {
 	t.readStarts()
 }
 
-// useConfigured is like use, and adds the files and the hook of a configuration.
-func (t *Target) useConfigured(u generator.Unit, conf *conffile.Config) {
+// useConfig adds the files and the hook of a configuration to the unit.
+func (t *Target) useConfig(conf *conffile.Config) {
+	u := t.Unit
+	if conf.PlannedUnit != nil {
+		u = *conf.PlannedUnit
+		u.Wired = true // as it will be once the configuration is installed
+	}
+
 	t.Wiring = wiringOf(u, conf.HasHook())
 	t.use(conf.AddTo(u))
 }
@@ -113,7 +119,7 @@ func (t *Target) StartsEtcd() bool {
 
 // CheckReloadable returns an error if the host's configuration has become invalid since systemd last
 // read it. A reload would then remove the ExecCondition= that is running now from the unit, and systemd would go on to
-// start etcd without its settings.
+// start etcd without its settings. It reads the files again, because a start may have waited for days.
 func (t *Target) CheckReloadable() error {
 	if !t.IsGate || t.Wiring != ByGenerator {
 		return nil

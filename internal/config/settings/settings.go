@@ -57,6 +57,7 @@ type Settings struct {
 	PlaceholderReason    string            // only for setup: why the host list or this host's address is not known yet
 	UnderSystemd         bool              // systemd runs etcd's unit, and answers this process
 	Config               *conffile.Config  // the host's configuration, or nil if the command does not use it
+	Installed            *conffile.Config  // for a start, the host's files even in that case, or nil
 	SyntaxErrors         []string          // mistyped lines in the files of the unit
 	Ignored              []string          // settings of this member that another setting overrides
 	StartWarnings        []string          // warnings about how etcd is started, which may be intentional

@@ -179,7 +179,7 @@ func TryStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcduni
 	console.SetActivity("trying the next start with a separate etcd")
 	defer console.SetActivity("")
 
-	problem := trial.Run(ctx, trial.Start{Settings: s, Program: p, Unit: t.Unit, Root: h.Options().Root})
+	problem := trial.Run(ctx, trial.Start{Settings: s, Program: p, Unit: t.Unit})
 	switch {
 	case ctx.Err() != nil:
 		return exit.NotNow(ctx.Err())

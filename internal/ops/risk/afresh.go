@@ -27,13 +27,13 @@ type formerMember struct {
 	hasHook, isFromSetup, isAdopted bool
 }
 
-func readFormerMember(s settings.Settings, root string, peers statedir.Peers) formerMember {
+func readFormerMember(s settings.Settings, config conffile.Host, peers statedir.Peers) formerMember {
+	root := config.Root
 	text, _ := boundedfile.Read(root + confwrite.Path) // a host may have only other files
-	conf, _ := conffile.ReadFor(root, s.Policy.Unit)   // the command has reported any error
 	return formerMember{
 		peers:       peers,
 		isCurrent:   root == "" && host.TimerRecordsPeers(context.Background()), // the request has its own timeout
-		hasHook:     conf != nil && conf.HasHook(),
+		hasHook:     config.For(s.Policy.Unit).Config.HasHook(),
 		isFromSetup: confwrite.WrittenBy("setup", string(text)),
 		isAdopted:   confwrite.WrittenBy("adopt", string(text)),
 	}

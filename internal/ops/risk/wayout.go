@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -32,9 +33,9 @@ type OwnHost struct {
 	snapshots []backup.File // in its directory
 }
 
-// ReadOwnHost reads the records below a root directory.
-func ReadOwnHost(s settings.Settings, root string) OwnHost {
-	own := OwnHost{Job: statedir.JobFileOf(root).Read(), settings: s}
+// ReadOwnHost reads the records of the host that has this configuration.
+func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
+	own := OwnHost{Job: statedir.JobFileOf(config.Root).Read(), settings: s}
 	peers := s.PeersFile().Read()
 	lacksData := !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)
 	if lacksData && s.UnderSystemd {
@@ -48,7 +49,7 @@ func ReadOwnHost(s settings.Settings, root string) OwnHost {
 	}
 
 	if peers.Cluster != 0 {
-		own.IfWiped = own.waysOut(readFormerMember(s, root, peers))
+		own.IfWiped = own.waysOut(readFormerMember(s, config, peers))
 	}
 	return own
 }

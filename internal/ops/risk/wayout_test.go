@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -23,7 +24,7 @@ func TestFreshStartEndsThePast(t *testing.T) {
 	s.Backup.Dir = filepath.Join(t.TempDir(), "my snapshots")
 	seen := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh}, Past: joiner.Past{Directory: s.Backup.Dir}}
 
-	steps := advice.In(ReadOwnHost(s, t.TempDir()).Explain(exit.NotNow(errors.New("no quorum")), "", seen))
+	steps := advice.In(ReadOwnHost(s, conffile.ReadHost(t.TempDir())).Explain(exit.NotNow(errors.New("no quorum")), "", seen))
 	i := slices.IndexFunc(steps, func(s advice.Step) bool { return s.If == advice.FreshStart && s.Command != "" })
 	if i < 0 {
 		t.Fatalf("no fresh start is offered: %s", steps)
@@ -101,5 +102,5 @@ func TestWrongPathIsNoLossOfData(t *testing.T) {
 
 func adviceWithoutData(t *testing.T, s settings.Settings) string {
 	seen := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh}}
-	return advice.In(ReadOwnHost(s, t.TempDir()).Explain(exit.NotNow(errors.New("no quorum")), "", seen)).String()
+	return advice.In(ReadOwnHost(s, conffile.ReadHost(t.TempDir())).Explain(exit.NotNow(errors.New("no quorum")), "", seen)).String()
 }

@@ -24,7 +24,7 @@ func startOf(t *testing.T, command string, variables ...string) Start {
 		u.Environment[name] = value
 	}
 	return Start{
-		Unit: u, Root: t.TempDir(),
+		Unit: u,
 		Settings: settings.Settings{EtcdConf: etcdconf.OfUnit(u, ""), Policy: joiner.Policy{
 			Name: "n1", DataDir: "/real/data", WALDir: "/real/wal", PeerURLs: []string{"http://real:2380"},
 		}},

@@ -29,7 +29,6 @@ import (
 	"sync"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
@@ -42,7 +41,6 @@ type Start struct {
 	Settings settings.Settings
 	Program  startcheck.Program
 	Unit     generator.Unit
-	Root     string // the directory that contains /etc, or "" for /
 }
 
 // Run returns nil if etcd has served with the settings. If it has exited, the problem has etcd's reason. Only such an
@@ -189,7 +187,7 @@ func (s Start) seesSameFiles(user account.Account) bool {
 func (s Start) placeOf(reason string) string {
 	var byName, byValue []string
 	conf := s.Settings.EtcdConf
-	files, _ := conffile.Read(s.Root) // without them, a place has no line
+	files := s.Settings.Installed // without them, a place has no line
 	for _, flag := range conf.Flags() {
 		v, _ := conf.Lookup(flag)
 		if files != nil {

@@ -178,12 +178,8 @@ func (t Token) staleRegistrations() []joiner.Entry {
 
 // IsConfigured reports whether the host's configuration has this token. It ignores the address of the discovery
 // service, which can have several.
-func IsConfigured(hostRoot, token string) bool {
-	conf, _ := conffile.ReadFor(hostRoot, "") // the command reports any error when it reads the configuration
-	if conf == nil {
-		return false
-	}
-	vars := conf.Variables()
+func IsConfigured(config conffile.Host, token string) bool {
+	vars := config.For("").Variables()
 	own := cmp.Or(vars.Get(environ.OfFlag("discovery")), vars.Get(environ.OfFlag("discovery-token")))
 	return own != "" && tokenName(own) == tokenName(token)
 }
