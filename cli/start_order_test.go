@@ -28,6 +28,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -68,6 +69,59 @@ func TestOrderOfAStart(t *testing.T) {
 	}
 }
 
+// A start begins again when its copy of the cluster's settings changes, without releasing the membership lock.
+func TestStartWithOutdatedSettings(t *testing.T) {
+	const open, lock, add = "read the settings", "take the membership lock", "add a member"
+	joinWithChangeAt := func(event string) func(*recordedStart) {
+		return func(r *recordedStart) {
+			r.registerMembers()
+			key := etcdapi.Key{Name: clusterconf.RecordKey, Value: r.newSettings().Sign(r.settings.SigningKeys())}
+			r.on = map[string]func(){event: func() { r.must(r.world.Keys.Put(r.t.Context(), key)) }}
+		}
+	}
+	bootstrapWithCopy := func(r *recordedStart) {
+		r.must(r.settings.Cluster.File.Save(clusterconf.Copy{Record: r.newSettings()}, nil))
+		r.cluster, r.token.Size = nil, 1
+	}
+
+	for name, c := range map[string]struct {
+		prepare func(*recordedStart)
+		want    []string
+	}{
+		"changed before the start": {prepare: joinWithChangeAt(open), want: []string{open, open, lock, add}},
+		"changed under the lock":   {prepare: joinWithChangeAt(lock), want: []string{open, lock, open, lock, add}},
+		"from a former cluster":    {prepare: bootstrapWithCopy, want: []string{open, open}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRecordedStart(t)
+				c.prepare(r)
+				openHost := func() (*host.Host, error) {
+					r.record(open)
+					return r.openHost()
+				}
+
+				plan, err := runStart(t.Context(), openHost, apply.Unit{Next: r.world.Unit.Next()})
+				r.must(err)
+
+				if plan.Step != joiner.StepEmit {
+					t.Errorf("the last step is %q (%s), want %q", plan.Step, plan.Text, joiner.StepEmit)
+				}
+				relevant := []string{open, lock, add, "release the membership lock"}
+				got := slices.DeleteFunc(r.events, func(e string) bool { return !slices.Contains(relevant, e) })
+				if !slices.Equal(got, c.want) {
+					t.Errorf("the events are %q, want %q", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+func (r *recordedStart) newSettings() clusterconf.Record {
+	values := clusterconf.Values{"ETCD_LOG_LEVEL": "warn"}
+	return clusterconf.Record{Cluster: r.cluster.ID, Generation: 1, Values: values}
+}
+
 // recordedStart is a host with real files. It simulates the token, the members and systemd.
 type recordedStart struct {
 	host.Probes
@@ -80,6 +134,7 @@ type recordedStart struct {
 	world    *hosttest.World
 	token    joiner.Discovery
 	cluster  *joiner.Cluster
+	on       map[string]func() // runs at an event
 
 	mu     sync.Mutex
 	files  map[string]string
@@ -111,6 +166,13 @@ func newRecordedStart(t *testing.T) *recordedStart {
 }
 
 func (r *recordedStart) run() (joiner.Plan, error) {
+	return runStart(r.t.Context(), r.openHost, apply.Unit{Next: r.world.Unit.Next()})
+}
+
+func (r *recordedStart) openHost() (_ *host.Host, err error) {
+	r.settings.Cluster.Copy, err = r.settings.Cluster.File.Read()
+	r.must(err)
+
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	var parts host.Parts
@@ -119,7 +181,7 @@ func (r *recordedStart) run() (joiner.Plan, error) {
 
 	parts.Probes, parts.Locks, parts.Membership, parts.Sources.Founding = r, r, r, recordedToken{r}
 	parts.Store = func(joiner.ID) etcdapi.Store { return recordedKeys{&r.world.Keys, r} }
-	return runStart(r.t.Context(), alreadyOpen(h), apply.Unit{Next: r.world.Unit.Next()})
+	return h, nil
 }
 
 func (r *recordedStart) must(err error) {
@@ -190,6 +252,9 @@ func (r *recordedStart) record(format string, args ...any) {
 	}
 	r.files = now
 	r.events = append(r.events, fmt.Sprintf(format, args...))
+	if hook := r.on[format]; hook != nil {
+		hook()
+	}
 }
 
 // readFiles returns the content of each file and directory of the host.

@@ -228,3 +228,22 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestDamageOfASegment(t *testing.T) {
+	good := wal(1, 2, 0)
+	for content, want := range map[string]string{
+		"":                            "it ends before its metadata: EOF",
+		good[:4]:                      "it ends before its metadata: unexpected EOF",
+		good[:8]:                      "it ends before its metadata: EOF",
+		good[:10]:                     "it ends before its metadata: unexpected EOF",
+		good[:16]:                     "it ends before its metadata: EOF",
+		good[:16] + good:              "found a record of another type instead of type 1",
+		frame([]byte{0xff}):           "record: invalid protobuf field",
+		frame(make([]byte, 4097)):     "found no valid record instead of the metadata",
+		wal(1, 2, 7)[:16] + good[16:]: "the checksum of its metadata is wrong",
+	} {
+		if got := read(t, tree(t, map[string]string{seg0: content}), "").Detail; !strings.Contains(got, want) {
+			t.Errorf("the damage of %.40q is %q, want %q", content, got, want)
+		}
+	}
+}
