@@ -91,6 +91,7 @@ func database(t *testing.T, buckets ...string) string {
 // wal returns a segment as etcd writes it. sum is the checksum of the previous
 // segments.
 func wal(member, cluster uint64, sum uint32) string {
+	const typeMetadata, typeCRC = 1, 4
 	meta := number(number(nil, 1, member), 2, cluster)
 	first := number(number(nil, 1, typeCRC), 2, uint64(sum))
 	second := number(number(nil, 1, typeMetadata), 2, uint64(crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), meta)))

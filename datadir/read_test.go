@@ -10,6 +10,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/sttts/elastic-etcd/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -222,7 +223,7 @@ func FuzzDecode(f *testing.F) {
 	}
 	f.Add([]byte("\xff\xff\xff\xff\xff\xff\xff\xff"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		member, cluster, err := decode(strings.NewReader(string(b)))
+		member, cluster, err := raftlog.ReadIDs(strings.NewReader(string(b)))
 		if (err == nil) != (member != 0 && cluster != 0) {
 			t.Errorf("%x %x %v", member, cluster, err)
 		}

@@ -214,14 +214,7 @@ func (l *Log) readMetadata(s *segment, b []byte) error {
 	}
 
 	s.metadata = bytes.Clone(b)
-	return fields(b, func(f field) {
-		switch f.number {
-		case 1:
-			l.Node = f.value
-		case 2:
-			l.Cluster = f.value
-		}
-	})
+	return parseMetadata(b, &l.Node, &l.Cluster)
 }
 
 // maxSnapshotRecords is the maximum number of snapshot records that are kept. etcd loads one of the newest.
