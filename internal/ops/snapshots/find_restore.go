@@ -1,0 +1,86 @@
+package snapshots
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+)
+
+// PlaceToRestore returns the argument of restore, unless that is the directory of a host whose bucket has newer data.
+// Such a directory has only the daily snapshots, so a restore from it would lose up to a day of writes. If the host has
+// lost its data, the directory says which of the bucket's timelines is its own.
+func (f Finder) PlaceToRestore(ctx context.Context, at Place, q snapcatalog.Query) Place {
+	_, hasFrequent := f.Config.Schedule()
+	lacksFrequent := hasFrequent && f.Config.URL() != "" && at.IsOwn && at.Kind == Directory
+	if !lacksFrequent {
+		return at
+	}
+
+	url := ParsePlace(f.Config.URL(), f.Config)
+	if latest, err := f.directory().Choose(ctx, "", snapcatalog.Query{}); err == nil {
+		url.recorded = latest.Entry().Timeline
+	}
+
+	switch isNewer, err := f.bucketIsNewer(ctx, url, q); {
+	case err != nil:
+		f.Log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %v", at.Text, err)
+	case isNewer:
+		f.Log.Infof("using this host's bucket, which has newer data than %s; to restore a file from that directory, pass its path", at.Text)
+		return url
+	}
+
+	return at
+}
+
+// complete adds the recorded timeline to the query of a host without data.
+func (p Place) complete(q snapcatalog.Query) snapcatalog.Query {
+	if q.Own.Cluster == 0 {
+		q.Own = p.recorded
+	}
+	return q
+}
+
+// bucketTimeout lets a restore from a directory continue if the disaster has also hit the bucket.
+const bucketTimeout = 30 * time.Second
+
+// bucketIsNewer reports whether a host's bucket comes closer to the moment of a query than its directory does. If
+// the choice in the bucket is unclear, any newer snapshot counts, so that the restore refuses and lists the candidates.
+func (f Finder) bucketIsNewer(ctx context.Context, url Place, q snapcatalog.Query) (bool, error) {
+	uploaded, err := f.Catalog(url)
+	if err != nil {
+		return false, err
+	}
+	uploaded.Alternative = "" // the operator has named the directory already
+
+	local, localErr := f.directory().Choose(ctx, "", q)
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	defer cancel()
+	remote, err := uploaded.Choose(ctx, "", url.complete(q))
+	isUnclear := errors.Is(err, backup.ErrUnclear)
+	switch {
+	case err != nil && !isUnclear:
+		return false, err
+	case localErr != nil:
+		return !errors.Is(localErr, backup.ErrUnclear), nil
+	case q.At.Revision != 0: // the directory has exactly that revision
+		return false, nil
+	case !isUnclear:
+		return stateOf(remote).Advances(stateOf(local)), nil
+	}
+
+	listing, err := uploaded.List(ctx)
+	isNewer := func(s backup.Stored) bool { return s.Entry().Advances(stateOf(local)) }
+	return slices.ContainsFunc(listing.Snapshots, isNewer), err
+}
+
+// stateOf returns the entry of a choice, with the revision to which it is rewound.
+func stateOf(c backup.Choice) snapcatalog.Entry {
+	e := c.Entry()
+	e.Revision = cmp.Or(c.At.Revision, c.Revision)
+	return e
+}
