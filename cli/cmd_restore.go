@@ -142,10 +142,11 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	defer func() { disconnect() }()
 	connect := sync.OnceValues(func() (*host.Host, error) {
 		h, done, err := cmd.connectToRestore(ctx)
-		if err == nil {
-			disconnect = done
+		if err != nil {
+			return nil, err
 		}
-		return h, err
+		disconnect = done
+		return h, nil
 	})
 
 	r, err := cmd.open(ctx, c, connect)
@@ -235,15 +236,12 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 	}
 
 	at := cmd.resolver.placeArgument(c, 0)
+	var h *host.Host
 	if at.HasSeveral() {
-		if h, err := connect(); err == nil { // otherwise the restore fails with that error
-			disk, _ := h.ReadDisk() // the decision reads it again, and reports any error
-			query.Own = restore.OwnTimeline(h.Settings().Policy, disk)
-		}
+		h, _ = connect() // runLocal reports the error, unless the snapshot is bad too
 	}
 
-	finder := cmd.resolver.finderFor(ctx, c, at)
-	source, err := finder.Find(ctx, finder.PlaceToRestore(ctx, at, query), query)
+	source, err := cmd.resolver.finderFor(ctx, c, at).FindToRestore(ctx, at, query, h)
 	if err != nil {
 		return r, err
 	}

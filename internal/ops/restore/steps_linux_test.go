@@ -25,6 +25,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -325,7 +326,7 @@ func TestRestoreAfterAFailedOneLeavesTheArchivedClusterBehind(t *testing.T) {
 	wantEqual(t, "state of the data", s.disk().State, joiner.DiskFresh)
 	wantEqual(t, "counts as a new host", isNewHost(s.disk()), false)
 	disk, _ := s.host().ReadDisk()
-	wantEqual(t, "cluster of the host's timeline", OwnTimeline(s.settings.Policy, disk).Cluster, old)
+	wantEqual(t, "cluster of the host's timeline", backup.OwnData(s.settings.Policy, disk).Timeline.Cluster, old)
 
 	s.must(os.Rename(s.tools+"/away", s.tools+"/member"))
 	s.restore()

@@ -12,17 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
-	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// OwnTimeline returns the timeline by which this host recognizes the snapshots of its cluster. It is zero if the host has no
-// data, or copies another cluster.
-func OwnTimeline(p joiner.Policy, d joiner.Disk) snapcatalog.Timeline {
-	if len(p.Unrelated) > 0 {
-		return snapcatalog.Timeline{}
-	}
-	return backup.OwnData(p, d).Timeline
-}
 
 // storeTimeout limits how long a restore waits for a store that it does not need.
 const storeTimeout = 30 * time.Second

@@ -75,7 +75,7 @@ func (f Finder) findInStore(ctx context.Context, at Place, q snapcatalog.Query) 
 		return none, err
 	}
 
-	s, err := snapshots.Source(ctx, at.Snapshot, at.complete(q), f.Log)
+	s, err := snapshots.Source(ctx, at.Snapshot, q, f.Log)
 	if filepath.Clean(at.Text) == s.Path { // a file keeps the path that the operator has typed
 		s.Path = at.Text
 	}

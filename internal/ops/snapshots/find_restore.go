@@ -7,42 +7,59 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
 
-// PlaceToRestore returns the argument of restore, unless that is the directory of a host whose bucket has newer data.
-// Such a directory has only the daily snapshots, so a restore from it would lose up to a day of writes. If the host has
-// lost its data, the directory says which of the bucket's timelines is its own.
-func (f Finder) PlaceToRestore(ctx context.Context, at Place, q snapcatalog.Query) Place {
+// FindToRestore is like Find, for a restore on the host h. The timeline of that host guides the choice at any place,
+// because its snapshots may have been copied there. Without a host, h is nil.
+func (f Finder) FindToRestore(ctx context.Context, at Place, q snapcatalog.Query, h *host.Host,
+) (snapfile.Source, error) {
+	restoresOwnCluster := h != nil && len(h.Settings().Policy.Unrelated) == 0 // otherwise it copies another one
+	if restoresOwnCluster {
+		disk, _ := h.ReadDisk() // the decision reads it again, and reports any error
+		q.Own = backup.OwnData(h.Settings().Policy, disk).Timeline
+	}
+
+	at, q = f.placeToRestore(ctx, at, q)
+	return f.Find(ctx, at, q)
+}
+
+// withRecordedTimeline completes the query of a host that has lost its data. The latest snapshot in its directory says
+// which of the bucket's timelines is its own.
+func (f Finder) withRecordedTimeline(ctx context.Context, q snapcatalog.Query) snapcatalog.Query {
+	if q.Own.Cluster != 0 {
+		return q
+	}
+	if latest, err := f.directory().Choose(ctx, "", snapcatalog.Query{}); err == nil {
+		q.Own = latest.Entry().Timeline
+	}
+	return q
+}
+
+// placeToRestore returns the argument of restore, unless that is the directory of a host whose bucket has newer data.
+// Such a directory has only the daily snapshots, so a restore from it would lose up to a day of writes. It also returns
+// the query for that place.
+func (f Finder) placeToRestore(ctx context.Context, at Place, q snapcatalog.Query) (Place, snapcatalog.Query) {
 	_, hasFrequent := f.Config.Schedule()
 	lacksFrequent := hasFrequent && f.Config.URL() != "" && at.IsOwn && at.Kind == Directory
 	if !lacksFrequent {
-		return at
+		return at, q
 	}
 
 	url := ParsePlace(f.Config.URL(), f.Config)
-	if latest, err := f.directory().Choose(ctx, "", snapcatalog.Query{}); err == nil {
-		url.recorded = latest.Entry().Timeline
-	}
-
-	switch isNewer, err := f.bucketIsNewer(ctx, url, q); {
+	inBucket := f.withRecordedTimeline(ctx, q)
+	switch isNewer, err := f.bucketIsNewer(ctx, url, q, inBucket); {
 	case err != nil:
 		f.Log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %v", at.Text, err)
 	case isNewer:
 		f.Log.Infof("using this host's bucket, which has newer data than %s; to restore a file from that directory, pass its path", at.Text)
-		return url
+		return url, inBucket
 	}
 
-	return at
-}
-
-// complete adds the recorded timeline to the query of a host without data.
-func (p Place) complete(q snapcatalog.Query) snapcatalog.Query {
-	if q.Own.Cluster == 0 {
-		q.Own = p.recorded
-	}
-	return q
+	return at, q
 }
 
 // bucketTimeout lets a restore from a directory continue if the disaster has also hit the bucket.
@@ -50,7 +67,7 @@ const bucketTimeout = 30 * time.Second
 
 // bucketIsNewer reports whether a host's bucket comes closer to the moment of a query than its directory does. If
 // the choice in the bucket is unclear, any newer snapshot counts, so that the restore refuses and lists the candidates.
-func (f Finder) bucketIsNewer(ctx context.Context, url Place, q snapcatalog.Query) (bool, error) {
+func (f Finder) bucketIsNewer(ctx context.Context, url Place, q, inBucket snapcatalog.Query) (bool, error) {
 	uploaded, err := f.Catalog(url)
 	if err != nil {
 		return false, err
@@ -60,7 +77,7 @@ func (f Finder) bucketIsNewer(ctx context.Context, url Place, q snapcatalog.Quer
 	local, localErr := f.directory().Choose(ctx, "", q)
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
-	remote, err := uploaded.Choose(ctx, "", url.complete(q))
+	remote, err := uploaded.Choose(ctx, "", inBucket)
 	isUnclear := errors.Is(err, backup.ErrUnclear)
 	switch {
 	case err != nil && !isUnclear:

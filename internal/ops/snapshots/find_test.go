@@ -60,7 +60,8 @@ func TestPlaceToRestore(t *testing.T) {
 			must(0, store.Put(t.Context(), n.String()+backup.ManifestSuffix, manifest.Sign(m.Host.Settings().SigningKeys())))
 		}
 
-		if got := m.finder().PlaceToRestore(t.Context(), ParsePlace(dir, *m.config), snapcatalog.Query{}); got.Kind != c.want {
+		got, _ := m.finder().placeToRestore(t.Context(), ParsePlace(dir, *m.config), snapcatalog.Query{})
+		if got.Kind != c.want {
 			t.Errorf("the bucket is %s: got %s", name, got.Text)
 		}
 	}
@@ -150,8 +151,8 @@ func TestRestoreAfterARestoreOnANewHost(t *testing.T) {
 			put(store, d)
 		}
 
-		place := m.finder().PlaceToRestore(t.Context(), ParsePlace(m.config.Dir, *m.config), snapcatalog.Query{})
-		source, err := m.finder().Find(t.Context(), place, snapcatalog.Query{})
+		place := ParsePlace(m.config.Dir, *m.config)
+		source, err := m.finder().FindToRestore(t.Context(), place, snapcatalog.Query{}, nil)
 		got := strings.Replace(fmt.Sprint(source.Path, err), m.config.Dir, "directory", 1)
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s", name, got)

@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 )
@@ -30,8 +29,6 @@ type Place struct {
 
 	Snapshot string // the name in its store, if the place is a single snapshot
 	store    string // the path or the URL of the store
-	// recorded stands in for the timeline of data that this host has lost. See Finder.PlaceToRestore.
-	recorded snapcatalog.Timeline
 }
 
 // OwnPlace returns the place of this host's snapshots.
