@@ -78,7 +78,10 @@ func newRun() *Run {
 	}
 
 	h.Close()
-	h.Options().Parts.Connections = host.Connections{Store: func(joiner.ID) etcdapi.Store { return listedKeys{} }}
+	h.Options().Parts.Connections = host.Connections{
+		Store:     func(joiner.ID) etcdapi.Store { return listedKeys{} },
+		NewProber: h.API().NewProber,
+	}
 	return &Run{Host: h, tasks: tasks}
 }
 

@@ -17,7 +17,8 @@ type fakeToken struct {
 	*fakeCluster
 	joiner.Discovery
 	down   bool
-	joined func() // runs after each answer
+	answer joiner.Discovery // the last one, which later observations have, like those of a host.Scanner
+	joined func()           // runs after each answer
 }
 
 func newToken(c *fakeCluster, later ...string) *fakeToken {
@@ -35,7 +36,7 @@ func newToken(c *fakeCluster, later ...string) *fakeToken {
 
 func (f *fakeToken) Observe(ctx context.Context, _ settings.Settings) (joiner.Observation, error) {
 	o, err := f.fakeCluster.Observe(ctx)
-	o.Discovery = joiner.Discovery{Kind: f.Kind, Error: "context canceled"}
+	o.Discovery = joiner.Discovery{Kind: f.Kind, Error: "context canceled"}.After(f.answer)
 	return o, err
 }
 
@@ -44,7 +45,8 @@ func (f *fakeToken) Look(context.Context) joiner.Discovery {
 	if f.down {
 		return joiner.Discovery{Kind: f.Kind, Error: "connection refused"}
 	}
-	return f.Discovery
+	f.answer = f.Discovery
+	return f.answer
 }
 
 func (f *fakeToken) Register(_ context.Context, e joiner.Entry) error {

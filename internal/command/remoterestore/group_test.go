@@ -24,6 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
+	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -72,6 +73,7 @@ func (g *lostGroup) newHost(out io.Writer) *host.Host {
 	h := must[*host.Host](g.T)(host.New(s, logging.NewReporter(log), host.Options{Parts: parts}))
 	g.Cleanup(h.Close)
 	parts.Observer, parts.Sources.Founding = g, g.mailbox.token
+	parts.NewHost = hosttest.NewHostLike(parts)
 	return h
 }
 

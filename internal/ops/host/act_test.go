@@ -102,7 +102,10 @@ func actor(t *testing.T) (rig, *calls, *strings.Builder) {
 	fakeEtcd(t, binary, "3.6.16")
 	p := joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}
 	h := newRig(t, settings.Settings{Policy: p, Etcd: etcdbin.Source{Binary: binary}}, log)
-	h.Connections = Connections{Locks: c, Membership: c, Sources: discovery.Several{Founding: service{c}}}
+	h.Connections = Connections{
+		Locks: c, Membership: c, Sources: discovery.Several{Founding: service{c}},
+		Observer: h.Observer, AskClaims: h.AskClaims,
+	}
 	h.seen.Discovery = joiner.Discovery{Kind: joiner.KindV2, Token: "t", Size: 2, Entries: []joiner.Entry{
 		{Key: "1", Value: "n1=http://10.0.0.1:2380"}, {Key: "2", Value: "n2=" + itsURL}, {Key: "3", Value: "n9=" + itsURL}, {Key: "5", Value: "n5=http://10.0.0.5:2380"},
 	}}

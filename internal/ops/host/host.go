@@ -26,6 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
@@ -43,6 +44,7 @@ import (
 type Host struct {
 	settings *settings.Settings
 	api      *Connections
+	client   *etcdapi.API // New has opened it, so Close closes it
 	options  *Options
 	reporter *logging.Reporter
 	disk     datadir.Reader
@@ -98,8 +100,15 @@ type Connections struct {
 	Snapshots   SnapshotSender
 	PatroniKeys patroni.Store
 	Store       func(cluster joiner.ID) etcdapi.Store // the keys of elastic-etcd
-	Observer    Observer                              // nil on a real machine
+	Observer    Observer
+	ObserveWith func(context.Context, ScanFunc) (joiner.Observation, error) // for a command with a scan of its own
+	AskClaims   func(ctx context.Context, peerURLs []string) map[string]peerport.Claim
+	NewProber   func(settings.Settings) serving.Prober
+	NewHost     NewFunc // see With
 }
+
+// NewFunc is the type of New.
+type NewFunc = func(settings.Settings, *logging.Reporter, Options) (*Host, error)
 
 // Probes are the requests of an observation.
 type Probes interface {
@@ -164,19 +173,21 @@ func New(s settings.Settings, r *logging.Reporter, o Options) (*Host, error) {
 	}
 
 	p := cmp.Or(o.Parts, new(Parts))
-	*p = Parts{Settings: s, Options: o, Connections: Connections{
-		Sources: sources, Client: c, Probes: c, Locks: c, Membership: c, Snapshots: c, PatroniKeys: c, Store: c.Store,
-	}}
-
 	h := &Host{
 		settings:    &p.Settings,
 		api:         &p.Connections,
+		client:      c,
 		options:     &p.Options,
 		reporter:    r,
 		etcd:        etcdbin.Program{Source: s.Etcd},
 		lastWarning: map[string]string{},
 	}
 	h.scanner = &Scanner{host: h, settings: h.settings, api: h.api, quotas: quotas{}}
+	*p = Parts{Settings: s, Options: o, Connections: Connections{
+		Sources: sources, Client: c, Probes: c, Locks: c, Membership: c, Snapshots: c, PatroniKeys: c, Store: c.Store,
+		Observer: h.scanner, ObserveWith: h.scanner.observeWith,
+		AskClaims: peerport.AskAll, NewProber: ports.NewProber, NewHost: New,
+	}}
 
 	if token := h.BucketToken(); token != nil {
 		token.Keys = func() signed.Keys { return h.settings.SigningKeys() } // a secret may turn out to be dropped
@@ -229,18 +240,12 @@ func (h *Host) PrepareForSandbox() (mayEnter bool) {
 // Close closes the connections and the decision history.
 func (h *Host) Close() {
 	h.api.Sources.Close()
-	if h.api.Client != nil { // a simulated host has none
-		h.api.Client.Close()
-	}
+	h.client.Close()
 	h.reporter.History.Close()
 }
 
 // CloseIdleConnections keeps the connections of the last observation from delaying the stop of a member.
-func (h *Host) CloseIdleConnections() {
-	if h.api.Client != nil { // a simulated host has none
-		h.api.Client.CloseIdleConnections()
-	}
-}
+func (h *Host) CloseIdleConnections() { h.client.CloseIdleConnections() }
 
 // Finish logs how the run ended, and returns an error with the plan's exit code, or nil on success.
 func (h *Host) Finish(plan joiner.Plan) error {
@@ -261,8 +266,8 @@ func (h *Host) logChanged(topic string, w advice.Warning) {
 	h.lastWarning[topic] = w.String()
 }
 
-// Observer reports the state of a member and its cluster, as a host with the given settings would find it. Tests use
-// it to replace the data directory, the discovery sources and the probes: see package hosttest.
+// Observer reports the state of a member and its cluster, as a host with the given settings would find it. On a real
+// machine, it is the host's Scanner. Package hosttest has one without a data directory, discovery sources or probes.
 type Observer interface {
 	Observe(ctx context.Context, s settings.Settings) (joiner.Observation, error)
 }
@@ -270,14 +275,7 @@ type Observer interface {
 // With returns a Host for the same machine with different settings, such as those of the next start, and with more
 // hints. The caller must call Close.
 func (h *Host) With(s settings.Settings, r *logging.Reporter, hints ...discovery.Hinter) (*Host, error) {
-	other, err := New(s, r, Options{Root: h.options.Root, Hints: hints})
-	if err == nil && h.api.Observer != nil { // keep the simulation
-		other.api.Client.Close()
-		sources := other.api.Sources
-		*other.api = *h.api
-		other.api.Sources = sources
-	}
-	return other, err
+	return h.api.NewHost(s, r, Options{Root: h.options.Root, Hints: hints})
 }
 
 // Secrets returns the manager of this host's secrets. It may remove dropped secrets from its settings.
@@ -315,12 +313,7 @@ func (h *Host) Serving(s joiner.Status) serving.Guard {
 }
 
 // Prober returns a client that probes the APIs on the members' client ports.
-func (h *Host) Prober() serving.Prober {
-	if simulated, canProbe := h.api.Observer.(serving.Prober); canProbe {
-		return simulated
-	}
-	return ports.NewProber(h.Settings())
-}
+func (h *Host) Prober() serving.Prober { return h.api.NewProber(h.Settings()) }
 
 // BucketToken returns the discovery source if it is a token in a bucket, and otherwise nil.
 func (h *Host) BucketToken() *tokenstore.Source {

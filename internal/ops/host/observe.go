@@ -23,7 +23,7 @@ import (
 // Observe reads the data directory, queries the discovery sources, and probes every member that they lead to. It
 // returns the status of this host's cluster, and the observation behind it. It writes nothing.
 func (h *Host) Observe(ctx context.Context) (joiner.Status, joiner.Observation, error) {
-	o, err := h.scanner.Observe(ctx, h.scanner.scan)
+	o, err := h.api.Observer.Observe(ctx, h.Settings())
 	s, _ := joiner.StatusOf(h.settings.Policy, o)
 	return s, o, err
 }
@@ -59,17 +59,16 @@ type Scanner struct {
 // ScanFunc makes one scan, with the etcd binary that is currently selected.
 type ScanFunc = func(context.Context) (joiner.Observation, error)
 
-// Observe repeats a scan until it was made with the right etcd binary.
+// Observe implements Observer. A Scanner needs no copy of the settings, because it shares them with its Host.
+func (sc *Scanner) Observe(ctx context.Context, _ settings.Settings) (joiner.Observation, error) {
+	return sc.observeWith(ctx, sc.scan)
+}
+
+// observeWith repeats a scan until it was made with the right etcd binary.
 //
 // On a host with our etcd packages, the observation determines which package to run. The checks of the data and of the
-// settings depend on the etcd version, so Observe starts over if the selection has changed.
-func (sc *Scanner) Observe(ctx context.Context, scan ScanFunc) (joiner.Observation, error) {
-	if sc.api.Observer != nil {
-		o, err := sc.api.Observer.Observe(ctx, *sc.settings)
-		o.Discovery = o.Discovery.After(sc.token)
-		return o, err
-	}
-
+// settings depend on the etcd version, so it starts over if the selection has changed.
+func (sc *Scanner) observeWith(ctx context.Context, scan ScanFunc) (joiner.Observation, error) {
 	etcd := &sc.host.etcd
 	o, err := scan(ctx)
 	if err != nil || etcd.Packages == nil {
@@ -82,7 +81,7 @@ func (sc *Scanner) Observe(ctx context.Context, scan ScanFunc) (joiner.Observati
 
 	isNewFault := sc.nextVersion.recordFault(etcd.Chosen, o, sc.versionsIn(o))
 	if isNewFault {
-		return sc.Observe(ctx, scan)
+		return sc.observeWith(ctx, scan)
 	}
 
 	o.EtcdLacks = etcd.Lack(o.EtcdVersion)

@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/peerport"
@@ -146,5 +147,29 @@ func TestSurveyLeavesOutEmptyHosts(t *testing.T) {
 
 	if got := format.Join(seen, " ", func(s joiner.Sighting) string { return s.URL }); got != laterPeer {
 		t.Errorf("servers run at %q, want %q", got, laterPeer)
+	}
+}
+
+// fixedToken is a discovery service whose answer the test sets.
+type fixedToken struct {
+	discovery.Source
+	answer joiner.Discovery
+}
+
+func (f fixedToken) Look(context.Context) joiner.Discovery { return f.answer }
+
+func TestScanKeepsTheTokenThatWasRead(t *testing.T) {
+	h, _, _ := actor(t)
+	token := h.seen.Discovery
+	h.Sources.Founding = fixedToken{answer: token}
+	h.host.Scanner().ReadToken(t.Context())
+
+	h.Sources.Founding = fixedToken{answer: joiner.Discovery{Kind: token.Kind, Error: "connection refused"}}
+	o, err := h.host.Scanner().Read(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := len(o.Discovery.Entries), len(token.Entries); got != want {
+		t.Errorf("the scan has %d entries, want %d", got, want)
 	}
 }

@@ -11,10 +11,6 @@ import (
 // Survey finds out whether members of a lost cluster still run. It probes the addresses of the
 // given members, and those that the sources in o supply.
 func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
-	if h.api.Observer != nil { // a simulated host has no network
-		return h.scanner.surveyAll(ctx, members, o)
-	}
-
 	seen, claims := h.scanner.surveyWithClaims(ctx, members, o)
 	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] == peerport.Yielding })
 }
@@ -32,7 +28,7 @@ func (sc *Scanner) surveyAll(ctx context.Context, members []joiner.Member, o joi
 // this host from restoring, because only one of the two will start.
 func (sc *Scanner) surveyBeforeRestore(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
 	if o.Disk.State == joiner.DiskFresh { // a start that is waiting on this host must stop proving that there is no data
-		peerport.AskAll(ctx, sc.settings.Policy.PeerURLs)
+		sc.api.AskClaims(ctx, sc.settings.Policy.PeerURLs)
 	}
 
 	seen, claims := sc.surveyWithClaims(ctx, members, o)
@@ -45,7 +41,7 @@ func (sc *Scanner) surveyBeforeRestore(ctx context.Context, members []joiner.Mem
 // by several, such as by its name and its address, and a second survey has to show that the others are closed too.
 func (sc *Scanner) surveyWithClaims(ctx context.Context, members []joiner.Member, o joiner.Observation) ([]joiner.Sighting, map[string]peerport.Claim) {
 	seen := sc.surveyAll(ctx, members, o)
-	claims := claimsAmong(ctx, seen)
+	claims := sc.claimsAmong(ctx, seen)
 
 	hasYielded := func(s joiner.Sighting) bool { return claims[s.URL] == peerport.Yielding }
 	lacksClaim := func(s joiner.Sighting) bool { return peerport.IsUnidentified(s) && claims[s.URL] == peerport.Claim{} }
@@ -54,16 +50,16 @@ func (sc *Scanner) surveyWithClaims(ctx context.Context, members []joiner.Member
 	}
 
 	seen = sc.surveyAll(ctx, members, o)
-	return seen, claimsAmong(ctx, seen)
+	return seen, sc.claimsAmong(ctx, seen)
 }
 
 // claimsAmong asks the unidentified servers for their claims, and returns them by URL.
-func claimsAmong(ctx context.Context, seen []joiner.Sighting) map[string]peerport.Claim {
+func (sc *Scanner) claimsAmong(ctx context.Context, seen []joiner.Sighting) map[string]peerport.Claim {
 	var urls []string
 	for _, s := range seen {
 		if peerport.IsUnidentified(s) {
 			urls = append(urls, s.URL)
 		}
 	}
-	return peerport.AskAll(ctx, urls)
+	return sc.api.AskClaims(ctx, urls)
 }

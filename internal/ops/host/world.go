@@ -58,16 +58,24 @@ func (w *World) Observation() joiner.Observation { return w.seen }
 
 // Observe implements joiner.World.
 func (w *World) Observe(ctx context.Context) (joiner.Observation, error) {
-	return w.ObserveWith(ctx, w.host.scanner.scan)
+	o, err := w.host.api.Observer.Observe(ctx, w.host.Settings())
+	if err != nil {
+		return o, err
+	}
+	return w.keep(ctx, o), nil
 }
 
 // ObserveWith is like Observe, for a world that has a scan of its own.
 func (w *World) ObserveWith(ctx context.Context, scan ScanFunc) (joiner.Observation, error) {
-	o, err := w.host.scanner.Observe(ctx, scan)
+	o, err := w.host.api.ObserveWith(ctx, scan)
 	if err != nil {
 		return o, err
 	}
+	return w.keep(ctx, o), nil
+}
 
+// keep adds what only a decision needs to an observation, and keeps the result for the next step.
+func (w *World) keep(ctx context.Context, o joiner.Observation) joiner.Observation {
 	for _, c := range o.Clusters {
 		leads := o.Disk.Running && c.Leader == o.Disk.MemberID
 		if w.isRunning && leads { // the decision may transfer the leadership away from this host
@@ -77,7 +85,7 @@ func (w *World) ObserveWith(ctx context.Context, scan ScanFunc) (joiner.Observat
 
 	o.Saved = w.lastSnapshot.isRecentFor(o.Clusters)
 	w.seen = o
-	return o, nil
+	return o
 }
 
 // markInterrupted turns a plan that a signal cut short into a temporary failure.

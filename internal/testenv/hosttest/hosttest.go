@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -105,10 +106,29 @@ func New(t *testing.T, voters int) *World {
 	m := members{World: w}
 	w.Parts.Connections = host.Connections{
 		Observer: m, Probes: m, Locks: m, Membership: m, PatroniKeys: &Patroni{AuthOff: true}, Store: m.Store,
+		ObserveWith: func(ctx context.Context, _ host.ScanFunc) (joiner.Observation, error) {
+			return w.Parts.Observer.Observe(ctx, w.Parts.Settings)
+		},
+		AskClaims: func(context.Context, []string) map[string]peerport.Claim { return nil },
+		NewProber: func(settings.Settings) serving.Prober { return w },
+		NewHost:   NewHostLike(&w.Parts),
 	}
 	w.Host, w.Unit = h, etcdunit.Of(w.Loaded)
 	w.Unit.Manager, w.Unit.HostRoot = systemd{World: w}, t.TempDir()
 	return w
+}
+
+// NewHostLike returns a host.NewFunc whose hosts share the simulated connections, except for the discovery sources.
+func NewHostLike(simulated *host.Parts) host.NewFunc {
+	return func(s settings.Settings, r *logging.Reporter, o host.Options) (*host.Host, error) {
+		o.Parts = new(host.Parts)
+		h, err := host.New(s, r, o)
+
+		shared := simulated.Connections
+		shared.Sources = o.Parts.Sources
+		o.Parts.Connections = shared
+		return h, err
+	}
 }
 
 // Fail makes each call with this event fail.
