@@ -32,6 +32,11 @@ func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, joiner.Ob
 
 // Run runs decide until it reaches a result or --timeout expires. With --standby there is no time limit.
 func (w *World) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
+	return w.RunAs(ctx, w, decide)
+}
+
+// RunAs is like Run, but gives the decision an outer world, which embeds w and replaces some of its methods.
+func (w *World) RunAs(ctx context.Context, outer joiner.World, decide Decision) (joiner.Plan, error) {
 	h := w.host
 	h.ReadAhead(ctx)
 	h.hostInfo = nil
@@ -46,7 +51,7 @@ func (w *World) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
 	}
 
 	h.reporter.Until, _ = limited.Deadline()
-	plan, err := decide(limited, h.settings.Policy, w)
+	plan, err := decide(limited, h.settings.Policy, outer)
 	if err != nil {
 		return plan, exit.Unexpected(err)
 	}

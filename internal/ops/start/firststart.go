@@ -35,7 +35,7 @@ func (st *Start) decide(ctx context.Context) (joiner.Plan, error) {
 }
 
 // contestFirstStart returns the plan to start on restored data only if no other host does the same.
-func (st *Start) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joiner.Plan, err error) {
+func (st *Start) contestFirstStart(ctx context.Context, plan joiner.Plan) (joiner.Plan, error) {
 	h := st.host
 	receipt := datadir.ReadReceipt(h.Settings().Policy.DataDir)
 	if !h.Settings().Policy.Group && !st.knowsOtherHosts(receipt.Members) {
@@ -45,33 +45,55 @@ func (st *Start) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joi
 	h.Log().Info("this is the first start after a restore: checking that no other host starts a restored cluster too")
 	own := peerport.Claim{Cluster: st.Observation().Disk.ClusterID, Revision: receipt.Revision}
 	h.RegisterMember(ctx, plan) // new hosts of a group know each other only through the token
-	deadline := time.Now().Add(h.Settings().Timeout)
-	sighted := sightedClusters{}
-	look := func(ctx context.Context) ([]peerport.Rival, bool) {
-		o := st.Observation()
-		seen := h.API().Probes.Survey(ctx, receipt.Members, host.Where(o.Discovery, o.Hints, 0))
-		rivals := rivalsAmong(ctx, seen, own, h.Settings().Policy.Unrelated)
-		plan, err = st.run(ctx) // after the survey, so that an etcd which has just become ready is seen by one of them
-		switch {
-		case err != nil || plan.Reason != joiner.ResumeUnconfirmed:
-			return nil, true
-		case len(rivals) > 0 && time.Now().After(deadline):
-			plan = awaitRival(rivals[0])
-			return nil, true
-		case len(rivals) > 0:
-			st.Report(awaitRival(rivals[0]))
-		}
 
-		return append(rivals, sighted.addNew(seen)...), false
+	search := rivalSearch{
+		start:    st,
+		own:      own,
+		former:   receipt.Members,
+		deadline: time.Now().Add(h.Settings().Timeout),
+		sighted:  sightedClusters{},
 	}
-
 	publish := func() { st.publishClaim(own) }
-	won := peerport.Contest{Own: own, Publish: publish, Withdraw: st.claim.Withdraw, Look: look}.Win(ctx)
-	if !won && plan.Reason == joiner.ResumeUnconfirmed { // a signal has ended the contest
+	won := peerport.Contest{Own: own, Publish: publish, Withdraw: st.claim.Withdraw, Look: search.poll}.Win(ctx)
+	if !won && search.plan.Reason == joiner.ResumeUnconfirmed { // a signal has ended the contest
 		return st.run(ctx)
 	}
 
-	return plan, err
+	return search.plan, search.err
+}
+
+// rivalSearch finds the other hosts that are about to start a restored cluster.
+type rivalSearch struct {
+	start    *Start
+	own      peerport.Claim
+	former   []joiner.Member // of the cluster that the snapshot is from
+	deadline time.Time
+	sighted  sightedClusters
+
+	// The decision of the latest poll. A contest polls at least once.
+	plan joiner.Plan
+	err  error
+}
+
+// poll implements peerport.Contest.Look. It surveys the other hosts and then decides again, so that one of the two sees
+// an etcd that has just become ready.
+func (s *rivalSearch) poll(ctx context.Context) (rivals []peerport.Rival, givesUp bool) {
+	h, o := s.start.host, s.start.Observation()
+	seen := h.API().Probes.Survey(ctx, s.former, host.Where(o.Discovery, o.Hints, 0))
+	rivals = rivalsAmong(ctx, seen, s.own, h.Settings().Policy.Unrelated)
+
+	s.plan, s.err = s.start.run(ctx)
+	switch {
+	case s.err != nil || s.plan.Reason != joiner.ResumeUnconfirmed:
+		return nil, true
+	case len(rivals) > 0 && time.Now().After(s.deadline):
+		s.plan = awaitRival(rivals[0])
+		return nil, true
+	case len(rivals) > 0:
+		s.start.Report(awaitRival(rivals[0]))
+	}
+
+	return append(rivals, s.sighted.addNew(seen)...), false
 }
 
 // sightedClusters are the clusters that have answered during a contest.
@@ -110,7 +132,7 @@ func (st *Start) knowsOtherHosts(former []joiner.Member) bool {
 func rivalsAmong(ctx context.Context, seen []joiner.Sighting, own peerport.Claim, unrelated []string) (rivals []peerport.Rival) {
 	identified := filter.Keep(seen, func(s joiner.Sighting) bool { return s.Cluster != 0 })
 	for _, s := range seen {
-		// The same rule as in the restore excuses a server: it is declared unrelated, or has answered at its other port.
+		// A server is no rival if --unrelated names it, or if it has identified itself at its other port.
 		_, isUnexplained := joiner.Former{Unrelated: unrelated}.MayRun(append(slices.Clip(identified), s))
 		if !peerport.IsUnidentified(s) || !isUnexplained {
 			continue

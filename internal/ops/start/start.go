@@ -109,9 +109,7 @@ func (st *Start) recordHistory(plan joiner.Plan, o joiner.Observation) {
 func (st *Start) run(ctx context.Context) (joiner.Plan, error) {
 	defer st.proofs.prover.Withdraw()
 
-	plan, err := st.Run(ctx, func(ctx context.Context, p joiner.Policy, _ joiner.World) (joiner.Plan, error) {
-		return joiner.Run(ctx, p, st)
-	})
+	plan, err := st.RunAs(ctx, st, joiner.Run)
 	if err == nil && plan.Reason == joiner.Found {
 		st.proofs.prover.Finish(ctx, st.proofs.others)
 	}
