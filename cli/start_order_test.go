@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"net"
@@ -117,6 +116,25 @@ func TestStartWithOutdatedSettings(t *testing.T) {
 	}
 }
 
+func TestJoinWarnsOfARejectingPeerPort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const want = "bad certificate"
+		r := newRecordedStart(t)
+		r.registerMembers()
+		r.peerAnswers = []joiner.PeerAnswer{
+			{Member: 1, URL: r.world.Member(1).PeerURLs[0], Error: want, Rejects: true},
+			{Member: 2, URL: r.world.Member(2).PeerURLs[0]},
+		}
+
+		_, err := r.run()
+		r.must(err)
+
+		if got := r.world.Log.String(); !strings.Contains(got, want) {
+			t.Errorf("the log is\n%s\nwant a warning with %q", got, want)
+		}
+	})
+}
+
 func (r *recordedStart) newSettings() clusterconf.Record {
 	values := clusterconf.Values{"ETCD_LOG_LEVEL": "warn"}
 	return clusterconf.Record{Cluster: r.cluster.ID, Generation: 1, Values: values}
@@ -128,13 +146,14 @@ type recordedStart struct {
 	host.Locks
 	host.Membership
 
-	t        *testing.T
-	root     string
-	settings settings.Settings
-	world    *hosttest.World
-	token    joiner.Discovery
-	cluster  *joiner.Cluster
-	on       map[string]func() // runs at an event
+	t           *testing.T
+	root        string
+	settings    settings.Settings
+	world       *hosttest.World
+	token       joiner.Discovery
+	cluster     *joiner.Cluster
+	peerAnswers []joiner.PeerAnswer
+	on          map[string]func() // runs at an event
 
 	mu     sync.Mutex
 	files  map[string]string
@@ -174,7 +193,7 @@ func (r *recordedStart) openHost() (_ *host.Host, err error) {
 	r.must(err)
 
 	log := logrus.New()
-	log.SetOutput(io.Discard)
+	log.SetOutput(&r.world.Log)
 	var parts host.Parts
 	h, err := host.New(r.settings, logging.NewReporter(log), host.Options{Starts: true, Parts: &parts})
 	r.must(err)
@@ -293,7 +312,7 @@ func (r *recordedStart) Survey(context.Context, []joiner.Member, etcdapi.Where) 
 
 func (r *recordedStart) Knock(context.Context, etcdapi.PeerDialer, []joiner.Member) []joiner.PeerAnswer {
 	r.record("probe the peer ports")
-	return nil
+	return r.peerAnswers
 }
 
 func (r *recordedStart) Claim(_ context.Context, _ joiner.ID, i *joiner.Intent) error {

@@ -139,5 +139,5 @@ func updateDownRecords(ctx context.Context, w World, d Decision) {
 	}
 }
 
-// readOnlyWorld wraps a World so that it does not implement SilenceKeeper.
+// readOnlyWorld wraps a World so that it implements neither SilenceKeeper nor preparer.
 type readOnlyWorld struct{ World }

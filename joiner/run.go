@@ -29,6 +29,15 @@ type World interface {
 	Wait(ctx context.Context, d time.Duration) bool
 }
 
+// preparer is a World whose host needs something from the cluster before it can join, such as a certificate that the
+// members accept. That cannot be a step, because the decision depends on the result. A dry run does not prepare.
+type preparer interface {
+	// PrepareToJoin follows each observation that leads to a decision. It may write to the host, and returns the
+	// observation with the facts that depend on that. If the policy has turned out to be outdated, Run returns the zero
+	// Plan. It keeps the membership lock, because the caller is about to run again with a new policy.
+	PrepareToJoin(ctx context.Context, o Observation) (_ Observation, isOutdated bool, _ error)
+}
+
 // Refusal is an error that a retry cannot fix, such as a directory that is not
 // writable.
 type Refusal struct {
@@ -57,6 +66,10 @@ func (r *Refusal) Unwrap() error { return r.Err }
 // ends. It returns the last plan, whose Exit is the exit code.
 func Run(ctx context.Context, p Policy, w World) (Plan, error) {
 	plan, o, err := loop(ctx, &p, w, RulesJoin, Plan.Final)
+	if plan.Step == "" { // the policy is outdated: see preparer
+		return plan, err
+	}
+
 	if plan.Reason != ResumeRunning && plan.Reason != DataInUse { // otherwise the lock belongs to another run, such as hold
 		p.Releases = plan.Step == StepEmit && o.Disk.State == DiskData // its etcd has stopped, so the restart lock has served its purpose
 		releaseUnusedLock(ctx, p, plan, o, w)
@@ -205,7 +218,7 @@ type rounds struct {
 func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool) (plan Plan, o Observation, err error) {
 	run := rounds{began: time.Now()}
 	for {
-		seen, err := run.observe(ctx, w)
+		seen, isOutdated, err := run.observeAndPrepare(ctx, w)
 		switch {
 		case ctx.Err() != nil && plan.Step == "":
 			return planAtTimeoutBeforeObservation(seen), o, nil
@@ -215,6 +228,8 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 			return refusalOf("cannot observe this host", err), o, nil
 		case err != nil:
 			return refusalOf("cannot observe this host", err), o, err
+		case isOutdated:
+			return Plan{}, o, nil
 		}
 
 		o, *p = seen, run.past.settle(r, *p, seen)
@@ -257,13 +272,19 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 	}
 }
 
-// observe returns the predicted observation if there is one, and otherwise makes a new one.
-func (run *rounds) observe(ctx context.Context, w World) (Observation, error) {
+// observeAndPrepare returns the predicted observation if there is one. Otherwise it makes a new one, and passes it to
+// a preparer.
+func (run *rounds) observeAndPrepare(ctx context.Context, w World) (_ Observation, isOutdated bool, _ error) {
 	if run.known != nil {
-		return *run.known, nil
+		return *run.known, false, nil
 	}
+
 	run.looked = time.Now()
-	return w.Observe(ctx)
+	o, err := w.Observe(ctx)
+	if joining, prepares := w.(preparer); prepares && err == nil {
+		return joining.PrepareToJoin(ctx, o)
+	}
+	return o, false, err
 }
 
 // recordStep records the result of a step, and reports whether the next round may follow without a pause. A repeated

@@ -533,3 +533,39 @@ func TestCountIsOfOneCluster(t *testing.T) {
 		}
 	}
 }
+
+// outdatedScript finds its policy outdated after the first step.
+type outdatedScript struct {
+	script
+	preparations int
+}
+
+func (s *outdatedScript) PrepareToJoin(_ context.Context, o Observation) (Observation, bool, error) {
+	s.preparations++
+	return o, len(s.steps) > 0, nil
+}
+
+func TestOutdatedPolicyKeepsTheLock(t *testing.T) {
+	w := &outdatedScript{script: script{world: []Observation{full}, fail: 1}}
+	plan, err := Run(t.Context(), host(4), w)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if plan.Step != "" {
+		t.Errorf("the plan has the step %q, want none", plan.Step)
+	}
+	if want := []string{"remove"}; !slices.Equal(w.steps, want) {
+		t.Errorf("the steps are %q, want %q", w.steps, want)
+	}
+}
+
+func TestDryRunDoesNotPrepare(t *testing.T) {
+	w := &outdatedScript{script: script{world: []Observation{roomy}}}
+	if _, _, err := Rehearse(t.Context(), host(4), w); err != nil {
+		t.Fatal(err)
+	}
+	if w.preparations != 0 {
+		t.Errorf("the host was prepared %d times, want 0", w.preparations)
+	}
+}

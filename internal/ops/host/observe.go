@@ -34,8 +34,8 @@ func (h *Host) ObservePatiently(ctx context.Context) (joiner.Status, joiner.Obse
 	return h.Observe(ctx)
 }
 
-// Scanner makes the observations of a Host. One scan has three stages: Read, Probe and Complete. They are separate
-// because a start has work of its own between them.
+// Scanner makes the observations of a Host. One scan has four stages: Read, Probe, Complete and WithPeerPorts. They
+// are separate because a start has work of its own between them.
 type Scanner struct {
 	host     *Host
 	settings *settings.Settings
@@ -132,7 +132,7 @@ func (sc *Scanner) scan(ctx context.Context) (joiner.Observation, error) {
 			return o, err
 		}
 		if o, isCurrent := sc.Probe(ctx, o); isCurrent {
-			return sc.Complete(ctx, o), nil
+			return sc.WithPeerPorts(ctx, sc.Complete(ctx, o)), nil
 		}
 	}
 }
@@ -185,7 +185,7 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 	return o, !sc.hasStartedDuring(o)
 }
 
-// Complete ends a scan with the facts that depend on the members' answers.
+// Complete adds the facts that depend on the members' answers.
 func (sc *Scanner) Complete(ctx context.Context, o joiner.Observation) joiner.Observation {
 	sc.addStartFacts(ctx, &o)
 	o.Keys = sc.compareDisk(ctx, o)
@@ -193,6 +193,14 @@ func (sc *Scanner) Complete(ctx context.Context, o joiner.Observation) joiner.Ob
 	o.RanAlone = ranAlone(sc.host.Settings(), o.Disk)
 	o.Forgotten = sc.registrationMissingFor(o)
 	sc.token = o.Discovery
+	return o
+}
+
+// WithPeerPorts adds whether the members' peer ports accept this host's etcd, with the certificate that it has now.
+func (sc *Scanner) WithPeerPorts(ctx context.Context, o joiner.Observation) joiner.Observation {
+	if o.Disk.State != joiner.DiskData && !o.Disk.Running { // a host with data starts regardless of the results
+		o.Preflight.Peers = sc.ProbePeerPorts(ctx, o)
+	}
 	return o
 }
 
@@ -290,10 +298,6 @@ func (sc *Scanner) addStartFacts(ctx context.Context, o *joiner.Observation) {
 	comparesQuotas := o.Preflight.Quota.Bytes != 0 && !o.Disk.Running && !resumes
 	if comparesQuotas {
 		sc.quotas.addTo(ctx, sc.api.Probes, o.Clusters)
-	}
-
-	if o.Disk.State != joiner.DiskData && !o.Disk.Running { // a host with data starts regardless of the results
-		o.Preflight.Peers = sc.ProbePeerPorts(ctx, *o)
 	}
 
 	sc.addEviction(ctx, o)

@@ -17,14 +17,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// errOutdated is how the world ends joiner's loop for Decision.IsOutdated. Any other way would release the membership
-// lock, which the next attempt needs.
-var errOutdated = errors.New("this host's copy of the cluster's settings has changed")
-
 // settingsFetch is the state of fetchSettings.
 type settingsFetch struct {
 	at         time.Time
-	hasChanged bool
+	hasChanged bool // the copy differs from the settings with which the host was opened
 }
 
 // fetchSettings gives a host that is about to join a copy of the cluster's settings. It discards an earlier copy, which may
@@ -57,21 +53,16 @@ func (st *Start) fetchSettings(ctx context.Context, o joiner.Observation) error 
 
 	if hasInherited || !stored.Newest.SetsSameAs(own.Copy.Record) {
 		st.settingsFetch.hasChanged = true
-		return errOutdated
 	}
 
 	return nil
 }
 
 // refreshSettings keeps the copy of a waiting host up to date. Only the fetch before a change of the membership must succeed.
-func (st *Start) refreshSettings(ctx context.Context, o joiner.Observation) error {
+func (st *Start) refreshSettings(ctx context.Context, o joiner.Observation) {
 	if time.Since(st.settingsFetch.at) > host.PeerProbeInterval {
 		_ = st.fetchSettings(ctx, o)
 	}
-	if st.settingsFetch.hasChanged {
-		return errOutdated
-	}
-	return nil
 }
 
 // inheritIfDue makes up for a setup that could not reach the cluster.
@@ -117,34 +108,34 @@ func (st *Start) issueCertificateToJoin(ctx context.Context, o joiner.Observatio
 }
 
 // dropFormerSettings keeps a new cluster from inheriting the settings of the one in which this host was a member before.
-func dropFormerSettings(own conffile.Cluster, c joiner.EtcdConfig, d joiner.Disk) error {
+func dropFormerSettings(own conffile.Cluster, c joiner.EtcdConfig, d joiner.Disk) (hasChanged bool, _ error) {
 	bootstraps := c.InitialClusterState == joiner.StateNew && d.State == joiner.DiskFresh
 	hasSettings := own.Copy.Exists() || !own.Inherited.IsEmpty()
 	hasFiles := hasSettings || own.Inherited.Due
 	if !bootstraps || !hasFiles {
-		return nil
+		return false, nil
 	}
 
 	err := errors.Join(own.File.Save(clusterconf.Copy{}, nil), own.File.SaveInherited(clusterconf.Inheritance{}))
 	switch {
 	case !hasSettings:
-		return nil
+		return false, nil
 	case err != nil:
-		return exit.WriteFailed(err)
+		return false, exit.WriteFailed(err)
 	}
 
-	return errOutdated
+	return true, nil
 }
 
 // dropInheritedV2 forgets the v2 API at the first start of an etcd that has none.
-func dropInheritedV2(own conffile.Cluster, version joiner.Version, log *logrus.Logger) error {
+func dropInheritedV2(own conffile.Cluster, version joiner.Version, log *logrus.Logger) (hasChanged bool) {
 	if !own.Inherited.Listeners.V2 || !version.Known() || version.HasV2() {
-		return nil
+		return false
 	}
 
 	if err := own.File.Disinherit(clusterconf.Values{clusterconf.V2API: ""}); err != nil {
 		log.Warnf("etcd %s ignores the inherited %s, which could not be removed: %v", version, clusterconf.V2API, err)
-		return nil
+		return false
 	}
-	return errOutdated
+	return true
 }

@@ -9,7 +9,6 @@ package start
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -55,6 +54,7 @@ type Start struct {
 	settingsFetch  settingsFetch
 	secretChosenAt time.Time // when issueCertificateToJoin last chose a secret
 	proxyCheck     proxyCheck
+	peerAnswers    []joiner.PeerAnswer // from the last PrepareToJoin
 }
 
 // New returns a start that owns h, which must have been created with host.Options.Starts. The caller must call Close.
@@ -69,24 +69,25 @@ func (st *Start) Close() {
 }
 
 // Decide decides whether etcd may start, and changes the membership if that is needed. If the plan has the step
-// joiner.StepEmit, the host is ready for etcd.
+// joiner.StepEmit and is not outdated, the host is ready for etcd.
 func (st *Start) Decide(ctx context.Context) (Decision, error) {
 	began := time.Now()
 	plan, err := st.decide(ctx)
-	o := st.Observation()
-	st.recordHistory(plan, o)
-
-	if err == nil && plan.Step == joiner.StepEmit {
-		plan.Config.More = st.host.Settings().Derived
-		err = st.prepareHost(ctx, *plan.Config, o)
-	} else {
-		st.recordCopy(plan, o.Disk)
-	}
-
-	if errors.Is(err, errOutdated) {
+	if st.settingsFetch.hasChanged && plan.Step == "" { // PrepareToJoin has ended the run
 		return Decision{IsOutdated: true}, nil
 	}
-	return Decision{Plan: plan, Observation: o, Began: began}, err
+
+	d := Decision{Plan: plan, Observation: st.Observation(), Began: began}
+	d.Observation.Preflight.Peers = st.peerAnswers // Record warns of the members that reject this host
+	st.recordHistory(plan, d.Observation)
+	if err != nil || plan.Step != joiner.StepEmit {
+		st.recordCopy(plan, d.Observation.Disk)
+		return d, err
+	}
+
+	d.Plan.Config.More = st.host.Settings().Derived
+	d.IsOutdated, err = st.prepareHost(ctx, *d.Plan.Config, d.Observation)
+	return d, err
 }
 
 // recordHistory keeps the proof that the data has another history, or deletes one that no longer holds. A lenient start
@@ -116,8 +117,9 @@ func (st *Start) run(ctx context.Context) (joiner.Plan, error) {
 	return plan, err
 }
 
-// prepareHost writes what etcd needs besides its configuration.
-func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.Observation) error {
+// prepareHost writes what etcd needs besides its configuration. It stops early if it has changed the settings.
+func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.Observation,
+) (isOutdated bool, err error) {
 	h := st.host
 	h.Secrets().ChooseForStart(ctx, o)
 	h.RecordMounts(o.Disk)
@@ -132,19 +134,19 @@ func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.
 			h.Log().Warn(err)
 		}
 		if err := host.AuthDueFile(s.Certs).Record(c); err != nil {
-			return exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
+			return false, exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
 		}
 	}
 
-	if err := dropFormerSettings(s.Cluster, c, o.Disk); err != nil {
-		return err
+	if isOutdated, err = dropFormerSettings(s.Cluster, c, o.Disk); isOutdated || err != nil {
+		return isOutdated, err
 	}
-	if err := dropInheritedV2(s.Cluster, o.EtcdVersion, h.Log()); err != nil {
-		return err
+	if isOutdated = dropInheritedV2(s.Cluster, o.EtcdVersion, h.Log()); isOutdated {
+		return true, nil
 	}
 
 	// A spare host may have waited for months, so its certificates may be due for renewal.
-	return confload.Renew(s.Certs)
+	return false, confload.Renew(s.Certs)
 }
 
 // DryRun predicts the steps of a start without changing anything: see joiner.Rehearse. It asks for proofs, but gives

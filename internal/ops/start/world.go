@@ -2,18 +2,19 @@ package start
 
 import (
 	"context"
+	"errors"
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Observe implements joiner.World.
+// Observe implements joiner.World. It writes nothing.
 func (st *Start) Observe(ctx context.Context) (joiner.Observation, error) {
 	return st.ObserveWith(ctx, st.scan)
 }
 
-// scan makes the three stages of a scan. Once it has found the cluster, it gives a host without data what that needs in
-// order to join. That cannot wait for a step, because the last stage checks whether the members accept this host.
+// scan adds the other hosts' proofs and the check of the Destination to the stages of a host.Scanner. It leaves the
+// last stage to PrepareToJoin, which first issues the certificate that the peer ports have to accept.
 func (st *Start) scan(ctx context.Context) (joiner.Observation, error) {
 	scanner := st.host.Scanner()
 	o, err := scanner.Read(ctx)
@@ -33,23 +34,43 @@ func (st *Start) scan(ctx context.Context) (joiner.Observation, error) {
 		o.Preflight.Undeliverable = err.Error()
 		o.Preflight.UndeliverableForGood = !exit.Temporary(err)
 	}
-	if st.isDryRun {
-		return scanner.Complete(ctx, o), nil
-	}
-
-	if err := st.refreshSettings(ctx, o); err != nil {
-		return o, err
-	}
-	for _, c := range o.Clusters {
-		if warning := c.SizeWarning(); warning != "" { // status has a line for that, so only a start warns
-			st.host.WarnOnce(joiner.SizeKey, warning)
-		}
-	}
-	st.issueCertificateToJoin(ctx, o)
 
 	o = scanner.Complete(ctx, o)
-	st.addProxyFacts(ctx, &o)
+	if st.isDryRun { // no PrepareToJoin follows
+		o = scanner.WithPeerPorts(ctx, o)
+	}
 	return o, nil
+}
+
+// PrepareToJoin writes the cluster's settings and a certificate to a host without data, and then adds to o whether its
+// etcd would reach the members. joiner.Run calls it between Observe and the decision, and stops if the settings are
+// outdated.
+func (st *Start) PrepareToJoin(ctx context.Context, o joiner.Observation,
+) (_ joiner.Observation, isOutdated bool, err error) {
+	h := st.host
+	st.refreshSettings(ctx, o)
+	if st.settingsFetch.hasChanged {
+		return o, true, nil
+	}
+
+	for _, c := range o.Clusters {
+		if warning := c.SizeWarning(); warning != "" { // status has a line for that, so only a start warns
+			h.WarnOnce(joiner.SizeKey, warning)
+		}
+	}
+
+	secretsBefore := len(h.Settings().CAs)
+	st.issueCertificateToJoin(ctx, o)
+	if len(h.Settings().CAs) < secretsBefore { // o may rely on records that were signed with a dropped secret
+		if o, err = st.Observe(ctx); err != nil {
+			return o, false, err
+		}
+	}
+
+	o = h.Scanner().WithPeerPorts(ctx, o)
+	st.peerAnswers = o.Preflight.Peers
+	st.addProxyFacts(ctx, &o)
+	return o, false, nil
 }
 
 // Decided implements joiner.World.
@@ -76,6 +97,9 @@ func (st *Start) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepAdd, joiner.StepRemove, joiner.StepSnapshot: // the settings may have a recipient for the snapshot
 		if err := st.fetchSettings(ctx, st.Observation()); err != nil {
 			return err
+		}
+		if st.settingsFetch.hasChanged { // the step is not retried, because the next PrepareToJoin ends the run
+			return errors.New("this host's copy of the cluster's settings has changed")
 		}
 	}
 
