@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -89,6 +90,5 @@ func uncheckedf(format string, args ...any) error { return unchecked(fmt.Sprintf
 // servers of a version. Another version might start on data that makes the tested ones crash. An unknown
 // version is treated as tested.
 func isTestedVersion(v joiner.Version) bool {
-	testedV3 := v.Major == 3 && v.Minor >= 4 && v.Minor <= 7
-	return !v.Known() || v == joiner.Version{Major: 2, Minor: 3} || testedV3
+	return !v.Known() || slices.Contains(joiner.SupportedVersions(), v)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// EtcdVariables returns the environment variables for the flags of all etcd versions from 2.3 to 3.7.
+// EtcdVariables returns the environment variables for the flags of all supported versions of etcd.
 func EtcdVariables() []string {
 	var names []string
 	for _, flag := range strings.Fields(etcdFlags) {

@@ -51,6 +51,10 @@ type Releases struct {
 const notFixed = -1
 
 func (r Releases) has(one Release) bool {
+	if one.IsNewerThanSupported() {
+		return r.Minor == NewestVersion() && r.Fixed == notFixed
+	}
+
 	isUnfixed := r.Fixed == notFixed || one.Patch < r.Fixed
 	return one.Version == r.Minor && one.Patch >= r.From && isUnfixed
 }
@@ -66,7 +70,8 @@ func (r Releases) String() string {
 	return fmt.Sprintf("%s.%d to %s.%d", r.Minor, r.From, r.Minor, r.Fixed-1)
 }
 
-// Affects reports whether a release is known and has the defect.
+// Affects reports whether a release is known and has the defect. A release that is newer than all supported versions
+// is assumed to have the defects for which the newest of them has no fix.
 func (d Defect) Affects(r Release) bool {
 	return r.Known() && slices.ContainsFunc(d.Affected, func(some Releases) bool { return some.has(r) })
 }

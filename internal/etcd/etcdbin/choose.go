@@ -218,14 +218,11 @@ func (f Facts) chooseForBootstrap() (Package, error) {
 	}
 
 	if len(f.Servers) == 0 {
-		wanted = cmp.Or(f.Record.Minor, newestPackaged)
+		wanted = cmp.Or(f.Record.Minor, joiner.NewestVersion())
 	}
 
 	return f.requirePackage(wanted, why)
 }
-
-// newestPackaged is the minor version that a message recommends to a host that has no etcd package.
-var newestPackaged = joiner.Version{Major: 3, Minor: 7}
 
 func (f Facts) isInstalled(minor joiner.Version) bool {
 	_, found := Find(f.Installed, minor)

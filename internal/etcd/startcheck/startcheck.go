@@ -173,12 +173,10 @@ func (c *check) isAtLeast(minor int64) bool { return c.version.Major == 3 && c.v
 
 func (c *check) is34() bool { return c.isAtLeast(4) && !c.isAtLeast(5) }
 
-// newestKnown is the latest minor version that the rules were tested against. A later version may accept more.
-const newestKnown = 7
-
-// failf reports that etcd rejects a setting. The message is appended to the name of the setting.
+// failf reports that etcd rejects a setting. The message is appended to the name of the setting. An etcd that is
+// newer than those against which the rules were tested may accept more.
 func (c *check) failf(flag, format string, args ...any) {
-	c.report(flag, Problem{Text: fmt.Sprintf(format, args...), Uncertain: c.isAtLeast(newestKnown+1) || c.version.Major > 3})
+	c.report(flag, Problem{Text: fmt.Sprintf(format, args...), Uncertain: c.version.IsNewerThanSupported()})
 }
 
 func (c *check) report(flag string, p Problem) {

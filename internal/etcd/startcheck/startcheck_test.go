@@ -68,6 +68,7 @@ func TestWhatCannotBeKnown(t *testing.T) {
 func TestUnknownRelease(t *testing.T) {
 	u := generator.Unit{Command: []string{"/usr/bin/etcd", "--listen-peer-urls=http://n1:2380"}}
 	e := Of(u, etcdconf.OfUnit(u, ""))
+	newestKnown := joiner.NewestVersion().Minor
 	for minor, doubt := range map[int64]bool{newestKnown: false, newestKnown + 1: true} {
 		if got := e.Check(t.Context(), Program{Version: joiner.Version{Major: 3, Minor: minor}}); len(got) != 1 || got[0].Uncertain != doubt {
 			t.Errorf("3.%d: %+v", minor, got)

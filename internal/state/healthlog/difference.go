@@ -215,10 +215,23 @@ const keepaliveInterval = 5 * time.Second / 3
 // keepaliveSize is the number of bytes that etcd counts for one keepalive, for each minor version of the receiver.
 var keepaliveSize = map[string]float64{"3.4": 30, "3.5": 30, "3.6": 20, "3.7": 2}
 
+// keepaliveSizeOf assumes the size of the newest supported version for a newer etcd. If that has counted no keepalive
+// since its start, it may lack the metric, and all of its peers would seem to be lost.
+func keepaliveSizeOf(v etcdapi.Vitals) (size float64, known bool) {
+	release, _ := joiner.ParseRelease(v.Version) // the table has no entry for the zero value
+	version := release.Version
+	if version.IsNewerThanSupported() && v.KeepaliveBytes > 0 {
+		version = joiner.NewestVersion()
+	}
+
+	size, known = keepaliveSize[version.String()]
+	return size, known
+}
+
 // missedKeepalives returns for how long no keepalives arrived, summed over all peers. It compares the keepalive bytes
 // that were received with those expected in the elapsed time.
 func missedKeepalives(last, now etcdapi.Vitals, elapsed time.Duration) joiner.Duration {
-	size, known := keepaliveSize[now.Version[:max(strings.LastIndexByte(now.Version, '.'), 0)]]
+	size, known := keepaliveSizeOf(now)
 	if !known {
 		return 0
 	}

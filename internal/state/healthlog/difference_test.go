@@ -139,3 +139,23 @@ func TestKeepalivesOfAPeerThatConnects(t *testing.T) {
 		})
 	}
 }
+
+func TestEveryVersionHasAKeepaliveSize(t *testing.T) {
+	for _, v := range joiner.SupportedVersions() {
+		if v.Major >= 3 && keepaliveSize[v.String()] == 0 {
+			t.Errorf("keepaliveSize lacks etcd %s, want an entry", v)
+		}
+	}
+}
+
+func TestKeepalivesOfANewerEtcd(t *testing.T) {
+	newest := joiner.NewestVersion()
+	last, now := sampleAt(1).Etcd, sampleAt(2).Etcd
+	now.Version = newest.Next().String() + ".0-alpha.0"
+	const ofOnePeer = 2 * 36 // in a minute, on two streams
+	now.KeepaliveBytes = last.KeepaliveBytes + ofOnePeer*keepaliveSize[newest.String()]
+
+	if got, want := missedKeepalives(*last, *now, time.Minute), seconds(60); got != want {
+		t.Errorf("etcd %s missed keepalives for %v, want %v", now.Version, got, want)
+	}
+}
