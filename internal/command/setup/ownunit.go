@@ -94,7 +94,7 @@ func (r *run) programForUnit(ctx context.Context) (string, error) {
 		return "", exit.Refused(fmt.Errorf("there is no unit %s, and no etcd in %s: "+
 			"install the package %s or that of another minor version, or the distribution's etcd (apt install etcd-server, "+
 			"or dnf install etcd), or pass --unit=UNIT",
-			r.unit, etcdbin.Dir, etcdbin.PackageName(joiner.Version{Major: 3, Minor: 7})))
+			r.unit, etcdbin.Dir, etcdbin.PackageName(joiner.NewestVersion())))
 	}
 
 	running, err := r.systemd.RunningEtcds(ctx)

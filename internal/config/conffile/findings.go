@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
@@ -69,7 +70,7 @@ func checkNames(lines []generator.Assignment, ours []string) []Finding {
 			f.Text = l.Name + " is not a variable of elastic-etcd" + format.Suggestion(environ.Prefix, l.Name, ours)
 		case !own && !slices.Contains(etcds, l.Name) && !environ.IsConnectionSetting(l.Name):
 			near := format.Suggestion("ETCD_", l.Name, etcds)
-			f.Text = l.Name + " is not a variable of etcd 2.3 to 3.7" + near
+			f.Text = l.Name + " is not a variable of etcd 2.3 to " + joiner.NewestVersion().String() + near
 			f.Warning = true
 			f.typo = near != ""
 		case mark != "":
