@@ -63,7 +63,7 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
 		WrapperPassesEnv: cmd.in.options.WrapperPassesEnv,
 		Options:          cmd.in.options,
 		Env:              cmd.in.env,
-		Before:           cmd.loader.host(),
+		ReadHost:         cmd.loader.readAgain,
 		Checker:          configChecker(),
 	}
 	cmd.term.console.SetActivity("Checking etcd and its cluster")

@@ -111,7 +111,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	checker.Provisional = true
 	run := &cmd.setup
 	run.Flags, run.New, run.SecretFile = givenFlags(c), cmd.in.options.Fleet.New, cmd.in.options.Fleet.SecretPath()
-	run.Before = cmd.loader.host()
+	run.ReadHost = cmd.loader.readAgain
 	run.Env = cmd.in.env
 	run.Printer = cmd.term.Printer
 	run.Stderr = cmd.term.stderr

@@ -48,6 +48,12 @@ func (l *configLoader) expire() {
 	l.host = sync.OnceValue(func() conffile.Host { return conffile.ReadHost(l.in.hostRoot) })
 }
 
+// readAgain is for a command that has waited, and is about to write the configuration.
+func (l *configLoader) readAgain() conffile.Host {
+	l.expire()
+	return l.host()
+}
+
 // dropUntrustedEnv protects a process that runs as root. It rejects or drops the variables that
 // another user could have set. It judges only those of the process, and not the cluster's settings, which an earlier
 // attempt of apply --retry has added.

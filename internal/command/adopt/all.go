@@ -38,7 +38,7 @@ func configuredSecret(conf *conffile.Config) string {
 
 // readSecret returns the secret for --all. A secret that the host already has is never replaced.
 func (c Command) readSecret() (secret.CAs, error) {
-	conf := c.Before.For(c.Unit).Config // the check of the draft reports its mistakes
+	conf := c.ReadHost().For(c.Unit).Config // the check of the draft reports its mistakes
 	path := cmp.Or(configuredSecret(conf), confwrite.SecretPath)
 	installed, err := secret.ReadFile(c.path(path))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

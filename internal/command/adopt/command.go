@@ -35,7 +35,7 @@ type Command struct {
 	Options          settings.Options
 	Env              environ.Vars
 	Checker          Checker
-	Before           conffile.Host // the configuration that the host has had until now
+	ReadHost         func() conffile.Host // before and after the secret, which may take any time on a pipe
 
 	machine
 	secret secret.CAs // with All
@@ -77,7 +77,7 @@ func (c Command) run(ctx context.Context, given Flags) (Report, error) {
 	}
 
 	c.given = given
-	if conf := c.Before.Config; conf != nil { // even a configuration with mistakes is never overwritten
+	if conf := c.ReadHost().Config; conf != nil { // even a configuration with mistakes is never overwritten
 		return c.checkAdopted(ctx, conf)
 	}
 

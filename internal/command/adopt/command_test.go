@@ -89,7 +89,7 @@ func (m *testMachine) adopt() (Report, error) {
 		given["secret-file"] = m.host.root + "/given.secret"
 		c.Options.Fleet.SecretFile = given["secret-file"]
 	}
-	c.Before = conffile.ReadHost(c.root)
+	c.ReadHost = func() conffile.Host { return conffile.ReadHost(c.root) }
 	return c.run(m.t.Context(), given)
 }
 
@@ -361,5 +361,21 @@ func TestAllKeepsTheOperatorsSettings(t *testing.T) {
 
 	if after := m.files(); !maps.Equal(after, before) {
 		t.Errorf("files = %q, want %q", after, before)
+	}
+}
+
+func TestAllKeepsAConfigurationThatArrivesWhileItReadsTheSecret(t *testing.T) {
+	m := newMachine(t)
+	c := m.command
+	c.Options.Fleet.SecretFile = m.host.root + "/given.secret"
+	c.ReadHost = func() conffile.Host {
+		defer m.write("/run/elastic-etcd/elastic-etcd.conf", "ELASTIC_ETCD_ENDPOINTS=http://10.0.0.1:2379\n")
+		return conffile.ReadHost(c.root)
+	}
+
+	_, err := c.run(t.Context(), maps.Clone(m.host.given))
+
+	if _, missing := os.Stat(m.host.root + confwrite.Path); missing == nil {
+		t.Errorf("adopt has written %s (error: %v), want it not to hide the operator's file", confwrite.Path, err)
 	}
 }

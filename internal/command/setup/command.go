@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -28,6 +29,7 @@ type Command struct {
 	Request
 	SecretFile string // "-" for standard input
 	Env        environ.Vars
+	ReadHost   func() conffile.Host
 	Printer    output.Printer
 	Stderr     io.Writer
 	Console    *screen.Console // nil unless a person follows Stderr
@@ -76,6 +78,7 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	}
 
 	c.checker = checker
+	c.Before = c.ReadHost() // only now, because a secret on a pipe may take any time
 	c.Console.SetActivity("Setting up this host")
 	report, s, err := setUp(ctx, c.Request, checker)
 	if err != nil {
