@@ -59,8 +59,8 @@ func (r resolver) settingsInput(start *etcdunit.Start, o settings.Options) confl
 	}
 }
 
-// dryRunSettings returns the settings that the next start of etcd would use, for a command that
-// does not start etcd.
+// dryRunSettings resolves the settings as a start does, for a command that does not start etcd. While etcd runs, they
+// are those of that etcd.
 func (r resolver) dryRunSettings(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
 	return confload.ResolveStart(ctx, r.settingsInput(t.Current(), r.in.options), confload.DryRun)
 }

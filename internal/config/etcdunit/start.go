@@ -1,8 +1,9 @@
 package etcdunit
 
 // A unit has two sets of settings for etcd. Those of the last start are what systemd reports, because the drop-in of
-// the last decision overrides the unit's own lines until the next boot. Those of the next start are the unit's own
-// lines. They differ after an edit, so each reader has to choose:
+// the last decision overrides the unit's own lines until the next boot. For the next start, the unit's own
+// lines decide the member's name, directories and URLs again. The two differ after an edit, so each reader has to
+// choose:
 //
 //	Next, NextWith   to decide or predict a start
 //	LastOrNext       to learn how etcd has been running
