@@ -16,10 +16,15 @@ func (o Observation) namesake(c Cluster) (Member, bool) {
 	return m, listed && m.Started()
 }
 
-// livingNamesake is like namesake, for a member that is alive.
+// livingNamesake is like namesake, for a member that is alive, or whose host has announced that it comes back.
 func (o Observation) livingNamesake(p Policy, c Cluster) (Member, bool) {
 	m, found := o.namesake(c)
-	return m, found && verdictOn(p, c, m) == alive
+	return m, found && (verdictOn(p, c, m) == alive || c.isRestarting(m))
+}
+
+// isRestarting reports whether the host of a member has a restart lock whose lease has not expired.
+func (c Cluster) isRestarting(m Member) bool {
+	return c.Intent != nil && c.Intent.Purpose == ToStop && sameURLs(c.Intent.PeerURLs, m.PeerURLs)
 }
 
 // checkNotNamesake lets a host remove a member that may be another host's only once that member is dead, as evict does.
@@ -33,6 +38,9 @@ func (l leaving) checkNotNamesake() *Plan {
 		"nor its data (data directory %q)", describe(m), l.p.DataDir)
 	switch verdictOn(l.p, l.c, m) {
 	case dead:
+		if l.c.isRestarting(m) {
+			return l.c.waitForLock()
+		}
 		return nil
 	case unknowable:
 		return waitForEvidence(l.c, m)
