@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -19,6 +20,7 @@ type repairCmd struct {
 	*app
 	yes, forRestore bool
 	join, keep      string
+	members         string
 }
 
 func repairCommand(a *app) *cli.Command {
@@ -27,7 +29,7 @@ func repairCommand(a *app) *cli.Command {
 		Name:  "repair",
 		Usage: "this host's data is damaged: archive it, and rejoin as a new member",
 		UsageText: "elastic-etcd repair [--yes|--join ID=URL] [-o text|json] [--unit UNIT] " + help.GlobalOptions + "\n" +
-			"elastic-etcd repair --for-restore [--yes] [--keep ID] [--unit UNIT] " + help.GlobalOptions,
+			"elastic-etcd repair --for-restore [--yes] [--keep ID] [--members IDS] [--unit UNIT]\n   " + help.GlobalOptions,
 		Description: `Use this if the data is damaged or was rolled back, or in other cases where elastic-etcd does
 not archive it automatically. The data is renamed to *.removed-TIME, and never deleted. The next
 time etcd starts, elastic-etcd removes the old member and joins as a new one.
@@ -49,6 +51,8 @@ EXAMPLE:
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data, instead of only printing the steps"},
 			&cli.BoolFlag{Name: "for-restore", Destination: &cmd.forRestore, Usage: "stop etcd and archive the data, because another host restores a snapshot"},
 			&cli.StringFlag{Name: "keep", Destination: &cmd.keep, Usage: "with --for-restore, do nothing if the data belongs to the cluster with this `ID`"},
+			&cli.StringFlag{Name: "members", Destination: &cmd.members,
+				Usage: "with --for-restore, archive only the data of a member with one of these `IDS`"},
 			&cli.StringFlag{Name: "join", Destination: &cmd.join, Usage: "join only the restored cluster with this `ID=URL`, and start etcd"},
 			a.flags.unit(), a.flags.config(),
 		},
@@ -67,6 +71,11 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Usagef("--keep=%q is not the ID of a cluster, as elastic-etcd restore prints it", cmd.keep)
 	}
 
+	members, err := cmd.parseMembers(c)
+	if err != nil {
+		return err
+	}
+
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
 		s.Policy.Consents = cmd.yes
 		s.Rejoins = true
@@ -81,7 +90,7 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	if cmd.forRestore {
-		plan, err := restore.PrepareOtherHost(ctx, h, t, keep)
+		plan, err := restore.PrepareOtherHost(ctx, h, t, restore.Limits{Keep: keep, Members: members})
 		if err != nil {
 			return err
 		}
@@ -103,6 +112,24 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	return h.Finish(plan)
+}
+
+func (cmd *repairCmd) parseMembers(c *cli.Command) (members []joiner.ID, err error) {
+	switch {
+	case !c.IsSet("members"):
+		return nil, nil
+	case !cmd.forRestore:
+		return nil, exit.Usagef("--members needs --for-restore")
+	}
+
+	for text := range strings.SplitSeq(cmd.members, ",") {
+		id, _ := joiner.ParseID(text)
+		if id == 0 {
+			return nil, exit.Usagef("--members has %q, which is not the ID of a member", text)
+		}
+		members = append(members, id)
+	}
+	return members, nil
 }
 
 func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcdunit.Target) error {

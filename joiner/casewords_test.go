@@ -35,6 +35,7 @@ var caseWords = map[string]func(*scene, args){
 	"moved":        (*scene).readMoved,
 	"longer-log":   (*scene).readLongerLog,
 	"copied":       func(s *scene, a args) { s.obs.Disk.Copy = new(CopyRecord); s.set(s.obs.Disk.Copy, a...) },
+	"divergence":   func(s *scene, a args) { s.set(&s.obs.Divergence, a...) },
 	"keys":         func(s *scene, a args) { s.set(&s.obs.Keys, a...) },
 	"unmounted":    (*scene).readUnmounted,
 	"lacks":        (*scene).readLacks,

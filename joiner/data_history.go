@@ -3,8 +3,10 @@ package joiner
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // etcd derives all IDs from the initial members, so a second bootstrap at the same addresses gives the same IDs. If a
@@ -97,12 +99,29 @@ func (r resuming) refuseOtherHistory(proof string) *Plan {
 
 	rejoin := advice.Of("if the data of the other members is right, archive this data and join as a new member: %s",
 		p.repairAndStart())
-	stopOthers := advice.Of("if only this data is right, first archive the data on each other host: %s",
-		p.RepairForRestore(0)).On(advice.OtherHosts)
+	stopOthers := advice.Of("if only this data is right, adopt each other host that runs etcd without elastic-etcd, "+
+		"and archive the data on all of them: `elastic-etcd repair --for-restore --yes%s%s`", r.onlyOthers(), p.unitFlag()).
+		On(advice.OtherHosts)
 	startOthers := advice.Of("then start etcd on each other host%s", p.systemctlHint("start")).On(advice.OtherHosts)
 
 	hint := advice.Join("; ", rejoin, stopOthers, r.howToContinueAlone(), startOthers)
 	return refuse(DataForeign, text, hint.If(advice.AsStated))
+}
+
+// onlyOthers returns the flag that limits a repair to the other members. Their hosts join with new IDs after the
+// recovery, so the line does no harm if it is run again, or on this host.
+func (r resuming) onlyOthers() advice.Shell {
+	members := r.c.Members
+	if !r.hasQuorum {
+		members = r.o.Disk.Members
+	}
+
+	others := filter.Drop(members, func(m Member) bool { return m.ID == r.o.Disk.MemberID })
+	ids := strings.Join(mapped(others, func(m Member) string { return m.ID.String() }), ",")
+	if ids == "" {
+		return ""
+	}
+	return " " + advice.Args("--members="+ids)
 }
 
 func (r resuming) howToContinueAlone() advice.Advice {

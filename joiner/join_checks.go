@@ -26,7 +26,7 @@ func (a admission) checkBeforeJoin() *Plan {
 		a.checkCertificateForJoin, own.checkStartable, own.checkNamesResolve,
 		// the members
 		a.checkMembersDialable, a.checkMembersSecrets, a.checkPeerPorts, a.c.checkAlarms, a.checkQuota, a.checkURLsListable,
-		a.checkVersion, a.checkNoV2Data,
+		a.checkVersion, a.checkNoV2Data, a.checkLeaderAgrees,
 	)
 }
 
@@ -35,6 +35,7 @@ func (a admission) checkBeforeAdopting(m Member) *Plan {
 	return first(
 		a.o.Preflight.checkDeliverable, a.o.Preflight.checkStartable, a.checkQuota, a.checkURLsListable, a.checkAnyMemberDialable,
 		imageUpgrade(a).checkImageVersion, func() *Plan { return a.checkVersionForEntry(m) }, a.checkNoV2Data,
+		a.checkLeaderAgrees,
 	)
 }
 

@@ -42,6 +42,9 @@ type Observation struct {
 	// Keys is only read beside a quorum, for data on which no etcd runs.
 	Keys KeyComparison `json:"keys,omitzero"`
 
+	// Divergence is only read for a host without data, and is zero unless members differ.
+	Divergence Divergence `json:"divergence,omitzero"`
+
 	// RunsElsewhere is the member that has the peer URLs of this host's settings, although this host has neither its
 	// data nor its address, and no port of this machine leads to it. Otherwise it is zero.
 	RunsElsewhere ID `json:"runs_elsewhere,omitempty"`

@@ -120,6 +120,8 @@ const (
 	OneToTwo Reason = "one-to-two"
 	// The members hold different data, and etcd serves no client.
 	AlarmCorrupt Reason = "alarm-corrupt"
+	// The members have different keys.
+	MembersDiffer Reason = "members-differ"
 )
 
 // Reasons of the family "Versions" in docs/reference/troubleshooting.md.

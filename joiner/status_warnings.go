@@ -98,6 +98,12 @@ func (w warner) dataWarnings() (list []string) {
 		}
 	}
 
+	strict := w.p
+	strict.LenientData = false
+	if proof := w.o.OtherHistory(strict); proof != "" && w.p.LenientData {
+		list = append(list, "this member will serve other values than the rest, because its data has another history: "+proof)
+	}
+
 	return list
 }
 

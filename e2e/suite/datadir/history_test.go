@@ -25,7 +25,7 @@ func onV3Versions(t *testing.T, test func(s *scenario.Scenario, hosts []*cluster
 }
 
 // TestOldDisk deploys two hosts again with etcd alone, while the third is off. Its disk has to stay out. Once an
-// operator has forced it in, every report has to name it, and no snapshot may come from it.
+// operator has forced it in, every report has to name it, and neither a snapshot nor a new member may get its data.
 func TestOldDisk(t *testing.T) {
 	onV3Versions(t, func(s *scenario.Scenario, hosts []*cluster.Host) {
 		old, others := hosts[2], hosts[:2]
@@ -57,6 +57,16 @@ func TestOldDisk(t *testing.T) {
 		}
 		wantDivergenceReported(s, hosts, old)
 		wantNoSnapshotOf(s, old)
+		wantLeadershipTakenFrom(s, old, hosts)
+
+		lost := others[1]
+		lost.Kill()
+		lost.Wipe()
+		s.Lab.WaitLeader(others[0], old)
+		wantNoSnapshotOf(s, old)
+		s.Want(s.Elastic(lost, "-timeout=6s"), 75, "members-differ")
+		makeLeader(s, others[0], others[0], old)
+		join(s, lost, hosts, "-data-check=warn")
 
 		old.Stop()
 		s.Lab.WaitLeader(others...)
@@ -123,9 +133,29 @@ func wantNoSnapshotOf(s *scenario.Scenario, odd *cluster.Host) {
 	s.WantTexts(odd.Elastic("snapshot", "get", "key", dir), 0, "production")
 }
 
-func join(s *scenario.Scenario, h *cluster.Host, all []*cluster.Host) {
+func wantLeadershipTakenFrom(s *scenario.Scenario, odd *cluster.Host, hosts []*cluster.Host) {
 	s.Helper()
-	r := s.Elastic(h)
+	makeLeader(s, odd, hosts...)
+	s.WantTexts(hosts[0].Elastic("maintain", "--hashes=no"), 78, "differs")
+	if s.Lab.WaitLeader(hosts...) == odd {
+		s.Errorf("%s is still the leader, want maintain to have moved the leadership", odd.Name)
+	}
+}
+
+func makeLeader(s *scenario.Scenario, next *cluster.Host, running ...*cluster.Host) {
+	s.Helper()
+	s.Lab.WaitFor("the leadership of "+next.Name, func(ctx context.Context) error {
+		status, err := next.Client().Status(ctx, next.ClientURL())
+		if err == nil {
+			_, err = s.Lab.WaitLeader(running...).Client().MoveLeader(ctx, status.Header.MemberId)
+		}
+		return err
+	})
+}
+
+func join(s *scenario.Scenario, h *cluster.Host, all []*cluster.Host, flags ...string) {
+	s.Helper()
+	r := s.Elastic(h, flags...)
 	s.WantTexts(r, 0)
 	h.StartWith(r.Stdout)
 	s.WantPromoted(s.Promote(h))

@@ -268,5 +268,5 @@ func (c Comparison) differenceError() error {
 	}
 
 	return exit.Refused(advice.Errorf("the data of %s differs from that of the others %s: "+
-		"replace that member (elastic-etcd leave on its host), %s", namesOf(members), found, again))
+		"replace that member (elastic-etcd doctor has the line), %s", namesOf(members), found, again))
 }

@@ -17,6 +17,7 @@ import (
 // the failed state.
 func compareKeys(ctx context.Context, r *Run) error {
 	s := r.Host.WithDivergence(ctx, r.status())
+	r.divergence = s.Divergence
 
 	var unrecorded error
 	if s.Data == joiner.OwnMember && !r.DryRun {
@@ -31,7 +32,23 @@ func compareKeys(ctx context.Context, r *Run) error {
 	differs := func(m joiner.Member) bool { return slices.Contains(s.Divergence.Differing, m.ID) }
 	err := fmt.Errorf("the data of %s differs from that of another member at revision %d",
 		namesOf(filter.Keep(s.Cluster.Members, differs)), s.Divergence.Revision)
-	return exit.Refused(errors.Join(err, unrecorded)).WithHintf("%s", found[0].Advice())
+	unmoved := replaceOutvotedLeader(ctx, r, s)
+	return exit.Refused(errors.Join(err, unrecorded, unmoved)).WithHintf("%s", found[0].Advice())
+}
+
+// replaceOutvotedLeader keeps wrong data from spreading: a leader sends its database to each member that lags far
+// behind.
+func replaceOutvotedLeader(ctx context.Context, r *Run, s joiner.Status) error {
+	agrees := func(m joiner.Member) bool { return slices.Contains(s.Divergence.Agreeing, m.ID) }
+	i := slices.IndexFunc(s.Cluster.Members, agrees)
+	if i < 0 || !s.Divergence.Outvotes(s.Cluster.Leader) {
+		return nil
+	}
+
+	next := s.Cluster.Members[i]
+	return r.Change("move the leadership to "+r.memberName(next.ID, next.Name), func() error {
+		return r.Host.API().Membership.MoveLeader(ctx, s.Cluster.ID, next)
+	})
 }
 
 // recordOwnResult is for the snapshots of this host's member, which are saved without asking the others. If the

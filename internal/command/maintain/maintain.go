@@ -42,9 +42,10 @@ type Run struct {
 	Open func(context.Context) (rolloutexec.HostState, error)
 
 	report     Report
-	tasks      []task // the table, which a task cannot name without an initialization cycle
-	task       string // the name of the task that is running
-	isDisowned bool   // this host's data is not that of a member; see checkData
+	tasks      []task            // the table, which a task cannot name without an initialization cycle
+	task       string            // the name of the task that is running
+	isDisowned bool              // this host's data is not that of a member; see checkData
+	divergence joiner.Divergence // from compareKeys
 	// observation returns the observation that all tasks share. The first call observes the cluster.
 	observation func() (joiner.Observation, error)
 	// latest differs from the shared observation once a task has observed again.

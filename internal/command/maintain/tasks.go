@@ -47,9 +47,9 @@ var tasks = []task{
 	{name: "size", do: signSize, needs: needs{observation, ownMember}},
 
 	// It updates this host's copy under an alarm or while its etcd is down too, because a setting may be the cause.
-	{name: "settings", do: syncSettings, needs: needs{ownMember, quorum, usableKeys}},
+	{name: "settings", do: syncSettings, needs: needs{ownMember, quorum, usableKeys, soundKeys}},
 
-	{name: "timeline", do: keepTimeline, needs: needs{ownMember, writable, v3API, noDryRun}},
+	{name: "timeline", do: keepTimeline, needs: needs{ownMember, writable, v3API, soundKeys, noDryRun}},
 
 	// For these, package joiner decides which state of the cluster is good enough. "learner" comes after "silence",
 	// which records that the member to replace is unreachable.
@@ -119,4 +119,10 @@ var (
 	usableKeys = need{"access to the keys of elastic-etcd", func(r *Run) bool { return host.CanUseKeys(r.status().Cluster) }}
 	writable   = need{"a cluster that accepts this host's writes", func(r *Run) bool { return host.IsWritable(r.status()) }}
 	v3API      = need{"etcd's v3 API", func(r *Run) bool { return r.status().Cluster.API != "v2" }}
+
+	// soundKeys is for a task that reconciles this host's copy of a key with what the leader returns.
+	soundKeys = need{"the same keys on its member and on the leader", func(r *Run) bool {
+		s := r.status()
+		return !r.divergence.Doubts(s.Cluster.Leader) && !r.divergence.Outvotes(s.Self)
+	}}
 )

@@ -7,6 +7,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/keysample"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -15,7 +16,29 @@ func (h *Host) WithDivergence(ctx context.Context, s joiner.Status) joiner.Statu
 	if s.Quorum {
 		s.Divergence = votersToSample(h.api.Probes, s.Cluster).CompareMembers(ctx, h.settings.Policy.DataDir)
 	}
+	if statedir.ComparisonsOf(h.settings.HistoryDir).HasDiverged(s.Self) {
+		s.Divergence.OutvotedBefore = s.Self
+	}
 	return s
+}
+
+// compareBeforeJoin returns Observation.Divergence. Members that agree are not asked again under the same leader.
+func (sc *Scanner) compareBeforeJoin(ctx context.Context, o joiner.Observation) joiner.Divergence {
+	if mayJoin := o.Disk.State == joiner.DiskFresh && sc.settings.Policy.Announces; !mayJoin {
+		return joiner.Divergence{}
+	}
+
+	s, _ := joiner.StatusOf(sc.settings.Policy, o)
+	voters := votersToSample(sc.api.Probes, s.Cluster)
+	if len(voters.Members) < 2 || s.Cluster.Leader == sc.confirmedLeader {
+		return joiner.Divergence{}
+	}
+
+	if found := voters.CompareMembers(ctx, ""); len(found.Differing) > 0 {
+		return found
+	}
+	sc.confirmedLeader = s.Cluster.Leader
+	return joiner.Divergence{}
 }
 
 // diskComparison is the last result of compareDisk. After a compaction, a comparison reads the whole database, so a

@@ -47,13 +47,14 @@ type Scanner struct {
 	hasBeenPatient bool      // slow members have had their slowTimeout
 
 	// The results that later scans reuse.
-	token         joiner.Discovery // stays valid while the discovery service is unreachable
-	peerProbe     peerProbe
-	startCheck    startCheck
-	quotas        quotas
-	nextVersion   nextVersion
-	bucketListing bucketListing
-	keys          diskComparison
+	token           joiner.Discovery // stays valid while the discovery service is unreachable
+	peerProbe       peerProbe
+	startCheck      startCheck
+	quotas          quotas
+	nextVersion     nextVersion
+	bucketListing   bucketListing
+	keys            diskComparison
+	confirmedLeader joiner.ID // see compareBeforeJoin
 }
 
 // ScanFunc makes one scan, with the etcd binary that is currently selected.
@@ -189,6 +190,7 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 func (sc *Scanner) Complete(ctx context.Context, o joiner.Observation) joiner.Observation {
 	sc.addStartFacts(ctx, &o)
 	o.Keys = sc.compareDisk(ctx, o)
+	o.Divergence = sc.compareBeforeJoin(ctx, o)
 	o.RunsElsewhere = sc.memberOfOtherMachine(ctx, o)
 	o.RanAlone = ranAlone(sc.host.Settings(), o.Disk)
 	o.Forgotten = sc.registrationMissingFor(o)

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -10,19 +11,39 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// PrepareOtherHost is repair --for-restore. It stops etcd and archives its data, unless that belongs to the cluster
-// keep, and returns the last plan. A repetition completes an interrupted run.
-func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, keep joiner.ID) (none joiner.Plan, err error) {
-	p := h.Settings().Policy
+// Limits keep a printed line from archiving the data with which a host has joined since.
+type Limits struct {
+	Keep    joiner.ID   // a cluster whose data stays, or zero
+	Members []joiner.ID // if there are any, the data of all other members stays
+}
+
+func (l Limits) checkMember(d joiner.Disk) error {
+	if len(l.Members) == 0 || d.MemberID == 0 || slices.Contains(l.Members, d.MemberID) {
+		return nil
+	}
+
+	err := fmt.Errorf("nothing is changed: this host has the data of member %s, which --members does not name", d.MemberID)
+	return exit.Refused(err).WithHintf("%s", advice.Of("the line was printed for other hosts, or before this one has "+
+		"joined; see whether anything is left to do: `elastic-etcd status`"))
+}
+
+// PrepareOtherHost is repair --for-restore. It stops etcd and archives its data, unless the limits exclude that, and
+// returns the last plan. A repetition completes an interrupted run.
+func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, limits Limits) (none joiner.Plan, err error) {
+	p, keep := h.Settings().Policy, limits.Keep
 	d, err := readForArchive(h)
 	if err != nil {
 		return none, err
 	}
 
+	if err := limits.checkMember(d); err != nil {
+		return none, err
+	}
 	if keep != 0 && d.State == joiner.DiskData && d.ClusterID != keep {
 		_, o, _ := h.Observe(ctx) // what cannot be observed shows no quorum
 		if refusal, isRefused := joiner.RefusedKeep(o, keep); isRefused {
@@ -62,6 +83,11 @@ func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, kee
 		if err := statedir.JobFileOf(h.Options().Root).Finish("restore"); err != nil {
 			return none, exit.WriteFailed(err)
 		}
+	}
+
+	if t.Manager != nil && !t.RunsApply() {
+		h.Log().Warnf("%s does not run elastic-etcd apply, so its next start may bootstrap a cluster: "+
+			"set this host up before that", t.Name)
 	}
 
 	d, err = readForArchive(h)

@@ -23,11 +23,16 @@ func Save(ctx context.Context, h *host.Host, to backup.Saver) (saved backup.Save
 	}
 	h.WarnOfV2(ctx, s.Cluster, o.Disk)
 	to.DataDir, to.Keys = h.Settings().Policy.DataDir, h.Store(s.Cluster.ID)
-	if s.Data == joiner.OwnMember && s.Cluster.API != "v2" {
+
+	s = h.WithDivergence(ctx, s)
+	switch {
+	case len(s.Divergence.Differing) > 0:
+		to.Keys = nil // they may come from another member than the snapshot, which has its own timeline
+	case s.Data == joiner.OwnMember && s.Cluster.API != "v2":
 		_, _ = h.Settings().KeyCopy().Sync(ctx, to.Keys, s.Cluster.ID) // the snapshot matters more than its timeline
 	}
 
-	saved, err = to.Save(ctx, h.API().Snapshots, h.WithDivergence(ctx, s), h.Log())
+	saved, err = to.Save(ctx, h.API().Snapshots, s, h.Log())
 	if saved.File != "" {
 		recordUse(h.Settings(), to.Dir)
 	}

@@ -56,6 +56,10 @@ func TestSystemdClusterComesBackFromAnOldDisk(t *testing.T) {
 	}
 
 	wantVoters(f, old, 3)
+	for _, m := range hosts {
+		f.Shell(m, steps[1].Command, "78", "nothing is changed")
+	}
+
 	f.Shell(old, "systemctl restart "+hookedUnit, "0")
 	for _, m := range hosts {
 		f.WantKey(m)
