@@ -69,6 +69,7 @@ var events = map[string]func(h *history, s *server){
 		}
 	},
 	"trouble":  (*history).restartTroubled,
+	"diverge":  func(h *history, s *server) { h.replaceBy(s, otherKeys) },
 	"stranger": func(h *history, s *server) { h.replaceBy(s, troubleOf(h.event.at)) },
 	"unnamed":  func(h *history, s *server) { h.replaceBy(s, unnamed) },
 	"namesake": func(h *history, s *server) { h.replaceBy(s, withName(h.c.randomServer().name)) },

@@ -127,6 +127,11 @@ var unnamed = trouble{name: "no name yet", fatal: true, policy: func(p *joiner.P
 // unpromoted is the trouble of a new host that stays a learner, unless another host promotes it.
 var unpromoted = trouble{name: "a learner that is never promoted", policy: func(p *joiner.Policy) { p.Learner, p.Promotes = joiner.LearnerAlways, false }}
 
+// otherKeys is the trouble of a new host that finds the keys of all members different.
+var otherKeys = trouble{name: "the others have different keys", observation: func(o *joiner.Observation) {
+	eachMember(o, func(m *joiner.Member) { o.Divergence.Differing = append(o.Divergence.Differing, m.ID) })
+}}
+
 // withName returns the trouble of a new host that has the name of an existing member, dead or alive.
 func withName(name string) trouble {
 	return trouble{name: "it is called " + name, policy: func(p *joiner.Policy) { p.Name = name }}
