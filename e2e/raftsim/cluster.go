@@ -86,7 +86,7 @@ func URL(n int) string { return addresses[n].peer }
 
 // hostNumber returns the number of the host that has the given peer URL or client URL.
 func hostNumber(url string) int {
-	n, err := strconv.Atoi(url[len("http://10.0.0.") : len(url)-len(":2380")])
+	n, err := strconv.Atoi(url[len("http://10.0.0."):strings.LastIndexByte(url, ':')]) // a liar lists longer ports
 	must(err)
 	return n
 }
