@@ -110,7 +110,8 @@ func TestSystemdRenumberedHosts(t *testing.T) {
 	f.Shell(hosts[2], etcdctlAsRoot+"get /city", "0", "Heidelberg")
 }
 
-// TestSystemdRevertedMachines reverts two members to an earlier moment than the third, and follows doctor's advice.
+// TestSystemdRevertedMachines reverts two members to an earlier moment than the third, whose start is then refused.
+// Once it has got in anyway, as it does without a quorum, the operator follows doctor's advice.
 func TestSystemdRevertedMachines(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	hosts := setUpThree(f)
@@ -137,8 +138,11 @@ func TestSystemdRevertedMachines(t *testing.T) {
 
 	write(hosts[0], "first")
 	f.Shell(hosts[0], etcdctlAsRoot+"version; for i in $(seq 40); do etcdctl put /city Heidelberg; done >/dev/null", "0") // outgrows the third log
-	stuck.Shell("systemctl start --no-block etcd")
+	f.Shell(stuck, "systemctl start etcd", "1")
+	f.Shell(stuck, "elastic-etcd status", "78", "another history", "elastic-etcd repair --yes")
 
+	stuck.Shell("echo ELASTIC_ETCD_DATA_CHECK=warn >>" + systemd.ConfigFile)
+	stuck.Shell("systemctl daemon-reload && systemctl start --no-block etcd")
 	repair := advisedCommands(hosts[0], advice.Reverted, 1)[0]
 	f.Shell(stuck, "elastic-etcd status", "3", repair)
 	operator := systemd.Operator{T: t, Hosts: hosts, Knows: advice.Reverted}
