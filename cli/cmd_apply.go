@@ -13,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -43,7 +42,7 @@ can start or is refused. The other commands use the flags of the hook.
 
 EXAMPLE, in etcd's unit:
    ExecStartPre=+/usr/bin/elastic-etcd apply --secret-file /etc/etcd.secret \
-       --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --bootstrap-when-empty`,
+       --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --bootstrap-when-empty --auto-compaction 1h`,
 		Flags: []cli.Flag{
 			a.flags.unitName(&cmd.apply.Unit.Unit, "etcd.service", "systemd `unit` that runs etcd; a hook configures its own unit"),
 			a.flags.string(&cmd.apply.Unit.RuntimeDir, "runtime-dir", generator.RuntimeDir,
@@ -94,7 +93,8 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	_ = sleep.Until(ctx, generator.RetryPause, func() bool {
 		err = cmd.tryOnce(ctx, c)
 		cmd.loader.expire() // the operator may correct it before the next attempt
-		return !run.Retry || !exit.Retryable(err)
+		retries := run.AnnounceRetry(err)
+		return !retries
 	})
 	return run.ForSystemd(ctx, err)
 }

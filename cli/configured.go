@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -90,6 +92,10 @@ func (l *configLoader) withWholeConfig(action cli.ActionFunc) cli.ActionFunc {
 func (l *configLoader) withConfig(action cli.ActionFunc, mayChange bool) cli.ActionFunc {
 	return l.withEnv(func(ctx context.Context, c *cli.Command) error {
 		conf, err := l.chooseConfig(mayChange)
+		if conf.HasHook() && l.namesOtherMember(ctx, conf) {
+			conf = conf.WithoutHook()
+		}
+
 		switch {
 		case err != nil:
 			return err
@@ -137,6 +143,27 @@ func (l *configLoader) chooseConfig(mayChange bool) (*conffile.Config, error) {
 	conf.UnitGiven = l.in.unitGiven
 	conf.ForChange = mayChange
 	return conf, nil
+}
+
+// namesOtherMember reports whether the command line is about another etcd than that of the unit, as in the test of a
+// backup. Another data directory alone does not show that: it may be mistyped, or be where the data is to move.
+func (l *configLoader) namesOtherMember(ctx context.Context, conf *conffile.Config) bool {
+	given := l.in.options
+	if l.in.unitGiven || !given.Given.Name || !given.Given.DataDir {
+		return false
+	}
+
+	t, err := etcdunit.Configured(ctx, conf)
+	if err != nil { // the command reports that
+		return false
+	}
+	defer t.Close()
+
+	etcd, ofHook := t.Current().Etcd, conf.Variables()
+	name := cmp.Or(ofHook.Get(environ.OfFlag("name")), etcd.Get("name"))
+	dataDir := cmp.Or(ofHook.Get(environ.OfFlag("data-dir")), etcd.Path("data-dir"))
+	givenDir, _ := filepath.Abs(given.DataDir) // without a working directory, the command fails later
+	return given.Name != name && givenDir != filepath.Clean(dataDir)
 }
 
 // askForUnit changes the hint of a command that has found no settings, if that is because several units have a hook.

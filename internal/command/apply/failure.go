@@ -32,7 +32,7 @@ func (f Failure) FailUnit(ctx context.Context) int {
 	defer t.Close()
 
 	u := t.Unit
-	isFinal := f.Err.Code != exit.CodeGate && !exit.Retryable(f.Err)
+	isFinal := f.Err.Code != exit.CodeGate && !exit.Retryable(f.Err) && !awaitsFile(f.Err)
 	switch {
 	case isHook && u.IgnoresRefusal:
 		f.stopWithoutData(ctx, t.LastOrNext()) // without a decision, etcd gets the drop-in of the last one

@@ -5,13 +5,19 @@ package apply
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
@@ -26,11 +32,12 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target) {
 	}
 
 	c.isHook = t.Wiring == etcdunit.ByHook
-	if err := c.recordHook(t); err != nil {
+	flags, err := c.recordHook(t)
+	if err != nil {
 		c.warnf("other commands of elastic-etcd may need --unit=%s and the flags of this start: %v", t.Name, err)
 	}
 
-	err := t.WireHook(ctx, c.Flags.ForPromote(), c.warnf)
+	err = t.WireHook(ctx, flags.ForPromote(), c.warnf)
 	if err != nil {
 		c.warnf("%s may not promote a learner, nor wait long enough for other hosts: %v", t.Name, err)
 	}
@@ -48,11 +55,33 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target) {
 	}
 }
 
-func (c *Command) recordHook(t *etcdunit.Target) error {
+// recordHook returns the flags for the commands that follow the start.
+func (c *Command) recordHook(t *etcdunit.Target) (conffile.HookFlags, error) {
+	copies := conffile.HookCopies{Root: c.HostRoot, Unit: t.Name}
 	if !c.isHook {
-		return statedir.HookFileOf(c.HostRoot, t.Name).Remove()
+		return nil, errors.Join(copies.Remove(), statedir.HookFileOf(c.HostRoot, t.Name).Remove())
 	}
-	return conffile.RecordHook(c.HostRoot, t.Unit, c.Flags, c.InheritedEnv)
+
+	flags, err := copies.Save(t.Unit, c.Flags, c.InheritedEnv)
+	return flags, errors.Join(err, conffile.RecordHook(c.HostRoot, t.Unit, c.Flags, c.InheritedEnv))
+}
+
+// awaitsFile reports whether a start has failed for a file that something else may still write, such as the agent of a
+// vault.
+func awaitsFile(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, secret.ErrNoSecret)
+}
+
+// AnnounceRetry reports whether this process makes another attempt after an error. A decision logs its own wait, and
+// this logs the wait for a file.
+func (c *Command) AnnounceRetry(err error) (retries bool) {
+	if c.Retry && c.isHook && awaitsFile(err) {
+		text := fmt.Sprintf("%v: trying again in %s", err, generator.RetryPause)
+		c.Log.Warn(text)
+		logging.NotifyWaiting(text)
+		return true
+	}
+	return c.Retry && exit.Retryable(err)
 }
 
 // WiredPromotion reports whether apply has arranged that promote runs after the start.

@@ -58,6 +58,17 @@ func InHook(root, unit string) *Config {
 // HasHook reports whether etcd's unit runs apply as a hook. c may be nil.
 func (c *Config) HasHook() bool { return c != nil && c.hook != nil }
 
+// WithoutHook returns what the files and the kernel command line say, or nil if the hook is the whole configuration.
+func (c *Config) WithoutHook() *Config {
+	if !c.installed {
+		return nil
+	}
+
+	rest := *c
+	rest.hook = nil
+	return &rest
+}
+
 // source says where the configuration is.
 func (c *Config) source() string {
 	if len(c.files.Files) == 0 && c.HasHook() {
@@ -82,17 +93,23 @@ func readHook(root, unit string) *hook {
 		return nil
 	}
 
-	record, recordErr := statedir.HookFileOf(root, unit).Read()
+	var h *hook
+	record, err := statedir.HookFileOf(root, unit).Read()
+	if err == nil {
+		h = &hook{flags: record.Variables}
+	}
 	if root == "" && generator.Booted() {
 		if u, err := loadUnit(unit); err == nil {
-			return currentHook(u, record)
+			h = currentHook(u, record)
 		}
 	}
 
-	if recordErr != nil {
-		return nil
+	if h != nil {
+		copies := HookCopies{Root: root, Unit: unit}
+		h.flags = copies.replace(h.flags, record.Variables)
+		h.environment = copies.replace(h.environment, h.environment)
 	}
-	return &hook{flags: record.Variables}
+	return h
 }
 
 func loadUnit(name string) (generator.Unit, error) {
@@ -126,7 +143,8 @@ func currentHook(u generator.Unit, record statedir.Hook) *hook {
 		for _, word := range u.Decision[1:] {
 			args = append(args, process.Expand(word)...)
 		}
-		h.flags = ParseHookFlags(args).Variables()
+		inUnit := func(_, path string) string { return u.Path(path) }
+		h.flags = mapFiles(ParseHookFlags(args).Variables(), inUnit)
 	case !slices.ContainsFunc(u.Prelude, isSameScript):
 		return nil
 	}
@@ -163,6 +181,7 @@ func RecordHook(root string, u generator.Unit, flags HookFlags, env environ.Vars
 		}
 	}
 
+	record.Variables = withAbsoluteFiles(record.Variables)
 	return statedir.HookFileOf(root, u.Name).Save(record, hasPassword)
 }
 

@@ -1,0 +1,136 @@
+package conffile
+
+// A hook may get a secret that only its start can read: a credential, a pipe, or a file that a script deletes again.
+// promote and the timers need it too, so the hook keeps a copy for root below /run.
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+)
+
+// accessFlags name the files without which a command cannot reach the cluster.
+var accessFlags = []string{
+	"secret-file", "signing-secret-file", "password-file", "discovery-password-file", "cacert", "cert", "key",
+}
+
+// ownDirs have other files for each process or sandbox.
+var ownDirs = []string{"/dev/fd/", "/dev/stdin", "/proc/self/", "/run/credentials/"}
+
+// HookCopies are the copies that the hook of a unit keeps.
+type HookCopies struct{ Root, Unit string }
+
+func (c HookCopies) path(flag string) string {
+	return filepath.Join("/", c.Root, "/run/elastic-etcd", c.Unit+"."+flag)
+}
+
+// Save copies the files of this start that may not outlast it, and removes all other copies. It returns the flags for a
+// command that follows the start.
+func (c HookCopies) Save(u generator.Unit, flags HookFlags, env environ.Vars) (later HookFlags, err error) {
+	later = slices.Clone(flags)
+	for _, flag := range accessFlags {
+		original := cmp.Or(flags.Get(flag), env.Get(environ.OfFlag(flag)))
+		lasting, failure := c.save(flag, original, u.OtherCommands)
+		err = errors.Join(err, failure)
+
+		for i := range later {
+			if later[i].Name == flag {
+				later[i].Value = lasting
+			}
+		}
+	}
+	return later, err
+}
+
+// save returns the path at which a later command finds the file.
+func (c HookCopies) save(flag, original string, hasOtherCommands bool) (lasting string, err error) {
+	copied, lasting := c.path(flag), absoluteFile(original)
+	mayBeDeleted := hasOtherCommands && !strings.HasPrefix(lasting, "/etc/") // a copy would hide the loss of such a file
+	if needsCopy := original != "" && (mayBeDeleted || !isLastingFile(lasting)); !needsCopy {
+		return lasting, atomicfile.Remove(copied)
+	}
+
+	content, _ := boundedfile.Read(original) // the start reports a file that it cannot read
+	if len(content) == 0 {
+		return lasting, nil
+	}
+	if _, err := atomicfile.Write(copied, content, 0o600); err != nil {
+		return lasting, err
+	}
+
+	if info, err := os.Stat(original); err == nil && !info.Mode().IsRegular() { // a pipe is empty now
+		boundedfile.ReadWith(original, func(string, int) (*os.File, error) { return os.Open(copied) })
+	}
+	return copied, nil
+}
+
+// Remove removes all copies.
+func (c HookCopies) Remove() error {
+	_, err := c.Save(generator.Unit{}, nil, nil)
+	return err
+}
+
+// replace returns the variables with a copy in place of each file that only the start could read. ofStart are the
+// variables of that start: a path that the operator has edited since then has no copy.
+func (c HookCopies) replace(vars, ofStart environ.Vars) environ.Vars {
+	return mapFiles(vars, func(flag, path string) string {
+		isEdited := path != ofStart.Get(environ.OfFlag(flag))
+		if _, err := os.Stat(c.path(flag)); err != nil || isEdited || isLastingFile(path) {
+			return path
+		}
+		return c.path(flag)
+	})
+}
+
+// isLastingFile reports whether other processes find the same file at a path. In /tmp, it must belong to root, because
+// any user can take the name of a deleted file there.
+func isLastingFile(path string) bool {
+	if slices.ContainsFunc(ownDirs, func(dir string) bool { return strings.HasPrefix(path, dir) }) {
+		return false
+	}
+
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	return !isBelow(path, []string{"/tmp", "/var/tmp", "/dev/shm"}) || info.Sys().(*syscall.Stat_t).Uid == 0
+}
+
+// withAbsoluteFiles resolves the paths against the directory of this process, which other commands do not share.
+func withAbsoluteFiles(vars environ.Vars) environ.Vars {
+	return mapFiles(vars, func(_, path string) string { return absoluteFile(path) })
+}
+
+func absoluteFile(path string) string {
+	absolute, err := filepath.Abs(path)
+	if err != nil || !isPath(path) {
+		return path
+	}
+	return absolute
+}
+
+// isPath is false for a secret that was given in place of its file. That stays as it is, so that messages hide it.
+func isPath(value string) bool { return value != "" && !secret.LooksLikeSecret(value) }
+
+func mapFiles(vars environ.Vars, change func(flag, path string) string) environ.Vars {
+	changed := slices.Clone(vars)
+	for _, flag := range accessFlags {
+		assignment := environ.OfFlag(flag) + "="
+		for i, variable := range vars {
+			if path, isOfFlag := strings.CutPrefix(variable, assignment); isOfFlag && isPath(path) {
+				changed[i] = assignment + change(flag, path)
+			}
+		}
+	}
+	return changed
+}
