@@ -92,7 +92,7 @@ func (l *configLoader) withWholeConfig(action cli.ActionFunc) cli.ActionFunc {
 func (l *configLoader) withConfig(action cli.ActionFunc, mayChange bool) cli.ActionFunc {
 	return l.withEnv(func(ctx context.Context, c *cli.Command) error {
 		conf, err := l.chooseConfig(mayChange)
-		if conf.HasHook() && l.namesOtherMember(ctx, conf) {
+		if conf != nil && l.namesOtherMember(ctx, conf) {
 			conf = conf.WithoutHook()
 		}
 

@@ -55,7 +55,8 @@ type diskComparisonInputs struct {
 
 // compareDisk returns Observation.Keys.
 func (sc *Scanner) compareDisk(ctx context.Context, o joiner.Observation) joiner.KeyComparison {
-	if isIdle := o.Disk.State == joiner.DiskData && !o.Disk.Running; !isIdle || !o.IsMember() {
+	isIdle := o.Disk.State == joiner.DiskData && !o.Disk.Running
+	if !isIdle || !o.IsMember() {
 		return joiner.KeyComparison{}
 	}
 
