@@ -1,7 +1,10 @@
 package recovery
 
 import (
+	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -46,6 +49,10 @@ func TestOtherHostsWithoutSystemd(t *testing.T) {
 
 	s.WantExit(s.Repair(h, history, "--join="+id+"="+first.PeerURL(), "--cluster-size=3"), 0, "repair-done")
 	s.Boot("join-listed", h, history)
+	s.Lab.WaitFor("the WAL, which has the cluster's ID", func(context.Context) error {
+		_, err := os.Stat(filepath.Join(h.DataDir, "member/wal"))
+		return err
+	})
 	s.WantExit(s.Repair(h, history, "--for-restore", "--yes", "--keep="+id), 0, "repair-done")
 	if archives := s.Archives(h); len(archives) != 1 {
 		t.Errorf("after the join, the archives are %q, want one", archives)
