@@ -30,8 +30,13 @@ func WithOwnVariables(u generator.Unit) generator.Unit {
 	for _, flag := range flagsTakenFrom(u) {
 		name := unitfile.Variable(flag)
 		isFromDecision := decided[name] != "" && decided[name] == u.Environment[name]
-		if isFromDecision && own[name] != "" {
-			u.Environment[name] = own[name]
+		value, hasLine := own[name]
+		switch {
+		case !isFromDecision || own == nil:
+		case !hasLine:
+			delete(u.Environment, name)
+		case value != "":
+			u.Environment[name] = value
 		}
 	}
 

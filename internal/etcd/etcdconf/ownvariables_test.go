@@ -16,13 +16,13 @@ func TestLastDecisionHidesNoEditOfTheUnit(t *testing.T) {
 		"with a specifier":     {"Environment=ETCD_DATA_DIR=/new/%N", "/old", "/new/etcd"},
 		"an unknown specifier": {"Environment=ETCD_DATA_DIR=/new/%b", "/old", "/old"},
 		"an escape sequence":   {`Environment=ETCD_DATA_DIR=/new\x20dir`, "/old", "/old"},
-		"reset":                {"Environment=ETCD_DATA_DIR=/new\nEnvironment=", "/old", "/old"},
+		"reset":                {"Environment=ETCD_DATA_DIR=/new\nEnvironment=", "/old", ""},
 		"a stray line":         {"moved to the new disk\nEnvironment=ETCD_DATA_DIR=/new", "/old", "/new"},
 		"a long line":          {"Environment=ETCD_DATA_DIR=/new A=" + strings.Repeat("a", 5000), "/old", "/new"},
 		"continued":            {"Environment = A=b\\\r\n# and\r\nETCD_DATA_DIR=/new \\", "/old", "/new"},
 		"an escaped backslash": {"Environment=A=b\\\\\nEnvironment=ETCD_DATA_DIR=/new", "/old", "/new"},
 		"carriage returns":     {"Environment=A=b\rEnvironment=ETCD_DATA_DIR=/new", "/old", "/new"},
-		"another section":      {"[Install]\nEnvironment=ETCD_DATA_DIR=/new", "/old", "/old"},
+		"another section":      {"[Install]\nEnvironment=ETCD_DATA_DIR=/new", "/old", ""},
 		"a later drop-in wins": {"Environment=ETCD_DATA_DIR=/new", "/later", "/later"},
 	} {
 		u := unitAfterDecision(t, c.lines, c.reported)
