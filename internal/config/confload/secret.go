@@ -180,6 +180,10 @@ func (c completed) checkPrivate(flag, file string) error {
 		return nil
 	}
 
+	if err := c.checkCredential(flag, file); err != nil {
+		return err
+	}
+
 	if err := secret.CheckPrivate(file); err != nil {
 		return exit.Refused(advice.Errorf("%w: run `chmod 600 %s`", err, file)).About(flag)
 	}
@@ -192,6 +196,20 @@ func (c completed) checkPrivate(flag, file string) error {
 	}
 
 	return nil
+}
+
+// checkCredential refuses a credential that systemd has given to the user of a unit. Neither chmod nor chown works there.
+func (c completed) checkCredential(flag, file string) error {
+	info, err := os.Stat(file)
+	if err != nil || !strings.HasPrefix(file, "/run/credentials/") {
+		return nil
+	}
+	if info.Sys().(*syscall.Stat_t).Uid == 0 && secret.CheckPrivate(file) == nil {
+		return nil
+	}
+
+	return exit.Refused(fmt.Errorf("%w in %s, because systemd gives a credential to the User= of its unit", secret.ErrExposed, file)).About(flag).
+		WithHintf("remove LoadCredential=, and pass the path of its file instead, which the hook reads as root")
 }
 
 // certNames returns the names for the member's certificate: its address first, then the hosts of its
@@ -229,6 +247,13 @@ func (c completed) keyOwner(dataDir string) account.Account {
 	if user, err := c.conf.User.Account(); err == nil && user.UID != 0 {
 		return user
 	}
+
+	// Outside of its unit, a dynamic user may have no name, and since systemd 257 its data belongs to nobody.
+	key := c.self.certs.Path(membercerts.MemberKeyFile)
+	if _, err := os.Stat(key); err == nil && c.conf.User.Dynamic && c.purpose != Start {
+		dataDir = key
+	}
+
 	for dir := dataDir; ; dir = filepath.Dir(dir) {
 		if info, err := os.Stat(dir); err == nil {
 			stat := info.Sys().(*syscall.Stat_t)
